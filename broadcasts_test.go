@@ -2,148 +2,61 @@ package selkie
 
 import (
 	"bytes"
-	"errors"
-	"strconv"
 	"testing"
 	"time"
-
-	"github.com/selkie-go/selkie/swim"
 )
 
-func TestBroadcastIsReadAsItWasWritten(t *testing.T) {
-	self := someID(t, 1)
-	for _, c := range []struct{ key, payload string }{{"", ""}, {"k", "v"}, {string(make([]byte, MaxKey)), "long key"}} {
-		m, sequence, err := decompose(handlerFor(t, 1).composed(t, self, c.key, c.payload))
-		if err != nil || m.From != self || m.Key != c.key || string(m.Payload) != c.payload || sequence == 0 {
-			t.Errorf("%q: got %+v, %d, %v", c.key, m, sequence, err)
-		}
-	}
+func handlerFor(t testing.TB, n int, wire Wire) *deliveries {
+	return newDeliveries(&requests{loop: &loop{started: time.Now()}, wire: wire}, someID(t, n), Config{EventBuffer: 2})
 }
 
-func TestMemoryOfBroadcastsIsBounded(t *testing.T) {
-	origin := handlerFor(t, 1)
-	for i := range 2*maxSeen + 10 {
-		origin.Receive(origin.composed(t, someID(t, 1), strconv.Itoa(i), ""), someID(t, 1))
-	}
-	if k := origin.format.(*keyed); len(k.seen) != maxSeen || len(k.order) != maxSeen {
-		t.Errorf("remembers %d names in %d places, want %d", len(k.seen), len(k.order), maxSeen)
-	}
-}
-
-// A made-up broadcast does not block those of the member in whose name it was sent: neither one of
-// an earlier generation, nor one of a later generation that never was, nor one of this generation,
-// which the member receives, too.
-func TestHugeSequenceDoesNotBlockLaterBroadcasts(t *testing.T) {
-	id := func(generation uint64) ID {
-		id, err := swim.NewID(someID(t, 1).Addr().AddrPort(), generation)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return id
-	}
-	self := id(1000)
-	known := func(at swim.Addr) (swim.Member[ID], bool) { return swim.Member[ID]{ID: self}, at == self.Addr() }
-	for _, test := range []struct {
-		name       string
-		generation uint64
-		ahead      uint64
-		taken      bool
-	}{
-		{"an earlier life", 999, uint64(time.Hour), true},
-		{"this life", 1000, uint64(time.Hour), true},
-		{"a later life", 1001, 0, false},
-		{"beyond any clock", 1000, 1 << 63, false},
-	} {
-		owner, other := handlerFor(t, 1), handlerFor(t, 2)
-		owner.format.(*keyed).member, other.format.(*keyed).member = known, known
-		liar := newKeyed(atRest, nobody)
-		liar.sequence = now() + test.ahead
-		lie, err := liar.compose(id(test.generation), "k", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range []*deliveries{owner, other} {
-			if _, taken, _ := m.Receive(lie, someID(t, 3)); taken != test.taken {
-				t.Errorf("%s: taken %v", test.name, taken)
-			}
-		}
-		item := owner.composed(t, self, "k", "true")
-		for _, m := range []*deliveries{owner, other} {
-			if _, taken, err := m.Receive(item, self); !taken || err != nil {
-				t.Errorf("after %s nobody hears the owner: %v", test.name, err)
-			}
-		}
-	}
-}
-
-// What was heard is forgotten in the end, be it true or not.
-func TestBroadcastsAreForgottenAfterTenMinutes(t *testing.T) {
-	now := swim.Instant(1)
-	m := handlerFor(t, 2)
-	m.format = newKeyed(func() swim.Instant { return now }, nobody)
-	item := m.composed(t, someID(t, 1), "k", "")
+// A broadcast in the name of a member, true or not, blocks no other one.
+func TestEachBroadcastIsDeliveredOnce(t *testing.T) {
+	d := handlerFor(t, 2, WireCompact)
+	first, second := newBroadcast(someID(t, 1), []byte("same")), newBroadcast(someID(t, 1), []byte("same"))
 	for _, step := range []struct {
-		after time.Duration
-		taken bool
-	}{{0, true}, {seenFor - 1, false}, {1, true}} {
-		now = now.Add(step.after)
-		if _, taken, err := m.Receive(item, someID(t, 3)); taken != step.taken || err != nil {
-			t.Errorf("after %v more: taken %v, %v", step.after, taken, err)
-		}
-	}
-}
-
-func FuzzBroadcast(f *testing.F) {
-	f.Add(handlerFor(f, 1).composed(f, someID(f, 1), "key", "payload"))
-	f.Add([]byte{payloadItem})
-	f.Fuzz(func(t *testing.T, item []byte) {
-		before := bytes.Clone(item)
-		m, _, err := decompose(item)
-		if err == nil && len(m.Key)+len(m.Payload) > len(item) {
-			t.Errorf("%d bytes of key and payload out of %d", len(m.Key)+len(m.Payload), len(item))
-		}
-		if !bytes.Equal(before, item) {
-			t.Error("the item changed")
-		}
-	})
-}
-
-// TestOpaquePayloadIsDeliveredOnce: nothing says where a payload comes from, so its content
-// decides.
-func TestOpaquePayloadIsDeliveredOnce(t *testing.T) {
-	now := swim.Instant(time.Hour)
-	format := &opaque{clock: func() swim.Instant { return now }}
-	m := newDeliveries(&requests{loop: new(loop)}, someID(t, 2), format, Config{EventBuffer: 4})
-	for _, step := range []struct {
-		after   time.Duration
-		item    string
-		from    int
+		what    string
+		item    []byte
 		spread  bool
 		waiting int
-	}{
-		{0, "theirs", 1, true, 1},
-		{0, "theirs", 3, false, 1},
-		{0, "ours", 2, true, 1},
-		{0, "ours", 3, false, 1},
-		{10 * time.Minute, "theirs", 3, true, 2},
-	} {
-		now += swim.Instant(step.after)
-		key, spread, err := m.Receive([]byte(step.item), someID(t, step.from))
-		if err != nil || spread != step.spread || spread != (key.Name != "") || len(m.waiting.broadcasts) != step.waiting {
-			t.Errorf("%q from %d: spread %v under %q, %d wait, %v", step.item, step.from, spread, key.Name, len(m.waiting.broadcasts), err)
+	}{{"ours", newBroadcast(someID(t, 2), nil), true, 0}, {"new", first, true, 1}, {"again", first, false, 1}, {"another", second, true, 2}} {
+		_, spread, err := d.Receive(step.item, someID(t, 3))
+		if spread != step.spread || err != nil || len(d.waiting.broadcasts) != step.waiting {
+			t.Errorf("%s: spread %v, %d wait, %v", step.what, spread, len(d.waiting.broadcasts), err)
 		}
 	}
-	if got, _ := m.waiting.first(); got.From != someID(t, 1) || got.Key != "" || string(got.Payload) != "theirs" {
+	if got, _ := d.waiting.first(); string(got.Payload) != "same" || got.From != someID(t, 1) {
 		t.Errorf("delivered %+v", got)
 	}
 }
 
-func TestOpaquePayloadHasNoPlaceForAKey(t *testing.T) {
-	format := &opaque{}
-	if item, err := format.compose(someID(t, 1), "", []byte("as it is")); err != nil || string(item) != "as it is" {
-		t.Errorf("composed %q, %v", item, err)
+func TestBroadcastOnFocasWireIsOfItsSender(t *testing.T) {
+	d := handlerFor(t, 2, WireFoca)
+	for _, step := range []struct {
+		item   string
+		from   int
+		spread bool
+	}{{"theirs", 1, true}, {"theirs", 3, false}, {"ours", 2, true}, {"ours", 3, false}} {
+		_, spread, err := d.Receive([]byte(step.item), someID(t, step.from))
+		if err != nil || spread != step.spread || len(d.waiting.broadcasts) != 1 {
+			t.Errorf("%q from %d: spread %v, %d wait, %v", step.item, step.from, spread, len(d.waiting.broadcasts), err)
+		}
 	}
-	if _, err := format.compose(someID(t, 1), "key", []byte("as it is")); !errors.Is(err, swim.ErrEncode) {
-		t.Errorf("a key: %v", err)
+	if got, _ := d.waiting.first(); got.From != someID(t, 1) || string(got.Payload) != "theirs" {
+		t.Errorf("delivered %+v", got)
 	}
+}
+
+func FuzzBroadcast(f *testing.F) {
+	f.Add(newBroadcast(someID(f, 1), []byte("payload")))
+	f.Add([]byte{broadcastItem})
+	f.Fuzz(func(t *testing.T, item []byte) {
+		origin, payload, ok := readBroadcast(item)
+		if !ok {
+			return
+		}
+		if from, again, ok := readBroadcast(newBroadcast(origin, payload)); !ok || from != origin || !bytes.Equal(again, payload) {
+			t.Errorf("%q of %v becomes %q of %v", payload, origin, again, from)
+		}
+	})
 }

@@ -46,7 +46,7 @@ func TestMembersSendPacketsOfDifferentSizes(t *testing.T) {
 			receive(start(t, network, addr(1), speak, seeds(addr(0))), func(m Message) { got <- len(m.Payload) })
 			time.Sleep(3 * time.Second)
 			for _, size := range []int{5_000, 65_000} {
-				if err := large.Broadcast("", make([]byte, size)); err != nil {
+				if err := large.Broadcast(make([]byte, size)); err != nil {
 					t.Fatal(err)
 				}
 				time.Sleep(5 * time.Second)

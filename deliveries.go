@@ -2,51 +2,17 @@ package selkie
 
 import (
 	"bytes"
-	"fmt"
 
+	"github.com/selkie-go/selkie/foca"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
 
-// MaxKey is the most bytes of the key of a broadcast.
-const MaxKey = 255
-
-// Broadcast sends a payload to all members. Each one gets it once, usually within seconds, but
-// there is no guarantee: a member that cannot be reached misses it. A later payload with the same
-// key replaces an earlier one that is still on its way. With an empty key, no payload replaces
-// another.
-//
-// A payload has to fit into a packet together with its key. If it does not, or if the key has more
-// than [MaxKey] bytes, the error wraps [swim.ErrTooBig]. It wraps [swim.ErrFull] if too many
-// payloads are on their way.
-//
-// With [WireFoca], a payload with the same content as another one of the last ten minutes is not
-// sent, a key is [swim.ErrEncode], and an empty payload is [swim.ErrEmpty].
-func (n *Node) Broadcast(key string, payload []byte) error {
-	if len(key) > MaxKey {
-		return &sizeError{"the key of the payload has", len(key), MaxKey}
-	}
-	return n.try(func() error {
-		item, err := n.deliveries.format.compose(n.core.Self().ID, key, payload)
-		if err != nil {
-			return err
-		}
-		if _, err := n.core.AddBroadcast(item, n.out); err != nil {
-			n.deliveries.format.withdraw(item)
-			return fmt.Errorf("selkie: %w", err)
-		}
-		return nil
-	})
-}
-
 // deliveries delivers messages between the owner and other members. The loop calls all methods except
 // exchange.
 type deliveries struct {
-	self   swim.Addr
-	format broadcastFormat
-	// metadata handles the broadcasts of members about themselves, and reports whether one was
-	// new. It is nil on a wire without metadata.
-	metadata func(item []byte) (swim.Key, bool, error)
+	self swim.Addr
+	seen foca.Seen // broadcasts
 
 	requests   *requests
 	maxMessage int // bytes
@@ -54,21 +20,9 @@ type deliveries struct {
 	history    *history // of messages and requests to us
 }
 
-// A broadcastFormat is how broadcasts travel: [keyed] or [opaque].
-type broadcastFormat interface {
-	// compose returns a payload of ours as it travels.
-	compose(self ID, key string, payload []byte) ([]byte, error)
-	// take reads a broadcast that sender passed on. A new one is passed on under the key. The
-	// payload may point into the item.
-	take(item []byte, sender ID) (got Message, key swim.Key, isNew bool, err error)
-	// withdraw forgets a composed payload that was not broadcast.
-	withdraw(item []byte)
-}
-
-func newDeliveries(r *requests, self ID, format broadcastFormat, cfg Config) *deliveries {
+func newDeliveries(r *requests, self ID, cfg Config) *deliveries {
 	return &deliveries{
 		self:       self.Addr(),
-		format:     format,
 		requests:   r,
 		maxMessage: cfg.MaxMessage,
 		waiting:    newWaitingMessages(cfg.EventBuffer),
@@ -79,35 +33,16 @@ func newDeliveries(r *requests, self ID, format broadcastFormat, cfg Config) *de
 // payloads is the [swim.StateHandler] of the core: it hands payloads to whom they concern.
 type payloads struct {
 	*deliveries
-	*sharedMaps
+	*shared
 }
 
 // Receive implements [swim.BroadcastHandler].
 func (p payloads) Receive(item []byte, sender ID) (swim.Key, bool, error) {
 	if replica.IsItem(item) && !p.deliveries.requests.wire.Foreign() {
-		return p.sharedMaps.receive(item, sender)
+		return p.shared.receive(item, sender)
 	}
 	return p.deliveries.Receive(item, sender)
 }
-
-// Receive handles a broadcast of an owner, or of a member about itself, as [swim.BroadcastHandler].
-func (d *deliveries) Receive(item []byte, sender ID) (swim.Key, bool, error) {
-	if d.metadata != nil && len(item) > 0 && item[0] == metadataItem {
-		return d.metadata(item[1:])
-	}
-	got, key, isNew, err := d.format.take(item, sender)
-	if err != nil || !isNew {
-		return swim.Key{}, false, err
-	}
-	if got.From.Addr() != d.self {
-		got.Payload = bytes.Clone(got.Payload)
-		d.waiting.add(got)
-	}
-	return key, true, nil
-}
-
-// Wants implements [swim.BroadcastHandler]. Every member passes payloads on.
-func (d *deliveries) Wants(swim.Member[swim.ID]) bool { return true }
 
 // accept handles a message or request that a member sent to us alone, or its question what became
 // of one. It returns the body of the answer for which there is room. There is none yet for the first

@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -15,60 +14,11 @@ func someID(t testing.TB, n int) ID {
 	return memberAt(n).ID
 }
 
-func handlerFor(t testing.TB, n int) *deliveries {
-	return newDeliveries(&requests{loop: new(loop)}, someID(t, n), newKeyed(atRest, nobody), Config{EventBuffer: 2})
-}
-
-func atRest() swim.Instant { return 1 }
-
-func nobody(swim.Addr) (m swim.Member[ID], known bool) { return m, false }
-
-// composed is what a broadcast travels as.
-func (m *deliveries) composed(t testing.TB, self ID, key, payload string) []byte {
-	t.Helper()
-	item, err := m.format.compose(self, key, []byte(payload))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return item
-}
-
-func TestBroadcastIsDeliveredOnce(t *testing.T) {
-	origin, receiver := handlerFor(t, 1), handlerFor(t, 2)
-	older := origin.composed(t, someID(t, 1), "k", "older")
-	newer := origin.composed(t, someID(t, 1), "k", "newer")
-	for _, step := range []struct {
-		what   string
-		item   []byte
-		spread bool
-	}{{"new", newer, true}, {"again", newer, false}, {"stale", older, false}} {
-		_, spread, err := receiver.Receive(step.item, someID(t, 3))
-		if spread != step.spread || err != nil {
-			t.Errorf("%s: spread %v, %v, want %v", step.what, spread, err, step.spread)
-		}
-	}
-	if got, _ := receiver.waiting.first(); string(got.Payload) != "newer" || got.From != someID(t, 1) || len(receiver.waiting.broadcasts) != 0 {
-		t.Errorf("delivered %+v and %d more", got, len(receiver.waiting.broadcasts))
-	}
-}
-
-func TestBroadcastsWithoutAKeyReplaceNone(t *testing.T) {
-	origin := handlerFor(t, 1)
-	first, _, _ := origin.Receive(origin.composed(t, someID(t, 1), "", ""), someID(t, 1))
-	second, _, _ := origin.Receive(origin.composed(t, someID(t, 1), "", ""), someID(t, 1))
-	if first.Name == second.Name {
-		t.Errorf("both have the name %q", first.Name)
-	}
-	if len(origin.waiting.broadcasts) != 0 {
-		t.Error("a message of ours was delivered to ourselves")
-	}
-}
-
 func TestBroadcastsBeyondTheQueueAreCounted(t *testing.T) {
-	origin, receiver := handlerFor(t, 1), handlerFor(t, 2)
+	receiver := handlerFor(t, 2, WireCompact)
 	receiver.waiting.wanted.Store(true)
 	for range 5 {
-		if _, spread, _ := receiver.Receive(origin.composed(t, someID(t, 1), "", ""), someID(t, 3)); !spread {
+		if _, spread, _ := receiver.Receive(newBroadcast(someID(t, 1), nil), someID(t, 3)); !spread {
 			t.Error("a slow owner must not keep others from hearing it")
 		}
 	}
@@ -92,7 +42,7 @@ func TestManyBroadcastsAtOnceReachEverybody(t *testing.T) {
 			const bursts, most = 5, 100
 			for burst := range int64(bursts) {
 				for range most {
-					if err := nodes[0].Broadcast("", make([]byte, bytes)); err != nil {
+					if err := nodes[0].Broadcast(make([]byte, bytes)); err != nil {
 						t.Fatal(err)
 					}
 				}

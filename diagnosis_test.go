@@ -49,7 +49,7 @@ func TestSlowOwnerLearnsWhatWasLost(t *testing.T) {
 		other := start(t, network, addr(1), seeds(addr(0)))
 		time.Sleep(5 * time.Second)
 		for i := range 31 { // one is being handled, ten wait
-			if err := other.Broadcast("", fmt.Append(nil, i)); err != nil {
+			if err := other.Broadcast(fmt.Append(nil, i)); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(time.Second)

@@ -396,8 +396,7 @@ func ExampleNode_Ping() {
 	// true
 }
 
-// A later broadcast of the same key replaces the earlier one, while that is still
-// being told.
+// A broadcast reaches all members that are there now.
 func ExampleNode_Broadcast() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -405,11 +404,11 @@ func ExampleNode_Broadcast() {
 	defer first.Close()
 	defer second.Close()
 
-	if err := first.Broadcast("weather", []byte("fair")); err != nil {
+	if err := first.Broadcast([]byte("weather is fair")); err != nil {
 		log.Fatal(err)
 	}
 	for m := range second.Receive(ctx) {
-		fmt.Printf("%v: %s is %s\n", m.From.Addr(), m.Key, m.Payload)
+		fmt.Printf("%v: %s\n", m.From.Addr(), m.Payload)
 		break
 	}
 	// Output:

@@ -147,7 +147,7 @@ func (x *exchange) wait(ctx context.Context) ([]byte, error) {
 			case became == outcomeLarge && !x.isLarge:
 				x.isHeld, x.isLarge = true, true
 				return nil, errAgain
-			case became == outcomeLarge:
+			case became == outcomeLarge, became == outcomeLater:
 			case became == outcomeUnwanted && time.Since(x.began) < startTime:
 			default:
 				x.isOver = x.copies == 1 && !r.byStream // another copy would have been noted again

@@ -122,7 +122,7 @@ func TestWhoNeverReceives(t *testing.T) {
 				t.Errorf("%d bytes: %v after %v", size, err, took)
 			}
 		}
-		if err := a.Broadcast("", []byte("early")); err != nil {
+		if err := a.Broadcast([]byte("early")); err != nil {
 			t.Fatal(err)
 		}
 		got := make(chan string, 10)

@@ -306,7 +306,7 @@ func TestBroadcastsWorkWithFoca(t *testing.T) {
 			t.Errorf("delivered %q and %d more", g, len(got))
 		}
 		ours := func() {
-			if err := n.Broadcast("", []byte("ours")); err != nil {
+			if err := n.Broadcast([]byte("ours")); err != nil {
 				t.Error(err)
 			}
 		}

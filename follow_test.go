@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -18,14 +19,15 @@ import (
 
 // A follower has the members that the events of a node add up to.
 type follower struct {
-	node    *Node
-	members map[netip.AddrPort]Member
-	falls   int // snapshots after the first one
+	node                 *Node
+	mu                   sync.Mutex
+	members              map[netip.AddrPort]Member
+	snapshots, forgotten atomic.Int32
 }
 
 // follow follows the events of a node until that is closed. Each event takes some time.
 func follow(n *Node, pause time.Duration) *follower {
-	f := &follower{node: n, falls: -1}
+	f := &follower{node: n}
 	go func() {
 		for e := range n.Watch(context.Background()) {
 			f.add(e)
@@ -36,14 +38,17 @@ func follow(n *Node, pause time.Duration) *follower {
 }
 
 func (f *follower) add(e Event) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	switch e.Kind {
 	case EventSnapshot:
-		f.falls++
+		f.snapshots.Add(1)
 		f.members = make(map[netip.AddrPort]Member)
 		for _, m := range e.Members {
 			f.members[m.Addr()] = m
 		}
 	case EventForgotten:
+		f.forgotten.Add(1)
 		delete(f.members, e.Member.Addr())
 	default:
 		f.members[e.Member.Addr()] = e.Member
@@ -53,6 +58,8 @@ func (f *follower) add(e Event) {
 // check compares the sum of the events with the members of the node.
 func (f *follower) check(t *testing.T) {
 	t.Helper()
+	f.mu.Lock()
+	defer f.mu.Unlock()
 	want := make(map[netip.AddrPort]Member)
 	for m := range f.node.Members() {
 		want[m.Addr()] = m
@@ -96,7 +103,6 @@ func followChurn(t *testing.T) {
 			n.Close()
 		}
 	}()
-	forgotten := 0
 	for range 150 {
 		i := 1 + rnd.IntN(12)
 		switch n := nodes[i]; {
@@ -117,14 +123,12 @@ func followChurn(t *testing.T) {
 			n.Close()
 			delete(nodes, i)
 		}
-		before := len(quick.members)
 		time.Sleep(time.Duration(rnd.Int64N(int64(20 * time.Second))))
 		synctest.Wait()
 		quick.check(t)
-		forgotten += max(0, before-len(quick.members))
 	}
-	if slow.falls == 0 || forgotten == 0 {
-		t.Errorf("the slow watcher fell behind %d times, %d members were forgotten: nothing is proven", slow.falls, forgotten)
+	if falls, forgotten := slow.snapshots.Load()-1, quick.forgotten.Load(); falls == 0 || forgotten == 0 {
+		t.Errorf("the slow watcher fell behind %d times, %d members were forgotten: nothing is proven", falls, forgotten)
 	}
 	time.Sleep(10 * time.Minute)
 	synctest.Wait()
@@ -159,7 +163,7 @@ func TestMembersAreFoundByName(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d.set(Member{ID: id, State: m.state, metadata: &metadata{name: m.name}})
+		d.set(Member{ID: id, State: m.state, metadata: newMetadata(m.name, nil, nil)})
 	}
 	n := &Node{members: newMembers(1, d.done())}
 	for name, want := range map[string]string{"web": addr(1), "db": addr(3)} {

@@ -36,15 +36,6 @@ func (n *Node) handleMessage(payload []byte) error {
 		n.requests.pending.answered(m)
 		return nil
 	}
-	if m.to != n.core.Self().ID || !n.isActive(m.from) {
-		return ErrNotMember
-	}
-	switch m.kind {
-	case messageRequest:
-		return n.metadata.reply(m, n.datagrams.box() != nil)
-	case messageMetadata:
-		return n.metadata.handleReply(m.from, m.body)
-	}
 	return errMessage
 }
 
@@ -56,14 +47,11 @@ func (n *Node) openRequest(m message) (number uint64, rest []byte, err error) {
 	if !ok {
 		return 0, nil, errMessage
 	}
-	if m.to != n.core.Self().ID || !n.isActive(m.from) {
+	if m.to != n.core.Self().ID || !n.isActive(m.from) || n.arrivals.holds(m.from.Addr()) {
 		if _, from, to, ok := swim.Ends(introduction); !ok || from != m.from || to != m.to {
 			return 0, nil, errMessage
 		}
 		n.ignore(n.handlePacket(introduction, netip.AddrPort{}))
-	}
-	if len(n.out.Notifications) > 0 {
-		n.publish() // the owner may be about to get a message from a new member
 	}
 	if m.to != n.core.Self().ID || !n.isActive(m.from) {
 		return number, rest, ErrNotMember
@@ -80,6 +68,12 @@ func (n *Node) deliver(m message, room int) (answer []byte, err error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if n.arrivals.holds(m.from.Addr()) {
+		return appendOutcome(number, outcomeLater, nil, room), nil
+	}
+	if len(n.arrivals.ready) > 0 {
+		n.publish() // the owner is about to get a message, perhaps from a new member
 	}
 	return n.deliveries.accept(m.kind, m.from, number, rest, room)
 }
@@ -144,19 +138,14 @@ func (n *Node) handleStreamMessage(m message, a *answer) (err error) {
 			err = ErrNotMember
 		}
 		return err
-	}
-	if m.to != a.self || !n.isActive(m.from) {
-		return ErrNotMember
-	}
-	switch m.kind {
-	case messageRequest:
-		a.metadata, err = n.metadata.requested(m.body)
 	case messageEntries:
-		a.entries, err = n.maps.answer(m.body)
-	default:
-		err = errMessage
+		if m.to != a.self || !n.isActive(m.from) {
+			return ErrNotMember
+		}
+		a.entries, err = n.shared.answer(m.body)
+		return err
 	}
-	return err
+	return errMessage
 }
 
 // answerPacket handles a packet of the protocol from a stream. It returns the packets that the
@@ -178,21 +167,15 @@ func (n *Node) answerPacket(m message) (answers [][]byte) {
 
 // An answer is what goes back over a stream. It is written beside the loop.
 type answer struct {
-	self     ID
-	packets  [][]byte
-	metadata []Member
-	entries  [][]byte // of maps
-	done     []byte   // body of the last message
+	self    ID
+	packets [][]byte
+	entries [][]byte // of the store
+	done    []byte   // body of the last message
 }
 
 func (a *answer) write(s *stream, to ID) error {
 	for _, packet := range a.packets {
 		if err := s.write(append(appendMessage(nil, messagePacket, a.self, to), packet...), false); err != nil {
-			return err
-		}
-	}
-	for _, m := range a.metadata {
-		if err := s.write(appendMetadata(appendMessage(nil, messageMetadata, a.self, to), m), false); err != nil {
 			return err
 		}
 	}

@@ -8,12 +8,14 @@ import (
 	"math"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/frame"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -40,21 +42,17 @@ func in(t *testing.T, n *Node, f func()) {
 	}
 }
 
-// describedAs returns metadata as it is read.
-func describedAs(t *testing.T, version uint64, name string) *metadata {
-	t.Helper()
-	d, ok := readMetadata(version, (&metadata{name: name}).append(nil))
-	if !ok {
-		t.Fatal("not a description")
-	}
-	return d
+// wantOf returns the item that asks for the metadata of a node.
+func wantOf(n *Node) []byte {
+	var m replica.Metadata
+	m.Expect(ownerOf(n.Self().ID), 1)
+	return m.Want(time.Now(), 100)
 }
 
 func TestMemberWithoutMetadataIsNotAskedForever(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := pair(t, mem.NewNetwork())
 		in(t, b, func() {
-			b.requests.send(messageRequest, a.Self().ID, binary.AppendUvarint(appendID(nil, a.Self().ID), 0))
 			// Gossip says that a has metadata. It is asked, and has to answer, or it would be
 			// asked again and again.
 			u := swim.Update[ID]{Member: swim.Member[ID]{ID: a.Self().ID, Metadata: 5}}
@@ -64,8 +62,8 @@ func TestMemberWithoutMetadataIsNotAskedForever(t *testing.T) {
 		})
 		time.Sleep(time.Minute)
 		in(t, b, func() {
-			if len(b.metadata.missing) != 0 {
-				t.Errorf("%d descriptions are still missing", len(b.metadata.missing))
+			if missing := b.shared.store.Metadata.NumMissing(); missing != 0 {
+				t.Errorf("%d descriptions are still missing", missing)
 			}
 		})
 		wantStates(t, a, Alive, 2)
@@ -80,24 +78,22 @@ func TestMetadataOfOthersIsNotBelieved(t *testing.T) {
 		b := start(t, network, addr(1), seeds(addr(0)), func(c *Config) { c.Name = "b" })
 		liar := start(t, network, addr(2), seeds(addr(0)))
 		time.Sleep(5 * time.Second)
-		lie := describedAs(t, math.MaxUint64, "a lie")
 		at := netip.MustParseAddrPort(addr(1))
 		in(t, liar, func() {
-			liar.deliveries.metadata = func([]byte) (swim.Key, bool, error) { return swim.Key{Name: "lie", Version: 1}, true, nil }
 			for _, n := range []*Node{a, b} {
-				item := binary.AppendUvarint(appendID([]byte{metadataItem}, n.Self().ID), 7)
-				if _, err := liar.core.AddBroadcast(append(item, lie.append(nil)...), liar.out); err != nil {
-					t.Error(err)
-				}
+				var lie replica.Metadata
+				lie.SetOwn(ownerOf(n.Self().ID), math.MaxUint64, string(newMetadata("a lie", nil, nil)))
 				for _, to := range []*Node{a, b} {
-					liar.requests.send(messageMetadata, to.Self().ID, appendMetadata(nil, Member{ID: n.Self().ID, metadata: lie}))
+					if err := liar.core.SendState(to.Self().ID, lie.Own(), liar.out); err != nil {
+						t.Error(err)
+					}
 				}
 			}
 		})
 		time.Sleep(5 * time.Second)
 		for _, n := range []*Node{a, b} {
 			for m := range n.Members() {
-				if m.Self && m.Name() != n.Self().Name() || m.Name() == "a lie" && n == b {
+				if m.Name() == "a lie" {
 					t.Errorf("%v holds %v for %q", n.Self(), m, m.Name())
 				}
 			}
@@ -113,22 +109,20 @@ func TestMetadataOfOthersIsNotBelieved(t *testing.T) {
 	})
 }
 
-// TestRequestIsAnsweredOnceForEachMember, however often it names one.
+// TestRequestIsAnsweredOnceForEachMember, however large it is.
 func TestRequestIsAnsweredOnceForEachMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		large := map[string]string{"k": strings.Repeat("x", 60_000)}
 		a, b := pair(t, mem.NewNetwork(), func(c *Config) { c.Tags = large })
-		var question []byte
-		for range 20_000 {
-			question = binary.AppendUvarint(appendID(question, a.Self().ID), 1)
-		}
-		question = append(appendMessage(nil, messageRequest, b.Self().ID, a.Self().ID), question...)
+		want := wantOf(a)
+		want = append(want[:1], slices.Repeat([]byte{0xff}, 20_000)...) // everything
+		question := replica.AppendItem(appendMessage(nil, messageEntries, b.Self().ID, a.Self().ID), want)
 		bytes := 0
 		err := b.streams.ask(t.Context(), a.Self().ID, question, func(m message) error {
 			bytes += len(m.body)
 			return nil
 		})
-		if err != nil || bytes < 60_000 || bytes > 61_000 {
+		if err != nil || bytes < 2*60_000 || bytes > 2*61_000 {
 			t.Errorf("%d bytes came, %v", bytes, err)
 		}
 	})
@@ -138,7 +132,7 @@ func TestRequestIsAnsweredOnceForEachMember(t *testing.T) {
 func TestAnswersAreNoLargerThanRequestsWithoutAKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
-		a := start(t, network, addr(0), func(c *Config) { c.Tags = map[string]string{"k": strings.Repeat("x", 1200)} })
+		a := start(t, network, addr(0), func(c *Config) { c.Tags = map[string]string{"k": strings.Repeat("x", 900)} })
 		victim, err := swim.NewID(netip.MustParseAddrPort("10.7.7.7:53"), 1)
 		if err != nil {
 			t.Fatal(err)
@@ -167,9 +161,12 @@ func TestAnswersAreNoLargerThanRequestsWithoutAKey(t *testing.T) {
 			t.Fatal(err)
 		}
 		write(channelProtocol, packet)
-		for _, size := range []int{0, 100, 1200} {
-			entry := binary.AppendUvarint(appendID(nil, a.Self().ID), 1)
-			write(channelMessages, append(append(appendMessage(nil, messageRequest, victim, a.Self().ID), entry...), make([]byte, size)...))
+		question := swim.Packet[ID]{Header: swim.Header[ID]{Src: victim, Dst: a.Self().ID, Message: swim.MessageState}, Payloads: [][]byte{wantOf(a)}}
+		if packet, err = swim.Compact().Append(nil, 1400, &question); err != nil {
+			t.Fatal(err)
+		}
+		for range 3 {
+			write(channelProtocol, packet)
 		}
 		if got = int(a.Stats().BytesSent - before); got > sent {
 			t.Errorf("%d bytes were sent in the name of somebody who got %d", sent, got)

@@ -54,14 +54,12 @@ func (m *Member) UnmarshalJSON(text []byte) error {
 	if err != nil {
 		return fmt.Errorf("selkie: %w", err)
 	}
-	described := &metadata{}
-	if j.Name != j.Addr.String() {
-		described.name = j.Name
+	if j.Name == j.Addr.String() {
+		j.Name = ""
 	}
-	described.setTags(j.Tags)
 	*m = Member{
 		ID: id, Incarnation: j.Incarnation, State: j.State, Since: j.Since, Cause: j.Cause, Self: j.Self,
-		metadata: described,
+		metadata: newMetadata(j.Name, nil, j.Tags),
 	}
 	return nil
 }

@@ -52,9 +52,12 @@ func (n *Node) Keys() []KeyStatus {
 	var peers []Member
 	err := n.do(func() {
 		for m := range n.Members() {
-			if isPeer(m) && (m.metadata != nil || !n.core.Unanswered(m.ID)) {
+			if isPeer(m) && (m.metadata != "" || !n.core.Unanswered(m.ID)) {
 				peers = append(peers, m)
 			}
+		}
+		for _, a := range n.arrivals.held {
+			peers = append(peers, memberOf(a.note.Member, time.Now()))
 		}
 		box := n.datagrams.box()
 		if box == nil {
@@ -95,11 +98,12 @@ func (n *Node) Keys() []KeyStatus {
 }
 
 // keys returns the keys that a member has announced.
-func (m Member) keys() []KeyID {
-	if m.metadata == nil {
-		return nil
+func (m Member) keys() (ids []KeyID) {
+	_, keys, _ := m.metadata.split()
+	for id := range slices.Chunk([]byte(keys), len(KeyID{})) {
+		ids = append(ids, KeyID(id))
 	}
-	return m.metadata.keys
+	return ids
 }
 
 // ReloadKeys replaces the keys. The first one encrypts from now on, and packets under any of them are
@@ -119,9 +123,8 @@ func (n *Node) ReloadKeys(keys ...Key) error {
 		if n.streams != nil {
 			n.streams.secrets.Store(box.Streams())
 		}
-		next := n.metadata.own.edit()
-		next.keys = n.credentials.keys
-		if err := n.metadata.set(next); err != nil {
+		self := n.Self()
+		if err := n.shared.setOwn(newMetadata(self.Name(), n.credentials.keys, maps.Collect(self.Tags()))); err != nil {
 			n.log.Error("the other members do not learn of our keys", "error", err)
 		}
 		return nil

@@ -27,7 +27,7 @@ import (
 // Deletions are remembered for three days. A member that was alone for longer drops its copy and takes
 // that of the others.
 type Map struct {
-	maps    *sharedMaps
+	maps    *shared
 	name    string
 	entries sync.Map // of *replica.Entry by their keys, without deleted ones
 
@@ -44,7 +44,7 @@ type Entry struct {
 // Map returns the map with a name. All members that use the name share it.
 func (n *Node) Map(name string) *Map {
 	var m *Map
-	find := func() { m = n.maps.find(name) }
+	find := func() { m = n.shared.find(name) }
 	if n.do(find) != nil {
 		find() // the loop has ended, so the state does not change
 	}

@@ -41,7 +41,7 @@ type Member struct {
 	// Self reports whether the member is this node.
 	Self bool
 
-	metadata *metadata // nil if unknown
+	metadata metadata // empty if there is none
 }
 
 // Addr returns where the member is reached. At most one member has an address.

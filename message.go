@@ -23,19 +23,17 @@ type message struct {
 
 type messageKind uint8
 
-// Requests have the body that [requests] describes, and metadata those of [metadataSync].
+// Requests have the body that [requests] describes.
 const (
 	messagePing     messageKind = iota + 1 // a request that is answered with a pong
 	messagePong                            // answers a ping or who with its number
 	messagePayload                         // a request with a payload for the owner, see [exchange]
-	messageRequest                         // asks for metadata
-	messageMetadata                        // answers that
 	messagePacket                          // a packet of the protocol, over a stream
 	messageDone                            // ends a stream, or answers a payload or question with its outcome
 	messageWho                             // a number: asks who is at an address
 	messageQuestion                        // a request that the owner answers
 	messageAgain                           // a request for the outcome of an earlier question with its number
-	messageEntries                         // asks for entries of maps over a stream, or has some, see [maps]
+	messageEntries                         // items of the store, over a stream, see [shared]
 	numMessageKinds
 )
 
@@ -82,3 +80,12 @@ func readMessage(b []byte) (m message, ok bool) {
 // maxMessageHeader is the most bytes of a message beside its body. It has two IPv6 addresses with
 // zones then.
 const maxMessageHeader = 1 + 2*(1+18+16+8)
+
+// cutShort cuts off bytes that have their length in a byte before them.
+func cutShort(b []byte) (head, rest []byte, ok bool) {
+	if len(b) == 0 || len(b) < 1+int(b[0]) {
+		return nil, nil, false
+	}
+	n := 1 + int(b[0])
+	return b[1:n], b[n:], true
+}

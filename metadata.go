@@ -15,21 +15,18 @@ import (
 // Each string takes up to 3 bytes more than its length.
 const MaxMetadata = 64 << 10
 
-// Name returns the name from the [Config] of the member. It is empty if there is none, or if it is
-// not known yet.
+// Name returns the name from the [Config] of the member. It is empty if there is none.
+//
+// A member is listed when its name and tags are known. If that takes more than a second, it is listed
+// without them, and an [EventUpdated] follows.
 func (m Member) Name() string {
-	if m.metadata == nil {
-		return ""
-	}
-	return m.metadata.name
+	name, _, _ := m.metadata.split()
+	return name
 }
 
 // Tag returns the value of one tag of the member. The time it takes grows with the number of tags.
 func (m Member) Tag(key string) (value string, ok bool) {
-	if m.metadata == nil {
-		return "", false
-	}
-	for rest := m.metadata.tags; len(rest) > 0; {
+	for _, _, rest := m.metadata.split(); len(rest) > 0; {
 		var k string
 		k, rest, _ = cutString(rest)
 		if value, rest, _ = cutString(rest); k == key {
@@ -45,18 +42,14 @@ func (m Member) Tag(key string) (value string, ok bool) {
 // Tags returns the tags of the member, sorted by key.
 func (m Member) Tags() iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
-		if m.metadata != nil {
-			m.metadata.each()(yield)
+		var key, value string
+		for _, _, rest := m.metadata.split(); len(rest) > 0; {
+			key, rest, _ = cutString(rest)
+			if value, rest, _ = cutString(rest); !yield(key, value) {
+				return
+			}
 		}
 	}
-}
-
-// version returns the version of the metadata that we have, or 0.
-func (m Member) version() uint64 {
-	if m.metadata == nil {
-		return 0
-	}
-	return m.metadata.version
 }
 
 // SetTags replaces our tags. The other members learn them within a second. An error wraps
@@ -80,50 +73,60 @@ func (n *Node) changeTags(f func(map[string]string) map[string]string) error {
 		return fmt.Errorf("selkie: %w on foca's wire", errors.ErrUnsupported)
 	}
 	return n.try(func() error {
-		next := n.metadata.own.edit()
-		next.setTags(f(maps.Collect(next.each())))
-		return n.metadata.set(next)
+		self := n.Self()
+		return n.shared.setOwn(newMetadata(self.Name(), self.keys(), f(maps.Collect(self.Tags()))))
 	})
 }
 
-// metadata is the name, tags and keys of a member. It never changes: a new one with a higher
-// version replaces it.
-type metadata struct {
-	version uint64
-	name    string
-	tags    string  // encoded, because many small strings take many times the memory
-	count   int     // of tags
-	keys    []KeyID // that the member accepts; the first one seals
-	size    int     // encoded
-}
+// metadata is the name, keys and tags of a member. It stays encoded, because many small strings take many
+// times the memory:
+//
+//	name | ids of the keys that the member accepts, of which the first one encrypts | (key | value) …
+//
+// Each of these has its length before it as a uvarint. Tags are sorted by key.
+type metadata string
 
-// each ranges over the tags in the order of their keys.
-func (m *metadata) each() iter.Seq2[string, string] {
-	return func(yield func(string, string) bool) {
-		var key, value string
-		for rest := m.tags; len(rest) > 0; {
-			key, rest, _ = cutString(rest)
-			if value, rest, _ = cutString(rest); !yield(key, value) {
-				return
-			}
-		}
+// noMetadata has no name, key or tag.
+const noMetadata metadata = "\x00\x00"
+
+// maxEncodedMetadata is the most bytes of metadata.
+const maxEncodedMetadata = MaxMetadata + 2 + 255*len(KeyID{})
+
+func newMetadata(name string, keys []KeyID, tags map[string]string) metadata {
+	var ids []byte
+	for _, id := range keys {
+		ids = append(ids, id[:]...)
 	}
-}
-
-func (m *metadata) edit() *metadata {
-	if m == nil {
-		return &metadata{size: len((&metadata{}).append(nil))}
-	}
-	next := *m
-	return &next
-}
-
-func (m *metadata) setTags(tags map[string]string) {
-	var b []byte
+	b := appendString(appendString(nil, name), string(ids))
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
 		b = appendString(appendString(b, key), tags[key])
 	}
-	m.tags, m.count = string(b), len(tags)
+	return metadata(b)
+}
+
+func (m metadata) split() (name, keys, tags string) {
+	name, rest, _ := cutString(string(m))
+	keys, tags, _ = cutString(rest)
+	return name, keys, tags
+}
+
+// size returns the bytes that count against [MaxMetadata].
+func (m metadata) size() int {
+	_, keys, _ := m.split()
+	return len(m) - len(keys)
+}
+
+// isMetadata reports whether newMetadata can have returned a value.
+func isMetadata(value string) bool {
+	_, rest, _ := cutString(value)
+	keys, rest, ok := cutString(rest)
+	for last, first := "", true; ok && len(rest) > 0; first = false {
+		var key string
+		key, rest, _ = cutString(rest)
+		_, rest, ok = cutString(rest)
+		ok, last = ok && (first || key > last), key
+	}
+	return ok && len(keys)%len(KeyID{}) == 0 && len(value) <= maxEncodedMetadata
 }
 
 // A sizeError says by how much something is too big. It wraps [swim.ErrTooBig], whose text is
@@ -139,77 +142,8 @@ func (e *sizeError) Error() string {
 
 func (e *sizeError) Unwrap() error { return swim.ErrTooBig }
 
-// append appends the encoding, which has no version:
-//
-//	format 1 | name | number of tags | key, value … | number of keys 1 | key ids
-//
-// Numbers and the lengths of strings are uvarints.
-func (m *metadata) append(b []byte) []byte {
-	b = appendString(append(b, metadataFormat), m.name)
-	b = append(binary.AppendUvarint(b, uint64(m.count)), m.tags...)
-	b = append(b, byte(len(m.keys)))
-	for _, id := range m.keys {
-		b = append(b, id[:]...)
-	}
-	return b
-}
-
-const metadataFormat = 1
-
-func (m *metadata) keySize() int { return 2 + len(m.keys)*len(KeyID{}) }
-
-// maxAllMetadata is the most bytes of the metadata of all members together. One member may take a
-// 64th of what is left, so that a few large ones leave room for small ones.
-const maxAllMetadata = 128 << 20
-
-func (m *metadata) bytes() int {
-	if m == nil {
-		return 0
-	}
-	return m.size
-}
-
-// maxEncodedMetadata is the most bytes that append appends.
-const maxEncodedMetadata = MaxMetadata + 2 + 255*4
-
 func appendString(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
-}
-
-// readMetadata reads what append wrote.
-func readMetadata(version uint64, b []byte) (*metadata, bool) {
-	if len(b) == 0 || len(b) > maxEncodedMetadata || b[0] != metadataFormat || version == 0 {
-		return nil, false
-	}
-	name, rest, ok := cutString(string(b[1:])) // name and tags share its memory
-	if !ok {
-		return nil, false
-	}
-	count, size := readUvarint(rest)
-	if size <= 0 || count > uint64(len(rest)) {
-		return nil, false
-	}
-	m := &metadata{version: version, name: name, count: int(count), size: len(b)}
-	rest = rest[size:]
-	tags, last := rest, ""
-	for i := range m.count {
-		var key string
-		if key, rest, ok = cutString(rest); !ok || i > 0 && key <= last {
-			return nil, false
-		}
-		if _, rest, ok = cutString(rest); !ok {
-			return nil, false
-		}
-		last = key
-	}
-	m.tags = tags[:len(tags)-len(rest)]
-	if len(rest) == 0 || len(rest) != 1+int(rest[0])*len(KeyID{}) {
-		return nil, false
-	}
-	for rest = rest[1:]; len(rest) > 0; rest = rest[len(KeyID{}):] {
-		m.keys = append(m.keys, KeyID([]byte(rest[:len(KeyID{})])))
-	}
-	return m, true
 }
 
 // cutString cuts off a string that has its length before it.

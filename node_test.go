@@ -469,10 +469,10 @@ func TestBroadcastReachesEverybodyOnce(t *testing.T) {
 		var nodes []*Node
 		for i := range size {
 			n := start(t, network, addr(i), seeds(addr(0)))
-			nodes = append(nodes, receive(n, func(m Message) { got <- fmt.Sprintf("%v %s=%s", m.From.Addr(), m.Key, m.Payload) }))
+			nodes = append(nodes, receive(n, func(m Message) { got <- fmt.Sprintf("%v %s", m.From.Addr(), m.Payload) }))
 		}
 		time.Sleep(5 * time.Second)
-		if err := nodes[3].Broadcast("colour", []byte("green")); err != nil {
+		if err := nodes[3].Broadcast([]byte("green")); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second)
@@ -480,7 +480,7 @@ func TestBroadcastReachesEverybodyOnce(t *testing.T) {
 			t.Errorf("delivered %d times, want %d", len(got), size-1)
 		}
 		for range len(got) {
-			if g, want := <-got, addr(3)+" colour=green"; g != want {
+			if g, want := <-got, addr(3)+" green"; g != want {
 				t.Errorf("delivered %q, want %q", g, want)
 			}
 		}
@@ -490,11 +490,8 @@ func TestBroadcastReachesEverybodyOnce(t *testing.T) {
 func TestBroadcastThatDoesNotFitIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := start(t, mem.NewNetwork(), addr(0))
-		if err := n.Broadcast("k", make([]byte, 1400)); !errors.Is(err, swim.ErrTooBig) {
+		if err := n.Broadcast(make([]byte, 1400)); !errors.Is(err, swim.ErrTooBig) {
 			t.Errorf("payload: %v", err)
-		}
-		if err := n.Broadcast(strings.Repeat("k", MaxKey+1), nil); !errors.Is(err, swim.ErrTooBig) {
-			t.Errorf("key: %v", err)
 		}
 	})
 }
@@ -508,7 +505,7 @@ func TestClosedNodeSaysSo(t *testing.T) {
 		for name, err := range map[string]error{
 			"Join":      n.Join(t.Context(), addr(0)),
 			"Leave":     n.Leave(t.Context()),
-			"Broadcast": n.Broadcast("k", nil),
+			"Broadcast": n.Broadcast(nil),
 		} {
 			if !errors.Is(err, ErrClosed) {
 				t.Errorf("%s: %v", name, err)

@@ -25,6 +25,7 @@ const (
 	outcomeTooBig                   // for the receiver
 	outcomeUnwanted                 // the owner has never received any
 	outcomeGone                     // the receiver has another generation
+	outcomeLater                    // the receiver waits for the name and tags of the sender, who is to try again
 	numOutcomes
 )
 

@@ -41,7 +41,7 @@ func TestOwnersThatMisbehaveDelayNothing(t *testing.T) {
 			for range n.Watch(ctx) {
 				_ = n.SetTags(map[string]string{"again": "and again"})
 				_ = n.Stats()
-				_ = n.Broadcast("k", []byte("from a watcher"))
+				_ = n.Broadcast([]byte("from a watcher"))
 				_ = n.Send(ctx, nodes[0].Self().ID, []byte("from a watcher"))
 				for range n.Members() {
 					called.Add(1)
@@ -56,7 +56,7 @@ func TestOwnersThatMisbehaveDelayNothing(t *testing.T) {
 			}
 		}()
 		for range 20 {
-			if err := nodes[1].Broadcast("", []byte("payload")); err != nil {
+			if err := nodes[1].Broadcast([]byte("payload")); err != nil {
 				t.Error(err)
 			}
 			if err := nodes[1].Send(ctx, n.Self().ID, []byte("payload")); err != nil && !errors.Is(err, swim.ErrFull) {

@@ -18,9 +18,7 @@ func ownersOf(t testing.TB, size int, tags func(i int) map[string]string) *view 
 		if err != nil {
 			t.Fatal(err)
 		}
-		m := Member{ID: id, metadata: &metadata{}}
-		m.metadata.setTags(tags(i))
-		d.set(m)
+		d.set(Member{ID: id, metadata: newMetadata("", nil, tags(i))})
 	}
 	return d.done()
 }

@@ -65,6 +65,7 @@ func (n *Node) Leave(ctx context.Context) error {
 	}
 	select {
 	case <-done:
+		_ = n.do(func() {}) // until Self says so; the node may be closed by now
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("selkie: leaving goes on: %w", context.Cause(ctx))

@@ -8,52 +8,17 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// publish applies what the core notified to the view, and tells watchers.
-func (n *Node) publish() {
-	now := time.Now()
-	n.metadata.followVersion()
-	before, self := n.members.view(), n.self(now)
-	compare := n.members.due(n.core.Stats()) <= n.clock()
-	if len(n.out.Notifications) == 0 && len(n.metadata.received) == 0 && before.self.same(self) && !compare {
-		return
-	}
-	n.storage.touch()
-	d := before.edit()
-	if old := before.self.ID; old != self.ID {
-		n.presence.addPrevious(old.Generation())
-		n.deliveries.self = self.ID.Addr()
-		n.maps.identify(self.ID)
-		if old.Addr() != self.ID.Addr() {
-			d.remove(old.Addr())
-		}
-	}
-	d.set(self)
-	var events []Event
+// takeNotifications has the parts of the node act on what the core notified.
+func (n *Node) takeNotifications() {
+	n.shared.followSelf()
 	for _, note := range n.out.Notifications {
-		e := d.apply(note, now, n.clock())
-		n.handleNotification(d, note)
-		if note.Kind != swim.NotifyUpdated { // its event comes with the metadata
-			events = append(events, e)
-		}
+		n.handleNotification(note)
+		n.arrivals.add(note, note.Member.Metadata > 0 && n.shared.metadataOf(note.Member.ID) == "", n.clock())
 	}
-	n.out.Notifications = n.out.Notifications[:0]
-	if compare {
-		n.members.compared = n.clock()
-		d.compare(n.core.Known(), n.isKnown, now)
-		for m := range n.core.Known() {
-			n.metadata.need(d, m)
-		}
-	}
-	events = append(events, n.metadata.apply(d, now)...)
-	events = d.complete(before, events, now)
-	for _, e := range events {
-		logEvent(n.log, e)
-	}
-	n.members.publish(d.done(), events)
+	n.out.Notifications = nil // a mass join would leave its memory behind
 }
 
-// handleNotification has the parts of the node act on a notification.
-func (n *Node) handleNotification(d *draft, note swim.Notification[ID]) {
+func (n *Node) handleNotification(note swim.Notification[ID]) {
 	switch note.Kind {
 	case swim.NotifyDefunct:
 		n.presence.endLeave(true)
@@ -61,19 +26,78 @@ func (n *Node) handleNotification(d *draft, note swim.Notification[ID]) {
 		n.presence.left = false
 	case swim.NotifyActive:
 		n.catchUp.begin(n.clock())
-		n.maps.copy()
+		n.shared.joined()
 	case swim.NotifyIdle:
 		n.discovery.askNow()
 	case swim.NotifyConflict:
+	case swim.NotifyRename:
+		n.shared.store.Metadata.Forget(ownerOf(note.Old))
+		n.shared.expect(note.Member)
 	default:
-		n.metadata.need(d, note.Member)
+		n.shared.expect(note.Member)
 	}
+}
+
+// publish applies notifications and new metadata to the view, and tells watchers.
+func (n *Node) publish() {
+	n.takeNotifications()
+	described := n.shared.described
+	n.shared.described = nil
+	for _, id := range described {
+		if n.isActive(id) {
+			n.arrivals.release(id.Addr())
+		}
+	}
+	now, clock := time.Now(), n.clock()
+	notes, before, self := n.arrivals.take(clock), n.members.view(), n.self(now)
+	compare := len(notes) == 0 && n.compareDue() <= clock
+	if len(notes) == 0 && len(described) == 0 && before.self.same(self) && !compare {
+		return
+	}
+	n.storage.touch()
+	d := before.edit()
+	n.publishSelf(d, self)
+	events := make([]Event, 0, len(notes)+len(described))
+	for _, note := range notes {
+		e := d.apply(note, n.shared.metadataOf(note.Member.ID), now, clock)
+		if note.Kind != swim.NotifyUpdated { // its event comes with the metadata
+			events = append(events, e)
+		}
+	}
+	if compare {
+		n.members.compared = clock
+		d.compare(n.core.Known(), n.isKnown, n.arrivals.holds, now)
+		n.shared.forgetUnknown()
+	}
+	for _, id := range described {
+		if m, _ := d.find(id.Addr()); m.ID == id {
+			m.metadata = n.shared.metadataOf(id)
+			d.set(m)
+		}
+	}
+	events = d.complete(before, events, now)
+	for _, e := range events {
+		logEvent(n.log, e)
+	}
+	n.members.publish(d.done(), events)
+}
+
+// publishSelf puts this node into a view, perhaps with a new identity.
+func (n *Node) publishSelf(d *draft, self Member) {
+	if old := d.self.ID; old != self.ID {
+		n.presence.addPrevious(old.Generation())
+		n.deliveries.self = self.ID.Addr()
+		if old.Addr() != self.ID.Addr() {
+			d.remove(old.Addr())
+		}
+	}
+	d.set(self)
 }
 
 // self returns this node as the core has it.
 func (n *Node) self(since time.Time) Member {
 	m := memberOf(n.core.Self(), since)
-	m.Self, m.metadata = true, n.metadata.own
+	m.Self, m.metadata = true, n.shared.own
 	return m
 }
 
@@ -82,13 +106,14 @@ func memberOf(m swim.Member[ID], since time.Time) Member {
 }
 
 // apply changes the view as a notification says, and returns the event that it is.
-func (d *draft) apply(note swim.Notification[ID], now time.Time, clock swim.Instant) Event {
+func (d *draft) apply(note swim.Notification[ID], known metadata, now time.Time, clock swim.Instant) Event {
 	e := Event{Time: now, Kind: kindOf(note), Member: d.self, Old: note.Old}
 	switch note.Kind {
 	case swim.NotifyActive, swim.NotifyIdle, swim.NotifyDefunct, swim.NotifyRejoin, swim.NotifyConflict:
 		return e
 	}
 	e.Member = memberOf(note.Member, now)
+	e.Member.metadata = known
 	if note.Kind == swim.NotifyDown || note.Kind == swim.NotifySuspect {
 		e.Member.Cause = causeOf(note, now, clock)
 	}
@@ -108,23 +133,26 @@ func (d *draft) complete(before *view, events []Event, now time.Time) []Event {
 	if len(d.changed) == 0 {
 		return events
 	}
-	told := make(map[swim.Addr]Member, len(events)) // zero if the last event says that it is forgotten
-	for _, e := range events {
-		told[e.Member.ID.Addr()] = e.Member
+	told := make(map[swim.Addr]int, len(d.changed)) // the place of the last event about each
+	for i := range events {
+		told[events[i].Member.ID.Addr()] = i
 	}
 	for _, at := range d.changed {
-		last, isTold := told[at]
-		if !isTold {
+		var last Member
+		if i, isTold := told[at]; !isTold {
 			last, _ = before.find(at)
+		} else if events[i].Kind != EventForgotten {
+			last = events[i].Member
 		}
 		m, _ := d.find(at)
-		if told[at] = m; m == last {
+		if m == last {
 			continue
 		}
 		e := Event{Time: now, Kind: EventUpdated, Member: m}
 		if m == (Member{}) {
 			e.Kind, e.Member = EventForgotten, last
 		}
+		told[at] = len(events)
 		events = append(events, e)
 	}
 	return events
@@ -190,28 +218,28 @@ const (
 	compareRest = time.Minute
 )
 
-// due returns when to compare the view with a core.
-func (m *members) due(s swim.Stats) swim.Instant {
-	if s.Alive+s.Suspect+s.Unconfirmed+s.Down+s.Left+1 != m.view().size {
-		return m.compared.Add(compareSoon)
+// compareDue returns when to compare the view with the core.
+func (n *Node) compareDue() swim.Instant {
+	if s := n.core.Stats(); s.Alive+s.Suspect+s.Unconfirmed+s.Down+s.Left+1 != n.members.view().size+len(n.arrivals.held) {
+		return n.members.compared.Add(compareSoon)
 	}
-	return m.compared.Add(compareRest)
+	return n.members.compared.Add(compareRest)
 }
 
-// compare makes the view hold ourselves and the known members.
-func (d *draft) compare(known iter.Seq[swim.Member[ID]], isKnown func(swim.Addr) bool, now time.Time) {
-	count := 1 // ourselves
+// compare makes the view hold ourselves and the known members, apart from those that are held back.
+func (d *draft) compare(known iter.Seq[swim.Member[ID]], isKnown, isHeld func(swim.Addr) bool, now time.Time) {
 	for m := range known {
-		d.set(memberOf(m, now))
-		count++
-	}
-	if count == d.size {
-		return
-	}
-	before := d.view
-	for m := range before.all() {
-		if !m.Self && !isKnown(m.ID.Addr()) {
-			d.remove(m.ID.Addr())
+		if !isHeld(m.ID.Addr()) {
+			d.set(memberOf(m, now))
 		}
+	}
+	var forgotten []swim.Addr
+	for m := range d.all() {
+		if !m.Self && !isKnown(m.ID.Addr()) {
+			forgotten = append(forgotten, m.ID.Addr())
+		}
+	}
+	for _, at := range forgotten {
+		d.remove(at)
 	}
 }

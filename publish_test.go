@@ -29,7 +29,7 @@ func TestNotificationsChangeTheView(t *testing.T) {
 		{swim.Notification[ID]{Kind: swim.NotifySuspect, Member: suspected}, EventSuspect, 2},
 		{swim.Notification[ID]{Kind: swim.NotifyDown, Member: left}, EventLeft, 2},
 	} {
-		e := d.apply(step.note, now, clock)
+		e := d.apply(step.note, "", now, clock)
 		if e.Kind != step.want || d.size != step.size {
 			t.Errorf("%v is %v, and the view has %d members", step.note, e.Kind, d.size)
 		}
@@ -52,10 +52,10 @@ func TestComparedViewHasTheKnownMembers(t *testing.T) {
 	}
 	m := &members{compared: l.clock()}
 	m.current.Store(d.done())
-	if due := m.due(l.core.Stats()); due != m.compared.Add(compareRest) {
+	if due := (&Node{loop: l, members: m}).compareDue(); due != m.compared.Add(compareRest) {
 		t.Errorf("the sizes agree, and the view is compared at %v", due)
 	}
-	d.compare(l.core.Known(), l.isKnown, time.Now())
+	d.compare(l.core.Known(), l.isKnown, new(arrivals).holds, time.Now())
 	var got []ID
 	for m := range d.all() {
 		got = append(got, m.ID)

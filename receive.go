@@ -11,9 +11,7 @@ import (
 type Message struct {
 	Kind MessageKind
 	// From is the sender, or with [WireFoca] the member that passed a broadcast on.
-	From ID
-	// Key is that of a broadcast.
-	Key     string
+	From    ID
 	Payload []byte
 
 	request *request // nil if it is none

@@ -70,7 +70,7 @@ func TestOrdinaryErrorsAreNoRefusals(t *testing.T) {
 		node = nodes[0]
 		nodes[3].Close()
 		start(t, network, addr(3), withKeys(keyA), seeds(addr(0)))
-		packet := append([]byte{0x35, 0}, append(node.credentials.hash[:], append(node.credentials.keys[0][:], make([]byte, 100)...)...)...)
+		packet := append([]byte{0x36, 0}, append(node.credentials.hash[:], append(node.credentials.keys[0][:], make([]byte, 100)...)...)...)
 		for _, datagram := range [][]byte{nil, {0}, []byte("hello"), packet, packet[:50]} {
 			if err := from.WriteTo(datagram, node.Self().Addr()); err != nil {
 				t.Fatal(err)

@@ -286,10 +286,10 @@ func TestRestartFromDisk(t *testing.T) {
 		for _, n := range append(nodes, kept) {
 			wantStates(t, n, Alive, 6)
 		}
-		if got := seen.kinds(addr(9)); got != "restarted updated" {
+		if got := seen.kinds(addr(9)); got != "restarted" {
 			t.Errorf("others saw: %s", got)
 		}
-		if got := own.kinds(addr(2)); got != "updated" {
+		if got := own.kinds(addr(2)); got != "" {
 			t.Errorf("it saw of one that it remembered: %s", got)
 		}
 	})

@@ -107,13 +107,9 @@ func (n *Node) begin(cfg Config, transport Transport, self ID, saved *savedState
 	}
 	n.dialler = &dialler{loop: n.loop, wire: cfg.Wire, transport: transport, streams: n.streams}
 	n.requests = &requests{loop: n.loop, wire: cfg.Wire, datagrams: n.datagrams, streams: n.streams, pending: newPending()}
-	n.deliveries = newDeliveries(n.requests, self, cfg.Wire.broadcasts(n.clock, n.member), cfg)
+	n.deliveries = newDeliveries(n.requests, self, cfg)
 	n.members = newMembers(cfg.EventBuffer, &view{})
-	n.metadata = newMetadataSync(n.loop, n.requests, n.members)
-	if !n.wire.Foreign() {
-		n.deliveries.metadata = n.metadata.handleBroadcast
-	}
-	n.maps = newSharedMaps(n.loop, n.requests, n.storage, self, cfg.Merge)
+	n.shared = newShared(n.loop, n.requests, n.storage, cfg.Merge)
 	n.discovery = newDiscovery(n.loop, n.requests, n.problems, &n.credentials, func(packet []byte) {
 		n.ignore(n.handlePacket(packet, netip.AddrPort{}))
 	})
@@ -121,24 +117,26 @@ func (n *Node) begin(cfg Config, transport Transport, self ID, saved *savedState
 	var seed [32]byte
 	random(seed[:])
 	cfg.Protocol.MaxPacket -= envelope.overhead()
-	n.core, err = swim.NewWithHandler(self, cfg.Protocol, cfg.Wire.codec(), rand.New(rand.NewChaCha8(seed)), payloads{n.deliveries, n.maps})
+	n.core, err = swim.NewWithHandler(self, cfg.Protocol, cfg.Wire.codec(), rand.New(rand.NewChaCha8(seed)), payloads{n.deliveries, n.shared})
 	if err != nil {
 		return fmt.Errorf("selkie: %w", err)
 	}
 	n.core.Believe(cfg.Wire.credible)
 	if cfg.Name != "" || len(cfg.Tags) > 0 || len(cfg.Keys) > 0 {
-		m := &metadata{name: cfg.Name, keys: n.credentials.keys}
-		m.setTags(cfg.Tags)
-		if err := n.metadata.set(m); err != nil {
+		if err := n.shared.setOwn(newMetadata(cfg.Name, n.credentials.keys, cfg.Tags)); err != nil {
 			return err
 		}
 	}
+	n.shared.followSelf()
 	alone := (&view{}).edit()
 	alone.set(n.self(n.started))
 	n.members.publish(alone.done(), nil)
 	if saved != nil {
 		saved.restore(n.loop)
-		if err := n.maps.store.Restore(n.started, saved.Maps); err != nil {
+		for m := range n.core.Active() {
+			n.shared.expect(m)
+		}
+		if err := n.shared.store.Restore(n.started, saved.Maps); err != nil {
 			n.log.Warn("some saved entries of maps were not restored", "error", err)
 		}
 		n.members.compared = -swim.Instant(compareRest) // so that the first snapshot has the members

@@ -26,7 +26,7 @@ type streams struct {
 }
 
 func newStreams(l *loop, transport StreamTransport, maxMessage int) *streams {
-	most := max(maxMessage+maxIntroduction+maxAge, maxEncodedMetadata+64) + maxMessageHeader
+	most := max(maxMessage+maxIntroduction+maxAge, maxItems) + maxMessageHeader
 	return &streams{loop: l, transport: transport, maxMessage: most}
 }
 

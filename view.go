@@ -12,16 +12,15 @@ import (
 )
 
 // pageSize is the most members of a page. A change copies one page and the list of pages, which
-// are about equal at 10,000 members.
-const pageSize = 128
+// are about equal at 3,000 members.
+const pageSize = 32
 
 // A view is an immutable list of members sorted by address. It is cut into pages that views share,
 // so a change costs the square root of the size.
 type view struct {
-	pages        [][]Member // none is empty
-	size         int
-	metadataSize int // bytes of all metadata
-	self         Member
+	pages [][]Member // none is empty
+	size  int
+	self  Member
 }
 
 // all ranges over the members in order.
@@ -134,7 +133,7 @@ func (d *draft) set(m Member) {
 	p, i, found := d.search(m.ID.Addr())
 	if found {
 		old := d.pages[p][i]
-		if old.ID == m.ID && m.metadata == nil {
+		if old.ID == m.ID && m.metadata == "" {
 			m.metadata = old.metadata
 		}
 		if old.ID == m.ID && old.State == m.State {
@@ -144,7 +143,6 @@ func (d *draft) set(m Member) {
 			return
 		}
 		d.copyPage(p)
-		d.metadataSize += m.metadata.bytes() - old.metadata.bytes()
 		d.pages[p][i] = m
 	} else {
 		d.insert(p, i, m)
@@ -155,40 +153,20 @@ func (d *draft) set(m Member) {
 	}
 }
 
-// hasRoom reports whether metadata of some size may be kept in place of old, which may be nil.
-func (v *view) hasRoom(size int, old *metadata) bool {
-	return size <= old.bytes() || size <= (maxAllMetadata-v.metadataSize+old.bytes())/64
-}
-
-// setMetadata replaces the metadata of an identity by a newer version, if there is room.
-func (d *draft) setMetadata(id ID, next *metadata) bool {
-	p, i, found := d.search(id.Addr())
-	if !found || d.pages[p][i].ID != id || d.pages[p][i].version() >= next.version {
-		return false
-	}
-	old := d.pages[p][i].metadata
-	if !d.hasRoom(next.size, old) {
-		return false
-	}
-	d.copyPage(p)
-	d.metadataSize += next.size - old.bytes()
-	d.pages[p][i].metadata = next
-	d.changed = append(d.changed, id.Addr())
-	return true
-}
-
 func (d *draft) insert(p, i int, m Member) {
 	d.size++
-	d.metadataSize += m.metadata.bytes()
 	if len(d.pages) == 0 {
 		d.pages, d.copied = [][]Member{{m}}, []bool{true}
 		return
 	}
 	d.copyPage(p)
+	if page := d.pages[p]; len(page) == cap(page) { // append would double its memory
+		d.pages[p] = append(make([]Member, 0, len(page)+pageSize/8), page...)
+	}
 	d.pages[p] = slices.Insert(d.pages[p], i, m)
 	if page := d.pages[p]; len(page) > pageSize {
 		half := len(page) / 2
-		d.pages[p] = page[:half:half]
+		d.pages[p] = slices.Clone(page[:half])
 		d.pages = slices.Insert(d.pages, p+1, slices.Clone(page[half:]))
 		d.copied = slices.Insert(d.copied, p+1, true)
 	}
@@ -203,7 +181,6 @@ func (d *draft) remove(at swim.Addr) {
 	d.copyPage(p)
 	d.changed = append(d.changed, at)
 	d.size--
-	d.metadataSize -= d.pages[p][i].metadata.bytes()
 	d.pages[p] = slices.Delete(d.pages[p], i, i+1)
 	if len(d.pages[p]) == 0 {
 		d.pages = slices.Delete(d.pages, p, p+1)

@@ -3,9 +3,7 @@ package selkie
 import (
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"net/netip"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -89,7 +87,7 @@ func TestPartitionOnFocasWireHeals(t *testing.T) {
 	})
 }
 
-func TestBroadcastOnFocasWireHasNoKey(t *testing.T) {
+func TestBroadcastOnFocasWireIsDeliveredOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		got := make(chan string, 100)
@@ -98,14 +96,11 @@ func TestBroadcastOnFocasWireHasNoKey(t *testing.T) {
 			n := start(t, network, addr(i), likeFoca, seeds(addr(0)), func(c *Config) {
 				c.Protocol.Transmissions = swim.Scale{Factor: 4, Least: 20} // so that gossip misses nobody by chance
 			})
-			nodes = append(nodes, receive(n, func(m Message) { got <- fmt.Sprintf("%s=%s", m.Key, m.Payload) }))
+			nodes = append(nodes, receive(n, func(m Message) { got <- string(m.Payload) }))
 		}
 		time.Sleep(5 * time.Second)
-		if err := nodes[1].Broadcast("colour", []byte("green")); !errors.Is(err, swim.ErrEncode) || !strings.Contains(err.Error(), "colour") {
-			t.Errorf("with a key: %v", err)
-		}
 		for range 2 {
-			if err := nodes[1].Broadcast("", []byte("green")); err != nil {
+			if err := nodes[1].Broadcast([]byte("green")); err != nil {
 				t.Error(err)
 			}
 			time.Sleep(10 * time.Second)
@@ -114,7 +109,7 @@ func TestBroadcastOnFocasWireHasNoKey(t *testing.T) {
 			t.Errorf("delivered %d times, want 4", len(got))
 		}
 		for range len(got) {
-			if g := <-got; g != "=green" {
+			if g := <-got; g != "green" {
 				t.Errorf("delivered %q", g)
 			}
 		}
@@ -128,21 +123,21 @@ func TestBroadcastThatFoundNoRoomOnFocasWireMayBeTriedAgain(t *testing.T) {
 		n := start(t, network, addr(0), likeFoca, func(c *Config) { c.Protocol.MaxBroadcasts = 1 })
 		receive(start(t, network, addr(1), likeFoca, seeds(addr(0))), func(m Message) { got <- string(m.Payload) })
 		time.Sleep(5 * time.Second)
-		if err := n.Broadcast("", []byte("first")); err != nil {
+		if err := n.Broadcast([]byte("first")); err != nil {
 			t.Fatal(err)
 		}
-		if err := n.Broadcast("", []byte("second")); !errors.Is(err, swim.ErrFull) {
+		if err := n.Broadcast([]byte("second")); !errors.Is(err, swim.ErrFull) {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second)
-		if err := n.Broadcast("", []byte("second")); err != nil {
+		if err := n.Broadcast([]byte("second")); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second)
 		if len(got) != 2 {
 			t.Errorf("%d of 2 were delivered", len(got))
 		}
-		if err := n.Broadcast("", nil); !errors.Is(err, swim.ErrEmpty) {
+		if err := n.Broadcast(nil); !errors.Is(err, swim.ErrEmpty) {
 			t.Errorf("an empty payload: %v", err)
 		}
 	})

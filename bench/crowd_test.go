@@ -14,20 +14,20 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/swim"
 )
-
-// A crowd is many whole members in this process, over loopback.
-const crowd = 200
 
 // crowdIdle is how long a crowd that has settled is watched.
 const crowdIdle = 10 * time.Second
 
-// BenchmarkCrowd starts members that all join the first one at once. It reports
-// the time until all know all, the processor time of that, and what each member
-// takes in a second once nothing happens. Run it with -benchtime 1x.
+// BenchmarkCrowd starts members in this process, which all join the first one at once over loopback.
+// Ours have two tags. It reports the time until all know all with their names, the processor time of
+// that, and what each member takes once nothing happens. Run it with -benchtime 1x.
 func BenchmarkCrowd(b *testing.B) {
-	b.Run("selkie", func(b *testing.B) { benchCrowd(b, selkieCrowd) })
-	b.Run("memberlist", func(b *testing.B) { benchCrowd(b, memberlistCrowd) })
+	b.Run("memberlist/200", func(b *testing.B) { benchCrowd(b, 200, memberlistCrowd) })
+	for _, size := range []int{200, 400, 1000} {
+		b.Run(fmt.Sprint("selkie/", size), func(b *testing.B) { benchCrowd(b, size, selkieCrowd) })
+	}
 }
 
 // pass lets real time pass: that is what is measured here.
@@ -37,25 +37,36 @@ func pass(d time.Duration) { <-time.After(d) }
 type member struct {
 	known func() int
 	stop  func()
+	node  *selkie.Node // nil for memberlist
 }
 
-func benchCrowd(b *testing.B, start func(testing.TB) []member) {
+func benchCrowd(b *testing.B, size int, start func(testing.TB, int) []member) {
 	for range b.N {
+		goroutines, heap := runtime.NumGoroutine(), heapInUse()
 		began, cpu := time.Now(), processorTime()
-		members := start(b)
-		for knowsLess(members) {
-			if time.Since(began) > time.Minute {
-				b.Fatal("not one view within a minute")
+		members := start(b, size)
+		for rest := members; len(rest) > 0; {
+			if rest[0].known() == size {
+				rest = rest[1:]
+				continue
+			}
+			if time.Since(began) > 2*time.Minute {
+				b.Fatal("not one view within two minutes")
 			}
 			pass(5 * time.Millisecond)
 		}
 		b.ReportMetric(time.Since(began).Seconds(), "s/view")
 		b.ReportMetric((processorTime() - cpu).Seconds(), "cpu-s/view")
-		pass(3 * time.Second) // what was begun ends
+		pass(10 * time.Second) // what was begun ends
 		cpu = processorTime()
 		pass(crowdIdle)
 		idle := processorTime() - cpu
-		b.ReportMetric(float64(idle.Microseconds())/1000/crowd/crowdIdle.Seconds(), "idle-cpu-ms/node/s")
+		b.ReportMetric(float64(idle.Microseconds())/1000/float64(size)/crowdIdle.Seconds(), "idle-cpu-ms/node/s")
+		b.ReportMetric(float64(runtime.NumGoroutine()-goroutines)/float64(size), "goroutines/node")
+		b.ReportMetric(float64(heapInUse()-heap)/1024/float64(size), "KiB/node")
+		if members[0].node != nil {
+			reportNodes(b, members)
+		}
 		for _, m := range members {
 			m.stop()
 		}
@@ -63,13 +74,15 @@ func benchCrowd(b *testing.B, start func(testing.TB) []member) {
 	b.ReportMetric(0, "ns/op")
 }
 
-func knowsLess(members []member) bool {
+// reportNodes reports how many datagrams a node sent for names, and how many suspicions were refuted.
+func reportNodes(b *testing.B, members []member) {
+	var datagrams, suspicions uint64
 	for _, m := range members {
-		if m.known() != crowd {
-			return true
-		}
+		datagrams += m.node.Stats().Protocol.Sent[swim.MessageState]
+		suspicions += m.node.Self().Incarnation
 	}
-	return false
+	b.ReportMetric(float64(datagrams)/float64(len(members)), "name-datagrams/node")
+	b.ReportMetric(float64(suspicions), "suspicions")
 }
 
 // processorTime is what this process has used so far.
@@ -81,22 +94,18 @@ func processorTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// startSelkie returns a sealed node that joins the seeds.
-func startSelkie(tb testing.TB, key selkie.Key, seeds ...string) *selkie.Node {
-	tb.Helper()
-	n, err := selkie.Start(context.Background(), selkie.Config{Seeds: seeds, Keys: []selkie.Key{key}})
-	if err != nil {
-		tb.Fatal(err)
-	}
-	return n
-}
-
-func selkieCrowd(tb testing.TB) []member {
+func selkieCrowd(tb testing.TB, size int) []member {
 	key := selkie.NewKey()
 	var members []member
 	var seeds []string
-	for range crowd {
-		n := startSelkie(tb, key, seeds...)
+	for i := range size {
+		n, err := selkie.Start(context.Background(), selkie.Config{
+			Seeds: seeds, Keys: []selkie.Key{key},
+			Name: fmt.Sprint("cache-", i), Tags: map[string]string{"role": "cache", "zone": "eu-west-1a"},
+		})
+		if err != nil {
+			tb.Fatal(err)
+		}
 		if seeds == nil {
 			seeds = []string{n.Self().Addr().String()}
 		}
@@ -104,22 +113,23 @@ func selkieCrowd(tb testing.TB) []member {
 			known: func() int {
 				count := 0
 				for m := range n.Members() {
-					if m.State == selkie.Alive {
+					if m.State == selkie.Alive && m.Name() != "" {
 						count++
 					}
 				}
 				return count
 			},
 			stop: func() { n.Close() },
+			node: n,
 		})
 	}
 	return members
 }
 
-func memberlistCrowd(tb testing.TB) []member {
+func memberlistCrowd(tb testing.TB, size int) []member {
 	var members []member
 	var seed string
-	for i := range crowd {
+	for i := range size {
 		config := memberlist.DefaultLANConfig()
 		config.Name = fmt.Sprint(i)
 		config.BindAddr, config.BindPort, config.AdvertisePort = "127.0.0.1", 0, 0
@@ -140,28 +150,6 @@ func memberlistCrowd(tb testing.TB) []member {
 		})
 	}
 	return members
-}
-
-// BenchmarkNode reports what a sealed node takes that has settled among 50:
-// goroutines, and heap beyond what the process had before, both per node.
-func BenchmarkNode(b *testing.B) {
-	const size = 50
-	for range b.N {
-		goroutines, heap := runtime.NumGoroutine(), heapInUse()
-		key := selkie.NewKey()
-		first := startSelkie(b, key)
-		nodes := []*selkie.Node{first}
-		for range size - 1 {
-			nodes = append(nodes, startSelkie(b, key, first.Self().Addr().String()))
-		}
-		pass(10 * time.Second)
-		b.ReportMetric(float64(runtime.NumGoroutine()-goroutines)/size, "goroutines/node")
-		b.ReportMetric(float64(heapInUse()-heap)/1024/size, "KiB/node")
-		for _, n := range nodes {
-			n.Close()
-		}
-	}
-	b.ReportMetric(0, "ns/op")
 }
 
 func heapInUse() int {

@@ -106,7 +106,7 @@ func (b *bounds) suspicion() time.Duration {
 	return longest + time.Duration(bits.Len(uint(b.nodes)))*b.round()
 }
 
-// deaf is the extra time of a suspicion at a node that gets no answers (rule 4.13).
+// deaf is the extra time of a suspicion at a node that gets no answers (rule 4.12).
 func (b *bounds) deaf() time.Duration { return max(b.slow.DeafLimit, 0) }
 
 // rounds is the longest time until a member has probed a given other one (rule 3.2).

@@ -60,9 +60,8 @@ func (o *oracle) checkRelay(n *Node, h *swim.Header[ID]) {
 			next.nackAt = now.Add(min(wait, 52*s.cfg.Period)) // the requester's value is limited to 65 periods
 			next.until = max(next.until, now.Add(2*wait))
 		}
-		twice := slices.ContainsFunc(s.relays, func(r relayedProbe) bool {
-			return r.asker == about && r.target == h.Dst && r.number == h.Number && now < r.pending && !r.settled && !r.evictable
-		})
+		same := func(r relayedProbe) bool { return r.asker == about && r.target == h.Dst && r.number == h.Number }
+		twice := slices.ContainsFunc(s.relays, func(r relayedProbe) bool { return same(r) && now < r.pending && !r.settled && !r.evictable })
 		if o.honest && twice {
 			o.broken("S12", n, h.Dst.Node, "%v to %v, for a duplicate request", h, h.Dst)
 		}
@@ -71,7 +70,7 @@ func (o *oracle) checkRelay(n *Node, h *swim.Header[ID]) {
 				s.relays[i].evictable = true
 			}
 		}
-		s.relays = append(s.relays, next)
+		s.relays = append(slices.DeleteFunc(s.relays, same), next) // an earlier one has ended
 	case swim.MessageForwardedAck:
 		at := slices.IndexFunc(s.relays, func(r relayedProbe) bool {
 			return r.asker == h.Dst && r.target == about && r.number == h.Number

@@ -83,6 +83,7 @@ type dialAttempt struct {
 	to    ID
 	until swim.Instant
 	done  bool
+	wrong bool // its result comes only while the fault lasts
 }
 
 // try sends the request, and sends it again later if there is no answer.
@@ -113,7 +114,7 @@ func (d *dialAttempt) answer(said swim.Dialled, after time.Duration) {
 		return
 	}
 	w.At(at, func() {
-		if !d.done {
+		if !d.done && (!d.wrong || d.n.WrongDials > 0) {
 			d.done = true
 			d.n.dialDone(&queuedEvent{cause: w.step, kind: queuedDial, node: d.n, epoch: d.epoch, timer: swim.Timer[ID]{ID: d.to}, dialResult: said})
 		}
@@ -126,7 +127,7 @@ func (n *Node) wrongDial(d *dialAttempt) {
 	if n.dialRNG.below(2) == 0 {
 		said = swim.DialRefused
 	}
-	d.until = never
+	d.until, d.wrong = never, true
 	for range 1 + n.dialRNG.below(2) {
 		again := *d
 		again.answer(said, n.dialRNG.duration(0, 20*time.Second))

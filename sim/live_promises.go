@@ -41,6 +41,9 @@ type promises struct {
 // never is later than the end of any run.
 const never = swim.Instant(1<<63 - 1)
 
+// promiseNames are all promises that depend on the plan.
+var promiseNames = []string{"L1", "L2", "L3", "L4", "L5", "L6", "L7", "L8", "L9", "L10", "L12", "L14", "L15", "S16"}
+
 // promise returns the promises that apply to a plan.
 func promise(p Plan, profile Profile) promises {
 	configs := p.Wire.configs(profile.Config)
@@ -51,16 +54,17 @@ func promise(p Plan, profile Profile) promises {
 	}
 	all := promises{bounds: boundsOf(p.Wire, p.nodeCount(), 3, configs...), plan: &p, ends: never, settled: never, about: map[string]*Promise{}}
 	b := &all.bounds
-	for _, name := range []string{"L1", "L2", "L3", "L4", "L5", "L6", "L7", "L8", "L9", "L10", "L12", "L14", "S16"} {
+	for _, name := range promiseNames {
 		all.about[name] = &Promise{Invariant: name}
 	}
 	all.about["L1"].Bound = b.complete(1)
 	all.about["L5"].Bound = b.knows()
 	all.about["L6"].Bound = b.rejoin()
 	all.about["L14"].Bound = b.share()
+	all.about["L15"].Bound = b.share() + b.round()
 
 	if p.Wire == WireFoca {
-		all.not("members of foca compare no maps", "L14")
+		all.not("members of foca compare no maps", "L14", "L15")
 	}
 	if b.slow.MaxPacket < 512 {
 		all.not("packets are too small for entries", "L14")
@@ -139,7 +143,7 @@ func (p *promises) checked(invariant string) { p.about[invariant].Checked++ }
 // list returns the promises in a fixed order.
 func (p *promises) list() []Promise {
 	var all []Promise
-	for _, name := range []string{"L1", "L2", "L3", "L4", "L5", "L6", "L7", "L8", "L9", "L10", "L12", "L14", "S16"} {
+	for _, name := range promiseNames {
 		all = append(all, *p.about[name])
 	}
 	return all

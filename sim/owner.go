@@ -15,13 +15,13 @@ type owner struct {
 	payloadVersions
 	n     *Node
 	store replica.Store
-	wall  time.Time                // what the clock on the wall said when the world began
-	last  map[string]replica.Stamp // of each key
+	wall  time.Time                   // what the clock on the wall said when the world began
+	last  map[[2]string]replica.Stamp // by map and key
 }
 
 func newOwner(n *Node) *owner {
 	rng := newRNG(n.world.seed, "owner", uint64(n.number), uint64(n.epoch))
-	o := &owner{payloadVersions: payloadVersions{}, n: n, last: make(map[string]replica.Stamp)}
+	o := &owner{payloadVersions: payloadVersions{}, n: n, last: make(map[[2]string]replica.Stamp)}
 	// Wall clocks are wrong by up to ten hours.
 	wrong := newRNG(n.world.seed, "wall clock", uint64(n.number)).duration(-10*time.Hour, 10*time.Hour)
 	o.wall = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC).Add(wrong)
@@ -35,10 +35,10 @@ func (o *owner) now() time.Time { return o.wall.Add(time.Duration(o.n.world.now)
 
 // changed checks that an entry replaces an earlier one (S38).
 func (o *owner) changed(e *replica.Entry) {
-	if last, known := o.last[e.Key]; known && e.Stamp.Compare(last) <= 0 && o.n.world.Watch {
+	if last, known := o.last[[2]string{e.Map, e.Key}]; known && e.Stamp.Compare(last) <= 0 && o.n.world.Watch {
 		o.n.world.oracle.broken("S38", o.n, o.n.number, "%v replaces a later entry", e)
 	}
-	o.last[e.Key] = e.Stamp
+	o.last[[2]string{e.Map, e.Key}] = e.Stamp
 }
 
 // Receive implements [swim.BroadcastHandler].
@@ -60,6 +60,8 @@ func (o *owner) Compare(digest uint64, room int) []byte {
 
 // Exchange implements [swim.StateHandler].
 func (o *owner) Exchange(item []byte, _ ID, room int) ([][]byte, error) {
+	self := o.n.core.Self()
+	o.store.Metadata.SetOwn(ownerName(self.ID), self.Metadata, metadataOf(self))
 	return o.store.Exchange(o.now(), item, room)
 }
 
@@ -135,12 +137,7 @@ func (r *PlanRun) share(live []*Node, held [][]byte) bool {
 		}
 		return ""
 	}
-	began, bound := w.now, p.about["L14"].Bound
-	equal := w.RunUntil(bound, func() bool { return unequal() == "" })
-	p.checked("L14")
-	p.about["L14"].Took = w.now.Sub(began)
-	if !equal {
-		w.oracle.broken("L14", owners[0], owners[0].number, "%v after the members agree: %s", bound, unequal())
+	if !r.await("L14", owners[0], unequal) {
 		return false
 	}
 	first := owners[0].owner
@@ -151,4 +148,17 @@ func (r *PlanRun) share(live []*Node, held [][]byte) bool {
 		return false
 	}
 	return true
+}
+
+// await runs the cluster until nothing is wrong, and reports whether that was within the bound of a promise.
+func (r *PlanRun) await(promise string, n *Node, wrong func() string) bool {
+	w, about := r.World, r.promises.about[promise]
+	began := w.now
+	kept := w.RunUntil(about.Bound, func() bool { return wrong() == "" })
+	about.Checked++
+	about.Took = w.now.Sub(began)
+	if !kept {
+		w.oracle.broken(promise, n, n.number, "%v after the members agree: %s", about.Bound, wrong())
+	}
+	return kept
 }

@@ -79,13 +79,13 @@ func (r *PlanRun) settle() {
 		p.not("agreement is not promised", "L6", "L7", "L8", "L10", "S16")
 		return
 	}
-	if r.agree(live) && r.share(live, held) {
+	if r.agree(live) && r.share(live, held) && r.describe(live) {
 		r.checkRest(live)
 	}
 }
 
 // setBack returns how far clocks were set back. For the core of such a node no time
-// passes until the clock has caught up (rule 4.13), so the fault ends only then.
+// passes until the clock has caught up (rule 4.12), so the fault ends only then.
 func (p *Plan) setBack() time.Duration {
 	var back time.Duration
 	for i := range p.Faults {

@@ -67,6 +67,7 @@ func (p nodeFault) configure(r *PlanRun) func() {
 	}
 	set := func(cfg swim.Config) {
 		cfg = r.plan.Wire.config(cfg, p.n.number)
+		cfg.Notify.Updated = true // for the owner
 		p.n.Do(func(c *Core, rt swim.Runtime[ID]) error { return c.Configure(cfg, rt) })
 	}
 	set(*p.f.Config)

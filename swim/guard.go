@@ -146,7 +146,7 @@ func (g *Guard[ID, Addr]) begin() {
 		g.lastHeard = c.now
 	}
 	g.self, g.now, g.health = c.self, c.now, c.detector.health.score
-	g.probe = probeRecord[ID]{target: c.detector.probe.target, number: c.detector.probe.number, sent: c.detector.probe.sent, running: c.detector.probe.running, acked: c.detector.probe.acked}
+	g.probe = probeRecord[ID]{target: c.detector.probe.target, number: c.detector.probe.number, running: c.detector.probe.running, acked: c.detector.probe.acked}
 	g.stats = countersBefore{evicted: c.stats.Evicted, pauses: c.stats.Pauses, queued: c.gossip.updates.len()}
 	g.peak = max(g.peak, c.members.len())
 	active := len(g.up)
@@ -186,7 +186,6 @@ type countersBefore struct {
 type probeRecord[ID any] struct {
 	target  ID
 	number  uint32
-	sent    Instant
 	running bool
 	acked   bool
 }

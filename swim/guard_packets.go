@@ -199,8 +199,7 @@ func (g *Guard[ID, Addr]) checkPacket() {
 	}
 }
 
-// checkAcked checks that only the target or a helper can answer a probe. A suspect that
-// answered has its full time again.
+// checkAcked checks that only the target or a helper can answer a probe.
 func (g *Guard[ID, Addr]) checkAcked(h *Header[ID], understood bool) {
 	c, p := g.core, &g.probe
 	if !understood || h.Message != MessageAck && h.Message != MessageForwardedAck {
@@ -216,14 +215,6 @@ func (g *Guard[ID, Addr]) checkAcked(h *Header[ID], understood bool) {
 	matches := p.running && h.Number == p.number && from == p.target
 	if c.detector.probe.acked && !p.acked && !matches {
 		g.violated("S11", "probe %d of %v was answered by %v from %v", p.number, p.target, h, h.Src)
-	}
-	if !matches || !c.detector.probe.acked || p.acked && h.Message == MessageForwardedAck {
-		return
-	}
-	if slot, known := c.members.find(from.Addr()); known {
-		if s := g.shadow(slot); s.is.id == from && s.is.state == Suspect && p.sent >= s.since {
-			s.since = c.now
-		}
 	}
 }
 

@@ -202,23 +202,6 @@ func TestGuardFindsEveryBrokenInvariant(t *testing.T) {
 			slot, r := g.record("b")
 			g.inside(func() { g.members.noteChanged(slot); g.markGone(slot, r, Down, 0, true) })
 		}},
-		{"S8", "judged although it answered", Config{}, func(g g) {
-			slot, r := suspect(g)
-			g.guard.Fired(probe(g))
-			g.now = g.timers.tasks[TimerProbe].due
-			g.detector.neighbour.wasLast = true // it is the turn of the others
-			g.members.active.soon = append(g.members.active.soon, slot)
-			_ = g.HandleTimer(probe(g), g.rt)
-			g.fine()
-			began := g.suspicions.at(r.suspicion).since
-			_ = g.handle("b", Header[who]{Message: MessageAck, Number: g.detector.probe.number})
-			g.fine()
-			if g.suspicions.at(r.suspicion).since == began {
-				g.t.Fatal("an ack is no excuse")
-			}
-			g.now = began.Add(g.suspicions.at(r.suspicion).min)
-			g.inside(func() { g.declareDown(slot, r, g.suspicions.at(r.suspicion)) })
-		}},
 		{"S8", "a suspect without a doubt", Config{}, func(g g) {
 			_, r := suspect(g)
 			r.suspicion = 0
@@ -606,32 +589,6 @@ func TestGuardAllowsVerdictsAfterPacketsThatDoNotCount(t *testing.T) {
 		if m, _ := g.Member("b"); m.State != Down || g.Stats().Deaf == 0 {
 			t.Errorf("b is %v, %d verdicts were put off", m, g.Stats().Deaf)
 		}
-	}
-}
-
-// Rule 4.7: an indirect ack that nobody asked for gives a suspect no more time.
-func TestGuardKnowsThatNobodyVouchesUnasked(t *testing.T) {
-	g := newGuarded(t, Config{SuspicionFactor: 20, MaxHealth: Off, DeafLimit: Off, Gossip: Task{Every: Off}})
-	nextProbe := func() { g.pass(g.timers.tasks[TimerProbe].due.Sub(g.now)) }
-	for g.detector.probe.target.name != "b" {
-		nextProbe()
-	}
-	nextProbe()
-	_ = suspectBy(g, "c", "d")
-	for g.detector.probe.target.name != "b" {
-		nextProbe()
-	}
-	_ = g.handle("b", Header[who]{Message: MessageAck, Number: g.detector.probe.number})
-	g.fine()
-	g.pass(100 * time.Millisecond)
-	vouches := Header[who]{Message: MessageForwardedAck, Number: g.detector.probe.number, About: who{"b", 1}}
-	if err := g.handle("c", vouches); err != DropStaleAck {
-		t.Error(err)
-	}
-	g.fine()
-	g.pass(time.Minute)
-	if m, _ := g.Member("b"); m.State != Down {
-		t.Errorf("b is %v", m)
 	}
 }
 

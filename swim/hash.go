@@ -138,7 +138,7 @@ func (d *detector[ID]) writeHash(h *hasher[ID]) {
 		h.id(d.neighbour.id)
 		h.id(d.neighbour.self)
 	}
-	h.number(uint64(p.number), uint64(p.inc), uint64(p.sent), uint64(len(p.helpers)))
+	h.number(uint64(p.number), uint64(p.inc), uint64(len(p.helpers)))
 	if p.running {
 		h.id(p.target)
 	}

@@ -82,7 +82,7 @@ func TestBeingDeclaredDownRaisesTheHealthScore(t *testing.T) {
 	other.wantHealth("somebody else is there", 0)
 }
 
-// Rules 3.10 and 4.13: a pause raises the health score.
+// Rules 3.10 and 4.12: a pause raises the health score.
 func TestPausesRaiseTheHealthScore(t *testing.T) {
 	c := newTestCore(t, calm(), "a", "b", "c")
 	c.nextEvent(TimerProbe, c.Config().StallLimit)

@@ -11,9 +11,10 @@ import (
 
 // An introduction asks a member that was never reached whether it is there.
 type introduction[ID any] struct {
-	id  ID
-	inc Incarnation // of the member then
-	at  Instant
+	id     ID
+	inc    Incarnation // of the member then
+	at     Instant
+	gossip bool // a round of gossip chose the member, and its packet waits for the answer
 }
 
 const (
@@ -51,12 +52,12 @@ func (c *Core[ID, Addr]) gossipWith(to uint32, with content) {
 
 // introduce asks a member that was never reached whether it is there, by a small announce. It
 // does so ever more rarely, as long as the member does not answer.
-func (c *Core[ID, Addr]) introduce(to uint32) {
+func (c *Core[ID, Addr]) introduce(to uint32, gossip bool) {
 	r := c.members.at(to)
 	if r.isReached() || c.suspicions.isGivenUp(r) || len(c.join.introductions) == maxIntroductions || c.join.requests.backsOff(r.id.Addr(), c.now, c.cfg.Period) {
 		return
 	}
-	c.join.introductions = append(c.join.introductions, introduction[ID]{r.id, r.inc, c.now})
+	c.join.introductions = append(c.join.introductions, introduction[ID]{r.id, r.inc, c.now, gossip})
 	c.join.requests.request(r.id.Addr(), c.now)
 	p := &c.out
 	p.Reset()
@@ -65,10 +66,11 @@ func (c *Core[ID, Addr]) introduce(to uint32) {
 	c.transmit(p, c.cfg.MaxPacket)
 }
 
-// endIntroductions suspects the members that have not answered an introduction for a period, but
-// none that still speaks to us: the network may only lose what we send.
+// endIntroductions suspects the members that have not answered an introduction for as long as a
+// probe takes, but none that still speaks to us: the network may only lose
+// what we send.
 func (c *Core[ID, Addr]) endIntroductions() {
-	for len(c.join.introductions) > 0 && c.now.Sub(c.join.introductions[0].at) >= c.cfg.Period {
+	for len(c.join.introductions) > 0 && c.now.Sub(c.join.introductions[0].at) >= c.detector.health.scale(c.cfg.Period) {
 		i := c.join.introductions[0]
 		c.join.introductions = slices.Delete(c.join.introductions, 0, 1)
 		if slot, active := c.members.activeSlot(i.id); active && !c.members.at(slot).isReached() && !c.self.renewal.wanted && !c.members.speaks(slot, c.now, c.cfg.Period) {
@@ -89,7 +91,10 @@ func (c *Core[ID, Addr]) noteAnswer(r *record[ID]) {
 	wasReached := r.isReached()
 	r.flags |= isVerified
 	if !wasReached {
-		c.join.introductions = slices.DeleteFunc(c.join.introductions, func(i introduction[ID]) bool { return i.id == r.id })
+		c.join.introductions = slices.DeleteFunc(c.join.introductions, func(i introduction[ID]) bool {
+			c.pending.gossipBack = c.pending.gossipBack || i.id == r.id && i.gossip
+			return i.id == r.id
+		})
 		c.noteAlive(r)
 	}
 }
@@ -107,22 +112,8 @@ func (c *Core[ID, Addr]) alertSuspect(to uint32) {
 	c.send(to, Header[ID]{Dst: r.id, Message: MessageGossip}, c.cfg.MaxPacket, headerOnly)
 }
 
-// Introduce asks a member that others told us of whether it is there, once, by a small
-// packet. It reports whether the member was reached: somebody at its address has
-// answered us, or the owner named the address. An owner that wants to send other
-// packets to members waits for that.
-func (c *Core[ID, Addr]) Introduce(to ID, rt Runtime[ID]) bool {
-	c.begin(rt)
-	defer c.end()
-	slot, active := c.members.activeSlot(to)
-	if !active || c.self.phase != phaseActive {
-		return false
-	}
-	c.introduce(slot)
-	return c.members.at(slot).isReached()
-}
-
-// Reached reports whether a member was reached, see [Core.Introduce]. It sends nothing.
+// Reached reports whether somebody at the address of a member has answered us, or the owner named
+// the address. Others may name any address, so an owner sends packets of its own only to such members.
 func (c *Core[ID, Addr]) Reached(id ID) bool {
 	slot, known := c.members.find(id.Addr())
 	return known && c.members.at(slot).id == id && c.members.at(slot).isReached()

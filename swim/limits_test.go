@@ -92,7 +92,7 @@ func TestLargePayloadIsNotStarved(t *testing.T) {
 	if err := core.Apply(updatesOf(members), true, rt); err != nil {
 		t.Fatal(err)
 	}
-	large := bytes.Repeat([]byte("x"), core.largestPayload())
+	large := bytes.Repeat([]byte("x"), core.MaxPayload())
 	if ok, err := core.AddBroadcast(large, rt); !ok || err != nil {
 		t.Fatal(ok, err)
 	}

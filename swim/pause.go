@@ -39,8 +39,8 @@ func (c *Core[ID, Addr]) isOverdue() bool {
 }
 
 // handlePause is told how late an event came. If that is too late, this process paused.
-// Then all deadlines move by that time, and the running probe ends without a result,
-// because its ack may lie unread.
+// Then all deadlines move by that time, and the running probe and introductions end without a
+// result, because their answers may lie unread.
 func (c *Core[ID, Addr]) handlePause(late time.Duration) {
 	if c.cfg.StallLimit == Off || late <= c.cfg.StallLimit {
 		return
@@ -53,6 +53,7 @@ func (c *Core[ID, Addr]) handlePause(late time.Duration) {
 		c.detector.probe.clear()
 		c.stats.ProbesVoid++
 	}
+	c.join.introductions = c.join.introductions[:0]
 	p := &c.detector.pause
 	p.lastHeard = p.lastHeard.Add(min(late, c.now.Sub(p.lastHeard)))
 	p.frozenUntil = c.now.Add(c.longestSuspicion())

@@ -98,7 +98,7 @@ func deafening() Config {
 	return cfg
 }
 
-// Rules 4.13 and 4.14: a core that hears nobody for DeafLimit declares no member down for as long
+// Rules 4.12 and 4.13: a core that hears nobody for DeafLimit declares no member down for as long
 // as a suspicion without confirmations lasts; then the others may really be gone.
 func TestDeafCoreDeclaresNobodyDown(t *testing.T) {
 	c := convinced(t, deafening(), "c", "d", "e", "f")
@@ -114,7 +114,7 @@ func TestDeafCoreDeclaresNobodyDown(t *testing.T) {
 	}
 }
 
-// Rules 4.13 and 4.14: the first packet of a member that is not down ends it, within a period.
+// Rules 4.12 and 4.13: the first packet of a member that is not down ends it, within a period.
 func TestPacketLetsVerdictsFallAgain(t *testing.T) {
 	c := convinced(t, deafening(), "c", "d", "e", "f")
 	c.know(claim("g", 1, Down, 0, "x", "y"))
@@ -130,7 +130,7 @@ func TestPacketLetsVerdictsFallAgain(t *testing.T) {
 	c.wantMember("b", "b down 0 by c+d+e+f")
 }
 
-// Rules 4.13 and 4.14: a core that hears any member is not deaf.
+// Rules 4.12 and 4.13: a core that hears any member is not deaf.
 func TestCoreThatHearsOthersDecidesInTime(t *testing.T) {
 	c := convinced(t, deafening(), "c", "d", "e", "f")
 	c.run(2 * time.Second) // exactly DeafLimit before the verdict
@@ -144,7 +144,7 @@ func TestCoreThatHearsOthersDecidesInTime(t *testing.T) {
 	}
 }
 
-// Rule 4.14: switched off, silence says nothing about ourselves.
+// Rule 4.13: switched off, silence says nothing about ourselves.
 func TestDeafnessIsSwitchedOff(t *testing.T) {
 	cfg := deafening()
 	cfg.DeafLimit = Off
@@ -156,7 +156,7 @@ func TestDeafnessIsSwitchedOff(t *testing.T) {
 	}
 }
 
-// Rules 4.9 and 4.14: in a cluster of two nobody else can be heard. Then being deaf lasts no
+// Rules 4.8 and 4.13: in a cluster of two nobody else can be heard. Then being deaf lasts no
 // longer than the least time, and the owner learns that the other is gone.
 func TestDeafnessOfTwoMembersIsShort(t *testing.T) {
 	c := newTestCore(t, deafening(), "a", "b")
@@ -172,7 +172,7 @@ func TestDeafnessOfTwoMembersIsShort(t *testing.T) {
 	c.want("now", "down b (accused by a, 0 confirmed, own deadline), idle")
 }
 
-// Rules 4.13 and 4.14: a core that connects has heard somebody right now.
+// Rules 4.12 and 4.13: a core that connects has heard somebody right now.
 func TestCoreThatBecomesActiveIsNotDeaf(t *testing.T) {
 	c := newTestCore(t, deafening(), "a")
 	c.now = c.now.Add(time.Hour)
@@ -184,7 +184,7 @@ func TestCoreThatBecomesActiveIsNotDeaf(t *testing.T) {
 	}
 }
 
-// Rules 4.13 and 4.14: a pause is no silence: it moves when somebody was heard last.
+// Rules 4.12 and 4.13: a pause is no silence: it moves when somebody was heard last.
 func TestPauseIsNotDeafness(t *testing.T) {
 	c := newTestCore(t, deafening(), "a", "b", "c", "d")
 	c.heard("c")

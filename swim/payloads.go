@@ -109,21 +109,30 @@ func (q *payloads) markSent(taken []bool, to uint32, members, limit int) {
 func (c *Core[ID, Addr]) AddBroadcast(item []byte, rt Runtime[ID]) (accepted bool, err error) {
 	c.begin(rt)
 	defer c.end()
-	switch {
-	case c.handler == nil:
+	if c.handler == nil {
 		return false, ErrNoHandler
-	case len(item) == 0:
-		return false, ErrEmpty
-	case len(item) > c.largestPayload():
-		return false, fmt.Errorf("%w: %d bytes, at most %d", ErrTooBig, len(item), c.largestPayload())
+	}
+	if err := c.checkPayload(item); err != nil {
+		return false, err
 	}
 	accepted, err = c.receivePayload(item, c.self.id)
 	c.finish()
 	return accepted, err
 }
 
-// largestPayload returns the size of the largest payload that fits into a packet.
-func (c *Core[ID, Addr]) largestPayload() int { return c.cfg.MaxPacket - c.codec.MaxHeader() }
+// checkPayload returns an error if no packet can carry a payload.
+func (c *Core[ID, Addr]) checkPayload(item []byte) error {
+	switch {
+	case len(item) == 0:
+		return ErrEmpty
+	case len(item) > c.MaxPayload():
+		return fmt.Errorf("%w: %d bytes, at most %d", ErrTooBig, len(item), c.MaxPayload())
+	}
+	return nil
+}
+
+// MaxPayload returns the bytes of the largest payload that fits into a packet.
+func (c *Core[ID, Addr]) MaxPayload() int { return c.cfg.MaxPacket - c.codec.MaxHeader() }
 
 // receivePayload hands a payload to the owner, and spreads it if the owner says so.
 func (c *Core[ID, Addr]) receivePayload(item []byte, from ID) (bool, error) {
@@ -132,7 +141,7 @@ func (c *Core[ID, Addr]) receivePayload(item []byte, from ID) (bool, error) {
 		c.stats.HandlerErrors++
 		return false, fmt.Errorf("swim: broadcast handler: %w", err)
 	}
-	if !spread || len(item) > c.largestPayload() {
+	if !spread || len(item) > c.MaxPayload() {
 		return false, nil
 	}
 	return c.gossip.payloads.add(item, key, from == c.self.id, c.cfg.MaxBroadcasts, c.size().unrepaired)

@@ -99,7 +99,8 @@ func (t *suspicionTimeout) setProof(p Proof, cfg *Config) {
 
 // mergeProof merges the proof that others have, and reports whether it is new. If they
 // say that a process is gone, we test its port ourselves, unless the member was never
-// reached: then somebody may only want us to dial that address.
+// reached: then somebody may only want us to dial that address. We also test a port that
+// was open to us if there are witnesses, because a refusal may have meant nothing to them.
 func (c *Core[ID, Addr]) mergeProof(r *record[ID], s *suspicion[ID, Addr], u *Update[ID], o origin) (news bool) {
 	if c.cfg.LongestPause == Off || !o.confirms() || r.flags&isUnconfirmed != 0 {
 		return false
@@ -108,7 +109,7 @@ func (c *Core[ID, Addr]) mergeProof(r *record[ID], s *suspicion[ID, Addr], u *Up
 	switch {
 	case !r.isReached():
 		said = min(said, ProofWitnessed)
-	case (said == ProofRefused || c.limits.Datagrams) && !s.dialled && s.proof < ProofRefused:
+	case (said == ProofRefused || said == ProofWitnessed && c.wasOpen(r) || c.limits.Datagrams) && !s.dialled && s.proof < ProofRefused:
 		s.dialled = true
 		c.dial(r)
 	}

@@ -5,11 +5,33 @@ import "slices"
 // maxStateDigest is the highest digest of an owner's state.
 const maxStateDigest = 1<<48 - 1
 
-// heldState is what a member sent to our owner before it answered us: its address may be false,
-// and the answer may be large. It waits until the member has answered.
+// heldState are payloads of our owner for a member that has not answered us yet. Its address may be
+// false, so they wait until it has.
 type heldState[ID any] struct {
-	from  ID
+	to    ID
 	items [][]byte
+}
+
+// SendState sends a payload to the [StateHandler] of one member. If the member has never answered us,
+// it is asked to, and the payload waits for that. Like any packet it may get lost.
+//
+// Errors: [ErrNoHandler], [ErrEmpty], [ErrTooBig] beyond [Core.MaxPayload], and [ErrNotConnected] if we
+// or the member are not active.
+func (c *Core[ID, Addr]) SendState(to ID, item []byte, rt Runtime[ID]) error {
+	c.begin(rt)
+	defer c.end()
+	if c.state == nil {
+		return ErrNoHandler
+	}
+	if err := c.checkPayload(item); err != nil {
+		return err
+	}
+	slot, active := c.members.activeSlot(to)
+	if !active || c.self.phase != phaseActive {
+		return ErrNotConnected
+	}
+	c.sendState(slot, [][]byte{slices.Clone(item)})
+	return nil
 }
 
 // compareState asks a member for what differs between the states of our owners, if ours wants
@@ -18,7 +40,7 @@ func (c *Core[ID, Addr]) compareState(with uint32, digest uint64) {
 	if c.state == nil || c.self.phase != phaseActive {
 		return
 	}
-	if item := c.state.Compare(digest, c.largestPayload()); item != nil {
+	if item := c.state.Compare(digest, c.MaxPayload()); item != nil {
 		c.sendState(with, [][]byte{item})
 	}
 }
@@ -29,44 +51,55 @@ func (c *Core[ID, Addr]) handleState(sender uint32, items [][]byte) error {
 		return c.drop(DropNoHandler)
 	}
 	from := c.members.at(sender).id
-	if !c.members.at(sender).isReached() {
-		c.held = heldState[ID]{from: from}
-		for _, item := range items {
-			c.held.items = append(c.held.items, slices.Clone(item))
-		}
-		c.introduce(sender)
-		return nil
-	}
 	var answers [][]byte
 	var first error
 	for _, item := range items {
-		more, err := c.state.Exchange(item, from, c.largestPayload())
+		more, err := c.state.Exchange(item, from, c.MaxPayload())
 		if err != nil && first == nil {
 			c.stats.HandlerErrors++
 			first = err
 		}
-		answers = append(answers, more...)
+		if answers == nil {
+			answers = more
+		} else if c.members.at(sender).isReached() { // else they are kept, so one answer is enough
+			answers = append(answers, more...)
+		}
 	}
 	c.sendState(sender, answers)
 	return first
 }
 
-// handleHeldState handles what a member sent before it answered us, if it has now.
-func (c *Core[ID, Addr]) handleHeldState(sender uint32) {
-	if c.held.items != nil && c.self.phase == phaseActive && sender != none && c.members.at(sender).id == c.held.from && c.members.at(sender).isReached() {
-		items := c.held.items
-		c.held = heldState[ID]{}
-		c.handleState(sender, items)
+// sendHeldState sends what waited for a member, if that has answered now.
+func (c *Core[ID, Addr]) sendHeldState(to uint32) {
+	if c.self.phase != phaseActive || to == none || !c.members.at(to).isReached() {
+		return
 	}
+	var items [][]byte
+	c.held = slices.DeleteFunc(c.held, func(h heldState[ID]) bool {
+		waited := h.to == c.members.at(to).id
+		if waited {
+			items = append(items, h.items...)
+		}
+		return waited
+	})
+	c.sendState(to, items)
 }
 
 // sendState sends items to one member, as many in a packet as fit.
 func (c *Core[ID, Addr]) sendState(to uint32, items [][]byte) {
+	if r := c.members.at(to); len(items) > 0 && !r.isReached() {
+		if len(c.held) == maxIntroductions {
+			c.held = slices.Delete(c.held, 0, 1)
+		}
+		c.held = append(c.held, heldState[ID]{r.id, items})
+		c.introduce(to, false)
+		return
+	}
 	for len(items) > 0 {
 		p := &c.out
 		p.Reset()
 		p.Header = Header[ID]{Dst: c.members.at(to).id, Message: MessageState}
-		room := c.largestPayload()
+		room := c.MaxPayload()
 		for len(items) > 0 && (len(p.Payloads) == 0 || len(items[0]) <= room) {
 			p.Payloads = append(p.Payloads, items[0])
 			room -= len(items[0]) + payloadFrame

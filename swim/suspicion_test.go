@@ -53,7 +53,7 @@ func must[T any](v T, ok bool) T {
 	return v
 }
 
-// Rules 4.9 and 4.12: only a member that went down in that very step gets a
+// Rules 4.8 and 4.11: only a member that went down in that very step gets a
 // turn-undead, and never an unconfirmed one.
 func TestOnlyARealVerdictTurnsUndead(t *testing.T) {
 	undead := func(c *testCore) int { return int(c.Stats().Sent[MessageTurnUndead]) }
@@ -84,7 +84,7 @@ func TestOnlyARealVerdictTurnsUndead(t *testing.T) {
 	}
 }
 
-// Rule 4.11: a Down that is heard accuses; our own deadline decides, unless the
+// Rule 4.10: a Down that is heard accuses; our own deadline decides, unless the
 // member had its time already.
 func TestDownThatIsHeardOnlyAccuses(t *testing.T) {
 	c := newTestCore(t, calm(), "a", "b", "c", "d")
@@ -109,7 +109,7 @@ func TestDownThatIsHeardOnlyAccuses(t *testing.T) {
 	c.wantMember("e", "e down 0 by c")
 }
 
-// Rule 4.9: a second accuser makes an unconfirmed member down for all, without a second
+// Rule 4.8: a second accuser makes an unconfirmed member down for all, without a second
 // event; a refutation brings the member back in the same life.
 func TestUnconfirmedMemberIsConfirmedOrRefutes(t *testing.T) {
 	for _, test := range []struct {
@@ -141,7 +141,7 @@ func TestUnconfirmedMemberIsConfirmedOrRefutes(t *testing.T) {
 	}
 }
 
-// Rule 4.9: an unconfirmed member is neither probed nor in feeds; its packets are answered
+// Rule 4.8: an unconfirmed member is neither probed nor in feeds; its packets are answered
 // by the suspicion.
 func TestUnconfirmedMemberLearnsOfTheSuspicionFromAnswers(t *testing.T) {
 	c := newTestCore(t, calm(), "a", "b", "c")
@@ -249,7 +249,7 @@ func TestFailedProbeAccusesAtTheIncarnationProbed(t *testing.T) {
 	c.wantMember("b", "b suspect 1 by c+a")
 }
 
-// Rule 4.8: before a verdict the suspect is asked for a last word, once for each time
+// Rule 4.7: before a verdict the suspect is asked for a last word, once for each time
 // that it has: gossip may have missed us with its refutation.
 func TestSuspectHasALastWord(t *testing.T) {
 	c := newTestCore(t, calm(), "a", "b", "c", "d")

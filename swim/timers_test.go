@@ -374,7 +374,7 @@ func TestOwnersErrorsChangeNothing(t *testing.T) {
 		return func() error { _, err := h.AddBroadcast([]byte(item), h.out); return err }
 	}
 	h.wantError("empty", ErrEmpty, add(""))
-	h.wantError("too big", ErrTooBig, add(strings.Repeat("x", h.largestPayload()+1)))
+	h.wantError("too big", ErrTooBig, add(strings.Repeat("x", h.MaxPayload()+1)))
 	if err := add("x=1")(); err != nil {
 		t.Error(err)
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Rules 4.10 and 6.6. One that is cut off right after it joined was never probed by
+// Rules 4.9 and 6.6. One that is cut off right after it joined was never probed by
 // most, so nothing is verified, and what it sends is too short for an answer
 // with the suspicion in it. It must come back all the same, not when its turn
 // comes among the lost.
@@ -33,7 +33,7 @@ func TestUnconfirmedMembersThatNeverAnsweredComeBackSoon(t *testing.T) {
 	}
 }
 
-// Rules 1.6 and 4.10. An unconfirmed member that does not refute becomes down, and is
+// Rules 1.6 and 4.9. An unconfirmed member that does not refute becomes down, and is
 // forgotten then.
 func TestUnconfirmedMemberIsForgotten(t *testing.T) {
 	cfg := Config{ForgetAfter: time.Minute}

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Rules 4.10 and 6.6: one that was cut off thinks that everybody else is down, and takes it
+// Rules 4.9 and 6.6: one that was cut off thinks that everybody else is down, and takes it
 // back soon after it is connected again.
 func TestWrongVerdictsEndWithTheBadNetwork(t *testing.T) {
 	const size = 40
@@ -33,7 +33,7 @@ func TestWrongVerdictsEndWithTheBadNetwork(t *testing.T) {
 	}
 }
 
-// Rule 4.10: an unconfirmed member learns of the suspicion in each period, so that it refutes
+// Rule 4.9: an unconfirmed member learns of the suspicion in each period, so that it refutes
 // although it has no other reason to send us anything.
 func TestUnconfirmedMemberIsAlerted(t *testing.T) {
 	cfg := calm()
@@ -71,7 +71,7 @@ func TestCoreThatLostAllMembersAsksSoon(t *testing.T) {
 	c.wantView("a", "b alive 1")
 }
 
-// Rule 4.8: a suspect hears of the suspicion again when it could have ended at the
+// Rule 4.7: a suspect hears of the suspicion again when it could have ended at the
 // earliest, and not only before the verdict.
 func TestSuspectIsRemindedEarly(t *testing.T) {
 	cfg := calm()
@@ -88,7 +88,7 @@ func TestSuspectIsRemindedEarly(t *testing.T) {
 	c.want("at the shortest time", "", "-> b gossip [b suspect 0 by c]")
 }
 
-// Rule 4.12: a member that refuted while the others declared it down learns of the
+// Rule 4.11: a member that refuted while the others declared it down learns of the
 // verdict, once, either at that time or when it came back.
 func TestMemberThatRefutedLearnsOfTheVerdict(t *testing.T) {
 	for _, deaf := range []bool{false, true} {

@@ -223,9 +223,9 @@ func (g *agent) receive(ctx context.Context, queries *queryRunner) {
 	for m := range g.node.Receive(ctx) {
 		switch m.Kind {
 		case selkie.KindDirect:
-			g.events.deliver(kindMessage, m.From, "", m.Payload)
+			g.events.deliver(kindMessage, m.From, m.Payload)
 		case selkie.KindBroadcast:
-			g.events.deliver(kindBroadcast, m.From, m.Key, m.Payload)
+			g.events.deliver(kindBroadcast, m.From, m.Payload)
 		case selkie.KindRequest:
 			from, _ := g.node.Member(m.From.Addr().AddrPort())
 			queries.handle(ctx, m, refOf(from).Name)

@@ -46,7 +46,6 @@ type eventInfo struct {
 // A payloadInfo is a payload that a member sent to one or to all. PayloadText is set if it is a text.
 type payloadInfo struct {
 	From        string  `json:"from"`
-	Key         string  `json:"key,omitempty"`
 	Payload     []byte  `json:"payload,omitempty"`
 	PayloadText *string `json:"payload_text,omitempty"`
 }
@@ -198,7 +197,6 @@ type sendRequest struct {
 }
 
 type broadcastRequest struct {
-	Key     string `json:"key,omitempty"`
 	Payload []byte `json:"payload"`
 }
 

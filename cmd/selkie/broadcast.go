@@ -8,27 +8,25 @@ import (
 )
 
 func (a *app) broadcastCommand() *cobra.Command {
-	var key string
 	c := &cobra.Command{
 		Use:   "broadcast [PAYLOAD|-]",
 		Short: "Send a payload to all members",
 		Long: `Send a payload to all other members. The payload is the argument or standard input.
 It must fit into a packet, about 1 kB. Usually all members have it within a second,
-but there is no guarantee.
+but there is no guarantee. Use 'selkie map' for what members need later, too.
 
 The other agents report it as an event of the kind broadcast: 'selkie watch --all'
 prints it, and the commands of --on-event get it.`,
-		Example: "  selkie broadcast 'cache is stale'\n  selkie broadcast --key leader web-3",
+		Example: "  selkie broadcast 'cache is stale'",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			payload, err := a.payload(args)
 			if err != nil {
 				return err
 			}
-			return a.broadcast(c.Context(), broadcastRequest{key, payload})
+			return a.broadcast(c.Context(), broadcastRequest{payload})
 		},
 	}
-	c.Flags().StringVar(&key, "key", "", "replaces an earlier payload with the same key that is still being sent")
 	return a.talks(c)
 }
 

@@ -136,7 +136,7 @@ func TestDecodeSaysWhatIsWrong(t *testing.T) {
 		{"no digits", []string{"xyzz"}, exitUsage, "hexadecimal"},
 		{"nothing", []string{""}, exitFailed, "not a packet"},
 		{"cut", []string{hex.EncodeToString(packet[:len(packet)-7])}, exitFailed, "not a packet"},
-		{"cut frame", []string{"3800"}, exitFailed, "short"},
+		{"cut frame", []string{"4000"}, exitFailed, "short"},
 		{"damaged frame", []string{hex.EncodeToString(damaged)}, exitFailed, "checksum"},
 		{"another version", []string{"ff" + hex.EncodeToString(packet)}, exitFailed, "not a packet"},
 		{"another format", []string{"--wire", "morse", "00"}, exitUsage, "must be one of compact"},

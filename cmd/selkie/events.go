@@ -160,7 +160,7 @@ func (l *eventLog) note(e selkie.Event) {
 }
 
 // deliver logs a payload of another member.
-func (l *eventLog) deliver(kind string, from selkie.ID, key string, payload []byte) {
+func (l *eventLog) deliver(kind string, from selkie.ID, payload []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	m, ok := l.members[from.Addr().String()]
@@ -172,7 +172,7 @@ func (l *eventLog) deliver(kind string, from selkie.ID, key string, payload []by
 		Time time.Time `json:"time"`
 		Kind string    `json:"kind"`
 	}{time.Now(), kind}
-	event, err := merge(head, m, payloadInfo{about.Addr, key, payload, textOf(payload)})
+	event, err := merge(head, m, payloadInfo{about.Addr, payload, textOf(payload)})
 	if err != nil {
 		panic(err) // it has only fields that can be written
 	}

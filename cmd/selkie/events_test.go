@@ -49,7 +49,7 @@ func TestEventLogIsBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 100 {
-		l.deliver(kindMessage, id, "", make([]byte, 1<<20))
+		l.deliver(kindMessage, id, make([]byte, 1<<20))
 		if l.kept.details.bytes > maxEventBytes {
 			t.Fatalf("%d bytes are kept", l.kept.details.bytes)
 		}
@@ -71,10 +71,10 @@ func TestPayloadsTakeTheRoomOfNoDeath(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log.deliver(kindBroadcast, from, "", []byte("first"))
+	log.deliver(kindBroadcast, from, []byte("first"))
 	log.note(eventAt(selkie.EventDown, "10.0.0.3:1", selkie.Down))
 	for range maxEvents {
-		log.deliver(kindBroadcast, from, "", []byte("later"))
+		log.deliver(kindBroadcast, from, []byte("later"))
 	}
 	r = listen(t, h.URL, id)
 	kinds := make(map[string]int)

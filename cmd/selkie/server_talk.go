@@ -81,7 +81,7 @@ func (s *server) postBroadcast(w http.ResponseWriter, r *http.Request) {
 	if !s.read(w, r, maxSend, &req) {
 		return
 	}
-	if err := s.node.Broadcast(req.Key, req.Payload); err != nil {
+	if err := s.node.Broadcast(req.Payload); err != nil {
 		refuse(w, statusOf(err), err.Error())
 		return
 	}

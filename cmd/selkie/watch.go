@@ -105,9 +105,6 @@ func payloadText(e eventInfo) string {
 	if e.PayloadText != nil && len(*e.PayloadText) <= most {
 		text = inQuotes(*e.PayloadText)
 	}
-	if e.Key != "" {
-		text = inQuotes(e.Key) + " " + text
-	}
 	return text
 }
 

@@ -27,7 +27,7 @@ func chat(ctx context.Context, cfg selkie.Config, in io.Reader, out io.Writer) e
 	defer node.Close()
 	go func() {
 		for lines := bufio.NewScanner(in); lines.Scan(); {
-			if err := node.Broadcast("", lines.Bytes()); err != nil {
+			if err := node.Broadcast(lines.Bytes()); err != nil {
 				log.Print(err)
 			}
 		}

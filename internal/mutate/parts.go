@@ -11,6 +11,7 @@ const (
 	Nacks
 	Digests
 	EarlyGossip
+	MoreRefutations
 )
 
 var without Parts

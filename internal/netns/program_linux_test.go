@@ -136,7 +136,7 @@ func serve(node *selkie.Node) {
 			}
 			say(line{Time: time.Now(), Report: r})
 		case "tell":
-			if err := node.Broadcast("", []byte(text)); err != nil {
+			if err := node.Broadcast([]byte(text)); err != nil {
 				os.Stderr.WriteString(err.Error() + "\n")
 			}
 		}

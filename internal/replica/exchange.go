@@ -14,13 +14,16 @@ import (
 //	entry, change  see [Entry]; an entry is for one member that lacks it, a change for all
 //	sketch         since u64 | bits u8 | first u16 | key 2 u64 | cells: of the sums that begin with these bits
 //	want           sum u64 …: asks for these entries, or for all if there is no sum
-//	large          sum u64 …: these entries are larger than an item may be, and have to be asked for otherwise
+//	large          a want: its entries are larger than an item may be, and have to be asked for otherwise
+//	metadata       and the want for it, see [Metadata]
 const (
 	itemEntry byte = iota + 16
 	itemChange
 	itemSketch
 	itemWant
 	itemLarge
+	itemMetadata
+	itemWantMetadata
 )
 
 // IsItem reports whether bytes can be an item of a store. The first byte of an item is from 16 to 31.
@@ -125,7 +128,7 @@ func WantLarge(item []byte) (want []byte, ok bool) {
 	if len(item) <= 1 || item[0] != itemLarge {
 		return nil, false
 	}
-	return append([]byte{itemWant}, item[1:]...), true
+	return slices.Clone(item[1:]), true
 }
 
 // Exchange handles an item that another member sent to us alone, and returns those that answer it, of
@@ -135,16 +138,8 @@ func (s *Store) Exchange(now time.Time, item []byte, room int) (answers [][]byte
 		return nil, ErrMalformed
 	}
 	switch item[0] {
-	case itemEntry:
-		e, err := readEntry(item)
-		if err != nil {
-			return nil, err
-		}
-		changed, err := s.take(now, e)
-		if changed {
-			s.exchange.vain = 0
-		}
-		return nil, err
+	case itemWantMetadata:
+		return s.Metadata.answer(now, item, room)
 	case itemSketch:
 		return s.answerSketch(now, item, room)
 	case itemWant:
@@ -160,7 +155,23 @@ func (s *Store) Exchange(now time.Time, item []byte, room int) (answers [][]byte
 		}
 		return appendEntries(nil, s.index.all(sums), room), nil
 	}
-	return nil, ErrMalformed
+	return nil, s.takeItem(now, item)
+}
+
+// takeItem takes an item that is an entry.
+func (s *Store) takeItem(now time.Time, item []byte) error {
+	if len(item) > 0 && item[0] == itemMetadata {
+		return s.Metadata.take(item)
+	}
+	e, err := readEntry(item)
+	if err != nil || item[0] != itemEntry {
+		return ErrMalformed
+	}
+	changed, err := s.take(now, e)
+	if changed {
+		s.exchange.vain = 0
+	}
+	return err
 }
 
 // sketchOf returns a sketch of some of our entries, or nil if there were too many sketches.
@@ -237,7 +248,7 @@ func (s *Store) answerSketch(now time.Time, item []byte, room int) (answers [][]
 func (s *Store) difference(room int) (answers [][]byte) {
 	for sums := range slices.Chunk(s.exchange.peeler.Theirs, (room-1)/8) {
 		if len(answers) < maxAnswer/2 {
-			answers = append(answers, appendSums(itemWant, sums))
+			answers = append(answers, appendWant(nil, sums))
 		}
 	}
 	return appendEntries(answers, s.index.all(s.exchange.peeler.Ours), room)
@@ -261,20 +272,20 @@ func appendEntries(answers [][]byte, entries iter.Seq[*Entry], room int) [][]byt
 		answers = append(answers, e.Append(nil))
 	}
 	if len(large) > 0 {
-		answers = append(answers, appendSums(itemLarge, large[:min(len(large), (room-1)/8)]))
+		answers = append(answers, appendWant([]byte{itemLarge}, large[:min(len(large), (room-2)/8)]))
 	}
 	return answers
 }
 
-func appendSums(kind byte, sums []uint64) []byte {
-	item := append(make([]byte, 0, 1+8*len(sums)), kind)
+func appendWant(item []byte, sums []uint64) []byte {
+	item = append(item, itemWant)
 	for _, sum := range sums {
 		item = binary.BigEndian.AppendUint64(item, sum)
 	}
 	return item
 }
 
-// readSums reads what appendSums wrote.
+// readSums reads what appendWant wrote.
 func readSums(item []byte) (sums []uint64, ok bool) {
 	rest := item[1:]
 	for ; len(rest) >= 8; rest = rest[8:] {

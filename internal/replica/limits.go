@@ -104,3 +104,11 @@ func (r *rate) take(now time.Time, cost, perSecond, most float64) bool {
 	r.left -= cost
 	return true
 }
+
+// wait returns how long nothing may happen.
+func (r *rate) wait(now time.Time, perSecond float64) time.Duration {
+	if r.left >= 1 {
+		return 0
+	}
+	return max(0, time.Duration((1-r.left)/perSecond*float64(time.Second))+time.Millisecond-now.Sub(r.at).Abs())
+}

@@ -1,4 +1,5 @@
-// Package replica is one member's copy of the maps that all members of a cluster share.
+// Package replica is one member's copy of what all members of a cluster share: the maps, and the
+// [Metadata] of each member.
 //
 // A [Store] is a value without a goroutine, a lock, a clock or randomness of its own. Its owner sends
 // the items that it returns, and hands it those of other members:
@@ -40,6 +41,8 @@ type Store struct {
 	Changed func(*Entry)
 	// Stats counts what went wrong.
 	Stats Stats
+	// Metadata has the entries that belong to members.
+	Metadata Metadata
 
 	entries  map[string]map[string]*Entry // by map and key
 	index    index

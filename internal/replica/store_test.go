@@ -233,10 +233,12 @@ func FuzzItems(f *testing.F) {
 	}
 	for e := range s.Entries() {
 		f.Add(e.Append(nil))
-		f.Add(appendSums(itemWant, []uint64{e.sum}))
+		f.Add(appendWant(nil, []uint64{e.sum}))
 	}
 	f.Add(change)
-	f.Add(appendSums(itemWant, nil))
+	f.Add(ownItem("other", 1, "name"))
+	f.Add([]byte{itemWantMetadata, 0, 0, 0, 0, 0xff})
+	f.Add(appendWant(nil, nil))
 	f.Add(s.sketchOf(start, span{}, 4, packet))
 	f.Add(s.sketchOf(start, span{2, 3}, 0, packet))
 	f.Fuzz(func(t *testing.T, item []byte) {
@@ -246,6 +248,9 @@ func FuzzItems(f *testing.F) {
 				t.Fatal(err)
 			}
 		}
+		s.Metadata.SetOwn("self", 1, "name")
+		s.Metadata.Expect("other", 1)
+		defer s.Take(start, AppendItem(nil, item)) // as the answer of a stream
 		before := s.index.sum
 		_, _, _, err := s.Receive(start, item, false)
 		answers, also := s.Exchange(start, item, packet)

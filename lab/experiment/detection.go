@@ -80,6 +80,10 @@ func (v vanishing) observe() Observations {
 		w.Impair("loss", nil, nil, sim.Link{Loss: v.loss})
 	}
 	o, luck, name := Observations{}, roll(seed, "victims"), v.name()
+	quiet := traffic(w).Bytes
+	w.Run(10 * time.Second)
+	idle := float64(traffic(w).Bytes-quiet) / float64(v.nodes) / 10
+	o.add(name+" idle", idle)
 	victims := make([]bool, v.nodes)
 	told, all, began := 0, v.at*(v.nodes-v.at), w.Now()
 	for _, n := range w.Nodes() {
@@ -115,7 +119,10 @@ func (v vanishing) observe() Observations {
 			}
 		}
 		o.add(name+" ends", 1)
+		before := traffic(w).Bytes
 		w.RunUntil(time.Minute, func() bool { return told >= all })
+		w.Run(3 * time.Second) // until gossip ends
+		o.add(name+" bytes", float64(traffic(w).Bytes-before)/float64(v.nodes)-idle*w.Now().Sub(began).Seconds())
 		for _, do := range back {
 			do()
 		}
@@ -180,7 +187,7 @@ func (g absence) observe() Observations {
 // absences are those that nobody may die of.
 var absences = []absence{
 	{false, 4900 * time.Millisecond, 1}, {false, 4900 * time.Millisecond, agents / 10}, {false, 4900 * time.Millisecond, agents / 2},
-	{true, 8 * time.Second, 1},
+	{true, 8 * time.Second, 1}, {true, 8 * time.Second, agents / 10}, {true, 8 * time.Second, agents / 2},
 }
 
 // pauses are the values of Config.LongestPause that are compared, and sizes those of
@@ -222,10 +229,10 @@ func detectionTrials(full bool) []Trial {
 		switch {
 		case full:
 			repeats = 20
-		case v.nodes > agents && v.pause != pauses[0]:
+		case v.nodes > agents && v.pause == swim.Off:
 			continue
 		case v.nodes > agents:
-			repeats, v.times = 2, 5
+			repeats, v.times = 4, 25
 		}
 		for v.repeat = range repeats {
 			all.add(v.nodes*v.nodes*v.times, v.observe)
@@ -268,6 +275,10 @@ func concludeDetection(o Observations, out *Outcome) {
 		}
 		if v.at > 1 || v.loss > 0 {
 			continue
+		}
+		if v.nodes == agents {
+			out.shown(name+", idle bytes per member and second", mean(o[name+" idle"]), ends)
+			out.atMost(name+", bytes per member for it", 1500, 1500, mean(o[name+" bytes"]), ends)
 		}
 		line := fmt.Sprintf("%s, %v", v.how, v.pause)
 		if v.pause == swim.Off {

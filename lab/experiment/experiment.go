@@ -227,5 +227,5 @@ func All() []Experiment { return slices.Clone(experiments) }
 
 var experiments = []Experiment{
 	probeTime, completeness, messageLoad, falseSuspicion, infection, gossipLayer,
-	thresholdExperiment(), intervalExperiment(), lossExperiment(), crashExperiment(), detectionExperiment(), bootstrap, bandwidth, syncCost, healing, churn,
+	thresholdExperiment(), intervalExperiment(), lossExperiment(), crashExperiment(), detectionExperiment(), accuracyExperiment(), bootstrap, bandwidth, syncCost, healing, churn,
 }

@@ -46,7 +46,7 @@ func plain(cfg swim.Config) variant {
 //
 // Some things cannot be switched off, and make this SWIM better than that one:
 // every header refutes (rule 2.2), not only what is gossiped, a member that went down is
-// told so at once (rule 4.12), and one that renewed several times has to wait (rule 2.7).
+// told so at once (rule 4.11), and one that renewed several times has to wait (rule 2.7).
 func paperSWIM(alpha int) variant {
 	cfg := swim.LAN(agents)
 	cfg.SuspicionFactor = alpha

@@ -26,12 +26,8 @@ const (
 	lossLasts   = 10 * time.Minute
 )
 
-// lossRates are how many packets in a hundred get lost, and lossMost how many
-// false downs our default may bring, at all members together.
-var (
-	lossRates = []int{5, 20, 30}
-	lossMost  = []float64{0, 1, 10}
-)
+// lossRates are how many packets in a hundred get lost.
+var lossRates = []int{5, 20, 30}
 
 // A lossy is one run.
 type lossy struct {
@@ -97,11 +93,11 @@ func concludeLoss(o Observations, out *Outcome) {
 	}
 	for _, v := range parts(swim.LAN(lossMembers)) {
 		line := Series{Name: v.name, Mark: MarkLine}
-		for i, rate := range lossRates {
+		for _, rate := range lossRates {
 			name := fmt.Sprintf("%s, %d %% loss", v.name, rate)
 			downs := o[name+", downs"]
 			if v.name == "default" {
-				out.atMost(name+", downs", 0, lossMost[i], mean(downs), len(downs))
+				out.atMost(name+", downs", 0, 0, mean(downs), len(downs))
 			} else {
 				out.shown(name+", downs", mean(downs), len(downs))
 			}

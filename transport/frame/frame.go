@@ -2,7 +2,7 @@
 //
 //	0          1                5                        n-4          n
 //	+----------+----------------+------------------------+------------+
-//	| 0x38 + c | cluster        | payload                | checksum   |
+//	| 0x40 + c | cluster        | payload                | checksum   |
 //	+----------+----------------+------------------------+------------+
 //	  version,   first 4 bytes    as many bytes as the     CRC32C of
 //	  channel    of SHA-256 of    datagram has left        everything
@@ -21,7 +21,7 @@ import (
 
 // Version is the upper five bits of the first byte of every frame. The others are the channel, a
 // number of the caller.
-const Version = 0x38
+const Version = 0x40
 
 // MaxChannel is the highest channel.
 const MaxChannel = 0x07

@@ -15,7 +15,7 @@ func TestFrameIsVersionClusterPayloadChecksum(t *testing.T) {
 	got := frame.Append([]byte("kept"), blue, 0, []byte("hello"))
 	// The checksum is the one that other implementations of CRC32C give for
 	// the ten bytes before it.
-	want := "6b657074" + "38" + "16477688" + "68656c6c6f" + "9d65d29b"
+	want := "6b657074" + "40" + "16477688" + "68656c6c6f" + "758280d2"
 	if hex.EncodeToString(got) != want {
 		t.Errorf("got  %x\nwant %s", got, want)
 	}

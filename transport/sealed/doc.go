@@ -8,7 +8,7 @@
 //
 //	0       1       2         6        10        18        26             34
 //	+-------+-------+---------+--------+---------+---------+--------------+- - - - -+------------+- - -+
-//	| 0x35  | flags | cluster | key id | session | counter | introduction | cookie  | ciphertext | tag |
+//	| 0x36  | flags | cluster | key id | session | counter | introduction | cookie  | ciphertext | tag |
 //	+-------+-------+---------+--------+---------+---------+--------------+- - - - -+------------+- - -+
 //	                                                                        8, if the               16
 //	                                                                        flags say so

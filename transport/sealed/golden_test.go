@@ -81,7 +81,7 @@ func plainPacket(key []byte, cluster string, session []byte, counter uint64, cha
 	if cookie != nil {
 		flags += 0x80
 	}
-	first := []byte{0x35, flags}
+	first := []byte{0x36, flags}
 	second := join(plainName([]byte(cluster)), plainName(key), session, binary.BigEndian.AppendUint64(nil, counter))
 	clear := join(first, second, make([]byte, 8), cookie)
 	sealed := plainGCM(plainHKDF(key, session, "selkie 1 datagrams of "+cluster, 32), counter, clear, payload)
@@ -99,9 +99,9 @@ func plainChallenge(key, packet, cookie []byte) []byte {
 // The bytes of golden packets: with the key 00…1f, the cluster "blue", the session
 // 40…47, and the counter 5 times 2^32 plus 7.
 const (
-	goldenPacket = "350316477688630dcd2940414243444546470000000500000007e6224339769d8dd110f0f3a0dca873cca488fae2b22b35409d9e6d"
+	goldenPacket = "360316477688630dcd2940414243444546470000000500000007ac137cba16e335c410f0f33c46e01c1931145a39fbaca72b93fcec"
 	goldenCookie = "310016477688630dcd2940414243444546470000000500000007636f6f6b696573219f20b1b16b1f158b"
-	goldenAnswer = "358316477688630dcd2940414243444546470000000500000008a5e26e519b14e4ac636f6f6b69657321b6a7aca457c0c63c0a374510364ef5d5e64549"
+	goldenAnswer = "368316477688630dcd29404142434445464700000005000000086c855aa5a4a1a112636f6f6b69657321b6a7ac38cd88a9e99fabe5cb7fc967bee827c8"
 )
 
 // goldenBox returns a box that is about to seal the golden packet.

@@ -1,0 +1,277 @@
+package replica
+
+import (
+	"encoding/binary"
+	"iter"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/sketch"
+)
+
+// Metadata has one entry for each member, which only that member writes: its name, tags and keys. An
+// owner is the identity of a member in at most 255 bytes.
+//
+// These entries need no digest, sketch or gossip of their own. Every record of the protocol has the
+// version of its member's entry, so a store knows exactly what it lacks. It asks the member that it
+// heard last: that one told us of the version, and asked for the entry itself before it did.
+//
+//	entry  kind u8 | length u8, owner | version uvarint | value
+//	want   kind u8 | a [filter] of owners
+//
+// When many members join together, each has some of the entries. With a filter one want asks for a
+// thousand, so what a member has doubles with each answer.
+type Metadata struct {
+	// Valid, if set, reports whether a value is well-formed.
+	Valid func(value string) bool
+	// Changed, if set, is told of each new value of another member.
+	Changed func(owner string)
+
+	self    string
+	entries map[string]versioned // by owner
+	bytes   int
+	puts    uint32
+
+	missing  map[string]announced // by owner
+	heard    string               // the member to ask
+	isOwner  bool                 // its own entry is missing, and it was not asked yet
+	awaited  time.Time            // until when the last want may still be answered
+	rest     time.Duration        // from then to the next want; it grows while they are in vain
+	salt     uint32
+	wants    rate
+	answered rate // bytes
+}
+
+// An announced is a version of the entry of a member.
+type announced struct {
+	version uint64
+	hash    uint64 // of the owner
+}
+
+type versioned struct {
+	announced
+	value string
+	put   uint32 // the higher, the later it came
+}
+
+func hashOf(owner string) uint64 { return sketch.Key{}.Symbol([]byte(owner)) }
+
+const (
+	// MaxAllMetadata is the most bytes of the metadata of all members. One member may take a 64th of
+	// what is left, so that large entries leave room for small ones.
+	MaxAllMetadata = 128 << 20
+
+	// An answer is awaited for answerTime, and for entryTime more for each entry that it may have.
+	answerTime, entryTime = 100 * time.Millisecond, time.Millisecond
+	// longestRest is the longest time between wants that are in vain.
+	longestRest = 30 * time.Second
+	// wantRate is how many wants are sent in a second, and at once. When many members join together, a
+	// want is for many of them.
+	wantRate = 4
+	// maxMetadataAnswer is the most bytes that answer one want, and answerRate the most in a second.
+	maxMetadataAnswer, answerRate = 4 << 20, 64 << 20
+	// lookupBytes is as how many bytes of answers it counts to look for one entry in a filter.
+	lookupBytes = 16
+	// maxSaved is the size up to which a value is in a snapshot. A snapshot is taken after each change
+	// of a member.
+	maxSaved = 1 << 10
+)
+
+// SetOwn sets our own entry. Version 0 means that there is none.
+func (m *Metadata) SetOwn(self string, version uint64, value string) {
+	m.Forget(m.self)
+	m.Forget(self)
+	if m.self = self; version > 0 {
+		m.put(self, version, value)
+	}
+}
+
+// Own returns our own entry as an item, or nil.
+func (m *Metadata) Own() []byte {
+	if _, ok := m.entries[m.self]; !ok {
+		return nil
+	}
+	return m.item(m.self)
+}
+
+// Get returns the latest value of a member that we have.
+func (m *Metadata) Get(owner string) string { return m.entries[owner].value }
+
+// Expect notes the version that a member has announced. Version 0 ends the search for its entry.
+func (m *Metadata) Expect(owner string, version uint64) {
+	switch {
+	case owner == m.self || version <= m.entries[owner].version:
+		m.endSearch(owner)
+	case version > m.missing[owner].version:
+		if m.missing == nil {
+			m.missing = make(map[string]announced)
+		}
+		m.missing[owner], m.rest = announced{version, hashOf(owner)}, 0
+	}
+}
+
+// NumMissing returns how many announced entries we lack.
+func (m *Metadata) NumMissing() int { return len(m.missing) }
+
+func (m *Metadata) endSearch(owner string) {
+	if delete(m.missing, owner); len(m.missing) == 0 {
+		m.missing = nil // a map keeps the memory of a mass join
+	}
+}
+
+// Forget removes the entry of a member.
+func (m *Metadata) Forget(owner string) {
+	m.endSearch(owner)
+	m.bytes -= m.entries[owner].size()
+	delete(m.entries, owner)
+}
+
+// Owners returns the members that have an entry, in any order. They may be forgotten meanwhile.
+func (m *Metadata) Owners() iter.Seq[string] { return maps.Keys(m.entries) }
+
+// Heard notes that a packet of an active member came, after [Metadata.Expect] was called for what it
+// told. A member whose own entry is missing is asked first, because no other is sure to have that.
+func (m *Metadata) Heard(member string) {
+	if _, lacks := m.missing[member]; lacks {
+		m.heard, m.isOwner, m.rest = member, true, 0
+	} else if _, lacks = m.missing[m.heard]; !lacks || !m.isOwner {
+		m.heard, m.isOwner = member, false
+	}
+}
+
+// Due returns the member to ask for missing entries, and how long to wait with that. The member is empty
+// if there is nothing to ask.
+func (m *Metadata) Due(now time.Time) (member string, wait time.Duration) {
+	if len(m.missing) == 0 {
+		return "", 0
+	}
+	return m.heard, max(m.awaited.Add(m.rest).Sub(now), m.wants.wait(now, wantRate))
+}
+
+// Want returns an item of at most room bytes that asks for the missing entries.
+func (m *Metadata) Want(now time.Time, room int) []byte {
+	m.salt++
+	size := min(16+4*len(m.missing), room-2-filterHead) // a byte more may come back, see answer
+	item, wanted := appendFilter([]byte{itemWantMetadata}, m.salt, size)
+	for owner, w := range m.missing { // a random part of them, if they are more than the filter has bytes
+		if owner == m.heard || wanted.mix(w.hash, filterBits)>>32%uint64(len(m.missing)) < uint64(size) {
+			wanted.add(w.hash)
+		}
+	}
+	m.wants.take(now, 1, wantRate, wantRate)
+	m.awaited = now.Add(answerTime + time.Duration(min(len(m.missing), 1000))*entryTime)
+	m.rest, m.isOwner = min(2*m.rest+answerTime/8, longestRest), false
+	return item
+}
+
+// answer returns the entries that a want asks for. The latest come first, because the asker may have the
+// others. If some are larger than room, the last item says so.
+func (m *Metadata) answer(now time.Time, want []byte, room int) (answers [][]byte, err error) {
+	if len(want) <= 1+filterHead {
+		return nil, ErrMalformed
+	}
+	if !m.answered.take(now, float64(len(m.entries)*lookupBytes), answerRate, answerRate) {
+		return nil, ErrRate
+	}
+	left, large := min(maxAnswer*room, maxMetadataAnswer), false
+	for _, owner := range m.latest(want[1:]) {
+		size := MetadataSize(owner, m.Get(owner))
+		if size > room {
+			large = true
+			continue
+		}
+		if left -= size; left < 0 || !m.answered.take(now, float64(size), answerRate, answerRate) {
+			break
+		}
+		answers = append(answers, m.item(owner))
+	}
+	if large && len(want) < room {
+		answers = append(answers, append([]byte{itemLarge}, want...))
+	}
+	return answers, nil
+}
+
+// latest returns the owners in a filter, those of the latest entries first.
+func (m *Metadata) latest(wanted filter) []string {
+	byAge := make(map[uint32]string)
+	for owner, e := range m.entries {
+		if wanted.has(e.hash) {
+			byAge[m.puts-e.put] = owner
+		}
+	}
+	owners := make([]string, 0, len(byAge))
+	for _, age := range slices.Sorted(maps.Keys(byAge)) {
+		owners = append(owners, byAge[age])
+	}
+	return owners
+}
+
+// MetadataSize returns the most bytes of the item of an entry.
+func MetadataSize(owner, value string) int {
+	return 2 + len(owner) + binary.MaxVarintLen64 + len(value)
+}
+
+// take takes an entry if it is missing.
+func (m *Metadata) take(item []byte) error {
+	head, rest, ok := cutShort(item[1:])
+	version, size := binary.Uvarint(rest)
+	if !ok || size <= 0 {
+		return ErrMalformed
+	}
+	owner, value := string(head), rest[size:]
+	// A version that the member has not announced would keep later ones away.
+	latest, before := m.missing[owner].version, m.entries[owner]
+	if version = min(version, latest); version <= before.version {
+		return nil
+	}
+	e := versioned{announced: announced{version: version}, value: string(value)}
+	if m.Valid != nil && !m.Valid(e.value) {
+		return ErrMalformed
+	}
+	if e.size() > max(before.size(), (MaxAllMetadata-m.bytes+before.size())/64) {
+		return ErrFull
+	}
+	m.awaited, m.rest = time.Time{}, 0
+	if m.put(owner, version, e.value); version == latest {
+		m.endSearch(owner)
+	}
+	if m.Changed != nil {
+		m.Changed(owner)
+	}
+	return nil
+}
+
+func (m *Metadata) put(owner string, version uint64, value string) {
+	m.puts++
+	e := versioned{announced{version, hashOf(owner)}, value, m.puts}
+	if m.entries == nil {
+		m.entries = make(map[string]versioned)
+	}
+	m.bytes += e.size() - m.entries[owner].size()
+	m.entries[owner] = e
+}
+
+// size returns the bytes that an entry counts as.
+func (e versioned) size() int {
+	if e.version == 0 {
+		return 0
+	}
+	return Overhead + len(e.value)
+}
+
+// saved returns the items for a snapshot.
+func (m *Metadata) saved() (items []byte) {
+	for _, owner := range slices.Sorted(m.Owners()) {
+		if owner != m.self && len(m.entries[owner].value) <= maxSaved {
+			items = AppendItem(items, m.item(owner))
+		}
+	}
+	return items
+}
+
+func (m *Metadata) item(owner string) []byte {
+	e := m.entries[owner]
+	item := append(make([]byte, 0, MetadataSize(owner, e.value)), itemMetadata, byte(len(owner)))
+	return append(binary.AppendUvarint(append(item, owner...), e.version), e.value...)
+}

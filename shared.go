@@ -1,0 +1,201 @@
+package selkie
+
+import (
+	"context"
+	"hash/fnv"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// shared carries the items of the store, which has the maps and the metadata of all members. Small items
+// travel in packets of the core, and many or large ones over a stream. The loop owns it.
+type shared struct {
+	*loop
+	requests *requests
+	store    replica.Store
+	mu       sync.Mutex // guards open, because Map is called after the end, too
+	open     map[string]*Map
+
+	own       metadata
+	self      swim.Member[ID] // as the store has it
+	described []ID            // members with new metadata that is not published yet
+
+	seed     ID            // through which we joined, until we ask it for its entries
+	fetching bool          // over a stream
+	copied   chan struct{} // closed when we have the entries from before we joined
+}
+
+func newShared(l *loop, r *requests, storage *storage, merge map[string]MergeFunc) *shared {
+	s := &shared{loop: l, requests: r, open: make(map[string]*Map), copied: make(chan struct{})}
+	close(s.copied)
+	s.store = replica.Store{Merge: merge, Random: rand.Uint64, Changed: func(e *replica.Entry) {
+		storage.touch()
+		if open := s.open[e.Map]; open != nil {
+			open.change(e)
+		}
+	}}
+	s.store.Metadata.Valid = isMetadata
+	s.store.Metadata.Changed = func(owner string) { s.described = append(s.described, idOf(owner)) }
+	if storage != nil {
+		storage.maps = &s.store
+	}
+	return s
+}
+
+// writerOf returns what stands for a member in the stamps of its entries.
+func writerOf(id ID) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(id.Addr().String()))
+	return h.Sum64()
+}
+
+// find returns the map with a name.
+func (s *shared) find(name string) *Map {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	found := s.open[name]
+	if found == nil {
+		found = &Map{maps: s, name: name, watchers: make(map[*mapWatcher]struct{})}
+		for e := range s.store.Map(name) {
+			found.change(e)
+		}
+		s.open[name] = found
+	}
+	return found
+}
+
+// receive handles a change that travels by gossip.
+func (s *shared) receive(item []byte, from ID) (swim.Key, bool, error) {
+	name, version, spread, err := s.store.Receive(time.Now(), item, from == s.core.Self().ID)
+	return swim.Key{Name: name, Version: version}, spread, err
+}
+
+// Digest implements [swim.StateHandler].
+func (s *shared) Digest() uint64 { return s.store.Digest(time.Now()) }
+
+// Compare implements [swim.StateHandler].
+func (s *shared) Compare(digest uint64, room int) []byte {
+	return s.store.Compare(time.Now(), digest, room)
+}
+
+// Exchange implements [swim.StateHandler].
+func (s *shared) Exchange(item []byte, from ID, room int) (answers [][]byte, err error) {
+	if want, ok := replica.WantLarge(item); ok {
+		if s.mayFetch(from) {
+			s.fetch(from, want)
+		}
+		return nil, nil
+	}
+	return s.store.Exchange(time.Now(), item, room)
+}
+
+// joined gives our metadata to the member that has let us in, which is about to tell others of us.
+func (s *shared) joined() {
+	for other := range s.core.Active() {
+		if s.core.Reached(other.ID) {
+			if s.seed = other.ID; s.self.Metadata > 0 {
+				s.ignore(s.core.SendState(s.seed, s.store.Metadata.Own(), s.out))
+			}
+			return
+		}
+	}
+}
+
+// copy exchanges entries with the member that has let us in, as soon as we have its list of members.
+func (s *shared) copy() {
+	seed := s.seed
+	if seed == (ID{}) || s.fetching || s.core.Reading() {
+		return
+	}
+	if s.seed = (ID{}); s.mayFetch(seed) {
+		items := [][]byte{s.store.Metadata.Want(time.Now(), replica.MaxValue), replica.WantAll()}
+		if own := s.store.Metadata.Own(); own != nil {
+			items = append(items, own)
+		}
+		s.copied = s.fetch(seed, items...)
+	}
+}
+
+// copyTime is how long Join waits for entries, of which later ones are still fetched.
+const copyTime = 3 * time.Second
+
+// waitForCopy waits for the entries from before we joined, for a limited time.
+func (s *shared) waitForCopy(ctx context.Context) {
+	var copied chan struct{}
+	if s.do(func() { copied = s.copied }) != nil {
+		return
+	}
+	select {
+	case <-copied:
+	case <-time.After(copyTime):
+	case <-ctx.Done():
+	case <-s.stopped:
+	}
+}
+
+const (
+	// A question over a stream has at most maxQuestions items, and a message at most maxItems bytes.
+	maxQuestions = 3
+	maxItems     = maxEncodedMetadata + replica.MaxValue + 1<<10
+)
+
+// mayFetch reports whether a stream to a member may be opened now.
+func (s *shared) mayFetch(from ID) bool {
+	return s.requests.streams != nil && !s.fetching && s.isActive(from) && s.core.Reached(from)
+}
+
+// fetch sends items to a member over a stream, and takes the entries that answer them. The channel is closed
+// at the end.
+func (s *shared) fetch(from ID, items ...[]byte) (done chan struct{}) {
+	s.fetching, done = true, make(chan struct{})
+	question := appendMessage(nil, messageEntries, s.core.Self().ID, from)
+	for _, item := range items {
+		question = replica.AppendItem(question, item)
+	}
+	s.workers.Go(func() {
+		ctx, cancel := context.WithTimeout(s.ctx, time.Minute)
+		defer cancel()
+		defer close(done)
+		err := s.requests.streams.ask(ctx, from, question, func(answer message) error {
+			if answer.kind != messageEntries {
+				return errMessage
+			}
+			return s.do(func() { s.ignore(s.store.Take(time.Now(), answer.body)) })
+		})
+		if err != nil {
+			s.log.Debug("entries not fetched: they are found later", "member", from.Addr(), "error", err)
+		}
+		_ = s.do(func() { s.fetching = false }) // the node may be closed by now
+	})
+	return done
+}
+
+// answer handles the items of a stream, and returns the answers in parts that fit into a message.
+func (s *shared) answer(question []byte) (parts [][]byte, err error) {
+	var entries [][]byte
+	count := 0
+	for item := range replica.Items(question) {
+		if count++; count > maxQuestions {
+			return nil, errMessage
+		}
+		more, err := s.store.Exchange(time.Now(), item, replica.MaxBytes)
+		s.ignore(err)
+		entries = append(entries, more...)
+	}
+	var part []byte
+	for _, item := range entries {
+		if len(part) > 0 && len(part)+len(item) > replica.MaxValue {
+			parts = append(parts, part)
+			part = nil
+		}
+		part = replica.AppendItem(part, item)
+	}
+	if len(part) > 0 {
+		parts = append(parts, part)
+	}
+	return parts, nil
+}

@@ -1,0 +1,80 @@
+package sim
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// ownerName returns an identity as the store names it.
+func ownerName(id ID) string {
+	return string(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, id.Node), id.Life))
+}
+
+// metadataOf returns the tags that a member has at the version of a record.
+func metadataOf(m swim.Member[ID]) string {
+	if m.Metadata == 0 {
+		return ""
+	}
+	return fmt.Sprintf("tags %d of %v", m.Metadata, m.ID)
+}
+
+// notified looks for the metadata that an active member has announced, if its program has any.
+func (o *owner) notified(note *swim.Notification[ID]) {
+	switch m, nodes := note.Member, o.n.world.nodes; note.Kind {
+	case swim.NotifyDown:
+		o.store.Metadata.Expect(ownerName(m.ID), 0)
+	case swim.NotifyRename:
+		o.store.Metadata.Forget(ownerName(note.Old))
+		fallthrough
+	case swim.NotifyUp, swim.NotifyUpdated:
+		if m.ID.Node >= uint32(len(nodes)) || nodes[m.ID.Node].Handler != nil {
+			o.store.Metadata.Expect(ownerName(m.ID), m.Metadata)
+		}
+	}
+}
+
+// heard asks for missing metadata after a packet. A real node also has a timer for that.
+func (o *owner) heard(packet []byte) {
+	if o.store.Metadata.NumMissing() == 0 {
+		return
+	}
+	var p swim.Packet[ID]
+	if o.n.world.codec.Codec.Parse(packet, &p) != nil {
+		return
+	}
+	if m, _ := o.n.core.Member(p.Header.Src.Node); m.ID != p.Header.Src || !m.Active() {
+		return
+	}
+	o.store.Metadata.Heard(ownerName(p.Header.Src))
+	if member, wait := o.store.Metadata.Due(o.now()); wait <= 0 {
+		want := o.store.Metadata.Want(o.now(), o.n.core.MaxPayload())
+		to := ID{binary.BigEndian.Uint32([]byte(member)), binary.BigEndian.Uint32([]byte(member[4:]))}
+		o.n.Do(func(c *Core, rt swim.Runtime[ID]) error { return c.SendState(to, want, rt) })
+	}
+}
+
+// describe checks L15: each healed node gets the latest metadata of all others. After lies it may be
+// false, but none is missing.
+func (r *PlanRun) describe(live []*Node) bool {
+	w, p := r.World, &r.promises
+	if !p.holds("L15") {
+		return true
+	}
+	lacking := func() string {
+		for _, n := range live {
+			for _, m := range live {
+				if m == n || n.owner == nil || m.owner == nil || w.reporter.of(m).reused {
+					continue
+				}
+				want, got := metadataOf(m.core.Self()), n.owner.store.Metadata.Get(ownerName(m.core.Self().ID))
+				if got != want && (p.honest() || got == "") {
+					return fmt.Sprintf("%d has %q, not %q", n.number, got, want)
+				}
+			}
+		}
+		return ""
+	}
+	return r.await("L15", live[0], lacking)
+}
