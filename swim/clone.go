@@ -24,6 +24,7 @@ func (c *Core[ID, Addr]) Clone(rnd *rand.Rand) *Core[ID, Addr] {
 	d.gossip = gossiper[ID]{updates: c.gossip.updates.clone(), payloads: c.gossip.payloads.clone(), early: c.gossip.early, lastFit: c.gossip.lastFit}
 	d.notices = c.notices.clone()
 	d.join.contacts.list = slices.Clone(c.join.contacts.list)
+	d.state.held = slices.Clone(c.state.held)
 	d.join.introductions = slices.Clone(c.join.introductions)
 	d.join.requests, d.join.pagesSent = c.join.requests.clone(), c.join.pagesSent.clone()
 	d.sync = c.sync.clone()

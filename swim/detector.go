@@ -1,5 +1,7 @@
 package swim
 
+import "cmp"
+
 // detector finds out which members answer. In each period it probes one member, first
 // directly and then through others (probe.go, relay.go). Every second probe goes to our
 // neighbour on a ring (neighbour.go). Silence may also be our own fault: health.go and
@@ -11,4 +13,12 @@ type detector[ID comparable] struct {
 	health     health
 	pause      pause
 	badNetwork Instant // until when our network may have been bad lately
+}
+
+// check returns an error if a table is beyond its limit.
+func (d *detector[ID]) check(most *Config) error {
+	return cmp.Or(
+		checkSize("relays", len(d.relays.list), most.MaxRelays),
+		checkSize("helpers", len(d.probe.helpers), maxIndirect),
+	)
 }

@@ -2,7 +2,6 @@ package swim
 
 import (
 	"errors"
-	"fmt"
 	"time"
 )
 
@@ -75,22 +74,18 @@ func NewGuard[ID Identity[ID, Addr], Addr comparable](core *Core[ID, Addr]) *Gua
 	return g
 }
 
-// A Violation is an invariant that a core broke.
-type Violation struct {
-	Invariant string // its name, such as "S1"
-	What      string // a description
-}
-
-// Error returns "invariant: what".
-func (v *Violation) Error() string { return v.Invariant + ": " + v.What }
-
 // maxViolations bounds the violations that are kept between two calls of Check.
 const maxViolations = 32
 
 // violated notes that an invariant does not hold.
 func (g *Guard[ID, Addr]) violated(invariant, format string, args ...any) {
-	if len(g.wrong) < maxViolations {
-		g.wrong = append(g.wrong, &Violation{invariant, fmt.Sprintf(format, args...)})
+	g.add(violation(invariant, format, args...))
+}
+
+// add notes the result of a check.
+func (g *Guard[ID, Addr]) add(err error) {
+	if err != nil && len(g.wrong) < maxViolations {
+		g.wrong = append(g.wrong, err)
 	}
 }
 
@@ -99,8 +94,10 @@ func (g *Guard[ID, Addr]) violated(invariant, format string, args ...any) {
 func (g *Guard[ID, Addr]) Check() error {
 	g.checkLastInput()
 	g.sweepSome()
-	g.bound(g.turn % numBounds)
-	g.checkTasks(g.turn%16 == 0)
+	if g.turn%sweepEvery == 0 {
+		g.add(g.core.checkParts(&g.most))
+	}
+	g.add(g.core.checkTasks(&g.most, g.turn%16 == 0))
 	g.begin()
 	return g.verdict()
 }
@@ -110,10 +107,8 @@ func (g *Guard[ID, Addr]) Check() error {
 func (g *Guard[ID, Addr]) CheckAll() error {
 	g.checkLastInput()
 	g.sweepAll()
-	for i := range numBounds {
-		g.bound(i)
-	}
-	g.checkTasks(true)
+	g.add(g.core.checkParts(&g.most))
+	g.add(g.core.checkTasks(&g.most, true))
 	g.begin()
 	return g.verdict()
 }
@@ -126,6 +121,8 @@ func (g *Guard[ID, Addr]) checkLastInput() {
 		g.violated("S18", "time went back from %v to %v", g.now, c.now)
 	}
 	g.most.Period, g.most.MaxHealth = max(g.most.Period, c.cfg.Period), max(g.most.MaxHealth, c.cfg.MaxHealth)
+	g.most.MaxMembers, g.most.MaxTombstones = max(g.most.MaxMembers, c.cfg.MaxMembers), max(g.most.MaxTombstones, c.cfg.MaxTombstones)
+	g.most.MaxBroadcasts, g.most.MaxRelays = max(g.most.MaxBroadcasts, c.cfg.MaxBroadcasts), max(g.most.MaxRelays, c.cfg.MaxRelays)
 	g.checkEvent()
 	g.checkRestartedSuspicions()
 	if len(g.journal.touched)+len(g.journal.forgotten) > 0 {
@@ -176,13 +173,13 @@ type Change[ID any] struct {
 	UnconfirmedBefore, UnconfirmedNow bool       // down for the owner alone
 }
 
-// witnessed are counters as they were before an input.
+// countersBefore are counters as they were before an input.
 type countersBefore struct {
 	evicted, pauses uint64
 	queued          int // updates to tell
 }
 
-// A probeWitness is the probe before an input.
+// A probeRecord is the probe before an input.
 type probeRecord[ID any] struct {
 	target  ID
 	number  uint32

@@ -151,7 +151,7 @@ func (g *Guard[ID, Addr]) limit() int { return g.core.size().transmissions }
 func (g *Guard[ID, Addr]) checkPacket() {
 	c, in := g.core, &g.input
 	if in.packets > 0 {
-		// The event of a probe may judge, console and ping.
+		// The event of a probe may end one, notify a member that is down, and ping.
 		most := 4 + max(c.cfg.IndirectProbes, c.cfg.Gossip.Num, c.cfg.Announce.Num, 2*c.cfg.AnnounceDown.Num)
 		if c.self.id != g.self.id {
 			// A renewal that waited comes with whatever input is next: it is

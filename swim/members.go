@@ -1,6 +1,9 @@
 package swim
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // members are the members that we know, without ourselves. Only this part changes
 // the state of a record, so that the counts are right.
@@ -94,4 +97,35 @@ func (m *members[ID, Addr]) noteForgotten(slot uint32) {
 	if m.journal != nil {
 		m.journal.forgotten = append(m.journal.forgotten, slot)
 	}
+}
+
+// check returns an error if a table is beyond its limit.
+func (m *members[ID, Addr]) check(most *Config) error {
+	return cmp.Or(
+		checkSize("members", m.len()-m.numGone(), most.MaxMembers),
+		checkSize("tombstones", m.numGone(), most.MaxTombstones),
+		checkSize("tombstone entries", m.tombstones.len(), 2*m.len()+65),
+	)
+}
+
+// checkRecord returns an error if a record does not agree with the index and the orders.
+func (m *members[ID, Addr]) checkRecord(slot uint32, self Addr) error {
+	r := m.at(slot)
+	unconfirmed := r.flags&isUnconfirmed != 0
+	active, lost := r.state.Active() && !unconfirmed, r.state == Down || unconfirmed
+	order := m.active.slots
+	if lost {
+		order = m.lost.slots
+	}
+	switch found := m.slotOf(r.id); {
+	case r.id.Addr() == self:
+		return violation("S9", "the roster holds %v of our own address", r.id)
+	case found != slot:
+		return violation("S25", "%v is at slot %d, found at %d", r.id, slot, found)
+	case (r.flags&inActive != 0) != active || (r.flags&inLost != 0) != lost || unconfirmed && r.state != Suspect:
+		return violation("S7", "%v has flags %b", r.member(), r.flags)
+	case (active || lost) && (int(r.pos) >= len(order) || order[r.pos] != slot):
+		return violation("L9", "%v is not at its place %d of %d", r.id, r.pos, len(order))
+	}
+	return nil
 }

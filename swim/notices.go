@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -190,4 +191,14 @@ func (c *Core[ID, Addr]) alertUnconfirmed() {
 		c.alertSuspect(slot)
 		c.notices.sent.add(c.members.at(slot).id.Addr(), c.now)
 	}
+}
+
+// check returns an error if a table is beyond its limit.
+func (n *notices[ID, Addr]) check() error {
+	return cmp.Or(
+		checkSize("recently dead", len(n.recentlyDead), maxRecentlyDead),
+		checkSize("delayed leaves", len(n.leaves), maxDelayedLeaves),
+		checkSize("alerts", len(n.alerts), maxAlerts),
+		checkSize("notices sent", len(n.sent.entries), maxAddressLog),
+	)
 }

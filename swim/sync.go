@@ -20,26 +20,26 @@ import (
 const (
 	symbolBytes = 8 // of a symbol in a packet
 
-	// leastUpdate is about how many bytes an update takes at the least.
+	// minUpdateSize is about how many bytes an update takes at the least.
 	minUpdateSize = 7
-	// surePacket is how large a packet every path carries, headers added.
+	// safePacket is how large a packet every path carries, headers added.
 	safePacket = 508
 
 	firstCells = 32   // in the first packet, if the digests do not tell of more
 	maxCells   = 2048 // of one exchange, which find some 1,450 differences
-	// mostPackets bounds how many packets one may be answered with, and how many
+	// maxSyncPackets bounds how many packets one may be answered with, and how many
 	// answers are heard.
 	maxSyncPackets = 32
 	// maxAmplification is how many times as many bytes records may take as the packet that
 	// they answer.
 	maxAmplification = 4
-	// mostVain is how often in a row an exchange that changed nothing doubles the
+	// maxFruitless is how often in a row an exchange that changed nothing doubles the
 	// time until the next.
 	maxFruitless = 4
 	// syncPace is how many members may be put into sketches for others in a
 	// second: about a tenth of one processor.
 	syncPace = 500_000
-	// mostExchanges bounds the long exchanges that others began.
+	// maxExchanges bounds the long exchanges that others began.
 	maxExchanges = 4
 )
 

@@ -1,7 +1,6 @@
 package swim
 
 import (
-	"fmt"
 	"math/bits"
 	"time"
 )
@@ -156,7 +155,7 @@ func (t *timers) renewLost(now Instant, period time.Duration) {
 func (t *timers) check(now Instant) error {
 	for k := range t.tasks {
 		if task := &t.tasks[k]; task.armed && (!task.outstanding || task.at > max(task.due, now)) {
-			return fmt.Errorf("%v is due at %v, its event comes at %v (%v)", TimerKind(k), task.due, task.at, task.outstanding)
+			return violation("S17", "%v is due at %v, its event comes at %v (%v)", TimerKind(k), task.due, task.at, task.outstanding)
 		}
 	}
 	return nil
