@@ -73,7 +73,6 @@ type source struct {
 	// joining gets a signal when something was learnt, if the source belongs to a call of Join.
 	// Its addresses are no seeds then. Otherwise it is nil.
 	joining chan struct{}
-	lists   uint64 // that were received before it was used
 }
 
 // A host is a "host:port" that a source named.

@@ -23,6 +23,9 @@ import (
 // a partition, both succeed, and in the end all members have the same one of the two values. So a map
 // cannot be a lock or elect a leader; use a system for consensus for these.
 //
+// An entry stays when its writer is gone. What should vanish with a member, such as the address of a
+// service, belongs into its tags.
+//
 // A map exists as long as any member runs. With [Config.DataDir] it survives a restart of all members.
 // Deletions are remembered for three days. A member that was alone for longer drops its copy and takes
 // that of the others.

@@ -72,7 +72,6 @@ func (d *discovery) useSources(sources []*source) {
 		s.ctx, s.end = context.WithCancel(d.ctx)
 		s.askNow = make(chan struct{}, 1)
 		s.since = d.clock()
-		s.lists = d.core.Stats().Received[swim.MessageFeed]
 		d.sources = append(d.sources, s)
 		d.workers.Go(func() { d.askSource(s) })
 		d.workers.Go(func() { d.awaitSeed(s) })

@@ -1,6 +1,7 @@
 package selkie
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -12,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -167,6 +169,41 @@ func TestNamesSurviveARestart(t *testing.T) {
 		b.Close()
 		if _, ok := start(t, network, addr(0), keep).MemberNamed("b"); !ok {
 			t.Error("the name is not known")
+		}
+	})
+}
+
+func TestJoinBringsTheEntriesOfAnotherCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		network.Latency = time.Millisecond
+		a, _ := pair(t, network)
+		if err := start(t, network, addr(2)).Map("m").Set("k", nil); err != nil {
+			t.Fatal(err)
+		}
+		for _, call := range []string{"first", "second"} {
+			began := time.Now()
+			err := a.Join(t.Context(), addr(2))
+			if _, ok := a.Map("m").Get("k"); err != nil || !ok || time.Since(began) > time.Second {
+				t.Errorf("the %s call took %v, the entry is there: %v, %v", call, time.Since(began), ok, err)
+			}
+		}
+	})
+}
+
+func TestRefusedEntriesAndBadMergesAreCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := pair(t, mem.NewNetwork(), func(c *Config) {
+			c.Merge = map[string]MergeFunc{"merged": func(string, []byte, []byte) []byte { panic("a bug") }}
+		})
+		ahead, err := new(replica.Store).Set(time.Now().AddDate(1, 0, 0), "m", "k", nil)
+		if err := errors.Join(err, a.Map("merged").Set("k", []byte("a")), b.Map("merged").Set("k", []byte("b"))); err != nil {
+			t.Fatal(err)
+		}
+		in(t, b, func() { _, err = b.core.AddBroadcast(ahead, b.out) })
+		time.Sleep(time.Second)
+		if s := a.Stats(); err != nil || s.EntriesRefused == 0 || s.BadMerges == 0 {
+			t.Errorf("%d entries were refused, %d merges were bad, %v", s.EntriesRefused, s.BadMerges, err)
 		}
 	})
 }

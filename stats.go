@@ -33,6 +33,11 @@ type Stats struct {
 	// MessagesLost counts messages and requests that were dropped because [Node.Receive] did not take
 	// them in time. BroadcastsLost counts broadcasts.
 	MessagesLost, BroadcastsLost uint64
+	// EntriesRefused counts entries of maps that other members sent, and that were beyond a limit of
+	// [Map.Set] or more than a day ahead of our clock. It includes names and tags that found no room.
+	EntriesRefused uint64
+	// BadMerges counts the values for which a [MergeFunc] panicked or broke its laws.
+	BadMerges uint64
 	// LogLost counts lines that were dropped because [Config.Log] was too slow.
 	LogLost uint64
 }
@@ -63,6 +68,8 @@ func (n *Node) stats() Stats {
 		BytesReceived:   n.datagrams.receivedBytes.Load(),
 		SendErrors:      n.datagrams.refused,
 		EventsLost:      n.members.lost.Load(),
+		EntriesRefused:  n.shared.store.Stats.Refused,
+		BadMerges:       n.shared.store.Stats.BadMerges,
 		LogLost:         n.lines.Dropped(),
 	}
 	s.MessagesLost, s.BroadcastsLost = n.deliveries.waiting.lost()

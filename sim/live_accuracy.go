@@ -37,8 +37,9 @@ func (c *reporter) checkAccuracy(n, m *Node, note *swim.Notification[ID]) {
 		return
 	}
 	// A process can reuse the identity of its predecessor. The others may then still
-	// suspect it for the probe that the predecessor did not answer.
-	if a := c.of(m); a.reused && c.w.now.Sub(a.started) < 2*p.bounds.slow.Period {
+	// suspect it for the probe that the predecessor did not answer. They may also
+	// ignore its announce, because they have just answered the predecessor (rule 9.4).
+	if c.justReused(m, 2) || c.justReused(c.w.nodes[min(int(note.Cause.Accuser.Node), len(c.w.nodes)-1)], 4) {
 		return
 	}
 	if w := c.w; w.now < p.accurate || w.now >= p.settled && p.healed.Has(n.number) && p.healed.Has(m.number) {
@@ -165,4 +166,10 @@ type observer struct {
 // there reports whether the process of the observer still runs and takes part.
 func (m *observer) there() bool {
 	return m.n.epoch == m.epoch && m.n.running && m.n.core.Self().State == swim.Alive
+}
+
+// justReused reports whether a process began within some periods, under the identity of an earlier one.
+func (c *reporter) justReused(n *Node, periods time.Duration) bool {
+	a := c.of(n)
+	return a.reused && c.w.now.Sub(a.started) < periods*c.promises.bounds.slow.Period
 }

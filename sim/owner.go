@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -15,13 +17,13 @@ type owner struct {
 	payloadVersions
 	n     *Node
 	store replica.Store
-	wall  time.Time                   // what the clock on the wall said when the world began
-	last  map[[2]string]replica.Stamp // by map and key
+	wall  time.Time                    // what the clock on the wall said when the world began
+	last  map[[2]string]*replica.Entry // by map and key
 }
 
 func newOwner(n *Node) *owner {
 	rng := newRNG(n.world.seed, "owner", uint64(n.number), uint64(n.epoch))
-	o := &owner{payloadVersions: payloadVersions{}, n: n, last: make(map[[2]string]replica.Stamp)}
+	o := &owner{payloadVersions: payloadVersions{}, n: n, last: make(map[[2]string]*replica.Entry)}
 	// Wall clocks are wrong by up to ten hours.
 	wrong := newRNG(n.world.seed, "wall clock", uint64(n.number)).duration(-10*time.Hour, 10*time.Hour)
 	o.wall = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC).Add(wrong)
@@ -33,12 +35,13 @@ func newOwner(n *Node) *owner {
 
 func (o *owner) now() time.Time { return o.wall.Add(time.Duration(o.n.world.now)) }
 
-// changed checks that an entry replaces an earlier one (S38).
+// changed checks that an entry replaces an earlier one (S38). A damaged packet may have another value
+// under the same stamp. Then the greater one counts.
 func (o *owner) changed(e *replica.Entry) {
-	if last, known := o.last[[2]string{e.Map, e.Key}]; known && e.Stamp.Compare(last) <= 0 && o.n.world.Watch {
+	if last, known := o.last[[2]string{e.Map, e.Key}]; known && cmp.Or(e.Stamp.Compare(last.Stamp), bytes.Compare(e.Append(nil), last.Append(nil))) <= 0 && o.n.world.Watch {
 		o.n.world.oracle.broken("S38", o.n, o.n.number, "%v replaces a later entry", e)
 	}
-	o.last[[2]string{e.Map, e.Key}] = e.Stamp
+	o.last[[2]string{e.Map, e.Key}] = e
 }
 
 // Receive implements [swim.BroadcastHandler].

@@ -41,6 +41,7 @@ func (c *Core[ID, Addr]) pingAgain(r *relay[ID]) {
 	}
 	target, active := c.members.activeSlot(r.target)
 	if !active {
+		r.witness = witness{} // it may be back before the nack, and was not pinged
 		return
 	}
 	c.send(target, Header[ID]{Dst: r.target, Message: MessageIndirectPing, Number: r.number, About: r.asker}, c.cfg.MaxPacket, headerOnly)

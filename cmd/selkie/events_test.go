@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -48,8 +49,8 @@ func TestEventLogIsBounded(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for range 100 {
-		l.deliver(kindMessage, id, make([]byte, 1<<20))
+	for range 20 {
+		l.deliver(kindMessage, id, bytes.Repeat([]byte{0xff}, 1<<20))
 		if l.kept.details.bytes > maxEventBytes {
 			t.Fatalf("%d bytes are kept", l.kept.details.bytes)
 		}

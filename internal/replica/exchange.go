@@ -161,7 +161,11 @@ func (s *Store) Exchange(now time.Time, item []byte, room int) (answers [][]byte
 // takeItem takes an item that is an entry.
 func (s *Store) takeItem(now time.Time, item []byte) error {
 	if len(item) > 0 && item[0] == itemMetadata {
-		return s.Metadata.take(item)
+		err := s.Metadata.take(item)
+		if err == ErrFull {
+			s.Stats.Refused++
+		}
+		return err
 	}
 	e, err := readEntry(item)
 	if err != nil || item[0] != itemEntry {
