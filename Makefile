@@ -23,8 +23,8 @@ fuzz: ## Fuzz every target for ten minutes, or FUZZTIME
 sim: ## Simulate what must pass before a change is taken: seeds, planted bugs, 32 bits, theory
 	.ci/sim all
 
-mutants: ## Change the protocol in thousands of small ways, and print which changes no test notices; takes hours
-	go run ./lab mutate
+mutants: ## Change the code in thousands of small ways, and print which changes no test notices; takes hours
+	@status=0; for package in swim transport/sealed internal/replica .; do go run ./lab mutate --package $$package || status=1; done; exit $$status
 
 soak: ## Simulate fresh seeds for an hour, or HOURS, and enter that into the ledger
 	go build -o bin/lab ./lab

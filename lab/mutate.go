@@ -5,9 +5,11 @@ import (
 	"context"
 	_ "embed" // the excused survivors
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -21,29 +23,38 @@ import (
 
 func (a *app) mutateCommand() *cobra.Command {
 	var m mutation
+	packages := strings.Join(slices.Sorted(maps.Keys(mutated)), ", ")
 	first := seedValue{seed: &m.first}
 	c := &cobra.Command{
 		Use:   "mutate",
 		Short: "Make many small changes of the code, and list those that no test notices",
-		Long: `Make mutants of package swim: a condition without one of its operands, a comparison
+		Long: `Make mutants of a package: a condition without one of its operands, a comparison
 that is reversed or off by one, or one call less. Run the quick tests against each,
-and then some seeds. The mutants that survive both are printed. Their code is either
-not needed or not tested.
+and then some seeds, if the simulator has the package.
+The mutants that survive are printed. Their code is either not needed or not tested.
 
 lab/survivors.txt lists mutants that no test can notice, with the reason. They do not
 count.
 
 All mutants are built into one program, so this command needs the source and Go.`,
-		Example: "  lab mutate --sample 60\n  lab mutate --only merge.go",
+		Example: "  lab mutate --sample 60\n  lab mutate --only merge.go\n  lab mutate --package transport/sealed",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if m.jobs < 1 || m.sample < 0 {
 				return fail(exitUsage, "--jobs must be at least 1, --sample at least 0")
 			}
+			target, ok := mutated[m.pkg]
+			if !ok {
+				return fail(exitUsage, "--package must be one of %s", packages)
+			}
+			if !target.simulated {
+				m.seeds = 0
+			}
 			return a.mutate(c.Context(), &m)
 		},
 	}
 	f := c.Flags()
+	f.StringVar(&m.pkg, "package", "swim", "directory of the package: "+packages)
 	f.IntVar(&m.sample, "sample", 0, "number of random mutants; 0 for all")
 	f.Var(&first, "first", "first seed, also for the sample")
 	f.IntVar(&m.seeds, "seeds", 20, "seeds to run for each mutant that survives the tests")
@@ -53,21 +64,30 @@ All mutants are built into one program, so this command needs the source and Go.
 	return c
 }
 
-// A mutation runs mutants of package swim.
+// A mutation runs the mutants of a package.
 type mutation struct {
 	sample, seeds, jobs int
 	first               uint64
-	only                string
+	pkg, only           string
 	least               float64
 
-	dir          string // of the package
-	tests, swarm string // programs
+	dir          string        // of the package
+	tests, swarm string        // programs
+	timeout      time.Duration // of each
 }
 
-// slowTests take a second or more, and are not run.
-const slowTests = "^(TestSwarm|TestMergingIsALattice|TestSteadyStateAllocatesNothing|TestProtocolIsAFunctionOfItsInputs|" +
-	"TestWrongVerdictsEndWithTheBadNetwork|FuzzCoreInputs|TestOneSyncRepairsAllDifferences|TestManyLeaveTogether|" +
-	"TestPartitionHeals|TestLostPageIsAskedForAgain|TestFewAskWhoLeft|TestLoneMembersThatNeverAnsweredComeBackSoon)$"
+// mutated are the packages with mutants, by their directories.
+var mutated = map[string]struct {
+	simulated bool
+	slow      string // tests that take a second or more, and are not run
+}{
+	".":                {false, "TestNumberOfSeedsIsBounded|TestFailuresThatRepeatAreLoggedRarely|ExampleSeedSource"},
+	"internal/replica": {true, ""},
+	"transport/sealed": {true, ""},
+	"swim": {true, "TestSwarm|TestMergingIsALattice|TestSteadyStateAllocatesNothing|TestProtocolIsAFunctionOfItsInputs|" +
+		"TestWrongVerdictsEndWithTheBadNetwork|FuzzCoreInputs|TestOneSyncRepairsAllDifferences|TestManyLeaveTogether|" +
+		"TestPartitionHeals|TestLostPageIsAskedForAgain|TestFewAskWhoLeft|TestLoneMembersThatNeverAnsweredComeBackSoon"},
+}
 
 // mostMemory is the memory limit of a mutant in kilobytes.
 const mostMemory = 4_000_000
@@ -83,13 +103,16 @@ func (a *app) mutate(ctx context.Context, m *mutation) error {
 	if err != nil {
 		return err
 	}
-	excused, err := readSurvivors(survivorsText, all)
+	excused, err := readSurvivors(survivorsText, m.pkg, all)
 	if err != nil {
 		return err
 	}
+	began := time.Now()
+	m.timeout = 10 * time.Minute
 	if how := m.run(ctx, 0); how != "" {
 		return fail(exitFailed, "the %s fail without any mutant", how)
 	}
+	m.timeout = 10*time.Second + 3*time.Since(began)
 	chosen := m.choose(all)
 	caught := make([]string, len(chosen))
 	var workers sync.WaitGroup
@@ -115,15 +138,15 @@ func (m *mutation) build(ctx context.Context, work string) ([]mutate.Mutant, err
 	if err != nil {
 		return nil, err
 	}
-	m.dir = filepath.Join(root, "swim")
-	listed, err := goTool(ctx, "list", "-f", `{{join .GoFiles "\n"}}`, module+"/swim")
+	m.dir = filepath.Join(root, m.pkg)
+	listed, err := goTool(ctx, "list", "-f", `{{join .GoFiles "\n"}}`, path.Join(module, m.pkg))
 	if err != nil {
 		return nil, err
 	}
 	var names []string
 	for name := range strings.SplitSeq(listed, "\n") {
-		if !strings.HasPrefix(name, "guard") { // checks have no tests
-			names = append(names, "swim/"+name)
+		if !strings.HasPrefix(name, "guard") && name != "check.go" { // a check that does less fails nowhere
+			names = append(names, path.Join(m.pkg, name))
 		}
 	}
 	overlay, all, err := mutate.Generate(root, work, names)
@@ -131,7 +154,7 @@ func (m *mutation) build(ctx context.Context, work string) ([]mutate.Mutant, err
 		return nil, err
 	}
 	m.tests, m.swarm = filepath.Join(work, "tests"), filepath.Join(work, "swarm")
-	if _, err = goTool(ctx, "test", "-c", "-vet=off", "-overlay", overlay, "-o", m.tests, module+"/swim"); err != nil {
+	if _, err = goTool(ctx, "test", "-c", "-vet=off", "-overlay", overlay, "-o", m.tests, path.Join(module, m.pkg)); err != nil {
 		return nil, err
 	}
 	if m.seeds == 0 {
@@ -156,7 +179,7 @@ func (m *mutation) choose(all []mutate.Mutant) []mutate.Mutant {
 // run returns what noticed a mutant: "tests", "seeds" or nothing.
 func (m *mutation) run(ctx context.Context, number int) string {
 	switch {
-	case !m.passes(ctx, number, m.tests, "-test.failfast", "-test.skip", slowTests):
+	case !m.passes(ctx, number, m.tests, "-test.failfast", "-test.skip", "^("+mutated[m.pkg].slow+")$"):
 		return "tests"
 	case m.seeds > 0 && !m.passes(ctx, number, m.swarm, "swarm", "--jobs", "1", "--seeds", fmt.Sprint(m.seeds), "--first", fmt.Sprint(m.first),
 		"--nodes", "16", "--least", "1m", "--most", "2m"):
@@ -167,7 +190,7 @@ func (m *mutation) run(ctx context.Context, number int) string {
 
 // passes reports whether a program succeeds with a mutant. A timeout is a failure.
 func (m *mutation) passes(ctx context.Context, number int, program string, args ...string) bool {
-	ctx, stop := context.WithTimeout(ctx, 2*time.Minute)
+	ctx, stop := context.WithTimeout(ctx, m.timeout)
 	defer stop()
 	limit := fmt.Sprintf(`ulimit -v %d; exec "$0" "$@"`, mostMemory)
 	c := exec.CommandContext(ctx, "sh", append([]string{"-c", limit, program}, args...)...)
@@ -202,8 +225,8 @@ func (a *app) judgeMutation(m *mutation, chosen []mutate.Mutant, caught []string
 var survivorsText string
 
 // readSurvivors returns the excused survivors with their reasons. Each name has a line, and the reason
-// follows on lines with a tab.
-func readSurvivors(text string, all []mutate.Mutant) (map[string]string, error) {
+// follows on lines with a tab. Those of a package must be among all its mutants.
+func readSurvivors(text, pkg string, all []mutate.Mutant) (map[string]string, error) {
 	reasons := map[string]string{}
 	name := ""
 	for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {
@@ -212,7 +235,7 @@ func readSurvivors(text string, all []mutate.Mutant) (map[string]string, error) 
 		case line == "" || line[0] == '#':
 		case indented:
 			reasons[name] = strings.TrimSpace(reasons[name] + " " + reason)
-		case !slices.ContainsFunc(all, func(x mutate.Mutant) bool { return x.Name == line }):
+		case path.Dir(strings.SplitN(line, " ", 2)[0]) == pkg && !slices.ContainsFunc(all, func(x mutate.Mutant) bool { return x.Name == line }):
 			return nil, fail(exitFailed, "lab/survivors.txt has a mutant that does not exist: %s", line)
 		default:
 			name = line

@@ -13,7 +13,7 @@ var someMutants = []mutate.Mutant{{Number: 1, Name: "one"}, {Number: 2, Name: "t
 func TestSurvivorsLowerTheScoreUnlessTheyAreExcused(t *testing.T) {
 	var out bytes.Buffer
 	a := &app{out: &out}
-	excused, err := readSurvivors("# Why\none\n\tIt makes\n\tno difference.\n", someMutants)
+	excused, err := readSurvivors("# Why\none\n\tIt makes\n\tno difference.\n", ".", someMutants)
 	if err != nil || excused["one"] != "It makes no difference." {
 		t.Fatal(excused, err)
 	}
@@ -30,7 +30,7 @@ func TestSurvivorsLowerTheScoreUnlessTheyAreExcused(t *testing.T) {
 }
 
 func TestExcuseForWhatIsGoneIsFound(t *testing.T) {
-	if _, err := readSurvivors("five\n\tIt is gone.\n", someMutants); err == nil {
+	if _, err := readSurvivors("five\n\tIt is gone.\n", ".", someMutants); err == nil {
 		t.Error("nobody noticed")
 	}
 }

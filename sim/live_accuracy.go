@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -39,7 +40,10 @@ func (c *reporter) checkAccuracy(n, m *Node, note *swim.Notification[ID]) {
 	// A process can reuse the identity of its predecessor. The others may then still
 	// suspect it for the probe that the predecessor did not answer. They may also
 	// ignore its announce, because they have just answered the predecessor (rule 9.4).
-	if c.justReused(m, 2) || c.justReused(c.w.nodes[min(int(note.Cause.Accuser.Node), len(c.w.nodes)-1)], 4) {
+	accuses := func(a *Node) bool { // foca's wire names no accuser
+		return (a.number == note.Cause.Accuser.Node || c.w.profile.Wire == WireFoca) && c.justReused(a, 4)
+	}
+	if c.justReused(m, 2) || slices.ContainsFunc(c.w.nodes, accuses) {
 		return
 	}
 	if w := c.w; w.now < p.accurate || w.now >= p.settled && p.healed.Has(n.number) && p.healed.Has(m.number) {

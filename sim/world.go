@@ -50,7 +50,7 @@ type World struct {
 	reporter    *reporter
 	hash        uint64
 	halted      bool
-	misused     bool              // an owner called random inputs, so it may have named any address
+	misused     bool              // an owner called random inputs, or took the identity of a member of another cluster
 	keyring     keyring           // the keys, if packets are sealed
 	maxSteps    uint64            // halts after this many steps; 0 is no limit
 	keepGoing   func(*World) bool // called now and then; false halts the world

@@ -1,5 +1,5 @@
-// Package swimtest checks the laws that package swim relies on, for people
-// who write an [swim.Identity] or a [swim.Codec] of their own. Each check is
+// Package swimtest checks the laws that selkie relies on, for people who write an
+// [swim.Identity], a [swim.Codec] or a merge function of their own. Each check is
 // called from a test with some values to try, and reports what it finds broken
 // as errors of that test.
 package swimtest
