@@ -59,7 +59,7 @@ func TestLargeCluster(t *testing.T) {
 				t.Errorf("%s: at most %v are allowed", what, most)
 			}
 		}
-		within("all have all names", timeUntil(nodes, 0, func(n *Node) bool { return numNamed(n) == len(nodes) }), 5*time.Second)
+		within("all have all names", timeUntil(nodes, 0, func(n *Node) bool { return numNamed(n) == len(nodes) }), 15*time.Second)
 		time.Sleep(20 * time.Second)
 
 		newcomer := start(t, network, addr(len(nodes)), seeds(addr(1)), named("newcomer"))

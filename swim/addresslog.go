@@ -131,6 +131,21 @@ func (l *addressLog[Addr]) answer(at Addr) bool {
 	return true
 }
 
+// expire removes the entries from before an instant, apart from unanswered requests.
+func (l *addressLog[Addr]) expire(before Instant) {
+	isOld := func(at Addr) bool { return l.entries[at].at < before && !l.entries[at].unanswered }
+	if !slices.ContainsFunc(l.ring, isOld) {
+		return
+	}
+	kept := newAddressLog[Addr]() // a map does not shrink
+	for i := range l.ring {
+		if at := l.ring[(l.next+i)%len(l.ring)]; !isOld(at) {
+			kept.set(at, l.entries[at])
+		}
+	}
+	*l = kept
+}
+
 func (l *addressLog[Addr]) clone() addressLog[Addr] {
 	return addressLog[Addr]{entries: maps.Clone(l.entries), ring: slices.Clone(l.ring), next: l.next}
 }
