@@ -341,7 +341,9 @@ func (d *discovery) awaitSeed(s *source) {
 // checkSeeds reports or ends the problem that no seed has answered.
 func (d *discovery) checkSeeds() {
 	now := d.clock()
-	d.settle(now)
+	if !d.ready {
+		d.settle(now)
+	}
 	late := func(s *source) bool { return now.Sub(s.since) >= seedTimeout }
 	if d.heard || len(d.sources) > 0 && !slices.ContainsFunc(d.sources, late) {
 		return

@@ -38,6 +38,7 @@ type Metadata struct {
 	isOwner  bool                 // its own entry is missing, and it was not asked yet
 	awaited  time.Time            // until when the last want may still be answered
 	rest     time.Duration        // from then to the next want; it grows while they are in vain
+	vain     int                  // wants since an entry came
 	salt     uint32
 	wants    rate
 	answered rate // bytes
@@ -66,6 +67,8 @@ const (
 	answerTime, entryTime = 100 * time.Millisecond, time.Millisecond
 	// longestRest is the longest time between wants that are in vain.
 	longestRest = 30 * time.Second
+	// fewEntries is how many entries of the usual size fit into a packet that every path carries.
+	fewEntries = 3
 	// wantRate is how many wants are sent in a second, and at once. When many members join together, a
 	// want is for many of them.
 	wantRate = 4
@@ -152,15 +155,20 @@ func (m *Metadata) Due(now time.Time) (member string, wait time.Duration) {
 // Want returns an item of at most room bytes that asks for the missing entries.
 func (m *Metadata) Want(now time.Time, room int) []byte {
 	m.salt++
-	size := min(16+4*len(m.missing), room-2-filterHead) // a byte more may come back, see answer
+	count := len(m.missing)
+	if m.vain++; m.vain%3 == 0 { // the path may drop large packets
+		count = min(count, fewEntries)
+	}
+	size := min(16+4*count, room-2-filterHead) // a byte more may come back, see answer
+	count = min(count, size)
 	item, wanted := appendFilter([]byte{itemWantMetadata}, m.salt, size)
-	for owner, w := range m.missing { // a random part of them, if they are more than the filter has bytes
-		if owner == m.heard || wanted.mix(w.hash, filterBits)>>32%uint64(len(m.missing)) < uint64(size) {
+	for owner, w := range m.missing { // about count of them, at random
+		if owner == m.heard || wanted.mix(w.hash, filterBits)>>32%uint64(len(m.missing)) < uint64(count) {
 			wanted.add(w.hash)
 		}
 	}
 	m.wants.take(now, 1, wantRate, wantRate)
-	m.awaited = now.Add(answerTime + time.Duration(min(len(m.missing), 1000))*entryTime)
+	m.awaited = now.Add(answerTime + time.Duration(min(count, 1000))*entryTime)
 	m.rest, m.isOwner = min(2*m.rest+answerTime/8, longestRest), false
 	return item
 }
@@ -232,7 +240,7 @@ func (m *Metadata) take(item []byte) error {
 	if e.size() > max(before.size(), (MaxAllMetadata-m.bytes+before.size())/64) {
 		return ErrFull
 	}
-	m.awaited, m.rest = time.Time{}, 0
+	m.awaited, m.rest, m.vain = time.Time{}, 0, 0
 	if m.put(owner, version, e.value); version == latest {
 		m.endSearch(owner)
 	}

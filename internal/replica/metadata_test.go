@@ -63,31 +63,42 @@ func TestWantsGetRarerUntilTheOwnerIsHeard(t *testing.T) {
 	}
 }
 
-func TestManyMembersAreWantedTogether(t *testing.T) {
+// fetchAll returns how many wants it takes to get the entries of members that join within a second. Answers
+// with more than most entries get lost.
+func fetchAll(t *testing.T, members, most int) (wants int) {
 	var m, other Metadata
-	wants, now := 0, start
-	for i := 0; i < 1000 || m.NumMissing() > 0 && i < 3000; i++ {
-		if now = now.Add(time.Millisecond); i < 1000 {
+	for i := 0; i < members || m.NumMissing() > 0; i++ {
+		now := start.Add(time.Duration(i) * time.Millisecond)
+		if i < members {
 			other.put(fmt.Sprint(i), 1, "name")
 			m.Expect(fmt.Sprint(i), 1)
 		}
 		m.Heard("other")
-		if member, wait := m.Due(now); member != "" && wait <= 0 {
-			want := m.Want(now, packet)
-			wants++
-			answers, err := other.answer(now, want, packet)
-			for _, item := range answers {
-				err = errors.Join(err, m.take(item))
-			}
-			if err != nil || len(want) > packet {
-				t.Fatalf("a want of %d bytes: %v", len(want), err)
-			}
+		if _, wait := m.Due(now); wait > 0 {
+			continue
+		}
+		want := m.Want(now, packet)
+		answers, err := other.answer(now, want, packet)
+		if len(answers) > most {
+			answers = nil
+		}
+		for _, item := range answers {
+			err = errors.Join(err, m.take(item))
+		}
+		if wants++; err != nil || len(want) > packet || wants > 100 {
+			t.Fatalf("want %d has %d bytes, %d are missing: %v", wants, len(want), m.NumMissing(), err)
 		}
 	}
-	if m.NumMissing() > 0 || wants > 10 {
-		t.Errorf("%d are missing after %d wants", m.NumMissing(), wants)
+	return wants
+}
+
+func TestManyMembersAreWantedTogether(t *testing.T) {
+	if wants := fetchAll(t, 1000, 1000); wants > 10 {
+		t.Errorf("%d wants", wants)
 	}
 }
+
+func TestMetadataArrivesWhereLargePacketsGetLost(t *testing.T) { fetchAll(t, 40, 6) }
 
 // Large entries leave room for small ones, and what was replaced or removed takes none.
 func TestMetadataOfAllIsBounded(t *testing.T) {
