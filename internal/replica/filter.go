@@ -38,13 +38,13 @@ func (f filter) has(hash uint64) bool {
 
 // place returns where the i-th bit of a hash is.
 func (f filter) place(hash, i uint64) (at uint64, bit byte) {
-	x := f.mix(hash, i)
+	x := mix(hash, binary.BigEndian.Uint32(f), i)
 	return filterHead + x>>32*uint64(len(f)-filterHead)>>32, 1 << (x >> 29 & 7)
 }
 
-// mix returns the i-th of several independent numbers that follow from a hash and the salt.
-func (f filter) mix(hash, i uint64) uint64 {
+// mix returns the i-th of several independent numbers that follow from a hash and a salt.
+func mix(hash uint64, salt uint32, i uint64) uint64 {
 	const odd = 0x9e3779b97f4a7c15
-	x := (hash + uint64(binary.BigEndian.Uint32(f))<<3 + i) * odd
+	x := (hash + uint64(salt)<<3 + i) * odd
 	return (x ^ x>>32) * odd
 }

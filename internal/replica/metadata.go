@@ -67,8 +67,6 @@ const (
 	answerTime, entryTime = 100 * time.Millisecond, time.Millisecond
 	// longestRest is the longest time between wants that are in vain.
 	longestRest = 30 * time.Second
-	// fewEntries is how many entries of the usual size fit into a packet that every path carries.
-	fewEntries = 3
 	// wantRate is how many wants are sent in a second, and at once. When many members join together, a
 	// want is for many of them.
 	wantRate = 4
@@ -119,7 +117,7 @@ func (m *Metadata) NumMissing() int { return len(m.missing) }
 
 func (m *Metadata) endSearch(owner string) {
 	if delete(m.missing, owner); len(m.missing) == 0 {
-		m.missing = nil // a map keeps the memory of a mass join
+		m.missing, m.vain = nil, 0 // a map keeps the memory of a mass join
 	}
 }
 
@@ -155,22 +153,35 @@ func (m *Metadata) Due(now time.Time) (member string, wait time.Duration) {
 // Want returns an item of at most room bytes that asks for the missing entries.
 func (m *Metadata) Want(now time.Time, room int) []byte {
 	m.salt++
-	count := len(m.missing)
-	if m.vain++; m.vain%3 == 0 { // the path may drop large packets
-		count = min(count, fewEntries)
+	asked := m.missing
+	if m.vain++; m.vain > 2 && (m.isOwner || m.vain%2 == 1) && room < MaxValue { // the path may drop large datagrams
+		asked = m.one()
 	}
-	size := min(16+4*count, room-2-filterHead) // a byte more may come back, see answer
-	count = min(count, size)
+	size := min(16+4*len(asked), room-2-filterHead) // a byte more may come back, see answer
 	item, wanted := appendFilter([]byte{itemWantMetadata}, m.salt, size)
-	for owner, w := range m.missing { // about count of them, at random
-		if owner == m.heard || wanted.mix(w.hash, filterBits)>>32%uint64(len(m.missing)) < uint64(count) {
+	for owner, w := range asked { // a random part of them, if they are more than the filter has bytes
+		if owner == m.heard || mix(w.hash, m.salt, filterBits)>>32%uint64(len(asked)) < uint64(size) {
 			wanted.add(w.hash)
 		}
 	}
 	m.wants.take(now, 1, wantRate, wantRate)
-	m.awaited = now.Add(answerTime + time.Duration(min(count, 1000))*entryTime)
+	m.awaited = now.Add(answerTime + time.Duration(min(len(asked), 1000))*entryTime)
 	m.rest, m.isOwner = min(2*m.rest+answerTime/8, longestRest), false
 	return item
+}
+
+// one returns one missing entry: that of the member to ask, or else a random one.
+func (m *Metadata) one() (one map[string]announced) {
+	if w, lacks := m.missing[m.heard]; lacks {
+		return map[string]announced{m.heard: w}
+	}
+	highest := uint64(0)
+	for owner, w := range m.missing {
+		if drawn := mix(w.hash, m.salt, filterBits); drawn >= highest {
+			highest, one = drawn, map[string]announced{owner: w}
+		}
+	}
+	return one
 }
 
 // answer returns the entries that a want asks for. The latest come first, because the asker may have the

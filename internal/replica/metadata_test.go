@@ -98,7 +98,7 @@ func TestManyMembersAreWantedTogether(t *testing.T) {
 	}
 }
 
-func TestMetadataArrivesWhereLargePacketsGetLost(t *testing.T) { fetchAll(t, 40, 6) }
+func TestMetadataArrivesWhereLargePacketsGetLost(t *testing.T) { fetchAll(t, 30, 1) }
 
 // Large entries leave room for small ones, and what was replaced or removed takes none.
 func TestMetadataOfAllIsBounded(t *testing.T) {
