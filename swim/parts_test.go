@@ -162,3 +162,20 @@ func TestSelfRenewsAboveTheNewest(t *testing.T) {
 		t.Errorf("after a long conflict the next renewal is possible at %v", r.next)
 	}
 }
+
+// Rule 8.4: a liar may leave thousands of unconfirmed members behind, which only some members know.
+func TestDifferenceThatListsDoNotRepairIsLeftAlone(t *testing.T) {
+	var s syncer[who, string]
+	ours, theirs := Digest{Sum: 1, Members: 3}, Digest{Sum: 2, Members: 5000}
+	now, exchanges := Instant(0), 0
+	for range 10 {
+		if now = now.Add(time.Minute); s.compare(now, ours, theirs, time.Second, time.Second) {
+			s.begin(now, who{"b", 1}, 1, testSketchKey)
+			s.giveUp()
+			exchanges++
+		}
+	}
+	if theirs.Sum++; exchanges != 2 || !s.compare(now, ours, theirs, time.Second, time.Second) {
+		t.Errorf("%d exchanges, or none for another difference", exchanges)
+	}
+}

@@ -55,6 +55,8 @@ type syncer[ID Identity[ID, Addr], Addr comparable] struct {
 	fruitless    uint8   // how many exchanges in a row changed nothing
 	lastEqual    Instant // when a member had the same digest
 	lastDigest   Instant // when a member sent a digest
+	difference   uint64  // between the sums of the digests that were last compared
+	hopeless     uint64  // a difference that neither sketches nor lists repair, or 0
 
 	incoming []exchange[ID] // long ones that others began
 	budget   rateLimit      // for the sketches that others ask for
@@ -97,6 +99,9 @@ type syncAnswer struct {
 // way, so we wait. We do not wait for ever, because in a busy cluster no digest is ever
 // stable.
 func (s *syncer[ID, Addr]) compare(now Instant, ours, theirs Digest, spread, period time.Duration) bool {
+	if s.difference = ours.Sum ^ theirs.Sum; s.difference != 0 && s.difference == s.hopeless {
+		return false // as if there were no digests (rule 6.7)
+	}
 	s.lastDigest = now
 	if ours.equal(theirs) {
 		s.lastEqual, s.fruitless = now, 0
@@ -127,6 +132,14 @@ func (s *syncer[ID, Addr]) begin(now Instant, with ID, number uint32, key sketch
 	s.open, s.answersLeft, s.cellsSent = true, maxSyncPackets, 0
 	s.fruitless = min(s.fruitless+1, maxFruitless)
 	s.exchange = exchange[ID]{with: with, began: now, key: key, cells: s.cells[:0]}
+}
+
+// giveUp ends an exchange that has too many differences for a sketch, so that the lists are read. If that
+// changed nothing before, the differences are unconfirmed members, which no list has.
+func (s *syncer[ID, Addr]) giveUp() {
+	if s.open = false; s.fruitless > 1 {
+		s.hopeless = s.difference
+	}
 }
 
 // isExpected reports whether a diff answers the exchange that we began.
@@ -420,7 +433,7 @@ func (c *Core[ID, Addr]) handleDiff(sender uint32, h *Header[ID], size int) erro
 		}
 		return nil
 	case diffList:
-		s.open = false
+		s.giveUp()
 		c.announceTo(h.Src, firstPage)
 		return nil
 	}
