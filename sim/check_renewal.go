@@ -38,8 +38,8 @@ func (o *oracle) checkRenewal(n *Node, note swim.Notification[ID]) {
 	r, now, period := &n.seen.renewal, n.seen.now, n.seen.cfg.Period
 	r.moved(note.Old.Node)
 	foca := o.w.profile.Wire == WireFoca
-	rest := period / 2
 	// A new configuration can cause a renewal before the oracle knows it.
+	rest := n.core.Config().Period / 2
 	if r.count > 0 && now.Sub(r.last) < min(r.rest, rest) && o.honest && !foca {
 		o.broken("S26", n, n.number, "%v renews %v after the last time", note.Member.ID, now.Sub(r.last))
 	}

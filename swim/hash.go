@@ -204,7 +204,7 @@ func (j *joiner[ID, Addr]) writeHash(h *hasher[ID]) {
 func (s *syncer[ID, Addr]) writeHash(h *hasher[ID]) {
 	v := &s.digest
 	h.number(v.sum, uint64(v.members), uint64(v.changed), v.self)
-	h.number(uint64(s.number), uint64(s.answersLeft), uint64(s.fruitless), uint64(s.lastEqual), uint64(s.lastDigest), s.difference, s.hopeless, uint64(s.budget.since), uint64(s.budget.n))
+	h.number(uint64(s.number), uint64(s.answersLeft), uint64(s.fruitless), uint64(s.lastEqual), uint64(s.lastDigest), s.difference, s.tooLarge, s.hopeless, uint64(s.budget.since), uint64(s.budget.n))
 	h.number(uint64(s.began), uint64(s.cellsSent))
 	h.bools(s.open)
 	if s.open {

@@ -56,6 +56,7 @@ type syncer[ID Identity[ID, Addr], Addr comparable] struct {
 	lastEqual    Instant // when a member had the same digest
 	lastDigest   Instant // when a member sent a digest
 	difference   uint64  // between the sums of the digests that were last compared
+	tooLarge     uint64  // the last difference that was too large for a sketch
 	hopeless     uint64  // a difference that neither sketches nor lists repair, or 0
 
 	incoming []exchange[ID] // long ones that others began
@@ -137,9 +138,10 @@ func (s *syncer[ID, Addr]) begin(now Instant, with ID, number uint32, key sketch
 // giveUp ends an exchange that has too many differences for a sketch, so that the lists are read. If that
 // changed nothing before, the differences are unconfirmed members, which no list has.
 func (s *syncer[ID, Addr]) giveUp() {
-	if s.open = false; s.fruitless > 1 {
+	if s.difference == s.tooLarge {
 		s.hopeless = s.difference
 	}
+	s.open, s.tooLarge = false, s.difference
 }
 
 // isExpected reports whether a diff answers the exchange that we began.
