@@ -151,6 +151,9 @@ func (s *Store) Exchange(now time.Time, item []byte, room int) (answers [][]byte
 			return list(s.sketchOf(now, span{}, 0, room)), nil // the other one is to say first what was deleted
 		}
 		if len(sums) == 0 {
+			if room < MaxBytes && !s.exchange.work.take(now, float64(s.index.count), sketchRate, sketchRate) {
+				return nil, ErrRate // a datagram can ask hundreds of times, and each sorts all keys
+			}
 			return appendEntries(nil, s.Entries(), room), nil
 		}
 		return appendEntries(nil, s.index.all(sums), room), nil

@@ -264,3 +264,17 @@ func FuzzItems(f *testing.F) {
 		}
 	})
 }
+
+func TestFloodOfWantsIsLimited(t *testing.T) {
+	c := newCluster(t, 1)
+	for i := range MaxBurst {
+		c.set(0, fmt.Sprint(i), "")
+	}
+	var err error
+	for range sketchRate/MaxBurst + 1 {
+		_, err = c.stores[0].Exchange(start, WantAll(), packet)
+	}
+	if all, also := c.stores[0].Exchange(start, WantAll(), MaxBytes); err != ErrRate || also != nil || len(all) != MaxBurst {
+		t.Errorf("a datagram: %v; a stream: %d entries, %v", err, len(all), also)
+	}
+}

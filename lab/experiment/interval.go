@@ -123,7 +123,8 @@ func concludeInterval(o Observations, out *Outcome) {
 			}
 		}
 		if name == "selkie" {
-			out.shown("selkie, failures of healthy members per run", mean(o[name+" everywhere"]), runs)
+			most := mean(o["Lifeguard everywhere"])
+			out.atMost("selkie, failures of healthy members per run", 0, most, mean(o[name+" everywhere"]), runs)
 			out.shown("selkie, of these at healthy ones", mean(o[name+" healthy"]), runs)
 		}
 	}
