@@ -232,7 +232,7 @@ func detectionTrials(full bool) []Trial {
 		case v.nodes > agents && v.pause == swim.Off:
 			continue
 		case v.nodes > agents:
-			repeats, v.times = 4, 25
+			repeats, v.times = 6, 25
 		}
 		for v.repeat = range repeats {
 			all.add(v.nodes*v.nodes*v.times, v.observe)

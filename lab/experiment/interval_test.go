@@ -41,7 +41,7 @@ func TestEveryIntervalIsRunByDefault(t *testing.T) {
 func TestFailuresAreHeldToTheTable(t *testing.T) {
 	// Of a hundred runs' failures in one, and enough runs for all to be judged.
 	observed := func(all, healthy func(f falsity) float64) Observations {
-		o := Observations{}
+		o := Observations{"selkie everywhere": {0}, "selkie packets": {100}}
 		for _, row := range tableIV {
 			o[row.name+" everywhere"] = make([]float64, enoughRuns)
 			o[row.name+" healthy"] = make([]float64, enoughRuns)

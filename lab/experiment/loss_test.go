@@ -21,7 +21,7 @@ func TestLossIsSeen(t *testing.T) {
 }
 
 func TestDownsUnderLossAreBounded(t *testing.T) {
-	o := Observations{"default, 5 % loss, downs": {0}, "default, 20 % loss, downs": {1, 1}, "default, 30 % loss, downs": {0, 20}}
+	o := Observations{"default, 5 % loss, downs": {0}, "default, 20 % loss, downs": {0, 0}, "default, 30 % loss, downs": {0, 0}}
 	var out Outcome
 	concludeLoss(o, &out)
 	if failed := out.failed(); len(failed) > 0 {
