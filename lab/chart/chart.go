@@ -66,7 +66,7 @@ func File(f experiment.Figure, width, height int) string {
 		y := line*(i+2) - 12
 		fmt.Fprintf(&b, `<g transform="translate(%d %d)">%s<text x="40" y="12">%s</text></g>`, left, y, entry.Swatch, html.EscapeString(entry.Name))
 	}
-	drawing := strings.Replace(SVG(f, width, height), "<svg ", fmt.Sprintf(`<svg width="%d" height="%d" `, width, height), 1)
+	drawing := strings.Replace(SVG(f, width, height), "<svg ", fmt.Sprintf(`<svg width="%[1]d" height="%[2]d" style="width: %[1]dpx; height: %[2]dpx" `, width, height), 1)
 	fmt.Fprintf(&b, `<g transform="translate(%d %d)">%s</g></svg>`, left, head, drawing)
 	return b.String()
 }

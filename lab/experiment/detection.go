@@ -201,6 +201,9 @@ var (
 func vanishings() (all []vanishing) {
 	for _, how := range []demise{processGone, machineGone} {
 		for _, pause := range pauses {
+			if how == processGone && pause != pauses[0] {
+				continue // another pause changes nothing, and without any it is like a machine
+			}
 			for _, nodes := range sizes {
 				all = append(all, vanishing{how: how, pause: pause, nodes: nodes, at: 1})
 			}
@@ -239,7 +242,7 @@ func detectionTrials(full bool) []Trial {
 		}
 	}
 	for _, v := range tolerances() {
-		if !slices.Contains(pauses, v.pause) { // else it is there already
+		if !slices.Contains(vanishings(), v) { // else it is there already
 			v.times = 20
 			all.add(v.nodes*v.nodes*v.times, v.observe)
 		}
