@@ -67,7 +67,9 @@ func File(f experiment.Figure, width, height int) string {
 		fmt.Fprintf(&b, `<g transform="translate(%d %d)">%s<text x="40" y="12">%s</text></g>`, left, y, entry.Swatch, html.EscapeString(entry.Name))
 	}
 	drawing := strings.Replace(SVG(f, width, height), "<svg ", fmt.Sprintf(`<svg width="%[1]d" height="%[2]d" style="width: %[1]dpx; height: %[2]dpx" `, width, height), 1)
-	fmt.Fprintf(&b, `<g transform="translate(%d %d)">%s</g></svg>`, left, head, drawing)
+	fmt.Fprintf(&b, `<g transform="translate(%d %d)">%s</g>`, left, head, drawing)
+	fmt.Fprintf(&b, `<text x="%d" y="%d">%s</text>`, left, head, html.EscapeString(f.Y.Label))
+	fmt.Fprintf(&b, `<text x="%d" y="%d" text-anchor="end">%s</text></svg>`, width, head+height+line/2, html.EscapeString(f.X.Label))
 	return b.String()
 }
 
