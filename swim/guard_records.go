@@ -219,7 +219,7 @@ func (g *Guard[ID, Addr]) checkSuspicion(slot uint32, before, after *shadow[ID])
 	}
 	end := before.since.Add(before.min)
 	if before.proof != ProofSilent {
-		end = before.since.Add(before.proven)
+		end = min(end, before.since.Add(before.proven)) // the proof may have come under another configuration (rule 10.3)
 	}
 	if g.input.fired && was.state == Suspect { // by its own deadline
 		end = max(before.deadline(max(0, int(was.n)-1-before.reconciled)), g.deafUntil())
