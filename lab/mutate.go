@@ -8,13 +8,12 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/mutate"
@@ -29,8 +28,8 @@ func (a *app) mutateCommand() *cobra.Command {
 		Use:   "mutate",
 		Short: "Make many small changes of the code, and list those that no test notices",
 		Long: `Make mutants of a package: a condition without one of its operands, a comparison
-that is reversed or off by one, or one call less. Run the quick tests against each,
-and then some seeds, if the simulator has the package.
+that is reversed or off by one, or one call less. Run the quickest tests that reach
+each, and then some seeds, if the simulator has the package.
 The mutants that survive are printed. Their code is either not needed or not tested.
 
 lab/survivors.txt lists mutants that no test can notice, with the reason. They do not
@@ -43,11 +42,11 @@ All mutants are built into one program, so this command needs the source and Go.
 			if m.jobs < 1 || m.sample < 0 {
 				return fail(exitUsage, "--jobs must be at least 1, --sample at least 0")
 			}
-			target, ok := mutated[m.pkg]
+			simulated, ok := mutated[m.pkg]
 			if !ok {
 				return fail(exitUsage, "--package must be one of %s", packages)
 			}
-			if !target.simulated {
+			if !simulated {
 				m.seeds = 0
 			}
 			return a.mutate(c.Context(), &m)
@@ -57,7 +56,8 @@ All mutants are built into one program, so this command needs the source and Go.
 	f.StringVar(&m.pkg, "package", "swim", "directory of the package: "+packages)
 	f.IntVar(&m.sample, "sample", 0, "number of random mutants; 0 for all")
 	f.Var(&first, "first", "first seed, also for the sample")
-	f.IntVar(&m.seeds, "seeds", 20, "seeds to run for each mutant that survives the tests")
+	f.IntVar(&m.seeds, "seeds", 500, "seeds to choose from for a mutant that survives the tests")
+	f.DurationVar(&m.budget, "budget", time.Second, "processor time of the tests for one mutant, and of its seeds")
 	f.StringVar(&m.only, "only", "", "only mutants with this text in their name")
 	f.Float64Var(&m.least, "least", 90, "percentage that must be caught")
 	f.IntVar(&m.jobs, "jobs", runtime.NumCPU(), "number of concurrent mutants")
@@ -70,27 +70,15 @@ type mutation struct {
 	first               uint64
 	pkg, only           string
 	least               float64
+	budget              time.Duration
 
-	dir          string        // of the package
-	tests, swarm string        // programs
-	timeout      time.Duration // of each
+	dir          string // of the package
+	tests, swarm string // programs
+	trials       []trial
 }
 
-// mutated are the packages with mutants, by their directories.
-var mutated = map[string]struct {
-	simulated bool
-	slow      string // tests that take a second or more, and are not run
-}{
-	".":                {false, "TestNumberOfSeedsIsBounded|TestFailuresThatRepeatAreLoggedRarely|ExampleSeedSource"},
-	"internal/replica": {true, ""},
-	"transport/sealed": {true, ""},
-	"swim": {true, "TestSwarm|TestMergingIsALattice|TestSteadyStateAllocatesNothing|TestProtocolIsAFunctionOfItsInputs|" +
-		"TestWrongVerdictsEndWithTheBadNetwork|FuzzCoreInputs|TestOneSyncRepairsAllDifferences|TestManyLeaveTogether|" +
-		"TestPartitionHeals|TestLostPageIsAskedForAgain|TestFewAskWhoLeft|TestLoneMembersThatNeverAnsweredComeBackSoon"},
-}
-
-// mostMemory is the memory limit of a mutant in kilobytes.
-const mostMemory = 4_000_000
+// mutated are the packages with mutants, by their directories, and whether the simulator runs them.
+var mutated = map[string]bool{".": false, "internal/replica": true, "transport/sealed": true, "swim": true}
 
 // mutate runs the mutants, and prints which survive.
 func (a *app) mutate(ctx context.Context, m *mutation) error {
@@ -107,29 +95,20 @@ func (a *app) mutate(ctx context.Context, m *mutation) error {
 	if err != nil {
 		return err
 	}
-	began := time.Now()
-	m.timeout = 10 * time.Minute
-	if how := m.run(ctx, 0); how != "" {
-		return fail(exitFailed, "the %s fail without any mutant", how)
+	if err := m.record(ctx, work); err != nil {
+		return err
 	}
-	m.timeout = 10*time.Second + 3*time.Since(began)
 	chosen := m.choose(all)
 	caught := make([]string, len(chosen))
-	var workers sync.WaitGroup
-	room := make(chan struct{}, m.jobs)
-	for i := range chosen {
-		room <- struct{}{}
-		workers.Go(func() {
-			caught[i] = m.run(ctx, chosen[i].Number)
-			<-room
-		})
-	}
-	workers.Wait()
+	each(len(chosen), m.jobs, func(i int) { caught[i] = m.run(ctx, chosen[i].Number) })
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	return a.judgeMutation(m, chosen, caught, excused)
 }
+
+// checks are the files that only check the others. A check that does less fails nowhere.
+var checks = regexp.MustCompile(`^(guard.*|check|clone|hash|age)\.go$`)
 
 // build builds the programs with all mutants.
 func (m *mutation) build(ctx context.Context, work string) ([]mutate.Mutant, error) {
@@ -145,7 +124,7 @@ func (m *mutation) build(ctx context.Context, work string) ([]mutate.Mutant, err
 	}
 	var names []string
 	for name := range strings.SplitSeq(listed, "\n") {
-		if !strings.HasPrefix(name, "guard") && name != "check.go" { // a check that does less fails nowhere
+		if !checks.MatchString(name) {
 			names = append(names, path.Join(m.pkg, name))
 		}
 	}
@@ -174,29 +153,6 @@ func (m *mutation) choose(all []mutate.Mutant) []mutate.Mutant {
 	chosen = chosen[:m.sample]
 	slices.SortFunc(chosen, func(a, b mutate.Mutant) int { return cmp.Compare(a.Number, b.Number) })
 	return chosen
-}
-
-// run returns what noticed a mutant: "tests", "seeds" or nothing.
-func (m *mutation) run(ctx context.Context, number int) string {
-	switch {
-	case !m.passes(ctx, number, m.tests, "-test.failfast", "-test.skip", "^("+mutated[m.pkg].slow+")$"):
-		return "tests"
-	case m.seeds > 0 && !m.passes(ctx, number, m.swarm, "swarm", "--jobs", "1", "--seeds", fmt.Sprint(m.seeds), "--first", fmt.Sprint(m.first),
-		"--nodes", "16", "--least", "1m", "--most", "2m"):
-		return "seeds"
-	}
-	return ""
-}
-
-// passes reports whether a program succeeds with a mutant. A timeout is a failure.
-func (m *mutation) passes(ctx context.Context, number int, program string, args ...string) bool {
-	ctx, stop := context.WithTimeout(ctx, m.timeout)
-	defer stop()
-	limit := fmt.Sprintf(`ulimit -v %d; exec "$0" "$@"`, mostMemory)
-	c := exec.CommandContext(ctx, "sh", append([]string{"-c", limit, program}, args...)...)
-	c.Dir = m.dir
-	c.Env = append(os.Environ(), fmt.Sprintf("%s=%d", mutate.MutantVariable, number))
-	return c.Run() == nil
 }
 
 // judgeMutation prints the survivors and the score.

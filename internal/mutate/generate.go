@@ -26,29 +26,50 @@ type Mutant struct {
 // [Generate].
 const MutantVariable = "SELKIE_MUTANT"
 
-// choice replaces buggy.go in such a program.
+// ReachedVariable names a file. Such a program appends the number of each mutant that would change a value.
+const ReachedVariable = "SELKIE_REACHED"
+
+// choice replaces plant.go in such a program.
 const choice = `package mutate
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"strconv"
 )
 
-const Buggy, Switches = true, false
+var (
+	planted, _ = strconv.Atoi(os.Getenv("` + MutantVariable + `"))
+	file, _    = os.OpenFile(os.Getenv("` + ReachedVariable + `"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	reached    [1 << 16]bool
+)
 
-func init() { planted, _ = strconv.Atoi(os.Getenv("` + MutantVariable + `")) }
+func Plant(int) {}
 
-func Less[T cmp.Ordered](n int, a, b T) bool { return a < b || planted == n && a == b }
+func Planted(n int) bool {
+	if !reached[n] {
+		reach(n)
+	}
+	return planted == n
+}
 
-func AtMost[T cmp.Ordered](n int, a, b T) bool { return a < b || planted != n && a == b }
+func reach(n int) {
+	if reached[n] = true; file != nil {
+		fmt.Fprintln(file, n)
+	}
+}
+
+func Less[T cmp.Ordered](n int, a, b T) bool { return a < b || a == b && Planted(n) }
+
+func AtMost[T cmp.Ordered](n int, a, b T) bool { return a < b || a == b && !Planted(n) }
 `
 
 // Generate makes all mutants of some files of the root module, whose directory is root. It writes the
 // files that build all of them into one program to the directory dir, and returns the argument for "go
 // build -overlay".
 func Generate(root, dir string, names []string) (overlay string, all []Mutant, err error) {
-	files := map[string]string{"internal/mutate/buggy.go": choice}
+	files := map[string]string{"internal/mutate/plant.go": choice}
 	for _, name := range names {
 		source, err := os.ReadFile(filepath.Join(root, name))
 		if err != nil {
@@ -88,7 +109,7 @@ func (g *generator) generate() (string, error) {
 		return "", err
 	}
 	for _, decl := range file.Decls {
-		if f, ok := decl.(*ast.FuncDecl); ok && f.Body != nil {
+		if f, ok := decl.(*ast.FuncDecl); ok && f.Body != nil && !strings.Contains(g.text(f), "violation(") { // else it is a check
 			g.function = f.Name.Name
 			ast.Inspect(f.Body, g.visit)
 		}

@@ -1,0 +1,143 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/mutate"
+)
+
+// A trial is one test, or some seeds. It runs once without a mutant and records the mutants that would
+// have changed a value in it. It cannot notice any other, so it runs only for these.
+type trial struct {
+	test    string // empty for seeds
+	first   uint64 // seed
+	cost    time.Duration
+	reached map[int]bool
+}
+
+const (
+	seedsPerTrial = 5
+	mostMemory    = 4_000_000 // of a mutant, in kilobytes
+)
+
+// each calls do for the numbers below n, some at a time.
+func each(n, jobs int, do func(i int)) {
+	var workers sync.WaitGroup
+	room := make(chan struct{}, jobs)
+	for i := range n {
+		room <- struct{}{}
+		workers.Go(func() {
+			do(i)
+			<-room
+		})
+	}
+	workers.Wait()
+}
+
+// record runs all trials without a mutant, and sorts them by their cost.
+func (m *mutation) record(ctx context.Context, work string) error {
+	listed, err := exec.CommandContext(ctx, m.tests, "-test.list", "^(Test|Fuzz|Example)").Output()
+	if err != nil {
+		return err
+	}
+	for name := range strings.FieldsSeq(string(listed)) {
+		m.trials = append(m.trials, trial{test: name})
+	}
+	for i := 0; i < m.seeds; i += seedsPerTrial {
+		m.trials = append(m.trials, trial{first: m.first + uint64(i)})
+	}
+	errs := make([]error, len(m.trials))
+	each(len(m.trials), m.jobs, func(i int) { errs[i] = m.recordTrial(ctx, &m.trials[i], filepath.Join(work, fmt.Sprint("reached", i))) })
+	slices.SortFunc(m.trials, func(a, b trial) int { return cmp.Compare(a.cost, b.cost) })
+	return cmp.Or(errs...)
+}
+
+func (m *mutation) recordTrial(ctx context.Context, t *trial, file string) error {
+	c := m.command(ctx, []trial{*t}, mutate.ReachedVariable+"="+file)
+	if output, err := c.CombinedOutput(); err != nil {
+		return fail(exitFailed, "this fails without any mutant: %w\n%s", err, output)
+	}
+	t.cost, t.reached = c.ProcessState.UserTime()+c.ProcessState.SystemTime(), map[int]bool{}
+	numbers, err := os.ReadFile(file)
+	for text := range strings.FieldsSeq(string(numbers)) {
+		number, _ := strconv.Atoi(text)
+		t.reached[number] = true
+	}
+	return err
+}
+
+// run returns what noticed a mutant: "tests", "seeds" or nothing.
+func (m *mutation) run(ctx context.Context, number int) string {
+	tests, seeds := m.trialsFor(number)
+	for size := 8; len(tests) > 0; size *= 4 { // most mutants fail in the first few
+		some := tests[:min(size, len(tests))]
+		if tests = tests[len(some):]; !m.passes(ctx, number, some) {
+			return "tests"
+		}
+	}
+	for _, t := range seeds {
+		if !m.passes(ctx, number, []trial{t}) {
+			return "seeds"
+		}
+	}
+	return ""
+}
+
+// trialsFor returns the cheapest tests and seeds that reach a mutant, each until the budget is used up.
+func (m *mutation) trialsFor(number int) (tests, seeds []trial) {
+	for _, t := range m.trials {
+		kind := &tests
+		if t.test == "" {
+			kind = &seeds
+		}
+		if t.reached[number] && costOf(*kind) < m.budget {
+			*kind = append(*kind, t)
+		}
+	}
+	return tests, seeds
+}
+
+func costOf(trials []trial) (sum time.Duration) {
+	for _, t := range trials {
+		sum += t.cost
+	}
+	return sum
+}
+
+// passes reports whether some trials succeed with a mutant. One that does not end has failed. The limit
+// is on processor time, so that a busy machine does not raise the score.
+func (m *mutation) passes(ctx context.Context, number int, trials []trial) bool {
+	ctx, stop := context.WithTimeout(ctx, time.Minute)
+	defer stop()
+	return m.command(ctx, trials, fmt.Sprintf("%s=%d", mutate.MutantVariable, number)).Run() == nil
+}
+
+// command returns the command for some tests, or for one trial of seeds.
+func (m *mutation) command(ctx context.Context, trials []trial, variable string) *exec.Cmd {
+	args := []string{m.swarm, "swarm", "--jobs", "1", "--seeds", fmt.Sprint(seedsPerTrial), "--first", fmt.Sprint(trials[0].first),
+		"--nodes", "12", "--least", "30s", "--most", "2m"}
+	if trials[0].test != "" {
+		var names []string
+		for _, t := range trials {
+			names = append(names, t.test)
+		}
+		args = []string{m.tests, "-test.failfast", "-test.run", "^(" + strings.Join(names, "|") + ")$"}
+	}
+	limits := fmt.Sprintf("ulimit -v %d;", mostMemory)
+	if cost := costOf(trials); cost > 0 {
+		limits += fmt.Sprintf("ulimit -t %d;", 2+4*cost/time.Second)
+	}
+	c := exec.CommandContext(ctx, "sh", append([]string{"-c", limits + `exec "$0" "$@"`}, args...)...)
+	c.Dir, c.Env = m.dir, append(os.Environ(), variable)
+	return c
+}
