@@ -1,0 +1,147 @@
+package memberlist
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie/mlwire"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// An identity is one life of a name. The wire has no lives, so each member counts them by itself: a new
+// one begins when a name returns in a way that the core would refuse.
+type identity struct {
+	name string
+	life uint64
+}
+
+func (id identity) Addr() string                   { return id.name }
+func (id identity) Supersedes(older identity) bool { return id.life > older.life }
+func (id identity) Renew() (identity, bool)        { return id, false } // on this wire everything can be refuted
+
+type (
+	update = swim.Update[identity]
+	header = swim.Header[identity]
+)
+
+// A host carries out what a [bridge] decides. No method may block or call the bridge.
+type host interface {
+	send(to target, content []byte)
+	notify(kind NodeEventType, node *Node)
+	conflict(existing, other *Node)
+	pinged(node *Node, roundTrip time.Duration, payload []byte)
+	// dial pings a member over a stream, and calls handleDial.
+	dial(id identity, to target)
+	// repair is a push/pull with a member, unless it is alive again in a moment.
+	repair(to target)
+}
+
+// A bridge runs a core on memberlist's wire. Like the core it does no IO, and is not safe for concurrent
+// use. merge.go has what it does with updates, self.go with those about us, and probe.go with pings and
+// acks. codec.go translates what the core sends.
+type bridge struct {
+	config *Config
+	host   host
+	log    *logger
+	core   *swim.Core[identity, string]
+	out    *swim.Outbox[identity]
+	codec  codec
+
+	self  self
+	peers peers
+	pings pings
+}
+
+func newBridge(c *Config, own *mlwire.Member, h host, log *logger, clock func() swim.Instant, rnd *rand.Rand) (b *bridge, err error) {
+	b = &bridge{config: c, host: h, log: log, out: swim.NewOutbox[identity](clock)}
+	b.self = self{peer: peer{id: identity{name: own.Name}}, left: make(chan struct{})}
+	b.self.describe(own)
+	b.peers.byName = map[string]*peer{}
+	b.pings.last = rnd.Uint32N(1 << 15) // acks for an earlier process at this address should not count
+	b.codec = codec{self: &b.self, peers: &b.peers, pings: &b.pings, clock: clock}
+	b.core, err = swim.New(b.self.id, c.protocol(), &b.codec, rnd)
+	return b, err
+}
+
+// runTimers hands the core the events that are due.
+func (b *bridge) runTimers() {
+	for event := range b.out.Due() {
+		b.core.HandleTimer(event, b.out)
+		b.flush()
+	}
+}
+
+// apply merges a record that confirms no suspicion.
+func (b *bridge) apply(u update, gossip bool) error {
+	defer b.flush()
+	return b.core.Apply(slices.Values([]update{u}), gossip, b.out)
+}
+
+// flush carries out what the core decided. It follows each input.
+func (b *bridge) flush() {
+	for i := range b.out.Notifications {
+		b.handleNotification(&b.out.Notifications[i])
+	}
+	for _, packet := range b.out.Packets {
+		if len(packet.Data) > 0 {
+			b.host.send(b.peers.byName[packet.To.name].target, packet.Data)
+		}
+	}
+	for _, id := range b.out.Dials {
+		b.host.dial(id, b.peers.byName[id.name].target)
+	}
+	b.out.Reset()
+}
+
+func (b *bridge) handleNotification(n *swim.Notification[identity]) {
+	switch p := b.peers.byName[n.Member.ID.name]; n.Kind {
+	case swim.NotifyUp:
+		b.peers.setState(p, StateAlive, b.out.Now())
+		b.host.notify(NodeJoin, p.node)
+	case swim.NotifySuspect:
+		p.since = b.out.Now()
+		count(b.config.MetricLabels, 1, "msg", "suspect")
+		if !n.Cause.Gossiped {
+			b.log.printf("INFO", "Suspect %q has failed, no acks received", p.Name)
+		}
+	case swim.NotifyDown:
+		b.peers.setState(p, NodeStateType(n.Member.State), b.out.Now())
+		count(b.config.MetricLabels, 1, "msg", "dead")
+		if n.Member.State == swim.Down {
+			b.log.printf("INFO", "Marking %q as failed (accused by %q and %d more, %v)", p.Name, n.Cause.Accuser.name, n.Cause.Confirmed, n.Cause.Proof)
+		}
+		b.host.notify(NodeLeave, p.node)
+	case swim.NotifyIdle:
+		b.self.release()
+	case swim.NotifyDefunct:
+		close(b.self.left)
+	}
+}
+
+// find returns a member that the core knows, and its state, or nil.
+func (b *bridge) find(name string) (*peer, swim.State) {
+	known, ok := b.core.Member(name)
+	if !ok {
+		return nil, swim.Left
+	}
+	return b.peers.byName[name], known.State
+}
+
+// isForgotten reports whether originals have forgotten a member. The core remembers the dead for a day,
+// to find them again after a partition.
+func (b *bridge) isForgotten(p *peer) bool {
+	return !p.isActive() && b.out.Now().Sub(p.since) > b.config.GossipToTheDeadTime
+}
+
+// list returns the members for a push/pull.
+func (b *bridge) list() []mlwire.Member {
+	list := append(make([]mlwire.Member, 0, 1+b.core.NumActive()), b.self.Member)
+	for known := range b.core.Known() {
+		if p := b.peers.byName[known.ID.name]; !b.isForgotten(p) {
+			list = append(list, p.Member)
+			list[len(list)-1].State = int(known.State)
+		}
+	}
+	return list
+}

@@ -1,0 +1,117 @@
+package memberlist
+
+import (
+	"math"
+
+	"github.com/selkie-go/selkie/mlwire"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// codec stands where the core expects a [swim.Codec]. It cannot be a real one, because a datagram has no
+// sender and holds several messages. So Parse returns what the bridge prepared, and Append looks up what
+// a record does not hold.
+type codec struct {
+	self  *self
+	peers *peers
+	pings *pings
+	clock func() swim.Instant
+
+	header     header // of the next packet for the core
+	updates    []update
+	ackPayload []byte // for its answer
+
+	compound mlwire.Compound
+}
+
+// standIn is the data of each packet for the core, which answers with at most as many bytes.
+var standIn [65507]byte
+
+// minRoom is the least that the messages of a datagram may take.
+const minRoom = 128
+
+func (*codec) MaxHeader() int { return minRoom / 2 }
+func (*codec) MaxUpdate() int { return minRoom / 2 }
+
+func (*codec) Limits() swim.Limits {
+	return swim.Limits{Incarnation: math.MaxUint64, Number: math.MaxUint32, Unpadded: true, Unsynced: true}
+}
+
+// AppendID leaves out the life, so that all members agree on their neighbours.
+func (*codec) AppendID(b []byte, id identity) []byte { return append(append(b, id.name...), 0) }
+
+func (c *codec) Parse(_ []byte, p *swim.Packet[identity]) error {
+	p.Reset()
+	p.Header, p.Updates = c.header, append(p.Updates, c.updates...)
+	return nil
+}
+
+// Append appends the messages of a datagram, or nothing if the packet means nothing on this wire.
+func (c *codec) Append(b []byte, room int, p *swim.Packet[identity]) ([]byte, error) {
+	to := c.peers.byName[p.Header.Dst.name]
+	c.compound.Room = room
+	c.compound.Reset()
+	if m := c.message(p, to); m != nil {
+		c.compound.Add(m.Append(b[len(b):]))
+	}
+	switch {
+	case !c.self.isActive():
+		c.compound.Add(c.self.accusation(mlwire.Dead, c.self.Name))
+	case !to.isActive(): // another cluster may have its address by now, and must not learn of ours
+		c.compound.Add(to.accusation(mlwire.Suspect, c.self.Name))
+		return c.compound.Append(b), nil
+	case c.self.untold > 0 && c.compound.Add(c.self.alive):
+		c.self.noteSent()
+	}
+	for i := range p.Updates {
+		u := &p.Updates[i]
+		u.Sent = u.ID == to.id && u.State == swim.Alive && p.Header.Message != swim.MessageGossip || c.addUpdate(u)
+	}
+	return c.compound.Append(b), nil
+}
+
+// message returns the message for the header of a packet, or nil. Where the core asks a suspect or dead
+// member to speak up, that is a ping: only a process with the right name answers it.
+func (c *codec) message(p *swim.Packet[identity], to *peer) *mlwire.Message {
+	h := &p.Header
+	switch h.Message {
+	case swim.MessageAck:
+		return &mlwire.Message{Kind: mlwire.Ack, SeqNo: h.Number, Payload: c.ackPayload}
+	case swim.MessageForwardedAck:
+		return &mlwire.Message{Kind: mlwire.Ack, SeqNo: h.Number}
+	case swim.MessageNack:
+		return &mlwire.Message{Kind: mlwire.Nack, SeqNo: h.Number}
+	case swim.MessageGossip:
+		if len(p.Updates) == 0 || p.Updates[0].ID != h.Dst || p.Updates[0].State == swim.Alive {
+			return nil
+		}
+	}
+	m := c.self.ping(to.Name, c.pings.add(h, c.clock()))
+	if about := c.peers.byName[h.About.name]; h.Message == swim.MessagePingReq && about != nil {
+		m.Kind, m.Member, m.WantsNack = mlwire.IndirectPing, about.Member, to.target.understands >= versionNack
+	}
+	return m
+}
+
+// ping returns a ping from us.
+func (s *self) ping(to string, seq uint32) *mlwire.Message {
+	return &mlwire.Message{Kind: mlwire.Ping, Member: mlwire.Member{Name: to}, SeqNo: seq, SourceNode: s.Name, SourceAddr: s.Addr, SourcePort: s.Port}
+}
+
+// addUpdate reports whether an update fits. A suspect message names one accuser, so each gets its own.
+func (c *codec) addUpdate(u *update) (fits bool) {
+	switch p := c.peers.byName[u.ID.name]; {
+	case u.State == swim.Alive:
+		return c.compound.Add(p.alive)
+	case u.State == swim.Left:
+		return c.compound.Add(p.accusation(mlwire.Dead, p.Name))
+	case u.State == swim.Down:
+		return c.compound.Add(p.accusation(mlwire.Dead, c.self.Name))
+	case len(u.By) == 0:
+		return c.compound.Add(p.accusation(mlwire.Suspect, c.self.Name))
+	default:
+		for _, by := range u.By {
+			fits = c.compound.Add(p.accusation(mlwire.Suspect, by.name)) || fits
+		}
+		return fits
+	}
+}

@@ -1,0 +1,219 @@
+package memberlist
+
+import (
+	"bytes"
+	"net"
+	"time"
+
+	"github.com/selkie-go/selkie/mlwire"
+)
+
+func (m *Memberlist) receiveDatagrams(closed <-chan struct{}) {
+	var messages []mlwire.Message
+	for packets := m.network.transport.PacketCh(); ; {
+		select {
+		case <-closed:
+			return
+		case p, open := <-packets:
+			if !open {
+				return
+			}
+			var err error
+			if messages, err = m.config.layers().ParseDatagram(messages[:0], p.Buf); err != nil {
+				m.log.printf("ERR", "Failed to read packet: %v %s", err, LogAddress(p.From))
+			}
+			m.handleDatagram(p, messages)
+			clear(messages)
+		}
+	}
+}
+
+// handleDatagram handles the messages in their order, but a ping last: its ack then refutes a suspicion
+// that came with it. No member sends two pings in a datagram, so one is answered.
+func (m *Memberlist) handleDatagram(p *Packet, messages []mlwire.Message) {
+	var ping *mlwire.Message
+	running := m.step(func() {
+		var nack *mlwire.Message
+		for i := range messages {
+			switch msg := &messages[i]; msg.Kind {
+			case mlwire.Ping, mlwire.IndirectPing:
+				ping = msg
+			case mlwire.Nack:
+				nack = msg
+			case mlwire.Ack:
+				m.handleAck(msg, p.Timestamp)
+			case mlwire.Alive:
+				m.handleAlive(&msg.Member, p.From)
+			case mlwire.Suspect, mlwire.Dead:
+				m.bridge.handleAccusation(msg, countAccusers(messages[:i+1]))
+			case mlwire.User:
+				m.handleUser(bytes.Clone(msg.Payload), p.From)
+			}
+		}
+		if nack != nil {
+			m.bridge.handleNack(nack, messages)
+		}
+	})
+	if running && ping != nil {
+		m.handlePing(ping, p.From)
+	}
+}
+
+// countAccusers returns how many members accuse the suspect of the last message, in it and right before it.
+func countAccusers(messages []mlwire.Message) int {
+	last, accusers := &messages[len(messages)-1], map[string]bool{}
+	for _, m := range messages[max(0, len(messages)-minWitnesses):] {
+		if m.Kind == mlwire.Suspect && m.Name == last.Name && m.Incarnation == last.Incarnation {
+			accusers[m.From] = true
+		}
+	}
+	return len(accusers)
+}
+
+func (m *Memberlist) handleUser(payload []byte, from net.Addr) {
+	if d := m.config.Delegate; d != nil && !m.notifier.message(func() { d.NotifyMsg(payload) }) {
+		m.log.printf("WARN", "handler queue full, dropping message %s", LogAddress(from))
+	}
+}
+
+// handleAlive merges an alive message. A refutation does not wait for the AliveDelegate.
+func (m *Memberlist) handleAlive(member *mlwire.Member, from net.Addr) {
+	if m.config.IPMustBeChecked() {
+		host, _, err := net.SplitHostPort(addrText(from))
+		if err == nil && m.ignores(member, m.config.IPAllowed(net.ParseIP(host))) {
+			return
+		}
+	}
+	if m.ignores(member, m.config.admit(member)) {
+		return
+	}
+	if m.config.Alive == nil || m.bridge.isKnown(member) {
+		m.bridge.handleAlive(member)
+		return
+	}
+	kept := cloneMember(member)
+	if !m.admissions.add(max(m.config.HandoffQueueDepth, 1), func() {
+		if m.isWelcome(&kept) {
+			m.step(func() { m.bridge.handleAlive(&kept) })
+		}
+	}) {
+		m.log.printf("WARN", "handler queue full, dropping message %s", LogAddress(from))
+	}
+}
+
+// isWelcome asks the AliveDelegate.
+func (m *Memberlist) isWelcome(member *mlwire.Member) bool {
+	return m.config.Alive == nil || !m.ignores(member, m.config.Alive.NotifyAlive(nodeOf(member)))
+}
+
+// ignores logs the reason to ignore a member, and reports whether there is one.
+func (m *Memberlist) ignores(member *mlwire.Member, reason error) bool {
+	if reason != nil {
+		m.log.printf("WARN", "Ignoring alive message for %.200q: %v", member.Name, reason)
+	}
+	return reason != nil
+}
+
+func (m *Memberlist) handlePing(ping *mlwire.Message, from net.Addr) {
+	source := target{Address: Address{Name: ping.SourceNode}}
+	if isIP(ping.SourceAddr) && ping.SourcePort != 0 {
+		source.Addr = hostPort(ping.SourceAddr, ping.SourcePort)
+	} else {
+		source.Addr = addrText(from)
+	}
+	if ping.Kind == mlwire.IndirectPing {
+		m.step(func() { m.relay(*ping, source) })
+	} else if m.isForUs(ping, from) {
+		payload := m.ackPayload()
+		m.step(func() { m.bridge.handlePing(ping, source, payload) })
+	}
+}
+
+func (m *Memberlist) isForUs(ping *mlwire.Message, from net.Addr) bool {
+	if ping.Name != "" && ping.Name != m.config.Name {
+		m.log.printf("WARN", "Got ping for unexpected node %.200q %s", ping.Name, LogAddress(from))
+		return false
+	}
+	return true
+}
+
+// ackPayload asks the PingDelegate, unless that is blocked.
+func (m *Memberlist) ackPayload() []byte {
+	if m.config.Ping == nil {
+		return nil
+	}
+	payload := make(chan []byte, 1)
+	if m.ackPayloads.add(2, func() { payload <- m.config.Ping.AckPayload() }) { // the last call may be just returning
+		select {
+		case b := <-payload:
+			return b
+		case <-time.After(max(m.config.ProbeTimeout/4, time.Millisecond)):
+		}
+	}
+	return nil
+}
+
+// relay pings a member for another one, also if the core does not know them.
+func (m *Memberlist) relay(request mlwire.Message, asker target) {
+	request.Port = m.config.portOf(&request.Member)
+	if !isIP(request.Addr) || m.bridge.handleIndirectPing(&request) {
+		return
+	}
+	to := Address{Name: request.Name, Addr: hostPort(request.Addr, request.Port)}
+	m.errands.try(func() {
+		answer := mlwire.Message{Kind: mlwire.Ack, SeqNo: request.SeqNo}
+		if _, err := m.ping(to, m.config.nackAfter()); err != nil {
+			answer.Kind = mlwire.Nack
+		}
+		if answer.Kind == mlwire.Ack || request.WantsNack {
+			m.step(func() { m.send(asker, answer.Append(nil)) })
+		}
+	})
+}
+
+func (m *Memberlist) handleAck(ack *mlwire.Message, arrived time.Time) {
+	switch waiter := m.acks[ack.SeqNo]; {
+	case waiter != nil:
+		close(waiter)
+		delete(m.acks, ack.SeqNo)
+	case arrived.IsZero():
+		m.bridge.handleAck(ack, 0)
+	default:
+		m.bridge.handleAck(ack, time.Since(arrived))
+	}
+}
+
+// A NoPingResponseError says that [Memberlist.Ping] got no ack.
+type NoPingResponseError struct{ node string }
+
+func (e NoPingResponseError) Error() string { return "No response from node " + e.node }
+
+// Ping pings the member with a name at an address, and returns the round trip. After ProbeTimeout it
+// returns a [NoPingResponseError].
+func (m *Memberlist) Ping(node string, addr net.Addr) (time.Duration, error) {
+	return m.ping(Address{Name: node, Addr: addr.String()}, m.config.ProbeTimeout)
+}
+
+func (m *Memberlist) ping(to Address, timeout time.Duration) (time.Duration, error) {
+	var ping *mlwire.Message
+	acked := make(chan struct{})
+	if !m.step(func() {
+		ping = m.bridge.self.ping(to.Name, m.bridge.pings.nextSeq())
+		m.acks[ping.SeqNo] = acked
+	}) {
+		return 0, errShutDown
+	}
+	defer m.step(func() { delete(m.acks, ping.SeqNo) })
+	sent := time.Now()
+	if err := m.network.write(target{Address: to}, ping.Append(nil)); err != nil {
+		return 0, err
+	}
+	select {
+	case <-acked:
+		return time.Since(sent), nil
+	case <-m.ctx.Done():
+		return 0, errShutDown
+	case <-time.After(timeout):
+		return 0, NoPingResponseError{to.Name}
+	}
+}

@@ -1,0 +1,66 @@
+package memberlist
+
+import (
+	"bytes"
+	"errors"
+	"syscall"
+	"time"
+
+	"github.com/selkie-go/selkie/mlwire"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// These methods make a Memberlist the [host] of its bridge. They run under its lock.
+
+func (m *Memberlist) send(to target, content []byte) { m.network.post(to, content) }
+
+func (m *Memberlist) notify(kind NodeEventType, node *Node) { m.notifier.event(kind, node) }
+
+func (m *Memberlist) conflict(existing, other *Node) {
+	m.log.printf("ERR", "Conflicting address for %q. Mine: %s Theirs: %s", existing.Name, existing.Address(), other.Address())
+	if d := m.config.Conflict; d != nil {
+		m.notifier.message(func() { d.NotifyConflict(existing, other) })
+	}
+}
+
+func (m *Memberlist) pinged(node *Node, roundTrip time.Duration, payload []byte) {
+	if d := m.config.Ping; d != nil {
+		payload = bytes.Clone(payload)
+		m.notifier.message(func() { d.NotifyPingComplete(node, roundTrip, payload) })
+	}
+}
+
+// windowsRefused is the ECONNREFUSED of Windows.
+const windowsRefused = syscall.Errno(10061)
+
+func (m *Memberlist) dial(id identity, to target) {
+	if m.config.DisableTcpPings || to.understands < versionStreamPing {
+		return
+	}
+	ping := m.bridge.self.ping(to.Name, m.bridge.pings.nextSeq())
+	m.errands.try(func() {
+		if disabled := m.config.DisableTcpPingsForNode; disabled != nil && disabled(to.Name) {
+			return
+		}
+		switch _, err := m.network.exchange(m.ctx, to.Address, m.config.ProbeInterval, func() *mlwire.Message { return ping }); {
+		case err == nil:
+			m.step(func() { m.bridge.handleDial(id, swim.DialAccepted) })
+		case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, windowsRefused):
+			m.step(func() { m.bridge.handleDial(id, swim.DialRefused) })
+		}
+	})
+}
+
+func (m *Memberlist) repair(to target) {
+	m.repairs.try(func() {
+		select {
+		case <-m.ctx.Done():
+		case <-time.After(m.config.ProbeTimeout / 4):
+		}
+		state := swim.Alive
+		m.step(func() { _, state = m.bridge.find(to.Name) })
+		if state == swim.Suspect || state == swim.Down {
+			m.pushPullOrLog(to.Address, state == swim.Down) // two sides of a partition join, so the MergeDelegate is asked
+		}
+	})
+}

@@ -1,0 +1,272 @@
+package memberlist
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-metrics"
+	"github.com/selkie-go/selkie/mlwire"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A Memberlist is one member of a cluster. All its methods are safe for concurrent use, also from delegates.
+type Memberlist struct {
+	config *Config
+	log    *logger
+
+	notifier    notifier
+	admissions  worker // calls the AliveDelegate
+	ackPayloads worker // calls the PingDelegate
+	errands     group  // pings over streams, and for strangers
+	repairs     group
+
+	ctx      context.Context // ends with Shutdown
+	shutdown func() error
+
+	// mu guards what follows. Nothing that may block runs under it: no delegate, log or stream.
+	mu      sync.Mutex
+	bridge  *bridge
+	network network
+	timer   *time.Timer                     // for the next event of the core
+	acks    map[uint32]chan struct{}        // that Ping waits for
+	metas   struct{ asked, applied uint64 } // counts the calls of NodeMeta, so that the latest wins
+}
+
+var errShutDown = errors.New("memberlist is shut down")
+
+// Create starts a member that listens and knows no other. It completes conf with the port that it chose
+// and with the keyring. Do not change conf afterwards.
+func Create(conf *Config) (*Memberlist, error) {
+	if err := conf.prepare(); err != nil {
+		return nil, err
+	}
+	m := &Memberlist{
+		config: conf, log: newLogger(conf), notifier: notifier{config: conf, active: map[string]*Node{}},
+		errands: make(group, maxStreams), repairs: make(group, 2), acks: map[uint32]chan struct{}{},
+	}
+	m.network = network{config: conf, transport: conf.Transport, log: m.log, lanes: map[string]*worker{}}
+	if conf.Transport == nil {
+		t, err := NewNetTransport(&NetTransportConfig{[]string{conf.BindAddr}, conf.BindPort, m.log.out, conf.MetricLabels})
+		if err != nil {
+			return nil, fmt.Errorf("could not set up network transport: %w", err)
+		}
+		if m.network.transport = t; conf.BindPort == 0 {
+			conf.BindPort, conf.AdvertisePort = t.GetAutoBindPort(), t.GetAutoBindPort()
+		}
+	}
+	if err := m.makeBridge(); err != nil {
+		return nil, errors.Join(err, m.network.transport.Shutdown())
+	}
+	m.start()
+	return m, nil
+}
+
+func (m *Memberlist) makeBridge() error {
+	ip, port, err := m.network.transport.FinalAdvertiseAddr(m.config.AdvertiseAddr, m.config.AdvertisePort)
+	if err != nil {
+		return fmt.Errorf("failed to get final advertise address: %w", err)
+	}
+	own := &mlwire.Member{Name: m.config.Name, Addr: ip, Port: uint16(port), Vsn: m.config.BuildVsnArray(), Incarnation: 1}
+	if own.Meta, err = m.ownMeta(); err != nil {
+		return err
+	}
+	m.isWelcome(own) // programs expect the call, but a member cannot refuse itself
+	began := time.Now()
+	clock := func() swim.Instant { return 1 + swim.Instant(time.Since(began)) }
+	m.bridge, err = newBridge(m.config, own, m, m.log, clock, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
+	return err
+}
+
+func (m *Memberlist) ownMeta() ([]byte, error) {
+	if m.config.Delegate == nil {
+		return nil, nil
+	}
+	meta := m.config.Delegate.NodeMeta(MetaMaxSize)
+	if len(meta) > MetaMaxSize {
+		return nil, fmt.Errorf("node meta data has %d bytes, at most %d", len(meta), MetaMaxSize)
+	}
+	return meta, nil
+}
+
+func (m *Memberlist) start() {
+	ctx, cancel := context.WithCancelCause(context.Background())
+	closed := make(chan struct{})
+	m.ctx, m.shutdown = ctx, sync.OnceValue(func() error {
+		defer close(closed)
+		cancel(errShutDown)
+		return m.stop()
+	})
+	m.timer = time.AfterFunc(day, func() { m.step(m.bridge.runTimers) })
+	m.notify(NodeJoin, m.bridge.self.node)
+	m.notifier.wait()
+	go m.receiveDatagrams(closed)
+	go m.acceptStreams(closed)
+	go m.every(m.pushPullInterval, m.pushPullWithAny)
+	go m.every(m.broadcastInterval, m.gossipBroadcasts)
+	go m.every(func() time.Duration { return m.config.QueueCheckInterval }, m.reportGauges)
+}
+
+// step runs an input of the bridge, and reports false if the member is shut down.
+func (m *Memberlist) step(input func()) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.ctx.Err() != nil {
+		return false
+	}
+	input()
+	m.timer.Reset(min(m.bridge.out.Wake(), day))
+	return true
+}
+
+// every calls a task until Shutdown, or never if its interval is 0. Members that start together get out
+// of step.
+func (m *Memberlist) every(interval func() time.Duration, task func()) {
+	first := interval()
+	if first <= 0 {
+		return
+	}
+	for timer := time.NewTimer(first + rand.N(first)); ; {
+		select {
+		case <-m.ctx.Done():
+			return
+		case <-timer.C:
+			timer.Reset(interval())
+			task()
+		}
+	}
+}
+
+// Members returns the members that are alive or suspect, and this one until it leaves. Do not change the nodes.
+func (m *Memberlist) Members() []*Node {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	b := m.bridge
+	nodes := make([]*Node, 0, 1+b.core.NumActive())
+	if b.self.isActive() {
+		nodes = append(nodes, b.self.node)
+	}
+	for _, p := range b.peers.allActive() {
+		nodes = append(nodes, p.node)
+	}
+	return nodes
+}
+
+// NumMembers returns the length of [Memberlist.Members].
+func (m *Memberlist) NumMembers() (alive int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.bridge.self.isActive() {
+		alive = 1
+	}
+	return alive + m.bridge.core.NumActive()
+}
+
+// sample returns up to n other members at random.
+func (m *Memberlist) sample(n int) (some []target) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	all := m.bridge.peers.allActive()
+	for len(some) < min(n, len(all)) {
+		if to := all[rand.N(len(all))].target; !slices.Contains(some, to) {
+			some = append(some, to)
+		}
+	}
+	return some
+}
+
+// LocalNode returns a copy of this member as it is now.
+func (m *Memberlist) LocalNode() *Node {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return nodeOf(&m.bridge.self.Member)
+}
+
+// GetHealthScore returns Lifeguard's local health multiplier: 0 if probes are answered in time, and
+// always below AwarenessMaxMultiplier.
+func (m *Memberlist) GetHealthScore() int { return m.stats().Health }
+
+func (m *Memberlist) stats() swim.Stats {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.bridge.core.Stats()
+}
+
+func (m *Memberlist) reportGauges() {
+	s, labels := m.stats(), slices.Clip(m.config.MetricLabels)
+	metrics.SetGaugeWithLabels([]string{"memberlist", "health", "score"}, float32(s.Health), labels)
+	metrics.AddSampleWithLabels([]string{"memberlist", "queue", "broadcasts"}, float32(s.Backlog), labels)
+	for state, n := range map[string]int{"alive": s.Alive + 1, "suspect": s.Suspect, "dead": s.Down + s.Unconfirmed, "left": s.Left} {
+		metrics.SetGaugeWithLabels([]string{"memberlist", "node", "instances"}, float32(n), append(labels, metrics.Label{Name: "node_state", Value: state}))
+	}
+}
+
+// ProtocolVersion returns the version that this member speaks.
+func (m *Memberlist) ProtocolVersion() uint8 { return m.config.ProtocolVersion }
+
+// UpdateNode asks [Delegate.NodeMeta] again, and returns when the result was gossiped. After a timeout
+// that is not 0 it returns an error, and gossip goes on.
+func (m *Memberlist) UpdateNode(timeout time.Duration) error {
+	var call uint64
+	if !m.step(func() { m.metas.asked++; call = m.metas.asked }) {
+		return errShutDown
+	}
+	meta, err := m.ownMeta()
+	if err != nil {
+		return err
+	}
+	var told <-chan struct{}
+	m.step(func() {
+		if told = m.bridge.self.told; call > m.metas.applied {
+			m.metas.applied, told = call, m.bridge.setMeta(meta)
+		}
+	})
+	return m.await(told, timeout, "update")
+}
+
+// Leave tells the cluster that this member leaves. It returns when IndirectChecks members have acked
+// that, or after four rounds of gossip. If a timeout that is not 0 ends before, it returns an error. Until
+// Shutdown the member still answers, merges updates and sends broadcasts. Leave may be called again.
+func (m *Memberlist) Leave(timeout time.Duration) error {
+	if !m.step(m.bridge.leave) {
+		return errShutDown
+	}
+	return m.await(m.bridge.self.left, timeout, "leave")
+}
+
+// await waits for a channel, unless it is nil, and for the event about this member.
+func (m *Memberlist) await(done <-chan struct{}, timeout time.Duration, what string) error {
+	if done != nil {
+		select {
+		case <-done:
+		case <-m.ctx.Done():
+			return errShutDown
+		case <-expiry(timeout):
+			return fmt.Errorf("timeout waiting for %s broadcast", what)
+		}
+	}
+	m.notifier.wait()
+	return nil
+}
+
+// Shutdown stops the member and its transport. Without [Memberlist.Leave] others find it dead. It waits
+// for no delegate, and drops the calls that are queued. It may be called again.
+func (m *Memberlist) Shutdown() error { return m.shutdown() }
+
+func (m *Memberlist) stop() error {
+	m.mu.Lock()
+	m.timer.Stop()
+	for _, lane := range m.network.lanes {
+		lane.stop()
+	}
+	m.mu.Unlock()
+	m.notifier.stop()
+	m.admissions.stop()
+	m.log.wait()
+	m.log.stop()
+	return m.network.transport.Shutdown()
+}

@@ -1,0 +1,96 @@
+package memberlist
+
+import (
+	"bytes"
+	"maps"
+	"net"
+
+	"github.com/selkie-go/selkie/mlwire"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A target is the receiver of a datagram or stream.
+type target struct {
+	Address
+	understands uint8 // the highest version of the protocol; 0 if it is not known
+}
+
+// A peer is what the wire says of a member beyond the record of the core.
+type peer struct {
+	mlwire.Member // as it came, with the highest incarnation that was heard
+
+	id     identity
+	alive  []byte // its last alive message
+	node   *Node  // for the program; replaced, never changed
+	target target
+
+	since      swim.Instant // when its state last changed
+	lastAck    swim.Instant
+	portTested bool
+}
+
+// describe takes a copy of an alive message.
+func (p *peer) describe(m *mlwire.Member) {
+	p.Member = cloneMember(m)
+	p.alive = (&mlwire.Message{Kind: mlwire.Alive, Member: *m}).Append(make([]byte, 0, 80+len(m.Name)+len(m.Meta)))
+	p.node = nodeOf(m)
+	p.target = target{p.node.FullAddress(), p.node.PMax}
+}
+
+func (p *peer) isActive() bool { return p.State == int(StateAlive) }
+
+func (p *peer) isAt(ip net.IP, port uint16) bool { return ip.Equal(p.Addr) && port == p.Port }
+
+// isDescribedBy reports whether a message differs from the peer in its incarnation at most.
+func (p *peer) isDescribedBy(m *mlwire.Member) bool {
+	return p.isAt(m.Addr, m.Port) && bytes.Equal(p.Meta, m.Meta) && bytes.Equal(p.Vsn, m.Vsn)
+}
+
+func (p *peer) record(state swim.State) update {
+	return update{Member: swim.Member[identity]{ID: p.id, Incarnation: swim.Incarnation(p.Incarnation), State: state}}
+}
+
+// accusation returns a suspect or dead message about the peer.
+func (p *peer) accusation(kind mlwire.Kind, from string) []byte {
+	return (&mlwire.Message{Kind: kind, Member: p.Member, From: from}).Append(nil)
+}
+
+// peers has a peer for each member that the core knows.
+type peers struct {
+	byName map[string]*peer
+	active []*peer // nil after a change
+	swept  int     // how many there were after the last sweep
+}
+
+func (ps *peers) setState(p *peer, state NodeStateType, now swim.Instant) {
+	if p.State != int(state) {
+		p.State = int(state)
+		p.node = nodeOf(&p.Member)
+	}
+	p.since, ps.active = now, nil
+}
+
+// allActive returns the peers that are alive or suspect.
+func (ps *peers) allActive() []*peer {
+	if ps.active == nil {
+		ps.active = []*peer{}
+		for _, p := range ps.byName {
+			if p.isActive() {
+				ps.active = append(ps.active, p)
+			}
+		}
+	}
+	return ps.active
+}
+
+// sweep removes the peers that the core has forgotten, each time that their number has doubled.
+func (ps *peers) sweep(core *swim.Core[identity, string]) {
+	if len(ps.byName) <= 2*ps.swept {
+		return
+	}
+	maps.DeleteFunc(ps.byName, func(name string, _ *peer) bool {
+		_, known := core.Member(name)
+		return !known
+	})
+	ps.swept = len(ps.byName)
+}

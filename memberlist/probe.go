@@ -1,0 +1,200 @@
+package memberlist
+
+import (
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie/mlwire"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A ping is a packet of the core that waits for an ack. An ack has no sender, so each receiver gets a
+// number of its own.
+type ping struct {
+	seq  uint32
+	sent swim.Instant // -1 after its ack
+	request
+}
+
+// A request is what the header of a ping says.
+type request struct {
+	message   swim.Message
+	number    uint32
+	to, about identity
+}
+
+// pings are the latest pings, by their numbers.
+type pings struct {
+	ring  [512]*ping
+	last  uint32
+	probe request // the latest direct one
+}
+
+func (ps *pings) nextSeq() uint32 {
+	ps.last++
+	return ps.last
+}
+
+func (ps *pings) find(seq uint32) *ping {
+	if p := ps.ring[seq%uint32(len(ps.ring))]; p != nil && p.seq == seq {
+		return p
+	}
+	return nil
+}
+
+// add returns the number for a packet. A helper that is asked again gets the same number.
+func (ps *pings) add(h *header, now swim.Instant) uint32 {
+	r := request{h.Message, h.Number, h.Dst, h.About}
+	if h.Message == swim.MessagePing && h.Number != ps.probe.number {
+		ps.probe = r
+	}
+	if h.Message == swim.MessagePingReq {
+		if i := slices.IndexFunc(ps.ring[:], func(p *ping) bool { return p != nil && p.request == r }); i >= 0 {
+			return ps.ring[i].seq
+		}
+	}
+	seq := ps.nextSeq()
+	ps.ring[seq%uint32(len(ps.ring))] = &ping{seq, now, r}
+	return seq
+}
+
+// input hands the core a packet from an active member. The header repeats what the core knows of it.
+func (b *bridge) input(from *peer, h header, updates ...update) {
+	h.Src, h.SrcIncarnation, h.Dst = from.id, swim.Incarnation(from.Incarnation), b.self.id
+	b.codec.header, b.codec.updates = h, updates
+	b.core.HandleData(standIn[:], b.out)
+	if h.Message == swim.MessageAck {
+		b.out.Dials = b.out.Dials[:0] // handleProbeAck tests fewer ports
+	}
+	b.flush()
+}
+
+// activeAt returns the active member with a name and address, or nil. After we left there is none,
+// because the core answers nothing.
+func (b *bridge) activeAt(name string, ip []byte, port uint16) *peer {
+	if p := b.peers.byName[name]; p != nil && p.isActive() && p.isAt(ip, port) && b.self.isActive() {
+		return p
+	}
+	return nil
+}
+
+// handlePing answers a ping for us, also that of a stranger. A sender that we hold gone is told so.
+func (b *bridge) handlePing(m *mlwire.Message, from target, payload []byte) {
+	if p := b.activeAt(m.SourceNode, m.SourceAddr, m.SourcePort); p != nil {
+		b.codec.ackPayload = payload
+		b.input(p, header{Message: swim.MessagePing, Number: m.SeqNo})
+		return
+	}
+	answer := mlwire.Compound{Room: b.config.room()}
+	answer.Add((&mlwire.Message{Kind: mlwire.Ack, SeqNo: m.SeqNo, Payload: payload}).Append(nil))
+	if p, _ := b.find(m.SourceNode); !b.self.isActive() {
+		answer.Add(b.self.accusation(mlwire.Dead, b.self.Name))
+	} else if p != nil && p.isAt(m.SourceAddr, m.SourcePort) {
+		answer.Add(p.accusation(mlwire.Suspect, b.self.Name))
+		answer.Add(b.self.alive)
+	}
+	b.host.send(from, answer.Append(nil))
+}
+
+// handleIndirectPing has the core ping for another member. It reports false if the core does not know both.
+func (b *bridge) handleIndirectPing(m *mlwire.Message) bool {
+	asker, about := b.activeAt(m.SourceNode, m.SourceAddr, m.SourcePort), b.activeAt(m.Name, m.Addr, m.Port)
+	if asker == nil || about == nil {
+		return false
+	}
+	h := header{Message: swim.MessagePingReq, Number: m.SeqNo, About: about.id}
+	if m.WantsNack {
+		h.NackAfter = uint32(b.config.nackAfter().Milliseconds())
+	}
+	b.input(asker, h)
+	return true
+}
+
+// nackAfter returns how long a helper may wait for its nack to arrive in time (Lifeguard, section IV-A).
+func (c *Config) nackAfter() time.Duration {
+	return max((c.ProbeInterval-c.ProbeTimeout)*4/5, c.ProbeTimeout/2, time.Millisecond)
+}
+
+// answerer returns the ping with a number and its receiver, or nil.
+func (b *bridge) answerer(seq uint32) (*ping, *peer) {
+	if asked := b.pings.find(seq); asked != nil && asked.sent >= 0 {
+		if p, _ := b.find(asked.to.name); p != nil && p.id == asked.to {
+			return asked, p
+		}
+	}
+	return nil, nil
+}
+
+// handleAck takes an ack that arrived some time ago.
+func (b *bridge) handleAck(m *mlwire.Message, ago time.Duration) {
+	asked, p := b.answerer(m.SeqNo)
+	if p == nil {
+		return
+	}
+	roundTrip := max(0, b.out.Now().Sub(asked.sent)-ago)
+	asked.sent = -1
+	if b.noteAnswer(p); !p.isActive() {
+		return
+	}
+	switch asked.message {
+	case swim.MessagePing:
+		b.input(p, header{Message: swim.MessageAck, Number: asked.number})
+		b.handleProbeAck(p, roundTrip, m.Payload)
+	case swim.MessagePingReq:
+		b.input(p, header{Message: swim.MessageForwardedAck, Number: asked.number, About: asked.about})
+	case swim.MessageIndirectPing:
+		b.input(p, header{Message: swim.MessageIndirectAck, Number: asked.number, About: asked.about})
+	}
+}
+
+// handleProbeAck reports a round trip, and tests the port of a member that we probe often: a refusal
+// counts only if the port was open before. To test all ports would cost more than all probes.
+func (b *bridge) handleProbeAck(p *peer, roundTrip time.Duration, payload []byte) {
+	if !b.self.isActive() {
+		return
+	}
+	b.host.pinged(p.node, roundTrip, payload)
+	now := b.out.Now()
+	if !p.portTested && p.lastAck > 0 && now.Sub(p.lastAck) < 3*b.config.ProbeInterval {
+		p.portTested = true
+		b.host.dial(p.id, p.target)
+	}
+	p.lastAck = now
+}
+
+// noteAnswer asks for the list of a member that answers although it is dead, or has been a suspect for
+// some time. An ack refutes nothing, and an original does not repeat a refutation that we missed.
+func (b *bridge) noteAnswer(p *peer) {
+	_, state := b.find(p.Name)
+	if b.self.isActive() && (state == swim.Down || state == swim.Suspect && b.out.Now().Sub(p.since) > b.config.ProbeInterval) {
+		b.host.repair(p.target)
+	}
+}
+
+// handleNack takes a nack. It accuses the target if its datagram has a suspicion by its sender.
+func (b *bridge) handleNack(m *mlwire.Message, datagram []mlwire.Message) {
+	asked, helper := b.answerer(m.SeqNo)
+	if helper == nil || !helper.isActive() || asked.message != swim.MessagePingReq {
+		return
+	}
+	var accusation []update
+	if p, state := b.find(asked.about.name); state == swim.Suspect && slices.ContainsFunc(datagram, func(m mlwire.Message) bool {
+		return m.Kind == mlwire.Suspect && m.Name == p.Name && m.From == helper.Name && m.Incarnation == p.Incarnation
+	}) {
+		accusation = append(accusation, p.record(swim.Suspect))
+	}
+	b.input(helper, header{Message: swim.MessageNack, Number: asked.number, About: asked.about}, accusation...)
+}
+
+// handleDial takes the result of a ping over a stream. Its ack counts for the probe, too.
+func (b *bridge) handleDial(id identity, result swim.Dialled) {
+	b.core.HandleDial(id, result, b.out)
+	b.flush()
+	p, state := b.find(id.name)
+	if result != swim.DialAccepted || !state.Active() || !b.self.isActive() {
+		return
+	}
+	if b.noteAnswer(p); b.pings.probe.to == id {
+		b.input(p, header{Message: swim.MessageAck, Number: b.pings.probe.number})
+	}
+}

@@ -1,0 +1,113 @@
+package memberlist
+
+import (
+	"math"
+
+	"github.com/selkie-go/selkie/mlwire"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// self is our own member. The core says who we are in each header, which this wire does not have. So our
+// alive message travels with the next packets after each change.
+type self struct {
+	peer
+	untold int           // how many more packets carry it
+	told   chan struct{} // closed after the last of them; nil if there is none
+	left   chan struct{} // closed when others know that we left
+}
+
+// noteSent counts a packet with our alive message.
+func (s *self) noteSent() {
+	if s.untold--; s.untold == 0 {
+		s.release()
+	}
+}
+
+// release ends the wait for our alive message.
+func (s *self) release() {
+	if s.told != nil {
+		close(s.told)
+		s.told = nil
+	}
+}
+
+// announce gossips our alive message.
+func (b *bridge) announce() {
+	if !b.self.isActive() {
+		return
+	}
+	b.self.untold = clamp(transmissions(b.config.RetransmitMult, b.core.NumActive()+1), 1, swim.MaxTransmissions)
+	if b.self.told == nil && b.core.NumActive() > 0 {
+		b.self.told = make(chan struct{})
+	}
+	b.core.SetMetadata(b.core.Self().Metadata+1, b.out) // the core gossips because its header is new
+	b.flush()
+}
+
+// announceAbove gossips our alive message at the incarnation after another one. The last has no successor:
+// others then take us back when they have forgotten us.
+func (b *bridge) announceAbove(incarnation uint32) {
+	if incarnation < math.MaxUint32 {
+		b.self.Incarnation = incarnation + 1
+	}
+	b.self.describe(&b.self.Member)
+	b.announce()
+}
+
+// refute answers what others wrongly say of us at an incarnation.
+func (b *bridge) refute(incarnation uint32) {
+	switch {
+	case !b.self.isActive():
+	case incarnation < b.self.Incarnation:
+		b.self.untold = max(b.self.untold, 1) // if a ping came with it, the ack says so
+	default:
+		b.log.printf("WARN", "Refuting what others say of this node at incarnation %d", incarnation)
+		b.announceAbove(incarnation)
+		suspected := update{Member: b.core.Self()}
+		suspected.State = swim.Suspect
+		b.apply(suspected, false) // the core raises its health score, and gossips at once
+	}
+}
+
+func (b *bridge) handleOwnAlive(m *mlwire.Member) {
+	switch s := &b.self; {
+	case !s.isActive():
+	case !s.isAt(m.Addr, m.Port):
+		b.host.conflict(s.node, nodeOf(m))
+	case m.Incarnation > s.Incarnation, m.Incarnation == s.Incarnation && !s.isDescribedBy(m):
+		b.refute(m.Incarnation)
+	}
+}
+
+// adoptAddress writes our address as others know it from an earlier process. For originals an IPv4
+// address in 4 bytes is in conflict with the same in 16.
+func (b *bridge) adoptAddress(m *mlwire.Member) {
+	if s := &b.self; s.isAt(m.Addr, m.Port) && len(m.Addr) != len(s.Addr) {
+		s.Addr = m.Addr
+		s.describe(&s.Member)
+	}
+}
+
+// setMeta gossips our metadata. It returns a channel that is closed when that is done, or nil if it is.
+func (b *bridge) setMeta(meta []byte) <-chan struct{} {
+	if !b.self.isActive() {
+		return nil
+	}
+	changed := string(meta) != string(b.self.Meta)
+	b.self.Meta = meta
+	if b.announceAbove(b.self.Incarnation); changed {
+		b.host.notify(NodeUpdate, b.self.node)
+	}
+	return b.self.told
+}
+
+func (b *bridge) leave() {
+	if !b.self.isActive() {
+		return
+	}
+	b.peers.setState(&b.self.peer, StateLeft, b.out.Now())
+	b.self.release()
+	b.host.notify(NodeLeave, b.self.node)
+	b.core.Leave(b.out)
+	b.flush()
+}

@@ -1,0 +1,83 @@
+package memberlist
+
+import (
+	"net"
+	"time"
+
+	"github.com/selkie-go/selkie/mlwire"
+)
+
+func userMessage(payload []byte) *mlwire.Message {
+	return &mlwire.Message{Kind: mlwire.User, Payload: payload}
+}
+
+// SendBestEffort sends a user message in one datagram, which may get lost.
+func (m *Memberlist) SendBestEffort(to *Node, msg []byte) error {
+	return m.network.write(target{to.FullAddress(), to.PMax}, userMessage(msg).Append(nil))
+}
+
+// SendToAddress is [Memberlist.SendBestEffort] for an address.
+func (m *Memberlist) SendToAddress(a Address, msg []byte) error {
+	return m.network.write(target{Address: a}, userMessage(msg).Append(nil))
+}
+
+// SendReliable sends a user message of at most 20 MiB over a stream. It returns when all is written: the
+// wire has no receipt.
+func (m *Memberlist) SendReliable(to *Node, msg []byte) error {
+	_, err := m.network.exchange(m.ctx, to.FullAddress(), m.config.TCPTimeout, func() *mlwire.Message { return userMessage(msg) })
+	return err
+}
+
+// SendTo sends a user message in one datagram.
+//
+// Deprecated: Use [Memberlist.SendToAddress].
+func (m *Memberlist) SendTo(to net.Addr, msg []byte) error {
+	return m.SendToAddress(Address{Addr: to.String()}, msg)
+}
+
+// SendToUDP sends a user message in one datagram.
+//
+// Deprecated: Use [Memberlist.SendBestEffort].
+func (m *Memberlist) SendToUDP(to *Node, msg []byte) error { return m.SendBestEffort(to, msg) }
+
+// SendToTCP sends a user message over a stream.
+//
+// Deprecated: Use [Memberlist.SendReliable].
+func (m *Memberlist) SendToTCP(to *Node, msg []byte) error { return m.SendReliable(to, msg) }
+
+// broadcastInterval returns the time between two calls of gossipBroadcasts. Originals also add broadcasts
+// to their probes, so it is no longer than between these.
+func (m *Memberlist) broadcastInterval() time.Duration {
+	switch c := m.config; {
+	case c.Delegate == nil:
+		return 0
+	case c.GossipInterval <= 0 || c.GossipNodes <= 0, c.ProbeInterval > 0 && c.ProbeInterval < c.GossipInterval:
+		return c.ProbeInterval
+	default:
+		return c.GossipInterval
+	}
+}
+
+// gossipBroadcasts sends the broadcasts of the delegate to some members. They have datagrams of their own,
+// so that no probe waits for the delegate.
+func (m *Memberlist) gossipBroadcasts() {
+	c := mlwire.Compound{Room: m.config.room()}
+	for _, to := range m.sample(max(m.config.GossipNodes, 1)) {
+		payloads := m.config.Delegate.GetBroadcasts(mlwire.CompoundOverhead+1, m.config.broadcastRoom())
+		if len(payloads) == 0 {
+			return
+		}
+		for len(payloads) > 0 {
+			for c.Reset(); len(payloads) > 0 && c.Add(userMessage(payloads[0]).Append(nil)); {
+				payloads = payloads[1:]
+			}
+			m.step(func() { m.send(to, c.Append(nil)) })
+		}
+	}
+}
+
+// broadcastRoom returns the limit for GetBroadcasts. The largest broadcast that an original sends must
+// fit, and that does not count the checksum.
+func (c *Config) broadcastRoom() int {
+	return c.UDPBufferSize - mlwire.CompoundOverhead - len(c.layers().Datagram(nil))
+}
