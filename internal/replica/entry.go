@@ -71,9 +71,9 @@ func readEntry(item []byte) (*Entry, error) {
 		return nil, ErrMalformed
 	}
 	e := &Entry{Stamp: Stamp{binary.BigEndian.Uint64(item[1:]), binary.BigEndian.Uint64(item[9:])}}
-	name, rest, ok := cutShort(item[1+8+8:])
-	key, rest, also := cutShort(rest)
-	if !ok || !also || len(rest) == 0 || rest[0] > 1 || rest[0] == 0 && len(rest) > 1 || len(rest)-1 > MaxValue {
+	name, rest, _ := cutShort(item[1+8+8:])
+	key, rest, _ := cutShort(rest) // after a failure there is no rest
+	if len(rest) == 0 || rest[0] > 1 || rest[0] == 0 && len(rest) > 1 || len(rest)-1 > MaxValue {
 		return nil, ErrMalformed
 	}
 	if e.Map, e.Key = string(name), string(key); rest[0] == 1 {

@@ -10,7 +10,7 @@ type MergeFunc = func(key string, a, b []byte) []byte
 // breaks its laws, that is the greater one.
 func (s *Store) merge(a, b *Entry) []byte {
 	greater := a.Value
-	if a.Value == nil || b.Value != nil && bytes.Compare(b.Value, a.Value) > 0 {
+	if a.Value == nil || bytes.Compare(b.Value, a.Value) > 0 {
 		greater = b.Value
 	}
 	f := s.Merge[a.Map]

@@ -164,7 +164,7 @@ func (s *Store) Receive(now time.Time, item []byte, ours bool) (name string, ver
 		return "", 0, false, err
 	}
 	if !ours {
-		if spread, err = s.take(now, e); err != nil || !spread {
+		if spread, err = s.take(now, e); !spread {
 			return "", 0, false, err
 		}
 		if !s.accounts.mayWrite(now, e.Stamp.Writer) {

@@ -288,3 +288,21 @@ func FuzzStream(f *testing.F) {
 		}
 	})
 }
+
+func TestRefusedReplyNamesItsKeyOrVersion(t *testing.T) {
+	s := newPeer(t, alice, 1).Streams()
+	for from, want := range map[*Streams]KeyID{s: keyA.ID(), OpenStreams(s.name): {}} {
+		_, _, g, reply := dialled(t, from, from)
+		if _, key, err := s.ReadReply(reply); key != want || err != nil {
+			t.Error(key, err)
+		}
+		for i := range 2 {
+			other := reply
+			other[i]++
+			_, _, read := s.ReadReply(other)
+			if _, err := from.Accept(g, other); !errors.Is(err, FaultVersion) || !errors.Is(read, FaultVersion) {
+				t.Error(i, err, read)
+			}
+		}
+	}
+}

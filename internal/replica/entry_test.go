@@ -1,0 +1,139 @@
+package replica
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestMalformedItemsChangeNothing(t *testing.T) {
+	s := newCluster(t, 1).newStore(1)
+	good := (&Entry{Map: "long name", Key: "long key"}).Append(nil)
+	sketch := s.sketchOf(start, span{}, 1, 1000)
+	with := func(b []byte, i int, value byte) []byte { return slices.Replace(slices.Clone(b), i, i+1, value) }
+	bad := [][]byte{
+		with(good, len(good)-1, 2), with(good, 0, itemLarge), append(slices.Clone(good), 'x'), (&Entry{Value: make([]byte, MaxValue+1)}).Append(nil),
+		with(sketch, 9, maxBits+1), with(sketch, 11, 1), {itemWant, 1}, {itemMetadata, 9}, {itemMetadata, 1, 'a'},
+	}
+	for size := range good {
+		bad = append(bad, good[:size])
+	}
+	for size := range sketch {
+		if size != sketchHead {
+			bad = append(bad, sketch[:size])
+		}
+	}
+	for _, item := range bad {
+		_, exchanged := s.Exchange(start, item, 1000)
+		_, _, _, received := s.Receive(start, item, false)
+		for _, err := range []error{exchanged, received, s.Take(start, AppendItem(nil, item))} {
+			if !errors.Is(err, ErrMalformed) || s.index.count > 0 {
+				t.Fatalf("%.40x: %v", item, err)
+			}
+		}
+	}
+	for _, item := range [][]byte{new(Entry).Append(nil), with(sketch, 9, maxBits), sketch[:sketchHead]} {
+		if _, err := s.Exchange(start, item, 1000); err != nil {
+			t.Errorf("%x: %v", item, err)
+		}
+	}
+}
+
+func TestSnapshotIsRestoredUnlessItIsCut(t *testing.T) {
+	c := newCluster(t, 1)
+	s, name := c.newStore(1), strings.Repeat("n", MaxName)
+	if empty := s.Snapshot().Encode(); empty != nil || s.Restore(start, empty) != nil {
+		t.Error("an empty store has a snapshot")
+	}
+	s.Set(start, name, name, nil)
+	data := s.Snapshot().Encode()
+	for size := 1; size <= len(data); size++ {
+		again := c.newStore(2)
+		err := again.Restore(start, data[:size])
+		if whole := size == len(data); (err == nil) != (whole || size == 8) || (again.index.count == 1) != whole || !again.exchange.met.IsZero() {
+			t.Fatal(size, err)
+		}
+	}
+	if data == nil {
+		t.Error("the longest name is refused")
+	}
+}
+
+func TestEntryLargerThanAnItemIsAskedForByItsSum(t *testing.T) {
+	s := newCluster(t, 1).newStore(1)
+	change, _ := s.Set(start, "m", "k", make([]byte, 100))
+	answers, _ := s.Exchange(start, WantAll(), len(change)-1)
+	want, large := WantLarge(answers[0])
+	if answers, _ = s.Exchange(start, want, len(change)); !large || !bytes.Equal(answers[0][1:], change[1:]) {
+		t.Fatal(answers)
+	}
+	for _, item := range [][]byte{nil, {itemLarge}, change} {
+		if _, large := WantLarge(item); large {
+			t.Error(item)
+		}
+	}
+}
+
+func TestDeletionIsToldOnceAndThenLeavesNothing(t *testing.T) {
+	s := newCluster(t, 1).newStore(1)
+	var told []string
+	s.Changed = func(e *Entry) { told = append(told, strings.Split(e.String(), " at ")[0]) }
+	s.Set(start, "m", "k", nil)
+	s.Delete(start, "m", "k")
+	s.Delete(start, "m", "k")
+	if s.Digest(start.Add(Remembered)) == 0 {
+		t.Error("the deletion is forgotten early")
+	}
+	s.Set(start, "m", "old", nil)
+	s.forget(start.Add(Remembered + time.Second))
+	if got := strings.Join(told, ", "); got != `m/k="", m/k deleted, m/old="", m/old deleted` || len(s.entries)+len(s.accounts.byWriter)+s.accounts.bytes > 0 {
+		t.Error(got, s.entries, s.accounts)
+	}
+}
+
+func TestExchangeWaitsForGossipAndBacksOff(t *testing.T) {
+	for theirs, want := range map[uint64][]int{2 | isSettled: {1, 3, 7}, 2: {4, 6, 10}} {
+		s := newCluster(t, 1).newStore(1)
+		s.Set(start, "m", "k", nil)
+		s.Compare(start, s.Digest(start), 1000)
+		var began []int
+		for second := range 11 {
+			if s.Compare(start.Add(time.Duration(second)*time.Second), theirs, 1000) != nil {
+				began = append(began, second)
+			}
+		}
+		if !slices.Equal(began, want) {
+			t.Error(theirs, began)
+		}
+	}
+}
+
+func TestRoomEndsAtTheLimits(t *testing.T) {
+	small, large := &Entry{}, &Entry{Value: []byte{1}}
+	for _, c := range []struct {
+		all, share int
+		next       *Entry
+		fits       bool
+	}{
+		{MaxBytes - 1, MaxShare - 1, large, true}, {MaxBytes, 0, large, false}, {0, MaxShare, large, false}, {MaxBytes + 1, 0, small, true},
+	} {
+		if a := (accounts{c.all, map[uint64]*account{0: {bytes: c.share}}}); a.hasRoom(c.next, small) != c.fits {
+			t.Errorf("%+v", c)
+		}
+	}
+}
+
+func TestMergeFunctionGetsOnlyTwoDifferentValues(t *testing.T) {
+	s := Store{Merge: map[string]MergeFunc{"m": func(string, []byte, []byte) []byte { panic("called") }}}
+	for _, pair := range [][2]Entry{
+		{{Map: "m"}, {Value: []byte{}}}, {{Map: "m", Value: []byte{}}, {}}, {{Map: "m"}, {Value: []byte{1}}}, {{Map: "m", Value: []byte{1}}, {}},
+		{{Map: "m", Value: []byte{1}}, {Value: []byte{1}}}, {{Value: []byte{1}}, {Value: []byte{2}}},
+	} {
+		if s.merge(&pair[0], &pair[1]) == nil || s.Stats.BadMerges > 0 {
+			t.Fatal(pair)
+		}
+	}
+}
