@@ -1,7 +1,7 @@
 # What a contributor types. The checks themselves are in .ci/, where a machine
 # runs the same ones.
 
-.PHONY: all test real check race fuzz sim mutants soak bench lint help
+.PHONY: all test real check race fuzz sim mutants compat soak bench lint help
 
 all: test check ## Run the tests and the checks (the default)
 
@@ -23,8 +23,11 @@ fuzz: ## Fuzz every target for ten minutes, or FUZZTIME
 sim: ## Simulate what must pass before a change is taken: seeds, planted bugs, 32 bits, theory
 	.ci/sim all
 
-mutants: ## Change the code in thousands of small ways, and print which changes no test notices; takes hours
+mutants: ## Change the code in thousands of small ways, and print which changes no test notices; takes an hour
 	@status=0; for package in swim transport/sealed internal/replica .; do go run ./lab mutate --package $$package || status=1; done; exit $$status
+
+compat: ## Run the tests of Serf, Alertmanager, dskit and Olric on our memberlist and on the original
+	cd memberlist/compat && GOWORK=off go run . && GOWORK=off go test -count 1 .
 
 soak: ## Simulate fresh seeds for an hour, or HOURS, and enter that into the ledger
 	go build -o bin/lab ./lab

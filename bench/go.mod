@@ -18,6 +18,7 @@ require (
 	github.com/hashicorp/golang-lru v1.0.2 // indirect
 	github.com/miekg/dns v1.1.73 // indirect
 	github.com/sean-/seed v0.0.0-20170313163322-e2103e2c3529 // indirect
+	github.com/selkie-go/selkie/memberlist v0.0.0
 	golang.org/x/net v0.59.0 // indirect
 	golang.org/x/sync v0.23.0 // indirect
 	golang.org/x/sys v0.49.0 // indirect
@@ -25,3 +26,5 @@ require (
 
 // Until the first version is published, the benchmarks are built from this tree.
 replace github.com/selkie-go/selkie => ..
+
+replace github.com/selkie-go/selkie/memberlist => ../memberlist

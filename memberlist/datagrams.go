@@ -186,6 +186,7 @@ func (m *Memberlist) handleAck(ack *mlwire.Message, arrived time.Time) {
 // A NoPingResponseError says that [Memberlist.Ping] got no ack.
 type NoPingResponseError struct{ node string }
 
+// Error names the member.
 func (e NoPingResponseError) Error() string { return "No response from node " + e.node }
 
 // Ping pings the member with a name at an address, and returns the round trip. After ProbeTimeout it

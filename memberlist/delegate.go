@@ -31,7 +31,7 @@ type EventDelegate interface {
 
 // An AliveDelegate chooses the members.
 type AliveDelegate interface {
-	// NotifyAlive gets a member that is new, back or changed. With an error the message is ignored.
+	// NotifyAlive gets a member that is new, back or changed, and this one. With an error the message is ignored.
 	NotifyAlive(peer *Node) error
 }
 

@@ -75,7 +75,9 @@ func (m *Memberlist) makeBridge() error {
 	if own.Meta, err = m.ownMeta(); err != nil {
 		return err
 	}
-	m.isWelcome(own) // programs expect the call, but a member cannot refuse itself
+	if !m.isWelcome(own) {
+		own.State = int(StateLeft)
+	}
 	began := time.Now()
 	clock := func() swim.Instant { return 1 + swim.Instant(time.Since(began)) }
 	m.bridge, err = newBridge(m.config, own, m, m.log, clock, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
@@ -102,7 +104,7 @@ func (m *Memberlist) start() {
 		return m.stop()
 	})
 	m.timer = time.AfterFunc(day, func() { m.step(m.bridge.runTimers) })
-	m.notify(NodeJoin, m.bridge.self.node)
+	m.step(m.bridge.begin)
 	m.notifier.wait()
 	go m.receiveDatagrams(closed)
 	go m.acceptStreams(closed)

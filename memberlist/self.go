@@ -31,6 +31,16 @@ func (s *self) release() {
 	}
 }
 
+// begin reports our own join. A member that its own AliveDelegate refused has left from the start.
+func (b *bridge) begin() {
+	if b.self.isActive() {
+		b.host.notify(NodeJoin, b.self.node)
+		return
+	}
+	b.core.Leave(b.out)
+	b.flush()
+}
+
 // announce gossips our alive message.
 func (b *bridge) announce() {
 	if !b.self.isActive() {

@@ -2,6 +2,7 @@ package memberlist
 
 import (
 	"net"
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/mlwire"
@@ -67,6 +68,8 @@ func (m *Memberlist) gossipBroadcasts() {
 		if len(payloads) == 0 {
 			return
 		}
+		payloads = slices.Clone(payloads)
+		slices.Reverse(payloads) // a queue returns the newest first
 		for len(payloads) > 0 {
 			for c.Reset(); len(payloads) > 0 && c.Add(userMessage(payloads[0]).Append(nil)); {
 				payloads = payloads[1:]

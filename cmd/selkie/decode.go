@@ -27,13 +27,17 @@ func (a *app) decodeCommand() *cobra.Command {
 standard input, in digits or binary. The payload of a UDP datagram works as it is.
 To decrypt a packet, give --key-file, and --cluster if that has a name.
 
---wire foca and --wire foca-postcard read packets of the Rust library foca.`,
+--wire foca and --wire foca-postcard read packets of the Rust library foca.
+--wire memberlist reads those of hashicorp/memberlist. Its --key-file has keys in base64.`,
 		Example: "  selkie decode 2031a5...\n  selkie decode - < packet.bin\n  selkie decode --wire foca 007f000001fb411f...",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			data, err := a.readPacket(args[0])
 			if err != nil {
 				return err
+			}
+			if wire.name == wireMemberlist {
+				return a.decodeMemberlist(data, keyFile)
 			}
 			if !wire.wire().Foreign() {
 				if data, err = unwrap(data, keyFile, cluster); err != nil {
@@ -47,7 +51,7 @@ To decrypt a packet, give --key-file, and --cluster if that has a name.
 			return printTable(a.out, packetRows(p))
 		},
 	}
-	wire.of(c, "format of the packet")
+	wire.of(c, "format of the packet", wireMemberlist)
 	c.Flags().StringVar(&keyFile, "key-file", os.Getenv("SELKIE_KEY_FILE"), "keys of an encrypted packet (SELKIE_KEY_FILE)")
 	c.Flags().StringVar(&cluster, "cluster", "default", "name of the cluster of an encrypted packet")
 	return c

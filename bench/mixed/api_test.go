@@ -1,0 +1,90 @@
+package mixed
+
+import (
+	"fmt"
+	"go/importer"
+	"go/token"
+	"go/types"
+	"io"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	theirs "github.com/hashicorp/memberlist"
+	ours "github.com/selkie-go/selkie/memberlist"
+)
+
+func TestNamesAndSignaturesAreThoseOfTheOriginal(t *testing.T) {
+	got, want := apiOf(t, "github.com/selkie-go/selkie/memberlist"), apiOf(t, "github.com/hashicorp/memberlist")
+	for name, signature := range want {
+		if got[name] != signature {
+			t.Errorf("%s is %q, and should be %q", name, got[name], signature)
+		}
+	}
+	if len(got) != len(want) || len(want) < 200 {
+		t.Errorf("%d names, the original has %d", len(got), len(want))
+	}
+}
+
+func TestPresetsAreThoseOfTheOriginal(t *testing.T) {
+	got := fmt.Sprintf("%+v", []any{*ours.DefaultLANConfig(), *ours.DefaultWANConfig(), *ours.DefaultLocalConfig()})
+	if want := fmt.Sprintf("%+v", []any{*theirs.DefaultLANConfig(), *theirs.DefaultWANConfig(), *theirs.DefaultLocalConfig()}); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}
+
+// apiOf returns the exported names of a compiled package, with fields and methods, and their types.
+func apiOf(t *testing.T, path string) map[string]string {
+	pkg, err := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) {
+		file, err := exec.Command("go", "list", "-export", "-f", "{{.Export}}", path).Output()
+		if err != nil {
+			return nil, err
+		}
+		return os.Open(strings.TrimSpace(string(file)))
+	}).Import(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	all := map[string]string{}
+	for _, name := range pkg.Scope().Names() {
+		object := pkg.Scope().Lookup(name)
+		for _, part := range partsOf(object) {
+			if object.Exported() && part.Exported() {
+				all[name+" "+part.Name()] = strings.ReplaceAll(describe(part), path, "")
+			}
+		}
+	}
+	return all
+}
+
+func partsOf(object types.Object) []types.Object {
+	parts := []types.Object{object}
+	if s, ok := object.Type().Underlying().(*types.Struct); ok {
+		for field := range s.Fields() {
+			parts = append(parts, field)
+		}
+	}
+	for _, receiver := range []types.Type{object.Type(), types.NewPointer(object.Type())} {
+		for method := range types.NewMethodSet(receiver).Methods() {
+			parts = append(parts, method.Obj())
+		}
+	}
+	return parts
+}
+
+func describe(object types.Object) (text string) {
+	switch o := object.(type) {
+	case *types.Const:
+		return fmt.Sprint(o.Type(), o.Val())
+	case *types.Func:
+		for _, list := range []*types.Tuple{o.Signature().Params(), o.Signature().Results()} {
+			for v := range list.Variables() {
+				text += v.Type().String() + ","
+			}
+			text += ";"
+		}
+		return text
+	}
+	return object.Type().String()
+}

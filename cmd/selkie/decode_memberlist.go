@@ -1,0 +1,52 @@
+package main
+
+import (
+	"crypto/cipher"
+	"encoding/base64"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/selkie-go/selkie/mlwire"
+)
+
+const wireMemberlist = "memberlist"
+
+// decodeMemberlist prints a datagram of hashicorp/memberlist, one message in a line.
+func (a *app) decodeMemberlist(data []byte, keyFile string) (err error) {
+	layers := mlwire.Layers{AcceptPlain: true}
+	if layers.Keys, err = readMemberlistKeys(keyFile); err != nil {
+		return fail(exitUsage, "--key-file: %w", err)
+	}
+	if layers.Label, _, _ = mlwire.CutLabel(data); layers.Label != "" {
+		fmt.Fprintf(a.out, "label %q\n", layers.Label)
+	}
+	messages, err := layers.ParseDatagram(nil, data)
+	for i := range messages {
+		fmt.Fprintln(a.out, &messages[i])
+	}
+	if err != nil {
+		return fmt.Errorf("%w; if the packet is encrypted, give its key with --key-file", err)
+	}
+	return nil
+}
+
+// readMemberlistKeys reads keys in base64: one in a line, or the JSON list of Serf's keyring.
+func readMemberlistKeys(file string) (keys []cipher.AEAD, err error) {
+	if file == "" {
+		return nil, nil
+	}
+	text, err := os.ReadFile(file)
+	for word := range strings.FieldsFuncSeq(string(text), func(r rune) bool { return strings.ContainsRune("[]\", \t\r\n", r) }) {
+		secret, err := base64.StdEncoding.DecodeString(word)
+		if err != nil {
+			return nil, err
+		}
+		key, err := mlwire.NewKey(secret)
+		if err != nil {
+			return nil, err
+		}
+		keys = append(keys, key)
+	}
+	return keys, err
+}

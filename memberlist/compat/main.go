@@ -1,0 +1,173 @@
+// Compat runs the tests of programs that use hashicorp/memberlist, on selkie's and on the original, and
+// prints a table of both. It fails if a test passes only with the original. Run it in its directory:
+//
+//	GOWORK=off go run . [-runs N] [-run REGEXP] [PROGRAM...]
+package main
+
+import (
+	"bytes"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+type suite struct {
+	program, pkg string
+	jobs         int // tests at a time; 1 if they use fixed ports
+}
+
+var suites = []suite{
+	{"serf", "github.com/hashicorp/serf/serf", 1},
+	{"alertmanager", "github.com/prometheus/alertmanager/cluster", 1},
+	{"dskit", "github.com/grafana/dskit/kv/memberlist", 4},
+	{"olric", "github.com/olric-data/olric/internal/discovery", 4},
+	{"olric", "github.com/olric-data/olric/internal/cluster/routingtable", 4},
+}
+
+// excused are the tests that need what selkie does not imitate.
+var excused = map[string]string{
+	"TestRoutingTable_NodeUpdate": "changes the member through the pointer that LocalNode returns",
+}
+
+var (
+	runs    = flag.Int("runs", 3, "how often a test may run until it passes")
+	pattern = flag.String("run", "^Test", "the tests to run")
+	quick   = flag.Bool("quick", false, "run on the original only what fails on selkie")
+)
+
+func main() {
+	flag.Parse()
+	log.SetFlags(0)
+	work, err := os.MkdirTemp("", "compat")
+	if err != nil {
+		log.Fatal(err)
+	}
+	fmt.Printf("%-50s %5s %9s %9s\n", "passed at once + in a later run", "tests", "selkie", "original")
+	for _, s := range suites {
+		if flag.NArg() == 0 || slices.Contains(flag.Args(), s.program) {
+			err = errors.Join(err, s.compare(work))
+		}
+	}
+	if os.RemoveAll(work); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func output(program string, args ...string) (string, error) {
+	c := exec.Command(program, args...)
+	c.Stderr = os.Stderr
+	text, err := c.Output()
+	return string(bytes.TrimSpace(text)), err
+}
+
+// withOriginal writes a go.mod without the replace line, and returns the flags that build with it.
+func withOriginal(work string) ([]string, error) {
+	for _, name := range []string{"go.mod", "go.sum"} {
+		text, err := os.ReadFile(name)
+		if err = errors.Join(err, os.WriteFile(filepath.Join(work, name), text, 0o600)); err != nil {
+			return nil, err
+		}
+	}
+	file := filepath.Join(work, "go.mod")
+	_, err := output("go", "mod", "edit", "-dropreplace", "github.com/hashicorp/memberlist", file)
+	return []string{"-mod=mod", "-modfile", file}, err
+}
+
+func (s suite) compare(work string) error {
+	ours, err := s.test(work, *pattern)
+	if err != nil {
+		return err
+	}
+	var theirs result
+	if again := *pattern; !*quick || len(ours.failed) > 0 {
+		if *quick {
+			again = "^(" + strings.Join(slices.Sorted(maps.Keys(ours.failed)), "|") + ")$"
+		}
+		flags, err := withOriginal(work)
+		if err == nil {
+			theirs, err = s.test(work, again, flags...)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	fmt.Printf("%-50s %5d %9v %9v\n", strings.TrimPrefix(s.pkg, "github.com/"), ours.tests, ours, theirs)
+	for name, said := range ours.failed {
+		switch {
+		case theirs.failed[name] != "":
+			fmt.Printf("  %s fails with both\n", name)
+		case excused[name] != "":
+			fmt.Printf("  %s %s\n", name, excused[name])
+		default:
+			err = errors.Join(err, fmt.Errorf("%s passes only with the original:\n%s", name, said[max(0, len(said)-2000):]))
+		}
+	}
+	return err
+}
+
+// A result is that of a suite with one implementation.
+type result struct {
+	tests, atOnce int
+	failed        map[string]string // in all runs, with the output
+}
+
+func (r result) String() string {
+	if r.tests == 0 {
+		return "-"
+	}
+	return fmt.Sprintf("%d + %d", r.atOnce, r.tests-r.atOnce-len(r.failed))
+}
+
+// test builds a suite, and runs each test in a process of its own, so that a panic fails no other.
+func (s suite) test(work, pattern string, flags ...string) (result, error) {
+	program := filepath.Join(work, "tests")
+	if _, err := output("go", slices.Concat([]string{"test", "-c", "-vet=off", "-o", program}, flags, []string{s.pkg})...); err != nil {
+		return result{}, err
+	}
+	dir, dirErr := output("go", "list", "-f", "{{.Dir}}", s.pkg)
+	names, err := output(program, "-test.list", pattern)
+	r := result{failed: map[string]string{}}
+	var mu sync.Mutex
+	var all sync.WaitGroup
+	room := make(chan struct{}, s.jobs)
+	for name := range strings.FieldsSeq(names) {
+		room <- struct{}{}
+		all.Go(func() {
+			failures, said := try(program, dir, name)
+			<-room
+			mu.Lock()
+			defer mu.Unlock()
+			switch r.tests++; failures {
+			case 0:
+				r.atOnce++
+			case *runs:
+				r.failed[name] = said
+			}
+		})
+	}
+	all.Wait()
+	return r, errors.Join(dirErr, err)
+}
+
+// try runs a test until it passes, and returns how often it failed.
+func try(program, dir, name string) (failures int, said string) {
+	for ; failures < *runs; failures++ {
+		c := exec.Command(program, "-test.run", "^"+name+"$", "-test.timeout", time.Minute.String())
+		c.Dir = dir
+		text, err := c.CombinedOutput()
+		if err == nil {
+			break
+		}
+		said = fmt.Sprintf("%s%v", text, err)
+	}
+	return failures, said
+}
