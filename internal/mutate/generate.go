@@ -150,6 +150,9 @@ func (g *generator) binary(n *ast.BinaryExpr) {
 	switch n.Op {
 	case token.LAND, token.LOR:
 		for _, operand := range []ast.Expr{n.X, n.Y} {
+			if chain, ok := operand.(*ast.BinaryExpr); ok && chain.Op == n.Op {
+				continue // each of its operands has a mutant
+			}
 			number := g.add(operand, "without %s in %s", g.text(operand), g.text(n))
 			if n.Op == token.LAND {
 				g.wrap(operand, "(", " || mutate.Planted(%d))", number)
