@@ -564,9 +564,9 @@ func ExampleNode_Stats() {
 		log.Fatal(err)
 	}
 	s := first.Stats()
-	fmt.Println(s.Protocol.Alive, "other member,", s.Protocol.Health, "doubts about ourselves")
+	fmt.Println(s.Protocol.Alive, "other member, health score", s.Protocol.Health)
 	fmt.Println(s.PacketsReceived > 0, s.SendErrors, s.EventsLost, s.Refused["cluster"])
 	// Output:
-	// 1 other member, 0 doubts about ourselves
+	// 1 other member, health score 0
 	// true 0 0 0
 }

@@ -17,9 +17,9 @@ type exchange struct {
 	to      ID
 	payload []byte
 
-	number   uint64
-	began    time.Time
-	patience time.Duration // until it is sent again
+	number      uint64
+	began       time.Time
+	resendAfter time.Duration // until it is sent again
 	// streamTime is how long a stream may take that nothing else replaces.
 	streamTime time.Duration
 	answers    chan reply
@@ -35,7 +35,7 @@ type exchange struct {
 const startTime = 2 * time.Second
 
 const (
-	mostPatience    = time.Second / 5 // between two copies of a message
+	maxResendAfter  = time.Second / 5 // between two copies of a message
 	firstStreamTime = 10 * time.Second
 )
 
@@ -81,7 +81,7 @@ func (x *exchange) send(ctx context.Context) error {
 	if err != nil || !stream {
 		return err
 	}
-	most := x.patience
+	most := x.resendAfter
 	if !datagram {
 		most = x.streamTime
 		x.streamTime *= 2
@@ -115,7 +115,7 @@ func (x *exchange) open() (request []byte, err error) {
 	}
 	if x.copies++; x.copies == 1 {
 		x.number = r.pending.next()
-		x.patience = max(r.core.Config().RoundTrip/8, time.Millisecond)
+		x.resendAfter = max(r.core.Config().RoundTrip/8, time.Millisecond)
 	}
 	r.pending.waiting[x.number] = waitingRequest{x.to, x.answers}
 
@@ -133,7 +133,7 @@ func (x *exchange) open() (request []byte, err error) {
 
 // wait waits for the answer. The error is errAgain if the message is to be sent again.
 func (x *exchange) wait(ctx context.Context) ([]byte, error) {
-	again := time.NewTimer(x.patience)
+	again := time.NewTimer(x.resendAfter)
 	defer again.Stop()
 	for {
 		select {
@@ -158,7 +158,7 @@ func (x *exchange) wait(ctx context.Context) ([]byte, error) {
 			}
 		case <-again.C:
 			x.silent++
-			x.patience = min(2*x.patience, mostPatience)
+			x.resendAfter = min(2*x.resendAfter, maxResendAfter)
 			return nil, errAgain
 		case <-ctx.Done():
 			return nil, fmt.Errorf("selkie: no answer from %v: %w", x.to.Addr(), context.Cause(ctx))

@@ -198,7 +198,7 @@ func TestNodeRefutesWhatFocaSuspects(t *testing.T) {
 		if said := r.after(accuse, time.Second, refuted); len(said) == 0 {
 			t.Error("it does not refute")
 		}
-		// A suspicion at the last incarnation that the wire has can not be refuted.
+		// A suspicion at the last incarnation that the wire has cannot be refuted.
 		r.say(self.ID, swim.Header[ID]{Message: swim.MessageGossip}, swim.Update[ID]{Member: swim.Member[ID]{ID: self.ID, Incarnation: 65535, State: Suspect}})
 		time.Sleep(time.Second)
 		if renewed := n.Self(); renewed.ID.Generation() != self.ID.Generation()+1 || renewed.Incarnation != 0 {

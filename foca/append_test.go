@@ -256,7 +256,7 @@ func (p *tape) packet(ids []swim.ID) *packet {
 	return pkt
 }
 
-// FuzzAppend takes bytes for packets, of which some can not be sent, and the
+// FuzzAppend takes bytes for packets, of which some cannot be sent, and the
 // room for them.
 func FuzzAppend(f *testing.F) {
 	for seed := range byte(40) {

@@ -34,7 +34,7 @@ func checkParse[ID comparable](t *testing.T, c swim.Codec[ID], data []byte) bool
 	}
 	out, err := c.Append(nil, math.MaxInt32, p)
 	if err != nil || countSent(p) != len(p.Updates) {
-		t.Fatalf("%x was accepted as %+v and can not be written: %v", data, p, err)
+		t.Fatalf("%x was accepted as %+v and cannot be written: %v", data, p, err)
 	}
 	if diff := difference(parsed(t, c, out), arriving(p)); diff != "" {
 		t.Fatalf("%x was accepted as\n%+v, written as %x and read with\n%s", data, p, out, diff)

@@ -149,7 +149,7 @@ func TestSteadyStateAllocatesNothing(t *testing.T) {
 			s.wait(s.core.timers.tasks[TimerProbe].due.Sub(s.now))
 			s.refute(target)
 			if s.core.detector.health.score != 0 {
-				s.t.Fatalf("all said nack, and we doubt ourselves %d times", s.core.detector.health.score)
+				s.t.Fatalf("all said nack, and our health score is %d", s.core.detector.health.score)
 			}
 		},
 		"gossip known already": func(s s) { s.tell(Alive, 0, nil); s.handle(Header[ID]{Message: MessageGossip}) },

@@ -64,11 +64,11 @@ func TestRefusalOfOthersIsLookedAt(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if got := c.dials(); !slices.Equal(got, []string{"d"}) || c.doubtAbout("d").proof != ProofSilent {
-			t.Errorf("dialled %q, and believes %v", got, c.doubtAbout("d").proof)
+		if got := c.dials(); !slices.Equal(got, []string{"d"}) || c.suspicionOf("d").proof != ProofSilent {
+			t.Errorf("dialled %q, and believes %v", got, c.suspicionOf("d").proof)
 		}
 		c.HandleDial(who{"d", 1}, said, c.out)
-		if got := c.doubtAbout("d").proof; got != want {
+		if got := c.suspicionOf("d").proof; got != want {
 			t.Errorf("%v: believes %v", said, got)
 		}
 	}
@@ -97,7 +97,7 @@ func TestPausedMemberIsNotWitnessed(t *testing.T) {
 	for _, name := range helpers {
 		c.nack(name, true)
 	}
-	if s := c.doubtAbout("e"); s.proof != ProofSilent || s.ownProbe {
+	if s := c.suspicionOf("e"); s.proof != ProofSilent || s.ownProbe {
 		t.Errorf("%v, by us: %v", s.proof, s.ownProbe)
 	}
 }

@@ -70,7 +70,7 @@ func TestDigestDoesNotDependOnHowItCameAbout(t *testing.T) {
 		"suspected":                   {last, {heard: true, u: claim("c", 2, Suspect, 0, "b")}},
 		"suspected and refuted":       {last, {heard: true, u: claim("c", 2, Suspect, 0, "b")}, {heard: true, u: claim("c", 2, Alive, 1)}},
 		"down and back":               {last, {u: claim("c", 2, Suspect, 0, "b", "z")}, {wait: verdict}, {u: claim("c", 2, Alive, 1)}},
-		"a lone verdict":              {last, {u: claim("c", 2, Suspect, 0, "b")}, {wait: verdict}},
+		"an unconfirmed verdict":      {last, {u: claim("c", 2, Suspect, 0, "b")}, {wait: verdict}},
 		"a tombstone":                 {last, {u: claim("t", 1, Left, 0)}},
 		"somebody who left":           {{u: claim("t", 1, Alive, 0)}, last, {heard: true, u: claim("t", 1, Left, 0)}},
 		"somebody who went down":      {{u: claim("t", 1, Suspect, 0, "b", "z")}, {wait: verdict}, last},
@@ -127,11 +127,11 @@ func TestDigestIsOfIdentitiesAndMetadata(t *testing.T) {
 		{"an incarnation", func(c *testCore) { c.know(claim("c", 1, Alive, 7)) }, false},
 		{"our incarnation", func(c *testCore) { c.hear("b", gossip, claim("a", 1, Suspect, 3, "b")) }, false},
 		{"a suspicion", func(c *testCore) { c.know(claim("c", 1, Suspect, 0, "b")) }, false},
-		{"a lone verdict", func(c *testCore) {
+		{"an unconfirmed verdict", func(c *testCore) {
 			c.know(claim("c", 1, Suspect, 0, "b"))
 			c.run(time.Minute)
 			if c.Stats().Unconfirmed != 1 {
-				t.Error("there is no lone verdict")
+				t.Error("there is no unconfirmed verdict")
 			}
 		}, false},
 		{"a tombstone", func(c *testCore) { c.know(claim("d", 1, Down, 0, "b", "x")) }, false},

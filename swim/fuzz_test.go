@@ -75,7 +75,7 @@ type fuzzed[ID Identity[ID, Addr], Addr comparable] struct {
 	rt     recorder[ID]
 	guard  *Guard[ID, Addr]
 	watch  Runtime[ID] // rt, with the guard before it
-	twin   *fuzzed[ID, Addr]
+	cloned *fuzzed[ID, Addr]
 	asked  []Datagram[ID] // the packets of the last input that sent any
 }
 
@@ -341,8 +341,8 @@ func (f *fuzzed[ID, Addr]) body(p *tape, pkt *Packet[ID]) {
 // wait steps the clock.
 func (f *fuzzed[ID, Addr]) wait(d time.Duration) {
 	f.rt.now = max(0, f.rt.now.Add(d))
-	if f.twin != nil {
-		f.twin.rt.now = f.rt.now
+	if f.cloned != nil {
+		f.cloned.rt.now = f.rt.now
 	}
 }
 
@@ -362,8 +362,8 @@ func (f *fuzzed[ID, Addr]) nextEvent(early bool) {
 		f.wait(max(0, e.at.Sub(f.rt.now)))
 	}
 	f.rt.timers = slices.Delete(f.rt.timers, first, first+1)
-	if f.twin != nil {
-		f.twin.rt.timers = slices.Delete(f.twin.rt.timers, first, first+1)
+	if f.cloned != nil {
+		f.cloned.rt.timers = slices.Delete(f.cloned.rt.timers, first, first+1)
 	}
 	f.guard.Fired(e.event)
 	f.input(func(c *Core[ID, Addr], rt Runtime[ID]) error { return c.HandleTimer(e.event, rt) })
@@ -497,14 +497,14 @@ func (f *fuzzed[ID, Addr]) input(do func(c *Core[ID, Addr], rt Runtime[ID]) erro
 	if len(f.rt.packets) > 0 {
 		f.asked = f.rt.packets
 	}
-	if twin := f.twin; twin != nil {
-		twin.core.now = f.core.now
-		twin.rt.packets, twin.rt.notes = nil, nil
-		if other := do(twin.core, &twin.rt); (err == nil) != (other == nil) {
+	if cloned := f.cloned; cloned != nil {
+		cloned.core.now = f.core.now
+		cloned.rt.packets, cloned.rt.notes = nil, nil
+		if other := do(cloned.core, &cloned.rt); (err == nil) != (other == nil) {
 			f.t.Fatalf("the clone says %v instead of %v", other, err)
 		}
-		if !reflect.DeepEqual(f.rt, twin.rt) || f.core.Hash() != twin.core.Hash() {
-			f.t.Fatalf("the clone did\n%+v\ninstead of\n%+v", twin.rt, f.rt)
+		if !reflect.DeepEqual(f.rt, cloned.rt) || f.core.Hash() != cloned.core.Hash() {
+			f.t.Fatalf("the clone did\n%+v\ninstead of\n%+v", cloned.rt, f.rt)
 		}
 	}
 	return err
@@ -515,10 +515,10 @@ func (f *fuzzed[ID, Addr]) input(do func(c *Core[ID, Addr], rt Runtime[ID]) erro
 func (f *fuzzed[ID, Addr]) checkEvents() {
 	c := f.core
 	tasks := [numTimerKinds]int{}
-	doubts := map[uint32]int{}
+	checks := map[uint32]int{}
 	for _, e := range f.rt.timers {
 		if e.event.Kind == TimerSuspicion {
-			doubts[e.event.Token]++
+			checks[e.event.Token]++
 		} else if task := &c.timers.tasks[e.event.Kind]; task.armed && task.token == e.event.Token {
 			tasks[e.event.Kind]++
 		}
@@ -529,7 +529,7 @@ func (f *fuzzed[ID, Addr]) checkEvents() {
 		}
 	}
 	for _, r := range c.members.each {
-		if r.suspicion != 0 && c.suspicions.at(r.suspicion).armed && doubts[c.suspicions.at(r.suspicion).token] == 0 {
+		if r.suspicion != 0 && c.suspicions.at(r.suspicion).armed && checks[c.suspicions.at(r.suspicion).token] == 0 {
 			f.t.Fatalf("S16: the suspicion of %v is armed and has no event", r.id)
 		}
 	}
@@ -545,9 +545,9 @@ func (f *fuzzed[ID, Addr]) clone() {
 	if err := random.UnmarshalBinary(state); err != nil {
 		f.t.Fatal(err)
 	}
-	f.twin = &fuzzed[ID, Addr]{core: f.core.Clone(rand.New(random)), rt: f.rt}
-	f.twin.rt.timers = slices.Clone(f.rt.timers)
-	if f.twin.core.Hash() != f.core.Hash() {
+	f.cloned = &fuzzed[ID, Addr]{core: f.core.Clone(rand.New(random)), rt: f.rt}
+	f.cloned.rt.timers = slices.Clone(f.rt.timers)
+	if f.cloned.core.Hash() != f.core.Hash() {
 		f.t.Fatal("a clone has another hash")
 	}
 }

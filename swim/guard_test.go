@@ -202,7 +202,7 @@ func TestGuardFindsEveryBrokenInvariant(t *testing.T) {
 			slot, r := g.record("b")
 			g.inside(func() { g.members.noteChanged(slot); g.markGone(slot, r, Down, 0, true) })
 		}},
-		{"S8", "a suspect without a doubt", Config{}, func(g g) {
+		{"S8", "a suspect without a suspicion", Config{}, func(g g) {
 			_, r := suspect(g)
 			r.suspicion = 0
 		}},
@@ -287,7 +287,7 @@ func TestGuardFindsEveryBrokenInvariant(t *testing.T) {
 			_ = g.Apply(slices.Values([]Update[who]{claim("x", 1, Alive, 0)}), false, g.rt)
 			g.cfg.MaxMembers = 3
 		}},
-		{"S16", "a doubt is lost", Config{}, func(g g) { g.suspicions.used++ }},
+		{"S16", "a suspicion is lost", Config{}, func(g g) { g.suspicions.used++ }},
 		{"S16", "too many events", Config{}, func(g g) {
 			g.guard.Fired(probe(g))
 			for range 200 {
@@ -406,28 +406,28 @@ func TestGuardFindsEveryBrokenInvariant(t *testing.T) {
 			_ = suspectBy(g, "c", "d")
 			g.judgeAfter("b", func(d *suspicion[who, string]) time.Duration { return d.suspicionTimeout.duration(1) })
 		}},
-		{"S36", "we doubt ourselves less than not at all", Config{}, func(g g) { g.inside(func() { g.detector.health.score = -1 }) }},
-		{"S36", "we doubt ourselves more than there is", Config{}, func(g g) { g.inside(func() { g.detector.health.score = maxHealth + 1 }) }},
-		{"S36", "a probe that was answered takes no doubt", Config{}, func(g g) {
+		{"S36", "a negative health score", Config{}, func(g g) { g.inside(func() { g.detector.health.score = -1 }) }},
+		{"S36", "a health score above its limit", Config{}, func(g g) { g.inside(func() { g.detector.health.score = maxHealth + 1 }) }},
+		{"S36", "a probe that was answered leaves the score", Config{}, func(g g) {
 			g.probeAnswered()
 			g.detector.health.score = 2
 			g.timers.tasks[TimerProbe].due, g.timers.tasks[TimerIndirect].due = g.now.Add(3*time.Second), g.now.Add(1500*time.Millisecond)
 		}},
-		{"S36", "a probe that was answered takes two doubts", Config{}, func(g g) {
+		{"S36", "a probe that was answered lowers the score by two", Config{}, func(g g) {
 			g.probeAnswered()
 			g.detector.health.score = 0
 			g.timers.tasks[TimerProbe].due, g.timers.tasks[TimerIndirect].due = g.now.Add(time.Second), g.now.Add(500*time.Millisecond)
 		}},
-		{"S36", "doubt does not stretch the period", Config{}, func(g g) {
+		{"S36", "score does not stretch the period", Config{}, func(g g) {
 			g.probeAnswered()
 			g.timers.tasks[TimerProbe].due = g.now.Add(time.Second)
 		}},
-		{"S36", "doubt does not stretch the round trip", Config{}, func(g g) {
+		{"S36", "score does not stretch the round trip", Config{}, func(g g) {
 			g.probeAnswered()
 			g.timers.tasks[TimerIndirect].due = g.now.Add(500 * time.Millisecond)
 		}},
 		{"S37", "nothing probes", Config{}, func(g g) { g.timers.disarm(TimerProbe) }},
-		{"L3", "news are not passed on", Config{}, func(g g) {
+		{"L3", "updates are not passed on", Config{}, func(g g) {
 			_ = g.handle("c", gossip, claim("b", 1, Alive, 7))
 			slot, _ := g.record("b")
 			g.gossip.updates.remove(g.members.roster, slot)

@@ -25,26 +25,26 @@ func busyProber(t *testing.T) *testCore {
 // Lifeguard's changes it, and taking the change back gives the hash that was.
 func TestHashCoversLifeguard(t *testing.T) {
 	c := busyProber(t)
-	s := c.doubtAbout("e")
+	s := c.suspicionOf("e")
 	for name, value := range map[string]any{
-		"doubt about ourselves": &c.detector.health.score,
-		"heard":                 &c.detector.pause.lastHeard,
-		"since":                 &s.since,
-		"least":                 &s.min,
-		"most":                  &s.max,
-		"lag":                   &s.delay,
-		"enough":                &s.needed,
-		"told":                  &s.confirmations,
-		"asked for nacks":       &c.detector.probe.nacks,
-		"a helper's nack":       &c.detector.probe.helpers[0].nacked,
-		"a helper's word":       &c.detector.probe.helpers[0].acked,
-		"when a nack is due":    &c.detector.relays.list[0].nackAt,
-		"when nacks are sent":   &c.timers.tasks[TimerNack].due,
-		"the event for nacks":   &c.timers.tasks[TimerNack].token,
-		"Config.MaxSuspicion":   &c.cfg.MaxSuspicion,
-		"Config.Confirmations":  &c.cfg.Confirmations,
-		"Config.MaxHealth":      &c.cfg.MaxHealth,
-		"Config.DeafLimit":      &c.cfg.DeafLimit,
+		"health score":         &c.detector.health.score,
+		"heard":                &c.detector.pause.lastHeard,
+		"since":                &s.since,
+		"least":                &s.min,
+		"most":                 &s.max,
+		"lag":                  &s.delay,
+		"enough":               &s.needed,
+		"told":                 &s.confirmations,
+		"asked for nacks":      &c.detector.probe.nacks,
+		"a helper's nack":      &c.detector.probe.helpers[0].nacked,
+		"a helper's word":      &c.detector.probe.helpers[0].acked,
+		"when a nack is due":   &c.detector.relays.list[0].nackAt,
+		"when nacks are sent":  &c.timers.tasks[TimerNack].due,
+		"the event for nacks":  &c.timers.tasks[TimerNack].token,
+		"Config.MaxSuspicion":  &c.cfg.MaxSuspicion,
+		"Config.Confirmations": &c.cfg.Confirmations,
+		"Config.MaxHealth":     &c.cfg.MaxHealth,
+		"Config.DeafLimit":     &c.cfg.DeafLimit,
 	} {
 		before := c.Hash()
 		v := reflect.ValueOf(value).Elem()

@@ -9,7 +9,7 @@ import (
 func (c *testCore) wantHealth(why string, want int) {
 	c.t.Helper()
 	if got := c.Stats().Health; got != want || c.detector.health.score != want {
-		c.t.Errorf("%s: we doubt ourselves %d times, Stats say %d, want %d", why, c.detector.health.score, got, want)
+		c.t.Errorf("%s: our health score is %d, Stats say %d, want %d", why, c.detector.health.score, got, want)
 	}
 }
 
@@ -155,7 +155,7 @@ func TestHealthScoreSlowsProbesAlone(t *testing.T) {
 	if err := c.hear("c", gossip, claim("b", 1, Suspect, 0, "c")); err != nil {
 		t.Error(err)
 	}
-	s := c.doubtAbout("b")
+	s := c.suspicionOf("b")
 	if s.min != 4*time.Second || s.max != 24*time.Second {
 		t.Errorf("b has from %v to %v to refute", s.min, s.max)
 	}
@@ -170,8 +170,8 @@ func TestAnswersRestoreHealth(t *testing.T) {
 	c.detector.health.score = 8
 	c.nextEvent(TimerProbe, 0)
 	began := c.now
-	for doubt := 8; doubt > 0; doubt-- {
-		c.wantHealth("not all is well", doubt)
+	for score := 8; score > 0; score-- {
+		c.wantHealth("not all is well", score)
 		c.answer()
 		c.nextEvent(TimerProbe, 0)
 	}

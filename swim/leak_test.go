@@ -18,7 +18,7 @@ func TestUnconfirmedMembersAreForgottenInTheEnd(t *testing.T) {
 	c.run(10 * time.Second)
 	c.wantView("a", "b down 0")
 	if c.core("a").Stats().Unconfirmed != 1 {
-		t.Fatal("with one accuser the verdict is not a lone one")
+		t.Fatal("with one accuser the verdict is not an unconfirmed one")
 	}
 	c.run(20 * time.Second)
 	c.wantView("a", "b down 0")

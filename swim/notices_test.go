@@ -24,7 +24,7 @@ func halves(t *testing.T, n int, every time.Duration) (c *cluster, left []string
 	for _, node := range c.nodes {
 		s := node.core.Stats()
 		if s.Down != n-n/2 || s.Alive != n/2-1 {
-			t.Fatalf("%s holds %d alive, %d down, %d lone", node.name, s.Alive, s.Down, s.Unconfirmed)
+			t.Fatalf("%s holds %d alive, %d down, %d unconfirmed", node.name, s.Alive, s.Down, s.Unconfirmed)
 		}
 		node.events = nil
 	}

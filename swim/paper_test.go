@@ -515,16 +515,16 @@ func lifeguardSuspicion() Config {
 //
 // Lifeguard, section IV-A.
 func TestLifeguardMultipliesProbeIntervalAndTimeout(t *testing.T) {
-	for doubt := range 9 {
+	for score := range 9 {
 		c := newTestCore(t, lifeguardProbe(), "a", "b", "c")
-		c.detector.health.score = doubt
+		c.detector.health.score = score
 		c.nextEvent(TimerProbe, 0)
-		factor := time.Duration(doubt + 1)
+		factor := time.Duration(score + 1)
 		if got := c.timers.tasks[TimerProbe].due.Sub(c.now); got != factor*c.Config().Period {
-			t.Errorf("at %d the interval is %v", doubt, got)
+			t.Errorf("at %d the interval is %v", score, got)
 		}
 		if got := c.timers.tasks[TimerIndirect].due.Sub(c.now); got != factor*c.Config().RoundTrip {
-			t.Errorf("at %d the time-out is %v", doubt, got)
+			t.Errorf("at %d the time-out is %v", score, got)
 		}
 	}
 }
@@ -616,7 +616,7 @@ func TestLifeguardMissedNacksCount(t *testing.T) {
 func TestLifeguardLowersTheTimeoutWithEachIndependentSuspicion(t *testing.T) {
 	c := newTestCore(t, lifeguardSuspicion(), "a", "b", "c", "d", "e", "f")
 	c.failProbe("b")
-	s := c.doubtAbout("b")
+	s := c.suspicionOf("b")
 	least := 4 * c.Config().Period // alpha times max(1, log10 n) intervals
 	most := 6 * least              // beta times that
 	for confirmed, by := range []string{"", "c", "d", "e"} {
@@ -638,7 +638,7 @@ func TestLifeguardLowersTheTimeoutWithEachIndependentSuspicion(t *testing.T) {
 func TestLifeguardCountsEachMemberOnceAndKAtMost(t *testing.T) {
 	c := newTestCore(t, lifeguardSuspicion(), "a", "b", "c", "d", "e", "f", "g")
 	c.failProbe("b")
-	s := c.doubtAbout("b")
+	s := c.suspicionOf("b")
 	for _, step := range []struct {
 		by   string
 		want int
@@ -690,7 +690,7 @@ func TestLifeguardSuspicionDoesNotDependOnTheMultiplier(t *testing.T) {
 	c := newTestCore(t, cfg, "a", "b", "c", "d", "e", "f")
 	c.detector.health.score = 8
 	c.failProbe("b")
-	if got := c.doubtAbout("b").deadline().Sub(c.now); got != 24*c.Config().Period {
+	if got := c.suspicionOf("b").deadline().Sub(c.now); got != 24*c.Config().Period {
 		t.Errorf("b has %v to refute", got)
 	}
 }

@@ -85,7 +85,7 @@ func convinced(t *testing.T, cfg Config, known ...string) *testCore {
 	if err := c.hear("c", gossip, claim("b", 1, Suspect, 0, "c", "d", "e", "f")); err != nil {
 		t.Fatal(err)
 	}
-	if got := c.doubtAbout("b").deadline().Sub(c.now); got != 7*time.Second {
+	if got := c.suspicionOf("b").deadline().Sub(c.now); got != 7*time.Second {
 		t.Fatalf("b has %v to refute", got)
 	}
 	return c

@@ -98,22 +98,22 @@ func TestOnlyTheRightAckSettlesAProbe(t *testing.T) {
 	}
 	stale("another number", "b", Header[who]{Message: MessageAck, Number: n + 1})
 	stale("another member", "c", Header[who]{Message: MessageAck, Number: n})
-	vouch := Header[who]{Message: MessageForwardedAck, Number: n, About: who{"b", 1}}
-	other := vouch
+	forwarded := Header[who]{Message: MessageForwardedAck, Number: n, About: who{"b", 1}}
+	other := forwarded
 	other.About = who{"d", 1}
 	stale("another target", "c", other)
-	other = vouch
+	other = forwarded
 	other.Number--
 	stale("another number of a helper", "c", other)
 	c.know(claim("e", 1, Alive, 0))
 	c.told()
-	stale("a member that we did not ask", "e", vouch)
-	if err := c.hear("c", vouch); err != nil || !c.detector.probe.acked {
+	stale("a member that we did not ask", "e", forwarded)
+	if err := c.hear("c", forwarded); err != nil || !c.detector.probe.acked {
 		t.Errorf("one that we asked: %v", err)
 	}
 	c.detector.probe.acked = false
-	stale("it vouches twice", "c", vouch)
-	if err := c.hear("d", vouch); err != nil || !c.detector.probe.acked {
+	stale("it acks twice", "c", forwarded)
+	if err := c.hear("d", forwarded); err != nil || !c.detector.probe.acked {
 		t.Errorf("another that we asked: %v", err)
 	}
 }
@@ -230,12 +230,12 @@ func TestOnlyHelpersSayNackAndOnce(t *testing.T) {
 	if c.detector.probe.acked {
 		t.Error("a nack settles the probe")
 	}
-	vouch := nack
-	vouch.Message = MessageForwardedAck
-	if err := c.hear("d", vouch); err != nil || !c.detector.probe.acked {
-		t.Errorf("the other vouches: %v", err)
+	forwarded := nack
+	forwarded.Message = MessageForwardedAck
+	if err := c.hear("d", forwarded); err != nil || !c.detector.probe.acked {
+		t.Errorf("the other acks: %v", err)
 	}
-	stale("it vouched before", "d", nack)
+	stale("it acked before", "d", nack)
 }
 
 // Rule 3.3: the answer that comes after the nack counts: nack and ack are a success.
@@ -244,7 +244,7 @@ func TestNackAndAckAreASuccess(t *testing.T) {
 		why, from string
 		message   Message
 	}{
-		{"the helper vouches after its nack", "c", MessageForwardedAck},
+		{"the helper acks after its nack", "c", MessageForwardedAck},
 		{"the target answers itself", "b", MessageAck},
 	} {
 		c := prober(t, patient(), "c")

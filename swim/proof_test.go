@@ -96,7 +96,7 @@ func TestProofsAreNotSynchronised(t *testing.T) {
 	u := claim("m01", 1, Suspect, 0, "b", "c")
 	u.Proof = ProofWitnessed
 	c.know(u)
-	if s := c.doubtAbout("m01"); s.proof != ProofSilent {
+	if s := c.suspicionOf("m01"); s.proof != ProofSilent {
 		t.Errorf("the owner said %v", s.proof)
 	}
 }

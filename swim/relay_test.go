@@ -285,7 +285,7 @@ func (c *testCore) nackAfters() (all []uint32) {
 func TestNacksAreAskedForInTime(t *testing.T) {
 	for _, test := range []struct {
 		period, roundTrip time.Duration
-		doubt             int
+		score             int
 		want              uint32
 	}{
 		{time.Second, 500 * time.Millisecond, 0, 400},
@@ -298,7 +298,7 @@ func TestNacksAreAskedForInTime(t *testing.T) {
 		cfg := calm()
 		cfg.Period, cfg.RoundTrip, cfg.StallLimit = test.period, test.roundTrip, Off
 		c := newTestCore(t, cfg, "a", "b", "c")
-		c.detector.health.score = test.doubt
+		c.detector.health.score = test.score
 		c.nextEvent(TimerProbe, 0)
 		c.out.Reset()
 		left := c.timers.tasks[TimerProbe].due.Sub(c.timers.tasks[TimerIndirect].due)
@@ -310,7 +310,7 @@ func TestNacksAreAskedForInTime(t *testing.T) {
 			want = uint32(left * 4 / 5 / time.Millisecond)
 		}
 		if got := c.nackAfters(); !slices.Equal(got, []uint32{want}) {
-			t.Errorf("a period of %v, asking after %v, %d doubts: nacks after %v ms, want %d", test.period, test.roundTrip, test.doubt, got, want)
+			t.Errorf("a period of %v, asking after %v, score %d: nacks after %v ms, want %d", test.period, test.roundTrip, test.score, got, want)
 		}
 		if want == 0 && c.detector.probe.nacks {
 			t.Error("nobody was asked for nacks, but they are missed")

@@ -287,7 +287,7 @@ func (s *script) stats(name string) {
 		{"refutations", stats.Refutations, before.Refutations},
 		{"renewals", stats.Renewals, before.Renewals},
 		{"conflicts", stats.Conflicts, before.Conflicts},
-		{"lone verdicts", stats.UnconfirmedVerdicts, before.UnconfirmedVerdicts},
+		{"unconfirmed verdicts", stats.UnconfirmedVerdicts, before.UnconfirmedVerdicts},
 		{"pauses", stats.Pauses, before.Pauses},
 		{"deaf", stats.Deaf, before.Deaf},
 		{"evicted", stats.Evicted, before.Evicted},

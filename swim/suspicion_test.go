@@ -65,7 +65,7 @@ func TestOnlyARealVerdictTurnsUndead(t *testing.T) {
 		sent int
 	}{
 		{"two accusers", []string{"c", "d"}, Update[who]{}, "b down 0 by c+d", 1},
-		{"a lone verdict", []string{"c"}, Update[who]{}, "b suspect 0 by c", 0},
+		{"an unconfirmed verdict", []string{"c"}, Update[who]{}, "b suspect 0 by c", 0},
 		{"refuted in time", []string{"c", "d"}, claim("b", 1, Alive, 1), "b alive 1", 0},
 		{"left in time", []string{"c", "d"}, claim("b", 1, Left, 0), "b left", 0},
 	} {
@@ -121,7 +121,7 @@ func TestUnconfirmedMemberIsConfirmedOrRefutes(t *testing.T) {
 		{"confirmed", claim("b", 1, Suspect, 0, "d"), "b down 0 by c+d", ""},
 		{"confirmed by a verdict", claim("b", 1, Down, 0, "c", "d"), "b down 0 by c+d", ""},
 		{"refuted", claim("b", 1, Alive, 1), "b alive 1", "up b"},
-		{"refuted and doubted again", claim("b", 1, Suspect, 1, "d"), "b suspect 1 by d", "up b"},
+		{"refuted and suspected again", claim("b", 1, Suspect, 1, "d"), "b suspect 1 by d", "up b"},
 	} {
 		c := newTestCore(t, calm(), "a", "b", "c", "d")
 		c.noProbes()

@@ -805,9 +805,9 @@ func TestHashCoversWhenAnExchangeBegan(t *testing.T) {
 	c := newTestCore(t, calm(), "a", "b")
 	c.Sync(who{"b", 1}, c.out)
 	c.diff("b", 1, []byte{diffList})
-	twin := c.Clone(newRand(1))
-	twin.sync.began = 1 // decides when the next may begin
-	if c.Hash() == twin.Hash() {
+	clone := c.Clone(newRand(1))
+	clone.sync.began = 1 // decides when the next may begin
+	if c.Hash() == clone.Hash() {
 		t.Error("the hash does not tell them apart")
 	}
 }

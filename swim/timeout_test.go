@@ -15,12 +15,12 @@ func patient() Config {
 	return cfg
 }
 
-// doubtAbout returns what a core holds against a member.
-func (c *testCore) doubtAbout(name string) *suspicion[who, string] {
+// suspicionOf returns what a core holds against a member.
+func (c *testCore) suspicionOf(name string) *suspicion[who, string] {
 	c.t.Helper()
 	slot, known := c.members.find(name)
 	if !known || c.members.at(slot).suspicion == 0 {
-		c.t.Fatalf("%s is not doubted", name)
+		c.t.Fatalf("%s is not suspected", name)
 	}
 	return c.suspicions.at(c.members.at(slot).suspicion)
 }
@@ -134,7 +134,7 @@ func TestConfirmationsNeededAreThoseThatCanCome(t *testing.T) {
 		name := fmt.Sprintf("%d members known, Confirmations %d", test.known, test.confirmations)
 		c := newTestCore(t, cfg, "a", all[:test.known]...)
 		c.failProbe("b")
-		s := c.doubtAbout("b")
+		s := c.suspicionOf("b")
 		if int(s.needed) != test.want {
 			t.Errorf("%s: %d are enough, want %d", name, s.needed, test.want)
 		}
@@ -160,7 +160,7 @@ func TestVerdictFallsWhenTheConfirmationsSay(t *testing.T) {
 				t.Error(err)
 			}
 		}
-		s := c.doubtAbout("b")
+		s := c.suspicionOf("b")
 		at := s.deadline().Sub(s.since)
 		if off := (at - want - spread).Abs(); off > 10*time.Millisecond {
 			t.Errorf("%d confirmations: %v, want %v", confirmed, at, want+spread)
@@ -227,7 +227,7 @@ func TestOnlyIndependentAccusersConfirm(t *testing.T) {
 		if err := test.do(c); err != nil {
 			t.Errorf("%s: %v", test.name, err)
 		}
-		s := c.doubtAbout("b")
+		s := c.suspicionOf("b")
 		if got := s.numConfirmed(); got != test.confirms {
 			t.Errorf("%s confirms %d times, want %d", test.name, got, test.confirms)
 		}
@@ -245,12 +245,12 @@ func TestRecordWithSeveralAccusersComesConfirmed(t *testing.T) {
 		if err := heard.hear("c", gossip, claim("b", 1, Suspect, 0, by...)); err != nil {
 			t.Error(err)
 		}
-		if got := heard.doubtAbout("b").numConfirmed(); got != n {
+		if got := heard.suspicionOf("b").numConfirmed(); got != n {
 			t.Errorf("by %v: %d confirmations", by, got)
 		}
 		known := newTestCore(t, patient(), "a", "b", "c", "d", "e", "f")
 		known.know(claim("b", 1, Suspect, 0, by...))
-		if got := known.doubtAbout("b").numConfirmed(); got != 0 {
+		if got := known.suspicionOf("b").numConfirmed(); got != 0 {
 			t.Errorf("known to our owner, by %v: %d confirmations", by, got)
 		}
 	}
@@ -264,7 +264,7 @@ func TestOwnFailedProbeConfirms(t *testing.T) {
 	if err := c.hear("c", gossip, claim("b", 1, Suspect, 0, "c")); err != nil {
 		t.Error(err)
 	}
-	s := c.doubtAbout("b")
+	s := c.suspicionOf("b")
 	if got := s.duration(s.numConfirmed()); got != 27*time.Second {
 		t.Errorf("heard of it: %v", got)
 	}
@@ -310,7 +310,7 @@ func TestNextSuspicionBeginsUnconfirmed(t *testing.T) {
 	c.wantMember("b", "b alive 1")
 	c.now = c.now.Add(time.Second)
 	c.hear("c", gossip, claim("b", 1, Suspect, 1, "c"))
-	s := c.doubtAbout("b")
+	s := c.suspicionOf("b")
 	if got := s.deadline().Sub(c.now); s.numConfirmed() != 0 || got != 27*time.Second {
 		t.Errorf("%d confirmations, %v to refute", s.numConfirmed(), got)
 	}
@@ -324,7 +324,7 @@ func TestSuspicionOfALaterIncarnationBeginsUnconfirmed(t *testing.T) {
 	c.now = c.now.Add(time.Second)
 	c.hear("c", gossip, claim("b", 1, Suspect, 1, "c"))
 	c.wantMember("b", "b suspect 1 by c")
-	s := c.doubtAbout("b")
+	s := c.suspicionOf("b")
 	if got := s.deadline().Sub(c.now); s.numConfirmed() != 0 || got != 27*time.Second {
 		t.Errorf("%d confirmations, %v to refute", s.numConfirmed(), got)
 	}
@@ -356,7 +356,7 @@ func TestConfirmedAndRefutedSuspicionsLeaveFewEvents(t *testing.T) {
 	}
 	c.run(time.Minute)
 	if n := c.outstanding(TimerSuspicion); n != 0 {
-		t.Errorf("%d are left of a member that is not doubted", n)
+		t.Errorf("%d are left of a member that is not suspected", n)
 	}
 	c.wantMember("b", "b alive 400")
 }

@@ -20,7 +20,7 @@ func TestUnconfirmedMembersThatNeverAnsweredComeBackSoon(t *testing.T) {
 	c.run(3 * time.Second)
 	cut := members[7]
 	c.lost = func(from, to string) bool { return from == cut || to == cut }
-	c.run(8 * time.Minute) // it doubts itself, so its probes take up to 9 s
+	c.run(8 * time.Minute) // its health score is raised, so its probes take up to 9 s
 	if n := c.core(cut).NumActive(); n != 0 {
 		t.Fatalf("%d active although nobody can be reached", n)
 	}

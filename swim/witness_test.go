@@ -40,11 +40,11 @@ func TestWitnessAccusesAMemberThatItCannotReach(t *testing.T) {
 // Rule 3.6: it accuses nobody if it may be in trouble itself, or the target is not silent.
 func TestWitnessIsSilentWhenItIsNotSure(t *testing.T) {
 	for name, spoil := range map[string]func(c *testCore){
-		"it hears nobody":         func(c *testCore) { c.detector.pause.lastHeard = 0 },
-		"it doubts itself":        func(c *testCore) { c.detector.health.add(1) },
-		"the target spoke":        func(c *testCore) { c.heard("d") },
-		"the target refuted":      func(c *testCore) { c.know(claim("d", 1, Alive, 1)) },
-		"the target's machine is": func(c *testCore) { c.HandleDial(who{"d", 1}, DialAccepted, c.out) },
+		"it hears nobody":            func(c *testCore) { c.detector.pause.lastHeard = 0 },
+		"its health score is raised": func(c *testCore) { c.detector.health.add(1) },
+		"the target spoke":           func(c *testCore) { c.heard("d") },
+		"the target refuted":         func(c *testCore) { c.know(claim("d", 1, Alive, 1)) },
+		"the target's machine is":    func(c *testCore) { c.HandleDial(who{"d", 1}, DialAccepted, c.out) },
 	} {
 		c := newTestCore(t, witnesses(), "a", "b", "c", "d")
 		c.noProbes()
@@ -112,7 +112,7 @@ func TestAgreementTakesAllWitnesses(t *testing.T) {
 		for i, name := range helpers {
 			c.nack(name, i < accusing)
 		}
-		s := c.doubtAbout(target.name)
+		s := c.suspicionOf(target.name)
 		if witnessed := accusing == len(helpers); witnessed != (s.proof == ProofWitnessed) || witnessed != s.ownProbe {
 			t.Errorf("%d of %d accuse it: %v, by us: %v", accusing, len(helpers), s.proof, s.ownProbe)
 		}
@@ -127,7 +127,7 @@ func TestNoAgreementWithoutLongestPause(t *testing.T) {
 		c.nack(name, true)
 	}
 	c.nextEvent(TimerProbe, 0)
-	if s := c.doubtAbout("e"); s.proof != ProofSilent {
+	if s := c.suspicionOf("e"); s.proof != ProofSilent {
 		t.Errorf("the suspicion is %v", s.proof)
 	}
 }
@@ -142,7 +142,7 @@ func TestFifthWitnessCounts(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if s := c.doubtAbout("e"); s.proof != ProofWitnessed {
+	if s := c.suspicionOf("e"); s.proof != ProofWitnessed {
 		t.Errorf("the suspicion is %v", s.proof)
 	}
 }

@@ -412,7 +412,7 @@ func (c *cluster) summary() {
 	for _, kind := range []string{"up", "suspect", "refuted", "down", "restarted", "rejoined"} {
 		fmt.Fprintf(&text, " %s %d", kind, len(c.all(kind)))
 	}
-	var sum struct{ pauses, deaf, lone, renewals, probes, acks, lost uint64 }
+	var sum struct{ pauses, deaf, unconfirmed, renewals, probes, acks, lost uint64 }
 	for _, l := range c.living() {
 		if l.paused {
 			continue
@@ -420,7 +420,7 @@ func (c *cluster) summary() {
 		s := l.report().Stats
 		sum.pauses += s.Protocol.Pauses
 		sum.deaf += s.Protocol.Deaf
-		sum.lone += s.Protocol.UnconfirmedVerdicts
+		sum.unconfirmed += s.Protocol.UnconfirmedVerdicts
 		sum.renewals += s.Protocol.Renewals
 		sum.probes += s.StreamProbes
 		sum.acks += s.StreamAcks
@@ -429,8 +429,8 @@ func (c *cluster) summary() {
 	if sum.lost > 0 {
 		c.t.Errorf("%d times events were lost", sum.lost)
 	}
-	c.t.Logf("events:%s; pauses %d, deaf %d, lone verdicts %d, renewals %d, probes over streams %d, acks %d; %v in all",
-		text.String(), sum.pauses, sum.deaf, sum.lone, sum.renewals, sum.probes, sum.acks, time.Since(c.begun).Round(time.Millisecond))
+	c.t.Logf("events:%s; pauses %d, deaf %d, unconfirmed verdicts %d, renewals %d, probes over streams %d, acks %d; %v in all",
+		text.String(), sum.pauses, sum.deaf, sum.unconfirmed, sum.renewals, sum.probes, sum.acks, time.Since(c.begun).Round(time.Millisecond))
 }
 
 // A tail keeps the end of what is written to it.

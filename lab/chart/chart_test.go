@@ -56,7 +56,7 @@ func TestEveryMarkIsDrawn(t *testing.T) {
 				t.Errorf("no %s for %s in\n%s", want, mark, svg)
 			}
 			if !strings.Contains(svg, "<tspan x=\"8\">one: 1 → 1</tspan>") {
-				t.Errorf("the value of %s can not be seen in\n%s", mark, svg)
+				t.Errorf("the value of %s cannot be seen in\n%s", mark, svg)
 			}
 		}
 	}

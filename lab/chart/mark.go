@@ -113,7 +113,7 @@ func (d *drawing) dashes(i int, s experiment.Series) {
 	fmt.Fprintf(d, `<path d="%[1]s" fill="none" stroke="#fff" stroke-width="3.6"/><path d="%[1]s" fill="none" stroke="%[2]s" stroke-width="2.4" stroke-dasharray="6 3"/>`, path.String(), d.looks[i].colour)
 }
 
-// line draws a line from value to value. It ends where one can not be drawn,
+// line draws a line from value to value. It ends where one cannot be drawn,
 // and goes on after it.
 func (d *drawing) line(i int, s experiment.Series, how string) {
 	var path strings.Builder

@@ -31,31 +31,31 @@ type condition struct {
 	tolerated bool // the default has no false death
 	young     bool // most members have never exchanged a packet
 	wire      sim.Wire
-	begin     func(*sim.World, dice)
+	begin     func(*sim.World, rng)
 }
 
 var conditions = []condition{
 	{name: "30 % loss, encrypted", tolerated: true, wire: sim.WireSealed, begin: losing(0.3)},
 	{name: "30 % loss, right after the start", tolerated: true, young: true, begin: losing(0.3)},
-	{name: "20 % loss, clocks drift by 5 %", tolerated: true, begin: func(w *sim.World, luck dice) {
-		losing(0.2)(w, luck)
+	{name: "20 % loss, clocks drift by 5 %", tolerated: true, begin: func(w *sim.World, rnd rng) {
+		losing(0.2)(w, rnd)
 		for _, n := range w.Nodes() {
-			n.SetClockRate(luck.IntN(100_000) - 50_000)
+			n.SetClockRate(rnd.IntN(100_000) - 50_000)
 		}
 	}},
 	{name: "60 % loss", begin: losing(0.6)},
-	{name: "4 members lose 80 % of what they receive", begin: func(w *sim.World, luck dice) {
-		w.Impair("deaf", nil, some(luck, accuracyMembers, 4), sim.Link{Loss: 0.8})
+	{name: "4 members lose 80 % of what they receive", begin: func(w *sim.World, rnd rng) {
+		w.Impair("deaf", nil, some(rnd, accuracyMembers, 4), sim.Link{Loss: 0.8})
 	}},
-	{name: "a third of the paths is cut", begin: func(w *sim.World, luck dice) {
+	{name: "a third of the paths is cut", begin: func(w *sim.World, rnd rng) {
 		for _, n := range w.Nodes() {
-			w.Impair("cut", sim.Set{n.Number()}, some(luck, accuracyMembers, accuracyMembers/3), sim.Link{Cut: true})
+			w.Impair("cut", sim.Set{n.Number()}, some(rnd, accuracyMembers, accuracyMembers/3), sim.Link{Cut: true})
 		}
 	}},
 }
 
-func losing(part float64) func(*sim.World, dice) {
-	return func(w *sim.World, _ dice) { w.Impair("loss", nil, nil, sim.Link{Loss: part}) }
+func losing(part float64) func(*sim.World, rng) {
+	return func(w *sim.World, _ rng) { w.Impair("loss", nil, nil, sim.Link{Loss: part}) }
 }
 
 func accuracyVariants() []variant {
@@ -93,7 +93,7 @@ func (c condition) observe(v variant, seed uint64) Observations {
 			}
 		}
 	}
-	c.begin(w, roll(seed, "condition"))
+	c.begin(w, newRNG(seed, "condition"))
 	before := traffic(w).Bytes
 	w.Run(accuracyLasts)
 	name := c.name + ", " + v.name

@@ -52,7 +52,7 @@ func bootstrapName(what string, nodes int) string { return fmt.Sprintf("%s, N = 
 func observeBootstrap(seed uint64, nodes int) Observations {
 	w := sim.New(seed, sim.LAN)
 	w.Watch = false
-	when := roll(seed, "joins")
+	when := newRNG(seed, "joins")
 	for range nodes {
 		w.Add().Seeds = sim.Nodes(0)
 	}

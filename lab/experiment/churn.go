@@ -53,7 +53,7 @@ func churnTrials(full bool) []Trial {
 type turnover struct {
 	*sim.World
 	name         func(what string) string
-	luck         dice
+	rnd          rng
 	left         map[sim.ID]swim.Instant // when they left
 	changes      []swim.Instant          // of the last minute
 	o            Observations
@@ -62,7 +62,7 @@ type turnover struct {
 
 // observe replaces members at random moments. Half of them leave, and half crash.
 func (s soak) observe(seed uint64) Observations {
-	t := turnover{World: sim.NewKnown(seed, sim.LAN, s.nodes), name: s.name, luck: roll(seed, "churn"), left: map[sim.ID]swim.Instant{}, o: Observations{}}
+	t := turnover{World: sim.NewKnown(seed, sim.LAN, s.nodes), name: s.name, rnd: newRNG(seed, "churn"), left: map[sim.ID]swim.Instant{}, o: Observations{}}
 
 	t.ReachOnFirstSend()
 	for _, n := range t.Nodes() {
@@ -72,7 +72,7 @@ func (s soak) observe(seed uint64) Observations {
 	t.Impair("loss", nil, nil, sim.Link{Loss: s.loss})
 	t.Run(20 * time.Second)
 	apart := time.Duration(float64(time.Hour) / (float64(s.nodes) * s.hourly))
-	for at := t.luck.duration(0, 2*apart); at < s.lasts; at += t.luck.duration(0, 2*apart) {
+	for at := t.rnd.duration(0, 2*apart); at < s.lasts; at += t.rnd.duration(0, 2*apart) {
 		t.After(at, t.replace)
 	}
 	for range s.lasts / (10 * time.Second) {
@@ -113,11 +113,11 @@ func (t *turnover) check(note *swim.Notification[sim.ID]) {
 
 // replace ends one member, and another one joins.
 func (t *turnover) replace() {
-	old := t.Nodes()[3+t.luck.IntN(len(t.Nodes())-3)]
+	old := t.Nodes()[3+t.rnd.IntN(len(t.Nodes())-3)]
 	if !old.Running() || old.Core().Self().State != swim.Alive {
 		return
 	}
-	if t.luck.IntN(2) == 0 {
+	if t.rnd.IntN(2) == 0 {
 		t.left[old.Core().Self().ID] = t.Now()
 		old.Do((*sim.Core).Leave)
 		t.After(10*time.Second, old.Crash)

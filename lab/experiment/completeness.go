@@ -49,7 +49,7 @@ type prober struct {
 	core    *sim.Core
 	out     *swim.Outbox[sim.ID]
 	now     swim.Instant
-	dice    dice
+	rng     rng
 	since   []swim.Instant     // by member: when it crashed
 	down    []bool             // by member: it crashed, and the prober has not noticed it
 	crashed int                // how many are down
@@ -63,11 +63,11 @@ func roundRobinWaits(seed uint64, n, samples int) []float64 {
 	cfg := sim.Paper.Config
 	cfg.SuspicionFactor = 1000 // a crashed member remains a target
 	cfg.Notify.ProbeFailed = true
-	core, err := swim.New(sim.ID{Node: 0, Life: 1}, cfg, sim.WirePlain.Codec(), roll(seed, "core").Rand)
+	core, err := swim.New(sim.ID{Node: 0, Life: 1}, cfg, sim.WirePlain.Codec(), newRNG(seed, "core").Rand)
 	if err != nil {
 		panic(err)
 	}
-	p := &prober{core: core, dice: roll(seed, "crashes"), since: make([]swim.Instant, n), down: make([]bool, n), incs: make([]swim.Incarnation, n)}
+	p := &prober{core: core, rng: newRNG(seed, "crashes"), since: make([]swim.Instant, n), down: make([]bool, n), incs: make([]swim.Incarnation, n)}
 	p.out = swim.NewOutbox[sim.ID](func() swim.Instant { return p.now })
 	others := func(yield func(swim.Update[sim.ID]) bool) {
 		for i := 1; i < n && yield(swim.Update[sim.ID]{Member: swim.Member[sim.ID]{ID: sim.ID{Node: uint32(i), Life: 1}}}); i++ {
@@ -87,12 +87,12 @@ func roundRobinWaits(seed uint64, n, samples int) []float64 {
 
 // crash makes a member crash within the next period, unless 2 % of them are down.
 func (p *prober) crash() {
-	at := 1 + p.dice.IntN(len(p.down)-1)
+	at := 1 + p.rng.IntN(len(p.down)-1)
 	if p.crashed >= len(p.down)/50 || p.down[at] {
 		return
 	}
 	p.crashed++
-	p.since[at], p.down[at] = p.now.Add(p.dice.duration(0, p.core.Config().Period)), true
+	p.since[at], p.down[at] = p.now.Add(p.rng.duration(0, p.core.Config().Period)), true
 }
 
 // live runs the prober for some time.
@@ -148,7 +148,7 @@ func (p *prober) answer() {
 
 // randomWaits returns the waits of a prober with random targets.
 func randomWaits(seed uint64, n, samples int) []float64 {
-	d := roll(seed, "at random")
+	d := newRNG(seed, "at random")
 	waits := make([]float64, samples)
 	for i := range waits {
 		waits[i] = float64(d.IntN(1000)) / 1000

@@ -50,7 +50,7 @@ func crashTrials(full bool) []Trial {
 func (c crashing) observe() Observations {
 	seed := seedOf("crash", c.repeat)
 	w := sim.NewReached(seed, onLAN(c.config), agents)
-	o, d := Observations{}, roll(seed, "victims")
+	o, d := Observations{}, newRNG(seed, "victims")
 	var told []bool
 	var count, victim int
 	var began swim.Instant

@@ -79,7 +79,7 @@ func (v vanishing) observe() Observations {
 	if v.loss > 0 {
 		w.Impair("loss", nil, nil, sim.Link{Loss: v.loss})
 	}
-	o, luck, name := Observations{}, roll(seed, "victims"), v.name()
+	o, rnd, name := Observations{}, newRNG(seed, "victims"), v.name()
 	quiet := traffic(w).Bytes
 	w.Run(10 * time.Second)
 	idle := float64(traffic(w).Bytes-quiet) / float64(v.nodes) / 10
@@ -100,11 +100,11 @@ func (v vanishing) observe() Observations {
 		}
 	}
 	for range v.times {
-		w.Run(5*time.Second + luck.duration(0, time.Second)) // at any moment of the periods
+		w.Run(5*time.Second + rnd.duration(0, time.Second)) // at any moment of the periods
 		clear(victims)
 		told, began = 0, w.Now()
 		var back []func()
-		for _, number := range some(luck, v.nodes, v.at) {
+		for _, number := range some(rnd, v.nodes, v.at) {
 			n := w.Nodes()[number]
 			victims[number] = true
 			known, on := saved(n), func() {}
@@ -132,9 +132,9 @@ func (v vanishing) observe() Observations {
 }
 
 // some draws so many of the first n numbers.
-func some(luck dice, n, count int) sim.Set {
+func some(rnd rng, n, count int) sim.Set {
 	var set sim.Set
-	for _, number := range luck.Perm(n)[:count] {
+	for _, number := range rnd.Perm(n)[:count] {
 		set = append(set, uint32(number))
 	}
 	return set
@@ -159,7 +159,7 @@ func (g absence) name() string {
 func (g absence) observe() Observations {
 	seed := seedOf("absence", g.at)
 	w := veterans(seed, agents, tolerating(0, agents))
-	luck, downs := roll(seed, "victims"), 0.0
+	rnd, downs := newRNG(seed, "victims"), 0.0
 	for _, n := range w.Nodes() {
 		n.OnNotify = func(note swim.Notification[sim.ID]) {
 			if note.Kind == swim.NotifyDown {
@@ -168,8 +168,8 @@ func (g absence) observe() Observations {
 		}
 	}
 	for range 10 {
-		w.Run(5*time.Second + luck.duration(0, time.Second))
-		who := some(luck, agents, g.at)
+		w.Run(5*time.Second + rnd.duration(0, time.Second))
+		who := some(rnd, agents, g.at)
 		if g.stops {
 			for _, n := range who {
 				w.Nodes()[n].Pause()

@@ -28,7 +28,7 @@ type infected struct {
 	helpers         int // relays of the model with packet loss
 	t50, t99, last  float64
 	lossy           float64 // last at 10 % loss
-	instead         float64 // of lossy, if that can not be reached
+	instead         float64 // of lossy, if that cannot be reached
 }
 
 // infections are published values, from few runs of the model. An exact program of the model (see the

@@ -176,7 +176,7 @@ func newWard(seed uint64, v variant, anomalous int) *ward {
 	for i := range w.anomalous {
 		w.anomalous[i] = i < anomalous
 	}
-	roll(seed, "anomalous").Shuffle(agents, func(i, j int) {
+	newRNG(seed, "anomalous").Shuffle(agents, func(i, j int) {
 		w.anomalous[i], w.anomalous[j] = w.anomalous[j], w.anomalous[i]
 	})
 	for i, n := range w.Nodes() {

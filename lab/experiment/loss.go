@@ -58,12 +58,12 @@ func (l lossy) observe() Observations {
 	seed := seedOf("loss", int(l.rate), int(l.repeat))
 	l.config.Notify.Suspect = true
 	w := sim.NewReached(seed, onLAN(l.config), lossMembers)
-	downs, doubts := 0, 0
+	downs, suspicions := 0, 0
 	for _, n := range w.Nodes() {
 		n.OnNotify = func(note swim.Notification[sim.ID]) {
 			switch {
 			case note.Kind == swim.NotifySuspect:
-				doubts++
+				suspicions++
 			case note.Kind == swim.NotifyDown && note.Member.State == swim.Down:
 				downs++
 			}
@@ -78,7 +78,7 @@ func (l lossy) observe() Observations {
 	}
 	o, name := Observations{}, fmt.Sprintf("%s, %d %% loss", l.name, l.rate)
 	o.add(name+", downs", float64(downs))
-	o.add(name+", suspicions", float64(doubts))
+	o.add(name+", suspicions", float64(suspicions))
 	o.add(name+", renewals", float64(renewals))
 	o.add(name+", bytes", float64(traffic(w).Bytes-before.Bytes)/lossMembers/l.lasts.Seconds())
 	return o

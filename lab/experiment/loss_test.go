@@ -10,8 +10,8 @@ import (
 func TestLossIsSeen(t *testing.T) {
 	cfg := swim.LAN(lossMembers)
 	mild := twice(t, lossy{variant{name: "default", config: cfg}, 20, 0, 20 * time.Second}.observe)
-	if downs, doubts := mild["default, 20 % loss, downs"][0], mild["default, 20 % loss, suspicions"][0]; downs > 0 || doubts == 0 {
-		t.Errorf("%v downs and %v suspicions at 20 %%", downs, doubts)
+	if downs, suspicions := mild["default, 20 % loss, downs"][0], mild["default, 20 % loss, suspicions"][0]; downs > 0 || suspicions == 0 {
+		t.Errorf("%v downs and %v suspicions at 20 %%", downs, suspicions)
 	}
 	// Where hardly anything arrives, members are held down.
 	worst := lossy{variant{name: "default", config: cfg}, 90, 0, 40 * time.Second}.observe()

@@ -110,7 +110,7 @@ func (s crashes) observe(seed uint64, samples int) Observations {
 	w := sim.NewKnown(seed, p, s.nodes)
 	w.Carries = func(swim.Message) bool { return false }
 	w.Backlog = -1 // packets to members that are down are lost
-	c := &failing{crashes: s, w: w, dice: roll(seed, "crashes"), period: p.Config.Period, outages: make([]outage, s.nodes), probing: make([]int, s.nodes)}
+	c := &failing{crashes: s, w: w, rng: newRNG(seed, "crashes"), period: p.Config.Period, outages: make([]outage, s.nodes), probing: make([]int, s.nodes)}
 	w.OnPacket(c.overheard)
 	for _, n := range w.Nodes() {
 		n.OnNotify = func(note swim.Notification[sim.ID]) { c.told(n, note) }
@@ -142,7 +142,7 @@ const rests = 10
 type failing struct {
 	crashes
 	w       *sim.World
-	dice    dice
+	rng     rng
 	period  time.Duration
 	outages []outage  // by node: its latest
 	probing []int     // by node: whether it began a probe that is waited for
@@ -177,14 +177,14 @@ func (c *failing) between() time.Duration {
 	if c.lockstep {
 		return c.period - time.Millisecond
 	}
-	return c.dice.duration(1, c.period-1)
+	return c.rng.duration(1, c.period-1)
 }
 
 // crash crashes a member that was up for long enough, and whose own probes are not needed to notice
 // another crash.
 func (c *failing) crash() {
 	for range 1000 {
-		n := c.w.Nodes()[c.dice.IntN(c.nodes)]
+		n := c.w.Nodes()[c.rng.IntN(c.nodes)]
 		if n.Running() && !c.outages[n.Number()].down && c.probing[n.Number()] == 0 && c.w.Now() >= c.outages[n.Number()].back.Add(rests*c.period) {
 			n.Pause()
 			c.outages[n.Number()] = outage{since: c.w.Now(), down: true}
@@ -211,7 +211,7 @@ func (c *failing) overheard(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
 	c.probing[n.Number()]++
 	back, crash := c.period, c.between()
 	if !c.lockstep {
-		back = c.period/10 + c.dice.duration(0, c.period)
+		back = c.period/10 + c.rng.duration(0, c.period)
 		crash += back // whose first probe is not to find the next one down
 	}
 	o.back = began.Add(back)

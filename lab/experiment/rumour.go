@@ -12,7 +12,7 @@ import (
 // left, so it is not probed either. Many can spread at the same time, and all fit into one packet.
 type rumours struct {
 	w    *sim.World
-	dice dice
+	rng  rng
 	list []rumour
 }
 
@@ -28,14 +28,14 @@ const unheardOf swim.Instant = -1
 
 // listen returns the rumours of a world, as yet none.
 func listen(w *sim.World, seed uint64) *rumours {
-	r := &rumours{w: w, dice: roll(seed, "rumours")}
+	r := &rumours{w: w, rng: newRNG(seed, "rumours")}
 	w.OnPacket(r.overheard)
 	return r
 }
 
 // begin gives a new rumour to a random node.
 func (r *rumours) begin() {
-	n := r.w.Nodes()[r.dice.IntN(len(r.w.Nodes()))]
+	n := r.w.Nodes()[r.rng.IntN(len(r.w.Nodes()))]
 	about := sim.ID{Node: uint32(len(r.w.Nodes()) + len(r.list)), Life: 1}
 	news := rumour{began: r.w.Now(), heard: make([]swim.Instant, len(r.w.Nodes())), told: make([]int, len(r.w.Nodes()))}
 	for i := range news.heard {
@@ -50,7 +50,7 @@ func (r *rumours) begin() {
 // average, and then gives the last ones time.
 func (r *rumours) spread(count int, apart, last time.Duration) {
 	for i := range count {
-		r.w.After(time.Duration(i)*apart+r.dice.duration(0, apart), r.begin)
+		r.w.After(time.Duration(i)*apart+r.rng.duration(0, apart), r.begin)
 	}
 	r.w.Run(time.Duration(count)*apart + last)
 }

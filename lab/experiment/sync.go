@@ -58,7 +58,7 @@ func observeSync(seed uint64, members, draws int) Observations {
 		n.Start(sim.Boot{Known: known})
 	}
 	w.ReachOnFirstSend()
-	luck := roll(seed, "differences")
+	rnd := newRNG(seed, "differences")
 	o := Observations{}
 	for _, d := range syncDifferences {
 		if d >= members {
@@ -66,9 +66,9 @@ func observeSync(seed uint64, members, draws int) Observations {
 		}
 		for range draws {
 			for range d / 2 {
-				at := 2 + luck.IntN(members-2)
+				at := 2 + rnd.IntN(members-2)
 				known[at].Metadata++
-				w.Nodes()[luck.IntN(2)].Apply(known[at:at+1], false)
+				w.Nodes()[rnd.IntN(2)].Apply(known[at:at+1], false)
 			}
 			w.Run(time.Second) // they do not do it without a pause
 			reconcile(w, o, members, d)

@@ -185,7 +185,7 @@ func (d detection) judge(out *Outcome, what string, want [3]float64, values []fl
 // predicted draws samples from the formula for SWIM. Blocked members do not probe.
 func predicted() Series {
 	var values []float64
-	d := roll(9, "theory")
+	d := newRNG(9, "theory")
 	for _, count := range thresholdCounts {
 		mean := time.Second * agents / time.Duration(agents-count)
 		for range 50 * count {

@@ -219,7 +219,7 @@ func TestRecordingsForAnEarlierProcessAreWorthNothing(t *testing.T) {
 		before.wantHeard(t, start, packet, alice, fmt.Sprint(i))
 		recorded = append(recorded, packet)
 	}
-	a.recent = recent[byte]{} // that is long ago: it can not be sealed again
+	a.recent = recent[byte]{} // that is long ago: it cannot be sealed again
 	after := newPeer(t, bob, 2)
 	after.knows[alice] = true
 	replay := func() {

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// A dice is a stream of random numbers for one purpose.
-type dice struct{ *rand.Rand }
+// An rng is a stream of random numbers for one purpose.
+type rng struct{ *rand.Rand }
 
-// roll returns the stream for a purpose.
-func roll(seed uint64, purpose string) dice {
-	return dice{rand.New(rand.NewPCG(seed, seedOf(purpose)))}
+// newRNG returns the stream for a purpose.
+func newRNG(seed uint64, purpose string) rng {
+	return rng{rand.New(rand.NewPCG(seed, seedOf(purpose)))}
 }
 
 // seedOf returns the seed that belongs to a name and some numbers.
@@ -23,6 +23,6 @@ func seedOf(name string, numbers ...int) uint64 {
 }
 
 // duration draws a time from least to most.
-func (d dice) duration(least, most time.Duration) time.Duration {
+func (d rng) duration(least, most time.Duration) time.Duration {
 	return least + time.Duration(d.Int64N(int64(most-least)+1))
 }
