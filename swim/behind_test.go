@@ -1,6 +1,9 @@
 package swim
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+)
 
 // Rule 2.8: a member whose header says less of it than we know gets our record of it in
 // the next packet that has room, not merely in the next packet.
@@ -20,4 +23,22 @@ func TestReminderIsOwedUntilItIsSent(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.want("the next packet has", "", "-> b gossip [b alive 5]", "-> c gossip")
+}
+
+func TestMemberFarBehindOurRecordIsToldToRenew(t *testing.T) {
+	const far = maxJump + 2
+	for i, test := range []struct {
+		inc          Incarnation
+		meta, theirs uint64
+		message      Message
+		told         bool
+	}{
+		{far, 0, 0, MessagePing, true}, {0, far, 1, MessagePing, true}, {0, far, 0, MessagePing, false}, {0, 2, 1, MessagePing, false}, {far, 0, 0, MessageAck, false},
+	} {
+		c, u := newStill(t, calm()), claim("b", 1, Alive, test.inc)
+		u.Metadata = test.meta
+		c.know(u)
+		c.hear("b", Header[who]{Message: test.message, SrcMetadata: test.theirs})
+		c.wantThat(fmt.Sprint("case ", i), c.sentAny("b turn-undead") == test.told)
+	}
 }

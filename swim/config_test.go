@@ -174,3 +174,24 @@ func TestSmallerPacketDropsLargePayloads(t *testing.T) {
 		t.Errorf("%d payloads are left, %d were lost", s.Broadcasts, s.PayloadsLost)
 	}
 }
+
+func TestNewTimingEndsTheRunningProbe(t *testing.T) {
+	for _, change := range []func(*Config){func(c *Config) { c.Period *= 2 }, func(c *Config) { c.RoundTrip /= 2 }} {
+		c := newTestCore(t, calm(), "a", "b")
+		c.nextEvent(TimerProbe, 0)
+		cfg := c.Config()
+		change(&cfg)
+		c.Configure(cfg, c.out)
+		c.wantThat("the probe is over", !c.detector.probe.running && !c.isArmed(TimerIndirect))
+	}
+}
+
+func TestContactsAreSwitchedOnAndOffWhileIdle(t *testing.T) {
+	c := newTestCore(t, Config{AnnounceDown: Task{Every: Off}}, "a")
+	c.SetSeeds([]who{{"s", 1}}, c.out)
+	c.run(time.Minute)
+	c.wantQuiet("off")
+	c.Configure(Config{}, c.out)
+	c.run(time.Minute)
+	c.wantThat("the seed is asked", c.sentAny("s announce"))
+}

@@ -1,7 +1,9 @@
 package swim
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -100,4 +102,55 @@ func TestPausedMemberIsNotWitnessed(t *testing.T) {
 	if s := c.suspicionOf("e"); s.proof != ProofSilent || s.ownProbe {
 		t.Errorf("%v, by us: %v", s.proof, s.ownProbe)
 	}
+}
+
+func TestRefusalCountsOnlyIfThePortWasOpenAndWeTakePart(t *testing.T) {
+	open := func(c *testCore) { c.HandleDial(who{"b", 1}, DialAccepted, c.out) }
+	for name, prepare := range map[string]func(*testCore){
+		"counts: open":        open,
+		"counts: it answered": func(c *testCore) { c.limits.Datagrams = true },
+		"it never answered":   func(c *testCore) { c.limits.Datagrams = true; c.recordOf("b").flags &^= isVerified },
+		"only a suspect":      func(c *testCore) { c.know(claim("b", 1, Suspect, 0, "c")) },
+		"we leave":            func(c *testCore) { open(c); c.Leave(c.out) },
+		"we are down":         func(c *testCore) { open(c); c.self.renewal.wanted = true },
+		"it is switched off":  func(c *testCore) { open(c); c.cfg.LongestPause = Off },
+	} {
+		c := newStill(t, witnesses())
+		prepare(c)
+		c.HandleDial(who{"b", 1}, DialRefused, c.out)
+		c.wantThat(name, (c.suspicions.proofOf(c.recordOf("b")) == ProofRefused) == strings.HasPrefix(name, "counts"))
+	}
+}
+
+func TestSuspectIsDialledIfARefusalWouldCount(t *testing.T) {
+	for _, test := range []struct {
+		said                     Proof
+		open, datagrams, dialled bool
+	}{
+		{ProofSilent, true, false, false}, {ProofWitnessed, false, false, false}, {ProofWitnessed, true, false, true}, {ProofSilent, false, true, true},
+	} {
+		c, u := newStill(t, witnesses()), claim("b", 1, Suspect, 0, "c")
+		if c.limits.Datagrams, u.Proof = test.datagrams, test.said; test.open {
+			c.HandleDial(u.ID, DialAccepted, c.out)
+		}
+		c.HandleUpdate(u, c.out)
+		c.wantThat(fmt.Sprint(test), len(c.dials()) > 0 == test.dialled)
+	}
+}
+
+func TestWitnessDialsOnlyAnAddressThatIsReal(t *testing.T) {
+	c := newStill(t, witnesses())
+	c.hear("b", gossip, claim("n", 1, Alive, 0))
+	for _, name := range []string{"d", "n"} {
+		c.hear("b", Header[who]{Message: MessagePingReq, Number: 1, NackAfter: 300, About: who{name, 1}})
+	}
+	c.wantThat("d alone is dialled", slices.Equal(c.dials(), []string{"d"}))
+}
+
+func TestRefusalOfAKnownSuspectIsGossiped(t *testing.T) {
+	c := newStill(t, witnesses())
+	c.HandleDial(who{"b", 1}, DialAccepted, c.out)
+	c.know(claim("b", 1, Suspect, 0, "c"))
+	c.HandleDial(who{"b", 1}, DialRefused, c.out)
+	c.wantThat("it is urgent", c.recordOf("b").priority == prioSuspect)
 }

@@ -237,3 +237,32 @@ func TestRefutationsGoFirstHoweverMuchIsToTell(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordOfTheReceiverIsSentWhereItIsNeeded(t *testing.T) {
+	b := who{"b", 1}
+	for i, test := range []struct {
+		record[who]
+		message Message
+		ours    Incarnation
+		needed  bool
+	}{
+		{record[who]{id: who{"b", 2}, state: Suspect}, MessageGossip, 0, false},
+		{record[who]{id: b, state: Suspect}, MessageGossip, 0, true},
+		{record[who]{id: b, state: Suspect}, MessagePing, 0, false},
+		{record[who]{id: b, state: Suspect}, MessageIndirectPing, 0, false},
+		{record[who]{id: b, flags: isVerified, inc: 128}, MessagePing, 127, true},
+		{record[who]{id: b, flags: isVerified, inc: 128}, MessagePing, 128, false},
+	} {
+		if isNeededBy(&test.record, &Header[who]{Dst: b, Message: test.message}, test.ours) != test.needed {
+			t.Error(i)
+		}
+	}
+}
+
+func TestRelayResultRepeatsOnlyARefutation(t *testing.T) {
+	c := newStill(t, calm())
+	c.know(claim("b", 1, Alive, 1), claim("c", 1, Suspect, 1))
+	for _, name := range []string{"b", "c", "d", "unknown"} {
+		c.wantThat(name, (c.members.refuted(who{name, 1}) != none) == (name == "b"))
+	}
+}

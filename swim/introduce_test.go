@@ -76,3 +76,48 @@ func TestSlowMemberSuspectsNoneForAnIntroduction(t *testing.T) {
 		}
 	}
 }
+
+func TestIntroductionIsUnansweredAfterAPeriod(t *testing.T) {
+	c, n := newStill(t, calm()), who{"n", 1}
+	c.hear("b", gossip, claim("n", 1, Alive, 0))
+	introduce := func() { c.inside(func() { c.introduce(c.members.slotOf(n), false) }) }
+	after := func(d time.Duration) bool {
+		c.run(d)
+		c.know()
+		return c.Unanswered(n)
+	}
+	c.wantThat("it was not asked", !after(0))
+	introduce()
+	c.wantThat("it has a period", !after(c.cfg.Period) && after(1) && after(time.Minute))
+	introduce()
+	c.wantThat("a second try gives it no more", after(0))
+	c.know(claim("n", 1, Alive, 0))
+	c.wantThat("the owner named it", !after(0) && !c.Reached(who{"n", 2}) && !c.Reached(who{"x", 1}))
+}
+
+func TestUnreachedSuspectIsLeftAloneOnceItIsGivenUp(t *testing.T) {
+	for accusers := 1; accusers <= 2; accusers++ {
+		for _, send := range []func(*testCore, uint32){func(c *testCore, to uint32) { c.introduce(to, false) }, (*testCore).alertSuspect} {
+			c := newStill(t, calm())
+			c.hear("b", gossip, claim("n", 1, Suspect, 0, []string{"b", "c"}[:accusers]...))
+			for range 2 {
+				c.inside(func() { send(c, c.members.slotOf(who{"n", 1})) })
+			}
+			c.wantThat("one packet, or none with two accusers", len(c.sends()) == 2-accusers)
+		}
+	}
+}
+
+func TestMemberThatNeverAnswersIsSuspectedAndNeverHelps(t *testing.T) {
+	c := newTestCore(t, witnesses(), "a", "b")
+	c.hear("b", gossip, claim("n", 1, Alive, 0), claim("s", 1, Suspect, 0, "b"))
+	_, helpers := c.failing("b")
+	c.wantThat("there is no helper", len(helpers) == 0)
+	for range 8 {
+		c.answer()
+		c.nextEvent(TimerProbe, 0)
+		c.wantThat("b alone is probed", c.detector.probe.target.name == "b")
+	}
+	c.wantMember("n", "n suspect 0 by a")
+	c.wantThat("it is given up", c.suspicions.isGivenUp(c.recordOf("n")))
+}

@@ -179,3 +179,54 @@ func TestAddressesToAskAreBounded(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestFeedsAreRequestedWhileNoDigestsAreCompared(t *testing.T) {
+	cfg := calm()
+	cfg.Announce = Task{Every: 10 * time.Second, Num: 1}
+	c := newTestCore(t, cfg, "a", "b")
+	c.noProbes()
+	c.run(time.Second)
+	c.sync.lastDigest = c.now
+	for _, want := range []bool{false, true, true} {
+		c.run(10 * time.Second)
+		c.wantThat("a digest saves one announce", c.sentAny("b announce") == want)
+	}
+}
+
+func TestFeedWithNewMembersIsFollowedByAnotherWithoutDigests(t *testing.T) {
+	for _, test := range []struct {
+		every           time.Duration
+		message         Message
+		member          string
+		unsynced, again bool
+	}{
+		{time.Hour, MessageFeed, "new", true, true}, {time.Hour, MessageFeed, "c", true, false}, {time.Hour, MessageGossip, "new", true, false},
+		{time.Hour, MessageFeed, "new", false, false}, {Off, MessageFeed, "new", true, false},
+	} {
+		cfg := calm()
+		cfg.Announce = Task{Every: test.every, Num: 4}
+		c := newStill(t, cfg)
+		c.limits.Unsynced = test.unsynced
+		c.Announce(who{"b", 1}, c.out)
+		c.wantThat("an active member is no contact", len(c.join.contacts.list) == 0)
+		c.hear("b", Header[who]{Message: test.message}, claim(test.member, 1, Alive, 0))
+		c.sends()
+		c.run(c.cfg.Period)
+		c.wantThat(fmt.Sprint(test), c.sentAny("b announce") == test.again)
+	}
+}
+
+func TestContactIsKeptOnceAndUntilItIsActive(t *testing.T) {
+	c := newStill(t, calm())
+	c.Announce(who{"n", 1}, c.out)
+	c.Announce(who{"n", 1}, c.out)
+	c.wantThat("it is there once", len(c.join.contacts.list) == 1)
+	c.hear("b", gossip, claim("n", 1, Down, 0))
+	next, _ := c.join.nextLost("a", &c.members, c.rnd)
+	c.wantThat("it is asked although others hold it down", next.name == "n")
+	c.hear("b", gossip, claim("n", 1, Alive, 1))
+	c.wantThat("it is gone", len(c.join.contacts.list) == 0)
+	c.SetSeeds([]who{{"b", 1}}, c.out)
+	c.join.nextLost("a", &c.members, c.rnd)
+	c.wantThat("an active seed stays", len(c.join.contacts.list) == 1)
+}

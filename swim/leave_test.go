@@ -63,3 +63,32 @@ func TestLeavingCoreNeverRenews(t *testing.T) {
 	}
 	c.wantDropOnly("a ping", DropDefunct, c.hear("b", Header[who]{Message: MessagePing, Number: 1}))
 }
+
+func TestLeaveWithdrawsAnnouncesAndEndsAllContacts(t *testing.T) {
+	c := newStill(t, Config{})
+	c.know(claim("x", 1, Down, 0))
+	c.nextEvent(TimerAnnounceDown, 0)
+	c.Leave(c.out)
+	c.wantThat("x is told", c.sentAny("x announce (left)"))
+	c.wantThat("once is enough", c.Leave(c.out) == ErrLeft)
+	c.know(claim("b", 1, Left, 0), claim("c", 1, Left, 0), claim("d", 1, Left, 0), claim("e", 1, Left, 0))
+	c.run(c.cfg.leaveInterval())
+	c.wantThat("nobody is left to wait for", c.self.phase == phaseLeft && !c.isArmed(TimerAnnounceDown))
+}
+
+func TestTerseLeaveHasThreeRounds(t *testing.T) {
+	c := newTight(t, Config{}, Limits{Incarnation: 9, Number: 255, Terse: true})
+	c.Leave(c.out)
+	c.run(time.Minute)
+	c.wantThat("both get three pings", len(c.sends()) == 2*leaveRounds)
+}
+
+func TestTerseLeaveOfAnotherIsPassedOnAfterItsRounds(t *testing.T) {
+	c := newTight(t, Config{}, Limits{Incarnation: 9, Number: 255, Terse: true})
+	c.noProbes()
+	c.hear("b", Header[who]{Message: MessageGossip, SrcState: Left})
+	c.run(leaveRounds*c.cfg.leaveInterval() - 1)
+	c.wantThat("not yet", !c.sentAny("c"))
+	c.run(1)
+	c.wantThat("now", c.sentAny("c gossip [b left]"))
+}

@@ -1,6 +1,9 @@
 package swim
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+)
 
 func TestQuietCoreReleasesMemory(t *testing.T) {
 	c := newTestCore(t, calm(), "a", "b").Core
@@ -17,5 +20,20 @@ func TestQuietCoreReleasesMemory(t *testing.T) {
 	c.releaseMemory()
 	if log := &c.join.requests; c.in.Updates != nil || len(log.entries) != 2 || !log.recent("recent", c.now, 1) || !log.answer("silent") {
 		t.Errorf("%d updates and %v are left", cap(c.in.Updates), log.entries)
+	}
+}
+
+func TestQuietCoreForgetsWhomItTalkedTo(t *testing.T) {
+	c := newTestCore(t, calm(), "a", "b")
+	logs := []*addressLog[string]{&c.join.pagesSent, &c.notices.sent, &c.sync.recordsSent}
+	for _, log := range logs {
+		log.add("b", c.now)
+	}
+	for range 3 * quietPeriods {
+		c.nextEvent(TimerProbe, 0)
+		c.answer()
+	}
+	for i, log := range logs {
+		c.wantThat(fmt.Sprint("log ", i, " is empty"), len(log.entries) == 0)
 	}
 }

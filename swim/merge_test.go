@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // Rule 2.5, and the order of truth: it is total, and an incarnation has no end
@@ -410,4 +411,81 @@ func TestNewMembersComeAtALimitedRate(t *testing.T) {
 		t.Error(err)
 	}
 	c.wantMember("r", "r alive 0")
+}
+
+func TestGossipWithoutASenderConfirmsAndIsPassedOn(t *testing.T) {
+	c := newStill(t, calm())
+	c.HandleUpdate(claim("b", 1, Suspect, 0, "c", "d"), c.out)
+	c.wantThat("d confirms", c.suspicionOf("b").numConfirmed() == 1 && c.Stats().Backlog == 1)
+	c.wantError("five accusers", ErrMalformed, func() error { return c.HandleUpdate(claim("b", 1, Suspect, 1, "c", "d", "e", "f", "g"), c.out) })
+}
+
+func TestGossipCannotShortenATombstone(t *testing.T) {
+	c := newStill(t, calm())
+	for _, name := range []string{"b", "new"} {
+		u := claim(name, 1, Left, 0)
+		u.Remaining = 1
+		c.hear("c", gossip, u)
+		c.run(time.Second)
+		c.wantMember(name, name+" left")
+	}
+}
+
+func TestMemberLimitHoldsBackOnlyThoseThatReturn(t *testing.T) {
+	cfg := calm()
+	cfg.MaxMembers = 4
+	for _, u := range []Update[who]{claim("b", 1, Alive, 1), claim("d", 1, Suspect, 0, "c"), claim("d", 2, Alive, 0), claim("x", 1, Left, 0), claim("x", 2, Left, 0), claim("x", 1, Alive, 1)} {
+		c := newStill(t, cfg)
+		c.unconfirm("b")
+		c.know(claim("x", 1, Down, 0))
+		c.wantThat(u.String(), (c.know(u) != nil) == (u.ID.name == "x" && u.Active()))
+	}
+}
+
+func TestVerdictOfOthersCountsAfterTheShortestTimeout(t *testing.T) {
+	for want, u := range map[string]Update[who]{
+		"b down 0 by c+d": claim("b", 1, Down, 0, "d"), "b suspect 0 by c": claim("b", 1, Down, 0, "c"), "b suspect 1 by d": claim("b", 1, Down, 1, "d"),
+	} {
+		c := newStill(t, calm())
+		c.hear("c", gossip, claim("b", 1, Suspect, 0, "c"))
+		c.run(c.suspicionOf("b").min)
+		c.hear("c", gossip, u)
+		c.wantMember("b", want)
+	}
+}
+
+func TestOwnerIsToldEachChangeThatItAskedForOnce(t *testing.T) {
+	for _, updated := range []string{"", "updated b"} {
+		cfg := calm()
+		cfg.Notify = Notify{Suspect: true, Updated: updated != ""}
+		c := newStill(t, cfg)
+		tell := func(u Update[who], metadata uint64, want string) {
+			u.Metadata = metadata
+			c.know(u)
+			c.want(u.String(), want)
+		}
+		tell(claim("b", 1, Alive, 0), 1, updated)
+		tell(claim("b", 1, Suspect, 0, "c"), 1, "suspect b (accused by c, 0 confirmed, told)")
+		tell(claim("b", 1, Left, 0), 2, "left b")
+		tell(claim("x", 1, Down, 0), 0, "")
+		tell(claim("x", 1, Alive, 1), 1, "up x")
+	}
+}
+
+func TestConfirmationAloneIsGossipedLessUrgently(t *testing.T) {
+	for i, change := range []func(*Update[who]){func(*Update[who]) {}, func(u *Update[who]) { u.Metadata = 1 }, func(u *Update[who]) { u.Proof, u.By = ProofWitnessed, nil }} {
+		c, u := newStill(t, witnesses()), claim("b", 1, Suspect, 0, "d")
+		c.know(claim("b", 1, Suspect, 0, "c"))
+		change(&u)
+		c.HandleUpdate(u, c.out)
+		c.wantThat(fmt.Sprint("change ", i), c.Stats().Backlog == 1 && (c.recordOf("b").priority == prioConfirm) == (i == 0))
+	}
+}
+
+func TestRateLimitAllowsOneLargeCostInASecond(t *testing.T) {
+	var w rateLimit
+	at := Instant(time.Second / 2)
+	if w.spend(0, 1, 0) || !w.spend(at, 20, 10) || w.spend(2*at, 1, 10) || !w.spend(3*at, 1, 10) {
+		t.Error(w)
+	}
 }

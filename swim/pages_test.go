@@ -206,3 +206,26 @@ func TestReadingHasAnEnd(t *testing.T) {
 		t.Errorf("it reads page %d of %v", c.join.reader.page, c.join.reader.from)
 	}
 }
+
+func TestPageIsRequestedThreeTimes(t *testing.T) {
+	cfg := calm()
+	cfg.Announce = Task{Every: time.Hour, Num: 4}
+	c := newStill(t, cfg)
+	c.Announce(who{"b", 1}, c.out)
+	c.sends()
+	c.hear("b", Header[who]{Message: MessageFeed, Page: firstPage}, claim("c", 1, Alive, 0))
+	c.run(2 * c.cfg.Period)
+	c.want("it does not come", "", "-> b announce", "-> b announce", "-> b announce")
+	c.run(c.cfg.Period)
+	c.wantThat("we give up", !c.Reading())
+}
+
+func TestListIsReadFromOneMember(t *testing.T) {
+	var r listReader[string]
+	receive := func(from string, page uint32, members int) bool {
+		return r.receive(from, page, members, 0, time.Second)
+	}
+	if receive("b", 1, 0) || !receive("b", 1, 5) || receive("c", 2, 5) || !receive("b", 2, 5) {
+		t.Error(r)
+	}
+}

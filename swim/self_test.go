@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -315,4 +316,37 @@ func TestSuspicionsGoOnAfterComingBack(t *testing.T) {
 	c.wantMember("b", "b suspect 0 by x+y")
 	c.run(10 * time.Second)
 	c.wantMember("b", "b down 0 by x+y")
+}
+
+func TestStrideDoublesWhileNewIdentitiesAreRefused(t *testing.T) {
+	first, later := renewal[who]{}, renewal[who]{stride: 4}
+	got := []int{first.nextStride(0, 9, true), later.nextStride(8, 9, true), later.nextStride(9, 9, true), later.nextStride(8, 9, false)}
+	if !slices.Equal(got, []int{1, 8, 1, 1}) {
+		t.Error(got)
+	}
+}
+
+func TestRenewalGoesAboveTheNewestIdentityThatWasNamed(t *testing.T) {
+	c := newStill(t, calm())
+	c.hear("b", gossip, claim("a", 7, Alive, 0), claim("a", 4, Alive, 0))
+	s := &c.self
+	c.wantThat("we are the eighth", s.id.life == 8)
+	c.wantThat("earlier lives are ours", s.isOurs(who{"a", 5}) && !s.isOurs(who{"a", 9}))
+	c.wantThat("a later one at our address follows", s.canFollow(who{"a", 9}) && !s.canFollow(who{"a", 7}) && !s.canFollow(who{"b", 9}))
+}
+
+func TestVerdictIsReportedOnceWhetherWeHadRefutedOrNot(t *testing.T) {
+	c := newStill(t, calm())
+	c.hear("b", gossip, claim("a", 1, Suspect, 0, "b"))
+	for inc, want := range []string{"rejoin a (was a)", "rejoin a2 (was a)"} {
+		c.hear("b", gossip, claim("a", 1, Down, Incarnation(inc), "b"))
+		c.wantThat(want, c.told() == want)
+	}
+}
+
+func TestPacketForAnIncredibleIdentityRenewsNothing(t *testing.T) {
+	c := newStill(t, calm())
+	c.Believe(func(id who) bool { return id.life < 5 })
+	c.wantDrop("made up", DropMisaddressed, func() error { return c.hear("b", Header[who]{Message: MessagePing, Dst: who{"a", 9}}) })
+	c.wantDrop("of another process", DropMisaddressed, func() error { return c.hear("", Header[who]{Message: MessagePing, Src: who{"b", 2}, Dst: who{"a", 3}}) })
 }

@@ -1,6 +1,9 @@
 package swim
 
 import (
+	"bytes"
+	"errors"
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -78,4 +81,35 @@ func (c *testCore) compareStateOf(name string, digest uint64) {
 	c.begin(c.out)
 	defer c.end()
 	c.compareState(c.members.slotOf(who{name, 1}), digest)
+}
+
+// A refusing owner returns each item but "ok" as an error.
+type refusing struct{ stated }
+
+func (*refusing) Exchange(item []byte, _ who, _ int) ([][]byte, error) {
+	if string(item) == "ok" {
+		return nil, nil
+	}
+	return nil, errors.New(string(item))
+}
+
+func TestFirstErrorOfAStatePacketIsReturned(t *testing.T) {
+	c := newTestCoreOf(t, calm(), who{"a", 1}, &refusing{}, "b")
+	p := &Packet[who]{Header: Header[who]{Src: who{"n", 1}, Dst: who{"a", 1}, Message: MessageState}, Payloads: bytes.Fields([]byte("ok one two"))}
+	c.wantThat("it is one", fmt.Sprint(c.HandleData(c.encode(p), c.out)) == "one" && c.Stats().HandlerErrors == 1)
+	c.want("without an answer there is no introduction", "up n")
+}
+
+func TestStateIsSentOnlyBetweenActiveMembers(t *testing.T) {
+	c := newTestCoreOf(t, calm(), who{"a", 1}, &stated{}, "b")
+	send := func(to string) error { return c.SendState(who{to, 1}, []byte("x"), c.out) }
+	c.wantThat("n is unknown", send("n") == ErrNotConnected)
+	c.hear("b", gossip, claim("n", 1, Alive, 0))
+	send("n")
+	c.Leave(c.out)
+	c.sends()
+	c.wantThat("we leave", send("b") == ErrNotConnected)
+	c.hear("n", Header[who]{Message: MessageFeed})
+	c.compareStateOf("b", 1)
+	c.wantThat("nothing is sent", len(c.sends()) == 0)
 }

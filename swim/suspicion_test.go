@@ -273,3 +273,43 @@ func TestSuspectHasALastWord(t *testing.T) {
 	c.run(time.Second)
 	c.want("no answer", "down b (accused by c, 1 confirmed, own deadline)", "-> b turn-undead b down 1")
 }
+
+func TestOneAccuserIsEnoughInAFormatThatNamesNone(t *testing.T) {
+	c := newStill(t, calm())
+	c.limits.Anonymous = true
+	c.unconfirm("b")
+	c.wantThat("b is down", c.Stats().Down == 1)
+}
+
+func TestUnconfirmedMemberIsToldOfItsSecondAccuser(t *testing.T) {
+	c := newStill(t, calm())
+	c.unconfirm("b")
+	c.hear("d", gossip, claim("b", 1, Suspect, 0, "d"))
+	c.inside(c.notifyAgain)
+	c.wantThat("b hears that it is down", c.sentAny("b gossip [b down"))
+}
+
+func TestRefutedSuspicionGivesItsPlaceBack(t *testing.T) {
+	c := newStill(t, calm())
+	c.know(claim("b", 1, Suspect, 0, "c"), claim("b", 1, Alive, 1), claim("x", 1, Down, 0, "c"), claim("x", 1, Alive, 1), claim("y", 1, Down, 0, "c"), claim("y", 1, Left, 0))
+	c.know(claim("z", 1, Down, 0), claim("z", 1, Down, 0), claim("z", 1, Suspect, 0), claim("y", 1, Suspect, 0, "c"))
+	c.run(time.Minute)
+	c.wantThat("all are free", len(c.suspicions.free) == int(c.suspicions.used))
+}
+
+func TestLateEventOfASuspicionShowsAPause(t *testing.T) {
+	c := newStill(t, Config{})
+	c.loseEvents()
+	c.know(claim("b", 1, Suspect, 0, "c"))
+	c.now = c.now.Add(time.Minute)
+	c.HandleTimer(Timer[who]{Kind: TimerSuspicion, Token: c.suspicionOf("b").token, ID: who{"b", 1}}, c.out)
+	c.wantThat("we paused", c.Stats().Pauses == 1)
+}
+
+func TestWitnessedSuspectGetsTwoFinalNotices(t *testing.T) {
+	c, u := newStill(t, witnesses()), claim("b", 1, Suspect, 0, "c", "d")
+	u.Proof = ProofWitnessed
+	c.HandleUpdate(u, c.out)
+	c.lasts("b", "c")
+	c.wantThat("two were sent", c.Stats().Sent[MessageGossip] == 2)
+}

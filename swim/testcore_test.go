@@ -193,3 +193,36 @@ func (c *testCore) run(d time.Duration) {
 	}
 	c.now = end
 }
+
+// wantThat checks a condition.
+func (c *testCore) wantThat(what string, holds bool) {
+	c.t.Helper()
+	if !holds {
+		c.t.Error("not true:", what)
+	}
+}
+
+// sentAny reports whether a packet since the last call of sends begins with a text.
+func (c *testCore) sentAny(text string) bool {
+	return slices.ContainsFunc(c.sends(), func(s string) bool { return strings.HasPrefix(s, "-> "+text) })
+}
+
+func (c *testCore) recordOf(name string) *record[who] {
+	return c.members.at(c.members.slotOf(who{name, 1}))
+}
+
+func (c *testCore) isArmed(k TimerKind) bool { return c.timers.tasks[k].armed }
+
+// newStill returns a core that knows b to e, and probes nobody.
+func newStill(t testing.TB, cfg Config) *testCore {
+	c := newTestCore(t, cfg, "a", "b", "c", "d", "e")
+	c.noProbes()
+	return c
+}
+
+// unconfirm lets a suspicion with the single accuser c end.
+func (c *testCore) unconfirm(name string) {
+	c.hear("c", gossip, claim(name, 1, Suspect, 0, "c"))
+	c.lasts(name, "c")
+	c.out.Reset()
+}

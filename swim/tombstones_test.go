@@ -88,3 +88,14 @@ func TestStaleTombstoneEntriesAreFew(t *testing.T) {
 		t.Errorf("%d entries for one tombstone", got)
 	}
 }
+
+func TestTombstoneIsForgottenAfterTheHeapWasCompacted(t *testing.T) {
+	c := newStill(t, calm())
+	c.know(claim("x", 1, Left, 0))
+	for life := range 100 {
+		c.know(claim("y", 2*life+1, Left, 0), claim("y", 2*life+2, Alive, 0))
+		c.run(time.Second)
+	}
+	c.run(c.cfg.ForgetAfter)
+	c.wantMember("x", "unknown")
+}

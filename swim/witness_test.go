@@ -42,6 +42,8 @@ func TestWitnessIsSilentWhenItIsNotSure(t *testing.T) {
 	for name, spoil := range map[string]func(c *testCore){
 		"it hears nobody":            func(c *testCore) { c.detector.pause.lastHeard = 0 },
 		"its health score is raised": func(c *testCore) { c.detector.health.add(1) },
+		"it paused":                  func(c *testCore) { c.detector.pause.frozenUntil = c.now.Add(time.Hour) },
+		"it is down":                 func(c *testCore) { c.self.renewal.wanted, c.self.renewal.next = true, c.now.Add(time.Hour) },
 		"the target spoke":           func(c *testCore) { c.heard("d") },
 		"the target refuted":         func(c *testCore) { c.know(claim("d", 1, Alive, 1)) },
 		"the target's machine is":    func(c *testCore) { c.HandleDial(who{"d", 1}, DialAccepted, c.out) },
@@ -184,5 +186,21 @@ func TestNeighbourIsPassedOverOnceItsSilenceIsWitnessed(t *testing.T) {
 		if is := any && c.members.at(slot).id == next; is != (proof == ProofSilent) {
 			t.Errorf("a %v suspect is the neighbour: %v", proof, is)
 		}
+	}
+}
+
+func TestWitnessesDecideNothingAboutAnotherIncarnationOrLife(t *testing.T) {
+	for name, spoil := range map[string]func(*testCore){
+		"another incarnation": func(c *testCore) { c.know(claim("b", 1, Suspect, 1, "c")) },
+		"another life":        func(c *testCore) { c.know(claim("b", 2, Alive, 0)) },
+		"we are down":         func(c *testCore) { c.self.renewal.wanted, c.self.renewal.next = true, c.now.Add(time.Hour) },
+	} {
+		c := newTestCore(t, witnesses(), "a", "b", "c", "d")
+		_, helpers := c.failing("b")
+		spoil(c)
+		for _, helper := range helpers {
+			c.nack(helper, true)
+		}
+		c.wantThat(name, c.suspicions.proofOf(c.recordOf("b")) == ProofSilent)
 	}
 }
