@@ -33,6 +33,8 @@ type host interface {
 	pinged(node *Node, roundTrip time.Duration, payload []byte)
 	// dial pings a member over a stream, and calls handleDial.
 	dial(id identity, to target)
+	// rejoin is a push/pull that counts as a join, so that the MergeDelegate is asked.
+	rejoin(to target)
 	// repair is a push/pull with a member, unless it is alive again in a moment.
 	repair(to target)
 }

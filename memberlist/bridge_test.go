@@ -50,6 +50,7 @@ func (r *rig) notify(kind NodeEventType, n *Node) {
 func (r *rig) conflict(n, _ *Node)               { r.events = append(r.events, "conflict "+n.Name) }
 func (*rig) pinged(*Node, time.Duration, []byte) {}
 func (*rig) dial(identity, target)               {}
+func (*rig) rejoin(target)                       {}
 func (*rig) repair(target)                       {}
 
 func (r *rig) pass(d time.Duration) {

@@ -51,6 +51,10 @@ func (m *Memberlist) dial(id identity, to target) {
 	})
 }
 
+func (m *Memberlist) rejoin(to target) {
+	m.repairs.try(func() { m.pushPullOrLog(to.Address, true) })
+}
+
 func (m *Memberlist) repair(to target) {
 	m.repairs.try(func() {
 		select {
@@ -60,7 +64,7 @@ func (m *Memberlist) repair(to target) {
 		state := swim.Alive
 		m.step(func() { _, state = m.bridge.find(to.Name) })
 		if state == swim.Suspect || state == swim.Down {
-			m.pushPullOrLog(to.Address, state == swim.Down) // two sides of a partition join, so the MergeDelegate is asked
+			m.pushPullOrLog(to.Address, state == swim.Down)
 		}
 	})
 }

@@ -25,9 +25,10 @@ type request struct {
 
 // pings are the latest pings, by their numbers.
 type pings struct {
-	ring  [512]*ping
-	last  uint32
-	probe request // the latest direct one
+	ring     [512]*ping
+	last     uint32
+	probe    request      // the latest direct one
+	answered swim.Instant // when any was last
 }
 
 func (ps *pings) nextSeq() uint32 {
@@ -133,7 +134,7 @@ func (b *bridge) handleAck(m *mlwire.Message, ago time.Duration) {
 	}
 	roundTrip := max(0, b.out.Now().Sub(asked.sent)-ago)
 	asked.sent = -1
-	if b.noteAnswer(p); !p.isActive() {
+	if b.noteAnswer(p, asked.message); !p.isActive() {
 		return
 	}
 	switch asked.message {
@@ -162,11 +163,22 @@ func (b *bridge) handleProbeAck(p *peer, roundTrip time.Duration, payload []byte
 	p.lastAck = now
 }
 
-// noteAnswer asks for the list of a member that answers although it is dead, or has been a suspect for
-// some time. An ack refutes nothing, and an original does not repeat a refutation that we missed.
-func (b *bridge) noteAnswer(p *peer) {
+// smallCluster is up to how many members may all ask one for its list at the same time.
+const smallCluster = 32
+
+// noteAnswer decides whether the answer to a message needs a push/pull. After a partition the other side
+// has forgotten us, or holds us dead, and nothing else tells it. A suspect may have refuted, and an
+// original does not repeat a refutation that we missed.
+func (b *bridge) noteAnswer(p *peer, to swim.Message) {
 	_, state := b.find(p.Name)
-	if b.self.isActive() && (state == swim.Down || state == swim.Suspect && b.out.Now().Sub(p.since) > b.config.ProbeInterval) {
+	now, last := b.out.Now(), b.pings.answered
+	b.pings.answered = now
+	wasCutOff := now.Sub(last) > b.core.Config().LongestPause && b.core.Stats().Health > 0
+	switch {
+	case !b.self.isActive() || state == swim.Left:
+	case wasCutOff, state == swim.Down && (to == swim.MessageAnnounce || b.core.NumActive() < smallCluster):
+		b.host.rejoin(p.target)
+	case state != swim.Alive && now.Sub(p.since) > b.config.ProbeInterval:
 		b.host.repair(p.target)
 	}
 }
@@ -194,7 +206,7 @@ func (b *bridge) handleDial(id identity, result swim.Dialled) {
 	if result != swim.DialAccepted || !state.Active() || !b.self.isActive() {
 		return
 	}
-	if b.noteAnswer(p); b.pings.probe.to == id {
+	if b.noteAnswer(p, swim.MessagePing); b.pings.probe.to == id {
 		b.input(p, header{Message: swim.MessageAck, Number: b.pings.probe.number})
 	}
 }

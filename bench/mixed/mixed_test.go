@@ -94,3 +94,20 @@ func TestBrokenLinkAndShortOutageKillNobody(t *testing.T) {
 		}
 	})
 }
+
+// The others refute at once, but have forgotten the member. It must not wait for a periodic push/pull.
+func TestMemberThatWasCutOffRejoins(t *testing.T) {
+	took := make([]time.Duration, 9)
+	for i := range took {
+		run(t, func(c *cluster) {
+			c.grow(3, selkie, original, original)
+			c.cut(func(a, b int) bool { return a == 0 || b == 0 })
+			c.pass(time.Minute)
+			c.cut(nil)
+			took[i] = c.awaitAll()
+		})
+	}
+	if median(took) > 10*time.Second {
+		t.Error(took)
+	}
+}
