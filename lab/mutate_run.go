@@ -114,10 +114,10 @@ func costOf(trials []trial) (sum time.Duration) {
 	return sum
 }
 
-// passes reports whether some trials succeed with a mutant. One that does not end has failed. The limit
-// is on processor time, so that a busy machine does not raise the score.
+// passes reports whether some trials succeed with a mutant. One that does not end has failed. The tighter
+// limit is on processor time, so that a busy machine does not raise the score.
 func (m *mutation) passes(ctx context.Context, number int, trials []trial) bool {
-	ctx, stop := context.WithTimeout(ctx, time.Minute)
+	ctx, stop := context.WithTimeout(ctx, 30*time.Second+10*costOf(trials))
 	defer stop()
 	return m.command(ctx, trials, fmt.Sprintf("%s=%d", mutate.MutantVariable, number)).Run() == nil
 }

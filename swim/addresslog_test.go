@@ -65,3 +65,12 @@ func TestLedgerForgetsTheOldestBeyondItsSize(t *testing.T) {
 		t.Error("a clone shares its entries")
 	}
 }
+
+func TestAddressLogKnowsWhatWasAskedAndTold(t *testing.T) {
+	l := newAddressLog[string]()
+	l.request("asked", 5)
+	l.set("told", logEntry{at: 5, identity: 1})
+	if !l.unansweredSince("asked", 5) || l.unansweredSince("asked", 6) || l.unansweredSince("told", 5) || l.hasTold("told", 2, 5, 9) {
+		t.Error(l)
+	}
+}

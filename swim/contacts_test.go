@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -63,5 +64,12 @@ func TestContactsThatStay(t *testing.T) {
 	}
 	if c.setSeeds(make([]who, maxContacts+1), self.name) || c.find(b) != 0 {
 		t.Error("too many seeds replaced the list")
+	}
+}
+
+func TestSeedsFillTheListAndAreThereOnce(t *testing.T) {
+	var c contacts[who, string]
+	if !c.setSeeds(slices.Repeat([]who{{"s", 1}}, maxContacts), "a") || len(c.list) != 1 {
+		t.Error(len(c.list))
 	}
 }

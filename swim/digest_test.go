@@ -506,3 +506,10 @@ func TestMaxHeaderOfShortIdentities(t *testing.T) {
 		t.Errorf("a header takes %d bytes, at most %d: %v", n, short.MaxHeader(), err)
 	}
 }
+
+func TestTwoMembersThatKnowEachOtherHaveOneDigest(t *testing.T) {
+	a, b := newTestCore(t, calm(), "a", "b").digestNow(), newTestCore(t, calm(), "b", "a").digestNow()
+	if !a.equal(b) || a.equal(Digest{Sum: a.Sum}) {
+		t.Error(a, b)
+	}
+}

@@ -119,3 +119,10 @@ func TestUnpaddedAnnounceIsAnsweredByAWholeFeed(t *testing.T) {
 		}
 	}
 }
+
+func TestUpdateIsValidUpToTheLimits(t *testing.T) {
+	c := newTight(t, Config{}, Limits{Incarnation: 3, Number: 255})
+	for i, u := range []Update[who]{claim("b", 1, Down, 3, "c", "d", "e", "f"), claim("b", 1, numStates, 0), claim("b", 1, Alive, 4)} {
+		c.wantThat(u.String(), u.isValid(&c.limits, &c.ids) == (i == 0))
+	}
+}

@@ -358,3 +358,23 @@ func TestRelayLastsUntilTheAskerJudges(t *testing.T) {
 		t.Errorf("%d relays when the asker has judged", n)
 	}
 }
+
+func TestAnswersOfARelayVerifyTheirSenders(t *testing.T) {
+	c := newTestCore(t, calm(), "a", "b", "c")
+	target, _ := c.failing("b")
+	c.recordOf("b").flags, c.recordOf("c").flags = c.recordOf("b").flags&^isVerified, c.recordOf("c").flags&^isVerified
+	c.hear("c", Header[who]{Message: MessageForwardedAck, Number: c.detector.probe.number, About: target})
+	c.askRelay("c", 7, "b", 0)
+	c.hear("b", Header[who]{Message: MessageIndirectAck, Number: 7, About: who{"c", 1}})
+	c.wantThat("both are verified", c.recordOf("b").flags&c.recordOf("c").flags&isVerified != 0)
+}
+
+func TestRelayIsRefusedOnlyWhileTheSameOneRuns(t *testing.T) {
+	c := newStill(t, calm())
+	ask := func(about string) error {
+		return c.hear("b", Header[who]{Message: MessagePingReq, Number: 1, About: who{about, 1}})
+	}
+	c.wantThat("another target is another relay", ask("c") == nil && ask("d") == nil && ask("d") != nil)
+	c.run(c.cfg.Period)
+	c.wantThat("it is over", ask("d") == nil)
+}

@@ -72,3 +72,9 @@ func TestGossipReachesEverybodyAfterAsManyRoundsAsDoublings(t *testing.T) {
 		}
 	}
 }
+
+func TestMultipleDoesNotOverflow(t *testing.T) {
+	if multiple(1<<61, 8) != longestTime || multiple(1<<61, 4) != longestTime {
+		t.Error("it wraps")
+	}
+}

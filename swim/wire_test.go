@@ -928,3 +928,23 @@ func fuzzParse(f *testing.F, c Codec[ID]) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) { checkParse(t, c, data) })
 }
+
+func TestProofsAndStateDigestsAreWrittenOnlyWhereTheyBelong(t *testing.T) {
+	proven := func(s State, p Proof) []Update[who] {
+		u := claim("c", 1, s, 0)
+		u.Proof = p
+		return []Update[who]{u}
+	}
+	for i, p := range []Packet[who]{
+		{Header: Header[who]{Message: MessageAck, StateDigest: maxStateDigest}, Updates: proven(Down, ProofRefused)},
+		{Header: Header[who]{Message: MessageAck, StateDigest: maxStateDigest + 1}},
+		{Header: Header[who]{Message: MessagePing, StateDigest: 1}},
+		{Updates: proven(Alive, ProofRefused)},
+		{Updates: proven(Suspect, numProofs)},
+	} {
+		p.Header.Src, p.Header.Dst = who{"a", 1}, who{"b", 1}
+		if _, err := names.Append(nil, 1400, &p); (err == nil) != (i == 0) {
+			t.Error(i, err)
+		}
+	}
+}
