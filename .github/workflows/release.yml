@@ -1,0 +1,22 @@
+# Builds the files of a release. A maintainer publishes them: see docs/releasing.md.
+name: release
+on:
+  workflow_dispatch:
+    inputs:
+      version: {description: "such as v0.1.0", required: true}
+permissions: {contents: read}
+jobs:
+  release:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+    - uses: actions/checkout@v5
+      with: {fetch-depth: 0, persist-credentials: false}
+    - uses: actions/setup-go@v6
+      with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
+    - run: go install github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
+    - run: go install github.com/anchore/syft/cmd/syft@v1.44.0
+    - run: .ci/release "$VERSION" bin/release
+      env: {VERSION: "${{ inputs.version }}"}
+    - uses: actions/upload-artifact@v4
+      with: {name: release, path: bin/release}
