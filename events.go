@@ -33,7 +33,7 @@ const (
 	EventSuspect                    // a member is suspected
 	EventRefuted                    // a member refuted a suspicion
 	EventUpdated                    // something else about a member changed, mostly its name, tags or keys
-	EventForgotten                  // a member was down or had left for long, and is no longer listed
+	EventForgotten                  // a member that was down or had left is no longer listed
 	EventActive                     // we are no longer alone
 	EventIdle                       // we are alone
 	EventDefunct                    // we left, or are down for good

@@ -129,6 +129,8 @@ type members struct {
 	lost    atomic.Uint64 // how often a watcher fell behind
 
 	compared swim.Instant // when the view was last compared with the core; the loop owns it
+	// forgotten has the identities of [Node.Forget]. The loop owns it.
+	forgotten map[swim.Addr]ID
 
 	// The mutex lets watchers see a view and its events at once.
 	mu       sync.Mutex
@@ -145,7 +147,7 @@ type watcher struct {
 }
 
 func newMembers(buffer int, v *view) *members {
-	m := &members{buffer: buffer, watchers: make(map[*watcher]struct{})}
+	m := &members{buffer: buffer, forgotten: make(map[swim.Addr]ID), watchers: make(map[*watcher]struct{})}
 	m.current.Store(v)
 	return m
 }

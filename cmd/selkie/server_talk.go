@@ -34,7 +34,7 @@ func (s *server) postTags(w http.ResponseWriter, r *http.Request) {
 func (s *server) named(w http.ResponseWriter, addr string) (selkie.Member, bool) {
 	at, err := netip.ParseAddrPort(addr)
 	if err != nil {
-		refuse(w, http.StatusBadRequest, "to must be IP:port")
+		refuse(w, http.StatusBadRequest, "the address of the member must be IP:port")
 		return selkie.Member{}, false
 	}
 	m, ok := s.node.Member(at)

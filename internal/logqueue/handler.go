@@ -3,6 +3,7 @@ package logqueue
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"time"
 )
 
@@ -19,6 +20,15 @@ func Wrap(log *slog.Logger) (*slog.Logger, *Queue) {
 		return handle(to, r)
 	}}
 	return slog.New(newHandler(q, to)), q
+}
+
+// LevelChanged makes a logger of [Wrap] ask again at once which levels are enabled.
+func LevelChanged(log *slog.Logger) {
+	if h, ok := log.Handler().(*handler); ok {
+		h.queue.mu.Lock()
+		defer h.queue.mu.Unlock()
+		maps.DeleteFunc(h.levels, func(_ slog.Level, a answer) bool { return !a.enabled })
+	}
 }
 
 // A handler queues records for another handler. Only WithAttrs and WithGroup wait for that one.

@@ -1,0 +1,65 @@
+package main
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/spf13/cobra"
+)
+
+func (a *app) forgetCommand() *cobra.Command {
+	return a.talks(&cobra.Command{
+		Use:        "forget MEMBER",
+		SuggestFor: []string{"force-leave", "prune", "remove"},
+		Short:      "Remove a member that is gone from the list of an agent",
+		Long: `Remove a member that is down or has left from the list of an agent. MEMBER is a name
+or an address. The member is listed again if it returns, and may be after a restart of
+the agent. Other agents keep their lists: run the command for each.
+
+The protocol keeps its record for 24 hours, so that old gossip cannot bring the member
+back. Until then the agent still tries the address of a member that is down.`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: a.completeMembers,
+		RunE: func(c *cobra.Command, args []string) error {
+			return a.forget(c.Context(), args[0])
+		},
+	})
+}
+
+type forgetRequest struct {
+	Addr string `json:"addr"`
+}
+
+func (a *app) forget(ctx context.Context, name string) error {
+	agent, err := a.dial()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := patient(ctx, askFor)
+	defer cancel()
+	m, err := agent.named(ctx, name)
+	if err != nil {
+		return err
+	}
+	if err := agent.call(ctx, http.MethodPost, "/api/v1/forget", forgetRequest{m.Addr().String()}, nil); err != nil {
+		return err
+	}
+	a.say("this agent no longer lists %s", refOf(m).called())
+	return nil
+}
+
+func (s *server) postForget(w http.ResponseWriter, r *http.Request) {
+	var req forgetRequest
+	if !s.read(w, r, 1<<10, &req) {
+		return
+	}
+	m, ok := s.named(w, req.Addr)
+	if !ok {
+		return
+	}
+	if err := s.node.Forget(m.ID); err != nil {
+		refuse(w, http.StatusConflict, err.Error())
+		return
+	}
+	answer(w, struct{}{})
+}

@@ -1,0 +1,69 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+)
+
+// watchLog prints the log of an agent from a level on.
+func (a *app) watchLog(ctx context.Context, level string, count int) error {
+	agent, err := a.dial()
+	if err != nil {
+		return err
+	}
+	resp, err := agent.do(ctx, http.MethodGet, "/api/v1/log?level="+level, nil)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	a.say("watching the log of %v from level %s", agent.endpoint, level)
+	lines := bufio.NewScanner(resp.Body)
+	lines.Buffer(nil, maxLogPending+1)
+	for printed := 1; lines.Scan(); printed++ {
+		if err := a.printLog(lines.Bytes()); err != nil || printed == count {
+			return err
+		}
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return fail(exitUnreachable, "the agent at %v is gone", agent.endpoint)
+}
+
+func (a *app) printLog(line json.RawMessage) error {
+	if a.output == "jsonl" {
+		return printLine(a.out, line)
+	}
+	var head struct {
+		Time       time.Time
+		Level, Msg string
+	}
+	var attrs map[string]json.RawMessage
+	if err := errors.Join(json.Unmarshal(line, &head), json.Unmarshal(line, &attrs)); err != nil {
+		return fmt.Errorf("the agent sent an invalid line: %w", err)
+	}
+	words := []string{head.Msg}
+	for _, key := range slices.Sorted(maps.Keys(attrs)) {
+		if key != "time" && key != "level" && key != "msg" {
+			words = append(words, key+"="+logValue(attrs[key]))
+		}
+	}
+	return printText(a.out, "%s  %-5s %s", head.Time.Local().Format("15:04:05.000"), head.Level, strings.Join(words, " "))
+}
+
+// logValue returns a text as one word, and any other value as JSON.
+func logValue(value json.RawMessage) string {
+	var text string
+	if json.Unmarshal(value, &text) != nil {
+		return string(value)
+	}
+	return quote(text)
+}
