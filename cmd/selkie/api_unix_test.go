@@ -1,0 +1,133 @@
+//go:build unix
+
+package main
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie"
+)
+
+func mustRead(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func TestEveryRouteIsDocumented(t *testing.T) {
+	api := mustRead(t, "../../docs/api.md")
+	page, _ := os.ReadFile("../../docs/page.md") // it has the routes of the page
+	routes := regexp.MustCompile(`"((?:GET|POST) (/[^"{]*)[^"]*)"`).FindAllStringSubmatch(mustRead(t, "server.go"), -1)
+	if len(routes) < 20 {
+		t.Errorf("found only %v", routes)
+	}
+	for _, m := range routes {
+		route, path := m[1], m[2]
+		shown := strings.Contains(api, "`"+route+"`") && regexp.MustCompile(`\n\$ .*`+path).MatchString(api)
+		if !shown && !strings.Contains(string(page), path) && !strings.HasPrefix(path, "/debug/pprof/") {
+			t.Errorf("docs/api.md has no example of %s", route)
+		}
+	}
+}
+
+func TestAPIExamples(t *testing.T) {
+	if _, err := exec.LookPath("curl"); err != nil {
+		t.Skip("curl is not installed")
+	}
+	dir, old, next := t.TempDir(), selkie.NewKey(), selkie.NewKey()
+	writeKeyRequest(t, dir, next)
+	page := strings.NewReplacer(
+		"10.0.0.7:7946", startExampleAgent(t, dir, "alice", old),
+		"10.0.0.8:7946", startExampleAgent(t, dir, "bob", old),
+		"$OLD", old.ID().String(), "$NEW", next.ID().String(),
+	).Replace(mustRead(t, "../../docs/api.md"))
+	prelude := "SOCKET=alice BOB=bob\n" + regexp.MustCompile(`api\(\).*\n`).FindString(page)
+	examples := regexp.MustCompile("(?m)^\\$ (.*)\n((?:[^$`].*\n)+)").FindAllStringSubmatch(page, -1)
+	if len(examples) != strings.Count(page, "\n$ ") {
+		t.Fatal("an example has no answer")
+	}
+	for _, e := range examples {
+		awaitExample(t, dir, prelude+e[1], e[2])
+	}
+}
+
+func writeKeyRequest(t *testing.T, dir string, key selkie.Key) {
+	t.Helper()
+	path := filepath.Join(dir, "new-key.json")
+	if err := createKeyFile(path, key); err != nil {
+		t.Fatal(err)
+	}
+	words := strings.Fields(mustRead(t, path))
+	i := slices.IndexFunc(words, func(s string) bool { return strings.HasSuffix(s, "=") })
+	if err := os.WriteFile(path, fmt.Appendf(nil, `{"key":%q}`, words[i]), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// startExampleAgent returns the address of a new agent. Its socket has its name.
+func startExampleAgent(t *testing.T, dir, name string, key selkie.Key) string {
+	t.Helper()
+	socket := filepath.Join(dir, name)
+	if err := createKeyFile(socket+".key", key); err != nil {
+		t.Fatal(err)
+	}
+	// TestMain has put selkie on the PATH.
+	agent := exec.CommandContext(t.Context(), "selkie", "agent", "--bind=127.0.0.1:0", "--longest-pause=1m", "--leave-timeout=1m",
+		"--name", name, "--admin", socket, "--key-file", socket+".key", "--on-query=tr a-z A-Z")
+	t.Cleanup(func() { agent.Wait() })
+	return strings.TrimSpace(startAndRead(t, agent, 1))
+}
+
+// awaitExample repeats a script until its output begins with the wanted lines. Agents learn of each
+// other with a delay.
+func awaitExample(t *testing.T, dir, script, want string) {
+	t.Helper()
+	pattern := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$")
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	for again := time.Tick(100 * time.Millisecond); ; {
+		sh := exec.CommandContext(ctx, "sh", "-c", script)
+		sh.Dir, sh.SysProcAttr = dir, &syscall.SysProcAttr{Setpgid: true}
+		sh.Env = append(os.Environ(), "no_proxy=agent")
+		sh.Cancel = func() error { return syscall.Kill(-sh.Process.Pid, syscall.SIGKILL) }
+		got := startAndRead(t, sh, strings.Count(want, "\n"))
+		sh.Cancel() // a stream has no end
+		sh.Wait()
+		if pattern.MatchString(got) {
+			return
+		}
+		if <-again; ctx.Err() != nil {
+			t.Fatalf("%s\n got %swant %s", script, got, want)
+		}
+	}
+}
+
+// startAndRead starts a command and returns the first lines of its output.
+func startAndRead(t *testing.T, c *exec.Cmd, lines int) (text string) {
+	t.Helper()
+	out, err := c.StdoutPipe()
+	if err == nil {
+		err = c.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for s := bufio.NewScanner(out); lines > 0 && s.Scan(); lines-- {
+		text += s.Text() + "\n"
+	}
+	return text
+}
