@@ -40,5 +40,21 @@ bench: ## Print the figures of the protocol, then those of other implementations
 lint: ## Run the linters of .golangci.yml, which take minutes to install
 	go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./... ./cmd/selkie/... ./lab/... ./bench/...
 
+.PHONY: vuln deploy release picture
+
+vuln: ## Look for known vulnerabilities in the published modules
+	go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./... ./cmd/selkie/... ./memberlist/...
+
+deploy: ## Check the manifests, the compose file and the image; needs root
+	.ci/deploy
+
+release: ## Build and test the release VERSION in a clone; publishes nothing
+	.ci/release $(VERSION)
+
+picture: ## Run the demo, and draw it for the README
+	go build -o bin/ ./cmd/selkie ./internal/demosvg
+	bin/selkie demo | bin/demosvg >bin/demo.svg
+	mv bin/demo.svg docs/figures/demo.svg
+
 help: ## Say what there is to make
 	@sed -nE 's/^([a-z]+):.*## (.*)/\1	\2/p' $(MAKEFILE_LIST) | expand -t 8
