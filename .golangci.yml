@@ -46,6 +46,20 @@ linters:
       forbid:
         - pattern: ^fmt\.Print.*$
           msg: Write to a writer that the caller chose; a test can read that.
+    staticcheck:
+      checks:
+        - all
+        # The linter's defaults; internal/tidy and revive check comments and names.
+        - -ST1000
+        - -ST1003
+        - -ST1016
+        - -ST1020
+        - -ST1021
+        - -ST1022
+        # Offers for editors, which the command staticcheck does not report.
+        - -QF1001 # "not both" is often clearer than "not one or not the other"
+        - -QF1008 # the name of an embedded field says which part is meant
+        - -QF1010 # bytes are printed as numbers on purpose
     nolintlint:
       require-explanation: true
       require-specific: true
@@ -67,6 +81,7 @@ linters:
   exclusions:
     # No preset hides a class of findings unseen.
     presets: []
+    warn-unused: true
     rules:
       # A file or socket that was only read has nothing to lose when closing
       # fails, and in a test the next line says what matters.
@@ -79,14 +94,14 @@ linters:
       # with a value that every path replaces, is there to be read.
       - path: _test\.go
         linters: [gocritic, unparam, wastedassign]
-      # An instant of the tests' own clock is the same or it is not.
-      - path: membership_test\.go
+      # These errors begin with the name of a field of Config.
+      - path: ^seeds\.go
         linters: [staticcheck]
-        text: QF1009
-      # That both must hold is what the sentence says.
-      - path: swim/merge\.go
-        linters: [staticcheck]
-        text: QF1001
+        text: ST1005
+      # The deferred call only stops listening for signals.
+      - path: ^examples/
+        linters: [gocritic]
+        text: exitAfterDefer.*defer stop
       # The law is that a value equals itself.
       - path: swim/swimtest/identity\.go
         linters: [gocritic]
@@ -100,10 +115,6 @@ linters:
       # The field is that of the test on purpose.
       - path: sim/bug_test\.go
         linters: [misspell]
-      # The names of what is embedded say whose it is.
-      - path: ^(lab/.*|swim/guard_test)\.go
-        linters: [staticcheck]
-        text: QF1008
       # Why nobody is trusted is there to be read in the calls.
       - path: ^sim/oracle\.go
         linters: [unparam]
@@ -113,21 +124,21 @@ linters:
         linters: [forbidigo]
       # Tests compare with == on purpose where the documentation promises this
       # very error, and no other that wraps it.
-      - path: (transport|swim)/.*_test\.go
+      - path: _test\.go
         linters: [errorlint]
       # What a core ignores it counts; its errors are there for whoever wants
       # to look. What it fails to send is lost like any packet.
       - path: ^(swim|sim|examples)/
         linters: [errcheck]
-        source: n\.hand\(|c\.post\(|HandleData\(|HandleTimer\(|judgeProbe\(|transmit\(|reply\(|Announce\(
-      # frame.Open documents that its error is a Fault; looking for one inside
+        source: n\.(handle|call)\(|store\.Exchange\(|c\.send(Nack|Records)?\(|HandleData\(|HandleTimer\(|judgeProbe\(|transmit\(|reply\(|Announce\(
+      # The error of Open is always a Fault; looking for one inside
       # would cost time for each refused packet of a flood.
-      - path: transport/udp/udp\.go
+      - path: ^(envelope|sim/sealing)\.go
         linters: [errorlint]
-        source: err\.\(frame\.Fault\)
+        source: err\.\((frame|sealed)\.Fault\)
       # The command and its examples are the callers who choose: their standard
       # output is the terminal.
-      - path: ^(cmd|lab|examples)/
+      - path: ^(cmd|lab|examples|internal/mutate/overlay)/
         linters: [forbidigo]
 
 formatters:

@@ -1,6 +1,7 @@
 package selkie
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -65,15 +66,15 @@ func (c *credentials) compare(cluster [4]byte, key KeyID) mismatch {
 func (c *credentials) examine(datagram []byte, fault error) (mismatch, KeyID) {
 	if clear, err := sealed.ReadClear(datagram); err == nil {
 		why := c.compare(clear.Cluster, clear.Key)
-		if why == match && fault == sealed.FaultPayload {
+		if why == match && errors.Is(fault, sealed.FaultPayload) {
 			why = otherVersion // it has the key, and we cannot read the rest
 		}
 		return why, clear.Key
 	}
-	switch cluster, err := frame.ReadCluster(datagram); err {
-	case nil:
+	switch cluster, err := frame.ReadCluster(datagram); {
+	case err == nil:
 		return c.compare(cluster, KeyID{}), KeyID{}
-	case frame.FaultVersion:
+	case errors.Is(err, frame.FaultVersion):
 		return otherVersion, KeyID{}
 	}
 	return match, KeyID{}

@@ -4,8 +4,8 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"io/fs"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -17,16 +17,17 @@ func exported(t *testing.T, dirs ...string) map[string]bool {
 	t.Helper()
 	names := make(map[string]bool)
 	for _, dir := range dirs {
-		//lint:ignore SA1019 it needs no build
-		packages, err := parser.ParseDir(token.NewFileSet(), dir, func(f fs.FileInfo) bool { return !strings.HasSuffix(f.Name(), "_test.go") }, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for name, p := range packages {
-			for _, file := range p.Files {
-				for _, d := range file.Decls {
-					declared(d, func(what string) { names[name+"."+what], names[what] = true, true }, func(what string) { names[what] = true })
-				}
+		paths, _ := filepath.Glob(filepath.Join(dir, "*.go"))
+		for _, path := range paths {
+			if strings.HasSuffix(path, "_test.go") {
+				continue
+			}
+			file, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, d := range file.Decls {
+				declared(d, func(what string) { names[file.Name.Name+"."+what], names[what] = true, true }, func(what string) { names[what] = true })
 			}
 		}
 	}

@@ -51,7 +51,7 @@ func (d *deliveries) exchange(ctx context.Context, kind messageKind, to ID, payl
 		deliveries: d, kind: kind, to: to, payload: payload,
 		began: time.Now(), streamTime: firstStreamTime, answers: make(chan reply, 2),
 	}
-	for err = errAgain; err == errAgain; {
+	for err = errAgain; errors.Is(err, errAgain); {
 		if err = x.send(ctx); err == nil {
 			answer, err = x.wait(ctx)
 		}

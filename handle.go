@@ -63,7 +63,7 @@ func (n *Node) openRequest(m message) (number uint64, rest []byte, err error) {
 // if there is one yet. The loop calls it.
 func (n *Node) deliver(m message, room int) (answer []byte, err error) {
 	number, rest, err := n.openRequest(m)
-	if self := n.core.Self().ID; err == ErrNotMember && m.to != self && m.to.Addr() == self.Addr() {
+	if self := n.core.Self().ID; errors.Is(err, ErrNotMember) && m.to != self && m.to.Addr() == self.Addr() {
 		return appendOutcome(number, outcomeGone, nil, room), nil
 	}
 	if err != nil {

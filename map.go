@@ -133,7 +133,7 @@ type mapError struct {
 func (e *mapError) Error() string { return fmt.Sprintf("selkie: map %q: %v", e.name, e.cause) }
 
 func (e *mapError) Unwrap() error {
-	if e.cause == replica.ErrTooBig {
+	if errors.Is(e.cause, replica.ErrTooBig) {
 		return swim.ErrTooBig
 	}
 	return swim.ErrFull

@@ -115,7 +115,7 @@ func TestSinceIsKeptWhileIdentityAndStateAre(t *testing.T) {
 		d.set(m)
 		next := m
 		next.Since = step.since
-		if step.since == at(1) {
+		if step.since.Equal(at(1)) {
 			next.Since = at(9)
 		}
 		step.change(&next)

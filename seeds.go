@@ -289,7 +289,7 @@ func (d *discovery) askByStream(s *source, c *contact) error {
 func (d *discovery) announcement(to ID) []byte {
 	question := appendMessage(nil, messagePacket, d.core.Self().ID, to)
 	sent := len(d.out.Packets)
-	if d.core.Announce(to, d.out); len(d.out.Packets) > sent {
+	if d.ignore(d.core.Announce(to, d.out)); len(d.out.Packets) > sent {
 		question = append(question, d.out.Packets[sent].Data...)
 		d.out.Packets = d.out.Packets[:sent]
 	}

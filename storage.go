@@ -208,7 +208,7 @@ func (s *storage) finish() {
 		defer s.close()
 		return write()
 	})
-	if err == errSlowDisk { // others were reported
+	if errors.Is(err, errSlowDisk) { // others were reported
 		s.problems.begin(time.Now(), ProblemStorage, slowDisk)
 	}
 }

@@ -107,7 +107,7 @@ func (s *streams) converse(ctx context.Context, conn net.Conn, question []byte, 
 	}
 	for {
 		m, err := opened.read(s.maxMessage)
-		if err == io.EOF {
+		if errors.Is(err, io.EOF) {
 			return errBroken
 		}
 		if err != nil {
@@ -133,7 +133,7 @@ func (s *streams) accept(serve func(net.Conn) error) {
 			switch err := serve(conn); {
 			case err == nil:
 				s.count.Add(1)
-			case err == errDialled, s.ctx.Err() != nil: // nothing was refused
+			case errors.Is(err, errDialled), s.ctx.Err() != nil: // nothing was refused
 			default:
 				s.refused.Add(1)
 				s.log.Debug("stream broken off", "from", conn.RemoteAddr(), "error", err)

@@ -9,13 +9,6 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// sealedLAN is LAN with sealed packets.
-func sealedLAN() Profile {
-	p := LAN
-	p.Wire = WireSealed
-	return p
-}
-
 // settledSealedRun is settledRun for a sealed cluster.
 func settledSealedRun(t *testing.T, nodes int) *PlanRun {
 	t.Helper()

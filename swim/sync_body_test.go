@@ -129,7 +129,7 @@ func TestDamagedSyncBodyIsRefusedOrMeansWhatItSays(t *testing.T) {
 	rnd := newRand(2)
 	for s, m := range sayings() {
 		body := s.write(m)
-		for n := range len(body) {
+		for n := range body {
 			if n > 100 && n < len(body)-100 {
 				continue
 			}

@@ -86,7 +86,7 @@ func TestSuspicionTimeoutIsNeverBelowTheMinimum(t *testing.T) {
 		{min: 1, max: longestTime, needed: 2},
 	} {
 		last := time.Duration(math.MaxInt64)
-		for confirmed := 0; confirmed < 6; confirmed++ {
+		for confirmed := range 6 {
 			got := p.duration(confirmed)
 			if got < p.min || got > last {
 				t.Errorf("%+v: %v with %d confirmations, %v with one less", p, got, confirmed, last)

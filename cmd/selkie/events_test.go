@@ -232,12 +232,13 @@ func TestWhoComesBackMissesNothing(t *testing.T) {
 		log.note(eventAt(selkie.EventUp, fmt.Sprintf("10.0.1.%d:1", i), selkie.Alive))
 	}
 	r := listen(t, h.URL, "")
-	id, e := r.next(t)
+	_, e := r.next(t)
 	if e.Kind != "snapshot" || len(e.Members) != 1 || !e.Members[0].Self {
 		t.Errorf("first came %+v", e)
 	}
 	note(1)
-	if id, e = r.next(t); e.Member.Addr().String() != "10.0.1.1:1" {
+	id, e := r.next(t)
+	if e.Member.Addr().String() != "10.0.1.1:1" {
 		t.Errorf("then came %+v", e)
 	}
 	r.close()

@@ -2,6 +2,7 @@ package main
 
 import (
 	"log/slog"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"regexp"
@@ -24,7 +25,7 @@ func TestMetricsKeepTheirNames(t *testing.T) {
 	for range hookDetails + 1 {
 		h[0].push(loggedEvent{kind: kindMessage})
 	}
-	metricsHandler(node, events, h).ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
+	metricsHandler(node, events, h).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, want := range []string{
 		`selkie_members{state="alive"} 1`, `selkie_members{state="down"} 0`,
 		`selkie_member_transitions_total{from="none",to="suspect"} 1`, `selkie_health_score 0`,
@@ -80,7 +81,7 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 	events.begin(nil)
 	events.note(eventAt(selkie.EventSuspect, "10.0.0.2:1", selkie.Suspect))
 	w := httptest.NewRecorder()
-	metricsHandler(node, events, nil).ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
+	metricsHandler(node, events, nil).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, file := range []string{"prometheus/alerts.yml", "grafana.json"} {
 		text, err := os.ReadFile("../../deploy/" + file)
 		if err != nil {

@@ -89,10 +89,10 @@ func (a *app) query(ctx context.Context, q query) error {
 			return err
 		}
 	}
-	switch {
-	case failed == 0:
+	switch failed {
+	case 0:
 		return nil
-	case failed == asked:
+	case asked:
 		return fail(exitFailed, "no answer")
 	}
 	return fail(exitSome, "%d of %d members did not answer", failed, asked)

@@ -18,7 +18,7 @@ func lock(path string) (io.Closer, error) {
 		return nil, err
 	}
 	err = syscall.EINTR
-	for err == syscall.EINTR {
+	for errors.Is(err, syscall.EINTR) {
 		err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 	}
 	if err == nil {
@@ -26,9 +26,9 @@ func lock(path string) (io.Closer, error) {
 	}
 	f.Close()
 	switch {
-	case err == syscall.EWOULDBLOCK:
+	case errors.Is(err, syscall.EWOULDBLOCK):
 		return nil, ErrLocked
-	case err == syscall.ENOLCK || errors.Is(err, errors.ErrUnsupported):
+	case errors.Is(err, syscall.ENOLCK) || errors.Is(err, errors.ErrUnsupported):
 		return nil, errors.ErrUnsupported // some network file systems
 	}
 	return nil, err

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"encoding/binary"
+	"errors"
 	"iter"
 	"slices"
 	"time"
@@ -165,7 +166,7 @@ func (s *Store) Exchange(now time.Time, item []byte, room int) (answers [][]byte
 func (s *Store) takeItem(now time.Time, item []byte) error {
 	if len(item) > 0 && item[0] == itemMetadata {
 		err := s.Metadata.take(item)
-		if err == ErrFull {
+		if errors.Is(err, ErrFull) {
 			s.Stats.Refused++
 		}
 		return err

@@ -101,7 +101,7 @@ func (p *prober) live(d time.Duration) {
 	for wake := p.out.Wake(); p.now.Add(wake) <= end; wake = p.out.Wake() {
 		p.now = p.now.Add(wake)
 		for event := range p.out.Due() {
-			p.core.HandleTimer(event, p.out)
+			_ = p.core.HandleTimer(event, p.out) // the core counts what it ignores
 			p.answer()
 		}
 	}
@@ -142,7 +142,7 @@ func (p *prober) answer() {
 	}
 	p.out.Reset()
 	for _, data := range acks {
-		p.core.HandleData(data, p.out)
+		_ = p.core.HandleData(data, p.out) // the core counts what it ignores
 	}
 }
 

@@ -267,8 +267,8 @@ func concludeDetection(o Observations, out *Outcome) {
 			continue // with --full only
 		}
 		p50, p99 := quantile(took, 0.5), quantile(took, 0.99)
-		switch most, worst := v.most(); {
-		case most == 0:
+		switch most, worst := v.most(); most {
+		case 0:
 			out.shown(name+", p50 s", p50, ends)
 			out.shown(name+", p99 s", p99, ends)
 		default:

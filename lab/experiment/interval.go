@@ -73,7 +73,7 @@ func intervalTrials(full bool) []Trial {
 
 // observe lets the members block again and again, for at least two minutes.
 func (i interval) observe() Observations {
-	seed := seedOf("interval", int(i.count), int(i.on), int(i.off), int(i.repeat))
+	seed := seedOf("interval", i.count, i.on, i.off, i.repeat)
 	w := newWard(seed, i.variant, i.count)
 	everywhere, healthy := 0, 0
 	w.onDown(func(n, about uint32) {

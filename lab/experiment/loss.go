@@ -55,7 +55,7 @@ func lossTrials(full bool) []Trial {
 
 // observe runs a cluster with packet loss. No member fails, so every reported failure is wrong.
 func (l lossy) observe() Observations {
-	seed := seedOf("loss", int(l.rate), int(l.repeat))
+	seed := seedOf("loss", l.rate, l.repeat)
 	l.config.Notify.Suspect = true
 	w := sim.NewReached(seed, onLAN(l.config), lossMembers)
 	downs, suspicions := 0, 0

@@ -104,7 +104,7 @@ func thresholdTrials(full bool) []Trial {
 // observe lets the members block once, until all is well again or two minutes
 // are over.
 func (t threshold) observe() Observations {
-	seed := seedOf("threshold", int(t.count), int(t.lasts), int(t.repeat))
+	seed := seedOf("threshold", t.count, t.lasts, t.repeat)
 	w := newWard(seed, t.variant, t.count)
 	var noticed [agents]struct {
 		by    [agents]bool

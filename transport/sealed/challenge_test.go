@@ -84,10 +84,10 @@ func TestCookieIsForOneSessionAtOneSource(t *testing.T) {
 
 func TestCookieIsGoodFor30To60Seconds(t *testing.T) {
 	shortest, longest := int64(1<<62), int64(0)
-	for drawn := int64(0); drawn <= 100; drawn++ {
+	for drawn := range int64(101) {
 		// An idle box, and a busy one.
 		for _, busy := range []bool{false, true} {
-			for age := int64(0); age <= 200; age++ {
+			for age := range int64(201) {
 				c := newCookies(start, randomness(1))
 				cookie := make([]byte, 8)
 				at := start + drawn*second

@@ -117,7 +117,7 @@ func TestKeyIsParsedAsItIsRevealed(t *testing.T) {
 			t.Errorf("%q: %v", bad, err)
 		}
 	}
-	if NewKey() == NewKey() {
+	if a, b := NewKey(), NewKey(); a == b {
 		t.Error("a key was drawn twice")
 	}
 }
