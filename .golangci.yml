@@ -98,6 +98,13 @@ linters:
       - path: ^seeds\.go
         linters: [staticcheck]
         text: ST1005
+      # The bridge makes only valid inputs. What the core ignores of them is late or came twice.
+      - path: ^memberlist/
+        linters: [errcheck]
+        source: b\.core\.
+      # Names and types are those of the original.
+      - path: ^memberlist/config\.go
+        text: var-naming|SA9004
       # The deferred call only stops listening for signals.
       - path: ^examples/
         linters: [gocritic]

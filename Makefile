@@ -38,7 +38,7 @@ bench: ## Print the figures of the protocol, then those of other implementations
 	cd bench && go test -run '^$$' -bench .
 
 lint: ## Run the linters of .golangci.yml, which take minutes to install
-	go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./... ./cmd/selkie/... ./lab/... ./bench/...
+	go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./... ./cmd/selkie/... ./lab/... ./bench/... ./memberlist/...
 
 .PHONY: vuln deploy release picture
 

@@ -75,9 +75,9 @@ func (b *bridge) runTimers() {
 }
 
 // apply merges a record that confirms no suspicion.
-func (b *bridge) apply(u update, gossip bool) error {
-	defer b.flush()
-	return b.core.Apply(slices.Values([]update{u}), gossip, b.out)
+func (b *bridge) apply(u update, gossip bool) {
+	b.core.Apply(slices.Values([]update{u}), gossip, b.out)
+	b.flush()
 }
 
 // flush carries out what the core decided. It follows each input.

@@ -89,7 +89,7 @@ func (n *network) dial(to Address, timeout time.Duration) (net.Conn, error) {
 // bound ends a stream after a time or with the context. It returns the function that closes it.
 func bound(ctx context.Context, conn net.Conn, timeout time.Duration) (closeStream func()) {
 	if timeout > 0 {
-		conn.SetDeadline(time.Now().Add(timeout))
+		_ = conn.SetDeadline(time.Now().Add(timeout))
 	}
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	return func() {

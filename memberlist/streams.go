@@ -49,8 +49,7 @@ func (m *Memberlist) answer(conn net.Conn) error {
 	}
 	switch request, err := m.config.layers().ReadRequest(conn); {
 	case errors.Is(err, mlwire.ErrKey), errors.Is(err, mlwire.ErrTooBig):
-		reply(&mlwire.Message{Kind: mlwire.Error, Payload: []byte(err.Error())})
-		return err
+		return errors.Join(err, reply(&mlwire.Message{Kind: mlwire.Error, Payload: []byte(err.Error())}))
 	case err != nil:
 		return err
 	case request.Kind == mlwire.Ping:

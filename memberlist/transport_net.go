@@ -46,7 +46,7 @@ func NewNetTransport(config *NetTransportConfig) (*NetTransport, error) {
 		if err == nil {
 			return t, nil
 		}
-		if t.Shutdown(); config.BindPort != 0 || try == bindTries {
+		if _ = t.Shutdown(); config.BindPort != 0 || try == bindTries {
 			return nil, err
 		}
 	}
@@ -66,7 +66,7 @@ func (t *NetTransport) listen() error {
 			return err
 		}
 		t.sockets = append(t.sockets, socket)
-		socket.SetReadBuffer(receiveBuffer)
+		_ = socket.SetReadBuffer(receiveBuffer)
 		buf := make([]byte, 1<<16)
 		go t.repeat(func() error { return t.accept(listener) })
 		go t.repeat(func() error { return t.read(socket, buf) })

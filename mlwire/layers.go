@@ -147,7 +147,7 @@ func compress(data []byte) []byte {
 	w := deflaters.Get().(*lzw.Writer)
 	defer deflaters.Put(w)
 	w.Reset(&out, lzw.LSB, 8)
-	w.Write(data)
+	_, _ = w.Write(data) // a buffer takes everything
 	w.Close()
 	return appendMap([]byte{compressed}, []field{{"Algo", new(0)}, {"Buf", new(out.Bytes())}})
 }

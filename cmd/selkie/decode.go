@@ -97,7 +97,7 @@ func parseHex(text []byte) ([]byte, bool) {
 
 // unwrap removes the encryption or the frame of a packet, if it has any.
 func unwrap(data []byte, keyFile, cluster string) (packet []byte, err error) {
-	channel := uint8(0)
+	var channel uint8
 	if clear, notSealed := sealed.ReadClear(data); notSealed == nil {
 		channel = clear.Channel
 		packet, err = decrypt(data, clear, keyFile, cluster)

@@ -20,12 +20,12 @@ type process struct {
 	out        *bufio.Scanner
 }
 
-func start(t *testing.T, program, name, port string, seeds ...string) *process {
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+func start(t testing.TB, program, name, port string, seeds ...string) *process {
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	p := &process{Cmd: exec.CommandContext(ctx, program, append([]string{name, port}, seeds...)...), name: name}
 	p.in, _ = p.StdinPipe()
 	out, _ := p.StdoutPipe()
-	p.out, p.Stderr = bufio.NewScanner(out), t.Output()
+	p.out = bufio.NewScanner(out)
 	t.Cleanup(func() { cancel(); p.Wait() })
 	if err := p.Start(); err != nil || !p.out.Scan() {
 		t.Fatal(name, "does not start:", err)
@@ -37,7 +37,7 @@ func start(t *testing.T, program, name, port string, seeds ...string) *process {
 func (p *process) addr() string { return "127.0.0.1:" + p.port }
 
 // expect reads the events of some processes up to one. No other may be a failure.
-func expect(t *testing.T, all []*process, event string) {
+func expect(t testing.TB, all []*process, event string) {
 	t.Helper()
 	for _, p := range all {
 		for line := ""; line != event; line = p.out.Text() {
@@ -48,20 +48,54 @@ func expect(t *testing.T, all []*process, event string) {
 	}
 }
 
-func TestSerfFleetIsReplacedOneProcessAtATime(t *testing.T) {
+// build builds the member with both libraries.
+func build(t testing.TB) (ours, theirs string) {
 	dir := t.TempDir()
-	ours, theirs := filepath.Join(dir, "ours"), filepath.Join(dir, "theirs")
+	ours, theirs = filepath.Join(dir, "ours"), filepath.Join(dir, "theirs")
 	original, err := withOriginal(dir)
 	for program, flags := range map[string][]string{ours: nil, theirs: original} {
 		if _, failed := output("go", slices.Concat([]string{"build", "-o", program}, flags, []string{"./member"})...); failed != nil || err != nil {
 			t.Fatal(err, failed)
 		}
 	}
-	all := []*process{start(t, theirs, "0", "0")}
-	for i := 1; i < 10; i++ {
-		all = append(all, start(t, theirs, fmt.Sprint(i), "0", all[0].addr()))
+	return ours, theirs
+}
+
+func fleet(t testing.TB, program string, size int) []*process {
+	all := []*process{start(t, program, "0", "0")}
+	for i := 1; i < size; i++ {
+		all = append(all, start(t, program, fmt.Sprint(i), "0", all[0].addr()))
 		expect(t, all, fmt.Sprint("member-join ", i))
 	}
+	return all
+}
+
+// BenchmarkKill measures how long it takes until all Serf processes know that one was killed.
+func BenchmarkKill(b *testing.B) {
+	ours, theirs := build(b)
+	for _, size := range []int{5, 40} {
+		for _, program := range []string{ours, theirs} {
+			b.Run(fmt.Sprint(size, "/", filepath.Base(program)), func(b *testing.B) {
+				all := fleet(b, program, size)
+				var took []float64
+				for range 5 {
+					<-time.After(6 * time.Second)
+					victim, began := all[0], time.Now()
+					victim.Process.Kill()
+					expect(b, all[1:], "member-failed "+victim.name)
+					took = append(took, time.Since(began).Seconds())
+					all = append(all[1:], start(b, program, victim.name+"+", "0", all[1].addr()))
+				}
+				slices.Sort(took)
+				b.ReportMetric(took[len(took)/2], "median-s")
+			})
+		}
+	}
+}
+
+func TestSerfFleetIsReplacedOneProcessAtATime(t *testing.T) {
+	ours, theirs := build(t)
+	all := fleet(t, theirs, 10)
 	replace := func(end func(*process), event string) {
 		old := all[0]
 		all = all[1:]
