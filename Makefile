@@ -11,6 +11,13 @@ test: ## Run the tests of all modules
 real: ## Test clusters of real processes, which a busy machine can fail: run nothing else meanwhile
 	.ci/real
 
+.PHONY: browser verdicts
+browser: ## Test the page in chromium, with real agents and 1,000 simulated members
+	cd browser && GOWORK=off go test -count=1 -v -run Page
+
+verdicts: ## Kill and pause real agents 50 times each, and check what 'selkie why' says
+	cd browser && GOWORK=off go test -count=1 -v -run Verdicts
+
 check: ## Run the checks: format, vet, other platforms, races, each module alone, a fresh clone
 	.ci/check all
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -63,23 +64,19 @@ type Cause struct {
 	Confirmed int        `json:"confirmed"`           // how many others suspected it, too
 	Gossiped  bool       `json:"gossiped"`            // we heard it by gossip; otherwise our own probe or deadline decided
 	LastHeard time.Time  `json:"last_heard,omitzero"` // when we last received a packet of the member; zero if never
+
+	Others [swim.MaxAccusers - 1]ID `json:"-"` // the others that suspected it; the rest is zero
+	Probe  FailedProbe              `json:"-"` // our own; zero if none has failed
 }
 
 // String says how it is known, as the second half of a sentence about the member.
 func (c Cause) String() string {
-	switch {
-	case c.State == Left:
+	if c.State == Left {
 		return "it left the cluster"
-	case c.Proof == swim.ProofRefused:
-		return "its process is gone: its machine refuses connections"
-	case c.Proof == swim.ProofWitnessed:
-		return "several members tried to reach it at the same time, and none could"
-	case c.Accuser == ID{}:
-		return "it did not answer"
-	case c.Confirmed == 0:
-		return fmt.Sprintf("it did not answer %v", c.Accuser.Addr())
-	case c.Confirmed == 1:
-		return fmt.Sprintf("it did not answer %v and another member", c.Accuser.Addr())
 	}
-	return fmt.Sprintf("it did not answer %v and %d other members", c.Accuser.Addr(), c.Confirmed)
+	accuser := ""
+	if c.Accuser != (ID{}) {
+		accuser = c.Accuser.Addr().String()
+	}
+	return explain.Reason(c.Proof.String(), accuser, c.Confirmed)
 }

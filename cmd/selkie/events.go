@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/explain"
 )
 
 // Limits of the events that an agent keeps for clients that reconnect. They apply to changes and to
@@ -28,6 +29,8 @@ type eventLog struct {
 	process string        // makes event ids unique among processes
 	begun   chan struct{} // closed after the first snapshot
 	ended   chan struct{} // closed after the last event
+
+	history explain.History
 
 	mu        sync.Mutex
 	kept      queues
@@ -93,6 +96,7 @@ func (l *eventLog) begin(members []selkie.Member) {
 	defer l.mu.Unlock()
 	for _, m := range members {
 		l.members[m.Addr().String()] = m
+		l.history.Note(m.Since, explained(m), 0)
 	}
 }
 
@@ -137,6 +141,7 @@ func changeFrom(before, now selkie.Member) selkie.EventKind {
 
 // note logs an event about a member.
 func (l *eventLog) note(e selkie.Event) {
+	record(&l.history, e)
 	m := refOf(e.Member)
 	l.mu.Lock()
 	defer l.mu.Unlock()

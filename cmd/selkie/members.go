@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -110,7 +111,11 @@ func (a *app) listMembers(ctx context.Context, f *filter) error {
 		return err
 	}
 	members = slices.DeleteFunc(members, func(m selkie.Member) bool { return !f.chooses(m) })
-	if err := a.printMembers(members); err != nil {
+	var versions map[string]string
+	if a.output == "wide" {
+		_ = agent.call(ctx, http.MethodGet, "/api/v1/versions", nil, &versions) // the list is useful without them
+	}
+	if err := a.printMembers(members, versions); err != nil {
 		return err
 	}
 	switch {
@@ -123,7 +128,7 @@ func (a *app) listMembers(ctx context.Context, f *filter) error {
 	}
 }
 
-func (a *app) printMembers(members []selkie.Member) error {
+func (a *app) printMembers(members []selkie.Member, versions map[string]string) error {
 	switch a.output {
 	case "json":
 		return printJSON(a.out, members)
@@ -141,7 +146,7 @@ func (a *app) printMembers(members []selkie.Member) error {
 	wide := a.output == "wide"
 	header := []string{"NAME", "ADDRESS", "STATE", "FOR"}
 	if wide {
-		header = append(header, "INCARNATION", "GENERATION", "TAGS")
+		header = append(header, "INCARNATION", "GENERATION", "VERSION", "TAGS")
 	}
 	rows := [][]string{header}
 	for _, m := range members {
@@ -151,7 +156,8 @@ func (a *app) printMembers(members []selkie.Member) error {
 		}
 		row := []string{name, m.Addr().String(), m.State.String(), age(m.Since)}
 		if wide {
-			row = append(row, fmt.Sprint(m.Incarnation), fmt.Sprint(m.ID.Generation()), cmp.Or(strings.Join(quoteTags(maps.Collect(m.Tags())), ","), "-"))
+			row = append(row, fmt.Sprint(m.Incarnation), fmt.Sprint(m.ID.Generation()), cmp.Or(versions[m.Addr().String()], "-"),
+				cmp.Or(strings.Join(quoteTags(maps.Collect(m.Tags())), ","), "-"))
 		}
 		if m.Self {
 			row = append(row, "this agent")

@@ -1,0 +1,113 @@
+//go:build unix
+
+package browser
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+// A tab fails its test on any message of the console: exceptions and violations of the policy are there.
+type tab struct {
+	t   *testing.T
+	ctx context.Context
+
+	mu       sync.Mutex
+	messages string
+}
+
+func newTab(t *testing.T) *tab {
+	path, err := exec.LookPath("chromium")
+	must(t, err)
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU)
+	if os.Geteuid() == 0 {
+		options = append(options, chromedp.NoSandbox)
+	}
+	ctx, cancel := chromedp.NewExecAllocator(context.Background(), options...)
+	t.Cleanup(cancel)
+	ctx, cancel = chromedp.NewContext(ctx)
+	t.Cleanup(cancel)
+	b := &tab{t: t, ctx: ctx}
+	b.do(chromedp.Navigate("about:blank"), chromedp.EmulateViewport(1280, 900))
+	console := chromedp.Console(ctx)
+	go func() {
+		for m, err := range console {
+			// Agents are stopped and tokens are missing on purpose.
+			if err == nil && !strings.HasPrefix(m.Text, "Failed to load resource") {
+				b.mu.Lock()
+				b.messages += m.Text + "\n"
+				b.mu.Unlock()
+			}
+		}
+	}()
+	t.Cleanup(func() {
+		if text := b.takeMessages(); text != "" {
+			t.Errorf("the console has:\n%s", text)
+		}
+	})
+	return b
+}
+
+func (b *tab) takeMessages() (text string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	text, b.messages = b.messages, ""
+	return text
+}
+
+func (b *tab) do(steps ...chromedp.Action[chromedp.Void]) {
+	b.t.Helper()
+	must(b.t, chromedp.Do(b.ctx, steps...))
+}
+
+func eval[T any](b *tab, script string) T {
+	b.t.Helper()
+	v, err := chromedp.Run(b.ctx, chromedp.Evaluate[T](script))
+	must(b.t, err)
+	return v
+}
+
+func (b *tab) has(expression, want string) {
+	b.t.Helper()
+	until(b.t, want, func() string { return eval[string](b, "String("+expression+")") })
+}
+
+func (b *tab) says(id, want string) {
+	b.t.Helper()
+	b.has(fmt.Sprintf("document.getElementById(%q).innerText", id), want)
+}
+
+// tabTo presses the Tab key until an element has the focus.
+func (b *tab) tabTo(selector string) {
+	b.t.Helper()
+	for range 40 {
+		if b.do(chromedp.KeyEvent("\t")); eval[bool](b, fmt.Sprintf("document.activeElement.matches(%q)", selector)) {
+			return
+		}
+	}
+	b.t.Fatalf("the Tab key does not reach %s", selector)
+}
+
+// fits checks the page at two widths. It saves pictures in the directory $SCREENSHOTS.
+func (b *tab) fits(name string) {
+	b.t.Helper()
+	for _, width := range []int64{400, 1280} {
+		b.do(chromedp.EmulateViewport(width, 900))
+		if got := eval[int64](b, "document.documentElement.scrollWidth"); got > width {
+			b.t.Errorf("%s: the page has %d px in a window of %d", name, got, width)
+		}
+		if dir := os.Getenv("SCREENSHOTS"); dir != "" {
+			png, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
+			must(b.t, err)
+			must(b.t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%d.png", name, width)), png, 0o600))
+		}
+	}
+}

@@ -1,0 +1,147 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/durable"
+	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/internal/wallclock"
+)
+
+const (
+	historyFile  = "history" // in --data-dir
+	historyEvery = 5 * time.Second
+	maxShownText = 80 // bytes of a name, tag or version
+	maxShownTags = 32
+)
+
+// shortWord returns the beginning of a text of another member, safe to print.
+func shortWord(s string) string {
+	if len(s) > maxShownText {
+		s = strings.ToValidUTF8(s[:maxShownText], "") + "..."
+	}
+	return quote(s)
+}
+
+func shortTags(m selkie.Member) map[string]string {
+	tags := make(map[string]string)
+	for key, value := range m.Tags() {
+		if tags[shortWord(key)] = shortWord(value); len(tags) == maxShownTags {
+			break
+		}
+	}
+	return tags
+}
+
+// explained returns a member without its tags for package explain.
+func explained(m selkie.Member) explain.Member {
+	ref := refOf(m)
+	return explain.Member{
+		Name: strings.Clone(shortWord(ref.Name)), // the history must not keep the tags in memory
+		Addr: ref.Addr, State: m.State.String(), Self: m.Self, Since: wallclock.Now(m.Since),
+		Generation: m.ID.Generation(), Incarnation: m.Incarnation, Cause: explainedCause(m.Cause),
+	}
+}
+
+func explainedCause(c *selkie.Cause) *explain.Cause {
+	if c == nil {
+		return nil
+	}
+	cause := &explain.Cause{Proof: c.Proof.String(), LastHeard: c.LastHeard, Probe: explain.Probe(c.Probe)}
+	for _, id := range append([]selkie.ID{c.Accuser}, c.Others[:]...) {
+		if id != (selkie.ID{}) {
+			cause.Accusers = append(cause.Accusers, id.Addr().String())
+		}
+	}
+	return cause
+}
+
+// record adds an event to a history.
+func record(h *explain.History, e selkie.Event) {
+	switch e.Kind {
+	case selkie.EventForgotten:
+		h.Forget(e.Member.Addr().String())
+	case selkie.EventRestarted:
+		h.Note(e.Time, explained(e.Member), e.Old.Generation())
+	default:
+		h.Note(e.Time, explained(e.Member), 0)
+	}
+}
+
+// A historyStore keeps a history in a file.
+type historyStore struct {
+	history *explain.History
+	path    string
+	log     *slog.Logger
+	saved   uint64 // changes
+	failed  bool   // the last time
+}
+
+// keepHistory restores a history from a directory, if there is one, and saves it until end is called.
+func keepHistory(h *explain.History, dir string, log *slog.Logger) (end func()) {
+	if dir == "" {
+		return func() {}
+	}
+	s := &historyStore{history: h, path: filepath.Join(dir, historyFile), log: log}
+	s.load()
+	ctx, cancel := context.WithCancel(context.Background())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		s.run(ctx)
+	}()
+	return func() {
+		cancel()
+		select {
+		case <-done:
+		case <-time.After(time.Second): // the disk hangs
+		}
+	}
+}
+
+func (s *historyStore) run(ctx context.Context) {
+	defer s.save()
+	for {
+		select {
+		case <-time.After(historyEvery):
+			s.save()
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (s *historyStore) load() {
+	text, err := durable.Load(s.path)
+	if err == nil {
+		err = s.history.Restore(text)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		s.log.Warn("history not restored", "error", err)
+	}
+	s.saved = s.history.Changes()
+}
+
+func (s *historyStore) save() {
+	changes := s.history.Changes()
+	if changes == s.saved {
+		return
+	}
+	text, err := s.history.Save()
+	if err == nil {
+		err = durable.Store(s.path, 0o600, text)
+	}
+	if err == nil {
+		s.saved = changes
+	} else if !s.failed {
+		s.log.Warn("history not saved", "error", err)
+	}
+	s.failed = err != nil
+}

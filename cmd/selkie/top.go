@@ -1,0 +1,128 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+)
+
+func (a *app) topCommand() *cobra.Command {
+	var once bool
+	c := &cobra.Command{
+		Use:   "top",
+		Short: "Show the cluster in the terminal",
+		Long: `Show the members by zone, the problems of the agent and the latest verdicts. A
+terminal is redrawn every second, until interrupted. Other output gets one picture.
+
+  ● alive   ? suspect   ✗ down   ○ left`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error { return a.top(c.Context(), once) },
+	}
+	c.Flags().BoolVar(&once, "once", false, "print one picture")
+	return a.prints(a.talks(c), "text", "json")
+}
+
+func (c *client) overview(ctx context.Context) (o explain.Overview, err error) {
+	ctx, cancel := patient(ctx, askFor)
+	defer cancel()
+	err = c.call(ctx, http.MethodGet, "/api/v1/overview", nil, &o)
+	return o, err
+}
+
+func (a *app) top(ctx context.Context, once bool) error {
+	agent, err := a.dial()
+	if err != nil {
+		return err
+	}
+	if screen, ok := a.out.(*os.File); ok && isTerminal(screen) && !once && a.output != "json" {
+		return redrawTop(ctx, agent, screen)
+	}
+	o, err := agent.overview(ctx)
+	if err != nil {
+		return err
+	}
+	if a.output == "json" {
+		return printJSON(a.out, o)
+	}
+	_, err = fmt.Fprint(a.out, topPicture(o))
+	return err
+}
+
+var topColours = strings.NewReplacer("●", "\x1b[32m●\x1b[m", "?", "\x1b[33m?\x1b[m", "✗", "\x1b[31m✗\x1b[m")
+
+// redrawTop draws on the alternate screen. Long lines are not wrapped.
+func redrawTop(ctx context.Context, agent *client, screen *os.File) error {
+	fmt.Fprint(screen, "\x1b[?1049h\x1b[?7l")
+	defer fmt.Fprint(screen, "\x1b[?7h\x1b[?1049l")
+	for {
+		o, err := agent.overview(ctx)
+		if err != nil {
+			return err
+		}
+		lines := strings.Split(topPicture(o), "\n")
+		if _, height, err := term.GetSize(int(screen.Fd())); err == nil && height > 0 {
+			lines = lines[:min(len(lines), height)]
+		}
+		text := strings.Join(lines, "\x1b[K\n")
+		if colourful(screen) {
+			text = topColours.Replace(text)
+		}
+		fmt.Fprint(screen, "\x1b[H", text, "\x1b[J")
+		select {
+		case <-time.After(time.Second):
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+}
+
+func topPicture(o explain.Overview) string {
+	var vitals []string
+	for _, v := range o.Vitals {
+		vitals = append(vitals, v[0]+" "+v[1])
+	}
+	rows := [][]string{{o.Title}, {strings.Join(vitals, ", ")}, nil, {o.Headline}, {o.Summary}}
+	for _, finding := range o.Findings {
+		rows = append(rows, []string{finding})
+	}
+	rows = append(append(rows, nil), groupRows(o)...)
+	if len(o.Lanes) > 0 {
+		rows = append(rows, nil, []string{"WHEN", "WHO", "WHAT", "WHY"})
+	}
+	for _, l := range o.Lanes {
+		rows = append(rows, []string{l.Clock, l.Name, l.Word, l.Evidence})
+	}
+	var b strings.Builder
+	_ = printTable(&b, rows) // a Builder does not fail
+	return b.String()
+}
+
+// groupRows returns a row for each zone. In a large zone a sign stands for several members.
+func groupRows(o explain.Overview) (rows [][]string) {
+	const width = 50
+	counts, sizes := make(map[[2]string]int), make(map[string]int)
+	for _, m := range o.Members {
+		group := cmp.Or(m.Tags[o.GroupBy], "-")
+		counts[[2]string{group, m.State}]++
+		sizes[group]++
+	}
+	for _, group := range slices.Sorted(maps.Keys(sizes)) {
+		var signs strings.Builder
+		each := (sizes[group] + width - 1) / width
+		for i, sign := range []string{"●", "?", "✗", "○"} {
+			signs.WriteString(strings.Repeat(sign, (counts[[2]string{group, states[i]}]+each-1)/each))
+		}
+		rows = append(rows, []string{group, signs.String(), fmt.Sprintf("%d/%d", counts[[2]string{group, "alive"}], sizes[group])})
+	}
+	return rows
+}

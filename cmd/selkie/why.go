@@ -1,0 +1,79 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/spf13/cobra"
+)
+
+func (a *app) whyCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:        "why MEMBER",
+		SuggestFor: []string{"explain", "history"},
+		Short:      "Say why a member was declared down, and whether that was right",
+		Long: `Print the latest suspicions, verdicts and restarts of a member, the latest first.
+MEMBER is a name or an address. The exit code is 3 if there is no such member.
+
+A verdict was wrong if the same process came back, and right if a new one did.
+The history survives a restart of an agent that has --data-dir.`,
+		Example:           "  selkie why web-13",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: a.completeMembers,
+		RunE:              func(c *cobra.Command, args []string) error { return a.why(c.Context(), args[0]) },
+	}
+	return a.prints(a.talks(c), "text", "json")
+}
+
+func (a *app) why(ctx context.Context, name string) error {
+	agent, err := a.dial()
+	if err != nil {
+		return err
+	}
+	why, err := agent.why(ctx, name)
+	if err != nil {
+		return err
+	}
+	if a.output == "json" {
+		return printJSON(a.out, why)
+	}
+	lines := []string{why.Text}
+	for _, e := range why.Episodes {
+		lines = append(lines, "", fmt.Sprintf("%-10s%s", strings.ToUpper(e.Word), e.Text))
+		for _, step := range e.Steps {
+			lines = append(lines, fmt.Sprintf("%10s%s  %s", "", step.Clock, step.Text))
+		}
+	}
+	return printLines(a.out, lines)
+}
+
+// why returns the history of a member. The history may have a name that is no longer listed.
+func (c *client) why(ctx context.Context, name string) (why explain.Why, err error) {
+	ctx, cancel := patient(ctx, askFor)
+	defer cancel()
+	ask := func(member string) error {
+		return c.call(ctx, http.MethodGet, "/api/v1/why?member="+url.QueryEscape(member), nil, &why)
+	}
+	m, err := c.named(ctx, name)
+	if err == nil {
+		err = ask(m.Addr().String())
+	} else if exit, ok := errors.AsType[*exitError](err); ok && exit.code == exitNothing && ask(shortWord(name)) == nil {
+		err = nil
+	}
+	return why, err
+}
+
+func printLines(w io.Writer, lines []string) error {
+	for _, line := range lines {
+		if err := printText(w, "%s", line); err != nil {
+			return err
+		}
+	}
+	return nil
+}

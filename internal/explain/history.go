@@ -1,0 +1,229 @@
+// Package explain keeps what happened to members, and puts it into sentences. The log, the commands,
+// the admin API and the page all use these sentences.
+//
+// Names and tags are used as they are given. The caller makes them short and printable.
+package explain
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+)
+
+// The states of a member.
+const (
+	alive   = "alive"
+	suspect = "suspect"
+	down    = "down"
+	left    = "left"
+)
+
+// Limits of a history. The oldest entries are dropped.
+const (
+	maxMembers  = 4096
+	maxEpisodes = 8 // of one member
+	maxAccusers = 8 // of one episode
+)
+
+// A Member is a member as an agent sees it.
+type Member struct {
+	Name        string            `json:"name"`
+	Addr        string            `json:"addr"`
+	State       string            `json:"state"`
+	Tags        map[string]string `json:"tags,omitempty"`
+	Version     string            `json:"version,omitempty"`
+	Self        bool              `json:"self,omitempty"`
+	Generation  uint64            `json:"-"`
+	Incarnation uint64            `json:"-"`
+	Since       time.Time         `json:"-"`
+	Cause       *Cause            `json:"-"`
+}
+
+func (m Member) active() bool { return m.State == alive || m.State == suspect }
+
+// A Cause is the evidence against a member.
+type Cause struct {
+	Proof     string    `json:"proof,omitempty"`
+	Accusers  []string  `json:"accusers,omitempty"` // addresses, in the order in which we learnt of them
+	LastHeard time.Time `json:"last_heard,omitzero"`
+	Probe     Probe     `json:"probe,omitzero"`
+}
+
+// A Probe is a failed probe of this agent.
+type Probe struct {
+	Time    time.Time `json:"time"`
+	Helpers int       `json:"helpers"`
+	Nacks   int       `json:"nacks"`
+	Stream  bool      `json:"stream"`
+}
+
+// add adds later evidence.
+func (c *Cause) add(later Cause) {
+	if c.Proof == "" || later.Proof != "silent" {
+		c.Proof = later.Proof
+	}
+	for _, at := range later.Accusers {
+		if len(c.Accusers) < maxAccusers && !slices.Contains(c.Accusers, at) {
+			c.Accusers = append(slices.Clip(c.Accusers), at)
+		}
+	}
+	if !later.LastHeard.IsZero() {
+		c.LastHeard = later.LastHeard
+	}
+	if !later.Probe.Time.IsZero() {
+		c.Probe = later.Probe
+	}
+}
+
+// An Episode is a time in which a member was not alive, or a restart.
+type Episode struct {
+	Name        string    `json:"name"`
+	Generation  uint64    `json:"generation"`
+	Incarnation uint64    `json:"incarnation"`
+	From        time.Time `json:"from"`
+	Down        time.Time `json:"down,omitzero"`
+	End         time.Time `json:"end,omitzero"`
+	Next        uint64    `json:"next_generation,omitempty"` // at the end
+	Left        bool      `json:"left,omitempty"`
+	Gap         bool      `json:"gap,omitempty"` // this agent restarted before the end
+	Cause
+}
+
+func (e Episode) open() bool     { return e.End.IsZero() }
+func (e Episode) declared() bool { return !e.Down.IsZero() }
+
+// endsWith reports whether a record ends the episode. An old record does not end a verdict.
+func (e Episode) endsWith(m Member) bool {
+	switch {
+	case m.Generation != e.Generation:
+		return m.Generation > e.Generation
+	case e.declared() || e.Left:
+		return m.active() && m.Incarnation > e.Incarnation
+	}
+	return m.State == alive
+}
+
+// update applies a record of the member that is not alive.
+func (e *Episode) update(now time.Time, m Member) {
+	e.Incarnation = max(e.Incarnation, m.Incarnation)
+	e.Left = e.Left || m.State == left
+	if m.Cause != nil && !e.declared() {
+		e.add(*m.Cause)
+	}
+	if m.State == down && !e.declared() {
+		e.Down = now
+	}
+}
+
+// A History has the latest episodes of each member. The zero value is empty. Any goroutine may use it.
+type History struct {
+	mu      sync.Mutex
+	byAddr  map[string][]Episode // oldest first; a slice is replaced, never changed
+	changes uint64
+}
+
+// Note takes the new record of a member. replaced is the generation of the active member that it
+// replaces, or 0. Note returns the judgement if the member is back after it was declared down.
+func (h *History) Note(now time.Time, m Member, replaced uint64) (judgement string) {
+	if m.Self {
+		return ""
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	all := slices.Clone(h.byAddr[m.Addr])
+	switch last := len(all) - 1; {
+	case last >= 0 && all[last].open():
+		e := &all[last]
+		if !e.endsWith(m) {
+			e.update(now, m)
+			h.set(m.Addr, all)
+			return ""
+		}
+		if e.End, e.Next = now, m.Generation; e.declared() {
+			judgement = e.judge().Text
+		}
+	case replaced != 0:
+		all = append(all, Episode{Name: m.Name, Generation: replaced, From: now, End: now, Next: m.Generation})
+	case m.Cause == nil:
+		return ""
+	}
+	if m.Cause != nil {
+		e := Episode{Name: m.Name, Generation: m.Generation, From: now}
+		e.update(now, m)
+		all = append(all, e)
+	}
+	h.set(m.Addr, all)
+	return judgement
+}
+
+// set stores the episodes of a member within the limits. Old suspicions are dropped before old verdicts.
+func (h *History) set(addr string, all []Episode) {
+	for len(all) > maxEpisodes {
+		i := max(0, slices.IndexFunc(all[:maxEpisodes/2], func(e Episode) bool { return !e.declared() }))
+		all = slices.Delete(all, i, i+1)
+	}
+	if h.byAddr == nil {
+		h.byAddr = make(map[string][]Episode)
+	}
+	if h.byAddr[addr] == nil && len(h.byAddr) >= maxMembers {
+		for _, at := range latestFirst(h.byAddr)[maxMembers*15/16:] {
+			delete(h.byAddr, at)
+		}
+	}
+	h.byAddr[addr] = all
+	h.changes++
+}
+
+func latest(all []Episode) Episode { return all[len(all)-1] }
+
+// latestFirst returns the addresses, sorted by their latest episode.
+func latestFirst(byAddr map[string][]Episode) []string {
+	addrs := slices.Sorted(maps.Keys(byAddr))
+	slices.SortStableFunc(addrs, func(a, b string) int { return latest(byAddr[b]).From.Compare(latest(byAddr[a]).From) })
+	return addrs
+}
+
+// Forget drops the episodes of a member.
+func (h *History) Forget(addr string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.byAddr, addr)
+	h.changes++
+}
+
+// Changes returns a number that grows with each change.
+func (h *History) Changes() uint64 {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.changes
+}
+
+func (h *History) episodes() map[string][]Episode {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return maps.Clone(h.byAddr)
+}
+
+// Save returns the history in the form that Restore reads.
+func (h *History) Save() ([]byte, error) { return json.Marshal(h.episodes()) }
+
+// Restore adds what an earlier process has saved. Its open suspicions are dropped.
+func (h *History) Restore(text []byte) error {
+	var saved map[string][]Episode
+	if err := json.Unmarshal(text, &saved); err != nil {
+		return err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for addr, all := range saved {
+		all = slices.DeleteFunc(all, func(e Episode) bool { return e.open() && !e.declared() && !e.Left })
+		if len(all) > 0 {
+			e := &all[len(all)-1]
+			e.Gap = e.Gap || e.open()
+			h.set(addr, all)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,75 @@
+package explain
+
+import (
+	"fmt"
+	"time"
+)
+
+// A Judgement says how an episode ended.
+type Judgement struct {
+	// Word is suspect, refuted, down, right, wrong, not known, left, restarted or rejoined.
+	// A lane may also have flaps.
+	Word string `json:"word"`
+	Text string `json:"text"`
+}
+
+const (
+	right   = "right"
+	wrong   = "wrong"
+	unknown = "not known"
+	refuted = "refuted"
+)
+
+// A generation is the start of a process in milliseconds. A member that rejoins adds one.
+const (
+	maxRenewals = 16   // a larger step may be a restart
+	minRestart  = 100  // a smaller step may be many renewals
+	minMillis   = 1e11 // smaller generations are not milliseconds; those of foca are seconds
+)
+
+func (e Episode) sameProcess() bool {
+	return e.Next == e.Generation || e.Generation >= minMillis && e.Next-e.Generation <= maxRenewals
+}
+
+func (e Episode) newProcess() bool {
+	return e.Generation >= minMillis && e.Next-e.Generation >= minRestart
+}
+
+// stillSent reports whether packets of the member arrived long after the suspicion.
+func (e Episode) stillSent() bool { return e.LastHeard.After(e.From.Add(time.Second)) }
+
+func (e Episode) judge() Judgement {
+	switch {
+	case e.Left && e.open():
+		return Judgement{left, "It left the cluster."}
+	case e.Left:
+		return Judgement{"restarted", fmt.Sprintf("It left the cluster, and was back %s later.", span(e.End.Sub(e.From)))}
+	case e.declared():
+		return e.judgeVerdict()
+	case e.open():
+		return Judgement{suspect, "It is suspected, and may still refute that."}
+	case e.Next == e.Generation:
+		return Judgement{refuted, fmt.Sprintf("It refuted a suspicion after %s.", span(e.End.Sub(e.From)))}
+	case e.newProcess():
+		return Judgement{"restarted", "It restarted before this agent saw it down."}
+	}
+	return Judgement{"rejoined", "It took a new generation before this agent saw it down."}
+}
+
+// judgeVerdict says whether it was right to declare the member down.
+func (e Episode) judgeVerdict() Judgement {
+	refused := e.Proof == "refused"
+	switch {
+	case e.open() && refused:
+		return Judgement{down, "Declared down: " + Reason(e.Proof, "", 0) + "."}
+	case e.open() && e.stillSent():
+		return Judgement{down, "Declared down while its packets still arrived. Check its keys and its firewall."}
+	case e.open():
+		return Judgement{down, "Declared down, and not back. It is not known whether its process has ended."}
+	case e.sameProcess() && (!refused || e.Next == e.Generation):
+		return Judgement{wrong, fmt.Sprintf("Wrongly declared down: the same process was back %s later. It was paused or cut off.", span(e.End.Sub(e.Down)))}
+	case e.newProcess() && (refused || !e.Gap && !e.stillSent()):
+		return Judgement{right, fmt.Sprintf("Rightly declared down: that process did not answer again. A new one began at %s.", clock(time.UnixMilli(int64(e.Next))))}
+	}
+	return Judgement{unknown, "Declared down, and back. It is not known whether its process had ended."}
+}

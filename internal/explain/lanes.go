@@ -1,0 +1,199 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+)
+
+const (
+	maxLanes    = 40
+	incidentGap = 15 * time.Second // verdicts that are closer belong together
+	minIncident = 3                // members
+	recent      = time.Hour        // flapping and accusing count for this long
+)
+
+// A Lane is what happened to one member, or to the members of an incident.
+type Lane struct {
+	Name  string `json:"name"`
+	Addr  string `json:"addr,omitempty"`
+	Clock string `json:"clock"`
+	Judgement
+	Evidence string `json:"evidence"`
+	Marks    []Mark `json:"marks"`
+}
+
+// A Mark is an episode on a lane.
+type Mark struct {
+	Word string    `json:"word"`
+	From time.Time `json:"from"`
+	Down time.Time `json:"down,omitzero"`
+	End  time.Time `json:"end,omitzero"`
+}
+
+// A verdict is an episode in which the member at an address was declared down.
+type verdict struct {
+	addr string
+	*Episode
+}
+
+// verdicts returns all verdicts, the oldest first.
+func (s *Scene) verdicts() (all []verdict) {
+	for addr, episodes := range s.episodes {
+		for i, e := range episodes {
+			if e.declared() {
+				all = append(all, verdict{addr, &episodes[i]})
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b verdict) int { return cmp.Or(a.Down.Compare(b.Down), cmp.Compare(a.addr, b.addr)) })
+	return all
+}
+
+func addrsOf(all []verdict) map[string]bool {
+	addrs := make(map[string]bool)
+	for _, v := range all {
+		addrs[v.addr] = true
+	}
+	return addrs
+}
+
+// incidents returns the latest groups of verdicts about several members, the latest first.
+func incidents(all []verdict) (groups [][]verdict) {
+	end := len(all)
+	for i := end - 1; i >= 0 && len(groups) < maxLanes/4; i-- {
+		if i > 0 && all[i].Down.Sub(all[i-1].Down) < incidentGap {
+			continue
+		}
+		if len(addrsOf(all[i:end])) >= minIncident {
+			groups = append(groups, all[i:end])
+		}
+		end = i
+	}
+	return groups
+}
+
+// commonTag returns the tag that nearly all of some members have, and few others.
+func (s *Scene) commonTag(addrs map[string]bool) (tag, phrase string) {
+	all, hits := make(map[string]int), make(map[string]int)
+	for _, m := range s.members {
+		for key, value := range m.Tags {
+			if all[key+"="+value]++; addrs[m.Addr] {
+				hits[key+"="+value]++
+			}
+		}
+	}
+	for _, t := range slices.Sorted(maps.Keys(hits)) {
+		if n := hits[t]; n > hits[tag] && all[t] < len(s.members) && n*10 >= len(addrs)*9 && n*2 > all[t] {
+			tag = t
+		}
+	}
+	switch hits[tag] {
+	case 0:
+		return "", ""
+	case len(addrs):
+		return tag, ", all with " + tag
+	}
+	return tag, ", nearly all with " + tag
+}
+
+func (s *Scene) incidentLane(group []verdict) Lane {
+	addrs, n := addrsOf(group), len(group)
+	tag, phrase := s.commonTag(addrs)
+	mark := Mark{From: group[0].From, Down: group[0].Down}
+	words, ended := make(map[string]int), 0
+	for _, v := range group {
+		word := v.judge().Word
+		if words[word]++; word == right || word == down && v.Proof == "refused" {
+			ended++
+		}
+		if v.End.After(mark.End) {
+			mark.End = v.End
+		}
+	}
+	l := Lane{Name: cmp.Or(tag, count(len(addrs), "member")), Clock: clock(mark.Down)}
+	l.Text = fmt.Sprintf("%s were declared down within %s%s.", count(len(addrs), "member"), span(group[n-1].Down.Sub(mark.Down)), phrase)
+	switch {
+	case ended*2 > n:
+		l.Word, l.Evidence = right, fmt.Sprintf("Crashes: %d of the processes had ended.", ended)
+	case words[wrong]*2 > n:
+		l.Word, l.Evidence = wrong, fmt.Sprintf("A partition or a pause: %d of the processes came back.", words[wrong])
+	default:
+		l.Word, l.Evidence = unknown, "This may be a partition, or machines that are off."
+	}
+	if words[down]*2 > n {
+		l.Word, mark.End = down, time.Time{}
+		l.Evidence += fmt.Sprintf(" This agent is on the side with %s.", count(len(s.namesIn(alive)), "alive member"))
+	}
+	mark.Word = l.Word
+	l.Marks = []Mark{mark}
+	return l
+}
+
+func (s *Scene) memberLane(addr string) Lane {
+	all := s.episodes[addr]
+	last := latest(all)
+	l := Lane{Name: s.name(addr), Addr: addr, Clock: clock(last.From), Judgement: last.judge(), Evidence: s.evidence(last)}
+	var flaps []time.Time
+	for _, e := range all {
+		l.Marks = append(l.Marks, Mark{e.judge().Word, e.From, e.Down, e.End})
+		if !e.Left && s.now.Sub(e.From) < recent {
+			flaps = append(flaps, e.From)
+		}
+	}
+	if len(flaps) >= 3 {
+		l.Text = fmt.Sprintf("It flaps: at least %d times since %s. %s", len(flaps), clock(flaps[0]), l.Text)
+		if !last.open() {
+			l.Word = "flaps"
+		}
+	}
+	return l
+}
+
+// lanes returns the incidents, then members with verdicts, then the others. The members of a
+// large incident have no lanes of their own, unless they flap.
+func (s *Scene) lanes(verdicts []verdict) []Lane {
+	lanes, covered := []Lane{}, make(map[*Episode]bool)
+	for _, group := range incidents(verdicts) {
+		lanes = append(lanes, s.incidentLane(group))
+		for _, v := range group {
+			covered[v.Episode] = len(group) > maxLanes/4
+		}
+	}
+	var minor []Lane
+	for _, addr := range latestFirst(s.episodes) {
+		switch all := s.episodes[addr]; {
+		case covered[&all[len(all)-1]] && len(all) < 3:
+		case len(all) >= 3 || slices.ContainsFunc(all, Episode.declared):
+			lanes = append(lanes, s.memberLane(addr))
+		default:
+			minor = append(minor, s.memberLane(addr))
+		}
+	}
+	return append(lanes, minor...)
+}
+
+// falseAccuser returns a finding if one member began most of the recent false suspicions.
+func (s *Scene) falseAccuser() []string {
+	accused, all := make(map[string]int), 0
+	for _, episodes := range s.episodes {
+		by := make(map[string]bool)
+		for _, e := range episodes {
+			if !e.open() && e.sameProcess() && len(e.Accusers) > 0 && s.now.Sub(e.From) < recent {
+				by[e.Accusers[0]] = true
+			}
+		}
+		for at := range by {
+			accused[at]++
+			all++
+		}
+	}
+	for at, n := range accused {
+		if n >= 3 && n*2 > all {
+			return []string{fmt.Sprintf("%s accused %s that were alive. Check its machine and its network first.", s.name(at), count(n, "member"))}
+		}
+	}
+	return nil
+}

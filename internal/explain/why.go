@@ -1,0 +1,157 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// A Scene is a cluster and its history at one moment.
+type Scene struct {
+	now      time.Time
+	self     Member
+	members  []Member
+	byAddr   map[string]Member
+	episodes map[string][]Episode
+}
+
+// Scene returns the scene with these members. It keeps the slice. Members that are gone and have
+// no name get the one in the history.
+func (h *History) Scene(now time.Time, members []Member) *Scene {
+	s := &Scene{now: now, members: members, byAddr: make(map[string]Member, len(members)), episodes: h.episodes()}
+	for i, m := range members {
+		if all := s.episodes[m.Addr]; all != nil && m.Name == m.Addr && !m.active() {
+			members[i].Name = latest(all).Name
+		}
+		if s.byAddr[m.Addr] = members[i]; m.Self {
+			s.self = m
+		}
+	}
+	return s
+}
+
+func (s *Scene) name(addr string) string {
+	if all := s.episodes[addr]; all != nil {
+		return cmp.Or(s.byAddr[addr].Name, latest(all).Name)
+	}
+	return cmp.Or(s.byAddr[addr].Name, addr)
+}
+
+func (s *Scene) accusers(e Episode) (names []string) {
+	for _, at := range e.Accusers {
+		if at == s.self.Addr {
+			names = append(names, "this agent")
+		} else {
+			names = append(names, s.name(at))
+		}
+	}
+	return names
+}
+
+// A Why is the history of one member, the latest episode first.
+type Why struct {
+	Addr     string    `json:"addr"`
+	Text     string    `json:"text"`
+	Episodes []Account `json:"episodes"`
+}
+
+// An Account is an episode with its sentences.
+type Account struct {
+	Judgement
+	Episode
+	Steps []Step `json:"steps"`
+}
+
+// A Step is a moment of an episode.
+type Step struct {
+	Time  time.Time `json:"time"`
+	Clock string    `json:"clock"`
+	Text  string    `json:"text"`
+}
+
+// Why returns the history of the member with an address, or with a name that the history has.
+func (s *Scene) Why(member string) (_ Why, ok bool) {
+	addr, ok := s.find(member)
+	w := Why{Addr: addr, Text: addr, Episodes: []Account{}}
+	if name := s.name(addr); name != addr {
+		w.Text = fmt.Sprintf("%s (%s)", name, addr)
+	}
+	if m, listed := s.byAddr[addr]; listed {
+		w.Text += fmt.Sprintf(" is %s, for %s.", m.State, span(s.now.Sub(m.Since)))
+	} else {
+		w.Text += " is no longer listed."
+	}
+	for _, e := range slices.Backward(s.episodes[addr]) {
+		w.Episodes = append(w.Episodes, Account{e.judge(), e, s.steps(e)})
+	}
+	if len(w.Episodes) == 0 {
+		w.Text += " This agent has no record of a suspicion."
+	}
+	return w, ok
+}
+
+func (s *Scene) find(member string) (addr string, ok bool) {
+	if _, listed := s.byAddr[member]; listed || s.episodes[member] != nil {
+		return member, true
+	}
+	for _, at := range latestFirst(s.episodes) {
+		if s.name(at) == member {
+			return at, true
+		}
+	}
+	return "", false
+}
+
+func (s *Scene) steps(e Episode) []Step {
+	steps := []Step{}
+	add := func(t time.Time, text string) {
+		if !t.IsZero() {
+			steps = append(steps, Step{t, clock(t), text})
+		}
+	}
+	add(e.LastHeard, "its last packet reached this agent")
+	add(e.Probe.Time, "this agent probed it "+e.Probe.paths())
+	verdict := "declared down: " + Reason(e.Proof, "", 0)
+	if names := s.accusers(e); len(names) > 0 {
+		add(e.From, "suspected, first by "+names[0])
+		verdict += "; accused by " + list(names)
+	} else if e.Left && !e.declared() {
+		add(e.From, "it left the cluster")
+	}
+	add(e.Down, verdict)
+	add(e.End, "it is back")
+	slices.SortStableFunc(steps, func(a, b Step) int { return a.Time.Compare(b.Time) })
+	return steps
+}
+
+func (p Probe) paths() string {
+	paths := []string{"directly"}
+	if p.Helpers > 0 {
+		paths = append(paths, fmt.Sprintf("through %s (%s)", count(p.Helpers, "other"), count(p.Nacks, "nack")))
+	}
+	if p.Stream {
+		paths = append(paths, "over TCP")
+	}
+	return list(paths)
+}
+
+// evidence says who accused a member, when it was heard last, and how it was probed.
+func (s *Scene) evidence(e Episode) string {
+	names := s.accusers(e)
+	text := fmt.Sprintf("This agent learnt of it at %s.", clock(e.From))
+	if len(names) > 0 {
+		text = fmt.Sprintf("Accused first by %s at %s", names[0], clock(e.From))
+		if len(names) > 1 {
+			text += ", then by " + list(names[1:])
+		}
+		text += "."
+	}
+	if !e.LastHeard.IsZero() {
+		text += fmt.Sprintf(" Its last packet to this agent came at %s.", clock(e.LastHeard))
+	}
+	if !e.Probe.Time.IsZero() {
+		text += fmt.Sprintf(" This agent probed it %s.", e.Probe.paths())
+	}
+	return text
+}

@@ -1,0 +1,248 @@
+// This file draws what the agent says. The sentences come from the Go package explain.
+
+const $ = (id) => document.getElementById(id);
+const byText = new Intl.Collator("en", { numeric: true }).compare;
+
+// fill sets the attributes and children of an element. Strings become text, never markup.
+function fill(e, attributes = {}, ...children) {
+  for (const [k, v] of Object.entries(attributes)) e.setAttribute(k, v);
+  for (const child of children.flat(2)) if (child) e.append(child);
+  return e;
+}
+const h = (tag, ...rest) => fill(document.createElement(tag), ...rest);
+const s = (tag, ...rest) => fill(document.createElementNS("http://www.w3.org/2000/svg", tag), ...rest);
+const facts = (pairs) => h("dl", {}, pairs.map(([k, v]) => [h("dt", {}, k), h("dd", {}, v)]));
+
+// put changes the content of a box. Nodes that stay the same keep their focus and marked text.
+function put(id, ...children) {
+  const focused = document.activeElement, addr = $(id).contains(focused) && focused.dataset.addr;
+  patch($(id), h("div", {}, ...children));
+  if (addr && document.activeElement.dataset.addr !== addr) buttonOf(id, addr)?.focus({ preventScroll: true });
+}
+const buttonOf = (id, addr) => $(id).querySelector(`[data-addr="${CSS.escape(addr)}"]`);
+
+function patch(box, wanted) {
+  const old = [...box.childNodes], next = [...wanted.childNodes];
+  for (const node of old.slice(next.length)) node.remove();
+  next.forEach((node, i) => (old[i] ? patchNode(old[i], node) : box.append(node)));
+}
+
+function patchNode(old, node) {
+  if (old.isEqualNode(node)) return;
+  if (old.nodeName !== node.nodeName || node.nodeType === Node.TEXT_NODE) return old.replaceWith(node);
+  for (const name of old.getAttributeNames()) if (!node.hasAttribute(name)) old.removeAttribute(name);
+  for (const { name, value } of node.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
+  patch(old, node);
+}
+
+// The agent
+
+let view; // the latest overview
+let chosen, why; // an address, and its history
+let cursor; // the address of the cell that the Tab key reaches
+
+function takeToken() {
+  const token = new URLSearchParams(location.hash.slice(1)).get("token");
+  if (!token) return;
+  sessionStorage.setItem("token", token);
+  history.replaceState(null, "", location.pathname);
+  $("login").close();
+}
+
+async function call(path, method = "GET") {
+  const headers = { Authorization: `Bearer ${sessionStorage.getItem("token") ?? ""}` };
+  const r = await fetch(`api/v1/${path}`, { method, headers, signal: AbortSignal.timeout(8000) });
+  if (r.status === 401 && !$("login").open) $("login").showModal();
+  if (!r.ok) throw new Error((await r.json().catch(() => ({}))).error ?? r.statusText);
+  return r.json();
+}
+
+// every repeats a task while the page is visible.
+async function every(ms, task) {
+  try {
+    if (!document.hidden && !$("login").open) await task();
+  } finally {
+    setTimeout(every, ms, ms, task);
+  }
+}
+
+async function refresh() {
+  const [next] = await Promise.all([call("overview").catch(() => {}), readWhy()]);
+  view = next ?? view;
+  put("live", next ? "live" : "The agent does not answer");
+  $("live").classList.toggle("lost", !next);
+  document.body.classList.toggle("stale", !next);
+  draw();
+}
+
+async function readWhy() {
+  const addr = chosen;
+  const answer = addr && await call(`why?member=${encodeURIComponent(addr)}`).catch(() => {});
+  if (addr === chosen) why = answer;
+}
+
+function draw() {
+  if (!view) return;
+  const start = performance.now();
+  drawHead();
+  drawChoices();
+  drawMembers();
+  drawChosen();
+  drawLanes();
+  put("versions", view.rollout.map(share));
+  put("vitals", facts(view.vitals));
+  document.body.getBoundingClientRect(); // the measure includes the layout
+  performance.clearMeasures("draw");
+  performance.measure("draw", { start });
+  if (!performance.getEntriesByName("first").length) performance.mark("first");
+}
+
+function drawHead() {
+  document.title = (view.well ? "" : "● ") + view.headline;
+  $("headline").className = view.well ? "" : "bad";
+  put("title", view.title);
+  put("headline", view.headline);
+  put("subline", view.summary);
+  put("findings", view.findings.map((text) => h("li", {}, text)));
+}
+
+// Members
+
+const choices = {}; // the tags that the user chose for "group" and "colour"
+const tagsOf = (m) => Object.entries(m.tags ?? {});
+const tagOf = (m, key) => (Object.hasOwn(m.tags ?? {}, key) ? m.tags[key] : key && `no ${key}`);
+
+function drawChoices() {
+  const keys = [...new Set(view.members.flatMap((m) => Object.keys(m.tags ?? {})))].sort().slice(0, 64);
+  for (const [id, none, usual] of [["group", "all together", view.group_by], ["colour", "by state", ""]]) {
+    put(id, h("option", { value: "" }, none), keys.map((value) => h("option", { value }, `by ${value}`)));
+    const value = choices[id] ?? usual;
+    if ($(id).value !== value) $(id).value = value;
+  }
+}
+
+function matches(m, text) {
+  return !text || [m.name, m.addr, m.state, ...tagsOf(m).map((t) => t.join("="))].some((x) => x.toLowerCase().includes(text));
+}
+const wanted = () => $("find").value.trim().toLowerCase();
+
+function drawMembers() {
+  const all = view.members.sort((a, b) => byText(a.name, b.name)), n = all.length;
+  const key = $("group").value, colour = $("colour").value, find = wanted();
+  const values = colour ? [...new Set(all.map((m) => tagOf(m, colour)))].sort(byText).slice(0, 7) : [];
+  const shade = (value) => `t${values.includes(value) ? values.indexOf(value) : 7}`;
+  if (!all.some((m) => m.addr === cursor)) cursor = all.find((m) => m.self)?.addr;
+  const draw = (m) => cell(m, n <= 48, colour && shade(tagOf(m, colour)), !matches(m, find) && "dim");
+  const groups = [...Map.groupBy(all, (m) => tagOf(m, key))].sort(([a], [b]) => byText(a, b));
+  $("grid").className = n <= 48 ? "named" : n <= 300 ? "middle" : n <= 3000 ? "many" : "crowd";
+  put("grid", groups.map(([name, members]) => group(name, members, draw)));
+  const swatch = (kind, text) => h("span", {}, h("i", { class: kind }), text);
+  put("legend", values.map((v) => swatch(shade(v), v)), ["alive", "suspect", "down", "left"].slice(colour ? 1 : 0).map((x) => swatch(x, x)));
+}
+
+function cell(m, named, ...classes) {
+  classes.push(m.state, m.self && "self", m.addr === chosen && "chosen", why?.episodes[0]?.accusers?.includes(m.addr) && "accuses");
+  return h("button", {
+    class: classes.filter(Boolean).join(" "), title: `${m.name}: ${m.state}`, "data-addr": m.addr, tabindex: m.addr === cursor ? 0 : -1,
+  }, named && m.name);
+}
+
+function group(name, members, draw) {
+  const alive = members.filter((m) => m.state === "alive").length;
+  return h("section", { class: members.some((m) => m.state === "down") ? "hurt" : "" },
+    h("h3", {}, name, h("span", {}, `${alive} of ${members.length} alive`)), h("div", { class: "cells" }, members.map(draw)));
+}
+
+const tones = { down: "bad", wrong: "wrong", flaps: "wrong", suspect: "warn" };
+
+function drawChosen() {
+  $("who").hidden = !why;
+  if (!why) return;
+  const m = view.members.find((m) => m.addr === why.addr) ?? {};
+  put("story", h("h3", {}, why.text), facts([...(m.version ? [["selkie", m.version]] : []), ...tagsOf(m)]),
+    why.episodes.map((e) => h("div", { class: "why" }, h("b", { class: tones[e.word] ?? "" }, e.text), facts(e.steps.map((x) => [x.clock, x.text])))));
+}
+
+async function choose(addr) {
+  const closed = !addr && chosen;
+  chosen = addr;
+  cursor = addr ?? cursor;
+  await readWhy();
+  draw();
+  if (closed) buttonOf("grid", closed)?.focus();
+  else $("who").scrollIntoView({ block: "nearest" });
+}
+
+function moveCursor(event) {
+  const step = { ArrowRight: 1, ArrowDown: 1, ArrowLeft: -1, ArrowUp: -1 }[event.key];
+  if (!step) return;
+  event.preventDefault();
+  const cells = [...$("grid").querySelectorAll("button")];
+  const next = cells.at((cells.indexOf(event.target) + step) % cells.length);
+  event.target.tabIndex = -1;
+  next.tabIndex = 0;
+  cursor = next.dataset.addr;
+  next.focus();
+}
+
+// Lanes
+
+function drawLanes() {
+  if (!view.lanes.length) return put("lanes", h("p", { class: "quiet" }, "The history is empty."));
+  const now = Date.parse(view.time), first = Math.min(...view.lanes.map((l) => Date.parse(l.marks[0].from)));
+  const minutes = Number($("window").value) || ([1, 5, 15, 60, 360].find((m) => m * 60000 > now - first) ?? 1440);
+  const x = (time) => Math.max(0, 100 - (now - Date.parse(time ?? view.time)) / (minutes * 600));
+  put("lanes", h("p", { class: "axis" }, h("span", {}, minutes < 60 ? `${minutes} min ago` : `${minutes / 60} h ago`), h("span", {}, "now")),
+    view.lanes.map((l) => lane(l, x)), view.more_lanes && h("p", { class: "quiet more" }, `and ${view.more_lanes} more`));
+}
+
+function lane(l, x) {
+  const bar = (from, to, y, kind) => x(to) > 0 && s("rect", { x: `${x(from)}%`, width: `${Math.max(0.4, x(to) - x(from))}%`, y, height: 22 - 2 * y, class: kind });
+  const marks = l.marks.map((m) => [
+    bar(m.from, m.down ?? m.end, 5, ["left", "restarted"].includes(m.word) ? "away" : "suspect"),
+    m.down && bar(m.down, m.end, 2, m.word === "wrong" ? "wrong" : "down"),
+  ]);
+  return h("div", { class: "lane" },
+    l.addr ? h("button", { class: "name", "data-addr": l.addr }, l.name) : h("span", { class: "name" }, l.name),
+    s("svg", { height: 22, "aria-hidden": true }, s("line", { x2: "100%", y1: 11, y2: 11, class: "life" }), marks),
+    h("span", { class: `word ${tones[l.word] ?? ""}` }, l.word), h("p", {}, h("b", {}, l.text), " ", l.evidence));
+}
+
+function share({ name, have, of, text }) {
+  const bar = (percent, kind) => s("rect", { width: `${percent}%`, height: 12, class: kind });
+  return h("div", { class: "share" }, h("b", {}, name),
+    s("svg", { height: 12, "aria-hidden": true }, bar(100, "rest"), bar(100 * have / Math.max(1, of), have < of ? "part" : "whole")),
+    h("span", {}, `${have} of ${of}`), h("p", {}, text));
+}
+
+// The survey
+
+async function survey() {
+  put("reachsay", "Asking…");
+  const { text, rows } = await call("survey", "POST").catch((e) => ({ text: e.message }));
+  put("reachsay", text);
+  put("matrix", rows && h("table", {},
+    h("tr", {}, ["round trips in ms", "active", "clock"].map((t) => h("th", {}, t)), rows.map((r) => h("th", { class: "to" }, h("span", {}, r.name)))),
+    rows.map(surveyRow)));
+}
+
+function surveyRow(r, i, rows) {
+  const name = h("th", { scope: "row" }, r.name);
+  if (!r.rtt_seconds) return h("tr", {}, name, h("td", { colspan: rows.length + 2, class: "cut" }, "no answer"));
+  const trip = (ms) => (ms < 0 ? h("td", { class: "cut" }, "×") : h("td", { class: ms < 2 ? "r0" : ms < 20 ? "r1" : "r2" }, ms.toFixed(ms < 10 ? 1 : 0)));
+  return h("tr", {}, name, h("td", {}, `${r.active}`), h("td", {}, r.clock), r.rtt_seconds.map((t, j) => (i === j ? h("td") : trip(t * 1000))));
+}
+
+for (const id of ["grid", "lanes"]) $(id).addEventListener("click", (e) => e.target.dataset.addr && choose(e.target.dataset.addr));
+for (const id of ["group", "colour"]) $(id).addEventListener("input", () => { choices[id] = $(id).value; });
+$("grid").addEventListener("keydown", moveCursor);
+$("find").addEventListener("keydown", (e) => e.key === "Enter" && choose(view?.members.find((m) => matches(m, wanted()))?.addr));
+$("close").addEventListener("click", () => choose());
+$("ask").addEventListener("click", survey);
+$("login").addEventListener("submit", () => sessionStorage.setItem("token", $("token").value.replace(/[^ -~]/g, "").trim()));
+addEventListener("input", draw);
+addEventListener("keydown", (e) => e.key === "Escape" && choose());
+addEventListener("hashchange", takeToken);
+takeToken();
+every(1000, refresh);
+every(5000, () => call("versions").catch(() => {})); // the next overview has them
