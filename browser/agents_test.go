@@ -116,3 +116,19 @@ func (c *cluster) prints(want string, args ...string) {
 	c.t.Helper()
 	until(c.t, want, func() string { return c.run(args...) })
 }
+
+// watch starts 'selkie watch'. The returned function reads its output so far.
+func (c *cluster) watch() func() string {
+	out, err := os.Create(c.path("watched"))
+	must(c.t, err)
+	defer out.Close()
+	p := process{Cmd: exec.Command(c.selkie, "watch")}
+	p.Stdout = out
+	must(c.t, p.Start())
+	c.t.Cleanup(p.kill)
+	return func() string {
+		text, err := os.ReadFile(out.Name())
+		must(c.t, err)
+		return string(text)
+	}
+}

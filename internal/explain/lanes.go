@@ -120,12 +120,13 @@ func (s *Scene) incidentLane(group []verdict) Lane {
 		l.Word, l.Evidence = right, fmt.Sprintf("Crashes: %d of the processes had ended.", ended)
 	case words[wrong]*2 > n:
 		l.Word, l.Evidence = wrong, fmt.Sprintf("A partition or a pause: %d of the processes came back.", words[wrong])
+	case words[down]*2 > n:
+		l.Evidence = fmt.Sprintf("This may be a partition, or machines that are off. This agent is on the side with %s.", count(len(s.namesIn(alive)), "alive member"))
 	default:
-		l.Word, l.Evidence = unknown, "This may be a partition, or machines that are off."
+		l.Word, l.Evidence = unknown, "No common cause is known."
 	}
 	if words[down]*2 > n {
 		l.Word, mark.End = down, time.Time{}
-		l.Evidence += fmt.Sprintf(" This agent is on the side with %s.", count(len(s.namesIn(alive)), "alive member"))
 	}
 	mark.Word = l.Word
 	l.Marks = []Mark{mark}
@@ -136,6 +137,7 @@ func (s *Scene) memberLane(addr string) Lane {
 	all := s.episodes[addr]
 	last := latest(all)
 	l := Lane{Name: s.name(addr), Addr: addr, Clock: clock(last.From), Judgement: last.judge(), Evidence: s.evidence(last)}
+	l.Text += s.refusal(addr)
 	var flaps []time.Time
 	for _, e := range all {
 		l.Marks = append(l.Marks, Mark{e.judge().Word, e.From, e.Down, e.End})

@@ -123,7 +123,7 @@ func (s *Scene) summary(verdicts []verdict) string {
 func (a Agent) findings() []string {
 	all := []string{}
 	for _, p := range a.Problems {
-		all = append(all, "This agent has a problem: "+p)
+		all = append(all, "This agent reports: "+p)
 	}
 	if a.Health > 2 {
 		all = append(all, fmt.Sprintf("This agent has a local health score of %d. Its machine is slow, or its network loses packets.", a.Health))

@@ -4,11 +4,15 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
 // A Scene is a cluster and its history at one moment.
 type Scene struct {
+	// Refused is the text of the agent's problem with refused packets, if it has one.
+	Refused string
+
 	now      time.Time
 	self     Member
 	members  []Member
@@ -49,6 +53,14 @@ func (s *Scene) accusers(e Episode) (names []string) {
 	return names
 }
 
+// refusal returns a further sentence about a member that is down, if its packets were refused.
+func (s *Scene) refusal(addr string) string {
+	if s.byAddr[addr].State != down || !strings.Contains(s.Refused, " "+addr+" ") {
+		return ""
+	}
+	return " Packets from its address were refused: check its key, cluster and version."
+}
+
 // A Why is the history of one member, the latest episode first.
 type Why struct {
 	Addr     string    `json:"addr"`
@@ -78,7 +90,7 @@ func (s *Scene) Why(member string) (_ Why, ok bool) {
 		w.Text = fmt.Sprintf("%s (%s)", name, addr)
 	}
 	if m, listed := s.byAddr[addr]; listed {
-		w.Text += fmt.Sprintf(" is %s, for %s.", m.State, span(s.now.Sub(m.Since)))
+		w.Text += fmt.Sprintf(" is %s, for %s.", m.State, span(s.now.Sub(m.Since))) + s.refusal(addr)
 	} else {
 		w.Text += " is no longer listed."
 	}

@@ -3,14 +3,9 @@
 const $ = (id) => document.getElementById(id);
 const byText = new Intl.Collator("en", { numeric: true }).compare;
 
-// fill sets the attributes and children of an element. Strings become text, never markup.
-function fill(e, attributes = {}, ...children) {
-  for (const [k, v] of Object.entries(attributes)) e.setAttribute(k, v);
-  for (const child of children.flat(2)) if (child) e.append(child);
-  return e;
-}
-const h = (tag, ...rest) => fill(document.createElement(tag), ...rest);
-const s = (tag, ...rest) => fill(document.createElementNS("http://www.w3.org/2000/svg", tag), ...rest);
+// h and s describe an element of HTML and of SVG. Strings become text, never markup.
+const describe = (space) => (tag, attributes = {}, ...children) => ({ space, tag, attributes, children: children.flat(2).filter(Boolean) });
+const h = describe("http://www.w3.org/1999/xhtml"), s = describe("http://www.w3.org/2000/svg");
 const facts = (pairs) => h("dl", {}, pairs.map(([k, v]) => [h("dt", {}, k), h("dd", {}, v)]));
 
 // put changes the content of a box. Nodes that stay the same keep their focus and marked text.
@@ -21,19 +16,26 @@ function put(id, ...children) {
 }
 const buttonOf = (id, addr) => $(id).querySelector(`[data-addr="${CSS.escape(addr)}"]`);
 
-function patch(box, wanted) {
-  const old = [...box.childNodes], next = [...wanted.childNodes];
-  for (const node of old.slice(next.length)) node.remove();
-  next.forEach((node, i) => (old[i] ? patchNode(old[i], node) : box.append(node)));
-}
+const shown = new WeakMap(); // the description that each element has now
 
-function patchNode(old, node) {
-  if (old.isEqualNode(node)) return;
-  if (old.nodeName !== node.nodeName || node.nodeType === Node.TEXT_NODE) return old.replaceWith(node);
-  for (const name of old.getAttributeNames()) if (!node.hasAttribute(name)) old.removeAttribute(name);
-  for (const { name, value } of node.attributes) if (old.getAttribute(name) !== value) old.setAttribute(name, value);
-  patch(old, node);
+// patch changes an element where its description has changed.
+function patch(element, next) {
+  const old = shown.get(element) ?? h();
+  shown.set(element, next);
+  for (const name in old.attributes) if (!(name in next.attributes)) element.removeAttribute(name);
+  for (const name in next.attributes) if (old.attributes[name] !== next.attributes[name]) element.setAttribute(name, next.attributes[name]);
+  let node = element.firstChild;
+  next.children.forEach((child, i) => {
+    const after = node?.nextSibling;
+    if (!node) element.append(create(child));
+    else if (child.tag && child.tag === old.children[i]?.tag) patch(node, child);
+    else if (child !== old.children[i]) node.replaceWith(create(child));
+    node = after;
+  });
+  while (node?.parentNode) element.lastChild.remove();
+  return element;
 }
+const create = (child) => (child.tag ? patch(document.createElementNS(child.space, child.tag), child) : child);
 
 // The agent
 
@@ -137,7 +139,8 @@ function drawMembers() {
   $("grid").className = n <= 48 ? "named" : n <= 300 ? "middle" : n <= 3000 ? "many" : "crowd";
   put("grid", groups.map(([name, members]) => group(name, members, draw)));
   const swatch = (kind, text) => h("span", {}, h("i", { class: kind }), text);
-  put("legend", values.map((v) => swatch(shade(v), v)), ["alive", "suspect", "down", "left"].slice(colour ? 1 : 0).map((x) => swatch(x, x)));
+  put("legend", why?.episodes[0]?.accusers && swatch("accuses", "accuser"),
+    values.map((v) => swatch(shade(v), v)), ["alive", "suspect", "down", "left"].slice(colour ? 1 : 0).map((x) => swatch(x, x)));
 }
 
 function cell(m, named, ...classes) {
@@ -179,10 +182,9 @@ function moveCursor(event) {
   event.preventDefault();
   const cells = [...$("grid").querySelectorAll("button")];
   const next = cells.at((cells.indexOf(event.target) + step) % cells.length);
-  event.target.tabIndex = -1;
-  next.tabIndex = 0;
   cursor = next.dataset.addr;
   next.focus();
+  drawMembers();
 }
 
 // Lanes
