@@ -122,6 +122,7 @@ func TestPartitionIsOneLane(t *testing.T) {
 }
 
 func TestSurveyNamesWhatDiffers(t *testing.T) {
+	contains(t, Compare([]Row{{Name: "a"}}).Text, "too few answers")
 	contains(t, Compare([]Row{
 		{Name: "a", RTTs: []float64{0, -1, -1}, Clock: Offset(2*time.Second, 2*time.Second)},
 		{Name: "b", RTTs: []float64{1, 0, -1}, Clock: Offset(-time.Minute, 0), View: 1},

@@ -55,10 +55,13 @@ func Compare(rows []Row) Survey {
 			}
 		}
 	}
+	if len(rows)-len(silent) < 2 {
+		return Survey{Rows: rows, Text: either(silent, "%s did not answer. ", "") + "There are too few answers to compare."}
+	}
 	return Survey{Rows: rows, Text: strings.Join([]string{
 		either(silent, "%s did not answer.", count(len(rows), "member")+" answered."),
 		either(cuts, "Pings failed: %s.", "All that answered reach each other."),
-		plural(max(1, len(views)), "They list the same active members.", "They list different active members."),
+		plural(len(views), "They list the same active members.", "They list different active members."),
 		either(clocks, "Clocks differ: %s.", "Their clocks agree."),
 	}, " ")}
 }
