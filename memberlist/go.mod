@@ -9,7 +9,7 @@ require (
 
 require (
 	github.com/hashicorp/go-immutable-radix v1.3.1 // indirect
-	github.com/hashicorp/golang-lru v0.5.0 // indirect
+	github.com/hashicorp/golang-lru v1.0.2 // indirect
 )
 
 // Until the first version is published, the module is built from this tree.

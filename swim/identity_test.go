@@ -28,7 +28,7 @@ func TestIDIsRenewedUntilTheLastGeneration(t *testing.T) {
 }
 
 func TestValuesBeyondTheLastHaveAText(t *testing.T) {
-	for _, v := range []fmt.Stringer{State(numStates), Drop(numDrops), NotificationKind(numNotificationKinds)} {
+	for _, v := range []fmt.Stringer{State(numStates), numDrops, NotificationKind(numNotificationKinds)} {
 		if v.String() == "" {
 			t.Errorf("%T has none", v)
 		}

@@ -30,15 +30,15 @@ func mustRead(t *testing.T, path string) string {
 
 func TestEveryRouteIsDocumented(t *testing.T) {
 	api := mustRead(t, "../../docs/api.md")
-	page, _ := os.ReadFile("../../docs/page.md") // it has the routes of the page
-	routes := regexp.MustCompile(`"((?:GET|POST) (/[^"{]*)[^"]*)"`).FindAllStringSubmatch(mustRead(t, "server.go"), -1)
+	page := mustRead(t, "../../docs/page.md") // it has the routes of the page
+	routes := regexp.MustCompile(`"((?:GET|POST) (/[^"{]*)[^"]*)"`).FindAllStringSubmatch(mustRead(t, "server.go")+mustRead(t, "server_page.go"), -1)
 	if len(routes) < 20 {
 		t.Errorf("found only %v", routes)
 	}
 	for _, m := range routes {
 		route, path := m[1], m[2]
 		shown := strings.Contains(api, "`"+route+"`") && regexp.MustCompile(`\n\$ .*`+path).MatchString(api)
-		if !shown && !strings.Contains(string(page), path) && !strings.HasPrefix(path, "/debug/pprof/") {
+		if !shown && !strings.Contains(page, path) && !strings.HasPrefix(path, "/debug/pprof/") {
 			t.Errorf("docs/api.md has no example of %s", route)
 		}
 	}
