@@ -118,8 +118,11 @@ func TestAgentWhoseReadersAreGoneLivesAndEnds(t *testing.T) {
 	for _, err = p.client.members(ctx); err != nil && ctx.Err() == nil; {
 		_, err = p.client.members(ctx)
 	}
-	if p.stats(t).LogLost == 0 {
-		t.Error("no line was lost")
+	for p.stats(t).LogLost == 0 { // the log is written in the background
+		if ctx.Err() != nil {
+			t.Error("no line was lost")
+			break
+		}
 	}
 	p.send(t, syscall.SIGTERM)
 	if code, took := p.ends(t); code != exitDone || took > endTime {
