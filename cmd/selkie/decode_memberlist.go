@@ -4,7 +4,6 @@ import (
 	"crypto/cipher"
 	"encoding/base64"
 	"fmt"
-	"os"
 	"strings"
 
 	"github.com/selkie-go/selkie/mlwire"
@@ -36,7 +35,7 @@ func readMemberlistKeys(file string) (keys []cipher.AEAD, err error) {
 	if file == "" {
 		return nil, nil
 	}
-	text, err := os.ReadFile(file)
+	text, _, err := readFile(file, maxInput)
 	for word := range strings.FieldsFuncSeq(string(text), func(r rune) bool { return strings.ContainsRune("[]\", \t\r\n", r) }) {
 		secret, err := base64.StdEncoding.DecodeString(word)
 		if err != nil {
