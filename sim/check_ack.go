@@ -67,6 +67,7 @@ func (o *oracle) heardAck(n *Node, h *swim.Header[ID]) {
 		target = h.About
 	}
 	o.in.acks = p.on && h.Number == p.number && target == p.target
+	o.in.staleAck = !o.in.acks
 }
 
 // checkAcked checks that the target of an acked probe has received the ping (S11). It

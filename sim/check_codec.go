@@ -8,7 +8,7 @@ import (
 )
 
 // codecEvery is how many written packets there are for each one that is parsed again.
-const codecEvery = 256
+const codecEvery = 32
 
 // sampleCodec checks some written packets: the parsed packet must be the same, except for
 // what the wire cannot express, and must be written as the same bytes (S29).

@@ -53,9 +53,8 @@ func (d *refutation) noteTurnUndead(h *swim.Header[ID]) {
 	d.mentioned, d.down = true, true
 }
 
-// checkIncarnation checks that a member raises its incarnation once for each accusation
-// (S19), does not raise it after it learnt that it is down (S2), and never lowers it
-// (S3).
+// checkIncarnation checks that a member raises its incarnation once for each accusation,
+// and not after it learnt that it is down (S19). It never lowers it (S3).
 func (o *oracle) checkIncarnation(n *Node, inc swim.Incarnation, meta uint64) {
 	s := &n.seen
 	s.life.meta = max(s.life.meta, meta)
@@ -67,7 +66,7 @@ func (o *oracle) checkIncarnation(n *Node, inc swim.Incarnation, meta uint64) {
 		case inc < s.inc:
 			o.broken("S3", n, s.id.Node, "%v went from incarnation %d to %d", s.id, s.inc, inc)
 		case s.life.over && !s.life.shared():
-			o.broken("S2", n, s.id.Node, "%v knows that it is down at incarnation %d, but goes to %d", s.id, s.inc, inc)
+			o.broken("S19", n, s.id.Node, "%v knows that it is down at incarnation %d, but goes to %d", s.id, s.inc, inc)
 		case o.in.kind != inputOwner && inc != o.in.inc:
 			o.broken("S19", n, s.id.Node, "%v went from incarnation %d to %d without an accusation", s.id, s.inc, inc)
 		}

@@ -24,14 +24,10 @@ func (o *oracle) fired(n *Node, event swim.Timer[ID]) {
 	}
 }
 
-// sent gives the guard a packet that the node sends. The guard parses some packets with
-// the codec of the node. The oracle must not take that for the node reading a packet.
+// sent gives the guard a packet that the node sends.
 func (o *oracle) sent(n *Node, to ID, packet []byte) {
 	if g := n.seen.guard; g != nil {
-		current := o.w.current
-		o.w.current = nil
 		g.Sent(to, packet)
-		o.w.current = current
 	}
 }
 

@@ -26,9 +26,9 @@ func (v Violation) String() string {
 // maxViolations limits the violations that a world keeps.
 const maxViolations = 64
 
-// An oracle checks the promises that concern several nodes. It sees all nodes and
-// packets, so it knows which processes run and what each of them has said. Promises about
-// a single core are checked by its guard.
+// An oracle checks the promises that show in packets, or concern several nodes. It knows which
+// processes run and what each of them has said. Promises about the inside of a core are checked
+// by its guard. No promise is checked by both.
 //
 // Each check looks only at what has just changed: a packet, or a record. So a step costs
 // the same in clusters of every size.
@@ -82,6 +82,7 @@ type input struct {
 	header       swim.Header[ID]
 	misaddressed bool // the packet is for another identity
 	acks         bool // the packet answers the current probe
+	staleAck     bool // the packet is an ack of another probe
 
 	refutation      // what the packet says about its receiver
 	became     bool // the core has changed its identity
@@ -308,6 +309,9 @@ func (o *oracle) stepped(n *Node, err error) {
 	o.checkGuard(n)
 	if o.in.acks && isAccepted(err) && err != swim.DropStaleAck && !o.in.became {
 		o.checkAcked(n)
+	}
+	if o.in.staleAck && err == nil && o.honest && n.seen.state == swim.Alive {
+		o.broken("S11", n, o.in.header.Src.Node, "accepted %v, which does not answer probe %d of %v", &o.in.header, n.seen.probe.number, n.seen.probe.target)
 	}
 	switch in := &o.in; {
 	case in.refused || in.misaddressed:

@@ -77,7 +77,7 @@ func (o *oracle) fakeReceive(n *Node, p *swim.Packet[ID]) {
 func (o *oracle) fakeProbe(n *Node) { o.entered(n, input{kind: inputTimer, timer: swim.TimerProbe}) }
 
 var selfTests = []selfTest{
-	{"S2", "a member that is down refutes", func(o *oracle, n, m *Node) {
+	{"S19", "a member that is down refutes", func(o *oracle, n, m *Node) {
 		o.fakeReceive(n, packetFrom(m, n, swim.MessageGossip, newUpdate(n.seen.id, swim.Down, 0)))
 		o.checkRefutation(n)
 		o.checkIncarnation(n, 1, 0)
@@ -171,6 +171,12 @@ var selfTests = []selfTest{
 		ack := packetFrom(m, n, swim.MessageAck)
 		ack.Header.Number = 99
 		n.seen.probe = probeState{target: m.seen.id, number: 99, on: true}
+		o.fakeReceive(n, ack)
+		o.stepped(n, nil)
+	}},
+	{"S11", "an ack of another probe that counts", func(o *oracle, n, m *Node) {
+		ack := packetFrom(m, n, swim.MessageAck)
+		ack.Header.Number = n.seen.probe.number + 1
 		o.fakeReceive(n, ack)
 		o.stepped(n, nil)
 	}},

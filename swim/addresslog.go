@@ -1,13 +1,13 @@
 package swim
 
 import (
-	"maps"
 	"slices"
 	"time"
 )
 
 // An addressLog remembers for a bounded number of addresses when something was last sent
 // there, and how often in vain. The map is only looked up, so its order reaches no output.
+// The zero value is empty.
 type addressLog[Addr comparable] struct {
 	entries map[Addr]logEntry
 	ring    []Addr // the oldest is replaced at next
@@ -39,19 +39,18 @@ func (e *logEntry) begin(page uint32) int {
 	switch {
 	case e.next(page):
 		return e.to
-	case page == e.page && page > firstPage:
+	case page == e.page:
 		return e.from
 	default:
 		return 0
 	}
 }
 
-func newAddressLog[Addr comparable]() addressLog[Addr] {
-	return addressLog[Addr]{entries: make(map[Addr]logEntry)}
-}
-
 // set adds or replaces the entry of an address.
 func (l *addressLog[Addr]) set(at Addr, e logEntry) {
+	if l.entries == nil {
+		l.entries = make(map[Addr]logEntry)
+	}
 	if _, known := l.entries[at]; !known {
 		if len(l.ring) < maxAddressLog {
 			l.ring = append(l.ring, at)
@@ -75,9 +74,9 @@ func (l *addressLog[Addr]) add(at Addr, now Instant) { l.set(at, logEntry{at: no
 
 // hasTold reports whether an identity was told lately that it is down, or its address
 // something else. An identity that was renewed since has to be told again.
-func (l *addressLog[Addr]) hasTold(at Addr, whom uint64, now Instant, within time.Duration) bool {
+func (l *addressLog[Addr]) hasTold(at Addr, identity uint64, now Instant, within time.Duration) bool {
 	e := l.entries[at]
-	return l.recent(at, now, within) && (e.identity == whom || e.identity == 0)
+	return l.recent(at, now, within) && (e.identity == identity || e.identity == 0)
 }
 
 // request notes that a request was sent, and returns how many before it were not
@@ -89,27 +88,6 @@ func (l *addressLog[Addr]) request(at Addr, now Instant) uint8 {
 	}
 	l.set(at, logEntry{at: now, count: e.count + 1, unanswered: true})
 	return e.count
-}
-
-// requestedAt reports whether the last request to an address was sent at that instant
-// and is not answered.
-func (l *addressLog[Addr]) requestedAt(at Addr, when Instant) bool {
-	e := l.entries[at]
-	return e.unanswered && e.at == when
-}
-
-// unansweredSince reports whether an address was sent a request since an instant, and
-// has not answered.
-func (l *addressLog[Addr]) unansweredSince(at Addr, since Instant) bool {
-	e := l.entries[at]
-	return e.unanswered && e.at >= since
-}
-
-// backsOff reports whether it is too early for another request to an address. The time
-// doubles with each request that is not answered.
-func (l *addressLog[Addr]) backsOff(at Addr, now Instant, every time.Duration) bool {
-	e := l.entries[at]
-	return e.unanswered && now.Sub(e.at) < every<<min(e.count, 10)
 }
 
 // endBackoff lets the next request follow the last one as soon as if it were the first that
@@ -137,15 +115,11 @@ func (l *addressLog[Addr]) expire(before Instant) {
 	if !slices.ContainsFunc(l.ring, isOld) {
 		return
 	}
-	kept := newAddressLog[Addr]() // a map does not shrink
+	var kept addressLog[Addr] // a map does not shrink
 	for i := range l.ring {
 		if at := l.ring[(l.next+i)%len(l.ring)]; !isOld(at) {
 			kept.set(at, l.entries[at])
 		}
 	}
 	*l = kept
-}
-
-func (l *addressLog[Addr]) clone() addressLog[Addr] {
-	return addressLog[Addr]{entries: maps.Clone(l.entries), ring: slices.Clone(l.ring), next: l.next}
 }

@@ -16,8 +16,8 @@ func (l *addressLog[Addr]) once(at Addr, now Instant, every time.Duration) bool 
 }
 
 // Rule 9.4: something is done to one address at most once in every so often.
-func TestLedgerAllowsOnceInAWhile(t *testing.T) {
-	l := newAddressLog[int]()
+func TestAddressLogAllowsOnceInAWhile(t *testing.T) {
+	l := addressLog[int]{}
 	for _, test := range []struct {
 		at   int
 		now  Instant
@@ -33,17 +33,14 @@ func TestLedgerAllowsOnceInAWhile(t *testing.T) {
 
 // Rule 6.3: an answer is due once for any number of questions, which count until
 // then.
-func TestLedgerCountsQuestionsUntilTheAnswer(t *testing.T) {
-	l := newAddressLog[int]()
+func TestAddressLogCountsQuestionsUntilTheAnswer(t *testing.T) {
+	l := addressLog[int]{}
 	for i := range uint8(3) {
 		if got := l.request(1, 5); got != i {
 			t.Errorf("question %d: %d before", i, got)
 		}
 	}
-	if !l.requestedAt(1, 5) || l.requestedAt(1, 6) || l.requestedAt(2, 5) {
-		t.Error("forgot when it asked whom")
-	}
-	if l.answer(2) || !l.answer(1) || l.answer(1) || l.requestedAt(1, 5) {
+	if l.answer(2) || !l.answer(1) || l.answer(1) {
 		t.Error("an answer counts once, and from whom we asked")
 	}
 	if got := l.request(1, 7); got != 0 {
@@ -51,26 +48,20 @@ func TestLedgerCountsQuestionsUntilTheAnswer(t *testing.T) {
 	}
 }
 
-func TestLedgerForgetsTheOldestBeyondItsSize(t *testing.T) {
-	l := newAddressLog[int]()
+func TestAddressLogForgetsTheOldestBeyondItsSize(t *testing.T) {
+	l := addressLog[int]{}
 	for i := range maxAddressLog + 1 {
 		l.once(i, 0, time.Second)
 	}
 	if len(l.entries) != maxAddressLog || !l.once(0, 0, time.Second) || l.once(2, 0, time.Second) {
 		t.Errorf("%d entries", len(l.entries))
 	}
-	c := l.clone()
-	c.once(-1, 0, time.Second)
-	if !l.once(-1, 0, time.Second) {
-		t.Error("a clone shares its entries")
-	}
 }
 
-func TestAddressLogKnowsWhatWasAskedAndTold(t *testing.T) {
-	l := newAddressLog[string]()
-	l.request("asked", 5)
-	l.set("told", logEntry{at: 5, identity: 1})
-	if !l.unansweredSince("asked", 5) || l.unansweredSince("asked", 6) || l.unansweredSince("told", 5) || l.hasTold("told", 2, 5, 9) {
+func TestAddressLogKnowsWhichIdentityWasTold(t *testing.T) {
+	var l addressLog[string]
+	l.set("b", logEntry{at: 5, identity: 1})
+	if !l.hasTold("b", 1, 5, 9) || l.hasTold("b", 2, 5, 9) {
 		t.Error(l)
 	}
 }

@@ -148,8 +148,8 @@ func TestSteadyStateAllocatesNothing(t *testing.T) {
 			target := s.core.detector.probe.target
 			s.wait(s.core.timers.tasks[TimerProbe].due.Sub(s.now))
 			s.refute(target)
-			if s.core.detector.health.score != 0 {
-				s.t.Fatalf("all said nack, and our health score is %d", s.core.detector.health.score)
+			if s.core.health.score != 0 {
+				s.t.Fatalf("all said nack, and our health score is %d", s.core.health.score)
 			}
 		},
 		"gossip known already": func(s s) { s.tell(Alive, 0, nil); s.handle(Header[ID]{Message: MessageGossip}) },
@@ -218,7 +218,7 @@ func TestSteadyStateAllocatesNothing(t *testing.T) {
 			s.handle(Header[ID]{Message: MessageAnnounce})
 			s.packet.PadTo = 0
 			s.core.begin(s.out)
-			s.core.announceTo(s.members[0].ID, randomPage)
+			s.core.join.announceTo(s.members[0].ID, randomPage)
 			s.core.end()
 			s.tell(Alive, 0, nil)
 			s.handle(Header[ID]{Message: MessageFeed})
@@ -241,7 +241,7 @@ func TestSteadyStateAllocatesNothing(t *testing.T) {
 				once := func() {
 					for slot := range s.core.members.each {
 						if s.told {
-							s.core.gossip.updates.push(s.core.members.roster, slot, prioAlive)
+							s.core.queue.updates.push(&s.core.members.roster, slot, prioAlive)
 						}
 					}
 					round(s)

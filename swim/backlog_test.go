@@ -253,32 +253,6 @@ func TestReplacedUpdateHasItsFullBudgetAgain(t *testing.T) {
 	}
 }
 
-func TestBacklogCloneIsIndependent(t *testing.T) {
-	r := ordered(50)
-	var b backlog
-	for slot := range uint32(50) {
-		b.push(r, slot, prioSuspect)
-	}
-	r2, b2 := r.clone(), b.clone()
-	for slot := range uint32(50) {
-		b.remove(r, slot)
-	}
-	for slot := range uint32(50) {
-		b.push(r, 49-slot, prioSuspect)
-	}
-	want := make([]uint32, 50)
-	for i := range want {
-		want[i] = uint32(i)
-	}
-	if got := b2.gather(always(1), 99, nil, none); !slices.Equal(got, want) {
-		t.Errorf("the clone has %v", got)
-	}
-	b2.markSent(r2, want, func(int) bool { return true })
-	if b.len() != 50 || b2.len() != 0 {
-		t.Errorf("%d and, of the clone, %d items", b.len(), b2.len())
-	}
-}
-
 func TestBacklogInSteadyStateAllocatesNothing(t *testing.T) {
 	r := ordered(1000)
 	var b backlog

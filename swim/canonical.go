@@ -11,7 +11,7 @@ import (
 // same at every member.
 type canonical[ID any] struct {
 	codec Codec[ID]
-	buf   []byte
+	buf   []byte `hash:"-"`
 
 	isCredible func(ID) bool // nil if every identity is; see Core.Believe
 }

@@ -1,18 +1,25 @@
 package swim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
 
-// contacts are the addresses that our owner named: seeds, and the arguments of
-// [Core.Announce]. A seed stays in the list; another address leaves it as soon as the
-// member there is found.
+// contacts decides which addresses are asked for members, and when: lost members, and the addresses
+// that our owner named. These are seeds, and the arguments of [Core.Announce]. A seed stays in the
+// list; another address leaves it as soon as the member there is found.
 type contacts[ID Identity[ID, Addr], Addr comparable] struct {
+	*env[ID]
+	members *members[ID, Addr]
+	self    *self[ID, Addr]
+
 	list []contact[ID]
 	next int           // whose turn it is, after all lost members had theirs
 	left int           // how many lost members are still to come in this round
 	wait time.Duration // until the next contact, while no member is active; it grows
+
+	requests addressLog[Addr] // addresses that we asked, and whether they answered
 }
 
 type contact[ID any] struct {
@@ -28,13 +35,23 @@ func (c *contacts[ID, Addr]) find(id ID) int {
 	return slices.IndexFunc(c.list, func(known contact[ID]) bool { return known.id.Addr() == id.Addr() })
 }
 
-// add appends an address that is not in the list, and reports whether there was room.
-func (c *contacts[ID, Addr]) add(id ID) bool {
-	if len(c.list) >= maxContacts {
-		return false
+// has reports whether our owner named the address of an identity.
+func (c *contacts[ID, Addr]) has(id ID) bool { return c.find(id) >= 0 }
+
+// add adds the address of a member that is not active, or returns an error of [Core.Announce].
+func (c *contacts[ID, Addr]) add(id ID) error {
+	switch _, active := c.members.activeSlot(id); {
+	case id.Addr() == c.self.addr:
+		return c.drop(DropEcho)
+	case !c.ids.encodable(id):
+		return ErrEncode
+	case active || c.has(id):
+	case len(c.list) >= maxContacts:
+		return ErrFull
+	default:
+		c.list = append(c.list, contact[ID]{id: id})
 	}
-	c.list = append(c.list, contact[ID]{id: id})
-	return true
+	return nil
 }
 
 // remove takes the address of an identity out of the list, unless it is a seed.
@@ -47,9 +64,12 @@ func (c *contacts[ID, Addr]) remove(id ID) {
 	}
 }
 
-// setSeeds replaces the seeds, and leaves out our own address. It reports false, and
-// changes nothing, if there are too many.
-func (c *contacts[ID, Addr]) setSeeds(seeds []ID, self Addr) bool {
+// setSeeds replaces the seeds, and leaves out our own address. It changes nothing if it
+// returns an error of [Core.SetSeeds].
+func (c *contacts[ID, Addr]) setSeeds(seeds []ID) error {
+	if !c.ids.encodable(seeds...) {
+		return ErrEncode
+	}
 	others := 0
 	for _, known := range c.list {
 		if !known.seed {
@@ -57,16 +77,176 @@ func (c *contacts[ID, Addr]) setSeeds(seeds []ID, self Addr) bool {
 		}
 	}
 	if len(seeds)+others > maxContacts {
-		return false
+		return ErrFull
 	}
 	c.list = slices.DeleteFunc(c.list, func(known contact[ID]) bool { return known.seed })
 	c.next = 0
 	for _, id := range seeds {
 		if i := c.find(id); i >= 0 {
 			c.list[i].seed = true
-		} else if id.Addr() != self {
+		} else if id.Addr() != c.self.addr {
 			c.list = append(c.list, contact[ID]{id: id, seed: true})
 		}
 	}
+	c.rearm()
+	return nil
+}
+
+// noteActive notes that a member is active from now on.
+func (c *contacts[ID, Addr]) noteActive(id ID) {
+	c.remove(id)
+	c.requests.endBackoff(id.Addr())
+}
+
+// nextLost returns the next address to ask: first members that went down lately, then the other
+// lost members in random order, then seeds and other contacts that are not active.
+func (c *contacts[ID, Addr]) nextLost() (next ID, any bool) {
+	c.left = min(c.left, c.members.numLost())
+	if next, any = c.nextInRound(); any {
+		return next, true
+	}
+	c.left, c.next = c.members.numLost(), 0
+	return c.nextInRound()
+}
+
+// nextInRound is nextLost until all had their turn.
+func (c *contacts[ID, Addr]) nextInRound() (next ID, any bool) {
+	for c.left > 0 || len(c.members.lost.soon) > 0 {
+		c.left = max(0, c.left-1)
+		slot, any := c.members.nextLost()
+		if !any {
+			break
+		}
+		if r := c.members.at(slot); r.isReached() { // others only named the rest
+			return r.id, true
+		}
+	}
+	for c.next < len(c.list) {
+		id := c.list[c.next].id
+		c.next++
+		if c.isAbsent(id) {
+			return id, true
+		}
+		if slot, known := c.members.find(id.Addr()); known && c.members.at(slot).isActive() {
+			c.remove(id)
+		}
+	}
+	return next, false
+}
+
+// isAbsent reports whether a contact has to be asked: its address is not ours, not that
+// of an active member, and not that of a lost member that is asked anyway.
+func (c *contacts[ID, Addr]) isAbsent(id ID) bool {
+	if id.Addr() == c.self.addr {
+		return false
+	}
+	slot, known := c.members.find(id.Addr())
+	if !known {
+		return true
+	}
+	r := c.members.at(slot)
+	return !r.isActive() && (!r.isLost() || !r.isReached())
+}
+
+// anyLost reports whether there is any lost member or contact to ask.
+func (c *contacts[ID, Addr]) anyLost() bool {
+	if c.members.numLost() > 0 {
+		return true
+	}
+	return slices.ContainsFunc(c.list, func(known contact[ID]) bool { return c.isAbsent(known.id) })
+}
+
+// unconfirmedContactPeriods is how many periods lie between two contacts, at most,
+// while no member is active because we hold unconfirmed ones down.
+const unconfirmedContactPeriods = 8
+
+// arm makes sure that lost members are contacted. Members that lost others at
+// the same time begin at different moments, so that during a partition some member
+// tries at any time.
+func (c *contacts[ID, Addr]) arm() {
+	if every := c.cfg.AnnounceDown.Every; every != Off && !c.timers.isArmed(TimerAnnounceDown) {
+		c.armAfter(1 + time.Duration(below(c.rnd, uint64(every))))
+	}
+}
+
+// armAfter is arm with the time until the next contact. While no member
+// is active, that is at once, then after a period, and then ever more rarely.
+func (c *contacts[ID, Addr]) armAfter(wait time.Duration) {
+	every := c.cfg.AnnounceDown.Every
+	if !c.self.running() || !c.anyLost() {
+		return
+	}
+	if c.members.numActive() == 0 {
+		wait = c.wait
+		if c.members.numUnconfirmed() > 0 {
+			every = min(every, unconfirmedContactPeriods*c.cfg.Period)
+		}
+		c.wait = min(max(2*wait, c.cfg.Period), every)
+	}
+	c.timers.arm(TimerAnnounceDown, c.now, wait)
+}
+
+// rearm begins again to contact lost members.
+func (c *contacts[ID, Addr]) rearm() {
+	c.wait = 0
+	c.stop()
+	c.arm()
+}
+
+func (c *contacts[ID, Addr]) stop() { c.timers.disarm(TimerAnnounceDown) }
+
+// noteRequest notes that an address is asked, and returns how many requests before were not answered.
+func (c *contacts[ID, Addr]) noteRequest(id ID) uint8 { return c.requests.request(id.Addr(), c.now) }
+
+// tryRequest is noteRequest unless it is too early, and then reports false. The time between two requests
+// doubles with each that is not answered.
+func (c *contacts[ID, Addr]) tryRequest(id ID, every time.Duration) bool {
+	if e := c.requests.entries[id.Addr()]; e.unanswered && c.now.Sub(e.at) < every<<min(e.count, 10) {
+		return false
+	}
+	c.noteRequest(id)
 	return true
+}
+
+// noteAnswer notes that an address answered, and reports whether a request was open.
+func (c *contacts[ID, Addr]) noteAnswer(id ID) bool { return c.requests.answer(id.Addr()) }
+
+// isUnanswered reports whether the last request to an address is open.
+func (c *contacts[ID, Addr]) isUnanswered(id ID) bool {
+	return c.requests.entries[id.Addr()].unanswered
+}
+
+// isUnansweredSince is isUnanswered for a request that is not older than an instant.
+func (c *contacts[ID, Addr]) isUnansweredSince(id ID, since Instant) bool {
+	e := c.requests.entries[id.Addr()]
+	return e.unanswered && e.at >= since
+}
+
+// isSilent reports whether an address has not answered two requests, or one for a period.
+func (c *contacts[ID, Addr]) isSilent(id ID) bool {
+	e := c.requests.entries[id.Addr()]
+	return e.unanswered && (e.count > 1 || c.now.Sub(e.at) > c.cfg.Period)
+}
+
+// unansweredSince returns the contacts and lost members that were asked since an instant, in vain.
+func (c *contacts[ID, Addr]) unansweredSince(since Instant) (ids []ID) {
+	for _, known := range c.list {
+		if c.isAbsent(known.id) {
+			ids = append(ids, known.id)
+		}
+	}
+	for _, slot := range c.members.lost.slots {
+		ids = append(ids, c.members.at(slot).id)
+	}
+	return slices.DeleteFunc(ids, func(id ID) bool { return !c.isUnansweredSince(id, since) })
+}
+
+func (c *contacts[ID, Addr]) releaseMemory(before Instant) { c.requests.expire(before) }
+
+// check returns an error if lost members will not be contacted, or a table is beyond its limit.
+func (c *contacts[ID, Addr]) check() error {
+	if !c.timers.isArmed(TimerAnnounceDown) && c.cfg.AnnounceDown.Every != Off && c.self.running() && c.anyLost() {
+		return violation("S37", "nothing will contact the lost members")
+	}
+	return cmp.Or(checkSize("contacts", len(c.list), maxContacts), checkSize("requests", len(c.requests.entries), maxAddressLog))
 }

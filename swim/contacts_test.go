@@ -51,9 +51,9 @@ func TestSettingSeedsKeepsOtherContacts(t *testing.T) {
 
 // Rule 6.1: seeds stay in the list, other contacts leave it when they are found.
 func TestContactsThatStay(t *testing.T) {
-	var c contacts[who, string]
-	a, b, self := who{"a", 1}, who{"b", 1}, who{"s", 1}
-	if !c.add(a) || !c.setSeeds([]who{b, self}, self.name) {
+	c := newRig(t).contacts
+	a, b, self := who{"x", 1}, who{"b", 1}, c.self.id
+	if c.add(a) != nil || c.setSeeds([]who{b, self}) != nil {
 		t.Fatal("there is no room")
 	}
 	c.next = 2
@@ -62,14 +62,26 @@ func TestContactsThatStay(t *testing.T) {
 	if len(c.list) != 1 || c.list[0].id != b || c.next != 1 {
 		t.Errorf("left are %v, next %d", c.list, c.next)
 	}
-	if c.setSeeds(make([]who, maxContacts+1), self.name) || c.find(b) != 0 {
+	if c.setSeeds(slices.Repeat([]who{a}, maxContacts+1)) != ErrFull || c.find(b) != 0 {
 		t.Error("too many seeds replaced the list")
 	}
 }
 
 func TestSeedsFillTheListAndAreThereOnce(t *testing.T) {
-	var c contacts[who, string]
-	if !c.setSeeds(slices.Repeat([]who{{"s", 1}}, maxContacts), "a") || len(c.list) != 1 {
+	c := newRig(t).contacts
+	if c.setSeeds(slices.Repeat([]who{{"s", 1}}, maxContacts)) != nil || len(c.list) != 1 {
 		t.Error(len(c.list))
 	}
+}
+
+// Rule 6.4: lost members are contacted in turn, and seeds that are not active.
+func TestLostMembersAndAbsentSeedsTakeTurns(t *testing.T) {
+	g := newRig(t, "b", "c")
+	g.lose("c")
+	g.contacts.setSeeds([]who{{"a", 0}, {"b", 0}, {"s", 0}})
+	for _, want := range []string{"c", "s", "c", "s"} {
+		equal(t, "next", must(g.contacts.nextLost()).name, want)
+	}
+	g.know("c alive 1, s alive 0")
+	equal(t, "any is lost", g.contacts.anyLost(), false)
 }

@@ -248,7 +248,7 @@ func BenchmarkHandleSuspect(b *testing.B) {
 func (x *bench) fill(n int) {
 	for _, m := range x.members[:n] {
 		slot, _ := x.core.members.find(m.ID.addr)
-		x.core.gossip.updates.push(x.core.members.roster, slot, prioAlive)
+		x.core.queue.updates.push(&x.core.members.roster, slot, prioAlive)
 	}
 }
 
@@ -257,7 +257,7 @@ func benchmarkGossip(b *testing.B, backlog func(n int) int) {
 		x := newBench(b, n, &silence{})
 		b.ReportAllocs()
 		for b.Loop() {
-			if x.core.gossip.updates.len() < 450 {
+			if x.core.queue.updates.len() < 450 {
 				b.StopTimer()
 				x.fill(backlog(n))
 				b.StartTimer()
@@ -284,7 +284,7 @@ func withBacklogs(b *testing.B, run func(b *testing.B, x *bench, refill func()))
 		b.Run("backlog=full", func(b *testing.B) {
 			x := newBench(b, n, &silence{})
 			run(b, x, func() {
-				if x.core.gossip.updates.len() < 450 {
+				if x.core.queue.updates.len() < 450 {
 					b.StopTimer()
 					x.fill(min(n, 10_000))
 					b.StartTimer()

@@ -1,24 +1,381 @@
 package swim
 
-import "cmp"
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+)
 
-// detector finds out which members answer. In each period it probes one member, first
-// directly and then through others (probe.go, relay.go). Every second probe goes to our
-// neighbour on a ring (neighbour.go). Silence may also be our own fault: health.go and
-// pause.go hold what speaks for that.
-type detector[ID comparable] struct {
-	probe      probe[ID]
-	neighbour  neighbour[ID]
-	relays     relays[ID]
-	health     health
-	pause      pause
-	badNetwork Instant // until when our network may have been bad lately
+// A detector finds out which members answer. In each period it probes one member, first
+// directly and then through others. Every second probe goes to our neighbour.
+type detector[ID Identity[ID, Addr], Addr comparable] struct {
+	*env[ID]
+	members       *members[ID, Addr]
+	health        *health[ID, Addr]
+	self          *self[ID, Addr]
+	suspicions    *suspicions[ID, Addr]
+	sender        *sender[ID, Addr]
+	join          *joiner[ID, Addr]
+	merger        *merger[ID, Addr]
+	introductions *introductions[ID, Addr]
+
+	probe            probe[ID]
+	neighbourWasLast bool // the last probe was the turn of our neighbour
 }
 
-// check returns an error if a table is beyond its limit.
-func (d *detector[ID]) check(most *Config) error {
-	return cmp.Or(
-		checkSize("relays", len(d.relays.list), most.MaxRelays),
-		checkSize("helpers", len(d.probe.helpers), maxIndirect),
-	)
+// A probe is the check of one member.
+//
+// "[...] at the end of this period, Mi checks if it has received any acks, directly from
+// Mj or indirectly through the k members". SWIM, section 3.1.
+type probe[ID comparable] struct {
+	target       ID
+	inc          Incarnation // of the target when the probe began
+	number       uint32      // of this or the last probe
+	running      bool
+	acked        bool
+	indirect     bool // others were asked, or would have been
+	helpers      []helper[ID]
+	nacks        bool // the helpers were asked for nacks
+	portAccepted bool // the target's port took a connection
+}
+
+// A helper is a member that we asked to ping the target, too.
+type helper[ID any] struct {
+	id      ID
+	acked   bool // the target answered it
+	nacked  bool // the target did not answer it so far
+	accuses bool // it accuses the target in its nack
+}
+
+// An outcome is the result of a probe.
+type outcome uint8
+
+const (
+	unprobed   outcome = iota // no probe was running, or its target is gone
+	answered                  // directly or through others
+	unanswered                // not in time
+	void                      // its silence says nothing
+)
+
+// clear ends a probe without an outcome.
+func (p *probe[ID]) clear() {
+	*p = probe[ID]{number: p.number, helpers: p.helpers[:0]}
+}
+
+// silent counts the helpers that sent nothing.
+func (p *probe[ID]) silent() (n int) {
+	for i := range p.helpers {
+		if h := &p.helpers[i]; !h.acked && !h.nacked {
+			n++
+		}
+	}
+	return n
+}
+
+// helper returns the helper that sent a packet about the running probe, or nil.
+func (p *probe[ID]) helper(h *Header[ID]) *helper[ID] {
+	if !p.running || h.Number != p.number || h.About != p.target {
+		return nil
+	}
+	for i := range p.helpers {
+		if p.helpers[i].id == h.Src {
+			return &p.helpers[i]
+		}
+	}
+	return nil
+}
+
+// start begins to probe. The first probe comes at a random moment of a period, so that members
+// that start together do not probe in step.
+func (d *detector[ID, Addr]) start() {
+	d.timers.arm(TimerProbe, d.now, 1+time.Duration(below(d.rnd, uint64(d.cfg.Period))))
+}
+
+// stop ends the running probe without an outcome, and starts no other.
+func (d *detector[ID, Addr]) stop() {
+	d.probe.clear()
+	d.timers.disarm(TimerIndirect)
+	d.timers.disarm(TimerProbe)
+}
+
+// armProbe lets the next probe start after a period.
+func (d *detector[ID, Addr]) armProbe() {
+	d.timers.arm(TimerProbe, d.now, d.health.scale(d.cfg.Period))
+}
+
+// number returns the number of our last ping.
+func (d *detector[ID, Addr]) number() uint32 { return d.probe.number }
+
+// nextNumber returns the number for a new ping.
+func (d *detector[ID, Addr]) nextNumber() uint32 {
+	d.probe.number = d.limits.number(d.probe.number)
+	return d.probe.number
+}
+
+// startProbe pings the next member.
+func (d *detector[ID, Addr]) startProbe() {
+	slot, any := d.nextTarget()
+	if !any {
+		return
+	}
+	d.timers.arm(TimerIndirect, d.now, d.health.scale(d.cfg.RoundTrip))
+	p, r := &d.probe, d.members.at(slot)
+	p.target, p.inc, p.running = r.id, r.inc, true
+	d.stats.Probes++
+	d.sender.send(slot, Header[ID]{Dst: r.id, Message: MessagePing, Number: d.nextNumber()}, d.cfg.MaxPacket, withUpdates)
+}
+
+// nextTarget returns the next member to probe: our neighbour and the others in turns.
+func (d *detector[ID, Addr]) nextTarget() (slot uint32, any bool) {
+	if d.neighbourWasLast = !d.neighbourWasLast && d.cfg.LongestPause != Off; d.neighbourWasLast {
+		if slot, any = d.members.findNeighbour(d.self.id, d.suspicions.mayBeNeighbour); any {
+			return slot, true
+		}
+	}
+	return d.nextInTurn()
+}
+
+// nextInTurn returns the member whose turn it is, if there is any. Members that were never
+// reached get an introduction instead.
+func (d *detector[ID, Addr]) nextInTurn() (slot uint32, any bool) {
+	for range 2 * d.members.numActive() { // to the end of the next round
+		slot, _ = d.members.nextActive()
+		if d.members.at(slot).isReached() {
+			return slot, true
+		}
+		d.introductions.introduce(slot, false)
+	}
+	return 0, false
+}
+
+// handleIndirectTimer has some members ping the target, too, because the fault may lie
+// between us and the target.
+//
+// "[...] Mi selects k members at random and sends each a ping-req(Mj) message." SWIM,
+// section 3.1.
+func (d *detector[ID, Addr]) handleIndirectTimer() {
+	switch p := &d.probe; {
+	case !p.running || p.acked:
+	case p.indirect:
+		d.askHelpers()
+	default:
+		p.indirect = true
+		d.probeIndirectly()
+	}
+}
+
+// probeIndirectly tests the port of the target, and asks helpers for the first time.
+func (d *detector[ID, Addr]) probeIndirectly() {
+	p := &d.probe
+	target, active := d.members.activeSlot(p.target)
+	if active {
+		d.dial(d.members.at(target))
+	}
+	d.join.noteSilent(p.target)
+	if d.cfg.IndirectProbes == Off {
+		return
+	}
+	if !active {
+		p.clear()
+		return
+	}
+	d.addHelpers(target, Alive)
+	if len(p.helpers) < d.cfg.IndirectProbes && d.members.numSuspects() > 0 {
+		d.addHelpers(target, Suspect) // they come last: they may have the same trouble as the target
+	}
+	d.askHelpers()
+	if p.nacks && d.cfg.LongestPause != Off {
+		// A request may get lost, and an accusation needs all helpers.
+		d.timers.arm(TimerIndirect, d.now, d.timers.due(TimerProbe).Sub(d.now)/5)
+	}
+}
+
+// addHelpers chooses the missing helpers among the members in one state.
+func (d *detector[ID, Addr]) addHelpers(target uint32, state State) {
+	reject := func(slot uint32) bool {
+		r := d.members.at(slot)
+		return slot == target || r.state != state || !r.isReached()
+	}
+	for _, slot := range d.members.pick(d.cfg.IndirectProbes-len(d.probe.helpers), reject) {
+		d.probe.helpers = append(d.probe.helpers, helper[ID]{id: d.members.at(slot).id})
+	}
+}
+
+// askHelpers asks the helpers that sent nothing so far to ping the target.
+func (d *detector[ID, Addr]) askHelpers() {
+	p, wait := &d.probe, d.nackWait()
+	p.nacks = wait > 0
+	for i := range p.helpers {
+		if h := &p.helpers[i]; !h.nacked {
+			d.sender.send(d.members.slotOf(h.id), Header[ID]{Dst: h.id, Message: MessagePingReq, Number: p.number, NackAfter: wait, About: p.target}, d.cfg.MaxPacket, withUpdates)
+		}
+	}
+}
+
+// nackWait returns after how many milliseconds helpers should send a nack: after four
+// fifths of the time that is left, as in Lifeguard, section IV-A, so that it reaches us
+// in time.
+func (d *detector[ID, Addr]) nackWait() uint32 {
+	if d.limits.Anonymous {
+		return 0
+	}
+	left := d.timers.due(TimerProbe).Sub(d.now)
+	return uint32(min(max(left*4/5/time.Millisecond, 0), 1<<32-1))
+}
+
+// handleAck handles the answer to a ping of ours.
+func (d *detector[ID, Addr]) handleAck(h *Header[ID], r *record[ID]) error {
+	p := &d.probe
+	if !p.running || h.Number != p.number || h.Src != p.target {
+		return d.drop(DropStaleAck)
+	}
+	d.introductions.noteAnswer(r)
+	p.acked = true
+	d.testPort(r)
+	return nil
+}
+
+// handleForwardedAck handles the answer of the target to one of our helpers.
+func (d *detector[ID, Addr]) handleForwardedAck(h *Header[ID], r *record[ID]) error {
+	p := &d.probe
+	helper := p.helper(h)
+	if helper == nil || helper.acked {
+		return d.drop(DropStaleAck)
+	}
+	helper.acked = true
+	d.introductions.noteAnswer(r)
+	p.acked = true
+	return nil
+}
+
+// handleNack handles that a helper has no answer from the target. It may get one yet.
+// What counts is that the helper and we hear each other.
+func (d *detector[ID, Addr]) handleNack(h *Header[ID], r *record[ID]) error {
+	helper := d.probe.helper(h)
+	if helper == nil || helper.acked || helper.nacked {
+		return d.drop(DropStaleAck)
+	}
+	helper.nacked, helper.accuses = true, d.nackAccuses(h)
+	d.introductions.noteAnswer(r)
+	d.accuseIfUnanimous()
+	return nil
+}
+
+// nackAccuses reports whether a nack accuses the target. Then it begins with the sender's
+// record of the target. That may name others: it has room for [MaxAccusers].
+func (d *detector[ID, Addr]) nackAccuses(h *Header[ID]) bool {
+	if d.cfg.LongestPause == Off || len(d.in.Updates) == 0 {
+		return false
+	}
+	u := &d.in.Updates[0]
+	return u.ID == h.About && u.Incarnation == d.probe.inc && (u.State == Suspect || u.State == Down)
+}
+
+// accuseIfUnanimous accuses the target of the running probe before the probe's time is
+// over, if all helpers accuse it.
+func (d *detector[ID, Addr]) accuseIfUnanimous() {
+	p := &d.probe
+	if p.acked || p.portAccepted || d.self.isDeclaredDead() || slices.ContainsFunc(p.helpers, func(h helper[ID]) bool { return !h.accuses }) {
+		return
+	}
+	if target, active := d.members.activeSlot(p.target); active && d.members.at(target).inc == p.inc {
+		d.merger.suspectWithProof(target, d.members.at(target), ProofWitnessed)
+	}
+}
+
+// endProbe ends the running probe, whose time is over. It arms the timer of the next one before it
+// calls anything else, so that nothing can stop the detector.
+func (d *detector[ID, Addr]) endProbe() (err error) {
+	ended := d.probeOutcome()
+	d.updateHealth(ended)
+	d.armProbe()
+	switch ended {
+	case unanswered:
+		d.suspectTarget()
+		return nil
+	case void:
+		d.stats.ProbesVoid++
+		if !d.probe.indirect {
+			err = ErrIncompleteProbe
+		}
+	}
+	d.probe.clear()
+	return err
+}
+
+// voidProbe ends the running probe early, because its silence would say nothing.
+func (d *detector[ID, Addr]) voidProbe() {
+	if d.probe.running {
+		d.probe.clear()
+		d.stats.ProbesVoid++
+	}
+}
+
+// probeOutcome returns the outcome of the running probe, whose time is over.
+func (d *detector[ID, Addr]) probeOutcome() outcome {
+	p := &d.probe
+	switch {
+	case !p.running:
+		return unprobed
+	case p.acked:
+		return answered
+	case !p.indirect, d.self.isDeclaredDead():
+		// The indirect stage never came, or nobody listens to this life any more.
+		return void
+	}
+	if _, active := d.members.activeSlot(p.target); !active {
+		return unprobed
+	}
+	return unanswered
+}
+
+// updateHealth changes our health score by the outcome of a probe. A failed probe adds one
+// for each helper that sent nothing, as in the program that the Lifeguard paper measured.
+// So a member that hears nobody reaches the highest score within a few probes.
+func (d *detector[ID, Addr]) updateHealth(ended outcome) {
+	p := &d.probe
+	switch {
+	case ended == answered:
+		d.health.add(-1)
+	case ended != unanswered:
+	case !p.nacks || len(p.helpers) == 0:
+		d.health.add(1)
+	default:
+		d.health.add(p.silent())
+	}
+}
+
+// suspectTarget ends a probe that was not answered.
+func (d *detector[ID, Addr]) suspectTarget() {
+	p := d.probe
+	d.probe.clear()
+	d.stats.ProbesFailed++
+	d.health.noteBadNetwork()
+	slot := d.members.slotOf(p.target)
+	r := d.members.at(slot)
+	if d.cfg.Notify.ProbeFailed {
+		helpers, nacks := uint8(len(p.helpers)), uint8(len(p.helpers)-p.silent())
+		d.rt.Notify(Notification[ID]{Kind: NotifyProbeFailed, Helpers: helpers, Nacks: nacks, Number: p.number, Member: r.member()})
+	}
+	d.merger.suspectByProbe(slot, r, p.inc, prioSuspect)
+	if r.state == Suspect {
+		// It should hear of it first: only it can refute.
+		d.sender.gossipWith(slot, withUpdates)
+	}
+}
+
+// age is our share of [Core.Age].
+func (d *detector[ID, Addr]) age(rnd *rand.Rand) {
+	if !d.probe.running {
+		d.probe.number = d.limits.Number - uint32(below(rnd, 3))
+	}
+}
+
+// check returns an error if no probe will come in time, or a probe has too many helpers.
+func (d *detector[ID, Addr]) check(most *Config) error {
+	latest := d.now.Add(2 * multiple(most.Period, 1+max(most.MaxHealth, 0)))
+	if d.self.isActive() && !d.timers.runsBy(TimerProbe, latest) {
+		return violation("S37", "no probe comes by %v", latest)
+	}
+	return checkSize("helpers", len(d.probe.helpers), maxIndirect)
 }

@@ -26,66 +26,41 @@ func (d Dialled) String() string {
 	}
 }
 
-// HandleDial takes the result of a connection to a member, as soon as it is known. It
-// may come late or twice, and a driver may report connections that the core did not ask
-// for. It does nothing if the identity is not an active member.
-func (c *Core[ID, Addr]) HandleDial(to ID, said Dialled, rt Runtime[ID]) {
-	c.begin(rt)
-	defer c.end()
-	slot, active := c.members.activeSlot(to)
-	if !active || c.cfg.LongestPause == Off {
-		return
-	}
-	r := c.members.at(slot)
-	switch said {
-	case DialAccepted:
-		r.flags |= isOpen
-		c.markAccepted(to)
-	case DialRefused:
-		c.handleRefused(slot, r)
-	}
-	c.finish()
-}
-
 // dial tests the port of a member, if its address is known to be real: others may name
 // any address.
-func (c *Core[ID, Addr]) dial(r *record[ID]) {
-	if c.cfg.LongestPause != Off && r.isReached() {
-		c.rt.Dial(r.id)
-	}
-}
-
-// testPort dials a member that answers, once. A later refusal means something only if
-// the port was open before: a firewall may refuse all connections.
-func (c *Core[ID, Addr]) testPort(r *record[ID]) {
-	if r.flags&(isOpen|wasDialled) == 0 && !c.limits.Datagrams {
-		r.flags |= wasDialled
-		c.dial(r)
+func (e *env[ID]) dial(r *record[ID]) {
+	if e.cfg.LongestPause != Off && r.isReached() {
+		e.rt.Dial(r.id)
 	}
 }
 
 // wasOpen reports whether the port of a member was ever open to us. Where packets go to
 // the same port, an answer shows that, too.
-func (c *Core[ID, Addr]) wasOpen(r *record[ID]) bool {
-	return r.flags&isOpen != 0 || c.limits.Datagrams && r.flags&isVerified != 0
+func (e *env[ID]) wasOpen(r *record[ID]) bool {
+	return r.flags&isOpen != 0 || e.limits.Datagrams && r.isVerified()
 }
 
-// markAccepted notes that the port of a member took a connection, for the probe and the
-// relays that it is the target of.
-func (c *Core[ID, Addr]) markAccepted(id ID) {
-	if c.detector.probe.target == id {
-		c.detector.probe.portAccepted = true
+// testPort dials a member that answers, once. A later refusal means something only if
+// the port was open before: a firewall may refuse all connections.
+func (d *detector[ID, Addr]) testPort(r *record[ID]) {
+	if r.flags&(isOpen|wasDialled) == 0 && !d.limits.Datagrams {
+		r.flags |= wasDialled
+		d.dial(r)
 	}
-	c.detector.relays.accept(id)
+}
+
+// handleAccepted notes that the port of a member took a connection.
+func (d *detector[ID, Addr]) handleAccepted(r *record[ID]) {
+	r.flags |= isOpen
+	if d.probe.target == r.id {
+		d.probe.portAccepted = true
+	}
 }
 
 // handleRefused accuses a member whose machine refuses connections. That counts if the
 // port was open to us before, or if another member says the same.
-func (c *Core[ID, Addr]) handleRefused(slot uint32, r *record[ID]) {
-	sent := r.suspicion != 0 && c.suspicions.at(r.suspicion).dialled
-	if c.self.phase != phaseActive || c.self.renewal.wanted || !sent && !c.wasOpen(r) {
-		return
+func (d *detector[ID, Addr]) handleRefused(slot uint32, r *record[ID]) {
+	if d.self.isActive() && !d.self.isDeclaredDead() && (d.wasOpen(r) || d.suspicions.wasDialled(r)) {
+		d.merger.suspectWithProof(slot, r, ProofRefused)
 	}
-	c.suspectByProbe(slot, r, r.inc, prioSuspect)
-	c.strengthenProof(slot, r, ProofRefused)
 }

@@ -79,7 +79,7 @@ func TestRefusalOfOthersIsLookedAt(t *testing.T) {
 // Rules 3.7 and 4.5: a neighbour that others suspect is dialled.
 func TestSuspectedNeighbourIsDialled(t *testing.T) {
 	c := newTestCore(t, witnesses(), "a", "b", "c", "d", "e")
-	slot, _ := c.findNeighbour()
+	slot, _ := c.members.findNeighbour(c.self.id, c.suspicions.mayBeNeighbour)
 	neighbour := c.members.at(slot).id.name
 	for _, name := range []string{"b", "c", "d", "e"} {
 		if err := c.hear("b", gossip, claim(name, 1, Suspect, 0, "x")); err != nil {

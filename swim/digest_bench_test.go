@@ -17,7 +17,7 @@ func BenchmarkDigestChange(b *testing.B) {
 			slot := uint32(0)
 			for b.Loop() {
 				c.members.at(slot).meta++
-				c.updateDigest(slot)
+				c.members.updateDigest(slot)
 				if slot += 7; slot >= c.members.slots {
 					slot -= c.members.slots
 				}
@@ -40,7 +40,7 @@ func BenchmarkSyncAnswer(b *testing.B) {
 				other.members.at(uint32(100+i)).meta++
 			}
 			key := sketch.Key{1, 2}
-			other.sync.sketchAll(key, 80, other.Self(), &other.members, &other.ids)
+			other.sync.sketchAll(key, 80)
 			body := appendCells(nil, key, 0, other.sync.sketch.Cells, false)
 			packet, err := c.codec.Append(nil, 1400, &Packet[ID]{
 				Header:   Header[ID]{Src: peer.id, SrcIncarnation: peer.inc, Dst: c.self.id, Message: MessageSync, Number: 1},

@@ -20,7 +20,7 @@ func (c *testCore) inside(do func()) {
 
 // digestNow returns the digest of what a core knows now.
 func (c *testCore) digestNow() (d Digest) {
-	c.inside(func() { d = c.sync.digest.now(c.now, c.size().spread) })
+	c.inside(func() { d = c.members.currentDigest() })
 	return d
 }
 
@@ -200,7 +200,7 @@ func TestDigestIsSettledAfterAsLongAsGossipTakes(t *testing.T) {
 		}
 	}
 	settled("at first", 0, false)
-	spread := c.size().spread
+	spread := c.members.size().spread
 	if spread <= 0 {
 		t.Fatalf("gossip takes %v", spread)
 	}
@@ -413,7 +413,7 @@ func TestDigestGivesWay(t *testing.T) {
 func TestDigestIsInPingsAndTheirAcks(t *testing.T) {
 	const mute = 4 // the number of a ping without a digest
 	c := newTestCore(t, Config{IndirectProbes: 1, MaxHealth: Off}, "a", "b", "c")
-	c.queue(claim("d", 1, Alive, 0))
+	c.enqueue(claim("d", 1, Alive, 0))
 	c.run(3 * time.Second)
 	ping := Header[who]{Message: MessagePing, Number: 5, Digest: Digest{Members: 1}}
 	c.hear("b", Header[who]{Message: MessageIndirectPing, Number: 3, About: who{"c", 1}})

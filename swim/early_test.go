@@ -67,7 +67,7 @@ var newsOfAllKinds = map[string]func(c *testCore){
 	"of the sender": func(c *testCore) { c.hear("b", Header[who]{Message: MessageGossip, SrcMetadata: 3}) },
 	"metadata":      func(c *testCore) { c.SetMetadata(3, c.out) },
 	"a payload":     func(c *testCore) { c.AddBroadcast([]byte("k=1"), c.out) },
-	"by the owner":  func(c *testCore) { c.queue(claim("x", 1, Down, 0, "b", "c")) },
+	"by the owner":  func(c *testCore) { c.enqueue(claim("x", 1, Down, 0, "b", "c")) },
 }
 
 // Rule 5.4: a new update is passed on within a twentieth of the time between two

@@ -71,12 +71,11 @@ func (p *tape) below(n int) int { return int(p.byte()) % n }
 type fuzzed[ID Identity[ID, Addr], Addr comparable] struct {
 	t      testing.TB
 	core   *Core[ID, Addr]
-	random *rand.PCG
 	rt     recorder[ID]
 	guard  *Guard[ID, Addr]
-	watch  Runtime[ID] // rt, with the guard before it
-	cloned *fuzzed[ID, Addr]
-	asked  []Datagram[ID] // the packets of the last input that sent any
+	watch  Runtime[ID]       // rt, with the guard before it
+	second *fuzzed[ID, Addr] // gets the same inputs, and must do the same; may be nil
+	asked  []Datagram[ID]    // the packets of the last input that sent any
 }
 
 // A recorder is a runtime that writes down what it is asked for.
@@ -137,13 +136,19 @@ func fuzzConfigs(smallest int) []Config {
 
 func fuzzCore[ID Identity[ID, Addr], Addr comparable](t testing.TB, p *tape, codec Codec[ID], id func(at, life byte) ID) {
 	configs := fuzzConfigs(codec.MaxHeader() + codec.MaxUpdate())
-	random := rand.NewPCG(uint64(p.byte()), 0)
-	config := configs[p.below(len(configs)-1)]
-	core, err := NewWithHandler(id(0, 0), config, codec, rand.New(random), BroadcastHandler[ID](taker[ID]{}))
-	if err != nil {
-		t.Fatal(err)
+	seed, config := uint64(p.byte()), configs[p.below(len(configs)-1)]
+	start := func() *fuzzed[ID, Addr] {
+		core, err := NewWithHandler(id(0, 0), config, codec, rand.New(rand.NewPCG(seed, 0)), BroadcastHandler[ID](taker[ID]{}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return &fuzzed[ID, Addr]{t: t, core: core}
 	}
-	f := &fuzzed[ID, Addr]{t: t, core: core, random: random, guard: NewGuard(core)}
+	f := start()
+	f.guard = NewGuard(f.core)
+	if seed%4 == 0 {
+		f.second = start()
+	}
 	f.watch = f.guard.Watch(&f.rt)
 	who := func() ID { b := p.byte(); return id(b%addresses, b/addresses) }
 	for len(p.rest) > 0 {
@@ -224,8 +229,6 @@ func (f *fuzzed[ID, Addr]) step(p *tape, codec Codec[ID], configs []Config, id f
 	case 20:
 		version := uint64(p.byte())
 		f.input(func(c *core, r rt) error { return c.SetMetadata(version, r) })
-	case 21:
-		f.clone()
 	case 22:
 		if next, ok := f.core.self.id.Renew(); ok {
 			f.input(func(c *core, r rt) error { return c.ChangeIdentity(next, r) })
@@ -281,7 +284,7 @@ func (f *fuzzed[ID, Addr]) answer(p *tape, codec Codec[ID], who func() ID) []byt
 
 // digest makes up a digest, often that of the core.
 func (f *fuzzed[ID, Addr]) digest(p *tape) Digest {
-	d := Digest{Sum: f.core.sync.digest.sum, Members: f.core.sync.digest.members, Stable: p.below(2) == 0}
+	d := Digest{Sum: f.core.members.digest.sum, Members: f.core.members.digest.members, Stable: p.below(2) == 0}
 	switch p.below(4) {
 	case 0:
 		return Digest{}
@@ -341,8 +344,8 @@ func (f *fuzzed[ID, Addr]) body(p *tape, pkt *Packet[ID]) {
 // wait steps the clock.
 func (f *fuzzed[ID, Addr]) wait(d time.Duration) {
 	f.rt.now = max(0, f.rt.now.Add(d))
-	if f.cloned != nil {
-		f.cloned.rt.now = f.rt.now
+	if f.second != nil {
+		f.second.rt.now = f.rt.now
 	}
 }
 
@@ -362,8 +365,8 @@ func (f *fuzzed[ID, Addr]) nextEvent(early bool) {
 		f.wait(max(0, e.at.Sub(f.rt.now)))
 	}
 	f.rt.timers = slices.Delete(f.rt.timers, first, first+1)
-	if f.cloned != nil {
-		f.cloned.rt.timers = slices.Delete(f.cloned.rt.timers, first, first+1)
+	if f.second != nil {
+		f.second.rt.timers = slices.Delete(f.second.rt.timers, first, first+1)
 	}
 	f.guard.Fired(e.event)
 	f.input(func(c *Core[ID, Addr], rt Runtime[ID]) error { return c.HandleTimer(e.event, rt) })
@@ -432,7 +435,7 @@ func (f *fuzzed[ID, Addr]) packet(p *tape, codec Codec[ID], who func() ID) []byt
 	if h.Message.HasPayloads() && how%16 > 12 {
 		pkt.Payloads = [][]byte{{p.byte() % 8, p.byte() % 8, how}, {how % 8, 1}}
 	}
-	if h.Message.isSync() {
+	if h.Message.hasSyncBody() || h.Message == MessageRecords {
 		if how%4 > 0 {
 			pkt.Header.Number, pkt.Payloads = f.core.sync.number, nil
 			f.body(p, pkt)
@@ -486,10 +489,12 @@ func (f *fuzzed[ID, Addr]) receive(data []byte) {
 	}
 }
 
-// input runs one input on the core and its clone, and checks all there is.
+// input runs one input on the core and the second one, and checks all there is.
 func (f *fuzzed[ID, Addr]) input(do func(c *Core[ID, Addr], rt Runtime[ID]) error) error {
 	f.rt.packets, f.rt.notes = nil, nil
+	before := f.core.Self()
 	err := do(f.core, f.watch)
+	f.checkOutputs(before)
 	if wrong := f.guard.CheckAll(); wrong != nil {
 		f.t.Fatal(wrong)
 	}
@@ -497,14 +502,14 @@ func (f *fuzzed[ID, Addr]) input(do func(c *Core[ID, Addr], rt Runtime[ID]) erro
 	if len(f.rt.packets) > 0 {
 		f.asked = f.rt.packets
 	}
-	if cloned := f.cloned; cloned != nil {
-		cloned.core.now = f.core.now
-		cloned.rt.packets, cloned.rt.notes = nil, nil
-		if other := do(cloned.core, &cloned.rt); (err == nil) != (other == nil) {
-			f.t.Fatalf("the clone says %v instead of %v", other, err)
+	if second := f.second; second != nil {
+		second.core.now = f.core.now
+		second.rt.packets, second.rt.notes = nil, nil
+		if other := do(second.core, &second.rt); (err == nil) != (other == nil) {
+			f.t.Fatalf("the second core says %v instead of %v", other, err)
 		}
-		if !reflect.DeepEqual(f.rt, cloned.rt) || f.core.Hash() != cloned.core.Hash() {
-			f.t.Fatalf("the clone did\n%+v\ninstead of\n%+v", cloned.rt, f.rt)
+		if !reflect.DeepEqual(f.rt, second.rt) || f.core.Hash() != second.core.Hash() {
+			f.t.Fatalf("the second core did\n%+v\ninstead of\n%+v", second.rt, f.rt)
 		}
 	}
 	return err
@@ -535,19 +540,16 @@ func (f *fuzzed[ID, Addr]) checkEvents() {
 	}
 }
 
-// clone begins to run a copy of the core beside it.
-func (f *fuzzed[ID, Addr]) clone() {
-	state, err := f.random.MarshalBinary()
-	if err != nil {
-		f.t.Fatal(err)
+// checkOutputs checks that our own record only gets later, and that all packets can be read.
+func (f *fuzzed[ID, Addr]) checkOutputs(before Member[ID]) {
+	switch now := f.core.Self(); {
+	case now.ID == before.ID && (now.Incarnation < before.Incarnation || before.State == Left && now.State != Left),
+		now.ID != before.ID && now.ID.Addr() == before.ID.Addr() && !now.ID.Supersedes(before.ID):
+		f.t.Fatalf("we are %v after %v", now, before)
 	}
-	random := new(rand.PCG)
-	if err := random.UnmarshalBinary(state); err != nil {
-		f.t.Fatal(err)
-	}
-	f.cloned = &fuzzed[ID, Addr]{core: f.core.Clone(rand.New(random)), rt: f.rt}
-	f.cloned.rt.timers = slices.Clone(f.rt.timers)
-	if f.cloned.core.Hash() != f.core.Hash() {
-		f.t.Fatal("a clone has another hash")
+	for _, d := range f.rt.packets {
+		if err := f.core.codec.Parse(d.Data, new(Packet[ID])); err != nil {
+			f.t.Fatalf("sent %x: %v", d.Data, err)
+		}
 	}
 }

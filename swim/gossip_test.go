@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// queue lets a core tell records.
-func (c *testCore) queue(updates ...Update[who]) {
+// enqueue lets a core tell records.
+func (c *testCore) enqueue(updates ...Update[who]) {
 	c.t.Helper()
 	if err := c.Apply(slices.Values(updates), true, c.out); err != nil {
 		c.t.Error(err)
@@ -20,13 +20,13 @@ func (c *testCore) queue(updates ...Update[who]) {
 func TestMostUrgentUpdateComesFirst(t *testing.T) {
 	c := newTestCore(t, calm(), "a", "b")
 	c.know(claim("e", 1, Suspect, 0, "x"))
-	c.queue(claim("p", 1, Alive, 0), claim("q", 1, Suspect, 0, "x"), claim("r", 1, Left, 0), claim("s", 1, Down, 0, "x"), claim("e", 1, Alive, 1))
+	c.enqueue(claim("p", 1, Alive, 0), claim("q", 1, Suspect, 0, "x"), claim("r", 1, Left, 0), claim("s", 1, Down, 0, "x"), claim("e", 1, Alive, 1))
 	c.told()
 	c.know(claim("p", 1, Left, 0), claim("q", 1, Left, 0)) // only b and e are left to gossip to
-	c.gossip.updates = backlog{}
-	c.queue(claim("u", 1, Alive, 0), claim("v", 1, Suspect, 0, "x"), claim("w", 1, Down, 0, "x"))
+	c.queue.updates = backlog{}
+	c.enqueue(claim("u", 1, Alive, 0), claim("v", 1, Suspect, 0, "x"), claim("w", 1, Down, 0, "x"))
 	c.know(claim("e", 1, Suspect, 1, "x"))
-	c.queue(claim("e", 1, Alive, 2))
+	c.enqueue(claim("e", 1, Alive, 2))
 	if err := c.hear("b", Header[who]{Message: MessagePing, Number: 1}); err != nil {
 		t.Error(err)
 	}
@@ -39,7 +39,7 @@ func TestMostUrgentUpdateComesFirst(t *testing.T) {
 // when it is sent, and then the backlog is empty.
 func TestUpdateIsSentAsOftenAsTheLimitSays(t *testing.T) {
 	c := newTestCore(t, calm(), "a", "b", "d")
-	c.queue(claim("c", 1, Left, 0))
+	c.enqueue(claim("c", 1, Left, 0))
 	sent := 0
 	for range 20 {
 		if err := c.hear("b", Header[who]{Message: MessagePing, Number: 1}); err != nil {
@@ -58,7 +58,7 @@ func TestUpdateIsSentAsOftenAsTheLimitSays(t *testing.T) {
 func TestPacketsTakeWhatFits(t *testing.T) {
 	c := newTestCore(t, Config{MaxPacket: 212, Gossip: Task{Every: Off}}, "a", "b")
 	for i := range 26 {
-		c.queue(claim(strings.Repeat(string(rune('c'+i%20)), 1+i%13), 1, Left, 0))
+		c.enqueue(claim(strings.Repeat(string(rune('c'+i%20)), 1+i%13), 1, Left, 0))
 	}
 	seen := make(map[string]int)
 	for range 40 {
@@ -130,7 +130,7 @@ func TestHeaderIsAnUpdateAboutItsSender(t *testing.T) {
 // Rule 4.6: every packet to a suspect carries the suspicion, outside the budget.
 func TestEveryPacketToASuspectCarriesTheSuspicion(t *testing.T) {
 	c := newTestCore(t, calm(), "a", "b", "c")
-	c.queue(claim("b", 1, Suspect, 0, "c"))
+	c.enqueue(claim("b", 1, Suspect, 0, "c"))
 	sent := 0
 	for range 30 {
 		if err := c.hear("b", Header[who]{Message: MessagePing, Number: 1}); err != nil {
@@ -146,7 +146,7 @@ func TestEveryPacketToASuspectCarriesTheSuspicion(t *testing.T) {
 // Rule 9.3: a sender that never answered us gets no more bytes than it sent.
 func TestUnverifiedSenderGetsNoMoreThanItSent(t *testing.T) {
 	c := newTestCore(t, calm(), "a", "b")
-	c.queue(claim("x", 1, Left, 0), claim("y", 1, Left, 0))
+	c.enqueue(claim("x", 1, Left, 0), claim("y", 1, Left, 0))
 	for _, h := range []Header[who]{
 		{Message: MessagePing, Number: 1},
 		{Message: MessageIndirectPing, Number: 1, About: who{"b", 1}},
@@ -197,7 +197,7 @@ func TestPacketsToASuspectCarryAnOldSuspicion(t *testing.T) {
 		c.sends()
 		c.now = c.timers.tasks[TimerProbe].due
 		c.begin(c.out)
-		_ = c.handleProbeTimer()
+		_ = c.runTask(TimerProbe)
 		c.end()
 	}
 	c.want("a ping of ours", "", fmt.Sprintf("-> c ping #%d [c suspect 0 by x]", c.detector.probe.number))
@@ -208,7 +208,7 @@ func TestSuspectIsNotifiedAtOnce(t *testing.T) {
 	c := prober(t, calm(), "c")
 	c.detector.probe.indirect = true
 	c.begin(c.out)
-	if err := c.judgeProbe(c.probeOutcome()); err != nil {
+	if err := c.detector.endProbe(); err != nil {
 		t.Error(err)
 	}
 	c.end()
@@ -221,14 +221,14 @@ func TestRefutationsGoFirstHoweverMuchIsToTell(t *testing.T) {
 	c := newTestCore(t, Config{MaxPacket: 212, Gossip: Task{Every: Off}}, "a", "b", "c")
 	c.know(claim("c", 1, Suspect, 3, "x"))
 	for i := range 60 {
-		c.queue(claim("m"+strings.Repeat("m", i%9)+string(rune('a'+i%26)), 1+i, []State{Alive, Suspect, Down, Left}[i%4], 0))
+		c.enqueue(claim("m"+strings.Repeat("m", i%9)+string(rune('a'+i%26)), 1+i, []State{Alive, Suspect, Down, Left}[i%4], 0))
 	}
 	if err := c.hear("c", Header[who]{Message: MessageGossip, SrcIncarnation: 4}); err != nil {
 		t.Error(err)
 	}
 	c.wantMember("c", "c alive 4")
 	c.sends()
-	for range c.size().transmissions {
+	for range c.members.size().transmissions {
 		if err := c.hear("b", Header[who]{Message: MessagePing, Number: 1}); err != nil {
 			t.Error(err)
 		}

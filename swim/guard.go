@@ -5,11 +5,10 @@ import (
 	"time"
 )
 
-// A Guard checks after every input that its core kept all invariants: that its
-// knowledge only gets later, that its packets are valid, that its notifications add up,
-// and that no member is declared down without its time to refute. It looks inside the
-// core, and keeps its own account of it. A [Violation] names the invariant that was
-// broken.
+// A Guard checks after every input that its core kept the promises that cannot be seen from outside.
+// It runs the check of each part. It also compares the core with its state before the input: records
+// only get newer, notifications add up, stale timer events do nothing, and no member is declared down
+// without its time to refute. Package sim checks all other promises.
 //
 // Tell it of every input:
 //
@@ -38,28 +37,24 @@ type Guard[ID Identity[ID, Addr], Addr comparable] struct {
 	self      self[ID, Addr]
 	health    int     // of the core about itself
 	lastHeard Instant // when the core last listened to a member, or became active
-	probe     probeRecord[ID]
+	probe     probe[ID]
 	now       Instant
 	most      Config // the loosest limits of all configurations so far
 	peak      int    // the most members that were ever known
 	stats     countersBefore
 
 	input  inputRecord[ID]
-	events int  // submitted, and not handed back
-	timed  bool // the driver tells of submissions
-	turn   int  // of the rolling checks
-
-	pkt Packet[ID]
-	buf []byte
+	events int // submitted, and not handed back
+	turn   int // of the rolling checks
 }
 
 // NewGuard returns a guard of a core, and takes the current state of the core for
 // valid. It replaces a guard that watched the core before.
 func NewGuard[ID Identity[ID, Addr], Addr comparable](core *Core[ID, Addr]) *Guard[ID, Addr] {
-	g := &Guard[ID, Addr]{core: core, up: make(map[Addr]ID), most: core.cfg, now: core.now, self: core.self, lastHeard: core.detector.pause.lastHeard}
+	g := &Guard[ID, Addr]{core: core, up: make(map[Addr]ID), most: core.cfg, now: core.now, self: core.self, lastHeard: core.health.lastHeard}
 	core.members.journal = &g.journal
 	for slot, r := range core.members.each {
-		if r.flags&inActive != 0 {
+		if r.isActive() {
 			g.up[r.id.Addr()] = r.id
 		}
 		s := g.shadow(slot)
@@ -94,10 +89,6 @@ func (g *Guard[ID, Addr]) add(err error) {
 func (g *Guard[ID, Addr]) Check() error {
 	g.checkLastInput()
 	g.sweepSome()
-	if g.turn%sweepEvery == 0 {
-		g.add(g.core.checkParts(&g.most))
-	}
-	g.add(g.core.checkTasks(&g.most, g.turn%16 == 0))
 	g.begin()
 	return g.verdict()
 }
@@ -107,8 +98,6 @@ func (g *Guard[ID, Addr]) Check() error {
 func (g *Guard[ID, Addr]) CheckAll() error {
 	g.checkLastInput()
 	g.sweepAll()
-	g.add(g.core.checkParts(&g.most))
-	g.add(g.core.checkTasks(&g.most, true))
 	g.begin()
 	return g.verdict()
 }
@@ -130,8 +119,8 @@ func (g *Guard[ID, Addr]) checkLastInput() {
 	}
 	g.checkPacket()
 	g.checkHealth()
-	g.checkSelf()
 	g.checkCounts()
+	g.add(c.check(&g.most))
 }
 
 // begin records what is needed to check the next input.
@@ -142,9 +131,9 @@ func (g *Guard[ID, Addr]) begin() {
 	if c.self.phase == phaseActive && g.self.phase != phaseActive {
 		g.lastHeard = c.now
 	}
-	g.self, g.now, g.health = c.self, c.now, c.detector.health.score
-	g.probe = probeRecord[ID]{target: c.detector.probe.target, number: c.detector.probe.number, running: c.detector.probe.running, acked: c.detector.probe.acked}
-	g.stats = countersBefore{evicted: c.stats.Evicted, pauses: c.stats.Pauses, queued: c.gossip.updates.len()}
+	g.self, g.now, g.health = c.self, c.now, c.health.score
+	g.probe = c.detector.probe
+	g.stats = countersBefore{evicted: c.stats.Evicted, pauses: c.stats.Pauses, queued: c.queue.updates.len()}
 	g.peak = max(g.peak, c.members.len())
 	active := len(g.up)
 	g.input = inputRecord[ID]{fewest: active, most: active}
@@ -177,14 +166,6 @@ type Change[ID any] struct {
 type countersBefore struct {
 	evicted, pauses uint64
 	queued          int // updates to tell
-}
-
-// A probeRecord is the probe before an input.
-type probeRecord[ID any] struct {
-	target  ID
-	number  uint32
-	running bool
-	acked   bool
 }
 
 // Watch returns a runtime that tells the guard of all calls, and forwards them to rt.

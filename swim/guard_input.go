@@ -49,11 +49,9 @@ func (g *Guard[ID, Addr]) Fired(event Timer[ID]) {
 }
 
 // Submitted tells the guard of an event that the core submitted. Call it from the
-// Runtime's SubmitAfter. A driver that does so must do so always, and call Fired for
-// each event that it hands back.
+// Runtime's SubmitAfter.
 func (g *Guard[ID, Addr]) Submitted(event Timer[ID], after time.Duration) {
 	in := &g.input
-	g.timed = true
 	if in.fired || in.packet { // how often an owner changes settings is up to them
 		g.events++
 	}
@@ -99,7 +97,7 @@ func (g *Guard[ID, Addr]) checkEvent() {
 		}
 		late = 0
 	case late < 0:
-		if did > 0 || g.timed && !in.resubmitted {
+		if did > 0 || !in.resubmitted {
 			g.violated("S18", "%v came %v early, was submitted again: %v, and caused %d packets and %d notifications",
 				in.event, -late, in.resubmitted, in.packets, in.notes)
 		}
@@ -139,5 +137,23 @@ func (g *Guard[ID, Addr]) checkRestartedSuspicions() {
 		for slot := range g.shadows {
 			g.shadows[slot].since = c.now
 		}
+	}
+}
+
+// checkHealth checks that the health score changes with each probe,
+// and slows probes down (rule 3.10).
+func (g *Guard[ID, Addr]) checkHealth() {
+	c, score := g.core, g.core.health.score
+	started := g.input.fired && c.detector.probe.running && c.detector.probe.number != g.probe.number
+	if !started || c.stats.Pauses != g.stats.pauses {
+		return
+	}
+	if want := max(0, min(g.health, c.cfg.MaxHealth)-1); g.probe.running && g.probe.acked && score != want {
+		g.violated("S36", "after a probe that was answered the health score is %d, not %d", score, want)
+	}
+	factor := 1 + min(max(score, 0), max(c.cfg.MaxHealth, 0))
+	verdict, ask := c.timers.tasks[TimerProbe].due.Sub(c.now), c.timers.tasks[TimerIndirect].due.Sub(c.now)
+	if verdict != multiple(c.cfg.Period, factor) || ask != multiple(c.cfg.RoundTrip, factor) {
+		g.violated("S36", "a probe takes %v and asks after %v, at health score %d", verdict, ask, score)
 	}
 }

@@ -103,8 +103,8 @@ func (g *Guard[ID, Addr]) checkPassedOn(slot uint32, before, after *shadow[ID]) 
 	if c.limits.Terse && after.is.state == Left {
 		return // it is told later
 	}
-	if ring, _ := c.gossip.updates.locate(c.members.roster, slot); ring == nil {
-		g.violated("L3", "we heard that %v is %v %d, and do not tell", after.is.id, after.is.state, after.is.inc)
+	if ring, _ := c.queue.updates.locate(&c.members.roster, slot); ring == nil {
+		g.violated("S15", "we heard that %v is %v %d, and do not tell", after.is.id, after.is.state, after.is.inc)
 	}
 }
 
@@ -230,7 +230,7 @@ func (g *Guard[ID, Addr]) checkSuspicion(slot uint32, before, after *shadow[ID])
 			answer = min(answer, before.proven/2)
 		}
 		if s := c.suspicions.at(r.suspicion); s.noticeSent == 0 || c.now < s.noticeSent.Add(answer) {
-			g.violated("S8", "%v went down at %v, asked for a last word at %v", is.id, c.now, s.noticeSent)
+			g.violated("S8", "%v went down at %v, got its final notice at %v", is.id, c.now, s.noticeSent)
 		}
 	}
 	if g.input.fired && before.proof == ProofWitnessed && c.now < before.since.Add(before.withoutProof(max(0, int(was.n)-1))) {
@@ -345,7 +345,7 @@ func (g *Guard[ID, Addr]) checkTombstone(before, after *shadow[ID]) {
 	gone := func(s *shadow[ID]) bool { return s.known() && (!s.is.state.Active() || s.unconfirmed()) }
 	until := g.core.now.Add(g.core.cfg.ForgetAfter)
 	if after.until < until && g.input.packet && g.core.in.Header.Message.isReconciled() {
-		return // who synchronises with us remembers it for less
+		return // the sender of the sync forgets it earlier
 	}
 	if (g.input.packet || g.input.fired) && gone(after) && !gone(before) && after.until != until {
 		g.violated("S27", "%v will be forgotten at %v instead of %v", after.is.id, after.until, until)

@@ -15,7 +15,7 @@ func (g *Guard[ID, Addr]) sweepSome() {
 	}
 	turn := uint32(g.turn) / sweepEvery
 	if turn%16 == 0 {
-		g.checkDigest()
+		g.add(g.core.members.checkDigest())
 	}
 	for i := range uint32(sweepSlots) {
 		g.checkSlot((turn*sweepSlots + i) % slots)
@@ -44,8 +44,9 @@ func (g *Guard[ID, Addr]) checkSlot(slot uint32) {
 
 // checkRecord checks a record, and that the owner knows of it.
 func (g *Guard[ID, Addr]) checkRecord(slot uint32, r *record[ID]) {
-	g.add(g.core.checkRecord(slot, &g.most))
-	if id, up := g.up[r.id.Addr()]; r.flags&inActive != 0 && (!up || id != r.id) {
+	g.add(g.core.members.checkRecord(slot))
+	g.add(g.core.suspicions.checkRecord(r, &g.most))
+	if id, up := g.up[r.id.Addr()]; r.isActive() && (!up || id != r.id) {
 		g.violated("S7", "%v takes part; of that address the owner knows %v (%v)", r.member(), id, up)
 	}
 }
@@ -59,15 +60,9 @@ func (g *Guard[ID, Addr]) sweepAll() {
 			g.checkRecord(slot, c.members.at(slot))
 		}
 	}
-	g.add(c.suspicions.check(&c.members))
+	g.add(c.suspicions.check())
 	g.add(c.members.roster.check())
-	g.add(c.gossip.updates.check(c.members.slots, isKnown))
+	g.add(c.queue.updates.check(c.members.slots, isKnown))
 	g.add(c.timers.check(c.now))
-	g.checkDigest()
-}
-
-func (g *Guard[ID, Addr]) checkDigest() {
-	if c := g.core; !c.limits.Unsynced {
-		g.add(c.sync.check(&c.members, &c.ids))
-	}
+	g.add(g.core.members.checkDigest())
 }

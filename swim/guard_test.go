@@ -140,27 +140,15 @@ func TestGuardFindsEveryBrokenInvariant(t *testing.T) {
 			_ = g.handle("c", gossip, claim("b", 1, Down, 0))
 			g.fine()
 			slot, r := g.record("b")
-			g.inside(func() { g.members.noteChanged(slot); g.markAlive(slot, r) })
+			g.inside(func() { g.members.noteChanged(slot); g.merger.markAlive(slot, r) })
 		}},
 		{"S2", "one that left comes back", Config{}, func(g g) {
 			_ = g.handle("c", gossip, claim("b", 1, Left, 0))
 			g.fine()
 			slot, r := g.record("b")
-			g.inside(func() { g.members.noteChanged(slot); r.inc = 1000; g.markAlive(slot, r) })
+			g.inside(func() { g.members.noteChanged(slot); r.inc = 1000; g.merger.markAlive(slot, r) })
 		}},
-		{"S3", "our incarnation falls", Config{}, func(g g) {
-			_ = g.handle("c", gossip, claim("a", 1, Suspect, 3, "c"))
-			g.fine()
-			g.self.inc--
-		}},
-		{"S3", "a header says another incarnation", Config{}, func(g g) {
-			g.inside(func() {
-				g.out.Reset()
-				g.Core.out.Header = Header[who]{Src: who{"a", 1}, SrcIncarnation: 9, Dst: who{"b", 1}, Message: MessagePing}
-				g.rt.SendTo(who{"b", 1}, nil)
-			})
-		}},
-		{"S5", "a member accuses itself", Config{}, func(g g) {
+		{"S40", "a member accuses itself", Config{}, func(g g) {
 			_, r := suspect(g)
 			g.suspicions.at(r.suspicion).by[0] = r.id
 		}},
@@ -185,22 +173,22 @@ func TestGuardFindsEveryBrokenInvariant(t *testing.T) {
 		{"S7", "a member is counted twice", Config{}, func(g g) { g.members.byState[Alive]++ }},
 		{"S8", "judged at once", Config{}, func(g g) {
 			slot, r := suspect(g)
-			g.inside(func() { g.declareDown(slot, r, g.suspicions.at(r.suspicion)) })
+			g.inside(func() { g.merger.declareDown(slot, r) })
 		}},
 		{"S8", "judged a moment early", Config{}, func(g g) {
 			slot, r := suspect(g)
 			g.now = g.now.Add(g.suspicions.at(r.suspicion).min - 1)
-			g.inside(func() { g.declareDown(slot, r, g.suspicions.at(r.suspicion)) })
+			g.inside(func() { g.merger.declareDown(slot, r) })
 		}},
 		{"S8", "judged alone at once", Config{}, func(g g) {
 			slot, r := g.record("b")
-			g.inside(func() { g.suspectByProbe(slot, r, 0, prioSuspect); g.finish() })
+			g.inside(func() { g.merger.suspectByProbe(slot, r, 0, prioSuspect); g.finish() })
 			g.fine()
-			g.inside(func() { g.declareDown(slot, r, g.suspicions.at(r.suspicion)) })
+			g.inside(func() { g.merger.declareDown(slot, r) })
 		}},
 		{"S8", "down without a suspicion", Config{}, func(g g) {
 			slot, r := g.record("b")
-			g.inside(func() { g.members.noteChanged(slot); g.markGone(slot, r, Down, 0, true) })
+			g.inside(func() { g.members.noteChanged(slot); g.merger.markGone(slot, r, Down, 0, true) })
 		}},
 		{"S8", "a suspect without a suspicion", Config{}, func(g g) {
 			_, r := suspect(g)
@@ -211,50 +199,30 @@ func TestGuardFindsEveryBrokenInvariant(t *testing.T) {
 				slot := g.members.insert(who{"a", 1})
 				g.members.noteChanged(slot)
 				g.Core.members.byState[Alive]++
-				g.activate(slot, g.members.at(slot))
+				g.merger.activate(slot, g.members.at(slot))
 			})
 		}},
 		{"S9", "a packet to ourselves", Config{}, func(g g) {
-			g.inside(func() { _ = g.send(none, Header[who]{Dst: g.self.id, Message: MessageGossip}, 1000, headerOnly) })
+			g.inside(func() { _ = g.sender.send(none, Header[who]{Dst: g.self.id, Message: MessageGossip}, 1000, headerOnly) })
 		}},
 		{"S9", "an update about ourselves", Config{}, func(g g) { g.sendUpdate(claim("a", 1, Alive, 0)) }},
-		{"S10", "a packet for another counts", Config{}, func(g g) {
-			h := gossip
-			h.Dst = who{"x", 1}
-			_ = g.handle("b", h)
-			slot, r := g.record("b")
-			r.meta++
-			g.members.noteChanged(slot)
-		}},
-		{"S11", "a probe is answered by nobody", Config{}, func(g g) { g.detector.probe.running, g.detector.probe.acked = true, true }},
-		{"S11", "a probe is answered by the ack for another", Config{}, func(g g) {
-			g.pass(g.timers.tasks[TimerProbe].due.Sub(g.now))
-			_ = g.handle("b", Header[who]{Message: MessageAck, Number: g.detector.probe.number + 1})
-			g.detector.probe.acked = true
-		}},
 		{"S13", "a packet is too long", Config{}, func(g g) { g.guard.Sent(who{"b", 1}, make([]byte, 1401)) }},
-		{"S13", "a packet does not parse", Config{}, func(g g) { g.guard.Sent(who{"b", 1}, []byte{99}) }},
-		{"S13", "a packet has a byte too many", Config{}, func(g g) {
-			h := gossip
-			h.Src, h.Dst = g.self.id, who{"b", 1}
-			g.guard.Sent(h.Dst, append(g.encode(&Packet[who]{Header: h}), 0))
-		}},
-		{"S14", "a storm", Config{}, func(g g) {
+		{"S39", "a storm", Config{}, func(g g) {
 			g.inside(func() {
 				for range 20 {
 					slot, r := g.record("b")
-					_ = g.send(slot, Header[who]{Dst: r.id, Message: MessageGossip}, 1000, headerOnly)
+					_ = g.sender.send(slot, Header[who]{Dst: r.id, Message: MessageGossip}, 1000, headerOnly)
 				}
 			})
 		}},
-		{"S14", "more bytes than a stranger sent", Config{}, func(g g) {
+		{"S39", "more bytes than a stranger sent", Config{}, func(g g) {
 			_ = g.know(claim("x", 1, Suspect, 0, "c", "d"))
 			g.fine()
 			_, r := g.record("x")
 			r.flags |= isVerified
 			_ = g.handle("x", ping)
 		}},
-		{"S14", "a ping verifies", Config{}, func(g g) {
+		{"S39", "a ping verifies", Config{}, func(g g) {
 			_ = g.know(claim("x", 1, Alive, 0))
 			g.fine()
 			_ = g.handle("x", ping)
@@ -265,23 +233,23 @@ func TestGuardFindsEveryBrokenInvariant(t *testing.T) {
 			slot, _ := g.record("b")
 			for range 5 {
 				g.inside(func() {
-					g.gossip.updates.push(g.members.roster, slot, prioAlive)
+					g.queue.updates.push(&g.members.roster, slot, prioAlive)
 					to, r := g.record("c")
-					_ = g.send(to, Header[who]{Dst: r.id, Message: MessageGossip}, g.cfg.MaxPacket, withUpdates)
+					_ = g.sender.send(to, Header[who]{Dst: r.id, Message: MessageGossip}, g.cfg.MaxPacket, withUpdates)
 				})
-				if g.gossip.updates.len() == 0 {
+				if g.queue.updates.len() == 0 {
 					g.t.Fatal("nothing was told")
 				}
-				g.gossip.updates.remove(g.members.roster, slot)
+				g.queue.updates.remove(&g.members.roster, slot)
 			}
 		}},
 		{"S15", "told what is not known", Config{}, func(g g) { g.sendUpdate(claim("b", 1, Alive, 77)) }},
 		{"S15", "told of one who is forgotten", Config{}, func(g g) { g.sendUpdate(claim("x", 1, Alive, 0)) }},
 		{"S15", "queued twice", Config{}, func(g g) {
-			g.gossip.updates.rings[prioAlive].push(0, g.members)
-			g.gossip.updates.rings[prioDown].push(0, g.members)
+			g.queue.updates.rings[prioAlive].push(0, &g.members)
+			g.queue.updates.rings[prioDown].push(0, &g.members)
 		}},
-		{"S16", "too many relays", Config{}, func(g g) { g.detector.relays.list = make([]relay[who], 257) }},
+		{"S16", "too many relays", Config{}, func(g g) { g.relays.list = make([]relay[who], 257) }},
 		{"S16", "too many members", Config{MaxMembers: 3}, func(g g) {
 			g.cfg.MaxMembers = 9
 			_ = g.Apply(slices.Values([]Update[who]{claim("x", 1, Alive, 0)}), false, g.rt)
@@ -298,17 +266,17 @@ func TestGuardFindsEveryBrokenInvariant(t *testing.T) {
 			event := probe(g)
 			event.Token--
 			g.guard.Fired(event)
-			g.inside(func() { _ = g.handleProbeTimer() })
+			g.inside(func() { _ = g.runTask(TimerProbe) })
 		}},
 		{"S17", "a stale suspicion is acted on", Config{}, func(g g) {
 			slot, r := suspect(g)
 			g.guard.Fired(Timer[who]{Kind: TimerSuspicion, ID: r.id, Token: 99})
 			g.now = g.now.Add(time.Hour)
-			g.inside(func() { g.declareDown(slot, r, g.suspicions.at(r.suspicion)) })
+			g.inside(func() { g.merger.declareDown(slot, r) })
 		}},
 		{"S18", "an early event is acted on", Config{}, func(g g) {
 			g.guard.Fired(probe(g))
-			g.inside(func() { _ = g.handleProbeTimer() })
+			g.inside(func() { _ = g.runTask(TimerProbe) })
 		}},
 		{"S18", "an early event is lost", Config{}, func(g g) {
 			slot, _ := g.record("b")
@@ -322,43 +290,19 @@ func TestGuardFindsEveryBrokenInvariant(t *testing.T) {
 			g.inside(func() {})
 		}},
 		{"S18", "time goes back", Config{}, func(g g) { g.Core.now-- }},
-		{"S19", "we refute what nobody said", Config{}, func(g g) {
-			_ = g.handle("b", gossip, claim("a", 1, Suspect, 0, "b"))
-			g.self.inc++
-		}},
-		{"S24", "back without another identity", Config{}, func(g g) {
-			_ = g.Leave(g.rt)
-			g.fine()
-			g.self.phase = phaseActive
-		}},
-		{"S24", "renewed after leaving", Config{}, func(g g) {
-			_ = g.Leave(g.rt)
-			g.fine()
-			_ = g.handle("b", ping)
-			g.self.setIdentity(who{"a", 2})
-			g.self.phase = phaseIdle
-		}},
-		{"S24", "alive after leaving", Config{}, func(g g) {
-			_ = g.Leave(g.rt)
-			g.fine()
-			g.self.phase = phaseActive
-			g.inside(func() { _ = g.send(none, Header[who]{Dst: who{"b", 1}, Message: MessageGossip}, 1000, headerOnly) })
-			g.self.phase = phaseLeaving
-		}},
 		{"S25", "an older identity comes back", Config{}, func(g g) {
 			slot, _ := g.record("b")
 			g.members.noteChanged(slot)
 			g.members.rename(slot, who{"b", 0})
 		}},
-		{"S25", "a member is not found", Config{}, func(g g) { g.members.index.remove(g.members.hash("b"), 0) }},
-		{"S25", "we become older", Config{}, func(g g) { g.self.setIdentity(who{"a", 0}) }},
+		{"S40", "a member is not found", Config{}, func(g g) { g.members.index.remove(g.members.hash("b"), 0) }},
 		{"S27", "forgotten early", Config{}, func(g g) {
 			g.limits.Anonymous = true
 			_ = g.handle("c", gossip, claim("b", 1, Down, 0))
 			g.fine()
 			slot, _ := g.record("b")
 			g.now = g.now.Add(24*time.Hour - 1)
-			g.inside(func() { g.forget(slot) })
+			g.inside(func() { g.merger.forget(slot) })
 		}},
 		{"S27", "a tombstone is for an hour", Config{}, func(g g) {
 			g.limits.Anonymous = true
@@ -394,28 +338,28 @@ func TestGuardFindsEveryBrokenInvariant(t *testing.T) {
 			_ = g.handle("c", Header[who]{Message: MessageFeed}, claim("x", 1, Alive, 0), claim("y", 1, Alive, 0))
 			for _, name := range []string{"x", "y"} {
 				slot, _ := g.record(name)
-				g.gossip.updates.push(g.members.roster, slot, prioAlive)
+				g.queue.updates.push(&g.members.roster, slot, prioAlive)
 			}
 		}},
-		{"S8", "nobody asks for a last word", Config{StallLimit: Off, DeafLimit: Off}, func(g g) {
+		{"S8", "there is no time for the final notice", Config{StallLimit: Off, DeafLimit: Off}, func(g g) {
 			_ = suspectBy(g, "c", "d")
 			g.judgeAfter("b", func(d *suspicion[who, string]) time.Duration { return d.suspicionTimeout.duration(1) })
 			g.cfg.RoundTrip++ // so it had no time to answer
 		}},
-		{"S8", "who hears nobody judges", Config{StallLimit: Off}, func(g g) {
+		{"S8", "a deaf core declares a member down", Config{StallLimit: Off}, func(g g) {
 			_ = suspectBy(g, "c", "d")
 			g.judgeAfter("b", func(d *suspicion[who, string]) time.Duration { return d.suspicionTimeout.duration(1) })
 		}},
-		{"S36", "a negative health score", Config{}, func(g g) { g.inside(func() { g.detector.health.score = -1 }) }},
-		{"S36", "a health score above its limit", Config{}, func(g g) { g.inside(func() { g.detector.health.score = maxHealth + 1 }) }},
+		{"S36", "a negative health score", Config{}, func(g g) { g.inside(func() { g.health.score = -1 }) }},
+		{"S36", "a health score above its limit", Config{}, func(g g) { g.inside(func() { g.health.score = maxHealth + 1 }) }},
 		{"S36", "a probe that was answered leaves the score", Config{}, func(g g) {
 			g.probeAnswered()
-			g.detector.health.score = 2
+			g.health.score = 2
 			g.timers.tasks[TimerProbe].due, g.timers.tasks[TimerIndirect].due = g.now.Add(3*time.Second), g.now.Add(1500*time.Millisecond)
 		}},
 		{"S36", "a probe that was answered lowers the score by two", Config{}, func(g g) {
 			g.probeAnswered()
-			g.detector.health.score = 0
+			g.health.score = 0
 			g.timers.tasks[TimerProbe].due, g.timers.tasks[TimerIndirect].due = g.now.Add(time.Second), g.now.Add(500*time.Millisecond)
 		}},
 		{"S36", "score does not stretch the period", Config{}, func(g g) {
@@ -426,22 +370,23 @@ func TestGuardFindsEveryBrokenInvariant(t *testing.T) {
 			g.probeAnswered()
 			g.timers.tasks[TimerIndirect].due = g.now.Add(500 * time.Millisecond)
 		}},
+		{"S37", "nothing ends a leave", Config{}, func(g g) { _ = g.Leave(g.rt); g.timers.disarm(TimerGossip) }},
 		{"S37", "nothing probes", Config{}, func(g g) { g.timers.disarm(TimerProbe) }},
-		{"L3", "updates are not passed on", Config{}, func(g g) {
+		{"S15", "updates are not passed on", Config{}, func(g g) {
 			_ = g.handle("c", gossip, claim("b", 1, Alive, 7))
 			slot, _ := g.record("b")
-			g.gossip.updates.remove(g.members.roster, slot)
+			g.queue.updates.remove(&g.members.roster, slot)
 		}},
-		{"L3", "somebody is missing in the digest", Config{}, func(g g) {
+		{"S40", "somebody is missing in the digest", Config{}, func(g g) {
 			slot, _ := g.record("b")
-			g.sync.digest.replace(&g.members.times(slot).hash, 0, g.Core.now)
+			g.members.digest.replace(&g.members.times(slot).hash, 0, g.Core.now)
 		}},
-		{"L3", "the digest is not that of its parts", Config{}, func(g g) { g.sync.digest.sum++ }},
-		{"L7", "nothing contacts the lost", Config{}, func(g g) {
-			g.join.contacts.list = append(g.join.contacts.list, contact[who]{id: who{"x", 1}, seed: true})
+		{"S40", "the digest is not that of its parts", Config{}, func(g g) { g.members.digest.sum++ }},
+		{"S37", "nothing contacts the lost", Config{}, func(g g) {
+			g.contacts.list = append(g.contacts.list, contact[who]{id: who{"x", 1}, seed: true})
 		}},
-		{"L8", "nothing gossips", Config{}, func(g g) { g.self.pendingHeaders = 1 }},
-		{"L9", "a member is not at its place", Config{}, func(g g) {
+		{"S37", "nothing gossips", Config{}, func(g g) { g.self.pendingHeaders = 1 }},
+		{"S40", "a member is not at its place", Config{}, func(g g) {
 			s := g.members.active.slots
 			s[0], s[1] = s[1], s[0]
 		}},
@@ -477,7 +422,7 @@ func (g *guarded) judgeAfter(name string, wait func(s *suspicion[who, string]) t
 	g.now = s.since.Add(wait(s))
 	s.noticeSent = g.now.Add(-g.cfg.RoundTrip)
 	g.guard.Fired(Timer[who]{Kind: TimerSuspicion, Token: s.token, ID: r.id})
-	g.inside(func() { g.declareDown(slot, r, s) })
+	g.inside(func() { g.merger.declareDown(slot, r) })
 }
 
 // probeAnswered ends an answered probe at health score 2, and begins the next.
@@ -486,7 +431,7 @@ func (g *guarded) probeAnswered() {
 	if err := g.handle(g.detector.probe.target.name, Header[who]{Message: MessageAck, Number: g.detector.probe.number}); err != nil {
 		g.t.Fatal(err)
 	}
-	g.inside(func() { g.detector.health.score = 2 })
+	g.inside(func() { g.health.score = 2 })
 	g.fine()
 	g.now = g.timers.tasks[TimerProbe].due
 	event := Timer[who]{Kind: TimerProbe, Token: g.timers.tasks[TimerProbe].token}
@@ -499,11 +444,11 @@ func (g *guarded) probeAnswered() {
 // sendUpdate sends a gossip to c with an update in it, whatever is known.
 func (g *guarded) sendUpdate(u Update[who]) {
 	g.inside(func() {
-		p := &g.Core.out
+		p := &g.sender.out
 		p.Reset()
 		p.Header = Header[who]{Dst: who{"c", 1}, Message: MessageGossip}
 		p.Updates = append(p.Updates, u)
-		_ = g.transmit(p, 1000)
+		_ = g.sender.transmit(p, 1000)
 	})
 }
 
@@ -643,17 +588,6 @@ func TestGuardSeesALifeWithoutComplaint(t *testing.T) {
 	g.pass(49 * time.Hour)
 	if n := g.members.len(); n != 0 {
 		t.Errorf("%d members are not forgotten", n)
-	}
-}
-
-func TestCloneHasNoGuard(t *testing.T) {
-	g := newGuarded(t, Config{})
-	clone := g.Clone(newRand(1))
-	if err := clone.Apply(slices.Values([]Update[who]{claim("x", 1, Alive, 0)}), false, g.out); err != nil {
-		t.Fatal(err)
-	}
-	if n := len(g.guard.journal.touched); n != 0 {
-		t.Errorf("the clone wrote %d slots into the journal of the original", n)
 	}
 }
 

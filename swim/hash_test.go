@@ -3,7 +3,6 @@ package swim
 import (
 	"reflect"
 	"testing"
-	"time"
 )
 
 // busyProber returns a prober that has asked others for help, owes a nack, and
@@ -27,8 +26,8 @@ func TestHashCoversLifeguard(t *testing.T) {
 	c := busyProber(t)
 	s := c.suspicionOf("e")
 	for name, value := range map[string]any{
-		"health score":         &c.detector.health.score,
-		"heard":                &c.detector.pause.lastHeard,
+		"health score":         &c.health.score,
+		"heard":                &c.health.lastHeard,
 		"since":                &s.since,
 		"least":                &s.min,
 		"most":                 &s.max,
@@ -38,7 +37,7 @@ func TestHashCoversLifeguard(t *testing.T) {
 		"asked for nacks":      &c.detector.probe.nacks,
 		"a helper's nack":      &c.detector.probe.helpers[0].nacked,
 		"a helper's word":      &c.detector.probe.helpers[0].acked,
-		"when a nack is due":   &c.detector.relays.list[0].nackAt,
+		"when a nack is due":   &c.relays.list[0].nackAt,
 		"when nacks are sent":  &c.timers.tasks[TimerNack].due,
 		"the event for nacks":  &c.timers.tasks[TimerNack].token,
 		"Config.MaxSuspicion":  &c.cfg.MaxSuspicion,
@@ -65,25 +64,5 @@ func TestHashCoversLifeguard(t *testing.T) {
 		if c.Hash() != before {
 			t.Errorf("%s: the hash is another although the state is the same", name)
 		}
-	}
-}
-
-// A clone shares neither helpers nor relays nor suspicions with its original.
-func TestCloneHasItsOwnNacksAndConfirmations(t *testing.T) {
-	c := busyProber(t)
-	clone := c.Clone(newRand(1))
-	hash := clone.Hash()
-	if hash != c.Hash() {
-		t.Fatal("the clone is another")
-	}
-	if err := c.hear("c", Header[who]{Message: MessageNack, Number: c.detector.probe.number, About: who{"b", 1}}); err != nil {
-		t.Error(err)
-	}
-	if err := c.hear("d", gossip, claim("e", 1, Suspect, 0, "d")); err != nil {
-		t.Error(err)
-	}
-	c.run(time.Second)
-	if clone.Hash() != hash {
-		t.Error("what the original did changed the clone")
 	}
 }

@@ -8,8 +8,8 @@ import (
 // wantHealth checks the health score.
 func (c *testCore) wantHealth(why string, want int) {
 	c.t.Helper()
-	if got := c.Stats().Health; got != want || c.detector.health.score != want {
-		c.t.Errorf("%s: our health score is %d, Stats say %d, want %d", why, c.detector.health.score, got, want)
+	if got := c.Stats().Health; got != want || c.health.score != want {
+		c.t.Errorf("%s: our health score is %d, Stats say %d, want %d", why, c.health.score, got, want)
 	}
 }
 
@@ -95,7 +95,7 @@ func TestPausesRaiseTheHealthScore(t *testing.T) {
 // Rule 3.10: an answered probe lowers the health score by one; a void one does nothing.
 func TestAnsweredProbesLowerTheHealthScore(t *testing.T) {
 	c := newTestCore(t, calm(), "a", "b", "c")
-	c.detector.health.score = 2
+	c.health.score = 2
 	c.nextEvent(TimerProbe, 0)
 	c.wantHealth("there was no probe", 2)
 	c.answer()
@@ -151,7 +151,7 @@ func TestHealthScoreSlowsProbesAlone(t *testing.T) {
 	cfg.Gossip = Task{Every: 200 * time.Millisecond, Num: 3}
 	c := newTestCore(t, cfg, "a", "b", "c", "d", "e", "f")
 	c.noProbes()
-	c.detector.health.score = 8
+	c.health.score = 8
 	if err := c.hear("c", gossip, claim("b", 1, Suspect, 0, "c")); err != nil {
 		t.Error(err)
 	}
@@ -167,7 +167,7 @@ func TestHealthScoreSlowsProbesAlone(t *testing.T) {
 // Rule 3.10: when probes are answered again, the health score falls to 0, one by one.
 func TestAnswersRestoreHealth(t *testing.T) {
 	c := newTestCore(t, calm(), "a", "b", "c")
-	c.detector.health.score = 8
+	c.health.score = 8
 	c.nextEvent(TimerProbe, 0)
 	began := c.now
 	for score := 8; score > 0; score-- {
@@ -185,7 +185,7 @@ func TestAnswersRestoreHealth(t *testing.T) {
 func TestLowerMaxHealthHoldsAtOnce(t *testing.T) {
 	for _, most := range []int{3, Off} {
 		c := newTestCore(t, calm(), "a", "b", "c")
-		c.detector.health.score = 8
+		c.health.score = 8
 		cfg := c.Config()
 		cfg.MaxHealth = most
 		if err := c.Configure(cfg, c.out); err != nil {

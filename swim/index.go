@@ -1,7 +1,5 @@
 package swim
 
-import "slices"
-
 // An index finds slots by a hash. Several slots may have the same hash, so the caller
 // compares what the slots hold.
 //
@@ -16,8 +14,6 @@ type index struct {
 
 // minTable is the size of the first table.
 const minTable = 16
-
-func (x *index) clone() index { return index{slices.Clone(x.table), x.used} }
 
 // seek returns the next slot that is filed under the hash, from place i of the
 // table on, and the place to go on from. A search starts with the hash as its

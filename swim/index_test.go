@@ -63,16 +63,15 @@ func TestIndexAgreesWithAMap(t *testing.T) {
 				check(step)
 			}
 		}
-		c := x.clone()
+		check(-1)
 		for _, slot := range slices.Sorted(maps.Keys(model)) {
-			c.remove(model[slot], slot)
+			x.remove(model[slot], slot)
 		}
-		for i, e := range c.table {
+		for i, e := range x.table {
 			if e != 0 {
 				t.Fatalf("entry %#x at %d is left of nothing", e, i)
 			}
 		}
-		check(-1) // the clone was emptied, not the index
 	})
 }
 

@@ -41,7 +41,7 @@ func introducing(t *testing.T) *testCore {
 		t.Fatal(err)
 	}
 	c.begin(c.out)
-	c.introduce(c.members.slotOf(who{"n", 1}), true)
+	c.introductions.introduce(c.members.slotOf(who{"n", 1}), true)
 	c.end()
 	c.want("the round", "up n", "-> n announce")
 	return c
@@ -64,12 +64,12 @@ func TestSlowMemberSuspectsNoneForAnIntroduction(t *testing.T) {
 		want   State
 	}{{0, 0, Suspect}, {2, 0, Alive}, {0, time.Second, Alive}} {
 		c := introducing(t)
-		c.detector.health.setMax(8)
-		c.detector.health.add(test.health)
+		c.cfg.MaxHealth = 8
+		c.health.add(test.health)
 		c.begin(c.out)
 		c.Core.now = c.Core.now.Add(2 * c.cfg.Period)
 		c.handlePause(test.pause)
-		c.endIntroductions()
+		c.introductions.expire()
 		c.end()
 		if m, _ := c.Member("n"); m.State != test.want {
 			t.Errorf("%+v: %v", test, m)
@@ -80,7 +80,7 @@ func TestSlowMemberSuspectsNoneForAnIntroduction(t *testing.T) {
 func TestIntroductionIsUnansweredAfterAPeriod(t *testing.T) {
 	c, n := newStill(t, calm()), who{"n", 1}
 	c.hear("b", gossip, claim("n", 1, Alive, 0))
-	introduce := func() { c.inside(func() { c.introduce(c.members.slotOf(n), false) }) }
+	introduce := func() { c.inside(func() { c.introductions.introduce(c.members.slotOf(n), false) }) }
 	after := func(d time.Duration) bool {
 		c.run(d)
 		c.know()
@@ -97,7 +97,7 @@ func TestIntroductionIsUnansweredAfterAPeriod(t *testing.T) {
 
 func TestUnreachedSuspectIsLeftAloneOnceItIsGivenUp(t *testing.T) {
 	for accusers := 1; accusers <= 2; accusers++ {
-		for _, send := range []func(*testCore, uint32){func(c *testCore, to uint32) { c.introduce(to, false) }, (*testCore).alertSuspect} {
+		for _, send := range []func(*testCore, uint32){func(c *testCore, to uint32) { c.introductions.introduce(to, false) }, func(c *testCore, to uint32) { c.notices.alertSuspect(to) }} {
 			c := newStill(t, calm())
 			c.hear("b", gossip, claim("n", 1, Suspect, 0, []string{"b", "c"}[:accusers]...))
 			for range 2 {
@@ -119,5 +119,5 @@ func TestMemberThatNeverAnswersIsSuspectedAndNeverHelps(t *testing.T) {
 		c.wantThat("b alone is probed", c.detector.probe.target.name == "b")
 	}
 	c.wantMember("n", "n suspect 0 by a")
-	c.wantThat("it is given up", c.suspicions.isGivenUp(c.recordOf("n")))
+	c.wantThat("it is given up", c.suspicions.weAccuse(c.recordOf("n")))
 }

@@ -5,9 +5,17 @@ import (
 	"time"
 )
 
-// leaving is how we leave: by pings to random members that say that we left, until enough of
-// them have acked one.
-type leaving[ID any] struct {
+// A leaver pings random members after [Core.Leave], until enough of them have acked. The header of
+// each ping says that we left.
+type leaver[ID Identity[ID, Addr], Addr comparable] struct {
+	*env[ID]
+	members       *members[ID, Addr]
+	self          *self[ID, Addr]
+	contacts      *contacts[ID, Addr]
+	sender        *sender[ID, Addr]
+	introductions *introductions[ID, Addr]
+	detector      *detector[ID, Addr]
+
 	until  Instant
 	first  uint32 // number of the first ping
 	acked  []ID
@@ -22,68 +30,45 @@ const (
 	maxDelayedLeaves  = 4096 // members that left, and that others are not told of yet
 )
 
-// Leave leaves the cluster: every header says from now on that we left. NotifyDefunct
-// comes when some members have acked that, or after Config.LeaveTimeout.
-// [Core.ChangeIdentity] is the way back. A second call is [ErrLeft]. If no member is
-// active, or we are down for good, we left at once.
-func (c *Core[ID, Addr]) Leave(rt Runtime[ID]) error {
-	c.begin(rt)
-	defer c.end()
-	if c.self.phase == phaseLeaving || c.self.phase == phaseLeft {
-		return ErrLeft
+// start begins to leave. Without an active member that ends at once.
+func (l *leaver[ID, Addr]) start() {
+	ran, wasActive := l.self.running(), l.self.isActive()
+	l.self.becomeLeaving()
+	if ran {
+		l.withdrawAnnounces()
 	}
-	before := c.self.phase
-	c.self.phase = phaseLeaving
-	c.self.renewal.wanted = false
-	c.stopTasks()
-	c.timers.disarm(TimerAnnounceDown)
-	if before == phaseIdle || before == phaseActive {
-		c.withdrawAnnounces()
+	if !wasActive {
+		l.finish()
+		return
 	}
-	if before != phaseActive {
-		c.finishLeave()
-		return nil
-	}
-	c.self.leaving = leaving[ID]{until: c.now.Add(c.cfg.LeaveTimeout), first: c.limits.number(c.detector.probe.number)}
-	c.sendLeave()
-	return nil
+	l.until, l.first = l.now.Add(l.cfg.LeaveTimeout), l.limits.number(l.detector.number())
+	l.acked, l.rounds = nil, 0
+	l.ping()
 }
 
 // withdrawAnnounces tells the addresses that have not answered our announces that we
 // left. They may hold us for a member by now, and we know nobody that would tell them.
-func (c *Core[ID, Addr]) withdrawAnnounces() {
-	if c.limits.Unsynced {
-		return // that format has no word for it
+func (l *leaver[ID, Addr]) withdrawAnnounces() {
+	if l.limits.Unsynced {
+		return // that format cannot express it
 	}
-	ask := func(id ID) {
-		if c.join.requests.unansweredSince(id.Addr(), c.now.Add(-c.cfg.LeaveTimeout)) {
-			c.send(none, Header[ID]{Dst: id, Message: MessageAnnounce}, c.cfg.MaxPacket, headerOnly)
-		}
-	}
-	for _, known := range c.join.contacts.list {
-		if c.join.isAbsent(known.id, c.self.addr, &c.members) {
-			ask(known.id)
-		}
-	}
-	for _, slot := range c.members.lost.slots {
-		ask(c.members.at(slot).id)
+	for _, id := range l.contacts.unansweredSince(l.now.Add(-l.cfg.LeaveTimeout)) {
+		l.sender.send(none, Header[ID]{Dst: id, Message: MessageAnnounce}, l.cfg.MaxPacket, headerOnly)
 	}
 }
 
-// sendLeave pings some random members. Their acks say that they know that we left.
-func (c *Core[ID, Addr]) sendLeave() {
-	if c.now >= c.self.leaving.until || c.members.active.len() == 0 || c.limits.Terse && c.self.leaving.rounds == leaveRounds {
-		c.finishLeave()
+// ping pings some random members. Their acks say that they know that we left.
+func (l *leaver[ID, Addr]) ping() {
+	if l.now >= l.until || l.members.numActive() == 0 || l.limits.Terse && l.rounds == leaveRounds {
+		l.finish()
 		return
 	}
-	c.self.leaving.rounds++
-	c.timers.arm(TimerGossip, c.now, min(c.cfg.leaveInterval(), c.self.leaving.until.Sub(c.now)))
-	c.detector.probe.number = c.limits.number(c.detector.probe.number)
-	c.scratch.sample = c.members.sample(&c.members.active, c.leaveAcksNeeded(), c.rnd, c.scratch.sample, func(slot uint32) bool {
-		return slices.Contains(c.self.leaving.acked, c.members.at(slot).id)
-	})
-	for _, slot := range c.scratch.sample {
-		c.send(slot, Header[ID]{Dst: c.members.at(slot).id, Message: MessagePing, Number: c.detector.probe.number}, c.cfg.MaxPacket, withUpdates)
+	l.rounds++
+	l.timers.arm(TimerGossip, l.now, min(l.cfg.leaveInterval(), l.until.Sub(l.now)))
+	number := l.detector.nextNumber()
+	hasAcked := func(slot uint32) bool { return slices.Contains(l.acked, l.members.at(slot).id) }
+	for _, slot := range l.members.pick(l.acksNeeded(), hasAcked) {
+		l.sender.send(slot, Header[ID]{Dst: l.members.at(slot).id, Message: MessagePing, Number: number}, l.cfg.MaxPacket, withUpdates)
 	}
 }
 
@@ -95,46 +80,40 @@ func (c *Config) leaveInterval() time.Duration {
 	return c.Gossip.Every
 }
 
-// leaveAcksNeeded returns how many members have to know that we left.
-func (c *Core[ID, Addr]) leaveAcksNeeded() int {
-	if c.limits.Terse {
-		return min(maxLeaveReceivers, c.members.active.len())
+// acksNeeded returns how many members have to know that we left.
+func (l *leaver[ID, Addr]) acksNeeded() int {
+	if l.limits.Terse {
+		return min(maxLeaveReceivers, l.members.numActive())
 	}
-	return min(max(c.cfg.IndirectProbes, 1), c.members.active.len())
+	return min(max(l.cfg.IndirectProbes, 1), l.members.numActive())
 }
 
-// handleLeaveAck handles the ack of a member that knows that we left. A member that
+// handleAck handles the ack of a member that knows that we left. A member that
 // leaves too does not count: it may be gone before it has told others.
-func (c *Core[ID, Addr]) handleLeaveAck(h *Header[ID], r *record[ID]) error {
-	l := &c.self.leaving
-	if !c.limits.between(l.first, h.Number, c.detector.probe.number) || slices.Contains(l.acked, h.Src) {
-		return c.drop(DropStaleAck)
+func (l *leaver[ID, Addr]) handleAck(h *Header[ID], r *record[ID]) error {
+	if !l.limits.between(l.first, h.Number, l.detector.number()) || slices.Contains(l.acked, h.Src) {
+		return l.drop(DropStaleAck)
 	}
-	c.noteAnswer(r)
+	l.introductions.noteAnswer(r)
 	if h.SrcState != Left {
 		l.acked = append(l.acked, h.Src)
 	}
-	if len(l.acked) >= c.leaveAcksNeeded() {
-		c.finishLeave()
+	if len(l.acked) >= l.acksNeeded() {
+		l.finish()
 	}
 	return nil
 }
 
-// findLeft returns the slot of an identity, if we know that it left.
-func (m *members[ID, Addr]) findLeft(id ID) (slot uint32, left bool) {
-	slot, known := m.find(id.Addr())
-	if !known {
-		return 0, false
-	}
-	r := m.at(slot)
-	return slot, r.id == id && r.state == Left
+// finish ends the leave.
+func (l *leaver[ID, Addr]) finish() {
+	l.timers.disarm(TimerGossip)
+	l.self.retire(phaseLeft)
 }
 
-// finishLeave ends that: we left.
-func (c *Core[ID, Addr]) finishLeave() {
-	c.self.phase = phaseLeft
-	c.timers.disarm(TimerGossip)
-	c.self.leaving.acked = nil
-	c.self.leaving.until = c.now
-	c.rt.Notify(Notification[ID]{Kind: NotifyDefunct, Member: c.Self()})
+// check returns an error if a leave would never end.
+func (l *leaver[ID, Addr]) check() error {
+	if l.self.phase == phaseLeaving && !l.timers.isArmed(TimerGossip) {
+		return violation("S37", "nothing will end the leave")
+	}
+	return nil
 }

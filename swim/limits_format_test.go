@@ -31,7 +31,7 @@ func TestCodecSaysWhatItCanExpress(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.limits != want || c.Clone(newRand(1)).limits != want {
+	if c.limits != want {
 		t.Errorf("the core keeps to %v, want %v", c.limits, want)
 	}
 }

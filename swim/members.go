@@ -5,14 +5,19 @@ import (
 	"time"
 )
 
-// members are the members that we know, without ourselves. Only this part changes
-// the state of a record, so that the counts are right.
+// members are the members that we know, without ourselves. This part keeps the values that follow
+// from their records: the counts, the digest, our neighbour, and when to forget them.
 type members[ID Identity[ID, Addr], Addr comparable] struct {
-	*roster[ID, Addr]
+	*env[ID]
+	roster[ID, Addr]
+
 	byState    [numCounts]int // how many records there are in each state
 	tombstones heap           // members that are gone, by when they are forgotten
-	admission  rateLimit      // of members that we did not know
-	journal    *journal       // the slots that changed, while a [Guard] reads it
+	digest     digestState
+	neighbour  neighbour[ID]
+	scaled     scaled   `hash:"-"`
+	picked     []uint32 `hash:"-"` // the result of pick or page
+	journal    *journal // the slots that changed, while a [Guard] reads it
 }
 
 // The records of unconfirmed members are counted apart from those of suspects.
@@ -23,10 +28,33 @@ const (
 
 // countIndex returns where a record is counted in members.byState.
 func countIndex[ID any](r *record[ID]) int {
-	if r.flags&isUnconfirmed != 0 {
+	if r.isUnconfirmed() {
 		return countUnconfirmed
 	}
 	return int(r.state)
+}
+
+// add adds the member at an unknown address, as an alive one that is not active yet.
+func (m *members[ID, Addr]) add(member Member[ID]) (slot uint32, r *record[ID]) {
+	slot = m.insert(member.ID)
+	m.noteChanged(slot)
+	r = m.at(slot)
+	r.inc, r.meta = member.Incarnation, member.Metadata
+	m.byState[Alive]++
+	return slot, r
+}
+
+// replace gives a slot to the next identity of its address, which is alive and has not answered us yet.
+func (m *members[ID, Addr]) replace(slot uint32, member Member[ID]) {
+	m.rename(slot, member.ID)
+	m.times(slot).heard = 0
+	r := m.at(slot)
+	r.inc, r.meta = member.Incarnation, member.Metadata
+	r.flags &^= wasDialled
+	if r.isReached() {
+		r.flags = r.flags&^isVerified | wasReached
+	}
+	m.setState(r, Alive, false)
 }
 
 // setState changes the state of a record. An unconfirmed member is down for our
@@ -41,11 +69,55 @@ func (m *members[ID, Addr]) setState(r *record[ID], state State, unconfirmed boo
 	m.byState[countIndex(r)]++
 }
 
+// activate lets a member take part.
+func (m *members[ID, Addr]) activate(slot uint32) {
+	m.unlist(slot)
+	m.enter(&m.active, slot, false)
+	m.noteAlive(m.at(slot))
+}
+
+// lose makes a member a lost one. It is contacted next.
+func (m *members[ID, Addr]) lose(slot uint32) {
+	m.unlist(slot)
+	m.enter(&m.lost, slot, true)
+}
+
+// unlist makes a member neither active nor lost.
+func (m *members[ID, Addr]) unlist(slot uint32) {
+	switch r := m.at(slot); {
+	case r.isActive():
+		m.leave(&m.active, slot)
+	case r.isLost():
+		m.leave(&m.lost, slot)
+	}
+}
+
+// forget removes a record.
+func (m *members[ID, Addr]) forget(slot uint32) {
+	m.noteForgotten(slot)
+	m.unlist(slot)
+	m.digest.replace(&m.times(slot).hash, 0, m.now)
+	m.byState[countIndex(m.at(slot))]--
+	m.remove(slot)
+	m.compactTombstones()
+}
+
+func (m *members[ID, Addr]) numActive() int      { return len(m.active.slots) }
+func (m *members[ID, Addr]) numLost() int        { return len(m.lost.slots) }
+func (m *members[ID, Addr]) numSuspects() int    { return m.byState[Suspect] }
+func (m *members[ID, Addr]) numUnconfirmed() int { return m.byState[countUnconfirmed] }
+
 // numGone returns how many members are down or left.
 func (m *members[ID, Addr]) numGone() int { return m.byState[Down] + m.byState[Left] }
 
 // isFull reports whether as many members are present as there may be.
-func (m *members[ID, Addr]) isFull(limit int) bool { return m.len()-m.numGone() >= limit }
+func (m *members[ID, Addr]) isFull() bool { return m.len()-m.numGone() >= m.cfg.MaxMembers }
+
+// findID returns the slot of an identity, and whether that is the known one of its address.
+func (m *members[ID, Addr]) findID(id ID) (slot uint32, known bool) {
+	slot, known = m.find(id.Addr())
+	return slot, known && m.at(slot).id == id
+}
 
 // activeSlot returns the slot of an identity, and whether it is an active member.
 func (m *members[ID, Addr]) activeSlot(id ID) (slot uint32, active bool) {
@@ -54,7 +126,7 @@ func (m *members[ID, Addr]) activeSlot(id ID) (slot uint32, active bool) {
 		return 0, false
 	}
 	r := m.at(slot)
-	return slot, r.id == id && r.flags&inActive != 0
+	return slot, r.id == id && r.isActive()
 }
 
 // slotOf returns the slot of the member at the address of an identity, or [none].
@@ -65,16 +137,92 @@ func (m *members[ID, Addr]) slotOf(id ID) uint32 {
 	return none
 }
 
-// isActiveAt reports whether the member at the address of an identity is active.
-func (m *members[ID, Addr]) isActiveAt(id ID) bool {
-	slot, known := m.find(id.Addr())
-	return known && m.at(slot).flags&inActive != 0
+// refuted returns the slot of a member that refuted a suspicion, or [none]. The asker of a
+// relay may have missed that, because no packet passes between it and the member. Our record
+// of the member ends the suspicion there.
+func (m *members[ID, Addr]) refuted(id ID) uint32 {
+	slot, active := m.activeSlot(id)
+	if !active || m.at(slot).state != Alive || m.at(slot).inc == 0 {
+		return none
+	}
+	return slot
 }
 
-// remaining returns how many milliseconds a tombstone is still kept.
-func (m *members[ID, Addr]) remaining(slot uint32, now Instant) uint32 {
-	return uint32(max(time.Millisecond, m.times(slot).until.Sub(now)) / time.Millisecond)
+// speaks reports whether we heard a member lately: within the time in which it probes about
+// everybody once.
+func (m *members[ID, Addr]) speaks(slot uint32) bool {
+	heard := m.times(slot).heard
+	return heard > 0 && m.now.Sub(heard) < multiple(m.cfg.Period, 2*m.numActive())
 }
+
+// nextActive returns the active member whose turn it is.
+func (m *members[ID, Addr]) nextActive() (slot uint32, any bool) { return m.next(&m.active, m.rnd) }
+
+// nextLost returns the lost member whose turn it is.
+func (m *members[ID, Addr]) nextLost() (slot uint32, any bool) { return m.next(&m.lost, m.rnd) }
+
+// pick returns up to k random active members that are not rejected. The result is valid until the next
+// call of pick, pickLost or page.
+func (m *members[ID, Addr]) pick(k int, reject func(slot uint32) bool) []uint32 {
+	m.picked = m.sample(&m.active, k, m.rnd, m.picked, reject)
+	return m.picked
+}
+
+// pickLost is pick for lost members.
+func (m *members[ID, Addr]) pickLost(k int, reject func(slot uint32) bool) []uint32 {
+	m.picked = m.sample(&m.lost, k, m.rnd, m.picked, reject)
+	return m.picked
+}
+
+// page returns up to k active members in the order of our probes, from an index on.
+func (m *members[ID, Addr]) page(from, k int) []uint32 {
+	rest := m.active.slots[min(from, m.numActive()):]
+	m.picked = append(m.picked[:0], rest[:min(k, len(rest))]...)
+	return m.picked
+}
+
+// scaled holds the values that depend on the number of members. They are computed once
+// for each number.
+type scaled struct {
+	members       int
+	transmissions int
+	unrepaired    int           // transmissions of what no digest repairs
+	suspicion     time.Duration // the shortest suspicion timeout
+	spread        time.Duration // how long gossip takes to reach all members
+}
+
+// size returns the values for the number of members known now, ourselves included.
+func (m *members[ID, Addr]) size() *scaled {
+	n := m.numActive() + 1
+	if n == 1 {
+		n = m.cfg.Members
+	}
+	if m.scaled.members != n {
+		round := m.cfg.Gossip.Every
+		if round == Off {
+			round = m.cfg.Period
+		}
+		unrepaired := m.cfg.Transmissions
+		unrepaired.Factor = (4*unrepaired.Factor + 2) / 3
+		m.scaled = scaled{
+			members:       n,
+			transmissions: m.cfg.Transmissions.at(n),
+			unrepaired:    unrepaired.at(n),
+			suspicion:     suspicionTime(n, m.cfg.SuspicionFactor, m.cfg.Period),
+			spread:        spreadTime(n, round),
+		}
+		if m.limits.Unsynced {
+			m.scaled.transmissions = m.scaled.unrepaired
+		}
+		if m.cfg.Gossip.Every != Off {
+			m.scaled.spread = max(m.scaled.spread/earlySpread, round)
+		}
+	}
+	return &m.scaled
+}
+
+// configure follows a change of the configuration.
+func (m *members[ID, Addr]) configure() { m.scaled = scaled{} }
 
 // A journal lists the slots that an input may have changed, so that a [Guard] need
 // not look at all of them. A slot may be listed more than once.
@@ -99,8 +247,13 @@ func (m *members[ID, Addr]) noteForgotten(slot uint32) {
 	}
 }
 
-// check returns an error if a table is beyond its limit.
+// check returns an error if members that are gone will not be forgotten in time, or a table is beyond
+// its limit.
 func (m *members[ID, Addr]) check(most *Config) error {
+	next, any := m.tombstones.top()
+	if gone := m.numGone() + m.numUnconfirmed(); gone > 0 && !(any && m.timers.runsBy(TimerForget, max(next.at, m.now))) {
+		return violation("S27", "%d members are gone, and none is forgotten by %v", gone, next.at)
+	}
 	return cmp.Or(
 		checkSize("members", m.len()-m.numGone(), most.MaxMembers),
 		checkSize("tombstones", m.numGone(), most.MaxTombstones),
@@ -109,23 +262,21 @@ func (m *members[ID, Addr]) check(most *Config) error {
 }
 
 // checkRecord returns an error if a record does not agree with the index and the orders.
-func (m *members[ID, Addr]) checkRecord(slot uint32, self Addr) error {
+func (m *members[ID, Addr]) checkRecord(slot uint32) error {
 	r := m.at(slot)
-	unconfirmed := r.flags&isUnconfirmed != 0
+	unconfirmed := r.isUnconfirmed()
 	active, lost := r.state.Active() && !unconfirmed, r.state == Down || unconfirmed
 	order := m.active.slots
 	if lost {
 		order = m.lost.slots
 	}
 	switch found := m.slotOf(r.id); {
-	case r.id.Addr() == self:
-		return violation("S9", "the roster holds %v of our own address", r.id)
 	case found != slot:
-		return violation("S25", "%v is at slot %d, found at %d", r.id, slot, found)
-	case (r.flags&inActive != 0) != active || (r.flags&inLost != 0) != lost || unconfirmed && r.state != Suspect:
-		return violation("S7", "%v has flags %b", r.member(), r.flags)
+		return violation("S40", "%v is at slot %d, found at %d", r.id, slot, found)
+	case r.isActive() != active || r.isLost() != lost || unconfirmed && r.state != Suspect:
+		return violation("S40", "%v has flags %b", r.member(), r.flags)
 	case (active || lost) && (int(r.pos) >= len(order) || order[r.pos] != slot):
-		return violation("L9", "%v is not at its place %d of %d", r.id, r.pos, len(order))
+		return violation("S40", "%v is not at its place %d of %d", r.id, r.pos, len(order))
 	}
 	return nil
 }

@@ -50,9 +50,8 @@ func (l *lattice) merge(records ...Update[who]) Update[who] {
 	c := l.core
 	c.now++
 	c.begin(c.out)
-	for i := range records {
-		c.scratch.update = records[i]
-		c.apply(&c.scratch.update, origin{owner: true})
+	for _, u := range records {
+		c.merger.apply(&u, origin{owner: true})
 	}
 	slot, known := c.members.find("m")
 	if !known {
@@ -62,7 +61,7 @@ func (l *lattice) merge(records ...Update[who]) Update[who] {
 	c.suspicions.fillUpdate(&u, c.members.at(slot))
 	u.By = slices.Clone(u.By)
 	slices.SortFunc(u.By, func(a, b who) int { return strings.Compare(a.String(), b.String()) })
-	c.removeMember(slot)
+	c.merger.removeMember("m")
 	c.end()
 	c.out.Reset()
 	return u
@@ -361,7 +360,7 @@ func TestOnlyNewUpdatesAreSentAgain(t *testing.T) {
 	c := newTestCore(t, Config{Gossip: Task{Every: Off}}, "a", "b", "c")
 	queued := func(why string, want int, u Update[who]) {
 		t.Helper()
-		c.gossip.updates = backlog{}
+		c.queue.updates = backlog{}
 		if err := c.hear("c", gossip, u); err != nil {
 			t.Error(err)
 		}

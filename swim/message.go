@@ -131,10 +131,8 @@ func (m Message) isReconciled() bool {
 	return m == MessageFeed || m == MessageDiff || m == MessageRecords
 }
 
-// isSync reports whether the message belongs to a reconciliation.
-func (m Message) isSync() bool {
-	return m == MessageSync || m == MessageDiff || m == MessageRecords
-}
+// hasSyncBody reports whether the single payload of the message is a [syncBody].
+func (m Message) hasSyncBody() bool { return m == MessageSync || m == MessageDiff }
 
 // String returns the message in lower case, as in the drawing above.
 func (m Message) String() string {
@@ -237,7 +235,7 @@ func (p *Packet[ID]) String() string {
 	}
 	var s syncBody
 	switch n := len(p.Payloads); {
-	case n == 1 && p.Header.Message.isSync() && s.parse(p.Header.Message, p.Payloads[0]):
+	case n == 1 && p.Header.Message.hasSyncBody() && s.parse(p.Header.Message, p.Payloads[0]):
 		b.WriteByte(' ')
 		b.WriteString(s.String())
 	case n > 0:

@@ -8,50 +8,29 @@ type neighbour[ID any] struct {
 	self     ID // our identity when it was chosen
 	known    bool
 	distance uint64 // from us to it
-	wasLast  bool   // the last probe was its turn
 }
 
-// nextTarget returns the next member to probe: our neighbour and the others in turns.
-func (c *Core[ID, Addr]) nextTarget() (slot uint32, any bool) {
-	n := &c.detector.neighbour
-	if n.wasLast = !n.wasLast && c.cfg.LongestPause != Off; n.wasLast {
-		if slot, any = c.findNeighbour(); any {
+// findNeighbour returns the slot of the first eligible member after self, if there is one.
+func (m *members[ID, Addr]) findNeighbour(self ID, eligible func(r *record[ID]) bool) (slot uint32, any bool) {
+	n := &m.neighbour
+	if n.known && n.self == self {
+		if slot, any = m.activeSlot(n.id); any && eligible(m.at(slot)) {
 			return slot, true
 		}
 	}
-	return c.nextInTurn()
-}
-
-// findNeighbour returns the slot of our neighbour, if there is one.
-func (c *Core[ID, Addr]) findNeighbour() (slot uint32, any bool) {
-	n := &c.detector.neighbour
-	if n.known && n.self == c.self.id {
-		if slot, any = c.members.activeSlot(n.id); any && c.mayBeNeighbour(c.members.at(slot)) {
-			return slot, true
-		}
-	}
-	*n = neighbour[ID]{self: c.self.id, wasLast: n.wasLast}
-	for _, slot := range c.members.active.slots {
-		if r := c.members.at(slot); r.isReached() && c.mayBeNeighbour(r) {
-			c.detector.neighbour.consider(r.id, &c.ids)
+	*n = neighbour[ID]{self: self}
+	for _, slot := range m.active.slots {
+		if r := m.at(slot); r.isReached() && eligible(r) {
+			n.consider(r.id, &m.ids)
 		}
 	}
 	if !n.known {
 		return 0, false
 	}
-	return c.members.activeSlot(n.id)
+	return m.activeSlot(n.id)
 }
 
-// mayBeNeighbour reports whether a member need not be skipped. A suspect is probed again,
-// because a lost packet may have hidden that others miss it, too. Once that is known, or if
-// we hear nobody, the member after it needs the probe more.
-func (c *Core[ID, Addr]) mayBeNeighbour(r *record[ID]) bool {
-	if r.state == Alive {
-		return true
-	}
-	s := c.suspicions.at(r.suspicion)
-	return s.proof == ProofSilent && c.detector.pause.lastHeard > s.since
-}
+func (m *members[ID, Addr]) isNeighbour(id ID) bool { return m.neighbour.known && m.neighbour.id == id }
 
 // consider makes a member the neighbour if it is closer than the current one.
 func (n *neighbour[ID]) consider(id ID, ids *canonical[ID]) {
@@ -62,8 +41,8 @@ func (n *neighbour[ID]) consider(id ID, ids *canonical[ID]) {
 
 // noteAlive considers a member that is alive, or answers, from now on. Without a neighbour,
 // findNeighbour will look at all members.
-func (c *Core[ID, Addr]) noteAlive(r *record[ID]) {
-	if c.detector.neighbour.known && r.state == Alive && r.isReached() {
-		c.detector.neighbour.consider(r.id, &c.ids)
+func (m *members[ID, Addr]) noteAlive(r *record[ID]) {
+	if m.neighbour.known && r.state == Alive && r.isReached() {
+		m.neighbour.consider(r.id, &m.ids)
 	}
 }

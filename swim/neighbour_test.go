@@ -7,7 +7,7 @@ func (c *cluster) ring() map[string]string {
 	next := map[string]string{}
 	for _, n := range c.nodes {
 		if n.running {
-			if slot, any := n.core.findNeighbour(); any {
+			if slot, any := n.core.members.findNeighbour(n.core.self.id, n.core.suspicions.mayBeNeighbour); any {
 				next[n.name] = n.core.members.at(slot).id.name
 			}
 		}
@@ -43,7 +43,7 @@ func TestNeighboursFormARing(t *testing.T) {
 // Rule 3.2: every second probe goes to the neighbour.
 func TestEverySecondProbeGoesToTheNeighbour(t *testing.T) {
 	c := newTestCore(t, Config{}, "a", "b", "c", "d", "e", "f")
-	slot, _ := c.findNeighbour()
+	slot, _ := c.members.findNeighbour(c.self.id, c.suspicions.mayBeNeighbour)
 	neighbour, probed := c.members.at(slot).id, map[who]int{}
 	for range 20 {
 		c.nextEvent(TimerProbe, 0)

@@ -2,38 +2,76 @@ package swim
 
 import (
 	"cmp"
-	"math/rand/v2"
 	"slices"
-	"time"
 )
 
-// When a partition heals, two members that talk again find that each holds the other side
-// down. On the other side that counts as an accusation, and has to reach the accused first.
-// They refute it, and are back everywhere: on their own side they were never down.
-const (
-	maxAlerts      = 4096
-	alertsPerRound = 32 // of gossip
-	// leaveCheckers is how many members, on average, ask a member that left whether it did.
-	leaveCheckers = 8
-)
-
-// notices holds what single members have to hear, and when they last did.
+// notices tells single members what we hold against them. Only the member itself can refute that, or
+// renew its identity.
 type notices[ID Identity[ID, Addr], Addr comparable] struct {
+	*env[ID]
+	members    *members[ID, Addr]
+	health     *health[ID, Addr]
+	self       *self[ID, Addr]
+	suspicions *suspicions[ID, Addr]
+	contacts   *contacts[ID, Addr]
+	sender     *sender[ID, Addr]
+
 	recentlyDead []deadMember[ID] // members that have to hear that they are down
-	leaves       []deadMember[ID] // members that left, and when to tell others
 	alerts       []ID             // members that have to hear what a sync told us of them
 	bridge       bridge[ID]
 	sent         addressLog[Addr] // members that we told that they are down or wrong
 }
 
-// After a partition, bridge is a member of the other side that accused members of ours.
-// We send it their refutations until gossip has spread them.
-type bridge[ID any] struct {
-	with  ID
-	until Instant
+// sendHeader answers with an empty gossip, not more than once in a period to one
+// address. Its header says who we are, and refutes old records of us. If we suspect the
+// receiver, the packet says so.
+func (n *notices[ID, Addr]) sendHeader(to ID, size int) {
+	if n.sent.recent(to.Addr(), n.now, n.cfg.Period) {
+		n.stats.Drops[DropRateLimited]++
+		return
+	}
+	slot, room := n.members.slotOf(to), min(size, n.cfg.MaxPacket)
+	if slot != none {
+		room = n.answerRoom(n.members.at(slot), size)
+	}
+	if n.sender.send(slot, Header[ID]{Dst: to, Message: MessageGossip}, room, headerOnly) == nil {
+		n.sent.add(to.Addr(), n.now)
+	}
 }
 
-// A deadMember is one of notices.recentlyDead or notices.leaves.
+// refuseSender answers a packet of that size from an identity that is down or replaced, as the record
+// of its address says. Of answers only a feed is answered.
+func (n *notices[ID, Addr]) refuseSender(r *record[ID], h *Header[ID], size int) {
+	switch {
+	case h.Message.kind().answer && h.Message != MessageFeed:
+	case r.id == h.Src:
+		n.sendTurnUndead(h.Src, max(h.SrcIncarnation, r.inc), r.id, n.answerRoom(r, size))
+	case r.id.Supersedes(h.Src) && !h.Src.Supersedes(r.id):
+		n.sendTurnUndead(h.Src, h.SrcIncarnation, r.id, n.answerRoom(r, size))
+	}
+}
+
+// sendTurnUndead tells a member that it is down, or that another identity has its
+// address, not more than once in a period. In a [Limits.Terse] format each identity is
+// told, because the member has to try which one is new enough.
+func (n *notices[ID, Addr]) sendTurnUndead(to ID, at Incarnation, newest ID, room int) {
+	if !n.self.running() {
+		return
+	}
+	identity := uint64(0)
+	if n.limits.Terse {
+		identity = n.ids.memberHash(to, 0)
+	}
+	if n.sent.hasTold(to.Addr(), identity, n.now, n.cfg.Period) {
+		n.stats.Drops[DropRateLimited]++
+		return
+	}
+	if n.sender.send(n.members.slotOf(to), Header[ID]{Dst: to, Message: MessageTurnUndead, About: newest, AboutIncarnation: at}, room, headerOnly) == nil {
+		n.sent.set(to.Addr(), logEntry{at: n.now, identity: identity})
+	}
+}
+
+// A deadMember is one of notices.recentlyDead.
 type deadMember[ID any] struct {
 	id      ID
 	until   Instant
@@ -46,80 +84,46 @@ const maxRecentlyDead = 16
 
 // addDead remembers to notify a member again that it is down. The first packet may get lost,
 // and only the member itself can come back.
-func (n *notices[ID, Addr]) addDead(f deadMember[ID]) {
+func (n *notices[ID, Addr]) addDead(dead deadMember[ID]) {
 	if len(n.recentlyDead) == maxRecentlyDead {
 		n.recentlyDead = slices.Delete(n.recentlyDead, 0, 1)
 	}
-	n.recentlyDead = append(n.recentlyDead, f)
+	dead.until = n.now.Add(n.members.size().suspicion)
+	n.recentlyDead = append(n.recentlyDead, dead)
 }
 
-// nextDead returns the next member to notify, each in turn, and its slot. A member that is
-// back had refuted before it knew of the verdict. It comes once.
-func (n *notices[ID, Addr]) nextDead(now Instant, m *members[ID, Addr]) (next deadMember[ID], slot uint32, any bool) {
+// notifyAgain tells one member in a period that it is down, each in turn: after a mass failure, packets
+// to all of them would be most of the traffic. A member that is back learns of the verdict once, by a
+// turn-undead that asks nothing of it.
+func (n *notices[ID, Addr]) notifyAgain() {
 	for len(n.recentlyDead) > 0 {
-		next = n.recentlyDead[0]
+		next := n.recentlyDead[0]
 		n.recentlyDead = slices.Delete(n.recentlyDead, 0, 1)
-		slot, known := m.find(next.id.Addr())
-		if !known || next.until < now || m.at(slot).id != next.id {
+		slot, known := n.members.findID(next.id)
+		if !known || next.until < n.now {
 			continue
 		}
-		switch r := m.at(slot); {
+		switch r := n.members.at(slot); {
 		case r.state == Down && r.isReached():
 			n.recentlyDead = append(n.recentlyDead, next)
-			return next, slot, true
+			n.sender.gossipWith(slot, headerOnly)
+			return
 		case r.state == Alive && next.refuted:
-			return next, slot, true
-		}
-	}
-	return next, none, false
-}
-
-// notifyAgain tells one member in a period that it is down: after a mass failure, packets to
-// all of them would be most of the traffic. A member that is back learns of the verdict by a
-// turn-undead that asks nothing of it.
-func (c *Core[ID, Addr]) notifyAgain() {
-	next, slot, any := c.notices.nextDead(c.now, &c.members)
-	switch {
-	case !any:
-	case c.members.at(slot).state == Alive:
-		c.sendTurnUndead(next.id, next.verdict, next.id, c.cfg.MaxPacket)
-	default:
-		c.gossipWith(slot, headerOnly)
-	}
-}
-
-// delayLeave lets others hear later that a member left. It does nothing if only an
-// earlier identity of the address did.
-func (n *notices[ID, Addr]) delayLeave(id ID, until Instant, m *members[ID, Addr], updates *backlog) {
-	if slot, left := m.findLeft(id); left {
-		updates.remove(m.roster, slot)
-		n.leaves = append(n.leaves, deadMember[ID]{id: id, until: until})
-	}
-}
-
-// queueLeaves queues the updates of members that left, when their time has come.
-func (n *notices[ID, Addr]) queueLeaves(now Instant, m *members[ID, Addr], updates *backlog) {
-	for len(n.leaves) > 0 && n.leaves[0].until <= now {
-		id := n.leaves[0].id
-		n.leaves = slices.Delete(n.leaves, 0, 1)
-		if slot, left := m.findLeft(id); left {
-			updates.push(m.roster, slot, prioDown)
+			n.sendTurnUndead(next.id, next.verdict, next.id, n.cfg.MaxPacket)
+			return
 		}
 	}
 }
 
-// forget forgets an identity that the roster does not hold any more.
-func (n *notices[ID, Addr]) forget(id ID) {
-	n.leaves = slices.DeleteFunc(n.leaves, func(f deadMember[ID]) bool { return f.id == id })
-}
-
-// openBridge returns the slot of the bridge, if there is one.
-func (n *notices[ID, Addr]) openBridge(now Instant, m *members[ID, Addr]) (slot uint32, open bool) {
-	if n.bridge.until <= now {
-		return none, false
-	}
-	return m.activeSlot(n.bridge.with)
-}
+// When a partition heals, two members that talk again find that each holds the other side
+// down. On the other side that counts as an accusation, and has to reach the accused first.
+// They refute it, and are back everywhere: on their own side they were never down.
+const (
+	maxAlerts      = 4096
+	alertsPerRound = 32 // of gossip
+	// leaveCheckers is how many members, on average, ask a member that left whether it did.
+	leaveCheckers = 8
+)
 
 // alert lets a member hear what others told us of it: that it is a suspect, or that it left,
 // which somebody may have made up.
@@ -129,38 +133,49 @@ func (n *notices[ID, Addr]) alert(id ID) {
 	}
 }
 
+func (n *notices[ID, Addr]) numAlerts() int { return len(n.alerts) }
+
+// sendAlerts sends some alerts.
+func (n *notices[ID, Addr]) sendAlerts() {
+	for sent := 0; sent < alertsPerRound && n.self.isActive(); sent++ {
+		slot, any := n.nextAlert()
+		if !any {
+			return
+		}
+		n.alertSuspect(slot)
+	}
+}
+
 // nextAlert returns the slot of a random member to alert now. Others got the same alerts from
 // the sync. A suspect that refuted meanwhile needs none, and each gets one in a period.
-func (n *notices[ID, Addr]) nextAlert(now Instant, m *members[ID, Addr], period time.Duration, rnd *rand.Rand) (slot uint32, any bool) {
+func (n *notices[ID, Addr]) nextAlert() (slot uint32, any bool) {
 	for len(n.alerts) > 0 {
-		i, last := int(below(rnd, uint64(len(n.alerts)))), len(n.alerts)-1
+		i, last := int(below(n.rnd, uint64(len(n.alerts)))), len(n.alerts)-1
 		id := n.alerts[i]
 		n.alerts[i] = n.alerts[last]
 		n.alerts = n.alerts[:last]
-		slot, known := m.find(id.Addr())
-		if !known || m.at(slot).id != id {
+		slot, known := n.members.findID(id)
+		if !known {
 			continue
 		}
-		r := m.at(slot)
+		r := n.members.at(slot)
 		if r.state == Left { // it is alerted once for each identity
 			return slot, true
 		}
-		if r.state == Suspect && r.flags&inActive != 0 && !n.sent.recent(id.Addr(), now, period) {
-			n.sent.add(id.Addr(), now)
+		if r.state == Suspect && r.isActive() && !n.sent.recent(id.Addr(), n.now, n.cfg.Period) {
+			n.sent.add(id.Addr(), n.now)
 			return slot, true
 		}
 	}
 	return none, false
 }
 
-// sendAlerts sends some alerts.
-func (c *Core[ID, Addr]) sendAlerts() {
-	for sent := 0; sent < alertsPerRound && c.self.phase == phaseActive; sent++ {
-		slot, any := c.notices.nextAlert(c.now, &c.members, c.cfg.Period, c.rnd)
-		if !any {
-			return
-		}
-		c.alertSuspect(slot)
+// alertSuspect tells a suspect of the suspicion. A member that was never reached hears
+// of it ever more rarely, as long as it does not answer.
+func (n *notices[ID, Addr]) alertSuspect(to uint32) {
+	r := n.members.at(to)
+	if r.isReached() || !n.suspicions.hasTwoAccusers(r) && n.contacts.tryRequest(r.id, alertPeriods*n.cfg.Period) {
+		n.sender.send(to, Header[ID]{Dst: r.id, Message: MessageGossip}, n.cfg.MaxPacket, headerOnly)
 	}
 }
 
@@ -168,36 +183,52 @@ func (c *Core[ID, Addr]) sendAlerts() {
 // gossip.
 const unconfirmedPerRound = 8
 
-// noteBadNetwork notes that a probe failed, that a member became unconfirmed, or that
-// an unconfirmed one is back. For a while our own network may be bad, or good again.
-func (c *Core[ID, Addr]) noteBadNetwork() { c.detector.badNetwork = c.now.Add(c.longestSuspicion()) }
-
 // alertsUnconfirmed reports whether unconfirmed members are to be alerted.
-func (c *Core[ID, Addr]) alertsUnconfirmed() bool {
-	return c.members.byState[countUnconfirmed] > 0 && c.now < c.detector.badNetwork
+func (n *notices[ID, Addr]) alertsUnconfirmed() bool {
+	return n.members.numUnconfirmed() > 0 && n.health.isNetworkBad()
 }
 
 // alertUnconfirmed tells some unconfirmed members of the suspicion, each at most once a
 // period, so that they refute. They have no other reason to send us anything.
-func (c *Core[ID, Addr]) alertUnconfirmed() {
-	if !c.alertsUnconfirmed() {
+func (n *notices[ID, Addr]) alertUnconfirmed() {
+	if !n.alertsUnconfirmed() {
 		return
 	}
-	c.scratch.sample = c.members.sample(&c.members.lost, unconfirmedPerRound, c.rnd, c.scratch.sample, func(slot uint32) bool {
-		r := c.members.at(slot)
-		return r.flags&isUnconfirmed == 0 || c.notices.sent.recent(r.id.Addr(), c.now, c.cfg.Period)
+	slots := n.members.pickLost(unconfirmedPerRound, func(slot uint32) bool {
+		r := n.members.at(slot)
+		return !r.isUnconfirmed() || n.sent.recent(r.id.Addr(), n.now, n.cfg.Period)
 	})
-	for _, slot := range c.scratch.sample {
-		c.alertSuspect(slot)
-		c.notices.sent.add(c.members.at(slot).id.Addr(), c.now)
+	for _, slot := range slots {
+		n.alertSuspect(slot)
+		n.sent.add(n.members.at(slot).id.Addr(), n.now)
 	}
 }
+
+// After a partition, bridge is a member of the other side that accused members of ours.
+// We send it their refutations until gossip has spread them.
+type bridge[ID any] struct {
+	with  ID
+	until Instant
+}
+
+func (n *notices[ID, Addr]) setBridge(with ID) {
+	n.bridge = bridge[ID]{with: with, until: n.now.Add(4 * n.members.size().spread)}
+}
+
+// openBridge returns the slot of the bridge, if there is one.
+func (n *notices[ID, Addr]) openBridge() (slot uint32, open bool) {
+	if n.bridge.until <= n.now {
+		return none, false
+	}
+	return n.members.activeSlot(n.bridge.with)
+}
+
+func (n *notices[ID, Addr]) releaseMemory(before Instant) { n.sent.expire(before) }
 
 // check returns an error if a table is beyond its limit.
 func (n *notices[ID, Addr]) check() error {
 	return cmp.Or(
 		checkSize("recently dead", len(n.recentlyDead), maxRecentlyDead),
-		checkSize("delayed leaves", len(n.leaves), maxDelayedLeaves),
 		checkSize("alerts", len(n.alerts), maxAlerts),
 		checkSize("notices sent", len(n.sent.entries), maxAddressLog),
 	)

@@ -187,7 +187,7 @@ func TestBridgeGetsUpdates(t *testing.T) {
 	// So often that something is left to tell.
 	c := newAlerter(t, Config{Transmissions: Scale{Factor: 20}}, 60)
 	c.accused("b", Down, 0, 0, 1)
-	until := c.now.Add(4 * c.size().spread)
+	until := c.now.Add(4 * c.members.size().spread)
 	c.sends()
 	inc := Incarnation(0)
 	heard := func() bool { // whether b hears the next news
@@ -374,5 +374,36 @@ func TestFewRenewWhenAPartitionHeals(t *testing.T) {
 		if renewals > test.n/2 {
 			t.Errorf("%d of %d renewed", renewals, test.n)
 		}
+	}
+}
+
+// Members that are down are notified in turn, until their time is over.
+func TestNoticesNotifyTheDeadInTurn(t *testing.T) {
+	g := newRig(t, "b", "c", "d")
+	g.lose("b")
+	g.lose("c")
+	for _, name := range []string{"b", "c", "d"} { // d is back, and had not refuted
+		g.notices.addDead(deadMember[who]{id: who{name, 1}})
+	}
+	g.wait(g.members.size().suspicion)
+	for range 3 {
+		g.notices.notifyAgain()
+	}
+	equal(t, "in time", g.sent(), "b gossip [b down 0]; c gossip [c down 0]; b gossip [b down 0]")
+	g.wait(1)
+	g.notices.notifyAgain()
+	equal(t, "later", g.sent(), "")
+}
+
+// A suspect hears once in a period what a sync told us of it.
+func TestNoticesAlertASuspectOnceInAPeriod(t *testing.T) {
+	g := newRig(t, "b", "c")
+	g.know("b suspect 0")
+	for _, want := range []string{"b gossip [b suspect 0]", "", "b gossip [b suspect 0]"} {
+		g.notices.alert(who{"b", 1})
+		g.notices.alert(who{"c", 1}) // it refuted meanwhile
+		g.notices.sendAlerts()
+		equal(t, "alerts", g.sent(), want)
+		g.wait(g.cfg.Period / 2)
 	}
 }

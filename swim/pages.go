@@ -24,12 +24,6 @@ type listReader[ID comparable] struct {
 	tries     uint8   // how often we did
 }
 
-// page returns some members of an order, from an index on.
-func (o *order) page(from, most int, slots []uint32) []uint32 {
-	from = max(0, min(from, len(o.slots)))
-	return append(slots[:0], o.slots[from:min(from+most, len(o.slots))]...)
-}
-
 // receive takes a page, and reports whether to ask for the one after it, until one is empty or
 // says that it is the last. Only one list is read at a time, and only forwards, so reading
 // ends.
@@ -51,23 +45,4 @@ func (r *listReader[ID]) receive(from ID, page uint32, members int, now Instant,
 // come is not requested again.
 func (r *listReader[ID]) isReading(now Instant, period time.Duration) bool {
 	return r.page != 0 && now.Sub(r.requested) <= 2*period
-}
-
-// requestPage asks for the page that we wait for, and again within a period if it does
-// not come. It reports whether it did. It gives up if the member does not answer or is
-// not active any more.
-func (c *Core[ID, Addr]) requestPage() bool {
-	r := &c.join.reader
-	if r.page == 0 {
-		return false
-	}
-	if _, active := c.members.activeSlot(r.from); !active || r.tries >= maxTries || !c.self.running() {
-		*r = listReader[ID]{}
-		return false
-	}
-	r.tries++
-	r.requested = c.now
-	c.announceTo(r.from, r.page)
-	c.announceSoon()
-	return true
 }

@@ -183,7 +183,7 @@ func TestReadingHasAnEnd(t *testing.T) {
 		c.begin(c.out)
 		defer c.end()
 		if c.join.reader.receive(who{from, 1}, page, 5, c.Core.now, c.cfg.Period) {
-			c.requestPage()
+			c.join.requestPage()
 		}
 	}
 	turn("b", firstPage)
@@ -227,5 +227,24 @@ func TestListIsReadFromOneMember(t *testing.T) {
 	}
 	if receive("b", 1, 0) || !receive("b", 1, 5) || receive("c", 2, 5) || !receive("b", 2, 5) {
 		t.Error(r)
+	}
+}
+
+// Rule 6.2: a list is read forwards, from one member, to its end.
+func TestListReaderReadsOneList(t *testing.T) {
+	var r listReader[who]
+	b, c := who{"b", 1}, who{"c", 1}
+	for i, step := range []struct {
+		from    who
+		page    uint32
+		members int
+		more    bool
+	}{
+		{b, firstPage, 5, true}, {c, firstPage, 5, false}, {b, 3, 5, false}, {b, 2, 5, true}, {b, 2, 5, false}, {b, 3, 0, false}, {b, 4, 5, false},
+	} {
+		if more := r.receive(step.from, step.page, step.members, 10, time.Second); more != step.more {
+			t.Errorf("step %d: asks for more: %v", i, more)
+		}
+		r.requested = 10
 	}
 }

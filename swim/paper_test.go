@@ -235,7 +235,7 @@ func TestPaperSendsNoPacketForUpdatesAlone(t *testing.T) {
 // SWIM, section 4.1.
 func TestPaperTellsEachUpdateLambdaLogNTimes(t *testing.T) {
 	c := newPaperCore(t, "a", "b", "c", "d", "e", "f", "g")
-	c.queue(claim("x", 1, Left, 0))
+	c.enqueue(claim("x", 1, Left, 0))
 	sent := 0
 	for range 50 {
 		if err := c.hear("b", Header[who]{Message: MessagePing, Number: 1}); err != nil {
@@ -258,7 +258,7 @@ func TestPaperPrefersUpdatesThatWereSentLess(t *testing.T) {
 	cfg.MaxPacket = 212
 	c := newTestCore(t, cfg, "a", "b")
 	for i := range 40 {
-		c.queue(claim(string([]byte{'m', byte('a' + i/10), byte('a' + i%10)}), 1, Left, 0))
+		c.enqueue(claim(string([]byte{'m', byte('a' + i/10), byte('a' + i%10)}), 1, Left, 0))
 	}
 	sent := make(map[string]int)
 	for range 4 {
@@ -463,7 +463,7 @@ func TestPaperInsertsNewMembersAtRandom(t *testing.T) {
 			}
 		}
 		c.begin(c.out)
-		c.removeMember(must(c.members.find("n")))
+		c.merger.removeMember("n")
 		c.end()
 		c.out.Reset()
 	}
@@ -517,7 +517,7 @@ func lifeguardSuspicion() Config {
 func TestLifeguardMultipliesProbeIntervalAndTimeout(t *testing.T) {
 	for score := range 9 {
 		c := newTestCore(t, lifeguardProbe(), "a", "b", "c")
-		c.detector.health.score = score
+		c.health.score = score
 		c.nextEvent(TimerProbe, 0)
 		factor := time.Duration(score + 1)
 		if got := c.timers.tasks[TimerProbe].due.Sub(c.now); got != factor*c.Config().Period {
@@ -688,7 +688,7 @@ func TestLifeguardSuspicionDoesNotDependOnTheMultiplier(t *testing.T) {
 	cfg := lifeguardSuspicion()
 	cfg.MaxHealth = 8
 	c := newTestCore(t, cfg, "a", "b", "c", "d", "e", "f")
-	c.detector.health.score = 8
+	c.health.score = 8
 	c.failProbe("b")
 	if got := c.suspicionOf("b").deadline().Sub(c.now); got != 24*c.Config().Period {
 		t.Errorf("b has %v to refute", got)
@@ -708,10 +708,10 @@ func TestLifeguardBuddyTellsASuspectInEachPing(t *testing.T) {
 		c.detector.probe.acked = true
 		c.sends()
 		if i == 55 {
-			c.queue(claim("x", 1, Left, 0))
+			c.enqueue(claim("x", 1, Left, 0))
 		}
 		c.begin(c.out)
-		_ = c.handleProbeTimer()
+		_ = c.runTask(TimerProbe)
 		c.end()
 		if c.detector.probe.target.name != "b" {
 			continue

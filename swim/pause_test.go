@@ -21,8 +21,8 @@ func TestPauseDoesNotPutOffASuspicionThatBeganAfterIt(t *testing.T) {
 		core.begin(rt)
 		defer core.end()
 		slot, _ := core.members.activeSlot(who{"d", 1})
-		core.suspectByProbe(slot, core.members.at(slot), core.members.at(slot).inc, prioSuspect)
-		core.gossipTo(3, true)
+		core.merger.suspectByProbe(slot, core.members.at(slot), core.members.at(slot).inc, prioSuspect)
+		core.gossip.sendToSome(3, true)
 		core.finish()
 		return nil
 	})
@@ -179,8 +179,8 @@ func TestCoreThatBecomesActiveIsNotDeaf(t *testing.T) {
 	for _, name := range []string{"b", "c", "d", "e", "f"} {
 		c.know(claim(name, 1, Alive, 0))
 	}
-	if c.detector.pause.lastHeard != c.now {
-		t.Errorf("it heard somebody at %v, now is %v", c.detector.pause.lastHeard, c.now)
+	if c.health.lastHeard != c.now {
+		t.Errorf("it heard somebody at %v, now is %v", c.health.lastHeard, c.now)
 	}
 }
 
@@ -193,7 +193,7 @@ func TestPauseIsNotDeafness(t *testing.T) {
 	if err := c.HandleTimer(Timer[who]{Kind: TimerProbe, Token: c.timers.tasks[TimerProbe].token}, c.out); err != nil {
 		t.Error(err)
 	}
-	if got, want := c.detector.pause.lastHeard, began.Add(time.Hour); got != want {
+	if got, want := c.health.lastHeard, began.Add(time.Hour); got != want {
 		t.Errorf("heard somebody at %v, want %v", got, want)
 	}
 }

@@ -92,7 +92,7 @@ func TestGossipRepeatsNoPayload(t *testing.T) {
 			}
 		}
 		c.out.Reset()
-		if len(c.Core.gossip.payloads.items) == 0 {
+		if len(c.Core.queue.payloads.items) == 0 {
 			break // by chance
 		}
 	}
@@ -165,7 +165,7 @@ func TestExcludedMemberGetsNoPayloads(t *testing.T) {
 	if _, err := c.AddBroadcast([]byte("x=1"), c.out); err != nil {
 		t.Error(err)
 	}
-	c.queue(claim("n", 1, Left, 0))
+	c.enqueue(claim("n", 1, Left, 0))
 	ping := Header[who]{Message: MessagePing, Number: 1}
 	if err := c.hear("b", ping); err != nil {
 		t.Error(err)
@@ -187,7 +187,7 @@ func TestBroadcastStopsWhenNothingIsLeft(t *testing.T) {
 	if _, err := c.AddBroadcast([]byte("x=1"), c.out); err != nil {
 		t.Error(err)
 	}
-	c.Core.gossip.payloads.items[0].sent, c.Core.gossip.payloads.items[0].reachedAll = 4+extraTransmissions-1, true
+	c.Core.queue.payloads.items[0].sent, c.Core.queue.payloads.items[0].reachedAll = 4+extraTransmissions-1, true
 	if err := c.Broadcast(c.out); err != nil {
 		t.Error(err)
 	}
@@ -205,7 +205,7 @@ func TestBroadcastStopsWhenNothingIsLeft(t *testing.T) {
 func TestPayloadsAndUpdatesShareAPacket(t *testing.T) {
 	c := newTestCoreOf(t, Config{MaxPacket: 300, Gossip: Task{Every: Off}}, who{"a", 1}, newPicky(""), "b")
 	for i := range 40 {
-		c.queue(claim(string([]byte{'m', byte('a' + i/10), byte('a' + i%10)}), 1, Left, 0))
+		c.enqueue(claim(string([]byte{'m', byte('a' + i/10), byte('a' + i%10)}), 1, Left, 0))
 	}
 	for i := range 40 {
 		if _, err := c.AddBroadcast(fmt.Appendf(nil, "%020d=1", i), c.out); err != nil {
@@ -266,7 +266,7 @@ func TestManyPayloadsAtOnceMissNobody(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		for len(c.Core.gossip.payloads.items) > 0 {
+		for len(c.Core.queue.payloads.items) > 0 {
 			if err := c.Gossip(c.out); err != nil {
 				t.Fatal(err)
 			}

@@ -248,7 +248,7 @@ func TestNackAndAckAreASuccess(t *testing.T) {
 		{"the target answers itself", "b", MessageAck},
 	} {
 		c := prober(t, patient(), "c")
-		c.detector.health.score = 2
+		c.health.score = 2
 		if err := c.indirect(); err != nil {
 			t.Fatal(err)
 		}

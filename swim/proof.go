@@ -74,19 +74,21 @@ func (t *suspicions[ID, Addr]) proofOf(r *record[ID]) Proof {
 	return t.at(r.suspicion).proof
 }
 
-// strengthenProof gives a suspicion a stronger proof, and lets others know.
-func (c *Core[ID, Addr]) strengthenProof(slot uint32, r *record[ID], p Proof) {
-	if r.state != Suspect || r.flags&isUnconfirmed != 0 {
-		return
-	}
-	s := c.suspicions.at(r.suspicion)
+// wasDialled reports whether we tested the port of a member because others suspect it.
+func (t *suspicions[ID, Addr]) wasDialled(r *record[ID]) bool {
+	return r.suspicion != 0 && t.at(r.suspicion).dialled
+}
+
+// strengthenProof gives the suspicion of a member a proof, and reports whether that is stronger than
+// the one that it had.
+func (t *suspicions[ID, Addr]) strengthenProof(r *record[ID], p Proof) bool {
+	s := t.at(r.suspicion)
 	if p <= s.proof {
-		return
+		return false
 	}
-	c.members.noteChanged(slot)
-	s.setProof(p, &c.cfg)
-	c.gossip.updates.push(c.members.roster, slot, prioSuspect)
-	c.scheduleCheck(r, s)
+	s.setProof(p, &t.cfg)
+	t.scheduleCheck(r, s)
+	return true
 }
 
 // setProof shortens a suspicion to the timeout of a proof.
@@ -101,27 +103,27 @@ func (t *suspicionTimeout) setProof(p Proof, cfg *Config) {
 // say that a process is gone, we test its port ourselves, unless the member was never
 // reached: then somebody may only want us to dial that address. We also test a port that
 // was open to us if there are witnesses, because a refusal may have meant nothing to them.
-func (c *Core[ID, Addr]) mergeProof(r *record[ID], s *suspicion[ID, Addr], u *Update[ID], o origin) (news bool) {
-	if c.cfg.LongestPause == Off || !o.confirms() || r.flags&isUnconfirmed != 0 {
+func (t *suspicions[ID, Addr]) mergeProof(r *record[ID], s *suspicion[ID, Addr], u *Update[ID], o origin) (stronger bool) {
+	if t.cfg.LongestPause == Off || !o.confirms() || r.isUnconfirmed() {
 		return false
 	}
 	said := u.Proof
 	switch {
 	case !r.isReached():
 		said = min(said, ProofWitnessed)
-	case (said == ProofRefused || said == ProofWitnessed && c.wasOpen(r) || c.limits.Datagrams) && !s.dialled && s.proof < ProofRefused:
+	case (said == ProofRefused || said == ProofWitnessed && t.wasOpen(r) || t.limits.Datagrams) && !s.dialled && s.proof < ProofRefused:
 		s.dialled = true
-		c.dial(r)
+		t.dial(r)
 	}
 	if said == ProofWitnessed && s.proof == ProofSilent {
-		s.setProof(said, &c.cfg)
-		news = true
+		s.setProof(said, &t.cfg)
+		stronger = true
 	}
-	if said == ProofWitnessed && u.State == Down && s.proof == ProofWitnessed && s.judges.agree(c.in.Header.Src) {
+	if said == ProofWitnessed && u.State == Down && s.proof == ProofWitnessed && s.judges.agree(t.in.Header.Src) {
 		// Gossip of the suspicion missed us, or came late. Only our own final notice is left.
-		s.delay, s.proven = 0, min(s.proven, c.now.Sub(s.since)+c.cfg.RoundTrip)
+		s.delay, s.proven = 0, min(s.proven, t.now.Sub(s.since)+t.cfg.RoundTrip)
 	}
-	return news
+	return stronger
 }
 
 // judges are the members that told us themselves that a suspect is down. One may lie, and
@@ -142,24 +144,35 @@ func (j *judges[ID]) agree(id ID) bool {
 // mayDeclareDown reports whether the member may be declared down now. An early verdict
 // needs a proof. It does not fall if we may be in trouble ourselves, or heard the
 // suspect meanwhile.
-func (c *Core[ID, Addr]) mayDeclareDown(slot uint32, s *suspicion[ID, Addr]) bool {
-	if c.now >= s.since.Add(s.withoutProof(s.numConfirmed())) {
+func (t *suspicions[ID, Addr]) mayDeclareDown(slot uint32, s *suspicion[ID, Addr]) bool {
+	if t.now >= s.since.Add(s.withoutProof(s.numConfirmed())) {
 		return true
 	}
-	alone := s.proof == ProofWitnessed && (s.noticeSent != 0 && c.detector.pause.lastHeard <= s.noticeSent || c.now < s.since.Add(c.detector.health.scale(s.proven)+s.delay))
-	return !alone && c.isProven(slot, s)
+	alone := s.proof == ProofWitnessed && (!t.health.heardSince(s.noticeSent) || t.now < s.since.Add(t.health.scale(s.proven)+s.delay))
+	return !alone && t.isProven(slot, s)
 }
 
 // isProven reports whether the proof against a suspect still holds. A refused
 // connection always does. Silence means nothing if the suspect was heard since, or if
 // too many members are silent at the same time.
-func (c *Core[ID, Addr]) isProven(slot uint32, s *suspicion[ID, Addr]) bool {
+func (t *suspicions[ID, Addr]) isProven(slot uint32, s *suspicion[ID, Addr]) bool {
 	switch s.proof {
 	case ProofRefused:
 		return true
 	case ProofWitnessed:
-		few := max(1, (c.members.active.len()+1)/outageShare)
-		return c.members.byState[Suspect] <= few && c.members.times(slot).heard <= s.since
+		few := max(1, (t.members.numActive()+1)/outageShare)
+		return t.members.numSuspects() <= few && t.members.times(slot).heard <= s.since
 	}
 	return false
+}
+
+// mayBeNeighbour reports whether a member need not be skipped. A suspect is probed again,
+// because a lost packet may have hidden that others miss it, too. Once that is known, or if
+// we hear nobody, the member after it needs the probe more.
+func (t *suspicions[ID, Addr]) mayBeNeighbour(r *record[ID]) bool {
+	if r.state == Alive {
+		return true
+	}
+	s := t.at(r.suspicion)
+	return s.proof == ProofSilent && t.health.heardSince(s.since)
 }

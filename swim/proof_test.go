@@ -41,7 +41,7 @@ func (c *testCore) lasts(name string, heard ...string) time.Duration {
 // Rules 4.3 and 4.4: a witnessed suspicion lasts for a part of LongestPause, unless many
 // are silent at once, the suspect was heard, or we heard nobody.
 func TestWitnessedSuspicionsAreShort(t *testing.T) {
-	short := 4*time.Second + suspected(t, ProofWitnessed).size().spread
+	short := 4*time.Second + suspected(t, ProofWitnessed).members.size().spread
 	near := func(d time.Duration) bool { return d >= short && d <= short+200*time.Millisecond }
 	if got := suspected(t, ProofWitnessed, "x", "y").lasts("x", "b"); !near(got) {
 		t.Errorf("two suspects among 45 members: %v, not %v", got, short)

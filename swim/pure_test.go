@@ -60,7 +60,7 @@ func impuritiesIn(t *testing.T, dir string) []string {
 
 // pureImports are the packages that the protocol may know about.
 var pureImports = []string{
-	"bytes", "cmp", "encoding/binary", "errors", "fmt", "hash/fnv", "hash/maphash", "iter", "maps", "math", "math/bits",
+	"bytes", "cmp", "encoding/binary", "errors", "fmt", "hash/maphash", "iter", "maps", "math", "math/bits",
 	"math/rand/v2", "slices", "strconv", "strings", "time",
 	"github.com/selkie-go/selkie/internal/sketch", // which TestProtocolIsAFunctionOfItsInputs checks too
 }
@@ -118,6 +118,9 @@ func impurities(fset *token.FileSet, files []*ast.File) ([]string, error) {
 func mayImport(file, path string) bool {
 	if path == "net/netip" {
 		return file == "identity.go" // where addresses of packets become addresses of members
+	}
+	if path == "reflect" {
+		return file == "hash.go"
 	}
 	return slices.Contains(pureImports, path)
 }

@@ -298,7 +298,7 @@ func TestNacksAreAskedForInTime(t *testing.T) {
 		cfg := calm()
 		cfg.Period, cfg.RoundTrip, cfg.StallLimit = test.period, test.roundTrip, Off
 		c := newTestCore(t, cfg, "a", "b", "c")
-		c.detector.health.score = test.score
+		c.health.score = test.score
 		c.nextEvent(TimerProbe, 0)
 		c.out.Reset()
 		left := c.timers.tasks[TimerProbe].due.Sub(c.timers.tasks[TimerIndirect].due)
@@ -377,4 +377,61 @@ func TestRelayIsRefusedOnlyWhileTheSameOneRuns(t *testing.T) {
 	c.wantThat("another target is another relay", ask("c") == nil && ask("d") == nil && ask("d") != nil)
 	c.run(c.cfg.Period)
 	c.wantThat("it is over", ask("d") == nil)
+}
+
+// Rules 3.3 and 3.4: a relay ends with the answer of its target, with its time, or when there
+// are too many.
+func TestRelaysEnd(t *testing.T) {
+	asker, other, target := who{"p", 1}, who{"b", 1}, who{"x", 1}
+	g := newRig(t, "p", "b", "x")
+	g.cfg.MaxRelays = 3
+	s := g.newRelays()
+	ask := func(from who, number uint32) (dropped bool) {
+		s.handlePingReq(&Header[who]{Src: from, About: target, Number: number})
+		g.now++
+		return g.stats.Drops[DropRelayFull] > 0
+	}
+	for number := range uint32(3) {
+		if ask(asker, number) {
+			t.Errorf("relay %d dropped another one", number)
+		}
+	}
+	if count, has := s.ofAsker(asker, target, 1); count != 3 || !has {
+		t.Errorf("the asker has %d relays, this one among them: %v", count, has)
+	}
+	if count, has := s.ofAsker(other, target, 1); count != 0 || has {
+		t.Errorf("another asker has %d relays, this one among them: %v", count, has)
+	}
+	if !ask(other, 7) {
+		t.Error("the fourth of three relays dropped none")
+	}
+	if _, ok := s.take(asker, target, 0); ok {
+		t.Error("the oldest relay is still there")
+	}
+	if r, ok := s.take(asker, target, 1); !ok || r.number != 1 {
+		t.Errorf("took %+v (%v)", r, ok)
+	}
+	if _, ok := s.take(asker, target, 1); ok {
+		t.Error("a relay was taken twice")
+	}
+	g.now = s.list[0].until
+	if n := s.count(); n != 1 {
+		t.Errorf("%d relays are under way, want 1", n)
+	}
+	s.expire()
+	if len(s.list) != 1 || s.list[0].asker != other {
+		t.Errorf("left are %+v", s.list)
+	}
+}
+
+// Rule 3.5: a relay has something to do when it pings again, and then when its nack is due.
+func TestRelayPingsBeforeItsNack(t *testing.T) {
+	r := relay[who]{nackAt: 9, witness: witness{nextPing: 3}}
+	if r.next() != 3 {
+		t.Errorf("the next ping comes at %v", r.next())
+	}
+	r.nextPing = 0
+	if r.next() != 9 {
+		t.Errorf("the nack comes at %v", r.next())
+	}
 }

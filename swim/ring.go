@@ -1,7 +1,5 @@
 package swim
 
-import "slices"
-
 // A ring holds items that are sent several times: fewest transmissions first, and then
 // longest waiting. The caller keeps the place of each item in the ring. The zero value
 // is empty.
@@ -44,13 +42,6 @@ const (
 	hole    = 1<<32 - 1 // no item
 	minRing = 16
 )
-
-func (r *ring) clone() ring {
-	c := *r
-	c.items = slices.Clone(r.items)
-	c.waiting = nil
-	return c
-}
 
 // len returns the number of items.
 func (r *ring) len() int { return r.count }

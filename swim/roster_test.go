@@ -86,12 +86,7 @@ func TestRosterAgreesWithAMap(t *testing.T) {
 			checkOrder(t, r, &r.active)
 			checkOrder(t, r, &r.lost)
 		}
-		var snapshot *roster[ID, Addr]
-		var old map[Addr]known
 		for step := range 4000 {
-			if step == 2000 {
-				snapshot, old = r.clone(), maps.Clone(model)
-			}
 			id := numbered(rnd.IntN(1500), uint64(step))
 			m, ok := model[id.addr]
 			if slot, found := r.find(id.addr); found != ok || ok && (slot != m.slot || r.at(slot) != m.record) {
@@ -137,8 +132,6 @@ func TestRosterAgreesWithAMap(t *testing.T) {
 			}
 		}
 		check(r)
-		model = old
-		check(snapshot) // whatever happened to the roster since
 	})
 }
 

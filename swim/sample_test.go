@@ -64,7 +64,7 @@ func TestSampleIsOfDifferentMembersThatAreNotRejected(t *testing.T) {
 				possible--
 			}
 		}
-		before := r.active.clone()
+		before := order{slots: slices.Clone(r.active.slots), cursor: r.active.cursor}
 		got := r.sample(&r.active, k, rnd, []uint32{1, 2, 3}, func(slot uint32) bool { return rejected[slot] })
 		if !slices.Equal(before.slots, r.active.slots) || before.cursor != r.active.cursor {
 			t.Fatal("the order changed")

@@ -441,7 +441,7 @@ func configure(t *testing.T, cfg Config, settings []string) Config {
 	return cfg
 }
 
-func duration(t *testing.T, text string) time.Duration {
+func duration(t testing.TB, text string) time.Duration {
 	t.Helper()
 	if text == "off" {
 		return Off
@@ -453,7 +453,7 @@ func duration(t *testing.T, text string) time.Duration {
 	return d
 }
 
-func number(t *testing.T, text string) int {
+func number(t testing.TB, text string) int {
 	t.Helper()
 	if text == "off" {
 		return Off
@@ -466,7 +466,7 @@ func number(t *testing.T, text string) int {
 }
 
 // identity reads "b" or "b2", as the type who prints it.
-func identity(t *testing.T, text string) who {
+func identity(t testing.TB, text string) who {
 	t.Helper()
 	name := strings.TrimRightFunc(text, unicode.IsDigit)
 	if name == text {
@@ -475,7 +475,7 @@ func identity(t *testing.T, text string) who {
 	return who{name, number(t, text[len(name):])}
 }
 
-func identities(t *testing.T, texts []string) (ids []who) {
+func identities(t testing.TB, texts []string) (ids []who) {
 	t.Helper()
 	for _, text := range texts {
 		ids = append(ids, identity(t, text))
@@ -485,7 +485,7 @@ func identities(t *testing.T, texts []string) (ids []who) {
 
 // updates reads records as they print: "b suspect 0 by a+c, d left, e alive 1".
 // Words "metadata=3" and "remaining=10s" may follow.
-func updates(t *testing.T, text string) (all []Update[who]) {
+func updates(t testing.TB, text string) (all []Update[who]) {
 	t.Helper()
 	for _, record := range strings.Split(text, ",") {
 		words := strings.Fields(record)

@@ -1,5 +1,7 @@
 package swim
 
+import "math/rand/v2"
+
 // A phase says how far we take part.
 type phase uint8
 
@@ -14,6 +16,10 @@ const (
 // self is our own record. It is not in the roster, and never queued as an update, because
 // every header carries it.
 type self[ID Identity[ID, Addr], Addr comparable] struct {
+	*env[ID]
+	members *members[ID, Addr]
+	health  *health[ID, Addr]
+
 	id    ID
 	addr  Addr
 	inc   Incarnation
@@ -21,7 +27,6 @@ type self[ID Identity[ID, Addr], Addr comparable] struct {
 	phase phase
 
 	renewal renewal[ID]
-	leaving leaving[ID]
 
 	first       ID // our first identity at this address
 	predecessor ID // of a process that we follow, if our owner applied its state; else first
@@ -29,17 +34,55 @@ type self[ID Identity[ID, Addr], Addr comparable] struct {
 	pendingHeaders int         // how many more packets to send because our header has changed
 	claimed        int         // how often another process spoke for us
 	refutedDown    Incarnation // above that of the last verdict that we had refuted before we knew of it
+	refutedAt      Instant     // when we last gossiped a refutation at once
+
+	// These hold until the end of the input.
+	owesGossip bool // some members should get our header at once
+	owesHeader bool // the sender of the packet should get it
+}
+
+// never is an instant long before all others.
+const never Instant = -1 << 62
+
+// start sets our first identity.
+func (s *self[ID, Addr]) start(id ID) {
+	s.first, s.predecessor, s.refutedAt = id, id, never
+	s.setIdentity(id)
 }
 
 // setIdentity begins a new life.
 func (s *self[ID, Addr]) setIdentity(id ID) {
 	s.id, s.addr, s.inc = id, id.Addr(), 0
+	s.members.updateOwnDigest(s.id, s.meta)
 }
 
-// isOurs reports whether an identity of our address is or was that of this process, or
-// of its predecessor. Another one may belong to another cluster.
-func (s *self[ID, Addr]) isOurs(id ID) bool {
-	return id == s.predecessor || !s.first.Supersedes(id) && !id.Supersedes(s.id)
+// setMetadata sets the version of our metadata.
+func (s *self[ID, Addr]) setMetadata(version uint64) {
+	s.meta = version
+	s.members.updateOwnDigest(s.id, s.meta)
+	s.spreadHeader()
+}
+
+// spreadHeader asks for as many packets as an update would get.
+func (s *self[ID, Addr]) spreadHeader() { s.pendingHeaders = s.members.size().transmissions }
+
+// noteHeaderSent counts one of these packets.
+func (s *self[ID, Addr]) noteHeaderSent() { s.pendingHeaders = max(0, s.pendingHeaders-1) }
+
+// endInput reports whether some members should get our header at once.
+func (s *self[ID, Addr]) endInput() (gossip bool) {
+	gossip, s.owesGossip, s.owesHeader = s.owesGossip, false, false
+	return gossip
+}
+
+// member returns our own record. Its state is Down if we were declared down and could not
+// renew.
+func (s *self[ID, Addr]) member() Member[ID] {
+	m := Member[ID]{ID: s.id, Incarnation: s.inc, Metadata: s.meta, State: s.state()}
+	if s.phase == phaseDefunct {
+		m.State = Down
+	}
+	return m
 }
 
 // state returns the state in our headers. Each header refutes suspicions, until we
@@ -57,211 +100,179 @@ func (s *self[ID, Addr]) running() bool {
 	return s.phase == phaseIdle || s.phase == phaseActive
 }
 
+// isActive reports whether we are running, and another member is active.
+func (s *self[ID, Addr]) isActive() bool { return s.phase == phaseActive }
+
+func (s *self[ID, Addr]) becomeActive() {
+	s.phase = phaseActive
+	s.health.noteActive()
+	s.rt.Notify(Notification[ID]{Kind: NotifyActive})
+}
+
+func (s *self[ID, Addr]) becomeIdle() {
+	s.phase = phaseIdle
+	s.rt.Notify(Notification[ID]{Kind: NotifyIdle})
+}
+
+func (s *self[ID, Addr]) becomeLeaving() { s.phase, s.renewal.wanted = phaseLeaving, false }
+
+// retire ends this life, as phaseLeft or phaseDefunct.
+func (s *self[ID, Addr]) retire(last phase) {
+	s.phase = last
+	s.rt.Notify(Notification[ID]{Kind: NotifyDefunct, Member: s.member()})
+}
+
+// isOurs reports whether an identity of our address is or was that of this process, or
+// of its predecessor. Another one may belong to another cluster.
+func (s *self[ID, Addr]) isOurs(id ID) bool {
+	return id == s.predecessor || !s.first.Supersedes(id) && !id.Supersedes(s.id)
+}
+
+// isForUs reports whether a packet for another identity of our address is for this
+// process all the same. Otherwise another process had the address before us, perhaps in
+// another cluster. An answer could then join the two clusters.
+func (s *self[ID, Addr]) isForUs(h *Header[ID]) bool {
+	if h.Anybody || s.isOurs(h.Dst) {
+		return true
+	}
+	_, known := s.members.findID(h.Src)
+	return known
+}
+
 // maxJump is how far an incarnation or metadata version about us may lie above our own.
 // Only we raise them, one by one. A record that is further ahead is wrong, and may have
 // used up all higher values. Then we renew, and both start again.
 const maxJump = 1 << 16
 
-// mergeSelf handles a record of our own address, and reports whether our header
-// changes.
-func (c *Core[ID, Addr]) mergeSelf(u *Update[ID], o origin) bool {
-	if !c.self.running() {
-		return false
-	}
-	if u.ID != c.self.id {
-		return c.mergeSelfAddress(u, o)
-	}
-	if isJump(uint64(c.self.inc), uint64(u.Incarnation)) || isJump(c.self.meta, u.Metadata) {
-		c.stats.Drops[DropJump]++
-		c.declaredDead(c.self.id)
-		return true
-	}
-	if u.State == Down && !c.limits.Terse {
-		c.notifyRefutedDown(u.Incarnation)
-	}
-	overheard := false // somebody else spoke for us
-	if u.Metadata > c.self.meta {
-		c.self.meta = max(u.Metadata, u.Metadata+1)
-		c.updateOwnDigest()
-		c.self.pendingHeaders = c.size().transmissions
-		overheard = true
-	}
-	switch {
-	case u.State == Left || u.State == Down && (u.Incarnation >= c.self.inc || c.limits.Terse):
-		c.declaredDead(u.ID)
-	case u.State == Alive && u.Incarnation > c.self.inc:
-		// Nobody but us may raise it: another process uses our identity, or we
-		// lost our state.
-		overheard = true
-		c.refuteAbove(u.Incarnation)
-	case u.State == Alive:
-	case u.Incarnation < c.self.inc:
-		c.pending.sendHeader = true
-	default:
-		if c.refuteAbove(u.Incarnation) {
-			c.detector.health.add(1)
-		}
-		c.gossipRefutation()
-	}
-	if overheard {
-		c.noteConflict(u.ID)
-	}
-	return overheard || u.State != Alive
-}
-
 // isJump reports whether a count is implausibly far above another.
 func isJump(from, to uint64) bool { return to > from && to-from > maxJump }
 
+// merge handles a record of our own address.
+func (s *self[ID, Addr]) merge(u *Update[ID], o origin) {
+	switch {
+	case !s.running():
+	case u.ID != s.id:
+		s.mergeOtherIdentity(u, o)
+	case isJump(uint64(s.inc), uint64(u.Incarnation)) || isJump(s.meta, u.Metadata):
+		s.stats.Drops[DropJump]++
+		s.declaredDead(s.id)
+	default:
+		s.mergeOwnIdentity(u)
+	}
+}
+
+// mergeOwnIdentity handles a record of our current identity: we refute it, or accept that we are dead.
+func (s *self[ID, Addr]) mergeOwnIdentity(u *Update[ID]) {
+	if u.State == Down && !s.limits.Terse {
+		s.notifyRefutedDown(u.Incarnation)
+	}
+	// Only we raise our counters. If one is higher, another process uses our identity, or we
+	// lost our state.
+	conflict := u.Metadata > s.meta
+	if conflict {
+		s.setMetadata(max(u.Metadata, u.Metadata+1))
+	}
+	switch {
+	case u.State == Left || u.State == Down && (u.Incarnation >= s.inc || s.limits.Terse):
+		s.declaredDead(u.ID)
+	case u.State == Alive && u.Incarnation > s.inc:
+		conflict = true
+		s.refuteAbove(u.Incarnation)
+	case u.State == Alive:
+	case u.Incarnation < s.inc:
+		s.owesHeader = true
+	default:
+		if s.refuteAbove(u.Incarnation) {
+			s.health.add(1)
+		}
+		s.gossipRefutation()
+	}
+	if conflict {
+		s.noteConflict(u.ID)
+	}
+}
+
+// mergeOtherIdentity handles a record of another identity at our address.
+func (s *self[ID, Addr]) mergeOtherIdentity(u *Update[ID], o origin) {
+	ours, theirs := s.id.Supersedes(u.ID), u.ID.Supersedes(s.id)
+	switch {
+	case ours == theirs:
+		s.stats.Drops[DropUnordered]++
+	case ours && u.State.Active():
+		if o.owner {
+			s.predecessor = u.ID
+		}
+		s.spreadHeader()
+		s.owesHeader = true
+	case ours:
+		s.stats.Drops[DropOldIdentity]++
+	case !s.ids.credible(u.ID):
+		s.stats.Drops[DropJump]++
+	default:
+		s.newerIdentity(u.ID)
+	}
+}
+
 // notifyRefutedDown tells our owner, once for each verdict, that others had declared us
 // down although we had refuted. Then this life goes on.
-func (c *Core[ID, Addr]) notifyRefutedDown(at Incarnation) {
-	if at >= c.self.inc || at < c.self.refutedDown {
+func (s *self[ID, Addr]) notifyRefutedDown(at Incarnation) {
+	if at >= s.inc || at < s.refutedDown {
 		return
 	}
-	c.self.refutedDown = at + 1
-	c.rt.Notify(Notification[ID]{Kind: NotifyRejoin, Member: c.Self(), Old: c.self.id})
+	s.refutedDown = at + 1
+	s.rt.Notify(Notification[ID]{Kind: NotifyRejoin, Member: s.member(), Old: s.id})
 }
 
 // refuteAbove raises our incarnation above one that others named, and reports whether
 // it could.
-func (c *Core[ID, Addr]) refuteAbove(accused Incarnation) bool {
-	if c.self.renewal.wanted {
+func (s *self[ID, Addr]) refuteAbove(accused Incarnation) bool {
+	if s.renewal.wanted {
 		return false // we know that we are down: this life says nothing more
 	}
-	next := max(accused, c.self.inc) + 1
-	if next == 0 || next > c.limits.Incarnation {
-		c.declaredDead(c.self.id)
+	next := max(accused, s.inc) + 1
+	if next == 0 || next > s.limits.Incarnation {
+		s.declaredDead(s.id)
 		return false
 	}
-	c.self.inc = next
-	c.self.pendingHeaders = c.size().transmissions
-	c.stats.Refutations++
+	s.inc = next
+	s.spreadHeader()
+	s.stats.Refutations++
 	return true
 }
 
 // gossipRefutation gossips our header at once, but not more often than gossip goes out.
-func (c *Core[ID, Addr]) gossipRefutation() {
-	every := max(c.cfg.Gossip.Every, 0)
-	if c.now >= c.pending.refuted.Add(every) {
-		c.pending.refuted = c.now
-		c.pending.gossip = true
+func (s *self[ID, Addr]) gossipRefutation() {
+	every := max(s.cfg.Gossip.Every, 0)
+	if s.now >= s.refutedAt.Add(every) {
+		s.refutedAt = s.now
+		s.owesGossip = true
 	}
 }
 
 // noteConflict counts that another process spoke for us. Once may be our own past;
 // twice is a conflict.
-func (c *Core[ID, Addr]) noteConflict(claimed ID) {
-	c.stats.Conflicts++
-	c.self.claimed++
-	if c.self.claimed == 2 {
-		c.rt.Notify(Notification[ID]{Kind: NotifyConflict, Member: c.Self(), Old: claimed})
+func (s *self[ID, Addr]) noteConflict(claimed ID) {
+	s.stats.Conflicts++
+	s.claimed++
+	if s.claimed == 2 {
+		s.rt.Notify(Notification[ID]{Kind: NotifyConflict, Member: s.member(), Old: claimed})
 	}
 }
 
-// mergeSelfAddress handles a record of another identity at our address.
-func (c *Core[ID, Addr]) mergeSelfAddress(u *Update[ID], o origin) bool {
-	ours, theirs := c.self.id.Supersedes(u.ID), u.ID.Supersedes(c.self.id)
-	switch {
-	case ours == theirs:
-		c.stats.Drops[DropUnordered]++
-		return false
-	case ours && u.State.Active():
-		if o.owner {
-			c.self.predecessor = u.ID
-		}
-		c.self.pendingHeaders = c.size().transmissions
-		c.pending.sendHeader = true
-		return true
-	case ours:
-		c.stats.Drops[DropOldIdentity]++
-		return false
-	case !c.ids.credible(u.ID):
-		c.stats.Drops[DropJump]++
-		return false
-	default:
-		c.newerIdentity(u.ID)
-		return true
+// age is our share of [Core.Age].
+func (s *self[ID, Addr]) age(rnd *rand.Rand) {
+	if s.running() && !s.renewal.wanted {
+		s.inc = max(s.inc, s.limits.Incarnation-Incarnation(below(rnd, 3)))
 	}
 }
 
-// takeIdentity begins our next life. What we know stays. Probes and requests under the
-// old identity end.
-func (c *Core[ID, Addr]) takeIdentity(next ID) {
-	if next.Addr() != c.self.addr {
-		c.self.renewal = renewal[ID]{} // all that was heard of was at the old address
-		c.self.first, c.self.predecessor = next, next
+// check returns an error if our address or our phase does not agree with the members.
+func (s *self[ID, Addr]) check() error {
+	if _, known := s.members.find(s.addr); known || s.addr != s.id.Addr() {
+		return violation("S9", "we are %v at %v; the roster has that address: %v", s.id, s.addr, known)
 	}
-	c.self.setIdentity(next)
-	c.updateOwnDigest()
-	c.join.pagesSent = newAddressLog[Addr]() // members that held us down did not listen to us
-	c.self.claimed, c.self.refutedDown = 0, 0
-	c.self.pendingHeaders = c.size().transmissions
-	c.self.renewal.wanted, c.self.renewal.contested = false, false
-	c.stopTasks()
-	if c.self.phase == phaseActive {
-		c.startTasks()
+	if s.isActive() && s.members.numActive() == 0 {
+		return violation("S7", "we are active, and no other member is")
 	}
-}
-
-// ChangeIdentity takes the identity next, at incarnation 0. At our address it must
-// supersede the current identity. At another address it must supersede the member that
-// is known there. Else it is [ErrNotSuperseding]. Others hear that we left the old
-// address. The current identity is [ErrSameIdentity], and one that the codec cannot
-// write is [ErrEncode]. It is the way back after [Core.Leave].
-func (c *Core[ID, Addr]) ChangeIdentity(next ID, rt Runtime[ID]) error {
-	c.begin(rt)
-	defer c.end()
-	if next == c.self.id {
-		return ErrSameIdentity
-	}
-	if !c.ids.encodable(next) {
-		return ErrEncode
-	}
-	if next.Addr() == c.self.addr {
-		if !next.Supersedes(c.self.id) {
-			return ErrNotSuperseding
-		}
-	} else if slot, known := c.members.find(next.Addr()); known {
-		if !next.Supersedes(c.members.at(slot).id) {
-			return ErrNotSuperseding
-		}
-		c.removeMember(slot)
-	}
-	before := Update[ID]{Member: c.Self()}
-	moved := next.Addr() != c.self.addr && c.self.running()
-	if !c.self.running() {
-		c.self.phase = phaseIdle
-		c.self.leaving = leaving[ID]{}
-		c.restartSuspicions()
-	}
-	c.takeIdentity(next)
-	if moved { // and only we know that nobody will answer there any more
-		before.State = Left
-		c.apply(&before, origin{owner: true, spread: true})
-	}
-	c.self.renewal.demanded = false
-	c.pending.gossip = true
-	c.finish()
-	c.rearmContact()
 	return nil
-}
-
-// ReuseIdentity goes on with an identity that was declared down and could not be
-// renewed. Members that remember the verdict will repeat it. It returns [ErrNotUndead]
-// if we are not down, and [ErrLeft] after [Core.Leave].
-func (c *Core[ID, Addr]) ReuseIdentity(rt Runtime[ID]) error {
-	c.begin(rt)
-	defer c.end()
-	switch c.self.phase {
-	case phaseDefunct:
-		c.self.phase = phaseIdle
-		c.self.renewal.wanted, c.self.renewal.demanded = false, false
-		c.finish()
-		c.rearmContact()
-		return nil
-	case phaseLeaving, phaseLeft:
-		return ErrLeft
-	default:
-		return ErrNotUndead
-	}
 }

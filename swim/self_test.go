@@ -350,3 +350,24 @@ func TestPacketForAnIncredibleIdentityRenewsNothing(t *testing.T) {
 	c.wantDrop("made up", DropMisaddressed, func() error { return c.hear("b", Header[who]{Message: MessagePing, Dst: who{"a", 9}}) })
 	c.wantDrop("of another process", DropMisaddressed, func() error { return c.hear("", Header[who]{Message: MessagePing, Src: who{"b", 2}, Dst: who{"a", 3}}) })
 }
+
+// Rule 2.4: our next identity is above the newest that others named. Renewals that another
+// process causes come ever later.
+func TestSelfRenewsAboveTheNewest(t *testing.T) {
+	s := newRig(t).self
+	s.renewal = renewal[who]{newest: who{"a", 7}, heard: true, stride: 1}
+	if next, ok := s.successor(); !ok || next != (who{"a", 8}) {
+		t.Errorf("the next identity is %v, %v", next, ok)
+	}
+	r := &s.renewal
+	if r.delay(0, time.Second, false); r.next != Instant(time.Second/2) {
+		t.Errorf("the next renewal is possible at %v", r.next)
+	}
+	r.contested = true
+	for range 2 * conflictRenewals {
+		r.delay(0, time.Second, false)
+	}
+	if r.next < Instant(conflictRenewals*conflictPeriods*time.Second) {
+		t.Errorf("after a long conflict the next renewal is possible at %v", r.next)
+	}
+}

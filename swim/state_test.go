@@ -80,7 +80,7 @@ func TestStatesAreCompared(t *testing.T) {
 func (c *testCore) compareStateOf(name string, digest uint64) {
 	c.begin(c.out)
 	defer c.end()
-	c.compareState(c.members.slotOf(who{name, 1}), digest)
+	c.state.compare(c.members.slotOf(who{name, 1}), digest)
 }
 
 // A refusing owner returns each item but "ok" as an error.

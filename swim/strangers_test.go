@@ -118,7 +118,7 @@ func TestALaterLifeOfAProcessIsFound(t *testing.T) {
 	// It has forgotten everybody, and may not look for them itself.
 	node := c.node("b")
 	for slot := range node.core.members.each {
-		node.core.forget(slot)
+		node.core.merger.forget(slot)
 	}
 	node.watch()
 	c.do("b", func(core *Core[who, string], rt Runtime[who]) error { return core.ChangeIdentity(who{"b", 7}, rt) })

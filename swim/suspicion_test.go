@@ -36,7 +36,7 @@ func TestReceiverOfASuspicionRunsItsDeadline(t *testing.T) {
 	c.detector.probe = probe[who]{target: who{"b", 1}, running: true, indirect: true}
 	c.now = c.now.Add(time.Second)
 	c.begin(c.out)
-	if err := c.judgeProbe(c.probeOutcome()); err != nil {
+	if err := c.detector.endProbe(); err != nil {
 		t.Error(err)
 	}
 	c.end()
@@ -230,7 +230,7 @@ func TestFailedProbeAccusesAtTheIncarnationProbed(t *testing.T) {
 	fail := func(c *testCore) {
 		c.detector.probe = probe[who]{target: who{"b", 1}, running: true, indirect: true}
 		c.begin(c.out)
-		c.judgeProbe(c.probeOutcome())
+		c.detector.endProbe()
 		c.end()
 	}
 	c := newTestCore(t, calm(), "a", "b", "c")
@@ -244,7 +244,7 @@ func TestFailedProbeAccusesAtTheIncarnationProbed(t *testing.T) {
 	c.detector.probe.inc = 1
 	c.detector.probe = probe[who]{target: who{"b", 1}, inc: 1, running: true, indirect: true}
 	c.begin(c.out)
-	c.judgeProbe(c.probeOutcome())
+	c.detector.endProbe()
 	c.end()
 	c.wantMember("b", "b suspect 1 by c+a")
 }
@@ -285,7 +285,7 @@ func TestUnconfirmedMemberIsToldOfItsSecondAccuser(t *testing.T) {
 	c := newStill(t, calm())
 	c.unconfirm("b")
 	c.hear("d", gossip, claim("b", 1, Suspect, 0, "d"))
-	c.inside(c.notifyAgain)
+	c.inside(c.notices.notifyAgain)
 	c.wantThat("b hears that it is down", c.sentAny("b gossip [b down"))
 }
 

@@ -315,7 +315,7 @@ func (s *swarm) agree() {
 			continue
 		}
 		st := n.core.Stats()
-		if n.core.self.phase == phaseActive && (n.core.anythingToTell() || st.Broadcasts > 0 || st.Relays > s.cfg.MaxRelays) && s.cfg.Gossip.Every != Off {
+		if n.core.self.phase == phaseActive && (n.core.gossip.hasWork() || st.Broadcasts > 0 || st.Relays > s.cfg.MaxRelays) && s.cfg.Gossip.Every != Off {
 			s.t.Errorf("L8: after all is settled %s still has to tell %d updates and %d payloads", n.name, st.Backlog, st.Broadcasts)
 		}
 		if most := 8 + 2*n.core.members.len(); n.out.Len() > most+16 {

@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -43,9 +44,14 @@ const (
 	maxExchanges = 4
 )
 
-// syncer holds what is needed to find and repair differences between what members know.
+// A syncer finds and repairs the differences between our records and those of another member. The side
+// that begins is in this file, the side that answers in sync_answer.go.
 type syncer[ID Identity[ID, Addr], Addr comparable] struct {
-	digest digestState
+	*env[ID]
+	members *members[ID, Addr]
+	self    *self[ID, Addr]
+	sender  *sender[ID, Addr]
+	join    *joiner[ID, Addr]
 
 	exchange[ID]         // the last that we began
 	number       uint32  // of it
@@ -65,7 +71,7 @@ type syncer[ID Identity[ID, Addr], Addr comparable] struct {
 	corrections []uint32         // slots of records that the sender of this packet lacks
 	recordsSent addressLog[Addr] // members that we sent records, and may answer with some
 
-	received syncBody // of the packet that is read
+	received syncBody `hash:"-"` // of the packet that is read
 	body     []byte   // of the packet that is written
 
 	// What follows is the memory in which sketches are made and compared.
@@ -87,36 +93,49 @@ type exchange[ID any] struct {
 // end empties an exchange, and keeps its memory.
 func (e *exchange[ID]) end() { *e = exchange[ID]{cells: e.cells[:0], diff: e.diff[:0]} }
 
-// A syncAnswer is what the cells of a member tell us: the answer that it gets.
-type syncAnswer struct {
-	head   byte     // diffFound, diffMore or diffList
-	from   int      // the first cell that we need, with diffMore
-	wanted []uint64 // symbols of the records that we lack, with diffFound
-	lacked []uint32 // slots of the records that the other member lacks, with diffFound
+// parse reads the payload of a sync or diff, and reports whether it is valid.
+func (s *syncer[ID, Addr]) parse(p *Packet[ID]) bool {
+	return len(p.Payloads) == 1 && s.received.parse(p.Header.Message, p.Payloads[0])
+}
+
+// compareDigest reconciles with a member whose digest differs from ours.
+func (s *syncer[ID, Addr]) compareDigest(with ID, theirs Digest) {
+	if theirs.Members == 0 || s.limits.Unsynced {
+		return
+	}
+	ours := s.members.currentDigest()
+	if !s.compare(ours, theirs) || s.join.isReading() {
+		return
+	}
+	most := maxCells
+	if apart := max(ours.Members, theirs.Members) - min(ours.Members, theirs.Members); apart < firstCells/4 {
+		most = firstCells
+	}
+	s.start(with, most)
 }
 
 // compare reports whether to reconcile with a member that has this digest. If both digests
 // are stable and differ, gossip missed one of us. Otherwise an update may still be on its
 // way, so we wait. We do not wait for ever, because in a busy cluster no digest is ever
 // stable.
-func (s *syncer[ID, Addr]) compare(now Instant, ours, theirs Digest, spread, period time.Duration) bool {
+func (s *syncer[ID, Addr]) compare(ours, theirs Digest) bool {
 	if s.difference = ours.Sum ^ theirs.Sum; s.difference != 0 && s.difference == s.hopeless {
 		return false // as if there were no digests (rule 6.7)
 	}
-	s.lastDigest = now
+	s.lastDigest = s.now
 	if ours.equal(theirs) {
-		s.lastEqual, s.fruitless = now, 0
+		s.lastEqual, s.fruitless = s.now, 0
 		return false
 	}
-	if s.digest.changed > s.began {
+	if s.members.changedSince(s.began) {
 		s.fruitless = 0
 	}
-	wait := 4 * spread
+	wait := 4 * s.members.size().spread
 	if ours.Stable && theirs.Stable {
 		wait = 0
 	}
-	began, agreed := timeSince(s.began, now), timeSince(s.lastEqual, now)
-	return began >= period<<min(s.fruitless, maxFruitless) && min(began, agreed) >= wait
+	began, agreed := timeSince(s.began, s.now), timeSince(s.lastEqual, s.now)
+	return began >= s.cfg.Period<<min(s.fruitless, maxFruitless) && min(began, agreed) >= wait
 }
 
 // timeSince returns how long ago something was, or the longest time if it never was.
@@ -127,12 +146,86 @@ func timeSince(t, now Instant) time.Duration {
 	return now.Sub(t)
 }
 
-// begin begins an exchange with a member.
-func (s *syncer[ID, Addr]) begin(now Instant, with ID, number uint32, key sketch.Key) {
-	s.number = number
+// comparedWithin reports whether digests were compared that recently.
+func (s *syncer[ID, Addr]) comparedWithin(d time.Duration) bool {
+	return timeSince(s.lastDigest, s.now) < d
+}
+
+// force reconciles with a member, whatever the digests say.
+func (s *syncer[ID, Addr]) force(with ID) {
+	s.fruitless = 0
+	s.start(with, maxCells)
+}
+
+// start begins an exchange with a member, and sends it at most so many cells.
+func (s *syncer[ID, Addr]) start(with ID, most int) {
+	cells := min(most, s.cellsPerPacket())
+	s.number = s.limits.number(s.number)
 	s.open, s.answersLeft, s.cellsSent = true, maxSyncPackets, 0
 	s.fruitless = min(s.fruitless+1, maxFruitless)
-	s.exchange = exchange[ID]{with: with, began: now, key: key, cells: s.cells[:0]}
+	s.exchange = exchange[ID]{with: with, began: s.now, key: sketch.Key{s.rnd.Uint64(), s.rnd.Uint64()}, cells: s.cells[:0]}
+	s.sketchAll(s.key, cells)
+	s.sendCells(0, s.sketch.Cells, false)
+}
+
+// cellsPerPacket returns how many cells fit into a packet. If exchanges fail, the path may drop
+// large packets.
+func (s *syncer[ID, Addr]) cellsPerPacket() int {
+	packet := s.cfg.MaxPacket
+	if s.fruitless > 2 {
+		packet = min(packet, safePacket)
+	}
+	return min(max(1, (packet-s.codec.MaxHeader()-maxSyncBody)/sketch.CellSize), maxCells)
+}
+
+// sendCells sends some cells of the exchange that we began.
+func (s *syncer[ID, Addr]) sendCells(from int, cells []sketch.Cell, long bool) {
+	s.body = appendCells(s.body[:0], s.key, from, cells, long)
+	s.sendRecords(Header[ID]{Dst: s.with, Message: MessageSync, Number: s.number}, s.body, nil, s.cfg.MaxPacket)
+}
+
+// isExpected reports whether a diff answers the exchange that we began.
+func (s *syncer[ID, Addr]) isExpected(h *Header[ID]) bool {
+	return s.open && h.Src == s.with && h.Number == s.number && s.answersLeft > 0 && s.now.Sub(s.began) <= 2*s.cfg.Period
+}
+
+// handleDiff does what a diff asks for, after its records were applied: it sends the
+// records that the other member lacks, and corrections.
+func (s *syncer[ID, Addr]) handleDiff(sender uint32, h *Header[ID], size int) error {
+	said := &s.received
+	switch said.head {
+	case diffMore:
+		if from, cells := s.moreCells(); len(cells) > 0 {
+			s.sendCells(from, cells, true)
+		}
+		return nil
+	case diffList:
+		s.giveUp()
+		s.join.announceTo(h.Src, firstPage)
+		return nil
+	}
+	s.answersLeft--
+	if len(said.symbols) > 0 {
+		s.sketchAll(s.key, 0)
+		s.corrections = s.slotsOf(said.symbols, s.corrections)
+	}
+	return s.sendCorrections(sender, h.Number, size)
+}
+
+// moreCells returns the next cells of the exchange that we began, if its other member asked
+// for those. From the second packet on it is a long one, whose cells are all of one moment.
+// Cells are sent once: if the request for them comes again, it came twice.
+func (s *syncer[ID, Addr]) moreCells() (from int, cells []sketch.Cell) {
+	from = s.cellsSent
+	if s.received.from != from {
+		return from, nil
+	}
+	if from == 0 {
+		s.sketchAll(s.key, maxCells)
+		s.cells = append(s.cells[:0], s.sketch.Cells...)
+	}
+	s.cellsSent = min(from+s.cellsPerPacket(), len(s.cells))
+	return from, s.cells[from:s.cellsSent]
 }
 
 // giveUp ends an exchange that has too many differences for a sketch, so that the lists are read. If that
@@ -144,29 +237,15 @@ func (s *syncer[ID, Addr]) giveUp() {
 	s.open, s.tooLarge = false, s.difference
 }
 
-// isExpected reports whether a diff answers the exchange that we began.
-func (s *syncer[ID, Addr]) isExpected(h *Header[ID], now Instant, period time.Duration) bool {
-	return s.open && h.Src == s.with && h.Number == s.number && s.answersLeft > 0 && now.Sub(s.began) <= 2*period
-}
-
-// cellsIn returns how many cells fit into a packet. If exchanges fail, the path may drop
-// large packets.
-func (s *syncer[ID, Addr]) cellsIn(packet, header int) int {
-	if s.fruitless > 2 {
-		packet = min(packet, safePacket)
-	}
-	return min(max(1, (packet-header-maxSyncBody)/sketch.CellSize), maxCells)
-}
-
 // sketchAll makes the first cells of the sketch of what we know, and the symbols of all
 // members.
-func (s *syncer[ID, Addr]) sketchAll(key sketch.Key, cells int, self Member[ID], m *members[ID, Addr], ids *canonical[ID]) {
+func (s *syncer[ID, Addr]) sketchAll(key sketch.Key, cells int) {
 	s.sketch.Reset(key, cells)
-	s.sketch.Add(ids.symbol(key, self.ID, self.Metadata))
+	s.sketch.Add(s.ids.symbol(key, s.self.id, s.self.meta))
 	s.symbols = s.symbols[:0]
-	for _, r := range m.each {
+	for _, r := range s.members.each {
 		if r.inDigest() {
-			symbol := ids.symbol(key, r.id, r.meta)
+			symbol := s.ids.symbol(key, r.id, r.meta)
 			s.symbols = append(s.symbols, symbol)
 			s.sketch.Add(symbol)
 		}
@@ -174,14 +253,14 @@ func (s *syncer[ID, Addr]) sketchAll(key sketch.Key, cells int, self Member[ID],
 }
 
 // slotsOf appends the slots of the members whose symbols are among some. It follows sketchAll.
-func (s *syncer[ID, Addr]) slotsOf(some []uint64, m *members[ID, Addr], slots []uint32) []uint32 {
+func (s *syncer[ID, Addr]) slotsOf(some []uint64, slots []uint32) []uint32 {
 	slices.Sort(some)
 	var seen [64]uint64 // a set of the low bits of some
 	for _, symbol := range some {
 		seen[symbol>>6&63] |= 1 << (symbol & 63)
 	}
 	i := 0
-	for slot, r := range m.each {
+	for slot, r := range s.members.each {
 		if !r.inDigest() {
 			continue
 		}
@@ -197,108 +276,6 @@ func (s *syncer[ID, Addr]) slotsOf(some []uint64, m *members[ID, Addr], slots []
 	return slots
 }
 
-// answer returns the answer to the cells that a member sent. It reports false if they cost
-// too much.
-func (s *syncer[ID, Addr]) answer(now Instant, from ID, self Member[ID], m *members[ID, Addr], ids *canonical[ID]) (d syncAnswer, ok bool) {
-	said := &s.received
-	if said.long {
-		return s.answerLong(now, from, self, m, ids)
-	}
-	if !s.budget.spend(now, m.len()+1, syncPace) {
-		return d, false
-	}
-	s.sketchAll(said.key, len(said.cells), self, m, ids)
-	sketch.Subtract(s.sketch.Cells, said.cells)
-	if s.peeler.Peel(said.key, s.sketch.Cells) {
-		return s.found(m), true
-	}
-	return syncAnswer{head: diffMore}, true
-}
-
-// answerLong is answer for an exchange of several packets.
-func (s *syncer[ID, Addr]) answerLong(now Instant, from ID, self Member[ID], m *members[ID, Addr], ids *canonical[ID]) (d syncAnswer, ok bool) {
-	said := &s.received
-	cost := said.from + len(said.cells)
-	if said.from == 0 {
-		cost += 3 * (m.len() + 1) // now, with many cells, and when it ends
-	}
-	if !s.budget.spend(now, cost, syncPace) {
-		return d, false
-	}
-	e := s.incomingFrom(from, said.key)
-	if e == nil && said.from > 0 {
-		return d, false // it made way for another
-	}
-	if e == nil {
-		s.sketchAll(said.key, min(maxCells, max(m.len(), 4*firstCells)), self, m, ids)
-		e = s.oldestIncoming()
-		*e = exchange[ID]{with: from, key: said.key, began: now, cells: append(e.cells[:0], s.sketch.Cells...), diff: e.diff[:0]}
-	}
-	if said.from != len(e.diff) { // a packet got lost, or came twice
-		return syncAnswer{head: diffMore, from: len(e.diff)}, true
-	}
-	said.cells = said.cells[:min(len(said.cells), len(e.cells)-said.from)]
-	e.diff = append(e.diff, e.cells[said.from:said.from+len(said.cells)]...)
-	sketch.Subtract(e.diff[said.from:], said.cells)
-	switch {
-	case s.peeler.Peel(said.key, e.diff):
-		s.sketchAll(said.key, 0, self, m, ids) // members may have changed meanwhile
-		d = s.found(m)
-	case len(e.diff) < len(e.cells):
-		return syncAnswer{head: diffMore, from: len(e.diff)}, true
-	default:
-		d = syncAnswer{head: diffList}
-	}
-	e.end()
-	return d, true
-}
-
-// found returns the difference that the peeler found.
-func (s *syncer[ID, Addr]) found(m *members[ID, Addr]) syncAnswer {
-	s.lacked = s.slotsOf(s.peeler.Ours, m, s.lacked[:0])
-	return syncAnswer{head: diffFound, wanted: s.peeler.Theirs, lacked: s.lacked}
-}
-
-// incomingFrom returns the long exchange that a member began, or nil.
-func (s *syncer[ID, Addr]) incomingFrom(id ID, key sketch.Key) *exchange[ID] {
-	for i := range s.incoming {
-		if e := &s.incoming[i]; e.with == id && e.key == key && len(e.cells) > 0 {
-			return e
-		}
-	}
-	return nil
-}
-
-// oldestIncoming returns the place for a new long exchange.
-func (s *syncer[ID, Addr]) oldestIncoming() *exchange[ID] {
-	if len(s.incoming) < maxExchanges {
-		s.incoming = append(s.incoming, exchange[ID]{})
-	}
-	oldest := &s.incoming[0]
-	for i := range s.incoming {
-		if e := &s.incoming[i]; e.began < oldest.began {
-			oldest = e
-		}
-	}
-	return oldest
-}
-
-// moreCells returns the next cells of the exchange that we began, if its other member asked
-// for those. From the second packet on it is a long one, whose cells are all of one moment.
-// Cells are sent once: if the request for them comes again, it came twice.
-func (s *syncer[ID, Addr]) moreCells(most int, self Member[ID], m *members[ID, Addr], ids *canonical[ID]) (from int, cells []sketch.Cell) {
-	from = s.cellsSent
-	if s.received.from != from {
-		return from, nil
-	}
-	if from == 0 {
-		s.sketchAll(s.key, maxCells, self, m, ids)
-		s.cells = append(s.cells[:0], s.sketch.Cells...)
-	}
-	s.cellsSent = min(from+most, len(s.cells))
-	return from, s.cells[from:s.cellsSent]
-}
-
 // correct notes that a member sent us an old record and should get ours. It only
 // matters if the member counts as active there and not here, or has other metadata.
 func (s *syncer[ID, Addr]) correct(slot uint32, u *Update[ID], o origin) {
@@ -307,161 +284,72 @@ func (s *syncer[ID, Addr]) correct(slot uint32, u *Update[ID], o origin) {
 	}
 }
 
-// Sync reconciles with an active member at once, whatever the digests say. Use it if
-// the core may have missed something, such as after [Core.Apply] of an old state. It
-// takes a few round trips.
-//
-// It returns [ErrNotConnected] if the identity is not an active member, or we left or
-// are down, and [ErrEncode] if the format has no syncs, see [Limits].
-func (c *Core[ID, Addr]) Sync(with ID, rt Runtime[ID]) error {
-	c.begin(rt)
-	defer c.end()
-	_, active := c.members.activeSlot(with)
-	if !active || c.self.phase != phaseActive {
-		return ErrNotConnected
-	}
-	if c.limits.Unsynced {
-		return ErrEncode
-	}
-	c.sync.fruitless = 0
-	c.beginSync(with, maxCells)
-	c.finish()
-	return nil
-}
+// clearCorrections begins the corrections for a new packet.
+func (s *syncer[ID, Addr]) clearCorrections() { s.corrections = s.corrections[:0] }
 
-// compareDigest reconciles with a member whose digest differs from ours.
-func (c *Core[ID, Addr]) compareDigest(with ID, theirs Digest) {
-	if theirs.Members == 0 || c.limits.Unsynced || c.self.phase != phaseActive {
-		return
-	}
-	spread := c.size().spread
-	ours := c.sync.digest.now(c.now, spread)
-	if !c.sync.compare(c.now, ours, theirs, spread, c.cfg.Period) || c.join.reader.isReading(c.now, c.cfg.Period) {
-		return
-	}
-	most := maxCells
-	if apart := max(ours.Members, theirs.Members) - min(ours.Members, theirs.Members); apart < firstCells/4 {
-		most = firstCells
-	}
-	c.beginSync(with, most)
-}
-
-// beginSync asks a member for the difference between what it and we know.
-func (c *Core[ID, Addr]) beginSync(with ID, most int) {
-	s := &c.sync
-	cells := min(most, s.cellsIn(c.cfg.MaxPacket, c.codec.MaxHeader()))
-	s.begin(c.now, with, c.limits.number(s.number), sketch.Key{c.rnd.Uint64(), c.rnd.Uint64()})
-	s.sketchAll(s.key, cells, c.Self(), &c.members, &c.ids)
-	c.sendCells(0, s.sketch.Cells, false)
-}
-
-// sendCells sends some cells of the exchange that we began.
-func (c *Core[ID, Addr]) sendCells(from int, cells []sketch.Cell, long bool) {
-	s := &c.sync
-	s.body = appendCells(s.body[:0], s.key, from, cells, long)
-	c.sendRecords(Header[ID]{Dst: s.with, Message: MessageSync, Number: s.number}, s.body, nil, c.cfg.MaxPacket)
-}
-
-// sendRecords sends what a sync or diff says, if there is anything, and some records.
-func (c *Core[ID, Addr]) sendRecords(h Header[ID], body []byte, slots []uint32, room int) error {
-	p := &c.out
-	p.Reset()
-	p.Header = h
-	if len(body) > 0 {
-		p.Payloads = append(p.Payloads, body)
-	}
-	p.Updates = c.suspicions.appendUpdates(p.Updates, &c.members, slots[:min(len(slots), room/minUpdateSize)])
-	for i := range p.Updates {
-		if u := &p.Updates[i]; !u.State.Active() {
-			u.Remaining = c.members.remaining(slots[i], c.now)
+// sendCorrections sends a member the records that it asked for, and those that correct what
+// it sent us.
+func (s *syncer[ID, Addr]) sendCorrections(to uint32, number uint32, size int) error {
+	// The rest of the packet may have removed some.
+	slots := slices.DeleteFunc(s.corrections, func(slot uint32) bool { return s.members.at(slot).flags&isKnown == 0 })
+	slices.Sort(slots)
+	slots = slices.Compact(slots)
+	r := s.members.at(to)
+	room := min(s.answerRoom(r, size), s.cfg.partRoom(size))
+	for left := maxAmplification * max(size, safePacket); len(slots) > 0 && left > 0; left -= room {
+		updates, err := s.sendRecords(Header[ID]{Dst: r.id, Message: MessageRecords, Number: number}, nil, slots, room)
+		if err != nil {
+			return err
 		}
+		slots = slots[numSent(updates):]
+		s.noteRecordsSent(r)
 	}
-	return c.transmit(p, room)
+	return nil
 }
 
 // partRoom returns how large the packets of an answer may be: as large as the request,
 // because that passed, or as large as passes everywhere.
 func (c *Config) partRoom(size int) int { return min(max(size, safePacket), c.MaxPacket) }
 
-// handleSync answers the cells that a member sent.
-func (c *Core[ID, Addr]) handleSync(sender uint32, h *Header[ID], room int) error {
-	d, ok := c.sync.answer(c.now, h.Src, c.Self(), &c.members, &c.ids)
-	if !ok {
-		return c.drop(DropRateLimited)
+// sendRecords sends the payload of a sync or diff, if there is one, and some records. It returns these
+// as updates, which say whether they found room.
+func (s *syncer[ID, Addr]) sendRecords(h Header[ID], body []byte, slots []uint32, room int) ([]Update[ID], error) {
+	p := s.sender.newPacket(&h)
+	if len(body) > 0 {
+		p.Payloads = append(p.Payloads, body)
 	}
-	if d.head == diffFound {
-		return c.sendDiff(sender, h.Number, d, room)
+	s.sender.appendRecords(p, slots[:min(len(slots), room/minUpdateSize)])
+	for i := range p.Updates {
+		if u := &p.Updates[i]; !u.State.Active() {
+			u.Remaining = s.members.remaining(slots[i])
+		}
 	}
-	c.sync.body = appendHead(c.sync.body[:0], d.head, d.from)
-	err := c.sendRecords(Header[ID]{Dst: h.Src, Message: MessageDiff, Number: h.Number}, c.sync.body, nil, room)
-	if d.head == diffList && !c.join.reader.isReading(c.now, c.cfg.Period) {
-		c.announceTo(h.Src, firstPage) // and we read theirs
-	}
-	return err
+	return p.Updates, s.sender.transmit(p, room)
 }
 
-// sendDiff sends a member the records that it lacks, and the symbols of those that we
-// lack. It sends several packets only if the member's address is verified.
-func (c *Core[ID, Addr]) sendDiff(to uint32, number uint32, d syncAnswer, room int) error {
-	r, wanted, slots := c.members.at(to), d.wanted, d.lacked
-	for range maxSyncPackets {
-		some := wanted[:min(len(wanted), max(0, (room-c.codec.MaxHeader()-maxDiffBody)/symbolBytes))]
-		c.sync.body = appendSymbols(c.sync.body[:0], some)
-		if err := c.sendRecords(Header[ID]{Dst: r.id, Message: MessageDiff, Number: number}, c.sync.body, slots, room); err != nil {
-			return err
-		}
-		c.sync.recordsSent.add(r.id.Addr(), c.now)
-		wanted = wanted[len(some):]
-		if len(slots) > 0 && (c.out.Updates[0].Sent || len(some) == 0) { // else it had no room beside the symbols
-			slots = slots[numSent(c.out.Updates):]
-		}
-		if len(wanted)+len(slots) == 0 || r.flags&isVerified == 0 {
-			return nil
-		}
-	}
-	return nil
+// noteRecordsSent notes that a member got records of ours, and may answer with corrections.
+func (s *syncer[ID, Addr]) noteRecordsSent(to *record[ID]) { s.recordsSent.add(to.id.Addr(), s.now) }
+
+// expectsRecords reports whether records from a member answer some that we sent it lately.
+func (s *syncer[ID, Addr]) expectsRecords(from *record[ID]) bool {
+	return from.isVerified() && s.recordsSent.recent(from.id.Addr(), s.now, 2*s.cfg.Period)
 }
 
-// handleDiff does what a diff asks for, after its records were applied: it sends the
-// records that the other member lacks, and corrections.
-func (c *Core[ID, Addr]) handleDiff(sender uint32, h *Header[ID], size int) error {
-	s, said := &c.sync, &c.sync.received
-	c.noteAnswer(c.members.at(sender))
-	switch said.head {
-	case diffMore:
-		most := s.cellsIn(c.cfg.MaxPacket, c.codec.MaxHeader())
-		if from, cells := s.moreCells(most, c.Self(), &c.members, &c.ids); len(cells) > 0 {
-			c.sendCells(from, cells, true)
+// releaseMemory frees the memory of the exchanges that began before an instant.
+func (s *syncer[ID, Addr]) releaseMemory(before Instant) {
+	s.recordsSent.expire(before)
+	s.sketch, s.peeler, s.symbols = sketch.Sketch{}, sketch.Peeler{}, nil
+	if s.began < before {
+		s.cells, s.cellsSent, s.open = nil, 0, false
+	}
+	for i := range s.incoming {
+		if s.incoming[i].began < before {
+			s.incoming[i] = exchange[ID]{}
 		}
-		return nil
-	case diffList:
-		s.giveUp()
-		c.announceTo(h.Src, firstPage)
-		return nil
 	}
-	s.answersLeft--
-	if len(said.symbols) > 0 {
-		s.sketchAll(s.key, 0, c.Self(), &c.members, &c.ids)
-		s.corrections = s.slotsOf(said.symbols, &c.members, s.corrections)
-	}
-	return c.sendCorrections(sender, h.Number, size)
 }
 
-// sendCorrections sends a member the records that it asked for, and those that correct what
-// it sent us.
-func (c *Core[ID, Addr]) sendCorrections(to uint32, number uint32, size int) error {
-	// The rest of the packet may have removed some.
-	slots := slices.DeleteFunc(c.sync.corrections, func(slot uint32) bool { return c.members.at(slot).flags&isKnown == 0 })
-	slices.Sort(slots)
-	slots = slices.Compact(slots)
-	r := c.members.at(to)
-	room := min(c.answerRoom(r, size), c.cfg.partRoom(size))
-	for left := maxAmplification * max(size, safePacket); len(slots) > 0 && left > 0; left -= room {
-		if err := c.sendRecords(Header[ID]{Dst: r.id, Message: MessageRecords, Number: number}, nil, slots, room); err != nil {
-			return err
-		}
-		slots = slots[numSent(c.out.Updates):]
-		c.sync.recordsSent.add(r.id.Addr(), c.now)
-	}
-	return nil
+// check returns an error if a table is beyond its limit.
+func (s *syncer[ID, Addr]) check() error {
+	return cmp.Or(checkSize("exchanges", len(s.incoming), maxExchanges), checkSize("records sent", len(s.recordsSent.entries), maxAddressLog))
 }

@@ -107,7 +107,7 @@ func (p *pair) deliverOne(n, from int, data []byte, to who) {
 // packets is how many packets of a reconciliation there were.
 func (p *pair) packets() (n int) {
 	for m, sent := range p.sent {
-		if Message(m).isSync() {
+		if Message(m).hasSyncBody() || Message(m) == MessageRecords {
 			n += sent
 		}
 	}
@@ -329,7 +329,7 @@ func TestSyncBeginsMoreRarelyWhileItIsInVain(t *testing.T) {
 	c := newTestCore(t, calm(), "a", "b")
 	c.noProbes()
 	c.digestNow()
-	c.run(c.size().spread)
+	c.run(c.members.size().spread)
 	theirs := Digest{Sum: 1, Members: 2, Stable: true}
 	start, step := c.now, c.cfg.Period/4
 	var began []int
@@ -381,7 +381,7 @@ func TestUnsettledDigestsAreGivenTime(t *testing.T) {
 	for _, unsettled := range []int{0, us, them, us | them} {
 		c := newTestCore(t, calm(), "a", "b")
 		c.noProbes()
-		spread := c.size().spread
+		spread := c.members.size().spread
 		c.digestNow()
 		c.run(spread)
 		c.ackWith("b", c.digestNow()) // they agreed just now
@@ -805,9 +805,9 @@ func TestHashCoversWhenAnExchangeBegan(t *testing.T) {
 	c := newTestCore(t, calm(), "a", "b")
 	c.Sync(who{"b", 1}, c.out)
 	c.diff("b", 1, []byte{diffList})
-	clone := c.Clone(newRand(1))
-	clone.sync.began = 1 // decides when the next may begin
-	if c.Hash() == clone.Hash() {
+	before := c.Hash()
+	c.sync.began = 1 // decides when the next may begin
+	if c.Hash() == before {
 		t.Error("the hash does not tell them apart")
 	}
 }
@@ -843,5 +843,51 @@ func TestUnaskedRecordsAreLimited(t *testing.T) {
 	}
 	if n := c.NumActive(); n > 11 {
 		t.Errorf("%d members at once", n)
+	}
+}
+
+// Rule 8.3: the answer to a sketch has what one of two members lacks, and asks for the rest.
+func TestSyncerFindsWhatTwoMembersDoNotShare(t *testing.T) {
+	asking, answering := newRig(t, "c", "d"), newRig(t, "c", "e")
+	asking.sync.start(who{"c", 1}, 20)
+	equal(t, "the cells are valid", answering.sync.parse(&asking.sender.out), true)
+	d, ok := answering.sync.answer(who{"c", 1})
+	if !ok || d.head != diffFound || !slices.Equal(d.lacked, []uint32{answering.slot("e")}) {
+		t.Fatalf("answers %+v, %v", d, ok)
+	}
+	if slots := asking.sync.slotsOf(d.wanted, nil); !slices.Equal(slots, []uint32{asking.slot("d")}) {
+		t.Errorf("asks for slots %v, want that of d", slots)
+	}
+}
+
+// Rule 8.2: digests that differ for a moment are no reason to reconcile. Digests that
+// stay different are, but not again at once.
+func TestSyncerWaitsForGossip(t *testing.T) {
+	g := newRig(t, "b")
+	ours, theirs := Digest{Sum: 1, Members: 3}, Digest{Sum: 2, Members: 3}
+	g.sync.compare(ours, ours)
+	g.wait(g.members.size().spread)
+	equal(t, "reconciles while an update may be on its way", g.sync.compare(ours, theirs), false)
+	ours.Stable, theirs.Stable = true, true
+	equal(t, "reconciles if both are stable", g.sync.compare(ours, theirs), true)
+	g.sync.start(who{"b", 1}, 1)
+	g.wait(time.Second)
+	equal(t, "reconciles again at once", g.sync.compare(ours, theirs), false)
+}
+
+// Rule 8.4: a liar may leave thousands of unconfirmed members behind, which only some members know.
+func TestDifferenceThatListsDoNotRepairIsLeftAlone(t *testing.T) {
+	s := newRig(t, "b").sync
+	ours, theirs := Digest{Sum: 1, Members: 3}, Digest{Sum: 2, Members: 5000}
+	exchanges := 0
+	for range 10 {
+		if s.now = s.now.Add(time.Minute); s.compare(ours, theirs) {
+			s.start(who{"b", 1}, 1)
+			s.giveUp()
+			exchanges++
+		}
+	}
+	if theirs.Sum++; exchanges != 2 || !s.compare(ours, theirs) {
+		t.Errorf("%d exchanges, or none for another difference", exchanges)
 	}
 }

@@ -51,12 +51,12 @@ func (t *suspicionTimeout) deadline(confirmed int) Instant { return t.since.Add(
 
 // newSuspicionTimeout returns the timeout of a suspicion that begins now, if so many
 // members can confirm it.
-func (c *Core[ID, Addr]) newSuspicionTimeout(others int) suspicionTimeout {
-	least := max(c.size().suspicion, c.cfg.pauseTolerance())
-	if c.limits.Anonymous {
+func (m *members[ID, Addr]) newSuspicionTimeout(others int) suspicionTimeout {
+	least := max(m.size().suspicion, m.cfg.pauseTolerance())
+	if m.limits.Anonymous {
 		others = 0 // nobody can confirm
 	}
-	return suspicionTimeout{since: c.now, min: least, max: multiple(least, c.cfg.MaxSuspicion), needed: uint8(c.cfg.confirmationsNeeded(others))}
+	return suspicionTimeout{since: m.now, min: least, max: multiple(least, m.cfg.MaxSuspicion), needed: uint8(m.cfg.confirmationsNeeded(others))}
 }
 
 // confirmationsNeeded returns Lifeguard's K, or others if there are not as many.

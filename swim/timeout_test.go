@@ -31,7 +31,7 @@ func (c *testCore) failProbe(name string) {
 	c.begin(c.out)
 	defer c.end()
 	slot := must(c.members.find(name))
-	c.suspectByProbe(slot, c.members.at(slot), c.members.at(slot).inc, prioSuspect)
+	c.merger.suspectByProbe(slot, c.members.at(slot), c.members.at(slot).inc, prioSuspect)
 	c.finish()
 }
 
@@ -105,12 +105,12 @@ func TestLongestSuspicionThatThereCanBe(t *testing.T) {
 	cfg.Period, cfg.SuspicionFactor, cfg.MaxSuspicion, cfg.Members, cfg.MaxMembers = 24*time.Hour, 1000, 100, 1<<30, 1<<30
 	c := newTestCore(t, cfg, "a", "b", "c", "d", "e", "f")
 	c.members.active.slots = append(c.members.active.slots, make([]uint32, 1<<20)...) // many members
-	c.scaled = scaled{}
-	p := c.newSuspicionTimeout(c.members.active.len() - 1)
+	c.members.configure()
+	p := c.members.newSuspicionTimeout(c.members.active.len() - 1)
 	if p.max != longestTime {
 		t.Fatalf("it lasts %v, so this test shows nothing", p.max)
 	}
-	p.delay = c.size().spread
+	p.delay = c.members.size().spread
 	last := Instant(math.MaxInt64)
 	for confirmed := range MaxAccusers {
 		at := p.deadline(confirmed)
@@ -181,7 +181,7 @@ func TestVerdictFallsWhenTheConfirmationsSay(t *testing.T) {
 func TestOnlyIndependentAccusersConfirm(t *testing.T) {
 	feed := func(c *testCore, u Update[who]) error {
 		c.begin(c.out)
-		c.announceTo(who{"d", 1}, randomPage)
+		c.join.announceTo(who{"d", 1}, randomPage)
 		c.end()
 		return c.hear("d", Header[who]{Message: MessageFeed}, u)
 	}

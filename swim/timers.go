@@ -91,6 +91,16 @@ func (t *timers) renewEvent(k TimerKind, now Instant) {
 // disarm ends a task until it is armed again.
 func (t *timers) disarm(k TimerKind) { t.tasks[k].armed = false }
 
+func (t *timers) isArmed(k TimerKind) bool { return t.tasks[k].armed }
+
+// due returns when a task runs, or when it was last due.
+func (t *timers) due(k TimerKind) Instant { return t.tasks[k].due }
+
+// runsBy reports whether a task will run at an instant or before.
+func (t *timers) runsBy(k TimerKind, at Instant) bool {
+	return t.tasks[k].armed && t.tasks[k].due <= at
+}
+
 // A firing says what to do with an event that came.
 type firing uint8
 
@@ -122,6 +132,15 @@ func (t *timers) fire(k TimerKind, token uint32, now Instant) firing {
 	return firedStale
 }
 
+// lateness returns how late the event of a task came. Members are forgotten after a day, so that event
+// may be late without a pause.
+func (t *timers) lateness(k TimerKind, now Instant) time.Duration {
+	if k == TimerForget {
+		return 0
+	}
+	return now.Sub(t.tasks[k].at)
+}
+
 // isDue reports whether a task runs now, whose event came. If it is due later by now, another
 // event comes then.
 func (t *timers) isDue(k TimerKind, now Instant) bool {
@@ -149,16 +168,6 @@ func (t *timers) renewLost(now Instant, period time.Duration) {
 			t.unsent[k] = true
 		}
 	}
-}
-
-// check returns an error if a task is armed, and no event will run it in time.
-func (t *timers) check(now Instant) error {
-	for k := range t.tasks {
-		if task := &t.tasks[k]; task.armed && (!task.outstanding || task.at > max(task.due, now)) {
-			return violation("S17", "%v is due at %v, its event comes at %v (%v)", TimerKind(k), task.due, task.at, task.outstanding)
-		}
-	}
-	return nil
 }
 
 // isLate reports whether a task is overdue by more than a limit. Members are forgotten
@@ -191,69 +200,22 @@ func (t *timers) shift(pause time.Duration, now Instant) {
 }
 
 // submitTimers hands the events that it does not have yet to the runtime.
-func (c *Core[ID, Addr]) submitTimers() {
-	for k, unsent := range c.timers.unsent {
+func (e *env[ID]) submitTimers() {
+	for k, unsent := range e.timers.unsent {
 		if unsent {
-			c.timers.unsent[k] = false
-			task := &c.timers.tasks[k]
-			c.rt.SubmitAfter(Timer[ID]{Kind: TimerKind(k), Token: task.token}, max(0, task.at.Sub(c.now)))
+			e.timers.unsent[k] = false
+			task := &e.timers.tasks[k]
+			e.rt.SubmitAfter(Timer[ID]{Kind: TimerKind(k), Token: task.token}, max(0, task.at.Sub(e.now)))
 		}
 	}
 }
 
-// HandleTimer takes back an event that [Runtime.SubmitAfter] was given. An event that
-// was replaced does nothing. One that comes early, or whose task is due later by now, is
-// submitted again. One that comes much too late shows the core that its process paused.
-//
-// It returns [ErrNotConnected] for a probe event while no member is active, or after we
-// left or were declared down, and [ErrIncompleteProbe] if the events of a probe came out
-// of order. Probing goes on after both.
-func (c *Core[ID, Addr]) HandleTimer(t Timer[ID], rt Runtime[ID]) error {
-	c.begin(rt)
-	defer c.end()
-	if t.Kind == TimerSuspicion {
-		if c.handleSuspicionTimer(t) {
-			c.finish()
+// check returns an error if a task is armed, and no event will run it in time.
+func (t *timers) check(now Instant) error {
+	for k := range t.tasks {
+		if task := &t.tasks[k]; task.armed && (!task.outstanding || task.at > max(task.due, now)) {
+			return violation("S17", "%v is due at %v, its event comes at %v (%v)", TimerKind(k), task.due, task.at, task.outstanding)
 		}
-		return nil
-	}
-	switch c.timers.fire(t.Kind, t.Token, c.now) {
-	case firedStale:
-		if t.Kind == TimerProbe && c.self.phase != phaseActive {
-			return ErrNotConnected
-		}
-		c.stats.Drops[DropStaleTimer]++
-		return nil
-	case firedEarly:
-		return nil
-	}
-	if t.Kind != TimerForget {
-		c.handlePause(c.now.Sub(c.timers.tasks[t.Kind].at))
-	}
-	if !c.timers.isDue(t.Kind, c.now) {
-		return nil
-	}
-	err := c.runTask(t.Kind)
-	c.finish()
-	return err
-}
-
-func (c *Core[ID, Addr]) runTask(k TimerKind) error {
-	switch k {
-	case TimerIndirect:
-		c.handleIndirectTimer()
-	case TimerNack:
-		c.handleNackTimer()
-	case TimerProbe:
-		return c.handleProbeTimer()
-	case TimerAnnounce:
-		c.handleAnnounceTimer()
-	case TimerAnnounceDown:
-		c.handleContactTimer()
-	case TimerGossip:
-		c.handleGossipTimer()
-	case TimerForget:
-		c.forgetDue()
 	}
 	return nil
 }

@@ -7,32 +7,6 @@ import "time"
 // of them to forget next. A queue would not do, because tombstones from a sync last for
 // different times. Unconfirmed members are in the heap, too.
 
-// addTombstone makes a member down or left, and remembers that for a time.
-func (c *Core[ID, Addr]) addTombstone(slot uint32, r *record[ID], state State, remaining uint32) {
-	if r.state.Active() && c.members.numGone() >= c.cfg.MaxTombstones {
-		c.evict()
-	}
-	wasGone := !r.state.Active()
-	c.members.setState(r, state, false)
-	c.updateDigest(slot)
-	if state == Left {
-		r.inc = 0 // a member leaves with its identity, whatever the incarnation
-	}
-	times := c.members.times(slot)
-	before := times.until
-	times.until = c.now.Add(c.cfg.tombstoneTime(remaining))
-	if state == Left && r.flags&inLost != 0 {
-		c.members.leave(&c.members.lost, slot)
-	}
-	if state == Down && r.flags&(inLost|inActive) == 0 {
-		c.members.enter(&c.members.lost, slot, true)
-		c.armContact()
-	}
-	if !wasGone || times.until != before {
-		c.scheduleForget(slot) // otherwise it is scheduled already
-	}
-}
-
 // tombstoneTime returns how long to keep a tombstone: as long as configured, or as long
 // as the member that told us of it still does, if that is less.
 func (c *Config) tombstoneTime(remaining uint32) time.Duration {
@@ -43,95 +17,40 @@ func (c *Config) tombstoneTime(remaining uint32) time.Duration {
 	return left
 }
 
-// extendTombstone keeps a tombstone as long as the member that told us of it does.
-func (c *Core[ID, Addr]) extendTombstone(slot uint32, remaining uint32) {
-	if remaining == 0 {
-		return
-	}
-	times := c.members.times(slot)
-	if until := c.now.Add(c.cfg.tombstoneTime(remaining)); until > times.until {
-		times.until = until
-		c.scheduleForget(slot)
-	}
+// remaining returns how many milliseconds a tombstone is still kept.
+func (m *members[ID, Addr]) remaining(slot uint32) uint32 {
+	return uint32(max(time.Millisecond, m.times(slot).until.Sub(m.now)) / time.Millisecond)
 }
 
-// scheduleForget makes sure that a tombstone is forgotten when its time is over.
-func (c *Core[ID, Addr]) scheduleForget(slot uint32) {
-	next := c.members.scheduleTombstone(slot)
-	if t := &c.timers.tasks[TimerForget]; !t.armed || next < t.due {
-		c.timers.arm(TimerForget, c.now, next.Sub(c.now))
-	}
-}
-
-// forgetDue forgets the tombstones whose time is over, and waits for the next.
-func (c *Core[ID, Addr]) forgetDue() {
-	for {
-		next, any := c.members.tombstones.top()
-		if !any {
-			return
-		}
-		if next.at > c.now {
-			c.timers.arm(TimerForget, c.now, next.at.Sub(c.now))
-			return
-		}
-		c.members.tombstones.pop()
-		if !c.members.isCurrentTombstone(next.ref, next.at) {
-			continue
-		}
-		if r := c.members.at(next.ref); r.flags&isUnconfirmed != 0 {
-			// The member has not refuted the accusation for so long. Others may still
-			// know of it, and would tell us again if we forgot it now.
-			c.members.noteChanged(next.ref)
-			c.addTombstone(next.ref, r, Down, 0)
-			continue
-		}
-		c.forget(next.ref)
-	}
-}
-
-// evict forgets the tombstone whose time would be over first, to make room.
-func (c *Core[ID, Addr]) evict() {
-	if slot, any := c.members.takeTombstone(); any {
-		c.stats.Evicted++
-		c.forget(slot)
-	}
-	c.members.compactTombstones()
-}
-
-// forget removes a record in any state. The owner is not notified.
-func (c *Core[ID, Addr]) forget(slot uint32) {
-	c.members.noteForgotten(slot)
-	r := c.members.at(slot)
-	if r.flags&inLost != 0 {
-		c.members.leave(&c.members.lost, slot)
-	}
-	if r.suspicion != 0 {
-		c.suspicions.drop(r.suspicion)
-		r.suspicion = 0
-	}
-	c.gossip.updates.remove(c.members.roster, slot)
-	c.notices.forget(r.id)
-	c.sync.digest.replace(&c.members.times(slot).hash, 0, c.now)
-	c.members.byState[countIndex(r)]--
-	c.members.remove(slot)
-	c.members.compactTombstones()
-}
-
-// removeMember removes the member at an address that becomes our own.
-func (c *Core[ID, Addr]) removeMember(slot uint32) {
-	if r := c.members.at(slot); r.flags&inActive != 0 {
-		c.deactivate(slot, r, Left, false)
-	}
-	c.forget(slot)
-}
-
-// scheduleTombstone enters a tombstone into the heap, and returns when the next one is
-// to be forgotten. An entry stays there when its member returns, and is then stale.
-func (m *members[ID, Addr]) scheduleTombstone(slot uint32) Instant {
+// forgetAt sets when a member that is gone is forgotten. The entry in the heap stays if the member
+// returns, and is then stale.
+func (m *members[ID, Addr]) forgetAt(slot uint32, at Instant) {
+	m.times(slot).until = at
 	m.compactTombstones()
-	m.tombstones.push(m.times(slot).until, uint64(slot), slot)
+	m.tombstones.push(at, uint64(slot), slot)
 	next, _ := m.tombstones.top()
-	return next.at
+	m.timers.armWithin(TimerForget, m.now, next.at.Sub(m.now))
+}
+
+// extendTombstone keeps a tombstone as long as the member that told us of it does.
+func (m *members[ID, Addr]) extendTombstone(slot uint32, remaining uint32) {
+	if until := m.now.Add(m.cfg.tombstoneTime(remaining)); remaining > 0 && until > m.times(slot).until {
+		m.forgetAt(slot, until)
+	}
+}
+
+// nextExpired takes out a tombstone whose time is over. If there is none, it arms the timer for the next.
+func (m *members[ID, Addr]) nextExpired() (slot uint32, any bool) {
+	for next, any := m.tombstones.top(); any; next, any = m.tombstones.top() {
+		if next.at > m.now {
+			m.timers.arm(TimerForget, m.now, next.at.Sub(m.now))
+			break
+		}
+		if m.tombstones.pop(); m.isCurrentTombstone(next.ref, next.at) {
+			return next.ref, true
+		}
+	}
+	return none, false
 }
 
 // takeTombstone takes out the tombstone that is to be forgotten next. Unconfirmed
@@ -142,7 +61,7 @@ func (m *members[ID, Addr]) takeTombstone() (slot uint32, any bool) {
 		e := m.tombstones.pop()
 		switch {
 		case !m.isCurrentTombstone(e.ref, e.at):
-		case m.at(e.ref).flags&isUnconfirmed != 0:
+		case m.at(e.ref).isUnconfirmed():
 			unconfirmed = append(unconfirmed, e)
 		default:
 			slot, any = e.ref, true
@@ -156,10 +75,10 @@ func (m *members[ID, Addr]) takeTombstone() (slot uint32, any bool) {
 
 // compactTombstones drops the stale entries of the heap when they are too many.
 func (m *members[ID, Addr]) compactTombstones() {
-	if m.tombstones.len() <= 2*(m.numGone()+m.byState[countUnconfirmed])+64 {
+	if m.tombstones.len() <= 2*(m.numGone()+m.numUnconfirmed())+64 {
 		return
 	}
-	old := m.tombstones.clone()
+	old := m.tombstones
 	m.tombstones = heap{}
 	var last entry
 	for old.len() > 0 {
@@ -176,5 +95,5 @@ func (m *members[ID, Addr]) compactTombstones() {
 // and is to be forgotten at that instant.
 func (m *members[ID, Addr]) isCurrentTombstone(slot uint32, at Instant) bool {
 	r := m.at(slot)
-	return r.flags&(isKnown|inActive) == isKnown && (!r.state.Active() || r.flags&isUnconfirmed != 0) && m.times(slot).until == at
+	return r.flags&(isKnown|inActive) == isKnown && (!r.state.Active() || r.isUnconfirmed()) && m.times(slot).until == at
 }

@@ -14,7 +14,7 @@ func TestEachIsForgottenAtItsOwnTime(t *testing.T) {
 		u.Remaining = uint32(d / time.Millisecond)
 		return u
 	}
-	c.queue(
+	c.enqueue(
 		claim("b", 1, Down, 0, "x"),
 		remaining(claim("c", 1, Left, 0), time.Minute),
 		remaining(claim("d", 1, Down, 0, "x"), 3*time.Hour), // more than ours counts as ours

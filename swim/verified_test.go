@@ -18,7 +18,7 @@ func pinged(t *testing.T, c *cluster) (ping, ack int) {
 	slot, _ = b.core.members.activeSlot(who{"a", 1})
 	b.core.members.at(slot).flags |= isVerified
 	b.core.begin(b.out)
-	if err := b.core.send(slot, Header[who]{Dst: who{"a", 1}, Message: MessagePing, Number: 1}, b.core.cfg.MaxPacket, headerOnly); err != nil {
+	if err := b.core.sender.send(slot, Header[who]{Dst: who{"a", 1}, Message: MessagePing, Number: 1}, b.core.cfg.MaxPacket, headerOnly); err != nil {
 		t.Fatal(err)
 	}
 	b.core.end()

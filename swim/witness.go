@@ -1,9 +1,6 @@
 package swim
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // pingsPerRelay is how often a relay pings its target, evenly until its nack is due.
 const pingsPerRelay = 3
@@ -23,31 +20,31 @@ type witness struct {
 
 // startWitness begins to watch the target of a relay that has to send a nack after a
 // time.
-func (c *Core[ID, Addr]) startWitness(r *relay[ID], target uint32, wait time.Duration) {
-	if c.cfg.LongestPause == Off {
+func (s *relays[ID, Addr]) startWitness(r *relay[ID], target uint32, wait time.Duration) {
+	if s.cfg.LongestPause == Off {
 		return
 	}
 	every := wait / pingsPerRelay
-	r.witness = witness{since: c.now, inc: c.members.at(target).inc, every: every, nextPing: c.now.Add(every), pings: 1}
-	c.dial(c.members.at(target))
+	r.witness = witness{since: s.now, inc: s.members.at(target).inc, every: every, nextPing: s.now.Add(every), pings: 1}
+	s.dial(s.members.at(target))
 }
 
 // pingAgain pings the target of a relay once more. If we heard nobody since the relay
 // began, it pings the asker, too: silence means something only if we hear others.
-func (c *Core[ID, Addr]) pingAgain(r *relay[ID]) {
-	r.nextPing = c.now.Add(r.every)
+func (s *relays[ID, Addr]) pingAgain(r *relay[ID], number uint32) {
+	r.nextPing = s.now.Add(r.every)
 	if r.pings++; r.pings == pingsPerRelay {
 		r.nextPing = 0
 	}
-	target, active := c.members.activeSlot(r.target)
+	target, active := s.members.activeSlot(r.target)
 	if !active {
 		r.witness = witness{} // it may be back before the nack, and was not pinged
 		return
 	}
-	c.send(target, Header[ID]{Dst: r.target, Message: MessageIndirectPing, Number: r.number, About: r.asker}, c.cfg.MaxPacket, headerOnly)
-	if asker, active := c.members.activeSlot(r.asker); active && c.detector.pause.lastHeard <= r.since {
+	s.sender.send(target, Header[ID]{Dst: r.target, Message: MessageIndirectPing, Number: r.number, About: r.asker}, s.cfg.MaxPacket, headerOnly)
+	if asker, active := s.members.activeSlot(r.asker); active && !s.health.heardSince(r.since) {
 		// No later probe of ours has this number, which the ack could be taken for.
-		c.send(asker, Header[ID]{Dst: r.asker, Message: MessagePing, Number: c.detector.probe.number}, c.cfg.MaxPacket, headerOnly)
+		s.sender.send(asker, Header[ID]{Dst: r.asker, Message: MessagePing, Number: number}, s.cfg.MaxPacket, headerOnly)
 	}
 }
 
@@ -64,38 +61,14 @@ func (r *witness) repeatNack(now Instant) Instant {
 
 // accuseAsWitness accuses the target of a relay if its silence means something, and
 // reports whether it does. The asker tells the others.
-func (c *Core[ID, Addr]) accuseAsWitness(r *relay[ID]) bool {
-	target, active := c.members.activeSlot(r.target)
+func (s *relays[ID, Addr]) accuseAsWitness(r *relay[ID]) bool {
+	target, active := s.members.activeSlot(r.target)
 	switch {
-	case !active || r.since == 0 || r.nextPing != 0 || r.accepted || c.members.at(target).inc != r.inc || c.members.times(target).heard > r.since:
+	case !active || r.since == 0 || r.nextPing != 0 || r.accepted || s.members.at(target).inc != r.inc || s.members.times(target).heard > r.since:
 		return false
-	case c.detector.health.score > 0 || c.detector.pause.lastHeard <= r.since || c.now < c.noVerdictsBefore() || c.isOverdue() || c.self.renewal.wanted:
+	case !s.health.isGoodSince(r.since) || s.self.isDeclaredDead():
 		return false // it may be us
 	}
-	c.suspectByProbe(target, c.members.at(target), r.inc, prioConfirm)
+	s.merger.suspectByProbe(target, s.members.at(target), r.inc, prioConfirm)
 	return true
-}
-
-// nackAccuses reports whether a nack accuses the target. Then it begins with the sender's
-// record of the target. That may name others: it has room for [MaxAccusers].
-func (c *Core[ID, Addr]) nackAccuses(h *Header[ID]) bool {
-	if c.cfg.LongestPause == Off || len(c.in.Updates) == 0 {
-		return false
-	}
-	u := &c.in.Updates[0]
-	return u.ID == h.About && u.Incarnation == c.detector.probe.inc && (u.State == Suspect || u.State == Down)
-}
-
-// accuseIfUnanimous accuses the target of the running probe before the probe's time is
-// over, if all helpers accuse it.
-func (c *Core[ID, Addr]) accuseIfUnanimous() {
-	p := &c.detector.probe
-	if p.acked || p.portAccepted || c.self.renewal.wanted || slices.ContainsFunc(p.helpers, func(h helper[ID]) bool { return !h.accuses }) {
-		return
-	}
-	if target, active := c.members.activeSlot(p.target); active && c.members.at(target).inc == p.inc {
-		r := c.members.at(target)
-		c.suspectByProbe(target, r, p.inc, prioSuspect)
-		c.strengthenProof(target, r, ProofWitnessed)
-	}
 }

@@ -40,9 +40,9 @@ func TestWitnessAccusesAMemberThatItCannotReach(t *testing.T) {
 // Rule 3.6: it accuses nobody if it may be in trouble itself, or the target is not silent.
 func TestWitnessIsSilentWhenItIsNotSure(t *testing.T) {
 	for name, spoil := range map[string]func(c *testCore){
-		"it hears nobody":            func(c *testCore) { c.detector.pause.lastHeard = 0 },
-		"its health score is raised": func(c *testCore) { c.detector.health.add(1) },
-		"it paused":                  func(c *testCore) { c.detector.pause.frozenUntil = c.now.Add(time.Hour) },
+		"it hears nobody":            func(c *testCore) { c.health.lastHeard = 0 },
+		"its health score is raised": func(c *testCore) { c.health.add(1) },
+		"it paused":                  func(c *testCore) { c.health.frozenUntil = c.now.Add(time.Hour) },
 		"it is down":                 func(c *testCore) { c.self.renewal.wanted, c.self.renewal.next = true, c.now.Add(time.Hour) },
 		"the target spoke":           func(c *testCore) { c.heard("d") },
 		"the target refuted":         func(c *testCore) { c.know(claim("d", 1, Alive, 1)) },
@@ -169,7 +169,7 @@ func TestRequestsAreRepeated(t *testing.T) {
 // Rule 3.2: the neighbour is probed until its silence is witnessed.
 func TestNeighbourIsPassedOverOnceItsSilenceIsWitnessed(t *testing.T) {
 	c := newTestCore(t, witnesses(), "a", "b", "c", "d", "e")
-	slot, _ := c.findNeighbour()
+	slot, _ := c.members.findNeighbour(c.self.id, c.suspicions.mayBeNeighbour)
 	next := c.members.at(slot).id
 	u, from := claim(next.name, next.life, Suspect, 0, "x", "y"), "b"
 	if next.name == from {
@@ -182,7 +182,7 @@ func TestNeighbourIsPassedOverOnceItsSilenceIsWitnessed(t *testing.T) {
 		}
 		c.now++
 		c.heard(from)
-		slot, any := c.findNeighbour()
+		slot, any := c.members.findNeighbour(c.self.id, c.suspicions.mayBeNeighbour)
 		if is := any && c.members.at(slot).id == next; is != (proof == ProofSilent) {
 			t.Errorf("a %v suspect is the neighbour: %v", proof, is)
 		}

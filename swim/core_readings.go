@@ -4,16 +4,13 @@ import "iter"
 
 // Self returns our own record. Its state is Down if we were declared down and could not
 // renew.
-func (c *Core[ID, Addr]) Self() Member[ID] {
-	m := Member[ID]{ID: c.self.id, Incarnation: c.self.inc, Metadata: c.self.meta, State: c.self.state()}
-	if c.self.phase == phaseDefunct {
-		m.State = Down
-	}
-	return m
-}
+func (c *Core[ID, Addr]) Self() Member[ID] { return c.self.member() }
 
 // Config returns the configuration in force, defaults filled in.
 func (c *Core[ID, Addr]) Config() Config { return c.cfg }
+
+// MaxPayload returns the bytes of the largest payload that fits into a packet.
+func (c *Core[ID, Addr]) MaxPayload() int { return c.maxPayload() }
 
 // Stats returns the counters and sizes.
 func (c *Core[ID, Addr]) Stats() Stats {
@@ -23,15 +20,15 @@ func (c *Core[ID, Addr]) Stats() Stats {
 	s.Down = c.members.byState[Down]
 	s.Left = c.members.byState[Left]
 	s.Unconfirmed = c.members.byState[countUnconfirmed]
-	s.Health = c.detector.health.score
-	s.Backlog = c.gossip.updates.len()
-	s.Broadcasts = len(c.gossip.payloads.items)
-	s.Relays = c.detector.relays.count(c.now)
+	s.Health = c.health.score
+	s.Backlog = c.queue.updates.len()
+	s.Broadcasts = len(c.queue.payloads.items)
+	s.Relays = c.relays.count()
 	return s
 }
 
 // NumActive returns how many members take part, not counting ourselves.
-func (c *Core[ID, Addr]) NumActive() int { return c.members.active.len() }
+func (c *Core[ID, Addr]) NumActive() int { return c.members.numActive() }
 
 // Member returns the member at an address as the owner was told of it: an unconfirmed
 // one is down.
@@ -43,18 +40,20 @@ func (c *Core[ID, Addr]) Member(at Addr) (Member[ID], bool) {
 	return c.members.at(slot).ownerView(), true
 }
 
-// ownerView returns a record as the owner was told of it.
-func (r *record[ID]) ownerView() Member[ID] {
-	m := r.member()
-	if r.flags&isUnconfirmed != 0 {
-		m.State = Down
-	}
-	return m
+// Reached reports whether somebody at the address of a member has answered us, or the owner named
+// the address. Others may name any address, so an owner sends packets of its own only to such members.
+func (c *Core[ID, Addr]) Reached(id ID) bool {
+	slot, known := c.members.findID(id)
+	return known && c.members.at(slot).isReached()
 }
+
+// Unanswered reports whether a member that was never reached was asked whether it is
+// there, and has not answered for a period.
+func (c *Core[ID, Addr]) Unanswered(id ID) bool { return !c.Reached(id) && c.contacts.isSilent(id) }
 
 // Reading reports whether the list of another member is still being read.
 func (c *Core[ID, Addr]) Reading() bool {
-	return c.join.reader.isReading(c.now, c.cfg.Period)
+	return c.join.isReading()
 }
 
 // Active yields the active members, in no particular order but always the same. The
@@ -93,7 +92,7 @@ func (c *Core[ID, Addr]) State() iter.Seq[Update[ID]] {
 			var u Update[ID]
 			c.suspicions.fillUpdate(&u, r)
 			if !r.state.Active() {
-				u.Remaining = c.members.remaining(slot, c.now)
+				u.Remaining = c.members.remaining(slot)
 			}
 			if !yield(u) {
 				return

@@ -1,0 +1,294 @@
+package swim
+
+import (
+	"cmp"
+	"iter"
+	"math/rand/v2"
+)
+
+// These are the inputs of the owner. Packets are in core_packets.go, timer events in core_tasks.go.
+
+// Announce asks an address to let us join. The member there may have any identity.
+// Nothing changes until it answers. The question is repeated, as Config.AnnounceDown
+// says, until the member there is active, or is known as a lost one.
+//
+// It returns [ErrLeft] after [Core.Leave] or when we are down for good, [DropEcho] for
+// our own address, [ErrFull] if too many addresses have not answered, and [ErrEncode]
+// if the codec cannot write the identity.
+func (c *Core[ID, Addr]) Announce(to ID, rt Runtime[ID]) error {
+	c.begin(rt)
+	defer c.end()
+	if !c.self.running() {
+		return ErrLeft
+	}
+	if err := c.contacts.add(to); err != nil {
+		return err
+	}
+	c.join.announceTo(to, firstPage)
+	c.contacts.arm()
+	return nil
+}
+
+// SetSeeds replaces the addresses that are contacted for as long as they are not those of
+// active members. Our own address among them is skipped. More than 1,024, together with
+// those of [Core.Announce] that have not answered, are [ErrFull]. One that the codec
+// cannot write is [ErrEncode].
+func (c *Core[ID, Addr]) SetSeeds(seeds []ID, rt Runtime[ID]) error {
+	c.begin(rt)
+	defer c.end()
+	return c.contacts.setSeeds(seeds)
+}
+
+// Leave leaves the cluster: every header says from now on that we left. NotifyDefunct
+// comes when some members have acked that, or after Config.LeaveTimeout.
+// [Core.ChangeIdentity] is the way back. A second call is [ErrLeft]. If no member is
+// active, or we are down for good, we left at once.
+func (c *Core[ID, Addr]) Leave(rt Runtime[ID]) error {
+	c.begin(rt)
+	defer c.end()
+	if c.self.state() == Left {
+		return ErrLeft
+	}
+	c.stopTasks()
+	c.contacts.stop()
+	c.leaver.start()
+	return nil
+}
+
+// ChangeIdentity takes the identity next, at incarnation 0. At our address it must
+// supersede the current identity. At another address it must supersede the member that
+// is known there. Else it is [ErrNotSuperseding]. Others hear that we left the old
+// address. The current identity is [ErrSameIdentity], and one that the codec cannot
+// write is [ErrEncode]. It is the way back after [Core.Leave].
+func (c *Core[ID, Addr]) ChangeIdentity(next ID, rt Runtime[ID]) error {
+	c.begin(rt)
+	defer c.end()
+	if err := c.self.mayBecome(next); err != nil {
+		return err
+	}
+	c.merger.removeMember(next.Addr())
+	old, ran := c.self.member(), c.self.running()
+	if !ran {
+		c.suspicions.restart()
+	}
+	c.self.become(next)
+	c.restartTasks()
+	if ran && old.ID.Addr() != next.Addr() { // only we know that nobody will answer there any more
+		old.State = Left
+		c.merger.apply(&Update[ID]{Member: old}, origin{owner: true, spread: true})
+	}
+	c.finish()
+	c.contacts.rearm()
+	return nil
+}
+
+// ReuseIdentity goes on with an identity that was declared down and could not be
+// renewed. Members that remember the verdict will repeat it. It returns [ErrNotUndead]
+// if we are not down, and [ErrLeft] after [Core.Leave].
+func (c *Core[ID, Addr]) ReuseIdentity(rt Runtime[ID]) error {
+	c.begin(rt)
+	defer c.end()
+	if err := c.self.reuse(); err != nil {
+		return err
+	}
+	c.finish()
+	c.contacts.rearm()
+	return nil
+}
+
+// SetMetadata tells the others that our metadata has a new version. It must be higher
+// than the last, else it is [ErrStaleVersion].
+func (c *Core[ID, Addr]) SetMetadata(version uint64, rt Runtime[ID]) error {
+	c.begin(rt)
+	defer c.end()
+	if version <= c.self.meta {
+		return ErrStaleVersion
+	}
+	c.self.setMetadata(version)
+	c.finish()
+	return nil
+}
+
+// Apply merges records of another core, or records that were saved earlier. With tell,
+// new ones are gossiped. Records of known members follow the order of truth like all
+// others. A Down about a member that we hold alive only accuses it. How long a record
+// is still remembered counts, but never beyond Config.ForgetAfter. An alive record of
+// an earlier identity of our address says that this process follows that one: packets
+// for the earlier identity are then for us.
+//
+// It returns [ErrFull] if some records found no room and [ErrMalformed] if some are
+// invalid. The others are applied all the same.
+func (c *Core[ID, Addr]) Apply(known iter.Seq[Update[ID]], tell bool, rt Runtime[ID]) error {
+	c.begin(rt)
+	defer c.end()
+	var err error
+	for u := range known {
+		err = cmp.Or(c.merger.restore(u, tell), err)
+	}
+	c.finish()
+	return err
+}
+
+// HandleUpdate takes gossip of a format whose packets do not name their sender. Unlike with
+// [Core.Apply], its accusers confirm a suspicion, and its proof counts. An invalid update is
+// [ErrMalformed].
+func (c *Core[ID, Addr]) HandleUpdate(u Update[ID], rt Runtime[ID]) error {
+	c.begin(rt)
+	defer c.end()
+	if !u.isValid(&c.limits, &c.ids) {
+		return ErrMalformed
+	}
+	c.in.Reset()
+	c.merger.apply(&u, origin{spread: true})
+	c.finish()
+	return nil
+}
+
+// HandleDial takes the result of a connection to a member, as soon as it is known. It
+// may come late or twice, and a driver may report connections that the core did not ask
+// for. It does nothing if the identity is not an active member.
+func (c *Core[ID, Addr]) HandleDial(to ID, said Dialled, rt Runtime[ID]) {
+	c.begin(rt)
+	defer c.end()
+	slot, active := c.members.activeSlot(to)
+	if !active || c.cfg.LongestPause == Off {
+		return
+	}
+	switch said {
+	case DialAccepted:
+		c.detector.handleAccepted(c.members.at(slot))
+		c.relays.accept(to)
+	case DialRefused:
+		c.detector.handleRefused(slot, c.members.at(slot))
+	}
+	c.finish()
+}
+
+// Gossip sends updates to some members now, or only our header if there are none.
+// Without an active member, or after we left or were declared down, it is
+// [ErrNotConnected].
+func (c *Core[ID, Addr]) Gossip(rt Runtime[ID]) error {
+	c.begin(rt)
+	defer c.end()
+	if !c.self.isActive() {
+		return ErrNotConnected
+	}
+	c.gossip.sendToSome(c.cfg.Gossip.Num, true)
+	c.finish()
+	return nil
+}
+
+// AddBroadcast queues a payload for all members. It is copied. It reports false if the
+// handler refuses the payload, or a newer one of the same name is queued.
+//
+// Errors: [ErrNoHandler], [ErrEmpty], [ErrTooBig] if no packet has room for it,
+// [ErrFull] at Config.MaxBroadcasts, or the handler's own, wrapped.
+func (c *Core[ID, Addr]) AddBroadcast(item []byte, rt Runtime[ID]) (accepted bool, err error) {
+	c.begin(rt)
+	defer c.end()
+	if err := c.queue.mayBroadcast(item); err != nil {
+		return false, err
+	}
+	accepted, err = c.queue.receivePayload(item, c.self.id)
+	c.finish()
+	return accepted, err
+}
+
+// Broadcast sends payloads, and nothing else, to some members now. It sends nothing if
+// none is queued. Without an active member, or after we left or were declared down, it
+// is [ErrNotConnected].
+func (c *Core[ID, Addr]) Broadcast(rt Runtime[ID]) error {
+	c.begin(rt)
+	defer c.end()
+	if !c.self.isActive() {
+		return ErrNotConnected
+	}
+	c.gossip.broadcast()
+	c.finish()
+	return nil
+}
+
+// SendState sends a payload to the [StateHandler] of one member. If the member has never answered us,
+// it is asked to, and the payload waits for that. Like any packet it may get lost.
+//
+// Errors: [ErrNoHandler], [ErrEmpty], [ErrTooBig] beyond [Core.MaxPayload], and [ErrNotConnected] if we
+// or the member are not active.
+func (c *Core[ID, Addr]) SendState(to ID, item []byte, rt Runtime[ID]) error {
+	c.begin(rt)
+	defer c.end()
+	return c.state.sendOne(to, item)
+}
+
+// Sync reconciles with an active member at once, whatever the digests say. Use it if
+// the core may have missed something, such as after [Core.Apply] of an old state. It
+// takes a few round trips.
+//
+// It returns [ErrNotConnected] if the identity is not an active member, or we left or
+// are down, and [ErrEncode] if the format has no syncs, see [Limits].
+func (c *Core[ID, Addr]) Sync(with ID, rt Runtime[ID]) error {
+	c.begin(rt)
+	defer c.end()
+	_, active := c.members.activeSlot(with)
+	if !active || !c.self.isActive() {
+		return ErrNotConnected
+	}
+	if c.limits.Unsynced {
+		return ErrEncode
+	}
+	c.sync.force(with)
+	c.finish()
+	return nil
+}
+
+// Configure applies new settings, or returns a [ConfigError] and keeps the old ones.
+// Suspicions keep their deadlines.
+func (c *Core[ID, Addr]) Configure(cfg Config, rt Runtime[ID]) error {
+	c.begin(rt)
+	defer c.end()
+	cfg = cfg.WithDefaults()
+	if err := validate(cfg, c.codec); err != nil {
+		return err
+	}
+	old := c.cfg
+	c.cfg = cfg
+	c.members.configure()
+	c.queue.configure()
+	c.health.add(0) // the highest score may be lower
+	if !c.self.isActive() {
+		c.contacts.rearm()
+		return nil
+	}
+	if cfg.Period != old.Period || cfg.RoundTrip != old.RoundTrip {
+		c.detector.stop()
+		c.detector.armProbe()
+	}
+	if cfg.Announce.Every != old.Announce.Every {
+		c.join.stop()
+		c.join.start()
+	}
+	if cfg.Gossip.Every != old.Gossip.Every {
+		c.timers.disarm(TimerGossip)
+	}
+	if cfg.AnnounceDown.Every != old.AnnounceDown.Every {
+		c.contacts.rearm()
+	}
+	c.finish()
+	return nil
+}
+
+// Believe sets which identities are possible; until then all are. A record of another
+// one is dropped ([DropJump]), even if it comes from the owner. Use it for identities
+// that contain a time: an identity far ahead of the clock was made up, and no later
+// identity of its address would supersede it. A credible identity must stay credible,
+// and all members should agree, apart from the difference of their clocks. The function
+// must not call the core.
+func (c *Core[ID, Addr]) Believe(credible func(ID) bool) { c.ids.isCredible = credible }
+
+// Age moves some counters near their ends, as in a cluster that has run for a very long time:
+// our incarnation, the number of the next probe if none runs, and that of the timer events of
+// suspicions. It is for simulations. Call it between inputs.
+func (c *Core[ID, Addr]) Age(rnd *rand.Rand) {
+	c.self.age(rnd)
+	c.detector.age(rnd)
+	c.suspicions.age(rnd)
+}

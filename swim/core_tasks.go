@@ -1,0 +1,162 @@
+package swim
+
+import "time"
+
+// HandleTimer takes back an event that [Runtime.SubmitAfter] was given. An event that
+// was replaced does nothing. One that comes early, or whose task is due later by now, is
+// submitted again. One that comes much too late shows the core that its process paused.
+//
+// It returns [ErrNotConnected] for a probe event while no member is active, or after we
+// left or were declared down, and [ErrIncompleteProbe] if the events of a probe came out
+// of order. Probing goes on after both.
+func (c *Core[ID, Addr]) HandleTimer(t Timer[ID], rt Runtime[ID]) error {
+	c.begin(rt)
+	defer c.end()
+	if t.Kind == TimerSuspicion {
+		if slot, late, ok := c.suspicions.fire(t); ok {
+			c.handlePause(late)
+			c.merger.judge(slot)
+			c.finish()
+		}
+		return nil
+	}
+	switch c.timers.fire(t.Kind, t.Token, c.now) {
+	case firedStale:
+		if t.Kind == TimerProbe && !c.self.isActive() {
+			return ErrNotConnected
+		}
+		c.stats.Drops[DropStaleTimer]++
+		return nil
+	case firedEarly:
+		return nil
+	}
+	c.handlePause(c.timers.lateness(t.Kind, c.now))
+	if !c.timers.isDue(t.Kind, c.now) {
+		return nil
+	}
+	err := c.runTask(t.Kind)
+	c.finish()
+	return err
+}
+
+// runTask hands a task that is due to its part.
+func (c *Core[ID, Addr]) runTask(k TimerKind) (err error) {
+	switch k {
+	case TimerIndirect:
+		c.detector.handleIndirectTimer()
+	case TimerNack:
+		c.relays.handleNackTimer(c.detector.number())
+	case TimerProbe:
+		err = c.detector.endProbe()
+		c.introductions.expire()
+		c.notices.notifyAgain()
+		c.releaseMemory()
+		c.detector.startProbe()
+	case TimerAnnounce:
+		c.join.handleAnnounceTimer(c.sync.comparedWithin(c.cfg.Announce.Every))
+	case TimerAnnounceDown:
+		c.join.handleContactTimer()
+	case TimerGossip:
+		if c.self.phase == phaseLeaving {
+			c.leaver.ping()
+			break
+		}
+		c.renewIfDue()
+		c.gossip.round()
+	case TimerForget:
+		c.merger.forgetDue()
+	}
+	return err
+}
+
+// handlePause is told how late an event came. If that is too late, this process paused.
+// Then all deadlines move by that time, and the running probe and introductions end without a
+// result, because their answers may lie unread.
+func (c *Core[ID, Addr]) handlePause(late time.Duration) {
+	if c.health.notePause(late) {
+		c.timers.shift(late, c.now)
+		c.suspicions.shift(late)
+		c.detector.voidProbe()
+		c.introductions.cancel()
+	}
+}
+
+// finish ends an input that may have changed something. It updates our phase, sends
+// what is due to members other than the sender, and arms the tasks that have something
+// to do.
+func (c *Core[ID, Addr]) finish() {
+	c.timers.renewLost(c.now, c.cfg.Period)
+	switch alone := c.members.numActive() == 0; {
+	case c.self.phase == phaseIdle && !alone:
+		c.self.becomeActive()
+		c.startTasks()
+	case c.self.phase == phaseActive && alone:
+		c.self.becomeIdle()
+		c.stopTasks()
+		c.contacts.rearm()
+	}
+	c.renewIfDue()
+	c.join.announceToReturned()
+	c.gossip.schedule()
+}
+
+// startTasks arms the tasks that run while we are active.
+func (c *Core[ID, Addr]) startTasks() {
+	c.detector.start()
+	c.join.start()
+	c.contacts.rearm()
+}
+
+// stopTasks disarms the tasks that run while we are active.
+func (c *Core[ID, Addr]) stopTasks() {
+	c.detector.stop()
+	c.relays.stop()
+	c.join.stop()
+	c.gossip.stop()
+}
+
+// restartTasks follows a change of our identity. Probes and requests under the old one end.
+func (c *Core[ID, Addr]) restartTasks() {
+	c.join.forgetAllPages()
+	c.stopTasks()
+	if c.self.isActive() {
+		c.startTasks()
+	}
+}
+
+// renewIfDue takes our next identity if we were declared dead and the time has come.
+func (c *Core[ID, Addr]) renewIfDue() {
+	if !c.self.isRenewalDue() {
+		return
+	}
+	if !c.self.renew() {
+		c.stopTasks()
+		c.contacts.stop()
+		return
+	}
+	c.restartTasks()
+	if demander, ok := c.self.takeDemander(); ok {
+		c.join.announceTo(demander, firstPage)
+	}
+}
+
+// quietPeriods is after how many periods without gossip or a new member a core is quiet.
+const quietPeriods = 8
+
+// releaseMemory frees the memory of the last burst of changes, now and then while the core is quiet.
+// Pings and acks need none of it, so they still allocate nothing.
+func (c *Core[ID, Addr]) releaseMemory() {
+	if c.stats.Probes%quietPeriods != 0 || c.queue.hasUpdates() {
+		return
+	}
+	since := c.now.Add(-quietPeriods * c.cfg.Period)
+	if c.members.changedSince(since) || c.timers.due(TimerGossip) > since {
+		return
+	}
+	c.in.shrink()
+	c.sender.releaseMemory()
+	c.contacts.releaseMemory(since)
+	c.notices.releaseMemory(since)
+	c.join.releaseMemory(since)
+	c.sync.releaseMemory(since)
+}
