@@ -3,6 +3,8 @@ package swim
 import (
 	"fmt"
 	"time"
+
+	"github.com/selkie-go/selkie/swim/internal/ring"
 )
 
 // Off, as the Every of a [Task] or as a count, switches something off. Zero means its
@@ -139,8 +141,8 @@ type Config struct {
 }
 
 // MaxTransmissions bounds how often one update is sent, whatever [Config.Transmissions]
-// says.
-const MaxTransmissions = 63
+// says. It is 63.
+const MaxTransmissions = ring.MaxSent
 
 // maxIndirect bounds Config.IndirectProbes, maxHealth Config.MaxHealth.
 const (

@@ -246,8 +246,8 @@ func TestGuardFindsEveryBrokenInvariant(t *testing.T) {
 		{"S15", "told what is not known", Config{}, func(g g) { g.sendUpdate(claim("b", 1, Alive, 77)) }},
 		{"S15", "told of one who is forgotten", Config{}, func(g g) { g.sendUpdate(claim("x", 1, Alive, 0)) }},
 		{"S15", "queued twice", Config{}, func(g g) {
-			g.queue.updates.rings[prioAlive].push(0, &g.members)
-			g.queue.updates.rings[prioDown].push(0, &g.members)
+			g.queue.updates.rings[prioAlive].Push(0, &g.members)
+			g.queue.updates.rings[prioDown].Push(0, &g.members)
 		}},
 		{"S16", "too many relays", Config{}, func(g g) { g.relays.list = make([]relay[who], 257) }},
 		{"S16", "too many members", Config{MaxMembers: 3}, func(g g) {
@@ -295,7 +295,7 @@ func TestGuardFindsEveryBrokenInvariant(t *testing.T) {
 			g.members.noteChanged(slot)
 			g.members.rename(slot, who{"b", 0})
 		}},
-		{"S40", "a member is not found", Config{}, func(g g) { g.members.index.remove(g.members.hash("b"), 0) }},
+		{"S40", "a member is not found", Config{}, func(g g) { g.members.index.Remove(g.members.hash("b"), 0) }},
 		{"S27", "forgotten early", Config{}, func(g g) {
 			g.limits.Anonymous = true
 			_ = g.handle("c", gossip, claim("b", 1, Down, 0))

@@ -3,6 +3,8 @@ package swim
 import (
 	"cmp"
 	"time"
+
+	"github.com/selkie-go/selkie/swim/internal/heap"
 )
 
 // members are the members that we know, without ourselves. This part keeps the values that follow
@@ -11,8 +13,8 @@ type members[ID Identity[ID, Addr], Addr comparable] struct {
 	*env[ID]
 	roster[ID, Addr]
 
-	byState    [numCounts]int // how many records there are in each state
-	tombstones heap           // members that are gone, by when they are forgotten
+	byState    [numCounts]int     // how many records there are in each state
+	tombstones heap.Heap[Instant] // members that are gone, by when they are forgotten
 	digest     digestState
 	neighbour  neighbour[ID]
 	scaled     scaled   `hash:"-"`
@@ -250,14 +252,14 @@ func (m *members[ID, Addr]) noteForgotten(slot uint32) {
 // check returns an error if members that are gone will not be forgotten in time, or a table is beyond
 // its limit.
 func (m *members[ID, Addr]) check(most *Config) error {
-	next, any := m.tombstones.top()
-	if gone := m.numGone() + m.numUnconfirmed(); gone > 0 && !(any && m.timers.runsBy(TimerForget, max(next.at, m.now))) {
-		return violation("S27", "%d members are gone, and none is forgotten by %v", gone, next.at)
+	next, any := m.tombstones.Top()
+	if gone := m.numGone() + m.numUnconfirmed(); gone > 0 && !(any && m.timers.runsBy(TimerForget, max(next.At, m.now))) {
+		return violation("S27", "%d members are gone, and none is forgotten by %v", gone, next.At)
 	}
 	return cmp.Or(
 		checkSize("members", m.len()-m.numGone(), most.MaxMembers),
 		checkSize("tombstones", m.numGone(), most.MaxTombstones),
-		checkSize("tombstone entries", m.tombstones.len(), 2*m.len()+65),
+		checkSize("tombstone entries", m.tombstones.Len(), 2*m.len()+65),
 	)
 }
 

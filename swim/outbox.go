@@ -6,6 +6,8 @@ import (
 	"math"
 	"strings"
 	"time"
+
+	"github.com/selkie-go/selkie/swim/internal/heap"
 )
 
 // Never is what [Outbox.Wake] returns if no event waits: longer than any
@@ -38,10 +40,10 @@ type Outbox[ID any] struct {
 	clock func() Instant
 	arena []byte // where the Data of the packets lives
 
-	queue    heap        // when each event is due; refers to events
-	events   []Timer[ID] // those waiting, and vacant places
-	vacant   []uint32    // places in events that may be used again
-	sequence uint64      // how many events were submitted so far
+	queue    heap.Heap[Instant] // when each event is due; refers to events
+	events   []Timer[ID]        // those waiting, and vacant places
+	vacant   []uint32           // places in events that may be used again
+	sequence uint64             // how many events were submitted so far
 }
 
 // NewOutbox returns an empty outbox whose time is that of the clock. The clock
@@ -93,7 +95,7 @@ func (o *Outbox[ID]) SubmitAfter(event Timer[ID], after time.Duration) {
 	// order that costs one comparison.
 	rank := uint64(event.Kind)<<kindShift | o.sequence
 	o.sequence++
-	o.queue.push(o.clock().Add(max(0, after)), rank, place)
+	o.queue.Push(o.clock().Add(max(0, after)), rank, place)
 }
 
 // Due removes and yields the events that are due, for [Core.HandleTimer]: by instant,
@@ -103,8 +105,8 @@ func (o *Outbox[ID]) SubmitAfter(event Timer[ID], after time.Duration) {
 func (o *Outbox[ID]) Due() iter.Seq[Timer[ID]] {
 	return func(yield func(Timer[ID]) bool) {
 		for {
-			first, ok := o.queue.top()
-			if !ok || first.at > o.clock() || !yield(o.take()) {
+			first, ok := o.queue.Top()
+			if !ok || first.At > o.clock() || !yield(o.take()) {
 				return
 			}
 		}
@@ -113,7 +115,7 @@ func (o *Outbox[ID]) Due() iter.Seq[Timer[ID]] {
 
 // take removes the first event.
 func (o *Outbox[ID]) take() Timer[ID] {
-	place := o.queue.pop().ref
+	place := o.queue.Pop().Ref
 	event := o.events[place]
 	// An identity may hold a pointer, which must not live on here.
 	o.events[place] = Timer[ID]{}
@@ -124,23 +126,23 @@ func (o *Outbox[ID]) take() Timer[ID] {
 // Wake returns how long the driver may sleep: the time until the next event is due, 0
 // if one is, [Never] if there is none.
 func (o *Outbox[ID]) Wake() time.Duration {
-	first, ok := o.queue.top()
+	first, ok := o.queue.Top()
 	if !ok {
 		return Never
 	}
 	now := o.clock()
-	if first.at <= now {
+	if first.At <= now {
 		return 0
 	}
 	// Between the ends of time lies more than a Duration can say.
-	if d := first.at.Sub(now); d > 0 {
+	if d := first.At.Sub(now); d > 0 {
 		return d
 	}
 	return Never
 }
 
 // Len returns the number of events, due or not.
-func (o *Outbox[ID]) Len() int { return o.queue.len() }
+func (o *Outbox[ID]) Len() int { return o.queue.Len() }
 
 // Reset forgets the packets, notifications and dials, which the driver has carried out,
 // and reuses their memory. Events stay.
@@ -167,9 +169,9 @@ func (o *Outbox[ID]) String() string {
 	for _, to := range o.Dials {
 		fmt.Fprintf(&b, "dial %v\n", to)
 	}
-	for waiting := o.queue.clone(); waiting.len() > 0; {
-		e := waiting.pop()
-		fmt.Fprintf(&b, "submit %v at %v\n", o.events[e.ref], e.at)
+	for waiting := o.queue.Clone(); waiting.Len() > 0; {
+		e := waiting.Pop()
+		fmt.Fprintf(&b, "submit %v at %v\n", o.events[e.Ref], e.At)
 	}
 	return b.String()
 }

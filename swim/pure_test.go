@@ -21,7 +21,7 @@ import (
 // chance out of the package. One forgotten call is enough to make a simulation
 // that cannot be repeated, and nobody would notice by reading.
 func TestProtocolIsAFunctionOfItsInputs(t *testing.T) {
-	for _, dir := range []string{".", "../internal/sketch"} {
+	for _, dir := range []string{".", "internal/heap", "internal/index", "internal/ring", "../internal/sketch"} {
 		for _, complaint := range impuritiesIn(t, dir) {
 			t.Error(complaint)
 		}
@@ -30,6 +30,15 @@ func TestProtocolIsAFunctionOfItsInputs(t *testing.T) {
 
 // impuritiesIn says what in a directory may depend on anything but inputs.
 func impuritiesIn(t *testing.T, dir string) []string {
+	found, err := impurities(parseDir(t, dir))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return found
+}
+
+// parseDir parses a package without its tests.
+func parseDir(t *testing.T, dir string) (*token.FileSet, []*ast.File) {
 	paths, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	if err != nil {
 		t.Fatal(err)
@@ -51,11 +60,7 @@ func impuritiesIn(t *testing.T, dir string) []string {
 	if len(files) == 0 {
 		t.Fatalf("found no file to check in %s", dir)
 	}
-	found, err := impurities(fset, files)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return found
+	return fset, files
 }
 
 // pureImports are the packages that the protocol may know about.
@@ -122,7 +127,7 @@ func mayImport(file, path string) bool {
 	if path == "reflect" {
 		return file == "hash.go"
 	}
-	return slices.Contains(pureImports, path)
+	return slices.Contains(pureImports, path) || strings.HasPrefix(path, "github.com/selkie-go/selkie/swim/internal/")
 }
 
 // impurity says what is wrong with one node, regardless of those below it.

@@ -1,6 +1,8 @@
 package swim
 
 import (
+	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
@@ -74,5 +76,17 @@ func equal[T comparable](t testing.TB, what string, got, want T) {
 	t.Helper()
 	if got != want {
 		t.Errorf("%s: %v, want %v", what, got, want)
+	}
+}
+
+// seeded runs a test with several random seeds, each as a subtest that is
+// named after its seed.
+func seeded(t *testing.T, runs int, test func(t *testing.T, rnd *rand.Rand)) {
+	for seed := range uint64(runs) {
+		if !t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			test(t, rand.New(rand.NewPCG(seed, 0)))
+		}) {
+			return
+		}
 	}
 }

@@ -1,6 +1,10 @@
 package swim
 
-import "time"
+import (
+	"time"
+
+	"github.com/selkie-go/selkie/swim/internal/heap"
+)
 
 // A tombstone is the record of a member that is down or left. It is kept for a time, so
 // that old updates do not bring the member back. The heap members.tombstones says which
@@ -27,9 +31,9 @@ func (m *members[ID, Addr]) remaining(slot uint32) uint32 {
 func (m *members[ID, Addr]) forgetAt(slot uint32, at Instant) {
 	m.times(slot).until = at
 	m.compactTombstones()
-	m.tombstones.push(at, uint64(slot), slot)
-	next, _ := m.tombstones.top()
-	m.timers.armWithin(TimerForget, m.now, next.at.Sub(m.now))
+	m.tombstones.Push(at, uint64(slot), slot)
+	next, _ := m.tombstones.Top()
+	m.timers.armWithin(TimerForget, m.now, next.At.Sub(m.now))
 }
 
 // extendTombstone keeps a tombstone as long as the member that told us of it does.
@@ -41,13 +45,13 @@ func (m *members[ID, Addr]) extendTombstone(slot uint32, remaining uint32) {
 
 // nextExpired takes out a tombstone whose time is over. If there is none, it arms the timer for the next.
 func (m *members[ID, Addr]) nextExpired() (slot uint32, any bool) {
-	for next, any := m.tombstones.top(); any; next, any = m.tombstones.top() {
-		if next.at > m.now {
-			m.timers.arm(TimerForget, m.now, next.at.Sub(m.now))
+	for next, any := m.tombstones.Top(); any; next, any = m.tombstones.Top() {
+		if next.At > m.now {
+			m.timers.arm(TimerForget, m.now, next.At.Sub(m.now))
 			break
 		}
-		if m.tombstones.pop(); m.isCurrentTombstone(next.ref, next.at) {
-			return next.ref, true
+		if m.tombstones.Pop(); m.isCurrentTombstone(next.Ref, next.At) {
+			return next.Ref, true
 		}
 	}
 	return none, false
@@ -56,36 +60,36 @@ func (m *members[ID, Addr]) nextExpired() (slot uint32, any bool) {
 // takeTombstone takes out the tombstone that is to be forgotten next. Unconfirmed
 // members stay.
 func (m *members[ID, Addr]) takeTombstone() (slot uint32, any bool) {
-	var unconfirmed []entry
-	for m.tombstones.len() > 0 && !any {
-		e := m.tombstones.pop()
+	var unconfirmed []heap.Entry[Instant]
+	for m.tombstones.Len() > 0 && !any {
+		e := m.tombstones.Pop()
 		switch {
-		case !m.isCurrentTombstone(e.ref, e.at):
-		case m.at(e.ref).isUnconfirmed():
+		case !m.isCurrentTombstone(e.Ref, e.At):
+		case m.at(e.Ref).isUnconfirmed():
 			unconfirmed = append(unconfirmed, e)
 		default:
-			slot, any = e.ref, true
+			slot, any = e.Ref, true
 		}
 	}
 	for _, e := range unconfirmed {
-		m.tombstones.push(e.at, e.rank, e.ref)
+		m.tombstones.Push(e.At, e.Rank, e.Ref)
 	}
 	return slot, any
 }
 
 // compactTombstones drops the stale entries of the heap when they are too many.
 func (m *members[ID, Addr]) compactTombstones() {
-	if m.tombstones.len() <= 2*(m.numGone()+m.numUnconfirmed())+64 {
+	if m.tombstones.Len() <= 2*(m.numGone()+m.numUnconfirmed())+64 {
 		return
 	}
 	old := m.tombstones
-	m.tombstones = heap{}
-	var last entry
-	for old.len() > 0 {
+	m.tombstones = heap.Heap[Instant]{}
+	var last heap.Entry[Instant]
+	for old.Len() > 0 {
 		// A member that went twice within an instant has two equal entries, one after
 		// the other.
-		if e := old.pop(); m.isCurrentTombstone(e.ref, e.at) && e != last {
-			m.tombstones.push(e.at, e.rank, e.ref)
+		if e := old.Pop(); m.isCurrentTombstone(e.Ref, e.At) && e != last {
+			m.tombstones.Push(e.At, e.Rank, e.Ref)
 			last = e
 		}
 	}

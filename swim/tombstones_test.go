@@ -84,7 +84,7 @@ func TestStaleTombstoneEntriesAreFew(t *testing.T) {
 		}
 		c.know(claim("b", 1, Down, inc, "x"))
 	}
-	if got := c.members.tombstones.len(); got > 2+64+1 {
+	if got := c.members.tombstones.Len(); got > 2+64+1 {
 		t.Errorf("%d entries for one tombstone", got)
 	}
 }

@@ -120,8 +120,8 @@ func TestReturnedMemberLeavesLittleBehind(t *testing.T) {
 		}
 		for _, pass := range []time.Duration{0, 2 * time.Second} {
 			c.run(pass)
-			if most := 2*c.members.len() + 65; c.members.tombstones.len() > most {
-				t.Errorf("after %d times and %v %d wait to be forgotten, at most %d", flips, pass, c.members.tombstones.len(), most)
+			if most := 2*c.members.len() + 65; c.members.tombstones.Len() > most {
+				t.Errorf("after %d times and %v %d wait to be forgotten, at most %d", flips, pass, c.members.tombstones.Len(), most)
 			}
 		}
 	}

@@ -1,4 +1,4 @@
-package swim
+package index
 
 import (
 	"maps"
@@ -8,8 +8,8 @@ import (
 )
 
 // filed returns the slots that the index has under a hash.
-func filed(x *index, hash uint32) (slots []uint32) {
-	for slot, i, ok := x.seek(hash, hash); ok; slot, i, ok = x.seek(hash, i) {
+func filed(x *Index, hash uint32) (slots []uint32) {
+	for slot, i, ok := x.Seek(hash, hash); ok; slot, i, ok = x.Seek(hash, i) {
 		slots = append(slots, slot)
 	}
 	slices.Sort(slots)
@@ -17,7 +17,8 @@ func filed(x *index, hash uint32) (slots []uint32) {
 }
 
 func TestIndexAgreesWithAMap(t *testing.T) {
-	seeded(t, 100, func(t *testing.T, rnd *rand.Rand) {
+	for seed := range uint64(100) {
+		rnd := rand.New(rand.NewPCG(seed, 0))
 		// Few different hashes, which collide in the table or altogether; most
 		// lie at its end, so that runs of entries wrap around.
 		hashes := make([]uint32, 40)
@@ -27,7 +28,7 @@ func TestIndexAgreesWithAMap(t *testing.T) {
 				hashes[i] |= 0xfffc
 			}
 		}
-		var x index
+		var x Index
 		model := map[uint32]uint32{} // slot to hash
 		check := func(step int) {
 			if x.used != len(model) {
@@ -52,11 +53,11 @@ func TestIndexAgreesWithAMap(t *testing.T) {
 		for step := range 600 {
 			slot := uint32(rnd.IntN(100))
 			if hash, ok := model[slot]; ok {
-				x.remove(hash, slot)
+				x.Remove(hash, slot)
 				delete(model, slot)
 			} else {
 				hash := hashes[rnd.IntN(len(hashes))]
-				x.insert(hash, slot)
+				x.Insert(hash, slot)
 				model[slot] = hash
 			}
 			if step%20 == 0 {
@@ -65,21 +66,31 @@ func TestIndexAgreesWithAMap(t *testing.T) {
 		}
 		check(-1)
 		for _, slot := range slices.Sorted(maps.Keys(model)) {
-			x.remove(model[slot], slot)
+			x.Remove(model[slot], slot)
 		}
 		for i, e := range x.table {
 			if e != 0 {
 				t.Fatalf("entry %#x at %d is left of nothing", e, i)
 			}
 		}
-	})
+	}
 }
 
 func TestIndexFindsTheLastSlotThereIs(t *testing.T) {
-	var x index
+	var x Index
 	const last = 1<<32 - 2
-	x.insert(0, last)
+	x.Insert(0, last)
 	if got := filed(&x, 0); !slices.Equal(got, []uint32{last}) {
 		t.Errorf("found %v", got)
+	}
+}
+
+func TestFirstGuessesTheSlotAtThePlaceOfAHash(t *testing.T) {
+	var x Index
+	empty := x.First(1)
+	x.Insert(1, 7)
+	x.Insert(1+minTable, 8) // its place is taken
+	if empty != None || x.First(1) != 7 || x.First(1+minTable) != None {
+		t.Error(empty, x.First(1), x.First(1+minTable))
 	}
 }

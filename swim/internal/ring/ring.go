@@ -1,6 +1,7 @@
-package swim
+// Package ring is a queue of items that are sent several times.
+package ring
 
-// A ring holds items that are sent several times: fewest transmissions first, and then
+// A Ring holds items that are sent several times: fewest transmissions first, and then
 // longest waiting. The caller keeps the place of each item in the ring. The zero value
 // is empty.
 //
@@ -16,53 +17,61 @@ package swim
 // An item that is replaced or removed leaves a hole, drawn as a dot. Holes are removed
 // after a transmission if they outnumber the items, and when the ring is full if they
 // are a quarter of it.
-type ring struct {
-	// items are those from place bound[MaxTransmissions] up to bound[0], each
+type Ring struct {
+	// items are those from place bound[MaxSent] up to bound[0], each
 	// at its place modulo the length, which is a power of two. Places only
 	// grow, so that a larger ring leaves them as they are; they may wrap
 	// around, and only differences of them are ever compared.
 	items []uint32
 	// bound[t] is the place behind the items that were sent t times, and the
 	// first of those sent t-1 times.
-	bound [MaxTransmissions + 1]uint32
+	bound [MaxSent + 1]uint32
 	// live[t] is the number of items that were sent t times, without holes.
-	// Items that were sent MaxTransmissions times are about to leave.
-	live  [MaxTransmissions + 1]int
+	// Items that were sent MaxSent times are about to leave.
+	live  [MaxSent + 1]int
 	count int // sum of live
 
 	limit   int      // of the last gather
 	skipped bool     // it left an item out
-	waiting []uint32 // scratch of settle
+	waiting []uint32 // scratch of markClass
 }
 
-// A mover learns when an item of a ring moves to another place.
-type mover interface{ moved(item, place uint32) }
+// MaxSent bounds how often an item is sent.
+const MaxSent = 63
+
+// A Mover learns when an item of a ring moves to another place.
+type Mover interface{ Moved(item, place uint32) }
 
 const (
 	hole    = 1<<32 - 1 // no item
 	minRing = 16
 )
 
-// len returns the number of items.
-func (r *ring) len() int { return r.count }
+// Len returns the number of items.
+func (r *Ring) Len() int { return r.count }
 
-func (r *ring) at(place uint32) *uint32 { return &r.items[place&uint32(len(r.items)-1)] }
+func (r *Ring) at(place uint32) *uint32 { return &r.items[place&uint32(len(r.items)-1)] }
 
 // span returns the number of places in use, by items and holes.
-func (r *ring) span() int { return int(r.bound[0] - r.bound[MaxTransmissions]) }
+func (r *Ring) span() int { return int(r.bound[0] - r.bound[MaxSent]) }
 
-// holds reports whether an item is at a place.
-func (r *ring) holds(item, place uint32) bool {
-	head := r.bound[MaxTransmissions]
+// Holds reports whether an item is at a place.
+func (r *Ring) Holds(item, place uint32) bool {
+	head := r.bound[MaxSent]
 	return place-head < r.bound[0]-head && *r.at(place) == item
 }
 
-// isNew reports whether the item at a place was never sent.
-func (r *ring) isNew(place uint32) bool { return place-r.bound[1] < r.bound[0]-r.bound[1] }
+// IsNew reports whether an item is at a place, and was never sent.
+func (r *Ring) IsNew(item, place uint32) bool {
+	return place-r.bound[1] < r.bound[0]-r.bound[1] && *r.at(place) == item
+}
+
+// AnyNew reports whether any item was never sent.
+func (r *Ring) AnyNew() bool { return r.live[0] > 0 }
 
 // class returns how often the item at a place was sent.
-func (r *ring) class(place uint32) int {
-	head := r.bound[MaxTransmissions]
+func (r *Ring) class(place uint32) int {
+	head := r.bound[MaxSent]
 	sent := 0
 	for place-head < r.bound[sent+1]-head {
 		sent++
@@ -70,8 +79,8 @@ func (r *ring) class(place uint32) int {
 	return sent
 }
 
-// push appends an item that was never sent, and returns its place.
-func (r *ring) push(item uint32, m mover) uint32 {
+// Push appends an item that was never sent, and returns its place.
+func (r *Ring) Push(item uint32, m Mover) uint32 {
 	if span := r.span(); span == len(r.items) {
 		if holes := span - r.count; holes > span/4 {
 			r.compact(m)
@@ -89,17 +98,17 @@ func (r *ring) push(item uint32, m mover) uint32 {
 }
 
 // grow doubles the ring. The places stay.
-func (r *ring) grow() {
-	larger := ring{items: make([]uint32, max(minRing, 2*len(r.items)))}
-	for place := r.bound[MaxTransmissions]; place != r.bound[0]; place++ {
+func (r *Ring) grow() {
+	larger := Ring{items: make([]uint32, max(minRing, 2*len(r.items)))}
+	for place := r.bound[MaxSent]; place != r.bound[0]; place++ {
 		*larger.at(place) = *r.at(place)
 	}
 	r.items = larger.items
 }
 
-// remove removes the item at a place. It leaves a hole, because often all items go one
+// Remove removes the item at a place. It leaves a hole, because often all items go one
 // by one, and then no other has to move.
-func (r *ring) remove(place uint32) {
+func (r *Ring) Remove(place uint32) {
 	*r.at(place) = hole
 	r.live[r.class(place)]--
 	if r.count--; r.count == 0 {
@@ -110,17 +119,17 @@ func (r *ring) remove(place uint32) {
 }
 
 // compactIfSparse removes the holes if they are many.
-func (r *ring) compactIfSparse(m mover) {
+func (r *Ring) compactIfSparse(m Mover) {
 	if span := r.span(); span-r.count > max(span/2, minRing) {
 		r.compact(m)
 	}
 }
 
 // compact moves all items together, over the holes, towards the first.
-func (r *ring) compact(m mover) {
-	from := r.bound[MaxTransmissions]
+func (r *Ring) compact(m Mover) {
+	from := r.bound[MaxSent]
 	to := from
-	for sent := MaxTransmissions - 1; sent >= 0; sent-- {
+	for sent := MaxSent - 1; sent >= 0; sent-- {
 		for ; from != r.bound[sent]; from++ {
 			if item := *r.at(from); item != hole {
 				r.move(item, from, to, m)
@@ -132,29 +141,29 @@ func (r *ring) compact(m mover) {
 }
 
 // move puts an item that was at one place at another.
-func (r *ring) move(item, from, to uint32, m mover) {
+func (r *Ring) move(item, from, to uint32, m Mover) {
 	if from != to {
 		*r.at(to) = item
-		m.moved(item, to)
+		m.Moved(item, to)
 	}
 }
 
 // expire discards the items that were sent that often or more.
-func (r *ring) expire(limit int) {
-	if r.bound[limit] == r.bound[MaxTransmissions] && r.live[MaxTransmissions] == 0 {
-		return // nobody is so far
+func (r *Ring) expire(limit int) {
+	if r.bound[limit] == r.bound[MaxSent] && r.live[MaxSent] == 0 {
+		return // no item was sent that often
 	}
-	for sent := limit; sent <= MaxTransmissions; sent++ {
+	for sent := limit; sent <= MaxSent; sent++ {
 		r.count -= r.live[sent]
 		r.live[sent] = 0
 		r.bound[sent] = r.bound[limit]
 	}
 }
 
-// gather appends the items to send next, until there are that many in out. It discards
+// Gather appends the items to send next, until there are that many in out. It discards
 // those that were sent limit times or more, and leaves out skip.
-func (r *ring) gather(limit, most int, out []uint32, skip uint32) []uint32 {
-	r.limit = min(max(limit, 0), MaxTransmissions)
+func (r *Ring) Gather(limit, most int, out []uint32, skip uint32) []uint32 {
+	r.limit = min(max(limit, 0), MaxSent)
 	r.skipped = false
 	if r.count == 0 {
 		return out
@@ -177,9 +186,9 @@ func (r *ring) gather(limit, most int, out []uint32, skip uint32) []uint32 {
 	return out
 }
 
-// markSent completes the last gather. This ring's part begins at index i of what was
+// MarkSent completes the last gather. This ring's part begins at index i of what was
 // gathered. It returns the index where the next ring's part begins.
-func (r *ring) markSent(gathered []uint32, i int, ok func(i int) bool, m mover) int {
+func (r *Ring) MarkSent(gathered []uint32, i int, ok func(i int) bool, m Mover) int {
 	behind, live := r.bound[0], r.live[0]
 	for sent := 0; sent < r.limit && i < len(gathered); sent++ {
 		// Those of this class that were gathered lie before the ones that have
@@ -198,14 +207,14 @@ func (r *ring) markSent(gathered []uint32, i int, ok func(i int) bool, m mover) 
 // markClass goes through the items of one class, up to a place, as gather did. It moves
 // the sent ones to the beginning, before those that still wait, and moves the boundary
 // behind them.
-func (r *ring) markClass(told int, behind uint32, live int, gathered []uint32, i int, ok func(i int) bool, m mover) int {
-	first := r.bound[told+1]
+func (r *Ring) markClass(class int, behind uint32, live int, gathered []uint32, i int, ok func(i int) bool, m Mover) int {
+	first := r.bound[class+1]
 	if n := min(live, len(gathered)-i); !r.skipped && int(behind-first) == live {
 		// No holes among them: nearly always only the boundary moves.
 		if sent := leading(i, i+n, ok); sent >= 0 {
-			r.live[told] -= sent
-			r.live[told+1] += sent
-			r.bound[told+1] += uint32(sent)
+			r.live[class] -= sent
+			r.live[class+1] += sent
+			r.bound[class+1] += uint32(sent)
 			return i + n
 		}
 	}
@@ -233,17 +242,17 @@ func (r *ring) markClass(told int, behind uint32, live int, gathered []uint32, i
 	}
 	r.waiting = waiting
 	n := int(to - first)
-	r.live[told] -= n
-	r.live[told+1] += n
+	r.live[class] -= n
+	r.live[class+1] += n
 	// Holes among them end up behind those that were sent, so that they are
 	// passed once in each class, however often it is gathered.
-	r.bound[told+1] = after - uint32(overrun)
-	for ; to != r.bound[told+1]; to++ {
+	r.bound[class+1] = after - uint32(overrun)
+	for ; to != r.bound[class+1]; to++ {
 		*r.at(to) = hole
 	}
 	for _, item := range waiting[:overrun] {
 		*r.at(to) = item
-		m.moved(item, to)
+		m.Moved(item, to)
 		to++
 	}
 	return i
@@ -264,9 +273,9 @@ func leading(i, j int, ok func(i int) bool) int {
 	return sent
 }
 
-// each yields the items in the order of gather, and how often each was sent.
-func (r *ring) each(yield func(item uint32, sent int)) {
-	for sent := range MaxTransmissions {
+// Each yields the items in the order of gather, and how often each was sent.
+func (r *Ring) Each(yield func(item uint32, sent int)) {
+	for sent := range MaxSent {
 		for place := r.bound[sent+1]; place != r.bound[sent]; place++ {
 			if item := *r.at(place); item != hole {
 				yield(item, sent)
