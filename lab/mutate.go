@@ -93,10 +93,13 @@ var mutated = map[string]struct {
 	survivors string // file in lab/survivors
 	simulated bool
 }{
-	".":                {"node.txt", false},
-	"internal/replica": {"replica.txt", true},
-	"transport/sealed": {"sealed.txt", true},
-	"swim":             {"swim.txt", true},
+	".":                   {"node.txt", false},
+	"internal/replica":    {"replica.txt", true},
+	"transport/sealed":    {"sealed.txt", true},
+	"swim":                {"swim.txt", true},
+	"swim/internal/heap":  {"heap.txt", false},
+	"swim/internal/index": {"index.txt", false},
+	"swim/internal/ring":  {"ring.txt", false},
 }
 
 // mutate runs the mutants, and prints which survive.
@@ -132,7 +135,7 @@ func (a *app) mutate(ctx context.Context, m *mutation) error {
 }
 
 // checks are the files that only check the others. A check that does less fails nowhere.
-var checks = regexp.MustCompile(`^(guard.*|check|clone|hash|age)\.go$`)
+var checks = regexp.MustCompile(`^(guard.*|check|hash)\.go$`)
 
 // build builds the programs with all mutants.
 func (m *mutation) build(ctx context.Context, work string) ([]mutate.Mutant, error) {

@@ -9,13 +9,13 @@ type sampling struct {
 	buf             []byte
 }
 
-// hashEvery is how many misaddressed packets there are for each one that is checked with
-// a hash.
+// hashEvery is how many malformed or misaddressed packets there are for each one that is
+// checked with a hash.
 const hashEvery = 32
 
 // sampleHash takes the hash of a core before it handles a packet.
 func (o *oracle) sampleHash(n *Node) {
-	if o.samples.hashes++; o.in.refused || o.samples.hashes%hashEvery == 1 {
+	if o.samples.hashes++; o.samples.hashes%hashEvery == 1 {
 		o.in.hash, o.in.hashed = n.core.Hash(), true
 	}
 }

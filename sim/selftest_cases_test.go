@@ -237,6 +237,7 @@ var selfTests = []selfTest{
 	}},
 	{"S22", "a change by a malformed packet", func(o *oracle, n, m *Node) {
 		o.entered(n, input{kind: inputPacket})
+		o.samples.hashes = 0
 		o.unreadable(n)
 		o.in.hash++
 		o.checkIgnored(n, swim.DropMalformed)

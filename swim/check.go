@@ -20,10 +20,14 @@ func violation(invariant, format string, args ...any) error {
 
 // checkSize returns an error if a table is beyond its limit.
 func checkSize(what string, size, limit int) error {
-	if size > limit {
-		return violation("S16", "%d %s, at most %d", size, what, limit)
+	if size <= limit {
+		return nil
 	}
-	return nil
+	return tooMany(what, size, limit) // apart, so that checkSize is inlined
+}
+
+func tooMany(what string, size, limit int) error {
+	return violation("S16", "%d %s, at most %d", size, what, limit)
 }
 
 // check runs the checks of the parts whose cost does not grow with the cluster. A table keeps what

@@ -85,3 +85,30 @@ func TestLostMembersAndAbsentSeedsTakeTurns(t *testing.T) {
 	g.know("c alive 1, s alive 0")
 	equal(t, "any is lost", g.contacts.anyLost(), false)
 }
+
+func TestRequestsBackOff(t *testing.T) {
+	g := newRig(t)
+	c, x := g.contacts, who{"x", 1}
+	c.noteRequest(x)
+	equal(t, "open since now, since later", [...]bool{c.isUnansweredSince(x, g.now), c.isUnansweredSince(x, g.now+1)}, [...]bool{true, false})
+	g.wait(2*time.Second - 1)
+	equal(t, "too early", c.tryRequest(x, time.Second), false)
+	g.wait(1)
+	equal(t, "in time", c.tryRequest(x, time.Second), true)
+	c.noteAnswer(x)
+	equal(t, "open after the answer", c.isUnansweredSince(x, 0), false)
+	c.releaseMemory(g.now)
+	equal(t, "entries", len(c.requests.entries), 1)
+}
+
+func TestContactEndsWhenAnyIdentityThereIsActive(t *testing.T) {
+	g := newRig(t, "b", "c")
+	g.lose("c")
+	g.contacts.list = []contact[who]{{id: who{"a", 0}}, {id: who{"b", 0}}, {id: who{"c", 0}}}
+	for range 2 {
+		equal(t, "next", must(g.contacts.nextLost()), who{"c", 1}) // as a lost member, not as a contact
+	}
+	equal(t, "contacts", len(g.contacts.list), 2)
+	g.join.handleFeed(&Header[who]{Src: who{"c", 1}}, 0, false)
+	equal(t, "contacts after a feed", len(g.contacts.list), 1)
+}

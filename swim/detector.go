@@ -62,10 +62,10 @@ func (p *probe[ID]) clear() {
 	*p = probe[ID]{number: p.number, helpers: p.helpers[:0]}
 }
 
-// silent counts the helpers that sent nothing.
+// silent counts the helpers that sent no nack.
 func (p *probe[ID]) silent() (n int) {
 	for i := range p.helpers {
-		if h := &p.helpers[i]; !h.acked && !h.nacked {
+		if !p.helpers[i].nacked {
 			n++
 		}
 	}
@@ -74,7 +74,7 @@ func (p *probe[ID]) silent() (n int) {
 
 // helper returns the helper that sent a packet about the running probe, or nil.
 func (p *probe[ID]) helper(h *Header[ID]) *helper[ID] {
-	if !p.running || h.Number != p.number || h.About != p.target {
+	if h.Number != p.number || h.About != p.target {
 		return nil
 	}
 	for i := range p.helpers {

@@ -266,3 +266,15 @@ func TestRelayResultRepeatsOnlyARefutation(t *testing.T) {
 		c.wantThat(name, (c.members.refuted(who{name, 1}) != none) == (name == "b"))
 	}
 }
+
+func TestRoundSkipsAMemberThatWantsNoPayloads(t *testing.T) {
+	g := newRig(t, "b", "c")
+	rounds := gossiper[who, string]{env: g.env, members: g.members, self: g.self, queue: g.queue, sender: g.sender, notices: g.notices, introductions: g.introductions}
+	g.queue.handler = newPicky("b")
+	equal(t, "work at first", rounds.hasWork(), false)
+	g.queue.receivePayload([]byte("x=1"), g.self.id)
+	rounds.schedule()
+	equal(t, "next round", g.timers.due(TimerGossip).Sub(g.now), g.cfg.Gossip.Every/earlyDivisor)
+	rounds.round()
+	equal(t, "packets", len(g.out.Packets), 1)
+}

@@ -252,3 +252,26 @@ func TestVoidProbeKeepsTheHealthScore(t *testing.T) {
 	c.nextEvent(TimerProbe, 0)
 	c.wantHealth("nobody listens to this life any more", 0)
 }
+
+func TestHealthKnowsWhenItsTroublesEnd(t *testing.T) {
+	g := newRig(t, "b", "c")
+	g.cfg.DeafLimit, g.cfg.MaxHealth = Off, Off
+	h := g.health
+	h.notePause(time.Second)
+	h.noteBadNetwork()
+	g.wait(h.longestSuspicion() - 1)
+	equal(t, "frozen, bad, good", [...]bool{h.isFrozen(), h.isNetworkBad(), h.isGoodSince(0)}, [...]bool{true, true, false})
+	g.wait(1)
+	equal(t, "a moment later", [...]bool{h.isFrozen(), h.isNetworkBad(), h.isGoodSince(0)}, [...]bool{false, false, true})
+}
+
+func TestOverdueTaskShowsAPause(t *testing.T) {
+	g := newRig(t, "b")
+	g.timers.arm(TimerForget, g.now, -time.Minute)
+	g.timers.arm(TimerProbe, g.now, -g.cfg.StallLimit)
+	equal(t, "good at the limit", g.health.isGoodSince(0), true)
+	g.wait(1)
+	equal(t, "good beyond it", g.health.isGoodSince(0), false)
+	g.cfg.StallLimit = Off
+	equal(t, "good without a limit", g.health.isGoodSince(0), true)
+}

@@ -37,3 +37,16 @@ func TestValuesBeyondTheLastHaveAText(t *testing.T) {
 		t.Error(s)
 	}
 }
+
+func TestAddressesAtTheBorders(t *testing.T) {
+	for text, valid := range map[string]bool{"224.0.0.0:1": false, "[2001::]:1": true, "[2001::ffff:0:0]:1": true} {
+		equal(t, text, new(ID).UnmarshalText([]byte(text)) == nil, valid)
+	}
+	equal(t, "a port beyond 16 bits", Addr{hi: 1, port: 1 << 16}.valid(), false)
+}
+
+func TestRenewedIdentityIsLater(t *testing.T) {
+	id := numbered(1, 5)
+	equal(t, "next", must(id.Renew()), numbered(1, 6))
+	equal(t, "supersedes itself", id.Supersedes(id), false)
+}

@@ -121,3 +121,12 @@ func TestMemberThatNeverAnswersIsSuspectedAndNeverHelps(t *testing.T) {
 	c.wantMember("n", "n suspect 0 by a")
 	c.wantThat("it is given up", c.suspicions.weAccuse(c.recordOf("n")))
 }
+
+func TestGossipWaitsOnlyForItsOwnIntroduction(t *testing.T) {
+	g := newRig(t)
+	g.know("m alive 0, n alive 0")
+	g.introductions.introduce(g.slot("m"), true)
+	g.introductions.introduce(g.slot("n"), false)
+	equal(t, "for n", g.introductions.noteAnswer(g.record("n")), false)
+	equal(t, "for m", g.introductions.noteAnswer(g.record("m")), true)
+}

@@ -230,3 +230,57 @@ func TestContactIsKeptOnceAndUntilItIsActive(t *testing.T) {
 	c.contacts.nextLost()
 	c.wantThat("an active seed stays", len(c.contacts.list) == 1)
 }
+
+func TestFeedsCoverTheListOnce(t *testing.T) {
+	all := strings.Fields("bbbbbbbb cccccccc dddddddd eeeeeeee ffffffff")
+	for asker := range uint32(len(all)) {
+		g := newRig(t, all...)
+		for page := range uint32(4) {
+			g.join.sendFeed(asker, firstPage+page, 50)
+			if page == 0 {
+				want := map[bool]int{true: 3, false: 2}[asker <= 2] // two fit, and the asker is skipped
+				equal(t, "end of the first page", g.join.pagesSent.entries[all[asker]].to, want)
+			}
+		}
+		equal(t, "records", strings.Count(g.sent(), "alive"), len(all)-1)
+	}
+}
+
+func TestFirstPageIsRateLimitedForEachIdentity(t *testing.T) {
+	g := newRig(t, "b", "c")
+	g.join.sendFeed(0, randomPage, 100)
+	equal[error](t, "after a sample", g.join.sendFeed(0, firstPage, 100), DropRateLimited)
+	g.know("b2 alive 0")
+	equal(t, "after a restart", g.join.sendFeed(0, firstPage, names.MaxHeader()+names.MaxUpdate()), nil)
+	equal(t, "page of a list that just fits", g.sender.out.Header.Page, 0)
+}
+
+func TestAnnounceHasItsFullSizeIfTheFeedIsNeeded(t *testing.T) {
+	g := newRig(t, "b", "c")
+	b := who{"b", 1}
+	g.contacts.noteRequest(b)
+	g.contacts.noteRequest(b)
+	g.join.noteReturned(b)
+	g.join.announceToReturned()
+	equal(t, "to a member that returned", len(g.sender.data), announceSizes[0])
+	g.limits.Unsynced = true
+	g.lose("c")
+	g.join.announceTo(who{"c", 1}, firstPage)
+	equal(t, "to a lost member, without digests", len(g.sender.data), announceSizes[0])
+}
+
+func TestLeavingMemberAsksForNoList(t *testing.T) {
+	g := newRig(t, "b")
+	g.limits.Unsynced = true
+	g.self.becomeLeaving()
+	g.join.noteReturned(who{"b", 1})
+	g.join.announceToReturned()
+	g.join.handleFeed(&Header[who]{Src: who{"b", 1}, Page: firstPage}, 1, true)
+	equal(t, "sent", g.sent(), "")
+	equal(t, "asks later", g.timers.isArmed(TimerAnnounce), false)
+}
+
+func TestPageIsAwaitedForTwoPeriods(t *testing.T) {
+	r := listReader[who]{page: 2}
+	equal(t, "reading", [...]bool{r.isReading(20, 10), r.isReading(21, 10)}, [...]bool{true, false})
+}

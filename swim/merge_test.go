@@ -488,3 +488,75 @@ func TestRateLimitAllowsOneLargeCostInASecond(t *testing.T) {
 		t.Error(w)
 	}
 }
+
+func TestRecordsThatCauseAlertsAndCorrections(t *testing.T) {
+	synced := origin{reconciled: true, wantsCorrections: true}
+	for _, test := range []struct {
+		known, heard        string
+		from                origin
+		alerts, corrections int
+	}{
+		{"b alive 0", "b suspect 0", synced, 1, 0},
+		{"b alive 0", "b suspect 0", origin{owner: true}, 0, 0},
+		{"b alive 0", "b suspect 0", origin{reconciled: true, spread: true}, 0, 0},
+		{"b alive 0", "b alive 0 metadata=1", synced, 0, 0},
+		{"b suspect 0", "b suspect 1", synced, 0, 0},
+		{"b alive 0", "b left", origin{}, 1, 0},
+		{"b alive 0", "b left", origin{owner: true}, 0, 0},
+		{"c alive 0, b down 0", "b left", origin{}, 0, 0},
+		{"b2 alive 0", "b alive 0", synced, 0, 1},
+		{"b2 alive 0", "b alive 0", origin{}, 0, 0},
+		{"b2 alive 0", "b down 0", synced, 0, 0},
+		{"b alive 0 metadata=1", "b alive 0", synced, 0, 1},
+		{"b alive 0", "b2 alive 0, b alive 5", synced, 0, 1},
+	} {
+		g := newRig(t)
+		g.know(test.known)
+		g.merge(test.from, test.heard)
+		equal(t, fmt.Sprint(test), [...]int{g.notices.numAlerts(), len(g.sync.corrections)}, [...]int{test.alerts, test.corrections})
+	}
+}
+
+func TestRecordsOfTheOwnerMustBeWritable(t *testing.T) {
+	id, limits := numbered(1, 1), Limits{Incarnation: 5}
+	for i, u := range []Update[ID]{
+		{Member: Member[ID]{ID: id, Incarnation: 5}, By: []ID{id, id, id, id}}, // only this one is
+		{Member: Member[ID]{ID: id, Incarnation: 6}},
+		{Member: Member[ID]{ID: id, State: numStates}},
+		{Member: Member[ID]{ID: id}, By: []ID{{}}},
+		{},
+	} {
+		equal(t, u.String(), u.isValid(&limits, &canonical[ID]{codec: Compact()}), i == 0)
+	}
+}
+
+func TestOriginOfRecords(t *testing.T) {
+	g := newRig(t, "b")
+	g.know("n alive 0")
+	g.sync.noteRecordsSent(g.record("n"))
+	equal(t, "of an unverified member", g.originOf(&Header[who]{Message: MessageRecords}, g.slot("n")), origin{reconciled: true})
+	g.limits.Unsynced = true
+	equal(t, "without digests", g.originOf(&Header[who]{Message: MessageFeed}, 0), origin{reconciled: true, trusted: true, spread: true})
+}
+
+func TestHeadersOfMembersThatAreGone(t *testing.T) {
+	g := newRig(t)
+	g.know("b down 0, c down 0, d left metadata=99999")
+	g.handleHeader(&Header[who]{Src: who{"b", 2}, Message: MessageAnnounce}, 99)
+	equal(t, "an unreached member is asked back", g.join.hasReturned, false)
+	g.limits.Unsynced = true
+	g.handleHeader(&Header[who]{Src: who{"c", 1}, SrcIncarnation: 1}, 99)
+	equal(t, "members that hear of a refuted verdict", len(g.notices.recentlyDead), 0)
+	_, err := g.handleHeader(&Header[who]{Src: who{"d", 1}, SrcState: Left, SrcMetadata: 1}, 99)
+	equal(t, "a member that left need not renew", err, nil)
+}
+
+func TestOnlyAnUnconfirmedMemberThatReturnsShowsABadNetwork(t *testing.T) {
+	g := newRig(t, "b", "c")
+	g.unconfirm("b")
+	g.wait(time.Hour)
+	g.know("c suspect 0, c alive 1")
+	equal(t, "after a refutation", g.health.isNetworkBad(), false)
+	g.know("b alive 1")
+	equal(t, "after the return", g.health.isNetworkBad(), true)
+}

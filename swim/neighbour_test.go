@@ -54,3 +54,45 @@ func TestEverySecondProbeGoesToTheNeighbour(t *testing.T) {
 		t.Errorf("of 20 probes %v, the neighbour is %v", probed, neighbour)
 	}
 }
+
+// Rule 3.2: a closer member becomes the neighbour as soon as it is alive and reached.
+func TestNeighbourFollowsChanges(t *testing.T) {
+	for name, test := range map[string]struct {
+		before string // the record of the closest member; it is reached unless it is alive
+		change func(g *rig, n string)
+		isNext bool
+	}{
+		"refutes":           {"suspect 0", func(g *rig, n string) { g.know(n + " alive 1") }, true},
+		"returns":           {"left", func(g *rig, n string) { g.know(n + "2 alive 0") }, true},
+		"is restored":       {"alive 0", func(g *rig, n string) { g.restore(claim(n, 1, Alive, 0), false) }, true},
+		"answers":           {"alive 0", func(g *rig, n string) { g.introductions.noteAnswer(g.record(n)) }, true},
+		"refutes unreached": {"alive 0", func(g *rig, n string) { g.know(n + " suspect 0, " + n + " alive 1") }, false},
+		"is still suspect":  {"suspect 0", func(g *rig, n string) { g.members.noteAlive(g.record(n)) }, false},
+	} {
+		g := newRig(t, "b", "n")
+		if g.know("n " + test.before); test.before == "alive 0" {
+			g.record("n").flags &^= isVerified
+		}
+		g.members.neighbour = neighbour[who]{id: who{"b", 1}, self: g.self.id, known: true, distance: 1<<64 - 1}
+		test.change(g, "n")
+		equal(t, name, g.members.isNeighbour(g.record("n").id), test.isNext)
+	}
+}
+
+func TestNeighbourDependsOnOurIdentity(t *testing.T) {
+	g := newRig(t, "b", "c", "d", "e")
+	found := map[uint32]bool{}
+	for life := range 20 {
+		found[must(g.members.findNeighbour(who{"a", life}, g.suspicions.mayBeNeighbour))] = true
+	}
+	equal(t, "several neighbours", len(found) > 1, true)
+}
+
+func TestSuspectStaysNeighbourOnlyWhileWeHearOthers(t *testing.T) {
+	g := newRig(t, "b")
+	g.know("b suspect 0")
+	equal(t, "nobody was heard", g.suspicions.mayBeNeighbour(g.record("b")), false)
+	g.wait(1)
+	g.health.noteHeard()
+	equal(t, "somebody was heard", g.suspicions.mayBeNeighbour(g.record("b")), true)
+}

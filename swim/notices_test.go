@@ -407,3 +407,30 @@ func TestNoticesAlertASuspectOnceInAPeriod(t *testing.T) {
 		g.wait(g.cfg.Period / 2)
 	}
 }
+
+func TestNoticesSkipMembersThatNeedNone(t *testing.T) {
+	g := newRig(t, "b", "c", "d", "e")
+	g.know("b2 left, c suspect 1, unreached down 0, e2 alive 0")
+	g.unconfirm("d")
+	g.lose("e")
+	for _, name := range []string{"unknown", "e", "c", "unreached"} {
+		g.notices.addDead(deadMember[who]{id: who{name, 1}, refuted: true})
+	}
+	g.notices.notifyAgain()
+	equal(t, "still to notify", len(g.notices.recentlyDead), 0)
+	g.notices.alerts = []who{{"unknown", 1}, {"b", 1}, {"d", 1}}
+	g.notices.sendAlerts()
+	equal(t, "sent", g.sent(), "")
+	g.notices.alertUnconfirmed()
+	equal(t, "sent to unconfirmed members", g.sent(), "d gossip [d suspect 0]")
+	g.know("d alive 1")
+	equal(t, "any is unconfirmed", g.notices.alertsUnconfirmed(), false)
+}
+
+func TestBridgeCloses(t *testing.T) {
+	g := newRig(t, "b")
+	g.notices.setBridge(who{"b", 1})
+	g.wait(4 * g.members.size().spread)
+	_, open := g.notices.openBridge()
+	equal(t, "open", open, false)
+}

@@ -286,3 +286,34 @@ func TestManyPayloadsAtOnceMissNobody(t *testing.T) {
 		t.Errorf("%d of %d were never told", missed, 5*bursts*most)
 	}
 }
+
+func TestOrderOfPayloads(t *testing.T) {
+	var q payloads
+	for i, item := range []payload{{sent: 2}, {sent: 0}, {sent: 1, ours: true}, {sent: 0}, {sent: 0, ours: true}} {
+		item.data = []byte{'a' + byte(i)}
+		q.insert(item)
+	}
+	equal(t, "order", fmt.Sprintf("%s", q.take(nil, 0, 99, 99, true)), "[e b d c a]")
+	q.items = q.items[4:]
+	equal(t, "the only one makes room", q.makeRoom(false, 2), true)
+}
+
+func TestPayloadWaitsForAllMembersOfASmallCluster(t *testing.T) {
+	for members, want := range map[int]int{smallCluster: 4 * MaxTransmissions, smallCluster + 1: 3} {
+		q, sent := payloads{items: make([]payload, 1)}, 0
+		for ; len(q.items) > 0 && sent < 1000; sent++ {
+			q.markSent([]bool{true}, 0, members, 3)
+		}
+		equal(t, "transmissions to one member", sent, want)
+	}
+}
+
+func TestPayloadsThatAreLeftOutCountAsFarAsTheyWouldFit(t *testing.T) {
+	has := payload{data: []byte("x"), sentTo: slotBit(0)}
+	for _, first := range []payload{has, {data: []byte("x")}} {
+		q := payloads{items: []payload{first, has}}
+		q.take(nil, 0, 1+payloadFrame, 1+payloadFrame, true)
+		q.markSent(q.taken, 0, 9, 9)
+		equal(t, "transmissions", q.items[0].sent+q.items[1].sent, 1)
+	}
+}

@@ -100,3 +100,41 @@ func TestProofsAreNotSynchronised(t *testing.T) {
 		t.Errorf("the owner said %v", s.proof)
 	}
 }
+
+// prove merges a record of b with a proof, from a member.
+func (g *rig) prove(from string, state State, p Proof) {
+	u := claim("b", 1, state, 0)
+	u.Proof, g.in.Header.Src = p, who{from, 1}
+	g.apply(&u, origin{})
+}
+
+func TestProofsThatChangeNothing(t *testing.T) {
+	g := newRig(t, "b")
+	g.cfg.LongestPause = Off
+	g.prove("c", Suspect, ProofWitnessed)
+	g.dial(g.record("b"))
+	equal(t, "proof while proofs are off", g.suspicion("b").proof, ProofSilent)
+	equal(t, "dials", len(g.out.Dials), 0)
+
+	for ours, theirs := range map[Proof]Proof{ProofRefused: ProofWitnessed, ProofWitnessed: ProofSilent} {
+		g = newRig(t, "b")
+		g.know("b suspect 0")
+		g.record("b").flags |= isOpen
+		g.suspicions.strengthenProof(g.record("b"), ours)
+		before := *g.suspicion("b")
+		g.prove("c", Down, theirs)
+		g.prove("d", Down, theirs)
+		equal(t, "after verdicts with a weaker proof", *g.suspicion("b"), before)
+	}
+}
+
+func TestBadHealthDelaysAnEarlyVerdict(t *testing.T) {
+	g := newRig(t, "b", "c")
+	g.members.times(0).heard = g.now // not after the suspicion began
+	g.prove("c", Suspect, ProofWitnessed)
+	s := g.suspicion("b")
+	g.now = s.deadline()
+	equal(t, "healthy", g.suspicions.mayDeclareDown(0, s), true)
+	g.health.add(1)
+	equal(t, "unhealthy", g.suspicions.mayDeclareDown(0, s), false)
+}

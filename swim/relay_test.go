@@ -435,3 +435,40 @@ func TestRelayPingsBeforeItsNack(t *testing.T) {
 		t.Errorf("the nack comes at %v", r.next())
 	}
 }
+
+func TestRelayIsOneRequestForOneTarget(t *testing.T) {
+	g := newRig(t, "b", "c")
+	g.know("n alive 0")
+	s := g.newRelays()
+	ask := func(about string) error { return s.handlePingReq(&Header[who]{Src: who{"b", 1}, About: who{about, 1}}) }
+	ask("c")
+	equal(t, "another target", ask("n"), nil)
+	s.handleIndirectAck(&Header[who]{Src: who{"n", 1}, About: who{"b", 1}}, g.record("n"))
+	equal(t, "its answer verifies it", g.record("n").isVerified(), true)
+	g.wait(g.cfg.Period)
+	equal(t, "the same target later", ask("c"), nil)
+}
+
+func TestNoNackAfterTheAskersProbe(t *testing.T) {
+	g := newRig(t, "b", "c")
+	s := g.newRelays()
+	s.list = []relay[who]{{asker: who{"b", 1}, target: who{"c", 1}, nackAt: 1, until: g.now}}
+	s.handleNackTimer(0)
+	equal(t, "sent", g.sent(), "")
+}
+
+func TestWitnessAccusesOnlyTheRecordThatItPinged(t *testing.T) {
+	for record, want := range map[string]bool{"c alive 0": true, "c alive 1": false, "c2 alive 0": false} {
+		g := newRig(t, "c")
+		g.members.times(0).heard = 1 // when the relay began
+		g.know(record)
+		equal(t, record, g.newRelays().accuseAsWitness(&relay[who]{target: who{"c", 1}, witness: witness{since: 1}}), want)
+	}
+}
+
+func TestAskerThatIsGoneGetsNoPing(t *testing.T) {
+	g := newRig(t, "b", "c")
+	g.lose("b")
+	g.newRelays().pingAgain(&relay[who]{asker: who{"b", 1}, target: who{"c", 1}, witness: witness{since: g.now}}, 0)
+	equal(t, "packets", len(g.out.Packets), 1)
+}

@@ -52,6 +52,11 @@ func (g *rig) newRelays() *relays[who, string] {
 	return &relays[who, string]{env: g.env, members: g.members, health: g.health, self: g.self, sender: g.sender, merger: g.merger, introductions: g.introductions}
 }
 
+func (g *rig) newDetector() *detector[who, string] {
+	return &detector[who, string]{env: g.env, members: g.members, health: g.health, self: g.self, suspicions: g.suspicions,
+		sender: g.sender, join: g.join, merger: g.merger, introductions: g.introductions}
+}
+
 // merge merges records, which are written as in transcripts: "b suspect 0 by c, d2 alive 1".
 func (g *rig) merge(o origin, records string) { g.applyAll(updates(g.t, records), o) }
 
@@ -64,6 +69,15 @@ func (g *rig) wait(d time.Duration)            { g.now = g.now.Add(d) }
 
 // lose makes a member one that is down.
 func (g *rig) lose(name string) { g.markGone(g.slot(name), g.record(name), Down, 0, false) }
+
+// unconfirm makes a member an unconfirmed one, whose timer event has come.
+func (g *rig) unconfirm(name string) {
+	g.know(name + " suspect 0")
+	g.suspicion(name).armed = false
+	g.declareDown(g.slot(name), g.record(name))
+}
+
+func (g *rig) suspicion(name string) *suspicion[who, string] { return g.suspicions.of(g.record(name)) }
 
 // sent returns the packets since the last call, as "b ping #1; c gossip".
 func (g *rig) sent() string {

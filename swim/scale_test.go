@@ -78,3 +78,9 @@ func TestMultipleDoesNotOverflow(t *testing.T) {
 		t.Error("it wraps")
 	}
 }
+
+func TestMultiplesEndAtTheLongestTime(t *testing.T) {
+	equal(t, "beyond it", multiple(longestTime, 2), longestTime)
+	equal(t, "beyond 64 bits", multiple(longestTime, 4), longestTime)
+	equal(t, "the largest cluster", Scale{Factor: 1, Base: BaseE}.at(math.MaxInt), len(powersOfE)-1)
+}

@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -370,4 +371,68 @@ func TestSelfRenewsAboveTheNewest(t *testing.T) {
 	if r.next < Instant(conflictRenewals*conflictPeriods*time.Second) {
 		t.Errorf("after a long conflict the next renewal is possible at %v", r.next)
 	}
+}
+
+func TestRefutationsAreGossipedOnceInAnInterval(t *testing.T) {
+	g := newRig(t, "b")
+	for inc, want := range []bool{true, false, true} {
+		g.know(fmt.Sprint("a suspect ", inc))
+		equal(t, "gossips at once", g.self.endInput(), want)
+		g.wait(g.cfg.Gossip.Every / 2)
+	}
+}
+
+func TestOldVerdictIsFinalInATerseFormat(t *testing.T) {
+	g := newRig(t, "b")
+	g.limits.Terse = true
+	g.know("a suspect 0, a down 0")
+	equal(t, "dead", g.self.isDeclaredDead(), true)
+	equal(t, "notifications before the renewal", len(g.out.Notifications), 0)
+	g.self.renew()
+	equal(t, "the renewal counts as a conflict", g.self.renewal.conflictUntil > g.now, true)
+}
+
+func TestSuccessor(t *testing.T) {
+	for _, test := range []struct{ ours, newest, stride, want int }{{5, 3, 1, 6}, {lastLife - 1, 0, 8, lastLife}} {
+		s := newRig(t).self
+		s.setIdentity(who{"a", test.ours})
+		s.renewal = renewal[who]{newest: who{"a", test.newest}, heard: true, stride: test.stride}
+		equal(t, "life", must(s.successor()).life, test.want)
+	}
+}
+
+func TestConflictIsForgottenAfterItsTime(t *testing.T) {
+	g := newRig(t, "b")
+	g.know("a2 alive 0")
+	g.self.renew()
+	g.now = g.self.renewal.conflictUntil
+	g.know("a4 alive 0")
+	equal(t, "conflicts", g.stats.Conflicts, 0)
+}
+
+func TestTurnUndeadShowsThatWeHearOthers(t *testing.T) {
+	g := newRig(t, "b")
+	g.wait(1)
+	g.self.handleTurnUndead(&Header[who]{Src: who{"b", 1}, About: g.self.id})
+	equal(t, "heard", g.health.heardSince(g.now-1), true)
+}
+
+func TestDefunctCoreRestsUntilItsIdentityIsReused(t *testing.T) {
+	c := newTestCoreOf(t, Config{}, who{"a", lastLife}, nil, "b")
+	c.SetSeeds([]who{{"s", 1}}, c.out)
+	c.hear("b", gossip, claim("a", lastLife, Down, 0))
+	c.wantThat("no task is armed", !c.isArmed(TimerProbe) && !c.isArmed(TimerAnnounceDown) && !c.isArmed(TimerGossip))
+	c.out.Reset()
+	c.hear("b", Header[who]{Dst: who{"a", 1}, Message: MessagePing})
+	c.wantQuiet("a ping for an earlier identity")
+	c.know(claim("b", 1, Left, 0))
+	c.ReuseIdentity(c.out)
+	c.wantThat("seeds are contacted again", c.isArmed(TimerAnnounceDown))
+}
+
+func TestAddressIsLeftOnlyOnce(t *testing.T) {
+	c := newTestCore(t, calm(), "a")
+	c.Leave(c.out)
+	c.ChangeIdentity(who{"z", 1}, c.out)
+	c.wantMember("a", "unknown")
 }

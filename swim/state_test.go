@@ -113,3 +113,16 @@ func TestStateIsSentOnlyBetweenActiveMembers(t *testing.T) {
 	c.compareStateOf("b", 1)
 	c.wantThat("nothing is sent", len(c.sends()) == 0)
 }
+
+func TestHeldStateIsSentOnceInFullPackets(t *testing.T) {
+	g := newRig(t, "b")
+	g.know("n alive 0")
+	s := sharedState[who, string]{env: g.env, members: g.members, self: g.self, sender: g.sender, introductions: g.introductions}
+	s.hold(who{"b", 1}, [][]byte{{1}, make([]byte, g.maxPayload()-1-payloadFrame), make([]byte, g.maxPayload()+1)})
+	s.hold(who{"n", 1}, [][]byte{{1}})
+	for _, slot := range []uint32{none, g.slot("n"), g.slot("b"), g.slot("b")} {
+		s.sendHeld(slot)
+	}
+	equal(t, "packets", len(g.out.Packets), 2)
+	equal(t, "still held", len(s.held), 1)
+}

@@ -313,3 +313,47 @@ func TestWitnessedSuspectGetsTwoFinalNotices(t *testing.T) {
 	c.lasts("b", "c")
 	c.wantThat("two were sent", c.Stats().Sent[MessageGossip] == 2)
 }
+
+func TestSuspicionHasOneTimerEvent(t *testing.T) {
+	g := newRig(t, "b", "c")
+	g.know("b suspect 0 by c+d")
+	r, s := g.record("b"), g.suspicion("b")
+	g.suspicions.scheduleCheck(r, s)
+	equal(t, "events for the same time", g.out.Len(), 1)
+	s.ownProbe = true
+	g.now = s.due.Add(g.cfg.Period)
+	g.suspicions.accuseToo(r)
+	equal(t, "events after a period", g.out.Len(), 1)
+	g.wait(1)
+	g.suspicions.accuseToo(r)
+	equal(t, "events when the first is taken for lost", g.out.Len(), 2)
+	for _, want := range []bool{true, false} {
+		_, _, ok := g.suspicions.fire(Timer[who]{TimerSuspicion, s.token, r.id})
+		equal(t, "the event counts", ok, want)
+	}
+	g.suspicions.accuseToo(r)
+	g.know("b suspect 0 by c")
+	equal(t, "events after it came, and nothing changed", g.out.Len(), 2)
+}
+
+// Rule 4.8: an unconfirmed member has no deadline any more. Only a second accuser or a verdict ends it.
+func TestUnconfirmedMemberWaitsForOthers(t *testing.T) {
+	g := newRig(t, "b", "c")
+	g.unconfirm("b")
+	u := claim("b", 1, Suspect, 0, "c")
+	u.Proof = ProofWitnessed
+	g.apply(&u, origin{})
+	g.suspicions.restart()
+	step, _ := g.suspicions.decide(0, g.record("b"))
+	if s := g.suspicion("b"); s.armed || s.proof != ProofSilent || step != stepNone || !g.record("b").isUnconfirmed() {
+		t.Errorf("step %d of %+v", step, s)
+	}
+	g.know("b down 0")
+	equal(t, "after a verdict", g.record("b").state, Down)
+}
+
+func TestCauseWithoutAccusers(t *testing.T) {
+	g := newRig(t, "b")
+	g.know("b suspect 0")
+	equal(t, "cause", g.suspicions.cause(0, g.record("b"), true), Cause[who]{Gossiped: true})
+}

@@ -45,12 +45,12 @@ func (s *syncBody) parse(m Message, body []byte) bool {
 		s.long = s.head == 1
 		s.from = int(r.uvarint(maxCells))
 		s.key = sketch.Key{r.word(), r.word()}
-		for len(r.rest) > 0 && !r.failed {
+		for len(r.rest) > 0 {
 			s.cells = append(s.cells, r.cell())
 		}
 		return !r.failed && s.head <= 1 && len(s.cells) > 0 && s.from+len(s.cells) <= maxCells && (s.long || s.from == 0)
 	case s.head == diffFound:
-		for len(r.rest) > 0 && !r.failed {
+		for len(r.rest) > 0 {
 			s.symbols = append(s.symbols, r.word())
 		}
 	case s.head == diffMore:

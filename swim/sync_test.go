@@ -891,3 +891,86 @@ func TestDifferenceThatListsDoNotRepairIsLeftAlone(t *testing.T) {
 		t.Errorf("%d exchanges, or none for another difference", exchanges)
 	}
 }
+
+func TestSizeOfTheFirstSketch(t *testing.T) {
+	cells := func(members uint32, fruitless uint8) int {
+		s := newRig(t, "b").sync
+		s.fruitless, s.began = fruitless, s.now
+		s.now = s.now.Add(time.Hour)
+		s.compareDigest(who{"b", 1}, Digest{Sum: 1, Members: members})
+		return len(s.sketch.Cells)
+	}
+	const many = 2 + firstCells/4
+	equal(t, "without a digest", cells(0, 0), 0)
+	equal(t, "for a small difference", cells(many-1, 0), firstCells)
+	equal(t, "more for a large one", cells(many, 0) > firstCells, true)
+	equal(t, "after two failures", cells(many, 2), cells(many, 0))
+	equal(t, "fewer after three", cells(many, 3) < cells(many, 0), true)
+}
+
+func TestSyncerKeepsWhatIsRecent(t *testing.T) {
+	s := newRig(t, "b").sync
+	s.compareDigest(who{"b", 1}, Digest{Sum: 1, Members: 2})
+	equal(t, "compared within", [...]bool{s.comparedWithin(0), s.comparedWithin(1)}, [...]bool{false, true})
+	s.incoming = []exchange[who]{{began: s.now}}
+	s.releaseMemory(s.now)
+	equal(t, "both exchanges go on", s.open && s.incoming[0].began == s.now, true)
+}
+
+func TestLongExchangeBelongsToOneMemberAndEnds(t *testing.T) {
+	g := newRig(t, "b", "c")
+	s, b := g.sync, who{"b", 1}
+	theirs := sketchOf(100, drawSymbols(g.rnd, 5)).Cells
+	s.received = syncBody{long: true, key: testSketchKey, cells: theirs[:2]}
+	s.answer(b)
+	equal(t, "found for another member", s.incomingFrom(who{"c", 1}, testSketchKey), nil)
+	g.know("b left") // between two packets
+	s.received.from, s.received.cells = 2, theirs[2:]
+	d, _ := s.answer(b)
+	equal(t, "lacked", fmt.Sprint(d.lacked), fmt.Sprint([]uint32{g.slot("c")}))
+	equal(t, "found after its end", s.incomingFrom(b, testSketchKey), nil)
+	equal(t, "an empty place is found", s.incomingFrom(who{}, sketch.Key{}), nil)
+}
+
+func TestListsAreReadIfASketchIsTooSmall(t *testing.T) {
+	g := newRig(t, "b")
+	s, h := g.sync, &Header[who]{Src: who{"b", 1}}
+	s.received.head = diffList
+	s.handleDiff(0, h, 0)
+	equal(t, "announces", g.stats.Sent[MessageAnnounce], 1)
+	g.join.reader = listReader[who]{page: 2, requested: g.now}
+	s.received = syncBody{long: true, cells: drawCells(g.rnd, 200)}
+	s.handleSync(0, h, 99)
+	equal(t, "announces while a list is read", g.stats.Sent[MessageAnnounce], 1)
+}
+
+func TestCorrectionsAreSentOnceAndBounded(t *testing.T) {
+	g := newRig(t, "b", "c")
+	g.sync.corrections = []uint32{1, 0, 1}
+	g.sync.sendCorrections(0, 0, 1)
+	equal(t, "records", strings.Count(g.sent(), "alive"), 2)
+	for i := range uint32(500) {
+		g.know(fmt.Sprintf("m%dx alive 0", i))
+		g.sync.corrections = append(g.sync.corrections, i)
+	}
+	g.sync.sendCorrections(0, 0, 1)
+	equal(t, "packets", len(g.out.Packets), maxAmplification)
+}
+
+func TestDiffSendsEachRecordOnce(t *testing.T) {
+	long := strings.Repeat("x", 13)
+	large := fmt.Sprintf("m%[1]s suspect 0 by c%[1]s+d%[1]s+e%[1]s+f%[1]s metadata=99999999", long)
+	for name, test := range map[string]struct {
+		record                          string
+		symbols, room, packets, records int
+	}{
+		"beside symbols": {"m suspect 0", 1, 500, 1, 1},
+		"too large":      {large, 0, 50, 1, 0},
+	} {
+		g := newRig(t, "b")
+		g.know(test.record)
+		g.sync.sendDiff(0, 0, syncAnswer{wanted: make([]uint64, test.symbols), lacked: []uint32{1}}, test.room)
+		equal(t, name+": packets", len(g.out.Packets), test.packets)
+		equal(t, name+": records", strings.Count(g.sent(), "suspect"), test.records)
+	}
+}

@@ -439,3 +439,25 @@ func TestPauseMovesTimers(t *testing.T) {
 		}
 	}
 }
+
+func TestEventsThatComeJustInTimeAreKept(t *testing.T) {
+	var timers timers
+	const k = TimerGossip
+	task := &timers.tasks[k]
+	arm := func(now Instant, after time.Duration) uint32 {
+		timers.arm(k, now, after)
+		timers.unsent[k] = false
+		return task.token
+	}
+	first := arm(0, 10)
+	equal(t, "armed for the same time", arm(5, 5), first)
+	timers.armWithin(k, 6, 4)
+	equal(t, "armed since", task.since, 5)
+	timers.fire(k, arm(6, 1), 7)
+	timers.fire(k, 99, 7)
+	equal(t, "armed for the time of the spare event", arm(7, 3), first)
+	equal(t, "armed while it is due", arm(10, 5), first)
+	timers.checked = 10
+	timers.renewLost(20, 10)
+	equal(t, "lost after a period", timers.unsent[k], true)
+}

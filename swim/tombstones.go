@@ -99,5 +99,5 @@ func (m *members[ID, Addr]) compactTombstones() {
 // and is to be forgotten at that instant.
 func (m *members[ID, Addr]) isCurrentTombstone(slot uint32, at Instant) bool {
 	r := m.at(slot)
-	return r.flags&(isKnown|inActive) == isKnown && (!r.state.Active() || r.isUnconfirmed()) && m.times(slot).until == at
+	return (!r.state.Active() || r.isUnconfirmed()) && m.times(slot).until == at
 }

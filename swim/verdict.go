@@ -2,10 +2,10 @@ package swim
 
 // These are the steps from alive to forgotten: a suspicion, a verdict, a tombstone.
 
-// suspectByProbe handles that our own probe of a member failed, or one for another
+// suspectByProbe handles that our own probe of an active member failed, or one for another
 // member. It counts only for the incarnation that was probed.
 func (m *merger[ID, Addr]) suspectByProbe(slot uint32, r *record[ID], inc Incarnation, urgency priority) {
-	if r.inc != inc || !r.state.Active() {
+	if r.inc != inc {
 		return
 	}
 	m.members.noteChanged(slot)

@@ -948,3 +948,26 @@ func TestProofsAndStateDigestsAreWrittenOnlyWhereTheyBelong(t *testing.T) {
 		}
 	}
 }
+
+func TestStateDigestsAndProofsHaveLimits(t *testing.T) {
+	for i, h := range []Header[ID]{{Message: MessageAck, StateDigest: maxStateDigest}, {Message: MessageAck, StateDigest: maxStateDigest + 1}, {StateDigest: 1}} {
+		_, err := checkPacket(&Packet[ID]{Header: h})
+		equal(t, fmt.Sprint("header ", i), err == nil, i == 0)
+	}
+	for state, proof := range map[State]Proof{Alive: ProofRefused, Suspect: numProofs} {
+		equal(t, state.String(), checkUpdate(&Update[ID]{Member: Member[ID]{State: state}, Proof: proof}), false)
+	}
+	for _, field := range [][]byte{{tagAnybody, 1, 2}, {tagState, 6, 0, 0, 0, 0, 0, 0}, {tagState, 7, 1, 0, 0, 0, 0, 0, 0}} {
+		r := wireReader{rest: append([]byte{byte(len(field))}, field...)}
+		r.options(1<<tagAnybody | 1<<tagState)
+		equal(t, fmt.Sprint(field, " is refused"), r.failed, true)
+	}
+}
+
+func TestEndsReadsTheHeader(t *testing.T) {
+	h := Header[ID]{Src: numbered(1, 1), SrcIncarnation: 3, Dst: numbered(2, 1), Message: MessageGossip}
+	data, _ := Compact().Append(nil, 99, &Packet[ID]{Header: h})
+	if m, from, to, ok := Ends(data); !ok || m != h.Message || from != h.Src || to != h.Dst {
+		t.Error(m, from, to, ok)
+	}
+}

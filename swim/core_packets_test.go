@@ -185,3 +185,37 @@ func parseOnly(c *testCore, data []byte) {
 		c.t.Fatal(err)
 	}
 }
+
+func TestPacketOfTheLargestSizeIsRead(t *testing.T) {
+	c := newStill(t, Config{MaxReceive: 100})
+	data := c.encode(&Packet[who]{Header: Header[who]{Src: who{"b", 1}, Dst: c.self.id, Message: MessageAnnounce}, PadTo: 100})
+	equal(t, "error", c.HandleData(data, c.out), nil)
+	c.wantThat("corrections of the feed are expected", c.sync.expectsRecords(c.recordOf("b")))
+}
+
+func TestSenderThatItsOwnPacketRemovesGetsNoAnswer(t *testing.T) {
+	for _, records := range []string{"b2 alive 0", "b left, c left"} {
+		c := newStill(t, Config{MaxTombstones: 1})
+		equal[error](t, records, c.hear("b", Header[who]{Message: MessagePing}, updates(t, records)...), DropDownSender)
+	}
+}
+
+func TestOnlyAnUnreachedUnconfirmedSenderShowsABadNetwork(t *testing.T) {
+	c := newStill(t, calm())
+	c.unconfirm("b")
+	c.health.badNetwork = 0
+	c.hear("b", gossip)
+	c.hear("n", gossip)
+	c.wantThat("the network is good", !c.health.isNetworkBad())
+	c.recordOf("b").flags &^= isVerified | wasReached
+	c.hear("b", gossip)
+	c.wantThat("the network is bad", c.health.isNetworkBad())
+}
+
+func TestDiffVerifiesItsSender(t *testing.T) {
+	c := newStill(t, calm())
+	c.hear("n", gossip)
+	c.Sync(who{"n", 1}, c.out)
+	c.diff("n", 1, []byte{diffFound})
+	c.wantThat("it is reached", c.Reached(who{"n", 1}))
+}

@@ -285,3 +285,35 @@ func TestNackAfterTheVerdictIsStale(t *testing.T) {
 	}
 	c.wantHealth("it came too late", 1)
 }
+
+func TestFailedProbeWithoutNacks(t *testing.T) {
+	g := newRig(t, "b", "c", "d")
+	g.limits.Anonymous = true
+	d := g.newDetector()
+	d.startProbe()
+	g.timers.disarm(TimerIndirect)
+	d.handleIndirectTimer()
+	equal(t, "helpers are asked again", g.timers.isArmed(TimerIndirect), false)
+	d.endProbe()
+	equal(t, "health score", g.health.score, 1)
+	equal(t, "bad network", g.health.isNetworkBad(), true)
+}
+
+func TestAnswersOfAHelper(t *testing.T) {
+	g := newRig(t, "b")
+	g.know("n alive 0")
+	d := g.newDetector()
+	d.probe = probe[who]{target: who{"b", 1}, running: true, helpers: []helper[who]{{id: who{"n", 1}}}}
+	h := &Header[who]{Src: who{"n", 1}, About: who{"b", 1}}
+	g.in.Updates = updates(t, "b down 0")
+	equal(t, "a verdict accuses", d.nackAccuses(h), true)
+	d.handleForwardedAck(h, g.record("n"))
+	equal(t, "verified", g.record("n").isVerified(), true)
+}
+
+func TestAnswerShowsThatADatagramPortIsOpen(t *testing.T) {
+	g := newRig(t, "b")
+	g.limits.Datagrams = true
+	g.newDetector().testPort(g.record("b"))
+	equal(t, "dials", len(g.out.Dials), 0)
+}
