@@ -29,7 +29,7 @@ func TestWhatCanNotBeSaidIsAnError(t *testing.T) {
 			p.Header.Message, p.Header.About = swim.MessageNack, idThird
 		}},
 		"no message": {swim.ErrEncode, func(p *packet) { p.Header.Message = 12 }},
-		"goodbye in a broadcast": {swim.ErrEncode, func(p *packet) {
+		"leave in a broadcast": {swim.ErrEncode, func(p *packet) {
 			p.Header.Message, p.Header.SrcState, p.Updates = swim.MessageBroadcast, swim.Left, nil
 		}},
 		"sender suspect":       {swim.ErrEncode, func(p *packet) { p.Header.SrcState = swim.Suspect }},
@@ -117,18 +117,18 @@ func TestNumbersBeyondTheFormatAreCutDown(t *testing.T) {
 	}
 }
 
-// The goodbye is part of the header: nothing is sent without it.
-func TestGoodbyeIsAlwaysTheFirstUpdate(t *testing.T) {
+// The leave is part of the header: nothing is sent without it.
+func TestLeaveIsAlwaysTheFirstUpdate(t *testing.T) {
 	c := Bincode()
 	p := testGossip()
 	p.Header.SrcState = swim.Left
 	want := unhex(wireHead + "08 0002" + wireBye + wireAlive)
 	whole := len(want)
-	bare := len(unhex(wireHead + "08 0001" + wireBye))
+	empty := len(unhex(wireHead + "08 0001" + wireBye))
 	for room := range whole + 2 {
 		out, err := c.Append(nil, room, p)
 		switch {
-		case room < bare:
+		case room < empty:
 			if err != swim.ErrTooBig {
 				t.Errorf("%d bytes: %v", room, err)
 			}

@@ -104,7 +104,7 @@ func (w *town) away(p, to *process) time.Duration {
 
 // In a cluster of foca every false verdict ends a life, and says nothing of a
 // second process.
-func TestWhoIsFalselyDeclaredDownIsBackWithinASecond(t *testing.T) {
+func TestMemberFalselyDeclaredDownIsBackWithinASecond(t *testing.T) {
 	for _, every := range []time.Duration{5 * time.Second, 20 * time.Second, time.Minute} {
 		w := newTown(t, 4)
 		a, b := w.all[0], w.all[1]
@@ -123,7 +123,7 @@ func TestWhoIsFalselyDeclaredDownIsBackWithinASecond(t *testing.T) {
 
 // Nobody says there which life of an address is known, so a process whose clock is
 // behind has to find out.
-func TestWhoseClockIsBehindIsBackWithinASecond(t *testing.T) {
+func TestMemberWhoseClockIsBehindIsBackWithinASecond(t *testing.T) {
 	for _, behind := range []uint64{1, 50, 3600, 24 * 3600, 7 * 24 * 3600} {
 		for _, wait := range []time.Duration{0, time.Minute} { // known as alive, or as down
 			w := newTown(t, 3)

@@ -257,9 +257,9 @@ func used[ID comparable]() *swim.Packet[ID] {
 
 // rooms checks every room from none to more than enough.
 func rooms[ID comparable](t *testing.T, c swim.Codec[ID], p *swim.Packet[ID], data []byte) {
-	bare := *p
-	bare.Updates = nil
-	least, err := c.Append(nil, math.MaxInt32, &bare)
+	empty := *p
+	empty.Updates = nil
+	least, err := c.Append(nil, math.MaxInt32, &empty)
 	if err != nil {
 		t.Fatalf("%v without updates: %v", p, err)
 	}
@@ -302,23 +302,23 @@ func leftOut[ID comparable](t *testing.T, c swim.Codec[ID], p *swim.Packet[ID], 
 
 // bounds checks MaxHeader and MaxUpdate.
 func bounds[ID comparable](t *testing.T, c swim.Codec[ID], p *swim.Packet[ID], _ []byte) {
-	bare := *p
-	bare.Updates = nil
-	bare.Payloads = bare.Payloads[:min(1, len(bare.Payloads))]
-	header, err := c.Append(nil, math.MaxInt32, &bare)
+	empty := *p
+	empty.Updates = nil
+	empty.Payloads = empty.Payloads[:min(1, len(empty.Payloads))]
+	header, err := c.Append(nil, math.MaxInt32, &empty)
 	if err != nil {
 		t.Fatalf("%v: %v", p, err)
 	}
 	size := len(header)
-	for _, item := range bare.Payloads {
+	for _, item := range empty.Payloads {
 		size -= len(item)
 	}
 	if size > c.MaxHeader() {
 		t.Errorf("the header of %v takes %d bytes, more than %d", p, size, c.MaxHeader())
 	}
 	for _, u := range p.Updates {
-		bare.Updates = []swim.Update[ID]{u}
-		with, err := c.Append(nil, math.MaxInt32, &bare)
+		empty.Updates = []swim.Update[ID]{u}
+		with, err := c.Append(nil, math.MaxInt32, &empty)
 		if n := len(with) - len(header); err != nil || n > c.MaxUpdate() {
 			t.Errorf("%v takes %d bytes, more than %d; %v", u, n, c.MaxUpdate(), err)
 		}
@@ -339,7 +339,7 @@ func strays[ID comparable](t *testing.T, c swim.Codec[ID], p *swim.Packet[ID], _
 		},
 		"an incarnation": func(p *swim.Packet[ID]) bool { p.Header.AboutIncarnation++; return m != swim.MessageTurnUndead },
 		"padding":        func(p *swim.Packet[ID]) bool { p.PadTo++; return m != swim.MessageAnnounce },
-		"a goodbye":      func(p *swim.Packet[ID]) bool { p.Header.SrcState = swim.Left; return !m.HasUpdates() },
+		"a leave":        func(p *swim.Packet[ID]) bool { p.Header.SrcState = swim.Left; return !m.HasUpdates() },
 		"an update":      func(p *swim.Packet[ID]) bool { p.Updates = append(p.Updates, other); return !m.HasUpdates() },
 		"a payload":      func(p *swim.Packet[ID]) bool { p.Payloads = append(p.Payloads, []byte{1}); return !m.HasPayloads() },
 		"a third": func(p *swim.Packet[ID]) bool {
@@ -369,9 +369,9 @@ func shortened[ID comparable](t *testing.T, c swim.Codec[ID], p *swim.Packet[ID]
 		whole[n] = true
 	}
 	if p.Header.Message.HasUpdates() {
-		bare := swim.Packet[ID]{Header: p.Header}
-		bare.Header.SrcState = swim.Alive
-		header, err := c.Append(nil, math.MaxInt32, &bare)
+		empty := swim.Packet[ID]{Header: p.Header}
+		empty.Header.SrcState = swim.Alive
+		header, err := c.Append(nil, math.MaxInt32, &empty)
 		if err != nil {
 			t.Fatalf("%v: %v", p, err)
 		}
@@ -398,9 +398,9 @@ func TestRandomPacketsSurviveInAnyRoom(t *testing.T) {
 	c, ids := Bincode(), strangeIDs()
 	for range 3000 {
 		p := randomPacket(rnd, ids)
-		bare := *p
-		bare.Updates = nil
-		least, err := c.Append(nil, math.MaxInt32, &bare)
+		empty := *p
+		empty.Updates = nil
+		least, err := c.Append(nil, math.MaxInt32, &empty)
 		if err != nil {
 			t.Fatalf("%+v: %v", p, err)
 		}
@@ -591,7 +591,7 @@ func TestErrorsDoNotAllocate(t *testing.T) {
 	buf := make([]byte, 0, 100)
 	if n := testing.AllocsPerRun(100, func() {
 		if _, err := c.Append(buf, 10, p); err != swim.ErrTooBig {
-			t.Fatalf("error %v, want the bare ErrTooBig", err)
+			t.Fatalf("error %v, want the unwrapped ErrTooBig", err)
 		}
 	}); n != 0 {
 		t.Errorf("failing to append allocates %v times", n)

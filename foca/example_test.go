@@ -11,7 +11,7 @@ import (
 )
 
 // A core asks a member that runs foca whether it may join, and hears of its
-// goodbye.
+// leave.
 func Example() {
 	self, err := swim.NewID(netip.MustParseAddrPort("127.0.0.1:8001"), 1700000000)
 	if err != nil {
@@ -32,11 +32,11 @@ func Example() {
 	}
 	fmt.Printf("%x\n", out.Packets[0].Data)
 
-	goodbye := "\x00\x0a\x01\x02\x03\xfb\xff\xff\x07\x00" + // who sends, at incarnation 0
-		"\x00\x7f\x00\x00\x01\xfb\x41\x1f\xfc\x00\xf1\x53\x65\x08" + // to whom; a gossip
+	leave := "\x00\x0a\x01\x02\x03\xfb\xff\xff\x07\x00" + // the sender, at incarnation 0
+		"\x00\x7f\x00\x00\x01\xfb\x41\x1f\xfc\x00\xf1\x53\x65\x08" + // the receiver; a gossip
 		"\x00\x01\x00\x0a\x01\x02\x03\xfb\xff\xff\x07\x00\x02" // one update: the sender is down
 	var packet swim.Packet[swim.ID]
-	if err := codec.Parse([]byte(goodbye), &packet); err != nil {
+	if err := codec.Parse([]byte(leave), &packet); err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println(packet.Header.Src, "says", &packet)

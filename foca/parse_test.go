@@ -14,7 +14,7 @@ import (
 // checkParse checks that data are refused with nothing left behind, or that
 // what they say can be written and read again; and returns which. It is
 // written as the same bytes, apart from two things: a count that was absent,
-// and a goodbye that stood elsewhere than in front, or at another incarnation.
+// and a leave that stood elsewhere than in front, or at another incarnation.
 func checkParse[ID comparable](t *testing.T, c swim.Codec[ID], data []byte) bool {
 	t.Helper()
 	before := bytes.Clone(data)
@@ -25,7 +25,7 @@ func checkParse[ID comparable](t *testing.T, c swim.Codec[ID], data []byte) bool
 	}
 	if err != nil {
 		if err != swim.ErrMalformed {
-			t.Fatalf("the error of %x is %v, want the bare ErrMalformed", data, err)
+			t.Fatalf("the error of %x is %v, want the unwrapped ErrMalformed", data, err)
 		}
 		if diff := difference(p, new(swim.Packet[ID])); diff != "" {
 			t.Fatalf("%x was refused and left %s", data, diff)
@@ -74,25 +74,25 @@ var (
 
 func TestFormsThatAreWellFormedAreAccepted(t *testing.T) {
 	for name, wire := range map[string]string{
-		"ping":                wireHead + "00 ff 0000",
-		"ping without count":  wireHead + "00 ff",
-		"ping-req":            wireHead + "02" + wireThird + "05 0000",
-		"announce":            wireHead + "06",
-		"feed":                wireHead + "07 0001" + wireAlive,
-		"gossip":              wireHead + "08 0000",
-		"broadcast":           wireHead + "09",
-		"broadcast, payload":  wireHead + "09 0001 ff",
-		"broadcast, two":      wireHead + "09 0001 ff 0002 0102",
-		"turn-undead":         wireHead + "0a",
-		"update":              wireHead + "08 0001" + wireAlive,
-		"updates of one":      wireHead + "08 0002" + wireAlive + wireAlive,
-		"payload":             wireHead + "08 0000 0001 00",
-		"update and payload":  wireHead + "08 0001" + wireAlive + "0001 00",
-		"goodbye":             wireHead + "08 0001" + wireBye,
-		"goodbye and update":  wireHead + "08 0002" + wireBye + wireAlive,
-		"goodbye and payload": wireHead + "08 0001" + wireBye + "0001 00",
-		"about its sender":    wireHead + "08 0001" + wireSrc + "04 01",
-		"long incarnation":    wireSrc + "fb ffff" + wireDst + "08 0000",
+		"ping":               wireHead + "00 ff 0000",
+		"ping without count": wireHead + "00 ff",
+		"ping-req":           wireHead + "02" + wireThird + "05 0000",
+		"announce":           wireHead + "06",
+		"feed":               wireHead + "07 0001" + wireAlive,
+		"gossip":             wireHead + "08 0000",
+		"broadcast":          wireHead + "09",
+		"broadcast, payload": wireHead + "09 0001 ff",
+		"broadcast, two":     wireHead + "09 0001 ff 0002 0102",
+		"turn-undead":        wireHead + "0a",
+		"update":             wireHead + "08 0001" + wireAlive,
+		"updates of one":     wireHead + "08 0002" + wireAlive + wireAlive,
+		"payload":            wireHead + "08 0000 0001 00",
+		"update and payload": wireHead + "08 0001" + wireAlive + "0001 00",
+		"leave":              wireHead + "08 0001" + wireBye,
+		"leave and update":   wireHead + "08 0002" + wireBye + wireAlive,
+		"leave and payload":  wireHead + "08 0001" + wireBye + "0001 00",
+		"about its sender":   wireHead + "08 0001" + wireSrc + "04 01",
+		"long incarnation":   wireSrc + "fb ffff" + wireDst + "08 0000",
 	} {
 		if !checkParse(t, Bincode(), unhex(wire)) {
 			t.Errorf("%s: %s is refused", name, wire)
@@ -147,9 +147,9 @@ func TestOtherFormsAreMalformed(t *testing.T) {
 	}
 }
 
-// foca says goodbye at incarnation 0, among the updates that it has to tell.
+// foca says leave at incarnation 0, among the updates that it has to tell.
 // Down is final to it whatever the incarnation.
-func TestGoodbyeIsFoundWhereverItStands(t *testing.T) {
+func TestLeaveIsFoundWhereverItStands(t *testing.T) {
 	const zero, far = wireSrc + "00 02", wireSrc + "fb ffff 02"
 	for name, wire := range map[string]string{
 		"first":                 "0002" + wireBye + wireAlive,
@@ -179,7 +179,7 @@ func TestGoodbyeIsFoundWhereverItStands(t *testing.T) {
 	}
 }
 
-func TestOtherUpdatesAboutTheSenderAreNoGoodbye(t *testing.T) {
+func TestOtherUpdatesAboutTheSenderAreNoLeave(t *testing.T) {
 	for _, wire := range []string{
 		wireSrc + "03 00", wireSrc + "03 01", wireSrc + "09 01", // the same identity, alive and suspect
 		"00 0a010203 50 06 03 02", "00 0a010203 50 08 03 02", // other lives at its address
@@ -187,7 +187,7 @@ func TestOtherUpdatesAboutTheSenderAreNoGoodbye(t *testing.T) {
 	} {
 		got := parsed(t, Bincode(), unhex(wireHead+"08 0001"+wire))
 		if got.Header.SrcState != swim.Alive || len(got.Updates) != 1 {
-			t.Errorf("%s is taken for a goodbye: %v", wire, got)
+			t.Errorf("%s is taken for a leave: %v", wire, got)
 		}
 	}
 }
@@ -212,7 +212,7 @@ func TestPayloadsPointIntoTheData(t *testing.T) {
 	}
 	_ = append(got.Payloads[0], 0xbb)
 	if data[len(data)-4] != 0x00 {
-		t.Error("who appends to a payload writes into the next")
+		t.Error("appending to a payload writes into the next")
 	}
 }
 

@@ -41,7 +41,7 @@ func TestAddressLogCountsQuestionsUntilTheAnswer(t *testing.T) {
 		}
 	}
 	if l.answer(2) || !l.answer(1) || l.answer(1) {
-		t.Error("an answer counts once, and from whom we asked")
+		t.Error("an answer counts once, and only from an address that we asked")
 	}
 	if got := l.request(1, 7); got != 0 {
 		t.Errorf("after the answer %d questions count", got)

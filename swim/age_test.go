@@ -14,7 +14,7 @@ func TestAgeBringsCountersNearTheirEnds(t *testing.T) {
 	if c.detector.probe.number < math.MaxUint32-2 || c.suspicions.token < math.MaxUint32-2 {
 		t.Errorf("probe %d, token %d", c.detector.probe.number, c.suspicions.token)
 	}
-	// Who is accused at the last incarnation cannot refute, and renews.
+	// A member that is accused at the last incarnation cannot refute, and renews.
 	if err := c.hear("b", gossip, claim("a", 1, Suspect, math.MaxUint64, "c")); err != nil {
 		t.Fatal(err)
 	}

@@ -173,8 +173,8 @@ func (c *cluster) do(name string, input func(core *Core[who, string], rt Runtime
 	return err
 }
 
-// meet lets every node ask the first to join.
-func (c *cluster) meet() {
+// form lets every node ask the first to join.
+func (c *cluster) form() {
 	c.t.Helper()
 	for _, n := range c.nodes[1:] {
 		if err := n.core.Announce(who{c.nodes[0].name, 0}, n.rt); err != nil {

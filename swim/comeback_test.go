@@ -9,7 +9,7 @@ func TestSuspicionsOfBeforeLeavingEndAfterComingBack(t *testing.T) {
 	cfg := Local()
 	cfg.LeaveTimeout = 100 * time.Millisecond // less than a suspect has
 	c := newCluster(t, cfg, "a", "b", "c", "d")
-	c.meet()
+	c.form()
 	c.run(5 * time.Second)
 	c.crash("d")
 	accused := func() bool {

@@ -146,7 +146,7 @@ func TestTasksAreSwitchedOnAndOffAtRunTime(t *testing.T) {
 	if err := c.hear("b", gossip, claim("e", 1, Alive, 0)); err != nil {
 		t.Error(err)
 	}
-	armed("news", TimerAnnounce, TimerAnnounceDown, TimerGossip)
+	armed("fresh", TimerAnnounce, TimerAnnounceDown, TimerGossip)
 	cfg = calm().WithDefaults()
 	configure()
 	armed("off again")

@@ -65,7 +65,7 @@ func (c *contacts[ID, Addr]) remove(id ID) {
 }
 
 // setSeeds replaces the seeds, and leaves out our own address. It changes nothing if it
-// returns an error of [Core.SetSeeds].
+// returns an error of [Core.SetSeeds]. Rule 6.8.
 func (c *contacts[ID, Addr]) setSeeds(seeds []ID) error {
 	if !c.ids.encodable(seeds...) {
 		return ErrEncode
@@ -99,7 +99,7 @@ func (c *contacts[ID, Addr]) noteActive(id ID) {
 }
 
 // nextLost returns the next address to ask: first members that went down lately, then the other
-// lost members in random order, then seeds and other contacts that are not active.
+// lost members in random order, then seeds and other contacts that are not active. Rule 6.6.
 func (c *contacts[ID, Addr]) nextLost() (next ID, any bool) {
 	c.left = min(c.left, c.members.numLost())
 	if next, any = c.nextInRound(); any {
@@ -208,7 +208,7 @@ func (c *contacts[ID, Addr]) tryRequest(id ID, every time.Duration) bool {
 	return true
 }
 
-// noteAnswer notes that an address answered, and reports whether a request was open.
+// noteAnswer notes that an address answered, and reports whether a request was open. Rule 6.3.
 func (c *contacts[ID, Addr]) noteAnswer(id ID) bool { return c.requests.answer(id.Addr()) }
 
 // isUnanswered reports whether the last request to an address is open.

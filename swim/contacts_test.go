@@ -11,7 +11,7 @@ func TestSeedThatLeftIsContactedUntilItIsBack(t *testing.T) {
 	cfg.AnnounceDown.Every = 2 * time.Second
 	c := newCluster(t, cfg, "a", "b", "c")
 	c.do("b", func(core *Core[who, string], rt Runtime[who]) error { return core.SetSeeds([]who{{"a", 0}}, rt) })
-	c.meet()
+	c.form()
 	c.run(5 * time.Second)
 	c.do("a", (*Core[who, string]).Leave)
 	c.run(5 * time.Second)
@@ -25,7 +25,7 @@ func TestLostMemberIsContactedOnceAtATime(t *testing.T) {
 	cfg := Local()
 	cfg.AnnounceDown = Task{Every: time.Second, Num: 3}
 	c := newCluster(t, cfg, "a", "b", "c", "d")
-	c.meet()
+	c.form()
 	c.run(2 * time.Second)
 	c.crash("c")
 	c.crash("d")

@@ -39,7 +39,7 @@ func (c *Core[ID, Addr]) HandleData(packet []byte, rt Runtime[ID]) error {
 	return err
 }
 
-// parse reads a packet and decides whether it is for us.
+// parse reads a packet and decides whether it is for us. Rules 9.1 and 9.6.
 func (c *Core[ID, Addr]) parse(packet []byte) error {
 	switch h := &c.in.Header; {
 	case len(packet) > c.cfg.MaxReceive:
@@ -59,7 +59,7 @@ func (c *Core[ID, Addr]) parse(packet []byte) error {
 // misaddressed handles a packet for another identity. An announce needs our address
 // only. The sender of another packet for an earlier life of ours gets an empty gossip,
 // whose header says who we are now. If the packet is for a later life, we renew above
-// that.
+// that. Rule 6.5.
 func (c *Core[ID, Addr]) misaddressed(h *Header[ID], size int) error {
 	if h.Dst.Addr() != c.self.addr || !c.self.isForUs(h) {
 		return c.drop(DropMisaddressed)

@@ -17,9 +17,9 @@ func TestBadPacketsChangeNothing(t *testing.T) {
 		}
 		return c.encode(&Packet[who]{Header: h, Updates: updates, Payloads: payloads})
 	}
-	news := packet(gossip, nil, claim("x", 1, Alive, 0), claim("y", 1, Alive, 0))
+	fresh := packet(gossip, nil, claim("x", 1, Alive, 0), claim("y", 1, Alive, 0))
 	said := packet(gossip, [][]byte{[]byte("x=1")})
-	spoilt := append([]byte(nil), news...)
+	spoilt := append([]byte(nil), fresh...)
 	spoilt[len(spoilt)-4] = 0xff // the head of the second update
 	for _, test := range []struct {
 		name string
@@ -27,10 +27,10 @@ func TestBadPacketsChangeNothing(t *testing.T) {
 		data []byte
 	}{
 		{"nothing", DropMalformed, nil},
-		{"another version", DropMalformed, append([]byte{0x40}, news[1:]...)},
-		{"cut short", DropMalformed, news[:len(news)-1]},
+		{"another version", DropMalformed, append([]byte{0x40}, fresh[1:]...)},
+		{"cut short", DropMalformed, fresh[:len(fresh)-1]},
 		{"a bad second update", DropMalformed, spoilt},
-		{"bytes behind the updates", DropMalformed, append(append([]byte(nil), news...), 0)},
+		{"bytes behind the updates", DropMalformed, append(append([]byte(nil), fresh...), 0)},
 		{"a payload that is cut short", DropMalformed, said[:len(said)-1]},
 		{"an empty payload", DropMalformed, append(append([]byte(nil), said...), 0)},
 		{"padding that is not zero", DropMalformed, append(packet(Header[who]{Message: MessageAnnounce}, nil), 0, 1)},
@@ -43,7 +43,7 @@ func TestBadPacketsChangeNothing(t *testing.T) {
 	} {
 		c.wantDrop(test.name, test.drop, func() error { return c.HandleData(test.data, c.out) })
 	}
-	if err := c.HandleData(news, c.out); err != nil {
+	if err := c.HandleData(fresh, c.out); err != nil {
 		t.Error(err)
 	}
 	c.want("the same, whole", "up x, up y")
@@ -52,11 +52,11 @@ func TestBadPacketsChangeNothing(t *testing.T) {
 // Rule 9.1: we send no more than MaxPacket, but accept more.
 func TestLargerPacketsThanWeSendAreAccepted(t *testing.T) {
 	c := newTestCore(t, Config{MaxPacket: 400, MaxNewMembers: 1000}, "a", "b")
-	var news []Update[who]
+	var fresh []Update[who]
 	for i := range 200 {
-		news = append(news, claim(string([]byte{'m', byte('a' + i/20), byte('a' + i%20)}), 1, Alive, 0))
+		fresh = append(fresh, claim(string([]byte{'m', byte('a' + i/20), byte('a' + i%20)}), 1, Alive, 0))
 	}
-	if err := c.hear("b", gossip, news...); err != nil || c.NumActive() != 201 {
+	if err := c.hear("b", gossip, fresh...); err != nil || c.NumActive() != 201 {
 		t.Errorf("%d active, %v", c.NumActive(), err)
 	}
 	for range 10 {

@@ -112,7 +112,7 @@ func (d *detector[ID, Addr]) nextNumber() uint32 {
 	return d.probe.number
 }
 
-// startProbe pings the next member.
+// startProbe pings the next member. Rule 3.1.
 func (d *detector[ID, Addr]) startProbe() {
 	slot, any := d.nextTarget()
 	if !any {
@@ -125,7 +125,7 @@ func (d *detector[ID, Addr]) startProbe() {
 	d.sender.send(slot, Header[ID]{Dst: r.id, Message: MessagePing, Number: d.nextNumber()}, d.cfg.MaxPacket, withUpdates)
 }
 
-// nextTarget returns the next member to probe: our neighbour and the others in turns.
+// nextTarget returns the next member to probe: our neighbour and the others in turns. Rule 3.2.
 func (d *detector[ID, Addr]) nextTarget() (slot uint32, any bool) {
 	if d.neighbourWasLast = !d.neighbourWasLast && d.cfg.LongestPause != Off; d.neighbourWasLast {
 		if slot, any = d.members.findNeighbour(d.self.id, d.suspicions.mayBeNeighbour); any {
@@ -164,7 +164,7 @@ func (d *detector[ID, Addr]) handleIndirectTimer() {
 	}
 }
 
-// probeIndirectly tests the port of the target, and asks helpers for the first time.
+// probeIndirectly tests the port of the target, and asks helpers for the first time. Rule 3.4.
 func (d *detector[ID, Addr]) probeIndirectly() {
 	p := &d.probe
 	target, active := d.members.activeSlot(p.target)
@@ -223,7 +223,7 @@ func (d *detector[ID, Addr]) nackWait() uint32 {
 	return uint32(min(max(left*4/5/time.Millisecond, 0), 1<<32-1))
 }
 
-// handleAck handles the answer to a ping of ours.
+// handleAck handles the answer to a ping of ours. Rule 3.3.
 func (d *detector[ID, Addr]) handleAck(h *Header[ID], r *record[ID]) error {
 	p := &d.probe
 	if !p.running || h.Number != p.number || h.Src != p.target {
@@ -272,7 +272,7 @@ func (d *detector[ID, Addr]) nackAccuses(h *Header[ID]) bool {
 }
 
 // accuseIfUnanimous accuses the target of the running probe before the probe's time is
-// over, if all helpers accuse it.
+// over, if all helpers accuse it. Rule 4.3.
 func (d *detector[ID, Addr]) accuseIfUnanimous() {
 	p := &d.probe
 	if p.acked || p.portAccepted || d.self.isDeclaredDead() || slices.ContainsFunc(p.helpers, func(h helper[ID]) bool { return !h.accuses }) {
@@ -311,7 +311,7 @@ func (d *detector[ID, Addr]) voidProbe() {
 	}
 }
 
-// probeOutcome returns the outcome of the running probe, whose time is over.
+// probeOutcome returns the outcome of the running probe, whose time is over. Rule 3.9.
 func (d *detector[ID, Addr]) probeOutcome() outcome {
 	p := &d.probe
 	switch {
@@ -331,7 +331,7 @@ func (d *detector[ID, Addr]) probeOutcome() outcome {
 
 // updateHealth changes our health score by the outcome of a probe. A failed probe adds one
 // for each helper that sent nothing, as in the program that the Lifeguard paper measured.
-// So a member that hears nobody reaches the highest score within a few probes.
+// So a member that hears nobody reaches the highest score within a few probes. Rule 3.10.
 func (d *detector[ID, Addr]) updateHealth(ended outcome) {
 	p := &d.probe
 	switch {

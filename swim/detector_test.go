@@ -190,7 +190,7 @@ func TestCoreThatLostItsIdentityDeclaresNobodyDown(t *testing.T) {
 // Rule 3.3: a nack counts once from each helper, only for this probe and
 // only until the helper forwards an ack; it does not end the probe.
 func TestOnlyHelpersSayNackAndOnce(t *testing.T) {
-	c := prober(t, patient(), "c", "d")
+	c := prober(t, confirming(), "c", "d")
 	nack := Header[who]{Message: MessageNack, Number: c.detector.probe.number, About: who{"b", 1}}
 	stale := func(why, from string, h Header[who]) {
 		t.Helper()
@@ -224,7 +224,7 @@ func TestOnlyHelpersSayNackAndOnce(t *testing.T) {
 		t.Error(err)
 	}
 	if c.members.at(slot).flags&isVerified == 0 {
-		t.Error("who answers with a nack has answered us")
+		t.Error("a helper that answers with a nack has answered us")
 	}
 	stale("it says nack twice", "c", nack)
 	if c.detector.probe.acked {
@@ -247,7 +247,7 @@ func TestNackAndAckAreASuccess(t *testing.T) {
 		{"the helper acks after its nack", "c", MessageForwardedAck},
 		{"the target answers itself", "b", MessageAck},
 	} {
-		c := prober(t, patient(), "c")
+		c := prober(t, confirming(), "c")
 		c.health.score = 2
 		if err := c.indirect(); err != nil {
 			t.Fatal(err)
@@ -273,7 +273,7 @@ func TestNackAndAckAreASuccess(t *testing.T) {
 
 // Rule 3.3: a nack after the verdict is late, and takes nothing back.
 func TestNackAfterTheVerdictIsStale(t *testing.T) {
-	c := prober(t, patient(), "c")
+	c := prober(t, confirming(), "c")
 	if err := c.indirect(); err != nil {
 		t.Fatal(err)
 	}

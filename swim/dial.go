@@ -58,7 +58,7 @@ func (d *detector[ID, Addr]) handleAccepted(r *record[ID]) {
 }
 
 // handleRefused accuses a member whose machine refuses connections. That counts if the
-// port was open to us before, or if another member says the same.
+// port was open to us before, or if another member says the same. Rules 3.7 and 4.5.
 func (d *detector[ID, Addr]) handleRefused(slot uint32, r *record[ID]) {
 	if d.self.isActive() && !d.self.isDeclaredDead() && (d.wasOpen(r) || d.suspicions.wasDialled(r)) {
 		d.merger.suspectWithProof(slot, r, ProofRefused)

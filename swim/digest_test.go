@@ -76,7 +76,7 @@ func TestDigestDoesNotDependOnHowItCameAbout(t *testing.T) {
 		"somebody who went down":      {{u: claim("t", 1, Suspect, 0, "b", "z")}, {wait: verdict}, last},
 		"somebody who was forgotten":  {{u: claim("t", 1, Alive, 0)}, {heard: true, u: claim("t", 1, Left, 0)}, {wait: oblivion}, last},
 		"another one at that place":   {{u: claim("t", 1, Left, 0)}, {wait: oblivion}, last},
-		"old news of any kind":        {last, {u: claim("c", 1, Alive, 5)}, {u: withMeta(claim("c", 2, Alive, 0), 2)}, {u: claim("z", 1, Alive, 0)}},
+		"old updates of any kind":     {last, {u: claim("c", 1, Alive, 5)}, {u: withMeta(claim("c", 2, Alive, 0), 2)}, {u: claim("z", 1, Alive, 0)}},
 		"the same once more, at last": {last, last},
 	} {
 		for _, often := range []bool{false, true} { // whether the digest is asked for all the time

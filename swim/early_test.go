@@ -56,13 +56,13 @@ func newEager(t *testing.T) *testCore {
 	return c
 }
 
-// newsOfAllKinds are what members and the owner may tell that is worth telling at
+// changesOfAllKinds are what members and the owner may tell that is worth telling at
 // once.
-var newsOfAllKinds = map[string]func(c *testCore){
+var changesOfAllKinds = map[string]func(c *testCore){
 	"a member":      func(c *testCore) { c.hear("b", gossip, claim("x", 1, Alive, 0)) },
 	"an alive":      func(c *testCore) { c.hear("b", gossip, claim("c", 1, Alive, 4)) },
 	"a suspicion":   func(c *testCore) { c.hear("b", gossip, claim("c", 1, Suspect, 0, "b")) },
-	"a goodbye":     func(c *testCore) { c.hear("b", gossip, claim("c", 1, Left, 0)) },
+	"a leave":       func(c *testCore) { c.hear("b", gossip, claim("c", 1, Left, 0)) },
 	"a later life":  func(c *testCore) { c.hear("b", gossip, claim("c", 2, Alive, 0)) },
 	"of the sender": func(c *testCore) { c.hear("b", Header[who]{Message: MessageGossip, SrcMetadata: 3}) },
 	"metadata":      func(c *testCore) { c.SetMetadata(3, c.out) },
@@ -73,11 +73,11 @@ var newsOfAllKinds = map[string]func(c *testCore){
 // Rule 5.4: a new update is passed on within a twentieth of the time between two
 // rounds, to twice as many members.
 func TestNewUpdateIsPassedOnAlmostAtOnce(t *testing.T) {
-	for name, news := range newsOfAllKinds {
+	for name, fresh := range changesOfAllKinds {
 		c := newEager(t)
 		every := c.cfg.Gossip.Every
 		c.run(every / 3)
-		news(c)
+		fresh(c)
 		if early := c.rounds(1, every/earlyDivisor-1, func(int) {}); len(early) > 0 {
 			t.Errorf("%s: rounds to %v members too early", name, early)
 		}
@@ -144,7 +144,7 @@ func TestEarlyRoundsAreLimited(t *testing.T) {
 }
 
 // Rule 5.4: a confirmation waits for the next round.
-func TestConfirmationsDoNotHurry(t *testing.T) {
+func TestConfirmationsCauseNoEarlyRound(t *testing.T) {
 	c := newEager(t)
 	every, num := c.cfg.Gossip.Every, c.cfg.Gossip.Num
 	c.hear("b", gossip, claim("c", 1, Suspect, 0, "b"))
@@ -160,7 +160,7 @@ func TestConfirmationsDoNotHurry(t *testing.T) {
 	if got := c.rounds(1, 1, func(int) {}); got[0] != num {
 		t.Errorf("a round to %d members, want %d", got[0], num)
 	}
-	// With other news they go out at once.
+	// With other updates they go out at once.
 	c.run(20 * every)
 	c.hear("b", gossip, claim("c", 1, Suspect, 0, "e"), claim("d", 1, Alive, 1))
 	c.sends()
@@ -172,12 +172,12 @@ func TestConfirmationsDoNotHurry(t *testing.T) {
 	}
 }
 
-// Rule 5.4: where gossip is off nothing hurries.
-func TestNothingHurriesWithoutGossip(t *testing.T) {
-	for name, news := range newsOfAllKinds {
+// Rule 5.4: where gossip is off no round is early.
+func TestNoEarlyRoundWithoutGossip(t *testing.T) {
+	for name, fresh := range changesOfAllKinds {
 		c := newTestCoreOf(t, calm(), who{"a", 1}, newPicky(""), "b", "c", "d")
 		c.noProbes()
-		news(c)
+		fresh(c)
 		c.out.Reset()
 		c.run(3 * time.Second)
 		for _, line := range c.sends() {

@@ -25,7 +25,7 @@ func newEnv[ID any](cfg Config, codec Codec[ID], rnd *rand.Rand) env[ID] {
 	return env[ID]{cfg: cfg, codec: codec, limits: LimitsOf(codec), ids: canonical[ID]{codec: codec}, rnd: rnd}
 }
 
-// begin begins an input.
+// begin begins an input. Rule 10.1.
 func (e *env[ID]) begin(rt Runtime[ID]) {
 	if e.rt != nil {
 		panic("swim: a Core was called from inside its own Runtime or BroadcastHandler; collect what it asks for, and call it again afterwards")
@@ -40,7 +40,7 @@ func (e *env[ID]) end() {
 	e.submitTimers()
 }
 
-// drop counts the reason and returns it as an error.
+// drop counts the reason and returns it as an error. Rule 9.7.
 func (e *env[ID]) drop(d Drop) error {
 	e.stats.Drops[d]++
 	return d
@@ -61,7 +61,7 @@ func (e *env[ID]) checkPayload(item []byte) error {
 }
 
 // answerRoom returns how large an answer may be. A sender that never answered us may
-// have a false address, so it gets no more bytes than it sent.
+// have a false address, so it gets no more bytes than it sent. Rule 9.3.
 func (e *env[ID]) answerRoom(r *record[ID], size int) int {
 	if r.isVerified() {
 		return e.cfg.MaxPacket

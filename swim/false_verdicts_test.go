@@ -16,13 +16,13 @@ func TestWrongVerdictsEndWithTheBadNetwork(t *testing.T) {
 		members = append(members, fmt.Sprintf("m%02d", i))
 	}
 	c := newCluster(t, LAN(size), members...)
-	c.meet()
+	c.form()
 	c.run(2 * size * time.Second) // now everybody has met
 	bad := members[9]
 	c.lost = func(from, to string) bool { return from == bad || to == bad }
 	c.run(10 * time.Minute)
 	if s := c.core(bad).Stats(); s.Unconfirmed != size-1 {
-		t.Fatalf("%d of %d are down for one who hears nobody", s.Unconfirmed, size-1)
+		t.Fatalf("%d of %d are down for a member that hears nobody", s.Unconfirmed, size-1)
 	}
 	c.lost = nil
 	c.run((unconfirmedContactPeriods + 5) * time.Second)
@@ -61,7 +61,7 @@ func TestUnconfirmedMemberIsAlerted(t *testing.T) {
 // The same for one that lost everybody.
 func TestCoreThatLostAllMembersAsksSoon(t *testing.T) {
 	c := newCluster(t, LAN(2), "a", "b")
-	c.meet()
+	c.form()
 	c.run(10 * time.Second)
 	c.lost = func(from, to string) bool { return true }
 	c.run(20 * time.Minute)
@@ -93,7 +93,7 @@ func TestSuspectIsRemindedEarly(t *testing.T) {
 func TestMemberThatRefutedLearnsOfTheVerdict(t *testing.T) {
 	for _, deaf := range []bool{false, true} {
 		c := newCluster(t, LAN(5), "a", "b", "c", "d", "e")
-		c.meet()
+		c.form()
 		c.run(10 * time.Second)
 		// Nothing of b arrives, but it hears that it is suspected.
 		c.lost = func(from, to string) bool { return from == "b" }

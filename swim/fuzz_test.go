@@ -262,7 +262,7 @@ func (f *fuzzed[ID, Addr]) answer(p *tape, codec Codec[ID], who func() ID) []byt
 	case MessageAnnounce:
 		h.Message, h.Number, h.Page = MessageFeed, 0, in.Header.Page
 	case MessageAck:
-		// Whom we answer may ask us for more.
+		// A member that we answer may ask us for more.
 		h.Message, h.About, h.NackAfter = MessagePingReq, who(), uint32(p.below(3))*400
 	default:
 		h.Message, h.Number = MessageGossip, 0
@@ -446,7 +446,7 @@ func (f *fuzzed[ID, Addr]) packet(p *tape, codec Codec[ID], who func() ID) []byt
 	}
 	data, err := codec.Append(nil, 2000, pkt)
 	if err != nil {
-		return nil // the sender may be nobody who can be written
+		return nil // the sender may be an identity that cannot be written
 	}
 	if how%32 == 31 {
 		at := int(binary.LittleEndian.Uint16([]byte{p.byte(), p.byte()})) % (8 * len(data))

@@ -42,7 +42,7 @@ func goldenPackets() []*Packet[ID] {
 	d := mustID("[2001:db8::5]:7947", populationNow-40*day)
 	e := mustID("[fe80::5%2]:7947", 1)
 	alive := Update[ID]{Member: Member[ID]{ID: c, Incarnation: 3}}
-	news := []Update[ID]{
+	fresh := []Update[ID]{
 		alive,
 		{Member: Member[ID]{ID: b, Incarnation: 300, State: Suspect}, By: []ID{a, c}},
 		{Member: Member[ID]{ID: d, State: Down}, By: []ID{c, e}, Remaining: 60_000},
@@ -56,21 +56,21 @@ func goldenPackets() []*Packet[ID] {
 		}}},
 		{Header: Header[ID]{Message: MessageAck, Number: 5, SrcIncarnation: 2, SrcMetadata: 300,
 			Digest: Digest{Sum: 0x0102030405060708, Members: 1000, Stable: true}}},
-		{Header: Header[ID]{Message: MessagePingReq, Number: 5, NackAfter: 400, About: c}, Updates: news},
+		{Header: Header[ID]{Message: MessagePingReq, Number: 5, NackAfter: 400, About: c}, Updates: fresh},
 		{Header: Header[ID]{Message: MessageIndirectPing, Number: 5, About: c}},
 		{Header: Header[ID]{Message: MessageIndirectAck, Number: 5, About: c}},
 		{Header: Header[ID]{Message: MessageForwardedAck, Number: 5, About: c}},
 		{Header: Header[ID]{Message: MessageAnnounce, Page: 1, Anybody: true}, PadTo: 64},
 		{Header: Header[ID]{Message: MessageNack, Number: 5, About: c}},
-		{Header: Header[ID]{Message: MessageFeed, Page: 300}, Updates: news[:2]},
-		{Header: Header[ID]{Message: MessageGossip, SrcState: Left}, Updates: news, Payloads: said},
+		{Header: Header[ID]{Message: MessageFeed, Page: 300}, Updates: fresh[:2]},
+		{Header: Header[ID]{Message: MessageGossip, SrcState: Left}, Updates: fresh, Payloads: said},
 		{Header: Header[ID]{Message: MessageBroadcast}, Payloads: said},
 		{Header: Header[ID]{Message: MessageTurnUndead, About: b, AboutIncarnation: 4}},
 		{Header: Header[ID]{Message: MessageSync, Number: 9}, Payloads: [][]byte{
 			appendCells(nil, testSketchKey, 0, sketchOf(2, []uint64{1, 2, 3}).Cells, false),
 		}},
-		{Header: Header[ID]{Message: MessageDiff, Number: 9}, Updates: news[:1], Payloads: [][]byte{appendSymbols(nil, []uint64{1, 2})}},
-		{Header: Header[ID]{Message: MessageRecords, Number: 9}, Updates: news[2:4]},
+		{Header: Header[ID]{Message: MessageDiff, Number: 9}, Updates: fresh[:1], Payloads: [][]byte{appendSymbols(nil, []uint64{1, 2})}},
+		{Header: Header[ID]{Message: MessageRecords, Number: 9}, Updates: fresh[2:4]},
 		{Header: Header[ID]{Message: MessageState}, Payloads: said},
 	}
 	for _, p := range packets {

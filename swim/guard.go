@@ -30,7 +30,7 @@ type Guard[ID Identity[ID, Addr], Addr comparable] struct {
 
 	shadows []shadow[ID] // by slot: each record as it was after the last input
 	byState [numCounts]int
-	up      map[Addr]ID // who takes part, by what the owner was told
+	up      map[Addr]ID // the active members, according to the notifications
 	changes []Change[ID]
 	names   []ID // where the accusers in changes lie
 

@@ -10,11 +10,11 @@ import (
 // take turns, so that a noisy machine disturbs both alike.
 func BenchmarkGuard(b *testing.B) {
 	sizesOf(b, func(b *testing.B, n int) {
-		bare, guarded := newRounds(b, n, false), newRounds(b, n, true)
+		unguarded, guarded := newRounds(b, n, false), newRounds(b, n, true)
 		var without, with []float64
 		b.ReportAllocs()
 		for b.Loop() {
-			without = append(without, bare.timed())
+			without = append(without, unguarded.timed())
 			with = append(with, guarded.timed())
 		}
 		b.ReportMetric(median(with)-median(without), "guard-ns/input")

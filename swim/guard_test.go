@@ -327,7 +327,7 @@ func TestGuardFindsEveryBrokenInvariant(t *testing.T) {
 			_ = suspectBy(g, "c", "d")
 			g.judgeAfter("b", func(d *suspicion[who, string]) time.Duration { return d.suspicionTimeout.duration(1) - d.delay - 1 })
 		}},
-		{"S8", "an accuser whom our owner names confirms", Config{StallLimit: Off, DeafLimit: Off}, func(g g) {
+		{"S8", "an accuser that our owner names confirms", Config{StallLimit: Off, DeafLimit: Off}, func(g g) {
 			_ = suspectBy(g, "c")
 			_ = g.know(claim("b", 1, Suspect, 0, "d"))
 			g.judgeAfter("b", func(d *suspicion[who, string]) time.Duration { return d.suspicionTimeout.duration(1) })
@@ -485,7 +485,7 @@ func TestGuardListsWhatAnInputChanged(t *testing.T) {
 	_ = g.handle("c", gossip)
 	g.fine()
 	if n := len(g.guard.Changes()); n != 0 {
-		t.Errorf("%d changes of no news", n)
+		t.Errorf("%d changes of no updates", n)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 // holds a suspicion that was confirmed.
 func busyProber(t *testing.T) *testCore {
 	t.Helper()
-	c := prober(t, patient(), "c", "d", "e")
+	c := prober(t, confirming(), "c", "d", "e")
 	if err := c.hear("c", gossip, claim("e", 1, Suspect, 0, "c")); err != nil {
 		t.Fatal(err)
 	}

@@ -147,7 +147,7 @@ func TestHealthScoreHasBounds(t *testing.T) {
 // Rule 3.10: the health score makes a probe longer, its period and its round trip, and nothing
 // else: neither the timeout of a suspicion nor gossip.
 func TestHealthScoreSlowsProbesAlone(t *testing.T) {
-	cfg := patient()
+	cfg := confirming()
 	cfg.Gossip = Task{Every: 200 * time.Millisecond, Num: 3}
 	c := newTestCore(t, cfg, "a", "b", "c", "d", "e", "f")
 	c.noProbes()
@@ -203,7 +203,7 @@ func TestLowerMaxHealthHoldsAtOnce(t *testing.T) {
 // nacks, only the target is silent. Without helpers that could send nacks, a failed
 // probe counts one.
 func TestSilentHelpersRaiseTheHealthScore(t *testing.T) {
-	nobody := patient()
+	nobody := confirming()
 	nobody.IndirectProbes = Off
 	for _, test := range []struct {
 		why   string
@@ -212,13 +212,13 @@ func TestSilentHelpersRaiseTheHealthScore(t *testing.T) {
 		nacks int
 		want  int
 	}{
-		{"all nacks", patient(), []string{"c", "d", "e", "f"}, 3, 0},
-		{"one is missing", patient(), []string{"c", "d", "e", "f"}, 2, 1},
-		{"two are missing", patient(), []string{"c", "d", "e", "f"}, 1, 2},
-		{"no nacks", patient(), []string{"c", "d", "e", "f"}, 0, 3},
-		{"a single helper, silent", patient(), []string{"c"}, 0, 1},
-		{"a single helper, heard", patient(), []string{"c"}, 1, 0},
-		{"nobody to ask", patient(), nil, 0, 1},
+		{"all nacks", confirming(), []string{"c", "d", "e", "f"}, 3, 0},
+		{"one is missing", confirming(), []string{"c", "d", "e", "f"}, 2, 1},
+		{"two are missing", confirming(), []string{"c", "d", "e", "f"}, 1, 2},
+		{"no nacks", confirming(), []string{"c", "d", "e", "f"}, 0, 3},
+		{"a single helper, silent", confirming(), []string{"c"}, 0, 1},
+		{"a single helper, heard", confirming(), []string{"c"}, 1, 0},
+		{"nobody to ask", confirming(), nil, 0, 1},
 		{"nobody is asked", nobody, []string{"c", "d"}, 0, 1},
 	} {
 		c := prober(t, test.cfg, test.known...)
@@ -244,7 +244,7 @@ func TestSilentHelpersRaiseTheHealthScore(t *testing.T) {
 
 // Rule 3.10: what says nothing about the target says nothing about us.
 func TestVoidProbeKeepsTheHealthScore(t *testing.T) {
-	c := prober(t, patient(), "c", "d")
+	c := prober(t, confirming(), "c", "d")
 	if err := c.indirect(); err != nil {
 		t.Fatal(err)
 	}

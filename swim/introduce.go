@@ -38,7 +38,7 @@ const (
 )
 
 // introduce asks a member that was never reached whether it is there, by a small announce. It
-// does so ever more rarely, as long as the member does not answer.
+// does so ever more rarely, as long as the member does not answer. Rule 3.11.
 func (t *introductions[ID, Addr]) introduce(to uint32, gossip bool) {
 	switch r := t.members.at(to); {
 	case r.isReached() || len(t.list) == maxIntroductions:

@@ -46,7 +46,7 @@ func TestAnnounceIsRepeatedUntilAFeedComes(t *testing.T) {
 	c.sends()
 	c.run(10 * time.Minute)
 	if got := c.announced(); len(got) != 0 {
-		t.Errorf("after the feed, and a goodbye (rule 83), still asked %v", got)
+		t.Errorf("after the feed, and a leave, still asked %v", got)
 	}
 }
 

@@ -12,7 +12,7 @@ func TestUnconfirmedMembersAreForgottenInTheEnd(t *testing.T) {
 	cfg := Local()
 	cfg.ForgetAfter = 20 * time.Second
 	c := newCluster(t, cfg, "a", "b")
-	c.meet()
+	c.form()
 	c.run(5 * time.Second)
 	c.crash("b")
 	c.run(10 * time.Second)
@@ -34,7 +34,7 @@ func TestUnconfirmedMemberThatRefutedIsNotForgotten(t *testing.T) {
 	cfg.ForgetAfter = 20 * time.Second
 	cfg.AnnounceDown.Every = 2 * time.Second
 	c := newCluster(t, cfg, "a", "b")
-	c.meet()
+	c.form()
 	c.run(5 * time.Second)
 	c.lost = func(from, to string) bool { return true }
 	c.run(10 * time.Second)
@@ -46,7 +46,7 @@ func TestUnconfirmedMemberThatRefutedIsNotForgotten(t *testing.T) {
 
 func TestTombstonesFromOthersLeaveNoEventsBehind(t *testing.T) {
 	c := newCluster(t, Local(), "a", "b")
-	c.meet()
+	c.form()
 	c.run(5 * time.Second)
 	a := c.node("a")
 	for i := range 1000 {

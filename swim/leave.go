@@ -57,7 +57,7 @@ func (l *leaver[ID, Addr]) withdrawAnnounces() {
 	}
 }
 
-// ping pings some random members. Their acks say that they know that we left.
+// ping pings some random members. Their acks say that they know that we left. Rule 7.1.
 func (l *leaver[ID, Addr]) ping() {
 	if l.now >= l.until || l.members.numActive() == 0 || l.limits.Terse && l.rounds == leaveRounds {
 		l.finish()
@@ -80,7 +80,7 @@ func (c *Config) leaveInterval() time.Duration {
 	return c.Gossip.Every
 }
 
-// acksNeeded returns how many members have to know that we left.
+// acksNeeded returns how many members have to know that we left. Rule 7.4.
 func (l *leaver[ID, Addr]) acksNeeded() int {
 	if l.limits.Terse {
 		return min(maxLeaveReceivers, l.members.numActive())

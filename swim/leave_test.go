@@ -25,7 +25,7 @@ func TestLeaveIsRepeatedUntilEnoughMembersKnow(t *testing.T) {
 	}
 	ack.Number--
 	if err := c.hear("c", ack); err != DropStaleAck {
-		t.Errorf("an ack of before the goodbye: %v", err)
+		t.Errorf("an ack of before the leave: %v", err)
 	}
 	c.run(time.Second)
 	c.want("the others once more", "", "-> c ping #2 (left)", "-> d ping #2 (left)")

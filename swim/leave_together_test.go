@@ -15,7 +15,7 @@ func leavers(t *testing.T, members, stay int, latency, jitter, apart time.Durati
 	}
 	c := newCluster(t, LAN(members), all...)
 	c.latency, c.jitter = latency, jitter
-	c.meet()
+	c.form()
 	c.run(10 * time.Second)
 	for _, n := range c.nodes {
 		if got := n.core.NumActive(); got != members-1 {
@@ -80,7 +80,7 @@ func TestVisitShorterThanARoundTrip(t *testing.T) {
 		t.Run(stay.String(), func(t *testing.T) {
 			c := newCluster(t, LAN(3), "a", "b", "c")
 			c.latency = 40 * time.Millisecond
-			c.meet()
+			c.form()
 			c.run(10 * time.Second)
 			c.start("v", 1)
 			for _, seed := range []string{"a", "b"} {
@@ -109,7 +109,7 @@ func TestVisitShorterThanARoundTrip(t *testing.T) {
 // Rule 2.9: the others hear of a move as that, and nobody of a death.
 func TestMoveIsNoDeath(t *testing.T) {
 	c := newCluster(t, LAN(4), "a", "b", "c", "d")
-	c.meet()
+	c.form()
 	c.run(10 * time.Second)
 	for _, n := range c.nodes {
 		n.events = nil
@@ -119,7 +119,7 @@ func TestMoveIsNoDeath(t *testing.T) {
 	}
 	c.run(2 * time.Minute)
 	if got := c.happened("b"); got != "" {
-		t.Errorf("who moved was told %q", got)
+		t.Errorf("the member that moved was told %q", got)
 	}
 	c.wantView("b", "a alive 0, b left, c alive 0, d alive 0")
 	for _, name := range []string{"a", "c", "d"} {

@@ -48,7 +48,7 @@ func TestArmingAnewLeavesFewEventsBehind(t *testing.T) {
 // what others still suspect of them does not bring them back.
 func TestUnknownSuspectIsNoMemberWhenTombstonesAreFull(t *testing.T) {
 	c := newCluster(t, Config{MaxTombstones: 1}, "a", "b")
-	c.meet()
+	c.form()
 	c.run(time.Second)
 	apply := func(m Member[who]) error {
 		return c.do("a", func(core *Core[who, string], rt Runtime[who]) error {

@@ -23,7 +23,7 @@ func TestQuietCoreReleasesMemory(t *testing.T) {
 	}
 }
 
-func TestQuietCoreForgetsWhomItTalkedTo(t *testing.T) {
+func TestQuietCoreForgetsItsAddressLogs(t *testing.T) {
 	c := newTestCore(t, calm(), "a", "b")
 	logs := []*addressLog[string]{&c.join.pagesSent, &c.notices.sent, &c.sync.recordsSent}
 	for _, log := range logs {

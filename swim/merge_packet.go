@@ -6,7 +6,7 @@ func headerRecord[ID any](h *Header[ID]) Member[ID] {
 }
 
 // handleHeader merges the sender's record in the header of a packet of that size. It returns the
-// sender's slot, or why the rest of the packet is ignored.
+// sender's slot, or why the rest of the packet is ignored. Rule 1.5.
 func (m *merger[ID, Addr]) handleHeader(h *Header[ID], size int) (sender uint32, err error) {
 	sender, known := m.members.find(h.Src.Addr())
 	if !known || !repeatsRecord(m.members.at(sender), h) {
@@ -25,7 +25,7 @@ func repeatsRecord[ID comparable](r *record[ID], h *Header[ID]) bool {
 	return r.id == h.Src && r.inc == h.SrcIncarnation && r.meta == h.SrcMetadata && r.state == Alive && h.SrcState == Alive
 }
 
-// mergeHeader is handleHeader for a header that differs from our record.
+// mergeHeader is handleHeader for a header that differs from our record. Rules 2.8 and 9.5.
 func (m *merger[ID, Addr]) mergeHeader(h *Header[ID], size int) (sender uint32, err error) {
 	var was record[ID]
 	if slot, known := m.members.find(h.Src.Addr()); known {
@@ -100,7 +100,7 @@ func (m *merger[ID, Addr]) applyPacket(p *Packet[ID], sender uint32) uint32 {
 	return sender
 }
 
-// originOf returns the origin of the updates of a packet.
+// originOf returns the origin of the updates of a packet. Rules 5.7 and 8.5.
 func (m *merger[ID, Addr]) originOf(h *Header[ID], sender uint32) origin {
 	if !h.Message.isReconciled() {
 		return origin{spread: true}

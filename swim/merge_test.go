@@ -30,7 +30,7 @@ func TestOrderOfTruthIsALadder(t *testing.T) {
 	}
 	for _, inc := range []Incarnation{0, 1, most} {
 		if compareTruth(inc, Left, 0, Left) != 0 {
-			t.Errorf("a goodbye at incarnation %d differs from one at 0", inc)
+			t.Errorf("a leave at incarnation %d differs from one at 0", inc)
 		}
 	}
 }
@@ -90,7 +90,7 @@ func smallRecords() (all []Update[who]) {
 					}
 				}
 			}
-			for inc := range Incarnation(2) { // which a goodbye does not have
+			for inc := range Incarnation(2) { // which a leave does not have
 				all = append(all, Update[who]{Member: Member[who]{ID: m.ID, Metadata: meta, State: Left, Incarnation: inc}})
 			}
 		}
@@ -213,7 +213,7 @@ func TestLaterRecordReplacesAnEarlierOne(t *testing.T) {
 		}
 		c.wantMember("b", step.want)
 	}
-	c.want("only the goodbye is an event", "left b", c.sends()...)
+	c.want("only the leave is an event", "left b", c.sends()...)
 }
 
 // Rules 1.3, 1.4 and 9.5: an identity that lost its address changes nothing.
@@ -387,8 +387,8 @@ func TestOnlyNewUpdatesAreSentAgain(t *testing.T) {
 // answered our question names them, or the owner does.
 func TestNewMembersComeAtALimitedRate(t *testing.T) {
 	c := newTestCore(t, Config{MaxNewMembers: 2}, "a", "b")
-	news := []Update[who]{claim("p", 1, Alive, 0), claim("q", 1, Alive, 0), claim("r", 1, Alive, 0)}
-	if err := c.hear("b", gossip, news...); err != nil {
+	fresh := []Update[who]{claim("p", 1, Alive, 0), claim("q", 1, Alive, 0), claim("r", 1, Alive, 0)}
+	if err := c.hear("b", gossip, fresh...); err != nil {
 		t.Error(err)
 	}
 	c.wantMember("q", "q alive 0")

@@ -9,7 +9,7 @@ import (
 
 // Rule 2.4: a member that moved to another address renews above the newest identity of
 // that address, whatever was known of the old one.
-func TestMovedMemberRenewsAboveItsRival(t *testing.T) {
+func TestMovedMemberRenewsAboveANewerIdentity(t *testing.T) {
 	now := Instant(time.Second)
 	out := NewOutbox[who](func() Instant { return now })
 	core, err := New(who{"a", 5}, LAN(1), names, rand.New(rand.NewPCG(1, 1)))
@@ -18,8 +18,8 @@ func TestMovedMemberRenewsAboveItsRival(t *testing.T) {
 	}
 	hear := func(id who, want who) {
 		t.Helper()
-		rival := Update[who]{Member: Member[who]{ID: id}}
-		if err := core.Apply(slices.Values([]Update[who]{rival}), false, out); err != nil {
+		newer := Update[who]{Member: Member[who]{ID: id}}
+		if err := core.Apply(slices.Values([]Update[who]{newer}), false, out); err != nil {
 			t.Fatal(err)
 		}
 		if got := core.Self().ID; got != want {

@@ -19,12 +19,12 @@ func (c *cluster) ring() map[string]string {
 // others joined.
 func TestNeighboursFormARing(t *testing.T) {
 	c := newCluster(t, Config{}, "a", "b", "c", "d", "e", "f", "g", "h")
-	c.meet()
+	c.form()
 	for i, change := range []func(){
 		func() {},
 		func() { c.crash("d") },
-		func() { c.start("x", 1); c.meet() },
-		func() { c.start("d", 2); c.meet() },
+		func() { c.start("x", 1); c.form() },
+		func() { c.start("d", 2); c.form() },
 	} {
 		change()
 		c.run(20e9)

@@ -53,7 +53,7 @@ func (n *notices[ID, Addr]) refuseSender(r *record[ID], h *Header[ID], size int)
 
 // sendTurnUndead tells a member that it is down, or that another identity has its
 // address, not more than once in a period. In a [Limits.Terse] format each identity is
-// told, because the member has to try which one is new enough.
+// told, because the member has to try which one is new enough. Rule 9.4.
 func (n *notices[ID, Addr]) sendTurnUndead(to ID, at Incarnation, newest ID, room int) {
 	if !n.self.running() {
 		return
@@ -94,7 +94,7 @@ func (n *notices[ID, Addr]) addDead(dead deadMember[ID]) {
 
 // notifyAgain tells one member in a period that it is down, each in turn: after a mass failure, packets
 // to all of them would be most of the traffic. A member that is back learns of the verdict once, by a
-// turn-undead that asks nothing of it.
+// turn-undead that asks nothing of it. Rule 4.11.
 func (n *notices[ID, Addr]) notifyAgain() {
 	for len(n.recentlyDead) > 0 {
 		next := n.recentlyDead[0]
@@ -126,7 +126,7 @@ const (
 )
 
 // alert lets a member hear what others told us of it: that it is a suspect, or that it left,
-// which somebody may have made up.
+// which somebody may have made up. Rule 8.6.
 func (n *notices[ID, Addr]) alert(id ID) {
 	if len(n.alerts) < maxAlerts {
 		n.alerts = append(n.alerts, id)
@@ -189,7 +189,7 @@ func (n *notices[ID, Addr]) alertsUnconfirmed() bool {
 }
 
 // alertUnconfirmed tells some unconfirmed members of the suspicion, each at most once a
-// period, so that they refute. They have no other reason to send us anything.
+// period, so that they refute. They have no other reason to send us anything. Rule 4.9.
 func (n *notices[ID, Addr]) alertUnconfirmed() {
 	if !n.alertsUnconfirmed() {
 		return

@@ -16,7 +16,7 @@ func halves(t *testing.T, n int, every time.Duration) (c *cluster, left []string
 		members = append(members, fmt.Sprintf("m%d", i))
 	}
 	c = newCluster(t, Config{AnnounceDown: Task{every, 2}}, members...)
-	c.meet()
+	c.form()
 	c.run(10 * time.Second)
 	left = members[:n/2]
 	c.lost = func(from, to string) bool { return slices.Contains(left, from) != slices.Contains(left, to) }
@@ -129,7 +129,7 @@ func TestManyAlertsAreSentSomeAtATime(t *testing.T) {
 	const n, refuted = 100, 10
 	c := newAlerter(t, Config{}, n)
 	c.accused("b", Suspect, 0, 0, n)
-	summoned := map[string]int{}
+	alerted := map[string]int{}
 	for round := 0; ; round++ {
 		sent := 0
 		for _, line := range c.sends() {
@@ -137,7 +137,7 @@ func TestManyAlertsAreSentSomeAtATime(t *testing.T) {
 			if line != "-> "+name+" gossip ["+name+" suspect 0 by p+q]" {
 				t.Errorf("sent %q", line)
 			}
-			summoned[name]++
+			alerted[name]++
 			sent++
 		}
 		if sent > alertsPerRound || round == 0 && sent != alertsPerRound {
@@ -153,15 +153,15 @@ func TestManyAlertsAreSentSomeAtATime(t *testing.T) {
 	}
 	late := 0
 	for i := range n {
-		switch times := summoned[fmt.Sprintf("x%d", i)]; {
+		switch times := alerted[fmt.Sprintf("x%d", i)]; {
 		case times > 1 || times == 0 && i >= refuted:
-			t.Errorf("x%d was summoned %d times", i, times)
+			t.Errorf("x%d was alerted %d times", i, times)
 		case times == 0:
 			late++
 		}
 	}
 	if late == 0 || len(c.notices.alerts) > 0 {
-		t.Errorf("of %d who refuted %d were not summoned, %d wait", refuted, late, len(c.notices.alerts))
+		t.Errorf("of %d that refuted %d were not alerted, %d wait", refuted, late, len(c.notices.alerts))
 	}
 }
 
@@ -190,14 +190,14 @@ func TestBridgeGetsUpdates(t *testing.T) {
 	until := c.now.Add(4 * c.members.size().spread)
 	c.sends()
 	inc := Incarnation(0)
-	heard := func() bool { // whether b hears the next news
+	heard := func() bool { // whether b hears the next updates
 		inc++
 		c.hear("d", gossip, claim("x0", 1, Alive, inc))
 		c.run(c.cfg.Gossip.Every)
-		news := fmt.Sprintf("x0 alive %d", inc)
+		fresh := fmt.Sprintf("x0 alive %d", inc)
 		to := 0
 		for _, line := range c.sends() {
-			if strings.HasPrefix(line, "-> b gossip [") && strings.Contains(line, news) {
+			if strings.HasPrefix(line, "-> b gossip [") && strings.Contains(line, fresh) {
 				to++
 			}
 		}
@@ -209,7 +209,7 @@ func TestBridgeGetsUpdates(t *testing.T) {
 	rounds := 0
 	for ; c.now.Add(c.cfg.Gossip.Every) < until; rounds++ {
 		if !heard() {
-			t.Errorf("it did not hear the news after %v", until.Sub(c.now))
+			t.Errorf("it did not hear the updates after %v", until.Sub(c.now))
 		}
 	}
 	if rounds < 3 {
@@ -224,7 +224,7 @@ func TestBridgeGetsUpdates(t *testing.T) {
 		}
 	}
 	if often > 10 {
-		t.Errorf("afterwards it heard %d of 20 news", often)
+		t.Errorf("afterwards it heard %d of 20 updates", often)
 	}
 }
 
@@ -287,7 +287,7 @@ func TestLostMemberThatIsBackIsAskedInTurn(t *testing.T) {
 // Two that hold each other down ask each other in turn, and that has an end.
 func TestAskingInTurnHasAnEnd(t *testing.T) {
 	c := newCluster(t, Config{AnnounceDown: Task{10 * time.Second, 1}}, "a", "b", "c", "d")
-	c.meet()
+	c.form()
 	c.run(5 * time.Second)
 	c.lost = func(from, to string) bool { return (from < "c") != (to < "c") }
 	c.run(3 * time.Minute)
@@ -318,7 +318,7 @@ func TestBridgeGetsUpdatesThatOthersHave(t *testing.T) {
 		}
 	}
 	if heard != 5 {
-		t.Errorf("it heard %d of 5 news", heard)
+		t.Errorf("it heard %d of 5 updates", heard)
 	}
 }
 

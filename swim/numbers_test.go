@@ -16,7 +16,7 @@ func clockwise(t *testing.T, members ...string) *cluster {
 	for _, n := range c.nodes {
 		n.core.Believe(func(id who) bool { return id.life <= lastCredible+int(c.now/Instant(time.Second)) })
 	}
-	c.meet()
+	c.form()
 	c.run(5 * time.Second)
 	return c
 }
@@ -45,7 +45,7 @@ func TestTombstoneKeepsNoIncarnationOfAMemberThatLeft(t *testing.T) {
 		"the last incarnation":        claim("b", 1, Alive, most),
 		"a suspicion of it":           claim("b", 1, Suspect, most, "c"),
 		"the last version":            {Member: Member[who]{ID: who{"b", 1}, Metadata: most}},
-		"a goodbye":                   claim("b", 1, Left, 0),
+		"a leave":                     claim("b", 1, Left, 0),
 	} {
 		for _, sent := range []string{"a", "b"} {
 			c := clockwise(t, "a", "b", "c", "d")

@@ -5,13 +5,13 @@ import (
 	"time"
 )
 
-// A process that stood still reads its packets before it runs its timers, and
-// only the timers show that it stood still. What the packets began must not be
+// A process that paused reads its packets before it runs its timers, and
+// only the timers show that it paused. What the packets began must not be
 // put off with what had begun before.
 
 func TestPauseDoesNotPutOffASuspicionThatBeganAfterIt(t *testing.T) {
 	c := newCluster(t, Local(), "a", "b", "c", "d")
-	c.meet()
+	c.form()
 	c.run(5 * time.Second)
 	c.pause("a")
 	c.run(10 * time.Minute)
@@ -39,7 +39,7 @@ func TestPauseDoesNotPutOffASuspicionThatBeganAfterIt(t *testing.T) {
 
 func TestPauseDoesNotPutOffATaskThatBeganAfterIt(t *testing.T) {
 	c := newCluster(t, Local(), "a", "b", "c")
-	c.meet()
+	c.form()
 	c.run(5 * time.Second)
 	if c.core("a").timers.tasks[TimerGossip].armed {
 		t.Fatal("there is something to gossip although all is settled")
@@ -53,14 +53,14 @@ func TestPauseDoesNotPutOffATaskThatBeganAfterIt(t *testing.T) {
 	c.resume("a")
 	gossip := c.core("a").timers.tasks[TimerGossip]
 	if !gossip.armed || gossip.due > c.now.Add(time.Second) {
-		t.Errorf("the news that waited is told at %v, now is %v", gossip.due, c.now)
+		t.Errorf("the update that waited is told at %v, now is %v", gossip.due, c.now)
 	}
 }
 
 func TestPauseIsNoTimeToRefute(t *testing.T) {
 	c := newTestCore(t, Local(), "a", "b", "c", "d")
 	c.know(claim("b", 1, Suspect, 0, "c"))
-	c.now = c.now.Add(time.Hour) // without any event: a stood still
+	c.now = c.now.Add(time.Hour) // without any event: a paused
 	// This is the first that it reads.
 	c.know(claim("b", 1, Down, 0, "c", "d"))
 	if m, _ := c.Member("b"); m.State != Suspect {
@@ -91,9 +91,9 @@ func convinced(t *testing.T, cfg Config, known ...string) *testCore {
 	return c
 }
 
-// deafening is patient, and hears that it is deaf.
+// deafening is confirming, and hears that it is deaf.
 func deafening() Config {
-	cfg := patient()
+	cfg := confirming()
 	cfg.DeafLimit = 0
 	return cfg
 }
@@ -106,7 +106,7 @@ func TestDeafCoreDeclaresNobodyDown(t *testing.T) {
 	c.wantMember("b", "b suspect 0 by c+d+e+f")
 	c.wantQuiet("it judges nobody")
 	c.run(1)
-	c.want("a last word", "", "-> b gossip [b suspect 0 by c+d+e+f]")
+	c.want("a final notice", "", "-> b gossip [b suspect 0 by c+d+e+f]")
 	c.run(c.Config().RoundTrip)
 	c.wantMember("b", "b down 0 by c+d+e+f")
 	if got := c.Stats().Deaf; got == 0 {
@@ -167,7 +167,7 @@ func TestDeafnessOfTwoMembersIsShort(t *testing.T) {
 	c.wantMember("b", "b suspect 0 by a")
 	c.told()
 	c.run(1)
-	c.want("a last word", "", "-> b gossip [b suspect 0 by a]")
+	c.want("a final notice", "", "-> b gossip [b suspect 0 by a]")
 	c.run(c.Config().RoundTrip)
 	c.want("now", "down b (accused by a, 0 confirmed, own deadline), idle")
 }

@@ -88,7 +88,7 @@ func (q *payloads) insert(item payload) {
 // take appends the payloads for a packet to a slot: as many as fit into the free bytes, which
 // no update can need, or within their share of the room if the updates need all of it.
 // Gossip leaves out a payload that the receiver has, until all have it. That counts as a
-// transmission, but takes no bytes.
+// transmission, but takes no bytes. Rule 5.5.
 func (q *payloads) take(out [][]byte, to uint32, room, free int, gossip bool) [][]byte {
 	q.credit = min(q.credit+room/payloadShare, room)
 	limit := max(free, q.credit)
@@ -120,7 +120,7 @@ func (q *payloads) take(out [][]byte, to uint32, room, free int, gossip bool) []
 
 // markSent notes that the taken items were sent to a slot. A payload that was sent
 // often enough leaves the backlog. In a small cluster it stays until every member was
-// sent it.
+// sent it. Rule 5.6.
 func (q *payloads) markSent(taken []bool, to uint32, members, limit int) {
 	sent := q.scratch[:0]
 	kept := q.items[:0]

@@ -54,7 +54,7 @@ const outageShare = 16
 
 // pauseTolerance returns the shortest suspicion timeout at which a member survives a
 // pause of [Config.LongestPause]. The probe before the suspicion took a period, and the
-// refutation has to spread.
+// refutation has to spread. Rule 4.3.
 func (c *Config) pauseTolerance() time.Duration {
 	if c.LongestPause == Off {
 		return 0
@@ -102,7 +102,7 @@ func (t *suspicionTimeout) setProof(p Proof, cfg *Config) {
 // mergeProof merges the proof that others have, and reports whether it is new. If they
 // say that a process is gone, we test its port ourselves, unless the member was never
 // reached: then somebody may only want us to dial that address. We also test a port that
-// was open to us if there are witnesses, because a refusal may have meant nothing to them.
+// was open to us if there are witnesses, because a refusal may have meant nothing to them. Rule 4.5.
 func (t *suspicions[ID, Addr]) mergeProof(r *record[ID], s *suspicion[ID, Addr], u *Update[ID], o origin) (stronger bool) {
 	if t.cfg.LongestPause == Off || !o.confirms() || r.isUnconfirmed() {
 		return false
@@ -154,7 +154,7 @@ func (t *suspicions[ID, Addr]) mayDeclareDown(slot uint32, s *suspicion[ID, Addr
 
 // isProven reports whether the proof against a suspect still holds. A refused
 // connection always does. Silence means nothing if the suspect was heard since, or if
-// too many members are silent at the same time.
+// too many members are silent at the same time. Rule 4.4.
 func (t *suspicions[ID, Addr]) isProven(slot uint32, s *suspicion[ID, Addr]) bool {
 	switch s.proof {
 	case ProofRefused:
@@ -168,7 +168,7 @@ func (t *suspicions[ID, Addr]) isProven(slot uint32, s *suspicion[ID, Addr]) boo
 
 // mayBeNeighbour reports whether a member need not be skipped. A suspect is probed again,
 // because a lost packet may have hidden that others miss it, too. Once that is known, or if
-// we hear nobody, the member after it needs the probe more.
+// we hear nobody, the member after it needs the probe more. Rule 3.2.
 func (t *suspicions[ID, Addr]) mayBeNeighbour(r *record[ID]) bool {
 	if r.state == Alive {
 		return true

@@ -71,7 +71,7 @@ func (q *queue[ID, Addr]) forget(slot uint32) {
 func (q *queue[ID, Addr]) mayDelayLeave() bool { return len(q.leaves) < maxDelayedLeaves }
 
 // delayLeave holds back the update of a member that left, for as long as it tells others itself. It
-// does nothing if only an earlier identity of the address left.
+// does nothing if only an earlier identity of the address left. Rule 7.4.
 func (q *queue[ID, Addr]) delayLeave(id ID) {
 	if slot, known := q.members.findID(id); known {
 		q.updates.remove(&q.members.roster, slot)

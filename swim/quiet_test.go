@@ -7,7 +7,7 @@ import (
 
 func TestTwoMembersStopGossiping(t *testing.T) {
 	c := newCluster(t, Local(), "a", "b")
-	c.meet()
+	c.form()
 	c.run(10 * time.Second)
 	before := c.core("a").Stats().Sent[MessageGossip]
 	c.run(10 * time.Second)
@@ -24,7 +24,7 @@ func TestTwoMembersStopGossiping(t *testing.T) {
 
 func TestRenewalAtAGossipRoundGossipsOnce(t *testing.T) {
 	c := newCluster(t, Local(), "a", "b", "c", "d", "e", "f")
-	c.meet()
+	c.form()
 	c.run(5 * time.Second)
 	a := c.node("a")
 	tell := func() {

@@ -2,7 +2,7 @@ package swim
 
 // A record is what we know about one member. With the ready-made [ID] it takes 64 bytes
 // without padding, which is one cache line, and holds no pointer, so that the garbage
-// collector never looks into a roster. What is rarely read is in [times].
+// collector never looks into a roster. What is rarely read is in [times]. Rule 1.1.
 type record[ID any] struct {
 	id        ID
 	inc       Incarnation

@@ -47,7 +47,7 @@ func TestStateSurvivesARestart(t *testing.T) {
 		t.Errorf("f is remembered for %v more", left)
 	}
 	if got := c.Stats().Backlog; got != 0 {
-		t.Errorf("%d updates of it are news", got)
+		t.Errorf("%d updates of it are new", got)
 	}
 }
 

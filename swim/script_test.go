@@ -105,14 +105,14 @@ func (s *script) command(verb string, args []string, line string) error {
 	type core = *Core[who, string]
 	type runtime = Runtime[who]
 	switch verb {
-	case "cluster": // cluster a b period=1s: these nodes, who do not know each other
+	case "cluster": // cluster a b period=1s: these nodes, which do not know each other
 		names, settings := split(args)
 		s.c = newCluster(s.t, configure(s.t, quiet(), settings), names...)
 		s.c.trace, s.c.hidden, s.c.lost = &s.out, s.hides, s.isCut
 		s.before = make(map[string]Stats)
-	case "meet": // they all join, and talk until nothing is left to tell; time begins after that
+	case "form": // they all join, and talk until nothing is left to tell; time begins after that
 		c.trace = nil
-		c.meet()
+		c.form()
 		c.run(max(20, time.Duration(4*len(c.nodes))) * c.cfg.Period)
 		c.trace, c.origin = &s.out, c.now
 		for _, n := range c.nodes {
@@ -152,18 +152,18 @@ func (s *script) command(verb string, args []string, line string) error {
 		c.cfg = configure(s.t, c.cfg, settings)
 		c.start(names[0], life)
 		c.cfg = old
-	case "twin": // twin b 5: one more process at the address of b, called b'
+	case "duplicate": // duplicate b 5: one more process at the address of b, called b'
 		life, err := strconv.Atoi(arg(1))
 		if err != nil {
 			s.t.Fatal(line, err)
 		}
-		twin := c.start(arg(0)+"'", life)
-		core, err := New(who{arg(0), life}, c.cfg, names, twin.core.rnd)
+		duplicate := c.start(arg(0)+"'", life)
+		core, err := New(who{arg(0), life}, c.cfg, names, duplicate.core.rnd)
 		if err != nil {
 			s.t.Fatal(line, err)
 		}
-		twin.core = core
-		twin.watch()
+		duplicate.core = core
+		duplicate.watch()
 	case "pause":
 		c.pause(arg(0))
 	case "resume":

@@ -2,7 +2,7 @@ package swim
 
 import "math/rand/v2"
 
-// A phase says how far we take part.
+// A phase says how far we take part. Rule 2.1.
 type phase uint8
 
 const (
@@ -63,7 +63,7 @@ func (s *self[ID, Addr]) setMetadata(version uint64) {
 	s.spreadHeader()
 }
 
-// spreadHeader asks for as many packets as an update would get.
+// spreadHeader asks for as many packets as an update would get. Rule 2.2.
 func (s *self[ID, Addr]) spreadHeader() { s.pendingHeaders = s.members.size().transmissions }
 
 // noteHeaderSent counts one of these packets.
@@ -130,7 +130,7 @@ func (s *self[ID, Addr]) isOurs(id ID) bool {
 
 // isForUs reports whether a packet for another identity of our address is for this
 // process all the same. Otherwise another process had the address before us, perhaps in
-// another cluster. An answer could then join the two clusters.
+// another cluster. An answer could then join the two clusters. Rule 6.4.
 func (s *self[ID, Addr]) isForUs(h *Header[ID]) bool {
 	if h.Anybody || s.isOurs(h.Dst) {
 		return true
@@ -141,7 +141,7 @@ func (s *self[ID, Addr]) isForUs(h *Header[ID]) bool {
 
 // maxJump is how far an incarnation or metadata version about us may lie above our own.
 // Only we raise them, one by one. A record that is further ahead is wrong, and may have
-// used up all higher values. Then we renew, and both start again.
+// used up all higher values. Then we renew, and both start again. Rule 2.5.
 const maxJump = 1 << 16
 
 // isJump reports whether a count is implausibly far above another.
@@ -162,6 +162,7 @@ func (s *self[ID, Addr]) merge(u *Update[ID], o origin) {
 }
 
 // mergeOwnIdentity handles a record of our current identity: we refute it, or accept that we are dead.
+// Rules 2.3, 2.4 and 2.6.
 func (s *self[ID, Addr]) mergeOwnIdentity(u *Update[ID]) {
 	if u.State == Down && !s.limits.Terse {
 		s.notifyRefutedDown(u.Incarnation)

@@ -157,7 +157,7 @@ func TestRenewalsWaitHalfAPeriod(t *testing.T) {
 
 // Rule 2.7: two processes at one address renew in turns, soon at first and then once in
 // 8 periods. When the other one is gone, that is forgotten in time.
-func TestRivalsRenewEverMoreSeldom(t *testing.T) {
+func TestDuplicatesRenewEverMoreRarely(t *testing.T) {
 	c := newTestCore(t, Config{AnnounceDown: Task{Every: Off}}, "a", "c")
 	period := c.Config().Period
 	// quarrel lets another process answer each renewal at once, and returns how many

@@ -108,7 +108,7 @@ func (s *sender[ID, Addr]) firstRecord(to uint32, h *Header[ID], with content) (
 // always learns of the suspicion, and a member that we hold down that it is down. The first
 // ping to a member carries its record too, and one to a member whose header is longer than
 // ours: that makes room for the answer, which may not be larger than the ping. A member that
-// left is told so by gossip alone, in case somebody made it up.
+// left is told so by gossip alone, in case somebody made it up. Rule 4.6.
 func isNeededBy[ID comparable](r *record[ID], h *Header[ID], ours Incarnation) bool {
 	if r.id != h.Dst || r.state == Left && h.Message != MessageGossip {
 		return false

@@ -41,7 +41,7 @@ func (s *sharedState[ID, Addr]) sendOne(to ID, item []byte) error {
 }
 
 // compare asks a member for what differs between the states of our owners, if ours wants
-// to.
+// to. Rule 8.8.
 func (s *sharedState[ID, Addr]) compare(with uint32, digest uint64) {
 	if s.handler == nil || !s.self.isActive() {
 		return

@@ -33,7 +33,7 @@ func (s *stated) Exchange(item []byte, from who, room int) ([][]byte, error) {
 }
 
 // Rule 8.8: an ack carries the digest of the program's state, and a different one begins an
-// exchange. Who never answered us waits for the answer.
+// exchange. A member that never answered us waits for the answer.
 func TestStatesAreCompared(t *testing.T) {
 	owner := &stated{}
 	c := newTestCoreOf(t, calm(), who{"a", 1}, owner, "b")

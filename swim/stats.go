@@ -15,7 +15,7 @@ type Stats struct {
 	Renewals            uint64 // how often we took a new identity by ourselves
 	Conflicts           uint64 // somebody else spoke for us
 	UnconfirmedVerdicts uint64 // deadlines that passed with fewer than two accusers
-	Pauses              uint64 // how often we stood still
+	Pauses              uint64 // how often we paused
 	Deaf                uint64 // how often a verdict was put off because we heard nobody
 	Evicted             uint64 // tombstones forgotten early
 	PayloadsLost        uint64 // payloads that no longer fit after a change of configuration

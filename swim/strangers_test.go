@@ -10,7 +10,7 @@ import (
 // What has the address of c by now is up to the caller.
 func reused(t *testing.T) *cluster {
 	c := newCluster(t, Config{AnnounceDown: Task{Every: 5 * time.Second, Num: 2}}, "a", "b", "c")
-	c.meet()
+	c.form()
 	c.run(20 * time.Second)
 	c.crash("c")
 	c.start("d", 1)
@@ -74,7 +74,7 @@ func TestAnAddressThatIsUsedAgainConnectsNobody(t *testing.T) {
 // us in.
 func TestASeedThatStartsAnewAndAloneIsFoundAtOnce(t *testing.T) {
 	c := newCluster(t, Config{}, "a", "b", "c")
-	c.meet()
+	c.form()
 	for _, name := range []string{"b", "c"} {
 		c.do(name, func(core *Core[who, string], rt Runtime[who]) error { return core.SetSeeds([]who{{"a", 0}}, rt) })
 	}
@@ -111,7 +111,7 @@ func TestSuccessorOfALostMemberIsFoundInItsPlace(t *testing.T) {
 // that look for an earlier life of it.
 func TestALaterLifeOfAProcessIsFound(t *testing.T) {
 	c := newCluster(t, Config{AnnounceDown: Task{Every: 5 * time.Second, Num: 2}}, "a", "b")
-	c.meet()
+	c.form()
 	c.run(20 * time.Second)
 	c.lost = func(from, to string) bool { return true }
 	c.run(5 * time.Minute)

@@ -249,16 +249,16 @@ func TestFailedProbeAccusesAtTheIncarnationProbed(t *testing.T) {
 	c.wantMember("b", "b suspect 1 by c+a")
 }
 
-// Rule 4.7: before a verdict the suspect is asked for a last word, once for each time
+// Rule 4.7: before a verdict the suspect is sent a final notice, once for each time
 // that it has: gossip may have missed us with its refutation.
-func TestSuspectHasALastWord(t *testing.T) {
+func TestSuspectGetsAFinalNotice(t *testing.T) {
 	c := newTestCore(t, calm(), "a", "b", "c", "d")
 	c.noProbes()
 	c.know(claim("b", 1, Suspect, 0, "c", "d"))
 	c.run(6*time.Second - 1) // Min and three rounds of gossip, less two round trips
 	c.wantQuiet("not yet")
 	c.run(1)
-	c.want("a last word", "", "-> b gossip [b suspect 0 by c+d]")
+	c.want("a final notice", "", "-> b gossip [b suspect 0 by c+d]")
 	c.run(time.Second - 1)
 	c.wantQuiet("once")
 	if err := c.hear("b", Header[who]{Message: MessageGossip, SrcIncarnation: 1}); err != nil {

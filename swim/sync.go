@@ -117,7 +117,7 @@ func (s *syncer[ID, Addr]) compareDigest(with ID, theirs Digest) {
 // compare reports whether to reconcile with a member that has this digest. If both digests
 // are stable and differ, gossip missed one of us. Otherwise an update may still be on its
 // way, so we wait. We do not wait for ever, because in a busy cluster no digest is ever
-// stable.
+// stable. Rule 8.2.
 func (s *syncer[ID, Addr]) compare(ours, theirs Digest) bool {
 	if s.difference = ours.Sum ^ theirs.Sum; s.difference != 0 && s.difference == s.hopeless {
 		return false // as if there were no digests (rule 6.7)
@@ -157,7 +157,7 @@ func (s *syncer[ID, Addr]) force(with ID) {
 	s.start(with, maxCells)
 }
 
-// start begins an exchange with a member, and sends it at most so many cells.
+// start begins an exchange with a member, and sends it at most so many cells. Rule 8.3.
 func (s *syncer[ID, Addr]) start(with ID, most int) {
 	cells := min(most, s.cellsPerPacket())
 	s.number = s.limits.number(s.number)
@@ -229,7 +229,7 @@ func (s *syncer[ID, Addr]) moreCells() (from int, cells []sketch.Cell) {
 }
 
 // giveUp ends an exchange that has too many differences for a sketch, so that the lists are read. If that
-// changed nothing before, the differences are unconfirmed members, which no list has.
+// changed nothing before, the differences are unconfirmed members, which no list has. Rule 8.4.
 func (s *syncer[ID, Addr]) giveUp() {
 	if s.difference == s.tooLarge {
 		s.hopeless = s.difference
@@ -277,7 +277,7 @@ func (s *syncer[ID, Addr]) slotsOf(some []uint64, slots []uint32) []uint32 {
 }
 
 // correct notes that a member sent us an old record and should get ours. It only
-// matters if the member counts as active there and not here, or has other metadata.
+// matters if the member counts as active there and not here, or has other metadata. Rule 8.5.
 func (s *syncer[ID, Addr]) correct(slot uint32, u *Update[ID], o origin) {
 	if o.wantsCorrections && u.State.Active() {
 		s.corrections = append(s.corrections, slot)

@@ -28,7 +28,7 @@ func (s *syncer[ID, Addr]) handleSync(sender uint32, h *Header[ID], room int) er
 }
 
 // answer returns the answer to the cells that a member sent. It reports false if they cost
-// too much.
+// too much. Rule 8.7.
 func (s *syncer[ID, Addr]) answer(from ID) (d syncAnswer, ok bool) {
 	said := &s.received
 	if said.long {

@@ -279,7 +279,7 @@ func (c *testCore) diff(from string, number uint32, body []byte, updates ...Upda
 // the number of the exchange, and so many times.
 func TestDiffThatNobodyWaitsForIsUnasked(t *testing.T) {
 	cfg := calm()
-	news := claim("x", 1, Alive, 0)
+	fresh := claim("x", 1, Alive, 0)
 	found, more := []byte{diffFound}, []byte{diffMore, 0}
 	for _, test := range []struct {
 		name   string
@@ -311,13 +311,13 @@ func TestDiffThatNobodyWaitsForIsUnasked(t *testing.T) {
 		test.before(c)
 		c.know() // what the time is now
 		c.out.Reset()
-		c.wantDrop(test.name, DropUnasked, func() error { return c.diff(test.from, test.number, test.body, news) })
+		c.wantDrop(test.name, DropUnasked, func() error { return c.diff(test.from, test.number, test.body, fresh) })
 		c.wantMember("x", "unknown")
 	}
 	c := newTestCore(t, cfg, "a", "b")
 	c.Sync(who{"b", 1}, c.out)
 	c.now = c.now.Add(2 * c.cfg.Period)
-	if err := c.diff("b", 1, found, news); err != nil {
+	if err := c.diff("b", 1, found, fresh); err != nil {
 		t.Error("just in time:", err)
 	}
 	c.wantMember("x", "x alive 0")

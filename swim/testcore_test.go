@@ -84,7 +84,7 @@ func (c *testCore) encode(p *Packet[who]) []byte {
 	return data
 }
 
-// gossip is the header of news.
+// gossip is the header of updates.
 var gossip = Header[who]{Message: MessageGossip}
 
 // sends returns what was sent since the last call, one packet a line.

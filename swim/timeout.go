@@ -36,7 +36,7 @@ func (t *suspicionTimeout) duration(confirmed int) time.Duration {
 	return t.withoutProof(confirmed)
 }
 
-// withoutProof is duration without regard to a proof.
+// withoutProof is duration without regard to a proof. Rule 4.2.
 func (t *suspicionTimeout) withoutProof(confirmed int) time.Duration {
 	if confirmed >= int(t.needed) || t.max <= t.min {
 		return t.min + t.delay
@@ -50,7 +50,7 @@ func (t *suspicionTimeout) withoutProof(confirmed int) time.Duration {
 func (t *suspicionTimeout) deadline(confirmed int) Instant { return t.since.Add(t.duration(confirmed)) }
 
 // newSuspicionTimeout returns the timeout of a suspicion that begins now, if so many
-// members can confirm it.
+// members can confirm it. Rule 4.2.
 func (m *members[ID, Addr]) newSuspicionTimeout(others int) suspicionTimeout {
 	least := max(m.size().suspicion, m.cfg.pauseTolerance())
 	if m.limits.Anonymous {

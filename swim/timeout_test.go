@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// patient is calm, but a suspicion lasts until members confirm it.
-func patient() Config {
+// confirming is calm, but a suspicion lasts until members confirm it.
+func confirming() Config {
 	cfg := calm()
 	cfg.Confirmations = 0
 	return cfg
@@ -101,7 +101,7 @@ func TestSuspicionTimeoutIsNeverBelowTheMinimum(t *testing.T) {
 
 // Rule 4.2: the slowest configuration that is valid overflows nothing.
 func TestLongestSuspicionThatThereCanBe(t *testing.T) {
-	cfg := patient()
+	cfg := confirming()
 	cfg.Period, cfg.SuspicionFactor, cfg.MaxSuspicion, cfg.Members, cfg.MaxMembers = 24*time.Hour, 1000, 100, 1<<30, 1<<30
 	c := newTestCore(t, cfg, "a", "b", "c", "d", "e", "f")
 	c.members.active.slots = append(c.members.active.slots, make([]uint32, 1<<20)...) // many members
@@ -129,7 +129,7 @@ func TestConfirmationsNeededAreThoseThatCanCome(t *testing.T) {
 		{1, 0, 0}, {2, 0, 1}, {3, 0, 2}, {4, 0, 3}, {6, 0, 3},
 		{1, 2, 0}, {2, 2, 1}, {3, 2, 2}, {6, 2, 2}, {6, 1, 1}, {1, Off, 0}, {6, Off, 0},
 	} {
-		cfg := patient()
+		cfg := confirming()
 		cfg.Confirmations = test.confirmations
 		name := fmt.Sprintf("%d members known, Confirmations %d", test.known, test.confirmations)
 		c := newTestCore(t, cfg, "a", all[:test.known]...)
@@ -153,7 +153,7 @@ func TestConfirmationsNeededAreThoseThatCanCome(t *testing.T) {
 func TestVerdictFallsWhenTheConfirmationsSay(t *testing.T) {
 	const spread = 3 * time.Second // of six members: three doublings of a period
 	for confirmed, want := range []time.Duration{24 * time.Second, 14 * time.Second, 8150 * time.Millisecond, 4 * time.Second} {
-		c := newTestCore(t, patient(), "a", "b", "c", "d", "e", "f")
+		c := newTestCore(t, confirming(), "a", "b", "c", "d", "e", "f")
 		c.noProbes()
 		for _, by := range []string{"c", "d", "e", "f"}[:1+confirmed] {
 			if err := c.hear(by, gossip, claim("b", 1, Suspect, 0, by)); err != nil {
@@ -218,7 +218,7 @@ func TestOnlyIndependentAccusersConfirm(t *testing.T) {
 			return c.hear("e", gossip, claim("b", 1, Suspect, 0, "d"))
 		}, 1},
 	} {
-		c := newTestCore(t, patient(), "a", "b", "c", "d", "e", "f")
+		c := newTestCore(t, confirming(), "a", "b", "c", "d", "e", "f")
 		c.noProbes()
 		if err := c.hear("c", gossip, claim("b", 1, Suspect, 0, "c")); err != nil {
 			t.Error(err)
@@ -241,14 +241,14 @@ func TestOnlyIndependentAccusersConfirm(t *testing.T) {
 // not what our owner or a feed knows.
 func TestRecordWithSeveralAccusersComesConfirmed(t *testing.T) {
 	for n, by := range [][]string{{"c"}, {"c", "d"}, {"c", "d", "e"}, {"c", "d", "e", "f"}} {
-		heard := newTestCore(t, patient(), "a", "b", "c", "d", "e", "f")
+		heard := newTestCore(t, confirming(), "a", "b", "c", "d", "e", "f")
 		if err := heard.hear("c", gossip, claim("b", 1, Suspect, 0, by...)); err != nil {
 			t.Error(err)
 		}
 		if got := heard.suspicionOf("b").numConfirmed(); got != n {
 			t.Errorf("by %v: %d confirmations", by, got)
 		}
-		known := newTestCore(t, patient(), "a", "b", "c", "d", "e", "f")
+		known := newTestCore(t, confirming(), "a", "b", "c", "d", "e", "f")
 		known.know(claim("b", 1, Suspect, 0, by...))
 		if got := known.suspicionOf("b").numConfirmed(); got != 0 {
 			t.Errorf("known to our owner, by %v: %d confirmations", by, got)
@@ -259,7 +259,7 @@ func TestRecordWithSeveralAccusersComesConfirmed(t *testing.T) {
 // Rules 4.1 and 4.2: a member that accuses the suspect itself does not wait for gossip any
 // more, and our accusation confirms that of others.
 func TestOwnFailedProbeConfirms(t *testing.T) {
-	c := newTestCore(t, patient(), "a", "b", "c", "d", "e", "f")
+	c := newTestCore(t, confirming(), "a", "b", "c", "d", "e", "f")
 	c.noProbes()
 	if err := c.hear("c", gossip, claim("b", 1, Suspect, 0, "c")); err != nil {
 		t.Error(err)
@@ -278,10 +278,10 @@ func TestOwnFailedProbeConfirms(t *testing.T) {
 	}
 }
 
-// Rule 4.2: a confirmation that finds the time over ends it, after a last word, and not
+// Rule 4.2: a confirmation that finds the time over ends it, after a final notice, and not
 // before Min + spread.
 func TestLateConfirmationEndsASuspicionAtOnce(t *testing.T) {
-	c := newTestCore(t, patient(), "a", "b", "c", "d")
+	c := newTestCore(t, confirming(), "a", "b", "c", "d")
 	c.noProbes()
 	if err := c.hear("c", gossip, claim("b", 1, Suspect, 0, "c")); err != nil {
 		t.Error(err)
@@ -293,7 +293,7 @@ func TestLateConfirmationEndsASuspicionAtOnce(t *testing.T) {
 	}
 	c.wantMember("b", "b suspect 0 by c+d")
 	c.run(0)
-	c.want("a last word", "", "-> b gossip [b suspect 0 by c+d]")
+	c.want("a final notice", "", "-> b gossip [b suspect 0 by c+d]")
 	c.run(c.Config().RoundTrip - 1)
 	c.wantQuiet("it has the time for an answer")
 	c.run(1)
@@ -303,7 +303,7 @@ func TestLateConfirmationEndsASuspicionAtOnce(t *testing.T) {
 // Rule 4.2: a new incarnation begins a suspicion of its own, which nobody has
 // confirmed yet.
 func TestNextSuspicionBeginsUnconfirmed(t *testing.T) {
-	c := newTestCore(t, patient(), "a", "b", "c", "d", "e", "f")
+	c := newTestCore(t, confirming(), "a", "b", "c", "d", "e", "f")
 	c.noProbes()
 	c.hear("c", gossip, claim("b", 1, Suspect, 0, "c", "d", "e", "f"))
 	c.hear("b", Header[who]{Message: MessageGossip, SrcIncarnation: 1})
@@ -318,7 +318,7 @@ func TestNextSuspicionBeginsUnconfirmed(t *testing.T) {
 
 // Rules 4.1 and 4.2: so does one that comes before anybody heard of the refutation.
 func TestSuspicionOfALaterIncarnationBeginsUnconfirmed(t *testing.T) {
-	c := newTestCore(t, patient(), "a", "b", "c", "d", "e", "f")
+	c := newTestCore(t, confirming(), "a", "b", "c", "d", "e", "f")
 	c.noProbes()
 	c.hear("c", gossip, claim("b", 1, Suspect, 0, "c", "d", "e", "f"))
 	c.now = c.now.Add(time.Second)
@@ -333,7 +333,7 @@ func TestSuspicionOfALaterIncarnationBeginsUnconfirmed(t *testing.T) {
 // Rule 4.2: however often a member is suspected, confirmed and refuted, few events are
 // on their way: each new deadline is served by the event that is outstanding.
 func TestConfirmedAndRefutedSuspicionsLeaveFewEvents(t *testing.T) {
-	c := newTestCore(t, patient(), "a", "b", "c", "d", "e", "f")
+	c := newTestCore(t, confirming(), "a", "b", "c", "d", "e", "f")
 	c.noProbes()
 	most := 0
 	for i := range Incarnation(400) {

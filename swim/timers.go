@@ -110,7 +110,7 @@ const (
 	fired                    // its task is armed, and may be due
 )
 
-// fire takes an event that came.
+// fire takes an event that came. Rule 10.2.
 func (t *timers) fire(k TimerKind, token uint32, now Instant) firing {
 	if k >= numTimerKinds {
 		return firedStale
@@ -155,7 +155,7 @@ func (t *timers) isDue(k TimerKind, now Instant) bool {
 
 // renewLost submits the events again that are overdue by a period, by two, by four and so
 // on. They may have got lost. It looks once a period. Such an event keeps its token, so
-// that the first of the two counts, and shows how late it is.
+// that the first of the two counts, and shows how late it is. Rule 10.2.
 func (t *timers) renewLost(now Instant, period time.Duration) {
 	last := t.checked
 	if now.Sub(last) < period {

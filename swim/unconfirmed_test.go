@@ -16,7 +16,7 @@ func TestUnconfirmedMembersThatNeverAnsweredComeBackSoon(t *testing.T) {
 		members = append(members, fmt.Sprintf("m%d", i))
 	}
 	c := newCluster(t, LAN(30), members...)
-	c.meet()
+	c.form()
 	c.run(3 * time.Second)
 	cut := members[7]
 	c.lost = func(from, to string) bool { return from == cut || to == cut }
@@ -38,7 +38,7 @@ func TestUnconfirmedMembersThatNeverAnsweredComeBackSoon(t *testing.T) {
 func TestUnconfirmedMemberIsForgotten(t *testing.T) {
 	cfg := Config{ForgetAfter: time.Minute}
 	c := newCluster(t, cfg, "a", "b")
-	c.meet()
+	c.form()
 	c.run(2 * time.Second)
 	c.crash("b")
 	c.run(20 * time.Second)
@@ -57,7 +57,7 @@ func TestUnconfirmedMemberIsForgotten(t *testing.T) {
 // Unconfirmed members are in the heap of tombstones, but are not evicted for one.
 func TestEvictionSparesUnconfirmedMembers(t *testing.T) {
 	c := newCluster(t, Config{MaxTombstones: 2}, "a", "b")
-	c.meet()
+	c.form()
 	c.run(2 * time.Second)
 	c.crash("b")
 	c.run(20 * time.Second)
@@ -75,7 +75,7 @@ func TestEvictionSparesUnconfirmedMembers(t *testing.T) {
 // Neither one that left nor one that is down for good asks for anything.
 func TestCoreThatLeftAnnouncesNoMore(t *testing.T) {
 	c := newCluster(t, Config{}, "a", "b", "c")
-	c.meet()
+	c.form()
 	c.run(2 * time.Second)
 	// b asks, leaves, and then hears of somebody new.
 	if err := c.do("b", func(core *Core[who, string], rt Runtime[who]) error { return core.Announce(who{"a", 0}, rt) }); err != nil {

@@ -3,7 +3,7 @@ package swim
 // These are the steps from alive to forgotten: a suspicion, a verdict, a tombstone.
 
 // suspectByProbe handles that our own probe of an active member failed, or one for another
-// member. It counts only for the incarnation that was probed.
+// member. It counts only for the incarnation that was probed. Rule 3.8.
 func (m *merger[ID, Addr]) suspectByProbe(slot uint32, r *record[ID], inc Incarnation, urgency priority) {
 	if r.inc != inc {
 		return
@@ -44,7 +44,7 @@ func (m *merger[ID, Addr]) judge(slot uint32) {
 // declareDown ends a suspicion that was not refuted. One observer cannot declare a
 // member dead, because it may itself be cut off. With a single accuser the member is
 // unconfirmed: down for our owner, but still a suspect for all others, and its next
-// packet brings it back.
+// packet brings it back. Rules 4.8 and 4.11.
 func (m *merger[ID, Addr]) declareDown(slot uint32, r *record[ID]) {
 	m.members.noteChanged(slot)
 	if !m.limits.Anonymous && !m.suspicions.hasTwoAccusers(r) {
@@ -75,7 +75,7 @@ func (m *merger[ID, Addr]) markGone(slot uint32, r *record[ID], state State, rem
 }
 
 // deactivate makes a member inactive, and tells the owner why. Unless it left, it is
-// contacted now and then, because it may come back.
+// contacted now and then, because it may come back. Rule 1.4.
 func (m *merger[ID, Addr]) deactivate(slot uint32, r *record[ID], state State, gossiped bool) {
 	if state == Left {
 		m.members.unlist(slot)
@@ -88,7 +88,7 @@ func (m *merger[ID, Addr]) deactivate(slot uint32, r *record[ID], state State, g
 	m.rt.Notify(Notification[ID]{Kind: NotifyDown, Member: member, Cause: m.suspicions.cause(slot, r, gossiped)})
 }
 
-// addTombstone makes an inactive member down or left, and remembers that for a time.
+// addTombstone makes an inactive member down or left, and remembers that for a time. Rule 1.6.
 func (m *merger[ID, Addr]) addTombstone(slot uint32, r *record[ID], state State, remaining uint32) {
 	isNew := r.state.Active()
 	if isNew && m.members.numGone() >= m.cfg.MaxTombstones {

@@ -8,7 +8,7 @@ import (
 // A ping from a member that never answered us may be answered with no more
 // bytes than it has. That must not silence those whose header is the longer.
 
-// pinged lets b, whom a never probed, ping a, and returns the sizes of the
+// pinged lets b, which a never probed, ping a, and returns the sizes of the
 // ping and of the answer.
 func pinged(t *testing.T, c *cluster) (ping, ack int) {
 	t.Helper()
@@ -38,7 +38,7 @@ func pinged(t *testing.T, c *cluster) (ping, ack int) {
 
 func TestMemberWithMetadataAnswersThoseItNeverProbed(t *testing.T) {
 	c := newCluster(t, Local(), "a", "b")
-	c.meet()
+	c.form()
 	c.run(3 * time.Second)
 	c.do("a", func(core *Core[who, string], rt Runtime[who]) error { return core.SetMetadata(1<<40, rt) })
 	pinged(t, c)
@@ -50,7 +50,7 @@ func TestMemberWithMetadataAnswersThoseItNeverProbed(t *testing.T) {
 
 func TestMemberWithALongIncarnationAnswersThoseItNeverProbed(t *testing.T) {
 	c := newCluster(t, Local(), "a", "b")
-	c.meet()
+	c.form()
 	c.core("a").self.inc = 1 << 40
 	c.node("a").watch() // its guard would say that nobody accused it
 	c.run(3 * time.Second)

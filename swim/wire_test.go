@@ -164,9 +164,9 @@ func TestRandomPacketsSurviveInAnyRoom(t *testing.T) {
 			var got Packet[ID]
 			for range 3000 {
 				p := randomPacket(rnd, ids)
-				bare := *p
-				bare.Updates = nil
-				least, err := c.Append(nil, math.MaxInt32, &bare)
+				empty := *p
+				empty.Updates = nil
+				least, err := c.Append(nil, math.MaxInt32, &empty)
 				if err != nil {
 					t.Fatalf("%+v: %v", p, err)
 				}
@@ -228,7 +228,7 @@ func checkParse(t *testing.T, c Codec[ID], data []byte) bool {
 	var p, again Packet[ID]
 	if err := c.Parse(data, &p); err != nil {
 		if err != ErrMalformed {
-			t.Errorf("the error of %x is %v, want the bare ErrMalformed", data, err)
+			t.Errorf("the error of %x is %v, want the unwrapped ErrMalformed", data, err)
 		}
 		if p.Header != (Header[ID]{}) || len(p.Updates)+len(p.Payloads)+len(p.Accusers)+p.Unknown != 0 {
 			t.Errorf("%x was refused and left %+v", data, p)
@@ -303,7 +303,7 @@ func TestAppendAndParseOfErrorsDoNotAllocate(t *testing.T) {
 	buf := make([]byte, 0, 10)
 	if n := testing.AllocsPerRun(100, func() {
 		if _, err := c.Append(buf, 10, p); err != ErrTooBig {
-			t.Fatalf("error %v, want the bare ErrTooBig", err)
+			t.Fatalf("error %v, want the unwrapped ErrTooBig", err)
 		}
 	}); n != 0 {
 		t.Errorf("failing to append allocates %v times", n)
@@ -420,9 +420,9 @@ func TestBoundsOfTheDefaultFormatAreReachedAndNotPassed(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%v: %v", m, err)
 		}
-		bare := *p
-		bare.Updates = nil
-		without, err := c.Append(nil, math.MaxInt32, &bare)
+		empty := *p
+		empty.Updates = nil
+		without, err := c.Append(nil, math.MaxInt32, &empty)
 		if err != nil {
 			t.Fatalf("%v: %v", m, err)
 		}
@@ -445,9 +445,9 @@ func TestUpdatesDoNotDependOnTheReceiver(t *testing.T) {
 	var bodies [][]byte
 	for _, dst := range []ID{p.Header.Dst, mustID("[2001:db8::1]:1", 5), mustID("10.0.0.1:7946", populationNow)} {
 		p.Header.Dst = dst
-		bare := *p
-		bare.Updates = nil
-		header, err := Compact().Append(nil, 5000, &bare)
+		empty := *p
+		empty.Updates = nil
+		header, err := Compact().Append(nil, 5000, &empty)
 		if err != nil {
 			t.Fatal(err)
 		}

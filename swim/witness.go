@@ -60,7 +60,7 @@ func (r *witness) repeatNack(now Instant) Instant {
 }
 
 // accuseAsWitness accuses the target of a relay if its silence means something, and
-// reports whether it does. The asker tells the others.
+// reports whether it does. The asker tells the others. Rule 3.6.
 func (s *relays[ID, Addr]) accuseAsWitness(r *relay[ID]) bool {
 	target, active := s.members.activeSlot(r.target)
 	switch {

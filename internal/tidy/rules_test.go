@@ -18,16 +18,18 @@ import (
 //	// Rules 4.6-4.8 and 5.1.
 //
 // and for the same behind a # in transcripts. It cannot tell whether the test checks the rule
-// that it names; the reader can. Other comments and documents must name rules that exist.
+// that it names; the reader can. The code that decides a rule names it, too.
+// Other comments and documents must name rules that exist.
 func TestEveryRuleIsNamedByATest(t *testing.T) {
 	rules := listed(t, string(read(t, "docs/protocol.md")))
-	tested := make(map[string]bool)
+	tested, decided := make(map[string]bool), make(map[string]bool)
 	check := func(path, text string, test bool) {
 		for _, rule := range rulesIn(text) {
 			if !slices.Contains(rules, rule) {
 				t.Errorf("%s names rule %s, which docs/protocol.md does not have", path, rule)
 			}
 			tested[rule] = tested[rule] || test
+			decided[rule] = decided[rule] || !test && strings.HasPrefix(path, "swim/")
 		}
 	}
 	for _, ending := range []string{".go", ".txt", ".md"} {
@@ -44,6 +46,9 @@ func TestEveryRuleIsNamedByATest(t *testing.T) {
 	for _, rule := range rules {
 		if !tested[rule] {
 			t.Errorf("no test names rule %s", rule)
+		}
+		if !decided[rule] {
+			t.Errorf("no code in swim names rule %s", rule)
 		}
 	}
 }
@@ -136,5 +141,22 @@ func TestRulesAreFoundWhereverTheyAreNamed(t *testing.T) {
 		if got := rulesIn(strings.Join(comments(s), ". ")); strings.Join(got, " ") != "1.1 1.2 1.3 1.5" {
 			t.Errorf("%s names %v, want 1.1 1.2 1.3 1.5", s.path, got)
 		}
+	}
+}
+
+// A promise of docs/simulation.md is checked either inside of swim or by the oracle of sim.
+func TestNoPromiseIsCheckedTwice(t *testing.T) {
+	report := regexp.MustCompile(`\b(?:violation|violated|broken)\("([SL]\d+)"`)
+	rooms := make(map[string]string)
+	for _, s := range sources(t, ".go") {
+		for _, match := range report.FindAllStringSubmatch(string(s.text), -1) {
+			if other, ok := rooms[match[1]]; ok && other != s.room() {
+				t.Errorf("%s is checked in %s and in %s", match[1], other, s.path)
+			}
+			rooms[match[1]] = s.room()
+		}
+	}
+	if len(rooms) == 0 {
+		t.Error("found no check")
 	}
 }

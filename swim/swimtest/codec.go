@@ -225,9 +225,9 @@ func (l laws[ID]) accepted(data []byte) {
 // rooms checks every room from none to more than enough.
 func (l laws[ID]) rooms(p *swim.Packet[ID], data []byte) {
 	l.t.Helper()
-	bare := *p
-	bare.Updates = nil
-	least, err := l.c.Append(nil, math.MaxInt32, &bare)
+	empty := *p
+	empty.Updates = nil
+	least, err := l.c.Append(nil, math.MaxInt32, &empty)
 	if err != nil {
 		l.errorf("Append of %v without updates: %v", p, err)
 		return
@@ -293,28 +293,28 @@ func (l laws[ID]) leftOut(p *swim.Packet[ID], room int) {
 // bounds checks MaxHeader and MaxUpdate.
 func (l laws[ID]) bounds(p *swim.Packet[ID]) {
 	l.t.Helper()
-	bare := *p
-	bare.Updates = nil
-	if len(bare.Payloads) > 1 {
-		bare.Payloads = bare.Payloads[:1]
+	empty := *p
+	empty.Updates = nil
+	if len(empty.Payloads) > 1 {
+		empty.Payloads = empty.Payloads[:1]
 	}
-	header, err := l.c.Append(nil, math.MaxInt32, &bare)
+	header, err := l.c.Append(nil, math.MaxInt32, &empty)
 	if err != nil {
-		l.errorf("Append of %v: %v", &bare, err)
+		l.errorf("Append of %v: %v", &empty, err)
 		return
 	}
 	size := len(header)
-	for _, item := range bare.Payloads {
+	for _, item := range empty.Payloads {
 		size -= len(item)
 	}
 	if size > l.c.MaxHeader() {
 		l.errorf("the header of %v takes %d bytes, more than MaxHeader, %d", p, size, l.c.MaxHeader())
 	}
 	for _, u := range p.Updates {
-		bare.Updates = []swim.Update[ID]{u}
-		with, err := l.c.Append(nil, math.MaxInt32, &bare)
+		empty.Updates = []swim.Update[ID]{u}
+		with, err := l.c.Append(nil, math.MaxInt32, &empty)
 		if err != nil {
-			l.errorf("Append of %v: %v", &bare, err)
+			l.errorf("Append of %v: %v", &empty, err)
 			return
 		}
 		if n := len(with) - len(header); n > l.c.MaxUpdate() {

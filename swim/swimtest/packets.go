@@ -7,7 +7,7 @@ import (
 )
 
 // packets returns packets of every message: with small values and with the
-// largest, bare and with as much of updates and payloads as it may carry. Each
+// largest, empty and with as much of updates and payloads as it may carry. Each
 // identity takes every place.
 func packets[ID comparable](ids []ID) []*swim.Packet[ID] {
 	var all []*swim.Packet[ID]
@@ -87,7 +87,7 @@ func header[ID any](m swim.Message, ids []ID, large bool) swim.Header[ID] {
 	return h
 }
 
-// hasDigest reports whether the header of a message may sum up whom its sender knows.
+// hasDigest reports whether the header of a message may sum up the members that its sender knows.
 func hasDigest(m swim.Message) bool { return m == swim.MessagePing || m == swim.MessageAck }
 
 // hasPages reports whether the header of a message names a page of a list.
