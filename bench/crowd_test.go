@@ -17,12 +17,12 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// crowdIdle is how long a crowd that has settled is watched.
+// crowdIdle is how long an idle cluster is measured.
 const crowdIdle = 10 * time.Second
 
-// BenchmarkCrowd starts members in this process, which all join the first one at once over loopback.
-// Ours have two tags. It reports the time until all know all with their names, the processor time of
-// that, and what each member takes once nothing happens. Run it with -benchtime 1x.
+// BenchmarkCrowd starts members in this process, which all join the first one at once
+// over loopback. Ours have two tags. It reports the real time and processor time until
+// all know all names, and the cost of an idle member. Run it with -benchtime 1x.
 func BenchmarkCrowd(b *testing.B) {
 	b.Run("memberlist/200", func(b *testing.B) { benchCrowd(b, 200, memberlistCrowd) })
 	for _, size := range []int{200, 400, 1000} {
@@ -30,10 +30,10 @@ func BenchmarkCrowd(b *testing.B) {
 	}
 }
 
-// pass lets real time pass: that is what is measured here.
+// pass waits in real time, because the benchmark measures that.
 func pass(d time.Duration) { <-time.After(d) }
 
-// A member is one of a crowd: how many it knows, and how it ends.
+// A member is a running member of either library.
 type member struct {
 	known func() int
 	stop  func()
@@ -57,7 +57,7 @@ func benchCrowd(b *testing.B, size int, start func(testing.TB, int) []member) {
 		}
 		b.ReportMetric(time.Since(began).Seconds(), "s/view")
 		b.ReportMetric((processorTime() - cpu).Seconds(), "cpu-s/view")
-		pass(10 * time.Second) // what was begun ends
+		pass(10 * time.Second) // lets pending work finish
 		cpu = processorTime()
 		pass(crowdIdle)
 		idle := processorTime() - cpu
@@ -85,11 +85,11 @@ func reportNodes(b *testing.B, members []member) {
 	b.ReportMetric(float64(suspicions), "suspicions")
 }
 
-// processorTime is what this process has used so far.
+// processorTime returns the processor time of this process.
 func processorTime() time.Duration {
 	var u syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		panic(err) // it has no reason to fail
+		panic(err) // the arguments are valid
 	}
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
@@ -154,7 +154,7 @@ func memberlistCrowd(tb testing.TB, size int) []member {
 
 func heapInUse() int {
 	runtime.GC()
-	runtime.GC() // what pools keep goes with the second one
+	runtime.GC() // the second collection empties the pools
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return int(m.HeapAlloc)

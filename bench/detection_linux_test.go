@@ -17,11 +17,12 @@ import (
 
 // BenchmarkDetection measures how long it takes until every other member reports a
 // member that is gone. Both libraries run with their defaults for local networks and
-// with a key, as real processes in network namespaces. Each namespace has a member
-// of each cluster, and what goes wrong there happens to both at the same time.
+// with a key, as real processes in network namespaces. Each namespace has a member of
+// each cluster, and a fault there hits both at the same time.
 //
 // It reports medians in seconds: until the first member and until all report it. It
-// takes minutes, needs what package netns needs, and nothing else may run meanwhile:
+// takes minutes, has the requirements of package netns, and nothing else may run
+// meanwhile:
 //
 //	SELKIE_REAL=1 go test -run '^$' -bench 'Detection|CutLink' -benchtime 5x -timeout 2h
 func BenchmarkDetection(b *testing.B) {
@@ -58,8 +59,8 @@ func BenchmarkCutLink(b *testing.B) {
 	}
 }
 
-// A fault makes a member vanish. What has to be mended before it can start again, end
-// mends.
+// A fault makes a member fail. Its function end undoes the fault before the member
+// restarts.
 type fault struct {
 	name       string
 	begin, end func(*clusters, testing.TB, int)
@@ -77,7 +78,7 @@ func benchDetection(b *testing.B, size int, f fault) {
 	first, all := map[string][]float64{}, map[string][]float64{}
 	victim := 0
 	for b.Loop() {
-		victim = 1 + victim%(size-1) // the first one is everybody's seed
+		victim = 1 + victim%(size-1) // the first member is the seed
 		began := time.Now()
 		f.begin(c, b, victim)
 		for _, name := range libraries {
@@ -86,7 +87,8 @@ func benchDetection(b *testing.B, size int, f fault) {
 			all[name] = append(all[name], took[len(took)-1])
 		}
 		f.end(c, b, victim)
-		// Who was cut off doubts itself for a while, and so delays the next verdict.
+		// A member that was cut off has a bad health score for a while, which delays
+		// the next verdict.
 		c.killed(b, victim)
 		c.started(b, victim)
 		c.awaitOneView(b)
@@ -103,13 +105,13 @@ func median(of []float64) float64 {
 	return (of[(len(of)-1)/2] + of[len(of)/2]) / 2
 }
 
-// Clusters are one of each library, in the same network.
+// clusters has one cluster of each library, in the same network.
 type clusters struct {
 	network *netns.Network
 	members map[string][]*life
 }
 
-// patience is how long anything is awaited.
+// waitLimit is the timeout of all waits.
 const patience = time.Minute
 
 func newClusters(b *testing.B, size int) *clusters {
@@ -164,15 +166,14 @@ func (c *clusters) signal(tb testing.TB, i int, s syscall.Signal) {
 	}
 }
 
-// silenced is what others see of a machine that loses power.
+// silenced imitates a machine that loses power.
 func (c *clusters) silenced(tb testing.TB, i int) {
 	c.network.Lose(tb, fmt.Sprintf("ip saddr %v drop", netns.Host(i)), fmt.Sprintf("ip daddr %v drop", netns.Host(i)))
 }
 
 func (c *clusters) connected(tb testing.TB, _ int) { c.network.Lose(tb) }
 
-// unaddressed is what others see of a container that was removed: nobody has its
-// address any more.
+// unaddressed imitates a removed container, whose address no longer exists.
 func (c *clusters) unaddressed(tb testing.TB, i int) {
 	c.network.Ports[i].Run(tb, "", "ip", "link", "set", "eth0", "down")
 	for j, port := range c.network.Ports {
@@ -186,7 +187,7 @@ func (c *clusters) addressed(tb testing.TB, i int) {
 	c.network.Ports[i].Run(tb, "", "ip", "link", "set", "eth0", "up")
 }
 
-// between are the rules that lose what two members send each other.
+// between returns the rules that drop all packets between two members.
 func between(x, y netip.Addr) []string {
 	const rule = "ip saddr %v ip daddr %v drop"
 	return []string{fmt.Sprintf(rule, x, y), fmt.Sprintf(rule, y, x)}
@@ -234,14 +235,14 @@ func await(tb testing.TB, what string, holds func() bool) {
 	}
 }
 
-// A life is one process of a member, and what it said.
+// A life is one process of a member, with its reports.
 type life struct {
 	process netns.Process
 	ended   chan struct{}
 
 	mu    sync.Mutex
 	view  map[netip.Addr]bool
-	downs map[netip.Addr]time.Time // when it reported whom last
+	downs map[netip.Addr]time.Time // time of the latest report about each member
 }
 
 func (l *life) start(in *netns.Namespace, p program) (err error) {
@@ -283,7 +284,8 @@ func (l *life) down(who netip.Addr, after time.Time) (time.Time, bool) {
 	return at, at.After(after)
 }
 
-// forgetDowns returns how many members the process reported since it did so last.
+// forgetDowns returns the number of members that were reported down since the last
+// call.
 func (l *life) forgetDowns() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()

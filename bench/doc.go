@@ -1,6 +1,6 @@
-// Package bench measures selkie and other implementations side by side: the
-// same members, the same news, the same machine. It is a module of its own, so
-// that nobody else has to know the others.
+// Package bench measures selkie and other implementations with the same members and
+// updates, on the same machine. It is a separate module, so that users do not depend
+// on the other implementations.
 //
 //	go test -run '^$' -bench . -count 5
 package bench

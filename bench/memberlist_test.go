@@ -34,9 +34,8 @@ type alive struct {
 	Vsn         []uint8
 }
 
-// A peer is a memberlist without a network: what the benchmark puts into
-// packets it handles as received, and what it sends goes nowhere. Its periodic
-// tasks are off, so only what is measured runs.
+// A peer is a memberlist without a network. It receives from the channel packets, and
+// its own packets are dropped. Its periodic tasks are off.
 type peer struct {
 	*memberlist.Memberlist
 	packets chan *memberlist.Packet
@@ -97,8 +96,7 @@ func (p *peer) DialTimeout(string, time.Duration) (net.Conn, error) {
 func (p *peer) StreamCh() <-chan net.Conn { return p.streams }
 func (p *peer) Shutdown() error           { return nil }
 
-// news returns as many packets as it takes to say that every member is alive
-// with an incarnation, in random order.
+// news returns packets with an alive update for each member, in random order.
 func news(tb testing.TB, members []swim.ID, incarnation uint32) []packet {
 	tb.Helper()
 	var (
@@ -163,11 +161,10 @@ func TestMemberlistLearnsWhatWeTellIt(t *testing.T) {
 	}
 }
 
-// BenchmarkMemberlistHandleGossip hands full packets of fresh news about known
-// members to memberlist: each is alive with the next incarnation. Compression,
-// which a sender may use, is off; it would make packets fewer and dearer. The
-// time includes what memberlist needs to hand a packet from one of its
-// goroutines to the next.
+// BenchmarkMemberlistHandleGossip hands full packets of new updates about known
+// members to memberlist: each is alive with the next incarnation. Compression, which a
+// sender may use, is off; it would make packets fewer and slower to handle. The time
+// includes the handover of a packet from one of its goroutines to the next.
 func BenchmarkMemberlistHandleGossip(b *testing.B) {
 	for _, n := range []int{1000, 10_000, 100_000} {
 		b.Run(fmt.Sprintf("N=%d", n), func(b *testing.B) {
@@ -210,8 +207,8 @@ func BenchmarkMemberlistGossip(b *testing.B) {
 	}
 }
 
-// An update is something in the backlog of memberlist that a newer one about
-// the same member replaces.
+// An update is an entry in the backlog of memberlist. A newer one about the same
+// member replaces it.
 type update struct {
 	about   string
 	message []byte

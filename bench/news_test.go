@@ -9,7 +9,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// packetSize is the most bytes that a packet of either side may take.
+// packetSize is the largest packet of both libraries, in bytes.
 const packetSize = 1400
 
 // population returns the identities of n members: addresses random in
@@ -44,14 +44,14 @@ func population(tb testing.TB, n int) []swim.ID {
 	return members
 }
 
-// A packet is bytes for one side, and how many updates they hold.
+// A packet is an encoded packet with the number of its updates.
 type packet struct {
 	data    []byte
 	updates int
 }
 
-// measure hands packets of fresh news to a side, and makes new ones when all
-// have been handled, which does not count.
+// measure passes packets with new updates to a library. The time for making the
+// packets does not count.
 func measure(b *testing.B, news func() []packet, handle func(packet)) {
 	var waiting []packet
 	updates := 0

@@ -16,11 +16,11 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// libraries are what a [program] can be a member with.
+// libraries are the libraries that a [program] can use.
 var libraries = []string{"selkie", "memberlist"}
 
-// variable is where a process of this test binary finds the program that it is to
-// be, in JSON.
+// variable is the environment variable that passes a program to a child process, as
+// JSON.
 const variable = "SELKIE_BENCH_PROGRAM"
 
 // TestMain makes this binary a member of a cluster if it was started as one.
@@ -42,7 +42,7 @@ type program struct {
 	Seed    netip.Addr
 }
 
-// A notice is what a program prints when a member comes or is gone.
+// A notice is the line that a program prints when a member is up or down.
 type notice struct {
 	At   time.Time
 	Addr netip.Addr
@@ -60,7 +60,7 @@ func be(text string) error {
 		mu.Lock()
 		defer mu.Unlock()
 		if out.Encode(notice{time.Now(), addr, up}) != nil {
-			os.Exit(1) // nobody listens any more
+			os.Exit(1) // the parent is gone
 		}
 	}
 	member := beSelkie
@@ -106,7 +106,7 @@ func beSelkie(p program, say func(netip.Addr, bool)) error {
 	return nil
 }
 
-// A listener passes on what memberlist tells of members.
+// A listener forwards the events of memberlist.
 type listener func(netip.Addr, bool)
 
 func (l listener) NotifyJoin(n *memberlist.Node)  { l(netip.AddrFrom4([4]byte(n.Addr.To4())), true) }
@@ -129,7 +129,7 @@ func beMemberlist(p program, say func(netip.Addr, bool)) error {
 	}
 	for seed := netip.AddrPortFrom(p.Seed, memberlistPort).String(); ; pass(50 * time.Millisecond) {
 		if _, err := list.Join([]string{seed}); err == nil {
-			return nil // before, the seed had not begun
+			return nil // the seed may not be running yet
 		}
 	}
 }

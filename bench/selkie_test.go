@@ -11,7 +11,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A silence is a runtime that carries out nothing.
+// A nullRuntime drops all effects.
 type silence struct{ sent int }
 
 func (s *silence) Now() swim.Instant                              { return 0 }
@@ -20,8 +20,8 @@ func (s *silence) SubmitAfter(swim.Timer[swim.ID], time.Duration) {}
 func (s *silence) Notify(swim.Notification[swim.ID])              {}
 func (s *silence) Dial(swim.ID)                                   {}
 
-// newCore returns a core that knows everybody. What it learnt waits to be told
-// if tell is set.
+// newCore returns a core that knows all members. If tell is set, their records are in
+// its backlog.
 func newCore(tb testing.TB, members []swim.ID, tell bool, rt *silence) *swim.Core[swim.ID, swim.Addr] {
 	tb.Helper()
 	self, err := swim.NewID(netip.MustParseAddrPort("192.0.2.1:7946"), 1)
@@ -45,8 +45,7 @@ func newCore(tb testing.TB, members []swim.ID, tell bool, rt *silence) *swim.Cor
 	return core
 }
 
-// gossip returns as many full packets as it takes to say that every member is
-// alive with an incarnation, in random order.
+// gossip returns full packets with an alive update for each member, in random order.
 func gossip(tb testing.TB, to swim.ID, members []swim.ID, incarnation swim.Incarnation) []packet {
 	tb.Helper()
 	var packets []packet
@@ -84,8 +83,8 @@ func TestSelkieLearnsWhatWeTellIt(t *testing.T) {
 	}
 }
 
-// BenchmarkSelkieHandleGossip is what BenchmarkMemberlistHandleGossip measures
-// there: full packets of fresh news about known members.
+// BenchmarkSelkieHandleGossip corresponds to BenchmarkMemberlistHandleGossip: it
+// handles full packets of new updates about known members.
 func BenchmarkSelkieHandleGossip(b *testing.B) {
 	for _, n := range []int{1000, 10_000, 100_000} {
 		b.Run(fmt.Sprintf("N=%d", n), func(b *testing.B) {
@@ -104,8 +103,8 @@ func BenchmarkSelkieHandleGossip(b *testing.B) {
 	}
 }
 
-// BenchmarkSelkieGossip is what BenchmarkMemberlistGossip measures there:
-// filling three packets from a backlog. A backlog that was told is made anew.
+// BenchmarkSelkieGossip corresponds to BenchmarkMemberlistGossip: it fills three
+// packets from a backlog. An empty backlog is filled again.
 func BenchmarkSelkieGossip(b *testing.B) {
 	for _, backlog := range []int{1000, 10_000, 100_000} {
 		b.Run(fmt.Sprintf("backlog=%d", backlog), func(b *testing.B) {

@@ -35,8 +35,8 @@ func (r *experimentResult) count() (compared, wrong int) {
 	return compared, wrong
 }
 
-// carryOut runs experiments one after the other, and calls seen after each. After one that fails it
-// continues with the next.
+// runExperiments runs experiments one after the other, and calls seen after each.
+// After one that fails it continues with the next.
 func (a *app) carryOut(ctx context.Context, chosen []experiment.Experiment, full bool, seen func(*experimentResult) error) ([]*experimentResult, error) {
 	progress := io.Discard
 	if isTerminal(a.err) {
@@ -123,7 +123,7 @@ func runTrials(ctx context.Context, trials []experiment.Trial, jobs int, seen fu
 	return observed, nil
 }
 
-// unharmed calls a function and returns a panic as an error.
+// catchPanic calls a function and returns a panic as an error.
 func unharmed(what string, do func()) (err error) {
 	defer func() {
 		if v := recover(); v != nil {

@@ -23,8 +23,8 @@ func mainMadeUp() {
 	os.Exit(a.run(os.Args[1:]))
 }
 
-// madeUp returns experiments of every kind that there is: one that goes well,
-// one with a finding that is off, one that panics, and one that never ends.
+// madeUp returns four kinds of experiments: one passes, one has a wrong finding, one
+// panics, and one never ends.
 func madeUp() []experiment.Experiment {
 	return []experiment.Experiment{
 		experiment.New("M1", "Sums of two dice", "The theory of chance", dice, concludeDice),
@@ -49,7 +49,7 @@ func madeUp() []experiment.Experiment {
 	}
 }
 
-// trialsOf returns the same trial so many times.
+// trialsOf returns copies of a trial.
 func trialsOf(n int, trial func(i int) experiment.Observations) func(bool) []experiment.Trial {
 	return func(full bool) []experiment.Trial {
 		var trials []experiment.Trial
@@ -62,7 +62,7 @@ func trialsOf(n int, trial func(i int) experiment.Observations) func(bool) []exp
 
 func nothing(int) experiment.Observations { return nil }
 
-// dice rolls two dice, in as many ways as there are, and more often in full.
+// dice returns all results of two dice, and repeats them with full.
 func dice(full bool) []experiment.Trial {
 	times := 1
 	if full {

@@ -7,8 +7,7 @@ import (
 	"github.com/selkie-go/selkie/lab/experiment"
 )
 
-// gallery has a figure of every kind that an experiment of ours has: to look
-// at, and to see that each can be drawn.
+// gallery has a figure of each kind that our experiments use.
 func gallery() experiment.Experiment {
 	return experiment.New("M5", "A figure of every kind", "Nobody", trialsOf(1, nothing), func(_ experiment.Observations, out *experiment.Outcome) {
 		out.Figures = []experiment.Figure{distributions(), sizes(), rates(), configurations(), views()}
@@ -24,7 +23,7 @@ func along(name string, mark experiment.SeriesMark, xs []float64, y func(float64
 	return s
 }
 
-// steps returns so many numbers from first on, at the same distance.
+// steps returns evenly spaced numbers from first on.
 func steps(first, distance float64, n int) []float64 {
 	xs := make([]float64, n)
 	for i := range xs {

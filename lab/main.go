@@ -24,15 +24,15 @@ func main() {
 type app struct {
 	in       io.Reader
 	out, err io.Writer
-	// experiments are those that the experiment and report commands offer.
+	// experiments are offered by the commands experiment and report.
 	experiments []experiment.Experiment
 
 	output string // --output
 	args   []string
-	ran    bool // arguments and flags were in order
+	ran    bool // arguments and flags are valid
 }
 
-// run carries out a command line and returns the exit code.
+// run runs a command line and returns the exit code.
 func (a *app) run(args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -51,7 +51,7 @@ func (a *app) run(args []string) int {
 	return code
 }
 
-// root returns the command with all below it.
+// root returns the whole command tree.
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "lab",

@@ -71,7 +71,7 @@ type mutantInfo struct {
 	// The numbers of seeds that the searches took.
 	MedianSeeds int `json:"median_seeds"`
 	MaxSeeds    int `json:"max_seeds"`
-	// Doubtful are the seeds that break a promise without the bug, too.
+	// Unrelated are the seeds that break a promise without the bug, too.
 	Doubtful []uint64 `json:"doubtful,omitempty"`
 }
 
@@ -110,14 +110,14 @@ type search struct {
 	first     uint64
 	tried     int // seeds so far
 	caught    bool
-	invariant string // that caught it
+	invariant string // the promise that found the bug
 }
 
 // seed returns the last seed that was tried.
 func (s *search) seed() uint64 { return s.first + uint64(s.tried) - 1 }
 
-// find runs all searches for a bug. If a seed breaks a promise without the bug too, the search
-// continues after it, and the seed is returned as doubtful.
+// find runs all searches for a bug. If a seed breaks a promise without the bug too,
+// the search continues after it, and the seed is returned as unrelated.
 func (h *hunt) find(ctx context.Context, plant func()) (searches []search, doubtful []uint64) {
 	searches = make([]search, h.repeat)
 	open := make([]*search, h.repeat)

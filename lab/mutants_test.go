@@ -12,8 +12,8 @@ import (
 	"github.com/selkie-go/selkie/sim"
 )
 
-// A bug that shows in every seed that the number of the bug divides, and seed
-// 22 is bad without any.
+// Each bug shows in the seeds that its number divides. Seed 22 fails without a bug
+// too.
 func testHunt(t *testing.T, h *hunt, output string) (out, said string, err error) {
 	t.Helper()
 	var planted atomic.Int64
@@ -65,7 +65,7 @@ func TestHuntFailsIfASeedIsBadWithoutABug(t *testing.T) {
 	if err == nil || !strings.Contains(said, "go run ./lab seed 22 ") {
 		t.Errorf("%v, %s", err, said)
 	}
-	// Seed 22 is not what caught it, though the bug shows in it; 33 is.
+	// Seed 22 fails without the bug too, so seed 33 counts.
 	if !strings.Contains(out, `"median_seeds": 14,`) || !strings.Contains(out, "\"doubtful\": [\n      22\n    ]") {
 		t.Error(out)
 	}

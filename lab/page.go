@@ -41,7 +41,7 @@ its first node until interrupted. One zone is cut off for a while.`,
 	return c
 }
 
-// A zoned is a simulated cluster as its first node sees it.
+// A zoned is a simulated cluster with zones, as its first node sees it.
 type zoned struct {
 	world   *sim.World
 	began   time.Time

@@ -24,23 +24,24 @@ func findBug(all []mutate.Bug, name string) (mutate.Bug, bool) {
 	return all[at], true
 }
 
-// withBugs runs something in which bugs are planted.
+// withBugs calls run in a program that contains the planted bugs.
 func (a *app) withBugs(ctx context.Context, run func() error) error {
 	return a.patched(ctx, mutate.Buggy, mutate.Overlay, run)
 }
 
-// withVariants carries out experiments, of which some may leave out parts of the protocol.
+// withVariants calls run in a program that can leave out parts of the protocol, if an
+// experiment needs that.
 func (a *app) withVariants(ctx context.Context, chosen []experiment.Experiment, run func() error) error {
 	has := mutate.Switches || !slices.ContainsFunc(chosen, func(e experiment.Experiment) bool { return e.Variants })
 	return a.patched(ctx, has, mutate.SwitchOverlay, run)
 }
 
-// An overlayFunc writes patched files to a directory, and returns what -overlay is to be
-// given.
+// An overlayFunc writes patched files to a directory, and returns the argument for go
+// build -overlay.
 type overlayFunc func(root, dir string) (string, error)
 
-// patched runs something that needs patches of the source: here, if this program has
-// them, else in one that is built for it.
+// patched calls run if this program has the patches. Otherwise it builds a program
+// with them, and runs the same command line there.
 func (a *app) patched(ctx context.Context, has bool, overlay overlayFunc, run func() error) error {
 	if has {
 		return run()

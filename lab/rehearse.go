@@ -8,7 +8,7 @@ import (
 	"github.com/selkie-go/selkie/sim"
 )
 
-// rehearse runs the plan of a function while on returns true. whole reports whether it ran to the end.
+// runPlan runs a plan while on returns true. whole reports whether it ran to the end.
 func rehearse(plan func() sim.Plan, trace func(sim.Event), on func(*sim.World) bool) (r sim.Result, whole bool) {
 	var p sim.Plan
 	whole = true
@@ -31,7 +31,7 @@ func guarded(run func() sim.Result) (r sim.Result) {
 	return run()
 }
 
-// culprit returns the line of code that panicked.
+// panicSite returns the line of code that panicked.
 func culprit(stack []byte) string {
 	_, after, _ := strings.Cut(string(stack), "\npanic(")
 	lines := strings.Split(after, "\n")

@@ -78,7 +78,7 @@ type faultVerb struct {
 	lasts        duration
 }
 
-// A duration is whether a fault has one.
+// A duration says whether the flag of a fault takes +D.
 type duration uint8
 
 const (

@@ -8,7 +8,8 @@ import (
 	"github.com/selkie-go/selkie/sim"
 )
 
-// A reportInfo has how fast changes spread in a run, the false suspicions and downs, and the traffic.
+// A reportInfo has the dissemination times of a run, its false suspicions and downs,
+// and its traffic.
 type reportInfo struct {
 	News []newsInfo `json:"news"`
 	// Spread has the times for each kind of change.

@@ -14,7 +14,7 @@ import (
 	"github.com/selkie-go/selkie/sim"
 )
 
-// short plans, of which some go wrong in a way that no protocol can mend.
+// Short plans, some of which fail with any protocol.
 func panicking(seeds ...uint64) func(uint64) sim.Plan {
 	return func(seed uint64) sim.Plan {
 		if slices.Contains(seeds, seed) {

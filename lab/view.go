@@ -18,7 +18,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// A viewing has the flags that decide what is printed about a run.
+// An outputFlags selects what is printed about a run.
 type viewing struct {
 	trace, ndjson   bool
 	explain, shrink bool
@@ -72,7 +72,7 @@ func (v *viewing) check(output string) error {
 	return nil
 }
 
-// view runs a plan and prints the result.
+// plantAndShow calls show, with the bug of --plant if there is one.
 func (a *app) view(ctx context.Context, v *viewing, plan sim.Plan) error {
 	if v.plant == "" {
 		return a.show(ctx, v, plan)

@@ -9,8 +9,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// An identity is one life of a name. The wire has no lives, so each member counts them by itself: a new
-// one begins when a name returns in a way that the core would refuse.
+// An identity is a name with a generation, called life. The wire has no generations,
+// so each member counts them locally. A new one begins when a name returns in a way
+// that the core would refuse.
 type identity struct {
 	name string
 	life uint64
@@ -25,7 +26,7 @@ type (
 	header = swim.Header[identity]
 )
 
-// A host carries out what a [bridge] decides. No method may block or call the bridge.
+// A host does the IO for a [bridge]. No method may block or call the bridge.
 type host interface {
 	send(to target, content []byte)
 	notify(kind NodeEventType, node *Node)
@@ -39,9 +40,9 @@ type host interface {
 	repair(to target)
 }
 
-// A bridge runs a core on memberlist's wire. Like the core it does no IO, and is not safe for concurrent
-// use. merge.go has what it does with updates, self.go with those about us, and probe.go with pings and
-// acks. codec.go translates what the core sends.
+// A bridge runs a core on memberlist's wire. Like the core it does no IO, and is not
+// safe for concurrent use. merge.go handles updates, self.go updates about this
+// member, and probe.go pings and acks. codec.go translates the packets of the core.
 type bridge struct {
 	config *Config
 	host   host
@@ -80,7 +81,7 @@ func (b *bridge) apply(u update, gossip bool) {
 	b.flush()
 }
 
-// flush carries out what the core decided. It follows each input.
+// flush empties the outbox of the core. It follows each input.
 func (b *bridge) flush() {
 	for i := range b.out.Notifications {
 		b.handleNotification(&b.out.Notifications[i])
@@ -130,8 +131,8 @@ func (b *bridge) find(name string) (*peer, swim.State) {
 	return b.peers.byName[name], known.State
 }
 
-// isForgotten reports whether originals have forgotten a member. The core remembers the dead for a day,
-// to find them again after a partition.
+// isForgotten reports whether members that run the original have forgotten a member.
+// The core remembers the dead for a day, to find them again after a partition.
 func (b *bridge) isForgotten(p *peer) bool {
 	return !p.isActive() && b.out.Now().Sub(p.since) > b.config.GossipToTheDeadTime
 }

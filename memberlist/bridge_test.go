@@ -61,7 +61,7 @@ func (r *rig) pass(d time.Duration) {
 
 var stateNames = []string{"alive", "suspect", "dead", "left"}
 
-// hear takes an input as the vectors name it.
+// hear applies an input of the test vectors.
 func (r *rig) hear(input string, m *mlwire.Member) {
 	if strings.Contains(input, "other meta") {
 		m.Meta = []byte("new")
@@ -105,7 +105,7 @@ func mergeCases(t *testing.T) (others, self []mergeCase) {
 	return append(all.Merge.Gossip, all.Merge.PushPull...), all.Self
 }
 
-// differ changes what is expected where selkie differs on purpose.
+// differ adjusts the expected result where selkie differs on purpose.
 func (c *mergeCase) differ() {
 	said := c.Input + c.Entry
 	switch {

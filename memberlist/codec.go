@@ -7,9 +7,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// codec stands where the core expects a [swim.Codec]. It cannot be a real one, because a datagram has no
-// sender and holds several messages. So Parse returns what the bridge prepared, and Append looks up what
-// a record does not hold.
+// codec is the [swim.Codec] of the core. It cannot parse a datagram, which has no
+// sender and holds several messages. So Parse returns the packet that the bridge
+// prepared. Append looks up the fields that a record lacks.
 type codec struct {
 	self  *self
 	peers *peers
@@ -23,10 +23,11 @@ type codec struct {
 	compound mlwire.Compound
 }
 
-// standIn is the data of each packet for the core, which answers with at most as many bytes.
+// standIn is passed to the core as the data of each packet. Its length limits the
+// core's answer.
 var standIn [65507]byte
 
-// minRoom is the least that the messages of a datagram may take.
+// minRoom is the minimum room for the messages of a datagram, in bytes.
 const minRoom = 128
 
 func (*codec) MaxHeader() int { return minRoom / 2 }
@@ -69,8 +70,9 @@ func (c *codec) Append(b []byte, room int, p *swim.Packet[identity]) ([]byte, er
 	return c.compound.Append(b), nil
 }
 
-// message returns the message for the header of a packet, or nil. Where the core asks a suspect or dead
-// member to speak up, that is a ping: only a process with the right name answers it.
+// message returns the message for the header of a packet, or nil. A packet to a
+// suspect or dead member becomes a ping, because only a process with the right name
+// answers it.
 func (c *codec) message(p *swim.Packet[identity], to *peer) *mlwire.Message {
 	h := &p.Header
 	switch h.Message {

@@ -24,7 +24,7 @@ const (
 	ProtocolVersionMax               = 5
 )
 
-// The versions that brought a feature.
+// The first protocol version of each feature.
 const (
 	versionPorts      = 2
 	versionStreamPing = 3
@@ -32,7 +32,7 @@ const (
 	versionChecksum   = 5
 )
 
-// MetaMaxSize is the most bytes of a member's metadata.
+// MetaMaxSize is the largest size of a member's metadata, in bytes.
 const MetaMaxSize = 512
 
 // A Config holds the settings of a member. Begin with [DefaultLANConfig] or another preset: zero does
@@ -41,8 +41,8 @@ type Config struct {
 	Name      string    // unique in the cluster
 	Transport Transport // if nil, a [NetTransport] at BindAddr and BindPort
 
-	Label                 string // in front of all traffic; traffic with another one is refused
-	SkipInboundLabelCheck bool   // something in front of this member checks and removes labels
+	Label                 string // prefix of all traffic; traffic with another label is refused
+	SkipInboundLabelCheck bool   // a proxy checks and removes the labels
 
 	BindAddr      string
 	BindPort      int    // for UDP and TCP; if 0, Create chooses one and writes it here
@@ -52,10 +52,10 @@ type Config struct {
 	ProtocolVersion uint8         // that this member speaks
 	TCPTimeout      time.Duration // to open a stream, and again to use it
 
-	IndirectChecks          int // members that are asked to ping a silent one; at most 16 count
-	RetransmitMult          int // an update is sent about so many times ceil(log10(n+1)) times
-	SuspicionMult           int // a suspect has so many times max(1, log10 n) probe intervals to refute
-	SuspicionMaxTimeoutMult int // and so many times as long while it has a single accuser
+	IndirectChecks          int // members that are asked for an indirect ping; at most 16 are used
+	RetransmitMult          int // an update is sent about RetransmitMult·ceil(log10(n+1)) times
+	SuspicionMult           int // the suspicion timeout is SuspicionMult·max(1, log10 n) probe intervals
+	SuspicionMaxTimeoutMult int // multiplies the timeout of an unconfirmed suspicion
 
 	PushPullInterval time.Duration // between exchanges of all state, longer above 32 members; 0 for none
 	ProbeInterval    time.Duration // between probes; 0 for one a day
@@ -64,7 +64,7 @@ type Config struct {
 	DisableTcpPings        bool                       // do not ping silent members over a stream
 	DisableTcpPingsForNode func(nodeName string) bool // the same for single members
 
-	AwarenessMaxMultiplier int // how much an unhealthy member may stretch its probes
+	AwarenessMaxMultiplier int // largest factor by which the health score scales the probe interval
 
 	GossipInterval      time.Duration // between rounds of gossip; 0 for gossip at the pace of probes
 	GossipNodes         int           // receivers in each round
@@ -93,7 +93,7 @@ type Config struct {
 	Logger    *log.Logger // instead of LogOutput
 
 	HandoffQueueDepth int // messages that may wait for a delegate; more are dropped
-	UDPBufferSize     int // the most bytes of a datagram with gossip
+	UDPBufferSize     int // largest size of a datagram with gossip, in bytes
 
 	// DeadNodeReclaimTime is how long a member must be dead before another address may take its name. If
 	// zero, it may at once.
@@ -192,7 +192,7 @@ func (c *Config) prepare() error {
 	return c.Keyring.addPrimary(c.SecretKey)
 }
 
-// layers returns what messages are wrapped in, with the keys of this moment.
+// layers returns the encoding layers of messages, with the current keys.
 func (c *Config) layers() *mlwire.Layers {
 	return &mlwire.Layers{
 		Label: c.Label, LabelRemoved: c.SkipInboundLabelCheck, Compress: c.EnableCompression,

@@ -11,8 +11,8 @@ import (
 // maxEvents is how many calls may wait for the delegates before events are combined.
 const maxEvents = 1 << 14
 
-// notifier tells the delegates what happened. Events and messages share one worker, because Serf takes a
-// member for failed if it leaves before its last message is delivered.
+// notifier calls the delegates. Events and messages share one worker, because Serf
+// takes a member for failed if it leaves before its last message is delivered.
 type notifier struct {
 	worker
 	config   *Config

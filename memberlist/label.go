@@ -9,7 +9,7 @@ import (
 	"github.com/selkie-go/selkie/mlwire"
 )
 
-// LabelMaxSize is the most bytes of a label.
+// LabelMaxSize is the largest size of a label, in bytes.
 const LabelMaxSize = mlwire.MaxLabel
 
 var errLongLabel = fmt.Errorf("label is too long: at most %d bytes", LabelMaxSize)

@@ -22,13 +22,14 @@ type Memberlist struct {
 	notifier    notifier
 	admissions  worker // calls the AliveDelegate
 	ackPayloads worker // calls the PingDelegate
-	errands     group  // pings over streams, and for strangers
+	errands     group  // pings over streams, and indirect pings for unknown members
 	repairs     group
 
 	ctx      context.Context // ends with Shutdown
 	shutdown func() error
 
-	// mu guards what follows. Nothing that may block runs under it: no delegate, log or stream.
+	// mu guards the fields below. Nothing that may block runs under it: no delegate,
+	// log or stream.
 	mu      sync.Mutex
 	bridge  *bridge
 	network network

@@ -10,13 +10,15 @@ import (
 )
 
 const (
-	// maxDescription bounds the bytes that are kept of one member. Gossip of an original has room for 1,400.
+	// maxAliveSize limits the bytes that are kept of one member. Gossip of an original
+	// has room for 1,400.
 	maxDescription = 4096
 	// minWitnesses is how many accusers in one datagram count as [swim.ProofWitnessed], for which the wire has no field.
 	minWitnesses = 3
 )
 
-// admit completes an alive message, and returns an error if no member may be like that.
+// admit completes an alive message, and returns an error if it is invalid or not
+// allowed.
 func (c *Config) admit(m *mlwire.Member) error {
 	m.Port = c.portOf(m)
 	switch {
@@ -93,8 +95,9 @@ func (b *bridge) beginLife(id identity, m *mlwire.Member) {
 	count(b.config.MetricLabels, 1, "msg", "alive")
 }
 
-// accused returns the member that a suspect or dead message is about, and takes over the incarnation. It
-// returns nil if the message is old, or about a stranger or us.
+// accused returns the member that a suspect or dead message is about, and takes over
+// the incarnation. It returns nil if the message is old, or about an unknown member or
+// this one.
 func (b *bridge) accused(m *mlwire.Member) *peer {
 	p, state := b.find(m.Name)
 	switch {
@@ -108,7 +111,8 @@ func (b *bridge) accused(m *mlwire.Member) *peer {
 	return nil
 }
 
-// handleAccusation merges a suspect or dead message. Its datagram has so many accusers of the member so far.
+// handleAccusation merges a suspect or dead message. It also gets the number of the
+// member's accusers in the datagram so far.
 func (b *bridge) handleAccusation(m *mlwire.Message, accusers int) {
 	if len(m.From) > maxDescription {
 		return
@@ -138,8 +142,8 @@ func (b *bridge) markLeft(p *peer) {
 	b.apply(u, true)
 }
 
-// handleEntry merges one member of a push/pull. If only one side holds it dead, it is told at once: its
-// refutation is what brings it back there.
+// handleEntry merges one member of a push/pull. If the member is dead on one side
+// only, it is notified at once, so that it can refute.
 func (b *bridge) handleEntry(m *mlwire.Member) {
 	p, state := b.find(m.Name)
 	isSame := p != nil && p.isAt(m.Addr, m.Port)

@@ -16,7 +16,7 @@ type network struct {
 	config    *Config
 	transport Transport
 	log       *logger
-	lanes     map[string]*worker // by address; see post
+	lanes     map[string]*worker // by address; see enqueue
 }
 
 const (
@@ -43,8 +43,9 @@ func (n *network) write(to target, content []byte) (err error) {
 	return err
 }
 
-// post is write without blocking. It is not safe for concurrent use. The transport of a program may open
-// a connection for a datagram, so each address has a worker, and a dead member delays no other.
+// enqueue is write without blocking. It is not safe for concurrent use. The transport
+// of a program may open a connection for a datagram, so each address has a worker, and
+// a dead member delays no other.
 func (n *network) post(to target, content []byte) {
 	if _, isUDP := n.transport.(*NetTransport); isUDP {
 		n.report(to, n.write(to, content))

@@ -67,8 +67,9 @@ func nodeOf(m *mlwire.Member) *Node {
 	return n
 }
 
-// verifyVersions returns an error unless all alive members understand what each member speaks. A single
-// member that does not fit stops every push/pull between originals, so it must not get in.
+// verifyVersions returns an error unless all alive members understand the version of
+// each member. A single member that does not fit stops every push/pull between
+// originals, so it must not get in.
 func verifyVersions(members []mlwire.Member) error {
 	for i, what := range []string{"protocol", "delegate protocol"} {
 		least, most := uint8(0), uint8(math.MaxUint8)

@@ -15,7 +15,7 @@ type target struct {
 	understands uint8 // the highest version of the protocol; 0 if it is not known
 }
 
-// A peer is what the wire says of a member beyond the record of the core.
+// A peer has the fields of a member that the wire has and the core's record lacks.
 type peer struct {
 	mlwire.Member // as it came, with the highest incarnation that was heard
 

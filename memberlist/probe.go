@@ -16,7 +16,7 @@ type ping struct {
 	request
 }
 
-// A request is what the header of a ping says.
+// A request has the header fields of a ping.
 type request struct {
 	message   swim.Message
 	number    uint32
@@ -59,7 +59,8 @@ func (ps *pings) add(h *header, now swim.Instant) uint32 {
 	return seq
 }
 
-// input hands the core a packet from an active member. The header repeats what the core knows of it.
+// input hands the core a packet from an active member. The header repeats the core's
+// record of that member.
 func (b *bridge) input(from *peer, h header, updates ...update) {
 	h.Src, h.SrcIncarnation, h.Dst = from.id, swim.Incarnation(from.Incarnation), b.self.id
 	b.codec.header, b.codec.updates = h, updates
@@ -79,7 +80,8 @@ func (b *bridge) activeAt(name string, ip []byte, port uint16) *peer {
 	return nil
 }
 
-// handlePing answers a ping for us, also that of a stranger. A sender that we hold gone is told so.
+// handlePing answers a ping for this member, also from an unknown sender. A sender
+// that is dead or left here is notified of that.
 func (b *bridge) handlePing(m *mlwire.Message, from target, payload []byte) {
 	if p := b.activeAt(m.SourceNode, m.SourceAddr, m.SourcePort); p != nil {
 		b.codec.ackPayload = payload
@@ -97,7 +99,8 @@ func (b *bridge) handlePing(m *mlwire.Message, from target, payload []byte) {
 	b.host.send(from, answer.Append(nil))
 }
 
-// handleIndirectPing has the core ping for another member. It reports false if the core does not know both.
+// handleIndirectPing makes the core ping for another member. It reports false if the
+// core does not know both.
 func (b *bridge) handleIndirectPing(m *mlwire.Message) bool {
 	asker, about := b.activeAt(m.SourceNode, m.SourceAddr, m.SourcePort), b.activeAt(m.Name, m.Addr, m.Port)
 	if asker == nil || about == nil {
@@ -163,7 +166,8 @@ func (b *bridge) handleProbeAck(p *peer, roundTrip time.Duration, payload []byte
 	p.lastAck = now
 }
 
-// smallCluster is up to how many members may all ask one for its list at the same time.
+// smallCluster is the largest cluster in which all members may ask the same member for
+// its list at once.
 const smallCluster = 32
 
 // noteAnswer decides whether the answer to a message needs a push/pull. After a partition the other side

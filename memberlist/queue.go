@@ -47,7 +47,8 @@ type queued struct {
 	serial     uint64
 }
 
-// compareQueued puts last what is sent first: the least sent, of those the longest, of those the newest.
+// compareQueued sorts the next message to send last. Messages are sent by fewest
+// transmissions, then longest first, then newest first.
 func compareQueued(a, b *queued) int {
 	return cmp.Or(cmp.Compare(b.sent, a.sent), cmp.Compare(a.size, b.size), cmp.Compare(a.serial, b.serial))
 }

@@ -7,8 +7,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// self is our own member. The core says who we are in each header, which this wire does not have. So our
-// alive message travels with the next packets after each change.
+// self is the local member. The core puts its own record into each header, but this
+// wire has no header. So our alive message is added to the next packets after each
+// change.
 type self struct {
 	peer
 	untold int           // how many more packets carry it
@@ -64,7 +65,7 @@ func (b *bridge) announceAbove(incarnation uint32) {
 	b.announce()
 }
 
-// refute answers what others wrongly say of us at an incarnation.
+// refute refutes a wrong update about this member at an incarnation.
 func (b *bridge) refute(incarnation uint32) {
 	switch {
 	case !b.self.isActive():

@@ -14,7 +14,7 @@ import (
 	"github.com/selkie-go/selkie/mlwire"
 )
 
-// maxStreams bounds the streams that others have open, and those of each kind that we have.
+// maxStreams limits the incoming streams, and the outgoing streams of each kind.
 const maxStreams = 256
 
 // acceptStreams serves streams. Beyond the limit they wait in the transport.

@@ -76,7 +76,7 @@ func (w *worker) wait() {
 	}
 }
 
-// stop drops what is queued, now and later. It does not wait for the function that runs.
+// stop drops all queued and future functions. It does not wait for the running one.
 func (w *worker) stop() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

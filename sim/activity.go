@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// activity counts what must happen in a valid run.
+// activity counts the probes, updates and joins that a valid run must have.
 type activity struct {
 	probes, updates, ups uint64
 }

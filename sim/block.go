@@ -2,9 +2,10 @@ package sim
 
 import "github.com/selkie-go/selkie/swim"
 
-// A blockedProcess holds what waits while a process is blocked at its sockets. All other
-// parts of the process go on. This is the anomaly of the Lifeguard paper (section V):
-// agents block immediately before every send and after every receive.
+// A blockedProcess holds the packets and events that wait while a process is blocked
+// at its sockets. All other parts of the process go on. This is the anomaly of the
+// Lifeguard paper (section V): agents block immediately before every send and after
+// every receive.
 //
 // A core handles one input at a time. The paper measured memberlist, where each goroutine
 // blocks at its own next packet:
@@ -97,7 +98,8 @@ func (n *Node) Block() {
 	n.waiting = rest
 }
 
-// Unblock ends one Block. After the last one the process handles what waited.
+// Unblock ends one Block. After the last one the process handles the events that
+// waited.
 func (n *Node) Unblock() {
 	g := &n.blocked
 	if g.depth == 0 {

@@ -84,7 +84,7 @@ func (b *bounds) spread() time.Duration {
 }
 
 // reach is the time in which an update about a member certainly reaches all others. It
-// includes the member's own probes of those that gossip missed.
+// includes the member's own probes of the members that gossip missed.
 func (b *bounds) reach() time.Duration {
 	return b.spread() + b.rounds() + b.recovery() + b.slow.Period
 }
@@ -131,12 +131,12 @@ func (b *bounds) recovery() time.Duration {
 	return b.slow.Period * s * (s + 3) / 2
 }
 
-// slowdown is the factor by which the worst health score stretches a period.
+// slowdown is the factor by which the worst health score scales a period.
 func (b *bounds) slowdown() time.Duration { return time.Duration(1 + max(b.slow.MaxHealth, 0)) }
 
 // complete is the limit of L1: a crashed process is down or forgotten at each correct
 // observer. An observer needs no other member for that, because an unconfirmed down
-// counts. The factor h stretches the rounds of an observer with a bad health score (rule
+// counts. The factor h scales the rounds of an observer with a bad health score (rule
 // 3.10). It is 1 for an observer that probes at the usual rate.
 func (b *bounds) complete(h time.Duration) time.Duration {
 	return h*b.rounds() + 2*h*b.slow.Period + b.suspicion() + b.deaf() + b.spread()
@@ -157,8 +157,8 @@ func (b *bounds) known() time.Duration {
 	return sum + b.slow.Period + b.reach()
 }
 
-// knows is J' of L5, the time until a new process knows all members. Most of them it
-// learns from the member list and gossip, the rest by digests.
+// knows is J' of L5, the time until a new process knows all members. It learns most of
+// them from the member list and gossip, the rest by digests.
 func (b *bounds) knows() time.Duration { return b.known() + b.repair() }
 
 // repair is the time until a member learns of an update that gossip missed. With digests,
@@ -172,8 +172,9 @@ func (b *bounds) repair() time.Duration {
 	return b.spread() + b.recovery() + longestPutOff*b.slow.Period
 }
 
-// share is the limit of L14, from when all members agree. In each period a member compares its map
-// with one other, and may have to wait after exchanges that were in vain.
+// share is the limit of L14, from when all members agree. In each period a member
+// compares its map with one other, and may have to wait after exchanges that found
+// nothing.
 func (b *bounds) share() time.Duration {
 	return time.Minute + time.Duration(20+4*bits.Len(uint(b.nodes)))*b.slow.Period
 }
@@ -213,9 +214,9 @@ func (b *bounds) heal() time.Duration {
 // turns is how often a task must run to handle a number of members.
 func turns(count int, t swim.Task) int { return (count + t.Num - 1) / max(t.Num, 1) }
 
-// agree is the limit of L3: after the last fault all members hold the same. Running
-// suspicions end (Max), crashed members are detected (L1), lost members are contacted (H)
-// and renew (L6), and missed updates are repaired (J').
+// agree is the limit of L3: after the last fault all members have the same records.
+// Running suspicions end (Max), crashed members are detected (L1), lost members are
+// contacted (H) and renew (L6), and missed updates are repaired (J').
 func (b *bounds) agree() time.Duration {
 	sum := b.suspicion() + b.complete(b.slowdown()) + b.rejoin() + b.knows()
 	if b.slow.AnnounceDown.Every != swim.Off {

@@ -10,7 +10,7 @@ import (
 
 // A Change is a change of one record of a node by one input.
 type Change struct {
-	Before, After                     swim.Update[ID] // as others are told
+	Before, After                     swim.Update[ID] // as sent to other members
 	Knew, Knows                       bool            // whether the record existed before, and exists now
 	UnconfirmedBefore, UnconfirmedNow bool            // down for the owner only
 }

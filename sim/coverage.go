@@ -6,8 +6,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A point is a coverage point: a state that runs should reach now and then. A soak that
-// never reaches one of them does not test enough.
+// A point is a coverage point: a state that runs should reach now and then. A long
+// swarm that never reaches one of them does not test enough.
 type point uint8
 
 const (
@@ -105,8 +105,8 @@ type CoveragePoint struct {
 	Text string // what happened, as a sentence
 }
 
-// CoveragePoints returns all coverage points in a fixed order. A soak should reach each
-// of them.
+// CoveragePoints returns all coverage points in a fixed order. A long swarm should
+// reach each of them.
 func CoveragePoints() []CoveragePoint {
 	return slices.DeleteFunc(allPoints(), func(m CoveragePoint) bool { return m.Name == "" })
 }

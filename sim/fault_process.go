@@ -8,14 +8,15 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A faultState is what the faults have done to a node.
+// A faultState holds the effects of faults on a node.
 type faultState struct {
 	stops int        // active faults that keep the process from running
 	saved savedState // the last save
 	told  uint64     // payloads that it broadcast
 }
 
-// A savedState is what a process has saved: its records and entries, and its cluster.
+// A savedState is the state on a node's disk: its records, its entries and its
+// cluster.
 type savedState struct {
 	cluster int
 	records []swim.Update[ID]

@@ -539,8 +539,8 @@ func TestLiesAreBelievedAndSuspendPromises(t *testing.T) {
 	}
 }
 
-// A member that is cut off cannot refute. One liar does not end its time early, whatever
-// proof it makes up.
+// A member that is cut off cannot refute. One liar cannot shorten its suspicion
+// timeout with a false proof.
 func TestOneLiarDoesNotShortenAPause(t *testing.T) {
 	for _, proof := range []swim.Proof{swim.ProofWitnessed, swim.ProofRefused} {
 		r := settledRun(t, 6)

@@ -8,9 +8,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// An ID is the identity of a node of a [World]. Node is its address. Life counts its
-// identities, and is its generation. An ID is 8 bytes, so clusters of 10,000 nodes fit
-// into memory.
+// An ID is the identity of a node of a [World]. Node is its address. Life is its
+// generation: it counts the identities at that address. An ID is 8 bytes, so clusters
+// of 10,000 nodes fit into memory.
 type ID struct {
 	Node uint32
 	Life uint32 // from 1; 0 stands for any identity of the address

@@ -14,7 +14,7 @@ type rounds struct {
 // A turn is the time of a member's last probe, or when it became active.
 type turn struct {
 	active bool
-	met    bool // it had answered by then; another member is skipped while it has two accusers
+	met    bool // it had answered by then; if not, it is skipped while it has two accusers
 	number uint32
 	ups    uint32
 	among  uint32 // number of active members then
@@ -37,7 +37,7 @@ func (r *rounds) begin(n *Node, member ID) turn {
 	return turn{active: true, met: n.core.Reached(member), number: r.number, ups: r.ups, among: uint32(n.core.NumActive())}
 }
 
-// probes follows which members are active at a node.
+// probes tracks the active members of a node.
 func (c *reporter) probes(n *Node, note *swim.Notification[ID]) {
 	if c.promises == nil {
 		return // would need much memory

@@ -153,7 +153,7 @@ func (p *promises) list() []Promise {
 type harm uint8
 
 const (
-	harmTruth harm = iota // members hold things that are not true; many promises do not apply
+	harmTruth harm = iota // members have false records; many promises do not apply
 	harmNone              // happens in every healthy cluster
 	harmLife              // processes start or end, which the others must detect
 	harmNodes             // some nodes are slow, or their clocks are wrong

@@ -34,7 +34,7 @@ func (r *PlanRun) checkRest(live []*Node) {
 	}
 }
 
-// honest reports whether members hold only what is true.
+// honest reports whether all records are true.
 func (p *promises) honest() bool { return p.plan.honest() }
 
 // A measure is the traffic and the counters of a node at one time.

@@ -11,13 +11,13 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// An owner is the program to which a core belongs. It takes the payloads of others, and shares a
-// map with them. Each process has a new one.
+// An owner is the program that uses a core. It receives payloads, and shares a map
+// with the other owners. Each process has a new one.
 type owner struct {
 	payloadVersions
 	n     *Node
 	store replica.Store
-	wall  time.Time                    // what the clock on the wall said when the world began
+	wall  time.Time                    // the wall clock at the start of the world
 	last  map[[2]string]*replica.Entry // by map and key
 }
 
@@ -153,7 +153,8 @@ func (r *PlanRun) share(live []*Node, held [][]byte) bool {
 	return true
 }
 
-// await runs the cluster until nothing is wrong, and reports whether that was within the bound of a promise.
+// await runs the cluster until wrong returns an empty text. It reports whether that
+// happened within the bound of a promise.
 func (r *PlanRun) await(promise string, n *Node, wrong func() string) bool {
 	w, about := r.World, r.promises.about[promise]
 	began := w.now

@@ -20,7 +20,8 @@ func metadataOf(m swim.Member[ID]) string {
 	return fmt.Sprintf("tags %d of %v", m.Metadata, m.ID)
 }
 
-// notified looks for the metadata that an active member has announced, if its program has any.
+// notified tells the store which version of a member's metadata to expect. Members
+// without a handler have none.
 func (o *owner) notified(note *swim.Notification[ID]) {
 	switch m, nodes := note.Member, o.n.world.nodes; note.Kind {
 	case swim.NotifyDown:

@@ -136,7 +136,7 @@ func (c *reporter) wrote(n *Node, p *swim.Packet[ID]) {
 	}
 }
 
-// told is called for each notification to an owner.
+// notified is called for each notification to an owner.
 func (c *reporter) told(n *Node, note *swim.Notification[ID]) {
 	if n.original != nil {
 		return // the report ignores duplicates
@@ -181,7 +181,7 @@ func (s *pendingNews) waitsFor(o *Node) bool {
 	return int(o.number) < len(s.waits) && s.waits[o.number]
 }
 
-// isTold reports whether a notification is about the News.
+// matches reports whether a notification is about the News.
 func (s *pendingNews) isTold(kind NewsKind, note *swim.Notification[ID]) bool {
 	m := &note.Member
 	switch kind {
@@ -258,7 +258,7 @@ func (c *reporter) heard(about *Node, s *pendingNews, o *Node) {
 	}
 }
 
-// excuse removes an observer whose process ended.
+// removeObserver removes an observer whose process ended.
 func (c *reporter) excuse(about *Node, s *pendingNews, o *Node) {
 	if !s.waitsFor(o) {
 		return

@@ -84,7 +84,7 @@ func poisoned(n *Node) []byte {
 	return b[:len(b)-1]
 }
 
-// feed gives a node a malformed packet. The node must refuse all of it.
+// mustRefuse gives a node a malformed packet. The node must refuse all of it.
 func (w *scenarioWorld) feed(n *Node, packet []byte) {
 	n.Receive(nil) // makes the core read the time
 	before := n.core.Hash()

@@ -129,7 +129,7 @@ func (n *Node) noteIdentity(id ID) {
 	}
 }
 
-// A sealedPacket is what the checks know about a sealed packet. All copies of a packet
+// A sealedPacket describes a sealed packet for the checks. All copies of a packet
 // share it.
 type sealedPacket struct {
 	by       *sealer

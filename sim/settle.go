@@ -278,9 +278,8 @@ func anyLost(live []*Node) bool {
 	return false
 }
 
-// disagreement describes a difference between what a node holds and what is true: each
-// running node must hold exactly the others active, with their current identities. It is
-// empty if there is none.
+// disagreement describes a wrong record, or is empty. Each running node must list
+// exactly the others as active, with their current identities.
 func disagreement(live []*Node) string {
 	for _, n := range live {
 		if n.core.NumActive() != len(live)-1 {

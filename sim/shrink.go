@@ -359,7 +359,7 @@ func simpler(f field) (values []reflect.Value) {
 		add(f.trivial)
 	}
 	if f.value.Kind() != reflect.Struct && !f.trivial.IsZero() {
-		return values // settings are either usual or not
+		return values // a setting is tried with its default only
 	}
 	switch {
 	case f.value.Type() == reflect.TypeFor[time.Duration]():

@@ -41,7 +41,8 @@ type cluster struct {
 	killed map[int]bool
 }
 
-// A member is a process: its transport, its delegates, and what they were told.
+// A member is a process with its transport, its delegates, and the events that they
+// got.
 type member struct {
 	api
 	ours.Transport
@@ -162,7 +163,7 @@ func (c *cluster) cut(isCut func(from, to int) bool) { locked(&c.mu, func() { c.
 
 const never = 5 * time.Minute
 
-// until returns how long it takes until something holds for all members that run, or never.
+// until returns the time until a condition holds for all running members, or never.
 func (c *cluster) until(holds func(*member) bool) time.Duration {
 	began := time.Now()
 	for time.Since(began) < never && slices.ContainsFunc(c.members, func(m *member) bool { return !c.killed[m.index] && !holds(m) }) {
@@ -192,7 +193,7 @@ func (c *cluster) awaitSeen(what string) {
 	c.await(what, func(m *member) bool { return m.saw(what) > 0 })
 }
 
-// leaves returns how often the members were told that one is gone.
+// leaves returns the number of NotifyLeave calls at all members.
 func (c *cluster) leaves() (n int) {
 	for _, m := range c.members {
 		n += m.saw("leave")

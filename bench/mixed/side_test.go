@@ -129,7 +129,7 @@ func TestSideBySideRollingReplacement(t *testing.T) {
 			took = append(took, c.awaitAll())
 			c.pass(5 * time.Second)
 		}
-		if c.pass(time.Minute); c.leaves() != 45 && k == selkie { // each saw those go that came after it
+		if c.pass(time.Minute); c.leaves() != 45 && k == selkie { // each member saw the later ones leave
 			c.t.Error(c.leaves(), "members were reported gone")
 		}
 		return median(took)

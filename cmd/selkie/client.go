@@ -79,7 +79,8 @@ func (a *app) search(socket string) (endpoint, error) {
 	}
 }
 
-// maxAnswer is more than an agent can say at once: all names and tags have at most 128 MiB.
+// maxAnswer limits one answer of an agent. All names and tags together have at most
+// 128 MiB.
 const maxAnswer = 512 << 20
 
 func newClient(e endpoint) *client {
@@ -261,12 +262,12 @@ func (c *client) events(ctx context.Context) iter.Seq2[eventInfo, error] {
 	}
 }
 
-// askFor is how long an agent has for an answer that is ready at once.
+// answerTime is the timeout for requests that an agent answers without waiting.
 const askFor = 10 * time.Second
 
 var errSilent = errors.New("no answer in time")
 
-// patient returns a context that ends after enough, when an agent should have answered.
+// withTimeout returns a context that ends with errSilent.
 func patient(ctx context.Context, enough time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, enough, errSilent)
 }

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// silent returns a client of an agent that takes calls and answers none, as
-// one that the system has stopped does.
+// silent returns a client of an agent that accepts connections and never answers, like
+// a stopped process.
 func silent(t *testing.T) *client {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -23,7 +23,7 @@ func idAt(t *testing.T, at string, generation uint64) swim.ID {
 	return id
 }
 
-// somePacket returns a packet that has something of everything, as bytes.
+// somePacket returns an encoded packet with all kinds of fields.
 func somePacket(t *testing.T) []byte {
 	t.Helper()
 	a, b, c := idAt(t, "10.0.0.1:7946", 1_700_000_000_000), idAt(t, "10.0.0.2:7946", 1_700_000_000_001), idAt(t, "[2001:db8::3]:7946", 5)

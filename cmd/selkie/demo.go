@@ -155,7 +155,7 @@ func (d *demo) kill(victim *demoAgent, generation uint64) error {
 	if err := victim.process.Process.Kill(); err != nil {
 		return err
 	}
-	_ = victim.process.Wait() // the error is that it was killed
+	_ = victim.process.Wait() // the error only reports the kill
 	err := d.await(fmt.Sprintf("report agent %d down", victim.number), d.others(victim), func(g *demoAgent) (string, bool) {
 		m := g.members[victim.addr]
 		return fmt.Sprintf("reports agent %d down", victim.number), m.State == selkie.Down && m.ID.Generation() == generation

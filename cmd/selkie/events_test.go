@@ -90,7 +90,7 @@ func TestPayloadsTakeTheRoomOfNoDeath(t *testing.T) {
 	}
 }
 
-// TestNoDeathIsMissedWhenEventsCameTooQuickly: a snapshot stands for them.
+// TestNoDeathIsMissedWhenEventsCameTooQuickly: the events are derived from a snapshot.
 func TestNoDeathIsMissedWhenEventsCameTooQuickly(t *testing.T) {
 	member := func(at string, generation uint64, state selkie.State) selkie.Member {
 		id, err := swim.NewID(netip.MustParseAddrPort(at), generation)

@@ -33,7 +33,7 @@ type keyring struct {
 // lookAgain is how often the keyring reads the wall clock, which may be stepped.
 const lookAgain = time.Minute
 
-// A keyNode is what a keyring needs of a node.
+// A keyNode has the methods of a node that a keyring uses.
 type keyNode interface {
 	Keys() []selkie.KeyStatus
 	ReloadKeys(keys ...selkie.Key) error

@@ -17,7 +17,7 @@ func TestMemberMapFollowsTheEvents(t *testing.T) {
 		event eventInfo
 		alive int
 	}{
-		{event("up", a, selkie.Alive), 0}, // follows on nothing
+		{event("up", a, selkie.Alive), 0}, // ignored before the first snapshot
 		{snapshot(memberCalled("", a, selkie.Alive), memberCalled("", b, selkie.Left)), 1},
 		{event("up", b, selkie.Alive), 2},
 		{event("up", c, selkie.Alive), 3},

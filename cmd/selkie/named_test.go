@@ -10,7 +10,7 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// memberCalled returns a member, as an agent tells of it.
+// memberCalled returns a member as the API returns it.
 func memberCalled(name, at string, state selkie.State) (m selkie.Member) {
 	text, err := json.Marshal(map[string]any{"name": cmp.Or(name, at), "addr": at, "state": state})
 	if err = errors.Join(err, json.Unmarshal(text, &m)); err != nil {

@@ -26,7 +26,7 @@ func readSecret(path string, readable bool) ([]byte, error) {
 		return nil, err
 	}
 	switch mode := info.Mode().Perm(); {
-	case runtime.GOOS == "windows": // which has no such modes
+	case runtime.GOOS == "windows": // Windows has no such modes
 	case mode&0o002 != 0:
 		return nil, fmt.Errorf("%s: every user may write to it (mode %04o): chmod 600 %[1]s", path, mode)
 	case mode&0o004 != 0 && !readable:
@@ -43,7 +43,7 @@ const maxLinks = 40
 // files of root and our own are safe.
 func checkPath(path string) error {
 	if runtime.GOOS == "windows" {
-		return nil // which has no such modes
+		return nil // Windows has no such modes
 	}
 	path, err := filepath.Abs(path)
 	if err != nil {

@@ -98,7 +98,7 @@ func (a *app) pingOnce(ctx context.Context, agent *client, to memberRef, number 
 	defer cancel()
 	err := agent.call(asking, http.MethodPost, "/api/v1/ping", pingRequest{To: to.Addr, TimeoutSeconds: timeout.Seconds()}, &info)
 	if exit, ok := errors.AsType[*exitError](err); ok && exit.code != exitNothing || ctx.Err() != nil {
-		return 0, err // the agent does not answer, not the member
+		return 0, err // the agent failed, not the member
 	}
 	text := fmt.Sprintf("%d  %s  %s", number, to.called(), info.RTT)
 	if err != nil {

@@ -98,8 +98,7 @@ func (a *app) query(ctx context.Context, q query) error {
 	return fail(exitSome, "%d of %d members did not answer", failed, asked)
 }
 
-// query returns what members answer, as it comes. The last pair has the error that ended it, if
-// there was one.
+// query returns the answers of members as they arrive. An error ends the sequence.
 func (c *client) query(ctx context.Context, req queryRequest) iter.Seq2[responseInfo, error] {
 	return func(yield func(responseInfo, error) bool) {
 		resp, err := c.do(ctx, http.MethodPost, "/api/v1/query", req)

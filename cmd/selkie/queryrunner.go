@@ -83,7 +83,7 @@ func (r *queryRunner) run(ctx context.Context, m selkie.Message, name string) ([
 	return answer.bytes, nil
 }
 
-// A bounded buffer fails to take more than most bytes.
+// A bounded is a buffer that refuses more than most bytes.
 type bounded struct {
 	most   int
 	bytes  []byte
@@ -93,7 +93,7 @@ type bounded struct {
 func (b *bounded) Write(p []byte) (int, error) {
 	if len(b.bytes)+len(p) > b.most {
 		b.isFull = true
-		return 0, io.ErrShortWrite // which ends the command
+		return 0, io.ErrShortWrite // this ends the command
 	}
 	b.bytes = append(b.bytes, p...)
 	return len(p), nil

@@ -104,7 +104,7 @@ func TestLogForPeopleIsLegible(t *testing.T) {
 	}
 }
 
-// bad is a text that does everything that one should not.
+// bad is a text with all kinds of dangerous characters.
 const bad = "x\x1b[2J\r\n10.6.6.6:1  alive\t\u202e\u009b$(reboot)"
 
 // hostileAgent returns the socket of an agent with such texts in all answers.

@@ -22,8 +22,8 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"selkie": main})
 }
 
-// TestScripts runs testdata/script: the command as the person who types it
-// meets it. Besides the usual commands of testscript there are
+// TestScripts runs testdata/script: the command as a user sees it. Besides the usual
+// commands of testscript there are
 //
 //	exits CODE selkie ...   the command ends with that code
 //	addr VARIABLE ADMIN     wait until an agent answers, and set a variable to its address
@@ -33,8 +33,8 @@ func TestMain(m *testing.M) {
 //	keyid VARIABLE FILE     set a variable to the name of the key in a file
 func TestScripts(t *testing.T) { runScripts(t, "testdata/script") }
 
-// TestRealScripts runs testdata/real: scripts in which agents find each other, and
-// take a member for dead that a busy machine keeps from answering.
+// TestRealScripts runs testdata/real: scripts with several agents. On a busy machine
+// they may declare each other down.
 func TestRealScripts(t *testing.T) {
 	skipUnlessReal(t)
 	runScripts(t, "testdata/real")
@@ -62,7 +62,7 @@ func runScripts(t *testing.T, dir string) {
 	})
 }
 
-// patience is how long a script waits for what never happens.
+// waitLimit is the timeout of all waits in a script.
 const patience = time.Minute
 
 func exits(ts *testscript.TestScript, neg bool, args []string) {

@@ -7,8 +7,8 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// getMap answers with one entry of a map, with all, or also with every change for as long as the client
-// listens.
+// getMap answers with one entry of a map, with all entries, or with a stream of all
+// entries and their changes.
 func (s *server) getMap(w http.ResponseWriter, r *http.Request) {
 	m, query := s.node.Map(r.PathValue("map")), r.URL.Query()
 	switch {

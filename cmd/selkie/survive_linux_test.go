@@ -55,7 +55,7 @@ func (p *process) send(t *testing.T, s syscall.Signal) {
 	}
 }
 
-// works waits until a process has used the processor for so long, or has ended.
+// works waits until a process has used some processor time, or has ended.
 func (p *process) works(enough time.Duration) {
 	clock := int32(^p.cmd.Process.Pid<<3 | 2) // of all its threads; see clock_getcpuclockid(3)
 	var used unix.Timespec

@@ -29,7 +29,8 @@ var fieldFlags = map[string]string{
 	"Period": "probe-period", "RoundTrip": "probe-rtt", "LongestPause": "longest-pause", "SuspicionFactor": "suspicion", "MaxPacket": "max-packet",
 }
 
-// explain returns an error about a configuration in the words of those who wrote the settings.
+// rephrase replaces the names of Config fields in an error by the flags, variables or
+// lines that set them.
 func (s *settings) explain(err error) error {
 	said := strings.TrimPrefix(err.Error(), "swim: ")
 	for field, flag := range fieldFlags {

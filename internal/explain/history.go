@@ -1,5 +1,5 @@
-// Package explain keeps what happened to members, and puts it into sentences. The log, the commands,
-// the admin API and the page all use these sentences.
+// Package explain keeps the history of members, and puts it into sentences. The log,
+// the commands, the admin API and the page all use these sentences.
 //
 // Names and tags are used as they are given. The caller makes them short and printable.
 package explain

@@ -15,7 +15,7 @@ const (
 	recent      = time.Hour        // flapping and accusing count for this long
 )
 
-// A Lane is what happened to one member, or to the members of an incident.
+// A Lane is the history of one member, or of the members of an incident.
 type Lane struct {
 	Name  string `json:"name"`
 	Addr  string `json:"addr,omitempty"`

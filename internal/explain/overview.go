@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// An Agent is what an agent knows about itself.
+// An Agent has the status of the agent itself.
 type Agent struct {
 	Cluster  string
 	Started  time.Time
@@ -26,7 +26,7 @@ type Key struct {
 	Using   int
 }
 
-// An Overview is what the page and 'selkie top' show.
+// An Overview is the content of the page and of 'selkie top'.
 type Overview struct {
 	Time      time.Time   `json:"time"`
 	Title     string      `json:"title"`

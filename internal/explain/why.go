@@ -148,7 +148,7 @@ func (p Probe) paths() string {
 	return list(paths)
 }
 
-// evidence says who accused a member, when it was heard last, and how it was probed.
+// evidence describes the accusers of a member, its last packet, and its probe.
 func (s *Scene) evidence(e Episode) string {
 	names := s.accusers(e)
 	text := fmt.Sprintf("This agent learnt of it at %s.", clock(e.From))

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// Reason says how it is known that a member does not answer. accuser may be empty.
+// Reason describes the evidence that a member does not answer. accuser may be empty.
 func Reason(proof, accuser string, confirmed int) string {
 	switch {
 	case proof == "refused":

@@ -21,8 +21,7 @@ const Style = `
 .chart .at:hover .hit { stroke: #111; stroke-width: 1.5px; }
 `
 
-// Roughly how wide a character is, and how high a line, in the picture; and how
-// far apart labels are, at least.
+// The approximate size of text, and the least distance between labels, in pixels.
 const (
 	charWidth  = 7.0
 	lineHeight = 16.0
@@ -30,7 +29,7 @@ const (
 	yTickEvery = 45.0
 )
 
-// A drawing is a picture of a figure that is being made.
+// A drawing is an SVG picture under construction.
 type drawing struct {
 	strings.Builder
 	figure                   experiment.Figure
@@ -38,8 +37,8 @@ type drawing struct {
 	x, y                     *scale
 	width, height            float64
 	left, right, top, bottom float64
-	tilted                   bool    // names along x stand at an angle
-	slot                     float64 // the room of one bar, or one group of them
+	tilted                   bool    // the names on the x axis are drawn at an angle
+	slot                     float64 // width of one bar, or of one group of bars
 }
 
 // SVG returns a figure as a picture of the given size. All texts are escaped.
@@ -54,7 +53,7 @@ func SVG(f experiment.Figure, width, height int) string {
 	return d.String()
 }
 
-// File returns a figure as a picture that stands alone, with its title and legend.
+// File returns a figure as a complete SVG file, with its title and legend.
 func File(f experiment.Figure, width, height int) string {
 	const line, left = 20, 10
 	var b strings.Builder
@@ -73,7 +72,7 @@ func File(f experiment.Figure, width, height int) string {
 	return b.String()
 }
 
-// lay decides which values the axes show, and where.
+// lay chooses the ranges of the axes and the position of the plot.
 func (d *drawing) lay() {
 	var xs, ys []float64
 	bars := false
@@ -85,16 +84,16 @@ func (d *drawing) lay() {
 	}
 	d.x, d.y = span(d.figure.X, xs), span(d.figure.Y, ys)
 	if d.y.begin(0.5); bars {
-		d.y.begin(1) // so that the length of a bar means something
+		d.y.begin(1) // the length of a bar must be proportional to its value
 	}
 	d.y.pad(0.05)
 	if bars && d.y.Log {
-		d.y.least = math.Floor(d.y.least) // a bar of the least value is one, too
+		d.y.least = math.Floor(d.y.least) // the smallest bar must be visible
 	}
 	gap := d.barGap()
 	switch {
 	case len(d.x.Names) > 0:
-	case gap > 0: // half a bar stands outside of the last value
+	case gap > 0: // room for half a bar on both sides
 		d.x.least, d.x.most = d.x.least-gap/2, d.x.most+gap/2
 	default:
 		d.x.begin(0.2)
@@ -110,8 +109,8 @@ func (d *drawing) lay() {
 	d.slot = gap / (d.x.most - d.x.least) * (d.right - d.left)
 }
 
-// roomForLabels finds the left and lower side of the plot from what stands
-// there. Names that do not fit beside each other are tilted.
+// roomForLabels sets the left and lower margins. Names that do not fit side by side
+// are tilted.
 func (d *drawing) roomForLabels() {
 	d.left = 24
 	for _, t := range d.y.ticks(int(d.height / yTickEvery)) {
@@ -134,7 +133,7 @@ func (d *drawing) roomForLabels() {
 	d.left = max(d.left, min(longest*math.Cos(angle)-8, d.right/3))
 }
 
-// tilt is the angle at which names stand that are long.
+// tilt is the angle of long names, in degrees.
 const tilt = 35
 
 func textWidth(text string) float64 { return charWidth * float64(len([]rune(text))) }

@@ -11,8 +11,8 @@ import (
 	"github.com/selkie-go/selkie/lab/experiment"
 )
 
-// parsed returns how often each element is in a picture, which has to be
-// well-formed and without a number that is none.
+// parsed counts the elements of a picture by name. The picture must be well-formed,
+// and all its numbers finite.
 func parsed(t *testing.T, svg string) map[string]int {
 	t.Helper()
 	counts := map[string]int{}
@@ -135,7 +135,7 @@ func TestWhatIsExpectedHasTheColourOfWhatWasMeasured(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", series[i].Name, got[i], want)
 		}
 	}
-	// Without a name in common, their order says what belongs together.
+	// Series without a common name are paired by their order.
 	got = looks([]experiment.Series{{Name: "a"}, {Name: "b"}, {Name: "x", Mark: experiment.MarkTheory}, {Name: "y", Mark: experiment.MarkTheory}})
 	if got[2].colour != hues[0].expected || got[3].colour != hues[1].expected {
 		t.Errorf("got %v", got)

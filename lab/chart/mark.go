@@ -8,7 +8,7 @@ import (
 	"github.com/selkie-go/selkie/lab/experiment"
 )
 
-// A point is one value of a series that has a place in the picture.
+// A point is a value of a series that can be drawn.
 type point struct{ x, y float64 }
 
 // points yields the values of a series that can be drawn.
@@ -52,8 +52,7 @@ func (d *drawing) marks() {
 	}
 }
 
-// grouped reports whether the values stand at names or in bars, between which
-// no line leads.
+// grouped reports whether the x axis has separate groups: names or bars.
 func (d *drawing) grouped() bool {
 	for _, s := range d.figure.Series {
 		if s.Mark == experiment.MarkBars {
@@ -93,7 +92,7 @@ func (d *drawing) base() float64 {
 	return min(max(d.y.at(0), d.top), d.bottom)
 }
 
-// bars draws a bar for each value, and the value above if there is room.
+// bars draws a bar for each value.
 func (d *drawing) bars(i int, s experiment.Series) {
 	for p := range d.points(s) {
 		x, y, width := d.place(i, p)
@@ -113,8 +112,7 @@ func (d *drawing) dashes(i int, s experiment.Series) {
 	fmt.Fprintf(d, `<path d="%[1]s" fill="none" stroke="#fff" stroke-width="3.6"/><path d="%[1]s" fill="none" stroke="%[2]s" stroke-width="2.4" stroke-dasharray="6 3"/>`, path.String(), d.looks[i].colour)
 }
 
-// line draws a line from value to value. It ends where one cannot be drawn,
-// and goes on after it.
+// line connects the values. A value that cannot be drawn leaves a gap.
 func (d *drawing) line(i int, s experiment.Series, how string) {
 	var path strings.Builder
 	to, last := "M", ""
@@ -135,10 +133,10 @@ func (d *drawing) line(i int, s experiment.Series, how string) {
 	}
 }
 
-// fewPoints are so few that each is seen for itself.
+// fewPoints is the largest number of points that get large dots.
 const fewPoints = 24
 
-// dotSize returns how large dots are: the more, the smaller.
+// dotSize returns the size of the dots. Many dots are smaller.
 func (d *drawing) dotSize(s experiment.Series) float64 {
 	switch {
 	case len(s.X) <= fewPoints:

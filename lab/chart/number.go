@@ -25,7 +25,7 @@ func Number(v float64) string {
 	}
 }
 
-// Count returns a number of things as people read it.
+// Count formats a number with thousands separators.
 func Count(n int) string {
 	if n < 0 {
 		return "−" + Count(-n)
@@ -33,7 +33,7 @@ func Count(n int) string {
 	return grouped(strconv.Itoa(n))
 }
 
-// sign returns the minus of a number, which is as wide as a plus.
+// sign returns a typographic minus for a negative number.
 func sign(v float64) string {
 	if v < 0 {
 		return "−"
@@ -41,7 +41,7 @@ func sign(v float64) string {
 	return ""
 }
 
-// grouped sets thousands apart.
+// grouped inserts thousands separators.
 func grouped(digits string) string {
 	var b strings.Builder
 	for i, d := range digits {

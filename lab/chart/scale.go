@@ -6,23 +6,22 @@ import (
 	"github.com/selkie-go/selkie/lab/experiment"
 )
 
-// A scale lays values off along one side of a plot. It counts in steps: of a
-// logarithmic axis they are powers of ten, else the values themselves.
+// A scale maps values to positions on one axis. It counts in steps. A step is a power
+// of ten on a logarithmic axis, and one unit on others.
 type scale struct {
 	experiment.Axis
-	least, most float64 // what the side shows, in steps
-	whole       bool    // all values are whole numbers: nothing is between them
-	from, to    float64 // where that is in the picture
+	least, most float64 // the range, in steps
+	whole       bool    // all values are whole numbers, so the ticks are too
+	from, to    float64 // the range, in pixels
 }
 
 // A tick is a value that is marked on an axis.
 type tick struct {
 	value float64
-	label string // empty for the small ones in between
+	label string // empty for minor ticks
 }
 
-// beyond is larger than anything that is measured. The distance of two values
-// below it is still a number.
+// beyond limits the values that are drawn, so that their differences are finite.
 const beyond = 1e100
 
 // shows reports whether an axis can show a value. It cannot if the value is not finite, if it is not
@@ -64,7 +63,7 @@ func (s *scale) at(v float64) float64 {
 	return s.from + (s.steps(v)-s.least)/(s.most-s.least)*(s.to-s.from)
 }
 
-// span returns an axis on which there is room for some values.
+// span returns a scale that includes the values.
 func span(axis experiment.Axis, values []float64) *scale {
 	s := &scale{Axis: axis, least: math.Inf(1), most: math.Inf(-1), whole: len(values) > 0}
 	for _, v := range values {
@@ -77,19 +76,19 @@ func span(axis experiment.Axis, values []float64) *scale {
 	switch {
 	case len(axis.Names) > 0:
 		s.least, s.most = -0.5, float64(len(axis.Names))-0.5
-	case s.least > s.most: // there are none
+	case s.least > s.most: // no values
 		s.least, s.most = 0, 1
 	}
 	return s
 }
 
-// begin lets a linear axis begin at zero if the value next to it is less than a
-// part of the one farthest from it.
+// begin extends a linear axis to zero if its near end is at most part times its far
+// end.
 func (s *scale) begin(part float64) {
 	switch {
 	case s.Log || len(s.Names) > 0:
 	case s.least == 0 && s.most == 0:
-		s.most = 1 // none of what is counted came
+		s.most = 1 // all values are zero
 	case s.least > 0 && s.least <= s.most*part:
 		s.least = 0
 	case s.most < 0 && s.most >= s.least*part:
@@ -111,7 +110,7 @@ func (s *scale) pad(part float64) {
 		return
 	}
 	room := (s.most - s.least) * part
-	if s.Log || s.least != 0 { // what begins at zero has its room there
+	if s.Log || s.least != 0 { // an axis that begins at zero gets no padding there
 		s.least -= room
 	}
 	if s.Log || s.most != 0 {
@@ -119,7 +118,7 @@ func (s *scale) pad(part float64) {
 	}
 }
 
-// ticks returns what to mark on an axis with room for so many labels.
+// ticks returns the ticks of an axis. room is the number of labels that fit.
 func (s *scale) ticks(room int) []tick {
 	room = max(room, 2)
 	switch {
@@ -166,14 +165,14 @@ func roundStep(step float64) float64 {
 	return 10 * unit
 }
 
-// decades returns the powers of ten, and small ticks between them; if there
-// are few, also twice and five times of them.
+// decades returns the powers of ten with minor ticks between them. On a short axis the
+// multiples 2 and 5 have labels too.
 func (s *scale) decades(room int) []tick {
 	first, last := int(math.Floor(s.least)), int(math.Floor(s.most))
 	each := max(1, (last-int(math.Ceil(s.least))+room)/room)
 	few := s.most-s.least < 2.2 && room >= 5
 	name := Number
-	if s.least < -4 { // all small ones alike
+	if s.least < -4 { // the same format for all small values
 		name = power
 	}
 	var ticks []tick

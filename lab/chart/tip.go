@@ -12,10 +12,10 @@ import (
 // a value there.
 type tip struct {
 	x, y   float64
-	hit    string // what to point at
+	hit    string // the element that reacts to the pointer
 	lines  []string
-	series int // how many have a say
-	of     int // which was the last one
+	series int // number of series in lines
+	of     int // index of the latest series
 }
 
 // Values closer than this share a tip, which has a limited number of series.
@@ -27,7 +27,7 @@ const (
 // tips adds the texts for all values.
 func (d *drawing) tips() {
 	var all []*tip
-	near := map[[2]int][]*tip{} // by squares as wide as the reach
+	near := map[[2]int][]*tip{} // by cell of a grid of size tipReach
 	for i, s := range d.figure.Series {
 		for p := range d.points(s) {
 			x, y, width := d.place(i, p)
@@ -56,7 +56,7 @@ func square(x, y float64) [2]int {
 	return [2]int{int(math.Floor(x / tipReach)), int(math.Floor(y / tipReach))}
 }
 
-// nearest returns the tip that is in reach of a place, or nil.
+// nearest returns the closest tip within tipReach, or nil.
 func nearest(near map[[2]int][]*tip, x, y float64) *tip {
 	var best *tip
 	least := tipReach
@@ -73,13 +73,14 @@ func nearest(near map[[2]int][]*tip, x, y float64) *tip {
 	return best
 }
 
-// barHit is a bar and some room above it, as the top of a bar is hard to hit.
+// barHit returns the area of a bar that reacts to the pointer. It includes some room
+// above the bar.
 func (d *drawing) barHit(x, y, width float64, t *tip) string {
 	upper, lower := min(y, d.base())-5, max(y, d.base())
 	return fmt.Sprintf(`<rect class="hit" x="%.1f" y="%.1f" width="%.1f" height="%.1f"/>`, x-width*0.46-t.x, upper-t.y, width*0.92, lower-upper)
 }
 
-// told returns the text for a value, in two lines if one is too long.
+// tipLines returns the text for a value, in two lines if one is too long.
 func (d *drawing) told(name, value string) []string {
 	if line := name + ": " + value; textWidth(line) < d.width*0.9 {
 		return []string{line}
@@ -87,7 +88,7 @@ func (d *drawing) told(name, value string) []string {
 	return []string{name + ":", value}
 }
 
-// tip adds one, above or below its place and within the picture.
+// tip draws a tip above or below its value, inside the picture.
 func (d *drawing) tip(t *tip) {
 	wide := 0.0
 	for _, line := range t.lines {

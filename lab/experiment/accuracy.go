@@ -25,7 +25,7 @@ const (
 	accuracyLasts   = 3 * time.Minute
 )
 
-// A condition is something bad that happens to a cluster in which no member fails.
+// A condition is a network fault in a cluster whose members all keep running.
 type condition struct {
 	name      string
 	tolerated bool // the default has no false death

@@ -17,7 +17,7 @@ var bandwidth = Experiment{
 	conclude: concludeBandwidth,
 }
 
-// A demand is a cluster that is measured for a minute.
+// A bandwidthSetup is a cluster that is measured for a minute.
 type demand struct {
 	nodes, crashes int
 	mean, max      float64 // KB/s
@@ -49,7 +49,7 @@ func bandwidthTrials(full bool) []Trial {
 	return trials.list()
 }
 
-// observe notes what each member sent in each second.
+// observe records the bytes that each member sends in each second.
 func (d demand) observe(seed uint64) Observations {
 	p := sim.LAN
 	p.Wire = d.wire

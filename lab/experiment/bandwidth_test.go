@@ -18,7 +18,7 @@ func TestSealingCostsWhatItSays(t *testing.T) {
 	}
 }
 
-// Whoever sends too much is found.
+// A cluster that sends too much fails the experiment.
 func TestTalkativeSealedClusterIsFound(t *testing.T) {
 	o := Observations{}
 	for _, d := range demands {

@@ -8,8 +8,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// bootstrap is E12: many members join one within ten seconds, and a single member joins a large
-// cluster.
+// bootstrap is E12: many members join through one seed within ten seconds, and a
+// single member joins a large cluster.
 var bootstrap = Experiment{
 	ID:       "E12",
 	Title:    "many join at once, and one joins many",
@@ -18,7 +18,7 @@ var bootstrap = Experiment{
 	conclude: concludeBootstrap,
 }
 
-// joinWindow is the time within which all join.
+// joinWindow is the time within which all members join.
 const joinWindow = 10 * time.Second
 
 var (
@@ -119,7 +119,7 @@ func observeJoiner(seed uint64, nodes int) Observations {
 	return o
 }
 
-// everybodyKnows reports whether all others that run hold a node active.
+// everybodyKnows reports whether a node is active at all other running nodes.
 func everybodyKnows(w *sim.World, one *sim.Node) bool {
 	for _, n := range w.Nodes() {
 		if m, known := n.Core().Member(one.Number()); n != one && n.Running() && !(known && m.Active()) {

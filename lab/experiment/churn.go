@@ -19,13 +19,13 @@ var churn = Experiment{
 	conclude: concludeChurn,
 }
 
-// A soak is a cluster of which a part is replaced in an hour.
+// A churnSetup is a cluster whose members are replaced at a constant rate.
 type soak struct {
 	nodes   int
 	lasts   time.Duration
-	hourly  float64 // part that is replaced
+	hourly  float64 // fraction of the members that is replaced per hour
 	loss    float64
-	usually bool // not only in full
+	usually bool // also runs without --full
 }
 
 var soaks = []soak{

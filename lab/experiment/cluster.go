@@ -13,7 +13,7 @@ import (
 // manyNodes is the number of members above which a cluster takes gigabytes of memory.
 const manyNodes = 10_000
 
-// large is held while such a cluster exists.
+// large is locked while such a cluster exists.
 var large sync.Mutex
 
 // alone returns a trial that waits until no other large cluster exists, because two may not fit into
@@ -33,7 +33,7 @@ func alone(nodes int, trial Trial) Trial {
 	}
 }
 
-// traffic returns what all nodes have sent.
+// traffic returns the total traffic of all nodes.
 func traffic(w *sim.World) sim.Traffic {
 	var sum sim.Traffic
 	for _, n := range w.Nodes() {

@@ -53,7 +53,7 @@ type prober struct {
 	since   []swim.Instant     // by member: when it crashed
 	down    []bool             // by member: it crashed, and the prober has not noticed it
 	crashed int                // how many are down
-	incs    []swim.Incarnation // by member: at which it is alive
+	incs    []swim.Incarnation // by member
 	waits   []float64          // in periods
 }
 
@@ -77,7 +77,7 @@ func roundRobinWaits(seed uint64, n, samples int) []float64 {
 		panic(err)
 	}
 	for round := 0; len(p.waits) < samples; round++ {
-		if round > 2*n { // by then it is anywhere in its list
+		if round > 2*n { // the position of the prober in its list is random by now
 			p.crash()
 		}
 		p.live(cfg.Period)

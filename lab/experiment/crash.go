@@ -8,8 +8,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// crashExperiment is how soon a crash is noticed in a cluster to which nothing
-// else happens, and what each part of the protocol costs in that.
+// crashExperiment measures the detection time of a crash in a quiet cluster, with and
+// without each part of the protocol.
 func crashExperiment() Experiment {
 	return Experiment{
 		ID:       "crash",
@@ -21,11 +21,11 @@ func crashExperiment() Experiment {
 	}
 }
 
-// crashLasts bounds how long a crash is waited for to be noticed, and how long
-// for the member to be back.
+// crashLasts limits the wait for the detection of a crash, and for the return of the
+// member.
 const crashLasts = time.Minute
 
-// A crashing is one run, in which some members crash one after the other.
+// A crashRun is a run in which members crash one after the other.
 type crashing struct {
 	variant
 	repeat, crashes int
@@ -45,8 +45,8 @@ func crashTrials(full bool) []Trial {
 	return all
 }
 
-// observe lets members crash one after the other, each once all have noticed the
-// one before, which then has come back and is known to all.
+// observe crashes a member, waits until all others report it down, and restarts it. It
+// repeats this when all know the member again.
 func (c crashing) observe() Observations {
 	seed := seedOf("crash", c.repeat)
 	w := sim.NewReached(seed, onLAN(c.config), agents)
@@ -70,7 +70,7 @@ func (c crashing) observe() Observations {
 		}
 	}
 	for range c.crashes {
-		w.Run(d.duration(0, time.Second)) // at any moment of the periods
+		w.Run(d.duration(0, time.Second)) // a random moment within the period
 		told, count, victim, began = make([]bool, agents), 0, d.IntN(agents), w.Now()
 		gone := w.Nodes()[victim]
 		known := saved(gone)

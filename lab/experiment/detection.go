@@ -9,8 +9,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// detectionExperiment is how soon everybody knows that a member is gone, by what became
-// of it and by Config.LongestPause, and whom a pause kills.
+// detectionExperiment measures the time until all members report a failure, by its
+// kind and by Config.LongestPause. It also checks that short outages cause no down.
 func detectionExperiment() Experiment {
 	return Experiment{
 		ID:       "detection",
@@ -21,20 +21,20 @@ func detectionExperiment() Experiment {
 	}
 }
 
-// A demise says what is left of a member that ends.
+// A failureKind says whether a process or its whole machine fails.
 type demise string
 
 const (
-	processGone demise = "process" // its machine, which refuses connections
-	machineGone demise = "machine" // nothing
+	processGone demise = "process" // the machine refuses connections
+	machineGone demise = "machine" // the machine does not answer
 )
 
-// A vanishing is one run in which members end again and again, some at a time.
+// A failureRun is a run in which members fail repeatedly.
 type vanishing struct {
 	how       demise
 	pause     time.Duration // Config.LongestPause
-	nodes, at int           // members, and how many of them end at once
-	loss      float64       // the part of all packets that gets lost
+	nodes, at int           // number of members, and of members that fail at once
+	loss      float64       // probability that a packet is lost
 	repeat    int
 	times     int
 }
@@ -56,12 +56,12 @@ func (v vanishing) name() string {
 	return s + fmt.Sprintf("pauses of %v", v.pause)
 }
 
-// tolerating returns the configuration of a LAN by how long a pause it tolerates.
+// tolerating returns the configuration of a LAN with a LongestPause.
 func tolerating(pause time.Duration, nodes int) swim.Config {
 	return swim.Config{Members: nodes, LongestPause: pause}.WithDefaults()
 }
 
-// veterans returns a cluster that has lived for a while.
+// warmCluster returns a cluster whose members have answered each other.
 func veterans(seed uint64, nodes int, cfg swim.Config) *sim.World {
 	if nodes <= 256 {
 		return sim.NewReached(seed, onLAN(cfg), nodes)
@@ -72,7 +72,7 @@ func veterans(seed uint64, nodes int, cfg swim.Config) *sim.World {
 	return w
 }
 
-// observe lets members end, each time once all are back.
+// observe crashes and restarts members repeatedly.
 func (v vanishing) observe() Observations {
 	seed := seedOf("detection", v.nodes, v.repeat)
 	w := veterans(seed, v.nodes, tolerating(v.pause, v.nodes))
@@ -100,7 +100,7 @@ func (v vanishing) observe() Observations {
 		}
 	}
 	for range v.times {
-		w.Run(5*time.Second + rnd.duration(0, time.Second)) // at any moment of the periods
+		w.Run(5*time.Second + rnd.duration(0, time.Second)) // a random moment within the period
 		clear(victims)
 		told, began = 0, w.Now()
 		var back []func()
@@ -131,7 +131,7 @@ func (v vanishing) observe() Observations {
 	return o
 }
 
-// some draws so many of the first n numbers.
+// some draws count different nodes out of n.
 func some(rnd rng, n, count int) sim.Set {
 	var set sim.Set
 	for _, number := range rnd.Perm(n)[:count] {
@@ -140,9 +140,9 @@ func some(rnd rng, n, count int) sim.Set {
 	return set
 }
 
-// An absence is one run in which members are cut off, or stand still, and come back.
+// An absence is a run in which members are cut off or paused for a short time.
 type absence struct {
-	stops bool // they stand still
+	stops bool // paused instead of cut off
 	lasts time.Duration
 	at    int
 }
@@ -155,7 +155,7 @@ func (g absence) name() string {
 	return fmt.Sprintf("%d of %d %s for %v, downs", g.at, agents, what, g.lasts)
 }
 
-// observe counts who is declared down for it, by anybody.
+// observe counts the downs that all members report.
 func (g absence) observe() Observations {
 	seed := seedOf("absence", g.at)
 	w := veterans(seed, agents, tolerating(0, agents))
@@ -184,25 +184,24 @@ func (g absence) observe() Observations {
 	return Observations{g.name(): {downs}}
 }
 
-// absences are those that nobody may die of.
+// absences must not cause a down.
 var absences = []absence{
 	{false, 4900 * time.Millisecond, 1}, {false, 4900 * time.Millisecond, agents / 10}, {false, 4900 * time.Millisecond, agents / 2},
 	{true, 8 * time.Second, 1}, {true, 8 * time.Second, agents / 10}, {true, 8 * time.Second, agents / 2},
 }
 
-// pauses are the values of Config.LongestPause that are compared, and sizes those of
-// clusters.
+// The values of Config.LongestPause and the cluster sizes that are compared.
 var (
 	pauses = []time.Duration{5 * time.Second, 2 * time.Second, swim.Off}
 	sizes  = []int{3, 32, 128, 1000}
 )
 
-// vanishings are the kinds of runs.
+// failureRuns returns one run for each setup.
 func vanishings() (all []vanishing) {
 	for _, how := range []demise{processGone, machineGone} {
 		for _, pause := range pauses {
 			if how == processGone && pause != pauses[0] {
-				continue // another pause changes nothing, and without any it is like a machine
+				continue // the value does not matter, and with Off the time is that of a dead machine
 			}
 			for _, nodes := range sizes {
 				all = append(all, vanishing{how: how, pause: pause, nodes: nodes, at: 1})
@@ -214,7 +213,7 @@ func vanishings() (all []vanishing) {
 		vanishing{how: machineGone, pause: pauses[1], nodes: agents, at: 1, loss: 0.05})
 }
 
-// tolerances are the kinds of runs that show what Config.LongestPause costs.
+// tolerances returns runs with several values of Config.LongestPause.
 func tolerances() (all []vanishing) {
 	for _, how := range []demise{processGone, machineGone} {
 		for _, pause := range []time.Duration{time.Second, 2 * time.Second, 3 * time.Second, 5 * time.Second, 8 * time.Second, 12 * time.Second} {
@@ -242,7 +241,7 @@ func detectionTrials(full bool) []Trial {
 		}
 	}
 	for _, v := range tolerances() {
-		if !slices.Contains(vanishings(), v) { // else it is there already
+		if !slices.Contains(vanishings(), v) { // avoids a duplicate
 			v.times = 20
 			all.add(v.nodes*v.nodes*v.times, v.observe)
 		}
@@ -304,7 +303,7 @@ func concludeDetection(o Observations, out *Outcome) {
 	out.Figures = append(out.Figures, fig, toleranceFigure(o))
 }
 
-// toleranceFigure shows what Config.LongestPause costs.
+// toleranceFigure shows the detection time by Config.LongestPause.
 func toleranceFigure(o Observations) Figure {
 	fig := Figure{
 		Title: "What a longer tolerated pause costs",
@@ -323,8 +322,8 @@ func toleranceFigure(o Observations) Figure {
 	return fig
 }
 
-// most returns how many seconds it may take in the median, and in 99 of 100 cases; 0 if
-// that is only shown.
+// most returns the limits for the median and the 99th percentile, in seconds. Zero
+// means no limit.
 func (v vanishing) most() (median, worst float64) {
 	switch {
 	case v.pause == swim.Off:

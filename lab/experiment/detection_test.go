@@ -25,7 +25,7 @@ func TestDetectionTakesAsLongAsAPauseIsTolerated(t *testing.T) {
 	}
 }
 
-// A longer outage than is tolerated does kill.
+// An outage beyond LongestPause causes a down.
 func TestOutagesAreNoticed(t *testing.T) {
 	g := absence{lasts: 8 * time.Second, at: 2}
 	if downs := sum(g.observe()[g.name()]); downs < agents {

@@ -20,8 +20,8 @@ type Experiment struct {
 	ID     string // such as "E1"
 	Title  string // a few words about the measured value
 	Source string // where the expected values come from
-	// Variants says that it compares protocols, for which the program needs
-	// the switches of package mutate.
+	// Variants is true if the experiment leaves out parts of the protocol. The program
+	// must then be built with the switches of package mutate.
 	Variants bool
 
 	trials   func(full bool) []Trial
@@ -65,7 +65,7 @@ func (l longestFirst) list() []Trial {
 // Observations are measured values by name.
 type Observations map[string][]float64
 
-// add notes values.
+// add appends values.
 func (o Observations) add(name string, values ...float64) { o[name] = append(o[name], values...) }
 
 // Trials returns the trials to run. They take about two minutes of two processors, or much longer with
@@ -108,26 +108,26 @@ type Finding struct {
 	OK        bool    `json:"ok"`
 }
 
-// near adds a finding that is to be within some percent of a value.
+// near adds a finding that must be within some percent of the expected value.
 func (out *Outcome) near(metric string, expected, percent, measured float64, samples int) {
 	off := expected * percent / 100
 	out.Findings = append(out.Findings, Finding{Metric: metric, Expected: expected, Tolerance: fmt.Sprintf("± %.4g %%", percent),
 		Measured: measured, Samples: samples, OK: samples > 0 && measured >= expected-off && measured <= expected+off})
 }
 
-// within adds a finding that is to be from least to most.
+// within adds a finding that must be between least and most.
 func (out *Outcome) within(metric string, expected, least, most, measured float64, samples int) {
 	out.Findings = append(out.Findings, Finding{Metric: metric, Expected: expected, Tolerance: fmt.Sprintf("%.4g to %.4g", least, most),
 		Measured: measured, Samples: samples, OK: samples > 0 && measured >= least && measured <= most})
 }
 
-// atMost adds a finding that is not to be larger than some value.
+// atMost adds a finding that must not exceed most.
 func (out *Outcome) atMost(metric string, expected, most, measured float64, samples int) {
 	out.Findings = append(out.Findings, Finding{Metric: metric, Expected: expected, Tolerance: fmt.Sprintf("at most %.4g", most),
 		Measured: measured, Samples: samples, OK: samples > 0 && measured <= most})
 }
 
-// shown adds a finding that is not judged.
+// shown adds a finding without an expected value.
 func (out *Outcome) shown(metric string, measured float64, samples int) {
 	out.Findings = append(out.Findings, Finding{Metric: metric, Tolerance: "none", Measured: measured, Samples: samples, OK: true})
 }
@@ -149,7 +149,7 @@ type Axis struct {
 	Names []string `json:"names,omitempty"` // names for the values 0, 1, …
 }
 
-// A Series is some points of a figure that belong together, in the order of X.
+// A Series is a list of points, sorted by X.
 type Series struct {
 	Name string     `json:"name"`
 	Mark SeriesMark `json:"mark"`
@@ -166,8 +166,8 @@ type SeriesMark string
 // The marks.
 const (
 	MarkLine   SeriesMark = "line"   // measured, as a line
-	MarkTheory SeriesMark = "theory" // expected, as a broken line
-	MarkPoints SeriesMark = "points" // measured, each point for itself
+	MarkTheory SeriesMark = "theory" // expected, as a dashed line
+	MarkPoints SeriesMark = "points" // measured, as dots
 	MarkBars   SeriesMark = "bars"
 )
 

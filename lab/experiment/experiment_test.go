@@ -9,7 +9,8 @@ import (
 // conclude judges observations and returns the findings.
 func (e *Experiment) judged(o Observations) []Finding { return e.Conclude([]Observations{o}).Findings }
 
-// wrong counts the findings that are not as expected, of which there must be some.
+// wrong counts the findings that are not as expected. It fails if there are no
+// findings.
 func wrong(t *testing.T, findings []Finding) (count int) {
 	t.Helper()
 	if len(findings) == 0 {
@@ -45,7 +46,7 @@ func TestExperimentsSayWhatTheyAre(t *testing.T) {
 	}
 }
 
-// What was not observed is not found, or not as expected; nothing divides by zero.
+// Without observations no finding passes, and nothing divides by zero.
 func TestNothingIsConcludedFromNothing(t *testing.T) {
 	for _, e := range All() {
 		for _, f := range e.judged(Observations{}) {

@@ -19,10 +19,9 @@ var falseSuspicion = Experiment{
 	conclude: concludeSuspicion,
 }
 
-// A doubtful is a loss and a number of helpers, under which so many probes are
-// observed: enough to see 700 failures, by which ten percent are two and a half
-// times the error. Where they are rarer than that can be observed, only a bound is
-// judged.
+// A lossySetup has a loss rate, a number of relays and a number of probes. The probes
+// are enough for 700 failures, so the tolerance of 10 % is 2.5 standard errors. If
+// failures are too rare for that, only an upper bound is checked.
 type doubtful struct {
 	loss    float64
 	helpers int
@@ -60,7 +59,7 @@ func suspicionTrials(bool) []Trial {
 
 func (l doubtful) name() string { return fmt.Sprintf("loss %g %%, k = %d", 100*l.loss, l.helpers) }
 
-// observe counts probes and those that failed.
+// observe counts all probes and the failed ones.
 func (l doubtful) observe(seed uint64, n, probes int) Observations {
 	p := terse(undecided(sim.Paper))
 	p.Config.IndirectProbes = l.helpers
@@ -125,8 +124,7 @@ func (f *Figure) plot(l doubtful, measured float64) {
 	}
 }
 
-// poissonQuantile returns the least number of events that a part of all
-// observations around a mean does not exceed.
+// poissonQuantile returns a quantile of the Poisson distribution with a mean.
 func poissonQuantile(mean, part float64) int {
 	events := 0
 	for atMost(events, mean) < part {

@@ -8,8 +8,7 @@ func TestProbesFailAsOftenAsPacketsGetLost(t *testing.T) {
 	about(t, l.name(), l.theory(), 8, o["failed, "+l.name()][0]/o["probes, "+l.name()][0])
 }
 
-// A path that loses a little more, or members of whom nobody relays, fail more
-// probes.
+// More probes fail with more loss, or without relays.
 func TestTooManyFailedProbesAreFound(t *testing.T) {
 	bad, good := doubtful{loss: 0.12, helpers: 1}, doubtful{loss: 0.1, helpers: 1}
 	o := bad.observe(1, 20, 20_000)
@@ -23,7 +22,7 @@ func TestTooManyFailedProbesAreFound(t *testing.T) {
 	}
 }
 
-// The figures of the design.
+// Reference values.
 func TestTheoryOfFailedProbesIsThatOfThePaper(t *testing.T) {
 	for l, want := range map[doubtful]float64{
 		{loss: 0.01, helpers: 1}: 7.8e-4, {loss: 0.05, helpers: 1}: 1.8e-2, {loss: 0.05, helpers: 3}: 6.2e-4,

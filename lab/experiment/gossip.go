@@ -12,9 +12,10 @@ import (
 // gossipLayer is E7: how fast gossip spreads with the usual constants: to 3 members every 200 ms,
 // 4·ceil(log10(N+1)) times.
 //
-// In the published model, members gossip all the time. Here gossip rests without updates, and its
-// first round comes an interval after a new one. So there are three measurements: in a cluster that
-// always has updates, which is the model, in one that was at rest, and with early rounds.
+// In the published model, members gossip all the time. Here gossip stops without
+// updates, and its first round comes an interval after a new one. So there are three
+// measurements: in a cluster that always has updates, which is the model, in one that
+// was at rest, and with early rounds.
 var gossipLayer = Experiment{
 	ID:       "E7",
 	Title:    "spread of news by gossip",
@@ -24,7 +25,7 @@ var gossipLayer = Experiment{
 	conclude: concludeGossip,
 }
 
-// A gossiped is a cluster with rumours, and the expected times in seconds.
+// A gossipSetup is a cluster with rumours, and the expected times in seconds.
 type gossiped struct {
 	nodes, rumours   int
 	t99, last, lossy float64 // lossy is last at 25 % loss
@@ -42,11 +43,11 @@ func gossiping(full bool) []gossiped {
 	return list
 }
 
-// A mood is the state of the cluster in which rumours begin.
+// A gossipMode is the state of the cluster when a rumour begins.
 type mood struct {
 	name  string
-	apart time.Duration // how long after each other rumours begin, on average
-	part  int           // how many fewer of them
+	apart time.Duration // mean time between two rumours
+	part  int           // divides the number of rumours
 	eager bool          // members pass on new updates at once
 }
 
@@ -56,7 +57,7 @@ var (
 	eager  = mood{name: "eager", apart: 5 * time.Second, part: 5, eager: true}
 )
 
-// variant returns the protocol in which news spread.
+// variant returns the protocol for the mode.
 func (m mood) variant() variant {
 	if m.eager {
 		return variant{}
@@ -89,8 +90,8 @@ func gossipOnly() sim.Profile {
 	return sim.Profile{Name: "gossip", Config: cfg, Links: [][]sim.Link{{{}}}}
 }
 
-// observe lets rumours spread. The first of those in a busy cluster make it one
-// and do not count.
+// observe spreads rumours. In a busy cluster the first and last ones only provide the
+// load, and are not measured.
 func (g gossiped) observe(seed uint64, m mood) Observations {
 	const last = 10 * time.Second
 	o := Observations{}

@@ -18,13 +18,13 @@ var healing = Experiment{
 	conclude: concludeHeal,
 }
 
-// A split is a cluster that is parted for a time.
+// A split is a cluster that is partitioned for some time.
 type split struct {
 	nodes  int
 	apart  time.Duration
-	most   float64 // seconds that healing may take; where only seeds are left, what L7 allows
+	most   float64 // limit for healing, in seconds; with forget it is the bound of L7
 	repeat int
-	forget bool // it lasts longer than tombstones do, so that only seeds are left
+	forget bool // the tombstones expire meanwhile, so only the seeds are contacted
 }
 
 // profile is that of a LAN with a shorter time until members are forgotten.
@@ -72,7 +72,7 @@ func (s split) observe(seed uint64) Observations {
 	o := Observations{}
 	w := sim.NewKnown(seed, s.profile(), s.nodes)
 	w.ReachOnFirstSend()
-	if s.forget { // one of each half is known by its address
+	if s.forget { // each half has a seed
 		for _, n := range w.Nodes() {
 			setSeeds(n, 0, 1)
 		}
@@ -115,7 +115,7 @@ func (s split) observe(seed uint64) Observations {
 	o.add(s.name("bytes"), float64(traffic(w).Bytes-before.Bytes)/float64(s.nodes))
 	w.Run(30 * time.Second)
 	if !apart || !w.AllSee(s.nodes-1) {
-		took = time.Hour // it never was one view, or did not stay so
+		took = time.Hour // the partition had no effect, or did not heal
 	}
 	o.add(s.name("healed"), took.Seconds())
 	o.add(s.name("wrong"), float64(wrong))

@@ -20,15 +20,16 @@ var infection = Experiment{
 	conclude: concludeInfection,
 }
 
-// An infected is a cluster with rumours that spread with probes, and the expected times in periods.
+// An infectionSetup is a cluster with rumours that spread with probes, and the
+// expected times in periods.
 type infected struct {
 	nodes           int
-	rumours, atLoss int // how many, without loss and with it
+	rumours, atLoss int // number of rumours without and with loss
 	parts           int // trials that the rumours are divided among
 	helpers         int // relays of the model with packet loss
 	t50, t99, last  float64
 	lossy           float64 // last at 10 % loss
-	instead         float64 // of lossy, if that cannot be reached
+	instead         float64 // replaces lossy if the published value is wrong
 }
 
 // infections are published values, from few runs of the model. An exact program of the model (see the
@@ -47,8 +48,8 @@ func infections(full bool) []infected {
 	return list
 }
 
-// A carriage is the loss and the packets with which rumours spread: pings and acks, as in the paper,
-// or all packets of the protocol.
+// A spreadMode has the loss rate, and the packets that carry rumours: pings and acks,
+// as in the paper, or all packets of the protocol.
 //
 // In the model there are no other updates. To avoid suspicions, which would take room in the packets,
 // there are more relays than usual. Among ten thousand members this is not enough: so many probes fail
@@ -60,7 +61,7 @@ type carriage struct {
 
 var carriages = []carriage{{}, {loss: 0.1}, {loss: 0.1, all: true}}
 
-// helpers returns how many are asked to probe too.
+// helpers returns the number of relays for an indirect probe.
 func (c carriage) helpers(in infected) int {
 	if c.loss > 0 && !c.all {
 		return in.helpers

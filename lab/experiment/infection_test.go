@@ -15,13 +15,13 @@ func TestNewsSpreadWithProbesAsInTheModel(t *testing.T) {
 	}{{carriages[0].name("t50", 10), in.t50}, {carriages[0].name("last", 10), in.last}, {carriages[1].name("last", 10), in.lossy}} {
 		about(t, line.name, line.want, 14, mean(o[line.name]))
 	}
-	// With loss more packets are sent, all of which tell.
+	// With loss more packets are sent, and all of them carry updates.
 	if all, model := mean(o[carriages[2].name("last", 10)]), mean(o[carriages[1].name("last", 10)]); all >= model {
 		t.Errorf("with all packets %g periods, with pings and acks %g", all, model)
 	}
 }
 
-// News that pings do not carry but acks do take longer.
+// Updates spread more slowly if only acks carry them.
 func TestNewsThatSpreadTooSlowlyAreFound(t *testing.T) {
 	in := infections(false)[0]
 	in.rumours, in.atLoss = 200, 200
@@ -34,8 +34,7 @@ func TestNewsThatSpreadTooSlowlyAreFound(t *testing.T) {
 	}
 }
 
-// What a program makes of the model that knows of nothing else, beside which the
-// published values are a little rough.
+// An exact simulation of the model gives about the published values.
 func TestTheModelOfTheSpreadIsWithinTheBounds(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	const runs = 1500
@@ -50,17 +49,17 @@ func TestTheModelOfTheSpreadIsWithinTheBounds(t *testing.T) {
 	}
 }
 
-// A model is a cluster of members that ping each other in turn, as many times with
-// a rumour.
+// A model is a cluster whose members ping each other in turn. Each sends a rumour a
+// limited number of times.
 type model struct {
 	nodes, limit int
 	loss         float64
 }
 
-// spread returns after how many periods the last one hears who ever does.
+// spread returns the number of periods until the rumour stops spreading.
 func (m model) spread(rnd *rand.Rand) float64 {
 	phases, heard := make([]float64, m.nodes), make([]float64, m.nodes)
-	told, order := make([]int, m.nodes), rnd.Perm(m.nodes) // who pings first in each period
+	told, order := make([]int, m.nodes), rnd.Perm(m.nodes) // the order of the members within a period
 	lists, turns := make([][]int, m.nodes), make([]int, m.nodes)
 	for i, n := range order {
 		phases[n], heard[n] = (float64(i)+rnd.Float64())/float64(m.nodes), -1

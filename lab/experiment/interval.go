@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// intervalExperiment is how many healthy members are declared dead in the set-up
+// intervalExperiment measures how many healthy members are declared dead in the set-up
 // of the Lifeguard paper: some agents block again and again for two minutes.
 func intervalExperiment() Experiment {
 	return Experiment{
@@ -22,13 +22,14 @@ func intervalExperiment() Experiment {
 // the times of a block are those of thresholdExperiment.
 var intervalTimes = []int{1, 4, 16, 64, 256, 1024, 4096, 16384}
 
-// A falsity is a line of table IV: the failures of healthy members relative to SWIM's, at any member
-// and at healthy ones, with the tolerances here. Rare events have an upper limit only.
+// A falseDownRow is a line of table IV: the failures of healthy members relative to
+// SWIM's, at any member and at healthy ones, with the tolerances here. Rare events
+// have an upper limit only.
 type falsity struct {
 	name                 string
 	all, healthy         float64 // percent of SWIM's
 	leastAll, mostAll    float64
-	leastHere, mostHere  float64 // of those at healthy members; not judged if zero
+	leastHere, mostHere  float64 // at healthy members; not checked if zero
 	perRun, perRunHealth float64
 }
 
@@ -50,7 +51,8 @@ type interval struct {
 	count, on, off, repeat int
 }
 
-// intervalTrials are all combinations, once or as often as was published.
+// intervalTrials returns all combinations: once, or with full as often as in the
+// paper.
 func intervalTrials(full bool) []Trial {
 	var all []Trial
 	repeats := 1
@@ -134,7 +136,7 @@ func concludeInterval(o Observations, out *Outcome) {
 		failuresOver(o, "off", "for how long they do not in between, ms", intervalTimes, true))
 }
 
-// percent returns a as so many in a hundred of b.
+// percent returns a as a percentage of b.
 func percent(a, b float64) float64 {
 	if b == 0 {
 		return 0
@@ -162,7 +164,7 @@ func positive(values []float64) int {
 	return count
 }
 
-// judge holds the failures of a configuration, as parts of SWIM's, to the table.
+// judge compares the failures of a variant, relative to SWIM, with the table.
 func (f falsity) judge(o Observations, out *Outcome) {
 	all, healthy := o[f.name+" everywhere"], o[f.name+" healthy"]
 	runs := len(all)
@@ -193,7 +195,7 @@ func (f falsity) judge(o Observations, out *Outcome) {
 	}
 }
 
-// falseFailures shows how many there are with each configuration.
+// falseFailures shows the false downs of each variant.
 func falseFailures(o Observations) Figure {
 	fig := Figure{
 		Title: "Healthy members declared dead",
@@ -216,7 +218,7 @@ func falseFailures(o Observations) Figure {
 	return fig
 }
 
-// failuresOver shows how they depend on one of the three numbers of a run.
+// failuresOver shows the false downs by one parameter of the runs.
 func failuresOver(o Observations, of, label string, values []int, log bool) Figure {
 	fig := Figure{
 		Title: "Healthy members declared dead, by " + label,

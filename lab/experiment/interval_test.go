@@ -10,10 +10,10 @@ func TestMembersThatBlockDeclareHealthyOnesDead(t *testing.T) {
 	at := func(on, off int) float64 {
 		return interval{paperSWIM(alpha), 4, on, off, 0}.observe()["SWIM everywhere"][0]
 	}
-	// Each of the four suspects somebody after each of twelve times. It does not
-	// hear of the refutation before the deadline passes, unless there is time for
-	// that in between, or it gives the suspect a last word. Nobody blocks for so long as to
-	// be declared dead itself, because then what it says would not count.
+	// Each of the four members suspects another one after each of twelve blocks. It
+	// misses the refutation, unless it has time to read it between two blocks, or
+	// verifies the suspicion. The blocks are too short for a down of the blocked
+	// member, whose packets would then be ignored.
 	if got := at(11000, 64); mutate.Switches && (got < 10 || got > 4*4*12) || !mutate.Switches && got > 0 {
 		t.Errorf("%v failures, though deadlines pass while members block", got)
 	}
@@ -39,7 +39,8 @@ func TestEveryIntervalIsRunByDefault(t *testing.T) {
 }
 
 func TestFailuresAreHeldToTheTable(t *testing.T) {
-	// Of a hundred runs' failures in one, and enough runs for all to be judged.
+	// Each run has the failures of a hundred, and there are enough runs to check all
+	// values.
 	observed := func(all, healthy func(f falsity) float64) Observations {
 		o := Observations{"selkie everywhere": {0}, "selkie packets": {100}}
 		for _, row := range tableIV {

@@ -9,27 +9,26 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// The experiments of the Lifeguard paper are about agents members of a cluster
-// in one machine. Some of them block, all at the same moments; the others are
-// healthy.
+// The experiments of the Lifeguard paper run a cluster on one machine. Some members
+// block, all at the same moments. The others are healthy.
 const (
 	agents = 128
 
-	// The paper chose how long a suspect may refute for its SWIM, and for how
-	// long at most, as a multiple of it, for Lifeguard.
+	// The paper's factors: alpha for the minimum suspicion timeout, and beta for the
+	// maximum as a multiple of the minimum.
 	alpha, beta = 5, 6
 )
 
-// A variant is a protocol under the name that findings give it.
+// A variant is a named version of the protocol.
 type variant struct {
 	name       string
 	config     swim.Config
-	without    mutate.Parts // what settings cannot switch off
-	trustsDead bool         // its members are, see Node
+	without    mutate.Parts // parts that no setting can switch off
+	trustsDead bool         // see sim.Node.TrustsDead
 }
 
-// everything that can be left out is what memberlist without Lifeguard does not have.
-// That verdicts are about an incarnation (rule 2.4) is so there too.
+// everything has all parts that memberlist without Lifeguard lacks. Rule 2.4 stays,
+// because a down is about one incarnation there too.
 const everything = mutate.Accusers | mutate.Notices | mutate.Buddy | mutate.Nacks | mutate.Digests | mutate.EarlyGossip
 
 // plain returns SWIM with some settings, without Lifeguard and without extensions of ours.
@@ -39,14 +38,13 @@ func plain(cfg swim.Config) variant {
 	return variant{name: "plain SWIM", config: cfg, without: everything}
 }
 
-// paperSWIM is what the Lifeguard paper calls SWIM: memberlist with all of
-// Lifeguard off. A member that hears of its verdict raises its incarnation
-// there, here it takes the next identity; what counts members takes both for the
-// same.
+// paperSWIM is the SWIM of the Lifeguard paper: memberlist with Lifeguard off. A
+// member that was declared down raises its incarnation there, and takes its next
+// identity here. The measurements treat both alike.
 //
-// Some things cannot be switched off, and make this SWIM better than that one:
-// every header refutes (rule 2.2), not only what is gossiped, a member that went down is
-// told so at once (rule 4.11), and one that renewed several times has to wait (rule 2.7).
+// Three rules cannot be switched off, and make this variant better than the paper's.
+// Every header refutes (rule 2.2). A member that is down is notified at once (rule
+// 4.11). A member that renewed several times has to wait (rule 2.7).
 func paperSWIM(alpha int) variant {
 	cfg := swim.LAN(agents)
 	cfg.SuspicionFactor = alpha
@@ -55,7 +53,7 @@ func paperSWIM(alpha int) variant {
 	return v
 }
 
-// paperLifeguard is what the paper calls Lifeguard, with its two parameters.
+// paperLifeguard is the Lifeguard of the paper, with its two parameters.
 func paperLifeguard(alpha, beta int) variant {
 	return paperSWIM(alpha).withHealth().withConfirmations(beta).withBuddy().named("Lifeguard")
 }
@@ -98,7 +96,7 @@ func paperVariants() []variant {
 	}
 }
 
-// parts are our protocol, and the same without some of its parts.
+// parts returns our protocol, and variants that each lack a part of it.
 func parts(cfg swim.Config) []variant {
 	noHealth, noConfirmations, noLifeguard := cfg, cfg, cfg
 	noHealth.MaxHealth, noConfirmations.Confirmations = swim.Off, swim.Off
@@ -117,7 +115,8 @@ func parts(cfg swim.Config) []variant {
 	}
 }
 
-// protocol says which parts of the protocol are left out, and how many trials need that.
+// protocol has the parts that are left out at the moment, and the number of running
+// trials.
 var protocol = struct {
 	sync.Mutex
 	free    sync.Cond
@@ -127,8 +126,8 @@ var protocol = struct {
 
 func init() { protocol.free.L = &protocol }
 
-// trial returns a trial that runs with the protocol of the variant. All cores of a program
-// have the same, so it waits for trials that need another one.
+// trial returns a trial that runs with the protocol of the variant. The switches are
+// global, so it waits until trials of other variants have ended.
 func (v variant) trial(run Trial) Trial {
 	return func() Observations {
 		p := &protocol
@@ -152,22 +151,20 @@ func (v variant) trial(run Trial) Trial {
 	}
 }
 
-// reading is how long a member that blocks takes for each packet or timer event
-// once it goes on: in a millisecond it may not get through what waits in its socket,
-// and declares members dead whose refutation it has not read yet. What it took the
-// 128 agents on their 16 cores is not known. This is about what memberlist needs,
-// and leaves about as many failures with Lifeguard as were published. With nothing
-// there are none; with 50 us they are five times as many.
+// reading is the time that an anomalous member takes for each input. Between two
+// blocks it may not read all waiting packets, and so miss refutations. The paper does
+// not give this time. The value is about that of memberlist, and reproduces the
+// published failures of Lifeguard. With 0 there are none, and with 50 µs five times as
+// many.
 const reading = 10 * time.Microsecond
 
-// A ward is a cluster in which some members block now and then. Its nodes are
-// anomalous or healthy.
+// A blockingCluster is a cluster whose anomalous members block now and then.
 type ward struct {
 	*sim.World
 	anomalous []bool
 }
 
-// newWard returns one with so many anomalous members, drawn at random.
+// newBlockingCluster returns a cluster with a number of random anomalous members.
 func newWard(seed uint64, v variant, anomalous int) *ward {
 	p := sim.Local // all agents were in one machine
 	p.Config = v.config
@@ -203,7 +200,7 @@ func (w *ward) block(d time.Duration) {
 	}
 }
 
-// onDown has a function called whenever a node is told of the failure of another.
+// onDown calls a function whenever a node reports another one down.
 func (w *ward) onDown(told func(n, about uint32)) {
 	for _, n := range w.Nodes() {
 		n.OnNotify = func(note swim.Notification[sim.ID]) {
@@ -214,7 +211,7 @@ func (w *ward) onDown(told func(n, about uint32)) {
 	}
 }
 
-// beside adds a finding that is not judged beside what was published.
+// beside adds a finding with a published value, but without a tolerance.
 func (out *Outcome) beside(metric string, published, measured float64, samples int) {
 	out.shown(metric, measured, samples)
 	out.Findings[len(out.Findings)-1].Expected = published

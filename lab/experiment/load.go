@@ -23,7 +23,7 @@ var messageLoad = Experiment{
 
 var loadSizes = []int{8, 32, 100, 316, 1000}
 
-// loads are the losses and the numbers of helpers under which is counted.
+// loads are the measured loss rates and numbers of relays.
 var loads = []struct {
 	loss    float64
 	helpers int
@@ -77,7 +77,7 @@ func terse(p sim.Profile) sim.Profile {
 	return p
 }
 
-// ask has all members ask so many others when an ack is overdue.
+// setRelays sets the number of indirect probes at all members.
 func ask(w *sim.World, helpers int) {
 	for _, n := range w.Nodes() {
 		cfg := n.Core().Config()
@@ -127,5 +127,5 @@ func concludeLoad(o Observations, out *Outcome) {
 	out.Figures = append(out.Figures, f)
 }
 
-// periods returns how long so many periods of a profile are.
+// periods returns the duration of count periods.
 func periods(p sim.Profile, count int) time.Duration { return time.Duration(count) * p.Config.Period }

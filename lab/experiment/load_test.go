@@ -10,14 +10,14 @@ func TestProbesCostWhatTheySay(t *testing.T) {
 
 func TestALoadThatIsOffIsFound(t *testing.T) {
 	o := observeLoad(1, 8, 200)
-	o[loadName(8, 0.05, 1)] = o[loadName(8, 0.05, 3)] // who asks three others, and not one
+	o[loadName(8, 0.05, 1)] = o[loadName(8, 0.05, 3)] // three relays instead of one
 	o[loadName(8, 0, 3)] = []float64{2.05}
 	if wrong(t, messageLoad.judged(o)) < 2 {
 		t.Error("nobody minds")
 	}
 }
 
-// The figures of the design.
+// Reference values.
 func TestTheoryOfTheLoadIsThatOfThePaper(t *testing.T) {
 	about(t, "no loss", 2, 0, theoryLoad(0, 3))
 	about(t, "k = 1", 2.31, 0.5, theoryLoad(0.05, 1))

@@ -8,8 +8,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// lossExperiment is how often members are wrongly held down where packets get
-// lost, and which part of the protocol keeps that from happening.
+// lossExperiment counts false downs under packet loss, with and without each part of
+// the protocol.
 func lossExperiment() Experiment {
 	return Experiment{
 		ID:       "loss",
@@ -26,10 +26,10 @@ const (
 	lossLasts   = 10 * time.Minute
 )
 
-// lossRates are how many packets in a hundred get lost.
+// lossRates are in percent.
 var lossRates = []int{5, 20, 30}
 
-// A lossy is one run.
+// A lossRun is a run with one variant and one loss rate.
 type lossy struct {
 	variant
 	rate   int // percent

@@ -2,8 +2,8 @@ package experiment
 
 import "math"
 
-// poissonUpper returns the mean at which so few events or fewer are seen once in
-// twenty times.
+// poissonUpper returns the upper 95 % confidence limit of the mean, for a number of
+// observed events.
 func poissonUpper(events int) float64 {
 	low, high := float64(events), float64(events)+5*math.Sqrt(float64(events)+1)+5
 	for range 60 {
@@ -17,7 +17,7 @@ func poissonUpper(events int) float64 {
 	return high
 }
 
-// atMost is the probability of so many events or fewer around a mean.
+// atMost is the cumulative Poisson distribution.
 func atMost(events int, mean float64) float64 {
 	sum := 0.0
 	for k := range events + 1 {

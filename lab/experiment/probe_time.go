@@ -34,8 +34,8 @@ var probeTime = Experiment{
 	},
 }
 
-// A crashes is a cluster in which some members are always down. When one was probed, it comes back and
-// another one crashes.
+// A probeSetup is a cluster in which some members are always down. When one was
+// probed, it comes back and another one crashes.
 type crashes struct {
 	nodes    int
 	gone     int  // down all the time, and not observed
@@ -65,8 +65,7 @@ func probeTimeSetups(full bool) []crashes {
 	return setups
 }
 
-// smallSetup and largeSetup are places in probeTimeSetups, of two that differ in size
-// alone.
+// smallSetup and largeSetup are the indexes of two setups that differ only in size.
 const smallSetup, largeSetup = 4, 6
 
 func probeTimeTrials(full bool) []Trial {
@@ -91,9 +90,9 @@ func (s crashes) name() string {
 	return fmt.Sprintf("N = %d", s.nodes)
 }
 
-// wordless is a profile in which failed probes are notified, but not gossiped, and no member is
-// declared down, because it would not be probed again. Packets have no room for suspicions, to save
-// time.
+// withoutGossip is a profile in which failed probes are notified, but not gossiped,
+// and no member is declared down, because it would not be probed again. Packets have
+// no room for suspicions, to save time.
 func wordless() sim.Profile {
 	p := terse(undecided(sim.Paper))
 	p.Config.Notify.ProbeFailed = true
@@ -103,8 +102,7 @@ func wordless() sim.Profile {
 	return p
 }
 
-// observe lets members crash until so many crashes were noticed, or should have
-// been long since.
+// observe crashes members until it has the samples, or a time limit is reached.
 func (s crashes) observe(seed uint64, samples int) Observations {
 	p := wordless()
 	w := sim.NewKnown(seed, p, s.nodes)
@@ -134,23 +132,24 @@ func (s crashes) observe(seed uint64, samples int) Observations {
 	}
 }
 
-// rests is the shortest number of periods that a member stays up. Just after a crash was noticed, its
-// prober will not probe it again for some time, which matters in a small cluster.
+// minUptime is the shortest number of periods that a member stays up. Just after a
+// crash was noticed, its prober will not probe it again for some time, which matters
+// in a small cluster.
 const rests = 10
 
-// failing is a cluster in which members crash.
+// A probeRun is a running cluster of a probeSetup.
 type failing struct {
 	crashes
 	w       *sim.World
 	rng     rng
 	period  time.Duration
-	outages []outage  // by node: its latest
-	probing []int     // by node: whether it began a probe that is waited for
+	outages []outage  // the latest one of each node
+	probing []int     // by node: its running probes of crashed members
 	waits   []float64 // in periods
 	spared  int       // first probes that did not fail
 }
 
-// An outage is one crash of a member, and the first probe of it that begins.
+// An outage is a crash of a member, with the first probe after it.
 type outage struct {
 	since  swim.Instant
 	down   bool // and not probed yet
@@ -160,19 +159,17 @@ type outage struct {
 	failed bool   // according to its prober
 }
 
-// align makes a node begin a period a period from now, and so again after each:
-// new settings restart the detector. If all do that at the same moment, they keep
-// step from then on, which is the synchronous model of the paper.
+// align restarts the probe timer of a node by changing its settings. Nodes that are
+// aligned at the same moment stay in step, as in the synchronous model of the paper.
 func align(n *sim.Node) {
 	cfg := n.Core().Config()
 	cfg.RoundTrip -= time.Millisecond
 	n.Do(func(core *sim.Core, rt swim.Runtime[sim.ID]) error { return core.Configure(cfg, rt) })
 }
 
-// between returns how long it is until the next moment for a crash, if a period
-// begins now where all keep step. There the wait is counted in whole periods, so
-// it does not matter when in a period a member crashes: it does so at its end, and
-// is not down for longer than need be.
+// between returns the time until the next crash. Members in step crash at the end of a
+// period: waits are counted in whole periods there, so an earlier crash would only
+// keep the member down for longer.
 func (c *failing) between() time.Duration {
 	if c.lockstep {
 		return c.period - time.Millisecond
@@ -194,9 +191,9 @@ func (c *failing) crash() {
 	c.w.After(c.period, c.crash)
 }
 
-// overheard records the first ping to a member that is down. The member comes back when relays cannot
-// reach it in time either, and the next one crashes. It continues with a probe, so it comes back at
-// the beginning of a period if all members are in step.
+// onPacket records the first ping to a member that is down. The member comes back when
+// relays cannot reach it in time either, and the next one crashes. It continues with a
+// probe, so it comes back at the beginning of a period if all members are in step.
 func (c *failing) overheard(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
 	h := &p.Header
 	for i := range p.Updates {
@@ -212,16 +209,16 @@ func (c *failing) overheard(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
 	back, crash := c.period, c.between()
 	if !c.lockstep {
 		back = c.period/10 + c.rng.duration(0, c.period)
-		crash += back // whose first probe is not to find the next one down
+		crash += back // the first probe of the returning member must not hit the next crash
 	}
 	o.back = began.Add(back)
 	c.w.At(o.back, at.Resume)
 	c.w.After(crash, c.crash)
-	// It is judged when the next one begins.
+	// The result is known when the next probe begins.
 	c.w.After(c.period+time.Millisecond, func() { c.judge(at, began) })
 }
 
-// told records that the probe of a member that is down failed.
+// notified records that the probe of a crashed member failed.
 func (c *failing) told(n *sim.Node, note swim.Notification[sim.ID]) {
 	o := &c.outages[note.Member.ID.Node]
 	if note.Kind == swim.NotifyProbeFailed && n == o.prober && note.Number == o.number {
@@ -229,7 +226,7 @@ func (c *failing) told(n *sim.Node, note swim.Notification[sim.ID]) {
 	}
 }
 
-// judge notes how long a member went unprobed, if the probe failed.
+// judge records the time until the first probe, if that probe failed.
 func (c *failing) judge(n *sim.Node, began swim.Instant) {
 	o := &c.outages[n.Number()]
 	c.probing[o.prober.Number()]--
@@ -271,12 +268,12 @@ func (s crashes) conclude(o Observations, out *Outcome) {
 		out.near(metric+", mean", 1, 3, average, count)
 		out.near(metric+", 99th percentile", 4.6, 5, quantile(waits, 0.99), count)
 	}
-	if spared := sum(o["spared, "+s.name()]); spared > 0 { // nothing to report
+	if spared := sum(o["spared, "+s.name()]); spared > 0 { // reported only if it happens
 		out.atMost("probes of crashed members that do not fail, "+s.name(), 0, 0, spared, count+int(spared))
 	}
 }
 
-// concludeTrend judges that the wait does not depend on the size of the cluster.
+// concludeTrend checks that the wait does not depend on the size of the cluster.
 func concludeTrend(o Observations, out *Outcome) {
 	setups := probeTimeSetups(false)
 	a, b := o["waits, "+setups[smallSetup].name()], o["waits, "+setups[largeSetup].name()]
@@ -289,7 +286,7 @@ func concludeTrend(o Observations, out *Outcome) {
 // one, if each probes in rounds of random order. For many members it is 1/(1-1/e).
 func firstProbeInStep(n int) float64 {
 	others := float64(n - 1)
-	sum, one := 0.0, 1.0 // one is the probability that a given one has not probed it yet
+	sum, one := 0.0, 1.0 // one is the probability that a given member has not probed it yet
 	for i := 0; one > 1e-9; i++ {
 		sum += math.Pow(one, others)
 		one = max(0, one-gapBeyond(n-1, i)/others)
@@ -297,9 +294,9 @@ func firstProbeInStep(n int) float64 {
 	return sum
 }
 
-// gapBeyond is the probability that more periods than these lie between two
-// probes of the same target, out of m targets: if it comes at place i in a round
-// and at place j in the next, there are m-i+j.
+// gapBeyond is the probability that two probes of the same target, out of m, are more
+// than periods apart. A target at place i in one round and j in the next has a gap of
+// m-i+j.
 func gapBeyond(m, periods int) float64 {
 	if rest := 2*m - 1 - periods; periods >= m {
 		return float64(max(rest, 0)*(max(rest, 0)+1)) / float64(2*m*m)
@@ -347,8 +344,7 @@ func probeTimeFigures(o Observations) []Figure {
 	return []Figure{f, steps}
 }
 
-// exponential returns how waits would be distributed that end with the same
-// probability at any moment.
+// exponential returns the cumulative exponential distribution.
 func exponential(name string, rate float64) Series {
 	return series(name, MarkTheory, 80, func(i int) (x, y float64) {
 		t := float64(i) / 10

@@ -38,7 +38,7 @@ func TestNoCrashIsSpared(t *testing.T) {
 	}
 }
 
-// The figures of the design: those of simulations of the model, and of SWIM.
+// Reference values, from simulations of the model and from the SWIM paper.
 func TestTheoryOfTheFirstProbeIsThatOfTheModel(t *testing.T) {
 	for _, want := range []struct {
 		nodes                int
@@ -51,9 +51,8 @@ func TestTheoryOfTheFirstProbeIsThatOfTheModel(t *testing.T) {
 	}
 }
 
-// firstProbe is how many periods it takes until one of n-1 others, of whom only a
-// part probes, begins to probe a member, if each goes round its list in an order
-// that it draws anew for each round: on average, and at most in 99 of 100 cases.
+// firstProbe returns the mean and the 99th percentile of the periods until a member is
+// probed. A part of the n-1 others probe, each in rounds of random order.
 func firstProbe(n int, probers float64) (average, p99 float64) {
 	const steps = 200 // of a period
 	others := float64(n - 1)

@@ -19,14 +19,14 @@ type rumours struct {
 // A rumour is one of these updates.
 type rumour struct {
 	began swim.Instant
-	heard []swim.Instant // by node: when it heard first; [unheardOf] if it did not
-	told  []int          // by node: how often it passed it on
+	heard []swim.Instant // by node: the first arrival, or unheardOf
+	told  []int          // by node: the number of transmissions
 }
 
-// unheardOf is never.
+// unheardOf marks a node that has not received the rumour.
 const unheardOf swim.Instant = -1
 
-// listen returns the rumours of a world, as yet none.
+// listen begins to track the rumours of a world.
 func listen(w *sim.World, seed uint64) *rumours {
 	r := &rumours{w: w, rng: newRNG(seed, "rumours")}
 	w.OnPacket(r.overheard)
@@ -46,8 +46,8 @@ func (r *rumours) begin() {
 	n.Apply([]swim.Update[sim.ID]{{Member: swim.Member[sim.ID]{ID: about, State: swim.Left}}}, true)
 }
 
-// spread lets rumours begin at random moments, so many and so far apart on
-// average, and then gives the last ones time.
+// spread starts count rumours at random moments, with a mean distance of apart. It
+// then runs the world for the time last.
 func (r *rumours) spread(count int, apart, last time.Duration) {
 	for i := range count {
 		r.w.After(time.Duration(i)*apart+r.rng.duration(0, apart), r.begin)
@@ -55,7 +55,7 @@ func (r *rumours) spread(count int, apart, last time.Duration) {
 	r.w.Run(time.Duration(count)*apart + last)
 }
 
-// overheard takes note of the rumours in a packet that a node reads or wrote.
+// onPacket records the rumours in a packet that a node reads or writes.
 func (r *rumours) overheard(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
 	for i := range p.Updates {
 		u := &p.Updates[i]
@@ -72,7 +72,7 @@ func (r *rumours) overheard(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
 	}
 }
 
-// shownRumours is of how many rumours the whole course is kept, for figures.
+// shownRumours is the number of rumours whose arrival times are all kept, for figures.
 const shownRumours = 20
 
 // observe records the times of rumours in units of unit seconds: until half of the members knew them,

@@ -62,7 +62,7 @@ func observeSync(seed uint64, members, draws int) Observations {
 	o := Observations{}
 	for _, d := range syncDifferences {
 		if d >= members {
-			break // then a list is shorter, and they read each other's
+			break // the members would exchange whole lists
 		}
 		for range draws {
 			for range d / 2 {
@@ -70,7 +70,7 @@ func observeSync(seed uint64, members, draws int) Observations {
 				known[at].Metadata++
 				w.Nodes()[rnd.IntN(2)].Apply(known[at:at+1], false)
 			}
-			w.Run(time.Second) // they do not do it without a pause
+			w.Run(time.Second) // reconciliations are rate-limited
 			reconcile(w, o, members, d)
 		}
 	}

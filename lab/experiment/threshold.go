@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// thresholdExperiment is how soon failures are noticed. As in the Lifeguard paper, some agents block
-// once. The expected time is the wait for the first healthy prober, its probe, and the suspicion
-// timeout:
+// thresholdExperiment measures how soon failures are noticed. As in the Lifeguard
+// paper, some agents block once. The expected time is the wait for the first healthy
+// prober, its probe, and the suspicion timeout:
 //
 //	Exp(n / healthy) + period + 5·log10(128) s
 func thresholdExperiment() Experiment {
@@ -52,7 +52,7 @@ type cell struct {
 	first       float64
 }
 
-// tableVII is all of it but alpha 5 with beta 6, which is Lifeguard itself.
+// tableVII leaves out alpha 5 with beta 6, which is the row Lifeguard of table V.
 var tableVII = []cell{
 	{2, 2, 53.14}, {2, 4, 54.10}, {2, 6, 54.34},
 	{4, 2, 82.96}, {4, 4, 83.04}, {4, 6, 83.12},
@@ -94,15 +94,15 @@ func thresholdTrials(full bool) []Trial {
 	for _, cell := range tableVII {
 		repeats := 10
 		if !full {
-			repeats = 2 // hundreds of failures, of which the median is taken
+			repeats = 2 // enough for a median
 		}
 		add(paperLifeguard(cell.alpha, cell.beta).named(cell.name()), thresholdTimes[4:], repeats)
 	}
 	return all
 }
 
-// observe lets the members block once, until all is well again or two minutes
-// are over.
+// observe blocks the members once, and runs until all are active again, for at most
+// two minutes.
 func (t threshold) observe() Observations {
 	seed := seedOf("threshold", t.count, t.lasts, t.repeat)
 	w := newWard(seed, t.variant, t.count)
@@ -166,8 +166,8 @@ var (
 	detectionNames = []string{"median", "p99", "p99.9"}
 )
 
-// judge holds quantiles to those of the table: the median to 3 percent, the tail
-// to 8; that of one in a thousand is some few values, and shown.
+// judge compares quantiles with the table: the median within 3 %, p99 within 8 %.
+// There are too few samples to check p99.9.
 func (d detection) judge(out *Outcome, what string, want [3]float64, values []float64) {
 	for i, part := range detectionParts {
 		metric, got := fmt.Sprintf("%s, %s %s s", d.name, what, detectionNames[i]), quantile(values, part)

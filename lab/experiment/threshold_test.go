@@ -18,7 +18,7 @@ func (out *Outcome) failed() []string {
 	return failed
 }
 
-// twice observes a trial twice, which has to be the same.
+// twice runs a trial twice, and checks that the results are equal.
 func twice(t *testing.T, trial Trial) Observations {
 	t.Helper()
 	first, second := trial(), trial()
@@ -34,8 +34,8 @@ func TestMembersThatBlockAreNoticedAsTheOneLineOfTheorySays(t *testing.T) {
 	if len(first) < 7 || len(full) < 7 {
 		t.Fatalf("of 8 members the first noticed %d, all %d", len(first), len(full))
 	}
-	// A probe of one period and the time to refute come before any; by the median
-	// somebody has begun that probe.
+	// Each detection takes at least one probe and the suspicion timeout. The median
+	// adds the wait for that probe.
 	if least := slices.Min(first); least < 1+refutation || least > 1+refutation+1 {
 		t.Errorf("the first is noticed after %.2f s", least)
 	}

@@ -33,7 +33,7 @@ var suites = []suite{
 	{"olric", "github.com/olric-data/olric/internal/cluster/routingtable", 4},
 }
 
-// excused are the tests that need what selkie does not imitate.
+// excused are the tests that depend on behaviour which selkie does not imitate.
 var excused = map[string]string{
 	"TestRoutingTable_NodeUpdate": "changes the member through the pointer that LocalNode returns",
 }
