@@ -257,7 +257,7 @@ func (b *bounds) hasRoom() bool {
 
 // longestDelay returns the longest latency of a network without faults, and false if
 // there is no limit.
-func longestDelay(p Profile) (longest time.Duration, any bool) {
+func longestDelay(p Profile) (longest time.Duration, ok bool) {
 	for _, row := range p.Links {
 		for _, l := range row {
 			most, bounded := l.Latency.most()
@@ -272,16 +272,13 @@ func longestDelay(p Profile) (longest time.Duration, any bool) {
 
 // most returns the longest latency, and false if it can be too long to be useful.
 func (l Latency) most() (time.Duration, bool) {
-	s := sampler{of: l}
 	switch l.Shape {
 	case Constant:
 		return l.Typical, true
 	case Bimodal:
 		return max(l.Typical, l.Tail), true
 	case Lognormal:
-		if l.Typical > 0 && l.Tail > l.Typical {
-			s.ratio = log2(uint64(l.Tail)) - log2(uint64(l.Typical))
-		}
+		s := newSampler(l)
 		return s.stretch(quantiles[len(quantiles)-1]), true
 	case Exponential:
 		return 45 * l.Typical, true // log(2^64)

@@ -27,28 +27,28 @@ func (l lyingMember) lie() {
 	to, about := l.randomNode(), l.randomNode()
 	switch l.rng.below(9) {
 	case 0: // numbers near their maximum
-		l.tell(to, l.self(), swim.MessageGossip, swim.Update[ID]{Member: l.inflate(about)})
+		l.sendAs(to, l.self(), swim.MessageGossip, swim.Update[ID]{Member: l.inflate(about)})
 	case 8: // the same in a packet that claims to be from that member
-		l.tell(to, l.inflate(about), swim.MessageGossip)
+		l.sendAs(to, l.inflate(about), swim.MessageGossip)
 	case 1: // members that do not exist
 		var made []swim.Update[ID]
 		for range 16 {
 			made = append(made, swim.Update[ID]{Member: swim.Member[ID]{ID: ID{uint32(l.rng.src.Uint64()), 1}}})
 		}
-		l.tell(to, l.self(), swim.MessageGossip, made...)
+		l.sendAs(to, l.self(), swim.MessageGossip, made...)
 	case 2: // all others are suspect or down
 		state := swim.Suspect + swim.State(l.rng.below(2))
 		for _, n := range l.w.nodes {
 			if n.core != nil && n != l.n {
-				l.tell(to, l.self(), swim.MessageGossip, l.accuse(n, state))
+				l.sendAs(to, l.self(), swim.MessageGossip, l.accuse(n, state))
 			}
 		}
 	case 3: // contradictory records to two members
-		l.tell(to, l.self(), swim.MessageGossip, l.accuse(about, swim.Down))
+		l.sendAs(to, l.self(), swim.MessageGossip, l.accuse(about, swim.Down))
 		alive := about.core.Self()
 		alive.State = swim.Alive
 		alive.Incarnation += swim.Incarnation(l.rng.below(3))
-		l.tell(l.randomNode(), l.self(), swim.MessageGossip, swim.Update[ID]{Member: alive})
+		l.sendAs(l.randomNode(), l.self(), swim.MessageGossip, swim.Update[ID]{Member: alive})
 	case 4: // the receiver is down
 		h := l.header(to, l.self(), swim.MessageTurnUndead)
 		h.About = ID{to.number, to.latestLife() + uint32(l.rng.below(3))}
@@ -64,12 +64,12 @@ func (l lyingMember) lie() {
 	case 6: // a false leave of another member
 		gone := about.core.Self()
 		gone.State = swim.Left
-		l.tell(to, gone, swim.MessageGossip)
+		l.sendAs(to, gone, swim.MessageGossip)
 	default: // outdated records
 		old := about.core.Self()
 		old.ID.Life = uint32(l.rng.between(1, int(min(old.ID.Life, 1<<30))))
 		old.Incarnation = 0
-		l.tell(to, old, swim.MessagePing)
+		l.sendAs(to, old, swim.MessagePing)
 	}
 }
 
@@ -129,8 +129,8 @@ func (l lyingMember) header(to *Node, as swim.Member[ID], message swim.Message) 
 	}
 }
 
-// tell sends updates in the name of a member.
-func (l lyingMember) tell(to *Node, as swim.Member[ID], message swim.Message, updates ...swim.Update[ID]) {
+// sendAs sends updates in the name of a member.
+func (l lyingMember) sendAs(to *Node, as swim.Member[ID], message swim.Message, updates ...swim.Update[ID]) {
 	l.send(to, &swim.Packet[ID]{Header: l.header(to, as, message), Updates: updates})
 }
 

@@ -10,73 +10,82 @@ import (
 // swarm that never reaches one of them does not test enough.
 type point uint8
 
-const (
-	coverUp point = iota
-	coverActive
-	coverIdle
-	coverDown
-	coverDownHeard
-	coverLeftHeard
-	coverRename
-	coverRejoin
-	coverConflict
-	coverDefunct
+// pointInfo describes the points, by their numbers.
+var pointInfo []CoveragePoint
 
-	coverRenewed
-	coverRenewedAgain
-	coverRenewalWaits
-	coverRefuted
-	coverDeclaredDown
-	coverLeaves
-	coverDownForGood
-	coverReused
-	coverCorrected
-	coverIndirectAck
-	coverConfigured
-	coverDistrust
-	coverTrustAgain
-	coverGarbage
+// newPoint declares a point. Points are numbered in the order of their declarations.
+func newPoint(name, text string) point {
+	pointInfo = append(pointInfo, CoveragePoint{name, text})
+	return point(len(pointInfo) - 1)
+}
 
-	coverAdded
-	coverForgotten
-	coverAddedTombstone
-	coverRefuteWon
-	coverAccusedByUs
-	coverAccusedByOthers
-	coverTwoAccusers
-	coverThreeAccusers
-	coverFourAccusers
-	coverVerdictHeard
-	coverVerdict
-	coverUnconfirmed
-	coverUnconfirmedRefuted
-	coverUnconfirmedConfirmed
-	coverLeftWhileSuspect
-	coverReclassified
-	coverCameBack
-	coverReplaced
-	coverReplacedDown
-	coverReplacedWhileProbed
-	coverContactHealed
-	coverMetadata
+var (
+	coverUp        = newPoint("up", "A member became active.")
+	coverActive    = newPoint("active", "A node was no longer alone.")
+	coverIdle      = newPoint("idle", "A node lost all others.")
+	coverDown      = newPoint("down", "A node declared a member down by itself.")
+	coverDownHeard = newPoint("down heard", "A node was told that a member is down.")
+	coverLeftHeard = newPoint("left", "A node learnt that a member left.")
+	coverRename    = newPoint("rename", "An active member was replaced by its next identity.")
+	coverRejoin    = newPoint("rejoin", "A node that was declared down took its next identity.")
+	coverConflict  = newPoint("conflict", "A node reported that another process uses its address.")
+	coverDefunct   = newPoint("defunct", "A node reported its own end.")
 
-	coverPacketFull
-	coverFeedCut
-	coverPayload
-	coverPadded
-	coverRelayed
-	coverForwarded
-	coverNack
-	coverTurnUndead
-	coverSuspectTold
-	coverGoodbyePing
-	coverEmptyGossip
-	coverLateTimer
+	coverRenewed      = newPoint("new identity", "A process went on under another identity.")
+	coverRenewedAgain = newPoint("renewed again", "A process renewed for the second time or later.")
+	coverRenewalWaits = newPoint("renewal waits", "A node knew of a later identity at its address and had to wait.")
+	coverRefuted      = newPoint("refuted", "A node raised its incarnation.")
+	coverDeclaredDown = newPoint("declared down", "A node learnt that it was declared down.")
+	coverLeaves       = newPoint("leaves", "A node left.")
+	coverDownForGood  = newPoint("down for good", "A node was down for good.")
+	coverReused       = newPoint("reused", "An owner continued with an identity that was down or had left.")
+	coverCorrected    = newPoint("corrected", "A member that knew an earlier identity was told the current one.")
+	coverIndirectAck  = newPoint("indirect ack", "A forwarded ack was the first answer to a probe.")
+	coverConfigured   = newPoint("configured", "A configuration changed while running.")
+	coverDistrust     = newPoint("distrust", "Something was damaged or made up.")
+	coverTrustAgain   = newPoint("trust again", "The cluster healed after lies or damaged packets.")
+	coverGarbage      = newPoint("garbage", "A node was handed bytes from outside.")
 
-	coverChallengeAnswered
-	coverRotated
+	coverAdded                = newPoint("added", "A node learnt of a new member.")
+	coverForgotten            = newPoint("forgotten", "A node forgot a member.")
+	coverAddedTombstone       = newPoint("added tombstone", "A node learnt of a new member that was down or had left.")
+	coverRefuteWon            = newPoint("refute won", "A suspect refuted in time.")
+	coverAccusedByUs          = newPoint("accused by us", "A node's own probe made a member suspect.")
+	coverAccusedByOthers      = newPoint("accused by others", "A node learnt of a suspicion.")
+	coverTwoAccusers          = newPoint("two accusers", "A suspicion had its second accuser.")
+	coverThreeAccusers        = newPoint("three accusers", "A suspicion had its third accuser.")
+	coverFourAccusers         = newPoint("four accusers", "A suspicion had the maximum of four accusers.")
+	coverVerdictHeard         = newPoint("verdict before suspicion", "A node learnt that an alive member is down, which only accuses it.")
+	coverVerdict              = newPoint("verdict", "A suspicion timeout expired with two accusers.")
+	coverUnconfirmed          = newPoint("unconfirmed down", "A suspicion timeout expired with a single accuser.")
+	coverUnconfirmedRefuted   = newPoint("unconfirmed refuted", "A member refuted an unconfirmed down.")
+	coverUnconfirmedConfirmed = newPoint("unconfirmed confirmed", "An unconfirmed down found a second accuser.")
+	coverLeftWhileSuspect     = newPoint("left while suspect", "A suspect left.")
+	coverReclassified         = newPoint("reclassified", "A down member turned out to have left.")
+	coverCameBack             = newPoint("came back", "A down member had refuted in time.")
+	coverReplaced             = newPoint("replaced", "A later identity replaced the record of an address.")
+	coverReplacedDown         = newPoint("replaced down", "A later identity replaced the record of a member that was down or had left.")
+	coverReplacedWhileProbed  = newPoint("replaced while probed", "The target of the running probe was replaced.")
+	coverContactHealed        = newPoint("contact healed", "A lost member returned by an announce or a feed.")
+	coverMetadata             = newPoint("metadata", "A newer version of metadata was learnt.")
 
-	coverLost // the first of the points for lost packets
+	coverPacketFull  = newPoint("packet full", "A packet had no room for an update.")
+	coverFeedCut     = newPoint("feed cut", "A feed did not hold all members.")
+	coverPayload     = newPoint("payload", "A packet contained a payload.")
+	coverPadded      = newPoint("padded", "An announce was padded.")
+	coverRelayed     = newPoint("relayed", "A relay sent an indirect ping.")
+	coverForwarded   = newPoint("forwarded", "A relay forwarded an ack.")
+	coverNack        = newPoint("nack", "A relay sent a nack.")
+	coverTurnUndead  = newPoint("turn undead", "A node told another that it is down.")
+	coverSuspectTold = newPoint("suspect told", "A packet contained a suspicion of its receiver.")
+	coverLeavePing   = newPoint("leave ping", "A leaving node sent a ping.")
+	coverEmptyGossip = newPoint("empty gossip", "A gossip contained only its header.")
+	coverLateTimer   = newPoint("late event", "A timer event came late.")
+
+	coverChallengeAnswered = newPoint("challenge answered", "A packet was sealed again because its receiver sent a challenge.")
+	coverRotated           = newPoint("rotation finished", "The key of a cluster was replaced.")
+
+	coverLost = coverRotated + 1 // the first of the points for lost packets
 )
 
 // lossReasons are the reasons why packets are lost. Each has its own point.
@@ -114,7 +123,7 @@ func CoveragePoints() []CoveragePoint {
 // allPoints returns all points by their numbers. Points that cannot be reached have no
 // name.
 func allPoints() []CoveragePoint {
-	all := append([]CoveragePoint(nil), pointInfo[:]...)
+	all := slices.Clone(pointInfo)
 	for _, why := range lossReasons {
 		all = append(all, CoveragePoint{"lost " + why, "A packet did not arrive: " + why + "."})
 	}
@@ -129,73 +138,6 @@ func allPoints() []CoveragePoint {
 		all = append(all, CoveragePoint{c.name, c.text})
 	}
 	return all
-}
-
-var pointInfo = [coverLost]CoveragePoint{
-	coverUp:        {"up", "A member became active."},
-	coverActive:    {"active", "A node was no longer alone."},
-	coverIdle:      {"idle", "A node lost all others."},
-	coverDown:      {"down", "A node declared a member down by itself."},
-	coverDownHeard: {"down heard", "A node was told that a member is down."},
-	coverLeftHeard: {"left", "A node learnt that a member left."},
-	coverRename:    {"rename", "An active member was replaced by its next identity."},
-	coverRejoin:    {"rejoin", "A node that was declared down took its next identity."},
-	coverConflict:  {"conflict", "A node reported that another process uses its address."},
-	coverDefunct:   {"defunct", "A node reported its own end."},
-
-	coverRenewed:      {"new identity", "A process went on under another identity."},
-	coverRenewedAgain: {"renewed again", "A process renewed for the second time or later."},
-	coverRenewalWaits: {"renewal waits", "A node knew of a later identity at its address and had to wait."},
-	coverRefuted:      {"refuted", "A node raised its incarnation."},
-	coverDeclaredDown: {"declared down", "A node learnt that it was declared down."},
-	coverLeaves:       {"leaves", "A node left."},
-	coverDownForGood:  {"down for good", "A node was down for good."},
-	coverReused:       {"reused", "An owner continued with an identity that was down or had left."},
-	coverCorrected:    {"corrected", "A member that knew an earlier identity was told the current one."},
-	coverIndirectAck:  {"indirect ack", "A forwarded ack was the first answer to a probe."},
-	coverConfigured:   {"configured", "A configuration changed while running."},
-	coverDistrust:     {"distrust", "Something was damaged or made up."},
-	coverTrustAgain:   {"trust again", "The cluster healed after lies or damaged packets."},
-	coverGarbage:      {"garbage", "A node was handed bytes from outside."},
-
-	coverAdded:                {"added", "A node learnt of a new member."},
-	coverForgotten:            {"forgotten", "A node forgot a member."},
-	coverAddedTombstone:       {"added tombstone", "A node learnt of a new member that was down or had left."},
-	coverRefuteWon:            {"refute won", "A suspect refuted in time."},
-	coverAccusedByUs:          {"accused by us", "A node's own probe made a member suspect."},
-	coverAccusedByOthers:      {"accused by others", "A node learnt of a suspicion."},
-	coverTwoAccusers:          {"two accusers", "A suspicion had its second accuser."},
-	coverThreeAccusers:        {"three accusers", "A suspicion had its third accuser."},
-	coverFourAccusers:         {"four accusers", "A suspicion had the maximum of four accusers."},
-	coverVerdictHeard:         {"verdict before suspicion", "A node learnt that an alive member is down, which only accuses it."},
-	coverVerdict:              {"verdict", "A suspicion timeout expired with two accusers."},
-	coverUnconfirmed:          {"unconfirmed down", "A suspicion timeout expired with a single accuser."},
-	coverUnconfirmedRefuted:   {"unconfirmed refuted", "A member refuted an unconfirmed down."},
-	coverUnconfirmedConfirmed: {"unconfirmed confirmed", "An unconfirmed down found a second accuser."},
-	coverLeftWhileSuspect:     {"left while suspect", "A suspect left."},
-	coverReclassified:         {"reclassified", "A down member turned out to have left."},
-	coverCameBack:             {"came back", "A down member had refuted in time."},
-	coverReplaced:             {"replaced", "A later identity replaced the record of an address."},
-	coverReplacedDown:         {"replaced down", "A later identity replaced the record of a member that was down or had left."},
-	coverReplacedWhileProbed:  {"replaced while probed", "The target of the running probe was replaced."},
-	coverContactHealed:        {"contact healed", "A lost member returned by an announce or a feed."},
-	coverMetadata:             {"metadata", "A newer version of metadata was learnt."},
-
-	coverPacketFull:  {"packet full", "A packet had no room for an update."},
-	coverFeedCut:     {"feed cut", "A feed did not hold all members."},
-	coverPayload:     {"payload", "A packet contained a payload."},
-	coverPadded:      {"padded", "An announce was padded."},
-	coverRelayed:     {"relayed", "A relay sent an indirect ping."},
-	coverForwarded:   {"forwarded", "A relay forwarded an ack."},
-	coverNack:        {"nack", "A relay sent a nack."},
-	coverTurnUndead:  {"turn undead", "A node told another that it is down."},
-	coverSuspectTold: {"suspect told", "A packet contained a suspicion of its receiver."},
-	coverGoodbyePing: {"leave ping", "A leaving node sent a ping."},
-	coverEmptyGossip: {"empty gossip", "A gossip contained only its header."},
-	coverLateTimer:   {"late event", "A timer event came late."},
-
-	coverChallengeAnswered: {"challenge answered", "A packet was sealed again because its receiver sent a challenge."},
-	coverRotated:           {"rotation finished", "The key of a cluster was replaced."},
 }
 
 // counters are the counters of a core that are coverage points.
@@ -247,11 +189,8 @@ func (o *oracle) reached() map[string]int {
 
 // lost records the reason of a lost packet.
 func (o *oracle) lost(why string) {
-	for i, known := range lossReasons {
-		if why == known {
-			o.coverage.hit(coverLost + point(i))
-			return
-		}
+	if i := slices.Index(lossReasons, why); i >= 0 {
+		o.coverage.hit(coverLost + point(i))
 	}
 }
 
@@ -261,7 +200,7 @@ func (o *oracle) coverPacket(p *swim.Packet[ID]) {
 	switch h.Message {
 	case swim.MessagePing:
 		if h.SrcState == swim.Left {
-			m.hit(coverGoodbyePing)
+			m.hit(coverLeavePing)
 		}
 	case swim.MessageIndirectPing:
 		m.hit(coverRelayed)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -180,14 +181,7 @@ var faultEffects = map[FaultKind]faultEffect{
 }
 
 // FaultKinds returns all kinds, sorted by name.
-func FaultKinds() []FaultKind {
-	all := make([]FaultKind, 0, len(faultEffects))
-	for k := range faultEffects {
-		all = append(all, k)
-	}
-	slices.Sort(all)
-	return all
-}
+func FaultKinds() []FaultKind { return slices.Sorted(maps.Keys(faultEffects)) }
 
 // An activeFault is one occurrence of a fault.
 type activeFault struct {
@@ -205,7 +199,7 @@ type undo struct {
 // activeFaults are the faults that have begun and not ended.
 type activeFaults struct {
 	active   []*activeFault
-	posts    []faultState
+	states   []faultState
 	healed   bool
 	rotation *rotation // the key rotation in progress, if any
 }

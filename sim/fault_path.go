@@ -17,9 +17,7 @@ func (w *World) partitionBy(f *Fault) []*Impairment { return w.Partition(f.Group
 func (w *World) ringBy(f *Fault) []*Impairment {
 	nodes := f.Nodes
 	if nodes == nil {
-		for _, n := range w.nodes {
-			nodes = append(nodes, n.number)
-		}
+		nodes = nodeRange(0, len(w.nodes))
 	}
 	var cuts []*Impairment
 	for i, from := range nodes {

@@ -10,9 +10,9 @@ import (
 
 // A faultState holds the effects of faults on a node.
 type faultState struct {
-	stops int        // active faults that keep the process from running
-	saved savedState // the last save
-	told  uint64     // payloads that it broadcast
+	stops      int        // active faults that keep the process from running
+	saved      savedState // the last save
+	broadcasts uint64     // payloads that it broadcast
 }
 
 // A savedState is the state on a node's disk: its records, its entries and its
@@ -25,10 +25,10 @@ type savedState struct {
 
 // stateOf returns the state of a node.
 func (r *PlanRun) stateOf(n *Node) *faultState {
-	for len(r.posts) <= int(n.number) {
-		r.posts = append(r.posts, faultState{})
+	for len(r.states) <= int(n.number) {
+		r.states = append(r.states, faultState{})
 	}
-	return &r.posts[n.number]
+	return &r.states[n.number]
 }
 
 // startProcess starts a process, unless a fault keeps it from running.
@@ -93,14 +93,9 @@ func (p nodeFault) save(r *PlanRun) func() {
 	return nil
 }
 
-// saveState returns the records of a node.
+// saveState returns the state that a node would save.
 func saveState(n *Node) savedState {
-	m := savedState{cluster: n.Cluster, entries: n.owner.entries()}
-	for u := range n.core.State() {
-		u.By = slices.Clone(u.By)
-		m.records = append(m.records, u)
-	}
-	return m
+	return savedState{cluster: n.Cluster, records: n.Records(), entries: n.owner.entries()}
 }
 
 // restoreState returns a start with the saved records, without the lost ones. A node in

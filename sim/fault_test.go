@@ -450,7 +450,7 @@ func TestPayloadsReachEverybody(t *testing.T) {
 }
 
 func TestOnlyNewerPayloadsSpread(t *testing.T) {
-	n := newPayloadHandler()
+	n := payloadVersions{}
 	for _, c := range []struct {
 		item        string
 		spread, bad bool
@@ -558,7 +558,7 @@ func TestOneLiarDoesNotShortenAPause(t *testing.T) {
 			u := liar.accuse(w.Node(2), swim.Down)
 			u.By, u.Proof = []ID{liar.self().ID, w.Node(0).Core().Self().ID}, proof
 			for _, to := range others {
-				liar.tell(w.Node(to), liar.self(), swim.MessageGossip, u)
+				liar.sendAs(w.Node(to), liar.self(), swim.MessageGossip, u)
 			}
 			w.Run((w.profile.Config.LongestPause - w.profile.Config.Period) / 40)
 		}

@@ -43,7 +43,7 @@ func (n *Node) SetKernel(k Kernel) (back func()) {
 
 // answerDial returns the result of a connection to the node, and whether there is an
 // answer.
-func (n *Node) answerDial() (said swim.Dialled, any bool) {
+func (n *Node) answerDial() (said swim.Dialled, ok bool) {
 	switch k := n.kernel(); {
 	case k == KernelSilent || n.clock.stopped:
 		return 0, false
@@ -93,10 +93,10 @@ func (d *dialAttempt) try(turn int) {
 		return
 	}
 	to := w.nodes[d.to.Node]
-	if there, any := w.pass(d.n, to); any {
+	if there, ok := w.pass(d.n, to); ok {
 		w.After(there, func() {
-			said, any := to.answerDial()
-			if back, passes := w.pass(to, d.n); any && passes && !d.done {
+			said, ok := to.answerDial()
+			if back, passes := w.pass(to, d.n); ok && passes && !d.done {
 				d.answer(said, back)
 			}
 		})

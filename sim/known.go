@@ -54,16 +54,16 @@ func (w *World) allRecords() []swim.Update[ID] {
 // The sender is marked as reached at the receiver just before its first packet arrives
 // there. Most pairs never exchange a packet, so this is cheaper than marking all.
 func (w *World) ReachOnFirstSend() {
-	met := make([][]uint64, len(w.nodes))
-	for i := range met {
-		met[i] = make([]uint64, (len(w.nodes)+63)/64)
+	reached := make([][]uint64, len(w.nodes))
+	for i := range reached {
+		reached[i] = make([]uint64, (len(w.nodes)+63)/64)
 	}
 	w.OnPacket(func(n *Node, p *swim.Packet[ID], wrote bool) {
 		to := p.Header.Dst.Node
-		if !wrote || max(to, n.number) >= uint32(len(met)) {
+		if !wrote || max(to, n.number) >= uint32(len(reached)) {
 			return // added later
 		}
-		if word, bit := &met[n.number][to/64], uint64(1)<<(to%64); *word&bit == 0 {
+		if word, bit := &reached[n.number][to/64], uint64(1)<<(to%64); *word&bit == 0 {
 			*word |= bit
 			w.nodes[to].reachIfActive(&p.Header)
 		}
@@ -72,7 +72,7 @@ func (w *World) ReachOnFirstSend() {
 
 // reachIfActive calls markReached if both nodes are active members for each other.
 func (n *Node) reachIfActive(from *swim.Header[ID]) {
-	if !n.running || n.core.Self().State != swim.Alive || from.SrcState != swim.Alive {
+	if !n.takesPart() || from.SrcState != swim.Alive {
 		return
 	}
 	if was, known := n.core.Member(from.Src.Node); known && was.ID == from.Src && was.Active() {

@@ -44,17 +44,21 @@ type sampler struct {
 	ratio int64 // log2(Tail/Typical)
 }
 
+func newSampler(l Latency) sampler {
+	s := sampler{of: l}
+	if l.Typical > 0 && l.Tail > l.Typical {
+		s.ratio = log2(uint64(l.Tail)) - log2(uint64(l.Typical))
+	}
+	return s
+}
+
 // one is the unit of logarithms.
 const one = 1 << 16
 
 // draw returns a random value of l.
 func (s *sampler) draw(l Latency, rng *rng) time.Duration {
 	if s.of != l {
-		s.of = l
-		s.ratio = 0
-		if l.Typical > 0 && l.Tail > l.Typical {
-			s.ratio = log2(uint64(l.Tail)) - log2(uint64(l.Typical))
-		}
+		*s = newSampler(l)
 	}
 	switch l.Shape {
 	case Exponential:

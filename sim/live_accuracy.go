@@ -169,7 +169,7 @@ type observer struct {
 
 // there reports whether the process of the observer still runs and takes part.
 func (m *observer) there() bool {
-	return m.n.epoch == m.epoch && m.n.running && m.n.core.Self().State == swim.Alive
+	return m.n.epoch == m.epoch && m.n.takesPart()
 }
 
 // justReused reports whether a process began within some periods, under the identity of an earlier one.

@@ -13,11 +13,11 @@ type rounds struct {
 
 // A turn is the time of a member's last probe, or when it became active.
 type turn struct {
-	active bool
-	met    bool // it had answered by then; if not, it is skipped while it has two accusers
-	number uint32
-	ups    uint32
-	among  uint32 // number of active members then
+	active  bool
+	reached bool // it had answered by then; if not, it is skipped while it has two accusers
+	number  uint32
+	ups     uint32
+	among   uint32 // number of active members then
 }
 
 // count sets the number of the last probe. The number of a packet can wrap around.
@@ -34,7 +34,7 @@ func (r *rounds) of(member uint32) *turn {
 
 // begin returns a new turn for a member.
 func (r *rounds) begin(n *Node, member ID) turn {
-	return turn{active: true, met: n.core.Reached(member), number: r.number, ups: r.ups, among: uint32(n.core.NumActive())}
+	return turn{active: true, reached: n.core.Reached(member), number: r.number, ups: r.ups, among: uint32(n.core.NumActive())}
 }
 
 // probes tracks the active members of a node.
@@ -82,7 +82,7 @@ func (c *reporter) stopProbes(n *Node) {
 
 // checkProbeGap checks L9.
 func (c *reporter) checkProbeGap(n *Node, member uint32, r *rounds, t *turn) {
-	if p := c.promises; !p.holds("L9") || !t.active || !t.met {
+	if p := c.promises; !p.holds("L9") || !t.active || !t.reached {
 		return
 	}
 	c.promises.checked("L9")

@@ -34,9 +34,6 @@ func (r *PlanRun) checkRest(live []*Node) {
 	}
 }
 
-// honest reports whether all records are true.
-func (p *promises) honest() bool { return p.plan.honest() }
-
 // A measure is the traffic and the counters of a node at one time.
 type measure struct {
 	traffic Traffic
@@ -87,15 +84,10 @@ func (r *PlanRun) checkLeftovers(n *Node) {
 	if alone := n.core.NumActive() == 0; s.Relays > 0 || s.Suspect > 0 || !alone && (s.Backlog > 0 || s.Broadcasts > 0) {
 		w.oracle.broken("S16", n, n.number, "left over: %d relays, %d suspects, %d updates, %d payloads", s.Relays, s.Suspect, s.Backlog, s.Broadcasts)
 	}
-	if dead, known := len(w.nodes)-1-n.core.NumActive(), s.Down+s.Left+s.Unconfirmed; known > dead && r.promises.honest() {
+	if dead, known := len(w.nodes)-1-n.core.NumActive(), s.Down+s.Left+s.Unconfirmed; known > dead && r.plan.honest() {
 		w.oracle.broken("S16", n, n.number, "remembers %d members that are gone, of %d", known, dead)
 	}
-	timers := 0
-	for _, ev := range w.queue.table {
-		if ev.kind == queuedTimer && ev.node == n && ev.epoch == n.epoch {
-			timers++
-		}
-	}
+	timers := w.timers(n)
 	if most := timersAtRest + len(w.nodes); timers > most {
 		w.oracle.broken("S16", n, n.number, "%d timer events are outstanding, more than %d", timers, most)
 	}

@@ -121,9 +121,9 @@ func entriesOf(nodes []*Node) (all [][]byte) {
 	return all
 }
 
-// share checks L14: the maps of all healed nodes become equal, and no entry that one of them held after
+// checkMaps checks L14: the maps of all healed nodes become equal, and no entry that one of them held after
 // the faults is lost.
-func (r *PlanRun) share(live []*Node, held [][]byte) bool {
+func (r *PlanRun) checkMaps(live []*Node, held [][]byte) bool {
 	w, p := r.World, &r.promises
 	if len(held) == 0 {
 		p.not("nobody wrote", "L14")

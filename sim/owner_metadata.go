@@ -1,16 +1,13 @@
 package sim
 
 import (
-	"encoding/binary"
 	"fmt"
 
 	"github.com/selkie-go/selkie/swim"
 )
 
 // ownerName returns an identity as the store names it.
-func ownerName(id ID) string {
-	return string(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, id.Node), id.Life))
-}
+func ownerName(id ID) string { return string(appendID(nil, id)) }
 
 // metadataOf returns the tags that a member has at the version of a record.
 func metadataOf(m swim.Member[ID]) string {
@@ -36,8 +33,8 @@ func (o *owner) notified(note *swim.Notification[ID]) {
 	}
 }
 
-// heard asks for missing metadata after a packet. A real node also has a timer for that.
-func (o *owner) heard(packet []byte) {
+// received asks for missing metadata after a packet. A real node also has a timer for that.
+func (o *owner) received(packet []byte) {
 	if o.store.Metadata.NumMissing() == 0 {
 		return
 	}
@@ -51,14 +48,14 @@ func (o *owner) heard(packet []byte) {
 	o.store.Metadata.Heard(ownerName(p.Header.Src))
 	if member, wait := o.store.Metadata.Due(o.now()); wait <= 0 {
 		want := o.store.Metadata.Want(o.now(), o.n.core.MaxPayload())
-		to := ID{binary.BigEndian.Uint32([]byte(member)), binary.BigEndian.Uint32([]byte(member[4:]))}
+		to, _, _ := parseID([]byte(member)) // ownerName wrote it
 		o.n.Do(func(c *Core, rt swim.Runtime[ID]) error { return c.SendState(to, want, rt) })
 	}
 }
 
-// describe checks L15: each healed node gets the latest metadata of all others. After lies it may be
+// checkMetadata checks L15: each healed node gets the latest metadata of all others. After lies it may be
 // false, but none is missing.
-func (r *PlanRun) describe(live []*Node) bool {
+func (r *PlanRun) checkMetadata(live []*Node) bool {
 	w, p := r.World, &r.promises
 	if !p.holds("L15") {
 		return true
@@ -70,7 +67,7 @@ func (r *PlanRun) describe(live []*Node) bool {
 					continue
 				}
 				want, got := metadataOf(m.core.Self()), n.owner.store.Metadata.Get(ownerName(m.core.Self().ID))
-				if got != want && (p.honest() || got == "") {
+				if got != want && (r.plan.honest() || got == "") {
 					return fmt.Sprintf("%d has %q, not %q", n.number, got, want)
 				}
 			}

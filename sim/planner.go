@@ -153,13 +153,7 @@ func (s *planner) sample(count int) Set {
 }
 
 // allNodes returns all nodes so far.
-func (s *planner) allNodes() Set {
-	all := make(Set, s.next)
-	for i := range all {
-		all[i] = uint32(i)
-	}
-	return all
-}
+func (s *planner) allNodes() Set { return nodeRange(0, int(s.next)) }
 
 // others returns all nodes outside a set.
 func (s *planner) others(but Set) Set {

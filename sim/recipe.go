@@ -247,7 +247,7 @@ var recipes = [...]recipe{
 		f.Each = s.rng.logTime(min(s.period/100, f.Every), f.Every)
 		s.add(f)
 	}},
-	{"twin", false, func(s *planner) {
+	{"twin", false, func(s *planner) { // a duplicate address
 		s.add(Fault{Kind: FaultDuplicate, For: s.periods(10, 100), Nodes: s.some(20)})
 	}},
 	{"age", false, func(s *planner) {

@@ -10,7 +10,7 @@ import (
 // A Report measures a run: how fast updates spread, how many members were wrongly
 // suspected or declared down, and how much was sent.
 type Report struct {
-	// News are the events at nodes, in the order in which they happened.
+	// News lists the events at nodes, in the order in which they happened.
 	News []News `json:"news,omitempty"`
 	// Downs counts the notifications that a member is down. FalseDowns counts those about
 	// a process that was running with that identity, while packets could pass both ways.

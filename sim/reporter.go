@@ -77,15 +77,12 @@ func (c *reporter) ended(n *Node) {
 	c.count(n)
 	for _, m := range c.w.nodes {
 		for _, s := range slices.Clone(c.of(m).open) {
-			c.excuse(m, s, n)
+			c.removeObserver(m, s, n)
 		}
 	}
 	c.endNews(n, NewsStart, NewsMetadata)
 	if !a.left {
-		c.begin(n, NewsCrash, pendingNews{life: a.life}, func(o *Node) bool {
-			m, known := o.core.Member(n.number)
-			return known && m.Active()
-		})
+		c.begin(n, NewsCrash, pendingNews{life: a.life}, n.activeAt)
 		c.expectDown(n)
 	}
 }
@@ -120,24 +117,18 @@ func (c *reporter) wrote(n *Node, p *swim.Packet[ID]) {
 	if h.SrcMetadata > a.meta {
 		a.meta = h.SrcMetadata
 		c.endNews(n, NewsMetadata)
-		c.begin(n, NewsMetadata, pendingNews{life: h.Src.Life, version: a.meta}, func(o *Node) bool {
-			m, known := o.core.Member(n.number)
-			return known && m.Active()
-		})
+		c.begin(n, NewsMetadata, pendingNews{life: h.Src.Life, version: a.meta}, n.activeAt)
 	}
 	if h.SrcState == swim.Left && !a.left {
 		a.left = true
 		c.stopProbes(n)
 		c.endNews(n, NewsStart, NewsMetadata)
-		c.begin(n, NewsLeave, pendingNews{life: h.Src.Life}, func(o *Node) bool {
-			m, known := o.core.Member(n.number)
-			return known && m.Active()
-		})
+		c.begin(n, NewsLeave, pendingNews{life: h.Src.Life}, n.activeAt)
 	}
 }
 
 // notified is called for each notification to an owner.
-func (c *reporter) told(n *Node, note *swim.Notification[ID]) {
+func (c *reporter) notified(n *Node, note *swim.Notification[ID]) {
 	if n.original != nil {
 		return // the report ignores duplicates
 	}
@@ -169,7 +160,7 @@ func (c *reporter) told(n *Node, note *swim.Notification[ID]) {
 	about := c.w.nodes[m.ID.Node]
 	open := c.of(about).open
 	for i := len(open) - 1; i >= 0; i-- { // backwards, because heard removes complete News
-		if s := open[i]; s.waitsFor(n) && s.isTold(c.report.News[s.index].Kind, note) {
+		if s := open[i]; s.waitsFor(n) && s.matches(c.report.News[s.index].Kind, note) {
 			c.heard(about, s, n)
 		}
 	}
@@ -182,7 +173,7 @@ func (s *pendingNews) waitsFor(o *Node) bool {
 }
 
 // matches reports whether a notification is about the News.
-func (s *pendingNews) isTold(kind NewsKind, note *swim.Notification[ID]) bool {
+func (s *pendingNews) matches(kind NewsKind, note *swim.Notification[ID]) bool {
 	m := &note.Member
 	switch kind {
 	case NewsCrash, NewsLeave:
@@ -228,7 +219,7 @@ func (c *reporter) begin(about *Node, kind NewsKind, s pendingNews, concerns fun
 	}
 	s.waits = slices.Grow(s.waits[:0], len(c.w.nodes))[:len(c.w.nodes)]
 	for i, o := range c.w.nodes {
-		s.waits[i] = o != about && o.running && o.core.Self().State == swim.Alive && concerns(o)
+		s.waits[i] = o != about && o.takesPart() && concerns(o)
 		if s.waits[i] {
 			news.Observers++
 		}
@@ -259,7 +250,7 @@ func (c *reporter) heard(about *Node, s *pendingNews, o *Node) {
 }
 
 // removeObserver removes an observer whose process ended.
-func (c *reporter) excuse(about *Node, s *pendingNews, o *Node) {
+func (c *reporter) removeObserver(about *Node, s *pendingNews, o *Node) {
 	if !s.waitsFor(o) {
 		return
 	}
@@ -294,10 +285,8 @@ func (c *reporter) sum() Report {
 	before := c.report
 	r := before
 	r.News = slices.Clone(before.News)
-	var sent Traffic
+	sent := c.w.Traffic()
 	for _, n := range c.w.nodes {
-		sent.Packets += n.Traffic.Packets
-		sent.Bytes += n.Traffic.Bytes
 		for _, s := range c.of(n).open {
 			r.News[s.index].Missing = s.waiting
 		}

@@ -28,7 +28,7 @@ func TestKeyIsReplacedWhileThingsGoWrong(t *testing.T) {
 	r.begin(Fault{Name: "link", Kind: FaultLink, Link: &Link{Loss: 0.1, Duplicate: 0.1, Copies: 2, Spread: 5 * time.Second, Replay: 0.2}})
 	r.begin(Fault{Name: "restart", Kind: FaultRestartKnown, For: 10 * time.Minute, Every: 7 * time.Second, Each: 2 * time.Second, InTurn: true})
 	r.begin(Fault{Name: "pause", Kind: FaultPause, For: 10 * time.Minute, Every: 11 * time.Second, Each: 3 * time.Second, InTurn: true})
-	r.begin(Fault{Name: "twin", Kind: FaultDuplicate, For: 10 * time.Minute, Every: 40 * time.Second, InTurn: true})
+	r.begin(Fault{Name: "duplicate", Kind: FaultDuplicate, For: 10 * time.Minute, Every: 40 * time.Second, InTurn: true})
 	r.begin(rotate(90*time.Second, 20*time.Second))
 	w.Run(4 * time.Minute)
 	again := rotate(30*time.Second, 2*time.Second)

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -86,17 +85,6 @@ func (w *scenarioWorld) each(nodes Set, do func(n *Node)) {
 	}
 }
 
-// others returns all nodes outside a set.
-func (w *scenarioWorld) others(but Set) Set {
-	others := Set{}
-	for _, n := range w.nodes {
-		if !but.Has(n.number) {
-			others = append(others, n.number)
-		}
-	}
-	return others
-}
-
 // nodeRange returns the nodes with numbers from the first to before the second.
 func nodeRange(from, to int) Set {
 	nodes := Set{}
@@ -162,10 +150,6 @@ func (w *scenarioWorld) disagreement() string {
 	return ""
 }
 
-// takesPart reports whether a process runs and has neither left nor been declared down
-// for good.
-func (n *Node) takesPart() bool { return n.running && n.core.Self().State == swim.Alive }
-
 // A notificationCount counts notifications to owners.
 type notificationCount struct {
 	ups, renames, left int
@@ -217,47 +201,17 @@ func (w *scenarioWorld) renewals() int { return w.Report().Renewals }
 // traffic runs the world for some time, and returns the packets and bytes that a member
 // sends per second.
 func (w *scenarioWorld) traffic(over time.Duration) (packets, bytes float64) {
-	sum := func() (t Traffic) {
-		for _, n := range w.nodes {
-			t.Packets += n.Traffic.Packets
-			t.Bytes += n.Traffic.Bytes
-		}
-		return t
-	}
 	members := 0
 	for _, n := range w.nodes {
 		if n.takesPart() {
 			members++
 		}
 	}
-	before := sum()
+	before := w.Traffic()
 	w.Run(over)
-	after := sum()
+	after := w.Traffic()
 	per := float64(max(members, 1)) * over.Seconds()
 	return float64(after.Packets-before.Packets) / per, float64(after.Bytes-before.Bytes) / per
-}
-
-// timers returns the number of queued timer events of a node.
-func (w *scenarioWorld) timers(n *Node) int {
-	count := 0
-	for _, ev := range w.queue.table {
-		if ev.kind == queuedTimer && ev.node == n && ev.epoch == n.epoch {
-			count++
-		}
-	}
-	return count
-}
-
-// memoryOf returns the records that a node would save.
-func memoryOf(n *Node) []swim.Update[ID] {
-	var known []swim.Update[ID]
-	for u := range n.core.State() {
-		if u.ID.Node != n.number {
-			u.By = slices.Clone(u.By)
-			known = append(known, u)
-		}
-	}
-	return known
 }
 
 // with returns the profile with a changed configuration.

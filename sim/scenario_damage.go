@@ -52,10 +52,10 @@ var poisonRecord = script{
 		w.mustAgree("L5", time.Minute)
 		heard := w.countNotifications(nil, nodeRange(0, 13))
 
-		w.each(nil, func(n *Node) { w.feed(n, poisoned(n)) })
+		w.each(nil, func(n *Node) { w.mustRefuse(n, poisoned(n)) })
 		late := w.Add() // this one knows no members yet
 		late.Start(Boot{})
-		w.feed(late, poisoned(late))
+		w.mustRefuse(late, poisoned(late))
 		w.mustAgree("L5", time.Minute)
 		w.check("L2", heard.downs == 0 && heard.renames == 0, "%d downs and %d new identities, the last: %s", heard.downs, heard.renames, heard.last)
 
@@ -85,7 +85,7 @@ func poisoned(n *Node) []byte {
 }
 
 // mustRefuse gives a node a malformed packet. The node must refuse all of it.
-func (w *scenarioWorld) feed(n *Node, packet []byte) {
+func (w *scenarioWorld) mustRefuse(n *Node, packet []byte) {
 	n.Receive(nil) // makes the core read the time
 	before := n.core.Hash()
 	err := n.Receive(packet)

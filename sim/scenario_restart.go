@@ -51,7 +51,8 @@ var massRestart = script{
 		w.Run(time.Minute)
 		disk := make([][]swim.Update[ID], len(w.nodes))
 		for i, n := range w.nodes {
-			disk[i] = slices.Clone(memoryOf(n)) // ten members are down in it
+			own := func(u swim.Update[ID]) bool { return u.ID.Node == n.number }
+			disk[i] = slices.DeleteFunc(n.Records(), own) // ten members are down in it
 		}
 		w.each(dead, func(n *Node) { n.Start(Boot{}) })
 		w.mustAgree("L6", 3*time.Minute)

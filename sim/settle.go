@@ -58,7 +58,7 @@ func (r *PlanRun) settle() {
 	w.dropLate(2 * p.bounds.slow.Period)
 	if r.plan.Restart {
 		for _, n := range w.nodes {
-			if p.healed.Has(n.number) && (!n.running || n.core.Self().State != swim.Alive) {
+			if p.healed.Has(n.number) && !n.takesPart() {
 				n.Start(Boot{})
 			}
 		}
@@ -79,7 +79,7 @@ func (r *PlanRun) settle() {
 		p.not("agreement is not promised", "L6", "L7", "L8", "L10", "S16")
 		return
 	}
-	if r.agree(live) && r.share(live, held) && r.describe(live) {
+	if r.agree(live) && r.checkMaps(live, held) && r.checkMetadata(live) {
 		r.checkRest(live)
 	}
 }
@@ -104,12 +104,7 @@ func (p *Plan) setBack() time.Duration {
 
 // cutOff cuts all paths between the healed nodes and the others.
 func (r *PlanRun) cutOff() {
-	var others Set
-	for _, n := range r.World.nodes {
-		if !r.plan.Healed.Has(n.number) {
-			others = append(others, n.number)
-		}
-	}
+	others := r.World.others(r.plan.Healed)
 	if len(others) > 0 {
 		r.World.Impair("outside, from", others, r.plan.Healed, Link{Cut: true})
 		r.World.Impair("outside, to", r.plan.Healed, others, Link{Cut: true})
@@ -120,7 +115,7 @@ func (r *PlanRun) cutOff() {
 func (r *PlanRun) living() []*Node {
 	var live []*Node
 	for _, n := range r.World.nodes {
-		if r.plan.Healed.Has(n.number) && n.running && n.core.Self().State == swim.Alive {
+		if r.plan.Healed.Has(n.number) && n.takesPart() {
 			live = append(live, n)
 		}
 	}
@@ -173,8 +168,8 @@ func (r *PlanRun) rebound(live []*Node) {
 // them must know the current identity of the other. An identity at a reused address is
 // unknown (rule 6.4).
 func finds(n, m *Node, forgets bool) bool {
-	known, any := n.core.Member(m.number)
-	if !any || known.State == swim.Left {
+	known, ok := n.core.Member(m.number)
+	if !ok || known.State == swim.Left {
 		return false
 	}
 	if known.State == swim.Down && (forgets || !n.core.Reached(known.ID)) {

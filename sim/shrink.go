@@ -23,7 +23,7 @@ func Shrink(p Plan, invariant string, more func(tries int) bool) (Plan, Result) 
 	steps := uint64(0) // no limit in the first run
 	s := &shrinker{more: more, run: func(p Plan) Result {
 		r := p.Begin(nil)
-		r.World.maxSteps = steps
+		r.World.keepGoing = func(w *World) bool { return steps == 0 || w.step < steps }
 		r.World.Halt = func(v Violation) bool { return v.Invariant == invariant }
 		result := r.Run()
 		if steps == 0 {
@@ -205,7 +205,7 @@ func (p Plan) without(from, to int) Plan {
 	}
 	for i := 0; i < len(p.Faults); i++ {
 		emptied := false
-		for _, set := range setsOf(reflect.ValueOf(&p.Faults[i]).Elem()) {
+		for _, set := range p.Faults[i].sets() {
 			emptied = move(set) || emptied
 		}
 		if emptied {
@@ -220,8 +220,8 @@ func (p Plan) without(from, to int) Plan {
 // sets removes nodes from the sets of the faults.
 func (s *shrinker) sets() {
 	for i := 0; i < len(s.best.Faults); i++ {
-		for j := range setsOf(reflect.ValueOf(&s.best.Faults[i]).Elem()) {
-			set := func(p *Plan) *Set { return setsOf(reflect.ValueOf(&p.Faults[i]).Elem())[j] }
+		for j := range s.best.Faults[i].sets() {
+			set := func(p *Plan) *Set { return p.Faults[i].sets()[j] }
 			for many := len(*set(&s.best)) / 2; many > 0; many /= 2 {
 				for last := len(*set(&s.best)); last > 0; last -= many {
 					p := s.best.clone()
@@ -405,4 +405,32 @@ func tidyFloat(x float64) float64 {
 func (p Plan) usual() swim.Config {
 	p.Config = swim.Config{}
 	return p.profile().Config
+}
+
+// clone returns a deep copy of the plan.
+func (p Plan) clone() Plan {
+	p.Faults, p.Healed = slices.Clone(p.Faults), slices.Clone(p.Healed)
+	for i := range p.Faults {
+		f := &p.Faults[i]
+		f.Groups = slices.Clone(f.Groups)
+		for _, set := range f.sets() {
+			*set = slices.Clone(*set)
+		}
+		if f.Link != nil {
+			f.Link = new(*f.Link)
+		}
+		if f.Config != nil {
+			f.Config = new(*f.Config)
+		}
+	}
+	return p
+}
+
+// sets returns all sets of nodes in a fault.
+func (f *Fault) sets() []*Set {
+	sets := []*Set{&f.Nodes, &f.To}
+	for i := range f.Groups {
+		sets = append(sets, &f.Groups[i])
+	}
+	return sets
 }

@@ -15,8 +15,6 @@ import (
 // have more text after a space. The handler spreads payloads with a newer version.
 type payloadVersions map[string]uint64
 
-func newPayloadHandler() swim.BroadcastHandler[ID] { return payloadVersions{} }
-
 // maxPayloadNames limits the names that a handler remembers, because damaged packets can
 // contain new ones.
 const maxPayloadNames = 1024
@@ -43,9 +41,9 @@ func (n payloadVersions) Receive(item []byte, _ ID) (swim.Key, bool, error) {
 func (n payloadVersions) Wants(swim.Member[ID]) bool { return true }
 
 func (p nodeFault) broadcast(r *PlanRun) func() {
-	told := &r.stateOf(p.n).told
-	*told++
-	item := fmt.Appendf(nil, "%d.%d=%d ", p.n.number, p.rng.below(4), *told)
+	broadcasts := &r.stateOf(p.n).broadcasts
+	*broadcasts++
+	item := fmt.Appendf(nil, "%d.%d=%d ", p.n.number, p.rng.below(4), *broadcasts)
 	for len(item) < int(min(p.f.Amount, 1<<16)) {
 		item = append(item, '.')
 	}
@@ -198,7 +196,7 @@ func (n *Node) applyOf(other *Node, tell bool) {
 	if other.core == nil || other.Cluster != n.Cluster {
 		return
 	}
-	known := saveState(other).records
+	known := other.Records()
 	n.Do(func(c *Core, rt swim.Runtime[ID]) error {
 		return c.Apply(slices.Values(append(known, known...)), tell, rt)
 	})

@@ -52,7 +52,6 @@ type World struct {
 	halted      bool
 	misused     bool              // an owner called random inputs, or took the identity of a member of another cluster
 	keyring     keyring           // the keys, if packets are sealed
-	maxSteps    uint64            // halts after this many steps; 0 is no limit
 	keepGoing   func(*World) bool // called now and then; false halts the world
 }
 
@@ -84,6 +83,16 @@ func (w *World) Nodes() []*Node { return w.nodes }
 
 // Node returns the node with this number.
 func (w *World) Node(number uint32) *Node { return w.nodes[number] }
+
+// Traffic returns the total traffic that all nodes have sent.
+func (w *World) Traffic() Traffic {
+	var sum Traffic
+	for _, n := range w.nodes {
+		sum.Packets += n.Traffic.Packets
+		sum.Bytes += n.Traffic.Bytes
+	}
+	return sum
+}
 
 // Add adds a node and returns it. [Node.Start] starts it. Its seeds are the nodes 0 to 2.
 // The nodes are spread evenly over the regions of the profile.
@@ -120,8 +129,8 @@ func (w *World) OnPacket(f func(n *Node, p *swim.Packet[ID], wrote bool)) {
 func (w *World) Run(d time.Duration) {
 	end := w.now.Add(d)
 	for {
-		at, any := w.queue.next()
-		if !any || at > end || w.halted {
+		at, ok := w.queue.next()
+		if !ok || at > end || w.halted {
 			break
 		}
 		w.Step()
@@ -146,7 +155,7 @@ func (w *World) RunUntil(most time.Duration, so func() bool) bool {
 // Step runs the next event. It reports whether there was one. A world that has halted
 // runs no more events.
 func (w *World) Step() bool {
-	if w.maxSteps > 0 && w.step >= w.maxSteps || w.keepGoing != nil && w.step%askEvery == 0 && !w.keepGoing(w) {
+	if w.keepGoing != nil && w.step%askEvery == 0 && !w.keepGoing(w) {
 		w.halted = true
 	}
 	if w.halted || len(w.queue.heap) == 0 {
@@ -312,4 +321,26 @@ func (p *Partition) End() {
 	for _, cut := range p.cuts {
 		cut.End()
 	}
+}
+
+// timers returns the number of queued timer events of a node.
+func (w *World) timers(n *Node) int {
+	count := 0
+	for _, ev := range w.queue.table {
+		if ev.kind == queuedTimer && ev.node == n && ev.epoch == n.epoch {
+			count++
+		}
+	}
+	return count
+}
+
+// others returns all nodes outside a set.
+func (w *World) others(but Set) Set {
+	others := Set{}
+	for _, n := range w.nodes {
+		if !but.Has(n.number) {
+			others = append(others, n.number)
+		}
+	}
+	return others
 }
