@@ -142,7 +142,7 @@ func (n number) MarshalJSON() ([]byte, error) {
 // experiment runs some experiments and prints their results.
 func (a *app) experiment(ctx context.Context, chosen []experiment.Experiment, full bool, figures string) error {
 	var all []experiment.Finding
-	results, err := a.carryOut(ctx, chosen, full, func(r *experimentResult) error {
+	results, err := a.runExperiments(ctx, chosen, full, func(r *experimentResult) error {
 		all = append(all, r.Findings...)
 		if a.output == "text" {
 			a.printFindings(r)

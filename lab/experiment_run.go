@@ -37,14 +37,10 @@ func (r *experimentResult) count() (compared, wrong int) {
 
 // runExperiments runs experiments one after the other, and calls seen after each.
 // After one that fails it continues with the next.
-func (a *app) carryOut(ctx context.Context, chosen []experiment.Experiment, full bool, seen func(*experimentResult) error) ([]*experimentResult, error) {
-	progress := io.Discard
-	if isTerminal(a.err) {
-		progress = a.err
-	}
+func (a *app) runExperiments(ctx context.Context, chosen []experiment.Experiment, full bool, seen func(*experimentResult) error) ([]*experimentResult, error) {
 	var results []*experimentResult
 	for _, e := range chosen {
-		r := runExperiment(ctx, e, full, runtime.GOMAXPROCS(0), progress)
+		r := runExperiment(ctx, e, full, runtime.GOMAXPROCS(0), a.progress())
 		switch {
 		case ctx.Err() != nil:
 			return results, ctx.Err()
@@ -75,7 +71,7 @@ func runExperiment(ctx context.Context, e experiment.Experiment, full bool, jobs
 	r := &experimentResult{Experiment: e}
 	began := time.Now()
 	var trials []experiment.Trial
-	if r.err = unharmed("the plan of its trials", func() { trials = e.Trials(full) }); r.err != nil {
+	if r.err = catchPanic("the plan of its trials", func() { trials = e.Trials(full) }); r.err != nil {
 		return r
 	}
 	r.trials = len(trials)
@@ -88,7 +84,7 @@ func runExperiment(ctx context.Context, e experiment.Experiment, full bool, jobs
 	})
 	fmt.Fprint(progress, "\r\x1b[K")
 	if r.err = err; err == nil {
-		r.err = unharmed("its conclusion", func() { r.Outcome = e.Conclude(observed) })
+		r.err = catchPanic("its conclusion", func() { r.Outcome = e.Conclude(observed) })
 	}
 	r.took = time.Since(began)
 	return r
@@ -105,7 +101,7 @@ func runTrials(ctx context.Context, trials []experiment.Trial, jobs int, seen fu
 	for range min(jobs, len(trials)) {
 		go func() {
 			for i := int(given.Add(1)) - 1; i < len(trials) && ctx.Err() == nil; i = int(given.Add(1)) - 1 {
-				ended <- unharmed(fmt.Sprintf("trial %d of %d", i+1, len(trials)), func() { observed[i] = trials[i]() })
+				ended <- catchPanic(fmt.Sprintf("trial %d of %d", i+1, len(trials)), func() { observed[i] = trials[i]() })
 			}
 		}()
 	}
@@ -124,10 +120,10 @@ func runTrials(ctx context.Context, trials []experiment.Trial, jobs int, seen fu
 }
 
 // catchPanic calls a function and returns a panic as an error.
-func unharmed(what string, do func()) (err error) {
+func catchPanic(what string, do func()) (err error) {
 	defer func() {
 		if v := recover(); v != nil {
-			err = fmt.Errorf("%s panicked: %v, %s", what, v, culprit(debug.Stack()))
+			err = fmt.Errorf("%s panicked: %v, %s", what, v, panicSite(debug.Stack()))
 		}
 	}()
 	do()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"runtime"
 	"slices"
 	"strings"
@@ -55,8 +56,8 @@ type hunt struct {
 	jobs   int
 	only   []string
 
-	plan   func(seed uint64) sim.Plan
-	uproot func() // removes the planted bug
+	plan    func(seed uint64) sim.Plan
+	unplant func() // removes the planted bug
 }
 
 // A mutantInfo is a planted bug with the results of its searches.
@@ -72,7 +73,7 @@ type mutantInfo struct {
 	MedianSeeds int `json:"median_seeds"`
 	MaxSeeds    int `json:"max_seeds"`
 	// Unrelated are the seeds that break a promise without the bug, too.
-	Doubtful []uint64 `json:"doubtful,omitempty"`
+	Unrelated []uint64 `json:"unrelated,omitempty"`
 }
 
 // check checks the flags.
@@ -118,7 +119,7 @@ func (s *search) seed() uint64 { return s.first + uint64(s.tried) - 1 }
 
 // find runs all searches for a bug. If a seed breaks a promise without the bug too,
 // the search continues after it, and the seed is returned as unrelated.
-func (h *hunt) find(ctx context.Context, plant func()) (searches []search, doubtful []uint64) {
+func (h *hunt) find(ctx context.Context, plant func()) (searches []search, unrelated []uint64) {
 	searches = make([]search, h.repeat)
 	open := make([]*search, h.repeat)
 	for i := range searches {
@@ -128,16 +129,16 @@ func (h *hunt) find(ctx context.Context, plant func()) (searches []search, doubt
 	for len(open) > 0 && ctx.Err() == nil {
 		plant()
 		h.each(open, func(s *search) { h.goOn(ctx, s) })
-		h.uproot()
+		h.unplant()
 		h.each(open, func(s *search) { s.caught = s.caught && h.try(ctx, s.seed()) == "" })
 		open = slices.DeleteFunc(open, func(s *search) bool { return s.caught || s.tried == h.seeds && s.invariant == "" })
 		for _, s := range open {
-			doubtful = append(doubtful, s.seed())
+			unrelated = append(unrelated, s.seed())
 		}
 		open = slices.DeleteFunc(open, func(s *search) bool { return s.tried == h.seeds })
 	}
-	slices.Sort(doubtful)
-	return searches, slices.Compact(doubtful)
+	slices.Sort(unrelated)
+	return searches, slices.Compact(unrelated)
 }
 
 // goOn tries seeds until one breaks a promise.
@@ -152,9 +153,7 @@ func (h *hunt) goOn(ctx context.Context, s *search) {
 
 // try runs a seed, and returns the first broken promise or an empty text.
 func (h *hunt) try(ctx context.Context, seed uint64) string {
-	r, _ := rehearse(func() sim.Plan { return h.plan(seed) }, nil, func(w *sim.World) bool {
-		return len(w.Violations) == 0 && ctx.Err() == nil
-	})
+	r, _ := runPlan(func() sim.Plan { return h.plan(seed) }, nil, untilViolation(ctx))
 	if len(r.Violations) == 0 {
 		return ""
 	}
@@ -176,8 +175,8 @@ func (h *hunt) each(searches []*search, do func(*search)) {
 }
 
 // sumUp sums up the searches for a bug.
-func sumUp(b mutate.Bug, searches []search, doubtful []uint64) mutantInfo {
-	info := mutantInfo{Name: b.Name, Does: b.Does, Breaks: b.Breaks, CaughtBy: map[string]int{}, Repeat: len(searches), Doubtful: doubtful}
+func sumUp(b mutate.Bug, searches []search, unrelated []uint64) mutantInfo {
+	info := mutantInfo{Name: b.Name, Does: b.Does, Breaks: b.Breaks, CaughtBy: map[string]int{}, Repeat: len(searches), Unrelated: unrelated}
 	var took []int
 	for _, s := range searches {
 		if s.caught {
@@ -207,10 +206,10 @@ func (a *app) hunt(ctx context.Context, h *hunt, all []mutate.Bug, plant func(in
 	if a.output == "text" {
 		fmt.Fprintf(a.out, "%-*s  %-10s  %6s  %6s  %s\n", width, "BUG", "FOUND BY", "MEDIAN", "MAX", "WHAT IT DOES")
 	}
-	h.uproot = func() { plant(0) }
+	h.unplant = func() { plant(0) }
 	for _, b := range some {
-		searches, doubtful := h.find(ctx, func() { plant(b.Number) })
-		info := sumUp(b, searches, doubtful)
+		searches, unrelated := h.find(ctx, func() { plant(b.Number) })
+		info := sumUp(b, searches, unrelated)
 		if ctx.Err() != nil {
 			break
 		}
@@ -244,27 +243,22 @@ func (m *mutantInfo) catchers() []string {
 	if m.Caught == 0 {
 		return []string{"none"}
 	}
-	var names []string
-	for name := range m.CaughtBy {
-		names = append(names, name)
-	}
-	slices.SortFunc(names, func(a, b string) int {
+	return slices.SortedFunc(maps.Keys(m.CaughtBy), func(a, b string) int {
 		return cmp.Or(cmp.Compare(m.CaughtBy[b], m.CaughtBy[a]), cmp.Compare(a, b))
 	})
-	return names
 }
 
 // judgeMutants returns an error if a bug was not found.
 func (a *app) judgeMutants(h *hunt, infos []mutantInfo) error {
-	missed, doubtful := 0, map[uint64]bool{}
+	missed, unrelated := 0, map[uint64]bool{}
 	for _, m := range infos {
 		if m.Caught < m.Repeat {
 			missed++
 			fmt.Fprintf(a.err, "%s was found %d of %d times within %d seeds\n", m.Name, m.Caught, m.Repeat, h.seeds)
 		}
-		for _, seed := range m.Doubtful {
-			if !doubtful[seed] {
-				doubtful[seed] = true
+		for _, seed := range m.Unrelated {
+			if !unrelated[seed] {
+				unrelated[seed] = true
 				fmt.Fprintf(a.err, "%s    # breaks a promise without a bug, too\n", h.replay(seed))
 			}
 		}
@@ -272,8 +266,8 @@ func (a *app) judgeMutants(h *hunt, infos []mutantInfo) error {
 	switch {
 	case missed > 0:
 		return fail(exitFailed, "%d of %d bugs were not found", missed, len(infos))
-	case len(doubtful) > 0:
-		return fail(exitFailed, "%d seeds break a promise without a bug, too", len(doubtful))
+	case len(unrelated) > 0:
+		return fail(exitFailed, "%d seeds break a promise without a bug, too", len(unrelated))
 	}
 	if a.output == "text" {
 		fmt.Fprintf(a.err, "all %d bugs were found\n", len(infos))

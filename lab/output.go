@@ -59,8 +59,11 @@ func printTable(w io.Writer, rows [][]string) error {
 	return t.Flush()
 }
 
-// isTerminal reports whether w is a terminal with control sequences.
-func isTerminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
-	return ok && os.Getenv("TERM") != "dumb" && term.IsTerminal(int(f.Fd()))
+// progress returns the writer for progress lines. It discards them unless standard
+// error is a terminal.
+func (a *app) progress() io.Writer {
+	if f, ok := a.err.(*os.File); ok && os.Getenv("TERM") != "dumb" && term.IsTerminal(int(f.Fd())) {
+		return f
+	}
+	return io.Discard
 }

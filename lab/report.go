@@ -65,7 +65,7 @@ func makeDirectory(dir string) error {
 
 // report runs experiments and writes their results.
 func (a *app) report(ctx context.Context, chosen []experiment.Experiment, full bool, dir string) error {
-	results, err := a.carryOut(ctx, chosen, full, func(r *experimentResult) error {
+	results, err := a.runExperiments(ctx, chosen, full, func(r *experimentResult) error {
 		a.printFindings(r)
 		return writeData(dir, r)
 	})

@@ -18,7 +18,7 @@ import (
 
 func (a *app) runCommand() *cobra.Command {
 	s := script{seed: 1}
-	var v viewing
+	var v outputFlags
 	c := &cobra.Command{
 		Use:   "run",
 		Short: "Run one cluster with the given faults",
@@ -40,7 +40,7 @@ Flags for faults can be repeated.`,
 			if err := v.check(a.output); err != nil {
 				return err
 			}
-			return a.view(c.Context(), &v, plan)
+			return a.plantAndShow(c.Context(), &v, plan)
 		},
 	}
 	s.add(c)
@@ -327,7 +327,7 @@ func (f faultFlag) split(most time.Duration) (who string, at, span time.Duration
 
 // groups returns the groups of nodes that slashes separate. No node may be in two of them.
 func (s *script) groups(text string, number int) ([]sim.Set, error) {
-	luck := rand.New(rand.NewPCG(s.seed, uint64(number)))
+	rng := rand.New(rand.NewPCG(s.seed, uint64(number)))
 	parts := strings.Split(text, "/")
 	groups := make([]sim.Set, len(parts))
 	named := make([]bool, s.nodes)
@@ -340,7 +340,7 @@ func (s *script) groups(text string, number int) ([]sim.Set, error) {
 			rest = i
 			continue
 		}
-		group, err := parseNodes(part, s.nodes, luck)
+		group, err := parseNodes(part, s.nodes, rng)
 		if err != nil {
 			return nil, err
 		}
@@ -366,7 +366,7 @@ func (s *script) groups(text string, number int) ([]sim.Set, error) {
 }
 
 // parseNodes returns the nodes of a text such as 0,2,7-9 or random:5.
-func parseNodes(text string, nodes int, luck *rand.Rand) (sim.Set, error) {
+func parseNodes(text string, nodes int, rng *rand.Rand) (sim.Set, error) {
 	if text == "all" {
 		text = fmt.Sprintf("0-%d", nodes-1)
 	}
@@ -376,7 +376,7 @@ func parseNodes(text string, nodes int, luck *rand.Rand) (sim.Set, error) {
 			return nil, fmt.Errorf("%q is not a number from 1 to %d", count, nodes)
 		}
 		var set sim.Set
-		for _, k := range luck.Perm(nodes)[:n] {
+		for _, k := range rng.Perm(nodes)[:n] {
 			set = append(set, uint32(k))
 		}
 		slices.Sort(set)

@@ -6,14 +6,14 @@ import (
 
 func (a *app) seedCommand() *cobra.Command {
 	var m mixture
-	var v viewing
+	var v outputFlags
 	c := &cobra.Command{
 		Use:   "seed SEED",
 		Short: "Run one seed of a swarm again",
 		Long: `Run one seed again. --large, --nodes, --wire, --least and --most must be those of the
 swarm, because they change the plan of a seed.`,
 		Example: `  lab seed 1234 --explain
-  lab seed 1234 --shrink --save sim/testdata/bugs/lost-goodbye.json`,
+  lab seed 1234 --shrink --save sim/testdata/bugs/lost-leave.json`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			seed, err := parseSeed(args[0])
@@ -27,7 +27,7 @@ swarm, because they change the plan of a seed.`,
 			if err := v.check(a.output); err != nil {
 				return err
 			}
-			return a.view(c.Context(), &v, draw(seed))
+			return a.plantAndShow(c.Context(), &v, draw(seed))
 		},
 	}
 	m.add(c)

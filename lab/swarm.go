@@ -114,11 +114,7 @@ func (a *app) swarm(ctx context.Context, s *swarm, ledger string) error {
 			return err
 		}
 	}
-	progress := io.Discard
-	if isTerminal(a.err) {
-		progress = a.err
-	}
-	s.run(ctx, progress)
+	s.run(ctx, a.progress())
 	if record != nil {
 		if err := record.append(&s.report); err != nil {
 			return err
@@ -148,9 +144,7 @@ func (s *swarm) run(ctx context.Context, progress io.Writer) {
 		workers.Go(func() {
 			for seed, ok := s.next(ctx); ok; seed, ok = s.next(ctx) {
 				// Stop at the first broken promise. The seed can be run again.
-				r, whole := rehearse(func() sim.Plan { return s.plan(seed) }, nil, func(w *sim.World) bool {
-					return len(w.Violations) == 0 && ctx.Err() == nil
-				})
+				r, whole := runPlan(func() sim.Plan { return s.plan(seed) }, nil, untilViolation(ctx))
 				s.add(seed, r, whole, progress)
 			}
 		})

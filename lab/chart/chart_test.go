@@ -65,7 +65,7 @@ func TestEveryMarkIsDrawn(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoNumberIsLeftOut(t *testing.T) {
+func TestValuesThatAreNotFiniteAreLeftOut(t *testing.T) {
 	nan, inf := math.NaN(), math.Inf(1)
 	f := one(experiment.MarkLine, []float64{1, 2, 3, nan, 5, 6, 7}, []float64{1, nan, 3, 4, inf, -inf, 7, 8})
 	svg := SVG(f, 860, 420)
@@ -124,7 +124,7 @@ func TestTextIsNeverMarkup(t *testing.T) {
 	}
 }
 
-func TestWhatIsExpectedHasTheColourOfWhatWasMeasured(t *testing.T) {
+func TestExpectedAndMeasuredValuesShareAColour(t *testing.T) {
 	series := []experiment.Series{
 		{Name: "N = 10"}, {Name: "N = 100"}, {Name: "theory, N = 100", Mark: experiment.MarkTheory},
 		{Name: "theory, N = 10", Mark: experiment.MarkTheory}, {Name: "bound", Mark: experiment.MarkTheory},

@@ -41,7 +41,7 @@ func (d *drawing) tips() {
 				t.hit = d.barHit(x, y, width, t)
 			}
 			if t.of != i && t.series < tipSeries {
-				t.lines = append(t.lines, d.told(s.Name, named(d.figure.X, p.x)+" → "+named(d.figure.Y, p.y))...)
+				t.lines = append(t.lines, d.tipLines(s.Name, named(d.figure.X, p.x)+" → "+named(d.figure.Y, p.y))...)
 				t.of = i
 				t.series++
 			}
@@ -81,7 +81,7 @@ func (d *drawing) barHit(x, y, width float64, t *tip) string {
 }
 
 // tipLines returns the text for a value, in two lines if one is too long.
-func (d *drawing) told(name, value string) []string {
+func (d *drawing) tipLines(name, value string) []string {
 	if line := name + ": " + value; textWidth(line) < d.width*0.9 {
 		return []string{line}
 	}

@@ -9,15 +9,13 @@ import (
 )
 
 // accuracyExperiment shows which rules against false deaths are needed beside witnesses.
-func accuracyExperiment() Experiment {
-	return Experiment{
-		ID:       "accuracy",
-		Title:    "false deaths under bad conditions, without each rule that is to prevent them",
-		Source:   "ours",
-		Variants: true,
-		trials:   accuracyTrials,
-		conclude: concludeAccuracy,
-	}
+var accuracyExperiment = Experiment{
+	ID:       "accuracy",
+	Title:    "false deaths under bad conditions, with and without the rules against them",
+	Source:   "ours",
+	Variants: true,
+	trials:   accuracyTrials,
+	conclude: concludeAccuracy,
 }
 
 const (
@@ -86,18 +84,12 @@ func accuracyTrials(full bool) (all []Trial) {
 
 func (c condition) observe(v variant, seed uint64) Observations {
 	w, downs := c.cluster(v, seed), 0.0
-	for _, n := range w.Nodes() {
-		n.OnNotify = func(note swim.Notification[sim.ID]) {
-			if note.Kind == swim.NotifyDown {
-				downs++
-			}
-		}
-	}
+	onDown(w, func(_, _ uint32) { downs++ })
 	c.begin(w, newRNG(seed, "condition"))
-	before := traffic(w).Bytes
+	before := w.Traffic().Bytes
 	w.Run(accuracyLasts)
 	name := c.name + ", " + v.name
-	return Observations{name: {downs}, name + " bytes": {float64(traffic(w).Bytes-before) / accuracyMembers / accuracyLasts.Seconds()}}
+	return Observations{name: {downs}, name + " bytes": {float64(w.Traffic().Bytes-before) / accuracyMembers / accuracyLasts.Seconds()}}
 }
 
 func (c condition) cluster(v variant, seed uint64) *sim.World {

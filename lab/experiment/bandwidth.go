@@ -18,20 +18,20 @@ var bandwidth = Experiment{
 }
 
 // A bandwidthSetup is a cluster that is measured for a minute.
-type demand struct {
+type bandwidthSetup struct {
 	nodes, crashes int
 	mean, max      float64 // KB/s
 	wire           sim.Wire
 }
 
-var demands = []demand{
+var bandwidthSetups = []bandwidthSetup{
 	{nodes: 1000, mean: 0.12},
 	{nodes: 10_000, mean: 0.12},
 	{nodes: 1000, crashes: 10, mean: 0.25, max: 3},
 	{nodes: 1000, mean: 0.22, wire: sim.WireSealed},
 }
 
-func (d demand) name(what string) string {
+func (d bandwidthSetup) name(what string) string {
 	switch {
 	case d.wire != sim.WirePlain:
 		return fmt.Sprintf("%s, N = %d, idle, %v", what, d.nodes, d.wire)
@@ -43,14 +43,14 @@ func (d demand) name(what string) string {
 
 func bandwidthTrials(full bool) []Trial {
 	var trials longestFirst
-	for i, d := range demands {
+	for i, d := range bandwidthSetups {
 		trials.add(d.nodes, alone(d.nodes, func() Observations { return d.observe(seedOf("E17", i, 0)) }))
 	}
 	return trials.list()
 }
 
 // observe records the bytes that each member sends in each second.
-func (d demand) observe(seed uint64) Observations {
+func (d bandwidthSetup) observe(seed uint64) Observations {
 	p := sim.LAN
 	p.Wire = d.wire
 	w := sim.NewKnown(seed, p, d.nodes)
@@ -86,7 +86,7 @@ func concludeBandwidth(o Observations, out *Outcome) {
 		X: Axis{Label: "KB in a second"},
 		Y: Axis{Label: "part of the seconds"},
 	}
-	for _, d := range demands {
+	for _, d := range bandwidthSetups {
 		sent := o[d.name("sent")]
 		if len(sent) == 0 {
 			continue

@@ -10,7 +10,7 @@ import (
 func TestSealingCostsWhatItSays(t *testing.T) {
 	sent := map[sim.Wire]float64{}
 	for _, wire := range []sim.Wire{sim.WirePlain, sim.WireSealed} {
-		d := demand{nodes: 64, wire: wire}
+		d := bandwidthSetup{nodes: 64, wire: wire}
 		sent[wire] = mean(d.observe(1)[d.name("sent")])
 	}
 	if more := sent[sim.WireSealed] - sent[sim.WirePlain]; more < 0.095 || more > 0.13 || sent[sim.WireSealed] > 0.22 {
@@ -21,7 +21,7 @@ func TestSealingCostsWhatItSays(t *testing.T) {
 // A cluster that sends too much fails the experiment.
 func TestTalkativeSealedClusterIsFound(t *testing.T) {
 	o := Observations{}
-	for _, d := range demands {
+	for _, d := range bandwidthSetups {
 		if d.wire == sim.WireSealed {
 			o.add(d.name("sent"), 0.23)
 		}

@@ -12,7 +12,7 @@ import (
 // single member joins a large cluster.
 var bootstrap = Experiment{
 	ID:       "E12",
-	Title:    "many join at once, and one joins many",
+	Title:    "time to join, for many members at once and for one",
 	Source:   "Rapid (Suresh et al. 2018), figure 5 and table 1; requirements of operators",
 	trials:   bootstrapTrials,
 	conclude: concludeBootstrap,
@@ -77,7 +77,7 @@ func observeBootstrap(seed uint64, nodes int) Observations {
 		took = time.Hour
 	}
 	o.add(bootstrapName("complete", nodes), took.Seconds())
-	sent := traffic(w)
+	sent := w.Traffic()
 	o.add(bootstrapName("bytes", nodes), float64(sent.Bytes)/float64(nodes))
 	return o
 }
@@ -143,12 +143,12 @@ func concludeBootstrap(o Observations, out *Outcome) {
 		if len(knows) == 0 {
 			continue
 		}
-		out.atMost(bootstrapName("seconds until one who joins knows all", n), 1, 1, quantile(knows, 1), len(knows))
-		out.atMost(bootstrapName("seconds until all know one who joins", n), 1, 1, quantile(known, 1), len(known))
+		out.atMost(bootstrapName("seconds until a joining member knows all", n), 1, 1, quantile(knows, 1), len(knows))
+		out.atMost(bootstrapName("seconds until all know a joining member", n), 1, 1, quantile(known, 1), len(known))
 	}
 	f := Figure{
-		Title: "How far views differ while many join",
-		Text: "The difference between the most and the fewest members that anybody knows, in percent of the most, over the time since the first was there. " +
+		Title: "Differences between member lists during a mass join",
+		Text: "The difference between the most and the fewest members that a member knows, in percent of the most, over the time since the seed started. " +
 			"All join within ten seconds.",
 		X: Axis{Label: "seconds"},
 		Y: Axis{Label: "percent"},

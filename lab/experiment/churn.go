@@ -13,14 +13,14 @@ import (
 // than there were changes.
 var churn = Experiment{
 	ID:       "E20",
-	Title:    "members come and go for long",
+	Title:    "hours of membership churn",
 	Source:   "requirements of operators",
 	trials:   churnTrials,
 	conclude: concludeChurn,
 }
 
 // A churnSetup is a cluster whose members are replaced at a constant rate.
-type soak struct {
+type churnSetup struct {
 	nodes   int
 	lasts   time.Duration
 	hourly  float64 // fraction of the members that is replaced per hour
@@ -28,20 +28,20 @@ type soak struct {
 	usually bool // also runs without --full
 }
 
-var soaks = []soak{
+var churnSetups = []churnSetup{
 	{nodes: 200, lasts: 2 * time.Hour, hourly: 0.1, loss: 0.01, usually: true},
 	{nodes: 200, lasts: time.Hour, hourly: 1, loss: 0.001, usually: true},
 	{nodes: 1000, lasts: 24 * time.Hour, hourly: 0.1 / 24, loss: 0.01},
 	{nodes: 5000, lasts: time.Hour, hourly: 0.1, loss: 0.001},
 }
 
-func (s soak) name(what string) string {
+func (s churnSetup) name(what string) string {
 	return fmt.Sprintf("%s, N = %d, %.3g %% an hour, %g %% loss", what, s.nodes, 100*s.hourly, 100*s.loss)
 }
 
 func churnTrials(full bool) []Trial {
 	var trials longestFirst
-	for i, s := range soaks {
+	for i, s := range churnSetups {
 		if full || s.usually {
 			trials.add(s.nodes*int(s.lasts/time.Minute), func() Observations { return s.observe(seedOf("E20", i, 0)) })
 		}
@@ -61,7 +61,7 @@ type turnover struct {
 }
 
 // observe replaces members at random moments. Half of them leave, and half crash.
-func (s soak) observe(seed uint64) Observations {
+func (s churnSetup) observe(seed uint64) Observations {
 	t := turnover{World: sim.NewKnown(seed, sim.LAN, s.nodes), name: s.name, rnd: newRNG(seed, "churn"), left: map[sim.ID]swim.Instant{}, o: Observations{}}
 
 	t.ReachOnFirstSend()
@@ -146,7 +146,7 @@ func (t *turnover) sample() {
 }
 
 func concludeChurn(o Observations, out *Outcome) {
-	for _, s := range soaks {
+	for _, s := range churnSetups {
 		depth := o[s.name("backlog")]
 		if len(depth) == 0 {
 			continue

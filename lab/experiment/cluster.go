@@ -3,7 +3,6 @@ package experiment
 import (
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"sync"
 
 	"github.com/selkie-go/selkie/sim"
@@ -33,16 +32,6 @@ func alone(nodes int, trial Trial) Trial {
 	}
 }
 
-// traffic returns the total traffic of all nodes.
-func traffic(w *sim.World) sim.Traffic {
-	var sum sim.Traffic
-	for _, n := range w.Nodes() {
-		sum.Packets += n.Traffic.Packets
-		sum.Bytes += n.Traffic.Bytes
-	}
-	return sum
-}
-
 // counters sums up the counters of all processes that run.
 func counters(w *sim.World) (sum swim.Stats) {
 	for _, n := range w.Nodes() {
@@ -56,9 +45,6 @@ func counters(w *sim.World) (sum swim.Stats) {
 		sum.Renewals += s.Renewals
 		for i := range s.Sent {
 			sum.Sent[i] += s.Sent[i]
-		}
-		for i := range s.Drops {
-			sum.Drops[i] += s.Drops[i]
 		}
 	}
 	return sum
@@ -76,19 +62,20 @@ func setSeeds(n *sim.Node, numbers ...uint32) {
 	n.Do(func(c *sim.Core, rt swim.Runtime[sim.ID]) error { return c.SetSeeds(ids, rt) })
 }
 
-// saved returns the state that a node would have on its disk.
-func saved(n *sim.Node) []swim.Update[sim.ID] {
-	var known []swim.Update[sim.ID]
-	for u := range n.Core().State() {
-		u.By = slices.Clone(u.By)
-		known = append(known, u)
-	}
-	return known
-}
-
 // onLAN returns the profile of a LAN with a configuration.
 func onLAN(cfg swim.Config) sim.Profile {
 	p := sim.LAN
 	p.Config = cfg
 	return p
+}
+
+// onDown calls a function whenever a node reports another one down.
+func onDown(w *sim.World, reported func(n, about uint32)) {
+	for _, n := range w.Nodes() {
+		n.OnNotify = func(note swim.Notification[sim.ID]) {
+			if m := &note.Member; note.Kind == swim.NotifyDown && m.State == swim.Down {
+				reported(n.Number(), m.ID.Node)
+			}
+		}
+	}
 }

@@ -189,7 +189,7 @@ func completenessFigure(n int, rounds, drawn []float64) Figure {
 	return Figure{
 		Title: fmt.Sprintf("Until one given member probes a crashed one, N = %d", n),
 		Text: "For each time, the part of all crashes that one given member had noticed by itself. " +
-			"Members go round their list, so all have by the bound of two rounds, which is the broken line. " +
+			"Members probe in rounds, so they notice each crash within two rounds (the dashed line). " +
 			"If they drew each target at random, one in seven crashes would still be unnoticed then; " +
 			"that curve ends at twice the bound, where longer waits are cut off.",
 		X: Axis{Label: "periods since the crash"},

@@ -10,15 +10,13 @@ import (
 
 // crashExperiment measures the detection time of a crash in a quiet cluster, with and
 // without each part of the protocol.
-func crashExperiment() Experiment {
-	return Experiment{
-		ID:       "crash",
-		Title:    "when a crash among 128 members is noticed",
-		Source:   "ours",
-		Variants: true,
-		trials:   crashTrials,
-		conclude: concludeCrash,
-	}
+var crashExperiment = Experiment{
+	ID:       "crash",
+	Title:    "when a crash among 128 members is noticed",
+	Source:   "ours",
+	Variants: true,
+	trials:   crashTrials,
+	conclude: concludeCrash,
 }
 
 // crashLasts limits the wait for the detection of a crash, and for the return of the
@@ -26,7 +24,7 @@ func crashExperiment() Experiment {
 const crashLasts = time.Minute
 
 // A crashRun is a run in which members crash one after the other.
-type crashing struct {
+type crashRun struct {
 	variant
 	repeat, crashes int
 }
@@ -39,7 +37,7 @@ func crashTrials(full bool) []Trial {
 	}
 	for _, v := range parts(swim.LAN(agents)) {
 		for repeat := range repeats {
-			all = append(all, v.trial(crashing{v, repeat, 10}.observe))
+			all = append(all, v.trial(crashRun{v, repeat, 10}.observe))
 		}
 	}
 	return all
@@ -47,33 +45,31 @@ func crashTrials(full bool) []Trial {
 
 // observe crashes a member, waits until all others report it down, and restarts it. It
 // repeats this when all know the member again.
-func (c crashing) observe() Observations {
+func (c crashRun) observe() Observations {
 	seed := seedOf("crash", c.repeat)
 	w := sim.NewReached(seed, onLAN(c.config), agents)
 	o, d := Observations{}, newRNG(seed, "victims")
-	var told []bool
+	var reported []bool
 	var count, victim int
 	var began swim.Instant
-	for _, n := range w.Nodes() {
-		n.OnNotify = func(note swim.Notification[sim.ID]) {
-			if note.Kind != swim.NotifyDown || int(note.Member.ID.Node) != victim || told[n.Number()] {
-				return
-			}
-			told[n.Number()] = true
-			after := w.Now().Sub(began).Seconds()
-			if count++; count == 1 {
-				o.add(c.name+" first", after)
-			}
-			if count == agents-1 {
-				o.add(c.name+" everywhere", after)
-			}
+	onDown(w, func(n, about uint32) {
+		if int(about) != victim || reported[n] {
+			return
 		}
-	}
+		reported[n] = true
+		after := w.Now().Sub(began).Seconds()
+		if count++; count == 1 {
+			o.add(c.name+" first", after)
+		}
+		if count == agents-1 {
+			o.add(c.name+" everywhere", after)
+		}
+	})
 	for range c.crashes {
 		w.Run(d.duration(0, time.Second)) // a random moment within the period
-		told, count, victim, began = make([]bool, agents), 0, d.IntN(agents), w.Now()
+		reported, count, victim, began = make([]bool, agents), 0, d.IntN(agents), w.Now()
 		gone := w.Nodes()[victim]
-		known := saved(gone)
+		known := gone.Records()
 		gone.Crash()
 		o.add(c.name+" crashes", 1)
 		w.RunUntil(crashLasts, func() bool { return count == agents-1 })
@@ -86,9 +82,9 @@ func (c crashing) observe() Observations {
 func concludeCrash(o Observations, out *Outcome) {
 	fig := Figure{
 		Title: "When a crash is noticed",
-		Text: fmt.Sprintf("One of %d members crashes. The part of those crashes that the first of the others has noticed by then, "+
+		Text: fmt.Sprintf("One of %d members crashes. The curves show the part of the crashes that at least one member has detected, "+
 			"with the default and with parts of the protocol switched off.", agents),
-		X: Axis{Label: "seconds since the crash"}, Y: Axis{Label: "part of those noticed"},
+		X: Axis{Label: "seconds since the crash"}, Y: Axis{Label: "part of the detected failures"},
 	}
 	for _, v := range parts(swim.LAN(agents)) {
 		first, everywhere, crashes := o[v.name+" first"], o[v.name+" everywhere"], o[v.name+" crashes"]

@@ -11,27 +11,25 @@ import (
 
 // detectionExperiment measures the time until all members report a failure, by its
 // kind and by Config.LongestPause. It also checks that short outages cause no down.
-func detectionExperiment() Experiment {
-	return Experiment{
-		ID:       "detection",
-		Title:    "how soon everybody knows who is gone, and who is wrongly taken for it",
-		Source:   "ours",
-		trials:   detectionTrials,
-		conclude: concludeDetection,
-	}
+var detectionExperiment = Experiment{
+	ID:       "detection",
+	Title:    "time until all members detect a failure, and false downs",
+	Source:   "ours",
+	trials:   detectionTrials,
+	conclude: concludeDetection,
 }
 
 // A failureKind says whether a process or its whole machine fails.
-type demise string
+type failureKind string
 
 const (
-	processGone demise = "process" // the machine refuses connections
-	machineGone demise = "machine" // the machine does not answer
+	processGone failureKind = "process" // the machine refuses connections
+	machineGone failureKind = "machine" // the machine does not answer
 )
 
 // A failureRun is a run in which members fail repeatedly.
-type vanishing struct {
-	how       demise
+type failureRun struct {
+	how       failureKind
 	pause     time.Duration // Config.LongestPause
 	nodes, at int           // number of members, and of members that fail at once
 	loss      float64       // probability that a packet is lost
@@ -42,7 +40,7 @@ type vanishing struct {
 // lifeguards is the name of the times without Config.LongestPause.
 const lifeguards = "Lifeguard's times"
 
-func (v vanishing) name() string {
+func (v failureRun) name() string {
 	s := fmt.Sprintf("%s gone, N = %d, ", v.how, v.nodes)
 	if v.at > 1 {
 		s = fmt.Sprintf("%d at once, %s", v.at, s)
@@ -62,7 +60,7 @@ func tolerating(pause time.Duration, nodes int) swim.Config {
 }
 
 // warmCluster returns a cluster whose members have answered each other.
-func veterans(seed uint64, nodes int, cfg swim.Config) *sim.World {
+func warmCluster(seed uint64, nodes int, cfg swim.Config) *sim.World {
 	if nodes <= 256 {
 		return sim.NewReached(seed, onLAN(cfg), nodes)
 	}
@@ -73,41 +71,35 @@ func veterans(seed uint64, nodes int, cfg swim.Config) *sim.World {
 }
 
 // observe crashes and restarts members repeatedly.
-func (v vanishing) observe() Observations {
+func (v failureRun) observe() Observations {
 	seed := seedOf("detection", v.nodes, v.repeat)
-	w := veterans(seed, v.nodes, tolerating(v.pause, v.nodes))
+	w := warmCluster(seed, v.nodes, tolerating(v.pause, v.nodes))
 	if v.loss > 0 {
 		w.Impair("loss", nil, nil, sim.Link{Loss: v.loss})
 	}
 	o, rnd, name := Observations{}, newRNG(seed, "victims"), v.name()
-	quiet := traffic(w).Bytes
+	quiet := w.Traffic().Bytes
 	w.Run(10 * time.Second)
-	idle := float64(traffic(w).Bytes-quiet) / float64(v.nodes) / 10
+	idle := float64(w.Traffic().Bytes-quiet) / float64(v.nodes) / 10
 	o.add(name+" idle", idle)
 	victims := make([]bool, v.nodes)
-	told, all, began := 0, v.at*(v.nodes-v.at), w.Now()
-	for _, n := range w.Nodes() {
-		n.OnNotify = func(note swim.Notification[sim.ID]) {
-			switch {
-			case note.Kind != swim.NotifyDown:
-			case !victims[note.Member.ID.Node]:
-				o.add("wrong downs", 1)
-			default:
-				if told++; told == all {
-					o.add(name, w.Now().Sub(began).Seconds())
-				}
-			}
+	reported, all, began := 0, v.at*(v.nodes-v.at), w.Now()
+	onDown(w, func(_, about uint32) {
+		if !victims[about] {
+			o.add("wrong downs", 1)
+		} else if reported++; reported == all {
+			o.add(name, w.Now().Sub(began).Seconds())
 		}
-	}
+	})
 	for range v.times {
 		w.Run(5*time.Second + rnd.duration(0, time.Second)) // a random moment within the period
 		clear(victims)
-		told, began = 0, w.Now()
+		reported, began = 0, w.Now()
 		var back []func()
 		for _, number := range some(rnd, v.nodes, v.at) {
 			n := w.Nodes()[number]
 			victims[number] = true
-			known, on := saved(n), func() {}
+			known, on := n.Records(), func() {}
 			if v.how == machineGone {
 				on = n.SetKernel(sim.KernelSilent)
 			}
@@ -119,10 +111,10 @@ func (v vanishing) observe() Observations {
 			}
 		}
 		o.add(name+" ends", 1)
-		before := traffic(w).Bytes
-		w.RunUntil(time.Minute, func() bool { return told >= all })
+		before := w.Traffic().Bytes
+		w.RunUntil(time.Minute, func() bool { return reported >= all })
 		w.Run(3 * time.Second) // until gossip ends
-		o.add(name+" bytes", float64(traffic(w).Bytes-before)/float64(v.nodes)-idle*w.Now().Sub(began).Seconds())
+		o.add(name+" bytes", float64(w.Traffic().Bytes-before)/float64(v.nodes)-idle*w.Now().Sub(began).Seconds())
 		for _, do := range back {
 			do()
 		}
@@ -158,15 +150,9 @@ func (g absence) name() string {
 // observe counts the downs that all members report.
 func (g absence) observe() Observations {
 	seed := seedOf("absence", g.at)
-	w := veterans(seed, agents, tolerating(0, agents))
+	w := warmCluster(seed, agents, tolerating(0, agents))
 	rnd, downs := newRNG(seed, "victims"), 0.0
-	for _, n := range w.Nodes() {
-		n.OnNotify = func(note swim.Notification[sim.ID]) {
-			if note.Kind == swim.NotifyDown {
-				downs++
-			}
-		}
-	}
+	onDown(w, func(_, _ uint32) { downs++ })
 	for range 10 {
 		w.Run(5*time.Second + rnd.duration(0, time.Second))
 		who := some(rnd, agents, g.at)
@@ -197,27 +183,27 @@ var (
 )
 
 // failureRuns returns one run for each setup.
-func vanishings() (all []vanishing) {
-	for _, how := range []demise{processGone, machineGone} {
+func failureRuns() (all []failureRun) {
+	for _, how := range []failureKind{processGone, machineGone} {
 		for _, pause := range pauses {
 			if how == processGone && pause != pauses[0] {
 				continue // the value does not matter, and with Off the time is that of a dead machine
 			}
 			for _, nodes := range sizes {
-				all = append(all, vanishing{how: how, pause: pause, nodes: nodes, at: 1})
+				all = append(all, failureRun{how: how, pause: pause, nodes: nodes, at: 1})
 			}
 		}
 	}
 	return append(all,
-		vanishing{how: processGone, pause: pauses[0], nodes: agents, at: 16},
-		vanishing{how: machineGone, pause: pauses[1], nodes: agents, at: 1, loss: 0.05})
+		failureRun{how: processGone, pause: pauses[0], nodes: agents, at: 16},
+		failureRun{how: machineGone, pause: pauses[1], nodes: agents, at: 1, loss: 0.05})
 }
 
 // tolerances returns runs with several values of Config.LongestPause.
-func tolerances() (all []vanishing) {
-	for _, how := range []demise{processGone, machineGone} {
+func tolerances() (all []failureRun) {
+	for _, how := range []failureKind{processGone, machineGone} {
 		for _, pause := range []time.Duration{time.Second, 2 * time.Second, 3 * time.Second, 5 * time.Second, 8 * time.Second, 12 * time.Second} {
-			all = append(all, vanishing{how: how, pause: pause, nodes: sizes[1], at: 1})
+			all = append(all, failureRun{how: how, pause: pause, nodes: sizes[1], at: 1})
 		}
 	}
 	return all
@@ -225,7 +211,7 @@ func tolerances() (all []vanishing) {
 
 func detectionTrials(full bool) []Trial {
 	var all longestFirst
-	for _, v := range vanishings() {
+	for _, v := range failureRuns() {
 		repeats := 5
 		v.times = 10
 		switch {
@@ -241,7 +227,7 @@ func detectionTrials(full bool) []Trial {
 		}
 	}
 	for _, v := range tolerances() {
-		if !slices.Contains(vanishings(), v) { // avoids a duplicate
+		if !slices.Contains(failureRuns(), v) { // avoids a duplicate
 			v.times = 20
 			all.add(v.nodes*v.nodes*v.times, v.observe)
 		}
@@ -255,11 +241,11 @@ func detectionTrials(full bool) []Trial {
 func concludeDetection(o Observations, out *Outcome) {
 	fig := Figure{
 		Title: "When everybody knows that a member is gone",
-		Text:  "The median over the size of the cluster, by what is left of the member and by how long a pause is tolerated.",
+		Text:  "The median over the size of the cluster, by the kind of failure and by LongestPause.",
 		X:     Axis{Label: "members", Log: true}, Y: Axis{Label: "seconds"},
 	}
 	lines := map[string]int{}
-	for _, v := range vanishings() {
+	for _, v := range failureRuns() {
 		name := v.name()
 		took, ends := o[name], len(o[name+" ends"])
 		if ends == 0 {
@@ -294,7 +280,7 @@ func concludeDetection(o Observations, out *Outcome) {
 		}
 		fig.Series[at].add(float64(v.nodes), p50)
 	}
-	out.atMost("members that run and were told down", 0, 0, sum(o["wrong downs"]), len(o))
+	out.atMost("running members that were reported down", 0, 0, sum(o["wrong downs"]), len(o))
 	for _, g := range absences {
 		if downs := o[g.name()]; len(downs) > 0 {
 			out.atMost(g.name(), 0, 0, sum(downs), 10*g.at)
@@ -310,7 +296,7 @@ func toleranceFigure(o Observations) Figure {
 		Text:  fmt.Sprintf("When everybody knows, in the median of %d members.", sizes[1]),
 		X:     Axis{Label: "LongestPause, seconds"}, Y: Axis{Label: "seconds"},
 	}
-	for _, how := range []demise{processGone, machineGone} {
+	for _, how := range []failureKind{processGone, machineGone} {
 		line := Series{Name: string(how) + " gone", Mark: MarkLine}
 		for _, v := range tolerances() {
 			if took := o[v.name()]; v.how == how && len(took) > 0 {
@@ -324,7 +310,7 @@ func toleranceFigure(o Observations) Figure {
 
 // most returns the limits for the median and the 99th percentile, in seconds. Zero
 // means no limit.
-func (v vanishing) most() (median, worst float64) {
+func (v failureRun) most() (median, worst float64) {
 	switch {
 	case v.pause == swim.Off:
 		return 0, 0

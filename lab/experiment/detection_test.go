@@ -9,13 +9,13 @@ import (
 
 func TestDetectionTakesAsLongAsAPauseIsTolerated(t *testing.T) {
 	for _, v := range []struct {
-		vanishing
+		failureRun
 		least, most float64
 	}{
-		{vanishing{how: processGone, pause: 5 * time.Second}, 0.7, 3},
-		{vanishing{how: machineGone, pause: 5 * time.Second}, 5, 8},
-		{vanishing{how: machineGone, pause: 2 * time.Second}, 2, 5},
-		{vanishing{how: processGone, pause: swim.Off}, 6, 20},
+		{failureRun{how: processGone, pause: 5 * time.Second}, 0.7, 3},
+		{failureRun{how: machineGone, pause: 5 * time.Second}, 5, 8},
+		{failureRun{how: machineGone, pause: 2 * time.Second}, 2, 5},
+		{failureRun{how: processGone, pause: swim.Off}, 6, 20},
 	} {
 		v.nodes, v.at, v.times = 16, 1, 4
 		o := twice(t, v.observe)
@@ -35,7 +35,7 @@ func TestOutagesAreNoticed(t *testing.T) {
 
 func TestSlowDetectionIsFound(t *testing.T) {
 	var out Outcome
-	v := vanishings()[0]
+	v := failureRuns()[0]
 	o := Observations{v.name(): {1.4, 1.5}, v.name() + " ends": {1, 1}}
 	if concludeDetection(o, &out); len(out.failed()) > 0 {
 		t.Errorf("out of range: %v", out.failed())

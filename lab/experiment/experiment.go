@@ -132,6 +132,12 @@ func (out *Outcome) shown(metric string, measured float64, samples int) {
 	out.Findings = append(out.Findings, Finding{Metric: metric, Tolerance: "none", Measured: measured, Samples: samples, OK: true})
 }
 
+// beside adds a finding with a published value, but without a tolerance.
+func (out *Outcome) beside(metric string, published, measured float64, samples int) {
+	out.shown(metric, measured, samples)
+	out.Findings[len(out.Findings)-1].Expected = published
+}
+
 // A Figure has the data of a plot.
 type Figure struct {
 	Title string `json:"title"`
@@ -170,6 +176,15 @@ const (
 	MarkPoints SeriesMark = "points" // measured, as dots
 	MarkBars   SeriesMark = "bars"
 )
+
+// series returns a series of the values that f has at some points.
+func series(name string, mark SeriesMark, points int, f func(i int) (x, y float64)) Series {
+	s := Series{Name: name, Mark: mark}
+	for i := range points {
+		s.add(f(i))
+	}
+	return s
+}
 
 // distribution returns the cumulative distribution of values, as a series of at most points points.
 func distribution(name string, values []float64, points int) Series {
@@ -227,5 +242,5 @@ func All() []Experiment { return slices.Clone(experiments) }
 
 var experiments = []Experiment{
 	probeTime, completeness, messageLoad, falseSuspicion, infection, gossipLayer,
-	thresholdExperiment(), intervalExperiment(), lossExperiment(), crashExperiment(), detectionExperiment(), accuracyExperiment(), bootstrap, bandwidth, syncCost, healing, churn,
+	thresholdExperiment, intervalExperiment, lossExperiment, crashExperiment, detectionExperiment, accuracyExperiment, bootstrap, bandwidth, syncCost, healing, churn,
 }

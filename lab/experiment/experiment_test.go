@@ -59,11 +59,11 @@ func TestNothingIsConcludedFromNothing(t *testing.T) {
 
 // S20. A trial keeps its seed.
 func TestATrialObservesTheSameAgain(t *testing.T) {
-	trial := func() Observations { return crashes{nodes: 10, moving: 1}.observe(1, 200) }
+	trial := func() Observations { return probeSetup{nodes: 10, moving: 1}.observe(1, 200) }
 	if !reflect.DeepEqual(trial(), trial()) {
 		t.Error("two runs of a trial differ")
 	}
-	if reflect.DeepEqual(trial(), crashes{nodes: 10, moving: 1}.observe(2, 200)) {
+	if reflect.DeepEqual(trial(), probeSetup{nodes: 10, moving: 1}.observe(2, 200)) {
 		t.Error("the seed makes no difference")
 	}
 	if seedOf("E1", 0, 1) == seedOf("E1", 1, 0) || seedOf("E1", 0, 0) == seedOf("E2", 0, 0) {

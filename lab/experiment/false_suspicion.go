@@ -13,7 +13,7 @@ import (
 // packets. So each relay makes failures rarer by the same factor.
 var falseSuspicion = Experiment{
 	ID:       "E4",
-	Title:    "failed probes of members that are well",
+	Title:    "failed probes of healthy members",
 	Source:   "SWIM, section 3.1",
 	trials:   suspicionTrials,
 	conclude: concludeSuspicion,
@@ -22,7 +22,7 @@ var falseSuspicion = Experiment{
 // A lossySetup has a loss rate, a number of relays and a number of probes. The probes
 // are enough for 700 failures, so the tolerance of 10 % is 2.5 standard errors. If
 // failures are too rare for that, only an upper bound is checked.
-type doubtful struct {
+type lossySetup struct {
 	loss    float64
 	helpers int
 	probes  int
@@ -30,7 +30,7 @@ type doubtful struct {
 	rare    bool
 }
 
-var lossySetups = []doubtful{
+var lossySetups = []lossySetup{
 	{loss: 0.01, helpers: 1, probes: 900_000, parts: 3},
 	{loss: 0.01, helpers: 2, probes: 200_000, parts: 1, rare: true},
 	{loss: 0.01, helpers: 3, probes: 200_000, parts: 1, rare: true},
@@ -57,10 +57,10 @@ func suspicionTrials(bool) []Trial {
 	return trials.list()
 }
 
-func (l doubtful) name() string { return fmt.Sprintf("loss %g %%, k = %d", 100*l.loss, l.helpers) }
+func (l lossySetup) name() string { return fmt.Sprintf("loss %g %%, k = %d", 100*l.loss, l.helpers) }
 
 // observe counts all probes and the failed ones.
-func (l doubtful) observe(seed uint64, n, probes int) Observations {
+func (l lossySetup) observe(seed uint64, n, probes int) Observations {
 	p := terse(undecided(sim.Paper))
 	p.Config.IndirectProbes = l.helpers
 	w := sim.NewKnown(seed, p, n)
@@ -77,7 +77,7 @@ func (l doubtful) observe(seed uint64, n, probes int) Observations {
 }
 
 // theory is the probability that a probe fails.
-func (l doubtful) theory() float64 {
+func (l lossySetup) theory() float64 {
 	q := 1 - l.loss // a packet arrives
 	return (1 - q*q) * math.Pow(1-q*q*q*q, float64(l.helpers))
 }
@@ -85,10 +85,10 @@ func (l doubtful) theory() float64 {
 func concludeSuspicion(o Observations, out *Outcome) {
 	f := Figure{
 		Title: "Probes of healthy members that fail",
-		Text: "Which part of all probes fails although the member is well, over how many others are asked to probe it too. " +
-			"Each of them makes that rarer by a constant factor, so the points lie on straight lines on this scale; the broken lines are theory. " +
+		Text: "The part of all probes of healthy members that fail, over the number of relays. " +
+			"Each relay makes failures rarer by a constant factor, so the points lie on straight lines on this scale; the dashed lines are theory. " +
 			"A failed probe raises a suspicion, which the member can refute: it is not yet a wrong verdict.",
-		X: Axis{Label: "others that are asked"},
+		X: Axis{Label: "relays"},
 		Y: Axis{Label: "failed probes by all probes", Log: true},
 	}
 	for _, l := range lossySetups {
@@ -110,7 +110,7 @@ func concludeSuspicion(o Observations, out *Outcome) {
 }
 
 // plot enters a point and its theory into the series of its loss.
-func (f *Figure) plot(l doubtful, measured float64) {
+func (f *Figure) plot(l lossySetup, measured float64) {
 	name := fmt.Sprintf("loss %g %%", 100*l.loss)
 	last := len(f.Series) - 2
 	if last < 0 || f.Series[last].Name != name {

@@ -3,16 +3,16 @@ package experiment
 import "testing"
 
 func TestProbesFailAsOftenAsPacketsGetLost(t *testing.T) {
-	l := doubtful{loss: 0.1, helpers: 1}
+	l := lossySetup{loss: 0.1, helpers: 1}
 	o := l.observe(1, 20, 40_000)
 	about(t, l.name(), l.theory(), 8, o["failed, "+l.name()][0]/o["probes, "+l.name()][0])
 }
 
 // More probes fail with more loss, or without relays.
 func TestTooManyFailedProbesAreFound(t *testing.T) {
-	bad, good := doubtful{loss: 0.12, helpers: 1}, doubtful{loss: 0.1, helpers: 1}
+	bad, good := lossySetup{loss: 0.12, helpers: 1}, lossySetup{loss: 0.1, helpers: 1}
 	o := bad.observe(1, 20, 20_000)
-	rare := doubtful{loss: 0.01, helpers: 3}
+	rare := lossySetup{loss: 0.01, helpers: 3}
 	o = Observations{
 		"probes, " + good.name(): o["probes, "+bad.name()], "failed, " + good.name(): o["failed, "+bad.name()],
 		"probes, " + rare.name(): {200_000}, "failed, " + rare.name(): {20},
@@ -24,7 +24,7 @@ func TestTooManyFailedProbesAreFound(t *testing.T) {
 
 // Reference values.
 func TestTheoryOfFailedProbesIsThatOfThePaper(t *testing.T) {
-	for l, want := range map[doubtful]float64{
+	for l, want := range map[lossySetup]float64{
 		{loss: 0.01, helpers: 1}: 7.8e-4, {loss: 0.05, helpers: 1}: 1.8e-2, {loss: 0.05, helpers: 3}: 6.2e-4,
 		{loss: 0.1, helpers: 1}: 6.5e-2, {loss: 0.1, helpers: 3}: 7.7e-3,
 	} {

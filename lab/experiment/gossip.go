@@ -18,7 +18,7 @@ import (
 // was at rest, and with early rounds.
 var gossipLayer = Experiment{
 	ID:       "E7",
-	Title:    "spread of news by gossip",
+	Title:    "spread of updates by gossip",
 	Source:   "a simulation of the model, with the constants of memberlist",
 	Variants: true,
 	trials:   gossipTrials,
@@ -26,25 +26,25 @@ var gossipLayer = Experiment{
 }
 
 // A gossipSetup is a cluster with rumours, and the expected times in seconds.
-type gossiped struct {
+type gossipSetup struct {
 	nodes, rumours   int
 	t99, last, lossy float64 // lossy is last at 25 % loss
 	transmissions    float64
 }
 
-func gossiping(full bool) []gossiped {
-	list := []gossiped{
+func gossipSetups(full bool) []gossipSetup {
+	list := []gossipSetup{
 		{nodes: 100, rumours: 600, t99: 0.69, last: 0.69, lossy: 0.92, transmissions: 12},
 		{nodes: 1000, rumours: 200, t99: 0.80, last: 0.98, lossy: 1.31, transmissions: 16},
 	}
 	if full {
-		list = append(list, gossiped{nodes: 10_000, rumours: 100, t99: 0.97, last: 1.31, lossy: 1.73, transmissions: 20})
+		list = append(list, gossipSetup{nodes: 10_000, rumours: 100, t99: 0.97, last: 1.31, lossy: 1.73, transmissions: 20})
 	}
 	return list
 }
 
 // A gossipMode is the state of the cluster when a rumour begins.
-type mood struct {
+type gossipMode struct {
 	name  string
 	apart time.Duration // mean time between two rumours
 	part  int           // divides the number of rumours
@@ -52,13 +52,13 @@ type mood struct {
 }
 
 var (
-	busy   = mood{name: "always something to tell", apart: 100 * time.Millisecond, part: 1}
-	rested = mood{name: "at rest before", apart: 5 * time.Second, part: 5}
-	eager  = mood{name: "eager", apart: 5 * time.Second, part: 5, eager: true}
+	busy   = gossipMode{name: "constant updates", apart: 100 * time.Millisecond, part: 1}
+	rested = gossipMode{name: "at rest before", apart: 5 * time.Second, part: 5}
+	eager  = gossipMode{name: "eager", apart: 5 * time.Second, part: 5, eager: true}
 )
 
 // variant returns the protocol for the mode.
-func (m mood) variant() variant {
+func (m gossipMode) variant() variant {
 	if m.eager {
 		return variant{}
 	}
@@ -67,14 +67,14 @@ func (m mood) variant() variant {
 
 var gossipLosses = []float64{0, 0.25}
 
-func gossipName(what string, nodes int, loss float64, m mood) string {
+func gossipName(what string, nodes int, loss float64, m gossipMode) string {
 	return fmt.Sprintf("%s, N = %d, loss %g %%, %s", what, nodes, 100*loss, m.name)
 }
 
 func gossipTrials(full bool) []Trial {
 	var trials longestFirst
-	for i, g := range gossiping(full) {
-		for j, m := range []mood{busy, rested, eager} {
+	for i, g := range gossipSetups(full) {
+		for j, m := range []gossipMode{busy, rested, eager} {
 			trials.add(g.nodes*g.rumours, alone(g.nodes, m.variant().trial(func() Observations { return g.observe(seedOf("E7", i, j), m) })))
 		}
 	}
@@ -92,7 +92,7 @@ func gossipOnly() sim.Profile {
 
 // observe spreads rumours. In a busy cluster the first and last ones only provide the
 // load, and are not measured.
-func (g gossiped) observe(seed uint64, m mood) Observations {
+func (g gossipSetup) observe(seed uint64, m gossipMode) Observations {
 	const last = 10 * time.Second
 	o := Observations{}
 	p := gossipOnly()
@@ -112,8 +112,8 @@ func (g gossiped) observe(seed uint64, m mood) Observations {
 }
 
 func concludeGossip(o Observations, out *Outcome) {
-	for _, m := range []mood{busy, rested, eager} {
-		for _, g := range gossiping(true) {
+	for _, m := range []gossipMode{busy, rested, eager} {
+		for _, g := range gossipSetups(true) {
 			for _, loss := range gossipLosses {
 				g.conclude(o, out, loss, m)
 			}
@@ -123,7 +123,7 @@ func concludeGossip(o Observations, out *Outcome) {
 }
 
 // conclude compares the values of the model, and shows the others.
-func (g gossiped) conclude(o Observations, out *Outcome, loss float64, m mood) {
+func (g gossipSetup) conclude(o Observations, out *Outcome, loss float64, m gossipMode) {
 	of := func(what string) []float64 { return o[gossipName(what, g.nodes, loss, m)] }
 	metric := func(what string) string { return gossipName(what, g.nodes, loss, m) }
 	count, all := len(of("last")), mean(of("last"))
@@ -142,21 +142,21 @@ func (g gossiped) conclude(o Observations, out *Outcome, loss float64, m mood) {
 		out.near(metric("seconds until fewer than 1 % do not know"), g.t99, 10, mean(of("t99")), count)
 		out.near(metric("seconds until all know"), g.last, 10, all, count)
 	}
-	out.within(metric("times that each member tells it"), g.transmissions, g.transmissions, g.transmissions, mean(of("told")), count*g.nodes)
+	out.within(metric("transmissions per member"), g.transmissions, g.transmissions, g.transmissions, mean(of("told")), count*g.nodes)
 	out.shown(metric("part of the members that never hear"), mean(of("missed"))/float64(g.nodes), count*g.nodes)
 }
 
 // gossipCourse returns a figure of how many members know a rumour over time.
 func gossipCourse(o Observations) Figure {
 	f := Figure{
-		Title: "How news spread by gossip",
-		Text: "Which part of the members knows a piece of news, over the time since the first one learnt it, averaged over some pieces of news. " +
-			"Each member tells it to three others every 200 ms. Where there was nothing to tell before, those who hear it wait for a full interval before they pass it on, so it comes in steps.",
+		Title: "How updates spread by gossip",
+		Text: "The part of the members that know an update, over the time since the first one learnt it, averaged over several updates. " +
+			"Each member sends it to three others every 200 ms. In a cluster that was idle, a receiver waits a full interval before it gossips, so the curve has steps.",
 		X: Axis{Label: "seconds"},
 		Y: Axis{Label: "part of the members that know"},
 	}
-	for _, m := range []mood{busy, rested, eager} {
-		for _, g := range gossiping(true) {
+	for _, m := range []gossipMode{busy, rested, eager} {
+		for _, g := range gossipSetups(true) {
 			if course := o[gossipName("course", g.nodes, 0, m)]; len(course) > 0 {
 				f.Series = append(f.Series, distribution(fmt.Sprintf("N = %d, %s", g.nodes, m.name), course, 80))
 			}
@@ -170,7 +170,7 @@ func gossipGrowth(o Observations) Figure {
 	f := Figure{
 		Title: "Time that gossip takes over the size of the cluster",
 		Text: "Seconds until all members know, with and without loss. They grow with the logarithm of the number of members. " +
-			"The broken lines are from a simulation of the model, in which all gossip all the time.",
+			"The dashed lines are from a simulation of the model, in which all gossip all the time.",
 		X: Axis{Label: "members", Log: true},
 		Y: Axis{Label: "seconds"},
 	}
@@ -178,7 +178,7 @@ func gossipGrowth(o Observations) Figure {
 		name := fmt.Sprintf("loss %g %%", 100*loss)
 		measured, model := Series{Name: name, Mark: MarkLine}, Series{Name: name + ", model", Mark: MarkTheory}
 		quiet := Series{Name: name + ", " + rested.name, Mark: MarkLine}
-		for _, g := range gossiping(true) {
+		for _, g := range gossipSetups(true) {
 			expected := g.last
 			if loss > 0 {
 				expected = g.lossy

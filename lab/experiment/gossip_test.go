@@ -3,7 +3,7 @@ package experiment
 import "testing"
 
 func TestEarlyGossipIsFast(t *testing.T) {
-	g := gossiping(false)[0]
+	g := gossipSetups(false)[0]
 	g.rumours = 500
 	if wrong(t, gossipLayer.judged(g.observe(2, eager))) > 0 {
 		t.Error("early gossip is slow")
@@ -12,7 +12,7 @@ func TestEarlyGossipIsFast(t *testing.T) {
 
 // With early rounds gossip is too fast for the model.
 func TestGossipOfAnotherSpeedIsFound(t *testing.T) {
-	g := gossiping(false)[0]
+	g := gossipSetups(false)[0]
 	g.rumours = 250
 	o := g.observe(1, eager)
 	for _, loss := range gossipLosses {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/sim"
-	"github.com/selkie-go/selkie/swim"
 )
 
 // healing is E19: a cluster is split into halves that declare each other down, and then the network is
@@ -13,7 +12,7 @@ import (
 var healing = Experiment{
 	ID:       "E19",
 	Title:    "a partition heals",
-	Source:   "what those who run clusters need",
+	Source:   "requirements of operators",
 	trials:   healTrials,
 	conclude: concludeHeal,
 }
@@ -79,28 +78,21 @@ func (s split) observe(seed uint64) Observations {
 	}
 	side := func(n uint32) uint32 { return n % 2 }
 	wrong := 0
-	for _, n := range w.Nodes() {
-		n.OnNotify = func(note swim.Notification[sim.ID]) {
-			if m := &note.Member; note.Kind == swim.NotifyDown && m.State == swim.Down && side(m.ID.Node) == side(n.Number()) {
-				wrong++
-			}
+	onDown(w, func(n, about uint32) {
+		if side(n) == side(about) {
+			wrong++
 		}
-	}
+	})
 	w.Run(10 * time.Second)
 	var halves [2][]uint32
 	for _, n := range w.Nodes() {
 		halves[side(n.Number())] = append(halves[side(n.Number())], n.Number())
 	}
-	var parted []*sim.Impairment
-	for i := range halves {
-		parted = append(parted, w.Impair(fmt.Sprint("halves ", i), sim.Nodes(halves[i]...), sim.Nodes(halves[1-i]...), sim.Link{Cut: true}))
-	}
+	cut := w.Partition(halves[0], halves[1])
 	w.Run(s.apart)
 	apart := w.AllSee(s.nodes/2 - 1)
-	for _, i := range parted {
-		i.End()
-	}
-	healed, before := w.Now(), traffic(w)
+	cut.End()
+	healed, before := w.Now(), w.Traffic()
 	sees := make([]bool, s.nodes)
 	for !w.AllSee(s.nodes-1) && w.Now().Sub(healed) < 5*time.Minute {
 		w.Run(50 * time.Millisecond)
@@ -112,7 +104,7 @@ func (s split) observe(seed uint64) Observations {
 		}
 	}
 	took := w.Now().Sub(healed)
-	o.add(s.name("bytes"), float64(traffic(w).Bytes-before.Bytes)/float64(s.nodes))
+	o.add(s.name("bytes"), float64(w.Traffic().Bytes-before.Bytes)/float64(s.nodes))
 	w.Run(30 * time.Second)
 	if !apart || !w.AllSee(s.nodes-1) {
 		took = time.Hour // the partition had no effect, or did not heal
@@ -126,8 +118,8 @@ func (s split) observe(seed uint64) Observations {
 func concludeHeal(o Observations, out *Outcome) {
 	f := Figure{
 		Title: "How a partition heals",
-		Text: "Which part of the members sees all others again, over the time since the network is whole. Before, each half of the cluster held the other one down for ten minutes. " +
-			"The first moments pass until members of the two halves contact each other and those who were accused have refuted; then most know within a second, and digests find the rest.",
+		Text: "The part of the members that list all others again, over the time since the partition ended. Before, each half of the cluster held the other one down for ten minutes. " +
+			"First the halves make contact, and the accused members refute. Then most members know within a second, and digests find the rest.",
 		X: Axis{Label: "seconds"},
 		Y: Axis{Label: "part of the members"},
 	}

@@ -14,7 +14,7 @@ import (
 // grows by a factor of about e² in a period, at first.
 var infection = Experiment{
 	ID:       "E5",
-	Title:    "spread of news with probes",
+	Title:    "spread of updates with probes",
 	Source:   "SWIM, figure 3b, and a simulation of the model",
 	trials:   infectionTrials,
 	conclude: concludeInfection,
@@ -22,7 +22,7 @@ var infection = Experiment{
 
 // An infectionSetup is a cluster with rumours that spread with probes, and the
 // expected times in periods.
-type infected struct {
+type infectionSetup struct {
 	nodes           int
 	rumours, atLoss int // number of rumours without and with loss
 	parts           int // trials that the rumours are divided among
@@ -36,14 +36,14 @@ type infected struct {
 // tests) gets 2.08 instead of 2.3 for ten members, and 8.08 instead of 7.4 for a thousand at 10 %
 // loss. This is just within ten percent, so many rumours are needed. For ten thousand members it gets
 // 10.5 instead of 9.6, so the value of that program is expected there.
-func infections(full bool) []infected {
-	list := []infected{
+func infections(full bool) []infectionSetup {
+	list := []infectionSetup{
 		{nodes: 10, rumours: 32_000, atLoss: 8000, parts: 1, helpers: 6, t50: 1.1, t99: 2.3, last: 2.3, lossy: 2.7},
 		{nodes: 56, rumours: 1000, atLoss: 1500, parts: 1, helpers: 6, t50: 2.5, t99: 4.1, last: 4.1, lossy: 4.4},
 		{nodes: 1000, rumours: 240, atLoss: 800, parts: 2, helpers: 6, t50: 4.1, t99: 5.7, last: 6.3, lossy: 7.4},
 	}
 	if full {
-		list = append(list, infected{nodes: 10_000, rumours: 30, atLoss: 60, parts: 1, helpers: 12, t50: 5.6, t99: 7.2, last: 8.0, lossy: 9.6, instead: 10.5})
+		list = append(list, infectionSetup{nodes: 10_000, rumours: 30, atLoss: 60, parts: 1, helpers: 12, t50: 5.6, t99: 7.2, last: 8.0, lossy: 9.6, instead: 10.5})
 	}
 	return list
 }
@@ -54,15 +54,15 @@ func infections(full bool) []infected {
 // In the model there are no other updates. To avoid suspicions, which would take room in the packets,
 // there are more relays than usual. Among ten thousand members this is not enough: so many probes fail
 // there that rumours have to wait for refutations.
-type carriage struct {
+type spreadMode struct {
 	loss float64
 	all  bool
 }
 
-var carriages = []carriage{{}, {loss: 0.1}, {loss: 0.1, all: true}}
+var spreadModes = []spreadMode{{}, {loss: 0.1}, {loss: 0.1, all: true}}
 
 // helpers returns the number of relays for an indirect probe.
-func (c carriage) helpers(in infected) int {
+func (c spreadMode) helpers(in infectionSetup) int {
 	if c.loss > 0 && !c.all {
 		return in.helpers
 	}
@@ -70,7 +70,7 @@ func (c carriage) helpers(in infected) int {
 }
 
 // count returns the number of rumours. Values that are not compared need fewer.
-func (c carriage) count(in infected) int {
+func (c spreadMode) count(in infectionSetup) int {
 	switch {
 	case c.all:
 		return in.atLoss / 8
@@ -80,10 +80,10 @@ func (c carriage) count(in infected) int {
 	return in.rumours
 }
 
-func (c carriage) name(what string, nodes int) string {
+func (c spreadMode) name(what string, nodes int) string {
 	name := fmt.Sprintf("%s, N = %d, loss %g %%", what, nodes, 100*c.loss)
 	if c.all {
-		name += ", all packets tell"
+		name += ", updates in all packets"
 	}
 	return name
 }
@@ -102,7 +102,7 @@ func infectionTrials(full bool) []Trial {
 
 // observe lets rumours spread, a dozen at a time, so that they do not delay each other. Each is sent
 // about twice in a period.
-func (in infected) observe(seed uint64) Observations {
+func (in infectionSetup) observe(seed uint64) Observations {
 	o := Observations{}
 	p := undecided(sim.Paper)
 	w := sim.NewKnown(seed, p, in.nodes)
@@ -110,9 +110,9 @@ func (in infected) observe(seed uint64) Observations {
 	w.Run(periods(p, 2)) // by then all have begun to probe
 	r := listen(w, seed)
 	apart := periods(p, limitOf(in.nodes)) / 2 / 12
-	for _, c := range carriages {
+	for _, c := range spreadModes {
 		lossy := w.Impair("loss", nil, nil, sim.Link{Loss: c.loss})
-		ask(w, c.helpers(in))
+		setRelays(w, c.helpers(in))
 		w.Carries = func(m swim.Message) bool { return c.all || m == swim.MessagePing || m == swim.MessageAck }
 		first := len(r.list)
 		r.spread(c.count(in)/in.parts, apart, periods(p, 30))
@@ -127,7 +127,7 @@ func limitOf(nodes int) int { return 3 * int(math.Ceil(math.Log(float64(nodes+1)
 
 func concludeInfection(o Observations, out *Outcome) {
 	for _, in := range infections(true) {
-		for _, c := range carriages {
+		for _, c := range spreadModes {
 			of := func(what string) []float64 { return o[c.name(what, in.nodes)] }
 			count, all := len(of("last")), mean(of("last"))
 			metric := func(what string) string { return c.name("periods until "+what, in.nodes) }
@@ -158,14 +158,14 @@ func concludeInfection(o Observations, out *Outcome) {
 // infectionCourse returns a figure of how many members know a rumour over time.
 func infectionCourse(o Observations) Figure {
 	f := Figure{
-		Title: "How news spread with probes",
-		Text: "Which part of the members knows a piece of news, over the periods since the first one learnt it, averaged over some pieces of news. " +
+		Title: "How updates spread with probes",
+		Text: "The part of the members that know an update, over the periods since the first one learnt it, averaged over several updates. " +
 			"Each member passes it on with the pings and acks that it sends anyway. Ten times as many members take less than two periods more.",
 		X: Axis{Label: "periods"},
 		Y: Axis{Label: "part of the members that know"},
 	}
 	for _, in := range infections(true) {
-		for _, c := range carriages {
+		for _, c := range spreadModes {
 			if course := o[c.name("course", in.nodes)]; len(course) > 0 && !c.all {
 				f.Series = append(f.Series, distribution(fmt.Sprintf("N = %d, loss %g %%", in.nodes, 100*c.loss), course, 80))
 			}
@@ -177,24 +177,24 @@ func infectionCourse(o Observations) Figure {
 // infectionGrowth shows how the times grow with the number of members.
 func infectionGrowth(o Observations) Figure {
 	f := Figure{
-		Title: "Time that news take over the size of the cluster",
+		Title: "Time that updates take over the size of the cluster",
 		Text: "Periods until half, nearly all and all of the members know, without loss. They grow with the logarithm of the number of members, so the lines are straight on this scale. " +
-			"The broken lines are from a simulation of the paper's model alone.",
+			"The dashed lines are from a simulation of the paper's model alone.",
 		X: Axis{Label: "members", Log: true},
 		Y: Axis{Label: "periods"},
 	}
 	for _, line := range []struct {
 		what, name string
-		expected   func(in infected) float64
+		expected   func(in infectionSetup) float64
 	}{
-		{"t50", "half", func(in infected) float64 { return in.t50 }},
-		{"t99", "more than 99 %", func(in infected) float64 { return in.t99 }},
-		{"last", "all", func(in infected) float64 { return in.last }},
+		{"t50", "half", func(in infectionSetup) float64 { return in.t50 }},
+		{"t99", "more than 99 %", func(in infectionSetup) float64 { return in.t99 }},
+		{"last", "all", func(in infectionSetup) float64 { return in.last }},
 	} {
 		measured, model := Series{Name: line.name, Mark: MarkLine}, Series{Name: line.name + ", model", Mark: MarkTheory}
 		for _, in := range infections(true) {
 			model.add(float64(in.nodes), line.expected(in))
-			if times := o[carriage{}.name(line.what, in.nodes)]; len(times) > 0 {
+			if times := o[spreadMode{}.name(line.what, in.nodes)]; len(times) > 0 {
 				measured.add(float64(in.nodes), mean(times))
 			}
 		}

@@ -5,29 +5,29 @@ import (
 	"testing"
 )
 
-func TestNewsSpreadWithProbesAsInTheModel(t *testing.T) {
+func TestUpdatesSpreadWithProbesAsInTheModel(t *testing.T) {
 	in := infections(false)[0]
 	in.rumours, in.atLoss = 800, 800
 	o := in.observe(1)
 	for _, line := range []struct {
 		name string
 		want float64
-	}{{carriages[0].name("t50", 10), in.t50}, {carriages[0].name("last", 10), in.last}, {carriages[1].name("last", 10), in.lossy}} {
+	}{{spreadModes[0].name("t50", 10), in.t50}, {spreadModes[0].name("last", 10), in.last}, {spreadModes[1].name("last", 10), in.lossy}} {
 		about(t, line.name, line.want, 14, mean(o[line.name]))
 	}
 	// With loss more packets are sent, and all of them carry updates.
-	if all, model := mean(o[carriages[2].name("last", 10)]), mean(o[carriages[1].name("last", 10)]); all >= model {
+	if all, model := mean(o[spreadModes[2].name("last", 10)]), mean(o[spreadModes[1].name("last", 10)]); all >= model {
 		t.Errorf("with all packets %g periods, with pings and acks %g", all, model)
 	}
 }
 
 // Updates spread more slowly if only acks carry them.
-func TestNewsThatSpreadTooSlowlyAreFound(t *testing.T) {
+func TestUpdatesThatSpreadTooSlowlyAreFound(t *testing.T) {
 	in := infections(false)[0]
 	in.rumours, in.atLoss = 200, 200
 	o := in.observe(1)
 	for _, what := range []string{"t50", "t99", "last"} {
-		o[carriages[0].name(what, 10)] = o[carriages[1].name(what, 10)]
+		o[spreadModes[0].name(what, 10)] = o[spreadModes[1].name(what, 10)]
 	}
 	if wrong(t, infection.judged(o)) == 0 {
 		t.Error("nobody minds")

@@ -7,15 +7,13 @@ import (
 
 // intervalExperiment measures how many healthy members are declared dead in the set-up
 // of the Lifeguard paper: some agents block again and again for two minutes.
-func intervalExperiment() Experiment {
-	return Experiment{
-		ID:       "E10",
-		Title:    "healthy members that are declared dead while others block again and again",
-		Source:   "Lifeguard, section V, tables IV and VI",
-		Variants: true,
-		trials:   intervalTrials,
-		conclude: concludeInterval,
-	}
+var intervalExperiment = Experiment{
+	ID:       "E10",
+	Title:    "healthy members that are declared dead while others block again and again",
+	Source:   "Lifeguard, section V, tables IV and VI",
+	Variants: true,
+	trials:   intervalTrials,
+	conclude: concludeInterval,
 }
 
 // intervalTimes are the times in milliseconds between two blocks. The numbers of blocked members and
@@ -25,7 +23,7 @@ var intervalTimes = []int{1, 4, 16, 64, 256, 1024, 4096, 16384}
 // A falseDownRow is a line of table IV: the failures of healthy members relative to
 // SWIM's, at any member and at healthy ones, with the tolerances here. Rare events
 // have an upper limit only.
-type falsity struct {
+type falseDownRow struct {
 	name                 string
 	all, healthy         float64 // percent of SWIM's
 	leastAll, mostAll    float64
@@ -37,7 +35,7 @@ type falsity struct {
 // come a hundred at once: a false down spreads to nearly all members before it is refuted.
 const enoughRuns = 4000
 
-var tableIV = []falsity{
+var tableIV = []falseDownRow{
 	{name: "SWIM", all: 100, healthy: 100, perRun: 78.5, perRunHealth: 0.307},
 	{name: "LHA-Probe", all: 67.72, healthy: 32.88, leastAll: 50, mostAll: 85, perRun: 53.1, perRunHealth: 0.101},
 	{name: "LHA-Suspicion", all: 3.00, healthy: 6.71, leastAll: 1, mostAll: 6, perRun: 2.36, perRunHealth: 0.021},
@@ -76,9 +74,9 @@ func intervalTrials(full bool) []Trial {
 // observe lets the members block again and again, for at least two minutes.
 func (i interval) observe() Observations {
 	seed := seedOf("interval", i.count, i.on, i.off, i.repeat)
-	w := newWard(seed, i.variant, i.count)
+	w := newBlockingCluster(seed, i.variant, i.count)
 	everywhere, healthy := 0, 0
-	w.onDown(func(n, about uint32) {
+	onDown(w.World, func(n, about uint32) {
 		if w.anomalous[about] {
 			return
 		}
@@ -87,12 +85,12 @@ func (i interval) observe() Observations {
 			healthy++
 		}
 	})
-	began, before := w.Now(), traffic(w.World)
+	began, before := w.Now(), w.Traffic()
 	for w.Now().Sub(began) < 2*time.Minute {
 		w.block(time.Duration(i.on) * time.Millisecond)
 		w.Run(time.Duration(i.off) * time.Millisecond)
 	}
-	sent, memberSeconds := traffic(w.World), agents*w.Now().Sub(began).Seconds()
+	sent, memberSeconds := w.Traffic(), agents*w.Now().Sub(began).Seconds()
 	o := Observations{}
 	o.add(i.name+" everywhere", float64(everywhere))
 	o.add(i.name+" healthy", float64(healthy))
@@ -132,8 +130,8 @@ func concludeInterval(o Observations, out *Outcome) {
 	}
 	out.Figures = append(out.Figures, falseFailures(o),
 		failuresOver(o, "count", "members that block", thresholdCounts, false),
-		failuresOver(o, "on", "for how long they block, ms", thresholdTimes, true),
-		failuresOver(o, "off", "for how long they do not in between, ms", intervalTimes, true))
+		failuresOver(o, "on", "duration of a block, ms", thresholdTimes, true),
+		failuresOver(o, "off", "time between two blocks, ms", intervalTimes, true))
 }
 
 // percent returns a as a percentage of b.
@@ -142,15 +140,6 @@ func percent(a, b float64) float64 {
 		return 0
 	}
 	return 100 * a / b
-}
-
-// total returns the sum of whole numbers.
-func total(values []float64) int {
-	sum := 0
-	for _, v := range values {
-		sum += int(v)
-	}
-	return sum
 }
 
 // positive counts the values above zero.
@@ -165,7 +154,7 @@ func positive(values []float64) int {
 }
 
 // judge compares the failures of a variant, relative to SWIM, with the table.
-func (f falsity) judge(o Observations, out *Outcome) {
+func (f falseDownRow) judge(o Observations, out *Outcome) {
 	all, healthy := o[f.name+" everywhere"], o[f.name+" healthy"]
 	runs := len(all)
 	out.beside(f.name+", failures of healthy members per run", f.perRun, mean(all), runs)
@@ -182,16 +171,16 @@ func (f falsity) judge(o Observations, out *Outcome) {
 		out.beside(metric, f.all, part, runs)
 	}
 	metric = f.name + ", failures at healthy members, % of SWIM"
-	was := float64(total(o["SWIM healthy"]))
+	was := sum(o["SWIM healthy"])
 	switch {
 	case runs < enoughRuns:
-		out.beside(metric, f.healthy, percent(float64(total(healthy)), was), runs)
+		out.beside(metric, f.healthy, percent(sum(healthy), was), runs)
 	case f.leastHere > 0:
-		out.within(metric, f.healthy, f.leastHere, f.mostHere, percent(float64(total(healthy)), was), runs)
+		out.within(metric, f.healthy, f.leastHere, f.mostHere, percent(sum(healthy), was), runs)
 	case f.mostHere > 0:
-		out.atMost(metric+", upper bound", f.healthy, f.mostHere, percent(poissonUpper(total(healthy)), was), runs)
+		out.atMost(metric+", upper bound", f.healthy, f.mostHere, percent(poissonUpper(int(sum(healthy))), was), runs)
 	default:
-		out.beside(metric, f.healthy, percent(float64(total(healthy)), was), runs)
+		out.beside(metric, f.healthy, percent(sum(healthy), was), runs)
 	}
 }
 
@@ -199,8 +188,8 @@ func (f falsity) judge(o Observations, out *Outcome) {
 func falseFailures(o Observations) Figure {
 	fig := Figure{
 		Title: "Healthy members declared dead",
-		Text: fmt.Sprintf("Of %d members 1 to 32 block again and again for two minutes. How often in a run anybody is told that a member is dead "+
-			"that never blocked; and how often one is told that did not block itself.", agents),
+		Text: fmt.Sprintf("Of %d members 1 to 32 block again and again for two minutes. The bars count the reports in a run that a healthy member is dead: "+
+			"at all members, and at the healthy ones.", agents),
 		Y: Axis{Label: "failures per run", Log: true},
 	}
 	var all, healthy []float64
@@ -212,7 +201,7 @@ func falseFailures(o Observations) Figure {
 	for _, s := range []struct {
 		name   string
 		values []float64
-	}{{"told to anybody", all}, {"told to healthy members", healthy}} {
+	}{{"at all members", all}, {"at healthy members", healthy}} {
 		fig.Series = append(fig.Series, series(s.name, MarkBars, len(s.values), func(i int) (x, y float64) { return float64(i), s.values[i] }))
 	}
 	return fig
@@ -222,7 +211,7 @@ func falseFailures(o Observations) Figure {
 func failuresOver(o Observations, of, label string, values []int, log bool) Figure {
 	fig := Figure{
 		Title: "Healthy members declared dead, by " + label,
-		Text:  "The same runs, apart by " + label + ".",
+		Text:  "The same runs, by " + label + ".",
 		X:     Axis{Label: label, Log: log},
 		Y:     Axis{Label: "failures per run", Log: true},
 	}

@@ -41,7 +41,7 @@ func TestEveryIntervalIsRunByDefault(t *testing.T) {
 func TestFailuresAreHeldToTheTable(t *testing.T) {
 	// Each run has the failures of a hundred, and there are enough runs to check all
 	// values.
-	observed := func(all, healthy func(f falsity) float64) Observations {
+	observed := func(all, healthy func(f falseDownRow) float64) Observations {
 		o := Observations{"selkie everywhere": {0}, "selkie packets": {100}}
 		for _, row := range tableIV {
 			o[row.name+" everywhere"] = make([]float64, enoughRuns)
@@ -53,7 +53,7 @@ func TestFailuresAreHeldToTheTable(t *testing.T) {
 		}
 		return o
 	}
-	all, healthy := func(f falsity) float64 { return f.all }, func(f falsity) float64 { return f.healthy }
+	all, healthy := func(f falseDownRow) float64 { return f.all }, func(f falseDownRow) float64 { return f.healthy }
 	published := observed(all, healthy)
 	published["Lifeguard packets"][0] = 110.59
 	var out Outcome
@@ -61,7 +61,7 @@ func TestFailuresAreHeldToTheTable(t *testing.T) {
 	if failed := out.failed(); len(failed) > 0 {
 		t.Errorf("what was published is out of range: %v", failed)
 	}
-	same := func(falsity) float64 { return 100 }
+	same := func(falseDownRow) float64 { return 100 }
 	out = Outcome{}
 	concludeInterval(observed(same, same), &out)
 	if failed := out.failed(); len(failed) != 6 {

@@ -159,16 +159,16 @@ func (v variant) trial(run Trial) Trial {
 const reading = 10 * time.Microsecond
 
 // A blockingCluster is a cluster whose anomalous members block now and then.
-type ward struct {
+type blockingCluster struct {
 	*sim.World
 	anomalous []bool
 }
 
 // newBlockingCluster returns a cluster with a number of random anomalous members.
-func newWard(seed uint64, v variant, anomalous int) *ward {
+func newBlockingCluster(seed uint64, v variant, anomalous int) *blockingCluster {
 	p := sim.Local // all agents were in one machine
 	p.Config = v.config
-	w := &ward{World: sim.NewReached(seed, p, agents), anomalous: make([]bool, agents)}
+	w := &blockingCluster{World: sim.NewReached(seed, p, agents), anomalous: make([]bool, agents)}
 	w.Backlog = 4096 // memberlist asks for a buffer of 2 MB
 	for i := range w.anomalous {
 		w.anomalous[i] = i < anomalous
@@ -186,7 +186,7 @@ func newWard(seed uint64, v variant, anomalous int) *ward {
 }
 
 // block lets the anomalous members block for a time.
-func (w *ward) block(d time.Duration) {
+func (w *blockingCluster) block(d time.Duration) {
 	for i, n := range w.Nodes() {
 		if w.anomalous[i] {
 			n.Block()
@@ -198,31 +198,4 @@ func (w *ward) block(d time.Duration) {
 			n.Unblock()
 		}
 	}
-}
-
-// onDown calls a function whenever a node reports another one down.
-func (w *ward) onDown(told func(n, about uint32)) {
-	for _, n := range w.Nodes() {
-		n.OnNotify = func(note swim.Notification[sim.ID]) {
-			if m := &note.Member; note.Kind == swim.NotifyDown && m.State == swim.Down && m.ID.Node < agents {
-				told(n.Number(), m.ID.Node)
-			}
-		}
-	}
-}
-
-// beside adds a finding with a published value, but without a tolerance.
-func (out *Outcome) beside(metric string, published, measured float64, samples int) {
-	out.shown(metric, measured, samples)
-	out.Findings[len(out.Findings)-1].Expected = published
-}
-
-// series returns a series of the values that f has at some points.
-func series(name string, mark SeriesMark, points int, f func(i int) (x, y float64)) Series {
-	s := Series{Name: name, Mark: mark}
-	for i := range points {
-		x, y := f(i)
-		s.X, s.Y = append(s.X, x), append(s.Y, y)
-	}
-	return s
 }

@@ -51,7 +51,7 @@ func observeLoad(seed uint64, n, periods int) Observations {
 	w.Run(p.Config.Period) // by then all have begun to probe
 	for _, load := range loads {
 		lossy := w.Impair(loadName(n, load.loss, load.helpers), nil, nil, sim.Link{Loss: load.loss})
-		ask(w, load.helpers)
+		setRelays(w, load.helpers)
 		w.Run(3 * p.Config.Period) // earlier packets have arrived
 		for range periods {
 			before := counters(w)
@@ -78,7 +78,7 @@ func terse(p sim.Profile) sim.Profile {
 }
 
 // setRelays sets the number of indirect probes at all members.
-func ask(w *sim.World, helpers int) {
+func setRelays(w *sim.World, helpers int) {
 	for _, n := range w.Nodes() {
 		cfg := n.Core().Config()
 		cfg.IndirectProbes = helpers
@@ -103,7 +103,7 @@ func concludeLoad(o Observations, out *Outcome) {
 		Title: "Packets for probing",
 		Text: "How many packets a member sends in a period to probe and to answer probes, over the number of members. " +
 			"The lines are flat: a member of a large cluster sends as much as one of a small cluster. " +
-			"Without loss it is a ping and an ack. With loss it also asks k others to probe, which the broken lines take into account.",
+			"Without loss it is a ping and an ack. With loss it also asks k others to probe, which the dashed lines take into account.",
 		X: Axis{Label: "members", Log: true},
 		Y: Axis{Label: "packets sent per member and period"},
 	}

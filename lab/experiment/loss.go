@@ -10,15 +10,13 @@ import (
 
 // lossExperiment counts false downs under packet loss, with and without each part of
 // the protocol.
-func lossExperiment() Experiment {
-	return Experiment{
-		ID:       "loss",
-		Title:    "members wrongly held down while packets get lost",
-		Source:   "ours",
-		Variants: true,
-		trials:   lossTrials,
-		conclude: concludeLoss,
-	}
+var lossExperiment = Experiment{
+	ID:       "loss",
+	Title:    "members wrongly held down while packets get lost",
+	Source:   "ours",
+	Variants: true,
+	trials:   lossTrials,
+	conclude: concludeLoss,
 }
 
 const (
@@ -30,7 +28,7 @@ const (
 var lossRates = []int{5, 20, 30}
 
 // A lossRun is a run with one variant and one loss rate.
-type lossy struct {
+type lossRun struct {
 	variant
 	rate   int // percent
 	repeat int
@@ -46,7 +44,7 @@ func lossTrials(full bool) []Trial {
 		}
 		for _, rate := range lossRates {
 			for repeat := range repeats {
-				all = append(all, v.trial(lossy{v, rate, repeat, lossLasts}.observe))
+				all = append(all, v.trial(lossRun{v, rate, repeat, lossLasts}.observe))
 			}
 		}
 	}
@@ -54,7 +52,7 @@ func lossTrials(full bool) []Trial {
 }
 
 // observe runs a cluster with packet loss. No member fails, so every reported failure is wrong.
-func (l lossy) observe() Observations {
+func (l lossRun) observe() Observations {
 	seed := seedOf("loss", l.rate, l.repeat)
 	l.config.Notify.Suspect = true
 	w := sim.NewReached(seed, onLAN(l.config), lossMembers)
@@ -70,24 +68,20 @@ func (l lossy) observe() Observations {
 		}
 	}
 	w.Impair("loss", nil, nil, sim.Link{Loss: float64(l.rate) / 100})
-	before := traffic(w)
+	before := w.Traffic()
 	w.Run(l.lasts)
-	renewals := 0
-	for _, n := range w.Nodes() {
-		renewals += int(n.Core().Stats().Renewals)
-	}
 	o, name := Observations{}, fmt.Sprintf("%s, %d %% loss", l.name, l.rate)
 	o.add(name+", downs", float64(downs))
 	o.add(name+", suspicions", float64(suspicions))
-	o.add(name+", renewals", float64(renewals))
-	o.add(name+", bytes", float64(traffic(w).Bytes-before.Bytes)/lossMembers/l.lasts.Seconds())
+	o.add(name+", renewals", float64(counters(w).Renewals))
+	o.add(name+", bytes", float64(w.Traffic().Bytes-before.Bytes)/lossMembers/l.lasts.Seconds())
 	return o
 }
 
 func concludeLoss(o Observations, out *Outcome) {
 	fig := Figure{
 		Title: "Members wrongly held down under loss",
-		Text: fmt.Sprintf("%d members, of whom nobody fails, live for %v while packets get lost. How often anybody is told that another is down, "+
+		Text: fmt.Sprintf("%d members run for %v with packet loss, and none fails. The lines count the reported downs, "+
 			"with the default and with parts of the protocol switched off.", lossMembers, lossLasts),
 		X: Axis{Label: "packets lost, %"}, Y: Axis{Label: "downs, at all members together", Log: true},
 	}
@@ -104,7 +98,7 @@ func concludeLoss(o Observations, out *Outcome) {
 			out.shown(name+", suspicions", mean(o[name+", suspicions"]), len(downs))
 			out.shown(name+", renewals", mean(o[name+", renewals"]), len(downs))
 			out.shown(name+", bytes per member and second", mean(o[name+", bytes"]), len(downs))
-			line.X, line.Y = append(line.X, float64(rate)), append(line.Y, mean(downs))
+			line.add(float64(rate), mean(downs))
 		}
 		fig.Series = append(fig.Series, line)
 	}

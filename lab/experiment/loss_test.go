@@ -9,12 +9,12 @@ import (
 
 func TestLossIsSeen(t *testing.T) {
 	cfg := swim.LAN(lossMembers)
-	mild := twice(t, lossy{variant{name: "default", config: cfg}, 20, 0, 20 * time.Second}.observe)
+	mild := twice(t, lossRun{variant{name: "default", config: cfg}, 20, 0, 20 * time.Second}.observe)
 	if downs, suspicions := mild["default, 20 % loss, downs"][0], mild["default, 20 % loss, suspicions"][0]; downs > 0 || suspicions == 0 {
 		t.Errorf("%v downs and %v suspicions at 20 %%", downs, suspicions)
 	}
 	// With extreme loss, members are declared down.
-	worst := lossy{variant{name: "default", config: cfg}, 90, 0, 40 * time.Second}.observe()
+	worst := lossRun{variant{name: "default", config: cfg}, 90, 0, 40 * time.Second}.observe()
 	if downs := worst["default, 90 % loss, downs"][0]; downs == 0 {
 		t.Error("nobody is down at 90 %")
 	}

@@ -36,7 +36,7 @@ var probeTime = Experiment{
 
 // A probeSetup is a cluster in which some members are always down. When one was
 // probed, it comes back and another one crashes.
-type crashes struct {
+type probeSetup struct {
 	nodes    int
 	gone     int  // down all the time, and not observed
 	moving   int  // others that are down at any time
@@ -47,8 +47,8 @@ type crashes struct {
 
 // probeTimeSetups are in the order of the output. With so many samples, a correct program exceeds a
 // tolerance once in a hundred runs.
-func probeTimeSetups(full bool) []crashes {
-	setups := []crashes{
+func probeTimeSetups(full bool) []probeSetup {
+	setups := []probeSetup{
 		{nodes: 10, moving: 1, lockstep: true, samples: 12_000, parts: 1},
 		{nodes: 100, moving: 2, lockstep: true, samples: 12_000, parts: 1},
 		{nodes: 1000, moving: 10, lockstep: true, samples: 12_000, parts: 2},
@@ -59,8 +59,8 @@ func probeTimeSetups(full bool) []crashes {
 	}
 	if full {
 		setups = append(setups,
-			crashes{nodes: 10_000, moving: 100, lockstep: true, samples: 12_000, parts: 1},
-			crashes{nodes: 10_000, moving: 130, samples: 13_000, parts: 1})
+			probeSetup{nodes: 10_000, moving: 100, lockstep: true, samples: 12_000, parts: 1},
+			probeSetup{nodes: 10_000, moving: 130, samples: 13_000, parts: 1})
 	}
 	return setups
 }
@@ -80,7 +80,7 @@ func probeTimeTrials(full bool) []Trial {
 	return trials.list()
 }
 
-func (s crashes) name() string {
+func (s probeSetup) name() string {
 	if s.lockstep {
 		return fmt.Sprintf("in step, N = %d", s.nodes)
 	}
@@ -93,7 +93,7 @@ func (s crashes) name() string {
 // withoutGossip is a profile in which failed probes are notified, but not gossiped,
 // and no member is declared down, because it would not be probed again. Packets have
 // no room for suspicions, to save time.
-func wordless() sim.Profile {
+func withoutGossip() sim.Profile {
 	p := terse(undecided(sim.Paper))
 	p.Config.Notify.ProbeFailed = true
 	p.Config.Confirmations, p.Config.MaxSuspicion = 3, 100
@@ -103,15 +103,15 @@ func wordless() sim.Profile {
 }
 
 // observe crashes members until it has the samples, or a time limit is reached.
-func (s crashes) observe(seed uint64, samples int) Observations {
-	p := wordless()
+func (s probeSetup) observe(seed uint64, samples int) Observations {
+	p := withoutGossip()
 	w := sim.NewKnown(seed, p, s.nodes)
 	w.Carries = func(swim.Message) bool { return false }
 	w.Backlog = -1 // packets to members that are down are lost
-	c := &failing{crashes: s, w: w, rng: newRNG(seed, "crashes"), period: p.Config.Period, outages: make([]outage, s.nodes), probing: make([]int, s.nodes)}
-	w.OnPacket(c.overheard)
+	c := &probeRun{probeSetup: s, w: w, rng: newRNG(seed, "crashes"), period: p.Config.Period, outages: make([]outage, s.nodes), probing: make([]int, s.nodes)}
+	w.OnPacket(c.onPacket)
 	for _, n := range w.Nodes() {
-		n.OnNotify = func(note swim.Notification[sim.ID]) { c.told(n, note) }
+		n.OnNotify = func(note swim.Notification[sim.ID]) { c.notified(n, note) }
 		if s.lockstep {
 			align(n)
 		}
@@ -119,7 +119,7 @@ func (s crashes) observe(seed uint64, samples int) Observations {
 	for _, n := range w.Nodes()[:s.gone] {
 		n.Crash()
 	}
-	w.Run(rests * c.period)
+	w.Run(minUptime * c.period)
 	for range s.moving {
 		w.After(c.between(), c.crash)
 	}
@@ -135,11 +135,11 @@ func (s crashes) observe(seed uint64, samples int) Observations {
 // minUptime is the shortest number of periods that a member stays up. Just after a
 // crash was noticed, its prober will not probe it again for some time, which matters
 // in a small cluster.
-const rests = 10
+const minUptime = 10
 
 // A probeRun is a running cluster of a probeSetup.
-type failing struct {
-	crashes
+type probeRun struct {
+	probeSetup
 	w       *sim.World
 	rng     rng
 	period  time.Duration
@@ -170,7 +170,7 @@ func align(n *sim.Node) {
 // between returns the time until the next crash. Members in step crash at the end of a
 // period: waits are counted in whole periods there, so an earlier crash would only
 // keep the member down for longer.
-func (c *failing) between() time.Duration {
+func (c *probeRun) between() time.Duration {
 	if c.lockstep {
 		return c.period - time.Millisecond
 	}
@@ -179,10 +179,10 @@ func (c *failing) between() time.Duration {
 
 // crash crashes a member that was up for long enough, and whose own probes are not needed to notice
 // another crash.
-func (c *failing) crash() {
+func (c *probeRun) crash() {
 	for range 1000 {
 		n := c.w.Nodes()[c.rng.IntN(c.nodes)]
-		if n.Running() && !c.outages[n.Number()].down && c.probing[n.Number()] == 0 && c.w.Now() >= c.outages[n.Number()].back.Add(rests*c.period) {
+		if n.Running() && !c.outages[n.Number()].down && c.probing[n.Number()] == 0 && c.w.Now() >= c.outages[n.Number()].back.Add(minUptime*c.period) {
 			n.Pause()
 			c.outages[n.Number()] = outage{since: c.w.Now(), down: true}
 			return
@@ -194,7 +194,7 @@ func (c *failing) crash() {
 // onPacket records the first ping to a member that is down. The member comes back when
 // relays cannot reach it in time either, and the next one crashes. It continues with a
 // probe, so it comes back at the beginning of a period if all members are in step.
-func (c *failing) overheard(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
+func (c *probeRun) onPacket(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
 	h := &p.Header
 	for i := range p.Updates {
 		p.Updates[i].Sent = true // otherwise unsent updates would fill the backlog
@@ -219,7 +219,7 @@ func (c *failing) overheard(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
 }
 
 // notified records that the probe of a crashed member failed.
-func (c *failing) told(n *sim.Node, note swim.Notification[sim.ID]) {
+func (c *probeRun) notified(n *sim.Node, note swim.Notification[sim.ID]) {
 	o := &c.outages[note.Member.ID.Node]
 	if note.Kind == swim.NotifyProbeFailed && n == o.prober && note.Number == o.number {
 		o.failed = true
@@ -227,7 +227,7 @@ func (c *failing) told(n *sim.Node, note swim.Notification[sim.ID]) {
 }
 
 // judge records the time until the first probe, if that probe failed.
-func (c *failing) judge(n *sim.Node, began swim.Instant) {
+func (c *probeRun) judge(n *sim.Node, began swim.Instant) {
 	o := &c.outages[n.Number()]
 	c.probing[o.prober.Number()]--
 	if !o.failed {
@@ -242,7 +242,7 @@ func (c *failing) judge(n *sim.Node, began swim.Instant) {
 }
 
 // conclude compares the observations with the published values.
-func (s crashes) conclude(o Observations, out *Outcome) {
+func (s probeSetup) conclude(o Observations, out *Outcome) {
 	waits := o["waits, "+s.name()]
 	average, count := mean(waits), len(waits)
 	if count == 0 && len(o["spared, "+s.name()]) == 0 {
@@ -316,11 +316,11 @@ func probeTimeFigures(o Observations) []Figure {
 		Y: Axis{Label: "part of the crashed members"},
 	}
 	steps := Figure{
-		Title: "The same where all begin their periods at once",
+		Title: "The same with synchronous periods",
 		Text: "The synchronous model of the SWIM paper: everybody sends its probe at the same moment. " +
 			"A crashed member stays unprobed for a whole period with probability 1/e, so the bars follow a geometric distribution with a mean of 1.58 periods. " +
 			"Among ten members it is 1.49 here and 1.53 in the paper, where each target is drawn anew: " +
-			"a member that goes round its list does not leave one out for several rounds, which among few shows.",
+			"probing in rounds avoids long waits, which matters in small clusters.",
 		X: Axis{Label: "periods until the first failed probe"},
 		Y: Axis{Label: "part of the crashed members"},
 	}

@@ -6,11 +6,11 @@ import (
 )
 
 func TestACrashIsNoticedAsSoonInClustersOfAnySize(t *testing.T) {
-	for _, s := range []crashes{{nodes: 10, moving: 1}, {nodes: 60, moving: 1}, {nodes: 61, gone: 14, moving: 2}} {
+	for _, s := range []probeSetup{{nodes: 10, moving: 1}, {nodes: 60, moving: 1}, {nodes: 61, gone: 14, moving: 2}} {
 		expected, _ := firstProbe(s.nodes, 1-float64(s.gone+s.moving-1)/float64(s.nodes-1))
 		about(t, s.name(), expected, 8, mean(s.observe(3, 1500)["waits, "+s.name()]))
 	}
-	for _, s := range []crashes{{nodes: 10, moving: 1, lockstep: true}, {nodes: 60, moving: 1, lockstep: true}} {
+	for _, s := range []probeSetup{{nodes: 10, moving: 1, lockstep: true}, {nodes: 60, moving: 1, lockstep: true}} {
 		about(t, s.name(), firstProbeInStep(s.nodes), 6, mean(s.observe(3, 1500)["waits, "+s.name()]))
 	}
 }
@@ -18,7 +18,7 @@ func TestACrashIsNoticedAsSoonInClustersOfAnySize(t *testing.T) {
 // In a cluster in which half of the others are down for good, a crash is noticed
 // later than it should be.
 func TestALateFirstProbeIsFound(t *testing.T) {
-	few, full := crashes{nodes: 10, gone: 4, moving: 1}, crashes{nodes: 10, moving: 1}
+	few, full := probeSetup{nodes: 10, gone: 4, moving: 1}, probeSetup{nodes: 10, moving: 1}
 	waits := few.observe(1, 500)["waits, "+few.name()]
 	if wrong(t, probeTime.judged(Observations{"waits, " + full.name(): waits})) == 0 {
 		t.Error("nobody minds")
@@ -27,7 +27,7 @@ func TestALateFirstProbeIsFound(t *testing.T) {
 
 // The first probe of a member that was down fails, even if it is soon back.
 func TestNoCrashIsSpared(t *testing.T) {
-	s := crashes{nodes: 10, moving: 1}
+	s := probeSetup{nodes: 10, moving: 1}
 	o := s.observe(2, 300)
 	if spared := o["spared, "+s.name()]; len(spared) != 1 || spared[0] != 0 {
 		t.Errorf("spared %v", spared)

@@ -20,7 +20,7 @@ type rumours struct {
 type rumour struct {
 	began swim.Instant
 	heard []swim.Instant // by node: the first arrival, or unheardOf
-	told  []int          // by node: the number of transmissions
+	sent  []int          // by node: the number of transmissions
 }
 
 // unheardOf marks a node that has not received the rumour.
@@ -29,7 +29,7 @@ const unheardOf swim.Instant = -1
 // listen begins to track the rumours of a world.
 func listen(w *sim.World, seed uint64) *rumours {
 	r := &rumours{w: w, rng: newRNG(seed, "rumours")}
-	w.OnPacket(r.overheard)
+	w.OnPacket(r.onPacket)
 	return r
 }
 
@@ -37,7 +37,7 @@ func listen(w *sim.World, seed uint64) *rumours {
 func (r *rumours) begin() {
 	n := r.w.Nodes()[r.rng.IntN(len(r.w.Nodes()))]
 	about := sim.ID{Node: uint32(len(r.w.Nodes()) + len(r.list)), Life: 1}
-	news := rumour{began: r.w.Now(), heard: make([]swim.Instant, len(r.w.Nodes())), told: make([]int, len(r.w.Nodes()))}
+	news := rumour{began: r.w.Now(), heard: make([]swim.Instant, len(r.w.Nodes())), sent: make([]int, len(r.w.Nodes()))}
 	for i := range news.heard {
 		news.heard[i] = unheardOf
 	}
@@ -56,7 +56,7 @@ func (r *rumours) spread(count int, apart, last time.Duration) {
 }
 
 // onPacket records the rumours in a packet that a node reads or writes.
-func (r *rumours) overheard(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
+func (r *rumours) onPacket(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
 	for i := range p.Updates {
 		u := &p.Updates[i]
 		at := int(u.ID.Node) - len(r.w.Nodes())
@@ -65,7 +65,7 @@ func (r *rumours) overheard(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
 		}
 		switch news := &r.list[at]; {
 		case wrote && u.Sent:
-			news.told[n.Number()]++
+			news.sent[n.Number()]++
 		case !wrote && news.heard[n.Number()] == unheardOf:
 			news.heard[n.Number()] = r.w.Now()
 		}
@@ -106,11 +106,11 @@ func (r *rumour) after(unit float64) []float64 {
 
 // average returns how often a member passed a rumour on.
 func (r *rumour) average() float64 {
-	told, who := 0, 0
+	sent, members := 0, 0
 	for i, at := range r.heard {
 		if at != unheardOf {
-			told, who = told+r.told[i], who+1
+			sent, members = sent+r.sent[i], members+1
 		}
 	}
-	return float64(told) / float64(who)
+	return float64(sent) / float64(members)
 }

@@ -18,9 +18,9 @@ func TestARumourReachesAllAndIsToldAsOftenAsTheLimitSays(t *testing.T) {
 		if len(times) != 20 || slices.Min(times) != 0 || slices.Max(times) > 3 {
 			t.Errorf("rumour %d was heard after %v", i, times)
 		}
-		for node, told := range rumour.told {
-			if told != 8 { // 4·ceil(log10(21))
-				t.Errorf("rumour %d was told %d times by node %d", i, told, node)
+		for node, sent := range rumour.sent {
+			if sent != 8 { // 4·ceil(log10(21))
+				t.Errorf("rumour %d was told %d times by node %d", i, sent, node)
 			}
 		}
 		if rumour.average() != 8 {

@@ -15,7 +15,7 @@ import (
 var syncCost = Experiment{
 	ID:       "E18",
 	Title:    "what a reconciliation costs",
-	Source:   "Practical Rateless Set Reconciliation (2024) says what the cells come to",
+	Source:   "Practical Rateless Set Reconciliation (2024), for the number of cells",
 	trials:   syncTrials,
 	conclude: concludeSync,
 }
@@ -88,17 +88,17 @@ func silentButForSync() swim.Config {
 // reconcile makes the first node compare its records with the second.
 func reconcile(w *sim.World, o Observations, members, d int) {
 	a, b := w.Nodes()[0], w.Nodes()[1]
-	before := traffic(w)
+	before := w.Traffic()
 	was := a.Core().Stats().Sent[swim.MessageSync]
 	a.Do(func(c *sim.Core, rt swim.Runtime[sim.ID]) error { return c.Sync(b.Core().Self().ID, rt) })
 	for range 200 {
-		sent := traffic(w).Packets
+		sent := w.Traffic().Packets
 		w.Run(5 * time.Millisecond)
-		if traffic(w).Packets == sent {
+		if w.Traffic().Packets == sent {
 			break
 		}
 	}
-	o.add(syncName("bytes", members, d), float64(traffic(w).Bytes-before.Bytes))
+	o.add(syncName("bytes", members, d), float64(w.Traffic().Bytes-before.Bytes))
 	o.add(syncName("trips", members, d), float64(a.Core().Stats().Sent[swim.MessageSync]-was))
 	differ := 0.0
 	if !slices.EqualFunc(slices.SortedFunc(a.Core().Active(), byNode), slices.SortedFunc(b.Core().Active(), byNode),
@@ -116,7 +116,7 @@ func concludeSync(o Observations, out *Outcome) {
 	f := Figure{
 		Title: "What a reconciliation costs",
 		Text: "Bytes of all packets that two members exchange until they know the same, over the number of differences, for three numbers of members: the lines lie on each other. " +
-			"The broken line is what the cells alone take that are needed on average.",
+			"The dashed line is the size of the cells alone, on average.",
 		X: Axis{Label: "differences", Log: true},
 		Y: Axis{Label: "bytes", Log: true},
 	}

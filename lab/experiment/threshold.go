@@ -10,15 +10,13 @@ import (
 // prober, its probe, and the suspicion timeout:
 //
 //	Exp(n / healthy) + period + 5·log10(128) s
-func thresholdExperiment() Experiment {
-	return Experiment{
-		ID:       "E9",
-		Title:    "when members that block are noticed",
-		Source:   "Lifeguard, sections V and VI, tables V and VII",
-		Variants: true,
-		trials:   thresholdTrials,
-		conclude: concludeThreshold,
-	}
+var thresholdExperiment = Experiment{
+	ID:       "E9",
+	Title:    "when members that block are noticed",
+	Source:   "Lifeguard, sections V and VI, tables V and VII",
+	Variants: true,
+	trials:   thresholdTrials,
+	conclude: concludeThreshold,
 }
 
 // thresholdCounts are the numbers of blocked members, and thresholdTimes the times of a block. No
@@ -105,13 +103,13 @@ func thresholdTrials(full bool) []Trial {
 // two minutes.
 func (t threshold) observe() Observations {
 	seed := seedOf("threshold", t.count, t.lasts, t.repeat)
-	w := newWard(seed, t.variant, t.count)
+	w := newBlockingCluster(seed, t.variant, t.count)
 	var noticed [agents]struct {
 		by    [agents]bool
 		count int
 	}
 	o, began := Observations{}, w.Now()
-	w.onDown(func(n, about uint32) {
+	onDown(w.World, func(n, about uint32) {
 		it := &noticed[about]
 		if !w.anomalous[about] || w.anomalous[n] || it.by[n] {
 			return
@@ -134,9 +132,9 @@ func (t threshold) observe() Observations {
 func concludeThreshold(o Observations, out *Outcome) {
 	fig := Figure{
 		Title: "When the first healthy member notices",
-		Text: fmt.Sprintf("Of %d members 1 to 32 block for 16 or 33 s. The part of them that some healthy member has declared down by then; "+
-			"the rest are noticed later, or were well again before.", agents),
-		X: Axis{Label: "seconds since they block"}, Y: Axis{Label: "part of those noticed"},
+		Text: fmt.Sprintf("Of %d members 1 to 32 block for 16 or 33 s. The curves show the part of them that a healthy member has declared down by then; "+
+			"the rest are noticed later, or recovered before.", agents),
+		X: Axis{Label: "seconds since they block"}, Y: Axis{Label: "part of the detected failures"},
 	}
 	for _, row := range tableV {
 		first, full := o[row.name+" first"], o[row.name+" full"]

@@ -28,7 +28,7 @@ func twice(t *testing.T, trial Trial) Observations {
 	return first
 }
 
-func TestMembersThatBlockAreNoticedAsTheOneLineOfTheorySays(t *testing.T) {
+func TestMembersThatBlockAreNoticedAsInTheory(t *testing.T) {
 	o := twice(t, threshold{paperSWIM(alpha), 8, 16384, 0}.observe)
 	first, full := o["SWIM first"], o["SWIM full"]
 	if len(first) < 7 || len(full) < 7 {
@@ -47,7 +47,7 @@ func TestMembersThatBlockAreNoticedAsTheOneLineOfTheorySays(t *testing.T) {
 	}
 }
 
-func TestNobodyIsDownWhoBlocksForLessThanItTakesToRefute(t *testing.T) {
+func TestBlockBelowTheSuspicionTimeoutCausesNoDown(t *testing.T) {
 	o := threshold{paperSWIM(alpha), 8, 8192, 0}.observe()
 	if got := slices.Collect(maps.Keys(o)); len(got) != 1 {
 		t.Errorf("observed %v", got)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"runtime/debug"
 	"strings"
@@ -9,7 +10,7 @@ import (
 )
 
 // runPlan runs a plan while on returns true. whole reports whether it ran to the end.
-func rehearse(plan func() sim.Plan, trace func(sim.Event), on func(*sim.World) bool) (r sim.Result, whole bool) {
+func runPlan(plan func() sim.Plan, trace func(sim.Event), on func(*sim.World) bool) (r sim.Result, whole bool) {
 	var p sim.Plan
 	whole = true
 	r = guarded(func() sim.Result {
@@ -25,14 +26,14 @@ func rehearse(plan func() sim.Plan, trace func(sim.Event), on func(*sim.World) b
 func guarded(run func() sim.Result) (r sim.Result) {
 	defer func() {
 		if v := recover(); v != nil {
-			r.Violations = []sim.Violation{{Invariant: "S21", Text: fmt.Sprintf("panic: %v, %s", v, culprit(debug.Stack()))}}
+			r.Violations = []sim.Violation{{Invariant: "S21", Text: fmt.Sprintf("panic: %v, %s", v, panicSite(debug.Stack()))}}
 		}
 	}()
 	return run()
 }
 
 // panicSite returns the line of code that panicked.
-func culprit(stack []byte) string {
+func panicSite(stack []byte) string {
 	_, after, _ := strings.Cut(string(stack), "\npanic(")
 	lines := strings.Split(after, "\n")
 	for i, line := range lines {
@@ -60,4 +61,10 @@ type violationInfo struct {
 func newViolationInfo(seed uint64, v sim.Violation, replay string) violationInfo {
 	at := v.At.Sub(0)
 	return violationInfo{Seed: seed, Invariant: v.Invariant, Text: v.Text, At: at.String(), AtSeconds: at.Seconds(), Node: v.Node, Replay: replay}
+}
+
+// untilViolation returns a condition for runPlan: the run ends at the first broken
+// promise, or with ctx.
+func untilViolation(ctx context.Context) func(*sim.World) bool {
+	return func(w *sim.World) bool { return len(w.Violations) == 0 && ctx.Err() == nil }
 }

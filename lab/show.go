@@ -19,7 +19,7 @@ import (
 )
 
 // An outputFlags selects what is printed about a run.
-type viewing struct {
+type outputFlags struct {
 	trace, ndjson   bool
 	explain, shrink bool
 	save            string
@@ -30,7 +30,7 @@ type viewing struct {
 	filter sim.Filter
 }
 
-func (v *viewing) add(c *cobra.Command) {
+func (v *outputFlags) add(c *cobra.Command) {
 	f := c.Flags()
 	f.BoolVar(&v.trace, "trace", false, "print every event, with a column for each node")
 	f.BoolVar(&v.ndjson, "ndjson", false, "print every event as a line of JSON")
@@ -46,7 +46,7 @@ func (v *viewing) add(c *cobra.Command) {
 var bugName = regexp.MustCompile(`^[a-z0-9]+(-[a-z0-9]+)*\.json$`)
 
 // check checks the flags.
-func (v *viewing) check(output string) error {
+func (v *outputFlags) check(output string) error {
 	switch {
 	case v.trace && v.ndjson:
 		return fail(exitUsage, "--trace and --ndjson cannot both be given")
@@ -59,7 +59,7 @@ func (v *viewing) check(output string) error {
 	case v.save != "" && v.plant != "":
 		return fail(exitUsage, "--plant and --save cannot both be given")
 	case v.save != "" && !bugName.MatchString(filepath.Base(v.save)):
-		return fail(exitUsage, "--save %s: name it after what is wrong, such as lost-goodbye.json", v.save)
+		return fail(exitUsage, "--save %s: name it after what is wrong, such as lost-leave.json", v.save)
 	}
 	v.filter.From, v.filter.To = swim.Instant(v.from), swim.Instant(v.to)
 	if v.nodes != "all" {
@@ -73,7 +73,7 @@ func (v *viewing) check(output string) error {
 }
 
 // plantAndShow calls show, with the bug of --plant if there is one.
-func (a *app) view(ctx context.Context, v *viewing, plan sim.Plan) error {
+func (a *app) plantAndShow(ctx context.Context, v *outputFlags, plan sim.Plan) error {
 	if v.plant == "" {
 		return a.show(ctx, v, plan)
 	}
@@ -89,7 +89,7 @@ func (a *app) view(ctx context.Context, v *viewing, plan sim.Plan) error {
 }
 
 // show runs a plan and prints the result. If that is JSON, nothing else goes to standard output.
-func (a *app) show(ctx context.Context, v *viewing, plan sim.Plan) error {
+func (a *app) show(ctx context.Context, v *outputFlags, plan sim.Plan) error {
 	on := func(*sim.World) bool { return ctx.Err() == nil }
 	out := bufio.NewWriter(a.out)
 	defer out.Flush()
@@ -122,7 +122,7 @@ func (a *app) show(ctx context.Context, v *viewing, plan sim.Plan) error {
 	case v.ndjson:
 		trace = sim.JSONTrace(out, v.filter)
 	}
-	r, whole := rehearse(func() sim.Plan { return plan }, trace, on)
+	r, whole := runPlan(func() sim.Plan { return plan }, trace, on)
 	if ctx.Err() != nil && !whole {
 		return ctx.Err()
 	}
@@ -149,29 +149,23 @@ func (a *app) show(ctx context.Context, v *viewing, plan sim.Plan) error {
 // shrink returns a smaller plan that breaks the same promise, or nil if none is broken. An interrupt
 // ends the search with the best plan so far.
 func (a *app) shrink(ctx context.Context, plan sim.Plan) (*sim.Plan, error) {
-	r, _ := rehearse(func() sim.Plan { return plan }, nil, func(w *sim.World) bool {
-		return len(w.Violations) == 0 && ctx.Err() == nil
-	})
+	r, _ := runPlan(func() sim.Plan { return plan }, nil, untilViolation(ctx))
 	if len(r.Violations) == 0 {
 		return nil, ctx.Err()
 	}
-	progress := isTerminal(a.err)
+	progress := a.progress()
 	smaller, _ := sim.Shrink(plan, r.Violations[0].Invariant, func(tries int) bool {
-		if progress {
-			fmt.Fprintf(a.err, "\r\x1b[Kshrinking, run %d", tries)
-		}
+		fmt.Fprintf(progress, "\r\x1b[Kshrinking, run %d", tries)
 		return ctx.Err() == nil
 	})
-	if progress {
-		fmt.Fprint(a.err, "\r\x1b[K")
-	}
+	fmt.Fprint(progress, "\r\x1b[K")
 	return &smaller, nil
 }
 
 // explain runs a plan again up to the first broken promise, and explains its causes.
 func explain(r *sim.Result) string {
 	var record sim.Recorder
-	again, _ := rehearse(func() sim.Plan { return r.Plan }, record.Trace, func(w *sim.World) bool { return len(w.Violations) == 0 })
+	again, _ := runPlan(func() sim.Plan { return r.Plan }, record.Trace, func(w *sim.World) bool { return len(w.Violations) == 0 })
 	if len(again.Violations) == 0 {
 		return "the promise was not broken again\n"
 	}
