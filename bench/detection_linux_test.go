@@ -112,7 +112,7 @@ type clusters struct {
 }
 
 // waitLimit is the timeout of all waits.
-const patience = time.Minute
+const waitLimit = time.Minute
 
 func newClusters(b *testing.B, size int) *clusters {
 	b.Helper()
@@ -229,8 +229,8 @@ func (c *clusters) awaitOneView(tb testing.TB) {
 func await(tb testing.TB, what string, holds func() bool) {
 	tb.Helper()
 	for began := time.Now(); !holds(); pass(10 * time.Millisecond) {
-		if time.Since(began) > patience {
-			tb.Fatalf("not within %v: %s", patience, what)
+		if time.Since(began) > waitLimit {
+			tb.Fatalf("not within %v: %s", waitLimit, what)
 		}
 	}
 }

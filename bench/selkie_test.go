@@ -12,17 +12,17 @@ import (
 )
 
 // A nullRuntime drops all effects.
-type silence struct{ sent int }
+type nullRuntime struct{ sent int }
 
-func (s *silence) Now() swim.Instant                              { return 0 }
-func (s *silence) SendTo(swim.ID, []byte)                         { s.sent++ }
-func (s *silence) SubmitAfter(swim.Timer[swim.ID], time.Duration) {}
-func (s *silence) Notify(swim.Notification[swim.ID])              {}
-func (s *silence) Dial(swim.ID)                                   {}
+func (s *nullRuntime) Now() swim.Instant                              { return 0 }
+func (s *nullRuntime) SendTo(swim.ID, []byte)                         { s.sent++ }
+func (s *nullRuntime) SubmitAfter(swim.Timer[swim.ID], time.Duration) {}
+func (s *nullRuntime) Notify(swim.Notification[swim.ID])              {}
+func (s *nullRuntime) Dial(swim.ID)                                   {}
 
 // newCore returns a core that knows all members. If tell is set, their records are in
 // its backlog.
-func newCore(tb testing.TB, members []swim.ID, tell bool, rt *silence) *swim.Core[swim.ID, swim.Addr] {
+func newCore(tb testing.TB, members []swim.ID, tell bool, rt *nullRuntime) *swim.Core[swim.ID, swim.Addr] {
 	tb.Helper()
 	self, err := swim.NewID(netip.MustParseAddrPort("192.0.2.1:7946"), 1)
 	if err != nil {
@@ -71,7 +71,7 @@ func gossip(tb testing.TB, to swim.ID, members []swim.ID, incarnation swim.Incar
 }
 
 func TestSelkieLearnsWhatWeTellIt(t *testing.T) {
-	members, rt := population(t, 500), &silence{}
+	members, rt := population(t, 500), &nullRuntime{}
 	core := newCore(t, members[:1], false, rt)
 	for _, packet := range gossip(t, core.Self().ID, members, 1) {
 		if err := core.HandleData(packet.data, rt); err != nil {
@@ -88,7 +88,7 @@ func TestSelkieLearnsWhatWeTellIt(t *testing.T) {
 func BenchmarkSelkieHandleGossip(b *testing.B) {
 	for _, n := range []int{1000, 10_000, 100_000} {
 		b.Run(fmt.Sprintf("N=%d", n), func(b *testing.B) {
-			members, rt := population(b, n), &silence{}
+			members, rt := population(b, n), &nullRuntime{}
 			core := newCore(b, members, false, rt)
 			incarnation := swim.Incarnation(0)
 			measure(b, func() []packet {
@@ -108,7 +108,7 @@ func BenchmarkSelkieHandleGossip(b *testing.B) {
 func BenchmarkSelkieGossip(b *testing.B) {
 	for _, backlog := range []int{1000, 10_000, 100_000} {
 		b.Run(fmt.Sprintf("backlog=%d", backlog), func(b *testing.B) {
-			members, rt := population(b, backlog), &silence{}
+			members, rt := population(b, backlog), &nullRuntime{}
 			core := newCore(b, members, true, rt)
 			b.ReportAllocs()
 			for b.Loop() {

@@ -60,7 +60,7 @@ func (c *codec) Append(b []byte, room int, p *swim.Packet[identity]) ([]byte, er
 	case !to.isActive(): // another cluster may have its address by now, and must not learn of ours
 		c.compound.Add(to.accusation(mlwire.Suspect, c.self.Name))
 		return c.compound.Append(b), nil
-	case c.self.untold > 0 && c.compound.Add(c.self.alive):
+	case c.self.pending > 0 && c.compound.Add(c.self.alive):
 		c.self.noteSent()
 	}
 	for i := range p.Updates {

@@ -12,7 +12,7 @@ import (
 
 // These methods make a Memberlist the [host] of its bridge. They run under its lock.
 
-func (m *Memberlist) send(to target, content []byte) { m.network.post(to, content) }
+func (m *Memberlist) send(to target, content []byte) { m.network.enqueue(to, content) }
 
 func (m *Memberlist) notify(kind NodeEventType, node *Node) { m.notifier.event(kind, node) }
 

@@ -12,7 +12,7 @@ import (
 const (
 	// maxAliveSize limits the bytes that are kept of one member. Gossip of an original
 	// has room for 1,400.
-	maxDescription = 4096
+	maxAliveSize = 4096
 	// minWitnesses is how many accusers in one datagram count as [swim.ProofWitnessed], for which the wire has no field.
 	minWitnesses = 3
 )
@@ -24,7 +24,7 @@ func (c *Config) admit(m *mlwire.Member) error {
 	switch {
 	case !isIP(m.Addr):
 		return errors.New("invalid address")
-	case len(m.Name)+len(m.Meta)+len(m.Vsn) > maxDescription:
+	case len(m.Name)+len(m.Meta)+len(m.Vsn) > maxAliveSize:
 		return mlwire.ErrTooBig
 	case len(m.Vsn) < numVersions || m.Vsn[0] == 0 || m.Vsn[0] > m.Vsn[1]:
 		return errors.New("invalid protocol versions")
@@ -114,7 +114,7 @@ func (b *bridge) accused(m *mlwire.Member) *peer {
 // handleAccusation merges a suspect or dead message. It also gets the number of the
 // member's accusers in the datagram so far.
 func (b *bridge) handleAccusation(m *mlwire.Message, accusers int) {
-	if len(m.From) > maxDescription {
+	if len(m.From) > maxAliveSize {
 		return
 	}
 	p := b.accused(&m.Member)

@@ -46,7 +46,7 @@ func (n *network) write(to target, content []byte) (err error) {
 // enqueue is write without blocking. It is not safe for concurrent use. The transport
 // of a program may open a connection for a datagram, so each address has a worker, and
 // a dead member delays no other.
-func (n *network) post(to target, content []byte) {
+func (n *network) enqueue(to target, content []byte) {
 	if _, isUDP := n.transport.(*NetTransport); isUDP {
 		n.report(to, n.write(to, content))
 		return

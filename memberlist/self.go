@@ -12,14 +12,14 @@ import (
 // change.
 type self struct {
 	peer
-	untold int           // how many more packets carry it
-	told   chan struct{} // closed after the last of them; nil if there is none
-	left   chan struct{} // closed when others know that we left
+	pending int           // how many more packets carry it
+	told    chan struct{} // closed after the last of them; nil if there is none
+	left    chan struct{} // closed when others know that we left
 }
 
 // noteSent counts a packet with our alive message.
 func (s *self) noteSent() {
-	if s.untold--; s.untold == 0 {
+	if s.pending--; s.pending == 0 {
 		s.release()
 	}
 }
@@ -47,7 +47,7 @@ func (b *bridge) announce() {
 	if !b.self.isActive() {
 		return
 	}
-	b.self.untold = clamp(transmissions(b.config.RetransmitMult, b.core.NumActive()+1), 1, swim.MaxTransmissions)
+	b.self.pending = clamp(transmissions(b.config.RetransmitMult, b.core.NumActive()+1), 1, swim.MaxTransmissions)
 	if b.self.told == nil && b.core.NumActive() > 0 {
 		b.self.told = make(chan struct{})
 	}
@@ -70,7 +70,7 @@ func (b *bridge) refute(incarnation uint32) {
 	switch {
 	case !b.self.isActive():
 	case incarnation < b.self.Incarnation:
-		b.self.untold = max(b.self.untold, 1) // if a ping came with it, the ack says so
+		b.self.pending = max(b.self.pending, 1) // if a ping came with it, the ack says so
 	default:
 		b.log.printf("WARN", "Refuting what others say of this node at incarnation %d", incarnation)
 		b.announceAbove(incarnation)

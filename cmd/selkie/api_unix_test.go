@@ -97,7 +97,7 @@ func startExampleAgent(t *testing.T, dir, name string, key selkie.Key) string {
 func awaitExample(t *testing.T, dir, script, want string) {
 	t.Helper()
 	pattern := regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(want), "…", ".*") + "$")
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 	defer cancel()
 	for again := time.Tick(100 * time.Millisecond); ; {
 		sh := exec.CommandContext(ctx, "sh", "-c", script)

@@ -54,7 +54,7 @@ func (a *app) request(ctx context.Context, timeout time.Duration, method, path s
 	if err != nil {
 		return err
 	}
-	ctx, cancel := patient(ctx, timeout)
+	ctx, cancel := withTimeout(ctx, timeout)
 	defer cancel()
 	return agent.call(ctx, method, path, body, result)
 }
@@ -263,11 +263,11 @@ func (c *client) events(ctx context.Context) iter.Seq2[eventInfo, error] {
 }
 
 // answerTime is the timeout for requests that an agent answers without waiting.
-const askFor = 10 * time.Second
+const answerTime = 10 * time.Second
 
 var errSilent = errors.New("no answer in time")
 
 // withTimeout returns a context that ends with errSilent.
-func patient(ctx context.Context, enough time.Duration) (context.Context, context.CancelFunc) {
+func withTimeout(ctx context.Context, enough time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeoutCause(ctx, enough, errSilent)
 }

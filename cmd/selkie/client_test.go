@@ -23,7 +23,7 @@ func silent(t *testing.T) *client {
 }
 
 func TestAgentThatDoesNotAnswerIsUnreachable(t *testing.T) {
-	ctx, cancel := patient(t.Context(), 10*time.Millisecond)
+	ctx, cancel := withTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	err := silent(t).call(ctx, http.MethodGet, "/api/v1/self", nil, nil)
 	exit, ok := errors.AsType[*exitError](err)

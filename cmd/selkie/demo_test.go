@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-func TestDemoSaysWhoDidNotDoAStep(t *testing.T) {
+func TestDemoNamesTheAgentThatMissedAStep(t *testing.T) {
 	d := newDemo(t.Context(), 10*time.Millisecond, io.Discard, "", "")
 	agents := []*demoAgent{{number: 1}, {number: 2}, {number: 3}}
 	err := d.await("fly", agents, func(g *demoAgent) (string, bool) { return "flies", g.number == 2 })

@@ -224,7 +224,7 @@ func (r *reader) next(t *testing.T) (id string, e eventInfo) {
 	return "", e
 }
 
-func TestWhoComesBackMissesNothing(t *testing.T) {
+func TestClientThatReconnectsMissesNothing(t *testing.T) {
 	var log *eventLog
 	var node *selkie.Node
 	h := serverFor(t, mem.NewNetwork(), "10.0.0.1:1", func(s *server) { log, node = s.events, s.node })

@@ -35,7 +35,7 @@ func (a *app) forget(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := patient(ctx, askFor)
+	ctx, cancel := withTimeout(ctx, answerTime)
 	defer cancel()
 	m, err := agent.named(ctx, name)
 	if err != nil {

@@ -30,7 +30,7 @@ func (a *app) info(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := patient(ctx, askFor)
+	ctx, cancel := withTimeout(ctx, answerTime)
 	defer cancel()
 	var info selfInfo
 	if err := agent.call(ctx, http.MethodGet, "/api/v1/self", nil, &info); err != nil {

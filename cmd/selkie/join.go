@@ -37,7 +37,7 @@ and the command ends when the first one has answered.`,
 func (a *app) join(ctx context.Context, seeds []string, timeout time.Duration) error {
 	var members []selkie.Member
 	request := joinRequest{Seeds: seeds, TimeoutSeconds: timeout.Seconds()}
-	if err := a.request(ctx, timeout+askFor, http.MethodPost, "/api/v1/join", request, &members); err != nil {
+	if err := a.request(ctx, timeout+answerTime, http.MethodPost, "/api/v1/join", request, &members); err != nil {
 		return err
 	}
 	a.say("joined: %s", summary(countStates(slices.Values(members))))

@@ -45,7 +45,7 @@ func TestFirstKeyThatIsNotRetiredIsThePrimaryOne(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoKeyStaysInTheFile(t *testing.T) {
+func TestCommentsStayInTheKeyFile(t *testing.T) {
 	f, old, primary, other := threeKeys(t)
 	want := fmt.Sprintf("# first\n%s retired=2026-01-02T13:00:00Z\n\n%s\n%s\n", old.Reveal(), primary.Reveal(), other.Reveal())
 	if got := string(f.text()); got != want {

@@ -47,7 +47,7 @@ USING     active members that encrypt with it, or have not announced their key`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			var info keysInfo
-			if err := a.request(c.Context(), askFor, http.MethodGet, "/api/v1/keys", nil, &info); err != nil {
+			if err := a.request(c.Context(), answerTime, http.MethodGet, "/api/v1/keys", nil, &info); err != nil {
 				return err
 			}
 			return a.printKeys(info)
@@ -134,7 +134,7 @@ func (a *app) addKey(ctx context.Context, path string, readable bool) error {
 		return fail(exitUsage, "keys are not sent over http: name the unix socket of the agent with --admin, or write the key into its key file and run 'selkie reload'")
 	}
 	agent.secret = true
-	ctx, cancel := patient(ctx, askFor)
+	ctx, cancel := withTimeout(ctx, answerTime)
 	defer cancel()
 	var info keysInfo
 	if err := agent.call(ctx, http.MethodPost, "/api/v1/keys/add", newKeyRequest{Key: keys[0].Reveal()}, &info); err != nil {
@@ -200,7 +200,7 @@ func (a *app) changeKey(ctx context.Context, verb string, request keyRequest, wh
 		return fail(exitUsage, "%s", strings.TrimPrefix(err.Error(), "sealed: "))
 	}
 	var info keysInfo
-	if err := a.request(ctx, askFor, http.MethodPost, "/api/v1/keys/"+verb, request, &info); err != nil {
+	if err := a.request(ctx, answerTime, http.MethodPost, "/api/v1/keys/"+verb, request, &info); err != nil {
 		return err
 	}
 	for _, k := range info.Keys {

@@ -115,7 +115,7 @@ func TestManifestsFitTogether(t *testing.T) {
 	}
 	grace, _ := at(all, pod+"terminationGracePeriodSeconds").(int)
 	if leave := newSettings().leaveTimeout; time.Duration(grace)*time.Second <= leave {
-		t.Errorf("pods have %d s to say goodbye, which may take %v", grace, leave)
+		t.Errorf("pods have %d s to leave, which may take %v", grace, leave)
 	}
 }
 

@@ -92,7 +92,7 @@ func mapPath(name string, query url.Values) string {
 }
 
 func (a *app) askMap(ctx context.Context, method, name string, query url.Values, request, result any) error {
-	return a.request(ctx, askFor, method, mapPath(name, query), request, result)
+	return a.request(ctx, answerTime, method, mapPath(name, query), request, result)
 }
 
 func (a *app) watchMap(ctx context.Context, name string) error {

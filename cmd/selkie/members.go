@@ -104,7 +104,7 @@ func (a *app) listMembers(ctx context.Context, f *filter) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := patient(ctx, askFor)
+	ctx, cancel := withTimeout(ctx, answerTime)
 	defer cancel()
 	members, err := agent.members(ctx)
 	if err != nil {

@@ -74,7 +74,7 @@ func (a *app) completeFirst(c *cobra.Command, args []string, offer func(context.
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	ctx, cancel := patient(c.Context(), time.Second)
+	ctx, cancel := withTimeout(c.Context(), time.Second)
 	defer cancel()
 	words, err := offer(ctx, agent)
 	if err != nil {

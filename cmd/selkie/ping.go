@@ -61,7 +61,7 @@ func (a *app) ping(ctx context.Context, name string, p pinger) error {
 	if err != nil {
 		return err
 	}
-	asking, cancel := patient(ctx, askFor)
+	asking, cancel := withTimeout(ctx, answerTime)
 	defer cancel()
 	to, err := agent.named(asking, name)
 	if err != nil {
@@ -94,7 +94,7 @@ func (a *app) ping(ctx context.Context, name string, p pinger) error {
 func (a *app) pingOnce(ctx context.Context, agent *client, to memberRef, number int, timeout time.Duration) (time.Duration, error) {
 	result := pingResult{Number: number, Name: to.Name, Addr: to.Addr}
 	var info pingInfo
-	asking, cancel := patient(ctx, timeout+askFor)
+	asking, cancel := withTimeout(ctx, timeout+answerTime)
 	defer cancel()
 	err := agent.call(asking, http.MethodPost, "/api/v1/ping", pingRequest{To: to.Addr, TimeoutSeconds: timeout.Seconds()}, &info)
 	if exit, ok := errors.AsType[*exitError](err); ok && exit.code != exitNothing || ctx.Err() != nil {

@@ -67,7 +67,7 @@ func (a *app) query(ctx context.Context, q query) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := patient(ctx, q.timeout+askFor)
+	ctx, cancel := withTimeout(ctx, q.timeout+answerTime)
 	defer cancel()
 	req := queryRequest{Payload: q.payload, TimeoutSeconds: q.timeout.Seconds()}
 	if q.member != "" {

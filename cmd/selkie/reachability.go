@@ -92,7 +92,7 @@ func (a *app) reachability(ctx context.Context, timeout time.Duration) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := patient(ctx, timeout+askFor)
+	ctx, cancel := withTimeout(ctx, timeout+answerTime)
 	defer cancel()
 	members, err := agent.members(ctx)
 	if err != nil {

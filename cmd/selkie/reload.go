@@ -17,7 +17,7 @@ keeps all its settings, and the exit code is 1.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			var info reloadInfo
-			if err := a.request(c.Context(), askFor, http.MethodPost, "/-/reload", nil, &info); err != nil {
+			if err := a.request(c.Context(), answerTime, http.MethodPost, "/-/reload", nil, &info); err != nil {
 				return err
 			}
 			changed := "nothing changed"

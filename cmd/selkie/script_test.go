@@ -63,7 +63,7 @@ func runScripts(t *testing.T, dir string) {
 }
 
 // waitLimit is the timeout of all waits in a script.
-const patience = time.Minute
+const waitLimit = time.Minute
 
 func exits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
@@ -91,7 +91,7 @@ func addr(ts *testscript.TestScript, neg bool, args []string) {
 	// Other members may know an agent before its admin endpoint is open.
 	again := time.NewTicker(5 * time.Millisecond)
 	defer again.Stop()
-	for end := time.After(patience); ; {
+	for end := time.After(waitLimit); ; {
 		members, err := newClient(e).members(context.Background())
 		if err == nil {
 			ts.Setenv(args[0], members[0].Addr().String())
@@ -111,7 +111,7 @@ func awaitText(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	again := time.NewTicker(5 * time.Millisecond)
 	defer again.Stop()
-	for end := time.After(patience); ; {
+	for end := time.After(waitLimit); ; {
 		if text, err := os.ReadFile(ts.MkAbs(args[0])); err == nil && strings.Contains(string(text), args[1]) {
 			return
 		}
@@ -161,7 +161,7 @@ func until(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	again := time.NewTicker(20 * time.Millisecond)
 	defer again.Stop()
-	for end := time.After(patience); ; {
+	for end := time.After(waitLimit); ; {
 		if ts.Exec(args[1], args[2:]...) == nil && pattern.MatchString(ts.ReadFile("stdout")) {
 			return
 		}

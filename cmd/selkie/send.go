@@ -52,7 +52,7 @@ func (a *app) send(ctx context.Context, name string, payload []byte) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := patient(ctx, 2*askFor) // a large payload takes longer
+	ctx, cancel := withTimeout(ctx, 2*answerTime) // a large payload takes longer
 	defer cancel()
 	to, err := agent.named(ctx, name)
 	if err != nil {

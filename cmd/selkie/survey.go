@@ -29,7 +29,7 @@ type surveyAnswer struct {
 	Took   time.Duration `json:"took"`
 	RTTs   []float64     `json:"rtts"`
 	Active int           `json:"active"`
-	View   uint32        `json:"view"`
+	Digest uint32        `json:"digest"`
 }
 
 // answerSurvey pings the members that a question names.
@@ -43,15 +43,15 @@ func answerSurvey(ctx context.Context, node *selkie.Node, addrs string) ([]byte,
 	for i, at := range targets {
 		pings.Go(func() { a.RTTs[i] = roundTrip(ctx, node, at) })
 	}
-	view := fnv.New32a()
+	digest := fnv.New32a()
 	for m := range node.Members() {
 		if m.State.Active() {
 			a.Active++
-			fmt.Fprintln(view, m.Addr())
+			fmt.Fprintln(digest, m.Addr())
 		}
 	}
 	pings.Wait()
-	a.View, a.Took = view.Sum32(), time.Since(a.Clock)
+	a.Digest, a.Took = digest.Sum32(), time.Since(a.Clock)
 	return json.Marshal(a)
 }
 
@@ -115,6 +115,6 @@ func (s *server) fillRow(ctx context.Context, row *explain.Row, addrs []string) 
 		return
 	}
 	oneWay := max(0, time.Since(began)-max(0, a.Took)) / 2
-	row.RTTs, row.Active, row.View = a.RTTs, a.Active, a.View
+	row.RTTs, row.Active, row.Digest = a.RTTs, a.Active, a.Digest
 	row.Clock = explain.Offset(a.Clock.Sub(began.Add(oneWay)), oneWay)
 }

@@ -51,7 +51,7 @@ func (a *app) tagsCommand() *cobra.Command {
 // changeTags sends a request about tags, and prints all tags after it.
 func (a *app) changeTags(ctx context.Context, method string, request any) error {
 	var tags map[string]string
-	if err := a.request(ctx, askFor, method, "/api/v1/tags", request, &tags); err != nil {
+	if err := a.request(ctx, answerTime, method, "/api/v1/tags", request, &tags); err != nil {
 		return err
 	}
 	if a.output == "json" {

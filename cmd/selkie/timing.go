@@ -31,7 +31,7 @@ var fieldFlags = map[string]string{
 
 // rephrase replaces the names of Config fields in an error by the flags, variables or
 // lines that set them.
-func (s *settings) explain(err error) error {
+func (s *settings) rephrase(err error) error {
 	said := strings.TrimPrefix(err.Error(), "swim: ")
 	for field, flag := range fieldFlags {
 		said = strings.ReplaceAll(said, "Config."+field, s.called(flag))
@@ -65,7 +65,7 @@ func (s *settings) protocol() (swim.Config, error) {
 		cfg.LeaveTimeout = s.leaveTimeout
 	}
 	if err := cfg.Validate(); err != nil {
-		return cfg, s.explain(err)
+		return cfg, s.rephrase(err)
 	}
 	return cfg, nil
 }

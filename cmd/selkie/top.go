@@ -33,7 +33,7 @@ terminal is redrawn every second, until interrupted. Other output gets one pictu
 }
 
 func (c *client) overview(ctx context.Context) (o explain.Overview, err error) {
-	ctx, cancel := patient(ctx, askFor)
+	ctx, cancel := withTimeout(ctx, answerTime)
 	defer cancel()
 	err = c.call(ctx, http.MethodGet, "/api/v1/overview", nil, &o)
 	return o, err

@@ -55,7 +55,7 @@ func (a *app) why(ctx context.Context, name string) error {
 
 // why returns the history of a member. The history may have a name that is no longer listed.
 func (c *client) why(ctx context.Context, name string) (why explain.Why, err error) {
-	ctx, cancel := patient(ctx, askFor)
+	ctx, cancel := withTimeout(ctx, answerTime)
 	defer cancel()
 	ask := func(member string) error {
 		return c.call(ctx, http.MethodGet, "/api/v1/why?member="+url.QueryEscape(member), nil, &why)

@@ -125,7 +125,7 @@ func TestSurveyNamesWhatDiffers(t *testing.T) {
 	contains(t, Compare([]Row{{Name: "a"}}).Text, "too few answers")
 	contains(t, Compare([]Row{
 		{Name: "a", RTTs: []float64{0, -1, -1}, Clock: Offset(2*time.Second, 2*time.Second)},
-		{Name: "b", RTTs: []float64{1, 0, -1}, Clock: Offset(-time.Minute, 0), View: 1},
+		{Name: "b", RTTs: []float64{1, 0, -1}, Clock: Offset(-time.Minute, 0), Digest: 1},
 		{Name: "c"},
 	}).Text, "c did not answer. Pings failed: a → b. They list different active members. Clocks differ: b is 60 s behind.")
 }

@@ -19,7 +19,7 @@ type Row struct {
 	Addr   string    `json:"addr"`
 	RTTs   []float64 `json:"rtt_seconds"` // to the member of each row, or -1; nil without an answer
 	Active int       `json:"active"`
-	View   uint32    `json:"view"` // a hash of the active addresses
+	Digest uint32    `json:"digest"` // a hash of the active addresses
 	Clock  string    `json:"clock"`
 }
 
@@ -39,13 +39,13 @@ func Offset(ahead, margin time.Duration) string {
 // Compare returns the survey with these answers.
 func Compare(rows []Row) Survey {
 	var silent, cuts, clocks []string
-	views := make(map[uint32]bool)
+	digests := make(map[uint32]bool)
 	for _, r := range rows {
 		if r.RTTs == nil {
 			silent = append(silent, r.Name)
 			continue
 		}
-		views[r.View] = true
+		digests[r.Digest] = true
 		if r.Clock != sameClock {
 			clocks = append(clocks, r.Name+" is "+r.Clock)
 		}
@@ -61,7 +61,7 @@ func Compare(rows []Row) Survey {
 	return Survey{Rows: rows, Text: strings.Join([]string{
 		either(silent, "%s did not answer.", count(len(rows), "member")+" answered."),
 		either(cuts, "Pings failed: %s.", "All that answered reach each other."),
-		plural(len(views), "They list the same active members.", "They list different active members."),
+		plural(len(digests), "They list the same active members.", "They list different active members."),
 		either(clocks, "Clocks differ: %s.", "Their clocks agree."),
 	}, " ")}
 }

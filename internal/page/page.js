@@ -39,7 +39,7 @@ const create = (child) => (child.tag ? patch(document.createElementNS(child.spac
 
 // The agent
 
-let view; // the latest overview
+let overview; // the latest overview
 let chosen, why; // an address, and its history
 let cursor; // the address of the cell that the Tab key reaches
 
@@ -70,7 +70,7 @@ async function every(ms, task) {
 
 async function refresh() {
   const [next] = await Promise.all([call("overview").catch(() => {}), readWhy()]);
-  view = next ?? view;
+  overview = next ?? overview;
   put("live", next ? "live" : "The agent does not answer");
   $("live").classList.toggle("lost", !next);
   document.body.classList.toggle("stale", !next);
@@ -84,15 +84,15 @@ async function readWhy() {
 }
 
 function draw() {
-  if (!view) return;
+  if (!overview) return;
   const start = performance.now();
   drawHead();
   drawChoices();
   drawMembers();
   drawChosen();
   drawLanes();
-  put("versions", view.rollout.map(share));
-  put("vitals", facts(view.vitals));
+  put("versions", overview.rollout.map(share));
+  put("vitals", facts(overview.vitals));
   document.body.getBoundingClientRect(); // the measure includes the layout
   performance.clearMeasures("draw");
   performance.measure("draw", { start });
@@ -100,12 +100,12 @@ function draw() {
 }
 
 function drawHead() {
-  document.title = (view.well ? "" : "● ") + view.headline;
-  $("headline").className = view.well ? "" : "bad";
-  put("title", view.title);
-  put("headline", view.headline);
-  put("subline", view.summary);
-  put("findings", view.findings.map((text) => h("li", {}, text)));
+  document.title = (overview.well ? "" : "● ") + overview.headline;
+  $("headline").className = overview.well ? "" : "bad";
+  put("title", overview.title);
+  put("headline", overview.headline);
+  put("subline", overview.summary);
+  put("findings", overview.findings.map((text) => h("li", {}, text)));
 }
 
 // Members
@@ -115,8 +115,8 @@ const tagsOf = (m) => Object.entries(m.tags ?? {});
 const tagOf = (m, key) => (Object.hasOwn(m.tags ?? {}, key) ? m.tags[key] : key && `no ${key}`);
 
 function drawChoices() {
-  const keys = [...new Set(view.members.flatMap((m) => Object.keys(m.tags ?? {})))].sort().slice(0, 64);
-  for (const [id, none, usual] of [["group", "all together", view.group_by], ["colour", "by state", ""]]) {
+  const keys = [...new Set(overview.members.flatMap((m) => Object.keys(m.tags ?? {})))].sort().slice(0, 64);
+  for (const [id, none, usual] of [["group", "all together", overview.group_by], ["colour", "by state", ""]]) {
     put(id, h("option", { value: "" }, none), keys.map((value) => h("option", { value }, `by ${value}`)));
     const value = choices[id] ?? usual;
     if ($(id).value !== value) $(id).value = value;
@@ -129,7 +129,7 @@ function matches(m, text) {
 const wanted = () => $("find").value.trim().toLowerCase();
 
 function drawMembers() {
-  const all = view.members.sort((a, b) => byText(a.name, b.name)), n = all.length;
+  const all = overview.members.sort((a, b) => byText(a.name, b.name)), n = all.length;
   const key = $("group").value, colour = $("colour").value, find = wanted();
   const values = colour ? [...new Set(all.map((m) => tagOf(m, colour)))].sort(byText).slice(0, 7) : [];
   const shade = (value) => `t${values.includes(value) ? values.indexOf(value) : 7}`;
@@ -161,7 +161,7 @@ const tones = { down: "bad", wrong: "wrong", flaps: "wrong", suspect: "warn" };
 function drawChosen() {
   $("who").hidden = !why;
   if (!why) return;
-  const m = view.members.find((m) => m.addr === why.addr) ?? {};
+  const m = overview.members.find((m) => m.addr === why.addr) ?? {};
   put("story", h("h3", {}, why.text), facts([...(m.version ? [["selkie", m.version]] : []), ...tagsOf(m)]),
     why.episodes.map((e) => h("div", { class: "why" }, h("b", { class: tones[e.word] ?? "" }, e.text), facts(e.steps.map((x) => [x.clock, x.text])))));
 }
@@ -190,12 +190,12 @@ function moveCursor(event) {
 // Lanes
 
 function drawLanes() {
-  if (!view.lanes.length) return put("lanes", h("p", { class: "quiet" }, "The history is empty."));
-  const now = Date.parse(view.time), first = Math.min(...view.lanes.map((l) => Date.parse(l.marks[0].from)));
+  if (!overview.lanes.length) return put("lanes", h("p", { class: "quiet" }, "The history is empty."));
+  const now = Date.parse(overview.time), first = Math.min(...overview.lanes.map((l) => Date.parse(l.marks[0].from)));
   const minutes = Number($("window").value) || ([1, 5, 15, 60, 360].find((m) => m * 60000 > now - first) ?? 1440);
-  const x = (time) => Math.max(0, 100 - (now - Date.parse(time ?? view.time)) / (minutes * 600));
+  const x = (time) => Math.max(0, 100 - (now - Date.parse(time ?? overview.time)) / (minutes * 600));
   put("lanes", h("p", { class: "axis" }, h("span", {}, minutes < 60 ? `${minutes} min ago` : `${minutes / 60} h ago`), h("span", {}, "now")),
-    view.lanes.map((l) => lane(l, x)), view.more_lanes && h("p", { class: "quiet more" }, `and ${view.more_lanes} more`));
+    overview.lanes.map((l) => lane(l, x)), overview.more_lanes && h("p", { class: "quiet more" }, `and ${overview.more_lanes} more`));
 }
 
 function lane(l, x) {
@@ -238,7 +238,7 @@ function surveyRow(r, i, rows) {
 for (const id of ["grid", "lanes"]) $(id).addEventListener("click", (e) => e.target.dataset.addr && choose(e.target.dataset.addr));
 for (const id of ["group", "colour"]) $(id).addEventListener("input", () => { choices[id] = $(id).value; });
 $("grid").addEventListener("keydown", moveCursor);
-$("find").addEventListener("keydown", (e) => e.key === "Enter" && choose(view?.members.find((m) => matches(m, wanted()))?.addr));
+$("find").addEventListener("keydown", (e) => e.key === "Enter" && choose(overview?.members.find((m) => matches(m, wanted()))?.addr));
 $("close").addEventListener("click", () => choose());
 $("ask").addEventListener("click", survey);
 $("login").addEventListener("submit", () => sessionStorage.setItem("token", $("token").value.replace(/[^ -~]/g, "").trim()));
