@@ -55,11 +55,13 @@ func (p *process) send(t *testing.T, s syscall.Signal) {
 	}
 }
 
-// works waits until a process has used some processor time, or has ended.
+// works waits until a process has used some processor time, or has ended. It gives up after
+// 100 ms, because an agent that has started uses hardly any.
 func (p *process) works(enough time.Duration) {
 	clock := int32(^p.cmd.Process.Pid<<3 | 2) // of all its threads; see clock_getcpuclockid(3)
 	var used unix.Timespec
-	for unix.ClockGettime(clock, &used) == nil && time.Duration(used.Nano()) < enough {
+	end := time.Now().Add(100 * time.Millisecond)
+	for time.Now().Before(end) && unix.ClockGettime(clock, &used) == nil && time.Duration(used.Nano()) < enough {
 		runtime.Gosched()
 	}
 }
@@ -115,8 +117,8 @@ func TestAgentWhoseReadersAreGoneLivesAndEnds(t *testing.T) {
 	write.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	for _, err = p.client.members(ctx); err != nil && ctx.Err() == nil; {
-		_, err = p.client.members(ctx)
+	for _, err = (&app{client: p.client}).members(ctx); err != nil && ctx.Err() == nil; {
+		_, err = (&app{client: p.client}).members(ctx)
 	}
 	for p.stats(t).LogLost == 0 { // the log is written in the background
 		if ctx.Err() != nil {
@@ -214,13 +216,13 @@ func TestAgentLeavesWhenItsTerminalIsGone(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	for members, err := p.client.members(ctx); len(members) < 2; members, err = p.client.members(ctx) {
+	for members, err := (&app{client: p.client}).members(ctx); len(members) < 2; members, err = (&app{client: p.client}).members(ctx) {
 		if ctx.Err() != nil {
 			t.Fatal(err)
 		}
 	}
 	p.send(t, syscall.SIGHUP) // the terminal is there: it reloads
-	if _, err := p.client.members(ctx); err != nil {
+	if _, err := (&app{client: p.client}).members(ctx); err != nil {
 		t.Error(err)
 	}
 	if err := errors.Join(near.Close(), far.Close()); err != nil {
@@ -229,7 +231,7 @@ func TestAgentLeavesWhenItsTerminalIsGone(t *testing.T) {
 	if code, _ := p.ends(t); code != exitDone {
 		t.Errorf("%v", p.cmd.ProcessState)
 	}
-	members, err := other.client.members(ctx)
+	members, err := (&app{client: other.client}).members(ctx)
 	if err != nil || countStates(slices.Values(members))["left"] != 1 {
 		t.Errorf("%v, %v", members, err)
 	}
