@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"net/http"
 
 	"github.com/spf13/cobra"
 )
@@ -31,7 +30,7 @@ prints it, and the commands of --on-event get it.`,
 }
 
 func (a *app) broadcast(ctx context.Context, req broadcastRequest) error {
-	if err := a.request(ctx, answerTime, http.MethodPost, "/api/v1/broadcast", req, nil); err != nil {
+	if err := a.post(ctx, "/api/v1/broadcast", req, nil); err != nil {
 		return err
 	}
 	a.say("sending %d bytes", len(req.Payload))

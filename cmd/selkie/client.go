@@ -31,8 +31,20 @@ type client struct {
 	secret    bool  // requests have a key
 }
 
-// dial returns a client of the agent that --admin names. It does not connect yet.
+// dial returns the client of this command. All its requests go to the same agent.
 func (a *app) dial() (*client, error) {
+	if a.client == nil {
+		c, err := a.findAgent()
+		if err != nil {
+			return nil, err
+		}
+		a.client = c
+	}
+	return a.client, nil
+}
+
+// findAgent returns a client of the agent that --admin names. It does not connect yet.
+func (a *app) findAgent() (*client, error) {
 	if a.admin == "" {
 		e, err := a.search("*.sock")
 		return newClient(e), err
@@ -57,6 +69,16 @@ func (a *app) request(ctx context.Context, timeout time.Duration, method, path s
 	ctx, cancel := withTimeout(ctx, timeout)
 	defer cancel()
 	return agent.call(ctx, method, path, body, result)
+}
+
+// get is request for a GET that the agent answers at once.
+func (a *app) get(ctx context.Context, path string, result any) error {
+	return a.request(ctx, answerTime, http.MethodGet, path, nil, result)
+}
+
+// post is request for a POST that the agent answers at once.
+func (a *app) post(ctx context.Context, path string, body, result any) error {
+	return a.request(ctx, answerTime, http.MethodPost, path, body, result)
 }
 
 // search returns the agent on this machine whose socket has a name.
@@ -218,48 +240,73 @@ func (c *client) call(ctx context.Context, method, path string, body, result any
 	return nil
 }
 
-func (c *client) members(ctx context.Context) (members []selkie.Member, err error) {
-	err = c.call(ctx, http.MethodGet, "/api/v1/members", nil, &members)
+func (a *app) members(ctx context.Context) (members []selkie.Member, err error) {
+	err = a.get(ctx, "/api/v1/members", &members)
 	return members, err
 }
 
-// events returns the events of the agent, first a snapshot. If the stream ends before ctx does, the
-// last pair has an error.
-func (c *client) events(ctx context.Context) iter.Seq2[eventInfo, error] {
-	return func(yield func(eventInfo, error) bool) {
-		resp, err := c.do(ctx, http.MethodGet, "/api/v1/events", nil)
-		if err != nil {
-			if ctx.Err() == nil {
-				yield(eventInfo{}, err)
-			}
-			return
-		}
-		defer resp.Body.Close()
-		body := &io.LimitedReader{R: resp.Body}
-		lines := bufio.NewReader(body)
-		for {
+// lines returns the lines of an answer as they arrive. Each has at most
+// maxAnswer bytes. An error ends the sequence.
+func (c *client) lines(ctx context.Context, answer io.Reader) iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		body := &io.LimitedReader{R: answer}
+		for lines := bufio.NewReader(body); ; {
 			body.N = c.maxAnswer
-			line, err := lines.ReadString('\n')
-			if err != nil {
-				if ctx.Err() == nil {
-					yield(eventInfo{}, fail(exitUnreachable, "the agent at %v is gone", c.endpoint))
-				}
+			switch line, err := lines.ReadBytes('\n'); {
+			case err == io.EOF && len(line) == 0:
 				return
-			}
-			data, ok := strings.CutPrefix(line, "data: ")
-			if !ok {
-				continue
-			}
-			var e eventInfo
-			if err := json.Unmarshal([]byte(data), &e); err != nil {
-				yield(eventInfo{}, fmt.Errorf("the agent at %v sent an invalid answer: %w", c.endpoint, err))
+			case err != nil:
+				yield(nil, c.gone(ctx))
 				return
-			}
-			if !yield(e, nil) {
+			case !yield(line, nil):
 				return
 			}
 		}
 	}
+}
+
+// gone returns the error for a stream that has ended too early.
+func (c *client) gone(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return c.unreachable(ctx, ctx.Err())
+	}
+	return fail(exitUnreachable, "the agent at %v is gone", c.endpoint)
+}
+
+// readStream sends a request whose answer is a stream of JSON values, and decodes them. The
+// stream has a value on each line, or server-sent events. An error ends the sequence.
+func readStream[T any](ctx context.Context, c *client, method, path string, body any) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		var none T
+		resp, err := c.do(ctx, method, path, body)
+		if err != nil {
+			yield(none, err)
+			return
+		}
+		defer resp.Body.Close()
+		for line, err := range c.lines(ctx, resp.Body) {
+			if err != nil {
+				yield(none, err)
+				return
+			}
+			if line = bytes.TrimPrefix(line, []byte("data: ")); line[0] != '{' {
+				continue // another field of an event
+			}
+			var value T
+			if err := json.Unmarshal(line, &value); err != nil {
+				yield(none, fmt.Errorf("the agent at %v sent an invalid answer: %w", c.endpoint, err))
+				return
+			}
+			if !yield(value, nil) {
+				return
+			}
+		}
+	}
+}
+
+// events returns the events of the agent, first a snapshot. The sequence ends when the agent does.
+func (c *client) events(ctx context.Context) iter.Seq2[eventInfo, error] {
+	return readStream[eventInfo](ctx, c, http.MethodGet, "/api/v1/events", nil)
 }
 
 // answerTime is the timeout for requests that an agent answers without waiting.

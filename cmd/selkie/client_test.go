@@ -43,7 +43,7 @@ func TestEndlessAnswersAreCutOff(t *testing.T) {
 	defer hostile.Close()
 	agent := newClient(endpoint{"tcp", hostile.Listener.Addr().String()})
 	agent.maxAnswer = 1 << 20
-	if _, err := agent.members(t.Context()); err == nil {
+	if _, err := (&app{client: agent}).members(t.Context()); err == nil {
 		t.Error("an answer without an end was accepted")
 	}
 	for _, err := range agent.events(t.Context()) {

@@ -84,7 +84,7 @@ func TestKilledAgentIsDownAtTheOthersWithinFifteenSeconds(t *testing.T) {
 	defer cancel()
 	for _, p := range []*process{a, b, c} {
 		p.await(ctx, t, "three members", func(eventInfo) bool {
-			members, err := p.client.members(ctx)
+			members, err := (&app{client: p.client}).members(ctx)
 			return err == nil && countStates(slices.Values(members))["alive"] == 3
 		})
 	}
@@ -122,7 +122,7 @@ func hangs(t *testing.T, args ...string) *process {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	p.await(ctx, t, "the other one", func(eventInfo) bool {
-		members, err := p.client.members(ctx)
+		members, err := (&app{client: p.client}).members(ctx)
 		return err == nil && len(members) == 2
 	})
 	dead.cmd.Process.Kill()

@@ -78,13 +78,8 @@ func fileFlag(name string) *pflag.Flag {
 
 // fileSettings returns the names of all settings.
 func fileSettings() []string {
-	names := []string{"tags"}
-	newSettings().flags.VisitAll(func(flag *pflag.Flag) {
-		if fileFlag(flag.Name) != nil {
-			names = append(names, flag.Name)
-		}
-	})
-	return names
+	names := append([]string{"tags"}, flagNames(newSettings().flags)...)
+	return slices.DeleteFunc(names, func(name string) bool { return fileFlag(name) == nil })
 }
 
 // flagValues returns a value of the file as the values of a flag. It is not ok if the type is wrong.

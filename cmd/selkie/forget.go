@@ -31,35 +31,24 @@ type forgetRequest struct {
 }
 
 func (a *app) forget(ctx context.Context, name string) error {
-	agent, err := a.dial()
+	m, err := a.named(ctx, name)
 	if err != nil {
 		return err
 	}
-	ctx, cancel := withTimeout(ctx, answerTime)
-	defer cancel()
-	m, err := agent.named(ctx, name)
-	if err != nil {
-		return err
-	}
-	if err := agent.call(ctx, http.MethodPost, "/api/v1/forget", forgetRequest{m.Addr().String()}, nil); err != nil {
+	if err := a.post(ctx, "/api/v1/forget", forgetRequest{m.Addr().String()}, nil); err != nil {
 		return err
 	}
 	a.say("this agent no longer lists %s", refOf(m).called())
 	return nil
 }
 
-func (s *server) postForget(w http.ResponseWriter, r *http.Request) {
-	var req forgetRequest
-	if !s.read(w, r, 1<<10, &req) {
-		return
-	}
-	m, ok := s.named(w, req.Addr)
-	if !ok {
-		return
+func (s *server) postForget(_ context.Context, req forgetRequest) (any, error) {
+	m, err := memberAt(s.node, req.Addr)
+	if err != nil {
+		return nil, err
 	}
 	if err := s.node.Forget(m.ID); err != nil {
-		refuse(w, http.StatusConflict, err.Error())
-		return
+		return nil, statusError{err, http.StatusConflict}
 	}
-	answer(w, struct{}{})
+	return struct{}{}, nil
 }

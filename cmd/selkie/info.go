@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,18 +25,12 @@ func (a *app) infoCommand() *cobra.Command {
 }
 
 func (a *app) info(ctx context.Context) error {
-	agent, err := a.dial()
-	if err != nil {
-		return err
-	}
-	ctx, cancel := withTimeout(ctx, answerTime)
-	defer cancel()
 	var info selfInfo
-	if err := agent.call(ctx, http.MethodGet, "/api/v1/self", nil, &info); err != nil {
+	if err := a.get(ctx, "/api/v1/self", &info); err != nil {
 		return err
 	}
 	var stats statsInfo
-	if err := agent.call(ctx, http.MethodGet, "/api/v1/stats", nil, &stats); err != nil {
+	if err := a.get(ctx, "/api/v1/stats", &stats); err != nil {
 		return err
 	}
 	if a.output == "json" {

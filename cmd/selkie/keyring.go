@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -239,18 +238,7 @@ func refs(members []selkie.Member) []memberRef {
 	return all
 }
 
-// listMembers returns the names of at most ten members.
-func listMembers(members []selkie.Member) string {
-	const most = 10
-	var names []string
-	for _, m := range members[:min(len(members), most)] {
-		names = append(names, refOf(m).called())
-	}
-	if more := len(members) - most; more > 0 {
-		names = append(names, fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(names, ", ")
-}
+func listMembers(members []selkie.Member) string { return listSome(refs(members), memberRef.called) }
 
 // countOf returns a number with the singular or plural of a noun.
 func countOf(n int, one, many string) string {

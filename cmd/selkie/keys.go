@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -47,7 +46,7 @@ USING     active members that encrypt with it, or have not announced their key`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			var info keysInfo
-			if err := a.request(c.Context(), answerTime, http.MethodGet, "/api/v1/keys", nil, &info); err != nil {
+			if err := a.get(c.Context(), "/api/v1/keys", &info); err != nil {
 				return err
 			}
 			return a.printKeys(info)
@@ -62,7 +61,7 @@ func (a *app) printKeys(info keysInfo) error {
 	}
 	rows := [][]string{{"KEY", "HELD", "PRIMARY", "HEARD", "MISSING", "USING"}}
 	for _, k := range info.Keys {
-		rows = append(rows, []string{k.ID, k.held(), yes(k.Primary), k.heard(), a.members(k.Missing), a.members(k.Using)})
+		rows = append(rows, []string{k.ID, k.held(), yes(k.Primary), k.heard(), a.memberCell(k.Missing), a.memberCell(k.Using)})
 	}
 	return printTable(a.out, rows)
 }
@@ -88,8 +87,8 @@ func (k keyInfo) heard() string {
 	return age(*k.Heard) + " ago"
 }
 
-// members returns the number of members, or their names in wide output.
-func (a *app) members(members []memberRef) string {
+// memberCell returns the number of members, or their names in wide output.
+func (a *app) memberCell(members []memberRef) string {
 	if a.output != "wide" || len(members) == 0 {
 		return fmt.Sprint(len(members))
 	}
@@ -134,10 +133,8 @@ func (a *app) addKey(ctx context.Context, path string, readable bool) error {
 		return fail(exitUsage, "keys are not sent over http: name the unix socket of the agent with --admin, or write the key into its key file and run 'selkie reload'")
 	}
 	agent.secret = true
-	ctx, cancel := withTimeout(ctx, answerTime)
-	defer cancel()
 	var info keysInfo
-	if err := agent.call(ctx, http.MethodPost, "/api/v1/keys/add", newKeyRequest{Key: keys[0].Reveal()}, &info); err != nil {
+	if err := a.post(ctx, "/api/v1/keys/add", newKeyRequest{Key: keys[0].Reveal()}, &info); err != nil {
 		return err
 	}
 	id := keys[0].ID().String()
@@ -200,7 +197,7 @@ func (a *app) changeKey(ctx context.Context, verb string, request keyRequest, wh
 		return fail(exitUsage, "%s", strings.TrimPrefix(err.Error(), "sealed: "))
 	}
 	var info keysInfo
-	if err := a.request(ctx, answerTime, http.MethodPost, "/api/v1/keys/"+verb, request, &info); err != nil {
+	if err := a.post(ctx, "/api/v1/keys/"+verb, request, &info); err != nil {
 		return err
 	}
 	for _, k := range info.Keys {
@@ -214,9 +211,9 @@ func (a *app) changeKey(ctx context.Context, verb string, request keyRequest, wh
 
 // completeKeys completes ids of keys.
 func (a *app) completeKeys(c *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	return a.completeFirst(c, args, func(ctx context.Context, agent *client) (ids []string, err error) {
+	return completeFirst(c, args, func(ctx context.Context) (ids []string, err error) {
 		var info keysInfo
-		err = agent.call(ctx, http.MethodGet, "/api/v1/keys", nil, &info)
+		err = a.get(ctx, "/api/v1/keys", &info)
 		for _, k := range info.Keys {
 			ids = append(ids, k.ID)
 		}

@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
@@ -26,7 +24,7 @@ two agents write a key at the same time, one value wins everywhere.`,
 		Args:  cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			var entries []entryInfo
-			if err := a.askMap(c.Context(), http.MethodGet, args[0], nil, nil, &entries); err != nil {
+			if err := a.get(c.Context(), mapPath(args[0], nil), &entries); err != nil {
 				return err
 			}
 			for _, e := range entries {
@@ -43,7 +41,7 @@ two agents write a key at the same time, one value wins everywhere.`,
 		Args:  cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
 			var e entryInfo
-			if err := a.askMap(c.Context(), http.MethodGet, args[0], url.Values{"key": {args[1]}}, nil, &e); err != nil {
+			if err := a.get(c.Context(), mapPath(args[0], url.Values{"key": {args[1]}}), &e); err != nil {
 				return err
 			}
 			_, err := a.out.Write(e.Value)
@@ -60,7 +58,7 @@ two agents write a key at the same time, one value wins everywhere.`,
 			if err != nil {
 				return err
 			}
-			return a.askMap(c.Context(), http.MethodPost, args[0], nil, entryInfo{Key: args[1], Value: value}, nil)
+			return a.post(c.Context(), mapPath(args[0], nil), entryInfo{Key: args[1], Value: value}, nil)
 		},
 	}
 	remove := &cobra.Command{
@@ -69,7 +67,7 @@ two agents write a key at the same time, one value wins everywhere.`,
 		Short:      "Delete a key",
 		Args:       cobra.ExactArgs(2),
 		RunE: func(c *cobra.Command, args []string) error {
-			return a.askMap(c.Context(), http.MethodPost, args[0], nil, entryInfo{Key: args[1], Deleted: true}, nil)
+			return a.post(c.Context(), mapPath(args[0], nil), entryInfo{Key: args[1], Deleted: true}, nil)
 		},
 	}
 	watch := &cobra.Command{
@@ -91,31 +89,21 @@ func mapPath(name string, query url.Values) string {
 	return "/api/v1/maps/" + url.PathEscape(name) + "?" + query.Encode()
 }
 
-func (a *app) askMap(ctx context.Context, method, name string, query url.Values, request, result any) error {
-	return a.request(ctx, answerTime, method, mapPath(name, query), request, result)
-}
-
 func (a *app) watchMap(ctx context.Context, name string) error {
 	agent, err := a.dial()
 	if err != nil {
 		return err
 	}
-	resp, err := agent.do(ctx, http.MethodGet, mapPath(name, url.Values{"watch": {"true"}}), nil)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	for entries := json.NewDecoder(resp.Body); ; {
-		var e entryInfo
-		if err := entries.Decode(&e); err == io.EOF {
-			return fail(exitUnreachable, "the agent at %v is gone", agent.endpoint)
-		} else if err != nil {
-			return agent.unreachable(ctx, err)
+	path := mapPath(name, url.Values{"watch": {"true"}})
+	for e, err := range readStream[entryInfo](ctx, agent, http.MethodGet, path, nil) {
+		if err != nil {
+			return err
 		}
 		if err := a.printEntry(e); err != nil {
 			return err
 		}
 	}
+	return agent.gone(ctx)
 }
 
 func (a *app) printEntry(e entryInfo) error {

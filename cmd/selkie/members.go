@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -100,20 +99,14 @@ func (f *filter) chooses(m selkie.Member) bool {
 }
 
 func (a *app) listMembers(ctx context.Context, f *filter) error {
-	agent, err := a.dial()
-	if err != nil {
-		return err
-	}
-	ctx, cancel := withTimeout(ctx, answerTime)
-	defer cancel()
-	members, err := agent.members(ctx)
+	members, err := a.members(ctx)
 	if err != nil {
 		return err
 	}
 	members = slices.DeleteFunc(members, func(m selkie.Member) bool { return !f.chooses(m) })
 	var versions map[string]string
 	if a.output == "wide" {
-		_ = agent.call(ctx, http.MethodGet, "/api/v1/versions", nil, &versions) // the list is useful without them
+		_ = a.get(ctx, "/api/v1/versions", &versions) // the list is useful without them
 	}
 	if err := a.printMembers(members, versions); err != nil {
 		return err

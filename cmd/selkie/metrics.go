@@ -2,7 +2,7 @@ package main
 
 import (
 	"net/http"
-	"runtime/debug"
+	"runtime"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -98,7 +98,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	count(metricHookDropped, dropped)
 	count(metricHookFailed, failed)
 	c.collectProblems(gauge)
-	gauge(metricBuild, 1, version(), goVersion())
+	gauge(metricBuild, 1, version(), runtime.Version())
 }
 
 // Functions that send a counter or a gauge.
@@ -164,11 +164,7 @@ func (c *collector) collectPackets(s selkie.Stats, count counting) {
 }
 
 func (c *collector) collectMembers(count counting, gauge gauging) {
-	states := map[string]int{"alive": 0, "suspect": 0, "down": 0, "left": 0}
-	for m := range c.node.Members() {
-		states[m.State.String()]++
-	}
-	for state, n := range states {
+	for state, n := range countStates(c.node.Members()) {
 		gauge(metricMembers, n, state)
 	}
 	moves, suspected := c.events.tally()
@@ -201,12 +197,4 @@ func (c *collector) collectProblems(gauge gauging) {
 	for _, kind := range selkie.ProblemKinds() {
 		gauge(metricProblems, current[string(kind)], string(kind))
 	}
-}
-
-func goVersion() string {
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "unknown"
-	}
-	return info.GoVersion
 }

@@ -75,13 +75,7 @@ func otherwise(text string) map[string]string { return map[string]string{instead
 // explainFlag explains a wrong flag.
 func explainFlag(c *cobra.Command, err error) error {
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok && unknown.GetSpecifiedShortnames() == "" {
-		var names []string
-		c.Flags().VisitAll(func(f *pflag.Flag) {
-			if !f.Hidden {
-				names = append(names, f.Name)
-			}
-		})
-		meant := nearest(unknown.GetSpecifiedName(), names)
+		meant := nearest(unknown.GetSpecifiedName(), flagNames(c.Flags()))
 		if meant != "" {
 			meant = "--" + meant
 		}
@@ -91,6 +85,16 @@ func explainFlag(c *cobra.Command, err error) error {
 		return fail(exitUsage, "--%s: %w", wrong.GetFlag().Name, wrongValue(wrong.GetFlag(), wrong.GetValue(), errors.Unwrap(wrong)))
 	}
 	return err
+}
+
+// flagNames returns the names of the flags that are not hidden.
+func flagNames(flags *pflag.FlagSet) (names []string) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		if !f.Hidden {
+			names = append(names, f.Name)
+		}
+	})
+	return names
 }
 
 // wrongValue explains a wrong value of a flag.

@@ -13,8 +13,8 @@ import (
 
 // named returns the member with a name or an address. Members that are down or left are considered only
 // if no active one matches.
-func (c *client) named(ctx context.Context, name string) (selkie.Member, error) {
-	members, err := c.members(ctx)
+func (a *app) named(ctx context.Context, name string) (selkie.Member, error) {
+	members, err := a.members(ctx)
 	if err != nil {
 		return selkie.Member{}, err
 	}
@@ -52,8 +52,8 @@ func findNamed(members []selkie.Member, name string) (selkie.Member, error) {
 
 // completeMembers completes names of members.
 func (a *app) completeMembers(c *cobra.Command, args []string, _ string) ([]string, cobra.ShellCompDirective) {
-	return a.completeFirst(c, args, func(ctx context.Context, agent *client) (names []string, err error) {
-		members, err := agent.members(ctx)
+	return completeFirst(c, args, func(ctx context.Context) (names []string, err error) {
+		members, err := a.members(ctx)
 		for _, m := range members {
 			// A shell could run other texts as a command.
 			called := slices.DeleteFunc([]string{refOf(m).Name, refOf(m).Addr}, func(s string) bool { return !isWord(s) })
@@ -66,17 +66,13 @@ func (a *app) completeMembers(c *cobra.Command, args []string, _ string) ([]stri
 }
 
 // completeFirst completes the first argument with words of an agent, if one runs.
-func (a *app) completeFirst(c *cobra.Command, args []string, offer func(context.Context, *client) ([]string, error)) ([]string, cobra.ShellCompDirective) {
+func completeFirst(c *cobra.Command, args []string, offer func(context.Context) ([]string, error)) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
-		return nil, cobra.ShellCompDirectiveNoFileComp
-	}
-	agent, err := a.dial()
-	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	ctx, cancel := withTimeout(c.Context(), time.Second)
 	defer cancel()
-	words, err := offer(ctx, agent)
+	words, err := offer(ctx)
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}

@@ -93,3 +93,16 @@ func isTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	return ok && os.Getenv("TERM") != "dumb" && term.IsTerminal(int(f.Fd()))
 }
+
+// listSome returns the names of at most ten elements, and the number of the others.
+func listSome[T any](all []T, name func(T) string) string {
+	const most = 10
+	var names []string
+	for _, element := range all[:min(len(all), most)] {
+		names = append(names, name(element))
+	}
+	if more := len(all) - most; more > 0 {
+		names = append(names, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(names, ", ")
+}

@@ -57,13 +57,7 @@ is.`,
 }
 
 func (a *app) ping(ctx context.Context, name string, p pinger) error {
-	agent, err := a.dial()
-	if err != nil {
-		return err
-	}
-	asking, cancel := withTimeout(ctx, answerTime)
-	defer cancel()
-	to, err := agent.named(asking, name)
+	to, err := a.named(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -79,7 +73,7 @@ func (a *app) ping(ctx context.Context, name string, p pinger) error {
 				return context.Cause(ctx)
 			}
 		}
-		rtt, err := a.pingOnce(ctx, agent, refOf(to), i+1, p.timeout)
+		rtt, err := a.pingOnce(ctx, refOf(to), i+1, p.timeout)
 		if err != nil {
 			return err
 		}
@@ -91,12 +85,11 @@ func (a *app) ping(ctx context.Context, name string, p pinger) error {
 }
 
 // pingOnce prints the result of one ping and returns its round trip, or 0 without an answer.
-func (a *app) pingOnce(ctx context.Context, agent *client, to memberRef, number int, timeout time.Duration) (time.Duration, error) {
+func (a *app) pingOnce(ctx context.Context, to memberRef, number int, timeout time.Duration) (time.Duration, error) {
 	result := pingResult{Number: number, Name: to.Name, Addr: to.Addr}
 	var info pingInfo
-	asking, cancel := withTimeout(ctx, timeout+answerTime)
-	defer cancel()
-	err := agent.call(asking, http.MethodPost, "/api/v1/ping", pingRequest{To: to.Addr, TimeoutSeconds: timeout.Seconds()}, &info)
+	req := pingRequest{To: to.Addr, TimeoutSeconds: timeout.Seconds()}
+	err := a.request(ctx, timeout+answerTime, http.MethodPost, "/api/v1/ping", req, &info)
 	if exit, ok := errors.AsType[*exitError](err); ok && exit.code != exitNothing || ctx.Err() != nil {
 		return 0, err // the agent failed, not the member
 	}

@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
-	"io"
 	"iter"
 	"net/http"
 	"strings"
@@ -71,7 +69,7 @@ func (a *app) query(ctx context.Context, q query) error {
 	defer cancel()
 	req := queryRequest{Payload: q.payload, TimeoutSeconds: q.timeout.Seconds()}
 	if q.member != "" {
-		to, err := agent.named(ctx, q.member)
+		to, err := a.named(ctx, q.member)
 		if err != nil {
 			return err
 		}
@@ -100,28 +98,7 @@ func (a *app) query(ctx context.Context, q query) error {
 
 // query returns the answers of members as they arrive. An error ends the sequence.
 func (c *client) query(ctx context.Context, req queryRequest) iter.Seq2[responseInfo, error] {
-	return func(yield func(responseInfo, error) bool) {
-		resp, err := c.do(ctx, http.MethodPost, "/api/v1/query", req)
-		if err != nil {
-			yield(responseInfo{}, err)
-			return
-		}
-		defer resp.Body.Close()
-		body := &io.LimitedReader{R: resp.Body}
-		for answers := json.NewDecoder(body); ; {
-			body.N = c.maxAnswer
-			var r responseInfo
-			if err := answers.Decode(&r); err == io.EOF {
-				return
-			} else if err != nil {
-				yield(r, c.unreachable(ctx, err))
-				return
-			}
-			if !yield(r, nil) {
-				return
-			}
-		}
-	}
+	return readStream[responseInfo](ctx, c, http.MethodPost, "/api/v1/query", req)
 }
 
 func (a *app) printResponse(r responseInfo) error {

@@ -17,7 +17,7 @@ import (
 const maxQueries = 16
 
 // A queryRunner runs the command of --on-query, which answers the queries of other members. It answers
-// [reachQuestion], [versionQuestion] and [surveyQuestion] itself.
+// [versionQuestion] and [surveyQuestion] itself.
 type queryRunner struct {
 	node    *selkie.Node
 	command string // empty without --on-query
@@ -34,9 +34,7 @@ func newQueryRunner(node *selkie.Node, command string, log *slog.Logger, env ...
 // handle starts the command for a query.
 func (r *queryRunner) handle(ctx context.Context, m selkie.Message, name string) {
 	answer := func() ([]byte, error) { return r.run(ctx, m, name) }
-	if string(m.Payload) == reachQuestion {
-		answer = func() ([]byte, error) { return json.Marshal(reachOf(ctx, r.node)) }
-	} else if string(m.Payload) == versionQuestion {
+	if string(m.Payload) == versionQuestion {
 		answer = func() ([]byte, error) { return json.Marshal(versionAnswer{version()}) }
 	} else if addrs, ok := bytes.CutPrefix(m.Payload, []byte(surveyQuestion)); ok {
 		answer = func() ([]byte, error) { return answerSurvey(ctx, r.node, string(addrs)) }

@@ -1,20 +1,16 @@
 package main
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
+	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie"
 	"github.com/spf13/cobra"
 )
-
-// reachQuestion is the question that agents answer with their reach, without a command.
-const reachQuestion = "\x00selkie reachability"
 
 // A reach has the addresses of the members that an agent reaches, and of the others.
 type reach struct {
@@ -22,39 +18,16 @@ type reach struct {
 	Unreached []string `json:"unreached"`
 }
 
-const (
-	reachTime   = 3 * time.Second // for one ping, which is repeated every second
-	reachAtOnce = 64              // pings at the same time
-)
-
-// reachOf pings all other members. Those that are down are not reached.
-func reachOf(ctx context.Context, node *selkie.Node) reach {
+// reachOf sorts the members of an answer by their result.
+func reachOf(a surveyAnswer) reach {
 	r := reach{Reached: []string{}, Unreached: []string{}}
-	var mu sync.Mutex
-	var pings sync.WaitGroup
-	free := make(chan struct{}, reachAtOnce)
-	for m := range node.Members() {
-		if m.Self || m.State == selkie.Left {
-			continue
+	for _, at := range slices.Sorted(maps.Keys(a.RTTs)) {
+		if a.RTTs[at] >= 0 {
+			r.Reached = append(r.Reached, at)
+		} else {
+			r.Unreached = append(r.Unreached, at)
 		}
-		free <- struct{}{}
-		pings.Go(func() {
-			defer func() { <-free }()
-			ctx, cancel := context.WithTimeout(ctx, reachTime)
-			defer cancel()
-			_, err := node.Ping(ctx, m.ID)
-			mu.Lock()
-			defer mu.Unlock()
-			list := &r.Reached
-			if err != nil {
-				list = &r.Unreached
-			}
-			*list = append(*list, m.Addr().String())
-		})
 	}
-	pings.Wait()
-	slices.Sort(r.Reached)
-	slices.Sort(r.Unreached)
 	return r
 }
 
@@ -94,17 +67,19 @@ func (a *app) reachability(ctx context.Context, timeout time.Duration) error {
 	}
 	ctx, cancel := withTimeout(ctx, timeout+answerTime)
 	defer cancel()
-	members, err := agent.members(ctx)
+	members, err := a.members(ctx)
 	if err != nil {
 		return err
 	}
 	var answers []reachInfo
-	for r, err := range agent.query(ctx, queryRequest{Payload: []byte(reachQuestion), TimeoutSeconds: timeout.Seconds()}) {
+	for r, err := range agent.query(ctx, queryRequest{Payload: []byte(surveyQuestion), TimeoutSeconds: timeout.Seconds()}) {
 		if err != nil {
 			return err
 		}
 		info := reachInfo{memberRef: r.memberRef, Error: r.Error}
-		if r.Error == "" && json.Unmarshal(r.Payload, &info.reach) != nil {
+		if survey, ok := parseSurvey(r.Payload); ok {
+			info.reach = reachOf(survey)
+		} else if r.Error == "" {
 			info.Error = "it is not an agent"
 		}
 		answers = append(answers, info)
@@ -142,17 +117,7 @@ func compareReach(answers []reachInfo, members []selkie.Member) (rows [][]string
 		}
 	}
 	list := func(all []string) string {
-		const most = 10
-		var names []string
-		for _, at := range all[:min(len(all), most)] {
-			if names = append(names, called[at]); called[at] == "" {
-				names[len(names)-1] = at
-			}
-		}
-		if more := len(all) - most; more > 0 {
-			names = append(names, fmt.Sprintf("and %d more", more))
-		}
-		return strings.Join(names, ", ")
+		return listSome(all, func(at string) string { return cmp.Or(called[at], at) })
 	}
 	var down []string
 	for _, info := range answers {

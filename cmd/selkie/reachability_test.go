@@ -45,7 +45,7 @@ func TestReachabilityNamesWhatIsBroken(t *testing.T) {
 	}
 }
 
-func TestReachIsWhoAnswersNow(t *testing.T) {
+func TestSurveyPingsAllOrTheNamedMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		var isCut atomic.Bool
@@ -60,9 +60,15 @@ func TestReachIsWhoAnswersNow(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		isCut.Store(true)
-		got := reachOf(t.Context(), first)
+		text, _ := answerSurvey(t.Context(), first, "")
+		answer, _ := parseSurvey(text)
+		got := reachOf(answer)
 		if !slices.Equal(got.Reached, nodes[1:3]) || !slices.Equal(got.Unreached, nodes[3:]) {
 			t.Errorf("got %+v", got)
+		}
+		text, _ = answerSurvey(t.Context(), first, nodes[1])
+		if answer, _ = parseSurvey(text); len(answer.RTTs) != 1 {
+			t.Errorf("one member was named: %s", text)
 		}
 	})
 }

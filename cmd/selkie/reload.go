@@ -1,7 +1,6 @@
 package main
 
 import (
-	"net/http"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -17,7 +16,7 @@ keeps all its settings, and the exit code is 1.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			var info reloadInfo
-			if err := a.request(c.Context(), answerTime, http.MethodPost, "/-/reload", nil, &info); err != nil {
+			if err := a.post(c.Context(), "/-/reload", nil, &info); err != nil {
 				return err
 			}
 			changed := "nothing changed"

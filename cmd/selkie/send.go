@@ -48,20 +48,16 @@ func (a *app) payload(args []string) ([]byte, error) {
 }
 
 func (a *app) send(ctx context.Context, name string, payload []byte) error {
-	agent, err := a.dial()
-	if err != nil {
-		return err
-	}
-	ctx, cancel := withTimeout(ctx, 2*answerTime) // a large payload takes longer
-	defer cancel()
-	to, err := agent.named(ctx, name)
+	to, err := a.named(ctx, name)
 	if err != nil {
 		return err
 	}
 	if to.Self {
 		return fail(exitUsage, "%s is the agent itself", name)
 	}
-	if err := agent.call(ctx, http.MethodPost, "/api/v1/send", sendRequest{To: to.Addr().String(), Payload: payload}, nil); err != nil {
+	req := sendRequest{To: to.Addr().String(), Payload: payload}
+	// A large payload takes longer.
+	if err := a.request(ctx, 2*answerTime, http.MethodPost, "/api/v1/send", req, nil); err != nil {
 		return err
 	}
 	a.say("sent %d bytes to %s", len(payload), refOf(to).called())

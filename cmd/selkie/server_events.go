@@ -2,19 +2,13 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"net/http"
 	"time"
 )
 
 // keepAlive is how often a stream without events sends a comment.
 const keepAlive = 30 * time.Second
-
-// A stream sends events to one client.
-type stream struct {
-	w       http.ResponseWriter
-	control *http.ResponseController
-	events  *eventLog
-}
 
 // getEvents streams events to a client, beginning after the one in Last-Event-ID. If some of them are no
 // longer available, a snapshot follows the available ones.
@@ -32,7 +26,7 @@ func (s *server) getEvents(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
-	to := stream{w, http.NewResponseController(w), s.events}
+	control := http.NewResponseController(w)
 	next, known := s.events.resume(r.Header.Get("Last-Event-ID"))
 	for {
 		events, more, complete := s.events.after(next)
@@ -43,26 +37,26 @@ func (s *server) getEvents(w http.ResponseWriter, r *http.Request) {
 			if complete {
 				next = e.number + 1
 			} // otherwise a client that reconnects needs the snapshot, too
-			if to.send(next, e.kind, e.data) != nil {
+			if s.sendEvent(w, next, e.kind, e.data) != nil {
 				return
 			}
 		}
 		if !complete {
 			snapshot, number := s.events.snapshot(s.node)
 			data, err := marshalLegible(snapshot)
-			if err != nil || to.send(number, snapshot.Kind.String(), data) != nil {
+			if err != nil || s.sendEvent(w, number, snapshot.Kind.String(), data) != nil {
 				return
 			}
 			next, known = number, true
 			continue
 		}
-		if to.control.Flush() != nil {
+		if control.Flush() != nil {
 			return
 		}
 		select {
 		case <-more:
 		case <-time.After(keepAlive):
-			if to.write(": still here\n\n") != nil {
+			if _, err := io.WriteString(w, ": still here\n\n"); err != nil {
 				return
 			}
 		case <-s.events.ended:
@@ -73,12 +67,8 @@ func (s *server) getEvents(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// send writes one event. Its id makes a client continue with the event number.
-func (t stream) send(number uint64, kind string, data []byte) error {
-	return t.write("id: %s\nevent: %s\ndata: %s\n\n", t.events.id(number), kind, data)
-}
-
-func (t stream) write(format string, args ...any) error {
-	_, err := fmt.Fprintf(t.w, format, args...)
+// sendEvent writes one event. Its id makes a client continue with the event number.
+func (s *server) sendEvent(w io.Writer, number uint64, kind string, data []byte) error {
+	_, err := fmt.Fprintf(w, "id: %s\nevent: %s\ndata: %s\n\n", s.events.id(number), kind, data)
 	return err
 }

@@ -30,7 +30,7 @@ func (s *server) postAdd(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var req newKeyRequest
-	if !s.hasKeys(w) || !s.read(w, r, 1<<10, &req) {
+	if !s.hasKeys(w) || !readBody(w, r, 1<<10, &req) {
 		return
 	}
 	key, err := selkie.ParseKey(req.Key)
@@ -72,7 +72,7 @@ var errGrace = errors.New("grace_seconds must be from 0 to 45 days")
 // changeKeys handles a request with the id of a key.
 func (s *server) changeKeys(w http.ResponseWriter, r *http.Request, do func(selkie.KeyID, keyRequest) error) {
 	var req keyRequest
-	if !s.hasKeys(w) || !s.read(w, r, 1<<10, &req) {
+	if !s.hasKeys(w) || !readBody(w, r, 1<<10, &req) {
 		return
 	}
 	id, err := sealed.ParseKeyID(req.ID)

@@ -51,17 +51,13 @@ func (s *server) watchMap(w http.ResponseWriter, r *http.Request, m *selkie.Map)
 
 func (s *server) postMap(w http.ResponseWriter, r *http.Request) {
 	var req entryInfo
-	if !s.read(w, r, maxSend, &req) {
+	if !readBody(w, r, maxSend, &req) {
 		return
 	}
 	m := s.node.Map(r.PathValue("map"))
-	write := func() error { return m.Set(req.Key, req.Value) }
 	if req.Deleted {
-		write = func() error { return m.Delete(req.Key) }
+		reply(w, struct{}{}, m.Delete(req.Key))
+	} else {
+		reply(w, struct{}{}, m.Set(req.Key, req.Value))
 	}
-	if err := write(); err != nil {
-		refuse(w, statusOf(err), err.Error())
-		return
-	}
-	answer(w, struct{}{})
 }

@@ -1,7 +1,7 @@
 package main
 
 import (
-	"errors"
+	"context"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/swim"
 )
 
 // maxSend is the largest request with a payload of 1 MiB.
@@ -17,87 +16,46 @@ const maxSend = 1<<20/3*4 + 1<<10
 
 func (s *server) getTags(w http.ResponseWriter, _ *http.Request) { answer(w, s.tags.tags()) }
 
-func (s *server) postTags(w http.ResponseWriter, r *http.Request) {
-	var req tagsRequest
-	if !s.read(w, r, 1<<20, &req) {
-		return
-	}
-	tags, err := s.tags.change(req.Set, req.Unset)
-	if err != nil {
-		refuse(w, statusOf(err), err.Error())
-		return
-	}
-	answer(w, tags)
+func (s *server) postTags(_ context.Context, req tagsRequest) (any, error) {
+	return s.tags.change(req.Set, req.Unset)
 }
 
-// named returns the member at an address, or refuses the request.
-func (s *server) named(w http.ResponseWriter, addr string) (selkie.Member, bool) {
+// memberAt returns the member at an address.
+func memberAt(node *selkie.Node, addr string) (selkie.Member, error) {
 	at, err := netip.ParseAddrPort(addr)
 	if err != nil {
-		refuse(w, http.StatusBadRequest, "the address of the member must be IP:port")
-		return selkie.Member{}, false
+		return selkie.Member{}, withStatus(http.StatusBadRequest, "the address of the member must be IP:port")
 	}
-	m, ok := s.node.Member(at)
+	m, ok := node.Member(at)
 	if !ok {
-		refuse(w, http.StatusNotFound, "there is no member at "+addr)
+		return m, withStatus(http.StatusNotFound, "there is no member at %s", addr)
 	}
-	return m, ok
+	return m, nil
 }
 
-// statusOf returns the HTTP status for an error of a node.
-func statusOf(err error) int {
-	switch {
-	case errors.Is(err, selkie.ErrNotMember):
-		return http.StatusConflict
-	case errors.Is(err, swim.ErrTooBig):
-		return http.StatusRequestEntityTooLarge
-	case errors.Is(err, swim.ErrFull):
-		return http.StatusTooManyRequests
-	case errors.Is(err, errors.ErrUnsupported):
-		return http.StatusNotImplemented
-	default:
-		return http.StatusBadGateway
+func (s *server) postSend(ctx context.Context, req sendRequest) (any, error) {
+	to, err := memberAt(s.node, req.To)
+	if err != nil {
+		return nil, err
 	}
+	return struct{}{}, s.node.Send(ctx, to.ID, req.Payload)
 }
 
-func (s *server) postSend(w http.ResponseWriter, r *http.Request) {
-	var req sendRequest
-	if !s.read(w, r, maxSend, &req) {
-		return
-	}
-	to, ok := s.named(w, req.To)
-	if !ok {
-		return
-	}
-	if err := s.node.Send(r.Context(), to.ID, req.Payload); err != nil {
-		refuse(w, statusOf(err), err.Error())
-		return
-	}
-	answer(w, struct{}{})
-}
-
-func (s *server) postBroadcast(w http.ResponseWriter, r *http.Request) {
-	var req broadcastRequest
-	if !s.read(w, r, maxSend, &req) {
-		return
-	}
-	if err := s.node.Broadcast(req.Payload); err != nil {
-		refuse(w, statusOf(err), err.Error())
-		return
-	}
-	answer(w, struct{}{})
+func (s *server) postBroadcast(_ context.Context, req broadcastRequest) (any, error) {
+	return struct{}{}, s.node.Broadcast(req.Payload)
 }
 
 // postQuery sends a query to members, and streams their answers.
 func (s *server) postQuery(w http.ResponseWriter, r *http.Request) {
 	var req queryRequest
-	if !s.read(w, r, maxSend, &req) {
+	if !readBody(w, r, maxSend, &req) {
 		return
 	}
 	members := s.node.Members()
 	if req.To != "" {
-		to, ok := s.named(w, req.To)
-		if !ok {
+		to, err := memberAt(s.node, req.To)
+		if err != nil {
+			reply(w, nil, err)
 			return
 		}
 		if !to.State.Active() {
@@ -106,8 +64,9 @@ func (s *server) postQuery(w http.ResponseWriter, r *http.Request) {
 		}
 		members = slices.Values([]selkie.Member{to})
 	}
-	ctx, cancel, ok := limited(w, r, req.TimeoutSeconds)
-	if !ok {
+	ctx, cancel, err := limited(r.Context(), req.TimeoutSeconds)
+	if err != nil {
+		reply(w, nil, err)
 		return
 	}
 	defer cancel()
@@ -120,29 +79,21 @@ func (s *server) postQuery(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *server) postPing(w http.ResponseWriter, r *http.Request) {
-	var req pingRequest
-	if !s.read(w, r, 1<<10, &req) {
-		return
+func (s *server) postPing(ctx context.Context, req pingRequest) (any, error) {
+	to, err := memberAt(s.node, req.To)
+	if err != nil {
+		return nil, err
 	}
-	to, ok := s.named(w, req.To)
-	if !ok {
-		return
-	}
-	ctx, cancel, ok := limited(w, r, req.TimeoutSeconds)
-	if !ok {
-		return
+	ctx, cancel, err := limited(ctx, req.TimeoutSeconds)
+	if err != nil {
+		return nil, err
 	}
 	defer cancel()
 	rtt, err := s.node.Ping(ctx, to.ID)
-	switch {
-	case err == nil:
-		answer(w, pingInfo{rtt.Round(time.Microsecond).String(), rtt.Seconds()})
-	case ctx.Err() != nil:
-		refuse(w, http.StatusGatewayTimeout, err.Error())
-	default:
-		refuse(w, statusOf(err), err.Error())
+	if err != nil && ctx.Err() != nil {
+		return nil, statusError{err, http.StatusGatewayTimeout}
 	}
+	return pingInfo{rtt.Round(time.Microsecond).String(), rtt.Seconds()}, err
 }
 
 func (s *server) postReload(w http.ResponseWriter, _ *http.Request) {

@@ -170,12 +170,7 @@ func variable(flag string) string {
 
 // misspelt returns variables that are probably misspelt settings, with the correct names.
 func misspelt(environ []string) map[string]string {
-	var names []string
-	newSettings().flags.VisitAll(func(flag *pflag.Flag) {
-		if !flag.Hidden {
-			names = append(names, flag.Name)
-		}
-	})
+	names := flagNames(newSettings().flags)
 	meant := make(map[string]string)
 	for _, entry := range environ {
 		name, _, _ := strings.Cut(entry, "=")

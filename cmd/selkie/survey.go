@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"net/http"
-	"net/netip"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -15,70 +15,77 @@ import (
 	"github.com/selkie-go/selkie/internal/explain"
 )
 
-// surveyQuestion is followed by addresses, with spaces between them. Agents answer with a surveyAnswer.
+// surveyQuestion asks an agent to ping members, and to answer with a surveyAnswer. Their addresses
+// follow, with spaces between them. Without any it pings all members. The page and
+// 'selkie reachability' send it.
 const surveyQuestion = "\x00selkie survey "
 
 const (
-	maxSurveyed = 24
-	surveyPing  = 1500 * time.Millisecond // a ping is repeated once
-	surveyTime  = 4 * time.Second
+	maxSurveyed  = 24              // addresses in a question
+	surveyPing   = 3 * time.Second // for one ping, which is repeated every second
+	surveyAtOnce = 64              // concurrent pings
+	surveyTime   = 5 * time.Second // for a survey of the page
 )
 
 type surveyAnswer struct {
-	Clock  time.Time     `json:"clock"` // when the question arrived
-	Took   time.Duration `json:"took"`
-	RTTs   []float64     `json:"rtts"`
-	Active int           `json:"active"`
-	Digest uint32        `json:"digest"`
+	Clock  time.Time        `json:"clock"` // when the question arrived
+	Took   time.Duration    `json:"took"`
+	RTTs   map[string]int64 `json:"rtts"` // by address, in microseconds; -1 without an ack
+	Active int              `json:"active"`
+	Digest uint32           `json:"digest"` // of the active addresses
 }
 
-// answerSurvey pings the members that a question names.
+// answerSurvey pings the members that a question names, except those that have left.
 func answerSurvey(ctx context.Context, node *selkie.Node, addrs string) ([]byte, error) {
-	targets := strings.SplitN(addrs, " ", maxSurveyed+1)
-	if len(targets) > maxSurveyed {
-		return nil, fmt.Errorf("a survey has at most %d members", maxSurveyed)
+	named := strings.SplitN(addrs, " ", maxSurveyed+1)
+	if len(named) > maxSurveyed {
+		return nil, fmt.Errorf("a survey names at most %d members", maxSurveyed)
 	}
-	a := surveyAnswer{Clock: time.Now(), RTTs: make([]float64, len(targets))}
-	var pings sync.WaitGroup
-	for i, at := range targets {
-		pings.Go(func() { a.RTTs[i] = roundTrip(ctx, node, at) })
-	}
-	digest := fnv.New32a()
+	a, digest := surveyAnswer{Clock: time.Now()}, fnv.New32a()
+	var targets []selkie.Member
 	for m := range node.Members() {
 		if m.State.Active() {
 			a.Active++
 			fmt.Fprintln(digest, m.Addr())
 		}
+		if !m.Self && m.State != selkie.Left && (addrs == "" || slices.Contains(named, m.Addr().String())) {
+			targets = append(targets, m)
+		}
 	}
-	pings.Wait()
+	a.RTTs = pingAll(ctx, node, targets)
 	a.Digest, a.Took = digest.Sum32(), time.Since(a.Clock)
 	return json.Marshal(a)
 }
 
-func memberAt(node *selkie.Node, addr string) (selkie.Member, bool) {
-	at, err := netip.ParseAddrPort(addr)
-	if err != nil {
-		return selkie.Member{}, false
+// pingAll returns the round trips to some members, as a surveyAnswer has them.
+func pingAll(ctx context.Context, node *selkie.Node, members []selkie.Member) map[string]int64 {
+	rtts := make(map[string]int64)
+	var mu sync.Mutex
+	var pings sync.WaitGroup
+	running := make(chan struct{}, surveyAtOnce)
+	for _, m := range members {
+		running <- struct{}{}
+		pings.Go(func() {
+			defer func() { <-running }()
+			ctx, cancel := context.WithTimeout(ctx, surveyPing)
+			defer cancel()
+			rtt, err := node.Ping(ctx, m.ID)
+			if err != nil {
+				rtt = -time.Microsecond
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			rtts[m.Addr().String()] = rtt.Microseconds()
+		})
 	}
-	return node.Member(at)
+	pings.Wait()
+	return rtts
 }
 
-// roundTrip returns the seconds that a ping of a member takes, or -1.
-func roundTrip(ctx context.Context, node *selkie.Node, addr string) float64 {
-	m, ok := memberAt(node, addr)
-	if !ok {
-		return -1
-	}
-	if m.Self {
-		return 0
-	}
-	ctx, cancel := context.WithTimeout(ctx, surveyPing)
-	defer cancel()
-	rtt, err := node.Ping(ctx, m.ID)
-	if err != nil {
-		return -1
-	}
-	return rtt.Seconds()
+// parseSurvey reads an answer. It is not ok if another program than an agent sent it.
+func parseSurvey(text []byte) (a surveyAnswer, ok bool) {
+	err := json.Unmarshal(text, &a)
+	return a, err == nil && a.RTTs != nil
 }
 
 // postSurvey makes some members ping each other.
@@ -104,17 +111,25 @@ func (s *server) postSurvey(w http.ResponseWriter, r *http.Request) {
 
 // fillRow asks the member of a row. The row is unchanged without a valid answer.
 func (s *server) fillRow(ctx context.Context, row *explain.Row, addrs []string) {
-	m, ok := memberAt(s.node, row.Addr)
-	if !ok {
+	m, err := memberAt(s.node, row.Addr)
+	if err != nil {
 		return
 	}
 	began := time.Now()
 	text, err := s.node.Request(ctx, m.ID, []byte(surveyQuestion+strings.Join(addrs, " ")))
-	var a surveyAnswer
-	if err != nil || json.Unmarshal(text, &a) != nil || len(a.RTTs) != len(addrs) {
+	a, ok := parseSurvey(text)
+	if err != nil || !ok {
 		return
 	}
 	oneWay := max(0, time.Since(began)-max(0, a.Took)) / 2
-	row.RTTs, row.Active, row.Digest = a.RTTs, a.Active, a.Digest
+	a.RTTs[row.Addr] = 0
+	for _, at := range addrs {
+		seconds := -1.0
+		if rtt, known := a.RTTs[at]; known && rtt >= 0 {
+			seconds = float64(rtt) / 1e6
+		}
+		row.RTTs = append(row.RTTs, seconds)
+	}
+	row.Active, row.Digest = a.Active, a.Digest
 	row.Clock = explain.Offset(a.Clock.Sub(began.Add(oneWay)), oneWay)
 }

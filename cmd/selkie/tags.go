@@ -57,12 +57,7 @@ func (a *app) changeTags(ctx context.Context, method string, request any) error 
 	if a.output == "json" {
 		return printJSON(a.out, tags)
 	}
-	for _, tag := range quoteTags(tags) {
-		if err := printText(a.out, "%s", tag); err != nil {
-			return err
-		}
-	}
-	return nil
+	return printLines(a.out, quoteTags(tags))
 }
 
 // describeTags returns tags as a text.

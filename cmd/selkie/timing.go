@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"time"
@@ -49,18 +50,10 @@ func (s *settings) protocol() (swim.Config, error) {
 		// Their defaults depend on the period.
 		cfg.Period, cfg.RoundTrip, cfg.LongestPause, cfg.StallLimit, cfg.DeafLimit = t.probePeriod, 0, 0, 0, 0
 	}
-	if t.probeRTT != 0 {
-		cfg.RoundTrip = t.probeRTT
-	}
-	if t.longestPause != 0 {
-		cfg.LongestPause = t.longestPause
-	}
-	if t.suspicion != 0 {
-		cfg.SuspicionFactor = t.suspicion
-	}
-	if t.maxPacket != 0 {
-		cfg.MaxPacket = t.maxPacket
-	}
+	cfg.RoundTrip = cmp.Or(t.probeRTT, cfg.RoundTrip)
+	cfg.LongestPause = cmp.Or(t.longestPause, cfg.LongestPause)
+	cfg.SuspicionFactor = cmp.Or(t.suspicion, cfg.SuspicionFactor)
+	cfg.MaxPacket = cmp.Or(t.maxPacket, cfg.MaxPacket)
 	if s.given["leave-timeout"] != "" {
 		cfg.LeaveTimeout = s.leaveTimeout
 	}

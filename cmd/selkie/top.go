@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -32,22 +31,16 @@ terminal is redrawn every second, until interrupted. Other output gets one pictu
 	return a.prints(a.talks(c), "text", "json")
 }
 
-func (c *client) overview(ctx context.Context) (o explain.Overview, err error) {
-	ctx, cancel := withTimeout(ctx, answerTime)
-	defer cancel()
-	err = c.call(ctx, http.MethodGet, "/api/v1/overview", nil, &o)
+func (a *app) overview(ctx context.Context) (o explain.Overview, err error) {
+	err = a.get(ctx, "/api/v1/overview", &o)
 	return o, err
 }
 
 func (a *app) top(ctx context.Context, once bool) error {
-	agent, err := a.dial()
-	if err != nil {
-		return err
-	}
 	if screen, ok := a.out.(*os.File); ok && isTerminal(screen) && !once && a.output != "json" {
-		return redrawTop(ctx, agent, screen)
+		return a.redrawTop(ctx, screen)
 	}
-	o, err := agent.overview(ctx)
+	o, err := a.overview(ctx)
 	if err != nil {
 		return err
 	}
@@ -61,11 +54,11 @@ func (a *app) top(ctx context.Context, once bool) error {
 var topColours = strings.NewReplacer("●", "\x1b[32m●\x1b[m", "?", "\x1b[33m?\x1b[m", "✗", "\x1b[31m✗\x1b[m")
 
 // redrawTop draws on the alternate screen. Long lines are not wrapped.
-func redrawTop(ctx context.Context, agent *client, screen *os.File) error {
+func (a *app) redrawTop(ctx context.Context, screen *os.File) error {
 	fmt.Fprint(screen, "\x1b[?1049h\x1b[?7l")
 	defer fmt.Fprint(screen, "\x1b[?7h\x1b[?1049l")
 	for {
-		o, err := agent.overview(ctx)
+		o, err := a.overview(ctx)
 		if err != nil {
 			return err
 		}

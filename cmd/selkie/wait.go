@@ -68,7 +68,7 @@ func (a *app) wait(ctx context.Context, want int, timeout time.Duration) error {
 
 // waitOnce watches an agent until enough members are alive, and stores their number in alive.
 func (a *app) waitOnce(ctx context.Context, want int, alive *int) error {
-	agent, err := a.dial()
+	agent, err := a.findAgent()
 	if err != nil {
 		return err
 	}
@@ -82,5 +82,5 @@ func (a *app) waitOnce(ctx context.Context, want int, alive *int) error {
 			return nil
 		}
 	}
-	return context.Cause(ctx)
+	return agent.gone(ctx)
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -25,17 +24,17 @@ func (a *app) watchLog(ctx context.Context, level string, count int) error {
 	}
 	defer resp.Body.Close()
 	a.say("watching the log of %v from level %s", agent.endpoint, level)
-	lines := bufio.NewScanner(resp.Body)
-	lines.Buffer(nil, maxLogPending+1)
-	for printed := 1; lines.Scan(); printed++ {
-		if err := a.printLog(lines.Bytes()); err != nil || printed == count {
+	printed := 0
+	for line, err := range agent.lines(ctx, resp.Body) {
+		if err != nil {
+			return err
+		}
+		printed++
+		if err := a.printLog(line); err != nil || printed == count {
 			return err
 		}
 	}
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
-	}
-	return fail(exitUnreachable, "the agent at %v is gone", agent.endpoint)
+	return agent.gone(ctx)
 }
 
 func (a *app) printLog(line json.RawMessage) error {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"strings"
 
@@ -32,11 +31,7 @@ The history survives a restart of an agent that has --data-dir.`,
 }
 
 func (a *app) why(ctx context.Context, name string) error {
-	agent, err := a.dial()
-	if err != nil {
-		return err
-	}
-	why, err := agent.why(ctx, name)
+	why, err := a.history(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -53,14 +48,12 @@ func (a *app) why(ctx context.Context, name string) error {
 	return printLines(a.out, lines)
 }
 
-// why returns the history of a member. The history may have a name that is no longer listed.
-func (c *client) why(ctx context.Context, name string) (why explain.Why, err error) {
-	ctx, cancel := withTimeout(ctx, answerTime)
-	defer cancel()
+// history returns the history of a member. The history may have a name that is no longer listed.
+func (a *app) history(ctx context.Context, name string) (why explain.Why, err error) {
 	ask := func(member string) error {
-		return c.call(ctx, http.MethodGet, "/api/v1/why?member="+url.QueryEscape(member), nil, &why)
+		return a.get(ctx, "/api/v1/why?member="+url.QueryEscape(member), &why)
 	}
-	m, err := c.named(ctx, name)
+	m, err := a.named(ctx, name)
 	if err == nil {
 		err = ask(m.Addr().String())
 	} else if exit, ok := errors.AsType[*exitError](err); ok && exit.code == exitNothing && ask(shortWord(name)) == nil {

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/swim"
+)
+
+func answer(w http.ResponseWriter, v any) {
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(legibleJSON{w}).Encode(v) // the client may be gone
+}
+
+func refuse(w http.ResponseWriter, status int, why string) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(legibleJSON{w}).Encode(failure{why})
+}
+
+// A statusError is an error with the HTTP status of its answer.
+type statusError struct {
+	error
+	status int
+}
+
+func withStatus(status int, format string, args ...any) error {
+	return statusError{fmt.Errorf(format, args...), status}
+}
+
+// reply answers with a result, or with err if that is not nil.
+func reply(w http.ResponseWriter, result any, err error) {
+	if err != nil {
+		refuse(w, statusOf(err), err.Error())
+		return
+	}
+	answer(w, result)
+}
+
+// withBody returns a handler that decodes a request of at most most bytes, and replies with the
+// result of handle.
+func withBody[T any](most int64, handle func(context.Context, T) (any, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var req T
+		if readBody(w, r, most, &req) {
+			result, err := handle(r.Context(), req)
+			reply(w, result, err)
+		}
+	}
+}
+
+// readBody decodes a request of at most most bytes, or refuses it.
+func readBody(w http.ResponseWriter, r *http.Request, most int64, req any) bool {
+	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, most)).Decode(req)
+	if _, big := errors.AsType[*http.MaxBytesError](err); big {
+		refuse(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("the request has more than %d bytes", most))
+		return false
+	}
+	if err != nil {
+		refuse(w, http.StatusBadRequest, "invalid request: "+err.Error())
+		return false
+	}
+	return true
+}
+
+// limited returns a context with the timeout of a request.
+func limited(ctx context.Context, seconds float64) (context.Context, context.CancelFunc, error) {
+	timeout := time.Duration(seconds * float64(time.Second))
+	if timeout <= 0 || timeout > time.Hour {
+		return nil, nil, withStatus(http.StatusBadRequest, "timeout_seconds must be more than 0 and at most 3600")
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no answer within %v", timeout))
+	return ctx, cancel, nil
+}
+
+// statusOf returns the HTTP status for an error.
+func statusOf(err error) int {
+	if known, ok := errors.AsType[statusError](err); ok {
+		return known.status
+	}
+	switch {
+	case errors.Is(err, selkie.ErrNotMember):
+		return http.StatusConflict
+	case errors.Is(err, swim.ErrTooBig):
+		return http.StatusRequestEntityTooLarge
+	case errors.Is(err, swim.ErrFull):
+		return http.StatusTooManyRequests
+	case errors.Is(err, errors.ErrUnsupported):
+		return http.StatusNotImplemented
+	default:
+		return http.StatusBadGateway
+	}
+}
