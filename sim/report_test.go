@@ -75,3 +75,12 @@ func TestQuantilesAreThoseOfTheSample(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+func TestDownAcrossAHealedPathIsFalse(t *testing.T) {
+	w := New(1, LAN)
+	w.Grow(3)
+	w.Impair("cut", nil, nil, Link{Cut: true}).spare(Nodes(0, 1))
+	if !w.reporter.isWrong(w.Node(0), ID{1, 1}) || w.reporter.isWrong(w.Node(0), ID{2, 1}) {
+		t.Error("only the path between 0 and 1 is healed")
+	}
+}

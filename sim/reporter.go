@@ -204,7 +204,7 @@ func (w *World) connected(from, to *Node) bool {
 		return false
 	}
 	for _, i := range w.impairments {
-		if (i.Link.Cut || i.Link.Clog || i.Link.Loss >= 1) && i.From.Has(from.number) && i.To.Has(to.number) {
+		if (i.Link.Cut || i.Link.Clog || i.Link.Loss >= 1) && i.applies(from.number, to.number) {
 			return false
 		}
 	}
