@@ -8,7 +8,6 @@ import (
 	"runtime"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/selkie-go/selkie/internal/mutate"
 	"github.com/selkie-go/selkie/sim"
@@ -162,16 +161,7 @@ func (h *hunt) try(ctx context.Context, seed uint64) string {
 
 // each calls do for every search, for h.jobs at once.
 func (h *hunt) each(searches []*search, do func(*search)) {
-	var workers sync.WaitGroup
-	room := make(chan struct{}, h.jobs)
-	for _, s := range searches {
-		room <- struct{}{}
-		workers.Go(func() {
-			do(s)
-			<-room
-		})
-	}
-	workers.Wait()
+	each(len(searches), h.jobs, func(i int) { do(searches[i]) })
 }
 
 // sumUp sums up the searches for a bug.

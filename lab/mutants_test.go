@@ -66,7 +66,7 @@ func TestHuntFailsIfASeedIsBadWithoutABug(t *testing.T) {
 		t.Errorf("%v, %s", err, said)
 	}
 	// Seed 22 fails without the bug too, so seed 33 counts.
-	if !strings.Contains(out, `"median_seeds": 14,`) || !strings.Contains(out, "\"doubtful\": [\n      22\n    ]") {
+	if !strings.Contains(out, `"median_seeds": 14,`) || !strings.Contains(out, "\"unrelated\": [\n      22\n    ]") {
 		t.Error(out)
 	}
 }

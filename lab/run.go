@@ -365,12 +365,12 @@ func (s *script) groups(text string, number int) ([]sim.Set, error) {
 	return groups, nil
 }
 
-// parseNodes returns the nodes of a text such as 0,2,7-9 or random:5.
+// parseNodes returns the nodes of a text such as 0,2,7-9. With rng it also accepts random:5.
 func parseNodes(text string, nodes int, rng *rand.Rand) (sim.Set, error) {
 	if text == "all" {
 		text = fmt.Sprintf("0-%d", nodes-1)
 	}
-	if count, ok := strings.CutPrefix(text, "random:"); ok {
+	if count, ok := strings.CutPrefix(text, "random:"); ok && rng != nil {
 		n, err := strconv.Atoi(count)
 		if err != nil || n < 1 || n > nodes {
 			return nil, fmt.Errorf("%q is not a number from 1 to %d", count, nodes)
