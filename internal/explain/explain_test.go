@@ -129,3 +129,35 @@ func TestSurveyNamesWhatDiffers(t *testing.T) {
 		{Name: "c"},
 	}).Text, "c did not answer. Pings failed: a → b. They list different active members. Clocks differ: b is 60 s behind.")
 }
+
+func TestMembersThatLeftDoNotHideACommonTag(t *testing.T) {
+	members := cluster(45)
+	for i := range members {
+		if i >= 15 {
+			members[i].State = left
+		} else if i%5 == 2 {
+			members[i].State = down
+		}
+	}
+	contains(t, new(History).Scene(noon, members).Overview(Agent{}).Headline, "3 of 15 members are down, all with zone=2")
+}
+
+func TestAccuserOfEndedProcessesIsNotBlamed(t *testing.T) {
+	var h History
+	for i := 1; i <= 3; i++ {
+		gone := record(i, down, born)
+		gone.Cause.Proof = "refused"
+		h.Note(noon, gone, 0)
+		h.Note(noon, record(i, alive, born+1), 0) // restarted with a clock that was set back
+	}
+	if findings := h.Scene(noon, cluster(10)).Overview(Agent{}).Findings; len(findings) > 0 {
+		t.Error(findings)
+	}
+}
+
+func TestRecordOfAnEarlierProcessChangesNoEpisode(t *testing.T) {
+	var h History
+	h.Note(noon, record(1, down, born), 0)
+	h.Note(noon, record(1, left, born-5000), 0)
+	contains(t, h.Note(noon, record(1, alive, born+1), 0), "Wrongly declared down")
+}

@@ -97,8 +97,8 @@ func (e Episode) declared() bool { return !e.Down.IsZero() }
 // endsWith reports whether a record ends the episode. An old record does not end a verdict.
 func (e Episode) endsWith(m Member) bool {
 	switch {
-	case m.Generation != e.Generation:
-		return m.Generation > e.Generation
+	case m.Generation > e.Generation:
+		return true
 	case e.declared() || e.Left:
 		return m.active() && m.Incarnation > e.Incarnation
 	}
@@ -136,6 +136,9 @@ func (h *History) Note(now time.Time, m Member, replaced uint64) (judgement stri
 	switch last := len(all) - 1; {
 	case last >= 0 && all[last].open():
 		e := &all[last]
+		if m.Generation < e.Generation {
+			return "" // a record of an earlier process
+		}
 		if !e.endsWith(m) {
 			e.update(now, m)
 			h.set(m.Addr, all)

@@ -38,6 +38,11 @@ func (e Episode) newProcess() bool {
 // stillSent reports whether packets of the member arrived long after the suspicion.
 func (e Episode) stillSent() bool { return e.LastHeard.After(e.From.Add(time.Second)) }
 
+// wasFalse reports whether the suspected process was running all the time.
+func (e Episode) wasFalse() bool {
+	return !e.open() && !e.Left && e.sameProcess() && (e.Proof != "refused" || e.Next == e.Generation)
+}
+
 func (e Episode) judge() Judgement {
 	switch {
 	case e.Left && e.open():
@@ -66,7 +71,7 @@ func (e Episode) judgeVerdict() Judgement {
 		return Judgement{down, "Declared down while its packets still arrived. Check its keys and its firewall."}
 	case e.open():
 		return Judgement{down, "Declared down, and not back. It is not known whether its process has ended."}
-	case e.sameProcess() && (!refused || e.Next == e.Generation):
+	case e.wasFalse():
 		return Judgement{wrong, fmt.Sprintf("Wrongly declared down: the same process was back %s later. It was paused or cut off.", span(e.End.Sub(e.Down)))}
 	case e.newProcess() && (refused || !e.Gap && !e.stillSent()):
 		return Judgement{right, fmt.Sprintf("Rightly declared down: that process did not answer again. A new one began at %s.", clock(time.UnixMilli(int64(e.Next))))}

@@ -75,10 +75,16 @@ func incidents(all []verdict) (groups [][]verdict) {
 	return groups
 }
 
-// commonTag returns the tag that nearly all of some members have, and few others.
+// commonTag returns the tag that nearly all of some members have, and few others. Other members
+// that have left do not count: after a deployment they may outnumber the rest.
 func (s *Scene) commonTag(addrs map[string]bool) (tag, phrase string) {
 	all, hits := make(map[string]int), make(map[string]int)
+	members := 0
 	for _, m := range s.members {
+		if m.State == left && !addrs[m.Addr] {
+			continue
+		}
+		members++
 		for key, value := range m.Tags {
 			if all[key+"="+value]++; addrs[m.Addr] {
 				hits[key+"="+value]++
@@ -86,7 +92,7 @@ func (s *Scene) commonTag(addrs map[string]bool) (tag, phrase string) {
 		}
 	}
 	for _, t := range slices.Sorted(maps.Keys(hits)) {
-		if n := hits[t]; n > hits[tag] && all[t] < len(s.members) && n*10 >= len(addrs)*9 && n*2 > all[t] {
+		if n := hits[t]; n > hits[tag] && all[t] < members && n*10 >= len(addrs)*9 && n*2 > all[t] {
 			tag = t
 		}
 	}
@@ -183,7 +189,7 @@ func (s *Scene) falseAccuser() []string {
 	for _, episodes := range s.episodes {
 		by := make(map[string]bool)
 		for _, e := range episodes {
-			if !e.open() && e.sameProcess() && len(e.Accusers) > 0 && s.now.Sub(e.From) < recent {
+			if e.wasFalse() && len(e.Accusers) > 0 && s.now.Sub(e.From) < recent {
 				by[e.Accusers[0]] = true
 			}
 		}
