@@ -1,4 +1,4 @@
-# What a contributor types. The checks themselves are in .ci/, where a machine
+# Commands for contributors. The checks themselves are in .ci/, and CI
 # runs the same ones.
 
 .PHONY: all test real check race fuzz sim mutants compat soak bench lint help
@@ -63,5 +63,5 @@ picture: ## Run the demo, and draw it for the README
 	bin/selkie demo | bin/demosvg >bin/demo.svg
 	mv bin/demo.svg docs/figures/demo.svg
 
-help: ## Say what there is to make
+help: ## List the targets
 	@sed -nE 's/^([a-z]+):.*## (.*)/\1	\2/p' $(MAKEFILE_LIST) | expand -t 8
