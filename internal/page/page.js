@@ -1,4 +1,4 @@
-// This file draws what the agent says. The sentences come from the Go package explain.
+// This file draws the overview of the agent. The sentences come from the Go package explain.
 
 const $ = (id) => document.getElementById(id);
 const byText = new Intl.Collator("en", { numeric: true }).compare;
@@ -69,7 +69,8 @@ async function every(ms, task) {
 }
 
 async function refresh() {
-  const [next] = await Promise.all([call("overview").catch(() => {}), readWhy()]);
+  const next = await call("overview").catch(() => {});
+  if (next) await readWhy(); // otherwise the open history stays, like the rest of the page
   overview = next ?? overview;
   put("live", next ? "live" : "The agent does not answer");
   $("live").classList.toggle("lost", !next);
@@ -178,7 +179,7 @@ async function choose(addr) {
 
 function moveCursor(event) {
   const step = { ArrowRight: 1, ArrowDown: 1, ArrowLeft: -1, ArrowUp: -1 }[event.key];
-  if (!step) return;
+  if (!step || event.altKey || event.metaKey) return; // with these keys the browser goes back or forward
   event.preventDefault();
   const cells = [...$("grid").querySelectorAll("button")];
   const next = cells.at((cells.indexOf(event.target) + step) % cells.length);
