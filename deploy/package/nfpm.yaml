@@ -12,6 +12,7 @@ contents:
 - {src: selkie.service, dst: /usr/lib/systemd/system/selkie.service}
 - {src: agent.toml, dst: /etc/selkie/agent.toml, type: config|noreplace}
 - {src: LICENSE, dst: /usr/share/doc/selkie/copyright}
+- {src: THIRD_PARTY_LICENSES, dst: /usr/share/doc/selkie/THIRD_PARTY_LICENSES}
 - {src: man/*, dst: /usr/share/man/man1/}
 - {src: completion/selkie.bash, dst: /usr/share/bash-completion/completions/selkie}
 - {src: completion/selkie.fish, dst: /usr/share/fish/vendor_completions.d/selkie.fish}
