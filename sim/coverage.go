@@ -85,7 +85,7 @@ var (
 	coverChallengeAnswered = newPoint("challenge answered", "A packet was sealed again because its receiver sent a challenge.")
 	coverRotated           = newPoint("rotation finished", "The key of a cluster was replaced.")
 
-	coverLost = coverRotated + 1 // the first of the points for lost packets
+	coverLost = point(len(pointInfo)) // the first of the points for lost packets
 )
 
 // lossReasons are the reasons why packets are lost. Each has its own point.
@@ -330,6 +330,6 @@ func (o *oracle) coverStateChange(c *swim.Change[ID]) {
 		}
 	}
 	if now.State == swim.Suspect && len(now.By) > len(was.By) && len(now.By) > 1 {
-		m.hit(coverTwoAccusers + point(len(now.By)-2))
+		m.hit([...]point{2: coverTwoAccusers, coverThreeAccusers, coverFourAccusers}[len(now.By)])
 	}
 }
