@@ -90,7 +90,12 @@ func (s *Scene) Why(member string) (_ Why, ok bool) {
 		w.Text = fmt.Sprintf("%s (%s)", name, addr)
 	}
 	if m, listed := s.byAddr[addr]; listed {
-		w.Text += fmt.Sprintf(" is %s, for %s.", m.State, span(s.now.Sub(m.Since))) + s.refusal(addr)
+		since := span(s.now.Sub(m.Since))
+		if m.State == left {
+			w.Text += fmt.Sprintf(" left %s ago.", since)
+		} else {
+			w.Text += fmt.Sprintf(" is %s, for %s.", m.State, since) + s.refusal(addr)
+		}
 	} else {
 		w.Text += " is no longer listed."
 	}
