@@ -7,18 +7,19 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// self is our own member. The core says who we are in each header, which this wire does not have. So our
-// alive message travels with the next packets after each change.
+// self is the local member. The core puts its own record into each header, but this
+// wire has no header. So our alive message is added to the next packets after each
+// change.
 type self struct {
 	peer
-	untold int           // how many more packets carry it
-	told   chan struct{} // closed after the last of them; nil if there is none
-	left   chan struct{} // closed when others know that we left
+	pending int           // how many more packets carry it
+	told    chan struct{} // closed after the last of them; nil if there is none
+	left    chan struct{} // closed when others know that we left
 }
 
 // noteSent counts a packet with our alive message.
 func (s *self) noteSent() {
-	if s.untold--; s.untold == 0 {
+	if s.pending--; s.pending == 0 {
 		s.release()
 	}
 }
@@ -46,7 +47,7 @@ func (b *bridge) announce() {
 	if !b.self.isActive() {
 		return
 	}
-	b.self.untold = clamp(transmissions(b.config.RetransmitMult, b.core.NumActive()+1), 1, swim.MaxTransmissions)
+	b.self.pending = clamp(transmissions(b.config.RetransmitMult, b.core.NumActive()+1), 1, swim.MaxTransmissions)
 	if b.self.told == nil && b.core.NumActive() > 0 {
 		b.self.told = make(chan struct{})
 	}
@@ -64,12 +65,12 @@ func (b *bridge) announceAbove(incarnation uint32) {
 	b.announce()
 }
 
-// refute answers what others wrongly say of us at an incarnation.
+// refute refutes a wrong update about this member at an incarnation.
 func (b *bridge) refute(incarnation uint32) {
 	switch {
 	case !b.self.isActive():
 	case incarnation < b.self.Incarnation:
-		b.self.untold = max(b.self.untold, 1) // if a ping came with it, the ack says so
+		b.self.pending = max(b.self.pending, 1) // if a ping came with it, the ack says so
 	default:
 		b.log.printf("WARN", "Refuting what others say of this node at incarnation %d", incarnation)
 		b.announceAbove(incarnation)

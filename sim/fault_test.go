@@ -450,7 +450,7 @@ func TestPayloadsReachEverybody(t *testing.T) {
 }
 
 func TestOnlyNewerPayloadsSpread(t *testing.T) {
-	n := newPayloadHandler()
+	n := payloadVersions{}
 	for _, c := range []struct {
 		item        string
 		spread, bad bool
@@ -539,8 +539,8 @@ func TestLiesAreBelievedAndSuspendPromises(t *testing.T) {
 	}
 }
 
-// A member that is cut off cannot refute. One liar does not end its time early, whatever
-// proof it makes up.
+// A member that is cut off cannot refute. One liar cannot shorten its suspicion
+// timeout with a false proof.
 func TestOneLiarDoesNotShortenAPause(t *testing.T) {
 	for _, proof := range []swim.Proof{swim.ProofWitnessed, swim.ProofRefused} {
 		r := settledRun(t, 6)
@@ -558,7 +558,7 @@ func TestOneLiarDoesNotShortenAPause(t *testing.T) {
 			u := liar.accuse(w.Node(2), swim.Down)
 			u.By, u.Proof = []ID{liar.self().ID, w.Node(0).Core().Self().ID}, proof
 			for _, to := range others {
-				liar.tell(w.Node(to), liar.self(), swim.MessageGossip, u)
+				liar.sendAs(w.Node(to), liar.self(), swim.MessageGossip, u)
 			}
 			w.Run((w.profile.Config.LongestPause - w.profile.Config.Period) / 40)
 		}

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// silent returns a client of an agent that takes calls and answers none, as
-// one that the system has stopped does.
+// silent returns a client of an agent that accepts connections and never answers, like
+// a stopped process.
 func silent(t *testing.T) *client {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -23,7 +23,7 @@ func silent(t *testing.T) *client {
 }
 
 func TestAgentThatDoesNotAnswerIsUnreachable(t *testing.T) {
-	ctx, cancel := patient(t.Context(), 10*time.Millisecond)
+	ctx, cancel := withTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	err := silent(t).call(ctx, http.MethodGet, "/api/v1/self", nil, nil)
 	exit, ok := errors.AsType[*exitError](err)
@@ -43,7 +43,7 @@ func TestEndlessAnswersAreCutOff(t *testing.T) {
 	defer hostile.Close()
 	agent := newClient(endpoint{"tcp", hostile.Listener.Addr().String()})
 	agent.maxAnswer = 1 << 20
-	if _, err := agent.members(t.Context()); err == nil {
+	if _, err := (&app{client: agent}).members(t.Context()); err == nil {
 		t.Error("an answer without an end was accepted")
 	}
 	for _, err := range agent.events(t.Context()) {

@@ -90,7 +90,7 @@ func TestPayloadsTakeTheRoomOfNoDeath(t *testing.T) {
 	}
 }
 
-// TestNoDeathIsMissedWhenEventsCameTooQuickly: a snapshot stands for them.
+// TestNoDeathIsMissedWhenEventsCameTooQuickly: the events are derived from a snapshot.
 func TestNoDeathIsMissedWhenEventsCameTooQuickly(t *testing.T) {
 	member := func(at string, generation uint64, state selkie.State) selkie.Member {
 		id, err := swim.NewID(netip.MustParseAddrPort(at), generation)
@@ -224,7 +224,7 @@ func (r *reader) next(t *testing.T) (id string, e eventInfo) {
 	return "", e
 }
 
-func TestWhoComesBackMissesNothing(t *testing.T) {
+func TestClientThatReconnectsMissesNothing(t *testing.T) {
 	var log *eventLog
 	var node *selkie.Node
 	h := serverFor(t, mem.NewNetwork(), "10.0.0.1:1", func(s *server) { log, node = s.events, s.node })

@@ -17,7 +17,7 @@ import (
 const maxQueries = 16
 
 // A queryRunner runs the command of --on-query, which answers the queries of other members. It answers
-// [reachQuestion], [versionQuestion] and [surveyQuestion] itself.
+// [versionQuestion] and [surveyQuestion] itself.
 type queryRunner struct {
 	node    *selkie.Node
 	command string // empty without --on-query
@@ -34,9 +34,7 @@ func newQueryRunner(node *selkie.Node, command string, log *slog.Logger, env ...
 // handle starts the command for a query.
 func (r *queryRunner) handle(ctx context.Context, m selkie.Message, name string) {
 	answer := func() ([]byte, error) { return r.run(ctx, m, name) }
-	if string(m.Payload) == reachQuestion {
-		answer = func() ([]byte, error) { return json.Marshal(reachOf(ctx, r.node)) }
-	} else if string(m.Payload) == versionQuestion {
+	if string(m.Payload) == versionQuestion {
 		answer = func() ([]byte, error) { return json.Marshal(versionAnswer{version()}) }
 	} else if addrs, ok := bytes.CutPrefix(m.Payload, []byte(surveyQuestion)); ok {
 		answer = func() ([]byte, error) { return answerSurvey(ctx, r.node, string(addrs)) }
@@ -83,7 +81,7 @@ func (r *queryRunner) run(ctx context.Context, m selkie.Message, name string) ([
 	return answer.bytes, nil
 }
 
-// A bounded buffer fails to take more than most bytes.
+// A bounded is a buffer that refuses more than most bytes.
 type bounded struct {
 	most   int
 	bytes  []byte
@@ -93,7 +91,7 @@ type bounded struct {
 func (b *bounded) Write(p []byte) (int, error) {
 	if len(b.bytes)+len(p) > b.most {
 		b.isFull = true
-		return 0, io.ErrShortWrite // which ends the command
+		return 0, io.ErrShortWrite // this ends the command
 	}
 	b.bytes = append(b.bytes, p...)
 	return len(p), nil

@@ -22,8 +22,8 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"selkie": main})
 }
 
-// TestScripts runs testdata/script: the command as the person who types it
-// meets it. Besides the usual commands of testscript there are
+// TestScripts runs testdata/script: the command as a user sees it. Besides the usual
+// commands of testscript there are
 //
 //	exits CODE selkie ...   the command ends with that code
 //	addr VARIABLE ADMIN     wait until an agent answers, and set a variable to its address
@@ -33,8 +33,8 @@ func TestMain(m *testing.M) {
 //	keyid VARIABLE FILE     set a variable to the name of the key in a file
 func TestScripts(t *testing.T) { runScripts(t, "testdata/script") }
 
-// TestRealScripts runs testdata/real: scripts in which agents find each other, and
-// take a member for dead that a busy machine keeps from answering.
+// TestRealScripts runs testdata/real: scripts with several agents. On a busy machine
+// they may declare each other down.
 func TestRealScripts(t *testing.T) {
 	skipUnlessReal(t)
 	runScripts(t, "testdata/real")
@@ -62,8 +62,8 @@ func runScripts(t *testing.T, dir string) {
 	})
 }
 
-// patience is how long a script waits for what never happens.
-const patience = time.Minute
+// waitLimit is the timeout of all waits in a script.
+const waitLimit = time.Minute
 
 func exits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
@@ -91,8 +91,8 @@ func addr(ts *testscript.TestScript, neg bool, args []string) {
 	// Other members may know an agent before its admin endpoint is open.
 	again := time.NewTicker(5 * time.Millisecond)
 	defer again.Stop()
-	for end := time.After(patience); ; {
-		members, err := newClient(e).members(context.Background())
+	for end := time.After(waitLimit); ; {
+		members, err := (&app{client: newClient(e)}).members(context.Background())
 		if err == nil {
 			ts.Setenv(args[0], members[0].Addr().String())
 			return
@@ -111,7 +111,7 @@ func awaitText(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	again := time.NewTicker(5 * time.Millisecond)
 	defer again.Stop()
-	for end := time.After(patience); ; {
+	for end := time.After(waitLimit); ; {
 		if text, err := os.ReadFile(ts.MkAbs(args[0])); err == nil && strings.Contains(string(text), args[1]) {
 			return
 		}
@@ -161,7 +161,7 @@ func until(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	again := time.NewTicker(20 * time.Millisecond)
 	defer again.Stop()
-	for end := time.After(patience); ; {
+	for end := time.After(waitLimit); ; {
 		if ts.Exec(args[1], args[2:]...) == nil && pattern.MatchString(ts.ReadFile("stdout")) {
 			return
 		}

@@ -7,8 +7,8 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// getMap answers with one entry of a map, with all, or also with every change for as long as the client
-// listens.
+// getMap answers with one entry of a map, with all entries, or with a stream of all
+// entries and their changes.
 func (s *server) getMap(w http.ResponseWriter, r *http.Request) {
 	m, query := s.node.Map(r.PathValue("map")), r.URL.Query()
 	switch {
@@ -51,17 +51,13 @@ func (s *server) watchMap(w http.ResponseWriter, r *http.Request, m *selkie.Map)
 
 func (s *server) postMap(w http.ResponseWriter, r *http.Request) {
 	var req entryInfo
-	if !s.read(w, r, maxSend, &req) {
+	if !readBody(w, r, maxSend, &req) {
 		return
 	}
 	m := s.node.Map(r.PathValue("map"))
-	write := func() error { return m.Set(req.Key, req.Value) }
 	if req.Deleted {
-		write = func() error { return m.Delete(req.Key) }
+		reply(w, struct{}{}, m.Delete(req.Key))
+	} else {
+		reply(w, struct{}{}, m.Set(req.Key, req.Value))
 	}
-	if err := write(); err != nil {
-		refuse(w, statusOf(err), err.Error())
-		return
-	}
-	answer(w, struct{}{})
 }

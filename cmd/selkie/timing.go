@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"time"
@@ -29,8 +30,9 @@ var fieldFlags = map[string]string{
 	"Period": "probe-period", "RoundTrip": "probe-rtt", "LongestPause": "longest-pause", "SuspicionFactor": "suspicion", "MaxPacket": "max-packet",
 }
 
-// explain returns an error about a configuration in the words of those who wrote the settings.
-func (s *settings) explain(err error) error {
+// rephrase replaces the names of Config fields in an error by the flags, variables or
+// lines that set them.
+func (s *settings) rephrase(err error) error {
 	said := strings.TrimPrefix(err.Error(), "swim: ")
 	for field, flag := range fieldFlags {
 		said = strings.ReplaceAll(said, "Config."+field, s.called(flag))
@@ -48,23 +50,15 @@ func (s *settings) protocol() (swim.Config, error) {
 		// Their defaults depend on the period.
 		cfg.Period, cfg.RoundTrip, cfg.LongestPause, cfg.StallLimit, cfg.DeafLimit = t.probePeriod, 0, 0, 0, 0
 	}
-	if t.probeRTT != 0 {
-		cfg.RoundTrip = t.probeRTT
-	}
-	if t.longestPause != 0 {
-		cfg.LongestPause = t.longestPause
-	}
-	if t.suspicion != 0 {
-		cfg.SuspicionFactor = t.suspicion
-	}
-	if t.maxPacket != 0 {
-		cfg.MaxPacket = t.maxPacket
-	}
+	cfg.RoundTrip = cmp.Or(t.probeRTT, cfg.RoundTrip)
+	cfg.LongestPause = cmp.Or(t.longestPause, cfg.LongestPause)
+	cfg.SuspicionFactor = cmp.Or(t.suspicion, cfg.SuspicionFactor)
+	cfg.MaxPacket = cmp.Or(t.maxPacket, cfg.MaxPacket)
 	if s.given["leave-timeout"] != "" {
 		cfg.LeaveTimeout = s.leaveTimeout
 	}
 	if err := cfg.Validate(); err != nil {
-		return cfg, s.explain(err)
+		return cfg, s.rephrase(err)
 	}
 	return cfg, nil
 }

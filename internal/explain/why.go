@@ -90,7 +90,12 @@ func (s *Scene) Why(member string) (_ Why, ok bool) {
 		w.Text = fmt.Sprintf("%s (%s)", name, addr)
 	}
 	if m, listed := s.byAddr[addr]; listed {
-		w.Text += fmt.Sprintf(" is %s, for %s.", m.State, span(s.now.Sub(m.Since))) + s.refusal(addr)
+		since := span(s.now.Sub(m.Since))
+		if m.State == left {
+			w.Text += fmt.Sprintf(" left %s ago.", since)
+		} else {
+			w.Text += fmt.Sprintf(" is %s, for %s.", m.State, since) + s.refusal(addr)
+		}
 	} else {
 		w.Text += " is no longer listed."
 	}
@@ -148,7 +153,7 @@ func (p Probe) paths() string {
 	return list(paths)
 }
 
-// evidence says who accused a member, when it was heard last, and how it was probed.
+// evidence describes the accusers of a member, its last packet, and its probe.
 func (s *Scene) evidence(e Episode) string {
 	names := s.accusers(e)
 	text := fmt.Sprintf("This agent learnt of it at %s.", clock(e.From))

@@ -11,8 +11,8 @@ import (
 	"github.com/selkie-go/selkie/lab/experiment"
 )
 
-// parsed returns how often each element is in a picture, which has to be
-// well-formed and without a number that is none.
+// parsed counts the elements of a picture by name. The picture must be well-formed,
+// and all its numbers finite.
 func parsed(t *testing.T, svg string) map[string]int {
 	t.Helper()
 	counts := map[string]int{}
@@ -65,7 +65,7 @@ func TestEveryMarkIsDrawn(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoNumberIsLeftOut(t *testing.T) {
+func TestValuesThatAreNotFiniteAreLeftOut(t *testing.T) {
 	nan, inf := math.NaN(), math.Inf(1)
 	f := one(experiment.MarkLine, []float64{1, 2, 3, nan, 5, 6, 7}, []float64{1, nan, 3, 4, inf, -inf, 7, 8})
 	svg := SVG(f, 860, 420)
@@ -124,7 +124,7 @@ func TestTextIsNeverMarkup(t *testing.T) {
 	}
 }
 
-func TestWhatIsExpectedHasTheColourOfWhatWasMeasured(t *testing.T) {
+func TestExpectedAndMeasuredValuesShareAColour(t *testing.T) {
 	series := []experiment.Series{
 		{Name: "N = 10"}, {Name: "N = 100"}, {Name: "theory, N = 100", Mark: experiment.MarkTheory},
 		{Name: "theory, N = 10", Mark: experiment.MarkTheory}, {Name: "bound", Mark: experiment.MarkTheory},
@@ -135,7 +135,7 @@ func TestWhatIsExpectedHasTheColourOfWhatWasMeasured(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", series[i].Name, got[i], want)
 		}
 	}
-	// Without a name in common, their order says what belongs together.
+	// Series without a common name are paired by their order.
 	got = looks([]experiment.Series{{Name: "a"}, {Name: "b"}, {Name: "x", Mark: experiment.MarkTheory}, {Name: "y", Mark: experiment.MarkTheory}})
 	if got[2].colour != hues[0].expected || got[3].colour != hues[1].expected {
 		t.Errorf("got %v", got)

@@ -8,17 +8,17 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// bootstrap is E12: many members join one within ten seconds, and a single member joins a large
-// cluster.
+// bootstrap is E12: many members join through one seed within ten seconds, and a
+// single member joins a large cluster.
 var bootstrap = Experiment{
 	ID:       "E12",
-	Title:    "many join at once, and one joins many",
+	Title:    "time to join, for many members at once and for one",
 	Source:   "Rapid (Suresh et al. 2018), figure 5 and table 1; requirements of operators",
 	trials:   bootstrapTrials,
 	conclude: concludeBootstrap,
 }
 
-// joinWindow is the time within which all join.
+// joinWindow is the time within which all members join.
 const joinWindow = 10 * time.Second
 
 var (
@@ -77,7 +77,7 @@ func observeBootstrap(seed uint64, nodes int) Observations {
 		took = time.Hour
 	}
 	o.add(bootstrapName("complete", nodes), took.Seconds())
-	sent := traffic(w)
+	sent := w.Traffic()
 	o.add(bootstrapName("bytes", nodes), float64(sent.Bytes)/float64(nodes))
 	return o
 }
@@ -119,7 +119,7 @@ func observeJoiner(seed uint64, nodes int) Observations {
 	return o
 }
 
-// everybodyKnows reports whether all others that run hold a node active.
+// everybodyKnows reports whether a node is active at all other running nodes.
 func everybodyKnows(w *sim.World, one *sim.Node) bool {
 	for _, n := range w.Nodes() {
 		if m, known := n.Core().Member(one.Number()); n != one && n.Running() && !(known && m.Active()) {
@@ -143,12 +143,12 @@ func concludeBootstrap(o Observations, out *Outcome) {
 		if len(knows) == 0 {
 			continue
 		}
-		out.atMost(bootstrapName("seconds until one who joins knows all", n), 1, 1, quantile(knows, 1), len(knows))
-		out.atMost(bootstrapName("seconds until all know one who joins", n), 1, 1, quantile(known, 1), len(known))
+		out.atMost(bootstrapName("seconds until a joining member knows all", n), 1, 1, quantile(knows, 1), len(knows))
+		out.atMost(bootstrapName("seconds until all know a joining member", n), 1, 1, quantile(known, 1), len(known))
 	}
 	f := Figure{
-		Title: "How far views differ while many join",
-		Text: "The difference between the most and the fewest members that anybody knows, in percent of the most, over the time since the first was there. " +
+		Title: "Differences between member lists during a mass join",
+		Text: "The difference between the most and the fewest members that a member knows, in percent of the most, over the time since the seed started. " +
 			"All join within ten seconds.",
 		X: Axis{Label: "seconds"},
 		Y: Axis{Label: "percent"},

@@ -53,7 +53,7 @@ type prober struct {
 	since   []swim.Instant     // by member: when it crashed
 	down    []bool             // by member: it crashed, and the prober has not noticed it
 	crashed int                // how many are down
-	incs    []swim.Incarnation // by member: at which it is alive
+	incs    []swim.Incarnation // by member
 	waits   []float64          // in periods
 }
 
@@ -77,7 +77,7 @@ func roundRobinWaits(seed uint64, n, samples int) []float64 {
 		panic(err)
 	}
 	for round := 0; len(p.waits) < samples; round++ {
-		if round > 2*n { // by then it is anywhere in its list
+		if round > 2*n { // the position of the prober in its list is random by now
 			p.crash()
 		}
 		p.live(cfg.Period)
@@ -189,7 +189,7 @@ func completenessFigure(n int, rounds, drawn []float64) Figure {
 	return Figure{
 		Title: fmt.Sprintf("Until one given member probes a crashed one, N = %d", n),
 		Text: "For each time, the part of all crashes that one given member had noticed by itself. " +
-			"Members go round their list, so all have by the bound of two rounds, which is the broken line. " +
+			"Members probe in rounds, so they notice each crash within two rounds (the dashed line). " +
 			"If they drew each target at random, one in seven crashes would still be unnoticed then; " +
 			"that curve ends at twice the bound, where longer waits are cut off.",
 		X: Axis{Label: "periods since the crash"},

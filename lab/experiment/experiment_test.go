@@ -9,7 +9,8 @@ import (
 // conclude judges observations and returns the findings.
 func (e *Experiment) judged(o Observations) []Finding { return e.Conclude([]Observations{o}).Findings }
 
-// wrong counts the findings that are not as expected, of which there must be some.
+// wrong counts the findings that are not as expected. It fails if there are no
+// findings.
 func wrong(t *testing.T, findings []Finding) (count int) {
 	t.Helper()
 	if len(findings) == 0 {
@@ -45,7 +46,7 @@ func TestExperimentsSayWhatTheyAre(t *testing.T) {
 	}
 }
 
-// What was not observed is not found, or not as expected; nothing divides by zero.
+// Without observations no finding passes, and nothing divides by zero.
 func TestNothingIsConcludedFromNothing(t *testing.T) {
 	for _, e := range All() {
 		for _, f := range e.judged(Observations{}) {
@@ -58,11 +59,11 @@ func TestNothingIsConcludedFromNothing(t *testing.T) {
 
 // S20. A trial keeps its seed.
 func TestATrialObservesTheSameAgain(t *testing.T) {
-	trial := func() Observations { return crashes{nodes: 10, moving: 1}.observe(1, 200) }
+	trial := func() Observations { return probeSetup{nodes: 10, moving: 1}.observe(1, 200) }
 	if !reflect.DeepEqual(trial(), trial()) {
 		t.Error("two runs of a trial differ")
 	}
-	if reflect.DeepEqual(trial(), crashes{nodes: 10, moving: 1}.observe(2, 200)) {
+	if reflect.DeepEqual(trial(), probeSetup{nodes: 10, moving: 1}.observe(2, 200)) {
 		t.Error("the seed makes no difference")
 	}
 	if seedOf("E1", 0, 1) == seedOf("E1", 1, 0) || seedOf("E1", 0, 0) == seedOf("E2", 0, 0) {

@@ -13,17 +13,16 @@ import (
 // packets. So each relay makes failures rarer by the same factor.
 var falseSuspicion = Experiment{
 	ID:       "E4",
-	Title:    "failed probes of members that are well",
+	Title:    "failed probes of healthy members",
 	Source:   "SWIM, section 3.1",
 	trials:   suspicionTrials,
 	conclude: concludeSuspicion,
 }
 
-// A doubtful is a loss and a number of helpers, under which so many probes are
-// observed: enough to see 700 failures, by which ten percent are two and a half
-// times the error. Where they are rarer than that can be observed, only a bound is
-// judged.
-type doubtful struct {
+// A lossySetup has a loss rate, a number of relays and a number of probes. The probes
+// are enough for 700 failures, so the tolerance of 10 % is 2.5 standard errors. If
+// failures are too rare for that, only an upper bound is checked.
+type lossySetup struct {
 	loss    float64
 	helpers int
 	probes  int
@@ -31,7 +30,7 @@ type doubtful struct {
 	rare    bool
 }
 
-var lossySetups = []doubtful{
+var lossySetups = []lossySetup{
 	{loss: 0.01, helpers: 1, probes: 900_000, parts: 3},
 	{loss: 0.01, helpers: 2, probes: 200_000, parts: 1, rare: true},
 	{loss: 0.01, helpers: 3, probes: 200_000, parts: 1, rare: true},
@@ -58,10 +57,10 @@ func suspicionTrials(bool) []Trial {
 	return trials.list()
 }
 
-func (l doubtful) name() string { return fmt.Sprintf("loss %g %%, k = %d", 100*l.loss, l.helpers) }
+func (l lossySetup) name() string { return fmt.Sprintf("loss %g %%, k = %d", 100*l.loss, l.helpers) }
 
-// observe counts probes and those that failed.
-func (l doubtful) observe(seed uint64, n, probes int) Observations {
+// observe counts all probes and the failed ones.
+func (l lossySetup) observe(seed uint64, n, probes int) Observations {
 	p := terse(undecided(sim.Paper))
 	p.Config.IndirectProbes = l.helpers
 	w := sim.NewKnown(seed, p, n)
@@ -78,7 +77,7 @@ func (l doubtful) observe(seed uint64, n, probes int) Observations {
 }
 
 // theory is the probability that a probe fails.
-func (l doubtful) theory() float64 {
+func (l lossySetup) theory() float64 {
 	q := 1 - l.loss // a packet arrives
 	return (1 - q*q) * math.Pow(1-q*q*q*q, float64(l.helpers))
 }
@@ -86,10 +85,10 @@ func (l doubtful) theory() float64 {
 func concludeSuspicion(o Observations, out *Outcome) {
 	f := Figure{
 		Title: "Probes of healthy members that fail",
-		Text: "Which part of all probes fails although the member is well, over how many others are asked to probe it too. " +
-			"Each of them makes that rarer by a constant factor, so the points lie on straight lines on this scale; the broken lines are theory. " +
+		Text: "The part of all probes of healthy members that fail, over the number of relays. " +
+			"Each relay makes failures rarer by a constant factor, so the points lie on straight lines on this scale; the dashed lines are theory. " +
 			"A failed probe raises a suspicion, which the member can refute: it is not yet a wrong verdict.",
-		X: Axis{Label: "others that are asked"},
+		X: Axis{Label: "relays"},
 		Y: Axis{Label: "failed probes by all probes", Log: true},
 	}
 	for _, l := range lossySetups {
@@ -111,7 +110,7 @@ func concludeSuspicion(o Observations, out *Outcome) {
 }
 
 // plot enters a point and its theory into the series of its loss.
-func (f *Figure) plot(l doubtful, measured float64) {
+func (f *Figure) plot(l lossySetup, measured float64) {
 	name := fmt.Sprintf("loss %g %%", 100*l.loss)
 	last := len(f.Series) - 2
 	if last < 0 || f.Series[last].Name != name {
@@ -125,8 +124,7 @@ func (f *Figure) plot(l doubtful, measured float64) {
 	}
 }
 
-// poissonQuantile returns the least number of events that a part of all
-// observations around a mean does not exceed.
+// poissonQuantile returns a quantile of the Poisson distribution with a mean.
 func poissonQuantile(mean, part float64) int {
 	events := 0
 	for atMost(events, mean) < part {

@@ -5,30 +5,29 @@ import (
 	"time"
 )
 
-// intervalExperiment is how many healthy members are declared dead in the set-up
+// intervalExperiment measures how many healthy members are declared dead in the set-up
 // of the Lifeguard paper: some agents block again and again for two minutes.
-func intervalExperiment() Experiment {
-	return Experiment{
-		ID:       "E10",
-		Title:    "healthy members that are declared dead while others block again and again",
-		Source:   "Lifeguard, section V, tables IV and VI",
-		Variants: true,
-		trials:   intervalTrials,
-		conclude: concludeInterval,
-	}
+var intervalExperiment = Experiment{
+	ID:       "E10",
+	Title:    "healthy members that are declared dead while others block again and again",
+	Source:   "Lifeguard, section V, tables IV and VI",
+	Variants: true,
+	trials:   intervalTrials,
+	conclude: concludeInterval,
 }
 
 // intervalTimes are the times in milliseconds between two blocks. The numbers of blocked members and
 // the times of a block are those of thresholdExperiment.
 var intervalTimes = []int{1, 4, 16, 64, 256, 1024, 4096, 16384}
 
-// A falsity is a line of table IV: the failures of healthy members relative to SWIM's, at any member
-// and at healthy ones, with the tolerances here. Rare events have an upper limit only.
-type falsity struct {
+// A falseDownRow is a line of table IV: the failures of healthy members relative to
+// SWIM's, at any member and at healthy ones, with the tolerances here. Rare events
+// have an upper limit only.
+type falseDownRow struct {
 	name                 string
 	all, healthy         float64 // percent of SWIM's
 	leastAll, mostAll    float64
-	leastHere, mostHere  float64 // of those at healthy members; not judged if zero
+	leastHere, mostHere  float64 // at healthy members; not checked if zero
 	perRun, perRunHealth float64
 }
 
@@ -36,7 +35,7 @@ type falsity struct {
 // come a hundred at once: a false down spreads to nearly all members before it is refuted.
 const enoughRuns = 4000
 
-var tableIV = []falsity{
+var tableIV = []falseDownRow{
 	{name: "SWIM", all: 100, healthy: 100, perRun: 78.5, perRunHealth: 0.307},
 	{name: "LHA-Probe", all: 67.72, healthy: 32.88, leastAll: 50, mostAll: 85, perRun: 53.1, perRunHealth: 0.101},
 	{name: "LHA-Suspicion", all: 3.00, healthy: 6.71, leastAll: 1, mostAll: 6, perRun: 2.36, perRunHealth: 0.021},
@@ -50,7 +49,8 @@ type interval struct {
 	count, on, off, repeat int
 }
 
-// intervalTrials are all combinations, once or as often as was published.
+// intervalTrials returns all combinations: once, or with full as often as in the
+// paper.
 func intervalTrials(full bool) []Trial {
 	var all []Trial
 	repeats := 1
@@ -74,9 +74,9 @@ func intervalTrials(full bool) []Trial {
 // observe lets the members block again and again, for at least two minutes.
 func (i interval) observe() Observations {
 	seed := seedOf("interval", i.count, i.on, i.off, i.repeat)
-	w := newWard(seed, i.variant, i.count)
+	w := newBlockingCluster(seed, i.variant, i.count)
 	everywhere, healthy := 0, 0
-	w.onDown(func(n, about uint32) {
+	onDown(w.World, func(n, about uint32) {
 		if w.anomalous[about] {
 			return
 		}
@@ -85,12 +85,12 @@ func (i interval) observe() Observations {
 			healthy++
 		}
 	})
-	began, before := w.Now(), traffic(w.World)
+	began, before := w.Now(), w.Traffic()
 	for w.Now().Sub(began) < 2*time.Minute {
 		w.block(time.Duration(i.on) * time.Millisecond)
 		w.Run(time.Duration(i.off) * time.Millisecond)
 	}
-	sent, memberSeconds := traffic(w.World), agents*w.Now().Sub(began).Seconds()
+	sent, memberSeconds := w.Traffic(), agents*w.Now().Sub(began).Seconds()
 	o := Observations{}
 	o.add(i.name+" everywhere", float64(everywhere))
 	o.add(i.name+" healthy", float64(healthy))
@@ -130,25 +130,16 @@ func concludeInterval(o Observations, out *Outcome) {
 	}
 	out.Figures = append(out.Figures, falseFailures(o),
 		failuresOver(o, "count", "members that block", thresholdCounts, false),
-		failuresOver(o, "on", "for how long they block, ms", thresholdTimes, true),
-		failuresOver(o, "off", "for how long they do not in between, ms", intervalTimes, true))
+		failuresOver(o, "on", "duration of a block, ms", thresholdTimes, true),
+		failuresOver(o, "off", "time between two blocks, ms", intervalTimes, true))
 }
 
-// percent returns a as so many in a hundred of b.
+// percent returns a as a percentage of b.
 func percent(a, b float64) float64 {
 	if b == 0 {
 		return 0
 	}
 	return 100 * a / b
-}
-
-// total returns the sum of whole numbers.
-func total(values []float64) int {
-	sum := 0
-	for _, v := range values {
-		sum += int(v)
-	}
-	return sum
 }
 
 // positive counts the values above zero.
@@ -162,8 +153,8 @@ func positive(values []float64) int {
 	return count
 }
 
-// judge holds the failures of a configuration, as parts of SWIM's, to the table.
-func (f falsity) judge(o Observations, out *Outcome) {
+// judge compares the failures of a variant, relative to SWIM, with the table.
+func (f falseDownRow) judge(o Observations, out *Outcome) {
 	all, healthy := o[f.name+" everywhere"], o[f.name+" healthy"]
 	runs := len(all)
 	out.beside(f.name+", failures of healthy members per run", f.perRun, mean(all), runs)
@@ -180,25 +171,25 @@ func (f falsity) judge(o Observations, out *Outcome) {
 		out.beside(metric, f.all, part, runs)
 	}
 	metric = f.name + ", failures at healthy members, % of SWIM"
-	was := float64(total(o["SWIM healthy"]))
+	was := sum(o["SWIM healthy"])
 	switch {
 	case runs < enoughRuns:
-		out.beside(metric, f.healthy, percent(float64(total(healthy)), was), runs)
+		out.beside(metric, f.healthy, percent(sum(healthy), was), runs)
 	case f.leastHere > 0:
-		out.within(metric, f.healthy, f.leastHere, f.mostHere, percent(float64(total(healthy)), was), runs)
+		out.within(metric, f.healthy, f.leastHere, f.mostHere, percent(sum(healthy), was), runs)
 	case f.mostHere > 0:
-		out.atMost(metric+", upper bound", f.healthy, f.mostHere, percent(poissonUpper(total(healthy)), was), runs)
+		out.atMost(metric+", upper bound", f.healthy, f.mostHere, percent(poissonUpper(int(sum(healthy))), was), runs)
 	default:
-		out.beside(metric, f.healthy, percent(float64(total(healthy)), was), runs)
+		out.beside(metric, f.healthy, percent(sum(healthy), was), runs)
 	}
 }
 
-// falseFailures shows how many there are with each configuration.
+// falseFailures shows the false downs of each variant.
 func falseFailures(o Observations) Figure {
 	fig := Figure{
 		Title: "Healthy members declared dead",
-		Text: fmt.Sprintf("Of %d members 1 to 32 block again and again for two minutes. How often in a run anybody is told that a member is dead "+
-			"that never blocked; and how often one is told that did not block itself.", agents),
+		Text: fmt.Sprintf("Of %d members 1 to 32 block again and again for two minutes. The bars count the reports in a run that a healthy member is dead: "+
+			"at all members, and at the healthy ones.", agents),
 		Y: Axis{Label: "failures per run", Log: true},
 	}
 	var all, healthy []float64
@@ -210,17 +201,17 @@ func falseFailures(o Observations) Figure {
 	for _, s := range []struct {
 		name   string
 		values []float64
-	}{{"told to anybody", all}, {"told to healthy members", healthy}} {
+	}{{"at all members", all}, {"at healthy members", healthy}} {
 		fig.Series = append(fig.Series, series(s.name, MarkBars, len(s.values), func(i int) (x, y float64) { return float64(i), s.values[i] }))
 	}
 	return fig
 }
 
-// failuresOver shows how they depend on one of the three numbers of a run.
+// failuresOver shows the false downs by one parameter of the runs.
 func failuresOver(o Observations, of, label string, values []int, log bool) Figure {
 	fig := Figure{
 		Title: "Healthy members declared dead, by " + label,
-		Text:  "The same runs, apart by " + label + ".",
+		Text:  "The same runs, by " + label + ".",
 		X:     Axis{Label: label, Log: log},
 		Y:     Axis{Label: "failures per run", Log: true},
 	}

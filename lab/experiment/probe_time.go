@@ -34,9 +34,9 @@ var probeTime = Experiment{
 	},
 }
 
-// A crashes is a cluster in which some members are always down. When one was probed, it comes back and
-// another one crashes.
-type crashes struct {
+// A probeSetup is a cluster in which some members are always down. When one was
+// probed, it comes back and another one crashes.
+type probeSetup struct {
 	nodes    int
 	gone     int  // down all the time, and not observed
 	moving   int  // others that are down at any time
@@ -47,8 +47,8 @@ type crashes struct {
 
 // probeTimeSetups are in the order of the output. With so many samples, a correct program exceeds a
 // tolerance once in a hundred runs.
-func probeTimeSetups(full bool) []crashes {
-	setups := []crashes{
+func probeTimeSetups(full bool) []probeSetup {
+	setups := []probeSetup{
 		{nodes: 10, moving: 1, lockstep: true, samples: 12_000, parts: 1},
 		{nodes: 100, moving: 2, lockstep: true, samples: 12_000, parts: 1},
 		{nodes: 1000, moving: 10, lockstep: true, samples: 12_000, parts: 2},
@@ -59,14 +59,13 @@ func probeTimeSetups(full bool) []crashes {
 	}
 	if full {
 		setups = append(setups,
-			crashes{nodes: 10_000, moving: 100, lockstep: true, samples: 12_000, parts: 1},
-			crashes{nodes: 10_000, moving: 130, samples: 13_000, parts: 1})
+			probeSetup{nodes: 10_000, moving: 100, lockstep: true, samples: 12_000, parts: 1},
+			probeSetup{nodes: 10_000, moving: 130, samples: 13_000, parts: 1})
 	}
 	return setups
 }
 
-// smallSetup and largeSetup are places in probeTimeSetups, of two that differ in size
-// alone.
+// smallSetup and largeSetup are the indexes of two setups that differ only in size.
 const smallSetup, largeSetup = 4, 6
 
 func probeTimeTrials(full bool) []Trial {
@@ -81,7 +80,7 @@ func probeTimeTrials(full bool) []Trial {
 	return trials.list()
 }
 
-func (s crashes) name() string {
+func (s probeSetup) name() string {
 	if s.lockstep {
 		return fmt.Sprintf("in step, N = %d", s.nodes)
 	}
@@ -91,10 +90,10 @@ func (s crashes) name() string {
 	return fmt.Sprintf("N = %d", s.nodes)
 }
 
-// wordless is a profile in which failed probes are notified, but not gossiped, and no member is
-// declared down, because it would not be probed again. Packets have no room for suspicions, to save
-// time.
-func wordless() sim.Profile {
+// withoutGossip is a profile in which failed probes are notified, but not gossiped,
+// and no member is declared down, because it would not be probed again. Packets have
+// no room for suspicions, to save time.
+func withoutGossip() sim.Profile {
 	p := terse(undecided(sim.Paper))
 	p.Config.Notify.ProbeFailed = true
 	p.Config.Confirmations, p.Config.MaxSuspicion = 3, 100
@@ -103,17 +102,16 @@ func wordless() sim.Profile {
 	return p
 }
 
-// observe lets members crash until so many crashes were noticed, or should have
-// been long since.
-func (s crashes) observe(seed uint64, samples int) Observations {
-	p := wordless()
+// observe crashes members until it has the samples, or a time limit is reached.
+func (s probeSetup) observe(seed uint64, samples int) Observations {
+	p := withoutGossip()
 	w := sim.NewKnown(seed, p, s.nodes)
 	w.Carries = func(swim.Message) bool { return false }
 	w.Backlog = -1 // packets to members that are down are lost
-	c := &failing{crashes: s, w: w, rng: newRNG(seed, "crashes"), period: p.Config.Period, outages: make([]outage, s.nodes), probing: make([]int, s.nodes)}
-	w.OnPacket(c.overheard)
+	c := &probeRun{probeSetup: s, w: w, rng: newRNG(seed, "crashes"), period: p.Config.Period, outages: make([]outage, s.nodes), probing: make([]int, s.nodes)}
+	w.OnPacket(c.onPacket)
 	for _, n := range w.Nodes() {
-		n.OnNotify = func(note swim.Notification[sim.ID]) { c.told(n, note) }
+		n.OnNotify = func(note swim.Notification[sim.ID]) { c.notified(n, note) }
 		if s.lockstep {
 			align(n)
 		}
@@ -121,7 +119,7 @@ func (s crashes) observe(seed uint64, samples int) Observations {
 	for _, n := range w.Nodes()[:s.gone] {
 		n.Crash()
 	}
-	w.Run(rests * c.period)
+	w.Run(minUptime * c.period)
 	for range s.moving {
 		w.After(c.between(), c.crash)
 	}
@@ -134,23 +132,24 @@ func (s crashes) observe(seed uint64, samples int) Observations {
 	}
 }
 
-// rests is the shortest number of periods that a member stays up. Just after a crash was noticed, its
-// prober will not probe it again for some time, which matters in a small cluster.
-const rests = 10
+// minUptime is the shortest number of periods that a member stays up. Just after a
+// crash was noticed, its prober will not probe it again for some time, which matters
+// in a small cluster.
+const minUptime = 10
 
-// failing is a cluster in which members crash.
-type failing struct {
-	crashes
+// A probeRun is a running cluster of a probeSetup.
+type probeRun struct {
+	probeSetup
 	w       *sim.World
 	rng     rng
 	period  time.Duration
-	outages []outage  // by node: its latest
-	probing []int     // by node: whether it began a probe that is waited for
+	outages []outage  // the latest one of each node
+	probing []int     // by node: its running probes of crashed members
 	waits   []float64 // in periods
 	spared  int       // first probes that did not fail
 }
 
-// An outage is one crash of a member, and the first probe of it that begins.
+// An outage is a crash of a member, with the first probe after it.
 type outage struct {
 	since  swim.Instant
 	down   bool // and not probed yet
@@ -160,20 +159,18 @@ type outage struct {
 	failed bool   // according to its prober
 }
 
-// align makes a node begin a period a period from now, and so again after each:
-// new settings restart the detector. If all do that at the same moment, they keep
-// step from then on, which is the synchronous model of the paper.
+// align restarts the probe timer of a node by changing its settings. Nodes that are
+// aligned at the same moment stay in step, as in the synchronous model of the paper.
 func align(n *sim.Node) {
 	cfg := n.Core().Config()
 	cfg.RoundTrip -= time.Millisecond
 	n.Do(func(core *sim.Core, rt swim.Runtime[sim.ID]) error { return core.Configure(cfg, rt) })
 }
 
-// between returns how long it is until the next moment for a crash, if a period
-// begins now where all keep step. There the wait is counted in whole periods, so
-// it does not matter when in a period a member crashes: it does so at its end, and
-// is not down for longer than need be.
-func (c *failing) between() time.Duration {
+// between returns the time until the next crash. Members in step crash at the end of a
+// period: waits are counted in whole periods there, so an earlier crash would only
+// keep the member down for longer.
+func (c *probeRun) between() time.Duration {
 	if c.lockstep {
 		return c.period - time.Millisecond
 	}
@@ -182,10 +179,10 @@ func (c *failing) between() time.Duration {
 
 // crash crashes a member that was up for long enough, and whose own probes are not needed to notice
 // another crash.
-func (c *failing) crash() {
+func (c *probeRun) crash() {
 	for range 1000 {
 		n := c.w.Nodes()[c.rng.IntN(c.nodes)]
-		if n.Running() && !c.outages[n.Number()].down && c.probing[n.Number()] == 0 && c.w.Now() >= c.outages[n.Number()].back.Add(rests*c.period) {
+		if n.Running() && !c.outages[n.Number()].down && c.probing[n.Number()] == 0 && c.w.Now() >= c.outages[n.Number()].back.Add(minUptime*c.period) {
 			n.Pause()
 			c.outages[n.Number()] = outage{since: c.w.Now(), down: true}
 			return
@@ -194,10 +191,10 @@ func (c *failing) crash() {
 	c.w.After(c.period, c.crash)
 }
 
-// overheard records the first ping to a member that is down. The member comes back when relays cannot
-// reach it in time either, and the next one crashes. It continues with a probe, so it comes back at
-// the beginning of a period if all members are in step.
-func (c *failing) overheard(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
+// onPacket records the first ping to a member that is down. The member comes back when
+// relays cannot reach it in time either, and the next one crashes. It continues with a
+// probe, so it comes back at the beginning of a period if all members are in step.
+func (c *probeRun) onPacket(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
 	h := &p.Header
 	for i := range p.Updates {
 		p.Updates[i].Sent = true // otherwise unsent updates would fill the backlog
@@ -212,25 +209,25 @@ func (c *failing) overheard(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
 	back, crash := c.period, c.between()
 	if !c.lockstep {
 		back = c.period/10 + c.rng.duration(0, c.period)
-		crash += back // whose first probe is not to find the next one down
+		crash += back // the first probe of the returning member must not hit the next crash
 	}
 	o.back = began.Add(back)
 	c.w.At(o.back, at.Resume)
 	c.w.After(crash, c.crash)
-	// It is judged when the next one begins.
+	// The result is known when the next probe begins.
 	c.w.After(c.period+time.Millisecond, func() { c.judge(at, began) })
 }
 
-// told records that the probe of a member that is down failed.
-func (c *failing) told(n *sim.Node, note swim.Notification[sim.ID]) {
+// notified records that the probe of a crashed member failed.
+func (c *probeRun) notified(n *sim.Node, note swim.Notification[sim.ID]) {
 	o := &c.outages[note.Member.ID.Node]
 	if note.Kind == swim.NotifyProbeFailed && n == o.prober && note.Number == o.number {
 		o.failed = true
 	}
 }
 
-// judge notes how long a member went unprobed, if the probe failed.
-func (c *failing) judge(n *sim.Node, began swim.Instant) {
+// judge records the time until the first probe, if that probe failed.
+func (c *probeRun) judge(n *sim.Node, began swim.Instant) {
 	o := &c.outages[n.Number()]
 	c.probing[o.prober.Number()]--
 	if !o.failed {
@@ -245,7 +242,7 @@ func (c *failing) judge(n *sim.Node, began swim.Instant) {
 }
 
 // conclude compares the observations with the published values.
-func (s crashes) conclude(o Observations, out *Outcome) {
+func (s probeSetup) conclude(o Observations, out *Outcome) {
 	waits := o["waits, "+s.name()]
 	average, count := mean(waits), len(waits)
 	if count == 0 && len(o["spared, "+s.name()]) == 0 {
@@ -271,12 +268,12 @@ func (s crashes) conclude(o Observations, out *Outcome) {
 		out.near(metric+", mean", 1, 3, average, count)
 		out.near(metric+", 99th percentile", 4.6, 5, quantile(waits, 0.99), count)
 	}
-	if spared := sum(o["spared, "+s.name()]); spared > 0 { // nothing to report
+	if spared := sum(o["spared, "+s.name()]); spared > 0 { // reported only if it happens
 		out.atMost("probes of crashed members that do not fail, "+s.name(), 0, 0, spared, count+int(spared))
 	}
 }
 
-// concludeTrend judges that the wait does not depend on the size of the cluster.
+// concludeTrend checks that the wait does not depend on the size of the cluster.
 func concludeTrend(o Observations, out *Outcome) {
 	setups := probeTimeSetups(false)
 	a, b := o["waits, "+setups[smallSetup].name()], o["waits, "+setups[largeSetup].name()]
@@ -289,7 +286,7 @@ func concludeTrend(o Observations, out *Outcome) {
 // one, if each probes in rounds of random order. For many members it is 1/(1-1/e).
 func firstProbeInStep(n int) float64 {
 	others := float64(n - 1)
-	sum, one := 0.0, 1.0 // one is the probability that a given one has not probed it yet
+	sum, one := 0.0, 1.0 // one is the probability that a given member has not probed it yet
 	for i := 0; one > 1e-9; i++ {
 		sum += math.Pow(one, others)
 		one = max(0, one-gapBeyond(n-1, i)/others)
@@ -297,9 +294,9 @@ func firstProbeInStep(n int) float64 {
 	return sum
 }
 
-// gapBeyond is the probability that more periods than these lie between two
-// probes of the same target, out of m targets: if it comes at place i in a round
-// and at place j in the next, there are m-i+j.
+// gapBeyond is the probability that two probes of the same target, out of m, are more
+// than periods apart. A target at place i in one round and j in the next has a gap of
+// m-i+j.
 func gapBeyond(m, periods int) float64 {
 	if rest := 2*m - 1 - periods; periods >= m {
 		return float64(max(rest, 0)*(max(rest, 0)+1)) / float64(2*m*m)
@@ -319,11 +316,11 @@ func probeTimeFigures(o Observations) []Figure {
 		Y: Axis{Label: "part of the crashed members"},
 	}
 	steps := Figure{
-		Title: "The same where all begin their periods at once",
+		Title: "The same with synchronous periods",
 		Text: "The synchronous model of the SWIM paper: everybody sends its probe at the same moment. " +
 			"A crashed member stays unprobed for a whole period with probability 1/e, so the bars follow a geometric distribution with a mean of 1.58 periods. " +
 			"Among ten members it is 1.49 here and 1.53 in the paper, where each target is drawn anew: " +
-			"a member that goes round its list does not leave one out for several rounds, which among few shows.",
+			"probing in rounds avoids long waits, which matters in small clusters.",
 		X: Axis{Label: "periods until the first failed probe"},
 		Y: Axis{Label: "part of the crashed members"},
 	}
@@ -347,8 +344,7 @@ func probeTimeFigures(o Observations) []Figure {
 	return []Figure{f, steps}
 }
 
-// exponential returns how waits would be distributed that end with the same
-// probability at any moment.
+// exponential returns the cumulative exponential distribution.
 func exponential(name string, rate float64) Series {
 	return series(name, MarkTheory, 80, func(i int) (x, y float64) {
 		t := float64(i) / 10

@@ -19,17 +19,17 @@ type rumours struct {
 // A rumour is one of these updates.
 type rumour struct {
 	began swim.Instant
-	heard []swim.Instant // by node: when it heard first; [unheardOf] if it did not
-	told  []int          // by node: how often it passed it on
+	heard []swim.Instant // by node: the first arrival, or unheardOf
+	sent  []int          // by node: the number of transmissions
 }
 
-// unheardOf is never.
+// unheardOf marks a node that has not received the rumour.
 const unheardOf swim.Instant = -1
 
-// listen returns the rumours of a world, as yet none.
+// listen begins to track the rumours of a world.
 func listen(w *sim.World, seed uint64) *rumours {
 	r := &rumours{w: w, rng: newRNG(seed, "rumours")}
-	w.OnPacket(r.overheard)
+	w.OnPacket(r.onPacket)
 	return r
 }
 
@@ -37,7 +37,7 @@ func listen(w *sim.World, seed uint64) *rumours {
 func (r *rumours) begin() {
 	n := r.w.Nodes()[r.rng.IntN(len(r.w.Nodes()))]
 	about := sim.ID{Node: uint32(len(r.w.Nodes()) + len(r.list)), Life: 1}
-	news := rumour{began: r.w.Now(), heard: make([]swim.Instant, len(r.w.Nodes())), told: make([]int, len(r.w.Nodes()))}
+	news := rumour{began: r.w.Now(), heard: make([]swim.Instant, len(r.w.Nodes())), sent: make([]int, len(r.w.Nodes()))}
 	for i := range news.heard {
 		news.heard[i] = unheardOf
 	}
@@ -46,8 +46,8 @@ func (r *rumours) begin() {
 	n.Apply([]swim.Update[sim.ID]{{Member: swim.Member[sim.ID]{ID: about, State: swim.Left}}}, true)
 }
 
-// spread lets rumours begin at random moments, so many and so far apart on
-// average, and then gives the last ones time.
+// spread starts count rumours at random moments, with a mean distance of apart. It
+// then runs the world for the time last.
 func (r *rumours) spread(count int, apart, last time.Duration) {
 	for i := range count {
 		r.w.After(time.Duration(i)*apart+r.rng.duration(0, apart), r.begin)
@@ -55,8 +55,8 @@ func (r *rumours) spread(count int, apart, last time.Duration) {
 	r.w.Run(time.Duration(count)*apart + last)
 }
 
-// overheard takes note of the rumours in a packet that a node reads or wrote.
-func (r *rumours) overheard(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
+// onPacket records the rumours in a packet that a node reads or writes.
+func (r *rumours) onPacket(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
 	for i := range p.Updates {
 		u := &p.Updates[i]
 		at := int(u.ID.Node) - len(r.w.Nodes())
@@ -65,14 +65,14 @@ func (r *rumours) overheard(n *sim.Node, p *swim.Packet[sim.ID], wrote bool) {
 		}
 		switch news := &r.list[at]; {
 		case wrote && u.Sent:
-			news.told[n.Number()]++
+			news.sent[n.Number()]++
 		case !wrote && news.heard[n.Number()] == unheardOf:
 			news.heard[n.Number()] = r.w.Now()
 		}
 	}
 }
 
-// shownRumours is of how many rumours the whole course is kept, for figures.
+// shownRumours is the number of rumours whose arrival times are all kept, for figures.
 const shownRumours = 20
 
 // observe records the times of rumours in units of unit seconds: until half of the members knew them,
@@ -106,11 +106,11 @@ func (r *rumour) after(unit float64) []float64 {
 
 // average returns how often a member passed a rumour on.
 func (r *rumour) average() float64 {
-	told, who := 0, 0
+	sent, members := 0, 0
 	for i, at := range r.heard {
 		if at != unheardOf {
-			told, who = told+r.told[i], who+1
+			sent, members = sent+r.sent[i], members+1
 		}
 	}
-	return float64(told) / float64(who)
+	return float64(sent) / float64(members)
 }

@@ -5,20 +5,18 @@ import (
 	"time"
 )
 
-// thresholdExperiment is how soon failures are noticed. As in the Lifeguard paper, some agents block
-// once. The expected time is the wait for the first healthy prober, its probe, and the suspicion
-// timeout:
+// thresholdExperiment measures how soon failures are noticed. As in the Lifeguard
+// paper, some agents block once. The expected time is the wait for the first healthy
+// prober, its probe, and the suspicion timeout:
 //
 //	Exp(n / healthy) + period + 5·log10(128) s
-func thresholdExperiment() Experiment {
-	return Experiment{
-		ID:       "E9",
-		Title:    "when members that block are noticed",
-		Source:   "Lifeguard, sections V and VI, tables V and VII",
-		Variants: true,
-		trials:   thresholdTrials,
-		conclude: concludeThreshold,
-	}
+var thresholdExperiment = Experiment{
+	ID:       "E9",
+	Title:    "when members that block are noticed",
+	Source:   "Lifeguard, sections V and VI, tables V and VII",
+	Variants: true,
+	trials:   thresholdTrials,
+	conclude: concludeThreshold,
 }
 
 // thresholdCounts are the numbers of blocked members, and thresholdTimes the times of a block. No
@@ -52,7 +50,7 @@ type cell struct {
 	first       float64
 }
 
-// tableVII is all of it but alpha 5 with beta 6, which is Lifeguard itself.
+// tableVII leaves out alpha 5 with beta 6, which is the row Lifeguard of table V.
 var tableVII = []cell{
 	{2, 2, 53.14}, {2, 4, 54.10}, {2, 6, 54.34},
 	{4, 2, 82.96}, {4, 4, 83.04}, {4, 6, 83.12},
@@ -94,24 +92,24 @@ func thresholdTrials(full bool) []Trial {
 	for _, cell := range tableVII {
 		repeats := 10
 		if !full {
-			repeats = 2 // hundreds of failures, of which the median is taken
+			repeats = 2 // enough for a median
 		}
 		add(paperLifeguard(cell.alpha, cell.beta).named(cell.name()), thresholdTimes[4:], repeats)
 	}
 	return all
 }
 
-// observe lets the members block once, until all is well again or two minutes
-// are over.
+// observe blocks the members once, and runs until all are active again, for at most
+// two minutes.
 func (t threshold) observe() Observations {
 	seed := seedOf("threshold", t.count, t.lasts, t.repeat)
-	w := newWard(seed, t.variant, t.count)
+	w := newBlockingCluster(seed, t.variant, t.count)
 	var noticed [agents]struct {
 		by    [agents]bool
 		count int
 	}
 	o, began := Observations{}, w.Now()
-	w.onDown(func(n, about uint32) {
+	onDown(w.World, func(n, about uint32) {
 		it := &noticed[about]
 		if !w.anomalous[about] || w.anomalous[n] || it.by[n] {
 			return
@@ -134,9 +132,9 @@ func (t threshold) observe() Observations {
 func concludeThreshold(o Observations, out *Outcome) {
 	fig := Figure{
 		Title: "When the first healthy member notices",
-		Text: fmt.Sprintf("Of %d members 1 to 32 block for 16 or 33 s. The part of them that some healthy member has declared down by then; "+
-			"the rest are noticed later, or were well again before.", agents),
-		X: Axis{Label: "seconds since they block"}, Y: Axis{Label: "part of those noticed"},
+		Text: fmt.Sprintf("Of %d members 1 to 32 block for 16 or 33 s. The curves show the part of them that a healthy member has declared down by then; "+
+			"the rest are noticed later, or recovered before.", agents),
+		X: Axis{Label: "seconds since they block"}, Y: Axis{Label: "part of the detected failures"},
 	}
 	for _, row := range tableV {
 		first, full := o[row.name+" first"], o[row.name+" full"]
@@ -166,8 +164,8 @@ var (
 	detectionNames = []string{"median", "p99", "p99.9"}
 )
 
-// judge holds quantiles to those of the table: the median to 3 percent, the tail
-// to 8; that of one in a thousand is some few values, and shown.
+// judge compares quantiles with the table: the median within 3 %, p99 within 8 %.
+// There are too few samples to check p99.9.
 func (d detection) judge(out *Outcome, what string, want [3]float64, values []float64) {
 	for i, part := range detectionParts {
 		metric, got := fmt.Sprintf("%s, %s %s s", d.name, what, detectionNames[i]), quantile(values, part)

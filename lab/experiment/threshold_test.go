@@ -18,7 +18,7 @@ func (out *Outcome) failed() []string {
 	return failed
 }
 
-// twice observes a trial twice, which has to be the same.
+// twice runs a trial twice, and checks that the results are equal.
 func twice(t *testing.T, trial Trial) Observations {
 	t.Helper()
 	first, second := trial(), trial()
@@ -28,14 +28,14 @@ func twice(t *testing.T, trial Trial) Observations {
 	return first
 }
 
-func TestMembersThatBlockAreNoticedAsTheOneLineOfTheorySays(t *testing.T) {
+func TestMembersThatBlockAreNoticedAsInTheory(t *testing.T) {
 	o := twice(t, threshold{paperSWIM(alpha), 8, 16384, 0}.observe)
 	first, full := o["SWIM first"], o["SWIM full"]
 	if len(first) < 7 || len(full) < 7 {
 		t.Fatalf("of 8 members the first noticed %d, all %d", len(first), len(full))
 	}
-	// A probe of one period and the time to refute come before any; by the median
-	// somebody has begun that probe.
+	// Each detection takes at least one probe and the suspicion timeout. The median
+	// adds the wait for that probe.
 	if least := slices.Min(first); least < 1+refutation || least > 1+refutation+1 {
 		t.Errorf("the first is noticed after %.2f s", least)
 	}
@@ -47,7 +47,7 @@ func TestMembersThatBlockAreNoticedAsTheOneLineOfTheorySays(t *testing.T) {
 	}
 }
 
-func TestNobodyIsDownWhoBlocksForLessThanItTakesToRefute(t *testing.T) {
+func TestBlockBelowTheSuspicionTimeoutCausesNoDown(t *testing.T) {
 	o := threshold{paperSWIM(alpha), 8, 8192, 0}.observe()
 	if got := slices.Collect(maps.Keys(o)); len(got) != 1 {
 		t.Errorf("observed %v", got)
