@@ -19,17 +19,17 @@ func TestScenariosFindBugs(t *testing.T) {
 		scenarios[s.Name] = s
 	}
 	found := map[string]string{
-		"condemn-alone":        "isolated-observer",
-		"believe-down":         "isolated-observer",
-		"abandon-the-lost":     "long-partition",
-		"renew-below-newest":   "old-cluster",
-		"apply-up-to-damage":   "poison-record",
-		"rename-as-up":         "rolling-restart",
-		"hush-rename":          "rolling-restart",
-		"old-life-replaces":    "mass-restart",
-		"overfill-packet":      "sync-storm",
-		"keep-news-to-oneself": "sync-storm",
-		"take-in-strangers":    "unnamed-clusters",
+		"down-by-one-accuser": "isolated-observer",
+		"believe-down":        "isolated-observer",
+		"abandon-the-lost":    "long-partition",
+		"renew-below-newest":  "old-cluster",
+		"apply-up-to-damage":  "poison-record",
+		"rename-as-up":        "rolling-restart",
+		"hide-rename":         "rolling-restart",
+		"old-life-replaces":   "mass-restart",
+		"overfill-packet":     "sync-storm",
+		"skip-gossip":         "sync-storm",
+		"take-in-strangers":   "unnamed-clusters",
 	}
 	for _, b := range mutate.Bugs() {
 		name, ok := found[b.Name]

@@ -42,7 +42,7 @@ type promises struct {
 const never = swim.Instant(1<<63 - 1)
 
 // promiseNames are all promises that depend on the plan.
-var promiseNames = []string{"L1", "L2", "L3", "L4", "L5", "L6", "L7", "L8", "L9", "L10", "L12", "L14", "L15", "S16"}
+var promiseNames = []string{"L1", "L2", "L3", "L4", "L5", "L6", "L7", "L8", "L9", "L10", "L12", "L14", "L15", "L16"}
 
 // promise returns the promises that apply to a plan.
 func promise(p Plan, profile Profile) promises {
@@ -89,7 +89,7 @@ func promise(p Plan, profile Profile) promises {
 		all.not("lost members are not contacted", "L3", "L6", "L7", "L8")
 	}
 	if p.Healed == nil {
-		all.not("the plan has no second phase", "L3", "L6", "L7", "L8", "L10", "S16")
+		all.not("the plan has no second phase", "L3", "L6", "L7", "L8", "L10", "L16")
 	}
 	if !p.honest() {
 		// These promises are about faults of machines and networks. After lies and

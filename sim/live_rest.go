@@ -6,7 +6,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// checkRest runs the cluster until it is quiet, and checks L8 and the end of S16. L2
+// checkRest runs the cluster until it is quiet, and checks L8 and the end of L16. L2
 // applies to the healed nodes from now on.
 func (r *PlanRun) checkRest(live []*Node) {
 	w, p := r.World, &r.promises
@@ -17,7 +17,7 @@ func (r *PlanRun) checkRest(live []*Node) {
 	before := r.measure(live)
 	w.Run(window)
 	p.checked("L8")
-	p.checked("S16")
+	p.checked("L16")
 	if why := disagreement(live); why != "" {
 		w.oracle.broken("L3", live[0], live[0].number, "agreed, but not for long: %s", why)
 		return
@@ -77,19 +77,19 @@ func (r *PlanRun) checkQuiet(live []*Node, before []measure, window time.Duratio
 	}
 }
 
-// checkLeftovers checks the end of S16: a quiet node has no unfinished work.
+// checkLeftovers checks the end of L16: a quiet node has no unfinished work.
 func (r *PlanRun) checkLeftovers(n *Node) {
 	w := r.World
 	s := n.core.Stats()
 	if alone := n.core.NumActive() == 0; s.Relays > 0 || s.Suspect > 0 || !alone && (s.Backlog > 0 || s.Broadcasts > 0) {
-		w.oracle.broken("S16", n, n.number, "left over: %d relays, %d suspects, %d updates, %d payloads", s.Relays, s.Suspect, s.Backlog, s.Broadcasts)
+		w.oracle.broken("L16", n, n.number, "left over: %d relays, %d suspects, %d updates, %d payloads", s.Relays, s.Suspect, s.Backlog, s.Broadcasts)
 	}
 	if dead, known := len(w.nodes)-1-n.core.NumActive(), s.Down+s.Left+s.Unconfirmed; known > dead && r.plan.honest() {
-		w.oracle.broken("S16", n, n.number, "remembers %d members that are gone, of %d", known, dead)
+		w.oracle.broken("L16", n, n.number, "remembers %d members that are gone, of %d", known, dead)
 	}
 	timers := w.timers(n)
 	if most := timersAtRest + len(w.nodes); timers > most {
-		w.oracle.broken("S16", n, n.number, "%d timer events are outstanding, more than %d", timers, most)
+		w.oracle.broken("L16", n, n.number, "%d timer events are outstanding, more than %d", timers, most)
 	}
 }
 

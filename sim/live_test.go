@@ -84,7 +84,7 @@ func TestTroubledClustersHeal(t *testing.T) {
 		}
 	}
 	t.Logf("held: %v; the longest healing took %v", held, took)
-	for _, name := range []string{"L1", "L3", "L5", "L7", "L8", "L9", "S16"} {
+	for _, name := range []string{"L1", "L3", "L5", "L7", "L8", "L9", "L16"} {
 		if held[name] == 0 {
 			t.Errorf("%s was never put to the test", name)
 		}
@@ -256,5 +256,5 @@ func TestTimersLeftOverBreakQuiescence(t *testing.T) {
 		n.schedule(swim.Timer[ID]{Kind: swim.TimerForget, Token: 1<<20 + token}, n.clock.at(r.World.now).Add(time.Hour), 0, 0)
 	}
 	r.settle()
-	breaks(t, r.result(), "S16", "timer events are outstanding")
+	breaks(t, r.result(), "L16", "timer events are outstanding")
 }

@@ -10,7 +10,7 @@ import (
 // the cluster. Otherwise there is a size at which all nodes fail together.
 var scaleCliff = script{
 	name:    "scale-cliff",
-	text:    "The cluster doubles within a minute. All members know each other (L5), none is declared down (L2), and each has as much traffic and as many timers as before (L8, S16).",
+	text:    "The cluster doubles within a minute. All members know each other (L5), none is declared down (L2), and each has as much traffic and as many timers as before (L8, L16).",
 	profile: LAN,
 	steps: func(w *scenarioWorld) {
 		half := 64 * w.size
@@ -27,7 +27,7 @@ var scaleCliff = script{
 		w.check("L8", after <= 1.2*before, "each member sends %.0f bytes in a second, was %.0f", after, before)
 		w.check("L2", heard.downs == 0, "%d downs, the last: %s", heard.downs, heard.last)
 		for _, n := range w.nodes {
-			w.check("S16", w.timers(n) <= 16, "%d has %d timer events outstanding without work", n.number, w.timers(n))
+			w.check("L16", w.timers(n) <= 16, "%d has %d timer events outstanding without work", n.number, w.timers(n))
 		}
 	},
 }
@@ -70,7 +70,7 @@ var oldCluster = script{
 // hours. The members remember all of them for some time, and then forget them.
 var tombstones = script{
 	name: "tombstones",
-	text: "A million members join and leave, and a process restarts every 5 s for 6 h. Memory and gossip are limited (S15, S16), and in the end no tombstone is left (S16).",
+	text: "A million members join and leave, and a process restarts every 5 s for 6 h. Memory and gossip are limited (S15, L16), and in the end no tombstone is left (L16).",
 	profile: LAN.with(func(c *swim.Config) {
 		c.ForgetAfter, c.MaxTombstones = 10*time.Minute, 2000
 		c.Announce.Every = 10 * time.Minute
@@ -86,9 +86,9 @@ var tombstones = script{
 				}
 				s := n.core.Stats()
 				known := s.Alive + s.Suspect + s.Unconfirmed + s.Down + s.Left
-				w.check("S16", s.Down+s.Left <= 2000, "%d holds %d tombstones", n.number, s.Down+s.Left)
+				w.check("L16", s.Down+s.Left <= 2000, "%d holds %d tombstones", n.number, s.Down+s.Left)
 				w.check("S15", s.Backlog <= known+1, "%d has %d updates to send about %d members", n.number, s.Backlog, known)
-				w.check("S16", w.timers(n) <= 16+2*known, "%d has %d timer events outstanding for %d members", n.number, w.timers(n), known)
+				w.check("L16", w.timers(n) <= 16+2*known, "%d has %d timer events outstanding for %d members", n.number, w.timers(n), known)
 			}
 		}
 		w.oracle.distrust("made-up members")
@@ -119,8 +119,8 @@ var tombstones = script{
 		w.mustAgree("L3", time.Minute)
 		for _, n := range w.nodes {
 			s := n.core.Stats()
-			w.check("S16", s.Down+s.Left == 0, "%d still holds %d tombstones", n.number, s.Down+s.Left)
-			w.check("S16", w.timers(n) <= quiet+2, "%d has %d timer events outstanding, and had %d at first", n.number, w.timers(n), quiet)
+			w.check("L16", s.Down+s.Left == 0, "%d still holds %d tombstones", n.number, s.Down+s.Left)
+			w.check("L16", w.timers(n) <= quiet+2, "%d has %d timer events outstanding, and had %d at first", n.number, w.timers(n), quiet)
 		}
 	},
 }

@@ -77,7 +77,7 @@ func TestScenariosCanFail(t *testing.T) {
 					w.Impair("far", nil, nil, Link{Latency: Latency{Constant, 300 * time.Millisecond, 0}, Loss: 0.9})
 				})
 			}},
-		{scenario: tombstones, condition: "more tombstones are allowed", invariant: "S16",
+		{scenario: tombstones, condition: "more tombstones are allowed", invariant: "L16",
 			profile: func(c *swim.Config) { c.MaxTombstones = 5000 },
 			spoil:   func(w *scenarioWorld) { w.Halt = func(Violation) bool { return true } }},
 		{scenario: unnamedClusters, condition: "an owner announces a node to the other cluster", invariant: "S32",

@@ -68,15 +68,15 @@ func (r *PlanRun) settle() {
 		n.setSeeds() // misuse may have changed them
 	}
 	if len(live) == 0 {
-		p.not("no healed node is alive", "L3", "L6", "L7", "L8", "L10", "S16")
+		p.not("no healed node is alive", "L3", "L6", "L7", "L8", "L10", "L16")
 	}
 	held := entriesOf(live)
 	r.rebound(live)
 	if why := r.unconnected(live); why != "" {
-		p.not(why, "L3", "L6", "L7", "L8", "L10", "S16")
+		p.not(why, "L3", "L6", "L7", "L8", "L10", "L16")
 	}
 	if !p.holds("L3") {
-		p.not("agreement is not promised", "L6", "L7", "L8", "L10", "S16")
+		p.not("agreement is not promised", "L6", "L7", "L8", "L10", "L16")
 		return
 	}
 	if r.agree(live) && r.checkMaps(live, held) && r.checkMetadata(live) {

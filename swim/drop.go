@@ -28,7 +28,7 @@ const (
 	DropDefunct                  // we left or are down, and answer nothing; turn-undead while we leave
 	DropNoHandler                // a payload, and no BroadcastHandler
 	DropStaleTimer               // a timer event that was replaced, or never submitted
-	DropOldNews                  // a record that we knew, or knew better
+	DropOldRecord                // a record that we knew, or knew better
 	DropOldIdentity              // a record of an identity that lost its address; a packet for a later life of ours
 	DropUnordered                // two identities of one address that do not supersede each other properly
 	DropJump                     // an identity that is not credible, or a record about us implausibly far above our incarnation or metadata
@@ -39,7 +39,7 @@ const (
 var dropNames = [numDrops]string{
 	"malformed", "too-big", "echo", "misaddressed", "self-relay", "down-sender", "full", "new-rate",
 	"stale-ack", "unasked", "no-relay", "relay-refused", "relay-full", "rate-limited", "too-large",
-	"stale-undead", "defunct", "no-handler", "stale-timer", "old-news", "old-identity", "unordered",
+	"stale-undead", "defunct", "no-handler", "stale-timer", "old-record", "old-identity", "unordered",
 	"jump", "unknown-field",
 }
 

@@ -61,7 +61,7 @@ func (m *merger[ID, Addr]) applyHeader(h *Header[ID], wasActive bool) (uint32, e
 	if delay {
 		m.queue.delayLeave(h.Src)
 	}
-	m.stats.Drops[DropOldNews] = before[DropOldNews] // an old header is not a dropped update
+	m.stats.Drops[DropOldRecord] = before[DropOldRecord] // an old header is not a dropped update
 	switch slot, known := m.members.find(h.Src.Addr()); {
 	case known:
 		return slot, nil

@@ -77,7 +77,7 @@ func TestWitnessedVerdictOfTwoLeavesTheFinalNotice(t *testing.T) {
 	} {
 		c := suspected(t, ProofSilent)
 		for _, from := range test.tellers {
-			if err := c.hear(from, gossip, u); err != nil && err != DropOldNews {
+			if err := c.hear(from, gossip, u); err != nil && err != DropOldRecord {
 				t.Fatal(err)
 			}
 		}

@@ -124,3 +124,21 @@ func transmit(t *testing.T, r *Ring, where places, model []modelItem, limit int,
 	}
 	return slices.DeleteFunc(append(waiting, sent...), isDone)
 }
+
+func TestRingIgnoresWhatLiesBehindItsEnd(t *testing.T) {
+	var r Ring
+	next := r.Push(1, nil) + 1 // its memory holds 0
+	if r.Holds(0, next) || r.IsNew(0, next) {
+		t.Error("item 0 was found")
+	}
+}
+
+// The gathered items may go on with those of another ring.
+func TestRingMarksOnlyItsOwnItems(t *testing.T) {
+	var r Ring
+	r.Push(1, nil)
+	gathered := append(r.Gather(MaxSent, 9, nil, hole), 2)
+	if next := r.MarkSent(gathered, 0, func(int) bool { return true }, nil); next != 1 {
+		t.Errorf("the next ring begins at %d", next)
+	}
+}
