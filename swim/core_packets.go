@@ -117,11 +117,11 @@ func (c *Core[ID, Addr]) answer(sender uint32, h *Header[ID], size int, gossipWa
 		return c.drop(DropDefunct)
 	}
 	if sender == none || c.members.at(sender).id != h.Src {
-		return c.drop(DropDownSender) // as its own packet says
+		return c.drop(DropDownSender) // an update in the packet replaced or removed its sender
 	}
 	r := c.members.at(sender)
 	if r.isUnconfirmed() && !r.isReached() {
-		c.health.noteBadNetwork() // so it is alerted: an answer has no room for the suspicion
+		c.health.noteBadNetwork() // the answer has no room for the suspicion, so rounds of gossip alert it
 	}
 	room := c.answerRoom(r, size)
 	switch h.Message {

@@ -212,15 +212,17 @@ func (d *detector[ID, Addr]) askHelpers() {
 	}
 }
 
-// nackWait returns after how many milliseconds helpers should send a nack: after four
-// fifths of the time that is left, as in Lifeguard, section IV-A, so that it reaches us
-// in time.
+// nackParts divides the time that a probe has left. Helpers send their nacks before the last part, so
+// that these arrive in time. Lifeguard, section IV-A. Rule 3.5.
+const nackParts = 5
+
+// nackWait returns after how many milliseconds helpers should send a nack, or 0 for never.
 func (d *detector[ID, Addr]) nackWait() uint32 {
 	if d.limits.Anonymous {
 		return 0
 	}
 	left := d.timers.due(TimerProbe).Sub(d.now)
-	return uint32(min(max(left*4/5/time.Millisecond, 0), 1<<32-1))
+	return uint32(min(max(left*(nackParts-1)/nackParts/time.Millisecond, 0), 1<<32-1))
 }
 
 // handleAck handles the answer to a ping of ours. Rule 3.3.
@@ -283,8 +285,8 @@ func (d *detector[ID, Addr]) accuseIfUnanimous() {
 	}
 }
 
-// endProbe ends the running probe, whose time is over. It arms the timer of the next one before it
-// calls anything else, so that nothing can stop the detector.
+// endProbe ends the running probe, whose time is over. It arms the next probe before it notifies the
+// owner, whose code may panic.
 func (d *detector[ID, Addr]) endProbe() (err error) {
 	ended := d.probeOutcome()
 	d.updateHealth(ended)

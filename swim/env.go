@@ -5,8 +5,7 @@ import (
 	"math/rand/v2"
 )
 
-// An env is what all parts of a core share: the settings, and the input that is being handled.
-// It has no state of the protocol.
+// An env is what all parts of a core share: the settings, the timers, and the input that is being handled.
 type env[ID any] struct {
 	cfg    Config
 	codec  Codec[ID]

@@ -49,7 +49,7 @@ func (g *Guard[ID, Addr]) Fired(event Timer[ID]) {
 }
 
 // Submitted tells the guard of an event that the core submitted. Call it from the
-// Runtime's SubmitAfter.
+// Runtime's SubmitAfter for every event, or use [Guard.Watch].
 func (g *Guard[ID, Addr]) Submitted(event Timer[ID], after time.Duration) {
 	in := &g.input
 	if in.fired || in.packet { // how often an owner changes settings is up to them

@@ -1,7 +1,7 @@
 package swim
 
-// Sent tells the guard of a packet that the core sends. Call it from the Runtime's SendTo, or use
-// [Guard.Watch].
+// Sent tells the guard of a packet that the core sends. Call it only from inside the Runtime's SendTo,
+// or use [Guard.Watch].
 func (g *Guard[ID, Addr]) Sent(to ID, packet []byte) {
 	c, p := g.core, &g.core.sender.out
 	g.input.packets++

@@ -7,7 +7,8 @@ import (
 
 // Hash returns a hash of everything that decides what this core does next, except its
 // randomness and counters. It is equal for cores that got the same inputs, in any process. It
-// looks at everything, so use it for tests and simulation.
+// looks at everything, so use it for tests and simulation. Pointers, interfaces and floats inside of
+// an identity are left out.
 func (c *Core[ID, Addr]) Hash() uint64 { return hashValue(0, reflect.ValueOf(c).Elem()) }
 
 // hashValue adds a value to a hash. So a new field of a part is covered without a change here.
@@ -15,7 +16,7 @@ func (c *Core[ID, Addr]) Hash() uint64 { return hashValue(0, reflect.ValueOf(c).
 // It leaves out fields with the tag hash:"-", which are counters or reused memory. It also leaves out
 // fields that refer to something else: pointers, interfaces and functions.
 func hashValue(sum uint64, v reflect.Value) uint64 {
-	if v.IsZero() {
+	if !v.IsValid() || v.IsZero() {
 		return mix(sum, 0)
 	}
 	switch kind := v.Kind(); {

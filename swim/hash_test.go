@@ -66,3 +66,8 @@ func TestHashCoversLifeguard(t *testing.T) {
 		}
 	}
 }
+
+func TestHashTakesIdentitiesThatArePointers(t *testing.T) {
+	hash := func(life int) uint64 { return hashValue(0, reflect.ValueOf([MaxAccusers]*who{{"b", life}})) }
+	equal(t, "same hash for the same and for another identity", [...]bool{hash(1) == hash(1), hash(1) == hash(2)}, [...]bool{true, false})
+}

@@ -32,9 +32,6 @@ const (
 	// introductionSize is the size to which an introduction is padded: its answer needs as
 	// many bytes.
 	introductionSize = 40
-	// alertPeriods is how many periods lie between two alerts to a member that was never
-	// reached and is unconfirmed. The time doubles with each that is not answered.
-	alertPeriods = 16
 )
 
 // introduce asks a member that was never reached whether it is there, by a small announce. It
@@ -42,7 +39,7 @@ const (
 func (t *introductions[ID, Addr]) introduce(to uint32, gossip bool) {
 	switch r := t.members.at(to); {
 	case r.isReached() || len(t.list) == maxIntroductions:
-	case t.suspicions.weAccuse(r) || t.suspicions.hasTwoAccusers(r):
+	case t.suspicions.weAccuse(r) || t.suspicions.hasEnoughAccusers(r):
 		// Members that reached it tell it of the suspicion.
 	case t.contacts.tryRequest(r.id, t.cfg.Period):
 		t.list = append(t.list, introduction[ID]{r.id, r.inc, t.now, gossip})

@@ -27,7 +27,6 @@ type leaver[ID Identity[ID, Addr], Addr comparable] struct {
 const (
 	maxLeaveReceivers = 512
 	leaveRounds       = 3
-	maxDelayedLeaves  = 4096 // members that left, and that others are not told of yet
 )
 
 // start begins to leave. Without an active member that ends at once.

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// notices tells single members what we hold against them. Only the member itself can refute that, or
+// notices tells a member that it is suspected or down. Only the member itself can refute that, or
 // renew its identity.
 type notices[ID Identity[ID, Addr], Addr comparable] struct {
 	*env[ID]
@@ -30,7 +30,7 @@ func (n *notices[ID, Addr]) sendHeader(to ID, size int) {
 		n.stats.Drops[DropRateLimited]++
 		return
 	}
-	slot, room := n.members.slotOf(to), min(size, n.cfg.MaxPacket)
+	slot, room := n.members.slotOf(to), min(size, n.cfg.MaxPacket) // rule 9.3
 	if slot != none {
 		room = n.answerRoom(n.members.at(slot), size)
 	}
@@ -40,7 +40,7 @@ func (n *notices[ID, Addr]) sendHeader(to ID, size int) {
 }
 
 // refuseSender answers a packet of that size from an identity that is down or replaced, as the record
-// of its address says. Of answers only a feed is answered.
+// of its address says. Answers get no turn-undead, except feeds.
 func (n *notices[ID, Addr]) refuseSender(r *record[ID], h *Header[ID], size int) {
 	switch {
 	case h.Message.kind().answer && h.Message != MessageFeed:
@@ -121,8 +121,9 @@ func (n *notices[ID, Addr]) notifyAgain() {
 const (
 	maxAlerts      = 4096
 	alertsPerRound = 32 // of gossip
-	// leaveCheckers is how many members, on average, ask a member that left whether it did.
-	leaveCheckers = 8
+	// alertPeriods is how many periods lie between two alerts to a member that was never
+	// reached and is unconfirmed. The time doubles with each that is not answered.
+	alertPeriods = 16
 )
 
 // alert lets a member hear what others told us of it: that it is a suspect, or that it left,
@@ -174,7 +175,7 @@ func (n *notices[ID, Addr]) nextAlert() (slot uint32, any bool) {
 // of it ever more rarely, as long as it does not answer.
 func (n *notices[ID, Addr]) alertSuspect(to uint32) {
 	r := n.members.at(to)
-	if r.isReached() || !n.suspicions.hasTwoAccusers(r) && n.contacts.tryRequest(r.id, alertPeriods*n.cfg.Period) {
+	if r.isReached() || !n.suspicions.hasEnoughAccusers(r) && n.contacts.tryRequest(r.id, alertPeriods*n.cfg.Period) {
 		n.sender.send(to, Header[ID]{Dst: r.id, Message: MessageGossip}, n.cfg.MaxPacket, headerOnly)
 	}
 }

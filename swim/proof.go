@@ -142,7 +142,7 @@ func (j *judges[ID]) agree(id ID) bool {
 }
 
 // mayDeclareDown reports whether the member may be declared down now. An early verdict
-// needs a proof. It does not fall if we may be in trouble ourselves, or heard the
+// needs a proof. It waits if we may be slow ourselves, or heard the
 // suspect meanwhile.
 func (t *suspicions[ID, Addr]) mayDeclareDown(slot uint32, s *suspicion[ID, Addr]) bool {
 	if t.now >= s.since.Add(s.withoutProof(s.numConfirmed())) {

@@ -21,6 +21,9 @@ type queue[ID Identity[ID, Addr], Addr comparable] struct {
 	handler  BroadcastHandler[ID] // nil if the owner has no payloads
 }
 
+// maxDelayedLeaves bounds queue.leaves.
+const maxDelayedLeaves = 4096
+
 // A delayedLeave is a member that left, and the time at which its update is queued.
 type delayedLeave[ID any] struct {
 	id ID

@@ -42,7 +42,7 @@ func (s *sender[ID, Addr]) newPacket(h *Header[ID]) *Packet[ID] {
 // known. It carries the header, then the record that the receiver needs, then updates
 // and payloads.
 func (s *sender[ID, Addr]) send(to uint32, h Header[ID], room int, with content) error {
-	if room < s.cfg.MaxPacket { // it never answered us
+	if room < s.cfg.MaxPacket { // the receiver never answered us (rule 9.3)
 		with = headerOnly
 	}
 	if to != none && h.Message.kind().request && !s.members.at(to).isReached() {
@@ -97,7 +97,7 @@ func (s *sender[ID, Addr]) firstRecord(to uint32, h *Header[ID], with content) (
 	case first != none:
 		return first, first
 	case h.Message == MessageNack:
-		return none, s.members.slotOf(h.About) // or it would accuse
+		return none, s.members.slotOf(h.About) // a nack that begins with the target's record accuses it
 	case to != none && s.members.at(to).state == Left:
 		return none, to
 	}
@@ -161,9 +161,10 @@ func (s *sender[ID, Addr]) appendRecords(p *Packet[ID], slots []uint32) {
 func (s *sender[ID, Addr]) transmit(p *Packet[ID], room int) error {
 	h := &p.Header
 	h.Src, h.SrcIncarnation, h.SrcState, h.SrcMetadata = s.self.id, s.self.inc, s.self.state(), s.self.meta
-	// Each ping carries our digest, and its ack if the ping did.
+	// Each ping carries our digest, and its ack if the ping did. In a small packet the receiver's record
+	// has priority over the digest.
 	carries := h.Message == MessagePing || h.Message == MessageAck && s.in.Header.Digest.Members != 0
-	if carries && h.SrcState == Alive && !s.limits.Unsynced && (room == s.cfg.MaxPacket || len(p.Updates) == 0) { // else these concern the receiver
+	if carries && h.SrcState == Alive && !s.limits.Unsynced && (room == s.cfg.MaxPacket || len(p.Updates) == 0) {
 		h.Digest = s.members.currentDigest()
 	}
 	if h.Message == MessageAck && s.shared != nil {

@@ -67,7 +67,7 @@ func (s *sharedState[ID, Addr]) handle(sender uint32, items [][]byte) error {
 		}
 		if answers == nil {
 			answers = more
-		} else if s.members.at(sender).isReached() { // else they are kept, so one answer is enough
+		} else if s.members.at(sender).isReached() { // answers to an unreached member are held, so one is enough
 			answers = append(answers, more...)
 		}
 	}

@@ -132,8 +132,8 @@ func (t *timers) fire(k TimerKind, token uint32, now Instant) firing {
 	return firedStale
 }
 
-// lateness returns how late the event of a task came. Members are forgotten after a day, so that event
-// may be late without a pause.
+// lateness returns how late the event of a task came. TimerForget waits long, so its lateness
+// shows no pause.
 func (t *timers) lateness(k TimerKind, now Instant) time.Duration {
 	if k == TimerForget {
 		return 0
@@ -170,8 +170,8 @@ func (t *timers) renewLost(now Instant, period time.Duration) {
 	}
 }
 
-// isLate reports whether a task is overdue by more than a limit. Members are forgotten
-// after a day, so that one may be late.
+// isLate reports whether a task is overdue by more than a limit. TimerForget does not
+// count, see lateness.
 func (t *timers) isLate(now Instant, limit time.Duration) bool {
 	for k := range t.tasks {
 		if task := &t.tasks[k]; task.armed && TimerKind(k) != TimerForget && now.Sub(task.due) > limit {

@@ -2,8 +2,8 @@ package swim
 
 // These are the steps from alive to forgotten: a suspicion, a verdict, a tombstone.
 
-// suspectByProbe handles that our own probe of an active member failed, or one for another
-// member. It counts only for the incarnation that was probed. Rule 3.8.
+// suspectByProbe accuses an active member after a failed probe or relay.
+// It counts only for the incarnation that was probed. Rule 3.8.
 func (m *merger[ID, Addr]) suspectByProbe(slot uint32, r *record[ID], inc Incarnation, urgency priority) {
 	if r.inc != inc {
 		return
@@ -43,11 +43,11 @@ func (m *merger[ID, Addr]) judge(slot uint32) {
 
 // declareDown ends a suspicion that was not refuted. One observer cannot declare a
 // member dead, because it may itself be cut off. With a single accuser the member is
-// unconfirmed: down for our owner, but still a suspect for all others, and its next
-// packet brings it back. Rules 4.8 and 4.11.
+// unconfirmed: down for our owner, but still a suspect for all others, and its
+// refutation brings it back. Rules 4.8 and 4.11.
 func (m *merger[ID, Addr]) declareDown(slot uint32, r *record[ID]) {
 	m.members.noteChanged(slot)
-	if !m.limits.Anonymous && !m.suspicions.hasTwoAccusers(r) {
+	if !m.limits.Anonymous && !m.suspicions.hasEnoughAccusers(r) {
 		m.stats.UnconfirmedVerdicts++
 		m.health.noteBadNetwork()
 		m.members.setState(r, Suspect, true)
@@ -122,7 +122,7 @@ func (m *merger[ID, Addr]) forgetDue() {
 	}
 }
 
-// evict forgets the tombstone whose time would be over first, to make room.
+// evict forgets the tombstone whose time would be over first, to make room. Rule 1.6.
 func (m *merger[ID, Addr]) evict() {
 	if slot, any := m.members.takeTombstone(); any {
 		m.stats.Evicted++

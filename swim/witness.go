@@ -56,7 +56,7 @@ func (r *witness) repeatNack(now Instant) Instant {
 		return 0
 	}
 	r.nacked = true
-	return now.Add(r.every * pingsPerRelay / 8)
+	return now.Add(r.every * pingsPerRelay / (2 * (nackParts - 1)))
 }
 
 // accuseAsWitness accuses the target of a relay if its silence means something, and
