@@ -111,4 +111,7 @@ func TestContactEndsWhenAnyIdentityThereIsActive(t *testing.T) {
 	equal(t, "contacts", len(g.contacts.list), 2)
 	g.join.handleFeed(&Header[who]{Src: who{"c", 1}}, 0, false)
 	equal(t, "contacts after a feed", len(g.contacts.list), 1)
+	g.contacts.add(who{"n", 0})
+	g.know("n alive 0")
+	equal(t, "a new member is a contact", g.contacts.has(who{"n", 0}), false)
 }

@@ -307,7 +307,12 @@ func TestAnswersOfAHelper(t *testing.T) {
 	h := &Header[who]{Src: who{"n", 1}, About: who{"b", 1}}
 	g.in.Updates = updates(t, "b down 0")
 	equal(t, "a verdict accuses", d.nackAccuses(h), true)
+	g.in.Updates = updates(t, "c down 0")
+	equal(t, "a verdict about another member accuses", d.nackAccuses(h), false)
 	d.handleForwardedAck(h, g.record("n"))
+	d.probe.helpers[0].accuses = true
+	d.accuseIfUnanimous()
+	equal(t, "the target after an ack", g.record("b").state, Alive)
 	equal(t, "verified", g.record("n").isVerified(), true)
 }
 
@@ -316,4 +321,18 @@ func TestAnswerShowsThatADatagramPortIsOpen(t *testing.T) {
 	g.limits.Datagrams = true
 	g.newDetector().testPort(g.record("b"))
 	equal(t, "dials", len(g.out.Dials), 0)
+}
+
+// The zero identity may be that of a member, and an idle detector has it as its target.
+func TestZeroIdentityIsNotTakenForAnEmptyField(t *testing.T) {
+	g := newRig(t, "b")
+	g.restore(Update[who]{}, false)
+	d := g.newDetector()
+	d.handleIndirectTimer()
+	equal(t, "helpers", len(d.probe.helpers), 0)
+	equal[error](t, "ack", d.handleAck(&Header[who]{}, g.record("")), DropStaleAck)
+	equal(t, "neighbour", g.members.isNeighbour(who{}), false)
+	g.members.neighbour.self = g.self.id
+	g.members.findNeighbour(g.self.id, g.suspicions.mayBeNeighbour)
+	equal(t, "a neighbour was chosen", g.members.neighbour.known, true)
 }

@@ -130,3 +130,19 @@ func TestGossipWaitsOnlyForItsOwnIntroduction(t *testing.T) {
 	equal(t, "for n", g.introductions.noteAnswer(g.record("n")), false)
 	equal(t, "for m", g.introductions.noteAnswer(g.record("m")), true)
 }
+
+func TestOutcomesOfAnIntroduction(t *testing.T) {
+	for record, want := range map[string]State{"x alive 0": Suspect, "n alive 0": Alive, "a left": Alive} {
+		g := newRig(t)
+		g.know("n alive 0")
+		g.introductions.introduce(0, false)
+		g.restore(updates(t, record)[0], false)
+		g.wait(time.Minute)
+		g.introductions.expire()
+		equal(t, "after our owner applied "+record, g.record("n").state, want)
+		if want == Suspect {
+			g.introductions.introduce(0, false)
+			equal(t, "introductions after our accusation", len(g.introductions.list), 0)
+		}
+	}
+}

@@ -37,3 +37,20 @@ func TestQuietCoreForgetsItsAddressLogs(t *testing.T) {
 		c.wantThat(fmt.Sprint("log ", i, " is empty"), len(log.entries) == 0)
 	}
 }
+
+func TestBusyCoreKeepsItsMemory(t *testing.T) {
+	for name, busy := range map[string]func(c *testCore){
+		"quiet":             func(*testCore) {},
+		"between two looks": func(c *testCore) { c.stats.Probes++ },
+		"an update waits":   func(c *testCore) { c.queue.push(0, prioAlive) },
+		"gossiped lately":   func(c *testCore) { c.timers.tasks[TimerGossip].due++ },
+	} {
+		c := newTestCore(t, calm(), "a", "b")
+		c.sender.out.Updates = make([]Update[who], 200)
+		c.timers.tasks[TimerGossip].due = c.now
+		c.Core.now = c.now.Add(quietPeriods * c.cfg.Period)
+		busy(c)
+		c.releaseMemory()
+		equal(t, name, c.sender.out.Updates == nil, name == "quiet")
+	}
+}

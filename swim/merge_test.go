@@ -560,3 +560,49 @@ func TestOnlyAnUnconfirmedMemberThatReturnsShowsABadNetwork(t *testing.T) {
 	g.know("b alive 1")
 	equal(t, "after the return", g.health.isNetworkBad(), true)
 }
+
+func TestHeadersThatAreBehindOurRecord(t *testing.T) {
+	g := newRig(t)
+	g.know("b alive 0 metadata=2, c alive 99999")
+	for _, name := range []string{"b", "c"} {
+		_, err := g.handleHeader(&Header[who]{Src: who{name, 1}, Message: MessageAck}, 99)
+		equal(t, name+": error", err, nil)
+		equal(t, name+": flag", g.record(name).flags&isBehind, isBehind)
+	}
+}
+
+func TestSenderMayGetAnotherSlotByItsOwnPacket(t *testing.T) {
+	g := newRig(t, "b", "c")
+	g.cfg.MaxTombstones = 1
+	p := &Packet[who]{Header: Header[who]{Src: who{"b", 1}}, Updates: updates(t, "b left, c left, d alive 0, b alive 0")}
+	equal(t, "slot", g.applyPacket(p, 0), 2)
+}
+
+func TestAccusersOfAnAliveRecordAreIgnored(t *testing.T) {
+	g := newRig(t)
+	g.know("b down 0, b alive 0 by c")
+	equal(t, "suspicion", g.record("b").suspicion, 0)
+}
+
+func TestEachTombstoneIsScheduled(t *testing.T) {
+	g := newRig(t, "b")
+	g.lose("b")
+	g.know("b alive 1")
+	g.members.takeTombstone() // it drops the stale entry
+	g.lose("b")
+	equal(t, "entries", g.members.tombstones.Len(), 1)
+	g.wait(time.Second)
+	g.know("b left")
+	equal(t, "kept until", g.members.times(0).until, g.now.Add(g.cfg.ForgetAfter))
+}
+
+// Rule 7.3.
+func TestAboutEightMembersCheckALeave(t *testing.T) {
+	g := newRig(t, strings.Fields("b c d e f g h i")...)
+	for life := range 90 {
+		g.know(fmt.Sprintf("n%d alive 0, n%[1]d left", life))
+	}
+	if n := g.notices.numAlerts(); n < 70 || n == 90 {
+		t.Errorf("one of nine members checks %d of 90 leaves", n)
+	}
+}

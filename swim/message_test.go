@@ -18,6 +18,8 @@ func TestOnlyAValidSyncBodyIsPrinted(t *testing.T) {
 		p := Packet[who]{Header: Header[who]{Message: m}, Payloads: [][]byte{{body}}}
 		equal(t, p.String(), strings.Contains(p.String(), "payload"), true)
 	}
+	p := Packet[who]{Header: Header[who]{Message: MessageDiff}}
+	equal(t, "without a body", p.String(), "diff #0")
 }
 
 func TestOutboxPrintsDials(t *testing.T) {

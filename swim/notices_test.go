@@ -423,6 +423,8 @@ func TestNoticesSkipMembersThatNeedNone(t *testing.T) {
 	equal(t, "sent", g.sent(), "")
 	g.notices.alertUnconfirmed()
 	equal(t, "sent to unconfirmed members", g.sent(), "d gossip [d suspect 0]")
+	g.wait(time.Hour)
+	equal(t, "alerts while the network is good", g.notices.alertsUnconfirmed(), false)
 	g.know("d alive 1")
 	equal(t, "any is unconfirmed", g.notices.alertsUnconfirmed(), false)
 }
@@ -433,4 +435,11 @@ func TestBridgeCloses(t *testing.T) {
 	g.wait(4 * g.members.size().spread)
 	_, open := g.notices.openBridge()
 	equal(t, "open", open, false)
+}
+
+// A later identity that found no room is not down, and need not renew.
+func TestOnlySupersededSendersAreToldToRenew(t *testing.T) {
+	g := newRig(t, "b")
+	g.notices.refuseSender(g.record("b"), &Header[who]{Src: who{"b", 2}}, 99)
+	equal(t, "sent", g.sent(), "")
 }

@@ -107,3 +107,10 @@ func TestSampleOfNobodyIsEmpty(t *testing.T) {
 		t.Errorf("sample of none: %v", got)
 	}
 }
+
+func TestSampleOfRareMembersHasItsSize(t *testing.T) {
+	r, rnd := ordered(200), newRand(1)
+	for range 20 {
+		equal(t, "size", len(r.sample(&r.active, 2, rnd, nil, func(slot uint32) bool { return slot > 3 })), 2)
+	}
+}

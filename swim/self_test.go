@@ -421,7 +421,7 @@ func TestDefunctCoreRestsUntilItsIdentityIsReused(t *testing.T) {
 	c := newTestCoreOf(t, Config{}, who{"a", lastLife}, nil, "b")
 	c.SetSeeds([]who{{"s", 1}}, c.out)
 	c.hear("b", gossip, claim("a", lastLife, Down, 0))
-	c.wantThat("no task is armed", !c.isArmed(TimerProbe) && !c.isArmed(TimerAnnounceDown) && !c.isArmed(TimerGossip))
+	c.wantThat("no task is armed", !slices.ContainsFunc(c.timers.tasks[:], func(t task) bool { return t.armed }))
 	c.out.Reset()
 	c.hear("b", Header[who]{Dst: who{"a", 1}, Message: MessagePing})
 	c.wantQuiet("a ping for an earlier identity")
@@ -435,4 +435,33 @@ func TestAddressIsLeftOnlyOnce(t *testing.T) {
 	c.Leave(c.out)
 	c.ChangeIdentity(who{"z", 1}, c.out)
 	c.wantMember("a", "unknown")
+}
+
+func TestRecordsAboutOurPast(t *testing.T) {
+	g := newRig(t, "b")
+	g.know("a0 alive 0")
+	equal(t, "headers after an earlier identity", g.self.pendingHeaders, g.members.size().transmissions)
+	g.know("a left")
+	g.self.age(g.rnd)
+	equal(t, "dead after a forged leave", g.self.isDeclaredDead(), true)
+	equal(t, "incarnation", g.self.inc, 0)
+}
+
+// A wrapping identity renews from life 3 to life -3. Its zero value is a valid one.
+type wrapping int
+
+func (w wrapping) Addr() bool                     { return true }
+func (w wrapping) Supersedes(older wrapping) bool { return w > older }
+func (w wrapping) Renew() (wrapping, bool)        { return (w+4)%7 - 3, true }
+
+func TestSuccessorOfAnIdentityThatWraps(t *testing.T) {
+	s := self[wrapping, bool]{env: new(env[wrapping]), id: -3}
+	equal(t, "if none was heard of", must(s.successor()), -2)
+	s.declaredDead(-2)
+	equal(t, "above the newest", must(s.successor()), -1)
+	s.renewal.stride = 6
+	equal(t, "with a long stride", must(s.successor()), 3)
+	s.id = 3
+	_, ok := s.successor()
+	equal(t, "after the last", ok, false)
 }

@@ -327,6 +327,7 @@ func TestSuspicionHasOneTimerEvent(t *testing.T) {
 	g.wait(1)
 	g.suspicions.accuseToo(r)
 	equal(t, "events when the first is taken for lost", g.out.Len(), 2)
+	g.suspicions.fire(Timer[who]{TimerSuspicion, s.token, who{"unknown", 1}})
 	for _, want := range []bool{true, false} {
 		_, _, ok := g.suspicions.fire(Timer[who]{TimerSuspicion, s.token, r.id})
 		equal(t, "the event counts", ok, want)
@@ -352,8 +353,18 @@ func TestUnconfirmedMemberWaitsForOthers(t *testing.T) {
 	equal(t, "after a verdict", g.record("b").state, Down)
 }
 
-func TestCauseWithoutAccusers(t *testing.T) {
+func TestCauseNamesTheAccusers(t *testing.T) {
 	g := newRig(t, "b")
 	g.know("b suspect 0")
 	equal(t, "cause", g.suspicions.cause(0, g.record("b"), true), Cause[who]{Gossiped: true})
+	g.know("b suspect 0 by c+d")
+	equal(t, "with two", g.suspicions.cause(0, g.record("b"), false), Cause[who]{Accuser: who{"c", 1}, Confirmed: 1, Others: [...]who{{"d", 1}, {}, {}}})
+}
+
+func TestSuspectGetsNoNoticeWhileItMayAnswerTheFinalOne(t *testing.T) {
+	g := newRig(t, "b")
+	g.know("b suspect 0")
+	g.suspicion("b").noticeSent = g.now
+	step, _ := g.suspicions.decide(0, g.record("b"))
+	equal(t, "step", step, stepWait)
 }

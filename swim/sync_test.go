@@ -924,7 +924,7 @@ func TestLongExchangeBelongsToOneMemberAndEnds(t *testing.T) {
 	s.received = syncBody{long: true, key: testSketchKey, cells: theirs[:2]}
 	s.answer(b)
 	equal(t, "found for another member", s.incomingFrom(who{"c", 1}, testSketchKey), nil)
-	g.know("b left") // between two packets
+	g.know("b left, d alive 0") // between two packets
 	s.received.from, s.received.cells = 2, theirs[2:]
 	d, _ := s.answer(b)
 	equal(t, "lacked", fmt.Sprint(d.lacked), fmt.Sprint([]uint32{g.slot("c")}))

@@ -451,6 +451,7 @@ func TestEventsThatComeJustInTimeAreKept(t *testing.T) {
 	}
 	first := arm(0, 10)
 	equal(t, "armed for the same time", arm(5, 5), first)
+	equal(t, "runs by", [...]bool{timers.runsBy(k, 9), timers.runsBy(k, 10)}, [...]bool{false, true})
 	timers.armWithin(k, 6, 4)
 	equal(t, "armed since", task.since, 5)
 	timers.fire(k, arm(6, 1), 7)

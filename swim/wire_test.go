@@ -971,3 +971,40 @@ func TestEndsReadsTheHeader(t *testing.T) {
 		t.Error(m, from, to, ok)
 	}
 }
+
+func TestSmallestUpdateFillsAPacket(t *testing.T) {
+	id := numbered(1, 1)
+	fillsExactly(t, Compact(), id, numbered(2, 1))
+	fillsExactly(t, Plain(func(b []byte, id byte) []byte { return append(b, id) }, nil, 1), 1, 2)
+}
+
+func fillsExactly[ID any](t *testing.T, codec Codec[ID], a, b ID) {
+	p := &Packet[ID]{Header: Header[ID]{Src: a, Dst: b, Message: MessageGossip}, Updates: []Update[ID]{{Member: Member[ID]{ID: a}}}}
+	data, _ := codec.Append(nil, 99, p)
+	if _, err := codec.Append(nil, len(data), p); err != nil || !p.Updates[0].Sent {
+		t.Errorf("%v does not fit into its own %d bytes: %v", p, len(data), err)
+	}
+}
+
+func TestPlainRefusesWhatTheParserOfIdentitiesDoes(t *testing.T) {
+	for size, err := range map[int]error{0: nil, 1: ErrMalformed} {
+		codec := Plain(func(b []byte, _ byte) []byte { return append(b, make([]byte, size)...) }, func([]byte) (byte, int, error) { return 0, size, err }, 1)
+		r := wireReader{rest: []byte{0}}
+		codec.(*plain[byte]).take(&r, new(Packet[byte]))
+		equal(t, "refused", r.failed, true)
+	}
+}
+
+func TestMalformedPartsOfUpdatesAreRefused(t *testing.T) {
+	plainReader := wireReader{rest: []byte{headUnassigned}}
+	names.(*plain[who]).parseUpdate(&plainReader, new(Packet[who]), new(Update[who]))
+	equal(t, "an unassigned bit", plainReader.failed, true)
+
+	r := compactReader{wireReader: wireReader{rest: []byte{1}}, nums: 1}
+	r.accusers(&Packet[ID]{Accusers: []ID{numbered(1, 1)}}, numbered(1, 1).addr)
+	equal(t, "a member that accuses itself", r.failed, true)
+
+	r = compactReader{wireReader: wireReader{rest: make([]byte, minRef)}}
+	r.longRef()
+	equal(t, "an identity that is cut short", r.failed, true)
+}
