@@ -69,5 +69,6 @@ func TestHashCoversLifeguard(t *testing.T) {
 
 func TestHashTakesIdentitiesThatArePointers(t *testing.T) {
 	hash := func(life int) uint64 { return hashValue(0, reflect.ValueOf([MaxAccusers]*who{{"b", life}})) }
-	equal(t, "same hash for the same and for another identity", [...]bool{hash(1) == hash(1), hash(1) == hash(2)}, [...]bool{true, false})
+	first := hash(1)
+	equal(t, "same hash for the same and for another identity", [...]bool{first == hash(1), first == hash(2)}, [...]bool{true, false})
 }

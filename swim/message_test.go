@@ -7,7 +7,7 @@ import (
 )
 
 func TestNamesBeyondTheLastValue(t *testing.T) {
-	for _, value := range []fmt.Stringer{State(numStates), Drop(numDrops), NotificationKind(numNotificationKinds)} {
+	for _, value := range []fmt.Stringer{State(numStates), numDrops, NotificationKind(numNotificationKinds)} {
 		equal(t, value.String(), strings.HasSuffix(value.String(), ")"), true)
 	}
 	equal(t, "the first state", new(State).UnmarshalText([]byte("alive")), nil)
