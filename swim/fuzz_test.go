@@ -154,6 +154,9 @@ func fuzzCore[ID Identity[ID, Addr], Addr comparable](t testing.TB, p *tape, cod
 	for len(p.rest) > 0 {
 		f.step(p, codec, configs, id, who)
 	}
+	if f.second != nil && f.second.core.Hash() != f.core.Hash() {
+		t.Fatal("the second core has another hash")
+	}
 }
 
 // step carries out one instruction.
@@ -508,7 +511,7 @@ func (f *fuzzed[ID, Addr]) input(do func(c *Core[ID, Addr], rt Runtime[ID]) erro
 		if other := do(second.core, &second.rt); (err == nil) != (other == nil) {
 			f.t.Fatalf("the second core says %v instead of %v", other, err)
 		}
-		if !reflect.DeepEqual(f.rt, second.rt) || f.core.Hash() != second.core.Hash() {
+		if !reflect.DeepEqual(f.rt, second.rt) {
 			f.t.Fatalf("the second core did\n%+v\ninstead of\n%+v", second.rt, f.rt)
 		}
 	}

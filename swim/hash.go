@@ -28,8 +28,8 @@ func hashValue(sum uint64, v reflect.Value) uint64 {
 		return mix(sum, v.Uint())
 	case kind == reflect.Struct:
 		for i := range v.NumField() {
-			if field := v.Field(i); !isLeftOut(v.Type(), i, field.Kind()) {
-				sum = hashValue(sum, field)
+			if field := v.Field(i); !field.IsZero() && !isLeftOut(v.Type(), i, field.Kind()) {
+				sum = hashValue(mix(sum, uint64(i)), field)
 			}
 		}
 	case kind == reflect.Slice || kind == reflect.Array || kind == reflect.String:
