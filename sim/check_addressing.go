@@ -95,7 +95,7 @@ func (o *oracle) checkRefused(n *Node, before uint64, err error) {
 // isRefused reports whether an error says that a packet was refused as a whole.
 func isRefused(err error) bool {
 	switch err {
-	case swim.DropMalformed, swim.DropTooBig, swim.DropEcho, swim.DropMisaddressed, swim.DropSelfRelay, swim.DropUnasked, swim.DropStaleUndead:
+	case swim.DropMalformed, swim.DropTooBig, swim.DropEcho, swim.DropMisaddressed, swim.DropSelfRelay, swim.DropUnasked:
 		return true
 	}
 	return false

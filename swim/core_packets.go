@@ -7,7 +7,8 @@ package swim
 // the packet was used depends on the reason:
 //
 //   - nothing: [DropMalformed], [DropTooBig], [DropEcho], [DropMisaddressed],
-//     [DropSelfRelay], [DropUnasked], [DropStaleUndead]
+//     [DropSelfRelay], [DropUnasked]
+//   - that we were down before we refuted, for one [NotifyRejoin]: [DropStaleUndead]
 //   - that there is a later identity of our address: [DropOldIdentity]
 //   - at most the sender's record in the header: [DropDownSender], [DropFull],
 //     [DropNewRate], [DropJump]

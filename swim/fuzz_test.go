@@ -476,7 +476,8 @@ func (f *fuzzed[ID, Addr]) receive(data []byte) {
 	f.guard.Received(data)
 	err := f.input(func(c *Core[ID, Addr], rt Runtime[ID]) error { return c.HandleData(slices.Clone(data), rt) })
 	var drop Drop
-	if errors.As(err, &drop) && slices.Contains(wholeDrops, drop) && len(f.rt.packets) == 0 && c.Hash() != before {
+	rejoined := err == DropStaleUndead && len(f.rt.notes) == 1 && f.rt.notes[0].Kind == NotifyRejoin // which is noted, to do it once
+	if errors.As(err, &drop) && slices.Contains(wholeDrops, drop) && !rejoined && len(f.rt.packets) == 0 && c.Hash() != before {
 		f.t.Fatalf("S21: %v changed the state", err)
 	}
 	if !parsed {
