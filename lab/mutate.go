@@ -3,8 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	_ "embed" // the excused survivors
-	"fmt"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -22,6 +20,7 @@ import (
 
 func (a *app) mutateCommand() *cobra.Command {
 	var m mutation
+	var again string
 	packages := strings.Join(slices.Sorted(maps.Keys(mutated)), ", ")
 	first := seedValue{seed: &m.first}
 	c := &cobra.Command{
@@ -32,22 +31,31 @@ that is reversed or off by one, or one call less. Run the quickest tests that re
 each, and then some seeds, if the simulator has the package.
 The mutants that survive are printed. Their code is either not needed or not tested.
 
-lab/survivors.txt lists mutants that no test can notice, with the reason. They do not
-count.
+lab/survivors has a file for each package that explains its survivors: one or more
+names, each on a line, and below them the reason, behind a tab. The mutants in the
+section ` + sectionEquivalent + ` do not count. The mutants in the section
+` + sectionSurvives + ` count as not caught.
 
 All mutants are built into one program, so this command needs the source and Go.`,
-		Example: "  lab mutate --sample 60\n  lab mutate --only merge.go\n  lab mutate --package transport/sealed",
+		Example: "  lab mutate --sample 60\n  lab mutate --only merge.go\n  lab mutate --package transport/sealed > first.txt\n  lab mutate --package transport/sealed --again first.txt",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if m.jobs < 1 || m.sample < 0 {
 				return fail(exitUsage, "--jobs must be at least 1, --sample at least 0")
 			}
-			simulated, ok := mutated[m.pkg]
+			target, ok := mutated[m.pkg]
 			if !ok {
 				return fail(exitUsage, "--package must be one of %s", packages)
 			}
-			if !simulated {
+			if !target.simulated {
 				m.seeds = 0
+			}
+			if again != "" {
+				output, err := os.ReadFile(again)
+				if err != nil {
+					return err
+				}
+				m.again, m.least = survivorsIn(string(output)), 0
 			}
 			return a.mutate(c.Context(), &m)
 		},
@@ -59,8 +67,9 @@ All mutants are built into one program, so this command needs the source and Go.
 	f.IntVar(&m.seeds, "seeds", 500, "seeds to choose from for a mutant that survives the tests")
 	f.DurationVar(&m.budget, "budget", time.Second, "processor time of the tests for one mutant, and of its seeds")
 	f.StringVar(&m.only, "only", "", "only mutants with this text in their name")
+	f.StringVar(&again, "again", "", "file with an earlier output: only its survivors, and any score passes")
 	f.Float64Var(&m.least, "least", 90, "percentage that must be caught")
-	f.IntVar(&m.jobs, "jobs", runtime.NumCPU(), "number of concurrent mutants")
+	f.IntVar(&m.jobs, "jobs", runtime.NumCPU(), "number of mutants that use a processor at the same time")
 	return c
 }
 
@@ -71,14 +80,24 @@ type mutation struct {
 	pkg, only           string
 	least               float64
 	budget              time.Duration
+	again               map[string]bool // names to run; nil for all
 
 	dir          string // of the package
 	tests, swarm string // programs
 	trials       []trial
+	processors   chan struct{} // has an element for each busy trial
 }
 
-// mutated are the packages with mutants, by their directories, and whether the simulator runs them.
-var mutated = map[string]bool{".": false, "internal/replica": true, "transport/sealed": true, "swim": true}
+// mutated are the packages with mutants, by their directories.
+var mutated = map[string]struct {
+	survivors string // file in lab/survivors
+	simulated bool
+}{
+	".":                {"node.txt", false},
+	"internal/replica": {"replica.txt", true},
+	"transport/sealed": {"sealed.txt", true},
+	"swim":             {"swim.txt", true},
+}
 
 // mutate runs the mutants, and prints which survive.
 func (a *app) mutate(ctx context.Context, m *mutation) error {
@@ -91,7 +110,11 @@ func (a *app) mutate(ctx context.Context, m *mutation) error {
 	if err != nil {
 		return err
 	}
-	excused, err := readSurvivors(survivorsText, m.pkg, all)
+	text, err := survivorFiles.ReadFile("survivors/" + mutated[m.pkg].survivors)
+	if err != nil {
+		return err
+	}
+	explained, err := readSurvivors(string(text), all)
 	if err != nil {
 		return err
 	}
@@ -100,11 +123,12 @@ func (a *app) mutate(ctx context.Context, m *mutation) error {
 	}
 	chosen := m.choose(all)
 	caught := make([]string, len(chosen))
-	each(len(chosen), m.jobs, func(i int) { caught[i] = m.run(ctx, chosen[i].Number) })
+	m.processors = make(chan struct{}, m.jobs)
+	each(len(chosen), mutantsPerJob*m.jobs, func(i int) { caught[i] = m.run(ctx, chosen[i].Number) })
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return a.judgeMutation(m, chosen, caught, excused)
+	return a.judgeMutation(m, chosen, caught, explained)
 }
 
 // checks are the files that only check the others. A check that does less fails nowhere.
@@ -145,7 +169,9 @@ func (m *mutation) build(ctx context.Context, work string) ([]mutate.Mutant, err
 
 // choose returns the mutants to run.
 func (m *mutation) choose(all []mutate.Mutant) []mutate.Mutant {
-	chosen := slices.DeleteFunc(slices.Clone(all), func(x mutate.Mutant) bool { return !strings.Contains(x.Name, m.only) })
+	chosen := slices.DeleteFunc(slices.Clone(all), func(x mutate.Mutant) bool {
+		return !strings.Contains(x.Name, m.only) || m.again != nil && !m.again[x.Name]
+	})
 	if m.sample == 0 || m.sample >= len(chosen) {
 		return chosen
 	}
@@ -153,49 +179,4 @@ func (m *mutation) choose(all []mutate.Mutant) []mutate.Mutant {
 	chosen = chosen[:m.sample]
 	slices.SortFunc(chosen, func(a, b mutate.Mutant) int { return cmp.Compare(a.Number, b.Number) })
 	return chosen
-}
-
-// judgeMutation prints the survivors and the score.
-func (a *app) judgeMutation(m *mutation, chosen []mutate.Mutant, caught []string, excused map[string]string) error {
-	by := map[string]int{}
-	for i, x := range chosen {
-		how := caught[i]
-		if how == "" && excused[x.Name] != "" {
-			how = "excused"
-		}
-		if by[how]++; how == "" {
-			fmt.Fprintf(a.out, "survived, line %d: %s\n", x.Line, x.Name)
-		}
-	}
-	counted := len(chosen) - by["excused"]
-	score := 100 * float64(counted-by[""]) / float64(max(counted, 1))
-	fmt.Fprintf(a.out, "%d mutants: %d caught by tests, %d by seeds, %d excused, %d survived: %.0f %% caught\n",
-		len(chosen), by["tests"], by["seeds"], by["excused"], by[""], score)
-	if score < m.least {
-		return fail(exitFailed, "%.0f %% of the mutants were caught, and %v %% should be", score, m.least)
-	}
-	return nil
-}
-
-//go:embed survivors.txt
-var survivorsText string
-
-// readSurvivors returns the excused survivors with their reasons. Each name has a line, and the reason
-// follows on lines with a tab. Those of a package must be among all its mutants.
-func readSurvivors(text, pkg string, all []mutate.Mutant) (map[string]string, error) {
-	reasons := map[string]string{}
-	name := ""
-	for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {
-		reason, indented := strings.CutPrefix(line, "\t")
-		switch {
-		case line == "" || line[0] == '#':
-		case indented:
-			reasons[name] = strings.TrimSpace(reasons[name] + " " + reason)
-		case path.Dir(strings.SplitN(line, " ", 2)[0]) == pkg && !slices.ContainsFunc(all, func(x mutate.Mutant) bool { return x.Name == line }):
-			return nil, fail(exitFailed, "lab/survivors.txt has a mutant that does not exist: %s", line)
-		default:
-			name = line
-		}
-	}
-	return reasons, nil
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -27,6 +28,7 @@ type trial struct {
 
 const (
 	seedsPerTrial = 5
+	mutantsPerJob = 16        // most of them wait for a processor, or hang
 	mostMemory    = 4_000_000 // of a mutant, in kilobytes
 )
 
@@ -114,12 +116,26 @@ func costOf(trials []trial) (sum time.Duration) {
 	return sum
 }
 
-// passes reports whether some trials succeed with a mutant. One that does not end has failed. The tighter
-// limit is on processor time, so that a busy machine does not raise the score.
+// passes reports whether some trials succeed with a mutant. Tests must fail twice, so that a flaky one
+// does not raise the score. Seeds are deterministic, and a trial that was killed at a limit has failed.
 func (m *mutation) passes(ctx context.Context, number int, trials []trial) bool {
-	ctx, stop := context.WithTimeout(ctx, 30*time.Second+10*costOf(trials))
+	err := m.try(ctx, number, trials)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() && trials[0].test != "" {
+		err = m.try(ctx, number, trials)
+	}
+	return err == nil
+}
+
+// try runs some trials with a mutant. The limit of wall time is generous, so that a busy machine does not
+// raise the score. Trials that are overdue probably hang, and leave their processor to the next ones.
+func (m *mutation) try(ctx context.Context, number int, trials []trial) error {
+	m.processors <- struct{}{}
+	release := sync.OnceFunc(func() { <-m.processors })
+	defer release()
+	defer time.AfterFunc(time.Second+4*costOf(trials), release).Stop()
+	ctx, stop := context.WithTimeout(ctx, time.Minute+40*costOf(trials))
 	defer stop()
-	return m.command(ctx, trials, fmt.Sprintf("%s=%d", mutate.MutantVariable, number)).Run() == nil
+	return m.command(ctx, trials, fmt.Sprintf("%s=%d", mutate.MutantVariable, number)).Run()
 }
 
 // command returns the command for some tests, or for one trial of seeds.
@@ -138,6 +154,6 @@ func (m *mutation) command(ctx context.Context, trials []trial, variable string)
 		limits += fmt.Sprintf("ulimit -t %d;", 2+4*cost/time.Second)
 	}
 	c := exec.CommandContext(ctx, "sh", append([]string{"-c", limits + `exec "$0" "$@"`}, args...)...)
-	c.Dir, c.Env = m.dir, append(os.Environ(), variable)
+	c.Dir, c.Env = m.dir, append(os.Environ(), "GOMAXPROCS=1", variable)
 	return c
 }

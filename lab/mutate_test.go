@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"testing"
 
@@ -10,28 +11,45 @@ import (
 
 var someMutants = []mutate.Mutant{{Number: 1, Name: "one"}, {Number: 2, Name: "two"}, {Number: 3, Name: "three"}, {Number: 4, Name: "four"}}
 
-func TestSurvivorsLowerTheScoreUnlessTheyAreExcused(t *testing.T) {
+func TestOnlyEquivalentSurvivorsDoNotCount(t *testing.T) {
+	explained, err := readSurvivors("# Why\n"+sectionEquivalent+"\none\ntwo\n\tIt makes\n\tno difference.\n"+sectionSurvives+"\nthree\n\tIt is rare.\n", someMutants)
+	if err != nil {
+		t.Fatal(err)
+	}
 	var out bytes.Buffer
 	a := &app{out: &out}
-	excused, err := readSurvivors("# Why\none\n\tIt makes\n\tno difference.\n", ".", someMutants)
-	if err != nil || excused["one"] != "It makes no difference." {
-		t.Fatal(excused, err)
-	}
-	caught := []string{"", "tests", "seeds", ""}
-	if err := a.judgeMutation(&mutation{least: 66}, someMutants, caught, excused); err != nil {
+	caught := []string{"", "tests", "", ""}
+	if err := a.judgeMutation(&mutation{least: 33}, someMutants, caught, explained); err != nil {
 		t.Error(err)
 	}
-	if err := a.judgeMutation(&mutation{least: 67}, someMutants, caught, excused); err == nil {
-		t.Error("two of three are 67 percent")
+	want := `caught although it is listed, line 0: two
+survived with a reason, line 0: three
+survived, line 0: four
+4 mutants, 1 not counted: 1 caught by tests, 0 by seeds, 1 survived with a reason, 1 without: 33.3 % caught
+`
+	if out.String() != want {
+		t.Error(out.String())
 	}
-	if text := out.String(); !strings.Contains(text, ": four\n") || strings.Contains(text, ": one\n") || !strings.Contains(text, "1 excused, 1 survived: 67 % caught") {
-		t.Error(text)
+	if err := a.judgeMutation(&mutation{least: 34}, someMutants, caught, explained); err == nil {
+		t.Error("one of three is less than 34 percent")
+	}
+	again := mutation{again: survivorsIn(want)}
+	if got := again.choose(someMutants); !slices.Equal(got, someMutants[2:]) {
+		t.Errorf("a second run has %v", got)
 	}
 }
 
-func TestExcuseForWhatIsGoneIsFound(t *testing.T) {
-	if _, err := readSurvivors("five\n\tIt is gone.\n", ".", someMutants); err == nil {
-		t.Error("nobody noticed")
+func TestMistakesInAListOfSurvivorsAreFound(t *testing.T) {
+	for text, want := range map[string]string{
+		sectionSurvives + "\nfive\n\tIt is gone.": "does not exist: five",
+		sectionSurvives + "\none":                 "no reason: one",
+		sectionSurvives + "\none\n\ntwo\n\tWhy.":  "no reason: one",
+		sectionSurvives + "\none\none\n\tWhy.":    "listed twice: one",
+		"one\n\tWhy.":                             "in no section: one",
+	} {
+		if _, err := readSurvivors(text, someMutants); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v", text, err)
+		}
 	}
 }
 
