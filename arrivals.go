@@ -51,6 +51,9 @@ func (a *arrivals) holds(at swim.Addr) bool {
 	return ok
 }
 
+// hasReady reports whether some notifications wait only for a call of take.
+func (a *arrivals) hasReady() bool { return len(a.ready) > 0 }
+
 // release ends the wait for the member at an address, if there is one.
 func (a *arrivals) release(at swim.Addr) {
 	if !a.holds(at) {
@@ -78,4 +81,17 @@ func (a *arrivals) take(now swim.Instant) (ready []swim.Notification[ID]) {
 	}
 	ready, a.ready = a.ready, nil
 	return ready
+}
+
+// check verifies that nothing waits for ever.
+func (a *arrivals) check() error {
+	for at, h := range a.held {
+		if h.until < a.due {
+			return violation("the arrival of %v expires at %v, before the timer at %v", at, h.until, a.due)
+		}
+	}
+	if a.active && len(a.held) == 0 {
+		return violation("NotifyActive waits, and no member is held back")
+	}
+	return nil
 }

@@ -61,14 +61,14 @@ func readBroadcast(item []byte) (origin ID, payload []byte, ok bool) {
 // and counts as one of the member that passed it on.
 func (d *deliveries) Receive(item []byte, sender ID) (swim.Key, bool, error) {
 	origin, payload, ok := sender, item, true
-	if !d.requests.wire.Foreign() {
+	if !d.wire.Foreign() {
 		origin, payload, ok = readBroadcast(item)
 	}
 	if !ok {
 		return swim.Key{}, false, errBroadcast
 	}
-	key, isNew := d.seen.Add(item, d.requests.clock())
-	if isNew && origin.Addr() != d.self {
+	key, isNew := d.seen.Add(item, d.clock())
+	if isNew && origin.Addr() != d.core.Self().ID.Addr() {
 		d.waiting.add(Message{Kind: KindBroadcast, From: origin, Payload: bytes.Clone(payload)})
 	}
 	return key, isNew, nil

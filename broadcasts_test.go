@@ -3,11 +3,12 @@ package selkie
 import (
 	"bytes"
 	"testing"
-	"time"
 )
 
 func handlerFor(t testing.TB, n int, wire Wire) *deliveries {
-	return newDeliveries(&requests{loop: &loop{started: time.Now()}, wire: wire}, someID(t, n), Config{EventBuffer: 2})
+	l := loopOf(t, someID(t, n))
+	l.wire = wire
+	return newDeliveries(&requests{loop: l}, Config{EventBuffer: 2})
 }
 
 // A broadcast in the name of a member, true or not, blocks no other one.

@@ -164,11 +164,3 @@ func (i *inbox) take() []received {
 	signal(i.room)
 	return i.taken
 }
-
-// signal wakes the reader of a channel with room for one signal, now or when it reads next.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default: // there is a signal already
-	}
-}

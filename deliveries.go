@@ -11,7 +11,7 @@ import (
 // deliveries delivers messages between the owner and other members. The loop calls all methods except
 // exchange.
 type deliveries struct {
-	self swim.Addr
+	*loop
 	seen foca.Seen // broadcasts
 
 	requests   *requests
@@ -20,9 +20,9 @@ type deliveries struct {
 	history    *history // of messages and requests to us
 }
 
-func newDeliveries(r *requests, self ID, cfg Config) *deliveries {
+func newDeliveries(r *requests, cfg Config) *deliveries {
 	return &deliveries{
-		self:       self.Addr(),
+		loop:       r.loop,
 		requests:   r,
 		maxMessage: cfg.MaxMessage,
 		waiting:    newWaitingMessages(cfg.EventBuffer),
@@ -38,8 +38,8 @@ type payloads struct {
 
 // Receive implements [swim.BroadcastHandler].
 func (p payloads) Receive(item []byte, sender ID) (swim.Key, bool, error) {
-	if replica.IsItem(item) && !p.deliveries.requests.wire.Foreign() {
-		return p.shared.receive(item, sender)
+	if replica.IsItem(item) && !p.shared.wire.Foreign() {
+		return p.shared.receiveChange(item, sender)
 	}
 	return p.deliveries.Receive(item, sender)
 }
@@ -94,7 +94,7 @@ func (d *deliveries) answer(to ID, number uint64, answer []byte) {
 
 // tell sends the answer to a message, which may be our own.
 func (d *deliveries) tell(to ID, body []byte) {
-	if self := d.requests.core.Self().ID; to == self {
+	if self := d.core.Self().ID; to == self {
 		d.requests.pending.answered(message{kind: messageDone, from: self, to: to, body: body})
 		return
 	}

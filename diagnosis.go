@@ -2,6 +2,8 @@ package selkie
 
 import (
 	"fmt"
+	"net"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -10,60 +12,70 @@ import (
 
 // diagnosis finds problems that no other part notices.
 type diagnosis struct {
+	*loop
+	problems *problems
+	ours     *credentials
+	losses   func() []loss
+
 	due       swim.Instant // when to look next
 	isolation isolation
 	refusals  refusals
 	steps     clockSteps
-	lost      uint64 // number of losses that were reported
+	lost      string // the losses that were reported
 }
 
-// diagnose looks for problems once in a period of the protocol. The loop calls it.
-func (n *Node) diagnose() {
-	d, clock := &n.diagnosis, n.clock()
+// run looks for problems once in a period of the protocol. The loop calls it.
+func (d *diagnosis) run(left bool, v *view) {
+	clock := d.clock()
 	if clock < d.due {
 		return
 	}
-	d.due = clock.Add(n.core.Config().Period)
+	d.due = clock.Add(d.core.Config().Period)
 	now := time.Now()
-	if !n.presence.left && d.isolation.next(n.hasLeft) {
-		n.problems.begin(now, ProblemIsolated, "no other member is heard any more, and several fell silent together: "+
+	if !left && d.isolation.next(d.hasLeft) {
+		d.problems.begin(now, ProblemIsolated, "no other member is heard any more, and several fell silent together: "+
 			"this one is probably cut off; look at its network and firewall")
 	} else {
-		n.problems.end(now, ProblemIsolated)
+		d.problems.end(now, ProblemIsolated)
 	}
-	if text := d.refusals.next(clock, &n.credentials, n.members.view().isActive); text != "" {
-		n.problems.begin(now, ProblemRefused, text)
+	if text := d.refusals.next(clock, d.ours, v.isActive); text != "" {
+		d.problems.begin(now, ProblemRefused, text)
 	} else {
-		n.problems.end(now, ProblemRefused)
+		d.problems.end(now, ProblemRefused)
 	}
-	if step := d.steps.next(now.Round(0).Sub(n.started.Round(0)), now.Sub(n.started)); step != 0 {
-		n.problems.incident(now, ProblemClock, stepText(step))
+	if step := d.steps.next(now.Round(0).Sub(d.started.Round(0)), now.Sub(d.started)); step != 0 {
+		d.problems.incident(now, ProblemClock, stepText(step))
 	}
-	messages, broadcasts := n.deliveries.waiting.lost()
-	losses := []loss{
-		{messages, "messages"},
-		{broadcasts, "broadcasts"},
-		{n.members.lost.Load(), "times the events of a watcher"},
-		{n.lines.Dropped(), "lines of the log"},
+	if text := lossText(d.losses()); text != d.lost {
+		d.lost = text
+		d.problems.incident(now, ProblemLost, "this program is too slow, and lost since its start: "+text)
 	}
-	if total := sum(losses); total > d.lost {
-		d.lost = total
-		n.problems.incident(now, ProblemLost, lossText(losses))
+	d.problems.logDelayed(now)
+}
+
+// refusedDatagram records the sender of a refused datagram, if its credentials are the reason.
+func (d *diagnosis) refusedDatagram(r received, fault error) {
+	why, key := d.ours.examine(*r.data, fault)
+	d.refusals.add(r.from, why, key)
+}
+
+// refusedStream records a node that opened a stream with other credentials.
+func (d *diagnosis) refusedStream(from net.Addr, e *strangerError) {
+	at, err := netip.ParseAddrPort(from.String())
+	if err != nil {
+		return // a transport with addresses of its own
 	}
-	n.problems.logDelayed(now)
+	why := otherVersion
+	if !e.otherVersion {
+		why = d.ours.compare(e.cluster, e.key)
+	}
+	d.refusals.add(netip.AddrPortFrom(at.Addr().Unmap(), 0), why, e.key)
 }
 
 // A loss is how much of something was dropped since the start because its reader was too slow.
 type loss struct {
 	count uint64
 	what  string
-}
-
-func sum(losses []loss) (total uint64) {
-	for _, l := range losses {
-		total += l.count
-	}
-	return total
 }
 
 func lossText(losses []loss) string {
@@ -73,7 +85,7 @@ func lossText(losses []loss) string {
 			what = append(what, fmt.Sprint(l.count, " ", l.what))
 		}
 	}
-	return "this program is too slow, and lost since its start: " + strings.Join(what, ", ")
+	return strings.Join(what, ", ")
 }
 
 // clockSteps notices when the wall clock is stepped. Slewing is no step.

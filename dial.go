@@ -15,7 +15,6 @@ import (
 // the machine refuses if no process listens.
 type dialler struct {
 	*loop
-	wire      Wire
 	transport Transport
 	streams   *streams
 
@@ -51,7 +50,7 @@ func (d *dialler) dial(to ID) {
 		ctx, cancel := context.WithTimeout(d.ctx, period)
 		defer cancel()
 		result := try(ctx)
-		_ = d.do(func() { // the node may be closed by now
+		d.report(func() {
 			d.running--
 			if result == swim.DialRefused {
 				d.refused++
@@ -77,11 +76,7 @@ func (d *dialler) way(to ID) func(context.Context) swim.Dialled {
 	if !ok {
 		return nil
 	}
-	self := d.core.Self()
-	// This is a gossip without updates, which no member answers.
-	packet, err := d.wire.codec().Append(nil, d.core.Config().MaxPacket, &swim.Packet[ID]{Header: swim.Header[ID]{
-		Src: self.ID, SrcIncarnation: self.Incarnation, SrcState: self.State, Dst: to, Message: swim.MessageGossip,
-	}})
+	packet, err := d.appendIntroduction(nil, to)
 	if err != nil {
 		return nil
 	}

@@ -45,7 +45,6 @@ type discovery struct {
 	requests *requests
 	problems *problems
 	ours     *credentials
-	receive  func(packet []byte) // handles a packet of the protocol
 
 	sources   []*source
 	answered  chan struct{} // closed when the first member was heard
@@ -55,9 +54,9 @@ type discovery struct {
 	repeats   repeats
 }
 
-func newDiscovery(l *loop, r *requests, p *problems, ours *credentials, receive func([]byte)) *discovery {
+func newDiscovery(l *loop, r *requests, p *problems, ours *credentials) *discovery {
 	return &discovery{
-		loop: l, requests: r, problems: p, ours: ours, receive: receive,
+		loop: l, requests: r, problems: p, ours: ours,
 		answered: make(chan struct{}), repeats: make(repeats),
 	}
 }
@@ -186,6 +185,14 @@ func (d *discovery) size() int {
 		}
 	}
 	return size
+}
+
+// check verifies the limit of contacts, and that the core has the current seeds.
+func (d *discovery) check() error {
+	if d.size() > maxSeeds || !slices.Equal(d.seeds(), d.coreSeeds) {
+		return violation("%d contacts have the seeds %v, and the core has %v", d.size(), d.seeds(), d.coreSeeds)
+	}
+	return nil
 }
 
 // lasting returns the sources that do not belong to a call of Join.

@@ -2,7 +2,6 @@ package selkie
 
 import (
 	"cmp"
-	crand "crypto/rand"
 	"encoding/binary"
 	"fmt"
 	"net/netip"
@@ -51,7 +50,7 @@ func newEnvelope(cfg Config, l *loop, p *presence) (envelope, error) {
 	box, err := sealed.New(int64(l.clock()), sealed.Config[swim.Addr]{
 		Cluster: cfg.Cluster,
 		Keys:    cfg.Keys,
-		Random:  func(b []byte) { crand.Read(b) }, // never fails
+		Random:  random,
 		Parties: parties,
 		Self:    func() swim.Addr { return l.core.Self().ID.Addr() },
 		Ours:    e.ours,
@@ -137,7 +136,7 @@ func parties(channel uint8, payload []byte) (from, to sealed.Party[swim.Addr], o
 func (e *sealedEnvelope) ours(p sealed.Party[swim.Addr]) (addr, generation bool) {
 	self := e.core.Self().ID
 	addr = p.Addr == self.Addr()
-	return addr || p.Generation == 0, addr && (p.Generation == self.Generation() || slices.Contains(e.presence.previous, p.Generation))
+	return addr || p.Generation == 0, addr && (p.Generation == self.Generation() || slices.Contains(e.presence.generations, p.Generation))
 }
 
 func (e *sealedEnvelope) overhead() int { return sealed.Overhead }

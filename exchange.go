@@ -1,6 +1,7 @@
 package selkie
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,11 +24,9 @@ type exchange struct {
 	// streamTime is how long a stream may take that nothing else replaces.
 	streamTime time.Duration
 	answers    chan reply
-	copies     int  // that were sent
 	silent     int  // how many datagrams in a row were not answered
 	isHeld     bool // the member has the question
 	isLarge    bool // the answer, which comes over a stream
-	isOver     bool // the loop does not wait for an answer
 }
 
 // startTime is how long we wait for the owner of another node to call [Node.Receive], as its program
@@ -51,13 +50,12 @@ func (d *deliveries) exchange(ctx context.Context, kind messageKind, to ID, payl
 		deliveries: d, kind: kind, to: to, payload: payload,
 		began: time.Now(), streamTime: firstStreamTime, answers: make(chan reply, 2),
 	}
+	x.number = d.requests.pending.add(to, x.answers)
+	defer d.requests.pending.remove(x.number)
 	for err = errAgain; errors.Is(err, errAgain); {
 		if err = x.send(ctx); err == nil {
 			answer, err = x.wait(ctx)
 		}
-	}
-	if x.copies > 0 && !x.isOver {
-		d.requests.forget(x.number)
 	}
 	return answer, err
 }
@@ -67,18 +65,18 @@ func (d *deliveries) exchange(ctx context.Context, kind messageKind, to ID, payl
 func (x *exchange) send(ctx context.Context) error {
 	var request []byte
 	var datagram, stream bool
-	err := x.requests.try(func() (err error) {
+	err := x.try(func() (err error) {
 		if request, err = x.open(); request == nil {
 			return err
 		}
-		datagram = !x.isLarge && len(request) <= x.requests.core.Config().MaxPacket
+		datagram = !x.isLarge && len(request) <= x.core.Config().MaxPacket
 		stream = !datagram || x.silent >= 2 && x.requests.streams != nil
 		if datagram {
 			x.requests.datagrams.send(x.to, channelMessages, request)
 		}
 		return nil
 	})
-	if err != nil || !stream {
+	if !stream {
 		return err
 	}
 	most := x.resendAfter
@@ -113,12 +111,7 @@ func (x *exchange) open() (request []byte, err error) {
 	if err := r.mayAsk(x.to); err != nil && !isOurs {
 		return nil, err
 	}
-	if x.copies++; x.copies == 1 {
-		x.number = r.pending.next()
-		x.resendAfter = max(r.core.Config().RoundTrip/8, time.Millisecond)
-	}
-	r.pending.waiting[x.number] = waitingRequest{x.to, x.answers}
-
+	x.resendAfter = cmp.Or(x.resendAfter, max(r.core.Config().RoundTrip/8, time.Millisecond))
 	kind, rest := messageAgain, []byte(nil)
 	if !x.isHeld {
 		kind, rest = x.kind, append(appendAge(make([]byte, 0, maxAge+len(x.payload)), time.Since(x.began)), x.payload...)
@@ -150,7 +143,6 @@ func (x *exchange) wait(ctx context.Context) ([]byte, error) {
 			case became == outcomeLarge, became == outcomeLater:
 			case became == outcomeUnwanted && time.Since(x.began) < startTime:
 			default:
-				x.isOver = x.copies == 1 && !r.byStream // another copy would have been noted again
 				if became == outcomeAnswered {
 					return readAnswer(x.to, answer)
 				}
@@ -162,7 +154,7 @@ func (x *exchange) wait(ctx context.Context) ([]byte, error) {
 			return nil, errAgain
 		case <-ctx.Done():
 			return nil, fmt.Errorf("selkie: no answer from %v: %w", x.to.Addr(), context.Cause(ctx))
-		case <-x.requests.ctx.Done():
+		case <-x.ctx.Done():
 			return nil, ErrClosed
 		}
 	}

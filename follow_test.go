@@ -58,6 +58,9 @@ func (f *follower) add(e Event) {
 // check compares the sum of the events with the members of the node.
 func (f *follower) check(t *testing.T) {
 	t.Helper()
+	if err := f.node.try(f.node.check); err != nil {
+		t.Error(err)
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	want := make(map[netip.AddrPort]Member)

@@ -54,8 +54,8 @@ func TestForgottenMemberTakesNoMemoryAfterItsRecordEnds(t *testing.T) {
 		}
 		time.Sleep(time.Hour + compareRest)
 		n.do(func() {
-			if len(n.members.forgotten) > 0 {
-				t.Errorf("still kept: %v", n.members.forgotten)
+			if len(n.publisher.forgotten) > 0 {
+				t.Errorf("still kept: %v", n.publisher.forgotten)
 			}
 		})
 	})

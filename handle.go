@@ -5,12 +5,59 @@ import (
 	"errors"
 	"net"
 	"net/netip"
-	"slices"
+	"time"
 
 	"github.com/selkie-go/selkie/swim"
 )
 
-// handleMessage handles a message that came in a datagram. The loop calls it.
+// This file passes each input to the parts that it concerns. The loop calls all of it but serveStream.
+
+// handleDatagram opens a datagram, and handles the packet or message in it.
+func (n *Node) handleDatagram(d received) {
+	u, err := n.datagrams.open(d)
+	switch {
+	case err != nil:
+		n.diagnosis.refusedDatagram(d, err)
+	case u.payload == nil:
+	case u.channel == channelProtocol:
+		if err = n.handlePacket(u.payload, d.from); errors.Is(err, swim.DropMalformed) {
+			n.diagnosis.refusals.add(d.from, otherVersion, KeyID{})
+		}
+	case u.channel == channelMessages:
+		err = n.handleMessage(u.payload)
+	}
+	n.ignore(err)
+	memory.Put(d.data)
+}
+
+// handlePacket hands a packet of the protocol to the core. A packet from a stream has no source.
+func (n *Node) handlePacket(packet []byte, source netip.AddrPort) error {
+	n.noteSender(packet, source)
+	err := n.core.HandleData(packet, n.out)
+	n.takeNotifications()
+	n.shared.heard(packet)
+	if err == nil {
+		n.discovery.heardMember()
+	}
+	return err
+}
+
+// noteSender reports a packet to the parts that wait for its sender.
+func (n *Node) noteSender(packet []byte, source netip.AddrPort) {
+	if n.wire.Foreign() {
+		if id, err := swim.NewID(source, 0); err == nil {
+			n.diagnosis.isolation.received(id.Addr())
+			n.discovery.heardFrom(id)
+		}
+		return
+	}
+	if message, from, _, ok := swim.Ends(packet); ok && from.Addr() != n.core.Self().ID.Addr() {
+		n.diagnosis.isolation.received(from.Addr())
+		n.prober.received(message, from)
+	}
+}
+
+// handleMessage handles a message that came in a datagram.
 func (n *Node) handleMessage(payload []byte) error {
 	m, ok := readMessage(payload)
 	if !ok {
@@ -18,7 +65,7 @@ func (n *Node) handleMessage(payload []byte) error {
 	}
 	switch m.kind {
 	case messagePing:
-		number, _, err := n.openRequest(m)
+		number, _, err := n.requests.open(m, n.publisher.arrivals.holds(m.from.Addr()))
 		if err != nil {
 			return err
 		}
@@ -31,7 +78,7 @@ func (n *Node) handleMessage(payload []byte) error {
 		}
 		return err
 	case messageWho:
-		return n.answerWho(m)
+		return n.requests.answerWho(m)
 	case messagePong, messageDone:
 		n.requests.pending.answered(m)
 		return nil
@@ -39,150 +86,100 @@ func (n *Node) handleMessage(payload []byte) error {
 	return errMessage
 }
 
-// openRequest parses a request, and passes its introduction to the core. The error is ErrNotMember if
-// the sender is not an active member after that, or if the request is for another generation of ours.
-// The loop calls it.
-func (n *Node) openRequest(m message) (number uint64, rest []byte, err error) {
-	number, introduction, rest, ok := readRequest(m.body)
-	if !ok {
-		return 0, nil, errMessage
-	}
-	if m.to != n.core.Self().ID || !n.isActive(m.from) || n.arrivals.holds(m.from.Addr()) {
-		if _, from, to, ok := swim.Ends(introduction); !ok || from != m.from || to != m.to {
-			return 0, nil, errMessage
-		}
-		n.ignore(n.handlePacket(introduction, netip.AddrPort{}))
-	}
-	if m.to != n.core.Self().ID || !n.isActive(m.from) {
-		return number, rest, ErrNotMember
-	}
-	return number, rest, nil
-}
-
 // deliver hands a message to the owner, and returns the body of the answer for which there is room,
-// if there is one yet. The loop calls it.
+// if there is one yet.
 func (n *Node) deliver(m message, room int) (answer []byte, err error) {
-	number, rest, err := n.openRequest(m)
+	number, rest, err := n.requests.open(m, n.publisher.arrivals.holds(m.from.Addr()))
 	if self := n.core.Self().ID; errors.Is(err, ErrNotMember) && m.to != self && m.to.Addr() == self.Addr() {
 		return appendOutcome(number, outcomeGone, nil, room), nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	if n.arrivals.holds(m.from.Addr()) {
+	if n.publisher.arrivals.holds(m.from.Addr()) {
 		return appendOutcome(number, outcomeLater, nil, room), nil
 	}
-	if len(n.arrivals.ready) > 0 {
+	if n.publisher.arrivals.hasReady() {
 		n.publish() // the owner is about to get a message, perhaps from a new member
 	}
 	return n.deliveries.accept(m.kind, m.from, number, rest, room)
-}
-
-// answerWho answers which member is at our address. The loop calls it.
-func (n *Node) answerWho(m message) error {
-	self := n.core.Self()
-	switch {
-	case len(m.body) != 8 || !self.State.Active():
-		return errMessage
-	case m.from == self.ID: // we asked an address that leads to ourselves
-		n.requests.pending.answered(m)
-	default:
-		n.requests.send(messagePong, m.from, m.body)
-	}
-	return nil
 }
 
 // serveStream answers the message of a stream that was accepted.
 func (n *Node) serveStream(conn net.Conn) error {
 	s, m, err := n.streams.receive(conn)
 	if stranger, ok := errors.AsType[*strangerError](err); ok {
-		_ = n.do(func() { n.refuseStream(conn.RemoteAddr(), stranger) }) // the node may be closed by now
+		n.report(func() { n.diagnosis.refusedStream(conn.RemoteAddr(), stranger) })
 	}
 	if err != nil {
 		return err
 	}
-	var a answer
-	if err := n.try(func() error { return n.handleStreamMessage(m, &a) }); err != nil {
+	var answers []message
+	err = n.try(func() (err error) {
+		answers, err = n.handleStreamMessage(m)
+		return err
+	})
+	if err != nil {
 		return err
 	}
-	return a.write(s, m.from)
+	return s.writeAll(answers)
 }
 
-// refuseStream notes that a stream was refused because of the credentials of its dialler. The
-// loop calls it.
-func (n *Node) refuseStream(from net.Addr, e *strangerError) {
-	at, err := netip.ParseAddrPort(from.String())
-	if err != nil {
-		return // a transport with addresses of its own
-	}
-	at = netip.AddrPortFrom(at.Addr().Unmap(), 0)
-	why := otherVersion
-	if !e.otherVersion {
-		why = n.credentials.compare(e.cluster, e.key)
-	}
-	n.diagnosis.refusals.add(at, why, e.key)
-}
-
-// handleStreamMessage handles a message that came over a stream. The loop calls it.
-func (n *Node) handleStreamMessage(m message, a *answer) (err error) {
-	a.self = n.core.Self().ID
+// handleStreamMessage returns the answers to a message from a stream: any number of the same kind,
+// and then a messageDone.
+func (n *Node) handleStreamMessage(m message) (answers []message, err error) {
+	self := n.core.Self()
+	var bodies [][]byte
+	var done []byte
 	switch m.kind {
 	case messagePacket:
-		a.packets = n.answerPacket(m)
-		return nil
+		bodies, err = n.requests.answerPacket(m)
 	case messagePayload, messageQuestion, messageAgain:
-		a.done, err = n.deliver(m, anyRoom)
-		return err
+		done, err = n.deliver(m, anyRoom)
 	case messageWho:
-		if !n.core.Self().State.Active() {
-			err = ErrNotMember
+		if !self.State.Active() {
+			return nil, ErrNotMember
 		}
-		return err
 	case messageEntries:
-		if m.to != a.self || !n.isActive(m.from) {
-			return ErrNotMember
+		if !n.requests.isBetweenMembers(m) {
+			return nil, ErrNotMember
 		}
-		a.entries, err = n.shared.answer(m.body)
-		return err
+		bodies, err = n.shared.answer(m.body)
+	default:
+		return nil, errMessage
 	}
-	return errMessage
+	for _, body := range bodies {
+		answers = append(answers, message{m.kind, self.ID, m.from, body})
+	}
+	return append(answers, message{messageDone, self.ID, m.from, done}), err
 }
 
-// answerPacket handles a packet of the protocol from a stream. It returns the packets that the
-// core answers its sender.
-func (n *Node) answerPacket(m message) (answers [][]byte) {
-	if _, from, _, ok := swim.Ends(m.body); !ok || from != m.from {
-		n.ignore(errMessage)
-		return nil
-	}
-	sent := len(n.out.Packets)
-	n.ignore(n.handlePacket(m.body, netip.AddrPort{}))
-	for _, p := range n.out.Packets[sent:] {
-		if p.To.Addr() == m.from.Addr() {
-			answers = append(answers, slices.Clone(p.Data))
+// takeNotifications passes the notifications of the core to the parts.
+func (n *Node) takeNotifications() {
+	n.presence.followSelf()
+	n.shared.followSelf()
+	for _, note := range n.out.Notifications {
+		switch note.Kind {
+		case swim.NotifyProbeFailed:
+			n.prober.fail(note, time.Now())
+			continue
+		case swim.NotifyDefunct:
+			n.presence.endLeave(true)
+		case swim.NotifyRejoin:
+			n.presence.left = false
+		case swim.NotifyActive:
+			n.catchUp.begin(n.clock())
+			n.shared.joined()
+		case swim.NotifyIdle:
+			n.discovery.askNow()
+		case swim.NotifyConflict:
+		case swim.NotifyRename:
+			n.shared.forget(note.Old)
+			n.shared.expect(note.Member)
+		default:
+			n.shared.expect(note.Member)
 		}
+		n.publisher.add(note)
 	}
-	return answers
-}
-
-// An answer is what goes back over a stream. It is written beside the loop.
-type answer struct {
-	self    ID
-	packets [][]byte
-	entries [][]byte // of the store
-	done    []byte   // body of the last message
-}
-
-func (a *answer) write(s *stream, to ID) error {
-	for _, packet := range a.packets {
-		if err := s.write(append(appendMessage(nil, messagePacket, a.self, to), packet...), false); err != nil {
-			return err
-		}
-	}
-	for _, part := range a.entries {
-		if err := s.write(append(appendMessage(nil, messageEntries, a.self, to), part...), false); err != nil {
-			return err
-		}
-	}
-	return s.write(append(appendMessage(nil, messageDone, a.self, to), a.done...), true)
+	n.out.Notifications = nil // a mass join would leave its memory behind
 }

@@ -127,3 +127,21 @@ func (h *history) expire() {
 		h.drop(&h.byOutcome[outcomeAnswered])
 	}
 }
+
+// check compares the lists with the map and the count of bytes.
+func (h *history) check() error {
+	count, bytes := 0, 0
+	for became := range numOutcomes {
+		for e := h.byOutcome[became].Front(); e != nil; e = e.Next() {
+			p := e.Value.(*pastMessage)
+			if p.became != became || p.place != e || h.past[p.messageNumber] != p {
+				return violation("message %v is misplaced in the history", p.messageNumber)
+			}
+			count, bytes = count+1, bytes+len(p.answer)
+		}
+	}
+	if count != len(h.past) || bytes != h.answerBytes {
+		return violation("the history has %d messages with %d bytes, counted as %d with %d", count, bytes, len(h.past), h.answerBytes)
+	}
+	return nil
+}

@@ -177,14 +177,13 @@ func TestAnswersAreNoLargerThanRequestsWithoutAKey(t *testing.T) {
 // TestAnAnswerCountsOnce, and only from the address that was asked.
 func TestAnAnswerCountsOnce(t *testing.T) {
 	q := newPending()
-	id, number := memberAt(1).ID, q.next()
-	answer := make(chan reply, 1)
-	q.waiting[number] = waitingRequest{id, answer}
+	id, answer := memberAt(1).ID, make(chan reply, 1)
+	number := q.add(id, answer)
 	body := binary.BigEndian.AppendUint64(nil, number)
 	for _, m := range []message{{from: memberAt(2).ID, body: body}, {from: id, body: body[:7]}, {from: id, body: body}, {from: id, body: body}} {
 		q.answered(m)
 	}
-	if len(q.waiting) != 0 || len(answer) != 1 {
+	if q.remove(number); len(q.waiting) != 0 || len(answer) != 1 || (<-answer).from != id {
 		t.Errorf("%d requests wait, %d answers", len(q.waiting), len(answer))
 	}
 }

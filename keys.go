@@ -1,7 +1,7 @@
 package selkie
 
 import (
-	"cmp"
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -42,57 +42,43 @@ type KeyStatus struct {
 // Keys returns the status of every key that this node has or an active member has announced, sorted by
 // ID. Members announce the IDs of their keys, never the keys.
 func (n *Node) Keys() []KeyStatus {
-	known := make(map[KeyID]*KeyStatus)
-	status := func(id KeyID) *KeyStatus {
-		if known[id] == nil {
-			known[id] = &KeyStatus{ID: id}
-		}
-		return known[id]
-	}
+	known := make(map[KeyID]KeyStatus)
 	var peers []Member
 	err := n.do(func() {
-		for m := range n.Members() {
-			if isPeer(m) && (m.metadata != "" || !n.core.Unanswered(m.ID)) {
-				peers = append(peers, m)
-			}
-		}
-		for _, a := range n.arrivals.held {
-			peers = append(peers, memberOf(a.note.Member, time.Now()))
-		}
-		box := n.datagrams.box()
-		if box == nil {
-			return
-		}
-		for i, use := range box.Keys() {
-			s := status(use.ID)
-			s.Held, s.Primary = true, i == 0
-			if use.Heard != 0 {
-				s.Heard = time.Now().Add(swim.Instant(use.Heard).Sub(n.clock()))
+		peers = n.publisher.peers()
+		if box := n.datagrams.box(); box != nil {
+			for i, use := range box.Keys() {
+				known[use.ID] = KeyStatus{Held: true, Primary: i == 0, Heard: timeOf(swim.Instant(use.Heard), time.Now(), n.clock())}
 			}
 		}
 	})
 	if err != nil {
 		return nil
 	}
+	return keyStatuses(known, peers)
+}
+
+// keyStatuses completes the status of our own keys, and adds the keys of other members.
+func keyStatuses(ours map[KeyID]KeyStatus, peers []Member) []KeyStatus {
+	ids := slices.Collect(maps.Keys(ours))
 	for _, m := range peers {
-		for _, id := range m.keys() {
-			status(id)
-		}
+		ids = append(ids, m.keys()...)
 	}
-	for _, s := range known {
+	slices.SortFunc(ids, func(a, b KeyID) int { return bytes.Compare(a[:], b[:]) })
+	statuses := []KeyStatus{}
+	for _, id := range slices.Compact(ids) {
+		s := ours[id]
+		s.ID = id
 		for _, m := range peers {
-			if !slices.Contains(m.keys(), s.ID) {
+			keys := m.keys()
+			if !slices.Contains(keys, id) {
 				s.Missing = append(s.Missing, m)
 			}
-			if keys := m.keys(); len(keys) == 0 || keys[0] == s.ID {
+			if len(keys) == 0 || keys[0] == id {
 				s.Using = append(s.Using, m)
 			}
 		}
-	}
-	all := slices.SortedFunc(maps.Values(known), func(a, b *KeyStatus) int { return cmp.Compare(a.ID.String(), b.ID.String()) })
-	statuses := make([]KeyStatus, len(all))
-	for i, s := range all {
-		statuses[i] = *s
+		statuses = append(statuses, s)
 	}
 	return statuses
 }

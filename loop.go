@@ -2,6 +2,7 @@ package selkie
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"math"
 	"sync"
@@ -17,6 +18,9 @@ type loop struct {
 	out     *swim.Outbox[ID]
 	log     *slog.Logger // never waits
 	started time.Time
+	wire    Wire
+	// receive handles a packet of the protocol that came inside a message.
+	receive func(packet []byte)
 
 	calls   chan call
 	ctx     context.Context // until the node is closed
@@ -46,6 +50,14 @@ func (l *loop) clock() swim.Instant {
 	return swim.Instant(time.Second).Add(time.Since(l.started))
 }
 
+// timeOf converts an instant of the core, given the current time of both clocks. Zero stays zero.
+func timeOf(at swim.Instant, now time.Time, clock swim.Instant) time.Time {
+	if at == 0 {
+		return time.Time{}
+	}
+	return now.Add(at.Sub(clock))
+}
+
 // do has the loop run f, and returns when its effects can be seen.
 func (l *loop) do(f func()) error {
 	c := call{f, make(chan struct{})}
@@ -57,6 +69,9 @@ func (l *loop) do(f func()) error {
 		return ErrClosed
 	}
 }
+
+// report is do for the result of a worker. A closed node does not need the result.
+func (l *loop) report(f func()) { _ = l.do(f) }
 
 // try is do for something that may fail.
 func (l *loop) try(f func() error) error {
@@ -74,12 +89,14 @@ func (l *loop) ignore(err error) {
 	}
 }
 
-// member returns the record of an address, our own included. The loop calls it.
-func (l *loop) member(at swim.Addr) (swim.Member[ID], bool) {
-	if self := l.core.Self(); self.ID.Addr() == at {
-		return self, true
-	}
-	return l.core.Member(at)
+// appendIntroduction appends a gossip without updates. Its header has our record, and no member
+// answers it. The loop calls it.
+func (l *loop) appendIntroduction(b []byte, to ID) ([]byte, error) {
+	self := l.core.Self()
+	return l.wire.codec().Append(b, maxIntroduction, &swim.Packet[ID]{Header: swim.Header[ID]{
+		Src: self.ID, SrcIncarnation: self.Incarnation, SrcState: self.State, SrcMetadata: self.Metadata,
+		Dst: to, Message: swim.MessageGossip,
+	}})
 }
 
 // isKnown reports whether there is a record of another member at an address. The loop calls it.
@@ -96,6 +113,41 @@ func (l *loop) isActive(id ID) bool {
 
 // hasLeft reports whether the member at an address has left. The loop calls it.
 func (l *loop) hasLeft(at swim.Addr) bool {
-	m, ok := l.core.Member(at)
-	return ok && m.State == Left
+	m, _ := l.core.Member(at)
+	return m.State == Left
+}
+
+// signal wakes the reader of a channel with room for one signal, now or when it reads next.
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default: // there is a signal already
+	}
+}
+
+// watch yields the items that take returns after each signal. It ends with ctx, or with the last items
+// of a closed node.
+func watch[T any](ctx context.Context, l *loop, wake <-chan struct{}, take func() []T, yield func(T) bool) {
+	for open := true; ; {
+		for _, item := range take() {
+			if ctx.Err() != nil || !yield(item) {
+				return
+			}
+		}
+		if !open {
+			return
+		}
+		select {
+		case <-wake:
+		case <-ctx.Done():
+			return
+		case <-l.stopped:
+			open = false
+		}
+	}
+}
+
+// violation returns the error of a check method for a broken invariant.
+func violation(format string, args ...any) error {
+	return fmt.Errorf("selkie: broken invariant: "+format, args...)
 }

@@ -13,10 +13,15 @@ import (
 // knows some active members.
 func idleLoop(t *testing.T, members ...swim.Member[ID]) *loop {
 	t.Helper()
+	return loopOf(t, memberAt(0).ID, members...)
+}
+
+func loopOf(t testing.TB, self ID, members ...swim.Member[ID]) *loop {
+	t.Helper()
 	l := newLoop(slog.New(slog.DiscardHandler))
 	cfg := swim.LAN(100)
 	cfg.Notify.Updated = true
-	core, err := swim.New(memberAt(0).ID, cfg, swim.Compact(), rand.New(rand.NewPCG(1, 2)))
+	core, err := swim.New(self, cfg, swim.Compact(), rand.New(rand.NewPCG(1, 2)))
 	if err != nil {
 		t.Fatal(err)
 	}

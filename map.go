@@ -106,8 +106,8 @@ func (m *Map) Delete(key string) error {
 
 // write writes to the store and sends the entry to the others.
 func (m *Map) write(do func(now time.Time) (change []byte, err error)) error {
-	if m.maps.requests.wire.Foreign() {
-		return fmt.Errorf("selkie: %w on foca's wire", errors.ErrUnsupported)
+	if m.maps.wire.Foreign() {
+		return errForeign
 	}
 	return m.maps.try(func() error {
 		change, err := do(time.Now())
@@ -146,24 +146,10 @@ func (m *Map) Watch(ctx context.Context) iter.Seq[Entry] {
 	return func(yield func(Entry) bool) {
 		w := m.subscribe()
 		defer m.unsubscribe(w)
-		for open := true; ; {
-			for _, key := range m.take(w) {
-				value, _ := m.Get(key)
-				if ctx.Err() != nil || !yield(Entry{key, value}) {
-					return
-				}
-			}
-			if !open {
-				return
-			}
-			select {
-			case <-w.wake:
-			case <-ctx.Done():
-				return
-			case <-m.maps.stopped:
-				open = false
-			}
-		}
+		watch(ctx, m.maps.loop, w.wake, func() []string { return m.take(w) }, func(key string) bool {
+			value, _ := m.Get(key)
+			return yield(Entry{key, value})
+		})
 	}
 }
 

@@ -101,24 +101,10 @@ func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
 		w := n.members.subscribe()
 		defer n.members.unsubscribe(w)
 		var batch []Event
-		for open := true; ; {
+		watch(ctx, n.loop, w.wake, func() []Event {
 			batch = n.members.take(w, batch)
-			for _, e := range batch {
-				if ctx.Err() != nil || !yield(e) {
-					return
-				}
-			}
-			if !open {
-				return
-			}
-			select {
-			case <-w.wake:
-			case <-ctx.Done():
-				return
-			case <-n.stopped:
-				open = false
-			}
-		}
+			return batch
+		}, yield)
 	}
 }
 
@@ -127,10 +113,6 @@ type members struct {
 	current atomic.Pointer[view]
 	buffer  int           // events that a watcher may be behind
 	lost    atomic.Uint64 // how often a watcher fell behind
-
-	compared swim.Instant // when the view was last compared with the core; the loop owns it
-	// forgotten has the identities of [Node.Forget]. The loop owns it.
-	forgotten map[swim.Addr]ID
 
 	// The mutex lets watchers see a view and its events at once.
 	mu       sync.Mutex
@@ -147,7 +129,7 @@ type watcher struct {
 }
 
 func newMembers(buffer int, v *view) *members {
-	m := &members{buffer: buffer, forgotten: make(map[swim.Addr]ID), watchers: make(map[*watcher]struct{})}
+	m := &members{buffer: buffer, watchers: make(map[*watcher]struct{})}
 	m.current.Store(v)
 	return m
 }

@@ -55,9 +55,9 @@ func appendID(b []byte, id ID) []byte {
 
 // readID cuts off what appendID wrote.
 func readID(b []byte) (id ID, rest []byte, ok bool) {
-	addr, rest, ok := cutShort(b)
+	addr, rest, _ := cutShort(b) // after a failure there is no rest
 	var at netip.AddrPort
-	if !ok || len(rest) < 8 || at.UnmarshalBinary(addr) != nil {
+	if len(rest) < 8 || at.UnmarshalBinary(addr) != nil {
 		return id, nil, false
 	}
 	id, err := swim.NewID(at, binary.BigEndian.Uint64(rest))

@@ -2,7 +2,6 @@ package selkie
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"iter"
 	"maps"
@@ -56,25 +55,14 @@ func (m Member) Tags() iter.Seq2[string, string] {
 // [swim.ErrTooBig] if name and tags together are larger than [MaxMetadata]; then nothing has
 // changed. With [WireFoca], which has no metadata, it is errors.ErrUnsupported.
 func (n *Node) SetTags(tags map[string]string) error {
-	return n.changeTags(func(map[string]string) map[string]string { return tags })
+	return n.shared.changeTags(func(map[string]string) map[string]string { return tags })
 }
 
 // SetTag sets one of our tags, and leaves the others. The errors are those of [Node.SetTags].
 func (n *Node) SetTag(key, value string) error {
-	return n.changeTags(func(tags map[string]string) map[string]string {
+	return n.shared.changeTags(func(tags map[string]string) map[string]string {
 		tags[key] = value
 		return tags
-	})
-}
-
-// changeTags replaces our tags by what f makes of them.
-func (n *Node) changeTags(f func(map[string]string) map[string]string) error {
-	if n.wire.Foreign() {
-		return fmt.Errorf("selkie: %w on foca's wire", errors.ErrUnsupported)
-	}
-	return n.try(func() error {
-		self := n.Self()
-		return n.shared.setOwn(newMetadata(self.Name(), self.keys(), f(maps.Collect(self.Tags()))))
 	})
 }
 

@@ -61,6 +61,11 @@ func splitHostPort(hostport string) (host string, port uint16, err error) {
 	return host, uint16(number), nil
 }
 
+// resolve returns the IP addresses of a host. Tests replace it.
+var resolve = func(ctx context.Context, host string) ([]netip.Addr, error) {
+	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+}
+
 // lookup returns the addresses of a "host:port". If some are of our family, IPv4 or IPv6, the
 // others are left out, because our socket may not reach them.
 func lookup(ctx context.Context, hostport string, self netip.AddrPort) ([]netip.AddrPort, error) {
@@ -68,7 +73,7 @@ func lookup(ctx context.Context, hostport string, self netip.AddrPort) ([]netip.
 	if err != nil {
 		return nil, err
 	}
-	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	ips, err := resolve(ctx, host)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", hostport, err)
 	}
@@ -89,8 +94,7 @@ func lookup(ctx context.Context, hostport string, self netip.AddrPort) ([]netip.
 // identify returns the identity of a generation at an address. The zone of an IPv6 address may be
 // the name of an interface.
 func identify(at netip.AddrPort, generation uint64) (ID, error) {
-	zone := at.Addr().Zone()
-	if iface, err := net.InterfaceByName(zone); zone != "" && err == nil {
+	if iface, err := net.InterfaceByName(at.Addr().Zone()); err == nil {
 		at = netip.AddrPortFrom(at.Addr().WithZone(strconv.Itoa(iface.Index)), at.Port())
 	}
 	return swim.NewID(at, generation)

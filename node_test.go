@@ -38,7 +38,7 @@ func start(t *testing.T, network *mem.Network, at string, configure ...func(*Con
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		if err := n.Close(); err != nil {
+		if err := errors.Join(n.Close(), n.check()); err != nil {
 			t.Error(err)
 		}
 	})

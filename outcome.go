@@ -52,12 +52,6 @@ func readOutcome(b []byte) (became outcome, answer []byte) {
 	return outcome(b[0]), b[1:]
 }
 
-// isReceipt reports whether an outcome will be followed by another one.
-func isReceipt(b []byte) bool {
-	became, _ := readOutcome(b)
-	return became == outcomeWaits
-}
-
 // err returns the error for the sender.
 func (o outcome) err(to ID) error {
 	switch o {

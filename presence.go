@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,11 +16,10 @@ import (
 // presence is whether we take part, and under which identity. The loop owns it.
 type presence struct {
 	*loop
-	wire     Wire
-	lookups  repeats           // of our own name
-	left     bool              // and have not come back
-	leaving  []chan<- struct{} // closed when other members have acked that we leave, or when we come back
-	previous []uint64          // our latest generations before this one
+	lookups     repeats           // of our own name
+	left        bool              // and have not come back
+	leaving     []chan<- struct{} // closed when other members have acked that we leave, or when we come back
+	generations []uint64          // the latest ones of this process, the current one last
 }
 
 // maxPrevious is how many of our previous generations may still be addressed by packets.
@@ -34,9 +34,11 @@ func (p *presence) endLeave(left bool) {
 	p.leaving = nil
 }
 
-// addPrevious notes a generation that a new one replaces.
-func (p *presence) addPrevious(generation uint64) {
-	p.previous = append(p.previous[max(0, len(p.previous)-maxPrevious+1):], generation)
+// followSelf records each generation that the core takes.
+func (p *presence) followSelf() {
+	if current := p.core.Self().ID.Generation(); !slices.Contains(p.generations, current) {
+		p.generations = append(p.generations[max(0, len(p.generations)-maxPrevious):], current)
+	}
 }
 
 // Leave announces that the node leaves. The other members get [EventLeft], not [EventDown]. It
@@ -65,7 +67,7 @@ func (n *Node) Leave(ctx context.Context) error {
 	}
 	select {
 	case <-done:
-		_ = n.do(func() {}) // until Self says so; the node may be closed by now
+		n.report(func() {}) // waits until the view has our new state
 		return nil
 	case <-ctx.Done():
 		return fmt.Errorf("selkie: leaving goes on: %w", context.Cause(ctx))
@@ -77,7 +79,7 @@ func (n *Node) Leave(ctx context.Context) error {
 // comeBack takes a new identity if we have left or are leaving. The loop calls it.
 func (p *presence) comeBack() error {
 	self := p.core.Self()
-	if !p.left && self.State.Active() {
+	if self.State.Active() {
 		return nil
 	}
 	if err := p.renew(self.ID.Addr().AddrPort()); err != nil {
@@ -111,28 +113,25 @@ func (p *presence) followName(name string, bound netip.AddrPort) {
 // follow takes a new identity if our own name has other addresses than ours.
 func (p *presence) follow(name string, bound netip.AddrPort) {
 	found, err := lookup(p.ctx, name, bound)
-	err = p.try(func() error {
+	p.report(func() {
 		if p.lookups.report(p.log, p.clock(), "our own name not found", name, err); err != nil {
-			return nil // we stay where we are
+			return // we stay where we are
 		}
 		self := p.core.Self()
-		if p.left || self.State == swim.Left {
-			return nil // a new identity would bring us back
+		if !self.State.Active() {
+			return // a new identity would bring us back
 		}
 		for _, at := range found {
-			if id, err := identify(at, 0); err == nil && id.Addr() == self.ID.Addr() {
-				return nil // still one of them
+			if id, _ := identify(at, 0); id.Addr() == self.ID.Addr() {
+				return // still one of them
 			}
 		}
 		if err := p.renew(found[0]); err != nil {
-			return err
+			p.log.Warn("our own name has another address, and we cannot change to it", "error", err)
+			return
 		}
 		p.log.Info("our address has changed", "from", self.ID.Addr(), "to", p.core.Self().ID.Addr())
-		return nil
 	})
-	if err != nil && !errors.Is(err, ErrClosed) {
-		p.log.Warn("our own name has another address, and we cannot change to it", "error", err)
-	}
 }
 
 // firstID returns the identity of a node that starts. Its generation is the time, or the one after

@@ -15,7 +15,7 @@ func TestProbeGoesOverAStreamOnceUnlessAnAckComes(t *testing.T) {
 		}
 		return b
 	}
-	var p streamProbe
+	var p prober
 	p.sent(them, packet(swim.MessageGossip))
 	if to, ok := p.begin(); ok {
 		t.Errorf("without a ping it probes %v", to)

@@ -96,7 +96,7 @@ func (p *problems) report(now time.Time, kind ProblemKind, text string, until ti
 // logNew logs a text that the log lacks, unless there was a line about this kind a moment ago. The
 // mutex is held.
 func (p *problems) logNew(now time.Time, r *reported) {
-	if r.current && r.unlogged && (r.logged.IsZero() || now.Sub(r.logged) >= problemLogEvery) {
+	if r.current && r.unlogged && now.Sub(r.logged) >= problemLogEvery {
 		r.logged, r.unlogged = now, false
 		p.log.Warn(r.Text, "problem", string(r.Kind))
 	}

@@ -50,9 +50,8 @@ func TestComparedViewHasTheKnownMembers(t *testing.T) {
 	for _, m := range []Member{self, memberAt(2), memberAt(3)} {
 		d.set(m)
 	}
-	m := &members{compared: l.clock()}
-	m.current.Store(d.done())
-	if due := (&Node{loop: l, members: m}).compareDue(); due != m.compared.Add(compareRest) {
+	p := &publisher{loop: l, members: newMembers(1, d.done()), compared: l.clock()}
+	if due := p.compareDue(); due != p.compared.Add(compareRest) {
 		t.Errorf("the sizes agree, and the view is compared at %v", due)
 	}
 	d.compare(l.core.Known(), l.isKnown, new(arrivals).holds, time.Now())

@@ -92,7 +92,7 @@ func (r *request) respond(kind byte, answer []byte) error {
 	if r == nil {
 		return errNoRequest
 	}
-	return r.requests.try(func() error {
+	return r.try(func() error {
 		most := r.maxMessage
 		if r.requests.streams == nil {
 			most = min(most, r.requests.room()-outcomeSize-1)
@@ -112,9 +112,10 @@ func (r *request) respond(kind byte, answer []byte) error {
 // readAnswer reads an answer of another node.
 func readAnswer(from ID, b []byte) ([]byte, error) {
 	switch {
-	case len(b) > 0 && b[0] == answerGiven:
+	case len(b) == 0:
+	case b[0] == answerGiven:
 		return b[1:], nil
-	case len(b) > 0 && b[0] == answerRefused:
+	case b[0] == answerRefused:
 		return nil, &refusedError{from, string(b[1:]), nil}
 	}
 	return nil, errMessage

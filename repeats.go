@@ -2,6 +2,7 @@ package selkie
 
 import (
 	"log/slog"
+	"maps"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -37,9 +38,10 @@ const (
 
 // failed reports whether to log that something failed.
 func (r repeats) failed(now swim.Instant, what string) bool {
+	maps.DeleteFunc(r, func(_ string, e *repeated) bool { return now.Sub(e.last) > lastPause })
 	e := r[what]
-	if e == nil || now.Sub(e.last) > lastPause {
-		if r.forget(now); len(r) >= maxRepeats {
+	if e == nil {
+		if len(r) >= maxRepeats {
 			return false
 		}
 		e = &repeated{}
@@ -62,13 +64,4 @@ func (r repeats) solved(what string) bool {
 	}
 	e.logged = false
 	return true
-}
-
-// forget removes what has not failed for a day.
-func (r repeats) forget(now swim.Instant) {
-	for what, e := range r {
-		if now.Sub(e.last) > lastPause {
-			delete(r, what)
-		}
-	}
 }

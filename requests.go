@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -23,16 +25,16 @@ var ErrNotMember = errors.New("selkie: not an active member")
 // receiver that does not know us, or only an earlier generation.
 type requests struct {
 	*loop
-	wire      Wire
 	datagrams *datagrams
 	streams   *streams
-	pending   pending
+	pending   *pending
 	buffer    []byte // memory of send
 }
 
-// pending are the requests that wait for an answer, by their numbers.
+// pending has the requests that wait for an answer, by their numbers. Any goroutine may call it.
 type pending struct {
-	last    uint64 // number of the latest; the first is random, so that no two nodes share one
+	mu      sync.Mutex
+	last    uint64 // the latest number; it starts at random, so that a restart repeats none
 	waiting map[uint64]waitingRequest
 }
 
@@ -50,16 +52,25 @@ type reply struct {
 	byStream bool
 }
 
-func newPending() pending {
+func newPending() *pending {
 	var first [8]byte
 	random(first[:])
-	return pending{last: binary.BigEndian.Uint64(first[:]), waiting: make(map[uint64]waitingRequest)}
+	return &pending{last: binary.BigEndian.Uint64(first[:]), waiting: make(map[uint64]waitingRequest)}
 }
 
-// next returns the number of a new request.
-func (p *pending) next() uint64 {
+// add returns the number of a new request. Its answers go to the channel until it is removed.
+func (p *pending) add(to ID, answers chan<- reply) uint64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.last++
+	p.waiting[p.last] = waitingRequest{to, answers}
 	return p.last
+}
+
+func (p *pending) remove(number uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.waiting, number)
 }
 
 // answered hands an answer to the request with its number. A request to an address, and not to a
@@ -68,25 +79,20 @@ func (p *pending) answered(m message) {
 	if len(m.body) < 8 {
 		return
 	}
-	number := binary.BigEndian.Uint64(m.body)
-	w, ok := p.waiting[number]
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	w, ok := p.waiting[binary.BigEndian.Uint64(m.body)]
 	if !ok || w.to.Generation() != 0 && w.to.Addr() != m.from.Addr() {
 		return
 	}
 	select {
 	case w.answers <- reply{from: m.from, body: bytes.Clone(m.body[8:]), at: time.Now()}:
-		if m.kind != messageDone || !isReceipt(m.body[8:]) {
-			delete(p.waiting, number)
-		}
 	default: // the request is repeated if need be
 	}
 }
 
 // send sends a message in a datagram. The loop calls it.
 func (r *requests) send(kind messageKind, to ID, body []byte) {
-	if r.wire.Foreign() {
-		return
-	}
 	r.buffer = append(appendMessage(r.buffer[:0], kind, r.core.Self().ID, to), body...)
 	r.datagrams.send(to, channelMessages, r.buffer)
 }
@@ -100,16 +106,33 @@ const maxIntroduction = 8 + 1 + 128
 // appendRequest appends the body of a request. The loop calls it.
 func (r *requests) appendRequest(b []byte, to ID, number uint64, rest []byte) []byte {
 	b = append(binary.BigEndian.AppendUint64(b, number), 0)
-	length, self := len(b), r.core.Self()
-	b, _ = r.wire.codec().Append(b, maxIntroduction, &swim.Packet[ID]{Header: swim.Header[ID]{ // it fits
-		Src: self.ID, SrcIncarnation: self.Incarnation, SrcState: self.State, SrcMetadata: self.Metadata,
-		Dst: to, Message: swim.MessageGossip,
-	}})
+	length := len(b)
+	b, _ = r.appendIntroduction(b, to) // it fits
 	b[length-1] = byte(len(b) - length)
 	return append(b, rest...)
 }
 
-// readRequest takes the body of a request apart.
+// open parses a request. It passes the introduction to the core, unless both sides are known already
+// and the sender is not new. The error is ErrNotMember if the sender is not an active member after
+// that, or if the request is for another identity. The loop calls it.
+func (r *requests) open(m message, isNew bool) (number uint64, rest []byte, err error) {
+	number, introduction, rest, ok := readRequest(m.body)
+	if !ok {
+		return 0, nil, errMessage
+	}
+	if isNew || !r.isBetweenMembers(m) {
+		if _, from, to, _ := swim.Ends(introduction); from != m.from || to != m.to {
+			return 0, nil, errMessage
+		}
+		r.receive(introduction)
+	}
+	if !r.isBetweenMembers(m) {
+		return number, nil, ErrNotMember
+	}
+	return number, rest, nil
+}
+
+// readRequest splits the body of a request.
 func readRequest(body []byte) (number uint64, introduction, rest []byte, ok bool) {
 	if len(body) < 8 {
 		return 0, nil, nil, false
@@ -118,28 +141,47 @@ func readRequest(body []byte) (number uint64, introduction, rest []byte, ok bool
 	return binary.BigEndian.Uint64(body), introduction, rest, ok
 }
 
-// ask sends a request in a datagram, and returns the answer to it.
-func (r *requests) ask(ctx context.Context, kind messageKind, to ID, rest []byte) (reply, error) {
-	return r.await(ctx, to, func(number uint64) error {
-		if err := r.mayAsk(to); err != nil {
-			return err
-		}
-		r.send(kind, to, r.appendRequest(nil, to, number, rest))
-		return nil
-	})
+// isBetweenMembers reports whether an active member sent a message to our current identity.
+func (r *requests) isBetweenMembers(m message) bool {
+	return m.to == r.core.Self().ID && r.isActive(m.from)
 }
 
-// await has the loop call send with the number of a request, and returns the answer to it.
+// answerWho answers which member is at our address. The loop calls it.
+func (r *requests) answerWho(m message) error {
+	self := r.core.Self()
+	switch {
+	case len(m.body) != 8 || !self.State.Active():
+		return errMessage
+	case m.from == self.ID: // we asked an address that leads to ourselves
+		r.pending.answered(m)
+	default:
+		r.send(messagePong, m.from, m.body)
+	}
+	return nil
+}
+
+// answerPacket handles a packet of the protocol from a stream. It returns the packets that the core
+// sends back. The loop calls it.
+func (r *requests) answerPacket(m message) (answers [][]byte, err error) {
+	if _, from, _, _ := swim.Ends(m.body); from != m.from {
+		return nil, errMessage
+	}
+	sent := len(r.out.Packets)
+	r.receive(m.body)
+	for _, p := range r.out.Packets[sent:] {
+		if p.To.Addr() == m.from.Addr() {
+			answers = append(answers, slices.Clone(p.Data))
+		}
+	}
+	return answers, nil
+}
+
+// await runs send on the loop with the number of a new request, and returns the answer.
 func (r *requests) await(ctx context.Context, to ID, send func(number uint64) error) (reply, error) {
 	answers := make(chan reply, 1)
-	var number uint64
-	err := r.try(func() error {
-		number = r.pending.next()
-		r.pending.waiting[number] = waitingRequest{to, answers}
-		return send(number)
-	})
-	defer r.forget(number)
-	if err != nil {
+	number := r.pending.add(to, answers)
+	defer r.pending.remove(number)
+	if err := r.try(func() error { return send(number) }); err != nil {
 		return reply{}, err
 	}
 	select {
@@ -152,16 +194,11 @@ func (r *requests) await(ctx context.Context, to ID, send func(number uint64) er
 	}
 }
 
-// forget ends the wait for an answer.
-func (r *requests) forget(number uint64) {
-	_ = r.do(func() { delete(r.pending.waiting, number) }) // the node may be closed by now
-}
-
 // mayAsk returns an error if a member cannot answer requests. The loop calls it.
 func (r *requests) mayAsk(to ID) error {
 	switch {
 	case r.wire.Foreign():
-		return fmt.Errorf("selkie: %w on foca's wire", errors.ErrUnsupported)
+		return errForeign
 	case !r.core.Self().State.Active():
 		return fmt.Errorf("selkie: %w", swim.ErrLeft)
 	case !r.isActive(to):
@@ -174,18 +211,28 @@ func (r *requests) mayAsk(to ID) error {
 // protocol. It repeats the packet every second until the context ends.
 func (n *Node) Ping(ctx context.Context, to ID) (time.Duration, error) {
 	for {
-		once, cancel := context.WithTimeout(ctx, time.Second)
 		began := time.Now()
-		answer, err := n.requests.ask(once, messagePing, to, nil) // an answer to an earlier number would make this one look quick
-		expired := once.Err() != nil
-		cancel()
-		switch {
+		switch answer, err := n.requests.ping(ctx, to); {
 		case err == nil:
 			return answer.at.Sub(began), nil
 		case ctx.Err() != nil:
 			return 0, fmt.Errorf("selkie: no answer from %v: %w", to.Addr(), context.Cause(ctx))
-		case !expired:
+		case !errors.Is(err, context.DeadlineExceeded):
 			return 0, err
 		}
 	}
+}
+
+// ping sends one ping, and waits a second for its answer. Each ping has a new number, because the
+// answer to an earlier one would look too quick.
+func (r *requests) ping(ctx context.Context, to ID) (reply, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	return r.await(ctx, to, func(number uint64) error {
+		if err := r.mayAsk(to); err != nil {
+			return err
+		}
+		r.send(messagePing, to, r.appendRequest(nil, to, number, nil))
+		return nil
+	})
 }

@@ -40,9 +40,9 @@ func (s savedID) id() (ID, error) { return swim.NewID(s.Addr, s.Generation) }
 // restore hands the state to a new core.
 func (s *savedState) restore(l *loop) {
 	var active []ID
-	before, err := swim.NewID(s.Addr, s.Generation)
-	follows := err == nil && before.Addr() == l.core.Self().ID.Addr()
-	err = l.core.Apply(func(yield func(swim.Update[ID]) bool) {
+	before, _ := swim.NewID(s.Addr, s.Generation) // zero if it is invalid
+	follows := before.Addr() == l.core.Self().ID.Addr()
+	err := l.core.Apply(func(yield func(swim.Update[ID]) bool) {
 		if follows && !yield(swim.Update[ID]{Member: swim.Member[ID]{ID: before}}) {
 			return // members that look for our previous generation find this one
 		}

@@ -89,7 +89,7 @@ func (d *discovery) dropSources(sources []*source) {
 
 // during has the loop call f if a source is still in use. Any goroutine may call it.
 func (d *discovery) during(s *source, f func()) {
-	_ = d.do(func() { // the node may be closed by now
+	d.report(func() {
 		if s.ctx.Err() == nil {
 			f()
 		}
@@ -160,7 +160,7 @@ func (d *discovery) lookUp(s *source, h *host) {
 // ask begins to ask which member is at an address. It ends when that one is an active member, or
 // without a call of Join when any member was heard.
 func (d *discovery) ask(s *source, c *contact) {
-	if d.requests.wire.Foreign() {
+	if d.wire.Foreign() {
 		if err := d.core.Announce(c.id, d.out); errors.Is(err, swim.ErrEncode) {
 			c.answer(err)
 		}
@@ -355,16 +355,18 @@ func (d *discovery) checkSeeds() {
 	d.problems.end(time.Now(), ProblemNoSeed)
 }
 
-// seedsAnswered notes that the first member was heard.
-func (d *discovery) seedsAnswered() {
-	d.heard = true
-	close(d.answered)
-	d.problems.end(time.Now(), ProblemNoSeed)
+// heardMember notes that the core accepted a packet. The first one ends the search.
+func (d *discovery) heardMember() {
+	if !d.heard {
+		d.heard = true
+		close(d.answered)
+		d.problems.end(time.Now(), ProblemNoSeed)
+	}
 }
 
 // explain adds our credentials to a status, because they may be the reason.
 func (d *discovery) explain(t *status) string {
-	if d.requests.wire.Foreign() {
+	if d.wire.Foreign() {
 		return t.String()
 	}
 	return fmt.Sprintf("%v (ours is %v)", t, d.ours)

@@ -15,22 +15,22 @@ import (
 // travel in packets of the core, and many or large ones over a stream. The loop owns it.
 type shared struct {
 	*loop
-	requests *requests
-	store    replica.Store
-	mu       sync.Mutex // guards open, because Map is called after the end, too
-	open     map[string]*Map
+	streams *streams // nil if the transport has none
+	store   replica.Store
+	mu      sync.Mutex // guards open, because Map is called after the end, too
+	open    map[string]*Map
 
-	own       metadata
-	self      swim.Member[ID] // as the store has it
-	described []ID            // members with new metadata that is not published yet
+	own     metadata
+	self    swim.Member[ID] // as the store has it
+	updated []ID            // members with new metadata that is not published yet
 
 	seed     ID            // through which we joined, until we ask it for its entries
 	fetching bool          // over a stream
 	copied   chan struct{} // closed when we have the entries from before we joined
 }
 
-func newShared(l *loop, r *requests, storage *storage, merge map[string]MergeFunc) *shared {
-	s := &shared{loop: l, requests: r, open: make(map[string]*Map), copied: make(chan struct{})}
+func newShared(l *loop, streams *streams, storage *storage, merge map[string]MergeFunc) *shared {
+	s := &shared{loop: l, streams: streams, open: make(map[string]*Map), copied: make(chan struct{})}
 	close(s.copied)
 	s.store = replica.Store{Merge: merge, Random: rand.Uint64, Changed: func(e *replica.Entry) {
 		storage.touch()
@@ -39,7 +39,7 @@ func newShared(l *loop, r *requests, storage *storage, merge map[string]MergeFun
 		}
 	}}
 	s.store.Metadata.Valid = isMetadata
-	s.store.Metadata.Changed = func(owner string) { s.described = append(s.described, idOf(owner)) }
+	s.store.Metadata.Changed = func(owner string) { s.updated = append(s.updated, idOf(owner)) }
 	if storage != nil {
 		storage.maps = &s.store
 	}
@@ -68,8 +68,8 @@ func (s *shared) find(name string) *Map {
 	return found
 }
 
-// receive handles a change that travels by gossip.
-func (s *shared) receive(item []byte, from ID) (swim.Key, bool, error) {
+// receiveChange handles a change that travels by gossip.
+func (s *shared) receiveChange(item []byte, from ID) (swim.Key, bool, error) {
 	name, version, spread, err := s.store.Receive(time.Now(), item, from == s.core.Self().ID)
 	return swim.Key{Name: name, Version: version}, spread, err
 }
@@ -120,6 +120,16 @@ func (s *shared) copy() {
 	}
 }
 
+// copyAgain asks a member for its entries, unless a copy has begun since the one that is given. It
+// reports whether the request is on its way.
+func (s *shared) copyAgain(seed ID, since chan struct{}) bool {
+	if s.copied == since {
+		s.seed = seed
+		s.copy()
+	}
+	return s.seed == (ID{})
+}
+
 // copyTime is how long Join waits for entries, of which later ones are still fetched.
 const copyTime = 3 * time.Second
 
@@ -145,7 +155,7 @@ const (
 
 // mayFetch reports whether a stream to a member may be opened now.
 func (s *shared) mayFetch(from ID) bool {
-	return s.requests.streams != nil && !s.fetching && s.isActive(from) && s.core.Reached(from)
+	return s.streams != nil && !s.fetching && s.isActive(from) && s.core.Reached(from)
 }
 
 // fetch sends items to a member over a stream, and takes the entries that answer them. The channel is closed
@@ -160,7 +170,7 @@ func (s *shared) fetch(from ID, items ...[]byte) (done chan struct{}) {
 		ctx, cancel := context.WithTimeout(s.ctx, time.Minute)
 		defer cancel()
 		defer close(done)
-		err := s.requests.streams.ask(ctx, from, question, func(answer message) error {
+		err := s.streams.ask(ctx, from, question, func(answer message) error {
 			if answer.kind != messageEntries {
 				return errMessage
 			}
@@ -169,7 +179,7 @@ func (s *shared) fetch(from ID, items ...[]byte) (done chan struct{}) {
 		if err != nil {
 			s.log.Debug("entries not fetched: they are found later", "member", from.Addr(), "error", err)
 		}
-		_ = s.do(func() { s.fetching = false }) // the node may be closed by now
+		s.report(func() { s.fetching = false })
 	})
 	return done
 }
@@ -186,16 +196,11 @@ func (s *shared) answer(question []byte) (parts [][]byte, err error) {
 		s.ignore(err)
 		entries = append(entries, more...)
 	}
-	var part []byte
 	for _, item := range entries {
-		if len(part) > 0 && len(part)+len(item) > replica.MaxValue {
-			parts = append(parts, part)
-			part = nil
+		if len(parts) == 0 || len(parts[len(parts)-1])+len(item) > replica.MaxValue {
+			parts = append(parts, nil)
 		}
-		part = replica.AppendItem(part, item)
-	}
-	if len(part) > 0 {
-		parts = append(parts, part)
+		parts[len(parts)-1] = replica.AppendItem(parts[len(parts)-1], item)
 	}
 	return parts, nil
 }

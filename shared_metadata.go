@@ -3,6 +3,7 @@ package selkie
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/replica"
@@ -22,7 +23,7 @@ func idOf(owner string) ID {
 func (s *shared) setOwn(next metadata) error {
 	self := s.core.Self()
 	size, most := next.size(), MaxMetadata
-	if s.requests.streams == nil { // it has to fit into a datagram
+	if s.streams == nil { // it has to fit into a datagram
 		most = size + s.core.MaxPayload() - replica.MetadataSize(ownerOf(self.ID), string(next))
 	}
 	if size > most {
@@ -33,6 +34,33 @@ func (s *shared) setOwn(next metadata) error {
 	}
 	s.own = next
 	return nil
+}
+
+// changeTags replaces our tags by the result of f. Any goroutine may call it.
+func (s *shared) changeTags(f func(map[string]string) map[string]string) error {
+	if s.wire.Foreign() {
+		return errForeign
+	}
+	return s.try(func() error {
+		self := Member{metadata: s.own}
+		return s.setOwn(newMetadata(self.Name(), self.keys(), f(maps.Collect(self.Tags()))))
+	})
+}
+
+// takeUpdated returns the members whose metadata has changed since the last call.
+func (s *shared) takeUpdated() (ids []ID) {
+	ids, s.updated = s.updated, nil
+	return ids
+}
+
+// restore takes the maps and the metadata of a saved state. The core has its members already.
+func (s *shared) restore(snapshot []byte) {
+	for m := range s.core.Active() {
+		s.expect(m)
+	}
+	if err := s.store.Restore(s.started, snapshot); err != nil {
+		s.log.Warn("some saved entries of maps were not restored", "error", err)
+	}
 }
 
 // followSelf keeps our entry at the identity and version that the core announces. The core raises the
@@ -56,12 +84,15 @@ func (s *shared) expect(m swim.Member[ID]) {
 	s.store.Metadata.Expect(ownerOf(m.ID), m.Metadata)
 }
 
+// forget removes the metadata of an identity.
+func (s *shared) forget(id ID) { s.store.Metadata.Forget(ownerOf(id)) }
+
 // forgetUnknown removes the metadata of the members that the core has forgotten.
 func (s *shared) forgetUnknown() {
 	for owner := range s.store.Metadata.Owners() {
 		id := idOf(owner)
-		if m, _ := s.member(id.Addr()); m.ID != id {
-			s.store.Metadata.Forget(owner)
+		if m, _ := s.core.Member(id.Addr()); m.ID != id && id != s.self.ID {
+			s.forget(id)
 		}
 	}
 }
@@ -71,16 +102,13 @@ func (s *shared) heard(packet []byte) {
 	if s.store.Metadata.NumMissing() == 0 {
 		return
 	}
-	if _, from, _, ok := swim.Ends(packet); ok && s.isActive(from) {
+	if _, from, _, _ := swim.Ends(packet); s.isActive(from) {
 		s.store.Metadata.Heard(ownerOf(from))
 	}
 }
 
 // due returns when to ask for missing metadata.
 func (s *shared) due() swim.Instant {
-	if s.store.Metadata.NumMissing() == 0 {
-		return never
-	}
 	member, wait := s.store.Metadata.Due(time.Now())
 	if member == "" {
 		return never
@@ -90,9 +118,6 @@ func (s *shared) due() swim.Instant {
 
 // askForMetadata asks for the missing metadata if that is due.
 func (s *shared) askForMetadata() {
-	if s.store.Metadata.NumMissing() == 0 {
-		return
-	}
 	now := time.Now()
 	if member, wait := s.store.Metadata.Due(now); member != "" && wait <= 0 {
 		s.ignore(s.core.SendState(idOf(member), s.store.Metadata.Want(now, s.core.MaxPayload()), s.out))

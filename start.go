@@ -60,9 +60,8 @@ func newNode(ctx context.Context, cfg Config, transport Transport) (_ *Node, err
 	n := &Node{
 		loop:        l,
 		lines:       lines,
-		wire:        cfg.Wire,
 		credentials: newCredentials(cfg.Cluster, cfg.Keys),
-		presence:    presence{loop: l, wire: cfg.Wire, lookups: make(repeats)},
+		presence:    presence{loop: l, lookups: make(repeats)},
 		catchUp:     catchUp{due: never},
 		problems:    newProblems(cfg.Log),
 		close: sync.OnceValue(func() error {
@@ -73,9 +72,10 @@ func newNode(ctx context.Context, cfg Config, transport Transport) (_ *Node, err
 			return nil
 		}),
 	}
+	l.wire = cfg.Wire
+	l.receive = func(packet []byte) { n.ignore(n.handlePacket(packet, netip.AddrPort{})) }
 	defer func() {
 		if err != nil {
-			l.end()
 			n.storage.close()
 			lines.Flush(lastLines)
 		}
@@ -105,14 +105,15 @@ func (n *Node) begin(cfg Config, transport Transport, self ID, saved *savedState
 		n.streams = newStreams(n.loop, t, cfg.MaxMessage)
 		n.streams.secrets.Store(n.datagrams.streamSecrets(cfg.Cluster))
 	}
-	n.dialler = &dialler{loop: n.loop, wire: cfg.Wire, transport: transport, streams: n.streams}
-	n.requests = &requests{loop: n.loop, wire: cfg.Wire, datagrams: n.datagrams, streams: n.streams, pending: newPending()}
-	n.deliveries = newDeliveries(n.requests, self, cfg)
+	n.dialler = &dialler{loop: n.loop, transport: transport, streams: n.streams}
+	n.requests = &requests{loop: n.loop, datagrams: n.datagrams, streams: n.streams, pending: newPending()}
+	n.deliveries = newDeliveries(n.requests, cfg)
 	n.members = newMembers(cfg.EventBuffer, &view{})
-	n.shared = newShared(n.loop, n.requests, n.storage, cfg.Merge)
-	n.discovery = newDiscovery(n.loop, n.requests, n.problems, &n.credentials, func(packet []byte) {
-		n.ignore(n.handlePacket(packet, netip.AddrPort{}))
-	})
+	n.shared = newShared(n.loop, n.streams, n.storage, cfg.Merge)
+	n.discovery = newDiscovery(n.loop, n.requests, n.problems, &n.credentials)
+	n.prober = prober{loop: n.loop, streams: n.streams}
+	n.publisher = newPublisher(n.loop, n.members, n.shared, &n.prober.failed)
+	n.diagnosis = diagnosis{loop: n.loop, problems: n.problems, ours: &n.credentials, losses: n.losses}
 
 	var seed [32]byte
 	random(seed[:])
@@ -122,26 +123,16 @@ func (n *Node) begin(cfg Config, transport Transport, self ID, saved *savedState
 		return fmt.Errorf("selkie: %w", err)
 	}
 	n.core.Believe(cfg.Wire.credible)
-	if cfg.Name != "" || len(cfg.Tags) > 0 || len(cfg.Keys) > 0 {
+	if cfg.hasMetadata() {
 		if err := n.shared.setOwn(newMetadata(cfg.Name, n.credentials.keys, cfg.Tags)); err != nil {
 			return err
 		}
 	}
-	n.shared.followSelf()
-	alone := (&view{}).edit()
-	alone.set(n.self(n.started))
-	n.members.publish(alone.done(), nil)
 	if saved != nil {
 		saved.restore(n.loop)
-		for m := range n.core.Active() {
-			n.shared.expect(m)
-		}
-		if err := n.shared.store.Restore(n.started, saved.Maps); err != nil {
-			n.log.Warn("some saved entries of maps were not restored", "error", err)
-		}
-		n.members.compared = -swim.Instant(compareRest) // so that the first snapshot has the members
-		n.publish()
+		n.shared.restore(saved.Maps)
 	}
+	n.publish()
 	return nil
 }
 

@@ -56,8 +56,8 @@ func (n *Node) stats() Stats {
 	n.datagrams.envelope.refused(refused)
 	s := Stats{
 		Refused:         refused,
-		StreamProbes:    n.probe.count,
-		StreamAcks:      n.probe.acks,
+		StreamProbes:    n.prober.count,
+		StreamAcks:      n.prober.acks,
 		Dials:           n.dialler.count,
 		DialsRefused:    n.dialler.refused,
 		DialsDropped:    n.dialler.dropped,
@@ -77,4 +77,15 @@ func (n *Node) stats() Stats {
 		s.Streams, s.StreamsRefused = n.streams.count.Load(), n.streams.refused.Load()
 	}
 	return s
+}
+
+// losses returns the counters for [ProblemLost].
+func (n *Node) losses() []loss {
+	messages, broadcasts := n.deliveries.waiting.lost()
+	return []loss{
+		{messages, "messages"},
+		{broadcasts, "broadcasts"},
+		{n.members.lost.Load(), "times the events of a watcher"},
+		{n.lines.Dropped(), "lines of the log"},
+	}
 }

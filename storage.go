@@ -118,7 +118,7 @@ func (s *storage) store() {
 	write := s.snapshot()
 	s.workers.Go(func() {
 		err := s.await(write)
-		_ = s.do(func() { s.end(err) }) // the node may be closed by now
+		s.report(func() { s.end(err) })
 	})
 }
 

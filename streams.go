@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net"
 	"sync/atomic"
@@ -107,9 +106,6 @@ func (s *streams) converse(ctx context.Context, conn net.Conn, question []byte, 
 	}
 	for {
 		m, err := opened.read(s.maxMessage)
-		if errors.Is(err, io.EOF) {
-			return errBroken
-		}
 		if err != nil {
 			return err
 		}

@@ -80,9 +80,9 @@ func (v *view) oldest(answered func(ID) bool) (oldest Member, ok bool) {
 
 // isActive reports whether the member at an address takes part.
 func (v *view) isActive(at netip.AddrPort) bool {
-	id, err := swim.NewID(at, 0)
+	id, _ := swim.NewID(at, 0) // no member has the zero identity
 	m, ok := v.find(id.Addr())
-	return err == nil && ok && m.State.Active()
+	return ok && m.State.Active()
 }
 
 // isHost reports whether any member has an IP address.
@@ -91,14 +91,28 @@ func (v *view) isHost(at netip.Addr) bool {
 	if err != nil {
 		return false
 	}
-	p, i, found := v.search(first.Addr())
-	if found {
-		return true
-	}
+	p, i, _ := v.search(first.Addr())
 	if p < len(v.pages) && i == len(v.pages[p]) {
 		p, i = p+1, 0
 	}
 	return p < len(v.pages) && v.pages[p][i].Addr().Addr() == at
+}
+
+// check verifies the pages, the order and the size.
+func (v *view) check() error {
+	if slices.ContainsFunc(v.pages, func(page []Member) bool { return len(page) == 0 || len(page) > pageSize }) {
+		return violation("a page of the view is empty or too large")
+	}
+	all := v.list()
+	for i, m := range all {
+		if i > 0 && all[i-1].ID.Addr().Compare(m.ID.Addr()) >= 0 || m.Self != (m == v.self) {
+			return violation("%v is misplaced in the view of %v", m, v.self)
+		}
+	}
+	if len(all) != v.size {
+		return violation("the view has %d members, counted as %d", len(all), v.size)
+	}
+	return nil
 }
 
 // A draft is a view that is being made. It copies a page before the first change.

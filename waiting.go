@@ -1,6 +1,7 @@
 package selkie
 
 import (
+	"maps"
 	"sync"
 	"sync/atomic"
 
@@ -56,7 +57,7 @@ func (w *waitingMessages) add(m Message) outcome {
 		return outcomeFull
 	}
 	w.direct = append(w.direct, w.arrive(m))
-	w.take(m, 1)
+	w.account(m, 1)
 	return outcomeTaken
 }
 
@@ -74,19 +75,12 @@ func (w *waitingMessages) addBroadcast(m Message) outcome {
 // arrive numbers a message, and wakes a receiver. The mutex is held.
 func (w *waitingMessages) arrive(m Message) waitingMessage {
 	w.arrived++
-	w.wake()
+	signal(w.more)
 	return waitingMessage{m, w.arrived}
 }
 
-func (w *waitingMessages) wake() {
-	select {
-	case w.more <- struct{}{}:
-	default:
-	}
-}
-
-// take changes the shares by a message that comes (1) or goes (-1). The mutex is held.
-func (w *waitingMessages) take(m Message, sign int) {
+// account changes the shares by a message that comes (1) or goes (-1). The mutex is held.
+func (w *waitingMessages) account(m Message, sign int) {
 	from := m.From.Addr()
 	theirs := w.shares[from]
 	for _, s := range []*share{&w.all, &theirs} {
@@ -104,7 +98,7 @@ func (w *waitingMessages) next(done, closed <-chan struct{}) (m Message, ok bool
 	for {
 		select {
 		case <-done:
-			w.wake() // we may have been woken instead of another receiver
+			signal(w.more) // we may have been woken instead of another receiver
 			return m, false
 		case <-closed:
 			return m, false
@@ -136,10 +130,10 @@ func (w *waitingMessages) first() (m Message, ok bool) {
 	(*from)[0] = waitingMessage{}
 	*from = (*from)[1:]
 	if m.Kind != KindBroadcast {
-		w.take(m, -1)
+		w.account(m, -1)
 	}
 	if len(w.direct)+len(w.broadcasts) > 0 {
-		w.wake()
+		signal(w.more)
 	}
 	return m, true
 }
@@ -149,4 +143,21 @@ func (w *waitingMessages) lost() (direct, broadcasts uint64) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.lostDirect, w.lostBroadcasts
+}
+
+// check compares the shares with the queue.
+func (w *waitingMessages) check() error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var all share
+	shares := make(map[swim.Addr]share)
+	for _, m := range w.direct {
+		s := shares[m.From.Addr()]
+		shares[m.From.Addr()] = share{s.count + 1, s.bytes + len(m.Payload)}
+		all = share{all.count + 1, all.bytes + len(m.Payload)}
+	}
+	if all != w.all || !maps.Equal(shares, w.shares) || max(len(w.direct), len(w.broadcasts)) > w.most {
+		return violation("%d broadcasts and the messages %v wait, counted as %v, in all %v", len(w.broadcasts), shares, w.shares, w.all)
+	}
+	return nil
 }
