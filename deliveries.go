@@ -2,6 +2,7 @@ package selkie
 
 import (
 	"bytes"
+	"errors"
 
 	"github.com/selkie-go/selkie/foca"
 	"github.com/selkie-go/selkie/internal/replica"
@@ -100,3 +101,96 @@ func (d *deliveries) tell(to ID, body []byte) {
 	}
 	d.requests.send(messageDone, to, body)
 }
+
+// A request has what is needed to answer it.
+type request struct {
+	*deliveries
+	from       ID
+	number     uint64
+	isAnswered bool // the loop uses it
+}
+
+// An answer of the owner has one of these before it.
+const (
+	answerGiven = iota
+	answerRefused
+)
+
+func (r *request) respond(kind byte, answer []byte) error {
+	if r == nil {
+		return errNoRequest
+	}
+	return r.try(func() error {
+		most := r.maxMessage
+		if r.requests.streams == nil {
+			most = min(most, r.requests.room()-outcomeSize-1)
+		}
+		switch {
+		case r.isAnswered:
+			return errAnswered
+		case len(answer) > most:
+			return &sizeError{"the answer has", len(answer), most}
+		}
+		r.isAnswered = true
+		r.answer(r.from, r.number, append([]byte{kind}, answer...))
+		return nil
+	})
+}
+
+// readAnswer reads an answer of another node.
+func readAnswer(from ID, b []byte) ([]byte, error) {
+	switch {
+	case len(b) == 0:
+	case b[0] == answerGiven:
+		return b[1:], nil
+	case b[0] == answerRefused:
+		return nil, &refusedError{from, string(b[1:]), nil}
+	}
+	return nil, errMessage
+}
+
+// A broadcast arrives many times, and is recognised by its content. On our own wire that is
+//
+//	broadcastItem | random 8 | origin | payload
+//
+// It has no number that a liar could use up, and does not depend on a clock.
+const (
+	broadcastItem = 1 // changes of maps have another first byte
+	broadcastHead = 1 + 8
+)
+
+var errBroadcast = errors.New("selkie: not a broadcast of a node")
+
+func newBroadcast(origin ID, payload []byte) []byte {
+	head := [broadcastHead]byte{broadcastItem}
+	random(head[1:])
+	return append(appendID(head[:], origin), payload...)
+}
+
+// readBroadcast reads what newBroadcast wrote. The payload points into the item.
+func readBroadcast(item []byte) (origin ID, payload []byte, ok bool) {
+	if len(item) < broadcastHead || item[0] != broadcastItem {
+		return origin, nil, false
+	}
+	return readID(item[broadcastHead:])
+}
+
+// Receive handles the broadcast of an owner, as [swim.BroadcastHandler]. On foca's wire it has no origin,
+// and counts as one of the member that passed it on.
+func (d *deliveries) Receive(item []byte, sender ID) (swim.Key, bool, error) {
+	origin, payload, ok := sender, item, true
+	if !d.wire.Foreign() {
+		origin, payload, ok = readBroadcast(item)
+	}
+	if !ok {
+		return swim.Key{}, false, errBroadcast
+	}
+	key, isNew := d.seen.Add(item, d.clock())
+	if isNew && origin.Addr() != d.core.Self().ID.Addr() {
+		d.waiting.add(Message{Kind: KindBroadcast, From: origin, Payload: bytes.Clone(payload)})
+	}
+	return key, isNew, nil
+}
+
+// Wants implements [swim.BroadcastHandler]. Every member passes payloads on.
+func (d *deliveries) Wants(swim.Member[swim.ID]) bool { return true }

@@ -1,6 +1,7 @@
 package selkie
 
 import (
+	"bytes"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -58,4 +59,61 @@ func TestManyBroadcastsAtOnceReachEverybody(t *testing.T) {
 			}
 		})
 	}
+}
+
+func handlerFor(t testing.TB, n int, wire Wire) *deliveries {
+	l := loopOf(t, someID(t, n))
+	l.wire = wire
+	return newDeliveries(&requests{loop: l}, Config{EventBuffer: 2})
+}
+
+// A broadcast in the name of a member, true or not, blocks no other one.
+func TestEachBroadcastIsDeliveredOnce(t *testing.T) {
+	d := handlerFor(t, 2, WireCompact)
+	first, second := newBroadcast(someID(t, 1), []byte("same")), newBroadcast(someID(t, 1), []byte("same"))
+	for _, step := range []struct {
+		what    string
+		item    []byte
+		spread  bool
+		waiting int
+	}{{"ours", newBroadcast(someID(t, 2), nil), true, 0}, {"new", first, true, 1}, {"again", first, false, 1}, {"another", second, true, 2}} {
+		_, spread, err := d.Receive(step.item, someID(t, 3))
+		if spread != step.spread || err != nil || len(d.waiting.broadcasts) != step.waiting {
+			t.Errorf("%s: spread %v, %d wait, %v", step.what, spread, len(d.waiting.broadcasts), err)
+		}
+	}
+	if got, _ := d.waiting.first(); string(got.Payload) != "same" || got.From != someID(t, 1) {
+		t.Errorf("delivered %+v", got)
+	}
+}
+
+func TestBroadcastOnFocasWireIsOfItsSender(t *testing.T) {
+	d := handlerFor(t, 2, WireFoca)
+	for _, step := range []struct {
+		item   string
+		from   int
+		spread bool
+	}{{"theirs", 1, true}, {"theirs", 3, false}, {"ours", 2, true}, {"ours", 3, false}} {
+		_, spread, err := d.Receive([]byte(step.item), someID(t, step.from))
+		if err != nil || spread != step.spread || len(d.waiting.broadcasts) != 1 {
+			t.Errorf("%q from %d: spread %v, %d wait, %v", step.item, step.from, spread, len(d.waiting.broadcasts), err)
+		}
+	}
+	if got, _ := d.waiting.first(); got.From != someID(t, 1) || string(got.Payload) != "theirs" {
+		t.Errorf("delivered %+v", got)
+	}
+}
+
+func FuzzBroadcast(f *testing.F) {
+	f.Add(newBroadcast(someID(f, 1), []byte("payload")))
+	f.Add([]byte{broadcastItem})
+	f.Fuzz(func(t *testing.T, item []byte) {
+		origin, payload, ok := readBroadcast(item)
+		if !ok {
+			return
+		}
+		if from, again, ok := readBroadcast(newBroadcast(origin, payload)); !ok || from != origin || !bytes.Equal(again, payload) {
+			t.Errorf("%q of %v becomes %q of %v", payload, origin, again, from)
+		}
+	})
 }

@@ -2,11 +2,13 @@ package selkie
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -70,4 +72,98 @@ func TestSlowOwnerLearnsWhatWasLost(t *testing.T) {
 			t.Errorf("it says still %q", problemOf(node, ProblemLost))
 		}
 	})
+}
+
+func TestIsolatedWhenSeveralFellSilentTogether(t *testing.T) {
+	nobody := func(swim.Addr) bool { return false }
+	for _, c := range []struct {
+		name string
+		// last is in which round each member was heard last.
+		last []int
+		left func(swim.Addr) bool
+		want bool
+	}{
+		{"alone from the beginning", nil, nobody, false},
+		{"the survivor of two", []int{20}, nobody, false},
+		{"the survivor of three", []int{20, 20}, nobody, false},
+		{"one of four", []int{20, 18, 16}, nobody, true},
+		{"one of many", []int{20, 20, 20, 20, 19, 19, 15, 12, 3}, nobody, true},
+		{"one after another died", []int{20, 14, 3}, nobody, false},
+		{"one said goodbye", []int{20, 20, 20}, func(at swim.Addr) bool { return at == memberAt(1).ID.Addr() }, false},
+	} {
+		var i isolation
+		isolated := false
+		for round := range 100 {
+			for n, last := range c.last {
+				if round <= last {
+					i.received(memberAt(n).ID.Addr())
+				}
+			}
+			found := i.next(c.left)
+			if found && round < 20+silentRounds-1 {
+				t.Errorf("%s: isolated in round %d", c.name, round)
+			}
+			if isolated && !found {
+				t.Errorf("%s: no longer isolated in round %d, though nobody was heard", c.name, round)
+			}
+			isolated = found
+		}
+		if isolated != c.want {
+			t.Errorf("%s: isolated %v, want %v", c.name, isolated, c.want)
+		}
+		i.received(memberAt(9).ID.Addr())
+		if i.next(c.left) {
+			t.Errorf("%s: isolated though somebody was heard", c.name)
+		}
+	}
+}
+
+func problemOf(n *Node, kind ProblemKind) string {
+	for _, p := range n.Problems() {
+		if p.Kind == kind {
+			return p.Text
+		}
+	}
+	return ""
+}
+
+// cut has everything lost that goes to or from an address.
+func cut(network *mem.Network, at netip.AddrPort) {
+	isCut := func(from, to netip.AddrPort) bool { return from == at || to == at }
+	network.Change(func(n *mem.Network) { n.Lost, n.CutStream = isCut, isCut })
+}
+
+// TestNodeThatIsCutOffSaysSo also after it has declared the others down, in clusters
+// of the smallest size for which it can be known, and larger ones.
+func TestNodeThatIsCutOffSaysSo(t *testing.T) {
+	for _, size := range []int{4, 31} {
+		synctest.Test(t, func(t *testing.T) {
+			network := mem.NewNetwork()
+			nodes := cluster(t, network, size)
+			time.Sleep(time.Minute)
+			for _, n := range nodes {
+				if all := n.Problems(); len(all) > 0 {
+					t.Errorf("of %d, all well: %v", size, all)
+				}
+			}
+			cut(network, nodes[1].Self().Addr())
+			time.Sleep(12 * time.Second)
+			for range 10 {
+				if problemOf(nodes[1], ProblemIsolated) == "" {
+					t.Errorf("of %d, cut off: %v", size, nodes[1].Problems())
+				}
+				time.Sleep(time.Minute)
+			}
+			if all := nodes[0].Problems(); len(all) > 0 {
+				t.Errorf("the others of %d: %v", size, all)
+			}
+			cut(network, netip.AddrPort{})
+			time.Sleep(2 * time.Minute)
+			for _, n := range nodes {
+				if all := n.Problems(); len(all) > 0 {
+					t.Errorf("of %d, healed: %v", size, all)
+				}
+			}
+		})
+	}
 }

@@ -1,12 +1,13 @@
 package selkie
 
 import (
-	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
-	"hash/maphash"
+	"fmt"
+	"math/rand/v2"
 	"slices"
-	"syscall"
+	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -27,15 +28,6 @@ type SeedSource struct {
 	// [Node.Close] waits for it.
 	Find func(ctx context.Context) ([]string, error)
 }
-
-// Limits of what sources name.
-const (
-	maxAddresses = 64  // of one source, and of one name
-	maxSeeds     = 512 // of all sources together
-)
-
-// seedTimeout is how long a seed has time to answer before it counts as silent.
-const seedTimeout = 10 * time.Second
 
 // discovery finds members to join. It asks the sources of seeds, looks up the names that they return,
 // and asks which member is at each address. The loop owns the fields. It calls all methods except
@@ -61,198 +53,385 @@ func newDiscovery(l *loop, r *requests, p *problems, ours *credentials) *discove
 	}
 }
 
-// A source is a [SeedSource] that is in use.
-type source struct {
-	SeedSource
-	attempt
-	ctx    context.Context // until it is replaced, or the node is closed
-	end    context.CancelFunc
-	askNow chan struct{} // a word to ask it now
-	hosts  []*host
-	// joining gets a signal when something was learnt, if the source belongs to a call of Join.
-	// Its addresses are no seeds then. Otherwise it is nil.
-	joining chan struct{}
-}
+// A source is asked again after firstRetry until it leads to a member, and then ever later, up to
+// maxRetry. After that it is asked every refreshEvery, because names move.
+const (
+	firstRetry    = time.Second
+	maxRetry      = time.Minute
+	refreshEvery  = 5 * time.Minute
+	lookupTimeout = time.Minute // for one answer
+)
 
-// A host is a "host:port" that a source named.
-type host struct {
-	attempt
-	name     string
-	looking  bool // a lookup is on its way
-	contacts []*contact
-}
+// An address that has not answered is asked again after firstSeedRetry, and over a stream, too. The
+// interval grows up to maxRetry, or to maxJoinRetry while a call of Join waits for it.
+const (
+	firstSeedRetry = 250 * time.Millisecond
+	maxJoinRetry   = 4 * time.Second
+)
 
-// A contact is an address of a host. Its attempt is a stream to it. No error means that a node
-// accepted the stream, but does not let us join.
-type contact struct {
-	attempt
-	id     ID
-	member ID   // that answered with our credentials; its own address may be another one
-	self   bool // it leads to ourselves
-	gone   bool // the host has other addresses by now
-	asking bool
-}
-
-// isService reports whether the address leads to a member with another address, as that of a load
-// balancer does.
-func (c *contact) isService() bool { return c.member != (ID{}) && c.member.Addr() != c.id.Addr() }
-
-// An attempt is a lookup or a connection that is tried again, with the result of the last time.
-type attempt struct {
-	since    swim.Instant // the first time
-	answered bool
-	err      error
-}
-
-func (a *attempt) answer(err error) { a.answered, a.err = true, err }
-
-// open reports whether the result may still change in time. A name server that fails, a missing
-// file or a network without a route do not prove that there is no member.
-func (a *attempt) open(now swim.Instant) bool {
-	known := a.answered && (a.err == nil || isNotFound(a.err) || errors.Is(a.err, syscall.ECONNREFUSED) || errors.Is(a.err, swim.ErrEncode))
-	return !known && now.Sub(a.since) < seedTimeout
-}
-
-// handleNames takes the answer of a source, and returns the hosts to look up.
-func (d *discovery) handleNames(s *source, names []string, err error, now swim.Instant) []*host {
-	s.answer(err)
-	if err == nil {
-		before := s.hosts
-		s.hosts = nil
-		for _, name := range names {
-			called := func(h *host) bool { return h.name == name }
-			if slices.ContainsFunc(s.hosts, called) {
-				continue
-			}
-			h := &host{name: name, attempt: attempt{since: now}}
-			if i := slices.IndexFunc(before, called); i >= 0 {
-				h = before[i]
-			}
-			s.hosts = append(s.hosts, h)
-		}
-		for _, h := range before {
-			if !slices.Contains(s.hosts, h) {
-				h.move(nil)
-			}
-		}
-	}
-	var look []*host
-	for _, h := range s.hosts {
-		if !h.looking {
-			h.looking = true
-			look = append(look, h)
-		}
-	}
-	return look
-}
-
-// handleAddresses takes the answer to the lookup of a host.
-func (d *discovery) handleAddresses(h *host, ids []ID, err error, now swim.Instant) {
-	h.looking = false
-	h.answer(err)
+// SetSeeds replaces [Config.Seeds] and [Config.Sources]. Members stay members. It returns an
+// error, and changes nothing, if a seed is no address, or if a source lacks its name or
+// function.
+func (n *Node) SetSeeds(seeds []string, sources ...SeedSource) error {
+	next, err := sourcesOf(seeds, sources)
 	if err != nil {
-		return // the contacts stay
+		return fmt.Errorf("selkie: %w", err)
 	}
-	var next []*contact
-	for _, id := range sample(ids, maxSeeds-d.size()+len(h.contacts)) {
-		at := func(c *contact) bool { return c.id == id }
-		if slices.ContainsFunc(next, at) {
-			continue
-		}
-		if i := slices.IndexFunc(h.contacts, at); i >= 0 {
-			next = append(next, h.contacts[i])
-			continue
-		}
-		next = append(next, &contact{id: id, attempt: attempt{since: now}})
-	}
-	h.move(next)
+	return n.do(func() {
+		n.discovery.dropSources(n.discovery.lasting())
+		n.discovery.useSources(next)
+		n.discovery.checkSeeds()
+	})
 }
 
-// move replaces the contacts of a host.
-func (h *host) move(next []*contact) {
-	for _, c := range h.contacts {
-		c.gone = !slices.Contains(next, c)
+// sourcesOf checks seeds and sources. A seed becomes a source that always returns it.
+func sourcesOf(seeds []string, sources []SeedSource) ([]*source, error) {
+	var all []*source
+	for _, seed := range seeds {
+		if _, _, err := splitHostPort(withPort(seed, defaultPort)); err != nil {
+			return nil, fmt.Errorf("Seeds: %w", err)
+		}
+		all = append(all, &source{SeedSource: fixedSource(seed)})
 	}
-	h.contacts = next
+	for _, s := range sources {
+		if s.Name == "" || s.Find == nil {
+			return nil, fmt.Errorf("Sources: source %q needs Name and Find", s.Name)
+		}
+		all = append(all, &source{SeedSource: s})
+	}
+	return all, nil
 }
 
-// size returns the number of contacts.
-func (d *discovery) size() int {
-	size := 0
-	for _, s := range d.sources {
-		for _, h := range s.hosts {
-			size += len(h.contacts)
+func fixedSource(seed string) SeedSource {
+	return SeedSource{Name: seed, Find: func(context.Context) ([]string, error) { return []string{seed}, nil }}
+}
+
+// useSources begins to ask sources.
+func (d *discovery) useSources(sources []*source) {
+	for _, s := range sources {
+		s.ctx, s.end = context.WithCancel(d.ctx)
+		s.askNow = make(chan struct{}, 1)
+		s.since = d.clock()
+		d.sources = append(d.sources, s)
+		d.workers.Go(func() { d.askSource(s) })
+		d.workers.Go(func() { d.awaitSeed(s) })
+	}
+}
+
+// dropSources ends that.
+func (d *discovery) dropSources(sources []*source) {
+	for _, s := range sources {
+		s.end()
+	}
+	d.sources = slices.DeleteFunc(d.sources, func(s *source) bool { return slices.Contains(sources, s) })
+	d.updateSeeds()
+}
+
+// during has the loop call f if a source is still in use. Any goroutine may call it.
+func (d *discovery) during(s *source, f func()) {
+	d.report(func() {
+		if s.ctx.Err() == nil {
+			f()
+		}
+	})
+}
+
+// askSource asks a source as long as it is in use, on a goroutine of its own.
+func (d *discovery) askSource(s *source) {
+	for wait := firstRetry; ; {
+		ctx, cancel := context.WithTimeout(s.ctx, lookupTimeout)
+		found, err := s.Find(ctx)
+		found = sample(found, maxAddresses)
+		cancel()
+		d.during(s, func() {
+			d.logSeed(s, "seed source failed", s.Name, err)
+			for _, h := range d.handleNames(s, found, err, d.clock()) {
+				d.workers.Go(func() { d.lookUp(s, h) })
+			}
+			d.update(s)
+			if d.isUseful(s) {
+				wait = refreshEvery
+			}
+		})
+		select {
+		case <-time.After(wait + rand.N(wait/4)): // not all members at the same moment
+			wait = min(2*wait, maxRetry)
+		case <-s.askNow:
+			wait = firstRetry
+		case <-s.ctx.Done():
+			return
 		}
 	}
-	return size
 }
 
-// check verifies the limit of contacts, and that the core has the current seeds.
-func (d *discovery) check() error {
-	if d.size() > maxSeeds || !slices.Equal(d.seeds(), d.coreSeeds) {
-		return violation("%d contacts have the seeds %v, and the core has %v", d.size(), d.seeds(), d.coreSeeds)
+// isUseful reports whether an address of a source leads to an active member.
+func (d *discovery) isUseful(s *source) bool { return slices.ContainsFunc(s.others(), d.isFound) }
+
+// isFound reports whether an address leads to an active member. Members of the saved state do not
+// count before one was heard.
+func (d *discovery) isFound(c *contact) bool {
+	at := c.id.Addr()
+	if c.isService() {
+		at = c.member.Addr()
+	}
+	m, ok := d.core.Member(at)
+	return ok && m.Active() && d.heard
+}
+
+// lookUp finds the addresses of a host, and begins to ask those that lead to no member yet. It has
+// a goroutine of its own.
+func (d *discovery) lookUp(s *source, h *host) {
+	ctx, cancel := context.WithTimeout(s.ctx, lookupTimeout)
+	defer cancel()
+	ids, err := d.addresses(ctx, h.name)
+	ids = sample(ids, maxAddresses)
+	d.during(s, func() {
+		d.logSeed(s, "seed not found", h.name, err)
+		d.handleAddresses(h, ids, err, d.clock())
+		for _, c := range h.contacts {
+			if !c.asking && !c.self && (s.joining != nil || !d.isFound(c)) {
+				d.ask(s, c)
+			}
+		}
+		d.update(s)
+	})
+}
+
+// ask begins to ask which member is at an address. It ends when that one is an active member, or
+// without a call of Join when any member was heard.
+func (d *discovery) ask(s *source, c *contact) {
+	if d.wire.Foreign() {
+		if err := d.core.Announce(c.id, d.out); errors.Is(err, swim.ErrEncode) {
+			c.answer(err)
+		}
+		return
+	}
+	c.asking = true
+	d.workers.Go(func() {
+		var ways sync.WaitGroup
+		ways.Go(func() { d.askByDatagram(s, c) })
+		if d.requests.streams != nil {
+			ways.Go(func() { d.askByStreams(s, c) })
+		}
+		ways.Wait()
+		d.during(s, func() { c.asking = false })
+	})
+}
+
+// round returns a context that ends when an address may be asked again.
+func (s *source) round(wait time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(s.ctx, wait+rand.N(wait/4))
+}
+
+// later returns the length of the round that follows.
+func (s *source) later(wait time.Duration) time.Duration {
+	if s.joining != nil {
+		return min(2*wait, maxJoinRetry)
+	}
+	return min(2*wait, maxRetry)
+}
+
+// wait waits for the end of a round, and reports whether to ask the address again.
+func (d *discovery) wait(s *source, c *contact, round context.Context) (open bool) {
+	answered := d.answered
+	if s.joining != nil {
+		answered = nil // an answer of another member is of no use to Join
+	}
+	select {
+	case <-round.Done():
+	case <-answered:
+	}
+	d.during(s, func() {
+		open = !c.gone && !c.self && (s.joining != nil || !d.heard) && (c.member == (ID{}) || !d.isFound(c))
+	})
+	return open
+}
+
+// askByDatagram asks an address in datagrams, again and again.
+func (d *discovery) askByDatagram(s *source, c *contact) {
+	for wait, open := firstSeedRetry, true; open; wait = s.later(wait) {
+		round, end := s.round(wait)
+		answer, err := d.requests.await(round, c.id, func(number uint64) error {
+			d.requests.send(messageWho, c.id, binary.BigEndian.AppendUint64(nil, number))
+			return nil
+		})
+		if err == nil {
+			d.during(s, func() { d.handleAnswer(s, c, answer.from) })
+		}
+		open = d.wait(s, c, round)
+		end()
+	}
+}
+
+// handleAnswer notes which member answered at an address, and asks it to let us in.
+func (d *discovery) handleAnswer(s *source, c *contact, member ID) {
+	c.member, c.self = member, member.Addr() == d.core.Self().ID.Addr()
+	if !c.self {
+		d.ignore(d.core.Announce(member, d.out))
+	}
+	d.update(s)
+}
+
+// askByStreams asks an address that does not answer datagrams over streams, again and again. If
+// there is no answer either, we learn whether a node is there.
+func (d *discovery) askByStreams(s *source, c *contact) {
+	for wait := firstSeedRetry; ; wait = s.later(wait) {
+		round, end := s.round(wait)
+		open := d.wait(s, c, round)
+		if end(); !open {
+			return
+		}
+		err := d.askByStream(s, c)
+		d.during(s, func() {
+			c.answer(err)
+			d.update(s)
+		})
+	}
+}
+
+// askByStream asks which member is at an address, and then that member to let us in. It returns an
+// error if no stream is accepted.
+func (d *discovery) askByStream(s *source, c *contact) error {
+	ctx, cancel := context.WithTimeout(s.ctx, seedTimeout/2)
+	defer cancel()
+	for isMet := false; !isMet; {
+		conn, err := d.requests.streams.transport.Dial(ctx, c.id.Addr().AddrPort())
+		if err != nil {
+			return err
+		}
+		var question []byte
+		d.during(s, func() {
+			if isMet = c.member != (ID{}); isMet {
+				question = d.announcement(c.member)
+			} else {
+				question = appendMessage(nil, messageWho, d.core.Self().ID, c.id)
+			}
+		})
+		err = d.requests.streams.converse(ctx, conn, question, func(m message) error {
+			return d.do(func() {
+				switch {
+				case m.kind == messagePacket:
+					d.receive(m.body)
+				case m.kind == messageDone && s.ctx.Err() == nil:
+					d.handleAnswer(s, c, m.from)
+				}
+			})
+		})
+		d.log.Debug("seed asked over a stream", "addr", c.id.Addr(), "error", err)
+		if err != nil {
+			return nil
+		}
 	}
 	return nil
 }
 
-// lasting returns the sources that do not belong to a call of Join.
-func (d *discovery) lasting() []*source {
-	return slices.DeleteFunc(slices.Clone(d.sources), func(s *source) bool { return s.joining != nil })
-}
-
-// seeds returns the members that the core contacts until they are active. Services are not among
-// them, because the core compares addresses.
-func (d *discovery) seeds() []ID {
-	var all []ID
-	for _, s := range d.lasting() {
-		for _, c := range s.others() {
-			if !c.isService() {
-				all = append(all, c.id)
-			}
-		}
+// announcement returns a message that asks a member to let us in.
+func (d *discovery) announcement(to ID) []byte {
+	question := appendMessage(nil, messagePacket, d.core.Self().ID, to)
+	sent := len(d.out.Packets)
+	if d.ignore(d.core.Announce(to, d.out)); len(d.out.Packets) > sent {
+		question = append(question, d.out.Packets[sent].Data...)
+		d.out.Packets = d.out.Packets[:sent]
 	}
-	return all
+	return question
 }
 
-// others returns the addresses of a source, without our own and those that the wire cannot encode.
-func (s *source) others() []*contact {
-	var all []*contact
-	for _, h := range s.hosts {
-		for _, c := range h.contacts {
-			if !c.self && !errors.Is(c.err, swim.ErrEncode) {
-				all = append(all, c)
-			}
-		}
+// update acts on what was learnt from a source.
+func (d *discovery) update(s *source) {
+	d.updateSeeds()
+	d.checkSeeds()
+	if s.joining != nil {
+		signal(s.joining)
 	}
-	return all
 }
 
-// heardFrom notes that a packet came from an address, on a wire without messages. Only calls of
-// Join need it.
-func (d *discovery) heardFrom(at ID) {
+// updateSeeds hands the seeds to the core if they have changed.
+func (d *discovery) updateSeeds() {
+	if seeds := d.seeds(); !slices.Equal(seeds, d.coreSeeds) {
+		d.coreSeeds = seeds
+		d.ignore(d.core.SetSeeds(seeds, d.out))
+	}
+}
+
+// logSeed logs whether something was found. A call of Join returns its errors instead.
+func (d *discovery) logSeed(s *source, failure, name string, err error) {
+	if s.joining == nil {
+		d.repeats.report(d.log, d.clock(), failure, name, err)
+	}
+}
+
+// askNow has all sources asked at once.
+func (d *discovery) askNow() {
 	for _, s := range d.sources {
-		if s.joining == nil {
-			continue
-		}
-		for _, c := range s.others() {
-			if c.id.Addr() == at.Addr() && c.member == (ID{}) {
-				c.member = at
-				signal(s.joining)
-			}
-		}
+		signal(s.askNow)
 	}
 }
 
-// sample returns at most so many elements, drawn at random, but the same of the same ones.
-func sample[T comparable](all []T, most int) []T {
-	if len(all) <= most {
-		return all
+// awaitSeed reports a problem if a source has led to no member in time. It has a goroutine of its
+// own.
+func (d *discovery) awaitSeed(s *source) {
+	select {
+	case <-time.After(seedTimeout):
+		d.during(s, d.checkSeeds)
+	case <-d.answered:
+	case <-s.ctx.Done():
 	}
-	all = slices.Clone(all)
-	slices.SortFunc(all, func(a, b T) int {
-		return cmp.Compare(maphash.Comparable(sampleSeed, a), maphash.Comparable(sampleSeed, b))
-	})
-	return all[:most]
 }
 
-var sampleSeed = maphash.MakeSeed()
+// checkSeeds reports or ends the problem that no seed has answered.
+func (d *discovery) checkSeeds() {
+	now := d.clock()
+	if !d.ready {
+		d.settle(now)
+	}
+	late := func(s *source) bool { return now.Sub(s.since) >= seedTimeout }
+	if d.heard || len(d.sources) > 0 && !slices.ContainsFunc(d.sources, late) {
+		return
+	}
+	if t := statusOf(d.sources, now); len(t.reasons) > 0 {
+		d.problems.begin(time.Now(), ProblemNoSeed, "no seed answered in "+seconds(seedTimeout)+": "+d.explain(t))
+		return
+	}
+	d.problems.end(time.Now(), ProblemNoSeed)
+}
+
+// heardMember notes that the core accepted a packet. The first one ends the search.
+func (d *discovery) heardMember() {
+	if !d.heard {
+		d.heard = true
+		close(d.answered)
+		d.problems.end(time.Now(), ProblemNoSeed)
+	}
+}
+
+// explain adds our credentials to a status, because they may be the reason.
+func (d *discovery) explain(t *status) string {
+	if d.wire.Foreign() {
+		return t.String()
+	}
+	return fmt.Sprintf("%v (ours is %v)", t, d.ours)
+}
+
+// addresses looks up a "host:port", and returns an identity of generation 0 for each address,
+// which stands for any generation. Our own address is not among them.
+func (d *discovery) addresses(ctx context.Context, hostport string) ([]ID, error) {
+	var self ID
+	if err := d.do(func() { self = d.core.Self().ID }); err != nil {
+		return nil, err
+	}
+	found, err := lookup(ctx, withPort(hostport, defaultPort), self.Addr().AddrPort())
+	if err != nil {
+		return nil, err
+	}
+	ids := make([]ID, 0, len(found))
+	for _, at := range found {
+		id, err := identify(at, 0)
+		if err != nil {
+			return nil, err
+		}
+		if id.Addr() != self.Addr() {
+			ids = append(ids, id)
+		}
+	}
+	return ids, nil
+}

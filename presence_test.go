@@ -2,6 +2,7 @@ package selkie
 
 import (
 	"bytes"
+	"fmt"
 	"log/slog"
 	"math"
 	"net/netip"
@@ -122,4 +123,72 @@ func TestMemberThatWasDeclaredDownIsTold(t *testing.T) {
 			t.Errorf("logged: %s", said.String())
 		}
 	})
+}
+
+// The other members see that a member has left, and not that it is down, however soon it leaves.
+func TestMembersThatLeaveSoonAreNotDown(t *testing.T) {
+	key := NewKey()
+	for i, latency := range []time.Duration{time.Millisecond, 20 * time.Millisecond, 50 * time.Millisecond, 50 * time.Millisecond} {
+		secret := func(c *Config) {
+			if i == 3 {
+				c.Keys = []Key{key}
+			}
+		}
+		for quarters := range time.Duration(20) {
+			stay := quarters * latency / 4
+			t.Run(fmt.Sprintf("%v over %v, sealed %v", stay, latency, i == 3), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					network := mem.NewNetwork()
+					network.Latency = latency
+					var hosts []*Node
+					for i := range 3 {
+						hosts = append(hosts, start(t, network, addr(i), seeds(addr(0)), secret))
+					}
+					time.Sleep(10 * time.Second)
+					visitor := start(t, network, addr(9), seeds(addr(0), addr(1)), secret)
+					time.Sleep(stay)
+					if err := visitor.Leave(t.Context()); err != nil {
+						t.Fatal(err)
+					}
+					if err := visitor.Close(); err != nil {
+						t.Fatal(err)
+					}
+					time.Sleep(2 * time.Minute)
+					for _, host := range hosts {
+						wantStates(t, host, Down, 0)
+						wantStates(t, host, Alive, len(hosts))
+					}
+				})
+			})
+		}
+	}
+}
+
+// TestReusedAddressDoesNotConnectClusters, whether the new process there is alone or has
+// joined another cluster, and however long the old one has been down.
+func TestReusedAddressDoesNotConnectClusters(t *testing.T) {
+	for _, rest := range []time.Duration{0, 2 * time.Second, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			network := mem.NewNetwork()
+			otters := []*Node{start(t, network, addr(0)), start(t, network, addr(1), seeds(addr(0)))}
+			third := start(t, network, addr(2), seeds(addr(0)))
+			heron := start(t, network, addr(3))
+			time.Sleep(3 * time.Second)
+			third.Close()
+			time.Sleep(rest)
+
+			other := start(t, network, addr(2))
+			time.Sleep(10 * time.Minute)
+			wantStates(t, other, Alive, 1)
+			if err := other.Join(t.Context(), addr(3)); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(10 * time.Minute)
+			for _, n := range []*Node{other, heron, otters[0], otters[1]} {
+				wantStates(t, n, Alive, 2)
+			}
+			wantState(t, heron, addr(2), Alive)
+			wantState(t, otters[0], addr(1), Alive)
+		})
+	}
 }

@@ -25,13 +25,6 @@ type dialler struct {
 // maxDials is how many dials run at once. Others are dropped: the core waits for none.
 const maxDials = 64
 
-// A refuser is a transport without streams that can check whether a process receives datagrams.
-// Refused sends a datagram from a socket of its own. It reports whether the machine answers, before
-// the context ends, that no process listens there.
-type refuser interface {
-	Refused(ctx context.Context, b []byte, to netip.AddrPort) bool
-}
-
 // dial checks whether the process of a member is gone, and passes the result to the core. The loop
 // calls it.
 func (d *dialler) dial(to ID) {

@@ -3,9 +3,11 @@ package selkie
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/mem"
 )
 
 func TestNotificationsChangeTheView(t *testing.T) {
@@ -64,4 +66,57 @@ func TestComparedViewHasTheKnownMembers(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("the view has %v, want %v", got, want)
 	}
+}
+
+func TestForgottenMemberIsNotListedUntilItReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		nodes := cluster(t, network, 4)
+		n, gone := nodes[0], nodes[3].Self().ID
+		for _, id := range []ID{gone, n.Self().ID, {}} {
+			if n.Forget(id) == nil {
+				t.Errorf("%v was forgotten", id)
+			}
+		}
+		nodes[3].Close()
+		settle(nodes[:3], func(n *Node) bool { return count(n, Down) == 1 })
+		r := record(t, n)
+		if err := n.Forget(gone); err != nil {
+			t.Fatal(err)
+		}
+		if e := <-r.events; e.Kind != EventForgotten || e.Member.ID != gone {
+			t.Errorf("got %v", e)
+		}
+		time.Sleep(3 * compareRest)
+		wantStates(t, n, Down, 0)
+		wantStates(t, nodes[1], Down, 1)
+
+		back := start(t, network, addr(3), seeds(addr(1)))
+		settle(nodes[:3], func(n *Node) bool { return count(n, Alive) == 4 })
+		wantState(t, n, addr(3), Alive)
+		back.Close()
+		time.Sleep(3 * compareRest)
+		wantState(t, n, addr(3), Down)
+	})
+}
+
+func TestForgottenMemberTakesNoMemoryAfterItsRecordEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		n := start(t, network, addr(0), func(c *Config) { c.Protocol.ForgetAfter = time.Hour })
+		other := start(t, network, addr(1), seeds(addr(0)))
+		time.Sleep(5 * time.Second)
+		other.Leave(t.Context())
+		other.Close()
+		time.Sleep(time.Second)
+		if err := n.Forget(other.Self().ID); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Hour + compareRest)
+		n.do(func() {
+			if len(n.publisher.forgotten) > 0 {
+				t.Errorf("still kept: %v", n.publisher.forgotten)
+			}
+		})
+	})
 }

@@ -1,0 +1,168 @@
+package selkie
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"sync"
+)
+
+// Send sends a payload to one member, where [Node.Receive] returns it once. Send returns nil when that
+// member has confirmed that it arrived. Until then Send repeats it: in datagrams if it fits into one,
+// and over a stream if not, or if datagrams are not answered. A node can send to itself.
+//
+// After an error the payload did not arrive, unless the context ended first: then it may have. The
+// error wraps
+//
+//   - [swim.ErrTooBig] if the payload has more than [Config.MaxMessage] bytes here or there,
+//   - [ErrNotMember] if the identity is not that of an active member,
+//   - [swim.ErrFull] if too many messages wait there,
+//   - errors.ErrUnsupported with [WireFoca], or if the member does not call Receive within two seconds.
+func (n *Node) Send(ctx context.Context, to ID, payload []byte) error {
+	_, err := n.deliveries.exchange(ctx, messagePayload, to, payload)
+	return err
+}
+
+// Request sends a question to one member, and returns its answer of [Message.Respond]. The member
+// receives the question once. Request waits for the answer until the context ends or the member is no
+// longer active.
+//
+// The errors are those of Send. After some of them the member may have received the question: if the
+// context ended, if the member is gone, or if it has already forgotten its answer.
+func (n *Node) Request(ctx context.Context, to ID, question []byte) (answer []byte, err error) {
+	return n.deliveries.exchange(ctx, messageQuestion, to, question)
+}
+
+// Broadcast sends a payload to all members. Each one gets it once, usually within a second, but
+// there is no guarantee: a member that cannot be reached misses it. The latest value of something
+// belongs into a [Map], which such a member gets later.
+//
+// The error wraps [swim.ErrTooBig] if the payload does not fit into a packet, and [swim.ErrFull] if
+// too many payloads are on their way.
+//
+// With [WireFoca], a payload with the same content as another one of the last ten minutes is not
+// sent, and an empty payload is [swim.ErrEmpty].
+func (n *Node) Broadcast(payload []byte) error {
+	return n.try(func() error {
+		item := payload
+		if !n.wire.Foreign() {
+			item = newBroadcast(n.core.Self().ID, payload)
+		}
+		if _, err := n.core.AddBroadcast(item, n.out); err != nil {
+			n.deliveries.seen.Forget(item) // it may be tried again
+			return fmt.Errorf("selkie: %w", err)
+		}
+		return nil
+	})
+}
+
+// A Response is the answer of a member to [Node.RequestAll], or the reason why there is none.
+type Response struct {
+	Member  Member
+	Payload []byte
+	Err     error
+}
+
+// maxAtOnce is how many members are asked at the same time.
+const maxAtOnce = 128
+
+// RequestAll sends a question to many members as [Node.Request] does, and returns the responses as
+// they arrive. It leaves out members that are not active, so pass [Node.Members] to ask all, this node
+// included. Up to 128 members are asked at the same time.
+func (n *Node) RequestAll(ctx context.Context, question []byte, members iter.Seq[Member]) iter.Seq[Response] {
+	return func(yield func(Response) bool) {
+		var all []Member
+		for m := range members {
+			if m.State.Active() {
+				all = append(all, m)
+			}
+		}
+		ctx, cancel := context.WithCancel(ctx)
+		var asking sync.WaitGroup
+		defer asking.Wait()
+		defer cancel()
+		responses := make(chan Response, maxAtOnce)
+		asked := 0
+		for answered := range all {
+			for ; asked < min(answered+maxAtOnce, len(all)); asked++ {
+				m := all[asked]
+				asking.Go(func() {
+					answer, err := n.Request(ctx, m.ID, question)
+					responses <- Response{m, answer, err}
+				})
+			}
+			if !yield(<-responses) {
+				return
+			}
+		}
+	}
+}
+
+// A Message is a payload that another member sent with [Node.Send], [Node.Request] or
+// [Node.Broadcast]. The owner may keep and change it.
+type Message struct {
+	Kind MessageKind
+	// From is the sender, or with [WireFoca] the member that passed a broadcast on.
+	From    ID
+	Payload []byte
+
+	request *request // nil if it is none
+}
+
+// A MessageKind is the way in which a message was sent.
+type MessageKind uint8
+
+// The kinds of messages.
+const (
+	KindDirect    MessageKind = iota // with [Node.Send]
+	KindBroadcast                    // with [Node.Broadcast]
+	KindRequest                      // with [Node.Request]: the sender waits for [Message.Respond]
+)
+
+// String returns the kind in a word.
+func (k MessageKind) String() string {
+	switch k {
+	case KindDirect:
+		return "direct"
+	case KindBroadcast:
+		return "broadcast"
+	case KindRequest:
+		return "request"
+	}
+	return "unknown"
+}
+
+// Receive returns the messages of other members, each once. It ends with the context, and when the
+// node is closed. Several goroutines may receive: each message goes to one of them.
+//
+// Up to [Config.EventBuffer] broadcasts wait until they are received, and as many other messages with
+// at most 16 MiB, half of it from one member. Others are dropped and counted in [Stats], and the
+// sender of a message or request gets an error. Before the first call of Receive, messages and
+// requests are refused, and broadcasts wait.
+func (n *Node) Receive(ctx context.Context) iter.Seq[Message] {
+	return func(yield func(Message) bool) {
+		for {
+			m, ok := n.deliveries.waiting.next(ctx.Done(), n.ctx.Done())
+			if !ok || !yield(m) {
+				return
+			}
+		}
+	}
+}
+
+var (
+	errNoRequest = errors.New("selkie: only a request has an answer")
+	errAnswered  = errors.New("selkie: the request was answered before")
+)
+
+// Respond answers a request. Any goroutine may call it, also long after the message was received. The
+// answer is kept for a minute, because it may get lost on its way.
+//
+// It returns an error if the message is no request or was answered before, if the node is closed, or
+// if the answer has more than [Config.MaxMessage] bytes, which is [swim.ErrTooBig].
+func (m Message) Respond(answer []byte) error { return m.request.respond(answerGiven, answer) }
+
+// Refuse answers a request with the reason why it has no answer. [Node.Request] returns an error with
+// the reason there. Otherwise it is as Respond.
+func (m Message) Refuse(reason string) error { return m.request.respond(answerRefused, []byte(reason)) }

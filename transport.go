@@ -1,0 +1,107 @@
+package selkie
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+
+	tcp "github.com/selkie-go/selkie/transport/stream"
+	"github.com/selkie-go/selkie/transport/udp"
+)
+
+// A Transport carries datagrams. Its methods may be called at the same time. Packages udp and mem
+// in transport have one each.
+type Transport interface {
+	// ReadFrom waits for a datagram, copies it to the beginning of b, and returns its source. A
+	// datagram that is longer than b is cut or dropped. An error means that no more will come.
+	ReadFrom(b []byte) (n int, from netip.AddrPort, err error)
+	// WriteTo sends a datagram, which may get lost. It does not keep b, and does not block.
+	WriteTo(b []byte, to netip.AddrPort) error
+	// LocalAddr returns the address that ReadFrom receives at.
+	LocalAddr() netip.AddrPort
+	// Close also ends a waiting ReadFrom.
+	Close() error
+}
+
+// A StreamTransport is a [Transport] that also has streams between the same addresses. Streams carry
+// payloads that are larger than a datagram, and reach members whose datagrams get lost. They also show
+// that the process of a member is gone. Packages stream and mem in transport have them.
+type StreamTransport interface {
+	Transport
+	// Dial opens a stream to an address. The error wraps [syscall.ECONNREFUSED] if and only if the
+	// machine there answers that no process listens.
+	Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error)
+	// Accept waits for a stream. It returns an error only when no more will come. The transport
+	// limits how many there are, and how long each may take until Trust is called.
+	Accept() (net.Conn, error)
+}
+
+// A bounded stream has limits of its transport until the other side has shown that it has the key.
+// Then Trust sets how many bytes may come. Other streams have ten seconds.
+type bounded interface {
+	Trust(size int64) bool
+}
+
+// A selective transport serves members first when it has too many streams.
+type selective interface {
+	Prefer(who func(netip.Addr) bool)
+}
+
+// A refuser is a transport without streams that can check whether a process receives datagrams.
+// Refused sends a datagram from a socket of its own. It reports whether the machine answers, before
+// the context ends, that no process listens there.
+type refuser interface {
+	Refused(ctx context.Context, b []byte, to netip.AddrPort) bool
+}
+
+// sockets are UDP and TCP on the same port.
+type sockets struct {
+	*udp.Conn
+	streams *tcp.Listener
+}
+
+// listenBoth opens both. When the system chooses the port, one that is free for UDP may be taken
+// for TCP. Then it tries another one.
+func listenBoth(at netip.AddrPort) (*sockets, error) {
+	var failed error
+	for range 16 {
+		conn, err := udp.Listen(at)
+		if err != nil {
+			return nil, errors.Join(failed, err)
+		}
+		streams, err := tcp.Listen(netip.AddrPortFrom(at.Addr(), conn.LocalAddr().Port()), tcp.Limits{})
+		if err == nil {
+			return &sockets{conn, streams}, nil
+		}
+		failed = errors.Join(err, conn.Close())
+		if at.Port() != 0 {
+			break
+		}
+	}
+	return nil, failed
+}
+
+// Dial implements [StreamTransport].
+func (s *sockets) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	conn, err := tcp.Dial(ctx, s.LocalAddr(), to, tcp.Limits{})
+	if err != nil {
+		return nil, err // not a nil *Conn in an interface
+	}
+	return conn, nil
+}
+
+// Accept implements [StreamTransport].
+func (s *sockets) Accept() (net.Conn, error) {
+	conn, err := s.streams.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return conn, nil
+}
+
+// Prefer implements selective.
+func (s *sockets) Prefer(who func(netip.Addr) bool) { s.streams.Prefer(who) }
+
+// Close implements [Transport].
+func (s *sockets) Close() error { return errors.Join(s.Conn.Close(), s.streams.Close()) }
