@@ -40,8 +40,8 @@ func (d *datagrams) box() *sealed.Box[swim.Addr] {
 	return nil
 }
 
-// streamSecrets returns what seals our streams. Without a key they are sealed with the name of the
-// cluster, so that there is one format, and damage is noticed.
+// streamSecrets returns the secrets of our streams. Without a key, streams are sealed with the name of
+// the cluster, so that there is one format, and damage is noticed.
 func (d *datagrams) streamSecrets(cluster string) *sealed.Streams {
 	if box := d.box(); box != nil {
 		return box.Streams()
@@ -52,7 +52,7 @@ func (d *datagrams) streamSecrets(cluster string) *sealed.Streams {
 // read puts datagrams with payloads of at most maxPayload bytes into the inbox, until the
 // transport ends or done is closed.
 func (d *datagrams) read(maxPayload int, done <-chan struct{}) {
-	// One that fills the memory may have been cut, so there is room for a byte more.
+	// The buffer has one byte more, so that a truncated datagram can be recognised.
 	b := make([]byte, min(maxDatagram, maxPayload+d.envelope.overhead())+1)
 	for {
 		size, from, err := d.transport.ReadFrom(b)
@@ -110,8 +110,8 @@ var memory = sync.Pool{New: func() any { return new([]byte) }}
 const (
 	// maxWaiting is how many datagrams may wait for the loop. Others wait in the transport.
 	maxWaiting = 1024
-	// keptWaiting is for how many there is always memory. More are rare: when many members join at
-	// once, or after a pause.
+	// keptWaiting is the capacity that the inbox keeps. It needs more only when many members join at once,
+	// or after a pause.
 	keptWaiting = 32
 )
 

@@ -31,7 +31,7 @@ func newDeliveries(r *requests, cfg Config) *deliveries {
 	}
 }
 
-// payloads is the [swim.StateHandler] of the core: it hands payloads to whom they concern.
+// payloads is the [swim.StateHandler] of the core: it passes each payload to its part.
 type payloads struct {
 	*deliveries
 	*shared
@@ -45,33 +45,32 @@ func (p payloads) Receive(item []byte, sender ID) (swim.Key, bool, error) {
 	return p.deliveries.Receive(item, sender)
 }
 
-// accept handles a message or request that a member sent to us alone, or its question what became
-// of one. It returns the body of the answer for which there is room. There is none yet for the first
-// datagram with a question.
+// accept handles a direct message, a request, or a query for the outcome of a request. It returns the
+// body of the answer, at most room bytes. The first datagram of a request gets no answer yet.
 func (d *deliveries) accept(kind messageKind, from ID, number uint64, rest []byte, room int) ([]byte, error) {
 	id := messageNumber{from.Addr(), number}
-	became, answer, known := d.history.find(id)
+	result, answer, known := d.history.find(id)
 	if !known && kind != messageAgain {
 		age, payload, ok := readAge(rest)
 		if !ok {
 			return nil, errMessage
 		}
 		if d.history.isNew(age) {
-			became = d.take(kind, from, number, payload)
+			result = d.take(kind, from, number, payload)
 		}
-		if became == outcomeWaits && room != anyRoom {
+		if result == outcomeWaits && room != anyRoom {
 			return nil, nil // the sender repeats its message
 		}
 	}
-	return appendOutcome(number, became, answer, room), nil
+	return appendOutcome(number, result, answer, room), nil
 }
 
-// take lets a new message or request wait for the owner.
+// take queues a new message or request for the owner.
 func (d *deliveries) take(kind messageKind, from ID, number uint64, payload []byte) outcome {
-	m, became := Message{Kind: KindDirect, From: from}, outcomeTaken
+	m, result := Message{Kind: KindDirect, From: from}, outcomeTaken
 	if kind == messageQuestion {
 		m.Kind, m.request = KindRequest, &request{deliveries: d, from: from, number: number}
-		became = outcomeWaits
+		result = outcomeWaits
 	}
 	switch {
 	case len(payload) > d.maxMessage:
@@ -83,18 +82,18 @@ func (d *deliveries) take(kind messageKind, from ID, number uint64, payload []by
 	if refused := d.waiting.add(m); refused != outcomeTaken {
 		return refused
 	}
-	d.history.add(messageNumber{from.Addr(), number}, became, nil)
-	return became
+	d.history.add(messageNumber{from.Addr(), number}, result, nil)
+	return result
 }
 
 // answer remembers and sends the answer to a request.
 func (d *deliveries) answer(to ID, number uint64, answer []byte) {
 	d.history.add(messageNumber{to.Addr(), number}, outcomeAnswered, answer)
-	d.tell(to, appendOutcome(number, outcomeAnswered, answer, d.requests.room()))
+	d.reply(to, appendOutcome(number, outcomeAnswered, answer, d.requests.room()))
 }
 
-// tell sends the answer to a message, which may be our own.
-func (d *deliveries) tell(to ID, body []byte) {
+// reply sends the answer to a message, which may be our own.
+func (d *deliveries) reply(to ID, body []byte) {
 	if self := d.core.Self().ID; to == self {
 		d.requests.pending.answered(message{kind: messageDone, from: self, to: to, body: body})
 		return
@@ -102,7 +101,7 @@ func (d *deliveries) tell(to ID, body []byte) {
 	d.requests.send(messageDone, to, body)
 }
 
-// A request has what is needed to answer it.
+// A request is the return address of a question.
 type request struct {
 	*deliveries
 	from       ID
@@ -110,7 +109,7 @@ type request struct {
 	isAnswered bool // the loop uses it
 }
 
-// An answer of the owner has one of these before it.
+// The first byte of an answer of the owner.
 const (
 	answerGiven = iota
 	answerRefused
@@ -153,7 +152,7 @@ func readAnswer(from ID, b []byte) ([]byte, error) {
 //
 //	broadcastItem | random 8 | origin | payload
 //
-// It has no number that a liar could use up, and does not depend on a clock.
+// It has no number that an attacker could use up, and does not depend on a clock.
 const (
 	broadcastItem = 1 // changes of maps have another first byte
 	broadcastHead = 1 + 8
@@ -167,7 +166,7 @@ func newBroadcast(origin ID, payload []byte) []byte {
 	return append(appendID(head[:], origin), payload...)
 }
 
-// readBroadcast reads what newBroadcast wrote. The payload points into the item.
+// readBroadcast is the inverse of newBroadcast. The payload points into the item.
 func readBroadcast(item []byte) (origin ID, payload []byte, ok bool) {
 	if len(item) < broadcastHead || item[0] != broadcastItem {
 		return origin, nil, false
@@ -176,7 +175,7 @@ func readBroadcast(item []byte) (origin ID, payload []byte, ok bool) {
 }
 
 // Receive handles the broadcast of an owner, as [swim.BroadcastHandler]. On foca's wire it has no origin,
-// and counts as one of the member that passed it on.
+// so its sender counts as the origin.
 func (d *deliveries) Receive(item []byte, sender ID) (swim.Key, bool, error) {
 	origin, payload, ok := sender, item, true
 	if !d.wire.Foreign() {

@@ -12,10 +12,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// An exchange is a message on its way to a member until that has confirmed it, or a question until it
-// is answered. It is a request as [requests] describes it. What follows there is its age and the
-// payload. It has the same number each time it is sent. Once the member has a question, it is asked
-// for the answer by the number alone.
+// An exchange repeats a message until it is confirmed, or a question until it is answered. It has the
+// format of [requests], followed by its age and the payload. All copies have the same number. Once the
+// member has a question, the copies have only the number.
 type exchange struct {
 	*deliveries
 	kind    messageKind
@@ -25,7 +24,7 @@ type exchange struct {
 	number      uint64
 	began       time.Time
 	resendAfter time.Duration // until it is sent again
-	// streamTime is how long a stream may take that nothing else replaces.
+	// streamTime is the timeout of a stream for a message that does not fit into a datagram.
 	streamTime time.Duration
 	answers    chan reply
 	silent     int  // how many datagrams in a row were not answered
@@ -106,8 +105,8 @@ func (x *exchange) send(ctx context.Context) error {
 	return nil // after any other error the message is sent again
 }
 
-// open returns the message as it is sent next, and has the answers brought to us. If it is for
-// ourselves, it is nil, and was delivered. The loop calls it.
+// open returns the next copy of the message. It delivers a message to ourselves at once, and returns
+// nil. The loop calls it.
 func (x *exchange) open() (request []byte, err error) {
 	r := x.requests
 	self := r.core.Self().ID
@@ -122,7 +121,7 @@ func (x *exchange) open() (request []byte, err error) {
 	}
 	if isOurs {
 		answer, err := x.accept(kind, self, x.number, rest, anyRoom)
-		x.tell(self, answer)
+		x.reply(self, answer)
 		return nil, err
 	}
 	return r.appendRequest(appendMessage(nil, kind, self, x.to), x.to, x.number, rest), nil
@@ -138,19 +137,19 @@ func (x *exchange) wait(ctx context.Context) ([]byte, error) {
 			if !r.byStream {
 				x.silent = 0
 			}
-			switch became, answer := readOutcome(r.body); {
-			case became == outcomeWaits:
+			switch result, answer := readOutcome(r.body); {
+			case result == outcomeWaits:
 				x.isHeld = true
-			case became == outcomeLarge && !x.isLarge:
+			case result == outcomeLarge && !x.isLarge:
 				x.isHeld, x.isLarge = true, true
 				return nil, errAgain
-			case became == outcomeLarge, became == outcomeLater:
-			case became == outcomeUnwanted && time.Since(x.began) < startTime:
+			case result == outcomeLarge, result == outcomeLater:
+			case result == outcomeUnwanted && time.Since(x.began) < startTime:
 			default:
-				if became == outcomeAnswered {
+				if result == outcomeAnswered {
 					return readAnswer(x.to, answer)
 				}
-				return nil, became.err(x.to)
+				return nil, result.err(x.to)
 			}
 		case <-again.C:
 			x.silent++
@@ -171,15 +170,15 @@ type outcome uint8
 
 const (
 	outcomeTaken     outcome = iota // the message waits for the owner, or was received
-	outcomeWaits                    // so does the request, and there is no answer yet
+	outcomeWaits                    // the request waits for the owner, or for its answer
 	outcomeAnswered                 // the answer follows
 	outcomeLarge                    // there is an answer, to be asked for over a stream
 	outcomeForgotten                // the request may have been answered, but the answer was forgotten
 	outcomeFull                     // too many wait for the owner
 	outcomeTooBig                   // for the receiver
-	outcomeUnwanted                 // the owner has never received any
+	outcomeUnwanted                 // the owner has never called Receive
 	outcomeGone                     // the receiver has another generation
-	outcomeLater                    // the receiver waits for the name and tags of the sender, who is to try again
+	outcomeLater                    // the receiver waits for the name and tags of the sender; try again
 	numOutcomes
 )
 
@@ -190,16 +189,16 @@ const anyRoom = math.MaxInt
 
 // appendOutcome appends the encoding of an outcome. If there is no room for the answer, the outcome
 // only announces it.
-func appendOutcome(number uint64, became outcome, answer []byte, room int) []byte {
+func appendOutcome(number uint64, result outcome, answer []byte, room int) []byte {
 	if outcomeSize+len(answer) > room {
-		became, answer = outcomeLarge, nil
+		result, answer = outcomeLarge, nil
 	}
 	b := binary.BigEndian.AppendUint64(make([]byte, 0, outcomeSize+len(answer)), number)
-	return append(append(b, byte(became)), answer...)
+	return append(append(b, byte(result)), answer...)
 }
 
-// readOutcome reads what follows the number.
-func readOutcome(b []byte) (became outcome, answer []byte) {
+// readOutcome parses an outcome without its number.
+func readOutcome(b []byte) (result outcome, answer []byte) {
 	if len(b) == 0 {
 		return numOutcomes, nil
 	}
@@ -247,7 +246,7 @@ func appendAge(b []byte, age time.Duration) []byte {
 // maxAge is the most bytes of an age.
 const maxAge = binary.MaxVarintLen32
 
-// readAge cuts off what appendAge wrote.
+// readAge reads an age from the start of b.
 func readAge(b []byte) (age time.Duration, rest []byte, ok bool) {
 	ms, n := binary.Uvarint(b)
 	if n <= 0 || ms > math.MaxUint32 {

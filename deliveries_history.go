@@ -7,12 +7,12 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A history remembers what became of messages and requests, so that none is delivered twice, and an
+// A history remembers the outcomes of messages and requests, so that none is delivered twice, and an
 // answer that got lost is sent again.
 type history struct {
 	clock func() swim.Instant
 	past  map[messageNumber]*pastMessage
-	// byOutcome has them in the order in which they were last heard of.
+	// byOutcome has the messages in the order of their latest copies.
 	byOutcome   [numOutcomes]list.List
 	answerBytes int
 	forgotten   swim.Instant // messages that came until then may be missing
@@ -28,7 +28,7 @@ type messageNumber struct {
 // was answered, or that its answer is forgotten.
 type pastMessage struct {
 	messageNumber
-	became outcome
+	result outcome
 	answer []byte
 	heard  swim.Instant
 	place  *list.Element
@@ -49,18 +49,18 @@ func newHistory(clock func() swim.Instant) *history {
 	return &history{clock: clock, past: make(map[messageNumber]*pastMessage)}
 }
 
-// find returns what became of a message that has come again.
-func (h *history) find(id messageNumber) (became outcome, answer []byte, ok bool) {
+// find returns the outcome of a repeated message.
+func (h *history) find(id messageNumber) (result outcome, answer []byte, ok bool) {
 	p, ok := h.past[id]
 	if !ok {
 		return outcomeForgotten, nil, false
 	}
-	h.set(p, p.became)
-	return p.became, p.answer, true
+	h.set(p, p.result)
+	return p.result, p.answer, true
 }
 
-// add remembers what became of a message, or the answer to a request.
-func (h *history) add(id messageNumber, became outcome, answer []byte) {
+// add remembers the outcome of a message, or the answer to a request.
+func (h *history) add(id messageNumber, result outcome, answer []byte) {
 	p, ok := h.past[id]
 	if !ok {
 		p = &pastMessage{messageNumber: id}
@@ -68,19 +68,19 @@ func (h *history) add(id messageNumber, became outcome, answer []byte) {
 	}
 	p.answer = answer
 	h.answerBytes += len(answer)
-	h.set(p, became)
+	h.set(p, result)
 	for answers := &h.byOutcome[outcomeAnswered]; h.answerBytes > maxAnswerBytes && answers.Len() > 1; {
 		h.drop(answers)
 	}
 }
 
 // set makes a message the latest of its outcome.
-func (h *history) set(p *pastMessage, became outcome) {
+func (h *history) set(p *pastMessage, result outcome) {
 	if p.place != nil {
-		h.byOutcome[p.became].Remove(p.place)
+		h.byOutcome[p.result].Remove(p.place)
 	}
-	all := &h.byOutcome[became]
-	p.became, p.heard, p.place = became, h.clock(), all.PushBack(p)
+	all := &h.byOutcome[result]
+	p.result, p.heard, p.place = result, h.clock(), all.PushBack(p)
 	if all.Len() > maxPast {
 		h.drop(all)
 	}
@@ -89,7 +89,7 @@ func (h *history) set(p *pastMessage, became outcome) {
 // drop drops the oldest message of an outcome. Of a request it first drops the answer alone.
 func (h *history) drop(all *list.List) {
 	p := all.Front().Value.(*pastMessage)
-	switch p.became {
+	switch p.result {
 	case outcomeWaits, outcomeAnswered:
 		h.answerBytes -= len(p.answer)
 		p.answer = nil
@@ -101,8 +101,8 @@ func (h *history) drop(all *list.List) {
 	}
 }
 
-// isNew reports whether a message that is not remembered cannot have come before. It was first sent
-// so long ago.
+// isNew reports whether an unknown message is too young to have been forgotten. Its age counts from the
+// first copy.
 func (h *history) isNew(age time.Duration) bool {
 	return age == 0 || h.clock().Sub(h.forgotten) > age+maxDelay
 }
@@ -131,10 +131,10 @@ func (h *history) expire() {
 // check compares the lists with the map and the count of bytes.
 func (h *history) check() error {
 	count, bytes := 0, 0
-	for became := range numOutcomes {
-		for e := h.byOutcome[became].Front(); e != nil; e = e.Next() {
+	for result := range numOutcomes {
+		for e := h.byOutcome[result].Front(); e != nil; e = e.Next() {
 			p := e.Value.(*pastMessage)
-			if p.became != became || p.place != e || h.past[p.messageNumber] != p {
+			if p.result != result || p.place != e || h.past[p.messageNumber] != p {
 				return violation("message %v is misplaced in the history", p.messageNumber)
 			}
 			count, bytes = count+1, bytes+len(p.answer)

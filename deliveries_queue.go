@@ -8,8 +8,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// waitingMessages wait for [Node.Receive]. Broadcasts do not take the room of messages that were
-// sent to us alone.
+// waitingMessages wait for [Node.Receive]. Broadcasts do not take the room of direct messages.
 type waitingMessages struct {
 	most   int           // of each sort
 	more   chan struct{} // wakes one receiver
@@ -33,15 +32,14 @@ type waitingMessage struct {
 // A share is how much room some messages take.
 type share struct{ count, bytes int }
 
-// maxWaitingBytes is how many bytes of messages that were sent to us alone may wait before more are
-// refused.
+// maxWaitingBytes is how many bytes of direct messages may wait before more are refused.
 const maxWaitingBytes = 16 << 20
 
 func newWaitingMessages(most int) *waitingMessages {
 	return &waitingMessages{most: most, more: make(chan struct{}, 1), shares: make(map[swim.Addr]share)}
 }
 
-// add lets a message wait, and returns what became of it.
+// add queues a message, and returns the outcome.
 func (w *waitingMessages) add(m Message) outcome {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -115,7 +113,7 @@ func (w *waitingMessages) next(done, closed <-chan struct{}) (m Message, ok bool
 	}
 }
 
-// first takes the message that waits for longest.
+// first takes the oldest message.
 func (w *waitingMessages) first() (m Message, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

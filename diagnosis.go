@@ -72,7 +72,7 @@ func (d *diagnosis) refusedStream(from net.Addr, e *strangerError) {
 	d.refusals.add(netip.AddrPortFrom(at.Addr().Unmap(), 0), why, e.key)
 }
 
-// A loss is how much of something was dropped since the start because its reader was too slow.
+// A loss counts the items that were dropped since the start because their reader was too slow.
 type loss struct {
 	count uint64
 	what  string

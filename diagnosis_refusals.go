@@ -71,7 +71,7 @@ func (r *refusals) add(from netip.AddrPort, why mismatch, key KeyID) {
 		return
 	}
 	if from.Port() == 0 && r.known[place].why != match {
-		next.from = r.known[place].from // its packets tell more
+		next.from = r.known[place].from // datagrams show the port
 	}
 	r.known[place] = next
 }

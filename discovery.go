@@ -30,8 +30,8 @@ type SeedSource struct {
 }
 
 // discovery finds members to join. It asks the sources of seeds, looks up the names that they return,
-// and asks which member is at each address. The loop owns the fields. It calls all methods except
-// those that wait for an answer.
+// and asks which member is at each address. The loop owns the fields. It calls all methods that do not
+// wait for an answer.
 type discovery struct {
 	*loop
 	requests *requests
@@ -118,7 +118,7 @@ func (d *discovery) useSources(sources []*source) {
 	}
 }
 
-// dropSources ends that.
+// dropSources stops asking sources.
 func (d *discovery) dropSources(sources []*source) {
 	for _, s := range sources {
 		s.end()
@@ -127,7 +127,7 @@ func (d *discovery) dropSources(sources []*source) {
 	d.updateSeeds()
 }
 
-// during has the loop call f if a source is still in use. Any goroutine may call it.
+// during runs f on the loop if a source is still in use. Any goroutine may call it.
 func (d *discovery) during(s *source, f func()) {
 	d.report(func() {
 		if s.ctx.Err() == nil {
@@ -178,8 +178,8 @@ func (d *discovery) isFound(c *contact) bool {
 	return ok && m.Active() && d.heard
 }
 
-// lookUp finds the addresses of a host, and begins to ask those that lead to no member yet. It has
-// a goroutine of its own.
+// lookUp finds the addresses of a host, and begins to ask each address that leads to no member yet. It
+// has a goroutine of its own.
 func (d *discovery) lookUp(s *source, h *host) {
 	ctx, cancel := context.WithTimeout(s.ctx, lookupTimeout)
 	defer cancel()
@@ -197,8 +197,8 @@ func (d *discovery) lookUp(s *source, h *host) {
 	})
 }
 
-// ask begins to ask which member is at an address. It ends when that one is an active member, or
-// without a call of Join when any member was heard.
+// ask begins to ask which member is at an address. It ends when that member is active. Outside Join it
+// also ends when any member was heard.
 func (d *discovery) ask(s *source, c *contact) {
 	if d.wire.Foreign() {
 		if err := d.core.Announce(c.id, d.out); errors.Is(err, swim.ErrEncode) {
@@ -294,14 +294,14 @@ func (d *discovery) askByStreams(s *source, c *contact) {
 func (d *discovery) askByStream(s *source, c *contact) error {
 	ctx, cancel := context.WithTimeout(s.ctx, seedTimeout/2)
 	defer cancel()
-	for isMet := false; !isMet; {
+	for isKnown := false; !isKnown; {
 		conn, err := d.requests.streams.transport.Dial(ctx, c.id.Addr().AddrPort())
 		if err != nil {
 			return err
 		}
 		var question []byte
 		d.during(s, func() {
-			if isMet = c.member != (ID{}); isMet {
+			if isKnown = c.member != (ID{}); isKnown {
 				question = d.announcement(c.member)
 			} else {
 				question = appendMessage(nil, messageWho, d.core.Self().ID, c.id)
@@ -336,7 +336,7 @@ func (d *discovery) announcement(to ID) []byte {
 	return question
 }
 
-// update acts on what was learnt from a source.
+// update passes a change of a source to the core, the problems and Join.
 func (d *discovery) update(s *source) {
 	d.updateSeeds()
 	d.checkSeeds()
@@ -360,7 +360,7 @@ func (d *discovery) logSeed(s *source, failure, name string, err error) {
 	}
 }
 
-// askNow has all sources asked at once.
+// askNow asks all sources at once.
 func (d *discovery) askNow() {
 	for _, s := range d.sources {
 		signal(s.askNow)

@@ -12,7 +12,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Limits of what sources name.
+// Limits of the addresses that sources return.
 const (
 	maxAddresses = 64  // of one source, and of one name
 	maxSeeds     = 512 // of all sources together
@@ -27,7 +27,7 @@ type source struct {
 	attempt
 	ctx    context.Context // until it is replaced, or the node is closed
 	end    context.CancelFunc
-	askNow chan struct{} // a word to ask it now
+	askNow chan struct{} // a signal to ask it now
 	hosts  []*host
 	// joining gets a signal when something was learnt, if the source belongs to a call of Join.
 	// Its addresses are no seeds then. Otherwise it is nil.
@@ -174,7 +174,7 @@ func (d *discovery) seeds() []ID {
 	return all
 }
 
-// others returns the addresses of a source, without our own and those that the wire cannot encode.
+// others returns the addresses of a source, except our own and any that the wire cannot encode.
 func (s *source) others() []*contact {
 	var all []*contact
 	for _, h := range s.hosts {
@@ -203,7 +203,7 @@ func (d *discovery) heardFrom(at ID) {
 	}
 }
 
-// sample returns at most so many elements, drawn at random, but the same of the same ones.
+// sample returns a random subset of limited size. The same elements give the same subset.
 func sample[T comparable](all []T, most int) []T {
 	if len(all) <= most {
 		return all

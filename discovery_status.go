@@ -62,7 +62,7 @@ func (t *status) add(seed, why string) {
 	}
 }
 
-// printable makes one short line of what a command or a file may have returned.
+// printable makes one short line of the output of a seed source.
 func printable(text string) string {
 	const most = 200
 	text = strings.Map(func(r rune) rune {

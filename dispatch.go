@@ -86,8 +86,8 @@ func (n *Node) handleMessage(payload []byte) error {
 	return errMessage
 }
 
-// deliver hands a message to the owner, and returns the body of the answer for which there is room,
-// if there is one yet.
+// deliver hands a message to the owner, and returns the body of the answer: at most room bytes, or nil
+// if there is none yet.
 func (n *Node) deliver(m message, room int) (answer []byte, err error) {
 	number, rest, err := n.requests.open(m, n.publisher.arrivals.holds(m.from.Addr()))
 	if self := n.core.Self().ID; errors.Is(err, ErrNotMember) && m.to != self && m.to.Addr() == self.Addr() {

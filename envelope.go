@@ -55,7 +55,7 @@ func newEnvelope(cfg Config, l *loop, p *presence) (envelope, error) {
 		Self:    func() swim.Addr { return l.core.Self().ID.Addr() },
 		Ours:    e.ours,
 		Knows:   l.isKnown,
-		// So many that made-up sessions cannot fill it before the cookies of the first expire.
+		// Forged sessions cannot fill a table of this size before their first cookies expire.
 		MaxSessions: 1<<17 + 2*cmp.Or(cfg.Protocol.MaxMembers, 100_000),
 	})
 	if err != nil {
@@ -132,7 +132,7 @@ func parties(channel uint8, payload []byte) (from, to sealed.Party[swim.Addr], o
 }
 
 // ours reports whether an address is ours, and whether a generation is one of this process.
-// Generation 0 stands for any: a packet to a service or a published port has the address of that.
+// Generation 0 stands for any: a packet to a service or a published port does not name our address.
 func (e *sealedEnvelope) ours(p sealed.Party[swim.Addr]) (addr, generation bool) {
 	self := e.core.Self().ID
 	addr = p.Addr == self.Addr()

@@ -119,7 +119,7 @@ func (n *Node) ReloadKeys(keys ...Key) error {
 	})
 }
 
-// credentials are what every packet of ours shows: the name of the cluster and the key.
+// credentials are in each of our packets: the name of the cluster and the key.
 type credentials struct {
 	cluster string
 	hash    [4]byte // of the name, as packets have it
@@ -138,7 +138,7 @@ func idsOf(keys []Key) []KeyID {
 	return ids
 }
 
-// String names them for people.
+// String describes the credentials for the log.
 func (c *credentials) String() string {
 	key := "no key"
 	if len(c.keys) > 0 {

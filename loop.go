@@ -58,7 +58,7 @@ func timeOf(at swim.Instant, now time.Time, clock swim.Instant) time.Time {
 	return now.Add(at.Sub(clock))
 }
 
-// do has the loop run f, and returns when its effects can be seen.
+// do runs f on the loop, and returns when its effects can be seen.
 func (l *loop) do(f func()) error {
 	c := call{f, make(chan struct{})}
 	select {
@@ -73,7 +73,7 @@ func (l *loop) do(f func()) error {
 // report is do for the result of a worker. A closed node does not need the result.
 func (l *loop) report(f func()) { _ = l.do(f) }
 
-// try is do for something that may fail.
+// try is do for a function that may fail.
 func (l *loop) try(f func() error) error {
 	var failed error
 	if err := l.do(func() { failed = f() }); err != nil {

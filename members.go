@@ -50,7 +50,7 @@ func (m Member) Addr() netip.AddrPort { return m.ID.Addr().AddrPort() }
 // String returns the address and the state.
 func (m Member) String() string { return fmt.Sprintf("%v %v", m.Addr(), m.State) }
 
-// same reports whether two records say the same. Since is not part of it.
+// same reports whether two records are equal, apart from Since.
 func (m Member) same(o Member) bool {
 	m.Since = o.Since
 	return m == o
@@ -91,9 +91,8 @@ func (n *Node) Self() Member { return n.members.view().self }
 // change in order. It never delays the node. A watcher that falls more than [Config.EventBuffer]
 // events behind gets a new snapshot instead of them.
 //
-// The events add up to [Node.Members]: who starts with the members of a snapshot, puts the member of
-// each event in the place of the one at its address, and deletes it with [EventForgotten], has the
-// same members as the node.
+// The events add up to [Node.Members]: start with the members of a snapshot, store the member of each
+// event under its address, and delete it after [EventForgotten].
 //
 // The sequence ends with ctx, and when the node is closed.
 func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
@@ -161,7 +160,7 @@ func (m *members) push(w *watcher, events []Event) {
 	signal(w.wake)
 }
 
-// take returns what a watcher has not seen, in memory that it no longer needs.
+// take returns the pending events of a watcher. It reuses the memory of the previous result.
 func (m *members) take(w *watcher, memory []Event) []Event {
 	m.mu.Lock()
 	events := w.pending

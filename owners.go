@@ -20,7 +20,7 @@ func (n *Node) Owners(key string, count int) []Member {
 	return n.members.view().owners(key, count)
 }
 
-// A claim is that of a member to a key.
+// A claim is the score of a member for a key.
 type claim struct {
 	score  float64
 	zone   string

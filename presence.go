@@ -13,7 +13,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// presence is whether we take part, and under which identity. The loop owns it.
+// presence decides whether we take part, and under which identity. The loop owns it.
 type presence struct {
 	*loop
 	lookups     repeats           // of our own name

@@ -24,14 +24,14 @@ type prober struct {
 	count, acks uint64
 }
 
-// sent looks at a packet that the core sends.
+// sent remembers an outgoing packet if it is a ping.
 func (p *prober) sent(to ID, packet []byte) {
 	if m, _, _, _ := swim.Ends(packet); m == swim.MessagePing {
 		p.to, p.ping = to, append(p.ping[:0], packet...)
 	}
 }
 
-// received looks at a packet that came.
+// received ends the probe if a packet is its ack.
 func (p *prober) received(message swim.Message, from ID) {
 	if message == swim.MessageAck && from.Addr() == p.to.Addr() {
 		p.to = ID{}

@@ -130,7 +130,7 @@ func memberOf(m swim.Member[ID], since time.Time) Member {
 	return Member{ID: m.ID, Incarnation: uint64(m.Incarnation), State: m.State, Since: since}
 }
 
-// apply changes the view as a notification says, and returns the event that it is.
+// apply applies a notification to the view, and returns its event.
 func (d *draft) apply(note swim.Notification[ID], known metadata, now time.Time, clock swim.Instant) Event {
 	e := Event{Time: now, Kind: kindOf(note), Member: d.self, Old: note.Old}
 	switch note.Kind {
@@ -152,8 +152,8 @@ func (d *draft) apply(note swim.Notification[ID], known metadata, now time.Time,
 	return e
 }
 
-// complete adds events for the changes since a view that no event tells yet, so that the events
-// always add up to the members.
+// complete adds an event for each change that has none yet, so that the events always add up to the
+// members.
 func (d *draft) complete(before *view, events []Event, now time.Time) []Event {
 	if len(d.changed) == 0 {
 		return events
@@ -217,7 +217,7 @@ func causeOf(note swim.Notification[ID], now time.Time, clock swim.Instant) *Cau
 	}
 }
 
-// logEvent logs an event. Those about ourselves are rarer and more important.
+// logEvent logs an event. Events about this node are rarer and more important.
 func logEvent(log *slog.Logger, e Event) {
 	switch e.Kind {
 	case EventSuspect, EventRefuted, EventUpdated, EventForgotten:
@@ -249,7 +249,7 @@ func (p *publisher) compareDue() swim.Instant {
 	return p.compared.Add(compareRest)
 }
 
-// compare makes the view hold ourselves and the known members, apart from those that are held back.
+// compare makes the view hold ourselves and the known members, without hidden members.
 func (d *draft) compare(known iter.Seq[swim.Member[ID]], isKnown, isHidden func(swim.Addr) bool, now time.Time) {
 	for m := range known {
 		if !isHidden(m.ID.Addr()) {

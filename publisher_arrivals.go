@@ -6,7 +6,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// longestArrival is how long a new member is kept from the owner at most.
+// longestArrival is the longest time that a new member is held back.
 const longestArrival = time.Second
 
 // arrivals holds back the notifications of new identities until their name and tags are known. A hash
@@ -67,7 +67,7 @@ func (a *arrivals) release(at swim.Addr) {
 	}
 }
 
-// take returns the notifications that wait no longer.
+// take returns the notifications that are ready.
 func (a *arrivals) take(now swim.Instant) (ready []swim.Notification[ID]) {
 	if a.due <= now {
 		a.due = never

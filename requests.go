@@ -260,7 +260,7 @@ const (
 	messagePayload                         // a request with a payload for the owner, see [exchange]
 	messagePacket                          // a packet of the protocol, over a stream
 	messageDone                            // ends a stream, or answers a payload or question with its outcome
-	messageWho                             // a number: asks who is at an address
+	messageWho                             // a number: asks which member is at an address
 	messageQuestion                        // a request that the owner answers
 	messageAgain                           // a request for the outcome of an earlier question with its number
 	messageEntries                         // items of the store, over a stream, see [shared]
@@ -283,7 +283,7 @@ func appendID(b []byte, id ID) []byte {
 	return binary.BigEndian.AppendUint64(b, id.Generation())
 }
 
-// readID cuts off what appendID wrote.
+// readID reads an identity from the start of b.
 func readID(b []byte) (id ID, rest []byte, ok bool) {
 	addr, rest, _ := cutShort(b) // after a failure there is no rest
 	var at netip.AddrPort

@@ -49,7 +49,7 @@ func newShared(l *loop, streams *streams, storage *storage, merge map[string]Mer
 	return s
 }
 
-// writerOf returns what stands for a member in the stamps of its entries.
+// writerOf returns the number that identifies a member in the stamps of its entries.
 func writerOf(id ID) uint64 {
 	h := fnv.New64a()
 	h.Write([]byte(id.Addr().String()))
@@ -133,7 +133,7 @@ func (s *shared) copyAgain(seed ID, since chan struct{}) bool {
 	return s.seed == (ID{})
 }
 
-// copyTime is how long Join waits for entries, of which later ones are still fetched.
+// copyTime is how long Join waits for entries. The fetch goes on after that.
 const copyTime = 3 * time.Second
 
 // waitForCopy waits for the entries from before we joined, for a limited time.

@@ -147,7 +147,7 @@ func (s *streams) accept(serve func(net.Conn) error) {
 // the reason.
 func (s *streams) receive(conn net.Conn) (*stream, message, error) {
 	if _, ok := conn.(bounded); !ok {
-		_ = conn.SetDeadline(time.Now().Add(10 * time.Second)) // then the other side sees to it
+		_ = conn.SetDeadline(time.Now().Add(10 * time.Second)) // without deadlines, the other side has to close it
 	}
 	opened, err := accepted(conn, s.secrets.Load())
 	if err != nil {
@@ -258,8 +258,8 @@ func (s *stream) writeAll(messages []message) error {
 	return nil
 }
 
-// read returns the next message, which has at most so many bytes.
-// Memory grows with what arrives, not with the declared length.
+// read returns the next message, or an error if it is longer than most bytes. Memory grows with the
+// received bytes, not with the declared length.
 func (s *stream) read(most int) (message, error) {
 	for len(s.unread) < 4 {
 		if err := s.readRecord(); err != nil {

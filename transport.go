@@ -38,14 +38,14 @@ type StreamTransport interface {
 }
 
 // A bounded stream has limits of its transport until the other side has shown that it has the key.
-// Then Trust sets how many bytes may come. Other streams have ten seconds.
+// Then Trust extends its deadline for a number of bytes. Other streams have ten seconds.
 type bounded interface {
 	Trust(size int64) bool
 }
 
 // A selective transport serves members first when it has too many streams.
 type selective interface {
-	Prefer(who func(netip.Addr) bool)
+	Prefer(preferred func(netip.Addr) bool)
 }
 
 // A refuser is a transport without streams that can check whether a process receives datagrams.
@@ -101,7 +101,7 @@ func (s *sockets) Accept() (net.Conn, error) {
 }
 
 // Prefer implements selective.
-func (s *sockets) Prefer(who func(netip.Addr) bool) { s.streams.Prefer(who) }
+func (s *sockets) Prefer(preferred func(netip.Addr) bool) { s.streams.Prefer(preferred) }
 
 // Close implements [Transport].
 func (s *sockets) Close() error { return errors.Join(s.Conn.Close(), s.streams.Close()) }

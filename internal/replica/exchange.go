@@ -47,7 +47,7 @@ const (
 	sketchRate = 1_000_000
 )
 
-// exchange is how a store finds out what others have.
+// exchange is the state of the comparison with other stores.
 type exchange struct {
 	changed time.Time // when an entry last changed
 	equal   time.Time // when another store last had the same digest
@@ -239,7 +239,7 @@ func (s *Store) answerSketch(now time.Time, item []byte, room int) (answers [][]
 	sketch.Subtract(x.sketch.Cells, theirs)
 	if x.peeler.Peel(key, x.sketch.Cells) {
 		if since.Before(x.since) {
-			x.since = since // what they know of deletions, we learn now
+			x.since = since // we get their deletions now
 		}
 		return s.difference(room), nil
 	}

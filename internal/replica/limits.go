@@ -31,7 +31,7 @@ var (
 	ErrAhead     = errors.New("written more than a day ahead of our clock")
 )
 
-// accounts say who has used how much of the store.
+// accounts count the bytes and the writes of each writer.
 type accounts struct {
 	bytes    int
 	byWriter map[uint64]*account
@@ -93,8 +93,8 @@ type rate struct {
 	at   time.Time
 }
 
-// take reports whether something may happen now that costs so much. If it costs more than is left, the
-// next one has to wait for longer.
+// take reports whether an action with this cost may happen now. If it costs more than is left, the next
+// one has to wait for longer.
 func (r *rate) take(now time.Time, cost, perSecond, most float64) bool {
 	r.left = min(most, r.left+now.Sub(r.at).Abs().Seconds()*perSecond)
 	r.at = now

@@ -72,7 +72,7 @@ const (
 	wantRate = 4
 	// maxMetadataAnswer is the most bytes that answer one want, and answerRate the most in a second.
 	maxMetadataAnswer, answerRate = 4 << 20, 64 << 20
-	// lookupBytes is as how many bytes of answers it counts to look for one entry in a filter.
+	// lookupBytes is the cost of one lookup in a filter, in bytes of answers.
 	lookupBytes = 16
 	// maxSaved is the size up to which a value is in a snapshot. A snapshot is taken after each change
 	// of a member.

@@ -25,7 +25,7 @@ const (
 	// is wrong, and it would win over all that is written for years.
 	maxAhead = 24 * time.Hour
 	// Remembered is how long a deletion is remembered. A member that was alone for longer does not
-	// know what was deleted meanwhile, and takes the others' word.
+	// know what was deleted meanwhile, and takes the entries of the others.
 	Remembered = 72 * time.Hour
 )
 
@@ -53,7 +53,7 @@ type Store struct {
 	exchange exchange
 }
 
-// Stats counts what a store did not use of what others sent.
+// Stats counts the received entries that a store could not use.
 type Stats struct {
 	Refused   uint64 // entries beyond a limit, or of a wrong clock
 	BadMerges uint64 // values for which a merge function panicked or broke its laws
