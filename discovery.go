@@ -186,6 +186,9 @@ func (d *discovery) lookUp(s *source, h *host) {
 	ids, err := d.addresses(ctx, h.name)
 	ids = sample(ids, maxAddresses)
 	d.during(s, func() {
+		if !slices.Contains(s.hosts, h) {
+			return // the source has dropped it meanwhile
+		}
 		d.logSeed(s, "seed not found", h.name, err)
 		d.handleAddresses(h, ids, err, d.clock())
 		for _, c := range h.contacts {
