@@ -66,8 +66,8 @@ func (h *history) add(id messageNumber, result outcome, answer []byte) {
 		p = &pastMessage{messageNumber: id}
 		h.past[id] = p
 	}
+	h.answerBytes += len(answer) - len(p.answer)
 	p.answer = answer
-	h.answerBytes += len(answer)
 	h.set(p, result)
 	for answers := &h.byOutcome[outcomeAnswered]; h.answerBytes > maxAnswerBytes && answers.Len() > 1; {
 		h.drop(answers)
