@@ -71,8 +71,8 @@ func readEntry(item []byte) (*Entry, error) {
 		return nil, ErrMalformed
 	}
 	e := &Entry{Stamp: Stamp{binary.BigEndian.Uint64(item[1:]), binary.BigEndian.Uint64(item[9:])}}
-	name, rest, _ := cutShort(item[1+8+8:])
-	key, rest, _ := cutShort(rest) // after a failure there is no rest
+	name, rest := cutShort(item[1+8+8:])
+	key, rest := cutShort(rest)
 	if len(rest) == 0 || rest[0] > 1 || rest[0] == 0 && len(rest) > 1 || len(rest)-1 > MaxValue {
 		return nil, ErrMalformed
 	}
@@ -89,13 +89,14 @@ func (e *Entry) sign() {
 	e.sum = sketch.Key{}.Symbol(e.append(memory[:0], 0))
 }
 
-// cutShort cuts off bytes that have their length in a byte before them.
-func cutShort(b []byte) (head, rest []byte, ok bool) {
+// cutShort cuts off bytes that have their length in a byte before them. If b is too short, there is
+// no rest.
+func cutShort(b []byte) (head, rest []byte) {
 	if len(b) == 0 || len(b) < 1+int(b[0]) {
-		return nil, nil, false
+		return nil, nil
 	}
 	n := 1 + int(b[0])
-	return b[1:n], b[n:], true
+	return b[1:n], b[n:]
 }
 
 // String returns the entry as one line.

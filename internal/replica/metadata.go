@@ -233,9 +233,9 @@ func MetadataSize(owner, value string) int {
 
 // take takes an entry if it is missing.
 func (m *Metadata) take(item []byte) error {
-	head, rest, ok := cutShort(item[1:])
+	head, rest := cutShort(item[1:])
 	version, size := binary.Uvarint(rest)
-	if !ok || size <= 0 {
+	if size <= 0 {
 		return ErrMalformed
 	}
 	owner, value := string(head), rest[size:]

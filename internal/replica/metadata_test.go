@@ -1,9 +1,11 @@
 package replica
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -123,5 +125,130 @@ func TestMetadataOfAllIsBounded(t *testing.T) {
 	}
 	if m.bytes != 0 {
 		t.Errorf("no entries take %d bytes", m.bytes)
+	}
+}
+
+// lacking returns metadata that lacks the entries of the owners "0", "1" and so on.
+func lacking(count int) *Metadata {
+	m := &Metadata{}
+	for i := range count {
+		m.Expect(fmt.Sprint(i), 1)
+	}
+	return m
+}
+
+func TestSearchEndsWhenAnEntryIsNoLongerNeeded(t *testing.T) {
+	for name, end := range map[string]func(*Metadata){
+		"inactive":         func(m *Metadata) { m.Expect("0", 0) },
+		"forgotten":        func(m *Metadata) { m.Forget("0") },
+		"our new identity": func(m *Metadata) { m.SetOwn("0", 1, "") },
+	} {
+		m := lacking(1)
+		if end(m); m.NumMissing() != 0 {
+			t.Errorf("%s: it is still missing", name)
+		}
+	}
+}
+
+func TestOwnEntryEndsWithItsIdentity(t *testing.T) {
+	var m Metadata
+	m.SetOwn("old", 1, "value")
+	m.SetOwn("new", 0, "value")
+	if owners := slices.Collect(m.Owners()); len(owners) != 0 {
+		t.Errorf("there are entries of %v", owners)
+	}
+}
+
+func TestRepeatedAnnouncementKeepsTheBackoff(t *testing.T) {
+	m := lacking(1)
+	m.Want(start, packet)
+	_, before := m.Due(start)
+	m.Expect("0", 1)
+	if _, after := m.Due(start); after != before {
+		t.Errorf("%v became %v", before, after)
+	}
+}
+
+func TestOwnerIsPreferredUntilItWasAskedOrIsNotNeeded(t *testing.T) {
+	for name, c := range map[string]struct {
+		then func(*Metadata)
+		want string
+	}{
+		"not asked": {func(*Metadata) {}, "0"},
+		"asked":     {func(m *Metadata) { m.Want(start, packet) }, "other"},
+		"forgotten": {func(m *Metadata) { m.Forget("0") }, "other"},
+	} {
+		m := lacking(2)
+		m.Heard("0")
+		c.then(m)
+		m.Heard("other")
+		if got, _ := m.Due(start); got != c.want {
+			t.Errorf("%s: it asks %q", name, got)
+		}
+	}
+}
+
+func TestUnansweredWantsInDatagramsGetSmall(t *testing.T) {
+	for _, c := range []struct {
+		heard string
+		room  int
+		want  string
+	}{{"other", packet, "all all one all one "}, {"0", packet, "all all one one one "}, {"0", MaxValue, "all all all all all "}} {
+		m, got := lacking(50), ""
+		for range 5 {
+			if m.Heard(c.heard); len(m.Want(start, c.room)) < 50 {
+				got += "one "
+			} else {
+				got += "all "
+			}
+		}
+		if got != c.want {
+			t.Errorf("%+v: %s", c, got)
+		}
+	}
+}
+
+func TestSmallWantHasAPartOfTheOwnersAndTheAskedMember(t *testing.T) {
+	m := lacking(1000)
+	m.Heard("0")
+	wanted, count := filter(m.Want(start, 30)[1:]), 0
+	for _, w := range m.missing {
+		if wanted.has(w.hash) {
+			count++
+		}
+	}
+	if !wanted.has(hashOf("0")) || count > 200 {
+		t.Errorf("%d are wanted, the asked member: %v", count, wanted.has(hashOf("0")))
+	}
+}
+
+func TestAnswerWithMetadataKeepsItsLimits(t *testing.T) {
+	const size = 100 // of each item
+	for name, c := range map[string]struct{ want, room, budget, items int }{
+		"entries fill their room":         {10, size, answerRate, maxAnswer},
+		"the rate is used up":             {10, size, 10*lookupBytes + 2*size, 2},
+		"entries are too large":           {size - 2, size - 1, answerRate, 1},
+		"and the want cannot be returned": {size - 1, size - 1, answerRate, 0},
+		"empty filter":                    {1 + filterHead, size, answerRate, 0},
+	} {
+		m := Metadata{answered: rate{float64(c.budget), start}}
+		for i := range 10 {
+			m.put(fmt.Sprint(i), 1, strings.Repeat("x", size-MetadataSize("0", "")))
+		}
+		if items, _ := m.answer(start, bytes.Repeat([]byte{0xff}, c.want), c.room); len(items) != c.items {
+			t.Errorf("%s: %d items, want %d", name, len(items), c.items)
+		}
+	}
+}
+
+func TestSnapshotHasTheSmallMetadataOfOthers(t *testing.T) {
+	s, restored := lone(), Store{Metadata: *lacking(3)}
+	s.Metadata.SetOwn("0", 1, "ours")
+	s.Metadata.put("1", 1, strings.Repeat("x", maxSaved))
+	s.Metadata.put("2", 1, strings.Repeat("x", maxSaved+1))
+	var got []string
+	restored.Metadata.Changed = func(owner string) { got = append(got, owner) }
+	if err := restored.Restore(start, s.Snapshot().Encode()); err != nil || !slices.Equal(got, []string{"1"}) {
+		t.Errorf("restored: %v, %v", got, err)
 	}
 }

@@ -231,3 +231,8 @@ func TestChallengeIsSmallerThanWhatCausesIt(t *testing.T) {
 	}
 	t.Logf("%d bytes caused %d", in, out)
 }
+
+func TestChallengeWithAnUnknownFlagIsRefused(t *testing.T) {
+	a, b := pair(t)
+	a.wantRefused(t, start, question(a.keys[0], flagHijack<<1, a.say(start, b.self, "hello"), 0), bob, FaultForged)
+}

@@ -66,3 +66,17 @@ func TestSessionsLastASecond(t *testing.T) {
 		}
 	}
 }
+
+func TestForgedReplayGetsNoReport(t *testing.T) {
+	a, b := pair(t)
+	meet(t, start, a, b)
+	packet := a.say(start, b.self, "once")
+	b.wantHeard(t, start, packet, alice, "once")
+	b.wantRefused(t, start+hijackSilence, flipped(packet, 8*offIntro), carol, FaultReplay)
+}
+
+func TestReportOfOurNextCounterEndsTheSession(t *testing.T) {
+	a, b := pair(t)
+	packet := a.say(start, b.self, "refused")
+	a.wantAnswer(t, start+hijackSilence, question(a.keys[0], flagHijack, packet, a.counter), bob)
+}

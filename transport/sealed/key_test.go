@@ -121,3 +121,15 @@ func TestKeyIsParsedAsItIsRevealed(t *testing.T) {
 		t.Error("a key was drawn twice")
 	}
 }
+
+func TestKeyIsPrintedAsItsID(t *testing.T) {
+	if got := fmt.Sprintf("%x", keyA); got != "key "+keyA.ID().String() {
+		t.Errorf("printed as %q", got)
+	}
+}
+
+func TestKeyIDWithATailIsRefused(t *testing.T) {
+	if id, err := ParseKeyID(keyA.ID().String() + "x"); err == nil {
+		t.Errorf("read as %v", id)
+	}
+}

@@ -63,3 +63,10 @@ func TestWhoNamesOurLifeIsLetInAtOnce(t *testing.T) {
 	}
 	b.wantHeard(t, start, c.say(start, b.self, "to a life"), carol, "to a life")
 }
+
+func TestRecordingWithoutAPayloadCanBeRead(t *testing.T) {
+	a, b := pair(t)
+	if _, err := Read(a.Seal(nil, start, b.self, 0, nil), "blue", []Key{keyA}); err != nil {
+		t.Error(err)
+	}
+}

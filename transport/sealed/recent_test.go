@@ -78,3 +78,13 @@ func TestEmptyPacketDoesNotHideTheNextOne(t *testing.T) {
 		t.Errorf("the packet that was overwritten is %q", payload)
 	}
 }
+
+func TestRecentUsesAllOfItsBytes(t *testing.T) {
+	var r recent[byte]
+	for counter := range uint64(4) {
+		r.add(Party[byte]{}, 0, counter, make([]byte, recentBytes/2))
+		if _, _, ok := r.take(counter - 1); !ok && counter > 0 {
+			t.Errorf("packet %d displaced the one before it", counter)
+		}
+	}
+}

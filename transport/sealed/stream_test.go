@@ -306,3 +306,10 @@ func TestRefusedReplyNamesItsKeyOrVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestRecordMustHaveTheLengthOfItsHeader(t *testing.T) {
+	d, a := ends(t)
+	head := []byte{0, 1}
+	record := d.seal.Seal(bytes.Clone(head), d.seal.at(d.out), []byte("longer"), head)
+	wantEnd(t, a, record, d.Seal(nil, nil, false))
+}

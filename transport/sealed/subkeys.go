@@ -21,7 +21,7 @@ func (s *subkeys) get(slot int, id KeyID, session [8]byte) *subkey {
 		return nil
 	}
 	e := &s.slots[slot]
-	if e.key == nil || e.session != session || e.id != id {
+	if e.session != session || e.id != id {
 		return nil
 	}
 	s.clock++
