@@ -62,3 +62,21 @@ func TestMembersSendPacketsOfDifferentSizes(t *testing.T) {
 		})
 	}
 }
+
+func TestConfigIsValidUpToItsLimits(t *testing.T) {
+	for name, c := range map[string]struct {
+		Config
+		valid bool
+	}{
+		"smallest message":      {Config{MaxMessage: 1}, true},
+		"largest message":       {Config{MaxMessage: 1 << 30}, true},
+		"negative message":      {Config{MaxMessage: -1}, false},
+		"huge message":          {Config{MaxMessage: 1<<30 + 1}, false},
+		"foca with a name":      {Config{Wire: WireFoca, Name: "a"}, false},
+		"foca with tags":        {Config{Wire: WireFoca, Tags: map[string]string{"a": ""}}, false},
+		"postcard with a key":   {Config{Wire: WireFocaPostcard, Keys: []Key{keyA}}, false},
+		"source without a name": {Config{Sources: []SeedSource{{Find: silent.Find}}}, false},
+	} {
+		equal(t, name, c.withDefaults().validate() == nil, c.valid)
+	}
+}

@@ -3,6 +3,7 @@ package selkie
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -410,4 +411,84 @@ func BenchmarkRequest(b *testing.B) {
 			}
 		}
 	})
+}
+
+func idleExchange(t *testing.T) (*exchange, *tap) {
+	d, p := idleDeliveries(t)
+	return &exchange{deliveries: d, kind: messagePayload, to: ann, began: time.Now(), resendAfter: time.Second, streamTime: time.Second, answers: make(chan reply, 2)}, p
+}
+
+func TestMessageTakesAStreamIfItIsLargeOrUnanswered(t *testing.T) {
+	for _, c := range []struct{ excess, silent, datagrams, streams int }{{0, 1, 1, 0}, {1, 0, 0, 1}, {0, 2, 1, 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			x, p := idleExchange(t)
+			empty, _ := x.open()
+			x.payload, x.silent = make([]byte, x.core.Config().MaxPacket-len(empty)+c.excess), c.silent
+			go x.send(t.Context())
+			pass(x.loop, 0)
+			equal(t, fmt.Sprintf("%+v", c), []int{len(p.sent), int(p.dials.Load())}, []int{c.datagrams, c.streams})
+		})
+	}
+}
+
+func TestOnlyAnOutcomeAnswersAMessageOnAStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x, p := idleExchange(t)
+		x.isLarge = true
+		taken := outcomeOf(0, outcomeTaken)
+		p.serve = answering(func(message) []message {
+			all := []message{{messagePong, ann, me, taken}, {messageDone, ann, me, taken[1:]}, {messageDone, ann, me, taken}}
+			return all[p.dials.Load()-1:][:1]
+		})
+		for _, want := range []int{0, 0, 1} {
+			go x.send(t.Context())
+			pass(x.loop, 0)
+			equal(t, "answers", len(x.answers), want)
+		}
+	})
+}
+
+func TestLargeAnswerIsFetchedAtOnceButOnlyOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x, _ := idleExchange(t)
+		for _, want := range []time.Duration{0, x.resendAfter} {
+			x.answers <- reply{body: []byte{byte(outcomeLarge)}}
+			_, err := x.wait(t.Context())
+			wantError(t, "wait", err, errAgain)
+			equal(t, "delay", time.Since(x.began), want)
+		}
+	})
+}
+
+func TestReceiverHasStartTimeToCallReceive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x, _ := idleExchange(t)
+		for age, want := range map[time.Duration]error{startTime - 1: errAgain, startTime: errors.ErrUnsupported} {
+			x.began = time.Now().Add(-age)
+			x.answers <- reply{body: []byte{byte(outcomeUnwanted)}}
+			_, err := x.wait(t.Context())
+			wantError(t, age.String(), err, want)
+		}
+	})
+}
+
+func TestNoMessageToOurselvesOnFocasWire(t *testing.T) {
+	x, _ := idleExchange(t)
+	x.wire, x.to = WireFoca, me
+	_, err := x.open()
+	wantError(t, "open", err, errors.ErrUnsupported)
+}
+
+func TestAnswerMayFillItsRoom(t *testing.T) {
+	for room, want := range map[int]outcome{outcomeSize: outcomeLarge, outcomeSize + 1: outcomeAnswered} {
+		got, _ := readOutcome(appendOutcome(1, outcomeAnswered, []byte{1}, room)[8:])
+		equal(t, fmt.Sprint("room ", room), got, want)
+	}
+}
+
+func TestAgeHasAtMost32Bits(t *testing.T) {
+	for b, want := range map[string]bool{"": false, string(appendAge(nil, century)): true, string(binary.AppendUvarint(nil, 1<<32)): false} {
+		_, _, ok := readAge([]byte(b))
+		equal(t, fmt.Sprintf("%x", b), ok, want)
+	}
 }

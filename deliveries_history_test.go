@@ -80,3 +80,30 @@ func TestAnswersAreForgotten(t *testing.T) {
 		t.Errorf("the last one is %d, %v", became, ok)
 	}
 }
+
+func TestRepeatedRequestKeepsItsAnswerLonger(t *testing.T) {
+	now := swim.Instant(time.Hour)
+	h := newHistory(func() swim.Instant { return now })
+	h.add(messageNumber{}, outcomeAnswered, nil)
+	now = now.Add(time.Second)
+	h.find(messageNumber{})
+	equal(t, "expiry", h.due(), now.Add(answerTime))
+}
+
+func TestFirstCopyIsNewEvenIfOthersWereJustForgotten(t *testing.T) {
+	now := swim.Instant(time.Hour)
+	h := newHistory(func() swim.Instant { return now })
+	h.forgotten = now
+	equal(t, "first copy", h.isNew(0), true)
+	now = now.Add(time.Second + maxDelay)
+	equal(t, "copy of a message of that moment", h.isNew(time.Second), false)
+}
+
+// A sender can reuse the number of a forgotten request, which the owner may still answer.
+func TestSecondAnswerWithTheSameNumberReplacesTheFirst(t *testing.T) {
+	h := newHistory(func() swim.Instant { return 1 })
+	for range 2 {
+		h.add(messageNumber{}, outcomeAnswered, []byte("answer"))
+		must(t, h.check())
+	}
+}

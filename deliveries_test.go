@@ -2,11 +2,14 @@ package selkie
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -116,4 +119,68 @@ func FuzzBroadcast(f *testing.F) {
 			t.Errorf("%q of %v becomes %q of %v", payload, origin, again, from)
 		}
 	})
+}
+
+func idleDeliveries(t *testing.T) (*deliveries, *tap) {
+	r, p := idleRequests(t)
+	d := newDeliveries(r, Config{}.withDefaults())
+	d.waiting.wanted.Store(true)
+	t.Cleanup(func() { must(t, errors.Join(d.history.check(), d.waiting.check())) })
+	return d, p
+}
+
+func outcomeOf(number uint64, o outcome) []byte { return appendOutcome(number, o, nil, anyRoom) }
+
+func TestEachCopyOfAMessageGetsItsOutcome(t *testing.T) {
+	d, p := idleDeliveries(t)
+	for _, step := range []struct {
+		name   string
+		kind   messageKind
+		number uint64
+		room   int
+		want   []byte
+	}{
+		{"message", messagePayload, 1, 100, outcomeOf(1, outcomeTaken)},
+		{"question in a datagram", messageQuestion, 2, 100, nil},
+		{"its second copy", messageQuestion, 2, 100, outcomeOf(2, outcomeWaits)},
+		{"question on a stream", messageQuestion, 3, anyRoom, outcomeOf(3, outcomeWaits)},
+		{"query for an unknown question", messageAgain, 4, 100, outcomeOf(4, outcomeForgotten)},
+	} {
+		got, err := d.accept(step.kind, ann, step.number, appendAge(nil, 0), step.room)
+		must(t, errors.Join(err, d.history.check(), d.waiting.check()))
+		equal(t, step.name, got, step.want)
+	}
+	d.answer(ann, 2, []byte("a"))
+	equal(t, "answer", p.messages(), []message{{messageDone, me, ann, append(outcomeOf(2, outcomeAnswered), 'a')}})
+}
+
+func TestOpenQuestionsDoNotBlockMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, _ := idleDeliveries(t)
+		for i := range uint64(maxPast) {
+			d.history.add(messageNumber{number: i}, outcomeWaits, nil)
+		}
+		equal(t, "question", d.take(messageQuestion, ann, 1, nil), outcomeFull)
+		equal(t, "message", d.take(messagePayload, ann, 2, nil), outcomeTaken)
+	})
+}
+
+func TestPayloadsAreSortedByTheirFirstByteOnlyOnOurWire(t *testing.T) {
+	d, _ := idleDeliveries(t)
+	p := payloads{d, newShared(d.loop, nil, nil, nil)}
+	unknown := newBroadcast(ann, nil)
+	unknown[0]++
+	_, _, err := p.Receive(unknown, ann)
+	wantError(t, "unknown kind", err, errBroadcast)
+	d.wire = WireFoca
+	p.Receive(replica.WantAll(), ann)
+	m, _ := d.waiting.first()
+	equal(t, "payload on foca's wire", m.Payload, replica.WantAll())
+}
+
+func TestMalformedAnswersAreRefused(t *testing.T) {
+	for _, b := range [][]byte{nil, {answerRefused + 1}} {
+		_, err := readAnswer(ann, b)
+		wantError(t, fmt.Sprint(b), err, errMessage)
+	}
 }

@@ -200,3 +200,49 @@ func BenchmarkRefuse(b *testing.B) {
 		r.add(froms[i%1000], why, key)
 	}
 }
+
+func TestRefusalIsNamedForALimitedTime(t *testing.T) {
+	const began = swim.Instant(time.Hour)
+	for _, c := range []struct {
+		after           time.Duration
+		isMember, named bool
+	}{
+		{gatherTime - 1, false, false}, {gatherTime, false, true},
+		{repairedMemory, true, true}, {repairedMemory + 1, true, false},
+		{refusalMemory, false, true}, {refusalMemory + 1, false, false},
+	} {
+		r := refusals{now: began}
+		r.add(addrOf(ann), otherVersion, KeyID{})
+		text := r.next(began.Add(c.after), nil, func(netip.AddrPort) bool { return c.isMember })
+		equal(t, fmt.Sprintf("%+v", c), text != "", c.named)
+	}
+}
+
+func TestRefusalsSayIfSomeAreNotNamed(t *testing.T) {
+	for _, c := range []struct {
+		refused, repaired int
+		others            bool
+	}{{maxNamed, 0, false}, {maxNamed + 1, 0, true}, {maxRefusals, maxRefusals - 1, false}, {maxRefusals + 1, maxRefusals - 1, true}} {
+		r := refusals{now: 1}
+		for i := range c.refused {
+			r.add(netip.MustParseAddrPort(addr(i)), otherVersion, KeyID{})
+		}
+		text := r.next(r.now.Add(refusalMemory), nil, func(at netip.AddrPort) bool { return at.String() < addr(c.repaired) })
+		if !strings.HasPrefix(text, "packets are refused: "+addr(c.repaired)) || strings.HasSuffix(text, "and others") != c.others {
+			t.Errorf("%+v: %s", c, text)
+		}
+	}
+}
+
+func TestRefusedStreamBelongsToANodeWithTheSameHostAndReason(t *testing.T) {
+	at := netip.MustParseAddrPort
+	datagram := refusal{from: at("10.0.0.1:1"), why: otherKey}
+	for stream, want := range map[refusal]bool{
+		{from: at("10.0.0.1:0"), why: otherKey}:                true,
+		{from: at("10.0.0.2:0"), why: otherKey}:                false,
+		{from: at("10.0.0.1:0"), why: noKey}:                   false,
+		{from: at("10.0.0.1:0"), why: otherKey, key: KeyID{1}}: false,
+	} {
+		equal(t, fmt.Sprint(stream), datagram.isFrom(&stream), want)
+	}
+}

@@ -2,6 +2,7 @@ package selkie
 
 import (
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"strings"
 	"testing"
@@ -166,4 +167,47 @@ func TestNodeThatIsCutOffSaysSo(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestIsolationBeginsAfterSilentRoundsAndLastsUntilAPacket(t *testing.T) {
+	var i isolation
+	left := false
+	rounds := func(count int) (isolated bool) {
+		for range count {
+			isolated = i.next(func(swim.Addr) bool { return left })
+		}
+		return isolated
+	}
+	i.received(ann.Addr())
+	i.received(ben.Addr())
+	rounds(silentRounds)
+	i.received(eve.Addr())
+	equal(t, "a round too early", rounds(silentRounds), false)
+	equal(t, "in time", rounds(1), true)
+	left = true
+	equal(t, "without a packet", rounds(1), true)
+}
+
+func TestDiagnosisReportsAndEndsProblems(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := diagnosis{loop: idleLoop(t), problems: newProblems(nil), losses: func() []loss { return nil }}
+		log := logOf(&d.problems.log, slog.LevelInfo)
+		run := func(left bool) {
+			time.Sleep(d.core.Config().Period)
+			d.run(left, viewOf(0))
+		}
+		d.isolation.isolated = true
+		run(false)
+		log.want(t, "cut off")
+		run(true)
+		log.want(t, "problem solved")
+		d.steps.ahead = smallStep
+		run(true)
+		d.steps.ahead = -smallStep
+		run(true)
+		log.want(t, "stepped back by 1s")
+		time.Sleep(problemLogEvery)
+		run(true)
+		log.want(t, "stepped forward by 1s")
+	})
 }

@@ -2,7 +2,10 @@ package selkie
 
 import (
 	"context"
+	"io"
+	"net"
 	"net/netip"
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -222,5 +225,26 @@ func TestHowSoonACrashIsKnown(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestRefusedDialMakesAMemberSuspect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, p := idleRequests(t)
+		d := dialler{loop: r.loop, streams: r.streams}
+		p.serve = func(conn net.Conn) { io.Copy(io.Discard, conn) } // it ends only if the dialler closes
+		for _, want := range []bool{true, false} {
+			d.dial(ann)
+			pass(r.loop, 0)
+			m, _ := r.core.Member(ann.Addr())
+			equal(t, "alive", m.State == Alive, want)
+			p.serve = nil
+		}
+	})
+}
+
+func TestOnlyAStreamThatTheOtherSideClosedIsADial(t *testing.T) {
+	for err, want := range map[error]error{io.EOF: errDialled, os.ErrDeadlineExceeded: os.ErrDeadlineExceeded, net.ErrClosed: net.ErrClosed} {
+		wantError(t, err.Error(), orDialled(err), want)
 	}
 }

@@ -2,7 +2,9 @@ package selkie
 
 import (
 	"errors"
+	"net"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -57,5 +59,35 @@ func TestStatusIsOpenUntilSeedsHadTheirTime(t *testing.T) {
 	hosts[0].contacts[0].answer(errors.New("no route"))
 	if d.settle(now.Add(seedTimeout)); !d.ready {
 		t.Error("not ready after the time has passed")
+	}
+}
+
+func TestStatusExplainsEachKindOfFailure(t *testing.T) {
+	failed := func(err error) attempt { return attempt{answered: true, err: err} }
+	found := func(contacts ...*contact) host { return host{attempt: failed(nil), contacts: contacts} }
+	refused := func(count int) (all []*contact) {
+		for i := range count {
+			all = append(all, &contact{id: idAt(t, i), attempt: failed(syscall.ECONNREFUSED)})
+		}
+		return all
+	}
+	for _, c := range []struct {
+		host             host
+		text             string
+		waiting, running bool
+	}{
+		{host{}, "the lookup is not answered", true, false},
+		{host{attempt: failed(&net.DNSError{IsTimeout: true})}, "the lookup is not answered", true, false},
+		{host{attempt: failed(&net.DNSError{IsNotFound: true})}, "no such host", false, false},
+		{host{attempt: failed(&net.DNSError{Err: "port 1: broken"})}, "the lookup failed: broken", true, false},
+		{found(&contact{attempt: failed(swim.ErrEncode)}), swim.ErrEncode.Error(), false, false},
+		{found(&contact{member: ann}, refused(1)[0]), "has not let us in", true, true},
+		{found(refused(5)...), "10.1.0.4:1: not running", false, false},
+		{found(refused(6)...), "10.1.0.4:1 and 1 more", false, false},
+	} {
+		got := statusOf([]*source{{attempt: failed(nil), hosts: []*host{&c.host}}}, 0)
+		if !strings.Contains(got.String(), c.text) || got.waiting != c.waiting || got.running != c.running {
+			t.Errorf("%+v, want %+v", *got, c)
+		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -454,4 +455,151 @@ func TestRepeatsAreBounded(t *testing.T) {
 	if !r.failed(1+2*86_400e9, "new") || len(r) != 1 {
 		t.Errorf("after two days %d are remembered", len(r))
 	}
+}
+
+func idleDiscovery(t *testing.T) (*discovery, *tap) {
+	r, p := idleRequests(t)
+	d := newDiscovery(r.loop, r, newProblems(r.log), &credentials{})
+	t.Cleanup(func() { must(t, d.check()) })
+	return d, p
+}
+
+// use adds a source, and lets its first lookups run.
+func (d *discovery) use(s SeedSource) *source {
+	used := &source{SeedSource: s}
+	d.useSources([]*source{used})
+	pass(d.loop, 0)
+	return used
+}
+
+func TestAddressIsAskedUntilItIsOfNoUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for name, c := range map[string]struct {
+			contact               contact
+			heard, joining, again bool
+		}{
+			"silent":                   {contact{id: ben}, false, false, true},
+			"gone":                     {contact{id: ben, gone: true}, false, false, false},
+			"ourselves":                {contact{id: ben, self: true}, false, false, false},
+			"saved member":             {contact{id: ann, member: ann}, false, false, true},
+			"another member was heard": {contact{id: ben}, true, false, false},
+			"Join: silent member":      {contact{id: ann}, true, true, true},
+			"Join: not a member yet":   {contact{id: ben, member: ben}, true, true, true},
+			"Join: member":             {contact{id: ann, member: ann}, true, true, false},
+		} {
+			d, _ := idleDiscovery(t)
+			s, again := sourceOf(), make(chan bool, 1)
+			if c.heard {
+				d.heardMember()
+			}
+			if c.joining {
+				s.joining = make(chan struct{})
+			}
+			round, end := s.round(time.Second)
+			go func() { again <- d.wait(s, &c.contact, round) }()
+			pass(d.loop, 0)
+			equal(t, name+": the round ends early", len(again) == 1, c.heard && !c.joining)
+			end()
+			pass(d.loop, 0)
+			equal(t, name, <-again, c.again)
+			equal(t, name+": rounds stay short", s.later(time.Hour) == maxJoinRetry, c.joining)
+		}
+	})
+}
+
+func TestLookupAsksOnlyAddressesThatNeedIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, p := idleDiscovery(t)
+		s := d.use(fixedSource(ben.Addr().String()))
+		equal(t, "questions at first", len(p.messages()), 1)
+		want := func(when string, questions int) {
+			t.Helper()
+			d.askNow()
+			pass(d.loop, 0)
+			must(t, d.check())
+			equal(t, "questions "+when, len(p.messages()), questions)
+		}
+		want("while it is asked", 0)
+		d.heardMember()
+		pass(d.loop, time.Second/2)
+		want("after the search has ended", 1)
+		pass(d.loop, time.Second/2)
+		s.others()[0].self = true
+		want("to ourselves", 0)
+		d.use(fixedSource(ann.Addr().String()))
+		want("to a member", 0)
+		d.dropSources(d.lasting())
+	})
+}
+
+func TestHostThatIsDroppedDuringItsLookupIsNotAsked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		names(t, nil)
+		resolve = func(context.Context, string) ([]netip.Addr, error) {
+			time.Sleep(time.Second / 2)
+			return []netip.Addr{addrOf(ben).Addr()}, nil
+		}
+		d, p := idleDiscovery(t)
+		hosts := []string{"slow"}
+		d.use(from("list", func() ([]string, error) { return hosts, nil }))
+		hosts = nil
+		d.askNow()
+		pass(d.loop, time.Minute)
+		equal(t, "questions", len(p.messages()), 0)
+	})
+}
+
+func TestFailedLookupsAreLoggedAtOnceAndAProblemLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		names(t, nil)
+		d, _ := idleDiscovery(t)
+		log := logOf(&d.log, slog.LevelWarn)
+		d.use(from("registry", func() ([]string, error) { return nil, errTest }))
+		d.use(fixedSource("unknown"))
+		log.want(t, "seed source failed", "seed not found")
+		equal(t, "problems at first", len(d.problems.list(time.Now())), 0)
+		pass(d.loop, seedTimeout)
+		equal(t, "problems later", len(d.problems.list(time.Now())), 1)
+		d.heardMember()
+		d.checkSeeds()
+		equal(t, "problems with a member", len(d.problems.list(time.Now())), 0)
+	})
+}
+
+func TestNodeIsReadyAsSoonAsNoSeedCanAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, s := range []SeedSource{from("empty", func() ([]string, error) { return nil, nil }), fixedSource(ben.Addr().String())} {
+			d, _ := idleDiscovery(t)
+			d.use(s)
+			pass(d.loop, 2*firstSeedRetry)
+			equal(t, s.Name, d.ready, true)
+		}
+	})
+}
+
+func TestSeedOnAStreamCountsOnlyWithItsLastMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, p := idleDiscovery(t)
+		log, c := logOf(&d.log, slog.LevelDebug), &contact{id: ben}
+		p.serve = answers(message{messagePong, ben, me, nil})
+		go d.askByStream(sourceOf(c), c)
+		pass(d.loop, 0)
+		equal(t, "member", c.member, ID{})
+		log.want(t, "broke off")
+		must(t, d.core.Leave(d.out))
+		equal(t, "announcement after leaving", d.announcement(ben), message{messagePacket, me, ben, nil}.bytes())
+	})
+}
+
+func TestRemovedSeedIsNoProblem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t, mem.NewNetwork(), addr(0), seeds(addr(1)))
+		time.Sleep(seedTimeout + time.Second)
+		equal(t, "problems with the seed", len(n.Problems()), 1)
+		if n.Stats().Protocol.Sent[swim.MessageAnnounce] == 0 {
+			t.Error("the core does not contact the seed")
+		}
+		must(t, n.SetSeeds(nil))
+		equal(t, "problems without it", n.Problems(), nil)
+	})
 }

@@ -87,3 +87,21 @@ func TestACauseSaysHowItIsKnown(t *testing.T) {
 		}
 	}
 }
+
+func TestWatcherMayBeAWholeBufferBehind(t *testing.T) {
+	m := newMembers(1, viewOf(0))
+	w := m.subscribe()
+	m.take(w, nil)
+	m.publish(m.view(), eventAbout(1))
+	m.unsubscribe(w)
+	m.publish(m.view(), eventAbout(2))
+	equal(t, "events", m.take(w, nil), eventAbout(1))
+}
+
+func TestOnlyKnownEventKindsAreReadFromText(t *testing.T) {
+	for kind := range numEventKinds + 1 {
+		var got EventKind
+		err := got.UnmarshalText([]byte(kind.String()))
+		equal(t, kind.String(), err == nil && got == kind, kind < numEventKinds)
+	}
+}

@@ -3,6 +3,7 @@ package selkie
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/netip"
 	"sync/atomic"
@@ -195,5 +196,74 @@ func TestMembersAreKnownWhenJoinReturns(t *testing.T) {
 		if got, took := count(late, Alive), time.Since(began); got != size+1 || took > 300*time.Millisecond {
 			t.Errorf("%d of %d members are known after %v", got, size+1, took)
 		}
+	})
+}
+
+func TestJoinNeedsAnActiveMemberThatAnswered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, _ := idleDiscovery(t)
+		d.heardMember()
+		go func() {
+			seed, err := d.checkJoin([]*source{sourceOf(&contact{id: ann, member: ann}, &contact{id: ann}, &contact{id: ben, member: ben}), sourceOf()}, time.Now())
+			if seed != ann || err != nil {
+				t.Errorf("the seed is %v: %v", seed, err)
+			}
+			_, err = d.checkJoin([]*source{sourceOf(&contact{self: true})}, time.Now())
+			equal(t, "error", fmt.Sprint(err), "selkie: no seed answered: all addresses are those of this node")
+		}()
+		pass(d.loop, 0)
+	})
+}
+
+func TestJoinWaitsForTheListTheNamesAndTheCopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for name, c := range map[string]struct {
+			waited                     time.Duration
+			wire                       Wire
+			list, held, fetching, done bool
+			announces                  int
+		}{
+			"complete":            {list: true, done: true},
+			"a name is missing":   {list: true, held: true},
+			"no stream is free":   {list: true, fetching: true},
+			"no list yet":         {waited: swim.LAN(1).Period / 2},
+			"the list is overdue": {waited: listTime, announces: 1},
+			"too late":            {waited: listTime + 1, done: true},
+			"foca":                {wire: WireFoca, done: true},
+		} {
+			s, _ := idleShared(t)
+			s.wire, s.fetching = c.wire, c.fetching
+			since := time.Now().Add(-c.waited)
+			w := listWait{loop: s.loop, shared: s, arrivals: &arrivals{}, copied: s.copied, since: since, asked: since}
+			w.arrivals.add(swim.Notification[ID]{Kind: swim.NotifyUp}, c.held, 0)
+			if c.list {
+				w.feeds--
+			}
+			go func() { equal(t, name, w.isDone(ann), c.done) }()
+			pass(s.loop, 0)
+			equal(t, name+": announces", len(receivers(s.loop)), c.announces)
+		}
+	})
+}
+
+func TestCatchUpNeedsOurWire(t *testing.T) {
+	for wire, want := range map[Wire][]ID{WireCompact: {ann}, WireFoca: nil} {
+		r, _ := idleRequests(t)
+		r.wire = wire
+		d := viewOf(0).edit()
+		d.set(Member{ID: ann})
+		(&catchUp{left: 1}).sync(r.loop, d.done())
+		equal(t, wire.String(), receivers(r.loop), want)
+	}
+}
+
+func TestJoinFailsAtOnceIfTheWireCannotEncodeTheSeed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		names(t, nil)
+		n := start(t, mem.NewNetwork(), addr(0), likeFoca)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		wantError(t, "Join", n.Join(ctx, "[fe80::1%1]:1"), ErrNoSeed)
+		must(t, ctx.Err())
 	})
 }

@@ -1,6 +1,7 @@
 package selkie
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"math/rand/v2"
@@ -59,4 +60,24 @@ func TestCallsFailWhenTheLoopHasEnded(t *testing.T) {
 	if err := l.do(func() { calls++ }); err != ErrClosed || calls != 1 {
 		t.Errorf("after the end: %d calls, %v", calls, err)
 	}
+}
+
+func TestIgnoredErrorsAreInTheDebugLog(t *testing.T) {
+	l := idleLoop(t)
+	log := logOf(&l.log, slog.LevelDebug)
+	l.ignore(nil)
+	l.ignore(errTest)
+	log.want(t, errTest.Error())
+}
+
+func TestWatchYieldsNothingAfterItsContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var got []int
+	watch(ctx, idleLoop(t), nil, func() []int { return []int{1, 2} }, func(i int) bool {
+		got = append(got, i)
+		cancel()
+		return true
+	})
+	equal(t, "items", got, []int{1})
 }

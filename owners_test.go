@@ -153,3 +153,17 @@ func BenchmarkOwners(b *testing.B) {
 		}
 	}
 }
+
+func TestNegativeWeightIsIgnored(t *testing.T) {
+	v := ownersOf(t, 1, func(int) map[string]string { return map[string]string{"weight": "-1"} })
+	equal(t, "owners", len(v.owners("key", 1)), 1)
+}
+
+func TestMembersWithoutAZoneDoNotShareOne(t *testing.T) {
+	north := Member{metadata: newMetadata("", nil, map[string]string{"zone": "north"})}
+	var best []claim
+	for i, m := range []*Member{&north, {}, {}} {
+		best = addClaim(best, claim{score: float64(i), member: m})
+	}
+	equal(t, "zone of the last owner", best[2].zone, "north")
+}

@@ -2,17 +2,20 @@ package selkie
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"log/slog"
 	"math"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/transport/sealed"
 )
 
 // TestRestartWithinOneMomentIsANewGeneration, however often, and after leaving, too.
@@ -191,4 +194,69 @@ func TestReusedAddressDoesNotConnectClusters(t *testing.T) {
 			wantState(t, otters[0], addr(1), Alive)
 		})
 	}
+}
+
+func TestIdentityFollowsOurName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		names(t, map[string][]string{"same": {"10.9.9.9", addrOf(me).Addr().String()}, "invalid": {"fe80::1%no-such-zone"}, "moved": {"10.9.9.9"}})
+		r, _ := idleRequests(t)
+		p := presence{loop: r.loop, lookups: make(repeats)}
+		log := logOf(&p.log, slog.LevelInfo)
+		for _, name := range []string{"same:1", "unknown:1", "invalid:1", "moved:1"} {
+			equal(t, "identity before "+name, p.core.Self().ID, me)
+			go p.follow(name, addrOf(me))
+			pass(p.loop, 0)
+		}
+		log.want(t, "not found", "cannot change", "to=10.9.9.9:1")
+	})
+}
+
+func TestOnlyAnAdvertisedNameIsLookedUpAgain(t *testing.T) {
+	names(t, nil)
+	for advertise, want := range map[string]string{"": addr(0), addr(0): addr(0), "name": addr(1)} {
+		synctest.Test(t, func(t *testing.T) {
+			var lookups atomic.Int32
+			resolve = func(context.Context, string) ([]netip.Addr, error) {
+				return []netip.Addr{netip.AddrFrom4([4]byte{10, 0, 0, byte(lookups.Add(1))})}, nil
+			}
+			var log *logBook
+			n := start(t, mem.NewNetwork(), addr(0), func(c *Config) { c.Advertise, log = advertise, logOf(&c.Log, slog.LevelWarn) })
+			time.Sleep(maxRetry * 3 / 2)
+			equal(t, advertise, n.Self().Addr().String(), want)
+			log.want(t)
+		})
+	}
+}
+
+func TestEndedGenerationCountsOnlyForAMoment(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for age, want := range map[time.Duration]uint64{-1: 0, 0: 7, endedMemory: 7, endedMemory + 1: 0} {
+			e := endedGenerations{last: map[swim.Addr]endedGeneration{ann.Addr(): {7, time.Now().Add(-age)}}}
+			equal(t, age.String(), e.latest(ann.Addr()), want)
+		}
+	})
+}
+
+func TestSecondLeaveWaitsForTheFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		a, _ := pair(t, network)
+		cut(network, a.Self().Addr())
+		if a.Leave(expired(t)) == nil {
+			t.Error("it left without an ack")
+		}
+		must(t, a.Leave(t.Context()))
+	})
+}
+
+func TestNodeThatLeftRepeatsNoEarlierPacket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, p := idleNode(t, Config{Keys: []Key{keyA}})
+		n.requests.send(messageWho, generation(ann, 0), nil)
+		challenge, _ := sealedFor(t, ann).unwrap(p.sent[0], addrOf(me))
+		go n.Leave(t.Context())
+		pass(n.loop, 0)
+		_, err := n.datagrams.open(received{&challenge.reply, addrOf(ann)})
+		wantError(t, "challenge", err, sealed.FaultChallenge)
+	})
 }

@@ -1,7 +1,10 @@
 package selkie
 
 import (
+	"log/slog"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/selkie-go/selkie/swim"
 )
@@ -49,4 +52,24 @@ func TestFailedProbesBelongToOneIncarnation(t *testing.T) {
 	if len(f) != maxFailedProbes || f.of(Member{Incarnation: 98}).Helpers != 98 || f.of(Member{Incarnation: 100}) != (FailedProbe{}) {
 		t.Errorf("probes: %v", f)
 	}
+}
+
+func TestAckOverAStreamReachesTheCore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, other := idleRequests(t)
+		log := logOf(&r.log, slog.LevelDebug)
+		other.serve = answers(message{messagePacket, ann, me, packetOf(swim.MessageAck, ann, me)}, message{messageDone, ann, me, nil})
+		p := prober{loop: r.loop, streams: r.streams}
+		for range 2 {
+			p.sent(ann, packetOf(swim.MessagePing, me, ann))
+			p.tryStream()
+			pass(r.loop, 0)
+			log.want(t, "only a stream")
+		}
+		equal(t, "acks", []uint64{p.acks, r.core.Stats().Received[swim.MessageAck]}, []uint64{2, 2})
+		for _, id := range []ID{ann, ben} {
+			p.fail(swim.Notification[ID]{Member: alive(id), Helpers: 3}, time.Now())
+		}
+		equal(t, "failed probe", p.failed.of(Member{ID: ann}), FailedProbe{time.Now(), 3, 0, true})
+	})
 }

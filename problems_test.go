@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/swim"
 )
 
 func TestProblemIsListedUntilItEnds(t *testing.T) {
@@ -71,5 +73,47 @@ func TestChangingProblemIsLoggedOnceAMinute(t *testing.T) {
 	}
 	if lines := strings.Count(log.String(), "\n"); lines != 3 {
 		t.Errorf("two minutes gave %d lines, want 3:\n%s", lines, log.String())
+	}
+}
+
+func TestDelayedTextIsLoggedOnlyWhileItsProblemLasts(t *testing.T) {
+	p, now := newProblems(nil), time.Now()
+	log := logOf(&p.log, slog.LevelInfo)
+	for _, text := range []string{"first", "second", "second"} {
+		p.incident(now, ProblemLost, text)
+	}
+	now = now.Add(problemLogEvery)
+	p.logDelayed(now)
+	p.incident(now, ProblemLost, "third")
+	now = now.Add(time.Hour)
+	p.logDelayed(now)
+	p.end(now, ProblemLost)
+	log.want(t, "first", "second")
+}
+
+func TestIncidentAfterAPauseIsANewProblem(t *testing.T) {
+	p, now := newProblems(slog.New(slog.DiscardHandler)), time.Now()
+	p.incident(now.Add(-time.Hour), ProblemLost, "lost")
+	p.incident(now, ProblemLost, "lost")
+	equal(t, "problems", p.list(now), []Problem{{ProblemLost, now, "lost"}})
+}
+
+func TestPausesBetweenRepeatedErrorsGrowAndAreForgotten(t *testing.T) {
+	var logger *slog.Logger
+	r, now, log := make(repeats), swim.Instant(1), logOf(&logger, slog.LevelInfo)
+	for _, step := range []struct {
+		after time.Duration
+		err   error
+		want  string
+	}{
+		{0, nil, ""}, {0, errTest, "failed"},
+		{firstPause - 1, errTest, ""}, {1, errTest, "failed"},
+		{0, nil, "again"}, {0, nil, ""},
+		{lastPause, errTest, "failed"}, {firstPause, errTest, ""},
+		{lastPause + 1, errTest, "failed"}, {firstPause, errTest, "failed"},
+	} {
+		now = now.Add(step.after)
+		r.report(logger, now, "failed", "name", step.err)
+		log.want(t, strings.Fields(step.want)...)
 	}
 }

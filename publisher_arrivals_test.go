@@ -39,3 +39,13 @@ func TestArrivalsWaitForASecondAndStayInOrder(t *testing.T) {
 		t.Errorf("nothing is held, and %v is due", a.due)
 	}
 }
+
+func TestNotificationsPassIfNoMemberIsHeldBack(t *testing.T) {
+	var a arrivals
+	for _, kind := range []swim.NotificationKind{swim.NotifyUpdated, swim.NotifyActive} {
+		equal(t, "ready before", a.hasReady(), false)
+		a.add(swim.Notification[ID]{Kind: kind, Member: alive(ann)}, true, 1)
+		must(t, a.check())
+		equal(t, kind.String(), len(a.take(1)), 1)
+	}
+}

@@ -1,7 +1,10 @@
 package selkie
 
 import (
+	"fmt"
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -119,4 +122,102 @@ func TestForgottenMemberTakesNoMemoryAfterItsRecordEnds(t *testing.T) {
 			}
 		})
 	})
+}
+
+// idlePublisher returns a publisher, and a function that publishes some new records.
+func idlePublisher(t *testing.T) (*publisher, func(...swim.Member[ID])) {
+	s, _ := idleShared(t)
+	p := newPublisher(s.loop, newMembers(10, &view{}), s, new(failedProbes))
+	p.publish()
+	return p, func(members ...swim.Member[ID]) {
+		t.Helper()
+		learn(t, p.loop, members...)
+		for _, note := range p.out.Notifications {
+			p.add(note)
+		}
+		p.out.Reset()
+		p.publish()
+		must(t, p.check())
+	}
+}
+
+func TestMemberIsPublishedAsSoonAsItsNameIsKnown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, publish := idlePublisher(t)
+		log := logOf(&p.log, slog.LevelDebug)
+		giveName(t, p.shared, ben)
+		publish(tagged(ann))
+		log.want(t)
+		equal(t, "peers while one is held back", len(p.peers()), 1)
+		giveName(t, p.shared, ann)
+		publish()
+		log.want(t, "INFO msg=up", "INFO msg=active")
+		publish(tagged(ben))
+		log.want(t, "INFO msg=up")
+		publish(alive(eve))
+		equal(t, "peers", len(p.peers()), 3)
+	})
+}
+
+func TestCauseHasOurFailedProbe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, publish := idlePublisher(t)
+		p.probes.add(Member{ID: ann}, FailedProbe{Helpers: 2})
+		publish(alive(ann), swim.Member[ID]{ID: ann, State: Suspect})
+		m, _ := p.members.view().find(ann.Addr())
+		equal(t, "helpers", m.Cause.Probe.Helpers, 2)
+	})
+}
+
+func TestComparisonDropsWhatTheCoreHasForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, publish := idlePublisher(t)
+		must(t, p.shared.setOwn(noMetadata))
+		p.shared.followSelf()
+		giveName(t, p.shared, ann)
+		giveName(t, p.shared, ben)
+		publish(tagged(ann))
+		p.forgotten[ben.Addr()] = ben
+		time.Sleep(compareRest)
+		publish()
+		for id, want := range map[ID]bool{me: true, ann: true, ben: false} {
+			equal(t, "metadata of "+id.String(), p.shared.metadataOf(id) != "", want)
+		}
+		equal(t, "forgotten identities", len(p.forgotten), 0)
+	})
+}
+
+func TestForgetTakesOnlyTheIdentityOfAnotherMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, publish := idlePublisher(t)
+		publish(alive(ann), gone(ann))
+		must(t, p.core.Leave(p.out))
+		publish()
+		log := logOf(&p.log, slog.LevelInfo)
+		for _, id := range []ID{{}, me, generation(ann, 2)} {
+			if err := p.forget(id); !strings.Contains(fmt.Sprint(err), "no other member") {
+				t.Errorf("%v: %v", id, err)
+			}
+		}
+		must(t, p.forget(ann))
+		log.want(t, "forgotten")
+		time.Sleep(compareRest)
+		publish()
+		equal(t, "members", p.members.view().size, 1)
+		publish(alive(generation(ann, 2)))
+		equal(t, "forgotten identities after its return", len(p.forgotten), 0)
+	})
+}
+
+func TestEventsAreLoggedByTheirImportance(t *testing.T) {
+	var logger *slog.Logger
+	log := logOf(&logger, slog.LevelDebug)
+	for kind, want := range map[swim.NotificationKind]string{
+		swim.NotifySuspect: "DEBUG msg=suspect", swim.NotifyDefunct: "INFO msg=defunct", swim.NotifyConflict: "WARN", swim.NotifyRejoin: "WARN",
+	} {
+		logEvent(logger, Event{Kind: kindOf(swim.Notification[ID]{Kind: kind, Member: gone(me)})})
+		log.want(t, want)
+	}
+	logEvent(logger, Event{Kind: EventDown, Member: Member{Cause: &Cause{}}})
+	log.want(t, "cause=")
 }

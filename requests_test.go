@@ -2,6 +2,7 @@ package selkie
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -251,4 +252,66 @@ func idAt(t *testing.T, i int) ID {
 		t.Fatal(err)
 	}
 	return id
+}
+
+// requestOf returns a request with number 7 and age 0.
+func requestOf(kind messageKind, from, to ID, introduction []byte) message {
+	body := append(binary.BigEndian.AppendUint64(nil, 7), byte(len(introduction)))
+	return message{kind, from, to, appendAge(append(body, introduction...), 0)}
+}
+
+func TestRequestOfAStrangerNeedsAMatchingIntroduction(t *testing.T) {
+	hello := func(from, to ID) []byte { return packetOf(swim.MessageGossip, from, to) }
+	for name, c := range map[string]struct {
+		from, to     ID
+		introduction []byte
+		isNew        bool
+		want         error
+	}{
+		"member":                 {ann, me, nil, false, nil},
+		"new member without one": {ann, me, nil, true, errMessage},
+		"stranger":               {ben, me, hello(ben, me), false, nil},
+		"of another sender":      {ben, me, hello(ann, me), false, errMessage},
+		"for another receiver":   {ben, me, hello(ben, ann), false, errMessage},
+		"misaddressed":           {ann, ben, hello(ann, ben), false, ErrNotMember},
+		"member that left":       {eve, me, hello(eve, me), false, ErrNotMember},
+	} {
+		r, _ := idleRequests(t)
+		learn(t, r.loop, gone(eve))
+		_, _, err := r.open(requestOf(messagePing, c.from, c.to, c.introduction), c.isNew)
+		wantError(t, name, err, c.want)
+	}
+}
+
+func TestWhoIsAnsweredOnlyWithANumberAndWhileWeTakePart(t *testing.T) {
+	r, p := idleRequests(t)
+	number := make([]byte, 8)
+	wantError(t, "long body", r.answerWho(message{messageWho, ben, me, make([]byte, 9)}), errMessage)
+	must(t, r.answerWho(message{messageWho, ben, me, number}))
+	must(t, r.core.Leave(r.out))
+	wantError(t, "after leaving", r.answerWho(message{messageWho, ben, me, number}), errMessage)
+	equal(t, "answers", p.messages(), []message{{messagePong, me, ben, number}})
+}
+
+func TestPacketOnAStreamMustBeOfItsSender(t *testing.T) {
+	r, _ := idleRequests(t)
+	for from, want := range map[ID]int{ann: 1, ben: 0} {
+		acks, err := r.answerPacket(message{messagePacket, from, me, packetOf(swim.MessagePing, ann, me)})
+		if len(acks) != want || (err == nil) != (want == 1) {
+			t.Errorf("%v: %d acks, %v", from, len(acks), err)
+		}
+	}
+}
+
+func TestNumbersOfRequestsDifferAfterARestart(t *testing.T) {
+	if first, second := newPending().add(ann, nil), newPending().add(ann, nil); first == second {
+		t.Errorf("both begin with %d", first)
+	}
+}
+
+func TestMessagesOfUnknownKindsAreRefused(t *testing.T) {
+	for _, kind := range []messageKind{0, numMessageKinds} {
+		_, ok := readMessage(message{kind, ann, me, nil}.bytes())
+		equal(t, fmt.Sprint("kind ", kind), ok, false)
+	}
 }

@@ -1,9 +1,11 @@
 package selkie
 
 import (
+	"bytes"
 	"errors"
 	"flag"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -206,4 +208,121 @@ func TestRefusedEntriesAndBadMergesAreCounted(t *testing.T) {
 			t.Errorf("%d entries were refused, %d merges were bad, %v", s.EntriesRefused, s.BadMerges, err)
 		}
 	})
+}
+
+// idleShared returns the part with a loop that knows no member.
+func idleShared(t *testing.T) (*shared, *tap) {
+	r, p := idleRequests(t)
+	s := newShared(r.loop, r.streams, nil, nil)
+	cfg := Config{}.withDefaults()
+	var err error
+	s.core, err = swim.NewWithHandler(me, cfg.Protocol, swim.Compact(), rand.New(rand.NewPCG(1, 2)), payloads{newDeliveries(r, cfg), s})
+	must(t, err)
+	s.followSelf()
+	return s, p
+}
+
+// giveName passes the metadata of a member to the store.
+func giveName(t *testing.T, s *shared, id ID) {
+	var theirs replica.Metadata
+	theirs.SetOwn(ownerOf(id), 1, string(newMetadata("name", nil, nil)))
+	s.expect(tagged(id))
+	_, err := s.Exchange(theirs.Own(), id, 1000)
+	must(t, err)
+}
+
+func TestJoiningMemberGivesItsMetadataAndCopiesOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, p := idleShared(t)
+		log := logOf(&s.log, slog.LevelDebug)
+		learn(t, s.loop, alive(ann))
+		s.joined()
+		log.want(t)
+		must(t, s.setOwn(noMetadata))
+		s.followSelf()
+		s.out.Reset()
+		s.joined()
+		equal(t, "receivers of our metadata", receivers(s.loop), []ID{ann})
+
+		own := s.store.Metadata.Own()
+		p.serve = answering(func(m message) []message {
+			equal(t, "the stream has our metadata", bytes.HasSuffix(m.body, own), true)
+			return nil
+		})
+		before := s.copied
+		s.fetching = true
+		equal(t, "asked beside another stream", s.copyAgain(ann, before), false)
+		s.fetching = false
+		for range 2 {
+			equal(t, "asked", s.copyAgain(ann, before), true)
+			pass(s.loop, 0)
+		}
+		log.want(t, "entries not fetched")
+	})
+}
+
+func TestJoinDoesNotWaitWithoutACopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := idleShared(t)
+		var done atomic.Bool
+		go func() { s.waitForCopy(t.Context()); done.Store(true) }()
+		pass(s.loop, 0)
+		equal(t, "done", done.Load(), true)
+	})
+}
+
+func TestEntriesAreFetchedFromOneReachedMemberAtATime(t *testing.T) {
+	s, _ := idleShared(t)
+	learn(t, s.loop, alive(ann), alive(ben), gone(ben))
+	must(t, s.core.HandleUpdate(swim.Update[ID]{Member: alive(eve)}, s.out))
+	for id, want := range map[ID]bool{ann: true, ben: false, eve: false} {
+		equal(t, id.String(), s.mayFetch(id), want)
+	}
+	s.fetching = true
+	equal(t, "beside another stream", s.mayFetch(ann), false)
+	s.fetching, s.streams = false, nil
+	equal(t, "without streams", s.mayFetch(ann), false)
+}
+
+func TestEntriesArePackedIntoFewMessages(t *testing.T) {
+	s, _ := idleShared(t)
+	log := logOf(&s.log, slog.LevelDebug)
+	for _, key := range []string{"a", "b", "c"} {
+		s.store.Set(time.Now(), "m", key, make([]byte, replica.MaxValue/3))
+	}
+	parts, err := s.answer(replica.AppendItem(replica.AppendItem(nil, []byte("junk")), replica.WantAll()))
+	must(t, err)
+	equal(t, "messages", len(parts), 2)
+	log.want(t, "not an item")
+}
+
+func TestWriterIsTheSameAfterARestart(t *testing.T) {
+	equal(t, "another generation", writerOf(generation(ann, 2)), writerOf(ann))
+	equal(t, "another member is the same writer", writerOf(ben) == writerOf(ann), false)
+}
+
+func TestMissingMetadataIsRequestedFromAnActiveSender(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := idleShared(t)
+		log := logOf(&s.log, slog.LevelDebug)
+		learn(t, s.loop, alive(ann))
+		s.expect(tagged(ben))
+		s.heard(packetOf(swim.MessagePing, eve, me))
+		equal(t, "due after a stranger", s.due(), never)
+		s.askForMetadata()
+		s.heard(packetOf(swim.MessagePing, ann, me))
+		equal(t, "due after a member", s.due(), s.clock())
+		s.out.Reset()
+		s.askForMetadata()
+		s.askForMetadata()
+		equal(t, "asked", receivers(s.loop), []ID{ann})
+		log.want(t)
+	})
+}
+
+func TestDamagedSavedEntriesAreLogged(t *testing.T) {
+	s, _ := idleShared(t)
+	log := logOf(&s.log, slog.LevelWarn)
+	s.restore([]byte{1})
+	log.want(t, "not restored")
 }

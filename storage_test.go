@@ -2,8 +2,10 @@ package selkie
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"net/netip"
@@ -224,5 +226,70 @@ func TestStartThatFailsSendsNothing(t *testing.T) {
 		first.Close()
 		start(t, network, addr(0), keeping(dir))
 		start(t, network, addr(1), keeping(free))
+	})
+}
+
+func TestRestoreSkipsInvalidRecordsAndContactsActiveMembers(t *testing.T) {
+	l := loopOf(t, generation(me, 2))
+	log := logOf(&l.log, slog.LevelInfo)
+	s := savedState{Addr: addrOf(eve), Generation: 1, Members: []savedMember{
+		{},
+		{savedID: saveID(generation(me, 2)), State: Suspect},
+		{savedID: saveID(ann), State: Suspect, By: []savedID{{}, saveID(ben)}},
+	}}
+	s.restore(l)
+	log.want(t, "msg=restored")
+	equal(t, "contacted", receivers(l), []ID{ann})
+	equal(t, "our record", l.core.Self(), alive(generation(me, 2)))
+	equal(t, "members", savedStateOf(l.core, &credentials{}).Members, []savedMember{{savedID: saveID(ann), State: Suspect, By: []savedID{saveID(ben)}}})
+
+	s.Members = []savedMember{{savedID: saveID(ben), State: 99}}
+	s.restore(l)
+	log.want(t, "not restored", "msg=restored")
+}
+
+func TestDiskIsSlowOnlyIfAWriteIsOverdue(t *testing.T) {
+	for _, c := range []struct {
+		writing  bool
+		after    time.Duration
+		problems int
+	}{{false, time.Hour, 0}, {true, storeEvery, 0}, {true, storeEvery + 1, 1}} {
+		s := storage{writing: c.writing, problems: newProblems(slog.New(slog.DiscardHandler))}
+		s.begin(s.next.Add(c.after))
+		equal(t, fmt.Sprintf("%+v", c), len(s.problems.list(time.Now())), c.problems)
+		s.close() // without a lock, as on some file systems
+	}
+}
+
+func TestUnreadableStateFailsAndAnotherVersionIsSetAside(t *testing.T) {
+	cfg := Config{DataDir: t.TempDir()}
+	log, file := logOf(&cfg.Log, slog.LevelWarn), filepath.Join(cfg.DataDir, stateFile)
+	must(t, os.Mkdir(file, 0o700))
+	if _, _, err := openStorage(cfg, nil, nil, nil); err == nil {
+		t.Fatal("a directory was read as a state")
+	}
+	must(t, os.Remove(file))
+	body := []byte("selkie state 99\n{}\n")
+	must(t, os.WriteFile(file, fmt.Appendf(body, "sha256 %x\n", sha256.Sum256(body)), 0o600))
+	s, _, err := openStorage(cfg, nil, nil, nil) // the first call has released its lock
+	must(t, err)
+	s.close()
+	log.want(t, "another version")
+}
+
+func TestChangesOfMembersAndMapsAreSaved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{DataDir: t.TempDir()})
+		defer n.storage.close()
+		for name, change := range map[string]func(){
+			"nothing": nothing,
+			"member":  func() { learn(t, n.loop, alive(ann)) },
+			"map":     func() { n.shared.store.Set(time.Now(), "m", "key", nil) },
+		} {
+			n.storage.changed = false
+			change()
+			n.publish()
+			equal(t, name, n.storage.due() != never, name != "nothing")
+		}
 	})
 }

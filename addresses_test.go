@@ -1,0 +1,31 @@
+package selkie
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"testing"
+)
+
+func TestLookupPrefersOurFamily(t *testing.T) {
+	names(t, map[string][]string{"both": {"::2", "10.0.0.2"}, "six": {"::2"}})
+	for _, c := range []struct{ name, self, want string }{
+		{"both", "10.0.0.1:1", "[10.0.0.2:7946]"},
+		{"both:5", "[::1]:1", "[[::2]:5]"},
+		{"six", "10.0.0.1:1", "[[::2]:7946]"},
+		{"six:65536", "10.0.0.1:1", "[]"},
+	} {
+		found, _ := lookup(t.Context(), withPort(c.name, defaultPort), netip.MustParseAddrPort(c.self))
+		equal(t, c.name, fmt.Sprint(found), c.want)
+	}
+}
+
+func TestZoneMayBeTheNameOfAnInterface(t *testing.T) {
+	all, _ := net.Interfaces()
+	if len(all) == 0 {
+		t.Skip("there is no interface")
+	}
+	id, err := identify(netip.AddrPortFrom(netip.MustParseAddr("fe80::1").WithZone(all[0].Name), 1), 1)
+	must(t, err)
+	equal(t, "zone", addrOf(id).Addr().Zone(), fmt.Sprint(all[0].Index))
+}

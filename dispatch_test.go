@@ -1,0 +1,123 @@
+package selkie
+
+import (
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+// idleNode returns a node whose loop does not run.
+func idleNode(t *testing.T, cfg Config) (*Node, *tap) {
+	p := &tap{}
+	n, err := newNode(t.Context(), cfg.withDefaults(), p)
+	must(t, err)
+	stopAtEnd(t, n.loop)
+	n.deliveries.waiting.wanted.Store(true)
+	return n, p
+}
+
+// turns runs the loop of an idle node for some time, and checks it after each turn.
+func turns(t *testing.T, n *Node, d time.Duration) {
+	t.Helper()
+	for end := time.Now().Add(d); !time.Now().After(end); pass(n.loop, min(max(n.untilDue(), 0), time.Until(end))) {
+		n.turn()
+		must(t, n.check())
+	}
+}
+
+func TestMessageIsDeliveredOnlyBetweenListedMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{})
+		self, old := n.Self().ID, me
+		learn(t, n.loop, tagged(ben), gone(eve))
+		n.publish()
+		deliver := func(from, to ID) []byte {
+			answer, _ := n.deliver(requestOf(messagePayload, from, to, packetOf(swim.MessageGossip, from, to)), anyRoom)
+			return answer
+		}
+		equal(t, "from a new member", deliver(ann, self), outcomeOf(7, outcomeTaken))
+		wantState(t, n, ann.Addr().String(), Alive)
+		equal(t, "from a member without its name", deliver(ben, self), outcomeOf(7, outcomeLater))
+		equal(t, "from a member that left", deliver(eve, self), nil)
+		equal(t, "for an earlier generation", deliver(ann, old), outcomeOf(7, outcomeGone))
+		equal(t, "for another address", deliver(ann, ben), nil)
+		_, err := n.deliver(message{messagePayload, ann, old, nil}, anyRoom)
+		wantError(t, "malformed", err, errMessage)
+		_, err = n.handleStreamMessage(message{messageEntries, eve, self, nil})
+		wantError(t, "entries for a member that left", err, ErrNotMember)
+	})
+}
+
+func TestOnlyPacketsOfOthersEndIsolation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{})
+		self := n.Self().ID
+		log := logOf(&n.log, slog.LevelDebug)
+		n.diagnosis.isolation.isolated = true
+		n.handleDatagram(received{new([]byte), addrOf(ann)})
+		log.want(t, "ignored")
+		for i, packet := range [][]byte{nil, packetOf(swim.MessagePing, self, self), packetOf(swim.MessagePing, ann, self)} {
+			n.receive(packet)
+			equal(t, fmt.Sprint("isolated after packet ", i), n.diagnosis.isolation.isolated, i < 2)
+			equal(t, fmt.Sprint("heard after packet ", i), n.discovery.heard, i == 2)
+		}
+		n.wire, n.diagnosis.isolation.isolated = WireFoca, true
+		n.noteSender(nil, addrOf(ann))
+		equal(t, "isolated on foca's wire", n.diagnosis.isolation.isolated, false)
+	})
+}
+
+func TestFirstMemberIsAskedForEntriesAndMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{})
+		before := n.shared.copied
+		learn(t, n.loop, alive(ann))
+		turns(t, n, catchUpFirst+time.Millisecond)
+		equal(t, "a copy has begun", n.shared.copied != before, true)
+		equal(t, "comparisons to come", n.catchUp.left, catchUpTimes-1)
+	})
+}
+
+func TestRestartsAreTracked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{})
+		first := n.Self().ID.Generation()
+		giveName(t, n.shared, ann)
+		learn(t, n.loop, tagged(ann), alive(generation(ann, 2)))
+		must(t, n.presence.renew(addrOf(me)))
+		n.publish()
+		equal(t, "metadata of the old identity", n.shared.metadataOf(ann), "")
+		equal(t, "our generations", n.presence.generations, []uint64{first, first + 1})
+	})
+}
+
+func TestTurnDropsOldAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{})
+		n.deliveries.history.add(messageNumber{}, outcomeAnswered, []byte("a"))
+		time.Sleep(answerTime)
+		n.turn()
+		equal(t, "bytes of answers", n.deliveries.history.answerBytes, 0)
+	})
+}
+
+func TestStreamsAreTriedOnlyForUnansweredProbes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		network.Latency = time.Millisecond
+		a, _ := pair(t, network)
+		equal(t, "probes over streams", a.Stats().StreamProbes, 0)
+		cut(network, a.Self().Addr())
+		time.Sleep(3 * time.Second)
+		m, _ := a.Member(netip.MustParseAddrPort(addr(1)))
+		if m.Cause == nil || !m.Cause.Probe.Stream {
+			t.Errorf("%v has the cause %#v", m, m.Cause)
+		}
+	})
+}

@@ -1,0 +1,226 @@
+package selkie
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"net/netip"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/sealed"
+)
+
+// These helpers test a part without a running node. The test takes the role of the loop.
+
+// The identity of an idleLoop, and some others.
+var me, ann, ben, eve = memberAt(0).ID, memberAt(1).ID, memberAt(2).ID, memberAt(3).ID
+
+var errTest = errors.New("error of the test")
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func equal[T any](t testing.TB, what string, got, want T) {
+	t.Helper()
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("%s: %v, want %v", what, got, want)
+	}
+}
+
+func wantError(t testing.TB, what string, got, want error) {
+	t.Helper()
+	if !errors.Is(got, want) {
+		t.Errorf("%s: error %v, want %v", what, got, want)
+	}
+}
+
+func addrOf(id ID) netip.AddrPort { return id.Addr().AddrPort() }
+
+// generation returns another identity at the same address.
+func generation(id ID, number uint64) ID {
+	id, _ = swim.NewID(addrOf(id), number)
+	return id
+}
+
+func alive(id ID) swim.Member[ID] { return swim.Member[ID]{ID: id} }
+
+func gone(id ID) swim.Member[ID] { return swim.Member[ID]{ID: id, State: Left} }
+
+// tagged returns a member that has announced metadata.
+func tagged(id ID) swim.Member[ID] { return swim.Member[ID]{ID: id, Metadata: 1} }
+
+// learn gives records to the core. Their members count as reached.
+func learn(t *testing.T, l *loop, members ...swim.Member[ID]) {
+	t.Helper()
+	for _, m := range members {
+		must(t, l.core.Apply(slices.Values([]swim.Update[ID]{{Member: m}}), false, l.out))
+	}
+}
+
+func packetOf(kind swim.Message, from, to ID) []byte {
+	b, err := swim.Compact().Append(nil, 1000, &swim.Packet[ID]{Header: swim.Header[ID]{Src: from, Dst: to, Message: kind}})
+	if err != nil {
+		panic(err)
+	}
+	return b
+}
+
+func (m message) bytes() []byte { return append(appendMessage(nil, m.kind, m.from, m.to), m.body...) }
+
+// receivers takes the packets of the core, and returns their receivers.
+func receivers(l *loop) (to []ID) {
+	for _, p := range l.out.Packets {
+		to = append(to, p.To)
+	}
+	l.out.Packets = nil
+	return to
+}
+
+// pass runs the calls of workers for some virtual time.
+func pass(l *loop, d time.Duration) {
+	for end := time.After(d + time.Nanosecond); ; {
+		select {
+		case c := <-l.calls:
+			c.f()
+			close(c.done)
+		case <-end:
+			return
+		}
+	}
+}
+
+// stopAtEnd ends the workers of a loop with the test.
+func stopAtEnd(t *testing.T, l *loop) {
+	t.Cleanup(func() {
+		l.end()
+		close(l.stopped)
+		l.workers.Wait()
+	})
+}
+
+// A logBook keeps the lines of a log.
+type logBook struct {
+	mu    sync.Mutex
+	lines []string
+}
+
+// logOf replaces a logger by one that keeps the lines from a level on.
+func logOf(log **slog.Logger, level slog.Level) *logBook {
+	b := &logBook{}
+	*log = slog.New(slog.NewTextHandler(b, &slog.HandlerOptions{Level: level}))
+	return b
+}
+
+func (b *logBook) Write(line []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.lines = append(b.lines, string(line))
+	return len(line), nil
+}
+
+// want checks that there is one new line for each text.
+func (b *logBook) want(t *testing.T, texts ...string) {
+	t.Helper()
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !slices.EqualFunc(b.lines, texts, strings.Contains) {
+		t.Errorf("the log has %q, want %q", b.lines, texts)
+	}
+	b.lines = nil
+}
+
+// A tap is a transport that keeps its datagrams. It refuses streams unless it has a function for
+// their other end.
+type tap struct {
+	StreamTransport
+	sent  [][]byte
+	serve func(net.Conn)
+	dials atomic.Int32
+}
+
+func (p *tap) LocalAddr() netip.AddrPort { return addrOf(me) }
+
+func (p *tap) WriteTo(b []byte, _ netip.AddrPort) error {
+	p.sent = append(p.sent, bytes.Clone(b))
+	return nil
+}
+
+func (p *tap) Dial(context.Context, netip.AddrPort) (net.Conn, error) {
+	if p.dials.Add(1); p.serve == nil {
+		return nil, syscall.ECONNREFUSED
+	}
+	near, far := net.Pipe()
+	go func() {
+		defer far.Close()
+		p.serve(far)
+	}()
+	return near, nil
+}
+
+// messages takes the datagrams, which have no envelope.
+func (p *tap) messages() (all []message) {
+	for _, b := range p.sent {
+		m, _ := readMessage(b)
+		all = append(all, m)
+	}
+	p.sent = nil
+	return all
+}
+
+// answering returns the other end of a stream. It passes the question to f, and sends the result.
+func answering(f func(message) []message) func(net.Conn) {
+	return func(conn net.Conn) {
+		if s, m, err := streamsOf(nil, nil).receive(conn); err == nil {
+			s.writeAll(f(m))
+		}
+	}
+}
+
+func answers(all ...message) func(net.Conn) { return answering(func(message) []message { return all }) }
+
+func streamsOf(l *loop, transport StreamTransport) *streams {
+	s := newStreams(l, transport, 1<<20)
+	s.secrets.Store(sealed.OpenStreams(""))
+	return s
+}
+
+// idleRequests returns requests with a loop that knows ann.
+func idleRequests(t *testing.T) (*requests, *tap) {
+	l, p := idleLoop(t, alive(ann)), &tap{}
+	stopAtEnd(t, l)
+	l.receive = func(packet []byte) { l.core.HandleData(packet, l.out) }
+	l.out.Reset()
+	return &requests{loop: l, datagrams: newDatagrams(p, plainEnvelope{}, l.log), streams: streamsOf(l, p), pending: newPending()}, p
+}
+
+// names replaces the resolver by a table.
+func names(t *testing.T, table map[string][]string) {
+	before := resolve
+	t.Cleanup(func() { resolve = before })
+	resolve = func(_ context.Context, host string) (ips []netip.Addr, err error) {
+		if ip, err := netip.ParseAddr(host); err == nil {
+			return []netip.Addr{ip}, nil
+		}
+		for _, ip := range table[host] {
+			ips = append(ips, netip.MustParseAddr(ip))
+		}
+		if ips == nil {
+			return nil, &net.DNSError{IsNotFound: true}
+		}
+		return ips, nil
+	}
+}

@@ -1,0 +1,104 @@
+package selkie
+
+import (
+	"io"
+	"log/slog"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+func TestGenerationsMoreThanACenturyAheadAreRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{})
+		last := WireCompact.generation(time.Now().Add(century))
+		for id, want := range map[ID]bool{generation(ann, last): true, generation(ben, last+1): false} {
+			n.receive(packetOf(swim.MessageGossip, id, n.Self().ID))
+			equal(t, id.String(), n.isActive(id), want)
+		}
+	})
+}
+
+func TestNodesMakeDifferentRandomChoices(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		order := func() []ID {
+			n, _ := idleNode(t, Config{})
+			for i := range 20 {
+				learn(t, n.loop, alive(idAt(t, i)))
+			}
+			for range 10 {
+				must(t, n.core.Gossip(n.out))
+			}
+			return receivers(n.loop)
+		}
+		if first := order(); slices.Equal(first, order()) {
+			t.Errorf("both chose %v", first)
+		}
+	})
+}
+
+// slowly delays each write.
+type slowly struct{ io.Writer }
+
+func (s slowly) Write(b []byte) (int, error) {
+	time.Sleep(time.Millisecond)
+	return s.Writer.Write(b)
+}
+
+func TestLogIsWrittenBeforeCloseOrAFailedStartReturns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log logBook
+		logger, network := slog.New(slog.NewTextHandler(slowly{&log}, nil)), mem.NewNetwork()
+		start(t, network, addr(0), func(c *Config) { c.Log = logger }).Close()
+		log.want(t, "msg=started")
+
+		cfg := Config{Log: logger, DataDir: t.TempDir(), Name: strings.Repeat("x", MaxMetadata)}
+		must(t, os.WriteFile(filepath.Join(cfg.DataDir, stateFile), nil, 0o600))
+		cfg.Transport, _ = network.Listen(addrOf(me))
+		_, err := Start(t.Context(), cfg)
+		wantError(t, "Start", err, swim.ErrTooBig)
+		log.want(t, "set aside")
+	})
+}
+
+// A choosy transport keeps the argument of Prefer, and calls a function before it sends.
+type choosy struct {
+	Transport
+	preferred func(netip.Addr) bool
+	sending   func()
+}
+
+func (c *choosy) Prefer(f func(netip.Addr) bool) { c.preferred = f }
+
+func (c *choosy) WriteTo([]byte, netip.AddrPort) error {
+	c.sending()
+	return nil
+}
+
+func (c *choosy) wrap(cfg *Config) { c.Transport, cfg.Transport = cfg.Transport, c }
+
+func TestTransportPrefersTheHostsOfMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c choosy
+		n := start(t, mem.NewNetwork(), addr(0), c.wrap)
+		equal(t, "a member", c.preferred(n.Self().Addr().Addr()), true)
+		equal(t, "a stranger", c.preferred(addrOf(ann).Addr()), false)
+	})
+}
+
+func TestCallReturnsAfterItsPacketsWereSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := choosy{sending: func() { time.Sleep(time.Millisecond) }}
+		n, began := start(t, mem.NewNetwork(), addr(0), c.wrap), time.Now()
+		must(t, n.try(func() error { return n.core.Announce(ann, n.out) }))
+		equal(t, "duration", time.Since(began), time.Millisecond)
+	})
+}
