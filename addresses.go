@@ -17,7 +17,7 @@ const defaultPort = 7946
 // withPort returns "host:port" of a host that may lack the port.
 func withPort(at string, port uint16) string {
 	host := strings.Trim(at, "[]")
-	if _, err := netip.ParseAddr(host); err != nil && strings.Contains(at, ":") {
+	if _, err := netip.ParseAddr(host); isLiteral(at) || err != nil && strings.Contains(at, ":") {
 		return at
 	}
 	return net.JoinHostPort(host, fmt.Sprint(port))
@@ -63,6 +63,9 @@ func splitHostPort(hostport string) (host string, port uint16, err error) {
 
 // resolve returns the IP addresses of a host. Tests replace it.
 var resolve = func(ctx context.Context, host string) ([]netip.Addr, error) {
+	if ip, err := netip.ParseAddr(host); err == nil {
+		return []netip.Addr{ip}, nil // the resolver would drop its zone
+	}
 	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 }
 

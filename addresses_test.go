@@ -29,3 +29,11 @@ func TestZoneMayBeTheNameOfAnInterface(t *testing.T) {
 	must(t, err)
 	equal(t, "zone", addrOf(id).Addr().Zone(), fmt.Sprint(all[0].Index))
 }
+
+func TestLinkLocalAddressKeepsItsZoneAndPort(t *testing.T) {
+	for at, want := range map[string]string{"[fe80::1%1]:5": "[fe80::1%1]:5", "fe80::1%1": "[fe80::1%1]:7946"} {
+		found, err := lookup(t.Context(), withPort(at, defaultPort), netip.AddrPort{})
+		wantError(t, at, err, nil)
+		equal(t, at, found, []netip.AddrPort{netip.MustParseAddrPort(want)})
+	}
+}

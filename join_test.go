@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -208,6 +209,8 @@ func TestJoinNeedsAnActiveMemberThatAnswered(t *testing.T) {
 			if seed != ann || err != nil {
 				t.Errorf("the seed is %v: %v", seed, err)
 			}
+			_, err = d.checkJoin([]*source{{attempt: attempt{answered: true}, hosts: []*host{{}}}}, time.Now())
+			wantError(t, "during a lookup", err, nil)
 			_, err = d.checkJoin([]*source{sourceOf(&contact{self: true})}, time.Now())
 			equal(t, "error", fmt.Sprint(err), "selkie: no seed answered: all addresses are those of this node")
 		}()
@@ -259,11 +262,14 @@ func TestCatchUpNeedsOurWire(t *testing.T) {
 
 func TestJoinFailsAtOnceIfTheWireCannotEncodeTheSeed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		names(t, nil)
 		n := start(t, mem.NewNetwork(), addr(0), likeFoca)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		wantError(t, "Join", n.Join(ctx, "[fe80::1%1]:1"), ErrNoSeed)
+		err := n.Join(ctx, "[fe80::1%1]:1")
+		wantError(t, "Join", err, ErrNoSeed)
+		if !strings.Contains(err.Error(), swim.ErrEncode.Error()) {
+			t.Error(err)
+		}
 		must(t, ctx.Err())
 	})
 }
