@@ -91,3 +91,7 @@ func TestStatusExplainsEachKindOfFailure(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusWaitsForEverySource(t *testing.T) {
+	equal(t, "waiting", statusOf([]*source{{}, sourceOf()}, 0).waiting, true)
+}

@@ -511,6 +511,7 @@ func TestLookupAsksOnlyAddressesThatNeedIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, p := idleDiscovery(t)
 		s := d.use(fixedSource(ben.Addr().String()))
+		must(t, d.check())
 		equal(t, "questions at first", len(p.messages()), 1)
 		want := func(when string, questions int) {
 			t.Helper()
@@ -601,5 +602,35 @@ func TestRemovedSeedIsNoProblem(t *testing.T) {
 		}
 		must(t, n.SetSeeds(nil))
 		equal(t, "problems without it", n.Problems(), nil)
+	})
+}
+
+func TestAnswerForADroppedSourceIsIgnored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, p := idleDiscovery(t)
+		c := &contact{id: ben}
+		s := sourceOf(c)
+		s.ctx, s.end = context.WithCancel(t.Context())
+		p.serve = answers(message{messageDone, ben, me, nil})
+		go d.askByStream(s, c)
+		question := <-d.calls
+		question.f()
+		close(question.done)
+		synctest.Wait() // the answer waits for the loop
+		s.end()
+		pass(d.loop, 0)
+		equal(t, "contacted", receivers(d.loop), nil)
+	})
+}
+
+func TestContextOfASourceEndsWithItsAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, _ := idleDiscovery(t)
+		var given context.Context
+		d.use(SeedSource{Find: func(ctx context.Context) ([]string, error) {
+			given = ctx
+			return nil, nil
+		}})
+		wantError(t, "context", given.Err(), context.Canceled)
 	})
 }

@@ -121,3 +121,17 @@ func TestStreamsAreTriedOnlyForUnansweredProbes(t *testing.T) {
 		}
 	})
 }
+
+func TestStreamIsTriedWithTheIndirectProbes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{})
+		learn(t, n.loop, alive(ann))
+		for n.core.Stats().Probes == 0 {
+			turns(t, n, 10*time.Millisecond)
+		}
+		turns(t, n, n.core.Config().RoundTrip-20*time.Millisecond)
+		equal(t, "streams before the timeout", n.prober.count, 0)
+		turns(t, n, 30*time.Millisecond)
+		equal(t, "streams after it", n.prober.count, 1)
+	})
+}

@@ -86,3 +86,7 @@ func TestKeysThatDoNotFitIntoADatagramAreLogged(t *testing.T) {
 		log.want(t, "do not learn of our keys")
 	})
 }
+
+func TestCredentialsSayThatThereIsNoKey(t *testing.T) {
+	equal(t, "text", (&credentials{cluster: "blue"}).String(), `cluster "blue", no key`)
+}

@@ -167,3 +167,8 @@ func TestMembersWithoutAZoneDoNotShareOne(t *testing.T) {
 	}
 	equal(t, "zone of the last owner", best[2].zone, "north")
 }
+
+func TestWeightZeroOwnsNothingEvenIfOwnersAreMissing(t *testing.T) {
+	v := ownersOf(t, 1, func(int) map[string]string { return map[string]string{"weight": "0"} })
+	equal(t, "owners", len(v.owners("key", 1)), 0)
+}

@@ -146,7 +146,7 @@ func firstID(at netip.AddrPort, wire Wire, now time.Time, saved *savedState) (ID
 		earlier = append(earlier, saved.Generation)
 	}
 	for _, generation := range earlier {
-		if next, err := identify(at, max(id.Generation(), generation+1)); err == nil && wire.credible(next) {
+		if next, _ := swim.NewID(id.Addr().AddrPort(), max(id.Generation(), generation+1)); wire.credible(next) {
 			id = next
 		}
 	}

@@ -260,3 +260,20 @@ func TestNodeThatLeftRepeatsNoEarlierPacket(t *testing.T) {
 		wantError(t, "challenge", err, sealed.FaultChallenge)
 	})
 }
+
+func TestLeaveReturnsAfterTheTurnInWhichItEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{})
+		state := make(chan State, 1)
+		go func() {
+			n.Leave(t.Context())
+			state <- n.Self().State
+		}()
+		pass(n.loop, 0)
+		n.takeNotifications()
+		synctest.Wait()
+		n.publish()
+		pass(n.loop, 0)
+		equal(t, "state", <-state, Left)
+	})
+}

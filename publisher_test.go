@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -220,4 +221,18 @@ func TestEventsAreLoggedByTheirImportance(t *testing.T) {
 	}
 	logEvent(logger, Event{Kind: EventDown, Member: Member{Cause: &Cause{}}})
 	log.want(t, "cause=")
+}
+
+func TestUnansweredMemberIsAPeerOnlyWithMetadata(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, publish := idlePublisher(t)
+		must(t, p.core.HandleUpdate(swim.Update[ID]{Member: alive(ann)}, p.out))
+		must(t, p.core.SendState(ann, replica.WantAll(), p.out))
+		time.Sleep(2 * p.core.Config().Period)
+		publish(alive(ben))
+		equal(t, "peers without it", len(p.peers()), 1)
+		giveName(t, p.shared, ann)
+		publish()
+		equal(t, "peers with it", len(p.peers()), 2)
+	})
 }

@@ -111,7 +111,7 @@ func (s *shared) joined() {
 // copy exchanges entries with the member that has let us in, as soon as we have its list of members.
 func (s *shared) copy() {
 	seed := s.seed
-	if seed == (ID{}) || s.fetching || s.core.Reading() {
+	if s.fetching || s.core.Reading() {
 		return
 	}
 	if s.seed = (ID{}); s.mayFetch(seed) {

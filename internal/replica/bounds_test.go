@@ -109,3 +109,13 @@ func TestLastTokenOfARateNeedsNoWait(t *testing.T) {
 		t.Errorf("it waits for %v", wait)
 	}
 }
+
+func TestReplacedValueLeavesTheRestOfAShare(t *testing.T) {
+	s := lone()
+	for _, key := range []string{"a", "b", "b"} {
+		s.Set(start, "", key, nil)
+	}
+	if got := s.accounts.of(s.Writer).bytes; got != 2*(Overhead+1) {
+		t.Errorf("two entries count as %d bytes", got)
+	}
+}
