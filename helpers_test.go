@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -98,6 +99,7 @@ func pass(l *loop, d time.Duration) {
 			c.f()
 			close(c.done)
 		case <-end:
+			synctest.Wait() // the test may read what the workers wrote
 			return
 		}
 	}
