@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/netip"
 	"strings"
 	"sync/atomic"
@@ -34,19 +33,15 @@ func sources(all ...SeedSource) func(*Config) { return func(c *Config) { c.Sourc
 
 // deafResolver replaces the resolver by one whose servers never answer.
 func deafResolver(t *testing.T) {
-	before := net.DefaultResolver
-	t.Cleanup(func() { net.DefaultResolver = before })
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
-		near, far := net.Pipe()
-		go func() {
-			for b := make([]byte, 1000); ; {
-				if _, err := far.Read(b); err != nil {
-					return
-				}
-			}
-		}()
-		return near, nil
-	}}
+	before := resolve
+	t.Cleanup(func() { resolve = before })
+	resolve = func(ctx context.Context, host string) ([]netip.Addr, error) {
+		if _, err := netip.ParseAddr(host); err == nil {
+			return before(ctx, host)
+		}
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 }
 
 func TestSilentSourcesDelayNobody(t *testing.T) {
@@ -67,6 +62,7 @@ func TestSilentSourcesDelayNobody(t *testing.T) {
 }
 
 func TestSourceThatLeadsToNoMemberIsAskedAgainSoon(t *testing.T) {
+	names(t, nil)
 	for name, first := range map[string]func() ([]string, error){
 		"empty":          func() ([]string, error) { return nil, nil },
 		"error":          func() ([]string, error) { return nil, errors.New("not now") },
