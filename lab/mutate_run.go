@@ -116,14 +116,17 @@ func costOf(trials []trial) (sum time.Duration) {
 	return sum
 }
 
-// passes reports whether some trials succeed with a mutant. Tests must fail twice, so that a flaky one
-// does not raise the score. Seeds are deterministic, and a trial that was killed at a limit has failed.
+// passes reports whether some trials miss a mutant. Tests catch it only if they fail twice, or are killed
+// at a limit, and pass without it. So flaky tests, and tests that depend on each other, catch nothing.
 func (m *mutation) passes(ctx context.Context, number int, trials []trial) bool {
 	err := m.try(ctx, number, trials)
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() && trials[0].test != "" {
+	if trials[0].test == "" { // seeds are deterministic
+		return err == nil
+	}
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {
 		err = m.try(ctx, number, trials)
 	}
-	return err == nil
+	return err == nil || m.try(ctx, 0, trials) != nil
 }
 
 // try runs some trials with a mutant. The limit of wall time is generous, so that a busy machine does not
