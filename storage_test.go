@@ -86,6 +86,7 @@ func TestStateIsWrittenWhenTheDiskAllowsItAgain(t *testing.T) {
 		dir := t.TempDir()
 		n := start(t, network, addr(0), keeping(dir))
 		time.Sleep(time.Minute)
+		synctest.Wait() // a write begins at this moment
 		path := filepath.Join(dir, stateFile)
 		if err := os.Remove(path); err != nil {
 			t.Fatal(err)
@@ -95,6 +96,7 @@ func TestStateIsWrittenWhenTheDiskAllowsItAgain(t *testing.T) {
 		}
 		start(t, network, addr(1), seeds(addr(0)))
 		time.Sleep(5 * time.Minute)
+		synctest.Wait()
 		problems := n.Problems()
 		if len(problems) != 1 || problems[0].Kind != ProblemStorage || !strings.Contains(problems[0].Text, path) {
 			t.Errorf("problems: %v", problems)
