@@ -178,12 +178,16 @@ func TestComparisonDropsWhatTheCoreHasForgotten(t *testing.T) {
 		giveName(t, p.shared, ann)
 		giveName(t, p.shared, ben)
 		publish(tagged(ann))
+		d := p.members.view().edit()
+		d.set(Member{ID: eve, State: Down})
+		p.members.publish(d.done(), nil)
 		p.forgotten[ben.Addr()] = ben
 		time.Sleep(compareRest)
 		publish()
 		for id, want := range map[ID]bool{me: true, ann: true, ben: false} {
 			equal(t, "metadata of "+id.String(), p.shared.metadataOf(id) != "", want)
 		}
+		equal(t, "members", p.members.view().size, 2)
 		equal(t, "forgotten identities", len(p.forgotten), 0)
 	})
 }
