@@ -2,6 +2,7 @@ package selkie
 
 import (
 	"bytes"
+	"errors"
 
 	"github.com/selkie-go/selkie/foca"
 	"github.com/selkie-go/selkie/internal/replica"
@@ -11,7 +12,7 @@ import (
 // deliveries delivers messages between the owner and other members. The loop calls all methods except
 // exchange.
 type deliveries struct {
-	self swim.Addr
+	*loop
 	seen foca.Seen // broadcasts
 
 	requests   *requests
@@ -20,9 +21,9 @@ type deliveries struct {
 	history    *history // of messages and requests to us
 }
 
-func newDeliveries(r *requests, self ID, cfg Config) *deliveries {
+func newDeliveries(r *requests, cfg Config) *deliveries {
 	return &deliveries{
-		self:       self.Addr(),
+		loop:       r.loop,
 		requests:   r,
 		maxMessage: cfg.MaxMessage,
 		waiting:    newWaitingMessages(cfg.EventBuffer),
@@ -30,7 +31,7 @@ func newDeliveries(r *requests, self ID, cfg Config) *deliveries {
 	}
 }
 
-// payloads is the [swim.StateHandler] of the core: it hands payloads to whom they concern.
+// payloads is the [swim.StateHandler] of the core: it passes each payload to its part.
 type payloads struct {
 	*deliveries
 	*shared
@@ -38,39 +39,38 @@ type payloads struct {
 
 // Receive implements [swim.BroadcastHandler].
 func (p payloads) Receive(item []byte, sender ID) (swim.Key, bool, error) {
-	if replica.IsItem(item) && !p.deliveries.requests.wire.Foreign() {
-		return p.shared.receive(item, sender)
+	if replica.IsItem(item) && !p.shared.wire.Foreign() {
+		return p.shared.receiveChange(item, sender)
 	}
 	return p.deliveries.Receive(item, sender)
 }
 
-// accept handles a message or request that a member sent to us alone, or its question what became
-// of one. It returns the body of the answer for which there is room. There is none yet for the first
-// datagram with a question.
+// accept handles a direct message, a request, or a query for the outcome of a request. It returns the
+// body of the answer, at most room bytes. The first datagram of a request gets no answer yet.
 func (d *deliveries) accept(kind messageKind, from ID, number uint64, rest []byte, room int) ([]byte, error) {
 	id := messageNumber{from.Addr(), number}
-	became, answer, known := d.history.find(id)
+	result, answer, known := d.history.find(id)
 	if !known && kind != messageAgain {
 		age, payload, ok := readAge(rest)
 		if !ok {
 			return nil, errMessage
 		}
 		if d.history.isNew(age) {
-			became = d.take(kind, from, number, payload)
+			result = d.take(kind, from, number, payload)
 		}
-		if became == outcomeWaits && room != anyRoom {
+		if result == outcomeWaits && room != anyRoom {
 			return nil, nil // the sender repeats its message
 		}
 	}
-	return appendOutcome(number, became, answer, room), nil
+	return appendOutcome(number, result, answer, room), nil
 }
 
-// take lets a new message or request wait for the owner.
+// take queues a new message or request for the owner.
 func (d *deliveries) take(kind messageKind, from ID, number uint64, payload []byte) outcome {
-	m, became := Message{Kind: KindDirect, From: from}, outcomeTaken
+	m, result := Message{Kind: KindDirect, From: from}, outcomeTaken
 	if kind == messageQuestion {
 		m.Kind, m.request = KindRequest, &request{deliveries: d, from: from, number: number}
-		became = outcomeWaits
+		result = outcomeWaits
 	}
 	switch {
 	case len(payload) > d.maxMessage:
@@ -82,21 +82,114 @@ func (d *deliveries) take(kind messageKind, from ID, number uint64, payload []by
 	if refused := d.waiting.add(m); refused != outcomeTaken {
 		return refused
 	}
-	d.history.add(messageNumber{from.Addr(), number}, became, nil)
-	return became
+	d.history.add(messageNumber{from.Addr(), number}, result, nil)
+	return result
 }
 
 // answer remembers and sends the answer to a request.
 func (d *deliveries) answer(to ID, number uint64, answer []byte) {
 	d.history.add(messageNumber{to.Addr(), number}, outcomeAnswered, answer)
-	d.tell(to, appendOutcome(number, outcomeAnswered, answer, d.requests.room()))
+	d.reply(to, appendOutcome(number, outcomeAnswered, answer, d.requests.room()))
 }
 
-// tell sends the answer to a message, which may be our own.
-func (d *deliveries) tell(to ID, body []byte) {
-	if self := d.requests.core.Self().ID; to == self {
+// reply sends the answer to a message, which may be our own.
+func (d *deliveries) reply(to ID, body []byte) {
+	if self := d.core.Self().ID; to == self {
 		d.requests.pending.answered(message{kind: messageDone, from: self, to: to, body: body})
 		return
 	}
 	d.requests.send(messageDone, to, body)
 }
+
+// A request is the return address of a question.
+type request struct {
+	*deliveries
+	from       ID
+	number     uint64
+	isAnswered bool // the loop uses it
+}
+
+// The first byte of an answer of the owner.
+const (
+	answerGiven = iota
+	answerRefused
+)
+
+func (r *request) respond(kind byte, answer []byte) error {
+	if r == nil {
+		return errNoRequest
+	}
+	return r.try(func() error {
+		most := r.maxMessage
+		if r.requests.streams == nil {
+			most = min(most, r.requests.room()-outcomeSize-1)
+		}
+		switch {
+		case r.isAnswered:
+			return errAnswered
+		case len(answer) > most:
+			return &sizeError{"the answer has", len(answer), most}
+		}
+		r.isAnswered = true
+		r.answer(r.from, r.number, append([]byte{kind}, answer...))
+		return nil
+	})
+}
+
+// readAnswer reads an answer of another node.
+func readAnswer(from ID, b []byte) ([]byte, error) {
+	switch {
+	case len(b) == 0:
+	case b[0] == answerGiven:
+		return b[1:], nil
+	case b[0] == answerRefused:
+		return nil, &refusedError{from, string(b[1:]), nil}
+	}
+	return nil, errMessage
+}
+
+// A broadcast arrives many times, and is recognised by its content. On our own wire that is
+//
+//	broadcastItem | random 8 | origin | payload
+//
+// It has no number that an attacker could use up, and does not depend on a clock.
+const (
+	broadcastItem = 1 // changes of maps have another first byte
+	broadcastHead = 1 + 8
+)
+
+var errBroadcast = errors.New("selkie: not a broadcast of a node")
+
+func newBroadcast(origin ID, payload []byte) []byte {
+	head := [broadcastHead]byte{broadcastItem}
+	random(head[1:])
+	return append(appendID(head[:], origin), payload...)
+}
+
+// readBroadcast is the inverse of newBroadcast. The payload points into the item.
+func readBroadcast(item []byte) (origin ID, payload []byte, ok bool) {
+	if len(item) < broadcastHead || item[0] != broadcastItem {
+		return origin, nil, false
+	}
+	return readID(item[broadcastHead:])
+}
+
+// Receive handles the broadcast of an owner, as [swim.BroadcastHandler]. On foca's wire it has no origin,
+// so its sender counts as the origin.
+func (d *deliveries) Receive(item []byte, sender ID) (swim.Key, bool, error) {
+	origin, payload, ok := sender, item, true
+	if !d.wire.Foreign() {
+		origin, payload, ok = readBroadcast(item)
+	}
+	if !ok {
+		return swim.Key{}, false, errBroadcast
+	}
+	key, isNew := d.seen.Add(item, d.clock())
+	if isNew && origin.Addr() != d.core.Self().ID.Addr() {
+		d.waiting.add(Message{Kind: KindBroadcast, From: origin, Payload: bytes.Clone(payload)})
+	}
+	return key, isNew, nil
+}
+
+// Wants implements [swim.BroadcastHandler]. Every member passes payloads on.
+func (d *deliveries) Wants(swim.Member[swim.ID]) bool { return true }

@@ -2,11 +2,14 @@ package selkie
 
 import (
 	"fmt"
+	"log/slog"
+	"net/netip"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -69,5 +72,142 @@ func TestSlowOwnerLearnsWhatWasLost(t *testing.T) {
 		if time.Sleep(problemMemory); problemOf(node, ProblemLost) != "" {
 			t.Errorf("it says still %q", problemOf(node, ProblemLost))
 		}
+	})
+}
+
+func TestIsolatedWhenSeveralFellSilentTogether(t *testing.T) {
+	nobody := func(swim.Addr) bool { return false }
+	for _, c := range []struct {
+		name string
+		// last is in which round each member was heard last.
+		last []int
+		left func(swim.Addr) bool
+		want bool
+	}{
+		{"alone from the beginning", nil, nobody, false},
+		{"the survivor of two", []int{20}, nobody, false},
+		{"the survivor of three", []int{20, 20}, nobody, false},
+		{"one of four", []int{20, 18, 16}, nobody, true},
+		{"one of many", []int{20, 20, 20, 20, 19, 19, 15, 12, 3}, nobody, true},
+		{"one after another died", []int{20, 14, 3}, nobody, false},
+		{"one said goodbye", []int{20, 20, 20}, func(at swim.Addr) bool { return at == memberAt(1).ID.Addr() }, false},
+	} {
+		var i isolation
+		isolated := false
+		for round := range 100 {
+			for n, last := range c.last {
+				if round <= last {
+					i.received(memberAt(n).ID.Addr())
+				}
+			}
+			found := i.next(c.left)
+			if found && round < 20+silentRounds-1 {
+				t.Errorf("%s: isolated in round %d", c.name, round)
+			}
+			if isolated && !found {
+				t.Errorf("%s: no longer isolated in round %d, though nobody was heard", c.name, round)
+			}
+			isolated = found
+		}
+		if isolated != c.want {
+			t.Errorf("%s: isolated %v, want %v", c.name, isolated, c.want)
+		}
+		i.received(memberAt(9).ID.Addr())
+		if i.next(c.left) {
+			t.Errorf("%s: isolated though somebody was heard", c.name)
+		}
+	}
+}
+
+func problemOf(n *Node, kind ProblemKind) string {
+	for _, p := range n.Problems() {
+		if p.Kind == kind {
+			return p.Text
+		}
+	}
+	return ""
+}
+
+// cut has everything lost that goes to or from an address.
+func cut(network *mem.Network, at netip.AddrPort) {
+	isCut := func(from, to netip.AddrPort) bool { return from == at || to == at }
+	network.Change(func(n *mem.Network) { n.Lost, n.CutStream = isCut, isCut })
+}
+
+// TestNodeThatIsCutOffSaysSo also after it has declared the others down, in clusters
+// of the smallest size for which it can be known, and larger ones.
+func TestNodeThatIsCutOffSaysSo(t *testing.T) {
+	for _, size := range []int{4, 31} {
+		synctest.Test(t, func(t *testing.T) {
+			network := mem.NewNetwork()
+			nodes := cluster(t, network, size)
+			time.Sleep(time.Minute)
+			for _, n := range nodes {
+				if all := n.Problems(); len(all) > 0 {
+					t.Errorf("of %d, all well: %v", size, all)
+				}
+			}
+			cut(network, nodes[1].Self().Addr())
+			time.Sleep(12 * time.Second)
+			for range 10 {
+				if problemOf(nodes[1], ProblemIsolated) == "" {
+					t.Errorf("of %d, cut off: %v", size, nodes[1].Problems())
+				}
+				time.Sleep(time.Minute)
+			}
+			if all := nodes[0].Problems(); len(all) > 0 {
+				t.Errorf("the others of %d: %v", size, all)
+			}
+			cut(network, netip.AddrPort{})
+			time.Sleep(2 * time.Minute)
+			for _, n := range nodes {
+				if all := n.Problems(); len(all) > 0 {
+					t.Errorf("of %d, healed: %v", size, all)
+				}
+			}
+		})
+	}
+}
+
+func TestIsolationBeginsAfterSilentRoundsAndLastsUntilAPacket(t *testing.T) {
+	var i isolation
+	left := false
+	rounds := func(count int) (isolated bool) {
+		for range count {
+			isolated = i.next(func(swim.Addr) bool { return left })
+		}
+		return isolated
+	}
+	i.received(ann.Addr())
+	i.received(ben.Addr())
+	rounds(silentRounds)
+	i.received(eve.Addr())
+	equal(t, "a round too early", rounds(silentRounds), false)
+	equal(t, "in time", rounds(1), true)
+	left = true
+	equal(t, "without a packet", rounds(1), true)
+}
+
+func TestDiagnosisReportsAndEndsProblems(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := diagnosis{loop: idleLoop(t), problems: newProblems(nil), losses: func() []loss { return nil }}
+		log := logOf(&d.problems.log, slog.LevelInfo)
+		run := func(left bool) {
+			time.Sleep(d.core.Config().Period)
+			d.run(left, viewOf(0))
+		}
+		d.isolation.isolated = true
+		run(false)
+		log.want(t, "cut off")
+		run(true)
+		log.want(t, "problem solved")
+		d.steps.ahead = smallStep
+		run(true)
+		d.steps.ahead = -smallStep
+		run(true)
+		log.want(t, "stepped back by 1s")
+		time.Sleep(problemLogEvery)
+		run(true)
+		log.want(t, "stepped forward by 1s")
 	})
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/netip"
 	"strings"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -33,19 +33,15 @@ func sources(all ...SeedSource) func(*Config) { return func(c *Config) { c.Sourc
 
 // deafResolver replaces the resolver by one whose servers never answer.
 func deafResolver(t *testing.T) {
-	before := net.DefaultResolver
-	t.Cleanup(func() { net.DefaultResolver = before })
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
-		near, far := net.Pipe()
-		go func() {
-			for b := make([]byte, 1000); ; {
-				if _, err := far.Read(b); err != nil {
-					return
-				}
-			}
-		}()
-		return near, nil
-	}}
+	before := resolve
+	t.Cleanup(func() { resolve = before })
+	resolve = func(ctx context.Context, host string) ([]netip.Addr, error) {
+		if _, err := netip.ParseAddr(host); err == nil {
+			return before(ctx, host)
+		}
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 }
 
 func TestSilentSourcesDelayNobody(t *testing.T) {
@@ -66,6 +62,7 @@ func TestSilentSourcesDelayNobody(t *testing.T) {
 }
 
 func TestSourceThatLeadsToNoMemberIsAskedAgainSoon(t *testing.T) {
+	names(t, nil)
 	for name, first := range map[string]func() ([]string, error){
 		"empty":          func() ([]string, error) { return nil, nil },
 		"error":          func() ([]string, error) { return nil, errors.New("not now") },
@@ -454,4 +451,182 @@ func TestRepeatsAreBounded(t *testing.T) {
 	if !r.failed(1+2*86_400e9, "new") || len(r) != 1 {
 		t.Errorf("after two days %d are remembered", len(r))
 	}
+}
+
+func idleDiscovery(t *testing.T) (*discovery, *tap) {
+	r, p := idleRequests(t)
+	d := newDiscovery(r.loop, r, newProblems(r.log), &credentials{})
+	t.Cleanup(func() { must(t, d.check()) })
+	return d, p
+}
+
+// use adds a source, and lets its first lookups run.
+func (d *discovery) use(s SeedSource) *source {
+	used := &source{SeedSource: s}
+	d.useSources([]*source{used})
+	pass(d.loop, 0)
+	return used
+}
+
+func TestAddressIsAskedUntilItIsOfNoUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for name, c := range map[string]struct {
+			contact               contact
+			heard, joining, again bool
+		}{
+			"silent":                   {contact{id: ben}, false, false, true},
+			"gone":                     {contact{id: ben, gone: true}, false, false, false},
+			"ourselves":                {contact{id: ben, self: true}, false, false, false},
+			"saved member":             {contact{id: ann, member: ann}, false, false, true},
+			"another member was heard": {contact{id: ben}, true, false, false},
+			"Join: silent member":      {contact{id: ann}, true, true, true},
+			"Join: not a member yet":   {contact{id: ben, member: ben}, true, true, true},
+			"Join: member":             {contact{id: ann, member: ann}, true, true, false},
+		} {
+			d, _ := idleDiscovery(t)
+			s, again := sourceOf(), make(chan bool, 1)
+			if c.heard {
+				d.heardMember()
+			}
+			if c.joining {
+				s.joining = make(chan struct{})
+			}
+			round, end := s.round(time.Second)
+			go func() { again <- d.wait(s, &c.contact, round) }()
+			pass(d.loop, 0)
+			equal(t, name+": the round ends early", len(again) == 1, c.heard && !c.joining)
+			end()
+			pass(d.loop, 0)
+			equal(t, name, <-again, c.again)
+			equal(t, name+": rounds stay short", s.later(time.Hour) == maxJoinRetry, c.joining)
+		}
+	})
+}
+
+func TestLookupAsksOnlyAddressesThatNeedIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, p := idleDiscovery(t)
+		s := d.use(fixedSource(ben.Addr().String()))
+		must(t, d.check())
+		equal(t, "questions at first", len(p.messages()), 1)
+		want := func(when string, questions int) {
+			t.Helper()
+			d.askNow()
+			pass(d.loop, 0)
+			must(t, d.check())
+			equal(t, "questions "+when, len(p.messages()), questions)
+		}
+		want("while it is asked", 0)
+		d.heardMember()
+		pass(d.loop, time.Second/2)
+		want("after the search has ended", 1)
+		pass(d.loop, time.Second/2)
+		s.others()[0].self = true
+		want("to ourselves", 0)
+		d.use(fixedSource(ann.Addr().String()))
+		want("to a member", 0)
+		d.dropSources(d.lasting())
+	})
+}
+
+func TestHostThatIsDroppedDuringItsLookupIsNotAsked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		names(t, nil)
+		resolve = func(context.Context, string) ([]netip.Addr, error) {
+			time.Sleep(time.Second / 2)
+			return []netip.Addr{addrOf(ben).Addr()}, nil
+		}
+		d, p := idleDiscovery(t)
+		hosts := []string{"slow"}
+		d.use(from("list", func() ([]string, error) { return hosts, nil }))
+		hosts = nil
+		d.askNow()
+		pass(d.loop, time.Minute)
+		equal(t, "questions", len(p.messages()), 0)
+	})
+}
+
+func TestFailedLookupsAreLoggedAtOnceAndAProblemLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		names(t, nil)
+		d, _ := idleDiscovery(t)
+		log := logOf(&d.log, slog.LevelWarn)
+		d.use(from("registry", func() ([]string, error) { return nil, errTest }))
+		d.use(fixedSource("unknown"))
+		log.want(t, "seed source failed", "seed not found")
+		equal(t, "problems at first", len(d.problems.list(time.Now())), 0)
+		pass(d.loop, seedTimeout)
+		equal(t, "problems later", len(d.problems.list(time.Now())), 1)
+		d.heardMember()
+		d.checkSeeds()
+		equal(t, "problems with a member", len(d.problems.list(time.Now())), 0)
+	})
+}
+
+func TestNodeIsReadyAsSoonAsNoSeedCanAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for _, s := range []SeedSource{from("empty", func() ([]string, error) { return nil, nil }), fixedSource(ben.Addr().String())} {
+			d, _ := idleDiscovery(t)
+			d.use(s)
+			pass(d.loop, 2*firstSeedRetry)
+			equal(t, s.Name, d.ready, true)
+		}
+	})
+}
+
+func TestSeedOnAStreamCountsOnlyWithItsLastMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, p := idleDiscovery(t)
+		log, c := logOf(&d.log, slog.LevelDebug), &contact{id: ben}
+		p.serve = answers(message{messagePong, ben, me, nil})
+		go d.askByStream(sourceOf(c), c)
+		pass(d.loop, 0)
+		equal(t, "member", c.member, ID{})
+		log.want(t, "broke off")
+		must(t, d.core.Leave(d.out))
+		equal(t, "announcement after leaving", d.announcement(ben), message{messagePacket, me, ben, nil}.bytes())
+	})
+}
+
+func TestRemovedSeedIsNoProblem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t, mem.NewNetwork(), addr(0), seeds(addr(1)))
+		time.Sleep(seedTimeout + time.Second)
+		equal(t, "problems with the seed", len(n.Problems()), 1)
+		if n.Stats().Protocol.Sent[swim.MessageAnnounce] == 0 {
+			t.Error("the core does not contact the seed")
+		}
+		must(t, n.SetSeeds(nil))
+		equal(t, "problems without it", n.Problems(), nil)
+	})
+}
+
+func TestAnswerForADroppedSourceIsIgnored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, p := idleDiscovery(t)
+		c := &contact{id: ben}
+		s := sourceOf(c)
+		s.ctx, s.end = context.WithCancel(t.Context())
+		p.serve = answers(message{messageDone, ben, me, nil})
+		go d.askByStream(s, c)
+		question := <-d.calls
+		question.f()
+		close(question.done)
+		synctest.Wait() // the answer waits for the loop
+		s.end()
+		pass(d.loop, 0)
+		equal(t, "contacted", receivers(d.loop), nil)
+	})
+}
+
+func TestContextOfASourceEndsWithItsAnswer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, _ := idleDiscovery(t)
+		var given context.Context
+		d.use(SeedSource{Find: func(ctx context.Context) ([]string, error) {
+			given = ctx
+			return nil, nil
+		}})
+		wantError(t, "context", given.Err(), context.Canceled)
+	})
 }

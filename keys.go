@@ -1,13 +1,15 @@
 package selkie
 
 import (
-	"cmp"
+	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/frame"
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
@@ -42,57 +44,43 @@ type KeyStatus struct {
 // Keys returns the status of every key that this node has or an active member has announced, sorted by
 // ID. Members announce the IDs of their keys, never the keys.
 func (n *Node) Keys() []KeyStatus {
-	known := make(map[KeyID]*KeyStatus)
-	status := func(id KeyID) *KeyStatus {
-		if known[id] == nil {
-			known[id] = &KeyStatus{ID: id}
-		}
-		return known[id]
-	}
+	known := make(map[KeyID]KeyStatus)
 	var peers []Member
 	err := n.do(func() {
-		for m := range n.Members() {
-			if isPeer(m) && (m.metadata != "" || !n.core.Unanswered(m.ID)) {
-				peers = append(peers, m)
-			}
-		}
-		for _, a := range n.arrivals.held {
-			peers = append(peers, memberOf(a.note.Member, time.Now()))
-		}
-		box := n.datagrams.box()
-		if box == nil {
-			return
-		}
-		for i, use := range box.Keys() {
-			s := status(use.ID)
-			s.Held, s.Primary = true, i == 0
-			if use.Heard != 0 {
-				s.Heard = time.Now().Add(swim.Instant(use.Heard).Sub(n.clock()))
+		peers = n.publisher.peers()
+		if box := n.datagrams.box(); box != nil {
+			for i, use := range box.Keys() {
+				known[use.ID] = KeyStatus{Held: true, Primary: i == 0, Heard: timeOf(swim.Instant(use.Heard), time.Now(), n.clock())}
 			}
 		}
 	})
 	if err != nil {
 		return nil
 	}
+	return keyStatuses(known, peers)
+}
+
+// keyStatuses completes the status of our own keys, and adds the keys of other members.
+func keyStatuses(ours map[KeyID]KeyStatus, peers []Member) []KeyStatus {
+	ids := slices.Collect(maps.Keys(ours))
 	for _, m := range peers {
-		for _, id := range m.keys() {
-			status(id)
-		}
+		ids = append(ids, m.keys()...)
 	}
-	for _, s := range known {
+	slices.SortFunc(ids, func(a, b KeyID) int { return bytes.Compare(a[:], b[:]) })
+	statuses := []KeyStatus{}
+	for _, id := range slices.Compact(ids) {
+		s := ours[id]
+		s.ID = id
 		for _, m := range peers {
-			if !slices.Contains(m.keys(), s.ID) {
+			keys := m.keys()
+			if !slices.Contains(keys, id) {
 				s.Missing = append(s.Missing, m)
 			}
-			if keys := m.keys(); len(keys) == 0 || keys[0] == s.ID {
+			if len(keys) == 0 || keys[0] == id {
 				s.Using = append(s.Using, m)
 			}
 		}
-	}
-	all := slices.SortedFunc(maps.Values(known), func(a, b *KeyStatus) int { return cmp.Compare(a.ID.String(), b.ID.String()) })
-	statuses := make([]KeyStatus, len(all))
-	for i, s := range all {
-		statuses[i] = *s
+		statuses = append(statuses, s)
 	}
 	return statuses
 }
@@ -129,4 +117,75 @@ func (n *Node) ReloadKeys(keys ...Key) error {
 		}
 		return nil
 	})
+}
+
+// credentials are in each of our packets: the name of the cluster and the key.
+type credentials struct {
+	cluster string
+	hash    [4]byte // of the name, as packets have it
+	keys    []KeyID // the first one seals, and all are accepted
+}
+
+func newCredentials(cluster string, keys []Key) credentials {
+	return credentials{cluster: cluster, hash: sealed.ClusterOf(cluster), keys: idsOf(keys)}
+}
+
+func idsOf(keys []Key) []KeyID {
+	ids := make([]KeyID, len(keys))
+	for i, k := range keys {
+		ids[i] = k.ID()
+	}
+	return ids
+}
+
+// String describes the credentials for the log.
+func (c *credentials) String() string {
+	key := "no key"
+	if len(c.keys) > 0 {
+		key = "key " + c.keys[0].String()
+	}
+	return fmt.Sprintf("cluster %q, %s", c.cluster, key)
+}
+
+// A mismatch is how the credentials of another node differ from ours.
+type mismatch uint8
+
+const (
+	match        mismatch = iota
+	otherVersion          // or another program
+	otherCluster
+	otherKey
+	noKey // we have one
+)
+
+// compare compares the credentials of another node with ours. The key is zero if it has none.
+func (c *credentials) compare(cluster [4]byte, key KeyID) mismatch {
+	switch {
+	case cluster != c.hash:
+		return otherCluster
+	case key == KeyID{} && len(c.keys) == 0, slices.Contains(c.keys, key):
+		return match
+	case key == KeyID{}:
+		return noKey
+	}
+	return otherKey
+}
+
+// examine finds out whether the credentials are the reason why a datagram was refused. They match
+// if it is damaged or forged.
+func (c *credentials) examine(datagram []byte, fault error) (mismatch, KeyID) {
+	if clear, err := sealed.ReadClear(datagram); err == nil {
+		why := c.compare(clear.Cluster, clear.Key)
+		if why == match && errors.Is(fault, sealed.FaultPayload) {
+			why = otherVersion // it has the key, and we cannot read the rest
+		}
+		return why, clear.Key
+	}
+	switch cluster, err := frame.ReadCluster(datagram); {
+	case err == nil:
+		return c.compare(cluster, KeyID{}), KeyID{}
+	case errors.Is(err, frame.FaultVersion):
+		return otherVersion, KeyID{}
+	}
+	return match, KeyID{}
 }

@@ -1,6 +1,7 @@
 package selkie
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"math/rand/v2"
@@ -13,10 +14,15 @@ import (
 // knows some active members.
 func idleLoop(t *testing.T, members ...swim.Member[ID]) *loop {
 	t.Helper()
+	return loopOf(t, memberAt(0).ID, members...)
+}
+
+func loopOf(t testing.TB, self ID, members ...swim.Member[ID]) *loop {
+	t.Helper()
 	l := newLoop(slog.New(slog.DiscardHandler))
 	cfg := swim.LAN(100)
 	cfg.Notify.Updated = true
-	core, err := swim.New(memberAt(0).ID, cfg, swim.Compact(), rand.New(rand.NewPCG(1, 2)))
+	core, err := swim.New(self, cfg, swim.Compact(), rand.New(rand.NewPCG(1, 2)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,4 +60,24 @@ func TestCallsFailWhenTheLoopHasEnded(t *testing.T) {
 	if err := l.do(func() { calls++ }); err != ErrClosed || calls != 1 {
 		t.Errorf("after the end: %d calls, %v", calls, err)
 	}
+}
+
+func TestIgnoredErrorsAreInTheDebugLog(t *testing.T) {
+	l := idleLoop(t)
+	log := logOf(&l.log, slog.LevelDebug)
+	l.ignore(nil)
+	l.ignore(errTest)
+	log.want(t, errTest.Error())
+}
+
+func TestWatchYieldsNothingAfterItsContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var got []int
+	watch(ctx, idleLoop(t), nil, func() []int { return []int{1, 2} }, func(i int) bool {
+		got = append(got, i)
+		cancel()
+		return true
+	})
+	equal(t, "items", got, []int{1})
 }

@@ -50,7 +50,7 @@ func (m Member) Addr() netip.AddrPort { return m.ID.Addr().AddrPort() }
 // String returns the address and the state.
 func (m Member) String() string { return fmt.Sprintf("%v %v", m.Addr(), m.State) }
 
-// same reports whether two records say the same. Since is not part of it.
+// same reports whether two records are equal, apart from Since.
 func (m Member) same(o Member) bool {
 	m.Since = o.Since
 	return m == o
@@ -91,9 +91,8 @@ func (n *Node) Self() Member { return n.members.view().self }
 // change in order. It never delays the node. A watcher that falls more than [Config.EventBuffer]
 // events behind gets a new snapshot instead of them.
 //
-// The events add up to [Node.Members]: who starts with the members of a snapshot, puts the member of
-// each event in the place of the one at its address, and deletes it with [EventForgotten], has the
-// same members as the node.
+// The events add up to [Node.Members]: start with the members of a snapshot, store the member of each
+// event under its address, and delete it after [EventForgotten].
 //
 // The sequence ends with ctx, and when the node is closed.
 func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
@@ -101,24 +100,10 @@ func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
 		w := n.members.subscribe()
 		defer n.members.unsubscribe(w)
 		var batch []Event
-		for open := true; ; {
+		watch(ctx, n.loop, w.wake, func() []Event {
 			batch = n.members.take(w, batch)
-			for _, e := range batch {
-				if ctx.Err() != nil || !yield(e) {
-					return
-				}
-			}
-			if !open {
-				return
-			}
-			select {
-			case <-w.wake:
-			case <-ctx.Done():
-				return
-			case <-n.stopped:
-				open = false
-			}
-		}
+			return batch
+		}, yield)
 	}
 }
 
@@ -127,10 +112,6 @@ type members struct {
 	current atomic.Pointer[view]
 	buffer  int           // events that a watcher may be behind
 	lost    atomic.Uint64 // how often a watcher fell behind
-
-	compared swim.Instant // when the view was last compared with the core; the loop owns it
-	// forgotten has the identities of [Node.Forget]. The loop owns it.
-	forgotten map[swim.Addr]ID
 
 	// The mutex lets watchers see a view and its events at once.
 	mu       sync.Mutex
@@ -147,7 +128,7 @@ type watcher struct {
 }
 
 func newMembers(buffer int, v *view) *members {
-	m := &members{buffer: buffer, forgotten: make(map[swim.Addr]ID), watchers: make(map[*watcher]struct{})}
+	m := &members{buffer: buffer, watchers: make(map[*watcher]struct{})}
 	m.current.Store(v)
 	return m
 }
@@ -179,7 +160,7 @@ func (m *members) push(w *watcher, events []Event) {
 	signal(w.wake)
 }
 
-// take returns what a watcher has not seen, in memory that it no longer needs.
+// take returns the pending events of a watcher. It reuses the memory of the previous result.
 func (m *members) take(w *watcher, memory []Event) []Event {
 	m.mu.Lock()
 	events := w.pending

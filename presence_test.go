@@ -2,16 +2,20 @@ package selkie
 
 import (
 	"bytes"
+	"context"
+	"fmt"
 	"log/slog"
 	"math"
 	"net/netip"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/transport/sealed"
 )
 
 // TestRestartWithinOneMomentIsANewGeneration, however often, and after leaving, too.
@@ -121,5 +125,155 @@ func TestMemberThatWasDeclaredDownIsTold(t *testing.T) {
 		if !strings.Contains(said.String(), "we were declared down") {
 			t.Errorf("logged: %s", said.String())
 		}
+	})
+}
+
+// The other members see that a member has left, and not that it is down, however soon it leaves.
+func TestMembersThatLeaveSoonAreNotDown(t *testing.T) {
+	key := NewKey()
+	for i, latency := range []time.Duration{time.Millisecond, 20 * time.Millisecond, 50 * time.Millisecond, 50 * time.Millisecond} {
+		secret := func(c *Config) {
+			if i == 3 {
+				c.Keys = []Key{key}
+			}
+		}
+		for quarters := range time.Duration(20) {
+			stay := quarters * latency / 4
+			t.Run(fmt.Sprintf("%v over %v, sealed %v", stay, latency, i == 3), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					network := mem.NewNetwork()
+					network.Latency = latency
+					var hosts []*Node
+					for i := range 3 {
+						hosts = append(hosts, start(t, network, addr(i), seeds(addr(0)), secret))
+					}
+					time.Sleep(10 * time.Second)
+					visitor := start(t, network, addr(9), seeds(addr(0), addr(1)), secret)
+					time.Sleep(stay)
+					if err := visitor.Leave(t.Context()); err != nil {
+						t.Fatal(err)
+					}
+					if err := visitor.Close(); err != nil {
+						t.Fatal(err)
+					}
+					time.Sleep(2 * time.Minute)
+					for _, host := range hosts {
+						wantStates(t, host, Down, 0)
+						wantStates(t, host, Alive, len(hosts))
+					}
+				})
+			})
+		}
+	}
+}
+
+// TestReusedAddressDoesNotConnectClusters, whether the new process there is alone or has
+// joined another cluster, and however long the old one has been down.
+func TestReusedAddressDoesNotConnectClusters(t *testing.T) {
+	for _, rest := range []time.Duration{0, 2 * time.Second, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			network := mem.NewNetwork()
+			otters := []*Node{start(t, network, addr(0)), start(t, network, addr(1), seeds(addr(0)))}
+			third := start(t, network, addr(2), seeds(addr(0)))
+			heron := start(t, network, addr(3))
+			time.Sleep(3 * time.Second)
+			third.Close()
+			time.Sleep(rest)
+
+			other := start(t, network, addr(2))
+			time.Sleep(10 * time.Minute)
+			wantStates(t, other, Alive, 1)
+			if err := other.Join(t.Context(), addr(3)); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(10 * time.Minute)
+			for _, n := range []*Node{other, heron, otters[0], otters[1]} {
+				wantStates(t, n, Alive, 2)
+			}
+			wantState(t, heron, addr(2), Alive)
+			wantState(t, otters[0], addr(1), Alive)
+		})
+	}
+}
+
+func TestIdentityFollowsOurName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		names(t, map[string][]string{"same": {"10.9.9.9", addrOf(me).Addr().String()}, "invalid": {"fe80::1%no-such-zone"}, "moved": {"10.9.9.9"}})
+		r, _ := idleRequests(t)
+		p := presence{loop: r.loop, lookups: make(repeats)}
+		log := logOf(&p.log, slog.LevelInfo)
+		for _, name := range []string{"same:1", "unknown:1", "invalid:1", "moved:1"} {
+			equal(t, "identity before "+name, p.core.Self().ID, me)
+			go p.follow(name, addrOf(me))
+			pass(p.loop, 0)
+		}
+		log.want(t, "not found", "cannot change", "to=10.9.9.9:1")
+	})
+}
+
+func TestOnlyAnAdvertisedNameIsLookedUpAgain(t *testing.T) {
+	names(t, nil)
+	for advertise, want := range map[string]string{"": addr(0), addr(0): addr(0), "name": addr(1)} {
+		synctest.Test(t, func(t *testing.T) {
+			var lookups atomic.Int32
+			resolve = func(context.Context, string) ([]netip.Addr, error) {
+				return []netip.Addr{netip.AddrFrom4([4]byte{10, 0, 0, byte(lookups.Add(1))})}, nil
+			}
+			var log *logBook
+			n := start(t, mem.NewNetwork(), addr(0), func(c *Config) { c.Advertise, log = advertise, logOf(&c.Log, slog.LevelWarn) })
+			time.Sleep(maxRetry * 3 / 2)
+			equal(t, advertise, n.Self().Addr().String(), want)
+			log.want(t)
+		})
+	}
+}
+
+func TestEndedGenerationCountsOnlyForAMoment(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for age, want := range map[time.Duration]uint64{-1: 0, 0: 7, endedMemory: 7, endedMemory + 1: 0} {
+			e := endedGenerations{last: map[swim.Addr]endedGeneration{ann.Addr(): {7, time.Now().Add(-age)}}}
+			equal(t, age.String(), e.latest(ann.Addr()), want)
+		}
+	})
+}
+
+func TestSecondLeaveWaitsForTheFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		a, _ := pair(t, network)
+		cut(network, a.Self().Addr())
+		if a.Leave(expired(t)) == nil {
+			t.Error("it left without an ack")
+		}
+		must(t, a.Leave(t.Context()))
+	})
+}
+
+func TestNodeThatLeftRepeatsNoEarlierPacket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, p := idleNode(t, Config{Keys: []Key{keyA}})
+		n.requests.send(messageWho, generation(ann, 0), nil)
+		challenge, _ := sealedFor(t, ann).unwrap(p.sent[0], addrOf(me))
+		go n.Leave(t.Context())
+		pass(n.loop, 0)
+		_, err := n.datagrams.open(received{&challenge.reply, addrOf(ann)})
+		wantError(t, "challenge", err, sealed.FaultChallenge)
+	})
+}
+
+func TestLeaveReturnsAfterTheTurnInWhichItEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{})
+		state := make(chan State, 1)
+		go func() {
+			n.Leave(t.Context())
+			state <- n.Self().State
+		}()
+		pass(n.loop, 0)
+		n.takeNotifications()
+		synctest.Wait()
+		n.publish()
+		pass(n.loop, 0)
+		equal(t, "state", <-state, Left)
 	})
 }

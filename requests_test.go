@@ -2,10 +2,13 @@ package selkie
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -164,4 +167,151 @@ func TestSendSaysWhatBecameOfAMessage(t *testing.T) {
 			t.Errorf("to ourselves, who take none: %v", err)
 		}
 	})
+}
+
+func messageIDs(t testing.TB) []ID {
+	var ids []ID
+	for _, at := range []string{"10.0.0.1:7946", "[2001:db8::1]:1", "[fe80::1%7]:65535"} {
+		id, err := swim.NewID(netip.MustParseAddrPort(at), 1<<40)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ids = append(ids, id)
+	}
+	return ids
+}
+
+func TestMessagesAreReadAsTheyWereWritten(t *testing.T) {
+	for _, from := range messageIDs(t) {
+		for _, to := range messageIDs(t) {
+			b := appendMessage(nil, messageEntries, from, to)
+			if len(b) > maxMessageHeader {
+				t.Errorf("a header of %d bytes, of at most %d", len(b), maxMessageHeader)
+			}
+			m, ok := readMessage(append(b, "body"...))
+			if !ok || m.kind != messageEntries || m.from != from || m.to != to || string(m.body) != "body" {
+				t.Errorf("read %+v, %v", m, ok)
+			}
+			for n := range b {
+				if m, ok := readMessage(b[:n]); ok {
+					t.Errorf("cut to %d bytes it is %+v", n, m)
+				}
+			}
+		}
+	}
+}
+
+func TestMetadataIsReadAsItWasWritten(t *testing.T) {
+	large := make(map[string]string)
+	for i := range 500 {
+		large[fmt.Sprint("key-", i)] = fmt.Sprint("value-", i*i)
+	}
+	for _, tags := range []map[string]string{nil, {"": ""}, {"b": "2", "a": "1"}, large} {
+		keys := []KeyID{{1}, {2, 3, 4, 5}}
+		m := Member{metadata: newMetadata("näme", keys, tags)}
+		b := string(m.metadata)
+		if !isMetadata(b) || m.Name() != "näme" || !slices.Equal(m.keys(), keys) || !maps.Equal(maps.Collect(m.Tags()), tags) {
+			t.Fatalf("%d tags are read from %q", len(tags), b)
+		}
+		for _, damaged := range []string{"", b[:len(b)-1], b + "\x00", b + "\x01z\x00\x01z\x00", "\x00\x01k"} {
+			if isMetadata(damaged) {
+				t.Errorf("%.50q is metadata", damaged)
+			}
+		}
+	}
+}
+
+// FuzzReadMessage checks that anything can be read without a panic, and that metadata is the same
+// when it is written again.
+func FuzzReadMessage(f *testing.F) {
+	ids := messageIDs(f)
+	f.Add(appendMessage(nil, messagePing, ids[0], ids[1]))
+	f.Add(append(appendMessage(nil, messageEntries, ids[0], ids[1]), newMetadata("n", []KeyID{{1}}, map[string]string{"a": "1"})...))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		m, ok := readMessage(data)
+		if !ok {
+			return
+		}
+		if again := append(appendMessage(nil, m.kind, m.from, m.to), m.body...); len(again) > len(data)+64 {
+			t.Fatalf("%x is read as %x", data, again)
+		}
+		if read := (Member{metadata: metadata(m.body)}); isMetadata(string(m.body)) {
+			tags := maps.Collect(read.Tags())
+			again := Member{metadata: newMetadata(read.Name(), read.keys(), tags)}
+			if again.Name() != read.Name() || !maps.Equal(maps.Collect(again.Tags()), tags) {
+				t.Fatalf("%q becomes %q", read.metadata, again.metadata)
+			}
+		}
+	})
+}
+
+func idAt(t *testing.T, i int) ID {
+	t.Helper()
+	id, err := swim.NewID(netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 1, byte(i >> 8), byte(i)}), 1), 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return id
+}
+
+// requestOf returns a request with number 7 and age 0.
+func requestOf(kind messageKind, from, to ID, introduction []byte) message {
+	body := append(binary.BigEndian.AppendUint64(nil, 7), byte(len(introduction)))
+	return message{kind, from, to, appendAge(append(body, introduction...), 0)}
+}
+
+func TestRequestOfAStrangerNeedsAMatchingIntroduction(t *testing.T) {
+	hello := func(from, to ID) []byte { return packetOf(swim.MessageGossip, from, to) }
+	for name, c := range map[string]struct {
+		from, to     ID
+		introduction []byte
+		isNew        bool
+		want         error
+	}{
+		"member":                 {ann, me, nil, false, nil},
+		"new member without one": {ann, me, nil, true, errMessage},
+		"stranger":               {ben, me, hello(ben, me), false, nil},
+		"of another sender":      {ben, me, hello(ann, me), false, errMessage},
+		"for another receiver":   {ben, me, hello(ben, ann), false, errMessage},
+		"misaddressed":           {ann, ben, hello(ann, ben), false, ErrNotMember},
+		"member that left":       {eve, me, hello(eve, me), false, ErrNotMember},
+	} {
+		r, _ := idleRequests(t)
+		learn(t, r.loop, gone(eve))
+		_, _, err := r.open(requestOf(messagePing, c.from, c.to, c.introduction), c.isNew)
+		wantError(t, name, err, c.want)
+	}
+}
+
+func TestWhoIsAnsweredOnlyWithANumberAndWhileWeTakePart(t *testing.T) {
+	r, p := idleRequests(t)
+	number := make([]byte, 8)
+	wantError(t, "long body", r.answerWho(message{messageWho, ben, me, make([]byte, 9)}), errMessage)
+	must(t, r.answerWho(message{messageWho, ben, me, number}))
+	must(t, r.core.Leave(r.out))
+	wantError(t, "after leaving", r.answerWho(message{messageWho, ben, me, number}), errMessage)
+	equal(t, "answers", p.messages(), []message{{messagePong, me, ben, number}})
+}
+
+func TestPacketOnAStreamMustBeOfItsSender(t *testing.T) {
+	r, _ := idleRequests(t)
+	for from, want := range map[ID]int{ann: 1, ben: 0} {
+		acks, err := r.answerPacket(message{messagePacket, from, me, packetOf(swim.MessagePing, ann, me)})
+		if len(acks) != want || (err == nil) != (want == 1) {
+			t.Errorf("%v: %d acks, %v", from, len(acks), err)
+		}
+	}
+}
+
+func TestNumbersOfRequestsDifferAfterARestart(t *testing.T) {
+	if first, second := newPending().add(ann, nil), newPending().add(ann, nil); first == second {
+		t.Errorf("both begin with %d", first)
+	}
+}
+
+func TestMessagesOfUnknownKindsAreRefused(t *testing.T) {
+	for _, kind := range []messageKind{0, numMessageKinds} {
+		_, ok := readMessage(message{kind, ann, me, nil}.bytes())
+		equal(t, fmt.Sprint("kind ", kind), ok, false)
+	}
 }

@@ -1,8 +1,11 @@
 package selkie
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"hash/fnv"
+	"maps"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -15,22 +18,22 @@ import (
 // travel in packets of the core, and many or large ones over a stream. The loop owns it.
 type shared struct {
 	*loop
-	requests *requests
-	store    replica.Store
-	mu       sync.Mutex // guards open, because Map is called after the end, too
-	open     map[string]*Map
+	streams *streams // nil if the transport has none
+	store   replica.Store
+	mu      sync.Mutex // guards open, because Map is called after the end, too
+	open    map[string]*Map
 
-	own       metadata
-	self      swim.Member[ID] // as the store has it
-	described []ID            // members with new metadata that is not published yet
+	own     metadata
+	self    swim.Member[ID] // as the store has it
+	updated []ID            // members with new metadata that is not published yet
 
 	seed     ID            // through which we joined, until we ask it for its entries
 	fetching bool          // over a stream
 	copied   chan struct{} // closed when we have the entries from before we joined
 }
 
-func newShared(l *loop, r *requests, storage *storage, merge map[string]MergeFunc) *shared {
-	s := &shared{loop: l, requests: r, open: make(map[string]*Map), copied: make(chan struct{})}
+func newShared(l *loop, streams *streams, storage *storage, merge map[string]MergeFunc) *shared {
+	s := &shared{loop: l, streams: streams, open: make(map[string]*Map), copied: make(chan struct{})}
 	close(s.copied)
 	s.store = replica.Store{Merge: merge, Random: rand.Uint64, Changed: func(e *replica.Entry) {
 		storage.touch()
@@ -39,14 +42,14 @@ func newShared(l *loop, r *requests, storage *storage, merge map[string]MergeFun
 		}
 	}}
 	s.store.Metadata.Valid = isMetadata
-	s.store.Metadata.Changed = func(owner string) { s.described = append(s.described, idOf(owner)) }
+	s.store.Metadata.Changed = func(owner string) { s.updated = append(s.updated, idOf(owner)) }
 	if storage != nil {
 		storage.maps = &s.store
 	}
 	return s
 }
 
-// writerOf returns what stands for a member in the stamps of its entries.
+// writerOf returns the number that identifies a member in the stamps of its entries.
 func writerOf(id ID) uint64 {
 	h := fnv.New64a()
 	h.Write([]byte(id.Addr().String()))
@@ -68,8 +71,8 @@ func (s *shared) find(name string) *Map {
 	return found
 }
 
-// receive handles a change that travels by gossip.
-func (s *shared) receive(item []byte, from ID) (swim.Key, bool, error) {
+// receiveChange handles a change that travels by gossip.
+func (s *shared) receiveChange(item []byte, from ID) (swim.Key, bool, error) {
 	name, version, spread, err := s.store.Receive(time.Now(), item, from == s.core.Self().ID)
 	return swim.Key{Name: name, Version: version}, spread, err
 }
@@ -108,7 +111,7 @@ func (s *shared) joined() {
 // copy exchanges entries with the member that has let us in, as soon as we have its list of members.
 func (s *shared) copy() {
 	seed := s.seed
-	if seed == (ID{}) || s.fetching || s.core.Reading() {
+	if s.fetching || s.core.Reading() {
 		return
 	}
 	if s.seed = (ID{}); s.mayFetch(seed) {
@@ -120,7 +123,17 @@ func (s *shared) copy() {
 	}
 }
 
-// copyTime is how long Join waits for entries, of which later ones are still fetched.
+// copyAgain asks a member for its entries, unless a copy has begun since the one that is given. It
+// reports whether the request is on its way.
+func (s *shared) copyAgain(seed ID, since chan struct{}) bool {
+	if s.copied == since {
+		s.seed = seed
+		s.copy()
+	}
+	return s.seed == (ID{})
+}
+
+// copyTime is how long Join waits for entries. The fetch goes on after that.
 const copyTime = 3 * time.Second
 
 // waitForCopy waits for the entries from before we joined, for a limited time.
@@ -145,7 +158,7 @@ const (
 
 // mayFetch reports whether a stream to a member may be opened now.
 func (s *shared) mayFetch(from ID) bool {
-	return s.requests.streams != nil && !s.fetching && s.isActive(from) && s.core.Reached(from)
+	return s.streams != nil && !s.fetching && s.isActive(from) && s.core.Reached(from)
 }
 
 // fetch sends items to a member over a stream, and takes the entries that answer them. The channel is closed
@@ -160,7 +173,7 @@ func (s *shared) fetch(from ID, items ...[]byte) (done chan struct{}) {
 		ctx, cancel := context.WithTimeout(s.ctx, time.Minute)
 		defer cancel()
 		defer close(done)
-		err := s.requests.streams.ask(ctx, from, question, func(answer message) error {
+		err := s.streams.ask(ctx, from, question, func(answer message) error {
 			if answer.kind != messageEntries {
 				return errMessage
 			}
@@ -169,7 +182,7 @@ func (s *shared) fetch(from ID, items ...[]byte) (done chan struct{}) {
 		if err != nil {
 			s.log.Debug("entries not fetched: they are found later", "member", from.Addr(), "error", err)
 		}
-		_ = s.do(func() { s.fetching = false }) // the node may be closed by now
+		s.report(func() { s.fetching = false })
 	})
 	return done
 }
@@ -186,16 +199,125 @@ func (s *shared) answer(question []byte) (parts [][]byte, err error) {
 		s.ignore(err)
 		entries = append(entries, more...)
 	}
-	var part []byte
 	for _, item := range entries {
-		if len(part) > 0 && len(part)+len(item) > replica.MaxValue {
-			parts = append(parts, part)
-			part = nil
+		if len(parts) == 0 || len(parts[len(parts)-1])+len(item) > replica.MaxValue {
+			parts = append(parts, nil)
 		}
-		part = replica.AppendItem(part, item)
-	}
-	if len(part) > 0 {
-		parts = append(parts, part)
+		parts[len(parts)-1] = replica.AppendItem(parts[len(parts)-1], item)
 	}
 	return parts, nil
+}
+
+// ownerOf returns an identity as the store names it.
+func ownerOf(id ID) string { return string(appendID(make([]byte, 0, maxMessageHeader/2), id)) }
+
+// idOf is the inverse of ownerOf.
+func idOf(owner string) ID {
+	id, _, _ := readID([]byte(owner))
+	return id
+}
+
+// setOwn replaces our own metadata, and announces its version.
+func (s *shared) setOwn(next metadata) error {
+	self := s.core.Self()
+	size, most := next.size(), MaxMetadata
+	if s.streams == nil { // it has to fit into a datagram
+		most = size + s.core.MaxPayload() - replica.MetadataSize(ownerOf(self.ID), string(next))
+	}
+	if size > most {
+		return &sizeError{"name and tags take", size, most}
+	}
+	if err := s.core.SetMetadata(self.Metadata+1, s.out); err != nil {
+		return fmt.Errorf("selkie: %w", err)
+	}
+	s.own = next
+	return nil
+}
+
+// changeTags replaces our tags by the result of f. Any goroutine may call it.
+func (s *shared) changeTags(f func(map[string]string) map[string]string) error {
+	if s.wire.Foreign() {
+		return errForeign
+	}
+	return s.try(func() error {
+		self := Member{metadata: s.own}
+		return s.setOwn(newMetadata(self.Name(), self.keys(), f(maps.Collect(self.Tags()))))
+	})
+}
+
+// takeUpdated returns the members whose metadata has changed since the last call.
+func (s *shared) takeUpdated() (ids []ID) {
+	ids, s.updated = s.updated, nil
+	return ids
+}
+
+// restore takes the maps and the metadata of a saved state. The core has its members already.
+func (s *shared) restore(snapshot []byte) {
+	for m := range s.core.Active() {
+		s.expect(m)
+	}
+	if err := s.store.Restore(s.started, snapshot); err != nil {
+		s.log.Warn("some saved entries of maps were not restored", "error", err)
+	}
+}
+
+// followSelf keeps our entry at the identity and version that the core announces. The core raises the
+// version if another member knows a higher one (rule 2.6).
+func (s *shared) followSelf() {
+	if self := s.core.Self(); self != s.self {
+		s.self = self
+		s.store.Writer = writerOf(self.ID)
+		s.store.Metadata.SetOwn(ownerOf(self.ID), self.Metadata, string(cmp.Or(s.own, noMetadata)))
+	}
+}
+
+// metadataOf returns the latest metadata of a member that we have.
+func (s *shared) metadataOf(id ID) metadata { return metadata(s.store.Metadata.Get(ownerOf(id))) }
+
+// expect looks for the metadata that a member has announced, as long as the member is active.
+func (s *shared) expect(m swim.Member[ID]) {
+	if !m.Active() {
+		m.Metadata = 0
+	}
+	s.store.Metadata.Expect(ownerOf(m.ID), m.Metadata)
+}
+
+// forget removes the metadata of an identity.
+func (s *shared) forget(id ID) { s.store.Metadata.Forget(ownerOf(id)) }
+
+// forgetUnknown removes the metadata of the members that the core has forgotten.
+func (s *shared) forgetUnknown() {
+	for owner := range s.store.Metadata.Owners() {
+		id := idOf(owner)
+		if m, _ := s.core.Member(id.Addr()); m.ID != id && id != s.self.ID {
+			s.forget(id)
+		}
+	}
+}
+
+// heard notes the sender of a packet as a member that may have missing metadata.
+func (s *shared) heard(packet []byte) {
+	if s.store.Metadata.NumMissing() == 0 {
+		return
+	}
+	if _, from, _, _ := swim.Ends(packet); s.isActive(from) {
+		s.store.Metadata.Heard(ownerOf(from))
+	}
+}
+
+// due returns when to ask for missing metadata.
+func (s *shared) due() swim.Instant {
+	member, wait := s.store.Metadata.Due(time.Now())
+	if member == "" {
+		return never
+	}
+	return s.clock().Add(wait)
+}
+
+// askForMetadata asks for the missing metadata if that is due.
+func (s *shared) askForMetadata() {
+	now := time.Now()
+	if member, wait := s.store.Metadata.Due(now); member != "" && wait <= 0 {
+		s.ignore(s.core.SendState(idOf(member), s.store.Metadata.Want(now, s.core.MaxPayload()), s.out))
+	}
 }

@@ -1,0 +1,256 @@
+package selkie
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// An exchange repeats a message until it is confirmed, or a question until it is answered. It has the
+// format of [requests], followed by its age and the payload. All copies have the same number. Once the
+// member has a question, the copies have only the number.
+type exchange struct {
+	*deliveries
+	kind    messageKind
+	to      ID
+	payload []byte
+
+	number      uint64
+	began       time.Time
+	resendAfter time.Duration // until it is sent again
+	// streamTime is the timeout of a stream for a message that does not fit into a datagram.
+	streamTime time.Duration
+	answers    chan reply
+	silent     int  // how many datagrams in a row were not answered
+	isHeld     bool // the member has the question
+	isLarge    bool // the answer, which comes over a stream
+}
+
+// startTime is how long we wait for the owner of another node to call [Node.Receive], as its program
+// may have just started.
+const startTime = 2 * time.Second
+
+const (
+	maxResendAfter  = time.Second / 5 // between two copies of a message
+	firstStreamTime = 10 * time.Second
+)
+
+// errAgain means that the message must be sent again.
+var errAgain = errors.New("selkie: no answer yet")
+
+// exchange sends a message or question until there is an answer.
+func (d *deliveries) exchange(ctx context.Context, kind messageKind, to ID, payload []byte) (answer []byte, err error) {
+	if len(payload) > d.maxMessage {
+		return nil, &sizeError{"the message has", len(payload), d.maxMessage}
+	}
+	x := &exchange{
+		deliveries: d, kind: kind, to: to, payload: payload,
+		began: time.Now(), streamTime: firstStreamTime, answers: make(chan reply, 2),
+	}
+	x.number = d.requests.pending.add(to, x.answers)
+	defer d.requests.pending.remove(x.number)
+	for err = errAgain; errors.Is(err, errAgain); {
+		if err = x.send(ctx); err == nil {
+			answer, err = x.wait(ctx)
+		}
+	}
+	return answer, err
+}
+
+// send sends the message in a datagram if it fits, and over a stream if not, or if two datagrams were
+// not answered.
+func (x *exchange) send(ctx context.Context) error {
+	var request []byte
+	var datagram, stream bool
+	err := x.try(func() (err error) {
+		if request, err = x.open(); request == nil {
+			return err
+		}
+		datagram = !x.isLarge && len(request) <= x.core.Config().MaxPacket
+		stream = !datagram || x.silent >= 2 && x.requests.streams != nil
+		if datagram {
+			x.requests.datagrams.send(x.to, channelMessages, request)
+		}
+		return nil
+	})
+	if !stream {
+		return err
+	}
+	most := x.resendAfter
+	if !datagram {
+		most = x.streamTime
+		x.streamTime *= 2
+	}
+	once, cancel := context.WithTimeout(ctx, most)
+	defer cancel()
+	err = x.requests.streams.ask(once, x.to, request, func(m message) error {
+		if m.kind != messageDone || len(m.body) < outcomeSize {
+			return errMessage
+		}
+		select {
+		case x.answers <- reply{from: m.from, body: m.body[8:], byStream: true}:
+		default: // datagrams brought answers meanwhile
+		}
+		return nil
+	})
+	if errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+	return nil // after any other error the message is sent again
+}
+
+// open returns the next copy of the message. It delivers a message to ourselves at once, and returns
+// nil. The loop calls it.
+func (x *exchange) open() (request []byte, err error) {
+	r := x.requests
+	self := r.core.Self().ID
+	isOurs := x.to == self && !r.wire.Foreign()
+	if err := r.mayAsk(x.to); err != nil && !isOurs {
+		return nil, err
+	}
+	x.resendAfter = cmp.Or(x.resendAfter, max(r.core.Config().RoundTrip/8, time.Millisecond))
+	kind, rest := messageAgain, []byte(nil)
+	if !x.isHeld {
+		kind, rest = x.kind, append(appendAge(make([]byte, 0, maxAge+len(x.payload)), time.Since(x.began)), x.payload...)
+	}
+	if isOurs {
+		answer, err := x.accept(kind, self, x.number, rest, anyRoom)
+		x.reply(self, answer)
+		return nil, err
+	}
+	return r.appendRequest(appendMessage(nil, kind, self, x.to), x.to, x.number, rest), nil
+}
+
+// wait waits for the answer. The error is errAgain if the message is to be sent again.
+func (x *exchange) wait(ctx context.Context) ([]byte, error) {
+	again := time.NewTimer(x.resendAfter)
+	defer again.Stop()
+	for {
+		select {
+		case r := <-x.answers:
+			if !r.byStream {
+				x.silent = 0
+			}
+			switch result, answer := readOutcome(r.body); {
+			case result == outcomeWaits:
+				x.isHeld = true
+			case result == outcomeLarge && !x.isLarge:
+				x.isHeld, x.isLarge = true, true
+				return nil, errAgain
+			case result == outcomeLarge, result == outcomeLater:
+			case result == outcomeUnwanted && time.Since(x.began) < startTime:
+			default:
+				if result == outcomeAnswered {
+					return readAnswer(x.to, answer)
+				}
+				return nil, result.err(x.to)
+			}
+		case <-again.C:
+			x.silent++
+			x.resendAfter = min(2*x.resendAfter, maxResendAfter)
+			return nil, errAgain
+		case <-ctx.Done():
+			return nil, fmt.Errorf("selkie: no answer from %v: %w", x.to.Addr(), context.Cause(ctx))
+		case <-x.ctx.Done():
+			return nil, ErrClosed
+		}
+	}
+}
+
+// An outcome is the result of a message or request at its receiver. Its encoding is
+//
+//	number 8 | outcome 1 | answer
+type outcome uint8
+
+const (
+	outcomeTaken     outcome = iota // the message waits for the owner, or was received
+	outcomeWaits                    // the request waits for the owner, or for its answer
+	outcomeAnswered                 // the answer follows
+	outcomeLarge                    // there is an answer, to be asked for over a stream
+	outcomeForgotten                // the request may have been answered, but the answer was forgotten
+	outcomeFull                     // too many wait for the owner
+	outcomeTooBig                   // for the receiver
+	outcomeUnwanted                 // the owner has never called Receive
+	outcomeGone                     // the receiver has another generation
+	outcomeLater                    // the receiver waits for the name and tags of the sender; try again
+	numOutcomes
+)
+
+const outcomeSize = 8 + 1
+
+// anyRoom is how much room a stream has for an answer.
+const anyRoom = math.MaxInt
+
+// appendOutcome appends the encoding of an outcome. If there is no room for the answer, the outcome
+// only announces it.
+func appendOutcome(number uint64, result outcome, answer []byte, room int) []byte {
+	if outcomeSize+len(answer) > room {
+		result, answer = outcomeLarge, nil
+	}
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, outcomeSize+len(answer)), number)
+	return append(append(b, byte(result)), answer...)
+}
+
+// readOutcome parses an outcome without its number.
+func readOutcome(b []byte) (result outcome, answer []byte) {
+	if len(b) == 0 {
+		return numOutcomes, nil
+	}
+	return outcome(b[0]), b[1:]
+}
+
+// err returns the error for the sender.
+func (o outcome) err(to ID) error {
+	switch o {
+	case outcomeTaken:
+		return nil
+	case outcomeForgotten:
+		return &refusedError{to, "it does not know any more whether it answered this", nil}
+	case outcomeFull:
+		return &refusedError{to, "too many messages wait for it", swim.ErrFull}
+	case outcomeTooBig:
+		return &refusedError{to, "it takes only smaller messages", swim.ErrTooBig}
+	case outcomeUnwanted:
+		return &refusedError{to, "it takes no messages", errors.ErrUnsupported}
+	case outcomeGone:
+		return fmt.Errorf("%w: %v", ErrNotMember, to)
+	}
+	return errMessage
+}
+
+// A refusedError has the reason why a member refused a message. The text of its cause is about
+// packets, so it has one of its own.
+type refusedError struct {
+	by    ID
+	why   string
+	cause error // or nil
+}
+
+func (e *refusedError) Error() string {
+	return fmt.Sprintf("selkie: refused by %v: %s", e.by.Addr(), e.why)
+}
+
+func (e *refusedError) Unwrap() error { return e.cause }
+
+// appendAge appends how long ago a message was first sent, in milliseconds.
+func appendAge(b []byte, age time.Duration) []byte {
+	return binary.AppendUvarint(b, uint64(min(age.Milliseconds(), math.MaxUint32)))
+}
+
+// maxAge is the most bytes of an age.
+const maxAge = binary.MaxVarintLen32
+
+// readAge reads an age from the start of b.
+func readAge(b []byte) (age time.Duration, rest []byte, ok bool) {
+	ms, n := binary.Uvarint(b)
+	if n <= 0 || ms > math.MaxUint32 {
+		return 0, nil, false
+	}
+	return time.Duration(ms) * time.Millisecond, b[n:], true
+}

@@ -1,0 +1,147 @@
+package selkie
+
+import (
+	"container/list"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A history remembers the outcomes of messages and requests, so that none is delivered twice, and an
+// answer that got lost is sent again.
+type history struct {
+	clock func() swim.Instant
+	past  map[messageNumber]*pastMessage
+	// byOutcome has the messages in the order of their latest copies.
+	byOutcome   [numOutcomes]list.List
+	answerBytes int
+	forgotten   swim.Instant // messages that came until then may be missing
+}
+
+// A messageNumber identifies a message, to recognise its repetitions.
+type messageNumber struct {
+	from   swim.Addr
+	number uint64
+}
+
+// A pastMessage has one of these outcomes: taken for a message, and for a request that it waits,
+// was answered, or that its answer is forgotten.
+type pastMessage struct {
+	messageNumber
+	result outcome
+	answer []byte
+	heard  swim.Instant
+	place  *list.Element
+}
+
+// Limits of the history.
+const (
+	maxPast        = 1 << 14  // of each outcome
+	maxAnswerBytes = 16 << 20 // or the latest answer alone
+	answerTime     = time.Minute
+	// A request whose sender has not asked for its answer for so long may be forgotten.
+	askTime = 10 * time.Second
+	// The first copy of a message may have been quicker than a later one by so much.
+	maxDelay = 10 * time.Millisecond
+)
+
+func newHistory(clock func() swim.Instant) *history {
+	return &history{clock: clock, past: make(map[messageNumber]*pastMessage)}
+}
+
+// find returns the outcome of a repeated message.
+func (h *history) find(id messageNumber) (result outcome, answer []byte, ok bool) {
+	p, ok := h.past[id]
+	if !ok {
+		return outcomeForgotten, nil, false
+	}
+	h.set(p, p.result)
+	return p.result, p.answer, true
+}
+
+// add remembers the outcome of a message, or the answer to a request.
+func (h *history) add(id messageNumber, result outcome, answer []byte) {
+	p, ok := h.past[id]
+	if !ok {
+		p = &pastMessage{messageNumber: id}
+		h.past[id] = p
+	}
+	h.answerBytes += len(answer) - len(p.answer)
+	p.answer = answer
+	h.set(p, result)
+	for answers := &h.byOutcome[outcomeAnswered]; h.answerBytes > maxAnswerBytes && answers.Len() > 1; {
+		h.drop(answers)
+	}
+}
+
+// set makes a message the latest of its outcome.
+func (h *history) set(p *pastMessage, result outcome) {
+	if p.place != nil {
+		h.byOutcome[p.result].Remove(p.place)
+	}
+	all := &h.byOutcome[result]
+	p.result, p.heard, p.place = result, h.clock(), all.PushBack(p)
+	if all.Len() > maxPast {
+		h.drop(all)
+	}
+}
+
+// drop drops the oldest message of an outcome. Of a request it first drops the answer alone.
+func (h *history) drop(all *list.List) {
+	p := all.Front().Value.(*pastMessage)
+	switch p.result {
+	case outcomeWaits, outcomeAnswered:
+		h.answerBytes -= len(p.answer)
+		p.answer = nil
+		h.set(p, outcomeForgotten)
+	default:
+		all.Remove(p.place)
+		delete(h.past, p.messageNumber)
+		h.forgotten = max(h.forgotten, p.heard)
+	}
+}
+
+// isNew reports whether an unknown message is too young to have been forgotten. Its age counts from the
+// first copy.
+func (h *history) isNew(age time.Duration) bool {
+	return age == 0 || h.clock().Sub(h.forgotten) > age+maxDelay
+}
+
+// isFull reports whether a request would displace one whose sender still waits.
+func (h *history) isFull() bool {
+	waiting := &h.byOutcome[outcomeWaits]
+	return waiting.Len() >= maxPast && h.clock().Sub(waiting.Front().Value.(*pastMessage).heard) < askTime
+}
+
+// due returns when the next answer is dropped.
+func (h *history) due() swim.Instant {
+	if oldest := h.byOutcome[outcomeAnswered].Front(); oldest != nil {
+		return oldest.Value.(*pastMessage).heard.Add(answerTime)
+	}
+	return never
+}
+
+// expire drops answers that are due.
+func (h *history) expire() {
+	for h.due() <= h.clock() {
+		h.drop(&h.byOutcome[outcomeAnswered])
+	}
+}
+
+// check compares the lists with the map and the count of bytes.
+func (h *history) check() error {
+	count, bytes := 0, 0
+	for result := range numOutcomes {
+		for e := h.byOutcome[result].Front(); e != nil; e = e.Next() {
+			p := e.Value.(*pastMessage)
+			if p.result != result || p.place != e || h.past[p.messageNumber] != p {
+				return violation("message %v is misplaced in the history", p.messageNumber)
+			}
+			count, bytes = count+1, bytes+len(p.answer)
+		}
+	}
+	if count != len(h.past) || bytes != h.answerBytes {
+		return violation("the history has %d messages with %d bytes, counted as %d with %d", count, bytes, len(h.past), h.answerBytes)
+	}
+	return nil
+}

@@ -1,0 +1,134 @@
+package selkie
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// refusals has the addresses whose packets were refused because of their configuration: the key,
+// the name of the cluster or the version. Damaged, forged and repeated packets do not count.
+// Anybody can send such packets from any number of addresses, so few are kept, and adding one is
+// cheap.
+type refusals struct {
+	now        swim.Instant // of the last round
+	first      swim.Instant // when the list was last empty; 0 if it is
+	known      [maxRefusals]refusal
+	overflowed swim.Instant // when there was last no place; 0 if never
+}
+
+// A refusal is an address with the reason for refusing its packets.
+type refusal struct {
+	from netip.AddrPort // without a port if it was a stream
+	why  mismatch       // match if the place is free
+	key  KeyID          // that seals them, with otherKey
+	last swim.Instant
+}
+
+const (
+	maxRefusals = 8
+	// refusalMemory is how long an address stays after its last packet. A node that looks for a
+	// cluster asks at least every two minutes.
+	refusalMemory = 5 * time.Minute
+	// repairedMemory is how long it stays if it is a member by now: its configuration was
+	// repaired.
+	repairedMemory = 10 * time.Second
+	// gatherTime is how long the first text waits for other nodes that start at the same time. The
+	// next log line would come a minute later.
+	gatherTime = 3 * time.Second
+	// maxNamed is how many addresses are named.
+	maxNamed = 4
+)
+
+// add adds the sender of a refused packet.
+func (r *refusals) add(from netip.AddrPort, why mismatch, key KeyID) {
+	switch why {
+	case match:
+		return
+	case otherKey:
+	default:
+		key = KeyID{} // it is not the reason
+	}
+	if r.first == 0 {
+		r.first = r.now
+	}
+	next := refusal{from, why, key, r.now}
+	place := -1
+	for i := range r.known {
+		if k := &r.known[i]; k.why == match {
+			place = i
+		} else if k.isFrom(&next) {
+			place = i
+			break
+		}
+	}
+	if place < 0 {
+		r.overflowed = r.now
+		return
+	}
+	if from.Port() == 0 && r.known[place].why != match {
+		next.from = r.known[place].from // datagrams show the port
+	}
+	r.known[place] = next
+}
+
+// isFrom reports whether two refusals are about the same node. Streams do not come from the port
+// of their node.
+func (r *refusal) isFrom(o *refusal) bool {
+	if r.from.Port() != 0 && o.from.Port() != 0 {
+		return r.from == o.from
+	}
+	return r.from.Addr() == o.from.Addr() && r.why == o.why && r.key == o.key
+}
+
+// next begins a round, and returns a text about the refused addresses. It is empty if there are
+// none.
+func (r *refusals) next(now swim.Instant, ours *credentials, isMember func(netip.AddrPort) bool) string {
+	r.now = now
+	var named []string
+	for i := range r.known {
+		switch k, silent := &r.known[i], now.Sub(r.known[i].last); {
+		case k.why == match:
+		case silent > refusalMemory, silent > repairedMemory && isMember(k.from):
+			*k = refusal{}
+		default:
+			named = append(named, k.text(ours))
+		}
+	}
+	if len(named) == 0 {
+		r.first = 0
+		return ""
+	}
+	if now.Sub(r.first) < gatherTime {
+		return ""
+	}
+	slices.Sort(named)
+	if len(named) > maxNamed || r.overflowed != 0 && now.Sub(r.overflowed) <= refusalMemory {
+		named = append(named[:min(len(named), maxNamed)], "and others")
+	}
+	return "packets are refused: " + strings.Join(named, "; ")
+}
+
+// text returns why an address is refused, and our own configuration.
+func (r *refusal) text(ours *credentials) string {
+	from := r.from.String()
+	if r.from.Port() == 0 {
+		from = r.from.Addr().String()
+	}
+	switch {
+	case r.why == otherCluster:
+		return fmt.Sprintf("%s is of another cluster, ours is %q", from, ours.cluster)
+	case r.why == noKey:
+		return fmt.Sprintf("%s has no key, ours is %s", from, ours.keys[0])
+	case r.why == otherKey && len(ours.keys) == 0:
+		return fmt.Sprintf("%s uses key %s, and we have none", from, r.key)
+	case r.why == otherKey:
+		return fmt.Sprintf("%s uses key %s, ours is %s", from, r.key, ours.keys[0])
+	default:
+		return from + " speaks another version, or is another program"
+	}
+}

@@ -1,0 +1,185 @@
+package selkie
+
+import (
+	"encoding/binary"
+	"errors"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file passes each input to the parts that it concerns. The loop calls all of it but serveStream.
+
+// handleDatagram opens a datagram, and handles the packet or message in it.
+func (n *Node) handleDatagram(d received) {
+	u, err := n.datagrams.open(d)
+	switch {
+	case err != nil:
+		n.diagnosis.refusedDatagram(d, err)
+	case u.payload == nil:
+	case u.channel == channelProtocol:
+		if err = n.handlePacket(u.payload, d.from); errors.Is(err, swim.DropMalformed) {
+			n.diagnosis.refusals.add(d.from, otherVersion, KeyID{})
+		}
+	case u.channel == channelMessages:
+		err = n.handleMessage(u.payload)
+	}
+	n.ignore(err)
+	memory.Put(d.data)
+}
+
+// handlePacket hands a packet of the protocol to the core. A packet from a stream has no source.
+func (n *Node) handlePacket(packet []byte, source netip.AddrPort) error {
+	n.noteSender(packet, source)
+	err := n.core.HandleData(packet, n.out)
+	n.takeNotifications()
+	n.shared.heard(packet)
+	if err == nil {
+		n.discovery.heardMember()
+	}
+	return err
+}
+
+// noteSender reports a packet to the parts that wait for its sender.
+func (n *Node) noteSender(packet []byte, source netip.AddrPort) {
+	if n.wire.Foreign() {
+		if id, err := swim.NewID(source, 0); err == nil {
+			n.diagnosis.isolation.received(id.Addr())
+			n.discovery.heardFrom(id)
+		}
+		return
+	}
+	if message, from, _, ok := swim.Ends(packet); ok && from.Addr() != n.core.Self().ID.Addr() {
+		n.diagnosis.isolation.received(from.Addr())
+		n.prober.received(message, from)
+	}
+}
+
+// handleMessage handles a message that came in a datagram.
+func (n *Node) handleMessage(payload []byte) error {
+	m, ok := readMessage(payload)
+	if !ok {
+		return errMessage
+	}
+	switch m.kind {
+	case messagePing:
+		number, _, err := n.requests.open(m, n.publisher.arrivals.holds(m.from.Addr()))
+		if err != nil {
+			return err
+		}
+		n.requests.send(messagePong, m.from, binary.BigEndian.AppendUint64(nil, number))
+		return nil
+	case messagePayload, messageQuestion, messageAgain:
+		outcome, err := n.deliver(m, n.requests.room())
+		if outcome != nil {
+			n.requests.send(messageDone, m.from, outcome)
+		}
+		return err
+	case messageWho:
+		return n.requests.answerWho(m)
+	case messagePong, messageDone:
+		n.requests.pending.answered(m)
+		return nil
+	}
+	return errMessage
+}
+
+// deliver hands a message to the owner, and returns the body of the answer: at most room bytes, or nil
+// if there is none yet.
+func (n *Node) deliver(m message, room int) (answer []byte, err error) {
+	number, rest, err := n.requests.open(m, n.publisher.arrivals.holds(m.from.Addr()))
+	if self := n.core.Self().ID; errors.Is(err, ErrNotMember) && m.to != self && m.to.Addr() == self.Addr() {
+		return appendOutcome(number, outcomeGone, nil, room), nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if n.publisher.arrivals.holds(m.from.Addr()) {
+		return appendOutcome(number, outcomeLater, nil, room), nil
+	}
+	if n.publisher.arrivals.hasReady() {
+		n.publish() // the owner is about to get a message, perhaps from a new member
+	}
+	return n.deliveries.accept(m.kind, m.from, number, rest, room)
+}
+
+// serveStream answers the message of a stream that was accepted.
+func (n *Node) serveStream(conn net.Conn) error {
+	s, m, err := n.streams.receive(conn)
+	if stranger, ok := errors.AsType[*strangerError](err); ok {
+		n.report(func() { n.diagnosis.refusedStream(conn.RemoteAddr(), stranger) })
+	}
+	if err != nil {
+		return err
+	}
+	var answers []message
+	err = n.try(func() (err error) {
+		answers, err = n.handleStreamMessage(m)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	return s.writeAll(answers)
+}
+
+// handleStreamMessage returns the answers to a message from a stream: any number of the same kind,
+// and then a messageDone.
+func (n *Node) handleStreamMessage(m message) (answers []message, err error) {
+	self := n.core.Self()
+	var bodies [][]byte
+	var done []byte
+	switch m.kind {
+	case messagePacket:
+		bodies, err = n.requests.answerPacket(m)
+	case messagePayload, messageQuestion, messageAgain:
+		done, err = n.deliver(m, anyRoom)
+	case messageWho:
+		if !self.State.Active() {
+			return nil, ErrNotMember
+		}
+	case messageEntries:
+		if !n.requests.isBetweenMembers(m) {
+			return nil, ErrNotMember
+		}
+		bodies, err = n.shared.answer(m.body)
+	default:
+		return nil, errMessage
+	}
+	for _, body := range bodies {
+		answers = append(answers, message{m.kind, self.ID, m.from, body})
+	}
+	return append(answers, message{messageDone, self.ID, m.from, done}), err
+}
+
+// takeNotifications passes the notifications of the core to the parts.
+func (n *Node) takeNotifications() {
+	n.presence.followSelf()
+	n.shared.followSelf()
+	for _, note := range n.out.Notifications {
+		switch note.Kind {
+		case swim.NotifyProbeFailed:
+			n.prober.fail(note, time.Now())
+			continue
+		case swim.NotifyDefunct:
+			n.presence.endLeave(true)
+		case swim.NotifyRejoin:
+			n.presence.left = false
+		case swim.NotifyActive:
+			n.catchUp.begin(n.clock())
+			n.shared.joined()
+		case swim.NotifyIdle:
+			n.discovery.askNow()
+		case swim.NotifyConflict:
+		case swim.NotifyRename:
+			n.shared.forget(note.Old)
+			n.shared.expect(note.Member)
+		default:
+			n.shared.expect(note.Member)
+		}
+		n.publisher.add(note)
+	}
+	n.out.Notifications = nil // a mass join would leave its memory behind
+}

@@ -1,0 +1,125 @@
+package selkie
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A prober has the ping of the running probe. If its datagrams are not answered, it sends the
+// same ping over a stream. The core handles the ack as any other.
+type prober struct {
+	*loop
+	streams *streams // nil if the transport has none
+
+	to      ID // zero if it was answered, or sent over a stream
+	ping    []byte
+	running bool // over a stream
+
+	streamed ID // the target of the running probe, if it was tried over a stream
+	failed   failedProbes
+
+	count, acks uint64
+}
+
+// sent remembers an outgoing packet if it is a ping.
+func (p *prober) sent(to ID, packet []byte) {
+	if m, _, _, _ := swim.Ends(packet); m == swim.MessagePing {
+		p.to, p.ping = to, append(p.ping[:0], packet...)
+	}
+}
+
+// received ends the probe if a packet is its ack.
+func (p *prober) received(message swim.Message, from ID) {
+	if message == swim.MessageAck && from.Addr() == p.to.Addr() {
+		p.to = ID{}
+	}
+}
+
+// begin returns the member to probe over a stream, if there is one.
+func (p *prober) begin() (to ID, ok bool) {
+	if p.to == (ID{}) || p.running {
+		return ID{}, false
+	}
+	to, p.to, p.running = p.to, ID{}, true
+	p.streamed = to
+	p.count++
+	return to, true
+}
+
+// fail notes that the running probe has failed.
+func (p *prober) fail(note swim.Notification[ID], now time.Time) {
+	p.failed.add(memberOf(note.Member, now), FailedProbe{now, int(note.Helpers), int(note.Nacks), p.streamed == note.Member.ID})
+	p.streamed = ID{}
+}
+
+// tryStream sends the ping of the running probe over a stream. The loop calls it when
+// other members are asked to probe, too.
+func (p *prober) tryStream() {
+	if p.streams == nil {
+		return
+	}
+	to, ok := p.begin()
+	if !ok {
+		return
+	}
+	question := append(appendMessage(nil, messagePacket, p.core.Self().ID, to), p.ping...)
+	timeout, ask := p.core.Config().Period, p.streams.ask
+	if !p.core.Reached(to) {
+		ask = p.streams.askOnce // others may have made the address up
+	}
+	p.workers.Go(func() {
+		ctx, cancel := context.WithTimeout(p.ctx, timeout)
+		defer cancel()
+		err := ask(ctx, to, question, func(m message) error {
+			if m.kind != messagePacket {
+				return errMessage
+			}
+			return p.do(func() {
+				if kind, _, _, _ := swim.Ends(m.body); kind == swim.MessageAck {
+					p.acks++
+				}
+				p.receive(m.body)
+			})
+		})
+		p.report(func() { p.running = false })
+		if err == nil {
+			p.log.Debug("only a stream reaches a member", "member", to.Addr())
+		}
+	})
+}
+
+// A FailedProbe says over which paths this node probed a member without an answer.
+type FailedProbe struct {
+	Time    time.Time // of its end
+	Helpers int       // members that were asked to probe, too
+	Nacks   int       // helpers that reported no answer
+	Stream  bool      // the ping was also tried over a stream
+}
+
+// failedProbes are the latest failed probes, the oldest first. The loop owns them.
+type failedProbes []probeOfRecord
+
+type probeOfRecord struct {
+	id          ID
+	incarnation uint64
+	probe       FailedProbe
+}
+
+const maxFailedProbes = 32
+
+func (f *failedProbes) add(m Member, p FailedProbe) {
+	*f = append((*f)[max(0, len(*f)-maxFailedProbes+1):], probeOfRecord{m.ID, m.Incarnation, p})
+}
+
+// of returns the latest failed probe that a member has not refuted.
+func (f *failedProbes) of(m Member) FailedProbe {
+	for _, p := range slices.Backward(*f) {
+		if p.id == m.ID && p.incarnation == m.Incarnation {
+			return p.probe
+		}
+	}
+	return FailedProbe{}
+}

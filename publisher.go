@@ -1,0 +1,309 @@
+package selkie
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"maps"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// The publisher turns the notifications of the core and new metadata into views and events. The loop
+// owns it.
+type publisher struct {
+	*loop
+	members *members
+	shared  *shared
+	probes  *failedProbes
+
+	arrivals  arrivals
+	forgotten map[swim.Addr]ID // by [Node.Forget]
+	compared  swim.Instant     // when the view was last compared with the core
+}
+
+func newPublisher(l *loop, m *members, s *shared, probes *failedProbes) *publisher {
+	return &publisher{loop: l, members: m, shared: s, probes: probes, forgotten: make(map[swim.Addr]ID)}
+}
+
+// add queues a notification for publish.
+func (p *publisher) add(note swim.Notification[ID]) {
+	p.arrivals.add(note, note.Member.Metadata > 0 && p.shared.metadataOf(note.Member.ID) == "", p.clock())
+}
+
+// due returns when publish has work without a new notification.
+func (p *publisher) due() swim.Instant { return min(p.arrivals.due, p.compareDue()) }
+
+// publish replaces the view and sends events to the watchers. It reports whether there was work.
+func (p *publisher) publish() bool {
+	updated := p.shared.takeUpdated()
+	for _, id := range updated {
+		if p.isActive(id) {
+			p.arrivals.release(id.Addr())
+		}
+	}
+	now, clock := time.Now(), p.clock()
+	self := memberOf(p.core.Self(), now)
+	self.Self, self.metadata = true, p.shared.own
+	notes, before := p.arrivals.take(clock), p.members.view()
+	compare := len(notes) == 0 && p.compareDue() <= clock // the sizes differ until notes are applied
+	if len(notes) == 0 && len(updated) == 0 && before.self.same(self) && !compare {
+		return false
+	}
+	d := before.edit()
+	if old := d.self.ID.Addr(); old != self.ID.Addr() {
+		d.remove(old)
+	}
+	d.set(self)
+	events := p.applyAll(d, notes, now, clock)
+	if compare {
+		p.compared = clock
+		p.pruneForgotten()
+		d.compare(p.core.Known(), p.isKnown, p.isHidden, now)
+		p.shared.forgetUnknown()
+	}
+	for _, id := range updated {
+		if m, _ := d.find(id.Addr()); m.ID == id {
+			m.metadata = p.shared.metadataOf(id)
+			d.set(m)
+		}
+	}
+	events = d.complete(before, events, now)
+	for _, e := range events {
+		logEvent(p.log, e)
+	}
+	p.members.publish(d.done(), events)
+	return true
+}
+
+// applyAll applies notifications to a draft, and returns their events.
+func (p *publisher) applyAll(d *draft, notes []swim.Notification[ID], now time.Time, clock swim.Instant) []Event {
+	events := make([]Event, 0, len(notes))
+	for _, note := range notes {
+		delete(p.forgotten, note.Member.ID.Addr())
+		e := d.apply(note, p.shared.metadataOf(note.Member.ID), now, clock)
+		if hasCause(note) {
+			e.Member.Cause.Probe = p.probes.of(e.Member) // the cause is not yet published
+		}
+		if note.Kind != swim.NotifyUpdated { // its event comes with the metadata
+			events = append(events, e)
+		}
+	}
+	return events
+}
+
+func hasCause(note swim.Notification[ID]) bool {
+	return note.Kind == swim.NotifyDown || note.Kind == swim.NotifySuspect
+}
+
+// peers returns the other active members, even if they are held back. A member without metadata that
+// never answered is left out, because it may not exist.
+func (p *publisher) peers() (peers []Member) {
+	for m := range p.members.view().all() {
+		if isPeer(m) && (m.metadata != "" || !p.core.Unanswered(m.ID)) {
+			peers = append(peers, m)
+		}
+	}
+	for _, a := range p.arrivals.held {
+		peers = append(peers, memberOf(a.note.Member, time.Now()))
+	}
+	return peers
+}
+
+// check verifies that the view has our identity, and every active member that is not held back.
+func (p *publisher) check() error {
+	v := p.members.view()
+	if self := p.core.Self(); v.self.ID != self.ID {
+		return violation("we are %v, and %v in the view", self.ID, v.self.ID)
+	}
+	for m := range p.core.Active() {
+		if shown, _ := v.find(m.ID.Addr()); !p.arrivals.holds(m.ID.Addr()) && (shown.ID != m.ID || shown.State != m.State) {
+			return violation("the core has %v, and the view %v", m, shown)
+		}
+	}
+	return errors.Join(v.check(), p.arrivals.check())
+}
+
+func memberOf(m swim.Member[ID], since time.Time) Member {
+	return Member{ID: m.ID, Incarnation: uint64(m.Incarnation), State: m.State, Since: since}
+}
+
+// apply applies a notification to the view, and returns its event.
+func (d *draft) apply(note swim.Notification[ID], known metadata, now time.Time, clock swim.Instant) Event {
+	e := Event{Time: now, Kind: kindOf(note), Member: d.self, Old: note.Old}
+	switch note.Kind {
+	case swim.NotifyActive, swim.NotifyIdle, swim.NotifyDefunct, swim.NotifyRejoin, swim.NotifyConflict:
+		return e
+	}
+	e.Member = memberOf(note.Member, now)
+	e.Member.metadata = known
+	if hasCause(note) {
+		e.Member.Cause = causeOf(note, now, clock)
+	}
+	at := note.Member.ID.Addr()
+	if at == d.self.ID.Addr() { // we have taken its address
+		d.changed = append(d.changed, at)
+		return e
+	}
+	d.set(e.Member)
+	e.Member, _ = d.find(at)
+	return e
+}
+
+// complete adds an event for each change that has none yet, so that the events always add up to the
+// members.
+func (d *draft) complete(before *view, events []Event, now time.Time) []Event {
+	if len(d.changed) == 0 {
+		return events
+	}
+	latest := make(map[swim.Addr]int, len(d.changed)) // the place of the last event about each
+	for i := range events {
+		latest[events[i].Member.ID.Addr()] = i
+	}
+	for _, at := range d.changed {
+		var last Member
+		if i, ok := latest[at]; !ok {
+			last, _ = before.find(at)
+		} else if events[i].Kind != EventForgotten {
+			last = events[i].Member
+		}
+		m, _ := d.find(at)
+		if m == last {
+			continue
+		}
+		e := Event{Time: now, Kind: EventUpdated, Member: m}
+		if m == (Member{}) {
+			e.Kind, e.Member = EventForgotten, last
+		}
+		latest[at] = len(events)
+		events = append(events, e)
+	}
+	return events
+}
+
+// eventKinds has the event for each notification.
+var eventKinds = map[swim.NotificationKind]EventKind{
+	swim.NotifyUp:       EventUp,
+	swim.NotifyDown:     EventDown,
+	swim.NotifyRename:   EventRestarted,
+	swim.NotifySuspect:  EventSuspect,
+	swim.NotifyRefuted:  EventRefuted,
+	swim.NotifyUpdated:  EventUpdated,
+	swim.NotifyActive:   EventActive,
+	swim.NotifyIdle:     EventIdle,
+	swim.NotifyDefunct:  EventDefunct,
+	swim.NotifyRejoin:   EventRejoined,
+	swim.NotifyConflict: EventConflict,
+}
+
+func kindOf(note swim.Notification[swim.ID]) EventKind {
+	if note.Kind == swim.NotifyDown && note.Member.State == Left {
+		return EventLeft
+	}
+	return eventKinds[note.Kind]
+}
+
+func causeOf(note swim.Notification[ID], now time.Time, clock swim.Instant) *Cause {
+	return &Cause{
+		State:     note.Member.State,
+		Proof:     note.Cause.Proof,
+		Accuser:   note.Cause.Accuser,
+		Others:    note.Cause.Others,
+		Confirmed: int(note.Cause.Confirmed),
+		Gossiped:  note.Cause.Gossiped,
+		LastHeard: timeOf(note.Cause.LastHeard, now, clock),
+	}
+}
+
+// logEvent logs an event. Events about this node are rarer and more important.
+func logEvent(log *slog.Logger, e Event) {
+	switch e.Kind {
+	case EventSuspect, EventRefuted, EventUpdated, EventForgotten:
+		log.Debug(e.Kind.String(), "member", e.Member.Addr(), "incarnation", e.Member.Incarnation)
+	case EventDown:
+		log.Info(e.Kind.String(), "member", e.Member.Addr(), "cause", *e.Member.Cause)
+	case EventConflict:
+		log.Warn("another node uses our address", "claimed", e.Old)
+	case EventRejoined:
+		log.Warn("we were declared down, and rejoined", "generation", e.Member.ID.Generation())
+	default:
+		log.Info(e.Kind.String(), "member", e.Member.Addr())
+	}
+}
+
+// How often the view is compared with the core, which does not notify that it forgets a member,
+// or learns of one that was down before: soon if their sizes differ, and now and then in case
+// the sizes only seem to agree.
+const (
+	compareSoon = time.Second
+	compareRest = time.Minute
+)
+
+// compareDue returns when to compare the view with the core.
+func (p *publisher) compareDue() swim.Instant {
+	if s := p.core.Stats(); s.Alive+s.Suspect+s.Unconfirmed+s.Down+s.Left+1 != p.members.view().size+len(p.arrivals.held)+len(p.forgotten) {
+		return p.compared.Add(compareSoon)
+	}
+	return p.compared.Add(compareRest)
+}
+
+// compare makes the view hold ourselves and the known members, without hidden members.
+func (d *draft) compare(known iter.Seq[swim.Member[ID]], isKnown, isHidden func(swim.Addr) bool, now time.Time) {
+	for m := range known {
+		if !isHidden(m.ID.Addr()) {
+			d.set(memberOf(m, now))
+		}
+	}
+	var forgotten []swim.Addr
+	for m := range d.all() {
+		if !m.Self && !isKnown(m.ID.Addr()) {
+			forgotten = append(forgotten, m.ID.Addr())
+		}
+	}
+	for _, at := range forgotten {
+		d.remove(at)
+	}
+}
+
+// Forget removes a member that is down or has left from [Node.Members], with an [EventForgotten]. It
+// fails for any other member. The member is listed again if it returns.
+//
+// Only the list of this node changes, until the node is closed. The protocol keeps its record until
+// [swim.Config.ForgetAfter], so that old gossip cannot bring the member back. [Node.Stats] counts
+// that record.
+func (n *Node) Forget(id ID) error {
+	return n.try(func() error { return n.publisher.forget(id) })
+}
+
+func (p *publisher) forget(id ID) error {
+	before := p.members.view()
+	switch m, ok := before.find(id.Addr()); {
+	case !ok || m.ID != id || m.Self:
+		return fmt.Errorf("selkie: %v is no other member", id.Addr())
+	case m.State.Active():
+		return fmt.Errorf("selkie: %v is %v: only a member that is down or has left can be forgotten", id.Addr(), m.State)
+	}
+	p.forgotten[id.Addr()] = id
+	d := before.edit()
+	d.remove(id.Addr())
+	events := d.complete(before, nil, time.Now())
+	p.members.publish(d.done(), events)
+	p.log.Info("forgotten", "member", id.Addr())
+	return nil
+}
+
+// isHidden reports whether the record at an address is kept out of the view. The loop calls it.
+func (p *publisher) isHidden(at swim.Addr) bool {
+	_, forgotten := p.forgotten[at]
+	return forgotten || p.arrivals.holds(at)
+}
+
+// pruneForgotten keeps only the identities that the core has records of, which bounds their number.
+func (p *publisher) pruneForgotten() {
+	maps.DeleteFunc(p.forgotten, func(at swim.Addr, id ID) bool {
+		m, _ := p.core.Member(at)
+		return m.ID != id
+	})
+}
