@@ -46,7 +46,7 @@ func TestNodesOnFocasWireNoticeCrashesAndLeaves(t *testing.T) {
 		for _, n := range nodes[:4] {
 			wantState(t, n, addr(5), Down)
 			if m, _ := n.Member(netip.MustParseAddrPort(addr(4))); m.State != Left && m.State != Down {
-				t.Errorf("%v holds who left for %v", n.Self(), m.State)
+				t.Errorf("%v holds the member that left for %v", n.Self(), m.State)
 			}
 			wantStates(t, n, Alive, 4)
 		}
@@ -55,7 +55,7 @@ func TestNodesOnFocasWireNoticeCrashesAndLeaves(t *testing.T) {
 		if err := nodes[4].Join(t.Context(), addr(0)); err != nil {
 			t.Error(err)
 		}
-		time.Sleep(10 * time.Second)
+		time.Sleep(30 * time.Second) // the member that left missed the crash, and may have to detect it itself
 		for _, n := range []*Node{nodes[0], nodes[1], nodes[2], nodes[4], again} {
 			wantStates(t, n, Alive, 5)
 			if m := wantState(t, n, addr(3), Alive); !m.ID.Supersedes(before) {
