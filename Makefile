@@ -31,7 +31,7 @@ sim: ## Simulate what must pass before a change is taken: seeds, planted bugs, 3
 	.ci/sim all
 
 mutants: ## Change the code in thousands of small ways, and print which changes no test notices; takes an hour
-	@status=0; for package in swim swim/internal/* transport/sealed internal/replica .; do go run ./lab mutate --package $$package || status=1; done; exit $$status
+	@status=0; for package in swim swim/internal/* internal/heap transport/sealed internal/replica .; do go run ./lab mutate --package $$package || status=1; done; exit $$status
 
 compat: ## Run the tests of Serf, Alertmanager, dskit and Olric on our memberlist and on the original
 	cd memberlist/compat && GOWORK=off go run . && GOWORK=off go test -count 1 .

@@ -97,7 +97,7 @@ var mutated = map[string]struct {
 	"internal/replica":    {"replica.txt", true},
 	"transport/sealed":    {"sealed.txt", true},
 	"swim":                {"swim.txt", true},
-	"swim/internal/heap":  {"heap.txt", false},
+	"internal/heap":       {"heap.txt", false},
 	"swim/internal/index": {"index.txt", false},
 	"swim/internal/ring":  {"ring.txt", false},
 }

@@ -1,6 +1,9 @@
 package sim
 
-import "github.com/selkie-go/selkie/swim"
+import (
+	"github.com/selkie-go/selkie/internal/heap"
+	"github.com/selkie-go/selkie/swim"
+)
 
 // A queuedEvent is an event of the simulation that has not happened yet.
 type queuedEvent struct {
@@ -39,26 +42,16 @@ const (
 	queuedCall                     // a function is called
 )
 
-// A queue holds events in the order of their times. It is a 4-ary heap of small entries.
+// A queue holds events in the order of their times. Its heap has only small entries.
 // The events themselves do not move, and their memory is reused.
 type queue struct {
-	heap  []entry
+	heap  heap.Heap[swim.Instant]
 	table []*queuedEvent
 	free  []uint32
 	count uint64 // events so far
 }
 
-type entry struct {
-	at    swim.Instant
-	order uint64 // among events of one instant: the rank, then the number
-	ref   uint32
-}
-
-func (a entry) before(b entry) bool {
-	return a.at < b.at || a.at == b.at && a.order < b.order
-}
-
-// rankBits is the number of bits for the rank in an order.
+// rankBits is the number of bits for the rank in that of a heap entry. The others count events.
 const rankBits = 8
 
 // add adds an event. At the same instant a lower rank comes first, then the event that
@@ -71,8 +64,7 @@ func (q *queue) add(ev queuedEvent, rank uint8) {
 	ref := q.free[len(q.free)-1]
 	q.free = q.free[:len(q.free)-1]
 	*q.table[ref] = ev
-	q.heap = append(q.heap, entry{ev.at, uint64(rank)<<(64-rankBits) | q.count, ref})
-	q.up(len(q.heap) - 1)
+	q.heap.Push(ev.at, uint64(rank)<<(64-rankBits)|q.count, ref)
 }
 
 // grow makes room for more events.
@@ -86,22 +78,14 @@ func (q *queue) grow() {
 
 // next returns the time of the next event.
 func (q *queue) next() (swim.Instant, bool) {
-	if len(q.heap) == 0 {
-		return 0, false
-	}
-	return q.heap[0].at, true
+	first, ok := q.heap.Top()
+	return first.At, ok
 }
 
 // take removes the next event. The queue must not be empty. The caller returns the
 // event's memory with done.
 func (q *queue) take() (ev *queuedEvent, ref uint32) {
-	ref = q.heap[0].ref
-	last := len(q.heap) - 1
-	q.heap[0] = q.heap[last]
-	q.heap = q.heap[:last]
-	if last > 1 {
-		q.down(0)
-	}
+	ref = q.heap.Pop().Ref
 	return q.table[ref], ref
 }
 
@@ -109,39 +93,4 @@ func (q *queue) take() (ev *queuedEvent, ref uint32) {
 func (q *queue) done(ref uint32) {
 	*q.table[ref] = queuedEvent{} // a zero event is not counted as outstanding
 	q.free = append(q.free, ref)
-}
-
-func (q *queue) up(i int) {
-	e := q.heap[i]
-	for i > 0 {
-		parent := (i - 1) / 4
-		if !e.before(q.heap[parent]) {
-			break
-		}
-		q.heap[i] = q.heap[parent]
-		i = parent
-	}
-	q.heap[i] = e
-}
-
-func (q *queue) down(i int) {
-	e := q.heap[i]
-	for {
-		first := 4*i + 1
-		if first >= len(q.heap) {
-			break
-		}
-		least := first
-		for child := first + 1; child < min(first+4, len(q.heap)); child++ {
-			if q.heap[child].before(q.heap[least]) {
-				least = child
-			}
-		}
-		if !q.heap[least].before(e) {
-			break
-		}
-		q.heap[i] = q.heap[least]
-		i = least
-	}
-	q.heap[i] = e
 }

@@ -43,7 +43,7 @@ func TestQueueIsInOrder(t *testing.T) {
 		want = append(want, k)
 	}
 	slices.SortFunc(want, func(a, b key) int { return compareKeys(a.at, b.at, a.rank, b.rank, a.number, b.number) })
-	for len(q.heap) > 0 {
+	for q.heap.Len() > 0 {
 		ev, ref := q.take()
 		got = append(got, waiting[ev.cause])
 		q.done(ref)

@@ -158,7 +158,7 @@ func (w *World) Step() bool {
 	if w.keepGoing != nil && w.step%askEvery == 0 && !w.keepGoing(w) {
 		w.halted = true
 	}
-	if w.halted || len(w.queue.heap) == 0 {
+	if w.halted || w.queue.heap.Len() == 0 {
 		return false
 	}
 	ev, ref := w.queue.take()
@@ -251,8 +251,8 @@ func (w *World) send(dst ID, f flight) {
 // otherwise deliver packets long after it was healed.
 func (w *World) dropLate(most time.Duration) {
 	late := w.now.Add(most)
-	for _, e := range w.queue.heap {
-		if ev := w.queue.table[e.ref]; ev.kind == queuedPacket && ev.at > late {
+	for e := range w.queue.heap.All() {
+		if ev := w.queue.table[e.Ref]; ev.kind == queuedPacket && ev.at > late {
 			w.lose(ev.flight(), "late")
 			w.release(ev.data)
 			*ev = queuedEvent{at: ev.at, kind: queuedCall, do: func() {}}

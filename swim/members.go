@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/selkie-go/selkie/swim/internal/heap"
+	"github.com/selkie-go/selkie/internal/heap"
 )
 
 // members are the members that we know, without ourselves. This part keeps the values that follow

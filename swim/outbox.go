@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/selkie-go/selkie/swim/internal/heap"
+	"github.com/selkie-go/selkie/internal/heap"
 )
 
 // Never is what [Outbox.Wake] returns if no event waits: longer than any

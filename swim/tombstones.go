@@ -3,7 +3,7 @@ package swim
 import (
 	"time"
 
-	"github.com/selkie-go/selkie/swim/internal/heap"
+	"github.com/selkie-go/selkie/internal/heap"
 )
 
 // A tombstone is the record of a member that is down or left. It is kept for a time, so

@@ -1,7 +1,10 @@
 // Package heap orders entries by the time at which they are due.
 package heap
 
-import "slices"
+import (
+	"iter"
+	"slices"
+)
 
 // An Entry of a [Heap] refers to something that is due at an instant.
 type Entry[T ~int64] struct {
@@ -34,6 +37,9 @@ func (h *Heap[T]) Len() int { return len(h.entries) }
 
 // Clone returns a heap of its own with the same entries.
 func (h *Heap[T]) Clone() Heap[T] { return Heap[T]{slices.Clone(h.entries)} }
+
+// All yields the entries in no particular order, but always the same.
+func (h *Heap[T]) All() iter.Seq[Entry[T]] { return slices.Values(h.entries) }
 
 // Top returns the first entry, if there is any.
 func (h *Heap[T]) Top() (Entry[T], bool) {
