@@ -246,12 +246,12 @@ func (a *app) members(ctx context.Context) (members []selkie.Member, err error) 
 }
 
 // lines returns the lines of an answer as they arrive. Each has at most
-// maxAnswer bytes. An error ends the sequence.
-func (c *client) lines(ctx context.Context, answer io.Reader) iter.Seq2[[]byte, error] {
+// so many bytes. An error ends the sequence.
+func (c *client) lines(ctx context.Context, answer io.Reader, most int64) iter.Seq2[[]byte, error] {
 	return func(yield func([]byte, error) bool) {
 		body := &io.LimitedReader{R: answer}
 		for lines := bufio.NewReader(body); ; {
-			body.N = c.maxAnswer
+			body.N = most
 			switch line, err := lines.ReadBytes('\n'); {
 			case err == io.EOF && len(line) == 0:
 				return
@@ -273,9 +273,9 @@ func (c *client) gone(ctx context.Context) error {
 	return fail(exitUnreachable, "the agent at %v is gone", c.endpoint)
 }
 
-// readStream sends a request whose answer is a stream of JSON values, and decodes them. The
-// stream has a value on each line, or server-sent events. An error ends the sequence.
-func readStream[T any](ctx context.Context, c *client, method, path string, body any) iter.Seq2[T, error] {
+// readStream sends a request whose answer is a stream of JSON values, and decodes them. Each
+// line that begins with the prefix has a value after it. An error ends the sequence.
+func readStream[T any](ctx context.Context, c *client, method, path string, body any, prefix string) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		var none T
 		resp, err := c.do(ctx, method, path, body)
@@ -284,13 +284,14 @@ func readStream[T any](ctx context.Context, c *client, method, path string, body
 			return
 		}
 		defer resp.Body.Close()
-		for line, err := range c.lines(ctx, resp.Body) {
+		for line, err := range c.lines(ctx, resp.Body, c.maxAnswer) {
 			if err != nil {
 				yield(none, err)
 				return
 			}
-			if line = bytes.TrimPrefix(line, []byte("data: ")); line[0] != '{' {
-				continue // another field of an event
+			line, ok := bytes.CutPrefix(line, []byte(prefix))
+			if !ok {
+				continue
 			}
 			var value T
 			if err := json.Unmarshal(line, &value); err != nil {
@@ -306,7 +307,7 @@ func readStream[T any](ctx context.Context, c *client, method, path string, body
 
 // events returns the events of the agent, first a snapshot. The sequence ends when the agent does.
 func (c *client) events(ctx context.Context) iter.Seq2[eventInfo, error] {
-	return readStream[eventInfo](ctx, c, http.MethodGet, "/api/v1/events", nil)
+	return readStream[eventInfo](ctx, c, http.MethodGet, "/api/v1/events", nil, "data: ")
 }
 
 // answerTime is the timeout for requests that an agent answers without waiting.

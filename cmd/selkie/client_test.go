@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -50,5 +51,17 @@ func TestEndlessAnswersAreCutOff(t *testing.T) {
 		if err == nil {
 			t.Error("an event without an end was accepted")
 		}
+	}
+}
+
+func TestInvalidLineOfAStreamIsAnError(t *testing.T) {
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "<html>") }))
+	defer other.Close()
+	var last error
+	for _, err := range newClient(endpoint{"tcp", other.Listener.Addr().String()}).query(t.Context(), queryRequest{}) {
+		last = err
+	}
+	if last == nil {
+		t.Error("the line was skipped")
 	}
 }

@@ -95,7 +95,7 @@ func (a *app) watchMap(ctx context.Context, name string) error {
 		return err
 	}
 	path := mapPath(name, url.Values{"watch": {"true"}})
-	for e, err := range readStream[entryInfo](ctx, agent, http.MethodGet, path, nil) {
+	for e, err := range readStream[entryInfo](ctx, agent, http.MethodGet, path, nil, "") {
 		if err != nil {
 			return err
 		}

@@ -98,7 +98,7 @@ func (a *app) query(ctx context.Context, q query) error {
 
 // query returns the answers of members as they arrive. An error ends the sequence.
 func (c *client) query(ctx context.Context, req queryRequest) iter.Seq2[responseInfo, error] {
-	return readStream[responseInfo](ctx, c, http.MethodPost, "/api/v1/query", req)
+	return readStream[responseInfo](ctx, c, http.MethodPost, "/api/v1/query", req, "")
 }
 
 func (a *app) printResponse(r responseInfo) error {

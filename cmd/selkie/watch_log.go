@@ -25,7 +25,7 @@ func (a *app) watchLog(ctx context.Context, level string, count int) error {
 	defer resp.Body.Close()
 	a.say("watching the log of %v from level %s", agent.endpoint, level)
 	printed := 0
-	for line, err := range agent.lines(ctx, resp.Body) {
+	for line, err := range agent.lines(ctx, resp.Body, maxLogPending+1) {
 		if err != nil {
 			return err
 		}
