@@ -26,7 +26,7 @@ type prober struct {
 
 // sent remembers an outgoing packet if it is a ping.
 func (p *prober) sent(to ID, packet []byte) {
-	if m, _, _, _ := swim.Ends(packet); m == swim.MessagePing {
+	if m, _, _, ok := swim.Ends(packet); ok && m == swim.MessagePing {
 		p.to, p.ping = to, append(p.ping[:0], packet...)
 	}
 }

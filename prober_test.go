@@ -20,6 +20,7 @@ func TestProbeGoesOverAStreamOnceUnlessAnAckComes(t *testing.T) {
 	}
 	var p prober
 	p.sent(them, packet(swim.MessageGossip))
+	p.sent(them, []byte("of another wire"))
 	if to, ok := p.begin(); ok {
 		t.Errorf("without a ping it probes %v", to)
 	}
