@@ -87,7 +87,8 @@ func (n *Node) Receive(data []byte) error {
 
 // checkRefused checks that a refused packet does not change the core (S21).
 func (o *oracle) checkRefused(n *Node, before uint64, err error) {
-	if isRefused(err) && n.core.Hash() != before {
+	rejoined := err == swim.DropStaleUndead && o.in.notifications == 1 // the core notes that, to notify once
+	if isRefused(err) && !rejoined && n.core.Hash() != before {
 		o.broken("S21", n, n.number, "refused bytes (%v), but its state changed", err)
 	}
 }
@@ -95,7 +96,7 @@ func (o *oracle) checkRefused(n *Node, before uint64, err error) {
 // isRefused reports whether an error says that a packet was refused as a whole.
 func isRefused(err error) bool {
 	switch err {
-	case swim.DropMalformed, swim.DropTooBig, swim.DropEcho, swim.DropMisaddressed, swim.DropSelfRelay, swim.DropUnasked:
+	case swim.DropMalformed, swim.DropTooBig, swim.DropEcho, swim.DropMisaddressed, swim.DropSelfRelay, swim.DropUnasked, swim.DropStaleUndead:
 		return true
 	}
 	return false
