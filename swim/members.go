@@ -123,12 +123,8 @@ func (m *members[ID, Addr]) findID(id ID) (slot uint32, known bool) {
 
 // activeSlot returns the slot of an identity, and whether it is an active member.
 func (m *members[ID, Addr]) activeSlot(id ID) (slot uint32, active bool) {
-	slot, known := m.find(id.Addr())
-	if !known {
-		return 0, false
-	}
-	r := m.at(slot)
-	return slot, r.id == id && r.isActive()
+	slot, known := m.findID(id)
+	return slot, known && m.at(slot).isActive()
 }
 
 // slotOf returns the slot of the member at the address of an identity, or [none].

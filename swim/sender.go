@@ -171,11 +171,11 @@ func (s *sender[ID, Addr]) transmit(p *Packet[ID], room int) error {
 		h.StateDigest = s.shared.Digest()
 	}
 	data, err := s.codec.Append(s.data[:0], room, p)
-	if errors.Is(err, ErrTooBig) {
+	if errors.Is(err, ErrTooBig) && (h.Digest.Members != 0 || h.StateDigest != 0) {
 		h.Digest, h.StateDigest = Digest{}, 0
 		data, err = s.codec.Append(s.data[:0], room, p)
 	}
-	if errors.Is(err, ErrTooBig) {
+	if errors.Is(err, ErrTooBig) && h.SrcMetadata != 0 {
 		h.SrcMetadata = 0
 		data, err = s.codec.Append(s.data[:0], room, p)
 	}
