@@ -26,3 +26,10 @@ func TestAnswerWithFullRoomCarriesUpdates(t *testing.T) {
 	g.sender.send(0, Header[who]{Dst: who{"n", 1}, Message: MessageAck}, g.cfg.MaxPacket, withUpdates)
 	equal(t, "sent", g.sent(), "n ack #0 [n alive 0]")
 }
+
+func TestEveryPacketSpreadsTheHeader(t *testing.T) {
+	g := newRig(t, "b")
+	g.self.spreadHeader()
+	g.sender.send(0, Header[who]{Dst: who{"b", 1}, Message: MessageAck}, g.cfg.MaxPacket, headerOnly)
+	equal(t, "headers left", g.self.pendingHeaders, g.members.size().transmissions-1)
+}
