@@ -115,3 +115,10 @@ func TestContactEndsWhenAnyIdentityThereIsActive(t *testing.T) {
 	g.know("n alive 0")
 	equal(t, "a new member is a contact", g.contacts.has(who{"n", 0}), false)
 }
+
+func TestBackoffOfContactsEndsWithTheFirstMember(t *testing.T) {
+	c := newTestCoreOf(t, calm(), who{"a", 1}, nil)
+	c.contacts.wait = time.Minute
+	c.know(claim("b", 1, Alive, 0))
+	equal(t, "wait", c.contacts.wait, 0)
+}

@@ -275,3 +275,9 @@ func TestOverdueTaskShowsAPause(t *testing.T) {
 	g.cfg.StallLimit = Off
 	equal(t, "good without a limit", g.health.isGoodSince(0), true)
 }
+
+func TestPacketOfANewMemberIsNoSignOfABadNetwork(t *testing.T) {
+	c := newCluster(t, Local(), "a", "b")
+	c.form()
+	equal(t, "bad network", c.core("a").health.isNetworkBad(), false)
+}

@@ -606,3 +606,12 @@ func TestAboutEightMembersCheckALeave(t *testing.T) {
 		t.Errorf("one of nine members checks %d of 90 leaves", n)
 	}
 }
+
+func TestRateOfNewMembersDoesNotLimitTheOwner(t *testing.T) {
+	g := newRig(t)
+	g.cfg.MaxNewMembers = 1
+	g.know("b alive 0, c alive 0")
+	equal(t, "members from gossip", g.members.numActive(), 1)
+	g.merge(origin{owner: true}, "d alive 0")
+	equal(t, "with that of the owner", g.members.numActive(), 2)
+}

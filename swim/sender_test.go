@@ -33,3 +33,11 @@ func TestEveryPacketSpreadsTheHeader(t *testing.T) {
 	g.sender.send(0, Header[who]{Dst: who{"b", 1}, Message: MessageAck}, g.cfg.MaxPacket, headerOnly)
 	equal(t, "headers left", g.self.pendingHeaders, g.members.size().transmissions-1)
 }
+
+func TestHeaderThatFitsKeepsTheMetadata(t *testing.T) {
+	g := newRig(t, "b")
+	g.self.setMetadata(1)
+	p := Packet[who]{Header: Header[who]{Dst: who{"b", 1}, Message: MessageAck}}
+	equal(t, "error", g.sender.transmit(&p, g.cfg.MaxPacket), nil)
+	equal(t, "metadata", p.Header.SrcMetadata, 1)
+}
