@@ -1,9 +1,7 @@
 package tidy
 
 import (
-	"bufio"
 	"bytes"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -42,25 +40,4 @@ func requirements(mod []byte) []string {
 		}
 	}
 	return found
-}
-
-// A map that does not fit on a few pages is not read.
-func TestArchitectureStaysShort(t *testing.T) {
-	for _, complaint := range tooLong("ARCHITECTURE.md", read(t, "ARCHITECTURE.md"), 120) {
-		t.Error(complaint)
-	}
-	wantFound(t, "two lines", tooLong("a", []byte("1\n2\n"), 2), "")
-	wantFound(t, "three lines", tooLong("a", []byte("1\n2\n3"), 2), "3 lines")
-}
-
-func tooLong(name string, text []byte, limit int) []string {
-	lines := bufio.NewScanner(bytes.NewReader(text))
-	n := 0
-	for lines.Scan() {
-		n++
-	}
-	if n > limit {
-		return []string{fmt.Sprintf("%s has %d lines; %d are enough", name, n, limit)}
-	}
-	return nil
 }

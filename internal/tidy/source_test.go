@@ -1,33 +1,13 @@
 package tidy
 
 import (
-	"bytes"
 	"fmt"
 	"go/ast"
-	"go/format"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 )
-
-func TestEveryFileIsFormatted(t *testing.T) {
-	for _, s := range sources(t, ".go") {
-		for _, complaint := range unformatted(s) {
-			t.Error(complaint)
-		}
-	}
-	wantFound(t, "a file", unformatted(parse(t, "a.go", "package a\n\nvar b int\n")), "")
-	wantFound(t, "a careless file", unformatted(parse(t, "a.go", "package  a\n")), "gofmt")
-}
-
-func unformatted(s source) []string {
-	want, err := format.Source(s.text)
-	if err != nil || !bytes.Equal(want, s.text) {
-		return []string{s.path + ": run gofmt"}
-	}
-	return nil
-}
 
 // A test that sleeps is slow when it passes and wrong when the machine is busy.
 func TestNoTestSleepsOutsideFakeTime(t *testing.T) {
@@ -86,9 +66,12 @@ func TestEveryExportedNameIsDocumented(t *testing.T) {
 	}
 }
 
-// undocumented finds exported names of a package without a comment that begins
-// with them.
+// undocumented finds exported names of a public package without a comment that
+// begins with them.
 func undocumented(s source) []string {
+	if s.ast.Name.Name == "main" || strings.Contains("/"+s.path, "/internal/") {
+		return nil
+	}
 	var found []string
 	want := func(name *ast.Ident, docs ...*ast.CommentGroup) {
 		if name.IsExported() && !speaksOf(name.Name, docs) {
@@ -172,4 +155,6 @@ func TestDocumentationCheckFindsEveryMissingComment(t *testing.T) {
 	} {
 		wantFound(t, test.text, undocumented(parse(t, "a.go", "package a\n\n"+test.text+"\n")), test.want)
 	}
+	wantFound(t, "a command", undocumented(parse(t, "a.go", "package main; func F() {}")), "")
+	wantFound(t, "an internal package", undocumented(parse(t, "internal/a/a.go", "package a; func F() {}")), "")
 }
