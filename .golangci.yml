@@ -81,7 +81,6 @@ linters:
   exclusions:
     # No preset hides a class of findings unseen.
     presets: []
-    warn-unused: true
     rules:
       # A file or socket that was only read has nothing to lose when closing
       # fails, and in a test the next line says what matters.

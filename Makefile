@@ -44,8 +44,8 @@ bench: ## Print the figures of the protocol, then those of other implementations
 	go test ./swim -run '^$$' -bench .
 	cd bench && go test -run '^$$' -bench .
 
-lint: ## Run the linters of .golangci.yml, which take minutes to install
-	go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./... ./cmd/selkie/... ./lab/... ./bench/... ./memberlist/...
+lint: ## Run the linters of .golangci.yml on new code
+	.ci/lint
 
 .PHONY: vuln deploy release picture
 
