@@ -75,7 +75,7 @@ func openStorage(cfg Config, l *loop, ours *credentials, problems *problems) (*s
 }
 
 // load returns the state in the directory. A useless one is set aside with a warning, so that the
-// node starts without it and nothing is lost.
+// node starts without it and nothing is lost. One of a later format is an error, and stays as it is.
 func (s *storage) load(cfg Config) (*savedState, error) {
 	content, err := durable.Load(s.path)
 	saved := &savedState{}
@@ -86,7 +86,7 @@ func (s *storage) load(cfg Config) (*savedState, error) {
 		if err = saved.read(content, cfg); err == nil {
 			return saved, nil
 		}
-	case !errors.Is(err, durable.ErrDamaged) && !errors.Is(err, durable.ErrVersion):
+	case !errors.Is(err, durable.ErrDamaged):
 		return nil, err // it may be good, and cannot be read
 	}
 	name, failed := durable.SetAside(s.path)
@@ -222,7 +222,8 @@ func (s *storage) close() {
 	}
 }
 
-// A savedState is the content of the file.
+// A savedState is the content of the file. It holds no type of the API, so that a change there cannot
+// change the file.
 type savedState struct {
 	Addr       netip.AddrPort `json:"addr"`
 	Generation uint64         `json:"generation"`
@@ -234,12 +235,37 @@ type savedState struct {
 
 type savedMember struct {
 	savedID
-	Incarnation uint64     `json:"incarnation,omitempty"`
-	State       swim.State `json:"state"`
-	Metadata    uint64     `json:"metadata,omitempty"`
-	By          []savedID  `json:"by,omitempty"`
-	Remaining   uint32     `json:"remaining,omitempty"`
+	Incarnation uint64      `json:"incarnation,omitempty"`
+	State       savedStatus `json:"state"`
+	Metadata    uint64      `json:"metadata,omitempty"`
+	By          []savedID   `json:"by,omitempty"`
+	Remaining   uint32      `json:"remaining,omitempty"`
 }
+
+// A savedStatus is the state of a member in the file.
+type savedStatus string
+
+var savedStatuses = [...]savedStatus{Alive: "alive", Suspect: "suspect", Down: "down", Left: "left"}
+
+// UnmarshalJSON reads a word, or the number that b2bd704 wrote for it.
+func (s *savedStatus) UnmarshalJSON(text []byte) error {
+	switch string(text) {
+	case `"alive"`, "0":
+		*s = "alive"
+	case `"suspect"`, "1":
+		*s = "suspect"
+	case `"down"`, "2":
+		*s = "down"
+	case `"left"`, "3":
+		*s = "left"
+	default:
+		return fmt.Errorf("%.40s is not the state of a member", text)
+	}
+	return nil
+}
+
+// state returns the state. For an unknown status it is one that the core refuses.
+func (s savedStatus) state() State { return State(slices.Index(savedStatuses[:], s)) }
 
 type savedID struct {
 	Addr       netip.AddrPort `json:"addr"`
@@ -264,13 +290,13 @@ func (s *savedState) restore(l *loop) {
 			if err != nil || id.Addr() == l.core.Self().ID.Addr() {
 				continue
 			}
-			u := swim.Update[ID]{Member: swim.Member[ID]{ID: id, Incarnation: swim.Incarnation(m.Incarnation), State: m.State, Metadata: m.Metadata}, Remaining: m.Remaining}
+			u := swim.Update[ID]{Member: swim.Member[ID]{ID: id, Incarnation: swim.Incarnation(m.Incarnation), State: m.State.state(), Metadata: m.Metadata}, Remaining: m.Remaining}
 			for _, by := range m.By {
 				if id, err := by.id(); err == nil {
 					u.By = append(u.By, id)
 				}
 			}
-			if m.State.Active() {
+			if u.Active() {
 				active = append(active, id)
 			}
 			if !yield(u) {
@@ -299,7 +325,7 @@ func savedStateOf(core *swim.Core[ID, swim.Addr], ours *credentials) *savedState
 		if u.ID == self {
 			continue
 		}
-		m := savedMember{savedID: saveID(u.ID), Incarnation: uint64(u.Incarnation), State: u.State, Metadata: u.Metadata, Remaining: u.Remaining}
+		m := savedMember{savedID: saveID(u.ID), Incarnation: uint64(u.Incarnation), State: savedStatuses[u.State], Metadata: u.Metadata, Remaining: u.Remaining}
 		for _, by := range u.By {
 			m.By = append(m.By, saveID(by))
 		}

@@ -2,7 +2,6 @@ package selkie
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -36,6 +35,7 @@ func TestUselessStateIsSetAside(t *testing.T) {
 		"empty":        {func([]byte) []byte { return nil }, same, "damaged file"},
 		"one bit":      {func(b []byte) []byte { b[len(b)/3] ^= 4; return b }, same, "damaged file"},
 		"not a state":  {func([]byte) []byte { return durable.Seal([]byte("[]")) }, same, "cannot unmarshal"},
+		"bad member":   {func([]byte) []byte { return durable.Seal([]byte(`{"members":[{"state":4}]}`)) }, same, "4 is not the state"},
 		"new keys":     {nil, withKeys(keyB), "it was saved with keys [" + keyA.ID().String() + "], of which this node has none: its keys are [" + keyB.ID().String()},
 		"no keys":      {nil, withKeys(), "of which this node has none"},
 		"new cluster":  {nil, func(c *Config) { c.Cluster = "other" }, `it is of cluster \"\", and this node of \"other\"`},
@@ -236,16 +236,16 @@ func TestRestoreSkipsInvalidRecordsAndContactsActiveMembers(t *testing.T) {
 	log := logOf(&l.log, slog.LevelInfo)
 	s := savedState{Addr: addrOf(eve), Generation: 1, Members: []savedMember{
 		{},
-		{savedID: saveID(generation(me, 2)), State: Suspect},
-		{savedID: saveID(ann), State: Suspect, By: []savedID{{}, saveID(ben)}},
+		{savedID: saveID(generation(me, 2)), State: "suspect"},
+		{savedID: saveID(ann), State: "suspect", By: []savedID{{}, saveID(ben)}},
 	}}
 	s.restore(l)
 	log.want(t, "msg=restored")
 	equal(t, "contacted", receivers(l), []ID{ann})
 	equal(t, "our record", l.core.Self(), alive(generation(me, 2)))
-	equal(t, "members", savedStateOf(l.core, &credentials{}).Members, []savedMember{{savedID: saveID(ann), State: Suspect, By: []savedID{saveID(ben)}}})
+	equal(t, "members", savedStateOf(l.core, &credentials{}).Members, []savedMember{{savedID: saveID(ann), State: "suspect", By: []savedID{saveID(ben)}}})
 
-	s.Members = []savedMember{{savedID: saveID(ben), State: 99}}
+	s.Members = []savedMember{{savedID: saveID(ben), State: "asleep"}}
 	s.restore(l)
 	log.want(t, "not restored", "msg=restored")
 }
@@ -263,7 +263,7 @@ func TestDiskIsSlowOnlyIfAWriteIsOverdue(t *testing.T) {
 	}
 }
 
-func TestUnreadableStateFailsAndAnotherVersionIsSetAside(t *testing.T) {
+func TestUnreadableStateFailsAndReleasesTheLock(t *testing.T) {
 	cfg := Config{DataDir: t.TempDir()}
 	log, file := logOf(&cfg.Log, slog.LevelWarn), filepath.Join(cfg.DataDir, stateFile)
 	must(t, os.Mkdir(file, 0o700))
@@ -271,12 +271,10 @@ func TestUnreadableStateFailsAndAnotherVersionIsSetAside(t *testing.T) {
 		t.Fatal("a directory was read as a state")
 	}
 	must(t, os.Remove(file))
-	body := []byte("selkie state 99\n{}\n")
-	must(t, os.WriteFile(file, fmt.Appendf(body, "sha256 %x\n", sha256.Sum256(body)), 0o600))
 	s, _, err := openStorage(cfg, nil, nil, nil) // the first call has released its lock
 	must(t, err)
 	s.close()
-	log.want(t, "another version")
+	log.want(t)
 }
 
 func TestChangesOfMembersAndMapsAreSaved(t *testing.T) {

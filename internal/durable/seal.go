@@ -57,7 +57,7 @@ func Open(file []byte) ([]byte, error) {
 	content, ends := bytes.CutSuffix(content, []byte("\n"))
 	if !begins || !ends {
 		first, _, _ := bytes.Cut(file, []byte("\n"))
-		return nil, fmt.Errorf("%w: it begins with %.40q", ErrVersion, first)
+		return nil, fmt.Errorf("%w: found %.40q, expected %q", ErrVersion, first, header[:len(header)-1])
 	}
 	return content, nil
 }
