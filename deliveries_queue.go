@@ -14,6 +14,8 @@ type waitingMessages struct {
 	more   chan struct{} // wakes one receiver
 	wanted atomic.Bool   // Receive was called
 
+	callbacks *callbacks // take some kinds in place of Receive; nil if there are none
+
 	mu         sync.Mutex
 	arrived    uint64 // number of the latest message
 	direct     []waitingMessage
@@ -41,6 +43,9 @@ func newWaitingMessages(most int) *waitingMessages {
 
 // add queues a message, and returns the outcome.
 func (w *waitingMessages) add(m Message) outcome {
+	if w.callbacks.takes(m.Kind) {
+		return w.callbacks.waiting.add(m)
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if m.Kind == KindBroadcast {
@@ -138,9 +143,10 @@ func (w *waitingMessages) first() (m Message, ok bool) {
 
 // lost returns how many messages found no place.
 func (w *waitingMessages) lost() (direct, broadcasts uint64) {
+	direct, broadcasts = w.callbacks.lost()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.lostDirect, w.lostBroadcasts
+	return direct + w.lostDirect, broadcasts + w.lostBroadcasts
 }
 
 // check compares the shares with the queue.

@@ -86,6 +86,7 @@ func (p *publisher) applyAll(d *draft, notes []swim.Notification[ID], now time.T
 		e := d.apply(note, p.shared.metadataOf(note.Member.ID), now, clock)
 		if hasCause(note) {
 			e.Member.Cause.Probe = p.probes.of(e.Member) // the cause is not yet published
+			e.Cause = e.Member.Cause
 		}
 		if note.Kind != swim.NotifyUpdated { // its event comes with the metadata
 			events = append(events, e)
