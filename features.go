@@ -1,0 +1,93 @@
+package selkie
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/feature"
+)
+
+// features exchanges announcements with other members. An announcement follows a ping or, over a
+// stream, a who, and the answer has that of the other side. A member of dc9418c ignores the extra bytes
+// and answers without any. So it is known to be old after one round trip, and counts no drop.
+type features struct {
+	*feature.Table
+	ours      feature.Set
+	requests  *requests
+	roundTrip time.Duration
+}
+
+func newFeatures(r *requests, roundTrip time.Duration) *features {
+	f := &features{ours: feature.Ours, requests: r, roundTrip: roundTrip}
+	f.Table = feature.NewTable(f.ask)
+	return f
+}
+
+// featurePings is how often the question is sent in a datagram. A stream joins in after the second.
+const featurePings = 4
+
+// ask asks a member for its features, for about two round trips. Only a process at its address can
+// answer, so success also shows that the address is real.
+func (f *features) ask(ctx context.Context, to ID) (feature.Set, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	r, answers := f.requests, make(chan reply, 1)
+	number := r.pending.add(to, answers)
+	defer r.pending.remove(number)
+	for try := range featurePings {
+		err := r.try(func() error {
+			if err := r.mayAsk(to); err != nil {
+				return err
+			}
+			r.send(messagePing, to, r.appendRequest(nil, to, number, f.ours.Append(nil)))
+			if try == 2 && r.streams != nil {
+				question := f.ours.Append(appendMessage(nil, messageWho, r.core.Self().ID, to))
+				r.workers.Go(func() { f.askByStream(ctx, to, question, number) })
+			}
+			return nil
+		})
+		if err != nil {
+			return 0, err
+		}
+		select {
+		case answer := <-answers:
+			if answer.from != to {
+				return 0, fmt.Errorf("%w: %v", ErrNotMember, to)
+			}
+			return feature.Read(answer.body), nil
+		case <-time.After(f.roundTrip / 8 << try):
+		case <-ctx.Done():
+			return 0, context.Cause(ctx)
+		case <-r.ctx.Done():
+			return 0, ErrClosed
+		}
+	}
+	return 0, fmt.Errorf("selkie: no answer from %v", to.Addr())
+}
+
+// askByStream passes the answer of a stream to the request with a number.
+func (f *features) askByStream(ctx context.Context, to ID, question []byte, number uint64) {
+	r := f.requests
+	conn, err := r.streams.transport.Dial(ctx, to.Addr().AddrPort())
+	if err == nil {
+		err = r.streams.converse(ctx, conn, question, func(m message) error {
+			m.body = append(binary.BigEndian.AppendUint64(nil, number), m.body...)
+			r.pending.answered(m)
+			return nil
+		})
+	}
+	r.ignore(err)
+}
+
+// appendAnswer appends our announcement if the question had one. The loop calls it.
+func (f *features) appendAnswer(b []byte, from ID, question []byte) []byte {
+	if len(question) == 0 {
+		return b
+	}
+	if f.requests.core.Reached(from) { // any other sender may be made up
+		f.Note(from, feature.Read(question))
+	}
+	return f.ours.Append(b)
+}

@@ -1,0 +1,77 @@
+package selkie
+
+import (
+	"net/netip"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/feature"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+func TestMembersAnnounceTheirFeatures(t *testing.T) {
+	for name, c := range map[string]struct {
+		theirs      feature.Set
+		noDatagrams bool
+	}{
+		"this version":               {feature.Ours, false},
+		"a later version":            {feature.Ours | 1<<63, false},
+		"dc9418c":                    {0, false},
+		"this version over a stream": {feature.Ours, true},
+		"dc9418c over a stream":      {0, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				network := mem.NewNetwork()
+				a, b := pair(t, network)
+				in(t, b, func() { b.features.ours = c.theirs })
+				network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return c.noDatagrams } })
+				got, err := a.features.ask(t.Context(), b.Self().ID)
+				must(t, err)
+				equal(t, "their features", got, c.theirs)
+				got, _ = b.features.Known(a.Self().ID)
+				equal(t, "our features there", got, feature.Ours)
+			})
+		})
+	}
+}
+
+func TestFeaturesAreAskedForOnceByManyCallers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, p := idleRequests(t)
+		f := newFeatures(r, time.Second)
+		var callers sync.WaitGroup
+		for range 10 {
+			callers.Go(func() {
+				got, err := f.Of(t.Context(), ann)
+				wantError(t, "asking", err, nil)
+				equal(t, "features", got, 5)
+			})
+		}
+		pass(r.loop, time.Millisecond)
+		sent := p.messages()
+		equal(t, "questions", len(sent), 1)
+		r.pending.answered(message{messagePong, ann, me, append(sent[0].body[:8], 5, 0xff)})
+		callers.Wait()
+	})
+}
+
+func TestFeaturesEndWithTheIdentity(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		a, b := pair(t, network)
+		before := b.Self().ID
+		_, err := a.features.Of(t.Context(), before)
+		must(t, err)
+		must(t, b.Close())
+		b = start(t, network, addr(1))
+		_, err = a.features.ask(t.Context(), before)
+		wantError(t, "the next process answers for the last", err, ErrNotMember)
+		must(t, b.Close())
+		time.Sleep(time.Minute)
+		_, isKept := a.features.Known(before)
+		equal(t, "the features of a member that is down are kept", isKept, false)
+	})
+}
