@@ -150,9 +150,11 @@ func (g *Guard[ID, Addr]) changed(before, after *shadow[ID]) {
 	var ch Change[ID]
 	if before.known() {
 		ch.Before, ch.Knew, ch.UnconfirmedBefore = g.update(&before.is), true, before.unconfirmed()
+		ch.LoneBefore = ch.UnconfirmedBefore
 	}
 	if after != nil {
 		ch.After, ch.Knows, ch.UnconfirmedNow = g.update(&after.is), true, after.unconfirmed()
+		ch.LoneNow = ch.UnconfirmedNow
 	}
 	g.changes = append(g.changes, ch)
 }

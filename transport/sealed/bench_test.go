@@ -103,7 +103,7 @@ func BenchmarkNew(b *testing.B) {
 // BenchmarkRecording challenges a recorded packet of an unknown session.
 func BenchmarkRecording(b *testing.B) {
 	from, to := pair(b)
-	packet := from.Seal(nil, start, to.self, 0, from.says(Party[byte]{bob, 9}, string(make([]byte, benchPayload-4))))
+	packet := from.Seal(nil, start, to.self, 0, from.says(Party[byte]{Addr: bob, Generation: 9}, string(make([]byte, benchPayload-4))))
 	room, source := make([]byte, len(packet)), []byte{alice}
 	b.ReportAllocs()
 	for now := start; b.Loop(); now += millisecond {

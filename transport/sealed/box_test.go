@@ -446,7 +446,7 @@ func TestRefusedRecordingsDoNotDisplaceKeysInUse(t *testing.T) {
 	stranger := newPeer(t, carol, 1)
 	for range keptSubkeys * 2 {
 		stranger.rekey(start)
-		b.wantChallenge(t, start, stranger.say(start, Party[byte]{bob, 9}, "recorded"), carol, FaultUnknown)
+		b.wantChallenge(t, start, stranger.say(start, Party[byte]{Addr: bob, Generation: 9}, "recorded"), carol, FaultUnknown)
 	}
 	b.wantHeard(t, start, a.say(start, b.self, "hello"), alice, "hello")
 	if got := b.Stats().Derived - derived; got != keptSubkeys*2 {
@@ -512,7 +512,7 @@ func FuzzOpen(f *testing.F) {
 		}
 		c := newPeer(t, carol, 1)
 		c.knows[bob] = true
-		good = append(good, a.say(start, b.self, "hello"), c.say(start, Party[byte]{bob, 9}, "for another life"))
+		good = append(good, a.say(start, b.self, "hello"), c.say(start, Party[byte]{Addr: bob, Generation: 9}, "for another life"))
 		return a, b, append(good, plainChallenge(keyA[:], b.say(start, a.self, "first"), []byte("a cookie")))
 	}
 	_, _, good := build(f)
@@ -554,7 +554,7 @@ func TestPacketsAreIntroducedToTheirReceiver(t *testing.T) {
 		b, err := New(start, Config[house]{
 			Cluster: "blue", Keys: []Key{keyA}, Random: randomness(byte(self)),
 			Parties: func(_ uint8, p []byte) (from, to Party[house], ok bool) {
-				return Party[house]{1, 1}, Party[house]{house(p[0]), 1}, true
+				return Party[house]{Addr: 1, Generation: 1}, Party[house]{Addr: house(p[0]), Generation: 1}, true
 			},
 			Self:  func() house { return self },
 			Ours:  func(to Party[house]) (addr, life bool) { return to.Addr == self, to.Addr == self },
@@ -566,7 +566,7 @@ func TestPacketsAreIntroducedToTheirReceiver(t *testing.T) {
 		return b
 	}
 	a, b, c := at(1), at(2), at(3)
-	packet := a.Seal(nil, start, Party[house]{2, 1}, 0, []byte{2})
+	packet := a.Seal(nil, start, Party[house]{Addr: 2, Generation: 1}, 0, []byte{2})
 	if _, err := c.Open(start, bytes.Clone(packet), []byte{1}); err != FaultForged || c.Stats().Derived != 0 {
 		t.Errorf("somebody else: %v, and %d keys were derived", err, c.Stats().Derived)
 	}

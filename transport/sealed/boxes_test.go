@@ -37,7 +37,7 @@ const (
 // and generation.
 func newPeer(t testing.TB, addr byte, life uint64, configure ...func(*Config[byte])) *peer {
 	t.Helper()
-	p := &peer{self: Party[byte]{addr, life}, knows: make(map[byte]bool)}
+	p := &peer{self: Party[byte]{Addr: addr, Generation: life}, knows: make(map[byte]bool)}
 	cfg := Config[byte]{
 		Cluster: "blue",
 		Keys:    []Key{keyA},
@@ -73,9 +73,9 @@ func keys(keys ...Key) func(*Config[byte]) { return func(c *Config[byte]) { c.Ke
 // parties reads the sender and the receiver of a payload. Payloads on channel 15 are invalid.
 func parties(channel uint8, p []byte) (from, to Party[byte], ok bool) {
 	if len(p) < 4 {
-		return Party[byte]{alice, 1}, Party[byte]{bob, 1}, channel != 15
+		return Party[byte]{Addr: alice, Generation: 1}, Party[byte]{Addr: bob, Generation: 1}, channel != 15
 	}
-	return Party[byte]{p[0], uint64(p[1])}, Party[byte]{p[2], uint64(p[3])}, channel != 15
+	return Party[byte]{Addr: p[0], Generation: uint64(p[1])}, Party[byte]{Addr: p[2], Generation: uint64(p[3])}, channel != 15
 }
 
 // says returns a payload of a peer.

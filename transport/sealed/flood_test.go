@@ -47,7 +47,7 @@ func TestFloodOfRecordingsDerivesFewKeys(t *testing.T) {
 	session := a.session
 	for i := range recorded {
 		a.rekey(start)
-		recorded[i] = a.say(start, Party[byte]{bob, 9}, "recorded")
+		recorded[i] = a.say(start, Party[byte]{Addr: bob, Generation: 9}, "recorded")
 	}
 	if a.session == session {
 		t.Fatal("all are of one session")

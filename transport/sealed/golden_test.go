@@ -115,7 +115,7 @@ func goldenBox(t *testing.T) *peer {
 
 func TestPacketIsWhatTheDocumentationSays(t *testing.T) {
 	p := goldenBox(t)
-	got := p.Seal([]byte("kept"), start, Party[byte]{bob, 1}, 3, []byte("hey"))
+	got := p.Seal([]byte("kept"), start, Party[byte]{Addr: bob, Generation: 1}, 3, []byte("hey"))
 	if string(got[:4]) != "kept" || hex.EncodeToString(got[4:]) != goldenPacket {
 		t.Errorf("got  %x\nwant %s", got, goldenPacket)
 	}
@@ -126,7 +126,7 @@ func TestPacketIsWhatTheDocumentationSays(t *testing.T) {
 
 func TestChallengeAndAnswerAreWhatTheDocumentationSays(t *testing.T) {
 	p := goldenBox(t)
-	packet := p.Seal(nil, start, Party[byte]{bob, 1}, 3, []byte("hey"))
+	packet := p.Seal(nil, start, Party[byte]{Addr: bob, Generation: 1}, 3, []byte("hey"))
 	q := newPeer(t, bob, 1, wary, keys(Key(countUp(32))))
 	challenge := q.wantChallenge(t, start, packet, alice, FaultUnknown)
 	cookie := challenge[26:34]

@@ -57,7 +57,7 @@ func TestWhoNamesOurLifeIsLetInAtOnce(t *testing.T) {
 	b.wantHeard(t, start, a.say(start, b.self, "a stranger"), alice, "a stranger")
 	c := newPeer(t, carol, 1)
 	b.knows[carol] = true
-	o, err := b.hear(start, c.say(start, Party[byte]{bob, 0}, "to an address"), carol)
+	o, err := b.hear(start, c.say(start, Party[byte]{Addr: bob, Generation: 0}, "to an address"), carol)
 	if err != FaultUnknown || len(o.Reply) != ChallengeSize || o.Payload != nil {
 		t.Errorf("who asks an address: %q, reply %x, %v", o.Payload, o.Reply, err)
 	}

@@ -1,6 +1,8 @@
 // Package ring is a queue of items that are sent several times.
 package ring
 
+import "slices"
+
 // A Ring holds items that are sent several times: fewest transmissions first, and then
 // longest waiting. The caller keeps the place of each item in the ring. The zero value
 // is empty.
@@ -282,4 +284,11 @@ func (r *Ring) Each(yield func(item uint32, sent int)) {
 			}
 		}
 	}
+}
+
+// Clone returns a copy that shares no memory.
+func (r *Ring) Clone() Ring {
+	c := *r
+	c.items, c.waiting = slices.Clone(c.items), slices.Clone(c.waiting)
+	return c
 }
