@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"io"
 	"os"
@@ -150,14 +151,12 @@ func (s *script) read(c *cobra.Command, in io.Reader) (sim.Plan, error) {
 		return sim.Plan{}, fail(exitUsage, "--plan: %w", err)
 	}
 	// The file may have a plan, a saved bug, or the output of a run.
-	var file struct {
-		sim.Plan
-		Inner sim.Plan `json:"Plan"`
-	}
-	if err := json.Unmarshal(text, &file); err != nil {
+	var bare sim.Plan
+	var file struct{ Plan sim.Plan }
+	if err := cmp.Or(json.Unmarshal(text, &bare), json.Unmarshal(text, &file)); err != nil {
 		return sim.Plan{}, fail(exitUsage, "--plan %s: %w", s.file, err)
 	}
-	for _, p := range []sim.Plan{file.Plan, file.Inner} {
+	for _, p := range []sim.Plan{bare, file.Plan} {
 		if p.Nodes > 0 {
 			return p, s.checkFile(&p)
 		}

@@ -43,7 +43,11 @@ func parseBug(text []byte) (Bug, error) {
 	var b Bug
 	d := json.NewDecoder(strings.NewReader(string(text)))
 	d.DisallowUnknownFields()
-	if err := d.Decode(&b); err != nil {
+	type fields Plan // without UnmarshalJSON, which skips unknown fields
+	if err := d.Decode(&struct {
+		*Bug
+		Plan *fields
+	}{&b, (*fields)(&b.Plan)}); err != nil {
 		return b, err
 	}
 	_, err := time.Parse(time.DateOnly, b.Found)

@@ -1,6 +1,10 @@
 package sim
 
 import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -26,13 +30,21 @@ type Plan struct {
 	Healed Set `json:",omitzero"`
 	// Restart starts those healed nodes again that have crashed or left.
 	Restart bool `json:",omitempty"`
+
+	// Core, if not nil, replaces Healed. Plans that this package returns have only Healed.
+	//
+	// Deprecated: Use Healed.
+	Core Set `json:",omitzero"`
+
+	removedRules []string // that its file asks for
 }
 
 // A Result is the outcome of a run.
 type Result struct {
 	Plan       Plan
 	Violations []Violation
-	// Invalid says why the run tested nothing. It is empty for a valid run.
+	// Invalid says why the run tested nothing, or what in its plan cannot run. It is
+	// empty for a valid run.
 	Invalid string
 	Hash    uint64
 	// NodeHours is the total running time of all processes.
@@ -42,6 +54,11 @@ type Result struct {
 	// Promises lists the promises of liveness and accuracy: their time limits, and the
 	// reasons why some did not apply to this run.
 	Promises []Promise
+
+	// Marks equals Coverage.
+	//
+	// Deprecated: Use Coverage.
+	Marks map[string]int
 }
 
 // Run runs the plan. Trace, if not nil, is called for every event.
@@ -58,7 +75,7 @@ func (p Plan) RunWhile(trace func(Event), on func(*World) bool) (r Result, whole
 	run.World.keepGoing = on
 	r = run.Run()
 	if run.World.halted {
-		return Result{Plan: p, Violations: r.Violations}, false
+		return Result{Plan: run.plan, Violations: r.Violations}, false
 	}
 	return r, true
 }
@@ -84,6 +101,7 @@ type PlanRun struct {
 
 // Begin creates the world of a plan and starts its nodes. Call Run on the result.
 func (p Plan) Begin(trace func(Event)) *PlanRun {
+	p = p.upgraded()
 	profile := p.profile().watched()
 	w := New(p.Seed, profile)
 	w.Trace = trace
@@ -108,17 +126,37 @@ func (p Plan) profile() Profile {
 	return profile
 }
 
+// unsupported names what this version cannot run of a plan. It is empty if all can run.
+func (p Plan) unsupported() string {
+	var all []string
+	for _, rule := range p.removedRules {
+		all = append(all, fmt.Sprintf("rule %q", rule))
+	}
+	for _, f := range p.Faults {
+		if _, known := faultEffects[f.Kind]; !known {
+			all = append(all, fmt.Sprintf("fault %q", f.Kind))
+		}
+	}
+	if all == nil {
+		return ""
+	}
+	slices.Sort(all)
+	return "this version cannot run " + strings.Join(slices.Compact(all), ", ")
+}
+
 // result returns the outcome so far.
 func (r *PlanRun) result() Result {
 	w := r.World
 	report := w.Report()
+	coverage := w.oracle.reached()
 	return Result{
 		Plan:       r.plan,
 		Violations: w.Violations,
 		Hash:       w.hash,
 		NodeHours:  report.MemberSeconds / 3600,
-		Invalid:    w.oracle.invalid(len(r.plan.Faults)),
-		Coverage:   w.oracle.reached(),
+		Invalid:    cmp.Or(r.plan.unsupported(), w.oracle.invalid(len(r.plan.Faults))),
+		Coverage:   coverage,
+		Marks:      coverage,
 		Report:     report,
 		Promises:   r.promises.list(),
 	}

@@ -52,12 +52,14 @@ func (s script) run(seed uint64, trace func(Event)) Result {
 		s.sabotage(w)
 	}
 	s.steps(w)
+	coverage := w.oracle.reached()
 	return Result{
 		Plan:       Plan{Seed: seed, Profile: s.profile.Name, Wire: s.profile.Wire, Config: s.profile.Config, Nodes: len(w.nodes), For: w.now.Sub(0)},
 		Violations: w.Violations,
 		Hash:       w.hash,
 		NodeHours:  w.Report().MemberSeconds / 3600,
-		Coverage:   w.oracle.reached(),
+		Coverage:   coverage,
+		Marks:      coverage,
 		Report:     w.Report(),
 		Invalid:    w.invalid,
 	}
