@@ -32,6 +32,9 @@ To decrypt a packet, give --key-file, and --cluster if that has a name.
 		Example: "  selkie decode 2031a5...\n  selkie decode - < packet.bin\n  selkie decode --wire foca 007f000001fb411f...",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
+			if wire.name == wireMemberlist && a.output == "json" {
+				return fail(exitUsage, "--wire memberlist has no output in JSON")
+			}
 			data, err := a.readPacket(args[0])
 			if err != nil {
 				return err
@@ -39,6 +42,7 @@ To decrypt a packet, give --key-file, and --cluster if that has a name.
 			if wire.name == wireMemberlist {
 				return a.decodeMemberlist(data, keyFile)
 			}
+			datagram := data
 			if !wire.wire().Foreign() {
 				if data, err = unwrap(data, keyFile, cluster); err != nil {
 					return err
@@ -48,13 +52,16 @@ To decrypt a packet, give --key-file, and --cluster if that has a name.
 			if err != nil {
 				return err
 			}
+			if a.output == "json" {
+				return printJSON(a.out, decodedOf(p, datagram, len(data), wire.wire()))
+			}
 			return printTable(a.out, packetRows(p))
 		},
 	}
 	wire.of(c, "format of the packet", wireMemberlist)
 	c.Flags().StringVar(&keyFile, "key-file", os.Getenv("SELKIE_KEY_FILE"), "keys of an encrypted packet (SELKIE_KEY_FILE)")
 	c.Flags().StringVar(&cluster, "cluster", "default", "name of the cluster of an encrypted packet")
-	return c
+	return a.prints(c, "text", "json")
 }
 
 // maxInput is how much of standard input is read.
@@ -76,6 +83,9 @@ func (a *app) readPacket(arg string) ([]byte, error) {
 	if data, ok := parseHex(input); ok && len(data) > 0 {
 		return data, nil
 	}
+	if data, ok := parseHex(leadingDigits(input)); ok && len(data) > 0 {
+		return data, nil
+	}
 	return input, nil
 }
 
@@ -95,13 +105,15 @@ func parseHex(text []byte) ([]byte, bool) {
 	return data, true
 }
 
+func isFramed(data []byte) bool { return len(data) > 0 && data[0]&^frame.MaxChannel == frame.Version }
+
 // unwrap removes the encryption or the frame of a packet, if it has any.
 func unwrap(data []byte, keyFile, cluster string) (packet []byte, err error) {
 	var channel uint8
 	if clear, notSealed := sealed.ReadClear(data); notSealed == nil {
 		channel = clear.Channel
 		packet, err = decrypt(data, clear, keyFile, cluster)
-	} else if len(data) > 0 && data[0]&^frame.MaxChannel == frame.Version {
+	} else if isFramed(data) {
 		var of frame.Cluster
 		copy(of[:], data[1:]) // any cluster will do
 		packet, channel, err = frame.Open(data, of)

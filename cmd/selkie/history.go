@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"log/slog"
 	"path/filepath"
@@ -82,6 +83,17 @@ type historyStore struct {
 	log     *slog.Logger
 	saved   uint64 // changes
 	failed  bool   // the last time
+}
+
+// checkHistory fails if a directory has a history of a later format, which this agent would overwrite.
+func checkHistory(dir string) error {
+	if dir == "" {
+		return nil
+	}
+	if _, err := durable.Load(filepath.Join(dir, historyFile)); errors.Is(err, durable.ErrVersion) {
+		return fmt.Errorf("--data-dir: %w", err)
+	}
+	return nil
 }
 
 // keepHistory restores a history from a directory, if there is one, and saves it until end is called.

@@ -5,7 +5,6 @@
 package explain
 
 import (
-	"encoding/json"
 	"maps"
 	"slices"
 	"sync"
@@ -207,26 +206,4 @@ func (h *History) episodes() map[string][]Episode {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return maps.Clone(h.byAddr)
-}
-
-// Save returns the history in the form that Restore reads.
-func (h *History) Save() ([]byte, error) { return json.Marshal(h.episodes()) }
-
-// Restore adds what an earlier process has saved. Its open suspicions are dropped.
-func (h *History) Restore(text []byte) error {
-	var saved map[string][]Episode
-	if err := json.Unmarshal(text, &saved); err != nil {
-		return err
-	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for addr, all := range saved {
-		all = slices.DeleteFunc(all, func(e Episode) bool { return e.open() && !e.declared() && !e.Left })
-		if len(all) > 0 {
-			e := &all[len(all)-1]
-			e.Gap = e.Gap || e.open()
-			h.set(addr, all)
-		}
-	}
-	return nil
 }

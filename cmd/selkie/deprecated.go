@@ -1,0 +1,138 @@
+package main
+
+import (
+	"bytes"
+	"encoding/hex"
+	"strings"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/foca"
+	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/frame"
+	"github.com/spf13/cobra"
+)
+
+// This file serves command lines that were written for b2bd704.
+
+// simCommand fails, and names the command that runs the simulator.
+func simCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:                "sim",
+		Short:              "Replaced by 'go run ./lab' in the source of selkie",
+		Hidden:             true,
+		DisableFlagParsing: true,
+		RunE: func(_ *cobra.Command, args []string) error {
+			line := strings.Join(append([]string{"go run ./lab"}, args...), " ")
+			return fail(exitUsage, "the simulator is a program of its own: run '%s' in the source of selkie", line)
+		},
+	}
+}
+
+// leadingDigits returns the lines at the beginning that hold digits and
+// nothing else. Files with a packet often go on with what it says.
+func leadingDigits(text []byte) []byte {
+	end := 0
+	for line := range bytes.Lines(text) {
+		digits := bytes.TrimPrefix(line, []byte("0x"))
+		if len(bytes.Trim(digits, "0123456789abcdefABCDEF: \t\r\n")) > 0 {
+			break
+		}
+		end += len(line)
+	}
+	return text[:end]
+}
+
+// A decoded is a packet in JSON.
+type decoded struct {
+	Bytes    int              `json:"bytes"`
+	Frame    *decodedFrame    `json:"frame,omitempty"`
+	Message  string           `json:"message"`
+	Number   *uint32          `json:"number,omitempty"`
+	From     decodedMember    `json:"from"`
+	To       decodedID        `json:"to"`
+	About    *decodedID       `json:"about,omitempty"`
+	AtMost   *uint64          `json:"about_incarnation,omitempty"`
+	Nack     float64          `json:"nack_after_seconds,omitempty"`
+	Page     uint32           `json:"page,omitempty"`
+	Updates  []decodedMember  `json:"updates"`
+	Payloads []decodedPayload `json:"payloads"`
+	Unknown  int              `json:"unknown_fields"`
+}
+
+type decodedFrame struct {
+	Cluster string `json:"cluster"`
+	Bytes   int    `json:"bytes"`
+}
+
+type decodedID struct {
+	Addr       string `json:"addr"`
+	Generation uint64 `json:"generation"`
+}
+
+type decodedMember struct {
+	decodedID
+	State            string      `json:"state"`
+	Incarnation      uint64      `json:"incarnation"`
+	Metadata         uint64      `json:"metadata_version,omitempty"`
+	By               []decodedID `json:"by,omitempty"`
+	RemainingSeconds float64     `json:"remaining_seconds,omitempty"`
+}
+
+type decodedPayload struct {
+	Bytes int    `json:"bytes"`
+	Hex   string `json:"hex"`
+}
+
+// decodedOf returns the output of 'decode -o json' for a packet of size bytes that came in a datagram.
+func decodedOf(p *swim.Packet[swim.ID], datagram []byte, size int, wire selkie.Wire) *decoded {
+	d := &decoded{Bytes: size}
+	d.fill(p)
+	switch {
+	case wire.Foreign():
+		d.Message = foca.MessageName(p.Header.Message)  //nolint:staticcheck // scripts expect foca's names
+		if p.Header.Message == swim.MessageTurnUndead { // foca's names no member
+			d.About, d.AtMost = nil, nil
+		}
+	case isFramed(datagram):
+		d.Bytes = len(datagram)
+		d.Frame = &decodedFrame{Cluster: hex.EncodeToString(datagram[1:5]), Bytes: frame.Overhead}
+	}
+	return d
+}
+
+func (d *decoded) fill(p *swim.Packet[swim.ID]) {
+	h := p.Header
+	d.Message, d.To, d.Unknown = h.Message.String(), decodeID(h.Dst), p.Unknown
+	d.From = decodeMember(swim.Member[swim.ID]{ID: h.Src, Incarnation: h.SrcIncarnation, State: h.SrcState, Metadata: h.SrcMetadata})
+	if h.Message.HasNumber() {
+		d.Number = &h.Number
+	}
+	if h.Message.HasAbout() {
+		about := decodeID(h.About)
+		d.About = &about
+	}
+	if h.Message == swim.MessageTurnUndead {
+		incarnation := uint64(h.AboutIncarnation)
+		d.AtMost = &incarnation
+	}
+	d.Nack = float64(h.NackAfter) / 1000
+	d.Page = h.Page
+	d.Updates, d.Payloads = []decodedMember{}, []decodedPayload{}
+	for _, u := range p.Updates {
+		m := decodeMember(u.Member)
+		for _, by := range u.By {
+			m.By = append(m.By, decodeID(by))
+		}
+		m.RemainingSeconds = float64(u.Remaining) / 1000
+		d.Updates = append(d.Updates, m)
+	}
+	for _, payload := range p.Payloads {
+		d.Payloads = append(d.Payloads, decodedPayload{len(payload), hex.EncodeToString(payload)})
+	}
+}
+
+func decodeID(id swim.ID) decodedID { return decodedID{id.Addr().String(), id.Generation()} }
+
+func decodeMember(m swim.Member[swim.ID]) decodedMember {
+	return decodedMember{decodedID: decodeID(m.ID), State: m.State.String(), Incarnation: uint64(m.Incarnation), Metadata: m.Metadata}
+}
