@@ -36,6 +36,10 @@ mutants: ## Change the code in thousands of small ways, and print which changes 
 compat: ## Run the tests of Serf, Alertmanager, dskit and Olric on our memberlist and on the original
 	cd memberlist/compat && GOWORK=off go run . && GOWORK=off go test -count 1 .
 
+.PHONY: upgrade
+upgrade: ## Compare with every release, and upgrade a cluster of real agents; needs the git history
+	.ci/compat
+
 soak: ## Simulate fresh seeds for an hour, or HOURS, and enter that into the ledger
 	go build -o bin/lab ./lab
 	bin/lab swarm --for $(or $(HOURS),1)h --full-coverage --ledger sim/ledger.jsonl
