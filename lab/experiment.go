@@ -17,7 +17,7 @@ import (
 )
 
 func (a *app) experimentCommand() *cobra.Command {
-	full, figures := false, ""
+	full, quick, figures := false, false, ""
 	c := &cobra.Command{
 		Use:   "experiment ID...|list|all",
 		Short: "Compare measurements with published results and theory",
@@ -40,6 +40,15 @@ Most experiments take at most two minutes on two processors, and E10 takes six. 
 			if err != nil {
 				return err
 			}
+			if quick {
+				if full || figures != "" {
+					return fail(exitUsage, "--quick cannot be combined with --full or --figures")
+				}
+				chosen = slices.Clone(chosen)
+				for i := range chosen {
+					chosen[i] = chosen[i].Quick()
+				}
+			}
 			return a.withVariants(c.Context(), chosen, func() error { return a.experiment(c.Context(), chosen, full, figures) })
 		},
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
@@ -47,6 +56,7 @@ Most experiments take at most two minutes on two processors, and E10 takes six. 
 		},
 	}
 	addFull(c, &full)
+	c.Flags().BoolVar(&quick, "quick", false, "fewer runs and smaller clusters, with the same limits")
 	c.Flags().StringVar(&figures, "figures", "", "directory for the figures, as SVG")
 	return a.prints(c, "text", "json")
 }

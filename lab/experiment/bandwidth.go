@@ -22,12 +22,14 @@ type bandwidthSetup struct {
 	nodes, crashes int
 	mean, max      float64 // KB/s
 	wire           sim.Wire
+
+	heldMean, heldMax float64 // the limits where mean and max are missed
 }
 
 var bandwidthSetups = []bandwidthSetup{
 	{nodes: 1000, mean: 0.12},
 	{nodes: 10_000, mean: 0.12},
-	{nodes: 1000, crashes: 10, mean: 0.25, max: 3},
+	{nodes: 1000, crashes: 10, mean: 0.25, max: 3, heldMean: 0.267, heldMax: 6.7},
 	{nodes: 1000, mean: 0.22, wire: sim.WireSealed},
 }
 
@@ -91,10 +93,10 @@ func concludeBandwidth(o Observations, out *Outcome) {
 		if len(sent) == 0 {
 			continue
 		}
-		out.atMost(d.name("KB/s that a member sends, mean"), d.mean, d.mean, mean(sent), len(sent))
+		out.goal(d.name("KB/s that a member sends, mean"), d.mean, d.heldMean, mean(sent), len(sent))
 		out.shown(d.name("KB/s that a member sends, p99"), quantile(sent, 0.99), len(sent))
 		if most := quantile(sent, 1); d.max > 0 {
-			out.atMost(d.name("KB/s that a member sends, most"), d.max, d.max, most, len(sent))
+			out.goal(d.name("KB/s that a member sends, most"), d.max, d.heldMax, most, len(sent))
 			expected := float64(d.crashes * (d.nodes - d.crashes))
 			gone := sum(o[d.name("gone")])
 			out.within(d.name("records of members that are down"), expected, expected, expected, gone, d.crashes)

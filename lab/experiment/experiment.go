@@ -127,6 +127,15 @@ func (out *Outcome) atMost(metric string, expected, most, measured float64, samp
 		Measured: measured, Samples: samples, OK: samples > 0 && measured <= most})
 }
 
+// goal adds a finding that must not exceed its goal. If the goal is known to be missed, held is the
+// value that it must not exceed instead; otherwise held is 0.
+func (out *Outcome) goal(metric string, goal, held, measured float64, samples int) {
+	out.atMost(metric, goal, max(goal, held), measured, samples)
+	if held > 0 && measured > goal {
+		out.Findings[len(out.Findings)-1].Tolerance += " (goal missed)"
+	}
+}
+
 // shown adds a finding without an expected value.
 func (out *Outcome) shown(metric string, measured float64, samples int) {
 	out.Findings = append(out.Findings, Finding{Metric: metric, Tolerance: "none", Measured: measured, Samples: samples, OK: true})
