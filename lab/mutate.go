@@ -3,8 +3,9 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"path"
 	"path/filepath"
@@ -178,7 +179,12 @@ func (m *mutation) choose(all []mutate.Mutant) []mutate.Mutant {
 	if m.sample == 0 || m.sample >= len(chosen) {
 		return chosen
 	}
-	rand.New(rand.NewPCG(m.first, 0)).Shuffle(len(chosen), func(i, j int) { chosen[i], chosen[j] = chosen[j], chosen[i] })
+	// The rank of a mutant depends only on its name, so a change elsewhere does not draw a new sample.
+	rank := func(x mutate.Mutant) []byte {
+		sum := sha256.Sum256(fmt.Append(nil, m.first, x.Name))
+		return sum[:]
+	}
+	slices.SortFunc(chosen, func(a, b mutate.Mutant) int { return slices.Compare(rank(a), rank(b)) })
 	chosen = chosen[:m.sample]
 	slices.SortFunc(chosen, func(a, b mutate.Mutant) int { return cmp.Compare(a.Number, b.Number) })
 	return chosen

@@ -67,3 +67,14 @@ func TestSampleFollowsFromItsSeed(t *testing.T) {
 		t.Errorf("only %v were ever drawn", drawn)
 	}
 }
+
+func TestSampleDoesNotDependOnOtherMutants(t *testing.T) {
+	for first := range uint64(20) {
+		m := mutation{sample: 2, first: first}
+		want := m.choose(someMutants)
+		other := slices.IndexFunc(someMutants, func(x mutate.Mutant) bool { return !slices.Contains(want, x) })
+		if got := m.choose(slices.Delete(slices.Clone(someMutants), other, other+1)); !slices.Equal(got, want) {
+			t.Errorf("seed %d: %v, but %v without %v", first, want, got, someMutants[other])
+		}
+	}
+}
