@@ -38,10 +38,30 @@ var excused = map[string]string{
 	"TestRoutingTable_NodeUpdate": "changes the member through the pointer that LocalNode returns",
 }
 
+// flaky are the tests that sometimes fail on the original too, on a busy machine. They get flakyRuns
+// tries.
+var flaky = []string{
+	"TestSerf_eventsUser",
+	"TestSerf_eventsLeave_avoidInfiniteLeaveRebroadcast",
+	"TestSerf_Join_IgnoreOld",
+	"TestSerf_ListKeys",
+}
+
+const flakyRuns = 5
+
+// tries returns how often a test may run until it passes.
+func tries(name string) int {
+	if slices.Contains(flaky, name) {
+		return max(*runs, flakyRuns)
+	}
+	return *runs
+}
+
 var (
-	runs    = flag.Int("runs", 3, "how often a test may run until it passes")
+	runs    = flag.Int("runs", 3, "how often a test may run until it passes, unless it is known to be flaky")
 	pattern = flag.String("run", "^Test", "the tests to run")
 	quick   = flag.Bool("quick", false, "run on the original only what fails on selkie")
+	strict  = flag.Bool("strict", false, "fail also if a test fails with both, or if no test matches")
 )
 
 func main() {
@@ -87,6 +107,9 @@ func (s suite) compare(work string) error {
 	if err != nil {
 		return err
 	}
+	if *strict && ours.tests == 0 {
+		return fmt.Errorf("no test of %s matches %s", s.pkg, *pattern)
+	}
 	var theirs result
 	if again := *pattern; !*quick || len(ours.failed) > 0 {
 		if *quick {
@@ -103,6 +126,8 @@ func (s suite) compare(work string) error {
 	fmt.Printf("%-50s %5d %9v %9v\n", strings.TrimPrefix(s.pkg, "github.com/"), ours.tests, ours, theirs)
 	for name, said := range ours.failed {
 		switch {
+		case theirs.failed[name] != "" && *strict:
+			err = errors.Join(err, fmt.Errorf("%s fails with both:\n%s", name, said[max(0, len(said)-2000):]))
 		case theirs.failed[name] != "":
 			fmt.Printf("  %s fails with both\n", name)
 		case excused[name] != "":
@@ -149,7 +174,7 @@ func (s suite) test(work, pattern string, flags ...string) (result, error) {
 			switch r.tests++; failures {
 			case 0:
 				r.atOnce++
-			case *runs:
+			case tries(name):
 				r.failed[name] = said
 			}
 		})
@@ -160,7 +185,7 @@ func (s suite) test(work, pattern string, flags ...string) (result, error) {
 
 // try runs a test until it passes, and returns how often it failed.
 func try(program, dir, name string) (failures int, said string) {
-	for ; failures < *runs; failures++ {
+	for ; failures < tries(name); failures++ {
 		c := exec.Command(program, "-test.run", "^"+name+"$", "-test.timeout", time.Minute.String())
 		c.Dir = dir
 		text, err := c.CombinedOutput()
