@@ -1,9 +1,6 @@
 # What the linters look at. Every exception says why it is one.
 version: "2"
 
-run:
-  timeout: 10m
-
 linters:
   default: standard # errcheck, govet, ineffassign, staticcheck, unused
   enable:

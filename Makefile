@@ -5,7 +5,7 @@
 
 all: test check ## Run the tests and the checks (the default)
 
-test: ## Run the tests of all modules
+test: ## Run the tests of the workspace, without long simulations
 	go test work
 
 real: ## Test clusters of real processes, which a busy machine can fail: run nothing else meanwhile
@@ -27,7 +27,7 @@ race: ## Look for data races only
 fuzz: ## Fuzz every target for ten minutes, or FUZZTIME
 	.ci/fuzz $(or $(FUZZTIME),10m)
 
-sim: ## Simulate what must pass before a change is taken: seeds, planted bugs, 32 bits, theory
+sim: ## Simulate what must pass before a change is taken: long tests, seeds, planted bugs, 32 bits, experiments
 	.ci/sim all
 
 mutants: ## Change the code in thousands of small ways, and print which changes no test notices; takes an hour

@@ -157,6 +157,6 @@ func (m *mutation) command(ctx context.Context, trials []trial, variable string)
 		limits += fmt.Sprintf("ulimit -t %d;", 2+4*cost/time.Second)
 	}
 	c := exec.CommandContext(ctx, "sh", append([]string{"-c", limits + `exec "$0" "$@"`}, args...)...)
-	c.Dir, c.Env = m.dir, append(os.Environ(), "GOMAXPROCS=1", variable)
+	c.Dir, c.Env = m.dir, append(os.Environ(), "GOMAXPROCS=1", "SELKIE_LONG=1", variable)
 	return c
 }

@@ -64,6 +64,7 @@ func drawTrouble(seed uint64) Plan {
 }
 
 func TestTroubledClustersHeal(t *testing.T) {
+	skipUnlessLong(t)
 	seeds := uint64(60)
 	if testing.Short() {
 		seeds = 10

@@ -14,6 +14,7 @@ var scenarioSize = flag.Int("scenario-size", 1, "how many times as large as usua
 
 // All scenarios pass. The flag -scenario-size makes them larger.
 func TestScenarios(t *testing.T) {
+	skipUnlessLong(t)
 	for _, s := range scripts() {
 		t.Run(s.name, func(t *testing.T) {
 			s.size = *scenarioSize
@@ -31,6 +32,7 @@ func TestScenarios(t *testing.T) {
 // Each scenario fails under a condition that the protocol cannot handle. So its checks
 // are effective.
 func TestScenariosCanFail(t *testing.T) {
+	skipUnlessLong(t)
 	for _, c := range []struct {
 		scenario  script
 		condition string

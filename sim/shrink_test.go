@@ -63,6 +63,7 @@ func crashWhilePaused(p Plan) Result {
 }
 
 func TestShrinkingLeavesWhatMatters(t *testing.T) {
+	skipUnlessLong(t)
 	for seed := range uint64(2) {
 		s := &shrinker{run: crashWhilePaused}
 		p, result := s.shrink(crowded(seed), "T1")

@@ -11,6 +11,7 @@ import (
 
 // No promise that foca can keep breaks in mixed clusters.
 func TestMixedClustersKeepTheirPromises(t *testing.T) {
+	skipUnlessLong(t)
 	wire := WireFoca
 	for seed := range uint64(150) {
 		p := Draw(seed, Mix{MaxNodes: 16, Least: time.Minute, Most: 3 * time.Minute, Wire: &wire})

@@ -21,8 +21,9 @@ var (
 // that run must soon agree on exactly these members. One run in seven has no faults: no
 // member may ever be suspected in it.
 //
-// To repeat a failure: go test -run TestSwarm -swarm.runs 1 -swarm.seed N.
+// To repeat a failure: SELKIE_LONG=1 go test -run TestSwarm -swarm.runs 1 -swarm.seed N.
 func TestSwarm(t *testing.T) {
+	skipUnlessLong(t)
 	for i := range uint64(*swarmRuns) {
 		seed := *swarmSeed + i
 		if !t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { newSwarm(t, seed).live() }) {

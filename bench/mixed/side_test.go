@@ -47,6 +47,7 @@ func median[T cmp.Ordered](all []T) T {
 }
 
 func TestSideBySidePartition(t *testing.T) {
+	skipUnlessLong(t)
 	compare(t, "one cluster after a partition of 60 s, one member of 6", ifFull(21, 3), 30*time.Second, func(c *cluster, k kind) time.Duration {
 		c.grow(6, k, original, original, original, original, original)
 		c.cut(func(a, b int) bool { return a/3 != b/3 })
@@ -69,6 +70,7 @@ func TestSideBySideWrongAccuser(t *testing.T) {
 }
 
 func TestSideBySideLoss(t *testing.T) {
+	skipUnlessLong(t)
 	compare(t, "deaths reported among 10 at 30 % loss", 3, 0, func(c *cluster, k kind) int {
 		c.grow(10, k)
 		locked(&c.mu, func() { c.loss = 0.3 })
@@ -115,6 +117,7 @@ func TestSideBySideCrash(t *testing.T) {
 }
 
 func TestSideBySideRollingReplacement(t *testing.T) {
+	skipUnlessLong(t)
 	compare(t, "10 originals are replaced under load: each is known after", ifFull(9, 1), never, func(c *cluster, k kind) time.Duration {
 		c.grow(10, original)
 		var took []time.Duration

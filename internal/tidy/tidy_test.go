@@ -87,10 +87,10 @@ func sources(t *testing.T, ending string) []source {
 
 // Without this, checks of files that are not found would pass.
 func TestFilesOfEveryModuleAreChecked(t *testing.T) {
-	for _, room := range []string{".", "swim", "transport/udp", "bench", "cmd/selkie", "lab"} {
-		in := func(s source) bool { return s.room() == room }
-		for _, ending := range []string{".go", "_test.go"} {
-			if !slices.ContainsFunc(sources(t, ending), in) {
+	for _, ending := range []string{".go", "_test.go"} {
+		found := sources(t, ending)
+		for _, room := range []string{".", "swim", "transport/udp", "bench", "cmd/selkie", "lab"} {
+			if !slices.ContainsFunc(found, func(s source) bool { return s.room() == room }) {
 				t.Errorf("found no file in %s that ends in %s", room, ending)
 			}
 		}

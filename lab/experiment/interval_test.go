@@ -7,6 +7,7 @@ import (
 )
 
 func TestMembersThatBlockDeclareHealthyOnesDead(t *testing.T) {
+	skipUnlessLong(t)
 	at := func(on, off int) float64 {
 		return interval{paperSWIM(alpha), 4, on, off, 0}.observe()["SWIM everywhere"][0]
 	}
@@ -26,6 +27,7 @@ func TestMembersThatBlockDeclareHealthyOnesDead(t *testing.T) {
 }
 
 func TestIntervalRunsAreTheSameTwice(t *testing.T) {
+	skipUnlessLong(t)
 	twice(t, interval{paperVariants()[5], 4, 32768, 1024, 1}.observe)
 }
 

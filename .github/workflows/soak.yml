@@ -1,0 +1,15 @@
+# Fresh seeds can find an old bug, so they run on a schedule and do not hold up a change.
+name: soak
+on:
+  schedule: [{cron: "17 2 * * *"}]
+permissions: {contents: read}
+jobs:
+  soak:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+    - uses: actions/checkout@v5
+      with: {fetch-depth: 0, persist-credentials: false}
+    - uses: actions/setup-go@v6
+      with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
+    - run: make sim SEED="${GITHUB_RUN_NUMBER}000"
