@@ -38,6 +38,19 @@ func Store(path string, mode fs.FileMode, content []byte) error {
 	return Write(path, mode, Seal(content))
 }
 
+// Rename renames a file within its directory, and flushes the directory.
+func Rename(from, to string) error {
+	parent, err := host.openDir(filepath.Dir(to))
+	if err != nil {
+		return err
+	}
+	defer parent.Close()
+	if err := host.rename(from, to); err != nil {
+		return err
+	}
+	return parent.Sync()
+}
+
 func (d disk) write(path string, mode fs.FileMode, content []byte) error {
 	if err := d.replace(path, mode.Perm(), content); err != nil {
 		return fmt.Errorf("durable: write %s: %w", path, err)

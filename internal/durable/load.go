@@ -41,7 +41,18 @@ func SetAside(path string) (string, error) {
 	return host.setAside(path)
 }
 
+// WriteAside writes content under a name that [SetAside] would give to path, which stays as it is.
+func WriteAside(path string, content []byte) (string, error) {
+	one.Lock()
+	defer one.Unlock()
+	return host.makeAside(path, func(name string) error { return host.replace(name, 0o600, content) })
+}
+
 func (d disk) setAside(path string) (string, error) {
+	return d.makeAside(path, func(name string) error { return d.rename(path, name) })
+}
+
+func (d disk) makeAside(path string, create func(name string) error) (string, error) {
 	// Otherwise an earlier file could be replaced.
 	entries, err := d.readDir(filepath.Dir(path))
 	if err != nil {
@@ -55,7 +66,7 @@ func (d disk) setAside(path string) (string, error) {
 		now = max(now, earlier[n-1]+1)
 	}
 	name := aside(path, now)
-	if err := d.rename(path, name); err != nil {
+	if err := create(name); err != nil {
 		return "", fmt.Errorf("durable: set aside: %w", err)
 	}
 	for i := range len(earlier) - (keepAside - 1) {
