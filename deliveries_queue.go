@@ -4,6 +4,7 @@ import (
 	"maps"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/selkie-go/selkie/swim"
 )
@@ -29,6 +30,7 @@ type waitingMessages struct {
 type waitingMessage struct {
 	Message
 	number uint64
+	since  time.Time
 }
 
 // A share is how much room some messages take.
@@ -64,11 +66,27 @@ func (w *waitingMessages) add(m Message) outcome {
 	return outcomeTaken
 }
 
+// longestLag is how far a receiver may be behind and still slow the senders of broadcasts down.
+const longestLag = time.Second
+
+// offer is add for a broadcast whose sender can wait. It returns false if the sender is to try again: the
+// queue is full, but only for a moment.
+func (w *waitingMessages) offer(m Message) bool {
+	if w.callbacks.takes(m.Kind) {
+		return w.callbacks.waiting.offer(m)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.broadcasts) == w.most && w.wanted.Load() && time.Since(w.broadcasts[0].since) < longestLag {
+		return false
+	}
+	w.addBroadcast(m)
+	return true
+}
+
 func (w *waitingMessages) addBroadcast(m Message) outcome {
 	if len(w.broadcasts) == w.most {
-		if w.wanted.Load() {
-			w.lostBroadcasts++
-		}
+		w.lostBroadcasts++
 		return outcomeFull
 	}
 	w.broadcasts = append(w.broadcasts, w.arrive(m))
@@ -79,7 +97,7 @@ func (w *waitingMessages) addBroadcast(m Message) outcome {
 func (w *waitingMessages) arrive(m Message) waitingMessage {
 	w.arrived++
 	signal(w.more)
-	return waitingMessage{m, w.arrived}
+	return waitingMessage{m, w.arrived, time.Now()}
 }
 
 // account changes the shares by a message that comes (1) or goes (-1). The mutex is held.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 	"unicode"
 
 	"github.com/selkie-go/selkie/swim"
@@ -14,12 +15,14 @@ import (
 
 // Ready returns nil if the node can do its work, and otherwise an error with the reason.
 //
-// A node is ready when it has heard from a member, or when there is none to join. The latter means
+// A node is ready when it has heard from a member and has the maps of the cluster, or when there is no
+// member to join. The latter means
 // that each address of each seed refused a stream, was not found, or was silent for ten seconds. Other
 // errors of a lookup count as silence. If a seed accepts streams but does not let the node join, it
 // has another key, cluster or version, and the node is not ready.
 //
-// Once ready, the node stays so until it leaves, or has a [ProblemIsolated].
+// Once ready, the node stays so until it leaves, or has a [ProblemIsolated]. One that was alone and
+// calls [Node.Join] is not ready while it copies the maps.
 func (n *Node) Ready() error {
 	return n.try(func() error {
 		if self := n.core.Self(); !self.State.Active() {
@@ -33,8 +36,20 @@ func (n *Node) Ready() error {
 		if t := n.discovery.settle(n.clock()); !n.discovery.ready {
 			return fmt.Errorf("selkie: not ready: no seed has answered yet: %s", n.discovery.explain(t))
 		}
+		if n.settleAlone(); !n.maps.IsComplete() {
+			return errors.New("selkie: not ready: the maps of the cluster have not arrived yet")
+		}
 		return nil
 	})
+}
+
+// settleAlone ends the wait for the maps if there is nobody to copy them from. Members of a saved state
+// have as long to answer as seeds. The loop calls it.
+func (n *Node) settleAlone() {
+	d := n.discovery
+	if d.ready && (n.wire.Foreign() || n.core.NumActive() == 0 || !d.heard && time.Since(n.started) >= seedTimeout) {
+		n.maps.SetComplete(true)
+	}
 }
 
 // A status has the reasons why no member has answered at the seeds of some sources.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -213,26 +212,19 @@ func BenchmarkMapGet(b *testing.B) {
 
 func TestMapMayChangeWhileItIsRead(t *testing.T) {
 	s, _ := idleShared(t)
-	m := s.find("m")
+	m := s.maps.find("m", s.loop)
 	for _, key := range []string{"a", "b"} {
 		m.change(&replica.Entry{Key: key, Value: []byte{}})
 	}
 	w := m.subscribe()
-	equal(t, "first keys of a watcher", m.take(w), []string{"a", "b"})
+	for _, key := range []string{"a", "b"} {
+		e, _ := m.take(w)
+		equal(t, "first keys of a watcher", e.Key, key)
+	}
 	m.unsubscribe(w)
 	for key := range m.All() {
 		equal(t, "key", key, "a")
 		m.change(&replica.Entry{Key: "b"})
 	}
-	equal(t, "keys after the end of a watcher", m.take(w), nil)
-}
-
-func TestValueThatIsTooLargeForGossipIsLogged(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, _ := idleShared(t)
-		log := logOf(&s.log, slog.LevelDebug)
-		go s.find("m").Set("key", make([]byte, 5000))
-		pass(s.loop, 0)
-		log.want(t, "not broadcast")
-	})
+	equal(t, "keys after the end of a watcher", w.pending.Len(), 0)
 }

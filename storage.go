@@ -10,18 +10,19 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/durable"
+	"github.com/selkie-go/selkie/internal/machine"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // Files in [Config.DataDir].
 const (
-	stateFile = "state"
-	lockFile  = "lock"
+	stateFile    = "state"
+	mapsFileName = "maps"
+	lockFile     = "lock"
 )
 
 // storeEvery is how often a changed state is written at most, and when a failed write is tried
@@ -36,16 +37,20 @@ type storage struct {
 	lock     io.Closer // nil if there are no locks
 	keep     func(path string, mode fs.FileMode, content []byte) error
 	problems *problems
-	maps     *replica.Store
+	names    *replica.Metadata
+	maps     *mapsFile
+	loaded   []byte // the field Maps of the saved state, until connect
 
 	// Owned by the loop.
-	changed bool // since it was written
-	writing bool
-	next    swim.Instant // when it may be written again
-	count   uint64       // of snapshots
+	changed  bool // since it was written
+	writing  bool
+	next     swim.Instant // when it may be written again
+	count    uint64       // of snapshots
+	mapsFail bool         // ProblemStorage is about the maps
+	unsaved  error        // of the maps, at the end
 
-	disk    sync.Mutex
-	written uint64 // number of the latest snapshot that was tried, guarded by disk
+	disk    chan struct{} // has a token while the state is written
+	written uint64        // number of the latest snapshot that was tried, guarded by disk
 }
 
 // openStorage locks the directory, and returns the state in it, or nil if there is none.
@@ -65,7 +70,7 @@ func openStorage(cfg Config, l *loop, ours *credentials, problems *problems) (*s
 	case err != nil:
 		return nil, nil, fmt.Errorf("selkie: Config.DataDir: %w", err)
 	}
-	s := &storage{loop: l, ours: ours, path: filepath.Join(cfg.DataDir, stateFile), lock: lock, keep: durable.Store, problems: problems, changed: true}
+	s := &storage{loop: l, ours: ours, path: filepath.Join(cfg.DataDir, stateFile), lock: lock, problems: problems, changed: true, disk: make(chan struct{}, 1)}
 	saved, err := s.load(cfg)
 	if err != nil {
 		s.close()
@@ -83,7 +88,10 @@ func (s *storage) load(cfg Config) (*savedState, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, nil
 	case err == nil:
-		if err = saved.read(content, cfg); err == nil {
+		if err = saved.read(content, cfg); saved.Cluster == cfg.Cluster {
+			s.loaded = saved.Maps // whatever the keys are
+		}
+		if err == nil {
 			return saved, nil
 		}
 	case !errors.Is(err, durable.ErrDamaged):
@@ -95,6 +103,33 @@ func (s *storage) load(cfg Config) (*savedState, error) {
 	}
 	cfg.Log.Warn("the saved state cannot be used: it was set aside, and the node starts without it", "reason", err, "file", name)
 	return nil, nil
+}
+
+// connect loads the maps into a store, and saves it and the metadata from now on.
+func (s *storage) connect(cfg Config, host machine.Machine, store *replica.Store, names *replica.Metadata) (err error) {
+	s.keep = func(path string, mode fs.FileMode, content []byte) error {
+		if _, err := host.Write(len(content)); err != nil {
+			return err
+		}
+		return durable.Store(path, mode, content)
+	}
+	s.maps, err = openMaps(cfg, host, store, s.loaded, s.problems)
+	s.names, s.loaded = names, nil
+	return err
+}
+
+// diagnose reports maps that are not saved. The loop calls it now and then.
+func (s *storage) diagnose(now time.Time) {
+	if s == nil {
+		return
+	}
+	err := s.maps.Err()
+	if err != nil {
+		s.problems.begin(now, ProblemStorage, fmt.Sprintf("the maps cannot be written: %v", err))
+	} else if s.mapsFail {
+		s.changed, s.next = true, s.clock() // the problem ends if the state can be written, too
+	}
+	s.mapsFail = err != nil
 }
 
 // touch notes that the state has changed.
@@ -149,20 +184,21 @@ func (s *storage) end(err error) {
 // before. The function waits for the disk. Any goroutine may call it.
 func (s *storage) snapshot() (write func() error) {
 	s.count++
-	state, maps, number := savedStateOf(s.core, s.ours), s.maps.Snapshot(), s.count
-	return func() error {
-		state.Maps = maps.Encode()
-		return s.write(state, number)
-	}
+	state, number := savedStateOf(s.core, s.ours), s.count
+	state.Maps = s.names.Snapshot()
+	return func() error { return s.write(state, number) }
 }
 
 func (s *storage) write(state *savedState, number uint64) error {
-	s.disk.Lock()
-	defer s.disk.Unlock()
+	s.disk <- struct{}{}
+	defer func() { <-s.disk }()
 	if number < s.written {
 		return nil
 	}
 	s.written = number
+	if earlier := s.maps.unmigrated(); earlier != nil {
+		state.Maps = earlier
+	}
 	content, err := json.Marshal(state)
 	if err == nil {
 		err = s.keep(s.path, 0o600, content)
@@ -171,7 +207,9 @@ func (s *storage) write(state *savedState, number uint64) error {
 		s.problems.begin(time.Now(), ProblemStorage, fmt.Sprintf("the state cannot be written: %v", err))
 		return err
 	}
-	s.problems.end(time.Now(), ProblemStorage)
+	if s.maps.Err() == nil {
+		s.problems.end(time.Now(), ProblemStorage)
+	}
 	return nil
 }
 
@@ -205,11 +243,18 @@ func (s *storage) finish() {
 	if s == nil {
 		return
 	}
-	write := s.snapshot()
+	write, saved := s.snapshot(), make(chan error, 1)
 	err := s.await(func() error {
 		defer s.close()
+		saved <- s.maps.finish()
 		return write()
 	})
+	select {
+	case failed := <-saved:
+		s.unsaved = unsavedError(failed)
+	default:
+		s.unsaved = unsavedError(errSlowDisk)
+	}
 	if errors.Is(err, errSlowDisk) { // others were reported
 		s.problems.begin(time.Now(), ProblemStorage, slowDisk)
 	}
@@ -230,7 +275,7 @@ type savedState struct {
 	Cluster    string         `json:"cluster"`
 	Keys       []string       `json:"keys,omitempty"` // IDs; the first one sealed
 	Members    []savedMember  `json:"members"`
-	Maps       []byte         `json:"maps,omitempty"` // a [replica.Snapshot]
+	Maps       []byte         `json:"maps,omitempty"` // see [replica.Metadata.Snapshot]
 }
 
 type savedMember struct {

@@ -277,14 +277,13 @@ func TestUnreadableStateFailsAndReleasesTheLock(t *testing.T) {
 	log.want(t)
 }
 
-func TestChangesOfMembersAndMapsAreSaved(t *testing.T) {
+func TestChangesOfMembersAreSaved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := idleNode(t, Config{DataDir: t.TempDir()})
 		defer n.storage.close()
 		for name, change := range map[string]func(){
 			"nothing": nothing,
 			"member":  func() { learn(t, n.loop, alive(ann)) },
-			"map":     func() { n.shared.store.Set(time.Now(), "m", "key", nil) },
 		} {
 			n.storage.changed = false
 			change()

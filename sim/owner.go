@@ -17,6 +17,7 @@ type owner struct {
 	payloadVersions
 	n     *Node
 	store replica.Store
+	names replica.Metadata
 	wall  time.Time                    // the wall clock at the start of the world
 	last  map[[2]string]*replica.Entry // by map and key
 }
@@ -64,7 +65,10 @@ func (o *owner) Compare(digest uint64, room int) []byte {
 // Exchange implements [swim.StateHandler].
 func (o *owner) Exchange(item []byte, _ ID, room int) ([][]byte, error) {
 	self := o.n.core.Self()
-	o.store.Metadata.SetOwn(ownerName(self.ID), self.Metadata, metadataOf(self))
+	o.names.SetOwn(ownerName(self.ID), self.Metadata, metadataOf(self))
+	if replica.IsMetadata(item) {
+		return o.names.Exchange(o.now(), item, room)
+	}
 	return o.store.Exchange(o.now(), item, room)
 }
 

@@ -22,20 +22,20 @@ func metadataOf(m swim.Member[ID]) string {
 func (o *owner) notified(note *swim.Notification[ID]) {
 	switch m, nodes := note.Member, o.n.world.nodes; note.Kind {
 	case swim.NotifyDown:
-		o.store.Metadata.Expect(ownerName(m.ID), 0)
+		o.names.Expect(ownerName(m.ID), 0)
 	case swim.NotifyRename:
-		o.store.Metadata.Forget(ownerName(note.Old))
+		o.names.Forget(ownerName(note.Old))
 		fallthrough
 	case swim.NotifyUp, swim.NotifyUpdated:
 		if m.ID.Node >= uint32(len(nodes)) || nodes[m.ID.Node].Handler != nil {
-			o.store.Metadata.Expect(ownerName(m.ID), m.Metadata)
+			o.names.Expect(ownerName(m.ID), m.Metadata)
 		}
 	}
 }
 
 // received asks for missing metadata after a packet. A real node also has a timer for that.
 func (o *owner) received(packet []byte) {
-	if o.store.Metadata.NumMissing() == 0 {
+	if o.names.NumMissing() == 0 {
 		return
 	}
 	var p swim.Packet[ID]
@@ -45,9 +45,9 @@ func (o *owner) received(packet []byte) {
 	if m, _ := o.n.core.Member(p.Header.Src.Node); m.ID != p.Header.Src || !m.Active() {
 		return
 	}
-	o.store.Metadata.Heard(ownerName(p.Header.Src))
-	if member, wait := o.store.Metadata.Due(o.now()); wait <= 0 {
-		want := o.store.Metadata.Want(o.now(), o.n.core.MaxPayload())
+	o.names.Heard(ownerName(p.Header.Src))
+	if member, wait := o.names.Due(o.now()); wait <= 0 {
+		want := o.names.Want(o.now(), o.n.core.MaxPayload())
 		to, _, _ := parseID([]byte(member)) // ownerName wrote it
 		o.n.Do(func(c *Core, rt swim.Runtime[ID]) error { return c.SendState(to, want, rt) })
 	}
@@ -66,7 +66,7 @@ func (r *PlanRun) checkMetadata(live []*Node) bool {
 				if m == n || n.owner == nil || m.owner == nil || w.reporter.of(m).reused {
 					continue
 				}
-				want, got := metadataOf(m.core.Self()), n.owner.store.Metadata.Get(ownerName(m.core.Self().ID))
+				want, got := metadataOf(m.core.Self()), n.owner.names.Get(ownerName(m.core.Self().ID))
 				if got != want && (r.plan.honest() || got == "") {
 					return fmt.Sprintf("%d has %q, not %q", n.number, got, want)
 				}

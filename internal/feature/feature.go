@@ -21,10 +21,12 @@ type Set uint64
 const (
 	// Announces says that the member takes part in this mechanism.
 	Announces Set = 1 << 0
+	// Calls says that it takes entries and broadcasts in calls, see packages courier and spread.
+	Calls Set = 1 << 1
 )
 
 // Ours are the features of this version.
-const Ours = Announces
+const Ours = Announces | Calls
 
 // Has reports whether s has all features of another set.
 func (s Set) Has(all Set) bool { return s&all == all }

@@ -12,16 +12,16 @@ func lone() *Store { return &Store{Writer: 1, Random: func() uint64 { return 1 }
 
 func TestStampMayBeExactlyADayAhead(t *testing.T) {
 	s := lone()
-	edge := &Entry{Key: "edge", Value: []byte{}, Stamp: Stamp{timeOf(start.Add(maxAhead)), 2}}
+	edge := &Entry{Key: "edge", Value: []byte{}, Stamp: Stamp{timeOf(start.Add(MaxAhead)), 2}}
 	if _, err := s.Exchange(start, edge.Append(nil), packet); err != nil {
 		t.Fatal(err)
 	}
-	s.Set(start.Add(2*maxAhead), "", "wrong", nil)
+	s.Set(start.Add(2*MaxAhead), "", "wrong", nil)
 	s.Set(start, "", "next", nil)
-	if got := s.entries[""]["edge"]; !got.isSame(edge) {
+	if got := s.entries[""]["edge"]; got.Stamp != edge.Stamp {
 		t.Errorf("%v became %v", edge, got)
 	}
-	if got := s.entries[""]["next"]; got.Stamp.Time >= timeOf(start.Add(2*maxAhead)) {
+	if got := s.entries[""]["next"]; got.Stamp.Time >= timeOf(start.Add(2*MaxAhead)) {
 		t.Errorf("the wrong clock is still used: %v", got)
 	}
 }
@@ -30,17 +30,19 @@ func TestDeletionIsRememberedForItsWholeTime(t *testing.T) {
 	s := lone()
 	s.Set(start.Add(-time.Second), "m", "key", nil)
 	s.Delete(start, "m", "key")
-	if s.Digest(start.Add(Remembered)) == 0 {
+	s.Run(Remembered)
+	if s.Sweep(start.Add(10 * Remembered)); s.Digest(start) == 0 {
 		t.Error("it is forgotten too early")
 	}
-	if s.Digest(start.Add(Remembered+Remembered/100)) != 0 || len(s.accounts.byWriter) != 0 {
+	s.Run(sweepEvery)
+	if s.Sweep(start); s.Digest(start) != 0 || len(s.accounts.byWriter) != 0 {
 		t.Errorf("after the next sweep there are %d entries and %d accounts", s.index.count, len(s.accounts.byWriter))
 	}
-	for pause, want := range map[time.Duration]bool{Remembered: false, Remembered + 1: true} {
-		var x exchange
+	for pause, want := range map[time.Duration]bool{Remembered: false, Remembered + time.Millisecond: true} {
+		x := lone()
 		x.noteMeeting(start)
-		if x.noteMeeting(start.Add(pause)); x.alone.IsZero() == want {
-			t.Errorf("after %v it is alone since %v", pause, x.alone)
+		if x.noteMeeting(start.Add(pause)); x.past.unasked != want {
+			t.Errorf("after %v it is alone since %v", pause, x.past.away)
 		}
 	}
 }
@@ -63,13 +65,13 @@ func TestEmptyValueFollowsADeletionInAMergedMap(t *testing.T) {
 	}
 }
 
-func TestMergedValueMustBeSmallAndStable(t *testing.T) {
+func TestMergedValueMustBeStable(t *testing.T) {
 	for name, f := range map[string]MergeFunc{
 		"good":           func(string, []byte, []byte) []byte { return make([]byte, MaxValue) },
-		"too large":      func(string, []byte, []byte) []byte { return make([]byte, MaxValue+1) },
+		"large":          func(string, []byte, []byte) []byte { return make([]byte, MaxValue+1) },
 		"not idempotent": func(_ string, a, b []byte) []byte { return []byte{a[0] + b[0]} },
 	} {
-		if _, ok := tryMerge(f, "key", []byte{1}, []byte{2}); ok != (name == "good") {
+		if _, ok := tryMerge(f, "key", []byte{1}, []byte{2}); ok != (name != "not idempotent") {
 			t.Errorf("%s: accepted: %v", name, ok)
 		}
 	}
@@ -115,7 +117,7 @@ func TestReplacedValueLeavesTheRestOfAShare(t *testing.T) {
 	for _, key := range []string{"a", "b", "b"} {
 		s.Set(start, "", key, nil)
 	}
-	if got := s.accounts.of(s.Writer).bytes; got != 2*(Overhead+1) {
+	if got := s.Usage().Own; got != 2*(Overhead+1) {
 		t.Errorf("two entries count as %d bytes", got)
 	}
 }

@@ -145,7 +145,7 @@ func TestNewcomerGetsEverything(t *testing.T) {
 		c.set(0, fmt.Sprint("key ", i), "some value")
 	}
 	c.settle(10)
-	if most := 3 * c.stores[0].accounts.bytes; c.bytes > most {
+	if most := 3 * c.stores[0].Usage().Bytes; c.bytes > most {
 		t.Errorf("%d bytes, at most %d are allowed", c.bytes, most)
 	}
 }

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 	"fmt"
@@ -18,9 +17,42 @@ type Entry struct {
 	Map, Key string
 	Value    []byte // nil if the key was deleted
 	Stamp    Stamp
+	// Written is the latest write that went into a merged value, whose Stamp is that of the last
+	// deletion of its key. Its Writer is 0 beside members of dc9418c, which do not know it.
+	Written Stamp
 
-	sum uint64 // a hash of all the above
+	sum     uint64        // a hash of the map, key, value and stamp
+	place   uint64        // a hash of the map and key
+	expires time.Duration // of a deletion, in the running time of the store; 0 if it has expired
+	own     uint64        // the number of our latest write to the key; 0 if there was none
 }
+
+// latest returns the stamp of the latest write.
+func (e *Entry) latest() Stamp { return later(e.Stamp, e.Written) }
+
+func later(a, b Stamp) Stamp {
+	if a.Compare(b) < 0 {
+		return b
+	}
+	return a
+}
+
+// isExpired reports whether the entry is a deletion that has had its time.
+func (e *Entry) isExpired() bool { return e.Value == nil && e.expires == 0 }
+
+// version is a hash of all that two copies of an entry have to agree on.
+func (e *Entry) version() uint64 {
+	if e.isExpired() {
+		return mix(e.sum, 0, 1)
+	}
+	return mix(e.sum^mix(e.Written.Time, 0, e.Written.Writer), 0, 0)
+}
+
+// Own returns the number of our latest write to the key, or 0. See [Store.Writes].
+func (e *Entry) Own() uint64 { return e.own }
+
+// Change returns the entry as an item that [Store.Receive] takes.
+func (e *Entry) Change() []byte { return e.append(nil, itemChange) }
 
 // A Stamp orders the writes of a key. It is a hybrid logical clock: each member writes with a time
 // above all that it has seen, so that a write after a read supersedes what was read, whatever the
@@ -38,11 +70,6 @@ func timeOf(t time.Time) uint64 { return uint64(max(t.UnixMilli(), 0)) << counte
 // Compare returns which stamp is later.
 func (s Stamp) Compare(o Stamp) int {
 	return cmp.Or(cmp.Compare(s.Time, o.Time), cmp.Compare(s.Writer, o.Writer))
-}
-
-// isSame reports whether two entries of a key say the same.
-func (e *Entry) isSame(o *Entry) bool {
-	return e.Stamp == o.Stamp && (e.Value == nil) == (o.Value == nil) && bytes.Equal(e.Value, o.Value)
 }
 
 // size returns the bytes that an entry counts as.
@@ -66,14 +93,14 @@ func (e *Entry) append(b []byte, kind byte) []byte {
 const entryHead = 1 + 8 + 8 + 1 + 1 + 1
 
 // readEntry reads what append wrote.
-func readEntry(item []byte) (*Entry, error) {
+func readEntry(item []byte, maxValue int) (*Entry, error) {
 	if len(item) < entryHead {
 		return nil, ErrMalformed
 	}
 	e := &Entry{Stamp: Stamp{binary.BigEndian.Uint64(item[1:]), binary.BigEndian.Uint64(item[9:])}}
 	name, rest := cutShort(item[1+8+8:])
 	key, rest := cutShort(rest)
-	if len(rest) == 0 || rest[0] > 1 || rest[0] == 0 && len(rest) > 1 || len(rest)-1 > MaxValue {
+	if len(rest) == 0 || rest[0] > 1 || rest[0] == 0 && len(rest) > 1 || len(rest)-1 > maxValue {
 		return nil, ErrMalformed
 	}
 	if e.Map, e.Key = string(name), string(key); rest[0] == 1 {
@@ -83,10 +110,12 @@ func readEntry(item []byte) (*Entry, error) {
 	return e, nil
 }
 
-// sign computes the sum. All members compute the same.
+// sign computes the hashes. All members compute the same.
 func (e *Entry) sign() {
 	var memory [256]byte
-	e.sum = sketch.Key{}.Symbol(e.append(memory[:0], 0))
+	item := e.append(memory[:0], 0)
+	e.sum = sketch.Key{}.Symbol(item)
+	e.place = sketch.Key{}.Symbol(item[1+8+8 : len(item)-len(e.Value)-1])
 }
 
 // cutShort cuts off bytes that have their length in a byte before them. If b is too short, there is

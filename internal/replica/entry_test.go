@@ -29,7 +29,8 @@ func TestMalformedItemsChangeNothing(t *testing.T) {
 	for _, item := range bad {
 		_, exchanged := s.Exchange(start, item, 1000)
 		_, _, _, received := s.Receive(start, item, false)
-		for _, err := range []error{exchanged, received, s.Take(start, AppendItem(nil, item))} {
+		_, named := new(Metadata).Exchange(start, item, 1000)
+		for _, err := range []error{exchanged, received, named, s.TakeRecords(start, AppendItem(nil, item))} {
 			if !errors.Is(err, ErrMalformed) || s.index.count > 0 {
 				t.Fatalf("%.40x: %v", item, err)
 			}
@@ -45,20 +46,17 @@ func TestMalformedItemsChangeNothing(t *testing.T) {
 func TestSnapshotIsRestoredUnlessItIsCut(t *testing.T) {
 	c := newCluster(t, 1)
 	s, name := c.newStore(1), strings.Repeat("n", MaxName)
-	if empty := s.Snapshot().Encode(); empty != nil || s.Restore(start, empty) != nil {
-		t.Error("an empty store has a snapshot")
+	if _, err := s.Import(start, nil); err != nil {
+		t.Error(err)
 	}
 	s.Set(start, name, name, nil)
-	data := s.Snapshot().Encode()
+	data := AppendItem(make([]byte, snapshotHead), s.Get(name, name).Append(nil))
 	for size := 1; size <= len(data); size++ {
 		again := c.newStore(2)
-		err := again.Restore(start, data[:size])
-		if whole := size == len(data); (err == nil) != (whole || size == 8) || (again.index.count == 1) != whole || !again.exchange.met.IsZero() {
+		_, err := again.Import(start, data[:size])
+		if whole := size == len(data); (err == nil) != (whole || size == 8) || (again.index.count == 1) != whole || again.past.met != 0 {
 			t.Fatal(size, err)
 		}
-	}
-	if data == nil {
-		t.Error("the longest name is refused")
 	}
 }
 
@@ -74,23 +72,6 @@ func TestEntryLargerThanAnItemIsAskedForByItsSum(t *testing.T) {
 		if _, large := WantLarge(item); large {
 			t.Error(item)
 		}
-	}
-}
-
-func TestDeletionIsToldOnceAndThenLeavesNothing(t *testing.T) {
-	s := newCluster(t, 1).newStore(1)
-	var told []string
-	s.Changed = func(e *Entry) { told = append(told, strings.Split(e.String(), " at ")[0]) }
-	s.Set(start, "m", "k", nil)
-	s.Delete(start, "m", "k")
-	s.Delete(start, "m", "k")
-	if s.Digest(start.Add(Remembered)) == 0 {
-		t.Error("the deletion is forgotten early")
-	}
-	s.Set(start, "m", "old", nil)
-	s.forget(start.Add(Remembered + time.Second))
-	if got := strings.Join(told, ", "); got != `m/k="", m/k deleted, m/old="", m/old deleted` || len(s.entries)+len(s.accounts.byWriter)+s.accounts.bytes > 0 {
-		t.Error(got, s.entries, s.accounts)
 	}
 }
 
@@ -112,7 +93,7 @@ func TestExchangeWaitsForGossipAndBacksOff(t *testing.T) {
 }
 
 func TestRoomEndsAtTheLimits(t *testing.T) {
-	small, large := &Entry{}, &Entry{Value: []byte{1}}
+	small, large := &Entry{Value: []byte{}}, &Entry{Value: []byte{1}}
 	for _, c := range []struct {
 		all, share int
 		next       *Entry
@@ -120,7 +101,8 @@ func TestRoomEndsAtTheLimits(t *testing.T) {
 	}{
 		{MaxBytes - 1, MaxShare - 1, large, true}, {MaxBytes, 0, large, false}, {0, MaxShare, large, false}, {MaxBytes + 1, 0, small, true},
 	} {
-		if a := (accounts{c.all, map[uint64]*account{0: {bytes: c.share}}}); a.hasRoom(c.next, small) != c.fits {
+		a := accounts{room: room{values: c.all}, byWriter: map[uint64]account{0: {room: room{values: c.share}}}}
+		if (a.checkWrite(c.next, small, false) == nil) != c.fits {
 			t.Errorf("%+v", c)
 		}
 	}

@@ -2,7 +2,6 @@ package replica
 
 import (
 	"encoding/binary"
-	"errors"
 	"iter"
 	"slices"
 	"time"
@@ -30,6 +29,9 @@ const (
 // IsItem reports whether bytes can be an item of a store. The first byte of an item is from 16 to 31.
 func IsItem(b []byte) bool { return len(b) > 0 && b[0]>>4 == 1 }
 
+// IsEntry reports whether an item is an entry of a map or of the metadata, which asks for nothing.
+func IsEntry(b []byte) bool { return len(b) > 0 && (b[0] == itemEntry || b[0] == itemMetadata) }
+
 const (
 	sketchHead = 1 + 8 + 1 + 2 + 16
 	firstCells = 32
@@ -54,9 +56,9 @@ type exchange struct {
 	began   time.Time // the last exchange that we began
 	vain    int       // how many of them in a row brought us nothing
 
-	met   time.Time // when we last compared with another store
-	since time.Time // since when we know of all deletions
-	alone time.Time // if not zero, we knew of all deletions until then, and have to ask what was deleted later
+	received  uint64              // changes by gossip
+	gossiped  map[uint64]struct{} // the sums of the latest ones
+	latestOwn uint64              // the highest time of a stamp of ours
 
 	work   rate
 	sketch sketch.Sketch
@@ -66,58 +68,74 @@ type exchange struct {
 // isSettled is the bit of a digest that says that the entries have not changed lately.
 const isSettled = 1
 
-// Digest sums up the entries in 48 bits. It is 0 if there is none.
-func (s *Store) Digest(now time.Time) uint64 {
-	s.correctClock(now)
-	s.sweep(now)
-	if s.index.count == 0 {
-		return 0
-	}
-	digest := max(1, s.index.sum>>17) << 1
-	if now.Sub(s.exchange.changed).Abs() >= settled {
-		digest |= isSettled
-	}
-	return digest
+// A Summary is enough of a store to compute its digest later.
+type Summary struct {
+	digest  uint64
+	changed time.Time
 }
 
-// Compare is given the digest of another member. It returns the item that begins an exchange with that
-// member, if it is time to look for the difference.
-func (s *Store) Compare(now time.Time, theirs uint64, room int) []byte {
+// Summary returns the summary of this moment.
+func (s *Store) Summary() Summary {
+	if s.index.count == 0 {
+		return Summary{}
+	}
+	return Summary{max(1, s.index.sum>>17) << 1, s.exchange.changed}
+}
+
+// Digest sums up the entries in 48 bits. It is 0 if there is none.
+func (s Summary) Digest(now time.Time) uint64 {
+	if s.digest != 0 && now.Sub(s.changed).Abs() >= settled {
+		return s.digest | isSettled
+	}
+	return s.digest
+}
+
+// Matches reports whether a digest is of the same entries.
+func (s Summary) Matches(digest uint64) bool { return s.digest == digest&^isSettled }
+
+// Digest is that of the [Summary].
+func (s *Store) Digest(now time.Time) uint64 { return s.Summary().Digest(now) }
+
+// Differs is given the digest of another member, and reports whether it is time to look for the
+// difference.
+func (s *Store) Differs(now time.Time, theirs uint64) bool {
 	x, ours := &s.exchange, s.Digest(now)
-	x.noteMeeting(now)
+	s.noteMeeting(now)
 	if ours>>1 == theirs>>1 {
 		x.equal, x.vain = now, 0
-		return nil
+		return false
 	}
 	wait := unsettled
 	if ours == 0 || ours&theirs&isSettled != 0 {
 		wait = 0
 	}
 	if theirs == 0 { // it will ask us
-		return nil
+		return false
 	}
 	if now.Sub(x.equal).Abs() < wait || now.Sub(x.began).Abs() < settled<<x.vain {
-		return nil
+		return false
 	}
 	x.began, x.vain = now, min(x.vain+1, maxVain)
+	return true
+}
+
+// Compare returns the item of [Store.Begin] if a digest differs, see [Store.Differs].
+func (s *Store) Compare(now time.Time, theirs uint64, room int) []byte {
+	if !s.Differs(now, theirs) {
+		return nil
+	}
+	return s.Begin(now, room)
+}
+
+// Begin returns the item that begins an exchange with a member of dc9418c, or nil if there were too many.
+func (s *Store) Begin(now time.Time, room int) []byte {
 	switch {
-	case ours == 0:
+	case s.index.count == 0:
 		return WantAll()
-	case !x.alone.IsZero():
+	case s.past.unasked:
 		return s.sketchOf(now, span{}, 0, room) // the other one is to begin
 	}
 	return s.sketchOf(now, span{}, firstCells, room)
-}
-
-// noteMeeting notes that we are not alone.
-func (x *exchange) noteMeeting(now time.Time) {
-	switch {
-	case x.since.IsZero():
-		x.since = now
-	case now.Sub(x.met) > Remembered:
-		x.alone, x.since = x.met, now
-	}
-	x.met = now
 }
 
 // WantAll returns the item that asks for all entries.
@@ -138,9 +156,8 @@ func (s *Store) Exchange(now time.Time, item []byte, room int) (answers [][]byte
 	if !IsItem(item) {
 		return nil, ErrMalformed
 	}
+	s.correctClock(now)
 	switch item[0] {
-	case itemWantMetadata:
-		return s.Metadata.answer(now, item, room)
 	case itemSketch:
 		return s.answerSketch(now, item, room)
 	case itemWant:
@@ -148,7 +165,7 @@ func (s *Store) Exchange(now time.Time, item []byte, room int) (answers [][]byte
 		if !ok {
 			return nil, ErrMalformed
 		}
-		if s.exchange.noteMeeting(now); !s.exchange.alone.IsZero() {
+		if s.noteMeeting(now); s.past.unasked {
 			return list(s.sketchOf(now, span{}, 0, room)), nil // the other one is to say first what was deleted
 		}
 		if len(sums) == 0 {
@@ -159,27 +176,19 @@ func (s *Store) Exchange(now time.Time, item []byte, room int) (answers [][]byte
 		}
 		return appendEntries(nil, s.index.all(sums), room), nil
 	}
-	return nil, s.takeItem(now, item)
-}
-
-// takeItem takes an item that is an entry.
-func (s *Store) takeItem(now time.Time, item []byte) error {
-	if len(item) > 0 && item[0] == itemMetadata {
-		err := s.Metadata.take(item)
-		if errors.Is(err, ErrFull) {
-			s.Stats.Refused++
-		}
-		return err
-	}
-	e, err := readEntry(item)
+	e, err := readEntry(item, MaxValue)
 	if err != nil || item[0] != itemEntry {
-		return ErrMalformed
+		return nil, ErrMalformed
 	}
-	changed, err := s.take(now, e)
+	isValue := e.Value != nil
+	changed, err := s.takeOlder(now, e)
 	if changed {
 		s.exchange.vain = 0
 	}
-	return err
+	if ours := s.Get(e.Map, e.Key); isValue && ours != nil && ours.isExpired() { // no sketch has it
+		answers = list(ours.Append(nil))
+	}
+	return answers, err
 }
 
 // sketchOf returns a sketch of some of our entries, or nil if there were too many sketches.
@@ -190,7 +199,7 @@ func (s *Store) sketchOf(now time.Time, part span, cells, room int) []byte {
 	}
 	s.fillSketch(sketch.Key{s.Random(), s.Random()}, part, min(cells, (room-sketchHead)/sketch.CellSize))
 	item := make([]byte, 0, sketchHead+len(x.sketch.Cells)*sketch.CellSize)
-	item = binary.BigEndian.AppendUint64(append(item, itemSketch), uint64(x.since.UnixMilli()))
+	item = binary.BigEndian.AppendUint64(append(item, itemSketch), s.past.knownSince()>>counterBits)
 	item = binary.BigEndian.AppendUint16(append(item, part.bits), part.first)
 	item = binary.BigEndian.AppendUint64(item, x.sketch.Key[0])
 	item = binary.BigEndian.AppendUint64(item, x.sketch.Key[1])
@@ -215,7 +224,7 @@ func (s *Store) answerSketch(now time.Time, item []byte, room int) (answers [][]
 		return nil, ErrMalformed
 	}
 	x := &s.exchange
-	since, part := time.UnixMilli(int64(binary.BigEndian.Uint64(item[1:]))), span{item[9], binary.BigEndian.Uint16(item[10:])}
+	since, part := timeOf(time.UnixMilli(int64(binary.BigEndian.Uint64(item[1:])))), span{item[9], binary.BigEndian.Uint16(item[10:])}
 	key := sketch.Key{binary.BigEndian.Uint64(item[12:]), binary.BigEndian.Uint64(item[20:])}
 	if part.bits > maxBits || int(part.first)>>part.bits != 0 {
 		return nil, ErrMalformed
@@ -224,23 +233,21 @@ func (s *Store) answerSketch(now time.Time, item []byte, room int) (answers [][]
 	for cells := item[sketchHead:]; len(cells) > 0; cells = cells[sketch.CellSize:] {
 		theirs = append(theirs, sketch.ParseCell(cells))
 	}
-	x.noteMeeting(now)
+	s.noteMeeting(now)
 	if len(theirs) == 0 {
 		return list(s.sketchOf(now, part, firstCells, room)), nil
 	}
-	if !x.alone.IsZero() && !since.After(x.alone) {
+	if s.past.unasked && since <= s.past.away {
 		s.forget(now) // the others know which of it was deleted, and send us the rest
 	}
-	x.alone = time.Time{}
+	s.past.unasked = false
 	if !x.work.take(now, float64(1+s.index.count>>part.bits), sketchRate, sketchRate) {
 		return nil, ErrRate
 	}
 	s.fillSketch(key, part, len(theirs))
 	sketch.Subtract(x.sketch.Cells, theirs)
 	if x.peeler.Peel(key, x.sketch.Cells) {
-		if since.Before(x.since) {
-			x.since = since // we get their deletions now
-		}
+		s.past.inherit(history{since: since}) // we get their deletions now
 		return s.difference(room), nil
 	}
 	if part.bits == maxBits {
@@ -269,6 +276,8 @@ func appendEntries(answers [][]byte, entries iter.Seq[*Entry], room int) [][]byt
 	left := maxAnswer * room
 	for e := range entries {
 		switch size := e.size() - Overhead + entryHead; {
+		case e.isExpired() || len(e.Value) > MaxValue: // dc9418c has no such entries
+			continue
 		case size > room:
 			large = append(large, e.sum)
 			continue

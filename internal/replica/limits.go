@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"fmt"
 	"time"
 )
 
@@ -10,7 +11,11 @@ const (
 	MaxName = 255
 	// MaxValue is the most bytes of a value.
 	MaxValue = 64 << 10
-	// MaxBytes is the most that all entries may take.
+	// MaxMerged is the ceiling of a value that grows when the writes of several members are merged.
+	MaxMerged = 1 << 20
+	// Ceiling is the most that all entries may take when the writes of several members meet.
+	Ceiling = 4 * MaxBytes
+	// MaxBytes is the most that all values may take. Deletions may take as much again.
 	MaxBytes = 64 << 20
 	// Overhead is how many bytes an entry counts as more than its map, key and value have.
 	Overhead = 64
@@ -24,67 +29,142 @@ const (
 
 // Errors of writes and items. After each of them nothing has changed.
 var (
-	ErrTooBig    = errors.New("map, key or value is too big")
-	ErrFull      = errors.New("the maps are full, or our share of them")
+	ErrTooBig    = errors.New("too big")
+	ErrFull      = errors.New("no room")
 	ErrRate      = errors.New("too many writes in a second")
 	ErrMalformed = errors.New("not an item of a map")
-	ErrAhead     = errors.New("written more than a day ahead of our clock")
+	ErrAhead     = errors.New("written too far ahead of our clock")
+
+	errWriteRate = fmt.Errorf("%w: at most %d are allowed, and %d at once", ErrRate, MaxRate, MaxBurst)
 )
 
-// accounts count the bytes and the writes of each writer.
+// Usage is the room that the entries take, in bytes as the limits count them.
+type Usage struct {
+	Entries   int // keys with a value
+	Bytes     int // of those
+	Own       int // of those that we wrote last
+	Deleted   int // of deletions that have not expired
+	Oversized int // how many merged values have more than MaxValue bytes
+}
+
+// Usage returns the room in use.
+func (s *Store) Usage() Usage {
+	a := &s.accounts
+	return Usage{a.entries, a.values, a.byWriter[s.Writer].values, a.deletions, a.oversized}
+}
+
+// accounts count the room that entries take, in all and for each writer.
 type accounts struct {
-	bytes    int
-	byWriter map[uint64]*account
+	room
+	entries, oversized int
+	byWriter           map[uint64]account
 }
 
 type account struct {
-	bytes  int
-	writes rate
+	room
+	changes rate // that we pass on by gossip
 }
 
-// hasRoom reports whether an entry may replace the one before it, which may be nil.
-func (a *accounts) hasRoom(e, before *Entry) bool {
-	grows, share := e.size(), e.size()
-	if w := a.byWriter[e.Stamp.Writer]; w != nil {
-		share += w.bytes
+// A room is the bytes of some entries.
+type room struct{ values, deletions int }
+
+// with returns the room after an entry, which may be nil, has come (1) or gone (-1).
+func (r room) with(e *Entry, sign int) room {
+	switch {
+	case e == nil || e.isExpired():
+	case e.Value == nil:
+		r.deletions += sign * e.size()
+	default:
+		r.values += sign * e.size()
 	}
-	if before != nil {
-		grows -= before.size()
-		if before.Stamp.Writer == e.Stamp.Writer {
-			share -= before.size()
-		}
+	return r
+}
+
+func (r room) total() int { return r.values + r.deletions }
+
+// count notes that an entry has come (1) or gone (-1).
+func (a *accounts) count(e *Entry, sign int) {
+	a.room = a.with(e, sign)
+	if e.Value != nil {
+		a.entries += sign
 	}
-	return grows <= 0 || a.bytes+grows <= MaxBytes && share <= MaxShare
-}
-
-func (a *accounts) add(e *Entry) {
-	a.bytes += e.size()
-	a.of(e.Stamp.Writer).bytes += e.size()
-}
-
-func (a *accounts) remove(e *Entry) {
-	a.bytes -= e.size()
-	w := a.of(e.Stamp.Writer)
-	if w.bytes -= e.size(); w.bytes == 0 {
-		delete(a.byWriter, e.Stamp.Writer)
+	if len(e.Value) > MaxValue {
+		a.oversized += sign
 	}
-}
-
-func (a *accounts) of(writer uint64) *account {
+	if a.byWriter == nil {
+		a.byWriter = make(map[uint64]account)
+	}
+	writer := e.latest().Writer
 	w := a.byWriter[writer]
-	if w == nil {
-		if a.byWriter == nil {
-			a.byWriter = make(map[uint64]*account)
-		}
-		w = &account{}
+	w.room = w.with(e, sign)
+	if a.byWriter[writer] = w; w.total() == 0 {
+		delete(a.byWriter, writer)
+	}
+}
+
+func beyond(kind error, what string, size, most int) error {
+	return fmt.Errorf("%w: %s %d bytes, at most %d are allowed", kind, what, size, most)
+}
+
+func checkSizes(e *Entry) error {
+	switch {
+	case len(e.Map) > MaxName:
+		return beyond(ErrTooBig, "the name has", len(e.Map), MaxName)
+	case len(e.Key) > MaxName:
+		return beyond(ErrTooBig, "the key has", len(e.Key), MaxName)
+	case len(e.Value) > MaxValue:
+		return beyond(ErrTooBig, "the value has", len(e.Value), MaxValue)
+	}
+	return nil
+}
+
+// checkWrite returns an error if a write of ours may not replace the entry before it, which may be nil.
+// A write that needs no more room is always allowed. Members of dc9418c count deletions as values.
+func (a *accounts) checkWrite(e, before *Entry, hasOlder bool) error {
+	writer := e.latest().Writer
+	all, own := a.with(e, 1).with(before, -1), a.byWriter[writer].with(e, 1)
+	if before != nil && before.latest().Writer == writer {
+		own = own.with(before, -1)
+	}
+	grows := all.values > a.values
+	if !grows && all.total() <= a.total() {
+		return nil
+	}
+	if hasOlder {
+		all.values, own.values, grows = all.total(), own.total(), true
+	}
+	switch {
+	case len(e.Value) > MaxValue:
+		return beyond(ErrTooBig, "the merged value would have", len(e.Value), MaxValue)
+	case grows && all.values > MaxBytes:
+		return beyond(ErrFull, "the maps would take", all.values, MaxBytes)
+	case grows && own.values > MaxShare:
+		return beyond(ErrFull, "the share of this member would take", own.values, MaxShare)
+	case all.deletions > MaxBytes:
+		return beyond(ErrFull, "the deletions of the last three days would take", all.deletions, MaxBytes)
+	}
+	return a.checkCeiling(e, before)
+}
+
+// checkCeiling returns an error if there is no room even for an entry that its writer has accepted.
+func (a *accounts) checkCeiling(e, before *Entry) error {
+	switch all := a.with(e, 1).with(before, -1).total(); {
+	case len(e.Value) > MaxMerged:
+		return beyond(ErrTooBig, "the merged value would have", len(e.Value), MaxMerged)
+	case all > max(Ceiling, a.total()):
+		return beyond(ErrFull, "the maps and deletions would take", all, Ceiling)
+	}
+	return nil
+}
+
+// mayGossip reports whether a writer has not written too often, and counts a change.
+func (a *accounts) mayGossip(now time.Time, writer uint64) bool {
+	w, ok := a.byWriter[writer]
+	if ok {
+		ok = w.changes.take(now, 1, MaxRate, MaxBurst)
 		a.byWriter[writer] = w
 	}
-	return w
-}
-
-// mayWrite reports whether a writer has not written too often, and counts a write.
-func (a *accounts) mayWrite(now time.Time, writer uint64) bool {
-	return a.of(writer).writes.take(now, 1, MaxRate, MaxBurst)
+	return ok
 }
 
 // A rate limits how much may happen in a second.

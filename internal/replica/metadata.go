@@ -27,6 +27,8 @@ type Metadata struct {
 	Valid func(value string) bool
 	// Changed, if set, is told of each new value of another member.
 	Changed func(owner string)
+	// Refused counts the entries that found no room.
+	Refused uint64
 
 	self    string
 	entries map[string]versioned // by owner
@@ -184,6 +186,22 @@ func (m *Metadata) one() (one map[string]announced) {
 	return one
 }
 
+// IsMetadata reports whether an item is for [Metadata.Exchange].
+func IsMetadata(item []byte) bool {
+	return len(item) > 0 && (item[0] == itemMetadata || item[0] == itemWantMetadata)
+}
+
+// Exchange handles an item of another member, and returns those that answer it, of at most room bytes each.
+func (m *Metadata) Exchange(now time.Time, item []byte, room int) (answers [][]byte, err error) {
+	switch {
+	case !IsMetadata(item):
+		return nil, ErrMalformed
+	case item[0] == itemWantMetadata:
+		return m.answer(now, item, room)
+	}
+	return nil, m.take(item)
+}
+
 // answer returns the entries that a want asks for. The latest come first, because the asker may have the
 // others. If some are larger than room, the last item says so.
 func (m *Metadata) answer(now time.Time, want []byte, room int) (answers [][]byte, err error) {
@@ -249,6 +267,7 @@ func (m *Metadata) take(item []byte) error {
 		return ErrMalformed
 	}
 	if e.size() > max(before.size(), (MaxAllMetadata-m.bytes+before.size())/64) {
+		m.Refused++
 		return ErrFull
 	}
 	m.awaited, m.rest, m.vain = time.Time{}, 0, 0

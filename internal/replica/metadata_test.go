@@ -242,13 +242,13 @@ func TestAnswerWithMetadataKeepsItsLimits(t *testing.T) {
 }
 
 func TestSnapshotHasTheSmallMetadataOfOthers(t *testing.T) {
-	s, restored := lone(), Store{Metadata: *lacking(3)}
-	s.Metadata.SetOwn("0", 1, "ours")
-	s.Metadata.put("1", 1, strings.Repeat("x", maxSaved))
-	s.Metadata.put("2", 1, strings.Repeat("x", maxSaved+1))
+	s, restored := new(Metadata), lacking(3)
+	s.SetOwn("0", 1, "ours")
+	s.put("1", 1, strings.Repeat("x", maxSaved))
+	s.put("2", 1, strings.Repeat("x", maxSaved+1))
 	var got []string
-	restored.Metadata.Changed = func(owner string) { got = append(got, owner) }
-	if err := restored.Restore(start, s.Snapshot().Encode()); err != nil || !slices.Equal(got, []string{"1"}) {
+	restored.Changed = func(owner string) { got = append(got, owner) }
+	if err := restored.Restore(s.Snapshot()); err != nil || !slices.Equal(got, []string{"1"}) {
 		t.Errorf("restored: %v, %v", got, err)
 	}
 }

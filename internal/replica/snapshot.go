@@ -4,61 +4,66 @@ import (
 	"cmp"
 	"encoding/binary"
 	"iter"
-	"slices"
 	"time"
 )
 
-// A Snapshot is a store at one moment. It never changes.
-type Snapshot struct {
-	met      time.Time
-	entries  []*Entry
-	metadata []byte // items
+// A snapshot is the field "maps" of a saved state:
+//
+//	when we last met another member, in milliseconds u64 | items
+//
+// dc9418c saved entries and metadata there. Entries are now saved as records.
+const snapshotHead = 8
+
+// Import merges the entries of a snapshot, whatever the clock says. It returns an error if some are
+// damaged, and takes the others all the same.
+func (s *Store) Import(now time.Time, snapshot []byte) (count int, first error) {
+	for item := range snapshotItems(snapshot) {
+		if IsMetadata(item) {
+			continue
+		}
+		e, err := readEntry(item, MaxValue)
+		if err == nil {
+			count++
+			_, err = s.take(now, s.complete(now, e))
+		}
+		first = cmp.Or(first, err)
+	}
+	if count > 0 {
+		met := binary.BigEndian.Uint64(snapshot) << counterBits
+		s.past.met = max(s.past.met, met)
+		s.past.inherit(history{since: met})
+	}
+	return count, first
 }
 
-// Snapshot returns the store as it is now.
-func (s *Store) Snapshot() Snapshot {
-	return Snapshot{s.exchange.met, slices.Collect(s.Entries()), s.Metadata.saved()}
-}
-
-// Encode returns the snapshot as [Store.Restore] takes it.
-func (s Snapshot) Encode() []byte {
-	if len(s.entries)+len(s.metadata) == 0 {
+// Snapshot returns the metadata as [Metadata.Restore] takes it.
+func (m *Metadata) Snapshot() []byte {
+	items := m.saved()
+	if items == nil {
 		return nil
 	}
-	met := uint64(0)
-	if !s.met.IsZero() {
-		met = uint64(s.met.UnixMilli())
-	}
-	b := binary.BigEndian.AppendUint64(nil, met)
-	for _, e := range s.entries {
-		b = AppendItem(b, e.Append(nil))
-	}
-	return append(b, s.metadata...)
+	return append(make([]byte, snapshotHead), items...)
 }
 
-// Restore takes the entries of an earlier process. It returns an error if some are damaged, and takes
-// the others all the same. Of the metadata it takes what is expected.
-func (s *Store) Restore(now time.Time, snapshot []byte) error {
-	if len(snapshot) == 0 {
-		return nil
-	}
-	if len(snapshot) < 8 {
-		return ErrMalformed
-	}
-	if met := binary.BigEndian.Uint64(snapshot); met > 0 {
-		s.exchange.met = time.UnixMilli(int64(met))
-		s.exchange.since = s.exchange.met
-	}
-	return s.Take(now, snapshot[8:])
-}
-
-// Take takes entries that AppendItem put together. It returns the first error, and takes the others all the
-// same, as far as they can be read.
-func (s *Store) Take(now time.Time, items []byte) (first error) {
-	for item := range Items(items) {
-		first = cmp.Or(first, s.takeItem(now, item))
+// Restore takes the expected metadata of a snapshot. It returns an error if some is damaged, and takes the
+// rest all the same.
+func (m *Metadata) Restore(snapshot []byte) (first error) {
+	for item := range snapshotItems(snapshot) {
+		if len(item) == 0 {
+			return ErrMalformed
+		}
+		if item[0] == itemMetadata {
+			first = cmp.Or(first, m.take(item))
+		}
 	}
 	return first
+}
+
+func snapshotItems(snapshot []byte) iter.Seq[[]byte] {
+	if len(snapshot) > 0 && len(snapshot) < snapshotHead {
+		return func(yield func([]byte) bool) { yield(nil) }
+	}
+	return Items(snapshot[min(snapshotHead, len(snapshot)):])
 }
 
 // Items returns the items that AppendItem put together. The last one is empty if they are damaged.

@@ -1,16 +1,17 @@
 // Package replica is one member's copy of what all members of a cluster share: the maps, and the
 // [Metadata] of each member.
 //
-// A [Store] is a value without a goroutine, a lock, a clock or randomness of its own. Its owner sends
-// the items that it returns, and hands it those of other members:
+// A [Store] is a value without a goroutine, a lock, a clock or randomness of its own. Its owner carries
+// its entries to other members:
 //
-//   - A write returns a change, which is to reach all members by gossip ([Store.Receive]).
-//   - What gossip missed shows in the digests that members tell each other. Of two members whose
-//     digests differ, one sends a sketch of its entries ([Store.Compare]), and a few more items carry
-//     just the difference ([Store.Exchange]).
+//   - A write travels as a record ([Store.AppendRecord], [Store.TakeRecords]).
+//   - What a member missed shows in the digests that members tell each other. A [Repair] finds and
+//     carries the difference.
+//   - Members of dc9418c know neither. They get changes by gossip ([Store.Receive]), and find the
+//     difference with sketches ([Store.Compare], [Store.Exchange]).
 //
 // Of two writes to a key the later one counts, see [Stamp]. Values with the same stamp are merged. It
-// does not matter in which order items arrive, nor how often.
+// does not matter in which order entries arrive, nor how often.
 package replica
 
 import (
@@ -20,14 +21,9 @@ import (
 	"time"
 )
 
-const (
-	// maxAhead is how far ahead of our clock a stamp may be. A later one was made up, or its clock
-	// is wrong, and it would win over all that is written for years.
-	maxAhead = 24 * time.Hour
-	// Remembered is how long a deletion is remembered. A member that was alone for longer does not
-	// know what was deleted meanwhile, and takes the entries of the others.
-	Remembered = 72 * time.Hour
-)
+// MaxAhead is how far ahead of the wall clock a stamp may be and still advance our own stamps. So a wrong
+// clock affects only the keys that were written by it. Members of dc9418c refuse a later stamp.
+const MaxAhead = 24 * time.Hour
 
 // A Store is the copy of one member.
 type Store struct {
@@ -39,93 +35,101 @@ type Store struct {
 	Random func() uint64
 	// Changed, if set, is told of each entry that is new. A deletion is an entry, too.
 	Changed func(*Entry)
+	// Save, if set, is given a record for [Store.Load] after each change.
+	Save func(record []byte)
+	// Outdated, if set, is told of each value before it is dropped because we were away for too long.
+	Outdated func(*Entry)
+	// HasOlder says that the cluster has members of dc9418c, whose rules our writes have to keep, too.
+	HasOlder bool
 	// Stats counts what went wrong.
 	Stats Stats
-	// Metadata has the entries that belong to members.
-	Metadata Metadata
 
 	entries  map[string]map[string]*Entry // by map and key
-	index    index
-	clock    uint64 // the latest time of a stamp
+	tree     tree                         // all entries
+	index    index                        // those that have not expired
+	clock    uint64                       // the latest time of a stamp
 	accounts accounts
-	received uint64    // changes
-	swept    time.Time // when deletions were last forgotten
+	writes   uint64 // ours
+	pace     rate   // of our writes
+	past     past
 	exchange exchange
 }
 
 // Stats counts the received entries that a store could not use.
 type Stats struct {
-	Refused   uint64 // entries beyond a limit, or of a wrong clock
+	Refused   uint64 // entries beyond a ceiling, or of a wrong clock
 	BadMerges uint64 // values for which a merge function panicked or broke its laws
 }
 
-// Set writes a value, and returns the change for the other members, or nil if nothing changed. The
-// store keeps the value.
+// Set writes a value, and returns the change for [Store.Receive].
 func (s *Store) Set(now time.Time, name, key string, value []byte) (change []byte, err error) {
-	if value == nil {
-		value = []byte{}
-	}
-	return s.write(now, &Entry{Map: name, Key: key, Value: value})
+	return changeOf(s.Write(now, name, key, append([]byte{}, value...)))
 }
 
 // Delete deletes a key, and returns the change as Set does.
 func (s *Store) Delete(now time.Time, name, key string) (change []byte, err error) {
-	if e := s.entries[name][key]; e == nil || e.Value == nil {
-		return nil, nil
-	}
-	return s.write(now, &Entry{Map: name, Key: key})
+	return changeOf(s.Write(now, name, key, nil))
 }
 
-func (s *Store) write(now time.Time, e *Entry) ([]byte, error) {
-	if len(e.Map) > MaxName || len(e.Key) > MaxName || len(e.Value) > MaxValue {
-		return nil, ErrTooBig
+func changeOf(e *Entry, err error) ([]byte, error) {
+	if err != nil {
+		return nil, err
 	}
-	s.correctClock(now)
-	before := s.entries[e.Map][e.Key]
-	if s.Merge[e.Map] == nil || e.Value == nil {
-		e.Stamp = s.stamp(now)
-	} else if before != nil { // a merged value has the stamp of the last deletion
-		e.Stamp = before.Stamp
-		e.Value = s.merge(before, e)
+	return e.Change(), nil
+}
+
+// Write writes a value, which the store keeps, or deletes the key if the value is nil. A write that
+// changes nothing here counts, too: it supersedes earlier ones that have not arrived yet.
+func (s *Store) Write(now time.Time, name, key string, value []byte) (*Entry, error) {
+	before := s.entries[name][key]
+	e := &Entry{Map: name, Key: key, Value: value, Stamp: s.stamp(now, before), own: s.writes + 1}
+	if err := checkSizes(e); err != nil {
+		return nil, err
 	}
+	if value == nil {
+		e.expires = s.past.ran + Remembered
+	} else if s.Merge[name] != nil {
+		s.mergeWrite(e, before)
+	}
+	if err := s.accounts.checkWrite(e, before, s.HasOlder); err != nil {
+		return nil, err
+	}
+	if !s.pace.take(now, 1, MaxRate, MaxBurst) {
+		return nil, errWriteRate
+	}
+	s.writes++
+	s.exchange.latestOwn = max(s.exchange.latestOwn, e.Stamp.Time)
 	e.sign()
-	if before != nil && before.isSame(e) {
-		return nil, nil
-	}
-	if !s.accounts.hasRoom(e, before) {
-		return nil, ErrFull
-	}
-	if !s.accounts.mayWrite(now, s.Writer) {
-		return nil, ErrRate
-	}
 	s.put(now, e)
-	return e.append(nil, itemChange), nil
+	return e, nil
 }
 
-// stamp returns a stamp that is later than all others.
-func (s *Store) stamp(now time.Time) Stamp { return Stamp{max(s.clock+1, timeOf(now)), s.Writer} }
+// Writes returns the number of our latest write. The first one has number 1.
+func (s *Store) Writes() uint64 { return s.writes }
 
-// correctClock writes entries again that are too far ahead of our clock. That was wrong before, and
-// all others refuse them.
-func (s *Store) correctClock(now time.Time) {
-	most := timeOf(now.Add(maxAhead))
-	if s.clock <= most {
-		return
+// WrittenAfter returns the entries of the keys that we have written since the write with a number.
+func (s *Store) WrittenAfter(number uint64) []*Entry {
+	return slices.DeleteFunc(s.tree.collect(nil), func(e *Entry) bool { return e.own <= number })
+}
+
+// Get returns the entry of a key, which may be a deletion, or nil.
+func (s *Store) Get(name, key string) *Entry { return s.entries[name][key] }
+
+// stamp returns a stamp that is later than the entry before, which may be nil.
+func (s *Store) stamp(now time.Time, before *Entry) Stamp {
+	next := s.time(now)
+	if before != nil {
+		next = max(next, before.latest().Time+1)
 	}
-	s.clock = 0
-	var wrong []*Entry
-	for e := range s.Entries() {
-		if e.Stamp.Time > most {
-			wrong = append(wrong, e)
-		} else {
-			s.clock = max(s.clock, e.Stamp.Time)
-		}
+	return Stamp{next, s.Writer}
+}
+
+// time returns the time of a stamp that is later than all others, apart from those of wrong clocks.
+func (s *Store) time(now time.Time) uint64 {
+	if s.clock > timeOf(now.Add(MaxAhead)) { // our own was set back
+		s.clock = 0
 	}
-	for _, e := range wrong {
-		again := &Entry{Map: e.Map, Key: e.Key, Value: e.Value, Stamp: s.stamp(now)}
-		again.sign()
-		s.put(now, again)
-	}
+	return max(s.clock+1, timeOf(now))
 }
 
 // Entries returns all entries, deletions included, in the order of their maps and keys.
@@ -153,116 +157,71 @@ func (s *Store) Map(name string) iter.Seq[*Entry] {
 	}
 }
 
-// Receive handles a change that travels by gossip, also one of our own. If it is new, others are to get
-// it, too: a later change of the same key has the same name and a higher version.
-func (s *Store) Receive(now time.Time, item []byte, ours bool) (name string, version uint64, spread bool, err error) {
-	if len(item) == 0 || item[0] != itemChange {
-		return "", 0, false, ErrMalformed
-	}
-	e, err := readEntry(item)
-	if err != nil {
-		return "", 0, false, err
-	}
-	if !ours {
-		if spread, err = s.take(now, e); !spread {
-			return "", 0, false, err
-		}
-		if !s.accounts.mayWrite(now, e.Stamp.Writer) {
-			s.Stats.Refused++
-			return "", 0, false, ErrRate // an exchange brings it to the others
-		}
-	}
-	s.received++
-	return e.Map + "\x00" + e.Key, s.received, true, nil
-}
-
-// take merges an entry of another member, and reports whether it changed ours.
+// take merges an entry of another member, and reports whether it changed ours. The limits of a writer
+// do not apply: they would make the result depend on the order of arrival.
 func (s *Store) take(now time.Time, e *Entry) (changed bool, err error) {
-	if e.Stamp.Time > timeOf(now.Add(maxAhead)) {
-		s.Stats.Refused++
-		return false, ErrAhead
-	}
 	before := s.entries[e.Map][e.Key]
 	if before != nil {
-		order := e.Stamp.Compare(before.Stamp)
-		if order == 0 {
-			e.Value = s.merge(before, e)
-			e.sign()
-		}
-		if order < 0 || before.isSame(e) {
+		if e = s.resolve(before, e); e.version() == before.version() {
 			return false, nil
 		}
+		e.own = before.own
+	} else if e.isExpired() && e.Stamp.Time <= s.past.forgotten {
+		return false, nil
 	}
-	if !s.accounts.hasRoom(e, before) {
+	if err := s.accounts.checkCeiling(e, before); err != nil {
 		s.Stats.Refused++
-		return false, ErrFull
+		return false, err
+	}
+	if e.isExpired() && before != nil && before.Value != nil && s.Outdated != nil {
+		s.Outdated(before)
 	}
 	s.put(now, e)
 	return true, nil
 }
 
-// put makes an entry the one of its key.
+// put makes an entry the one of its key, and reports that.
 func (s *Store) put(now time.Time, e *Entry) {
+	s.insert(now, e)
+	s.exchange.changed = now
+	s.save(now, e)
+	if s.Changed != nil {
+		s.Changed(e)
+	}
+}
+
+func (s *Store) insert(now time.Time, e *Entry) {
 	if s.entries == nil {
 		s.entries = make(map[string]map[string]*Entry)
 	}
 	if s.entries[e.Map] == nil {
 		s.entries[e.Map] = make(map[string]*Entry)
 	}
-	before := s.entries[e.Map][e.Key]
-	s.entries[e.Map][e.Key] = e
-	s.index.add(e)
-	s.accounts.add(e)
-	if before != nil {
-		s.index.remove(before)
-		s.accounts.remove(before)
+	s.accounts.count(e, 1)
+	if before := s.entries[e.Map][e.Key]; before != nil {
+		s.unlist(before)
 	}
-	s.clock = max(s.clock, e.Stamp.Time)
-	s.exchange.changed = now
-	if s.Changed != nil {
-		s.Changed(e)
+	s.entries[e.Map][e.Key] = e
+	s.tree.add(e, 0)
+	if !e.isExpired() {
+		s.index.add(e)
+	}
+	if t := e.latest().Time; t <= timeOf(now.Add(MaxAhead)) {
+		s.clock = max(s.clock, t)
 	}
 }
 
 func (s *Store) remove(e *Entry) {
-	s.index.remove(e)
-	s.accounts.remove(e)
+	s.unlist(e)
 	if delete(s.entries[e.Map], e.Key); len(s.entries[e.Map]) == 0 {
 		delete(s.entries, e.Map)
 	}
 }
 
-// sweep forgets deletions after their time.
-func (s *Store) sweep(now time.Time) {
-	if now.Sub(s.swept).Abs() < Remembered/100 {
-		return
-	}
-	s.swept = now
-	for e := range s.older(now) {
-		if e.Value == nil {
-			s.remove(e)
-		}
-	}
-}
-
-// forget removes all entries whose deletion would be forgotten by now.
-func (s *Store) forget(now time.Time) {
-	for e := range s.older(now) {
-		s.remove(e)
-		if e.Value != nil && s.Changed != nil {
-			s.Changed(&Entry{Map: e.Map, Key: e.Key, Stamp: e.Stamp})
-		}
-	}
-}
-
-// older returns the entries that are older than a deletion is remembered. They may be removed
-// meanwhile.
-func (s *Store) older(now time.Time) iter.Seq[*Entry] {
-	return func(yield func(*Entry) bool) {
-		for e := range s.index.in(span{}) {
-			if e.Stamp.Time < timeOf(now.Add(-Remembered)) && !yield(e) {
-				return
-			}
-		}
+func (s *Store) unlist(e *Entry) {
+	s.tree.remove(e, 0)
+	s.accounts.count(e, -1)
+	if !e.isExpired() {
+		s.index.remove(e)
 	}
 }

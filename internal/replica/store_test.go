@@ -79,7 +79,7 @@ func TestMemberThatWasAloneTakesTheOthersWord(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 100 { // the third one is alone, and writes
-		c.now = c.now.Add(time.Hour)
+		c.pass(time.Hour, 0, 1, 2)
 		c.compare(0, 1)
 		c.compare(1, 0)
 	}
@@ -161,7 +161,6 @@ func TestBadMergeFunctionIsContained(t *testing.T) {
 		"is not the same": func(_ string, a, _ []byte) []byte { return a },
 		"grows":           func(_ string, a, b []byte) []byte { return bytes.Join([][]byte{a, b}, nil) },
 		"returns nothing": func(string, []byte, []byte) []byte { return nil },
-		"returns much":    func(string, []byte, []byte) []byte { return make([]byte, MaxValue+1) },
 	} {
 		c := newCluster(t, 2)
 		c.stores[0].Merge, c.stores[1].Merge = map[string]MergeFunc{"m": f}, map[string]MergeFunc{"m": f}
@@ -190,8 +189,8 @@ func TestLimits(t *testing.T) {
 	for i := 0; err == nil; i++ {
 		_, err = s.Set(start, "m", fmt.Sprint(i), large[:MaxValue])
 	}
-	if !errors.Is(err, ErrFull) || s.accounts.bytes > MaxShare || s.accounts.bytes < MaxShare-2*MaxValue {
-		t.Errorf("error %v at %d bytes, want %v at %d", err, s.accounts.bytes, ErrFull, MaxShare)
+	if !errors.Is(err, ErrFull) || s.Usage().Bytes > MaxShare || s.Usage().Bytes < MaxShare-2*MaxValue {
+		t.Errorf("error %v at %d bytes, want %v at %d", err, s.Usage().Bytes, ErrFull, MaxShare)
 	}
 	if _, err := s.Set(start, "m", "0", []byte("less")); err != nil {
 		t.Errorf("a smaller value finds no room: %v", err)
@@ -207,21 +206,24 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// A member that floods fills its share, and nobody else's entry is lost.
-func TestFloodTakesOneShare(t *testing.T) {
-	c := newCluster(t, 3)
+// A member that floods gets as far as the ceiling, and nobody else's entry is lost.
+func TestFloodEndsAtTheCeiling(t *testing.T) {
+	c := newCluster(t, 2)
 	c.spread(0, c.set(0, "a", "x"))
-	value := make([]byte, MaxValue)
-	for i := range MaxBytes / MaxValue {
-		e := &Entry{Map: "m", Key: fmt.Sprint("flood ", i), Value: value, Stamp: Stamp{timeOf(start), 9}}
-		c.stores[1].Receive(start, e.append(nil, itemChange), false)
+	s, value := c.stores[1], make([]byte, MaxValue)
+	for i := range uint64(Ceiling / MaxValue) {
+		s.take(start, &Entry{Map: "m", Key: fmt.Sprint("flood ", i), Value: value, Stamp: Stamp{timeOf(start), 9}, sum: i, place: mix(i, 0, 0)})
 	}
-	if s := c.stores[1]; s.Stats.Refused == 0 || s.accounts.bytes > MaxShare+200 {
-		t.Errorf("%d bytes were taken, and %d entries refused", s.accounts.bytes, s.Stats.Refused)
+	if used := s.Usage().Bytes; s.Stats.Refused == 0 || used > Ceiling || used < Ceiling-2*MaxValue {
+		t.Errorf("%d bytes were taken, and %d entries refused", used, s.Stats.Refused)
 	}
 	c.want(1, "a", "x")
-	if _, err := c.stores[1].Set(start, "m", "b", []byte("x")); err != nil {
-		t.Errorf("others find no room: %v", err)
+	c.set(1, "a", "y")
+	if _, err := s.Set(start, "m", "b", nil); !errors.Is(err, ErrFull) {
+		t.Errorf("the maps grow further: %v", err)
+	}
+	if _, err := s.Delete(start, "m", "flood 0"); err != nil {
+		t.Errorf("the flood cannot be deleted: %v", err)
 	}
 }
 
@@ -248,16 +250,18 @@ func FuzzItems(f *testing.F) {
 				t.Fatal(err)
 			}
 		}
-		s.Metadata.SetOwn("self", 1, "name")
-		s.Metadata.Expect("other", 1)
-		defer s.Take(start, AppendItem(nil, item)) // as the answer of a stream
+		var names Metadata
+		names.SetOwn("self", 1, "name")
+		names.Expect("other", 1)
+		defer s.Import(start, AppendItem(make([]byte, snapshotHead), item))
 		before := s.index.sum
 		_, _, _, err := s.Receive(start, item, false)
 		answers, also := s.Exchange(start, item, packet)
 		if err != nil && also != nil && s.index.sum != before {
 			t.Errorf("refused, and changed something: %v, %v", err, also)
 		}
-		for _, a := range answers {
+		more, _ := names.Exchange(start, item, packet)
+		for _, a := range append(answers, more...) {
 			if len(a) > packet {
 				t.Errorf("an answer of %d bytes", len(a))
 			}

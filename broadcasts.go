@@ -1,0 +1,116 @@
+package selkie
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/selkie-go/selkie/foca"
+	"github.com/selkie-go/selkie/internal/spread"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// Broadcast sends a payload to all other members. It does not wait. After nil, every member that stays
+// reachable gets the payload once, and in the order of this node's calls, unless this node is closed or
+// crashes first. [Node.Leave] waits for that. A member that does not keep up with [Node.Receive] drops
+// and counts it. Use a [Map] for data that late joiners need.
+//
+// The error wraps [swim.ErrTooBig] if the payload does not fit into a packet, [swim.ErrFull] if
+// [swim.Config.MaxBroadcasts] payloads have not reached every member yet, and [swim.ErrLeft] after a
+// call of Leave.
+//
+// With [WireFoca], and to members of dc9418c, payloads travel by gossip, which may lose or reorder them.
+// With WireFoca, a payload with the same content as another one of the last ten minutes is not sent, and
+// an empty payload is [swim.ErrEmpty].
+func (n *Node) Broadcast(payload []byte) error {
+	if !n.wire.Foreign() {
+		return n.broadcasts.send(n.Self().ID, payload)
+	}
+	return n.try(func() error {
+		if err := n.carrier.Refusal(); err != nil {
+			return err
+		}
+		if _, err := n.core.AddBroadcast(payload, n.out); err != nil {
+			n.broadcasts.seen.Forget(payload) // it may be tried again
+			return fmt.Errorf("selkie: %w", err)
+		}
+		return nil
+	})
+}
+
+// broadcasts turns the payloads of the owner into items, and those of other members into messages.
+type broadcasts struct {
+	*spread.Broadcasts
+	waiting *waitingMessages
+	wire    Wire
+	maxItem int // bytes
+	count   atomic.Uint32
+	seen    foca.Seen // in gossip; the loop uses it
+}
+
+// The item of a broadcast is
+//
+//	broadcastItem | tag 8 | origin | payload
+//
+// In gossip it arrives many times, and is recognised by its content. The tag of dc9418c is random. Ours is
+// confirmedTag and a counter. Such an item comes in a call, and its gossip is only for older members.
+const (
+	broadcastItem = 1 // changes of maps have another first byte
+	broadcastHead = 1 + 8
+	confirmedTag  = "\xffcall"
+)
+
+var errBroadcast = errors.New("selkie: not a broadcast of a node")
+
+func (b *broadcasts) send(self ID, payload []byte) error {
+	count := b.count.Add(1)
+	item := append([]byte{broadcastItem}, confirmedTag...)
+	item = appendID(append(item, byte(count>>16), byte(count>>8), byte(count)), self)
+	if most := b.maxItem - len(item); len(payload) > most {
+		return &sizeError{"the broadcast has", len(payload), most}
+	}
+	err := b.Add(append(item, payload...))
+	if errors.Is(err, swim.ErrFull) {
+		return fmt.Errorf("selkie: %w", err)
+	}
+	return err
+}
+
+// readBroadcast reads an item. The payload points into it.
+func readBroadcast(item []byte) (origin ID, payload []byte, ok bool) {
+	if len(item) < broadcastHead || item[0] != broadcastItem {
+		return origin, nil, false
+	}
+	return readID(item[broadcastHead:])
+}
+
+// deliver queues the item of a call for the owner. It returns false if there will be room in a moment.
+func (b *broadcasts) deliver(item []byte) bool {
+	origin, payload, ok := readBroadcast(item)
+	if !ok || len(item) > maxDatagram {
+		return true
+	}
+	return b.waiting.offer(Message{Kind: KindBroadcast, From: origin, Payload: bytes.Clone(payload)})
+}
+
+// receive handles an item of gossip, as [swim.BroadcastHandler] does. On foca's wire it has no origin, so
+// its sender counts as the origin. The loop calls it.
+func (b *broadcasts) receive(item []byte, sender, self ID, now swim.Instant) (swim.Key, bool, error) {
+	origin, payload, ok := sender, item, true
+	if !b.wire.Foreign() {
+		origin, payload, ok = readBroadcast(item)
+	}
+	if !ok {
+		return swim.Key{}, false, errBroadcast
+	}
+	isConfirmed := !b.wire.Foreign() && bytes.HasPrefix(item[1:], []byte(confirmedTag))
+	if isConfirmed && sender == self {
+		b.seen.Forget(item) // it may have found no room before
+	}
+	key, isNew := b.seen.Add(item, now)
+	if isNew && !isConfirmed && origin.Addr() != self.Addr() {
+		b.waiting.add(Message{Kind: KindBroadcast, From: origin, Payload: bytes.Clone(payload)})
+	}
+	return key, isNew, nil
+}

@@ -1,0 +1,181 @@
+package selkie
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/selkie-go/selkie/internal/courier"
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/internal/spread"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A carrier connects maps and broadcasts, which have goroutines of their own, to the loop and the network.
+// It is their [spread.Cluster]. Any goroutine but the loop may call it, unless a method says otherwise.
+type carrier struct {
+	*courier.Courier
+	requests *requests
+	presence *presence
+	// takeItems handles the items with which a member of dc9418c answers over a stream.
+	takeItems func(items []byte) error
+
+	roster atomic.Pointer[roster] // nil if it has to be made again
+
+	mu       sync.Mutex
+	hasEnded bool
+}
+
+// A roster is the members of the core at one moment. Unlike the view, it does not wait for their names.
+type roster struct {
+	self   swim.Member[ID]
+	others spread.Members
+}
+
+// newCarrier returns a carrier that passes the calls of other members to handle.
+func newCarrier(r *requests, f *features, p *presence, cfg swim.Config, handle func([]byte) ([]byte, error)) *carrier {
+	c := &carrier{requests: r, presence: p}
+	c.Courier = courier.New(courier.Config{
+		Features: f.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: handle,
+		Go:   r.workers.Go, // the loop calls it
+		Room: max(cfg.MaxPacket-maxMessageHeader, courier.MinRoom), RoundTrip: cfg.RoundTrip,
+	})
+	return c
+}
+
+// membersChanged is called by the loop.
+func (c *carrier) membersChanged() { c.roster.Store(nil) }
+
+func (c *carrier) current() *roster {
+	r := c.roster.Load()
+	if r != nil {
+		return r
+	}
+	r = &roster{others: make(spread.Members)}
+	c.requests.report(func() {
+		if made := c.roster.Load(); made != nil {
+			r = made
+			return
+		}
+		r.self = c.requests.core.Self()
+		for m := range c.requests.core.Known() {
+			r.others[m.ID.Addr()] = m
+		}
+		c.roster.Store(r)
+	})
+	return r
+}
+
+// Members implements [spread.Cluster].
+func (c *carrier) Members() spread.Members { return c.current().others }
+
+// Refusal implements [spread.Cluster]. The loop may call it.
+func (c *carrier) Refusal() error {
+	switch {
+	case c.requests.ctx.Err() != nil:
+		return ErrClosed
+	case c.presence.isGoing.Load():
+		return fmt.Errorf("selkie: %w", swim.ErrLeft)
+	}
+	return nil
+}
+
+// Go implements [spread.Cluster]. The loop may call it.
+func (c *carrier) Go(f func(context.Context)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.hasEnded {
+		c.requests.workers.Go(func() { f(c.requests.ctx) })
+	}
+}
+
+// end is called by the loop at its end. After that Close may already have waited for all workers.
+func (c *carrier) end() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.hasEnded = true
+}
+
+func (c *carrier) datagram(to ID, body []byte) error {
+	return c.requests.try(func() error {
+		err := c.requests.mayAsk(to)
+		if err == nil {
+			c.requests.send(messageCall, to, body)
+		}
+		return err
+	})
+}
+
+func (c *carrier) stream(ctx context.Context, to ID, body []byte) (result []byte, err error) {
+	r := c.current()
+	if !r.self.Active() || !r.others.IsActive(to) {
+		return nil, ErrNotMember
+	}
+	err = c.requests.streams.ask(ctx, to, append(appendMessage(nil, messageCall, r.self.ID, to), body...), func(m message) error {
+		result = m.body
+		return nil
+	})
+	return result, err
+}
+
+func (c *carrier) relay(target ID) (ID, bool) {
+	others := slices.DeleteFunc(c.Members().Active(), func(id ID) bool { return id == target })
+	if len(others) == 0 {
+		return ID{}, false
+	}
+	return others[rand.IntN(len(others))], true
+}
+
+// handleDatagram handles a piece of a call. The loop calls it.
+func (c *carrier) handleDatagram(m message) error {
+	r := c.requests
+	if !r.isBetweenMembers(m) || !r.core.Self().Active() {
+		return ErrNotMember
+	}
+	reply, err := c.HandleDatagram(r.ctx, m.from, m.body)
+	if reply != nil {
+		r.send(messageCall, m.from, reply)
+	}
+	return err
+}
+
+// handleStream answers a call that came over a stream.
+func (c *carrier) handleStream(m message) ([]message, error) {
+	if r := c.current(); m.to != r.self.ID || !r.self.Active() || !r.others.IsActive(m.from) {
+		return nil, ErrNotMember
+	}
+	return []message{{messageDone, m.to, m.from, c.Answer(c.requests.ctx, m.body)}}, nil
+}
+
+// Gossip implements [spread.Cluster]. Entries take at most half of the queue: sketches find the rest of
+// them, and nothing finds a broadcast.
+func (c *carrier) Gossip(items [][]byte) (count int) {
+	r := c.requests
+	r.report(func() {
+		most := r.core.Config().MaxBroadcasts
+		for ; count < len(items); count++ {
+			item := items[count]
+			if len(item) == 0 || len(item) > r.core.MaxPayload() || replica.IsItem(item) && r.core.Stats().Broadcasts > most/2 {
+				continue
+			}
+			if _, err := r.core.AddBroadcast(item, r.out); err != nil {
+				return
+			}
+		}
+	})
+	return count
+}
+
+// SendItem implements [spread.Cluster].
+func (c *carrier) SendItem(to ID, item []byte) {
+	r := c.requests
+	r.report(func() { r.ignore(r.core.SendState(to, item, r.out)) })
+}
+
+// Exchange implements [spread.Cluster].
+func (c *carrier) Exchange(ctx context.Context, to ID, items ...[]byte) error {
+	return askForItems(ctx, c.requests.streams, c.current().self.ID, to, items, c.takeItems)
+}

@@ -1,0 +1,151 @@
+package replica
+
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+	"time"
+)
+
+// A deletion has three ages:
+//
+//   - For Remembered, counted while a member runs that has it, it is an entry like any other.
+//   - Then it expires: it takes no room and leaves the digest. The latest maxExpired ones are still kept
+//     and repaired, so they reach members and whole partitions that were away for longer.
+//   - Then it is forgotten. A member that was away since before that drops those of its old values that
+//     the others lack, see [history.outdates].
+const (
+	// Remembered is how long a deletion is remembered at least.
+	Remembered = 72 * time.Hour
+	maxExpired = 1 << 14
+	// sweepEvery is the least time between two searches for deletions that are due.
+	sweepEvery = 10 * time.Minute
+	// backTime is after how long with other members an absence no longer matters.
+	backTime = 24 * time.Hour
+	// meetingLag bounds how much later than its last known meeting a member can have passed on a write.
+	meetingLag = time.Minute
+)
+
+// A history says which deletions a copy can know of. Its fields are times of stamps, and 0 means never.
+type history struct {
+	since     uint64 // when the oldest copy began that went into this one completely
+	away      uint64 // when an absence of more than Remembered began
+	forgotten uint64 // the latest deletion that was forgotten
+}
+
+const historySize = 3 * 8
+
+func (h history) append(b []byte) []byte { return appendNumbers(b, h.since, h.away, h.forgotten) }
+
+// readHistory reads the first historySize bytes.
+func readHistory(b []byte) history {
+	return history{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:]), binary.BigEndian.Uint64(b[16:])}
+}
+
+// witnessed reports whether a copy existed when the absence of another one began.
+func (h history) witnessed(other history) bool { return h.since != 0 && h.since <= other.away }
+
+// outdates reports whether a value that this copy lacks and the other one has may have been deleted.
+// Only a copy that was away can lose anything by this.
+func (h history) outdates(other history, e *Entry) bool {
+	return h.witnessed(other) && h.forgotten > other.away && e.Value != nil &&
+		e.latest().Time <= other.away+ticks(meetingLag)
+}
+
+// ticks returns a duration in the unit of stamps.
+func ticks(d time.Duration) uint64 { return uint64(d.Milliseconds()) << counterBits }
+
+// past is the history of our own copy.
+type past struct {
+	history
+	met uint64        // when we last heard of another copy
+	ran time.Duration // how long this copy has run, in all processes
+
+	swept, back time.Duration // the running time of the last sweep, and of the end of the absence
+	returned    uint64        // when the absence ended
+	saved       time.Time
+	unasked     bool // we are back, and have not compared entries with anybody yet
+	hasRecords  bool // we have met a member that takes records
+}
+
+// inherit takes over the history of a copy whose entries we have.
+func (p *past) inherit(h history) {
+	p.since = min(cmp.Or(p.since, h.since), cmp.Or(h.since, p.since))
+	p.forgotten = max(p.forgotten, h.forgotten)
+}
+
+// knownSince returns since when we know of all deletions.
+func (p *past) knownSince() uint64 {
+	if p.away != 0 {
+		return cmp.Or(p.returned, p.met)
+	}
+	return p.since
+}
+
+// noteMeeting notes that we are not alone.
+func (s *Store) noteMeeting(now time.Time) {
+	p, t := &s.past, s.time(now)
+	switch {
+	case p.met != 0 && t > p.met+ticks(Remembered):
+		p.away, p.returned, p.back, p.unasked = cmp.Or(p.away, p.met), t, p.ran, true
+	case p.ran > p.back+backTime:
+		p.away, p.unasked = 0, false
+	}
+	p.since, p.met = cmp.Or(p.since, t), t
+}
+
+// meet notes the history of a member with which we are about to exchange records.
+func (s *Store) meet(now time.Time, theirs history) {
+	s.noteMeeting(now)
+	p := &s.past
+	p.hasRecords = true
+	if theirs.away != 0 && p.away == 0 && !p.witnessed(theirs) { // we cannot tell which of its values are outdated
+		p.away, p.back = theirs.away, p.ran
+	}
+}
+
+// Run tells the store that it has run for some more time.
+func (s *Store) Run(elapsed time.Duration) { s.past.ran += elapsed }
+
+// Sweep lets the deletions expire that are due, and forgets the oldest.
+func (s *Store) Sweep(now time.Time) {
+	p := &s.past
+	if p.ran < p.swept+sweepEvery || s.accounts.deletions == 0 && s.tree.count-s.index.count <= maxExpired {
+		return
+	}
+	p.swept = p.ran
+	var expired []*Entry
+	for _, e := range s.tree.collect(nil) {
+		if e.Value == nil && e.expires < p.ran {
+			expired = append(expired, e)
+		}
+	}
+	slices.SortFunc(expired, func(a, b *Entry) int { return b.Stamp.Compare(a.Stamp) })
+	for i, e := range expired {
+		switch {
+		case i >= maxExpired:
+			p.forgotten = max(p.forgotten, min(e.Stamp.Time, timeOf(now.Add(MaxAhead-Remembered))))
+			s.remove(e)
+			s.saveRemoval(e)
+		case !e.isExpired():
+			next := *e
+			next.expires = 0
+			s.put(now, &next)
+		}
+	}
+	if len(expired) > maxExpired || now.Sub(p.saved).Abs() >= time.Hour { // or a crash would prolong deletions
+		s.SaveHistory(now)
+	}
+}
+
+// drop removes a value that may have been deleted while we were away.
+func (s *Store) drop(e *Entry) {
+	if s.Outdated != nil {
+		s.Outdated(e)
+	}
+	s.remove(e)
+	s.saveRemoval(e)
+	if s.Changed != nil {
+		s.Changed(&Entry{Map: e.Map, Key: e.Key, Stamp: e.Stamp})
+	}
+}

@@ -1,0 +1,122 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+)
+
+// days lets two stores run together for four days.
+func (c *cluster) days(a, b int) {
+	for range 8 {
+		c.repair(a, b)
+		c.pass(12*time.Hour, a, b)
+	}
+	c.repair(a, b)
+}
+
+// churn deletes so many keys that all earlier deletions will be forgotten.
+func (c *cluster) churn(i int) {
+	for k := range maxExpired + 1 {
+		c.pass(time.Millisecond)
+		c.delete(i, fmt.Sprint("churn ", k))
+	}
+}
+
+// Stores 2 and 3 are away, come back together, and meet the new store 4 first.
+func TestDeletedKeyStaysDeletedAfterAnAbsence(t *testing.T) {
+	for _, isForgotten := range []bool{false, true} {
+		c := newCluster(t, 5)
+		c.set(0, "deleted", "x")
+		c.set(0, "kept", "x")
+		for i := range 4 {
+			c.repair(i, 0)
+		}
+		c.pass(time.Second)
+		if c.delete(0, "deleted"); isForgotten {
+			c.churn(0)
+		}
+		if c.days(0, 1); (c.stores[0].Get("m", "deleted") == nil) != isForgotten || c.stores[0].Usage().Deleted > 0 {
+			t.Fatalf("the deletion is %v; %+v", c.stores[0].Get("m", "deleted"), c.stores[0].Usage())
+		}
+		var outdated []string
+		c.stores[2].Outdated = func(e *Entry) { outdated = append(outdated, e.Key) }
+		c.set(2, "new", "x")
+		for _, pair := range [][2]int{{2, 3}, {4, 3}, {0, 4}, {1, 2}, {2, 0}, {3, 2}, {4, 1}} {
+			c.repair(pair[0], pair[1])
+		}
+		for i := range c.stores {
+			c.want(i, "deleted", "")
+			c.want(i, "kept", "x")
+			c.want(i, "new", "x")
+		}
+		if fmt.Sprint(outdated) != "[deleted]" {
+			t.Errorf("outdated: %v", outdated)
+		}
+	}
+}
+
+func TestLongPartitionKeepsTheWritesAndDeletionsOfBothSides(t *testing.T) {
+	c := newCluster(t, 4)
+	c.set(0, "a", "x")
+	c.set(0, "b", "x")
+	c.repair(2, 0)
+	c.delete(0, "a")
+	c.set(0, "c", "x")
+	c.delete(2, "b")
+	c.set(2, "d", "x")
+	c.days(0, 1)
+	c.now = start
+	c.days(2, 3)
+	c.repair(1, 3)
+	for key, value := range map[string]string{"a": "", "b": "", "c": "x", "d": "x"} {
+		c.want(1, key, value)
+		c.want(3, key, value)
+	}
+}
+
+func TestYoungerClusterOutdatesNothing(t *testing.T) {
+	c := newCluster(t, 4)
+	c.set(0, "a", "x")
+	c.repair(0, 1)
+	c.pass(time.Hour)
+	c.churn(2)
+	c.days(2, 3)
+	c.repair(0, 2)
+	c.want(0, "a", "x")
+	c.want(2, "a", "x")
+}
+
+func TestDeletionsTakeNoRoomOfValuesUnlessOlderMembersCountThem(t *testing.T) {
+	s := lone()
+	s.Delete(start, "m", "k")
+	s.accounts.byWriter[s.Writer] = account{room: room{deletions: MaxShare}}
+	for _, s.HasOlder = range []bool{true, false} {
+		if _, err := s.Set(start, "m", "new", nil); errors.Is(err, ErrFull) != s.HasOlder {
+			t.Errorf("beside older members: %v: %v", s.HasOlder, err)
+		}
+	}
+	s.accounts.deletions = MaxBytes
+	_, unknown := s.Delete(start, "m", "unknown")
+	if _, known := s.Delete(start, "m", "new"); known != nil || !errors.Is(unknown, ErrFull) {
+		t.Errorf("at the limit of deletions: %v and %v", known, unknown)
+	}
+}
+
+func TestSavedDeletionKeepsTheTimeThatItHasLeft(t *testing.T) {
+	c := newCluster(t, 2)
+	c.stores[0].Save = func(record []byte) {
+		if err := c.stores[1].Load(time.Time{}, record); err != nil {
+			t.Error(err)
+		}
+	}
+	c.delete(0, "k")
+	c.pass(Remembered-time.Hour, 0)
+	c.pass(10 * Remembered)
+	for _, want := range []bool{false, true} {
+		if c.pass(time.Hour, 1); c.stores[1].Get("m", "k").isExpired() != want {
+			t.Errorf("expired after %v: %v", c.stores[1].past.ran, !want)
+		}
+	}
+}

@@ -1,0 +1,94 @@
+package replica
+
+import "time"
+
+// This file takes entries in the format of dc9418c. It has no room for the time that a deletion has
+// left, nor for the latest write to a merged value.
+
+// maxGossiped is how many changes are remembered as passed on.
+const maxGossiped = 1 << 12
+
+// Receive handles a change that travels by gossip, also one of our own. If it is new, others are to get
+// it, too: a later change of the same key has the same name and a higher version.
+func (s *Store) Receive(now time.Time, item []byte, ours bool) (name string, version uint64, spread bool, err error) {
+	if len(item) == 0 || item[0] != itemChange {
+		return "", 0, false, ErrMalformed
+	}
+	e, err := readEntry(item, MaxValue)
+	if err != nil {
+		return "", 0, false, err
+	}
+	sum := e.sum
+	if !ours {
+		if spread, err = s.takeOlder(now, e); !spread && !s.isAheadOfGossip(sum) {
+			return "", 0, false, err
+		}
+		if !s.accounts.mayGossip(now, s.Get(e.Map, e.Key).latest().Writer) {
+			return "", 0, false, ErrRate // an exchange brings it to the others
+		}
+	}
+	x := &s.exchange
+	if x.gossiped == nil || len(x.gossiped) >= maxGossiped {
+		x.gossiped = make(map[uint64]struct{})
+	}
+	x.gossiped[sum] = struct{}{}
+	x.received++
+	return e.Map + "\x00" + e.Key, x.received, true, nil
+}
+
+// isAheadOfGossip reports whether an entry came as a record first. Older members still need us to pass it on.
+func (s *Store) isAheadOfGossip(sum uint64) bool {
+	_, passedOn := s.exchange.gossiped[sum]
+	return s.past.hasRecords && !passedOn && s.index.find(sum) != nil
+}
+
+// takeOlder is take for an entry in the format of dc9418c.
+func (s *Store) takeOlder(now time.Time, e *Entry) (changed bool, err error) {
+	if s.index.find(e.sum) != nil {
+		return false, nil
+	}
+	if e.Stamp.Time > timeOf(now.Add(MaxAhead)) {
+		s.Stats.Refused++
+		return false, ErrAhead
+	}
+	return s.take(now, s.complete(now, e))
+}
+
+// complete adds what the format lacks, as if the entry was written now.
+func (s *Store) complete(now time.Time, e *Entry) *Entry {
+	switch {
+	case e.Value != nil && s.Merge[e.Map] != nil:
+		e.Written = Stamp{Time: s.time(now)}
+	case e.Value == nil && (s.past.forgotten == 0 || e.Stamp.Time > s.past.forgotten):
+		e.expires = s.past.ran + Remembered
+	}
+	return e
+}
+
+// correctClock repeats our writes that are too far ahead of our clock. It was wrong before, and members
+// of dc9418c refuse them. Later members have accepted them, so beside one of those they stay.
+func (s *Store) correctClock(now time.Time) {
+	most := timeOf(now.Add(MaxAhead))
+	if s.exchange.latestOwn <= most || s.past.hasRecords {
+		return
+	}
+	s.exchange.latestOwn = 0
+	for e := range s.Entries() {
+		if e.own > 0 && e.Stamp.Time > most {
+			again := *e
+			again.Stamp = s.stamp(now, nil)
+			again.sign()
+			s.put(now, &again)
+		}
+	}
+}
+
+// forget drops all values whose deletion a member of dc9418c would have forgotten by now.
+func (s *Store) forget(now time.Time) {
+	for e := range s.index.in(span{}) {
+		if e.Value != nil && e.latest().Time < timeOf(now.Add(-Remembered)) {
+			s.drop(e)
+		}
+	}
+	s.past.away = 0
+}

@@ -1,0 +1,125 @@
+package spread
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/courier"
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file has what members of dc9418c need. They take no calls.
+
+func mayBeOlder(err error) bool {
+	return errors.Is(err, courier.ErrOlder) || errors.Is(err, courier.ErrUnknown)
+}
+
+// A gossiper hands each item of an outbox to gossip once, however many older members there are.
+type gossiper struct {
+	cluster Cluster
+	turn    turn
+	last    uint64    // the number of the latest item
+	at      time.Time // when it was queued
+}
+
+func newGossiper(cluster Cluster) gossiper { return gossiper{cluster: cluster, turn: newTurn()} }
+
+// maxGossip is how many items are handed to the goroutine of the protocol at once.
+const maxGossip = 256
+
+// gossip queues the count items after a number, and returns how many of them are queued by now.
+func (g *gossiper) gossip(after uint64, count int, item func(i int) []byte) int {
+	g.turn.take()
+	defer g.turn.give()
+	g.last = max(g.last, after)
+	var items [][]byte
+	for i := int(g.last - after); i < count && len(items) < maxGossip; i++ {
+		items = append(items, item(i))
+	}
+	if len(items) > 0 {
+		g.last, g.at = g.last+uint64(g.cluster.Gossip(items)), time.Now()
+	}
+	return min(count, int(g.last-after))
+}
+
+// linger gives gossip some time for the latest item. Nothing confirms it.
+func (g *gossiper) linger(ctx context.Context, d time.Duration) {
+	g.turn.take()
+	until := g.at.Add(d)
+	g.turn.give()
+	_ = sleep(ctx, time.Until(until), nil)
+}
+
+// olderMembers are the members that have turned out to be older ones.
+type olderMembers struct {
+	mu  sync.Mutex
+	ids map[swim.ID]struct{}
+}
+
+// add notes a member, and drops those that are gone once they may outnumber the others.
+func (o *olderMembers) add(id swim.ID, members Members) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.ids == nil || len(o.ids) > 2*len(members) {
+		o.ids = make(map[swim.ID]struct{})
+	}
+	o.ids[id] = struct{}{}
+}
+
+func (o *olderMembers) anyActive(members Members) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for id := range o.ids {
+		if members.IsActive(id) {
+			return true
+		}
+		delete(o.ids, id)
+	}
+	return false
+}
+
+// gossip hands the entries of a batch to gossip, and returns how many. Sketches find those that are too
+// large for it.
+func (m *Maps) gossip(next batch[key]) int {
+	return m.gossiper.gossip(next.after, len(next.items), func(i int) (change []byte) {
+		m.With(func(s *replica.Store) {
+			if e := next.items[i].value.in(s); e != nil && len(e.Value) < m.cfg.MaxItem {
+				change = e.Change()
+			}
+		})
+		return change
+	})
+}
+
+// sketch begins an exchange of sketches with an older member.
+func (m *Maps) sketch(with swim.ID) {
+	var item []byte
+	if m.With(func(s *replica.Store) { item = s.Begin(m.cfg.Now(), m.cfg.MaxItem) }); item != nil {
+		m.cluster.SendItem(with, item)
+	}
+}
+
+// handToOlder sends an older member the writes of ours that no member has confirmed.
+func (m *Maps) handToOlder(ctx context.Context, to swim.ID) error {
+	at := m.out.standing()
+	var entries []*replica.Entry
+	m.With(func(s *replica.Store) { entries = s.WrittenAfter(at.safe) })
+	for len(entries) > 0 {
+		var items [][]byte
+		for size := 0; len(entries) > 0 && len(items) < 3 && size < replica.MaxValue/2; entries = entries[1:] {
+			if len(entries[0].Value) > replica.MaxValue {
+				return errRefused
+			}
+			items = append(items, entries[0].Append(nil))
+			size += len(entries[0].Value)
+		}
+		if err := m.cluster.Exchange(ctx, to, items...); err != nil {
+			return err
+		}
+	}
+	m.out.markSafe(at.last)
+	return nil
+}

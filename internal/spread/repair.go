@@ -1,0 +1,172 @@
+package spread
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/courier"
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file decides when whole copies are compared: after joining, and when digests differ.
+
+// A digest is that of the store of another member.
+type digest struct {
+	from swim.ID
+	sum  uint64
+}
+
+// A seed is a member through which we have joined.
+type seed struct {
+	id     swim.ID
+	copied chan struct{}
+}
+
+var errRefused = errors.New("some entries found no room")
+
+// Compare takes the digest of another member. It does not wait.
+func (m *Maps) Compare(from swim.ID, sum uint64) {
+	select {
+	case m.digests <- digest{from, sum}:
+	default: // a repair runs, and more digests will come
+	}
+}
+
+// Copy exchanges entries with a member through which we have joined. It does not wait. The channel is
+// closed after that, and after an attempt to complete the copy.
+func (m *Maps) Copy(from swim.ID) <-chan struct{} {
+	s := seed{from, make(chan struct{})}
+	select {
+	case m.seeds <- s:
+	default: // its digest leads to the same
+		close(s.copied)
+	}
+	return s.copied
+}
+
+// IsComplete reports whether we have the entries that the cluster had when we joined.
+func (m *Maps) IsComplete() bool { return m.isComplete.Load() }
+
+// SetComplete says that there is no cluster to copy from, or that there is a new one.
+func (m *Maps) SetComplete(is bool) { m.isComplete.Store(is) }
+
+// Run repairs the copy, with one member at a time, until the context ends.
+func (m *Maps) Run(ctx context.Context) {
+	for {
+		select {
+		case s := <-m.seeds:
+			_ = m.copyFrom(ctx, s.id) // complete tries others
+			m.complete(ctx)
+			close(s.copied)
+		case d := <-m.digests:
+			m.compare(ctx, d)
+			m.complete(ctx)
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (m *Maps) compare(ctx context.Context, d digest) {
+	var differs, isEqual bool
+	m.With(func(s *replica.Store) { differs, isEqual = s.Differs(m.cfg.Now(), d.sum), s.Summary().Matches(d.sum) })
+	if s := m.Status(); s.Matches(d.sum) {
+		m.out.markSafe(s.writes)
+	}
+	if !differs && m.IsComplete() {
+		return
+	}
+	switch _, err := m.repair(ctx, d.from); {
+	case differs && mayBeOlder(err):
+		m.sketch(d.from)
+	case isEqual && errors.Is(err, courier.ErrOlder): // there may be no stream to copy over
+		m.SetComplete(true)
+	}
+}
+
+// maxSources is how many members are asked for a complete copy.
+const maxSources = 8
+
+// complete completes our copy, if it can. When all members start together none has a complete one. Then it
+// is that of the oldest members together.
+func (m *Maps) complete(ctx context.Context) {
+	copied := make(map[swim.ID]bool)
+	for pass := 0; !m.IsComplete(); pass++ {
+		sources := m.cluster.Members().Active()
+		slices.SortFunc(sources, func(a, b swim.ID) int { return cmp.Compare(a.Generation(), b.Generation()) })
+		hasAll := len(sources) > 0
+		for _, id := range sources[:min(len(sources), maxSources)] {
+			if copied[id] = copied[id] || m.copyFrom(ctx, id) == nil; m.IsComplete() {
+				return
+			}
+			hasAll = hasAll && copied[id]
+		}
+		switch {
+		case !hasAll:
+			return
+		case pass > 0:
+			m.SetComplete(true)
+		case sleep(ctx, m.cfg.RoundTrip/2, nil) != nil: // another seed may be about to answer
+			return
+		}
+	}
+}
+
+// copyFrom gets all entries of a member of any version.
+func (m *Maps) copyFrom(ctx context.Context, id swim.ID) error {
+	_, err := m.repair(ctx, id)
+	switch {
+	case errors.Is(err, errRefused):
+		return nil
+	case errors.Is(err, courier.ErrOlder):
+		if err = m.cluster.Exchange(ctx, id, replica.WantAll()); err == nil {
+			m.SetComplete(true)
+		}
+	}
+	return err
+}
+
+// repair makes our copy and that of a member equal, and reports whether that member stays.
+func (m *Maps) repair(ctx context.Context, with swim.ID) (stays bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, longestRepair)
+	defer cancel()
+	var r *replica.Repair
+	var question []byte
+	writes, isComplete := m.Status().writes, true
+	m.With(func(s *replica.Store) {
+		r = s.NewRepair()
+		question = r.Next(m.cfg.Now())
+	})
+	for question != nil {
+		answer, flags, err := m.call(ctx, with, question)
+		if err != nil {
+			return false, err
+		}
+		isComplete, stays = isComplete && flags&flagComplete != 0, flags&flagLeaving == 0
+		m.With(func(*replica.Store) {
+			if err = r.Handle(m.cfg.Now(), answer); err == nil {
+				question = r.Next(m.cfg.Now())
+			}
+		})
+		if err != nil {
+			return false, err
+		}
+	}
+	if isComplete {
+		m.SetComplete(true)
+	}
+	if r.Refused {
+		return false, errRefused
+	}
+	if stays {
+		m.out.markSafe(writes)
+	}
+	return stays, nil
+}
+
+// longestRepair is when a slow member makes way for another. What has arrived until then stays.
+const longestRepair = time.Minute

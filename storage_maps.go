@@ -1,0 +1,83 @@
+package selkie
+
+import (
+	"fmt"
+	"iter"
+	"path/filepath"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/journal"
+	"github.com/selkie-go/selkie/internal/machine"
+	"github.com/selkie-go/selkie/internal/replica"
+)
+
+// A mapsFile keeps the maps in [Config.DataDir]. Unlike the state, it depends on no key.
+type mapsFile struct {
+	*journal.Journal
+	// dc9418c kept the maps in the state. They stay there until the journal has that many records.
+	earlier  []byte
+	imported uint64
+
+	// finish saves the rest, and returns an error if that fails. It waits for the disk.
+	finish func() error
+}
+
+// openMaps loads the saved maps into a store, together with those of a saved state.
+func openMaps(cfg Config, m machine.Machine, store *replica.Store, ofState []byte, problems *problems) (*mapsFile, error) {
+	now := m.Now()
+	j, aside, err := journal.Open(journal.Config{
+		Path: filepath.Join(cfg.DataDir, mapsFileName), Label: cfg.Cluster, Admit: m.Write,
+		Load: func(record []byte) error { return store.Load(now, record) },
+	})
+	if err != nil {
+		return nil, fmt.Errorf("selkie: Config.DataDir: %w", err)
+	}
+	store.Save = j.Append
+	count, err := store.Import(now, ofState)
+	if err != nil {
+		return nil, fmt.Errorf("selkie: Config.DataDir: the maps in %s cannot be loaded: %w", filepath.Join(cfg.DataDir, stateFile), err)
+	}
+	if aside != nil {
+		store.Damaged()
+		problems.incident(time.Now(), ProblemSetAside, fmt.Sprintf("the saved maps were set aside as %s: %s", aside.Path, aside.Reason))
+	}
+	f := &mapsFile{Journal: j}
+	if count > 0 {
+		store.SaveHistory(now)
+		f.earlier = ofState
+		_, f.imported = j.Progress()
+	}
+	return f, nil
+}
+
+// start begins to write. Its goroutine is no worker, because Close does not wait for a disk that hangs.
+func (f *mapsFile) start(s *sharedMaps) {
+	stop, done, used := make(chan struct{}), make(chan error, 1), s.Status()
+	go func() {
+		done <- f.Run(stop, used.Bytes+used.Deleted, func() (records iter.Seq[[]byte]) {
+			s.With(func(store *replica.Store) { records = store.Records() })
+			return records
+		})
+	}()
+	f.finish = func() error {
+		s.With(func(store *replica.Store) { store.SaveHistory(s.now()) })
+		close(stop)
+		return <-done
+	}
+}
+
+// unmigrated returns the maps of the saved state, until they are in the journal.
+func (f *mapsFile) unmigrated() []byte {
+	if saved, _ := f.Progress(); saved >= f.imported {
+		f.earlier = nil
+	}
+	return f.earlier
+}
+
+// unsavedError returns the error for maps that are not on the disk, or nil.
+func unsavedError(cause error) error {
+	if cause == nil {
+		return nil
+	}
+	return fmt.Errorf("selkie: the maps are not saved: %w", cause)
+}
