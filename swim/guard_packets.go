@@ -66,7 +66,7 @@ func (g *Guard[ID, Addr]) checkUpdates(p *Packet[ID]) {
 			s.sent, s.timesSent = v, 0
 		}
 		most := limit
-		if c.members.at(slot).priority == prioRefute {
+		if p := c.members.at(slot).priority; p == prioRefute || p == prioMetadata {
 			most = min(2*limit, MaxTransmissions)
 		}
 		if s.timesSent++; s.timesSent > most {

@@ -13,7 +13,7 @@ func TestPriorityOfChanges(t *testing.T) {
 		known, heard string
 		want         priority
 	}{
-		{"b alive 0", "b alive 0 metadata=1", prioAlive},
+		{"b alive 0", "b alive 0 metadata=1", prioMetadata},
 		{"b alive 0", "b suspect 0 by c, b suspect 0 by d", prioSuspect},
 		{"b alive 0", "b suspect 0 by c, b alive 1", prioRefute},
 		{"b suspect 0 by c", "b suspect 0 by d", prioConfirm},

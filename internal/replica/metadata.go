@@ -67,6 +67,8 @@ const (
 
 	// An answer is awaited for answerTime, and for entryTime more for each entry that it may have.
 	answerTime, entryTime = 100 * time.Millisecond, time.Millisecond
+	// quickWants is how many wants in a row may just have been lost. They follow each other without a rest.
+	quickWants = 7
 	// longestRest is the longest time between wants that are in vain.
 	longestRest = 30 * time.Second
 	// wantRate is how many wants are sent in a second, and at once. When many members join together, a
@@ -143,6 +145,13 @@ func (m *Metadata) Heard(member string) {
 	}
 }
 
+// IsWorthAskingTwo reports whether the latest want should go to a second member as well: the one before it
+// may have got lost, and the answer is small.
+func (m *Metadata) IsWorthAskingTwo() bool {
+	const few = 8
+	return m.vain > 1 && m.vain <= quickWants && len(m.missing) <= few
+}
+
 // Due returns the member to ask for missing entries, and how long to wait with that. The member is empty
 // if there is nothing to ask.
 func (m *Metadata) Due(now time.Time) (member string, wait time.Duration) {
@@ -168,7 +177,9 @@ func (m *Metadata) Want(now time.Time, room int) []byte {
 	}
 	m.wants.take(now, 1, wantRate, wantRate)
 	m.awaited = now.Add(answerTime + time.Duration(min(len(asked), 1000))*entryTime)
-	m.rest, m.isOwner = min(2*m.rest+answerTime/8, longestRest), false
+	if m.isOwner = false; m.vain > quickWants {
+		m.rest = min(8*m.rest+answerTime, longestRest)
+	}
 	return item
 }
 
