@@ -134,8 +134,10 @@ func (b *Broadcasts) answer(question []byte) ([]byte, error) {
 	return binary.BigEndian.AppendUint32(nil, uint32(taken)), nil
 }
 
-// Expire forgets the senders that have long stopped repeating anything. It is called now and then.
+// Expire forgets the senders that have long stopped repeating anything, and tells members that are back
+// what they have missed. It is called now and then.
 func (b *Broadcasts) Expire() {
+	b.out.remind()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	maps.DeleteFunc(b.senders, func(_ uint64, at position) bool { return time.Since(at.heard) > 120*b.out.keep })

@@ -110,6 +110,19 @@ func (o *outbox[T]) append(value T) {
 		o.drop()
 	}
 	o.items = append(o.items, item[T]{value, time.Now()})
+	o.wake()
+}
+
+// remind makes a round even without items, so that a member that is back learns what it has missed.
+func (o *outbox[T]) remind() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.dropped > 0 {
+		o.wake()
+	}
+}
+
+func (o *outbox[T]) wake() {
 	if o.work.ring(); !o.isRunning {
 		o.isRunning = true
 		o.cluster.Go(o.run)
@@ -145,15 +158,15 @@ func (o *outbox[T]) round(members Members) (pause time.Duration, more bool) {
 	for len(o.items) > 0 && o.awaited > o.dropped && time.Since(o.items[0].added) > o.keep {
 		o.drop()
 	}
-	if len(o.items) == 0 {
-		o.items, o.isRunning = nil, false
-		return 0, false
-	}
 	for _, c := range o.cursors {
 		if c.member.Active() && c.taken < o.last() && c.cancel == nil {
 			o.start(c, pause/4)
 			pause += timeForMember
 		}
+	}
+	if len(o.items) == 0 {
+		o.items, o.isRunning = nil, false
+		return 0, false
 	}
 	if pause == 0 || o.hurried > o.safe {
 		return pause / 4, true
@@ -209,11 +222,14 @@ func (o *outbox[T]) start(c *cursor, delay time.Duration) {
 		defer o.stop(c)
 		for sleep(ctx, delay, nil) == nil {
 			b := o.batchFor(c)
-			if b.after >= goal {
+			if b.after-b.missed >= goal {
 				return
 			}
 			r, err := o.send(ctx, to, b)
-			if o.note(c, to, b, r, err); r.taken > 0 {
+			if o.note(c, to, b, r, err); len(b.items) == 0 {
+				return // it only said what the member has missed
+			}
+			if r.taken > 0 {
 				delay = 0
 			} else {
 				delay = min(2*delay+time.Millisecond, o.period/2)
