@@ -2,12 +2,15 @@ package selkie
 
 import (
 	"bytes"
+	"encoding/binary"
+	"net/netip"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -125,4 +128,64 @@ func newBroadcast(origin ID, payload []byte) []byte {
 	head := [broadcastHead]byte{broadcastItem}
 	random(head[1:])
 	return append(appendID(head[:], origin), payload...)
+}
+
+func TestOverloadRefusesBroadcastsAndLosesOnlyThoseOfIdleReaders(t *testing.T) {
+	onLAN(t, 4, func(t *testing.T, _ *mem.Network, nodes []*Node) {
+		var next atomic.Uint32
+		receive(nodes[1], func(m Message) {
+			equal(t, "number", binary.BigEndian.Uint32(m.Payload), next.Add(1)-1)
+			time.Sleep(time.Millisecond / 2)
+		})
+		receive(nodes[2], func(Message) { <-t.Context().Done() })
+		const all = 5000
+		refused, began := 0, time.Now()
+		for i := uint32(0); i < all; {
+			if err := nodes[0].Broadcast(binary.BigEndian.AppendUint32(nil, i)); err == nil {
+				i++
+			} else {
+				wantError(t, "Broadcast", err, swim.ErrFull)
+				refused++
+				time.Sleep(10 * time.Millisecond)
+			}
+		}
+		atMost(t, "sending", time.Since(began), 4*time.Second)
+		time.Sleep(5 * time.Second)
+		equal(t, "some were refused", refused > 0, true)
+		equal(t, "received", next.Load(), all)
+		for i, want := range []uint64{0, 0, all - 1025, all - 1024} {
+			equal(t, "lost", nodes[i].Stats().BroadcastsLost, want)
+			equal(t, "it is a problem", problemOf(nodes[i], ProblemLost) != "", want > 0)
+		}
+	})
+}
+
+func TestMemberThatWasCutOffGetsOrCountsEachBroadcast(t *testing.T) {
+	for _, seconds := range []int{3, 100} {
+		onLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*Node) {
+			got := countMessages(nodes[2])
+			cutWhere(network, func(from, to netip.AddrPort) bool { return from.String() == addr(2) || to.String() == addr(2) })
+			for range 3 {
+				must(t, nodes[0].Broadcast(nil))
+				time.Sleep(time.Duration(seconds) * time.Second / 3)
+			}
+			cutWhere(network, nil)
+			time.Sleep(5 * time.Minute)
+			lost := nodes[2].Stats().BroadcastsLost
+			equal(t, "received and lost", got.Load()+int64(lost), 3)
+			equal(t, "some are lost", lost > 0, seconds > 30)
+		})
+	}
+}
+
+func TestBroadcastIsNotForLaterProcesses(t *testing.T) {
+	onLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		must(t, nodes[0].Broadcast([]byte("restart")))
+		time.Sleep(time.Second / 10)
+		must(t, nodes[1].Close())
+		got := countMessages(start(t, network, addr(1), seeds(addr(0))), start(t, network, addr(2), seeds(addr(0))))
+		must(t, nodes[0].Broadcast([]byte("before they are known")))
+		time.Sleep(5 * time.Second)
+		equal(t, "deliveries", got.Load(), 2)
+	})
 }

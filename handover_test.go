@@ -1,0 +1,142 @@
+package selkie
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+// cutWhere loses the datagrams and new streams of some paths.
+func cutWhere(network *mem.Network, isCut func(from, to netip.AddrPort) bool) {
+	network.Change(func(n *mem.Network) { n.Lost, n.CutStream = isCut, isCut })
+}
+
+func everyPath(_, _ netip.AddrPort) bool { return true }
+
+func countMessages(nodes ...*Node) *atomic.Int64 {
+	var got atomic.Int64
+	for _, n := range nodes {
+		receive(n, func(Message) { got.Add(1) })
+	}
+	synctest.Wait()
+	return &got
+}
+
+func TestLeaveHandsOverWritesAndBroadcasts(t *testing.T) {
+	for name, c := range map[string]struct{ noStreams, isCut bool }{"healthy": {}, "no streams": {noStreams: true}, "one path is cut": {isCut: true}} {
+		t.Run(name, func(t *testing.T) {
+			onLAN(t, 4, func(t *testing.T, network *mem.Network, nodes []*Node) {
+				leaver, got := nodes[3], countMessages(nodes...)
+				cutWhere(network, func(from, to netip.AddrPort) bool {
+					return c.isCut && from.String() == addr(3) && to.String() == addr(1)
+				})
+				fill(t, leaver.Map("m"), 100, 2000)
+				for range 100 {
+					must(t, leaver.Broadcast(make([]byte, 100)))
+				}
+				must(t, leaver.Leave(t.Context()))
+				wantError(t, "Set after Leave", leaver.Map("m").Set("late", nil), swim.ErrLeft)
+				wantError(t, "Broadcast after Leave", leaver.Broadcast(nil), swim.ErrLeft)
+				must(t, leaver.Close())
+				wantError(t, "Delete after Close", leaver.Map("m").Delete("0"), ErrClosed)
+				synctest.Wait()
+				equal(t, "broadcasts", got.Load(), 300)
+				equal(t, "a member has the entries", slices.ContainsFunc(nodes[:3], hasEntries(100)), true)
+				atMost(t, "until all have them", timeUntil(nodes[:3], 0, hasEntries(100)), 10*time.Second)
+			}, func(cfg *Config) {
+				if c.noStreams {
+					withoutStreams(cfg)
+				}
+			})
+		})
+	}
+}
+
+func TestMemberThatIsCutOffConfirmsNothing(t *testing.T) {
+	for _, since := range []time.Duration{0, 2 * time.Minute} {
+		onLAN(t, 5, func(t *testing.T, network *mem.Network, nodes []*Node) {
+			cutWhere(network, everyPath)
+			time.Sleep(since)
+			set(t, nodes[1].Map("m"), "k", "v")
+			must(t, nodes[2].Broadcast(nil))
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			wantError(t, "Sync", nodes[1].Sync(ctx), ErrUnconfirmed)
+			for _, n := range []*Node{nodes[1], nodes[2], nodes[2]} {
+				wantError(t, "Leave", n.Leave(t.Context()), ErrUnconfirmed)
+				equal(t, "state", n.Self().State, Left)
+			}
+			must(t, nodes[3].Leave(t.Context())) // it has nothing to hand over
+		})
+	}
+}
+
+func TestShortJobHandsOverBeforeItHasJoined(t *testing.T) {
+	for _, end := range []func(*Node, context.Context) error{(*Node).Leave, (*Node).Sync} {
+		onLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*Node) {
+			job := start(t, network, addr(2), seeds(addr(0)))
+			set(t, job.Map("m"), "result", "42")
+			must(t, errors.Join(end(job, t.Context()), job.Close()))
+			equal(t, "a member has the entry", slices.ContainsFunc(nodes, hasEntries(1)), true)
+		})
+	}
+}
+
+func TestMembersThatLeaveTogetherHandOverToOneThatStays(t *testing.T) {
+	for staying := range 2 {
+		onLAN(t, 6, func(t *testing.T, _ *mem.Network, nodes []*Node) {
+			var all sync.WaitGroup
+			for i, n := range nodes[staying:] {
+				fill(t, n.Map(fmt.Sprint(i)), 50, 1000)
+				must(t, n.Broadcast(nil))
+				all.Go(func() { wantError(t, "Leave", errors.Join(n.Leave(t.Context()), n.Close()), nil) })
+			}
+			if all.Wait(); staying > 0 {
+				equal(t, "entries", nodes[0].Stats().MapEntries, 250)
+			}
+		})
+	}
+}
+
+func TestSyncBringsWritesFromBeforeThereWasAPeer(t *testing.T) {
+	onLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		cutWhere(network, everyPath)
+		set(t, nodes[0].Map("m"), "early", "1")
+		time.Sleep(2 * time.Minute)
+		cutWhere(network, nil)
+		for count(nodes[0], Alive) < 2 {
+			time.Sleep(time.Millisecond)
+		}
+		set(t, nodes[0].Map("m"), "late", "2")
+		must(t, nodes[0].Sync(t.Context()))
+		wantEntries(t, nodes[1], "m", "early=1 late=2")
+	})
+}
+
+// Each newcomer has the one before as its seed, which is still copying itself.
+func TestReadyIncludesTheMaps(t *testing.T) {
+	onLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		fill(t, nodes[0].Map("m"), 500, 1000)
+		time.Sleep(time.Minute)
+		for i := range 3 {
+			nodes = append(nodes, start(t, network, addr(i+1), seeds(addr(i)), withoutStreams))
+		}
+		atMost(t, "until all are ready", timeUntil(nodes, 0, func(n *Node) bool {
+			isReady := n.Ready() == nil
+			if got := n.Stats().MapEntries; isReady && got != 500 {
+				t.Errorf("%v is ready with %d entries", n.Self(), got)
+			}
+			return isReady
+		}), 10*time.Second)
+	})
+}

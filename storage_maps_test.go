@@ -1,0 +1,168 @@
+package selkie
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/durable"
+	"github.com/selkie-go/selkie/internal/machine"
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+const day = 24 * time.Hour
+
+// startOn starts the i-th node on a machine. Unlike with start, its Close may fail.
+func startOn(t testing.TB, m machine.Machine, network *mem.Network, i int, configure ...func(*Config)) *Node {
+	t.Helper()
+	conn, err := network.Listen(netip.MustParseAddrPort(addr(i)))
+	must(t, err)
+	cfg := Config{Transport: conn}
+	for _, c := range configure {
+		c(&cfg)
+	}
+	n, err := Start(machine.With(t.Context(), m), cfg)
+	must(t, err)
+	t.Cleanup(func() { n.Close() })
+	return n
+}
+
+func clockOff(by time.Duration) machine.Machine {
+	return machine.Machine{Now: func() time.Time { return time.Now().Add(by) }}
+}
+
+// afterCrash starts a lone node with a copy of a directory as it is now.
+func afterCrash(t *testing.T, dir string) *Node {
+	t.Helper()
+	synctest.Wait()
+	left := t.TempDir()
+	must(t, os.CopyFS(left, os.DirFS(dir)))
+	return start(t, mem.NewNetwork(), addr(0), keeping(left))
+}
+
+func TestWriteIsSavedAfterASecondOrSync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		n := start(t, mem.NewNetwork(), addr(0), keeping(dir))
+		for i := range 4 {
+			set(t, n.Map("m"), "k", fmt.Sprint(i))
+			if i%2 == 0 {
+				must(t, n.Sync(t.Context()))
+			} else {
+				time.Sleep(time.Second)
+			}
+			wantEntries(t, afterCrash(t, dir), "m", fmt.Sprint("k=", i))
+		}
+	})
+}
+
+func TestSavedMapsDependOnNeitherClockNorKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, want := t.TempDir(), ""
+		for _, off := range []time.Duration{0, -10 * day, 1000 * day, 0, 0} {
+			n := startOn(t, clockOff(off), mem.NewNetwork(), 0, keeping(dir), withKeys(NewKey()))
+			wantEntries(t, n, "m", want)
+			set(t, n.Map("m"), "k", off.String())
+			want = "k=" + off.String()
+			must(t, n.Close())
+		}
+	})
+}
+
+func TestFullDiskFailsSyncAndClose(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var isFull atomic.Bool
+		n := startOn(t, machine.Machine{Write: func(size int) (int, error) {
+			if isFull.Load() {
+				return size / 2, syscall.ENOSPC
+			}
+			return size, nil
+		}}, mem.NewNetwork(), 0, keeping(t.TempDir()))
+		for _, want := range []error{nil, syscall.ENOSPC, nil, syscall.ENOSPC} {
+			isFull.Store(want != nil)
+			set(t, n.Map("m"), "k", "v")
+			wantError(t, "Sync", n.Sync(t.Context()), want)
+			time.Sleep(3500 * time.Millisecond)
+			equal(t, "it is a problem", problemOf(n, ProblemStorage) != "", want != nil)
+		}
+		wantError(t, "Close", n.Close(), syscall.ENOSPC)
+	})
+}
+
+func TestMapsStayInAnOldStateUntilTheyHaveMoved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir, e := t.TempDir(), replica.Entry{Map: "m", Key: "k", Value: []byte("v")}
+		content, err := json.Marshal(savedState{Keys: []string{"gone"}, Maps: replica.AppendItem(make([]byte, 8), e.Append(nil))})
+		must(t, errors.Join(err, durable.Store(filepath.Join(dir, stateFile), 0o600, content)))
+		obstacle := filepath.Join(dir, mapsFileName+".new")
+		must(t, os.MkdirAll(filepath.Join(obstacle, "full"), 0o700))
+		if startOn(t, machine.Machine{}, mem.NewNetwork(), 0, keeping(dir)).Close() == nil {
+			t.Fatal("the journal was written")
+		}
+		must(t, os.RemoveAll(obstacle))
+		must(t, start(t, mem.NewNetwork(), addr(0), keeping(dir)).Close())
+		if content, _ = os.ReadFile(filepath.Join(dir, stateFile)); bytes.Contains(content, []byte("maps")) {
+			t.Errorf("the state still has the maps: %s", content)
+		}
+		wantEntries(t, afterCrash(t, dir), "m", "k=v")
+	})
+}
+
+// Member 2 misses a deletion, and comes back after four days.
+func TestDeletedKeyStaysDeleted(t *testing.T) {
+	for name, othersRun := range map[string]bool{"all are stopped": false, "the others run": true} {
+		synctest.Test(t, func(t *testing.T) {
+			network, dirs := mem.NewNetwork(), []string{t.TempDir(), t.TempDir(), t.TempDir()}
+			if othersRun {
+				dirs[0], dirs[1] = "", "" // they would save their members each minute
+			}
+			nodes := make([]*Node, 3)
+			begin := func(which ...int) {
+				for _, i := range which {
+					nodes[i] = start(t, network, addr(i), keeping(dirs[i]), seeds(addr(0)), func(c *Config) { c.Protocol.Period = time.Minute })
+					time.Sleep(5 * time.Minute)
+				}
+			}
+			begin(0, 1, 2)
+			set(t, nodes[0].Map("m"), "revoked", "x")
+			set(t, nodes[0].Map("m"), "valid", "x")
+			time.Sleep(time.Minute)
+			must(t, errors.Join(nodes[2].Close(), nodes[0].Map("m").Delete("revoked"), nodes[0].Sync(t.Context())))
+			var events atomic.Int32
+			go func(m *Map) {
+				for range m.Watch(t.Context()) {
+					events.Add(1)
+				}
+			}(nodes[1].Map("m"))
+			if !othersRun {
+				must(t, errors.Join(nodes[0].Close(), nodes[1].Close()))
+			}
+			if time.Sleep(4 * day); !othersRun {
+				begin(0, 1)
+			}
+			begin(2)
+			for _, n := range nodes {
+				wantEntries(t, n, "m", "valid=x")
+				equal(t, name+": the room is back", n.Stats().MapDeletedBytes == 0, othersRun)
+			}
+			equal(t, name+": events", events.Load(), 1)
+			_, aside, isAside := strings.Cut(problemOf(nodes[2], ProblemSetAside), "copy is in ")
+			if equal(t, name+": set aside", isAside, othersRun); isAside {
+				dir := t.TempDir()
+				must(t, os.Rename(aside, filepath.Join(dir, mapsFileName)))
+				wantEntries(t, afterCrash(t, dir), "m", "revoked=x valid=x")
+			}
+		})
+	}
+}
