@@ -14,7 +14,8 @@ func (a *app) leaveCommand() *cobra.Command {
 		Annotations: otherwise("the agent itself leaves, not another member"),
 		Short:       "Make an agent leave the cluster and exit",
 		Long: `Make an agent leave the cluster and exit. The others report it as left, not as down.
-The command ends when other members have acked that, or after --leave-timeout.`,
+The agent first hands over its writes and broadcasts, and the command fails if it
+cannot. It ends when other members have acked the leave, or after --leave-timeout.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			agent, err := a.dial()

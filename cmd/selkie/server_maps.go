@@ -1,8 +1,11 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/selkie-go/selkie"
 )
@@ -49,15 +52,48 @@ func (s *server) watchMap(w http.ResponseWriter, r *http.Request, m *selkie.Map)
 	}
 }
 
+// A writeRequest sets or deletes an entry.
+type writeRequest struct {
+	entryInfo
+	Sync           bool    `json:"sync,omitempty"`
+	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"` // of Sync
+}
+
+// A writeInfo answers a writeRequest. An agent of dc9418c ignores Sync, and does not set Synced.
+type writeInfo struct {
+	Synced bool `json:"synced,omitempty"`
+}
+
+// syncTime is how long a write waits for the disk and another member by default.
+const syncTime = 10 * time.Second
+
 func (s *server) postMap(w http.ResponseWriter, r *http.Request) {
-	var req entryInfo
-	if !readBody(w, r, maxSend, &req) {
-		return
+	var req writeRequest
+	if readBody(w, r, maxSend, &req) {
+		reply(w, writeInfo{req.Sync}, s.write(r.Context(), s.node.Map(r.PathValue("map")), req))
 	}
-	m := s.node.Map(r.PathValue("map"))
+}
+
+func (s *server) write(ctx context.Context, m *selkie.Map, req writeRequest) error {
+	ctx, cancel, err := limited(ctx, cmp.Or(req.TimeoutSeconds, syncTime.Seconds()))
+	if err != nil {
+		return err
+	}
+	defer cancel()
 	if req.Deleted {
-		reply(w, struct{}{}, m.Delete(req.Key))
+		err = m.Delete(req.Key)
 	} else {
-		reply(w, struct{}{}, m.Set(req.Key, req.Value))
+		err = m.Set(req.Key, req.Value)
 	}
+	if err != nil || !req.Sync {
+		return err
+	}
+	if err = s.node.Sync(ctx); err == nil {
+		return nil
+	}
+	status := http.StatusBadGateway
+	if ctx.Err() != nil {
+		status = http.StatusGatewayTimeout
+	}
+	return withStatus(status, "written, but not safe yet: %w", err)
 }
