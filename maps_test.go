@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -118,6 +119,7 @@ func TestIdleClusterSendsNothingForItsData(t *testing.T) {
 		must(t, n.Broadcast(nil))
 		besideProtocol := func() uint64 {
 			time.Sleep(5 * time.Minute)
+			synctest.Wait()
 			s := n.Stats()
 			for _, count := range s.Protocol.Sent {
 				s.PacketsSent -= count

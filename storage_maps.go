@@ -60,9 +60,17 @@ func (f *mapsFile) start(s *sharedMaps) {
 		})
 	}()
 	f.finish = func() error {
-		s.With(func(store *replica.Store) { store.SaveHistory(s.now()) })
+		var needed uint64 // the history only refines when deletions end
+		s.With(func(store *replica.Store) {
+			_, needed = f.Progress()
+			store.SaveHistory(s.now())
+		})
 		close(stop)
-		return <-done
+		err := <-done
+		if saved, _ := f.Progress(); saved >= needed {
+			return nil
+		}
+		return err
 	}
 }
 

@@ -100,6 +100,28 @@ func TestFullDiskFailsSyncAndClose(t *testing.T) {
 	})
 }
 
+func TestCloseNeedsNoRoomIfAllIsSaved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		n := start(t, mem.NewNetwork(), addr(0), keeping(dir))
+		set(t, n.Map("m"), "k", "v")
+		must(t, n.Close())
+		full := machine.Machine{Write: func(int) (int, error) { return 0, syscall.ENOSPC }}
+		must(t, startOn(t, full, mem.NewNetwork(), 0, keeping(dir)).Close())
+	})
+}
+
+// The file has a value that was replaced, an empty one, a deletion and a merged value.
+func TestMapsOfTheFirstFormatOpenWhole(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := afterCrash(t, "testdata/maps-1")
+		wantEntries(t, n, "settings", "empty= rate=200")
+		wantEntries(t, n, "m", "words=a b")
+		equal(t, "bytes of deletions", n.Stats().MapDeletedBytes, replica.Overhead+len("settings"+"gone"))
+		equal(t, "problems", n.Problems(), nil)
+	})
+}
+
 func TestMapsStayInAnOldStateUntilTheyHaveMoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir, e := t.TempDir(), replica.Entry{Map: "m", Key: "k", Value: []byte("v")}

@@ -26,9 +26,8 @@ const MinRoom = 2 * pieceHead
 var (
 	// ErrOlder: the member takes no calls.
 	ErrOlder = errors.New("the member is of an older version")
-	// ErrUnknown: the member has never answered, so it may be an older one.
-	ErrUnknown = errors.New("the member has not announced its features")
 
+	errUnknown   = errors.New("the member has not announced its features")
 	errSilent    = errors.New("no answer")
 	errFailed    = errors.New("the call was refused")
 	errMalformed = errors.New("malformed call")
@@ -112,7 +111,7 @@ func (c *Courier) call(ctx context.Context, to swim.ID, body []byte, answerSize 
 		var answer []byte
 		var err error
 		switch {
-		case w == byRelay && !mayRelay, w != byRelay && errors.Is(failed, ErrUnknown):
+		case w == byRelay && !mayRelay, w != byRelay && errors.Is(failed, errUnknown):
 			continue
 		case w == byRelay:
 			answer, known.via, err = c.relay(ctx, known.via, to, body, answerSize)
@@ -131,7 +130,7 @@ func (c *Courier) call(ctx context.Context, to swim.ID, body []byte, answerSize 
 		if errors.Is(err, errFailed) && w != byRelay { // it arrived, so another way has the same result
 			return nil, err
 		}
-		if failed == nil || errors.Is(err, ErrUnknown) {
+		if failed == nil || errors.Is(err, errUnknown) {
 			failed = err
 		}
 	}
@@ -172,7 +171,7 @@ func (c *Courier) Expire() {
 func (c *Courier) direct(ctx context.Context, w way, to swim.ID, body []byte, answerSize int) (result []byte, err error) {
 	switch theirs, err := c.cfg.Features(ctx, to); {
 	case err != nil:
-		return nil, fmt.Errorf("%w: %w", ErrUnknown, err)
+		return nil, fmt.Errorf("%w: %w", errUnknown, err)
 	case !theirs.Has(feature.Calls):
 		return nil, ErrOlder
 	}

@@ -131,12 +131,12 @@ func TestWayThatWorkedIsTriedFirst(t *testing.T) {
 	})
 }
 
-func TestFailedCallSaysWhetherTheMemberMayBeOlder(t *testing.T) {
+func TestFailedCallSaysWhy(t *testing.T) {
 	for n, want := range map[*network]error{
 		{isOlder: true}:                                   ErrOlder,
 		{isOlder: true, isCut: true}:                      ErrOlder,
 		{noDatagrams: true, noStreams: true}:              errSilent,
-		{noDatagrams: true, noStreams: true, isCut: true}: ErrUnknown,
+		{noDatagrams: true, noStreams: true, isCut: true}: errUnknown,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			if _, err := n.start(t).Call(t.Context(), member(1), nil, 0); !errors.Is(err, want) {

@@ -92,6 +92,9 @@ func (s *Store) noteMeeting(now time.Time) {
 		p.away, p.unasked = 0, false
 	}
 	p.since, p.met = cmp.Or(p.since, t), t
+	if !p.hasRecords && now.Sub(p.saved) > Remembered/3 { // or after a crash we would tell older members that we were away
+		s.SaveHistory(now)
+	}
 }
 
 // meet notes the history of a member with which we are about to exchange records.

@@ -87,11 +87,8 @@ func (b *Broadcasts) send(ctx context.Context, to swim.ID, next batch[[]byte]) (
 	answer, err := b.out.cluster.Call(ctx, to, question, 4)
 	var taken int
 	switch {
-	case mayBeOlder(err):
+	case errors.Is(err, courier.ErrOlder):
 		taken = b.older.gossip(next.after, len(next.items), func(i int) []byte { return next.items[i].value })
-		if !errors.Is(err, courier.ErrOlder) {
-			return receipt{}, err
-		}
 	case err != nil:
 		return receipt{}, err
 	case len(answer) < 4 || binary.BigEndian.Uint32(answer) > uint32(count):

@@ -137,10 +137,8 @@ func (m *Maps) send(ctx context.Context, to swim.ID, next batch[key]) (receipt, 
 		}
 	})
 	answer, flags, err := m.call(ctx, to, question)
-	if mayBeOlder(err) {
-		if count = m.gossip(next); errors.Is(err, courier.ErrOlder) {
-			return receipt{taken: count, unsafe: true}, nil
-		}
+	if errors.Is(err, courier.ErrOlder) {
+		return receipt{taken: m.gossip(next), unsafe: true}, nil
 	}
 	if err != nil {
 		return receipt{}, err

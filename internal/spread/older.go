@@ -2,20 +2,14 @@ package spread
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/courier"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // This file has what members of dc9418c need. They take no calls.
-
-func mayBeOlder(err error) bool {
-	return errors.Is(err, courier.ErrOlder) || errors.Is(err, courier.ErrUnknown)
-}
 
 // A gossiper hands each item of an outbox to gossip once, however many older members there are.
 type gossiper struct {

@@ -81,9 +81,13 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 		return
 	}
 	switch _, err := m.repair(ctx, d.from); {
-	case differs && mayBeOlder(err):
+	case !errors.Is(err, courier.ErrOlder):
+	case differs:
 		m.sketch(d.from)
-	case isEqual && errors.Is(err, courier.ErrOlder): // there may be no stream to copy over
+	case isEqual: // this is enough where no stream works
+		if d.sum == 0 { // or the packet had no room for the digest
+			_ = m.copyFrom(ctx, d.from)
+		}
 		m.SetComplete(true)
 	}
 }
