@@ -89,6 +89,9 @@ func Answer(m *Maps, b *Broadcasts, question []byte) ([]byte, error) {
 
 // sleep waits for some time, or for a signal, which may be nil. It returns an error if the context ends.
 func sleep(ctx context.Context, d time.Duration, signal <-chan struct{}) error {
+	if d <= 0 { // expired timers can crash the race detector under synctest: go.dev/issue/78156
+		return context.Cause(ctx)
+	}
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
