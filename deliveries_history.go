@@ -15,6 +15,7 @@ type history struct {
 	// byOutcome has the messages in the order of their latest copies.
 	byOutcome   [numOutcomes]list.List
 	answerBytes int
+	owedBytes   int          // the part of answerBytes that must not be dropped
 	forgotten   swim.Instant // messages that came until then may be missing
 }
 
@@ -28,10 +29,11 @@ type messageNumber struct {
 // was answered, or that its answer is forgotten.
 type pastMessage struct {
 	messageNumber
-	result outcome
-	answer []byte
-	heard  swim.Instant
-	place  *list.Element
+	result  outcome
+	answer  []byte
+	heard   swim.Instant
+	place   *list.Element
+	request *request // while it waits
 }
 
 // Limits of the history.
@@ -39,6 +41,9 @@ const (
 	maxPast        = 1 << 14  // of each outcome
 	maxAnswerBytes = 16 << 20 // or the latest answer alone
 	answerTime     = time.Minute
+	maxOwedBytes   = 64 << 20 // or one answer alone
+	// Leave does not wait for a caller that has not asked for so long.
+	quietTime = 5 * maxResendAfter
 	// A request whose sender has not asked for its answer for so long may be forgotten.
 	askTime = 10 * time.Second
 	// The first copy of a message may have been quicker than a later one by so much.
@@ -56,6 +61,9 @@ func (h *history) find(id messageNumber) (result outcome, answer []byte, ok bool
 		return outcomeForgotten, nil, false
 	}
 	h.set(p, p.result)
+	if p.result == outcomeOwed {
+		return outcomeAnswered, p.answer, true
+	}
 	return p.result, p.answer, true
 }
 
@@ -66,10 +74,48 @@ func (h *history) add(id messageNumber, result outcome, answer []byte) {
 		p = &pastMessage{messageNumber: id}
 		h.past[id] = p
 	}
+	if p.result == outcomeOwed {
+		h.owedBytes += len(answer) - len(p.answer)
+	}
 	h.answerBytes += len(answer) - len(p.answer)
 	p.answer = answer
 	h.set(p, result)
-	for answers := &h.byOutcome[outcomeAnswered]; h.answerBytes > maxAnswerBytes && answers.Len() > 1; {
+	h.trim()
+}
+
+// release lets an answer be dropped for room.
+func (h *history) release(id messageNumber) {
+	if p, ok := h.past[id]; ok && p.result == outcomeOwed {
+		h.set(p, outcomeAnswered)
+		h.trim()
+	}
+}
+
+// end notes that the caller of a request no longer waits.
+func (h *history) end(id messageNumber) {
+	if p, ok := h.past[id]; ok && p.result != outcomeTaken {
+		if p.request != nil {
+			p.request.isAbandoned.Store(true)
+		}
+		h.add(id, outcomeForgotten, nil)
+	}
+}
+
+// mayOwe reports whether there is room to keep an answer for its caller.
+func (h *history) mayOwe(size int) bool {
+	count := h.byOutcome[outcomeOwed].Len()
+	return count == 0 || count < maxPast && h.owedBytes+size <= maxOwedBytes
+}
+
+// owes reports whether a caller that still asks lacks its answer.
+func (h *history) owes() bool {
+	latest := h.byOutcome[outcomeOwed].Back()
+	return latest != nil && h.clock().Sub(latest.Value.(*pastMessage).heard) < quietTime
+}
+
+// trim drops the oldest answers beyond the limit, but none that is owed.
+func (h *history) trim() {
+	for answers := &h.byOutcome[outcomeAnswered]; h.answerBytes-h.owedBytes > maxAnswerBytes && answers.Len() > 1; {
 		h.drop(answers)
 	}
 }
@@ -78,6 +124,15 @@ func (h *history) add(id messageNumber, result outcome, answer []byte) {
 func (h *history) set(p *pastMessage, result outcome) {
 	if p.place != nil {
 		h.byOutcome[p.result].Remove(p.place)
+	}
+	if p.result == outcomeOwed {
+		h.owedBytes -= len(p.answer)
+	}
+	if result == outcomeOwed {
+		h.owedBytes += len(p.answer)
+	}
+	if result != outcomeWaits {
+		p.request = nil
 	}
 	all := &h.byOutcome[result]
 	p.result, p.heard, p.place = result, h.clock(), all.PushBack(p)
@@ -115,14 +170,21 @@ func (h *history) isFull() bool {
 
 // due returns when the next answer is dropped.
 func (h *history) due() swim.Instant {
-	if oldest := h.byOutcome[outcomeAnswered].Front(); oldest != nil {
-		return oldest.Value.(*pastMessage).heard.Add(answerTime)
+	return min(h.dueOf(outcomeAnswered, answerTime), h.dueOf(outcomeOwed, askTime))
+}
+
+func (h *history) dueOf(result outcome, after time.Duration) swim.Instant {
+	if oldest := h.byOutcome[result].Front(); oldest != nil {
+		return oldest.Value.(*pastMessage).heard.Add(after)
 	}
 	return never
 }
 
 // expire drops answers that are due.
 func (h *history) expire() {
+	for h.dueOf(outcomeOwed, askTime) <= h.clock() {
+		h.release(h.byOutcome[outcomeOwed].Front().Value.(*pastMessage).messageNumber)
+	}
 	for h.due() <= h.clock() {
 		h.drop(&h.byOutcome[outcomeAnswered])
 	}

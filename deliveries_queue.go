@@ -13,16 +13,19 @@ import (
 type waitingMessages struct {
 	most   int           // of each sort
 	more   chan struct{} // wakes one receiver
-	wanted atomic.Bool   // Receive was called
+	wanted atomic.Bool   // Receive is in use
 
 	callbacks *callbacks // take some kinds in place of Receive; nil if there are none
 
-	mu         sync.Mutex
-	arrived    uint64 // number of the latest message
-	direct     []waitingMessage
-	broadcasts []waitingMessage
-	all        share // of direct
-	shares     map[swim.Addr]share
+	mu                  sync.Mutex
+	arrived             uint64 // number of the latest message
+	direct              []waitingMessage
+	broadcasts          []waitingMessage
+	all                 share // of direct
+	shares              map[swim.Addr]share
+	receivers           int
+	gap                 *time.Timer // since a receiver ended
+	lastTaken, lastLate time.Time
 	// Messages that found no place.
 	lostDirect, lostBroadcasts uint64
 }
@@ -58,6 +61,9 @@ func (w *waitingMessages) add(m Message) outcome {
 	case !w.wanted.Load():
 		return outcomeUnwanted
 	case theirs.count >= w.most-w.all.count || theirs.bytes > maxWaitingBytes-w.all.bytes:
+		if w.isMoving() {
+			return outcomeLater
+		}
 		w.lostDirect++ // a member takes at most as much as it leaves to others
 		return outcomeFull
 	}
@@ -152,6 +158,7 @@ func (w *waitingMessages) first() (m Message, ok bool) {
 	*from = (*from)[1:]
 	if m.Kind != KindBroadcast {
 		w.account(m, -1)
+		w.lastTaken = time.Now()
 	}
 	if len(w.direct)+len(w.broadcasts) > 0 {
 		signal(w.more)

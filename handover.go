@@ -80,7 +80,7 @@ func (n *Node) handOver(ctx context.Context, most time.Duration) error {
 			return errors.Join(ErrUnconfirmed, notReady, context.Cause(ctx))
 		}
 	}
-	parts := []func(context.Context) error{n.maps.HandOver, n.broadcasts.HandOver}
+	parts := []func(context.Context) error{n.maps.HandOver, n.broadcasts.HandOver, n.deliveries.handOver}
 	failed := make([]error, len(parts))
 	var all sync.WaitGroup
 	for i, part := range parts {

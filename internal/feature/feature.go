@@ -23,10 +23,14 @@ const (
 	Announces Set = 1 << 0
 	// Calls says that it takes entries and broadcasts in calls, see packages courier and spread.
 	Calls Set = 1 << 1
+	// KeptStreams says that it reads further messages from a stream that the dialler has not ended.
+	KeptStreams Set = 1 << 2
+	// Deadlines says that it takes questions with a deadline, and receipts.
+	Deadlines Set = 1 << 3
 )
 
 // Ours are the features of this version.
-const Ours = Announces | Calls
+const Ours = Announces | Calls | KeptStreams | Deadlines
 
 // Has reports whether s has all features of another set.
 func (s Set) Has(all Set) bool { return s&all == all }

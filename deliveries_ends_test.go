@@ -1,0 +1,99 @@
+package selkie
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+func askWithin(most time.Duration, from, to *Node, question []byte) error {
+	ctx, cancel := context.WithTimeout(context.Background(), most)
+	defer cancel()
+	_, err := from.Request(ctx, to.Self().ID, question)
+	return err
+}
+
+func withPair(t *testing.T, test func(t *testing.T, a, b *Node)) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		network.Latency = time.Millisecond
+		a, b := pair(t, network)
+		test(t, a, b)
+	})
+}
+
+func atOnce(count int, call func() error) error {
+	failed := make([]error, count)
+	var all sync.WaitGroup
+	for i := range failed {
+		all.Go(func() { failed[i] = call() })
+	}
+	all.Wait()
+	return errors.Join(failed...)
+}
+
+func TestAcceptedAnswersArriveBeforeLeaveReturns(t *testing.T) {
+	withPair(t, func(t *testing.T, a, b *Node) {
+		left, answered := make(chan error, 1), 0
+		receive(b, func(m Message) {
+			_ = m.Respond(make([]byte, 1<<20))
+			if answered++; answered == 80 {
+				left <- errors.Join(b.Leave(t.Context()), b.Close())
+			}
+		})
+		must(t, atOnce(80, func() error { return askWithin(time.Minute, a, b, nil) }))
+		must(t, <-left)
+	})
+}
+
+func TestAbandonedRequestsAreSkipped(t *testing.T) {
+	withPair(t, func(t *testing.T, a, b *Node) {
+		var served atomic.Int32
+		receive(b, func(m Message) {
+			served.Add(1)
+			deadline, _ := m.Deadline()
+			equal(t, "time left", time.Until(deadline).Round(time.Second), time.Second)
+			time.Sleep(5 * time.Second)
+		})
+		wantError(t, "expired", atOnce(9, func() error { return askWithin(time.Second, a, b, nil) }), context.DeadlineExceeded)
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, cancel)
+		_, err := a.Request(ctx, b.Self().ID, nil)
+		wantError(t, "cancelled", err, context.Canceled)
+		time.Sleep(time.Minute)
+		equal(t, "served", served.Load(), 1)
+	})
+}
+
+func TestCallersLearnOfAHandlerThatGaveUp(t *testing.T) {
+	withPair(t, func(t *testing.T, a, b *Node) {
+		go b.Receive(t.Context())(func(m Message) bool { return m.Respond(make([]byte, 2<<20)) == nil })
+		for _, why := range []string{"too large", "Receive ended"} {
+			_, refused := errors.AsType[*refusedError](askWithin(time.Second, a, b, nil))
+			equal(t, why, refused, true)
+		}
+		wantError(t, "Send", a.Send(t.Context(), b.Self().ID, nil), errors.ErrUnsupported)
+	})
+}
+
+func TestStreamsAreKeptReplacedAndClosed(t *testing.T) {
+	withPair(t, func(t *testing.T, a, b *Node) {
+		receive(b, echo)
+		before := a.Stats().Streams
+		for i := range 10 {
+			must(t, askWithin(time.Second, a, b, make([]byte, 5000)))
+			if i == 5 {
+				must(t, a.streams.kept.idle[0].conn.Close())
+			}
+		}
+		equal(t, "streams", a.Stats().Streams-before, 2)
+		time.Sleep(3 * keptTime)
+		equal(t, "held", b.streams.held.Load(), 0)
+	})
+}

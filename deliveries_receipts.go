@@ -1,0 +1,66 @@
+package selkie
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+)
+
+// receipts tell members which of our requests have ended, with or without an answer. They are sent
+// once: a member that misses one notices that we no longer ask.
+type receipts struct {
+	requests *requests
+	mu       sync.Mutex
+	unsent   map[ID][]byte
+}
+
+// receiptDelay is how long receipts are collected for one datagram.
+const receiptDelay = 2 * time.Millisecond
+
+func (r *receipts) add(to ID, number uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.unsent == nil {
+		r.unsent = make(map[ID][]byte)
+		time.AfterFunc(receiptDelay, func() { _ = r.requests.do(r.send) }) // fails only after Close
+	}
+	r.unsent[to] = binary.BigEndian.AppendUint64(r.unsent[to], number)
+}
+
+func (r *receipts) send() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for to, numbers := range r.unsent {
+		for some := range slices.Chunk(numbers, max(r.requests.room()/8, 1)*8) {
+			r.requests.send(messageReceipt, to, some)
+		}
+	}
+	r.unsent = nil
+}
+
+// takeReceipts ends the requests that a message lists. The loop calls it.
+func (d *deliveries) takeReceipts(m message) error {
+	if len(m.body)%8 != 0 {
+		return errMessage
+	}
+	for number := range slices.Chunk(m.body, 8) {
+		d.history.end(messageNumber{m.from.Addr(), binary.BigEndian.Uint64(number)})
+	}
+	return nil
+}
+
+// handOver waits until the callers that still ask have their answers.
+func (d *deliveries) handOver(ctx context.Context) error {
+	for {
+		var owes bool
+		if err := d.do(func() { owes = d.history.owes() }); err != nil || !owes {
+			return err
+		}
+		if err := pause(ctx); err != nil {
+			return fmt.Errorf("answers to requests: %w", err)
+		}
+	}
+}

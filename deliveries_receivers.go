@@ -1,0 +1,86 @@
+package selkie
+
+import (
+	"slices"
+	"time"
+)
+
+// receiveGap is how long messages are still accepted after the last loop over [Node.Receive], as a
+// program may start one loop for each message.
+const receiveGap = time.Second / 2
+
+// enter counts a loop over Receive.
+func (w *waitingMessages) enter() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.receivers++
+}
+
+// exit ends a loop over Receive.
+func (w *waitingMessages) exit() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.receivers--
+	if w.gap == nil {
+		w.gap = time.AfterFunc(receiveGap, w.refuseUnwanted)
+	}
+	w.gap.Reset(receiveGap)
+}
+
+// refuseUnwanted refuses waiting requests and further messages, if nobody receives.
+func (w *waitingMessages) refuseUnwanted() {
+	var refused []Message
+	w.mu.Lock()
+	if w.receivers == 0 {
+		w.wanted.Store(false)
+		w.direct = slices.DeleteFunc(w.direct, func(m waitingMessage) bool {
+			if m.request != nil {
+				w.account(m.Message, -1)
+				refused = append(refused, m.Message)
+			}
+			return m.request != nil
+		})
+	}
+	w.mu.Unlock()
+	for _, m := range refused {
+		_ = m.Refuse("it no longer takes messages") // fails only after Close
+	}
+}
+
+// isMoving reports whether a full queue will soon have room. The mutex is held.
+func (w *waitingMessages) isMoving() bool {
+	return w.receivers > 0 && len(w.direct) > 0 && min(time.Since(w.lastTaken), time.Since(w.direct[0].since)) < longestLag
+}
+
+// isLate reports whether a request is past its deadline or, while requests expire in the queue, has
+// spent half of its time there. Otherwise an overloaded handler would get only those about to expire.
+func (w *waitingMessages) isLate(r *request) bool {
+	if r.deadline.IsZero() {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	left, waited := time.Until(r.deadline), time.Since(r.arrived)
+	if left > 0 && (left > waited || len(w.direct) == 0 || time.Since(w.lastLate) > longestLag) {
+		return false
+	}
+	w.lastLate = time.Now()
+	w.lostDirect++
+	return true
+}
+
+// admit reports whether the owner is to get a request, and ends it if not.
+func (r *request) admit() bool {
+	if r.waiting.isLate(r) {
+		_ = r.respond(answerBusy, nil) // fails only after Close
+		return false
+	}
+	isWanted := !r.isAbandoned.Load()
+	if isWanted && time.Since(r.arrived) > maxDelay { // the caller was active when it arrived
+		_ = r.do(func() { isWanted = r.from == r.core.Self().ID || r.isActive(r.from) })
+	}
+	if !isWanted {
+		_ = r.respond(answerRefused, []byte("it took the caller for gone"))
+	}
+	return isWanted
+}

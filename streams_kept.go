@@ -1,0 +1,65 @@
+package selkie
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	// maxKept is how many streams each side keeps open between messages: half of a listener's places.
+	maxKept = 128
+	// keptTime is how long the dialler keeps an idle stream. The other side waits twice as long.
+	keptTime = time.Second
+)
+
+// keptStreams are streams that we dialled, and that wait for their next message.
+type keptStreams struct {
+	mu   sync.Mutex
+	idle []keptStream // the latest last
+}
+
+type keptStream struct {
+	*stream
+	to     ID
+	expiry *time.Timer
+}
+
+// put keeps a stream, or closes it if there is no room or the node is closed.
+func (k *keptStreams) put(to ID, s *stream, closed func() error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if len(k.idle) == maxKept || closed() != nil {
+		_ = s.conn.Close()
+		return
+	}
+	k.idle = append(k.idle, keptStream{s, to, time.AfterFunc(keptTime, func() {
+		if k.take(func(o keptStream) bool { return o.stream == s }) != nil {
+			_ = s.conn.Close()
+		}
+	})})
+}
+
+// take removes the latest stream that matches, or returns nil.
+func (k *keptStreams) take(matches func(keptStream) bool) *stream {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for i, s := range slices.Backward(k.idle) {
+		if matches(s) {
+			s.expiry.Stop()
+			k.idle = slices.Delete(k.idle, i, i+1)
+			return s.stream
+		}
+	}
+	return nil
+}
+
+func (k *keptStreams) closeAll() {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, s := range k.idle {
+		s.expiry.Stop()
+		_ = s.conn.Close()
+	}
+	k.idle = nil
+}
