@@ -97,3 +97,29 @@ func TestStreamsAreKeptReplacedAndClosed(t *testing.T) {
 		equal(t, "held", b.streams.held.Load(), 0)
 	})
 }
+
+func TestFigureOverloadedHandler(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		network.Latency = time.Millisecond
+		a, b := pair(t, network)
+		const work = 10 * time.Millisecond
+		receive(b, func(m Message) { time.Sleep(work); echo(m) })
+		var answered atomic.Int64
+		var all sync.WaitGroup
+		began := time.Now()
+		for range 120 * scaled(15, 60) {
+			all.Go(func() {
+				if askWithin(time.Second/2, a, b, nil) == nil {
+					answered.Add(1)
+				}
+			})
+			time.Sleep(time.Second / 120)
+		}
+		all.Wait()
+		percent := 100 * answered.Load() / int64(time.Since(began)/work)
+		t.Logf("%d %% of the capacity succeeded", percent)
+		equal(t, "at least 80 %", percent >= 80, true)
+		time.Sleep(time.Second)
+	})
+}

@@ -9,8 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -34,24 +32,6 @@ func BenchmarkRequestsOfManyCallers(b *testing.B) {
 	for b.Loop() {
 		must(b, atOnce(64, func() error { return askWithin(time.Minute, from, to, make([]byte, 1<<20)) }))
 	}
-}
-
-func BenchmarkRequestsUnderOverload(b *testing.B) {
-	const work, calls = 10 * time.Millisecond, 960
-	from, to := loopbackPair(b, func(m Message) { time.Sleep(work); echo(m) })
-	var answered atomic.Int64
-	for b.Loop() {
-		var all sync.WaitGroup
-		for i := range time.Duration(calls) {
-			all.Go(func() {
-				if time.Sleep(i * work * 10 / 12); askWithin(time.Second/2, from, to, nil) == nil {
-					answered.Add(1)
-				}
-			})
-		}
-		all.Wait()
-	}
-	b.ReportMetric(100*float64(answered.Load())/float64(b.Elapsed()/work), "%capacity")
 }
 
 func BenchmarkRequestsAgainstHTTPS(b *testing.B) {
