@@ -48,7 +48,7 @@ func (n *Node) Ready() error {
 func (n *Node) settleAlone() {
 	d := n.discovery
 	if d.ready && (n.wire.Foreign() || n.core.NumActive() == 0 || !d.heard && time.Since(n.started) >= seedTimeout) {
-		n.maps.SetComplete(true)
+		n.maps.SetAlone()
 	}
 }
 

@@ -140,3 +140,37 @@ func TestReadyIncludesTheMaps(t *testing.T) {
 		}), 10*time.Second)
 	})
 }
+
+// The first member of a cluster often has no seeds. After a restart it is ready, alone and empty.
+func TestReadyDoesNotTrustASeedThatRestartedAlone(t *testing.T) {
+	onLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		fill(t, nodes[1].Map("m"), 500, 2000)
+		time.Sleep(time.Second)
+		must(t, nodes[0].Close())
+		must(t, start(t, network, addr(0)).Ready())
+		n := start(t, network, addr(3), seeds(addr(0), addr(1)))
+		equal(t, "entries", entriesWhenReady(t, n), 500)
+	})
+}
+
+func TestMemberThatComesBackIsReadyWithTheMaps(t *testing.T) {
+	onLAN(t, 3, func(t *testing.T, _ *mem.Network, nodes []*Node) {
+		must(t, nodes[0].Leave(t.Context()))
+		fill(t, nodes[1].Map("m"), 500, 2000)
+		time.Sleep(time.Minute)
+		joined := make(chan error)
+		go func() { joined <- nodes[0].Join(t.Context(), addr(1)) }()
+		equal(t, "entries", entriesWhenReady(t, nodes[0]), 500)
+		must(t, <-joined)
+	})
+}
+
+func entriesWhenReady(t *testing.T, n *Node) int {
+	t.Helper()
+	for began := time.Now(); n.Ready() != nil; time.Sleep(time.Millisecond / 4) {
+		if time.Since(began) > 5*time.Second {
+			t.Fatal(n.Ready())
+		}
+	}
+	return n.Stats().MapEntries
+}

@@ -30,6 +30,7 @@ type Maps struct {
 	seeds      chan seed
 	handing    turn // one Sync at a time compares whole copies
 	isComplete atomic.Bool
+	wasAlone   atomic.Bool   // the copy is complete only because we found nobody
 	refused    atomic.Uint64 // batches, by other members
 
 	gossiper gossiper
@@ -65,6 +66,7 @@ func (k key) in(s *replica.Store) *replica.Entry { return s.Get(k.name, k.key) }
 const (
 	flagComplete = 1 << iota // the member has the maps of its cluster
 	flagLeaving
+	flagWasAlone // with flagComplete: it found no cluster, and has not copied the maps of one since
 )
 
 // maxWrites is how many writes wait for a slow member. Beyond that it catches up by a repair.
@@ -177,6 +179,9 @@ func (m *Maps) answer(question []byte) (answer []byte, err error) {
 	flags := byte(0)
 	if m.IsComplete() { // before the store answers
 		flags |= flagComplete
+	}
+	if m.wasAlone.Load() {
+		flags |= flagWasAlone
 	}
 	m.With(func(s *replica.Store) { answer, err = s.Answer(m.cfg.Now(), question[8:]) })
 	if m.cluster.Refusal() != nil { // after it: otherwise our own handover has these entries

@@ -51,8 +51,24 @@ func (m *Maps) Copy(from swim.ID) <-chan struct{} {
 // IsComplete reports whether we have the entries that the cluster had when we joined.
 func (m *Maps) IsComplete() bool { return m.isComplete.Load() }
 
-// SetComplete says that there is no cluster to copy from, or that there is a new one.
-func (m *Maps) SetComplete(is bool) { m.isComplete.Store(is) }
+// SetComplete says that we have the entries of the cluster, or that there is a new one to copy from.
+func (m *Maps) SetComplete(is bool) {
+	m.isComplete.Store(is)
+	m.wasAlone.Store(false)
+}
+
+// SetAlone says that there is no cluster to copy from.
+func (m *Maps) SetAlone() {
+	m.wasAlone.Store(true)
+	m.isComplete.Store(true)
+}
+
+// isCompleteAt reports whether a member that answers with some flags has the entries of the cluster. One
+// that was alone has either founded the cluster, or has been restarted without seeds beside it.
+func (m *Maps) isCompleteAt(id swim.ID, flags byte) bool {
+	startedBefore := func(other swim.ID) bool { return other.Generation() < id.Generation() }
+	return flags&flagComplete != 0 && (flags&flagWasAlone == 0 || !slices.ContainsFunc(m.cluster.Members().Active(), startedBefore))
+}
 
 // Run repairs the copy, with one member at a time, until the context ends.
 func (m *Maps) Run(ctx context.Context) {
@@ -150,7 +166,7 @@ func (m *Maps) repair(ctx context.Context, with swim.ID) (stays bool, err error)
 		if err != nil {
 			return false, err
 		}
-		isComplete, stays = isComplete && flags&flagComplete != 0, flags&flagLeaving == 0
+		isComplete, stays = isComplete && m.isCompleteAt(with, flags), flags&flagLeaving == 0
 		m.With(func(*replica.Store) {
 			if err = r.Handle(m.cfg.Now(), answer); err == nil {
 				question = r.Next(m.cfg.Now())
