@@ -174,3 +174,16 @@ func entriesWhenReady(t *testing.T, n *Node) int {
 	}
 	return n.Stats().MapEntries
 }
+
+// The agent calls Leave in this way.
+func TestLeaveTimeoutIsEnoughBesideASilentMember(t *testing.T) {
+	onLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		cutWhere(network, func(from, to netip.AddrPort) bool { return from.String() == addr(2) || to.String() == addr(2) })
+		set(t, nodes[0].Map("m"), "k", "v")
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second+time.Second/4)
+		defer cancel()
+		must(t, nodes[0].Leave(ctx))
+		wantEntries(t, nodes[1], "m", "k=v")
+		equal(t, "members that have left", count(nodes[1], Left), 1)
+	}, func(c *Config) { c.Protocol.LeaveTimeout = 2 * time.Second })
+}
