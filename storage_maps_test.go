@@ -188,3 +188,17 @@ func TestDeletedKeyStaysDeleted(t *testing.T) {
 		})
 	}
 }
+
+func TestCloseFailsIfTheSavedMapsAreGone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		n := startOn(t, machine.Machine{}, mem.NewNetwork(), 0, keeping(dir))
+		set(t, n.Map("m"), "k", "v")
+		must(t, n.Sync(t.Context()))
+		must(t, os.Remove(filepath.Join(dir, mapsFileName)))
+		must(t, os.MkdirAll(filepath.Join(dir, mapsFileName+".new", "in the way"), 0o700))
+		if n.Close() == nil {
+			t.Error("Close returned nil, and the maps are on no disk")
+		}
+	})
+}

@@ -96,7 +96,7 @@ func Open(cfg Config) (*Journal, *Aside, error) {
 		name, err := durable.WriteAside(cfg.Path, data)
 		return j, &Aside{name, "the file is damaged, and only its intact entries were loaded"}, err
 	}
-	j.file.size = c.size
+	j.file.size, j.appended, j.saved = c.size, 1, 1 // the loaded records count as one
 	return j, nil, nil
 }
 
@@ -209,7 +209,9 @@ func (j *Journal) flush(snapshot func() iter.Seq[[]byte]) (err error) {
 	anew := overflow || j.file.size == 0
 	if !anew {
 		err = j.append(records, size)
-		anew = errors.Is(err, fs.ErrNotExist)
+		if anew = errors.Is(err, fs.ErrNotExist); anew {
+			j.lose()
+		}
 	}
 	if anew {
 		j.awaitCompaction()
@@ -229,6 +231,13 @@ func (j *Journal) flush(snapshot func() iter.Seq[[]byte]) (err error) {
 	close(j.attempt)
 	j.attempt = make(chan struct{})
 	return err
+}
+
+// lose notes that the file is gone, and with it the records that were saved.
+func (j *Journal) lose() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.saved = 0
 }
 
 func (j *Journal) append(records [][]byte, size int) error {
