@@ -179,3 +179,16 @@ func (c *carrier) SendItem(to ID, item []byte) {
 func (c *carrier) Exchange(ctx context.Context, to ID, items ...[]byte) error {
 	return askForItems(ctx, c.requests.streams, c.current().self.ID, to, items, c.takeItems)
 }
+
+// Ask implements [spread.Cluster].
+func (c *carrier) Ask(ctx context.Context, to ID, items ...[]byte) (answers [][]byte, err error) {
+	size := 0
+	err = askForItems(ctx, c.requests.streams, c.current().self.ID, to, items, func(part []byte) error {
+		if size += len(part); size > replica.MaxBytes {
+			return errMessage
+		}
+		answers = slices.AppendSeq(answers, replica.Items(slices.Clone(part)))
+		return nil
+	})
+	return answers, err
+}

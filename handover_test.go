@@ -187,3 +187,28 @@ func TestLeaveTimeoutIsEnoughBesideASilentMember(t *testing.T) {
 		equal(t, "members that have left", count(nodes[1], Left), 1)
 	}, func(c *Config) { c.Protocol.LeaveTimeout = 2 * time.Second })
 }
+
+func TestLastUpgradedMemberHandsAllEntriesToAnOlderOne(t *testing.T) {
+	onLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		older := start(t, network, addr(2))
+		in(t, older, func() { older.features.ours = 0 })
+		must(t, older.Join(t.Context(), addr(0)))
+		time.Sleep(10 * time.Second)
+		fill(t, nodes[0].Map("small"), 500, 100)
+		fill(t, nodes[0].Map("large"), 20, 64<<10)
+		time.Sleep(time.Second / 5)
+		must(t, errors.Join(nodes[0].Close(), nodes[1].Leave(t.Context())))
+		equal(t, "entries", older.Stats().MapEntries, 520)
+	})
+}
+
+func TestLeaveNeedsNoStreamIfAnOlderMemberHasAllEntries(t *testing.T) {
+	onLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		older := start(t, network, addr(1), withoutStreams)
+		in(t, older, func() { older.features.ours = 0 })
+		must(t, older.Join(t.Context(), addr(0)))
+		set(t, nodes[0].Map("m"), "k", "v")
+		must(t, nodes[0].Leave(t.Context()))
+		wantEntries(t, older, "m", "k=v")
+	}, withoutStreams)
+}

@@ -35,6 +35,7 @@ type Maps struct {
 
 	gossiper gossiper
 	older    olderMembers
+	matched  atomic.Pointer[digest] // the latest one that was equal to ours
 
 	mu     sync.Mutex
 	status Status

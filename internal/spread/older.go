@@ -96,24 +96,69 @@ func (m *Maps) sketch(with swim.ID) {
 	}
 }
 
-// handToOlder sends an older member the writes of ours that no member has confirmed.
+// handToOlder sends an older member the writes of ours that no member has confirmed. If we leave it also
+// gets all else that it lacks: the members that have those entries may be gone.
 func (m *Maps) handToOlder(ctx context.Context, to swim.ID) error {
+	if d := m.matched.Load(); d != nil && d.from == to && m.Status().Matches(d.sum) {
+		return nil // also where no stream works
+	}
 	at := m.out.standing()
 	var entries []*replica.Entry
 	m.With(func(s *replica.Store) { entries = s.WrittenAfter(at.safe) })
-	for len(entries) > 0 {
-		var items [][]byte
-		for size := 0; len(entries) > 0 && len(items) < 3 && size < replica.MaxValue/2; entries = entries[1:] {
-			if len(entries[0].Value) > replica.MaxValue {
-				return errRefused
-			}
-			items = append(items, entries[0].Append(nil))
-			size += len(entries[0].Value)
+	items := make([][]byte, len(entries))
+	for i, e := range entries {
+		if len(e.Value) > replica.MaxValue {
+			return errRefused
 		}
-		if err := m.cluster.Exchange(ctx, to, items...); err != nil {
+		items[i] = e.Append(nil)
+	}
+	if err := m.converse(ctx, to, items, 0); err != nil {
+		return err
+	}
+	if m.out.markSafe(at.last); m.cluster.Refusal() == nil {
+		return nil
+	}
+	var first []byte
+	if m.With(func(s *replica.Store) { first = s.Begin(m.cfg.Now(), replica.MaxValue) }); first == nil {
+		return replica.ErrRate
+	}
+	return m.converse(ctx, to, [][]byte{first}, 0)
+}
+
+// maxReplies is more than the times that sketches can be split.
+const maxReplies = 16
+
+// converse sends items to an older member, and then our replies to its answers, until there are none.
+func (m *Maps) converse(ctx context.Context, with swim.ID, items [][]byte, depth int) error {
+	if depth > maxReplies {
+		return errMalformed
+	}
+	for len(items) > 0 {
+		count := questionLength(items)
+		answers, err := m.cluster.Ask(ctx, with, items[:count]...)
+		if err != nil {
 			return err
 		}
+		items = items[count:]
+		for _, answer := range answers {
+			var replies [][]byte
+			m.With(func(s *replica.Store) { replies, err = s.Exchange(m.cfg.Now(), answer, replica.MaxBytes) })
+			if err != nil && !replica.IsEntry(answer) { // we do not need its entries
+				return err
+			}
+			if err := m.converse(ctx, with, replies, depth+1); err != nil {
+				return err
+			}
+		}
 	}
-	m.out.markSafe(at.last)
 	return nil
+}
+
+// questionLength returns how many of some items fit into one question, and at least 1.
+func questionLength(items [][]byte) int {
+	count, size := 1, len(items[0])
+	for ; count < min(len(items), 3) && size+len(items[count]) <= replica.MaxValue; count++ {
+		size += len(items[count])
+	}
+	return count
 }

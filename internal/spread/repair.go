@@ -92,6 +92,7 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 	m.With(func(s *replica.Store) { differs, isEqual = s.Differs(m.cfg.Now(), d.sum), s.Summary().Matches(d.sum) })
 	if s := m.Status(); s.Matches(d.sum) {
 		m.out.markSafe(s.writes)
+		m.matched.Store(&d)
 	}
 	if !differs && m.IsComplete() {
 		return

@@ -36,6 +36,8 @@ type Cluster interface {
 	SendItem(to swim.ID, item []byte)
 	// Exchange sends up to three items to a member over a stream, and handles its answers.
 	Exchange(ctx context.Context, to swim.ID, items ...[]byte) error
+	// Ask is like Exchange, but returns the items that answer.
+	Ask(ctx context.Context, to swim.ID, items ...[]byte) ([][]byte, error)
 }
 
 // Members has members by their addresses. It is never changed.
