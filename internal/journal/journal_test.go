@@ -188,7 +188,7 @@ func TestChangesAreSavedDuringACompaction(t *testing.T) {
 			return size, nil
 		})
 		large := "a2" + strings.Repeat("x", slack/2)
-		must(t, x.put(large, large, large).Sync(t.Context()))
+		must(t, x.put(large, large).Sync(t.Context()))
 		synctest.Wait()
 		must(t, x.put("b2").Sync(t.Context()))
 		wantSaved(t, path, "[a2 b2 c1]")
