@@ -47,7 +47,14 @@ func (n *Node) Ready() error {
 // have as long to answer as seeds. The loop calls it.
 func (n *Node) settleAlone() {
 	d := n.discovery
-	if d.ready && (n.wire.Foreign() || n.core.NumActive() == 0 || !d.heard && time.Since(n.started) >= seedTimeout) {
+	isAlone, hasWaited := n.core.NumActive() == 0, time.Since(n.started) >= seedTimeout
+	if d.heard {
+		// A member that rejects our generation is heard before it is active.
+		isAlone = isAlone && hasWaited
+	} else {
+		isAlone = isAlone || hasWaited
+	}
+	if d.ready && (n.wire.Foreign() || isAlone) {
 		n.maps.SetAlone()
 	}
 }

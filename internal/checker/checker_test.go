@@ -123,3 +123,19 @@ func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choic
 
 // sleep passes virtual time.
 func sleep(d time.Duration) { time.Sleep(d) }
+
+// The first answer that such a member gets only tells it to take a higher generation.
+func TestMemberThatRestartsWithASlowClockIsNotReadyWithoutTheMaps(t *testing.T) {
+	for seed := range uint64(4) {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, rand.New(rand.NewPCG(seed, 0)))
+			defer c.close()
+			defer c.report(t, seed, false)
+			c.settle()
+			for _, h := range c.hosts {
+				c.setClock(h, -time.Hour)
+			}
+			c.lateJoiner()
+		})
+	}
+}
