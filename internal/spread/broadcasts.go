@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -19,15 +20,15 @@ import (
 // Broadcasts delivers items once, and in order, at every other member that was running when they were
 // sent. Its methods may be called concurrently.
 //
-//	question  sender u64 | after u64 | missed u64 | age of the last missed u64 | items: age u64 | bytes
+//	question  sender u64 | after u64 | missed u64 | items
 //	answer    how many items were taken u32
 //
-// The sender is a random number for a process. Ages are in nanoseconds, so no wall clock is involved.
+// The sender is a random number for a process. It leaves out the items from before the member started.
 type Broadcasts struct {
 	out     outbox[[]byte]
 	older   gossiper
+	starts  starts
 	sender  uint64
-	started time.Time
 	deliver func(item []byte) bool
 	missed  atomic.Uint64
 
@@ -42,7 +43,7 @@ type position struct {
 }
 
 const (
-	broadcastsHead = 4 * 8
+	broadcastsHead = 3 * 8
 	maxSenders     = 1 << 18
 )
 
@@ -50,9 +51,10 @@ const (
 // hasJoined reports true. deliver must not wait. It returns false if the sender is to offer the item
 // again in a moment.
 func NewBroadcasts(cluster Cluster, period time.Duration, limit int, hasJoined func() bool, deliver func(item []byte) bool) *Broadcasts {
-	b := &Broadcasts{sender: rand.Uint64(), started: time.Now(), deliver: deliver, senders: make(map[uint64]position)}
+	b := &Broadcasts{sender: rand.Uint64(), deliver: deliver, senders: make(map[uint64]position)}
 	b.out = outbox[[]byte]{cluster: cluster, period: period, limit: limit, keep: patience(period), send: b.send, hasJoined: hasJoined}
 	b.older = newGossiper(cluster)
+	b.starts = starts{cluster: cluster, quick: period / 4, ours: time.Now(), known: make(map[swim.ID]time.Time)}
 	return b
 }
 
@@ -69,35 +71,46 @@ func (b *Broadcasts) Add(item []byte) error {
 	return err
 }
 
-func appendAge(b []byte, of time.Time) []byte {
-	return binary.BigEndian.AppendUint64(b, uint64(time.Since(of)))
-}
-
 func (b *Broadcasts) send(ctx context.Context, to swim.ID, next batch[[]byte]) (receipt, error) {
-	question := []byte{forBroadcasts}
-	for _, number := range []uint64{b.sender, next.after, next.missed} {
-		question = binary.BigEndian.AppendUint64(question, number)
-	}
-	question = appendAge(question, next.missedAt)
-	count := 0
-	for ; count < len(next.items) && len(question) < next.size; count++ {
-		it := next.items[count]
-		question = append(appendAge(binary.AppendUvarint(question, uint64(8+len(it.value))), it.added), it.value...)
-	}
-	answer, err := b.out.cluster.Call(ctx, to, question, 4)
-	var taken int
-	switch {
-	case errors.Is(err, courier.ErrOlder):
+	taken, err := b.call(ctx, to, next)
+	if errors.Is(err, courier.ErrOlder) {
 		taken = b.older.gossip(next.after, len(next.items), func(i int) []byte { return next.items[i].value })
-	case err != nil:
+	} else if err != nil {
 		return receipt{}, err
-	case len(answer) < 4 || binary.BigEndian.Uint32(answer) > uint32(count):
-		return receipt{}, errMalformed
-	default:
-		taken = int(binary.BigEndian.Uint32(answer))
 	}
 	b.out.markSafe(next.after + uint64(taken))
 	return receipt{taken: taken}, nil
+}
+
+// call returns how many items of a batch the member has taken, or need not take.
+func (b *Broadcasts) call(ctx context.Context, to swim.ID, next batch[[]byte]) (int, error) {
+	started, err := b.starts.of(ctx, to)
+	if err != nil {
+		return 0, err
+	}
+	if next.missedAt.Before(started) {
+		next.missed = 0
+	}
+	first := 0
+	for first < len(next.items) && next.items[first].added.Before(started) {
+		first++
+	}
+	question := []byte{forBroadcasts}
+	for _, number := range []uint64{b.sender, next.after + uint64(first), next.missed} {
+		question = binary.BigEndian.AppendUint64(question, number)
+	}
+	end := first
+	for ; end < len(next.items) && len(question) < next.size; end++ {
+		question = replica.AppendItem(question, next.items[end].value)
+	}
+	answer, err := b.out.cluster.Call(ctx, to, question, 4)
+	if err != nil {
+		return 0, err
+	}
+	if len(answer) < 4 || binary.BigEndian.Uint32(answer) > uint32(end-first) {
+		return 0, errMalformed
+	}
+	return first + int(binary.BigEndian.Uint32(answer)), nil
 }
 
 func (b *Broadcasts) answer(question []byte) ([]byte, error) {
@@ -105,24 +118,22 @@ func (b *Broadcasts) answer(question []byte) ([]byte, error) {
 		return nil, errMalformed
 	}
 	number := func(i int) uint64 { return binary.BigEndian.Uint64(question[8*i:]) }
-	sender, after, missed, missedAge := number(0), number(1), number(2), number(3)
-	uptime := uint64(time.Since(b.started))
+	sender, after, missed := number(0), number(1), number(2)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	at, isKnown := b.senders[sender]
 	if !isKnown && len(b.senders) >= maxSenders {
 		return nil, swim.ErrFull
 	}
-	if after > at.number && missedAge <= uptime {
+	if after > math.MaxInt64 {
+		return nil, errMalformed
+	}
+	if after > at.number {
 		b.missed.Add(min(missed, after-at.number))
 	}
 	taken := uint64(0)
 	for item := range replica.Items(question[broadcastsHead:]) {
-		if len(item) < 8 {
-			break
-		}
-		isForUs := after+taken >= at.number && binary.BigEndian.Uint64(item) <= uptime
-		if isForUs && !b.deliver(item[8:]) {
+		if after+taken >= at.number && !b.deliver(item) {
 			break
 		}
 		taken++
@@ -135,6 +146,7 @@ func (b *Broadcasts) answer(question []byte) ([]byte, error) {
 // what they have missed. It is called now and then.
 func (b *Broadcasts) Expire() {
 	b.out.remind()
+	b.starts.expire()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	maps.DeleteFunc(b.senders, func(_ uint64, at position) bool { return time.Since(at.heard) > 120*b.out.keep })

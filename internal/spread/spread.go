@@ -73,6 +73,7 @@ func (all Members) anyDown() bool {
 const (
 	forMaps byte = iota + 1
 	forBroadcasts
+	forUptime
 )
 
 var errMalformed = errors.New("malformed call")
@@ -85,6 +86,8 @@ func Answer(m *Maps, b *Broadcasts, question []byte) ([]byte, error) {
 		return m.answer(question[1:])
 	case question[0] == forBroadcasts:
 		return b.answer(question[1:])
+	case question[0] == forUptime:
+		return b.starts.answer(), nil
 	}
 	return nil, errMalformed
 }
