@@ -1,0 +1,178 @@
+package selkie
+
+import (
+	crand "crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"sync"
+
+	"github.com/selkie-go/selkie/transport/sealed"
+)
+
+// A stream is a [net.Conn] that carries messages. Each has its length in 4 bytes before it, and
+// takes as many sealed records as needed.
+type stream struct {
+	conn    net.Conn
+	records *sealed.Records
+	unread  []byte          // opened records
+	body    []byte          // memory of readRecord
+	ended   bool            // the last record was read
+	isKept  bool            // our answers do not end it
+	secrets *sealed.Streams // that it began with
+}
+
+func random(b []byte) { crand.Read(b) } // never fails
+
+// dialled begins a stream on a connection that we dialled.
+func dialled(conn net.Conn, secrets *sealed.Streams) (*stream, error) {
+	var g sealed.Greeting
+	if _, err := io.ReadFull(conn, g[:]); err != nil {
+		return nil, err
+	}
+	reply, records, err := secrets.Dial(g, random)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := conn.Write(reply[:]); err != nil {
+		return nil, err
+	}
+	return &stream{conn: conn, records: records, secrets: secrets}, nil
+}
+
+// accepted begins a stream on a connection that we accepted.
+func accepted(conn net.Conn, secrets *sealed.Streams) (*stream, error) {
+	g := secrets.Greet(random)
+	if _, err := conn.Write(g[:]); err != nil {
+		return nil, orDialled(err)
+	}
+	var reply [sealed.DiallerSize]byte
+	if size, err := io.ReadFull(conn, reply[:]); size == 0 {
+		return nil, orDialled(err)
+	} else if err != nil {
+		return nil, err
+	}
+	records, err := secrets.Accept(g, reply)
+	if err != nil {
+		cluster, key, illegible := secrets.ReadReply(reply)
+		return nil, &strangerError{cluster, key, illegible != nil, err}
+	}
+	return &stream{conn: conn, records: records, secrets: secrets}, nil
+}
+
+// A strangerError is about a node that dialled us with other credentials.
+type strangerError struct {
+	cluster      [4]byte
+	key          KeyID
+	otherVersion bool // cluster and key are not known
+	cause        error
+}
+
+func (e *strangerError) Error() string { return e.cause.Error() }
+
+func (e *strangerError) Unwrap() error { return e.cause }
+
+// write sends a message. Nothing can be sent after the last one.
+func (s *stream) write(message []byte, last bool) error {
+	return s.writeParts(nil, message, last)
+}
+
+// sealing has memory for the records of one write.
+var sealing = sync.Pool{New: func() any { return new([]byte) }}
+
+const (
+	firstRecord = 512       // bytes of the body that share a record with the header
+	writeSize   = 128 << 10 // bytes that are collected for one write
+)
+
+// writeParts is write for a message in two parts.
+func (s *stream) writeParts(head, body []byte, last bool) error {
+	out := sealing.Get().(*[]byte)
+	defer sealing.Put(out)
+	size := min(len(body), firstRecord)
+	first := slices.Concat(binary.BigEndian.AppendUint32(nil, uint32(len(head)+len(body))), head, body[:size])
+	body = body[size:]
+	for *out = s.records.Seal((*out)[:0], first, last && len(body) == 0); ; *out = (*out)[:0] {
+		for len(body) > 0 && len(*out) < writeSize {
+			size = min(len(body), sealed.MaxRecord)
+			*out, body = s.records.Seal(*out, body[:size], last && size == len(body)), body[size:]
+		}
+		if _, err := s.conn.Write(*out); err != nil || len(body) == 0 {
+			return err
+		}
+	}
+}
+
+// writeAll sends some messages, and ends the stream unless it is kept.
+func (s *stream) writeAll(messages []message) error {
+	for i, m := range messages {
+		if err := s.writeParts(appendMessage(nil, m.kind, m.from, m.to), m.body, !s.isKept && i == len(messages)-1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read returns the next message, or an error if it is longer than most bytes. Memory grows with the
+// received bytes, not with the declared length.
+func (s *stream) read(most int) (message, error) {
+	for len(s.unread) < 4 {
+		if err := s.readRecord(); err != nil {
+			return message{}, err
+		}
+	}
+	length := int64(binary.BigEndian.Uint32(s.unread))
+	if length > int64(most) {
+		return message{}, fmt.Errorf("%w: a message of %d bytes, of at most %d", errBroken, length, most)
+	}
+	for int64(len(s.unread)) < 4+length {
+		if have := len(s.unread); cap(s.unread) < min(4+int(length), have+sealed.MaxRecord) {
+			s.unread = slices.Grow(s.unread, min(4+int(length), max(16*have, writeSize))-have)
+		}
+		if err := s.readRecord(); err != nil {
+			return message{}, err
+		}
+	}
+	m, ok := readMessage(s.unread[4 : 4+length])
+	if s.unread = s.unread[4+length:]; len(s.unread) == 0 {
+		s.unread = nil // the memory belongs to the message
+	}
+	if !ok {
+		return message{}, errMessage
+	}
+	return m, nil
+}
+
+// readRecord reads and opens one record.
+func (s *stream) readRecord() error {
+	if s.ended {
+		return errBroken
+	}
+	var head [sealed.RecordHeader]byte
+	if _, err := io.ReadFull(s.conn, head[:]); err != nil {
+		return broken(err)
+	}
+	size, err := s.records.Body(head)
+	if err != nil {
+		return err
+	}
+	s.body = slices.Grow(s.body, size)
+	body := s.body[:size]
+	if _, err := io.ReadFull(s.conn, body); err != nil {
+		return broken(err)
+	}
+	payload, last, err := s.records.Open(head, body)
+	s.unread, s.ended = append(s.unread, payload...), last
+	return err
+}
+
+// broken turns an end that was not announced into an error.
+func broken(err error) error {
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return errBroken
+	}
+	return err
+}
