@@ -114,7 +114,7 @@ func (c *carrier) stream(ctx context.Context, to ID, body []byte) (result []byte
 	if !r.self.Active() || !r.others.IsActive(to) {
 		return nil, ErrNotMember
 	}
-	err = c.requests.streams.ask(ctx, to, append(appendMessage(nil, messageCall, r.self.ID, to), body...), func(m message) error {
+	err = c.requests.streams.askWith(ctx, to, outgoing{appendMessage(nil, messageCall, r.self.ID, to), body}, func(m message) error {
 		result = m.body
 		return nil
 	})

@@ -18,8 +18,9 @@ import (
 type stream struct {
 	conn    net.Conn
 	records *sealed.Records
-	unread  []byte          // opened records
-	body    []byte          // memory of readRecord
+	unread  []byte // opened records
+	sealed  []byte // the part of memory that is received, and not opened yet
+	memory  []byte
 	ended   bool            // the last record was read
 	isKept  bool            // our answers do not end it
 	secrets *sealed.Streams // that it began with
@@ -75,23 +76,23 @@ func (e *strangerError) Error() string { return e.cause.Error() }
 
 func (e *strangerError) Unwrap() error { return e.cause }
 
-// write sends a message. Nothing can be sent after the last one.
-func (s *stream) write(message []byte, last bool) error {
-	return s.writeParts(nil, message, last)
-}
-
 // sealing has memory for the records of one write.
 var sealing = sync.Pool{New: func() any { return new([]byte) }}
 
 const (
 	firstRecord = 512       // bytes of the body that share a record with the header
 	writeSize   = 128 << 10 // bytes that are collected for one write
+
+	minRead, maxRead = 4 << 10, 80 << 10 // bytes
 )
 
-// writeParts is write for a message in two parts.
-func (s *stream) writeParts(head, body []byte, last bool) error {
+// write sends a message that is in two parts. Nothing can be sent after the last one.
+func (s *stream) write(head, body []byte, last bool) error {
 	out := sealing.Get().(*[]byte)
 	defer sealing.Put(out)
+	if len(body) == 0 {
+		head, body = nil, head
+	}
 	size := min(len(body), firstRecord)
 	first := slices.Concat(binary.BigEndian.AppendUint32(nil, uint32(len(head)+len(body))), head, body[:size])
 	body = body[size:]
@@ -109,7 +110,7 @@ func (s *stream) writeParts(head, body []byte, last bool) error {
 // writeAll sends some messages, and ends the stream unless it is kept.
 func (s *stream) writeAll(messages []message) error {
 	for i, m := range messages {
-		if err := s.writeParts(appendMessage(nil, m.kind, m.from, m.to), m.body, !s.isKept && i == len(messages)-1); err != nil {
+		if err := s.write(appendMessage(nil, m.kind, m.from, m.to), m.body, !s.isKept && i == len(messages)-1); err != nil {
 			return err
 		}
 	}
@@ -151,22 +152,40 @@ func (s *stream) readRecord() error {
 	if s.ended {
 		return errBroken
 	}
-	var head [sealed.RecordHeader]byte
-	if _, err := io.ReadFull(s.conn, head[:]); err != nil {
-		return broken(err)
+	b, err := s.take(sealed.RecordHeader)
+	if err != nil {
+		return err
 	}
+	head := [sealed.RecordHeader]byte(b)
 	size, err := s.records.Body(head)
 	if err != nil {
 		return err
 	}
-	s.body = slices.Grow(s.body, size)
-	body := s.body[:size]
-	if _, err := io.ReadFull(s.conn, body); err != nil {
-		return broken(err)
+	body, err := s.take(size)
+	if err != nil {
+		return err
 	}
 	payload, last, err := s.records.Open(head, body)
 	s.unread, s.ended = append(s.unread, payload...), last
 	return err
+}
+
+// take returns the next bytes of the connection, which are valid until the next call. It reads ahead, and
+// further on a stream with large records.
+func (s *stream) take(size int) ([]byte, error) {
+	if len(s.sealed) < size {
+		if want := min(max(5*size, minRead), maxRead); len(s.memory) < want {
+			s.memory = make([]byte, min(max(want, 2*len(s.memory)), maxRead))
+		}
+		have := copy(s.memory, s.sealed)
+		more, err := io.ReadAtLeast(s.conn, s.memory[have:], size-have)
+		if s.sealed = s.memory[:have+more]; err != nil {
+			return nil, broken(err)
+		}
+	}
+	b := s.sealed[:size]
+	s.sealed = s.sealed[size:]
+	return b, nil
 }
 
 // broken turns an end that was not announced into an error.
