@@ -21,6 +21,9 @@ import (
 // errors of a lookup count as silence. If a seed accepts streams but does not let the node join, it
 // has another key, cluster or version, and the node is not ready.
 //
+// If no member has the maps, as in a new cluster, the other seeds have the same time to answer. A node whose
+// members go down before it has the maps waits for their return.
+//
 // Once ready, the node stays so until it leaves, or has a [ProblemIsolated]. One that was alone and
 // calls [Node.Join] is not ready while it copies the maps.
 func (n *Node) Ready() error {
@@ -49,14 +52,33 @@ func (n *Node) settleAlone() {
 	d := n.discovery
 	isAlone, hasWaited := n.core.NumActive() == 0, time.Since(n.started) >= seedTimeout
 	if d.heard {
-		// A member that rejects our generation is heard before it is active.
-		isAlone = isAlone && hasWaited
+		// A member that rejects our generation is heard before it is active. One that is down may have the maps.
+		isAlone = isAlone && hasWaited && !anyDown(n.core.Stats())
 	} else {
 		isAlone = isAlone || hasWaited
 	}
 	if d.ready && (n.wire.Foreign() || isAlone) {
 		n.maps.SetAlone()
 	}
+}
+
+func anyDown(s swim.Stats) bool { return s.Down+s.Unconfirmed > 0 }
+
+// isSearching reports whether a seed that leads to no member yet may still do so in time. Any goroutine but
+// the loop may call it.
+func (d *discovery) isSearching() (is bool) {
+	d.report(func() {
+		now := d.clock()
+		mayLetUsIn := func(c *contact) bool {
+			isRunning := c.member != (ID{}) || c.answered && c.err == nil
+			return !d.isFound(c) && (c.open(now) || isRunning && now.Sub(c.since) < seedTimeout)
+		}
+		is = slices.ContainsFunc(d.sources, func(s *source) bool {
+			isLookedUp := slices.ContainsFunc(s.hosts, func(h *host) bool { return h.open(now) })
+			return s.open(now) || isLookedUp || slices.ContainsFunc(s.others(), mayLetUsIn)
+		})
+	})
+	return is
 }
 
 // A status has the reasons why no member has answered at the seeds of some sources.

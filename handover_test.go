@@ -212,3 +212,49 @@ func TestLeaveNeedsNoStreamIfAnOlderMemberHasAllEntries(t *testing.T) {
 		wantEntries(t, older, "m", "k=v")
 	}, withoutStreams)
 }
+
+func TestNewMembersDoNotMakeEachOtherReadyWhileASeedMayAnswer(t *testing.T) {
+	for _, outage := range []time.Duration{5 * time.Millisecond, 3 * time.Second} {
+		onLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*Node) {
+			set(t, nodes[0].Map("m"), "k", "v")
+			end := time.Now().Add(outage)
+			cutWhere(network, func(_, to netip.AddrPort) bool { return to.String() == addr(0) && time.Now().Before(end) })
+			all := seeds(addr(0), addr(1), addr(2))
+			fresh := []*Node{start(t, network, addr(1), all), start(t, network, addr(2), all)}
+			for fresh[0].Ready() != nil && fresh[1].Ready() != nil {
+				time.Sleep(time.Millisecond)
+			}
+			equal(t, "one that is ready has entries", slices.ContainsFunc(fresh, hasEntries(1)), true)
+		})
+	}
+}
+
+func TestNewClusterIsReadySoonIfItsOtherSeedsDoNotRun(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network, all := mem.NewNetwork(), seeds(addr(0), addr(1), addr(2))
+		network.Latency = time.Millisecond
+		fresh := []*Node{start(t, network, addr(1), all), start(t, network, addr(2), all)}
+		atMost(t, "until both are ready", timeUntil(fresh, 0, func(n *Node) bool { return n.Ready() == nil }), time.Second)
+	})
+}
+
+func TestJoinerThatIsCutOffBeforeItHasTheMapsIsNotReady(t *testing.T) {
+	onLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		set(t, nodes[0].Map("m"), "k", "v")
+		time.Sleep(5 * time.Second)
+		network.Change(func(n *mem.Network) { n.Latency = 20 * time.Millisecond })
+		n := start(t, network, addr(3), seeds(addr(0)))
+		for count(n, Alive) < 2 {
+			time.Sleep(time.Millisecond)
+		}
+		cutWhere(network, func(from, to netip.AddrPort) bool { return from.String() == addr(3) || to.String() == addr(3) })
+		set(t, n.Map("m"), "own", "v")
+		ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
+		defer cancel()
+		wantError(t, "Sync", n.Sync(ctx), ErrUnconfirmed)
+		equal(t, "ready", n.Ready() == nil, false)
+		cutWhere(network, nil)
+		settle([]*Node{n}, func(n *Node) bool { return n.Ready() == nil })
+		equal(t, "entries", n.Stats().MapEntries, 2)
+	})
+}

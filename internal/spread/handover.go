@@ -142,7 +142,7 @@ func (m *Maps) handToAny(ctx context.Context, members []swim.ID) (failed error) 
 }
 
 func (m *Maps) handTo(ctx context.Context, to swim.ID) error {
-	stays, err := m.repair(ctx, to)
+	stays, err := m.repair(ctx, to, false)
 	switch {
 	case errors.Is(err, courier.ErrOlder):
 		return m.handToOlder(ctx, to)

@@ -46,6 +46,8 @@ type MapsConfig struct {
 	Period, RoundTrip time.Duration // of the protocol
 	MaxItem           int           // bytes in a packet of the protocol
 	Now               func() time.Time
+	// IsSearching reports whether a seed that has not let us in yet may still do so. It may wait.
+	IsSearching func() bool
 	// WrongClock is told if the clock of another member is more than a day ahead of ours, or behind.
 	WrongClock func(ahead time.Duration)
 }

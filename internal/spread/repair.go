@@ -97,7 +97,7 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 	if !differs && m.IsComplete() {
 		return
 	}
-	switch _, err := m.repair(ctx, d.from); {
+	switch _, err := m.repair(ctx, d.from, m.IsComplete()); {
 	case !errors.Is(err, courier.ErrOlder):
 	case differs:
 		m.sketch(d.from)
@@ -113,10 +113,11 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 const maxSources = 8
 
 // complete completes our copy, if it can. When all members start together none has a complete one. Then it
-// is that of the oldest members together.
+// is that of the oldest members together, once no other seed can answer.
 func (m *Maps) complete(ctx context.Context) {
 	copied := make(map[swim.ID]bool)
 	for pass := 0; !m.IsComplete(); pass++ {
+		isSearching := m.cfg.IsSearching() // before, or a seed could answer between the two
 		sources := m.cluster.Members().Active()
 		slices.SortFunc(sources, func(a, b swim.ID) int { return cmp.Compare(a.Generation(), b.Generation()) })
 		hasAll := len(sources) > 0
@@ -129,9 +130,9 @@ func (m *Maps) complete(ctx context.Context) {
 		switch {
 		case !hasAll:
 			return
-		case pass > 0:
+		case pass > 0 && !isSearching:
 			m.SetComplete(true)
-		case sleep(ctx, m.cfg.RoundTrip/2, nil) != nil: // another seed may be about to answer
+		case sleep(ctx, m.cfg.RoundTrip/2, nil) != nil: // more members may be about to appear
 			return
 		}
 	}
@@ -139,7 +140,7 @@ func (m *Maps) complete(ctx context.Context) {
 
 // copyFrom gets all entries of a member of any version.
 func (m *Maps) copyFrom(ctx context.Context, id swim.ID) error {
-	_, err := m.repair(ctx, id)
+	_, err := m.repair(ctx, id, false)
 	switch {
 	case errors.Is(err, errRefused):
 		return nil
@@ -151,8 +152,9 @@ func (m *Maps) copyFrom(ctx context.Context, id swim.ID) error {
 	return err
 }
 
-// repair makes our copy and that of a member equal, and reports whether that member stays.
-func (m *Maps) repair(ctx context.Context, with swim.ID) (stays bool, err error) {
+// repair makes our copy and that of a member equal, and reports whether that member stays. With
+// unlessJoining it leaves that to a member that is still copying, or the entries would travel twice.
+func (m *Maps) repair(ctx context.Context, with swim.ID, unlessJoining bool) (stays bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, longestRepair)
 	defer cancel()
 	var r *replica.Repair
@@ -164,7 +166,7 @@ func (m *Maps) repair(ctx context.Context, with swim.ID) (stays bool, err error)
 	})
 	for question != nil {
 		answer, flags, err := m.call(ctx, with, question)
-		if err != nil {
+		if err != nil || unlessJoining && flags&flagComplete == 0 {
 			return false, err
 		}
 		isComplete, stays = isComplete && m.isCompleteAt(with, flags), flags&flagLeaving == 0
