@@ -189,3 +189,32 @@ func TestBroadcastIsNotForLaterProcesses(t *testing.T) {
 		equal(t, "deliveries", got.Load(), 2)
 	})
 }
+
+func TestBroadcastsReachAMemberThatOnlyOthersKnowYet(t *testing.T) {
+	for _, all := range []int64{1, 3000} {
+		onLAN(t, 6, func(t *testing.T, network *mem.Network, nodes []*Node) {
+			sender, end := nodes[3], time.Now().Add(100*time.Millisecond)
+			countMessages(nodes...)
+			network.Change(func(n *mem.Network) { // it misses the first gossip
+				n.Lost = func(from, to netip.AddrPort) bool {
+					return to.String() == addr(3) && (time.Now().Before(end) || from.String() == addr(6) && time.Since(end) < time.Second/10)
+				}
+			})
+			fresh := start(t, network, addr(6), seeds(addr(0)))
+			got := countMessages(fresh)
+			time.Sleep(time.Until(end))
+			must(t, fresh.Ready())
+			for sent := int64(0); sent < all; {
+				if sender.Broadcast(nil) == nil {
+					sent++
+				} else {
+					time.Sleep(time.Millisecond)
+				}
+			}
+			must(t, sender.Leave(t.Context()))
+			must(t, sender.Close())
+			time.Sleep(time.Second)
+			equal(t, "received", got.Load(), all)
+		})
+	}
+}

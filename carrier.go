@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/selkie-go/selkie/internal/courier"
 	"github.com/selkie-go/selkie/internal/replica"
@@ -24,10 +25,20 @@ type carrier struct {
 	takeItems func(items []byte) error
 
 	roster atomic.Pointer[roster] // nil if it has to be made again
+	period time.Duration
 
-	mu       sync.Mutex
-	hasEnded bool
+	mu        sync.Mutex
+	hasEnded  bool
+	newcomers []newcomer // the latest last
 }
+
+// A newcomer is a member that has just become active.
+type newcomer struct {
+	id    ID
+	since time.Time
+}
+
+const maxNewcomers = 4
 
 // A roster is the members of the core at one moment. Unlike the view, it does not wait for their names.
 type roster struct {
@@ -37,7 +48,7 @@ type roster struct {
 
 // newCarrier returns a carrier that passes the calls of other members to handle.
 func newCarrier(r *requests, f *features, p *presence, cfg swim.Config, handle func([]byte) ([]byte, error)) *carrier {
-	c := &carrier{requests: r, presence: p}
+	c := &carrier{requests: r, presence: p, period: cfg.Period}
 	c.Courier = courier.New(courier.Config{
 		Features: f.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: handle,
 		Go:   r.workers.Go, // the loop calls it
@@ -48,6 +59,36 @@ func newCarrier(r *requests, f *features, p *presence, cfg swim.Config, handle f
 
 // membersChanged is called by the loop.
 func (c *carrier) membersChanged() { c.roster.Store(nil) }
+
+// noteNewcomer is called by the loop.
+func (c *carrier) noteNewcomer(id ID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.newcomers = append(c.newcomers[max(0, len(c.newcomers)-maxNewcomers+1):], newcomer{id, time.Now()})
+}
+
+// AppendNewcomers implements [spread.Cluster].
+func (c *carrier) AppendNewcomers(b []byte) []byte {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, n := range c.newcomers {
+		if time.Since(n.since) < 2*c.period {
+			b = appendID(b, n.id)
+		}
+	}
+	return b
+}
+
+// KnowsNewcomers implements [spread.Cluster].
+func (c *carrier) KnowsNewcomers(b []byte) bool {
+	for id, rest, ok := readID(b); ok; id, rest, ok = readID(rest) {
+		r := c.current()
+		if m, isKnown := r.others[id.Addr()]; id.Addr() != r.self.ID.Addr() && (!isKnown || m.ID.Generation() < id.Generation()) {
+			return false
+		}
+	}
+	return true
+}
 
 func (c *carrier) current() *roster {
 	r := c.roster.Load()
@@ -109,12 +150,14 @@ func (c *carrier) datagram(to ID, body []byte) error {
 	})
 }
 
-func (c *carrier) stream(ctx context.Context, to ID, body []byte) (result []byte, err error) {
+func (c *carrier) stream(ctx context.Context, to ID, body []byte, opening, silence time.Duration) (result []byte, err error) {
 	r := c.current()
 	if !r.self.Active() || !r.others.IsActive(to) {
 		return nil, ErrNotMember
 	}
-	err = c.requests.streams.askWith(ctx, to, outgoing{appendMessage(nil, messageCall, r.self.ID, to), body}, func(m message) error {
+	ctx, dog := watchStream(ctx, opening, silence)
+	defer dog.stop()
+	err = c.requests.streams.askWith(ctx, to, outgoing{appendMessage(nil, messageCall, r.self.ID, to), body, dog}, func(m message) error {
 		result = m.body
 		return nil
 	})

@@ -2,6 +2,7 @@ package selkie
 
 import (
 	"container/list"
+	"sync/atomic"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -17,6 +18,7 @@ type history struct {
 	answerBytes int
 	owedBytes   int          // the part of answerBytes that must not be dropped
 	forgotten   swim.Instant // messages that came until then may be missing
+	downloads   atomic.Int32 // running ones
 }
 
 // A messageNumber identifies a message, to recognise its repetitions.
@@ -34,6 +36,8 @@ type pastMessage struct {
 	heard   swim.Instant
 	place   *list.Element
 	request *request // while it waits
+
+	downloads atomic.Int32 // running ones
 }
 
 // Limits of the history.
@@ -53,6 +57,8 @@ const (
 func newHistory(clock func() swim.Instant) *history {
 	return &history{clock: clock, past: make(map[messageNumber]*pastMessage)}
 }
+
+func (h *history) has(id messageNumber) bool { return h.past[id] != nil }
 
 // find returns the outcome of a repeated message.
 func (h *history) find(id messageNumber) (result outcome, answer []byte, ok bool) {
@@ -101,16 +107,32 @@ func (h *history) end(id messageNumber) {
 	}
 }
 
-// mayOwe reports whether there is room to keep an answer for its caller.
-func (h *history) mayOwe(size int) bool {
-	count := h.byOutcome[outcomeOwed].Len()
-	return count == 0 || count < maxPast && h.owedBytes+size <= maxOwedBytes
+// makeRoom reports whether there is room to keep an answer for its caller. If need be it releases those
+// whose callers have stopped asking.
+func (h *history) makeRoom(size int) bool {
+	owed := &h.byOutcome[outcomeOwed]
+	for owed.Len() > 0 && (owed.Len() >= maxPast || h.owedBytes+size > maxOwedBytes) {
+		if h.dueOf(outcomeOwed, askTime) > h.clock() {
+			return false
+		}
+		h.releaseOldest()
+	}
+	return true
 }
 
-// owes reports whether a caller that still asks lacks its answer.
+// releaseOldest releases the answer that was not asked for the longest. A download counts as asking.
+func (h *history) releaseOldest() {
+	if p := h.byOutcome[outcomeOwed].Front().Value.(*pastMessage); p.downloads.Load() > 0 {
+		h.set(p, outcomeOwed)
+	} else {
+		h.release(p.messageNumber)
+	}
+}
+
+// owes reports whether a caller that still asks, or is downloading, lacks its answer.
 func (h *history) owes() bool {
 	latest := h.byOutcome[outcomeOwed].Back()
-	return latest != nil && h.clock().Sub(latest.Value.(*pastMessage).heard) < quietTime
+	return latest != nil && (h.downloads.Load() > 0 || h.clock().Sub(latest.Value.(*pastMessage).heard) < quietTime)
 }
 
 // trim drops the oldest answers beyond the limit, but none that is owed.
@@ -170,7 +192,7 @@ func (h *history) isFull() bool {
 
 // due returns when the next answer is dropped.
 func (h *history) due() swim.Instant {
-	return min(h.dueOf(outcomeAnswered, answerTime), h.dueOf(outcomeOwed, askTime))
+	return min(h.dueOf(outcomeAnswered, answerTime), h.dueOf(outcomeOwed, answerTime))
 }
 
 func (h *history) dueOf(result outcome, after time.Duration) swim.Instant {
@@ -182,8 +204,8 @@ func (h *history) dueOf(result outcome, after time.Duration) swim.Instant {
 
 // expire drops answers that are due.
 func (h *history) expire() {
-	for h.dueOf(outcomeOwed, askTime) <= h.clock() {
-		h.release(h.byOutcome[outcomeOwed].Front().Value.(*pastMessage).messageNumber)
+	for h.dueOf(outcomeOwed, answerTime) <= h.clock() {
+		h.releaseOldest()
 	}
 	for h.due() <= h.clock() {
 		h.drop(&h.byOutcome[outcomeAnswered])

@@ -107,3 +107,19 @@ func TestSecondAnswerWithTheSameNumberReplacesTheFirst(t *testing.T) {
 		must(t, h.check())
 	}
 }
+
+func TestOwedAnswerMakesRoomOnlyIfItsCallerIsSilent(t *testing.T) {
+	now := swim.Instant(time.Second)
+	h := newHistory(func() swim.Instant { return now })
+	downloaded, silent := messageNumber{number: 1}, messageNumber{number: 2}
+	h.add(downloaded, outcomeOwed, make([]byte, maxOwedBytes/2))
+	h.add(silent, outcomeOwed, make([]byte, maxOwedBytes/2))
+	h.past[downloaded].downloads.Add(1)
+	equal(t, "room at once", h.makeRoom(1), false)
+	now = now.Add(askTime)
+	h.expire()
+	equal(t, "owed while no room is needed", h.owedBytes, maxOwedBytes)
+	equal(t, "room later", h.makeRoom(1), true)
+	equal(t, "outcomes", []outcome{h.past[downloaded].result, h.past[silent].result}, []outcome{outcomeOwed, outcomeAnswered})
+	must(t, h.check())
+}

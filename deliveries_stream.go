@@ -1,42 +1,67 @@
 package selkie
 
-import "time"
+import (
+	"time"
+)
 
-// This file sends a quick answer over the stream of its question. Otherwise a datagram announces the
-// answer, and the caller has to fetch it.
+// A download is a stream that carries the outcome of a request. Its caller does not ask meanwhile, but still
+// waits. A quick answer takes the stream of its question. Otherwise a datagram announces the answer, and
+// the caller fetches it.
+type download struct {
+	*deliveries
+	past    *pastMessage
+	began   time.Time
+	awaited *request // nil unless the stream waits for the answer
+}
 
 // quickAnswer is how long the stream of a question waits for its answer.
 const quickAnswer = 50 * time.Millisecond
 
-// expectAnswer returns the request of a message if the stream is to wait for its answer, and nil if not. A
-// repeated question does not wait. The loop calls it.
-func (d *deliveries) expectAnswer(m message) *request {
+// beginDownload returns nil unless a message is about a known request. Only the first copy of a question may
+// wait for its answer. The loop calls it.
+func (d *deliveries) beginDownload(m message, mayWait bool) *download {
 	number, _, _, ok := readRequest(m.body)
 	p := d.history.past[messageNumber{m.from.Addr(), number}]
-	if !ok || m.kind != messageTimed || p == nil || p.request == nil || p.request.toStream != nil {
+	if !ok || p == nil || m.kind != messageTimed && m.kind != messageAgain {
 		return nil
 	}
-	p.request.isAwaited, p.request.toStream = true, make(chan []byte, 1)
-	return p.request
+	p.downloads.Add(1)
+	d.history.downloads.Add(1)
+	w := &download{deliveries: d, past: p, began: time.Now()}
+	if r := p.request; mayWait && m.kind == messageTimed && r != nil && r.toStream == nil {
+		r.isAwaited, r.toStream, w.awaited = true, make(chan []byte, 1), r
+	}
+	return w
 }
 
-// awaitAnswer returns the outcome of a request that is answered quickly, and otherwise nil. The request
-// may be nil.
-func (r *request) awaitAnswer() (outcome []byte) {
-	if r == nil {
+// awaitAnswer returns the outcome of a request that is answered quickly, and otherwise nil.
+func (w *download) awaitAnswer() (outcome []byte) {
+	if w == nil || w.awaited == nil {
 		return nil
 	}
-	late := time.NewTimer(quickAnswer)
+	r, late := w.awaited, time.NewTimer(quickAnswer)
 	defer late.Stop()
 	select {
 	case outcome = <-r.toStream:
 	case <-late.C:
-		r.report(func() {
+		w.report(func() {
 			if r.isAwaited = false; len(r.toStream) > 0 {
 				outcome = <-r.toStream
 			}
 		})
-	case <-r.ctx.Done():
+	case <-w.ctx.Done():
 	}
 	return outcome
+}
+
+// end ends a download, which may be nil. The end of a long one counts as a question of the caller.
+func (w *download) end() {
+	if w == nil {
+		return
+	}
+	if time.Since(w.began) > quickAnswer {
+		w.report(func() { w.history.find(w.past.messageNumber) })
+	}
+	w.past.downloads.Add(-1)
+	w.history.downloads.Add(-1)
 }

@@ -80,13 +80,14 @@ func (n *Node) handOver(ctx context.Context, most time.Duration) error {
 			return errors.Join(ErrUnconfirmed, notReady, context.Cause(ctx))
 		}
 	}
-	parts := []func(context.Context) error{n.maps.HandOver, n.broadcasts.HandOver, n.deliveries.handOver}
+	parts := []func(context.Context) error{n.maps.HandOver, n.broadcasts.HandOver}
 	failed := make([]error, len(parts))
 	var all sync.WaitGroup
 	for i, part := range parts {
 		all.Go(func() { failed[i] = part(ctx) })
 	}
 	all.Wait()
+	failed = append(failed, n.deliveries.handOver(ctx)) // last, because handlers go on answering
 	if err := errors.Join(failed...); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
 	}

@@ -9,6 +9,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/selkie-go/selkie/transport/sealed"
 )
@@ -24,6 +25,9 @@ type stream struct {
 	ended   bool            // the last record was read
 	isKept  bool            // our answers do not end it
 	secrets *sealed.Streams // that it began with
+
+	watchdog *watchdog // of the question that it carries; may be nil
+	began    time.Time // when the latest message to us began
 }
 
 func random(b []byte) { crand.Read(b) } // never fails
@@ -101,7 +105,8 @@ func (s *stream) write(head, body []byte, last bool) error {
 			size = min(len(body), sealed.MaxRecord)
 			*out, body = s.records.Seal(*out, body[:size], last && size == len(body)), body[size:]
 		}
-		if _, err := s.conn.Write(*out); err != nil || len(body) == 0 {
+		_, err := s.conn.Write(*out)
+		if s.watchdog.feed(); err != nil || len(body) == 0 {
 			return err
 		}
 	}
@@ -182,6 +187,7 @@ func (s *stream) take(size int) ([]byte, error) {
 		if s.sealed = s.memory[:have+more]; err != nil {
 			return nil, broken(err)
 		}
+		s.watchdog.feed()
 	}
 	b := s.sealed[:size]
 	s.sealed = s.sealed[size:]

@@ -40,8 +40,9 @@ type Config struct {
 	Features func(context.Context, swim.ID) (feature.Set, error)
 	// Datagram sends at most Room bytes to [Courier.HandleDatagram] of a member.
 	Datagram func(to swim.ID, body []byte) error
-	// Stream returns the result of [Courier.Answer] of a member.
-	Stream func(ctx context.Context, to swim.ID, body []byte) ([]byte, error)
+	// Stream returns the result of [Courier.Answer] of a member. It fails if the stream does not open in
+	// time, or then makes no progress for the time of silence.
+	Stream func(ctx context.Context, to swim.ID, body []byte, opening, silence time.Duration) ([]byte, error)
 	// Relay returns a random active member other than this one and the target.
 	Relay func(target swim.ID) (swim.ID, bool)
 	// Handle answers the question of another member.
@@ -86,8 +87,9 @@ const (
 
 const (
 	maxStreams = 128
-	// minRate is the rate of a stream, in bytes a second, below which another way is tried.
-	minRate = 256 << 10
+	// MinRate is the lowest rate of a stream in bytes a second. What waits in buffers or at a relay shows no
+	// progress, and gets the time that it needs at this rate.
+	MinRate = 16 << 10
 	// detourTime is after how many round trips the usual way is tried again.
 	detourTime = 120
 )
@@ -194,8 +196,6 @@ func (c *Courier) stream(ctx context.Context, to swim.ID, body []byte, answerSiz
 		return nil, context.Cause(ctx)
 	}
 	// The open streams share our bandwidth.
-	transfer := time.Duration(len(body)+answerSize) * time.Second / minRate * time.Duration(1+len(c.streams)/8)
-	ctx, cancel := context.WithTimeout(ctx, 2*c.cfg.RoundTrip+transfer)
-	defer cancel()
-	return c.cfg.Stream(ctx, to, body)
+	transfer := time.Duration(len(body)+answerSize) * time.Second / MinRate * time.Duration(1+len(c.streams)/8)
+	return c.cfg.Stream(ctx, to, body, 2*c.cfg.RoundTrip, 2*c.cfg.RoundTrip+transfer)
 }

@@ -62,10 +62,10 @@ func (n *network) start(t *testing.T) *Courier {
 				}
 				return feature.Ours, nil
 			},
-			Stream: func(ctx context.Context, to swim.ID, body []byte) ([]byte, error) {
+			Stream: func(ctx context.Context, to swim.ID, body []byte, opening, _ time.Duration) ([]byte, error) {
 				if n.noStreams {
-					<-ctx.Done()
-					return nil, ctx.Err()
+					time.Sleep(opening)
+					return nil, errSilent
 				}
 				return n.couriers[numberOf(to)].Answer(ctx, body), nil
 			},

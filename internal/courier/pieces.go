@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"math/rand/v2"
 	"sync"
 	"time"
 
@@ -15,8 +14,8 @@ import (
 //
 //	kind u8 | number u64 | offset u32 | total u32 | bytes
 //
-// The caller sends one piece at a time, and repeats it until a piece comes back. Most calls take one
-// each way. Longer ones come this way only where streams do not work.
+// The caller repeats a piece until one comes back. Most calls take one each way. Longer ones come this way
+// only where streams do not work.
 type piece struct {
 	kind          pieceKind
 	number        uint64
@@ -35,10 +34,6 @@ const (
 
 const (
 	pieceHead = 1 + 8 + 4 + 4
-	// tries is how often a piece is sent within a round trip.
-	tries = 8
-	// maxWait is for how many round trips a member may work on a call.
-	maxWait = 60
 	// amplification is how many times as large as a piece the reply may be. Its source may be forged.
 	amplification = 4
 	// Limits of the calls to us.
@@ -71,7 +66,7 @@ func cut(kind pieceKind, number uint64, whole []byte, offset, room int) piece {
 // pieces has the calls that travel in datagrams.
 type pieces struct {
 	mu     sync.Mutex
-	ours   map[callID]chan piece
+	ours   map[callID]chan *piece
 	served map[callID]*served
 	bytes  int // of served
 }
@@ -83,68 +78,10 @@ type callID struct {
 
 // A served is a call of another member.
 type served struct {
-	data       []byte // the call so far, and then its result
+	assembly   // of the call so far, and then its result
 	isRunning  bool
 	isAnswered bool
 	until      time.Time
-}
-
-// datagrams returns the result of a call.
-func (c *Courier) datagrams(ctx context.Context, to swim.ID, body []byte) (result []byte, err error) {
-	id := callID{to.Addr(), rand.Uint64()}
-	replies := c.pieces.open(id)
-	defer c.pieces.close(id)
-	for next := cut(pieceCall, id.number, body, 0, c.cfg.Room); ; {
-		reply, err := c.sendPiece(ctx, to, next, replies)
-		if err != nil {
-			return nil, err
-		}
-		if reply.kind == pieceGot {
-			next = cut(pieceCall, id.number, body, reply.offset, c.cfg.Room)
-			continue
-		}
-		if result = append(result, reply.data...); len(result) == reply.total {
-			return result, nil
-		}
-		next = piece{pieceFetch, id.number, len(result), reply.total, make([]byte, c.cfg.Room/amplification)}
-	}
-}
-
-// sendPiece repeats a piece until a reply advances the call.
-func (c *Courier) sendPiece(ctx context.Context, to swim.ID, p piece, replies <-chan piece) (piece, error) {
-	again := time.NewTicker(max(c.cfg.RoundTrip/tries, time.Millisecond))
-	defer again.Stop()
-	datagram := p.bytes()
-	err := c.cfg.Datagram(to, datagram)
-	for sent, last := 1, tries; err == nil; {
-		select {
-		case reply := <-replies:
-			if p.isAdvancedBy(reply) {
-				return reply, nil
-			}
-			if reply.kind == pieceGot && reply.offset == p.total { // the member works on it
-				last = min(sent+tries, maxWait*tries)
-			}
-		case <-again.C:
-			if sent++; sent > last {
-				return piece{}, errSilent
-			}
-			err = c.cfg.Datagram(to, datagram)
-		case <-ctx.Done():
-			err = context.Cause(ctx)
-		}
-	}
-	return piece{}, err
-}
-
-func (p piece) isAdvancedBy(reply piece) bool {
-	switch {
-	case reply.kind == pieceGot:
-		return p.kind == pieceCall && p.offset < reply.offset && reply.offset < p.total
-	case p.kind == pieceCall:
-		return reply.offset == 0
-	}
-	return reply.offset == p.offset && reply.total == p.total && len(reply.data) > 0
 }
 
 // HandleDatagram handles a datagram of another courier, and returns the one to send back, or nil. It does
@@ -158,9 +95,8 @@ func (c *Courier) HandleDatagram(ctx context.Context, from swim.ID, body []byte)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if p.kind == pieceGot || p.kind == pieceResult {
-		p.data = bytes.Clone(p.data)
 		select {
-		case t.ours[id] <- p:
+		case t.ours[id] <- &piece{p.kind, p.number, p.offset, p.total, bytes.Clone(p.data)}:
 		default: // the call has ended, or repeats its piece
 		}
 		return nil, nil
@@ -175,9 +111,10 @@ func (c *Courier) HandleDatagram(ctx context.Context, from swim.ID, body []byte)
 		return cut(pieceResult, p.number, s.data, p.offset, room).bytes(), nil
 	case s.isAnswered:
 		return cut(pieceResult, p.number, s.data, 0, room).bytes(), nil
-	case !s.isRunning && p.kind == pieceCall && p.offset == len(s.data):
-		s.data = append(s.data, p.data...)
-		t.bytes += len(p.data)
+	case !s.isRunning && p.kind == pieceCall:
+		t.bytes -= s.size
+		s.add(p.offset, p.data)
+		t.bytes += s.size
 		if s.isRunning = len(s.data) == p.total; s.isRunning {
 			c.cfg.Go(func() { c.serve(ctx, from, s, p, room) })
 			return nil, nil
@@ -191,9 +128,9 @@ func (c *Courier) serve(ctx context.Context, from swim.ID, s *served, last piece
 	t, result := &c.pieces, c.Answer(ctx, s.data)
 	first := cut(pieceResult, last.number, result, 0, room)
 	t.mu.Lock()
-	t.bytes += len(result) - len(s.data)
-	*s = served{data: result, isAnswered: true, until: time.Now().Add(2 * c.cfg.RoundTrip)}
-	if last.offset == 0 && len(first.data) == len(result) || t.bytes > maxServedBytes { // a repetition is served again
+	t.bytes += len(result) - s.size
+	*s = served{assembly: assembly{data: result, size: len(result)}, isAnswered: true, until: time.Now().Add(2 * c.cfg.RoundTrip)}
+	if len(last.data) == last.total && len(first.data) == len(result) || t.bytes > maxServedBytes { // a repetition is served again
 		t.remove(callID{from.Addr(), last.number})
 	}
 	t.mu.Unlock()
@@ -210,7 +147,7 @@ func (t *pieces) find(id callID, p piece) (*served, error) {
 			return nil, errBusy
 		}
 	}
-	if t.served[id] == nil && p.kind == pieceCall && p.offset == 0 {
+	if t.served[id] == nil && p.kind == pieceCall {
 		if t.served == nil {
 			t.served = make(map[callID]*served)
 		}
@@ -220,7 +157,7 @@ func (t *pieces) find(id callID, p piece) (*served, error) {
 }
 
 func (t *pieces) remove(id callID) {
-	t.bytes -= len(t.served[id].data)
+	t.bytes -= t.served[id].size
 	delete(t.served, id)
 }
 
@@ -239,13 +176,13 @@ func (t *pieces) expire(now time.Time) {
 }
 
 // open returns the replies to a call of ours.
-func (t *pieces) open(id callID) <-chan piece {
+func (t *pieces) open(id callID) <-chan *piece {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ours == nil {
-		t.ours = make(map[callID]chan piece)
+		t.ours = make(map[callID]chan *piece)
 	}
-	t.ours[id] = make(chan piece, 2)
+	t.ours[id] = make(chan *piece, maxWindow+2)
 	return t.ours[id]
 }
 

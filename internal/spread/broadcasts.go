@@ -21,7 +21,7 @@ import (
 // sent. Its methods may be called concurrently.
 //
 //	question  sender u64 | after u64 | missed u64 | items
-//	answer    how many items were taken u32
+//	answer    how many items were taken u32 | newcomers
 //
 // The sender is a random number for a process. It leaves out the items from before the member started.
 type Broadcasts struct {
@@ -110,7 +110,18 @@ func (b *Broadcasts) call(ctx context.Context, to swim.ID, next batch[[]byte]) (
 	if len(answer) < 4 || binary.BigEndian.Uint32(answer) > uint32(end-first) {
 		return 0, errMalformed
 	}
+	b.awaitNewcomers(ctx, answer[4:])
 	return first + int(binary.BigEndian.Uint32(answer)), nil
+}
+
+// awaitNewcomers waits until we know the members that another one has just let in, for at most a period.
+// Meanwhile the outbox keeps the items, which they need too.
+func (b *Broadcasts) awaitNewcomers(ctx context.Context, newcomers []byte) {
+	for waited := 0; waited < roundsInPeriod && !b.out.cluster.KnowsNewcomers(newcomers); waited++ {
+		if sleep(ctx, b.out.period/roundsInPeriod, nil) != nil {
+			return
+		}
+	}
 }
 
 func (b *Broadcasts) answer(question []byte) ([]byte, error) {
@@ -139,7 +150,7 @@ func (b *Broadcasts) answer(question []byte) ([]byte, error) {
 		taken++
 	}
 	b.senders[sender] = position{max(at.number, after+taken), time.Now()}
-	return binary.BigEndian.AppendUint32(nil, uint32(taken)), nil
+	return b.out.cluster.AppendNewcomers(binary.BigEndian.AppendUint32(nil, uint32(taken))), nil
 }
 
 // Expire forgets the senders that have long stopped repeating anything, and tells members that are back
@@ -158,14 +169,15 @@ func (b *Broadcasts) HasUnsent() bool {
 	return s.safe < s.last
 }
 
-// HandOver waits until every active member has all items.
+// HandOver waits until every active member has all items, or has counted those that it missed.
 func (b *Broadcasts) HandOver(ctx context.Context) error {
 	for b.out.hurry() > 0 {
 		progress, members := b.out.progress.next(), b.out.update()
 		switch s := b.out.standing(); {
-		case s.pending > 0:
+		case s.lacked > 0:
+			b.out.remind()
 			if err := sleep(ctx, b.out.period/10, progress); err != nil {
-				return fmt.Errorf("%d broadcasts have not reached every member: %w", s.pending, err)
+				return fmt.Errorf("%d broadcasts have not reached every member: %w", s.lacked, err)
 			}
 		case s.safe < s.last && len(members.Active()) == 0 && members.anyDown():
 			return fmt.Errorf("%d broadcasts have reached nobody: the other members are down", s.last-s.safe)

@@ -301,13 +301,14 @@ func (o *outbox[T]) markSafe(number uint64) {
 // A standing is how far the items of an outbox have come.
 type standing struct {
 	last, safe, abandoned uint64
-	pending               int // items that an active member lacks, as of the last update
+	// Items that an active member lacks, as of the last update: those that we still have, and all.
+	pending, lacked int
 }
 
 func (o *outbox[T]) standing() standing {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return standing{o.last(), o.safe, o.abandoned, int(o.last() - max(o.slowest, o.dropped))}
+	return standing{o.last(), o.safe, o.abandoned, int(o.last() - max(o.slowest, o.dropped)), int(o.last() - o.slowest)}
 }
 
 // update looks at the members now, and not only in the next round.

@@ -23,6 +23,10 @@ type Cluster interface {
 	Members() Members
 	// Call returns the result of [Answer] at a member. Its errors are those of package courier.
 	Call(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error)
+	// AppendNewcomers appends the members that have just become active here. It does not wait.
+	AppendNewcomers([]byte) []byte
+	// KnowsNewcomers reports whether we have heard of those of another member.
+	KnowsNewcomers([]byte) bool
 	// Refusal returns an error once the node leaves or is closed. It does not wait.
 	Refusal() error
 	// Go starts a goroutine, unless the node has ended. The context ends with the node. It does not wait.

@@ -22,8 +22,12 @@ type starts struct {
 	known map[swim.ID]time.Time
 }
 
-// uptimeTries is how often a member is asked if no answer is quick. The first call finds a way to it.
-const uptimeTries = 3
+const (
+	// uptimeTries is how often a member is asked if no answer is quick.
+	uptimeTries = 3
+	// precise takes the place of quick for the first call, which also has to find a way to the member.
+	precise = 10 * time.Millisecond
+)
 
 // of returns when a member started. Its errors are those of [Cluster.Call].
 func (s *starts) of(ctx context.Context, id swim.ID) (time.Time, error) {
@@ -33,7 +37,7 @@ func (s *starts) of(ctx context.Context, id swim.ID) (time.Time, error) {
 	if isKnown {
 		return started, nil
 	}
-	for range uptimeTries {
+	for try := range uptimeTries {
 		asked := time.Now()
 		answer, err := s.cluster.Call(ctx, id, []byte{forUptime}, 8)
 		if err != nil {
@@ -45,7 +49,7 @@ func (s *starts) of(ctx context.Context, id swim.ID) (time.Time, error) {
 		if earliest := asked.Add(-time.Duration(binary.BigEndian.Uint64(answer))); earliest.After(started) {
 			started = earliest
 		}
-		if time.Since(asked) <= s.quick {
+		if took := time.Since(asked); took <= precise || try > 0 && took <= s.quick {
 			break
 		}
 	}
