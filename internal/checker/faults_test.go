@@ -8,7 +8,7 @@ import (
 
 func (c *cluster) heal() {
 	c.network.change(func() {
-		c.network.loss = 0
+		c.network.loss, c.network.rate = 0, 0
 		clear(c.network.cuts)
 	})
 	for _, p := range c.running() {
@@ -31,6 +31,12 @@ func (c *cluster) losePackets() {
 	loss := pick(c.rand, 0.02, 0.1, 0.4)
 	c.disturb(loss <= 0.1, "loss of %v", loss)
 	c.network.change(func() { c.network.loss = loss })
+}
+
+func (c *cluster) slowStreams() {
+	rate := pick(c.rand, 100<<10, 1<<20)
+	c.disturb(true, "streams carry %d bytes a second", rate)
+	c.network.change(func() { c.network.rate = rate })
 }
 
 func (c *cluster) cutOneWay() {
@@ -172,12 +178,40 @@ func (c *cluster) lateJoiner() {
 	}
 	c.someWrites()
 	c.converge()
-	p := c.start(h)
+	c.checkWhenReady(c.start(h))
+}
+
+func (c *cluster) checkWhenReady(p *process) {
 	for p.Ready() != nil && time.Since(p.started) < 300*c.period {
 		c.wait(time.Millisecond + time.Since(p.started)/20)
 	}
 	c.must(p.Ready())
 	c.require(contentOf(c.hosts[0].process).compare(contentOf(p), "the copies of the cluster and of the ready "+p.name))
+}
+
+// twoJoiners checks that members without maps do not make each other ready while the others are out of reach
+// for a moment.
+func (c *cluster) twoJoiners() {
+	if len(c.hosts) < 3 {
+		return
+	}
+	c.settle()
+	fresh := c.hosts[len(c.hosts)-2:]
+	for _, h := range fresh {
+		c.shutDown(h.process)
+		c.replaceDisk(h, "")
+	}
+	c.converge()
+	c.disturb(false, "%s and %s reach only each other", fresh[0].name, fresh[1].name)
+	for _, h := range fresh {
+		for _, other := range c.hosts[:len(c.hosts)-2] {
+			c.separate(h, other, udp|tcp)
+		}
+		c.start(h)
+	}
+	c.wait(pick(c.rand, 5*time.Millisecond, time.Second, 3*time.Second))
+	c.heal()
+	c.checkWhenReady(fresh[0].process)
 }
 
 // daysPass checks that deletions end, and do so without events.

@@ -28,6 +28,7 @@ type network struct {
 
 	mu      sync.Mutex
 	loss    float64
+	rate    int // of the streams of each socket together, in bytes a second; 0 is no limit
 	cuts    map[path]protocols
 	dark    map[netip.AddrPort]bool // machines without power
 	sockets map[netip.AddrPort]*socket
@@ -92,6 +93,7 @@ type socket struct {
 	*mem.Conn
 	network    *network
 	hasCrashed atomic.Bool
+	busy       time.Time // until when its upload is; the network guards it
 }
 
 func (n *network) listen(at netip.AddrPort) (*socket, error) {
@@ -141,13 +143,25 @@ func (s *socket) forward(ctx context.Context, end func(), p path, from, to net.C
 		}
 	}()
 	for next := range window {
-		sleep(time.Until(next.due))
+		sleep(max(time.Until(next.due), s.upload(len(next.data))))
 		if s.network.await(ctx, p) && !s.hasCrashed.Load() {
 			to.Write(next.data)
 		}
 	}
 	s.network.await(ctx, p)
 	end()
+}
+
+// upload returns after how long some more bytes have left the socket.
+func (s *socket) upload(size int) time.Duration {
+	n := s.network
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.rate == 0 {
+		return 0
+	}
+	s.busy = time.Now().Add(max(time.Until(s.busy), 0) + time.Duration(size)*time.Second/time.Duration(n.rate))
+	return time.Until(s.busy)
 }
 
 // A stream is a pipe with the addresses of another connection.
