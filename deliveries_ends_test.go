@@ -146,3 +146,13 @@ func TestOnlyASlowAnswerHasToBeFetched(t *testing.T) {
 		})
 	}
 }
+
+func TestRequestThatExpiresBeforeTheFeaturesAreKnownIsNotSent(t *testing.T) {
+	onLAN(t, 4, func(t *testing.T, _ *mem.Network, nodes []*Node) {
+		got := countMessages(nodes[2])
+		in(t, nodes[1], func() { nodes[1].features.Prune(0, func(ID) bool { return false }) })
+		wantError(t, "Request", askWithin(time.Millisecond, nodes[1], nodes[2], nil), context.DeadlineExceeded)
+		time.Sleep(time.Second)
+		equal(t, "served", got.Load(), 0)
+	})
+}

@@ -258,3 +258,17 @@ func TestJoinerThatIsCutOffBeforeItHasTheMapsIsNotReady(t *testing.T) {
 		equal(t, "entries", n.Stats().MapEntries, 2)
 	})
 }
+
+// The joiner waits two round trips for a stream before it tries datagrams.
+func TestMapsAreCopiedWithoutStreamsHoweverLongARoundTripMayBe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network, slow := mem.NewNetwork(), func(c *Config) { c.Protocol = swim.Config{Period: 2 * time.Minute} }
+		network.CutStream = everyPath
+		fill(t, start(t, network, addr(0), slow).Map("m"), 10, 1000)
+		time.Sleep(10 * time.Minute)
+		n := start(t, network, addr(1), slow, seeds(addr(0)))
+		time.Sleep(10 * time.Minute)
+		must(t, n.Ready())
+		equal(t, "entries", n.Stats().MapEntries, 10)
+	})
+}

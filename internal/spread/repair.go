@@ -155,7 +155,7 @@ func (m *Maps) copyFrom(ctx context.Context, id swim.ID) error {
 // repair makes our copy and that of a member equal, and reports whether that member stays. With
 // unlessJoining it leaves that to a member that is still copying, or the entries would travel twice.
 func (m *Maps) repair(ctx context.Context, with swim.ID, unlessJoining bool) (stays bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, longestRepair)
+	ctx, cancel := context.WithTimeout(ctx, longestRepair*max(m.cfg.RoundTrip, time.Second/2))
 	defer cancel()
 	var r *replica.Repair
 	var question []byte
@@ -191,5 +191,6 @@ func (m *Maps) repair(ctx context.Context, with swim.ID, unlessJoining bool) (st
 	return stays, nil
 }
 
-// longestRepair is when a slow member makes way for another. What has arrived until then stays.
-const longestRepair = time.Minute
+// longestRepair is after how many round trips a slow member makes way for another. What has arrived until
+// then stays.
+const longestRepair = 120
