@@ -292,6 +292,8 @@ func (d *detector[ID, Addr]) endProbe() (err error) {
 	d.updateHealth(ended)
 	d.armProbe()
 	switch ended {
+	case answered:
+		d.stats.ProbesAnswered++
 	case unanswered:
 		d.suspectTarget()
 		return nil

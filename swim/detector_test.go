@@ -29,6 +29,7 @@ func TestEveryMemberIsProbedOnceARound(t *testing.T) {
 				t.Errorf("a round of %v probed %v", known, seen)
 			}
 		}
+		equal(t, "answered probes: all but the running one", c.Stats().ProbesAnswered, uint64(number-1))
 	}
 }
 
