@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/selkie-go/selkie"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
@@ -48,7 +49,7 @@ func writeManPages(c *cobra.Command, dir string) error {
 func manName(c *cobra.Command) string { return strings.ReplaceAll(c.CommandPath(), " ", "-") }
 
 func manPage(c *cobra.Command, others []string) []byte {
-	page := fmt.Appendf(nil, ".TH %s 1 \"\" %q\n.nh\n.ad l\n", strings.ToUpper(manName(c)), "selkie "+version())
+	page := fmt.Appendf(nil, ".TH %s 1 \"\" %q\n.nh\n.ad l\n", strings.ToUpper(manName(c)), "selkie "+selkie.Version())
 	for _, section := range [][2]string{
 		{"NAME", manName(c) + ` \- ` + roffSigns.Replace(c.Short) + "\n"},
 		{"SYNOPSIS", roff(c.UseLine())},

@@ -9,14 +9,8 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/inspect"
 )
-
-// versionQuestion is the question that agents answer with a versionAnswer.
-const versionQuestion = "\x00selkie version"
-
-type versionAnswer struct {
-	Version string `json:"selkie_version"`
-}
 
 const (
 	versionTime    = time.Second
@@ -39,7 +33,7 @@ type knownVersion struct {
 // of returns the version of a member, or nothing.
 func (v *versions) of(m selkie.Member) string {
 	if m.Self {
-		return legible(version())
+		return legible(selkie.Version())
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -68,8 +62,8 @@ func (v *versions) refresh(ctx context.Context, node *selkie.Node) {
 	defer v.asking.Unlock()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), versionTime)
 	defer cancel()
-	for r := range node.RequestAll(ctx, []byte(versionQuestion), slices.Values(v.missing(node))) {
-		var a versionAnswer
+	for r := range node.RequestAll(ctx, []byte(inspect.VersionQuestion), slices.Values(v.missing(node))) {
+		var a inspect.Version
 		if r.Err == nil && json.Unmarshal(r.Payload, &a) == nil && len(a.Version) <= maxShownText {
 			v.mu.Lock()
 			v.byID[r.Member.ID] = knownVersion{legible(a.Version), versionTries}

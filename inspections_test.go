@@ -1,0 +1,51 @@
+package selkie
+
+import (
+	"encoding/json"
+	"runtime/debug"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/inspect"
+	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+func TestNodeAnswersInspectionsItself(t *testing.T) {
+	onLAN(t, 3, func(t *testing.T, _ *mem.Network, nodes []*Node) {
+		got := countMessages(nodes[1]) // the others never call Receive
+		for r := range nodes[0].RequestAll(t.Context(), []byte(inspect.VersionQuestion), nodes[0].Members()) {
+			var v inspect.Version
+			must(t, r.Err)
+			must(t, json.Unmarshal(r.Payload, &v))
+			equal(t, "version", v.Version, Version())
+		}
+		must(t, nodes[2].Close())
+		survey := func(addrs string) ([]byte, error) {
+			return nodes[0].Request(t.Context(), nodes[1].Self().ID, []byte(inspect.SurveyQuestion+addrs))
+		}
+		answer, err := survey("")
+		must(t, err)
+		s, _ := inspect.ParseSurvey(answer)
+		equal(t, "round trips", s.RTTs, map[string]int64{addr(0): 2000, addr(2): -1})
+		_, err = survey(strings.Repeat("a ", inspect.MaxSurveyed))
+		equal(t, "too many addresses are refused", err != nil, true)
+		wantError(t, "too many at once", atOnce(maxInspections+1, func() error { _, err := survey(addr(0)); return err }), swim.ErrFull)
+		time.Sleep(time.Second)
+		equal(t, "received", got.Load(), 0)
+	})
+}
+
+func TestVersionIsThatOfSelkieNotOfTheProgram(t *testing.T) {
+	const ours = "github.com/selkie-go/selkie"
+	program, revision := debug.Module{Path: ours + "-app", Version: "v9.0.0"}, []debug.BuildSetting{{Key: "vcs.revision", Value: "abc"}}
+	for want, info := range map[string]debug.BuildInfo{
+		"v0.1.0":     {Main: program, Settings: revision, Deps: []*debug.Module{{Path: ours + "/prom"}, {Path: ours, Version: "v0.1.0"}}},
+		"(devel)":    {Main: program, Deps: []*debug.Module{{Path: ours, Version: "v0.1.0", Replace: &debug.Module{Path: "../selkie"}}}},
+		"v0.2.0 abc": {Main: debug.Module{Path: ours + "/cmd/selkie", Version: "v0.2.0"}, Settings: revision},
+		"unknown":    {Main: program},
+	} {
+		equal(t, "version", versionIn(&info), want)
+	}
+}

@@ -1,0 +1,116 @@
+// Package inspect has the two requests that every node answers itself: for its version, and for the members
+// that it reaches. They are plain requests with a reserved payload, because agents of dc9418c send and
+// answer them that way.
+package inspect
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"hash/fnv"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+const (
+	// VersionQuestion is answered with a [Version].
+	VersionQuestion = "\x00selkie version"
+	// SurveyQuestion asks a node to ping members, and is answered with a [Survey]. Their addresses follow,
+	// with spaces between them. Without any it pings all members.
+	SurveyQuestion = "\x00selkie survey "
+	// MaxSurveyed is the most addresses in a question.
+	MaxSurveyed = 24
+
+	pingTime    = 3 * time.Second // for one ping, which is repeated every second
+	pingsAtOnce = 64
+)
+
+// A Version is the answer to [VersionQuestion], in JSON.
+type Version struct {
+	Version string `json:"selkie_version"`
+}
+
+// A Survey is the answer to [SurveyQuestion], in JSON.
+type Survey struct {
+	Clock  time.Time        `json:"clock"` // when the question arrived
+	Took   time.Duration    `json:"took"`
+	RTTs   map[string]int64 `json:"rtts"` // by address, in microseconds; -1 without an ack
+	Active int              `json:"active"`
+	Digest uint32           `json:"digest"` // of the active addresses
+}
+
+// ParseSurvey reads an answer. It is not ok if a program on dc9418c has answered in place of its node.
+func ParseSurvey(text []byte) (s Survey, ok bool) {
+	err := json.Unmarshal(text, &s)
+	return s, err == nil && s.RTTs != nil
+}
+
+// IsQuestion reports whether the payload of a request is one of the two questions.
+func IsQuestion(payload []byte) bool {
+	return string(payload) == VersionQuestion || bytes.HasPrefix(payload, []byte(SurveyQuestion))
+}
+
+// A Node is what the answers are about.
+type Node struct {
+	Version string
+	Self    swim.ID
+	Members []swim.Member[swim.ID] // sorted by address, with the node itself
+	Ping    func(context.Context, swim.ID) (time.Duration, error)
+}
+
+// Answer answers a payload for which [IsQuestion] holds. A survey leaves out members that have left.
+func (n Node) Answer(ctx context.Context, question []byte) ([]byte, error) {
+	addrs, isSurvey := strings.CutPrefix(string(question), SurveyQuestion)
+	if !isSurvey {
+		return json.Marshal(Version{n.Version})
+	}
+	named := strings.SplitN(addrs, " ", MaxSurveyed+1)
+	if len(named) > MaxSurveyed {
+		return nil, fmt.Errorf("a survey names at most %d members", MaxSurveyed)
+	}
+	s, digest := Survey{Clock: time.Now()}, fnv.New32a()
+	var targets []swim.ID
+	for _, m := range n.Members {
+		at := m.ID.Addr().AddrPort().String()
+		if m.Active() {
+			s.Active++
+			fmt.Fprintln(digest, at)
+		}
+		if m.ID != n.Self && m.State != swim.Left && (addrs == "" || slices.Contains(named, at)) {
+			targets = append(targets, m.ID)
+		}
+	}
+	s.RTTs = n.pingAll(ctx, targets)
+	s.Digest, s.Took = digest.Sum32(), time.Since(s.Clock)
+	return json.Marshal(s)
+}
+
+// pingAll returns the round trips to some members, as a Survey has them.
+func (n Node) pingAll(ctx context.Context, ids []swim.ID) map[string]int64 {
+	rtts := make(map[string]int64)
+	var mu sync.Mutex
+	var pings sync.WaitGroup
+	running := make(chan struct{}, pingsAtOnce)
+	for _, id := range ids {
+		running <- struct{}{}
+		pings.Go(func() {
+			defer func() { <-running }()
+			ctx, cancel := context.WithTimeout(ctx, pingTime)
+			defer cancel()
+			rtt, err := n.Ping(ctx, id)
+			if err != nil {
+				rtt = -time.Microsecond
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			rtts[id.Addr().AddrPort().String()] = rtt.Microseconds()
+		})
+	}
+	pings.Wait()
+	return rtts
+}
