@@ -24,9 +24,11 @@ import (
 // With WireFoca, a payload with the same content as another one of the last ten minutes is not sent, and
 // an empty payload is [swim.ErrEmpty].
 func (n *Node) Broadcast(payload []byte) error {
-	if !n.wire.Foreign() {
-		return n.broadcasts.send(n.Self().ID, payload)
-	}
+	return n.plain.Broadcast(payload)
+}
+
+// gossip is Broadcast on foca's wire.
+func (n *Node) gossip(payload []byte) error {
 	return n.try(func() error {
 		if err := n.carrier.Refusal(); err != nil {
 			return err
@@ -42,7 +44,7 @@ func (n *Node) Broadcast(payload []byte) error {
 // broadcasts turns the payloads of the owner into items, and those of other members into messages.
 type broadcasts struct {
 	*spread.Broadcasts
-	waiting *waitingMessages
+	queues  *queues
 	wire    Wire
 	maxItem int // bytes
 	count   atomic.Uint32
@@ -63,14 +65,14 @@ const (
 
 var errBroadcast = errors.New("selkie: not a broadcast of a node")
 
-func (b *broadcasts) send(self ID, payload []byte) error {
+func (b *broadcasts) send(self ID, topic string, payload []byte) error {
 	count := b.count.Add(1)
 	item := append([]byte{broadcastItem}, confirmedTag...)
 	item = appendID(append(item, byte(count>>16), byte(count>>8), byte(count)), self)
 	if most := b.maxItem - len(item); len(payload) > most {
 		return &sizeError{"the broadcast has", len(payload), most}
 	}
-	err := b.Add(append(item, payload...))
+	err := b.Add(topic, append(item, payload...))
 	if errors.Is(err, swim.ErrFull) {
 		return fmt.Errorf("selkie: %w", err)
 	}
@@ -85,13 +87,19 @@ func readBroadcast(item []byte) (origin ID, payload []byte, ok bool) {
 	return readID(item[broadcastHead:])
 }
 
-// deliver queues the item of a call for the owner. It returns false if there will be room in a moment.
-func (b *broadcasts) deliver(item []byte) bool {
-	origin, payload, ok := readBroadcast(item)
-	if !ok || len(item) > maxDatagram {
-		return true
+// receiver is [spread.BroadcastsConfig.Receiver].
+func (b *broadcasts) receiver(topic string) func(item []byte) bool {
+	waiting := b.queues.find(topic)
+	if waiting == nil {
+		return nil
 	}
-	return b.waiting.offer(Message{Kind: KindBroadcast, From: origin, Payload: bytes.Clone(payload)})
+	return func(item []byte) bool {
+		origin, payload, ok := readBroadcast(item)
+		if !ok || len(item) > maxDatagram {
+			return true
+		}
+		return waiting.offer(Message{Kind: KindBroadcast, From: origin, Payload: bytes.Clone(payload)})
+	}
 }
 
 // receive handles an item of gossip, as [swim.BroadcastHandler] does. On foca's wire it has no origin, so
@@ -110,7 +118,7 @@ func (b *broadcasts) receive(item []byte, sender, self ID, now swim.Instant) (sw
 	}
 	key, isNew := b.seen.Add(item, now)
 	if isNew && !isConfirmed && origin.Addr() != self.Addr() {
-		b.waiting.add(Message{Kind: KindBroadcast, From: origin, Payload: bytes.Clone(payload)})
+		b.queues.plain.add(Message{Kind: KindBroadcast, From: origin, Payload: bytes.Clone(payload)})
 	}
 	return key, isNew, nil
 }

@@ -16,13 +16,13 @@ import (
 
 func TestBroadcastsBeyondTheQueueAreCounted(t *testing.T) {
 	receiver := handlerFor(t, 2, WireCompact)
-	receiver.broadcasts.waiting.wanted.Store(true)
+	receiver.broadcasts.queues.plain.wanted.Store(true)
 	for range 5 {
 		if _, spread, _ := receiver.Receive(newBroadcast(someID(t, 1), nil), someID(t, 3)); !spread {
 			t.Error("a slow owner must not keep others from hearing it")
 		}
 	}
-	if _, got := receiver.broadcasts.waiting.lost(); got != 3 {
+	if _, got := receiver.broadcasts.queues.plain.lost(); got != 3 {
 		t.Errorf("%d lost, want 3", got)
 	}
 }
@@ -58,7 +58,7 @@ func TestManyBroadcastsAtOnceReachEverybody(t *testing.T) {
 func handlerFor(t testing.TB, n int, wire Wire) payloads {
 	l := loopOf(t, someID(t, n))
 	l.wire = wire
-	return payloads{&shared{loop: l}, &broadcasts{waiting: newWaitingMessages(2), wire: wire}}
+	return payloads{&shared{loop: l}, &broadcasts{queues: newQueues(2), wire: wire}}
 }
 
 // A broadcast in the name of a member, true or not, blocks no other one.
@@ -72,11 +72,11 @@ func TestEachBroadcastIsDeliveredOnce(t *testing.T) {
 		waiting int
 	}{{"ours", newBroadcast(someID(t, 2), nil), true, 0}, {"new", first, true, 1}, {"again", first, false, 1}, {"another", second, true, 2}} {
 		_, spread, err := d.Receive(step.item, someID(t, 3))
-		if spread != step.spread || err != nil || len(d.broadcasts.waiting.broadcasts) != step.waiting {
-			t.Errorf("%s: spread %v, %d wait, %v", step.what, spread, len(d.broadcasts.waiting.broadcasts), err)
+		if spread != step.spread || err != nil || len(d.broadcasts.queues.plain.broadcasts) != step.waiting {
+			t.Errorf("%s: spread %v, %d wait, %v", step.what, spread, len(d.broadcasts.queues.plain.broadcasts), err)
 		}
 	}
-	if got, _ := d.broadcasts.waiting.first(); string(got.Payload) != "same" || got.From != someID(t, 1) {
+	if got, _ := d.broadcasts.queues.plain.first(); string(got.Payload) != "same" || got.From != someID(t, 1) {
 		t.Errorf("delivered %+v", got)
 	}
 }
@@ -89,11 +89,11 @@ func TestBroadcastOnFocasWireIsOfItsSender(t *testing.T) {
 		spread bool
 	}{{"theirs", 1, true}, {"theirs", 3, false}, {"ours", 2, true}, {"ours", 3, false}} {
 		_, spread, err := d.Receive([]byte(step.item), someID(t, step.from))
-		if err != nil || spread != step.spread || len(d.broadcasts.waiting.broadcasts) != 1 {
-			t.Errorf("%q from %d: spread %v, %d wait, %v", step.item, step.from, spread, len(d.broadcasts.waiting.broadcasts), err)
+		if err != nil || spread != step.spread || len(d.broadcasts.queues.plain.broadcasts) != 1 {
+			t.Errorf("%q from %d: spread %v, %d wait, %v", step.item, step.from, spread, len(d.broadcasts.queues.plain.broadcasts), err)
 		}
 	}
-	if got, _ := d.broadcasts.waiting.first(); got.From != someID(t, 1) || string(got.Payload) != "theirs" {
+	if got, _ := d.broadcasts.queues.plain.first(); got.From != someID(t, 1) || string(got.Payload) != "theirs" {
 		t.Errorf("delivered %+v", got)
 	}
 }
@@ -119,7 +119,7 @@ func TestPayloadsAreSortedByTheirFirstByteOnlyOnOurWire(t *testing.T) {
 	wantError(t, "unknown kind", err, errBroadcast)
 	p := handlerFor(t, 0, WireFoca)
 	p.Receive(replica.WantAll(), ann)
-	m, _ := p.broadcasts.waiting.first()
+	m, _ := p.broadcasts.queues.plain.first()
 	equal(t, "payload on foca's wire", m.Payload, replica.WantAll())
 }
 

@@ -22,13 +22,13 @@ const quickAnswer = 50 * time.Millisecond
 func (d *deliveries) beginDownload(m message, mayWait bool) *download {
 	number, _, _, ok := readRequest(m.body)
 	p := d.history.past[messageNumber{m.from.Addr(), number}]
-	if !ok || p == nil || m.kind != messageTimed && m.kind != messageAgain {
+	if !ok || p == nil || m.kind != messageTimed && m.kind != messageAgain && m.kind != messageTopic {
 		return nil
 	}
 	p.downloads.Add(1)
 	d.history.downloads.Add(1)
 	w := &download{deliveries: d, past: p, began: time.Now()}
-	if r := p.request; mayWait && m.kind == messageTimed && r != nil && r.toStream == nil {
+	if r := p.request; mayWait && m.kind != messageAgain && r != nil && r.toStream == nil {
 		r.isAwaited, r.toStream, w.awaited = true, make(chan []byte, 1), r
 	}
 	return w

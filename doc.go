@@ -24,11 +24,14 @@
 // finds the cluster again after a restart.
 //
 // Members can also talk to each other. [Node.Send] sends a payload to one member, [Node.Broadcast]
-// to all, and [Node.Request] returns an answer. [Node.Receive] returns what other members sent. A
-// [Node.Map] is a map that all members share, even those that join later.
+// to all, and [Node.Request] returns an answer. [Node.Receive] returns what other members sent, and a
+// [Topic] keeps the messages of one component apart. A [Node.Map] is a map that all members share, even
+// those that join later.
+//
+// Package admin serves a web UI and an HTTP API for a node, and module prom has its metrics.
 //
 // Two members may see different members for a while. They agree soon after the network lets them.
-// There is no leader and no quorum: use a system for consensus to decide something only once.
+// There is no leader and no quorum: use a consensus system to decide something only once.
 //
 // With [Config.Keys] everything is encrypted and authenticated, and keys can be replaced while the
 // cluster runs. Without keys, anybody who can send a packet to a member can take part in the

@@ -64,7 +64,7 @@ func (f *features) ask(ctx context.Context, to ID) (feature.Set, error) {
 			return 0, ErrClosed
 		}
 	}
-	return 0, fmt.Errorf("selkie: no answer from %v", to.Addr())
+	return 0, fmt.Errorf("%w from %v", errAgain, to.Addr())
 }
 
 // askByStream passes the answer of a stream to the request with a number.

@@ -5,7 +5,7 @@ import (
 	"runtime/debug"
 	"strings"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/swim"
@@ -32,7 +32,7 @@ func TestNodeAnswersInspectionsItself(t *testing.T) {
 		_, err = survey(strings.Repeat("a ", inspect.MaxSurveyed))
 		equal(t, "too many addresses are refused", err != nil, true)
 		wantError(t, "too many at once", atOnce(maxInspections+1, func() error { _, err := survey(addr(0)); return err }), swim.ErrFull)
-		time.Sleep(time.Second)
+		synctest.Wait()
 		equal(t, "received", got.Load(), 0)
 	})
 }

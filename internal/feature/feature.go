@@ -27,10 +27,12 @@ const (
 	KeptStreams Set = 1 << 2
 	// Deadlines says that it takes questions with a deadline, and receipts.
 	Deadlines Set = 1 << 3
+	// Topics says that it takes messages and questions for topics.
+	Topics Set = 1 << 4
 )
 
 // Ours are the features of this version.
-const Ours = Announces | Calls | KeptStreams | Deadlines
+const Ours = Announces | Calls | KeptStreams | Deadlines | Topics
 
 // Has reports whether s has all features of another set.
 func (s Set) Has(all Set) bool { return s&all == all }

@@ -3,37 +3,49 @@ package spread
 import (
 	"context"
 	"encoding/binary"
-	"errors"
-	"fmt"
 	"maps"
 	"math"
-	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/courier"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // Broadcasts delivers items once, and in order, at every other member that was running when they were
-// sent. Its methods may be called concurrently.
+// sent. Each topic has an order and an outbox of its own, so that none waits for another. Its methods
+// may be called concurrently.
 //
-//	question  sender u64 | after u64 | missed u64 | items
+//	question  sender u64 | after u64 | missed u64 | length u8, topic | items
 //	answer    how many items were taken u32 | newcomers
 //
-// The sender is a random number for a process. It leaves out the items from before the member started.
+// The sender is a random number for a topic of a process. It leaves out the items from before the member
+// started.
 type Broadcasts struct {
-	out     outbox[[]byte]
+	cfg     BroadcastsConfig
+	cluster Cluster
 	older   gossiper
 	starts  starts
-	sender  uint64
-	deliver func(item []byte) bool
 	missed  atomic.Uint64
 
-	mu      sync.Mutex
+	mu      sync.Mutex // guards senders, and is held while items are delivered
 	senders map[uint64]position
+
+	ours sync.Map // of *channel by their topics
+}
+
+// A BroadcastsConfig configures [Broadcasts].
+type BroadcastsConfig struct {
+	Period time.Duration // of the protocol
+	// Limit is how many items of one of our topics may be on their way.
+	Limit int
+	// HasJoined reports whether the search for the cluster is over. Until then no item is dropped.
+	HasJoined func() bool
+	// Receiver returns the function that takes the items of a topic, or nil if we do not have it. Neither may
+	// wait. The function returns false if the sender is to offer the item again in a moment.
+	Receiver func(topic string) func(item []byte) bool
 }
 
 // A position is the latest item of another member that we have taken.
@@ -43,93 +55,46 @@ type position struct {
 }
 
 const (
-	broadcastsHead = 3 * 8
+	broadcastsHead = 3*8 + 1
 	maxSenders     = 1 << 18
 )
 
-// NewBroadcasts returns the part. At most limit items of ours are on their way. None is dropped before
-// hasJoined reports true. deliver must not wait. It returns false if the sender is to offer the item
-// again in a moment.
-func NewBroadcasts(cluster Cluster, period time.Duration, limit int, hasJoined func() bool, deliver func(item []byte) bool) *Broadcasts {
-	b := &Broadcasts{sender: rand.Uint64(), deliver: deliver, senders: make(map[uint64]position)}
-	b.out = outbox[[]byte]{cluster: cluster, period: period, limit: limit, keep: patience(period), send: b.send, hasJoined: hasJoined}
-	b.older = newGossiper(cluster)
-	b.starts = starts{cluster: cluster, quick: period / 4, ours: time.Now(), known: make(map[swim.ID]time.Time)}
-	return b
+// NewBroadcasts returns the part.
+func NewBroadcasts(cluster Cluster, cfg BroadcastsConfig) *Broadcasts {
+	return &Broadcasts{
+		cfg: cfg, cluster: cluster, older: newGossiper(cluster), senders: make(map[uint64]position),
+		starts: starts{cluster: cluster, quick: cfg.Period / 4, ours: time.Now(), known: make(map[swim.ID]time.Time)},
+	}
 }
 
-// Add sends an item, and keeps it. The error wraps [swim.ErrFull], or is the refusal of the node.
-func (b *Broadcasts) Add(item []byte) error {
-	err := b.out.offer(item)
-	if errors.Is(err, swim.ErrFull) {
-		b.out.update()
-		err = b.out.offer(item)
+// Add sends an item of a topic, and keeps it. The name has at most 255 bytes. Members of dc9418c get only the
+// topic without a name. The error wraps [swim.ErrFull], or is the refusal of the node.
+func (b *Broadcasts) Add(topic string, item []byte) error {
+	c, ok := b.ours.Load(topic)
+	if !ok {
+		c, _ = b.ours.LoadOrStore(topic, b.newChannel(topic))
 	}
-	if errors.Is(err, swim.ErrFull) {
-		return fmt.Errorf("%w: %d broadcasts have not reached every member yet", err, b.out.limit)
-	}
-	return err
+	return c.(*channel).add(item)
 }
 
-func (b *Broadcasts) send(ctx context.Context, to swim.ID, next batch[[]byte]) (receipt, error) {
-	taken, err := b.call(ctx, to, next)
-	if errors.Is(err, courier.ErrOlder) {
-		taken = b.older.gossip(next.after, len(next.items), func(i int) []byte { return next.items[i].value })
-	} else if err != nil {
-		return receipt{}, err
+func (b *Broadcasts) channels() (all []*channel) {
+	for _, c := range b.ours.Range {
+		all = append(all, c.(*channel))
 	}
-	b.out.markSafe(next.after + uint64(taken))
-	return receipt{taken: taken}, nil
-}
-
-// call returns how many items of a batch the member has taken, or need not take.
-func (b *Broadcasts) call(ctx context.Context, to swim.ID, next batch[[]byte]) (int, error) {
-	started, err := b.starts.of(ctx, to)
-	if err != nil {
-		return 0, err
-	}
-	if next.missedAt.Before(started) {
-		next.missed = 0
-	}
-	first := 0
-	for first < len(next.items) && next.items[first].added.Before(started) {
-		first++
-	}
-	question := []byte{forBroadcasts}
-	for _, number := range []uint64{b.sender, next.after + uint64(first), next.missed} {
-		question = binary.BigEndian.AppendUint64(question, number)
-	}
-	end := first
-	for ; end < len(next.items) && len(question) < next.size; end++ {
-		question = replica.AppendItem(question, next.items[end].value)
-	}
-	answer, err := b.out.cluster.Call(ctx, to, question, 4)
-	if err != nil {
-		return 0, err
-	}
-	if len(answer) < 4 || binary.BigEndian.Uint32(answer) > uint32(end-first) {
-		return 0, errMalformed
-	}
-	b.awaitNewcomers(ctx, answer[4:])
-	return first + int(binary.BigEndian.Uint32(answer)), nil
-}
-
-// awaitNewcomers waits until we know the members that another one has just let in, for at most a period.
-// Meanwhile the outbox keeps the items, which they need too.
-func (b *Broadcasts) awaitNewcomers(ctx context.Context, newcomers []byte) {
-	for waited := 0; waited < roundsInPeriod && !b.out.cluster.KnowsNewcomers(newcomers); waited++ {
-		if sleep(ctx, b.out.period/roundsInPeriod, nil) != nil {
-			return
-		}
-	}
+	return all
 }
 
 func (b *Broadcasts) answer(question []byte) ([]byte, error) {
-	if len(question) < broadcastsHead {
+	if len(question) < broadcastsHead || len(question) < broadcastsHead+int(question[broadcastsHead-1]) {
 		return nil, errMalformed
 	}
 	number := func(i int) uint64 { return binary.BigEndian.Uint64(question[8*i:]) }
 	sender, after, missed := number(0), number(1), number(2)
+	end := broadcastsHead + int(question[broadcastsHead-1])
+	deliver := b.cfg.Receiver(string(question[broadcastsHead:end]))
+	if deliver == nil { // nothing is lost
+		deliver, missed = func([]byte) bool { return true }, 0
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	at, isKnown := b.senders[sender]
@@ -143,49 +108,44 @@ func (b *Broadcasts) answer(question []byte) ([]byte, error) {
 		b.missed.Add(min(missed, after-at.number))
 	}
 	taken := uint64(0)
-	for item := range replica.Items(question[broadcastsHead:]) {
-		if after+taken >= at.number && !b.deliver(item) {
+	for item := range replica.Items(question[end:]) {
+		if after+taken >= at.number && !deliver(item) {
 			break
 		}
 		taken++
 	}
 	b.senders[sender] = position{max(at.number, after+taken), time.Now()}
-	return b.out.cluster.AppendNewcomers(binary.BigEndian.AppendUint32(nil, uint32(taken))), nil
+	return b.cluster.AppendNewcomers(binary.BigEndian.AppendUint32(nil, uint32(taken))), nil
 }
 
 // Expire forgets the senders that have long stopped repeating anything, and tells members that are back
 // what they have missed. It is called now and then.
 func (b *Broadcasts) Expire() {
-	b.out.remind()
+	for _, c := range b.channels() {
+		c.out.remind()
+	}
 	b.starts.expire()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	maps.DeleteFunc(b.senders, func(_ uint64, at position) bool { return time.Since(at.heard) > 120*b.out.keep })
+	maps.DeleteFunc(b.senders, func(_ uint64, at position) bool { return time.Since(at.heard) > 120*patience(b.cfg.Period) })
 }
 
 // HasUnsent reports whether some items have reached no other member.
 func (b *Broadcasts) HasUnsent() bool {
-	s := b.out.standing()
-	return s.safe < s.last
+	return slices.ContainsFunc(b.channels(), func(c *channel) bool {
+		s := c.out.standing()
+		return s.safe < s.last
+	})
 }
 
 // HandOver waits until every active member has all items, or has counted those that it missed.
 func (b *Broadcasts) HandOver(ctx context.Context) error {
-	for b.out.hurry() > 0 {
-		progress, members := b.out.progress.next(), b.out.update()
-		switch s := b.out.standing(); {
-		case s.lacked > 0:
-			b.out.remind()
-			if err := sleep(ctx, b.out.period/10, progress); err != nil {
-				return fmt.Errorf("%d broadcasts have not reached every member: %w", s.lacked, err)
-			}
-		case s.safe < s.last && len(members.Active()) == 0 && members.anyDown():
-			return fmt.Errorf("%d broadcasts have reached nobody: the other members are down", s.last-s.safe)
-		default:
-			b.older.linger(ctx, b.out.period)
-			return nil
+	for _, c := range b.channels() {
+		if err := c.handOver(ctx); err != nil {
+			return err
 		}
 	}
+	b.older.linger(ctx, b.cfg.Period)
 	return nil
 }
 
@@ -198,6 +158,10 @@ type BroadcastStats struct {
 
 // Stats returns the counters.
 func (b *Broadcasts) Stats() BroadcastStats {
-	s := b.out.standing()
-	return BroadcastStats{s.pending, s.abandoned, b.missed.Load()}
+	all := BroadcastStats{Missed: b.missed.Load()}
+	for _, c := range b.channels() {
+		s := c.out.standing()
+		all.Pending, all.Abandoned = all.Pending+s.pending, all.Abandoned+s.abandoned
+	}
+	return all
 }

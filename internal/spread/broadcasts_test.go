@@ -50,11 +50,15 @@ func (p *pair) Call(ctx context.Context, _ swim.ID, question []byte, _ int) ([]b
 }
 
 func (p *pair) newBroadcasts() *Broadcasts {
-	return NewBroadcasts(p, time.Second, 10, func() bool { return true }, func(item []byte) bool {
+	deliver := func(item []byte) bool {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		p.got = append(p.got, string(item))
 		return true
+	}
+	return NewBroadcasts(p, BroadcastsConfig{
+		Period: time.Second, Limit: 10, HasJoined: func() bool { return true },
+		Receiver: func(string) func([]byte) bool { return deliver },
 	})
 }
 
@@ -73,7 +77,7 @@ func TestSlowCallsBringANewProcessOnlyLaterBroadcasts(t *testing.T) {
 			p := &pair{t: t}
 			b := p.newBroadcasts()
 			add := func(item string) {
-				if err := b.Add([]byte(item)); err != nil {
+				if err := b.Add("", []byte(item)); err != nil {
 					t.Fatal(err)
 				}
 			}

@@ -1,0 +1,153 @@
+package selkie
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A letter is a message or question of the owner. It is the rest of a request, see [requests]:
+//
+//	payload, question  age | payload
+//	timed              age | time left | payload
+//	topic              length u8, name | kind u8 | as a payload, or as timed
+type letter struct {
+	kind      messageKind // not messageTopic
+	topic     string
+	age, left time.Duration
+	payload   []byte
+}
+
+const maxTopicHead = 1 + maxTopicName + 1
+
+// head returns the kind of the request for a letter, and its rest up to the payload.
+func (l letter) head() (kind messageKind, b []byte) {
+	if kind = l.kind; l.topic != "" {
+		kind, b = messageTopic, append(append([]byte{byte(len(l.topic))}, l.topic...), byte(l.kind))
+	}
+	if b = appendAge(b, l.age); l.kind == messageTimed {
+		b = appendAge(b, l.left)
+	}
+	return kind, b
+}
+
+// readLetter reads the rest of a request. The payload points into it.
+func readLetter(kind messageKind, rest []byte) (l letter, ok bool) {
+	if l.kind = kind; kind == messageTopic {
+		name, inner, _ := cutShort(rest)
+		if len(name) == 0 || len(inner) == 0 || messageKind(inner[0]) != messagePayload && messageKind(inner[0]) != messageTimed {
+			return l, false
+		}
+		l.topic, l.kind, rest = string(name), messageKind(inner[0]), inner[1:]
+	}
+	if l.age, l.payload, ok = readAge(rest); ok && l.kind == messageTimed {
+		l.left, l.payload, ok = readAge(l.payload)
+	}
+	return l, ok
+}
+
+// appendAge appends how long ago a message was first sent, in milliseconds.
+func appendAge(b []byte, age time.Duration) []byte {
+	return binary.AppendUvarint(b, uint64(min(age.Milliseconds(), math.MaxUint32)))
+}
+
+// maxAge is the most bytes of an age.
+const maxAge = binary.MaxVarintLen32
+
+// readAge reads an age from the start of b.
+func readAge(b []byte) (age time.Duration, rest []byte, ok bool) {
+	ms, n := binary.Uvarint(b)
+	if n <= 0 || ms > math.MaxUint32 {
+		return 0, nil, false
+	}
+	return time.Duration(ms) * time.Millisecond, b[n:], true
+}
+
+// An outcome is the result of a message or request at its receiver. Its encoding is
+//
+//	number 8 | outcome 1 | answer
+type outcome uint8
+
+const (
+	outcomeTaken     outcome = iota // the message waits for the owner, or was received
+	outcomeWaits                    // the request waits for the owner, or for its answer
+	outcomeAnswered                 // the answer follows
+	outcomeLarge                    // there is an answer, to be asked for over a stream
+	outcomeForgotten                // the request may have been answered, but the answer was forgotten
+	outcomeFull                     // too many wait for the owner
+	outcomeTooBig                   // for the receiver
+	outcomeUnwanted                 // the owner does not call Receive
+	outcomeGone                     // the receiver has another generation
+	outcomeLater                    // the receiver waits for the name and tags of the sender; try again
+	outcomeOwed                     // only in the history: the caller may still lack the answer
+	outcomeNoTopic                  // the receiver does not have the topic
+	numOutcomes
+)
+
+const outcomeSize = 8 + 1
+
+// anyRoom is how much room a stream has for an answer.
+const anyRoom = math.MaxInt
+
+// appendOutcome appends the encoding of an outcome. If there is no room for the answer, the outcome
+// only announces it.
+func appendOutcome(number uint64, result outcome, answer []byte, room int) []byte {
+	if outcomeSize+len(answer) > room {
+		result, answer = outcomeLarge, nil
+	}
+	b := binary.BigEndian.AppendUint64(make([]byte, 0, outcomeSize+len(answer)), number)
+	return append(append(b, byte(result)), answer...)
+}
+
+// readOutcome parses an outcome without its number.
+func readOutcome(b []byte) (result outcome, answer []byte) {
+	if len(b) == 0 {
+		return numOutcomes, nil
+	}
+	return outcome(b[0]), b[1:]
+}
+
+// isRefusal reports whether a copy was refused in a way that the receiver does not remember, so that it may
+// take another one.
+func (o outcome) isRefusal() bool {
+	return o == outcomeFull || o == outcomeUnwanted || o == outcomeNoTopic
+}
+
+// err returns the error for the sender.
+func (o outcome) err(to ID) error {
+	switch o {
+	case outcomeTaken:
+		return nil
+	case outcomeForgotten:
+		return &refusedError{to, "it does not know any more whether it answered this", ErrUnconfirmed}
+	case outcomeFull:
+		return &refusedError{to, "too many messages wait for it", swim.ErrFull}
+	case outcomeTooBig:
+		return &refusedError{to, "it takes only smaller messages", swim.ErrTooBig}
+	case outcomeUnwanted:
+		return &refusedError{to, "it takes no messages", errors.ErrUnsupported}
+	case outcomeNoTopic:
+		return fmt.Errorf("%w: %v", ErrNoTopic, to.Addr())
+	case outcomeGone:
+		return fmt.Errorf("%w: %v", ErrNotMember, to)
+	}
+	return errMessage
+}
+
+// A refusedError has the reason why a member refused a message. The text of its cause is about
+// packets, so it has one of its own.
+type refusedError struct {
+	by    ID
+	why   string
+	cause error // or nil
+}
+
+func (e *refusedError) Error() string {
+	return fmt.Sprintf("selkie: refused by %v: %s", e.by.Addr(), e.why)
+}
+
+func (e *refusedError) Unwrap() error { return e.cause }

@@ -1,0 +1,77 @@
+package selkie
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// Limits of topics.
+const (
+	maxTopics    = 256
+	maxTopicName = 255
+)
+
+// queues has the waiting messages of each topic. Any goroutine may call it.
+type queues struct {
+	plain *waitingMessages // of the topic without a name
+
+	mu    sync.Mutex
+	named map[string]*waitingMessages
+}
+
+func newQueues(most int) *queues {
+	return &queues{plain: newWaitingMessages(most), named: make(map[string]*waitingMessages)}
+}
+
+// find returns the queue of a topic, or nil if the owner does not have it.
+func (q *queues) find(topic string) *waitingMessages {
+	if topic == "" {
+		return q.plain
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.named[topic]
+}
+
+// open returns the queue of a topic with a name, and adds it if need be.
+func (q *queues) open(topic string) (*waitingMessages, error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	switch {
+	case q.named[topic] != nil:
+	case len(topic) > maxTopicName:
+		return nil, &sizeError{"the name of the topic has", len(topic), maxTopicName}
+	case len(q.named) == maxTopics:
+		return nil, fmt.Errorf("selkie: topic %q: %w: a node has at most %d topics", topic, swim.ErrFull, maxTopics)
+	default:
+		q.named[topic] = newWaitingMessages(q.plain.most)
+	}
+	return q.named[topic], nil
+}
+
+func (q *queues) all() []*waitingMessages {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return slices.AppendSeq([]*waitingMessages{q.plain}, maps.Values(q.named))
+}
+
+// lost returns how many messages found no place.
+func (q *queues) lost() (direct, broadcasts uint64) {
+	for _, w := range q.all() {
+		d, b := w.lost()
+		direct, broadcasts = direct+d, broadcasts+b
+	}
+	return direct, broadcasts
+}
+
+func (q *queues) check() (err error) {
+	for _, w := range q.all() {
+		err = errors.Join(err, w.check())
+	}
+	return err
+}

@@ -1,0 +1,126 @@
+package selkie
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"sync"
+)
+
+// ErrNoTopic means that a member has not called [Node.Topic] with the name, or is too old to have topics.
+var ErrNoTopic = errors.New("selkie: the member does not have the topic")
+
+// A Topic carries the messages of one component of a program. They arrive only at the topic of the same name,
+// and never in [Node.Receive]. Each topic has queues of its own, with the limits of those of the node, so a
+// component that is slow or busy delays no other.
+//
+// Its methods are those of a [Node], with the same promises, and may be called from any goroutine.
+type Topic struct {
+	node    *Node
+	name    string
+	waiting *waitingMessages
+	err     error // why the topic cannot be used
+}
+
+// Topic returns the topic with a name. The node has it from the first call until it is closed, so make that
+// call right after [Start]. The empty name stands for the messages of the node itself.
+//
+// A name may have 255 bytes, and a node 256 topics. Beyond that the methods of the topic return an error
+// that wraps [swim.ErrTooBig] or [swim.ErrFull], and Receive logs it and ends at once. With [WireFoca], which
+// has no topics, the error is errors.ErrUnsupported.
+func (n *Node) Topic(name string) *Topic {
+	if name == "" {
+		return n.plain
+	}
+	t := &Topic{node: n, name: name, err: errForeign}
+	if !n.wire.Foreign() {
+		t.waiting, t.err = n.deliveries.queues.open(name)
+	}
+	return t
+}
+
+// Send is [Node.Send] for the topic. If the member does not have it, Send returns [ErrNoTopic] at once.
+func (t *Topic) Send(ctx context.Context, to ID, payload []byte) error {
+	_, err := t.exchange(ctx, messagePayload, to, payload)
+	return err
+}
+
+// Request is [Node.Request] for the topic. If the member does not have it, Request returns [ErrNoTopic] at
+// once.
+func (t *Topic) Request(ctx context.Context, to ID, question []byte) (answer []byte, err error) {
+	return t.exchange(ctx, messageQuestion, to, question)
+}
+
+func (t *Topic) exchange(ctx context.Context, kind messageKind, to ID, payload []byte) ([]byte, error) {
+	if t.err != nil {
+		return nil, t.err
+	}
+	return t.node.deliveries.exchange(ctx, kind, t.name, to, payload)
+}
+
+// maxAtOnce is how many members are asked at the same time.
+const maxAtOnce = 128
+
+// RequestAll is [Node.RequestAll] for the topic. The response of a member without it has [ErrNoTopic].
+func (t *Topic) RequestAll(ctx context.Context, question []byte, members iter.Seq[Member]) iter.Seq[Response] {
+	return func(yield func(Response) bool) {
+		var all []Member
+		for m := range members {
+			if m.State.Active() {
+				all = append(all, m)
+			}
+		}
+		ctx, cancel := context.WithCancel(ctx)
+		var asking sync.WaitGroup
+		defer asking.Wait()
+		defer cancel()
+		responses := make(chan Response, maxAtOnce)
+		asked := 0
+		for answered := range all {
+			for ; asked < min(answered+maxAtOnce, len(all)); asked++ {
+				m := all[asked]
+				asking.Go(func() {
+					answer, err := t.Request(ctx, m.ID, question)
+					responses <- Response{m, answer, err}
+				})
+			}
+			if !yield(<-responses) {
+				return
+			}
+		}
+	}
+}
+
+// Broadcast is [Node.Broadcast] for the topic. Members without it ignore the payload. Broadcasts of different
+// topics may overtake each other.
+func (t *Topic) Broadcast(payload []byte) error {
+	switch n := t.node; {
+	case t.err != nil:
+		return t.err
+	case n.wire.Foreign():
+		return n.gossip(payload)
+	default:
+		return n.broadcasts.send(n.Self().ID, t.name, payload)
+	}
+}
+
+// Receive is [Node.Receive] for the topic.
+func (t *Topic) Receive(ctx context.Context) iter.Seq[Message] {
+	return func(yield func(Message) bool) {
+		if t.err != nil {
+			t.node.log.Error("a topic receives nothing", "error", t.err)
+			return
+		}
+		t.waiting.enter()
+		defer t.waiting.exit()
+		for {
+			m, ok := t.waiting.next(ctx.Done(), t.node.ctx.Done())
+			if ok && m.request != nil && !m.request.admit() {
+				continue
+			}
+			if !ok || !yield(m) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,163 @@
+package selkie
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/inspect"
+	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+// serveTopic answers each request with the name of the topic, and counts the messages.
+func serveTopic(t *testing.T, n *Node, name string) *atomic.Int64 {
+	var got atomic.Int64
+	messages := n.Topic(name).Receive(t.Context())
+	go func() {
+		for m := range messages {
+			if got.Add(1); m.Kind == KindRequest {
+				must(t, m.Respond(append([]byte(name), m.Payload...)))
+			}
+		}
+	}()
+	synctest.Wait()
+	return &got
+}
+
+func TestTopicsKeepTheirMessagesApart(t *testing.T) {
+	onLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*Node) {
+		names := []string{"", "cache", strings.Repeat("x", maxTopicName)}
+		var counts [][]*atomic.Int64
+		for _, name := range names {
+			counts = append(counts, []*atomic.Int64{serveTopic(t, nodes[0], name), serveTopic(t, nodes[1], name)})
+		}
+		for i, name := range names {
+			topic := nodes[0].Topic(name)
+			for range i + 1 {
+				must(t, topic.Broadcast([]byte("to all")))
+			}
+			for _, size := range []int{0, 1200, 1 << 19} {
+				payload := bytes.Repeat([]byte{'p'}, size)
+				must(t, topic.Send(t.Context(), nodes[1].Self().ID, payload))
+				for r := range topic.RequestAll(t.Context(), payload, nodes[0].Members()) {
+					must(t, r.Err)
+					equal(t, "the answer is that of the topic", string(r.Payload) == name+string(payload), true)
+				}
+			}
+		}
+		time.Sleep(time.Second)
+		for i, got := range counts {
+			equal(t, "messages at the sender and the other member", []int64{got[0].Load(), got[1].Load()}, []int64{3, int64(6 + i + 1)})
+		}
+		answer, err := nodes[0].Topic("cache").Request(t.Context(), nodes[1].Self().ID, []byte(inspect.VersionQuestion))
+		must(t, err)
+		equal(t, "a topic reserves no payload", string(answer), "cache"+inspect.VersionQuestion)
+		must(t, nodes[0].Topic(names[2]).Send(t.Context(), nodes[1].Self().ID, make([]byte, 1<<20)))
+	})
+}
+
+func TestMemberWithoutTheTopicRefusesAtOnceAndLosesNothing(t *testing.T) {
+	onLAN(t, 3, func(t *testing.T, _ *mem.Network, nodes []*Node) {
+		in(t, nodes[2], func() { nodes[2].features.ours = 0 })
+		nodes[0].features.Note(nodes[2].Self().ID, 0)
+		got, topic := countMessages(nodes...), nodes[0].Topic("cache")
+		for _, other := range nodes[1:] {
+			began := time.Now()
+			_, err := topic.Request(t.Context(), other.Self().ID, make([]byte, 5000))
+			wantError(t, "Request", err, ErrNoTopic)
+			wantError(t, "Send", topic.Send(t.Context(), other.Self().ID, nil), ErrNoTopic)
+			atMost(t, "both", time.Since(began), 20*time.Millisecond)
+		}
+		for range 3 {
+			for range 1000 {
+				must(t, topic.Broadcast(nil))
+			}
+			time.Sleep(time.Second)
+		}
+		must(t, nodes[0].Leave(t.Context()))
+		time.Sleep(5 * time.Second)
+		equal(t, "in Receive", got.Load(), 0)
+		for _, n := range nodes {
+			equal(t, "problems", n.Problems(), nil)
+		}
+	})
+}
+
+func TestStuckTopicDelaysNoOther(t *testing.T) {
+	onLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*Node) {
+		go nodes[1].Topic("stuck").Receive(t.Context())(func(Message) bool { <-t.Context().Done(); return false })
+		got, stuck, other, to := serveTopic(t, nodes[1], "other"), nodes[0].Topic("stuck"), nodes[0].Topic("other"), nodes[1].Self().ID
+		for stuck.Send(t.Context(), to, make([]byte, 1<<20)) == nil {
+		}
+		for i := 0; stuck.Broadcast(nil) == nil; i++ {
+			if i%500 == 0 {
+				time.Sleep(50 * time.Millisecond)
+			}
+		}
+		must(t, other.Broadcast(nil))
+		must(t, other.Send(t.Context(), to, make([]byte, 1<<20)))
+		time.Sleep(30 * time.Millisecond)
+		equal(t, "messages of the other topic", got.Load(), 2)
+		time.Sleep(5 * time.Second)
+		s := nodes[1].Stats()
+		equal(t, "the losses are counted", s.MessagesLost > 0 && s.BroadcastsLost > 0, true)
+	})
+}
+
+func TestTopicsHaveLimits(t *testing.T) {
+	withPair(t, func(t *testing.T, a, b *Node) {
+		for i := range maxTopics {
+			must(t, a.Topic(strconv.Itoa(i)).Broadcast(nil))
+		}
+		must(t, a.Topic("0").Broadcast(nil))
+		for name, want := range map[string]error{"one more": swim.ErrFull, strings.Repeat("x", maxTopicName+1): swim.ErrTooBig} {
+			wantError(t, "Broadcast", a.Topic(name).Broadcast(nil), want)
+			wantError(t, "Send", a.Topic(name).Send(t.Context(), b.Self().ID, nil), want)
+			for range a.Topic(name).Receive(t.Context()) {
+				t.Error("received")
+			}
+		}
+		must(t, a.Leave(t.Context()))
+		wantError(t, "after Leave", a.Topic("0").Broadcast(nil), swim.ErrLeft)
+	})
+}
+
+func TestSendToATopicEndsBesideASilentMember(t *testing.T) {
+	onLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		cutWhere(network, everyPath)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		wantError(t, "with a deadline", nodes[0].Topic("t").Send(ctx, nodes[1].Self().ID, nil), context.DeadlineExceeded)
+		wantError(t, "without one", nodes[0].Topic("t").Send(t.Context(), nodes[1].Self().ID, nil), ErrNotMember)
+	})
+}
+
+func TestFocasWireHasNoTopics(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := start(t, mem.NewNetwork(), addr(0), func(c *Config) { c.Wire = WireFoca })
+		wantError(t, "Broadcast", n.Topic("t").Broadcast([]byte("b")), errors.ErrUnsupported)
+	})
+}
+
+func FuzzLetter(f *testing.F) {
+	for _, l := range []letter{{kind: messagePayload}, {kind: messageTimed, topic: "t", age: time.Second, left: time.Hour}} {
+		kind, head := l.head()
+		f.Add(kind == messageTopic, append(head, "payload"...))
+	}
+	f.Fuzz(func(t *testing.T, hasTopic bool, rest []byte) {
+		l, ok := readLetter(map[bool]messageKind{false: messageTimed, true: messageTopic}[hasTopic], rest)
+		if !ok {
+			return
+		}
+		kind, head := l.head()
+		again, _ := readLetter(kind, append(head, l.payload...))
+		equal(t, "written and read", again, l)
+	})
+}
