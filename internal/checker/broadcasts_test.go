@@ -15,13 +15,18 @@ const maxPending = 1024
 
 type broadcast struct {
 	by        *process
+	topic     string
 	at        time.Time
 	size      int
 	isRefused bool
 	lacking   []*process // those that were active for the sender, and have not received it
 }
 
-type pair struct{ sender, receiver *process }
+// A pair has an order of its own for each topic.
+type pair struct {
+	sender, receiver *process
+	topic            string
+}
 
 // A broadcastModel knows who is owed which broadcast.
 type broadcastModel struct {
@@ -49,7 +54,7 @@ func (m *broadcastModel) refuse(number int) {
 	m.all[number].isRefused, m.all[number].lacking = true, nil
 }
 
-func (m *broadcastModel) receive(p *process, got []byte) *violation {
+func (m *broadcastModel) receive(p *process, topic string, got []byte) *violation {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	number := numberOf(got)
@@ -57,14 +62,17 @@ func (m *broadcastModel) receive(p *process, got []byte) *violation {
 		return violated("", "%v receives the broadcast %.20q, which nobody accepted", p, got)
 	}
 	b := m.all[number]
-	if number < m.next[pair{b.by, p}] {
+	if b.topic != topic {
+		return violated("", "%v receives broadcast %d of topic %q in %q", p, number, b.topic, topic)
+	}
+	if number < m.next[pair{b.by, p, topic}] {
 		return violated("", "%v receives broadcast %d of %v twice or out of order", p, number, b.by)
 	}
 	// Without a common clock, members can compare times only up to the delay of a message.
 	if late := p.started.Sub(b.at); late > time.Second || b.by == p {
 		return violated("", "%v receives broadcast %d of %v from %v before its start", p, number, b.by, late)
 	}
-	m.next[pair{b.by, p}] = number + 1
+	m.next[pair{b.by, p, topic}] = number + 1
 	b.lacking = slices.DeleteFunc(b.lacking, func(q *process) bool { return q == p })
 	return nil
 }
@@ -110,12 +118,12 @@ func (m *broadcastModel) settle(running []*process) {
 	}
 }
 
-func (c *cluster) broadcast(p *process, size int) error {
-	b := &broadcast{by: p, at: time.Now(), size: size}
+func (c *cluster) broadcast(p *process, topic string, size int) error {
+	b := &broadcast{by: p, topic: topic, at: time.Now(), size: size}
 	b.lacking = slices.DeleteFunc(c.running(), func(q *process) bool { return q == p || !p.sees(q) })
 	number := c.broadcasts.add(b)
-	err := p.Broadcast(payload(number, size))
-	c.note("broadcast", "%d of %v, %d bytes: %v", number, p, size, err)
+	err := p.Topic(topic).Broadcast(payload(number, size))
+	c.note("broadcast", "%d of %v in %q, %d bytes: %v", number, p, topic, size, err)
 	if err != nil {
 		c.broadcasts.refuse(number)
 		if !(errors.Is(err, swim.ErrTooBig) && size > 1000 || errors.Is(err, swim.ErrFull) && number >= maxPending) {
@@ -126,10 +134,10 @@ func (c *cluster) broadcast(p *process, size int) error {
 }
 
 func (c *cluster) someBroadcasts() {
-	p, count := c.anyProcess(), pick(c.rand, 1, 1, 3, 3, 10, 10, 50, 200, 1500)
+	p, topic, count := c.anyProcess(), c.anyTopic(), pick(c.rand, 1, 1, 3, 3, 10, 10, 50, 200, 1500)
 	c.note("", "%v broadcasts %d times", p, count)
 	for i := range count {
-		c.broadcast(p, pick(c.rand, 10, 10, 200, 200, 1000+c.rand.IntN(500)))
+		c.broadcast(p, topic, pick(c.rand, 10, 10, 200, 200, 1000+c.rand.IntN(500)))
 		if i == 1200 {
 			c.wait(100 * time.Millisecond)
 		}
@@ -146,7 +154,7 @@ func (c *cluster) mixedLoad() {
 		for _, p := range c.running() {
 			c.setMany(p, 10, 100)
 			for range 5 {
-				if err := c.broadcast(p, 200); err != nil && isFast {
+				if err := c.broadcast(p, c.anyTopic(), 200); err != nil && isFast {
 					c.fail("", "%v refuses a broadcast under moderate load: %v", p, err)
 				}
 			}

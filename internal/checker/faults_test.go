@@ -108,7 +108,7 @@ func (c *cluster) stopOne() {
 	}
 	c.setMany(p, pick(c.rand, 0, 3, 100), 100)
 	for range pick(c.rand, 0, 3, 100) {
-		c.broadcast(p, 200)
+		c.broadcast(p, c.anyTopic(), 200)
 	}
 	c.stop(p)
 	if p.host != c.hosts[0] && c.rand.IntN(3) == 0 {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -115,24 +116,31 @@ func (c *cluster) startAll() {
 
 func (c *cluster) receive(p *process) {
 	ctx, cancel := context.WithCancel(c.t.Context())
-	done := make(chan struct{})
+	var receivers sync.WaitGroup
 	p.stopReceiving = func() {
 		cancel()
-		<-done
+		receivers.Wait()
 		p.stopReceiving, p.wasSlow = nil, true
 	}
-	go func() {
-		defer close(done)
-		for m := range p.Receive(ctx) {
-			if m.Kind == selkie.KindBroadcast {
-				c.require(c.broadcasts.receive(p, m.Payload))
-			} else {
-				c.serve(p, m)
+	for _, topic := range topics {
+		messages := p.Topic(topic).Receive(ctx)
+		receivers.Go(func() {
+			for m := range messages {
+				if m.Kind == selkie.KindBroadcast {
+					c.require(c.broadcasts.receive(p, topic, m.Payload))
+				} else {
+					c.serve(p, topic, m)
+				}
+				sleep(time.Duration(p.delay.Load()))
 			}
-			sleep(time.Duration(p.delay.Load()))
-		}
-	}()
+		})
+	}
 }
+
+// topics are those of every process. The first stands for the node itself.
+var topics = []string{"", "first", "second"}
+
+func (c *cluster) anyTopic() string { return pick(c.rand, topics...) }
 
 // stop ends a process in any way.
 func (c *cluster) stop(p *process) { pick(c.rand, c.leave, c.shutDown, c.crash)(p) }
@@ -157,7 +165,7 @@ func (c *cluster) leave(p *process) {
 	if err != nil && wasCalm && c.hasStreams() {
 		c.fail("", "%v cannot leave a calm cluster: %v", p, err)
 	}
-	for _, err := range []error{p.Map(plainMap).Set("late", nil), p.Broadcast([]byte("late"))} {
+	for _, err := range []error{p.Map(plainMap).Set("late", nil), p.Topic(c.anyTopic()).Broadcast([]byte("late"))} {
 		if !errors.Is(err, swim.ErrLeft) {
 			c.fail("", "a write or broadcast of %v after Leave returns %v", p, err)
 		}
