@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/selkie-go/selkie/foca"
+	"github.com/selkie-go/selkie/internal/link"
 	"github.com/selkie-go/selkie/internal/spread"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -68,7 +69,7 @@ var errBroadcast = errors.New("selkie: not a broadcast of a node")
 func (b *broadcasts) send(self ID, topic string, payload []byte) error {
 	count := b.count.Add(1)
 	item := append([]byte{broadcastItem}, confirmedTag...)
-	item = appendID(append(item, byte(count>>16), byte(count>>8), byte(count)), self)
+	item = link.AppendID(append(item, byte(count>>16), byte(count>>8), byte(count)), self)
 	if most := b.maxItem - len(item); len(payload) > most {
 		return &sizeError{"the broadcast has", len(payload), most}
 	}
@@ -84,7 +85,7 @@ func readBroadcast(item []byte) (origin ID, payload []byte, ok bool) {
 	if len(item) < broadcastHead || item[0] != broadcastItem {
 		return origin, nil, false
 	}
-	return readID(item[broadcastHead:])
+	return link.ReadID(item[broadcastHead:])
 }
 
 // receiver is [spread.BroadcastsConfig.Receiver].
@@ -95,7 +96,7 @@ func (b *broadcasts) receiver(topic string) func(item []byte) bool {
 	}
 	return func(item []byte) bool {
 		origin, payload, ok := readBroadcast(item)
-		if !ok || len(item) > maxDatagram {
+		if !ok || len(item) > link.MaxDatagram {
 			return true
 		}
 		return waiting.offer(Message{Kind: KindBroadcast, From: origin, Payload: bytes.Clone(payload)})

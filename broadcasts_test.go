@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/link"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -127,7 +128,7 @@ func TestPayloadsAreSortedByTheirFirstByteOnlyOnOurWire(t *testing.T) {
 func newBroadcast(origin ID, payload []byte) []byte {
 	head := [broadcastHead]byte{broadcastItem}
 	random(head[1:])
-	return append(appendID(head[:], origin), payload...)
+	return append(link.AppendID(head[:], origin), payload...)
 }
 
 func TestOverloadRefusesBroadcastsAndLosesOnlyThoseOfIdleReaders(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/courier"
+	"github.com/selkie-go/selkie/internal/link"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/internal/spread"
 	"github.com/selkie-go/selkie/swim"
@@ -52,7 +53,7 @@ func newCarrier(r *requests, f *features, p *presence, cfg swim.Config, handle f
 	c.Courier = courier.New(courier.Config{
 		Features: f.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: handle,
 		Go:   r.workers.Go, // the loop calls it
-		Room: max(cfg.MaxPacket-maxMessageHeader, courier.MinRoom), RoundTrip: cfg.RoundTrip,
+		Room: max(cfg.MaxPacket-link.MaxHeader, courier.MinRoom), RoundTrip: cfg.RoundTrip,
 	})
 	return c
 }
@@ -73,7 +74,7 @@ func (c *carrier) AppendNewcomers(b []byte) []byte {
 	defer c.mu.Unlock()
 	for _, n := range c.newcomers {
 		if time.Since(n.since) < 2*c.period {
-			b = appendID(b, n.id)
+			b = link.AppendID(b, n.id)
 		}
 	}
 	return b
@@ -81,7 +82,7 @@ func (c *carrier) AppendNewcomers(b []byte) []byte {
 
 // KnowsNewcomers implements [spread.Cluster].
 func (c *carrier) KnowsNewcomers(b []byte) bool {
-	for id, rest, ok := readID(b); ok; id, rest, ok = readID(rest) {
+	for id, rest, ok := link.ReadID(b); ok; id, rest, ok = link.ReadID(rest) {
 		r := c.current()
 		if m, isKnown := r.others[id.Addr()]; id.Addr() != r.self.ID.Addr() && (!isKnown || m.ID.Generation() < id.Generation()) {
 			return false
@@ -144,7 +145,7 @@ func (c *carrier) datagram(to ID, body []byte) error {
 	return c.requests.try(func() error {
 		err := c.requests.mayAsk(to)
 		if err == nil {
-			c.requests.send(messageCall, to, body)
+			c.requests.send(link.KindCall, to, body)
 		}
 		return err
 	})
@@ -155,10 +156,9 @@ func (c *carrier) stream(ctx context.Context, to ID, body []byte, opening, silen
 	if !r.self.Active() || !r.others.IsActive(to) {
 		return nil, ErrNotMember
 	}
-	ctx, dog := watchStream(ctx, opening, silence)
-	defer dog.stop()
-	err = c.requests.streams.askWith(ctx, to, outgoing{appendMessage(nil, messageCall, r.self.ID, to), body, dog}, func(m message) error {
-		result = m.body
+	question := link.Question{Head: link.AppendMessage(nil, link.KindCall, r.self.ID, to), Payload: body, Opening: opening, Silence: silence}
+	err = c.requests.streams.Ask(ctx, to, question, func(m link.Message) error {
+		result = m.Body
 		return nil
 	})
 	return result, err
@@ -173,24 +173,24 @@ func (c *carrier) relay(target ID) (ID, bool) {
 }
 
 // handleDatagram handles a piece of a call. The loop calls it.
-func (c *carrier) handleDatagram(m message) error {
+func (c *carrier) handleDatagram(m link.Message) error {
 	r := c.requests
 	if !r.isBetweenMembers(m) || !r.core.Self().Active() {
 		return ErrNotMember
 	}
-	reply, err := c.HandleDatagram(r.ctx, m.from, m.body)
+	reply, err := c.HandleDatagram(r.ctx, m.From, m.Body)
 	if reply != nil {
-		r.send(messageCall, m.from, reply)
+		r.send(link.KindCall, m.From, reply)
 	}
 	return err
 }
 
 // handleStream answers a call that came over a stream.
-func (c *carrier) handleStream(m message) ([]message, error) {
-	if r := c.current(); m.to != r.self.ID || !r.self.Active() || !r.others.IsActive(m.from) {
+func (c *carrier) handleStream(m link.Message) ([]link.Message, error) {
+	if r := c.current(); m.To != r.self.ID || !r.self.Active() || !r.others.IsActive(m.From) {
 		return nil, ErrNotMember
 	}
-	return []message{{messageDone, m.to, m.from, c.Answer(c.requests.ctx, m.body)}}, nil
+	return []link.Message{{Kind: link.KindDone, From: m.To, To: m.From, Body: c.Answer(c.requests.ctx, m.Body)}}, nil
 }
 
 // Gossip implements [spread.Cluster]. Entries take at most half of the queue: sketches find the rest of
@@ -228,7 +228,7 @@ func (c *carrier) Ask(ctx context.Context, to ID, items ...[]byte) (answers [][]
 	size := 0
 	err = askForItems(ctx, c.requests.streams, c.current().self.ID, to, items, func(part []byte) error {
 		if size += len(part); size > replica.MaxBytes {
-			return errMessage
+			return link.ErrMessage
 		}
 		answers = slices.AppendSeq(answers, replica.Items(slices.Clone(part)))
 		return nil

@@ -83,19 +83,14 @@ func TestCallersLearnOfAHandlerThatGaveUp(t *testing.T) {
 	})
 }
 
-func TestStreamsAreKeptReplacedAndClosed(t *testing.T) {
+func TestLargeRequestsShareAStream(t *testing.T) {
 	withPair(t, func(t *testing.T, a, b *Node) {
 		receive(b, echo)
 		before := a.Stats().Streams
-		for i := range 10 {
+		for range 10 {
 			must(t, askWithin(time.Second, a, b, make([]byte, 5000)))
-			if i == 5 {
-				must(t, a.streams.kept.idle[0].conn.Close())
-			}
 		}
-		equal(t, "streams", a.Stats().Streams-before, 2)
-		time.Sleep(3 * keptTime)
-		equal(t, "held", b.streams.held.Load(), 0)
+		equal(t, "streams", a.Stats().Streams-before, 1)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/link"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -16,7 +17,7 @@ import (
 //	timed              age | time left | payload
 //	topic              length u8, name | kind u8 | as a payload, or as timed
 type letter struct {
-	kind      messageKind // not messageTopic
+	kind      link.Kind // not link.KindTopic
 	topic     string
 	age, left time.Duration
 	payload   []byte
@@ -25,26 +26,26 @@ type letter struct {
 const maxTopicHead = 1 + maxTopicName + 1
 
 // head returns the kind of the request for a letter, and its rest up to the payload.
-func (l letter) head() (kind messageKind, b []byte) {
+func (l letter) head() (kind link.Kind, b []byte) {
 	if kind = l.kind; l.topic != "" {
-		kind, b = messageTopic, append(append([]byte{byte(len(l.topic))}, l.topic...), byte(l.kind))
+		kind, b = link.KindTopic, append(append([]byte{byte(len(l.topic))}, l.topic...), byte(l.kind))
 	}
-	if b = appendAge(b, l.age); l.kind == messageTimed {
+	if b = appendAge(b, l.age); l.kind == link.KindTimed {
 		b = appendAge(b, l.left)
 	}
 	return kind, b
 }
 
 // readLetter reads the rest of a request. The payload points into it.
-func readLetter(kind messageKind, rest []byte) (l letter, ok bool) {
-	if l.kind = kind; kind == messageTopic {
-		name, inner, _ := cutShort(rest)
-		if len(name) == 0 || len(inner) == 0 || messageKind(inner[0]) != messagePayload && messageKind(inner[0]) != messageTimed {
+func readLetter(kind link.Kind, rest []byte) (l letter, ok bool) {
+	if l.kind = kind; kind == link.KindTopic {
+		name, inner, _ := link.CutShort(rest)
+		if len(name) == 0 || len(inner) == 0 || link.Kind(inner[0]) != link.KindPayload && link.Kind(inner[0]) != link.KindTimed {
 			return l, false
 		}
-		l.topic, l.kind, rest = string(name), messageKind(inner[0]), inner[1:]
+		l.topic, l.kind, rest = string(name), link.Kind(inner[0]), inner[1:]
 	}
-	if l.age, l.payload, ok = readAge(rest); ok && l.kind == messageTimed {
+	if l.age, l.payload, ok = readAge(rest); ok && l.kind == link.KindTimed {
 		l.left, l.payload, ok = readAge(l.payload)
 	}
 	return l, ok
@@ -135,7 +136,7 @@ func (o outcome) err(to ID) error {
 	case outcomeGone:
 		return fmt.Errorf("%w: %v", ErrNotMember, to)
 	}
-	return errMessage
+	return link.ErrMessage
 }
 
 // A refusedError has the reason why a member refused a message. The text of its cause is about

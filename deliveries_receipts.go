@@ -7,6 +7,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/link"
 )
 
 // receipts tell members which of our requests have ended, with or without an answer. They are sent
@@ -35,19 +37,19 @@ func (r *receipts) send() {
 	defer r.mu.Unlock()
 	for to, numbers := range r.unsent {
 		for some := range slices.Chunk(numbers, max(r.requests.room()/8, 1)*8) {
-			r.requests.send(messageReceipt, to, some)
+			r.requests.send(link.KindReceipt, to, some)
 		}
 	}
 	r.unsent = nil
 }
 
 // takeReceipts ends the requests that a message lists. The loop calls it.
-func (d *deliveries) takeReceipts(m message) error {
-	if len(m.body)%8 != 0 {
-		return errMessage
+func (d *deliveries) takeReceipts(m link.Message) error {
+	if len(m.Body)%8 != 0 {
+		return link.ErrMessage
 	}
-	for number := range slices.Chunk(m.body, 8) {
-		d.history.end(messageNumber{m.from.Addr(), binary.BigEndian.Uint64(number)})
+	for number := range slices.Chunk(m.Body, 8) {
+		d.history.end(messageNumber{m.From.Addr(), binary.BigEndian.Uint64(number)})
 	}
 	return nil
 }

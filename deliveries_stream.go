@@ -2,6 +2,8 @@ package selkie
 
 import (
 	"time"
+
+	"github.com/selkie-go/selkie/internal/link"
 )
 
 // A download is a stream that carries the outcome of a request. Its caller does not ask meanwhile, but still
@@ -19,16 +21,16 @@ const quickAnswer = 50 * time.Millisecond
 
 // beginDownload returns nil unless a message is about a known request. Only the first copy of a question may
 // wait for its answer. The loop calls it.
-func (d *deliveries) beginDownload(m message, mayWait bool) *download {
-	number, _, _, ok := readRequest(m.body)
-	p := d.history.past[messageNumber{m.from.Addr(), number}]
-	if !ok || p == nil || m.kind != messageTimed && m.kind != messageAgain && m.kind != messageTopic {
+func (d *deliveries) beginDownload(m link.Message, mayWait bool) *download {
+	number, _, _, ok := readRequest(m.Body)
+	p := d.history.past[messageNumber{m.From.Addr(), number}]
+	if !ok || p == nil || m.Kind != link.KindTimed && m.Kind != link.KindAgain && m.Kind != link.KindTopic {
 		return nil
 	}
 	p.downloads.Add(1)
 	d.history.downloads.Add(1)
 	w := &download{deliveries: d, past: p, began: time.Now()}
-	if r := p.request; mayWait && m.kind != messageAgain && r != nil && r.toStream == nil {
+	if r := p.request; mayWait && m.Kind != link.KindAgain && r != nil && r.toStream == nil {
 		r.isAwaited, r.toStream, w.awaited = true, make(chan []byte, 1), r
 	}
 	return w

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/feature"
+	"github.com/selkie-go/selkie/internal/link"
 )
 
 // features exchanges announcements with other members. An announcement follows a ping or, over a
@@ -25,6 +26,12 @@ func newFeatures(r *requests, roundTrip time.Duration) *features {
 	return f
 }
 
+// has reports whether a member is known to have a feature. It does not wait.
+func (f *features) has(id ID, one feature.Set) bool {
+	theirs, _ := f.Known(id)
+	return theirs.Has(one)
+}
+
 // featurePings is how often the question is sent in a datagram. A stream joins in after the second.
 const featurePings = 4
 
@@ -41,9 +48,9 @@ func (f *features) ask(ctx context.Context, to ID) (feature.Set, error) {
 			if err := r.mayAsk(to); err != nil {
 				return err
 			}
-			r.send(messagePing, to, r.appendRequest(nil, to, number, f.ours.Append(nil)))
+			r.send(link.KindPing, to, r.appendRequest(nil, to, number, f.ours.Append(nil)))
 			if try == 2 && r.streams != nil {
-				question := f.ours.Append(appendMessage(nil, messageWho, r.core.Self().ID, to))
+				question := f.ours.Append(link.AppendMessage(nil, link.KindWho, r.core.Self().ID, to))
 				r.workers.Go(func() { f.askByStream(ctx, to, question, number) })
 			}
 			return nil
@@ -70,10 +77,10 @@ func (f *features) ask(ctx context.Context, to ID) (feature.Set, error) {
 // askByStream passes the answer of a stream to the request with a number.
 func (f *features) askByStream(ctx context.Context, to ID, question []byte, number uint64) {
 	r := f.requests
-	conn, err := r.streams.transport.Dial(ctx, to.Addr().AddrPort())
+	conn, err := r.streams.Dial(ctx, to.Addr().AddrPort())
 	if err == nil {
-		err = r.streams.converse(ctx, conn, question, func(m message) error {
-			m.body = append(binary.BigEndian.AppendUint64(nil, number), m.body...)
+		err = r.streams.Converse(ctx, conn, question, func(m link.Message) error {
+			m.Body = append(binary.BigEndian.AppendUint64(nil, number), m.Body...)
 			r.pending.answered(m)
 			return nil
 		})

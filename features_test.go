@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/feature"
+	"github.com/selkie-go/selkie/internal/link"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -53,7 +54,7 @@ func TestFeaturesAreAskedForOnceByManyCallers(t *testing.T) {
 		pass(r.loop, time.Millisecond)
 		sent := p.messages()
 		equal(t, "questions", len(sent), 1)
-		r.pending.answered(message{messagePong, ann, me, append(sent[0].body[:8], 5, 0xff)})
+		r.pending.answered(link.Message{Kind: link.KindPong, From: ann, To: me, Body: append(sent[0].Body[:8], 5, 0xff)})
 		callers.Wait()
 	})
 }

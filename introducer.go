@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/selkie-go/selkie/internal/link"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -64,15 +65,15 @@ func (n *Node) noteIntroduction(to ID, packet []byte) {
 // may have made the address up.
 func (n *Node) introduceByStream() {
 	for _, w := range n.introducer.take(n.clock()) {
-		question := append(appendMessage(nil, messagePacket, n.core.Self().ID, w.to), w.packet...)
+		question := link.Question{Head: link.AppendMessage(nil, link.KindPacket, n.core.Self().ID, w.to), Payload: w.packet}
 		ctx, cancel := context.WithTimeout(n.ctx, n.core.Config().Period)
 		n.workers.Go(func() {
 			defer cancel()
-			err := n.streams.askOnce(ctx, w.to, question, func(m message) error {
-				if m.kind != messagePacket {
-					return errMessage
+			err := n.streams.AskOnce(ctx, w.to, question, func(m link.Message) error {
+				if m.Kind != link.KindPacket {
+					return link.ErrMessage
 				}
-				return n.do(func() { n.receive(m.body) })
+				return n.do(func() { n.receive(m.Body) })
 			})
 			n.log.Debug("introduction repeated over a stream", "member", w.to.Addr(), "error", err)
 		})

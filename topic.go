@@ -5,6 +5,8 @@ import (
 	"errors"
 	"iter"
 	"sync"
+
+	"github.com/selkie-go/selkie/internal/link"
 )
 
 // ErrNoTopic means that a member has not called [Node.Topic] with the name, or is too old to have topics.
@@ -41,17 +43,17 @@ func (n *Node) Topic(name string) *Topic {
 
 // Send is [Node.Send] for the topic. If the member does not have it, Send returns [ErrNoTopic] at once.
 func (t *Topic) Send(ctx context.Context, to ID, payload []byte) error {
-	_, err := t.exchange(ctx, messagePayload, to, payload)
+	_, err := t.exchange(ctx, link.KindPayload, to, payload)
 	return err
 }
 
 // Request is [Node.Request] for the topic. If the member does not have it, Request returns [ErrNoTopic] at
 // once.
 func (t *Topic) Request(ctx context.Context, to ID, question []byte) (answer []byte, err error) {
-	return t.exchange(ctx, messageQuestion, to, question)
+	return t.exchange(ctx, link.KindQuestion, to, question)
 }
 
-func (t *Topic) exchange(ctx context.Context, kind messageKind, to ID, payload []byte) ([]byte, error) {
+func (t *Topic) exchange(ctx context.Context, kind link.Kind, to ID, payload []byte) ([]byte, error) {
 	if t.err != nil {
 		return nil, t.err
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/inspect"
+	"github.com/selkie-go/selkie/internal/link"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -147,12 +148,12 @@ func TestFocasWireHasNoTopics(t *testing.T) {
 }
 
 func FuzzLetter(f *testing.F) {
-	for _, l := range []letter{{kind: messagePayload}, {kind: messageTimed, topic: "t", age: time.Second, left: time.Hour}} {
+	for _, l := range []letter{{kind: link.KindPayload}, {kind: link.KindTimed, topic: "t", age: time.Second, left: time.Hour}} {
 		kind, head := l.head()
-		f.Add(kind == messageTopic, append(head, "payload"...))
+		f.Add(kind == link.KindTopic, append(head, "payload"...))
 	}
 	f.Fuzz(func(t *testing.T, hasTopic bool, rest []byte) {
-		l, ok := readLetter(map[bool]messageKind{false: messageTimed, true: messageTopic}[hasTopic], rest)
+		l, ok := readLetter(map[bool]link.Kind{false: link.KindTimed, true: link.KindTopic}[hasTopic], rest)
 		if !ok {
 			return
 		}

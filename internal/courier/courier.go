@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/feature"
+	"github.com/selkie-go/selkie/internal/link"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -87,9 +88,6 @@ const (
 
 const (
 	maxStreams = 128
-	// MinRate is the lowest rate of a stream in bytes a second. What waits in buffers or at a relay shows no
-	// progress, and gets the time that it needs at this rate.
-	MinRate = 16 << 10
 	// detourTime is after how many round trips the usual way is tried again.
 	detourTime = 120
 )
@@ -195,7 +193,7 @@ func (c *Courier) stream(ctx context.Context, to swim.ID, body []byte, answerSiz
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	// The open streams share our bandwidth.
-	transfer := time.Duration(len(body)+answerSize) * time.Second / MinRate * time.Duration(1+len(c.streams)/8)
+	// What waits in buffers or at a relay shows no progress. The open streams share our bandwidth.
+	transfer := time.Duration(len(body)+answerSize) * time.Second / link.MinRate * time.Duration(1+len(c.streams)/8)
 	return c.cfg.Stream(ctx, to, body, 2*c.cfg.RoundTrip, 2*c.cfg.RoundTrip+transfer)
 }

@@ -1,9 +1,11 @@
-package selkie
+package link
 
 import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/selkie-go/selkie/swim"
 )
 
 const (
@@ -20,13 +22,13 @@ type keptStreams struct {
 }
 
 type keptStream struct {
-	*stream
-	to     ID
+	*Stream
+	to     swim.ID
 	expiry *time.Timer
 }
 
 // put keeps a stream, or closes it if there is no room or the node is closed.
-func (k *keptStreams) put(to ID, s *stream, closed func() error) {
+func (k *keptStreams) put(to swim.ID, s *Stream, closed func() error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if len(k.idle) == maxKept || closed() != nil {
@@ -34,21 +36,21 @@ func (k *keptStreams) put(to ID, s *stream, closed func() error) {
 		return
 	}
 	k.idle = append(k.idle, keptStream{s, to, time.AfterFunc(keptTime, func() {
-		if k.take(func(o keptStream) bool { return o.stream == s }) != nil {
+		if k.take(func(o keptStream) bool { return o.Stream == s }) != nil {
 			_ = s.conn.Close()
 		}
 	})})
 }
 
 // take removes the latest stream that matches, or returns nil.
-func (k *keptStreams) take(matches func(keptStream) bool) *stream {
+func (k *keptStreams) take(matches func(keptStream) bool) *Stream {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for i, s := range slices.Backward(k.idle) {
 		if matches(s) {
 			s.expiry.Stop()
 			k.idle = slices.Delete(k.idle, i, i+1)
-			return s.stream
+			return s.Stream
 		}
 	}
 	return nil

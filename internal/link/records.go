@@ -1,4 +1,4 @@
-package selkie
+package link
 
 import (
 	crand "crypto/rand"
@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -14,9 +15,9 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// A stream is a [net.Conn] that carries messages. Each has its length in 4 bytes before it, and
+// A Stream is a [net.Conn] that carries messages. Each has its length in 4 bytes before it, and
 // takes as many sealed records as needed.
-type stream struct {
+type Stream struct {
 	conn    net.Conn
 	records *sealed.Records
 	unread  []byte // opened records
@@ -30,10 +31,16 @@ type stream struct {
 	began    time.Time // when the latest message to us began
 }
 
+// IsKept reports whether a stream that we have accepted may carry further messages.
+func (s *Stream) IsKept() bool { return s.isKept }
+
+// Transit returns how long ago the latest message to us began.
+func (s *Stream) Transit() time.Duration { return time.Since(s.began) }
+
 func random(b []byte) { crand.Read(b) } // never fails
 
 // dialled begins a stream on a connection that we dialled.
-func dialled(conn net.Conn, secrets *sealed.Streams) (*stream, error) {
+func dialled(conn net.Conn, secrets *sealed.Streams) (*Stream, error) {
 	var g sealed.Greeting
 	if _, err := io.ReadFull(conn, g[:]); err != nil {
 		return nil, err
@@ -45,11 +52,11 @@ func dialled(conn net.Conn, secrets *sealed.Streams) (*stream, error) {
 	if _, err := conn.Write(reply[:]); err != nil {
 		return nil, err
 	}
-	return &stream{conn: conn, records: records, secrets: secrets}, nil
+	return &Stream{conn: conn, records: records, secrets: secrets}, nil
 }
 
 // accepted begins a stream on a connection that we accepted.
-func accepted(conn net.Conn, secrets *sealed.Streams) (*stream, error) {
+func accepted(conn net.Conn, secrets *sealed.Streams) (*Stream, error) {
 	g := secrets.Greet(random)
 	if _, err := conn.Write(g[:]); err != nil {
 		return nil, orDialled(err)
@@ -63,22 +70,22 @@ func accepted(conn net.Conn, secrets *sealed.Streams) (*stream, error) {
 	records, err := secrets.Accept(g, reply)
 	if err != nil {
 		cluster, key, illegible := secrets.ReadReply(reply)
-		return nil, &strangerError{cluster, key, illegible != nil, err}
+		return nil, &StrangerError{cluster, key, illegible != nil, err}
 	}
-	return &stream{conn: conn, records: records, secrets: secrets}, nil
+	return &Stream{conn: conn, records: records, secrets: secrets}, nil
 }
 
-// A strangerError is about a node that dialled us with other credentials.
-type strangerError struct {
-	cluster      [4]byte
-	key          KeyID
-	otherVersion bool // cluster and key are not known
+// A StrangerError is about a node that dialled us with other credentials.
+type StrangerError struct {
+	Cluster      [4]byte
+	Key          sealed.KeyID
+	OtherVersion bool // Cluster and Key are not known
 	cause        error
 }
 
-func (e *strangerError) Error() string { return e.cause.Error() }
+func (e *StrangerError) Error() string { return e.cause.Error() }
 
-func (e *strangerError) Unwrap() error { return e.cause }
+func (e *StrangerError) Unwrap() error { return e.cause }
 
 // sealing has memory for the records of one write.
 var sealing = sync.Pool{New: func() any { return new([]byte) }}
@@ -91,7 +98,7 @@ const (
 )
 
 // write sends a message that is in two parts. Nothing can be sent after the last one.
-func (s *stream) write(head, body []byte, last bool) error {
+func (s *Stream) write(head, body []byte, last bool) error {
 	out := sealing.Get().(*[]byte)
 	defer sealing.Put(out)
 	if len(body) == 0 {
@@ -112,10 +119,10 @@ func (s *stream) write(head, body []byte, last bool) error {
 	}
 }
 
-// writeAll sends some messages, and ends the stream unless it is kept.
-func (s *stream) writeAll(messages []message) error {
+// WriteAll sends some messages, and ends the stream unless it is kept.
+func (s *Stream) WriteAll(messages []Message) error {
 	for i, m := range messages {
-		if err := s.write(appendMessage(nil, m.kind, m.from, m.to), m.body, !s.isKept && i == len(messages)-1); err != nil {
+		if err := s.write(AppendMessage(nil, m.Kind, m.From, m.To), m.Body, !s.isKept && i == len(messages)-1); err != nil {
 			return err
 		}
 	}
@@ -124,36 +131,36 @@ func (s *stream) writeAll(messages []message) error {
 
 // read returns the next message, or an error if it is longer than most bytes. Memory grows with the
 // received bytes, not with the declared length.
-func (s *stream) read(most int) (message, error) {
+func (s *Stream) read(most int) (Message, error) {
 	for len(s.unread) < 4 {
 		if err := s.readRecord(); err != nil {
-			return message{}, err
+			return Message{}, err
 		}
 	}
 	length := int64(binary.BigEndian.Uint32(s.unread))
 	if length > int64(most) {
-		return message{}, fmt.Errorf("%w: a message of %d bytes, of at most %d", errBroken, length, most)
+		return Message{}, fmt.Errorf("%w: a message of %d bytes, of at most %d", errBroken, length, most)
 	}
 	for int64(len(s.unread)) < 4+length {
 		if have := len(s.unread); cap(s.unread) < min(4+int(length), have+sealed.MaxRecord) {
 			s.unread = slices.Grow(s.unread, min(4+int(length), max(16*have, writeSize))-have)
 		}
 		if err := s.readRecord(); err != nil {
-			return message{}, err
+			return Message{}, err
 		}
 	}
-	m, ok := readMessage(s.unread[4 : 4+length])
+	m, ok := ReadMessage(s.unread[4 : 4+length])
 	if s.unread = s.unread[4+length:]; len(s.unread) == 0 {
 		s.unread = nil // the memory belongs to the message
 	}
 	if !ok {
-		return message{}, errMessage
+		return Message{}, ErrMessage
 	}
 	return m, nil
 }
 
 // readRecord reads and opens one record.
-func (s *stream) readRecord() error {
+func (s *Stream) readRecord() error {
 	if s.ended {
 		return errBroken
 	}
@@ -177,7 +184,7 @@ func (s *stream) readRecord() error {
 
 // take returns the next bytes of the connection, which are valid until the next call. It reads ahead, and
 // further on a stream with large records.
-func (s *stream) take(size int) ([]byte, error) {
+func (s *Stream) take(size int) ([]byte, error) {
 	if len(s.sealed) < size {
 		if want := min(max(5*size, minRead), maxRead); len(s.memory) < want {
 			s.memory = make([]byte, min(max(want, 2*len(s.memory)), maxRead))
@@ -200,4 +207,16 @@ func broken(err error) error {
 		return errBroken
 	}
 	return err
+}
+
+// errDialled is the error of a stream that was opened only to see whether this process listens.
+var errDialled = errors.New("selkie: closed before anything was said")
+
+// orDialled returns errDialled in place of the error of a stream on which nothing has come yet,
+// if the other side closed it.
+func orDialled(err error) error {
+	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, net.ErrClosed) {
+		return err
+	}
+	return errDialled
 }
