@@ -26,7 +26,7 @@ const maxWaitingIntroductions = 16
 
 // sent remembers an outgoing packet until it is due, if it is an introduction.
 func (i *introducer) sent(to ID, packet []byte, due swim.Instant) {
-	if m, _, _, ok := swim.Ends(packet); !ok || m != swim.MessageAnnounce || !i.isUnreached(to) {
+	if !link.ReadPacket(packet).Is(swim.MessageAnnounce) || !i.isUnreached(to) {
 		return
 	}
 	i.waiting = slices.DeleteFunc(i.waiting, func(w waitingIntroduction) bool { return !i.isUnreached(w.to) })
@@ -73,7 +73,7 @@ func (n *Node) introduceByStream() {
 				if m.Kind != link.KindPacket {
 					return link.ErrMessage
 				}
-				return n.do(func() { n.receive(m.Body) })
+				return n.do(func() { n.receive(link.ReadPacket(m.Body)) })
 			})
 			n.log.Debug("introduction repeated over a stream", "member", w.to.Addr(), "error", err)
 		})

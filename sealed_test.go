@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/link"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/sealed"
@@ -305,7 +306,7 @@ func TestKeyDoesNotWaitForMembersThatNeverAnswered(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := nodes[0].try(func() error { return nodes[0].handlePacket(packet, netip.AddrPort{}) }); err != nil {
+		if err := nodes[0].try(func() error { return nodes[0].handlePacket(link.ReadPacket(packet), netip.AddrPort{}) }); err != nil {
 			t.Fatal(err)
 		}
 		if missing := nodes[0].Keys()[0].Missing; len(missing) != 1 {

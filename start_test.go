@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/link"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -21,7 +22,7 @@ func TestGenerationsMoreThanACenturyAheadAreRefused(t *testing.T) {
 		n, _ := idleNode(t, Config{})
 		last := WireCompact.generation(time.Now().Add(century))
 		for id, want := range map[ID]bool{generation(ann, last): true, generation(ben, last+1): false} {
-			n.receive(packetOf(swim.MessageGossip, id, n.Self().ID))
+			n.receive(link.ReadPacket(packetOf(swim.MessageGossip, id, n.Self().ID)))
 			equal(t, id.String(), n.isActive(id), want)
 		}
 	})

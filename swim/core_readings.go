@@ -52,6 +52,13 @@ func (c *Core[ID, Addr]) Reached(id ID) bool {
 // there, and has not answered for a period.
 func (c *Core[ID, Addr]) Unanswered(id ID) bool { return !c.Reached(id) && c.contacts.isSilent(id) }
 
+// Probing returns the target of the running probe, until that is answered. A driver with a second way to
+// a member can repeat the ping there when [TimerIndirect] is due.
+func (c *Core[ID, Addr]) Probing() (target ID, isUnanswered bool) {
+	p := &c.detector.probe
+	return p.target, p.running && !p.acked
+}
+
 // Reading reports whether the list of another member is still being read.
 func (c *Core[ID, Addr]) Reading() bool {
 	return c.join.isReading()

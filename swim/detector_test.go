@@ -23,7 +23,11 @@ func TestEveryMemberIsProbedOnceARound(t *testing.T) {
 				if number++; c.detector.probe.number != number {
 					t.Errorf("probe %d has number %d", number, c.detector.probe.number)
 				}
-				seen[c.detector.probe.target.name] = true
+				target, isUnanswered := c.Probing()
+				seen[target.name] = true
+				c.detector.probe.acked = true
+				_, isStillOpen := c.Probing()
+				equal(t, "unanswered before and after the ack", [...]bool{isUnanswered, isStillOpen}, [...]bool{true, false})
 			}
 			if len(seen) != len(known) {
 				t.Errorf("a round of %v probed %v", known, seen)

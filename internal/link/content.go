@@ -1,0 +1,42 @@
+package link
+
+import "github.com/selkie-go/selkie/swim"
+
+// A Packet is a packet of the protocol, with what the node needs of its header.
+type Packet struct {
+	Data     []byte
+	From, To swim.ID // zero if the header cannot be read, or is of another program's wire
+	kind     swim.Message
+}
+
+// Is reports whether the packet has a header, and is of a kind.
+func (p Packet) Is(kind swim.Message) bool { return p.From != swim.ID{} && p.kind == kind }
+
+// ReadPacket reads the header of a packet.
+func ReadPacket(data []byte) Packet {
+	kind, from, to, ok := swim.Ends(data)
+	if !ok {
+		return Packet{Data: data}
+	}
+	return Packet{data, from, to, kind}
+}
+
+// A Content is the payload of a datagram, read as its channel says.
+type Content struct {
+	Packet  Packet  // its Data is nil unless the channel is that of the protocol
+	Message Message // its Kind is 0 unless the channel is that of messages, and the message can be read
+}
+
+// readContent returns a payload with its sender and receiver, or false if these cannot be read.
+func readContent(channel uint8, payload []byte) (c Content, from, to swim.ID, ok bool) {
+	switch channel {
+	case ChannelProtocol:
+		c.Packet = ReadPacket(payload)
+		return c, c.Packet.From, c.Packet.To, c.Packet.From != swim.ID{}
+	case ChannelMessages:
+		if m, ok := ReadMessage(payload); ok {
+			return Content{Message: m}, m.From, m.To, true
+		}
+	}
+	return c, from, to, false
+}
