@@ -2,35 +2,26 @@ package selkie
 
 import (
 	"context"
-	"slices"
-	"strings"
 	"testing"
 
+	"github.com/selkie-go/selkie/internal/seedset"
 	"github.com/selkie-go/selkie/swim"
 )
 
-func sourceOf(contacts ...*contact) *source {
-	return &source{ctx: context.Background(), attempt: attempt{answered: true}, hosts: []*host{{attempt: attempt{answered: true}, contacts: contacts}}}
+func sourceOf(contacts ...*seedset.Contact) *source {
+	done := seedset.Attempt{Answered: true}
+	return &source{ctx: context.Background(), Source: seedset.Source{Attempt: done, Hosts: []*seedset.Host{{Attempt: done, Contacts: contacts}}}}
 }
 
 func TestCoreGetsOnlySeedsThatItCanUse(t *testing.T) {
 	d := discovery{sources: []*source{sourceOf(
-		&contact{id: ann, member: ann}, &contact{id: ben, member: ann}, &contact{id: eve, attempt: attempt{err: swim.ErrEncode}},
+		&seedset.Contact{ID: ann, Member: ann}, &seedset.Contact{ID: ben, Member: ann}, &seedset.Contact{ID: eve, Attempt: seedset.Attempt{Err: swim.ErrEncode}},
 	)}}
 	equal(t, "seeds", d.seeds(), []ID{ann})
 }
 
-func TestSampleDoesNotDependOnTheOrder(t *testing.T) {
-	all := strings.Split("abcdefghijklmnop", "")
-	equal(t, "sample of all", sample(all, len(all)), all)
-	first := sample(all, 3)
-	all = slices.Clone(all)
-	slices.Reverse(all)
-	equal(t, "sample", sample(all, 3), first)
-}
-
 func TestFirstPacketOfASeedWakesJoin(t *testing.T) {
-	s := sourceOf(&contact{id: ann})
+	s := sourceOf(&seedset.Contact{ID: ann})
 	s.joining = make(chan struct{}, 5)
 	d := discovery{sources: []*source{s}}
 	for _, id := range []ID{ben, ann, ann} {

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/seedset"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -205,13 +206,13 @@ func TestJoinNeedsAnActiveMemberThatAnswered(t *testing.T) {
 		d, _ := idleDiscovery(t)
 		d.heardMember()
 		go func() {
-			seed, err := d.checkJoin([]*source{sourceOf(&contact{id: ann, member: ann}, &contact{id: ann}, &contact{id: ben, member: ben}), sourceOf()}, time.Now())
+			seed, err := d.checkJoin([]*source{sourceOf(&seedset.Contact{ID: ann, Member: ann}, &seedset.Contact{ID: ann}, &seedset.Contact{ID: ben, Member: ben}), sourceOf()}, time.Now())
 			if seed != ann || err != nil {
 				t.Errorf("the seed is %v: %v", seed, err)
 			}
-			_, err = d.checkJoin([]*source{{attempt: attempt{answered: true}, hosts: []*host{{}}}}, time.Now())
+			_, err = d.checkJoin([]*source{{Source: seedset.Source{Attempt: seedset.Attempt{Answered: true}, Hosts: []*seedset.Host{{}}}}}, time.Now())
 			wantError(t, "during a lookup", err, nil)
-			_, err = d.checkJoin([]*source{sourceOf(&contact{self: true})}, time.Now())
+			_, err = d.checkJoin([]*source{sourceOf(&seedset.Contact{IsSelf: true})}, time.Now())
 			equal(t, "error", fmt.Sprint(err), "selkie: no seed answered: all addresses are those of this node")
 		}()
 		pass(d.loop, 0)

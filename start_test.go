@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/link"
+	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -62,7 +63,7 @@ func TestLogIsWrittenBeforeCloseOrAFailedStartReturns(t *testing.T) {
 		log.want(t, "msg=started")
 
 		cfg := Config{Log: logger, DataDir: t.TempDir(), Name: strings.Repeat("x", MaxMetadata)}
-		must(t, os.WriteFile(filepath.Join(cfg.DataDir, stateFile), nil, 0o600))
+		must(t, os.WriteFile(filepath.Join(cfg.DataDir, statefile.Name), nil, 0o600))
 		cfg.Transport, _ = network.Listen(addrOf(me))
 		_, err := Start(t.Context(), cfg)
 		wantError(t, "Start", err, swim.ErrTooBig)

@@ -9,7 +9,10 @@ import (
 	"github.com/selkie-go/selkie/internal/journal"
 	"github.com/selkie-go/selkie/internal/machine"
 	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/internal/statefile"
 )
+
+const mapsFileName = "maps"
 
 // A mapsFile keeps the maps in [Config.DataDir]. Unlike the state, it depends on no key.
 type mapsFile struct {
@@ -35,7 +38,7 @@ func openMaps(cfg Config, m machine.Machine, store *replica.Store, ofState []byt
 	store.Save = j.Append
 	count, err := store.Import(now, ofState)
 	if err != nil {
-		return nil, fmt.Errorf("selkie: Config.DataDir: the maps in %s cannot be loaded: %w", filepath.Join(cfg.DataDir, stateFile), err)
+		return nil, fmt.Errorf("selkie: Config.DataDir: the maps in %s cannot be loaded: %w", filepath.Join(cfg.DataDir, statefile.Name), err)
 	}
 	if aside != nil {
 		store.Damaged()

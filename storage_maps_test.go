@@ -18,6 +18,7 @@ import (
 	"github.com/selkie-go/selkie/internal/durable"
 	"github.com/selkie-go/selkie/internal/machine"
 	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -125,8 +126,8 @@ func TestMapsOfTheFirstFormatOpenWhole(t *testing.T) {
 func TestMapsStayInAnOldStateUntilTheyHaveMoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir, e := t.TempDir(), replica.Entry{Map: "m", Key: "k", Value: []byte("v")}
-		content, err := json.Marshal(savedState{Keys: []string{"gone"}, Maps: replica.AppendItem(make([]byte, 8), e.Append(nil))})
-		must(t, errors.Join(err, durable.Store(filepath.Join(dir, stateFile), 0o600, content)))
+		content, err := json.Marshal(statefile.State{Keys: []string{"gone"}, Maps: replica.AppendItem(make([]byte, 8), e.Append(nil))})
+		must(t, errors.Join(err, durable.Store(filepath.Join(dir, statefile.Name), 0o600, content)))
 		obstacle := filepath.Join(dir, mapsFileName+".new")
 		must(t, os.MkdirAll(filepath.Join(obstacle, "full"), 0o700))
 		if startOn(t, machine.Machine{}, mem.NewNetwork(), 0, keeping(dir)).Close() == nil {
@@ -134,7 +135,7 @@ func TestMapsStayInAnOldStateUntilTheyHaveMoved(t *testing.T) {
 		}
 		must(t, os.RemoveAll(obstacle))
 		must(t, start(t, mem.NewNetwork(), addr(0), keeping(dir)).Close())
-		if content, _ = os.ReadFile(filepath.Join(dir, stateFile)); bytes.Contains(content, []byte("maps")) {
+		if content, _ = os.ReadFile(filepath.Join(dir, statefile.Name)); bytes.Contains(content, []byte("maps")) {
 			t.Errorf("the state still has the maps: %s", content)
 		}
 		wantEntries(t, afterCrash(t, dir), "m", "k=v")

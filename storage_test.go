@@ -6,16 +6,20 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"log/slog"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/durable"
+	"github.com/selkie-go/selkie/internal/statefile"
+	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -47,7 +51,7 @@ func TestUselessStateIsSetAside(t *testing.T) {
 				dir := t.TempDir()
 				sealedCluster(t, network, 2)
 				start(t, network, addr(9), withKeys(keyA), keeping(dir), seeds(addr(0))).Close()
-				path := filepath.Join(dir, stateFile)
+				path := filepath.Join(dir, statefile.Name)
 				content, err := os.ReadFile(path)
 				if err != nil {
 					t.Fatal(err)
@@ -87,7 +91,7 @@ func TestStateIsWrittenWhenTheDiskAllowsItAgain(t *testing.T) {
 		n := start(t, network, addr(0), keeping(dir))
 		time.Sleep(time.Minute)
 		synctest.Wait() // a write begins at this moment
-		path := filepath.Join(dir, stateFile)
+		path := filepath.Join(dir, statefile.Name)
 		if err := os.Remove(path); err != nil {
 			t.Fatal(err)
 		}
@@ -109,7 +113,7 @@ func TestStateIsWrittenWhenTheDiskAllowsItAgain(t *testing.T) {
 			t.Errorf("problems: %v", problems)
 		}
 		content, err := durable.Load(path)
-		var s savedState
+		var s statefile.State
 		if err := errors.Join(err, json.Unmarshal(content, &s)); err != nil || len(s.Members) != 1 {
 			t.Errorf("%v, %s", err, content)
 		}
@@ -234,19 +238,22 @@ func TestStartThatFailsSendsNothing(t *testing.T) {
 func TestRestoreSkipsInvalidRecordsAndContactsActiveMembers(t *testing.T) {
 	l := loopOf(t, generation(me, 2))
 	log := logOf(&l.log, slog.LevelInfo)
-	s := savedState{Addr: addrOf(eve), Generation: 1, Members: []savedMember{
-		{},
-		{savedID: saveID(generation(me, 2)), State: "suspect"},
-		{savedID: saveID(ann), State: "suspect", By: []savedID{{}, saveID(ben)}},
-	}}
-	s.restore(l)
+	suspect := func(id ID, by ...ID) swim.Update[ID] {
+		return swim.Update[ID]{Member: swim.Member[ID]{ID: id, State: Suspect}, By: by}
+	}
+	s := statefile.New(eve, "", nil, slices.Values([]swim.Update[ID]{{}, suspect(generation(me, 2)), suspect(ann, ID{}, ben)}))
+	l.restore(s)
 	log.want(t, "msg=restored")
 	equal(t, "contacted", receivers(l), []ID{ann})
 	equal(t, "our record", l.core.Self(), alive(generation(me, 2)))
-	equal(t, "members", savedStateOf(l.core, &credentials{}).Members, []savedMember{{savedID: saveID(ann), State: "suspect", By: []savedID{saveID(ben)}}})
+	saved := func(records iter.Seq[swim.Update[ID]]) *statefile.State {
+		return statefile.New(generation(me, 2), "", nil, records)
+	}
+	equal(t, "members", saved(l.core.State()), saved(slices.Values([]swim.Update[ID]{suspect(ann, ben)})))
 
-	s.Members = []savedMember{{savedID: saveID(ben), State: "asleep"}}
-	s.restore(l)
+	s = statefile.New(eve, "", nil, slices.Values([]swim.Update[ID]{suspect(ben)}))
+	s.Members[0].State = "asleep"
+	l.restore(s)
 	log.want(t, "not restored", "msg=restored")
 }
 
@@ -265,7 +272,7 @@ func TestDiskIsSlowOnlyIfAWriteIsOverdue(t *testing.T) {
 
 func TestUnreadableStateFailsAndReleasesTheLock(t *testing.T) {
 	cfg := Config{DataDir: t.TempDir()}
-	log, file := logOf(&cfg.Log, slog.LevelWarn), filepath.Join(cfg.DataDir, stateFile)
+	log, file := logOf(&cfg.Log, slog.LevelWarn), filepath.Join(cfg.DataDir, statefile.Name)
 	must(t, os.Mkdir(file, 0o700))
 	if _, _, err := openStorage(cfg, nil, nil, nil); err == nil {
 		t.Fatal("a directory was read as a state")

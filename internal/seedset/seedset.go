@@ -1,0 +1,210 @@
+// Package seedset has what a node knows of its seeds: sources name hosts, hosts have addresses, and a member
+// may answer at each. It keeps their limits, and says why none has answered. Its owner does the asking, and
+// calls it from one goroutine.
+package seedset
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// Limits of the addresses that sources return.
+const (
+	MaxAddresses = 64  // of one source, and of one name
+	MaxSeeds     = 512 // of all sources together
+)
+
+// Timeout is how long a seed has time to answer before it counts as silent.
+const Timeout = 10 * time.Second
+
+// A Set is some sources of seeds.
+type Set []*Source
+
+// A Source names hosts.
+type Source struct {
+	Attempt
+	Name  string
+	Hosts []*Host
+}
+
+// A Host is a "host:port" that a source named.
+type Host struct {
+	Attempt
+	Name     string
+	Contacts []*Contact
+	looking  bool // a lookup is on its way
+}
+
+// A Contact is an address of a host. Its attempt is a stream to it. No error means that a node
+// accepted the stream, but does not let us join.
+type Contact struct {
+	Attempt
+	ID      swim.ID
+	Member  swim.ID // that answered with our credentials; its own address may be another one
+	IsSelf  bool    // it leads to ourselves
+	IsGone  bool    // the host has other addresses by now
+	IsAsked bool
+}
+
+// IsService reports whether the address leads to a member with another address, as that of a load
+// balancer does.
+func (c *Contact) IsService() bool { return c.Member != (swim.ID{}) && c.Member.Addr() != c.ID.Addr() }
+
+// isRunning reports whether a node is at the address.
+func (c *Contact) isRunning() bool { return c.Member != (swim.ID{}) || c.Answered && c.Err == nil }
+
+// An Attempt is a lookup or a connection that is tried again, with the result of the last time.
+type Attempt struct {
+	Since    swim.Instant // the first time
+	Answered bool
+	Err      error
+}
+
+// Answer notes a result.
+func (a *Attempt) Answer(err error) { a.Answered, a.Err = true, err }
+
+// open reports whether the result may still change in time. A name server that fails, a missing
+// file or a network without a route do not prove that there is no member.
+func (a *Attempt) open(now swim.Instant) bool {
+	known := a.Answered && (a.Err == nil || isNotFound(a.Err) || errors.Is(a.Err, syscall.ECONNREFUSED) || errors.Is(a.Err, swim.ErrEncode))
+	return !known && now.Sub(a.Since) < Timeout
+}
+
+// TakeNames takes the answer of a source, and returns the hosts to look up.
+func (s *Source) TakeNames(names []string, err error, now swim.Instant) []*Host {
+	s.Answer(err)
+	if err == nil {
+		before := s.Hosts
+		s.Hosts = nil
+		for _, name := range names {
+			called := func(h *Host) bool { return h.Name == name }
+			if slices.ContainsFunc(s.Hosts, called) {
+				continue
+			}
+			h := &Host{Name: name, Attempt: Attempt{Since: now}}
+			if i := slices.IndexFunc(before, called); i >= 0 {
+				h = before[i]
+			}
+			s.Hosts = append(s.Hosts, h)
+		}
+		for _, h := range before {
+			if !slices.Contains(s.Hosts, h) {
+				h.move(nil)
+			}
+		}
+	}
+	var look []*Host
+	for _, h := range s.Hosts {
+		if !h.looking {
+			h.looking = true
+			look = append(look, h)
+		}
+	}
+	return look
+}
+
+// TakeAddresses takes the answer to the lookup of a host, as far as the set has room.
+func (all Set) TakeAddresses(h *Host, ids []swim.ID, err error, now swim.Instant) {
+	h.looking = false
+	h.Answer(err)
+	if err != nil {
+		return // the contacts stay
+	}
+	var next []*Contact
+	for _, id := range Sample(ids, MaxSeeds-all.size()+len(h.Contacts)) {
+		at := func(c *Contact) bool { return c.ID == id }
+		if slices.ContainsFunc(next, at) {
+			continue
+		}
+		if i := slices.IndexFunc(h.Contacts, at); i >= 0 {
+			next = append(next, h.Contacts[i])
+			continue
+		}
+		next = append(next, &Contact{ID: id, Attempt: Attempt{Since: now}})
+	}
+	h.move(next)
+}
+
+// move replaces the contacts of a host.
+func (h *Host) move(next []*Contact) {
+	for _, c := range h.Contacts {
+		c.IsGone = !slices.Contains(next, c)
+	}
+	h.Contacts = next
+}
+
+// Others returns the addresses of a source, except our own and any that the wire cannot encode.
+func (s *Source) Others() []*Contact {
+	var all []*Contact
+	for _, h := range s.Hosts {
+		for _, c := range h.Contacts {
+			if !c.IsSelf && !errors.Is(c.Err, swim.ErrEncode) {
+				all = append(all, c)
+			}
+		}
+	}
+	return all
+}
+
+// Sample returns a random subset of limited size. The same elements give the same subset.
+func Sample[T comparable](all []T, most int) []T {
+	if len(all) <= most {
+		return all
+	}
+	all = slices.Clone(all)
+	slices.SortFunc(all, func(a, b T) int {
+		return cmp.Compare(maphash.Comparable(sampleSeed, a), maphash.Comparable(sampleSeed, b))
+	})
+	return all[:most]
+}
+
+var sampleSeed = maphash.MakeSeed()
+
+// size returns the number of contacts.
+func (all Set) size() (size int) {
+	for _, s := range all {
+		for _, h := range s.Hosts {
+			size += len(h.Contacts)
+		}
+	}
+	return size
+}
+
+// Check verifies the limit of contacts.
+func (all Set) Check() error {
+	if all.size() > MaxSeeds {
+		return fmt.Errorf("%d contacts, of at most %d", all.size(), MaxSeeds)
+	}
+	return nil
+}
+
+// Seeds returns the members that the core contacts until they are active. Services are not among
+// them, because the core compares addresses.
+func (all Set) Seeds() (ids []swim.ID) {
+	for _, s := range all {
+		for _, c := range s.Others() {
+			if !c.IsService() {
+				ids = append(ids, c.ID)
+			}
+		}
+	}
+	return ids
+}
+
+// IsSearching reports whether a seed that leads to no member yet may still do so in time.
+func (all Set) IsSearching(now swim.Instant, isFound func(*Contact) bool) bool {
+	mayLetUsIn := func(c *Contact) bool {
+		return !isFound(c) && (c.open(now) || c.isRunning() && now.Sub(c.Since) < Timeout)
+	}
+	return slices.ContainsFunc(all, func(s *Source) bool {
+		isLookedUp := slices.ContainsFunc(s.Hosts, func(h *Host) bool { return h.open(now) })
+		return s.open(now) || isLookedUp || slices.ContainsFunc(s.Others(), mayLetUsIn)
+	})
+}

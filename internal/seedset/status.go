@@ -1,0 +1,138 @@
+package seedset
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"syscall"
+	"unicode"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A Status has the reasons why no member has answered at the seeds of some sources.
+type Status struct {
+	IsWaiting bool // an answer may still come in time
+	IsRunning bool // a node is there that does not let us in
+	reasons   []reason
+}
+
+// A reason is why some seeds did not answer.
+type reason struct {
+	why   string
+	seeds []string
+}
+
+func (t *Status) add(seed, why string) {
+	seed, why = printable(seed), printable(why)
+	i := slices.IndexFunc(t.reasons, func(r reason) bool { return r.why == why })
+	if i < 0 {
+		i = len(t.reasons)
+		t.reasons = append(t.reasons, reason{why: why})
+	}
+	if !slices.Contains(t.reasons[i].seeds, seed) {
+		t.reasons[i].seeds = append(t.reasons[i].seeds, seed)
+	}
+}
+
+// printable makes one short line of the output of a seed source.
+func printable(text string) string {
+	const most = 200
+	text = strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return ' '
+	}, text[:min(len(text), most)])
+	return strings.TrimSpace(text)
+}
+
+// IsEmpty reports whether there is no seed to give a reason for.
+func (t *Status) IsEmpty() bool { return len(t.reasons) == 0 }
+
+// String lists the seeds with the reasons.
+func (t *Status) String() string {
+	const most = 5 // of one reason; the others are counted
+	var all []string
+	for _, r := range t.reasons {
+		seeds := strings.Join(r.seeds[:min(len(r.seeds), most)], ", ")
+		if more := len(r.seeds) - most; more > 0 {
+			seeds += fmt.Sprintf(" and %d more", more)
+		}
+		all = append(all, seeds+": "+r.why)
+	}
+	return strings.Join(all, "; ")
+}
+
+// Status returns the status of the sources.
+func (all Set) Status(now swim.Instant) *Status {
+	t := &Status{}
+	for _, s := range all {
+		t.IsWaiting = t.IsWaiting || s.open(now)
+		if !s.Answered || s.Err != nil {
+			t.add(s.Name, notFound(s.Attempt))
+		}
+		for _, h := range s.Hosts {
+			t.IsWaiting = t.IsWaiting || h.open(now)
+			if !h.Answered || h.Err != nil {
+				t.add(h.Name, notFound(h.Attempt))
+			}
+			for _, c := range h.Contacts {
+				if c.IsSelf {
+					continue
+				}
+				t.IsWaiting = t.IsWaiting || c.open(now)
+				t.IsRunning = t.IsRunning || c.isRunning()
+				t.add(c.ID.Addr().String(), c.reason())
+			}
+		}
+	}
+	return t
+}
+
+// notFound returns why a source or a name has no address.
+func notFound(q Attempt) string {
+	switch dns, isDNS := errors.AsType[*net.DNSError](q.Err); {
+	case !q.Answered || isTimeout(q.Err):
+		return "the lookup is not answered"
+	case isNotFound(q.Err):
+		return "no such host"
+	case isDNS:
+		parts := strings.Split(dns.Err, ": ") // the first may have a port that changes
+		return "the lookup failed: " + parts[len(parts)-1]
+	}
+	return strings.TrimPrefix(q.Err.Error(), "selkie: ")
+}
+
+// reason returns why an address may not have answered.
+func (c *Contact) reason() string {
+	switch {
+	case c.Member != (swim.ID{}):
+		return "running, but it has not let us in yet"
+	case !c.Answered:
+		return "not running, a firewall, another cluster name, or another key"
+	case c.Err == nil:
+		return "running, with another cluster name, another key or another version"
+	case isTimeout(c.Err):
+		return "not running, or a firewall"
+	case errors.Is(c.Err, syscall.ECONNREFUSED):
+		return "not running"
+	}
+	if failed, ok := errors.AsType[*net.OpError](c.Err); ok {
+		return failed.Err.Error()
+	}
+	return strings.TrimPrefix(c.Err.Error(), "selkie: ")
+}
+
+// isNotFound reports whether a name server answered that the name does not exist.
+func isNotFound(err error) bool {
+	dns, ok := errors.AsType[*net.DNSError](err)
+	return ok && dns.IsNotFound
+}
+
+func isTimeout(err error) bool {
+	timeout, ok := errors.AsType[net.Error](err)
+	return ok && timeout.Timeout()
+}

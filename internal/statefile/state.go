@@ -1,0 +1,103 @@
+package statefile
+
+import (
+	"fmt"
+	"iter"
+	"net/netip"
+	"slices"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A State is the content of the file. It holds no type of the API, so that a change there cannot
+// change the file.
+type State struct {
+	Addr       netip.AddrPort `json:"addr"`
+	Generation uint64         `json:"generation"`
+	Cluster    string         `json:"cluster"`
+	Keys       []string       `json:"keys,omitempty"` // IDs; the first one sealed
+	Members    []member       `json:"members"`
+	Maps       []byte         `json:"maps,omitempty"` // names and tags; dc9418c also kept the maps here
+}
+
+type member struct {
+	id
+	Incarnation uint64 `json:"incarnation,omitempty"`
+	State       status `json:"state"`
+	Metadata    uint64 `json:"metadata,omitempty"`
+	By          []id   `json:"by,omitempty"`
+	Remaining   uint32 `json:"remaining,omitempty"`
+}
+
+// A status is the state of a member in the file.
+type status string
+
+var statuses = [...]status{swim.Alive: "alive", swim.Suspect: "suspect", swim.Down: "down", swim.Left: "left"}
+
+// UnmarshalJSON reads a word, or the number that b2bd704 wrote for it.
+func (s *status) UnmarshalJSON(text []byte) error {
+	switch string(text) {
+	case `"alive"`, "0":
+		*s = "alive"
+	case `"suspect"`, "1":
+		*s = "suspect"
+	case `"down"`, "2":
+		*s = "down"
+	case `"left"`, "3":
+		*s = "left"
+	default:
+		return fmt.Errorf("%.40s is not the state of a member", text)
+	}
+	return nil
+}
+
+// state returns the state. For an unknown status it is one that the core refuses.
+func (s status) state() swim.State { return swim.State(slices.Index(statuses[:], s)) }
+
+type id struct {
+	Addr       netip.AddrPort `json:"addr"`
+	Generation uint64         `json:"generation"`
+}
+
+func idOf(of swim.ID) id { return id{of.Addr().AddrPort(), of.Generation()} }
+
+func (i id) parse() (swim.ID, error) { return swim.NewID(i.Addr, i.Generation) }
+
+// New returns the state of a node. It leaves out the node's own record.
+func New(self swim.ID, cluster string, keys []string, records iter.Seq[swim.Update[swim.ID]]) *State {
+	s := &State{Addr: self.Addr().AddrPort(), Generation: self.Generation(), Cluster: cluster, Keys: keys}
+	for u := range records {
+		if u.ID == self {
+			continue
+		}
+		m := member{id: idOf(u.ID), Incarnation: uint64(u.Incarnation), State: statuses[u.State], Metadata: u.Metadata, Remaining: u.Remaining}
+		for _, by := range u.By {
+			m.By = append(m.By, idOf(by))
+		}
+		s.Members = append(s.Members, m)
+	}
+	return s
+}
+
+// Records returns the records for a node that starts at an address, without invalid identities. If the
+// saved node was there too, its identity comes first, so that members that look for it find the new one.
+func (s *State) Records(at swim.Addr) (records []swim.Update[swim.ID]) {
+	if before, err := swim.NewID(s.Addr, s.Generation); err == nil && before.Addr() == at {
+		records = append(records, swim.Update[swim.ID]{Member: swim.Member[swim.ID]{ID: before}})
+	}
+	for _, m := range s.Members {
+		id, err := m.parse()
+		if err != nil || id.Addr() == at {
+			continue
+		}
+		u := swim.Update[swim.ID]{Remaining: m.Remaining}
+		u.Member = swim.Member[swim.ID]{ID: id, Incarnation: swim.Incarnation(m.Incarnation), State: m.State.state(), Metadata: m.Metadata}
+		for _, by := range m.By {
+			if id, err := by.parse(); err == nil {
+				u.By = append(u.By, id)
+			}
+		}
+		records = append(records, u)
+	}
+	return records
+}

@@ -1,0 +1,75 @@
+// Package statefile has the file in which a node keeps its identity and its members: the format, the lock of
+// its directory, and what becomes of a file that is of no use.
+package statefile
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/selkie-go/selkie/internal/durable"
+)
+
+// Name is the name of the file in the data directory.
+const Name = "state"
+
+// Lock creates and locks a data directory. The result is nil where there are no locks. If another node has
+// the directory, the error is [durable.ErrLocked].
+func Lock(dir string, log *slog.Logger) (io.Closer, error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+	lock, err := durable.Lock(filepath.Join(dir, "lock"))
+	if errors.Is(err, errors.ErrUnsupported) {
+		log.Warn("the data directory cannot be locked: see to it that no other node uses it", "dir", dir)
+		return nil, nil
+	}
+	return lock, err
+}
+
+// Load returns the state in a directory for a node of a cluster that has some keys, or nil. A useless state
+// is set aside with a warning, so that the node starts without it and nothing is lost. One of a later format
+// is an error, and stays as it is. maps is the field Maps of a state of this cluster, whatever the keys are.
+func Load(dir, cluster string, keys []string, log *slog.Logger) (_ *State, maps []byte, err error) {
+	path, saved := filepath.Join(dir, Name), &State{}
+	content, err := durable.Load(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil, nil
+	case err == nil:
+		if err = saved.read(content, cluster, keys); saved.Cluster == cluster {
+			maps = saved.Maps
+		}
+		if err == nil {
+			return saved, maps, nil
+		}
+	case !errors.Is(err, durable.ErrDamaged):
+		return nil, nil, err // it may be good, and cannot be read
+	}
+	name, failed := durable.SetAside(path)
+	if failed != nil {
+		return nil, nil, fmt.Errorf("%w, which is of no use: %w", failed, err)
+	}
+	log.Warn("the saved state cannot be used: it was set aside, and the node starts without it", "reason", err, "file", name)
+	return nil, maps, nil
+}
+
+// read parses a state. It returns an error if the node cannot use it.
+func (s *State) read(content []byte, cluster string, keys []string) error {
+	if err := json.Unmarshal(content, s); err != nil {
+		return err
+	}
+	if s.Cluster != cluster {
+		return fmt.Errorf("it is of cluster %q, and this node of %q", s.Cluster, cluster)
+	}
+	if len(s.Keys) > 0 && !slices.ContainsFunc(s.Keys, func(id string) bool { return slices.Contains(keys, id) }) {
+		return fmt.Errorf("it was saved with keys %v, of which this node has none: its keys are %v", s.Keys, keys)
+	}
+	return nil
+}
