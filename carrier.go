@@ -22,8 +22,7 @@ type carrier struct {
 	*courier.Courier
 	requests *requests
 	presence *presence
-	// takeItems handles the items with which a member of dc9418c answers over a stream.
-	takeItems func(items []byte) error
+	shared   *shared // for members of dc9418c
 
 	roster atomic.Pointer[roster] // nil if it has to be made again
 	period time.Duration
@@ -48,8 +47,8 @@ type roster struct {
 }
 
 // newCarrier returns a carrier that passes the calls of other members to handle.
-func newCarrier(r *requests, f *features, p *presence, cfg swim.Config, handle func([]byte) ([]byte, error)) *carrier {
-	c := &carrier{requests: r, presence: p, period: cfg.Period}
+func newCarrier(r *requests, f *features, p *presence, s *shared, cfg swim.Config, handle func([]byte) ([]byte, error)) *carrier {
+	c := &carrier{requests: r, presence: p, shared: s, period: cfg.Period}
 	c.Courier = courier.New(courier.Config{
 		Features: f.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: handle,
 		Go:   r.workers.Go, // the loop calls it
@@ -193,34 +192,15 @@ func (c *carrier) handleStream(m link.Message) ([]link.Message, error) {
 	return []link.Message{{Kind: link.KindDone, From: m.To, To: m.From, Body: c.Answer(c.requests.ctx, m.Body)}}, nil
 }
 
-// Gossip implements [spread.Cluster]. Entries take at most half of the queue: sketches find the rest of
-// them, and nothing finds a broadcast.
-func (c *carrier) Gossip(items [][]byte) (count int) {
-	r := c.requests
-	r.report(func() {
-		most := r.core.Config().MaxBroadcasts
-		for ; count < len(items); count++ {
-			item := items[count]
-			if len(item) == 0 || len(item) > r.core.MaxPayload() || replica.IsItem(item) && r.core.Stats().Broadcasts > most/2 {
-				continue
-			}
-			if _, err := r.core.AddBroadcast(item, r.out); err != nil {
-				return
-			}
-		}
-	})
-	return count
-}
+// Gossip implements [spread.Cluster].
+func (c *carrier) Gossip(items [][]byte) int { return c.shared.gossip(items) }
 
 // SendItem implements [spread.Cluster].
-func (c *carrier) SendItem(to ID, item []byte) {
-	r := c.requests
-	r.report(func() { r.ignore(r.core.SendState(to, item, r.out)) })
-}
+func (c *carrier) SendItem(to ID, item []byte) { c.shared.sendItem(to, item) }
 
 // Exchange implements [spread.Cluster].
 func (c *carrier) Exchange(ctx context.Context, to ID, items ...[]byte) error {
-	return askForItems(ctx, c.requests.streams, c.current().self.ID, to, items, c.takeItems)
+	return askForItems(ctx, c.requests.streams, c.current().self.ID, to, items, c.shared.takeItems)
 }
 
 // Ask implements [spread.Cluster].

@@ -77,7 +77,7 @@ func (r *request) admit() bool {
 	}
 	isWanted := !r.isAbandoned.Load()
 	if isWanted && time.Since(r.arrived) > maxDelay { // the caller was active when it arrived
-		_ = r.do(func() { isWanted = r.from == r.core.Self().ID || r.isActive(r.from) })
+		_ = r.do(func() { isWanted = r.from == r.core.Self().ID || isActive(r.core, r.from) })
 	}
 	if !isWanted {
 		_ = r.respond(answerRefused, []byte("it took the caller for gone"))

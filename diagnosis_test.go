@@ -190,10 +190,10 @@ func TestIsolationBeginsAfterSilentRoundsAndLastsUntilAPacket(t *testing.T) {
 
 func TestDiagnosisReportsAndEndsProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := diagnosis{loop: idleLoop(t), problems: newProblems(nil), losses: func() []loss { return nil }}
+		d := diagnosis{env: newEnv(nil), period: time.Second, hasLeft: func(swim.Addr) bool { return false }, problems: newProblems(nil), losses: func() []loss { return nil }}
 		log := logOf(&d.problems.log, slog.LevelInfo)
 		run := func(left bool) {
-			time.Sleep(d.core.Config().Period)
+			time.Sleep(d.period)
 			d.run(left, viewOf(0))
 		}
 		d.isolation.isolated = true

@@ -51,7 +51,7 @@ func TestFeaturesAreAskedForOnceByManyCallers(t *testing.T) {
 				equal(t, "features", got, 5)
 			})
 		}
-		pass(r.loop, time.Millisecond)
+		pass(p.loop, time.Millisecond)
 		sent := p.messages()
 		equal(t, "questions", len(sent), 1)
 		r.pending.answered(link.Message{Kind: link.KindPong, From: ann, To: me, Body: append(sent[0].Body[:8], 5, 0xff)})

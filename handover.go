@@ -46,16 +46,6 @@ func (n *Node) Sync(ctx context.Context) error {
 	}
 }
 
-// untilClosed returns a context that also ends with the node.
-func (l *loop) untilClosed(ctx context.Context) (context.Context, func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(l.ctx, func() { cancel(ErrClosed) })
-	return ctx, func() {
-		stop()
-		cancel(nil)
-	}
-}
-
 // pause waits a moment for a node to become ready.
 func pause(ctx context.Context) error {
 	select {

@@ -238,7 +238,7 @@ func TestJoinWaitsForTheListTheNamesAndTheCopy(t *testing.T) {
 			s, _ := idleShared(t)
 			s.wire, s.fetching = c.wire, c.fetching
 			since := time.Now().Add(-c.waited)
-			w := listWait{loop: s.loop, shared: s, arrivals: &arrivals{}, copied: s.copied, since: since, asked: since}
+			w := listWait{discovery: &discovery{loop: s.loop}, shared: s, arrivals: &arrivals{}, copied: s.copied, since: since, asked: since}
 			w.arrivals.add(swim.Notification[ID]{Kind: swim.NotifyUp}, c.held, 0)
 			if c.list {
 				w.feeds--
@@ -252,12 +252,12 @@ func TestJoinWaitsForTheListTheNamesAndTheCopy(t *testing.T) {
 
 func TestCatchUpNeedsOurWire(t *testing.T) {
 	for wire, want := range map[Wire][]ID{WireCompact: {ann}, WireFoca: nil} {
-		r, _ := idleRequests(t)
-		r.wire = wire
+		_, p := idleRequests(t)
+		p.loop.wire = wire
 		d := viewOf(0).edit()
 		d.set(Member{ID: ann})
-		(&catchUp{left: 1}).sync(r.loop, d.done())
-		equal(t, wire.String(), receivers(r.loop), want)
+		(&Node{loop: p.loop, members: newMembers(1, d.done()), catchUp: catchUp{left: 1}}).compareMembers()
+		equal(t, wire.String(), receivers(p.loop), want)
 	}
 }
 

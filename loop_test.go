@@ -74,7 +74,7 @@ func TestWatchYieldsNothingAfterItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var got []int
-	watch(ctx, idleLoop(t), nil, func() []int { return []int{1, 2} }, func(i int) bool {
+	watch(ctx, newEnv(nil), nil, func() []int { return []int{1, 2} }, func(i int) bool {
 		got = append(got, i)
 		cancel()
 		return true

@@ -212,7 +212,7 @@ func BenchmarkMapGet(b *testing.B) {
 
 func TestMapMayChangeWhileItIsRead(t *testing.T) {
 	s, _ := idleShared(t)
-	m := s.maps.find("m", s.loop)
+	m := s.maps.find("m")
 	for _, key := range []string{"a", "b"} {
 		m.change(&replica.Entry{Key: key, Value: []byte{}})
 	}

@@ -29,7 +29,7 @@ func (m *Map) Watch(ctx context.Context) iter.Seq[Entry] {
 			select {
 			case <-w.wake:
 			case <-ctx.Done():
-			case <-m.loop.stopped:
+			case <-m.maps.stopped:
 				isOpen = false
 			}
 		}

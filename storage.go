@@ -22,7 +22,8 @@ const storeEvery = 10 * time.Second
 
 // storage saves the state in [Config.DataDir]. It is nil without a directory.
 type storage struct {
-	*loop
+	*env
+	core     records
 	ours     *credentials
 	path     string
 	lock     io.Closer // nil if there are no locks
@@ -45,7 +46,7 @@ type storage struct {
 }
 
 // openStorage locks the directory, and returns the state in it, or nil if there is none.
-func openStorage(cfg Config, l *loop, ours *credentials, problems *problems) (*storage, *statefile.State, error) {
+func openStorage(cfg Config, e *env, ours *credentials, problems *problems) (*storage, *statefile.State, error) {
 	if cfg.DataDir == "" {
 		return nil, nil, nil
 	}
@@ -56,7 +57,7 @@ func openStorage(cfg Config, l *loop, ours *credentials, problems *problems) (*s
 	case err != nil:
 		return nil, nil, fmt.Errorf("selkie: Config.DataDir: %w", err)
 	}
-	s := &storage{loop: l, ours: ours, path: filepath.Join(cfg.DataDir, statefile.Name), lock: lock, problems: problems, changed: true, disk: make(chan struct{}, 1)}
+	s := &storage{env: e, ours: ours, path: filepath.Join(cfg.DataDir, statefile.Name), lock: lock, problems: problems, changed: true, disk: make(chan struct{}, 1)}
 	saved, maps, err := statefile.Load(cfg.DataDir, cfg.Cluster, namesOf(idsOf(cfg.Keys)), cfg.Log)
 	if s.loaded = maps; err != nil {
 		s.close()
@@ -66,7 +67,7 @@ func openStorage(cfg Config, l *loop, ours *credentials, problems *problems) (*s
 }
 
 // connect loads the maps into a store, and saves it and the metadata from now on.
-func (s *storage) connect(cfg Config, host machine.Machine, store *replica.Store, names *replica.Metadata) (err error) {
+func (s *storage) connect(cfg Config, host machine.Machine, core records, store *replica.Store, names *replica.Metadata) (err error) {
 	s.keep = func(path string, mode fs.FileMode, content []byte) error {
 		if _, err := host.Write(len(content)); err != nil {
 			return err
@@ -74,7 +75,7 @@ func (s *storage) connect(cfg Config, host machine.Machine, store *replica.Store
 		return durable.Store(path, mode, content)
 	}
 	s.maps, err = openMaps(cfg, host, store, s.loaded, s.problems)
-	s.names, s.loaded = names, nil
+	s.core, s.names, s.loaded = core, names, nil
 	return err
 }
 
