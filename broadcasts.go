@@ -12,36 +12,6 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Broadcast sends a payload to all other members. It does not wait. After nil, every member that stays
-// reachable gets the payload once, and in the order of this node's calls, unless this node is closed or
-// crashes first. [Node.Leave] waits for that. A member that does not keep up with [Node.Receive] drops
-// and counts it. Use a [Map] for data that late joiners need.
-//
-// The error wraps [swim.ErrTooBig] if the payload does not fit into a packet, [swim.ErrFull] if
-// [swim.Config.MaxBroadcasts] payloads have not reached every member yet, and [swim.ErrLeft] after a
-// call of Leave.
-//
-// With [WireFoca], and to members of dc9418c, payloads travel by gossip, which may lose or reorder them.
-// With WireFoca, a payload with the same content as another one of the last ten minutes is not sent, and
-// an empty payload is [swim.ErrEmpty].
-func (n *Node) Broadcast(payload []byte) error {
-	return n.plain.Broadcast(payload)
-}
-
-// gossip is Broadcast on foca's wire.
-func (n *Node) gossip(payload []byte) error {
-	return n.try(func() error {
-		if err := n.carrier.Refusal(); err != nil {
-			return err
-		}
-		if _, err := n.core.AddBroadcast(payload, n.out); err != nil {
-			n.broadcasts.seen.Forget(payload) // it may be tried again
-			return fmt.Errorf("selkie: %w", err)
-		}
-		return nil
-	})
-}
-
 // broadcasts turns the payloads of the owner into items, and those of other members into messages.
 type broadcasts struct {
 	*spread.Broadcasts

@@ -1,7 +1,6 @@
 package selkie
 
 import (
-	"context"
 	"slices"
 
 	"github.com/selkie-go/selkie/internal/link"
@@ -51,31 +50,4 @@ func (i *introducer) take(now swim.Instant) (unanswered []waitingIntroduction) {
 		i.waiting = slices.Delete(i.waiting, 0, 1)
 	}
 	return unanswered
-}
-
-// noteIntroduction passes an outgoing packet to the introducer. A member answers one announce in half a
-// period (rule 9.4), and is a suspect after a whole one, so the repetition is due in between.
-func (n *Node) noteIntroduction(to ID, packet []byte) {
-	if !n.core.Reached(to) {
-		n.introducer.sent(to, packet, n.clock().Add(n.core.Config().Period/5*3))
-	}
-}
-
-// introduceByStream repeats the unanswered introductions. Each gets a single connection, because others
-// may have made the address up.
-func (n *Node) introduceByStream() {
-	for _, w := range n.introducer.take(n.clock()) {
-		question := link.Question{Head: link.AppendMessage(nil, link.KindPacket, n.core.Self().ID, w.to), Payload: w.packet}
-		ctx, cancel := context.WithTimeout(n.ctx, n.core.Config().Period)
-		n.workers.Go(func() {
-			defer cancel()
-			err := n.streams.AskOnce(ctx, w.to, question, func(m link.Message) error {
-				if m.Kind != link.KindPacket {
-					return link.ErrMessage
-				}
-				return n.do(func() { n.receive(link.ReadPacket(m.Body)) })
-			})
-			n.log.Debug("introduction repeated over a stream", "member", w.to.Addr(), "error", err)
-		})
-	}
 }

@@ -51,21 +51,6 @@ func (m Member) Tags() iter.Seq2[string, string] {
 	}
 }
 
-// SetTags replaces our tags. The other members learn them within a second. An error wraps
-// [swim.ErrTooBig] if name and tags together are larger than [MaxMetadata]; then nothing has
-// changed. With [WireFoca], which has no metadata, it is errors.ErrUnsupported.
-func (n *Node) SetTags(tags map[string]string) error {
-	return n.shared.changeTags(func(map[string]string) map[string]string { return tags })
-}
-
-// SetTag sets one of our tags, and leaves the others. The errors are those of [Node.SetTags].
-func (n *Node) SetTag(key, value string) error {
-	return n.shared.changeTags(func(tags map[string]string) map[string]string {
-		tags[key] = value
-		return tags
-	})
-}
-
 // metadata is the name, keys and tags of a member. It stays encoded, because many small strings take many
 // times the memory:
 //

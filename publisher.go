@@ -268,16 +268,6 @@ func (d *draft) compare(known iter.Seq[swim.Member[ID]], isKnown, isHidden func(
 	}
 }
 
-// Forget removes a member that is down or has left from [Node.Members], with an [EventForgotten]. It
-// fails for any other member. The member is listed again if it returns.
-//
-// Only the list of this node changes, until the node is closed. The protocol keeps its record until
-// [swim.Config.ForgetAfter], so that old gossip cannot bring the member back. [Node.Stats] counts
-// that record.
-func (n *Node) Forget(id ID) error {
-	return n.try(func() error { return n.publisher.forget(id) })
-}
-
 func (p *publisher) forget(id ID) error {
 	before := p.members.view()
 	switch m, ok := before.find(id.Addr()); {

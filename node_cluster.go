@@ -1,0 +1,227 @@
+package selkie
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/seedset"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file has the methods with which a node enters and leaves its cluster.
+
+// SetSeeds replaces [Config.Seeds] and [Config.Sources]. Members stay members. It returns an
+// error, and changes nothing, if a seed is no address, or if a source lacks its name or
+// function.
+func (n *Node) SetSeeds(seeds []string, sources ...SeedSource) error {
+	next, err := sourcesOf(seeds, sources)
+	if err != nil {
+		return fmt.Errorf("selkie: %w", err)
+	}
+	return n.do(func() {
+		n.discovery.dropSources(n.discovery.lasting())
+		n.discovery.useSources(next)
+		n.discovery.checkSeeds()
+	})
+}
+
+// Join joins a cluster through one of its members, given as in [Config.Seeds]. It asks all of them at
+// once, at all addresses of their names, and returns when the first has answered and sent its members,
+// their names and tags, and the maps. If that takes more than a few seconds, the rest arrives later,
+// and [Node.Ready] says when the maps are there.
+// An address may also be that of a load balancer or a published port in front of a member. A node that
+// has left, or is leaving, comes back under a new generation.
+//
+// If no member answers before the context ends, or there is no address to ask, the error wraps
+// [ErrNoSeed] and gives a likely reason for each seed. The node continues to ask them.
+func (n *Node) Join(ctx context.Context, seeds ...string) error {
+	if len(seeds) == 0 {
+		return fmt.Errorf("%w: none was given", ErrNoSeed)
+	}
+	reading := listWait{discovery: n.discovery, shared: n.shared, arrivals: &n.publisher.arrivals}
+	wasAlone := false
+	err := n.try(func() error {
+		wasAlone = n.core.NumActive() == 0 || !n.core.Self().Active()
+		if !n.core.Self().Active() { // we have missed the writes since we left
+			n.maps.SetComplete(false)
+		}
+		reading.feeds, reading.copied = n.core.Stats().Received[swim.MessageFeed], n.shared.copied
+		return n.presence.comeBack()
+	})
+	if err != nil {
+		return err
+	}
+	w := n.members.subscribe()
+	defer n.members.unsubscribe(w)
+	began := time.Now()
+
+	news := make(chan struct{}, 1)
+	sources := make([]*source, len(seeds))
+	for i, seed := range seeds {
+		sources[i] = newSource(fixedSource(seed))
+		sources[i].joining = news
+	}
+	if err := n.do(func() { n.discovery.useSources(sources) }); err != nil {
+		return err
+	}
+	defer n.report(func() { n.discovery.endJoin(sources) })
+	for {
+		seed, err := n.discovery.checkJoin(sources, began)
+		if err != nil {
+			return err
+		}
+		if seed != (ID{}) && wasAlone && !n.wire.Foreign() {
+			wasAlone = false
+			n.maps.SetComplete(false)
+			n.report(func() { n.shared.mapsCopied = n.maps.Copy(seed) })
+		}
+		if seed != (ID{}) && reading.isDone(seed) {
+			n.shared.waitForCopy(ctx)
+			return nil
+		}
+		select {
+		case <-w.wake:
+		case <-news:
+		case <-reading.again:
+		case <-ctx.Done():
+			if !reading.since.IsZero() {
+				return nil // it answered, and the rest will be found
+			}
+			return n.discovery.noSeed(sources, began, context.Cause(ctx))
+		case <-n.stopped:
+			return ErrClosed
+		}
+	}
+}
+
+// Ready returns nil if the node can do its work, and otherwise an error with the reason.
+//
+// A node is ready when it has heard from a member and has the maps of the cluster, or when there is no
+// member to join. The latter means
+// that each address of each seed refused a stream, was not found, or was silent for ten seconds. Other
+// errors of a lookup count as silence. If a seed accepts streams but does not let the node join, it
+// has another key, cluster or version, and the node is not ready.
+//
+// If no member has the maps, as in a new cluster, the other seeds have the same time to answer. A node whose
+// members go down before it has the maps waits for their return.
+//
+// Once ready, the node stays so until it leaves, or has a [ProblemIsolated]. One that was alone and
+// calls [Node.Join] is not ready while it copies the maps.
+func (n *Node) Ready() error {
+	return n.try(func() error {
+		if self := n.core.Self(); !self.State.Active() {
+			return fmt.Errorf("selkie: not ready: this member is %v", self.State)
+		}
+		for _, p := range n.Problems() {
+			if p.Kind == ProblemIsolated {
+				return fmt.Errorf("selkie: not ready: %s", p.Text)
+			}
+		}
+		if t := n.discovery.settle(n.clock()); !n.discovery.ready {
+			return fmt.Errorf("selkie: not ready: no seed has answered yet: %s", n.discovery.explain(t))
+		}
+		if n.settleAlone(); !n.maps.IsComplete() {
+			return errors.New("selkie: not ready: the maps of the cluster have not arrived yet")
+		}
+		return nil
+	})
+}
+
+// settleAlone ends the wait for the maps if there is nobody to copy them from. Members of a saved state
+// have as long to answer as seeds. The loop calls it.
+func (n *Node) settleAlone() {
+	d := n.discovery
+	isAlone, hasWaited := n.core.NumActive() == 0, time.Since(n.started) >= seedset.Timeout
+	if d.heard {
+		// A member that rejects our generation is heard before it is active. One that is down may have the maps.
+		isAlone = isAlone && hasWaited && !anyDown(n.core.Stats())
+	} else {
+		isAlone = isAlone || hasWaited
+	}
+	if d.ready && (n.wire.Foreign() || isAlone) {
+		n.maps.SetAlone()
+	}
+}
+
+// Problems returns what is wrong at the moment, sorted by kind. It is empty if all is well.
+// Problems are also logged, each kind at most once a minute.
+func (n *Node) Problems() []Problem { return n.problems.list(time.Now()) }
+
+// Leave hands over what the node has accepted, and then announces that it leaves. The other members get
+// [EventLeft], not [EventDown]. From the call on, writes, broadcasts and new messages of others are refused,
+// and at its end the node takes no part, until it is closed or joins again.
+//
+// After nil, every active member has our broadcasts, and one that stays has the maps, if there is
+// one. If that is not confirmed in time, the node leaves all the same, and the error wraps
+// [ErrUnconfirmed]. Each of the two steps takes at most [swim.Config.LeaveTimeout]. If the context ends
+// first, the announcement goes on, and that is an error if Leave had less than one LeaveTimeout in all.
+// Leaving again does nothing, and reports the same handover.
+func (n *Node) Leave(ctx context.Context) error {
+	ours := &departure{done: make(chan struct{})}
+	var d *departure
+	var most time.Duration
+	began := time.Now()
+	err := n.do(func() {
+		n.presence.departure = cmp.Or(n.presence.departure, ours)
+		n.presence.isGoing.Store(true)
+		d, most = n.presence.departure, n.core.Config().LeaveTimeout
+	})
+	if err != nil {
+		return err
+	}
+	if d == ours {
+		if !n.wire.Foreign() {
+			d.failed = n.handOver(ctx, most)
+		}
+		close(d.done)
+	} else {
+		select {
+		case <-d.done:
+		case <-ctx.Done():
+			return fmt.Errorf("selkie: leaving goes on: %w", context.Cause(ctx))
+		}
+	}
+	if err = n.announceLeave(ctx, d, began.Add(most)); d.failed != nil {
+		return errors.Join(d.failed, err)
+	}
+	return err
+}
+
+// announceLeave returns when other members have heard that we leave, unless we have come back meanwhile.
+// After the time limit the end of the context is no error: a silent member is none either.
+func (n *Node) announceLeave(ctx context.Context, d *departure, limit time.Time) error {
+	done := make(chan struct{})
+	err := n.try(func() error {
+		if n.presence.left || n.presence.departure != d {
+			close(done)
+			return nil
+		}
+		if box := n.datagrams.Box(); box != nil {
+			box.Forget() // do not repeat packets in which we are alive
+		}
+		err := n.core.Leave(n.out)
+		if err != nil && !errors.Is(err, swim.ErrLeft) {
+			return fmt.Errorf("selkie: %w", err)
+		}
+		n.presence.leaving = append(n.presence.leaving, done)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	select {
+	case <-done:
+		n.report(func() {}) // waits until the view has our new state
+		return nil
+	case <-ctx.Done():
+		if time.Now().After(limit) {
+			return nil
+		}
+		return fmt.Errorf("selkie: leaving goes on: %w", context.Cause(ctx))
+	case <-n.stopped:
+		return ErrClosed
+	}
+}
