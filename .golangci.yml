@@ -133,7 +133,7 @@ linters:
       # to look. What it fails to send is lost like any packet.
       - path: ^(swim|sim|examples)/
         linters: [errcheck]
-        source: n\.(handle|call)\(|store\.Exchange\(|\.send(Nack|Records)?\(|HandleData\(|HandleTimer\(|transmit\(|reply\(|Announce\(
+        source: n\.(handle|call)\(|store\.Exchange\(|\.send(Nack|Records)?\(|HandleData\(|HandleTimer\(|transmit\(|reply\(|Announce\(|\.apply\(
       # The error of Open is always a Fault; looking for one inside
       # would cost time for each refused packet of a flood.
       - path: ^(envelope|sim/sealing)\.go

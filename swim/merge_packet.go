@@ -1,5 +1,7 @@
 package swim
 
+import "cmp"
+
 // headerRecord returns the record of the sender in a header.
 func headerRecord[ID any](h *Header[ID]) Member[ID] {
 	return Member[ID]{ID: h.Src, Incarnation: h.SrcIncarnation, State: h.SrcState, Metadata: h.SrcMetadata}
@@ -53,24 +55,19 @@ func (m *merger[ID, Addr]) mergeHeader(h *Header[ID], size int) (sender uint32, 
 
 // applyHeader applies the record in a header. It returns the slot of the address, or why it has none.
 func (m *merger[ID, Addr]) applyHeader(h *Header[ID], wasActive bool) (uint32, error) {
-	before := m.stats.Drops
+	oldRecords := m.stats.Drops[DropOldRecord]
 	// In a Terse format our updates would say that the member is down. So we send them only
 	// after it had its time to tell the others itself.
 	delay := m.limits.Terse && h.SrcState == Left && wasActive && m.queue.mayDelayLeave()
-	m.apply(&Update[ID]{Member: headerRecord(h)}, origin{spread: !delay})
+	refused := m.apply(&Update[ID]{Member: headerRecord(h)}, origin{spread: !delay})
 	if delay {
 		m.queue.delayLeave(h.Src)
 	}
-	m.stats.Drops[DropOldRecord] = before[DropOldRecord] // an old header is not a dropped update
-	switch slot, known := m.members.find(h.Src.Addr()); {
-	case known:
+	m.stats.Drops[DropOldRecord] = oldRecords // an old header is not a dropped update
+	if slot, known := m.members.find(h.Src.Addr()); known {
 		return slot, nil
-	case !m.ids.credible(h.Src):
-		return none, DropJump
-	case m.stats.Drops[DropNewRate] != before[DropNewRate]:
-		return none, DropNewRate
 	}
-	return none, DropFull
+	return none, cmp.Or[error](refused, DropFull) // a record may have had to go at once
 }
 
 // isBeyondRepair reports whether our record of the sender is so far ahead that the sender
