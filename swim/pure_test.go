@@ -21,7 +21,7 @@ import (
 // chance out of the package. One forgotten call is enough to make a simulation
 // that cannot be repeated, and nobody would notice by reading.
 func TestProtocolIsAFunctionOfItsInputs(t *testing.T) {
-	for _, dir := range []string{".", "../internal/heap", "internal/index", "internal/ring", "../internal/sketch"} {
+	for _, dir := range []string{".", "../internal/heap", "internal/index", "internal/ring", "../internal/sketch", "../internal/siphash"} {
 		for _, complaint := range impuritiesIn(t, dir) {
 			t.Error(complaint)
 		}
@@ -67,7 +67,7 @@ func parseDir(t *testing.T, dir string) (*token.FileSet, []*ast.File) {
 var pureImports = []string{
 	"bytes", "cmp", "encoding/binary", "errors", "fmt", "hash/maphash", "iter", "maps", "math", "math/bits",
 	"math/rand/v2", "slices", "strconv", "strings", "time",
-	"github.com/selkie-go/selkie/internal/heap", "github.com/selkie-go/selkie/internal/sketch", // which TestProtocolIsAFunctionOfItsInputs checks too
+	"github.com/selkie-go/selkie/internal/heap", "github.com/selkie-go/selkie/internal/sketch", "github.com/selkie-go/selkie/internal/siphash", // which TestProtocolIsAFunctionOfItsInputs checks too
 }
 
 // pureNames are, of packages that hold more than pure functions, the names

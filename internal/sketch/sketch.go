@@ -13,6 +13,8 @@ import (
 	"math"
 	"math/bits"
 	"slices"
+
+	"github.com/selkie-go/selkie/internal/siphash"
 )
 
 // A Key is the key of the hashes in a sketch. Draw one for each exchange: nobody else knows
@@ -21,68 +23,13 @@ import (
 type Key [2]uint64
 
 // Symbol returns what stands for data in a sketch: its SipHash-2-4.
-func (k Key) Symbol(data []byte) uint64 {
-	s := newSip(k)
-	last := uint64(len(data)) << 56
-	for ; len(data) >= 8; data = data[8:] {
-		word := binary.LittleEndian.Uint64(data)
-		s.v3 ^= word
-		s.round()
-		s.round()
-		s.v0 ^= word
-	}
-	for i, b := range data {
-		last |= uint64(b) << (8 * i)
-	}
-	s.v3 ^= last
-	s.round()
-	s.round()
-	s.v0 ^= last
-	s.v2 ^= 0xff
-	for range 4 {
-		s.round()
-	}
-	return s.v0 ^ s.v1 ^ s.v2 ^ s.v3
-}
+func (k Key) Symbol(data []byte) uint64 { return siphash.Key(k).Sum(data) }
 
 // check returns a second hash of a symbol: SipHash-1-3 under another key. Cells
 // of several symbols pass for those of one only if the checks, too, add up to
 // that of the sum. That need only be improbable: the peer knows the key anyway.
 func (k Key) check(symbol uint64) uint64 {
-	const last = 8 << 56 // its length, in bytes
-	s := newSip(Key{^k[0], ^k[1]})
-	s.v3 ^= symbol
-	s.round()
-	s.v0 ^= symbol
-	s.v3 ^= last
-	s.round()
-	s.v0 ^= last
-	s.v2 ^= 0xff
-	s.round()
-	s.round()
-	s.round()
-	return s.v0 ^ s.v1 ^ s.v2 ^ s.v3
-}
-
-// A sip is the state of a SipHash, as Aumasson and Bernstein describe it.
-type sip struct{ v0, v1, v2, v3 uint64 }
-
-// newSip returns the state before the first word: the key, twice, and
-// "somepseudorandomlygeneratedbytes".
-func newSip(k Key) sip {
-	return sip{k[0] ^ 0x736f6d6570736575, k[1] ^ 0x646f72616e646f6d, k[0] ^ 0x6c7967656e657261, k[1] ^ 0x7465646279746573}
-}
-
-func (s *sip) round() {
-	s.v0 += s.v1
-	s.v2 += s.v3
-	s.v1 = bits.RotateLeft64(s.v1, 13) ^ s.v0
-	s.v3 = bits.RotateLeft64(s.v3, 16) ^ s.v2
-	s.v2 += s.v1
-	s.v0 = bits.RotateLeft64(s.v0, 32) + s.v3
-	s.v1 = bits.RotateLeft64(s.v1, 17) ^ s.v2
-	s.v3 = bits.RotateLeft64(s.v3, 21) ^ s.v0
-	s.v2 = bits.RotateLeft64(s.v2, 32)
+	return siphash.Key{^k[0], ^k[1]}.Short(symbol)
 }
 
 // CellSize is the length of a cell in a packet.

@@ -3,6 +3,8 @@ package sealed
 import (
 	"bytes"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/siphash"
 )
 
 // benchPayload makes a packet of 1,400 bytes.
@@ -115,11 +117,11 @@ func BenchmarkRecording(b *testing.B) {
 }
 
 func BenchmarkSipHash(b *testing.B) {
-	k := newSipKey([16]byte(countUp(16)))
+	k := siphash.NewKey([16]byte(countUp(16)))
 	packet := bytes.Repeat([]byte{7}, 1400)
 	b.ReportAllocs()
 	for b.Loop() {
-		packet[30] = byte(k.sum(packet[2:offIntro], packet[header:header], packet[len(packet)-tagSize:], packet[:2]))
+		packet[30] = byte(k.Sum(packet[2:offIntro], packet[header:header], packet[len(packet)-tagSize:], packet[:2]))
 	}
 }
 

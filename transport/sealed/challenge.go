@@ -3,6 +3,8 @@ package sealed
 import (
 	"encoding/binary"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/siphash"
 )
 
 // cookieLife is the shortest time that a cookie is valid. The longest is twice that.
@@ -12,7 +14,7 @@ const cookieLife = 30 * time.Second
 // source. The secret of the hash changes every cookieLife.
 type cookies struct {
 	random      func([]byte)
-	now, before *sipKey // pointers, see [secrets]
+	now, before *siphash.Key // pointers, see [secrets]
 	since       int64
 }
 
@@ -22,10 +24,10 @@ func newCookies(now int64, random func([]byte)) *cookies {
 	return c
 }
 
-func (c *cookies) draw() *sipKey {
+func (c *cookies) draw() *siphash.Key {
 	var b [16]byte
 	c.random(b[:])
-	k := newSipKey(b)
+	k := siphash.NewKey(b)
 	return &k
 }
 
@@ -42,14 +44,14 @@ func (c *cookies) turn(now int64) {
 // of returns the cookie of a session at a source.
 func (c *cookies) of(now int64, from []byte, session [8]byte) uint64 {
 	c.turn(now)
-	return c.now.sum(session[:], from)
+	return c.now.Sum(session[:], from)
 }
 
 // valid reports whether a cookie is that of a session at a source.
 func (c *cookies) valid(now int64, cookie, from []byte, session [8]byte) bool {
 	c.turn(now)
 	got := binary.BigEndian.Uint64(cookie)
-	return got == c.now.sum(session[:], from) || got == c.before.sum(session[:], from)
+	return got == c.now.Sum(session[:], from) || got == c.before.Sum(session[:], from)
 }
 
 // challenge returns the challenge to a packet:
@@ -68,7 +70,7 @@ func question(key *held, flags byte, packet []byte, value uint64) []byte {
 	c = append(c, versionChallenge, flags)
 	c = append(c, packet[offCluster:offIntro]...)
 	c = binary.BigEndian.AppendUint64(c, value)
-	c = binary.BigEndian.AppendUint64(c, key.challenge.sum(c))
+	c = binary.BigEndian.AppendUint64(c, key.challenge.Sum(c))
 	return c
 }
 
@@ -79,7 +81,7 @@ func (b *Box[A]) answer(now int64, key *held, c []byte) (o Opened[A], fault Faul
 		return o, FaultForged
 	}
 	signed := c[:ChallengeSize-8]
-	if binary.BigEndian.Uint64(c[len(signed):]) != key.challenge.sum(signed) {
+	if binary.BigEndian.Uint64(c[len(signed):]) != key.challenge.Sum(signed) {
 		return o, FaultForged
 	}
 	if [8]byte(c[offSession:]) != b.session {

@@ -178,3 +178,12 @@ func TestStreamIsWhatTheDocumentationSays(t *testing.T) {
 		}
 	}
 }
+
+// countUp returns the bytes 0, 1, …, n-1.
+func countUp(n int) []byte {
+	b := make([]byte, n)
+	for i := range b {
+		b[i] = byte(i)
+	}
+	return b
+}

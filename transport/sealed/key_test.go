@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/siphash"
 )
 
 // secret is a key whose bytes are easy to find in a text, in whichever way they
@@ -57,8 +59,8 @@ func TestKeyIsNeverPrinted(t *testing.T) {
 			if found := traces(text, secret); found != nil {
 				t.Errorf("%s of a %T gives away a key by %v: %s", verb, what, found, text)
 			}
-			for _, k := range []sipKey{derived.intro, derived.challenge, derived.greeting, *p.cookies.now} {
-				if strings.Contains(text, fmt.Sprint(k.k0)) || strings.Contains(text, fmt.Sprintf("%#x", k.k0)) {
+			for _, k := range []siphash.Key{derived.intro, derived.challenge, derived.greeting, *p.cookies.now} {
+				if strings.Contains(text, fmt.Sprint(k[0])) || strings.Contains(text, fmt.Sprintf("%#x", k[0])) {
 					t.Errorf("%s of a %T gives away what follows from a key: %s", verb, what, text)
 				}
 			}

@@ -8,6 +8,8 @@ import (
 	"crypto/subtle"
 	"encoding/binary"
 	"fmt"
+
+	"github.com/selkie-go/selkie/internal/siphash"
 )
 
 // MaxKeys is the largest number of keys in use.
@@ -23,9 +25,9 @@ type held struct {
 // secrets are behind two pointers, because package fmt may print what is behind one.
 type secrets struct {
 	key       Key
-	intro     sipKey // for introductions
-	challenge sipKey // for challenges
-	greeting  sipKey // for replies to greetings
+	intro     siphash.Key // for introductions
+	challenge siphash.Key // for challenges
+	greeting  siphash.Key // for replies to greetings
 }
 
 // ring checks keys and derives the others from them. The first one encrypts.
@@ -44,9 +46,9 @@ func ring(keys []Key) ([]*held, error) {
 				return nil, fmt.Errorf("%w: %v is there twice", ErrKey, id)
 			}
 		}
-		sip := func(purpose string) sipKey {
+		sip := func(purpose string) siphash.Key {
 			b := expand(k, nil, purpose)
-			return newSipKey([16]byte(b[:]))
+			return siphash.NewKey([16]byte(b[:]))
 		}
 		ring[i] = &held{secrets: &secrets{k, sip("introduction"), sip("challenge"), sip("greeting")}, id: id}
 	}
