@@ -8,6 +8,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -82,25 +83,49 @@ func TestCodeOfTheGuideIsThatOfTheExamples(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	examples := ""
-	for _, path := range append(paths, "docs/guide.md") {
+	read := func(path string) string {
 		text, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if path != "docs/guide.md" {
-			examples += flat(string(text))
-			continue
-		}
-		blocks := strings.Split(string(text), "```go\n")[1:]
+		return flat(string(text))
+	}
+	examples := ""
+	for _, path := range paths {
+		examples += read(path)
+	}
+	for _, page := range []string{"docs/guide.md", "docs/testing.md"} {
+		blocks := strings.Split(read(page), "```go\n")[1:]
 		for _, block := range blocks {
-			code, _, _ := strings.Cut(block, "```")
-			if !strings.Contains(examples, flat(code)) {
-				t.Errorf("no example has this code of the guide:\n%s", code)
+			if code, _, _ := strings.Cut(block, "```"); !strings.Contains(examples, code) {
+				t.Errorf("no example has this code of %s:\n%s", page, code)
 			}
 		}
 		if len(blocks) == 0 {
-			t.Error("the guide has no code")
+			t.Errorf("%s has no code", page)
+		}
+	}
+}
+
+func TestTroubleshootingExplainsEveryProblemAndAlert(t *testing.T) {
+	page, err := os.ReadFile("docs/troubleshooting.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rules, err := os.ReadFile("deploy/prometheus/alerts.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	names := regexp.MustCompile(`\bSelkie[A-Z]\w+`).FindAllString(string(rules), -1)
+	if len(names) == 0 {
+		t.Error("found no alert")
+	}
+	for _, kind := range selkie.ProblemKinds() {
+		names = append(names, string(kind))
+	}
+	for _, name := range names {
+		if !strings.Contains(string(page), "\n| `"+name+"` |") {
+			t.Errorf("docs/troubleshooting.md has no row for %s", name)
 		}
 	}
 }

@@ -1,0 +1,119 @@
+package tests
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/swim/swimtest"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+func TestSourceFindsSeeds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "seeds")
+		if err := os.WriteFile(path, []byte("10.0.0.1:7946\n"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var cfg selkie.Config
+		cfg.Sources = []selkie.SeedSource{{
+			Name: "seed file",
+			Find: func(context.Context) ([]string, error) {
+				text, err := os.ReadFile(path)
+				return strings.Fields(string(text)), err
+			},
+		}}
+		network := mem.NewNetwork()
+		a, b := start(t, network, 1, cfg), start(t, network, 2, cfg)
+		time.Sleep(5 * time.Second)
+		if _, ok := b.Member(a.Self().Addr()); !ok {
+			t.Error("the seed was not found")
+		}
+	})
+}
+
+func TestMergeFunctionKeepsTheHighestValue(t *testing.T) {
+	var cfg selkie.Config
+	highest := func(key string, a, b []byte) []byte {
+		if bytes.Compare(a, b) > 0 {
+			return a
+		}
+		return b
+	}
+	cfg.Merge = map[string]selkie.MergeFunc{"last-seen": highest}
+
+	swimtest.Merge(t, highest, "ann", []byte("09:00"), []byte("12:30"), []byte("17:45"))
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		a, b := start(t, network, 1, cfg), start(t, network, 2, cfg)
+		_ = a.Map("last-seen").Set("ann", []byte("17:45"))
+		time.Sleep(time.Second)
+		_ = b.Map("last-seen").Set("ann", []byte("09:00"))
+		if err := b.Join(t.Context(), "10.0.0.1"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		for _, node := range []*selkie.Node{a, b} {
+			if got, _ := node.Map("last-seen").Get("ann"); string(got) != "17:45" {
+				t.Errorf("%v has %q", node.Self(), got)
+			}
+		}
+	})
+}
+
+func TestRequestAllAsksEveryMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		var node *selkie.Node
+		for host := 1; host <= 3; host++ {
+			node = start(t, network, host, selkie.Config{Seeds: []string{"10.0.0.1"}})
+			messages := node.Receive(t.Context())
+			go func() {
+				for m := range messages {
+					_ = m.Respond([]byte("v1"))
+				}
+			}()
+		}
+		time.Sleep(5 * time.Second)
+
+		w, ctx := new(strings.Builder), t.Context()
+		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+		defer cancel()
+		for r := range node.RequestAll(ctx, []byte("version"), node.Members()) {
+			fmt.Fprintln(w, r.Member.Addr(), string(r.Payload), r.Err)
+		}
+		if strings.Count(w.String(), " v1 <nil>\n") != 3 {
+			t.Error(w)
+		}
+	})
+}
+
+func TestOwnersFollowZonesAndWeights(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		cfg := selkie.Config{Seeds: []string{"10.0.0.1"}}
+		cfg.Tags = map[string]string{"zone": "eu-1", "weight": "2"}
+		node := start(t, network, 1, cfg)
+		start(t, network, 2, cfg)
+		cfg.Tags = map[string]string{"zone": "eu-2"}
+		alone := start(t, network, 3, cfg).Self().ID
+		cfg.Tags = map[string]string{"zone": "eu-3", "weight": "0"}
+		drained := start(t, network, 4, cfg).Self().ID
+		time.Sleep(5 * time.Second)
+
+		for key := range 100 {
+			owners := node.Owners(fmt.Sprint(key), 2)
+			first, second := owners[0].ID, owners[1].ID
+			if first != alone && second != alone || first == drained || second == drained {
+				t.Errorf("key %d has the owners %v", key, owners)
+			}
+		}
+	})
+}
