@@ -66,3 +66,26 @@ func TestTestsInDocumentsExist(t *testing.T) {
 		}
 	}
 }
+
+func TestReadmeLinksToEveryPage(t *testing.T) {
+	readme := string(read(t, "README.md"))
+	for _, s := range sources(t, ".md") {
+		if path.Dir(s.path) == "docs" && !strings.Contains(readme, "]("+s.path+")") {
+			t.Errorf("README.md does not link to %s", s.path)
+		}
+	}
+}
+
+// The README is the one page that repeats measured figures, so it must follow when they change.
+func TestFiguresOfTheReadmeAreThoseOfThePerformancePage(t *testing.T) {
+	measured := string(read(t, "docs/performance.md"))
+	figures := regexp.MustCompile(`[\d.]+ / [\d.]+\b|\d+\.\d+ ms|\d{3} KiB`).FindAllString(string(read(t, "README.md")), -1)
+	for _, figure := range figures {
+		if !strings.Contains(measured, figure) {
+			t.Errorf("README.md has %q, which docs/performance.md lacks", figure)
+		}
+	}
+	if len(figures) == 0 {
+		t.Error("found no figure")
+	}
+}
