@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/explain"
 )
 
@@ -186,7 +187,7 @@ func (l *eventLog) deliver(kind string, from selkie.ID, payload []byte) {
 
 // append adds an event and passes it to the listeners. The mutex is held.
 func (l *eventLog) append(kind string, about memberRef, event any) {
-	data, err := marshalLegible(event)
+	data, err := escape.Marshal(event)
 	if err != nil {
 		panic(err) // it has only fields that can be written
 	}

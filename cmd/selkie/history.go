@@ -12,6 +12,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/durable"
+	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/wallclock"
 )
@@ -19,22 +20,13 @@ import (
 const (
 	historyFile  = "history" // in --data-dir
 	historyEvery = 5 * time.Second
-	maxShownText = 80 // bytes of a name, tag or version
 	maxShownTags = 32
 )
-
-// shortWord returns the beginning of a text of another member, safe to print.
-func shortWord(s string) string {
-	if len(s) > maxShownText {
-		s = strings.ToValidUTF8(s[:maxShownText], "") + "..."
-	}
-	return quote(s)
-}
 
 func shortTags(m selkie.Member) map[string]string {
 	tags := make(map[string]string)
 	for key, value := range m.Tags() {
-		if tags[shortWord(key)] = shortWord(value); len(tags) == maxShownTags {
+		if tags[escape.Short(key)] = escape.Short(value); len(tags) == maxShownTags {
 			break
 		}
 	}
@@ -45,7 +37,7 @@ func shortTags(m selkie.Member) map[string]string {
 func explained(m selkie.Member) explain.Member {
 	ref := refOf(m)
 	return explain.Member{
-		Name: strings.Clone(shortWord(ref.Name)), // the history must not keep the tags in memory
+		Name: strings.Clone(escape.Short(ref.Name)), // the history must not keep the tags in memory
 		Addr: ref.Addr, State: m.State.String(), Self: m.Self, Since: wallclock.Now(m.Since),
 		Generation: m.ID.Generation(), Incarnation: m.Incarnation, Cause: explainedCause(m.Cause),
 	}

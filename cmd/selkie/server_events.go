@@ -5,6 +5,8 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/escape"
 )
 
 // keepAlive is how often a stream without events sends a comment.
@@ -43,7 +45,7 @@ func (s *server) getEvents(w http.ResponseWriter, r *http.Request) {
 		}
 		if !complete {
 			snapshot, number := s.events.snapshot(s.node)
-			data, err := marshalLegible(snapshot)
+			data, err := escape.Marshal(snapshot)
 			if err != nil || s.sendEvent(w, number, snapshot.Kind.String(), data) != nil {
 				return
 			}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/escape"
 )
 
 // getMap answers with one entry of a map, with all entries, or with a stream of all
@@ -19,7 +20,7 @@ func (s *server) getMap(w http.ResponseWriter, r *http.Request) {
 		key := query.Get("key")
 		value, ok := m.Get(key)
 		if !ok {
-			refuse(w, http.StatusNotFound, fmt.Sprintf("there is no key %s", quote(key)))
+			refuse(w, http.StatusNotFound, fmt.Sprintf("there is no key %s", escape.Quote(key)))
 			return
 		}
 		answer(w, describeEntry(selkie.Entry{Key: key, Value: value}))

@@ -9,18 +9,19 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/swim"
 )
 
 func answer(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(legibleJSON{w}).Encode(v) // the client may be gone
+	_ = json.NewEncoder(escape.JSON(w)).Encode(v) // the client may be gone
 }
 
 func refuse(w http.ResponseWriter, status int, why string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(legibleJSON{w}).Encode(failure{why})
+	_ = json.NewEncoder(escape.JSON(w)).Encode(failure{why})
 }
 
 // A statusError is an error with the HTTP status of its answer.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/inspect"
 )
 
@@ -33,7 +34,7 @@ type knownVersion struct {
 // of returns the version of a member, or nothing.
 func (v *versions) of(m selkie.Member) string {
 	if m.Self {
-		return legible(selkie.Version())
+		return escape.Line(selkie.Version())
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -64,9 +65,9 @@ func (v *versions) refresh(ctx context.Context, node *selkie.Node) {
 	defer cancel()
 	for r := range node.RequestAll(ctx, []byte(inspect.VersionQuestion), slices.Values(v.missing(node))) {
 		var a inspect.Version
-		if r.Err == nil && json.Unmarshal(r.Payload, &a) == nil && len(a.Version) <= maxShownText {
+		if r.Err == nil && json.Unmarshal(r.Payload, &a) == nil && len(a.Version) <= escape.MaxShort {
 			v.mu.Lock()
-			v.byID[r.Member.ID] = knownVersion{legible(a.Version), versionTries}
+			v.byID[r.Member.ID] = knownVersion{escape.Line(a.Version), versionTries}
 			v.mu.Unlock()
 		}
 	}

@@ -17,59 +17,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/lmittmann/tint"
+	"github.com/selkie-go/selkie/internal/escape"
 )
-
-func TestQuoteKeepsWords(t *testing.T) {
-	for _, s := range []string{"web-3", "db_1.example.org", "10.0.0.5:7946", "[::1]:7946", "/var/lib", "björn", "東京", "אילת", "e\u0301"} {
-		if got := quote(s); got != s {
-			t.Errorf("%q became %s", s, got)
-		}
-	}
-	for s, want := range map[string]string{
-		"":                        `""`,
-		"-":                       `"-"`,
-		"--force":                 `"--force"`,
-		"a b":                     `"a b"`,
-		"a,b":                     `"a,b"`,
-		`a"b`:                     `"a\"b"`,
-		"a\nb\tc\x00":             `"a\nb\tc\x00"`,
-		"\x1b[2J":                 `"\x1b[2J"`,
-		"\u202eevil":              `"\u202eevil"`,
-		"\u009b2J":                `"\u009b2J"`,
-		"a\xffb":                  `"a\xffb"`,
-		"a\u00a0b":                `"a\u00a0b"`,
-		"a\u3164b":                "\"a\u3164b\"",
-		"\u0301a":                 "\"\u0301a\"",
-		"$(reboot)":               `"\x24(reboot)"`,
-		"`reboot`!":               `"\x60reboot\x60\x21"`,
-		"x;y":                     `"x;y"`,
-		strings.Repeat("x", 2000): `"` + strings.Repeat("x", 1000) + `"...(2000 bytes)`,
-	} {
-		if got := quote(s); got != want {
-			t.Errorf("%q became %s, want %s", s, got, want)
-		}
-	}
-}
-
-func FuzzQuote(f *testing.F) {
-	f.Add("a b")
-	f.Add("\x1b]0;x\a\u2028\xff$\\\"")
-	f.Fuzz(func(t *testing.T, s string) {
-		got := quote(s)
-		if !harmless(got) {
-			t.Errorf("%q became %q", s, got)
-		}
-		if got == s || len(s) > maxQuoted {
-			return
-		}
-		if back, err := strconv.Unquote(got); err != nil || back != s {
-			t.Errorf("%q became %s, which says %q: %v", s, got, back, err)
-		}
-		if line := legible(s); !harmless(line) {
-			t.Errorf("%q became the line %q", s, line)
-		}
-	})
-}
 
 // harmless reports whether a terminal prints a text, and does nothing else.
 func harmless(s string) bool {
@@ -96,7 +45,7 @@ func TestJSONIsLegibleAndMeansTheSame(t *testing.T) {
 func TestLogForPeopleIsLegible(t *testing.T) {
 	var out bytes.Buffer
 	for _, plain := range []bool{false, true} {
-		log := slog.New(tint.NewTextHandler(&out, &tint.Options{NoColor: plain, ReplaceAttr: legibleAttr, TimeFormat: "15:04"}))
+		log := slog.New(tint.NewTextHandler(&out, &tint.Options{NoColor: plain, ReplaceAttr: escape.Attr, TimeFormat: "15:04"}))
 		log.Warn("a\nb\x1b[2J", "name", "c\x1b[2Jd", "error", errors.New("e\n\x1b[2J"), "bytes", []byte("\x1b[2J"), "list", []string{"\x1b[2J"})
 	}
 	if text := out.String(); strings.Contains(text, "\x1b[2J") || strings.Count(text, "\n") != 2 {
