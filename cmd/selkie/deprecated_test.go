@@ -1,13 +1,10 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
 
-	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/frame"
 )
 
@@ -17,12 +14,5 @@ func TestDecodeInJSONDescribesTheFrame(t *testing.T) {
 	want := fmt.Sprintf(`{"bytes":%d,"frame":{"cluster":"01020304","bytes":%d},"message":"ping-req"`, len(datagram), frame.Overhead)
 	if !strings.HasPrefix(strings.Join(strings.Fields(out), ""), want) {
 		t.Errorf("printed %s%s, want %s", out, complaint, want)
-	}
-}
-
-func TestStatsHaveBothNamesForUnconfirmedDowns(t *testing.T) {
-	text, err := json.Marshal(describeStats(selkie.Stats{Protocol: swim.Stats{UnconfirmedVerdicts: 3}}))
-	if err != nil || !strings.Contains(string(text), `"unconfirmed_downs":3,"lone_verdicts":3`) {
-		t.Errorf("%s, %v", text, err)
 	}
 }

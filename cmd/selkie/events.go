@@ -13,6 +13,9 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/describe"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/explain"
 )
@@ -97,7 +100,7 @@ func (l *eventLog) begin(members []selkie.Member) {
 	defer l.mu.Unlock()
 	for _, m := range members {
 		l.members[m.Addr().String()] = m
-		l.history.Note(m.Since, explained(m), 0)
+		l.history.Note(m.Since, describe.Explained(m), 0)
 	}
 }
 
@@ -143,7 +146,7 @@ func changeFrom(before, now selkie.Member) selkie.EventKind {
 // note logs an event about a member.
 func (l *eventLog) note(e selkie.Event) {
 	record(&l.history, e)
-	m := refOf(e.Member)
+	m := describe.Ref(e.Member)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !e.Member.Self {
@@ -173,12 +176,17 @@ func (l *eventLog) deliver(kind string, from selkie.ID, payload []byte) {
 	if !ok {
 		m.ID = from
 	}
-	about := refOf(m)
+	about := describe.Ref(m)
 	head := struct {
 		Time time.Time `json:"time"`
 		Kind string    `json:"kind"`
 	}{time.Now(), kind}
-	event, err := merge(head, m, payloadInfo{about.Addr, payload, textOf(payload)})
+	tail := struct {
+		From        string  `json:"from"`
+		Payload     []byte  `json:"payload,omitempty"`
+		PayloadText *string `json:"payload_text,omitempty"`
+	}{about.Addr, payload, describe.Text(payload)}
+	event, err := api.Merge(head, m, tail)
 	if err != nil {
 		panic(err) // it has only fields that can be written
 	}
@@ -186,7 +194,7 @@ func (l *eventLog) deliver(kind string, from selkie.ID, payload []byte) {
 }
 
 // append adds an event and passes it to the listeners. The mutex is held.
-func (l *eventLog) append(kind string, about memberRef, event any) {
+func (l *eventLog) append(kind string, about client.MemberRef, event any) {
 	data, err := escape.Marshal(event)
 	if err != nil {
 		panic(err) // it has only fields that can be written

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -50,7 +52,7 @@ func TestEventLogIsBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 20 {
-		l.deliver(kindMessage, id, bytes.Repeat([]byte{0xff}, 1<<20))
+		l.deliver(api.KindMessage, id, bytes.Repeat([]byte{0xff}, 1<<20))
 		if l.kept.details.bytes > maxEventBytes {
 			t.Fatalf("%d bytes are kept", l.kept.details.bytes)
 		}
@@ -72,10 +74,10 @@ func TestPayloadsTakeTheRoomOfNoDeath(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log.deliver(kindBroadcast, from, []byte("first"))
+	log.deliver(api.KindBroadcast, from, []byte("first"))
 	log.note(eventAt(selkie.EventDown, "10.0.0.3:1", selkie.Down))
 	for range maxEvents {
-		log.deliver(kindBroadcast, from, []byte("later"))
+		log.deliver(api.KindBroadcast, from, []byte("later"))
 	}
 	r = listen(t, h.URL, id)
 	kinds := make(map[string]int)
@@ -85,7 +87,7 @@ func TestPayloadsTakeTheRoomOfNoDeath(t *testing.T) {
 			t.Fatalf("who breaks off after %s and comes back with %s misses the snapshot", e.Kind, again)
 		}
 	}
-	if kinds["down"] != 1 || kinds[kindBroadcast] != maxEvents || kinds["snapshot"] != 1 {
+	if kinds["down"] != 1 || kinds[api.KindBroadcast] != maxEvents || kinds["snapshot"] != 1 {
 		t.Errorf("got %v", kinds)
 	}
 }
@@ -207,7 +209,7 @@ func listen(t *testing.T, url, last string) *reader {
 }
 
 // next returns the next event and its id.
-func (r *reader) next(t *testing.T) (id string, e eventInfo) {
+func (r *reader) next(t *testing.T) (id string, e client.Event) {
 	t.Helper()
 	for r.lines.Scan() {
 		if text, ok := strings.CutPrefix(r.lines.Text(), "id: "); ok {

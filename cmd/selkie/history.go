@@ -7,14 +7,13 @@ import (
 	"io/fs"
 	"log/slog"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/describe"
 	"github.com/selkie-go/selkie/internal/durable"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/explain"
-	"github.com/selkie-go/selkie/internal/wallclock"
 )
 
 const (
@@ -33,38 +32,15 @@ func shortTags(m selkie.Member) map[string]string {
 	return tags
 }
 
-// explained returns a member without its tags for package explain.
-func explained(m selkie.Member) explain.Member {
-	ref := refOf(m)
-	return explain.Member{
-		Name: strings.Clone(escape.Short(ref.Name)), // the history must not keep the tags in memory
-		Addr: ref.Addr, State: m.State.String(), Self: m.Self, Since: wallclock.Now(m.Since),
-		Generation: m.ID.Generation(), Incarnation: m.Incarnation, Cause: explainedCause(m.Cause),
-	}
-}
-
-func explainedCause(c *selkie.Cause) *explain.Cause {
-	if c == nil {
-		return nil
-	}
-	cause := &explain.Cause{Proof: c.Proof.String(), LastHeard: c.LastHeard, Probe: explain.Probe(c.Probe)}
-	for _, id := range append([]selkie.ID{c.Accuser}, c.Others[:]...) {
-		if id != (selkie.ID{}) {
-			cause.Accusers = append(cause.Accusers, id.Addr().String())
-		}
-	}
-	return cause
-}
-
 // record adds an event to a history.
 func record(h *explain.History, e selkie.Event) {
 	switch e.Kind {
 	case selkie.EventForgotten:
 		h.Forget(e.Member.Addr().String())
 	case selkie.EventRestarted:
-		h.Note(e.Time, explained(e.Member), e.Old.Generation())
+		h.Note(e.Time, describe.Explained(e.Member), e.Old.Generation())
 	default:
-		h.Note(e.Time, explained(e.Member), 0)
+		h.Note(e.Time, describe.Explained(e.Member), 0)
 	}
 }
 

@@ -1,11 +1,6 @@
 package main
 
-import (
-	"net/http"
-
-	"github.com/selkie-go/selkie"
-	"github.com/spf13/cobra"
-)
+import "github.com/spf13/cobra"
 
 func (a *app) leaveCommand() *cobra.Command {
 	return a.talks(&cobra.Command{
@@ -22,9 +17,9 @@ cannot. It ends when other members have acked the leave, or after --leave-timeou
 			if err != nil {
 				return err
 			}
-			var self selkie.Member
-			if err := agent.call(c.Context(), http.MethodPost, "/api/v1/leave", nil, &self); err != nil {
-				return err
+			self, err := agent.Leave(c.Context())
+			if err != nil {
+				return agent.explain(c.Context(), err)
 			}
 			a.say("%s has left", self.Addr())
 			return nil

@@ -17,6 +17,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/lmittmann/tint"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/escape"
 )
 
@@ -70,20 +72,20 @@ func hostileAgent(t *testing.T) endpoint {
 		maps.Copy(more, member)
 		return more
 	}
-	refs := []memberRef{{bad, bad}}
+	refs := []client.MemberRef{{Name: bad, Addr: bad}}
 	text := bad
 	answers := map[string]any{
 		"/api/v1/members": []any{member, named},
 		"/api/v1/self":    with(map[string]any{"wire": bad, "cluster": bad, "profile": bad, "version": bad, "uptime": bad}),
-		"/api/v1/stats":   statsInfo{Drops: map[string]uint64{bad: 1}},
+		"/api/v1/stats":   client.Stats{Drops: map[string]uint64{bad: 1}},
 		"/api/v1/tags":    map[string]string{bad: bad},
-		"/api/v1/keys":    keysInfo{File: bad, Keys: []keyInfo{{ID: bad, Missing: refs, Using: refs}}},
-		"/api/v1/ping":    pingInfo{RTT: bad, RTTSeconds: 1},
+		"/api/v1/keys":    client.Keys{File: bad, Keys: []client.Key{{ID: bad, Missing: refs, Using: refs}}},
+		"/api/v1/ping":    api.Pong{RTT: bad, RTTSeconds: 1},
 		"/api/v1/send":    struct{}{},
-		"/api/v1/query":   responseInfo{memberRef: memberRef{bad, bad}, PayloadText: &text, Payload: []byte(bad)},
+		"/api/v1/query":   client.Response{MemberRef: client.MemberRef{Name: bad, Addr: bad}, PayloadText: &text, Payload: []byte(bad)},
 		"/api/v1/leave":   member,
 		"/api/v1/join":    []any{member},
-		"/-/reload":       reloadInfo{Changed: []string{bad}, Restart: []string{bad}},
+		"/-/reload":       client.Reloaded{Changed: []string{bad}, Restart: []string{bad}},
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
@@ -92,7 +94,7 @@ func hostileAgent(t *testing.T) endpoint {
 			return
 		}
 		w.WriteHeader(http.StatusConflict)
-		_ = json.NewEncoder(w).Encode(failure{bad})
+		_ = json.NewEncoder(w).Encode(api.Failure{Error: bad})
 	})
 	mux.HandleFunc("/api/v1/events", func(w http.ResponseWriter, _ *http.Request) {
 		for _, e := range []map[string]any{
@@ -100,7 +102,7 @@ func hostileAgent(t *testing.T) endpoint {
 			{"kind": bad, "self": true},
 			{"kind": "down", "state": "down"},
 			{"kind": "updated"},
-			{"kind": kindMessage, "key": bad, "payload_text": bad},
+			{"kind": api.KindMessage, "key": bad, "payload_text": bad},
 		} {
 			data, _ := json.Marshal(with(e))
 			_, _ = w.Write([]byte("data: " + string(data) + "\n\n"))

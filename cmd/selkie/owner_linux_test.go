@@ -140,7 +140,7 @@ func TestKeysGoToChosenAgentsOnly(t *testing.T) {
 	} {
 		name := socketName(uint16(i))
 		trap(t, c.dir, name)
-		agent := newClient(endpoint{"unix", filepath.Join(c.dir, name)})
+		agent := newRemote(endpoint{"unix", filepath.Join(c.dir, name)}.String())
 		agent.chosen, agent.secret = c.chosen, true
 		conn, err := agent.connect(t.Context(), "", "")
 		wantError(t, c.dir, err, c.want)

@@ -3,6 +3,8 @@ package main
 import (
 	"cmp"
 	"slices"
+
+	"github.com/selkie-go/selkie/internal/api"
 )
 
 // Queues keep the latest events. Those about members that come or go have a queue of their own, so that
@@ -13,7 +15,7 @@ type queues struct {
 
 // add appends an event. The oldest ones of the same queue may be dropped.
 func (q *queues) add(e loggedEvent) {
-	if slices.Contains(details, e.kind) {
+	if api.IsDetail(e.kind) {
 		q.details.add(e)
 	} else {
 		q.changes.add(e)

@@ -92,7 +92,7 @@ func addr(ts *testscript.TestScript, neg bool, args []string) {
 	again := time.NewTicker(5 * time.Millisecond)
 	defer again.Stop()
 	for end := time.After(waitLimit); ; {
-		members, err := (&app{client: newClient(e)}).members(context.Background())
+		members, err := (&app{remote: newRemote(e.String())}).members(context.Background())
 		if err == nil {
 			ts.Setenv(args[0], members[0].Addr().String())
 			return

@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/describe"
 	"github.com/selkie-go/selkie/internal/escape"
 )
 
@@ -23,13 +25,13 @@ func (s *server) getMap(w http.ResponseWriter, r *http.Request) {
 			refuse(w, http.StatusNotFound, fmt.Sprintf("there is no key %s", escape.Quote(key)))
 			return
 		}
-		answer(w, describeEntry(selkie.Entry{Key: key, Value: value}))
+		answer(w, describe.Entry(selkie.Entry{Key: key, Value: value}))
 	case query.Has("watch"):
 		s.watchMap(w, r, m)
 	default:
-		entries := []entryInfo{}
+		entries := []client.Entry{}
 		for key, value := range m.All() {
-			entries = append(entries, describeEntry(selkie.Entry{Key: key, Value: value}))
+			entries = append(entries, describe.Entry(selkie.Entry{Key: key, Value: value}))
 		}
 		answer(w, entries)
 	}
@@ -47,36 +49,21 @@ func (s *server) watchMap(w http.ResponseWriter, r *http.Request, m *selkie.Map)
 		return
 	}
 	for e := range m.Watch(r.Context()) {
-		if printLine(w, describeEntry(e)) != nil || control.Flush() != nil {
+		if printLine(w, describe.Entry(e)) != nil || control.Flush() != nil {
 			return // the client is gone
 		}
 	}
 }
 
-// A writeRequest sets or deletes an entry.
-type writeRequest struct {
-	entryInfo
-	Sync           bool    `json:"sync,omitempty"`
-	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"` // of Sync
-}
-
-// A writeInfo answers a writeRequest. An agent of dc9418c ignores Sync, and does not set Synced.
-type writeInfo struct {
-	Synced bool `json:"synced,omitempty"`
-}
-
-// syncTime is how long a write waits for the disk and another member by default.
-const syncTime = 10 * time.Second
-
 func (s *server) postMap(w http.ResponseWriter, r *http.Request) {
-	var req writeRequest
+	var req api.WriteRequest
 	if readBody(w, r, maxSend, &req) {
-		reply(w, writeInfo{req.Sync}, s.write(r.Context(), s.node.Map(r.PathValue("map")), req))
+		reply(w, api.Written{Synced: req.Sync}, s.write(r.Context(), s.node.Map(r.PathValue("map")), req))
 	}
 }
 
-func (s *server) write(ctx context.Context, m *selkie.Map, req writeRequest) error {
-	ctx, cancel, err := limited(ctx, cmp.Or(req.TimeoutSeconds, syncTime.Seconds()))
+func (s *server) write(ctx context.Context, m *selkie.Map, req api.WriteRequest) error {
+	ctx, cancel, err := limited(ctx, cmp.Or(req.TimeoutSeconds, api.SyncTime.Seconds()))
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -21,7 +22,7 @@ func answer(w http.ResponseWriter, v any) {
 func refuse(w http.ResponseWriter, status int, why string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(escape.JSON(w)).Encode(failure{why})
+	_ = json.NewEncoder(escape.JSON(w)).Encode(api.Failure{Error: why})
 }
 
 // A statusError is an error with the HTTP status of its answer.

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/describe"
 )
 
 // maxSend is the largest request with a payload of 1 MiB.
@@ -16,7 +18,7 @@ const maxSend = 1<<20/3*4 + 1<<10
 
 func (s *server) getTags(w http.ResponseWriter, _ *http.Request) { answer(w, s.tags.tags()) }
 
-func (s *server) postTags(_ context.Context, req tagsRequest) (any, error) {
+func (s *server) postTags(_ context.Context, req api.TagsRequest) (any, error) {
 	return s.tags.change(req.Set, req.Unset)
 }
 
@@ -33,7 +35,7 @@ func memberAt(node *selkie.Node, addr string) (selkie.Member, error) {
 	return m, nil
 }
 
-func (s *server) postSend(ctx context.Context, req sendRequest) (any, error) {
+func (s *server) postSend(ctx context.Context, req api.SendRequest) (any, error) {
 	to, err := memberAt(s.node, req.To)
 	if err != nil {
 		return nil, err
@@ -41,13 +43,13 @@ func (s *server) postSend(ctx context.Context, req sendRequest) (any, error) {
 	return struct{}{}, s.node.Send(ctx, to.ID, req.Payload)
 }
 
-func (s *server) postBroadcast(_ context.Context, req broadcastRequest) (any, error) {
+func (s *server) postBroadcast(_ context.Context, req api.BroadcastRequest) (any, error) {
 	return struct{}{}, s.node.Broadcast(req.Payload)
 }
 
 // postQuery sends a query to members, and streams their answers.
 func (s *server) postQuery(w http.ResponseWriter, r *http.Request) {
-	var req queryRequest
+	var req api.QueryRequest
 	if !readBody(w, r, maxSend, &req) {
 		return
 	}
@@ -73,13 +75,13 @@ func (s *server) postQuery(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/jsonl")
 	control := http.NewResponseController(w)
 	for response := range s.node.RequestAll(ctx, req.Payload, members) {
-		if printLine(w, describeResponse(response)) != nil || control.Flush() != nil {
+		if printLine(w, describe.Response(response)) != nil || control.Flush() != nil {
 			return // the client is gone
 		}
 	}
 }
 
-func (s *server) postPing(ctx context.Context, req pingRequest) (any, error) {
+func (s *server) postPing(ctx context.Context, req api.PingRequest) (any, error) {
 	to, err := memberAt(s.node, req.To)
 	if err != nil {
 		return nil, err
@@ -93,7 +95,7 @@ func (s *server) postPing(ctx context.Context, req pingRequest) (any, error) {
 	if err != nil && ctx.Err() != nil {
 		return nil, statusError{err, http.StatusGatewayTimeout}
 	}
-	return pingInfo{rtt.Round(time.Microsecond).String(), rtt.Seconds()}, err
+	return api.Pong{RTT: rtt.Round(time.Microsecond).String(), RTTSeconds: rtt.Seconds()}, err
 }
 
 func (s *server) postReload(w http.ResponseWriter, _ *http.Request) {

@@ -73,9 +73,9 @@ func (a *app) waitOnce(ctx context.Context, want int, alive *int) error {
 		return err
 	}
 	var known memberMap
-	for e, err := range agent.events(ctx) {
+	for e, err := range agent.Events(ctx) {
 		if err != nil {
-			return err
+			return agent.explain(ctx, err)
 		}
 		known = known.learn(e)
 		if *alive = known.alive(); *alive >= want {

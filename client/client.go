@@ -1,0 +1,170 @@
+// Package client is the Go client of selkie's admin API. It talks to an agent, or to a program that
+// serves the handler of package admin. docs/api.md describes the routes.
+//
+// Names, tags, payloads and reasons come from other members and are returned as they are. Escape them
+// before you print them to a terminal.
+package client
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/escape"
+)
+
+// Options are the settings of a [Client]. The zero value is valid.
+type Options struct {
+	// Token is sent as a bearer token with every request, unless it is empty.
+	Token string
+	// HTTPClient sends the requests. For a unix socket its transport has to dial that socket. The default
+	// uses no proxy, and has no timeout: the context of each call limits it.
+	HTTPClient *http.Client
+}
+
+// A Client talks to one member. Its methods may be called concurrently.
+//
+// If the member refuses a request, the error is an [*Error]. If it cannot be reached, the error is a
+// [*url.Error]. If an answer breaks off, the error wraps [io.ErrUnexpectedEOF].
+type Client struct {
+	base      string
+	socket    bool // the endpoint is a unix socket
+	token     string
+	http      *http.Client
+	maxAnswer int // largest size of an answer, or of a line of a stream
+}
+
+// maxAnswer limits one answer. All names and tags together have at most 128 MiB.
+const maxAnswer = 512 << 20
+
+// New returns a client of the API at an endpoint, such as "unix:///run/selkie/7946.sock",
+// "http://127.0.0.1:7947" or "https://shop.example.com/selkie". It does not connect yet.
+func New(endpoint string, opts Options) (*Client, error) {
+	c := &Client{token: opts.Token, http: opts.HTTPClient, maxAnswer: maxAnswer}
+	transport := &http.Transport{DisableCompression: true, IdleConnTimeout: time.Minute}
+	if c.http == nil {
+		c.http = &http.Client{Transport: transport}
+	}
+	if socket, ok := strings.CutPrefix(endpoint, "unix://"); ok && socket != "" {
+		c.base, c.socket = "http://agent", true
+		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "unix", socket)
+		}
+		return c, nil
+	}
+	u, err := url.Parse(endpoint)
+	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.ContainsAny(endpoint, "?#") {
+		return nil, fmt.Errorf("client: %q is neither unix:///path nor an http or https URL without a query", endpoint)
+	}
+	c.base = strings.TrimRight(endpoint, "/")
+	return c, nil
+}
+
+// An Error is the answer to a request that was refused. docs/api.md lists the statuses.
+type Error struct {
+	Status int    // of HTTP
+	Reason string // a sentence for people; empty if the answer is not one of the API, as for an unknown route
+}
+
+// Error returns the status and the reason.
+func (e *Error) Error() string {
+	text := fmt.Sprintf("client: %d %s", e.Status, http.StatusText(e.Status))
+	if e.Reason == "" {
+		return text
+	}
+	return text + ": " + escape.Line(e.Reason)
+}
+
+// Call sends a request to a route that has no method of its own, such as "/api/v1/overview". The path may
+// have a query. Unless they are nil, body is sent as JSON and the answer is decoded into result.
+func (c *Client) Call(ctx context.Context, method, path string, body, result any) error {
+	answer, err := c.open(ctx, method, path, body)
+	if err != nil {
+		return err
+	}
+	defer answer.Close()
+	text, err := io.ReadAll(io.LimitReader(answer, int64(c.maxAnswer)+1))
+	switch {
+	case err != nil:
+		return brokenOff(ctx, err)
+	case len(text) > c.maxAnswer:
+		return c.tooLong()
+	case result == nil:
+		return nil
+	}
+	return decode(text, result)
+}
+
+// open sends a request and returns the body of the answer. Any other status than success is an error.
+func (c *Client) open(ctx context.Context, method, path string, body any) (io.ReadCloser, error) {
+	var content io.Reader
+	if body != nil {
+		text, err := json.Marshal(body)
+		if err != nil {
+			return nil, err
+		}
+		content = bytes.NewReader(text)
+	}
+	req, err := http.NewRequestWithContext(ctx, method, c.base+path, content)
+	if err != nil {
+		return nil, err
+	}
+	if body != nil {
+		req.Header.Set("Content-Type", "application/json")
+	}
+	if c.token != "" {
+		req.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	resp, err := c.http.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode/100 == 2 {
+		return resp.Body, nil
+	}
+	defer resp.Body.Close()
+	var f api.Failure
+	_ = json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&f) // other answers have no reason
+	return nil, &Error{Status: resp.StatusCode, Reason: strings.TrimPrefix(f.Error, "selkie: ")}
+}
+
+func decode(text []byte, result any) error {
+	if err := json.Unmarshal(text, result); err != nil {
+		return fmt.Errorf("client: invalid answer: %w", err)
+	}
+	return nil
+}
+
+func (c *Client) tooLong() error {
+	return fmt.Errorf("client: invalid answer: it has more than %d bytes", c.maxAnswer)
+}
+
+// brokenOff returns the error for an answer that could not be read to its end.
+func brokenOff(ctx context.Context, err error) error {
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return fmt.Errorf("client: %w", err)
+	}
+	return fmt.Errorf("client: %w: %w", io.ErrUnexpectedEOF, err)
+}
+
+func get[T any](ctx context.Context, c *Client, path string) (result T, err error) {
+	err = c.Call(ctx, http.MethodGet, path, nil, &result)
+	return result, err
+}
+
+func post[T any](ctx context.Context, c *Client, path string, body any) (result T, err error) {
+	err = c.Call(ctx, http.MethodPost, path, body, &result)
+	return result, err
+}

@@ -1,0 +1,107 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie"
+)
+
+func mustNew(t *testing.T, endpoint string) *Client {
+	t.Helper()
+	c, err := New(endpoint, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+// answering returns a client of a server that always gives the same answer.
+func answering(t *testing.T, status int, body string) *Client {
+	t.Helper()
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(status)
+		fmt.Fprint(w, body)
+	}))
+	t.Cleanup(s.Close)
+	return mustNew(t, s.URL)
+}
+
+func TestInvalidEndpointsAreRefused(t *testing.T) {
+	for _, endpoint := range []string{"", "7946", "host:7946", "unix://", "ftp://host", "http://", "http://host/a?b", "http://host/#token=a"} {
+		if _, err := New(endpoint, Options{}); err == nil {
+			t.Errorf("%q was accepted", endpoint)
+		}
+	}
+}
+
+func TestRefusalHasItsStatusAndReason(t *testing.T) {
+	for body, want := range map[string]string{`{"error":"selkie: no\u001b[2J"}`: "no\x1b[2J", "<html>": ""} {
+		_, err := answering(t, http.StatusConflict, body).Members(t.Context())
+		refused, ok := errors.AsType[*Error](err)
+		if !ok || *refused != (Error{http.StatusConflict, want}) || strings.Contains(err.Error(), "\x1b") {
+			t.Errorf("%s: got %#v", body, err)
+		}
+	}
+}
+
+func TestStreamThatBreaksOffIsAnError(t *testing.T) {
+	var last error
+	for _, err := range answering(t, http.StatusOK, "{\"key\":\"a\"}\n{\"key\"").WatchMap(t.Context(), "m") {
+		last = err
+	}
+	if !errors.Is(last, io.ErrUnexpectedEOF) {
+		t.Errorf("got %v", last)
+	}
+}
+
+func TestWriteThatAnOldAgentDidNotSyncIsAnError(t *testing.T) {
+	if err := answering(t, http.StatusOK, "{}").WriteSync(t.Context(), "m", Entry{Key: "a"}, 0); !errors.Is(err, errors.ErrUnsupported) {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestKeyIsNotSentOverTCP(t *testing.T) {
+	if _, err := answering(t, http.StatusOK, "{}").AddKey(t.Context(), selkie.NewKey()); err == nil {
+		t.Error("it was sent")
+	}
+}
+
+// TestEndlessAnswersAreCutOff: a process in the place of an agent cannot fill our memory.
+func TestEndlessAnswersAreCutOff(t *testing.T) {
+	hostile := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_, err := w.Write([]byte(`data: ["`))
+		for err == nil {
+			_, err = w.Write(make([]byte, 1<<16))
+		}
+	}))
+	defer hostile.Close()
+	agent := mustNew(t, hostile.URL)
+	agent.maxAnswer = 1 << 20
+	if _, err := agent.Members(t.Context()); err == nil {
+		t.Error("an answer without an end was accepted")
+	}
+	for _, err := range agent.Events(t.Context()) {
+		if err == nil {
+			t.Error("an event without an end was accepted")
+		}
+	}
+}
+
+func TestInvalidLineOfAStreamIsAnError(t *testing.T) {
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "<html>") }))
+	defer other.Close()
+	var last error
+	for _, err := range mustNew(t, other.URL).Query(t.Context(), "", nil, time.Second) {
+		last = err
+	}
+	if last == nil {
+		t.Error("the line was skipped")
+	}
+}

@@ -1,0 +1,64 @@
+package client
+
+import (
+	"context"
+	"iter"
+	"net/http"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/api"
+)
+
+// Self describes the member that serves the API.
+func (c *Client) Self(ctx context.Context) (Self, error) { return get[Self](ctx, c, "/api/v1/self") }
+
+// Members returns all members that it knows: itself first, and the others sorted by address.
+func (c *Client) Members(ctx context.Context) ([]selkie.Member, error) {
+	return get[[]selkie.Member](ctx, c, "/api/v1/members")
+}
+
+// Events returns a snapshot of the members, and then every event. A client that falls behind gets another
+// snapshot. The sequence ends after an error, or without one when the member stops.
+func (c *Client) Events(ctx context.Context) iter.Seq2[Event, error] {
+	return stream[Event](ctx, c, http.MethodGet, "/api/v1/events", nil, "data: ")
+}
+
+// Stats returns the counters of the member.
+func (c *Client) Stats(ctx context.Context) (Stats, error) {
+	return get[Stats](ctx, c, "/api/v1/stats")
+}
+
+// Problems returns what is wrong at the moment. It is empty if all is well.
+func (c *Client) Problems(ctx context.Context) ([]Problem, error) {
+	return get[[]Problem](ctx, c, "/api/v1/problems")
+}
+
+// Tags returns the tags of the member.
+func (c *Client) Tags(ctx context.Context) (map[string]string, error) {
+	return get[map[string]string](ctx, c, "/api/v1/tags")
+}
+
+// Versions returns the version of selkie in each member that tells it, by address. The member may take a
+// second to ask the others.
+func (c *Client) Versions(ctx context.Context) (map[string]string, error) {
+	return get[map[string]string](ctx, c, "/api/v1/versions")
+}
+
+// Ping returns the round trip to the member at addr, which is IP:port. The timeout must be positive and
+// at most an hour. After it the status is 504.
+func (c *Client) Ping(ctx context.Context, addr string, timeout time.Duration) (time.Duration, error) {
+	pong, err := post[api.Pong](ctx, c, "/api/v1/ping", api.PingRequest{To: addr, TimeoutSeconds: timeout.Seconds()})
+	return duration(pong.RTTSeconds), err
+}
+
+// Join makes the member join a cluster as [selkie.Node.Join] does, and returns the members. The timeout
+// must be positive and at most an hour.
+func (c *Client) Join(ctx context.Context, seeds []string, timeout time.Duration) ([]selkie.Member, error) {
+	return post[[]selkie.Member](ctx, c, "/api/v1/join", api.JoinRequest{Seeds: seeds, TimeoutSeconds: timeout.Seconds()})
+}
+
+// Forget removes the member at addr from the list. It must be down or have left.
+func (c *Client) Forget(ctx context.Context, addr string) error {
+	return c.Call(ctx, http.MethodPost, "/api/v1/forget", api.ForgetRequest{Addr: addr}, nil)
+}

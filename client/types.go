@@ -1,0 +1,130 @@
+package client
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/api"
+)
+
+// A Self describes the member that serves the API. In JSON it is one object with the keys of the member.
+type Self struct {
+	Member    selkie.Member  `json:"-"`
+	Wire      string         `json:"wire"`      // as [selkie.Wire] prints it
+	Cluster   string         `json:"cluster"`   // the name of the cluster
+	Profile   string         `json:"profile"`   // the timing profile of an agent; empty for other programs
+	Encrypted bool           `json:"encrypted"` // whether its packets are
+	Version   string         `json:"version"`   // of selkie
+	Uptime    time.Duration  `json:"-"`         // since it began to serve the API
+	Members   map[string]int `json:"members"`   // the number of members in each state
+	Problems  []Problem      `json:"problems"`
+}
+
+// selfFields are the fields of a Self without its methods.
+type selfFields Self
+
+type selfJSON struct {
+	selfFields
+	Sealed        bool    `json:"sealed"` // deprecated name of encrypted
+	UptimeText    string  `json:"uptime"`
+	UptimeSeconds float64 `json:"uptime_seconds"`
+}
+
+// MarshalJSON returns the answer of GET /api/v1/self.
+func (s Self) MarshalJSON() ([]byte, error) {
+	return api.Merge(s.Member, selfJSON{selfFields(s), s.Encrypted, s.Uptime.Round(time.Second).String(), s.Uptime.Seconds()})
+}
+
+// UnmarshalJSON reads what MarshalJSON returns.
+func (s *Self) UnmarshalJSON(text []byte) error {
+	var j selfJSON
+	if err := errors.Join(json.Unmarshal(text, &j), json.Unmarshal(text, &j.Member)); err != nil {
+		return err
+	}
+	*s = Self(j.selfFields)
+	s.Encrypted, s.Uptime = j.Encrypted || j.Sealed, duration(j.UptimeSeconds)
+	return nil
+}
+
+func duration(seconds float64) time.Duration {
+	return time.Duration(math.Round(seconds * float64(time.Second)))
+}
+
+// A Problem is a [selkie.Problem] of the member, or one of the agent around it.
+type Problem struct {
+	Kind  string    `json:"kind"`
+	Since time.Time `json:"since"`
+	Text  string    `json:"text"`
+}
+
+// An Event is a [selkie.Event] of the member, or a payload that an agent received.
+type Event struct {
+	Time time.Time `json:"time"`
+	// Kind is a word as [selkie.EventKind] prints it, or "message" or "broadcast". Later versions may add
+	// kinds.
+	Kind    string          `json:"kind"`
+	Member  selkie.Member   `json:"-"`       // the member that changed, or sent the payload
+	Members []selkie.Member `json:"members"` // all members, in a snapshot only
+
+	From        string  `json:"from"` // the address of the sender of a payload
+	Payload     []byte  `json:"payload,omitempty"`
+	PayloadText *string `json:"payload_text,omitempty"` // the payload, if it is valid UTF-8
+
+	Raw json.RawMessage `json:"-"` // the event as it was sent; use it to pass the event on
+}
+
+// UnmarshalJSON reads an event of GET /api/v1/events, or the input of a command of --on-event.
+func (e *Event) UnmarshalJSON(text []byte) error {
+	type fields Event
+	e.Raw = bytes.Clone(text)
+	return errors.Join(json.Unmarshal(text, (*fields)(e)), json.Unmarshal(text, &e.Member))
+}
+
+// A MemberRef names a member.
+type MemberRef struct {
+	Name string `json:"name"` // the address if it has none
+	Addr string `json:"addr"` // IP:port
+}
+
+// A Response is the answer of one member to [Client.Query].
+type Response struct {
+	MemberRef
+	Payload     []byte  `json:"payload,omitempty"`
+	PayloadText *string `json:"payload_text,omitempty"` // the payload, if it is valid UTF-8
+	Error       string  `json:"error,omitempty"`        // why there is no answer
+}
+
+// An Entry is a key of a shared map, and its value unless it was deleted.
+type Entry struct {
+	Key       string  `json:"key"`
+	Value     []byte  `json:"value,omitempty"`
+	ValueText *string `json:"value_text,omitempty"` // the value, if it is valid UTF-8; ignored in writes
+	Deleted   bool    `json:"deleted,omitempty"`
+}
+
+// Reloaded has the settings that a reload changed, and those that need a restart.
+type Reloaded struct {
+	Changed []string `json:"changed"`
+	Restart []string `json:"needs_restart"`
+}
+
+// Keys has the known keys of the cluster, and the key file of the agent.
+type Keys struct {
+	File string `json:"file"`
+	Keys []Key  `json:"keys"`
+}
+
+// A Key is a [selkie.KeyStatus]. It has the ID of a key, never the key.
+type Key struct {
+	ID      string      `json:"id"`
+	Held    bool        `json:"held"`              // the agent accepts packets under this key
+	Primary bool        `json:"primary"`           // the agent encrypts with it
+	Retired *time.Time  `json:"retired,omitempty"` // the end of its acceptance
+	Heard   *time.Time  `json:"heard,omitempty"`   // when the latest packet under this key came
+	Missing []MemberRef `json:"missing"`           // active members that may not accept it
+	Using   []MemberRef `json:"using"`             // active members that may encrypt with it
+}

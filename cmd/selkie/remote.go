@@ -1,0 +1,180 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
+)
+
+// A remote is the member that a command talks to: an agent, or a program that serves package admin.
+type remote struct {
+	*client.Client
+	name   string // as --admin takes it
+	path   string // of its unix socket; empty over TCP
+	chosen bool   // the user named the endpoint, and did not let us search for it
+	secret bool   // requests have a key
+}
+
+// newRemote returns the remote at an endpoint, which is valid. It does not connect yet.
+func newRemote(name string) *remote {
+	r := &remote{name: name}
+	transport := &http.Transport{DisableCompression: true}
+	opts := client.Options{HTTPClient: &http.Client{Transport: transport}}
+	if path, ok := strings.CutPrefix(name, "unix://"); ok {
+		r.path, transport.DialContext = path, r.connect
+	} else {
+		opts.Token = os.Getenv(tokenVariable) // not needed for a socket
+	}
+	var err error
+	if r.Client, err = client.New(name, opts); err != nil {
+		panic(err)
+	}
+	return r
+}
+
+// findAgent returns the remote that --admin names.
+func (a *app) findAgent() (*remote, error) {
+	if isMounted(a.admin) {
+		return newRemote(a.admin), nil
+	}
+	searched := false
+	search := func(socket string) (endpoint, error) {
+		searched = true
+		return a.search(socket)
+	}
+	var e endpoint
+	var err error
+	if a.admin == "" {
+		e, err = search("*.sock")
+	} else {
+		e, err = parseEndpoint(a.admin, search)
+	}
+	if err != nil {
+		return nil, err
+	}
+	r := newRemote(e.String())
+	r.chosen = !searched
+	return r, nil
+}
+
+// isMounted reports whether s is a URL at which only a program can serve the API: one with a path, or with
+// https.
+func isMounted(s string) bool {
+	if _, err := client.New(s, client.Options{}); err != nil {
+		return false
+	}
+	u, err := url.Parse(s)
+	return err == nil && u.User == nil && (u.Scheme == "https" || u.Scheme == "http" && len(u.Path) > 1)
+}
+
+// ask calls a method of the remote that --admin names. The remote has timeout to answer.
+func ask[T any](ctx context.Context, a *app, timeout time.Duration, call func(*client.Client, context.Context) (T, error)) (result T, err error) {
+	err = a.tell(ctx, timeout, func(c *client.Client, ctx context.Context) (err error) {
+		result, err = call(c, ctx)
+		return err
+	})
+	return result, err
+}
+
+// tell is ask for a call without a result.
+func (a *app) tell(ctx context.Context, timeout time.Duration, call func(*client.Client, context.Context) error) error {
+	r, err := a.dial()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := withTimeout(ctx, timeout)
+	defer cancel()
+	return r.explain(ctx, call(r.Client, ctx))
+}
+
+// get decodes the answer of a route of the page, for which the client has no type.
+func (a *app) get(ctx context.Context, path string, result any) error {
+	return a.tell(ctx, answerTime, func(c *client.Client, ctx context.Context) error {
+		return c.Call(ctx, http.MethodGet, path, nil, result)
+	})
+}
+
+func (a *app) members(ctx context.Context) ([]selkie.Member, error) {
+	return ask(ctx, a, answerTime, (*client.Client).Members)
+}
+
+// dial returns the remote of this command. All its requests go to the same agent.
+func (a *app) dial() (*remote, error) {
+	if a.remote == nil {
+		c, err := a.findAgent()
+		if err != nil {
+			return nil, err
+		}
+		a.remote = c
+	}
+	return a.remote, nil
+}
+
+// search returns the agent on this machine whose socket has a name.
+func (a *app) search(socket string) (endpoint, error) {
+	switch s := thisMachine().look(socket); len(s.agents) {
+	case 0:
+		return endpoint{}, fail(exitUnreachable, "no agent of yours is running: looked for %s in %s: start one with 'selkie agent', or name one with --admin",
+			socket, strings.Join(s.looked, ", "))
+	case 1:
+		if s.other != "" {
+			a.say("selkie: this is the agent of user %s, at %v", s.other, s.agents[0])
+		}
+		return s.agents[0], nil
+	default:
+		var names []string
+		for _, e := range s.agents {
+			names = append(names, e.String())
+		}
+		return endpoint{}, fail(exitUsage, "several agents run on this machine: name one with --admin: %s", strings.Join(names, " "))
+	}
+}
+
+// connect opens the unix socket of the agent.
+func (r *remote) connect(ctx context.Context, _, _ string) (net.Conn, error) {
+	conn, err := new(net.Dialer).DialContext(ctx, "unix", r.path)
+	if err != nil || !r.secret {
+		return conn, err
+	}
+	if err := r.checkPeer(conn.(*net.UnixConn)); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+// checkPeer returns an error if the process at the other end must not get a key. An agent of
+// another user, except root, may get it only if the user named its socket, or if root made the
+// directory of the socket. It never gets one if every user could have made the socket.
+func (r *remote) checkPeer(conn *net.UnixConn) error {
+	user, err := peerUser(conn)
+	if err != nil || user == os.Geteuid() || user == 0 {
+		return err
+	}
+	if !r.chosen && filepath.Dir(r.path) != thisMachine().serviceDir() {
+		return fail(exitFailed, "the agent at %v runs as user %s: it gets no key unless you name that socket with --admin", r.name, userName(user))
+	}
+	if err := checkPath(r.path); err != nil {
+		return fail(exitFailed, "the agent at %v runs as user %s, and gets no key: %w", r.name, userName(user), err)
+	}
+	return nil
+}
+
+// answerTime is the timeout for requests that an agent answers without waiting.
+const answerTime = 10 * time.Second
+
+var errSilent = errors.New("no answer in time")
+
+// withTimeout returns a context that ends with errSilent.
+func withTimeout(ctx context.Context, enough time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, enough, errSilent)
+}

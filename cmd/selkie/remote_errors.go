@@ -1,0 +1,80 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/escape"
+)
+
+// explain turns an error of the client into one for people, with its exit code.
+func (r *remote) explain(ctx context.Context, err error) error {
+	if err == nil {
+		return nil
+	}
+	if own, ok := errors.AsType[*exitError](err); ok {
+		return own // by checkPeer
+	}
+	if refused, ok := errors.AsType[*client.Error](err); ok {
+		return r.refusal(refused)
+	}
+	_, unreachable := errors.AsType[*url.Error](err)
+	switch {
+	case ctx.Err() != nil || errors.Is(err, io.ErrUnexpectedEOF):
+		return r.gone(ctx)
+	case unreachable:
+		return fail(exitUnreachable, "no agent answers at %v: %w", r.name, cause(err))
+	case errors.Is(err, errors.ErrUnsupported):
+		return err
+	}
+	return fmt.Errorf("the agent at %v sent an %s", r.name, strings.TrimPrefix(err.Error(), "client: "))
+}
+
+// gone returns the error for an answer that has ended too early.
+func (r *remote) gone(ctx context.Context) error {
+	switch gaveUp := context.Cause(ctx); {
+	case gaveUp == nil:
+		return fail(exitUnreachable, "the agent at %v is gone", r.name)
+	case errors.Is(gaveUp, errSilent):
+		return fail(exitUnreachable, "the agent at %v accepts connections but does not answer", r.name)
+	default:
+		return gaveUp
+	}
+}
+
+// refusal returns the error that the remote answered.
+func (r *remote) refusal(e *client.Error) error {
+	switch {
+	case e.Status == http.StatusUnauthorized:
+		return fail(exitUsage, "the agent at %v needs its token in %s", r.name, tokenVariable)
+	case e.Reason == "" && e.Status == http.StatusNotFound && r.path == "":
+		return fmt.Errorf("the agent at %v answers 404 Not Found: it is too old for this, or a program serves the API below another path", r.name)
+	case e.Reason == "":
+		return fmt.Errorf("the agent at %v answers %d %s", r.name, e.Status, http.StatusText(e.Status))
+	case e.Status == http.StatusNotFound:
+		return fail(exitNothing, "%s", escape.Line(e.Reason))
+	}
+	return errors.New(escape.Line(e.Reason))
+}
+
+// cause returns the innermost error of net/http. The outer ones repeat the address.
+func cause(err error) error {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		if sys, ok := errors.AsType[*os.SyscallError](op.Err); ok {
+			return sys.Err
+		}
+		return op.Err
+	}
+	if request, ok := errors.AsType[*url.Error](err); ok {
+		return request.Err
+	}
+	return err
+}

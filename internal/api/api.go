@@ -1,0 +1,99 @@
+// Package api has the bodies of the admin API that package client does not export: requests, and answers
+// that it returns as plain values. Programs rely on their keys.
+package api
+
+import (
+	"encoding/json"
+	"time"
+)
+
+// MaxPayload is the largest payload for another member.
+const MaxPayload = 1 << 20
+
+type JoinRequest struct {
+	Seeds          []string `json:"seeds"`
+	TimeoutSeconds float64  `json:"timeout_seconds"`
+}
+
+type TagsRequest struct {
+	Set   map[string]string `json:"set,omitempty"`
+	Unset []string          `json:"unset,omitempty"`
+}
+
+type SendRequest struct {
+	To      string `json:"to"`
+	Payload []byte `json:"payload"`
+}
+
+type BroadcastRequest struct {
+	Payload []byte `json:"payload"`
+}
+
+// A QueryRequest is answered with a line for each member.
+type QueryRequest struct {
+	To             string  `json:"to,omitempty"` // empty for all
+	Payload        []byte  `json:"payload"`
+	TimeoutSeconds float64 `json:"timeout_seconds"`
+}
+
+type PingRequest struct {
+	To             string  `json:"to"`
+	TimeoutSeconds float64 `json:"timeout_seconds"`
+}
+
+type Pong struct {
+	RTT        string  `json:"rtt"`
+	RTTSeconds float64 `json:"rtt_seconds"`
+}
+
+type ForgetRequest struct {
+	Addr string `json:"addr"`
+}
+
+// A WriteRequest sets or deletes an entry.
+type WriteRequest struct {
+	Key            string  `json:"key"`
+	Value          []byte  `json:"value,omitempty"`
+	Deleted        bool    `json:"deleted,omitempty"`
+	Sync           bool    `json:"sync,omitempty"`
+	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"` // of Sync
+}
+
+// A Written answers a WriteRequest. An agent of dc9418c ignores Sync, and does not set Synced.
+type Written struct {
+	Synced bool `json:"synced,omitempty"`
+}
+
+// SyncTime is how long a write waits for the disk and another member by default.
+const SyncTime = 10 * time.Second
+
+type KeyRequest struct {
+	ID    string `json:"id"`
+	Force bool   `json:"force"`
+	// GraceSeconds is how long a retired key is accepted. The default is [swim.Config.ForgetAfter].
+	GraceSeconds *float64 `json:"grace_seconds,omitempty"`
+}
+
+// A NewKeyRequest has a secret key. It is sent through a unix socket only.
+type NewKeyRequest struct {
+	Key string `json:"key"`
+}
+
+// A Failure is the body of every answer with an error status.
+type Failure struct {
+	Error string `json:"error"`
+}
+
+// Merge returns one JSON object with the keys of several, of which none is empty.
+func Merge(objects ...any) (json.RawMessage, error) {
+	var all []byte
+	for _, o := range objects {
+		text, err := json.Marshal(o)
+		if err != nil {
+			return nil, err
+		}
+		all = append(append(all, text[1:len(text)-1]...), ',')
+	}
+	all[len(all)-1] = '}'
+	return append([]byte{'{'}, all...), nil
+}

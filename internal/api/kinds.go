@@ -1,0 +1,16 @@
+package api
+
+// The kinds of events that are not about members. Only agents have them.
+const (
+	KindMessage   = "message"
+	KindBroadcast = "broadcast"
+)
+
+// IsDetail reports whether events of a kind are frequent, and say nothing about who comes or goes.
+func IsDetail(kind string) bool {
+	switch kind {
+	case "suspect", "refuted", "updated", "forgotten", KindMessage, KindBroadcast:
+		return true
+	}
+	return false
+}
