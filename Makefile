@@ -54,7 +54,7 @@ lint: ## Run the linters of .golangci.yml on new code
 .PHONY: vuln deploy release picture
 
 vuln: ## Look for known vulnerabilities in the published modules
-	go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./... ./cmd/selkie/... ./memberlist/...
+	go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./... ./cmd/selkie/... ./memberlist/... ./prom/...
 
 deploy: ## Check the manifests, the compose file and the image; needs root
 	.ci/deploy

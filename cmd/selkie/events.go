@@ -41,8 +41,6 @@ type eventLog struct {
 	next      uint64 // number that the next event gets
 	more      chan struct{}
 	members   map[string]selkie.Member // by address; their tags take no memory of their own
-	moves     map[move]uint64
-	suspected uint64
 	listeners []func(loggedEvent)
 }
 
@@ -53,9 +51,6 @@ type loggedEvent struct {
 	data             []byte // in JSON
 }
 
-// A move is a change of the state of a member. A new member comes from "none".
-type move struct{ from, to string }
-
 func newEventLog() *eventLog {
 	kept := queue{most: maxEvents, mostBytes: maxEventBytes}
 	return &eventLog{
@@ -65,7 +60,6 @@ func newEventLog() *eventLog {
 		begun:   make(chan struct{}),
 		ended:   make(chan struct{}),
 		members: make(map[string]selkie.Member),
-		moves:   make(map[move]uint64),
 	}
 }
 
@@ -150,16 +144,6 @@ func (l *eventLog) note(e selkie.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !e.Member.Self {
-		from, now := "none", e.Member.State.String()
-		if before, ok := l.members[m.Addr]; ok {
-			from = before.State.String()
-		}
-		if from != now {
-			l.moves[move{from, now}]++
-		}
-		if e.Kind == selkie.EventSuspect {
-			l.suspected++
-		}
 		l.members[m.Addr] = e.Member
 	}
 	if e.Kind == selkie.EventForgotten {
@@ -241,13 +225,6 @@ func (l *eventLog) snapshot(node *selkie.Node) (selkie.Event, uint64) {
 	}
 	slices.SortFunc(members[1:], func(a, b selkie.Member) int { return a.Addr().Compare(b.Addr()) })
 	return selkie.Event{Time: time.Now(), Kind: selkie.EventSnapshot, Member: self, Members: members}, l.next
-}
-
-// tally returns the numbers of changes between states, and of suspicions.
-func (l *eventLog) tally() (moves map[move]uint64, suspected uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return maps.Clone(l.moves), l.suspected
 }
 
 // id returns the id of the event before a number.

@@ -165,24 +165,6 @@ func TestEventLogForgetsWithTheNode(t *testing.T) {
 	})
 }
 
-func TestChangesOfStatesAreCounted(t *testing.T) {
-	l := newEventLog()
-	l.begin(nil)
-	for _, e := range []selkie.Event{
-		eventAt(selkie.EventUp, "10.0.0.1:1", selkie.Alive), eventAt(selkie.EventSuspect, "10.0.0.1:1", selkie.Suspect),
-		eventAt(selkie.EventRefuted, "10.0.0.1:1", selkie.Alive), eventAt(selkie.EventUpdated, "10.0.0.1:1", selkie.Alive),
-		eventAt(selkie.EventSuspect, "10.0.0.1:1", selkie.Suspect), eventAt(selkie.EventDown, "10.0.0.1:1", selkie.Down),
-		eventAt(selkie.EventUp, "10.0.0.1:1", selkie.Alive),
-	} {
-		l.note(e)
-	}
-	moves, suspected := l.tally()
-	want := map[move]uint64{{"none", "alive"}: 1, {"alive", "suspect"}: 2, {"suspect", "alive"}: 1, {"suspect", "down"}: 1, {"down", "alive"}: 1}
-	if fmt.Sprint(moves) != fmt.Sprint(want) || suspected != 2 {
-		t.Errorf("got %v, %d suspicions", moves, suspected)
-	}
-}
-
 // A reader reads a stream of events.
 type reader struct {
 	lines *bufio.Scanner

@@ -18,6 +18,11 @@ func problemsOf(node *selkie.Node, hooks []*hook) []client.Problem {
 	for _, p := range node.Problems() {
 		all = append(all, client.Problem{Kind: string(p.Kind), Since: wallclock.Now(p.Since), Text: p.Text})
 	}
+	return append(all, hookProblems(hooks)...)
+}
+
+// hookProblems returns the current problems of hooks.
+func hookProblems(hooks []*hook) (all []client.Problem) {
 	for _, h := range hooks {
 		if p, ok := h.problem(time.Now()); ok {
 			all = append(all, p)

@@ -1,0 +1,24 @@
+package prom_test
+
+import (
+	"context"
+	"log"
+	"net/http"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/prom"
+)
+
+func ExampleNewCollector() {
+	node, err := selkie.Start(context.Background(), selkie.Config{Bind: "127.0.0.1:7946"})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Close()
+
+	prometheus.MustRegister(prom.NewCollector(node))
+	http.Handle("/metrics", promhttp.Handler())
+	log.Print(http.ListenAndServe("localhost:8080", nil))
+}

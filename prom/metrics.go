@@ -1,0 +1,52 @@
+package prom
+
+import "github.com/prometheus/client_golang/prometheus"
+
+// all has the descriptions of the metrics below.
+var all []*prometheus.Desc
+
+func desc(name, help string, labels ...string) *prometheus.Desc {
+	d := prometheus.NewDesc("selkie_"+name, help, labels, nil)
+	all = append(all, d)
+	return d
+}
+
+// The metrics. Their names do not change.
+var (
+	metricMembers        = desc("members", "Known members, this one included.", "state")
+	metricTransitions    = desc("member_transitions_total", "Changes of the state of a member.", "from", "to")
+	metricHealth         = desc("health_score", "Health score of Lifeguard. 0 is good; above it, probes are slower.")
+	metricProbes         = desc("probes_total", "Finished probes.", "result")
+	metricSuspicions     = desc("suspicions_total", "Suspicions of members.")
+	metricRefutations    = desc("refutations_total", "Suspicions that this member refuted.")
+	metricMsgSent        = desc("messages_sent_total", "Sent packets of the protocol.", "type")
+	metricMsgReceived    = desc("messages_received_total", "Received packets of the protocol.", "type")
+	metricSent           = desc("packets_sent_total", "Sent packets.")
+	metricReceived       = desc("packets_received_total", "Received packets.")
+	metricDropped        = desc("packets_dropped_total", "Packets that were ignored at least in part.", "reason")
+	metricBytesSent      = desc("packet_bytes_sent_total", "Bytes of sent packets.")
+	metricBytesReceive   = desc("packet_bytes_received_total", "Bytes of received packets.")
+	metricSendErrors     = desc("send_errors_total", "Packets that the system failed to send.")
+	metricBacklog        = desc("updates_backlog", "Updates that are still being gossiped.")
+	metricRenewals       = desc("renewals_total", "How often this member took a new identity, usually after it was declared down.")
+	metricStreams        = desc("streams_total", "Opened and accepted streams.")
+	metricStreamsOut     = desc("streams_refused_total", "Streams that were refused or broke off.")
+	metricStreamProbes   = desc("stream_probes_total", "Probes that were repeated over a stream.")
+	metricStreamAcks     = desc("stream_acks_total", "Probes that were answered over a stream only.")
+	metricDials          = desc("dials_total", "Connections to check whether a process still runs.")
+	metricDialsRefused   = desc("dials_refused_total", "Checks that were refused: the process is gone.")
+	metricDialsDropped   = desc("dials_dropped_total", "Checks that were dropped because too many were waiting.")
+	metricEntriesRefused = desc("entries_refused_total", "Entries of maps, and tags, of other members that were beyond a limit or ahead of our clock.")
+	metricPayloadsLost   = desc("payloads_lost_total", "Payloads that were dropped because the program did not read them in time, or could not be reached.", "kind")
+	metricUndelivered    = desc("broadcasts_undelivered_total", "Broadcasts of this member that an active member never confirmed.")
+	metricPending        = desc("pending", "Writes and broadcasts of this member that are on their way to an active member.", "kind")
+	metricMapEntries     = desc("map_entries", "Keys in all shared maps.")
+	metricMapBytes       = desc("map_bytes", "Room that the shared maps take, of 64 MiB.")
+	metricMapOwn         = desc("map_own_bytes", "Room of the entries that this member wrote last, of 16 MiB.")
+	metricMapDeleted     = desc("map_deleted_bytes", "Room of the deletions of the last three days, of 64 MiB.")
+	metricLogLost        = desc("log_lines_lost_total", "Log lines that were dropped because their reader was too slow.")
+	metricKeys           = desc("keys", "Keys that this member accepts.")
+	metricKeyMissing     = desc("primary_key_missing_members", "Active members that do not accept the primary key of this member, or have not announced it.")
+	metricProblems       = desc("problems", "1 if this member has a problem of this kind, as 'selkie info' lists them.", "kind")
+	metricBuild          = desc("build_info", "Version of selkie.", "version", "go")
+)

@@ -1,0 +1,106 @@
+package prom
+
+import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+func start(t *testing.T, network *mem.Network, at string, seeds ...string) *selkie.Node {
+	t.Helper()
+	conn, err := network.Listen(netip.MustParseAddrPort(at))
+	if err != nil {
+		t.Fatal(err)
+	}
+	node, err := selkie.Start(t.Context(), selkie.Config{Transport: conn, Seeds: seeds})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { node.Close() })
+	return node
+}
+
+func scrape(t *testing.T, r *prometheus.Registry) string {
+	t.Helper()
+	w := httptest.NewRecorder()
+	promhttp.HandlerFor(r, promhttp.HandlerOpts{}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	if w.Code != http.StatusOK {
+		t.Fatalf("%d: %s", w.Code, w.Body)
+	}
+	return w.Body.String()
+}
+
+// The pedantic registry compares the metrics with their descriptions, and synctest fails if a goroutine
+// outlives its node.
+func TestTwoNodesShareARegistry(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network, r := mem.NewNetwork(), prometheus.NewPedanticRegistry()
+		a := start(t, network, "10.0.0.1:1")
+		prometheus.WrapRegistererWith(prometheus.Labels{"node": "a"}, r).MustRegister(NewCollector(a))
+		b := start(t, network, "10.0.0.2:1", "10.0.0.1:1")
+		prometheus.WrapRegistererWith(prometheus.Labels{"node": "b"}, r).MustRegister(NewCollector(b))
+		time.Sleep(5 * time.Second)
+		if err := errors.Join(b.Leave(t.Context()), b.Close()); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		text := scrape(t, r)
+		for _, want := range []string{
+			`selkie_members{node="a",state="alive"} 1`, `selkie_members{node="a",state="left"} 1`,
+			`selkie_member_transitions_total{from="none",node="a",to="alive"} 1`,
+			`selkie_member_transitions_total{from="alive",node="a",to="left"} 1`,
+			`selkie_members{node="b",state="down"} 0`,
+		} {
+			if !strings.Contains(text, "\n"+want+"\n") {
+				t.Errorf("no %s in\n%s", want, text)
+			}
+		}
+		if strings.Contains(text, "10.0.0.") {
+			t.Error("a member is named: a large cluster would make very many series")
+		}
+	})
+}
+
+func TestClosedNodeHasMetrics(t *testing.T) {
+	node, r := start(t, mem.NewNetwork(), "10.0.0.1:1"), prometheus.NewPedanticRegistry()
+	node.Close()
+	r.MustRegister(NewCollector(node))
+	if text := scrape(t, r); !strings.Contains(text, "\nselkie_build_info{") {
+		t.Error(text)
+	}
+}
+
+func TestAlertsAndDashboardWorkWithoutAnAgent(t *testing.T) {
+	r := prometheus.NewRegistry()
+	r.MustRegister(NewCollector(start(t, mem.NewNetwork(), "10.0.0.1:1")))
+	metrics := scrape(t, r)
+	for _, file := range []string{"prometheus/alerts.yml", "grafana.json"} {
+		text, err := os.ReadFile("../deploy/" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		// Only agents have hooks. Their metric is an alternative, which may be absent.
+		rules := strings.ReplaceAll(string(text), " or rate(selkie_hook_events_dropped_total[10m]) > 0", "")
+		names := regexp.MustCompile(`\bselkie_[a-z_]+`).FindAllString(rules, -1)
+		if len(names) == 0 {
+			t.Errorf("%s has no metric", file)
+		}
+		for _, name := range names {
+			if !strings.Contains(metrics, "\n# TYPE "+name+" ") {
+				t.Errorf("%s uses %s, which the collector does not have", file, name)
+			}
+		}
+	}
+}
