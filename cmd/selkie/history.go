@@ -9,40 +9,14 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/internal/describe"
 	"github.com/selkie-go/selkie/internal/durable"
-	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/explain"
 )
 
 const (
 	historyFile  = "history" // in --data-dir
 	historyEvery = 5 * time.Second
-	maxShownTags = 32
 )
-
-func shortTags(m selkie.Member) map[string]string {
-	tags := make(map[string]string)
-	for key, value := range m.Tags() {
-		if tags[escape.Short(key)] = escape.Short(value); len(tags) == maxShownTags {
-			break
-		}
-	}
-	return tags
-}
-
-// record adds an event to a history.
-func record(h *explain.History, e selkie.Event) {
-	switch e.Kind {
-	case selkie.EventForgotten:
-		h.Forget(e.Member.Addr().String())
-	case selkie.EventRestarted:
-		h.Note(e.Time, describe.Explained(e.Member), e.Old.Generation())
-	default:
-		h.Note(e.Time, describe.Explained(e.Member), 0)
-	}
-}
 
 // A historyStore keeps a history in a file.
 type historyStore struct {

@@ -19,6 +19,7 @@ import (
 	"github.com/lmittmann/tint"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/apiserver"
 	"github.com/selkie-go/selkie/internal/escape"
 )
 
@@ -176,7 +177,7 @@ func TestNamesBreakNoHook(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said")
 	h := newHook(`printf '%s\n' "$SELKIE_NAME" >`+file, nil)
 	h.limit = time.Minute
-	if said := runHook(t, h, loggedEvent{kind: "down", addr: "a:1", name: "x\x00\n$(reboot)", data: []byte("{}")}); said != "" {
+	if said := runHook(t, h, apiserver.Event{Kind: "down", Addr: "a:1", Name: "x\x00\n$(reboot)", Data: []byte("{}")}); said != "" {
 		t.Error(said)
 	}
 	if got, err := os.ReadFile(file); err != nil || string(got) != `"x\x00\n\x24(reboot)"`+"\n" {

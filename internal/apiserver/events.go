@@ -1,4 +1,4 @@
-package main
+package apiserver
 
 import (
 	"fmt"
@@ -14,16 +14,10 @@ const keepAlive = 30 * time.Second
 
 // getEvents streams events to a client, beginning after the one in Last-Event-ID. If some of them are no
 // longer available, a snapshot follows the available ones.
-func (s *server) getEvents(w http.ResponseWriter, r *http.Request) {
+func (s *Server) getEvents(w http.ResponseWriter, r *http.Request) {
 	defer s.streams.Add(-1)
-	if most := maxConnections() / 4; s.streams.Add(1) > int64(most) {
-		refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("the agent serves no more than %d event streams", most))
-		return
-	}
-	select {
-	case <-s.events.begun:
-	case <-s.events.ended:
-	case <-r.Context().Done():
+	if most := s.cfg.MaxRequests / 2; s.streams.Add(1) > int64(most) {
+		Refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("the agent serves no more than %d event streams", most))
 		return
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
@@ -39,7 +33,7 @@ func (s *server) getEvents(w http.ResponseWriter, r *http.Request) {
 			if complete {
 				next = e.number + 1
 			} // otherwise a client that reconnects needs the snapshot, too
-			if s.sendEvent(w, next, e.kind, e.data) != nil {
+			if s.sendEvent(w, next, e.Kind, e.Data) != nil {
 				return
 			}
 		}
@@ -70,7 +64,7 @@ func (s *server) getEvents(w http.ResponseWriter, r *http.Request) {
 }
 
 // sendEvent writes one event. Its id makes a client continue with the event number.
-func (s *server) sendEvent(w io.Writer, number uint64, kind string, data []byte) error {
+func (s *Server) sendEvent(w io.Writer, number uint64, kind string, data []byte) error {
 	_, err := fmt.Fprintf(w, "id: %s\nevent: %s\ndata: %s\n\n", s.events.id(number), kind, data)
 	return err
 }

@@ -1,4 +1,4 @@
-package main
+package apiserver
 
 import (
 	"fmt"
@@ -39,7 +39,7 @@ func (h *heartbeat) of(node *selkie.Node) <-chan struct{} {
 const liveTime = 2 * time.Second
 
 // getLive reports whether the loop of the node answers.
-func (s *server) getLive(w http.ResponseWriter, r *http.Request) {
+func (s *Server) getLive(w http.ResponseWriter, r *http.Request) {
 	select {
 	case <-s.beat.of(s.node):
 		fmt.Fprintln(w, "ok")
@@ -51,15 +51,15 @@ func (s *server) getLive(w http.ResponseWriter, r *http.Request) {
 
 // getReady reports whether the node is ready, and the kinds of its problems. The reasons contain seeds
 // and commands, so they need the token.
-func (s *server) getReady(w http.ResponseWriter, r *http.Request) {
+func (s *Server) getReady(w http.ResponseWriter, r *http.Request) {
 	text, status := "ready\n", http.StatusOK
 	if err := s.node.Ready(); err != nil {
 		text, status = "not ready\n", http.StatusServiceUnavailable
-		if s.hasToken(r) {
+		if s.guard.hasToken(r) {
 			text = strings.TrimPrefix(err.Error(), "selkie: ") + "\n"
 		}
 	}
-	for _, p := range problemsOf(s.node, s.hooks) {
+	for _, p := range s.problems() {
 		text += "problem: " + p.Kind + "\n"
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")

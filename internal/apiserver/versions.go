@@ -1,4 +1,4 @@
-package main
+package apiserver
 
 import (
 	"context"
@@ -74,7 +74,7 @@ func (v *versions) refresh(ctx context.Context, node *selkie.Node) {
 }
 
 // getVersions answers with the known versions by address.
-func (s *server) getVersions(w http.ResponseWriter, r *http.Request) {
+func (s *Server) getVersions(w http.ResponseWriter, r *http.Request) {
 	s.versions.refresh(r.Context(), s.node)
 	all := make(map[string]string)
 	for m := range s.node.Members() {
@@ -82,5 +82,5 @@ func (s *server) getVersions(w http.ResponseWriter, r *http.Request) {
 			all[m.Addr().String()] = text
 		}
 	}
-	answer(w, all)
+	Answer(w, all)
 }

@@ -1,4 +1,4 @@
-package main
+package apiserver
 
 import (
 	"context"
@@ -20,41 +20,41 @@ import (
 	"github.com/selkie-go/selkie/internal/explain"
 )
 
-// Limits of the events that an agent keeps for clients that reconnect. They apply to changes and to
+// Limits of the events that are kept for clients that reconnect. They apply to changes and to
 // details.
 const (
 	maxEvents     = 1024
 	maxEventBytes = 8 << 20 // the largest message fits, as JSON that escapes each byte
 )
 
-// An eventLog keeps the latest events of an agent, with numbers, and the members that follow from
+// An EventLog keeps the latest events of a node, with numbers, and the members that follow from
 // them. One goroutine watches the node for all clients, and never waits for them.
-type eventLog struct {
+type EventLog struct {
 	process string        // makes event ids unique among processes
 	begun   chan struct{} // closed after the first snapshot
 	ended   chan struct{} // closed after the last event
 
-	history explain.History
+	History explain.History
 
 	mu        sync.Mutex
-	kept      queues
+	kept      Queues
 	next      uint64 // number that the next event gets
 	more      chan struct{}
 	members   map[string]selkie.Member // by address; their tags take no memory of their own
-	listeners []func(loggedEvent)
+	listeners []func(Event)
 }
 
-// A loggedEvent is an event in the log. It does not change.
-type loggedEvent struct {
+// An Event is an event in the log. It does not change.
+type Event struct {
 	number           uint64
-	kind, addr, name string
-	data             []byte // in JSON
+	Kind, Addr, Name string
+	Data             []byte // in JSON
 }
 
-func newEventLog() *eventLog {
-	kept := queue{most: maxEvents, mostBytes: maxEventBytes}
-	return &eventLog{
-		kept:    queues{kept, kept},
+// NewEventLog returns an empty log.
+func NewEventLog() *EventLog {
+	return &EventLog{
+		kept:    NewQueues(maxEvents, maxEvents, maxEventBytes),
 		next:    1,
 		process: rand.Text()[:12],
 		begun:   make(chan struct{}),
@@ -63,15 +63,15 @@ func newEventLog() *eventLog {
 	}
 }
 
-// listen calls f for every event from now on. f must not block.
-func (l *eventLog) listen(f func(loggedEvent)) {
+// Listen calls f for every event from now on. f must not block.
+func (l *EventLog) Listen(f func(Event)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.listeners = append(l.listeners, f)
 }
 
-// follow logs the events of a node until that is closed.
-func (l *eventLog) follow(node *selkie.Node, log *slog.Logger) {
+// Follow logs the events of a node until that is closed.
+func (l *EventLog) Follow(node *selkie.Node, log *slog.Logger) {
 	defer close(l.ended)
 	first := true
 	for e := range node.Watch(context.Background()) {
@@ -88,19 +88,30 @@ func (l *eventLog) follow(node *selkie.Node, log *slog.Logger) {
 	}
 }
 
+// await waits until Follow has the first snapshot, or has ended.
+func (l *EventLog) await() {
+	select {
+	case <-l.begun:
+	case <-l.ended:
+	}
+}
+
+// Ended returns a channel that is closed after the last event.
+func (l *EventLog) Ended() <-chan struct{} { return l.ended }
+
 // begin sets the members of the first snapshot.
-func (l *eventLog) begin(members []selkie.Member) {
+func (l *EventLog) begin(members []selkie.Member) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, m := range members {
 		l.members[m.Addr().String()] = m
-		l.history.Note(m.Since, describe.Explained(m), 0)
+		l.History.Note(m.Since, describe.Explained(m), 0)
 	}
 }
 
 // catchUp logs the changes between the known members and a snapshot, and returns their number. So no
 // death is missed when events were lost.
-func (l *eventLog) catchUp(snapshot selkie.Event) (changes int) {
+func (l *EventLog) catchUp(snapshot selkie.Event) (changes int) {
 	l.mu.Lock()
 	gone := maps.Clone(l.members)
 	l.mu.Unlock()
@@ -138,8 +149,8 @@ func changeFrom(before, now selkie.Member) selkie.EventKind {
 }
 
 // note logs an event about a member.
-func (l *eventLog) note(e selkie.Event) {
-	record(&l.history, e)
+func (l *EventLog) note(e selkie.Event) {
+	record(&l.History, e)
 	m := describe.Ref(e.Member)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -152,8 +163,8 @@ func (l *eventLog) note(e selkie.Event) {
 	l.append(e.Kind.String(), m, e)
 }
 
-// deliver logs a payload of another member.
-func (l *eventLog) deliver(kind string, from selkie.ID, payload []byte) {
+// Deliver logs a payload of another member.
+func (l *EventLog) Deliver(kind string, from selkie.ID, payload []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	m, ok := l.members[from.Addr().String()]
@@ -178,14 +189,14 @@ func (l *eventLog) deliver(kind string, from selkie.ID, payload []byte) {
 }
 
 // append adds an event and passes it to the listeners. The mutex is held.
-func (l *eventLog) append(kind string, about client.MemberRef, event any) {
+func (l *EventLog) append(kind string, about client.MemberRef, event any) {
 	data, err := escape.Marshal(event)
 	if err != nil {
 		panic(err) // it has only fields that can be written
 	}
-	e := loggedEvent{number: l.next, kind: kind, addr: about.Addr, name: about.Name, data: data}
+	e := Event{number: l.next, Kind: kind, Addr: about.Addr, Name: about.Name, Data: data}
 	l.next++
-	l.kept.add(e)
+	l.kept.Add(e)
 	for _, listener := range l.listeners {
 		listener(e)
 	}
@@ -193,7 +204,7 @@ func (l *eventLog) append(kind string, about client.MemberRef, event any) {
 }
 
 // wake wakes the clients that wait for events. The mutex is held.
-func (l *eventLog) wake() {
+func (l *EventLog) wake() {
 	if l.more != nil {
 		close(l.more)
 		l.more = nil
@@ -202,7 +213,7 @@ func (l *eventLog) wake() {
 
 // after returns the kept events from a number on, and a channel that is closed when there are more.
 // complete is false if some were dropped.
-func (l *eventLog) after(number uint64) (events []loggedEvent, more <-chan struct{}, complete bool) {
+func (l *EventLog) after(number uint64) (events []Event, more <-chan struct{}, complete bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	events, complete = l.kept.since(number)
@@ -213,7 +224,7 @@ func (l *eventLog) after(number uint64) (events []loggedEvent, more <-chan struc
 }
 
 // snapshot returns an event with all members, and the number of the next event.
-func (l *eventLog) snapshot(node *selkie.Node) (selkie.Event, uint64) {
+func (l *EventLog) snapshot(node *selkie.Node) (selkie.Event, uint64) {
 	self := node.Self()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -228,14 +239,26 @@ func (l *eventLog) snapshot(node *selkie.Node) (selkie.Event, uint64) {
 }
 
 // id returns the id of the event before a number.
-func (l *eventLog) id(number uint64) string { return fmt.Sprintf("%s-%d", l.process, number) }
+func (l *EventLog) id(number uint64) string { return fmt.Sprintf("%s-%d", l.process, number) }
 
 // resume returns the number of the event after the one with an id. It is not ok if the id is not of
 // this process.
-func (l *eventLog) resume(id string) (number uint64, ok bool) {
+func (l *EventLog) resume(id string) (number uint64, ok bool) {
 	process, digits, found := strings.Cut(id, "-")
 	number, err := strconv.ParseUint(digits, 10, 64)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return number, found && err == nil && process == l.process && number > 0 && number <= l.next
+}
+
+// record adds an event to a history.
+func record(h *explain.History, e selkie.Event) {
+	switch e.Kind {
+	case selkie.EventForgotten:
+		h.Forget(e.Member.Addr().String())
+	case selkie.EventRestarted:
+		h.Note(e.Time, describe.Explained(e.Member), e.Old.Generation())
+	default:
+		h.Note(e.Time, describe.Explained(e.Member), 0)
+	}
 }

@@ -1,4 +1,4 @@
-package main
+package apiserver
 
 import (
 	"net/http"
@@ -34,7 +34,7 @@ func TestLiveAsLongAsTheProtocolAnswers(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer node.Close()
-		s := &server{node: node}
+		s := New(node, Config{})
 		want := func(when string, status int) {
 			t.Helper()
 			synctest.Wait()

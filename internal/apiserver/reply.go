@@ -1,10 +1,11 @@
-package main
+package apiserver
 
 import (
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"time"
 
@@ -14,12 +15,14 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-func answer(w http.ResponseWriter, v any) {
+// Answer writes a value as JSON.
+func Answer(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(escape.JSON(w)).Encode(v) // the client may be gone
 }
 
-func refuse(w http.ResponseWriter, status int, why string) {
+// Refuse answers with an error status and a reason.
+func Refuse(w http.ResponseWriter, status int, why string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(escape.JSON(w)).Encode(api.Failure{Error: why})
@@ -38,33 +41,33 @@ func withStatus(status int, format string, args ...any) error {
 // reply answers with a result, or with err if that is not nil.
 func reply(w http.ResponseWriter, result any, err error) {
 	if err != nil {
-		refuse(w, statusOf(err), err.Error())
+		Refuse(w, statusOf(err), err.Error())
 		return
 	}
-	answer(w, result)
+	Answer(w, result)
 }
 
-// withBody returns a handler that decodes a request of at most most bytes, and replies with the
+// WithBody returns a handler that decodes a request of at most most bytes, and replies with the
 // result of handle.
-func withBody[T any](most int64, handle func(context.Context, T) (any, error)) http.HandlerFunc {
+func WithBody[T any](most int64, handle func(context.Context, T) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var req T
-		if readBody(w, r, most, &req) {
+		if ReadBody(w, r, most, &req) {
 			result, err := handle(r.Context(), req)
 			reply(w, result, err)
 		}
 	}
 }
 
-// readBody decodes a request of at most most bytes, or refuses it.
-func readBody(w http.ResponseWriter, r *http.Request, most int64, req any) bool {
+// ReadBody decodes a request of at most most bytes, or refuses it.
+func ReadBody(w http.ResponseWriter, r *http.Request, most int64, req any) bool {
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, most)).Decode(req)
 	if _, big := errors.AsType[*http.MaxBytesError](err); big {
-		refuse(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("the request has more than %d bytes", most))
+		Refuse(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("the request has more than %d bytes", most))
 		return false
 	}
 	if err != nil {
-		refuse(w, http.StatusBadRequest, "invalid request: "+err.Error())
+		Refuse(w, http.StatusBadRequest, "invalid request: "+err.Error())
 		return false
 	}
 	return true
@@ -98,3 +101,6 @@ func statusOf(err error) int {
 		return http.StatusBadGateway
 	}
 }
+
+// writeLine writes a value as one line of JSON.
+func writeLine(w io.Writer, v any) error { return json.NewEncoder(escape.JSON(w)).Encode(v) }

@@ -1,4 +1,4 @@
-package main
+package apiserver
 
 import (
 	"bufio"
@@ -32,14 +32,14 @@ func eventAt(kind selkie.EventKind, at string, state selkie.State) selkie.Event 
 }
 
 func TestEventLogIsBounded(t *testing.T) {
-	l := newEventLog()
+	l := NewEventLog()
 	l.begin(nil)
 	start := l.next
 	for i := range maxEvents + 10 {
 		l.note(eventAt(selkie.EventUp, fmt.Sprintf("10.0.0.1:%d", i+1), selkie.Alive))
 	}
 	events, more, complete := l.after(start)
-	if complete || len(events) != maxEvents || events[0].addr != "10.0.0.1:11" {
+	if complete || len(events) != maxEvents || events[0].Addr != "10.0.0.1:11" {
 		t.Errorf("complete %v, %d events", complete, len(events))
 	}
 	if _, _, complete := l.after(events[0].number); !complete {
@@ -52,7 +52,7 @@ func TestEventLogIsBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 20 {
-		l.deliver(api.KindMessage, id, bytes.Repeat([]byte{0xff}, 1<<20))
+		l.Deliver(api.KindMessage, id, bytes.Repeat([]byte{0xff}, 1<<20))
 		if l.kept.details.bytes > maxEventBytes {
 			t.Fatalf("%d bytes are kept", l.kept.details.bytes)
 		}
@@ -65,8 +65,8 @@ func TestEventLogIsBounded(t *testing.T) {
 // TestPayloadsTakeTheRoomOfNoDeath: however many payloads there are, a client that reconnects gets the
 // death, and a snapshot for the lost events.
 func TestPayloadsTakeTheRoomOfNoDeath(t *testing.T) {
-	var log *eventLog
-	h := serverFor(t, mem.NewNetwork(), "10.0.0.1:1", func(s *server) { log = s.events })
+	h, s := serverFor(t, mem.NewNetwork(), "10.0.0.1:1", Config{})
+	log := s.events
 	r := listen(t, h.URL, "")
 	id, _ := r.next(t)
 	r.close()
@@ -74,10 +74,10 @@ func TestPayloadsTakeTheRoomOfNoDeath(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log.deliver(api.KindBroadcast, from, []byte("first"))
+	log.Deliver(api.KindBroadcast, from, []byte("first"))
 	log.note(eventAt(selkie.EventDown, "10.0.0.3:1", selkie.Down))
 	for range maxEvents {
-		log.deliver(api.KindBroadcast, from, []byte("later"))
+		log.Deliver(api.KindBroadcast, from, []byte("later"))
 	}
 	r = listen(t, h.URL, id)
 	kinds := make(map[string]int)
@@ -101,7 +101,7 @@ func TestNoDeathIsMissedWhenEventsCameTooQuickly(t *testing.T) {
 		}
 		return selkie.Member{ID: id, State: state}
 	}
-	l := newEventLog()
+	l := NewEventLog()
 	l.begin([]selkie.Member{
 		member("10.0.0.1:1", 1, selkie.Alive), member("10.0.0.2:1", 1, selkie.Suspect), member("10.0.0.3:1", 1, selkie.Alive),
 		member("10.0.0.4:1", 1, selkie.Down), member("10.0.0.5:1", 1, selkie.Alive), member("10.0.0.7:1", 1, selkie.Left),
@@ -113,7 +113,7 @@ func TestNoDeathIsMissedWhenEventsCameTooQuickly(t *testing.T) {
 	var got []string
 	events, _, _ := l.after(1)
 	for _, e := range events {
-		got = append(got, e.kind+" "+e.addr)
+		got = append(got, e.Kind+" "+e.Addr)
 	}
 	want := []string{"down 10.0.0.2:1", "left 10.0.0.3:1", "up 10.0.0.4:1", "restarted 10.0.0.5:1", "up 10.0.0.6:1", "forgotten 10.0.0.7:1"}
 	if !slices.Equal(got, want) || changes != len(want) {
@@ -138,8 +138,8 @@ func TestEventLogForgetsWithTheNode(t *testing.T) {
 			return node
 		}
 		node := start("10.0.0.1:1")
-		l := newEventLog()
-		go l.follow(node, slog.New(slog.DiscardHandler))
+		l := NewEventLog()
+		go l.Follow(node, slog.New(slog.DiscardHandler))
 		count := func() int {
 			l.mu.Lock()
 			defer l.mu.Unlock()
@@ -209,9 +209,8 @@ func (r *reader) next(t *testing.T) (id string, e client.Event) {
 }
 
 func TestClientThatReconnectsMissesNothing(t *testing.T) {
-	var log *eventLog
-	var node *selkie.Node
-	h := serverFor(t, mem.NewNetwork(), "10.0.0.1:1", func(s *server) { log, node = s.events, s.node })
+	h, s := serverFor(t, mem.NewNetwork(), "10.0.0.1:1", Config{})
+	log, node := s.events, s.node
 	note := func(i int) {
 		log.note(eventAt(selkie.EventUp, fmt.Sprintf("10.0.1.%d:1", i), selkie.Alive))
 	}

@@ -1,4 +1,4 @@
-package main
+package apiserver
 
 import (
 	"context"
@@ -16,12 +16,6 @@ import (
 // maxSend is the largest request with a payload of 1 MiB.
 const maxSend = 1<<20/3*4 + 1<<10
 
-func (s *server) getTags(w http.ResponseWriter, _ *http.Request) { answer(w, s.tags.tags()) }
-
-func (s *server) postTags(_ context.Context, req api.TagsRequest) (any, error) {
-	return s.tags.change(req.Set, req.Unset)
-}
-
 // memberAt returns the member at an address.
 func memberAt(node *selkie.Node, addr string) (selkie.Member, error) {
 	at, err := netip.ParseAddrPort(addr)
@@ -35,7 +29,7 @@ func memberAt(node *selkie.Node, addr string) (selkie.Member, error) {
 	return m, nil
 }
 
-func (s *server) postSend(ctx context.Context, req api.SendRequest) (any, error) {
+func (s *Server) postSend(ctx context.Context, req api.SendRequest) (any, error) {
 	to, err := memberAt(s.node, req.To)
 	if err != nil {
 		return nil, err
@@ -43,14 +37,14 @@ func (s *server) postSend(ctx context.Context, req api.SendRequest) (any, error)
 	return struct{}{}, s.node.Send(ctx, to.ID, req.Payload)
 }
 
-func (s *server) postBroadcast(_ context.Context, req api.BroadcastRequest) (any, error) {
+func (s *Server) postBroadcast(_ context.Context, req api.BroadcastRequest) (any, error) {
 	return struct{}{}, s.node.Broadcast(req.Payload)
 }
 
 // postQuery sends a query to members, and streams their answers.
-func (s *server) postQuery(w http.ResponseWriter, r *http.Request) {
+func (s *Server) postQuery(w http.ResponseWriter, r *http.Request) {
 	var req api.QueryRequest
-	if !readBody(w, r, maxSend, &req) {
+	if !ReadBody(w, r, maxSend, &req) {
 		return
 	}
 	members := s.node.Members()
@@ -61,7 +55,7 @@ func (s *server) postQuery(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		if !to.State.Active() {
-			refuse(w, http.StatusConflict, fmt.Sprintf("%s is %v", req.To, to.State))
+			Refuse(w, http.StatusConflict, fmt.Sprintf("%s is %v", req.To, to.State))
 			return
 		}
 		members = slices.Values([]selkie.Member{to})
@@ -75,13 +69,13 @@ func (s *server) postQuery(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/jsonl")
 	control := http.NewResponseController(w)
 	for response := range s.node.RequestAll(ctx, req.Payload, members) {
-		if printLine(w, describe.Response(response)) != nil || control.Flush() != nil {
+		if writeLine(w, describe.Response(response)) != nil || control.Flush() != nil {
 			return // the client is gone
 		}
 	}
 }
 
-func (s *server) postPing(ctx context.Context, req api.PingRequest) (any, error) {
+func (s *Server) postPing(ctx context.Context, req api.PingRequest) (any, error) {
 	to, err := memberAt(s.node, req.To)
 	if err != nil {
 		return nil, err
@@ -98,11 +92,25 @@ func (s *server) postPing(ctx context.Context, req api.PingRequest) (any, error)
 	return api.Pong{RTT: rtt.Round(time.Microsecond).String(), RTTSeconds: rtt.Seconds()}, err
 }
 
-func (s *server) postReload(w http.ResponseWriter, _ *http.Request) {
-	changed, err := s.reload()
+func (s *Server) postForget(_ context.Context, req api.ForgetRequest) (any, error) {
+	m, err := memberAt(s.node, req.Addr)
 	if err != nil {
-		refuse(w, http.StatusUnprocessableEntity, err.Error())
-		return
+		return nil, err
 	}
-	answer(w, changed)
+	if err := s.node.Forget(m.ID); err != nil {
+		return nil, statusError{err, http.StatusConflict}
+	}
+	return struct{}{}, nil
+}
+
+func (s *Server) postJoin(ctx context.Context, req api.JoinRequest) (any, error) {
+	ctx, cancel, err := limited(ctx, req.TimeoutSeconds)
+	if err != nil {
+		return nil, err
+	}
+	defer cancel()
+	if err := s.node.Join(ctx, req.Seeds...); err != nil {
+		return nil, statusError{err, http.StatusBadGateway}
+	}
+	return describe.SelfFirst(s.node.Members()), nil
 }

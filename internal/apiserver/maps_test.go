@@ -1,4 +1,4 @@
-package main
+package apiserver
 
 import (
 	"net/http"
@@ -11,7 +11,8 @@ import (
 
 func TestSyncedWriteSaysWhetherItIsSafe(t *testing.T) {
 	network := mem.NewNetwork()
-	url := serverFor(t, network, "10.0.0.1:1", func(*server) {}).URL + "/api/v1/maps/m"
+	h, _ := serverFor(t, network, "10.0.0.1:1", Config{})
+	url := h.URL + "/api/v1/maps/m"
 	other := memNode(t, network, "10.0.0.2:1")
 	if err := other.Join(t.Context(), "10.0.0.1:1"); err != nil {
 		t.Fatal(err)

@@ -1,4 +1,4 @@
-package main
+package apiserver
 
 import (
 	"context"
@@ -15,9 +15,9 @@ import (
 const surveyTime = 5 * time.Second
 
 // postSurvey makes some members ping each other.
-func (s *server) postSurvey(w http.ResponseWriter, r *http.Request) {
+func (s *Server) postSurvey(w http.ResponseWriter, r *http.Request) {
 	if !s.surveying.TryLock() {
-		refuse(w, http.StatusTooManyRequests, "another survey is running")
+		Refuse(w, http.StatusTooManyRequests, "another survey is running")
 		return
 	}
 	defer s.surveying.Unlock()
@@ -32,11 +32,11 @@ func (s *server) postSurvey(w http.ResponseWriter, r *http.Request) {
 		all.Go(func() { s.fillRow(ctx, &rows[i], addrs) })
 	}
 	all.Wait()
-	answer(w, explain.Compare(rows))
+	Answer(w, explain.Compare(rows))
 }
 
 // fillRow asks the member of a row. The row is unchanged without a valid answer.
-func (s *server) fillRow(ctx context.Context, row *explain.Row, addrs []string) {
+func (s *Server) fillRow(ctx context.Context, row *explain.Row, addrs []string) {
 	m, err := memberAt(s.node, row.Addr)
 	if err != nil {
 		return

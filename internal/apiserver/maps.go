@@ -1,4 +1,4 @@
-package main
+package apiserver
 
 import (
 	"cmp"
@@ -15,17 +15,17 @@ import (
 
 // getMap answers with one entry of a map, with all entries, or with a stream of all
 // entries and their changes.
-func (s *server) getMap(w http.ResponseWriter, r *http.Request) {
+func (s *Server) getMap(w http.ResponseWriter, r *http.Request) {
 	m, query := s.node.Map(r.PathValue("map")), r.URL.Query()
 	switch {
 	case query.Has("key"):
 		key := query.Get("key")
 		value, ok := m.Get(key)
 		if !ok {
-			refuse(w, http.StatusNotFound, fmt.Sprintf("there is no key %s", escape.Quote(key)))
+			Refuse(w, http.StatusNotFound, fmt.Sprintf("there is no key %s", escape.Quote(key)))
 			return
 		}
-		answer(w, describe.Entry(selkie.Entry{Key: key, Value: value}))
+		Answer(w, describe.Entry(selkie.Entry{Key: key, Value: value}))
 	case query.Has("watch"):
 		s.watchMap(w, r, m)
 	default:
@@ -33,14 +33,14 @@ func (s *server) getMap(w http.ResponseWriter, r *http.Request) {
 		for key, value := range m.All() {
 			entries = append(entries, describe.Entry(selkie.Entry{Key: key, Value: value}))
 		}
-		answer(w, entries)
+		Answer(w, entries)
 	}
 }
 
-func (s *server) watchMap(w http.ResponseWriter, r *http.Request, m *selkie.Map) {
+func (s *Server) watchMap(w http.ResponseWriter, r *http.Request, m *selkie.Map) {
 	defer s.streams.Add(-1)
-	if most := maxConnections() / 4; s.streams.Add(1) > int64(most) {
-		refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("the agent serves no more than %d event streams", most))
+	if most := s.cfg.MaxRequests / 2; s.streams.Add(1) > int64(most) {
+		Refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("the agent serves no more than %d event streams", most))
 		return
 	}
 	w.Header().Set("Content-Type", "application/jsonl")
@@ -49,20 +49,20 @@ func (s *server) watchMap(w http.ResponseWriter, r *http.Request, m *selkie.Map)
 		return
 	}
 	for e := range m.Watch(r.Context()) {
-		if printLine(w, describe.Entry(e)) != nil || control.Flush() != nil {
+		if writeLine(w, describe.Entry(e)) != nil || control.Flush() != nil {
 			return // the client is gone
 		}
 	}
 }
 
-func (s *server) postMap(w http.ResponseWriter, r *http.Request) {
+func (s *Server) postMap(w http.ResponseWriter, r *http.Request) {
 	var req api.WriteRequest
-	if readBody(w, r, maxSend, &req) {
+	if ReadBody(w, r, maxSend, &req) {
 		reply(w, api.Written{Synced: req.Sync}, s.write(r.Context(), s.node.Map(r.PathValue("map")), req))
 	}
 }
 
-func (s *server) write(ctx context.Context, m *selkie.Map, req api.WriteRequest) error {
+func (s *Server) write(ctx context.Context, m *selkie.Map, req api.WriteRequest) error {
 	ctx, cancel, err := limited(ctx, cmp.Or(req.TimeoutSeconds, api.SyncTime.Seconds()))
 	if err != nil {
 		return err

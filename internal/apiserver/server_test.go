@@ -1,9 +1,11 @@
-package main
+package apiserver
 
 import (
+	"bufio"
 	"context"
+	"encoding/json"
+	"fmt"
 	"io"
-	"log/slog"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -13,19 +15,17 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
 // serverFor returns the admin endpoint of a node in a network of its own.
-func serverFor(t *testing.T, network *mem.Network, at string, configure func(*server)) *httptest.Server {
+func serverFor(t *testing.T, network *mem.Network, at string, cfg Config) (*httptest.Server, *Server) {
 	t.Helper()
-	node := memNode(t, network, at)
-	s := &server{node: node, leave: node.Leave, events: newEventLog()}
-	go s.events.follow(node, slog.New(slog.DiscardHandler))
-	configure(s)
-	h := httptest.NewServer(s.routes())
+	s := New(memNode(t, network, at), cfg)
+	h := httptest.NewServer(s)
 	t.Cleanup(h.Close)
-	return h
+	return h, s
 }
 
 // memNode returns a node in a network in memory.
@@ -66,7 +66,7 @@ func request(t *testing.T, method, url, token, body string) (int, string) {
 }
 
 func TestOnlyHealthIsToldWithoutTheToken(t *testing.T) {
-	h := serverFor(t, mem.NewNetwork(), "10.0.0.1:1", func(s *server) { s.token = "secret" })
+	h, _ := serverFor(t, mem.NewNetwork(), "10.0.0.1:1", Config{Token: "secret"})
 	for _, c := range []struct {
 		path, token string
 		want        int
@@ -90,8 +90,8 @@ func TestReadyWhenTheClusterIsFound(t *testing.T) {
 	network := mem.NewNetwork()
 	memNode(t, network, "10.0.0.1:1")
 	silent := func(ctx context.Context) ([]string, error) { <-ctx.Done(); return nil, ctx.Err() }
-	s := &server{token: "secret", node: memNode(t, network, "10.0.0.2:1", selkie.SeedSource{Name: "registry", Find: silent})}
-	h := httptest.NewServer(s.routes())
+	s := New(memNode(t, network, "10.0.0.2:1", selkie.SeedSource{Name: "registry", Find: silent}), Config{Token: "secret"})
+	h := httptest.NewServer(s)
 	defer h.Close()
 	if got, body := request(t, http.MethodGet, h.URL+"/readyz", "", ""); got != http.StatusServiceUnavailable || body != "not ready\n" {
 		t.Errorf("alone: %d %q", got, body)
@@ -124,7 +124,7 @@ func TestNotReadyWhenCutOff(t *testing.T) {
 			defer node.Close()
 			nodes = append(nodes, node)
 		}
-		s := &server{node: nodes[4]}
+		s := New(nodes[4], Config{})
 		want := func(status int, text string) {
 			t.Helper()
 			w := httptest.NewRecorder()
@@ -150,7 +150,7 @@ func TestNotReadyWhenCutOff(t *testing.T) {
 }
 
 func TestBadRequestsAreRefusedWithASentence(t *testing.T) {
-	h := serverFor(t, mem.NewNetwork(), "10.0.0.1:1", func(*server) {})
+	h, _ := serverFor(t, mem.NewNetwork(), "10.0.0.1:1", Config{})
 	for _, c := range []struct {
 		method, path, body string
 		want               int
@@ -160,7 +160,7 @@ func TestBadRequestsAreRefusedWithASentence(t *testing.T) {
 		{http.MethodPost, "/api/v1/join", `{"seeds":["10.0.0.2:1"],"timeout_seconds":1e300}`, http.StatusBadRequest},
 		{http.MethodPost, "/api/v1/join", `{"seeds":[],"timeout_seconds":1}`, http.StatusBadGateway},
 		{http.MethodPost, "/api/v1/join", `{"seeds":["` + strings.Repeat("x", 2<<20) + `"]}`, http.StatusRequestEntityTooLarge},
-		{http.MethodGet, "/api/v1/leave", "", http.StatusMethodNotAllowed},
+		{http.MethodGet, "/api/v1/join", "", http.StatusMethodNotAllowed},
 	} {
 		if got, body := request(t, c.method, h.URL+c.path, "", c.body); got != c.want || body == "" {
 			t.Errorf("%s %s: %d, want %d: %s", c.method, c.path, got, c.want, body)
@@ -169,10 +169,10 @@ func TestBadRequestsAreRefusedWithASentence(t *testing.T) {
 }
 
 func TestEventStreamsAreLimited(t *testing.T) {
-	h := serverFor(t, mem.NewNetwork(), "10.0.0.1:1", func(*server) {})
+	h, _ := serverFor(t, mem.NewNetwork(), "10.0.0.1:1", Config{})
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	for range maxConnections() / 4 {
+	for range defaultMaxRequests / 2 {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, h.URL+"/api/v1/events", nil)
 		if err != nil {
 			t.Fatal(err)
@@ -185,5 +185,49 @@ func TestEventStreamsAreLimited(t *testing.T) {
 	}
 	if got, body := request(t, http.MethodGet, h.URL+"/api/v1/events", "", ""); got != http.StatusServiceUnavailable {
 		t.Errorf("one more: %d %s", got, body)
+	}
+}
+
+// TestAnswersArePassedOnAsTheyCome: the first one is there before the last member has answered.
+func TestAnswersArePassedOnAsTheyCome(t *testing.T) {
+	network := mem.NewNetwork()
+	other := memNode(t, network, "10.0.0.2:1")
+	h, s := serverFor(t, network, "10.0.0.1:1", Config{})
+	asked := s.node
+	if err := other.Join(t.Context(), "10.0.0.1:1"); err != nil {
+		t.Fatal(err)
+	}
+	first := make(chan struct{})
+	go func() {
+		for m := range asked.Receive(t.Context()) {
+			_ = m.Respond([]byte("first"))
+		}
+	}()
+	go func() {
+		for m := range other.Receive(t.Context()) {
+			<-first
+			_ = m.Refuse("second")
+		}
+	}()
+	resp, err := http.Post(h.URL+"/api/v1/query", "", strings.NewReader(`{"timeout_seconds": 60}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	lines := bufio.NewScanner(resp.Body)
+	for _, want := range []string{"10.0.0.1:1 first ", "10.0.0.2:1  refused by 10.0.0.2:1: second"} {
+		var r client.Response
+		if !lines.Scan() || json.Unmarshal(lines.Bytes(), &r) != nil {
+			t.Fatalf("%q, %v", lines.Text(), lines.Err())
+		}
+		if got := fmt.Sprintf("%s %s %s", r.Addr, r.Payload, r.Error); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+		if want == "10.0.0.1:1 first " {
+			close(first)
+		}
+	}
+	if lines.Scan() {
+		t.Errorf("and %q", lines.Text())
 	}
 }
