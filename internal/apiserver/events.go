@@ -15,14 +15,10 @@ const keepAlive = 30 * time.Second
 // getEvents streams events to a client, beginning after the one in Last-Event-ID. If some of them are no
 // longer available, a snapshot follows the available ones.
 func (s *Server) getEvents(w http.ResponseWriter, r *http.Request) {
-	defer s.streams.Add(-1)
-	if most := s.cfg.MaxRequests / 2; s.streams.Add(1) > int64(most) {
-		Refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("the agent serves no more than %d event streams", most))
-		return
-	}
-	w.Header().Set("Content-Type", "text/event-stream")
-	w.Header().Set("Cache-Control", "no-store")
-	control := http.NewResponseController(w)
+	s.serveStream(w, "text/event-stream", func(out stream) { s.sendEvents(out, r) })
+}
+
+func (s *Server) sendEvents(w stream, r *http.Request) {
 	next, known := s.events.resume(r.Header.Get("Last-Event-ID"))
 	for {
 		events, more, complete := s.events.after(next)
@@ -46,7 +42,7 @@ func (s *Server) getEvents(w http.ResponseWriter, r *http.Request) {
 			next, known = number, true
 			continue
 		}
-		if control.Flush() != nil {
+		if w.flush() != nil {
 			return
 		}
 		select {

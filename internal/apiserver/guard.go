@@ -1,28 +1,67 @@
 package apiserver
 
 import (
+	"cmp"
 	"crypto/subtle"
 	"fmt"
+	"net"
 	"net/http"
+	"net/netip"
+	"slices"
 	"strings"
 	"sync/atomic"
+
+	"github.com/selkie-go/selkie/internal/escape"
 )
 
 // A guard decides which requests are served.
 type guard struct {
 	token   string
+	hosts   []string
+	origins http.CrossOriginProtection
 	most    int64 // requests at a time
 	running atomic.Int64
 }
 
-func newGuard(cfg Config) *guard { return &guard{token: cfg.Token, most: int64(cfg.MaxRequests)} }
+func newGuard(cfg Config) *guard {
+	g := &guard{token: cfg.Token, most: int64(cfg.MaxRequests)}
+	for _, host := range cfg.Hosts {
+		g.hosts = append(g.hosts, hostName(host))
+	}
+	return g
+}
 
-// admit refuses requests without the token, if there is one, and limits the others.
+// protect keeps pages of other sites from sending requests that change something, and from framing or
+// loading answers.
+func (g *guard) protect(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		header := w.Header()
+		header.Set("Content-Security-Policy", "frame-ancestors 'none'")
+		header.Set("Cross-Origin-Resource-Policy", "same-origin")
+		header.Set("X-Content-Type-Options", "nosniff")
+		header.Set("X-Frame-Options", "DENY")
+		err := g.origins.Check(r)
+		if err == nil && r.URL.Path == "/" {
+			err = g.checkHost(r) // the page would load, but could not say why it stays empty
+		}
+		if err != nil {
+			Refuse(w, http.StatusForbidden, err.Error())
+			return
+		}
+		h.ServeHTTP(w, r)
+	})
+}
+
+// admit refuses requests that may not read, and limits the others.
 func (g *guard) admit(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !g.hasToken(r) {
 			w.Header().Set("WWW-Authenticate", "Bearer")
 			Refuse(w, http.StatusUnauthorized, "the token is missing or wrong")
+			return
+		}
+		if err := g.checkSite(r); err != nil {
+			Refuse(w, http.StatusForbidden, err.Error())
 			return
 		}
 		defer g.running.Add(-1)
@@ -38,4 +77,44 @@ func (g *guard) admit(h http.Handler) http.Handler {
 func (g *guard) hasToken(r *http.Request) bool {
 	shown, _ := strings.CutPrefix(r.Header.Get("Authorization"), "Bearer ")
 	return g.token == "" || subtle.ConstantTimeCompare([]byte(shown), []byte(g.token)) == 1
+}
+
+// mayRead reports whether admit would let a request pass.
+func (g *guard) mayRead(r *http.Request) bool { return g.hasToken(r) && g.checkSite(r) == nil }
+
+// isOpen reports whether only our checks keep a page of another site from reading. Such a page has no
+// token, and cannot reach a unix socket.
+func (g *guard) isOpen(r *http.Request) bool {
+	_, isSocket := r.Context().Value(http.LocalAddrContextKey).(*net.UnixAddr)
+	return g.token == "" && !isSocket
+}
+
+// checkSite returns an error if a page of another site may have sent a request to an open server. That
+// includes a GET: the program may allow other origins to read all of its routes.
+func (g *guard) checkSite(r *http.Request) error {
+	if !g.isOpen(r) {
+		return nil
+	}
+	unsafe := *r
+	unsafe.Method = http.MethodPost
+	return cmp.Or(g.checkHost(r), g.origins.Check(&unsafe))
+}
+
+// checkHost prevents DNS rebinding, where a site points its own name at our address, and so becomes our
+// origin. That cannot happen to an IP address, to localhost, or to a name for which we have a certificate.
+func (g *guard) checkHost(r *http.Request) error {
+	name := hostName(r.Host)
+	_, err := netip.ParseAddr(name)
+	if err == nil || name == "localhost" || r.TLS != nil || slices.Contains(g.hosts, name) || !g.isOpen(r) {
+		return nil
+	}
+	return fmt.Errorf("the host name %s is not allowed without a token: use an IP address, or set admin.Options.Hosts or Token in the program", escape.Short(name))
+}
+
+// hostName returns the name or address in a Host header, in its canonical form.
+func hostName(host string) string {
+	if name, _, err := net.SplitHostPort(host); err == nil {
+		host = name
+	}
+	return strings.ToLower(strings.TrimSuffix(strings.Trim(host, "[]"), "."))
 }

@@ -55,7 +55,7 @@ func (s *Server) getReady(w http.ResponseWriter, r *http.Request) {
 	text, status := "ready\n", http.StatusOK
 	if err := s.node.Ready(); err != nil {
 		text, status = "not ready\n", http.StatusServiceUnavailable
-		if s.guard.hasToken(r) {
+		if s.guard.mayRead(r) {
 			text = strings.TrimPrefix(err.Error(), "selkie: ") + "\n"
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
+	"sync"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
@@ -16,7 +18,12 @@ import (
 // getMap answers with one entry of a map, with all entries, or with a stream of all
 // entries and their changes.
 func (s *Server) getMap(w http.ResponseWriter, r *http.Request) {
-	m, query := s.node.Map(r.PathValue("map")), r.URL.Query()
+	name := strings.Clone(r.PathValue("map")) // without the rest of the request
+	if s.cfg.ReadOnly && !s.mapNames.add(name) {
+		Refuse(w, http.StatusTooManyRequests, "too many different maps were read through this read-only API")
+		return
+	}
+	m, query := s.node.Map(name), r.URL.Query()
 	switch {
 	case query.Has("key"):
 		key := query.Get("key")
@@ -27,7 +34,7 @@ func (s *Server) getMap(w http.ResponseWriter, r *http.Request) {
 		}
 		Answer(w, describe.Entry(selkie.Entry{Key: key, Value: value}))
 	case query.Has("watch"):
-		s.watchMap(w, r, m)
+		s.serveStream(w, "application/jsonl", func(out stream) { watchMap(r.Context(), out, m) })
 	default:
 		entries := []client.Entry{}
 		for key, value := range m.All() {
@@ -37,22 +44,43 @@ func (s *Server) getMap(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func (s *Server) watchMap(w http.ResponseWriter, r *http.Request, m *selkie.Map) {
-	defer s.streams.Add(-1)
-	if most := s.cfg.MaxRequests / 2; s.streams.Add(1) > int64(most) {
-		Refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("the agent serves no more than %d event streams", most))
-		return
-	}
-	w.Header().Set("Content-Type", "application/jsonl")
-	control := http.NewResponseController(w)
-	if control.Flush() != nil {
-		return
-	}
-	for e := range m.Watch(r.Context()) {
-		if writeLine(w, describe.Entry(e)) != nil || control.Flush() != nil {
+func watchMap(ctx context.Context, out stream, m *selkie.Map) {
+	for e := range m.Watch(ctx) {
+		if writeLine(out, describe.Entry(e)) != nil || out.flush() != nil {
 			return // the client is gone
 		}
 	}
+}
+
+// Limits of mapNames.
+const (
+	maxMapNames     = 4096
+	maxMapNameBytes = 1 << 20
+)
+
+// mapNames are the maps that clients have read. A node keeps every map that was opened, even an empty one,
+// and reading must not fill its memory.
+type mapNames struct {
+	mu    sync.Mutex
+	known map[string]bool
+	bytes int
+}
+
+// add reports whether a name is known, or there was room for it.
+func (n *mapNames) add(name string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.known[name] {
+		return true
+	}
+	if len(n.known) == maxMapNames || n.bytes+len(name) > maxMapNameBytes {
+		return false
+	}
+	if n.known == nil {
+		n.known = make(map[string]bool)
+	}
+	n.known[name], n.bytes = true, n.bytes+len(name)
+	return true
 }
 
 func (s *Server) postMap(w http.ResponseWriter, r *http.Request) {

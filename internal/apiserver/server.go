@@ -1,5 +1,5 @@
-// Package apiserver serves the admin API and the web UI of a node. The agent adds routes of its own to it.
-// docs/api.md describes the routes.
+// Package apiserver serves the admin API and the web UI of a node. Package admin is its public form, and
+// the agent adds routes of its own. docs/api.md describes the routes.
 package apiserver
 
 import (
@@ -7,7 +7,9 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"path"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,8 +21,10 @@ import (
 
 // A Config has the settings of a Server. The zero value is valid.
 type Config struct {
-	Token       string // required from clients, unless it is empty
-	MaxRequests int    // at a time, without probes and the files of the page; half of them may be streams
+	Token       string   // required from clients, unless it is empty
+	Hosts       []string // names by which clients without a token may reach the server
+	ReadOnly    bool     // refuse requests that change something
+	MaxRequests int      // at a time, without probes and the files of the page; half of them may be streams
 
 	Events   *EventLog               // follows the node; without one the server makes its own
 	Profile  string                  // the name of the timing profile
@@ -43,6 +47,7 @@ type Server struct {
 	handler http.Handler
 
 	streams   atomic.Int64 // running streams
+	mapNames  mapNames
 	versions  versions
 	surveying sync.Mutex
 	beat      heartbeat
@@ -67,12 +72,27 @@ func New(node *selkie.Node, cfg Config) *Server {
 		mux.Handle(pattern, handler)
 	}
 	page.Register(mux)
-	s.handler = http.NewCrossOriginProtection().Handler(mux)
+	s.handler = s.guard.protect(mux)
 	return s
 }
 
 // ServeHTTP implements [http.Handler].
-func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.handler.ServeHTTP(w, r) }
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	// http.StripPrefix may have taken the first slash, too.
+	if !strings.HasPrefix(r.URL.Path, "/") {
+		if asked, _, _ := strings.Cut(r.RequestURI, "?"); r.URL.Path == "" && !strings.HasSuffix(asked, "/") {
+			// The links of the page are relative, so its address has to end with a slash.
+			w.Header().Set("Location", "./"+path.Base(asked)+"/")
+			w.WriteHeader(http.StatusTemporaryRedirect)
+			return
+		}
+		r = r.Clone(r.Context())
+		if r.URL.Path = "/" + r.URL.Path; r.URL.RawPath != "" {
+			r.URL.RawPath = "/" + r.URL.RawPath
+		}
+	}
+	s.handler.ServeHTTP(w, r)
+}
 
 // Patterns returns those of all routes but the files of the page.
 func (s *Server) Patterns() []string {
@@ -91,17 +111,47 @@ func (s *Server) guardedRoutes() Routes {
 		"GET /api/v1/maps/{map}":  s.getMap,
 		"POST /api/v1/ping":       WithBody(1<<10, s.postPing),
 		"POST /api/v1/query":      s.postQuery,
-		"POST /api/v1/join":       WithBody(1<<20, s.postJoin),
-		"POST /api/v1/forget":     WithBody(1<<10, s.postForget),
-		"POST /api/v1/send":       WithBody(maxSend, s.postSend),
-		"POST /api/v1/broadcast":  WithBody(maxSend, s.postBroadcast),
-		"POST /api/v1/maps/{map}": s.postMap,
+		"POST /api/v1/join":       s.changing(WithBody(1<<20, s.postJoin)),
+		"POST /api/v1/forget":     s.changing(WithBody(1<<10, s.postForget)),
+		"POST /api/v1/send":       s.changing(WithBody(maxSend, s.postSend)),
+		"POST /api/v1/broadcast":  s.changing(WithBody(maxSend, s.postBroadcast)),
+		"POST /api/v1/maps/{map}": s.changing(s.postMap),
 	}
 	maps.Copy(routes, s.pageRoutes())
+	maps.Copy(routes, agentRoutes)
 	maps.Copy(routes, s.cfg.Routes)
 	return routes
 }
 
 func (s *Server) probes() Routes {
 	return Routes{"GET /livez": s.getLive, "GET /readyz": s.getReady}
+}
+
+const readOnly = "this admin API is read-only: its program has not set admin.Options.AllowChanges"
+
+// changing returns the handler of a route that changes something.
+func (s *Server) changing(h http.HandlerFunc) http.HandlerFunc {
+	if !s.cfg.ReadOnly {
+		return h
+	}
+	return func(w http.ResponseWriter, _ *http.Request) { Refuse(w, http.StatusForbidden, readOnly) }
+}
+
+// agentRoutes stand in for the routes that only an agent has.
+var agentRoutes = Routes{
+	"POST /api/v1/tags":        notAnAgent("it sets its tags itself"),
+	"GET /api/v1/keys":         notAnAgent("it manages its keys itself"),
+	"POST /api/v1/keys/add":    notAnAgent("it manages its keys itself"),
+	"POST /api/v1/keys/use":    notAnAgent("it manages its keys itself"),
+	"POST /api/v1/keys/retire": notAnAgent("it manages its keys itself"),
+	"POST /api/v1/leave":       notAnAgent("it decides itself when to leave"),
+	"GET /api/v1/log":          notAnAgent("it does not serve its log"),
+	"POST /-/reload":           notAnAgent("it has no settings to reload"),
+	"GET /metrics":             notAnAgent("it may serve metrics at another path, with the module selkie/prom"),
+}
+
+func notAnAgent(instead string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		Refuse(w, http.StatusNotImplemented, "this is a program that embeds selkie, not an agent: "+instead)
+	}
 }

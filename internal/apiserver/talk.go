@@ -1,7 +1,9 @@
 package apiserver
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -11,6 +13,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/describe"
+	"github.com/selkie-go/selkie/internal/inspect"
 )
 
 // maxSend is the largest request with a payload of 1 MiB.
@@ -47,6 +50,22 @@ func (s *Server) postQuery(w http.ResponseWriter, r *http.Request) {
 	if !ReadBody(w, r, maxSend, &req) {
 		return
 	}
+	if s.cfg.ReadOnly {
+		// Nodes answer these questions themselves, so no program gets them. A survey makes all ping all.
+		if !inspect.IsQuestion(req.Payload) {
+			Refuse(w, http.StatusForbidden, readOnly)
+			return
+		}
+		if !s.surveying.TryLock() {
+			Refuse(w, http.StatusTooManyRequests, "another survey is running")
+			return
+		}
+		defer s.surveying.Unlock()
+	}
+	s.query(w, r, req)
+}
+
+func (s *Server) query(w http.ResponseWriter, r *http.Request, req api.QueryRequest) {
 	members := s.node.Members()
 	if req.To != "" {
 		to, err := memberAt(s.node, req.To)
@@ -66,10 +85,11 @@ func (s *Server) postQuery(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer cancel()
-	w.Header().Set("Content-Type", "application/jsonl")
-	control := http.NewResponseController(w)
+	out := newStream(w, "application/jsonl")
+	defer out.end()
 	for response := range s.node.RequestAll(ctx, req.Payload, members) {
-		if writeLine(w, describe.Response(response)) != nil || control.Flush() != nil {
+		err := cmp.Or(writeLine(out, describe.Response(response)), out.flush())
+		if err != nil && !errors.Is(err, http.ErrNotSupported) {
 			return // the client is gone
 		}
 	}

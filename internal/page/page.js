@@ -43,16 +43,19 @@ let overview; // the latest overview
 let chosen, why; // an address, and its history
 let cursor; // the address of the cell that the Tab key reaches
 
+const tokenKey = `selkie-token:${location.pathname}`; // other pages of a program share the storage
+
 function takeToken() {
   const token = new URLSearchParams(location.hash.slice(1)).get("token");
   if (!token) return;
-  sessionStorage.setItem("token", token);
+  sessionStorage.setItem(tokenKey, token);
   history.replaceState(null, "", location.pathname);
   $("login").close();
 }
 
 async function call(path, method = "GET") {
-  const headers = { Authorization: `Bearer ${sessionStorage.getItem("token") ?? ""}` };
+  const token = sessionStorage.getItem(tokenKey);
+  const headers = token ? { Authorization: `Bearer ${token}` } : {}; // a program may have a login of its own
   const r = await fetch(`api/v1/${path}`, { method, headers, signal: AbortSignal.timeout(8000) });
   if (r.status === 401 && !$("login").open) $("login").showModal();
   if (!r.ok) throw new Error((await r.json().catch(() => ({}))).error ?? r.statusText);
@@ -242,7 +245,7 @@ $("grid").addEventListener("keydown", moveCursor);
 $("find").addEventListener("keydown", (e) => e.key === "Enter" && choose(overview?.members.find((m) => matches(m, wanted()))?.addr));
 $("close").addEventListener("click", () => choose());
 $("ask").addEventListener("click", survey);
-$("login").addEventListener("submit", () => sessionStorage.setItem("token", $("token").value.replace(/[^ -~]/g, "").trim()));
+$("login").addEventListener("submit", () => sessionStorage.setItem(tokenKey, $("token").value.replace(/[^ -~]/g, "").trim()));
 addEventListener("input", draw);
 addEventListener("keydown", (e) => e.key === "Escape" && choose());
 addEventListener("hashchange", takeToken);

@@ -1,0 +1,267 @@
+package admin_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"iter"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/admin"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/inspect"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+const here, there = "10.0.0.1:1", "10.0.0.2:1"
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// pair returns the nodes of a cluster of two.
+func pair(t *testing.T) (ours, other *selkie.Node) {
+	t.Helper()
+	network := mem.NewNetwork()
+	start := func(name, at string) *selkie.Node {
+		conn, err := network.Listen(netip.MustParseAddrPort(at))
+		check(t, err)
+		node, err := selkie.Start(t.Context(), selkie.Config{Transport: conn, Name: name, Cluster: "shop", Tags: map[string]string{"zone": "a"}})
+		check(t, err)
+		t.Cleanup(func() { node.Close() })
+		return node
+	}
+	ours, other = start("ann", here), start("bob", there)
+	check(t, ours.Join(t.Context(), there))
+	return ours, other
+}
+
+// mount serves a handler below a prefix, and returns a client of it.
+func mount(t *testing.T, h http.Handler, token string) *client.Client {
+	t.Helper()
+	mux := http.NewServeMux()
+	mux.Handle("/selkie/", http.StripPrefix("/selkie", h))
+	s := httptest.NewServer(mux)
+	t.Cleanup(s.Close)
+	c, err := client.New(s.URL+"/selkie/", client.Options{Token: token})
+	check(t, err)
+	return c
+}
+
+// serve returns the answer to a request. headers are names and values in turn.
+func serve(h http.Handler, method, url, body string, headers ...string) *httptest.ResponseRecorder {
+	w, r := httptest.NewRecorder(), httptest.NewRequest(method, url, strings.NewReader(body))
+	for pair := range slices.Chunk(headers, 2) {
+		r.Header.Set(pair[0], pair[1])
+	}
+	h.ServeHTTP(w, r)
+	return w
+}
+
+// first returns the first element of a stream.
+func first[T any](stream iter.Seq2[T, error]) (value T, err error) {
+	for value, err = range stream {
+		return value, err
+	}
+	return value, io.EOF
+}
+
+func second[T any](_ T, err error) error { return err }
+
+func wantRefusal(t *testing.T, err error, status int, reason string) {
+	t.Helper()
+	if e, ok := errors.AsType[*client.Error](err); !ok || e.Status != status || !strings.Contains(e.Reason, reason) {
+		t.Errorf("got %v, want %d with %q", err, status, reason)
+	}
+}
+
+func TestReadOnlyHandlerShowsTheCluster(t *testing.T) {
+	node, _ := pair(t)
+	check(t, node.Map("a/b").Set("k&", []byte("v")))
+	c, ctx := mount(t, admin.New(node, admin.Options{}), ""), t.Context()
+	self, err := c.Self(ctx)
+	if err != nil || self.Member.Name() != "ann" || self.Cluster != "shop" || self.Wire != "compact" || self.Encrypted || self.Uptime <= 0 {
+		t.Errorf("self: %+v, %v", self, err)
+	}
+	if members, err := c.Members(ctx); err != nil || len(members) != 2 || members[1].Name() != "bob" {
+		t.Errorf("members: %v, %v", members, err)
+	}
+	if tags, err := c.Tags(ctx); err != nil || tags["zone"] != "a" {
+		t.Errorf("tags: %v, %v", tags, err)
+	}
+	if versions, err := c.Versions(ctx); err != nil || versions[there] != selkie.Version() {
+		t.Errorf("versions: %v, %v", versions, err)
+	}
+	if stats, err := c.Stats(ctx); err != nil || stats.PacketsSent == 0 {
+		t.Errorf("stats: %v, %v", stats, err)
+	}
+	if problems, err := c.Problems(ctx); err != nil || len(problems) > 0 {
+		t.Errorf("problems: %v, %v", problems, err)
+	}
+	if e, err := c.Entry(ctx, "a/b", "k&"); err != nil || string(e.Value) != "v" {
+		t.Errorf("entry: %v, %v", e, err)
+	}
+	if e, err := first(c.WatchMap(ctx, "a/b")); err != nil || e.Key != "k&" {
+		t.Errorf("watched entry: %v, %v", e, err)
+	}
+	check(t, second(c.Ping(ctx, there, time.Minute)))
+}
+
+func TestReadOnlyHandlerChangesNothing(t *testing.T) {
+	node, _ := pair(t)
+	c, ctx := mount(t, admin.New(node, admin.Options{}), ""), t.Context()
+	for _, err := range []error{
+		second(c.Join(ctx, []string{there}, time.Second)),
+		c.Forget(ctx, there),
+		c.Send(ctx, there, nil),
+		c.Broadcast(ctx, []byte("all")),
+		c.Write(ctx, "m", client.Entry{Key: "k"}),
+		second(first(c.Query(ctx, "", []byte("question"), time.Second))),
+	} {
+		wantRefusal(t, err, http.StatusForbidden, "AllowChanges")
+	}
+	if s := node.Stats(); s.MapEntries > 0 {
+		t.Errorf("%d entries were written", s.MapEntries)
+	}
+}
+
+func TestChangesWorkWhenAllowed(t *testing.T) {
+	node, other := pair(t)
+	c, ctx := mount(t, admin.New(node, admin.Options{AllowChanges: true, Token: "secret"}), "secret"), t.Context()
+	check(t, c.WriteSync(ctx, "m", client.Entry{Key: "k", Value: []byte("v")}, time.Minute))
+	if value, _ := other.Map("m").Get("k"); string(value) != "v" {
+		t.Errorf("the other member has %q", value)
+	}
+	go func() {
+		for m := range other.Receive(ctx) {
+			m.Respond(bytes.ToUpper(m.Payload))
+		}
+	}()
+	if r, err := first(c.Query(ctx, there, []byte("hello"), time.Minute)); err != nil || r.Name != "bob" || string(r.Payload) != "HELLO" {
+		t.Errorf("query: %+v, %v", r, err)
+	}
+	wantRefusal(t, c.Forget(ctx, there), http.StatusConflict, "")
+}
+
+func TestRoutesOfAnAgentSayThatThereIsNone(t *testing.T) {
+	node, _ := pair(t)
+	c, ctx := mount(t, admin.New(node, admin.Options{AllowChanges: true}), ""), t.Context()
+	for _, err := range []error{
+		second(c.Leave(ctx)), second(c.Reload(ctx)), second(c.Keys(ctx)), second(c.Log(ctx, slog.LevelInfo)),
+		second(c.ChangeTags(ctx, nil, []string{"zone"})), second(c.UseKey(ctx, selkie.NewKey().ID(), true)),
+	} {
+		wantRefusal(t, err, http.StatusNotImplemented, "not an agent")
+	}
+}
+
+// synctest also fails if a goroutine of the handler outlives the node.
+func TestHandlerLeavesMessagesToTheProgramAndEndsWithTheNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node, other := pair(t)
+		h := admin.New(node, admin.Options{})
+		streamed := make(chan string)
+		for _, path := range []string{"events", "maps/m?watch=true"} {
+			go func() { streamed <- serve(h, "GET", "http://localhost/api/v1/"+path, "").Body.String() }()
+		}
+		const count = 20
+		for range count {
+			check(t, other.Broadcast([]byte("mine")))
+		}
+		time.Sleep(5 * time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if got := len(slices.Collect(node.Receive(ctx))); got != count {
+			t.Errorf("the program got %d of %d broadcasts", got, count)
+		}
+		check(t, node.Close())
+		if text := <-streamed + <-streamed; !strings.Contains(text, "event: snapshot") || strings.Contains(text, "mine") {
+			t.Errorf("the streams had %s", text)
+		}
+	})
+}
+
+func TestHistorySaysWhyAMemberIsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node, other := pair(t)
+		h := admin.New(node, admin.Options{})
+		check(t, other.Close())
+		time.Sleep(time.Minute)
+		if got := serve(h, "GET", "http://localhost/api/v1/why?member="+there, "").Body.String(); !strings.Contains(got, `"word":"down"`) {
+			t.Error(got)
+		}
+	})
+}
+
+func TestPrefixMayEndWithASlashOrNot(t *testing.T) {
+	node, _ := pair(t)
+	h := admin.New(node, admin.Options{})
+	for _, prefix := range []string{"/a/b", "/a/b/"} {
+		for _, path := range []string{"", "page/page.js", "livez", "api/v1/members", "api/v1/maps/x%2Fy"} {
+			if w := serve(http.StripPrefix(prefix, h), "GET", "http://localhost/a/b/"+path, ""); w.Code != http.StatusOK {
+				t.Errorf("%q below %s: %d", path, prefix, w.Code)
+			}
+		}
+	}
+	if to := serve(http.StripPrefix("/a/b", h), "GET", "http://localhost/a/b", "").Header().Get("Location"); to != "./b/" {
+		t.Errorf("the prefix alone leads to %q", to)
+	}
+}
+
+func TestStreamOutlastsTheWriteTimeoutOfTheServer(t *testing.T) {
+	node, _ := pair(t)
+	s := httptest.NewUnstartedServer(admin.New(node, admin.Options{}))
+	s.Config.WriteTimeout = time.Nanosecond
+	s.Start()
+	defer s.Close()
+	c, err := client.New(s.URL, client.Options{})
+	check(t, err)
+	if e, err := first(c.Events(t.Context())); err != nil || e.Kind != "snapshot" {
+		t.Errorf("got %+v, %v", e, err)
+	}
+}
+
+func TestMiddlewareThatCannotFlushLosesNoAnswer(t *testing.T) {
+	node, _ := pair(t)
+	h := admin.New(node, admin.Options{})
+	c := mount(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		h.ServeHTTP(struct{ http.ResponseWriter }{w}, r)
+	}), "")
+	wantRefusal(t, second(first(c.Events(t.Context()))), http.StatusNotImplemented, "http.Flusher")
+	answers := 0
+	for _, err := range c.Query(t.Context(), "", []byte(inspect.SurveyQuestion), time.Minute) {
+		check(t, err)
+		answers++
+	}
+	if answers != 2 {
+		t.Errorf("%d of 2 members answered", answers)
+	}
+}
+
+func TestReadingMadeUpMapsDoesNotFillTheMemory(t *testing.T) {
+	node, _ := pair(t)
+	h := admin.New(node, admin.Options{})
+	read := func(name string) int { return serve(h, "GET", "http://localhost/api/v1/maps/"+name, "").Code }
+	if got := read(strings.Repeat("x", 1<<20+1)); got != http.StatusTooManyRequests {
+		t.Errorf("a long name: %d", got)
+	}
+	for i := range 4096 {
+		read(strconv.Itoa(i))
+	}
+	if known, other := read("0"), read("other"); known != http.StatusOK || other != http.StatusTooManyRequests {
+		t.Errorf("a known name: %d, another: %d", known, other)
+	}
+}

@@ -1,0 +1,35 @@
+//go:build unix
+
+package browser
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/chromedp/chromedp"
+)
+
+func TestPageOfAProgramBelowAPrefix(t *testing.T) {
+	b, program := newTab(t), build(t, "./examples/admin")
+	c := &cluster{t: t, selkie: build(t, "./cmd/selkie")}
+	url := start(t, program, "127.0.0.1:0", "127.0.0.1:0").addr
+	t.Setenv("SELKIE_ADMIN", url)
+	seed := regexp.MustCompile(`127\.0\.0\.1:\d+`).FindString(c.run("members"))
+	start(t, program, "127.0.0.1:0", "127.0.0.1:0", seed)
+	killed := start(t, program, "127.0.0.1:0", "127.0.0.1:0", seed)
+
+	b.do(chromedp.Navigate(strings.TrimSuffix(url, "/")))
+	b.says("headline", "All 3 members are alive")
+	c.prints("3 members: each reaches all others", "reachability")
+	killed.kill()
+	b.says("headline", " is down")
+	b.says("lanes", "Accused first by")
+	b.tabTo("#ask")
+	b.do(chromedp.KeyEvent("\r"))
+	b.says("reachsay", "2 members answered. All that answered reach each other.")
+	b.fits("embedded")
+
+	b.do(chromedp.Navigate(start(t, c.selkie, "see").addr))
+	b.says("headline", " is down")
+}

@@ -1,0 +1,46 @@
+// Admin is a member that shows its cluster in a browser. docs/embedding.md explains it:
+//
+//	go run ./examples/admin 127.0.0.1:7946 localhost:8001
+//	go run ./examples/admin 127.0.0.1:7947 localhost:8002 127.0.0.1:7946
+//	selkie members --admin http://localhost:8001/selkie
+package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/admin"
+)
+
+func main() {
+	if len(os.Args) < 3 {
+		log.Fatal("usage: admin BIND HTTP [SEED...]")
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	node, err := selkie.Start(ctx, selkie.Config{Bind: os.Args[1], Seeds: os.Args[3:]})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Close()
+
+	mux := http.NewServeMux()
+	mux.Handle("/selkie/", http.StripPrefix("/selkie", admin.New(node, admin.Options{})))
+	l, err := net.Listen("tcp", os.Args[2])
+	if err != nil {
+		log.Print(err)
+		return
+	}
+	go func() { log.Fatal(http.Serve(l, mux)) }()
+	fmt.Printf("http://%v/selkie/\n", l.Addr())
+
+	<-ctx.Done()
+	_ = node.Leave(context.Background())
+}
