@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/pelletier/go-toml/v2"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/spf13/pflag"
 )
 
@@ -19,7 +21,7 @@ const maxConfig = 1 << 20
 func readConfig(path string) (layer, error) {
 	text, _, err := readFile(path, maxConfig)
 	if err != nil {
-		return layer{}, fail(exitUsage, "--config: %w", err)
+		return layer{}, exit.Errorf(exit.Usage, "--config: %w", err)
 	}
 	return parseConfig(path, text)
 }
@@ -31,14 +33,14 @@ func parseConfig(path string, text []byte) (layer, error) {
 	if err := toml.Unmarshal(text, &settings); err != nil {
 		wrong, ok := errors.AsType[*toml.DecodeError](err)
 		if !ok {
-			return layer{}, fail(exitUsage, "%s: %w", path, err)
+			return layer{}, exit.Errorf(exit.Usage, "%s: %w", path, err)
 		}
 		line, _ := wrong.Position()
 		said := strings.TrimPrefix(wrong.Error(), "toml: ")
 		if name := settingIn(text, line); fileFlag(name) != nil {
 			said += ": " + howToWrite(name)
 		}
-		return layer{}, fail(exitUsage, "%s:%d: %s", path, line, said)
+		return layer{}, exit.Errorf(exit.Usage, "%s:%d: %s", path, line, said)
 	}
 	l := layer{values: make(map[string][]string), call: func(flag string) string {
 		if flag == "tag" {
@@ -50,11 +52,11 @@ func parseConfig(path string, text []byte) (layer, error) {
 	for _, name := range slices.SortedFunc(maps.Keys(settings), inOrder) {
 		flag := fileFlag(name)
 		if flag == nil {
-			return l, fail(exitUsage, "%s:%d: there is no setting %q%s", path, lineOf(text, name), name, didYouMean(nearest(name, fileSettings())))
+			return l, exit.Errorf(exit.Usage, "%s:%d: there is no setting %q%s", path, lineOf(text, name), name, cli.DidYouMean(cli.Nearest(name, fileSettings())))
 		}
 		values, ok := flagValues(flag, settings[name])
 		if !ok {
-			return l, fail(exitUsage, "%s:%d: %s", path, lineOf(text, name), howToWrite(name))
+			return l, exit.Errorf(exit.Usage, "%s:%d: %s", path, lineOf(text, name), howToWrite(name))
 		}
 		l.values[flag.Name] = values
 	}
@@ -78,7 +80,7 @@ func fileFlag(name string) *pflag.Flag {
 
 // fileSettings returns the names of all settings.
 func fileSettings() []string {
-	names := append([]string{"tags"}, flagNames(newSettings().flags)...)
+	names := append([]string{"tags"}, cli.FlagNames(newSettings().flags)...)
 	return slices.DeleteFunc(names, func(name string) bool { return fileFlag(name) == nil })
 }
 

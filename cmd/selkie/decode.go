@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"time"
 	"unicode"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/foca"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/frame"
@@ -18,7 +21,7 @@ import (
 )
 
 func (a *app) decodeCommand() *cobra.Command {
-	var wire wireFlag
+	var wire cli.WireFlag
 	var keyFile, cluster string
 	c := &cobra.Command{
 		Use:   "decode HEX|-",
@@ -32,33 +35,34 @@ To decrypt a packet, give --key-file, and --cluster if that has a name.
 		Example: "  selkie decode 2031a5...\n  selkie decode - < packet.bin\n  selkie decode --wire foca 007f000001fb411f...",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			if wire.name == wireMemberlist && a.output == "json" {
-				return fail(exitUsage, "--wire memberlist has no output in JSON")
+			if wire.Name == wireMemberlist && a.output == "json" {
+				return exit.Errorf(exit.Usage, "--wire memberlist has no output in JSON")
 			}
 			data, err := a.readPacket(args[0])
 			if err != nil {
 				return err
 			}
-			if wire.name == wireMemberlist {
+			if wire.Name == wireMemberlist {
 				return a.decodeMemberlist(data, keyFile)
 			}
 			datagram := data
-			if !wire.wire().Foreign() {
+			if !wire.Wire().Foreign() {
 				if data, err = unwrap(data, keyFile, cluster); err != nil {
 					return err
 				}
 			}
-			p, err := parsePacket(data, wire.wire())
+			p, err := parsePacket(data, wire.Wire())
 			if err != nil {
 				return err
 			}
 			if a.output == "json" {
-				return printJSON(a.out, decodedOf(p, datagram, len(data), wire.wire()))
+				return printJSON(a.out, decodedOf(p, datagram, len(data), wire.Wire()))
 			}
 			return printTable(a.out, packetRows(p))
 		},
 	}
-	wire.of(c, "format of the packet", wireMemberlist)
+	wire.On(c.Flags(), "format of the packet", wireMemberlist)
+	complete(c, "wire", func() []string { return slices.Concat(cli.WireWords, []string{wireMemberlist}) })
 	c.Flags().StringVar(&keyFile, "key-file", os.Getenv("SELKIE_KEY_FILE"), "keys of an encrypted packet (SELKIE_KEY_FILE)")
 	c.Flags().StringVar(&cluster, "cluster", "default", "name of the cluster of an encrypted packet")
 	return a.prints(c, "text", "json")
@@ -72,7 +76,7 @@ func (a *app) readPacket(arg string) ([]byte, error) {
 	if arg != "-" {
 		data, ok := parseHex([]byte(arg))
 		if !ok {
-			return nil, fail(exitUsage, "not an even number of hexadecimal digits")
+			return nil, exit.Errorf(exit.Usage, "not an even number of hexadecimal digits")
 		}
 		return data, nil
 	}
@@ -133,7 +137,7 @@ func decrypt(data []byte, clear sealed.Clear, keyFile, cluster string) ([]byte, 
 		return nil, fmt.Errorf("a challenge to an encrypted packet: %s", what)
 	}
 	if keyFile == "" {
-		return nil, fail(exitUsage, "an encrypted packet: %s: give the key with --key-file to see more", what)
+		return nil, exit.Errorf(exit.Usage, "an encrypted packet: %s: give the key with --key-file to see more", what)
 	}
 	f, err := readKeyFile(keyFile, true)
 	if err != nil {
@@ -149,7 +153,7 @@ func decrypt(data []byte, clear sealed.Clear, keyFile, cluster string) ([]byte, 
 
 // parsePacket reads a packet of the protocol.
 func parsePacket(data []byte, wire selkie.Wire) (*swim.Packet[swim.ID], error) {
-	codecs := []swim.Codec[swim.ID]{swim.Compact(), foca.Bincode(), foca.Postcard()} // in the order of wireWords
+	codecs := []swim.Codec[swim.ID]{swim.Compact(), foca.Bincode(), foca.Postcard()} // in the order of cli.WireWords
 	var p swim.Packet[swim.ID]
 	err := codecs[wire].Parse(data, &p)
 	if err == nil {
@@ -157,7 +161,7 @@ func parsePacket(data []byte, wire selkie.Wire) (*swim.Packet[swim.ID], error) {
 	}
 	for i, codec := range codecs {
 		if codec.Parse(data, &p) == nil {
-			return nil, fmt.Errorf("a packet in another format: add --wire %s", wireWords[i])
+			return nil, fmt.Errorf("a packet in another format: add --wire %s", cli.WireWords[i])
 		}
 	}
 	return nil, fmt.Errorf("not a packet: %w", err)

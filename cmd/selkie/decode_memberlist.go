@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/mlwire"
 )
 
@@ -15,7 +16,7 @@ const wireMemberlist = "memberlist"
 func (a *app) decodeMemberlist(data []byte, keyFile string) (err error) {
 	layers := mlwire.Layers{AcceptPlain: true}
 	if layers.Keys, err = readMemberlistKeys(keyFile); err != nil {
-		return fail(exitUsage, "--key-file: %w", err)
+		return exit.Errorf(exit.Usage, "--key-file: %w", err)
 	}
 	if layers.Label, _, _ = mlwire.CutLabel(data); layers.Label != "" {
 		fmt.Fprintf(a.out, "label %q\n", layers.Label)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/frame"
 	"github.com/selkie-go/selkie/transport/sealed"
@@ -53,7 +54,7 @@ func command(input []byte, args ...string) (code int, out, err string) {
 func TestDecodePrintsEveryField(t *testing.T) {
 	digits := hex.EncodeToString(somePacket(t))
 	code, out, complaint := command(nil, "decode", digits)
-	if code != exitDone || complaint != "" {
+	if code != exit.Done || complaint != "" {
 		t.Fatalf("exit code %d: %s", code, complaint)
 	}
 	want := `message  ping-req #42 [2001:db8::3]:7946#5
@@ -82,7 +83,7 @@ func TestDecodeReadsAllForms(t *testing.T) {
 		"framed":          {string(framed), "-"},
 		"framed digits":   {"", hex.EncodeToString(framed)},
 	} {
-		if code, out, complaint := command([]byte(c.input), "decode", "--wire", "compact", c.arg); code != exitDone || out != want {
+		if code, out, complaint := command([]byte(c.input), "decode", "--wire", "compact", c.arg); code != exit.Done || out != want {
 			t.Errorf("%s: exit code %d: %s%s", name, code, out, complaint)
 		}
 	}
@@ -102,7 +103,7 @@ func TestDecodeOpensWhatIsSealed(t *testing.T) {
 		return hex.EncodeToString(box.Seal(nil, 1, sealed.Party[string]{}, channel, somePacket(t)))
 	}
 	code, out, complaint := command(nil, "decode", "--key-file", path, digits(0))
-	if code != exitDone || !strings.Contains(out, "ping-req") {
+	if code != exit.Done || !strings.Contains(out, "ping-req") {
 		t.Errorf("exit code %d: %s%s", code, out, complaint)
 	}
 	for _, c := range []struct {
@@ -110,10 +111,10 @@ func TestDecodeOpensWhatIsSealed(t *testing.T) {
 		code int
 		says string
 	}{
-		{[]string{digits(0)}, exitUsage, "key " + key.ID().String() + ", session 0000000000000000, number "},
-		{[]string{"--key-file", path, "--cluster", "red", digits(0)}, exitFailed, "refused: cluster"},
-		{[]string{"--key-file", path, digits(1)}, exitFailed, "a message between nodes"},
-		{[]string{"--key-file", path, digits(0)[:100]}, exitFailed, "refused: "},
+		{[]string{digits(0)}, exit.Usage, "key " + key.ID().String() + ", session 0000000000000000, number "},
+		{[]string{"--key-file", path, "--cluster", "red", digits(0)}, exit.Failed, "refused: cluster"},
+		{[]string{"--key-file", path, digits(1)}, exit.Failed, "a message between nodes"},
+		{[]string{"--key-file", path, digits(0)[:100]}, exit.Failed, "refused: "},
 	} {
 		code, out, complaint := command(nil, append([]string{"decode"}, c.args...)...)
 		if code != c.code || !strings.Contains(complaint, c.says) || out != "" {
@@ -132,15 +133,15 @@ func TestDecodeSaysWhatIsWrong(t *testing.T) {
 		code int
 		says string
 	}{
-		{"odd digits", []string{"abc"}, exitUsage, "hexadecimal"},
-		{"no digits", []string{"xyzz"}, exitUsage, "hexadecimal"},
-		{"nothing", []string{""}, exitFailed, "not a packet"},
-		{"cut", []string{hex.EncodeToString(packet[:len(packet)-7])}, exitFailed, "not a packet"},
-		{"cut frame", []string{"4000"}, exitFailed, "short"},
-		{"damaged frame", []string{hex.EncodeToString(damaged)}, exitFailed, "checksum"},
-		{"another version", []string{"ff" + hex.EncodeToString(packet)}, exitFailed, "not a packet"},
-		{"another format", []string{"--wire", "morse", "00"}, exitUsage, "must be one of compact"},
-		{"no argument", nil, exitUsage, "decode takes HEX|-, and got nothing"},
+		{"odd digits", []string{"abc"}, exit.Usage, "hexadecimal"},
+		{"no digits", []string{"xyzz"}, exit.Usage, "hexadecimal"},
+		{"nothing", []string{""}, exit.Failed, "not a packet"},
+		{"cut", []string{hex.EncodeToString(packet[:len(packet)-7])}, exit.Failed, "not a packet"},
+		{"cut frame", []string{"4000"}, exit.Failed, "short"},
+		{"damaged frame", []string{hex.EncodeToString(damaged)}, exit.Failed, "checksum"},
+		{"another version", []string{"ff" + hex.EncodeToString(packet)}, exit.Failed, "not a packet"},
+		{"another format", []string{"--wire", "morse", "00"}, exit.Usage, "must be one of compact"},
+		{"no argument", nil, exit.Usage, "decode takes HEX|-, and got nothing"},
 	} {
 		code, out, complaint := command(nil, append([]string{"decode"}, c.args...)...)
 		if code != c.code || !strings.Contains(complaint, c.says) || out != "" {

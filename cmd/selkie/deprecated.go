@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/foca"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/frame"
@@ -23,7 +24,7 @@ func simCommand() *cobra.Command {
 		DisableFlagParsing: true,
 		RunE: func(_ *cobra.Command, args []string) error {
 			line := strings.Join(append([]string{"go run ./lab"}, args...), " ")
-			return fail(exitUsage, "the simulator is a program of its own: run '%s' in the source of selkie", line)
+			return exit.Errorf(exit.Usage, "the simulator is a program of its own: run '%s' in the source of selkie", line)
 		},
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/admin"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -27,26 +28,26 @@ func TestCommandsWorkWithAProgramThatEmbedsANode(t *testing.T) {
 		code int
 		want string
 	}{
-		{"members", exitDone, "2 alive"},
-		{"members -o wide", exitDone, selkie.Version()},
-		{"why 10.0.0.2:1", exitDone, "10.0.0.2:1 is alive"},
-		{"top", exitDone, "2/2"},
-		{"reachability", exitDone, "2 members: each reaches all others"},
-		{"info", exitDone, "(set by its program)"},
-		{"wait --members 2", exitDone, ""},
-		{"ping 10.0.0.2:1 --count 1", exitDone, "1 of 1 answered"},
-		{"map set m k v", exitFailed, "read-only"},
-		{"query --all hello", exitFailed, "read-only"},
-		{"leave", exitFailed, "not an agent"},
-		{"keys list", exitFailed, "not an agent"},
-		{"watch --log info", exitFailed, "not an agent"},
+		{"members", exit.Done, "2 alive"},
+		{"members -o wide", exit.Done, selkie.Version()},
+		{"why 10.0.0.2:1", exit.Done, "10.0.0.2:1 is alive"},
+		{"top", exit.Done, "2/2"},
+		{"reachability", exit.Done, "2 members: each reaches all others"},
+		{"info", exit.Done, "(set by its program)"},
+		{"wait --members 2", exit.Done, ""},
+		{"ping 10.0.0.2:1 --count 1", exit.Done, "1 of 1 answered"},
+		{"map set m k v", exit.Failed, "read-only"},
+		{"query --all hello", exit.Failed, "read-only"},
+		{"leave", exit.Failed, "not an agent"},
+		{"keys list", exit.Failed, "not an agent"},
+		{"watch --log info", exit.Failed, "not an agent"},
 	} {
 		code, out, said := command(nil, append(strings.Fields(c.line), "--admin", program.URL+"/selkie")...)
 		if code != c.code || !strings.Contains(out+said, c.want) {
 			t.Errorf("%s: exit code %d, want %d with %q: %s%s", c.line, code, c.code, c.want, out, said)
 		}
 	}
-	if code, _, said := command(nil, "members", "--admin", program.URL); code != exitFailed || !strings.Contains(said, "below another path") {
+	if code, _, said := command(nil, "members", "--admin", program.URL); code != exit.Failed || !strings.Contains(said, "below another path") {
 		t.Errorf("without the prefix: exit code %d: %s", code, said)
 	}
 }

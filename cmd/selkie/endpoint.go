@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 )
 
 // An endpoint is where an agent serves its admin API: a unix socket, or a TCP address.
@@ -49,7 +51,7 @@ func parseEndpoint(s string, named func(socket string) (endpoint, error)) (endpo
 	case u.Scheme == "http" && u.Port() != "" && (u.Path == "" || u.Path == "/"):
 		return endpoint{"tcp", u.Host}, nil
 	}
-	return endpoint{}, fail(exitUsage, "%q names no agent: --admin and SELKIE_ADMIN take unix:///path, http://host:port or a port", s)
+	return endpoint{}, exit.Errorf(exit.Usage, "%q names no agent: --admin and SELKIE_ADMIN take unix:///path, http://host:port or a port", s)
 }
 
 // socketName returns the file name of the socket of an agent that is bound to port.
@@ -89,7 +91,7 @@ func (e endpoint) listen(ctx context.Context) (net.Listener, error) {
 		return config.Listen(ctx, e.network, e.addr)
 	}
 	if most := len(syscall.RawSockaddrUnix{}.Path) - 1; len(e.addr) > most {
-		return nil, fail(exitUsage, "%s has %d bytes, and the path of a socket at most %d: choose another --admin", e.addr, len(e.addr), most)
+		return nil, exit.Errorf(exit.Usage, "%s has %d bytes, and the path of a socket at most %d: choose another --admin", e.addr, len(e.addr), most)
 	}
 	if err := e.clear(); err != nil {
 		return nil, err

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 )
 
 // nobody is a user without files.
@@ -157,7 +159,7 @@ func TestAddedKeyIsNotSentIntoATrap(t *testing.T) {
 	got := trap(t, filepath.Join(temp, "selkie-0"), "1.sock")
 	var said bytes.Buffer
 	a := &app{in: strings.NewReader(""), out: &said, err: &said}
-	if code := a.run([]string{"keys", "add", key, "--admin", filepath.Join(temp, "selkie-0", "1.sock")}); code != exitFailed || !strings.Contains(said.String(), "gets no key") {
+	if code := a.run([]string{"keys", "add", key, "--admin", filepath.Join(temp, "selkie-0", "1.sock")}); code != exit.Failed || !strings.Contains(said.String(), "gets no key") {
 		t.Errorf("exit code %d: %s", code, said.String())
 	}
 	if got.Len() > 0 {

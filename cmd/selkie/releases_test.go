@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/explain"
 )
 
@@ -121,7 +122,7 @@ func TestFileOfALaterFormatStopsTheAgentAndStaysUntouched(t *testing.T) {
 		said, err := agent.CombinedOutput()
 		cancel()
 		for _, want := range []string{path, `"selkie state 99"`, `"selkie state 1"`} {
-			if agent.ProcessState.ExitCode() != exitFailed || !bytes.Contains(said, []byte(want)) {
+			if agent.ProcessState.ExitCode() != exit.Failed || !bytes.Contains(said, []byte(want)) {
 				t.Errorf("%s: %v, said %q, want %s in it", name, err, said, want)
 			}
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 )
 
 // A remote is the member that a command talks to: an agent, or a program that serves package admin.
@@ -123,7 +124,7 @@ func (a *app) dial() (*remote, error) {
 func (a *app) search(socket string) (endpoint, error) {
 	switch s := thisMachine().look(socket); len(s.agents) {
 	case 0:
-		return endpoint{}, fail(exitUnreachable, "no agent of yours is running: looked for %s in %s: start one with 'selkie agent', or name one with --admin",
+		return endpoint{}, exit.Errorf(exit.Unreachable, "no agent of yours is running: looked for %s in %s: start one with 'selkie agent', or name one with --admin",
 			socket, strings.Join(s.looked, ", "))
 	case 1:
 		if s.other != "" {
@@ -135,7 +136,7 @@ func (a *app) search(socket string) (endpoint, error) {
 		for _, e := range s.agents {
 			names = append(names, e.String())
 		}
-		return endpoint{}, fail(exitUsage, "several agents run on this machine: name one with --admin: %s", strings.Join(names, " "))
+		return endpoint{}, exit.Errorf(exit.Usage, "several agents run on this machine: name one with --admin: %s", strings.Join(names, " "))
 	}
 }
 
@@ -161,10 +162,10 @@ func (r *remote) checkPeer(conn *net.UnixConn) error {
 		return err
 	}
 	if !r.chosen && filepath.Dir(r.path) != thisMachine().serviceDir() {
-		return fail(exitFailed, "the agent at %v runs as user %s: it gets no key unless you name that socket with --admin", r.name, userName(user))
+		return exit.Errorf(exit.Failed, "the agent at %v runs as user %s: it gets no key unless you name that socket with --admin", r.name, userName(user))
 	}
 	if err := checkPath(r.path); err != nil {
-		return fail(exitFailed, "the agent at %v runs as user %s, and gets no key: %w", r.name, userName(user), err)
+		return exit.Errorf(exit.Failed, "the agent at %v runs as user %s, and gets no key: %w", r.name, userName(user), err)
 	}
 	return nil
 }

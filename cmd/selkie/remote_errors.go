@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/escape"
 )
 
@@ -20,7 +21,7 @@ func (r *remote) explain(ctx context.Context, err error) error {
 	if err == nil {
 		return nil
 	}
-	if own, ok := errors.AsType[*exitError](err); ok {
+	if own, ok := errors.AsType[*exit.Error](err); ok {
 		return own // by checkPeer
 	}
 	if refused, ok := errors.AsType[*client.Error](err); ok {
@@ -31,7 +32,7 @@ func (r *remote) explain(ctx context.Context, err error) error {
 	case ctx.Err() != nil || errors.Is(err, io.ErrUnexpectedEOF):
 		return r.gone(ctx)
 	case unreachable:
-		return fail(exitUnreachable, "no agent answers at %v: %w", r.name, cause(err))
+		return exit.Errorf(exit.Unreachable, "no agent answers at %v: %w", r.name, cause(err))
 	case errors.Is(err, errors.ErrUnsupported):
 		return err
 	}
@@ -42,9 +43,9 @@ func (r *remote) explain(ctx context.Context, err error) error {
 func (r *remote) gone(ctx context.Context) error {
 	switch gaveUp := context.Cause(ctx); {
 	case gaveUp == nil:
-		return fail(exitUnreachable, "the agent at %v is gone", r.name)
+		return exit.Errorf(exit.Unreachable, "the agent at %v is gone", r.name)
 	case errors.Is(gaveUp, errSilent):
-		return fail(exitUnreachable, "the agent at %v accepts connections but does not answer", r.name)
+		return exit.Errorf(exit.Unreachable, "the agent at %v accepts connections but does not answer", r.name)
 	default:
 		return gaveUp
 	}
@@ -54,13 +55,13 @@ func (r *remote) gone(ctx context.Context) error {
 func (r *remote) refusal(e *client.Error) error {
 	switch {
 	case e.Status == http.StatusUnauthorized:
-		return fail(exitUsage, "the agent at %v needs its token in %s", r.name, tokenVariable)
+		return exit.Errorf(exit.Usage, "the agent at %v needs its token in %s", r.name, tokenVariable)
 	case e.Reason == "" && e.Status == http.StatusNotFound && r.path == "":
 		return fmt.Errorf("the agent at %v answers 404 Not Found: it is too old for this, or a program serves the API below another path", r.name)
 	case e.Reason == "":
 		return fmt.Errorf("the agent at %v answers %d %s", r.name, e.Status, http.StatusText(e.Status))
 	case e.Status == http.StatusNotFound:
-		return fail(exitNothing, "%s", escape.Line(e.Reason))
+		return exit.Errorf(exit.Nothing, "%s", escape.Line(e.Reason))
 	}
 	return errors.New(escape.Line(e.Reason))
 }

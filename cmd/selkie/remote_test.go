@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 )
 
 // silent returns a client of an agent that accepts connections and never answers, like
@@ -24,8 +26,8 @@ func TestAgentThatDoesNotAnswerIsUnreachable(t *testing.T) {
 	ctx, cancel := withTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	_, err := (&app{remote: silent(t)}).members(ctx)
-	exit, ok := errors.AsType[*exitError](err)
-	if !ok || exit.code != exitUnreachable || !strings.Contains(err.Error(), "does not answer") {
+	coded, ok := errors.AsType[*exit.Error](err)
+	if !ok || coded.Code != exit.Unreachable || !strings.Contains(err.Error(), "does not answer") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/spf13/pflag"
 )
@@ -17,7 +19,7 @@ import (
 // change. A reload makes new ones.
 type settings struct {
 	bind, advertise, cluster, profile string
-	wire                              wireFlag
+	wire                              cli.WireFlag
 	name                              string
 	tags                              tagsFlag
 	join                              []string
@@ -58,8 +60,8 @@ func newSettings() *settings {
 	f.StringVar(&s.cluster, "cluster", "default", "name of the cluster; packets of other clusters are refused")
 	f.StringVar(&s.name, "name", "", "name of this member for people; several members may have the same")
 	f.Var(&s.tags, "tag", "tag of this member, key=value, which all members know; repeatable")
-	s.wire.on(f, "packet format, the same for all members")
-	f.Var(&choice{&s.profile, profileWords}, "profile", "timing: one network, several data centres, or tests on one machine")
+	s.wire.On(f, "packet format, the same for all members")
+	f.Var(cli.Choice(&s.profile, profileWords), "profile", "timing: one network, several data centres, or tests on one machine")
 	s.timing.on(f)
 	f.StringVar(&s.keyFile, "key-file", "", "file with the key that encrypts packets; see 'selkie help keygen'")
 	f.BoolVar(&s.readable, readableFlag, false, "accept key and token files that every user may read, such as those of Docker")
@@ -70,8 +72,8 @@ func newSettings() *settings {
 	f.DurationVar(&s.leaveTimeout, "leave-timeout", 5*time.Second, "longest time for leaving the cluster")
 	f.StringArrayVar(&s.onEvent, "on-event", nil, "command to run for every event, with the event as JSON on standard input; repeatable")
 	f.StringVar(&s.onQuery, "on-query", "", "command that answers 'selkie query': question on standard input, answer on standard output")
-	f.Var(&choice{&s.logLevel, levelWords}, "log-level", "lowest level to log")
-	f.Var(&choice{&s.logFormat, formatWords}, "log-format", "format of the log")
+	f.Var(cli.Choice(&s.logLevel, levelWords), "log-level", "lowest level to log")
+	f.Var(cli.Choice(&s.logFormat, formatWords), "log-format", "format of the log")
 	f.StringVar(&s.config, "config", "", "file with more settings, in TOML")
 	f.BoolVar(&s.whileInput, "while-input", false, "leave when standard input ends")
 	_ = f.MarkHidden("while-input") // for programs that start agents and may be killed
@@ -96,7 +98,7 @@ func (s *settings) set(l layer) error {
 			err = flag.Value.Set(values[0])
 		}
 		if err != nil {
-			return fail(exitUsage, "%s: %w", l.call(name), wrongValue(flag, values[0], err))
+			return exit.Errorf(exit.Usage, "%s: %w", l.call(name), cli.WrongValue(flag, values[0], err))
 		}
 		s.given[name] = l.call(name)
 	}
@@ -170,7 +172,7 @@ func variable(flag string) string {
 
 // misspelt returns variables that are probably misspelt settings, with the correct names.
 func misspelt(environ []string) map[string]string {
-	names := flagNames(newSettings().flags)
+	names := cli.FlagNames(newSettings().flags)
 	meant := make(map[string]string)
 	for _, entry := range environ {
 		name, _, _ := strings.Cut(entry, "=")
@@ -178,7 +180,7 @@ func misspelt(environ []string) map[string]string {
 		if !ours || name == tokenVariable {
 			continue
 		}
-		if flag := nearest(word, names); flag != "" && name != variable(flag) {
+		if flag := cli.Nearest(word, names); flag != "" && name != variable(flag) {
 			meant[name] = variable(flag)
 		}
 	}

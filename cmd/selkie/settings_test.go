@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/spf13/pflag"
 )
 
@@ -118,8 +119,8 @@ func TestMistakesInSettingsAreNamed(t *testing.T) {
 		{map[string]string{"SELKIE_CONFIG": "/no/such/file"}, "", "no such file"},
 	} {
 		_, err := load(t, nil, c.env, c.file)
-		exit, ok := errors.AsType[*exitError](err)
-		if !ok || exit.code != exitUsage || !strings.Contains(err.Error(), c.want) {
+		coded, ok := errors.AsType[*exit.Error](err)
+		if !ok || coded.Code != exit.Usage || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%v %q: got %v, want %q", c.env, c.file, err, c.want)
 		}
 	}

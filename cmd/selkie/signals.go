@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/logqueue"
 )
 
@@ -40,7 +41,7 @@ func askForSignals(ctx context.Context) *signals {
 		close(s.end)
 		s.mustEnd()
 		<-again
-		quit(exitInterrupted)
+		quit(exit.Interrupted)
 	}()
 	return s
 }
@@ -58,7 +59,7 @@ func (s *signals) mustEnd() {
 			return err
 		})
 		last.Flush(time.Second / 10)
-		quit(exitFailed)
+		quit(exit.Failed)
 	})
 }
 

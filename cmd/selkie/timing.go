@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/spf13/pflag"
 )
@@ -38,7 +39,7 @@ func (s *settings) rephrase(err error) error {
 		said = strings.ReplaceAll(said, "Config."+field, s.called(flag))
 	}
 	if _, ok := errors.AsType[*swim.ConfigError](err); ok {
-		return fail(exitUsage, "%s", said)
+		return exit.Errorf(exit.Usage, "%s", said)
 	}
 	return errors.New(said)
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -37,7 +38,7 @@ func (a *app) overview(ctx context.Context) (o explain.Overview, err error) {
 }
 
 func (a *app) top(ctx context.Context, once bool) error {
-	if screen, ok := a.out.(*os.File); ok && isTerminal(screen) && !once && a.output != "json" {
+	if screen, ok := a.out.(*os.File); ok && cli.IsTerminal(screen) && !once && a.output != "json" {
 		return a.redrawTop(ctx, screen)
 	}
 	o, err := a.overview(ctx)
@@ -67,7 +68,7 @@ func (a *app) redrawTop(ctx context.Context, screen *os.File) error {
 			lines = lines[:min(len(lines), height)]
 		}
 		text := strings.Join(lines, "\x1b[K\n")
-		if colourful(screen) {
+		if cli.Colourful(screen) {
 			text = topColours.Replace(text)
 		}
 		fmt.Fprint(screen, "\x1b[H", text, "\x1b[J")

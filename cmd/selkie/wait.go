@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/spf13/cobra"
 )
 
@@ -23,9 +24,9 @@ answered.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			switch {
 			case members < 1:
-				return fail(exitUsage, "--members must be at least 1")
+				return exit.Errorf(exit.Usage, "--members must be at least 1")
 			case timeout <= 0:
-				return fail(exitUsage, "--timeout must be more than 0")
+				return exit.Errorf(exit.Usage, "--timeout must be more than 0")
 			}
 			return a.wait(c.Context(), members, timeout)
 		},
@@ -42,7 +43,7 @@ func (a *app) wait(ctx context.Context, want int, timeout time.Duration) error {
 	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	alive := -1
-	failed := fail(exitUnreachable, "the agent did not answer within %v", timeout)
+	failed := exit.Errorf(exit.Unreachable, "the agent did not answer within %v", timeout)
 	for {
 		err := a.waitOnce(limited, want, &alive)
 		switch {
@@ -55,7 +56,7 @@ func (a *app) wait(ctx context.Context, want int, timeout time.Duration) error {
 		case limited.Err() != nil:
 			return fmt.Errorf("%d of %d members are alive after %v", alive, want, timeout)
 		}
-		if exit, ok := errors.AsType[*exitError](err); !ok || exit.code != exitUnreachable {
+		if coded, ok := errors.AsType[*exit.Error](err); !ok || coded.Code != exit.Unreachable {
 			return err
 		}
 		failed = err

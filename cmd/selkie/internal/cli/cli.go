@@ -1,0 +1,44 @@
+// Package cli has what the commands and the agent share to talk to people: kinds of flags, suggestions
+// for mistakes, and lists in sentences.
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"golang.org/x/term"
+)
+
+// Colourful reports whether colours may be written to w.
+func Colourful(w io.Writer) bool {
+	return os.Getenv("NO_COLOR") == "" && IsTerminal(w)
+}
+
+// IsTerminal reports whether w is a terminal with control sequences.
+func IsTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && os.Getenv("TERM") != "dumb" && term.IsTerminal(int(f.Fd()))
+}
+
+// ListSome returns the names of at most ten elements, and the number of the others.
+func ListSome[T any](all []T, name func(T) string) string {
+	const most = 10
+	var names []string
+	for _, element := range all[:min(len(all), most)] {
+		names = append(names, name(element))
+	}
+	if more := len(all) - most; more > 0 {
+		names = append(names, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(names, ", ")
+}
+
+// CountOf returns a number with the singular or plural of a noun.
+func CountOf(n int, one, many string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return fmt.Sprintf("%d %s", n, many)
+}
