@@ -11,6 +11,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/spf13/pflag"
 )
 
@@ -19,7 +20,7 @@ const maxConfig = 1 << 20
 
 // readConfig reads the file of --config.
 func readConfig(path string) (layer, error) {
-	text, _, err := readFile(path, maxConfig)
+	text, _, err := safefile.Read(path, maxConfig)
 	if err != nil {
 		return layer{}, exit.Errorf(exit.Usage, "--config: %w", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/mlwire"
 )
 
@@ -36,7 +37,7 @@ func readMemberlistKeys(file string) (keys []cipher.AEAD, err error) {
 	if file == "" {
 		return nil, nil
 	}
-	text, _, err := readFile(file, maxInput)
+	text, _, err := safefile.Read(file, maxInput)
 	for word := range strings.FieldsFuncSeq(string(text), func(r rune) bool { return strings.ContainsRune("[]\", \t\r\n", r) }) {
 		secret, err := base64.StdEncoding.DecodeString(word)
 		if err != nil {

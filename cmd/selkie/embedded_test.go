@@ -8,14 +8,15 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/admin"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
 func TestCommandsWorkWithAProgramThatEmbedsANode(t *testing.T) {
 	network := mem.NewNetwork()
-	node := memNode(t, network, "10.0.0.1:1")
-	memNode(t, network, "10.0.0.2:1")
+	node := clitest.MemNode(t, network, "10.0.0.1:1")
+	clitest.MemNode(t, network, "10.0.0.2:1")
 	if err := node.Join(t.Context(), "10.0.0.2:1"); err != nil {
 		t.Fatal(err)
 	}

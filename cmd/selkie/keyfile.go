@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/internal/durable"
 )
 
@@ -36,7 +37,7 @@ var errUnknownKey = errors.New("no such key")
 
 // readKeyFile reads a key file. Unless readable is set, it fails if every user may read the file.
 func readKeyFile(path string, readable bool) (*keyFile, error) {
-	text, err := readSecret(path, readable)
+	text, err := safefile.ReadSecret(path, readable)
 	if err != nil {
 		return nil, err
 	}
@@ -211,7 +212,7 @@ func (f *keyFile) write() error {
 // ownFile returns the path of a file without symbolic links. The file must belong to us, and other
 // users must not be able to replace it.
 func ownFile(path string) (string, error) {
-	if err := checkPath(path); err != nil {
+	if err := safefile.CheckPath(path); err != nil {
 		return "", err
 	}
 	path, err := filepath.EvalSymlinks(path)
@@ -222,8 +223,8 @@ func ownFile(path string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if owner := ownerOf(info); owner != os.Geteuid() {
-		return "", fmt.Errorf("%s belongs to user %s", path, userName(owner))
+	if owner := safefile.Owner(info); owner != os.Geteuid() {
+		return "", fmt.Errorf("%s belongs to user %s", path, safefile.UserName(owner))
 	}
 	return path, nil
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 )
 
 var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
@@ -146,7 +147,7 @@ func TestKeyFileIsReplacedAsAWhole(t *testing.T) {
 
 func TestFilesWithTooManyKeysAreRefused(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "key")
-	if err := os.WriteFile(path, make([]byte, maxSecret+1), 0o600); err != nil {
+	if err := os.WriteFile(path, make([]byte, safefile.MaxSecret+1), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := readKeyFile(path, false); err == nil || !strings.Contains(err.Error(), "more than") {

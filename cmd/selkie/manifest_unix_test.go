@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"go.yaml.in/yaml/v3"
 )
 
@@ -19,7 +20,7 @@ func TestKubernetesPageFillsInTheManifests(t *testing.T) {
 	if _, err := exec.LookPath("openssl"); err != nil {
 		t.Skip("openssl is not installed")
 	}
-	sh := exec.Command("sh", "-ec", regexp.MustCompile("umask[^`]*").FindString(mustRead(t, "../../docs/kubernetes.md")))
+	sh := exec.Command("sh", "-ec", regexp.MustCompile("umask[^`]*").FindString(clitest.MustRead(t, "../../docs/kubernetes.md")))
 	sh.Dir, sh.Env = t.TempDir(), append(os.Environ(), "IMAGE=example.com/selkie:1")
 	if err := os.CopyFS(filepath.Join(sh.Dir, "deploy"), os.DirFS("../../deploy")); err != nil {
 		t.Fatal(err)
@@ -28,7 +29,7 @@ func TestKubernetesPageFillsInTheManifests(t *testing.T) {
 		t.Fatalf("%v: %s", err, out)
 	}
 	all := make(map[string]any)
-	for text := range strings.SplitSeq(mustRead(t, filepath.Join(sh.Dir, "selkie.yaml")), "\n---\n") {
+	for text := range strings.SplitSeq(clitest.MustRead(t, filepath.Join(sh.Dir, "selkie.yaml")), "\n---\n") {
 		var one map[string]any
 		if err := yaml.Unmarshal([]byte(text), &one); err != nil {
 			t.Fatal(err)

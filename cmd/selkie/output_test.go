@@ -18,6 +18,8 @@ import (
 
 	"github.com/lmittmann/tint"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/apiserver"
 	"github.com/selkie-go/selkie/internal/escape"
@@ -60,10 +62,10 @@ func TestLogForPeopleIsLegible(t *testing.T) {
 const bad = "x\x1b[2J\r\n10.6.6.6:1  alive\t\u202e\u009b$(reboot)"
 
 // hostileAgent returns the socket of an agent with such texts in all answers.
-func hostileAgent(t *testing.T) endpoint {
+func hostileAgent(t *testing.T) socket.Endpoint {
 	t.Helper()
-	at := endpoint{"unix", filepath.Join(t.TempDir(), "s")}
-	l, err := net.Listen(at.network, at.addr)
+	at := socket.Endpoint{Network: "unix", Addr: filepath.Join(t.TempDir(), "s")}
+	l, err := net.Listen(at.Network, at.Addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -173,7 +175,7 @@ func TestNamesThatAShellWouldRunAreNotOffered(t *testing.T) {
 }
 
 func TestNamesBreakNoHook(t *testing.T) {
-	needShell(t)
+	clitest.NeedShell(t)
 	file := filepath.Join(t.TempDir(), "said")
 	h := newHook(`printf '%s\n' "$SELKIE_NAME" >`+file, nil)
 	h.limit = time.Minute

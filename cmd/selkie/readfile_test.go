@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 )
 
 // TestPipeIsReadIfSomebodyWrites: a pipe without a writer must not block an agent.
@@ -16,7 +18,7 @@ func TestPipeIsReadIfSomebodyWrites(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := readKeyFile(path, false)
-	wantError(t, "nobody writes", err, "is a pipe that nobody writes to")
+	clitest.WantError(t, "nobody writes", err, "is a pipe that nobody writes to")
 
 	reader, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0) // so that a writer can open it
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/explain"
 )
@@ -26,23 +27,13 @@ func releasedFile(t *testing.T, release, name string) []byte {
 	return text
 }
 
-// privateFile writes a file into a new directory, and returns its path.
-func privateFile(t *testing.T, name string, content []byte) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), name)
-	if err := os.WriteFile(path, content, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
-
 func TestReleasedKeyFilesOpen(t *testing.T) {
 	for release, ids := range map[string][]string{
 		"b2bd704": {"66cc55a9", "57ce3552", "cf8058a5"},
 		"dc9418c": {"7b154a1d", "22918213", "ae1f4088"},
 	} {
 		text := releasedFile(t, release, "keys")
-		f, err := readKeyFile(privateFile(t, "keys", text), false)
+		f, err := readKeyFile(clitest.PrivateFile(t, "keys", text), false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -87,7 +78,7 @@ func TestReleasedConfigFilesOpen(t *testing.T) {
 
 func TestReleasedHistoryOpens(t *testing.T) {
 	file := releasedFile(t, "dc9418c", "history")
-	dir := filepath.Dir(privateFile(t, "history", file))
+	dir := filepath.Dir(clitest.PrivateFile(t, "history", file))
 	if err := checkHistory(dir); err != nil {
 		t.Fatal(err)
 	}
@@ -115,8 +106,8 @@ func TestFileOfALaterFormatStopsTheAgentAndStaysUntouched(t *testing.T) {
 	body := []byte("selkie state 99\n{}\n")
 	file := fmt.Appendf(body, "sha256 %x\n", sha256.Sum256(body))
 	for _, name := range []string{"state", "history"} {
-		path := privateFile(t, name, file)
-		ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
+		path := clitest.PrivateFile(t, name, file)
+		ctx, cancel := context.WithTimeout(t.Context(), clitest.WaitLimit)
 		agent := exec.CommandContext(ctx, "selkie", "agent", "--bind", "127.0.0.1:0", "--admin", "http://127.0.0.1:0", "--data-dir", filepath.Dir(path))
 		agent.Env = append(os.Environ(), "SELKIE_ADMIN_TOKEN=0123456789abcdef0123456789abcdef")
 		said, err := agent.CombinedOutput()

@@ -14,6 +14,8 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 )
 
 // A remote is the member that a command talks to: an agent, or a program that serves package admin.
@@ -33,7 +35,7 @@ func newRemote(name string) *remote {
 	if path, ok := strings.CutPrefix(name, "unix://"); ok {
 		r.path, transport.DialContext = path, r.connect
 	} else {
-		opts.Token = os.Getenv(tokenVariable) // not needed for a socket
+		opts.Token = os.Getenv(socket.TokenVariable) // not needed for a socket
 	}
 	var err error
 	if r.Client, err = client.New(name, opts); err != nil {
@@ -48,16 +50,16 @@ func (a *app) findAgent() (*remote, error) {
 		return newRemote(a.admin), nil
 	}
 	searched := false
-	search := func(socket string) (endpoint, error) {
+	search := func(name string) (socket.Endpoint, error) {
 		searched = true
-		return a.search(socket)
+		return a.search(name)
 	}
-	var e endpoint
+	var e socket.Endpoint
 	var err error
 	if a.admin == "" {
 		e, err = search("*.sock")
 	} else {
-		e, err = parseEndpoint(a.admin, search)
+		e, err = socket.Parse(a.admin, search)
 	}
 	if err != nil {
 		return nil, err
@@ -121,22 +123,22 @@ func (a *app) dial() (*remote, error) {
 }
 
 // search returns the agent on this machine whose socket has a name.
-func (a *app) search(socket string) (endpoint, error) {
-	switch s := thisMachine().look(socket); len(s.agents) {
+func (a *app) search(name string) (socket.Endpoint, error) {
+	switch s := socket.Search(name); len(s.Agents) {
 	case 0:
-		return endpoint{}, exit.Errorf(exit.Unreachable, "no agent of yours is running: looked for %s in %s: start one with 'selkie agent', or name one with --admin",
-			socket, strings.Join(s.looked, ", "))
+		return socket.Endpoint{}, exit.Errorf(exit.Unreachable, "no agent of yours is running: looked for %s in %s: start one with 'selkie agent', or name one with --admin",
+			name, strings.Join(s.Looked, ", "))
 	case 1:
-		if s.other != "" {
-			a.say("selkie: this is the agent of user %s, at %v", s.other, s.agents[0])
+		if s.Other != "" {
+			a.say("selkie: this is the agent of user %s, at %v", s.Other, s.Agents[0])
 		}
-		return s.agents[0], nil
+		return s.Agents[0], nil
 	default:
 		var names []string
-		for _, e := range s.agents {
+		for _, e := range s.Agents {
 			names = append(names, e.String())
 		}
-		return endpoint{}, exit.Errorf(exit.Usage, "several agents run on this machine: name one with --admin: %s", strings.Join(names, " "))
+		return socket.Endpoint{}, exit.Errorf(exit.Usage, "several agents run on this machine: name one with --admin: %s", strings.Join(names, " "))
 	}
 }
 
@@ -154,18 +156,18 @@ func (r *remote) connect(ctx context.Context, _, _ string) (net.Conn, error) {
 }
 
 // checkPeer returns an error if the process at the other end must not get a key. An agent of
-// another user, except root, may get it only if the user named its socket, or if root made the
+// another user, except root, may get it only if the user named its name, or if root made the
 // directory of the socket. It never gets one if every user could have made the socket.
 func (r *remote) checkPeer(conn *net.UnixConn) error {
-	user, err := peerUser(conn)
+	user, err := socket.PeerUser(conn)
 	if err != nil || user == os.Geteuid() || user == 0 {
 		return err
 	}
-	if !r.chosen && filepath.Dir(r.path) != thisMachine().serviceDir() {
-		return exit.Errorf(exit.Failed, "the agent at %v runs as user %s: it gets no key unless you name that socket with --admin", r.name, userName(user))
+	if !r.chosen && filepath.Dir(r.path) != socket.ServiceDir() {
+		return exit.Errorf(exit.Failed, "the agent at %v runs as user %s: it gets no key unless you name that socket with --admin", r.name, safefile.UserName(user))
 	}
-	if err := checkPath(r.path); err != nil {
-		return exit.Errorf(exit.Failed, "the agent at %v runs as user %s, and gets no key: %w", r.name, userName(user), err)
+	if err := safefile.CheckPath(r.path); err != nil {
+		return exit.Errorf(exit.Failed, "the agent at %v runs as user %s, and gets no key: %w", r.name, safefile.UserName(user), err)
 	}
 	return nil
 }

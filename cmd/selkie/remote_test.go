@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 )
 
 // silent returns a client of an agent that accepts connections and never answers, like
@@ -19,7 +20,7 @@ func silent(t *testing.T) *remote {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { l.Close() })
-	return newRemote(endpoint{"tcp", l.Addr().String()}.String())
+	return newRemote(socket.Endpoint{Network: "tcp", Addr: l.Addr().String()}.String())
 }
 
 func TestAgentThatDoesNotAnswerIsUnreachable(t *testing.T) {

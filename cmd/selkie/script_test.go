@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 )
 
 // TestMain lets this program be run as selkie, by scripts and by the demo.
@@ -62,9 +64,6 @@ func runScripts(t *testing.T, dir string) {
 	})
 }
 
-// waitLimit is the timeout of all waits in a script.
-const waitLimit = time.Minute
-
 func exits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: exits CODE command [args...]")
@@ -86,12 +85,12 @@ func addr(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: addr VARIABLE ADMIN")
 	}
-	e, err := parseEndpoint(args[1], ownSocket)
+	e, err := socket.Parse(args[1], socket.Own)
 	ts.Check(err)
 	// Other members may know an agent before its admin endpoint is open.
 	again := time.NewTicker(5 * time.Millisecond)
 	defer again.Stop()
-	for end := time.After(waitLimit); ; {
+	for end := time.After(clitest.WaitLimit); ; {
 		members, err := (&app{remote: newRemote(e.String())}).members(context.Background())
 		if err == nil {
 			ts.Setenv(args[0], members[0].Addr().String())
@@ -111,7 +110,7 @@ func awaitText(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	again := time.NewTicker(5 * time.Millisecond)
 	defer again.Stop()
-	for end := time.After(waitLimit); ; {
+	for end := time.After(clitest.WaitLimit); ; {
 		if text, err := os.ReadFile(ts.MkAbs(args[0])); err == nil && strings.Contains(string(text), args[1]) {
 			return
 		}
@@ -161,7 +160,7 @@ func until(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Check(err)
 	again := time.NewTicker(20 * time.Millisecond)
 	defer again.Stop()
-	for end := time.After(waitLimit); ; {
+	for end := time.After(clitest.WaitLimit); ; {
 		if ts.Exec(args[1], args[2:]...) == nil && pattern.MatchString(ts.ReadFile("stdout")) {
 			return
 		}

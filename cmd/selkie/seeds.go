@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 )
 
 // maxSeedText is the largest size of a file or an output with seeds.
@@ -50,7 +52,7 @@ next:
 		// dns+ changes nothing. Other programs require it for names with several addresses.
 		seed, dns := strings.CutPrefix(value, "dns+")
 		switch {
-		case isHostPort(seed):
+		case cli.IsHostPort(seed):
 			seeds = append(seeds, seed)
 		case dns:
 			return nil, nil, fmt.Errorf("%q is not dns+name:port", value)
@@ -78,7 +80,7 @@ func seedServices(ctx context.Context, lookup func(ctx context.Context, service,
 
 // seedFile returns the members in a file.
 func seedFile(_ context.Context, path string) ([]string, error) {
-	text, _, err := readFile(path, maxSeedText)
+	text, _, err := safefile.Read(path, maxSeedText)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +114,7 @@ func seedLines(text []byte) ([]string, error) {
 		if line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
-		if !isHostPort(line) {
+		if !cli.IsHostPort(line) {
 			return nil, fmt.Errorf("line %d: %q is not host:port", number, line)
 		}
 		found = append(found, line)

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 )
 
 func TestJoinNamesMembersAndWhatFindsThem(t *testing.T) {
@@ -71,7 +73,7 @@ func TestServicesNameSeeds(t *testing.T) {
 }
 
 func TestCommandsNameSeeds(t *testing.T) {
-	needShell(t)
+	clitest.NeedShell(t)
 	found, err := seedCommand(t.Context(), "echo a:1; echo '# no'; echo b:2")
 	if err != nil || !slices.Equal(found, []string{"a:1", "b:2"}) {
 		t.Errorf("got %v, %v", found, err)

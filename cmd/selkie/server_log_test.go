@@ -4,17 +4,19 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 )
 
 func TestEachReaderOfTheLogHasItsLevel(t *testing.T) {
 	var tap logTap
 	log, lines := tap.wrap(slog.New(slog.DiscardHandler))
 	log.Debug("before")
-	lines.Flush(waitLimit)
+	lines.Flush(clitest.WaitLimit)
 	all, few := tap.subscribe(slog.LevelDebug), tap.subscribe(slog.LevelWarn)
 	log.Debug("one")
 	log.Warn("two")
-	lines.Flush(waitLimit)
+	lines.Flush(clitest.WaitLimit)
 	for r, want := range map[*logReader]int{all: 2, few: 1} {
 		if got := string(tap.take(r)); strings.Count(got, "\n") != want {
 			t.Errorf("%v: got %s", r.level, got)

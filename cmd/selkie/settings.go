@@ -11,6 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/spf13/pflag"
 )
@@ -25,7 +26,7 @@ type settings struct {
 	join                              []string
 	insecure, readable                bool
 	keyFile, dataDir                  string
-	endpoint, tokenFile               string
+	admin, tokenFile                  string
 	leaveTimeout                      time.Duration
 	timing                            timing
 	logLevel, logFormat               string
@@ -67,8 +68,8 @@ func newSettings() *settings {
 	f.BoolVar(&s.readable, readableFlag, false, "accept key and token files that every user may read, such as those of Docker")
 	f.BoolVar(&s.insecure, "insecure", false, "accept packets of other machines without encryption")
 	f.StringVar(&s.dataDir, "data-dir", "", "directory for the state that survives a restart")
-	f.StringVar(&s.endpoint, "admin", "", "admin endpoint: unix:///path or http://host:port (default a socket named after the port)")
-	f.StringVar(&s.tokenFile, "admin-token-file", "", "file with the token for http (default $"+tokenVariable+")")
+	f.StringVar(&s.admin, "admin", "", "admin endpoint: unix:///path or http://host:port (default a socket named after the port)")
+	f.StringVar(&s.tokenFile, "admin-token-file", "", "file with the token for http (default $"+socket.TokenVariable+")")
 	f.DurationVar(&s.leaveTimeout, "leave-timeout", 5*time.Second, "longest time for leaving the cluster")
 	f.StringArrayVar(&s.onEvent, "on-event", nil, "command to run for every event, with the event as JSON on standard input; repeatable")
 	f.StringVar(&s.onQuery, "on-query", "", "command that answers 'selkie query': question on standard input, answer on standard output")
@@ -177,7 +178,7 @@ func misspelt(environ []string) map[string]string {
 	for _, entry := range environ {
 		name, _, _ := strings.Cut(entry, "=")
 		word, ours := strings.CutPrefix(name, "SELKIE_")
-		if !ours || name == tokenVariable {
+		if !ours || name == socket.TokenVariable {
 			continue
 		}
 		if flag := cli.Nearest(word, names); flag != "" && name != variable(flag) {

@@ -1,12 +1,10 @@
-//go:build darwin || freebsd
-
-package main
+package socket
 
 import "golang.org/x/sys/unix"
 
 // peerOf returns the user at the other end of a socket.
 func peerOf(fd int) (uid int, err error) {
-	peer, err := unix.GetsockoptXucred(fd, unix.SOL_LOCAL, unix.LOCAL_PEERCRED)
+	peer, err := unix.GetsockoptUcred(fd, unix.SOL_SOCKET, unix.SO_PEERCRED)
 	if err != nil {
 		return 0, err
 	}

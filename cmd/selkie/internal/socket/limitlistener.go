@@ -1,4 +1,4 @@
-package main
+package socket
 
 import (
 	"container/list"
@@ -34,8 +34,8 @@ const (
 	writeTime = time.Minute
 )
 
-// maxConnections returns the limit of this process.
-var maxConnections = sync.OnceValue(func() int { return max(min(connectionLimit, maxFiles()/4), 16) })
+// MaxConnections returns the limit of this process.
+var MaxConnections = sync.OnceValue(func() int { return max(min(connectionLimit, maxFiles()/4), 16) })
 
 // Accept implements [net.Listener].
 func (l *limitListener) Accept() (net.Conn, error) {

@@ -1,14 +1,16 @@
-package main
+package socket
 
 import (
 	"errors"
 	"net"
 	"os"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 )
 
-// peerUser returns the user of the process at the other end of a unix socket. If the system does not
+// PeerUser returns the user of the process at the other end of a unix socket. If the system does not
 // support that, it returns the owner of the socket file.
-func peerUser(conn *net.UnixConn) (uid int, err error) {
+func PeerUser(conn *net.UnixConn) (uid int, err error) {
 	raw, err := conn.SyscallConn()
 	if err != nil {
 		return 0, err
@@ -23,5 +25,5 @@ func peerUser(conn *net.UnixConn) (uid int, err error) {
 	if err != nil {
 		return 0, err
 	}
-	return ownerOf(info), nil
+	return safefile.Owner(info), nil
 }

@@ -1,4 +1,6 @@
-package main
+// Package safefile protects against other users of the machine. Its functions refuse files that every user
+// may read, write or replace. The owner and the group of a file are trusted.
+package safefile
 
 import (
 	"fmt"
@@ -11,17 +13,14 @@ import (
 	"strings"
 )
 
-// This file protects against other users of the machine. Its functions refuse files that every user may
-// read, write or replace. The owner and the group of a file are trusted.
+// MaxSecret is the largest size of a file with keys or a token.
+const MaxSecret = 64 << 10
 
-// maxSecret is the largest size of a file with keys or a token.
-const maxSecret = 64 << 10
-
-// readSecret reads a file with keys or a token. Unless readable is set, it fails if every user may read
+// ReadSecret reads a file with keys or a token. Unless readable is set, it fails if every user may read
 // the file. The file may belong to another user, and its group may read it, as systemd and Kubernetes
 // arrange it.
-func readSecret(path string, readable bool) ([]byte, error) {
-	text, info, err := readFile(path, maxSecret)
+func ReadSecret(path string, readable bool) ([]byte, error) {
+	text, info, err := Read(path, MaxSecret)
 	if err != nil {
 		return nil, err
 	}
@@ -38,10 +37,10 @@ func readSecret(path string, readable bool) ([]byte, error) {
 // maxLinks is the largest number of symbolic links in a path.
 const maxLinks = 40
 
-// checkPath returns an error if every user could replace a file, because every user can write to a
+// CheckPath returns an error if every user could replace a file, because every user can write to a
 // directory of its path. Symbolic links are followed. In a directory with the sticky bit, such as /tmp,
 // files of root and our own are safe.
-func checkPath(path string) error {
+func CheckPath(path string) error {
 	if runtime.GOOS == "windows" {
 		return nil // Windows has no such modes
 	}
@@ -91,12 +90,12 @@ func checkPath(path string) error {
 
 // isOurs reports whether a file belongs to us or to root.
 func isOurs(info fs.FileInfo) bool {
-	owner := ownerOf(info)
+	owner := Owner(info)
 	return owner == os.Geteuid() || owner == 0
 }
 
-// userName returns the name of a user, or the number if there is no name.
-func userName(uid int) string {
+// UserName returns the name of a user, or the number if there is no name.
+func UserName(uid int) string {
 	if u, err := user.LookupId(strconv.Itoa(uid)); err == nil {
 		return u.Username
 	}

@@ -1,4 +1,4 @@
-package main
+package safefile
 
 import (
 	"fmt"
@@ -12,9 +12,9 @@ import (
 // pipeTime is the longest time for reading a pipe.
 const pipeTime = 5 * time.Second
 
-// readFile reads a file of at most most bytes. It may be a pipe, such as that of <(command), but a
+// Read reads a file of at most most bytes. It may be a pipe, such as that of <(command), but a
 // pipe without a writer is an error: a plain read would block forever.
-func readFile(path string, most int) ([]byte, fs.FileInfo, error) {
+func Read(path string, most int) ([]byte, fs.FileInfo, error) {
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, nil, err

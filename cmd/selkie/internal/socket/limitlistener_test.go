@@ -1,4 +1,4 @@
-package main
+package socket
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"net/http/httptest"
 	"sync"
 	"testing"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 )
 
 // TestIdleConnectionsDoNotLockOthersOut: they replace each other, and no connection with a running
@@ -56,7 +58,7 @@ func TestIdleConnectionsDoNotLockOthersOut(t *testing.T) {
 			first = c
 		}
 	}
-	if status, text := request(t, http.MethodGet, url, "", ""); status != http.StatusOK || text != "answer" {
+	if status, text := clitest.Request(t, http.MethodGet, url, "", ""); status != http.StatusOK || text != "answer" {
 		t.Errorf("beside idle connections: %d %s", status, text)
 	}
 	if _, err := first.Read(make([]byte, 1)); err == nil {

@@ -1,4 +1,4 @@
-package main
+package socket
 
 import (
 	"errors"
@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 )
 
 // A machine has the directories in which one user looks for the sockets of agents. A socket is named
@@ -34,6 +36,9 @@ func thisMachine() machine {
 // RuntimeDirectory=selkie. Only root can make it.
 func (m machine) serviceDir() string { return filepath.Join(m.run, "selkie") }
 
+// ServiceDir returns the directory for the socket of a systemd service. Only root can make it.
+func ServiceDir() string { return thisMachine().serviceDir() }
+
 // dirs returns the directories for our own agents, in the order in which a starting agent tries them.
 func (m machine) dirs() []string {
 	var dirs []string
@@ -41,7 +46,7 @@ func (m machine) dirs() []string {
 		dirs = append(dirs, m.serviceDir())
 	}
 	// After sudo or su this may be the directory of another user.
-	if info, err := os.Stat(m.runtime); err == nil && ownerOf(info) == m.user {
+	if info, err := os.Stat(m.runtime); err == nil && safefile.Owner(info) == m.user {
 		dirs = append(dirs, filepath.Join(m.runtime, "selkie"))
 	}
 	for _, temp := range m.temp {
@@ -66,7 +71,7 @@ func (m machine) take() (string, error) {
 			err = belongs(dir, m.user)
 		}
 		if err == nil {
-			err = checkPath(dir)
+			err = safefile.CheckPath(dir)
 		}
 		if err == nil {
 			return dir, nil
@@ -84,8 +89,8 @@ func belongs(dir string, user int) error {
 		return err
 	case !info.IsDir():
 		return errors.New("not a directory")
-	case ownerOf(info) != user:
-		return fmt.Errorf("belongs to user %s", userName(ownerOf(info)))
+	case safefile.Owner(info) != user:
+		return fmt.Errorf("belongs to user %s", safefile.UserName(safefile.Owner(info)))
 	case info.Mode().Perm()&0o022 != 0 && os.PathSeparator == '/':
 		return fmt.Errorf("others may write to it, mode %04o", info.Mode().Perm())
 	}
@@ -100,30 +105,33 @@ func reason(err error) error {
 	return err
 }
 
-// A searchResult has the agents that run on a machine.
-type searchResult struct {
-	agents []endpoint
-	other  string   // the user of the agents, if only root may use them for that user
-	looked []string // searched directories without agents
+// A SearchResult has the agents that run on a machine.
+type SearchResult struct {
+	Agents []Endpoint
+	Other  string   // the user of the agents, if only root may use them for that user
+	Looked []string // searched directories without agents
 }
+
+// Search finds the running agents whose sockets have a name, which may be a pattern.
+func Search(name string) SearchResult { return thisMachine().look(name) }
 
 // look finds the agents by the name of their sockets, which may be a pattern. It returns those of the
 // first directory that has any. If there is none, root also finds the agents of other users.
-func (m machine) look(name string) searchResult {
-	var s searchResult
+func (m machine) look(name string) SearchResult {
+	var s SearchResult
 	for _, dir := range m.dirs() {
 		user := m.user
 		if info, err := os.Lstat(dir); err == nil && dir == m.serviceDir() {
-			user = ownerOf(info)
+			user = safefile.Owner(info)
 		}
 		agents, err := answering(dir, user, name)
 		if len(agents) > 0 {
-			return searchResult{agents: agents}
+			return SearchResult{Agents: agents}
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			dir = fmt.Sprintf("%s (%v)", dir, reason(err))
 		}
-		s.looked = append(s.looked, dir)
+		s.Looked = append(s.Looked, dir)
 	}
 	if m.user != 0 {
 		return s
@@ -136,10 +144,10 @@ func (m machine) look(name string) searchResult {
 				continue
 			}
 			if agents, _ := answering(dir, user, name); len(agents) > 0 {
-				s.agents, s.other = append(s.agents, agents...), userName(user)
+				s.Agents, s.Other = append(s.Agents, agents...), safefile.UserName(user)
 			}
 		}
-		s.looked = append(s.looked, pattern)
+		s.Looked = append(s.Looked, pattern)
 	}
 	return s
 }
@@ -164,7 +172,7 @@ func userOf(dir string) (int, error) {
 }
 
 // answering returns the running agents in the directory of a user.
-func answering(dir string, user int, name string) (agents []endpoint, err error) {
+func answering(dir string, user int, name string) (agents []Endpoint, err error) {
 	if err := belongs(dir, user); err != nil {
 		return nil, err
 	}
@@ -173,7 +181,7 @@ func answering(dir string, user int, name string) (agents []endpoint, err error)
 		if matched, _ := filepath.Match(name, e.Name()); !matched {
 			continue
 		}
-		at := endpoint{"unix", filepath.Join(dir, e.Name())}
+		at := Endpoint{Network: "unix", Addr: filepath.Join(dir, e.Name())}
 		peer, failed := at.probe()
 		if errors.Is(failed, fs.ErrPermission) {
 			err = failed
@@ -183,7 +191,7 @@ func answering(dir string, user int, name string) (agents []endpoint, err error)
 		}
 	}
 	if errors.Is(err, fs.ErrPermission) {
-		err = fmt.Errorf("only for user %s", userName(user))
+		err = fmt.Errorf("only for user %s", safefile.UserName(user))
 	}
 	return agents, err
 }

@@ -1,6 +1,6 @@
 //go:build unix
 
-package main
+package socket
 
 import "syscall"
 
@@ -12,3 +12,6 @@ func maxFiles() int {
 	}
 	return int(min(uint64(limit.Cur), 1<<30)) //nolint:unconvert // it is signed on FreeBSD
 }
+
+// umask sets the file mode creation mask, and returns the previous one.
+func umask(mask int) int { return syscall.Umask(mask) }
