@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/agent"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/foca"
@@ -139,11 +140,10 @@ func decrypt(data []byte, clear sealed.Clear, keyFile, cluster string) ([]byte, 
 	if keyFile == "" {
 		return nil, exit.Errorf(exit.Usage, "an encrypted packet: %s: give the key with --key-file to see more", what)
 	}
-	f, err := readKeyFile(keyFile, true)
+	keys, err := agent.ReadKeys(keyFile, true, time.Time{}) // retired ones, too
 	if err != nil {
 		return nil, err
 	}
-	keys, _ := f.accepted(time.Time{}) // retired ones, too
 	packet, err := sealed.Read(data, cluster, keys)
 	if err != nil {
 		return nil, fmt.Errorf("an encrypted packet: %s: %w", what, err)

@@ -1,12 +1,10 @@
 package main
 
 import (
-	"errors"
 	"fmt"
-	"os"
-	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/agent"
 	"github.com/spf13/cobra"
 )
 
@@ -31,27 +29,11 @@ are comments.`,
 			key := selkie.NewKey()
 			if len(args) == 0 {
 				fmt.Fprintln(a.out, key.Reveal())
-			} else if err := createKeyFile(args[0], key); err != nil {
+			} else if err := agent.CreateKeyFile(args[0], key); err != nil {
 				return err
 			}
 			a.say("key %v", key.ID())
 			return nil
 		},
 	}
-}
-
-// createKeyFile makes a file with a key that only its owner can read.
-func createKeyFile(path string, key selkie.Key) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if errors.Is(err, os.ErrExist) {
-		return fmt.Errorf("%s exists already: remove it yourself if its key is not needed", path)
-	}
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(f, "# Key %v of a selkie cluster, made on %s.\n%s\n", key.ID(), time.Now().UTC().Format(time.DateOnly), key.Reveal())
-	if err == nil {
-		err = f.Sync()
-	}
-	return errors.Join(err, f.Close())
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/agent"
 	"go.yaml.in/yaml/v3"
 )
 
@@ -104,7 +105,7 @@ func TestManifestsFitTogether(t *testing.T) {
 	}
 	for i, protocol := range []string{"UDP", "TCP"} {
 		for path, port := range map[string]string{"Service.spec.ports.": "port", container + "ports.": "containerPort"} {
-			if got := at(all, path+strconv.Itoa(i)); !reflect.DeepEqual(at(got, port), defaultPort) || at(got, "protocol") != protocol {
+			if got := at(all, path+strconv.Itoa(i)); !reflect.DeepEqual(at(got, port), agent.DefaultPort) || at(got, "protocol") != protocol {
 				t.Errorf("%s%d is %v, want %s", path, i, got, protocol)
 			}
 		}
@@ -114,7 +115,7 @@ func TestManifestsFitTogether(t *testing.T) {
 		t.Errorf("secrets %v", secrets)
 	}
 	grace, _ := at(all, pod+"terminationGracePeriodSeconds").(int)
-	if leave := newSettings().leaveTimeout; time.Duration(grace)*time.Second <= leave {
+	if leave := agent.DefaultLeaveTimeout; time.Duration(grace)*time.Second <= leave {
 		t.Errorf("pods have %d s to leave, which may take %v", grace, leave)
 	}
 }

@@ -8,20 +8,16 @@ import (
 	"maps"
 	"net"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 	"unicode/utf8"
 
 	"github.com/lmittmann/tint"
 	"github.com/selkie-go/selkie/client"
-	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/api"
-	"github.com/selkie-go/selkie/internal/apiserver"
 	"github.com/selkie-go/selkie/internal/escape"
 )
 
@@ -171,18 +167,5 @@ func TestNamesThatAShellWouldRunAreNotOffered(t *testing.T) {
 	(&app{in: strings.NewReader(""), out: &out, err: &out}).run([]string{"__complete", "ping", ""})
 	if text := out.String(); !strings.Contains(text, "web\n") || strings.Contains(text, "$(") {
 		t.Errorf("offered:\n%s", text)
-	}
-}
-
-func TestNamesBreakNoHook(t *testing.T) {
-	clitest.NeedShell(t)
-	file := filepath.Join(t.TempDir(), "said")
-	h := newHook(`printf '%s\n' "$SELKIE_NAME" >`+file, nil)
-	h.limit = time.Minute
-	if said := runHook(t, h, apiserver.Event{Kind: "down", Addr: "a:1", Name: "x\x00\n$(reboot)", Data: []byte("{}")}); said != "" {
-		t.Error(said)
-	}
-	if got, err := os.ReadFile(file); err != nil || string(got) != `"x\x00\n\x24(reboot)"`+"\n" {
-		t.Errorf("the command got %q: %v", got, err)
 	}
 }

@@ -156,7 +156,7 @@ func (r *remote) connect(ctx context.Context, _, _ string) (net.Conn, error) {
 }
 
 // checkPeer returns an error if the process at the other end must not get a key. An agent of
-// another user, except root, may get it only if the user named its name, or if root made the
+// another user, except root, may get it only if the user named its socket, or if root made the
 // directory of the socket. It never gets one if every user could have made the socket.
 func (r *remote) checkPeer(conn *net.UnixConn) error {
 	user, err := socket.PeerUser(conn)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/agent"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 )
@@ -176,8 +177,7 @@ func keyID(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 2 {
 		ts.Fatalf("usage: keyid VARIABLE FILE")
 	}
-	f, err := readKeyFile(ts.MkAbs(args[1]), false)
+	keys, err := agent.ReadKeys(ts.MkAbs(args[1]), false, time.Now())
 	ts.Check(err)
-	keys, _ := f.accepted(time.Now())
 	ts.Setenv(args[0], keys[0].ID().String())
 }

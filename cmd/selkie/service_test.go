@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/agent"
 )
 
 // serviceUnit returns the unit of systemd.
@@ -53,7 +55,7 @@ func TestSystemdAcceptsTheUnit(t *testing.T) {
 
 func TestUnitLeavesTimeForTheEnd(t *testing.T) {
 	stop, err := time.ParseDuration(unitLine(t, serviceUnit(t), "TimeoutStopSec") + "s")
-	if least := newSettings().leaveTimeout + endTime; err != nil || stop <= least {
+	if least := agent.DefaultLeaveTimeout + agent.EndTime; err != nil || stop <= least {
 		t.Errorf("%v, %v; the end may take %v", stop, err, least)
 	}
 }
@@ -88,16 +90,16 @@ func TestAgentRunsWithTheArgumentsOfTheUnit(t *testing.T) {
 	}
 	unit := serviceUnit(t)
 	line := strings.NewReplacer("%d", dir+"/credentials", "%S", dir+"/lib", "%t", dir+"/run", "/etc/selkie", dir+"/etc").Replace(unitLine(t, unit, "ExecStart"))
-	agent := selkie(strings.Fields(line)[1:]...)
+	to := selkie(strings.Fields(line)[1:]...)
 	var said strings.Builder
-	agent.Stderr = &said
-	if err := agent.Start(); err != nil {
+	to.Stderr = &said
+	if err := to.Start(); err != nil {
 		t.Fatal(err)
 	}
-	stuck := time.AfterFunc(time.Minute, func() { agent.Process.Kill() })
+	stuck := time.AfterFunc(time.Minute, func() { to.Process.Kill() })
 	defer stuck.Stop()
 	ended := make(chan error, 1)
-	go func() { ended <- agent.Wait() }()
+	go func() { ended <- to.Wait() }()
 	for {
 		members, err := selkie("members", "-o", "wide").Output()
 		if err == nil {

@@ -1,0 +1,253 @@
+// Package agent runs a member in a process of its own: its settings, keys, hooks and signals, and the
+// routes that it adds to the admin API.
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"runtime/debug"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/internal/describe"
+	"github.com/selkie-go/selkie/internal/logqueue"
+	"github.com/spf13/pflag"
+)
+
+// An agent is a member that runs in a process of its own.
+type agent struct {
+	in       io.Reader
+	out, err io.Writer
+
+	flags layer     // of the command line
+	set   *settings // at the start
+
+	at    socket.Endpoint // the admin endpoint; zero before listen means the default socket
+	token string          // required from clients over HTTP
+
+	log    *slog.Logger // never blocks
+	lines  *logqueue.Queue
+	tap    logTap
+	level  slog.LevelVar
+	node   *selkie.Node
+	events *apiserver.EventLog
+	tags   *tagStore
+	keys   *keyring // nil without --key-file
+	hooks  []*hook
+	left   chan struct{} // gets a value after 'selkie leave'
+
+	reloading sync.Mutex
+	now       *settings // after the last reload
+}
+
+// Run runs an agent until ctx ends or it is told to leave. flags are those of [Flags], after parsing. It
+// handles the signals of the process, and ends the process if leaving hangs.
+func Run(ctx context.Context, flags *pflag.FlagSet, in io.Reader, out, err io.Writer) error {
+	g := &agent{in: in, out: out, err: err, flags: givenFlags(flags), left: make(chan struct{}, 1)}
+	return g.run(ctx)
+}
+
+func (g *agent) run(ctx context.Context) error {
+	if os.Getenv("GOGC") == "" {
+		// An agent allocates little, so frequent collections are cheap and keep its memory small.
+		debug.SetGCPercent(10)
+	}
+	signals := askForSignals(ctx)
+	var err error
+	if g.set, err = loadSettings(g.flags, osEnvironment()); err != nil {
+		return err
+	}
+	signals.allow(g.set.leaveTimeout)
+	cfg, err := g.config()
+	if err != nil {
+		return err
+	}
+	defer g.lines.Flush(lastLines)
+	// Everything that can fail does so before the node starts. So an agent that cannot start does
+	// not disturb the cluster, however often it is restarted.
+	if err := checkHistory(g.set.dataDir); err != nil {
+		return err
+	}
+	admin, err := g.open(ctx, &cfg)
+	if err != nil {
+		return err
+	}
+	if g.node, err = selkie.Start(ctx, cfg); err != nil {
+		admin.Close()
+		return g.set.rephrase(err)
+	}
+	defer g.node.Close()
+	defer keepHistory(&g.events.History, g.set.dataDir, g.log)()
+	defer g.startHelpers(cfg)()
+	g.log.Info("serving", "admin", g.at)
+	defer g.serve(admin)()
+	defer g.node.Close() // ends the event streams, for which stop would wait
+	var out logqueue.Queue
+	defer out.Flush(lastLines)
+	out.Add(1, func() error {
+		_, err := fmt.Fprintln(g.out, g.node.Self().Addr())
+		return err
+	})
+	return g.wait(signals)
+}
+
+// lastLines is how long the agent waits at its end for slow readers of its output.
+const lastLines = time.Second / 2
+
+// open opens the sockets of the node and the admin endpoint.
+func (g *agent) open(ctx context.Context, cfg *selkie.Config) (net.Listener, error) {
+	transport, err := cfg.Wire.Listen(cfg.Bind)
+	if err != nil {
+		return nil, err
+	}
+	admin, err := g.listen(ctx, transport.LocalAddr().Port())
+	if err != nil {
+		return nil, errors.Join(err, transport.Close())
+	}
+	cfg.Transport = transport
+	return admin, nil
+}
+
+// listen opens the admin endpoint. port is that of the node.
+func (g *agent) listen(ctx context.Context, port uint16) (_ net.Listener, err error) {
+	if g.at == (socket.Endpoint{}) {
+		if g.at, err = socket.Own(socket.Name(port)); err != nil {
+			return nil, err
+		}
+	}
+	l, err := g.at.Listen(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("admin endpoint: %w", err)
+	}
+	if g.at.Network != "unix" {
+		g.at.Addr = l.Addr().String()
+	}
+	return l, nil
+}
+
+// startHelpers starts the goroutines that work for the node. The returned function closes the node
+// and ends them.
+func (g *agent) startHelpers(cfg selkie.Config) (end func()) {
+	g.tags = newTagStore(g.set.tags, g.node.SetTags)
+	if g.keys != nil {
+		g.keys.quiet = quietTime(cfg.Protocol, cfg.Protocol.Members)
+		g.keys.grace = cfg.Protocol.WithDefaults().ForgetAfter
+		g.keys.attach(g.node)
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	for _, command := range g.set.onEvent {
+		h := newHook(command, g.log, "SELKIE_ADMIN="+g.at.String())
+		g.hooks = append(g.hooks, h)
+		g.events.Listen(h.push)
+		go h.run(ctx)
+	}
+	go g.events.Follow(g.node, g.log)
+	queries := newQueryRunner(g.set.onQuery, g.log, "SELKIE_ADMIN="+g.at.String())
+	queries.all.Go(func() { g.receive(ctx, queries) })
+	return func() {
+		if g.keys != nil {
+			g.keys.close()
+		}
+		g.node.Close()
+		<-g.events.Ended()
+		g.finishHooks()
+		cancel()
+		queries.all.Wait()
+		for _, h := range g.hooks {
+			<-h.done
+		}
+	}
+}
+
+// receive handles messages of other members until the node is closed.
+func (g *agent) receive(ctx context.Context, queries *queryRunner) {
+	for m := range g.node.Receive(ctx) {
+		switch m.Kind {
+		case selkie.KindDirect:
+			g.events.Deliver(api.KindMessage, m.From, m.Payload)
+		case selkie.KindBroadcast:
+			g.events.Deliver(api.KindBroadcast, m.From, m.Payload)
+		case selkie.KindRequest:
+			from, _ := g.node.Member(m.From.Addr().AddrPort())
+			queries.handle(ctx, m, describe.Ref(from).Name)
+		}
+	}
+}
+
+// finishHooks waits for the hooks to handle their remaining events, for at most hookEndTime.
+func (g *agent) finishHooks() {
+	for _, h := range g.hooks {
+		h.close()
+	}
+	end := time.After(hookEndTime)
+	for _, h := range g.hooks {
+		select {
+		case <-h.done:
+		case <-end:
+			return
+		}
+	}
+}
+
+// wait returns when the agent is to exit. It has left the cluster then.
+func (g *agent) wait(signals *signals) error {
+	input := make(chan struct{})
+	if g.set.whileInput {
+		go func() {
+			_, _ = io.Copy(io.Discard, g.in)
+			close(input)
+		}()
+	}
+	go func() {
+		for range signals.reload {
+			_, _ = g.reload() // reload logs its errors
+		}
+	}()
+	go func() {
+		for range signals.dump {
+			g.dump()
+		}
+	}()
+	left := false
+	select {
+	case <-g.left:
+		left = true
+	case <-input:
+	case <-signals.end:
+		g.log.Info("leaving")
+	}
+	signals.mustEnd()
+	var err error
+	if !left {
+		err = g.leave(context.Background())
+	}
+	if err = errors.Join(err, g.node.Close()); err != nil {
+		g.log.Error(err.Error())
+		return exit.Errorf(exit.Failed, "%w", exit.ErrSaid)
+	}
+	return nil
+}
+
+// leave leaves the cluster within --leave-timeout.
+func (g *agent) leave(ctx context.Context) error {
+	// The protocol has a little less time, so that it can report that no member has acked.
+	ctx, cancel := context.WithTimeout(ctx, g.set.leaveTimeout+time.Second/4)
+	defer cancel()
+	switch err := g.node.Leave(ctx); {
+	case errors.Is(err, selkie.ErrUnconfirmed):
+		return exit.Errorf(exit.Failed, "left without handing over all data: %w", err)
+	case err != nil:
+		return exit.Errorf(exit.Failed, "some members may not know that this one left: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,135 @@
+package agent
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/apiserver"
+)
+
+// runHook passes events to a command and returns the log.
+func runHook(t *testing.T, h *hook, events ...apiserver.Event) string {
+	t.Helper()
+	var said bytes.Buffer
+	h.log = slog.New(slog.NewTextHandler(&said, nil))
+	for _, e := range events {
+		h.push(e)
+	}
+	h.close()
+	h.run(t.Context())
+	return said.String()
+}
+
+func TestHookRunsForOneEventAfterAnother(t *testing.T) {
+	clitest.NeedShell(t)
+	file := filepath.Join(t.TempDir(), "said")
+	h := newHook(`read line; echo "$SELKIE_EVENT $SELKIE_MEMBER $SELKIE_NAME $MORE $line" >>`+file, nil, "MORE=more")
+	var events []apiserver.Event
+	want := ""
+	for i := range 5 {
+		events = append(events, apiserver.Event{Kind: "up", Addr: "a:1", Name: "ann", Data: fmt.Appendf(nil, `{"n":%d}`, i)})
+		want += fmt.Sprintf("up a:1 ann more {\"n\":%d}\n", i)
+	}
+	if log := runHook(t, h, events...); log != "" {
+		t.Errorf("logged %s", log)
+	}
+	if got, err := os.ReadFile(file); err != nil || string(got) != want {
+		t.Errorf("got %s%v, want %s", got, err, want)
+	}
+}
+
+// TestSlowHookLosesPayloadsAndNoDeath however many payloads there are.
+func TestSlowHookLosesPayloadsAndNoDeath(t *testing.T) {
+	var said bytes.Buffer
+	h := newHook("true", slog.New(slog.NewTextHandler(&said, nil)))
+	if _, slow := h.problem(time.Now()); slow {
+		t.Error("too slow before there was anything to do")
+	}
+	h.push(apiserver.Event{Kind: api.KindBroadcast, Data: []byte("first")})
+	for i := range 1000 {
+		h.push(apiserver.Event{Kind: "down", Addr: fmt.Sprint(i)})
+	}
+	for i := range hookDetails + 2 {
+		h.push(apiserver.Event{Kind: api.KindBroadcast, Data: fmt.Append(nil, i)})
+	}
+	if dropped, _ := h.counts(); dropped != 3 {
+		t.Errorf("dropped %d", dropped)
+	}
+	if lines := strings.Count(said.String(), "\n"); lines != 1 {
+		t.Errorf("%d lines at once:\n%s", lines, &said)
+	}
+	if p, slow := h.problem(time.Now()); !slow || p.Kind != "lost" || !strings.Contains(p.Text, "3 events were dropped") {
+		t.Errorf("the problem is %+v, %v", p, slow)
+	}
+	if p, slow := h.problem(time.Now().Add(lossMemory + time.Second)); slow {
+		t.Errorf("it is over, and the problem is %+v", p)
+	}
+	for i := range 1000 {
+		if e, _ := h.waiting.Take(); e.Kind != "down" || e.Addr != fmt.Sprint(i) {
+			t.Fatalf("in the place of death %d comes %+v", i, e)
+		}
+	}
+	if e, _ := h.waiting.Take(); string(e.Data) != "2" {
+		t.Errorf("the first payload is %s", e.Data)
+	}
+	for range 3 {
+		h.push(apiserver.Event{Kind: api.KindMessage, Data: make([]byte, hookBytes/2)})
+	}
+	events, size := 0, 0
+	for e, ok := h.waiting.Take(); ok; e, ok = h.waiting.Take() {
+		events, size = events+1, size+len(e.Data)
+	}
+	if size > hookBytes || events != 2 {
+		t.Errorf("%d bytes wait in %d events", size, events)
+	}
+}
+
+func TestHookThatFailsOrTakesTooLongIsLogged(t *testing.T) {
+	clitest.NeedShell(t)
+	h := newHook("echo no luck >&2; exit 3", nil)
+	if log := runHook(t, h, apiserver.Event{Kind: "up"}); !strings.Contains(log, "exit status 3") || !strings.Contains(log, "no luck") {
+		t.Errorf("logged %s", log)
+	}
+	h = newHook("sleep 600", nil)
+	h.limit = 20 * time.Millisecond
+	began := time.Now()
+	if log := runHook(t, h, apiserver.Event{Kind: "up"}); !strings.Contains(log, "it took more than 20ms") {
+		t.Errorf("logged %s", log)
+	}
+	if took := time.Since(began); took > 5*time.Minute {
+		t.Errorf("took %v", took)
+	}
+	if _, failed := h.counts(); failed != 1 {
+		t.Errorf("%d failed", failed)
+	}
+}
+
+func TestHookEndsWithTheAgent(t *testing.T) {
+	h := newHook("true", slog.New(slog.DiscardHandler))
+	ctx, cancel := context.WithCancel(t.Context())
+	go h.run(ctx)
+	cancel()
+	<-h.done
+}
+
+func TestNamesBreakNoHook(t *testing.T) {
+	clitest.NeedShell(t)
+	file := filepath.Join(t.TempDir(), "said")
+	h := newHook(`printf '%s\n' "$SELKIE_NAME" >`+file, nil)
+	h.limit = time.Minute
+	if said := runHook(t, h, apiserver.Event{Kind: "down", Addr: "a:1", Name: "x\x00\n$(reboot)", Data: []byte("{}")}); said != "" {
+		t.Error(said)
+	}
+	if got, err := os.ReadFile(file); err != nil || string(got) != `"x\x00\n\x24(reboot)"`+"\n" {
+		t.Errorf("the command got %q: %v", got, err)
+	}
+}

@@ -1,0 +1,257 @@
+package agent
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/internal/durable"
+)
+
+// A keyFile is a file with a key in base64 on each line. A retired key is followed by the time until
+// which it is accepted. The first key that is not retired is the primary one. Errors have the path and
+// the line, but nothing of the content.
+type keyFile struct {
+	path     string
+	readable bool // every user is allowed to read it
+	lines    []keyLine
+}
+
+// A keyLine is a line with a key, a comment, or an empty line.
+type keyLine struct {
+	text    string // of a line without a key
+	isKey   bool
+	key     selkie.Key
+	retired time.Time // end of its acceptance; zero if it is not retired
+}
+
+// errUnknownKey means that the key file does not have a key.
+var errUnknownKey = errors.New("no such key")
+
+// ReadKeys returns the keys of a key file that are accepted at a time, the primary one first. Unless
+// readable is set, it fails if every user may read the file.
+func ReadKeys(path string, readable bool, now time.Time) ([]selkie.Key, error) {
+	f, err := readKeyFile(path, readable)
+	if err != nil {
+		return nil, err
+	}
+	keys, _ := f.accepted(now)
+	return keys, nil
+}
+
+// readKeyFile reads a key file. Unless readable is set, it fails if every user may read the file.
+func readKeyFile(path string, readable bool) (*keyFile, error) {
+	text, err := safefile.ReadSecret(path, readable)
+	if err != nil {
+		return nil, err
+	}
+	f, err := parseKeyFile(path, text)
+	if err != nil {
+		return nil, err
+	}
+	f.readable = readable
+	return f, nil
+}
+
+// parseKeyFile reads the text of the file at path. At least one key must not be retired.
+func parseKeyFile(path string, text []byte) (*keyFile, error) {
+	f := &keyFile{path: path}
+	seen := make(map[selkie.Key]int)
+	number := 0
+	for line := range bytes.Lines(text) {
+		number++
+		l, err := parseKeyLine(strings.TrimRight(string(line), "\r\n"))
+		if err != nil {
+			return nil, fmt.Errorf("%s:%d: %w", path, number, err)
+		}
+		if first := seen[l.key]; l.isKey && first != 0 {
+			return nil, fmt.Errorf("%s:%d: key %v is in line %d already", path, number, l.key.ID(), first)
+		}
+		if l.isKey {
+			seen[l.key] = number
+		}
+		f.lines = append(f.lines, l)
+	}
+	if f.primary() < 0 {
+		return nil, fmt.Errorf("%s has no key that is not retired", path)
+	}
+	return f, nil
+}
+
+func parseKeyLine(text string) (l keyLine, err error) {
+	fields := strings.Fields(text)
+	if len(fields) == 0 || strings.HasPrefix(fields[0], "#") {
+		return keyLine{text: text}, nil
+	}
+	l.isKey = true
+	if l.key, err = selkie.ParseKey(fields[0]); err != nil {
+		return l, errors.New("the line does not begin with a key: 32 bytes in base64")
+	}
+	for _, field := range fields[1:] {
+		until, ok := strings.CutPrefix(field, "retired=")
+		if !ok {
+			return l, fmt.Errorf("after key %v only retired= and a time are allowed", l.key.ID())
+		}
+		l.retired, err = time.Parse(time.RFC3339, until)
+		if year := l.retired.UTC().Year(); err != nil || year < 1970 || year > 9999 {
+			return l, fmt.Errorf("after retired= of key %v there must be a time such as 2006-01-02T15:04:05Z", l.key.ID())
+		}
+	}
+	return l, nil
+}
+
+// text returns the content of the file.
+func (f *keyFile) text() []byte {
+	var b bytes.Buffer
+	for _, l := range f.lines {
+		switch {
+		case !l.isKey:
+			b.WriteString(l.text)
+		case l.retired.IsZero():
+			b.WriteString(l.key.Reveal())
+		default:
+			fmt.Fprintf(&b, "%s retired=%s", l.key.Reveal(), l.retired.UTC().Format(time.RFC3339))
+		}
+		b.WriteByte('\n')
+	}
+	return b.Bytes()
+}
+
+// primary returns the line of the primary key, or -1.
+func (f *keyFile) primary() int {
+	return slices.IndexFunc(f.lines, func(l keyLine) bool { return l.isKey && l.retired.IsZero() })
+}
+
+// accepted returns the keys that are accepted at a time, the primary one first, and the time when the
+// next of them ends, or zero.
+func (f *keyFile) accepted(now time.Time) (keys []selkie.Key, until time.Time) {
+	primary := f.primary()
+	keys = append(keys, f.lines[primary].key)
+	for i, l := range f.lines {
+		switch {
+		case !l.isKey || i == primary:
+		case l.retired.IsZero():
+			keys = append(keys, l.key)
+		case l.retired.After(now):
+			keys = append(keys, l.key)
+			if until.IsZero() || l.retired.Before(until) {
+				until = l.retired
+			}
+		}
+	}
+	return keys, until
+}
+
+// find returns the index of the line of a key.
+func (f *keyFile) find(id selkie.KeyID) (int, error) {
+	i := slices.IndexFunc(f.lines, func(l keyLine) bool { return l.isKey && l.key.ID() == id })
+	if i < 0 {
+		return i, fmt.Errorf("%w: %v is not in %s", errUnknownKey, id, f.path)
+	}
+	return i, nil
+}
+
+// add returns the file with another key, which does not become the primary one. If the file has the key
+// already, it is not retired afterwards.
+func (f *keyFile) add(key selkie.Key) *keyFile {
+	next := &keyFile{path: f.path, readable: f.readable, lines: slices.Clone(f.lines)}
+	for i, l := range next.lines {
+		if l.isKey && l.key == key {
+			primary := next.primary()
+			next.lines[i].retired = time.Time{}
+			if i < primary { // move it behind the primary one
+				line := next.lines[i]
+				next.lines = slices.Insert(slices.Delete(next.lines, i, i+1), primary, line)
+			}
+			return next
+		}
+	}
+	next.lines = append(next.lines, keyLine{isKey: true, key: key})
+	return next
+}
+
+// use returns the file with another primary key.
+func (f *keyFile) use(id selkie.KeyID) (*keyFile, error) {
+	i, err := f.find(id)
+	if err != nil {
+		return nil, err
+	}
+	line := f.lines[i]
+	if !line.retired.IsZero() {
+		return nil, fmt.Errorf("key %v is retired: add it again first", id)
+	}
+	primary := f.primary()
+	next := &keyFile{path: f.path, readable: f.readable, lines: slices.Delete(slices.Clone(f.lines), i, i+1)}
+	next.lines = slices.Insert(next.lines, primary, line)
+	return next, nil
+}
+
+// retire returns the file with a key that is accepted until a time.
+func (f *keyFile) retire(id selkie.KeyID, until time.Time) (*keyFile, error) {
+	i, err := f.find(id)
+	if err != nil {
+		return nil, err
+	}
+	next := &keyFile{path: f.path, readable: f.readable, lines: slices.Clone(f.lines)}
+	next.lines[i].retired = until
+	if next.primary() < 0 {
+		return nil, fmt.Errorf("key %v is the only one: add another one and use it first", id)
+	}
+	return next, nil
+}
+
+// write replaces the file, which must belong to us. Only its owner may read it. A symbolic link stays
+// one.
+func (f *keyFile) write() error {
+	path, err := ownFile(f.path)
+	if err == nil {
+		err = durable.Write(path, 0o600, f.text())
+	}
+	if err != nil {
+		return fmt.Errorf("the agent cannot write its key file: edit it yourself and run 'selkie reload': %w", err)
+	}
+	return nil
+}
+
+// ownFile returns the path of a file without symbolic links. The file must belong to us, and other
+// users must not be able to replace it.
+func ownFile(path string) (string, error) {
+	if err := safefile.CheckPath(path); err != nil {
+		return "", err
+	}
+	path, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return "", err
+	}
+	info, err := os.Lstat(path)
+	if err != nil {
+		return "", err
+	}
+	if owner := safefile.Owner(info); owner != os.Geteuid() {
+		return "", fmt.Errorf("%s belongs to user %s", path, safefile.UserName(owner))
+	}
+	return path, nil
+}
+
+// CreateKeyFile makes a file with a key that only its owner can read.
+func CreateKeyFile(path string, key selkie.Key) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, os.ErrExist) {
+		return fmt.Errorf("%s exists already: remove it yourself if its key is not needed", path)
+	}
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(f, "# Key %v of a selkie cluster, made on %s.\n%s\n", key.ID(), time.Now().UTC().Format(time.DateOnly), key.Reveal())
+	if err == nil {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
+}

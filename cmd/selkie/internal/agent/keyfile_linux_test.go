@@ -1,0 +1,23 @@
+package agent
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+)
+
+// A service may use a key file of another user, but not replace it.
+func TestKeyFilesOfOthersAreNotWritten(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "key")
+	clitest.NewKeyFile(t, path, 0o640)
+	if err := os.Chown(path, clitest.Nobody, clitest.Nobody); err != nil {
+		t.Skip(err)
+	}
+	f, err := readKeyFile(path, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	clitest.WantError(t, "writing", f.write(), "belongs to user nobody")
+}

@@ -1,0 +1,68 @@
+package agent
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/prom"
+)
+
+import dto "github.com/prometheus/client_model/go"
+
+// metricsHandler serves the metrics of an agent to Prometheus.
+func metricsHandler(node *selkie.Node, hooks []*hook) http.Handler {
+	return promhttp.HandlerFor(newMetrics(node, hooks), promhttp.HandlerOpts{})
+}
+
+// metrics are those of a node, of its hooks and of the process.
+type metrics struct {
+	registry *prometheus.Registry
+	hooks    []*hook
+}
+
+func newMetrics(node *selkie.Node, hooks []*hook) *metrics {
+	m := &metrics{prometheus.NewRegistry(), hooks}
+	m.registry.MustRegister(
+		prom.NewCollector(node),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "selkie_hook_events_dropped_total",
+			Help: "Events that were dropped because the command of --on-event was too slow.",
+		}, func() float64 { dropped, _ := m.hookCounts(); return dropped }),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "selkie_hook_failures_total",
+			Help: "Failed commands of --on-event.",
+		}, func() float64 { _, failed := m.hookCounts(); return failed }),
+		collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+	)
+	return m
+}
+
+func (m *metrics) hookCounts() (dropped, failed float64) {
+	for _, h := range m.hooks {
+		d, f := h.counts()
+		dropped, failed = dropped+float64(d), failed+float64(f)
+	}
+	return dropped, failed
+}
+
+// Gather implements [prometheus.Gatherer]. It adds the problems of the hooks to those of the node.
+func (m *metrics) Gather() ([]*dto.MetricFamily, error) {
+	families, err := m.registry.Gather()
+	i := slices.IndexFunc(families, func(f *dto.MetricFamily) bool { return f.GetName() == "selkie_problems" })
+	if i < 0 {
+		return families, err
+	}
+	for _, p := range hookProblems(m.hooks) {
+		for _, metric := range families[i].GetMetric() {
+			if metric.GetLabel()[0].GetValue() == p.Kind {
+				metric.Gauge.Value = new(1.0)
+			}
+		}
+	}
+	return families, err
+}

@@ -1,0 +1,72 @@
+package agent
+
+import (
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+// Dashboards rely on the names.
+func TestMetricsKeepTheirNames(t *testing.T) {
+	node := clitest.MemNode(t, mem.NewNetwork(), "10.0.0.1:1")
+	if err := node.Map("m").Set("key", []byte("value")); err != nil {
+		t.Fatal(err)
+	}
+	w := httptest.NewRecorder()
+	h := []*hook{newHook("true", slog.New(slog.DiscardHandler))}
+	for range hookDetails + 1 {
+		h[0].push(apiserver.Event{Kind: api.KindMessage})
+	}
+	metricsHandler(node, h).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	for _, want := range []string{
+		`selkie_members{state="alive"} 1`, `selkie_members{state="down"} 0`,
+		`selkie_member_transitions_total{from="suspect",to="down"} 0`, `selkie_health_score 0`,
+		`selkie_probes_total{result="answered"} 0`, `selkie_probes_total{result="failed"} 0`,
+		`selkie_suspicions_total 0`, `selkie_refutations_total 0`, `selkie_messages_sent_total{type="ping"} 0`,
+		`selkie_messages_received_total{type="ack"} 0`, `selkie_packets_sent_total 0`, `selkie_packets_received_total 0`,
+		`selkie_packets_dropped_total{reason="`, `selkie_packet_bytes_sent_total 0`, `selkie_packet_bytes_received_total 0`,
+		`selkie_updates_backlog `, `selkie_build_info{`, `selkie_keys 0`, `selkie_hook_events_dropped_total 1`,
+		`selkie_payloads_lost_total{kind="message"} 0`, `selkie_streams_total 0`, `go_goroutines `,
+		`selkie_problems{kind="clock"} 0`, `selkie_problems{kind="isolated"} 0`, `selkie_problems{kind="lost"} 1`,
+		`selkie_problems{kind="no-seed"} 0`, `selkie_problems{kind="refused"} 0`, `selkie_problems{kind="storage"} 0`,
+		`selkie_map_entries 1`, `selkie_map_bytes 73`, `selkie_map_own_bytes 73`, `selkie_map_deleted_bytes 0`,
+		`selkie_pending{kind="broadcast"} 0`, `selkie_broadcasts_undelivered_total 0`,
+	} {
+		if !strings.Contains(w.Body.String(), "\n"+want) {
+			t.Errorf("no %s", want)
+		}
+	}
+	if t.Failed() {
+		t.Log(w.Body)
+	}
+}
+
+func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
+	node := clitest.MemNode(t, mem.NewNetwork(), "10.0.0.1:1")
+	w := httptest.NewRecorder()
+	metricsHandler(node, nil).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	for _, file := range []string{"prometheus/alerts.yml", "grafana.json"} {
+		text, err := os.ReadFile("../../../../deploy/" + file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		names := regexp.MustCompile(`\bselkie_[a-z_]+`).FindAllString(string(text), -1)
+		if len(names) == 0 {
+			t.Errorf("%s has no metric", file)
+		}
+		for _, name := range names {
+			if !strings.Contains(w.Body.String(), "\n"+name+" ") && !strings.Contains(w.Body.String(), "\n"+name+"{") {
+				t.Errorf("%s uses %s, which agents do not have", file, name)
+			}
+		}
+	}
+}

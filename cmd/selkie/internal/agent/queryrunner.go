@@ -1,0 +1,101 @@
+package agent
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"sync"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/escape"
+)
+
+// maxQueries is how many commands of --on-query run at the same time.
+const maxQueries = 16
+
+// A queryRunner runs the command of --on-query, which answers the queries of other members.
+type queryRunner struct {
+	command string // empty without --on-query
+	env     []string
+	log     *slog.Logger
+	running chan struct{} // has an element for each running command
+	all     sync.WaitGroup
+}
+
+func newQueryRunner(command string, log *slog.Logger, env ...string) *queryRunner {
+	return &queryRunner{command: command, env: env, log: log, running: make(chan struct{}, maxQueries)}
+}
+
+// handle starts the command for a query.
+func (r *queryRunner) handle(ctx context.Context, m selkie.Message, name string) {
+	answer := func() ([]byte, error) {
+		deadline, ok := m.Deadline()
+		if !ok {
+			return r.run(ctx, m, name)
+		}
+		limited, cancel := context.WithDeadline(ctx, deadline)
+		defer cancel()
+		return r.run(limited, m, name)
+	}
+	if r.command == "" {
+		_ = m.Refuse("it answers no queries: it was started without --on-query") // the sender repeats its query if this fails
+		return
+	}
+	select {
+	case r.running <- struct{}{}:
+	default:
+		_ = m.Refuse(fmt.Sprintf("it is busy with %d other queries", maxQueries))
+		return
+	}
+	r.all.Go(func() {
+		defer func() { <-r.running }()
+		text, err := answer()
+		if err == nil {
+			err = m.Respond(text)
+		}
+		if err != nil {
+			_ = m.Refuse(err.Error())
+			r.log.Warn("query not answered", "command", r.command, "member", m.From.Addr(), "error", err)
+		}
+	})
+}
+
+// run returns the output of the command. An error has what it wrote to standard error.
+func (r *queryRunner) run(ctx context.Context, m selkie.Message, name string) ([]byte, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, hookTime, fmt.Errorf("it took more than %v", hookTime))
+	defer cancel()
+	answer, said := &bounded{most: api.MaxPayload}, &tail{limit: hookOutput}
+	c := shell(ctx, r.command)
+	c.Stdin, c.Stdout, c.Stderr = bytes.NewReader(m.Payload), answer, said
+	c.Env = append(os.Environ(), "SELKIE_MEMBER="+m.From.Addr().String(), "SELKIE_NAME="+escape.Quote(name))
+	c.Env = append(c.Env, r.env...)
+	switch err := c.run(ctx); {
+	case answer.isFull:
+		return nil, fmt.Errorf("the answer has more than %d bytes", api.MaxPayload)
+	case err != nil && said.String() != "":
+		return nil, fmt.Errorf("%w: %s", err, said)
+	case err != nil:
+		return nil, err
+	}
+	return answer.bytes, nil
+}
+
+// A bounded is a buffer that refuses more than most bytes.
+type bounded struct {
+	most   int
+	bytes  []byte
+	isFull bool
+}
+
+func (b *bounded) Write(p []byte) (int, error) {
+	if len(b.bytes)+len(p) > b.most {
+		b.isFull = true
+		return 0, io.ErrShortWrite // this ends the command
+	}
+	b.bytes = append(b.bytes, p...)
+	return len(p), nil
+}

@@ -1,0 +1,84 @@
+package agent
+
+import (
+	"context"
+	"net"
+	"net/http"
+	"net/http/pprof"
+	"net/netip"
+
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/apiserver"
+)
+
+// serve serves the admin API.
+func (g *agent) serve(l net.Listener) (stop func()) {
+	return socket.Serve(l, g.handler(g.at.Network == "unix" || isLoopback(l.Addr())), g.log)
+}
+
+// handler returns the API of any node, with the routes that only an agent has.
+func (g *agent) handler(profiling bool) *apiserver.Server {
+	routes := apiserver.Routes{
+		"GET /api/v1/tags":         g.getTags,
+		"POST /api/v1/tags":        apiserver.WithBody(1<<20, g.postTags),
+		"GET /api/v1/keys":         g.getKeys,
+		"POST /api/v1/keys/add":    g.postAdd,
+		"POST /api/v1/keys/use":    g.postUse,
+		"POST /api/v1/keys/retire": g.postRetire,
+		"POST /api/v1/leave":       g.postLeave,
+		"GET /api/v1/log":          g.getLog,
+		"POST /-/reload":           g.postReload,
+		"GET /metrics":             metricsHandler(g.node, g.hooks).ServeHTTP,
+	}
+	if profiling {
+		routes["GET /debug/pprof/"] = pprof.Index
+		routes["GET /debug/pprof/profile"] = pprof.Profile
+		routes["GET /debug/pprof/symbol"] = pprof.Symbol
+		routes["GET /debug/pprof/trace"] = pprof.Trace
+	}
+	return apiserver.New(g.node, apiserver.Config{
+		Token:       g.token,
+		MaxRequests: socket.MaxConnections() / 2, // so that there is always a connection for probes
+		Events:      g.events,
+		Profile:     g.set.profile,
+		Problems:    func() []client.Problem { return hookProblems(g.hooks) },
+		Routes:      routes,
+	})
+}
+
+func (g *agent) postLeave(w http.ResponseWriter, r *http.Request) {
+	// Leaving continues if the client disconnects.
+	err := g.leave(context.WithoutCancel(r.Context()))
+	select {
+	case g.left <- struct{}{}:
+	default: // called before
+	}
+	if err != nil {
+		apiserver.Refuse(w, http.StatusInternalServerError, err.Error())
+		return
+	}
+	apiserver.Answer(w, g.node.Self())
+}
+
+func (g *agent) getTags(w http.ResponseWriter, _ *http.Request) { apiserver.Answer(w, g.tags.tags()) }
+
+func (g *agent) postTags(_ context.Context, req api.TagsRequest) (any, error) {
+	return g.tags.change(req.Set, req.Unset)
+}
+
+func (g *agent) postReload(w http.ResponseWriter, _ *http.Request) {
+	changed, err := g.reload()
+	if err != nil {
+		apiserver.Refuse(w, http.StatusUnprocessableEntity, err.Error())
+		return
+	}
+	apiserver.Answer(w, changed)
+}
+
+// isLoopback reports whether only this machine can reach an address.
+func isLoopback(at net.Addr) bool {
+	addr, err := netip.ParseAddrPort(at.String())
+	return err == nil && addr.Addr().Unmap().IsLoopback()
+}

@@ -1,0 +1,27 @@
+package agent
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+func TestEveryRouteIsDocumented(t *testing.T) {
+	api := clitest.MustRead(t, "../../../../docs/api.md")
+	page := clitest.MustRead(t, "../../../../docs/page.md") // it has the routes of the page
+	g := &agent{node: clitest.MemNode(t, mem.NewNetwork(), "10.0.0.1:1"), set: newSettings()}
+	routes := g.handler(true).Patterns()
+	if len(routes) < 20 {
+		t.Errorf("found only %v", routes)
+	}
+	for _, route := range routes {
+		path, _, _ := strings.Cut(strings.Fields(route)[1], "{")
+		shown := strings.Contains(api, "`"+route+"`") && regexp.MustCompile(`\n\$ .*`+path).MatchString(api)
+		if !shown && !strings.Contains(page, path) && !strings.HasPrefix(path, "/debug/pprof/") {
+			t.Errorf("docs/api.md has no example of %s", route)
+		}
+	}
+}

@@ -1,0 +1,208 @@
+package agent
+
+import (
+	"cmp"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
+	"github.com/selkie-go/selkie/swim"
+	"github.com/spf13/pflag"
+)
+
+// settings are the settings of an agent: its flags, variables and config file together. They do not
+// change. A reload makes new ones.
+type settings struct {
+	bind, advertise, cluster, profile string
+	wire                              cli.WireFlag
+	name                              string
+	tags                              cli.TagsFlag
+	join                              []string
+	insecure, readable                bool
+	keyFile, dataDir                  string
+	admin, tokenFile                  string
+	leaveTimeout                      time.Duration
+	timing                            timing
+	logLevel, logFormat               string
+	onEvent                           []string
+	onQuery                           string
+	config                            string
+	whileInput                        bool
+
+	given map[string]string // by flag: name of the setting in its source, such as SELKIE_BIND
+	flags *pflag.FlagSet
+}
+
+var profiles = map[string]swim.Config{"lan": swim.LAN(1), "wan": swim.WAN(1), "local": swim.Local()}
+
+// ReadableFlag is the flag that accepts secrets which every user may read.
+const ReadableFlag = "allow-readable-secrets"
+
+// DefaultLeaveTimeout is that of --leave-timeout.
+const DefaultLeaveTimeout = 5 * time.Second
+
+// Values of flags.
+var (
+	ProfileWords = []string{"lan", "wan", "local"}
+	LevelWords   = []string{"debug", "info", "warn", "error"}
+	FormatWords  = []string{"text", "json"}
+)
+
+// Flags returns the flags of an agent, with their defaults.
+func Flags() *pflag.FlagSet { return newSettings().flags }
+
+// newSettings returns the defaults, and the flags that change them.
+func newSettings() *settings {
+	s := &settings{profile: "lan", logLevel: "info", logFormat: "text", given: make(map[string]string)}
+	f := pflag.NewFlagSet("agent", pflag.ContinueOnError)
+	f.StringVar(&s.bind, "bind", "127.0.0.1:7946", "address to listen at, IP or IP:port; with port 0 the system chooses one")
+	f.StringVar(&s.advertise, "advertise", "", "address at which others reach this member, host or host:port (default --bind)")
+	f.StringArrayVar(&s.join, "join", nil, "other members: host:port, dns+name:port, dnssrv+name, file=PATH or exec=COMMAND; repeatable")
+	f.StringVar(&s.cluster, "cluster", "default", "name of the cluster; packets of other clusters are refused")
+	f.StringVar(&s.name, "name", "", "name of this member for people; several members may have the same")
+	f.Var(&s.tags, "tag", "tag of this member, key=value, which all members know; repeatable")
+	s.wire.On(f, "packet format, the same for all members")
+	f.Var(cli.Choice(&s.profile, ProfileWords), "profile", "timing: one network, several data centres, or tests on one machine")
+	s.timing.on(f)
+	f.StringVar(&s.keyFile, "key-file", "", "file with the key that encrypts packets; see 'selkie help keygen'")
+	f.BoolVar(&s.readable, ReadableFlag, false, "accept key and token files that every user may read, such as those of Docker")
+	f.BoolVar(&s.insecure, "insecure", false, "accept packets of other machines without encryption")
+	f.StringVar(&s.dataDir, "data-dir", "", "directory for the state that survives a restart")
+	f.StringVar(&s.admin, "admin", "", "admin endpoint: unix:///path or http://host:port (default a socket named after the port)")
+	f.StringVar(&s.tokenFile, "admin-token-file", "", "file with the token for http (default $"+socket.TokenVariable+")")
+	f.DurationVar(&s.leaveTimeout, "leave-timeout", DefaultLeaveTimeout, "longest time for leaving the cluster")
+	f.StringArrayVar(&s.onEvent, "on-event", nil, "command to run for every event, with the event as JSON on standard input; repeatable")
+	f.StringVar(&s.onQuery, "on-query", "", "command that answers 'selkie query': question on standard input, answer on standard output")
+	f.Var(cli.Choice(&s.logLevel, LevelWords), "log-level", "lowest level to log")
+	f.Var(cli.Choice(&s.logFormat, FormatWords), "log-format", "format of the log")
+	f.StringVar(&s.config, "config", "", "file with more settings, in TOML")
+	f.BoolVar(&s.whileInput, "while-input", false, "leave when standard input ends")
+	_ = f.MarkHidden("while-input") // for programs that start agents and may be killed
+	s.flags = f
+	return s
+}
+
+// A layer is one source of settings: their values, by the name of the flag.
+type layer struct {
+	values map[string][]string
+	call   func(flag string) string // returns the name of a setting in this source
+}
+
+// set applies the values of a layer.
+func (s *settings) set(l layer) error {
+	for _, name := range slices.Sorted(maps.Keys(l.values)) {
+		flag, values := s.flags.Lookup(name), l.values[name]
+		var err error
+		if list, ok := flag.Value.(pflag.SliceValue); ok {
+			err = list.Replace(values)
+		} else {
+			err = flag.Value.Set(values[0])
+		}
+		if err != nil {
+			return exit.Errorf(exit.Usage, "%s: %w", l.call(name), cli.WrongValue(flag, values[0], err))
+		}
+		s.given[name] = l.call(name)
+	}
+	return nil
+}
+
+// called returns the name of a setting in the source that set it.
+func (s *settings) called(name string) string { return cmp.Or(s.given[name], "--"+name) }
+
+// loadSettings combines flags, variables and config file. Flags override variables, and variables
+// override the file.
+func loadSettings(flags, env layer) (*settings, error) {
+	var file layer
+	for _, l := range []layer{flags, env} {
+		if path := l.values["config"]; path != nil {
+			var err error
+			if file, err = readConfig(path[0]); err != nil {
+				return nil, err
+			}
+			break
+		}
+	}
+	s := newSettings()
+	for _, l := range []layer{file, env, flags} {
+		if err := s.set(l); err != nil {
+			return nil, err
+		}
+	}
+	return s, nil
+}
+
+// givenFlags returns the flags of a command line.
+func givenFlags(f *pflag.FlagSet) layer {
+	l := layer{values: make(map[string][]string), call: func(flag string) string { return "--" + flag }}
+	ours := newSettings().flags
+	f.Visit(func(flag *pflag.Flag) {
+		if ours.Lookup(flag.Name) == nil {
+			return // --help
+		}
+		if list, ok := flag.Value.(pflag.SliceValue); ok {
+			l.values[flag.Name] = list.GetSlice()
+		} else {
+			l.values[flag.Name] = []string{flag.Value.String()}
+		}
+	})
+	return l
+}
+
+// environment returns the settings in variables such as SELKIE_BIND. Empty ones are ignored.
+func environment(getenv func(string) string) layer {
+	l := layer{values: make(map[string][]string), call: variable}
+	newSettings().flags.VisitAll(func(flag *pflag.Flag) {
+		value := getenv(variable(flag.Name))
+		switch {
+		case value == "" || flag.Hidden:
+		case flag.Name == "join" || flag.Name == "tag":
+			for part := range strings.SplitSeq(value, ",") {
+				l.values[flag.Name] = append(l.values[flag.Name], strings.TrimSpace(part))
+			}
+		default:
+			l.values[flag.Name] = []string{value}
+		}
+	})
+	return l
+}
+
+// variable returns the name of the variable for a flag.
+func variable(flag string) string {
+	return "SELKIE_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+}
+
+// misspelt returns variables that are probably misspelt settings, with the correct names.
+func misspelt(environ []string) map[string]string {
+	names := cli.FlagNames(newSettings().flags)
+	meant := make(map[string]string)
+	for _, entry := range environ {
+		name, _, _ := strings.Cut(entry, "=")
+		word, ours := strings.CutPrefix(name, "SELKIE_")
+		if !ours || name == socket.TokenVariable {
+			continue
+		}
+		if flag := cli.Nearest(word, names); flag != "" && name != variable(flag) {
+			meant[name] = variable(flag)
+		}
+	}
+	return meant
+}
+
+// osEnvironment returns the settings in the variables of this process.
+func osEnvironment() layer { return environment(os.Getenv) }
+
+// differs returns the flags with different values.
+func (s *settings) differs(o *settings) []string {
+	var names []string
+	s.flags.VisitAll(func(flag *pflag.Flag) {
+		if flag.Value.String() != o.flags.Lookup(flag.Name).Value.String() {
+			names = append(names, flag.Name)
+		}
+	})
+	return names
+}

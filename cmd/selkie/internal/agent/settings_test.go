@@ -1,0 +1,184 @@
+package agent
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/spf13/pflag"
+)
+
+// load returns the settings of a command line, an environment and a file.
+func load(t *testing.T, args []string, env map[string]string, file string) (*settings, error) {
+	t.Helper()
+	if file != "" {
+		path := filepath.Join(t.TempDir(), "agent.toml")
+		if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		args = append(args, "--config", path)
+	}
+	line := newSettings()
+	if err := line.flags.Parse(args); err != nil {
+		t.Fatal(err)
+	}
+	return loadSettings(givenFlags(line.flags), environment(func(name string) string { return env[name] }))
+}
+
+func TestFlagsGoBeforeVariablesAndThoseBeforeTheFile(t *testing.T) {
+	const file = `
+bind = "127.0.0.1:1"
+name = "of the file"
+profile = "wan"
+log-level = "debug"
+join = ["a:1", "b:1"]
+on-event = ["true"]
+on-query = "uptime"
+insecure = true
+leave-timeout = "7s"
+
+[tags]
+zone = "c"
+rack = "1"
+`
+	env := map[string]string{"SELKIE_NAME": "of the environment", "SELKIE_PROFILE": "local", "SELKIE_JOIN": "c:1,d:1", "SELKIE_CLUSTER": "", "SELKIE_TAG": "zone=b"}
+	s, err := load(t, []string{"--name", "of the line", "--join", "e:1", "--insecure=false"}, env, file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for what, c := range map[string]struct{ got, want string }{
+		"bind":          {s.bind, "127.0.0.1:1"},
+		"name":          {s.name, "of the line"},
+		"profile":       {s.profile, "local"},
+		"log-level":     {s.logLevel, "debug"},
+		"log-format":    {s.logFormat, "text"},
+		"cluster":       {s.cluster, "default"},
+		"join":          {strings.Join(s.join, " "), "e:1"},
+		"on-query":      {s.onQuery, "uptime"},
+		"on-event":      {strings.Join(s.onEvent, " "), "true"},
+		"tag":           {s.tags.String(), "zone=b"},
+		"leave-timeout": {s.leaveTimeout.String(), "7s"},
+	} {
+		if c.got != c.want {
+			t.Errorf("%s is %q, want %q", what, c.got, c.want)
+		}
+	}
+	if s.insecure || s.given["insecure"] == "" || s.given["cluster"] != "" {
+		t.Errorf("insecure %v, given %v", s.insecure, s.given)
+	}
+}
+
+func TestListsOfTheFileAreTaken(t *testing.T) {
+	s, err := load(t, nil, nil, "join = ['a:1', 'b:1']\ntags = {zone = 'c', rack = 'x=y, z'}\n")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !slices.Equal(s.join, []string{"a:1", "b:1"}) || !reflect.DeepEqual(s.tags, cli.TagsFlag{"zone": "c", "rack": "x=y, z"}) {
+		t.Errorf("join %q, tags %q", s.join, s.tags)
+	}
+}
+
+func TestMistakesInSettingsAreNamed(t *testing.T) {
+	for _, c := range []struct {
+		env        map[string]string
+		file, want string
+	}{
+		{nil, "bind = '127.0.0.1:1'\ncolour = 'red'", `agent.toml:2: there is no setting "colour"`},
+		{nil, "[tags]\na = 'b'\n[limits]\nmembers = 3", `agent.toml:3: there is no setting "limits`},
+		{nil, "\nname = 3", `agent.toml:2: name is a text in quotes: name = "..."`},
+		{nil, "name = ", "agent.toml:1: "},
+		{nil, "name = bob", `agent.toml:1: unexpected character U+0062 'b' at start of value: name is a text in quotes: name = "..."`},
+		{nil, "name: bob", `agent.toml:1: expected '=' after key: name is a text in quotes`},
+		{nil, "name = 'a'\nname = 'b'", `agent.toml:2: key name is already defined`},
+		{nil, "join = '10.0.0.5:7946'", `agent.toml:1: join is a list of texts: join = ["..."]`},
+		{nil, "join = [\n  'a:1',\n  7946]", `agent.toml:1: join is a list of texts: join = ["..."]`},
+		{nil, "[join]\na = 'b'", `agent.toml:1: join is a list of texts: join = ["..."]`},
+		{nil, "on-event = 'true'", `agent.toml:1: on-event is a list of texts: on-event = ["..."]`},
+		{nil, "bind = ['127.0.0.1:1']", `agent.toml:1: bind is a text in quotes: bind = "..."`},
+		{nil, "insecure = 'yes'", "agent.toml:1: insecure is true or false: insecure = true"},
+		{nil, "leave-timeout = 5", `agent.toml:1: leave-timeout is a duration in quotes: leave-timeout = "5s"`},
+		{nil, "tags = ['zone=b']", `agent.toml:1: tags is a table of texts: tags = {zone = "b"}`},
+		{nil, "[tags]\nzone = 3", `agent.toml:1: tags is a table of texts: tags = {zone = "b"}`},
+		{nil, "seeds = ['a:1']", `agent.toml:1: there is no setting "seeds": did you mean join?`},
+		{nil, "log_level = 'debug'", `agent.toml:1: there is no setting "log_level": did you mean log-level?`},
+		{nil, "tag = ['a=b']", `agent.toml:1: there is no setting "tag": did you mean tags?`},
+		{nil, "\n\nadvertize = 'a'", `agent.toml:3: there is no setting "advertize": did you mean advertise?`},
+		{nil, "profile = 'moon'", "agent.toml:1: profile: must be one of lan, wan, local"},
+		{nil, "leave-timeout = 'soon'", `agent.toml:1: leave-timeout: "soon" is not a duration such as 5s or 1m30s`},
+		{nil, "config = 'other'", `there is no setting "config"`},
+		{map[string]string{"SELKIE_LOG_LEVEL": "loud"}, "", "SELKIE_LOG_LEVEL: must be one of"},
+		{map[string]string{"SELKIE_INSECURE": "yes"}, "", `SELKIE_INSECURE: "yes" is neither true nor false`},
+		{map[string]string{"SELKIE_LEAVE_TIMEOUT": "5"}, "", `SELKIE_LEAVE_TIMEOUT: "5" is not a duration`},
+		{map[string]string{"SELKIE_TAG": "zone"}, "", `SELKIE_TAG: "zone" is not key=value`},
+		{map[string]string{"SELKIE_CONFIG": "/no/such/file"}, "", "no such file"},
+	} {
+		_, err := load(t, nil, c.env, c.file)
+		coded, ok := errors.AsType[*exit.Error](err)
+		if !ok || coded.Code != exit.Usage || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%v %q: got %v, want %q", c.env, c.file, err, c.want)
+		}
+	}
+}
+
+func TestVariablesWithOtherNamesAreFound(t *testing.T) {
+	got := misspelt([]string{
+		"SELKIE_SEEDS=a:1", "SELKIE_LOGLEVEL=debug", "SELKIE_KEYFILE=k", "SELKIE_TAGS=a=b", "SEEDS=a:1",
+		"SELKIE_JOIN=a:1", "SELKIE_ADMIN=7946", "SELKIE_ADMIN_TOKEN=secret",
+		// Variables of hooks, and those that Kubernetes sets for a service with this name.
+		"SELKIE_EVENT=up", "SELKIE_MEMBER=a:1", "SELKIE_NAME=a",
+		"SELKIE_PORT=tcp://10.0.0.1:7946", "SELKIE_SERVICE_HOST=10.0.0.1", "SELKIE_SERVICE_PORT=7946", "SELKIE_PORT_7946_TCP_ADDR=10.0.0.1",
+	})
+	want := map[string]string{"SELKIE_SEEDS": "SELKIE_JOIN", "SELKIE_LOGLEVEL": "SELKIE_LOG_LEVEL", "SELKIE_KEYFILE": "SELKIE_KEY_FILE", "SELKIE_TAGS": "SELKIE_TAG"}
+	if !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestDeployedSettingsAreAccepted(t *testing.T) {
+	start := regexp.MustCompile(`(?m)^ExecStart=.*`).FindString(clitest.MustRead(t, "../../../../deploy/selkie.service"))
+	_, unit, _ := strings.Cut(start, " agent ")
+	compose, err := os.ReadFile("../../../../deploy/compose.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, service, _ := strings.Cut(string(compose), "command: [agent, ")
+	service, _, _ = strings.Cut(service, "]")
+	for _, args := range []string{unit, strings.ReplaceAll(service, ",", "")} {
+		if err := newSettings().flags.Parse(strings.Fields(args)); err != nil || args == "" {
+			t.Errorf("%q: %v", args, err)
+		}
+	}
+	file, err := readConfig("../../../../deploy/agent.toml")
+	if err == nil {
+		err = newSettings().set(file)
+	}
+	if err != nil {
+		t.Error(err)
+	}
+}
+
+// Every flag can also be a line of the file, written as errors explain it.
+func TestEveryFlagCanBeInTheFile(t *testing.T) {
+	newSettings().flags.VisitAll(func(flag *pflag.Flag) {
+		name := flag.Name
+		if name == "tag" {
+			name = "tags"
+		}
+		if flag.Hidden || name == "config" {
+			return
+		}
+		_, example, _ := strings.Cut(howToWrite(name), ": ")
+		if l, err := parseConfig("f", []byte(example)); err != nil || l.values[flag.Name] == nil {
+			t.Errorf("%s: got %v, %v", example, l.values, err)
+		}
+	})
+}

@@ -1,0 +1,68 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"os/exec"
+	"sync"
+	"time"
+)
+
+// A child is a command that the agent runs in a shell.
+type child struct{ *exec.Cmd }
+
+// shell returns a command for the shell. When ctx ends, the command and the processes that it started
+// are killed.
+func shell(ctx context.Context, text string) child {
+	c := child{exec.CommandContext(ctx, shellName, shellFlag, text)}
+	c.separate()
+	c.Cancel = c.kill
+	c.WaitDelay = time.Second // for processes outside of its group that hold its output open
+	return c
+}
+
+// children are the running commands.
+var children struct {
+	sync.Mutex
+	running map[child]bool
+}
+
+// run runs the command and kills the processes that it left. If ctx ended, the error is its cause.
+func (c child) run(ctx context.Context) error {
+	if err := c.start(); err != nil {
+		return err
+	}
+	err := c.Wait()
+	if errors.Is(err, exec.ErrWaitDelay) {
+		err = nil // the command has ended, but a process that it left holds the output open
+	}
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	children.Lock()
+	defer children.Unlock()
+	delete(children.running, c)
+	_ = c.kill() // usually there is nothing to kill
+	return err
+}
+
+func (c child) start() error {
+	children.Lock()
+	defer children.Unlock()
+	if children.running == nil {
+		children.running = make(map[child]bool)
+	}
+	if err := c.Start(); err != nil {
+		return err
+	}
+	children.running[c] = true
+	return nil
+}
+
+// killChildren kills all commands. No other one can start afterwards.
+func killChildren() {
+	children.Lock() // and keep it locked
+	for c := range children.running {
+		_ = c.kill()
+	}
+}

@@ -1,0 +1,70 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/signal"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/logqueue"
+)
+
+// signals are the signals for an agent. After the first signal to end, the process exits within a limited
+// time, even if something hangs. After the second one it exits at once.
+type signals struct {
+	end    chan struct{} // closed at the first signal to end
+	reload chan os.Signal
+	dump   chan os.Signal
+	limit  atomic.Int64 // longest time between the first signal and the exit
+}
+
+// EndTime is the longest time between leaving the cluster and the exit.
+const EndTime = 5 * time.Second
+
+// askForSignals handles signals from now on. ctx ends with the first signal to end.
+func askForSignals(ctx context.Context) *signals {
+	s := &signals{end: make(chan struct{}), reload: make(chan os.Signal, 1), dump: make(chan os.Signal, 1)}
+	s.allow(0)
+	hangup := make(chan os.Signal, 1)
+	notifyMore(hangup, s.reload, s.dump)
+	go func() {
+		select {
+		case <-ctx.Done():
+		case <-hangup:
+		}
+		again := make(chan os.Signal, 1)
+		signal.Notify(again, os.Interrupt, syscall.SIGTERM)
+		close(s.end)
+		s.mustEnd()
+		<-again
+		quit(exit.Interrupted)
+	}()
+	return s
+}
+
+// allow sets the longest time for leaving the cluster.
+func (s *signals) allow(leave time.Duration) { s.limit.Store(int64(leave + EndTime)) }
+
+// mustEnd makes the process exit when its time is over.
+func (s *signals) mustEnd() {
+	limit := time.Duration(s.limit.Load())
+	time.AfterFunc(limit, func() {
+		var last logqueue.Queue
+		last.Add(1, func() error {
+			_, err := fmt.Fprintf(os.Stderr, "selkie: stopped by force after %v\n", limit)
+			return err
+		})
+		last.Flush(time.Second / 10)
+		quit(exit.Failed)
+	})
+}
+
+// quit kills the running commands and exits.
+func quit(code int) {
+	killChildren()
+	os.Exit(code)
+}

@@ -1,0 +1,72 @@
+package agent
+
+import (
+	"maps"
+	"sync"
+)
+
+// A tagStore has the tags of an agent: those of its settings, and the changes since it started. A reload
+// replaces the former and keeps the latter.
+type tagStore struct {
+	set func(map[string]string) error // of the node
+
+	mu         sync.Mutex
+	configured map[string]string
+	changed    map[string]string // set since the start
+	unset      map[string]bool   // removed since the start
+}
+
+func newTagStore(configured map[string]string, set func(map[string]string) error) *tagStore {
+	return &tagStore{set: set, configured: configured}
+}
+
+// tags returns the current tags.
+func (s *tagStore) tags() map[string]string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return overlay(s.configured, s.changed, s.unset)
+}
+
+// overlay returns tags after changes.
+func overlay(configured, changed map[string]string, unset map[string]bool) map[string]string {
+	tags := make(map[string]string)
+	maps.Copy(tags, configured)
+	maps.Copy(tags, changed)
+	maps.DeleteFunc(tags, func(key, _ string) bool { return unset[key] })
+	return tags
+}
+
+// change sets some tags and removes others.
+func (s *tagStore) change(set map[string]string, unset []string) (map[string]string, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	changed, gone := overlay(s.changed, set, nil), make(map[string]bool)
+	maps.Copy(gone, s.unset)
+	for key := range set {
+		delete(gone, key)
+	}
+	for _, key := range unset {
+		delete(changed, key)
+		gone[key] = true
+	}
+	tags := overlay(s.configured, changed, gone)
+	if err := s.set(tags); err != nil {
+		return nil, err
+	}
+	s.changed, s.unset = changed, gone
+	return tags, nil
+}
+
+// configure replaces the tags of the settings.
+func (s *tagStore) configure(configured map[string]string) (changed bool, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before, after := overlay(s.configured, s.changed, s.unset), overlay(configured, s.changed, s.unset)
+	if changed = !maps.Equal(before, after); changed {
+		if err := s.set(after); err != nil {
+			return false, err
+		}
+	}
+	s.configured = configured
+	return changed, nil
+}

@@ -1,0 +1,65 @@
+package agent
+
+import (
+	"cmp"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/swim"
+	"github.com/spf13/pflag"
+)
+
+// timing has the settings that replace those of the profile. Zero means the value of the profile.
+type timing struct {
+	probePeriod, probeRTT, longestPause time.Duration
+	suspicion, maxPacket                int
+}
+
+func (t *timing) on(f *pflag.FlagSet) {
+	f.DurationVar(&t.probePeriod, "probe-period", 0, "time between two probes (default that of --profile)")
+	f.DurationVar(&t.probeRTT, "probe-rtt", 0, "longest usual round trip; later, other members are asked to probe (default half of --probe-period)")
+	f.DurationVar(&t.longestPause, "longest-pause", 0, "how long a member may be silent before it is declared down (default 5 times --probe-period)")
+	f.IntVar(&t.suspicion, "suspicion", 0, "probe periods that a suspect has to answer, more in clusters above ten members (default that of --profile)")
+	f.IntVar(&t.maxPacket, "max-packet", 0, "largest packet in bytes (default 1400)")
+}
+
+// fieldFlags are the flags that set a field of selkie.Config or swim.Config.
+var fieldFlags = map[string]string{
+	"Advertise": "advertise", "DataDir": "data-dir",
+	"Period": "probe-period", "RoundTrip": "probe-rtt", "LongestPause": "longest-pause", "SuspicionFactor": "suspicion", "MaxPacket": "max-packet",
+}
+
+// rephrase replaces the names of Config fields in an error by the flags, variables or
+// lines that set them.
+func (s *settings) rephrase(err error) error {
+	said := strings.TrimPrefix(err.Error(), "swim: ")
+	for field, flag := range fieldFlags {
+		said = strings.ReplaceAll(said, "Config."+field, s.called(flag))
+	}
+	if _, ok := errors.AsType[*swim.ConfigError](err); ok {
+		return exit.Errorf(exit.Usage, "%s", said)
+	}
+	return errors.New(said)
+}
+
+// protocol returns the settings of the protocol.
+func (s *settings) protocol() (swim.Config, error) {
+	cfg, t := profiles[s.profile], s.timing
+	if t.probePeriod != 0 {
+		// Their defaults depend on the period.
+		cfg.Period, cfg.RoundTrip, cfg.LongestPause, cfg.StallLimit, cfg.DeafLimit = t.probePeriod, 0, 0, 0, 0
+	}
+	cfg.RoundTrip = cmp.Or(t.probeRTT, cfg.RoundTrip)
+	cfg.LongestPause = cmp.Or(t.longestPause, cfg.LongestPause)
+	cfg.SuspicionFactor = cmp.Or(t.suspicion, cfg.SuspicionFactor)
+	cfg.MaxPacket = cmp.Or(t.maxPacket, cfg.MaxPacket)
+	if s.given["leave-timeout"] != "" {
+		cfg.LeaveTimeout = s.leaveTimeout
+	}
+	if err := cfg.Validate(); err != nil {
+		return cfg, s.rephrase(err)
+	}
+	return cfg, nil
+}

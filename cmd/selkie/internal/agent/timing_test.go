@@ -1,0 +1,31 @@
+package agent
+
+import (
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A cluster whose members have Config::simple of foca can be joined.
+func TestTimingGoesBeforeTheProfile(t *testing.T) {
+	s, err := load(t, []string{"--probe-period", "1.5s", "--probe-rtt", "500ms", "--suspicion", "2"}, map[string]string{"SELKIE_MAX_PACKET": "1200", "SELKIE_LONGEST_PAUSE": "2s"}, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := s.protocol()
+	want := swim.LAN(1)
+	want.Period, want.RoundTrip, want.SuspicionFactor, want.MaxPacket, want.LongestPause, want.StallLimit, want.DeafLimit = 1500*time.Millisecond, 500*time.Millisecond, 2, 1200, 2*time.Second, 0, 0
+	if got != want || err != nil {
+		t.Errorf("got %+v, %v, want %+v", got, err, want)
+	}
+	for flag, wrong := range map[string]string{"probe-period": "-1s", "probe-rtt": "2s", "longest-pause": "10us", "suspicion": "5000", "max-packet": "10"} {
+		s, err := load(t, []string{"--" + flag, wrong}, nil, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := s.protocol(); err == nil || len(err.Error()) < 10 || err.Error()[:len(flag)+2] != "--"+flag {
+			t.Errorf("--%s %s: %v", flag, wrong, err)
+		}
+	}
+}
