@@ -64,6 +64,9 @@ func (a *app) findAgent() (*remote, error) {
 	if err != nil {
 		return nil, err
 	}
+	if _, err := client.New(e.String(), client.Options{}); err != nil {
+		return nil, exit.Errorf(exit.Usage, "--admin: %s", strings.TrimPrefix(err.Error(), "client: "))
+	}
 	r := newRemote(e.String())
 	r.chosen = !searched
 	return r, nil
