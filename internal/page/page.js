@@ -151,7 +151,7 @@ function cell(m, named, ...classes) {
   classes.push(m.state, m.self && "self", m.addr === chosen && "chosen", why?.episodes[0]?.accusers?.includes(m.addr) && "accuses");
   return h("button", {
     class: classes.filter(Boolean).join(" "), title: `${m.name}: ${m.state}`, "data-addr": m.addr, tabindex: m.addr === cursor ? 0 : -1,
-  }, named && m.name);
+  }, named && (m.name === m.addr ? `…${m.addr.slice(-8)}` : m.name)); // addresses differ at their end
 }
 
 function group(name, members, draw) {
