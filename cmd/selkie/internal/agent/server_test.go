@@ -11,7 +11,6 @@ import (
 
 func TestEveryRouteIsDocumented(t *testing.T) {
 	api := clitest.MustRead(t, "../../../../docs/api.md")
-	page := clitest.MustRead(t, "../../../../docs/page.md") // it has the routes of the page
 	g := &agent{node: clitest.MemNode(t, mem.NewNetwork(), "10.0.0.1:1"), set: newSettings()}
 	routes := g.handler(true).Patterns()
 	if len(routes) < 20 {
@@ -20,7 +19,7 @@ func TestEveryRouteIsDocumented(t *testing.T) {
 	for _, route := range routes {
 		path, _, _ := strings.Cut(strings.Fields(route)[1], "{")
 		shown := strings.Contains(api, "`"+route+"`") && regexp.MustCompile(`\n\$ .*`+path).MatchString(api)
-		if !shown && !strings.Contains(page, path) && !strings.HasPrefix(path, "/debug/pprof/") {
+		if !shown && !strings.HasPrefix(path, "/debug/pprof/") {
 			t.Errorf("docs/api.md has no example of %s", route)
 		}
 	}
