@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/prometheus/client_golang v1.25.0
-	github.com/selkie-go/selkie v0.0.0
+	github.com/selkie-go/selkie v0.0.0-00010101000000-000000000000
 )
 
 require (
@@ -19,4 +19,5 @@ require (
 )
 
 // Until the first version is published, the module is built from this tree.
+// The required version is lower than any commit, so that users can get both modules from one commit.
 replace github.com/selkie-go/selkie => ..
