@@ -3,6 +3,7 @@ package tests
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -64,6 +65,27 @@ func TestMergeFunctionKeepsTheHighestValue(t *testing.T) {
 			if got, _ := node.Map("last-seen").Get("ann"); string(got) != "17:45" {
 				t.Errorf("%v has %q", node.Self(), got)
 			}
+		}
+	})
+}
+
+func TestTopicGetsOnlyItsOwnBroadcasts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network, cfg, ctx := mem.NewNetwork(), selkie.Config{Seeds: []string{"10.0.0.1"}}, t.Context()
+		other, node, evicted := start(t, network, 1, cfg), start(t, network, 2, cfg), make(chan string, 2)
+		evict := func(key string) { evicted <- key }
+		cache := node.Topic("cache")
+		go func() {
+			for m := range cache.Receive(ctx) {
+				evict(string(m.Payload))
+			}
+		}()
+		if err := errors.Join(other.Broadcast([]byte("hello")), other.Topic("cache").Broadcast([]byte("user/7"))); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		if len(evicted) != 1 || <-evicted != "user/7" {
+			t.Error("the topic did not get just its broadcast")
 		}
 	})
 }
