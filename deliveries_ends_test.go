@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -149,5 +150,17 @@ func TestRequestThatExpiresBeforeTheFeaturesAreKnownIsNotSent(t *testing.T) {
 		wantError(t, "Request", askWithin(time.Millisecond, nodes[1], nodes[2], nil), context.DeadlineExceeded)
 		time.Sleep(time.Second)
 		equal(t, "served", got.Load(), 0)
+	})
+}
+
+func TestAnswerAfterTheHandoverIsNotPromised(t *testing.T) {
+	withPair(t, func(t *testing.T, a, b *Node) {
+		responded := make(chan error, 1)
+		receive(b, func(m Message) {
+			b.presence.isGoing.Store(true) // as between the two steps of Leave
+			responded <- errors.Join(b.handOver(t.Context(), time.Second), m.Respond(nil))
+		})
+		_ = askWithin(time.Minute, a, b, nil)
+		wantError(t, "Respond", <-responded, swim.ErrLeft)
 	})
 }

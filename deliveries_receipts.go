@@ -58,7 +58,7 @@ func (d *deliveries) takeReceipts(m link.Message) error {
 func (d *deliveries) handOver(ctx context.Context) error {
 	for {
 		var owes bool
-		if err := d.do(func() { owes = d.history.owes() }); err != nil || !owes {
+		if err := d.do(func() { owes = d.history.owes(); d.hasHandedOver = !owes }); err != nil || !owes {
 			return err
 		}
 		if err := pause(ctx); err != nil {

@@ -5,8 +5,6 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-func anyDown(s swim.Stats) bool { return s.Down+s.Unconfirmed > 0 }
-
 // settle finds out whether the node is ready as far as seeds matter, and returns their status.
 func (d *discovery) settle(now swim.Instant) *seedset.Status {
 	t := setOf(d.lasting()).Status(now)

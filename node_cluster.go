@@ -105,8 +105,8 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 // errors of a lookup count as silence. If a seed accepts streams but does not let the node join, it
 // has another key, cluster or version, and the node is not ready.
 //
-// If no member has the maps, as in a new cluster, the other seeds have the same time to answer. A node whose
-// members go down before it has the maps waits for their return.
+// If no member has the maps, as in a new cluster, the other seeds have the same time to answer. If the
+// member that has the maps goes down during the copy, the node waits until that returns or is forgotten.
 //
 // Once ready, the node stays so until it leaves, or has a [ProblemIsolated]. One that was alone and
 // calls [Node.Join] is not ready while it copies the maps.
@@ -136,8 +136,8 @@ func (n *Node) settleAlone() {
 	d := n.discovery
 	isAlone, hasWaited := n.core.NumActive() == 0, time.Since(n.started) >= seedset.Timeout
 	if d.heard {
-		// A member that rejects our generation is heard before it is active. One that is down may have the maps.
-		isAlone = isAlone && hasWaited && !anyDown(n.core.Stats())
+		// A member that rejects our generation is heard before it is active.
+		isAlone = isAlone && hasWaited && !n.maps.HasLostSource(n.isDown)
 	} else {
 		isAlone = isAlone || hasWaited
 	}

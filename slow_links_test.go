@@ -173,3 +173,14 @@ func TestPayloadThatWasRefusedForCertainDoesNotArrive(t *testing.T) {
 		})
 	}
 }
+
+func TestLargeSendEndsWhenItsMemberIsDown(t *testing.T) {
+	onLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		countMessages(nodes[1])
+		time.AfterFunc(time.Second, func() { cutWhere(network, everyPath) }) // the open stream goes on
+		began := time.Now()
+		wantError(t, "Send", nodes[0].Send(t.Context(), nodes[1].Self().ID, make([]byte, 1<<20)), ErrNotMember)
+		atMost(t, "its time", time.Since(began), 40*time.Second)
+		time.Sleep(time.Second)
+	}, upload(16<<10))
+}

@@ -14,7 +14,8 @@ var ErrNoTopic = errors.New("selkie: the member does not have the topic")
 
 // A Topic carries the messages of one component of a program. They arrive only at the topic of the same name,
 // and never in [Node.Receive]. Each topic has queues of its own, with the limits of those of the node, so a
-// component that is slow or busy delays no other.
+// component that does not keep up with its messages delays no other. All share the room for answers, and
+// 16,384 requests that wait for one.
 //
 // Its methods are those of a [Node], with the same promises, and may be called from any goroutine.
 type Topic struct {

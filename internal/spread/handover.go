@@ -142,11 +142,11 @@ func (m *Maps) handToAny(ctx context.Context, members []swim.ID) (failed error) 
 }
 
 func (m *Maps) handTo(ctx context.Context, to swim.ID) error {
-	stays, err := m.repair(ctx, to, false)
+	flags, err := m.repair(ctx, to, false)
 	switch {
 	case errors.Is(err, courier.ErrOlder):
 		return m.handToOlder(ctx, to)
-	case err == nil && !stays:
+	case err == nil && flags&flagLeaving != 0:
 		return errNobodyStays
 	}
 	return err

@@ -30,7 +30,8 @@ type Maps struct {
 	seeds      chan seed
 	handing    turn // one Sync at a time compares whole copies
 	isComplete atomic.Bool
-	wasAlone   atomic.Bool   // the copy is complete only because we found nobody
+	wasAlone   atomic.Bool // the copy is complete only because we found nobody
+	sources    sources
 	refused    atomic.Uint64 // batches, by other members
 
 	gossiper gossiper
@@ -70,6 +71,7 @@ const (
 	flagComplete = 1 << iota // the member has the maps of its cluster
 	flagLeaving
 	flagWasAlone // with flagComplete: it found no cluster, and has not copied the maps of one since
+	flagWaiting  // without flagComplete: it knows of a seed or a lost member that may have the maps
 )
 
 // maxWrites is how many writes wait for a slow member. Beyond that it catches up by a repair.
@@ -182,6 +184,8 @@ func (m *Maps) answer(question []byte) (answer []byte, err error) {
 	flags := byte(0)
 	if m.IsComplete() { // before the store answers
 		flags |= flagComplete
+	} else if m.isWaiting() {
+		flags |= flagWaiting
 	}
 	if m.wasAlone.Load() {
 		flags |= flagWasAlone

@@ -55,6 +55,25 @@ func (m *Maps) IsComplete() bool { return m.isComplete.Load() }
 func (m *Maps) SetComplete(is bool) {
 	m.isComplete.Store(is)
 	m.wasAlone.Store(false)
+	if is {
+		m.sources.clear()
+	}
+}
+
+// Heard notes that a packet of a member has come. It does not wait.
+func (m *Maps) Heard(from swim.ID) {
+	if !m.IsComplete() || m.wasAlone.Load() {
+		m.sources.note(from, false)
+	}
+}
+
+// HasLostSource reports whether a member that may have the entries of the cluster went down before we had
+// them. It does not wait.
+func (m *Maps) HasLostSource(isDown func(swim.ID) bool) bool { return m.sources.hasLost(isDown) }
+
+// isWaiting reports whether we know of a member or a seed that may have more than the active members.
+func (m *Maps) isWaiting() bool {
+	return m.cfg.IsSearching() || m.sources.hasLost(m.cluster.Members().isDown)
 }
 
 // SetAlone says that there is no cluster to copy from.
@@ -75,7 +94,7 @@ func (m *Maps) Run(ctx context.Context) {
 	for {
 		select {
 		case s := <-m.seeds:
-			_ = m.copyFrom(ctx, s.id) // complete tries others
+			_, _ = m.copyFrom(ctx, s.id) // complete tries others
 			m.complete(ctx)
 			close(s.copied)
 		case d := <-m.digests:
@@ -103,58 +122,69 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 		m.sketch(d.from)
 	case isEqual: // this is enough where no stream works
 		if d.sum == 0 { // or the packet had no room for the digest
-			_ = m.copyFrom(ctx, d.from)
+			_, _ = m.copyFrom(ctx, d.from)
 		}
 		m.SetComplete(true)
 	}
 }
 
-// maxSources is how many members are asked for a complete copy.
-const maxSources = 8
+const (
+	// maxSources is how many members are asked for a complete copy.
+	maxSources = 8
+	// maxPasses is how often in a row they are asked.
+	maxPasses = 8
+)
 
 // complete completes our copy, if it can. When all members start together none has a complete one. Then it
-// is that of the oldest members together, once no other seed can answer.
+// is that of the oldest members together, once none of us waits for another one.
 func (m *Maps) complete(ctx context.Context) {
 	copied := make(map[swim.ID]bool)
 	for pass := 0; !m.IsComplete(); pass++ {
-		isSearching := m.cfg.IsSearching() // before, or a seed could answer between the two
+		isWaiting := m.isWaiting() // before, or a seed could answer between the two
 		sources := m.cluster.Members().Active()
 		slices.SortFunc(sources, func(a, b swim.ID) int { return cmp.Compare(a.Generation(), b.Generation()) })
 		hasAll := len(sources) > 0
 		for _, id := range sources[:min(len(sources), maxSources)] {
-			if copied[id] = copied[id] || m.copyFrom(ctx, id) == nil; m.IsComplete() {
+			if copied[id] {
+				continue
+			}
+			flags, err := m.copyFrom(ctx, id)
+			if m.IsComplete() {
 				return
 			}
-			hasAll = hasAll && copied[id]
+			copied[id] = err == nil && flags&flagWaiting == 0
+			hasAll, isWaiting = hasAll && err == nil, isWaiting || flags&flagWaiting != 0
 		}
 		switch {
 		case !hasAll:
 			return
-		case pass > 0 && !isSearching:
+		case pass > 0 && !isWaiting:
 			m.SetComplete(true)
+		case pass == maxPasses: // the next digest leads here again
+			return
 		case sleep(ctx, m.cfg.RoundTrip/2, nil) != nil: // more members may be about to appear
 			return
 		}
 	}
 }
 
-// copyFrom gets all entries of a member of any version.
-func (m *Maps) copyFrom(ctx context.Context, id swim.ID) error {
-	_, err := m.repair(ctx, id, false)
+// copyFrom gets all entries of a member of any version, and returns its flags.
+func (m *Maps) copyFrom(ctx context.Context, id swim.ID) (flags byte, err error) {
+	flags, err = m.repair(ctx, id, false)
 	switch {
 	case errors.Is(err, errRefused):
-		return nil
+		return flags, nil
 	case errors.Is(err, courier.ErrOlder):
 		if err = m.cluster.Exchange(ctx, id, replica.WantAll()); err == nil {
 			m.SetComplete(true)
 		}
 	}
-	return err
+	return flags, err
 }
 
-// repair makes our copy and that of a member equal, and reports whether that member stays. With
+// repair makes our copy and that of a member equal, and returns the flags of its answers together. With
 // unlessJoining it leaves that to a member that is still copying, or the entries would travel twice.
-func (m *Maps) repair(ctx context.Context, with swim.ID, unlessJoining bool) (stays bool, err error) {
+func (m *Maps) repair(ctx context.Context, with swim.ID, unlessJoining bool) (all byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, longestRepair*max(m.cfg.RoundTrip, time.Second/2))
 	defer cancel()
 	var r *replica.Repair
@@ -167,28 +197,30 @@ func (m *Maps) repair(ctx context.Context, with swim.ID, unlessJoining bool) (st
 	for question != nil {
 		answer, flags, err := m.call(ctx, with, question)
 		if err != nil || unlessJoining && flags&flagComplete == 0 {
-			return false, err
+			return 0, err
 		}
-		isComplete, stays = isComplete && m.isCompleteAt(with, flags), flags&flagLeaving == 0
+		isComplete, all = isComplete && m.isCompleteAt(with, flags), all|flags
 		m.With(func(*replica.Store) {
 			if err = r.Handle(m.cfg.Now(), answer); err == nil {
 				question = r.Next(m.cfg.Now())
 			}
 		})
 		if err != nil {
-			return false, err
+			return 0, err
 		}
 	}
 	if isComplete {
 		m.SetComplete(true)
+	} else if !m.IsComplete() {
+		m.sources.note(with, true)
 	}
 	if r.Refused {
-		return false, errRefused
+		return all, errRefused
 	}
-	if stays {
+	if all&flagLeaving == 0 {
 		m.out.markSafe(writes)
 	}
-	return stays, nil
+	return all, nil
 }
 
 // longestRepair is after how many round trips a slow member makes way for another. What has arrived until

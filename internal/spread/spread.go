@@ -63,6 +63,11 @@ func (all Members) Active() (ids []swim.ID) {
 	return ids
 }
 
+func (all Members) isDown(id swim.ID) bool {
+	m := all[id.Addr()]
+	return m.ID == id && m.State == swim.Down
+}
+
 // anyDown reports whether a member is down. It may only be out of our reach.
 func (all Members) anyDown() bool {
 	for _, m := range all {

@@ -1,0 +1,47 @@
+package spread
+
+import (
+	"sync"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// sources are the members that we have heard while our copy was not that of a cluster.
+type sources struct {
+	mu     sync.Mutex
+	copied map[swim.ID]bool // whether we have their entries
+}
+
+// maxNoted is how many sources are noted. The first ones are those that let us in.
+const maxNoted = 64
+
+func (s *sources) note(id swim.ID, isCopied bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.copied == nil {
+		s.copied = make(map[swim.ID]bool)
+	}
+	if was, isKnown := s.copied[id]; isKnown || len(s.copied) < maxNoted {
+		s.copied[id] = was || isCopied
+	}
+}
+
+func (s *sources) clear() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.copied = nil
+}
+
+// hasLost reports whether the oldest source that matters went down before we had its entries. An older one
+// that we have copied would have had them, too.
+func (s *sources) hasLost(isDown func(swim.ID) bool) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	var oldest swim.ID
+	for id, isCopied := range s.copied {
+		if (isCopied || isDown(id)) && (oldest == swim.ID{} || id.Generation() < oldest.Generation()) {
+			oldest = id
+		}
+	}
+	return oldest != swim.ID{} && !s.copied[oldest]
+}
