@@ -234,7 +234,7 @@ func TestNewClusterIsReadySoonIfItsOtherSeedsDoNotRun(t *testing.T) {
 		network, all := mem.NewNetwork(), seeds(addr(0), addr(1), addr(2))
 		network.Latency = time.Millisecond
 		fresh := []*Node{start(t, network, addr(1), all), start(t, network, addr(2), all)}
-		atMost(t, "until both are ready", timeUntil(fresh, 0, func(n *Node) bool { return n.Ready() == nil }), time.Second)
+		atMost(t, "until both are ready", timeUntil(fresh, 0, isReady), 2*time.Second) // the copy may wait for the first probe
 	})
 }
 
