@@ -10,9 +10,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"os"
 	"slices"
-	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -251,17 +252,55 @@ func TestMiddlewareThatCannotFlushLosesNoAnswer(t *testing.T) {
 	}
 }
 
-func TestReadingMadeUpMapsDoesNotFillTheMemory(t *testing.T) {
-	node, _ := pair(t)
-	h := admin.New(node, admin.Options{})
-	read := func(name string) int { return serve(h, "GET", "http://localhost/api/v1/maps/"+name, "").Code }
-	if got := read(strings.Repeat("x", 1<<20+1)); got != http.StatusTooManyRequests {
-		t.Errorf("a long name: %d", got)
+func TestClosedNodeDoesNotLookHealthy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node, _ := pair(t)
+		h := admin.New(node, admin.Options{})
+		check(t, node.Close())
+		synctest.Wait()
+		for _, path := range []string{"/livez", "/readyz", "/api/v1/self", "/api/v1/overview"} {
+			if got := serve(h, "GET", "http://localhost"+path, "").Code; got != http.StatusServiceUnavailable {
+				t.Errorf("%s: %d", path, got)
+			}
+		}
+	})
+}
+
+// A stalled client reads nothing until the deadline of the write, or until it is told to go on.
+type stalled struct {
+	*httptest.ResponseRecorder
+	deadline atomic.Pointer[time.Time]
+	goesOn   atomic.Bool
+}
+
+func (s *stalled) SetWriteDeadline(at time.Time) error {
+	s.deadline.Store(&at)
+	return nil
+}
+
+func (s *stalled) Write(b []byte) (int, error) {
+	for !s.goesOn.Load() {
+		if time.Sleep(time.Millisecond); time.Now().After(*s.deadline.Load()) {
+			return 0, os.ErrDeadlineExceeded
+		}
 	}
-	for i := range 4096 {
-		read(strconv.Itoa(i))
-	}
-	if known, other := read("0"), read("other"); known != http.StatusOK || other != http.StatusTooManyRequests {
-		t.Errorf("a known name: %d, another: %d", known, other)
+	return s.ResponseRecorder.Write(b)
+}
+
+func TestStreamHasTheLastEventsOrEndsSoonAfterClose(t *testing.T) {
+	for _, goesOn := range []bool{false, true, true, true, true, true} {
+		synctest.Test(t, func(t *testing.T) {
+			node, _ := pair(t)
+			h, w, began := admin.New(node, admin.Options{}), &stalled{ResponseRecorder: httptest.NewRecorder()}, time.Now()
+			time.AfterFunc(time.Second, func() {
+				check(t, errors.Join(node.SetTag("state", "last"), node.Close()))
+				time.Sleep(time.Second / 10)
+				w.goesOn.Store(goesOn)
+			})
+			h.ServeHTTP(w, httptest.NewRequest("GET", "http://localhost/api/v1/events", nil))
+			if took := time.Since(began); took > 3*time.Second || strings.Contains(w.Body.String(), "last") != goesOn {
+				t.Errorf("after %v: %s", took, w.Body)
+			}
+		})
 	}
 }

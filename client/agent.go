@@ -5,8 +5,10 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie"
@@ -16,6 +18,9 @@ import (
 // ChangeTags sets and removes tags of an agent until it restarts, and returns all of them. Other programs
 // answer 501.
 func (c *Client) ChangeTags(ctx context.Context, set map[string]string, unset []string) (map[string]string, error) {
+	if err := checkText(slices.Concat(slices.Collect(maps.Keys(set)), slices.Collect(maps.Values(set)), unset)...); err != nil {
+		return nil, err
+	}
 	return post[map[string]string](ctx, c, "/api/v1/tags", api.TagsRequest{Set: set, Unset: unset})
 }
 

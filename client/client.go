@@ -12,11 +12,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"mime"
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/escape"
@@ -129,12 +132,40 @@ func (c *Client) open(ctx context.Context, method, path string, body any) (io.Re
 		return nil, err
 	}
 	if resp.StatusCode/100 == 2 {
+		if err := checkOrigin(resp, method, path); err != nil {
+			resp.Body.Close()
+			return nil, err
+		}
 		return resp.Body, nil
 	}
 	defer resp.Body.Close()
 	var f api.Failure
 	_ = json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&f) // other answers have no reason
 	return nil, &Error{Status: resp.StatusCode, Reason: strings.TrimPrefix(f.Error, "selkie: ")}
+}
+
+// checkOrigin returns an error if a success is not that of our request: a redirect has turned it into a GET,
+// or something other than the API has answered.
+func checkOrigin(resp *http.Response, method, path string) error {
+	if resp.Request != nil && resp.Request.Method != method {
+		return fmt.Errorf("client: invalid answer: the request was redirected to %s and not carried out", resp.Request.URL.Redacted())
+	}
+	kind, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
+	isOfAPI := strings.HasPrefix(path, "/api/") || strings.HasPrefix(path, "/-/")
+	if isOfAPI && !slices.Contains([]string{"application/json", "application/jsonl", "text/event-stream"}, kind) {
+		return fmt.Errorf("client: invalid answer: its type is %q, so the API may be below another path", kind)
+	}
+	return nil
+}
+
+// checkText returns an error for a key or tag that JSON would change.
+func checkText(texts ...string) error {
+	for _, text := range texts {
+		if !utf8.ValidString(text) {
+			return fmt.Errorf("client: %q is not UTF-8, which the API cannot carry: %w", text, errors.ErrUnsupported)
+		}
+	}
+	return nil
 }
 
 func decode(text []byte, result any) error {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -26,6 +27,7 @@ func mustNew(t *testing.T, endpoint string) *Client {
 func answering(t *testing.T, status int, body string) *Client {
 	t.Helper()
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(status)
 		fmt.Fprint(w, body)
 	}))
@@ -103,5 +105,48 @@ func TestInvalidLineOfAStreamIsAnError(t *testing.T) {
 	}
 	if last == nil {
 		t.Error("the line was skipped")
+	}
+}
+
+func TestSuccessOfSomethingElseIsAnError(t *testing.T) {
+	mux := http.NewServeMux()
+	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "the program's own page") })
+	mux.Handle("/moved/", http.RedirectHandler("/entries", http.StatusMovedPermanently))
+	mux.HandleFunc("/entries", func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("Content-Type", "application/json") })
+	s := httptest.NewServer(mux)
+	defer s.Close()
+	for prefix, want := range map[string]string{"": "another path", "/moved": "redirected"} {
+		if err := mustNew(t, s.URL+prefix).Write(t.Context(), "m", Entry{Key: "k"}); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("a write below %q: %v", prefix, err)
+		}
+	}
+	var failed error
+	for _, failed = range mustNew(t, s.URL).Events(t.Context()) {
+	}
+	if failed == nil {
+		t.Error("the events of a page end without an error")
+	}
+}
+
+func TestKeysThatJSONWouldChangeAreRefused(t *testing.T) {
+	c, bad := answering(t, http.StatusOK, `{"synced":true}`), Entry{Key: "\xff"}
+	_, tags := c.ChangeTags(t.Context(), map[string]string{"k": bad.Key}, nil)
+	for _, err := range []error{c.Write(t.Context(), "m", bad), c.WriteSync(t.Context(), "m", bad, 0), tags} {
+		if !errors.Is(err, errors.ErrUnsupported) {
+			t.Errorf("got %v", err)
+		}
+	}
+}
+
+func TestEventKeepsItsMemberInJSON(t *testing.T) {
+	var e Event
+	err := json.Unmarshal([]byte(`{"kind":"up","addr":"10.0.0.1:1","generation":1,"state":"alive"}`), &e)
+	for range 2 {
+		var again Event
+		text, failed := json.Marshal(e)
+		if err := errors.Join(err, failed, json.Unmarshal(text, &again)); err != nil || again.Member.ID != e.Member.ID || again.Kind != "up" {
+			t.Errorf("%s: %v", text, err)
+		}
+		e.Raw = nil
 	}
 }

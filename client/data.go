@@ -46,8 +46,11 @@ func (c *Client) WatchMap(ctx context.Context, name string) iter.Seq2[Entry, err
 	return stream[Entry](ctx, c, http.MethodGet, mapPath(name)+"?watch=true", nil, "")
 }
 
-// Write sets an entry of a shared map, or deletes it if e.Deleted is set.
+// Write sets an entry of a shared map, or deletes it if e.Deleted is set. The key has to be UTF-8.
 func (c *Client) Write(ctx context.Context, name string, e Entry) error {
+	if err := checkText(e.Key); err != nil {
+		return err
+	}
 	return c.Call(ctx, http.MethodPost, mapPath(name), api.WriteRequest{Key: e.Key, Value: e.Value, Deleted: e.Deleted}, nil)
 }
 
@@ -55,6 +58,9 @@ func (c *Client) Write(ctx context.Context, name string, e Entry) error {
 // means 10 seconds. After it the status is 504. The error wraps [errors.ErrUnsupported] if an agent is too
 // old to wait. In both cases the write is not undone.
 func (c *Client) WriteSync(ctx context.Context, name string, e Entry, timeout time.Duration) error {
+	if err := checkText(e.Key); err != nil {
+		return err
+	}
 	req := api.WriteRequest{Key: e.Key, Value: e.Value, Deleted: e.Deleted, Sync: true, TimeoutSeconds: timeout.Seconds()}
 	written, err := post[api.Written](ctx, c, mapPath(name), req)
 	if err == nil && !written.Synced {

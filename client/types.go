@@ -84,6 +84,19 @@ func (e *Event) UnmarshalJSON(text []byte) error {
 	return errors.Join(json.Unmarshal(text, (*fields)(e)), json.Unmarshal(text, &e.Member))
 }
 
+// MarshalJSON returns Raw, which has the member too, or else the other fields.
+func (e Event) MarshalJSON() ([]byte, error) {
+	if e.Raw != nil {
+		return e.Raw, nil
+	}
+	type fields Event
+	merged, err := api.Merge(fields(e), e.Member)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(merged)
+}
+
 // A MemberRef names a member.
 type MemberRef struct {
 	Name string `json:"name"` // the address if it has none

@@ -88,6 +88,7 @@ func hostileAgent(t *testing.T) socket.Endpoint {
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
 		if v, ok := answers[r.URL.Path]; ok {
 			_ = json.NewEncoder(w).Encode(v)
 			return
@@ -96,6 +97,7 @@ func hostileAgent(t *testing.T) socket.Endpoint {
 		_ = json.NewEncoder(w).Encode(api.Failure{Error: bad})
 	})
 	mux.HandleFunc("/api/v1/events", func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/event-stream")
 		for _, e := range []map[string]any{
 			{"kind": "snapshot", "members": []any{member}},
 			{"kind": bad, "self": true},

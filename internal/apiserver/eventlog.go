@@ -99,6 +99,15 @@ func (l *EventLog) await() {
 // Ended returns a channel that is closed after the last event.
 func (l *EventLog) Ended() <-chan struct{} { return l.ended }
 
+func (l *EventLog) hasEnded() bool {
+	select {
+	case <-l.ended:
+		return true
+	default:
+		return false
+	}
+}
+
 // begin sets the members of the first snapshot.
 func (l *EventLog) begin(members []selkie.Member) {
 	l.mu.Lock()

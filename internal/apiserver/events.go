@@ -21,6 +21,7 @@ func (s *Server) getEvents(w http.ResponseWriter, r *http.Request) {
 func (s *Server) sendEvents(w stream, r *http.Request) {
 	next, known := s.events.resume(r.Header.Get("Last-Event-ID"))
 	for {
+		isLast := s.events.hasEnded() // before, or the last events could come between the two
 		events, more, complete := s.events.after(next)
 		if !known {
 			events, complete = nil, false
@@ -42,7 +43,7 @@ func (s *Server) sendEvents(w stream, r *http.Request) {
 			next, known = number, true
 			continue
 		}
-		if w.flush() != nil {
+		if w.flush() != nil || isLast {
 			return
 		}
 		select {
@@ -52,7 +53,6 @@ func (s *Server) sendEvents(w stream, r *http.Request) {
 				return
 			}
 		case <-s.events.ended:
-			return
 		case <-r.Context().Done():
 			return
 		}

@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"strings"
-	"sync"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
@@ -18,12 +16,7 @@ import (
 // getMap answers with one entry of a map, with all entries, or with a stream of all
 // entries and their changes.
 func (s *Server) getMap(w http.ResponseWriter, r *http.Request) {
-	name := strings.Clone(r.PathValue("map")) // without the rest of the request
-	if s.cfg.ReadOnly && !s.mapNames.add(name) {
-		Refuse(w, http.StatusTooManyRequests, "too many different maps were read through this read-only API")
-		return
-	}
-	m, query := s.node.Map(name), r.URL.Query()
+	m, query := s.node.Map(r.PathValue("map")), r.URL.Query()
 	switch {
 	case query.Has("key"):
 		key := query.Get("key")
@@ -50,37 +43,6 @@ func watchMap(ctx context.Context, out stream, m *selkie.Map) {
 			return // the client is gone
 		}
 	}
-}
-
-// Limits of mapNames.
-const (
-	maxMapNames     = 4096
-	maxMapNameBytes = 1 << 20
-)
-
-// mapNames are the maps that clients have read. A node keeps every map that was opened, even an empty one,
-// and reading must not fill its memory.
-type mapNames struct {
-	mu    sync.Mutex
-	known map[string]bool
-	bytes int
-}
-
-// add reports whether a name is known, or there was room for it.
-func (n *mapNames) add(name string) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.known[name] {
-		return true
-	}
-	if len(n.known) == maxMapNames || n.bytes+len(name) > maxMapNameBytes {
-		return false
-	}
-	if n.known == nil {
-		n.known = make(map[string]bool)
-	}
-	n.known[name], n.bytes = true, n.bytes+len(name)
-	return true
 }
 
 func (s *Server) postMap(w http.ResponseWriter, r *http.Request) {

@@ -47,7 +47,6 @@ type Server struct {
 	handler http.Handler
 
 	streams   atomic.Int64 // running streams
-	mapNames  mapNames
 	versions  versions
 	surveying sync.Mutex
 	beat      heartbeat
@@ -67,7 +66,7 @@ func New(node *selkie.Node, cfg Config) *Server {
 		guarded.Handle(pattern, handler)
 	}
 	mux := http.NewServeMux()
-	mux.Handle("/", s.guard.admit(guarded))
+	mux.Handle("/", s.guard.admit(s.whileOpen(guarded)))
 	for pattern, handler := range s.probes() {
 		mux.Handle(pattern, handler)
 	}
@@ -124,7 +123,19 @@ func (s *Server) guardedRoutes() Routes {
 }
 
 func (s *Server) probes() Routes {
-	return Routes{"GET /livez": s.getLive, "GET /readyz": s.getReady}
+	return Routes{"GET /livez": s.whileOpen(http.HandlerFunc(s.getLive)), "GET /readyz": s.getReady}
+}
+
+// whileOpen refuses requests once the node of a program is closed, or they would show its last state as the
+// present one. An agent ends with its node.
+func (s *Server) whileOpen(h http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if s.cfg.Events == nil && s.events.hasEnded() {
+			Refuse(w, http.StatusServiceUnavailable, "the node is closed")
+			return
+		}
+		h.ServeHTTP(w, r)
+	}
 }
 
 const readOnly = "this admin API is read-only: its program has not set admin.Options.AllowChanges"
