@@ -71,7 +71,7 @@ const (
 	flagComplete = 1 << iota // the member has the maps of its cluster
 	flagLeaving
 	flagWasAlone // with flagComplete: it found no cluster, and has not copied the maps of one since
-	flagWaiting  // without flagComplete: it knows of a seed or a lost member that may have the maps
+	flagWaiting  // without flagComplete: it knows of a seed or a member that may have the maps
 )
 
 // maxWrites is how many writes wait for a slow member. Beyond that it catches up by a repair.
@@ -181,10 +181,10 @@ func (m *Maps) answer(question []byte) (answer []byte, err error) {
 		return nil, errMalformed
 	}
 	m.checkClock(question)
-	flags := byte(0)
-	if m.IsComplete() { // before the store answers
+	flags, isWaiting := byte(0), !m.IsComplete() && m.isWaiting()
+	if m.IsComplete() { // after the wait may have ended, and before the store answers
 		flags |= flagComplete
-	} else if m.isWaiting() {
+	} else if isWaiting {
 		flags |= flagWaiting
 	}
 	if m.wasAlone.Load() {

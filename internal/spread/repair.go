@@ -69,11 +69,12 @@ func (m *Maps) Heard(from swim.ID) {
 
 // HasLostSource reports whether a member that may have the entries of the cluster went down before we had
 // them. It does not wait.
-func (m *Maps) HasLostSource(isDown func(swim.ID) bool) bool { return m.sources.hasLost(isDown) }
+func (m *Maps) HasLostSource(isDown func(swim.ID) bool) bool { return m.sources.lacks(isDown) }
 
-// isWaiting reports whether we know of a member or a seed that may have more than the active members.
+// isWaiting reports whether we know of a member or a seed that may have more than those that we have
+// copied.
 func (m *Maps) isWaiting() bool {
-	return m.cfg.IsSearching() || m.sources.hasLost(m.cluster.Members().isDown)
+	return m.cfg.IsSearching() || m.sources.lacks(m.cluster.Members().hasNotLeft)
 }
 
 // SetAlone says that there is no cluster to copy from.

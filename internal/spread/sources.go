@@ -12,7 +12,7 @@ type sources struct {
 	copied map[swim.ID]bool // whether we have their entries
 }
 
-// maxNoted is how many sources are noted. The first ones are those that let us in.
+// maxNoted is how many sources are noted before we have copied them. The first ones are those that let us in.
 const maxNoted = 64
 
 func (s *sources) note(id swim.ID, isCopied bool) {
@@ -21,7 +21,7 @@ func (s *sources) note(id swim.ID, isCopied bool) {
 	if s.copied == nil {
 		s.copied = make(map[swim.ID]bool)
 	}
-	if was, isKnown := s.copied[id]; isKnown || len(s.copied) < maxNoted {
+	if was, isKnown := s.copied[id]; isKnown || len(s.copied) < maxNoted || isCopied && len(s.copied) < 2*maxNoted {
 		s.copied[id] = was || isCopied
 	}
 }
@@ -32,14 +32,14 @@ func (s *sources) clear() {
 	s.copied = nil
 }
 
-// hasLost reports whether the oldest source that matters went down before we had its entries. An older one
-// that we have copied would have had them, too.
-func (s *sources) hasLost(isDown func(swim.ID) bool) bool {
+// lacks reports whether we lack the entries of a source that matters, and have copied no older one, which
+// would have had them too.
+func (s *sources) lacks(matters func(swim.ID) bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var oldest swim.ID
 	for id, isCopied := range s.copied {
-		if (isCopied || isDown(id)) && (oldest == swim.ID{} || id.Generation() < oldest.Generation()) {
+		if (isCopied || matters(id)) && (oldest == swim.ID{} || id.Generation() < oldest.Generation()) {
 			oldest = id
 		}
 	}

@@ -63,9 +63,10 @@ func (all Members) Active() (ids []swim.ID) {
 	return ids
 }
 
-func (all Members) isDown(id swim.ID) bool {
+// hasNotLeft reports whether an identity is that of a member that is active or down.
+func (all Members) hasNotLeft(id swim.ID) bool {
 	m := all[id.Addr()]
-	return m.ID == id && m.State == swim.Down
+	return m.ID == id && m.State != swim.Left
 }
 
 // anyDown reports whether a member is down. It may only be out of our reach.
