@@ -297,7 +297,7 @@ func TestStreamHasTheLastEventsOrEndsSoonAfterClose(t *testing.T) {
 				time.Sleep(time.Second / 10)
 				w.goesOn.Store(goesOn)
 			})
-			h.ServeHTTP(w, httptest.NewRequest("GET", "http://localhost/api/v1/events", nil))
+			h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "http://localhost/api/v1/events", nil))
 			if took := time.Since(began); took > 3*time.Second || strings.Contains(w.Body.String(), "last") != goesOn {
 				t.Errorf("after %v: %s", took, w.Body)
 			}
