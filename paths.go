@@ -195,6 +195,20 @@ func (p *paths) candidates() []reach.Witness {
 	return append(sample, others...)
 }
 
+// awaitsSecondWitness reports whether one member has answered us, and another is still to be introduced. A fault that
+// shows with the first alone may be its own.
+func (p *paths) awaitsSecondWitness() bool {
+	reached, awaited := 0, false
+	for m := range p.core.Known() {
+		if m.Active() && p.core.Reached(m.ID) {
+			reached++
+		} else if m.State == Alive {
+			awaited = true
+		}
+	}
+	return reached == 1 && awaited
+}
+
 // finish ends a round, and reports what is broken.
 func (p *paths) finish(results []reach.Trial) {
 	for _, t := range results {
@@ -205,6 +219,9 @@ func (p *paths) finish(results []reach.Trial) {
 		}
 	}
 	p.monitor.Finish(p.clock(), results)
+	if p.awaitsSecondWitness() {
+		p.monitor.Postpone()
+	}
 	r := p.monitor.Report(reach.Self{Advertised: p.self.ID.Addr().AddrPort(), Bound: p.bound})
 	now := time.Now()
 	p.problems.set(now, ProblemUnreachable, r.Unreachable)

@@ -327,3 +327,19 @@ func TestJoinersNameTheSeedWhoseMapsTheyCannotGet(t *testing.T) {
 		}
 	})
 }
+
+// The first member asks the second as a seed before that runs, so its introduction comes late. Until then its only
+// witness is the third. In about one start of ten that lasts for three rounds of trials.
+func TestLoneWitnessWithAFaultIsOutweighedByAMemberThatIsIntroducedLate(t *testing.T) {
+	for range 50 {
+		onLAN(t, 0, func(t *testing.T, network *mem.Network, _ []*Node) {
+			network.Change(func(n *mem.Network) { n.CutStream = outOf(addr(2)) })
+			first := start(t, network, addr(0), seeds(addr(0), addr(1)))
+			time.Sleep(1050 * time.Millisecond)
+			start(t, network, addr(1), seeds(addr(0), addr(1)))
+			time.Sleep(800 * time.Millisecond)
+			start(t, network, addr(2), seeds(addr(0), addr(1)))
+			stayWell(t, noticeTime, first)
+		})
+	}
+}

@@ -175,6 +175,9 @@ func (m *Monitor) Finish(now swim.Instant, trials []Trial) {
 	m.due = now.Add(wait)
 }
 
+// Postpone lets the next round wait for a witness that will soon be there.
+func (m *Monitor) Postpone() { m.due = max(m.due, m.ended.Add(Pause/2)) }
+
 // take takes the trials with living witnesses, and reports whether the path is closer to being broken.
 func (f *finding) take(path Path, living []Trial) bool {
 	failed := slices.DeleteFunc(slices.Clone(living), func(t Trial) bool { return !t.Outcomes[path].Fails() })
