@@ -127,7 +127,7 @@ func (d *detector[ID, Addr]) startProbe() {
 
 // nextTarget returns the next member to probe: our neighbour and the others in turns. Rule 3.2.
 func (d *detector[ID, Addr]) nextTarget() (slot uint32, any bool) {
-	if d.neighbourWasLast = !d.neighbourWasLast && d.cfg.LongestPause != Off; d.neighbourWasLast {
+	if d.neighbourWasLast = !d.neighbourWasLast && d.cfg.LongestPause != Off && !d.isTroubled(); d.neighbourWasLast {
 		if slot, any = d.members.findNeighbour(d.self.id, d.suspicions.mayBeNeighbour); any {
 			return slot, true
 		}
@@ -135,17 +135,27 @@ func (d *detector[ID, Addr]) nextTarget() (slot uint32, any bool) {
 	return d.nextInTurn()
 }
 
+// isTroubled reports whether a probe has failed lately, and our health makes probes rare. Many members may have
+// failed, so none is probed twice. With a [Config.DeafLimit] there is no hurry: the trouble is taken to be ours.
+func (d *detector[ID, Addr]) isTroubled() bool {
+	return d.cfg.DeafLimit == Off && d.health.score > 0 && d.health.isNetworkBad()
+}
+
 // nextInTurn returns the member whose turn it is, if there is any. Members that were never
 // reached get an introduction instead.
 func (d *detector[ID, Addr]) nextInTurn() (slot uint32, any bool) {
 	for range 2 * d.members.numActive() { // to the end of the next round
-		slot, _ = d.members.nextActive()
-		if d.members.at(slot).isReached() {
-			return slot, true
+		next, _ := d.members.nextActive()
+		switch r := d.members.at(next); {
+		case !r.isReached():
+			d.introductions.introduce(next, false)
+		case !d.isTroubled() || !d.suspicions.weAccuse(r) || d.members.numSuspects() == d.members.numActive():
+			return next, true
+		case !any:
+			slot, any = next, true
 		}
-		d.introductions.introduce(slot, false)
 	}
-	return 0, false
+	return slot, any
 }
 
 // handleIndirectTimer has some members ping the target, too, because the fault may lie

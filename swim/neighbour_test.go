@@ -96,3 +96,19 @@ func TestSuspectStaysNeighbourOnlyWhileWeHearOthers(t *testing.T) {
 	g.health.noteHeard()
 	equal(t, "somebody was heard", g.suspicions.mayBeNeighbour(g.record("b")), true)
 }
+
+// Rule 3.2: without a DeafLimit, a member whose probes all fail suspects another member with each of them.
+func TestLastSurvivorProbesNobodyTwice(t *testing.T) {
+	others := []string{"b", "c", "d", "e", "f", "g"}
+	c := newCluster(t, Config{DeafLimit: Off, SuspicionFactor: 100}, append([]string{"a"}, others...)...)
+	c.form()
+	c.run(30e9)
+	for _, name := range others {
+		c.crash(name)
+	}
+	a := c.core("a")
+	for a.Stats().Suspect < len(others) {
+		c.run(1e9)
+	}
+	equal(t, "failed probes", a.Stats().ProbesFailed, uint64(len(others)))
+}
