@@ -10,7 +10,7 @@ require (
 require github.com/armon/go-metrics v0.4.1
 
 require (
-	github.com/golang/snappy v1.0.0
+	github.com/golang/snappy v0.0.4
 	github.com/hashicorp/go-immutable-radix v1.0.0 // indirect
 	github.com/hashicorp/golang-lru v0.5.0 // indirect
 )
