@@ -31,9 +31,8 @@ type host interface {
 	send(to target, content []byte)
 	// isBehind reports whether gossip waits for the transport.
 	isBehind() bool
-	// probing reports whether the transport is writing a ping or an answer, and whether the last one took so
-	// long that the four of an indirect ping outlast a probe.
-	probing() (isBusy, isTooSlow bool)
+	// probing reports whether the transport is writing a ping or an answer, and how long the last one took.
+	probing() (isBusy bool, took time.Duration)
 	notify(kind NodeEventType, node *Node)
 	conflict(existing, other *Node)
 	pinged(node *Node, roundTrip time.Duration, payload []byte)
@@ -60,14 +59,18 @@ type bridge struct {
 	out    *swim.Outbox[identity]
 	codec  codec
 
+	longestPause time.Duration // of the core, unless that is turned off
+
 	self  self
 	peers peers
 	pings pings
 	tasks []task // the earliest first
 
-	holdsGossip bool // no round begins, see holdGossip
+	holdsGossip bool         // no round begins, see holdGossip
+	slowAck     swim.Instant // when the last came; 0 if that is long ago, see noteLag
 
 	isCatchUpDue bool
+	hasCaughtUp  bool // or is about to, since the last Join
 	readings     readings
 }
 
@@ -77,8 +80,13 @@ func newBridge(c *Config, own *mlwire.Member, h host, log *logger, clock func() 
 	b.self.describe(own)
 	b.peers.byName = map[string]*peer{}
 	b.pings.last = rnd.Uint32N(1 << 15) // acks for an earlier process at this address should not count
-	b.codec = codec{self: &b.self, peers: &b.peers, pings: &b.pings, clock: clock, host: h}
-	b.core, err = swim.New(b.self.id, c.protocol(), &b.codec, rnd)
+	protocol := c.protocol()
+	b.longestPause = protocol.LongestPause
+	b.codec = codec{self: &b.self, peers: &b.peers, pings: &b.pings, clock: clock, pacer: &pacer{
+		host: h, pings: &b.pings, clock: clock, health: func() int { return b.readings.health },
+		period: protocol.Period, roundTrip: protocol.RoundTrip,
+	}}
+	b.core, err = swim.New(b.self.id, protocol, &b.codec, rnd)
 	return b, err
 }
 
@@ -89,6 +97,9 @@ func (b *bridge) runTimers() {
 			b.holdGossip()
 		}
 		b.core.HandleTimer(event, b.out)
+		if id, isUnanswered := b.core.Probing(); event.Kind == swim.TimerIndirect && isUnanswered && b.slowAck != 0 {
+			b.out.Dials = append(b.out.Dials, id) // the core does not, see noteLag
+		}
 		b.flush()
 	}
 	b.runTasks()
@@ -143,7 +154,7 @@ func (b *bridge) handleNotification(n *swim.Notification[identity]) {
 		b.peers.setState(p, StateAlive, b.out.Now())
 		b.host.notify(NodeJoin, p.node)
 	case swim.NotifySuspect:
-		p.since = b.out.Now()
+		p.since, p.wantedConfirmations = b.out.Now(), b.core.Config().Confirmations
 		count(b.config.MetricLabels, 1, "msg", "suspect")
 		if !n.Cause.Gossiped {
 			b.log.printf("INFO", "Suspect %q has failed, no acks received", p.Name)

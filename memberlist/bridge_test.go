@@ -24,6 +24,8 @@ type rig struct {
 	now    swim.Instant
 	events []string
 	sent   []mlwire.Message
+
+	catchUps int
 }
 
 func newRig(t *testing.T) *rig {
@@ -37,8 +39,8 @@ func member(name string, incarnation uint32) *mlwire.Member {
 	return &mlwire.Member{Name: name, Addr: []byte{192, 0, 2, name[0]}, Port: 7946, Meta: []byte("m"), Vsn: []byte{1, 5, 2, 0, 0, 0}, Incarnation: incarnation}
 }
 
-func (r *rig) probing() (bool, bool) { return false, false }
-func (r *rig) isBehind() bool        { return false }
+func (r *rig) probing() (bool, time.Duration) { return false, 0 }
+func (r *rig) isBehind() bool                 { return false }
 
 func (r *rig) send(_ target, content []byte) {
 	var err error
@@ -54,7 +56,7 @@ func (r *rig) conflict(n, _ *Node)               { r.events = append(r.events, "
 func (*rig) pinged(*Node, time.Duration, []byte) {}
 func (*rig) dial(identity, target)               {}
 func (*rig) rejoin(target)                       {}
-func (*rig) catchUp()                            {}
+func (r *rig) catchUp()                          { r.catchUps++ }
 func (*rig) verify(*mlwire.Member)               {}
 func (*rig) repair(target)                       {}
 

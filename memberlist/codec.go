@@ -15,7 +15,7 @@ type codec struct {
 	peers *peers
 	pings *pings
 	clock func() swim.Instant
-	host  host
+	pacer *pacer
 
 	header     header // of the next packet for the core
 	updates    []update
@@ -49,7 +49,7 @@ func (c *codec) Parse(_ []byte, p *swim.Packet[identity]) error {
 
 // Append appends the messages of a datagram, or nothing if the packet means nothing on this wire.
 func (c *codec) Append(b []byte, room int, p *swim.Packet[identity]) ([]byte, error) {
-	if c.isFutile(&p.Header) {
+	if c.pacer.isFutile(&p.Header) {
 		return b, nil
 	}
 	to := c.peers.byName[p.Header.Dst.name]
@@ -69,24 +69,25 @@ func (c *codec) Append(b []byte, room int, p *swim.Packet[identity]) ([]byte, er
 	}
 	for i := range p.Updates {
 		u := &p.Updates[i]
-		u.Sent = u.ID == to.id && u.State == swim.Alive && p.Header.Message != swim.MessageGossip || c.addUpdate(u)
+		switch {
+		case u.ID == to.id && u.State == swim.Alive && p.Header.Message != swim.MessageGossip, c.isStale(u, to):
+			u.Sent = true
+		default: // what a suspect is sent does not count, because it is probably dead
+			u.Sent = c.addUpdate(u) && (u.ID == to.id || !isNotice(p))
+		}
 	}
 	return c.compound.Append(b), nil
 }
 
-// isFutile reports whether a packet would only make the acks on a slow transport later still: it repeats a ping
-// while the transport is busy, or it belongs to an indirect ping that cannot be back in time.
-func (c *codec) isFutile(h *header) bool {
-	switch h.Message {
-	case swim.MessagePingReq, swim.MessageIndirectPing, swim.MessageNack:
-		isBusy, isTooSlow := c.host.probing()
-		return isTooSlow || isBusy && c.pings.repeats(h)
-	case swim.MessagePing:
-		isBusy, _ := c.host.probing()
-		return isBusy && c.pings.repeats(h)
-	default:
-		return false
-	}
+// isNotice reports whether a packet tells its receiver that it is suspected or gone.
+func isNotice(p *swim.Packet[identity]) bool {
+	return len(p.Updates) > 0 && p.Updates[0].ID == p.Header.Dst && p.Updates[0].State != swim.Alive
+}
+
+// isStale reports whether a member was gone long before we learnt of the receiver. The update has then waited for
+// want of receivers, and could only hit a later process of that name.
+func (c *codec) isStale(u *update, to *peer) bool {
+	return !u.State.Active() && to.began.Sub(c.peers.byName[u.ID.name].since) > newMemberTime
 }
 
 // message returns the message for the header of a packet, or nil. A packet to a
@@ -101,8 +102,12 @@ func (c *codec) message(p *swim.Packet[identity], to *peer) *mlwire.Message {
 		return &mlwire.Message{Kind: mlwire.Ack, SeqNo: h.Number}
 	case swim.MessageNack:
 		return &mlwire.Message{Kind: mlwire.Nack, SeqNo: h.Number}
+	case swim.MessagePing:
+		if !c.self.isActive() && c.pacer.isSlow(to) { // the goodbye goes alone
+			return nil
+		}
 	case swim.MessageGossip:
-		if len(p.Updates) == 0 || p.Updates[0].ID != h.Dst || p.Updates[0].State == swim.Alive {
+		if !isNotice(p) || to.isActive() && !c.pacer.allowNotice(to) {
 			return nil
 		}
 	}

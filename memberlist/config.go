@@ -241,7 +241,7 @@ func (c *Config) protocol() swim.Config {
 		Notify:          swim.Notify{Suspect: true},
 	}
 	if c.GossipInterval > 0 && c.GossipNodes > 0 {
-		cfg.Gossip = swim.Task{Every: clamp(c.GossipInterval, time.Millisecond, day), Num: min(c.GossipNodes, 64)}
+		cfg.Gossip = swim.Task{Every: clamp(c.GossipInterval, time.Millisecond, period), Num: min(c.GossipNodes, 64)}
 		cfg.LeaveTimeout = min(4*cfg.Gossip.Every, 2*time.Second)
 	}
 	return cfg

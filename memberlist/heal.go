@@ -2,6 +2,7 @@ package memberlist
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -16,8 +17,10 @@ var errStranger = errors.New("all of its other members are strangers")
 
 // isThere reports whether a process with the name of a member answers at its address.
 func (m *Memberlist) isThere(to Address) bool {
-	if _, err := m.ping(to, m.config.ProbeTimeout); err == nil {
-		return true
+	if !m.outbox.isSlow() {
+		if _, err := m.ping(to, m.config.ProbeTimeout); err == nil {
+			return true
+		}
 	}
 	var ping *mlwire.Message
 	if !m.step(func() { ping = m.bridge.self.ping(to.Name, m.bridge.pings.nextSeq()) }) {
@@ -29,10 +32,19 @@ func (m *Memberlist) isThere(to Address) bool {
 
 // pushPullWithMember is the periodic push/pull with one member.
 func (m *Memberlist) pushPullWithMember(to Address) {
-	if m.isThere(to) {
-		m.pushPullOrLog(to, false)
-	} else if m.ctx.Err() == nil {
-		m.log.printf("ERR", "Push/Pull with %q failed: it does not answer at %s", to.Name, to.Addr)
+	var err error
+	if began := time.Now(); m.isThere(to) {
+		err = m.pushPull(to, false)
+	} else {
+		measure(m.config.MetricLabels, began, "pushPullNode")
+		err = fmt.Errorf("it does not answer at %s", to.Addr)
+	}
+	m.logPushPull(to, err)
+}
+
+func (m *Memberlist) logPushPull(with Address, err error) {
+	if err != nil && m.ctx.Err() == nil {
+		m.log.printf("ERR", "Push/Pull with %q failed: %v", with.Name, err)
 	}
 }
 
@@ -56,9 +68,7 @@ func (m *Memberlist) heal(to Address, join bool) {
 	if err == nil {
 		err = m.pushPull(to, join)
 	}
-	if err != nil && m.ctx.Err() == nil {
-		m.log.printf("ERR", "Push/Pull with %q failed: %v", to.Name, err)
-	}
+	m.logPushPull(to, err)
 }
 
 // examine reads the list of a member, and tells nothing. It returns an error unless the member is alone, or of
@@ -118,12 +128,17 @@ func (m *Memberlist) repair(to target) {
 	})
 }
 
-// catchUpTime is after how long our refutation has spread.
-const catchUpTime = time.Second
+// catchUpTime returns after how long our refutation has spread.
+func (c *Config) catchUpTime() time.Duration {
+	if c.GossipInterval <= 0 {
+		return time.Second
+	}
+	return 5 * min(c.GossipInterval, time.Second/5)
+}
 
 // joined notes that a push/pull of a join has ended. It is news unless the other member knew us before.
 func (b *bridge) joined(wasKnown bool) {
-	if b.self.began = b.out.Now(); !wasKnown {
+	if b.self.began, b.hasCaughtUp = b.out.Now(), false; !wasKnown {
 		b.announce()
 	}
 }
@@ -134,8 +149,8 @@ func (b *bridge) catchUpSoon() {
 	if b.isCatchUpDue || !b.hasJustJoined() || b.config.PushPullInterval <= 0 {
 		return
 	}
-	b.isCatchUpDue = true
-	b.after(catchUpTime, func() {
+	b.isCatchUpDue, b.hasCaughtUp = true, true
+	b.after(b.config.catchUpTime(), func() {
 		if b.isCatchUpDue = false; b.self.isActive() {
 			b.host.catchUp()
 		}

@@ -23,9 +23,8 @@ func (m *Memberlist) send(to target, content []byte) {
 
 func (m *Memberlist) isBehind() bool { return m.outbox.queued[gossipTraffic].Load() > 0 }
 
-func (m *Memberlist) probing() (isBusy, isTooSlow bool) {
-	interval := m.config.ProbeInterval
-	return m.outbox.isBusy(probeTraffic), interval > 0 && time.Duration(m.outbox.probeWrite.Load()) > interval/4
+func (m *Memberlist) probing() (isBusy bool, took time.Duration) {
+	return m.outbox.isBusy(probeTraffic), time.Duration(m.outbox.took[probeTraffic].Load())
 }
 
 func (m *Memberlist) notify(kind NodeEventType, node *Node) { m.notifier.event(kind, node) }

@@ -24,7 +24,8 @@ func (m *Memberlist) Leave(timeout time.Duration) error {
 	}
 	if err := await(ctx, m.bridge.self.left); err != nil {
 		// An original waits for no ack, and is done after two rounds of gossip.
-		if m.ctx.Err() == nil && timeout >= 2*m.config.GossipInterval && isClosed(m.goodbyes.written) {
+		isSpread := timeout >= 2*m.config.GossipInterval || m.goodbyes.taken.Load() >= int64(transmissions(m.config.RetransmitMult, others+1))
+		if m.ctx.Err() == nil && isSpread && isClosed(m.goodbyes.written) {
 			return nil
 		}
 		return err
@@ -40,7 +41,7 @@ func (m *Memberlist) Leave(timeout time.Duration) error {
 // awaitGoodbye returns nil when a goodbye was written, or there is nobody to tell.
 func (m *Memberlist) awaitGoodbye(ctx context.Context, mayRepeat bool) error {
 	for repeated := false; ; repeated = true {
-		settled, others := m.goodbyes.settled(), m.sample(max(m.config.GossipNodes, 1))
+		settled, others := m.goodbyes.settled(), m.nextInTurn(max(m.config.GossipNodes, 1))
 		if len(others) == 0 {
 			return nil
 		}
@@ -69,18 +70,17 @@ func (m *Memberlist) awaitGoodbye(ctx context.Context, mayRepeat bool) error {
 // finishGoodbyes waits for the goodbyes that a slow transport still has, since the first may have gone to a dead
 // member. Their receivers were chosen among some others. If these leave too, it then tells members that stay.
 func (m *Memberlist) finishGoodbyes(ctx context.Context, others int) {
-	settled := m.goodbyes.settled()
-	if isClosed(settled) || m.NumMembers() == 0 {
+	if m.NumMembers() == 0 {
 		return
 	}
 	select {
-	case <-settled:
+	case <-m.goodbyes.settled():
 	case <-ctx.Done():
 	case <-time.After(m.config.patience()):
 	}
 	if m.NumMembers() < others && ctx.Err() == nil {
 		m.awaitSettled(ctx)
-		m.sayGoodbye(m.sample(max(m.config.GossipNodes, 1)))
+		m.sayGoodbye(m.nextInTurn(max(m.config.GossipNodes, transmissions(m.config.RetransmitMult, others+1), 1)))
 		m.awaitSettled(ctx)
 	}
 }

@@ -75,3 +75,31 @@ func TestLeaveWithoutAcksSucceedsInTheTimeThatAnOriginalNeeds(t *testing.T) {
 		})
 	}
 }
+
+func TestMemberThatStaysGetsEachGoodbyeWithoutGossip(t *testing.T) {
+	for range 5 {
+		inWorld(t, func(t *testing.T, w *world) {
+			all := w.cluster(6, func(m *machine) { m.conf.GossipNodes, m.conf.ProbeInterval = 0, time.Minute })
+			for _, m := range all[1:] {
+				go func() {
+					if err := errors.Join(m.Leave(time.Minute), m.Shutdown()); err != nil {
+						t.Error(err)
+					}
+				}()
+			}
+			if time.Sleep(3 * time.Second); all[0].NumMembers() != 1 {
+				t.Error(all[0].Members())
+			}
+		})
+	}
+}
+
+func TestLeaveSucceedsOnceTheGoodbyeWasWrittenAsOftenAsByAnOriginal(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		all := w.cluster(2, func(m *machine) { m.conf.RetransmitMult = 1 })
+		all[1].link.silent.Store(true)
+		if err := all[0].Leave(100 * time.Millisecond); err != nil {
+			t.Error(err)
+		}
+	})
+}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -179,17 +178,11 @@ func (m *Memberlist) NumMembers() (alive int) {
 	return alive + m.bridge.core.NumActive()
 }
 
-// sample returns up to n other members at random.
-func (m *Memberlist) sample(n int) (some []target) {
+// nextInTurn returns up to n other members.
+func (m *Memberlist) nextInTurn(n int) []target {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	all := m.bridge.peers.allActive()
-	for len(some) < min(n, len(all)) {
-		if to := all[rand.N(len(all))].target; !slices.Contains(some, to) {
-			some = append(some, to)
-		}
-	}
-	return some
+	return m.bridge.peers.nextInTurn(n)
 }
 
 // LocalNode returns a copy of this member as it is now.
@@ -233,12 +226,31 @@ func (m *Memberlist) UpdateNode(timeout time.Duration) error {
 		return late
 	}
 	if err == nil && told != nil {
+		if deadline, ok := ctx.Deadline(); ok {
+			defer time.AfterFunc(time.Until(deadline)/2, m.hurry).Stop()
+		}
 		err = await(ctx, told)
 	}
 	if err == nil {
 		m.notifier.events.wait(ctx)
 	}
 	return err
+}
+
+// hurry sends our alive message to as many members as it has transmissions left, unless the transport is the
+// reason that it has any.
+func (m *Memberlist) hurry() {
+	s := m.selectNodes()
+	m.step(func() {
+		self := &m.bridge.self
+		if self.told == nil || m.isBehind() {
+			return
+		}
+		for _, p := range m.bridge.draw(s, self.pending, swim.State.Active) {
+			m.send(p.target, self.alive)
+			self.noteSent()
+		}
+	})
 }
 
 // renewMeta asks the delegate. The channel is closed when the result was gossiped, or nil if it is.

@@ -65,7 +65,9 @@ func (b *bridge) handleAlive(m *mlwire.Member) {
 	case m.Incarnation > p.Incarnation:
 		changed := !bytes.Equal(p.Meta, m.Meta)
 		p.describe(m)
-		p.deadSince = 0
+		if p.deadSince = 0; state == swim.Suspect {
+			p.since = b.out.Now()
+		}
 		b.apply(p.record(swim.Alive), true)
 		count(b.config.MetricLabels, 1, "msg", "alive")
 		if changed {

@@ -24,7 +24,7 @@ func (b *bridge) observe() {
 	s, last := b.core.Stats(), &b.readings
 	b.observeProbe(s.Probes, s.Health)
 	for i := range b.out.Notifications {
-		if n := &b.out.Notifications[i]; isTimeout(n) && int(n.Cause.Confirmed) < b.core.Config().Confirmations {
+		if n := &b.out.Notifications[i]; isTimeout(n) && int(n.Cause.Confirmed) < b.peers.byName[n.Member.ID.name].wantedConfirmations {
 			count(b.config.MetricLabels, 1, "degraded", "timeout")
 		}
 	}

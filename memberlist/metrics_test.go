@@ -200,3 +200,28 @@ func TestCompressionIsCountedByAlgorithm(t *testing.T) {
 		}
 	}
 }
+
+func TestEachTimeoutOfAMemberThatIsCutOffIsDegraded(t *testing.T) {
+	s := newSink(t)
+	inWorld(t, func(t *testing.T, w *world) {
+		m := w.join(w.start(3, watch), w.cluster(3)[0])
+		time.Sleep(time.Minute)
+		m.link.silent.Store(true)
+		until(10*time.Minute, func() bool { return m.NumMembers() == 1 })
+		if timeouts := s.all("counter degraded.timeout"); len(timeouts) != 3 {
+			t.Error(timeouts)
+		}
+	})
+}
+
+func TestPushPullWithASilentMemberIsMeasured(t *testing.T) {
+	s := newSink(t)
+	inWorld(t, func(t *testing.T, w *world) {
+		partner := w.start(0)
+		w.join(w.start(1, watch, func(m *machine) { m.conf.ProbeInterval = 0 }), partner)
+		partner.link.silent.Store(true)
+		if time.Sleep(2 * time.Minute); s.last("sample pushPullNode") < 10_000 {
+			t.Error(s.all("sample pushPullNode"))
+		}
+	})
+}

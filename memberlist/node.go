@@ -49,7 +49,7 @@ type NodeState struct {
 	Node
 	Incarnation uint32
 	State       NodeStateType // unlike that of Node, it can be StateSuspect
-	StateChange time.Time     // when the member last joined, was suspected, died or left
+	StateChange time.Time     // when the member last joined, was suspected, refuted that, died or left
 }
 
 // DeadOrLeft reports whether the member is gone.

@@ -21,7 +21,7 @@ type outbox struct {
 	gossip  bundles
 	queued  [numTraffic]atomic.Int32 // that wait for their turn
 
-	probeWrite atomic.Int64 // how long the last good write of a ping or an answer took
+	took [numTraffic]atomic.Int64 // how long the last good write took
 
 	mu        sync.Mutex
 	writing   map[lane]int
@@ -97,7 +97,9 @@ func (o *outbox) writeNow(to target, content []byte, done func(error)) bool {
 		if err = socket.tryWrite(data, to.Addr); isBufferFull(err) {
 			return false
 		}
-		o.probeWrite.Store(0)
+		for kind := range o.took {
+			o.took[kind].Store(0)
+		}
 		count(o.network.config.MetricLabels, len(data), "udp", "sent")
 	}
 	o.finish(to, err, done)
@@ -167,8 +169,8 @@ func (o *outbox) start(kind traffic, to target, content []byte, done func(error)
 		defer close(ended)
 		began := time.Now()
 		err := o.network.write(to, content)
-		if kind == probeTraffic && err == nil {
-			o.probeWrite.Store(int64(time.Since(began)))
+		if err == nil {
+			o.took[kind].Store(int64(time.Since(began)))
 		}
 		o.exit(l)
 		o.finish(to, err, done)
@@ -213,6 +215,11 @@ func (o *outbox) isWriting(kind traffic, to target) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.writing[lane{kind, to.Addr}] > 0
+}
+
+// isSlow reports whether each datagram takes a noticeable part of the time of a probe.
+func (o *outbox) isSlow() bool {
+	return time.Duration(max(o.took[probeTraffic].Load(), o.took[gossipTraffic].Load())) > o.network.config.ProbeTimeout/16
 }
 
 func (o *outbox) isBusy(kind traffic) bool {

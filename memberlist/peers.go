@@ -3,7 +3,9 @@ package memberlist
 import (
 	"bytes"
 	"maps"
+	"math/rand/v2"
 	"net"
+	"time"
 
 	"github.com/selkie-go/selkie/mlwire"
 	"github.com/selkie-go/selkie/swim"
@@ -27,6 +29,10 @@ type peer struct {
 	since      swim.Instant // when its state last changed
 	lastAck    swim.Instant
 	portTested bool
+	lag        time.Duration // the round trip of its latest ack, however late that was
+	noticed    swim.Instant  // when a notice that it is suspected last came with a ping
+
+	wantedConfirmations int // when it was last suspected
 
 	deadSince            swim.Instant   // of a dead message that it has neither refuted nor answered; 0 if there is none
 	began, doubted       swim.Instant   // when we learnt of this life or joined ourselves, and last doubted its end
@@ -63,7 +69,8 @@ func (p *peer) accusation(kind mlwire.Kind, from string) []byte {
 // peers has a peer for each member that the core knows.
 type peers struct {
 	byName map[string]*peer
-	active []*peer // nil after a change
+	active []*peer // in random order; nil after a change
+	turn   int     // the place in active of the next receiver
 	swept  int     // how many there were after the last sweep
 }
 
@@ -84,8 +91,20 @@ func (ps *peers) allActive() []*peer {
 				ps.active = append(ps.active, p)
 			}
 		}
+		rand.Shuffle(len(ps.active), func(i, k int) { ps.active[i], ps.active[k] = ps.active[k], ps.active[i] })
 	}
 	return ps.active
+}
+
+// nextInTurn returns up to n active peers. A message is sent only a few times, and so reaches more of them than
+// with receivers that are drawn anew.
+func (ps *peers) nextInTurn(n int) (some []target) {
+	all := ps.allActive()
+	for range min(n, len(all)) {
+		ps.turn = (ps.turn + 1) % len(all)
+		some = append(some, all[ps.turn].target)
+	}
+	return some
 }
 
 // sweep removes the peers that the core has forgotten, each time that their number has doubled.

@@ -146,7 +146,10 @@ func (b *bridge) handleAck(m *mlwire.Message, ago time.Duration) {
 		return
 	}
 	roundTrip := max(0, b.out.Now().Sub(asked.sent)-ago)
-	asked.sent = -1
+	if asked.sent = -1; asked.message != swim.MessagePingReq {
+		p.lag = roundTrip
+		b.noteLag(roundTrip)
+	}
 	if b.noteAnswer(p, asked.message); !p.isActive() {
 		return
 	}
@@ -189,7 +192,7 @@ func (b *bridge) noteAnswer(p *peer, to swim.Message) {
 	b.pings.answered = now
 	wasSaidDead := p.deadSince != 0
 	p.deadSince = 0
-	wasCutOff := now.Sub(last) > b.core.Config().LongestPause && b.core.Stats().Health > 0
+	wasCutOff := now.Sub(last) > b.longestPause && b.core.Stats().Health > 0
 	switch {
 	case !b.self.isActive() || state == swim.Left:
 	case wasCutOff, state == swim.Down && (to == swim.MessageAnnounce || b.core.NumActive() < smallCluster):

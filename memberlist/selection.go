@@ -77,9 +77,12 @@ func (m *Memberlist) choose(n int, isFit func(swim.State) bool) (chosen []target
 
 // broadcastReceivers returns the members for a round of broadcasts.
 func (m *Memberlist) broadcastReceivers() []target {
-	n := max(m.config.GossipNodes, 1)
+	n := m.config.GossipNodes
+	if n <= 0 || m.config.GossipInterval <= 0 {
+		n = 2 // an original adds them to its ping and to its ack
+	}
 	if m.config.NodeSelection == nil {
-		return m.sample(n)
+		return m.nextInTurn(n)
 	}
 	return m.choose(n, swim.State.Active)
 }

@@ -196,3 +196,44 @@ func TestUnfitRepeatedAndMadeUpMembersAreNotDrawn(t *testing.T) {
 		}
 	}
 }
+
+func TestRefutationIsAChangeOfState(t *testing.T) {
+	r := mixedRig(t)
+	r.now = r.now.Add(time.Hour)
+	r.hear("alive", member("c", 4))
+	for _, n := range r.nodeStates() {
+		if n.Name == "c" && (n.State != StateAlive || time.Since(n.StateChange) > time.Minute) {
+			t.Errorf("%+v", *n)
+		}
+	}
+}
+
+func TestFirstGetsEachRoundOfBroadcastsThoughItsWritesAreSlow(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		all := w.cluster(3, overTCP)
+		w.join(w.start(3, overTCP, chatty, selecting("m0", "m1", "m2"), gated(func(addr string) error {
+			if addr == all[0].link.addr.String() {
+				time.Sleep(3 * time.Second)
+			}
+			return nil
+		})), all[1])
+		if time.Sleep(time.Minute); all[0].messages.Load() < all[1].messages.Load()*9/10 || all[1].messages.Load() < 100 {
+			t.Error(all[0].messages.Load(), "for the first,", all[1].messages.Load(), "for another")
+		}
+	})
+}
+
+func TestFirstWhoseWritesHangLeavesBroadcastsToOthers(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		all := w.cluster(3, overTCP)
+		w.join(w.start(3, overTCP, chatty, selecting("m0", "m1", "m2"), gated(func(addr string) error {
+			if addr == all[0].link.addr.String() {
+				time.Sleep(10 * time.Minute)
+			}
+			return nil
+		})), all[1])
+		if time.Sleep(30 * time.Second); all[1].messages.Load() < 100 {
+			t.Error(all[1].messages.Load())
+		}
+	})
+}

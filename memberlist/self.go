@@ -62,11 +62,14 @@ func (b *bridge) hasJustJoined() bool {
 	return b.self.began != 0 && b.out.Now().Sub(b.self.began) <= newMemberTime
 }
 
-// noteGrowth announces us again if we have just joined, and the cluster has doubled since. The gossip about us
-// may have ended before the others came, and so may that about others before we came.
+// noteGrowth handles that others join just after us. The gossip about some of them may have ended before we were
+// known, and so may that about us before they were. We announce ourselves again when the cluster has doubled.
 func (b *bridge) noteGrowth() {
-	if b.hasJustJoined() && b.core.NumActive()+1 >= 2*b.self.among {
+	hasDoubled := b.core.NumActive()+1 >= 2*b.self.among
+	if hasDoubled && b.hasJustJoined() {
 		b.announce()
+	}
+	if hasDoubled || !b.hasCaughtUp {
 		b.catchUpSoon()
 	}
 }

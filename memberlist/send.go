@@ -62,8 +62,9 @@ func (m *Memberlist) broadcastInterval() time.Duration {
 func (m *Memberlist) gossipBroadcasts() {
 	defer measure(m.config.MetricLabels, time.Now(), "gossip")
 	c := mlwire.Compound{Room: m.config.room()}
-	for _, to := range m.broadcastReceivers() {
-		if m.config.Delegate == nil || m.outbox.isWriting(broadcastTraffic, to) { // a program may set it after Create
+	for i, to := range m.broadcastReceivers() {
+		isFirst := i == 0 && m.config.NodeSelection != nil                                    // it may be the only way to another zone
+		if m.config.Delegate == nil || !isFirst && m.outbox.isWriting(broadcastTraffic, to) { // a program may set it after Create
 			continue
 		}
 		payloads := m.config.Delegate.GetBroadcasts(mlwire.CompoundOverhead+1, m.config.broadcastRoom())

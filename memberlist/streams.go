@@ -20,7 +20,7 @@ const (
 	// Each also counts goroutineSize.
 	maxUndelivered = 256 << 20
 	goroutineSize  = 8 << 10
-	// mergeWait is how long the answer to a push/pull waits for the merge of the members.
+	// mergeWait is how long after a push/pull has come its answer may wait for the merge of the members.
 	mergeWait = 50 * time.Millisecond
 )
 
@@ -58,9 +58,12 @@ func (m *Memberlist) answer(conn net.Conn) error {
 		allow(conn, m.config.TCPTimeout)
 		return m.network.writeStream(conn, m.config.layers().Answer, answer)
 	}
+	refuse := func(err error) error {
+		return errors.Join(err, reply(&mlwire.Message{Kind: mlwire.Error, Payload: []byte(err.Error())}))
+	}
 	switch request, err := m.config.layers().ReadRequest(conn); {
 	case errors.Is(err, mlwire.ErrKey), errors.Is(err, mlwire.ErrTooBig):
-		return errors.Join(err, reply(&mlwire.Message{Kind: mlwire.Error, Payload: []byte(err.Error())}))
+		return refuse(err)
 	case err != nil:
 		return err
 	case request.Kind == mlwire.Ping:
@@ -77,7 +80,10 @@ func (m *Memberlist) answer(conn net.Conn) error {
 		}
 		select {
 		case state := <-ours:
-			return reply(state)
+			if err = reply(state); errors.Is(err, mlwire.ErrTooBig) {
+				return refuse(err)
+			}
+			return err
 		case <-m.ctx.Done():
 		}
 	default:
@@ -106,12 +112,13 @@ func (m *Memberlist) deliverReliable(payload []byte) error {
 // servePushPull merges a request, and sends its answer to a channel. That has the list from before, where the
 // other member may have to refute something. If the merge is quick, we know that member before its Join returns.
 func (m *Memberlist) servePushPull(request *mlwire.Message, answer chan<- *mlwire.Message, from string) {
-	ours := m.localState(request.Join)
 	wait := mergeWait
 	if m.config.TCPTimeout > 0 {
 		wait = min(wait, m.config.TCPTimeout/10)
 	}
-	late := time.AfterFunc(wait, func() { answer <- ours })
+	due := time.Now().Add(wait)
+	ours := m.localState(request.Join)
+	late := time.AfterFunc(time.Until(due), func() { answer <- ours })
 	err := m.mergeMembers(request)
 	if late.Stop() {
 		answer <- ours
@@ -197,12 +204,6 @@ func (m *Memberlist) pushPull(with Address, join bool) error {
 	}
 	m.mergeUserState(theirs)
 	return nil
-}
-
-func (m *Memberlist) pushPullOrLog(with Address, join bool) {
-	if err := m.pushPull(with, join); err != nil {
-		m.log.printf("ERR", "Push/Pull with %q failed: %v", with.Name, err)
-	}
 }
 
 // pushPullInterval grows by one PushPullInterval each time that a cluster of more than 32 doubles.

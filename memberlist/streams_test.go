@@ -3,6 +3,7 @@ package memberlist
 import (
 	"errors"
 	"io"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -83,5 +84,24 @@ func TestStreamThatMovesOutlastsSilentOnes(t *testing.T) {
 		if _, err := moving.Read(make([]byte, 1)); !errors.Is(err, io.EOF) || a.messages.Load() != 1 || a.journal.count("stuck") == 0 {
 			t.Error(err, a.messages.Load())
 		}
+	})
+}
+
+func TestJoinerLearnsThatTheStateOfItsSeedIsTooLarge(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		seed := w.start(0, func(m *machine) { m.state = func() []byte { return make([]byte, mlwire.MaxPayload+1) } })
+		if err := join(w.start(1).Memberlist, seed.Memberlist); err == nil || !strings.Contains(err.Error(), mlwire.ErrTooBig.Error()) {
+			t.Error(err)
+		}
+	})
+}
+
+func TestAnswerThatLocalStateHasDelayedDoesNotWaitForTheMerge(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		seed := w.start(0, func(m *machine) {
+			m.conf.Merge = slowMerge{}
+			m.state = func() []byte { time.Sleep(m.conf.TCPTimeout - time.Millisecond); return nil }
+		})
+		w.join(w.start(1), seed)
 	})
 }

@@ -43,8 +43,8 @@ func (b *bridge) runTasks() {
 	}
 }
 
-// fitSettings lets suspicions wait for confirmations only if enough members could give them all, and turns the
-// rounds of gossip off while they are held.
+// fitSettings lets suspicions wait for confirmations only if enough members could give them all. It turns the
+// rounds of gossip off while they are held, and neighbours and witnesses while acks are slow.
 func (b *bridge) fitSettings() {
 	cfg := b.config.protocol()
 	if b.core.NumActive()-1 < b.config.SuspicionMult-2 {
@@ -53,7 +53,10 @@ func (b *bridge) fitSettings() {
 	if b.holdsGossip {
 		cfg.Gossip.Every = swim.Off
 	}
-	if now := b.core.Config(); cfg.Confirmations != now.Confirmations || cfg.Gossip.Every != now.Gossip.Every {
+	if b.slowAck != 0 {
+		cfg.LongestPause = swim.Off
+	}
+	if now := b.core.Config(); cfg.Confirmations != now.Confirmations || cfg.LongestPause != now.LongestPause || cfg.Gossip.Every != now.Gossip.Every {
 		_ = b.core.Configure(cfg, b.out) // the core began with these settings
 	}
 }
