@@ -39,6 +39,48 @@ var accepted = []acceptance{
 		sent := max(c.RetransmitMult, 1) * len(fmt.Sprint(p.members))
 		return int64(p.link.write) * int64(sent*min(c.GossipNodes, p.members-1))
 	}},
+	{"gossip on a slow transport", []measure{lateJoin, lateGoodbye, lateMetadata}, func(p plan, _ step, _ kind) int64 {
+		return int64(p.link.write) * int64(min(p.config().GossipNodes, 3)+1)
+	}},
+	{"a member that is silent for `SuspicionMult` probe intervals", []measure{falseDeaths}, func(p plan, s step, _ kind) int64 {
+		c := p.config()
+		isSilent := s.fault == pause || s.fault == firewall && c.DisableTcpPings
+		return when(isSilent && s.lasts > time.Duration(c.SuspicionMult)*p.pace().probe, p.members*s.victims)
+	}},
+	{"`SuspicionMult` or `SuspicionMaxTimeoutMult` 0", []measure{lateDeath}, func(p plan, _ step, _ kind) int64 {
+		c := p.config()
+		return when(c.SuspicionMult == 0 || c.SuspicionMaxTimeoutMult == 0, p.longestSuspicion())
+	}},
+	{"`GossipInterval` or `GossipNodes` 0", []measure{lateDeath}, func(p plan, _ step, _ kind) int64 {
+		c := p.config()
+		return when(c.GossipInterval == 0 || c.GossipNodes == 0, p.longestSuspicion())
+	}},
+	{"`Leave` is over", []measure{failedCalls}, func(_ plan, s step, k kind) int64 {
+		return when(k == mixed && s.load == updates && (s.fault == leaving || s.fault == rollout), mostUpdaters)
+	}},
+	{"an original that needs a third of `ProbeInterval` for an ack", []measure{lateMessage, lateJoin}, func(p plan, _ step, k kind) int64 {
+		return when(k == mixed && p.ackTime() >= p.pace().probe/3, 3*p.pace().probe)
+	}},
+	{"an original that needs a third of `ProbeInterval` for an ack", []measure{falseDeaths}, func(p plan, _ step, k kind) int64 {
+		return when(k == mixed && p.ackTime() >= p.pace().probe/3, 1)
+	}},
+}
+
+// ackTime returns for how long the slowest original handles nothing else while it answers a ping.
+func (p plan) ackTime() time.Duration {
+	d := p.link.write
+	for _, s := range p.slow {
+		if s.method == ackPayload || s.method == getBroadcasts {
+			d += s.takes
+		}
+	}
+	return d
+}
+
+// longestSuspicion returns our timeout for a suspicion that nobody confirms, among at most ten members.
+func (p plan) longestSuspicion() time.Duration {
+	c := p.config()
+	return p.pace().probe * time.Duration(max(c.SuspicionMult, 1)*max(c.SuspicionMaxTimeoutMult, 1))
 }
 
 func (p plan) goodbyesWait(s step) bool {

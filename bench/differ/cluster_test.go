@@ -31,6 +31,7 @@ type cluster struct {
 	members   []*process // the latest of each name
 	at        map[string]*process
 	loss      float64
+	handling  int // chores that have begun and not ended
 	round     *round
 }
 
@@ -135,6 +136,11 @@ func (c *cluster) latest() (all []*process) {
 
 // restore undoes the last step as an operator would, and reports whether all members then know each other.
 func (c *cluster) restore() bool {
+	for isBusy := true; isBusy; { // a backlog belongs to its own step
+		if c.locked(func() { isBusy = c.handling > 0 }); isBusy {
+			pass(c.pace.probe)
+		}
+	}
 	for _, p := range c.latest() {
 		if p.is(&p.isLeaving) || p.is(&p.isStopped) {
 			p.stop()

@@ -77,6 +77,8 @@ func (d delegate[N]) NodeMeta(int) (b []byte) {
 func (d delegate[N]) NotifyMsg(b []byte) {
 	message, isNew := string(b), false
 	if strings.HasPrefix(message, chore) {
+		d.locked(func() { d.handling++ })
+		defer d.locked(func() { d.handling-- })
 		pass(d.pace.probe / 20)
 	}
 	d.dawdle(notifyMsg)

@@ -20,12 +20,15 @@ const (
 
 var loads = []load{idle, updates, messages, broadcasts, backlog, joins}
 
+// mostUpdaters is how many members call UpdateNode. All but the last call of each are replaced, and succeed.
+const mostUpdaters = 3
+
 func (r *round) work() {
 	last := r.survivors[len(r.survivors)-1]
 	switch r.load {
 	case idle:
 	case updates:
-		r.eachOf(r.survivors[:min(3, len(r.survivors))], r.update)
+		r.eachOf(r.survivors[:min(mostUpdaters, len(r.survivors))], r.update)
 	case messages:
 		r.eachOf(r.survivors, r.write)
 	case broadcasts:

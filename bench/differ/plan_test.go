@@ -84,7 +84,7 @@ func drawSlowness(r *rand.Rand, pace pace) slowness {
 	case notifyAlive: // and joins must not overlap more than those of originals
 		s.takes = min(pace.gossip, pace.probe) / 2000
 	case localState, mergeRemoteState, notifyMerge:
-		s.takes = pace.probe * pick[time.Duration](r, 1, 4, 12) / 2
+		s.takes = pace.probe * pick[time.Duration](r, 1, 4, 12) / 2 * 99 / 100 // a tie with TCPTimeout would be left to the scheduler
 	default:
 		s.takes = pace.probe / pick[time.Duration](r, 100, 10, 3)
 	}
