@@ -36,6 +36,6 @@ func (c *Core[ID, Addr]) check(most *Config) error {
 	return errors.Join(
 		c.members.check(most), c.health.check(), c.self.check(), c.queue.check(most), c.contacts.check(),
 		c.notices.check(), c.join.check(), c.sync.check(), c.introductions.check(), c.detector.check(most),
-		c.relays.check(most), c.gossip.check(), c.state.check(), c.leaver.check(),
+		c.holds.check(), c.relays.check(most), c.gossip.check(), c.state.check(), c.leaver.check(),
 	)
 }

@@ -41,6 +41,7 @@ type Notify struct {
 	Received    bool // NotifyReceived
 	Sent        bool // NotifySent
 	ProbeFailed bool // NotifyProbeFailed
+	Gone        bool // NotifyGone
 }
 
 // A Config holds the settings of a core. It is plain data. The zero value of a field means
@@ -88,6 +89,17 @@ type Config struct {
 	// It determines detection time: all members know of a dead machine about a Period after
 	// it.
 	LongestPause time.Duration
+	// RestartGrace is how long a member whose process is gone stays a suspect. If a new process is
+	// back at its address by then, it has restarted, and was never down. If zero, 750 ms, but
+	// no more than one and a half round trips; [Off] for a verdict at once. It needs HoldStreams.
+	RestartGrace time.Duration
+	// IgnoreRefusals says that a refused connection does not prove that a process is gone. Set it
+	// if a firewall may reject the traffic of running members in a way that cannot be told from
+	// that. A dead process is then found as late as a dead machine.
+	IgnoreRefusals bool
+	// HoldStreams says that the driver holds a stream to the member of [Core.Held], takes those of
+	// others, and calls [Core.HandleStream]. Package selkie sets it by itself.
+	HoldStreams bool
 	// MaxHealth is the highest health score. Probes wait up to so many times longer, and
 	// one. Lifeguard's S. If zero, 8; at most 64; [Off] for no health score.
 	MaxHealth int
@@ -203,6 +215,7 @@ func (c Config) WithDefaults() Config {
 	orDefault(&c.MaxSuspicion, 6)
 	orDefault(&c.Confirmations, MaxAccusers-1)
 	orDefault(&c.LongestPause, min(5*c.Period, 24*time.Hour))
+	orDefault(&c.RestartGrace, min(750*time.Millisecond, c.RoundTrip+c.RoundTrip/2))
 	orDefault(&c.MaxHealth, 8)
 	if c.Transmissions.Factor == 0 {
 		c.Transmissions = Scale{Factor: 3, Least: 4}
@@ -257,6 +270,9 @@ func (c Config) Validate() error {
 		}
 	}
 	if err := timeOrOff("LongestPause", c.LongestPause, time.Millisecond); err != nil {
+		return err
+	}
+	if err := timeOrOff("RestartGrace", c.RestartGrace, time.Nanosecond); err != nil {
 		return err
 	}
 	if err := timeOrOff("StallLimit", c.StallLimit, 100*time.Microsecond); err != nil {

@@ -148,6 +148,25 @@ func (c *contacts[ID, Addr]) isAbsent(id ID) bool {
 	return !r.isActive() && (!r.isLost() || !r.isReached())
 }
 
+// isGoneSeed reports whether a contact is a seed whose member is down or has left.
+func (c *contacts[ID, Addr]) isGoneSeed(known contact[ID]) bool {
+	slot, found := c.members.find(known.id.Addr())
+	return known.seed && found && !c.members.at(slot).isActive()
+}
+
+// drawGoneSeed returns one of these at random.
+func (c *contacts[ID, Addr]) drawGoneSeed() (seed ID, found bool) {
+	var count uint64
+	for _, known := range c.list {
+		if c.isGoneSeed(known) {
+			if count++; below(c.rnd, count) == 0 {
+				seed = known.id
+			}
+		}
+	}
+	return seed, count > 0
+}
+
 // anyLost reports whether there is any lost member or contact to ask.
 func (c *contacts[ID, Addr]) anyLost() bool {
 	if c.members.numLost() > 0 {
@@ -180,6 +199,9 @@ func (c *contacts[ID, Addr]) armAfter(wait time.Duration) {
 		wait = c.wait
 		if c.members.numUnconfirmed() > 0 {
 			every = min(every, unconfirmedContactPeriods*c.cfg.Period)
+		}
+		if c.cfg.HoldStreams && slices.ContainsFunc(c.list, c.isGoneSeed) { // rule 11.8
+			every = min(every, 2*c.cfg.Period)
 		}
 		c.wait = min(max(2*wait, c.cfg.Period), every)
 	}

@@ -50,6 +50,7 @@ func (c *Core[ID, Addr]) runTask(k TimerKind) (err error) {
 		err = c.detector.endProbe()
 		c.introductions.expire()
 		c.notices.notifyAgain()
+		c.join.askForRestartedSeed()
 		c.releaseMemory()
 		c.detector.startProbe()
 	case TimerAnnounce:
@@ -65,6 +66,8 @@ func (c *Core[ID, Addr]) runTask(k TimerKind) (err error) {
 		c.gossip.round()
 	case TimerForget:
 		c.merger.forgetDue()
+	case TimerHold:
+		c.holds.runTests()
 	}
 	return err
 }
@@ -97,6 +100,7 @@ func (c *Core[ID, Addr]) finish() {
 	}
 	c.renewIfDue()
 	c.join.announceToReturned()
+	c.holds.follow()
 	c.gossip.schedule()
 }
 

@@ -12,6 +12,8 @@ const (
 	DialAccepted Dialled = iota + 1
 	// DialRefused: the machine answers, and no process listens at the port.
 	DialRefused
+	// DialClosed follows DialRefused: the machine refuses datagrams too, so no notice can reach a process.
+	DialClosed
 )
 
 // String returns the result in one lower-case word.
@@ -21,6 +23,8 @@ func (d Dialled) String() string {
 		return "accepted"
 	case DialRefused:
 		return "refused"
+	case DialClosed:
+		return "closed"
 	default:
 		return "silent"
 	}
@@ -41,9 +45,11 @@ func (e *env[ID]) wasOpen(r *record[ID]) bool {
 }
 
 // testPort dials a member that answers, once. A later refusal means something only if
-// the port was open before: a firewall may refuse all connections.
+// the port was open before: a firewall may refuse all connections. Where streams are held,
+// each member is watched by two others, and only our neighbour is tested.
 func (d *detector[ID, Addr]) testPort(r *record[ID]) {
-	if r.flags&(isOpen|wasDialled) == 0 && !d.limits.Datagrams {
+	isNeeded := !d.cfg.IgnoreRefusals && (!d.holdsStreams() || d.members.isNeighbour(r.id))
+	if r.flags&(isOpen|wasDialled) == 0 && !d.limits.Datagrams && isNeeded {
 		r.flags |= wasDialled
 		d.dial(r)
 	}
@@ -57,10 +63,27 @@ func (d *detector[ID, Addr]) handleAccepted(r *record[ID]) {
 	}
 }
 
-// handleRefused accuses a member whose machine refuses connections. That counts if the
-// port was open to us before, or if another member says the same. Rules 3.7 and 4.5.
-func (d *detector[ID, Addr]) handleRefused(slot uint32, r *record[ID]) {
-	if d.self.isActive() && !d.self.isDeclaredDead() && (d.wasOpen(r) || d.suspicions.wasDialled(r)) {
+// handleRefused accuses a member whose machine refuses connections, and reports whether it does. That counts if
+// the port was open to us before, if another member says the same, or if the caller has a reason of its own.
+// Rules 3.7 and 4.5.
+func (d *detector[ID, Addr]) handleRefused(slot uint32, r *record[ID], hasReason bool) bool {
+	counts := !d.cfg.IgnoreRefusals && d.self.isActive() && !d.self.isDeclaredDead() && (hasReason || d.wasOpen(r) || d.suspicions.wasDialled(r))
+	if counts {
 		d.merger.suspectWithProof(slot, r, ProofRefused)
+	}
+	return counts
+}
+
+// handleClosed accuses a member whose machine refuses both connections and datagrams. If it has answered us, it
+// took datagrams before. Rule 11.3.
+func (d *detector[ID, Addr]) handleClosed(slot uint32, r *record[ID], hasReason bool) {
+	if !d.holdsStreams() || !d.handleRefused(slot, r, hasReason || r.isVerified()) {
+		return
+	}
+	d.suspicions.noteClosed(r)
+	if s := d.suspicions.at(r.suspicion); s.n == verdictAccusers {
+		if first, active := d.members.activeSlot(s.by[0]); active {
+			d.sender.gossipWith(first, withUpdates) // it waits for a second accuser, and gossip may miss it
+		}
 	}
 }

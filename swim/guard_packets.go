@@ -118,6 +118,9 @@ func (g *Guard[ID, Addr]) mostPackets() int {
 	if c.limits.Terse && c.self.state() == Left {
 		most += c.leaver.acksNeeded()
 	}
+	if c.cfg.HoldStreams { // the next member on the ring is introduced to us, and seeds are asked
+		most += 2 + maxPortTests
+	}
 	if in.fired && in.event.Kind == TimerNack {
 		most += nacksPerEvent // a core that hears nobody pings the asker, too
 	}

@@ -210,6 +210,9 @@ func (g *Guard[ID, Addr]) checkSuspicion(slot uint32, before, after *shadow[ID])
 		if fresh || was.proof != is.proof {
 			after.proof, after.proven = is.proof, g.minProven(is.proof)
 		}
+		if is.proof == ProofRefused && is.n >= verdictAccusers && c.suspicions.at(c.members.at(slot).suspicion).closed {
+			after.proven = min(after.proven, g.minGrace())
+		}
 		return
 	}
 	down := is.state == Down || after.unconfirmed()
@@ -305,13 +308,25 @@ func (g *Guard[ID, Addr]) minProven(p Proof) time.Duration {
 	cfg := &g.core.cfg
 	switch {
 	case p == ProofRefused:
-		return cfg.RoundTrip / 2
+		return max(cfg.RoundTrip/2, g.minGrace())
 	case cfg.LongestPause == Off:
 		return 0
 	case cfg.Gossip.Every == Off:
 		return max(cfg.LongestPause-cfg.Period, cfg.RoundTrip/2)
 	}
 	return max(cfg.LongestPause-cfg.Period+cfg.Gossip.Every+cfg.Gossip.Every/4, cfg.RoundTrip/2)
+}
+
+// minGrace returns the shortest time for which a member whose process is gone stays a suspect.
+func (g *Guard[ID, Addr]) minGrace() time.Duration {
+	switch c := g.core; {
+	case !c.holdsStreams():
+		return 0
+	case c.suspicions.knowsOlder: // it may have been active earlier in this input
+		return max(c.cfg.RestartGrace-c.cfg.RoundTrip, 0)
+	default:
+		return max(c.cfg.RestartGrace, 0)
+	}
 }
 
 // noteVerdicts notes for which members the packet says that others declared them down.

@@ -17,9 +17,10 @@ type members[ID Identity[ID, Addr], Addr comparable] struct {
 	tombstones heap.Heap[Instant] // members that are gone, by when they are forgotten
 	digest     digestState
 	neighbour  neighbour[ID]
-	scaled     scaled   `hash:"-"`
-	picked     []uint32 `hash:"-"` // the result of pick or page
-	journal    *journal // the slots that changed, while a [Guard] reads it
+	successor  neighbour[ID] // like the neighbour, but it need not have answered us
+	scaled     scaled        `hash:"-"`
+	picked     []uint32      `hash:"-"` // the result of pick or page
+	journal    *journal      // the slots that changed, while a [Guard] reads it
 }
 
 // The records of unconfirmed members are counted apart from those of suspects.

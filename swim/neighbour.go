@@ -12,7 +12,15 @@ type neighbour[ID any] struct {
 
 // findNeighbour returns the slot of the first eligible member after self, if there is one.
 func (m *members[ID, Addr]) findNeighbour(self ID, eligible func(r *record[ID]) bool) (slot uint32, any bool) {
-	n := &m.neighbour
+	return m.findNext(&m.neighbour, self, func(r *record[ID]) bool { return r.isReached() && eligible(r) })
+}
+
+// findSuccessor is findNeighbour among all members, also those that were never reached.
+func (m *members[ID, Addr]) findSuccessor(self ID, eligible func(r *record[ID]) bool) (slot uint32, found bool) {
+	return m.findNext(&m.successor, self, eligible)
+}
+
+func (m *members[ID, Addr]) findNext(n *neighbour[ID], self ID, eligible func(r *record[ID]) bool) (slot uint32, any bool) {
 	if n.known && n.self == self {
 		if slot, any = m.activeSlot(n.id); any && eligible(m.at(slot)) {
 			return slot, true
@@ -20,7 +28,7 @@ func (m *members[ID, Addr]) findNeighbour(self ID, eligible func(r *record[ID]) 
 	}
 	*n = neighbour[ID]{self: self}
 	for _, slot := range m.active.slots {
-		if r := m.at(slot); r.isReached() && eligible(r) {
+		if r := m.at(slot); eligible(r) {
 			n.consider(r.id, &m.ids)
 		}
 	}
@@ -44,5 +52,8 @@ func (n *neighbour[ID]) consider(id ID, ids *canonical[ID]) {
 func (m *members[ID, Addr]) noteAlive(r *record[ID]) {
 	if m.neighbour.known && r.state == Alive && r.isReached() {
 		m.neighbour.consider(r.id, &m.ids)
+	}
+	if m.successor.known && r.state == Alive {
+		m.successor.consider(r.id, &m.ids)
 	}
 }

@@ -71,6 +71,16 @@ func (n *notices[ID, Addr]) sendTurnUndead(to ID, at Incarnation, newest ID, roo
 	}
 }
 
+// sendFinalNotice tells a suspect of the suspicion. One that was never reached gets an introduction instead: if we
+// have missed its refutation, the header of its answer has that. Rule 4.7.
+func (n *notices[ID, Addr]) sendFinalNotice(slot uint32) {
+	n.sender.sendSuspicion(slot)
+	if r := n.members.at(slot); !r.isReached() && !n.contacts.isUnanswered(r.id) {
+		n.contacts.noteRequest(r.id)
+		n.sender.sendPadded(Header[ID]{Dst: r.id, Message: MessageAnnounce}, introductionSize)
+	}
+}
+
 // A deadMember is one of notices.recentlyDead.
 type deadMember[ID any] struct {
 	id      ID

@@ -86,7 +86,9 @@ func (t *suspicions[ID, Addr]) strengthenProof(r *record[ID], p Proof) bool {
 	if p <= s.proof {
 		return false
 	}
-	s.setProof(p, &t.cfg)
+	if s.setProof(p, &t.cfg); p == ProofRefused {
+		s.proven = max(s.proven, t.grace())
+	}
 	t.scheduleCheck(r, s)
 	return true
 }
@@ -101,7 +103,7 @@ func (t *suspicionTimeout) setProof(p Proof, cfg *Config) {
 
 // mergeProof merges the proof that others have, and reports whether it is new. If they
 // say that a process is gone, we test its port ourselves, unless the member was never
-// reached: then somebody may only want us to dial that address. We also test a port that
+// reached: then somebody may only want us to dial that address (but see rule 11.7). We also test a port that
 // was open to us if there are witnesses, because a refusal may have meant nothing to them. Rule 4.5.
 func (t *suspicions[ID, Addr]) mergeProof(r *record[ID], s *suspicion[ID, Addr], u *Update[ID], o origin) (stronger bool) {
 	if t.cfg.LongestPause == Off || !o.confirms() || r.isUnconfirmed() {
@@ -110,6 +112,9 @@ func (t *suspicions[ID, Addr]) mergeProof(r *record[ID], s *suspicion[ID, Addr],
 	said := u.Proof
 	switch {
 	case !r.isReached():
+		if said == ProofRefused && !s.dialled && s.proof < ProofRefused && r.isActive() {
+			s.dialled = t.dialAnyway(r)
+		}
 		said = min(said, ProofWitnessed)
 	case (said == ProofRefused || said == ProofWitnessed && t.wasOpen(r) || t.limits.Datagrams) && !s.dialled && s.proof < ProofRefused:
 		s.dialled = true

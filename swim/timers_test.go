@@ -335,7 +335,7 @@ func TestEarlierTimeCountsAsTheLast(t *testing.T) {
 // Rule 10.2: events that are due at one instant come by kind, in whatever order they
 // were submitted.
 func TestEventsOfOneInstantComeByKind(t *testing.T) {
-	order := []TimerKind{TimerIndirect, TimerNack, TimerProbe, TimerSuspicion, TimerAnnounce, TimerAnnounceDown, TimerGossip, TimerForget}
+	order := []TimerKind{TimerIndirect, TimerNack, TimerProbe, TimerSuspicion, TimerAnnounce, TimerAnnounceDown, TimerGossip, TimerForget, TimerHold}
 	if len(order) != numTimerKinds {
 		t.Fatal("a kind is missing here")
 	}

@@ -24,6 +24,9 @@ func (m *merger[ID, Addr]) suspectWithProof(slot uint32, r *record[ID], p Proof)
 	m.suspectByProbe(slot, r, r.inc, prioSuspect)
 	if m.suspicions.strengthenProof(r, p) {
 		m.queue.push(slot, prioSuspect)
+		if p == ProofRefused {
+			m.suspicions.notifyGone(slot, r)
+		}
 	}
 }
 
@@ -32,7 +35,7 @@ func (m *merger[ID, Addr]) judge(slot uint32) {
 	r := m.members.at(slot)
 	switch step, next := m.suspicions.decide(slot, r); step {
 	case stepNotify:
-		m.sender.sendSuspicion(slot)
+		m.notices.sendFinalNotice(slot)
 		m.suspicions.submitCheck(r, next)
 	case stepWait:
 		m.suspicions.submitCheck(r, next)

@@ -1,0 +1,64 @@
+package swim
+
+import "time"
+
+// This file decides how long a member whose process is gone stays a suspect.
+
+// noteOlder remembers an active member that gives no grace, unless one is known.
+func (t *suspicions[ID, Addr]) noteOlder(id ID) {
+	if _, active := t.members.activeSlot(id); active && !t.hasOlder() {
+		t.older, t.knowsOlder = id, true
+	}
+}
+
+func (t *suspicions[ID, Addr]) hasOlder() bool {
+	if !t.knowsOlder {
+		return false
+	}
+	_, active := t.members.activeSlot(t.older)
+	return active
+}
+
+// olderDelay returns how long a broken stream is kept to ourselves. Rule 11.6.
+func (t *suspicions[ID, Addr]) olderDelay() time.Duration {
+	if t.hasOlder() {
+		return t.cfg.RoundTrip
+	}
+	return 0
+}
+
+// grace returns how much of [Config.RestartGrace] is left when a suspicion begins. Rule 11.4.
+func (t *suspicions[ID, Addr]) grace() time.Duration {
+	if !t.holdsStreams() {
+		return 0
+	}
+	return max(t.cfg.RestartGrace-t.olderDelay(), 0)
+}
+
+// shortenIfClosed ends the wait for a refutation that cannot come, once a second member accuses. Rule 11.3.
+func (t *suspicions[ID, Addr]) shortenIfClosed(s *suspicion[ID, Addr]) {
+	if s.closed && s.proof == ProofRefused && s.n >= verdictAccusers {
+		s.proven = min(s.proven, t.grace())
+	}
+}
+
+// noteClosed notes that the machine of a suspect refuses packets, too.
+func (t *suspicions[ID, Addr]) noteClosed(r *record[ID]) {
+	s := t.at(r.suspicion)
+	s.closed = true
+	t.shortenIfClosed(s)
+	t.scheduleCheck(r, s)
+}
+
+// maxStrangerDials is how many members that were never reached are dialled in a second.
+const maxStrangerDials = 32
+
+// dialAnyway tests the port of a member, and reports whether it does. If we hold streams, that may be one that was
+// never reached. Rule 11.7.
+func (t *suspicions[ID, Addr]) dialAnyway(r *record[ID]) bool {
+	if !r.isReached() && (!t.holdsStreams() || !t.strangerDials.allow(t.now, maxStrangerDials)) {
+		return false
+	}
+	t.rt.Dial(r.id)
+	return true
+}

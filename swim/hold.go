@@ -1,0 +1,212 @@
+package swim
+
+import (
+	"slices"
+	"time"
+)
+
+// A StreamEvent is what has happened to a held stream, see [Core.HandleStream].
+type StreamEvent uint8
+
+// The events.
+const (
+	// StreamOpened: the member of [Core.Held] has taken our stream.
+	StreamOpened StreamEvent = iota + 1
+	// StreamEnded: our stream to that member has not opened, or has ended for any reason.
+	StreamEnded
+	// StreamBroken: a stream that either side had opened has ended, and the other side had not announced that.
+	StreamBroken
+)
+
+// String returns the event in one lower-case word.
+func (e StreamEvent) String() string {
+	switch e {
+	case StreamOpened:
+		return "opened"
+	case StreamEnded:
+		return "ended"
+	case StreamBroken:
+		return "broken"
+	default:
+		return "unknown"
+	}
+}
+
+// Held returns the member to which the driver should hold an idle stream now, if [Config.HoldStreams] is set.
+// Each input may change it. The driver then announces the end of its last stream, and opens the next.
+func (c *Core[ID, Addr]) Held() (to ID, ok bool) {
+	return c.holds.target.id, c.holds.target.isDue && c.self.isActive()
+}
+
+// HandleStream takes what has happened to a held stream. A stream of ours that breaks is StreamBroken, and then
+// StreamEnded. One that the driver has ended because [Core.Held] changed is not reported.
+func (c *Core[ID, Addr]) HandleStream(with ID, event StreamEvent, rt Runtime[ID]) {
+	c.begin(rt)
+	defer c.end()
+	if slot, active := c.members.activeSlot(with); active && c.holdsStreams() && c.self.isActive() {
+		c.holds.handle(c.members.at(slot), event)
+	}
+	c.finish()
+}
+
+// NoteOlder notes that a member does not know of [Config.RestartGrace], as those of dc9418c. It does nothing if the
+// member is not active, or if [Core.Older] has one already.
+func (c *Core[ID, Addr]) NoteOlder(id ID) { c.suspicions.noteOlder(id) }
+
+// Older returns a member of [Core.NoteOlder] while it is active. Drivers pass it on over their held streams.
+func (c *Core[ID, Addr]) Older() (id ID, ok bool) { return c.suspicions.older, c.suspicions.hasOlder() }
+
+// holdsStreams reports whether the rules of section 11 apply.
+func (e *env[ID]) holdsStreams() bool {
+	return e.cfg.HoldStreams && !e.cfg.IgnoreRefusals && e.cfg.LongestPause != Off && !e.limits.Datagrams
+}
+
+// holds decides to which member the driver holds a stream, and what follows if a stream breaks. The system closes
+// the streams of a process that ends, so both sides learn of that at once.
+type holds[ID Identity[ID, Addr], Addr comparable] struct {
+	*env[ID]
+	members       *members[ID, Addr]
+	self          *self[ID, Addr]
+	suspicions    *suspicions[ID, Addr]
+	join          *joiner[ID, Addr]
+	introductions *introductions[ID, Addr]
+
+	target holdTarget[ID]
+	tests  []portTest[ID] // the oldest first
+}
+
+// A holdTarget is the member that our stream is for.
+type holdTarget[ID any] struct {
+	id       ID
+	known    bool
+	isDue    bool // the stream should be open
+	isOpen   bool
+	opened   Instant
+	failures int     // attempts in a row that failed, or whose stream ended soon
+	retry    Instant // of the next attempt
+}
+
+// A portTest finds out whether the process of a member is gone.
+type portTest[ID any] struct {
+	id    ID
+	begin Instant
+	step  int // the next of testSteps
+}
+
+// testSteps are the times of a test, in 64ths of a round trip. A dying process may lose its streams before its
+// port, so the first testDials steps are dials. If the process is gone, the later ones ask for its successor.
+var testSteps = [...]time.Duration{0, 1, 4, 16, 48, 80}
+
+const (
+	testDials = 4
+	// maxPortTests bounds holds.tests. The oldest makes way.
+	maxPortTests = 16
+	// maxHoldDoublings is how often the time between two attempts to hold a stream doubles.
+	maxHoldDoublings = 8
+)
+
+func (t *portTest[ID]) due(roundTrip time.Duration) Instant {
+	return t.begin.Add(roundTrip * testSteps[t.step] / 64)
+}
+
+// follow ends an input. It chooses the next member on the ring, and introduces us to it if need be. If the last one
+// is gone, others may have died with it, and nobody else watches the next one. Rules 11.1 and 11.5.
+func (h *holds[ID, Addr]) follow() {
+	if !h.holdsStreams() || !h.self.isActive() {
+		h.target, h.tests = holdTarget[ID]{}, h.tests[:0]
+		h.timers.disarm(TimerHold)
+		return
+	}
+	slot, found := h.members.findSuccessor(h.self.id, h.mayBeTarget)
+	if !found {
+		h.target = holdTarget[ID]{}
+		return
+	}
+	r := h.members.at(slot)
+	if last := h.target; !last.known || last.id != r.id {
+		h.target = holdTarget[ID]{id: r.id, known: true}
+		if slot, known := h.members.findID(last.id); last.known && known && h.suspicions.proofOf(h.members.at(slot)) == ProofRefused {
+			h.test(r)
+		}
+	}
+	if !r.isReached() {
+		h.introductions.introduce(slot, false)
+	}
+	h.target.isDue = r.isReached() && h.now >= h.target.retry
+}
+
+// mayBeTarget reports whether a member need not be skipped. A suspect keeps its stream: it may be paused, and
+// be killed for that.
+func (h *holds[ID, Addr]) mayBeTarget(r *record[ID]) bool {
+	return r.state == Alive || r.id == h.target.id && h.target.isOpen && h.suspicions.proofOf(r) != ProofRefused
+}
+
+// handle takes an event of a stream with an active member. Rules 11.1 and 11.2.
+func (h *holds[ID, Addr]) handle(r *record[ID], event StreamEvent) {
+	switch t := &h.target; {
+	case event == StreamBroken:
+		h.test(r)
+	case !t.isDue || t.id != r.id:
+	case event == StreamOpened:
+		t.isOpen, t.opened = true, h.now
+		r.flags |= isOpen
+	case event == StreamEnded:
+		if t.isOpen && h.now.Sub(t.opened) >= h.cfg.Period {
+			t.failures = 0
+		}
+		t.isOpen, t.retry = false, h.now.Add(h.cfg.Period/4<<t.failures)
+		t.failures = min(t.failures+1, maxHoldDoublings)
+	}
+}
+
+// test begins to test the port of a member. Older members would declare it down too soon, so they must not hear of
+// it earlier than from a probe. Rules 11.2 and 11.6.
+func (h *holds[ID, Addr]) test(r *record[ID]) {
+	h.tests = slices.DeleteFunc(h.tests, func(t portTest[ID]) bool { return t.id == r.id && t.step > 0 })
+	if slices.ContainsFunc(h.tests, func(t portTest[ID]) bool { return t.id == r.id }) {
+		return // it waits already
+	}
+	if len(h.tests) == maxPortTests {
+		h.tests = slices.Delete(h.tests, 0, 1)
+	}
+	h.tests = append(h.tests, portTest[ID]{id: r.id, begin: h.now.Add(h.suspicions.olderDelay())})
+	h.runTests()
+}
+
+// isTesting reports whether we have dialled a member because of a stream.
+func (h *holds[ID, Addr]) isTesting(r *record[ID]) bool {
+	return slices.ContainsFunc(h.tests, func(t portTest[ID]) bool { return t.id == r.id && t.step > 0 })
+}
+
+// runTests takes the steps that are due, one for each test.
+func (h *holds[ID, Addr]) runTests() {
+	for i := range h.tests {
+		t := &h.tests[i]
+		if t.due(h.cfg.RoundTrip) > h.now {
+			continue
+		}
+		switch slot, active := h.members.activeSlot(t.id); {
+		case !active:
+			t.step = len(testSteps) - 1
+		case h.suspicions.proofOf(h.members.at(slot)) != ProofRefused:
+			if t.step < testDials {
+				h.suspicions.dialAnyway(h.members.at(slot))
+			}
+		case t.step >= testDials-1:
+			h.join.noteSilent(t.id)
+		}
+		t.step++
+	}
+	h.tests = slices.DeleteFunc(h.tests, func(t portTest[ID]) bool { return t.step == len(testSteps) })
+	for i := range h.tests {
+		h.timers.armWithin(TimerHold, h.now, max(0, h.tests[i].due(h.cfg.RoundTrip).Sub(h.now)))
+	}
+}
+
+// check returns an error if there are too many tests, or nothing will end them.
+func (h *holds[ID, Addr]) check() error {
+	if len(h.tests) > 0 && !h.timers.isArmed(TimerHold) {
+		return violation("S37", "nothing will end the test of %v", h.tests[0].id)
+	}
+	return checkSize("port tests", len(h.tests), maxPortTests)
+}

@@ -1,0 +1,266 @@
+package swim
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// newHolder returns the core a, which holds a stream to the first of the members that it returns.
+func newHolder(t *testing.T, cfg Config) (c *testCore, ring []who) {
+	t.Helper()
+	cfg.HoldStreams, cfg.Notify.Gone = true, true
+	c = newTestCore(t, cfg, "a", "b", "c", "d", "e")
+	c.noProbes()
+	for m := range c.Active() {
+		ring = append(ring, m.ID)
+	}
+	distance := func(id who) uint64 { return c.ids.symbol(digestKey, id, 0) - c.ids.symbol(digestKey, c.self.id, 0) }
+	slices.SortFunc(ring, func(a, b who) int { return cmp.Compare(distance(a), distance(b)) })
+	c.run(time.Second)
+	c.heard(ring[1].name)
+	c.wantHeld(ring[0])
+	c.HandleStream(ring[0], StreamOpened, c.out)
+	c.out.Reset()
+	return c, ring
+}
+
+// wantHeld checks the member of Held. The zero value stands for none.
+func (c *testCore) wantHeld(want who) {
+	c.t.Helper()
+	got, ok := c.Held()
+	if !ok {
+		got = who{}
+	}
+	equal(c.t, "held", got, want)
+}
+
+// refusal is the update of another member about a process that is gone.
+func refusal(of, by who) Update[who] {
+	u := claim(of.name, of.life, Suspect, 0, by.name)
+	u.Proof = ProofRefused
+	return u
+}
+
+// Rule 11.1.
+func TestStreamIsHeldToTheNextMemberOnceThatHasAnswered(t *testing.T) {
+	c, ring := newHolder(t, Config{})
+	equal(t, "error", c.hear(ring[1].name, gossip, claim(ring[0].name, 1, Suspect, 0, ring[1].name)), nil)
+	c.wantHeld(ring[0])
+	for i := 0; c.holds.target.id == ring[0]; i++ {
+		c.out.Reset()
+		equal(t, "error", c.hear(ring[1].name, gossip, claim(fmt.Sprint("x", i), 1, Alive, 0)), nil)
+	}
+	closer := c.holds.target.id
+	c.wantHeld(who{})
+	c.wantThat("it is introduced", c.sentAny(closer.name+" announce"))
+	equal(t, "error", c.hear(closer.name, Header[who]{Message: MessageFeed}), nil)
+	c.wantHeld(closer)
+	equal(t, "error", c.Leave(c.out), nil)
+	c.wantHeld(who{})
+}
+
+// Rule 11.1.
+func TestAttemptsToHoldAStreamBecomeRarer(t *testing.T) {
+	c, ring := newHolder(t, Config{})
+	pause := func() time.Duration {
+		c.HandleStream(ring[0], StreamEnded, c.out)
+		began := c.now
+		for _, ok := c.Held(); !ok; _, ok = c.Held() {
+			c.run(time.Second / 4)
+			c.heard(ring[1].name)
+		}
+		return c.now.Sub(began)
+	}
+	for i := range 11 {
+		equal(t, "pause", pause(), min(time.Second/4<<i, 64*time.Second))
+	}
+	c.HandleStream(ring[0], StreamOpened, c.out)
+	c.run(time.Second)
+	equal(t, "pause after a stream that lasted", pause(), time.Second/4)
+	c.wantMember(ring[0].name, ring[0].name+" alive 0")
+}
+
+func TestNoStreamIsHeldIfARefusalProvesNothing(t *testing.T) {
+	for _, cfg := range []Config{{}, {HoldStreams: true, IgnoreRefusals: true}, {HoldStreams: true, LongestPause: Off}} {
+		c := newTestCore(t, cfg, "a", "b")
+		c.heard("b")
+		c.wantHeld(who{})
+		c.HandleStream(who{"b", 1}, StreamBroken, c.out)
+		c.wantThat("no dial", len(c.dials()) == 0)
+	}
+}
+
+// Rule 3.7.
+func TestRefusalsCanBeIgnored(t *testing.T) {
+	c := newTestCore(t, Config{HoldStreams: true, IgnoreRefusals: true}, "a", "b")
+	for _, said := range []Dialled{DialAccepted, DialRefused, DialClosed} {
+		c.HandleDial(who{"b", 1}, said, c.out)
+	}
+	c.wantMember("b", "b alive 0")
+}
+
+// Rule 11.2.
+func TestBrokenStreamIsFollowedByDialsAndAccusesNobody(t *testing.T) {
+	c, ring := newHolder(t, Config{})
+	caller := ring[3] // its port was never open to us
+	c.HandleStream(caller, StreamBroken, c.out)
+	var times []int
+	for ms := range 1000 {
+		for range c.dials() {
+			times = append(times, ms)
+		}
+		c.run(time.Millisecond)
+	}
+	equal(t, "dials", fmt.Sprint(times), "[0 8 32 125]")
+	c.HandleDial(caller, DialRefused, c.out) // the test is over
+	c.wantMember(caller.name, caller.name+" alive 0")
+	c.HandleStream(caller, StreamBroken, c.out)
+	c.HandleDial(caller, DialRefused, c.out)
+	c.wantMember(caller.name, caller.name+" suspect 0 by a")
+	c.wantThat("the owner is told", strings.Contains(c.told(), "gone "+caller.name))
+}
+
+// Rules 11.3, 11.4 and 11.6.
+func TestTimeFromARefusalToTheVerdict(t *testing.T) {
+	const ms = time.Millisecond
+	for _, test := range []struct {
+		grace                         time.Duration
+		isClosed, isShared, withOlder bool
+		want                          time.Duration
+	}{
+		{0, false, false, false, 750 * ms},
+		{0, true, true, false, 750 * ms},
+		{0, true, true, true, 250 * ms},
+		{100 * ms, false, true, false, 250 * ms},
+		{100 * ms, true, true, false, 100 * ms},
+		{Off, true, false, false, 250 * ms},
+		{Off, false, true, false, 250 * ms},
+		{Off, true, true, false, 10 * ms}, // the step of the test
+	} {
+		c, ring := newHolder(t, Config{RestartGrace: test.grace})
+		if test.withOlder {
+			c.NoteOlder(ring[2])
+		}
+		if c.HandleDial(ring[0], DialRefused, c.out); test.isClosed {
+			c.HandleDial(ring[0], DialClosed, c.out)
+		}
+		if test.isShared {
+			equal(t, "error", c.hear(ring[1].name, gossip, refusal(ring[0], ring[1])), nil)
+		}
+		equal(t, fmt.Sprintf("%+v", test), c.lasts(ring[0].name), test.want)
+	}
+}
+
+// Rule 11.4.
+func TestProcessThatIsBackWithinTheGraceHasRestarted(t *testing.T) {
+	c, ring := newHolder(t, Config{})
+	c.HandleDial(ring[0], DialRefused, c.out)
+	c.HandleDial(ring[0], DialClosed, c.out)
+	equal(t, "error", c.hear(ring[1].name, gossip, claim(ring[0].name, 1, Down, 0, ring[1].name, ring[2].name)), nil)
+	c.run(740 * time.Millisecond)
+	equal(t, "error", c.hear(ring[1].name, gossip, claim(ring[0].name, 2, Alive, 0)), nil)
+	c.run(time.Second)
+	if told := c.told(); strings.Contains(told, "down") || !strings.Contains(told, "rename") {
+		t.Error(told)
+	}
+}
+
+// Rule 11.3.
+func TestMemberThatRefusesBothIsAccusedThoughItsPortWasNeverOpen(t *testing.T) {
+	c, ring := newHolder(t, Config{})
+	c.HandleDial(ring[2], DialRefused, c.out)
+	c.wantMember(ring[2].name, ring[2].name+" alive 0")
+	c.HandleDial(ring[2], DialClosed, c.out)
+	c.wantMember(ring[2].name, ring[2].name+" suspect 0 by a")
+}
+
+// Rule 11.5.
+func TestMembersThatDieTogetherAreFoundAlongTheRing(t *testing.T) {
+	c, ring := newHolder(t, Config{})
+	for i, dead := range ring[:3] {
+		c.HandleDial(dead, DialRefused, c.out)
+		c.wantMember(dead.name, dead.name+" suspect 0 by a")
+		equal(t, "dials", fmt.Sprint(c.dials()), fmt.Sprint([]string{ring[i+1].name}))
+	}
+	c.wantHeld(ring[3])
+}
+
+// Rule 11.6.
+func TestBrokenStreamWaitsWhileAnOlderMemberIsActive(t *testing.T) {
+	c, ring := newHolder(t, Config{})
+	c.NoteOlder(who{"stranger", 1})
+	c.NoteOlder(ring[2])
+	c.NoteOlder(ring[3])
+	older, ok := c.Older()
+	c.wantThat("the first active one counts", ok && older == ring[2])
+	c.HandleStream(ring[0], StreamBroken, c.out)
+	c.run(c.cfg.RoundTrip - 1)
+	c.wantThat("no dial", len(c.dials()) == 0)
+	c.run(1)
+	c.wantThat("a dial", len(c.dials()) == 1)
+
+	equal(t, "error", c.hear(ring[1].name, gossip, claim(ring[2].name, 1, Left, 0)), nil)
+	c.HandleStream(ring[3], StreamBroken, c.out)
+	_, ok = c.Older()
+	c.wantThat("a dial at once after it has left", !ok && len(c.dials()) == 1)
+}
+
+// Rule 11.7.
+func TestFewMembersThatWereNeverReachedAreDialled(t *testing.T) {
+	c, ring := newHolder(t, Config{})
+	for i := range 2 * maxStrangerDials {
+		name := fmt.Sprint("x", i)
+		equal(t, "error", c.hear(ring[1].name, gossip, claim(name, 1, Alive, 0)), nil)
+		equal(t, "error", c.hear(ring[1].name, gossip, refusal(who{name, 1}, ring[1])), nil)
+	}
+	equal(t, "dials", len(c.dials()), maxStrangerDials)
+}
+
+// Rule 11.8.
+func TestSeedIsAskedDuringItsGrace(t *testing.T) {
+	c, ring := newHolder(t, Config{})
+	equal(t, "error", c.SetSeeds(ring[:1], c.out), nil)
+	c.HandleStream(ring[0], StreamBroken, c.out)
+	c.HandleDial(ring[0], DialRefused, c.out)
+	c.run(700 * time.Millisecond)
+	equal(t, "announces", len(slices.DeleteFunc(c.announced(), func(to string) bool { return to != ring[0].name })), 3)
+}
+
+// Rule 11.8.
+func TestFirstMemberIsFoundSoonAfterARestart(t *testing.T) {
+	for _, others := range [][]string{{"b"}, {"b", "c"}, strings.Split("bcdefghijklm", "")} {
+		c := newCluster(t, Config{HoldStreams: true}, append([]string{"a"}, others...)...)
+		c.form()
+		for _, name := range others {
+			equal(t, "error", c.do(name, func(core *Core[who, string], rt Runtime[who]) error { return core.SetSeeds([]who{{"a", 1}}, rt) }), nil)
+		}
+		for life := 2; life < 6; life++ {
+			c.run(10 * time.Second)
+			c.crash("a")
+			c.run(time.Duration(life) * 21 * time.Second)
+			c.start("a", life)
+			if c.run(3 * time.Second); c.core("a").NumActive() == 0 {
+				t.Errorf("beside %d members, life %d is alone", len(others), life)
+			}
+		}
+	}
+}
+
+// Rule 4.7.
+func TestSuspectThatWasNeverReachedIsAskedBeforeItsVerdict(t *testing.T) {
+	c := newTestCore(t, Config{}, "a", "b", "c")
+	c.noProbes()
+	equal(t, "error", c.Configure(Config{Gossip: Task{Every: Off}}, c.out), nil)
+	equal(t, "error", c.hear("b", gossip, claim("x", 1, Suspect, 0, "b", "c")), nil)
+	for began := c.now; !c.sentAny("x announce"); c.run(100 * time.Millisecond) {
+		if c.heard("b"); c.now.Sub(began) > time.Minute {
+			t.Fatal("it was not asked")
+		}
+	}
+	equal(t, "error", c.hear("x", Header[who]{Message: MessageFeed, SrcIncarnation: 1}), nil)
+	c.wantMember("x", "x alive 1")
+}
