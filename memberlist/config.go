@@ -211,6 +211,9 @@ func (c *Config) layers() *mlwire.Layers {
 // room returns how many bytes the messages of a datagram may take.
 func (c *Config) room() int { return max(c.UDPBufferSize-c.layers().Overhead(), minRoom) }
 
+// gossips reports whether there are rounds of gossip. Without them news rides on probes.
+func (c *Config) gossips() bool { return c.GossipInterval > 0 && c.GossipNodes > 0 }
+
 const day = 24 * time.Hour
 
 // protocol returns the settings of the core. The original accepts any values, so they are brought into range.
@@ -220,10 +223,14 @@ func (c *Config) protocol() swim.Config {
 		period = clamp(c.ProbeInterval, time.Millisecond, day)
 	}
 	factor := clamp(c.SuspicionMult, 1, 1000)
+	// An original sends its nack a ProbeTimeout after it was asked. That should be within our period.
+	latestRequest := period - period/20 - c.ProbeTimeout
+	if latestRequest < period/4 || latestRequest > period/2 {
+		latestRequest = period / 2
+	}
 	cfg := swim.Config{
-		Period: period,
-		// An original sends its nack a ProbeTimeout after it was asked. That has to be within our period.
-		RoundTrip:       clamp(c.ProbeTimeout, period/10, clamp(period-period/20-c.ProbeTimeout, period/4, period/2)),
+		Period:          period,
+		RoundTrip:       clamp(c.ProbeTimeout, period/10, latestRequest),
 		IndirectProbes:  countOrOff(c.IndirectChecks, 16),
 		Gossip:          swim.Task{Every: swim.Off},
 		Announce:        swim.Task{Every: swim.Off}, // push/pull does that
@@ -237,10 +244,11 @@ func (c *Config) protocol() swim.Config {
 		LeaveTimeout:    min(period, time.Second),
 		StallLimit:      max(period/4, 100*time.Millisecond),
 		DeafLimit:       swim.Off,
+		SteadyProbes:    true,
 		MaxPacket:       min(c.room(), len(standIn)),
 		Notify:          swim.Notify{Suspect: true},
 	}
-	if c.GossipInterval > 0 && c.GossipNodes > 0 {
+	if c.gossips() {
 		cfg.Gossip = swim.Task{Every: clamp(c.GossipInterval, time.Millisecond, period), Num: min(c.GossipNodes, 64)}
 		cfg.LeaveTimeout = min(4*cfg.Gossip.Every, 2*time.Second)
 	}

@@ -59,7 +59,7 @@ func TestMemberThatHasJustJoinedCatchesUpOnceIfOthersJoinToo(t *testing.T) {
 	for _, name := range []string{"b", "c", "d", "e"} {
 		r.hear("alive", member(name, 1))
 	}
-	r.joined(false)
+	r.joined(false, 0)
 	for i, name := range []string{"f", "g"} {
 		if r.pass(2 * time.Second); r.catchUps != i {
 			t.Errorf("%d push/pulls before %s joins", r.catchUps, name)
@@ -83,6 +83,33 @@ func TestUpdateDoesNotWaitForGossipUntilItsTimeout(t *testing.T) {
 			if !slices.ContainsFunc(m.Members(), func(n *Node) bool { return string(n.Meta) == "1" }) {
 				t.Error(m.conf.Name, "lacks it")
 			}
+		}
+	})
+}
+
+func TestMemberWhoseMergeWasSlowLearnsWhoJoinedMeanwhile(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		slow := func(m *machine) { m.conf.Merge = slowMerge{} }
+		seed, other := w.start(0, slow), w.start(1)
+		time.AfterFunc(time.Second, func() {
+			seed.step(func() { seed.bridge.handleAlive(&other.bridge.self.Member) })
+			seed.step(func() { seed.bridge.core.Steer(func(int) {}) }) // no gossip
+		})
+		m := w.join(w.start(2, slow), seed)
+		if time.Sleep(100 * time.Millisecond); m.NumMembers() != 3 {
+			t.Error(m.Members())
+		}
+	})
+}
+
+func TestMemberWithoutUDPIsPingedOverTCPWhileAcksAreSlow(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		all := w.cluster(3)
+		all[1].link.slowWrites(300 * time.Millisecond)
+		time.Sleep(10 * time.Second)
+		all[2].link.noUDP.Store(true)
+		if time.Sleep(time.Minute); all[0].stats().ProbesFailed > 0 || all[0].leaves.Load() > 0 {
+			t.Errorf("%+v", all[0].stats())
 		}
 	})
 }

@@ -136,10 +136,14 @@ func (c *Config) catchUpTime() time.Duration {
 	return 5 * min(c.GossipInterval, time.Second/5)
 }
 
-// joined notes that a push/pull of a join has ended. It is news unless the other member knew us before.
-func (b *bridge) joined(wasKnown bool) {
+// joined notes that a push/pull of a join has ended. It is news unless the other member knew us before. If delegates
+// have held up its list for some time, we have missed the gossip since.
+func (b *bridge) joined(wasKnown bool, age time.Duration) {
 	if b.self.began, b.hasCaughtUp = b.out.Now(), false; !wasKnown {
 		b.announce()
+	}
+	if !wasKnown && age > b.config.catchUpTime() && b.config.PushPullInterval > 0 {
+		b.host.catchUp()
 	}
 }
 

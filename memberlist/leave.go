@@ -68,7 +68,7 @@ func (m *Memberlist) awaitGoodbye(ctx context.Context, mayRepeat bool) error {
 }
 
 // finishGoodbyes waits for the goodbyes that a slow transport still has, since the first may have gone to a dead
-// member. Their receivers were chosen among some others. If these leave too, it then tells members that stay.
+// member. Their receivers were chosen among some others. If these leave too, or will not gossip, it then tells more.
 func (m *Memberlist) finishGoodbyes(ctx context.Context, others int) {
 	if m.NumMembers() == 0 {
 		return
@@ -78,7 +78,7 @@ func (m *Memberlist) finishGoodbyes(ctx context.Context, others int) {
 	case <-ctx.Done():
 	case <-time.After(m.config.patience()):
 	}
-	if m.NumMembers() < others && ctx.Err() == nil {
+	if (m.NumMembers() < others || !m.config.gossips()) && ctx.Err() == nil {
 		m.awaitSettled(ctx)
 		m.sayGoodbye(m.nextInTurn(max(m.config.GossipNodes, transmissions(m.config.RetransmitMult, others+1), 1)))
 		m.awaitSettled(ctx)

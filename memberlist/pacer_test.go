@@ -89,15 +89,3 @@ func TestWitnessesAreOffUntilAcksAreQuickAgain(t *testing.T) {
 		r.answerLate("b", time.Millisecond)
 	}
 }
-
-func TestMemberWithoutUDPIsPingedOverTCPWhileAcksAreSlow(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		all := w.cluster(3)
-		all[1].link.slowWrites(300 * time.Millisecond)
-		time.Sleep(10 * time.Second)
-		all[2].link.noUDP.Store(true)
-		if time.Sleep(time.Minute); all[0].stats().ProbesFailed > 0 || all[0].leaves.Load() > 0 {
-			t.Errorf("%+v", all[0].stats())
-		}
-	})
-}

@@ -78,7 +78,7 @@ func (m *Memberlist) choose(n int, isFit func(swim.State) bool) (chosen []target
 // broadcastReceivers returns the members for a round of broadcasts.
 func (m *Memberlist) broadcastReceivers() []target {
 	n := m.config.GossipNodes
-	if n <= 0 || m.config.GossipInterval <= 0 {
+	if !m.config.gossips() {
 		n = 2 // an original adds them to its ping and to its ack
 	}
 	if m.config.NodeSelection == nil {

@@ -50,7 +50,7 @@ func (m *Memberlist) SendToTCP(to *Node, msg []byte) error { return m.SendReliab
 // to their probes, so it is no longer than between these.
 func (m *Memberlist) broadcastInterval() time.Duration {
 	switch c := m.config; {
-	case c.GossipInterval <= 0 || c.GossipNodes <= 0, c.ProbeInterval > 0 && c.ProbeInterval < c.GossipInterval:
+	case !c.gossips(), c.ProbeInterval > 0 && c.ProbeInterval < c.GossipInterval:
 		return c.ProbeInterval
 	default:
 		return c.GossipInterval

@@ -195,12 +195,13 @@ func (m *Memberlist) pushPull(with Address, join bool) error {
 	}
 	theirs.Join = join
 	var isKnown bool
+	answered := time.Now()
 	m.step(func() { isKnown = m.bridge.isIntroduced(theirs.Members) })
 	if err := m.mergeMembers(theirs); err != nil {
 		return err
 	}
 	if join {
-		m.step(func() { m.bridge.joined(isKnown) })
+		m.step(func() { m.bridge.joined(isKnown, time.Since(answered)) })
 	}
 	m.mergeUserState(theirs)
 	return nil

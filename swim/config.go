@@ -103,6 +103,10 @@ type Config struct {
 	// MaxHealth is the highest health score. Probes wait up to so many times longer, and
 	// one. Lifeguard's S. If zero, 8; at most 64; [Off] for no health score.
 	MaxHealth int
+	// SteadyProbes keeps a bad health score from delaying more than it must. An answered probe is
+	// followed by the next after a Period, and while probes fail, no member is probed twice. The last
+	// survivor of a cluster then knows it sooner, and a member that is cut off suspects others sooner.
+	SteadyProbes bool
 	// Transmissions is how often each update is sent. If its Factor is zero,
 	// 3·ceil(log10(n+1)), at least 4. At most [MaxTransmissions] count. Digests repair what is
 	// lost, and confirmations are sent less often. What no digest repairs is sent more often

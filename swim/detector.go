@@ -31,6 +31,7 @@ type probe[ID comparable] struct {
 	target       ID
 	inc          Incarnation // of the target when the probe began
 	number       uint32      // of this or the last probe
+	began        Instant
 	running      bool
 	acked        bool
 	indirect     bool // others were asked, or would have been
@@ -120,7 +121,7 @@ func (d *detector[ID, Addr]) startProbe() {
 	}
 	d.timers.arm(TimerIndirect, d.now, d.health.scale(d.cfg.RoundTrip))
 	p, r := &d.probe, d.members.at(slot)
-	p.target, p.inc, p.running = r.id, r.inc, true
+	p.target, p.inc, p.began, p.running = r.id, r.inc, d.now, true
 	d.stats.Probes++
 	d.sender.send(slot, Header[ID]{Dst: r.id, Message: MessagePing, Number: d.nextNumber()}, d.cfg.MaxPacket, withUpdates)
 }
@@ -136,9 +137,9 @@ func (d *detector[ID, Addr]) nextTarget() (slot uint32, any bool) {
 }
 
 // isTroubled reports whether a probe has failed lately, and our health makes probes rare. Many members may have
-// failed, so none is probed twice. With a [Config.DeafLimit] there is no hurry: the trouble is taken to be ours.
+// failed, so none is probed twice.
 func (d *detector[ID, Addr]) isTroubled() bool {
-	return d.cfg.DeafLimit == Off && d.health.score > 0 && d.health.isNetworkBad()
+	return d.cfg.SteadyProbes && d.health.score > 0 && d.health.isNetworkBad()
 }
 
 // nextInTurn returns the member whose turn it is, if there is any. Members that were never
@@ -243,6 +244,9 @@ func (d *detector[ID, Addr]) handleAck(h *Header[ID], r *record[ID]) error {
 	}
 	d.introductions.noteAnswer(r)
 	p.acked = true
+	if d.cfg.SteadyProbes {
+		d.timers.armWithin(TimerProbe, d.now, max(0, p.began.Add(d.cfg.Period).Sub(d.now)))
+	}
 	d.testPort(r)
 	return nil
 }

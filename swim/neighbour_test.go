@@ -1,6 +1,9 @@
 package swim
 
-import "testing"
+import (
+	"testing"
+	"time"
+)
 
 // ring returns the neighbour of each member.
 func (c *cluster) ring() map[string]string {
@@ -97,10 +100,10 @@ func TestSuspectStaysNeighbourOnlyWhileWeHearOthers(t *testing.T) {
 	equal(t, "somebody was heard", g.suspicions.mayBeNeighbour(g.record("b")), true)
 }
 
-// Rule 3.2: without a DeafLimit, a member whose probes all fail suspects another member with each of them.
+// Rule 3.2: with SteadyProbes, a member whose probes all fail suspects another member with each of them.
 func TestLastSurvivorProbesNobodyTwice(t *testing.T) {
 	others := []string{"b", "c", "d", "e", "f", "g"}
-	c := newCluster(t, Config{DeafLimit: Off, SuspicionFactor: 100}, append([]string{"a"}, others...)...)
+	c := newCluster(t, Config{SteadyProbes: true, SuspicionFactor: 100}, append([]string{"a"}, others...)...)
 	c.form()
 	c.run(30e9)
 	for _, name := range others {
@@ -111,4 +114,15 @@ func TestLastSurvivorProbesNobodyTwice(t *testing.T) {
 		c.run(1e9)
 	}
 	equal(t, "failed probes", a.Stats().ProbesFailed, uint64(len(others)))
+}
+
+// Rule 3.10.
+func TestSteadyProbesFollowAnAnswerAfterOnePeriod(t *testing.T) {
+	for isSteady, want := range map[bool]time.Duration{false: 4 * time.Second, true: time.Second} {
+		c := newTestCore(t, Config{SteadyProbes: isSteady}, "a", "b")
+		c.health.add(3)
+		c.nextEvent(TimerProbe, 0)
+		c.answer()
+		equal(t, "time until the next probe", c.timers.due(TimerProbe).Sub(c.now), want)
+	}
 }

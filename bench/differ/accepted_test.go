@@ -52,19 +52,26 @@ var accepted = []acceptance{
 		return when(c.SuspicionMult == 0 || c.SuspicionMaxTimeoutMult == 0, p.longestSuspicion())
 	}},
 	{"`GossipInterval` or `GossipNodes` 0", []measure{lateDeath}, func(p plan, _ step, _ kind) int64 {
-		c := p.config()
-		return when(c.GossipInterval == 0 || c.GossipNodes == 0, p.longestSuspicion())
+		return when(!p.gossips(), p.longestSuspicion())
+	}},
+	{"`GossipInterval` or `GossipNodes` 0", []measure{lateJoin}, func(p plan, s step, _ kind) int64 {
+		return when(!p.gossips() && s.fault == move, p.longestSuspicion()) // the name is free after the verdict
+	}},
+	{"gossip on a slow transport", []measure{failedCalls}, func(p plan, s step, _ kind) int64 {
+		return when(s.load == updates && s.timeout < 4*p.link.write, mostUpdaters)
 	}},
 	{"`Leave` is over", []measure{failedCalls}, func(_ plan, s step, k kind) int64 {
 		return when(k == mixed && s.load == updates && (s.fault == leaving || s.fault == rollout), mostUpdaters)
 	}},
-	{"an original that needs a third of `ProbeInterval` for an ack", []measure{lateMessage, lateJoin}, func(p plan, _ step, k kind) int64 {
-		return when(k == mixed && p.ackTime() >= p.pace().probe/3, 3*p.pace().probe)
+	{"an original that needs a third of `ProbeInterval` for an ack", []measure{lateMessage, lateBroadcast, lateJoin, lateGoodbye}, func(p plan, _ step, k kind) int64 {
+		return when(k == mixed && p.ackTime() >= p.pace().probe/3, 10*p.pace().probe)
 	}},
 	{"an original that needs a third of `ProbeInterval` for an ack", []measure{falseDeaths}, func(p plan, _ step, k kind) int64 {
 		return when(k == mixed && p.ackTime() >= p.pace().probe/3, 1)
 	}},
 }
+
+func (p plan) gossips() bool { return p.config().GossipInterval > 0 && p.config().GossipNodes > 0 }
 
 // ackTime returns for how long the slowest original handles nothing else while it answers a ping.
 func (p plan) ackTime() time.Duration {

@@ -61,10 +61,14 @@ func (r *round) call(timeout time.Duration, f func() error) {
 }
 
 // play runs the step until all that is expected has happened, or for at most 60 probe intervals after its fault.
+// A survivor with bad health needs 8 more for each member that has crashed.
 func (r *round) play() (result tally) {
 	r.do(r.inflict)
 	r.do(r.work)
 	end := time.Now().Add(r.lasts + 60*r.pace.probe)
+	if r.fault == processCrash || r.fault == machineCrash {
+		end = end.Add(time.Duration(8*len(r.victims)) * r.pace.probe)
+	}
 	for !r.poll() && time.Now().Before(end) {
 		pass(min(r.pace.gossip, r.pace.probe) / 2)
 	}
