@@ -36,7 +36,7 @@ type host interface {
 	notify(kind NodeEventType, node *Node)
 	conflict(existing, other *Node)
 	pinged(node *Node, roundTrip time.Duration, payload []byte)
-	// dial pings a member over a stream, and calls handleDial.
+	// dial pings a member over a stream, and calls handleDial and handleStreamAck.
 	dial(id identity, to target)
 	// rejoin is a push/pull that counts as a join, so that the MergeDelegate is asked.
 	rejoin(to target)

@@ -25,7 +25,7 @@ type rig struct {
 	events []string
 	sent   []mlwire.Message
 
-	catchUps int
+	catchUps, dials int
 }
 
 func newRig(t *testing.T) *rig {
@@ -54,7 +54,7 @@ func (r *rig) notify(kind NodeEventType, n *Node) {
 }
 func (r *rig) conflict(n, _ *Node)               { r.events = append(r.events, "conflict "+n.Name) }
 func (*rig) pinged(*Node, time.Duration, []byte) {}
-func (*rig) dial(identity, target)               {}
+func (r *rig) dial(identity, target)             { r.dials++ }
 func (*rig) rejoin(target)                       {}
 func (r *rig) catchUp()                          { r.catchUps++ }
 func (*rig) verify(*mlwire.Member)               {}

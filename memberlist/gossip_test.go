@@ -2,7 +2,6 @@ package memberlist
 
 import (
 	"slices"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -34,24 +33,26 @@ func TestLongGossipIntervalDoesNotDelayAVerdict(t *testing.T) {
 	})
 }
 
-func TestBroadcastsGoToAllMembersInTurn(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		all := w.cluster(6)
-		var left atomic.Int64
-		w.join(w.start(6, func(m *machine) {
-			m.broadcasts = func() [][]byte {
-				if left.Add(-1) < 0 {
-					return nil
-				}
-				return [][]byte{{1}}
+func TestReceiversComeInRoundsWhoseOrderChanges(t *testing.T) {
+	r := newRig(t)
+	for _, name := range []string{"b", "c", "d", "e", "f", "g"} {
+		r.hear("alive", member(name, 1))
+	}
+	firsts := map[target]bool{}
+	for range 200 {
+		round := map[target]bool{}
+		for i, to := range append(r.peers.nextInTurn(3), r.peers.nextInTurn(3)...) {
+			if round[to] = true; i == 0 {
+				firsts[to] = true
 			}
-		}), all[0])
-		time.Sleep(time.Second)
-		left.Store(int64(len(all)))
-		if time.Sleep(time.Second); slices.ContainsFunc(all, func(m *machine) bool { return m.messages.Load() != 1 }) {
-			t.Error("six transmissions have not reached six members")
 		}
-	})
+		if len(round) != 6 {
+			t.Fatal("a round has", round)
+		}
+	}
+	if len(firsts) != 6 {
+		t.Error("only these are ever first:", firsts)
+	}
 }
 
 func TestMemberThatHasJustJoinedCatchesUpOnceIfOthersJoinToo(t *testing.T) {

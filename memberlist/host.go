@@ -57,12 +57,15 @@ func (m *Memberlist) dial(id identity, to target) {
 		if disabled := m.config.DisableTcpPingsForNode; disabled != nil && disabled(to.Name) {
 			return
 		}
-		switch _, err := m.network.exchange(m.ctx, to.Address, m.config.ProbeInterval, func() *mlwire.Message { return ping }); {
+		switch _, err := m.network.exchange(m.ctx, to.Address, m.config.ProbeInterval, func() *mlwire.Message {
+			m.step(func() { m.bridge.handleDial(id, swim.DialAccepted) })
+			return ping
+		}); {
 		case err == nil:
 			var missesAck bool
 			m.step(func() {
 				missesAck = m.bridge.pings.awaitsAck(id)
-				m.bridge.handleDial(id, swim.DialAccepted)
+				m.bridge.handleStreamAck(id)
 			})
 			if missesAck {
 				m.warnIfUDPIsBlocked(to.Address)

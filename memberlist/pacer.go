@@ -45,7 +45,7 @@ func (p *pacer) allowNotice(to *peer) bool {
 // isSlow reports whether a ping to a member and its ack take a noticeable part of a probe.
 func (p *pacer) isSlow(to *peer) bool {
 	_, took := p.host.probing()
-	return max(to.lag, 2*took) > p.roundTrip/8
+	return to.lag > p.roundTrip/2 || 2*took > p.roundTrip/8
 }
 
 // slowPeriods is for how many probe intervals a slow ack counts.

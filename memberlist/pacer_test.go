@@ -89,3 +89,19 @@ func TestWitnessesAreOffUntilAcksAreQuickAgain(t *testing.T) {
 		r.answerLate("b", time.Millisecond)
 	}
 }
+
+func TestPortIsTestedAgainAfterSlowAcks(t *testing.T) {
+	r := newRig(t)
+	r.hear("alive", member("b", 1))
+	for range 3 {
+		r.answerLate("b", 300*time.Millisecond)
+	}
+	for range 2 * slowPeriods {
+		if r.answerLate("b", time.Millisecond); r.dials > 0 && r.slowAck != 0 {
+			t.Fatal("it was tested while the core ignores that")
+		}
+	}
+	if r.dials != 1 {
+		t.Error(r.dials, "tests")
+	}
+}

@@ -69,7 +69,7 @@ func (p *peer) accusation(kind mlwire.Kind, from string) []byte {
 // peers has a peer for each member that the core knows.
 type peers struct {
 	byName map[string]*peer
-	active []*peer // in random order; nil after a change
+	active []*peer // nil after a change
 	turn   int     // the place in active of the next receiver
 	swept  int     // how many there were after the last sweep
 }
@@ -91,19 +91,23 @@ func (ps *peers) allActive() []*peer {
 				ps.active = append(ps.active, p)
 			}
 		}
-		rand.Shuffle(len(ps.active), func(i, k int) { ps.active[i], ps.active[k] = ps.active[k], ps.active[i] })
+		ps.turn = len(ps.active)
 	}
 	return ps.active
 }
 
-// nextInTurn returns up to n active peers. A message is sent only a few times, and so reaches more of them than
-// with receivers that are drawn anew.
+// nextInTurn returns up to n active peers, in rounds of random order. A message is sent only a few times, and so
+// reaches more of them than with receivers that are drawn anew.
 func (ps *peers) nextInTurn(n int) (some []target) {
 	all := ps.allActive()
-	for range min(n, len(all)) {
-		ps.turn = (ps.turn + 1) % len(all)
-		some = append(some, all[ps.turn].target)
+	if n = min(n, len(all)); ps.turn+n > len(all) {
+		rand.Shuffle(len(all), func(i, k int) { all[i], all[k] = all[k], all[i] })
+		ps.turn = 0
 	}
+	for _, p := range all[ps.turn : ps.turn+n] {
+		some = append(some, p.target)
+	}
+	ps.turn += n
 	return some
 }
 

@@ -172,7 +172,7 @@ func (b *bridge) handleProbeAck(p *peer, roundTrip time.Duration, payload []byte
 	}
 	b.host.pinged(p.node, roundTrip, payload)
 	now := b.out.Now()
-	if !p.portTested && p.lastAck > 0 && now.Sub(p.lastAck) < 3*b.config.ProbeInterval {
+	if !p.portTested && b.slowAck == 0 && p.lastAck > 0 && now.Sub(p.lastAck) < 3*b.config.ProbeInterval {
 		p.portTested = true
 		b.host.dial(p.id, p.target)
 	}
@@ -217,12 +217,19 @@ func (b *bridge) handleNack(m *mlwire.Message, datagram []mlwire.Message) {
 	b.input(helper, header{Message: swim.MessageNack, Number: asked.number, About: asked.about}, accusation...)
 }
 
-// handleDial takes the result of a ping over a stream. Its ack counts for the probe, too.
+// handleDial takes what the machine of a member has said to a connection. That of a paused process accepts it.
 func (b *bridge) handleDial(id identity, result swim.Dialled) {
+	if p := b.peers.byName[id.name]; p != nil && b.slowAck != 0 {
+		p.portTested = false // the core ignores it
+	}
 	b.core.HandleDial(id, result, b.out)
 	b.flush()
+}
+
+// handleStreamAck takes the answer to a ping over a stream. It counts for the probe, too.
+func (b *bridge) handleStreamAck(id identity) {
 	p, state := b.find(id.name)
-	if result != swim.DialAccepted || !state.Active() || !b.self.isActive() {
+	if !state.Active() || !b.self.isActive() {
 		return
 	}
 	if b.noteAnswer(p, swim.MessagePing); b.pings.probe.to == id {

@@ -3,6 +3,7 @@ package memberlist
 import (
 	"errors"
 	"math"
+	"net"
 	"slices"
 	"sync"
 	"testing"
@@ -148,6 +149,32 @@ func TestQueueOfAnyDepthTakesMessages(t *testing.T) {
 		err := all[0].SendBestEffort(all[1].LocalNode(), []byte{1})
 		if synctest.Wait(); err != nil || all[1].messages.Load() != 1 {
 			t.Error(all[1].messages.Load(), err)
+		}
+	})
+}
+
+// A stuck transport has the port of a paused process: its system accepts connections.
+type stuck struct {
+	*link
+	streams chan net.Conn
+}
+
+func (s stuck) StreamCh() <-chan net.Conn { return s.streams }
+
+func TestHelpersDoNotAccuseAPausedProcess(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		all := w.cluster(8)
+		paused := w.join(w.start(8, func(m *machine) { m.conf.Transport = stuck{m.link, nil} }), all[0])
+		time.Sleep(10 * time.Second)
+		paused.link.noUDP.Store(true)
+		until(time.Minute, func() bool { return all[0].stats().Suspect > 0 })
+		var accusers, failedProbes int
+		for _, m := range all {
+			accusers += m.journal.count("no acks received")
+			failedProbes += int(m.stats().ProbesFailed)
+		}
+		if accusers == 0 || accusers > failedProbes {
+			t.Errorf("%d accusers after %d failed probes", accusers, failedProbes)
 		}
 	})
 }

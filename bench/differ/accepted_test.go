@@ -31,8 +31,8 @@ var accepted = []acceptance{
 	{"a goodbye behind user messages", []measure{lostGoodbyes}, func(p plan, s step, _ kind) int64 {
 		return when(p.goodbyesWait(s) && 3*p.pace().probe <= time.Second, p.members*s.victims)
 	}},
-	{"a `dead` message", []measure{lateDeath}, func(_ plan, _ step, k kind) int64 {
-		return when(k == mixed, 15*time.Second)
+	{"a `dead` message", []measure{lateDeath}, func(p plan, _ step, k kind) int64 {
+		return when(k == mixed, min(15*time.Second, p.longestSuspicion()))
 	}},
 	{"broadcasts on a slow transport", []measure{lateBroadcast}, func(p plan, _ step, _ kind) int64 {
 		c := p.config()
@@ -42,7 +42,7 @@ var accepted = []acceptance{
 	{"gossip on a slow transport", []measure{lateJoin, lateGoodbye, lateMetadata}, func(p plan, _ step, _ kind) int64 {
 		return int64(p.link.write) * int64(min(p.config().GossipNodes, 3)+1)
 	}},
-	{"a member that is silent for `SuspicionMult` probe intervals", []measure{falseDeaths}, func(p plan, s step, _ kind) int64 {
+	{"a member that is silent for `SuspicionMult` probe intervals", []measure{silentDeaths}, func(p plan, s step, _ kind) int64 {
 		c := p.config()
 		isSilent := s.fault == pause || s.fault == firewall && c.DisableTcpPings
 		return when(isSilent && s.lasts > time.Duration(c.SuspicionMult)*p.pace().probe, p.members*s.victims)
@@ -60,13 +60,14 @@ var accepted = []acceptance{
 	{"gossip on a slow transport", []measure{failedCalls}, func(p plan, s step, _ kind) int64 {
 		return when(s.load == updates && s.timeout < 4*p.link.write, mostUpdaters)
 	}},
-	{"`Leave` is over", []measure{failedCalls}, func(_ plan, s step, k kind) int64 {
-		return when(k == mixed && s.load == updates && (s.fault == leaving || s.fault == rollout), mostUpdaters)
+	{"`Leave` is over", []measure{failedCalls}, func(p plan, s step, k kind) int64 {
+		isAlone := p.members-s.victims == 1 || p.config().HandoffQueueDepth == 0 // then it hears no gossip
+		return when(k == mixed && s.load == updates && (s.fault == leaving || s.fault == rollout) && isAlone && !slices.Contains(p.selkies, 0), 1)
 	}},
 	{"an original that needs a third of `ProbeInterval` for an ack", []measure{lateMessage, lateBroadcast, lateJoin, lateGoodbye}, func(p plan, _ step, k kind) int64 {
 		return when(k == mixed && p.ackTime() >= p.pace().probe/3, 10*p.pace().probe)
 	}},
-	{"an original that needs a third of `ProbeInterval` for an ack", []measure{falseDeaths}, func(p plan, _ step, k kind) int64 {
+	{"an original that needs a third of `ProbeInterval` for an ack", []measure{falseDeaths, silentDeaths}, func(p plan, _ step, k kind) int64 {
 		return when(k == mixed && p.ackTime() >= p.pace().probe/3, 1)
 	}},
 }
@@ -77,7 +78,7 @@ func (p plan) gossips() bool { return p.config().GossipInterval > 0 && p.config(
 func (p plan) ackTime() time.Duration {
 	d := p.link.write
 	for _, s := range p.slow {
-		if s.method == ackPayload || s.method == getBroadcasts {
+		if (s.method == ackPayload || s.method == getBroadcasts) && (s.all || !slices.Contains(p.selkies, 0)) {
 			d += s.takes
 		}
 	}

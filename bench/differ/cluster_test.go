@@ -64,8 +64,10 @@ type process struct {
 	resumes time.Time
 
 	isLeaving, isStopped, isUnplugged, hasNoUDP bool
-	isCutOff, wasCutOff                         bool // now, and in this step
-	wasPaused                                   bool // in this step; its own verdicts then do not count, because its timers went on
+	isCutOff, wasCutOff                         bool     // now, and in this step
+	wasPaused                                   bool     // in this step; its own verdicts then do not count, because its timers went on
+	wasSilent                                   bool     // in this step it was paused, or had no UDP
+	deafTo                                      *process // whose traffic does not reach it
 }
 
 func (p *process) host() byte { return p.addr.IP[3] }
@@ -85,8 +87,12 @@ func (p *process) lists(name string) bool {
 
 // start starts a process. An index beyond the plan's is that of a stranger.
 func (c *cluster) start(index int, host byte) *process {
+	return c.startAs(fmt.Sprint("m", index), index, host)
+}
+
+func (c *cluster) startAs(name string, index int, host byte) *process {
 	p := &process{
-		cluster: c, index: index, name: fmt.Sprint("m", index), addr: &net.UDPAddr{IP: net.IP{127, 0, 0, host}, Port: 7946},
+		cluster: c, index: index, name: name, addr: &net.UDPAddr{IP: net.IP{127, 0, 0, host}, Port: 7946},
 		isOurs:  c.kind == selkie || c.kind == mixed && slices.Contains(c.plan.selkies, index),
 		streams: make(chan net.Conn, 128), view: map[string]meta{}, got: map[string]bool{},
 	}
@@ -162,7 +168,7 @@ func (c *cluster) restore() bool {
 		if isWhole {
 			c.locked(func() {
 				for _, p := range all {
-					p.wasCutOff, p.wasPaused = false, false
+					p.wasCutOff, p.wasPaused, p.wasSilent = false, false, false
 				}
 			})
 			return true

@@ -120,7 +120,11 @@ func (d delegate[N]) NotifyLeave(n N) {
 		delete(d.view, name)
 		d.trace("%s misses %s %v", d.name, name, parseMeta(b))
 		gone := d.processes[parseMeta(b).process]
-		if d.isMember() && !d.wasPaused && gone.isMember() && d.wasCutOff == gone.wasCutOff {
+		switch {
+		case !d.isMember() || d.wasPaused || !gone.isMember() || d.wasCutOff != gone.wasCutOff:
+		case gone.wasSilent || d.wasSilent:
+			d.round.tally[silentDeaths]++
+		default:
 			d.round.tally[falseDeaths]++
 		}
 	})

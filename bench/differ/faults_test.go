@@ -24,9 +24,14 @@ const (
 	partition    fault = "a partition"
 	pause        fault = "processes pause"
 	firewall     fault = "UDP is blocked"
+	brokenLink   fault = "the victims do not hear member 0"
+	namesake     fault = "another cluster takes over a name and its address"
 )
 
 var faults = []fault{calm, processCrash, machineCrash, machineCrash, leaving, leaving, restart, rollout, move, reuse, lossy, partition, pause, firewall}
+
+// variants take the place of a fault in some plans.
+var variants = map[fault]fault{calm: brokenLink, reuse: namesake}
 
 func (r *round) inflict() {
 	if r.fault != forming {
@@ -45,9 +50,9 @@ func (r *round) inflict() {
 	case restart, rollout, move:
 		r.eachOf(r.victims, r.replace)
 		r.expectWhole(lateJoin)
-	case reuse:
+	case reuse, namesake:
 		r.reuseAddress(r.victims[0])
-	case lossy, partition, pause, firewall:
+	case lossy, partition, pause, firewall, brokenLink:
 		r.disturb(true)
 		pass(r.lasts)
 		r.disturb(false)
@@ -130,7 +135,11 @@ func (r *round) replace(victim *process) {
 func (r *round) reuseAddress(victim *process) {
 	r.crash(victim)
 	pass(r.lasts)
-	strangers := []*process{r.start(100, 200), r.start(101, victim.host())}
+	name := "m101"
+	if r.fault == namesake {
+		name = victim.name
+	}
+	strangers := []*process{r.start(100, 200), r.startAs(name, 101, victim.host())}
 	strangers[1].join(strangers[0])
 	pass(20 * r.pace.probe)
 	r.locked(func() {
@@ -149,6 +158,10 @@ func (r *round) disturb(on bool) {
 		}
 		for _, p := range r.victims {
 			p.hasNoUDP, p.isCutOff, p.wasCutOff = on && r.fault == firewall, on && r.fault == partition, r.fault == partition
+			p.wasSilent = r.fault == pause || r.fault == firewall
+			if p.deafTo = nil; on && r.fault == brokenLink {
+				p.deafTo = r.survivors[0]
+			}
 			if on && r.fault == pause {
 				p.resumes, p.wasPaused = time.Now().Add(r.lasts), true
 			}

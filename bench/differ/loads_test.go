@@ -2,6 +2,7 @@ package differ
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -77,8 +78,14 @@ func (r *round) write(p *process) {
 }
 
 func (r *round) spread(p *process) {
-	for n := range 10 {
-		message := r.word(rumour, p, n) + strings.Repeat(".", 12*n)
+	all := make([]string, 10)
+	for n := range all {
+		all[n] = r.word(rumour, p, n) + strings.Repeat(".", 12*n)
+	}
+	for _, to := range without(r.survivors, p) {
+		r.expect(leftOut, lateBroadcast, time.Now(), func() bool { return slices.ContainsFunc(all, func(m string) bool { return to.got[m] }) })
+	}
+	for _, message := range all {
 		for _, to := range without(r.survivors, p) {
 			r.expectAt(to, message, lostBroadcasts, lateBroadcast)
 		}

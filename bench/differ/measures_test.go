@@ -10,6 +10,7 @@ type measure string
 
 const (
 	falseDeaths    measure = "false deaths"
+	silentDeaths   measure = "deaths of members that were silent for a time"
 	failedCalls    measure = "failed calls"
 	mergedClusters measure = "merged clusters"
 	lostMembers    measure = "members that stay unknown"
@@ -18,6 +19,7 @@ const (
 	lostMetadata   measure = "lost metadata"
 	lostMessages   measure = "lost messages"
 	lostBroadcasts measure = "lost broadcasts"
+	leftOut        measure = "members that get no broadcast of a sender"
 
 	overrun       measure = "overrun of a timeout"
 	lateDeath     measure = "time until all know of a crash"
@@ -30,7 +32,7 @@ const (
 )
 
 var (
-	counts    = []measure{falseDeaths, failedCalls, mergedClusters, lostMembers, lostDeaths, lostGoodbyes, lostMetadata, lostMessages, lostBroadcasts}
+	counts    = []measure{falseDeaths, silentDeaths, failedCalls, mergedClusters, lostMembers, lostDeaths, lostGoodbyes, lostMetadata, lostMessages, lostBroadcasts, leftOut}
 	durations = []measure{overrun, lateDeath, lateRecovery, lateJoin, lateGoodbye, lateMetadata, lateMessage, lateBroadcast}
 )
 

@@ -47,7 +47,7 @@ func (t *transport[P]) Shutdown() error           { return nil }
 func (p *process) route(addr string) (to *process) {
 	p.locked(func() {
 		to = p.at[addr]
-		if to == nil || p.isStopped || to.isUnplugged || p.isCutOff != to.isCutOff || rand.Float64() < p.loss {
+		if to == nil || p.isStopped || to.isUnplugged || p.isCutOff != to.isCutOff || to.deafTo == p || rand.Float64() < p.loss {
 			to = nil
 		}
 	})

@@ -73,6 +73,11 @@ func draw(seed uint64) plan {
 			load: pick(r, loads...), timeout: pace.probe * pick[time.Duration](r, 1, 4, 20) / 2,
 		})
 	}
+	for i, s := range p.steps {
+		if variant, ok := variants[s.fault]; ok && r.IntN(2) == 0 {
+			p.steps[i].fault = variant
+		}
+	}
 	return p
 }
 
