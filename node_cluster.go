@@ -221,6 +221,7 @@ func (n *Node) announceLeave(ctx context.Context, d *departure, limit time.Time)
 	if err != nil {
 		return err
 	}
+	n.holder.awaitGoodbyes(ctx)
 	select {
 	case <-done:
 		n.report(func() {}) // waits until the view has our new state

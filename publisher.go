@@ -88,7 +88,11 @@ func (p *publisher) applyAll(d *draft, notes []swim.Notification[ID], now time.T
 			e.Member.Cause.Probe = p.probes.of(e.Member) // the cause is not yet published
 			e.Cause = e.Member.Cause
 		}
-		if note.Kind != swim.NotifyUpdated { // its event comes with the metadata
+		switch last := len(events) - 1; {
+		case note.Kind == swim.NotifyUpdated: // its event comes with the metadata
+		case note.Kind == swim.NotifyGone && last >= 0 && events[last].Kind == EventSuspect && events[last].Member.ID == e.Member.ID:
+			events[last] = e
+		default:
 			events = append(events, e)
 		}
 	}
@@ -96,7 +100,7 @@ func (p *publisher) applyAll(d *draft, notes []swim.Notification[ID], now time.T
 }
 
 func hasCause(note swim.Notification[ID]) bool {
-	return note.Kind == swim.NotifyDown || note.Kind == swim.NotifySuspect
+	return note.Kind == swim.NotifyDown || note.Kind == swim.NotifySuspect || note.Kind == swim.NotifyGone
 }
 
 // peers returns the other active members, even if they are held back. A member without metadata that
@@ -190,6 +194,7 @@ var eventKinds = map[swim.NotificationKind]EventKind{
 	swim.NotifyDown:     EventDown,
 	swim.NotifyRename:   EventRestarted,
 	swim.NotifySuspect:  EventSuspect,
+	swim.NotifyGone:     EventSuspect,
 	swim.NotifyRefuted:  EventRefuted,
 	swim.NotifyUpdated:  EventUpdated,
 	swim.NotifyActive:   EventActive,

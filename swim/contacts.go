@@ -20,6 +20,7 @@ type contacts[ID Identity[ID, Addr], Addr comparable] struct {
 	wait time.Duration // until the next contact, while no member is active; it grows
 
 	requests addressLog[Addr] // addresses that we asked, and whether they answered
+	inVain   int              // calls of tryLastRequest since any address answered, or the core was quiet
 }
 
 type contact[ID any] struct {
@@ -231,7 +232,26 @@ func (c *contacts[ID, Addr]) tryRequest(id ID, every time.Duration) bool {
 }
 
 // noteAnswer notes that an address answered, and reports whether a request was open. Rule 6.3.
-func (c *contacts[ID, Addr]) noteAnswer(id ID) bool { return c.requests.answer(id.Addr()) }
+func (c *contacts[ID, Addr]) noteAnswer(id ID) bool {
+	wasOpen := c.requests.answer(id.Addr())
+	if wasOpen {
+		c.inVain = 0
+	}
+	return wasOpen
+}
+
+// maxInVain bounds contacts.inVain. If so many suspects do not answer, somebody may have made them up.
+const maxInVain = 16
+
+// tryLastRequest is noteRequest for a suspect, unless it has been asked already, or too many others were.
+func (c *contacts[ID, Addr]) tryLastRequest(id ID) bool {
+	if c.isUnanswered(id) || c.inVain == maxInVain {
+		return false
+	}
+	c.inVain++
+	c.noteRequest(id)
+	return true
+}
 
 // isUnanswered reports whether the last request to an address is open.
 func (c *contacts[ID, Addr]) isUnanswered(id ID) bool {
@@ -263,7 +283,10 @@ func (c *contacts[ID, Addr]) unansweredSince(since Instant) (ids []ID) {
 	return slices.DeleteFunc(ids, func(id ID) bool { return !c.isUnansweredSince(id, since) })
 }
 
-func (c *contacts[ID, Addr]) releaseMemory(before Instant) { c.requests.expire(before) }
+func (c *contacts[ID, Addr]) releaseMemory(before Instant) {
+	c.requests.expire(before)
+	c.inVain = 0
+}
 
 // check returns an error if lost members will not be contacted, or a table is beyond its limit.
 func (c *contacts[ID, Addr]) check() error {

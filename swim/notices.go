@@ -75,8 +75,7 @@ func (n *notices[ID, Addr]) sendTurnUndead(to ID, at Incarnation, newest ID, roo
 // have missed its refutation, the header of its answer has that. Rule 4.7.
 func (n *notices[ID, Addr]) sendFinalNotice(slot uint32) {
 	n.sender.sendSuspicion(slot)
-	if r := n.members.at(slot); !r.isReached() && !n.contacts.isUnanswered(r.id) {
-		n.contacts.noteRequest(r.id)
+	if r := n.members.at(slot); !r.isReached() && n.contacts.tryLastRequest(r.id) {
 		n.sender.sendPadded(Header[ID]{Dst: r.id, Message: MessageAnnounce}, introductionSize)
 	}
 }

@@ -31,10 +31,12 @@ const (
 	Topics Set = 1 << 4
 	// Trials says that it tries the paths to a member that asks for it, see package reach.
 	Trials Set = 1 << 5
+	// HeldStreams says that it takes held streams, and knows of the grace for a restart.
+	HeldStreams Set = 1 << 6
 )
 
 // Ours are the features of this version.
-const Ours = Announces | Calls | KeptStreams | Deadlines | Topics | Trials
+const Ours = Announces | Calls | KeptStreams | Deadlines | Topics | Trials | HeldStreams
 
 // Has reports whether s has all features of another set.
 func (s Set) Has(all Set) bool { return s&all == all }

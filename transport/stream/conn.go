@@ -37,7 +37,8 @@ func newConn(socket net.Conn, limits Limits, p *pass) (*Conn, error) {
 // unspecified or invalid. Of the limits, only Handshake and MinRate apply, after the connection is
 // open.
 //
-// If no process listens there, the error wraps [syscall.ECONNREFUSED].
+// If no process listens there, the error wraps [syscall.ECONNREFUSED]. It also does if a firewall rejects the
+// connection, and then wraps [ErrRejected] too, where the system tells the two apart.
 func Dial(ctx context.Context, local, to netip.AddrPort, limits Limits) (*Conn, error) {
 	if !to.IsValid() {
 		return nil, errors.New("stream: invalid address to dial")
@@ -47,11 +48,15 @@ func Dial(ctx context.Context, local, to netip.AddrPort, limits Limits) (*Conn, 
 	if to.Addr().Is4() {
 		network = "tcp4"
 	}
-	dialer := net.Dialer{KeepAlive: -1, ControlContext: prepareDial}
+	var watch dialWatch
+	dialer := net.Dialer{KeepAlive: -1, ControlContext: watch.prepare}
 	if ip := local.Addr().Unmap(); ip.IsValid() && !ip.IsUnspecified() {
 		dialer.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(ip, 0))
 	}
 	socket, err := dialer.DialContext(ctx, network, to.String())
+	if watch.end(network) && errors.Is(err, syscall.ECONNREFUSED) {
+		err = fmt.Errorf("%w: %w", ErrRejected, err)
+	}
 	if errors.Is(err, windowsRefused) {
 		err = fmt.Errorf("%w: %w", syscall.ECONNREFUSED, err)
 	}
@@ -65,6 +70,10 @@ func Dial(ctx context.Context, local, to netip.AddrPort, limits Limits) (*Conn, 
 	}
 	return c, nil
 }
+
+// ErrRejected says that a connection was refused by an ICMP message, as firewalls do. A machine on which no process
+// listens answers with a reset. Only Linux tells the two apart.
+var ErrRejected = errors.New("stream: rejected by a firewall")
 
 // windowsRefused is the ECONNREFUSED of Windows. Package syscall has another number for it, and no
 // other system uses this one.
@@ -102,6 +111,13 @@ func (c *Conn) allow(size int64, keep bool) error {
 	}
 	c.deadline = deadline
 	return c.SetDeadline(deadline)
+}
+
+// KeepAlive has the system test the connection whenever it was idle for a time.
+func (c *Conn) KeepAlive(idle time.Duration) {
+	if tcp, ok := c.Conn.(*net.TCPConn); ok {
+		_ = tcp.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true, Idle: idle, Interval: idle / 5, Count: 3}) // it works without
+	}
 }
 
 // Close closes the connection. Calls that wait on it fail with [net.ErrClosed]. Closing again does

@@ -1,4 +1,4 @@
-//go:build !windows
+//go:build !windows && !linux
 
 package stream
 
@@ -7,5 +7,9 @@ import (
 	"syscall"
 )
 
-// prepareDial does nothing: a refusal is reported at once here.
-func prepareDial(context.Context, string, string, syscall.RawConn) error { return nil }
+// A dialWatch does nothing: a refusal is reported at once here, and its cause is not.
+type dialWatch struct{}
+
+func (dialWatch) prepare(context.Context, string, string, syscall.RawConn) error { return nil }
+
+func (dialWatch) end(string) (gotICMP bool) { return false }

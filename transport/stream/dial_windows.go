@@ -17,8 +17,13 @@ const (
 	noSYNRetransmissions = 0xfe
 )
 
-// prepareDial turns the repeats off if the dial would end before it sees a refusal.
-func prepareDial(ctx context.Context, _, _ string, raw syscall.RawConn) error {
+// A dialWatch makes a dial see a refusal in time. Its cause is not reported here.
+type dialWatch struct{}
+
+func (dialWatch) end(string) (gotICMP bool) { return false }
+
+// prepare turns the repeats off if the dial would end before it sees a refusal.
+func (dialWatch) prepare(ctx context.Context, _, _ string, raw syscall.RawConn) error {
 	if deadline, ok := ctx.Deadline(); !ok || time.Until(deadline) > refusalTime {
 		return nil
 	}

@@ -16,12 +16,17 @@ import (
 type timing struct {
 	probePeriod, probeRTT, longestPause time.Duration
 	suspicion, maxPacket                int
+
+	restartGrace   time.Duration // zero means none if it is given
+	ignoreRefusals bool
 }
 
 func (t *timing) on(f *pflag.FlagSet) {
 	f.DurationVar(&t.probePeriod, "probe-period", 0, "time between two probes (default that of --profile)")
 	f.DurationVar(&t.probeRTT, "probe-rtt", 0, "longest usual round trip; later, other members are asked to probe (default half of --probe-period)")
 	f.DurationVar(&t.longestPause, "longest-pause", 0, "how long a member may be silent before it is declared down (default 5 times --probe-period)")
+	f.DurationVar(&t.restartGrace, "restart-grace", 0, "how long a killed member may take to restart without being declared down; 0s declares it down at once (default 750ms, less with a --probe-rtt below 500ms)")
+	f.BoolVar(&t.ignoreRefusals, "ignore-refusals", false, "do not take a refused connection as proof that a process is gone, because a firewall may reject running members")
 	f.IntVar(&t.suspicion, "suspicion", 0, "probe periods that a suspect has to answer, more in clusters above ten members (default that of --profile)")
 	f.IntVar(&t.maxPacket, "max-packet", 0, "largest packet in bytes (default 1400)")
 }
@@ -30,6 +35,7 @@ func (t *timing) on(f *pflag.FlagSet) {
 var fieldFlags = map[string]string{
 	"Advertise": "advertise", "DataDir": "data-dir", "Keys": "key-file",
 	"Period": "probe-period", "RoundTrip": "probe-rtt", "LongestPause": "longest-pause", "SuspicionFactor": "suspicion", "MaxPacket": "max-packet",
+	"RestartGrace": "restart-grace",
 }
 
 // rephrase replaces the names of Config fields in an error by the flags, variables or
@@ -53,6 +59,12 @@ func (s *settings) protocol() (swim.Config, error) {
 		cfg.Period, cfg.RoundTrip, cfg.LongestPause, cfg.StallLimit, cfg.DeafLimit = t.probePeriod, 0, 0, 0, 0
 	}
 	cfg.RoundTrip = cmp.Or(t.probeRTT, cfg.RoundTrip)
+	if t.restartGrace < 0 {
+		return cfg, exit.Errorf(exit.Usage, "%s must not be negative", s.called("restart-grace"))
+	}
+	if cfg.RestartGrace, cfg.IgnoreRefusals = 0, t.ignoreRefusals; s.given["restart-grace"] != "" {
+		cfg.RestartGrace = cmp.Or(t.restartGrace, swim.Off)
+	}
 	cfg.LongestPause = cmp.Or(t.longestPause, cfg.LongestPause)
 	cfg.SuspicionFactor = cmp.Or(t.suspicion, cfg.SuspicionFactor)
 	cfg.MaxPacket = cmp.Or(t.maxPacket, cfg.MaxPacket)

@@ -1,0 +1,257 @@
+package selkie
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/selkie-go/selkie/internal/feature"
+	"github.com/selkie-go/selkie/internal/link"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A holder holds an idle stream to the member that the core names, and takes those of others (rule 11.1). The loop
+// owns it.
+type holder struct {
+	*env
+	core     holdRecords
+	requests *requests
+	features *features
+	handle   func(ID, swim.StreamEvent)
+	failed   func(ID) // is told of a member to which no stream opens
+
+	ours    *heldStream // to the member of the core; nil if there is none
+	open    []*heldStream
+	opening int // streams of ours, also those that are no longer wanted
+	older   ID  // the latest member of the core that cannot hold a stream
+
+	goodbyes []<-chan struct{} // closed when the last ones are written
+}
+
+// holdRecords is the core for a holder.
+type holdRecords interface {
+	records
+	Held() (ID, bool)
+	NoteOlder(ID)
+	Older() (ID, bool)
+}
+
+type heldStream struct {
+	*link.Held
+	self, peer ID
+	isOurs     bool
+	isAnswered bool            // we have sent the first message
+	told, said ID              // the older member of which we have told the other side, and it us
+	written    <-chan struct{} // closed when all messages so far are; nil if there was none
+}
+
+const (
+	// maxTaken bounds the streams of others. In a mass join, the seed is next on the ring for all at first.
+	maxTaken = 8
+	// maxOpening bounds holder.opening.
+	maxOpening = 4
+)
+
+var (
+	errOlder    = errors.New("selkie: the member holds no streams")
+	errDeclined = errors.New("selkie: the member does not want the stream")
+)
+
+// follow ends the streams that are no longer needed, opens the one that is, and passes on what is known of older
+// members (rule 11.6).
+func (h *holder) follow() {
+	self := h.core.Self()
+	to, isWanted := h.core.Held()
+	if s := h.ours; s != nil && (!isWanted || s.peer != to || s.self != self.ID) {
+		h.ours = nil
+	}
+	for i := len(h.open) - 1; i >= 0; i-- {
+		if s := h.open[i]; s.isOurs && s != h.ours || !h.mayHold(s) {
+			h.release(s)
+		}
+	}
+	if to, isWanted = h.core.Held(); isWanted && h.ours == nil && h.opening < maxOpening {
+		h.begin(&heldStream{self: self.ID, peer: to, isOurs: true, isAnswered: true})
+	}
+	h.core.NoteOlder(h.older)
+	for _, s := range h.open {
+		h.core.NoteOlder(s.said)
+	}
+	older, isKnown := h.core.Older()
+	for _, s := range h.open {
+		switch {
+		case isKnown && s.told != older:
+			s.told = older
+			h.write(s, link.KindHold, link.AppendID(nil, older))
+		case !s.isAnswered:
+			h.write(s, link.KindHold, nil)
+		}
+	}
+}
+
+// mayHold reports whether a stream is between two active members, under a key that is in use.
+func (h *holder) mayHold(s *heldStream) bool {
+	self := h.core.Self()
+	return self.Active() && self.ID == s.self && isActive(h.core, s.peer) && h.requests.streams.HasKeysInUse(s.Held)
+}
+
+// begin opens our stream, and holds it.
+func (h *holder) begin(s *heldStream) {
+	h.ours = s
+	h.opening++
+	patience := max(trialTime, 2*h.core.Config().RoundTrip)
+	h.workers.Go(func() {
+		ctx, cancel := context.WithTimeout(h.ctx, patience)
+		held, answer, err := h.dial(ctx, s)
+		if cancel(); held != nil {
+			defer held.Close()
+			defer context.AfterFunc(h.ctx, held.Close)()
+		}
+		h.report(func() {
+			h.opening--
+			h.opened(s, held, answer, err)
+		})
+		if err == nil {
+			h.read(s, held)
+		}
+	})
+}
+
+// dial asks for a stream. Members of dc9418c would count that as an error, so they are not asked.
+func (h *holder) dial(ctx context.Context, s *heldStream) (*link.Held, link.Message, error) {
+	theirs, err := h.features.Of(ctx, s.peer)
+	if err != nil {
+		return nil, link.Message{}, err
+	}
+	if !theirs.Has(feature.HeldStreams) {
+		return nil, link.Message{}, errOlder
+	}
+	held, answer, err := h.requests.streams.Hold(ctx, s.peer, link.AppendMessage(nil, link.KindHold, s.self, s.peer))
+	if err == nil && (answer.Kind != link.KindHold || answer.From != s.peer) {
+		err = errDeclined
+	}
+	return held, answer, err
+}
+
+// opened takes the result of dial.
+func (h *holder) opened(s *heldStream, held *link.Held, answer link.Message, err error) {
+	h.take(s, answer)
+	if err == nil {
+		s.Held = held
+		if h.open = append(h.open, s); s == h.ours {
+			h.handle(s.peer, swim.StreamOpened)
+		}
+		return
+	}
+	h.log.Debug("no stream is held", "member", s.peer.Addr(), "error", err)
+	switch m, _ := h.core.Member(s.peer.Addr()); {
+	case errors.Is(err, errOlder):
+		h.older = s.peer
+	case !errors.Is(err, errDeclined) && m.ID == s.peer && m.State == Alive:
+		h.failed(s.peer)
+	}
+	h.remove(s)
+}
+
+// serve holds the stream of another member until it ends. Any goroutine but the loop may call it.
+func (h *holder) serve(stream *link.Stream, m link.Message) {
+	s := &heldStream{Held: stream.Hold(), self: m.To, peer: m.From}
+	defer s.Close()
+	h.report(func() {
+		taken := slices.DeleteFunc(slices.Clone(h.open), func(o *heldStream) bool { return o.isOurs })
+		h.open = append(h.open, s)
+		if i := slices.IndexFunc(taken, func(o *heldStream) bool { return o.peer == s.peer }); i >= 0 {
+			h.release(taken[i]) // a firewall has dropped it
+		} else if len(taken) == maxTaken {
+			h.release(s)
+		}
+	})
+	h.read(s, s.Held)
+}
+
+// read passes the messages of a stream to the loop, and then its end.
+func (h *holder) read(s *heldStream, held *link.Held) {
+	for isOver := false; !isOver; {
+		m, err := held.Read()
+		isOver = err != nil || m.Kind == link.KindDone
+		h.report(func() {
+			if h.take(s, m); !isOver || !slices.Contains(h.open, s) || h.ctx.Err() != nil {
+				return
+			}
+			if err != nil {
+				h.log.Debug("held stream broken", "member", s.peer.Addr(), "error", err)
+				h.handle(s.peer, swim.StreamBroken)
+			}
+			h.remove(s)
+		})
+	}
+}
+
+// take handles a message of the other side. The goodbye of a member that leaves has a packet which says so.
+func (h *holder) take(s *heldStream, m link.Message) {
+	switch {
+	case m.From != s.peer:
+	case m.Kind == link.KindHold:
+		s.said, _, _ = link.ReadID(m.Body)
+	case m.Kind == link.KindDone && len(m.Body) > 0:
+		if packet := link.ReadPacket(m.Body); packet.From == s.peer {
+			h.requests.receive(packet)
+		}
+	}
+}
+
+// remove forgets a stream that has ended.
+func (h *holder) remove(s *heldStream) {
+	if h.open = slices.DeleteFunc(h.open, func(o *heldStream) bool { return o == s }); s == h.ours {
+		h.ours = nil
+		h.handle(s.peer, swim.StreamEnded)
+	}
+}
+
+// release announces the end of a stream. Without that, the end of a member that leaves would overtake its gossip.
+func (h *holder) release(s *heldStream) {
+	var packet []byte
+	if h.core.Self().State == Left {
+		packet, _ = h.requests.introduce(nil, s.peer) // it fits
+	}
+	h.write(s, link.KindDone, packet)
+	h.goodbyes = append(slices.DeleteFunc(h.goodbyes, isClosed), s.written)
+	h.remove(s)
+}
+
+// write sends a message after the earlier ones. The last one closes the stream, and so does an error.
+func (h *holder) write(s *heldStream, kind link.Kind, body []byte) {
+	earlier, done := s.written, make(chan struct{})
+	s.written, s.isAnswered = done, true
+	h.workers.Go(func() {
+		defer close(done)
+		if earlier != nil {
+			<-earlier
+		}
+		if err := s.Write(link.Message{Kind: kind, From: s.self, To: s.peer, Body: body}); err != nil || kind == link.KindDone {
+			s.Close()
+		}
+	})
+}
+
+// awaitGoodbyes returns when the ends that were announced so far are written, or the context ends. Any goroutine but
+// the loop may call it.
+func (h *holder) awaitGoodbyes(ctx context.Context) {
+	var all []<-chan struct{}
+	h.report(func() { all = slices.Clone(h.goodbyes) })
+	for _, written := range all {
+		select {
+		case <-written:
+		case <-ctx.Done():
+		}
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

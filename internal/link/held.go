@@ -1,0 +1,77 @@
+package link
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A Held is a stream that stays open without traffic, so that each side learns when the process of the other ends.
+// One goroutine may read while another writes.
+type Held struct{ stream *Stream }
+
+const (
+	// maxHeldMessage bounds the bytes of a message on a held stream.
+	maxHeldMessage = MaxHeader + 256
+	// heldWriteTime is how long a write may take. The other side always reads, and the system has room.
+	heldWriteTime = time.Second
+	// heldKeepAlive keeps a stream in the tables of firewalls, and finds one that they have dropped.
+	heldKeepAlive = 25 * time.Second
+)
+
+// Hold opens a stream to a member, sends a message, and returns the answer. The context bounds only that.
+func (s *Streams) Hold(ctx context.Context, to swim.ID, question []byte) (*Held, Message, error) {
+	conn, err := s.Dial(ctx, to.Addr().AddrPort())
+	if err != nil {
+		return nil, Message{}, err
+	}
+	s.count.Add(1)
+	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	opened, answer, err := s.beginHeld(conn, question)
+	if !stop() {
+		err = context.Cause(ctx)
+	}
+	if err != nil {
+		_ = conn.Close()
+		return nil, Message{}, err
+	}
+	if tcp, ok := conn.(interface{ KeepAlive(time.Duration) }); ok {
+		tcp.KeepAlive(heldKeepAlive)
+	}
+	return opened.Hold(), answer, nil
+}
+
+func (s *Streams) beginHeld(conn net.Conn, question []byte) (*Stream, Message, error) {
+	opened, err := dialled(conn, s.secrets.Load())
+	if err != nil {
+		return nil, Message{}, broken(err)
+	}
+	if err := opened.write(question, nil, false); err != nil {
+		return nil, Message{}, err
+	}
+	answer, err := opened.read(maxHeldMessage)
+	return opened, answer, err
+}
+
+// Hold makes a held stream of one that we have accepted.
+func (s *Stream) Hold() *Held {
+	_ = s.conn.SetDeadline(time.Time{}) // if it is closed, reading says so
+	return &Held{s}
+}
+
+// HasKeysInUse reports whether a stream has begun since the keys last changed.
+func (s *Streams) HasKeysInUse(h *Held) bool { return h.stream.secrets == s.secrets.Load() }
+
+// Read waits for the next message.
+func (h *Held) Read() (Message, error) { return h.stream.read(maxHeldMessage) }
+
+// Write sends a message. One of [KindDone] is the last.
+func (h *Held) Write(m Message) error {
+	_ = h.stream.conn.SetWriteDeadline(time.Now().Add(heldWriteTime)) // without deadlines, Close ends the write
+	return h.stream.write(AppendMessage(nil, m.Kind, m.From, m.To), m.Body, m.Kind == KindDone)
+}
+
+// Close ends the stream, and the calls that wait for it.
+func (h *Held) Close() { _ = h.stream.conn.Close() }
