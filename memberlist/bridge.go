@@ -84,7 +84,7 @@ func newBridge(c *Config, own *mlwire.Member, h host, log *logger, clock func() 
 	b.longestPause = protocol.LongestPause
 	b.codec = codec{self: &b.self, peers: &b.peers, pings: &b.pings, clock: clock, pacer: &pacer{
 		host: h, pings: &b.pings, clock: clock, health: func() int { return b.readings.health },
-		period: protocol.Period, roundTrip: protocol.RoundTrip,
+		period: protocol.Period, roundTrip: protocol.RoundTrip, round: c.broadcastInterval(),
 	}}
 	b.core, err = swim.New(b.self.id, protocol, &b.codec, rnd)
 	return b, err

@@ -3,6 +3,7 @@ package memberlist
 import (
 	"bytes"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/mlwire"
@@ -35,6 +36,7 @@ func (m *Memberlist) handleDatagram(p *Packet, messages []mlwire.Message) {
 	var ping *mlwire.Message
 	running := m.step(func() {
 		var nack *mlwire.Message
+		isDoubtful := slices.ContainsFunc(messages, m.bridge.isAckOfTheDead)
 		for i := range messages {
 			switch msg := &messages[i]; msg.Kind {
 			case mlwire.Ping, mlwire.IndirectPing:
@@ -42,7 +44,9 @@ func (m *Memberlist) handleDatagram(p *Packet, messages []mlwire.Message) {
 			case mlwire.Nack:
 				nack = msg
 			case mlwire.Alive:
-				m.handleAlive(&msg.Member, p.From)
+				if !isDoubtful {
+					m.handleAlive(&msg.Member, p.From)
+				}
 			case mlwire.Suspect, mlwire.Dead:
 				m.bridge.handleAccusation(msg, countAccusers(messages[:i+1]))
 			case mlwire.User:

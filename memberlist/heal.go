@@ -94,6 +94,16 @@ func (m *Memberlist) examine(to Address) (isAlone bool, err error) {
 	return false, err
 }
 
+// isAckOfTheDead reports whether a message answers a ping for a member that has been dead for a while. A process of
+// another cluster may have its name, so its gossip must not bring members before it was examined.
+func (b *bridge) isAckOfTheDead(m mlwire.Message) bool {
+	if m.Kind != mlwire.Ack {
+		return false
+	}
+	_, p := b.answerer(m.SeqNo)
+	return p != nil && p.State == int(StateDead) && b.out.Now().Sub(p.since) > b.config.ProbeInterval
+}
+
 // giveUp stops looking for a dead member.
 func (b *bridge) giveUp(name string) {
 	if p, state := b.find(name); state == swim.Down && b.isForgotten(p) {

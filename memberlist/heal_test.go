@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/selkie-go/selkie/mlwire"
 )
 
 func named(name string) func(*machine) { return func(m *machine) { m.conf.Name = name } }
@@ -108,6 +110,32 @@ func TestClaimOfAProcessThatIsNowInAnotherClusterIsDropped(t *testing.T) {
 		ours[2].link.silent.Store(true)
 		if time.Sleep(2 * time.Minute); other.NumMembers() != 2 || !allKnow(ours[:2], 2)() {
 			t.Error(ours[0].Members(), other.Members())
+		}
+	})
+}
+
+// An original adds its gossip to each ack, whoever has asked.
+func TestGossipInTheAckOfADeadMemberBringsNoStrangers(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		var wire tap
+		dead := w.start(0)
+		m := w.join(w.start(1, wire.attach), dead)
+		dead.link.silent.Store(true)
+		until(time.Minute, func() bool { return m.NumMembers() == 1 })
+		time.Sleep(2 * time.Second)
+		wire.take()
+		time.Sleep(20 * time.Second)
+		asked, err := new(mlwire.Layers).ParseDatagram(nil, wire.take()[0].data)
+		if err != nil || asked[0].Kind != mlwire.Ping {
+			t.Fatal(asked, err)
+		}
+		namesake := dead.bridge.self.Member
+		namesake.Incarnation += 2
+		m.handleDatagram(&Packet{From: dead.link.addr}, []mlwire.Message{
+			{Kind: mlwire.Ack, SeqNo: asked[0].SeqNo}, {Kind: mlwire.Alive, Member: namesake}, {Kind: mlwire.Alive, Member: *member("x", 1)},
+		})
+		if m.NumMembers() != 1 {
+			t.Error(m.Members())
 		}
 	})
 }

@@ -119,7 +119,7 @@ func (m *Memberlist) start() {
 	go m.receiveDatagrams(closed)
 	go m.acceptStreams(closed)
 	go m.every(m.pushPullInterval, m.pushPullWithAny)
-	go m.every(m.broadcastInterval, m.gossipBroadcasts)
+	go m.every(m.config.broadcastInterval, m.gossipBroadcasts)
 	go m.every(func() time.Duration { return m.config.QueueCheckInterval }, m.reportGauges)
 }
 

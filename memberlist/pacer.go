@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -16,6 +17,7 @@ type pacer struct {
 	health func() int
 
 	period, roundTrip time.Duration // of the core
+	round             time.Duration // of gossip; 0 if there is none
 }
 
 // isFutile reports whether a packet repeats a request while the transport is busy, or belongs to an indirect ping
@@ -42,10 +44,10 @@ func (p *pacer) allowNotice(to *peer) bool {
 	return true
 }
 
-// isSlow reports whether a ping to a member and its ack take a noticeable part of a probe.
+// isSlow reports whether a ping to a member and its ack take a noticeable part of a probe, or longer than gossip.
 func (p *pacer) isSlow(to *peer) bool {
 	_, took := p.host.probing()
-	return to.lag > p.roundTrip/2 || 2*took > p.roundTrip/8
+	return to.lag > min(p.roundTrip/2, cmp.Or(p.round, p.period)) || 2*took > p.roundTrip/8
 }
 
 // slowPeriods is for how many probe intervals a slow ack counts.

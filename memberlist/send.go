@@ -48,8 +48,8 @@ func (m *Memberlist) SendToTCP(to *Node, msg []byte) error { return m.SendReliab
 
 // broadcastInterval returns the time between two calls of gossipBroadcasts. Originals also add broadcasts
 // to their probes, so it is no longer than between these.
-func (m *Memberlist) broadcastInterval() time.Duration {
-	switch c := m.config; {
+func (c *Config) broadcastInterval() time.Duration {
+	switch {
 	case !c.gossips(), c.ProbeInterval > 0 && c.ProbeInterval < c.GossipInterval:
 		return c.ProbeInterval
 	default:

@@ -116,9 +116,13 @@ func (m *Memberlist) servePushPull(request *mlwire.Message, answer chan<- *mlwir
 	if m.config.TCPTimeout > 0 {
 		wait = min(wait, m.config.TCPTimeout/10)
 	}
-	due := time.Now().Add(wait)
+	began := time.Now()
 	ours := m.localState(request.Join)
-	late := time.AfterFunc(time.Until(due), func() { answer <- ours })
+	if timeout := m.config.TCPTimeout; timeout > 0 && time.Since(began) > timeout {
+		answer <- ours
+		return // the other member has given up, and would be known without knowing anybody
+	}
+	late := time.AfterFunc(wait-time.Since(began), func() { answer <- ours })
 	err := m.mergeMembers(request)
 	if late.Stop() {
 		answer <- ours

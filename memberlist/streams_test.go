@@ -105,3 +105,13 @@ func TestAnswerThatLocalStateHasDelayedDoesNotWaitForTheMerge(t *testing.T) {
 		w.join(w.start(1), seed)
 	})
 }
+
+func TestMemberWhoseJoinHasTimedOutIsNotMerged(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		seed := w.start(0, func(m *machine) { m.state = func() []byte { time.Sleep(2 * m.conf.TCPTimeout); return nil } })
+		err := join(w.start(1).Memberlist, seed.Memberlist)
+		if time.Sleep(2 * seed.conf.TCPTimeout); err == nil || seed.NumMembers() != 1 {
+			t.Error(err, seed.Members())
+		}
+	})
+}
