@@ -1,0 +1,323 @@
+package selkie
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/feature"
+	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/mem"
+	tcp "github.com/selkie-go/selkie/transport/stream"
+)
+
+// A rack is a network whose machines refuse datagrams for a process that is gone, and that has firewalls.
+type rack struct {
+	t       *testing.T
+	network *mem.Network
+	options []func(*Config)
+	nodes   []*Node
+	seen    []*recorder
+
+	mu       sync.Mutex
+	conns    []net.Conn
+	rejected map[netip.AddrPort]error
+}
+
+type racked struct {
+	StreamTransport
+	*rack
+}
+
+func (r racked) rejection(to netip.AddrPort) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.rejected[to]
+}
+
+func (r racked) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	if err := r.rejection(to); err != nil {
+		return nil, err
+	}
+	conn, err := r.StreamTransport.Dial(ctx, to)
+	if err == nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.conns = append(r.conns, conn)
+	}
+	return conn, err
+}
+
+func (r racked) Refused(ctx context.Context, b []byte, to netip.AddrPort) bool {
+	_ = r.WriteTo(b, to) // it may get lost
+	conn, err := r.Dial(ctx, to)
+	if err == nil {
+		err = conn.Close()
+	}
+	return errors.Is(err, syscall.ECONNREFUSED)
+}
+
+// inRack runs a test with a settled cluster that has a key.
+func inRack(t *testing.T, size int, test func(*testing.T, *rack), options ...func(*Config)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		r := &rack{t: t, network: mem.NewNetwork(), options: options, nodes: make([]*Node, size), seen: make([]*recorder, size)}
+		r.network.Latency = time.Millisecond
+		for i := range size {
+			r.start(i)
+		}
+		settle(r.nodes, func(n *Node) bool { return count(n, Alive) == size })
+		time.Sleep(5 * time.Second)
+		for i, n := range r.nodes {
+			r.seen[i] = record(t, n)
+		}
+		test(t, r)
+	})
+}
+
+func (r *rack) start(i int) {
+	r.nodes[i] = start(r.t, r.network, addr(i), append([]func(*Config){withKeys(keyA), func(c *Config) {
+		if c.Transport = (racked{c.Transport.(StreamTransport), r}); i > 0 {
+			c.Seeds = []string{addr(0)}
+		}
+	}}, r.options...)...)
+}
+
+// resetAll closes all streams, as a proxy does that is reloaded.
+func (r *rack) resetAll() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, conn := range r.conns {
+		_ = conn.Close() // it may be closed
+	}
+	r.conns = nil
+}
+
+// reject makes the firewall of a member answer all traffic with an error, for a time.
+func (r *rack) reject(i int, err error, d time.Duration) {
+	set := func(rejected map[netip.AddrPort]error, lost rule) {
+		r.network.Change(func(n *mem.Network) { n.Lost = lost })
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.rejected = rejected
+	}
+	set(map[netip.AddrPort]error{netip.MustParseAddrPort(addr(i)): err}, into(addr(i)))
+	r.resetAll()
+	time.Sleep(d)
+	set(nil, nil)
+}
+
+// until returns how long it takes until the first members all say something of some others.
+func (r *rack) until(observers int, about []int, holds func(Member) bool) time.Duration {
+	began := time.Now()
+	for _, n := range r.nodes[:observers] {
+		for _, i := range about {
+			for m := (Member{}); !holds(m) && time.Since(began) < time.Minute; m, _ = n.Member(netip.MustParseAddrPort(addr(i))) {
+				time.Sleep(time.Millisecond / 10)
+			}
+		}
+	}
+	return time.Since(began)
+}
+
+// wantSeen checks what all others have seen of a member, without suspicions.
+func (r *rack) wantSeen(about int, want string) {
+	r.t.Helper()
+	for i, seen := range r.seen {
+		if i != about {
+			equal(r.t, fmt.Sprintf("what %d has seen of %d", i, about), seen.kinds(addr(about)), want)
+		}
+	}
+}
+
+func (r *rack) numHeld() (held int) {
+	for _, n := range r.nodes {
+		in(r.t, n, func() { held += len(n.holder.open) })
+	}
+	return held
+}
+
+func isDownMember(m Member) bool { return m.State == Down }
+
+func withoutGrace(c *Config) { c.Protocol.RestartGrace = swim.Off }
+
+// Rules 11.1, 11.2 and 11.4.
+func TestKilledProcessIsGoneAtOnceAndDownAfterTheGrace(t *testing.T) {
+	for _, size := range []int{2, 6, 24} {
+		inRack(t, size, func(t *testing.T, r *rack) {
+			last := size - 1
+			equal(t, "ends of held streams", r.numHeld(), 2*size)
+			must(t, r.nodes[last].Close())
+			gone := r.until(last, []int{last}, Member.Gone)
+			atMost(t, "until all see that it is gone", gone, 100*time.Millisecond)
+			wantState(t, r.nodes[0], addr(last), Suspect)
+			if down := gone + r.until(last, []int{last}, isDownMember); down < 750*time.Millisecond || down > 850*time.Millisecond {
+				t.Errorf("of %d it was down after %v", size, down)
+			}
+			events := r.seen[0].about(addr(last))
+			if i := slices.IndexFunc(events, func(e Event) bool { return e.Member.Gone() }); events[i].Kind != EventSuspect || i != len(events)-2 {
+				t.Error(events)
+			}
+		})
+	}
+}
+
+// Rule 11.3.
+func TestKilledProcessIsDownAtOnceWithoutAGrace(t *testing.T) {
+	inRack(t, 6, func(t *testing.T, r *rack) {
+		must(t, r.nodes[5].Close())
+		atMost(t, "until it is down", r.until(5, []int{5}, isDownMember), 50*time.Millisecond)
+	}, withoutGrace)
+}
+
+// Rule 11.5.
+func TestHalfOfTheMembersAreKilledTogether(t *testing.T) {
+	inRack(t, 24, func(t *testing.T, r *rack) {
+		var victims []int
+		for i := 12; i < 24; i++ {
+			victims = append(victims, i)
+			must(t, r.nodes[i].Close())
+		}
+		atMost(t, "until all are down", r.until(12, victims, isDownMember), 2*time.Second)
+	})
+}
+
+// Rules 11.4 and 11.8.
+func TestQuickRestartIsNoDeath(t *testing.T) {
+	inRack(t, 6, func(t *testing.T, r *rack) {
+		for round := range 12 {
+			i := round % 3 // the first has no seed
+			must(t, r.nodes[i].Close())
+			time.Sleep(time.Duration(round) * 45 * time.Millisecond)
+			r.start(i)
+			time.Sleep(5 * time.Second)
+			r.wantSeen(i, "restarted")
+			r.seen[i] = record(t, r.nodes[i])
+		}
+	})
+}
+
+// Rule 11.1.
+func TestLeaveIsNoDeathEvenWithoutAGrace(t *testing.T) {
+	inRack(t, 6, func(t *testing.T, r *rack) {
+		for round := range 10 {
+			i := 1 + round%5
+			must(t, r.nodes[i].Leave(t.Context()))
+			must(t, r.nodes[i].Close())
+			time.Sleep(time.Second)
+			r.start(i)
+			time.Sleep(time.Duration(round+1) * 300 * time.Millisecond)
+			r.wantSeen(i, "left up")
+			r.seen[i] = record(t, r.nodes[i])
+		}
+	}, withoutGrace)
+}
+
+// Rule 11.2.
+func TestResetsOfHeldStreamsCauseNoEvent(t *testing.T) {
+	inRack(t, 5, func(t *testing.T, r *rack) {
+		for range 20 {
+			r.resetAll()
+			time.Sleep(3 * time.Second)
+			equal(t, "ends of held streams", r.numHeld(), 10)
+		}
+		for _, seen := range r.seen {
+			equal(t, "events", len(seen.events), 0)
+		}
+	}, withoutGrace)
+}
+
+// Rule 3.7.
+func TestFirewallThatRejectsForAWhileKillsNobody(t *testing.T) {
+	byICMP := fmt.Errorf("%w: %w", tcp.ErrRejected, syscall.ECONNREFUSED)
+	for _, c := range []struct {
+		err       error
+		isIgnored bool
+		isDeath   bool
+	}{{byICMP, false, false}, {syscall.ECONNREFUSED, true, false}, {syscall.ECONNREFUSED, false, true}} {
+		inRack(t, 4, func(t *testing.T, r *rack) {
+			r.reject(3, c.err, 4*time.Second)
+			time.Sleep(10 * time.Second)
+			equal(t, fmt.Sprintf("with %+v it was down", c), r.seen[0].kinds(addr(3)) != "", c.isDeath)
+		}, func(config *Config) { config.Protocol.IgnoreRefusals = c.isIgnored })
+	}
+}
+
+func TestHeldStreamEndsWithItsKey(t *testing.T) {
+	inRack(t, 3, func(t *testing.T, r *rack) {
+		var before []*heldStream
+		in(t, r.nodes[0], func() { before = slices.Clone(r.nodes[0].holder.open) })
+		must(t, r.nodes[0].ReloadKeys(keyA, NewKey()))
+		time.Sleep(2 * time.Second)
+		in(t, r.nodes[0], func() {
+			if now := r.nodes[0].holder.open; len(now) != 2 || slices.Contains(before, now[0]) || slices.Contains(before, now[1]) {
+				t.Errorf("%v before, and now %v", before, now)
+			}
+		})
+		r.wantSeen(0, "updated")
+	}, withoutGrace)
+}
+
+func TestSeedTakesFewStreamsOfAMassJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &rack{t: t, network: mem.NewNetwork(), nodes: make([]*Node, 30)}
+		r.network.Latency = time.Millisecond
+		r.network.Lost = func(from, to netip.AddrPort) bool { return !into(addr(0))(from, to) && !outOf(addr(0))(from, to) }
+		for i := range r.nodes {
+			r.start(i)
+		}
+		for range 500 {
+			time.Sleep(time.Millisecond)
+			in(t, r.nodes[0], func() {
+				if held := len(r.nodes[0].holder.open); held > maxTaken+1 {
+					t.Error(held, "streams")
+				}
+			})
+		}
+	})
+}
+
+// Rule 11.6.
+func TestAllWaitWithASuspicionWhileAnOlderMemberIsActive(t *testing.T) {
+	inRack(t, 8, func(t *testing.T, r *rack) {
+		older := start(t, r.network, addr(8), withKeys(keyA))
+		in(t, older, func() {
+			cfg := older.core.Config()
+			cfg.HoldStreams, older.features.ours = false, feature.Ours&^feature.HeldStreams
+			must(t, older.core.Configure(cfg, older.out))
+		})
+		must(t, older.Join(t.Context(), addr(0)))
+		time.Sleep(5 * time.Second)
+		seen := record(t, older)
+		for i := 1; i < 8; i++ {
+			must(t, r.nodes[i].Close())
+			time.Sleep(time.Second / 2)
+			r.start(i)
+			time.Sleep(5 * time.Second)
+			equal(t, "the older member has seen", seen.kinds(addr(i)), "restarted")
+		}
+		equal(t, "streams that it has refused", older.Stats().StreamsRefused, 0)
+
+		must(t, older.Leave(t.Context()))
+		time.Sleep(time.Second)
+		must(t, r.nodes[7].Close())
+		atMost(t, "until all see that one is gone", r.until(7, []int{7}, Member.Gone), 100*time.Millisecond)
+	})
+}
+
+func TestTCPThatIsClosedOnAnIdleClusterIsAProblem(t *testing.T) {
+	inRack(t, 4, func(t *testing.T, r *rack) {
+		r.network.Change(func(n *mem.Network) { n.CutStream = into(addr(3)) })
+		r.resetAll()
+		stayWell(t, 2*noticeTime, r.nodes[:3]...)
+		wantPaths(t, r.nodes[3], "streams: *incoming TCP")
+	})
+}
