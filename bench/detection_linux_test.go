@@ -107,19 +107,23 @@ func median(of []float64) float64 {
 
 // clusters has one cluster of each library, in the same network.
 type clusters struct {
-	network *netns.Network
-	members map[string][]*life
+	network   *netns.Network
+	members   map[string][]*life
+	libraries []string
+	grace     time.Duration // of selkie
 }
 
 // waitLimit is the timeout of all waits.
 const waitLimit = time.Minute
 
-func newClusters(b *testing.B, size int) *clusters {
+func newClusters(b *testing.B, size int) *clusters { return newClustersOf(b, size, 0, libraries...) }
+
+func newClustersOf(b *testing.B, size int, grace time.Duration, libraries ...string) *clusters {
 	b.Helper()
 	if os.Getenv("SELKIE_REAL") == "" {
 		b.Skip("a busy machine spoils it: see BenchmarkDetection")
 	}
-	c := &clusters{network: netns.New(b, size), members: map[string][]*life{}}
+	c := &clusters{network: netns.New(b, size), members: map[string][]*life{}, libraries: libraries, grace: grace}
 	for _, name := range libraries {
 		c.members[name] = make([]*life, size)
 	}
@@ -140,9 +144,9 @@ func newClusters(b *testing.B, size int) *clusters {
 }
 
 func (c *clusters) started(tb testing.TB, i int) {
-	for _, name := range libraries {
-		l := &life{view: map[netip.Addr]bool{}, downs: map[netip.Addr]time.Time{}, ended: make(chan struct{})}
-		if err := l.start(c.network.Ports[i], program{Library: name, Host: netns.Host(i), Seed: netns.Host(0)}); err != nil {
+	for _, name := range c.libraries {
+		l := &life{view: map[netip.Addr]bool{}, downs: map[netip.Addr]time.Time{}, gones: map[netip.Addr]time.Time{}, ended: make(chan struct{})}
+		if err := l.start(c.network.Ports[i], program{Library: name, Host: netns.Host(i), Seed: netns.Host(0), Grace: c.grace}); err != nil {
 			tb.Fatal(err)
 		}
 		c.members[name][i] = l
@@ -150,7 +154,7 @@ func (c *clusters) started(tb testing.TB, i int) {
 }
 
 func (c *clusters) killed(_ testing.TB, i int) {
-	for _, name := range libraries {
+	for _, name := range c.libraries {
 		c.members[name][i].kill()
 	}
 }
@@ -159,7 +163,7 @@ func (c *clusters) stopped(tb testing.TB, i int)   { c.signal(tb, i, syscall.SIG
 func (c *clusters) continued(tb testing.TB, i int) { c.signal(tb, i, syscall.SIGCONT) }
 
 func (c *clusters) signal(tb testing.TB, i int, s syscall.Signal) {
-	for _, name := range libraries {
+	for _, name := range c.libraries {
 		if err := c.members[name][i].process.Process.Signal(s); err != nil {
 			tb.Fatal(err)
 		}
@@ -218,7 +222,7 @@ func (c *clusters) awaitDown(tb testing.TB, name string, victim int, began time.
 // awaitOneView waits until every member lists all.
 func (c *clusters) awaitOneView(tb testing.TB) {
 	tb.Helper()
-	for _, name := range libraries {
+	for _, name := range c.libraries {
 		members := c.members[name]
 		await(tb, "all members of "+name+" know each other", func() bool {
 			return !slices.ContainsFunc(members, func(l *life) bool { return l.known() != len(members) })
@@ -243,6 +247,7 @@ type life struct {
 	mu    sync.Mutex
 	view  map[netip.Addr]bool
 	downs map[netip.Addr]time.Time // time of the latest report about each member
+	gones map[netip.Addr]time.Time // the same for the proof that its process is gone
 }
 
 func (l *life) start(in *netns.Namespace, p program) (err error) {
@@ -260,6 +265,9 @@ func (l *life) listen(out io.Reader) {
 			return
 		}
 		l.mu.Lock()
+		if n.Gone {
+			l.gones[n.Addr] = n.At
+		}
 		if n.Up {
 			l.view[n.Addr] = true
 		} else {

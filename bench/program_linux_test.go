@@ -8,12 +8,15 @@ import (
 	"net/netip"
 	"os"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
+	"unsafe"
 
 	"github.com/hashicorp/memberlist"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/swim"
 )
 
 // libraries are the libraries that a [program] can use.
@@ -40,13 +43,15 @@ type program struct {
 	Library string
 	Host    netip.Addr
 	Seed    netip.Addr
+	Grace   time.Duration // of selkie
 }
 
-// A notice is the line that a program prints when a member is up or down.
+// A notice is the line that a program prints when a member is up, down, or proven gone.
 type notice struct {
 	At   time.Time
 	Addr netip.Addr
 	Up   bool
+	Gone bool
 }
 
 func be(text string) error {
@@ -56,18 +61,17 @@ func be(text string) error {
 	}
 	var mu sync.Mutex
 	out := json.NewEncoder(os.Stdout)
-	say := func(addr netip.Addr, up bool) {
+	say := func(n notice) {
 		mu.Lock()
 		defer mu.Unlock()
-		if out.Encode(notice{time.Now(), addr, up}) != nil {
+		if n.At = time.Now(); out.Encode(n) != nil {
 			os.Exit(1) // the parent is gone
 		}
 	}
-	member := beSelkie
-	if p.Library == "memberlist" {
-		member = beMemberlist
+	if p.Library != "memberlist" {
+		return beSelkie(p, say)
 	}
-	if err := member(p, say); err != nil {
+	if err := beMemberlist(p, func(addr netip.Addr, up bool) { say(notice{Addr: addr, Up: up}) }); err != nil {
 		return err
 	}
 	_, err := io.Copy(io.Discard, os.Stdin)
@@ -80,11 +84,13 @@ const (
 	memberlistPort = 7947
 )
 
-func beSelkie(p program, say func(netip.Addr, bool)) error {
+// beSelkie leaves when its input ends. Each byte before that resets its connections.
+func beSelkie(p program, say func(notice)) error {
 	node, err := selkie.Start(context.Background(), selkie.Config{
-		Bind:  netip.AddrPortFrom(p.Host, selkiePort).String(),
-		Seeds: []string{netip.AddrPortFrom(p.Seed, selkiePort).String()},
-		Keys:  []selkie.Key{{1}},
+		Bind:     netip.AddrPortFrom(p.Host, selkiePort).String(),
+		Seeds:    []string{netip.AddrPortFrom(p.Seed, selkiePort).String()},
+		Keys:     []selkie.Key{{1}},
+		Protocol: swim.Config{RestartGrace: p.Grace},
 	})
 	if err != nil {
 		return err
@@ -94,16 +100,33 @@ func beSelkie(p program, say func(netip.Addr, bool)) error {
 			switch e.Kind {
 			case selkie.EventSnapshot:
 				for _, m := range e.Members {
-					say(m.Addr().Addr(), true)
+					say(notice{Addr: m.Addr().Addr(), Up: true})
 				}
 			case selkie.EventUp:
-				say(e.Member.Addr().Addr(), true)
+				say(notice{Addr: e.Member.Addr().Addr(), Up: true})
 			case selkie.EventDown:
-				say(e.Member.Addr().Addr(), false)
+				say(notice{Addr: e.Member.Addr().Addr()})
+			case selkie.EventSuspect:
+				say(notice{Addr: e.Member.Addr().Addr(), Up: true, Gone: e.Member.Gone()})
 			}
 		}
 	}()
-	return nil
+	for b := make([]byte, 1); ; resetConnections() {
+		if _, err := os.Stdin.Read(b); err != nil {
+			return node.Leave(context.Background())
+		}
+	}
+}
+
+// resetConnections resets the TCP connections of this process, as a firewall would.
+func resetConnections() {
+	var unspecified syscall.RawSockaddr
+	for fd := range 256 {
+		kind, _ := syscall.GetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_TYPE)
+		if _, err := syscall.Getpeername(fd); err == nil && kind == syscall.SOCK_STREAM {
+			_, _, _ = syscall.Syscall(syscall.SYS_CONNECT, uintptr(fd), uintptr(unsafe.Pointer(&unspecified)), unsafe.Sizeof(unspecified)) // it may be closed
+		}
+	}
 }
 
 // A listener forwards the events of memberlist.

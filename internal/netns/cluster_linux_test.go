@@ -348,14 +348,14 @@ func (c *cluster) form() {
 }
 
 // formAcquainted is form for tests whose faults come at once. It waits until everybody has had an
-// answer of everybody, and so has dialled them once. Before, a lost packet makes a member suspect
-// another one that it only heard of, and a refused connection says nothing.
+// answer of everybody, which takes a round of probes. Before, a lost packet makes a member suspect
+// another one that it only heard of.
 func (c *cluster) formAcquainted() {
 	c.t.Helper()
 	c.form()
 	began := time.Now()
 	for _, l := range c.living() {
-		for l.report().Stats.Dials < size-1 {
+		for l.report().Stats.Protocol.Probes < 3*size {
 			if time.Since(began) > time.Minute {
 				c.t.Fatalf("%d has not met everybody in a minute", l.index)
 			}

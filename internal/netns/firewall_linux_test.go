@@ -1,0 +1,42 @@
+package netns
+
+import (
+	"errors"
+	"net/netip"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/transport/stream"
+)
+
+func TestRejectionByICMPIsToldFromAClosedPort(t *testing.T) {
+	t.Parallel()
+	network := New(t, 2)
+	for rule, isRejected := range map[string]bool{"accept": false, "reject": true, "tcp dport 7946 reject with tcp reset": false} {
+		network.Ports[1].Filter(t, "ip", "input", rule)
+		var err error
+		network.Ports[0].Do(func() { _, err = stream.Dial(t.Context(), netip.AddrPort{}, addr(1), stream.Limits{}) })
+		if !errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, stream.ErrRejected) != isRejected {
+			t.Errorf("with %q: %v", rule, err)
+		}
+	}
+}
+
+func TestFirewallThatRejectsForLessThanTheLongestPauseKillsNobody(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 0)
+	c.config.LongestPause, c.config.SuspicionFactor = 30*time.Second, 150
+	for i := range 4 {
+		c.start(i)
+	}
+	c.awaitOneView(20 * time.Second)
+	endure(5 * period)
+	c.network.Ports[3].Filter(t, "ip", "input", "reject")
+	endure(10 * period)
+	c.network.Ports[3].Filter(t, "ip", "input")
+	if c.awaitOneView(healing); len(c.all("suspect")) == 0 {
+		t.Error("nobody has noticed the firewall")
+	}
+	c.wantNoDowns(nil)
+}
