@@ -189,7 +189,10 @@ func TestNoValueIsMadeUp(t *testing.T) {
 		}
 		want("GET", "", http.StatusNotFound)
 		want("PUT", strings.Repeat("x", 1<<18+1), http.StatusRequestEntityTooLarge)
-		f.stop("10.0.0.2:1")
+		f.network.Change(func(n *mem.Network) { // the other machine falls silent
+			n.Lost = func(_, _ netip.AddrPort) bool { return true }
+			n.CutStream = n.Lost
+		})
 		want("GET", "", http.StatusServiceUnavailable)
 		want("PUT", "x", http.StatusServiceUnavailable)
 	})

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -26,6 +27,28 @@ func TestTimingGoesBeforeTheProfile(t *testing.T) {
 		}
 		if _, err := s.protocol(); err == nil || len(err.Error()) < 10 || err.Error()[:len(flag)+2] != "--"+flag {
 			t.Errorf("--%s %s: %v", flag, wrong, err)
+		}
+	}
+}
+
+func TestRestartGraceOfZeroIsNone(t *testing.T) {
+	for flags, want := range map[string]time.Duration{
+		"":                                  750 * time.Millisecond,
+		"--restart-grace 0s":                swim.Off,
+		"--restart-grace 3s":                3 * time.Second,
+		"--profile wan":                     750 * time.Millisecond,
+		"--probe-period 200ms":              150 * time.Millisecond,
+		"--profile local --probe-period 1s": 750 * time.Millisecond,
+		"--restart-grace -1ns":              0,
+		"--restart-grace 25h":               0,
+	} {
+		s, err := load(t, append(strings.Fields(flags), "--ignore-refusals"), nil, "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		got, err := s.protocol()
+		if want == 0 && (err == nil || !strings.HasPrefix(err.Error(), "--restart-grace")) || want != 0 && (err != nil || got.RestartGrace != want || !got.IgnoreRefusals) {
+			t.Errorf("%q: %v, %v", flags, got.RestartGrace, err)
 		}
 	}
 }
