@@ -20,13 +20,18 @@ import (
 // crowdIdle is how long an idle cluster is measured.
 const crowdIdle = 10 * time.Second
 
-// BenchmarkCrowd starts members in this process, which all join the first one at once
-// over loopback. Ours have two tags. It reports the real time and processor time until
-// all know all names, and the cost of an idle member. Run it with -benchtime 1x.
+// BenchmarkCrowd starts members in one new process for each library and size. They all join the
+// first one at once over loopback. Ours have two tags. It reports the real time and processor time
+// until all know all names, and the cost of an idle member. Run it with -benchtime 1x.
 func BenchmarkCrowd(b *testing.B) {
-	b.Run("memberlist/200", func(b *testing.B) { benchCrowd(b, 200, memberlistCrowd) })
+	run := func(library string, size int, start func(testing.TB, int) []member) {
+		b.Run(fmt.Sprint(library, "/", size), func(b *testing.B) {
+			alone(b, func() { benchCrowd(b, size, start) })
+		})
+	}
+	run("memberlist", 200, memberlistCrowd)
 	for _, size := range []int{200, 400, 1000} {
-		b.Run(fmt.Sprint("selkie/", size), func(b *testing.B) { benchCrowd(b, size, selkieCrowd) })
+		run("selkie", size, selkieCrowd)
 	}
 }
 
