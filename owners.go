@@ -1,10 +1,8 @@
 package selkie
 
 import (
-	"cmp"
 	"math"
 	"slices"
-	"strconv"
 )
 
 // Owners returns the members that a key belongs to, the most important one first: up to count active
@@ -17,85 +15,166 @@ import (
 //
 // Owners uses rendezvous hashing. It takes no lock.
 func (n *Node) Owners(key string, count int) []Member {
-	return n.members.view().owners(key, count)
+	return n.members.owners.of(n.members.view()).owners(key, count)
 }
 
-// A claim is the score of a member for a key.
+// A claim is the score of a member for a key. The chance of the highest one is proportional to the weight.
 type claim struct {
-	score  float64
-	zone   string
-	rank   int // how many members of the zone have a higher score
-	member *Member
+	score float64
+	seat  seat
+	rank  int  // how many members of the zone have a higher score
+	turn  seat // decides between equal scores
 }
 
 // before orders claims: first the best ones of each zone, then the second ones, and so on. So a
 // member that comes or goes changes at most one owner.
-func (c claim) before(o claim) int {
-	return cmp.Or(cmp.Compare(c.rank, o.rank), cmp.Compare(o.score, c.score))
+func (c claim) before(o claim) bool {
+	switch {
+	case c.rank != o.rank:
+		return c.rank < o.rank
+	case c.score != o.score:
+		return c.score > o.score
+	}
+	return c.turn < o.turn
 }
 
-func (v *view) owners(key string, count int) []Member {
+// addClaim inserts a claim into sorted ones, and keeps the first of them.
+func addClaim(best []claim, c claim, keep int) []claim {
+	at := len(best)
+	for at > 0 && c.before(best[at-1]) {
+		at--
+	}
+	if at == keep {
+		return best
+	}
+	return slices.Insert(best[:min(len(best), keep-1)], at, c)
+}
+
+// needed returns a score below which no claim is among the first of some.
+func needed(best []claim, keep int) float64 {
+	if len(best) < keep || best[keep-1].rank > 0 {
+		return 0
+	}
+	return best[keep-1].score
+}
+
+// fewOwners is for how many owners a search needs no memory but the stack.
+const fewOwners = 8
+
+// owners returns the owners of a key.
+func (x *ownerIndex) owners(key string, count int) []Member {
 	if count < 1 {
 		return nil
 	}
-	hash := hashKey(key)
-	best := make([]claim, 0, 8) // on the stack for most callers
-	needed := 0.0               // score of an owner
-	for _, page := range v.pages {
-		for i := range page {
-			m := &page[i]
-			if !m.State.Active() {
-				continue
-			}
-			score := m.score(hash, needed)
-			if score <= needed {
-				continue
-			}
-			best = addClaim(best, claim{score: score, member: m})
-			best = best[:min(len(best), count)]
-			if last := best[len(best)-1]; len(best) == count && last.rank == 0 {
-				needed = last.score
-			}
+	hash := beginMix(hashKey(key))
+	best := x.zoneless.best(make([]claim, 0, fewOwners), hash, count, 0)
+	// Each other zone, and each member without one, comes before the second of a zone.
+	depth := max(1, count-len(best)-max(0, len(x.zones)-1))
+	ofZone := make([]claim, 0, fewOwners)
+	for _, z := range x.zones {
+		ofZone = z.best(ofZone[:0], hash, depth, needed(best, count))
+		rankClaims(ofZone)
+		for _, c := range ofZone {
+			best = addClaim(best, c, count)
 		}
 	}
 	owners := make([]Member, len(best))
 	for i, c := range best {
-		owners[i] = *c.member
+		owners[i] = *x.member(c.seat)
 	}
 	return owners
 }
 
-// addClaim inserts a claim into sorted ones. A member without a zone is a zone of its own.
-func addClaim(best []claim, c claim) []claim {
-	c.zone, _ = c.member.Tag("zone")
-	for i := range best {
-		switch o := &best[i]; {
-		case c.zone == "" || o.zone != c.zone:
-		case o.score >= c.score:
-			c.rank++
-		default:
-			o.rank++
+// rankClaims ranks the sorted claims of one zone.
+//
+// Two IPv6 addresses can have the same number, and so equal scores. All versions must order them alike:
+// as a stable sort does that is repeated after each member, in the order of addresses. That puts a claim
+// behind its equals when it is added, and in front of them when a later member of its zone outranks it.
+func rankClaims(claims []claim) {
+	var last seat
+	for i := range claims {
+		c := &claims[i]
+		if c.rank, last = i, max(last, c.seat); last > c.seat {
+			c.turn = -last
 		}
 	}
-	best = append(best, c)
-	slices.SortStableFunc(best, claim.before)
-	return best
 }
 
-// score returns how strong the claim of a member to a key is, or 0 if it is less than needed. The
-// highest one wins, and the chance of that is proportional to the weight.
-func (m *Member) score(key uint64, needed float64) float64 {
-	weight := 1.0
-	if tag, ok := m.Tag("weight"); ok {
-		if w, err := strconv.Atoi(tag); err == nil && w >= 0 {
-			weight = float64(w)
+// best adds the best claims of a zone to an empty list, without ranks. It may leave out scores below least.
+func (z zone) best(claims []claim, key uint64, keep int, least float64) []claim {
+	draws := make([]draw, 0, fewOwners)
+	for i := range z {
+		c := &z[i]
+		draws = highestDraws(draws[:0], c.hashes, key, keep)
+		for _, d := range draws {
+			random := (float64(d.hash>>11) + 0.5) / (1 << 53)
+			if c.weight < max(least, needed(claims, keep))*(1-random) {
+				break // the logarithm is further from 0 than that, and slower
+			}
+			at := c.seats[d.index]
+			claims = addClaim(claims, claim{score: -c.weight / math.Log(random), seat: at, turn: at}, keep)
 		}
 	}
-	random := (float64(mix(key^mix(m.ID.Addr().Number()))>>11) + 0.5) / (1 << 53)
-	if weight < needed*(1-random) {
-		return 0 // the logarithm is further from 0 than that, and slower
+	return claims
+}
+
+// A draw is the hash of a key and a member. At equal weights a higher one has a higher score.
+type draw struct {
+	hash  uint64
+	index int
+}
+
+// highestDraws adds the highest draws of some members to an empty list, in order. Of equal ones the earlier is
+// first. The key and the hashes have passed beginMix.
+func highestDraws(draws []draw, hashes []uint64, key uint64, keep int) []draw {
+	if keep == 1 && len(hashes) <= fewHashes {
+		return append(draws, highestDraw(hashes, key))
 	}
-	return -weight / math.Log(random)
+	var least uint64
+	for i := 0; ; i++ {
+		if i += skipLower(hashes[i:], key, least); i == len(hashes) {
+			return draws
+		}
+		d := draw{endMix(stirMix(key ^ hashes[i])), i}
+		if len(draws) < keep {
+			draws = append(draws, d)
+		} else if d.hash <= draws[keep-1].hash {
+			continue
+		}
+		at := len(draws) - 1
+		for ; at > 0 && draws[at-1].hash < d.hash; at-- {
+			draws[at] = draws[at-1]
+		}
+		if draws[at] = d; len(draws) == keep {
+			least = draws[keep-1].hash >> 33 << 33 // endMix keeps these bits
+		}
+	}
+}
+
+// fewHashes is up to how many members highestDraw is faster than skipping.
+const fewHashes = 128
+
+// highestDraw has no branch that the processor can mispredict.
+//
+//go:noinline
+func highestDraw(hashes []uint64, key uint64) (d draw) {
+	for i, h := range hashes {
+		if h = endMix(stirMix(key ^ h)); h > d.hash {
+			d = draw{h, i}
+		}
+	}
+	return d
+}
+
+// skipLower returns the index of the first draw that is at least some value before endMix, or the
+// length. A search spends most of its time here.
+func skipLower(hashes []uint64, key, least uint64) int {
+	for i, h := range hashes {
+		if stirMix(key^h) >= least {
+			return i
+		}
+	}
+	return len(hashes)
 }
 
 // hashKey is FNV-1a. All members have to compute the same.
@@ -108,8 +187,14 @@ func hashKey(key string) uint64 {
 }
 
 // mix makes each bit of a number depend on all of its bits. It is the end of SplitMix64.
-func mix(x uint64) uint64 {
-	x = (x ^ x>>30) * 0xbf58476d1ce4e5b9
-	x = (x ^ x>>27) * 0x94d049bb133111eb
-	return x ^ x>>31
+func mix(x uint64) uint64 { return endMix(stirMix(beginMix(x))) }
+
+// beginMix of a^b is beginMix(a)^beginMix(b), so it is done once for each key and member.
+func beginMix(x uint64) uint64 { return x ^ x>>30 }
+
+func stirMix(x uint64) uint64 {
+	x *= 0xbf58476d1ce4e5b9
+	return (x ^ x>>27) * 0x94d049bb133111eb
 }
+
+func endMix(x uint64) uint64 { return x ^ x>>31 }

@@ -2,10 +2,13 @@ package selkie
 
 import (
 	"fmt"
+	"hash/maphash"
 	"math"
+	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/selkie-go/selkie/swim"
 )
@@ -22,6 +25,11 @@ func ownersOf(t testing.TB, size int, tags func(i int) map[string]string) *view 
 	}
 	return d.done()
 }
+
+// testOwners is shared, because the tests ask one view for many keys.
+var testOwners = ownerCache{includes: isActiveMember}
+
+func (v *view) owners(key string, count int) []Member { return testOwners.of(v).owners(key, count) }
 
 func zoned(zones int) func(int) map[string]string {
 	return func(i int) map[string]string { return map[string]string{"zone": fmt.Sprint(i % zones)} }
@@ -136,18 +144,83 @@ func TestFewMembersOwnAll(t *testing.T) {
 	}
 }
 
+// BenchmarkOwners reports the time of a call in searches of a hash ring with 128 points for each member.
+// Both take turns, so that a busy machine slows them alike.
 func BenchmarkOwners(b *testing.B) {
-	for _, size := range []int{10, 100, 1000} {
-		for name, tags := range map[string]func(int) map[string]string{
-			"plain":  untagged,
-			"zones":  zoned(3),
-			"weight": func(int) map[string]string { return map[string]string{"weight": "2"} },
+	keys := make([]string, 1<<14)
+	for i := range keys {
+		keys[i] = fmt.Sprint("user/", i)
+	}
+	weighted := func(i int) map[string]string { return map[string]string{"weight": fmt.Sprint(1 + i%4)} }
+	for _, size := range []int{100, 1000} {
+		search := ringOf(size)
+		for _, c := range []struct {
+			name  string
+			tags  func(int) map[string]string
+			count int
+		}{
+			{"one", untagged, 1}, {"one-of-3-zones", zoned(3), 1}, {"one-of-4-weights", weighted, 1},
+			{"three", untagged, 3}, {"three-of-3-zones", zoned(3), 3}, {"three-of-2-zones", zoned(2), 3},
 		} {
-			b.Run(fmt.Sprintf("%s/N=%d", name, size), func(b *testing.B) {
-				v := ownersOf(b, size, tags)
+			b.Run(fmt.Sprintf("N=%d/%s", size, c.name), func(b *testing.B) {
+				n := &Node{members: newMembers(0, ownersOf(b, size, c.tags))}
+				var times, ratios []float64
+				for b.Loop() {
+					ours := timeEach(keys, func(key string) { n.Owners(key, c.count) })
+					times, ratios = append(times, ours), append(ratios, ours/timeEach(keys, search))
+				}
+				b.ReportMetric(slices.Sorted(slices.Values(times))[len(times)/2], "ns/op")
+				b.ReportMetric(slices.Sorted(slices.Values(ratios))[len(ratios)/2], "searches/op")
+			})
+		}
+	}
+}
+
+// timeEach returns the nanoseconds that f takes for one of some keys. It is the median of short runs, which
+// other processes seldom interrupt.
+func timeEach(keys []string, f func(key string)) float64 {
+	var times []float64
+	for some := range slices.Chunk(keys, 256) {
+		began := time.Now()
+		for _, key := range some {
+			f(key)
+		}
+		times = append(times, float64(time.Since(began))/float64(len(some)))
+	}
+	slices.Sort(times)
+	return times[len(times)/2]
+}
+
+var ringPoint int // keeps the search from being left out
+
+// ringOf returns the search of a hash ring of some members.
+func ringOf(size int) func(key string) {
+	seed, ring := maphash.MakeSeed(), make([]uint64, 128*size)
+	for i := range ring {
+		ring[i] = rand.Uint64()
+	}
+	slices.Sort(ring)
+	return func(key string) { ringPoint, _ = slices.BinarySearch(ring, maphash.String(seed, key)) }
+}
+
+// BenchmarkOwnersAfterAChange is a change of one member of 10,000 and the first call after it, beside a call
+// that reads every member.
+func BenchmarkOwnersAfterAChange(b *testing.B) {
+	for _, zones := range []int{1, 3, 100} {
+		for _, name := range []string{"index", "scan"} {
+			b.Run(fmt.Sprintf("zones=%d/%s", zones, name), func(b *testing.B) {
+				v, find := ownersOf(b, 10_000, zoned(zones)), (*view).owners
+				if name == "scan" {
+					find = scanOwners
+				}
+				find(v, "key", 1)
 				b.ReportAllocs()
 				for b.Loop() {
-					v.owners("key", 3)
+					m, d := v.pages[rand.N(len(v.pages))][0], v.edit()
+					m.Incarnation++
+					d.set(m)
+					v = d.done()
+					find(v, "key", 1)
 				}
 			})
 		}
@@ -160,12 +233,14 @@ func TestNegativeWeightIsIgnored(t *testing.T) {
 }
 
 func TestMembersWithoutAZoneDoNotShareOne(t *testing.T) {
-	north := Member{metadata: newMetadata("", nil, map[string]string{"zone": "north"})}
-	var best []claim
-	for i, m := range []*Member{&north, {}, {}} {
-		best = addClaim(best, claim{score: float64(i), member: m})
-	}
-	equal(t, "zone of the last owner", best[2].zone, "north")
+	v := ownersOf(t, 5, func(i int) map[string]string {
+		if i < 2 {
+			return map[string]string{"zone": "north", "weight": "1000"}
+		}
+		return nil
+	})
+	zone, _ := v.owners("key", 5)[4].Tag("zone")
+	equal(t, "zone of the last owner", zone, "north")
 }
 
 func TestWeightZeroOwnsNothingEvenIfOwnersAreMissing(t *testing.T) {

@@ -1,0 +1,155 @@
+package selkie
+
+import (
+	"slices"
+	"strconv"
+	"sync/atomic"
+)
+
+// An ownerCache has the index of the view that was last asked for. Any goroutine may call it.
+type ownerCache struct {
+	// includes chooses the members that may own keys. Its answer depends on the member alone.
+	includes func(*Member) bool
+	latest   atomic.Pointer[ownerIndex]
+}
+
+// isActiveMember chooses the members for [Node.Owners].
+func isActiveMember(m *Member) bool { return m.State.Active() }
+
+// of returns the index of a view. It reads only the pages that the latest index does not have.
+func (c *ownerCache) of(v *view) *ownerIndex {
+	var known []indexedPage
+	if x := c.latest.Load(); x != nil {
+		if x.view == v {
+			return x
+		}
+		known = x.pages
+	}
+	pages := make([]indexedPage, len(v.pages))
+	for i, page := range v.pages {
+		for len(known) > 0 && known[0].first != &page[0] && known[0].first.ID.Addr().Compare(page[0].ID.Addr()) <= 0 {
+			known = known[1:]
+		}
+		if len(known) > 0 && known[0].first == &page[0] { // a page that changes is copied
+			pages[i], known = known[0], known[1:]
+		} else {
+			pages[i] = indexPage(page, c.includes)
+		}
+	}
+	x := newOwnerIndex(v, pages)
+	c.latest.Store(x)
+	return x
+}
+
+// An ownerIndex has some members of a view by zone and weight, so that a search reads no tag. It never changes.
+type ownerIndex struct {
+	view     *view
+	pages    []indexedPage // one for each of the view
+	zones    []zone
+	zoneless zone // each of its members is a zone of its own
+}
+
+// A zone has one class for each weight.
+type zone []class
+
+// A class has the members of one zone and weight, in the order of their addresses.
+type class struct {
+	classKey
+	hashes []uint64 // of the addresses, after beginMix
+	seats  []seat
+}
+
+type classKey struct {
+	zone   string
+	weight float64
+}
+
+// A seat is the place of a member in a view: its page times pageSize, plus its index there.
+type seat int32
+
+func (x *ownerIndex) member(s seat) *Member { return &x.view.pages[s/pageSize][s%pageSize] }
+
+// An indexedPage has the classes of one page. Their seats count from the start of the page.
+type indexedPage struct {
+	first   *Member // identifies the page
+	classes []class
+}
+
+func indexPage(page []Member, includes func(*Member) bool) indexedPage {
+	var classes []class
+	for i := range page {
+		m := &page[i]
+		key := classOf(m)
+		if key.weight == 0 || !includes(m) {
+			continue
+		}
+		at := slices.IndexFunc(classes, func(c class) bool { return c.classKey == key })
+		if at < 0 {
+			at, classes = len(classes), append(classes, class{classKey: key})
+		}
+		c := &classes[at]
+		c.hashes, c.seats = append(c.hashes, beginMix(mix(m.ID.Addr().Number()))), append(c.seats, seat(i))
+	}
+	return indexedPage{&page[0], classes}
+}
+
+func classOf(m *Member) classKey {
+	key := classKey{weight: 1}
+	key.zone, _ = m.Tag("zone")
+	if tag, ok := m.Tag("weight"); ok {
+		if w, err := strconv.Atoi(tag); err == nil && w >= 0 {
+			key.weight = float64(w)
+		}
+	}
+	return key
+}
+
+func newOwnerIndex(v *view, pages []indexedPage) *ownerIndex {
+	x := &ownerIndex{view: v, pages: pages}
+	places := make(map[string]int)
+	for _, c := range joinClasses(pages) {
+		if c.zone == "" {
+			x.zoneless = append(x.zoneless, c)
+			continue
+		}
+		at, ok := places[c.zone]
+		if !ok {
+			at, places[c.zone], x.zones = len(x.zones), len(x.zones), append(x.zones, nil)
+		}
+		x.zones[at] = append(x.zones[at], c)
+	}
+	return x
+}
+
+// joinClasses joins the equal classes of all pages, because a search of one long list is faster than one of
+// many short ones.
+func joinClasses(pages []indexedPage) (joined []class) {
+	places := make(map[classKey]int)
+	var sizes []int                       // of the joined classes
+	targets := make([]int, 0, len(pages)) // the place of each class of each page
+	for _, page := range pages {
+		for _, c := range page.classes {
+			at, ok := places[c.classKey]
+			if !ok {
+				at, places[c.classKey] = len(joined), len(joined)
+				joined, sizes = append(joined, class{classKey: c.classKey}), append(sizes, 0)
+			}
+			sizes[at] += len(c.seats)
+			targets = append(targets, at)
+		}
+	}
+	for i, size := range sizes {
+		joined[i].hashes, joined[i].seats = make([]uint64, 0, size), make([]seat, 0, size)
+	}
+	for p, page := range pages {
+		for i, c := range page.classes {
+			to := &joined[targets[i]]
+			to.hashes = append(to.hashes, c.hashes...)
+			for _, s := range c.seats {
+				to.seats = append(to.seats, seat(p*pageSize)+s)
+			}
+		}
+		targets = targets[len(page.classes):]
+	}
+	return joined
+}
