@@ -27,6 +27,7 @@ type Conn struct {
 	socket *net.UDPConn
 	local  netip.AddrPort
 	ration *ration
+	waiter *waiter
 
 	writing sync.Mutex
 	writer  *writer
@@ -66,6 +67,7 @@ func Listen(bind netip.AddrPort) (*Conn, error) {
 		socket: socket,
 		local:  local,
 		ration: &ration{measure: sendBuffer(raw)},
+		waiter: newWaiter(raw),
 		writer: newWriter(socket, raw, local.Addr()),
 		closed: make(chan struct{}),
 	}, nil
@@ -102,6 +104,10 @@ func (c *Conn) ReadFrom(b []byte) (n int, from netip.AddrPort, err error) {
 		return n, unmap(from), nil
 	}
 }
+
+// Wait waits until a datagram can be read or the socket is closed, so that the caller of [Conn.ReadFrom]
+// needs no buffer meanwhile. It may return earlier, and returns at once on systems other than Unix.
+func (c *Conn) Wait() { c.waiter.wait() }
 
 // survive counts an error of reading and reports whether to continue. After many errors it pauses, to
 // save CPU time.

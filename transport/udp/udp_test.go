@@ -261,3 +261,18 @@ func TestWhereNobodyListensDatagramsAreRefused(t *testing.T) {
 		})
 	}
 }
+
+func TestWaitLeavesTheDatagramAndEndsWithTheSocket(t *testing.T) {
+	a, b := listen(t, "127.0.0.1:0"), listen(t, "127.0.0.1:0")
+	for _, payload := range []string{"hello", ""} {
+		send(t, a, payload, b.LocalAddr())
+		b.Wait()
+		b.Wait()
+		wantRead(t, b, payload, a.LocalAddr())
+	}
+	go a.WriteTo([]byte("late"), b.LocalAddr())
+	b.Wait()
+	wantRead(t, b, "late", a.LocalAddr())
+	go b.Close()
+	b.Wait()
+}
