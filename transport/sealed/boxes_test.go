@@ -163,11 +163,12 @@ type state struct {
 	again          int // how many packets can be sealed again
 	sessions       map[[8]byte]session[byte]
 	challengeAll   bool
+	rings          map[[8]byte]counterRing // of the sessions
 }
 
 // stateOf leaves out how much was refused and derived, and which keys are kept.
 func stateOf(b *Box[byte]) state {
-	s := state{b.Stats(), b.Keys(), b.session, b.first, b.counter, 0, make(map[[8]byte]session[byte]), b.challengeAll}
+	s := state{b.Stats(), b.Keys(), b.session, b.first, b.counter, 0, make(map[[8]byte]session[byte]), b.challengeAll, make(map[[8]byte]counterRing)}
 	s.stats.Refused, s.stats.Derived = [NumFaults]uint64{}, 0
 	for i := range b.recent.count {
 		if b.recent.entries[(b.recent.first+i)%recentPackets].channel != taken {
@@ -176,6 +177,9 @@ func stateOf(b *Box[byte]) state {
 	}
 	for id, of := range b.sessions {
 		s.sessions[id] = *of
+		if ring := of.window.ring; ring != nil {
+			s.rings[id] = *ring
+		}
 	}
 	for id, of := range s.sessions {
 		of.slot = 0
@@ -194,5 +198,6 @@ func flipped(data []byte, bit int) []byte {
 // equalStates reports whether nothing changed.
 func equalStates(a, b state) bool {
 	return a.stats == b.stats && slices.Equal(a.keys, b.keys) && a.session == b.session && a.first == b.first &&
-		a.counter == b.counter && a.again == b.again && maps.Equal(a.sessions, b.sessions) && a.challengeAll == b.challengeAll
+		a.counter == b.counter && a.again == b.again && maps.Equal(a.sessions, b.sessions) && a.challengeAll == b.challengeAll &&
+		maps.Equal(a.rings, b.rings)
 }

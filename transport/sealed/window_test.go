@@ -91,3 +91,32 @@ func TestWindowRemembersAtLeast1025Counters(t *testing.T) {
 		}
 	}
 }
+
+func TestWindowOfFewCountersKnowsWhatASetKnows(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	rings := 0
+	for range 100 {
+		w, m := &window{}, &windowModel{came: make(map[uint64]bool), next: 1<<16 - random.Uint64N(3000)}
+		for range 30 {
+			step := 1 + random.Uint64N(300)
+			if random.IntN(20) == 0 {
+				step += 1<<16 - 300 // to the same low bits
+			}
+			m.check(t, w, m.next+step)
+			if random.IntN(4) == 0 {
+				m.check(t, w, m.next-1-random.Uint64N(1200))
+			}
+			for counter := m.next - 1025; counter < m.next; counter++ {
+				if w.seen(counter) != m.came[counter] {
+					t.Fatalf("%d came: %t; the next one is %d", counter, m.came[counter], m.next)
+				}
+			}
+		}
+		if w.ring != nil {
+			rings++
+		}
+	}
+	if rings == 0 || rings == 100 {
+		t.Errorf("%d of 100 windows have a ring, want some", rings)
+	}
+}
