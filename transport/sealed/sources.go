@@ -1,11 +1,29 @@
 package sealed
 
-import "container/heap"
+import (
+	"cmp"
+	"container/heap"
+	"iter"
+	"slices"
+)
 
 // sources has the known sessions by address. It is a heap with the most sessions of one address first.
+// Only a full box needs that, so until it is built it just numbers the packets.
 type sources[A comparable] struct {
-	of    map[A]*source[A]
-	order []*source[A]
+	of      map[A]*source[A] // nil until it is built
+	order   []*source[A]
+	packets uint64
+}
+
+// build enters the known sessions, unless it has done so before.
+func (c *sources[A]) build(known iter.Seq[*session[A]]) {
+	if c.of != nil {
+		return
+	}
+	c.of = make(map[A]*source[A])
+	for _, s := range slices.SortedFunc(known, func(a, b *session[A]) int { return cmp.Compare(a.latest, b.latest) }) {
+		c.enter(s)
+	}
 }
 
 // A source has the sessions of one address, sorted by the time of their latest packet.
@@ -18,10 +36,17 @@ type source[A comparable] struct {
 
 // add adds a new session.
 func (c *sources[A]) add(addr A, s *session[A]) {
-	of := c.of[addr]
+	c.packets++
+	if s.addr, s.latest = addr, c.packets; c.of != nil {
+		c.enter(s)
+	}
+}
+
+func (c *sources[A]) enter(s *session[A]) {
+	of := c.of[s.addr]
 	if of == nil {
-		of = &source[A]{addr: addr}
-		c.of[addr] = of
+		of = &source[A]{addr: s.addr}
+		c.of[s.addr] = of
 		heap.Push(c, of)
 	}
 	of.append(s)
@@ -31,15 +56,19 @@ func (c *sources[A]) add(addr A, s *session[A]) {
 
 // heard moves a session to the end after a packet.
 func (c *sources[A]) heard(s *session[A]) {
-	if s.newer != nil {
-		of := s.source
+	c.packets++
+	if s.latest = c.packets; s.newer != nil {
+		of := c.of[s.addr]
 		of.unlink(s)
 		of.append(s)
 	}
 }
 
 func (c *sources[A]) remove(s *session[A]) {
-	of := s.source
+	if c.of == nil {
+		return
+	}
+	of := c.of[s.addr]
 	of.unlink(s)
 	if of.size--; of.size > 0 {
 		heap.Fix(c, of.place)
@@ -63,7 +92,7 @@ func (c *sources[A]) largest(next A) *source[A] {
 }
 
 func (of *source[A]) append(s *session[A]) {
-	s.source, s.older, s.newer = of, of.newest, nil
+	s.older, s.newer = of.newest, nil
 	if of.newest != nil {
 		of.newest.newer = s
 	} else {
