@@ -1,8 +1,17 @@
 package sealed
 
+import "time"
+
 // keptSubkeys is how many keys of sessions are cached, about 1 kB each. Deriving one takes some
 // microseconds.
 const keptSubkeys = 32
+
+// Among more than manySessions, a key is seldom used again before others displace it. Then it is kept for
+// idleSubkey only, which is longer than the time between two probes of a neighbour.
+const (
+	manySessions = 2 * keptSubkeys
+	idleSubkey   = 2500 * time.Millisecond
+)
 
 // subkeys caches the keys of the latest sessions.
 type subkeys struct {
@@ -10,9 +19,25 @@ type subkeys struct {
 		id      KeyID
 		session [8]byte
 		key     *subkey
-		used    uint64
+		used    uint64 // by clock
+		usedAt  int64
 	}
-	clock uint64
+	clock   uint64 // counts the uses
+	now     int64
+	sweepAt int64
+}
+
+// setTime is called before get and put. It drops idle keys if there are many sessions.
+func (s *subkeys) setTime(now int64, sessions int) {
+	if s.now = now; sessions <= manySessions || now < s.sweepAt {
+		return
+	}
+	s.sweepAt = now + int64(idleSubkey/8)
+	for i := range s.slots {
+		if e := &s.slots[i]; now-e.usedAt > int64(idleSubkey) {
+			e.key = nil
+		}
+	}
 }
 
 // get returns the key of a session if it is in the slot where it was put.
@@ -21,11 +46,11 @@ func (s *subkeys) get(slot int, id KeyID, session [8]byte) *subkey {
 		return nil
 	}
 	e := &s.slots[slot]
-	if e.session != session || e.id != id {
+	if e.key == nil || e.session != session || e.id != id {
 		return nil
 	}
 	s.clock++
-	e.used = s.clock
+	e.used, e.usedAt = s.clock, s.now
 	return e.key
 }
 
@@ -40,6 +65,6 @@ func (s *subkeys) put(id KeyID, session [8]byte, key *subkey) int {
 	}
 	s.clock++
 	e := &s.slots[oldest]
-	e.id, e.session, e.key, e.used = id, session, key, s.clock
+	e.id, e.session, e.key, e.used, e.usedAt = id, session, key, s.clock, s.now
 	return oldest
 }

@@ -37,3 +37,19 @@ func TestSubkeyIsOfItsSessionAndKeyAlone(t *testing.T) {
 		}
 	}
 }
+
+func TestIdleSubkeysAreDroppedAmongManySessions(t *testing.T) {
+	for _, sessions := range []int{manySessions, manySessions + 1} {
+		var s subkeys
+		id := keyA.ID()
+		idle, busy := s.put(id, [8]byte{1}, &subkey{}), s.put(id, [8]byte{2}, &subkey{})
+		for round := range int64(3) {
+			if s.setTime(round*int64(idleSubkey), sessions); s.get(busy, id, [8]byte{2}) == nil {
+				t.Errorf("%d sessions: the key in use is gone", sessions)
+			}
+		}
+		if isKept := s.get(idle, id, [8]byte{1}) != nil; isKept != (sessions == manySessions) {
+			t.Errorf("%d sessions: the idle key is kept: %t", sessions, isKept)
+		}
+	}
+}
