@@ -39,6 +39,7 @@ type Outbox[ID any] struct {
 
 	clock func() Instant
 	arena []byte // where the Data of the packets lives
+	calm  int    // rounds in a row whose packets took little memory
 
 	queue    heap.Heap[Instant] // when each event is due; refers to events
 	events   []Timer[ID]        // those waiting, and vacant places
@@ -61,7 +62,7 @@ func (o *Outbox[ID]) SendTo(to ID, packet []byte) {
 		// Packets that were handed out stay in the old arena, which lives as
 		// long as they do. The new one is larger, so that after a few rounds
 		// one arena holds all that a round sends.
-		o.arena = make([]byte, 0, max(2*cap(o.arena), len(packet), 4096))
+		o.arena = make([]byte, 0, max(2*cap(o.arena), len(packet), smallArena))
 	}
 	start := len(o.arena)
 	o.arena = append(o.arena, packet...)
@@ -153,6 +154,25 @@ func (o *Outbox[ID]) Reset() {
 	o.Packets = o.Packets[:0]
 	o.Notifications = o.Notifications[:0]
 	o.Dials = o.Dials[:0]
+	o.resetArena()
+}
+
+const (
+	smallArena = 2048 // bytes
+	calmRounds = 16
+)
+
+// resetArena empties the arena. It frees the memory of a burst after some rounds that sent little.
+func (o *Outbox[ID]) resetArena() {
+	switch used := len(o.arena); {
+	case used == 0:
+	case used > smallArena || cap(o.arena) <= 2*smallArena:
+		o.calm = 0
+	case o.calm < calmRounds:
+		o.calm++
+	default:
+		o.arena, o.Packets, o.calm = nil, nil, 0
+	}
 	o.arena = o.arena[:0]
 }
 

@@ -231,6 +231,24 @@ func TestOutboxInSteadyStateAllocatesNothing(t *testing.T) {
 	}
 }
 
+func TestOutboxFreesTheMemoryOfABurst(t *testing.T) {
+	var c clockwork
+	o := NewOutbox[ID](c.read)
+	rounds := func(count, size int) {
+		for range count {
+			o.SendTo(ID{}, make([]byte, size))
+			o.Reset()
+		}
+	}
+	for range 2 {
+		rounds(1, 20_000)
+		rounds(calmRounds, 100)
+		equal(t, "bytes soon after a burst", cap(o.arena), 20_000)
+	}
+	rounds(2, 100)
+	equal(t, "bytes later", cap(o.arena), smallArena)
+}
+
 func ExampleOutbox() {
 	now := Instant(0)
 	out := NewOutbox[string](func() Instant { return now })
