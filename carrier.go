@@ -25,6 +25,7 @@ type carrier struct {
 	shared   *shared // for members of dc9418c
 
 	roster atomic.Pointer[roster] // nil if it has to be made again
+	expiry *time.Timer            // drops the roster
 	period time.Duration
 
 	mu        sync.Mutex
@@ -46,9 +47,13 @@ type roster struct {
 	others spread.Members
 }
 
+// rosterLife is how long a roster is kept. A node that needs none after joining gets its memory back.
+const rosterLife = 5 * time.Second
+
 // newCarrier returns a carrier that passes the calls of other members to handle.
 func newCarrier(r *requests, f *features, p *presence, s *shared, cfg swim.Config, handle func([]byte) ([]byte, error)) *carrier {
 	c := &carrier{requests: r, presence: p, shared: s, period: cfg.Period}
+	c.expiry = time.AfterFunc(rosterLife, c.membersChanged)
 	c.Courier = courier.New(courier.Config{
 		Features: f.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: handle,
 		Go:   r.workers.Go, // the loop calls it
@@ -57,7 +62,7 @@ func newCarrier(r *requests, f *features, p *presence, s *shared, cfg swim.Confi
 	return c
 }
 
-// membersChanged is called by the loop.
+// membersChanged drops the roster. The loop may call it.
 func (c *carrier) membersChanged() { c.roster.Store(nil) }
 
 // noteNewcomer is called by the loop.
@@ -106,6 +111,7 @@ func (c *carrier) current() *roster {
 			r.others[m.ID.Addr()] = m
 		}
 		c.roster.Store(r)
+		c.expiry.Reset(rosterLife)
 	})
 	return r
 }
@@ -138,6 +144,7 @@ func (c *carrier) end() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.hasEnded = true
+	c.expiry.Stop()
 }
 
 func (c *carrier) datagram(to ID, body []byte) error {
