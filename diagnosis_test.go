@@ -188,6 +188,20 @@ func TestIsolationBeginsAfterSilentRoundsAndLastsUntilAPacket(t *testing.T) {
 	equal(t, "without a packet", rounds(1), true)
 }
 
+func TestDiagnosisRunsOnceInAPeriodWithoutWakingTheLoop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := diagnosis{env: newEnv(nil), period: time.Second, problems: newProblems(nil), losses: func() []loss { return nil }}
+		const turn = 450 * time.Millisecond
+		for range 100 {
+			if d.run(false, viewOf(0)); d.due <= d.clock().Add(turn) {
+				t.Fatalf("at %v it is due at %v, before the next turn", d.clock(), d.due)
+			}
+			time.Sleep(turn)
+		}
+		equal(t, "rounds in 45 s", d.isolation.round, 46)
+	})
+}
+
 func TestDiagnosisReportsAndEndsProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := diagnosis{env: newEnv(nil), period: time.Second, hasLeft: func(swim.Addr) bool { return false }, problems: newProblems(nil), losses: func() []loss { return nil }}
