@@ -169,12 +169,15 @@ func highestDraw(hashes []uint64, key uint64) (d draw) {
 // skipLower returns the index of the first draw that is at least some value before endMix, or the
 // length. A search spends most of its time here.
 func skipLower(hashes []uint64, key, least uint64) int {
-	for i, h := range hashes {
-		if stirMix(key^h) >= least {
-			return i
-		}
+	rest := hashes
+	for len(rest) >= 4 && stirMix(key^rest[0]) < least && stirMix(key^rest[1]) < least &&
+		stirMix(key^rest[2]) < least && stirMix(key^rest[3]) < least {
+		rest = rest[4:]
 	}
-	return len(hashes)
+	for len(rest) > 0 && stirMix(key^rest[0]) < least {
+		rest = rest[1:]
+	}
+	return len(hashes) - len(rest)
 }
 
 // hashKey is FNV-1a. All members have to compute the same.
