@@ -130,6 +130,9 @@ func (c *codec) addUpdate(u *update) (fits bool) {
 		return c.compound.Add(p.alive)
 	case u.State == swim.Left:
 		return c.compound.Add(p.accusation(mlwire.Dead, p.Name))
+	case u.State == swim.Down && p.isLoneVerdict:
+		// We may have been cut off. An original repeats our accusation in its own name, and would believe a verdict.
+		return c.compound.Add(p.accusation(mlwire.Suspect, c.self.Name))
 	case u.State == swim.Down:
 		return c.compound.Add(p.accusation(mlwire.Dead, c.self.Name))
 	case len(u.By) == 0:

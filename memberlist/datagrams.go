@@ -44,7 +44,9 @@ func (m *Memberlist) handleDatagram(p *Packet, messages []mlwire.Message) {
 			case mlwire.Nack:
 				nack = msg
 			case mlwire.Alive:
-				if !isDoubtful {
+				if isDoubtful {
+					m.bridge.keepRefutation(&msg.Member)
+				} else {
 					m.handleAlive(&msg.Member, p.From)
 				}
 			case mlwire.Suspect, mlwire.Dead:

@@ -114,3 +114,52 @@ func TestMemberWithoutUDPIsPingedOverTCPWhileAcksAreSlow(t *testing.T) {
 		}
 	})
 }
+
+func TestVerdictOfAMemberThatWasCutOffIsOnlyAnAccusation(t *testing.T) {
+	r := newRig(t)
+	r.hear("alive", member("b", 1))
+	r.pass(time.Minute)
+	r.hear("alive", member("c", 1))
+	r.peers.byName["c"].began = 1 // or the verdict would be stale
+	r.sent = nil
+	r.hear("suspect from c", member("b", 1))
+	if r.pass(time.Second); r.hasSent(mlwire.Dead, "b") || !r.hasSent(mlwire.Suspect, "b") {
+		t.Errorf("%+v", r.sent)
+	}
+}
+
+func TestAckOfADeadMemberCountsIfItHasJustJoined(t *testing.T) {
+	r := newRig(t)
+	r.hear("alive", member("b", 1))
+	for len(r.events) < 2 {
+		r.pass(time.Second)
+	}
+	r.pass(5 * time.Second)
+	r.sent = nil
+	r.hear("alive", member("b", 1))
+	if r.isAckOfTheDead(mlwire.Message{Kind: mlwire.Ack, SeqNo: r.takePings("b")[0].SeqNo}) {
+		t.Error("its refutation would be ignored")
+	}
+}
+
+func TestLastGoodbyeHasThoseOfMembersThatLeaveToo(t *testing.T) {
+	r := mixedRig(t)
+	r.pass(time.Second)
+	r.leave()
+	r.hear("left", member("b", 3))
+	r.sent = nil
+	if r.send(target{}, r.goodbyes()); len(r.sent) != 2 || !r.hasSent(mlwire.Dead, "a") || !r.hasSent(mlwire.Dead, "b") {
+		t.Errorf("%+v", r.sent)
+	}
+}
+
+func TestRefutationOfADeadMemberCountsOnceItJoins(t *testing.T) {
+	r := newRig(t)
+	r.hear("alive", member("b", 1))
+	r.pass(time.Minute)
+	r.keepRefutation(member("b", 2))
+	r.peers.byName["b"].since = r.now // it is not forgotten
+	if r.hear("alive", member("b", 1)); !slices.Equal(r.events, []string{"join b", "leave b", "join b"}) || r.peers.byName["b"].Incarnation != 2 {
+		t.Error(r.events)
+	}
+}

@@ -94,14 +94,23 @@ func (m *Memberlist) examine(to Address) (isAlone bool, err error) {
 	return false, err
 }
 
-// isAckOfTheDead reports whether a message answers a ping for a member that has been dead for a while. A process of
-// another cluster may have its name, so its gossip must not bring members before it was examined.
+// isAckOfTheDead reports whether a message answers a ping for a member that has been dead for a while, and of which
+// our cluster has no news. A process of another cluster may have its name, so its gossip must not bring
+// members before it was examined.
 func (b *bridge) isAckOfTheDead(m mlwire.Message) bool {
 	if m.Kind != mlwire.Ack {
 		return false
 	}
 	_, p := b.answerer(m.SeqNo)
-	return p != nil && p.State == int(StateDead) && b.out.Now().Sub(p.since) > b.config.ProbeInterval
+	return p != nil && p.State == int(StateDead) && b.out.Now().Sub(max(p.since, p.doubted)) > b.config.ProbeInterval
+}
+
+// keepRefutation remembers an alive message from such an ack, if it would bring a dead member back. An original
+// refutes only once, and may be about to join us with a list from before.
+func (b *bridge) keepRefutation(m *mlwire.Member) {
+	if p, state := b.find(m.Name); state == swim.Down && p.isAt(m.Addr, m.Port) && m.Incarnation > p.Incarnation {
+		p.refutedAt = m.Incarnation
+	}
 }
 
 // giveUp stops looking for a dead member.

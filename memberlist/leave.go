@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/mlwire"
+	"github.com/selkie-go/selkie/swim"
 )
 
 // Leave tells the cluster that this member leaves. It returns when IndirectChecks members have acked
@@ -104,10 +105,24 @@ func (m *Memberlist) awaitSettled(ctx context.Context) {
 
 func (m *Memberlist) sayGoodbye(others []target) {
 	m.step(func() {
+		goodbyes := m.bridge.goodbyes()
 		for _, to := range others {
-			m.send(to, m.goodbye())
+			m.send(to, goodbyes)
 		}
 	})
+}
+
+// goodbyes returns ours, and those of the members that have left since. An original may have spent its own on the
+// acks for our pings.
+func (b *bridge) goodbyes() []byte {
+	all := mlwire.Compound{Room: b.config.room()}
+	all.Add(b.self.accusation(mlwire.Dead, b.self.Name))
+	for known := range b.core.Known() {
+		if p := b.peers.byName[known.ID.name]; known.State == swim.Left && p.since >= b.self.since {
+			all.Add(p.accusation(mlwire.Dead, p.Name))
+		}
+	}
+	return all.Append(nil)
 }
 
 // goodbye returns the message which says that we left. The lock is held.

@@ -60,6 +60,10 @@ func (b *bridge) handleAlive(m *mlwire.Member) {
 	case !p.isAt(m.Addr, m.Port):
 		b.host.conflict(p.node, nodeOf(m))
 		b.noteClaim(p, m)
+	case state == swim.Down && p.refutedAt > p.Incarnation:
+		refuted := *m
+		refuted.Incarnation = p.refutedAt
+		b.beginLife(identity{m.Name, p.id.life + 1}, &refuted)
 	case !state.Active():
 		b.doubtDeparture(p)
 	case m.Incarnation > p.Incarnation:

@@ -32,7 +32,9 @@ type peer struct {
 	lag        time.Duration // the round trip of its latest ack, however late that was
 	noticed    swim.Instant  // when a notice that it is suspected last came with a ping
 
-	wantedConfirmations int // when it was last suspected
+	wantedConfirmations int    // when it was last suspected
+	refutedAt           uint32 // the incarnation of a refutation that has not counted, see keepRefutation
+	isLoneVerdict       bool   // nobody else had accused it when it was last declared dead
 
 	deadSince            swim.Instant   // of a dead message that it has neither refuted nor answered; 0 if there is none
 	began, doubted       swim.Instant   // when we learnt of this life or joined ourselves, and last doubted its end

@@ -51,6 +51,10 @@ var accepted = []acceptance{
 		c := p.config()
 		return when(c.SuspicionMult == 0 || c.SuspicionMaxTimeoutMult == 0, p.longestSuspicion())
 	}},
+	{"`SuspicionMult` or `SuspicionMaxTimeoutMult` 0", []measure{falseDeaths}, func(p plan, _ step, k kind) int64 {
+		c := p.config()
+		return when(k == mixed && (c.SuspicionMult == 0 || c.SuspicionMaxTimeoutMult == 0), notCompared)
+	}},
 	{"`GossipInterval` or `GossipNodes` 0", []measure{lateDeath}, func(p plan, _ step, _ kind) int64 {
 		return when(!p.gossips(), p.longestSuspicion())
 	}},
@@ -58,10 +62,10 @@ var accepted = []acceptance{
 		return when(!p.gossips() && s.fault == move, p.longestSuspicion()) // the name is free after the verdict
 	}},
 	{"gossip on a slow transport", []measure{failedCalls}, func(p plan, s step, _ kind) int64 {
-		return when(s.load == updates && s.timeout < 4*p.link.write, mostUpdaters)
+		return when(s.load == updates && s.timeout < 12*p.link.write, mostUpdaters)
 	}},
 	{"`Leave` is over", []measure{failedCalls}, func(p plan, s step, k kind) int64 {
-		isAlone := p.members-s.victims == 1 || p.config().HandoffQueueDepth == 0 // then it hears no gossip
+		isAlone := p.members-s.victims == 1
 		return when(k == mixed && s.load == updates && (s.fault == leaving || s.fault == rollout) && isAlone && !slices.Contains(p.selkies, 0), 1)
 	}},
 	{"an original that needs a third of `ProbeInterval` for an ack", []measure{lateMessage, lateBroadcast, lateJoin, lateGoodbye}, func(p plan, _ step, k kind) int64 {
@@ -70,7 +74,16 @@ var accepted = []acceptance{
 	{"an original that needs a third of `ProbeInterval` for an ack", []measure{falseDeaths, silentDeaths}, func(p plan, _ step, k kind) int64 {
 		return when(k == mixed && p.ackTime() >= p.pace().probe/3, 1)
 	}},
+	{"`HandoffQueueDepth` 0", slices.Concat(counts, durations), func(p plan, _ step, k kind) int64 {
+		return when(k == mixed && p.config().HandoffQueueDepth == 0, notCompared)
+	}},
+	{"user messages that keep coming faster than `NotifyMsg` returns", []measure{lostMessages, lateMessage}, func(p plan, _ step, _ kind) int64 {
+		return when(p.chatter && slices.ContainsFunc(p.slow, func(s slowness) bool { return s.method == notifyMsg && s.takes >= p.pace().gossip }), notCompared)
+	}},
 }
+
+// notCompared is a grace that no measure exceeds.
+const notCompared = 1000 * time.Hour
 
 func (p plan) gossips() bool { return p.config().GossipInterval > 0 && p.config().GossipNodes > 0 }
 

@@ -89,7 +89,9 @@ func (r *round) expectWhole(late measure) {
 
 func (r *round) crash(victim *process) {
 	r.locked(func() { victim.isUnplugged = r.fault == machineCrash })
-	victim.stop()
+	if victim.stop(); r.fault == namesake {
+		return // it may answer in the victim's place
+	}
 	for _, p := range r.survivors {
 		r.expect(lostDeaths, lateDeath, time.Now(), func() bool { return !p.lists(victim.name) })
 	}
