@@ -51,6 +51,8 @@ func (e Episode) judge() Judgement {
 		return Judgement{"restarted", fmt.Sprintf("It left the cluster, and was back %s later.", span(e.End.Sub(e.From)))}
 	case e.declared():
 		return e.judgeVerdict()
+	case e.open() && e.Proof == "refused":
+		return Judgement{suspect, "Its machine refuses connections, so its process seems gone. It is down unless it restarts within the grace."}
 	case e.open():
 		return Judgement{suspect, "It is suspected, and may still refute that."}
 	case e.Next == e.Generation:
