@@ -49,6 +49,7 @@ func (c *Core[ID, Addr]) runTask(k TimerKind) (err error) {
 	case TimerProbe:
 		err = c.detector.endProbe()
 		c.introductions.expire()
+		c.holds.introduce()
 		c.notices.notifyAgain()
 		c.join.askForRestartedSeed()
 		c.releaseMemory()
@@ -67,7 +68,7 @@ func (c *Core[ID, Addr]) runTask(k TimerKind) (err error) {
 	case TimerForget:
 		c.merger.forgetDue()
 	case TimerHold:
-		c.holds.runTests()
+		c.holds.handleTimer()
 	}
 	return err
 }

@@ -109,8 +109,8 @@ func (t *portTest[ID]) due(roundTrip time.Duration) Instant {
 	return t.begin.Add(roundTrip * testSteps[t.step] / 64)
 }
 
-// follow ends an input. It chooses the next member on the ring, and introduces us to it if need be. If the last one
-// is gone, others may have died with it, and nobody else watches the next one. Rules 11.1 and 11.5.
+// follow ends an input. It chooses the next member on the ring. If the last one is gone, others may have died with
+// it, and nobody else watches the next one. Rules 11.1 and 11.5.
 func (h *holds[ID, Addr]) follow() {
 	if !h.holdsStreams() || !h.self.isActive() {
 		h.target, h.tests = holdTarget[ID]{}, h.tests[:0]
@@ -128,11 +128,19 @@ func (h *holds[ID, Addr]) follow() {
 		if slot, known := h.members.findID(last.id); last.known && known && h.suspicions.proofOf(h.members.at(slot)) == ProofRefused {
 			h.test(r)
 		}
-	}
-	if !r.isReached() {
-		h.introductions.introduce(slot, false)
+		if !r.isReached() {
+			h.timers.armWithin(TimerHold, h.now, h.cfg.RoundTrip/64)
+		}
 	}
 	h.target.isDue = r.isReached() && h.now >= h.target.retry
+}
+
+// introduce introduces us to the next member on the ring, if it was never reached. Only timers call it: the packet
+// that names the member must cause no other. Rules 9.2 and 11.1.
+func (h *holds[ID, Addr]) introduce() {
+	if slot, active := h.members.activeSlot(h.target.id); active && h.target.known {
+		h.introductions.introduce(slot, false)
+	}
 }
 
 // mayBeTarget reports whether a member need not be skipped. A suspect keeps its stream: it may be paused, and
@@ -170,7 +178,8 @@ func (h *holds[ID, Addr]) test(r *record[ID]) {
 		h.tests = slices.Delete(h.tests, 0, 1)
 	}
 	h.tests = append(h.tests, portTest[ID]{id: r.id, begin: h.now.Add(h.suspicions.olderDelay())})
-	h.runTests()
+	h.advance(&h.tests[len(h.tests)-1])
+	h.armTests()
 }
 
 // isTesting reports whether we have dialled a member because of a stream.
@@ -178,26 +187,35 @@ func (h *holds[ID, Addr]) isTesting(r *record[ID]) bool {
 	return slices.ContainsFunc(h.tests, func(t portTest[ID]) bool { return t.id == r.id && t.step > 0 })
 }
 
-// runTests takes the steps that are due, one for each test.
-func (h *holds[ID, Addr]) runTests() {
+// handleTimer takes the steps that are due, one for each test.
+func (h *holds[ID, Addr]) handleTimer() {
+	h.introduce()
 	for i := range h.tests {
-		t := &h.tests[i]
-		if t.due(h.cfg.RoundTrip) > h.now {
-			continue
-		}
-		switch slot, active := h.members.activeSlot(t.id); {
-		case !active:
-			t.step = len(testSteps) - 1
-		case h.suspicions.proofOf(h.members.at(slot)) != ProofRefused:
-			if t.step < testDials {
-				h.suspicions.dialAnyway(h.members.at(slot))
-			}
-		case t.step >= testDials-1:
-			h.join.noteSilent(t.id)
-		}
-		t.step++
+		h.advance(&h.tests[i])
 	}
 	h.tests = slices.DeleteFunc(h.tests, func(t portTest[ID]) bool { return t.step == len(testSteps) })
+	h.armTests()
+}
+
+// advance takes the next step of a test, if that is due.
+func (h *holds[ID, Addr]) advance(t *portTest[ID]) {
+	if t.due(h.cfg.RoundTrip) > h.now {
+		return
+	}
+	switch slot, active := h.members.activeSlot(t.id); {
+	case !active:
+		t.step = len(testSteps) - 1
+	case h.suspicions.proofOf(h.members.at(slot)) != ProofRefused:
+		if t.step < testDials {
+			h.suspicions.dialAnyway(h.members.at(slot))
+		}
+	case t.step >= testDials-1:
+		h.join.noteSilent(t.id)
+	}
+	t.step++
+}
+
+func (h *holds[ID, Addr]) armTests() {
 	for i := range h.tests {
 		h.timers.armWithin(TimerHold, h.now, max(0, h.tests[i].due(h.cfg.RoundTrip).Sub(h.now)))
 	}

@@ -56,6 +56,8 @@ func TestStreamIsHeldToTheNextMemberOnceThatHasAnswered(t *testing.T) {
 	}
 	closer := c.holds.target.id
 	c.wantHeld(who{})
+	c.wantThat("the packet causes no other (rule 9.2)", len(c.sends()) == 0)
+	c.run(c.cfg.RoundTrip / 64)
 	c.wantThat("it is introduced", c.sentAny(closer.name+" announce"))
 	equal(t, "error", c.hear(closer.name, Header[who]{Message: MessageFeed}), nil)
 	c.wantHeld(closer)
