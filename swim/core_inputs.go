@@ -159,7 +159,9 @@ func (c *Core[ID, Addr]) HandleDial(to ID, said Dialled, rt Runtime[ID]) {
 		c.detector.handleAccepted(c.members.at(slot))
 		c.relays.accept(to)
 	case DialRefused:
-		c.detector.handleRefused(slot, c.members.at(slot), c.holds.isTesting(c.members.at(slot)))
+		if r := c.members.at(slot); !c.holds.needsBothRefusals(r) {
+			c.detector.handleRefused(slot, r, c.holds.isTesting(r))
+		}
 	case DialClosed:
 		c.detector.handleClosed(slot, c.members.at(slot), c.holds.isTesting(c.members.at(slot)))
 	}

@@ -88,9 +88,10 @@ type holdTarget[ID any] struct {
 
 // A portTest finds out whether the process of a member is gone.
 type portTest[ID any] struct {
-	id    ID
-	begin Instant
-	step  int // the next of testSteps
+	id      ID
+	begin   Instant
+	step    int  // the next of testSteps
+	isGuess bool // nothing speaks against the member but the death of the one before it
 }
 
 // testSteps are the times of a test, in 64ths of a round trip. A dying process may lose its streams before its
@@ -126,7 +127,7 @@ func (h *holds[ID, Addr]) follow() {
 	if last := h.target; !last.known || last.id != r.id {
 		h.target = holdTarget[ID]{id: r.id, known: true}
 		if slot, known := h.members.findID(last.id); last.known && known && h.suspicions.proofOf(h.members.at(slot)) == ProofRefused {
-			h.test(r)
+			h.test(r, true)
 		}
 		if !r.isReached() {
 			h.timers.armWithin(TimerHold, h.now, h.cfg.RoundTrip/64)
@@ -153,7 +154,7 @@ func (h *holds[ID, Addr]) mayBeTarget(r *record[ID]) bool {
 func (h *holds[ID, Addr]) handle(r *record[ID], event StreamEvent) {
 	switch t := &h.target; {
 	case event == StreamBroken:
-		h.test(r)
+		h.test(r, false)
 	case !t.isDue || t.id != r.id:
 	case event == StreamOpened:
 		t.isOpen, t.opened = true, h.now
@@ -169,22 +170,38 @@ func (h *holds[ID, Addr]) handle(r *record[ID], event StreamEvent) {
 
 // test begins to test the port of a member. Older members would declare it down too soon, so they must not hear of
 // it earlier than from a probe. Rules 11.2 and 11.6.
-func (h *holds[ID, Addr]) test(r *record[ID]) {
-	h.tests = slices.DeleteFunc(h.tests, func(t portTest[ID]) bool { return t.id == r.id && t.step > 0 })
-	if slices.ContainsFunc(h.tests, func(t portTest[ID]) bool { return t.id == r.id }) {
-		return // it waits already
+func (h *holds[ID, Addr]) test(r *record[ID], isGuess bool) {
+	if i := h.findTest(r); i >= 0 {
+		isGuess = isGuess && h.tests[i].isGuess
+		if h.tests[i].step == 0 {
+			h.tests[i].isGuess = isGuess
+			return // it waits already
+		}
+		h.tests = slices.Delete(h.tests, i, i+1)
 	}
 	if len(h.tests) == maxPortTests {
 		h.tests = slices.Delete(h.tests, 0, 1)
 	}
-	h.tests = append(h.tests, portTest[ID]{id: r.id, begin: h.now.Add(h.suspicions.olderDelay())})
+	h.tests = append(h.tests, portTest[ID]{id: r.id, begin: h.now.Add(h.suspicions.olderDelay()), isGuess: isGuess})
 	h.advance(&h.tests[len(h.tests)-1])
 	h.armTests()
 }
 
-// isTesting reports whether we have dialled a member because of a stream.
+// findTest returns the index of the test of a member, or -1.
+func (h *holds[ID, Addr]) findTest(r *record[ID]) int {
+	return slices.IndexFunc(h.tests, func(t portTest[ID]) bool { return t.id == r.id })
+}
+
+// isTesting reports whether a test has dialled a member.
 func (h *holds[ID, Addr]) isTesting(r *record[ID]) bool {
-	return slices.ContainsFunc(h.tests, func(t portTest[ID]) bool { return t.id == r.id && t.step > 0 })
+	i := h.findTest(r)
+	return i >= 0 && h.tests[i].step > 0
+}
+
+// needsBothRefusals reports whether a refused connection alone says nothing against a member. Where firewalls
+// refuse connections, one death would otherwise make suspects of the whole ring. Rule 11.5.
+func (h *holds[ID, Addr]) needsBothRefusals(r *record[ID]) bool {
+	return r.state == Alive && h.isTesting(r) && h.tests[h.findTest(r)].isGuess
 }
 
 // handleTimer takes the steps that are due, one for each test.

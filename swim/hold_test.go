@@ -185,10 +185,23 @@ func TestMembersThatDieTogetherAreFoundAlongTheRing(t *testing.T) {
 	c, ring := newHolder(t, Config{})
 	for i, dead := range ring[:3] {
 		c.HandleDial(dead, DialRefused, c.out)
+		c.HandleDial(dead, DialClosed, c.out)
 		c.wantMember(dead.name, dead.name+" suspect 0 by a")
 		equal(t, "dials", fmt.Sprint(c.dials()), fmt.Sprint([]string{ring[i+1].name}))
 	}
 	c.wantHeld(ring[3])
+}
+
+// Rule 11.5.
+func TestFirewallOfTheMemberAfterADeadOneAccusesNobody(t *testing.T) {
+	c, ring := newHolder(t, Config{})
+	c.HandleDial(ring[1], DialAccepted, c.out)
+	c.HandleDial(ring[0], DialRefused, c.out)
+	c.HandleDial(ring[1], DialRefused, c.out)
+	c.wantMember(ring[1].name, ring[1].name+" alive 0")
+	c.HandleStream(ring[1], StreamBroken, c.out)
+	c.HandleDial(ring[1], DialRefused, c.out)
+	c.wantMember(ring[1].name, ring[1].name+" suspect 0 by a")
 }
 
 // Rule 11.6.
