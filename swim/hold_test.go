@@ -171,6 +171,17 @@ func TestProcessThatIsBackWithinTheGraceHasRestarted(t *testing.T) {
 	}
 }
 
+// Rule 11.4.
+func TestProcessThatIsBackLateInTheGraceGetsANotice(t *testing.T) {
+	c, ring := newHolder(t, Config{Gossip: Task{Every: Off}})
+	c.HandleDial(ring[0], DialRefused, c.out)
+	c.run(620 * time.Millisecond)
+	c.wantThat("a first notice", c.sentAny(ring[0].name+" gossip"))
+	c.run(10 * time.Millisecond)
+	c.wantThat("a second one", c.sentAny(ring[0].name+" gossip"))
+	equal(t, "time left", c.lasts(ring[0].name), 120*time.Millisecond)
+}
+
 // Rule 11.3.
 func TestMemberThatRefusesBothIsAccusedThoughItsPortWasNeverOpen(t *testing.T) {
 	c, ring := newHolder(t, Config{})
