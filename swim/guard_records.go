@@ -89,7 +89,15 @@ func (g *Guard[ID, Addr]) compareTouched() {
 			continue // it is forgotten
 		}
 		g.compareRecord(g.shadow(slot), slot, r)
+		g.noteClosed(g.shadow(slot), r)
 		g.checkRecord(slot, r)
+	}
+}
+
+// noteClosed shortens the time of a suspect after both refusals and two accusers. The second refusal changes no record.
+func (g *Guard[ID, Addr]) noteClosed(s *shadow[ID], r *record[ID]) {
+	if s.is.proof == ProofRefused && s.is.n >= verdictAccusers && g.core.suspicions.at(r.suspicion).closed {
+		s.proven = min(s.proven, g.minGrace())
 	}
 }
 
@@ -209,9 +217,6 @@ func (g *Guard[ID, Addr]) checkSuspicion(slot uint32, before, after *shadow[ID])
 		}
 		if fresh || was.proof != is.proof {
 			after.proof, after.proven = is.proof, g.minProven(is.proof)
-		}
-		if is.proof == ProofRefused && is.n >= verdictAccusers && c.suspicions.at(c.members.at(slot).suspicion).closed {
-			after.proven = min(after.proven, g.minGrace())
 		}
 		return
 	}

@@ -290,3 +290,26 @@ func TestSuspectThatWasNeverReachedIsAskedBeforeItsVerdict(t *testing.T) {
 	equal(t, "error", c.hear("x", Header[who]{Message: MessageFeed, SrcIncarnation: 1}), nil)
 	c.wantMember("x", "x alive 1")
 }
+
+// Rule 11.3. The second refusal changes no record.
+func TestGuardAllowsAVerdictRightAfterTheSecondRefusal(t *testing.T) {
+	c, ring := newHolder(t, Config{RestartGrace: Off})
+	c.detector.armProbe()
+	g := NewGuard(c.Core)
+	rt := g.Watch(c.out)
+	equal(t, "error", c.HandleData(c.encode(&Packet[who]{Header: Header[who]{Src: ring[1], Dst: c.self.id, Message: MessageGossip},
+		Updates: []Update[who]{refusal(ring[2], ring[1])}}), rt), nil)
+	for _, said := range []Dialled{DialRefused, DialClosed} {
+		equal(t, "violation", g.Check(), nil)
+		c.HandleDial(ring[2], said, rt)
+	}
+	for c.out.Wake() == 0 {
+		for event := range c.out.Due() {
+			equal(t, "violation", g.Check(), nil)
+			g.Fired(event)
+			equal(t, "error", c.HandleTimer(event, rt), nil)
+		}
+	}
+	equal(t, "violation", g.Check(), nil)
+	equal(t, "state", c.recordOf(ring[2].name).state, Down)
+}
