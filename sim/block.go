@@ -131,6 +131,8 @@ func (n *Node) resumeEvent(ev *queuedEvent) {
 		n.waiting = append(n.waiting, *ev)
 	case ev.kind == queuedTimer:
 		n.tick(ev)
+	case ev.kind == queuedStream:
+		ev.do()
 	default:
 		n.receive(ev)
 		n.world.release(ev.data)

@@ -43,6 +43,8 @@ func boundsOf(wire Wire, nodes, seeds int, configs ...swim.Config) bounds {
 		slow.MaxHealth = max(slow.MaxHealth, c.MaxHealth)
 		slow.DeafLimit = max(slow.DeafLimit, c.DeafLimit)
 		slow.LongestPause = max(slow.LongestPause, c.LongestPause)
+		slow.RestartGrace = max(slow.RestartGrace, c.RestartGrace)
+		slow.HoldStreams = slow.HoldStreams || c.HoldStreams
 		slow.Gossip = slower(slow.Gossip, c.Gossip)
 		slow.Announce = slower(slow.Announce, c.Announce)
 		slow.AnnounceDown = slower(slow.AnnounceDown, c.AnnounceDown)
@@ -102,6 +104,9 @@ func (b *bounds) suspicion() time.Duration {
 	longest := b.least()
 	if b.slow.Confirmations != swim.Off {
 		longest *= time.Duration(b.slow.MaxSuspicion)
+	}
+	if b.slow.HoldStreams {
+		longest = max(longest, b.slow.RestartGrace)
 	}
 	return longest + time.Duration(bits.Len(uint(b.nodes)))*b.round()
 }

@@ -41,7 +41,7 @@ func (o *oracle) mayAccuse(n *Node, id ID, inc swim.Incarnation) string {
 			o.checkAccepted(n, id, p.accepted)
 			return "all relays accuse it"
 		}
-	case in.kind == inputDial && in.dial == swim.DialRefused && in.dialed == id:
+	case in.kind == inputDial && in.dial != swim.DialAccepted && in.dialed == id:
 		return "its machine refuses connections"
 	}
 	return ""

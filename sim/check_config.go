@@ -19,6 +19,7 @@ func (o *oracle) checkConfig(n *Node, err error) {
 	}
 	o.checkValid(n, cfg)
 	s.cfg = cfg
+	clear(s.suspicions)
 	o.coverage.hit(coverConfigured)
 }
 

@@ -17,7 +17,8 @@ type Mix struct {
 }
 
 // Draw returns the plan of a seed: a cluster, its configuration and its faults. Of 100
-// plans, 15 have no faults, 15 have one severe fault, and 70 have many. The same seed and
+// plans, 15 have no faults, 15 have one severe fault, and 70 have many. With held streams and four
+// nodes or more, every fourth seed with faults has a deployment instead. The same seed and
 // mix give the same plan.
 func Draw(seed uint64, m Mix) Plan {
 	if m.MaxNodes == 0 {
@@ -43,6 +44,7 @@ func Draw(seed uint64, m Mix) Plan {
 		p.Wire = WireSealed
 	}
 	drawConfig(newRNG(seed, "config"), &p)
+	drawStreams(newRNG(seed, "streams"), &p.Config)
 	period := p.Config.Period
 	p.For = lasts / time.Second * period
 	p.Form = 60 * period
@@ -50,6 +52,9 @@ func Draw(seed uint64, m Mix) Plan {
 	switch style := rng.below(100); {
 	case style < 15:
 		s.ownerActions()
+	case seed%4 == 1 && nodes >= 4 && holdsStreams(&p.Config):
+		s.ownerActions()
+		s.deployment()
 	case style < 30:
 		s.ownerActions()
 		s.single()

@@ -26,6 +26,20 @@ func drawConfig(rng *rng, p *Plan) {
 	p.Config = c
 }
 
+// drawStreams lets seven plans in eight hold streams, and draws the settings for that.
+func drawStreams(rng *rng, c *swim.Config) {
+	c.HoldStreams = rng.below(8) > 0
+	c.IgnoreRefusals = rng.below(12) == 0
+	switch rng.below(4) {
+	case 0:
+		c.RestartGrace = swim.Off
+	case 1:
+		c.RestartGrace = rng.logTime(c.Period/20, 3*c.Period)
+	default:
+		c.RestartGrace = c.RoundTrip * 3 / 2
+	}
+}
+
 // rareSettings are unusual settings. Each applies to one plan in a given number.
 var rareSettings = [...]struct {
 	of  int

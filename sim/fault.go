@@ -96,6 +96,11 @@ const (
 	FaultClockRate FaultKind = "clock-rate" // clocks are Amount parts per million fast
 	FaultClockStep FaultKind = "clock-step" // clocks jump by Amount
 
+	FaultReset     FaultKind = "reset"     // a middlebox resets the held streams of Nodes
+	FaultReject    FaultKind = "reject"    // a firewall rejects all that is sent to Nodes: by ICMP, or connections by a reset if Amount is 1
+	FaultLostICMP  FaultKind = "lost-icmp" // the ICMP messages of Nodes are lost
+	FaultDowngrade FaultKind = "downgrade" // Nodes restart without held streams, as members of dc9418c, and with them after For
+
 	FaultJoin      FaultKind = "join"      // new nodes start at random times within For, with the seeds To
 	FaultLeave     FaultKind = "leave"     // Nodes leave, end Amount later unless that is zero, and start again after For
 	FaultRejoin    FaultKind = "rejoin"    // Nodes leave, and after For the same processes join with new identities
@@ -161,6 +166,11 @@ var faultEffects = map[FaultKind]faultEffect{
 	FaultGrain:     {node: nodeFault.grain},
 	FaultClockRate: {node: nodeFault.clockRate},
 	FaultClockStep: {node: nodeFault.clockStep},
+
+	FaultReset:     {node: nodeFault.reset},
+	FaultReject:    {node: nodeFault.reject},
+	FaultLostICMP:  {node: nodeFault.loseICMP},
+	FaultDowngrade: {node: nodeFault.downgrade},
 
 	FaultJoin:      {node: nodeFault.join, newNodes: true},
 	FaultLeave:     {node: nodeFault.leave},

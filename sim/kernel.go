@@ -17,7 +17,7 @@ const (
 	KernelHonest Kernel = iota
 	// KernelProxy accepts all connections, as the port proxies of containers do.
 	KernelProxy
-	// KernelClosed refuses all connections, as a firewall that rejects does.
+	// KernelClosed refuses all connections, as a firewall that rejects them by a reset does.
 	KernelClosed
 	// KernelSilent answers none, as a firewall that drops, or a machine without power.
 	KernelSilent
@@ -45,13 +45,43 @@ func (n *Node) SetKernel(k Kernel) (back func()) {
 // answer.
 func (n *Node) answerDial() (said swim.Dialled, ok bool) {
 	switch k := n.kernel(); {
-	case k == KernelSilent || n.clock.stopped:
+	case k == KernelSilent || n.clock.stopped || n.firewall.byICMP > 0:
 		return 0, false
-	case k == KernelProxy || k == KernelHonest && (n.running || n.duplicate != nil && n.duplicate.running):
+	case n.firewall.byReset > 0:
+		return swim.DialRefused, true
+	case k == KernelProxy || k == KernelHonest && n.listens(n.ports.streams):
 		return swim.DialAccepted, true
 	default:
 		return swim.DialRefused, true
 	}
+}
+
+// ports are the times at which the ports of the last process closed.
+type ports struct{ streams, datagrams swim.Instant }
+
+// closePorts closes the ports of a process whose streams break now. Half of all processes lose their sockets one by
+// one, the one for datagrams last.
+func (n *Node) closePorts() {
+	if n.dialRNG.below(2) == 0 {
+		return
+	}
+	most := min(5*time.Millisecond, n.core.Config().RoundTrip/10)
+	n.ports.streams = n.world.now.Add(n.dialRNG.duration(0, most))
+	n.ports.datagrams = n.ports.streams.Add(n.dialRNG.duration(0, most))
+}
+
+// listens reports whether a port is open. That of a process which has ended is open until an instant.
+func (n *Node) listens(until swim.Instant) bool {
+	return n.running || n.duplicate != nil && n.duplicate.running || n.world.now < until
+}
+
+// refusesDatagram reports whether a datagram to the node is answered by "port unreachable".
+func (n *Node) refusesDatagram() bool {
+	k := n.kernel()
+	if k == KernelSilent || n.clock.stopped || n.firewall.noICMP > 0 {
+		return false
+	}
+	return n.firewall.rejects() || k != KernelProxy && !n.listens(n.ports.datagrams)
 }
 
 // retries are the times at which a kernel sends the request for a connection.
@@ -64,6 +94,7 @@ const dialTime = 5 * time.Second
 func (r *effects) Dial(to ID) {
 	n, w := (*Node)(r), r.world
 	w.fold(uint64(to.Node)<<32|uint64(to.Life), 'd')
+	w.oracle.dialled(n, to)
 	if to.Node >= uint32(len(w.nodes)) {
 		return // a made-up member
 	}
@@ -116,7 +147,30 @@ func (d *dialAttempt) answer(said swim.Dialled, after time.Duration) {
 	w.At(at, func() {
 		if !d.done && (!d.wrong || d.n.WrongDials > 0) {
 			d.done = true
-			d.n.dialDone(&queuedEvent{cause: w.step, kind: queuedDial, node: d.n, epoch: d.epoch, timer: swim.Timer[ID]{ID: d.to}, dialResult: said})
+			d.report(said)
+			if said == swim.DialRefused && d.epoch == d.n.epoch && d.n.streams.on {
+				d.sendDatagram()
+			}
+		}
+	})
+}
+
+func (d *dialAttempt) report(said swim.Dialled) {
+	d.n.dialDone(&queuedEvent{cause: d.n.world.step, kind: queuedDial, node: d.n, epoch: d.epoch, timer: swim.Timer[ID]{ID: d.to}, dialResult: said})
+}
+
+// sendDatagram follows a refusal with one datagram, and reports if that is refused, too.
+func (d *dialAttempt) sendDatagram() {
+	w := d.n.world
+	to := w.nodes[d.to.Node]
+	there, arrives := w.pass(d.n, to)
+	back, returns := w.pass(to, d.n)
+	if !arrives || !returns || there+back > dialTime {
+		return
+	}
+	w.After(there, func() {
+		if to.refusesDatagram() {
+			w.After(back, func() { d.report(swim.DialClosed) })
 		}
 	})
 }

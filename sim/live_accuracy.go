@@ -7,12 +7,13 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// checkNotification checks the promises of accuracy: L2, L4 and L12.
+// checkNotification checks the promises of accuracy: L2, L4, L12 and L18.
 func (c *reporter) checkNotification(n *Node, note *swim.Notification[ID]) {
 	if note.Kind != swim.NotifyDown && note.Kind != swim.NotifySuspect || note.Member.ID.Node >= uint32(len(c.w.nodes)) {
 		return
 	}
 	m := c.w.nodes[note.Member.ID.Node]
+	c.checkGone(n, m, note)
 	down := note.Kind == swim.NotifyDown && note.Member.State == swim.Down
 	if note.Kind == swim.NotifyDown && !down || !m.running {
 		return
@@ -67,7 +68,7 @@ func (c *reporter) checkRestart(n, m *Node, was ID) {
 // absent reports whether a fault stops the node for some time, or makes it leave.
 func (p *Plan) absent(node uint32) bool {
 	for _, f := range p.Faults {
-		again := f.For == 0 && (f.Kind == FaultRestart || f.Kind == FaultRestartKnown || f.Kind == FaultRestartStale)
+		again := f.Kind == FaultDowngrade || f.For == 0 && (f.Kind == FaultRestart || f.Kind == FaultRestartKnown || f.Kind == FaultRestartStale)
 		if harms[f.Kind] == harmLife && !again && f.Nodes.Has(node) {
 			return true
 		}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -34,15 +35,18 @@ type promises struct {
 	// affected are the nodes that faults slow down or isolate. It is nil if there are too
 	// many for L12.
 	affected []bool
-	plan     *Plan
-	about    map[string]*Promise
+	// undisturbed is the time after begins for which the promises of held streams apply at most.
+	undisturbed time.Duration
+	delay       time.Duration // the longest of a packet, without faults
+	plan        *Plan
+	about       map[string]*Promise
 }
 
 // never is later than the end of any run.
 const never = swim.Instant(1<<63 - 1)
 
 // promiseNames are all promises that depend on the plan.
-var promiseNames = []string{"L1", "L2", "L3", "L4", "L5", "L6", "L7", "L8", "L9", "L10", "L12", "L14", "L15", "L16"}
+var promiseNames = []string{"L1", "L2", "L3", "L4", "L5", "L6", "L7", "L8", "L9", "L10", "L12", "L14", "L15", "L16", "L17", "L18", "L19"}
 
 // promise returns the promises that apply to a plan.
 func promise(p Plan, profile Profile) promises {
@@ -52,7 +56,7 @@ func promise(p Plan, profile Profile) promises {
 			configs = append(configs, p.Wire.configs(*f.Config)...)
 		}
 	}
-	all := promises{bounds: boundsOf(p.Wire, p.nodeCount(), 3, configs...), plan: &p, ends: never, settled: never, about: map[string]*Promise{}}
+	all := promises{bounds: boundsOf(p.Wire, p.nodeCount(), 3, configs...), plan: &p, ends: never, settled: never, undisturbed: time.Duration(never), about: map[string]*Promise{}}
 	b := &all.bounds
 	for _, name := range promiseNames {
 		all.about[name] = &Promise{Invariant: name}
@@ -119,6 +123,8 @@ func promise(p Plan, profile Profile) promises {
 	if b.slow.ForgetAfter <= 2*b.complete(b.slowdown()) {
 		all.not("crashed members are forgotten too early", "L1", "L3", "L7", "L8")
 	}
+	all.delay = delay
+	all.promiseHeld(configs[0].WithDefaults())
 	return all
 }
 
@@ -167,6 +173,7 @@ var harms = map[FaultKind]harm{
 	FaultRestartOlder: harmLife, FaultLeave: harmLife, FaultRejoin: harmLife, FaultJoin: harmLife,
 	FaultDials: harmNodes, FaultPause: harmNodes, FaultFreeze: harmNodes, FaultBlock: harmNodes, FaultSlow: harmNodes, FaultLag: harmNodes,
 	FaultEarly: harmNodes, FaultGrain: harmNodes, FaultClockRate: harmNodes, FaultClockStep: harmNodes, FaultReuse: harmNodes,
+	FaultReset: harmNone, FaultLostICMP: harmNone, FaultDowngrade: harmLife, FaultReject: harmNodes,
 	FaultLink: harmPaths, FaultPartition: harmPaths, FaultRing: harmPaths,
 }
 
@@ -198,7 +205,10 @@ func (p *Plan) honest() bool {
 func (p *Plan) isHarmless(f *Fault, cfg *swim.Config) bool {
 	switch harms[f.Kind] {
 	case harmNone, harmLife:
-		return true
+		refuses := func(g Fault) bool { // that is a reason for a suspicion after a broken stream (rule 11.2)
+			return g.Kind == FaultKernel && Kernel(g.Amount) == KernelClosed && g.At < f.At+f.For+2*cfg.Period
+		}
+		return f.Kind != FaultReset || !slices.ContainsFunc(p.Faults, refuses)
 	case harmNodes:
 		return f.Kind == FaultPause && f.For > 0 && cfg.StallLimit != swim.Off && f.For < min(cfg.StallLimit, cfg.Period/8)
 	case harmPaths:

@@ -111,7 +111,9 @@ func quietRun(nodes int, faults ...Fault) *PlanRun {
 }
 
 func TestCalmClusterBreaksNoPromise(t *testing.T) {
-	r := quietRun(9, Fault{Name: "write", Kind: FaultWrite, At: time.Second, Nodes: Nodes(3), Amount: 5}).Run()
+	plan := quietRun(9, Fault{Name: "write", Kind: FaultWrite, At: time.Second, Nodes: Nodes(3), Amount: 5}).plan
+	plan.Config.HoldStreams = true
+	r := plan.Run(nil)
 	if len(r.Violations) > 0 || r.Invalid != "" {
 		t.Error(r.Violations, r.Invalid)
 	}

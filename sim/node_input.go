@@ -17,6 +17,8 @@ func (n *Node) arrive(ev *queuedEvent) {
 	switch {
 	case !n.running:
 		w.lose(ev.flight(), "no-process")
+	case n.firewall.rejects():
+		w.lose(ev.flight(), "cut")
 	case ev.cluster != n.clusterNumber() && n.sealer == nil:
 		w.lose(ev.flight(), "other-cluster")
 	case n.blocked.depth > 0:
@@ -84,6 +86,8 @@ func (n *Node) catchUp() {
 			n.tick(&ev)
 		case queuedDial:
 			n.handleDial(&ev)
+		case queuedStream:
+			ev.do()
 		}
 	}
 	n.wakeLater()
@@ -217,5 +221,8 @@ func (n *Node) exit(err error) {
 	w.current = nil
 	if n.sealer != nil {
 		n.noteIdentity(n.core.Self().ID)
+	}
+	if n.streams.on {
+		n.followHeld()
 	}
 }

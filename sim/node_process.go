@@ -23,6 +23,7 @@ func (n *Node) Start(b Boot) {
 	if cfg == (swim.Config{}) {
 		cfg = w.profile.Wire.config(w.profile.Config, n.number)
 	}
+	cfg.HoldStreams = cfg.HoldStreams && n.downgrades == 0
 	var handler swim.BroadcastHandler[ID]
 	if n.Handler != nil {
 		handler = n.Handler()
@@ -35,6 +36,7 @@ func (n *Node) Start(b Boot) {
 	}
 	core.Believe(w.credible)
 	n.core, n.running, n.stopped, n.busy = core, true, 0, w.now
+	n.streams = heldStreams{on: cfg.HoldStreams, self: core.Self().ID}
 	n.clock = clock{base: w.now, local: swim.Instant(1 + n.rng.below(1_000_000_000)), ppm: n.clock.ppm}
 	if n.sealer = nil; w.sealed() {
 		n.sealer = newSealer(n, core.Self().ID, 0)
@@ -103,6 +105,10 @@ func (n *Node) Crash() {
 	n.waiting = nil
 	n.wakeQueued = false
 	n.blocked.clear(n.world)
+	if n.streams.on {
+		n.closePorts()
+		n.breakStreams()
+	}
 	n.world.note(n, EventCrash, 0)
 	n.world.oracle.ended(n)
 	n.world.reporter.ended(n)

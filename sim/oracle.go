@@ -64,6 +64,12 @@ type observed struct {
 	relays        []relayedProbe
 	corrections   []correction
 	renewal       renewalState
+
+	suspicions     map[uint32]suspicion // by address; those that began under the current configuration
+	asked          map[uint32]bool      // the addresses that got its announce, or its record of them
+	olderUntil     swim.Instant         // when it last knew an older member
+	strangerDials  int                  // of members that it never reached, within a second
+	strangersSince swim.Instant
 }
 
 // An input is an input of a core, with everything that the oracle has seen of it so far.
@@ -106,6 +112,7 @@ const (
 	inputPacket
 	inputTimer
 	inputDial
+	inputStream
 )
 
 func newOracle(w *World) *oracle { return &oracle{w: w, honest: true} }
@@ -168,7 +175,8 @@ func (o *oracle) began(n *Node) {
 		return
 	}
 	self := n.core.Self()
-	n.seen = observed{id: self.ID, cfg: n.core.Config(), relays: n.seen.relays[:0], corrections: n.seen.corrections[:0]}
+	n.seen = observed{id: self.ID, cfg: n.core.Config(), relays: n.seen.relays[:0], corrections: n.seen.corrections[:0],
+		suspicions: map[uint32]suspicion{}, asked: map[uint32]bool{}}
 	n.seen.life = o.noteStart(self.ID, n.Cluster)
 	o.guarded(n)
 }
@@ -209,6 +217,11 @@ func (o *oracle) wrote(n *Node, p *swim.Packet[ID]) {
 		}
 	case swim.MessageAnnounce:
 		o.noteIntroduction(n, h)
+		n.seen.asked[h.Dst.Node] = true
+	case swim.MessageGossip:
+		if len(p.Updates) > 0 && p.Updates[0].ID == h.Dst { // an alert
+			n.seen.asked[h.Dst.Node] = true
+		}
 	case swim.MessagePingReq:
 		if p := &n.seen.probe; !slices.Contains(p.helpers, h.Dst) { // else it is asked again
 			p.helpers = append(p.helpers, h.Dst)
@@ -307,6 +320,9 @@ func (o *oracle) stepped(n *Node, err error) {
 	o.checkIncarnation(n, self.Incarnation, self.Metadata)
 	o.checkState(n, self.State)
 	o.checkGuard(n)
+	if s := &n.seen; s.cfg.HoldStreams && len(s.suspicions) > 0 {
+		o.noteRefusals(n)
+	}
 	if o.in.acks && isAccepted(err) && err != swim.DropStaleAck && !o.in.became {
 		o.checkAcked(n)
 	}

@@ -23,7 +23,7 @@ type queuedEvent struct {
 	edges      uint8          // of a packet: how many packets in a row caused it
 	sealed     *sealedPacket  // of a sealed packet
 	damaged    bool           // a sealed packet was changed on its way
-	do         func()         // of a call
+	do         func()         // of a call, or of what arrives on a stream
 }
 
 // flight returns the packet of the event.
@@ -39,6 +39,7 @@ const (
 	queuedTimer                    // a timer event of a node is due
 	queuedWake                     // a busy node can go on
 	queuedDial                     // a node learns the result of a connection
+	queuedStream                   // something arrives on a held stream
 	queuedCall                     // a function is called
 )
 

@@ -263,6 +263,16 @@ var recipes = [...]recipe{
 		s.nodes(FaultKernel, 100, int64(s.rng.between(int(KernelProxy), int(KernelSilent))))
 	}},
 	{"dials", false, func(s *planner) { s.nodes(FaultDials, 50, int64(s.rng.between(1, 50))) }},
+	{"reset", false, func(s *planner) {
+		s.add(Fault{Kind: FaultReset, For: s.while(), Nodes: s.some(100), Every: s.rng.logTime(s.period/4, 20*s.period)})
+	}},
+	{"reject", false, func(s *planner) { s.nodes(FaultReject, 30, int64(s.rng.below(2))) }},
+	{"lost-icmp", false, func(s *planner) { s.crashBehind(Fault{Kind: FaultLostICMP}) }},
+	{"proxy", false, func(s *planner) { s.crashBehind(Fault{Kind: FaultKernel, Amount: int64(KernelProxy)}) }},
+	{"power", false, func(s *planner) { s.crashBehind(Fault{Kind: FaultKernel, Amount: int64(KernelSilent)}) }},
+	{"downgrade", false, func(s *planner) {
+		s.add(Fault{Kind: FaultDowngrade, For: s.most, Nodes: s.some(50)})
+	}},
 	{"pause", false, func(s *planner) { s.nodes(FaultPause, 30, 0) }},
 	{"stutter", false, func(s *planner) {
 		s.add(Fault{Kind: FaultPause, For: s.while(), Nodes: s.some(20), Every: s.periods(1, 10), Each: s.rng.logTime(s.period/100, s.period)})
@@ -366,6 +376,13 @@ var recipes = [...]recipe{
 	}},
 }
 
+// crashBehind adds a crash, during which a fault changes how the machines answer.
+func (s *planner) crashBehind(f Fault) {
+	f.For, f.Nodes = s.while(), s.some(30)
+	s.add(f)
+	s.add(Fault{Kind: FaultCrash, For: f.For, Nodes: f.Nodes})
+}
+
 // restart adds a restart, at once or after some time.
 func (s *planner) restart(k FaultKind, nodes Set) {
 	f := Fault{Kind: k, Nodes: nodes}
@@ -425,5 +442,7 @@ func (s *planner) otherConfig() swim.Config {
 		other = Plan{Nodes: int(s.next)}
 		drawConfig(s.rng, &other)
 	}
+	drawStreams(s.rng, &other.Config)
+	other.Config.HoldStreams = s.plan.Config.HoldStreams
 	return other.Config
 }

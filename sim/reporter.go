@@ -15,6 +15,8 @@ type reporter struct {
 	free   [][]bool // reusable memory of News that are complete
 	// promises are those of the plan, if the world runs one.
 	promises *promises
+	// episode is the current one, and restarted the last that began with a quick restart.
+	episode, restarted *episode
 }
 
 // A nodeHistory is what happened at one node.
@@ -30,6 +32,9 @@ type nodeHistory struct {
 	newest  uint32 // the highest life of the address so far
 	reused  bool   // the process reuses an earlier identity
 	probing rounds
+
+	leftCalm swim.Instant // when it left a calm cluster, if it did
+	asked    swim.Instant // when a member last announced to its address
 }
 
 // pendingNews is a News that some observers have not learnt yet.
@@ -54,6 +59,7 @@ func (c *reporter) began(n *Node) {
 		return // the report ignores duplicates
 	}
 	self := n.core.Self()
+	c.noteRestart(n)
 	c.endNews(n, NewsCrash, NewsLeave, NewsStart, NewsMetadata)
 	*c.of(n) = nodeHistory{open: c.of(n).open, started: c.w.now, ended: c.of(n).ended, newest: c.of(n).newest, life: self.ID.Life, raised: c.w.now}
 	c.of(n).noteLife(self.ID.Life)
@@ -81,7 +87,9 @@ func (c *reporter) ended(n *Node) {
 		}
 	}
 	c.endNews(n, NewsStart, NewsMetadata)
+	c.disturb()
 	if !a.left {
+		c.expectAccusation(n)
 		c.begin(n, NewsCrash, pendingNews{life: a.life}, n.activeAt)
 		c.expectDown(n)
 	}
@@ -107,7 +115,11 @@ func (c *reporter) wrote(n *Node, p *swim.Packet[ID]) {
 		}
 		a.probing.count(h.Number, c.w.codec.Limits()) // the pings of a leaving member have numbers too
 	}
+	if h.Message == swim.MessageAnnounce && h.Dst.Node < uint32(len(c.nodes)) {
+		c.nodes[h.Dst.Node].asked = c.w.now
+	}
 	if h.Src.Life != a.life {
+		c.disturb()
 		a.left = false // a process can leave and return with a new identity
 		a.noteLife(h.Src.Life)
 	}
@@ -121,6 +133,7 @@ func (c *reporter) wrote(n *Node, p *swim.Packet[ID]) {
 	}
 	if h.SrcState == swim.Left && !a.left {
 		a.left = true
+		c.noteLeave(n)
 		c.stopProbes(n)
 		c.endNews(n, NewsStart, NewsMetadata)
 		c.begin(n, NewsLeave, pendingNews{life: h.Src.Life}, n.activeAt)
@@ -200,7 +213,7 @@ func (c *reporter) isWrong(n *Node, about ID) bool {
 
 // connected reports whether packets can pass from one node to another.
 func (w *World) connected(from, to *Node) bool {
-	if from.Cluster != to.Cluster {
+	if from.Cluster != to.Cluster || to.firewall.rejects() {
 		return false
 	}
 	for _, i := range w.impairments {

@@ -104,11 +104,12 @@ func (wire Wire) config(cfg swim.Config, node uint32) swim.Config {
 		return sealable(cfg)
 	case wire != WireFoca:
 		return cfg
-	case node%2 == 0:
-		return cfg
-	default:
-		return focaConfig(cfg)
 	}
+	cfg.HoldStreams = false // that wire has datagrams alone
+	if node%2 == 0 {
+		return cfg
+	}
+	return focaConfig(cfg)
 }
 
 // focaConfig switches the settings off that foca does not have.

@@ -65,7 +65,8 @@ func (p nodeFault) configure(r *PlanRun) func() {
 	}
 	set := func(cfg swim.Config) {
 		cfg = r.plan.Wire.config(cfg, p.n.number)
-		cfg.Notify.Updated = true // for the owner
+		cfg.Notify.Updated = true        // for the owner
+		cfg.HoldStreams = p.n.streams.on // the driver decides that
 		p.n.Do(func(c *Core, rt swim.Runtime[ID]) error { return c.Configure(cfg, rt) })
 	}
 	set(*p.f.Config)

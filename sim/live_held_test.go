@@ -1,0 +1,118 @@
+package sim
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// holdingRun returns the run of a calm cluster with held streams, and counts its notifications.
+func holdingRun(t *testing.T, nodes int) (r *PlanRun, told map[string]int) {
+	t.Helper()
+	r = Plan{Seed: 1, Profile: LAN.Name, Nodes: nodes, Config: swim.Config{HoldStreams: true}}.Begin(nil)
+	r.World.Run(10 * time.Second)
+	told = map[string]int{}
+	for _, n := range r.World.nodes {
+		n.OnNotify = func(note swim.Notification[ID]) {
+			if note.Kind == swim.NotifyDown || note.Kind == swim.NotifySuspect {
+				told[note.Member.State.String()]++
+			}
+		}
+	}
+	t.Cleanup(func() {
+		for _, v := range r.World.Violations {
+			t.Error(v)
+		}
+	})
+	return r, told
+}
+
+// Rule 11.1.
+func TestEachMemberHoldsOneStreamAndTakesOne(t *testing.T) {
+	r, _ := holdingRun(t, 20)
+	for _, n := range r.World.nodes {
+		if s := &n.streams; len(s.all) != 2 || s.own == nil || !s.own.open {
+			t.Errorf("%d has %d streams, its own is %+v", n.number, len(s.all), s.own)
+		}
+	}
+}
+
+func TestOnlyAKilledProcessOnAnHonestMachineIsSuspectedAtOnce(t *testing.T) {
+	for _, test := range []struct {
+		beside Fault
+		want   bool
+	}{
+		{Fault{Kind: FaultLostICMP}, true},
+		{Fault{Kind: FaultKernel, Amount: int64(KernelProxy)}, false},
+		{Fault{Kind: FaultKernel, Amount: int64(KernelSilent)}, false},
+		{Fault{Kind: FaultReject}, false},
+	} {
+		r, told := holdingRun(t, 6)
+		r.promises.not("the plan lacks the fault", "L17")
+		test.beside.Nodes = Nodes(4)
+		r.begin(test.beside)
+		r.World.Node(4).Crash()
+		if r.World.Run(200 * time.Millisecond); told["suspect"] == 5 != test.want {
+			t.Errorf("%v: %v", test.beside, told)
+		}
+	}
+}
+
+func TestRunningMemberIsDownOnlyIfAFirewallAnswersAsADeadProcess(t *testing.T) {
+	for _, test := range []struct {
+		fault Fault
+		want  bool
+	}{
+		{Fault{Kind: FaultReset, Every: time.Second}, false},
+		{Fault{Kind: FaultReject}, false},
+		{Fault{Kind: FaultReject, Amount: 1}, true},
+	} {
+		r, told := holdingRun(t, 6)
+		r.promises.not("the plan lacks the fault", "L2")
+		test.fault.Nodes, test.fault.For = Nodes(4), 4*time.Second
+		r.begin(test.fault)
+		if r.World.Run(20 * time.Second); told["down"] > 0 != test.want {
+			t.Errorf("%v: %v", test.fault, told)
+		}
+		r.settled(t, 5)
+	}
+}
+
+// Rules 11.1, 11.4 and 11.6.
+func TestNeitherLeavesNorQuickRestartsAreDowns(t *testing.T) {
+	for _, older := range []Set{{}, {1, 5}} {
+		r, told := holdingRun(t, 8)
+		r.begin(Fault{Kind: FaultDowngrade, Nodes: older})
+		for i := range uint32(8) {
+			r.World.Run(6 * time.Second)
+			r.begin(Fault{Kind: FaultCrash, Nodes: Nodes(i), For: 480 * time.Millisecond})
+			r.World.Run(6 * time.Second)
+			r.begin(Fault{Kind: FaultLeave, Nodes: Nodes(i), For: 2 * time.Second, Amount: int64(time.Millisecond)})
+		}
+		if r.World.Run(10 * time.Second); told["down"] > 0 || told["left"] < 8*7 {
+			t.Errorf("older members %v: %v", older, told)
+		}
+	}
+}
+
+// Rule 11.6.
+func TestAllKnowAnOlderMemberWhileThereIsOne(t *testing.T) {
+	r, _ := holdingRun(t, 12)
+	older := Nodes(3, 7, 8)
+	r.begin(Fault{Kind: FaultDowngrade, Nodes: older})
+	for {
+		r.World.Run(5 * time.Second)
+		for _, n := range r.World.nodes {
+			if id, ok := n.core.Older(); n.streams.on && (ok != (len(older) > 0) || ok && !slices.Contains(older, id.Node)) {
+				t.Errorf("%d knows %v (%v) of %v", n.number, id, ok, older)
+			}
+		}
+		if len(older) == 0 {
+			return
+		}
+		r.World.Node(older[0]).Crash()
+		older = older[1:]
+	}
+}
