@@ -70,6 +70,18 @@ func (c *reporter) probed(n *Node, a *nodeHistory, h *swim.Header[ID]) {
 	t := r.of(h.Dst.Node)
 	c.checkProbeGap(n, h.Dst.Node, r, t)
 	*t = r.begin(n, h.Dst)
+	if n.seen.cfg.DeafLimit == swim.Off && n.core.Stats().Health > 0 {
+		r.excuseSuspects(n)
+	}
+}
+
+// excuseSuspects begins new turns for the suspects of a member that may skip them now. Rule 3.2.
+func (r *rounds) excuseSuspects(n *Node) {
+	for i := range r.last {
+		if m, known := n.core.Member(uint32(i)); known && m.State == swim.Suspect && r.last[i].active {
+			r.last[i] = r.begin(n, m.ID)
+		}
+	}
 }
 
 // stopProbes ends all turns of a process that leaves.
