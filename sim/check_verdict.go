@@ -60,13 +60,16 @@ func (o *oracle) noteRefusals(n *Node) {
 	}
 }
 
-// checkGrace checks the verdict on a member whose process is gone (S41). It needs the grace. Within half a round
-// trip it also needs both refusals and two accusers.
+// checkGrace checks the verdict on a member whose process is gone (S41). It needs the grace, or both refusals
+// and the verdict of another member. Within half a round trip it needs both refusals and two accusers.
 func (o *oracle) checkGrace(n *Node, known *suspicion, accusers int) {
 	s := &n.seen
 	lasted, grace := s.now.Sub(known.since), s.cfg.RestartGrace
 	if s.olderUntil >= known.since {
 		grace -= s.cfg.RoundTrip
+	}
+	if l := o.life(known.id); known.closed && l != nil && l.hasVerdict(known.inc) {
+		grace = 0
 	}
 	early := lasted < s.cfg.RoundTrip/2
 	if lasted < grace || early && (!known.closed || accusers < 2) {

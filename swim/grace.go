@@ -39,6 +39,17 @@ func (t *suspicions[ID, Addr]) grace() time.Duration {
 func (t *suspicions[ID, Addr]) shortenIfClosed(s *suspicion[ID, Addr]) {
 	if s.closed && s.proof == ProofRefused && s.n >= verdictAccusers {
 		s.proven = min(s.proven, t.grace())
+		if s.hadGrace {
+			s.proven = 0
+		}
+	}
+}
+
+// noteJudge notes who says that a process is gone for good. If gossip of the suspicion came late, a grace of our own
+// would double the time. Rule 11.4.
+func (t *suspicions[ID, Addr]) noteJudge(s *suspicion[ID, Addr], u *Update[ID]) {
+	if t.holdsStreams() && u.State == Down && u.Proof == ProofRefused && s.judges.agree(t.in.Header.Src) {
+		s.hadGrace = true
 	}
 }
 

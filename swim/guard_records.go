@@ -96,7 +96,13 @@ func (g *Guard[ID, Addr]) compareTouched() {
 
 // noteClosed shortens the time of a suspect after both refusals and two accusers. The second refusal changes no record.
 func (g *Guard[ID, Addr]) noteClosed(s *shadow[ID], r *record[ID]) {
-	if s.is.proof == ProofRefused && s.is.n >= verdictAccusers && g.core.suspicions.at(r.suspicion).closed {
+	if s.is.proof != ProofRefused || s.is.n < verdictAccusers {
+		return
+	}
+	switch known := g.core.suspicions.at(r.suspicion); {
+	case known.closed && known.hadGrace:
+		s.proven = 0
+	case known.closed:
 		s.proven = min(s.proven, g.minGrace())
 	}
 }

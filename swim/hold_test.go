@@ -172,6 +172,21 @@ func TestProcessThatIsBackWithinTheGraceHasRestarted(t *testing.T) {
 }
 
 // Rule 11.4.
+func TestGraceThatTwoOthersHaveGivenIsNotGivenAgain(t *testing.T) {
+	for judges, want := range map[int]time.Duration{1: 750 * time.Millisecond, 2: 10 * time.Millisecond} {
+		c, ring := newHolder(t, Config{})
+		verdict := refusal(ring[0], ring[1])
+		verdict.State = Down
+		for _, judge := range ring[1:][:judges] {
+			equal(t, "error", c.hear(judge.name, gossip, verdict), nil)
+		}
+		c.HandleDial(ring[0], DialRefused, c.out)
+		c.HandleDial(ring[0], DialClosed, c.out)
+		equal(t, fmt.Sprint(judges, " judges"), c.lasts(ring[0].name), want)
+	}
+}
+
+// Rule 11.4.
 func TestProcessThatIsBackLateInTheGraceGetsANotice(t *testing.T) {
 	c, ring := newHolder(t, Config{Gossip: Task{Every: Off}})
 	c.HandleDial(ring[0], DialRefused, c.out)

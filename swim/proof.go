@@ -109,6 +109,7 @@ func (t *suspicions[ID, Addr]) mergeProof(r *record[ID], s *suspicion[ID, Addr],
 	if t.cfg.LongestPause == Off || !o.confirms() || r.isUnconfirmed() {
 		return false
 	}
+	t.noteJudge(s, u)
 	said := u.Proof
 	switch {
 	case !r.isReached():
