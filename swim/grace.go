@@ -61,6 +61,11 @@ func (t *suspicions[ID, Addr]) noteClosed(r *record[ID]) {
 	t.scheduleCheck(r, s)
 }
 
+// isClosed reports whether the machine of a member has refused our connection and our datagram.
+func (t *suspicions[ID, Addr]) isClosed(r *record[ID]) bool {
+	return r.suspicion != 0 && t.at(r.suspicion).closed
+}
+
 // maxStrangerDials is how many members that were never reached are dialled in a second.
 const maxStrangerDials = 32
 

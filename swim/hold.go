@@ -126,7 +126,7 @@ func (h *holds[ID, Addr]) follow() {
 	r := h.members.at(slot)
 	if last := h.target; !last.known || last.id != r.id {
 		h.target = holdTarget[ID]{id: r.id, known: true}
-		if slot, known := h.members.findID(last.id); last.known && known && h.suspicions.proofOf(h.members.at(slot)) == ProofRefused {
+		if slot, known := h.members.findID(last.id); last.known && known && h.mayBeGone(h.members.at(slot)) {
 			h.test(r, true)
 		}
 		if !r.isReached() {
@@ -134,6 +134,11 @@ func (h *holds[ID, Addr]) follow() {
 		}
 	}
 	h.target.isDue = r.isReached() && h.now >= h.target.retry
+}
+
+// mayBeGone reports whether the process of a member is gone, or others suspect it while we are finding that out.
+func (h *holds[ID, Addr]) mayBeGone(r *record[ID]) bool {
+	return h.suspicions.proofOf(r) == ProofRefused || r.state == Suspect && h.findTest(r) >= 0
 }
 
 // introduce introduces us to the next member on the ring, if it was never reached. Only timers call it: the packet

@@ -219,6 +219,26 @@ func TestMembersThatDieTogetherAreFoundAlongTheRing(t *testing.T) {
 }
 
 // Rule 11.5.
+func TestRingIsFollowedPastAMemberThatOthersAccuseFirst(t *testing.T) {
+	c, ring := newHolder(t, Config{})
+	c.HandleDial(ring[0], DialRefused, c.out)
+	equal(t, "error", c.hear(ring[3].name, gossip, refusal(ring[1], ring[3])), nil)
+	c.wantThat("the third is dialled", slices.Contains(c.dials(), ring[2].name))
+}
+
+// Rules 11.3 and 11.4.
+func TestClosedSuspectGetsOneNotice(t *testing.T) {
+	c, ring := newHolder(t, Config{Gossip: Task{Every: Off}})
+	equal(t, "error", c.hear(ring[1].name, gossip, refusal(ring[0], ring[1])), nil)
+	c.HandleDial(ring[0], DialClosed, c.out)
+	for i, step := range []time.Duration{620, 10, 130} {
+		c.run(step * time.Millisecond)
+		equal(t, "a packet", c.sentAny(ring[0].name+" "), i == 1)
+	}
+	equal(t, "state", c.recordOf(ring[0].name).state, Down)
+}
+
+// Rule 11.5.
 func TestFirewallOfTheMemberAfterADeadOneAccusesNobody(t *testing.T) {
 	c, ring := newHolder(t, Config{})
 	c.HandleDial(ring[1], DialAccepted, c.out)

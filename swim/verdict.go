@@ -61,7 +61,9 @@ func (m *merger[ID, Addr]) declareDown(slot uint32, r *record[ID]) {
 	m.markGone(slot, r, Down, 0, false)
 	m.queue.push(slot, prioConfirmedDown)
 	if r.isReached() {
-		m.notices.sendTurnUndead(r.id, r.inc, r.id, m.cfg.MaxPacket)
+		if !m.suspicions.isClosed(r) {
+			m.notices.sendTurnUndead(r.id, r.inc, r.id, m.cfg.MaxPacket)
+		}
 		m.notices.addDead(deadMember[ID]{id: r.id})
 	}
 }
