@@ -19,24 +19,29 @@ var bandwidth = Experiment{
 
 // A bandwidthSetup is a cluster that is measured for a minute.
 type bandwidthSetup struct {
+	seed           int // setups that are compared have the same
 	nodes, crashes int
 	mean, max      float64 // KB/s
 	wire           sim.Wire
+	probesOnly     bool // no streams are held
 
 	heldMean, heldMax float64 // the limits where mean and max are missed
 }
 
 var bandwidthSetups = []bandwidthSetup{
 	{nodes: 1000, mean: 0.12},
-	{nodes: 10_000, mean: 0.12},
-	{nodes: 1000, crashes: 10, mean: 0.25, max: 3, heldMean: 0.267, heldMax: 6.7},
-	{nodes: 1000, mean: 0.22, wire: sim.WireSealed},
+	{seed: 1, nodes: 10_000, mean: 0.12},
+	{seed: 2, nodes: 1000, crashes: 10, mean: 0.25, max: 3, heldMean: 0.267, heldMax: 6.7, probesOnly: true},
+	{seed: 3, nodes: 1000, mean: 0.22, wire: sim.WireSealed},
+	{seed: 2, nodes: 1000, crashes: 10, mean: 0.25, max: 3, heldMean: 0.291, heldMax: 7},
 }
 
 func (d bandwidthSetup) name(what string) string {
 	switch {
 	case d.wire != sim.WirePlain:
 		return fmt.Sprintf("%s, N = %d, idle, %v", what, d.nodes, d.wire)
+	case d.probesOnly:
+		return fmt.Sprintf("%s, N = %d, %d crashes, no held streams", what, d.nodes, d.crashes)
 	case d.crashes == 0:
 		return fmt.Sprintf("%s, N = %d, idle", what, d.nodes)
 	}
@@ -45,8 +50,8 @@ func (d bandwidthSetup) name(what string) string {
 
 func bandwidthTrials(full bool) []Trial {
 	var trials longestFirst
-	for i, d := range bandwidthSetups {
-		trials.add(d.nodes, alone(d.nodes, func() Observations { return d.observe(seedOf("E17", i, 0)) }))
+	for _, d := range bandwidthSetups {
+		trials.add(d.nodes, alone(d.nodes, func() Observations { return d.observe(seedOf("E17", d.seed, 0)) }))
 	}
 	return trials.list()
 }
@@ -54,7 +59,7 @@ func bandwidthTrials(full bool) []Trial {
 // observe records the bytes that each member sends in each second.
 func (d bandwidthSetup) observe(seed uint64) Observations {
 	p := sim.LAN
-	p.Wire = d.wire
+	p.Wire, p.Config.HoldStreams = d.wire, !d.probesOnly
 	w := sim.NewKnown(seed, p, d.nodes)
 
 	w.ReachOnFirstSend()
@@ -83,7 +88,7 @@ func (d bandwidthSetup) observe(seed uint64) Observations {
 func concludeBandwidth(o Observations, out *Outcome) {
 	f := Figure{
 		Title: "What a member sends in a second",
-		Text: "The distribution of kilobytes that a member sends in a second: in idle clusters of two sizes, in one where ten members crash, and in an idle one with encryption. " +
+		Text: "The distribution of kilobytes that a member sends in a second: in idle clusters of two sizes, in one where ten members crash, with and without held streams, and in an idle one with encryption. " +
 			"An idle member of a large cluster sends as much as one of a small one.",
 		X: Axis{Label: "KB in a second"},
 		Y: Axis{Label: "part of the seconds"},

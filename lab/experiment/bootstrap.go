@@ -50,7 +50,7 @@ func bootstrapName(what string, nodes int) string { return fmt.Sprintf("%s, N = 
 // observeBootstrap measures the time until all members know all, and how much their numbers of known
 // members differ until then.
 func observeBootstrap(seed uint64, nodes int) Observations {
-	w := sim.New(seed, sim.LAN)
+	w := sim.New(seed, onLAN(holding(sim.LAN.Config)))
 	w.Watch = false
 	when := newRNG(seed, "joins")
 	for range nodes {
@@ -96,7 +96,7 @@ func sizeGap(w *sim.World) float64 {
 
 // observeJoiner lets a member join an existing cluster.
 func observeJoiner(seed uint64, nodes int) Observations {
-	w := sim.NewKnown(seed, sim.LAN, nodes)
+	w := sim.NewKnown(seed, onLAN(holding(sim.LAN.Config)), nodes)
 
 	joiner := w.Add()
 	joiner.Seeds = sim.Nodes(0)

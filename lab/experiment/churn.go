@@ -62,7 +62,7 @@ type turnover struct {
 
 // observe replaces members at random moments. Half of them leave, and half crash.
 func (s churnSetup) observe(seed uint64) Observations {
-	t := turnover{World: sim.NewKnown(seed, sim.LAN, s.nodes), name: s.name, rnd: newRNG(seed, "churn"), left: map[sim.ID]swim.Instant{}, o: Observations{}}
+	t := turnover{World: sim.NewKnown(seed, onLAN(holding(sim.LAN.Config)), s.nodes), name: s.name, rnd: newRNG(seed, "churn"), left: map[sim.ID]swim.Instant{}, o: Observations{}}
 
 	t.ReachOnFirstSend()
 	for _, n := range t.Nodes() {

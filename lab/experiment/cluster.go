@@ -62,6 +62,12 @@ func setSeeds(n *sim.Node, numbers ...uint32) {
 	n.Do(func(c *sim.Core, rt swim.Runtime[sim.ID]) error { return c.SetSeeds(ids, rt) })
 }
 
+// holding returns a configuration as package selkie uses it: with held streams.
+func holding(cfg swim.Config) swim.Config {
+	cfg.HoldStreams = true
+	return cfg
+}
+
 // onLAN returns the profile of a LAN with a configuration.
 func onLAN(cfg swim.Config) sim.Profile {
 	p := sim.LAN

@@ -35,7 +35,7 @@ func crashTrials(full bool) []Trial {
 	if full {
 		repeats = 100
 	}
-	for _, v := range parts(swim.LAN(agents)) {
+	for _, v := range parts(holding(swim.LAN(agents))) {
 		for repeat := range repeats {
 			all = append(all, v.trial(crashRun{v, repeat, 10}.observe))
 		}
@@ -86,11 +86,11 @@ func concludeCrash(o Observations, out *Outcome) {
 			"with the default and with parts of the protocol switched off.", agents),
 		X: Axis{Label: "seconds since the crash"}, Y: Axis{Label: "part of the detected failures"},
 	}
-	for _, v := range parts(swim.LAN(agents)) {
+	for _, v := range parts(holding(swim.LAN(agents))) {
 		first, everywhere, crashes := o[v.name+" first"], o[v.name+" everywhere"], o[v.name+" crashes"]
 		if v.name == "default" {
-			out.atMost("default, first median s", 1.4, 1.9, quantile(first, 0.5), len(first))
-			out.atMost("default, everywhere median s", 1.4, 2, quantile(everywhere, 0.5), len(everywhere))
+			out.atMost("default, first median s", 0.75, 0.9, quantile(first, 0.5), len(first))
+			out.atMost("default, everywhere median s", 0.8, 0.9, quantile(everywhere, 0.5), len(everywhere))
 			out.within("default, crashes that all noticed, %", 100, 100, 100, percent(float64(len(everywhere)), float64(len(crashes))), len(crashes))
 		} else {
 			out.shown(v.name+", first median s", quantile(first, 0.5), len(first))

@@ -29,12 +29,13 @@ const (
 
 // A failureRun is a run in which members fail repeatedly.
 type failureRun struct {
-	how       failureKind
-	pause     time.Duration // Config.LongestPause
-	nodes, at int           // number of members, and of members that fail at once
-	loss      float64       // probability that a packet is lost
-	repeat    int
-	times     int
+	how        failureKind
+	pause      time.Duration // Config.LongestPause
+	nodes, at  int           // number of members, and of members that fail at once
+	loss       float64       // probability that a packet is lost
+	probesOnly bool          // no streams are held
+	repeat     int
+	times      int
 }
 
 // lifeguards is the name of the times without Config.LongestPause.
@@ -48,6 +49,9 @@ func (v failureRun) name() string {
 	if v.loss > 0 {
 		s += fmt.Sprintf("%g %% loss, ", 100*v.loss)
 	}
+	if v.probesOnly {
+		s += "no held streams, "
+	}
 	if v.pause == swim.Off {
 		return s + lifeguards
 	}
@@ -56,7 +60,7 @@ func (v failureRun) name() string {
 
 // tolerating returns the configuration of a LAN with a LongestPause.
 func tolerating(pause time.Duration, nodes int) swim.Config {
-	return swim.Config{Members: nodes, LongestPause: pause}.WithDefaults()
+	return holding(swim.Config{Members: nodes, LongestPause: pause}.WithDefaults())
 }
 
 // warmCluster returns a cluster whose members have answered each other.
@@ -73,7 +77,9 @@ func warmCluster(seed uint64, nodes int, cfg swim.Config) *sim.World {
 // observe crashes and restarts members repeatedly.
 func (v failureRun) observe() Observations {
 	seed := seedOf("detection", v.nodes, v.repeat)
-	w := warmCluster(seed, v.nodes, tolerating(v.pause, v.nodes))
+	cfg := tolerating(v.pause, v.nodes)
+	cfg.HoldStreams = !v.probesOnly
+	w := warmCluster(seed, v.nodes, cfg)
 	if v.loss > 0 {
 		w.Impair("loss", nil, nil, sim.Link{Loss: v.loss})
 	}
@@ -182,6 +188,9 @@ var (
 	sizes  = []int{3, 32, 128, 1000}
 )
 
+// silentWithoutStreams shows what held streams cost where they cannot help.
+var silentWithoutStreams = failureRun{how: machineGone, pause: pauses[0], nodes: agents, at: 1, probesOnly: true}
+
 // failureRuns returns one run for each setup.
 func failureRuns() (all []failureRun) {
 	for _, how := range []failureKind{processGone, machineGone} {
@@ -196,6 +205,8 @@ func failureRuns() (all []failureRun) {
 	}
 	return append(all,
 		failureRun{how: processGone, pause: pauses[0], nodes: agents, at: 16},
+		failureRun{how: processGone, pause: pauses[0], nodes: 40, at: 20},
+		silentWithoutStreams,
 		failureRun{how: machineGone, pause: pauses[1], nodes: agents, at: 1, loss: 0.05})
 }
 
@@ -264,7 +275,7 @@ func concludeDetection(o Observations, out *Outcome) {
 			out.goal(name+", p99 s", worst, heldP99, p99, ends)
 			out.within(name+", noticed by all, %", 100, 100, 100, percent(float64(len(took)), float64(ends)), ends)
 		}
-		if v.at > 1 || v.loss > 0 {
+		if v.at > 1 || v.loss > 0 || v.probesOnly {
 			continue
 		}
 		if v.nodes == agents {
@@ -283,6 +294,7 @@ func concludeDetection(o Observations, out *Outcome) {
 		}
 		fig.Series[at].add(float64(v.nodes), p50)
 	}
+	compareStreams(o, out)
 	out.atMost("running members that were reported down", 0, 0, sum(o["wrong downs"]), len(o))
 	for _, g := range absences {
 		if downs := o[g.name()]; len(downs) > 0 {
@@ -290,6 +302,17 @@ func concludeDetection(o Observations, out *Outcome) {
 		}
 	}
 	out.Figures = append(out.Figures, fig, toleranceFigure(o))
+}
+
+// compareStreams checks that held streams neither delay the verdict on a dead machine nor add datagrams.
+func compareStreams(o Observations, out *Outcome) {
+	v := silentWithoutStreams
+	without := v.name()
+	v.probesOnly = false
+	if with := v.name(); len(o[with]) > 0 && len(o[without]) > 0 {
+		out.atMost("machine gone, p50 with held streams, % of that without", 100, 103, percent(quantile(o[with], 0.5), quantile(o[without], 0.5)), len(o[with]))
+		out.atMost("idle bytes with held streams, % of those without", 100, 105, percent(mean(o[with+" idle"]), mean(o[without+" idle"])), len(o[with+" idle"]))
+	}
 }
 
 // toleranceFigure shows the detection time by Config.LongestPause.
@@ -318,9 +341,9 @@ func (v failureRun) most() (median, worst float64) {
 	case v.pause == swim.Off:
 		return 0, 0
 	case v.at > 1:
-		return 6, 6
+		return 2, 2
 	case v.how == processGone:
-		return 2, 3
+		return 0.9, 1.05 // the grace, and 150 or 300 ms
 	case v.loss > 0:
 		return 3.5, 5
 	case v.pause == 2*time.Second:

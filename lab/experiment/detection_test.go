@@ -12,7 +12,7 @@ func TestDetectionTakesAsLongAsAPauseIsTolerated(t *testing.T) {
 		failureRun
 		least, most float64
 	}{
-		{failureRun{how: processGone, pause: 5 * time.Second}, 0.7, 3},
+		{failureRun{how: processGone, pause: 5 * time.Second}, 0.75, 0.9},
 		{failureRun{how: machineGone, pause: 5 * time.Second}, 5, 8},
 		{failureRun{how: machineGone, pause: 2 * time.Second}, 2, 5},
 		{failureRun{how: processGone, pause: swim.Off}, 6, 20},
@@ -36,7 +36,7 @@ func TestOutagesAreNoticed(t *testing.T) {
 func TestSlowDetectionIsFound(t *testing.T) {
 	var out Outcome
 	v := failureRuns()[0]
-	o := Observations{v.name(): {1.4, 1.5}, v.name() + " ends": {1, 1}}
+	o := Observations{v.name(): {0.8, 0.9}, v.name() + " ends": {1, 1}}
 	if concludeDetection(o, &out); len(out.failed()) > 0 {
 		t.Errorf("out of range: %v", out.failed())
 	}

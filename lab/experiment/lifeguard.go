@@ -35,6 +35,7 @@ const everything = mutate.Accusers | mutate.Notices | mutate.Buddy | mutate.Nack
 func plain(cfg swim.Config) variant {
 	cfg.MaxHealth, cfg.Confirmations = swim.Off, swim.Off
 	cfg.StallLimit, cfg.DeafLimit, cfg.LongestPause = swim.Off, swim.Off, swim.Off
+	cfg.HoldStreams = false
 	return variant{name: "plain SWIM", config: cfg, without: everything}
 }
 

@@ -34,11 +34,11 @@ var quickTrials = map[string]func() []Trial{
 	gossipLayer.ID:         quickGossip,
 	lossExperiment.ID:      quickLoss,
 	detectionExperiment.ID: quickDetection,
-	crashExperiment.ID:     func() []Trial { return ofDefault(crashTrials(false), parts(swim.LAN(agents))) },
+	crashExperiment.ID:     func() []Trial { return ofDefault(crashTrials(false), parts(holding(swim.LAN(agents)))) },
 	accuracyExperiment.ID:  func() []Trial { return ofDefault(accuracyTrials(false), accuracyVariants()) },
 	// The trials of these are sorted, with the largest clusters first.
 	bootstrap.ID: func() []Trial { return bootstrapTrials(false)[2:] },
-	bandwidth.ID: func() []Trial { return bandwidthTrials(false)[1:] },
+	bandwidth.ID: func() []Trial { return bandwidthTrials(false)[1:4] },
 	syncCost.ID:  func() []Trial { return syncTrials(false)[1:] },
 	healing.ID:   func() []Trial { return healTrials(false)[1:] },
 	churn.ID:     func() []Trial { return churnTrials(false)[1:] },
