@@ -107,7 +107,7 @@ func (n *Node) announceEnd(e *streamEnd, leaves bool) {
 			if w.Trace != nil {
 				w.emit(Event{Node: m.number, Kind: EventOwner, Cause: w.step, Text: "hears on a stream that " + e.other.with.String() + " leaves"})
 			}
-			m.handle(header, 0)
+			_ = m.handle(header, 0) // the core counts what it drops
 		}
 		m.streamEnded(e.other, false)
 	})
