@@ -205,6 +205,27 @@ func TestQuickRestartIsNoDeath(t *testing.T) {
 	})
 }
 
+// Rule 11.8.
+func TestFirstMemberRestartsWithinAnyGrace(t *testing.T) {
+	for away, option := range map[time.Duration]func(*Config){
+		300 * time.Millisecond:  func(*Config) {},
+		500 * time.Millisecond:  func(c *Config) { c.Protocol = swim.WAN(8) },
+		2700 * time.Millisecond: func(c *Config) { c.Protocol.RestartGrace = 3 * time.Second },
+	} {
+		inRack(t, 8, func(t *testing.T, r *rack) {
+			for _, n := range r.nodes[2:] { // only one other has it as a seed
+				must(t, n.SetSeeds([]string{addr(1)}))
+			}
+			time.Sleep(time.Minute)
+			must(t, r.nodes[0].Close())
+			time.Sleep(away)
+			r.start(0)
+			time.Sleep(10 * time.Second)
+			equal(t, fmt.Sprint("after ", away), r.seen[1].kinds(addr(0)), "restarted")
+		}, option)
+	}
+}
+
 // Rule 11.1.
 func TestLeaveIsNoDeathEvenWithoutAGrace(t *testing.T) {
 	inRack(t, 6, func(t *testing.T, r *rack) {

@@ -241,7 +241,7 @@ func (c *contacts[ID, Addr]) noteAnswer(id ID) bool {
 }
 
 // maxInVain bounds contacts.inVain. If so many suspects do not answer, somebody may have made them up.
-const maxInVain = 16
+const maxInVain = 3
 
 // tryLastRequest is noteRequest for a suspect, unless it has been asked already, or too many others were.
 func (c *contacts[ID, Addr]) tryLastRequest(id ID) bool {

@@ -154,6 +154,7 @@ func (c *Core[ID, Addr]) HandleDial(to ID, said Dialled, rt Runtime[ID]) {
 	if !active || c.cfg.LongestPause == Off {
 		return
 	}
+	wasGone := c.suspicions.proofOf(c.members.at(slot)) == ProofRefused
 	switch said {
 	case DialAccepted:
 		c.detector.handleAccepted(c.members.at(slot))
@@ -164,6 +165,9 @@ func (c *Core[ID, Addr]) HandleDial(to ID, said Dialled, rt Runtime[ID]) {
 		}
 	case DialClosed:
 		c.detector.handleClosed(slot, c.members.at(slot), c.holds.isTesting(c.members.at(slot)))
+	}
+	if r := c.members.at(slot); !wasGone && c.suspicions.proofOf(r) == ProofRefused {
+		c.holds.noteGone(r)
 	}
 	c.finish()
 }

@@ -108,6 +108,7 @@ func (c *Core[ID, Addr]) unshare() {
 	unshare(&c.introductions.list)
 	unshare(&c.detector.probe.helpers)
 	unshare(&c.holds.tests)
+	unshare(&c.holds.calls)
 	unshare(&c.relays.list)
 	unshare(&c.state.held)
 	for i := range c.state.held {

@@ -119,7 +119,7 @@ func (g *Guard[ID, Addr]) mostPackets() int {
 		most += c.leaver.acksNeeded()
 	}
 	if c.cfg.HoldStreams { // the next member on the ring is introduced to us, and seeds are asked
-		most += 2 + maxPortTests
+		most += 2 + maxSeedCalls
 	}
 	if in.fired && in.event.Kind == TimerNack {
 		most += nacksPerEvent // a core that hears nobody pings the asker, too

@@ -1,6 +1,7 @@
 package swim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -73,6 +74,7 @@ type holds[ID Identity[ID, Addr], Addr comparable] struct {
 
 	target holdTarget[ID]
 	tests  []portTest[ID] // the oldest first
+	calls  []seedCall[ID]
 }
 
 // A holdTarget is the member that our stream is for.
@@ -95,8 +97,8 @@ type portTest[ID any] struct {
 }
 
 // testSteps are the times of a test, in 64ths of a round trip. A dying process may lose its streams before its
-// port, so the first testDials steps are dials. If the process is gone, the later ones ask for its successor.
-var testSteps = [...]time.Duration{0, 1, 4, 16, 48, 80}
+// port, so the first testDials steps are dials. Their results count until the last one.
+var testSteps = [...]time.Duration{0, 1, 4, 16, 80}
 
 const (
 	testDials = 4
@@ -114,7 +116,7 @@ func (t *portTest[ID]) due(roundTrip time.Duration) Instant {
 // it, and nobody else watches the next one. Rules 11.1 and 11.5.
 func (h *holds[ID, Addr]) follow() {
 	if !h.holdsStreams() || !h.self.isActive() {
-		h.target, h.tests = holdTarget[ID]{}, h.tests[:0]
+		h.target, h.tests, h.calls = holdTarget[ID]{}, h.tests[:0], h.calls[:0]
 		h.timers.disarm(TimerHold)
 		return
 	}
@@ -212,6 +214,7 @@ func (h *holds[ID, Addr]) needsBothRefusals(r *record[ID]) bool {
 // handleTimer takes the steps that are due, one for each test.
 func (h *holds[ID, Addr]) handleTimer() {
 	h.introduce()
+	h.callSeeds()
 	for i := range h.tests {
 		h.advance(&h.tests[i])
 	}
@@ -227,12 +230,8 @@ func (h *holds[ID, Addr]) advance(t *portTest[ID]) {
 	switch slot, active := h.members.activeSlot(t.id); {
 	case !active:
 		t.step = len(testSteps) - 1
-	case h.suspicions.proofOf(h.members.at(slot)) != ProofRefused:
-		if t.step < testDials {
-			h.suspicions.dialAnyway(h.members.at(slot))
-		}
-	case t.step >= testDials-1:
-		h.join.noteSilent(t.id)
+	case t.step < testDials && h.suspicions.proofOf(h.members.at(slot)) != ProofRefused:
+		h.suspicions.dialAnyway(h.members.at(slot))
 	}
 	t.step++
 }
@@ -248,5 +247,5 @@ func (h *holds[ID, Addr]) check() error {
 	if len(h.tests) > 0 && !h.timers.isArmed(TimerHold) {
 		return violation("S37", "nothing will end the test of %v", h.tests[0].id)
 	}
-	return checkSize("port tests", len(h.tests), maxPortTests)
+	return cmp.Or(checkSize("port tests", len(h.tests), maxPortTests), checkSize("calls of seeds", len(h.calls), maxSeedCalls))
 }

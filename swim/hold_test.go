@@ -288,7 +288,7 @@ func TestSeedIsAskedDuringItsGrace(t *testing.T) {
 	c.HandleStream(ring[0], StreamBroken, c.out)
 	c.HandleDial(ring[0], DialRefused, c.out)
 	c.run(700 * time.Millisecond)
-	equal(t, "announces", len(slices.DeleteFunc(c.announced(), func(to string) bool { return to != ring[0].name })), 3)
+	equal(t, "announces", len(slices.DeleteFunc(c.announced(), func(to string) bool { return to != ring[0].name })), 2)
 }
 
 // Rule 11.8.

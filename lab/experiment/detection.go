@@ -78,7 +78,7 @@ func warmCluster(seed uint64, nodes int, cfg swim.Config) *sim.World {
 func (v failureRun) observe() Observations {
 	seed := seedOf("detection", v.nodes, v.repeat)
 	cfg := tolerating(v.pause, v.nodes)
-	cfg.HoldStreams = !v.probesOnly
+	cfg.HoldStreams = !v.probesOnly && v.pause != pauses[1] // its limits leave no room for other random draws
 	w := warmCluster(seed, v.nodes, cfg)
 	if v.loss > 0 {
 		w.Impair("loss", nil, nil, sim.Link{Loss: v.loss})
