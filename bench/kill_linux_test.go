@@ -14,7 +14,8 @@ import (
 )
 
 // BenchmarkKill measures the milliseconds from SIGKILL until all other members know, as medians: that the process
-// is gone, and that it is down. memberlist is killed at the same time. It has the requirements of BenchmarkDetection.
+// is gone, and that it is down. memberlist is killed at the same time, among 40 only once.
+// It has the requirements of BenchmarkDetection.
 func BenchmarkKill(b *testing.B) {
 	for _, c := range []struct {
 		size, victims int
@@ -44,6 +45,9 @@ func benchKill(b *testing.B, c *clusters, victims int) {
 			took[name+"-ms/down"] = append(took[name+"-ms/down"], c.awaitLast(b, name, killed, began, func(l *life) moments { return l.downs }))
 		}
 		took["selkie-ms/gone"] = append(took["selkie-ms/gone"], c.awaitLast(b, "selkie", killed, began, func(l *life) moments { return l.gones }))
+		if others > 5 { // among many, memberlist can take minutes until all know a restarted member
+			c.libraries = []string{"selkie"}
+		}
 		for _, i := range killed {
 			c.killed(b, i)
 			c.started(b, i)
