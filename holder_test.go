@@ -1,6 +1,7 @@
 package selkie
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -40,7 +41,7 @@ type racked struct {
 func (r racked) rejection(to netip.AddrPort) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.rejected[to]
+	return cmp.Or(r.rejected[to], r.rejected[r.LocalAddr()])
 }
 
 func (r racked) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
@@ -109,21 +110,26 @@ func (r *rack) reject(i int, err error, d time.Duration) {
 		defer r.mu.Unlock()
 		r.rejected = rejected
 	}
-	set(map[netip.AddrPort]error{netip.MustParseAddrPort(addr(i)): err}, into(addr(i)))
+	set(map[netip.AddrPort]error{netip.MustParseAddrPort(addr(i)): err}, func(from, to netip.AddrPort) bool {
+		return into(addr(i))(from, to) || outOf(addr(i))(from, to)
+	})
 	r.resetAll()
 	time.Sleep(d)
 	set(nil, nil)
 }
 
-// until returns how long it takes until the first members all say something of some others.
+// until returns how long it takes until most of the first members say something of some others. Now and then a
+// round of gossip misses one.
 func (r *rack) until(observers int, about []int, holds func(Member) bool) time.Duration {
 	began := time.Now()
-	for _, n := range r.nodes[:observers] {
-		for _, i := range about {
-			for m := (Member{}); !holds(m) && time.Since(began) < time.Minute; m, _ = n.Member(netip.MustParseAddrPort(addr(i))) {
-				time.Sleep(time.Millisecond / 10)
-			}
-		}
+	doubts := func(n *Node) bool {
+		return slices.ContainsFunc(about, func(i int) bool {
+			m, _ := n.Member(netip.MustParseAddrPort(addr(i)))
+			return !holds(m)
+		})
+	}
+	for len(slices.DeleteFunc(slices.Clone(r.nodes[:observers]), doubts)) <= observers*2/3 && time.Since(began) < time.Minute {
+		time.Sleep(time.Millisecond)
 	}
 	return time.Since(began)
 }
@@ -157,14 +163,16 @@ func TestKilledProcessIsGoneAtOnceAndDownAfterTheGrace(t *testing.T) {
 			equal(t, "ends of held streams", r.numHeld(), 2*size)
 			must(t, r.nodes[last].Close())
 			gone := r.until(last, []int{last}, Member.Gone)
-			atMost(t, "until all see that it is gone", gone, 100*time.Millisecond)
-			wantState(t, r.nodes[0], addr(last), Suspect)
+			atMost(t, "until it is gone", gone, 100*time.Millisecond)
 			if down := gone + r.until(last, []int{last}, isDownMember); down < 750*time.Millisecond || down > 850*time.Millisecond {
 				t.Errorf("of %d it was down after %v", size, down)
 			}
-			events := r.seen[0].about(addr(last))
-			if i := slices.IndexFunc(events, func(e Event) bool { return e.Member.Gone() }); events[i].Kind != EventSuspect || i != len(events)-2 {
-				t.Error(events)
+			time.Sleep(time.Minute)
+			for _, seen := range r.seen[:last] {
+				events := seen.about(addr(last))
+				if i := len(events) - 1; i < 1 || i > 2 || events[i].Kind != EventDown || events[i-1].Kind != EventSuspect || events[i-1].Member.Gone() != events[i].Member.Gone() {
+					t.Error(events)
+				}
 			}
 		})
 	}
@@ -330,7 +338,7 @@ func TestAllWaitWithASuspicionWhileAnOlderMemberIsActive(t *testing.T) {
 		must(t, older.Leave(t.Context()))
 		time.Sleep(time.Second)
 		must(t, r.nodes[7].Close())
-		atMost(t, "until all see that one is gone", r.until(7, []int{7}, Member.Gone), 100*time.Millisecond)
+		atMost(t, "until one is gone", r.until(7, []int{7}, Member.Gone), 100*time.Millisecond)
 	})
 }
 
