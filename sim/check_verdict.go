@@ -38,10 +38,13 @@ func (o *oracle) followSuspicion(n *Node, c *swim.Change[ID]) {
 	if was.Proof == swim.ProofRefused && holdsStreams(&s.cfg) {
 		o.checkGrace(n, &known, len(now.By))
 	}
-	if o.in.kind == inputTimer && !n.core.Reached(now.ID) && !s.asked[now.ID.Node] {
+	if o.in.kind == inputTimer && !n.core.Reached(now.ID) && !s.asked[now.ID.Node] && s.lastRequests < mostInVain {
 		o.broken("S43", n, now.ID.Node, "%v declares %v down, which it has neither reached nor asked", s.id, now.ID)
 	}
 }
+
+// mostInVain is after how many unanswered requests of rule 4.7 a process may send no more.
+const mostInVain = 3
 
 // holdsStreams reports whether the rules of section 11 apply to a configuration.
 func holdsStreams(cfg *swim.Config) bool {

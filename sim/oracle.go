@@ -67,6 +67,7 @@ type observed struct {
 
 	suspicions     map[uint32]suspicion // by address; those that began under the current configuration
 	asked          map[uint32]bool      // the addresses that got its announce, or its record of them
+	lastRequests   int                  // announces in the place of a final notice
 	olderUntil     swim.Instant         // when it last knew an older member
 	strangerDials  int                  // of members that it never reached, within a second
 	strangersSince swim.Instant
@@ -218,6 +219,9 @@ func (o *oracle) wrote(n *Node, p *swim.Packet[ID]) {
 	case swim.MessageAnnounce:
 		o.noteIntroduction(n, h)
 		n.seen.asked[h.Dst.Node] = true
+		if o.in.kind == inputTimer && o.in.timer == swim.TimerSuspicion {
+			n.seen.lastRequests++
+		}
 	case swim.MessageGossip:
 		if len(p.Updates) > 0 && p.Updates[0].ID == h.Dst { // an alert
 			n.seen.asked[h.Dst.Node] = true
