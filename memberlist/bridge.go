@@ -83,7 +83,7 @@ func newBridge(c *Config, own *mlwire.Member, h host, log *logger, clock func() 
 	protocol := c.protocol()
 	b.longestPause = protocol.LongestPause
 	b.codec = codec{self: &b.self, peers: &b.peers, pings: &b.pings, clock: clock, pacer: &pacer{
-		host: h, pings: &b.pings, clock: clock, health: func() int { return b.readings.health },
+		host: h, pings: &b.pings, clock: clock, health: &b.readings.health,
 		period: protocol.Period, roundTrip: protocol.RoundTrip, round: c.broadcastInterval(),
 	}}
 	b.core, err = swim.New(b.self.id, protocol, &b.codec, rnd)

@@ -60,7 +60,7 @@ func (c *codec) Append(b []byte, room int, p *swim.Packet[identity]) ([]byte, er
 	}
 	switch {
 	case !c.self.isActive():
-		c.compound.Add(c.self.accusation(mlwire.Dead, c.self.Name))
+		c.compound.Add(c.self.goodbye())
 	case !to.isActive(): // another cluster may have its address by now, and must not learn of ours
 		c.compound.Add(to.accusation(mlwire.Suspect, c.self.Name))
 		return c.compound.Append(b), nil
@@ -129,7 +129,7 @@ func (c *codec) addUpdate(u *update) (fits bool) {
 	case u.State == swim.Alive:
 		return c.compound.Add(p.alive)
 	case u.State == swim.Left:
-		return c.compound.Add(p.accusation(mlwire.Dead, p.Name))
+		return c.compound.Add(p.goodbye())
 	case u.State == swim.Down && p.isLoneVerdict:
 		// We may have been cut off. An original repeats our accusation in its own name, and would believe a verdict.
 		return c.compound.Add(p.accusation(mlwire.Suspect, c.self.Name))

@@ -14,7 +14,7 @@ import (
 
 func (m *Memberlist) send(to target, content []byte) {
 	done := func(error) {}
-	if !m.bridge.self.isActive() && bytes.Contains(content, m.goodbye()) {
+	if !m.bridge.self.isActive() && bytes.Contains(content, m.bridge.self.goodbye()) {
 		m.goodbyes.begin()
 		done = m.goodbyes.end
 	}

@@ -116,17 +116,17 @@ func (m *Memberlist) sayGoodbye(others []target) {
 // acks for our pings.
 func (b *bridge) goodbyes() []byte {
 	all := mlwire.Compound{Room: b.config.room()}
-	all.Add(b.self.accusation(mlwire.Dead, b.self.Name))
+	all.Add(b.self.goodbye())
 	for known := range b.core.Known() {
 		if p := b.peers.byName[known.ID.name]; known.State == swim.Left && p.since >= b.self.since {
-			all.Add(p.accusation(mlwire.Dead, p.Name))
+			all.Add(p.goodbye())
 		}
 	}
 	return all.Append(nil)
 }
 
-// goodbye returns the message which says that we left. The lock is held.
-func (m *Memberlist) goodbye() []byte { return m.bridge.self.accusation(mlwire.Dead, m.config.Name) }
+// goodbye returns the message which says that the peer left.
+func (p *peer) goodbye() []byte { return p.accusation(mlwire.Dead, p.Name) }
 
 // goodbyes follows the datagrams which say that we left.
 type goodbyes struct {

@@ -14,7 +14,7 @@ type pacer struct {
 	host   host
 	pings  *pings
 	clock  func() swim.Instant
-	health func() int
+	health *int
 
 	period, roundTrip time.Duration // of the core
 	round             time.Duration // of gossip; 0 if there is none
@@ -28,7 +28,7 @@ func (p *pacer) isFutile(h *header) bool {
 		return false
 	}
 	isBusy, took := p.host.probing()
-	if isIndirect && 4*took > (p.period-p.roundTrip)*time.Duration(1+p.health()) { // four writes follow each other
+	if isIndirect && 4*took > (p.period-p.roundTrip)*time.Duration(1+*p.health) { // four writes follow each other
 		return true
 	}
 	return isBusy && p.pings.repeats(h)

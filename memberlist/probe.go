@@ -101,7 +101,7 @@ func (b *bridge) handlePing(m *mlwire.Message, from target, payload []byte) {
 	answer := mlwire.Compound{Room: b.config.room()}
 	answer.Add((&mlwire.Message{Kind: mlwire.Ack, SeqNo: m.SeqNo, Payload: payload}).Append(nil))
 	if p, _ := b.find(m.SourceNode); !b.self.isActive() {
-		answer.Add(b.self.accusation(mlwire.Dead, b.self.Name))
+		answer.Add(b.self.goodbye())
 	} else if p != nil && p.isAt(m.SourceAddr, m.SourcePort) {
 		answer.Add(p.accusation(mlwire.Suspect, b.self.Name))
 		answer.Add(b.self.alive)
