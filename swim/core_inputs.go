@@ -166,10 +166,10 @@ func (c *Core[ID, Addr]) HandleDial(to ID, said Dialled, rt Runtime[ID]) {
 	case DialClosed:
 		c.detector.handleClosed(slot, c.members.at(slot), c.holds.isTesting(c.members.at(slot)))
 	}
+	c.finish() // first: it chooses the next member on the ring, and an early round for an update that was never sent
 	if r := c.members.at(slot); !wasGone && c.suspicions.proofOf(r) == ProofRefused {
 		c.holds.noteGone(r)
 	}
-	c.finish()
 }
 
 // Gossip sends updates to some members now, or only our header if there are none.

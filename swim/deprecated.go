@@ -83,7 +83,7 @@ func (c *Core[ID, Addr]) reconnect() {
 	c.gossip.env, c.gossip.members, c.gossip.self, c.gossip.queue = &c.env, &c.members, &c.self, &c.queue
 	c.gossip.sender, c.gossip.notices, c.gossip.introductions = &c.sender, &c.notices, &c.introductions
 	c.holds.env, c.holds.members, c.holds.self, c.holds.suspicions = &c.env, &c.members, &c.self, &c.suspicions
-	c.holds.join, c.holds.introductions = &c.join, &c.introductions
+	c.holds.contacts, c.holds.sender, c.holds.join, c.holds.introductions = &c.contacts, &c.sender, &c.join, &c.introductions
 	c.state.env, c.state.members, c.state.self, c.state.sender = &c.env, &c.members, &c.self, &c.sender
 	c.state.introductions = &c.introductions
 	c.leaver.env, c.leaver.members, c.leaver.self, c.leaver.contacts = &c.env, &c.members, &c.self, &c.contacts

@@ -69,6 +69,8 @@ type holds[ID Identity[ID, Addr], Addr comparable] struct {
 	members       *members[ID, Addr]
 	self          *self[ID, Addr]
 	suspicions    *suspicions[ID, Addr]
+	contacts      *contacts[ID, Addr]
+	sender        *sender[ID, Addr]
 	join          *joiner[ID, Addr]
 	introductions *introductions[ID, Addr]
 
@@ -97,11 +99,10 @@ type portTest[ID any] struct {
 }
 
 // testSteps are the times of a test, in 64ths of a round trip. A dying process may lose its streams before its
-// port, so the first testDials steps are dials. Their results count until the last one.
+// port, so all steps but the last are dials. Their results count until the last one.
 var testSteps = [...]time.Duration{0, 1, 4, 16, 80}
 
 const (
-	testDials = 4
 	// maxPortTests bounds holds.tests. The oldest makes way.
 	maxPortTests = 16
 	// maxHoldDoublings is how often the time between two attempts to hold a stream doubles.
@@ -175,6 +176,15 @@ func (h *holds[ID, Addr]) handle(r *record[ID], event StreamEvent) {
 	}
 }
 
+// noteGone tells the next member on the ring of a member whose machine has just refused us. Gossip misses a member
+// now and then, which would know only seconds later. Rule 11.9.
+func (h *holds[ID, Addr]) noteGone(r *record[ID]) {
+	h.planCalls(r)
+	if next, active := h.members.activeSlot(h.target.id); active && h.target.known {
+		h.sender.gossipWith(next, withUpdates)
+	}
+}
+
 // test begins to test the port of a member. Older members would declare it down too soon, so they must not hear of
 // it earlier than from a probe. Rules 11.2 and 11.6.
 func (h *holds[ID, Addr]) test(r *record[ID], isGuess bool) {
@@ -230,7 +240,7 @@ func (h *holds[ID, Addr]) advance(t *portTest[ID]) {
 	switch slot, active := h.members.activeSlot(t.id); {
 	case !active:
 		t.step = len(testSteps) - 1
-	case t.step < testDials && h.suspicions.proofOf(h.members.at(slot)) != ProofRefused:
+	case t.step < len(testSteps)-1 && h.suspicions.proofOf(h.members.at(slot)) != ProofRefused:
 		h.suspicions.dialAnyway(h.members.at(slot))
 	}
 	t.step++

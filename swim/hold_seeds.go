@@ -19,11 +19,11 @@ const (
 	lastCall = 125 * time.Millisecond
 )
 
-// noteGone plans the calls of a member whose machine has just refused us, if it is a seed: halfway through its
+// planCalls plans the calls of a member whose machine has just refused us, if it is a seed: halfway through its
 // grace, and just before the end. Rule 11.8.
-func (h *holds[ID, Addr]) noteGone(r *record[ID]) {
+func (h *holds[ID, Addr]) planCalls(r *record[ID]) {
 	grace := h.suspicions.grace()
-	if grace == 0 || len(h.calls)+2 > maxSeedCalls || !h.join.contacts.has(r.id) {
+	if grace == 0 || len(h.calls)+2 > maxSeedCalls || !h.contacts.has(r.id) {
 		return
 	}
 	since := h.suspicions.at(r.suspicion).since

@@ -348,3 +348,28 @@ func TestGuardAllowsAVerdictRightAfterTheSecondRefusal(t *testing.T) {
 	equal(t, "violation", g.Check(), nil)
 	equal(t, "state", c.recordOf(ring[2].name).state, Down)
 }
+
+// Rule 11.9.
+func TestNextMemberIsToldOfAProcessThatIsGone(t *testing.T) {
+	for dead, next := range []int{1, 0, 0} {
+		c, ring := newHolder(t, Config{})
+		c.HandleDial(ring[dead], DialRefused, c.out)
+		c.HandleDial(ring[dead], DialClosed, c.out)
+		c.wantThat("it is told at once", c.sentAny(ring[next].name+" gossip"))
+		c.run(c.cfg.Gossip.Every / earlyDivisor)
+		c.wantThat("an early round follows", len(c.sends()) > 1)
+	}
+}
+
+// Rule 4.5.
+func TestRefusalThatAComparisonReportsIsTested(t *testing.T) {
+	for _, holds := range []bool{true, false} {
+		c := newTestCore(t, Config{HoldStreams: holds}, "a", "b", "c", "d")
+		c.noProbes()
+		equal(t, "error", c.Announce(who{"b", 1}, c.out), nil)
+		suspect := c.members.at(c.members.slotOf(who{"c", 1}))
+		equal(t, "error", c.hear("b", Header[who]{Message: MessageFeed}, refusal(suspect.id, who{"b", 1})), nil)
+		equal(t, "dialled", slices.Contains(c.dials(), "c"), holds)
+		equal(t, "proof", c.suspicions.proofOf(suspect), ProofSilent)
+	}
+}

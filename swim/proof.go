@@ -106,16 +106,20 @@ func (t *suspicionTimeout) setProof(p Proof, cfg *Config) {
 // reached: then somebody may only want us to dial that address (but see rule 11.7). We also test a port that
 // was open to us if there are witnesses, because a refusal may have meant nothing to them. Rule 4.5.
 func (t *suspicions[ID, Addr]) mergeProof(r *record[ID], s *suspicion[ID, Addr], u *Update[ID], o origin) (stronger bool) {
-	if t.cfg.LongestPause == Off || !o.confirms() || r.isUnconfirmed() {
+	if t.cfg.LongestPause == Off || o.owner || r.isUnconfirmed() {
+		return false
+	}
+	if o.reconciled { // it may be old, but our own dial is not
+		if t.holdsStreams() {
+			t.testRefusal(r, s, u)
+		}
 		return false
 	}
 	t.noteJudge(s, u)
 	said := u.Proof
 	switch {
 	case !r.isReached():
-		if said == ProofRefused && !s.dialled && s.proof < ProofRefused && r.isActive() {
-			s.dialled = t.dialAnyway(r)
-		}
+		t.testRefusal(r, s, u)
 		said = min(said, ProofWitnessed)
 	case (said == ProofRefused || said == ProofWitnessed && t.wasOpen(r) || t.limits.Datagrams) && !s.dialled && s.proof < ProofRefused:
 		s.dialled = true
@@ -130,6 +134,13 @@ func (t *suspicions[ID, Addr]) mergeProof(r *record[ID], s *suspicion[ID, Addr],
 		s.delay, s.proven = 0, min(s.proven, t.now.Sub(s.since)+t.cfg.RoundTrip)
 	}
 	return stronger
+}
+
+// testRefusal dials a suspect once, if an update says that its process is gone.
+func (t *suspicions[ID, Addr]) testRefusal(r *record[ID], s *suspicion[ID, Addr], u *Update[ID]) {
+	if u.Proof == ProofRefused && !s.dialled && s.proof < ProofRefused && r.isActive() {
+		s.dialled = t.dialAnyway(r)
+	}
 }
 
 // judges are the members that told us themselves that a suspect is down. One may lie, and
