@@ -118,8 +118,7 @@ func (r *rack) reject(i int, err error, d time.Duration) {
 	set(nil, nil)
 }
 
-// until returns how long it takes until most of the first members say something of some others. Now and then a
-// round of gossip misses one.
+// until returns how long it takes until the first members all say something of some others.
 func (r *rack) until(observers int, about []int, holds func(Member) bool) time.Duration {
 	began := time.Now()
 	doubts := func(n *Node) bool {
@@ -128,7 +127,7 @@ func (r *rack) until(observers int, about []int, holds func(Member) bool) time.D
 			return !holds(m)
 		})
 	}
-	for len(slices.DeleteFunc(slices.Clone(r.nodes[:observers]), doubts)) <= observers*2/3 && time.Since(began) < time.Minute {
+	for slices.ContainsFunc(r.nodes[:observers], doubts) && time.Since(began) < time.Minute {
 		time.Sleep(time.Millisecond)
 	}
 	return time.Since(began)
@@ -277,6 +276,23 @@ func TestFirewallThatRejectsForAWhileKillsNobody(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			equal(t, fmt.Sprintf("with %+v it was down", c), r.seen[0].kinds(addr(3)) != "", c.isDeath)
 		}, func(config *Config) { config.Protocol.IgnoreRefusals = c.isIgnored })
+	}
+}
+
+// Rule 3.7. The member still takes the stream of the one before it, so its own death is known at once.
+func TestOneMemberIgnoresRefusals(t *testing.T) {
+	const last = 5
+	for _, ignoring := range []int{last, 1, 2, 3, 4} {
+		inRack(t, last+1, func(t *testing.T, r *rack) {
+			equal(t, "ends of held streams", r.numHeld(), 2*last)
+			must(t, r.nodes[last].Close())
+			time.Sleep(1200 * time.Millisecond)
+			for i, n := range r.nodes[:last] {
+				m, _ := n.Member(netip.MustParseAddrPort(addr(last)))
+				equal(t, fmt.Sprintf("%d ignores refusals: gone at %d", ignoring, i), m.Gone() && m.State == Down, i != ignoring)
+			}
+			atMost(t, "until all know", r.until(last, []int{last}, isDownMember), 6*time.Second)
+		}, func(c *Config) { c.Protocol.IgnoreRefusals = c.Transport.LocalAddr().String() == addr(ignoring) })
 	}
 }
 
