@@ -101,7 +101,7 @@ const (
 	firstRecord = 512       // bytes of the body that share a record with the header
 	writeSize   = 128 << 10 // bytes that are collected for one write
 
-	minRead, maxRead = 4 << 10, 80 << 10 // bytes
+	minRead, maxRead = 512, 80 << 10 // bytes; a held stream keeps the first for good
 )
 
 // write sends a message that is in two parts. Nothing can be sent after the last one.
