@@ -22,7 +22,7 @@ func alone(b *testing.B, benchmark func()) {
 		return
 	}
 	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(b.Name()), "/", "$/^") + "$"
-	child := exec.CommandContext(b.Context(), os.Args[0], "-test.run=^$", "-test.bench="+pattern, "-test.benchtime=1x")
+	child := exec.CommandContext(b.Context(), os.Args[0], "-test.run=^$", "-test.bench="+pattern, "-test.benchtime=1x", "-test.short="+strconv.FormatBool(testing.Short()))
 	child.Env = append(os.Environ(), aloneVariable+"=1")
 	out, err := child.CombinedOutput()
 	metrics := metricsOf(b.Name(), string(out))

@@ -17,14 +17,11 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// crowdIdle is how long an idle cluster is measured.
-const crowdIdle = 10 * time.Second
-
 // BenchmarkCrowd starts members in one new process for each library and size. They all join the
 // first one at once over loopback. Ours have two tags. It reports the real time and processor time
-// until all know all names, and the cost of an idle member. Run it with -benchtime 1x.
+// until all know all names. Run it with -benchtime 1x.
 func BenchmarkCrowd(b *testing.B) {
-	run := func(library string, size int, start func(testing.TB, int) []member) {
+	run := func(library string, size int, start starter) {
 		b.Run(fmt.Sprint(library, "/", size), func(b *testing.B) {
 			alone(b, func() { benchCrowd(b, size, start) })
 		})
@@ -34,6 +31,17 @@ func BenchmarkCrowd(b *testing.B) {
 		run("selkie", size, selkieCrowd)
 	}
 }
+
+// BenchmarkIdle reports what one of 200 idle members costs, in one new process for each library: ten seconds
+// after all know each other, and five minutes later. They join one after another, because a mass join of
+// memberlist can overload a small machine for good. Run it with -benchtime 1x -timeout 30m.
+func BenchmarkIdle(b *testing.B) {
+	b.Run("memberlist", func(b *testing.B) { alone(b, func() { benchIdle(b, memberlistCrowd) }) })
+	b.Run("selkie", func(b *testing.B) { alone(b, func() { benchIdle(b, selkieCrowd) }) })
+}
+
+// A starter starts the members of one cluster, with a pause after each.
+type starter func(tb testing.TB, size int, pause time.Duration) []member
 
 // pass waits in real time, because the benchmark measures that.
 func pass(d time.Duration) { <-time.After(d) }
@@ -45,31 +53,15 @@ type member struct {
 	node  *selkie.Node // nil for memberlist
 }
 
-func benchCrowd(b *testing.B, size int, start func(testing.TB, int) []member) {
+func benchCrowd(b *testing.B, size int, start starter) {
 	for range b.N {
-		goroutines, heap := runtime.NumGoroutine(), heapInUse()
 		began, cpu := time.Now(), processorTime()
-		members := start(b, size)
-		for rest := members; len(rest) > 0; {
-			if rest[0].known() == size {
-				rest = rest[1:]
-				continue
-			}
-			if time.Since(began) > 2*time.Minute {
-				b.Fatal("not one view within two minutes")
-			}
-			pass(5 * time.Millisecond)
-		}
+		members := start(b, size, 0)
+		awaitAll(b, members)
 		b.ReportMetric(time.Since(began).Seconds(), "s/view")
 		b.ReportMetric((processorTime() - cpu).Seconds(), "cpu-s/view")
-		pass(10 * time.Second) // lets pending work finish
-		cpu = processorTime()
-		pass(crowdIdle)
-		idle := processorTime() - cpu
-		b.ReportMetric(float64(idle.Microseconds())/1000/float64(size)/crowdIdle.Seconds(), "idle-cpu-ms/node/s")
-		b.ReportMetric(float64(runtime.NumGoroutine()-goroutines)/float64(size), "goroutines/node")
-		b.ReportMetric(float64(heapInUse()-heap)/1024/float64(size), "KiB/node")
 		if members[0].node != nil {
+			pass(10 * time.Second) // lets pending work finish
 			reportNodes(b, members)
 		}
 		for _, m := range members {
@@ -77,6 +69,44 @@ func benchCrowd(b *testing.B, size int, start func(testing.TB, int) []member) {
 		}
 	}
 	b.ReportMetric(0, "ns/op")
+}
+
+func benchIdle(b *testing.B, start starter) {
+	const size, measured = 200, 20 * time.Second
+	goroutines, heap := runtime.NumGoroutine(), heapInUse()
+	members := start(b, size, 100*time.Millisecond)
+	awaitAll(b, members)
+	report := func(age string) {
+		cpu := processorTime()
+		pass(measured)
+		b.ReportMetric((processorTime()-cpu).Seconds()*1000/size/measured.Seconds(), age+"-cpu-ms/node/s")
+		b.ReportMetric(float64(heapInUse()-heap)/1024/size, age+"-KiB/node")
+	}
+	pass(10 * time.Second)
+	report("young")
+	b.ReportMetric(float64(runtime.NumGoroutine()-goroutines)/size, "goroutines/node")
+	if !testing.Short() {
+		pass(5 * time.Minute)
+		report("settled")
+	}
+	for _, m := range members {
+		m.stop()
+	}
+	b.ReportMetric(0, "ns/op")
+}
+
+// awaitAll returns when all members know each other.
+func awaitAll(b *testing.B, members []member) {
+	b.Helper()
+	began := time.Now()
+	for _, m := range members {
+		for m.known() < len(members) {
+			if time.Since(began) > 2*time.Minute {
+				b.Fatal("not one view within two minutes")
+			}
+			pass(5 * time.Millisecond)
+		}
+	}
 }
 
 // reportNodes reports how many datagrams a node sent for names, and how many suspicions were refuted.
@@ -99,7 +129,7 @@ func processorTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-func selkieCrowd(tb testing.TB, size int) []member {
+func selkieCrowd(tb testing.TB, size int, pause time.Duration) []member {
 	key := selkie.NewKey()
 	var members []member
 	var seeds []string
@@ -127,11 +157,12 @@ func selkieCrowd(tb testing.TB, size int) []member {
 			stop: func() { n.Close() },
 			node: n,
 		})
+		pass(pause)
 	}
 	return members
 }
 
-func memberlistCrowd(tb testing.TB, size int) []member {
+func memberlistCrowd(tb testing.TB, size int, pause time.Duration) []member {
 	var members []member
 	var seed string
 	for i := range size {
@@ -153,6 +184,7 @@ func memberlistCrowd(tb testing.TB, size int) []member {
 			known: list.NumMembers,
 			stop:  func() { _ = list.Shutdown() },
 		})
+		pass(pause)
 	}
 	return members
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/netns"
+	"github.com/selkie-go/selkie/swim"
 )
 
 // BenchmarkDetection measures how long it takes until every other member reports a
@@ -110,20 +111,22 @@ type clusters struct {
 	network   *netns.Network
 	members   map[string][]*life
 	libraries []string
-	grace     time.Duration // of selkie
+	protocol  swim.Config // of selkie
 }
 
 // waitLimit is the timeout of all waits.
 const waitLimit = time.Minute
 
-func newClusters(b *testing.B, size int) *clusters { return newClustersOf(b, size, 0, libraries...) }
+func newClusters(b *testing.B, size int) *clusters {
+	return newClustersOf(b, size, swim.Config{}, libraries...)
+}
 
-func newClustersOf(b *testing.B, size int, grace time.Duration, libraries ...string) *clusters {
+func newClustersOf(b *testing.B, size int, protocol swim.Config, libraries ...string) *clusters {
 	b.Helper()
 	if os.Getenv("SELKIE_REAL") == "" {
 		b.Skip("a busy machine spoils it: see BenchmarkDetection")
 	}
-	c := &clusters{network: netns.New(b, size), members: map[string][]*life{}, libraries: libraries, grace: grace}
+	c := &clusters{network: netns.New(b, size), members: map[string][]*life{}, libraries: libraries, protocol: protocol}
 	for _, name := range libraries {
 		c.members[name] = make([]*life, size)
 	}
@@ -146,7 +149,7 @@ func newClustersOf(b *testing.B, size int, grace time.Duration, libraries ...str
 func (c *clusters) started(tb testing.TB, i int) {
 	for _, name := range c.libraries {
 		l := &life{view: map[netip.Addr]bool{}, downs: map[netip.Addr]time.Time{}, gones: map[netip.Addr]time.Time{}, ended: make(chan struct{})}
-		if err := l.start(c.network.Ports[i], program{Library: name, Host: netns.Host(i), Seed: netns.Host(0), Grace: c.grace}); err != nil {
+		if err := l.start(c.network.Ports[i], program{Library: name, Host: netns.Host(i), Seed: netns.Host(0), Protocol: c.protocol}); err != nil {
 			tb.Fatal(err)
 		}
 		c.members[name][i] = l

@@ -43,7 +43,8 @@ type program struct {
 	Library string
 	Host    netip.Addr
 	Seed    netip.Addr
-	Grace   time.Duration // of selkie
+	// Protocol has the settings of selkie.
+	Protocol swim.Config
 }
 
 // A notice is the line that a program prints when a member is up, down, or proven gone.
@@ -90,7 +91,7 @@ func beSelkie(p program, say func(notice)) error {
 		Bind:     netip.AddrPortFrom(p.Host, selkiePort).String(),
 		Seeds:    []string{netip.AddrPortFrom(p.Seed, selkiePort).String()},
 		Keys:     []selkie.Key{{1}},
-		Protocol: swim.Config{RestartGrace: p.Grace},
+		Protocol: p.Protocol,
 	})
 	if err != nil {
 		return err
