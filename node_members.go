@@ -71,14 +71,19 @@ func (n *Node) Forget(id ID) error {
 // SetTags replaces our tags. The other members learn them within a second. An error wraps
 // [swim.ErrTooBig] if name and tags together are larger than [MaxMetadata]; then nothing has
 // changed. With [WireFoca], which has no metadata, it is errors.ErrUnsupported.
+//
+// It never undoes [Node.Offer] or [Node.Drain]. Once the program uses these, their tags are ignored
+// here, and so is the weight of 0 that comes with the tag of a drain. So tags can be read from
+// [Node.Self] and written back.
 func (n *Node) SetTags(tags map[string]string) error {
-	return n.shared.changeTags(func(map[string]string) map[string]string { return tags })
+	return n.shared.changeTags(func(t *ownTags) error {
+		t.replace(tags)
+		return nil
+	})
 }
 
-// SetTag sets one of our tags, and leaves the others. The errors are those of [Node.SetTags].
+// SetTag sets one of our tags, and leaves the others. The errors are those of [Node.SetTags], and
+// a key that it would ignore. A weight that is set during a drain counts from its end.
 func (n *Node) SetTag(key, value string) error {
-	return n.shared.changeTags(func(tags map[string]string) map[string]string {
-		tags[key] = value
-		return tags
-	})
+	return n.shared.changeTags(func(t *ownTags) error { return t.set(key, value) })
 }

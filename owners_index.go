@@ -2,7 +2,6 @@ package selkie
 
 import (
 	"slices"
-	"strconv"
 	"sync/atomic"
 )
 
@@ -33,7 +32,7 @@ func (c *ownerCache) of(v *view) *ownerIndex {
 		if len(known) > 0 && known[0].first == &page[0] { // a page that changes is copied
 			pages[i], known = known[0], known[1:]
 		} else {
-			pages[i] = indexPage(page, c.includes)
+			pages[i] = indexPage(page, c.includes, addressNumber)
 		}
 	}
 	x := newOwnerIndex(v, pages)
@@ -55,7 +54,7 @@ type zone []class
 // A class has the members of one zone and weight, in the order of their addresses.
 type class struct {
 	classKey
-	hashes []uint64 // of the addresses, after beginMix
+	hashes []uint64 // of the members, after beginMix
 	seats  []seat
 }
 
@@ -75,7 +74,10 @@ type indexedPage struct {
 	classes []class
 }
 
-func indexPage(page []Member, includes func(*Member) bool) indexedPage {
+func addressNumber(m *Member) uint64 { return m.ID.Addr().Number() }
+
+// indexPage indexes some members of a page. Keys follow the number of a member.
+func indexPage(page []Member, includes func(*Member) bool, numberOf func(*Member) uint64) indexedPage {
 	var classes []class
 	for i := range page {
 		m := &page[i]
@@ -88,7 +90,7 @@ func indexPage(page []Member, includes func(*Member) bool) indexedPage {
 			at, classes = len(classes), append(classes, class{classKey: key})
 		}
 		c := &classes[at]
-		c.hashes, c.seats = append(c.hashes, beginMix(mix(m.ID.Addr().Number()))), append(c.seats, seat(i))
+		c.hashes, c.seats = append(c.hashes, beginMix(mix(numberOf(m)))), append(c.seats, seat(i))
 	}
 	return indexedPage{&page[0], classes}
 }
@@ -96,10 +98,9 @@ func indexPage(page []Member, includes func(*Member) bool) indexedPage {
 func classOf(m *Member) classKey {
 	key := classKey{weight: 1}
 	key.zone, _ = m.Tag("zone")
-	if tag, ok := m.Tag("weight"); ok {
-		if w, err := strconv.Atoi(tag); err == nil && w >= 0 {
-			key.weight = float64(w)
-		}
+	if tag, ok := m.Tag(weightTag); ok {
+		w, _ := parseWeight(tag) // its owner is warned
+		key.weight = float64(w)
 	}
 	return key
 }

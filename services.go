@@ -1,0 +1,122 @@
+package selkie
+
+import (
+	"fmt"
+	"iter"
+	"net/netip"
+	"strings"
+
+	"github.com/selkie-go/selkie/internal/servicetag"
+)
+
+// A Service is something that a member offers to callers, such as an HTTP server. Services and drains travel in
+// the tags selkie.service.NAME and selkie.drained. docs/services.md is their guide.
+type Service struct {
+	// Name is one DNS label in lower case, of at most 62 bytes.
+	Name string
+	// Addr is where the service listens. An unspecified or missing IP stands for that of the member.
+	Addr netip.AddrPort
+	// Failure says why the service cannot take work, in at most 200 bytes. It is empty if it can.
+	Failure string
+}
+
+// An Endpoint is where one member offers a service.
+type Endpoint struct {
+	Member Member
+	Addr   netip.AddrPort
+}
+
+// Offer announces a service, or replaces the one with its name. Call it again whenever the failure changes: a call
+// that changes nothing sends nothing. When it returns nil, this node lists the service, and the others do within a
+// second. The errors are a bad name or address, and those of [Node.SetTags].
+func (n *Node) Offer(s Service) error {
+	if err := servicetag.CheckName(s.Name); err != nil {
+		return fmt.Errorf("selkie: %w", err)
+	}
+	if err := servicetag.CheckAddr(s.Addr); err != nil {
+		return fmt.Errorf("selkie: service %s: %w", s.Name, err)
+	}
+	return n.shared.changeTags(func(t *ownTags) error {
+		t.reserve()[servicetag.Prefix+s.Name] = servicetag.Format(s.Addr, s.Failure)
+		return nil
+	})
+}
+
+// Withdraw ends the offer of a service, if there is one. The errors are those of [Node.Offer].
+func (n *Node) Withdraw(name string) error {
+	if err := servicetag.CheckName(name); err != nil {
+		return fmt.Errorf("selkie: %w", err)
+	}
+	return n.shared.changeTags(func(t *ownTags) error {
+		delete(t.reserve(), servicetag.Prefix+name)
+		return nil
+	})
+}
+
+// Drain asks the others for no new work: this member is no [Endpoint] and owns no key until [Node.Resume]. It still
+// probes, holds maps and answers requests. The reason is cut to 200 bytes, and may be empty.
+//
+// Drain does not wait for the others, which learn of it within a second. To shut down without a failed request,
+// drain, wait a few seconds, stop the server, and then [Node.Leave]. The errors are those of [Node.SetTags].
+func (n *Node) Drain(reason string) error {
+	return n.shared.changeTags(func(t *ownTags) error {
+		t.drain(reason)
+		return nil
+	})
+}
+
+// Resume ends a drain, if there is one. The tag weight has the program's own value again. The errors are those of
+// [Node.SetTags].
+func (n *Node) Resume() error {
+	return n.shared.changeTags(func(t *ownTags) error {
+		delete(t.reserve(), servicetag.Drained)
+		return nil
+	})
+}
+
+// Endpoints returns where a service can take work, sorted by address, in a new slice. Those are the offers without
+// a failure of members that are alive or suspect, and neither drained nor [Member.Gone]. It takes no lock.
+// [Node.Watch] has an event for each change.
+func (n *Node) Endpoints(name string) []Endpoint {
+	return n.members.services.of(n.members.view()).endpoints(name)
+}
+
+// OwnersOf is [Node.Owners] among the active members that offer a service and are not drained. A failure moves no
+// keys. Keys follow the name of a member, so one that returns at a new address owns what it did before. Members
+// without a name, or with the same one, are told apart by their addresses. A suspect owns nothing once a younger
+// member with its name is alive.
+func (n *Node) OwnersOf(name, key string, count int) []Member {
+	return n.members.services.of(n.members.view()).owners(name, key, count)
+}
+
+// Services returns the services of the member sorted by name, also those that fail. Each address has an IP.
+// Malformed tags are skipped.
+func (m Member) Services() iter.Seq[Service] {
+	return func(yield func(Service) bool) {
+		for s, ok := range m.serviceTags() {
+			if ok && !yield(s) {
+				return
+			}
+		}
+	}
+}
+
+// serviceTags yields each tag of a service, and whether it is well-formed.
+func (m Member) serviceTags() iter.Seq2[Service, bool] {
+	return func(yield func(Service, bool) bool) {
+		for key, value := range m.Tags() {
+			if name, isService := strings.CutPrefix(key, servicetag.Prefix); isService {
+				at, failure, ok := servicetag.Parse(name, value, m.Addr().Addr())
+				if !yield(Service{name, at, failure}, ok) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Drained reports whether the member wants no new work, and why. See [Node.Drain].
+func (m Member) Drained() (reason string, ok bool) {
+	reason, ok = m.Tag(servicetag.Drained)
+	return servicetag.Cut(reason), ok
+}

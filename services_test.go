@@ -1,0 +1,312 @@
+package selkie
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+// web is a service at the address of its member.
+var web = Service{Name: "web", Addr: netip.AddrPortFrom(netip.Addr{}, 8080)}
+
+func wantEndpoints(t *testing.T, nodes []*Node, want string) {
+	t.Helper()
+	for _, n := range nodes {
+		var got []string
+		for _, e := range n.Endpoints("web") {
+			got = append(got, e.Addr.String())
+		}
+		equal(t, fmt.Sprint("endpoints at ", n.Self().Addr()), strings.Join(got, " "), want)
+	}
+}
+
+func wantTags(t *testing.T, n *Node, want string) {
+	t.Helper()
+	equal(t, "tags", fmt.Sprint(maps.Collect(n.Self().Tags())), "map["+want+"]")
+}
+
+// withNode runs a test with a node that is alone.
+func withNode(t *testing.T, test func(*testing.T, *Node), configure ...func(*Config)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) { test(t, start(t, mem.NewNetwork(), addr(0), configure...)) })
+}
+
+func tagging(tags map[string]string) func(*Config) { return func(c *Config) { c.Tags = tags } }
+
+func TestEndpointsFollowOffersFailuresAndDrains(t *testing.T) {
+	inRack(t, 3, func(t *testing.T, r *rack) {
+		a, b := r.nodes[0], r.nodes[1]
+		for _, step := range []struct {
+			do   func() error
+			want string
+		}{
+			{func() error { return b.Offer(web) }, "10.0.0.2:8080"},
+			{func() error { return a.Offer(Service{"web", netip.MustParseAddrPort("10.9.0.1:80"), ""}) }, "10.0.0.2:8080 10.9.0.1:80"},
+			{func() error { return a.Offer(Service{"web", web.Addr, "status 503"}) }, "10.0.0.2:8080"},
+			{func() error { return a.Offer(web) }, "10.0.0.1:8080 10.0.0.2:8080"},
+			{func() error { return b.Drain("") }, "10.0.0.1:8080"},
+			{func() error { return a.Withdraw("web") }, ""},
+			{b.Resume, "10.0.0.2:8080"},
+			{func() error { return b.Leave(t.Context()) }, ""},
+		} {
+			must(t, step.do())
+			time.Sleep(time.Second)
+			wantEndpoints(t, []*Node{a, r.nodes[2]}, step.want)
+		}
+		equal(t, "events", r.seen[2].kinds(addr(1)), "updated updated updated left")
+	})
+}
+
+func TestKilledMemberIsNoEndpointBeforeItsVerdict(t *testing.T) {
+	inRack(t, 6, func(t *testing.T, r *rack) {
+		must(t, r.nodes[5].Offer(web))
+		time.Sleep(time.Second)
+		must(t, r.nodes[5].Close())
+		time.Sleep(100 * time.Millisecond)
+		wantEndpoints(t, r.nodes[:5], "")
+		for _, n := range r.nodes[:5] {
+			wantState(t, n, addr(5), Suspect)
+			equal(t, "owners, which stay for the grace", len(n.OwnersOf("web", "key", 1)), 1)
+		}
+	})
+}
+
+func TestCallThatChangesNothingSendsNothing(t *testing.T) {
+	withNode(t, func(t *testing.T, n *Node) {
+		version := func() (v uint64) {
+			in(t, n, func() { v = n.core.Self().Metadata })
+			return v
+		}
+		must(t, errors.Join(n.Resume(), n.Withdraw("web")))
+		equal(t, "version", version(), 0)
+		for range 3 {
+			must(t, errors.Join(n.Offer(web), n.Drain("deploy")))
+		}
+		equal(t, "version", version(), 2)
+	})
+}
+
+func TestBadOffersChangeNothing(t *testing.T) {
+	withNode(t, func(t *testing.T, n *Node) {
+		for want, s := range map[string]Service{
+			`"Web" is no name`: {Name: "Web", Addr: web.Addr},
+			"web: the port":    {Name: "web"},
+			"has a zone":       {Name: "web", Addr: netip.MustParseAddrPort("[fe80::1%eth0]:80")},
+		} {
+			if err := n.Offer(s); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("%v: %v", s, err)
+			}
+		}
+		equal(t, "a bad name is withdrawn", n.Withdraw("Web") == nil, false)
+		must(t, n.SetTag("a", strings.Repeat("x", MaxMetadata-20)))
+		wantError(t, "Offer", n.Offer(web), swim.ErrTooBig)
+		wantError(t, "Drain", n.Drain("deploy"), swim.ErrTooBig)
+		must(t, n.SetTags(nil))
+		wantTags(t, n, "")
+
+		must(t, n.Drain(""))
+		wantError(t, "a weight that Resume could not publish", n.SetTag("weight", strings.Repeat("0", MaxMetadata)), swim.ErrTooBig)
+		must(t, errors.Join(n.Resume(), n.Close()))
+		wantError(t, "Resume", n.Resume(), ErrClosed)
+	})
+	withNode(t, func(t *testing.T, n *Node) {
+		wantError(t, "Drain", n.Drain(""), errors.ErrUnsupported)
+	}, func(c *Config) { c.Wire = WireFoca })
+}
+
+func TestReasonsAreCut(t *testing.T) {
+	withNode(t, func(t *testing.T, n *Node) {
+		long := strings.Repeat("€", 100)
+		must(t, errors.Join(n.Offer(Service{"web", web.Addr, long}), n.Drain(long)))
+		reason, _ := n.Self().Drained()
+		equal(t, "reason", reason, long[:198])
+		equal(t, "services", slices.Collect(n.Self().Services()), []Service{{"web", netip.MustParseAddrPort("10.0.0.1:8080"), long[:198]}})
+	})
+}
+
+func TestTagsOfTheProgramAndOfDrainsDoNotUndoEachOther(t *testing.T) {
+	const offer = "selkie.service.web:0.0.0.0:8080"
+	withNode(t, func(t *testing.T, n *Node) {
+		wantTags(t, n, "selkie.drained:warming up weight:0")
+		must(t, n.Offer(web))
+		read := maps.Collect(n.Self().Tags())
+		read["role"] = "db"
+		must(t, errors.Join(n.SetTags(read), n.Resume()))
+		wantTags(t, n, "role:db "+offer+" weight:3")
+		must(t, errors.Join(n.Withdraw("web"), n.SetTags(read)))
+		wantTags(t, n, "role:db weight:3")
+
+		must(t, errors.Join(n.Offer(web), n.Drain("deploy"), n.SetTags(nil), n.ReloadKeys(keyA, keyB)))
+		wantTags(t, n, "selkie.drained:deploy "+offer+" weight:0")
+		must(t, errors.Join(n.SetTags(maps.Collect(n.Self().Tags())), n.Resume()))
+		wantTags(t, n, offer)
+
+		must(t, errors.Join(n.Drain(""), n.SetTag("weight", "0"), n.Resume()))
+		wantTags(t, n, offer+" weight:0")
+		equal(t, "a drain is set as a tag", n.SetTag("selkie.drained", "") == nil, false)
+	}, tagging(map[string]string{"weight": "3"}), withKeys(keyA), func(c *Config) { c.Drained = "warming up" })
+}
+
+func TestTagsThatAProgramHasSetByHandAreTakenOver(t *testing.T) {
+	withNode(t, func(t *testing.T, n *Node) {
+		must(t, n.SetTag("selkie.service.db", "0.0.0.0:1"))
+		wantTags(t, n, "selkie.drained:old selkie.service.db:0.0.0.0:1")
+		must(t, n.Resume())
+		wantTags(t, n, "selkie.service.db:0.0.0.0:1")
+		must(t, n.Withdraw("db"))
+		wantTags(t, n, "")
+	}, tagging(map[string]string{"selkie.drained": "old"}))
+}
+
+func TestMalformedServicesOfOthersAreSkippedAndCounted(t *testing.T) {
+	inRack(t, 2, func(t *testing.T, r *rack) {
+		must(t, r.nodes[1].SetTags(map[string]string{
+			"selkie.service.": "0.0.0.0:1", "selkie.service.DB": "0.0.0.0:1", "selkie.service.db": "port 1", "selkie.service.web": "[::]:8080",
+		}))
+		time.Sleep(time.Minute)
+		wantEndpoints(t, r.nodes, "10.0.0.2:8080")
+		equal(t, "endpoints of db", len(r.nodes[0].Endpoints("db")), 0)
+		equal(t, "count", r.nodes[0].Stats().BadServices, 3)
+	})
+}
+
+func TestWeightThatIsNoWholeNumberIsWarnedOfOnce(t *testing.T) {
+	var log *logBook
+	withNode(t, func(t *testing.T, n *Node) {
+		for _, tag := range [][2]string{{"role", "db"}, {"weight", "2"}, {"weight", "-1"}, {"weight", ""}} {
+			must(t, n.SetTag(tag[0], tag[1]))
+		}
+		must(t, n.Close())
+		log.want(t, "weight=1.5", "weight=-1", `weight=""`)
+	}, tagging(map[string]string{"weight": "1.5"}), func(c *Config) { log = logOf(&c.Log, slog.LevelWarn) })
+}
+
+// pod returns a member that offers web.
+func pod(tb testing.TB, name string, at int, generation uint64, tags ...string) Member {
+	tb.Helper()
+	id, err := swim.NewID(netip.MustParseAddrPort(addr(at)), generation)
+	must(tb, err)
+	all := map[string]string{"selkie.service.web": "0.0.0.0:8080"}
+	for pair := range slices.Chunk(tags, 2) {
+		all[pair[0]] = pair[1]
+	}
+	return Member{ID: id, metadata: newMetadata(name, nil, all)}
+}
+
+func viewOfPods(members ...Member) *view {
+	d := (&view{}).edit()
+	for _, m := range members {
+		d.set(m)
+	}
+	return d.done()
+}
+
+// namesOfOwners returns the first two owners of many keys.
+func namesOfOwners(members ...Member) (all []string) {
+	x := newServiceIndex(viewOfPods(members...))
+	for key := range 2000 {
+		for _, m := range x.owners("web", fmt.Sprint(key), 2) {
+			all = append(all, m.Name())
+		}
+	}
+	return all
+}
+
+func TestKeysOfAServiceFollowTheNamesOfItsMembers(t *testing.T) {
+	var pods []Member
+	for i := range 40 {
+		pods = append(pods, pod(t, fmt.Sprint("pod-", i), i, 1, "zone", fmt.Sprint(i%3), "weight", fmt.Sprint(1+i%2)))
+	}
+	want, others := namesOfOwners(pods...), slices.Clip(pods[1:])
+	equal(t, "members with keys", len(slices.Compact(slices.Sorted(slices.Values(want)))), len(pods))
+	moved, suspect, down, agent := pod(t, "pod-0", 99, 2, "zone", "0"), pods[0], pods[0], pod(t, "agent", 50, 1)
+	suspect.State, down.State, agent.metadata = Suspect, Down, newMetadata("agent", nil, nil)
+	for what, more := range map[string][]Member{
+		"it is a suspect":               {suspect},
+		"it has moved":                  {moved},
+		"its predecessor is a suspect":  {moved, suspect},
+		"its predecessor is down":       {moved, down},
+		"its predecessor is drained":    {moved, pod(t, "pod-0", 0, 1, "selkie.drained", "")},
+		"it fails":                      {pod(t, "pod-0", 0, 1, "zone", "0", "selkie.service.web", "0.0.0.0:8080 refused")},
+		"a member offers nothing":       {pods[0], agent},
+		"a member has a weight of zero": {pods[0], pod(t, "spare", 50, 1, "weight", "0")},
+	} {
+		equal(t, "the owners are the same if "+what, slices.Equal(namesOfOwners(append(others, more...)...), want), true)
+	}
+}
+
+func TestNamesakesAndNamelessMembersShareTheKeysOfAService(t *testing.T) {
+	for _, name := range []string{"", "same"} {
+		v := viewOfPods(pod(t, name, 0, 1), pod(t, name, 1, 2), pod(t, name, 2, 3))
+		x := newServiceIndex(v)
+		for key := range 100 {
+			equal(t, "owners", x.owners("web", fmt.Sprint(key), 2), v.owners(fmt.Sprint(key), 2))
+		}
+	}
+}
+
+func TestDrainedMemberOwnsNoKeys(t *testing.T) {
+	inRack(t, 2, func(t *testing.T, r *rack) {
+		must(t, errors.Join(r.nodes[0].Offer(web), r.nodes[1].Offer(web), r.nodes[1].Drain("")))
+		time.Sleep(time.Second)
+		for _, n := range r.nodes {
+			for _, owners := range [][]Member{n.Owners("key", 2), n.OwnersOf("web", "key", 2)} {
+				equal(t, "owners", fmt.Sprint(owners), "["+addr(0)+" alive]")
+			}
+			equal(t, "owners of nothing", len(n.OwnersOf("db", "key", 2)), 0)
+		}
+	})
+}
+
+func TestFigureOfADrain(t *testing.T) {
+	onLAN(t, scaled(30, 100), func(t *testing.T, network *mem.Network, nodes []*Node) {
+		for percent, limit := range map[int]time.Duration{0: time.Second / 2, 10: 2 * time.Second} {
+			network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return rand.IntN(100) < percent } })
+			var times []time.Duration
+			for _, n := range nodes[:scaled(2, 30)] {
+				must(t, n.Drain("deploy"))
+				times = append(times, timeUntil(nodes, 0, func(other *Node) bool {
+					m, _ := other.Member(n.Self().Addr())
+					_, isDrained := m.Drained()
+					return isDrained
+				}))
+				must(t, n.Resume())
+				time.Sleep(5 * time.Second)
+			}
+			slices.Sort(times)
+			t.Logf("the median at %d %% loss: %v", percent, times[len(times)/2])
+			atMost(t, fmt.Sprintf("the worst trial at %d %% loss", percent), slices.Max(times), limit)
+		}
+	}, named("member"))
+}
+
+// BenchmarkEndpoints measures a service that all of 1,000 members offer.
+func BenchmarkEndpoints(b *testing.B) {
+	var pods []Member
+	for i := range 1000 {
+		pods = append(pods, pod(b, fmt.Sprint("pod-", i), i, 1, "zone", "a"))
+	}
+	v := viewOfPods(pods...)
+	b.Run("steady", func(b *testing.B) {
+		var cache serviceCache
+		for b.Loop() {
+			cache.of(v).endpoints("web")
+		}
+	})
+	b.Run("after a change", func(b *testing.B) {
+		for b.Loop() {
+			newServiceIndex(v).endpoints("web")
+		}
+	})
+}
