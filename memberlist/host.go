@@ -3,6 +3,8 @@ package memberlist
 import (
 	"bytes"
 	"errors"
+	"maps"
+	"slices"
 	"syscall"
 	"time"
 
@@ -13,12 +15,14 @@ import (
 // These methods make a Memberlist the [host] of its bridge. They run under its lock.
 
 func (m *Memberlist) send(to target, content []byte) {
-	done := func(error) {}
-	if !m.bridge.self.isActive() && bytes.Contains(content, m.bridge.self.goodbye()) {
-		m.goodbyes.begin()
-		done = m.goodbyes.end
+	var followers []*writes
+	switch self := &m.bridge.self; {
+	case !self.isActive() && bytes.Contains(content, self.goodbye()):
+		followers = append(followers, m.goodbyes)
+	case len(m.updating) > 0 && bytes.Contains(content, self.alive):
+		followers = slices.Collect(maps.Keys(m.updating))
 	}
-	m.outbox.send(m.ctx, to, content, done)
+	m.outbox.send(m.ctx, to, content, follow(followers))
 }
 
 func (m *Memberlist) isBehind() bool { return m.outbox.queued[gossipTraffic].Load() > 0 }

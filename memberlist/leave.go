@@ -3,8 +3,7 @@ package memberlist
 import (
 	"context"
 	"errors"
-	"sync"
-	"sync/atomic"
+	"math"
 	"time"
 
 	"github.com/selkie-go/selkie/mlwire"
@@ -14,7 +13,9 @@ import (
 // Leave tells the cluster that this member leaves. It returns when IndirectChecks members have acked
 // that, or after four rounds of gossip, but not before the transport has taken a goodbye or nobody is left
 // to tell. If a timeout that is not 0 ends before, it returns an error, unless a goodbye was written and two rounds
-// are over. With 0 it returns one if all writes fail.
+// are over, or as many were written as by hashicorp/memberlist before it returns. With 0 it returns one if all
+// writes fail.
+//
 // Until Shutdown the member still answers, merges updates and sends broadcasts. Leave may be called again.
 func (m *Memberlist) Leave(timeout time.Duration) error {
 	ctx, cancel := m.within(timeout, "leave")
@@ -25,7 +26,7 @@ func (m *Memberlist) Leave(timeout time.Duration) error {
 	}
 	if err := await(ctx, m.bridge.self.left); err != nil {
 		// An original waits for no ack, and is done after two rounds of gossip.
-		isSpread := timeout >= 2*m.config.GossipInterval || m.goodbyes.taken.Load() >= int64(transmissions(m.config.RetransmitMult, others+1))
+		isSpread := timeout >= 2*m.config.GossipInterval || m.goodbyes.taken.Load() >= m.config.enoughWrites(others+1)
 		if m.ctx.Err() == nil && isSpread && isClosed(m.goodbyes.written) {
 			return nil
 		}
@@ -68,38 +69,17 @@ func (m *Memberlist) awaitGoodbye(ctx context.Context, mayRepeat bool) error {
 	}
 }
 
-// finishGoodbyes waits for the goodbyes that a slow transport still has, since the first may have gone to a dead
+// finishGoodbyes waits until a slow transport has taken enough goodbyes, since the first may have gone to a dead
 // member. Their receivers were chosen among some others. If these leave too, or will not gossip, it then tells more.
 func (m *Memberlist) finishGoodbyes(ctx context.Context, others int) {
 	if m.NumMembers() == 0 {
 		return
 	}
-	select {
-	case <-m.goodbyes.settled():
-	case <-ctx.Done():
-	case <-time.After(m.config.patience()):
-	}
+	m.goodbyes.await(ctx, m.config.patience(), m.config.enoughWrites(others+1))
 	if (m.NumMembers() < others || !m.config.gossips()) && ctx.Err() == nil {
-		m.awaitSettled(ctx)
+		m.goodbyes.await(ctx, m.config.patience(), math.MaxInt64)
 		m.sayGoodbye(m.nextInTurn(max(m.config.GossipNodes, transmissions(m.config.RetransmitMult, others+1), 1)))
-		m.awaitSettled(ctx)
-	}
-}
-
-// awaitSettled returns when no goodbye is on its way to the transport, or that stops taking them.
-func (m *Memberlist) awaitSettled(ctx context.Context) {
-	for settled := m.goodbyes.settled(); ; {
-		before := m.goodbyes.taken.Load()
-		select {
-		case <-settled:
-			return
-		case <-ctx.Done():
-			return
-		case <-time.After(m.config.patience()):
-			if m.goodbyes.taken.Load() == before {
-				return
-			}
-		}
+		m.goodbyes.await(ctx, m.config.patience(), math.MaxInt64)
 	}
 }
 
@@ -127,42 +107,3 @@ func (b *bridge) goodbyes() []byte {
 
 // goodbye returns the message which says that the peer left.
 func (p *peer) goodbye() []byte { return p.accusation(mlwire.Dead, p.Name) }
-
-// goodbyes follows the datagrams which say that we left.
-type goodbyes struct {
-	written chan struct{} // closed when the transport has taken one
-	taken   atomic.Int64  // how many it has
-
-	mu      sync.Mutex
-	pending int
-	none    chan struct{} // closed when pending is 0 again
-}
-
-func (g *goodbyes) begin() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.pending++; g.pending == 1 {
-		g.none = make(chan struct{})
-	}
-}
-
-func (g *goodbyes) end(err error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if err == nil && g.taken.Add(1) == 1 {
-		close(g.written)
-	}
-	if g.pending--; g.pending == 0 {
-		close(g.none)
-	}
-}
-
-// settled returns a channel that is closed when none is on its way to the transport.
-func (g *goodbyes) settled() <-chan struct{} {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.pending == 0 {
-		return closedChannel()
-	}
-	return g.none
-}

@@ -24,12 +24,7 @@ func TestLeaveReturnsNilOnlyIfAGoodbyeWasWritten(t *testing.T) {
 		inWorld(t, func(t *testing.T, w *world) {
 			var fails atomic.Bool
 			a := w.start(0, overTCP)
-			b := w.join(w.start(1, overTCP, gated(func(string) error {
-				if fails.Load() {
-					return errors.New("no")
-				}
-				return nil
-			})), a)
+			b := w.join(w.start(1, overTCP, failing(&fails)), a)
 			fails.Store(c.failing > 0)
 			time.AfterFunc(c.failing, func() { fails.Store(false) })
 			b.link.slowWrites(c.cost)
@@ -102,4 +97,19 @@ func TestLeaveSucceedsOnceTheGoodbyeWasWrittenAsOftenAsByAnOriginal(t *testing.T
 			t.Error(err)
 		}
 	})
+}
+
+// The core queues a dozen goodbyes while it waits for acks.
+func TestCallsOnASlowTransportWaitForNoMoreWritesThanAnOriginal(t *testing.T) {
+	const cost = 300 * time.Millisecond
+	for name, call := range map[string]func(*Memberlist, time.Duration) error{"Leave": (*Memberlist).Leave, "UpdateNode": (*Memberlist).UpdateNode} {
+		inWorld(t, func(t *testing.T, w *world) {
+			m := w.cluster(6, overTCP, func(m *machine) { m.link.slowWrites(cost) })[0]
+			time.Sleep(time.Minute)
+			var err error
+			if took := timed(func() { err = call(m.Memberlist, time.Minute) }); err != nil || took >= 4*cost {
+				t.Errorf("%s: %v after %v", name, err, took)
+			}
+		})
+	}
 }

@@ -27,7 +27,7 @@ type Memberlist struct {
 	updates     group        // calls of NodeMeta
 	undelivered atomic.Int64 // see maxUndelivered
 	outbox      outbox
-	goodbyes    goodbyes
+	goodbyes    *writes
 	warnings    warnings
 
 	ctx      context.Context // ends with Shutdown
@@ -35,12 +35,13 @@ type Memberlist struct {
 
 	// mu guards the fields below. Nothing that may block runs under it: no delegate,
 	// log or stream.
-	mu      sync.Mutex
-	bridge  *bridge
-	network network
-	timer   *time.Timer                     // for the next event of the core
-	acks    map[uint32]chan struct{}        // that Ping waits for
-	metas   struct{ asked, applied uint64 } // counts the calls of NodeMeta, so that the latest wins
+	mu       sync.Mutex
+	bridge   *bridge
+	network  network
+	timer    *time.Timer                     // for the next event of the core
+	acks     map[uint32]chan struct{}        // that Ping waits for
+	metas    struct{ asked, applied uint64 } // counts the calls of NodeMeta, so that the latest wins
+	updating map[*writes]bool                // of our alive message, for each UpdateNode that waits
 }
 
 var errShutDown = errors.New("memberlist is shut down")
@@ -54,7 +55,7 @@ func Create(conf *Config) (*Memberlist, error) {
 	m := &Memberlist{
 		config: conf, log: newLogger(conf), notifier: notifier{config: conf, active: map[string]*Node{}},
 		errands: make(group, maxStreams), repairs: make(group, 2), acks: map[uint32]chan struct{}{},
-		merges: make(group, maxStreams), updates: make(group, maxStreams), goodbyes: goodbyes{written: make(chan struct{})},
+		merges: make(group, maxStreams), updates: make(group, maxStreams), goodbyes: newWrites(), updating: map[*writes]bool{},
 	}
 	m.network = network{config: conf, transport: conf.Transport, log: m.log}
 	m.outbox = outbox{network: &m.network, writing: map[lane]int{}, postponed: map[lane][]func(){}}
@@ -204,72 +205,6 @@ func (m *Memberlist) stats() swim.Stats {
 
 // ProtocolVersion returns the version that this member speaks.
 func (m *Memberlist) ProtocolVersion() uint8 { return m.config.ProtocolVersion }
-
-// UpdateNode asks [Delegate.NodeMeta] again, and returns when the result was gossiped. After a timeout
-// that is not 0 it returns an error, and gossip goes on.
-func (m *Memberlist) UpdateNode(timeout time.Duration) error {
-	ctx, cancel := m.within(timeout, "update")
-	defer cancel()
-	var (
-		told <-chan struct{}
-		err  error
-	)
-	asked := make(chan struct{})
-	ask := func() {
-		defer close(asked)
-		told, err = m.renewMeta()
-	}
-	if !m.updates.try(ask) { // however short the timeout is
-		m.updates.run(ctx, ask)
-	}
-	if late := await(ctx, asked); late != nil {
-		return late
-	}
-	if err == nil && told != nil {
-		if deadline, ok := ctx.Deadline(); ok {
-			defer time.AfterFunc(time.Until(deadline)/2, m.hurry).Stop()
-		}
-		err = await(ctx, told)
-	}
-	if err == nil {
-		m.notifier.events.wait(ctx)
-	}
-	return err
-}
-
-// hurry sends our alive message to as many members as it has transmissions left, unless the transport is the
-// reason that it has any.
-func (m *Memberlist) hurry() {
-	s := m.selectNodes()
-	m.step(func() {
-		self := &m.bridge.self
-		if self.told == nil || m.isBehind() {
-			return
-		}
-		for _, p := range m.bridge.draw(s, self.pending, swim.State.Active) {
-			m.send(p.target, self.alive)
-			self.noteSent()
-		}
-	})
-}
-
-// renewMeta asks the delegate. The channel is closed when the result was gossiped, or nil if it is.
-func (m *Memberlist) renewMeta() (told <-chan struct{}, err error) {
-	var call uint64
-	if !m.step(func() { m.metas.asked++; call = m.metas.asked }) {
-		return nil, errShutDown
-	}
-	meta, err := m.ownMeta()
-	if err != nil {
-		return nil, err
-	}
-	m.step(func() {
-		if told = m.bridge.self.told; call > m.metas.applied {
-			m.metas.applied, told = call, m.bridge.setMeta(meta)
-		}
-	})
-	return told, nil
-}
 
 // within returns a context that ends with Shutdown, or after a timeout that is not 0.
 func (m *Memberlist) within(timeout time.Duration, what string) (context.Context, context.CancelFunc) {

@@ -21,7 +21,7 @@ type self struct {
 
 // noteSent counts a packet with our alive message.
 func (s *self) noteSent() {
-	if s.pending--; s.pending == 0 {
+	if s.pending = max(s.pending-1, 0); s.pending == 0 {
 		s.release()
 	}
 }
@@ -50,12 +50,17 @@ func (b *bridge) announce() {
 		return
 	}
 	b.self.among = b.core.NumActive() + 1
-	b.self.pending = clamp(transmissions(b.config.RetransmitMult, b.core.NumActive()+1), 1, swim.MaxTransmissions)
+	b.self.pending = b.ownTransmissions()
 	if b.self.told == nil && b.core.NumActive() > 0 {
 		b.self.told = make(chan struct{})
 	}
 	b.core.SetMetadata(b.core.Self().Metadata+1, b.out) // the core gossips because its header is new
 	b.flush()
+}
+
+// ownTransmissions returns how many packets carry a new alive message of ours.
+func (b *bridge) ownTransmissions() int {
+	return clamp(transmissions(b.config.RetransmitMult, b.core.NumActive()+1), 1, swim.MaxTransmissions)
 }
 
 func (b *bridge) hasJustJoined() bool {
