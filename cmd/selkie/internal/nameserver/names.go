@@ -1,0 +1,78 @@
+package nameserver
+
+import (
+	"encoding/hex"
+	"fmt"
+	"net/netip"
+	"regexp"
+	"strings"
+
+	"github.com/selkie-go/selkie/internal/servicetag"
+)
+
+// maxDomain leaves room for the longest name below the domain, which is that of an SRV question.
+const maxDomain = 253 - len("_._tcp.") - servicetag.MaxName
+
+var domainForm = regexp.MustCompile(`^([a-zA-Z0-9]([a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?\.)+$`)
+
+// CheckDomain returns an error unless a server can answer for a domain. Case and a final dot do not matter.
+func CheckDomain(domain string) error {
+	if bare := strings.TrimSuffix(domain, "."); len(bare) > maxDomain || !domainForm.MatchString(bare+".") {
+		return fmt.Errorf("%q is no domain such as selkie.internal: use letters, digits, inner hyphens and dots, at most %d", domain, maxDomain)
+	}
+	return nil
+}
+
+// A form is what kind of name a question has.
+type form uint8
+
+const (
+	formNone    form = iota // there can be no such name
+	formApex                // the domain itself
+	formEmpty               // _tcp, which only has names below it
+	formService             // web
+	formPorts               // _web._tcp
+	formHost                // 10-0-0-7.addr
+)
+
+// A name is a question's name within the domain.
+type name struct {
+	form    form
+	service string
+	host    netip.Addr
+}
+
+// parseName reads the labels before the domain, in lower case.
+func parseName(labels string) name {
+	switch first, rest, _ := strings.Cut(labels, "."); {
+	case labels == "":
+		return name{form: formApex}
+	case labels == "_tcp":
+		return name{form: formEmpty}
+	case rest == "" && servicetag.CheckName(first) == nil:
+		return name{form: formService, service: first}
+	case rest == "_tcp" && strings.HasPrefix(first, "_") && servicetag.CheckName(first[1:]) == nil:
+		return name{form: formPorts, service: first[1:]}
+	case rest == "addr":
+		if host, ok := parseHost(first); ok {
+			return name{form: formHost, host: host}
+		}
+	}
+	return name{}
+}
+
+// hostLabel returns the label for an IP: 10-0-0-7, or 32 hex digits.
+func hostLabel(ip netip.Addr) string {
+	if ip.Is4() {
+		return strings.ReplaceAll(ip.String(), ".", "-")
+	}
+	return hex.EncodeToString(ip.AsSlice())
+}
+
+func parseHost(label string) (netip.Addr, bool) {
+	if b, err := hex.DecodeString(label); err == nil && len(b) == 16 {
+		return netip.AddrFromSlice(b)
+	}
+	ip, err := netip.ParseAddr(strings.ReplaceAll(label, "-", "."))
+	return ip, err == nil && ip.Is4()
+}

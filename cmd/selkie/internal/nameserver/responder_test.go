@@ -1,0 +1,246 @@
+package nameserver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+func must(tb testing.TB, err error) {
+	tb.Helper()
+	if err != nil {
+		tb.Fatal(err)
+	}
+}
+
+// A crowd is a ready node whose members all offer web. The first three also offer db.
+type crowd []selkie.Member
+
+func newCrowd(tb testing.TB, size int) crowd {
+	tb.Helper()
+	c := make(crowd, size)
+	for i := range c {
+		db := ""
+		if i < 3 {
+			db = `"selkie.service.db":"0.0.0.0:5432",`
+		}
+		must(tb, c[i].UnmarshalJSON(fmt.Appendf(nil, `{"addr":"10.0.%d.%d:7946","state":"alive","tags":{%s"selkie.service.web":"0.0.0.0:80"}}`, i/250, 1+i%250, db)))
+	}
+	return c
+}
+
+func (c crowd) Members() iter.Seq[selkie.Member] { return slices.Values(c) }
+func (c crowd) Ready() error                     { return nil }
+
+func (c crowd) Watch(context.Context) iter.Seq[selkie.Event] { return func(func(selkie.Event) bool) {} }
+
+func (c crowd) Endpoints(name string) (all []selkie.Endpoint) {
+	for _, m := range c {
+		for s := range m.Services() {
+			if s.Name == name {
+				all = append(all, selkie.Endpoint{Member: m, Addr: s.Addr})
+			}
+		}
+	}
+	return all
+}
+
+func question(name string, kind uint16) *dns.Msg { return new(dns.Msg).SetQuestion(name, kind) }
+
+// summary returns the code of an answer as it travels, and the data of its records in sorted order.
+func summary(tb testing.TB, m *dns.Msg) string {
+	tb.Helper()
+	packed, err := m.Pack()
+	must(tb, err)
+	must(tb, m.Unpack(packed))
+	var records []string
+	for _, rr := range slices.Concat(m.Answer, m.Ns, m.Extra) {
+		text := strings.TrimPrefix(rr.String(), rr.Header().String())
+		if soa, ok := rr.(*dns.SOA); ok && soa.Minttl == 1 {
+			text = "SOA"
+		}
+		if records = append(records, text); rr.Header().Ttl != 1 {
+			tb.Errorf("the TTL of %v", rr)
+		}
+	}
+	slices.Sort(records)
+	return dns.RcodeToString[m.Rcode] + fmt.Sprint(records)
+}
+
+// inCluster runs a test with four nodes, and a responder for the first.
+func inCluster(t *testing.T, test func(*testing.T, *mem.Network, []*selkie.Node, *responder)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		network, nodes := mem.NewNetwork(), make([]*selkie.Node, 4)
+		for i := range nodes {
+			conn, err := network.Listen(netip.MustParseAddrPort(fmt.Sprintf("10.0.0.%d:7946", i+1)))
+			must(t, err)
+			nodes[i], err = selkie.Start(t.Context(), selkie.Config{Transport: conn, Seeds: []string{"10.0.0.1"}})
+			must(t, err)
+			t.Cleanup(func() { must(t, nodes[i].Close()) })
+		}
+		known := &directory{node: nodes[0]}
+		go known.follow(t.Context())
+		wait(10 * time.Second)
+		test(t, network, nodes, newResponder("Selkie.Internal", known))
+	})
+}
+
+// wait passes virtual time.
+func wait(d time.Duration) { <-time.After(d) }
+
+func offer(n *selkie.Node, name, at, failure string) error {
+	return n.Offer(selkie.Service{Name: name, Addr: netip.MustParseAddrPort(at), Failure: failure})
+}
+
+func TestAnswers(t *testing.T) {
+	inCluster(t, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node, r *responder) {
+		const v6, nothing, never = "fd000000000000000000000000000007.addr.selkie.internal.", "NOERROR[SOA]", "NXDOMAIN[SOA]"
+		must(t, errors.Join(
+			offer(nodes[0], "web", "0.0.0.0:80", ""), offer(nodes[1], "web", "10.0.0.1:81", ""), offer(nodes[2], "web", "[fd00::7]:82", ""),
+			offer(nodes[0], "db", "10.0.0.9:1", ""), offer(nodes[1], "db", "10.0.0.9:1", ""), offer(nodes[2], "db", "0.0.0.0:1", "refused"),
+		))
+		wait(time.Second)
+		for asked, want := range map[string]string{
+			"A web.selkie.internal.":    "NOERROR[10.0.0.1]",
+			"A WeB.SELKIE.internal.":    "NOERROR[10.0.0.1]",
+			"ANY web.selkie.internal.":  "NOERROR[10.0.0.1]",
+			"AAAA web.selkie.internal.": "NOERROR[fd00::7]",
+			"SRV _web._tcp.selkie.internal.": "NOERROR[1 1 80 10-0-0-1.addr.selkie.internal. 1 1 81 10-0-0-1.addr.selkie.internal. 1 1 82 " +
+				v6 + " 10.0.0.1 fd00::7]",
+			"SRV _db._tcp.selkie.internal.":    "NOERROR[1 1 1 10-0-0-9.addr.selkie.internal. 10.0.0.9]",
+			"A 10-0-0-3.addr.selkie.internal.": "NOERROR[10.0.0.3]",
+			"AAAA " + v6:                       "NOERROR[fd00::7]",
+			"SOA selkie.internal.":             "NOERROR[SOA]",
+
+			"A " + v6: nothing, "A 10-0-0-2.addr.selkie.internal.": nothing, "AAAA db.selkie.internal.": nothing,
+			"A mail.selkie.internal.": nothing, "TXT web.selkie.internal.": nothing, "SRV web.selkie.internal.": nothing,
+			"A _web._tcp.selkie.internal.": nothing, "SRV _mail._tcp.selkie.internal.": nothing,
+			"A _tcp.selkie.internal.": nothing, "A addr.selkie.internal.": nothing, "A selkie.internal.": nothing,
+
+			"A a.web.selkie.internal.": never, "A we_b.selkie.internal.": never, "SRV _web._udp.selkie.internal.": never,
+			"SRV web._tcp.selkie.internal.": never, "A 10-0-0-01.addr.selkie.internal.": never, "A 0a000001.addr.selkie.internal.": never,
+			`A web\\.selkie.internal.`: never, `A 10\.0\.0\.1.addr.selkie.internal.`: never,
+
+			"A example.com.": "REFUSED[]", "A internal.": "REFUSED[]", "A .": "REFUSED[]", "A webselkie.internal.": "REFUSED[]",
+			`A web\.selkie.internal.`: "REFUSED[]", "AXFR selkie.internal.": "REFUSED[]",
+		} {
+			kind, name, _ := strings.Cut(asked, " ")
+			if got := summary(t, r.answer(question(name, dns.StringToType[kind]), false)); got != want {
+				t.Errorf("%s: %s, want %s", asked, got, want)
+			}
+		}
+	})
+}
+
+func TestAnswersFollowTheCluster(t *testing.T) {
+	inCluster(t, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node, r *responder) {
+		for i, step := range []struct {
+			do   func() error
+			want string
+		}{
+			{func() error { return offer(nodes[1], "web", "0.0.0.0:80", "") }, "NOERROR[10.0.0.2]"},
+			{func() error { return nodes[1].Drain("") }, "NOERROR[SOA]"},
+			{nodes[1].Resume, "NOERROR[10.0.0.2]"},
+			{nodes[1].Close, "NOERROR[SOA]"},
+			{nodes[0].Close, "SERVFAIL[]"},
+		} {
+			must(t, step.do())
+			wait(200 * time.Millisecond)
+			if got := summary(t, r.answer(question("web.selkie.internal.", dns.TypeA), false)); got != step.want {
+				t.Errorf("step %d: %s, want %s", i, got, step.want)
+			}
+		}
+	})
+}
+
+func TestMemberThatIsCutOffNeverSaysThatAServiceIsGone(t *testing.T) {
+	inCluster(t, func(t *testing.T, network *mem.Network, nodes []*selkie.Node, r *responder) {
+		must(t, errors.Join(offer(nodes[1], "web", "0.0.0.0:80", ""), offer(nodes[2], "web", "0.0.0.0:80", "")))
+		wait(time.Second)
+		self := nodes[0].Self().Addr()
+		isCut := func(from, to netip.AddrPort) bool { return from == self || to == self }
+		network.Change(func(n *mem.Network) { n.Lost, n.CutStream = isCut, isCut })
+		var seen []string
+		for range 1200 {
+			seen = append(seen, summary(t, r.answer(question("web.selkie.internal.", dns.TypeA), false)))
+			wait(100 * time.Millisecond)
+		}
+		if seen = slices.Compact(seen); !slices.Equal(seen, []string{"NOERROR[10.0.0.2 10.0.0.3]", "SERVFAIL[]"}) {
+			t.Error(seen)
+		}
+	})
+}
+
+func TestLargeAnswersFillTheirRoom(t *testing.T) {
+	r := newResponder("selkie.internal", &directory{node: newCrowd(t, 500)})
+	for name, kind := range map[string]uint16{"web.selkie.internal.": dns.TypeA, "_web._tcp.selkie.internal.": dns.TypeSRV} {
+		for offered, room := range map[uint16]int{0: 512, 100: 512, 1000: 1000, 4096: 1232} {
+			q, seen := question(name, kind), map[string]bool{}
+			if offered > 0 {
+				q.SetEdns0(offered, false)
+			}
+			for try := 0; len(seen) < 500; try++ {
+				m := r.answer(q, false)
+				if size := m.Len(); !m.Truncated || size > room || size < room-60 || (m.IsEdns0() != nil) != (offered > 0) || try > 10_000 {
+					t.Fatalf("%d bytes of %d, and %d endpoints after %d answers: %v", size, room, len(seen), try, m)
+				}
+				for _, rr := range m.Answer {
+					seen[rr.String()] = true
+				}
+			}
+		}
+		if m := r.answer(question(name, kind), true); m.Truncated || len(m.Answer) != 500 || m.Len() > dns.MaxMsgSize {
+			t.Errorf("over TCP: %d records in %d bytes", len(m.Answer), m.Len())
+		}
+	}
+}
+
+func TestAddressesOfTargetsThatDoNotFitAreLeftOut(t *testing.T) {
+	r := newResponder("selkie.internal", &directory{node: newCrowd(t, 9)})
+	if m := r.answer(question("_web._tcp.selkie.internal.", dns.TypeSRV), false); m.Truncated || len(m.Answer) != 9 || len(m.Extra) == 9 {
+		t.Error(m)
+	}
+}
+
+func TestDomains(t *testing.T) {
+	long := strings.Repeat("a.", 91) + "ab"
+	for domain, want := range map[string]bool{
+		"selkie.internal": true, "Prod-1.example.": true, "x": true, long: true,
+		"": false, ".": false, "a..b": false, ".a": false, "a b": false, "a-.b": false, "a\n": false, strings.Repeat("a", 64): false, long + "c": false,
+	} {
+		if err := CheckDomain(domain); (err == nil) != want {
+			t.Errorf("%q: %v", domain, err)
+		}
+	}
+}
+
+func FuzzAnswer(f *testing.F) {
+	for _, name := range []string{"web.", "_web._tcp.", "10-0-0-1.addr.", `\\.`} {
+		packed, err := question(name+"selkie.internal.", dns.TypeANY).Pack()
+		must(f, err)
+		f.Add(packed)
+	}
+	r := newResponder("selkie.internal", &directory{node: newCrowd(f, 50)})
+	f.Fuzz(func(t *testing.T, packet []byte) {
+		var q dns.Msg
+		if q.Unpack(packet) != nil {
+			return
+		}
+		if packed, err := r.answer(&q, false).Pack(); err != nil || len(packed) > maxDatagram {
+			t.Errorf("%d bytes: %v", len(packed), err)
+		}
+	})
+}

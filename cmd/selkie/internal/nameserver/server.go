@@ -1,0 +1,170 @@
+// Package nameserver answers DNS questions about the services of a cluster, over UDP and TCP. It never forwards.
+package nameserver
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/miekg/dns"
+	"golang.org/x/net/netutil"
+)
+
+const (
+	// maxConnections bounds the TCP connections. Others wait in the backlog of the system.
+	maxConnections = 256
+	// maxAnswering bounds the questions that are being answered. Others are dropped.
+	maxAnswering = 1024
+	// patience is how long a TCP client may take to ask, and to take an answer.
+	patience = 2 * time.Second
+)
+
+// A Server answers questions until it is closed.
+type Server struct {
+	addr      netip.AddrPort
+	responder *responder
+	udp, tcp  *dns.Server
+	stop      context.CancelFunc
+	workers   sync.WaitGroup
+
+	answering          atomic.Int32
+	answers            [dns.RcodeBadVers + 1]atomic.Uint64
+	malformed, dropped atomic.Uint64
+}
+
+// Stats are the counters of a [Server].
+type Stats struct {
+	// Answers counts the answers to well-formed questions by their code, such as NOERROR.
+	Answers map[string]uint64
+	// Malformed counts the packets that were no question. Dropped counts the questions that came while too
+	// many were being answered, or whose answer could not be sent.
+	Malformed, Dropped uint64
+}
+
+// Listen answers questions about a domain at an address. With port 0 the system chooses one. failed is called if
+// a socket stops working later.
+func Listen(at netip.AddrPort, domain string, node Node, failed func(error)) (*Server, error) {
+	if err := CheckDomain(domain); err != nil {
+		return nil, err
+	}
+	packets, streams, err := listenBoth(at)
+	if err != nil {
+		return nil, err
+	}
+	ctx, stop := context.WithCancel(context.Background())
+	known := &directory{node: node}
+	s := &Server{addr: packets.LocalAddr().(*net.UDPAddr).AddrPort(), responder: newResponder(domain, known), stop: stop}
+	s.workers.Go(func() { known.follow(ctx) })
+	s.udp = &dns.Server{PacketConn: packets, UDPSize: maxDatagram}
+	s.tcp = &dns.Server{Listener: impatientListener{netutil.LimitListener(streams, maxConnections)}, ReadTimeout: patience}
+	s.serve(s.udp, failed)
+	s.serve(s.tcp, failed)
+	return s, nil
+}
+
+// listenBoth opens one port for UDP and TCP.
+func listenBoth(at netip.AddrPort) (*net.UDPConn, *net.TCPListener, error) {
+	const tries = 16 // the port that the system chooses for UDP may be taken for TCP
+	family := ""
+	if at.Addr().Is4() {
+		family = "4" // else 0.0.0.0 would mean IPv6 as well
+	}
+	for try := 1; ; try++ {
+		packets, err := net.ListenUDP("udp"+family, net.UDPAddrFromAddrPort(at))
+		if err != nil {
+			return nil, nil, err
+		}
+		streams, err := net.ListenTCP("tcp"+family, net.TCPAddrFromAddrPort(packets.LocalAddr().(*net.UDPAddr).AddrPort()))
+		if err == nil {
+			return packets, streams, nil
+		}
+		if err = errors.Join(err, packets.Close()); at.Port() != 0 || try == tries {
+			return nil, nil, err
+		}
+	}
+}
+
+// serve returns when a server has started, because it cannot be shut down earlier.
+func (s *Server) serve(server *dns.Server, failed func(error)) {
+	started := make(chan struct{})
+	server.NotifyStartedFunc = sync.OnceFunc(func() { close(started) })
+	server.Handler = dns.HandlerFunc(func(w dns.ResponseWriter, question *dns.Msg) { s.handle(w, question, server == s.tcp) })
+	server.MsgInvalidFunc = func([]byte, error) { s.malformed.Add(1) }
+	server.MsgAcceptFunc = func(h dns.Header) dns.MsgAcceptAction {
+		action := dns.DefaultMsgAcceptFunc(h)
+		if action != dns.MsgAccept {
+			s.malformed.Add(1)
+		}
+		return action
+	}
+	s.workers.Go(func() {
+		defer server.NotifyStartedFunc()
+		if err := server.ActivateAndServe(); err != nil {
+			failed(fmt.Errorf("DNS at %v: %w", s.addr, err))
+		}
+	})
+	<-started
+}
+
+func (s *Server) handle(w dns.ResponseWriter, question *dns.Msg, isStream bool) {
+	defer s.answering.Add(-1)
+	if s.answering.Add(1) > maxAnswering {
+		s.dropped.Add(1)
+		return
+	}
+	answer := s.responder.answer(question, isStream)
+	if answer.Rcode == dns.RcodeFormatError {
+		s.malformed.Add(1)
+	} else {
+		s.answers[answer.Rcode].Add(1)
+	}
+	if w.WriteMsg(answer) != nil {
+		s.dropped.Add(1)
+		_ = w.Close() // a stream may have a part of the answer
+	}
+}
+
+// Addr returns the address of the server.
+func (s *Server) Addr() netip.AddrPort { return s.addr }
+
+// Stats returns the counters. Each code that the server can answer with has one.
+func (s *Server) Stats() Stats {
+	stats := Stats{Answers: map[string]uint64{"BADVERS": s.answers[dns.RcodeBadVers].Load()}, Malformed: s.malformed.Load(), Dropped: s.dropped.Load()}
+	for _, code := range []int{dns.RcodeSuccess, dns.RcodeServerFailure, dns.RcodeNameError, dns.RcodeNotImplemented, dns.RcodeRefused} {
+		stats.Answers[dns.RcodeToString[code]] = s.answers[code].Load()
+	}
+	return stats
+}
+
+// Close stops the server, and waits for the answers that have begun.
+func (s *Server) Close() error {
+	err := errors.Join(s.udp.Shutdown(), s.tcp.Shutdown())
+	s.stop()
+	s.workers.Wait()
+	return err
+}
+
+// An impatientListener has connections whose writes end, so that a client that does not read gives up its place.
+type impatientListener struct{ net.Listener }
+
+func (l impatientListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	return impatientConn{conn}, nil
+}
+
+type impatientConn struct{ net.Conn }
+
+func (c impatientConn) Write(b []byte) (int, error) {
+	if err := c.SetWriteDeadline(time.Now().Add(patience)); err != nil {
+		return 0, err
+	}
+	return c.Conn.Write(b)
+}
