@@ -36,6 +36,7 @@ var steps = []step{
 	{"outrun the rate", 2, 0, (*cluster).outrunRate},
 	{"sync", 40, 10, (*cluster).syncAndCrash},
 	{"tags", 40, 10, (*cluster).changeTags},
+	{"services", 60, 10, (*cluster).changeServices},
 	{"broadcasts", 100, 0, (*cluster).someBroadcasts},
 	{"mixed load", 8, 0, (*cluster).mixedLoad},
 	{"requests", 60, 0, (*cluster).someRequests},

@@ -185,7 +185,7 @@ func (c *cluster) checkMembers() *violation {
 			}
 		}
 	}
-	return nil
+	return c.checkServices()
 }
 
 // checkMaps checks that all copies are equal and allowed, and that watchers and Stats agree with them.

@@ -191,7 +191,8 @@ func (c *cluster) changeTags() {
 	if err == nil {
 		p.tag = tag
 	}
-	if errors.Is(err, swim.ErrTooBig) != (size > selkie.MaxMetadata) {
+	isFull := size > selkie.MaxMetadata-200 && (len(p.offering.services) > 0 || p.offering.isDrained) // they count too
+	if isTooBig := errors.Is(err, swim.ErrTooBig); isTooBig && !isFull && size <= selkie.MaxMetadata || !isTooBig && size > selkie.MaxMetadata {
 		c.fail("tags", "a tag of %d bytes returns %v", size, err)
 	}
 }

@@ -38,6 +38,7 @@ type process struct {
 	started time.Time
 
 	tag      string
+	offering offering
 	reported map[selkie.ProblemKind]bool
 	settled  int // it has seen so many of the run's writes, or what superseded them
 
