@@ -27,8 +27,8 @@ type Options struct {
 	// maps. Then listen at a loopback address, or put your own authentication in front of it.
 	Token string
 
-	// AllowChanges enables the routes that join, forget a member, write to maps, and send messages,
-	// broadcasts and queries in the name of the node. Otherwise they answer 403.
+	// AllowChanges enables the routes that join, forget a member, drain and resume, write to maps, and
+	// send messages, broadcasts and queries in the name of the node. Otherwise they answer 403.
 	AllowChanges bool
 
 	// Hosts are the DNS names by which clients may reach a handler without a Token, besides IP addresses

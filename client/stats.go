@@ -17,6 +17,7 @@ type Stats struct {
 	BroadcastsLost   uint64            `json:"broadcasts_lost"`
 	MessagesLost     uint64            `json:"messages_lost"`
 	LogLost          uint64            `json:"log_lost"`
+	BadServices      uint64            `json:"bad_services"`
 	Streams          uint64            `json:"streams"`
 	StreamsRefused   uint64            `json:"streams_refused"`
 	StreamProbes     uint64            `json:"stream_probes"`

@@ -51,6 +51,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	collectData(s, count, gauge)
 	c.collectMembers(count, gauge)
 	c.collectKeys(gauge)
+	collectServices(c.node.Self(), gauge)
 	c.collectProblems(gauge)
 	gauge(metricBuild, 1, selkie.Version(), runtime.Version())
 }
@@ -92,6 +93,7 @@ func collectPackets(s selkie.Stats, count counting) {
 	count(metricDialsDropped, s.DialsDropped)
 	count(metricLogLost, s.LogLost)
 	count(metricEntriesRefused, s.EntriesRefused)
+	count(metricBadServices, s.BadServices)
 	count(metricPayloadsLost, s.MessagesLost, "message")
 	count(metricPayloadsLost, s.BroadcastsLost, "broadcast")
 	dropped := make(map[string]uint64)
@@ -114,6 +116,22 @@ func collectData(s selkie.Stats, count counting, gauge gauging) {
 	gauge(metricMapBytes, s.MapBytes)
 	gauge(metricMapOwn, s.MapOwnBytes)
 	gauge(metricMapDeleted, s.MapDeletedBytes)
+}
+
+// collectServices sends no reasons: they are free text, and each would make a new series.
+func collectServices(self selkie.Member, gauge gauging) {
+	_, isDrained := self.Drained()
+	gauge(metricDrained, oneIf(isDrained))
+	for s := range self.Services() {
+		gauge(metricServiceUsable, oneIf(s.Failure == "" && !isDrained && self.State.Active()), s.Name)
+	}
+}
+
+func oneIf(condition bool) int {
+	if condition {
+		return 1
+	}
+	return 0
 }
 
 func (c *collector) collectKeys(gauge gauging) {

@@ -149,7 +149,7 @@ func referenceOfEvents(t *testing.T) string {
 // scrapeAgent returns the metrics of a new agent.
 func scrapeAgent(t *testing.T) string {
 	dir := t.TempDir()
-	startExampleAgent(t, dir, "a", selkie.NewKey())
+	startExampleAgent(t, dir, "a", selkie.NewKey(), "--service=web=8080", "--dns=127.0.0.1:0")
 	transport := &http.Transport{DialContext: newRemote("unix://" + filepath.Join(dir, "a")).connect}
 	resp, err := (&http.Client{Transport: transport}).Get("http://agent/metrics")
 	if err != nil {
@@ -175,5 +175,5 @@ func referenceOfMetrics(t *testing.T) string {
 		rows = append(rows, []string{asCode(m[1]), m[3], strings.Join(labels, ", "), m[2]})
 	}
 	return "## Metrics\n\nAn agent serves these at `/metrics`, with the usual `go_*` and `process_*` metrics. " +
-		"A program that [registers the collector](embedding.md#metrics) has all but `selkie_hook_*`.\n\n" + markdownTable(rows)
+		"A program that [registers the collector](embedding.md#metrics) has all but `selkie_hook_*` and `selkie_dns_*`. An agent has the latter with `--dns`.\n\n" + markdownTable(rows)
 }

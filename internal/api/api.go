@@ -59,6 +59,19 @@ type ForgetRequest struct {
 	Addr string `json:"addr"`
 }
 
+// A DrainRequest drains the member that gets it.
+type DrainRequest struct {
+	Reason string `json:"reason"`
+}
+
+// A Drained answers a DrainRequest, in one object with the member.
+type Drained struct {
+	Saved bool `json:"saved"`
+}
+
+// A ResumeRequest has no fields.
+type ResumeRequest struct{}
+
 // A WriteRequest sets or deletes an entry.
 type WriteRequest struct {
 	Key            string  `json:"key"`

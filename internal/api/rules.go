@@ -140,6 +140,17 @@ func (r *WriteRequest) check(f *fields) error {
 func (r *KeyRequest) check(f *fields) error    { return f.requireWord("id", &r.ID) }
 func (r *NewKeyRequest) check(f *fields) error { return f.requireWord("key", &r.Key) }
 
+func (*DrainRequest) check(f *fields) error  { return f.refuseUnknown() }
+func (*ResumeRequest) check(f *fields) error { return f.refuseUnknown() }
+
+// refuseUnknown is for a request without a target. An unknown field may be meant to name a member or a service.
+func (f *fields) refuseUnknown() error {
+	if f.unknown == "" {
+		return nil
+	}
+	return fmt.Errorf("%s is not known: the request is for the member that gets it, with all its services", f.unknown)
+}
+
 // CheckLeave returns an error if a request to leave names a member. Any other body is ignored.
 func CheckLeave(body []byte, parameters []string) error {
 	names := slices.Clone(parameters)

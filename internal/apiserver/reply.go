@@ -38,6 +38,9 @@ func withStatus(status int, format string, args ...any) error {
 	return statusError{fmt.Errorf(format, args...), status}
 }
 
+// Conflict returns an error whose answer says that the state of the member does not allow a request.
+func Conflict(err error) error { return statusError{err, http.StatusConflict} }
+
 // reply answers with a result, or with err if that is not nil.
 func reply(w http.ResponseWriter, result any, err error) {
 	if err != nil {

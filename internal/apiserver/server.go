@@ -29,6 +29,7 @@ type Config struct {
 	Events   *EventLog               // follows the node; without one the server makes its own
 	Profile  string                  // the name of the timing profile
 	Problems func() []client.Problem // those of the program around the node
+	Drainer  Drainer                 // without one, drains go straight to the node
 	Routes   Routes                  // more routes, which need the token; they replace ours
 }
 
@@ -55,6 +56,9 @@ type Server struct {
 // New returns the server of a node.
 func New(node *selkie.Node, cfg Config) *Server {
 	cfg.MaxRequests = cmp.Or(cfg.MaxRequests, defaultMaxRequests)
+	if cfg.Drainer == nil {
+		cfg.Drainer = nodeDrainer{node}
+	}
 	s := &Server{node: node, cfg: cfg, started: time.Now(), events: cfg.Events, guard: newGuard(cfg)}
 	if s.events == nil {
 		s.events = NewEventLog()
@@ -101,21 +105,25 @@ func (s *Server) Patterns() []string {
 // guardedRoutes returns the routes that need the token.
 func (s *Server) guardedRoutes() Routes {
 	routes := Routes{
-		"GET /api/v1/self":        s.getSelf,
-		"GET /api/v1/members":     s.getMembers,
-		"GET /api/v1/events":      s.getEvents,
-		"GET /api/v1/stats":       s.getStats,
-		"GET /api/v1/problems":    s.getProblems,
-		"GET /api/v1/tags":        s.getTags,
-		"GET /api/v1/maps":        s.getMaps,
-		"GET /api/v1/maps/{map}":  s.getMap,
-		"POST /api/v1/ping":       WithBody(1<<10, s.postPing),
-		"POST /api/v1/query":      s.postQuery,
-		"POST /api/v1/join":       s.changing(WithBody(1<<20, s.postJoin)),
-		"POST /api/v1/forget":     s.changing(WithBody(1<<10, s.postForget)),
-		"POST /api/v1/send":       s.changing(WithBody(maxSend, s.postSend)),
-		"POST /api/v1/broadcast":  s.changing(WithBody(maxSend, s.postBroadcast)),
-		"POST /api/v1/maps/{map}": s.changing(s.postMap),
+		"GET /api/v1/self":            s.getSelf,
+		"GET /api/v1/members":         s.getMembers,
+		"GET /api/v1/events":          s.getEvents,
+		"GET /api/v1/stats":           s.getStats,
+		"GET /api/v1/problems":        s.getProblems,
+		"GET /api/v1/tags":            s.getTags,
+		"GET /api/v1/maps":            s.getMaps,
+		"GET /api/v1/maps/{map}":      s.getMap,
+		"GET /api/v1/services":        s.getServices,
+		"GET /api/v1/services/{name}": s.getServices,
+		"POST /api/v1/ping":           WithBody(1<<10, s.postPing),
+		"POST /api/v1/query":          s.postQuery,
+		"POST /api/v1/join":           s.changing(WithBody(1<<20, s.postJoin)),
+		"POST /api/v1/forget":         s.changing(WithBody(1<<10, s.postForget)),
+		"POST /api/v1/drain":          s.changing(s.postDrain),
+		"POST /api/v1/resume":         s.changing(s.postResume),
+		"POST /api/v1/send":           s.changing(WithBody(maxSend, s.postSend)),
+		"POST /api/v1/broadcast":      s.changing(WithBody(maxSend, s.postBroadcast)),
+		"POST /api/v1/maps/{map}":     s.changing(s.postMap),
 	}
 	maps.Copy(routes, s.pageRoutes())
 	maps.Copy(routes, agentRoutes)

@@ -16,7 +16,7 @@ func Stats(s selkie.Stats) client.Stats {
 		BytesSent: s.BytesSent, BytesReceived: s.BytesReceived,
 		SendErrors: s.SendErrors, EventsLost: s.EventsLost, BroadcastsLost: s.BroadcastsLost,
 		MessagesLost: s.MessagesLost, LogLost: s.LogLost, Streams: s.Streams, StreamsRefused: s.StreamsRefused,
-		StreamProbes: s.StreamProbes, StreamAcks: s.StreamAcks,
+		StreamProbes: s.StreamProbes, StreamAcks: s.StreamAcks, BadServices: s.BadServices,
 		Dials: s.Dials, DialsRefused: s.DialsRefused, DialsDropped: s.DialsDropped,
 		Probes: p.Probes, ProbesFailed: p.ProbesFailed, ProbesVoid: p.ProbesVoid,
 		Refutations: p.Refutations, Renewals: p.Renewals, Conflicts: p.Conflicts,

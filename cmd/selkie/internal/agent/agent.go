@@ -47,6 +47,11 @@ type agent struct {
 	hooks  []*hook
 	left   chan struct{} // gets a value after 'selkie leave'
 
+	signals  *signals
+	services *serviceSet
+	drainer  *drainer
+	dns      *dnsService // nil without --dns
+
 	reloading sync.Mutex // also held for changes of the key file, which a reload must not undo
 	now       *plan      // what is in force
 }
@@ -63,12 +68,12 @@ func (g *agent) run(ctx context.Context) error {
 		// An agent allocates little, so frequent collections are cheap and keep its memory small.
 		debug.SetGCPercent(10)
 	}
-	signals := askForSignals(ctx)
+	g.signals = askForSignals(ctx)
 	var err error
 	if g.set, err = loadSettings(g.flags, osEnvironment()); err != nil {
 		return err
 	}
-	signals.allow(g.set.leaveTimeout)
+	g.signals.allow(g.set.leaveTimeout)
 	g.log, g.lines = g.tap.wrap(g.logger())
 	defer g.lines.Flush(lastLines)
 	// Everything that can fail does so before the node starts. So an agent that cannot start does
@@ -78,6 +83,12 @@ func (g *agent) run(ctx context.Context) error {
 	}
 	g.now = g.started
 	cfg := g.config()
+	if g.dns, err = openDNS(g.started, g.log); err != nil {
+		return err
+	}
+	if g.dns != nil {
+		defer g.dns.Close()
+	}
 	admin, err := g.open(ctx, &cfg)
 	if err != nil {
 		return err
@@ -89,6 +100,12 @@ func (g *agent) run(ctx context.Context) error {
 	defer g.node.Close()
 	defer keepHistory(&g.events.History, g.set.dataDir, g.log)()
 	defer g.startHelpers(cfg)()
+	err = g.startServices()
+	defer g.services.close()
+	if err != nil {
+		admin.Close()
+		return err
+	}
 	g.log.Info("serving", "admin", g.at)
 	defer g.serve(admin)()
 	defer g.node.Close() // ends the event streams, for which stop would wait
@@ -98,7 +115,7 @@ func (g *agent) run(ctx context.Context) error {
 		_, err := fmt.Fprintln(g.out, g.node.Self().Addr())
 		return err
 	})
-	return g.wait(signals)
+	return g.wait()
 }
 
 // lastLines is how long the agent waits at its end for slow readers of its output.
@@ -167,6 +184,25 @@ func (g *agent) startHelpers(cfg selkie.Config) (end func()) {
 			<-h.done
 		}
 	}
+}
+
+// startServices offers the services, and starts their checks and the answers of DNS.
+func (g *agent) startServices() error {
+	g.services = newServiceSet(g.node, g.log)
+	g.drainer = &drainer{node: g.node, file: newDrainFile(g.set.dataDir), reserve: g.tags.reserve, log: g.log}
+	if reason := g.started.node.Drained; reason != "" {
+		g.tags.reserve()
+		g.log.Warn("still drained: 'selkie resume' ends that", "reason", reason)
+	}
+	if err := g.offer(g.started); err != nil {
+		return err
+	}
+	g.signals.drainFor(g.set.drainTime)
+	if g.dns != nil {
+		g.dns.node.set(g.node)
+		g.log.Info("answering DNS questions", "dns", g.dns.Addr(), "domain", g.set.dns.domain)
+	}
+	return nil
 }
 
 // receive handles messages of other members until the node is closed.

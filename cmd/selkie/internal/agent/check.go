@@ -47,6 +47,9 @@ func (v *validator) validateAhead(ctx context.Context) (*plan, error) {
 	if p.bind != open.bind && !v.canBind(p.bind.Addr()) {
 		return nil, fmt.Errorf("%s %v: no interface of this machine has the address", v.set.called("bind"), p.bind)
 	}
+	if p.dns.IsValid() && p.dns != open.dns && !v.canBind(p.dns.Addr()) {
+		return nil, fmt.Errorf("%s %v: no interface of this machine has the address", v.set.called("dns"), p.dns)
+	}
 	if p.admin != open.admin || p.bind != open.bind {
 		if err := v.foreseeAdmin(ctx, p); err != nil {
 			return nil, fmt.Errorf("%s: %w", v.set.called("admin"), err)

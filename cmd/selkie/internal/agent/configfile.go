@@ -130,7 +130,7 @@ func (r *configReader) inlineTags(table *unstable.Node) error {
 // tagOfTable reads a line below [tags]. People add settings at the end of a file, which is there. But a tag
 // may have the name of a setting, so a text gets only a warning.
 func (r *configReader) tagOfTable(key []string, value *unstable.Node) error {
-	if name := strings.ReplaceAll(key[0], "_", "-"); len(key) == 1 && fileFlag(name) != nil {
+	if name := strings.ReplaceAll(key[0], "_", "-"); len(key) == 1 && fileFlag(name) != nil && !isUsualTag(name, value) {
 		said := key[0] + " is below [tags], so it is a tag and not the setting: move it above [tags]"
 		if value.Kind != unstable.String {
 			return errors.New(said)
@@ -138,6 +138,11 @@ func (r *configReader) tagOfTable(key []string, value *unstable.Node) error {
 		r.warn("%s:%d: %s, or write tags = {...} if the tag is meant", r.path, r.line, said)
 	}
 	return r.tag(key, value)
+}
+
+// isUsualTag reports whether a line is such as service = "web", which cannot be meant as the setting.
+func isUsualTag(name string, value *unstable.Node) bool {
+	return (name == "service" || name == "check") && value.Kind == unstable.String && !bytes.Contains(value.Data, []byte("="))
 }
 
 func (r *configReader) tag(key []string, value *unstable.Node) error {

@@ -14,8 +14,10 @@ import (
 )
 
 // metricsHandler serves the metrics of an agent to Prometheus.
-func metricsHandler(node *selkie.Node, hooks []*hook) http.Handler {
-	return promhttp.HandlerFor(newMetrics(node, hooks), promhttp.HandlerOpts{})
+func metricsHandler(node *selkie.Node, hooks []*hook, more ...prometheus.Collector) http.Handler {
+	m := newMetrics(node, hooks)
+	m.registry.MustRegister(more...)
+	return promhttp.HandlerFor(m, promhttp.HandlerOpts{})
 }
 
 // metrics are those of a node, of its hooks and of the process.

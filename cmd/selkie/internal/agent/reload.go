@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -15,7 +16,7 @@ import (
 )
 
 // reloadable are the settings that a running agent can change, besides the content of its files.
-var reloadable = []string{"admin-token-file", ReadableFlag, "join", "log-level", "tag"}
+var reloadable = []string{"admin-token-file", ReadableFlag, "check", "check-interval", "drain-time", "join", "log-level", "service", "tag"}
 
 // reload reads all files again, and applies what can change. After an error everything is as before.
 func (g *agent) reload() (client.Reloaded, error) {
@@ -82,18 +83,23 @@ func (v *validator) keepSecrets(next *plan) (err error) {
 	return err
 }
 
-// apply puts a valid plan in force, and returns the names of what has changed. Only the tags can fail while
-// the node is open, because those that were set at run time count too. So they are first.
+// apply puts a valid plan in force, and returns the names of what has changed. Only tags and services can fail
+// while the node is open, because the tags that were set at run time count too. So they are first.
 func (g *agent) apply(next *plan) (changed []string, err error) {
 	differs := next.set.differs(g.now.set)
 	did := make(map[string]bool)
 	if did["tag"], err = g.tags.configure(next.set.tags); err != nil {
 		return nil, err
 	}
+	if err := g.offer(next); err != nil {
+		_, undo := g.tags.configure(g.now.set.tags)
+		return nil, errors.Join(err, undo)
+	}
 	if g.keys != nil {
 		if did["keys"], err = g.keys.reload(next.keys); err != nil {
+			undoOffers := g.offer(g.now)
 			_, undo := g.tags.configure(g.now.set.tags)
-			return nil, errors.Join(err, undo)
+			return nil, errors.Join(err, undoOffers, undo)
 		}
 	}
 	if did["join"] = slices.Contains(differs, "join") || !maps.EqualFunc(next.listed, g.now.listed, slices.Equal); did["join"] {
@@ -103,12 +109,24 @@ func (g *agent) apply(next *plan) (changed []string, err error) {
 	}
 	did["token"] = next.token != g.now.token
 	g.server.SetTokens(next.token.Value, next.token.Also)
-	for _, name := range []string{"admin-token-file", ReadableFlag, "log-level"} {
+	for _, name := range []string{"admin-token-file", ReadableFlag, "check", "check-interval", "drain-time", "log-level", "service"} {
 		did[name] = slices.Contains(differs, name)
 	}
 	g.level.Set(next.set.slogLevel())
+	g.signals.drainFor(next.set.drainTime)
 	g.now = next
 	return slices.DeleteFunc(append([]string{"keys", "token"}, reloadable...), func(name string) bool { return !did[name] }), nil
+}
+
+// offer puts the services of a plan in force.
+func (g *agent) offer(p *plan) error {
+	if len(p.offers) > 0 {
+		g.tags.reserve()
+	}
+	if err := g.services.configure(p.offers, p.set.checkInterval); err != nil {
+		return fmt.Errorf("%s: %w", p.set.called("service"), p.set.rephrase(err))
+	}
+	return nil
 }
 
 // A state has everything that an agent knows.

@@ -7,6 +7,7 @@ import (
 	"net/http/pprof"
 	"net/netip"
 
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/api"
@@ -22,6 +23,10 @@ func (g *agent) serve(l net.Listener) (stop func()) {
 
 // handler returns the API of any node, with the routes that only an agent has. It requires no token yet.
 func (g *agent) handler(profiling bool) *apiserver.Server {
+	var more []prometheus.Collector
+	if g.dns != nil {
+		more = append(more, dnsCollector(g.dns.Stats))
+	}
 	routes := apiserver.Routes{
 		"GET /api/v1/tags":         g.getTags,
 		"POST /api/v1/tags":        apiserver.WithBody(1<<20, g.postTags),
@@ -33,7 +38,7 @@ func (g *agent) handler(profiling bool) *apiserver.Server {
 		"POST /api/v1/disk":        newDiskTest(g.set.dataDir).ServeHTTP,
 		"GET /api/v1/log":          g.getLog,
 		"POST /-/reload":           g.postReload,
-		"GET /metrics":             metricsHandler(g.node, g.hooks).ServeHTTP,
+		"GET /metrics":             metricsHandler(g.node, g.hooks, more...).ServeHTTP,
 	}
 	if profiling {
 		routes["GET /debug/pprof/"] = pprof.Index
@@ -46,6 +51,7 @@ func (g *agent) handler(profiling bool) *apiserver.Server {
 		Events:      g.events,
 		Profile:     g.set.profile,
 		Problems:    func() []client.Problem { return hookProblems(g.hooks) },
+		Drainer:     g.drainer,
 		Routes:      routes,
 	})
 }

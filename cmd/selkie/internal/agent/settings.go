@@ -31,6 +31,9 @@ type settings struct {
 	admin, tokenFile                  string
 	leaveTimeout                      time.Duration
 	timing                            timing
+	services, checks                  []string
+	checkInterval, drainTime          time.Duration
+	dns                               dnsSettings
 	logLevel, logFormat               string
 	onEvent                           []string
 	onQuery                           string
@@ -70,6 +73,11 @@ func newSettings() *settings {
 	f.StringVar(&s.cluster, "cluster", "default", "name of the cluster; packets of other clusters are refused")
 	f.StringVar(&s.name, "name", "", "name of this member for people; several members may have the same")
 	f.Var(&s.tags, "tag", "tag of this member, key=value, which all members know; repeatable")
+	f.StringArrayVar(&s.services, "service", nil, "service of this member, NAME=PORT or NAME=IP:PORT; repeatable")
+	f.StringArrayVar(&s.checks, "check", nil, "health check of a service, NAME=TARGET, with http://, https://, tcp:// or exec=COMMAND; repeatable")
+	f.DurationVar(&s.checkInterval, "check-interval", 2*time.Second, "time between two runs of a check, and its timeout")
+	f.DurationVar(&s.drainTime, "drain-time", 0, "how long to stay drained after SIGTERM or SIGINT, before leaving")
+	s.dns.on(f)
 	s.wire.On(f, "packet format, the same for all members")
 	f.Var(cli.Choice(&s.profile, ProfileWords), "profile", "timing: one network, several data centres, or tests on one machine")
 	s.timing.on(f)

@@ -14,12 +14,15 @@ import (
 )
 
 // signals are the signals for an agent. After the first signal to end, the process exits within a limited
-// time, even if something hangs. After the second one it exits at once.
+// time, even if something hangs. After the second one it exits at once. With a drain time the limit begins
+// after that, and one more signal ends it early.
 type signals struct {
-	end    chan struct{} // closed at the first signal to end
-	reload chan os.Signal
-	dump   chan os.Signal
-	limit  atomic.Int64 // longest time between the first signal and the exit
+	end       chan struct{}      // closed at the first signal to end, or after the drain that follows it
+	drain     chan time.Duration // gets the drain time at the first signal, unless that is zero
+	reload    chan os.Signal
+	dump      chan os.Signal
+	limit     atomic.Int64 // longest time between the close of end and the exit
+	drainTime atomic.Int64
 }
 
 // EndTime is the longest time between leaving the cluster and the exit.
@@ -27,7 +30,7 @@ const EndTime = 5 * time.Second
 
 // askForSignals handles signals from now on. ctx ends with the first signal to end.
 func askForSignals(ctx context.Context) *signals {
-	s := &signals{end: make(chan struct{}), reload: make(chan os.Signal, 1), dump: make(chan os.Signal, 1)}
+	s := &signals{end: make(chan struct{}), drain: make(chan time.Duration, 1), reload: make(chan os.Signal, 1), dump: make(chan os.Signal, 1)}
 	s.allow(0)
 	reapOrphans()
 	hangup := make(chan os.Signal, 1)
@@ -39,6 +42,13 @@ func askForSignals(ctx context.Context) *signals {
 		}
 		again := make(chan os.Signal, 1)
 		signal.Notify(again, os.Interrupt, syscall.SIGTERM)
+		if wait := time.Duration(s.drainTime.Load()); wait > 0 {
+			s.drain <- wait
+			select {
+			case <-time.After(wait):
+			case <-again:
+			}
+		}
 		close(s.end)
 		s.mustEnd()
 		<-again
@@ -49,6 +59,9 @@ func askForSignals(ctx context.Context) *signals {
 
 // allow sets the longest time for leaving the cluster.
 func (s *signals) allow(leave time.Duration) { s.limit.Store(int64(leave + EndTime)) }
+
+// drainFor sets the drain time. It does not change a drain that has begun.
+func (s *signals) drainFor(wait time.Duration) { s.drainTime.Store(int64(wait)) }
 
 // mustEnd makes the process exit when its time is over.
 func (s *signals) mustEnd() {

@@ -28,6 +28,8 @@ type plan struct {
 	set              *settings
 	node             selkie.Config // without log and transport
 	bind, advertised netip.AddrPort
+	dns              netip.AddrPort   // zero without --dns
+	offers           map[string]offer // by the name of the service
 
 	admin      socket.Endpoint // zero for a socket in the default directory
 	socketName string          // of that socket; empty if it is named after the port of the node
@@ -77,7 +79,8 @@ func (v *validator) validate(ctx context.Context) (*plan, error) {
 	if !p.node.Wire.Foreign() {
 		p.node.Cluster = s.cluster
 	}
-	for _, step := range []func(context.Context, *plan) error{v.addresses, v.protocol, v.seeds, v.admin, v.keys, v.rehearse} {
+	steps := []func(context.Context, *plan) error{v.addresses, v.protocol, v.seeds, v.services, v.dns, v.admin, v.keys, v.savedDrain, v.rehearse}
+	for _, step := range steps {
 		if err := step(ctx, p); err != nil {
 			return nil, err
 		}
@@ -262,7 +265,7 @@ func (v *validator) rehearse(ctx context.Context, p *plan) error {
 	cfg.Transport, cfg.Advertise, cfg.DataDir, cfg.Seeds, cfg.Sources = conn, "", "", nil, nil
 	node, err := selkie.Start(ctx, cfg)
 	if err == nil {
-		return node.Close()
+		return errors.Join(v.rehearseOffers(node, p), node.Close())
 	}
 	if _, isProtocol := errors.AsType[*swim.ConfigError](err); isProtocol { // the protocol alone was valid
 		return v.set.rephrase(fmt.Errorf("%w, after the bytes of the checksum or encryption", err))
@@ -271,4 +274,14 @@ func (v *validator) rehearse(ctx context.Context, p *plan) error {
 		return v.set.rephrase(err)
 	}
 	return v.set.rephrase(errors.New(strings.ReplaceAll(err.Error(), at.String(), p.advertised.String())))
+}
+
+// rehearseOffers fails if the services do not fit beside the tags.
+func (v *validator) rehearseOffers(node offerer, p *plan) error {
+	for name, o := range p.offers {
+		if err := node.Offer(o.first(name)); err != nil {
+			return exit.Errorf(exit.Usage, "%s: %w", v.set.called("service"), v.set.rephrase(err))
+		}
+	}
+	return nil
 }

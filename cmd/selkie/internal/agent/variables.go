@@ -2,6 +2,7 @@ package agent
 
 import (
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -44,6 +45,10 @@ func (l *layer) readVariable(flag, value string) []string {
 		value = trimmed
 	case flag == "join":
 		return l.splitJoins(unquoted)
+	case flag == "service":
+		return splitServices(input.Bare(value))
+	case flag == "check":
+		return splitChecks(unquoted)
 	case flag == "tag":
 		if isQuoted {
 			l.warn("%s: the quotes around its value are dropped", name)
@@ -116,6 +121,32 @@ func (l *layer) splitJoins(value string) (joins []string) {
 		joins = append(joins, join)
 	}
 	return joins
+}
+
+func splitServices(value string) (services []string) {
+	for _, part := range strings.FieldsFunc(value, func(r rune) bool { return r == ',' || r == '\n' }) {
+		if service := input.Bare(part); service != "" {
+			services = append(services, service)
+		}
+	}
+	return services
+}
+
+// nextCheck matches the beginning of a check after another one. Other commas are part of a URL or a command.
+var nextCheck = regexp.MustCompile(`(?i)[,\n]\s*["']?[\w.-]+=(\w+://|exec=)`)
+
+func splitChecks(value string) (checks []string) {
+	for value != "" {
+		part, rest := value, ""
+		if at := nextCheck.FindStringIndex(value); at != nil {
+			part, rest = value[:at[0]], value[at[0]+1:]
+		}
+		if check, _ := input.Unquote(input.Trim(part)); check != "" {
+			checks = append(checks, check)
+		}
+		value = rest
+	}
+	return checks
 }
 
 // variable returns the name of the variable for a flag.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie"
@@ -12,7 +13,8 @@ import (
 )
 
 // wait returns when the agent is to exit. It has left the cluster then. The admin endpoint serves already.
-func (g *agent) wait(signals *signals) error {
+func (g *agent) wait() error {
+	signals := g.signals
 	manager := &notifier{socket: os.Getenv(notifyVariable), log: g.log}
 	defer manager.flush()
 	manager.tell("READY=1")
@@ -33,15 +35,9 @@ func (g *agent) wait(signals *signals) error {
 			g.dump()
 		}
 	}()
-	left := false
-	select {
-	case <-g.left:
-		left = true
-	case <-input:
-	case <-signals.end:
-		g.log.Info("leaving")
-	}
-	manager.tell("STOPPING=1")
+	stopping := sync.OnceFunc(func() { manager.tell("STOPPING=1") })
+	left := g.awaitEnd(input, stopping)
+	stopping()
 	signals.mustEnd()
 	var err error
 	if !left {
@@ -52,6 +48,27 @@ func (g *agent) wait(signals *signals) error {
 		return exit.Errorf(exit.Failed, "%w", exit.ErrSaid)
 	}
 	return nil
+}
+
+// awaitEnd returns when it is time to leave, or the agent has left. It calls stopping if a drain comes first.
+func (g *agent) awaitEnd(input <-chan struct{}, stopping func()) (left bool) {
+	for {
+		select {
+		case <-g.left:
+			return true
+		case <-input:
+			return false
+		case <-g.signals.end:
+			g.log.Info("leaving")
+			return false
+		case wait := <-g.signals.drain:
+			stopping()
+			if err := g.drainer.drainToEnd(); err != nil {
+				g.log.Error("not drained", "error", err)
+			}
+			g.log.Info("draining before leaving: another signal ends the wait", "for", wait)
+		}
+	}
 }
 
 // leave leaves the cluster within --leave-timeout.

@@ -1,0 +1,61 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/netip"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/servicetag"
+)
+
+// A Service is the offer of a service by one active member.
+type Service struct {
+	Name       string         `json:"service"`
+	Addr       netip.AddrPort `json:"addr"`   // where the service listens
+	Member     string         `json:"member"` // its name, or its address if it has none
+	MemberAddr netip.AddrPort `json:"member_addr"`
+	Usable     bool           `json:"usable"` // whether [selkie.Node.Endpoints] has it
+	Reason     string         `json:"reason"` // why it is not usable, for people
+}
+
+// Services returns the usable offers of a service, or of every service if name is empty. With all it also returns
+// those that fail or are drained. They are sorted by name and address.
+func (c *Client) Services(ctx context.Context, name string, all bool) ([]Service, error) {
+	path := "/api/v1/services"
+	if name != "" {
+		if err := servicetag.CheckName(name); err != nil {
+			return nil, fmt.Errorf("client: %w", err)
+		}
+		path += "/" + name
+	}
+	if all {
+		path += "?all=true"
+	}
+	return get[[]Service](ctx, c, path)
+}
+
+// Drain drains the member as [selkie.Node.Drain] does, and returns it. saved says that the drain survives a restart,
+// as that of an agent with --data-dir does. If its disk fails, the agent is drained and the status is 502.
+func (c *Client) Drain(ctx context.Context, reason string) (self selkie.Member, saved bool, err error) {
+	if err := checkText(reason); err != nil {
+		return self, false, err
+	}
+	text, err := post[json.RawMessage](ctx, c, "/api/v1/drain", api.DrainRequest{Reason: reason})
+	if err != nil {
+		return self, false, err
+	}
+	var drained api.Drained
+	if err = decode(text, &self); err == nil {
+		err = decode(text, &drained)
+	}
+	return self, drained.Saved, err
+}
+
+// Resume ends the drain of the member, if there is one, and returns the member. After an error it stays drained.
+// The status is 409 while an agent shuts down.
+func (c *Client) Resume(ctx context.Context) (selkie.Member, error) {
+	return post[selkie.Member](ctx, c, "/api/v1/resume", nil)
+}

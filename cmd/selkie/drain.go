@@ -1,0 +1,67 @@
+package main
+
+import (
+	"context"
+	"strings"
+
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/describe"
+	"github.com/spf13/cobra"
+)
+
+func (a *app) drainCommand() *cobra.Command {
+	return a.talks(&cobra.Command{
+		Use:        "drain [REASON]",
+		SuggestFor: []string{"cordon", "maint", "maintenance"},
+		Short:      "Make an agent take no new work",
+		Long: `Make an agent take no new work until 'selkie resume': none of its services is usable,
+and it owns no keys. It stays a member. The others learn of it within a second, and
+show the first 200 bytes of REASON. To drain another agent, name it with --admin.
+
+With --data-dir the drain survives a restart. If it cannot be saved, the agent is
+drained all the same, and the exit code is 1.`,
+		Example: "  selkie drain 'kernel update'",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			return a.drain(c.Context(), strings.Join(args, ""))
+		},
+	})
+}
+
+func (a *app) drain(ctx context.Context, reason string) error {
+	if err := api.CheckText(reason); err != nil {
+		return exit.Errorf(exit.Usage, "%w", err)
+	}
+	return a.tell(ctx, answerTime, func(c *client.Client, ctx context.Context) error {
+		self, isSaved, err := c.Drain(ctx, reason)
+		if err != nil {
+			return err
+		}
+		a.say("%s is %s", describe.Called(describe.Ref(self)), describe.Drain(self))
+		if !isSaved {
+			a.say("a restart ends the drain: only an agent with --data-dir saves it")
+		}
+		return nil
+	})
+}
+
+func (a *app) resumeCommand() *cobra.Command {
+	return a.talks(&cobra.Command{
+		Use:         "resume",
+		SuggestFor:  []string{"undrain", "uncordon"},
+		Annotations: otherwise("the agent itself resumes; --admin names another one"),
+		Short:       "End the drain of an agent",
+		Long: `End the drain of an agent, if there is one. Its services are usable again, unless they
+fail their checks. An agent that is shutting down refuses.`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			self, err := ask(c.Context(), a, answerTime, (*client.Client).Resume)
+			if err == nil {
+				a.say("%s is not drained", describe.Called(describe.Ref(self)))
+			}
+			return err
+		},
+	})
+}

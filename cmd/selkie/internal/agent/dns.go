@@ -1,0 +1,143 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"net/netip"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/nameserver"
+	"github.com/selkie-go/selkie/internal/input"
+	"github.com/spf13/pflag"
+)
+
+// dnsSettings are those of the name server.
+type dnsSettings struct {
+	addr, domain string
+	isPublic     bool
+}
+
+func (d *dnsSettings) on(f *pflag.FlagSet) {
+	f.StringVar(&d.addr, "dns", "", "address at which to answer DNS questions about services, such as 127.0.0.1:8653 (default none)")
+	f.StringVar(&d.domain, "dns-domain", "selkie.internal", "domain of the services in DNS")
+	f.BoolVar(&d.isPublic, "dns-public", false, "let --dns be an address that other machines reach; they need no key")
+}
+
+// dns finds the address of --dns. A reload keeps it, as it does that of --bind.
+func (v *validator) dns(ctx context.Context, p *plan) (err error) {
+	s, d := v.set, v.set.dns
+	if err := nameserver.CheckDomain(d.domain); err != nil {
+		return exit.Errorf(exit.Usage, "%s: %w", s.called("dns-domain"), err)
+	}
+	switch {
+	case input.Trim(d.addr) == "":
+		return nil
+	case p.node.Wire.Foreign():
+		return exit.Errorf(exit.Usage, "%s: packets of foca have no place for services", s.called("dns"))
+	case lacksPort(d.addr):
+		return exit.Errorf(exit.Usage, "%s %.80q is not host:port, such as 127.0.0.1:8653", s.called("dns"), d.addr)
+	case v.started != nil && v.started.set.dns.addr == d.addr:
+		p.dns = v.started.dns
+	default:
+		if p.dns, err = v.machine.Bind(ctx, d.addr); err != nil {
+			return s.addressError("dns", err)
+		}
+	}
+	switch {
+	case !p.dns.Addr().IsLoopback() && !d.isPublic:
+		return exit.Errorf(exit.Usage, "%s %v is not a loopback address, and DNS has no authentication: add --dns-public if every machine on that network may list the services", s.called("dns"), p.dns)
+	case p.dns.Port() != 0 && p.dns.Port() == p.bind.Port() && overlap(p.dns.Addr(), p.bind.Addr()):
+		return exit.Errorf(exit.Usage, "%s: members use %v: choose another port", s.called("dns"), p.bind)
+	}
+	return nil
+}
+
+// lacksPort reports whether an address would get a default port.
+func lacksPort(addr string) bool {
+	one, _ := input.Split(addr, 1) // a wrong address is the same each time
+	other, _ := input.Split(addr, 2)
+	return one != other
+}
+
+func overlap(a, b netip.Addr) bool {
+	return a == b || (a.IsUnspecified() || b.IsUnspecified()) && a.Is4() == b.Is4()
+}
+
+// A dnsService is the name server of an agent. Its port is open before the node starts, so that an agent that
+// cannot have the port does not disturb the cluster.
+type dnsService struct {
+	*nameserver.Server
+	node *awaitedNode
+}
+
+// openDNS returns nil without --dns.
+func openDNS(p *plan, log *slog.Logger) (*dnsService, error) {
+	if !p.dns.IsValid() {
+		return nil, nil
+	}
+	node := &awaitedNode{started: make(chan struct{})}
+	server, err := nameserver.Listen(p.dns, p.set.dns.domain, node, func(err error) { log.Error("DNS has stopped", "error", err) })
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", p.set.called("dns"), err)
+	}
+	return &dnsService{server, node}, nil
+}
+
+// An awaitedNode is a [nameserver.Node] that has no members and is not ready until it gets its node.
+type awaitedNode struct {
+	started chan struct{} // closed when node is set
+	node    nameserver.Node
+}
+
+func (a *awaitedNode) set(node nameserver.Node) {
+	a.node = node
+	close(a.started)
+}
+
+func (a *awaitedNode) hasStarted() bool {
+	select {
+	case <-a.started:
+		return true
+	default:
+		return false
+	}
+}
+
+// Ready implements [nameserver.Node].
+func (a *awaitedNode) Ready() error {
+	if !a.hasStarted() {
+		return errors.New("the node has not started")
+	}
+	return a.node.Ready()
+}
+
+// Members implements [nameserver.Node].
+func (a *awaitedNode) Members() iter.Seq[selkie.Member] {
+	if !a.hasStarted() {
+		return func(func(selkie.Member) bool) {}
+	}
+	return a.node.Members()
+}
+
+// Endpoints implements [nameserver.Node].
+func (a *awaitedNode) Endpoints(name string) []selkie.Endpoint {
+	if !a.hasStarted() {
+		return nil
+	}
+	return a.node.Endpoints(name)
+}
+
+// Watch implements [nameserver.Node].
+func (a *awaitedNode) Watch(ctx context.Context) iter.Seq[selkie.Event] {
+	return func(yield func(selkie.Event) bool) {
+		select {
+		case <-a.started:
+			a.node.Watch(ctx)(yield)
+		case <-ctx.Done():
+		}
+	}
+}

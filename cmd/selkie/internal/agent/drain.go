@@ -1,0 +1,93 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/internal/servicetag"
+)
+
+// A drainable is what a drainer needs of a node.
+type drainable interface {
+	Drain(reason string) error
+	Resume() error
+	Self() selkie.Member
+}
+
+// A drainer drains and resumes an agent, and keeps its file in step.
+type drainer struct {
+	node    drainable
+	file    *drainFile // nil without --data-dir
+	reserve func()     // is called before the node takes over the tags of a drain
+	log     *slog.Logger
+
+	requests sync.Mutex // one at a time; held while the disk works
+	mu       sync.Mutex // never held for the disk, which must not delay the end
+	isEnding bool
+}
+
+// Drain implements [apiserver.Drainer]. It drains even if the disk fails.
+func (d *drainer) Drain(reason string) (isSaved bool, err error) {
+	d.requests.Lock()
+	defer d.requests.Unlock()
+	reason = servicetag.Cut(reason)
+	d.reserve()
+	if err := d.node.Drain(reason); err != nil {
+		return false, err
+	}
+	d.log.Info("drained", "reason", reason)
+	if d.file == nil {
+		return false, nil
+	}
+	if err := d.file.save(reason); err != nil {
+		d.log.Error("drain not saved", "error", err)
+		return false, fmt.Errorf("drained, but not saved, so a restart may end the drain: %w", err)
+	}
+	return true, nil
+}
+
+// Resume implements [apiserver.Drainer]. After an error the agent stays drained.
+func (d *drainer) Resume() error {
+	d.requests.Lock()
+	defer d.requests.Unlock()
+	if err := d.unlessEnding(func() error { return nil }); err != nil {
+		return err
+	}
+	if d.file != nil {
+		if err := d.file.remove(); err != nil {
+			d.log.Error("saved drain not removed", "error", err)
+			return fmt.Errorf("not resumed, because the saved drain cannot be removed: %w", err)
+		}
+	}
+	d.reserve()
+	if err := d.unlessEnding(d.node.Resume); err != nil {
+		return err
+	}
+	d.log.Info("resumed")
+	return nil
+}
+
+func (d *drainer) unlessEnding(f func() error) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.isEnding {
+		return apiserver.Conflict(errors.New("the agent is shutting down, and stays drained"))
+	}
+	return f()
+}
+
+// drainToEnd drains until the process ends, without saving that. An earlier drain keeps its reason.
+func (d *drainer) drainToEnd() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.isEnding = true
+	if _, isDrained := d.node.Self().Drained(); isDrained {
+		return nil
+	}
+	d.reserve()
+	return d.node.Drain("shutting down")
+}

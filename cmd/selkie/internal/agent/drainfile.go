@@ -1,0 +1,91 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/durable"
+)
+
+const (
+	drainFileName = "drain" // in --data-dir
+	drainDiskTime = 5 * time.Second
+)
+
+// A drainFile has the reason of a drain. It exists as long as that lasts.
+type drainFile struct {
+	path string
+	busy chan struct{} // has an element while the disk works, so that a late write cannot undo a newer one
+}
+
+// newDrainFile returns nil without a directory.
+func newDrainFile(dir string) *drainFile {
+	if dir == "" {
+		return nil
+	}
+	return &drainFile{path: filepath.Join(dir, drainFileName), busy: make(chan struct{}, 1)}
+}
+
+func (f *drainFile) save(reason string) error {
+	return f.change(func() error { return durable.Store(f.path, 0o600, []byte(reason)) })
+}
+
+func (f *drainFile) remove() error {
+	return f.change(func() error {
+		ended := f.path + ".ended"
+		if err := durable.Rename(f.path, ended); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		_ = os.Remove(ended) // nobody reads it
+		return nil
+	})
+}
+
+// change waits a limited time for the disk.
+func (f *drainFile) change(write func() error) error {
+	late, done := time.After(drainDiskTime), make(chan error, 1)
+	select {
+	case f.busy <- struct{}{}:
+		go func() {
+			defer func() { <-f.busy }()
+			done <- write()
+		}()
+		select {
+		case err := <-done:
+			return err
+		case <-late:
+		}
+	case <-late:
+	}
+	return fmt.Errorf("the disk of %s did not answer within %v", f.path, drainDiskTime)
+}
+
+// savedDrain makes the node start drained if it was so before. A damaged file still says that it was.
+func (v *validator) savedDrain(_ context.Context, p *plan) error {
+	f := newDrainFile(v.set.dataDir)
+	if f == nil || v.started != nil {
+		return nil
+	}
+	if _, err := os.Lstat(f.path); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
+		return nil // the node refuses a directory that it cannot use
+	}
+	reason, err := durable.Load(f.path)
+	switch {
+	case p.node.Wire.Foreign():
+		return exit.Errorf(exit.Usage, "%s: packets of foca have no place for the drain in %s: remove that file", v.set.called("data-dir"), f.path)
+	case errors.Is(err, durable.ErrDamaged):
+		v.warn("the reason of the saved drain is lost", "error", err)
+	case err != nil:
+		return fmt.Errorf("%s: %w", v.set.called("data-dir"), err)
+	}
+	p.node.Drained = cmp.Or(string(reason), "drained before its restart")
+	return nil
+}

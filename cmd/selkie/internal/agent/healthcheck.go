@@ -1,0 +1,170 @@
+package agent
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os/exec"
+	"strings"
+	"syscall"
+
+	"github.com/selkie-go/selkie/internal/input"
+)
+
+// A healthCheck is a target of --check.
+type healthCheck struct {
+	kind   checkKind
+	target string // a URL, host:port or a command
+}
+
+type checkKind int
+
+const (
+	httpCheck checkKind = iota + 1
+	tcpCheck
+	execCheck
+)
+
+// parseHealthCheck reads a target. An error does not repeat it.
+func parseHealthCheck(text string) (healthCheck, error) {
+	if command, ok := input.CutKeyword(text, "exec="); ok {
+		if command = input.Trim(command); command == "" || strings.ContainsRune(command, 0) {
+			return healthCheck{}, errors.New("exec= needs a command")
+		}
+		return healthCheck{execCheck, command}, nil
+	}
+	scheme, _, _ := strings.Cut(strings.ToLower(text), "://")
+	if scheme != "http" && scheme != "https" && scheme != "tcp" {
+		return healthCheck{}, errors.New("the target must begin with http://, https://, tcp:// or exec=")
+	}
+	u, err := url.Parse(text)
+	if err != nil || strings.ContainsFunc(text, input.IsBlank) {
+		return healthCheck{}, errors.New("the target is no valid URL")
+	}
+	at, err := input.ParseAddress(u.Host, 80)
+	switch {
+	case err != nil || at.Host == "" || at.Port == 0:
+		return healthCheck{}, errors.New("the target needs a host, and its port must be from 1 to 65535")
+	case scheme != "tcp":
+		return healthCheck{httpCheck, u.String()}, nil
+	case u.Port() == "" || u.User != nil || strings.TrimPrefix(u.Path, "/")+u.RawQuery+u.Fragment != "":
+		return healthCheck{}, errors.New("the target must be tcp://HOST:PORT")
+	}
+	return healthCheck{tcpCheck, at.String()}, nil
+}
+
+// A checkResult is the outcome of one run of a check. It is zero after a success.
+type checkResult struct {
+	// failure goes to all members. So it is one of a few phrases, and has nothing that the service wrote.
+	failure string
+	// detail goes to the local log only.
+	detail string
+}
+
+// run checks once. It fails when ctx ends.
+func (c healthCheck) run(ctx context.Context) checkResult {
+	switch c.kind {
+	case httpCheck:
+		return checkHTTP(ctx, c.target)
+	case tcpCheck:
+		return checkTCP(ctx, c.target)
+	default:
+		return checkCommand(ctx, c.target)
+	}
+}
+
+// checkClient uses no proxy and follows no redirect. It connects for each check, as a new caller would.
+var checkClient = &http.Client{
+	Transport:     &http.Transport{DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: 64 << 10},
+	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+}
+
+func checkHTTP(ctx context.Context, target string) checkResult {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
+	if err != nil {
+		return unanswered(ctx, err)
+	}
+	req.Header.Set("User-Agent", "selkie-check")
+	resp, err := checkClient.Do(req)
+	if err != nil {
+		return unanswered(ctx, errors.Unwrap(err)) // without the URL
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode/100 == 2 {
+		return checkResult{}
+	}
+	body := &tail{limit: hookOutput}
+	_, _ = io.CopyN(body, resp.Body, hookOutput) // the status is the result
+	return checkResult{fmt.Sprint("status ", resp.StatusCode), body.String()}
+}
+
+func checkTCP(ctx context.Context, target string) checkResult {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", target)
+	if err != nil {
+		return unanswered(ctx, err)
+	}
+	conn.Close()
+	return checkResult{}
+}
+
+// unanswered returns the result for an error of the network.
+func unanswered(ctx context.Context, err error) checkResult {
+	_, isName := errors.AsType[*net.DNSError](err)
+	_, isCertificate := errors.AsType[*tls.CertificateVerificationError](err)
+	r := checkResult{"no valid answer", fmt.Sprint(err)}
+	switch {
+	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded):
+		r.failure = "timeout"
+	case errors.Is(err, syscall.ECONNREFUSED):
+		r.failure = "connection refused"
+	case isName:
+		r.failure = "host not found"
+	case isCertificate:
+		r.failure = "certificate not accepted"
+	}
+	return r
+}
+
+// maxCheckOutput is how much a command may print. One that never stops would keep a core busy.
+const maxCheckOutput = 16 << 20
+
+func checkCommand(ctx context.Context, command string) checkResult {
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	said := &meteredTail{tail: tail{limit: hookOutput}, left: maxCheckOutput, onFull: stop}
+	c := shell(running, command)
+	c.Stdout, c.Stderr = said, said
+	err := c.run(running)
+	ended, hasEnded := errors.AsType[*exec.ExitError](err)
+	switch {
+	case said.left < 0:
+		return checkResult{"too much output", said.String()}
+	case err == nil:
+		return checkResult{}
+	case hasEnded:
+		return checkResult{ended.ProcessState.String(), said.String()}
+	case ctx.Err() != nil:
+		return checkResult{"timeout", said.String()}
+	}
+	return checkResult{"command not started", err.Error()}
+}
+
+// A meteredTail is a tail that takes a limited number of bytes.
+type meteredTail struct {
+	tail
+	left   int
+	onFull func()
+}
+
+func (m *meteredTail) Write(b []byte) (int, error) {
+	if m.left -= len(b); m.left < 0 {
+		m.onFull()
+		return 0, io.ErrShortWrite
+	}
+	return m.tail.Write(b)
+}

@@ -1,0 +1,137 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/input"
+	"github.com/selkie-go/selkie/internal/servicetag"
+)
+
+// This file reads the settings about services.
+
+// maxServices is how many services an agent offers. Each may have a command running.
+const maxServices = 256
+
+// An offer is a service as the settings describe it.
+type offer struct {
+	addr  netip.AddrPort
+	check healthCheck // zero without --check
+}
+
+// first returns what is announced before any result of the check.
+func (o offer) first(name string) selkie.Service {
+	s := selkie.Service{Name: name, Addr: o.addr}
+	if o.check != (healthCheck{}) {
+		s.Failure = notChecked
+	}
+	return s
+}
+
+// services reads --service and --check, and checks the settings that go with them.
+func (v *validator) services(_ context.Context, p *plan) (err error) {
+	s := v.set
+	if err := s.checkServiceSettings(); err != nil {
+		return exit.Errorf(exit.Usage, "%w", err)
+	}
+	if p.offers, err = parseOffers(s.services); err != nil {
+		return exit.Errorf(exit.Usage, "%s %w", s.called("service"), err)
+	}
+	if err := addChecks(p.offers, s.checks); err != nil {
+		return exit.Errorf(exit.Usage, "%s %w", s.called("check"), err)
+	}
+	return nil
+}
+
+func (s *settings) checkServiceSettings() error {
+	switch {
+	case s.checkInterval < 10*time.Millisecond || s.checkInterval > 24*time.Hour:
+		return fmt.Errorf("%s must be from 10ms to 24h, not %v", s.called("check-interval"), s.checkInterval)
+	case s.drainTime < 0 || s.drainTime > 24*time.Hour:
+		return fmt.Errorf("%s must be from 0s to 24h, not %v", s.called("drain-time"), s.drainTime)
+	case s.wire.Wire().Foreign() && len(s.services) > 0:
+		return fmt.Errorf("%s: packets of foca have no place for services", s.called("service"))
+	case s.wire.Wire().Foreign() && s.drainTime > 0:
+		return fmt.Errorf("%s: packets of foca have no place for a drain", s.called("drain-time"))
+	}
+	for key := range s.tags {
+		if len(s.services) > 0 && servicetag.IsReserved(key) {
+			return fmt.Errorf("%s: %w", s.called("tag"), reservedTag(key))
+		}
+	}
+	return nil
+}
+
+// parseOffers reads the values of --service. An error continues the name of the setting.
+func parseOffers(values []string) (map[string]offer, error) {
+	if len(values) > maxServices {
+		return nil, fmt.Errorf("has more than %d services", maxServices)
+	}
+	offers := make(map[string]offer)
+	for _, value := range values {
+		name, text, ok := strings.Cut(value, "=")
+		if name = input.Trim(name); !ok || len(value) > 1<<10 {
+			return nil, fmt.Errorf("%.80q is not NAME=PORT or NAME=IP:PORT", value)
+		}
+		if err := servicetag.CheckName(name); err != nil {
+			return nil, err
+		}
+		if _, isTaken := offers[name]; isTaken {
+			return nil, fmt.Errorf("has %s twice", name)
+		}
+		addr, err := parseServiceAddr(input.Trim(text))
+		if err != nil {
+			return nil, fmt.Errorf("%.80q: %w", value, err)
+		}
+		offers[name] = offer{addr: addr}
+	}
+	return offers, nil
+}
+
+// parseServiceAddr reads PORT, :PORT or IP:PORT.
+func parseServiceAddr(text string) (netip.AddrPort, error) {
+	if port := strings.TrimPrefix(text, ":"); strings.Trim(port, "-0123456789") == "" {
+		number, err := strconv.ParseUint(port, 10, 16)
+		if err != nil {
+			number = 0 // for the error about ports
+		}
+		at := netip.AddrPortFrom(netip.Addr{}, uint16(number))
+		return at, servicetag.CheckAddr(at)
+	}
+	at, err := netip.ParseAddrPort(text)
+	if err != nil {
+		return at, errors.New("the address must be a port from 1 to 65535, or IP:PORT")
+	}
+	return at, servicetag.CheckAddr(at)
+}
+
+// addChecks gives offers the values of --check. An error continues the name of the setting. It never has the
+// target, which may hold a password.
+func addChecks(offers map[string]offer, values []string) error {
+	for _, value := range values {
+		name, target, ok := strings.Cut(value, "=")
+		if name = input.Trim(name); !ok || strings.ContainsAny(name, ":/") {
+			return errors.New("must be NAME=TARGET, such as web=http://127.0.0.1:8080/healthz")
+		}
+		o, isOffered := offers[name]
+		if !isOffered {
+			return fmt.Errorf("is for %.80q, and there is no such service: add it with --service", name)
+		}
+		if o.check != (healthCheck{}) {
+			return fmt.Errorf("has %s twice: a service has one check", name)
+		}
+		var err error
+		if o.check, err = parseHealthCheck(input.Trim(target)); err != nil {
+			return fmt.Errorf("of %s: %w", name, err)
+		}
+		offers[name] = o
+	}
+	return nil
+}

@@ -1,0 +1,160 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// An offerer is what a serviceSet needs of a node.
+type offerer interface {
+	Offer(selkie.Service) error
+	Withdraw(name string) error
+}
+
+// A serviceSet announces the services of the settings, and runs their checks.
+type serviceSet struct {
+	node offerer
+	log  *slog.Logger
+	run  func(healthCheck, context.Context) checkResult
+
+	checking sync.WaitGroup
+	mu       sync.Mutex
+	services map[string]*service
+	interval time.Duration
+	isClosed bool
+}
+
+// A service is an offer with the state of its check. The mutex of the set guards it.
+type service struct {
+	offer
+	standing  standing
+	isUnknown bool // the node has refused its standing
+
+	stop    context.CancelFunc // nil without a check
+	stopped <-chan struct{}    // closed when the check has ended
+}
+
+func (s *service) announced(name string) selkie.Service {
+	return selkie.Service{Name: name, Addr: s.addr, Failure: s.standing.failure}
+}
+
+func newServiceSet(node offerer, log *slog.Logger) *serviceSet {
+	return &serviceSet{node: node, log: log, run: healthCheck.run}
+}
+
+// configure replaces the services. One whose check is the same keeps its state. After an error nothing has changed.
+func (s *serviceSet) configure(offers map[string]offer, interval time.Duration) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.isClosed {
+		return selkie.ErrClosed
+	}
+	next := make(map[string]*service)
+	for name, o := range offers {
+		next[name] = &service{offer: o, standing: standing{failure: o.first(name).Failure}}
+		if old := s.services[name]; old != nil && old.check == o.check {
+			*next[name] = *old
+			next[name].offer = o
+		}
+	}
+	if err := s.announce(s.services, next); err != nil {
+		_ = s.announce(next, s.services) // it refuses only what it refused before
+		return err
+	}
+	s.switchChecks(next, interval)
+	s.services, s.interval = next, interval
+	return nil
+}
+
+// announce tells the node the difference between two sets of services, and returns the first error.
+func (s *serviceSet) announce(before, after map[string]*service) (err error) {
+	for name := range before {
+		if after[name] == nil {
+			err = cmp.Or(err, s.node.Withdraw(name))
+		}
+	}
+	for name, service := range after {
+		err = cmp.Or(err, s.node.Offer(service.announced(name)))
+	}
+	return err
+}
+
+// switchChecks stops the checks that the next services do not have, and starts those that they lack.
+func (s *serviceSet) switchChecks(next map[string]*service, interval time.Duration) {
+	isKept := func(name string) bool {
+		return s.services[name] != nil && next[name] != nil && s.services[name].check == next[name].check && interval == s.interval
+	}
+	for name, old := range s.services {
+		if old.stop != nil && !isKept(name) {
+			old.stop()
+		}
+	}
+	for name, service := range next {
+		if service.check == (healthCheck{}) || isKept(name) {
+			continue
+		}
+		ctx, stop := context.WithCancel(context.Background())
+		check, previous, stopped := service.check, service.stopped, make(chan struct{})
+		service.stop, service.stopped = stop, stopped
+		s.checking.Go(func() {
+			defer close(stopped)
+			if previous != nil {
+				<-previous // one run at a time
+			}
+			s.repeat(ctx, name, check, interval)
+		})
+	}
+}
+
+// repeat runs a check until ctx ends.
+func (s *serviceSet) repeat(ctx context.Context, name string, check healthCheck, interval time.Duration) {
+	for ctx.Err() == nil {
+		turn, cancel := context.WithTimeout(ctx, interval)
+		s.report(ctx, name, s.run(check, turn))
+		<-turn.Done()
+		cancel()
+	}
+}
+
+// report takes the result of a check, unless that was stopped.
+func (s *serviceSet) report(ctx context.Context, name string, r checkResult) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if ctx.Err() != nil {
+		return
+	}
+	service := s.services[name]
+	before := service.standing.failure
+	service.standing.take(r.failure)
+	switch now := service.standing.failure; {
+	case now != before && now == "":
+		s.log.Info("service passes its check", "service", name)
+	case now != before:
+		s.log.Warn("service fails its check", "service", name, "reason", now, "said", r.detail)
+	case !service.isUnknown:
+		return
+	}
+	err := s.node.Offer(service.announced(name))
+	if errors.Is(err, swim.ErrTooBig) { // otherwise the others would go on using it
+		if err = errors.Join(err, s.node.Withdraw(name)); !service.isUnknown {
+			s.log.Error("service withdrawn: its failure does not fit into the tags", "service", name, "error", err)
+		}
+	}
+	service.isUnknown = err != nil
+}
+
+// close stops the checks, and waits for their commands. The offers stay.
+func (s *serviceSet) close() {
+	s.mu.Lock()
+	s.isClosed = true
+	s.switchChecks(nil, 0)
+	s.mu.Unlock()
+	s.checking.Wait()
+}

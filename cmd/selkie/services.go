@@ -1,0 +1,89 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/escape"
+	"github.com/selkie-go/selkie/internal/servicetag"
+	"github.com/spf13/cobra"
+)
+
+func (a *app) servicesCommand() *cobra.Command {
+	var all bool
+	c := &cobra.Command{
+		Use:        "services [NAME]",
+		SuggestFor: []string{"endpoints", "catalog"},
+		Short:      "List where services can take work",
+		Long: `List the usable endpoints of one service, or of all. An endpoint is usable if its
+member is alive or suspect, is not drained, and reports no failure. --all adds the
+other endpoints of these members, with the reason.
+
+The exit code is 3 if none is usable, also with --all.`,
+		Example: "  selkie services web -o json\n  selkie services --all",
+		Args:    cobra.MaximumNArgs(1),
+		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return a.listServices(c.Context(), "", all)
+			}
+			if err := servicetag.CheckName(args[0]); err != nil {
+				return exit.Errorf(exit.Usage, "%w", err)
+			}
+			return a.listServices(c.Context(), args[0], all)
+		},
+	}
+	c.Flags().BoolVar(&all, "all", false, "also list endpoints that fail or are drained")
+	return a.prints(a.talks(c), "text", "json", "jsonl")
+}
+
+func (a *app) listServices(ctx context.Context, name string, all bool) error {
+	offers, err := ask(ctx, a, answerTime, func(c *client.Client, ctx context.Context) ([]client.Service, error) {
+		return c.Services(ctx, name, true)
+	})
+	if err != nil {
+		return err
+	}
+	usable := slices.DeleteFunc(slices.Clone(offers), func(s client.Service) bool { return !s.Usable })
+	shown := usable
+	if all {
+		shown = offers
+	}
+	switch err := a.printServices(shown, all); {
+	case err != nil || len(usable) > 0:
+		return err
+	case len(offers) == 0:
+		return exit.Errorf(exit.Nothing, "no member offers %s", cmp.Or(name, "a service"))
+	case all:
+		return exit.Errorf(exit.Nothing, "no endpoint is usable")
+	}
+	return exit.Errorf(exit.Nothing, "%s not usable: --all says why", cli.CountOf(len(offers), "endpoint is", "endpoints are"))
+}
+
+func (a *app) printServices(offers []client.Service, withStatus bool) error {
+	switch {
+	case a.output == "json":
+		return printJSON(a.out, offers)
+	case a.output == "jsonl":
+		return printEach(a.out, offers)
+	case len(offers) == 0:
+		return nil
+	}
+	rows := [][]string{{"SERVICE", "ADDRESS", "MEMBER", "STATUS"}}
+	for _, s := range offers {
+		status := "usable"
+		if !s.Usable {
+			status = "not usable: " + s.Reason
+		}
+		rows = append(rows, []string{escape.Quote(s.Name), s.Addr.String(), escape.Quote(s.Member), status})
+	}
+	if !withStatus {
+		for i := range rows {
+			rows[i] = rows[i][:3]
+		}
+	}
+	return printTable(a.out, rows)
+}
