@@ -122,16 +122,18 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// run keeps the values at their owners until ctx ends, and then leaves.
+// run keeps the values at their owners until ctx ends, and then drains and leaves.
 func (s *store) run(ctx context.Context) error {
 	go s.serve()
 	for ; ctx.Err() == nil; time.Sleep(time.Second) {
 		s.spread()
 	}
-	if err := s.node.SetTag("weight", "0"); err != nil {
+	if err := s.node.Drain("shutting down"); err != nil {
 		return err
 	}
-	s.spread() // to others, because we own nothing any more
+	s.spread()                  // to others, because we own nothing any more
+	time.Sleep(2 * time.Second) // until all know that
+	s.spread()                  // what was written to us meanwhile
 	return s.node.Leave(context.Background())
 }
 
