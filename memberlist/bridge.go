@@ -163,7 +163,7 @@ func (b *bridge) handleNotification(n *swim.Notification[identity]) {
 		b.peers.setState(p, NodeStateType(n.Member.State), b.out.Now())
 		count(b.config.MetricLabels, 1, "msg", "dead")
 		if n.Member.State == swim.Down {
-			p.isLoneVerdict = n.Cause.Confirmed == 0
+			p.isLoneVerdict = n.Cause.Confirmed == 0 && n.Cause.Proof != swim.ProofRefused
 			b.log.printf("INFO", "Marking %q as failed (accused by %q and %d more, %v)", p.Name, n.Cause.Accuser.name, n.Cause.Confirmed, n.Cause.Proof)
 		}
 		b.host.notify(NodeLeave, p.node)

@@ -34,7 +34,7 @@ type peer struct {
 
 	wantedConfirmations int    // when it was last suspected
 	refutedAt           uint32 // the incarnation of a refutation that has not counted, see keepRefutation
-	isLoneVerdict       bool   // nobody else had accused it when it was last declared dead
+	isLoneVerdict       bool   // it was last declared dead for its silence, and nobody else had accused it
 
 	deadSince            swim.Instant   // of a dead message that it has neither refuted nor answered; 0 if there is none
 	began, doubted       swim.Instant   // when we learnt of this life or joined ourselves, and last doubted its end

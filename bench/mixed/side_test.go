@@ -48,7 +48,7 @@ func median[T cmp.Ordered](all []T) T {
 
 func TestSideBySidePartition(t *testing.T) {
 	skipUnlessLong(t)
-	compare(t, "one cluster after a partition of 60 s, one member of 6", ifFull(21, 3), 30*time.Second, func(c *cluster, k kind) time.Duration {
+	compare(t, "one cluster after a partition of 60 s, one member of 6", ifFull(151, 3), 30*time.Second, func(c *cluster, k kind) time.Duration {
 		c.grow(6, k, original, original, original, original, original)
 		c.cut(func(a, b int) bool { return a/3 != b/3 })
 		c.pass(time.Minute)
@@ -105,7 +105,8 @@ func TestSideBySideDeadSeeds(t *testing.T) {
 func TestSideBySideCrash(t *testing.T) {
 	for _, size := range ifFull([]int{3, 5, 40, 200}, []int{5}) {
 		for _, what := range ifFull([]string{"process", "machine"}, []string{"process"}) {
-			compare(t, fmt.Sprintf("all of %d know of a dead %s", size, what), ifFull(300/size|1, 5), never, func(c *cluster, k kind) time.Duration {
+			limit := map[string]time.Duration{"process": 3 * time.Second, "machine": never}[what]
+			compare(t, fmt.Sprintf("all of %d know of a dead %s", size, what), ifFull(300/size|1, 11), limit, func(c *cluster, k kind) time.Duration {
 				c.grow(size, k)
 				c.pass(rand.N(10 * time.Second))
 				c.cut(func(_, to int) bool { return to == 1 && what == "machine" })
