@@ -104,3 +104,27 @@ func TestAlertsAndDashboardWorkWithoutAnAgent(t *testing.T) {
 		}
 	}
 }
+
+func TestMetricsOfServicesAreThoseOfThisMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network, r := mem.NewNetwork(), prometheus.NewPedanticRegistry()
+		node, other := start(t, network, "10.0.0.1:1"), start(t, network, "10.0.0.2:1", "10.0.0.1:1")
+		r.MustRegister(NewCollector(node))
+		has := func(err error, wants ...string) {
+			t.Helper()
+			time.Sleep(5 * time.Second)
+			text := scrape(t, r)
+			for _, want := range wants {
+				if err != nil || !strings.Contains(text, "\nselkie_"+want+"\n") || strings.Contains(text, "zoo") {
+					t.Fatalf("want %s, without zoo: %v\n%s", want, err, text)
+				}
+			}
+		}
+		at := netip.MustParseAddrPort("10.0.0.1:80")
+		has(errors.Join(
+			node.Offer(selkie.Service{Name: "web", Addr: at}), node.Offer(selkie.Service{Name: "db", Addr: at, Failure: "zoo\xff"}),
+			other.SetTags(map[string]string{"selkie.service.zoo": "10.0.0.2:80", "selkie.service.bad": "nowhere"}),
+		), "drained 0", `service_usable{service="web"} 1`, `service_usable{service="db"} 0`, "bad_services_total 1")
+		has(node.Drain("zoo\n"), "drained 1", `service_usable{service="web"} 0`)
+	})
+}

@@ -18,7 +18,7 @@ var requests = map[string]reflect.Type{
 	"join": reflect.TypeFor[JoinRequest](), "tags": reflect.TypeFor[TagsRequest](), "send": reflect.TypeFor[SendRequest](),
 	"broadcast": reflect.TypeFor[BroadcastRequest](), "query": reflect.TypeFor[QueryRequest](), "ping": reflect.TypeFor[PingRequest](),
 	"forget": reflect.TypeFor[ForgetRequest](), "write": reflect.TypeFor[WriteRequest](), "use": reflect.TypeFor[KeyRequest](),
-	"add": reflect.TypeFor[NewKeyRequest](),
+	"add": reflect.TypeFor[NewKeyRequest](), "drain": reflect.TypeFor[DrainRequest](), "resume": reflect.TypeFor[ResumeRequest](),
 }
 
 // decoded returns what Decode makes of a body, in JSON. A route may be followed by ? and a parameter.

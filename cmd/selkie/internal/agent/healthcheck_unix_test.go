@@ -1,0 +1,59 @@
+//go:build unix
+
+package agent
+
+import (
+	"context"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+)
+
+// Each process of the check holds a named pipe open, so the end of the pipe shows that all are gone.
+func TestCheckLeavesNoProcessBehind(t *testing.T) {
+	for rest, failure := range map[string]string{"exit 0": "", "sleep 600": "timeout"} {
+		pipe := filepath.Join(t.TempDir(), "pipe")
+		if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		ctx, giveUp := context.WithCancel(t.Context())
+		ended := make(chan error)
+		go func() {
+			held, err := os.Open(pipe)
+			if err == nil {
+				defer held.Close()
+				if _, err = held.Read(make([]byte, 1)); failure != "" {
+					giveUp()
+				}
+			}
+			if err == nil {
+				_, err = io.ReadAll(held)
+			}
+			ended <- err
+		}()
+		wantResult(t, ctx, "exec=exec >"+pipe+" 2>&1; (sleep 600 & sleep 600) & echo; "+rest, failure, "")
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+		giveUp()
+	}
+}
+
+func TestClosedPortFailsItsCheck(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	// Nothing listens at the port of a caller, and no other test gets it.
+	caller, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer caller.Close()
+	wantResult(t, t.Context(), "tcp://"+caller.LocalAddr().String(), "connection refused", "")
+	wantResult(t, t.Context(), "http://"+caller.LocalAddr().String(), "connection refused", "")
+}

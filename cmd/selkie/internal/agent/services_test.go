@@ -1,0 +1,170 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+// A checkBench is a serviceSet whose checks fail with a reason that the test sets, or hang if that is "timeout".
+type checkBench struct {
+	*serviceSet
+	t    *testing.T
+	node *selkie.Node
+
+	mu      sync.Mutex
+	failure string
+	runs    int
+	running map[healthCheck]bool
+}
+
+func newCheckBench(t *testing.T) *checkBench {
+	b := &checkBench{t: t, node: clitest.MemNode(t, mem.NewNetwork(), "10.0.0.1:1"), running: make(map[healthCheck]bool)}
+	b.serviceSet = newServiceSet(b.node, slog.New(slog.DiscardHandler))
+	b.run = b.check
+	t.Cleanup(b.close)
+	return b
+}
+
+func (b *checkBench) check(c healthCheck, ctx context.Context) checkResult {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.running[c] {
+		b.t.Errorf("%s runs twice", c.target)
+	}
+	b.runs++
+	if b.running[c] = true; b.failure == "timeout" {
+		b.mu.Unlock()
+		<-ctx.Done()
+		time.Sleep(time.Millisecond) // as a command that is killed
+		b.mu.Lock()
+	}
+	delete(b.running, c)
+	return checkResult{failure: b.failure}
+}
+
+func (b *checkBench) failWith(failure string) (runs int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.failure = failure
+	return b.runs
+}
+
+func (b *checkBench) set(interval time.Duration, services, checks string) error {
+	offers, err := parseOffers(strings.Fields(services))
+	if err == nil {
+		err = addChecks(offers, strings.Fields(checks))
+	}
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return b.configure(offers, interval)
+}
+
+// after waits, and compares the services of the node.
+func (b *checkBench) after(wait time.Duration, want string) {
+	b.t.Helper()
+	time.Sleep(wait)
+	synctest.Wait()
+	var got []string
+	for s := range b.node.Self().Services() {
+		got = append(got, strings.TrimSpace(fmt.Sprintf("%s:%d %s", s.Name, s.Addr.Port(), s.Failure)))
+	}
+	if strings.Join(got, ", ") != want {
+		b.t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestCheckThatHangsFailsAndRunsOnceAtATime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newCheckBench(t)
+		b.failWith("timeout")
+		clitest.WantError(t, "start", b.set(2*time.Second, "db=2 web=1", "web=exec=a"), "")
+		b.after(time.Second, "db:2, web:1 not checked yet")
+		clitest.WantError(t, "reload", b.set(time.Second, "db=2 web=1", "web=exec=a"), "")
+		b.after(time.Second/2, "db:2, web:1 not checked yet") // the run that was stopped does not count
+		b.after(10*time.Second, "db:2, web:1 timeout")
+		if runs := b.failWith("timeout"); runs != 12 {
+			t.Errorf("%d runs", runs)
+		}
+		if b.close(); len(b.running) > 0 {
+			t.Error("a check outlives the set")
+		}
+	})
+}
+
+func TestReloadKeepsTheStateOfACheckThatIsTheSame(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newCheckBench(t)
+		clitest.WantError(t, "start", b.set(time.Second, "db=2 old=3 web=1", "db=exec=db old=exec=old web=exec=web"), "")
+		b.after(time.Second/2, "db:2, old:3, web:1")
+		b.failWith("timeout")
+		clitest.WantError(t, "reload", b.set(time.Second, "db=2 web=4", "db=exec=other web=exec=web"), "")
+		b.after(0, "db:2 not checked yet, web:4")
+		b.after(2*time.Second, "db:2 timeout, web:4")
+		b.after(time.Second, "db:2 timeout, web:4 timeout")
+		clitest.WantError(t, "reload", b.set(time.Second, "web=4", ""), "")
+		runs := b.failWith("timeout")
+		if b.after(time.Minute, "web:4"); b.failWith("") != runs {
+			t.Error("a check that was removed still runs")
+		}
+	})
+}
+
+func TestCheckThatFlapsChangesNoTag(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newCheckBench(t)
+		clitest.WantError(t, "start", b.set(time.Second, "web=1", "web=exec=a"), "")
+		b.after(time.Second/2, "web:1")
+		for i := range 20 {
+			b.failWith([]string{"status 503", ""}[i%2])
+			b.after(time.Second, "web:1")
+		}
+	})
+}
+
+func TestServicesThatDoNotFitIntoTheTags(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newCheckBench(t)
+		clitest.WantError(t, "start", b.set(time.Second, "a=2 web=1", "web=exec=a"), "")
+		b.after(time.Second/2, "a:2, web:1")
+		for size := selkie.MaxMetadata; b.node.SetTag("large", strings.Repeat("x", size)) != nil; {
+			size--
+		}
+		clitest.WantError(t, "reload", b.set(time.Second, "b=2 c=3 web=1", "web=exec=a"), "name and tags take")
+		b.after(0, "a:2, web:1")
+		b.failWith("status 503")
+		b.after(2*time.Second, "a:2") // it must not stay usable
+		clitest.WantError(t, "tags", b.node.SetTags(nil), "")
+		b.after(time.Second, "a:2, web:1 status 503")
+	})
+}
+
+func TestTagsOfServicesAreRefusedOnceTheNodeIgnoresThem(t *testing.T) {
+	node := clitest.MemNode(t, mem.NewNetwork(), "10.0.0.1:1")
+	const key = "selkie.service.web"
+	tags := newTagStore(nil, node.SetTags)
+	_, err := tags.configure(map[string]string{key: "10.0.0.1:80"})
+	if e := node.Endpoints("web"); err != nil || len(e) != 1 || e[0].Addr != netip.MustParseAddrPort("10.0.0.1:80") {
+		t.Errorf("a tag by hand: %v, %v", e, err)
+	}
+	tags.reserve()
+	_, err = tags.change(nil, []string{key})
+	clitest.WantError(t, "unset", err, "belongs to")
+	_, err = tags.configure(nil)
+	clitest.WantError(t, "a reload without it", err, "only a restart")
+	_, err = tags.configure(map[string]string{key: "10.0.0.1:80", "zone": "a"})
+	if got := fmt.Sprint(tags.tags()); err != nil || got != "map[zone:a]" {
+		t.Errorf("a reload with it: %s, %v", got, err)
+	}
+}
