@@ -66,7 +66,9 @@ func hostileAgent(t *testing.T) socket.Endpoint {
 		t.Fatal(err)
 	}
 	member := map[string]any{"name": bad, "addr": "10.0.0.1:1", "tags": map[string]string{bad: bad}, "cause": map[string]string{"text": bad}}
-	named := map[string]any{"name": "web", "addr": "10.0.0.2:1", "tags": map[string]string{bad: bad}}
+	named := map[string]any{"name": "web", "addr": "10.0.0.2:1", "state": "alive", "tags": map[string]string{
+		bad: bad, "selkie.drained": bad, "selkie.service.web": "10.0.0.2:80 " + bad,
+	}}
 	with := func(more map[string]any) map[string]any {
 		maps.Copy(more, member)
 		return more
@@ -74,17 +76,20 @@ func hostileAgent(t *testing.T) socket.Endpoint {
 	refs := []client.MemberRef{{Name: bad, Addr: bad}}
 	text := bad
 	answers := map[string]any{
-		"/api/v1/members": []any{member, named},
-		"/api/v1/self":    with(map[string]any{"wire": bad, "cluster": bad, "profile": bad, "version": bad, "uptime": bad}),
-		"/api/v1/stats":   client.Stats{Drops: map[string]uint64{bad: 1}},
-		"/api/v1/tags":    map[string]string{bad: bad},
-		"/api/v1/keys":    client.Keys{File: bad, Keys: []client.Key{{ID: bad, Missing: refs, Using: refs}}},
-		"/api/v1/ping":    api.Pong{RTT: bad, RTTSeconds: 1},
-		"/api/v1/send":    struct{}{},
-		"/api/v1/query":   client.Response{MemberRef: client.MemberRef{Name: bad, Addr: bad}, PayloadText: &text, Payload: []byte(bad)},
-		"/api/v1/leave":   member,
-		"/api/v1/join":    []any{member},
-		"/-/reload":       client.Reloaded{Changed: []string{bad}, Restart: []string{bad}, Warnings: []string{bad}},
+		"/api/v1/members":  []any{member, named},
+		"/api/v1/self":     with(map[string]any{"wire": bad, "cluster": bad, "profile": bad, "version": bad, "uptime": bad}),
+		"/api/v1/stats":    client.Stats{Drops: map[string]uint64{bad: 1}},
+		"/api/v1/tags":     map[string]string{bad: bad},
+		"/api/v1/keys":     client.Keys{File: bad, Keys: []client.Key{{ID: bad, Missing: refs, Using: refs}}},
+		"/api/v1/ping":     api.Pong{RTT: bad, RTTSeconds: 1},
+		"/api/v1/send":     struct{}{},
+		"/api/v1/query":    client.Response{MemberRef: client.MemberRef{Name: bad, Addr: bad}, PayloadText: &text, Payload: []byte(bad)},
+		"/api/v1/leave":    member,
+		"/api/v1/services": []client.Service{{Name: bad, Member: bad, Reason: bad}},
+		"/api/v1/drain":    named,
+		"/api/v1/resume":   member,
+		"/api/v1/join":     []any{member},
+		"/-/reload":        client.Reloaded{Changed: []string{bad}, Restart: []string{bad}, Warnings: []string{bad}},
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
@@ -135,6 +140,9 @@ func TestNoCommandPassesOnWhatActsOnATerminal(t *testing.T) {
 		"query web hello":    1,
 		"broadcast hello":    0,
 		"join a:1":           0,
+		"services --all":     2,
+		"drain":              0,
+		"resume":             0,
 		"leave":              0,
 		"reload":             0,
 		"__complete ping ":   0,

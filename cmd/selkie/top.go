@@ -23,8 +23,9 @@ func (a *app) topCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "top",
 		Short: "Show the cluster in the terminal",
-		Long: `Show the members by zone, the problems of the agent and the latest verdicts. A
-terminal is redrawn every second, until you press q. Other output gets one picture.
+		Long: `Show the members by zone, the problems of the agent, services, drains and the latest
+verdicts. A terminal is redrawn every second, until you press q. Other output gets one
+picture.
 
   ● alive   ? suspect   ✗ down   ○ left`,
 		Args: cobra.NoArgs,
@@ -109,6 +110,7 @@ func topPicture(o explain.Overview) string {
 		rows = append(rows, []string{finding})
 	}
 	rows = append(append(rows, nil), groupRows(o)...)
+	rows = append(rows, serviceRows(o)...)
 	if len(o.Lanes) > 0 {
 		rows = append(rows, nil, []string{"WHEN", "WHO", "WHAT", "WHY"})
 	}
@@ -139,6 +141,27 @@ func groupRows(o explain.Overview) (rows [][]string) {
 			signs.WriteString(strings.Repeat(sign, (counts[[2]string{group, states[i]}]+each-1)/each))
 		}
 		rows = append(rows, []string{group, signs.String(), fmt.Sprintf("%d/%d", counts[[2]string{group, "alive"}], sizes[group])})
+	}
+	return rows
+}
+
+// serviceRows returns the drains and the first services, each after an empty row. The verdicts need room too.
+func serviceRows(o explain.Overview) (rows [][]string) {
+	const most = 10
+	if len(o.Services) > 0 {
+		rows = append(rows, nil, []string{"SERVICE", "USABLE", "NOT USABLE"})
+	}
+	for _, s := range o.Services[:min(len(o.Services), most)] {
+		rows = append(rows, []string{s.Name, fmt.Sprintf("%d/%d", s.Have, s.Of), cmp.Or(s.Text, "-")})
+	}
+	if more := len(o.Services) + o.MoreServices - most; more > 0 {
+		rows = append(rows, []string{fmt.Sprintf("and %d more: 'selkie services --all' lists them", more)})
+	}
+	if len(o.Drains) > 0 {
+		rows = append(rows, nil)
+	}
+	for _, drain := range o.Drains {
+		rows = append(rows, []string{drain})
 	}
 	return rows
 }

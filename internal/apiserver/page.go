@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/page"
+	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
 // pageRoutes returns the routes that the page uses. They change nothing, and 'selkie see' passes them on.
@@ -39,6 +40,9 @@ func (s *Server) scene() *explain.Scene {
 	for m := range s.node.Members() {
 		shown := describe.Explained(m)
 		shown.Tags, shown.Version = shortTags(m), s.versions.of(m)
+		if m.State.Active() {
+			shown.Services, shown.Drained = shownOffers(m), escape.Line(describe.Drain(m))
+		}
 		members = append(members, shown)
 	}
 	scene := s.events.History.Scene(time.Now(), members)
@@ -104,12 +108,23 @@ func (s *Server) getWhy(w http.ResponseWriter, r *http.Request) {
 // maxShownTags is how many tags of a member the page gets.
 const maxShownTags = 32
 
+// shortTags leaves out those of services and drains, which the page shows by themselves.
 func shortTags(m selkie.Member) map[string]string {
 	tags := make(map[string]string)
 	for key, value := range m.Tags() {
+		if servicetag.IsReserved(key) {
+			continue
+		}
 		if tags[escape.Short(key)] = escape.Short(value); len(tags) == maxShownTags {
 			break
 		}
 	}
 	return tags
+}
+
+func shownOffers(m selkie.Member) (all []explain.Offer) {
+	for s := range m.Services() {
+		all = append(all, explain.Offer{Name: s.Name, Addr: s.Addr.String(), Fails: s.Failure != "", Unusable: escape.Line(describe.Unusable(m, s))})
+	}
+	return all
 }

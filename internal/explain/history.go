@@ -35,6 +35,8 @@ type Member struct {
 	Version     string            `json:"version,omitempty"`
 	Self        bool              `json:"self,omitempty"`
 	MovedTo     string            `json:"moved_to,omitempty"` // an address, see [MarkMoves]
+	Services    []Offer           `json:"services,omitempty"`
+	Drained     string            `json:"drained,omitempty"` // of an active member: "drained", and the reason
 	Generation  uint64            `json:"-"`
 	Incarnation uint64            `json:"-"`
 	Since       time.Time         `json:"-"`

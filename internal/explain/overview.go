@@ -28,21 +28,24 @@ type Key struct {
 
 // An Overview is the content of the page and of 'selkie top'.
 type Overview struct {
-	Time      time.Time   `json:"time"`
-	Title     string      `json:"title"`
-	Headline  string      `json:"headline"`
-	Well      bool        `json:"well"`
-	Summary   string      `json:"summary"`
-	Findings  []string    `json:"findings"`
-	GroupBy   string      `json:"group_by"` // the key of a tag, or empty
-	Members   []Member    `json:"members"`
-	Lanes     []Lane      `json:"lanes"`
-	MoreLanes int         `json:"more_lanes"` // left out
-	Rollout   []Share     `json:"rollout"`
-	Vitals    [][2]string `json:"vitals"`
+	Time         time.Time   `json:"time"`
+	Title        string      `json:"title"`
+	Headline     string      `json:"headline"`
+	Well         bool        `json:"well"`
+	Summary      string      `json:"summary"`
+	Findings     []string    `json:"findings"`
+	GroupBy      string      `json:"group_by"` // the key of a tag, or empty
+	Members      []Member    `json:"members"`
+	Lanes        []Lane      `json:"lanes"`
+	MoreLanes    int         `json:"more_lanes"`    // left out
+	Services     []Share     `json:"services"`      // usable offers of all
+	MoreServices int         `json:"more_services"` // left out
+	Drains       []string    `json:"drains"`
+	Rollout      []Share     `json:"rollout"`
+	Vitals       [][2]string `json:"vitals"`
 }
 
-// A Share says how many active members have a version or a key.
+// A Share says how many active members have a version, a key or a usable service.
 type Share struct {
 	Name string `json:"name"`
 	Have int    `json:"have"`
@@ -53,18 +56,21 @@ type Share struct {
 // Overview returns the overview of the scene.
 func (s *Scene) Overview(a Agent) Overview {
 	verdicts := s.verdicts()
-	lanes := s.lanes(verdicts)
+	lanes, services := s.lanes(verdicts), s.services()
 	o := Overview{
-		Time:      s.now,
-		Title:     fmt.Sprintf("%s · as %s sees it · %s", cmp.Or(a.Cluster, "selkie"), s.self.Name, s.now.Local().Format("15:04:05 MST")),
-		Summary:   s.summary(verdicts),
-		Findings:  append(a.findings(), s.falseAccuser()...),
-		GroupBy:   s.groupKey(),
-		Members:   s.members,
-		Lanes:     lanes[:min(len(lanes), maxLanes)],
-		MoreLanes: max(0, len(lanes)-maxLanes),
-		Rollout:   s.rollout(a.Keys),
-		Vitals:    a.vitals(s.now),
+		Time:         s.now,
+		Title:        fmt.Sprintf("%s · as %s sees it · %s", cmp.Or(a.Cluster, "selkie"), s.self.Name, s.now.Local().Format("15:04:05 MST")),
+		Summary:      s.summary(verdicts),
+		Findings:     append(a.findings(), slices.Concat(s.falseAccuser(), outages(services))...),
+		GroupBy:      s.groupKey(),
+		Members:      s.shownMembers(),
+		Lanes:        lanes[:min(len(lanes), maxLanes)],
+		MoreLanes:    max(0, len(lanes)-maxLanes),
+		Services:     services[:min(len(services), maxServices)],
+		MoreServices: max(0, len(services)-maxServices),
+		Drains:       s.drains(),
+		Rollout:      s.rollout(a.Keys),
+		Vitals:       a.vitals(s.now),
 	}
 	o.Headline, o.Well = s.headline()
 	o.Well = o.Well && (len(s.members) > 1 || len(a.Problems) == 0)
@@ -110,6 +116,9 @@ func (s *Scene) summary(verdicts []verdict) string {
 	text := fmt.Sprintf("%s alive, %s suspect, %s down, %s left", in(alive), in(suspect), in(down), in(left))
 	if len(s.namesIn(moved)) > 0 {
 		text += ", " + in(moved) + " moved"
+	}
+	if drained := len(s.drained()); drained > 0 {
+		text += " · " + number(drained) + " drained"
 	}
 	if len(verdicts) == 0 {
 		return text

@@ -94,6 +94,7 @@ function draw() {
   drawChoices();
   drawMembers();
   drawChosen();
+  drawServices();
   drawLanes();
   put("versions", overview.rollout.map(share));
   put("vitals", facts(overview.vitals));
@@ -117,6 +118,8 @@ function drawHead() {
 const choices = {}; // the tags that the user chose for "group" and "colour"
 const stateOf = (m) => (m.moved_to ? "moved" : m.state);
 const tagsOf = (m) => Object.entries(m.tags ?? {});
+const offersOf = (m) => m.services ?? [];
+const marksOf = (m) => [m.drained && "drained", offersOf(m).some((o) => o.fails) && "failing"].filter(Boolean);
 const tagOf = (m, key) => (Object.hasOwn(m.tags ?? {}, key) ? m.tags[key] : key && `no ${key}`);
 
 function drawChoices() {
@@ -129,7 +132,7 @@ function drawChoices() {
 }
 
 function matches(m, text) {
-  return !text || [m.name, m.addr, stateOf(m), ...tagsOf(m).map((t) => t.join("="))].some((x) => x.toLowerCase().includes(text));
+  return !text || [m.name, m.addr, stateOf(m), ...marksOf(m), ...offersOf(m).map((o) => o.name), ...tagsOf(m).map((t) => t.join("="))].some((x) => x.toLowerCase().includes(text));
 }
 const wanted = () => $("find").value.trim().toLowerCase();
 
@@ -153,13 +156,13 @@ function drawMembers() {
   const swatch = (kind, text) => h("span", {}, h("i", { class: kind }), text);
   put("legend", why?.episodes[0]?.accusers && swatch("accuses", "accuser"),
     values.map((v) => swatch(shade(v), v)), ["alive", "suspect", "down", "left"].slice(colour ? 1 : 0).map((x) => swatch(x, x)),
-    all.some((m) => m.moved_to) && swatch("moved", "moved"));
+    all.some((m) => m.moved_to) && swatch("moved", "moved"), [...new Set(all.flatMap(marksOf))].sort().map((x) => swatch(x, x)));
 }
 
 function cell(m, named, ...classes) {
-  classes.push(stateOf(m), m.self && "self", m.addr === chosen && "chosen", why?.episodes[0]?.accusers?.includes(m.addr) && "accuses");
+  classes.push(stateOf(m), ...marksOf(m), m.self && "self", m.addr === chosen && "chosen", why?.episodes[0]?.accusers?.includes(m.addr) && "accuses");
   return h("button", {
-    class: classes.filter(Boolean).join(" "), title: `${m.name}: ${m.moved_to ? `moved to ${m.moved_to}` : m.state}`,
+    class: classes.filter(Boolean).join(" "), title: `${m.name}: ${m.moved_to ? `moved to ${m.moved_to}` : [m.state, ...marksOf(m)].join(", ")}`,
     "data-addr": m.addr, tabindex: m.addr === cursor ? 0 : -1,
   }, named && label(m));
 }
@@ -177,7 +180,8 @@ function drawChosen() {
   $("who").hidden = !why;
   if (!why) return;
   const m = overview.members.find((m) => m.addr === why.addr) ?? {};
-  put("story", h("h3", {}, why.text), facts([...(m.version ? [["selkie", m.version]] : []), ...tagsOf(m)]),
+  const offers = offersOf(m).map((o) => [`service ${o.name}`, `${o.addr}, ${o.unusable ? `not usable: ${o.unusable}` : "usable"}`]);
+  put("story", h("h3", {}, why.text), m.drained && h("p", {}, `It is ${m.drained}`), facts([...(m.version ? [["selkie", m.version]] : []), ...offers, ...tagsOf(m)]),
     why.episodes.map((e) => h("div", { class: "why" }, h("b", { class: tones[e.word] ?? "" }, e.text), facts(e.steps.map((x) => [x.clock, x.text])))));
 }
 
@@ -200,6 +204,15 @@ function moveCursor(event) {
   cursor = next.dataset.addr;
   next.focus();
   drawMembers();
+}
+
+// Services
+
+function drawServices() {
+  const { services = [], drains = [], more_services: more } = overview; // 'selkie see' may show an older agent
+  $("work").hidden = !services.length && !drains.length;
+  put("services", services.map(share), more && h("p", { class: "quiet" }, `and ${more} more`));
+  put("drains", drains.map((text) => h("li", {}, text)));
 }
 
 // Lanes

@@ -1,0 +1,127 @@
+package admin_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/admin"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/explain"
+)
+
+func offer(t *testing.T, node *selkie.Node, name, failure string) {
+	t.Helper()
+	check(t, node.Offer(selkie.Service{Name: name, Addr: netip.AddrPortFrom(netip.Addr{}, 80), Failure: failure}))
+}
+
+func TestClientDrainsAndResumesAProgram(t *testing.T) {
+	node, _ := pair(t)
+	offer(t, node, "web", "")
+	offer(t, node, "db", "no disk")
+	c, ctx := mount(t, admin.New(node, admin.Options{AllowChanges: true}), ""), t.Context()
+	lists := func(name string, all bool, want string) {
+		t.Helper()
+		if got, err := c.Services(ctx, name, all); err != nil || got == nil || fmt.Sprint(got) != want {
+			t.Errorf("%q, all %v: got %v, %v; want %s", name, all, got, err, want)
+		}
+	}
+	lists("", false, "[{web 10.0.0.1:80 ann 10.0.0.1:1 true }]")
+	lists("db", false, "[]")
+	self, saved, err := c.Drain(ctx, "update")
+	if reason, _ := self.Drained(); err != nil || saved || reason != "update" {
+		t.Errorf("drained with %q, saved %v: %v", reason, saved, err)
+	}
+	lists("web", false, "[]")
+	lists("", true, "[{db 10.0.0.1:80 ann 10.0.0.1:1 false no disk; drained: update} {web 10.0.0.1:80 ann 10.0.0.1:1 false drained: update}]")
+	if self, err = c.Resume(ctx); err != nil || len(node.Endpoints("web")) != 1 || self.Name() != "ann" {
+		t.Errorf("resumed %v: %v", self, err)
+	}
+	if second(c.Services(ctx, "../members", false)) == nil {
+		t.Error("a path was taken for a name")
+	}
+}
+
+func TestRequestsAboutServicesAreGuarded(t *testing.T) {
+	node, _ := pair(t)
+	open, locked := admin.Options{AllowChanges: true}, admin.Options{AllowChanges: true, Token: "secret"}
+	for _, c := range []struct {
+		opts          admin.Options
+		request, body string
+		want          int
+	}{
+		{admin.Options{}, "GET services/web", "", http.StatusOK},
+		{admin.Options{}, "POST drain", "", http.StatusForbidden},
+		{admin.Options{}, "POST resume", "", http.StatusForbidden},
+		{locked, "GET services", "", http.StatusUnauthorized},
+		{locked, "POST drain", "", http.StatusUnauthorized},
+		{open, "GET drain", "", http.StatusMethodNotAllowed},
+		{open, "GET services/Web", "", http.StatusBadRequest},
+		{open, "GET services?all=maybe", "", http.StatusBadRequest},
+		{open, "POST drain", `{"reason":"a","member":"bob"}`, http.StatusBadRequest},
+		{open, "POST drain?reason=a", "", http.StatusBadRequest},
+		{open, "POST resume?service=web", "", http.StatusBadRequest},
+	} {
+		method, path, _ := strings.Cut(c.request, " ")
+		if w := serve(admin.New(node, c.opts), method, "http://localhost/api/v1/"+path, c.body); w.Code != c.want {
+			t.Errorf("%s %s with %+v: %d %s", c.request, c.body, c.opts, w.Code, w.Body)
+		}
+		if _, isDrained := node.Self().Drained(); isDrained {
+			t.Fatalf("%s has drained the node", c.request)
+		}
+	}
+}
+
+func TestUsableOffersAreTheEndpointsWhileAMemberDies(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node, other := pair(t)
+		h := admin.New(node, admin.Options{})
+		offer(t, other, "web", "")
+		time.Sleep(time.Second)
+		seen := make(map[string]bool)
+		for i := range 300 {
+			var all []client.Service
+			synctest.Wait()
+			check(t, json.Unmarshal(serve(h, http.MethodGet, "http://localhost/api/v1/services?all", "").Body.Bytes(), &all))
+			if isUsable := len(all) == 1 && all[0].Usable; isUsable != (len(node.Endpoints("web")) == 1) {
+				t.Fatalf("the API has %v, and the node %v", all, node.Endpoints("web"))
+			}
+			if seen[fmt.Sprint(all)] = true; i == 0 {
+				check(t, other.Close())
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+		if !seen["[]"] || !seen["[{web 10.0.0.2:80 bob 10.0.0.2:1 false its process is gone}]"] {
+			t.Errorf("saw only %v", seen)
+		}
+	})
+}
+
+func TestOverviewHasReasonsAsPrintableText(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		node, other := pair(t)
+		h := admin.New(node, admin.Options{})
+		check(t, other.SetTag("selkie.service.bad", "nowhere"))
+		time.Sleep(time.Second)
+		var stats client.Stats
+		if check(t, json.Unmarshal(serve(h, http.MethodGet, "http://localhost/api/v1/stats", "").Body.Bytes(), &stats)); stats.BadServices != 1 {
+			t.Errorf("%d bad services", stats.BadServices)
+		}
+		offer(t, node, "web", "")
+		offer(t, other, "web", "a\n\xff")
+		check(t, other.Drain("\x1b[2J<b>"))
+		time.Sleep(time.Second)
+		var o explain.Overview
+		check(t, json.Unmarshal(serve(h, http.MethodGet, "http://localhost/api/v1/overview", "").Body.Bytes(), &o))
+		const want = `[{web 1 2 bob (a\n\xff; drained: \x1b[2J<b>)}] [bob is drained: \x1b[2J<b>] map[weight:0 zone:a]`
+		if got := fmt.Sprint(o.Services, o.Drains, o.Members[1].Tags); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	})
+}

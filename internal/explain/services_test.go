@@ -1,0 +1,31 @@
+package explain
+
+import (
+	"fmt"
+	"testing"
+)
+
+func TestOverviewShowsTheWorstServicesAndIsBounded(t *testing.T) {
+	members := cluster(30)
+	for i := range members {
+		members[i].Services = []Offer{{Name: "web"}}
+		switch m := &members[i]; {
+		case i < 12:
+			m.Drained, m.Services[0].Unusable = "drained", "drained"
+		case i < 16:
+			m.Services[0].Unusable = fmt.Sprint("status 50", i-12)
+		}
+	}
+	for i := range 50 {
+		members[29].Services = append(members[29].Services, Offer{Name: fmt.Sprint("a", i)})
+	}
+	members[29].Services = append(members[29].Services, Offer{Name: "zoo", Unusable: "timeout"})
+	o := new(History).Scene(noon, members).Overview(Agent{})
+	contains(t, o.Services[:3], "[{zoo 0 1 m29 (timeout)} {web 14 30 m0, m1, m2, m3 and 8 others (drained) · m12 (status 500) · m13 (status 501) · 2 other reasons} {a0 1 1 }]")
+	contains(t, o.Findings, "[No endpoint of zoo is usable.]")
+	contains(t, o.Summary, "0 left · 12 drained")
+	contains(t, o.Drains, "m9 is drained 2 other members are drained]")
+	if len(o.Services) != maxServices || o.MoreServices != 12 || len(o.Members[29].Services) != maxOffers {
+		t.Errorf("%d services and %d more, %d of one member", len(o.Services), o.MoreServices, len(o.Members[29].Services))
+	}
+}
