@@ -213,6 +213,33 @@ func TestQuickRestartIsNoDeath(t *testing.T) {
 }
 
 // Rule 11.8.
+func TestOnlySeedRestartsTogetherWithAnotherMember(t *testing.T) {
+	inRack(t, 6, func(t *testing.T, r *rack) {
+		for round := range 25 {
+			pair := []int{0, 1 + round%5}
+			for _, i := range pair {
+				must(t, r.nodes[i].Close())
+			}
+			time.Sleep(time.Duration(round) * 20 * time.Millisecond)
+			if round%2 == 1 {
+				slices.Reverse(pair)
+			}
+			for _, i := range pair {
+				r.start(i)
+				time.Sleep(5 * time.Millisecond)
+			}
+			time.Sleep(10 * time.Second)
+			for i, n := range r.nodes {
+				if about := pair[1-round%2]; !slices.Contains(pair, i) {
+					equal(t, fmt.Sprintf("round %d: what %d has seen of %d", round, i, about), r.seen[i].kinds(addr(about)), "restarted")
+				}
+				r.seen[i] = record(t, n)
+			}
+		}
+	})
+}
+
+// Rule 11.8.
 func TestFirstMemberRestartsWithinAnyGrace(t *testing.T) {
 	for away, option := range map[time.Duration]func(*Config){
 		300 * time.Millisecond:  func(*Config) {},
@@ -279,12 +306,12 @@ func TestFirewallThatRejectsForAWhileKillsNobody(t *testing.T) {
 	}
 }
 
-// Rule 3.7. The member still takes the stream of the one before it, so its own death is known at once.
+// Rule 3.7. The member still holds streams, so the others know of a death at once.
 func TestOneMemberIgnoresRefusals(t *testing.T) {
 	const last = 5
 	for _, ignoring := range []int{last, 1, 2, 3, 4} {
 		inRack(t, last+1, func(t *testing.T, r *rack) {
-			equal(t, "ends of held streams", r.numHeld(), 2*last)
+			equal(t, "ends of held streams", r.numHeld(), 2*(last+1))
 			must(t, r.nodes[last].Close())
 			time.Sleep(1200 * time.Millisecond)
 			for i, n := range r.nodes[:last] {

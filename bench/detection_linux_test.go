@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/netns"
-	"github.com/selkie-go/selkie/swim"
 )
 
 // BenchmarkDetection measures how long it takes until every other member reports a
@@ -111,22 +110,22 @@ type clusters struct {
 	network   *netns.Network
 	members   map[string][]*life
 	libraries []string
-	protocol  swim.Config // of selkie
+	options   options
 }
 
 // waitLimit is the timeout of all waits.
 const waitLimit = time.Minute
 
 func newClusters(b *testing.B, size int) *clusters {
-	return newClustersOf(b, size, swim.Config{}, libraries...)
+	return newClustersOf(b, size, options{}, libraries...)
 }
 
-func newClustersOf(b *testing.B, size int, protocol swim.Config, libraries ...string) *clusters {
+func newClustersOf(b *testing.B, size int, o options, libraries ...string) *clusters {
 	b.Helper()
 	if os.Getenv("SELKIE_REAL") == "" {
 		b.Skip("a busy machine spoils it: see BenchmarkDetection")
 	}
-	c := &clusters{network: netns.New(b, size), members: map[string][]*life{}, libraries: libraries, protocol: protocol}
+	c := &clusters{network: netns.New(b, size), members: map[string][]*life{}, libraries: libraries, options: o}
 	for _, name := range libraries {
 		c.members[name] = make([]*life, size)
 	}
@@ -149,7 +148,7 @@ func newClustersOf(b *testing.B, size int, protocol swim.Config, libraries ...st
 func (c *clusters) started(tb testing.TB, i int) {
 	for _, name := range c.libraries {
 		l := &life{view: map[netip.Addr]bool{}, downs: map[netip.Addr]time.Time{}, gones: map[netip.Addr]time.Time{}, ended: make(chan struct{})}
-		if err := l.start(c.network.Ports[i], program{Library: name, Host: netns.Host(i), Seed: netns.Host(0), Protocol: c.protocol}); err != nil {
+		if err := l.start(c.network.Ports[i], program{Library: name, Host: netns.Host(i), Seed: netns.Host(0), Options: c.options}); err != nil {
 			tb.Fatal(err)
 		}
 		c.members[name][i] = l

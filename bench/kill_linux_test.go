@@ -22,7 +22,7 @@ func BenchmarkKill(b *testing.B) {
 		grace         time.Duration
 	}{{3, 1, 0}, {6, 1, 0}, {40, 1, 0}, {6, 1, swim.Off}, {40, 1, swim.Off}, {40, 20, 0}} {
 		b.Run(fmt.Sprintf("victims=%d/members=%d/grace=%t", c.victims, c.size, c.grace != swim.Off), func(b *testing.B) {
-			benchKill(b, newClustersOf(b, c.size, swim.Config{RestartGrace: c.grace}, libraries...), c.victims)
+			benchKill(b, newClustersOf(b, c.size, options{Grace: c.grace}, libraries...), c.victims)
 		})
 	}
 }
@@ -90,7 +90,7 @@ func (c *clusters) awaitLast(b *testing.B, name string, victims []int, began tim
 func BenchmarkFirstMemberReturns(b *testing.B) {
 	for _, size := range []int{2, 6, 40} {
 		b.Run(fmt.Sprint("members=", size), func(b *testing.B) {
-			c := newClustersOf(b, size, swim.Config{}, "selkie")
+			c := newClustersOf(b, size, options{}, "selkie")
 			var took []float64
 			for b.Loop() {
 				pass(2 * time.Second)
@@ -123,7 +123,7 @@ func BenchmarkNoDeath(b *testing.B) {
 		"reject": (*clusters).rejected,
 	} {
 		b.Run(name, func(b *testing.B) {
-			c, deaths := newClustersOf(b, 6, swim.Config{}, "selkie"), 0
+			c, deaths := newClustersOf(b, 6, options{}, "selkie"), 0
 			for i := 0; b.Loop(); i++ {
 				suffer(c, b, 1+i%5)
 				if c.awaitOneView(b); name != "reset" {

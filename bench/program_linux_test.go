@@ -43,8 +43,13 @@ type program struct {
 	Library string
 	Host    netip.Addr
 	Seed    netip.Addr
-	// Protocol has the settings of selkie.
-	Protocol swim.Config
+	Options options
+}
+
+// options are the settings of selkie.
+type options struct {
+	Grace     time.Duration
+	NoStreams bool
 }
 
 // A notice is the line that a program prints when a member is up, down, or proven gone.
@@ -87,11 +92,18 @@ const (
 
 // beSelkie leaves when its input ends. Each byte before that resets its connections.
 func beSelkie(p program, say func(notice)) error {
+	transport, err := selkie.WireCompact.Listen(netip.AddrPortFrom(p.Host, selkiePort).String())
+	if err != nil {
+		return err
+	}
+	if p.Options.NoStreams {
+		transport = struct{ selkie.Transport }{transport}
+	}
 	node, err := selkie.Start(context.Background(), selkie.Config{
-		Bind:     netip.AddrPortFrom(p.Host, selkiePort).String(),
-		Seeds:    []string{netip.AddrPortFrom(p.Seed, selkiePort).String()},
-		Keys:     []selkie.Key{{1}},
-		Protocol: p.Protocol,
+		Transport: transport,
+		Seeds:     []string{netip.AddrPortFrom(p.Seed, selkiePort).String()},
+		Keys:      []selkie.Key{{1}},
+		Protocol:  swim.Config{RestartGrace: p.Options.Grace},
 	})
 	if err != nil {
 		return err

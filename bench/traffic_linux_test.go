@@ -8,16 +8,14 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/selkie-go/selkie/swim"
 )
 
 // BenchmarkTraffic measures what one of six idle members sends with and without held streams, as its system counts
 // it: with headers and keep-alives. It has the requirements of BenchmarkDetection. Run it with -benchtime 1x.
 func BenchmarkTraffic(b *testing.B) {
 	const size, measured = 6, 100 * time.Second
-	with := newClustersOf(b, size, swim.Config{}, "selkie")
-	without := newClustersOf(b, size, swim.Config{IgnoreRefusals: true}, "selkie")
+	with := newClustersOf(b, size, options{}, "selkie")
+	without := newClustersOf(b, size, options{NoStreams: true}, "selkie")
 	pass(30 * time.Second)
 	for b.Loop() {
 		first, second := with.bytesSent(b), without.bytesSent(b)

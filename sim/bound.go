@@ -106,7 +106,7 @@ func (b *bounds) suspicion() time.Duration {
 		longest *= time.Duration(b.slow.MaxSuspicion)
 	}
 	if b.slow.HoldStreams {
-		longest = max(longest, b.slow.RestartGrace)
+		longest += max(b.slow.RestartGrace, 0) // its process may end at the last moment (rule 11.4)
 	}
 	return longest + time.Duration(bits.Len(uint(b.nodes)))*b.round()
 }

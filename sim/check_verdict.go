@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -11,7 +12,10 @@ type suspicion struct {
 	id     ID
 	inc    swim.Incarnation
 	since  swim.Instant // by the clock of the process
-	closed bool         // the process has had both refusals
+	gone   swim.Instant // when the process had its first refusal
+	closed bool         // it has had both
+	// answered is how many requests of rule 4.7 the process had sent and seen answered when the suspicion began.
+	answered int
 }
 
 // followSuspicion notes when a suspicion begins, and checks the verdict that ends it.
@@ -20,7 +24,10 @@ func (o *oracle) followSuspicion(n *Node, c *swim.Change[ID]) {
 	if c.Knows && now.State == swim.Suspect && !c.UnconfirmedNow {
 		known, ok := s.suspicions[now.ID.Node]
 		if isNew := !c.Knew || was.State != swim.Suspect || c.UnconfirmedBefore || was.ID != now.ID || was.Incarnation != now.Incarnation; isNew {
-			known, ok = suspicion{id: now.ID, inc: now.Incarnation, since: s.now}, true
+			known, ok = suspicion{id: now.ID, inc: now.Incarnation, since: s.now, gone: s.now, answered: s.numAnswered(n.core)}, true
+		}
+		if was.Proof != swim.ProofRefused && now.Proof == swim.ProofRefused {
+			known.gone = s.now
 		}
 		if ok {
 			s.suspicions[now.ID.Node] = known
@@ -35,10 +42,10 @@ func (o *oracle) followSuspicion(n *Node, c *swim.Change[ID]) {
 	if !o.honest || !c.Knows || now.ID != known.id || now.Incarnation != known.inc || now.State != swim.Down && !c.UnconfirmedNow {
 		return
 	}
-	if was.Proof == swim.ProofRefused && holdsStreams(&s.cfg) {
+	if was.Proof == swim.ProofRefused && watchesStreams(&s.cfg) {
 		o.checkGrace(n, &known, len(now.By))
 	}
-	if o.in.kind == inputTimer && !n.core.Reached(now.ID) && !s.asked[now.ID.Node] && s.lastRequests < mostInVain {
+	if o.in.kind == inputTimer && !known.closed && !n.core.Reached(now.ID) && !s.asked[now.ID.Node] && s.lastRequests-known.answered < mostInVain {
 		o.broken("S43", n, now.ID.Node, "%v declares %v down, which it has neither reached nor asked", s.id, now.ID)
 	}
 }
@@ -46,8 +53,14 @@ func (o *oracle) followSuspicion(n *Node, c *swim.Change[ID]) {
 // mostInVain is after how many unanswered requests of rule 4.7 a process may send no more.
 const mostInVain = 3
 
-// holdsStreams reports whether the rules of section 11 apply to a configuration.
-func holdsStreams(cfg *swim.Config) bool {
+// numAnswered returns how many requests of rule 4.7 have had an answer.
+func (s *observed) numAnswered(core *Core) int {
+	s.lastAsked = slices.DeleteFunc(s.lastAsked, core.Reached)
+	return s.lastRequests - len(s.lastAsked)
+}
+
+// watchesStreams reports whether all rules of section 11 apply to a configuration.
+func watchesStreams(cfg *swim.Config) bool {
 	return cfg.HoldStreams && !cfg.IgnoreRefusals && cfg.LongestPause != swim.Off
 }
 
@@ -75,7 +88,7 @@ func (o *oracle) checkGrace(n *Node, known *suspicion, accusers int) {
 		grace = 0
 	}
 	early := lasted < s.cfg.RoundTrip/2
-	if lasted < grace || early && (!known.closed || accusers < 2) {
+	if grace > 0 && s.now.Sub(known.gone) < grace || early && (!known.closed || accusers < 2) {
 		o.broken("S41", n, known.id.Node, "%v declares %v down after %v of a grace of %v, with %d accusers; both refusals: %v",
 			s.id, known.id, lasted, max(grace, 0), accusers, known.closed)
 	}

@@ -52,7 +52,7 @@ func Draw(seed uint64, m Mix) Plan {
 	switch style := rng.below(100); {
 	case style < 15:
 		s.ownerActions()
-	case seed%4 == 1 && nodes >= 4 && holdsStreams(&p.Config):
+	case seed%4 == 1 && nodes >= 4 && watchesStreams(&p.Config):
 		s.ownerActions()
 		s.deployment()
 	case style < 30:

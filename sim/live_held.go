@@ -158,7 +158,7 @@ func (c *reporter) noteLeave(n *Node) {
 // promiseHeld decides whether the promises of held streams apply.
 func (p *promises) promiseHeld(cfg swim.Config) {
 	all := []string{"L17", "L18", "L19"}
-	if !holdsStreams(&cfg) {
+	if !watchesStreams(&cfg) {
 		p.not("members hold no streams", all...)
 	}
 	if !p.holds("L2") {

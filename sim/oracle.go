@@ -68,6 +68,7 @@ type observed struct {
 	suspicions     map[uint32]suspicion // by address; those that began under the current configuration
 	asked          map[uint32]bool      // the addresses that got its announce, or its record of them
 	lastRequests   int                  // announces in the place of a final notice
+	lastAsked      []ID                 // their receivers that may not have answered
 	olderUntil     swim.Instant         // when it last knew an older member
 	strangerDials  int                  // of members that it never reached, within a second
 	strangersSince swim.Instant
@@ -221,6 +222,7 @@ func (o *oracle) wrote(n *Node, p *swim.Packet[ID]) {
 		n.seen.asked[h.Dst.Node] = true
 		if o.in.kind == inputTimer && o.in.timer == swim.TimerSuspicion {
 			n.seen.lastRequests++
+			n.seen.lastAsked = append(n.seen.lastAsked, h.Dst)
 		}
 	case swim.MessageGossip:
 		if len(p.Updates) > 0 && p.Updates[0].ID == h.Dst { // an alert

@@ -243,9 +243,11 @@ func (c *contacts[ID, Addr]) noteAnswer(id ID) bool {
 // maxInVain bounds contacts.inVain. If so many suspects do not answer, somebody may have made them up.
 const maxInVain = 3
 
+func (c *contacts[ID, Addr]) hasAskedInVain() bool { return c.inVain == maxInVain }
+
 // tryLastRequest is noteRequest for a suspect, unless it has been asked already, or too many others were.
 func (c *contacts[ID, Addr]) tryLastRequest(id ID) bool {
-	if c.isUnanswered(id) || c.inVain == maxInVain {
+	if c.isUnanswered(id) || c.hasAskedInVain() {
 		return false
 	}
 	c.inVain++

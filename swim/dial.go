@@ -48,7 +48,7 @@ func (e *env[ID]) wasOpen(r *record[ID]) bool {
 // the port was open before: a firewall may refuse all connections. Where streams are held,
 // each member is watched by two others, and only our neighbour is tested.
 func (d *detector[ID, Addr]) testPort(r *record[ID]) {
-	isNeeded := !d.cfg.IgnoreRefusals && (!d.holdsStreams() || d.members.isNeighbour(r.id))
+	isNeeded := !d.cfg.IgnoreRefusals && (!d.watchesStreams() || d.members.isNeighbour(r.id))
 	if r.flags&(isOpen|wasDialled) == 0 && !d.limits.Datagrams && isNeeded {
 		r.flags |= wasDialled
 		d.dial(r)
@@ -77,7 +77,7 @@ func (d *detector[ID, Addr]) handleRefused(slot uint32, r *record[ID], hasReason
 // handleClosed accuses a member whose machine refuses both connections and datagrams. If it has answered us, it
 // took datagrams before. Rule 11.3.
 func (d *detector[ID, Addr]) handleClosed(slot uint32, r *record[ID], hasReason bool) {
-	if !d.holdsStreams() || !d.handleRefused(slot, r, hasReason || r.isVerified()) {
+	if !d.watchesStreams() || !d.handleRefused(slot, r, hasReason || r.isVerified()) {
 		return
 	}
 	d.suspicions.noteClosed(r)

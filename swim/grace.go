@@ -29,7 +29,7 @@ func (t *suspicions[ID, Addr]) olderDelay() time.Duration {
 
 // grace returns how much of [Config.RestartGrace] is left when a suspicion begins. Rule 11.4.
 func (t *suspicions[ID, Addr]) grace() time.Duration {
-	if !t.holdsStreams() {
+	if !t.watchesStreams() {
 		return 0
 	}
 	return max(t.cfg.RestartGrace-t.olderDelay(), 0)
@@ -48,7 +48,7 @@ func (t *suspicions[ID, Addr]) shortenIfClosed(s *suspicion[ID, Addr]) {
 // noteJudge notes who says that a process is gone for good. If gossip of the suspicion came late, a grace of our own
 // would double the time. Rule 11.4.
 func (t *suspicions[ID, Addr]) noteJudge(s *suspicion[ID, Addr], u *Update[ID]) {
-	if t.holdsStreams() && u.State == Down && u.Proof == ProofRefused && s.judges.agree(t.in.Header.Src) {
+	if t.watchesStreams() && u.State == Down && u.Proof == ProofRefused && s.judges.agree(t.in.Header.Src) {
 		s.hadGrace = true
 	}
 }
@@ -72,7 +72,7 @@ const maxStrangerDials = 32
 // dialAnyway tests the port of a member, and reports whether it does. If we hold streams, that may be one that was
 // never reached. Rule 11.7.
 func (t *suspicions[ID, Addr]) dialAnyway(r *record[ID]) bool {
-	if !r.isReached() && (!t.holdsStreams() || !t.strangerDials.allow(t.now, maxStrangerDials)) {
+	if !r.isReached() && (!t.watchesStreams() || !t.strangerDials.allow(t.now, maxStrangerDials)) {
 		return false
 	}
 	t.rt.Dial(r.id)

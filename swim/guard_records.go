@@ -331,7 +331,7 @@ func (g *Guard[ID, Addr]) minProven(p Proof) time.Duration {
 // minGrace returns the shortest time for which a member whose process is gone stays a suspect.
 func (g *Guard[ID, Addr]) minGrace() time.Duration {
 	switch c := g.core; {
-	case !c.holdsStreams():
+	case !c.watchesStreams():
 		return 0
 	case c.suspicions.knowsOlder: // it may have been active earlier in this input
 		return max(c.cfg.RestartGrace-c.cfg.RoundTrip, 0)

@@ -57,9 +57,12 @@ func (c *Core[ID, Addr]) NoteOlder(id ID) { c.suspicions.noteOlder(id) }
 // Older returns a member of [Core.NoteOlder] while it is active. Drivers pass it on over their held streams.
 func (c *Core[ID, Addr]) Older() (id ID, ok bool) { return c.suspicions.older, c.suspicions.hasOlder() }
 
-// holdsStreams reports whether the rules of section 11 apply.
-func (e *env[ID]) holdsStreams() bool {
-	return e.cfg.HoldStreams && !e.cfg.IgnoreRefusals && e.cfg.LongestPause != Off && !e.limits.Datagrams
+// holdsStreams reports whether rules 11.1 and 11.6 apply, on which the other members rely.
+func (e *env[ID]) holdsStreams() bool { return e.cfg.HoldStreams && !e.limits.Datagrams }
+
+// watchesStreams reports whether all rules of section 11 apply.
+func (e *env[ID]) watchesStreams() bool {
+	return e.holdsStreams() && !e.cfg.IgnoreRefusals && e.cfg.LongestPause != Off
 }
 
 // holds decides to which member the driver holds a stream, and what follows if a stream breaks. The system closes
@@ -163,6 +166,7 @@ func (h *holds[ID, Addr]) handle(r *record[ID], event StreamEvent) {
 	switch t := &h.target; {
 	case event == StreamBroken:
 		h.test(r, false)
+		h.planCalls(r) // it may be back before our dial
 	case !t.isDue || t.id != r.id:
 	case event == StreamOpened:
 		t.isOpen, t.opened = true, h.now
@@ -188,6 +192,9 @@ func (h *holds[ID, Addr]) noteGone(r *record[ID]) {
 // test begins to test the port of a member. Older members would declare it down too soon, so they must not hear of
 // it earlier than from a probe. Rules 11.2 and 11.6.
 func (h *holds[ID, Addr]) test(r *record[ID], isGuess bool) {
+	if !h.watchesStreams() {
+		return
+	}
 	if i := h.findTest(r); i >= 0 {
 		isGuess = isGuess && h.tests[i].isGuess
 		if h.tests[i].step == 0 {
@@ -238,7 +245,7 @@ func (h *holds[ID, Addr]) advance(t *portTest[ID]) {
 		return
 	}
 	switch slot, active := h.members.activeSlot(t.id); {
-	case !active:
+	case !active || !h.watchesStreams():
 		t.step = len(testSteps) - 1
 	case t.step < len(testSteps)-1 && h.suspicions.proofOf(h.members.at(slot)) != ProofRefused:
 		h.suspicions.dialAnyway(h.members.at(slot))

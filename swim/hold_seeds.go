@@ -19,15 +19,15 @@ const (
 	lastCall = 125 * time.Millisecond
 )
 
-// planCalls plans the calls of a member whose machine has just refused us, if it is a seed: halfway through its
-// grace, and just before the end. Rule 11.8.
+// planCalls plans the calls of a member whose stream has just broken, or whose machine has just refused us, if it is
+// a seed: halfway through its grace, and just before the end. Rule 11.8.
 func (h *holds[ID, Addr]) planCalls(r *record[ID]) {
+	h.calls = slices.DeleteFunc(h.calls, func(c seedCall[ID]) bool { return c.id == r.id })
 	grace := h.suspicions.grace()
 	if grace == 0 || len(h.calls)+2 > maxSeedCalls || !h.contacts.has(r.id) {
 		return
 	}
-	since := h.suspicions.at(r.suspicion).since
-	h.calls = append(h.calls, seedCall[ID]{r.id, since.Add(grace / 2)}, seedCall[ID]{r.id, since.Add(grace - min(grace/6, lastCall))})
+	h.calls = append(h.calls, seedCall[ID]{r.id, h.now.Add(grace / 2)}, seedCall[ID]{r.id, h.now.Add(grace - min(grace/6, lastCall))})
 	h.armCalls()
 }
 

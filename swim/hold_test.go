@@ -86,11 +86,13 @@ func TestAttemptsToHoldAStreamBecomeRarer(t *testing.T) {
 	c.wantMember(ring[0].name, ring[0].name+" alive 0")
 }
 
-func TestNoStreamIsHeldIfARefusalProvesNothing(t *testing.T) {
+// Rule 11.6. Only this member can find out whether the next one is older.
+func TestStreamIsHeldButNotWatchedIfARefusalProvesNothing(t *testing.T) {
 	for _, cfg := range []Config{{}, {HoldStreams: true, IgnoreRefusals: true}, {HoldStreams: true, LongestPause: Off}} {
 		c := newTestCore(t, cfg, "a", "b")
 		c.heard("b")
-		c.wantHeld(who{})
+		_, isHeld := c.Held()
+		equal(t, "held", isHeld, cfg.HoldStreams)
 		c.HandleStream(who{"b", 1}, StreamBroken, c.out)
 		c.wantThat("no dial", len(c.dials()) == 0)
 	}
@@ -371,5 +373,43 @@ func TestRefusalThatAComparisonReportsIsTested(t *testing.T) {
 		equal(t, "error", c.hear("b", Header[who]{Message: MessageFeed}, refusal(suspect.id, who{"b", 1})), nil)
 		equal(t, "dialled", slices.Contains(c.dials(), "c"), holds)
 		equal(t, "proof", c.suspicions.proofOf(suspect), ProofSilent)
+	}
+}
+
+// Rule 4.7. Their refutations were missed in a mass join.
+func TestManySuspectsThatWereNeverReachedAreAskedInTurn(t *testing.T) {
+	for _, accusers := range [][]string{{"b", "c", "d", "e"}, {"b", "c", "d"}} {
+		c := newTestCore(t, Config{Gossip: Task{Every: Off}}, "a", "b", "c", "d", "e")
+		c.noProbes()
+		const suspects = 40
+		for i := range suspects {
+			equal(t, "error", c.hear("b", gossip, claim(fmt.Sprint("x", i), 1, Suspect, 0, accusers...)), nil)
+		}
+		for range 3000 {
+			c.heard("b")
+			c.out.Reset()
+			c.run(10 * time.Millisecond)
+			for _, to := range c.announced() {
+				if to[0] == 'x' {
+					equal(t, "error", c.hear(to, Header[who]{Message: MessageFeed, SrcIncarnation: 1}), nil)
+				}
+			}
+		}
+		for i := range suspects {
+			c.wantMember(fmt.Sprint("x", i), fmt.Sprint("x", i, " alive 1"))
+		}
+	}
+}
+
+// Rule 11.4. A watchdog kills a process that hangs.
+func TestGraceOfASuspectBeginsWithTheRefusal(t *testing.T) {
+	for _, grace := range []time.Duration{750 * time.Millisecond, 2 * time.Second} {
+		c, ring := newHolder(t, Config{RestartGrace: grace})
+		equal(t, "error", c.hear(ring[1].name, gossip, claim(ring[0].name, 1, Suspect, 0, ring[1].name)), nil)
+		c.run(3 * time.Second)
+		c.heard(ring[1].name)
+		c.HandleDial(ring[0], DialRefused, c.out)
+		c.HandleDial(ring[0], DialClosed, c.out)
+		equal(t, "grace", c.lasts(ring[0].name), grace)
 	}
 }

@@ -80,6 +80,11 @@ func (n *notices[ID, Addr]) sendFinalNotice(slot uint32) {
 	}
 }
 
+// mustWaitToAsk reports whether a suspect can get its introduction only after another one has answered. Rule 4.7.
+func (n *notices[ID, Addr]) mustWaitToAsk(r *record[ID]) bool {
+	return !r.isReached() && !n.contacts.isUnanswered(r.id) && n.contacts.hasAskedInVain()
+}
+
 // A deadMember is one of notices.recentlyDead.
 type deadMember[ID any] struct {
 	id      ID

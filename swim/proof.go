@@ -86,8 +86,9 @@ func (t *suspicions[ID, Addr]) strengthenProof(r *record[ID], p Proof) bool {
 	if p <= s.proof {
 		return false
 	}
-	if s.setProof(p, &t.cfg); p == ProofRefused {
-		s.proven = max(s.proven, t.grace())
+	if s.setProof(p, &t.cfg); p == ProofRefused && t.grace() > 0 {
+		// The grace begins now: a watchdog may have killed a process that hung. Rule 11.4.
+		s.since, s.proven, s.finalNotice = t.now, max(s.proven, t.grace()), finalNotice{}
 	}
 	t.scheduleCheck(r, s)
 	return true
@@ -110,7 +111,7 @@ func (t *suspicions[ID, Addr]) mergeProof(r *record[ID], s *suspicion[ID, Addr],
 		return false
 	}
 	if o.reconciled { // it may be old, but our own dial is not
-		if t.holdsStreams() {
+		if t.watchesStreams() {
 			t.testRefusal(r, s, u)
 		}
 		return false

@@ -33,6 +33,10 @@ func (m *merger[ID, Addr]) suspectWithProof(slot uint32, r *record[ID], p Proof)
 // judge carries out the next step of a suspicion whose timer event came.
 func (m *merger[ID, Addr]) judge(slot uint32) {
 	r := m.members.at(slot)
+	if next, ok := m.suspicions.postponeNotice(r); ok && m.notices.mustWaitToAsk(r) {
+		m.suspicions.submitCheck(r, next)
+		return
+	}
 	switch step, next := m.suspicions.decide(slot, r); step {
 	case stepNotify:
 		m.notices.sendFinalNotice(slot)
