@@ -97,7 +97,7 @@ func TestCodeOfTheGuideIsThatOfTheExamples(t *testing.T) {
 	for _, path := range paths {
 		examples += read(path)
 	}
-	for _, page := range []string{"docs/guide.md", "docs/testing.md"} {
+	for _, page := range []string{"docs/guide.md", "docs/testing.md", "docs/services.md"} {
 		blocks := strings.Split(read(page), "```go\n")[1:]
 		for _, block := range blocks {
 			if code, _, _ := strings.Cut(block, "```"); !strings.Contains(examples, code) {
