@@ -1,0 +1,285 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"net"
+	"net/http"
+	"net/netip"
+	"os/exec"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/nameserver"
+)
+
+// These tests run the commands and the configurations of docs/services.md with Debian's programs.
+
+// A site has the balancer of the guide, and machines for web servers.
+type site struct {
+	t        *testing.T
+	guide    string
+	balancer *machine
+	machines []*machine
+}
+
+// newSite starts the balancer's agent. Pairs of strings replace parts of the guide.
+func newSite(t *testing.T, servers int, replace ...string) *site {
+	t.Helper()
+	hosts := []string{"balancer 10.0.0.5"}
+	for i := range servers {
+		hosts = append(hosts, fmt.Sprintf("web-%d 10.0.0.%d", i, 6+i))
+	}
+	all := newMachines(t, hosts...)
+	s := &site{t, strings.NewReplacer(replace...).Replace(shipped(t, "docs/services.md")), all[0], all[1:]}
+	s.balancer.start(s.balancer.command(strings.Fields(part(t, s.guide, `^(selkie agent .*--dns .*)`))...)).serves()
+	return s
+}
+
+// programPath returns where a program is. The test is skipped without it.
+func programPath(t *testing.T, name string) string {
+	t.Helper()
+	path, err := exec.LookPath(name)
+	if err != nil {
+		t.Skip(err)
+	}
+	return path
+}
+
+// A backend is a web server that answers with the IP of its machine, and the agent beside it.
+type backend struct {
+	server *http.Server
+	agent  *daemon
+}
+
+func (s *site) startBackend(m *machine) backend {
+	s.t.Helper()
+	var listener net.Listener
+	var err error
+	m.network.Do(func() { listener, err = net.ListenTCP("tcp4", &net.TCPAddr{Port: 8080}) })
+	check(s.t, err)
+	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
+		_, _ = fmt.Fprintf(w, "# %v\n", m.ip) // for Prometheus that is a comment
+	})}
+	go func() { _ = server.Serve(listener) }() // until it is closed
+	s.t.Cleanup(func() { check(s.t, server.Close()) })
+	line := strings.Replace(part(s.t, s.guide, `^(selkie agent .*--service .*)`), "10.0.0.6", m.ip.String(), 1)
+	return backend{server, m.start(m.command(strings.Fields(line)...))}
+}
+
+// client returns a client on the balancer's machine.
+func (s *site) client() *http.Client {
+	transport := &http.Transport{DialContext: func(ctx context.Context, network, at string) (conn net.Conn, err error) {
+		s.balancer.network.Do(func() { conn, err = new(net.Dialer).DialContext(ctx, network, at) })
+		return conn, err
+	}}
+	s.t.Cleanup(transport.CloseIdleConnections)
+	return &http.Client{Transport: transport, Timeout: 10 * time.Second}
+}
+
+// fetch posts, because a client may repeat other requests by itself.
+func fetch(c *http.Client, url string) (string, error) {
+	request, err := http.NewRequestWithContext(context.Background(), http.MethodPost, url, nil)
+	if err != nil {
+		return "", err
+	}
+	answer, err := c.Do(request)
+	if err != nil {
+		return "", err
+	}
+	body, err := io.ReadAll(answer.Body)
+	if err = errors.Join(err, answer.Body.Close()); err == nil && answer.StatusCode != http.StatusOK {
+		err = errors.New(answer.Status)
+	}
+	return string(body), err
+}
+
+// replaceUnderLoad replaces six servers behind HAProxy one after another, and returns how many requests have failed.
+func replaceUnderLoad(t *testing.T, drainTime string) (failed int64) {
+	t.Helper()
+	const servers, url = 6, "http://127.0.0.1:8000/"
+	s := newSite(t, servers+1, "--drain-time 3s", "--drain-time "+drainTime)
+	s.balancer.install(programPath(t, "haproxy"), "/usr/bin/haproxy")
+	s.balancer.write("/etc/haproxy.cfg", part(t, s.guide, "(?s)^```haproxy\n(.*?)^```")+"    retries 0\n", 0o644)
+	s.balancer.start(s.balancer.command("haproxy", "-db", "-n", "100", "-f", "/etc/haproxy.cfg"))
+	watcher := s.client()
+	awaitAnswerOf := func(m *machine) {
+		eventually(t, func() error {
+			if body, err := fetch(watcher, url); err != nil || body != fmt.Sprintf("# %v\n", m.ip) {
+				return errors.Join(fmt.Errorf("%s gets no request", m.name), err)
+			}
+			return nil
+		})
+	}
+	var old []backend
+	for _, m := range s.machines[:servers] {
+		old = append(old, s.startBackend(m))
+	}
+	for _, m := range s.machines[:servers] {
+		awaitAnswerOf(m)
+	}
+
+	ctx, stop := context.WithCancel(t.Context())
+	var callers sync.WaitGroup
+	var requests, failures atomic.Int64
+	defer callers.Wait()
+	defer stop()
+	for range 4 {
+		c := s.client()
+		callers.Go(func() {
+			for pace := time.Tick(23 * time.Millisecond); ctx.Err() == nil; <-pace {
+				requests.Add(1)
+				if _, err := fetch(c, url); err != nil {
+					failures.Add(1)
+				}
+			}
+		})
+	}
+	spare := s.machines[servers]
+	for i, b := range old {
+		s.startBackend(spare)
+		b.agent.stop()
+		check(t, b.server.Close())
+		awaitAnswerOf(spare)
+		spare = s.machines[i]
+	}
+	<-time.After(time.Second) // for requests to the last one
+	stop()
+	callers.Wait()
+	t.Logf("%d of %d requests failed", failures.Load(), requests.Load())
+	return failures.Load()
+}
+
+func TestServersBehindHAProxyAreReplacedWithoutAFailedRequest(t *testing.T) {
+	t.Parallel()
+	if failed := replaceUnderLoad(t, "3s"); failed > 0 {
+		t.Error("requests have failed")
+	}
+}
+
+func TestRequestsFailBehindHAProxyWithoutADrain(t *testing.T) {
+	t.Parallel()
+	if failed := replaceUnderLoad(t, "0s"); failed == 0 {
+		t.Error("no request has failed, so the test with a drain proves nothing")
+	}
+}
+
+func TestPrometheusScrapesEveryEndpoint(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 3, "127.0.0.1:8653", "127.0.0.1:53", "refresh_interval: 5s", "refresh_interval: 1s")
+	for _, m := range s.machines {
+		s.startBackend(m)
+	}
+	s.balancer.install(programPath(t, "prometheus"), "/usr/bin/prometheus")
+	s.balancer.write("/etc/resolv.conf", "nameserver 127.0.0.1\n", 0o644)
+	s.balancer.write("/etc/prometheus.yml", "global: {scrape_interval: 1s}\n"+part(t, s.guide, "(?s)^```yaml\n(.*?)^```"), 0o644)
+	s.balancer.start(s.balancer.command("prometheus", "--config.file=/etc/prometheus.yml", "--storage.tsdb.path=/data", "--web.listen-address=127.0.0.1:9090"))
+	c := s.client()
+	eventually(t, func() error {
+		<-time.After(200 * time.Millisecond)
+		body, err := fetch(c, "http://127.0.0.1:9090/api/v1/query?query=up==1")
+		for _, m := range s.machines {
+			if !strings.Contains(body, strings.ReplaceAll(m.ip.String(), ".", "-")+".addr.selkie.internal:8080") {
+				return errors.Join(fmt.Errorf("%s is not up: %s", m.name, body), err)
+			}
+		}
+		return nil
+	})
+}
+
+// dig returns what dig prints on the balancer's machine, with single spaces.
+func (s *site) dig(question string) string {
+	s.t.Helper()
+	args := append([]string{"-r", "-p", "8653", "@127.0.0.1"}, strings.Fields(question)...)
+	return strings.Join(strings.Fields(s.balancer.network.Run(s.t, "", programPath(s.t, "dig"), args...)), " ")
+}
+
+// awaitAnswer returns how long it takes until an answer has a text.
+func (s *site) awaitAnswer(question, want string) time.Duration {
+	s.t.Helper()
+	began := time.Now()
+	eventually(s.t, func() error {
+		if got := s.dig(question); !strings.Contains(got, want) {
+			<-time.After(100 * time.Millisecond)
+			return fmt.Errorf("%s: want %q in %s", question, want, got)
+		}
+		return nil
+	})
+	return time.Since(began)
+}
+
+func TestDigGetsEachKindOfAnswer(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 3, "--dns ", "--service db=[fd00::7]:5432 --dns ")
+	first, second := s.startBackend(s.machines[0]), s.startBackend(s.machines[1])
+	const v6, soa = "fd000000000000000000000000000007.addr.selkie.internal.", "selkie.internal. 1 IN SOA selkie.internal. hostmaster.selkie.internal. 1 3600 600 86400 1"
+	s.awaitAnswer("web.selkie.internal", "ANSWER: 2,")
+	for question, wants := range map[string][]string{
+		"A WEB.selkie.internal":                 {"flags: qr aa rd;", "WEB.selkie.internal. 1 IN A 10.0.0.6", "1 IN A 10.0.0.7"},
+		"AAAA db.selkie.internal":               {"1 IN AAAA fd00::7"},
+		"SRV _web._tcp.selkie.internal":         {"1 IN SRV 1 1 8080 10-0-0-7.addr.selkie.internal.", "10-0-0-7.addr.selkie.internal. 1 IN A 10.0.0.7"},
+		"+tcp SRV _db._tcp.selkie.internal":     {"1 IN SRV 1 1 5432 " + v6, v6 + " 1 IN AAAA fd00::7"},
+		"+noedns 10-0-0-6.addr.selkie.internal": {"1 IN A 10.0.0.6"},
+		"10-0-0-99.addr.selkie.internal":        {"status: NOERROR", "ANSWER: 0,", soa},
+		"mail.selkie.internal":                  {"status: NOERROR", "ANSWER: 0,", soa},
+		"a.b.selkie.internal":                   {"status: NXDOMAIN", soa},
+		"example.com":                           {"status: REFUSED"},
+	} {
+		got := s.dig(question)
+		if i := slices.IndexFunc(wants, func(want string) bool { return !strings.Contains(got, want) }); i >= 0 {
+			t.Errorf("%s: want %q in %s", question, wants[i], got)
+		}
+	}
+	check(t, first.server.Close())
+	server := s.awaitAnswer("web.selkie.internal", "ANSWER: 1,")
+	second.agent.end(syscall.SIGKILL)
+	agent := s.awaitAnswer("web.selkie.internal", "ANSWER: 0,")
+	if t.Logf("a killed server is in no answer after %v, a killed agent after %v", server, agent); server > 5*time.Second || agent > 3*time.Second {
+		t.Error("that is too long")
+	}
+
+	s.balancer = s.machines[2] // whose seed is of another cluster
+	s.balancer.start(s.balancer.command(strings.Fields("selkie agent --bind 10.0.0.8 --join 10.0.0.5 --cluster other --insecure --dns 127.0.0.1:8653")...)).serves()
+	s.awaitAnswer("web.selkie.internal", "status: SERVFAIL")
+}
+
+// A farm is a node that knows many members, which all offer web.
+type farm []selkie.Endpoint
+
+func (f farm) Endpoints(string) []selkie.Endpoint { return f }
+func (f farm) Ready() error                       { return nil }
+
+func (f farm) Members() iter.Seq[selkie.Member] { return slices.Values([]selkie.Member{f[0].Member}) }
+
+func (f farm) Watch(context.Context) iter.Seq[selkie.Event] { return slices.Values([]selkie.Event{}) }
+
+func TestDigGetsFiveHundredEndpointsOverTCP(t *testing.T) {
+	t.Parallel()
+	s, f := &site{t: t, balancer: newMachines(t, "balancer 10.0.0.5")[0]}, make(farm, 500)
+	check(t, f[0].Member.UnmarshalJSON([]byte(`{"addr":"10.1.0.0:7946","state":"alive","tags":{"selkie.service.web":"0.0.0.0:80"}}`)))
+	for i, ip := 0, netip.MustParseAddr("10.1.0.0"); i < len(f); i, ip = i+1, ip.Next() {
+		f[i].Addr = netip.AddrPortFrom(ip, 80)
+	}
+	var server *nameserver.Server
+	var err error
+	s.balancer.network.Do(func() {
+		server, err = nameserver.Listen(netip.MustParseAddrPort("127.0.0.1:8653"), "selkie.internal", f, func(err error) { t.Error(err) })
+	})
+	check(t, err)
+	t.Cleanup(func() { check(t, server.Close()) })
+	for _, question := range []string{"A web.selkie.internal", "SRV _web._tcp.selkie.internal"} {
+		if got := s.dig(question); !strings.Contains(got, "Truncated, retrying in TCP mode") || !strings.Contains(got, "ANSWER: 500,") {
+			t.Errorf("%s: %.500s", question, got)
+		}
+	}
+}
