@@ -13,7 +13,6 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/admin"
 	"github.com/selkie-go/selkie/client"
-	"github.com/selkie-go/selkie/internal/explain"
 )
 
 func offer(t *testing.T, node *selkie.Node, name, failure string) {
@@ -43,8 +42,8 @@ func TestClientDrainsAndResumesAProgram(t *testing.T) {
 	if self, err = c.Resume(ctx); err != nil || len(node.Endpoints("web")) != 1 || self.Name() != "ann" {
 		t.Errorf("resumed %v: %v", self, err)
 	}
-	if second(c.Services(ctx, "../members", false)) == nil {
-		t.Error("a path was taken for a name")
+	for _, name := range []string{"../members", ".", "web?all"} {
+		wantRefusal(t, second(c.Services(ctx, name, false)), http.StatusBadRequest, "no name of a service")
 	}
 }
 
@@ -117,7 +116,15 @@ func TestOverviewHasReasonsAsPrintableText(t *testing.T) {
 		offer(t, other, "web", "a\n\xff")
 		check(t, other.Drain("\x1b[2J<b>"))
 		time.Sleep(time.Second)
-		var o explain.Overview
+		var o struct {
+			Services []struct {
+				Name     string
+				Have, Of int
+				Text     string
+			}
+			Drains  []string
+			Members []struct{ Tags map[string]string }
+		}
 		check(t, json.Unmarshal(serve(h, http.MethodGet, "http://localhost/api/v1/overview", "").Body.Bytes(), &o))
 		const want = `[{web 1 2 bob (a\n\xff; drained: \x1b[2J<b>)}] [bob is drained: \x1b[2J<b>] map[weight:0 zone:a]`
 		if got := fmt.Sprint(o.Services, o.Drains, o.Members[1].Tags); got != want {

@@ -3,12 +3,12 @@ package client
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"net/netip"
+	"net/url"
+	"strings"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api"
-	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
 // A Service is the offer of a service by one active member.
@@ -22,14 +22,12 @@ type Service struct {
 }
 
 // Services returns the usable offers of a service, or of every service if name is empty. With all it also returns
-// those that fail or are drained. They are sorted by name and address.
+// those that fail or are drained. They are sorted by name and address. The status is 400 for a name that no service
+// can have.
 func (c *Client) Services(ctx context.Context, name string, all bool) ([]Service, error) {
 	path := "/api/v1/services"
 	if name != "" {
-		if err := servicetag.CheckName(name); err != nil {
-			return nil, fmt.Errorf("client: %w", err)
-		}
-		path += "/" + name
+		path += "/" + strings.ReplaceAll(url.PathEscape(name), ".", "%2E") // dots alone would lead to another route
 	}
 	if all {
 		path += "?all=true"
