@@ -26,6 +26,9 @@ func answers(t *testing.T, v *Version) names {
 	if r.routes["POST /api/v1/query"] {
 		flags = append(flags, "--on-query", "cat")
 	}
+	if r.routes["GET /api/v1/services"] {
+		flags = append(flags, "--service", "web=8080")
+	}
 	c := NewCluster(t)
 	a, b := c.Add(v, flags...), c.Add(v, flags...)
 	r.agent = a
@@ -33,6 +36,10 @@ func answers(t *testing.T, v *Version) names {
 	c.AwaitAlive()
 	awaitEvent(t, b, "up") // from now on its events have the tags of a
 	r.talk(b)
+	r.call("POST /api/v1/drain", "", Object{"reason": "tour"})
+	r.call("GET /api/v1/services", "?all=true", nil)
+	r.call("POST /api/v1/resume", "", nil)
+	r.call("GET /api/v1/services/{name}", "", nil)
 	r.look(b)
 	for _, command := range []string{"info", "members", "tags", "keys list"} {
 		args := append(strings.Fields(command), "--admin", a.Admin(), "--output", "json")
@@ -108,7 +115,7 @@ func (r *tour) changeKey() {
 	r.call("POST /api/v1/keys/retire", "", Object{"id": old, "force": true, "grace_seconds": 600})
 }
 
-var wildcards = strings.NewReplacer("{map}", "tour", "{$}", "")
+var wildcards = strings.NewReplacer("{map}", "tour", "{name}", "web", "{$}", "")
 
 // call calls a route, which must succeed. It returns false if the version does not have the route.
 func (r *tour) call(route, query string, request Object) bool {
