@@ -351,6 +351,15 @@ func TestGuardAllowsAVerdictRightAfterTheSecondRefusal(t *testing.T) {
 	equal(t, "state", c.recordOf(ring[2].name).state, Down)
 }
 
+// Rules 11.2 and 11.5.
+func TestGuessDoesNotWeakenTheTestOfABrokenStream(t *testing.T) {
+	c, ring := newHolder(t, Config{})
+	c.HandleStream(ring[1], StreamBroken, c.out)
+	c.HandleDial(ring[0], DialRefused, c.out)
+	c.HandleDial(ring[1], DialRefused, c.out)
+	c.wantMember(ring[1].name, ring[1].name+" suspect 0 by a")
+}
+
 // Rule 11.9.
 func TestNextMemberIsToldOfAProcessThatIsGone(t *testing.T) {
 	for dead, next := range []int{1, 0, 0} {
