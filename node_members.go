@@ -72,9 +72,9 @@ func (n *Node) Forget(id ID) error {
 // [swim.ErrTooBig] if name and tags together are larger than [MaxMetadata]; then nothing has
 // changed. With [WireFoca], which has no metadata, it is errors.ErrUnsupported.
 //
-// It never undoes [Node.Offer] or [Node.Drain]. Once the program uses these, their tags are ignored
-// here, and so is the weight of 0 that comes with the tag of a drain. So tags can be read from
-// [Node.Self] and written back.
+// It never undoes [Node.Offer] or [Node.Drain]. Once the node has offered, drained or resumed,
+// perhaps through package admin, their tags are ignored here, and so is the weight of 0 that comes
+// with the tag of a drain. So tags can be read from [Node.Self] and written back.
 func (n *Node) SetTags(tags map[string]string) error {
 	return n.shared.changeTags(func(t *ownTags) error {
 		t.replace(tags)

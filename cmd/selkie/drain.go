@@ -2,12 +2,15 @@ package main
 
 import (
 	"context"
+	"net/netip"
 	"strings"
+	"time"
 
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/describe"
+	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/spf13/cobra"
 )
 
@@ -48,20 +51,63 @@ func (a *app) drain(ctx context.Context, reason string) error {
 }
 
 func (a *app) resumeCommand() *cobra.Command {
-	return a.talks(&cobra.Command{
+	var wait time.Duration
+	c := &cobra.Command{
 		Use:         "resume",
 		SuggestFor:  []string{"undrain", "uncordon"},
 		Annotations: otherwise("the agent itself resumes; --admin names another one"),
 		Short:       "End the drain of an agent",
 		Long: `End the drain of an agent, if there is one. Its services are usable again, unless they
-fail their checks. An agent that is shutting down refuses.`,
-		Args: cobra.NoArgs,
+fail their checks. An agent that is shutting down refuses.
+
+A server that was restarted must first pass its check twice. So in a rolling deploy,
+use --wait: the exit code is 3 unless all services of the agent are usable in that time.`,
+		Example: "  selkie resume --wait 30s",
+		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			self, err := ask(c.Context(), a, answerTime, (*client.Client).Resume)
-			if err == nil {
-				a.say("%s is not drained", describe.Called(describe.Ref(self)))
+			if wait < 0 {
+				return exit.Errorf(exit.Usage, "--wait must not be negative")
 			}
-			return err
+			return a.resume(c.Context(), wait)
 		},
-	})
+	}
+	c.Flags().DurationVar(&wait, "wait", 0, "longest time to wait until its services are usable")
+	return a.talks(c)
+}
+
+func (a *app) resume(ctx context.Context, wait time.Duration) error {
+	self, err := ask(ctx, a, answerTime, (*client.Client).Resume)
+	if err != nil {
+		return err
+	}
+	a.say("%s is not drained", describe.Called(describe.Ref(self)))
+	for end := time.Now().Add(wait); ; {
+		unusable, err := a.unusableAt(ctx, self.Addr())
+		switch {
+		case err != nil || unusable == "":
+			return err
+		case wait == 0:
+			a.say("%s", unusable)
+			return nil
+		case time.Now().After(end):
+			return exit.Errorf(exit.Nothing, "after %v, %s", wait, unusable)
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(retry):
+		}
+	}
+}
+
+// unusableAt says which services of a member are not usable, and why. It is empty if all are.
+func (a *app) unusableAt(ctx context.Context, member netip.AddrPort) (string, error) {
+	offers, err := a.allOffers(ctx, "")
+	var reasons []string
+	for _, s := range offers {
+		if s.MemberAddr == member && !s.Usable {
+			reasons = append(reasons, escape.Quote(s.Name)+" is not usable: "+s.Reason)
+		}
+	}
+	return strings.Join(reasons, "; "), err
 }

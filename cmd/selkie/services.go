@@ -40,10 +40,15 @@ The exit code is 3 if none is usable, also with --all.`,
 	return a.prints(a.talks(c), "text", "json", "jsonl")
 }
 
-func (a *app) listServices(ctx context.Context, name string, all bool) error {
-	offers, err := ask(ctx, a, answerTime, func(c *client.Client, ctx context.Context) ([]client.Service, error) {
+// allOffers returns the offers of one service or of all, usable or not.
+func (a *app) allOffers(ctx context.Context, name string) ([]client.Service, error) {
+	return ask(ctx, a, answerTime, func(c *client.Client, ctx context.Context) ([]client.Service, error) {
 		return c.Services(ctx, name, true)
 	})
+}
+
+func (a *app) listServices(ctx context.Context, name string, all bool) error {
+	offers, err := a.allOffers(ctx, name)
 	if err != nil {
 		return err
 	}

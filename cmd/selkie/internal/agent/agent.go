@@ -189,7 +189,7 @@ func (g *agent) startHelpers(cfg selkie.Config) (end func()) {
 // startServices offers the services, and starts their checks and the answers of DNS.
 func (g *agent) startServices() error {
 	g.services = newServiceSet(g.node, g.log)
-	g.drainer = &drainer{node: g.node, file: newDrainFile(g.set.dataDir), reserve: g.tags.reserve, log: g.log}
+	g.drainer = &drainer{node: g.node, file: newDrainFile(g.set.dataDir), reserve: g.tags.reserve, stopChecks: g.services.close, log: g.log}
 	if reason := g.started.node.Drained; reason != "" {
 		g.tags.reserve()
 		g.log.Warn("still drained: 'selkie resume' ends that", "reason", reason)

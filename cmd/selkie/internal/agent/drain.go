@@ -9,21 +9,24 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/apiserver"
 	"github.com/selkie-go/selkie/internal/servicetag"
+	"github.com/selkie-go/selkie/swim"
 )
 
 // A drainable is what a drainer needs of a node.
 type drainable interface {
 	Drain(reason string) error
 	Resume() error
+	Withdraw(name string) error
 	Self() selkie.Member
 }
 
 // A drainer drains and resumes an agent, and keeps its file in step.
 type drainer struct {
-	node    drainable
-	file    *drainFile // nil without --data-dir
-	reserve func()     // is called before the node takes over the tags of a drain
-	log     *slog.Logger
+	node       drainable
+	file       *drainFile // nil without --data-dir
+	reserve    func()     // is called before the node takes over the tags of a drain
+	stopChecks func()
+	log        *slog.Logger
 
 	requests sync.Mutex // one at a time; held while the disk works
 	mu       sync.Mutex // never held for the disk, which must not delay the end
@@ -80,7 +83,8 @@ func (d *drainer) unlessEnding(f func() error) error {
 	return f()
 }
 
-// drainToEnd drains until the process ends, without saving that. An earlier drain keeps its reason.
+// drainToEnd drains until the process ends, without saving that. An earlier drain keeps its reason. If the tags have
+// no room for a drain, it withdraws the services instead.
 func (d *drainer) drainToEnd() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -89,5 +93,12 @@ func (d *drainer) drainToEnd() error {
 		return nil
 	}
 	d.reserve()
-	return d.node.Drain("shutting down")
+	err := d.node.Drain("shutting down")
+	if errors.Is(err, swim.ErrTooBig) {
+		d.stopChecks() // or they would offer the services again
+		for s := range d.node.Self().Services() {
+			err = errors.Join(err, d.node.Withdraw(s.Name))
+		}
+	}
+	return err
 }

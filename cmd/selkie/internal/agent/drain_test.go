@@ -4,17 +4,19 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
 func newTestDrainer(t *testing.T, dir string) *drainer {
 	node := clitest.MemNode(t, mem.NewNetwork(), "10.0.0.1:1")
-	return &drainer{node: node, file: newDrainFile(dir), reserve: func() {}, log: slog.New(slog.DiscardHandler)}
+	return &drainer{node: node, file: newDrainFile(dir), reserve: func() {}, stopChecks: func() {}, log: slog.New(slog.DiscardHandler)}
 }
 
 func wantDrained(t *testing.T, d *drainer, want string) {
@@ -63,6 +65,24 @@ func TestAgentStaysDrainedAndSaysSoIfTheDiskFails(t *testing.T) {
 	clitest.WantError(t, "drain", err, "drained, but not saved")
 	clitest.WantError(t, "resume", d.Resume(), "not resumed")
 	wantDrained(t, d, "a")
+}
+
+func TestResumeFailsWhileTheDirectoryIsMissing(t *testing.T) {
+	d := newTestDrainer(t, filepath.Join(t.TempDir(), "unmounted"))
+	clitest.WantError(t, "drain", d.node.Drain("a"), "")
+	clitest.WantError(t, "resume", d.Resume(), "not resumed")
+	wantDrained(t, d, "a")
+}
+
+func TestServicesAreWithdrawnAtTheEndIfNoDrainFitsIntoTheTags(t *testing.T) {
+	d := newTestDrainer(t, "")
+	node := d.node.(*selkie.Node)
+	clitest.WantError(t, "offer", node.Offer(selkie.Service{Name: "web", Addr: node.Self().Addr()}), "")
+	clitest.WantError(t, "tag", node.SetTag("a", strings.Repeat("x", selkie.MaxMetadata-60)), "")
+	clitest.WantError(t, "the end", d.drainToEnd(), "are allowed")
+	if left := node.Endpoints("web"); len(left) > 0 {
+		t.Error(left)
+	}
 }
 
 func TestDiskThatHangsDelaysNeitherTheDrainNorTheEnd(t *testing.T) {

@@ -40,6 +40,9 @@ func (f *drainFile) save(reason string) error {
 
 func (f *drainFile) remove() error {
 	return f.change(func() error {
+		if _, err := os.Stat(filepath.Dir(f.path)); err != nil {
+			return err // the directory may come back, with the file
+		}
 		ended := f.path + ".ended"
 		if err := durable.Rename(f.path, ended); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err

@@ -117,7 +117,7 @@ func parseServiceAddr(text string) (netip.AddrPort, error) {
 func addChecks(offers map[string]offer, values []string) error {
 	for _, value := range values {
 		name, target, ok := strings.Cut(value, "=")
-		if name = input.Trim(name); !ok || strings.ContainsAny(name, ":/") {
+		if name = input.Trim(name); !ok || servicetag.CheckName(name) != nil {
 			return errors.New("must be NAME=TARGET, such as web=http://127.0.0.1:8080/healthz")
 		}
 		o, isOffered := offers[name]

@@ -70,6 +70,7 @@ func TestWrongServiceOrCheckIsRefusedWithItsSetting(t *testing.T) {
 		web + "--tag selkie.drained=x":             `--tag: the tag "selkie.drained" belongs to`,
 		"--check web=exec=true":                    `--check is for "web", and there is no such service`,
 		web + "--check http://u:secret@h/?a=1":     "--check must be NAME=TARGET",
+		web + "--check mysql;-psecret=y":           "--check must be NAME=TARGET",
 		web + "--check web=exec=a --check web=":    "--check has web twice",
 		web + "--check web=exec=":                  "--check of web: exec= needs a command",
 		web + "--check web=ftp://u:secret@h":       "--check of web: the target must begin with",
