@@ -33,7 +33,7 @@ func BenchmarkCrowd(b *testing.B) {
 }
 
 // BenchmarkIdle reports what one of 200 idle members costs, in one new process for each library: ten seconds
-// after all know each other, and five minutes later. They join one after another, because a mass join of
+// after all know each other, and two minutes after that. They join one after another, because a mass join of
 // memberlist can overload a small machine for good. Run it with -benchtime 1x -timeout 30m.
 func BenchmarkIdle(b *testing.B) {
 	b.Run("memberlist", func(b *testing.B) { alone(b, func() { benchIdle(b, memberlistCrowd) }) })
@@ -86,7 +86,7 @@ func benchIdle(b *testing.B, start starter) {
 	report("young")
 	b.ReportMetric(float64(runtime.NumGoroutine()-goroutines)/size, "goroutines/node")
 	if !testing.Short() {
-		pass(5 * time.Minute)
+		pass(90 * time.Second)
 		report("settled")
 	}
 	for _, m := range members {

@@ -171,6 +171,7 @@ func (h *holds[ID, Addr]) handle(r *record[ID], event StreamEvent) {
 	case event == StreamOpened:
 		t.isOpen, t.opened = true, h.now
 		r.flags |= isOpen
+		h.repeatNews(r)
 	case event == StreamEnded:
 		if t.isOpen && h.now.Sub(t.opened) >= h.cfg.Period {
 			t.failures = 0
@@ -181,11 +182,28 @@ func (h *holds[ID, Addr]) handle(r *record[ID], event StreamEvent) {
 }
 
 // noteGone tells the next member on the ring of a member whose machine has just refused us. Gossip misses a member
-// now and then, which would know only seconds later. Rule 11.9.
+// now and then, which would know only seconds later. Without an open stream the next one may be dead too, and would
+// use up the transmissions of the news. Rule 11.9.
 func (h *holds[ID, Addr]) noteGone(r *record[ID]) {
 	h.planCalls(r)
-	if next, active := h.members.activeSlot(h.target.id); active && h.target.known {
+	if next, active := h.members.activeSlot(h.target.id); active && h.target.isOpen {
 		h.sender.gossipWith(next, withUpdates)
+	}
+}
+
+// repeatNews tells the next member, whose stream has just opened, of the dead before it. We may be the only one that
+// has tested them, and our gossip may have gone to other dead members. Rule 11.9.
+func (h *holds[ID, Addr]) repeatNews(next *record[ID]) {
+	var dead []uint32
+	for _, t := range h.tests {
+		if slot, active := h.members.activeSlot(t.id); active && h.suspicions.proofOf(h.members.at(slot)) == ProofRefused {
+			dead = append(dead, slot)
+		}
+	}
+	if len(dead) > 0 {
+		p := h.sender.newPacket(&Header[ID]{Dst: next.id, Message: MessageGossip})
+		h.sender.appendRecords(p, dead)
+		_ = h.sender.transmit(p, h.cfg.MaxPacket) // it counts its errors
 	}
 }
 

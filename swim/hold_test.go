@@ -362,13 +362,34 @@ func TestGuessDoesNotWeakenTheTestOfABrokenStream(t *testing.T) {
 
 // Rule 11.9.
 func TestNextMemberIsToldOfAProcessThatIsGone(t *testing.T) {
-	for dead, next := range []int{1, 0, 0} {
+	for dead := range 3 {
 		c, ring := newHolder(t, Config{})
 		c.HandleDial(ring[dead], DialRefused, c.out)
 		c.HandleDial(ring[dead], DialClosed, c.out)
-		c.wantThat("it is told at once", c.sentAny(ring[next].name+" gossip"))
+		if dead == 0 {
+			c.wantThat("the one after it, which may be dead too, is not told", len(c.sends()) == 0)
+		} else {
+			c.wantThat("it is told at once", c.sentAny(ring[0].name+" gossip"))
+		}
 		c.run(c.cfg.Gossip.Every / earlyDivisor)
 		c.wantThat("an early round follows", len(c.sends()) > 1)
+	}
+}
+
+// Rule 11.9.
+func TestMemberAfterTheDeadIsToldWhenItsStreamOpens(t *testing.T) {
+	for _, dead := range []int{0, 2} {
+		c, ring := newHolder(t, Config{})
+		c.HandleStream(ring[0], StreamBroken, c.out)
+		for _, id := range ring[:dead] {
+			c.HandleDial(id, DialRefused, c.out)
+			c.HandleDial(id, DialClosed, c.out)
+		}
+		c.run(500 * time.Millisecond)
+		c.out.Reset()
+		c.HandleStream(ring[dead], StreamOpened, c.out)
+		sent := strings.Join(c.sends(), "\n")
+		equal(t, sent, strings.Count(sent, "suspect"), dead)
 	}
 }
 
