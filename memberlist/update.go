@@ -123,6 +123,7 @@ func (m *Memberlist) hurry() {
 		for _, p := range m.bridge.draw(s, m.bridge.ownTransmissions(), swim.State.Active) {
 			m.send(p.target, self.alive)
 			self.noteSent()
+			self.release() // in a small cluster transmissions are left, but nobody to tell
 		}
 	})
 }

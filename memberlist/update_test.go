@@ -2,10 +2,9 @@ package memberlist
 
 import (
 	"errors"
-	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -17,16 +16,6 @@ func failing(fails *atomic.Bool) func(*machine) {
 		}
 		return nil
 	})
-}
-
-// withMeta returns how many machines know a member with some metadata.
-func withMeta(all []*machine, meta string) (n int) {
-	for _, m := range all {
-		if slices.ContainsFunc(m.Members(), func(n *Node) bool { return string(n.Meta) == meta }) {
-			n++
-		}
-	}
-	return n
 }
 
 func TestUpdateReturnsNilOnlyIfItWasWritten(t *testing.T) {
@@ -48,16 +37,25 @@ func TestUpdateReturnsNilOnlyIfItWasWritten(t *testing.T) {
 	} {
 		inWorld(t, func(t *testing.T, w *world) {
 			var fails atomic.Bool
-			all := w.cluster(4, overTCP, failing(&fails), func(m *machine) { m.conf.GossipNodes, m.conf.PushPullInterval = c.gossipNodes, 0 })
+			var told atomic.Int64
+			all := w.cluster(4, overTCP, failing(&fails), func(m *machine) {
+				m.conf.GossipNodes, m.conf.PushPullInterval = c.gossipNodes, 0
+				note := sync.OnceFunc(func() { told.Add(1) })
+				m.onEvent = func(_ NodeEventType, n *Node) {
+					if string(n.Meta) == "1" && n.Name != m.conf.Name {
+						note()
+					}
+				}
+			})
 			fails.Store(c.failing > 0)
 			time.AfterFunc(c.failing, func() { fails.Store(false) })
 			all[0].link.slowWrites(c.cost)
 			all[0].meta.Add(1)
 			err := all[0].UpdateNode(c.timeout)
 			all[0].Shutdown()
-			synctest.Wait()
-			if told := withMeta(all[1:], "1"); (err == nil) != c.isWritten || (told > 1) != c.isWritten {
-				t.Errorf("%s: %v, and %d were told", c.name, err, told)
+			time.Sleep(time.Minute / 2) // one that was told tells the others
+			if n := told.Load(); (err == nil) != c.isWritten || c.isWritten && n < 2 || !c.isWritten && n != 0 {
+				t.Errorf("%s: %v, and %d were told", c.name, err, n)
 			}
 		})
 	}
