@@ -122,8 +122,9 @@ func (m *Memberlist) hurry() {
 		}
 		for _, p := range m.bridge.draw(s, m.bridge.ownTransmissions(), swim.State.Active) {
 			m.send(p.target, self.alive)
-			self.noteSent()
-			self.release() // in a small cluster transmissions are left, but nobody to tell
+			if self.noteSent(); !m.config.gossips() {
+				self.release() // in a small cluster transmissions are left, and no round would spend them
+			}
 		}
 	})
 }
