@@ -72,18 +72,21 @@ func (n *Node) Forget(id ID) error {
 // [swim.ErrTooBig] if name and tags together are larger than [MaxMetadata]; then nothing has
 // changed. With [WireFoca], which has no metadata, it is errors.ErrUnsupported.
 //
-// It never undoes [Node.Offer] or [Node.Drain]. Once the node has offered, drained or resumed,
-// perhaps through package admin, their tags are ignored here, and so is the weight of 0 that comes
-// with the tag of a drain. So tags can be read from [Node.Self] and written back.
+// It never undoes [Node.Offer] or [Node.Drain]. Tags can be read from [Node.Self] and written back:
+// copies of the current offers change nothing, and neither does that of the latest drain with its
+// weight of 0. Any other new tag of a service is an error after the first Offer, and any other tag
+// of a drain after the first Drain.
 func (n *Node) SetTags(tags map[string]string) error {
 	return n.shared.changeTags(func(t *ownTags) error {
-		t.replace(tags)
-		return nil
+		if !t.isDrained && t.hasCopyOfDrain(tags) {
+			n.log.Warn("SetTags got the tag of a drain that has ended, and ignores it", "reason", t.reason)
+		}
+		return t.replace(tags)
 	})
 }
 
-// SetTag sets one of our tags, and leaves the others. The errors are those of [Node.SetTags], and
-// a key that it would ignore. A weight that is set during a drain counts from its end.
+// SetTag sets one of our tags, and leaves the others. The errors are those of [Node.SetTags],
+// also for a copy of an offer or a drain. A weight that is set during a drain counts from its end.
 func (n *Node) SetTag(key, value string) error {
 	return n.shared.changeTags(func(t *ownTags) error { return t.set(key, value) })
 }

@@ -28,7 +28,8 @@ type Endpoint struct {
 
 // Offer announces a service, or replaces the one with its name. Call it again whenever the failure changes: a call
 // that changes nothing sends nothing. When it returns nil, this node lists the service, and the others do within a
-// second. The errors are a bad name or address, and those of [Node.SetTags].
+// second. The errors are a bad name or address, those of [Node.SetTags], and swim.ErrLeft once the node has left.
+// After an error nothing has changed. A node that joins again has the offers and the drain with which it left.
 func (n *Node) Offer(s Service) error {
 	if err := servicetag.CheckName(s.Name); err != nil {
 		return fmt.Errorf("selkie: %w", err)
@@ -36,10 +37,7 @@ func (n *Node) Offer(s Service) error {
 	if err := servicetag.CheckAddr(s.Addr); err != nil {
 		return fmt.Errorf("selkie: service %s: %w", s.Name, err)
 	}
-	return n.shared.changeTags(func(t *ownTags) error {
-		t.reserve()[servicetag.Prefix+s.Name] = servicetag.Format(s.Addr, s.Failure)
-		return nil
-	})
+	return n.shared.announce(func(t *ownTags) { t.offer(servicetag.Prefix+s.Name, servicetag.Format(s.Addr, s.Failure)) })
 }
 
 // Withdraw ends the offer of a service, if there is one. The errors are those of [Node.Offer].
@@ -47,36 +45,24 @@ func (n *Node) Withdraw(name string) error {
 	if err := servicetag.CheckName(name); err != nil {
 		return fmt.Errorf("selkie: %w", err)
 	}
-	return n.shared.changeTags(func(t *ownTags) error {
-		delete(t.reserve(), servicetag.Prefix+name)
-		return nil
-	})
+	return n.shared.announce(func(t *ownTags) { t.withdraw(servicetag.Prefix + name) })
 }
 
 // Drain asks the others for no new work: this member is no [Endpoint] and owns no key until [Node.Resume]. It still
 // probes, holds maps and answers requests. The reason is cut to 200 bytes, and may be empty.
 //
 // Drain does not wait for the others, which learn of it within a second. To shut down without a failed request,
-// drain, wait a few seconds, stop the server, and then [Node.Leave]. The errors are those of [Node.SetTags].
+// drain, wait a few seconds, stop the server, and then [Node.Leave]. The errors are those of [Node.Offer].
 func (n *Node) Drain(reason string) error {
-	return n.shared.changeTags(func(t *ownTags) error {
-		t.drain(reason)
-		return nil
-	})
+	return n.shared.announce(func(t *ownTags) { t.drain(reason) })
 }
 
 // Resume ends a drain, if there is one. The tag weight has the program's own value again. The errors are those of
-// [Node.SetTags].
-func (n *Node) Resume() error {
-	return n.shared.changeTags(func(t *ownTags) error {
-		delete(t.reserve(), servicetag.Drained)
-		return nil
-	})
-}
+// [Node.Offer].
+func (n *Node) Resume() error { return n.shared.announce((*ownTags).resume) }
 
-// Endpoints returns where a service can take work, sorted by address, in a new slice. Those are the offers without
-// a failure of members that are alive or suspect, and neither drained nor [Member.Gone]. It takes no lock.
-// [Node.Watch] has an event for each change.
+// Endpoints returns where a service can take work, sorted by address, in a new slice. Those are the offers that
+// are [Member.Usable]. It takes no lock. [Node.Watch] has an event for each change.
 func (n *Node) Endpoints(name string) []Endpoint {
 	return n.members.services.of(n.members.view()).endpoints(name)
 }
@@ -99,6 +85,13 @@ func (m Member) Services() iter.Seq[Service] {
 			}
 		}
 	}
+}
+
+// Usable reports whether a service of the member can take work: it has no failure, and the member is alive or
+// suspect, and neither drained nor [Member.Gone].
+func (m Member) Usable(s Service) bool {
+	_, isDrained := m.Tag(servicetag.Drained)
+	return s.Failure == "" && m.State.Active() && !isDrained && !m.Gone()
 }
 
 // serviceTags yields each tag of a service, and whether it is well-formed.

@@ -76,7 +76,7 @@ func (x *serviceIndex) owners(name, key string, count int) []Member {
 func usableOf(name string, members []*Member) (usable []Endpoint) {
 	for _, m := range members {
 		for s := range m.Services() {
-			if s.Name == name && s.Failure == "" && !m.Gone() {
+			if s.Name == name && m.Usable(s) {
 				usable = append(usable, Endpoint{*m, s.Addr})
 			}
 		}

@@ -144,7 +144,10 @@ func TestTagsOfTheProgramAndOfDrainsDoNotUndoEachOther(t *testing.T) {
 		read["role"] = "db"
 		must(t, errors.Join(n.SetTags(read), n.Resume()))
 		wantTags(t, n, "role:db "+offer+" weight:3")
-		must(t, errors.Join(n.Withdraw("web"), n.SetTags(read)))
+		must(t, n.Withdraw("web"))
+		equal(t, "an old copy offers the service again", n.SetTags(read) == nil, false)
+		delete(read, "selkie.service.web")
+		must(t, n.SetTags(read))
 		wantTags(t, n, "role:db weight:3")
 
 		must(t, errors.Join(n.Offer(web), n.Drain("deploy"), n.SetTags(nil), n.ReloadKeys(keyA, keyB)))
@@ -158,7 +161,7 @@ func TestTagsOfTheProgramAndOfDrainsDoNotUndoEachOther(t *testing.T) {
 	}, tagging(map[string]string{"weight": "3"}), withKeys(keyA), func(c *Config) { c.Drained = "warming up" })
 }
 
-func TestTagsThatAProgramHasSetByHandAreTakenOver(t *testing.T) {
+func TestResumeAndWithdrawEndWhatWasSetByHand(t *testing.T) {
 	withNode(t, func(t *testing.T, n *Node) {
 		must(t, n.SetTag("selkie.service.db", "0.0.0.0:1"))
 		wantTags(t, n, "selkie.drained:old selkie.service.db:0.0.0.0:1")
@@ -167,6 +170,49 @@ func TestTagsThatAProgramHasSetByHandAreTakenOver(t *testing.T) {
 		must(t, n.Withdraw("db"))
 		wantTags(t, n, "")
 	}, tagging(map[string]string{"selkie.drained": "old"}))
+}
+
+func TestDrainDoesNotChangeWhatSetTagsDoesWithServices(t *testing.T) {
+	withNode(t, func(t *testing.T, n *Node) {
+		must(t, errors.Join(n.Drain("deploy"), n.SetTags(map[string]string{"selkie.service.web": "0.0.0.0:2"})))
+		wantTags(t, n, "selkie.drained:deploy selkie.service.web:0.0.0.0:2 weight:0")
+		must(t, errors.Join(n.Resume(), n.SetTag("selkie.service.web", "0.0.0.0:3")))
+		wantTags(t, n, "selkie.service.web:0.0.0.0:3")
+		must(t, n.SetTags(nil))
+		wantTags(t, n, "")
+	}, tagging(map[string]string{"selkie.service.db": "0.0.0.0:1"}))
+}
+
+func TestSetTagsDropsNothingSilently(t *testing.T) {
+	var log *logBook
+	withNode(t, func(t *testing.T, n *Node) {
+		must(t, errors.Join(n.Offer(web), n.Drain("deploy"), n.Resume()))
+		for _, key := range []string{"selkie.service.web", "selkie.service.new", "selkie.drained"} {
+			if err := n.SetTags(map[string]string{key: "0.0.0.0:2"}); err == nil || !strings.Contains(err.Error(), key) {
+				t.Errorf("%s: %v", key, err)
+			}
+		}
+		must(t, n.SetTag("selkie.service.db", "0.0.0.0:2"))
+		wantTags(t, n, "selkie.service.db:0.0.0.0:2 selkie.service.web:0.0.0.0:8080")
+		must(t, n.SetTags(map[string]string{"selkie.drained": "deploy", "weight": "0"}))
+		wantTags(t, n, "selkie.service.web:0.0.0.0:8080")
+		must(t, n.Close())
+		log.want(t, "a drain that has ended")
+	}, tagging(map[string]string{"selkie.service.db": "0.0.0.0:1"}), func(c *Config) { log = logOf(&c.Log, slog.LevelWarn) })
+}
+
+func TestNodeThatHasLeftAnnouncesNothingUntilItJoins(t *testing.T) {
+	inRack(t, 2, func(t *testing.T, r *rack) {
+		n := r.nodes[1]
+		must(t, errors.Join(n.Offer(web), n.Leave(t.Context())))
+		wantError(t, "Offer", n.Offer(web), swim.ErrLeft)
+		wantError(t, "Withdraw", n.Withdraw("web"), swim.ErrLeft)
+		wantError(t, "Resume", n.Resume(), swim.ErrLeft)
+		wantError(t, "Drain", n.Drain(""), swim.ErrLeft)
+		must(t, errors.Join(n.SetTags(map[string]string{"a": "b"}), n.Join(t.Context(), addr(0)), n.Resume()))
+		time.Sleep(time.Second)
+		wantEndpoints(t, r.nodes, "10.0.0.2:8080")
+	})
 }
 
 func TestMalformedServicesOfOthersAreSkippedAndCounted(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
 )
 
 // This file changes our own metadata.
@@ -34,8 +35,12 @@ func (s *shared) checkSize(next metadata) error {
 
 // setTags publishes our name, keys and tags, unless that changes nothing.
 func (s *shared) setTags(name string, keys []KeyID, tags ownTags) error {
-	if err := s.checkSize(newMetadata(name, keys, tags.resumed())); err != nil { // or the drain could not end
-		return err
+	if tags.isDrained { // the tags must also fit without the drain, or that could not end
+		resumed := tags.clone()
+		resumed.resume()
+		if err := s.checkSize(newMetadata(name, keys, resumed.published())); err != nil {
+			return err
+		}
 	}
 	if next := newMetadata(name, keys, tags.published()); next != cmp.Or(s.own, noMetadata) {
 		if err := s.setOwn(next); err != nil {
@@ -62,5 +67,16 @@ func (s *shared) changeTags(f func(*ownTags) error) error {
 			return err
 		}
 		return s.setTags(self.Name(), self.keys(), tags)
+	})
+}
+
+// announce is changeTags for offers and drains, which promise that the others learn of them.
+func (s *shared) announce(f func(*ownTags)) error {
+	return s.changeTags(func(t *ownTags) error {
+		if !s.core.Self().Active() {
+			return fmt.Errorf("selkie: %w", swim.ErrLeft)
+		}
+		f(t)
+		return nil
 	})
 }

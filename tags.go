@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"strconv"
+	"strings"
 
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
@@ -19,54 +20,92 @@ func parseWeight(value string) (weight int, ok bool) {
 	return 1, false
 }
 
-// ownTags keeps our services and our drain apart from the tags of the program, so that neither undoes the other.
+// ownTags keeps our offers and our drain apart from the tags of the program, so that neither undoes the other.
 type ownTags struct {
-	program map[string]string
-	// reserved is nil until the program first offers, withdraws, drains or resumes. Until then all tags are its own.
-	reserved map[string]string
+	program map[string]string // they may have services and a drain that were set by hand
+	offers  map[string]string // nil until the first offer
+
+	isDrained, wasDrained bool
+	reason                string // of the latest drain
 }
 
 func (t ownTags) clone() ownTags {
-	next := ownTags{program: make(map[string]string), reserved: maps.Clone(t.reserved)}
-	maps.Copy(next.program, t.program)
-	return next
+	program := make(map[string]string, len(t.program))
+	maps.Copy(program, t.program)
+	t.program, t.offers = program, maps.Clone(t.offers)
+	return t
 }
 
-// reserve returns the tags of services and of the drain. The first call takes over those that the program has set.
-func (t *ownTags) reserve() map[string]string {
-	if t.reserved == nil {
-		t.reserved = maps.Clone(t.program)
-		maps.DeleteFunc(t.reserved, func(key, _ string) bool { return !servicetag.IsReserved(key) })
-		t.dropReserved()
+func (t *ownTags) offer(key, value string) {
+	if t.offers == nil {
+		t.offers = make(map[string]string)
 	}
-	return t.reserved
+	delete(t.program, key)
+	t.offers[key] = value
 }
 
-func (t *ownTags) dropReserved() {
-	maps.DeleteFunc(t.program, func(key, _ string) bool { return servicetag.IsReserved(key) })
+func (t *ownTags) withdraw(key string) {
+	delete(t.program, key)
+	delete(t.offers, key)
 }
 
-func (t *ownTags) drain(reason string) { t.reserve()[servicetag.Drained] = servicetag.Cut(reason) }
+func (t *ownTags) drain(reason string) {
+	t.isDrained, t.wasDrained, t.reason = true, true, servicetag.Cut(reason)
+}
 
-// replace replaces the tags of the program. They may be the published ones, read during a drain.
-func (t *ownTags) replace(tags map[string]string) {
-	weight, hadWeight := t.program[weightTag]
-	clear(t.program)
-	if maps.Copy(t.program, tags); t.reserved == nil {
-		return
+func (t *ownTags) resume() {
+	delete(t.program, servicetag.Drained)
+	t.isDrained = false
+}
+
+// checkKey returns an error if a tag could be an old copy of an offer or a drain, and so undo a later change.
+func (t ownTags) checkKey(key string) error {
+	switch _, isByHand := t.program[key]; {
+	case isByHand:
+	case t.offers != nil && strings.HasPrefix(key, servicetag.Prefix):
+		return fmt.Errorf("selkie: the tag %.80q cannot be set: this member has used offers for its services", key)
+	case t.wasDrained && key == servicetag.Drained:
+		return fmt.Errorf("selkie: the tag %q cannot be set: this member has been drained before", key)
 	}
-	t.dropReserved()
-	if _, wasDrained := tags[servicetag.Drained]; wasDrained && tags[weightTag] == "0" {
-		if delete(t.program, weightTag); hadWeight {
-			t.program[weightTag] = weight
+	return nil
+}
+
+// hasCopyOfDrain reports whether some tags were read during the latest drain.
+func (t ownTags) hasCopyOfDrain(tags map[string]string) bool {
+	reason, ok := tags[servicetag.Drained]
+	return ok && t.wasDrained && reason == t.reason
+}
+
+// replace replaces the tags of the program. They may be the published ones, with copies of the offers and the drain.
+func (t *ownTags) replace(tags map[string]string) error {
+	next := make(map[string]string, len(tags))
+	maps.Copy(next, tags)
+	keep := func(key string) {
+		delete(next, key)
+		if value, ok := t.program[key]; ok {
+			next[key] = value
 		}
 	}
+	if t.hasCopyOfDrain(tags) {
+		if keep(servicetag.Drained); tags[weightTag] == "0" {
+			keep(weightTag)
+		}
+	}
+	for key, value := range next {
+		if offered, ok := t.offers[key]; ok && offered == value {
+			delete(next, key)
+		} else if err := t.checkKey(key); err != nil {
+			return err
+		}
+	}
+	t.program = next
+	return nil
 }
 
 // set sets one tag of the program.
 func (t *ownTags) set(key, value string) error {
-	if t.reserved != nil && servicetag.IsReserved(key) {
-		return fmt.Errorf("selkie: the tag %q belongs to Offer and Drain", key)
+	if err := t.checkKey(key); err != nil {
+		return err
 	}
 	t.program[key] = value
 	return nil
@@ -74,17 +113,11 @@ func (t *ownTags) set(key, value string) error {
 
 // published returns the tags that the others see.
 func (t ownTags) published() map[string]string {
-	all := t.clone().program
-	maps.Copy(all, t.reserved)
-	if _, isDrained := t.reserved[servicetag.Drained]; isDrained {
-		all[weightTag] = "0"
+	all := make(map[string]string, len(t.program)+len(t.offers))
+	maps.Copy(all, t.program)
+	maps.Copy(all, t.offers)
+	if t.isDrained {
+		all[servicetag.Drained], all[weightTag] = t.reason, "0"
 	}
 	return all
-}
-
-// resumed returns the tags that the others would see without a drain.
-func (t ownTags) resumed() map[string]string {
-	t = t.clone()
-	delete(t.reserved, servicetag.Drained)
-	return t.published()
 }

@@ -123,7 +123,7 @@ func collectServices(self selkie.Member, gauge gauging) {
 	_, isDrained := self.Drained()
 	gauge(metricDrained, oneIf(isDrained))
 	for s := range self.Services() {
-		gauge(metricServiceUsable, oneIf(s.Failure == "" && !isDrained && self.State.Active()), s.Name)
+		gauge(metricServiceUsable, oneIf(self.Usable(s)), s.Name)
 	}
 }
 

@@ -30,6 +30,7 @@ type Config struct {
 	Profile  string                  // the name of the timing profile
 	Problems func() []client.Problem // those of the program around the node
 	Drainer  Drainer                 // without one, drains go straight to the node
+	Services func() []selkie.Service // those that the program means to offer, even if the node does not
 	Routes   Routes                  // more routes, which need the token; they replace ours
 }
 

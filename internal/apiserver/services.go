@@ -2,6 +2,7 @@ package apiserver
 
 import (
 	"bytes"
+	"errors"
 	"net/http"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/describe"
 	"github.com/selkie-go/selkie/internal/servicetag"
+	"github.com/selkie-go/selkie/swim"
 )
 
 // A Drainer drains and resumes the member of a server. Any goroutine may call it.
@@ -36,7 +38,11 @@ func (s *Server) getServices(w http.ResponseWriter, r *http.Request) {
 		refuseInvalid(w, err)
 		return
 	}
-	Answer(w, slices.DeleteFunc(describe.Services(s.node.Members()), func(o client.Service) bool {
+	var meant []selkie.Service
+	if s.cfg.Services != nil {
+		meant = s.cfg.Services()
+	}
+	Answer(w, slices.DeleteFunc(describe.Services(s.node.Members(), meant), func(o client.Service) bool {
 		return name != "" && o.Name != name || !all && !o.Usable
 	}))
 }
@@ -48,7 +54,7 @@ func (s *Server) postDrain(w http.ResponseWriter, r *http.Request) {
 	}
 	isSaved, err := s.cfg.Drainer.Drain(req.Reason)
 	if err != nil {
-		reply(w, nil, err)
+		reply(w, nil, conflictIfLeft(err))
 		return
 	}
 	answer, err := api.Merge(s.node.Self(), api.Drained{Saved: isSaved})
@@ -58,8 +64,15 @@ func (s *Server) postDrain(w http.ResponseWriter, r *http.Request) {
 func (s *Server) postResume(w http.ResponseWriter, r *http.Request) {
 	if readOptionalBody(w, r, new(api.ResumeRequest)) {
 		err := s.cfg.Drainer.Resume()
-		reply(w, s.node.Self(), err)
+		reply(w, s.node.Self(), conflictIfLeft(err))
 	}
+}
+
+func conflictIfLeft(err error) error {
+	if errors.Is(err, swim.ErrLeft) {
+		return Conflict(errors.New("this member has left the cluster"))
+	}
+	return err
 }
 
 // readOptionalBody is [ReadBody] for a small request that is complete without any field.

@@ -8,26 +8,47 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
 // Services returns the offers of the active members, sorted by name and address. The usable ones are those of
-// [selkie.Node.Endpoints].
-func Services(members iter.Seq[selkie.Member]) []client.Service {
+// [selkie.Node.Endpoints]. meant are services that this member should offer. It adds those that are missing.
+func Services(members iter.Seq[selkie.Member], meant []selkie.Service) []client.Service {
 	all := []client.Service{}
+	add := func(m selkie.Member, s selkie.Service) {
+		all = append(all, client.Service{Name: s.Name, Addr: s.Addr, Member: Ref(m).Name, MemberAddr: m.Addr(), Usable: m.Usable(s), Reason: Unusable(m, s)})
+	}
 	for m := range members {
 		if !m.State.Active() {
 			continue
 		}
 		for s := range m.Services() {
-			ref, reason := Ref(m), Unusable(m, s)
-			all = append(all, client.Service{Name: s.Name, Addr: s.Addr, Member: ref.Name, MemberAddr: m.Addr(), Usable: reason == "", Reason: reason})
+			add(m, s)
+		}
+		if m.Self {
+			for _, s := range unannounced(m, meant) {
+				add(m, s)
+			}
 		}
 	}
 	slices.SortStableFunc(all, func(a, b client.Service) int { return cmp.Or(strings.Compare(a.Name, b.Name), a.Addr.Compare(b.Addr)) })
 	return all
 }
 
-// Unusable returns why a service of an active member can take no work, or nothing if it can. It is not escaped.
+// unannounced returns those of some services that a member has no tag for, each with a failure that says so.
+func unannounced(m selkie.Member, meant []selkie.Service) (missing []selkie.Service) {
+	for _, s := range meant {
+		if _, isAnnounced := m.Tag(servicetag.Prefix + s.Name); !isAnnounced {
+			s.Addr, _, _ = servicetag.Parse(s.Name, servicetag.Format(s.Addr, ""), m.Addr().Addr())
+			s.Failure = strings.TrimPrefix(s.Failure+"; not announced, because the tags are full", "; ")
+			missing = append(missing, s)
+		}
+	}
+	return missing
+}
+
+// Unusable returns why a service of an active member is not [selkie.Member.Usable], or nothing if it is. It is not
+// escaped.
 func Unusable(m selkie.Member, s selkie.Service) string {
 	switch drain := Drain(m); {
 	case m.Gone():

@@ -155,7 +155,7 @@ func (g *agent) listen(ctx context.Context, port uint16) (_ net.Listener, err er
 // startHelpers starts the goroutines that work for the node. The returned function closes the node
 // and ends them.
 func (g *agent) startHelpers(cfg selkie.Config) (end func()) {
-	g.tags = newTagStore(g.set.tags, g.node.SetTags)
+	g.tags = newTagStore(g.set.tags, g.node)
 	if g.keys != nil {
 		g.keys.quiet = quietTime(cfg.Protocol, cfg.Protocol.Members)
 		g.keys.grace = cfg.Protocol.WithDefaults().ForgetAfter
@@ -189,9 +189,8 @@ func (g *agent) startHelpers(cfg selkie.Config) (end func()) {
 // startServices offers the services, and starts their checks and the answers of DNS.
 func (g *agent) startServices() error {
 	g.services = newServiceSet(g.node, g.log)
-	g.drainer = &drainer{node: g.node, file: newDrainFile(g.set.dataDir), reserve: g.tags.reserve, stopChecks: g.services.close, log: g.log}
+	g.drainer = &drainer{node: g.node, file: newDrainFile(g.set.dataDir), recheck: g.services.recheck, stopChecks: g.services.close, log: g.log}
 	if reason := g.started.node.Drained; reason != "" {
-		g.tags.reserve()
 		g.log.Warn("still drained: 'selkie resume' ends that", "reason", reason)
 	}
 	if err := g.offer(g.started); err != nil {

@@ -24,7 +24,7 @@ type drainable interface {
 type drainer struct {
 	node       drainable
 	file       *drainFile // nil without --data-dir
-	reserve    func()     // is called before the node takes over the tags of a drain
+	recheck    func()     // makes the services fail until they pass their checks again
 	stopChecks func()
 	log        *slog.Logger
 
@@ -38,7 +38,6 @@ func (d *drainer) Drain(reason string) (isSaved bool, err error) {
 	d.requests.Lock()
 	defer d.requests.Unlock()
 	reason = servicetag.Cut(reason)
-	d.reserve()
 	if err := d.node.Drain(reason); err != nil {
 		return false, err
 	}
@@ -66,7 +65,9 @@ func (d *drainer) Resume() error {
 			return fmt.Errorf("not resumed, because the saved drain cannot be removed: %w", err)
 		}
 	}
-	d.reserve()
+	if _, isDrained := d.node.Self().Drained(); isDrained {
+		d.recheck() // a server may have been restarted since its last success
+	}
 	if err := d.unlessEnding(d.node.Resume); err != nil {
 		return err
 	}
@@ -77,7 +78,7 @@ func (d *drainer) Resume() error {
 func (d *drainer) unlessEnding(f func() error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.isEnding {
+	if d.isEnding || d.node.Self().State == selkie.Left {
 		return apiserver.Conflict(errors.New("the agent is shutting down, and stays drained"))
 	}
 	return f()
@@ -92,7 +93,6 @@ func (d *drainer) drainToEnd() error {
 	if _, isDrained := d.node.Self().Drained(); isDrained {
 		return nil
 	}
-	d.reserve()
 	err := d.node.Drain("shutting down")
 	if errors.Is(err, swim.ErrTooBig) {
 		d.stopChecks() // or they would offer the services again

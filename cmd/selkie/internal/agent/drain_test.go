@@ -16,7 +16,7 @@ import (
 
 func newTestDrainer(t *testing.T, dir string) *drainer {
 	node := clitest.MemNode(t, mem.NewNetwork(), "10.0.0.1:1")
-	return &drainer{node: node, file: newDrainFile(dir), reserve: func() {}, stopChecks: func() {}, log: slog.New(slog.DiscardHandler)}
+	return &drainer{node: node, file: newDrainFile(dir), recheck: func() {}, stopChecks: func() {}, log: slog.New(slog.DiscardHandler)}
 }
 
 func wantDrained(t *testing.T, d *drainer, want string) {
@@ -106,4 +106,15 @@ func TestDiskThatHangsDelaysNeitherTheDrainNorTheEnd(t *testing.T) {
 			clitest.WantError(t, "a write", <-failed, "did not answer within 5s")
 		}
 	})
+}
+
+func TestAgentThatHasLeftKeepsItsSavedDrain(t *testing.T) {
+	d := newTestDrainer(t, t.TempDir())
+	_, err := d.Drain("a")
+	clitest.WantError(t, "drain", err, "")
+	clitest.WantError(t, "leave", d.node.(*selkie.Node).Leave(t.Context()), "")
+	clitest.WantError(t, "resume", d.Resume(), "shutting down")
+	_, err = os.Stat(d.file.path)
+	clitest.WantError(t, "the file", err, "")
+	clitest.WantError(t, "the end", d.drainToEnd(), "")
 }

@@ -120,9 +120,6 @@ func (g *agent) apply(next *plan) (changed []string, err error) {
 
 // offer puts the services of a plan in force.
 func (g *agent) offer(p *plan) error {
-	if len(p.offers) > 0 {
-		g.tags.reserve()
-	}
 	if err := g.services.configure(p.offers, p.set.checkInterval); err != nil {
 		return fmt.Errorf("%s: %w", p.set.called("service"), p.set.rephrase(err))
 	}

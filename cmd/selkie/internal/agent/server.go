@@ -52,6 +52,7 @@ func (g *agent) handler(profiling bool) *apiserver.Server {
 		Profile:     g.set.profile,
 		Problems:    func() []client.Problem { return hookProblems(g.hooks) },
 		Drainer:     g.drainer,
+		Services:    g.services.configured,
 		Routes:      routes,
 	})
 }

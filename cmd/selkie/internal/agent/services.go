@@ -97,20 +97,23 @@ func (s *serviceSet) switchChecks(next map[string]*service, interval time.Durati
 		}
 	}
 	for name, service := range next {
-		if service.check == (healthCheck{}) || isKept(name) {
-			continue
+		if service.check != (healthCheck{}) && !isKept(name) {
+			s.startCheck(name, service, interval)
 		}
-		ctx, stop := context.WithCancel(context.Background())
-		check, previous, stopped := service.check, service.stopped, make(chan struct{})
-		service.stop, service.stopped = stop, stopped
-		s.checking.Go(func() {
-			defer close(stopped)
-			if previous != nil {
-				<-previous // one run at a time
-			}
-			s.repeat(ctx, name, check, interval)
-		})
 	}
+}
+
+func (s *serviceSet) startCheck(name string, service *service, interval time.Duration) {
+	ctx, stop := context.WithCancel(context.Background())
+	check, previous, stopped := service.check, service.stopped, make(chan struct{})
+	service.stop, service.stopped = stop, stopped
+	s.checking.Go(func() {
+		defer close(stopped)
+		if previous != nil {
+			<-previous // one run at a time
+		}
+		s.repeat(ctx, name, check, interval)
+	})
 }
 
 // repeat runs a check until ctx ends.
@@ -141,6 +144,11 @@ func (s *serviceSet) report(ctx context.Context, name string, r checkResult) {
 	case !service.isUnknown:
 		return
 	}
+	s.publish(name, service)
+}
+
+// publish tells the node the standing of a service.
+func (s *serviceSet) publish(name string, service *service) {
 	err := s.node.Offer(service.announced(name))
 	if errors.Is(err, swim.ErrTooBig) { // otherwise the others would go on using it
 		if err = errors.Join(err, s.node.Withdraw(name)); !service.isUnknown {
@@ -148,6 +156,33 @@ func (s *serviceSet) report(ctx context.Context, name string, r checkResult) {
 		}
 	}
 	service.isUnknown = err != nil
+}
+
+// recheck forgets the results of all checks, and runs them at once.
+func (s *serviceSet) recheck() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.isClosed {
+		return
+	}
+	for name, service := range s.services {
+		if service.stop != nil {
+			service.stop()
+			service.standing = standing{failure: notChecked}
+			s.publish(name, service)
+			s.startCheck(name, service, s.interval)
+		}
+	}
+}
+
+// configured returns the services of the settings, also those that the node does not announce.
+func (s *serviceSet) configured() (all []selkie.Service) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name, service := range s.services {
+		all = append(all, service.announced(name))
+	}
+	return all
 }
 
 // close stops the checks, and waits for their commands. The offers stay.

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/netip"
@@ -150,21 +151,43 @@ func TestServicesThatDoNotFitIntoTheTags(t *testing.T) {
 	})
 }
 
-func TestTagsOfServicesAreRefusedOnceTheNodeIgnoresThem(t *testing.T) {
+func TestTagsByHandNeverUndoAnOfferOrTheEndOfADrain(t *testing.T) {
 	node := clitest.MemNode(t, mem.NewNetwork(), "10.0.0.1:1")
-	const key = "selkie.service.web"
-	tags := newTagStore(nil, node.SetTags)
-	_, err := tags.configure(map[string]string{key: "10.0.0.1:80"})
-	if e := node.Endpoints("web"); err != nil || len(e) != 1 || e[0].Addr != netip.MustParseAddrPort("10.0.0.1:80") {
-		t.Errorf("a tag by hand: %v, %v", e, err)
+	const key, drained = "selkie.service.web", "selkie.drained"
+	tags := newTagStore(nil, node)
+	_, err := tags.configure(map[string]string{key: "10.0.0.1:80", drained: "by hand"})
+	clitest.WantError(t, "tags by hand", errors.Join(err, node.Drain("deploy"), node.Resume()), "")
+	_, err = tags.change(map[string]string{key: "10.0.0.1:81"}, nil)
+	if e := node.Endpoints("web"); err != nil || len(e) != 1 || e[0].Addr.Port() != 81 {
+		t.Errorf("a service by hand after a drain: %v, %v", e, err)
 	}
-	tags.reserve()
+	clitest.WantError(t, "offer", node.Offer(selkie.Service{Name: "web", Addr: netip.MustParseAddrPort("10.0.0.1:82")}), "")
 	_, err = tags.change(nil, []string{key})
 	clitest.WantError(t, "unset", err, "belongs to")
-	_, err = tags.configure(nil)
-	clitest.WantError(t, "a reload without it", err, "only a restart")
-	_, err = tags.configure(map[string]string{key: "10.0.0.1:80", "zone": "a"})
-	if got := fmt.Sprint(tags.tags()); err != nil || got != "map[zone:a]" {
-		t.Errorf("a reload with it: %s, %v", got, err)
+	for _, tag := range [][2]string{{key, "10.0.0.1:82"}, {"selkie.service.db", "10.0.0.1:1"}, {drained, "deploy"}, {drained, "other"}} {
+		_, err = tags.change(map[string]string{tag[0]: tag[1], "role": "db"}, nil)
+		clitest.WantError(t, fmt.Sprint(tag), err, "belongs to")
+		if _, isSet := node.Self().Tag("role"); isSet {
+			t.Errorf("the refused change with %v has set another tag", tag)
+		}
 	}
+	_, err = tags.configure(map[string]string{key: "10.0.0.1:80", drained: "by hand", "zone": "a"})
+	if got := fmt.Sprint(tags.tags(), len(node.Endpoints("web"))); err != nil || got != "map[zone:a] 1" {
+		t.Errorf("a reload with them: %s, %v", got, err)
+	}
+}
+
+func TestRecheckForgetsEarlierSuccesses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newCheckBench(t)
+		clitest.WantError(t, "start", b.set(time.Second, "db=2 web=1", "web=exec=a"), "")
+		b.after(time.Second/2, "db:2, web:1")
+		b.failWith("timeout")
+		b.recheck()
+		b.after(0, "db:2, web:1 not checked yet")
+		b.after(2*time.Second, "db:2, web:1 timeout")
+		b.failWith("")
+		b.recheck()
+		b.after(10*time.Millisecond, "db:2, web:1")
+	})
 }

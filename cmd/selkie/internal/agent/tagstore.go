@@ -1,55 +1,75 @@
 package agent
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"sync"
 
+	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/apiserver"
 	"github.com/selkie-go/selkie/internal/servicetag"
+	"github.com/selkie-go/selkie/swim"
 )
 
 // A tagStore has the tags of an agent: those of its settings, and the changes since it started. A reload
 // replaces the former and keeps the latter.
 type tagStore struct {
-	set func(map[string]string) error // of the node
+	set       func(map[string]string) error            // of the node
+	published func(key string) (value string, ok bool) // by the node
 
 	mu         sync.Mutex
 	configured map[string]string
 	changed    map[string]string // set since the start
 	unset      map[string]bool   // removed since the start
-	isReserved bool              // the node ignores the tags of services and drains here
 }
 
-func newTagStore(configured map[string]string, set func(map[string]string) error) *tagStore {
-	return &tagStore{set: set, configured: configured}
+func newTagStore(configured map[string]string, node *selkie.Node) *tagStore {
+	published := func(key string) (string, bool) { return node.Self().Tag(key) }
+	return &tagStore{set: node.SetTags, published: published, configured: configured}
 }
-
-// reserve is called before the node offers, drains or resumes. From then on their tags cannot be changed here.
-func (s *tagStore) reserve() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.isReserved = true
-}
-
-func (s *tagStore) refuses(key string) bool { return s.isReserved && servicetag.IsReserved(key) }
 
 func reservedTag(key string) error {
 	return fmt.Errorf("the tag %.80q belongs to --service, 'selkie drain' and 'selkie resume'", key)
 }
 
-// own removes the tags that the node would ignore.
-func (s *tagStore) own(tags map[string]string) map[string]string {
-	maps.DeleteFunc(tags, func(key, _ string) bool { return s.refuses(key) })
-	return tags
+// isOverruled reports whether an offer, a drain or its end has taken the place of a tag that was set by hand.
+func (s *tagStore) isOverruled(key, value string) bool {
+	if !servicetag.IsReserved(key) {
+		return false
+	}
+	now, ok := s.published(key)
+	return !ok || now != value
 }
 
 // tags returns the current tags.
 func (s *tagStore) tags() map[string]string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.own(overlay(s.configured, s.changed, s.unset))
+	return s.current()
+}
+
+func (s *tagStore) current() map[string]string {
+	tags := overlay(s.configured, s.changed, s.unset)
+	maps.DeleteFunc(tags, s.isOverruled)
+	return tags
+}
+
+// publish gives tags to the node. It fails if the node refuses or ignores one.
+func (s *tagStore) publish(tags map[string]string) error {
+	before := s.current()
+	err := s.set(tags)
+	if errors.Is(err, swim.ErrTooBig) || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, selkie.ErrClosed) {
+		return err
+	}
+	for key, value := range tags {
+		if s.isOverruled(key, value) {
+			_ = s.set(before) // it had these a moment ago
+			return apiserver.Conflict(reservedTag(key))
+		}
+	}
+	return err
 }
 
 // overlay returns tags after changes.
@@ -65,22 +85,25 @@ func overlay(configured, changed map[string]string, unset map[string]bool) map[s
 func (s *tagStore) change(set map[string]string, unset []string) (map[string]string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	tags := s.current()
 	for _, key := range slices.AppendSeq(slices.Clone(unset), maps.Keys(set)) {
-		if s.refuses(key) {
+		_, isOurs := tags[key]
+		if _, isPublished := s.published(key); servicetag.IsReserved(key) && isPublished && !isOurs {
 			return nil, apiserver.Conflict(reservedTag(key))
 		}
 	}
 	changed, gone := overlay(s.changed, set, nil), make(map[string]bool)
 	maps.Copy(gone, s.unset)
-	for key := range set {
+	for key, value := range set {
+		tags[key] = value
 		delete(gone, key)
 	}
 	for _, key := range unset {
+		delete(tags, key)
 		delete(changed, key)
 		gone[key] = true
 	}
-	tags := s.own(overlay(s.configured, changed, gone))
-	if err := s.set(tags); err != nil {
+	if err := s.publish(tags); err != nil {
 		return nil, err
 	}
 	s.changed, s.unset = changed, gone
@@ -92,14 +115,12 @@ func (s *tagStore) configure(configured map[string]string) (changed bool, err er
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	before, after := overlay(s.configured, s.changed, s.unset), overlay(configured, s.changed, s.unset)
-	for _, key := range slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after)) {
-		old, was := before[key]
-		if next, is := after[key]; s.refuses(key) && (is != was || next != old) {
-			return false, fmt.Errorf("%w: only a restart changes it now", reservedTag(key))
-		}
-	}
 	if changed = !maps.Equal(before, after); changed {
-		if err := s.set(s.own(after)); err != nil {
+		maps.DeleteFunc(after, func(key, value string) bool {
+			old, was := before[key]
+			return was && old == value && s.isOverruled(key, value)
+		})
+		if err := s.publish(after); err != nil {
 			return false, err
 		}
 	}

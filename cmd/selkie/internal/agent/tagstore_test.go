@@ -4,17 +4,20 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+
+	"github.com/selkie-go/selkie"
 )
 
 func TestReloadLeavesTagsAloneThatWereChangedSince(t *testing.T) {
 	var now map[string]string
 	var broken error
-	b := newTagStore(map[string]string{"zone": "a", "role": "db"}, func(tags map[string]string) error {
+	b := &tagStore{configured: map[string]string{"zone": "a", "role": "db"}, published: selkie.Member{}.Tag}
+	b.set = func(tags map[string]string) error {
 		if broken == nil {
 			now = tags
 		}
 		return broken
-	})
+	}
 	step := func(what, want string) {
 		t.Helper()
 		if got := fmt.Sprint(b.tags()); got != want || fmt.Sprint(now) != want {
