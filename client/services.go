@@ -53,7 +53,7 @@ func (c *Client) Drain(ctx context.Context, reason string) (self selkie.Member, 
 }
 
 // Resume ends the drain of the member, if there is one, and returns the member. After an error it stays drained.
-// The status is 409 while an agent shuts down.
+// The status is 409 while an agent shuts down, and after a member has left.
 func (c *Client) Resume(ctx context.Context) (selkie.Member, error) {
 	return post[selkie.Member](ctx, c, "/api/v1/resume", nil)
 }

@@ -2,10 +2,10 @@ package main
 
 import (
 	"context"
-	"net/netip"
 	"strings"
 	"time"
 
+	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/api"
@@ -40,7 +40,7 @@ func (a *app) drain(ctx context.Context, reason string) error {
 	return a.tell(ctx, answerTime, func(c *client.Client, ctx context.Context) error {
 		self, isSaved, err := c.Drain(ctx, reason)
 		if err != nil {
-			return err
+			return tooOld(ctx, c, err, forServices)
 		}
 		a.say("%s is %s", describe.Called(describe.Ref(self)), describe.Drain(self))
 		if !isSaved {
@@ -57,11 +57,11 @@ func (a *app) resumeCommand() *cobra.Command {
 		SuggestFor:  []string{"undrain", "uncordon"},
 		Annotations: otherwise("the agent itself resumes; --admin names another one"),
 		Short:       "End the drain of an agent",
-		Long: `End the drain of an agent, if there is one. Its services are usable again, unless they
-fail their checks. An agent that is shutting down refuses.
+		Long: `End the drain of an agent, if there is one. An agent that is shutting down refuses.
 
-A server that was restarted must first pass its check twice. So in a rolling deploy,
-use --wait: the exit code is 3 unless all services of the agent are usable in that time.`,
+The server may have been restarted during the drain. So its check runs at once, and the
+service is usable after the first success. In a rolling deploy, use --wait: the exit
+code is 3 unless all services of the agent are usable in that time.`,
 		Example: "  selkie resume --wait 30s",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -76,13 +76,16 @@ use --wait: the exit code is 3 unless all services of the agent are usable in th
 }
 
 func (a *app) resume(ctx context.Context, wait time.Duration) error {
-	self, err := ask(ctx, a, answerTime, (*client.Client).Resume)
+	self, err := ask(ctx, a, answerTime, func(c *client.Client, ctx context.Context) (selkie.Member, error) {
+		self, err := c.Resume(ctx)
+		return self, tooOld(ctx, c, err, forServices)
+	})
 	if err != nil {
 		return err
 	}
 	a.say("%s is not drained", describe.Called(describe.Ref(self)))
 	for end := time.Now().Add(wait); ; {
-		unusable, err := a.unusableAt(ctx, self.Addr())
+		unusable, err := a.unusableServices(ctx)
 		switch {
 		case err != nil || unusable == "":
 			return err
@@ -100,14 +103,24 @@ func (a *app) resume(ctx context.Context, wait time.Duration) error {
 	}
 }
 
-// unusableAt says which services of a member are not usable, and why. It is empty if all are.
-func (a *app) unusableAt(ctx context.Context, member netip.AddrPort) (string, error) {
+// unusableServices says which services of the agent are not usable, and why. It is empty if all are.
+func (a *app) unusableServices(ctx context.Context) (string, error) {
 	offers, err := a.allOffers(ctx, "")
+	if err != nil {
+		return "", err
+	}
+	self, err := ask(ctx, a, answerTime, (*client.Client).Self) // afterwards, because one that has left lists nothing
+	if err != nil {
+		return "", err
+	}
+	if !self.Member.State.Active() {
+		return "the agent is no longer a member", nil
+	}
 	var reasons []string
 	for _, s := range offers {
-		if s.MemberAddr == member && !s.Usable {
+		if s.MemberAddr == self.Member.Addr() && !s.Usable {
 			reasons = append(reasons, escape.Quote(s.Name)+" is not usable: "+s.Reason)
 		}
 	}
-	return strings.Join(reasons, "; "), err
+	return strings.Join(reasons, "; "), nil
 }

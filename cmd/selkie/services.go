@@ -43,9 +43,13 @@ The exit code is 3 if none is usable, also with --all.`,
 // allOffers returns the offers of one service or of all, usable or not.
 func (a *app) allOffers(ctx context.Context, name string) ([]client.Service, error) {
 	return ask(ctx, a, answerTime, func(c *client.Client, ctx context.Context) ([]client.Service, error) {
-		return c.Services(ctx, name, true)
+		offers, err := c.Services(ctx, name, true)
+		return offers, tooOld(ctx, c, err, forServices)
 	})
 }
+
+// forServices is what an agent without their routes is too old for.
+const forServices = "for services and drains: upgrade it"
 
 func (a *app) listServices(ctx context.Context, name string, all bool) error {
 	offers, err := a.allOffers(ctx, name)

@@ -1,0 +1,47 @@
+package main
+
+import (
+	"net/http"
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/admin"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+func TestCommandsForServicesSayThatAnAgentIsTooOld(t *testing.T) {
+	h := admin.New(clitest.MemNode(t, mem.NewNetwork(), "10.0.0.1:1"), admin.Options{})
+	old := http.NewServeMux()
+	old.Handle("/api/v1/self", h)
+	for want, h := range map[string]http.Handler{"too old for services and drains": old, "below another path": http.NotFoundHandler()} {
+		for _, name := range []string{"services", "drain", "resume"} {
+			if code, _, said := commandsFor(t, h)(name); code != exit.Failed || !strings.Contains(said, want) {
+				t.Errorf("%s: exit code %d, want %q: %s", name, code, want, said)
+			}
+		}
+	}
+}
+
+func TestResumeDoesNotSucceedIfTheMemberLeavesMeanwhile(t *testing.T) {
+	node := clitest.MemNode(t, mem.NewNetwork(), "10.0.0.1:1")
+	clitest.WantError(t, "offer", node.Offer(selkie.Service{Name: "web", Addr: netip.MustParseAddrPort("10.0.0.1:80"), Failure: "cold"}), "")
+	h := admin.New(node, admin.Options{AllowChanges: true})
+	run := commandsFor(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			clitest.WantError(t, "leave", node.Leave(r.Context()), "")
+		}
+		h.ServeHTTP(w, r)
+	}))
+	if code, _, said := run("resume", "--wait", "1ns"); code != exit.Nothing || !strings.Contains(said, "no longer a member") {
+		t.Errorf("exit code %d: %s", code, said)
+	}
+	for _, name := range []string{"drain", "resume"} {
+		if code, _, said := run(name); code != exit.Failed || !strings.Contains(said, "left the cluster") {
+			t.Errorf("%s: exit code %d: %s", name, code, said)
+		}
+	}
+}
