@@ -10,9 +10,11 @@ import (
 	"net/http"
 	"net/url"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/input"
 )
 
@@ -139,6 +141,7 @@ func checkCommand(ctx context.Context, command string) checkResult {
 	said := &meteredTail{tail: tail{limit: hookOutput}, left: maxCheckOutput, onFull: stop}
 	c := shell(running, command)
 	c.Stdout, c.Stderr = said, said
+	c.Env = slices.DeleteFunc(c.Environ(), isSecretVariable)
 	err := c.run(running)
 	ended, hasEnded := errors.AsType[*exec.ExitError](err)
 	switch {
@@ -152,6 +155,13 @@ func checkCommand(ctx context.Context, command string) checkResult {
 		return checkResult{"timeout", said.String()}
 	}
 	return checkResult{"command not started", err.Error()}
+}
+
+// isSecretVariable reports whether NAME=VALUE has a secret of the agent, or says where one is. The URL of a check may
+// have a password. Windows ignores the case of names.
+func isSecretVariable(variable string) bool {
+	name, _, _ := strings.Cut(variable, "=")
+	return slices.Contains([]string{socket.TokenVariable, socket.TokenFileVariable, "SELKIE_KEY_FILE", "SELKIE_CHECK"}, strings.ToUpper(name))
 }
 
 // A meteredTail is a tail that takes a limited number of bytes.

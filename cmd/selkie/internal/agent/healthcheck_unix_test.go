@@ -57,3 +57,11 @@ func TestClosedPortFailsItsCheck(t *testing.T) {
 	wantResult(t, t.Context(), "tcp://"+caller.LocalAddr().String(), "connection refused", "")
 	wantResult(t, t.Context(), "http://"+caller.LocalAddr().String(), "connection refused", "")
 }
+
+func TestCheckGetsNoSecretsOfTheAgent(t *testing.T) {
+	for _, name := range []string{"SELKIE_ADMIN_TOKEN", "SELKIE_ADMIN_TOKEN_FILE", "SELKIE_KEY_FILE", "SELKIE_CHECK", "OTHER"} {
+		t.Setenv(name, "x")
+	}
+	const command = `exec=echo "<$SELKIE_ADMIN_TOKEN$SELKIE_ADMIN_TOKEN_FILE$SELKIE_KEY_FILE$SELKIE_CHECK,$OTHER>"; exit 1`
+	wantResult(t, t.Context(), command, "exit status 1", "<,x>")
+}
