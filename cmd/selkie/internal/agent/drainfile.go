@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/internal/durable"
 )
 
@@ -32,6 +33,13 @@ func newDrainFile(dir string) *drainFile {
 		return nil
 	}
 	return &drainFile{path: filepath.Join(dir, drainFileName), busy: make(chan struct{}, 1)}
+}
+
+func (f *drainFile) load() (reason []byte, err error) {
+	if safefile.IsStream(f.path) { // reading it could take for ever
+		return nil, fmt.Errorf("%s is a pipe or a device: %w", f.path, durable.ErrDamaged)
+	}
+	return durable.Load(f.path)
 }
 
 func (f *drainFile) save(reason string) error {
@@ -80,7 +88,7 @@ func (v *validator) savedDrain(_ context.Context, p *plan) error {
 	if _, err := os.Lstat(f.path); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
 		return nil // the node refuses a directory that it cannot use
 	}
-	reason, err := durable.Load(f.path)
+	reason, err := f.load()
 	switch {
 	case p.node.Wire.Foreign():
 		return exit.Errorf(exit.Usage, "%s: packets of foca have no place for the drain in %s: remove that file", v.set.called("data-dir"), f.path)
