@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -54,6 +55,7 @@ func TestUpdateReturnsNilOnlyIfItWasWritten(t *testing.T) {
 			err := all[0].UpdateNode(c.timeout)
 			all[0].Shutdown()
 			time.Sleep(time.Minute / 2) // one that was told tells the others
+			synctest.Wait()
 			if n := told.Load(); (err == nil) != c.isWritten || c.isWritten && n < 2 || !c.isWritten && n != 0 {
 				t.Errorf("%s: %v, and %d were told", c.name, err, n)
 			}
