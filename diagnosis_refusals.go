@@ -7,11 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // refusals has the addresses whose packets were refused because of their configuration: the key,
-// the name of the cluster or the version. Damaged, forged and repeated packets do not count.
+// the name of the cluster, the transport or the version. Damaged, forged and repeated packets do not count.
 // Anybody can send such packets from any number of addresses, so few are kept, and adding one is
 // cheap.
 type refusals struct {
@@ -128,6 +129,8 @@ func (r *refusal) text(ours *credentials) string {
 		from = r.from.Addr().String()
 	}
 	switch {
+	case r.why >= otherTransport:
+		return fmt.Sprintf("%s uses another transport, %v, and ours is %v", from, tcplink.Kind(r.why-otherTransport), ours.transport)
 	case r.why == otherDefaultCluster:
 		theirs, _ := otherDefault(ours.cluster)
 		return fmt.Sprintf("%s is of cluster %q, ours is %q (%s)", from, theirs, ours.cluster, defaultClusters)

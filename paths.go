@@ -19,6 +19,7 @@ type paths struct {
 	trials   *trials // nil on a foreign wire
 	problems *problems
 	bound    netip.AddrPort
+	onlyTCP  bool
 	monitor  *reach.Monitor
 
 	seeds     []reach.Witness // the latest that have answered
@@ -35,6 +36,7 @@ func newPaths(r *requests, f *features, wasOurs func(uint64) bool, p *problems, 
 	// A member that holds us to be down sends us one packet in AnnounceDown.Every.
 	memory := max(time.Minute, 2*protocol.AnnounceDown.Every)
 	all := &paths{env: r.env, core: r.core, problems: p, bound: transport.LocalAddr(), monitor: reach.NewMonitor(memory), self: r.core.Self()}
+	all.onlyTCP = connectionsOf(transport).transport != nil
 	if !r.wire.Foreign() {
 		all.trials = &trials{requests: r, features: f, patience: max(trialTime, protocol.RoundTrip), wasOurs: wasOurs, suspect: all.suspectWith}
 		all.trials.apart, _ = transport.(refuser)
@@ -222,7 +224,7 @@ func (p *paths) finish(results []reach.Trial) {
 	if p.awaitsSecondWitness() {
 		p.monitor.Postpone()
 	}
-	r := p.monitor.Report(reach.Self{Advertised: p.self.ID.Addr().AddrPort(), Bound: p.bound})
+	r := p.monitor.Report(reach.Self{Advertised: p.self.ID.Addr().AddrPort(), Bound: p.bound, OnlyTCP: p.onlyTCP})
 	now := time.Now()
 	p.problems.set(now, ProblemUnreachable, r.Unreachable)
 	p.problems.set(now, ProblemDatagrams, r.Datagrams)

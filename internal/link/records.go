@@ -20,13 +20,13 @@ import (
 // takes as many sealed records as needed.
 type Stream struct {
 	conn    net.Conn
-	records *sealed.Records
+	records records
 	unread  []byte // opened records
 	sealed  []byte // the part of memory that is received, and not opened yet
 	memory  []byte
 	ended   bool            // the last record was read
 	isKept  bool            // our answers do not end it
-	secrets *sealed.Streams // that it began with
+	secrets *sealed.Streams // that it began with; nil if it is not sealed
 
 	watchdog *watchdog // of the question that it carries; may be nil
 	began    time.Time // when the latest message to us began
@@ -45,54 +45,6 @@ func (s *Stream) Source() netip.Addr {
 func (s *Stream) Transit() time.Duration { return time.Since(s.began) }
 
 func random(b []byte) { crand.Read(b) } // never fails
-
-// dialled begins a stream on a connection that we dialled.
-func dialled(conn net.Conn, secrets *sealed.Streams) (*Stream, error) {
-	var g sealed.Greeting
-	if _, err := io.ReadFull(conn, g[:]); err != nil {
-		return nil, err
-	}
-	reply, records, err := secrets.Dial(g, random)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := conn.Write(reply[:]); err != nil {
-		return nil, err
-	}
-	return &Stream{conn: conn, records: records, secrets: secrets}, nil
-}
-
-// accepted begins a stream on a connection that we accepted.
-func accepted(conn net.Conn, secrets *sealed.Streams) (*Stream, error) {
-	g := secrets.Greet(random)
-	if _, err := conn.Write(g[:]); err != nil {
-		return nil, orDialled(err)
-	}
-	var reply [sealed.DiallerSize]byte
-	if size, err := io.ReadFull(conn, reply[:]); size == 0 {
-		return nil, orDialled(err)
-	} else if err != nil {
-		return nil, err
-	}
-	records, err := secrets.Accept(g, reply)
-	if err != nil {
-		cluster, key, illegible := secrets.ReadReply(reply)
-		return nil, &StrangerError{cluster, key, illegible != nil, err}
-	}
-	return &Stream{conn: conn, records: records, secrets: secrets}, nil
-}
-
-// A StrangerError is about a node that dialled us with other credentials.
-type StrangerError struct {
-	Cluster      [4]byte
-	Key          sealed.KeyID
-	OtherVersion bool // Cluster and Key are not known
-	cause        error
-}
-
-func (e *StrangerError) Error() string { return e.cause.Error() }
-
-func (e *StrangerError) Unwrap() error { return e.cause }
 
 // sealing has memory for the records of one write.
 var sealing = sync.Pool{New: func() any { return new([]byte) }}

@@ -15,7 +15,7 @@ func witness(n byte) Witness {
 }
 
 var (
-	self    = Self{netip.MustParseAddrPort("10.0.0.100:7946"), netip.MustParseAddrPort("0.0.0.0:7946")}
+	self    = Self{Advertised: netip.MustParseAddrPort("10.0.0.100:7946"), Bound: netip.MustParseAddrPort("0.0.0.0:7946")}
 	well    = Trial{HasAnswered: true, Outcomes: [numPaths]Outcome{Works, Works, Works, Works}}
 	noTCP   = Trial{HasAnswered: true, Outcomes: [numPaths]Outcome{Works, Works, Works, Refused}}
 	deaf    = Trial{HasAnswered: true, Outcomes: [numPaths]Outcome{Silent, Works, Silent, Silent}}

@@ -15,6 +15,23 @@ type Report struct {
 // A Self has our own addresses.
 type Self struct {
 	Advertised, Bound netip.AddrPort
+	OnlyTCP           bool // datagrams travel over connections
+}
+
+// protocols returns what the transport needs, with a word between them.
+func (s Self) protocols(and string) string {
+	if s.OnlyTCP {
+		return "TCP"
+	}
+	return "UDP " + and + " TCP"
+}
+
+// hasOtherSecrets is the remedy for connections that are accepted, and then refused.
+func (s Self) hasOtherSecrets() string {
+	if s.OnlyTCP {
+		return "connections are accepted there and then refused, so look at the problems of certificates, compare the keys, or look for a proxy"
+	}
+	return lacksKey
 }
 
 const advertise = "--advertise or Config.Advertise"
@@ -25,7 +42,7 @@ func (m *Monitor) Report(self Self) Report {
 	case m.isDeaf():
 		return Report{Unreachable: self.deaf(m.paths[DialIn].trials)}
 	case m.isMute():
-		return Report{Unreachable: mute(m.paths[Echo].trials)}
+		return Report{Unreachable: self.mute(m.paths[Echo].trials)}
 	}
 	var r Report
 	echo, dial := &m.paths[Echo], &m.paths[Dial]
@@ -45,14 +62,22 @@ func (m *Monitor) Report(self Self) Report {
 	if dial.isBroken() {
 		streams = append(streams, cannotDial(dial.trials))
 	}
-	r.Streams = strings.Join(streams, "; also, ")
+	switch r.Streams = strings.Join(streams, "; also, "); {
+	case r.Datagrams == "":
+	case !self.OnlyTCP:
+		r.Datagrams += "; if the network has no UDP, run all members with --transport tcp or package transport/tcp"
+	case r.Streams != "":
+		r.Datagrams = "" // it has the same cause
+	default:
+		r.Datagrams = "short connections work, but those that carry datagrams do not: look for a proxy or a firewall that ends them"
+	}
 	return r
 }
 
 // deaf explains why nothing arrives at the advertised address.
 func (s Self) deaf(trials []Trial) string {
 	at, t := s.Advertised.Addr(), trials[0]
-	text := fmt.Sprintf("%s cannot reach this member at its advertised address %v, by UDP or TCP: ", names(trials), s.Advertised)
+	text := fmt.Sprintf("%s cannot reach this member at its advertised address %v, by %s: ", names(trials), s.Advertised, s.protocols("or"))
 	switch isElsewhere := t.Seen.IsValid() && t.Seen != at.WithZone(""); {
 	case at.IsLoopback() && isElsewhere && !t.Seen.IsLoopback():
 		return text + fmt.Sprintf("that is a loopback address, which only this machine reaches; advertise one such as %v (%s)", t.Seen, advertise)
@@ -60,22 +85,22 @@ func (s Self) deaf(trials []Trial) string {
 		return text + fmt.Sprintf("another member answers there; give each its own (%s)", advertise)
 	case t.Outcomes[DialIn] == Unanswered:
 		return text + fmt.Sprintf("a proxy or another program accepts connections there, and passes none on; "+
-			"forward both protocols to %v, or correct the address (%s)", s.Bound, advertise)
+			"forward %s to %v, or correct the address (%s)", s.protocols("and"), s.Bound, advertise)
 	case isElsewhere:
 		return text + fmt.Sprintf("our connections come from %v; correct the address (%s), or forward and open its port", t.Seen, advertise)
 	case s.Advertised.Port() != s.Bound.Port():
 		return text + fmt.Sprintf("this member listens at port %d; correct the address (%s), or forward and open its port", s.Bound.Port(), advertise)
 	}
-	return text + s.open("UDP and TCP", trials)
+	return text + s.open(s.protocols("and"), trials)
 }
 
 // mute explains why others have declared us down, although we hear them.
-func mute(trials []Trial) string {
+func (s Self) mute(trials []Trial) string {
 	text := fmt.Sprintf("packets of %s arrive, but nothing gets back to them: ", names(trials))
 	if trials[0].Outcomes[Dial] == Unanswered {
-		return text + lacksKey
+		return text + s.hasOtherSecrets()
 	}
-	return text + "let UDP and TCP out of this machine, and look at its routes"
+	return text + "let " + s.protocols("and") + " out of this machine, and look at its routes"
 }
 
 const lacksKey = "connections are accepted there and then refused, so compare the keys ('selkie keys list'), or look for a proxy"

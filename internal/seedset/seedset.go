@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -63,7 +64,15 @@ type Contact struct {
 func (c *Contact) IsService() bool { return c.Member != (swim.ID{}) && c.Member.Addr() != c.ID.Addr() }
 
 // isRunning reports whether a node is at the address.
-func (c *Contact) isRunning() bool { return c.Member != (swim.ID{}) || c.Answered && c.Err == nil }
+func (c *Contact) isRunning() bool {
+	return c.Member != (swim.ID{}) || c.Answered && c.Err == nil || c.refusal() != ""
+}
+
+// refusal returns why the transport cannot talk to the node at the address, if it knows.
+func (c *Contact) refusal() string {
+	why, _ := errors.AsType[tcplink.Refusal](c.Err)
+	return string(why)
+}
 
 // isOutOfReach reports whether the address is of another machine, which cannot answer to a loopback address.
 // One of this machine answers or refuses.

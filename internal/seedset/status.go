@@ -89,7 +89,7 @@ func (all Set) Status(now swim.Instant) *Status {
 				t.IsWaiting = t.IsWaiting || c.open(now)
 				t.IsRunning = t.IsRunning || c.isRunning()
 				t.IsOutOfReach = t.IsOutOfReach || c.isOutOfReach()
-				t.IsStranger = t.IsStranger || c.isRunning() && c.Member == (swim.ID{})
+				t.IsStranger = t.IsStranger || c.isRunning() && c.Member == (swim.ID{}) && c.refusal() == ""
 				t.add(c.ID.Addr().String(), c.reason())
 			}
 		}
@@ -120,6 +120,8 @@ func (c *Contact) reason() string {
 		return "on another machine, while this member has a loopback address: give it one that others reach (--bind or Config.Bind)"
 	case c.Member != (swim.ID{}):
 		return "running, but it has not let us in yet"
+	case c.refusal() != "":
+		return "running, but it " + c.refusal()
 	case !c.Answered:
 		return "not running, a firewall, another cluster name, or another key"
 	case c.Err == nil:

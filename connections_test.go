@@ -1,0 +1,391 @@
+package selkie
+
+import (
+	"bytes"
+	"crypto/fips140"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/netip"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/certtest"
+	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/transport/sealed"
+	"github.com/selkie-go/selkie/transport/tcp"
+)
+
+// overTCP carries the datagrams of a node over the streams of its network.
+func overTCP(t *testing.T, cfg tcp.Config) func(*Config) {
+	return func(c *Config) {
+		transport, err := tcp.New(c.Transport.(tcp.Network), cfg)
+		must(t, err)
+		c.Transport = transport
+	}
+}
+
+// withFiles returns the settings of a member whose files are in a directory.
+func withFiles(t *testing.T, dir string, own *certtest.Cert, cas ...*certtest.Cert) tcp.Config {
+	cert, key, ca := own.Write(dir, cas...)
+	files, err := tcp.Files(cert, key, ca, certtest.Peer)
+	must(t, err)
+	return tcp.Config{TLS: files}
+}
+
+func overTLS(t *testing.T, own *certtest.Cert, cas ...*certtest.Cert) func(*Config) {
+	return overTCP(t, withFiles(t, t.TempDir(), own, cas...))
+}
+
+// clusterOver returns nodes that know each other, each with its own option.
+func clusterOver(t *testing.T, network *mem.Network, size int, option func(i int) func(*Config)) []*Node {
+	t.Helper()
+	nodes := make([]*Node, size)
+	for i := range nodes {
+		nodes[i] = start(t, network, addr(i), seeds(addr(0)), option(i))
+	}
+	settle(nodes, func(n *Node) bool { return count(n, Alive) == size && n.Ready() == nil })
+	for _, n := range nodes {
+		wantStates(t, n, Alive, size)
+		must(t, n.Ready())
+	}
+	return nodes
+}
+
+func problemText(n *Node, kind ProblemKind) string {
+	for _, p := range n.Problems() {
+		if p.Kind == kind {
+			return p.Text
+		}
+	}
+	return ""
+}
+
+func wantProblemText(t *testing.T, n *Node, kind ProblemKind, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(problemText(n, kind), part) {
+			t.Errorf("%v lacks a problem %q with %q: %v", n.Self(), kind, part, n.Problems())
+		}
+	}
+}
+
+// wantCalm checks that no node has a problem or has suspected another.
+func wantCalm(t *testing.T, nodes []*Node) {
+	t.Helper()
+	for _, n := range nodes {
+		if wantStates(t, n, Alive, len(nodes)); len(n.Problems()) > 0 || n.Self().Incarnation > 0 {
+			t.Errorf("%v has incarnation %d, and the problems %v", n.Self(), n.Self().Incarnation, n.Problems())
+		}
+	}
+}
+
+// wantDataToTravel sends messages, a broadcast and an entry of a map from one node to another.
+func wantDataToTravel(t *testing.T, from, to *Node) {
+	t.Helper()
+	go func() {
+		for m := range to.Receive(t.Context()) {
+			if string(m.Payload) == "to all" {
+				to.Map("m").Set("broadcast", m.Payload)
+			}
+			m.Respond(m.Payload)
+		}
+	}()
+	for _, size := range []int{0, 1200, 70_000, 1 << 20} {
+		question := bytes.Repeat([]byte("q"), size)
+		if answer, err := from.Request(t.Context(), to.Self().ID, question); err != nil || !bytes.Equal(answer, question) {
+			t.Errorf("a request of %d bytes: an answer of %d, %v", size, len(answer), err)
+		}
+	}
+	must(t, from.Broadcast([]byte("to all")))
+	for e := range from.Map("m").Watch(t.Context()) {
+		if string(e.Value) == "to all" {
+			return
+		}
+	}
+}
+
+func TestEverythingWorksOverConnections(t *testing.T) {
+	for _, c := range []struct{ isTLS, hasKey bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
+		synctest.Test(t, func(t *testing.T) {
+			const size = 6
+			ca, network := certtest.NewCA("ca"), mem.NewNetwork()
+			nodes := clusterOver(t, network, size, func(int) func(*Config) {
+				return func(cfg *Config) {
+					if c.hasKey {
+						cfg.Keys = []Key{keyA}
+					}
+					if c.isTLS {
+						overTLS(t, ca.Issue(certtest.Member()), ca)(cfg)
+					} else {
+						overTCP(t, tcp.Config{})(cfg)
+					}
+				}
+			})
+			wantDataToTravel(t, nodes[1], nodes[2])
+			time.Sleep(time.Minute)
+			wantCalm(t, nodes)
+			stats, want := nodes[1].Stats(), map[bool]int{true: size - 1, false: 2 * (size - 1)}[c.isTLS]
+			if stats.Connections != want || stats.SendErrors > 0 || stats.CertificateExpiry.IsZero() == c.isTLS || network.Stats().Sent > 0 {
+				t.Errorf("%+v: %d connections, %d errors, expiry %v, %d datagrams",
+					c, stats.Connections, stats.SendErrors, stats.CertificateExpiry, network.Stats().Sent)
+			}
+			events := record(t, nodes[0])
+			must(t, errors.Join(nodes[3].Leave(t.Context()), nodes[3].Close()))
+			time.Sleep(5 * time.Second)
+			if about := events.about(addr(3)); len(about) != 1 || about[0].Kind != EventLeft {
+				t.Errorf("%+v: events of a member that leaves: %v", c, about)
+			}
+		})
+	}
+}
+
+func TestBrokenConnectionIsAHint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca := certtest.NewCA("ca")
+		nodes := clusterOver(t, mem.NewNetwork(), 4, func(int) func(*Config) { return overTLS(t, ca.Issue(certtest.Member()), ca) })
+		before := nodes[0].Stats().Dials
+		nodes[0].noteBroken(nodes[2].Self().ID) // it is not next on the ring
+		time.Sleep(10 * time.Second)
+		if wantCalm(t, nodes); nodes[0].Stats().Dials == before {
+			t.Error("the port was not tested")
+		}
+		nodes[2].Close()
+		time.Sleep(900 * time.Millisecond)
+		wantState(t, nodes[0], addr(2), Down)
+	})
+}
+
+func TestEachFaultOfACertificateIsNamedOnBothSides(t *testing.T) {
+	for name, c := range map[string]struct {
+		change       func(*x509.Certificate)
+		isOfOtherCA  bool
+		there, where string // at the good member, and at the other
+	}{
+		"unknown CA": {isOfOtherCA: true, there: "unknown CA", where: "unknown CA"},
+		"wrong name": {change: func(c *x509.Certificate) { c.DNSNames = []string{"*.example.com"} }, there: "wrong name", where: "wrong name"},
+		"expired":    {change: func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Second) }, there: "expired at", where: "expired at"},
+		"too early":  {change: func(c *x509.Certificate) { c.NotBefore = time.Now().Add(time.Hour) }, there: "not valid before", where: "not valid before"},
+		"one usage":  {change: func(c *x509.Certificate) { c.ExtKeyUsage = c.ExtKeyUsage[:1] }, there: "clientAuth", where: "clientAuth"},
+	} {
+		for _, seed := range []int{0, 1} { // the good member, or the other
+			t.Run(fmt.Sprint(name, seed), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					ca, network, template := certtest.NewCA("ca"), mem.NewNetwork(), certtest.Member()
+					issuer := ca
+					if c.isOfOtherCA {
+						issuer = certtest.NewCA("ca") // only its key differs
+					} else {
+						c.change(&template)
+					}
+					nodes := []*Node{
+						start(t, network, addr(0), seeds(addr(seed)), overTLS(t, ca.Issue(certtest.Member()), ca)),
+						start(t, network, addr(1), seeds(addr(seed)), overTLS(t, issuer.Issue(template), issuer, ca)),
+					}
+					time.Sleep(5 * time.Second)
+					wantProblemText(t, nodes[0], ProblemCertificate, c.there, "10.0.0.2")
+					wantProblemText(t, nodes[1], ProblemCertificate, c.where, "10.0.0.1")
+					time.Sleep(time.Minute)
+					joiner := nodes[1-seed]
+					if text := problemText(joiner, ProblemNoSeed); !strings.Contains(text, "certificate") || strings.Contains(text, "another key") {
+						t.Errorf("the joiner says: %s", text)
+					}
+					if wantStates(t, nodes[0], Alive, 1); joiner.Ready() == nil || !c.isOfOtherCA && nodes[1].Ready() == nil {
+						t.Error("a member is ready")
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestAccessEndsWithTheCertificateAndReturnsWithTheNext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca, dir, short := certtest.NewCA("ca"), t.TempDir(), certtest.Member()
+		short.NotAfter = time.Now().Add(time.Minute)
+		nodes := clusterOver(t, mem.NewNetwork(), 3, func(i int) func(*Config) {
+			if i == 2 {
+				// It does not notice the end itself.
+				cfg := withFiles(t, dir, ca.Issue(short), ca)
+				return overTCP(t, tcp.Config{TLS: func() *tls.Config { return stopClock(cfg.TLS(), short.NotAfter) }})
+			}
+			return overTLS(t, ca.Issue(certtest.Member()), ca)
+		})
+		time.Sleep(10 * time.Second)
+		for _, n := range nodes {
+			wantProblemText(t, n, ProblemCertificate, "about to expire")
+		}
+		time.Sleep(time.Until(short.NotAfter) + 2*time.Second)
+		before := nodes[2].Stats().PacketsReceived
+		equal(t, "connections of the expired member", nodes[2].Stats().Connections, 0)
+		time.Sleep(8 * time.Second)
+		for _, n := range nodes {
+			wantProblemText(t, n, ProblemCertificate, "expired")
+		}
+		time.Sleep(time.Minute)
+		wantState(t, nodes[0], addr(2), Down)
+		equal(t, "datagrams that it has received", nodes[2].Stats().PacketsReceived, before)
+
+		ca.Issue(certtest.Member()).Write(dir, ca)
+		settle(nodes, func(n *Node) bool { return count(n, Alive) == 3 && len(n.Problems()) == 0 })
+		for _, n := range nodes {
+			wantStates(t, n, Alive, 3)
+			equal(t, "problems", n.Problems(), nil)
+		}
+	})
+}
+
+// stopClock returns a configuration whose clock stops at a time.
+func stopClock(cfg *tls.Config, at time.Time) *tls.Config {
+	cfg = cfg.Clone()
+	cfg.Time = func() time.Time { return slices.MinFunc([]time.Time{time.Now(), at}, time.Time.Compare) }
+	return cfg
+}
+
+func TestCertificatesAndTheCAAreReplacedWithoutASuspicion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, next, network := certtest.NewCA("old"), certtest.NewCA("next"), mem.NewNetwork()
+		var dirs []string
+		var certs []*certtest.Cert
+		nodes := clusterOver(t, network, 8, func(i int) func(*Config) {
+			dirs, certs = append(dirs, t.TempDir()), append(certs, old.Issue(certtest.Member()))
+			return overTCP(t, withFiles(t, dirs[i], certs[i], old))
+		})
+		late := start(t, network, addr(8), seeds(addr(0)), overTLS(t, old.Issue(certtest.Member()), old, next))
+		for _, step := range []func(i int){
+			func(i int) { certs[i].Write(dirs[i], old, next) },
+			func(i int) { certs[i] = next.Issue(certtest.Member()); certs[i].Write(dirs[i], old, next) },
+		} {
+			for i := range nodes {
+				step(i)
+				time.Sleep(300 * time.Millisecond)
+			}
+			time.Sleep(10 * time.Second)
+			wantCalm(t, append(nodes, late))
+		}
+		equal(t, "expiry", nodes[0].Stats().CertificateExpiry, certs[0].NotAfter)
+		for i := range nodes {
+			certs[i].Write(dirs[i], next)
+		}
+		time.Sleep(2 * time.Second)
+		equal(t, "connections of a member of the old CA", late.Stats().Connections, 0)
+		late.Close()
+		time.Sleep(6 * time.Minute)
+		wantCalm(t, nodes)
+	})
+}
+
+func TestFilesThatDoNotParseLeaveTheOldOnesInUse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca, network, dir := certtest.NewCA("ca"), mem.NewNetwork(), t.TempDir()
+		own := ca.Issue(certtest.Member())
+		seed := start(t, network, addr(0), overTCP(t, withFiles(t, dir, own, ca)))
+		must(t, os.WriteFile(dir+"/tls.key", ca.KeyPEM(), 0o600))
+		time.Sleep(6 * time.Second)
+		wantProblemText(t, seed, ProblemCertificate, "stay in use", "does not match")
+		must(t, start(t, network, addr(1), overTLS(t, own, ca)).Join(t.Context(), addr(0)))
+		own.Write(dir, ca)
+		time.Sleep(3 * time.Second)
+		equal(t, "problems", seed.Problems(), nil)
+	})
+}
+
+func TestClusterAndKeyAreComparedOverTLS(t *testing.T) {
+	for want, other := range map[string]func(*Config){
+		"another cluster": func(c *Config) { c.Cluster = "other" },
+		"uses key":        withKeys(keyA),
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ca, network := certtest.NewCA("ca"), mem.NewNetwork()
+			a := start(t, network, addr(0), seeds(addr(1)), overTLS(t, ca.Issue(certtest.Member()), ca))
+			b := start(t, network, addr(1), seeds(addr(0)), overTLS(t, ca.Issue(certtest.Member()), ca), other)
+			time.Sleep(20 * time.Second)
+			wantProblemText(t, a, ProblemRefused, want)
+			for _, n := range []*Node{a, b} {
+				if wantStates(t, n, Alive, 1); n.Stats().StreamsRefused == 0 || n.Ready() == nil {
+					t.Errorf("%s: %v is ready, or has refused no stream", want, n.Self())
+				}
+			}
+		})
+	}
+}
+
+func TestLimitOfConnectionsIsAProblem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := clusterOver(t, mem.NewNetwork(), 6, func(int) func(*Config) { return overTCP(t, tcp.Config{MaxConns: 3}) })
+		time.Sleep(time.Minute)
+		for _, n := range nodes {
+			wantStates(t, n, Alive, 6)
+			if wantProblemText(t, n, ProblemConnections, "limit of 3"); n.Stats().Connections > 3 {
+				t.Errorf("%d connections", n.Stats().Connections)
+			}
+		}
+	})
+}
+
+// onLoopback starts a node on a real port.
+func onLoopback(t *testing.T, transport string, ca *certtest.Cert, cfg Config) *Node {
+	var err error
+	switch at := netip.MustParseAddrPort("127.0.0.1:0"); transport {
+	case "TLS":
+		cfg.Transport, err = tcp.Listen(at, withFiles(t, t.TempDir(), ca.Issue(certtest.Member()), ca))
+	case "plain TCP":
+		cfg.Transport, err = tcp.Listen(at, tcp.Config{})
+	}
+	must(t, err)
+	n, err := Start(t.Context(), cfg)
+	must(t, err)
+	t.Cleanup(func() { n.Close() })
+	return n
+}
+
+func TestAnotherTransportIsNamedOnBothSides(t *testing.T) {
+	ca, all, want := certtest.NewCA("ca"), []string{"UDP", "plain TCP", "TLS"}, make(map[*Node]string)
+	for _, ours := range all {
+		for _, theirs := range slices.DeleteFunc(slices.Clone(all), func(s string) bool { return s == ours }) {
+			cfg := Config{Protocol: swim.Config{Period: 200 * time.Millisecond, RoundTrip: 100 * time.Millisecond}}
+			seed := onLoopback(t, theirs, ca, cfg)
+			cfg.Seeds = []string{seed.Self().Addr().String()}
+			want[seed] = fmt.Sprintf("uses another transport, %s, and ours is %s", ours, theirs)
+			want[onLoopback(t, ours, ca, cfg)] = fmt.Sprintf("%s uses another transport, %s, and ours is %s", cfg.Seeds[0], theirs, ours)
+		}
+	}
+	late := time.After(2 * time.Minute)
+	for n, text := range want {
+		for !strings.Contains(problemText(n, ProblemRefused), text) {
+			select {
+			case <-time.After(50 * time.Millisecond):
+			case <-late:
+				t.Fatalf("want %q, got %v", text, n.Problems())
+			}
+		}
+	}
+}
+
+func TestTLSWithoutAKeyRunsInFIPSOnlyMode(t *testing.T) {
+	if !fips140.Enforced() {
+		again := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
+		again.Env = append(os.Environ(), "GODEBUG=fips140=only")
+		if said, err := again.CombinedOutput(); err != nil {
+			t.Errorf("%v: %s", err, said)
+		}
+		return
+	}
+	ca := certtest.NewCA("ca") // in real time: the entropy of this mode needs a clock that runs
+	a, b := onLoopback(t, "TLS", ca, Config{DataDir: t.TempDir()}), onLoopback(t, "TLS", ca, Config{})
+	must(t, b.Join(t.Context(), a.Self().Addr().String()))
+	wantDataToTravel(t, b, a)
+	for i, cfg := range []tcp.Config{{}, withFiles(t, t.TempDir(), ca.Issue(certtest.Member()), ca)} {
+		transport, err := tcp.Listen(netip.MustParseAddrPort("127.0.0.1:0"), cfg)
+		must(t, err)
+		_, err = Start(t.Context(), Config{Transport: transport, Keys: []Key{keyA}[:i]})
+		wantError(t, "plain TCP, or TLS with a key", err, sealed.ErrFIPSOnly)
+	}
+}

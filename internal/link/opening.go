@@ -1,0 +1,119 @@
+package link
+
+import (
+	"encoding/binary"
+	"io"
+	"net"
+
+	"github.com/selkie-go/selkie/internal/tcplink"
+	"github.com/selkie-go/selkie/transport/sealed"
+)
+
+// records cuts the bytes of a stream into records, as [sealed.Records] does.
+type records interface {
+	Seal(dst, payload []byte, final bool) []byte
+	Body(head [sealed.RecordHeader]byte) (int, error)
+	Open(head [sealed.RecordHeader]byte, body []byte) (payload []byte, final bool, err error)
+}
+
+// dial begins a stream on a connection that we dialled.
+func (s *Streams) dial(conn net.Conn) (*Stream, error) {
+	var g sealed.Greeting
+	if _, err := io.ReadFull(conn, g[:]); err != nil {
+		return nil, err
+	}
+	opened := &Stream{conn: conn, secrets: s.secrets.Load(), records: clearRecords{}}
+	reply, err := clearReply(s.cfg.Cluster), error(nil)
+	if opened.secrets != nil {
+		if reply, opened.records, err = opened.secrets.Dial(g, random); err != nil {
+			return nil, err
+		}
+	}
+	_, err = conn.Write(reply[:]) // it also tells a node on another transport what we are
+	if theirs := tcplink.OfAnswer(g[:]); theirs == tcplink.TCP || theirs == tcplink.TLS {
+		s.cfg.Stranger(conn.RemoteAddr(), theirs)
+		return nil, theirs.Refusal()
+	}
+	return opened, err
+}
+
+// accept begins a stream on a connection that we accepted.
+func (s *Streams) accept(conn net.Conn) (*Stream, error) {
+	secrets, g := s.secrets.Load(), sealed.Greeting{tcplink.Greeting}
+	if secrets != nil {
+		g = secrets.Greet(random)
+	}
+	if _, err := conn.Write(g[:]); err != nil {
+		return nil, orDialled(err)
+	}
+	var reply [sealed.DiallerSize]byte
+	size, err := io.ReadFull(conn, reply[:])
+	switch theirs := tcplink.OfCaller(reply[0]); {
+	case size == 0:
+		return nil, orDialled(err)
+	case theirs == tcplink.TCP || theirs == tcplink.TLS:
+		return nil, &StrangerError{Transport: theirs, cause: theirs.Refusal()}
+	case err != nil:
+		return nil, err
+	case secrets == nil && reply == clearReply(s.cfg.Cluster):
+		return &Stream{conn: conn, records: clearRecords{}}, nil
+	case secrets == nil:
+		return nil, stranger(sealed.OpenStreams(s.cfg.Cluster), reply, errBroken)
+	}
+	records, err := secrets.Accept(g, reply)
+	if err != nil {
+		return nil, stranger(secrets, reply, err)
+	}
+	return &Stream{conn: conn, records: records, secrets: secrets}, nil
+}
+
+// A StrangerError is about a node that dialled us with other credentials.
+type StrangerError struct {
+	Cluster      [4]byte
+	Key          sealed.KeyID
+	OtherVersion bool         // Cluster and Key are not known
+	Transport    tcplink.Kind // if that is another one; nothing else is known then
+	cause        error
+}
+
+func stranger(reader *sealed.Streams, reply [sealed.DiallerSize]byte, cause error) *StrangerError {
+	cluster, key, illegible := reader.ReadReply(reply)
+	return &StrangerError{Cluster: cluster, Key: key, OtherVersion: illegible != nil, cause: cause}
+}
+
+func (e *StrangerError) Error() string { return e.cause.Error() }
+
+func (e *StrangerError) Unwrap() error { return e.cause }
+
+// Over TLS and without a key, a stream has the format of package sealed with zeros for the key, the random bytes and
+// the hash. Its records are not encrypted, and have no tag.
+
+func clearReply(cluster string) (reply [sealed.DiallerSize]byte) {
+	name := sealed.ClusterOf(cluster)
+	reply[0] = tcplink.Reply
+	copy(reply[2:], name[:])
+	return reply
+}
+
+type clearRecords struct{}
+
+const finalRecord = 1 << 15
+
+func (clearRecords) Seal(dst, payload []byte, final bool) []byte {
+	head := uint16(len(payload))
+	if final {
+		head |= finalRecord
+	}
+	return append(binary.BigEndian.AppendUint16(dst, head), payload...)
+}
+
+func (clearRecords) Body(head [sealed.RecordHeader]byte) (int, error) {
+	if size := int(binary.BigEndian.Uint16(head[:]) &^ finalRecord); size <= sealed.MaxRecord {
+		return size, nil
+	}
+	return 0, errBroken
+}
+
+func (clearRecords) Open(head [sealed.RecordHeader]byte, body []byte) (payload []byte, final bool, err error) {
+	return body, binary.BigEndian.Uint16(head[:])&finalRecord != 0, nil
+}

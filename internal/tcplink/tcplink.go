@@ -1,0 +1,43 @@
+// Package tcplink has what a node and package tcp know of each other, and how members of different transports
+// recognise each other. The node cannot import package tcp, which brings net/http.
+package tcplink
+
+import (
+	"net/netip"
+	"time"
+)
+
+// A Transport carries datagrams over connections.
+type Transport interface {
+	Attach(Node)
+	Status() Status
+}
+
+// A Node is the user of a [Transport]. Its functions may be called concurrently.
+type Node struct {
+	Addr     func() netip.AddrPort     // returns the advertised address, and does not wait
+	IsMember func(netip.AddrPort) bool // does not wait
+	// Broken is told of a connection that has ended without notice. It may wait.
+	Broken func(netip.AddrPort)
+	// Stranger is told of a node on another transport. The port is 0 if that has called us. It may wait.
+	Stranger func(netip.AddrPort, Kind)
+}
+
+// A Status is the state of a [Transport]. Its texts are empty where all is well.
+type Status struct {
+	Kind   Kind
+	Expiry time.Time // of our certificate, or of one above it
+
+	Certificate string // what is wrong with any certificate
+	Unusable    string // why members with our settings refuse ours
+	Crowded     string // that connections were closed to make room
+
+	Conns   int    // that carry datagrams
+	Dropped uint64 // datagrams that were taken, and not written
+	Refused uint64 // callers
+}
+
+// A Refusal is the reason why we and a running node cannot talk. Its subject is that node: "uses TLS".
+type Refusal string
+
+func (r Refusal) Error() string { return "the other side " + string(r) }

@@ -1,0 +1,107 @@
+package tcp
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net"
+	"time"
+)
+
+// A cause is why a certificate is refused. The numbers are on the wire.
+type cause uint8
+
+const (
+	noCause cause = iota
+	unknownCA
+	wrongName
+	outOfDate
+	wrongUsage
+	otherCause
+)
+
+// String returns the cause for the member whose certificate it is.
+func (c cause) String() string {
+	return [...]string{
+		unknownCA:  "it is of an unknown CA there",
+		wrongName:  "it has the wrong name for that member's peer setting",
+		outOfDate:  "it is expired by that member's clock, or not valid yet",
+		wrongUsage: "it must allow both serverAuth and clientAuth",
+		otherCause: "that member's problems say why, such as an unknown CA or a wrong name",
+	}[c]
+}
+
+func causeOf(err error) cause {
+	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
+	switch {
+	case err == nil:
+		return noCause
+	case isInvalid && invalid.Reason == x509.Expired:
+		return outOfDate
+	case isInvalid && invalid.Reason == x509.IncompatibleUsage:
+		return wrongUsage
+	case is[x509.UnknownAuthorityError](err):
+		return unknownCA
+	case is[nameError](err), is[x509.HostnameError](err):
+		return wrongName
+	}
+	return otherCause
+}
+
+func is[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
+}
+
+// causeOfAlert returns the cause if the other side has refused our certificate in the handshake. Package tls has one
+// alert for all that a callback finds, and exports alerts only as text.
+func causeOfAlert(err error) cause {
+	alert, ok := errors.AsType[*net.OpError](err)
+	if !ok || alert.Op != "remote error" {
+		return noCause
+	}
+	switch alert.Err.Error() {
+	case "tls: unknown certificate authority":
+		return unknownCA
+	case "tls: expired certificate":
+		return outOfDate
+	case "tls: bad certificate":
+		return otherCause
+	}
+	return noCause
+}
+
+// describe continues "has a certificate". It quotes what the certificate says, which anybody may have written.
+func describe(err error, now time.Time) string {
+	if e, ok := errors.AsType[x509.UnknownAuthorityError](err); ok && e.Cert != nil {
+		return fmt.Sprintf("of an unknown CA, %.80q", e.Cert.Issuer.String())
+	}
+	if e, ok := errors.AsType[nameError](err); ok {
+		return fmt.Sprintf("with a wrong name: it lacks %q", e.want)
+	}
+	if e, ok := errors.AsType[x509.HostnameError](err); ok {
+		return fmt.Sprintf("with a wrong name: it lacks %q", e.Host)
+	}
+	switch e, _ := errors.AsType[x509.CertificateInvalidError](err); {
+	case causeOf(err) == wrongUsage:
+		return "that does not allow both serverAuth and clientAuth"
+	case causeOf(err) != outOfDate || e.Cert == nil:
+		return fmt.Sprintf("that is refused: %.200q", err)
+	case now.Before(e.Cert.NotBefore):
+		return "that is not valid before " + stamp(e.Cert.NotBefore) + ": compare the clocks"
+	case e.Cert.IsCA:
+		return "whose CA expired at " + stamp(e.Cert.NotAfter)
+	default:
+		return "that expired at " + stamp(e.Cert.NotAfter)
+	}
+}
+
+// isExpiring reports whether a certificate is overdue for renewal. Issuers renew when a half or a third of the
+// lifetime is left.
+func isExpiring(issued, expiry, now time.Time) bool {
+	return expiry.Sub(now) < min(max(expiry.Sub(issued)/5, 5*time.Minute), 14*24*time.Hour)
+}
+
+func expiring(expiry time.Time) string { return "that is about to expire, at " + stamp(expiry) }
+
+func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -1,0 +1,140 @@
+package tcp
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/tcplink"
+)
+
+// A connection opens like this:
+//
+//	caller, plain:  tcplink.Packets or tcplink.Stream
+//	caller, TLS:    the handshake with one of these protocols, then its verdict on the other certificate: a cause
+//	caller:         for datagrams, a frame with its address
+//	other side:     welcome
+const (
+	packetsProtocol = "selkie-packets/1"
+	streamProtocol  = "selkie-stream/1"
+	welcome         = 0
+)
+
+const (
+	// dialTime lets the system repeat a lost request once. It would then wait ever longer, and so would the end of
+	// a partition.
+	dialTime = 1500 * time.Millisecond
+	// rest is the time before a node that has refused us is dialled again.
+	rest = time.Second
+)
+
+var errNoWelcome = errors.New("tcp: the other side is no member")
+
+func (t *Transport) dial(ctx context.Context, to netip.AddrPort) (*conn, error) {
+	if t.ctx.Err() != nil {
+		return nil, net.ErrClosed
+	}
+	socket, err := t.network.Dial(ctx, to)
+	if err != nil {
+		return nil, err
+	}
+	return t.open.add(socket, to), nil
+}
+
+// connect opens a connection for the datagrams to an address.
+func (t *Transport) connect(to netip.AddrPort) {
+	defer t.peers.endDial(to)
+	ctx, cancel := context.WithTimeout(t.ctx, dialTime)
+	defer cancel()
+	c, err := t.dial(ctx, to)
+	if err != nil {
+		return
+	}
+	self := t.node.Load().Addr()
+	select {
+	case t.handshakes <- struct{}{}:
+		err = t.call(c, packetsProtocol, appendAddr(nil, self))
+		<-t.handshakes
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	if err == nil {
+		t.carry(t.newPackets(c, to, self))
+		return
+	}
+	c.close()
+	if _, isRefused := errors.AsType[tcplink.Refusal](err); isRefused {
+		select {
+		case <-time.After(rest):
+		case <-t.ctx.Done():
+		}
+	}
+}
+
+// call opens a connection that we have dialled. The error is a [tcplink.Refusal] if the settings of the two sides
+// are the reason.
+func (t *Transport) call(c *conn, protocol string, address []byte) error {
+	defer time.AfterFunc(patience, c.close).Stop() // the deadlines of a stream are its user's
+	first := tcplink.Stream
+	if protocol == packetsProtocol {
+		first = tcplink.Packets
+	}
+	c.Conn = &answered{Conn: c.socket, greeted: func(theirs tcplink.Kind) error { return t.otherTransport(c, theirs) }}
+	if t.certs != nil {
+		if err := t.certs.call(c, protocol); err != nil {
+			return err
+		}
+		first = byte(noCause)
+	}
+	// A connection without a buffer would block while the other side writes its refusal. If writing fails, so does reading.
+	t.workers.start(func() { _, _ = c.Write(append([]byte{first}, address...)) })
+	answer := make([]byte, 1)
+	_, err := io.ReadFull(c, answer)
+	switch why := causeOfAlert(err); {
+	case why != noCause:
+		return t.certs.faults.addOurs(c.remote, why)
+	case err == nil && answer[0] != welcome:
+		return errNoWelcome
+	}
+	return err
+}
+
+// An answered is a socket that we have dialled. It takes a greeting or a notice off the beginning.
+type answered struct {
+	net.Conn
+	greeted func(tcplink.Kind) error // nil after the first byte
+}
+
+func (a *answered) Read(b []byte) (int, error) {
+	greeted := a.greeted
+	if greeted == nil || len(b) == 0 {
+		return a.Conn.Read(b)
+	}
+	a.greeted = nil
+	if n, err := io.ReadFull(a.Conn, b[:1]); err != nil || b[0] != tcplink.Greeting {
+		return n, err
+	}
+	greeting := tcplink.TCP.Notice()
+	if _, err := io.ReadFull(a.Conn, greeting[1:]); err != nil {
+		return 0, err
+	}
+	if err := greeted(tcplink.OfAnswer(greeting)); err != nil {
+		return 0, err
+	}
+	return a.Conn.Read(b) // we were slow
+}
+
+// otherTransport reports the transport of the other side, and returns an error, unless it is ours.
+func (t *Transport) otherTransport(c *conn, theirs tcplink.Kind) error {
+	switch theirs {
+	case t.kind():
+		return nil
+	case tcplink.Unknown:
+		return errNoWelcome
+	}
+	t.node.Load().Stranger(c.remote, theirs)
+	return theirs.Refusal()
+}

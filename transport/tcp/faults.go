@@ -1,0 +1,106 @@
+package tcp
+
+import (
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/tcplink"
+)
+
+// faults are the latest handshakes that failed because of a certificate, and the certificates of others that will
+// fail soon. Its methods may be called concurrently.
+type faults struct {
+	mu       sync.Mutex
+	known    []fault // the oldest first
+	expiring []string
+}
+
+type fault struct {
+	with       netip.AddrPort // without a port if it has called us
+	why        tcplink.Refusal
+	last       time.Time
+	isRepaired bool // a member on the host was admitted since then
+}
+
+const (
+	// maxFaults bounds faults.known: anybody can cause one.
+	maxFaults = 16
+	// faultMemory is how long a fault stays. A node that looks for a cluster asks at least every two minutes.
+	faultMemory = 5 * time.Minute
+	// repairedMemory is how long one stays that seems repaired.
+	repairedMemory = 10 * time.Second
+	// maxNamed is how many of each list are named.
+	maxNamed = 4
+)
+
+// addTheirs records that we have refused a certificate, and returns the error for that.
+func (f *faults) addTheirs(with netip.AddrPort, err error, now time.Time) error {
+	return f.add(with, tcplink.Refusal("has a certificate "+describe(err, now)))
+}
+
+// addOurs records that our certificate was refused, and returns the error for that.
+func (f *faults) addOurs(with netip.AddrPort, why cause) error {
+	return f.add(with, tcplink.Refusal("refuses our certificate: "+why.String()))
+}
+
+func (f *faults) add(with netip.AddrPort, why tcplink.Refusal) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.known = slices.DeleteFunc(f.known, func(o fault) bool {
+		isSame := o.why == why && o.with.Addr() == with.Addr() && (o.with == with || o.with.Port() == 0 || with.Port() == 0)
+		if isSame && with.Port() == 0 {
+			with = o.with
+		}
+		return isSame
+	})
+	f.known = append(slices.Delete(f.known, 0, max(0, len(f.known)-maxFaults+1)), fault{with: with, why: why, last: time.Now()})
+	return why
+}
+
+func (f *faults) noteSuccess(host netip.Addr) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i := range f.known {
+		f.known[i].isRepaired = f.known[i].isRepaired || f.known[i].with.Addr() == host
+	}
+}
+
+// noteExpiring looks at the certificates of open connections.
+func (f *faults) noteExpiring(conns []*packets) {
+	var texts []string
+	for _, p := range conns {
+		if pass := p.pass.Load(); p.peer != p.self && isExpiring(pass.theirs.NotBefore, pass.theirs.NotAfter, pass.by.now()) {
+			texts = append(texts, p.peer.String()+" has a certificate "+expiring(pass.theirs.NotAfter))
+		}
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.expiring = first(texts)
+}
+
+func (f *faults) texts() (texts []string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.known = slices.DeleteFunc(f.known, func(o fault) bool {
+		return time.Since(o.last) > faultMemory || o.isRepaired && time.Since(o.last) > repairedMemory
+	})
+	for _, o := range f.known {
+		who := o.with.String()
+		if o.with.Port() == 0 {
+			who = o.with.Addr().String()
+		}
+		texts = append(texts, who+" "+string(o.why))
+	}
+	return append(first(texts), f.expiring...)
+}
+
+// first returns a few texts, in an order that does not change.
+func first(texts []string) []string {
+	slices.Sort(texts)
+	if texts = slices.Compact(texts); len(texts) > maxNamed {
+		return append(texts[:maxNamed], "and others")
+	}
+	return texts
+}

@@ -1,0 +1,178 @@
+package tcp
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+	"weak"
+)
+
+// Files returns a [Config.TLS] from PEM files: our certificate with its chain, its key, and the CAs of all members.
+// One file may serve as several of them.
+//
+// The peer is a DNS name or a URI, such as a SPIFFE ID, that the certificate of every member has among its
+// alternative names. Without it, every certificate of the CAs would be a member. A wildcard does not stand for it, and
+// addresses need not be in certificates.
+//
+// Changed files are read again within two seconds. While they cannot be read or do not fit together, the old ones
+// stay in use, and the node has a problem. At the start that is an error.
+func Files(cert, key, ca, peer string) (func() *tls.Config, error) {
+	hasName, err := nameCheck(peer)
+	if err != nil {
+		return nil, err
+	}
+	f := &files{paths: [...]string{cert, key, ca}, peer: peer, hasName: hasName, checked: time.Now()}
+	if err := f.read(); err != nil {
+		return nil, fmt.Errorf("tcp: %w", err)
+	}
+	return f.config, nil
+}
+
+// nameCheck returns a function that reports whether a certificate has a name.
+func nameCheck(peer string) (func(*x509.Certificate) bool, error) {
+	if uri, err := url.Parse(peer); err == nil && (uri.Scheme == "urn" || strings.Contains(peer, "://") && uri.Host != "") {
+		return func(c *x509.Certificate) bool {
+			return slices.ContainsFunc(c.URIs, func(u *url.URL) bool { return u.String() == uri.String() })
+		}, nil
+	}
+	name := strings.TrimSuffix(peer, ".")
+	const allowed = "abcdefghijklmnopqrstuvwxyz0123456789-_.*"
+	if strings.Trim(name, "0123456789.") == "" || strings.Trim(strings.ToLower(name), allowed) != "" {
+		return nil, fmt.Errorf("tcp: the peer %q is neither a DNS name nor a URI", peer)
+	}
+	return func(c *x509.Certificate) bool {
+		return slices.ContainsFunc(c.DNSNames, func(n string) bool { return strings.EqualFold(n, name) })
+	}, nil
+}
+
+type files struct {
+	paths   [3]string // of the certificate, the key and the CAs
+	peer    string
+	hasName func(*x509.Certificate) bool
+	current atomic.Pointer[tls.Config]
+	failure *atomic.Pointer[readFailure]
+
+	mu      sync.Mutex
+	checked time.Time
+	stats   [3]fs.FileInfo // before the files of current were read
+}
+
+// A readFailure is why files have not been read since some time.
+type readFailure struct {
+	err   error
+	since time.Time
+}
+
+const (
+	// checkEvery is how often the files are looked at, at most.
+	checkEvery = watchEvery / 3
+	// replacing is how long files may not fit together, because they are replaced one by one.
+	replacing = 2 * time.Second
+)
+
+func (f *files) config() *tls.Config {
+	if !f.mu.TryLock() { // a disk that hangs stops only one caller
+		return f.current.Load()
+	}
+	defer f.mu.Unlock()
+	if time.Since(f.checked) >= checkEvery {
+		f.checked = time.Now()
+		switch err, before := f.read(), f.failure.Load(); {
+		case err == nil:
+			f.failure.Store(nil)
+		case before == nil:
+			f.failure.Store(&readFailure{err, f.checked})
+		default:
+			f.failure.Store(&readFailure{err, before.since})
+		}
+	}
+	return f.current.Load()
+}
+
+// read replaces the configuration if a file has changed.
+func (f *files) read() (err error) {
+	var stats [3]fs.FileInfo
+	isSame := true
+	for i, path := range f.paths {
+		if stats[i], err = os.Stat(path); err != nil {
+			return err
+		}
+		now, was := stats[i], f.stats[i]
+		if !now.Mode().IsRegular() || now.Size() > maxFile {
+			return fmt.Errorf("%s is not a regular file of at most %d MiB", path, maxFile>>20)
+		}
+		isSame = isSame && was != nil && os.SameFile(was, now) && was.Size() == now.Size() && was.ModTime().Equal(now.ModTime())
+	}
+	if isSame {
+		return nil
+	}
+	own, err := readKeyPair(f.paths[0], f.paths[1])
+	if err != nil {
+		return err
+	}
+	authorities, err := readCertificates(f.paths[2])
+	if err != nil {
+		return err
+	}
+	cas := poolOf(authorities)
+	f.stats = stats
+	f.register(cas)
+	f.current.Store(&tls.Config{
+		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{own}, RootCAs: cas, ClientCAs: cas,
+		ClientAuth: tls.RequireAndVerifyClientCert,
+		// The standard verification of a server needs a host name, and accepts wildcards.
+		InsecureSkipVerify: true,
+		VerifyConnection:   func(state tls.ConnectionState) error { return f.verify(state, cas) },
+	})
+	return nil
+}
+
+// verify checks the name of the other side, and its chain unless package tls has done that.
+func (f *files) verify(state tls.ConnectionState, cas *x509.CertPool) error {
+	chain := state.PeerCertificates
+	if len(state.VerifiedChains) == 0 {
+		if _, err := chain[0].Verify(x509.VerifyOptions{Roots: cas, Intermediates: poolOf(chain[1:])}); err != nil {
+			return err
+		}
+	}
+	if usages := chain[0].ExtKeyUsage; len(usages) > 0 && !slices.Contains(usages, x509.ExtKeyUsageAny) &&
+		!(slices.Contains(usages, x509.ExtKeyUsageServerAuth) && slices.Contains(usages, x509.ExtKeyUsageClientAuth)) {
+		return x509.CertificateInvalidError{Cert: chain[0], Reason: x509.IncompatibleUsage} // it would work in one direction
+	}
+	if !f.hasName(chain[0]) {
+		return nameError{f.peer}
+	}
+	return nil
+}
+
+// failures leads from the CAs of a configuration to the failure of its files. [Config.TLS] returns no error, and a
+// program may clone the configuration to add a check. The values must not keep the keys alive.
+var failures sync.Map // weak.Pointer[x509.CertPool] to *atomic.Pointer[readFailure]
+
+func (f *files) register(cas *x509.CertPool) {
+	if f.failure == nil {
+		f.failure = new(atomic.Pointer[readFailure])
+	}
+	key := weak.Make(cas)
+	failures.Store(key, f.failure)
+	runtime.AddCleanup(cas, func(key weak.Pointer[x509.CertPool]) { failures.Delete(key) }, key)
+}
+
+// unreadFiles returns why a configuration of [Files] is older than its files.
+func unreadFiles(cfg *tls.Config) error {
+	if latest, ok := failures.Load(weak.Make(cfg.ClientCAs)); ok {
+		if f := latest.(*atomic.Pointer[readFailure]).Load(); f != nil && time.Since(f.since) >= replacing {
+			return f.err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,185 @@
+package tcp
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/tcplink"
+)
+
+// peers decides which connection takes the datagrams for an address, and which ones end. Its methods may be called
+// concurrently.
+type peers struct {
+	most    int
+	node    *atomic.Pointer[tcplink.Node]
+	dropped *atomic.Uint64
+	connect func(netip.AddrPort) // begins to dial; endDial has to follow
+
+	mu       sync.Mutex
+	inUse    map[*packets]struct{}       // all that are not retired
+	routes   map[netip.AddrPort]*packets // those that we send on
+	dialling map[netip.AddrPort]*queue
+	crowded  time.Time // when there was last no room
+	isClosed bool
+}
+
+// crowdedMemory is how long the lack of room is reported.
+const crowdedMemory = 5 * time.Minute
+
+var errTooManyDials = errors.New("tcp: too many connections are being opened")
+
+func newPeers(most int, node *atomic.Pointer[tcplink.Node], dropped *atomic.Uint64, connect func(netip.AddrPort)) *peers {
+	return &peers{
+		most: most, node: node, dropped: dropped, connect: connect,
+		inUse: make(map[*packets]struct{}), routes: make(map[netip.AddrPort]*packets), dialling: make(map[netip.AddrPort]*queue),
+	}
+}
+
+func (s *peers) send(datagram []byte, to netip.AddrPort) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if p := s.routes[to]; p != nil {
+		return p.send(datagram)
+	}
+	switch {
+	case s.isClosed:
+		return net.ErrClosed
+	case s.dialling[to] != nil:
+	case len(s.dialling) == s.most:
+		return errTooManyDials
+	default:
+		s.dialling[to] = &queue{dropped: s.dropped}
+		s.connect(to)
+	}
+	return s.dialling[to].add(datagram)
+}
+
+// endDial drops the datagrams that still wait for a connection. The next one dials again.
+func (s *peers) endDial(to netip.AddrPort) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dialling[to].drop()
+	delete(s.dialling, to)
+}
+
+// add takes a new connection. We never send on one whose peer is unproven, or has our own address.
+func (s *peers) add(p *packets) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	isRoute := p.isDialled() || p.isProven && p.peer != p.self
+	old := s.routes[p.peer]
+	switch {
+	case s.isClosed, isRoute && old != nil && outlives(old, p):
+		p.retire()
+		return
+	case isRoute && old != nil:
+		s.retire(old)
+	case len(s.inUse) == s.most:
+		s.makeRoom()
+	}
+	if s.inUse[p] = struct{}{}; !isRoute {
+		return
+	}
+	s.routes[p.peer] = p
+	if q := s.dialling[p.peer]; q != nil {
+		p.change(func() { p.queue, *q = *q, p.queue })
+	}
+}
+
+// outlives reports whether a connection stays although there is a newer one. If both sides have dialled at the same
+// time, the lower address keeps its own. Otherwise the other side has given up the older one.
+func outlives(old, next *packets) bool {
+	isTie := old.isDialled() != next.isDialled() && next.began.Sub(old.began) < patience
+	return isTie && old.isDialled() == (old.self.Compare(old.peer) < 0)
+}
+
+// makeRoom ends the least recently used connection, and that of a member only if there is no other.
+func (s *peers) makeRoom() {
+	var least *packets
+	var isLeastMember bool
+	for p := range s.inUse {
+		isMember := (p.isProven || p.remote.Addr() == p.peer.Addr()) && s.node.Load().IsMember(p.peer)
+		if least == nil || isLeastMember && !isMember || isLeastMember == isMember && p.lastUsed().Before(least.lastUsed()) {
+			least, isLeastMember = p, isMember
+		}
+	}
+	if s.retire(least); !least.isProven && !isLeastMember {
+		least.close() // anybody can open any number of them
+	}
+	s.crowded = time.Now()
+}
+
+func (s *peers) retire(p *packets) {
+	s.forget(p)
+	p.retire()
+}
+
+func (s *peers) forget(p *packets) {
+	if delete(s.inUse, p); s.routes[p.peer] == p {
+		delete(s.routes, p.peer)
+	}
+}
+
+// remove forgets a connection that has ended, and reports whether it was not retired.
+func (s *peers) remove(p *packets) (wasInUse bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, wasInUse = s.inUse[p]
+	s.forget(p)
+	return wasInUse
+}
+
+// retireSome retires a part of the connections that match, so that their handshakes do not come at once.
+func (s *peers) retireSome(matches func(*packets) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	most := max(4, len(s.inUse)/10)
+	for p := range s.inUse {
+		if most > 0 && matches(p) {
+			most--
+			s.retire(p)
+		}
+	}
+}
+
+// retireAll retires the connections that match, and returns them.
+func (s *peers) retireAll(matches func(*packets) bool) []*packets {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := slices.DeleteFunc(slices.Collect(maps.Keys(s.inUse)), func(p *packets) bool { return !matches(p) })
+	for _, p := range all {
+		s.retire(p)
+	}
+	return all
+}
+
+// close retires all connections, also later ones, and returns them.
+func (s *peers) close() []*packets {
+	s.mu.Lock()
+	s.isClosed = true
+	s.mu.Unlock()
+	return s.retireAll(func(*packets) bool { return true })
+}
+
+func (s *peers) all() []*packets {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.AppendSeq(make([]*packets, 0, len(s.inUse)), maps.Keys(s.inUse))
+}
+
+func (s *peers) status() (conns int, crowded string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.crowded.IsZero() && time.Since(s.crowded) < crowdedMemory {
+		crowded = fmt.Sprintf("the limit of %d connections was reached, so they are closed and opened again, which is slow: "+
+			"raise tcp.Config.MaxConns, or look for callers that are no members", s.most)
+	}
+	return len(s.inUse), crowded
+}

@@ -1,0 +1,11 @@
+//go:build !linux
+
+package tcp
+
+import (
+	"net"
+	"time"
+)
+
+// limitUnacknowledged reports that the system does not end a connection whose data is not acknowledged.
+func limitUnacknowledged(*net.TCPConn, time.Duration) bool { return false }

@@ -1,0 +1,36 @@
+package tcp
+
+import (
+	"bytes"
+	"time"
+)
+
+// watchEvery is how often open connections are compared with the clock, the certificates and our address.
+const watchEvery = 1500 * time.Millisecond
+
+// watch closes the connections that would not be admitted any more, and replaces those that have outdated facts about
+// us. It reports no fault: the member may have a newer certificate, and the next handshake shows that.
+func (t *Transport) watch() {
+	for ticks := time.Tick(watchEvery); ; {
+		select {
+		case <-ticks:
+		case <-t.ctx.Done():
+			return
+		}
+		self := t.node.Load().Addr()
+		if t.certs == nil {
+			t.peers.retireSome(func(p *packets) bool { return p.isDialled() && p.self != self })
+			continue
+		}
+		ours := t.certs.refresh()
+		for _, c := range t.open.all() {
+			if !ours.stillAdmits(c) {
+				c.close()
+			}
+		}
+		t.peers.retireSome(func(p *packets) bool {
+			return p.isDialled() && p.self != self || !bytes.Equal(p.pass.Load().own.Raw, ours.chain[0].Raw)
+		})
+		t.certs.faults.noteExpiring(t.peers.all())
+	}
+}
