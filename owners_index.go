@@ -17,27 +17,34 @@ func isActiveMember(m *Member) bool { return m.State.Active() }
 
 // of returns the index of a view. It reads only the pages that the latest index does not have.
 func (c *ownerCache) of(v *view) *ownerIndex {
-	var known []indexedPage
-	if x := c.latest.Load(); x != nil {
-		if x.view == v {
-			return x
-		}
-		known = x.pages
+	latest := c.latest.Load()
+	if latest == nil {
+		latest = &ownerIndex{view: new(view)}
+	} else if latest.view == v {
+		return latest
 	}
-	pages := make([]indexedPage, len(v.pages))
-	for i, page := range v.pages {
-		for len(known) > 0 && known[0].first != &page[0] && known[0].first.ID.Addr().Compare(page[0].ID.Addr()) <= 0 {
-			known = known[1:]
-		}
-		if len(known) > 0 && known[0].first == &page[0] { // a page that changes is copied
-			pages[i], known = known[0], known[1:]
-		} else {
-			pages[i] = indexPage(page, c.includes, addressNumber)
-		}
-	}
-	x := newOwnerIndex(v, pages)
+	x := newOwnerIndex(v, mapPages(v, latest.view, latest.pages, func(page []Member) indexedPage {
+		return indexPage(page, c.includes, addressNumber)
+	}))
 	c.latest.Store(x)
 	return x
+}
+
+// mapPages returns what f makes of each page of a view. known has that for another view, whose pages it may share.
+func mapPages[T any](v, other *view, known []T, f func(page []Member) T) []T {
+	results, at := make([]T, len(v.pages)), 0
+	for i, page := range v.pages {
+		for at < len(known) && &other.pages[at][0] != &page[0] && other.pages[at][0].ID.Addr().Compare(page[0].ID.Addr()) <= 0 {
+			at++
+		}
+		if at < len(known) && &other.pages[at][0] == &page[0] { // a page that changes is copied
+			results[i] = known[at]
+			at++
+		} else {
+			results[i] = f(page)
+		}
+	}
+	return results
 }
 
 // An ownerIndex has some members of a view by zone and weight, so that a search reads no tag. It never changes.
@@ -69,10 +76,7 @@ type seat int32
 func (x *ownerIndex) member(s seat) *Member { return &x.view.pages[s/pageSize][s%pageSize] }
 
 // An indexedPage has the classes of one page. Their seats count from the start of the page.
-type indexedPage struct {
-	first   *Member // identifies the page
-	classes []class
-}
+type indexedPage struct{ classes []class }
 
 func addressNumber(m *Member) uint64 { return m.ID.Addr().Number() }
 
@@ -92,7 +96,7 @@ func indexPage(page []Member, includes func(*Member) bool, numberOf func(*Member
 		c := &classes[at]
 		c.hashes, c.seats = append(c.hashes, beginMix(mix(numberOf(m)))), append(c.seats, seat(i))
 	}
-	return indexedPage{&page[0], classes}
+	return indexedPage{classes}
 }
 
 func classOf(m *Member) classKey {

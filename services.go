@@ -22,8 +22,17 @@ type Service struct {
 
 // An Endpoint is where one member offers a service.
 type Endpoint struct {
-	Member Member
-	Addr   netip.AddrPort
+	Addr netip.AddrPort
+
+	member *Member // in a view, so that a list of endpoints is cheap to copy
+}
+
+// Member returns the member that offers the service, as it was when [Node.Endpoints] was called.
+func (e Endpoint) Member() Member {
+	if e.member == nil {
+		return Member{}
+	}
+	return *e.member
 }
 
 // Offer announces a service, or replaces the one with its name. Call it again whenever the failure changes: a call

@@ -9,53 +9,76 @@ import (
 // A serviceCache has the index of the view that was last asked for. Any goroutine may call it.
 type serviceCache struct{ latest atomic.Pointer[serviceIndex] }
 
+// of returns the index of a view. It reads only the pages that the latest index does not have.
 func (c *serviceCache) of(v *view) *serviceIndex {
-	x := c.latest.Load()
-	if x == nil || x.view != v {
-		x = newServiceIndex(v)
-		c.latest.Store(x)
+	latest := c.latest.Load()
+	if latest == nil {
+		latest = &serviceIndex{view: new(view)}
+	} else if latest.view == v {
+		return latest
 	}
+	x := newServiceIndex(v, mapPages(v, latest.view, latest.pages, offersOfPage))
+	c.latest.Store(x)
 	return x
 }
 
 // A serviceIndex has the offers of the active members of a view that are not drained. It never changes.
 type serviceIndex struct {
 	view   *view
+	pages  [][]pageOffers // one for each of the view
 	byName map[string]*offers
+}
+
+// pageOffers are the offers of one service in one page.
+type pageOffers struct {
+	name    string
+	members []*Member // in the page
+	usable  []Endpoint
 }
 
 // offers are those of one service.
 type offers struct {
-	members []*Member // in the view
-	usable  func() []Endpoint
-	owners  func() *ownerIndex
+	parts  []*pageOffers
+	usable func() []Endpoint
+	owners func() *ownerIndex
 }
 
-func newServiceIndex(v *view) *serviceIndex {
-	x := &serviceIndex{view: v, byName: make(map[string]*offers)}
-	for _, page := range v.pages {
-		for i := range page {
-			m := &page[i]
-			if _, isDrained := m.Drained(); isDrained || !m.State.Active() {
-				continue
+func offersOfPage(page []Member) (all []pageOffers) {
+	places := make(map[string]int)
+	for i := range page {
+		m := &page[i]
+		if _, isDrained := m.Drained(); isDrained || !m.State.Active() {
+			continue
+		}
+		for s := range m.Services() {
+			at, ok := places[s.Name]
+			if !ok {
+				at, places[s.Name], all = len(all), len(all), append(all, pageOffers{name: s.Name})
 			}
-			for s := range m.Services() {
-				x.add(s.Name, m)
+			o := &all[at]
+			if o.members = append(o.members, m); m.Usable(s) {
+				o.usable = append(o.usable, Endpoint{s.Addr, m})
 			}
 		}
 	}
-	return x
+	return all
 }
 
-func (x *serviceIndex) add(name string, m *Member) {
-	o := x.byName[name]
-	if o == nil {
-		o = new(offers)
-		o.usable = sync.OnceValue(func() []Endpoint { return usableOf(name, o.members) })
-		o.owners = sync.OnceValue(func() *ownerIndex { return indexByName(x.view, o.members) })
-		x.byName[name] = o
+func newServiceIndex(v *view, pages [][]pageOffers) *serviceIndex {
+	x := &serviceIndex{view: v, pages: pages, byName: make(map[string]*offers)}
+	for _, page := range pages {
+		for i := range page {
+			o := x.byName[page[i].name]
+			if o == nil {
+				o = new(offers)
+				o.usable = sync.OnceValue(o.sortUsable)
+				o.owners = sync.OnceValue(func() *ownerIndex { return indexByName(v, o.members()) })
+				x.byName[page[i].name] = o
+			}
+			o.parts = append(o.parts, &page[i])
+		}
 	}
-	o.members = append(o.members, m)
+	return x
 }
 
 func (x *serviceIndex) endpoints(name string) []Endpoint {
@@ -72,17 +95,27 @@ func (x *serviceIndex) owners(name, key string, count int) []Member {
 	return nil
 }
 
-// usableOf returns the endpoints of a service among some members that offer it.
-func usableOf(name string, members []*Member) (usable []Endpoint) {
-	for _, m := range members {
-		for s := range m.Services() {
-			if s.Name == name && m.Usable(s) {
-				usable = append(usable, Endpoint{*m, s.Addr})
-			}
-		}
+func (o *offers) members() (all []*Member) {
+	for _, part := range o.parts {
+		all = append(all, part.members...)
 	}
-	slices.SortStableFunc(usable, func(a, b Endpoint) int { return a.Addr.Compare(b.Addr) })
-	return usable
+	return all
+}
+
+// sortUsable returns the endpoints by address, and equal ones by that of their members.
+func (o *offers) sortUsable() []Endpoint {
+	parts := make([][]Endpoint, len(o.parts))
+	for i, part := range o.parts {
+		parts[i] = part.usable
+	}
+	all := slices.Concat(parts...)
+	slices.SortFunc(all, func(a, b Endpoint) int {
+		if order := a.Addr.Compare(b.Addr); order != 0 {
+			return order
+		}
+		return a.member.ID.Addr().Compare(b.member.ID.Addr())
+	})
+	return all
 }
 
 // indexByName returns the index of some members of a view, in which a unique name takes the place of the address.

@@ -260,7 +260,7 @@ func viewOfPods(members ...Member) *view {
 
 // namesOfOwners returns the first two owners of many keys.
 func namesOfOwners(members ...Member) (all []string) {
-	x := newServiceIndex(viewOfPods(members...))
+	x := new(serviceCache).of(viewOfPods(members...))
 	for key := range 2000 {
 		for _, m := range x.owners("web", fmt.Sprint(key), 2) {
 			all = append(all, m.Name())
@@ -295,9 +295,39 @@ func TestKeysOfAServiceFollowTheNamesOfItsMembers(t *testing.T) {
 func TestNamesakesAndNamelessMembersShareTheKeysOfAService(t *testing.T) {
 	for _, name := range []string{"", "same"} {
 		v := viewOfPods(pod(t, name, 0, 1), pod(t, name, 1, 2), pod(t, name, 2, 3))
-		x := newServiceIndex(v)
+		x := new(serviceCache).of(v)
 		for key := range 100 {
 			equal(t, "owners", x.owners("web", fmt.Sprint(key), 2), v.owners(fmt.Sprint(key), 2))
+		}
+	}
+}
+
+func TestEndpointsFromReusedPagesAreThoseOfTheView(t *testing.T) {
+	var cache serviceCache
+	v := viewOfPods()
+	for range 1000 {
+		m := pod(t, "pod", rand.IntN(150), 1, [][]string{
+			nil, {"selkie.drained", ""}, {"selkie.service.web", "0.0.0.0:1 fails"}, {"selkie.service.web", "10.0.0.9:1"}, {"selkie.service.db", "0.0.0.0:1"},
+		}[rand.IntN(5)]...)
+		m.State = []State{Alive, Alive, Suspect, Down}[rand.IntN(4)]
+		d := v.edit()
+		if d.set(m); rand.IntN(4) == 0 {
+			d.remove(m.ID.Addr())
+		}
+		v = d.done()
+		var want []Endpoint
+		for m := range v.all() {
+			for s := range m.Services() {
+				if s.Name == "web" && m.Usable(s) {
+					want = append(want, Endpoint{s.Addr, &m})
+				}
+			}
+		}
+		slices.SortStableFunc(want, func(a, b Endpoint) int { return a.Addr.Compare(b.Addr) })
+		clear(cache.of(v).endpoints("web")) // the slice is the caller's
+		got := cache.of(v).endpoints("web")
+		if !slices.EqualFunc(got, want, func(a, b Endpoint) bool { return a.Addr == b.Addr && a.Member() == b.Member() }) {
+			t.Fatalf("got %v, want %v", got, want)
 		}
 	}
 }
@@ -351,8 +381,17 @@ func BenchmarkEndpoints(b *testing.B) {
 		}
 	})
 	b.Run("after a change", func(b *testing.B) {
+		var cache serviceCache
+		d := v.edit()
+		d.set(pod(b, "pod-500", 500, 1, "zone", "b"))
+		views := []*view{v, d.done()}
+		for i := 0; b.Loop(); i++ {
+			cache.of(views[i%2]).endpoints("web")
+		}
+	})
+	b.Run("first", func(b *testing.B) {
 		for b.Loop() {
-			newServiceIndex(v).endpoints("web")
+			new(serviceCache).of(v).endpoints("web")
 		}
 	})
 }

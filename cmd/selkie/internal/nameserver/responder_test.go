@@ -50,7 +50,7 @@ func (c crowd) Endpoints(name string) (all []selkie.Endpoint) {
 	for _, m := range c {
 		for s := range m.Services() {
 			if s.Name == name {
-				all = append(all, selkie.Endpoint{Member: m, Addr: s.Addr})
+				all = append(all, selkie.Endpoint{Addr: s.Addr})
 			}
 		}
 	}
