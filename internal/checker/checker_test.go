@@ -87,7 +87,7 @@ func TestNodesKeepTheirPromises(t *testing.T) {
 
 func run(t *testing.T, seed uint64, skipped *regexp.Regexp) {
 	plan := rand.New(rand.NewPCG(seed, 0))
-	c := newCluster(t, plan)
+	c := newCluster(t, seed, plan)
 	defer c.close()
 	defer c.report(t, seed, *oneSeed != 0)
 	c.settle()
@@ -132,7 +132,7 @@ func sleep(d time.Duration) { time.Sleep(d) }
 func TestMemberThatRestartsWithASlowClockIsNotReadyWithoutTheMaps(t *testing.T) {
 	for seed := range uint64(4) {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t, rand.New(rand.NewPCG(seed, 0)))
+			c := newCluster(t, seed, rand.New(rand.NewPCG(seed, 0)))
 			defer c.close()
 			defer c.report(t, seed, false)
 			c.settle()

@@ -19,11 +19,12 @@ const day = 24 * time.Hour
 // A cluster is the state of a run. One goroutine takes its steps.
 type cluster struct {
 	*history
-	t       *testing.T
-	rand    *rand.Rand
-	network *network
-	period  time.Duration
-	keys    []selkie.Key
+	t         *testing.T
+	rand      *rand.Rand
+	network   *network
+	transport *transport
+	period    time.Duration
+	keys      []selkie.Key
 	// hosts[0] never loses its copy of the maps, so what has settled once must stay.
 	hosts []*host
 
@@ -38,14 +39,15 @@ type cluster struct {
 	wasCut bool        // a running member may have been unreachable
 }
 
-func newCluster(t *testing.T, r *rand.Rand) *cluster {
+func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
 	h := &history{began: time.Now()}
 	latency := pick(r, time.Millisecond, time.Millisecond, 20*time.Millisecond)
 	c := &cluster{
-		history: h, t: t, rand: rand.New(rand.NewPCG(r.Uint64(), 0)), period: time.Second,
+		history: h, t: t, rand: rand.New(rand.NewPCG(r.Uint64(), 0)), period: time.Second, transport: transportOf(seed),
 		network: newNetwork(latency, rand.New(rand.NewPCG(r.Uint64(), 0))),
 		maps:    newMapModel(), broadcasts: newBroadcastModel(), requests: &requestModel{},
 	}
+	c.network.delaysStreams = !c.transport.hasUDP()
 	size := pick(r, 2, 3, 3, 3, 4, 5, 7)
 	if r.IntN(32) == 0 {
 		c.period, size = 10*time.Minute, min(size, 3)
@@ -53,7 +55,7 @@ func newCluster(t *testing.T, r *rand.Rand) *cluster {
 	if r.IntN(2) == 0 {
 		c.keys = []selkie.Key{selkie.NewKey()}
 	}
-	hasDisks, isMixed := r.IntN(4) > 0, r.IntN(6) == 0
+	hasDisks, isMixed := r.IntN(4) > 0, r.IntN(6) == 0 && c.transport.hasUDP()
 	var noStreams []string
 	for i := range size {
 		at := netip.AddrPortFrom(netip.AddrFrom4([4]byte{192, 0, 2, byte(1 + i)}), 7946)
@@ -66,8 +68,8 @@ func newCluster(t *testing.T, r *rand.Rand) *cluster {
 		}
 		c.hosts = append(c.hosts, m)
 	}
-	c.note("", "%d members, period %v, latency %v, %d keys, disks %v, without streams %v",
-		size, c.period, latency, len(c.keys), hasDisks, noStreams)
+	c.note("", "%d members over %s, period %v, latency %v, %d keys, disks %v, without streams %v",
+		size, c.transport.name, c.period, latency, len(c.keys), hasDisks, noStreams)
 	return c
 }
 

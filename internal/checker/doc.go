@@ -5,6 +5,7 @@
 // broadcasts and requests allow. The models know only the public API.
 //
 //	go test ./internal/checker -first 1000 -seeds 500
+//	go test ./internal/checker -transport tls -seeds 500
 //	go test ./internal/checker -seed 1234 -v -count 20
 //
 // A seed fixes the steps, but neither the scheduler nor the random choices of the nodes, so a failure may

@@ -68,7 +68,7 @@ func (c *cluster) separate(a, b *host, p protocols) {
 
 func (c *cluster) blockProtocol() {
 	h, p := pick(c.rand, c.hosts...), pick(c.rand, udp, tcp)
-	c.disturb(p == tcp || c.hasStreams(), "%s blocks %s", h.name, map[protocols]string{udp: "UDP", tcp: "TCP"}[p])
+	c.disturb(p == tcp && c.transport.hasUDP() || p == udp && c.hasStreams(), "%s blocks %s", h.name, map[protocols]string{udp: "UDP", tcp: "TCP"}[p])
 	for _, other := range c.hosts {
 		c.separate(h, other, p)
 	}
@@ -154,6 +154,9 @@ func (c *cluster) wrongClock() {
 }
 
 func (c *cluster) rotateKeys() {
+	if c.transport.ca != nil {
+		c.renewCertificates()
+	}
 	if len(c.keys) == 0 {
 		return
 	}

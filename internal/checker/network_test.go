@@ -24,9 +24,11 @@ type path struct{ from, to netip.AddrPort }
 
 // A network is one of package mem whose cuts and latency also affect open streams.
 type network struct {
-	mem *mem.Network
+	mem           *mem.Network
+	delaysStreams bool // loss does that too
 
 	mu      sync.Mutex
+	rand    *rand.Rand
 	loss    float64
 	rate    int // of the streams of each socket together, in bytes a second; 0 is no limit
 	cuts    map[path]protocols
@@ -39,7 +41,7 @@ type network struct {
 
 func newNetwork(latency time.Duration, r *rand.Rand) *network {
 	n := &network{
-		mem: mem.NewNetwork(), cuts: map[path]protocols{}, dark: map[netip.AddrPort]bool{},
+		mem: mem.NewNetwork(), rand: r, cuts: map[path]protocols{}, dark: map[netip.AddrPort]bool{},
 		sockets: map[netip.AddrPort]*socket{}, changed: make(chan struct{}),
 	}
 	n.streams, n.reset = context.WithCancel(context.Background())
@@ -139,7 +141,7 @@ func (s *socket) forward(ctx context.Context, end func(), p path, from, to net.C
 			if err != nil {
 				return
 			}
-			window <- segment{bytes.Clone(buffer[:size]), time.Now().Add(s.network.mem.Latency)}
+			window <- segment{bytes.Clone(buffer[:size]), time.Now().Add(s.network.delay())}
 		}
 	}()
 	for next := range window {
@@ -150,6 +152,17 @@ func (s *socket) forward(ctx context.Context, end func(), p path, from, to net.C
 	}
 	s.network.await(ctx, p)
 	end()
+}
+
+// delay returns how long a segment travels. TCP repeats a lost one ever later.
+func (n *network) delay() time.Duration {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	d := n.mem.Latency
+	for wait := 200 * time.Millisecond; n.delaysStreams && wait < time.Minute && n.rand.Float64() < n.loss; wait *= 2 {
+		d += wait
+	}
+	return d
 }
 
 // upload returns after how long some more bytes have left the socket.

@@ -58,8 +58,10 @@ func (p *process) sees(q *process) bool {
 }
 
 func (c *cluster) config(h *host, s *socket) selkie.Config {
+	transport, err := c.transport.over(s)
+	c.must(err)
 	cfg := selkie.Config{
-		Name: h.name, Keys: c.keys, DataDir: h.dir, Transport: s,
+		Name: h.name, Keys: c.keys, DataDir: h.dir, Transport: transport,
 		Merge: map[string]selkie.MergeFunc{mergedMap: func(_ string, a, b []byte) []byte { return union(a, b) }},
 	}
 	if !h.hasStreams {
