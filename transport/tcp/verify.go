@@ -31,6 +31,8 @@ func ownCertificate(cfg *tls.Config) (own *tls.Certificate, err error) {
 		return nil, errors.New("it does not verify callers: set ClientAuth to RequireAndVerifyClientCert")
 	case cfg.ClientCAs == nil && !hasCallback:
 		return nil, errors.New("it admits callers of every public CA: set ClientCAs")
+	case cfg.RootCAs == nil && !hasCallback:
+		return nil, errors.New("it trusts members of every public CA: set RootCAs")
 	case cfg.InsecureSkipVerify && !hasCallback:
 		return nil, errors.New("it does not verify the members that we dial: InsecureSkipVerify needs VerifyConnection")
 	case cfg.GetConfigForClient != nil:
@@ -64,6 +66,9 @@ func newSettings(cfg *tls.Config, own *tls.Certificate) (*settings, error) {
 	s.expiry = s.chain[0].NotAfter
 	if chains, err := s.chains(s.chain, cfg.ClientCAs, x509.ExtKeyUsageAny, ""); err == nil {
 		s.expiry = expiryOf(slices.MaxFunc(chains, func(a, b []*x509.Certificate) int { return expiryOf(a).Compare(expiryOf(b)) }))
+	}
+	if e, _ := errors.AsType[x509.CertificateInvalidError](s.unusable); e.Reason == x509.Expired && e.Cert != nil {
+		s.expiry = expiryOf([]*x509.Certificate{s.chain[0], e.Cert})
 	}
 	if s.review = s.expiry; s.unusable != nil || s.now().After(s.expiry) {
 		s.review = s.now().Add(watchEvery / 2) // it may become valid
