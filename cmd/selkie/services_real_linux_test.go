@@ -254,21 +254,24 @@ func TestDigGetsEachKindOfAnswer(t *testing.T) {
 }
 
 // A farm is a node that knows many members, which all offer web.
-type farm []selkie.Endpoint
+type farm struct {
+	member    selkie.Member
+	endpoints []selkie.Endpoint
+}
 
-func (f farm) Endpoints(string) []selkie.Endpoint { return f }
+func (f farm) Endpoints(string) []selkie.Endpoint { return f.endpoints }
 func (f farm) Ready() error                       { return nil }
 
-func (f farm) Members() iter.Seq[selkie.Member] { return slices.Values([]selkie.Member{f[0].Member}) }
+func (f farm) Members() iter.Seq[selkie.Member] { return slices.Values([]selkie.Member{f.member}) }
 
 func (f farm) Watch(context.Context) iter.Seq[selkie.Event] { return slices.Values([]selkie.Event{}) }
 
 func TestDigGetsFiveHundredEndpointsOverTCP(t *testing.T) {
 	t.Parallel()
-	s, f := &site{t: t, balancer: newMachines(t, "balancer 10.0.0.5")[0]}, make(farm, 500)
-	check(t, f[0].Member.UnmarshalJSON([]byte(`{"addr":"10.1.0.0:7946","state":"alive","tags":{"selkie.service.web":"0.0.0.0:80"}}`)))
-	for i, ip := 0, netip.MustParseAddr("10.1.0.0"); i < len(f); i, ip = i+1, ip.Next() {
-		f[i].Addr = netip.AddrPortFrom(ip, 80)
+	s, f := &site{t: t, balancer: newMachines(t, "balancer 10.0.0.5")[0]}, farm{endpoints: make([]selkie.Endpoint, 500)}
+	check(t, f.member.UnmarshalJSON([]byte(`{"addr":"10.1.0.0:7946","state":"alive","tags":{"selkie.service.web":"0.0.0.0:80"}}`)))
+	for i, ip := 0, netip.MustParseAddr("10.1.0.0"); i < len(f.endpoints); i, ip = i+1, ip.Next() {
+		f.endpoints[i].Addr = netip.AddrPortFrom(ip, 80)
 	}
 	var server *nameserver.Server
 	var err error
