@@ -147,7 +147,7 @@ func newClustersOf(b *testing.B, size int, o options, libraries ...string) *clus
 
 func (c *clusters) started(tb testing.TB, i int) {
 	for _, name := range c.libraries {
-		l := &life{view: map[netip.Addr]bool{}, downs: map[netip.Addr]time.Time{}, gones: map[netip.Addr]time.Time{}, ended: make(chan struct{})}
+		l := newLife()
 		if err := l.start(c.network.Ports[i], program{Library: name, Host: netns.Host(i), Seed: netns.Host(0), Options: c.options}); err != nil {
 			tb.Fatal(err)
 		}
@@ -245,11 +245,19 @@ func await(tb testing.TB, what string, holds func() bool) {
 type life struct {
 	process netns.Process
 	ended   chan struct{}
+	memory  chan int
 
 	mu    sync.Mutex
 	view  map[netip.Addr]bool
 	downs map[netip.Addr]time.Time // time of the latest report about each member
 	gones map[netip.Addr]time.Time // the same for the proof that its process is gone
+}
+
+func newLife() *life {
+	return &life{
+		view: map[netip.Addr]bool{}, downs: map[netip.Addr]time.Time{}, gones: map[netip.Addr]time.Time{},
+		ended: make(chan struct{}), memory: make(chan int, 1),
+	}
 }
 
 func (l *life) start(in *netns.Namespace, p program) (err error) {
@@ -265,6 +273,10 @@ func (l *life) listen(out io.Reader) {
 		var n notice
 		if lines.Decode(&n) != nil {
 			return
+		}
+		if n.Memory > 0 {
+			l.memory <- n.Memory
+			continue
 		}
 		l.mu.Lock()
 		if n.Gone {

@@ -50,6 +50,8 @@ type program struct {
 type options struct {
 	Grace     time.Duration
 	NoStreams bool
+
+	Cert, Key, CA string // the files of overTLS
 }
 
 // A notice is the line that a program prints when a member is up, down, or proven gone.
@@ -58,6 +60,8 @@ type notice struct {
 	Addr netip.Addr
 	Up   bool
 	Gone bool
+
+	Memory int // if it is not 0, the notice is the answer to reportMemory
 }
 
 func be(text string) error {
@@ -90,9 +94,16 @@ const (
 	memberlistPort = 7947
 )
 
-// beSelkie leaves when its input ends. Each byte before that resets its connections.
-func beSelkie(p program, say func(notice)) error {
-	transport, err := selkie.WireCompact.Listen(netip.AddrPortFrom(p.Host, selkiePort).String())
+// beSelkie leaves when its input ends. Each byte before that but reportMemory resets its connections.
+func beSelkie(p program, say func(notice)) (err error) {
+	var transport selkie.Transport
+	var keys []selkie.Key
+	if p.Library == overTLS {
+		transport, err = listenTLS(p)
+	} else {
+		keys = []selkie.Key{{1}}
+		transport, err = selkie.WireCompact.Listen(netip.AddrPortFrom(p.Host, selkiePort).String())
+	}
 	if err != nil {
 		return err
 	}
@@ -101,8 +112,8 @@ func beSelkie(p program, say func(notice)) error {
 	}
 	node, err := selkie.Start(context.Background(), selkie.Config{
 		Transport: transport,
-		Seeds:     []string{netip.AddrPortFrom(p.Seed, selkiePort).String()},
-		Keys:      []selkie.Key{{1}},
+		Seeds:     []string{netip.AddrPortFrom(p.Seed, transport.LocalAddr().Port()).String()},
+		Keys:      keys,
 		Protocol:  swim.Config{RestartGrace: p.Options.Grace},
 	})
 	if err != nil {
@@ -124,9 +135,14 @@ func beSelkie(p program, say func(notice)) error {
 			}
 		}
 	}()
-	for b := make([]byte, 1); ; resetConnections() {
-		if _, err := os.Stdin.Read(b); err != nil {
+	for b := make([]byte, 1); ; {
+		switch _, err := os.Stdin.Read(b); {
+		case err != nil:
 			return node.Leave(context.Background())
+		case b[0] == reportMemory:
+			say(notice{Memory: memoryAfterPings(node)})
+		default:
+			resetConnections()
 		}
 	}
 }
