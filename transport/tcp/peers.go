@@ -52,7 +52,7 @@ func (s *peers) send(datagram []byte, to netip.AddrPort) error {
 	case s.isClosed:
 		return net.ErrClosed
 	case s.dialling[to] != nil:
-	case len(s.dialling) == s.most:
+	case len(s.dialling) >= 2*s.most, len(s.dialling) >= s.most && !s.node.Load().IsMember(to): // others may name any address
 		return errTooManyDials
 	default:
 		s.dialling[to] = &queue{dropped: s.dropped}

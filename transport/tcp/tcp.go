@@ -33,7 +33,7 @@ type Config struct {
 	// TLS returns our certificate and the rules for those of others, as the result of [Files] does. It is nil for
 	// plain TCP.
 	//
-	// It is called for each connection, and every 1.5 s. When it returns another pointer, open connections are
+	// It is called concurrently: for each connection, and every 1.5 s. When it returns another pointer, open connections are
 	// verified again, and those with an older certificate of ours are replaced. Both directions have to be
 	// verified, by package tls or by a callback. Without ServerName, the standard verification looks for the IP
 	// address that was dialled. Callbacks that verify also get our own certificate. Versions, protocols and

@@ -302,12 +302,15 @@ func TestDatagramsToNowhereAreCountedAndLeaveNothing(t *testing.T) {
 		network.CutStream = func(_, to netip.AddrPort) bool { return to.Addr().As4()[3]%2 == 0 }
 		a, taken := inMemory(t, network, 1, Config{MaxConns: 10}), 0
 		for n := range 100 {
-			if synctest.Wait(); a.WriteTo([]byte{1}, addr(2+n)) == nil {
+			if synctest.Wait(); a.WriteTo([]byte{1}, addr(4+n)) == nil {
 				taken++
 			}
 		}
+		if err := a.WriteTo([]byte{1}, addr(2)); err != nil {
+			t.Errorf("a member is kept out: %v", err)
+		}
 		time.Sleep(2 * dialTime)
-		if s := a.Status(); taken != 19 || s.Dropped != 19 || len(a.peers.dialling) > 0 {
+		if s := a.Status(); taken != 19 || s.Dropped != 20 || len(a.peers.dialling) > 0 {
 			t.Errorf("%d were taken: %+v", taken, s)
 		}
 	})
