@@ -38,6 +38,7 @@ type Stats struct {
 	Backlog          int               `json:"backlog"`
 	Broadcasts       int               `json:"broadcasts"`
 	Relays           int               `json:"relays"`
+	Connections      int               `json:"connections"`
 	Drops            map[string]uint64 `json:"drops"`
 	Refused          map[string]uint64 `json:"refused"`
 	MessagesSent     map[string]uint64 `json:"messages_sent"`

@@ -17,11 +17,16 @@ type Self struct {
 	Wire      string         `json:"wire"`      // as [selkie.Wire] prints it
 	Cluster   string         `json:"cluster"`   // the name of the cluster
 	Profile   string         `json:"profile"`   // the timing profile of an agent; empty for other programs
-	Encrypted bool           `json:"encrypted"` // whether its packets are
+	Encrypted bool           `json:"encrypted"` // whether its packets are, by a key or by TLS
 	Version   string         `json:"version"`   // of selkie
 	Uptime    time.Duration  `json:"-"`         // since it began to serve the API
 	Members   map[string]int `json:"members"`   // the number of members in each state
 	Problems  []Problem      `json:"problems"`
+	// Transport is "udp" or "tcp". It is empty for an older agent, and for another program unless that has
+	// connections or a certificate of package tcp.
+	Transport string `json:"transport,omitempty"`
+	// CertificateExpiry is when its certificate or a CA above it expires. It is zero without TLS.
+	CertificateExpiry time.Time `json:"certificate_expiry,omitzero"`
 }
 
 // selfFields are the fields of a Self without its methods.

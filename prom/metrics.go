@@ -47,6 +47,8 @@ var (
 	metricLogLost        = desc("log_lines_lost_total", "Log lines that were dropped because their reader was too slow.")
 	metricKeys           = desc("keys", "Keys that this member accepts.")
 	metricKeyMissing     = desc("primary_key_missing_members", "Active members that do not accept the primary key of this member, or have not announced it.")
+	metricExpiry         = desc("certificate_expiry_seconds", "Unix time at which the certificate of this member, or a CA above it, expires. Absent without TLS.")
+	metricConnections    = desc("connections", "Connections that carry packets. 0 unless the transport is TCP.")
 	metricDrained        = desc("drained", "1 if this member is drained.")
 	metricServiceUsable  = desc("service_usable", "1 if a service of this member can take work; 0 if it fails or the member is drained.", "service")
 	metricBadServices    = desc("bad_services_total", "Malformed tags of services that came from other members, and were skipped.")

@@ -53,6 +53,10 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	c.collectKeys(gauge)
 	collectServices(c.node.Self(), gauge)
 	c.collectProblems(gauge)
+	gauge(metricConnections, s.Connections)
+	if !s.CertificateExpiry.IsZero() { // an int of 32 bits ends in 2038
+		to <- prometheus.MustNewConstMetric(metricExpiry, prometheus.GaugeValue, float64(s.CertificateExpiry.Unix()))
+	}
 	gauge(metricBuild, 1, selkie.Version(), runtime.Version())
 }
 

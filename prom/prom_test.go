@@ -84,7 +84,7 @@ func TestClosedNodeHasMetrics(t *testing.T) {
 
 func TestAlertsAndDashboardWorkWithoutAnAgent(t *testing.T) {
 	r := prometheus.NewRegistry()
-	r.MustRegister(NewCollector(start(t, mem.NewNetwork(), "10.0.0.1:1")))
+	r.MustRegister(NewCollector(startTLS(t, mem.NewNetwork(), "10.0.0.1:1")))
 	metrics := scrape(t, r)
 	for _, file := range []string{"prometheus/alerts.yml", "grafana.json"} {
 		text, err := os.ReadFile("../deploy/" + file)

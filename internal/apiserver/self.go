@@ -1,6 +1,7 @@
 package apiserver
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"slices"
@@ -13,17 +14,29 @@ import (
 )
 
 func (s *Server) getSelf(w http.ResponseWriter, _ *http.Request) {
+	stats := s.node.Stats()
 	Answer(w, client.Self{
 		Member:    s.node.Self(),
 		Wire:      s.node.Wire().String(),
 		Cluster:   s.node.Cluster(),
 		Profile:   s.cfg.Profile,
-		Encrypted: s.keys() != nil,
+		Encrypted: s.keys() != nil || !stats.CertificateExpiry.IsZero(),
 		Version:   selkie.Version(),
 		Uptime:    time.Since(s.started),
 		Members:   describe.States(s.node.Members()),
 		Problems:  s.problems(),
+
+		Transport:         cmp.Or(s.cfg.Transport, transportOf(stats)),
+		CertificateExpiry: stats.CertificateExpiry.UTC(),
 	})
+}
+
+// transportOf returns the transport of a node, if its counters show it.
+func transportOf(s selkie.Stats) string {
+	if s.Connections > 0 || !s.CertificateExpiry.IsZero() {
+		return "tcp"
+	}
+	return ""
 }
 
 func (s *Server) getMembers(w http.ResponseWriter, _ *http.Request) {
@@ -52,7 +65,7 @@ func (s *Server) problems() []client.Problem {
 	return all
 }
 
-// keys returns the status of all keys, or nothing if the node does not encrypt.
+// keys returns the status of all keys, or nothing if the node has none.
 func (s *Server) keys() []selkie.KeyStatus {
 	keys := s.node.Keys()
 	if !slices.ContainsFunc(keys, func(k selkie.KeyStatus) bool { return k.Held }) {

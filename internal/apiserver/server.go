@@ -26,12 +26,13 @@ type Config struct {
 	ReadOnly    bool     // refuse requests that change something
 	MaxRequests int      // at a time, without probes and the files of the page; half of them may be streams
 
-	Events   *EventLog               // follows the node; without one the server makes its own
-	Profile  string                  // the name of the timing profile
-	Problems func() []client.Problem // those of the program around the node
-	Drainer  Drainer                 // without one, drains go straight to the node
-	Services func() []selkie.Service // those that the program means to offer, even if the node does not
-	Routes   Routes                  // more routes, which need the token; they replace ours
+	Events    *EventLog               // follows the node; without one the server makes its own
+	Profile   string                  // the name of the timing profile
+	Transport string                  // "udp" or "tcp"; without it the server names what the node shows of it
+	Problems  func() []client.Problem // those of the program around the node
+	Drainer   Drainer                 // without one, drains go straight to the node
+	Services  func() []selkie.Service // those that the program means to offer, even if the node does not
+	Routes    Routes                  // more routes, which need the token; they replace ours
 }
 
 const defaultMaxRequests = 128

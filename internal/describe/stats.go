@@ -22,7 +22,7 @@ func Stats(s selkie.Stats) client.Stats {
 		Refutations: p.Refutations, Renewals: p.Renewals, Conflicts: p.Conflicts,
 		UnconfirmedDowns: p.UnconfirmedVerdicts,
 		Pauses:           p.Pauses, Deaf: p.Deaf, Health: p.Health,
-		Backlog: p.Backlog, Broadcasts: p.Broadcasts, Relays: p.Relays,
+		Backlog: p.Backlog, Broadcasts: p.Broadcasts, Relays: p.Relays, Connections: s.Connections,
 		Drops:            make(map[string]uint64),
 		MessagesSent:     make(map[string]uint64),
 		MessagesReceived: make(map[string]uint64),
