@@ -27,7 +27,8 @@ func (a *app) doctorCommand() *cobra.Command {
 
 All active members try each other by UDP, and up to 6 others by TCP and with a
 full-size datagram. Their problems, clocks, keys and versions are compared, and the
-agent writes a test file to its --data-dir.
+agent writes a test file to its --data-dir. With --transport tcp all of that uses
+TCP, and with TLS each certificate that is refused or about to expire is named.
 
 The exit code is 5 if a check fails. Warnings leave it at 0.`,
 		Args: cobra.NoArgs,

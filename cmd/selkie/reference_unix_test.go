@@ -18,6 +18,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/certtest"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
@@ -149,7 +150,10 @@ func referenceOfEvents(t *testing.T) string {
 // scrapeAgent returns the metrics of a new agent.
 func scrapeAgent(t *testing.T) string {
 	dir := t.TempDir()
-	startExampleAgent(t, dir, "a", selkie.NewKey(), "--service=web=8080", "--dns=127.0.0.1:0")
+	authority := certtest.NewCA("ca")
+	cert, key, ca := authority.Issue(certtest.Member()).Write(dir, authority)
+	startExampleAgent(t, dir, "a", selkie.NewKey(), "--service=web=8080", "--dns=127.0.0.1:0",
+		"--tls-cert="+cert, "--tls-key="+key, "--tls-ca="+ca, "--tls-peer="+certtest.Peer)
 	transport := &http.Transport{DialContext: newRemote("unix://" + filepath.Join(dir, "a")).connect}
 	resp, err := (&http.Client{Transport: transport}).Get("http://agent/metrics")
 	if err != nil {

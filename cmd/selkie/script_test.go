@@ -18,6 +18,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/agent"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
+	"github.com/selkie-go/selkie/internal/certtest"
 	host "github.com/selkie-go/selkie/internal/machine"
 )
 
@@ -45,6 +46,7 @@ func withClock(ahead time.Duration) func() {
 //	await FILE TEXT         wait until there is a file, and has a text in it
 //	until PATTERN selkie .. run the command until its output matches
 //	keyid VARIABLE FILE     set a variable to the name of the key in a file
+//	certificates DIR        write tls.crt, tls.key and ca.crt of a new CA
 func TestScripts(t *testing.T) { runScripts(t, "testdata/script") }
 
 // TestRealScripts runs testdata/real: scripts with several agents. On a busy machine
@@ -72,6 +74,8 @@ func runScripts(t *testing.T, dir string) {
 			"await": awaitText,
 			"until": until,
 			"keyid": keyID,
+
+			"certificates": certificates,
 		},
 	})
 }
@@ -191,4 +195,13 @@ func keyID(ts *testscript.TestScript, neg bool, args []string) {
 	keys, err := agent.ReadKeys(ts.MkAbs(args[1]), false, time.Now())
 	ts.Check(err)
 	ts.Setenv(args[0], keys[0].ID().String())
+}
+
+func certificates(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 1 {
+		ts.Fatalf("usage: certificates DIR")
+	}
+	ts.Check(os.MkdirAll(ts.MkAbs(args[0]), 0o700))
+	ca := certtest.NewCA("ca")
+	ca.Issue(certtest.Member()).Write(ts.MkAbs(args[0]), ca)
 }

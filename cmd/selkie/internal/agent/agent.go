@@ -123,7 +123,7 @@ const lastLines = time.Second / 2
 
 // open opens the sockets of the node and the admin endpoint.
 func (g *agent) open(ctx context.Context, cfg *selkie.Config) (net.Listener, error) {
-	transport, err := cfg.Wire.Listen(cfg.Bind)
+	transport, err := g.started.listen()
 	if err != nil {
 		return nil, err
 	}

@@ -20,12 +20,15 @@ const DefaultPort = input.DefaultPort
 func (g *agent) config() selkie.Config {
 	cfg := g.started.node
 	cfg.Log, g.events = g.log, apiserver.NewEventLog()
-	if g.started.keys == nil {
+	if t := g.set.transport; t.isTLS() {
+		g.log.Info("connections are encrypted with TLS", "certificate", t.cert, "peer", t.peer)
+	} else if g.started.keys == nil {
 		g.log.Warn("packets are not encrypted: anybody who can send one to this address can take part in the cluster", "bind", g.started.bind)
-		return cfg
 	}
-	g.keys = &keyring{log: g.log, file: g.started.keys, now: time.Now}
-	g.log.Info("packets are encrypted", "key", cfg.Keys[0].ID().String(), "accepted", len(cfg.Keys))
+	if g.started.keys != nil {
+		g.keys = &keyring{log: g.log, file: g.started.keys, now: time.Now}
+		g.log.Info("packets are encrypted", "key", cfg.Keys[0].ID().String(), "accepted", len(cfg.Keys))
+	}
 	return cfg
 }
 

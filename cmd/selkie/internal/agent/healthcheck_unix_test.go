@@ -59,9 +59,9 @@ func TestClosedPortFailsItsCheck(t *testing.T) {
 }
 
 func TestCheckGetsNoSecretsOfTheAgent(t *testing.T) {
-	for _, name := range []string{"SELKIE_ADMIN_TOKEN", "SELKIE_ADMIN_TOKEN_FILE", "SELKIE_KEY_FILE", "SELKIE_CHECK", "OTHER"} {
+	for _, name := range []string{"SELKIE_ADMIN_TOKEN", "SELKIE_ADMIN_TOKEN_FILE", "SELKIE_KEY_FILE", "SELKIE_TLS_KEY", "SELKIE_CHECK", "OTHER"} {
 		t.Setenv(name, "x")
 	}
-	const command = `exec=echo "<$SELKIE_ADMIN_TOKEN$SELKIE_ADMIN_TOKEN_FILE$SELKIE_KEY_FILE$SELKIE_CHECK,$OTHER>"; exit 1`
+	const command = `exec=echo "<$SELKIE_ADMIN_TOKEN$SELKIE_ADMIN_TOKEN_FILE$SELKIE_KEY_FILE$SELKIE_TLS_KEY$SELKIE_CHECK,$OTHER>"; exit 1`
 	wantResult(t, t.Context(), command, "exit status 1", "<,x>")
 }

@@ -51,7 +51,7 @@ func TestMetricsKeepTheirNames(t *testing.T) {
 }
 
 func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
-	node := clitest.MemNode(t, mem.NewNetwork(), "10.0.0.1:1")
+	node := tlsNode(t)
 	w := httptest.NewRecorder()
 	metricsHandler(node, nil).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, file := range []string{"prometheus/alerts.yml", "grafana.json"} {

@@ -50,6 +50,7 @@ func (g *agent) handler(profiling bool) *apiserver.Server {
 		MaxRequests: socket.MaxConnections() / 2, // so that there is always a connection for probes
 		Events:      g.events,
 		Profile:     g.set.profile,
+		Transport:   g.set.transport.name,
 		Problems:    func() []client.Problem { return hookProblems(g.hooks) },
 		Drainer:     g.drainer,
 		Services:    g.services.configured,

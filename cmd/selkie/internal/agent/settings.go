@@ -23,6 +23,7 @@ import (
 type settings struct {
 	bind, advertise, cluster, profile string
 	wire                              cli.WireFlag
+	transport                         transportSettings
 	name                              string
 	tags                              cli.TagsFlag
 	join                              []string
@@ -82,6 +83,7 @@ func newSettings() *settings {
 	f.Var(cli.Choice(&s.profile, ProfileWords), "profile", "timing: one network, several data centres, or tests on one machine")
 	s.timing.on(f)
 	f.StringVar(&s.keyFile, "key-file", "", "file with the key that encrypts packets; see 'selkie help keygen'")
+	s.transport.on(f)
 	f.BoolVar(&s.readable, ReadableFlag, false, "accept key and token files that every user may read, such as those of Docker")
 	f.BoolVar(&s.insecure, "insecure", false, "accept packets of other machines without encryption")
 	f.StringVar(&s.dataDir, "data-dir", "", "directory for the state that survives a restart")
@@ -160,6 +162,7 @@ func loadSettings(flags, env layer) (*settings, error) {
 		}
 	}
 	s.expandPaths()
+	s.implyTransport()
 	s.doubtTexts()
 	return s, nil
 }
@@ -177,7 +180,7 @@ func (s *settings) expandPaths() {
 }
 
 // pathFlags are the flags that name a file.
-var pathFlags = []string{"admin-token-file", "config", "data-dir", "key-file"}
+var pathFlags = []string{"admin-token-file", "config", "data-dir", "key-file", "tls-ca", "tls-cert", "tls-key"}
 
 // doubtTexts warns of blanks that nobody sees. They stay, because a running cluster may depend on them.
 func (s *settings) doubtTexts() {

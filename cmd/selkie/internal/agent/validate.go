@@ -21,12 +21,14 @@ import (
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/sealed"
+	"github.com/selkie-go/selkie/transport/tcp"
 )
 
 // A plan is valid settings, with the content of their files and the addresses that they stand for.
 type plan struct {
 	set              *settings
 	node             selkie.Config // without log and transport
+	tcp              tcp.Config    // for --transport tcp
 	bind, advertised netip.AddrPort
 	dns              netip.AddrPort   // zero without --dns
 	offers           map[string]offer // by the name of the service
@@ -79,7 +81,7 @@ func (v *validator) validate(ctx context.Context) (*plan, error) {
 	if !p.node.Wire.Foreign() {
 		p.node.Cluster = s.cluster
 	}
-	steps := []func(context.Context, *plan) error{v.addresses, v.protocol, v.seeds, v.services, v.dns, v.admin, v.keys, v.savedDrain, v.rehearse}
+	steps := []func(context.Context, *plan) error{v.addresses, v.protocol, v.seeds, v.services, v.dns, v.admin, v.keys, v.certificates, v.savedDrain, v.rehearse}
 	for _, step := range steps {
 		if err := step(ctx, p); err != nil {
 			return nil, err
@@ -135,6 +137,9 @@ func (s *settings) addressError(flag string, err error) error {
 
 // checkNetwork checks the settings about the network.
 func (s *settings) checkNetwork(bind netip.AddrPort) error {
+	if err := s.checkTransport(); err != nil {
+		return err
+	}
 	foca := s.wire.Wire().Foreign()
 	switch {
 	case s.insecure && s.keyFile != "":
@@ -143,7 +148,7 @@ func (s *settings) checkNetwork(bind netip.AddrPort) error {
 		return exit.Errorf(exit.Usage, "--key-file: packets of foca cannot be encrypted")
 	case !bind.Addr().IsLoopback() && !s.insecure && foca:
 		return exit.Errorf(exit.Usage, "--bind %v is not a loopback address, and packets of foca cannot be encrypted: add --insecure if you trust every machine on that network", bind)
-	case !bind.Addr().IsLoopback() && !s.insecure && s.keyFile == "":
+	case !bind.Addr().IsLoopback() && !s.insecure && s.keyFile == "" && !s.transport.isTLS():
 		return exit.Errorf(exit.Usage, "--bind %v is not a loopback address, and packets are not encrypted without a key: make one with 'selkie keygen FILE', give it to every member, and name it with --key-file, or add --insecure if you trust every machine on that network", bind)
 	case bind.Addr().IsUnspecified() && input.Trim(s.advertise) == "":
 		return exit.Errorf(exit.Usage, "--bind %v is all addresses of this machine: name the one that others reach with --advertise", bind)
@@ -262,7 +267,10 @@ func (v *validator) rehearse(ctx context.Context, p *plan) error {
 		return err
 	}
 	cfg := p.node
-	cfg.Transport, cfg.Advertise, cfg.DataDir, cfg.Seeds, cfg.Sources = conn, "", "", nil, nil
+	if cfg.Transport, err = v.rehearseTransport(conn, p); err != nil {
+		return err
+	}
+	cfg.Advertise, cfg.DataDir, cfg.Seeds, cfg.Sources = "", "", nil, nil
 	node, err := selkie.Start(ctx, cfg)
 	if err == nil {
 		return errors.Join(v.rehearseOffers(node, p), node.Close())

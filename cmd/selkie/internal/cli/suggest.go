@@ -47,6 +47,7 @@ var synonyms = map[string]string{
 	"address": "bind", "addr": "bind", "bindaddr": "bind", "bindaddress": "bind", "listen": "bind", "listenaddress": "bind",
 	"advertiseaddr": "advertise", "advertiseaddress": "advertise", "publicaddress": "advertise",
 	"key": "key-file", "keys": "key-file", "keyring": "key-file", "encrypt": "key-file", "secret": "key-file", "secretkey": "key-file",
+	"cert": "tls-cert", "certfile": "tls-cert", "tlscertfile": "tls-cert", "tlskeyfile": "tls-key", "cafile": "tls-ca", "tlscafile": "tls-ca",
 	"token": "admin-token-file", "admintoken": "admin-token-file", "tokenfile": "admin-token-file",
 	"node": "name", "nodename": "name", "hostname": "name",
 	"clustername": "cluster", "datacenter": "cluster",

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -19,6 +20,9 @@ var advice = map[selkie.ProblemKind]Finding{
 	selkie.ProblemLost:     {Level: Warning, Remedy: "make the reader of events and messages faster, or look at the network"},
 	selkie.ProblemSetAside: {Level: Warning, Remedy: "look into the copy if you miss an entry"},
 	selkie.ProblemClock:    {Level: Warning},
+
+	selkie.ProblemCertificate: {Level: Warning},
+	selkie.ProblemConnections: {Level: Warning, Remedy: "stop callers that are no members; a cluster of this size needs the default transport, or a higher tcp.Config.MaxConns"},
 }
 
 // adviceFor returns a finding without a text.
@@ -38,17 +42,26 @@ func agent(e *Evidence) (found []Finding) {
 		found = append(found, f)
 	}
 	for _, p := range e.Self.Problems {
-		f := adviceFor(p.Kind)
-		f.Text = p.Text
+		kind, f := selkie.ProblemKind(p.Kind), adviceFor(p.Kind)
+		if kind == selkie.ProblemCertificate {
+			continue // it has a check of its own
+		}
+		f.Text, f.Remedy = p.Text, cmp.Or(e.transportRemedy(kind, p.Text), f.Remedy)
 		found = append(found, f)
 	}
-	return orFine(found, "%s is ready, and has no problem", describe.Called(describe.Ref(e.Self.Member)))
+	called := describe.Called(describe.Ref(e.Self.Member))
+	if len(e.Self.Problems) > 0 {
+		return orFine(found, "%s is ready", called)
+	}
+	return orFine(found, "%s is ready, and has no problem", called)
 }
 
 func keys(e *Evidence) (found []Finding) {
 	switch {
 	case e.IsFoca:
 		return skipped("packets of foca cannot be encrypted")
+	case e.isTLS() && e.Keys == nil:
+		return fine("none is needed: TLS encrypts all connections")
 	case !e.Self.Encrypted && e.Self.Member.Addr().Addr().IsLoopback():
 		return fine("there is none, and only this machine reaches the agent")
 	case !e.Self.Encrypted:

@@ -54,14 +54,18 @@ type Finding struct {
 	Remedy string `json:"remedy,omitempty"`
 }
 
-// Examine returns at least one finding for each check.
+// Examine returns at least one finding for each check. That of certificates is made only with TLS.
 func Examine(e *Evidence) []Finding {
 	var all []Finding
+	packets := "udp"
+	if e.isTCP() {
+		packets = "packets"
+	}
 	for _, check := range []struct {
 		name string
 		run  func(*Evidence) []Finding
 	}{
-		{"agent", agent}, {"members", members}, {"udp", datagrams}, {"tcp", streams}, {"large packets", large},
+		{"agent", agent}, {"certificate", certificates}, {"members", members}, {packets, datagrams}, {"tcp", streams}, {"large packets", large},
 		{"clocks", clocks}, {"keys", keys}, {"versions", versions}, {"disk", disk},
 	} {
 		for _, f := range check.run(e) {

@@ -25,7 +25,7 @@ type pathCheck struct {
 }
 
 func datagrams(e *Evidence) []Finding {
-	return pathCheck{
+	check := pathCheck{
 		try: func(from Answer, to string) (string, bool) {
 			rtt, ok := from.RTTs[to]
 			if rtt < 0 {
@@ -37,7 +37,13 @@ func datagrams(e *Evidence) []Finding {
 		into:        "open its port for UDP in both directions, and check its --advertise",
 		outOf:       "let UDP out of its machine",
 		between:     "open the port for UDP in the firewalls between them",
-	}.run(e)
+	}
+	if e.isTCP() {
+		check.into = "open its port for incoming TCP, and check its --advertise and its problems"
+		check.outOf = "let TCP out of its machine, and look at its problems"
+		check.between = "open the port for TCP in the firewalls between them, and look at the problems of both"
+	}
+	return check.run(e)
 }
 
 func streams(e *Evidence) []Finding {
@@ -53,7 +59,10 @@ func streams(e *Evidence) []Finding {
 }
 
 func large(e *Evidence) []Finding {
-	const remedy = "let fragments and ICMP pass, or lower --max-packet (Config.Protocol.MaxPacket) on all members"
+	remedy := "let fragments and ICMP pass, or lower --max-packet (Config.Protocol.MaxPacket) on all members"
+	if e.isTCP() {
+		remedy = "let ICMP pass, or lower the MTU of the interfaces to that of the path"
+	}
 	return pathCheck{
 		try: func(from Answer, to string) (string, bool) {
 			p, ok := from.Paths[to]

@@ -1,0 +1,126 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"os"
+	"strings"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/internal/input"
+	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/transport/tcp"
+	"github.com/spf13/pflag"
+)
+
+// TransportWords are the values of --transport.
+var TransportWords = []string{"udp", "tcp"}
+
+// transportSettings say how members reach each other.
+type transportSettings struct {
+	name                string
+	cert, key, ca, peer string
+}
+
+func (t *transportSettings) on(f *pflag.FlagSet) {
+	t.name = "udp"
+	f.Var(cli.Choice(&t.name, TransportWords), "transport", "UDP with TCP beside it, or TCP alone; the same for all members")
+	f.StringVar(&t.cert, "tls-cert", "", "PEM file with the certificate of this member and its chain; the four --tls flags come together, and imply --transport tcp")
+	f.StringVar(&t.key, "tls-key", "", "PEM file with the private key of --tls-cert")
+	f.StringVar(&t.ca, "tls-ca", "", "PEM file with the CAs of all members")
+	f.StringVar(&t.peer, "tls-peer", "", "DNS name or URI that the certificate of every member has")
+}
+
+func (t *transportSettings) isTCP() bool { return t.name == "tcp" }
+
+func (t *transportSettings) isTLS() bool { return t.cert+t.key+t.ca+t.peer != "" }
+
+// implyTransport chooses TCP for certificates, unless a transport is given.
+func (s *settings) implyTransport() {
+	if s.transport.isTLS() && s.given["transport"] == "" {
+		s.transport.name = "tcp"
+	}
+}
+
+// checkTransport checks that the settings of the transport fit each other, and the others.
+func (s *settings) checkTransport() error {
+	var given, missing []string
+	for _, name := range []string{"tls-cert", "tls-key", "tls-ca", "tls-peer"} {
+		if s.flags.Lookup(name).Value.String() == "" {
+			missing = append(missing, "--"+name)
+		} else {
+			given = append(given, s.called(name))
+		}
+	}
+	switch t := s.transport; {
+	case t.isTLS() && len(missing) > 0:
+		return exit.Errorf(exit.Usage, "%s also needs %s", given[0], strings.Join(missing, ", "))
+	case t.isTLS() && !t.isTCP():
+		return exit.Errorf(exit.Usage, "%s is udp, but %s needs tcp", s.called("transport"), given[0])
+	case t.isTLS() && s.insecure:
+		return exit.Errorf(exit.Usage, "%s and %s contradict each other: packets are encrypted, or they are not", s.called("insecure"), given[0])
+	case t.isTCP() && s.wire.Wire().Foreign():
+		return exit.Errorf(exit.Usage, "%s: foca has only UDP", append(given, s.called("transport"))[0])
+	}
+	return nil
+}
+
+// certificates reads the files of TLS. The result reads them again when they change.
+func (v *validator) certificates(_ context.Context, p *plan) (err error) {
+	s, t := v.set, v.set.transport
+	if !t.isTLS() {
+		return nil
+	}
+	if _, err := os.Stat(t.cert); err != nil {
+		return exit.Errorf(exit.Usage, "%s: %w", s.called("tls-cert"), err)
+	}
+	if _, err := safefile.ReadSecret(t.key, s.readable); err != nil {
+		return exit.Errorf(exit.Usage, "%s: %w", s.called("tls-key"), err)
+	}
+	// Each step adds a setting, so that an error has its name.
+	const anyPeer = "localhost"
+	for _, step := range []struct{ called, ca, peer string }{
+		{s.called("tls-cert") + " and " + s.called("tls-key"), t.cert, anyPeer},
+		{s.called("tls-ca"), t.ca, anyPeer},
+		{s.called("tls-peer"), t.ca, input.Trim(t.peer)},
+	} {
+		if p.tcp.TLS, err = tcp.Files(t.cert, t.key, step.ca, step.peer); err != nil {
+			return exit.Errorf(exit.Usage, "%s: %s", step.called, strings.TrimPrefix(err.Error(), "tcp: "))
+		}
+	}
+	return nil
+}
+
+// rehearseTransport returns the transport of a plan on a network in memory. A certificate that is expired, or of
+// another CA, is no error: the agent is not ready until the files are replaced, and needs no restart then.
+func (v *validator) rehearseTransport(conn *mem.Conn, p *plan) (selkie.Transport, error) {
+	if !v.set.transport.isTCP() {
+		return conn, nil
+	}
+	t, err := tcp.New(conn, p.tcp)
+	if err != nil {
+		return nil, errors.Join(err, conn.Close())
+	}
+	switch status := t.Status(); {
+	case strings.Contains(status.Unusable, "with a wrong name"):
+		return nil, errors.Join(exit.Errorf(exit.Usage, "%s: %s among its alternative names", v.set.called("tls-peer"), status.Unusable), t.Close())
+	case status.Certificate != "" && v.isAhead: // at a start the node says so
+		v.warn(status.Certificate)
+	}
+	return t, nil
+}
+
+// listen opens the port for members.
+func (p *plan) listen() (selkie.Transport, error) {
+	if !p.set.transport.isTCP() {
+		return p.node.Wire.Listen(p.node.Bind)
+	}
+	t, err := tcp.Listen(p.bind, p.tcp)
+	if err != nil {
+		return nil, errors.New(strings.TrimPrefix(err.Error(), "tcp: "))
+	}
+	return t, nil
+}

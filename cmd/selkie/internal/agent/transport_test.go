@@ -1,0 +1,106 @@
+package agent
+
+import (
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"net/netip"
+	"os"
+	"regexp"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/certtest"
+	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/transport/tcp"
+)
+
+// tlsNode returns a node with a certificate, in memory.
+func tlsNode(t *testing.T) *selkie.Node {
+	t.Helper()
+	ca := certtest.NewCA("ca")
+	cfg := ca.Issue(certtest.Member()).Config(ca)
+	conn, err := mem.NewNetwork().Listen(netip.MustParseAddrPort("10.0.0.1:1"))
+	clitest.WantError(t, "listen", err, "")
+	transport, err := tcp.New(conn, tcp.Config{TLS: func() *tls.Config { return cfg }})
+	clitest.WantError(t, "transport", err, "")
+	node, err := selkie.Start(t.Context(), selkie.Config{Transport: transport})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { node.Close() })
+	return node
+}
+
+// writeCertificates writes the files of a member into the working directory, and others into directories below it.
+func writeCertificates(t *testing.T) {
+	t.Helper()
+	ca, expired := certtest.NewCA("ca"), certtest.Member()
+	expired.NotAfter = time.Now().Add(-time.Minute)
+	ca.Issue(certtest.Member()).Write(".", ca)
+	ca.Issue(expired).Write(clitest.Mkdir(t, "expired", 0o700), ca)
+	ca.Issue(certtest.Member()).Write(clitest.Mkdir(t, "other", 0o700), certtest.NewCA("other"))
+	for name, mode := range map[string]os.FileMode{"group.key": 0o440, "all.key": 0o644} {
+		clitest.WantError(t, name, os.WriteFile(name, []byte(clitest.MustRead(t, "tls.key")), 0o600), "")
+		clitest.Chmod(t, name, mode)
+	}
+	clitest.NewKeyFile(t, "key", 0o600)
+}
+
+func TestMistakesWithTheTransportNameTheirSetting(t *testing.T) {
+	t.Chdir(t.TempDir())
+	writeCertificates(t)
+	const all = "--tls-cert tls.crt --tls-key tls.key --tls-ca ca.crt --tls-peer " + certtest.Peer + " "
+	for line, want := range map[string]string{
+		all:                             `^$`,
+		all + "--transport TCP":         `^$`,
+		all + "--bind 10.0.0.1":         `^$`,
+		all + "--key-file key":          `^$`,
+		all + "--tls-key group.key":     `^$`, // as from Kubernetes and systemd
+		"--transport tcp":               `^$`,
+		all + "--tls-key all.key":       `^error: --tls-key: all.key: every user may read it`,
+		all + "--transport udp":         `^error: --transport is udp, but --tls-cert needs tcp`,
+		all + "--insecure":              `^error: --insecure and --tls-cert contradict`,
+		all + "--wire foca":             `^error: --tls-cert: foca has only UDP`,
+		"--transport tcp --wire foca":   `^error: --transport: foca has only UDP`,
+		"--tls-ca ca.crt --tls-key k":   `^error: --tls-key also needs --tls-cert, --tls-peer`,
+		all + "--tls-cert none":         `^error: --tls-cert: .*none`,
+		all + "--tls-key none":          `^error: --tls-key: .*none`,
+		all + "--tls-ca none":           `^error: --tls-ca: .*none`,
+		all + "--tls-ca key":            `^error: --tls-ca: key has no certificate`,
+		all + "--tls-key other/tls.key": `^error: --tls-cert and --tls-key: the key in other/tls.key does not match`,
+		all + "--tls-peer 10.0.0.1":     `^error: --tls-peer: .*neither a DNS name nor a URI`,
+		all + "--tls-peer typo.example": `^error: --tls-peer: .*lacks "typo.example"`,
+		all + "--tls-ca other/ca.crt":   `^time=.*WARN.*unknown CA.*\n$`,
+
+		all + "--tls-key all.key --allow-readable-secrets":           `^$`,
+		all + "--tls-cert expired/tls.crt --tls-key expired/tls.key": `^time=.*WARN.*that expired at.*\n$`,
+		"--transport tcp --bind 10.0.0.1":                            `^error: --bind .* not encrypted without a key`,
+		"--transport tcp --bind 10.0.0.1 --key-file key":             `^$`,
+	} {
+		if runtime.GOOS == "windows" && strings.Contains(want, "every user") {
+			continue
+		}
+		flags, said := Flags(), new(bytes.Buffer)
+		clitest.WantError(t, line, flags.Parse(strings.Fields(line)), "")
+		set, err := loadSettings(givenFlags(flags), layer{})
+		clitest.WantError(t, line, err, "")
+		v := newValidator(set, slog.New(slog.NewTextHandler(said, nil)))
+		v.isAhead = true
+		if _, err := v.validate(t.Context()); err != nil {
+			said.WriteString("error: " + err.Error())
+			if e, ok := errors.AsType[*exit.Error](err); !ok || e.Code != exit.Usage {
+				t.Errorf("%s: %v is no error of usage", line, err)
+			}
+		}
+		if !regexp.MustCompile(want).Match(said.Bytes()) {
+			t.Errorf("%s: got %q, want %s", line, said, want)
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package doctor
+
+import (
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie"
+)
+
+// This file has what is special about TCP alone, and about certificates.
+
+func (e *Evidence) isTCP() bool { return e.Self.Transport == "tcp" }
+
+func (e *Evidence) isTLS() bool { return !e.Self.CertificateExpiry.IsZero() }
+
+// transportRemedy returns the remedy for a problem if the transport has a part in it.
+func (e *Evidence) transportRemedy(kind selkie.ProblemKind, text string) (remedy string) {
+	switch {
+	case strings.Contains(text, "uses another transport"):
+		return "give all members the same --transport, and the --tls flags to all or to none; a change needs a restart of all"
+	case kind == selkie.ProblemNoSeed && e.isTLS() && strings.Contains(text, "certificate"):
+		return "correct the certificate, as its own finding says"
+	case kind == selkie.ProblemNoSeed && e.isTCP():
+		return "start a seed, open TCP to it, and compare --cluster and the key, if there is one"
+	}
+	return ""
+}
+
+// certificateRemedies are for the phrases in a problem with certificates. The first one that is found counts.
+var certificateRemedies = []struct{ phrase, remedy string }{
+	{"stay in use", "repair the files of --tls-cert, --tls-key and --tls-ca; they are read again without a restart"},
+	{"problems say why", "run 'selkie doctor' there, and compare --tls-ca and --tls-peer"},
+	{"unknown CA", "put the CAs of all members into --tls-ca on both sides, and intermediate ones into --tls-cert; or stop a member that does not belong here"},
+	{"wrong name", "give all members the same --tls-peer, and certificates that have it as an alternative name"},
+	{"serverAuth", "issue the certificate with both extended key usages"},
+	{"about to expire", "renew it in time: replace the files of --tls-cert and --tls-key there, which needs no restart"},
+	{"not valid before", "synchronise the clocks of the members and the CA"},
+	{"CA expired", "put a new CA into --tls-ca on all members, and renew the certificates"},
+	{"expired", "renew it: replace the files of --tls-cert and --tls-key there, which needs no restart; or correct the clock"},
+	{"", "run 'selkie doctor' on both sides, and compare their --tls flags"},
+}
+
+// certificates has a finding for each cause. Anybody can show us a bad certificate, so only ours can be a failure.
+func certificates(e *Evidence) (found []Finding) {
+	if !e.isTLS() {
+		return nil
+	}
+	for _, p := range e.Self.Problems {
+		if p.Kind != string(selkie.ProblemCertificate) {
+			continue
+		}
+		for text := range strings.SplitSeq(p.Text, "; ") {
+			f := Finding{Level: Warning, Text: text, Remedy: certificateRemedy(text)}
+			if isOurs := strings.HasPrefix(text, "this member") || strings.Contains(text, "refuses our"); isOurs && !strings.Contains(text, "about to expire") {
+				f.Level = Failure
+			}
+			found = append(found, f)
+		}
+	}
+	return orFine(found, "it is valid until %s", e.Self.CertificateExpiry.UTC().Format(time.RFC3339))
+}
+
+func certificateRemedy(text string) string {
+	for _, r := range certificateRemedies {
+		if strings.Contains(text, r.phrase) {
+			return r.remedy
+		}
+	}
+	return ""
+}
