@@ -96,7 +96,8 @@ func (p *packets) write() {
 			return
 		}
 		_ = p.socket.SetWriteDeadline(time.Now().Add(patience))
-		if _, err := p.Write(frames); err != nil {
+		_, err := p.Write(frames)
+		if _ = p.socket.SetWriteDeadline(time.Time{}); err != nil { // or its timer would wake the process
 			p.close()
 			p.change(func() {
 				p.isRetired = true
