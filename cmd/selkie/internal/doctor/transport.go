@@ -17,7 +17,7 @@ func (e *Evidence) isTLS() bool { return !e.Self.CertificateExpiry.IsZero() }
 func (e *Evidence) transportRemedy(kind selkie.ProblemKind, text string) (remedy string) {
 	switch {
 	case strings.Contains(text, "uses another transport"):
-		return "give all members the same --transport, and the --tls flags to all or to none; a change needs a restart of all"
+		return "give all members the same --transport, --cluster and key, and the --tls flags to all or to none; or stop that member"
 	case kind == selkie.ProblemNoSeed && e.isTLS() && strings.Contains(text, "certificate"):
 		return "correct the certificate, as its own finding says"
 	case kind == selkie.ProblemNoSeed && e.isTCP():
