@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 )
 
 // A pod runs the template of a set of the manifests.
@@ -42,7 +43,9 @@ func (p pod) list(path string) []any {
 	return list
 }
 
-func (p pod) secret(key any) string { return at(p.all, fmt.Sprint("Secret.stringData.", key)).(string) }
+func (p pod) secret(key any) string {
+	return at(p.all, "Secret.stringData").(map[string]any)[key.(string)].(string) // a key may have dots
+}
 
 // start does what the kubelet does. The headless service has the addresses of the published pods.
 func (p pod) start(published []*machine) *daemon {
@@ -137,4 +140,22 @@ func TestPodsOfTheDaemonSetStartTogether(t *testing.T) {
 	for _, agent := range agents {
 		agent.stop()
 	}
+}
+
+func TestPodsWithATLSSecretNeedNoUDP(t *testing.T) {
+	t.Parallel()
+	pods, machines := newPods(t, "TLSSet", "10.7.0.")
+	dir, page := makeCertificatesOfThePage(t), shipped(t, "docs/kubernetes.md")
+	if name := part(t, page, `^kubectl create secret generic (\S+)`); at(pods[0].spec, "volumes.0.secret.secretName") != name {
+		t.Errorf("the pods do not mount %s", name)
+	}
+	for _, key := range []string{"tls.crt", "tls.key", "ca.crt"} {
+		at(pods[0].all, "Secret.stringData").(map[string]any)[key] = clitest.MustRead(t, path.Join(dir, part(t, page, `--from-file=`+key+`=(\S+)`)))
+	}
+	for i, p := range pods {
+		p.network.Filter(t, "ip", "input", noUDP)
+		p.start(machines[:i+1]).serves()
+		p.passes("readinessProbe")
+	}
+	wantOneCluster(t, machines)
 }

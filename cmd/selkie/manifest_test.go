@@ -20,7 +20,7 @@ import (
 func manifests(t *testing.T) map[string]any {
 	t.Helper()
 	all := make(map[string]any)
-	for _, file := range []string{"cluster", "statefulset", "daemonset"} {
+	for _, file := range []string{"cluster", "statefulset", "statefulset-tls", "daemonset"} {
 		text, err := os.ReadFile("../../deploy/kubernetes/" + file + ".yaml")
 		if err != nil {
 			t.Fatal(err)
@@ -35,6 +35,9 @@ func manifests(t *testing.T) map[string]any {
 			kind := fmt.Sprint(one["kind"])
 			if at(one, "metadata.name") == "selkie-local" {
 				kind = "LocalService"
+			}
+			if file == "statefulset-tls" {
+				kind = "TLSSet"
 			}
 			all[kind] = one
 		}
@@ -74,6 +77,7 @@ func TestManifestsFitTogether(t *testing.T) {
 		"StatefulSet.spec.serviceName":          at(all, "Service.metadata.name"),
 		"DaemonSet.spec.template":               at(all, "StatefulSet.spec.template"),
 		"DaemonSet.spec.selector":               at(all, "StatefulSet.spec.selector"),
+		"TLSSet.spec.template.metadata":         at(all, "StatefulSet.spec.template.metadata"),
 		"LocalService.spec.selector":            at(all, "StatefulSet.spec.template.metadata.labels"),
 		"LocalService.spec.ports.0.port":        at(all, container+"ports.2.containerPort"),
 		pod + "volumes.0.secret.secretName":     at(all, "Secret.metadata.name"),

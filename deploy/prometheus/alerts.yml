@@ -59,8 +59,16 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: '{{ $value }} members do not accept the key that {{ $labels.instance }} uses'
+  - alert: SelkieCertificateExpires
+    # The problem begins at a fifth of the lifetime, so a certificate for one day raises no alert while it is renewed.
+    expr: selkie_certificate_expiry_seconds - time() < 7 * 86400 and ignoring (kind) selkie_problems{kind="certificate"} > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: 'The certificate of {{ $labels.instance }}, or its CA, has {{ $value | humanizeDuration }} left'
+      description: The member is cut off when it expires. Replace its files, which needs no restart.
   - alert: SelkieDatagramsLost
-    expr: rate(selkie_stream_acks_total[10m]) > 0
+    expr: rate(selkie_stream_acks_total[10m]) > 0 unless selkie_connections > 0
     for: 10m
     labels: {severity: warning}
     annotations:

@@ -89,3 +89,35 @@ tests:
     exp_alerts:
     - exp_labels: {job: selkie, instance: a, severity: warning}
       exp_annotations: {summary: 'The program, the commands or the log of a are too slow, so something is lost'}
+
+- name: a certificate is overdue, a short one is not, and a stranger's is refused
+  interval: 1m
+  input_series:
+  - {series: 'selkie_certificate_expiry_seconds{job="selkie", instance="overdue"}', values: 173400x30}
+  - {series: 'selkie_problems{job="selkie", instance="overdue", kind="certificate"}', values: 1x30}
+  - {series: 'selkie_certificate_expiry_seconds{job="selkie", instance="short"}', values: 86400x30}
+  - {series: 'selkie_problems{job="selkie", instance="short", kind="certificate"}', values: 0x30}
+  - {series: 'selkie_certificate_expiry_seconds{job="selkie", instance="refusing"}', values: 8640000x30}
+  - {series: 'selkie_problems{job="selkie", instance="refusing", kind="certificate"}', values: 1x30}
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: SelkieCertificateExpires
+    exp_alerts:
+    - exp_labels: {job: selkie, instance: overdue, severity: critical}
+      exp_annotations:
+        summary: The certificate of overdue, or its CA, has 2d 0h 0m 0s left
+        description: The member is cut off when it expires. Replace its files, which needs no restart.
+
+- name: UDP is not blamed in a cluster on TCP
+  interval: 1m
+  input_series:
+  - {series: 'selkie_stream_acks_total{job="selkie", instance="tcp"}', values: 0+1x30}
+  - {series: 'selkie_connections{job="selkie", instance="tcp"}', values: 2x30}
+  - {series: 'selkie_stream_acks_total{job="selkie", instance="udp"}', values: 0+1x30}
+  - {series: 'selkie_connections{job="selkie", instance="udp"}', values: 0x30}
+  alert_rule_test:
+  - eval_time: 20m
+    alertname: SelkieDatagramsLost
+    exp_alerts:
+    - exp_labels: {job: selkie, instance: udp, severity: warning}
+      exp_annotations: {summary: 'udp reaches a member by TCP only: a firewall blocks UDP'}
