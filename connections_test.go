@@ -297,6 +297,28 @@ func TestFilesThatDoNotParseLeaveTheOldOnesInUse(t *testing.T) {
 	})
 }
 
+func TestCertificateThatWouldBeRefusedReplacesNoneThatWorks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca, next, dirs := certtest.NewCA("ca"), certtest.NewCA("next"), []string{t.TempDir(), t.TempDir()}
+		nodes := clusterOver(t, mem.NewNetwork(), 2, func(i int) func(*Config) {
+			return overTCP(t, withFiles(t, dirs[i], ca.Issue(certtest.Member()), ca))
+		})
+		early := certtest.Member()
+		early.NotBefore, early.NotAfter = time.Now().Add(time.Minute), early.NotAfter.Add(time.Hour)
+		ca.Issue(early).Write(dirs[0], ca)
+		next.Issue(certtest.Member()).Write(dirs[1], ca)
+		time.Sleep(30 * time.Second)
+		wantProblemText(t, nodes[0], ProblemCertificate, "stay in use", "not valid before")
+		wantProblemText(t, nodes[1], ProblemCertificate, "stay in use", "unknown CA")
+		ca.Issue(certtest.Member()).Write(dirs[1], ca)
+		time.Sleep(40 * time.Second)
+		wantCalm(t, nodes)
+		if expiry := nodes[0].Stats().CertificateExpiry; early.NotAfter.Sub(expiry).Abs() > time.Second {
+			t.Errorf("the certificate in use expires at %v", expiry)
+		}
+	})
+}
+
 func TestClusterAndKeyAreComparedOverTLS(t *testing.T) {
 	for want, other := range map[string]func(*Config){
 		"another cluster": func(c *Config) { c.Cluster = "other" },

@@ -149,7 +149,7 @@ func (c *certificates) status() (expiry time.Time, unusable, all string) {
 		invalid = unreadFiles(s.cfg)
 	}
 	if invalid != nil {
-		texts = append(texts, "the old certificate and CAs stay in use, because the new ones are not valid: "+invalid.Error())
+		texts = append(texts, "older files stay in use, because the new ones are not valid: "+invalid.Error())
 	}
 	return s.expiry, unusable, strings.Join(append(texts, c.faults.texts()...), "; ")
 }

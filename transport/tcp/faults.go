@@ -71,8 +71,9 @@ func (f *faults) noteSuccess(host netip.Addr) {
 func (f *faults) noteExpiring(conns []*packets) {
 	var texts []string
 	for _, p := range conns {
-		if pass := p.pass.Load(); p.peer != p.self && isExpiring(pass.theirs.NotBefore, pass.theirs.NotAfter, pass.by.now()) {
-			texts = append(texts, p.peer.String()+" has a certificate "+expiring(pass.theirs.NotAfter))
+		pass := p.pass.Load()
+		if c, now := pass.theirs, pass.by.now(); p.peer != p.self && now.Before(c.NotAfter) && isExpiring(c.NotBefore, c.NotAfter, now) {
+			texts = append(texts, p.peer.String()+" has a certificate "+expiring(c.NotAfter))
 		}
 	}
 	f.mu.Lock()

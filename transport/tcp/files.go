@@ -24,7 +24,8 @@ import (
 // addresses need not be in certificates.
 //
 // Changed files are read again within two seconds. While they cannot be read or do not fit together, the old ones
-// stay in use, and the node has a problem. At the start that is an error.
+// stay in use, and the node has a problem. At the start that is an error. A certificate that works also stays in use
+// while its successor would be refused.
 func Files(cert, key, ca, peer string) (func() *tls.Config, error) {
 	hasName, err := nameCheck(peer)
 	if err != nil {
@@ -61,9 +62,11 @@ type files struct {
 	current atomic.Pointer[tls.Config]
 	failure *atomic.Pointer[readFailure]
 
-	mu      sync.Mutex
-	checked time.Time
-	stats   [3]fs.FileInfo // before the files of current were read
+	mu           sync.Mutex
+	checked      time.Time
+	stats        [3]fs.FileInfo  // before the files were last read
+	pair         tls.Certificate // in them
+	keepsOldPair bool
 }
 
 // A readFailure is why files have not been read since some time.
@@ -112,8 +115,11 @@ func (f *files) read() (err error) {
 		}
 		isSame = isSame && was != nil && os.SameFile(was, now) && was.Size() == now.Size() && was.ModTime().Equal(now.ModTime())
 	}
-	if isSame {
+	if isSame && !f.keepsOldPair {
 		return nil
+	}
+	if isSame {
+		return f.use(f.current.Load().ClientCAs)
 	}
 	own, err := readKeyPair(f.paths[0], f.paths[1])
 	if err != nil {
@@ -124,16 +130,40 @@ func (f *files) read() (err error) {
 		return err
 	}
 	cas := poolOf(authorities)
-	f.stats = stats
+	f.stats, f.pair = stats, own
 	f.register(cas)
-	f.current.Store(&tls.Config{
-		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{own}, RootCAs: cas, ClientCAs: cas,
-		ClientAuth: tls.RequireAndVerifyClientCert,
-		// The standard verification of a server needs a host name, and accepts wildcards.
-		InsecureSkipVerify: true,
-		VerifyConnection:   func(state tls.ConnectionState) error { return f.verify(state, cas) },
-	})
+	return f.use(cas)
+}
+
+// use makes the configuration. If the CAs refuse the pair of the files and accept the one in use, it keeps that, and
+// returns why. The CAs change in any case, because that may end the access of others.
+func (f *files) use(cas *x509.CertPool) error {
+	pair, old := f.pair, f.current.Load()
+	refusal := f.verifyOwn(pair, cas)
+	if f.keepsOldPair = refusal != nil && old != nil && f.verifyOwn(old.Certificates[0], cas) == nil; f.keepsOldPair {
+		pair = old.Certificates[0]
+	}
+	if !f.keepsOldPair || old.ClientCAs != cas {
+		f.current.Store(&tls.Config{
+			MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{pair}, RootCAs: cas, ClientCAs: cas,
+			ClientAuth: tls.RequireAndVerifyClientCert,
+			// The standard verification of a server needs a host name, and accepts wildcards.
+			InsecureSkipVerify: true,
+			VerifyConnection:   func(state tls.ConnectionState) error { return f.verify(state, cas) },
+		})
+	}
+	if f.keepsOldPair {
+		return fmt.Errorf("%s has a certificate %s", f.paths[0], describe(refusal, time.Now()))
+	}
 	return nil
+}
+
+func (f *files) verifyOwn(pair tls.Certificate, cas *x509.CertPool) error {
+	chain, err := x509.ParseCertificates(slices.Concat(pair.Certificate...))
+	if err != nil {
+		return err
+	}
+	return f.verify(tls.ConnectionState{PeerCertificates: chain}, cas)
 }
 
 // verify checks the name of the other side, and its chain unless package tls has done that.

@@ -22,7 +22,7 @@ func TestFindingsFitAClusterWithTLS(t *testing.T) {
 			`10.0.0.9 has a certificate of an unknown CA, "CN=x"; 10.0.0.9 refuses our certificate: it has the wrong name for that member's peer setting`),
 		`^warn certificate: .*do: renew it in time.*$`: problem("certificate", "this member has a certificate that is about to expire, at noon"),
 		`^fail certificate: .*do: renew it: .*$`:       problem("certificate", "this member has a certificate that expired at noon"),
-		`^warn certificate: .*do: repair the files.*$`: problem("certificate", "the old certificate and CAs stay in use, because the new ones are not valid: x"),
+		`^warn certificate: .*do: repair the files.*$`: problem("certificate", "older files stay in use, because the new ones are not valid: x"),
 		`^warn certificate: .*do: run .*$`:             problem("certificate", "something new"),
 		`^fail agent: .*do: start a seed, open TCP.*$`: problem("no-seed", "no seed answered"),
 		`^warn agent: .*do: .*same --transport.*$`:     problem("refused", "10.0.0.9 uses another transport, plain TCP, and ours is TLS"),
