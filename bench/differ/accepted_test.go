@@ -68,11 +68,17 @@ var accepted = []acceptance{
 		isAlone := p.members-s.victims == 1
 		return when(k == mixed && s.load == updates && (s.fault == leaving || s.fault == rollout) && isAlone && !slices.Contains(p.selkies, 0), 1)
 	}},
-	{"an original that needs a third of `ProbeInterval` for an ack", []measure{lateMessage, lateBroadcast, lateJoin, lateGoodbye}, func(p plan, _ step, k kind) int64 {
+	{"an original that needs a third of `ProbeInterval` for an ack", []measure{lateMessage, lateBroadcast, lateJoin, lateGoodbye, lateMetadata}, func(p plan, _ step, k kind) int64 {
 		return when(k == mixed && p.ackTime() >= p.pace().probe/3, 10*p.pace().probe)
+	}},
+	{"an original that needs a third of `ProbeInterval` for an ack", []measure{lostGoodbyes}, func(p plan, s step, k kind) int64 {
+		return when(k == mixed && p.ackTime() >= p.pace().probe/3, (p.members-len(p.selkies))*s.victims) // lost means three intervals late
 	}},
 	{"an original that needs a third of `ProbeInterval` for an ack", []measure{falseDeaths, silentDeaths}, func(p plan, _ step, k kind) int64 {
 		return when(k == mixed && p.ackTime() >= p.pace().probe/3, 1)
+	}},
+	{"a member that is back at another address", []measure{falseDeaths}, func(p plan, s step, k kind) int64 {
+		return when(k == mixed && s.fault == move && p.config().SuspicionMult == 1, s.victims)
 	}},
 	{"`HandoffQueueDepth` 0", slices.Concat(counts, durations), func(p plan, _ step, k kind) int64 {
 		return when(k == mixed && p.config().HandoffQueueDepth == 0, notCompared)

@@ -24,6 +24,8 @@ type cluster struct {
 	kind  kind
 	trace func(format string, args ...any)
 
+	otherClusters int // that have taken over an address
+
 	// mu guards the fields below, and those of processes and rounds that change. Nothing sleeps or calls a
 	// library under it.
 	mu        sync.Mutex

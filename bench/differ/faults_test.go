@@ -141,7 +141,8 @@ func (r *round) reuseAddress(victim *process) {
 	if r.fault == namesake {
 		name = victim.name
 	}
-	strangers := []*process{r.start(100, 200), r.startAs(name, 101, victim.host())}
+	r.otherClusters++ // each is new: a member of an earlier one that was merged would be a former member
+	strangers := []*process{r.start(101+r.otherClusters, 200+byte(r.otherClusters)), r.startAs(name, 101, victim.host())}
 	strangers[1].join(strangers[0])
 	pass(20 * r.pace.probe)
 	r.locked(func() {
