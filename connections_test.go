@@ -339,6 +339,37 @@ func TestClusterAndKeyAreComparedOverTLS(t *testing.T) {
 	}
 }
 
+func TestMemberWithAWrongAddressIsNotReadyOverTLS(t *testing.T) {
+	for _, wrong := range []string{"10.0.0.99:7946", "10.0.0.4:7947", addr(1)} {
+		synctest.Test(t, func(t *testing.T) {
+			ca, network := certtest.NewCA("ca"), mem.NewNetwork()
+			option := func(int) func(*Config) { return overTLS(t, ca.Issue(certtest.Member()), ca) }
+			clusterOver(t, network, 3, option)
+			n := start(t, network, addr(3), seeds(addr(0)), option(3), func(c *Config) { c.Advertise = wrong })
+			time.Sleep(time.Minute)
+			if text := problemText(n, ProblemUnreachable); n.Ready() == nil || text == "" || strings.Contains(text, "UDP") {
+				t.Errorf("%s: %v, %v", wrong, n.Ready(), n.Problems())
+			}
+		})
+	}
+}
+
+// Each would be one more handshake for members that are overloaded by those of a mass join.
+func TestNoStreamRepeatsADatagramOverConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		nodes := clusterOver(t, network, 3, func(int) func(*Config) { return overTCP(t, tcp.Config{}) })
+		network.Change(func(n *mem.Network) {
+			n.CutStream = func(_, to netip.AddrPort) bool { return to == nodes[2].Self().Addr() }
+		})
+		nodes[2].Close()
+		time.Sleep(time.Minute)
+		if s := nodes[0].Stats(); s.StreamProbes > 0 || count(nodes[0], Alive) != 2 {
+			t.Errorf("%d probes over streams, %d members alive", s.StreamProbes, count(nodes[0], Alive))
+		}
+	})
+}
+
 func TestLimitOfConnectionsIsAProblem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := clusterOver(t, mem.NewNetwork(), 6, func(int) func(*Config) { return overTCP(t, tcp.Config{MaxConns: 3}) })

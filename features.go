@@ -49,7 +49,7 @@ func (f *features) ask(ctx context.Context, to ID) (feature.Set, error) {
 				return err
 			}
 			r.send(link.KindPing, to, r.appendRequest(nil, to, number, f.ours.Append(nil)))
-			if try == 2 && r.streams != nil {
+			if try == 2 && r.hasSecondWay() {
 				question := f.ours.Append(link.AppendMessage(nil, link.KindWho, r.core.Self().ID, to))
 				r.workers.Go(func() { f.askByStream(ctx, to, question, number) })
 			}

@@ -36,10 +36,13 @@ func newPaths(r *requests, f *features, wasOurs func(uint64) bool, p *problems, 
 	// A member that holds us to be down sends us one packet in AnnounceDown.Every.
 	memory := max(time.Minute, 2*protocol.AnnounceDown.Every)
 	all := &paths{env: r.env, core: r.core, problems: p, bound: transport.LocalAddr(), monitor: reach.NewMonitor(memory), self: r.core.Self()}
-	all.onlyTCP = connectionsOf(transport).transport != nil
+	all.onlyTCP = r.onlyTCP
 	if !r.wire.Foreign() {
 		all.trials = &trials{requests: r, features: f, patience: max(trialTime, protocol.RoundTrip), wasOurs: wasOurs, suspect: all.suspectWith}
 		all.trials.apart, _ = transport.(refuser)
+		if all.trials.streamTries = streamTries; all.onlyTCP {
+			all.trials.streamTries, all.trials.patience = 1, max(handshakeTrialTime, all.trials.patience)
+		}
 	}
 	return all
 }

@@ -18,12 +18,13 @@ import (
 // trials tries the paths between this node and another one, for either of them. Its methods wait, and may be
 // called concurrently, unless they say that the loop calls them.
 type trials struct {
-	requests *requests
-	features *features
-	apart    refuser                      // sends from another port; nil if the transport cannot
-	patience time.Duration                // with one path
-	wasOurs  func(generation uint64) bool // the loop calls it
-	suspect  func(ID)                     // asks for a check with a member, on the loop
+	requests    *requests
+	features    *features
+	apart       refuser       // sends from another port; nil if the transport cannot
+	patience    time.Duration // with one path
+	streamTries int
+	wasOurs     func(generation uint64) bool // the loop calls it
+	suspect     func(ID)                     // asks for a check with a member, on the loop
 
 	serving []ID // the members that we are trying at their request; the loop owns it
 }
@@ -31,6 +32,9 @@ type trials struct {
 const (
 	// trialTime is the least patience. It lets TCP repeat a lost segment.
 	trialTime = 2 * time.Second
+	// handshakeTrialTime is that over connections, where a stream is tried once: in a mass join, more would overload
+	// the members.
+	handshakeTrialTime = 5 * time.Second
 	// A path is tried several times within the patience, so that loss does not look like a firewall.
 	datagramTries, streamTries = 8, 5
 )
@@ -133,16 +137,19 @@ func (t *trials) dial(self ID, at netip.AddrPort, want ID) contact {
 	}
 	ctx, cancel := context.WithTimeout(t.requests.ctx, t.patience)
 	defer cancel()
-	results := make([]contact, streamTries)
+	results := make([]contact, t.streamTries)
 	var all sync.WaitGroup
-	for i := 0; i < streamTries && ctx.Err() == nil; i++ {
+	for i := 0; i < t.streamTries && ctx.Err() == nil; i++ {
 		all.Go(func() {
 			if results[i] = t.dialOnce(ctx, self, at, want); results[i].outcome == reach.Works {
 				cancel()
 			}
 		})
+		if i == t.streamTries-1 {
+			break
+		}
 		select {
-		case <-time.After(t.patience / streamTries):
+		case <-time.After(t.patience / time.Duration(t.streamTries)):
 		case <-ctx.Done():
 		}
 	}

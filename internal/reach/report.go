@@ -39,7 +39,7 @@ const advertise = "--advertise or Config.Advertise"
 // Report explains the broken paths.
 func (m *Monitor) Report(self Self) Report {
 	switch {
-	case m.isDeaf():
+	case m.isDeaf(), self.OnlyTCP && m.paths[DialIn].isBroken(): // datagrams may come back over our own connections
 		return Report{Unreachable: self.deaf(m.paths[DialIn].trials)}
 	case m.isMute():
 		return Report{Unreachable: self.mute(m.paths[Echo].trials)}

@@ -58,7 +58,7 @@ func (t *Transport) firstByte(c *conn) (byte, error) {
 	began, first := time.Now(), make([]byte, 1)
 	_ = c.socket.SetDeadline(began.Add(silence))
 	_, err := io.ReadFull(c.socket, first)
-	_ = c.socket.SetDeadline(began.Add(patience))
+	_ = c.socket.SetDeadline(began.Add(openingTime))
 	wasSilent := errors.Is(err, os.ErrDeadlineExceeded)
 	if theirs := tcplink.OfCaller(first[0]); wasSilent || theirs != t.kind() && theirs != tcplink.Unknown {
 		_, _ = c.socket.Write(t.kind().Notice()) // a broken connection fails the next step
@@ -83,14 +83,7 @@ func (t *Transport) admit(c *conn, carriesPackets bool) error {
 		}
 	}
 	if carriesPackets {
-		peer, err := (&frameReader{from: c.Conn}).addr(c.remote.Addr())
-		if err == nil {
-			_, err = c.Write([]byte{welcome})
-		}
-		if err == nil {
-			t.carry(t.newPackets(c, peer, t.node.Load().Addr()))
-		}
-		return err
+		return t.admitPackets(c)
 	}
 	if _, err := c.Write([]byte{welcome}); err != nil {
 		return err
@@ -103,6 +96,23 @@ func (t *Transport) admit(c *conn, carriesPackets bool) error {
 	case <-c.closed:
 		return net.ErrClosed
 	}
+}
+
+// admitPackets takes a connection for datagrams. We send on it too if its caller has a certificate, and comes from
+// the address that it names. Otherwise a wrong address would take the datagrams of another member.
+func (t *Transport) admitPackets(c *conn) error {
+	peer, err := (&frameReader{from: c.Conn}).addr(c.remote.Addr())
+	if err != nil {
+		return err
+	}
+	self, answer := t.node.Load().Addr(), welcome
+	if t.certs != nil && peer.Addr().WithZone("") == c.remote.Addr().WithZone("") && peer != self {
+		answer = welcomeMutual
+	}
+	if _, err = c.Write([]byte{answer}); err == nil {
+		t.carry(t.newPackets(c, peer, self, answer == welcomeMutual))
+	}
+	return err
 }
 
 // A peeked is a socket whose first bytes were read already.

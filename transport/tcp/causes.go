@@ -98,10 +98,16 @@ func describe(err error, now time.Time) string {
 
 // isExpiring reports whether a certificate is overdue for renewal. Issuers renew when a half or a third of the
 // lifetime is left.
-func isExpiring(issued, expiry, now time.Time) bool {
-	return expiry.Sub(now) < min(max(expiry.Sub(issued)/5, 5*time.Minute), 14*24*time.Hour)
+func isExpiring(c *x509.Certificate, now time.Time) bool {
+	return c.NotAfter.Sub(now) < min(max(c.NotAfter.Sub(c.NotBefore)/5, 5*time.Minute), 14*24*time.Hour)
 }
 
-func expiring(expiry time.Time) string { return "that is about to expire, at " + stamp(expiry) }
+// expiring continues "has a certificate".
+func expiring(limit *x509.Certificate) string {
+	if limit.IsCA {
+		return "whose CA is about to expire, at " + stamp(limit.NotAfter)
+	}
+	return "that is about to expire, at " + stamp(limit.NotAfter)
+}
 
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }

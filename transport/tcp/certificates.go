@@ -3,7 +3,6 @@ package tcp
 import (
 	"bytes"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"io"
 	"net"
@@ -20,38 +19,68 @@ type certificates struct {
 	faults faults
 
 	mu      sync.Mutex
-	latest  *settings // that were valid
-	invalid error     // of the result of source since then
+	latest  *settings     // that were valid
+	invalid error         // of the result of source since then
+	asked   chan struct{} // closed when the running call of source has ended; nil if none runs
 }
+
+// sourceTime is how long anybody waits for [Config.TLS]. Its disk may hang.
+const sourceTime = 250 * time.Millisecond
 
 var errProtocol = errors.New("tcp: the other side does not speak our protocol")
 
 func newCertificates(source func() *tls.Config) (*certificates, error) {
 	c := &certificates{source: source}
-	c.refresh()
+	c.latest, c.invalid = c.ask(nil)
 	return c, c.invalid
 }
 
-// refresh asks for the settings. If they are not valid, the ones before stay in use.
-func (c *certificates) refresh() *settings {
+// ask returns the settings of the source, which may be the old ones.
+func (c *certificates) ask(old *settings) (*settings, error) {
 	cfg := c.source()
-	own, err := ownCertificate(cfg)
-	c.mu.Lock()
-	s := c.latest
-	c.mu.Unlock()
-	switch {
-	case err != nil && s != nil && s.now().After(s.review):
-		s, _ = newSettings(s.cfg, &s.certificate) // it was possible before
+	switch own, err := ownCertificate(cfg); {
 	case err != nil:
-	case s == nil || s.cfg != cfg || !bytes.Equal(s.chain[0].Raw, own.Certificate[0]) || s.now().After(s.review):
-		s, err = newSettings(cfg, own)
+		return nil, err
+	case old != nil && old.cfg == cfg && bytes.Equal(old.leaf.Raw, own.Certificate[0]):
+		return old, nil
+	default:
+		return newSettings(cfg, own)
+	}
+}
+
+// refresh returns the settings. The ones before stay in use if the source is slow, or its result is not valid.
+func (c *certificates) refresh() *settings {
+	late := time.NewTimer(sourceTime)
+	defer late.Stop()
+	select {
+	case <-c.beginAsking():
+	case <-late.C:
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.invalid = err; s != nil {
-		c.latest = s
+	if s := c.latest; s.now().After(s.review) {
+		c.latest, _ = newSettings(s.cfg, &s.certificate) // it was possible before
 	}
 	return c.latest
+}
+
+func (c *certificates) beginAsking() <-chan struct{} {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if old := c.latest; c.asked == nil {
+		c.asked = make(chan struct{})
+		go func() { // Close does not wait for it
+			s, err := c.ask(old)
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			if c.invalid = err; err == nil && s != old {
+				c.latest = s
+			}
+			close(c.asked)
+			c.asked = nil
+		}()
+	}
+	return c.asked
 }
 
 // call makes the handshake of a connection that we have dialled. The other side is verified right after it, before
@@ -65,7 +94,7 @@ func (c *certificates) call(to *conn, protocol string) error {
 		return err
 	}
 	state := secure.ConnectionState()
-	if err := s.verify(state, to.remote); err != nil {
+	if err := s.verify(&state, to.remote); err != nil {
 		_ = secure.SetWriteDeadline(time.Now().Add(lastWords))
 		_, _ = secure.Write([]byte{byte(causeOf(err))}) // it may have refused us, too
 		return c.faults.addTheirs(to.remote, err, s.now())
@@ -73,7 +102,7 @@ func (c *certificates) call(to *conn, protocol string) error {
 	if state.NegotiatedProtocol != protocol {
 		return errProtocol
 	}
-	s.admit(to, secure)
+	s.admit(to, secure, state)
 	return nil
 }
 
@@ -86,11 +115,12 @@ func (c *certificates) answer(from *conn, socket net.Conn) (protocol string, err
 		}
 		s = c.refresh()
 		cfg := s.forHandshake(packetsProtocol, streamProtocol)
-		if check := cfg.VerifyConnection; check != nil {
-			cfg.VerifyConnection = func(state tls.ConnectionState) error { return asVerdict(check(state)) }
-		}
-		if check := cfg.VerifyPeerCertificate; check != nil {
-			cfg.VerifyPeerCertificate = func(raw [][]byte, chains [][]*x509.Certificate) error { return asVerdict(check(raw, chains)) }
+		cfg.VerifyPeerCertificate = nil
+		cfg.VerifyConnection = func(state tls.ConnectionState) error {
+			if err := s.verifyRest(state); err != nil {
+				return &tls.CertificateVerificationError{Err: err}
+			}
+			return nil
 		}
 		return cfg, nil
 	}})
@@ -101,16 +131,9 @@ func (c *certificates) answer(from *conn, socket net.Conn) (protocol string, err
 	if err != nil {
 		return "", err
 	}
-	s.admit(from, secure)
-	return secure.ConnectionState().NegotiatedProtocol, nil
-}
-
-// asVerdict marks the error of a callback as one about a certificate.
-func asVerdict(err error) error {
-	if err == nil {
-		return nil
-	}
-	return &tls.CertificateVerificationError{Err: err}
+	state := secure.ConnectionState()
+	s.admit(from, secure, state)
+	return state.NegotiatedProtocol, nil
 }
 
 func isMemberHello(hello *tls.ClientHelloInfo) bool {
@@ -118,9 +141,9 @@ func isMemberHello(hello *tls.ClientHelloInfo) bool {
 }
 
 // admit makes a connection use TLS, whose other side is verified.
-func (s *settings) admit(c *conn, secure *tls.Conn) {
+func (s *settings) admit(c *conn, secure *tls.Conn, verified tls.ConnectionState) {
 	c.Conn = secure
-	c.pass.Store(s.newPass(s.chain[0], secure.ConnectionState().PeerCertificates))
+	c.pass.Store(&pass{s, s.leaf, s.limitOf(verified)})
 }
 
 // readVerdict returns an error unless a caller accepts our certificate.
@@ -142,8 +165,8 @@ func (c *certificates) status() (expiry time.Time, unusable, all string) {
 	case s.unusable != nil:
 		unusable = "this member has a certificate " + describe(s.unusable, s.now())
 		texts = append(texts, unusable)
-	case isExpiring(s.chain[0].NotBefore, s.expiry, s.now()):
-		texts = append(texts, "this member has a certificate "+expiring(s.expiry))
+	case isExpiring(s.limit, s.now()):
+		texts = append(texts, "this member has a certificate "+expiring(s.limit))
 	}
 	if invalid == nil {
 		invalid = unreadFiles(s.cfg)
@@ -151,5 +174,5 @@ func (c *certificates) status() (expiry time.Time, unusable, all string) {
 	if invalid != nil {
 		texts = append(texts, "older files stay in use, because the new ones are not valid: "+invalid.Error())
 	}
-	return s.expiry, unusable, strings.Join(append(texts, c.faults.texts()...), "; ")
+	return s.limit.NotAfter, unusable, strings.Join(append(texts, c.faults.texts()...), "; ")
 }

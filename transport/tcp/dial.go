@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/tcplink"
@@ -16,17 +17,20 @@ import (
 //	caller, plain:  tcplink.Packets or tcplink.Stream
 //	caller, TLS:    the handshake with one of these protocols, then its verdict on the other certificate: a cause
 //	caller:         for datagrams, a frame with its address
-//	other side:     welcome
+//	other side:     welcome, or welcomeMutual if it will send its datagrams on the connection
 const (
 	packetsProtocol = "selkie-packets/1"
 	streamProtocol  = "selkie-stream/1"
-	welcome         = 0
+
+	welcome, welcomeMutual byte = 0, 1
 )
 
 const (
 	// dialTime lets the system repeat a lost request once. It would then wait ever longer, and so would the end of
 	// a partition.
 	dialTime = 1500 * time.Millisecond
+	// turn is how long a handshake keeps others waiting. The other side may be paused.
+	turn = 250 * time.Millisecond
 	// rest is the time before a node that has refused us is dialled again.
 	rest = time.Second
 )
@@ -54,15 +58,12 @@ func (t *Transport) connect(to netip.AddrPort) {
 		return
 	}
 	self := t.node.Load().Addr()
-	select {
-	case t.handshakes <- struct{}{}:
-		err = t.call(c, packetsProtocol, appendAddr(nil, self))
-		<-t.handshakes
-	case <-ctx.Done():
-		err = ctx.Err()
-	}
-	if err == nil {
-		t.carry(t.newPackets(c, to, self))
+	t.handshakes <- struct{}{}
+	endTurn := sync.OnceFunc(func() { <-t.handshakes })
+	defer time.AfterFunc(turn, endTurn).Stop()
+	isMutual, err := t.call(c, packetsProtocol, appendAddr(nil, self))
+	if endTurn(); err == nil {
+		t.carry(t.newPackets(c, to, self, isMutual))
 		return
 	}
 	c.close()
@@ -76,8 +77,8 @@ func (t *Transport) connect(to netip.AddrPort) {
 
 // call opens a connection that we have dialled. The error is a [tcplink.Refusal] if the settings of the two sides
 // are the reason.
-func (t *Transport) call(c *conn, protocol string, address []byte) error {
-	defer time.AfterFunc(patience, c.close).Stop() // the deadlines of a stream are its user's
+func (t *Transport) call(c *conn, protocol string, address []byte) (isMutual bool, err error) {
+	defer time.AfterFunc(openingTime, c.close).Stop() // the deadlines of a stream are its user's
 	first := tcplink.Stream
 	if protocol == packetsProtocol {
 		first = tcplink.Packets
@@ -85,21 +86,21 @@ func (t *Transport) call(c *conn, protocol string, address []byte) error {
 	c.Conn = &answered{Conn: c.socket, greeted: func(theirs tcplink.Kind) error { return t.otherTransport(c, theirs) }}
 	if t.certs != nil {
 		if err := t.certs.call(c, protocol); err != nil {
-			return err
+			return false, err
 		}
 		first = byte(noCause)
 	}
 	// A connection without a buffer would block while the other side writes its refusal. If writing fails, so does reading.
 	t.workers.start(func() { _, _ = c.Write(append([]byte{first}, address...)) })
 	answer := make([]byte, 1)
-	_, err := io.ReadFull(c, answer)
+	_, err = io.ReadFull(c, answer)
 	switch why := causeOfAlert(err); {
 	case why != noCause:
-		return t.certs.faults.addOurs(c.remote, why)
-	case err == nil && answer[0] != welcome:
-		return errNoWelcome
+		return false, t.certs.faults.addOurs(c.remote, why)
+	case err == nil && answer[0] > welcomeMutual:
+		return false, errNoWelcome
 	}
-	return err
+	return answer[0] == welcomeMutual, err
 }
 
 // An answered is a socket that we have dialled. It takes a greeting or a notice off the beginning.

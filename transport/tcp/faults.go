@@ -72,8 +72,8 @@ func (f *faults) noteExpiring(conns []*packets) {
 	var texts []string
 	for _, p := range conns {
 		pass := p.pass.Load()
-		if c, now := pass.theirs, pass.by.now(); p.peer != p.self && now.Before(c.NotAfter) && isExpiring(c.NotBefore, c.NotAfter, now) {
-			texts = append(texts, p.peer.String()+" has a certificate "+expiring(c.NotAfter))
+		if c, now := pass.limit, pass.by.now(); p.peer != p.self && now.Before(c.NotAfter) && isExpiring(c, now) {
+			texts = append(texts, p.peer.String()+" has a certificate "+expiring(c))
 		}
 	}
 	f.mu.Lock()

@@ -8,7 +8,6 @@ import (
 	"net/url"
 	"os"
 	"runtime"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -26,39 +25,30 @@ import (
 // Changed files are read again within two seconds. While they cannot be read or do not fit together, the old ones
 // stay in use, and the node has a problem. At the start that is an error. A certificate that works also stays in use
 // while its successor would be refused.
+//
+// The configuration has no callbacks, so a clone may get one that refuses more.
 func Files(cert, key, ca, peer string) (func() *tls.Config, error) {
-	hasName, err := nameCheck(peer)
-	if err != nil {
-		return nil, err
+	if !isName(peer) {
+		return nil, fmt.Errorf("tcp: the peer %q is neither a DNS name nor a URI", peer)
 	}
-	f := &files{paths: [...]string{cert, key, ca}, peer: peer, hasName: hasName, checked: time.Now()}
+	f := &files{paths: [...]string{cert, key, ca}, peer: peer, checked: time.Now()}
 	if err := f.read(); err != nil {
 		return nil, fmt.Errorf("tcp: %w", err)
 	}
 	return f.config, nil
 }
 
-// nameCheck returns a function that reports whether a certificate has a name.
-func nameCheck(peer string) (func(*x509.Certificate) bool, error) {
-	if uri, err := url.Parse(peer); err == nil && (uri.Scheme == "urn" || strings.Contains(peer, "://") && uri.Host != "") {
-		return func(c *x509.Certificate) bool {
-			return slices.ContainsFunc(c.URIs, func(u *url.URL) bool { return u.String() == uri.String() })
-		}, nil
+func isName(peer string) bool {
+	if uri, err := url.Parse(peer); err == nil && (uri.Scheme == "urn" || uri.Scheme != "" && uri.Host != "") {
+		return true
 	}
-	name := strings.TrimSuffix(peer, ".")
 	const allowed = "abcdefghijklmnopqrstuvwxyz0123456789-_.*"
-	if strings.Trim(name, "0123456789.") == "" || strings.Trim(strings.ToLower(name), allowed) != "" {
-		return nil, fmt.Errorf("tcp: the peer %q is neither a DNS name nor a URI", peer)
-	}
-	return func(c *x509.Certificate) bool {
-		return slices.ContainsFunc(c.DNSNames, func(n string) bool { return strings.EqualFold(n, name) })
-	}, nil
+	return strings.Trim(peer, "0123456789.") != "" && strings.Trim(strings.ToLower(peer), allowed) == ""
 }
 
 type files struct {
 	paths   [3]string // of the certificate, the key and the CAs
 	peer    string
-	hasName func(*x509.Certificate) bool
 	current atomic.Pointer[tls.Config]
 	failure *atomic.Pointer[readFailure]
 
@@ -83,9 +73,7 @@ const (
 )
 
 func (f *files) config() *tls.Config {
-	if !f.mu.TryLock() { // a disk that hangs stops only one caller
-		return f.current.Load()
-	}
+	f.mu.Lock()
 	defer f.mu.Unlock()
 	if time.Since(f.checked) >= checkEvery {
 		f.checked = time.Now()
@@ -138,50 +126,32 @@ func (f *files) read() (err error) {
 // use makes the configuration. If the CAs refuse the pair of the files and accept the one in use, it keeps that, and
 // returns why. The CAs change in any case, because that may end the access of others.
 func (f *files) use(cas *x509.CertPool) error {
-	pair, old := f.pair, f.current.Load()
-	refusal := f.verifyOwn(pair, cas)
-	if f.keepsOldPair = refusal != nil && old != nil && f.verifyOwn(old.Certificates[0], cas) == nil; f.keepsOldPair {
-		pair = old.Certificates[0]
+	next, old := f.with(f.pair, cas), f.current.Load()
+	refusal := refusalOf(next)
+	if f.keepsOldPair = refusal != nil && old != nil && refusalOf(f.with(old.Certificates[0], cas)) == nil; !f.keepsOldPair {
+		f.current.Store(next)
+		return nil
 	}
-	if !f.keepsOldPair || old.ClientCAs != cas {
-		f.current.Store(&tls.Config{
-			MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{pair}, RootCAs: cas, ClientCAs: cas,
-			ClientAuth: tls.RequireAndVerifyClientCert,
-			// The standard verification of a server needs a host name, and accepts wildcards.
-			InsecureSkipVerify: true,
-			VerifyConnection:   func(state tls.ConnectionState) error { return f.verify(state, cas) },
-		})
+	if old.ClientCAs != cas {
+		f.current.Store(f.with(old.Certificates[0], cas))
 	}
-	if f.keepsOldPair {
-		return fmt.Errorf("%s has a certificate %s", f.paths[0], describe(refusal, time.Now()))
-	}
-	return nil
+	return fmt.Errorf("%s has a certificate %s", f.paths[0], describe(refusal, time.Now()))
 }
 
-func (f *files) verifyOwn(pair tls.Certificate, cas *x509.CertPool) error {
-	chain, err := x509.ParseCertificates(slices.Concat(pair.Certificate...))
+func (f *files) with(pair tls.Certificate, cas *x509.CertPool) *tls.Config {
+	return &tls.Config{
+		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{pair}, RootCAs: cas, ClientCAs: cas,
+		ClientAuth: tls.RequireAndVerifyClientCert, ServerName: f.peer,
+	}
+}
+
+// refusalOf returns why a configuration would refuse its own certificate.
+func refusalOf(cfg *tls.Config) error {
+	s, err := newSettings(cfg, &cfg.Certificates[0])
 	if err != nil {
 		return err
 	}
-	return f.verify(tls.ConnectionState{PeerCertificates: chain}, cas)
-}
-
-// verify checks the name of the other side, and its chain unless package tls has done that.
-func (f *files) verify(state tls.ConnectionState, cas *x509.CertPool) error {
-	chain := state.PeerCertificates
-	if len(state.VerifiedChains) == 0 {
-		if _, err := chain[0].Verify(x509.VerifyOptions{Roots: cas, Intermediates: poolOf(chain[1:])}); err != nil {
-			return err
-		}
-	}
-	if usages := chain[0].ExtKeyUsage; len(usages) > 0 && !slices.Contains(usages, x509.ExtKeyUsageAny) &&
-		!(slices.Contains(usages, x509.ExtKeyUsageServerAuth) && slices.Contains(usages, x509.ExtKeyUsageClientAuth)) {
-		return x509.CertificateInvalidError{Cert: chain[0], Reason: x509.IncompatibleUsage} // it would work in one direction
-	}
-	if !f.hasName(chain[0]) {
-		return nameError{f.peer}
-	}
-	return nil
+	return s.unusable
 }
 
 // failures leads from the CAs of a configuration to the failure of its files. [Config.TLS] returns no error, and a

@@ -15,7 +15,7 @@ type packets struct {
 	*conn
 	peer, self netip.AddrPort // self is our address when it began
 	began      time.Time
-	isProven   bool // the peer is who it says: we have dialled it, or it has a certificate
+	isMutual   bool // both sides send on it
 	needsPings bool // the system does not end it when data is not acknowledged
 	workers    *workers
 	used       atomic.Int64  // when it last carried a datagram, in time since began
@@ -33,18 +33,21 @@ type packets struct {
 // that is gone ends.
 const idleTest = 2 * time.Minute
 
-func (t *Transport) newPackets(c *conn, peer, self netip.AddrPort) *packets {
+func (t *Transport) newPackets(c *conn, peer, self netip.AddrPort, isMutual bool) *packets {
 	if b, ok := c.socket.(bounded); ok {
 		b.Trust(0) // it fails only if the connection is closed
 	}
 	_ = c.socket.SetDeadline(time.Time{})
 	c.KeepAlive(idleTest)
 	return &packets{
-		conn: c, peer: peer, self: self, began: time.Now(), isProven: c.isDialled() || t.certs != nil,
+		conn: c, peer: peer, self: self, began: time.Now(), isMutual: isMutual,
 		needsPings: !limitUnacknowledged(c.system(), patience), workers: &t.workers,
 		isDone: make(chan struct{}), queue: queue{dropped: &t.dropped},
 	}
 }
+
+// isRoute reports whether the other side is known to be at the address of the peer.
+func (p *packets) isRoute() bool { return p.isDialled() || p.isMutual }
 
 func (p *packets) lastUsed() time.Time { return p.began.Add(time.Duration(p.used.Load())) }
 
@@ -176,7 +179,7 @@ func (t *Transport) carry(p *packets) {
 		case <-p.isDone:
 		case <-p.closed:
 		}
-		if p.close(); err != nil && wasInUse && p.isProven && t.ctx.Err() == nil {
+		if p.close(); err != nil && wasInUse && p.isRoute() && t.ctx.Err() == nil {
 			t.node.Load().Broken(p.peer)
 		}
 	})

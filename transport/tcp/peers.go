@@ -69,12 +69,11 @@ func (s *peers) endDial(to netip.AddrPort) {
 	delete(s.dialling, to)
 }
 
-// add takes a new connection. We never send on one whose peer is unproven, or has our own address.
+// add takes a new connection.
 func (s *peers) add(p *packets) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	isRoute := p.isDialled() || p.isProven && p.peer != p.self
-	old := s.routes[p.peer]
+	isRoute, old := p.isRoute(), s.routes[p.peer]
 	switch {
 	case s.isClosed, isRoute && old != nil && outlives(old, p):
 		p.retire()
@@ -94,10 +93,10 @@ func (s *peers) add(p *packets) {
 }
 
 // outlives reports whether a connection stays although there is a newer one. If both sides have dialled at the same
-// time, the lower address keeps its own. Otherwise the other side has given up the older one.
+// time, a mutual one stays, and of two such that of the lower address. Otherwise the other side has given up the older.
 func outlives(old, next *packets) bool {
-	isTie := old.isDialled() != next.isDialled() && next.began.Sub(old.began) < patience
-	return isTie && old.isDialled() == (old.self.Compare(old.peer) < 0)
+	isTie := old.isDialled() != next.isDialled() && next.began.Sub(old.began) < openingTime
+	return isTie && old.isMutual && (!next.isMutual || old.isDialled() == (old.self.Compare(old.peer) < 0))
 }
 
 // makeRoom ends the least recently used connection, and that of a member only if there is no other.
@@ -105,12 +104,12 @@ func (s *peers) makeRoom() {
 	var least *packets
 	var isLeastMember bool
 	for p := range s.inUse {
-		isMember := (p.isProven || p.remote.Addr() == p.peer.Addr()) && s.node.Load().IsMember(p.peer)
+		isMember := (p.isRoute() || p.remote.Addr() == p.peer.Addr()) && s.node.Load().IsMember(p.peer)
 		if least == nil || isLeastMember && !isMember || isLeastMember == isMember && p.lastUsed().Before(least.lastUsed()) {
 			least, isLeastMember = p, isMember
 		}
 	}
-	if s.retire(least); !least.isProven && !isLeastMember {
+	if s.retire(least); !least.isRoute() && !isLeastMember {
 		least.close() // anybody can open any number of them
 	}
 	s.crowded = time.Now()

@@ -16,8 +16,8 @@ import (
 // Members are told from other clients by the protocol in their handshake. Only they are asked for a certificate, and
 // only they get that of the Config. HTTP/2 stays as it was. A proxy that ends TLS lets no member through.
 //
-// The server's ReadHeaderTimeout bounds the handshakes of callers, so set it. Shutdown ends the connections of members
-// that have called us, and the node can still leave. Closing the transport does not affect the server.
+// The server's ReadHeaderTimeout bounds the handshakes of callers, so set it. Let the node leave before Shutdown:
+// with the port closed, the others suspect it. Closing the transport does not affect the server.
 func Share(s *http.Server, at netip.AddrPort, cfg Config) (*Transport, error) {
 	switch {
 	case cfg.TLS == nil:
@@ -67,7 +67,7 @@ func (t *Transport) forSharedHandshake(from netip.AddrPort) (*tls.Config, error)
 	cfg := s.forHandshake(packetsProtocol, streamProtocol)
 	cfg.ClientAuth, cfg.VerifyPeerCertificate = tls.RequireAnyClientCert, nil
 	cfg.VerifyConnection = func(state tls.ConnectionState) error {
-		if err := s.verify(state, from); err != nil {
+		if err := s.verify(&state, from); err != nil {
 			t.refused.Add(1)
 			return t.certs.faults.addTheirs(from, err, s.now())
 		}
@@ -79,10 +79,14 @@ func (t *Transport) forSharedHandshake(from netip.AddrPort) (*tls.Config, error)
 // serveShared takes a connection from the server, which closes it when this returns.
 func (t *Transport) serveShared(_ *http.Server, secure *tls.Conn, _ http.Handler) {
 	c, s, state := t.open.add(secure.NetConn(), hostOf(secure)), t.certs.refresh(), secure.ConnectionState()
-	_ = c.socket.SetDeadline(time.Now().Add(patience))
-	err := s.verify(state, c.remote) // the program may have changed the configuration of the server
+	_ = c.socket.SetDeadline(time.Now().Add(openingTime))
+	if t.isShutDown.Load() {
+		c.close()
+		return
+	}
+	err := s.verify(&state, c.remote) // the program may have changed the configuration of the server
 	if err == nil {
-		s.admit(c, secure)
+		s.admit(c, secure, state)
 		err = t.admit(c, state.NegotiatedProtocol == packetsProtocol)
 	}
 	t.settle(c, err)
@@ -91,6 +95,7 @@ func (t *Transport) serveShared(_ *http.Server, secure *tls.Conn, _ http.Handler
 
 // endCallers ends the connections that the server has accepted, because its Shutdown waits for them.
 func (t *Transport) endCallers() {
+	t.isShutDown.Store(true)
 	awaitDone(t.ctx, t.peers.retireAll(func(p *packets) bool { return !p.isDialled() }))
 	for _, c := range t.open.all() {
 		if !c.isDialled() {

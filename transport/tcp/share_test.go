@@ -86,3 +86,14 @@ func TestSharedPortNamesAnUnknownCAOnBothSides(t *testing.T) {
 		}
 	}
 }
+
+func TestShutdownWaitsForNoMemberThatWasInItsHandshake(t *testing.T) {
+	ca := certtest.NewCA("ca")
+	a, _, _ := shared(t, ca, member(ca))
+	a.endCallers() // the port is still open, as for a connection that was accepted before
+	c := must(endOf(t, must(Listen(loopback, member(ca)))).Dial(t.Context(), a.LocalAddr()))
+	defer c.Close()
+	if _, err := c.Write([]byte{1}); err == nil {
+		t.Error("the stream is open")
+	}
+}

@@ -30,7 +30,7 @@ func (s streamConn) Trust(size int64) bool {
 		return b.Trust(size)
 	}
 	const day = 24 * 60 * 60
-	return s.SetDeadline(time.Now().Add(patience+time.Duration(min(size/minRate+1, day))*time.Second)) == nil
+	return s.SetDeadline(time.Now().Add(openingTime+time.Duration(min(size/minRate+1, day))*time.Second)) == nil
 }
 
 // An acceptedStream is one that another member has opened.
@@ -80,7 +80,7 @@ type dialledStream struct {
 
 func (s *dialledStream) open() error {
 	s.isUsed.Store(true)
-	s.opening.Do(func() { s.failed = s.transport.call(s.conn, streamProtocol, nil) })
+	s.opening.Do(func() { _, s.failed = s.transport.call(s.conn, streamProtocol, nil) })
 	return s.failed
 }
 

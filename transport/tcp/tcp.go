@@ -33,22 +33,25 @@ type Config struct {
 	// TLS returns our certificate and the rules for those of others, as the result of [Files] does. It is nil for
 	// plain TCP.
 	//
-	// It is called concurrently: for each connection, and every 1.5 s. When it returns another pointer, open connections are
-	// verified again, and those with an older certificate of ours are replaced. Both directions have to be
-	// verified, by package tls or by a callback. Without ServerName, the standard verification looks for the IP
-	// address that was dialled. Callbacks that verify also get our own certificate. Versions, protocols and
-	// resumption are set by the transport, and GetConfigForClient is not allowed.
+	// It is called for each connection, and every 1.5 s. When it returns another pointer, open connections are
+	// verified again, and those with an older certificate of ours are replaced.
+	//
+	// ServerName is the DNS name or URI that every member has, callers too; a wildcard does not stand for it. Without
+	// it, callers need no name, and the others the IP address that was dialled. A callback can take the place of
+	// all that: set InsecureSkipVerify and RequireAnyClientCert. Callbacks also get our own certificate. Versions,
+	// protocols and resumption are set by the transport, and GetConfigForClient is not allowed.
 	TLS func() *tls.Config
 	// MaxConns is how many connections may carry datagrams, 2,048 by default. A member takes one with TLS, and
-	// two without. Beyond that the least recently used one is closed, which is slow, and a problem of the node.
+	// two without or behind a proxy. Beyond that the least recently used one is closed, which is slow, and a problem of the node.
 	MaxConns int
 }
 
 // A Transport is a selkie.StreamTransport. Its methods may be called concurrently.
 type Transport struct {
-	network  Network
-	certs    *certificates // nil for plain TCP
-	isShared bool
+	network    Network
+	certs      *certificates // nil for plain TCP
+	isShared   bool
+	isShutDown atomic.Bool // the server whose port it shares
 
 	ctx     context.Context
 	stop    context.CancelFunc
@@ -72,8 +75,11 @@ type datagram struct {
 }
 
 const (
-	// patience is how long a connection may make no progress: in its handshake, or with data to deliver.
+	// patience is how long data may wait to be acknowledged.
 	patience = 3 * time.Second
+	// openingTime is how long a connection may take to open. A handshake that is given up is made again, and then an
+	// overloaded machine never recovers.
+	openingTime = 10 * time.Second
 	// maxHandshakes bounds Transport.handshakes. The listener bounds those of callers.
 	maxHandshakes = 32
 	// maxReceived is how many datagrams wait for ReadFrom. Others wait in their connections.
@@ -94,7 +100,7 @@ type Network interface {
 
 // Listen opens a TCP port. With port 0 the system chooses one. The IPv6 wildcard also accepts IPv4.
 func Listen(bind netip.AddrPort, cfg Config) (*Transport, error) {
-	l, err := stream.Listen(bind, stream.Limits{Handshake: patience, Trusted: math.MaxInt})
+	l, err := stream.Listen(bind, stream.Limits{Handshake: openingTime, Trusted: math.MaxInt})
 	if err != nil {
 		return nil, fmt.Errorf("tcp: %w", err)
 	}
@@ -247,7 +253,7 @@ func (p port) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 }
 
 func dialSystem(ctx context.Context, local, to netip.AddrPort) (net.Conn, error) {
-	c, err := stream.Dial(ctx, local, to, stream.Limits{Handshake: patience})
+	c, err := stream.Dial(ctx, local, to, stream.Limits{Handshake: openingTime})
 	if err != nil {
 		return nil, err
 	}

@@ -218,7 +218,7 @@ func TestSlowAndSilentCallersAreClosedAndCounted(t *testing.T) {
 		if b.reaches(t, a, []byte{1}); time.Since(began) > 0 {
 			t.Error("a member had to wait")
 		}
-		time.Sleep(patience + time.Millisecond)
+		time.Sleep(openingTime + time.Millisecond)
 		if s := a.Status(); s.Refused != uint64(len(texts)) || len(a.open.all()) != 1 || s.Certificate != "" {
 			t.Errorf("%+v, with %d open connections", s, len(a.open.all()))
 		}

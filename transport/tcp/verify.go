@@ -1,12 +1,16 @@
 package tcp
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
+	"net/url"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -14,10 +18,10 @@ import (
 type settings struct {
 	cfg         *tls.Config
 	certificate tls.Certificate
-	chain       []*x509.Certificate // of the certificate, not empty
-	expiry      time.Time           // the earliest up to the CA
-	review      time.Time           // when the verdict on our certificate may change
-	unusable    error               // why we would refuse it ourselves
+	leaf        *x509.Certificate
+	limit       *x509.Certificate // that expires first, of those from ours up to the CA
+	review      time.Time         // when the verdict on our certificate may change
+	unusable    error             // why we would refuse it ourselves
 }
 
 // ownCertificate checks a configuration, and returns our certificate in it.
@@ -28,13 +32,13 @@ func ownCertificate(cfg *tls.Config) (own *tls.Certificate, err error) {
 	hasCallback := cfg.VerifyConnection != nil || cfg.VerifyPeerCertificate != nil
 	switch {
 	case cfg.ClientAuth != tls.RequireAndVerifyClientCert && (cfg.ClientAuth != tls.RequireAnyClientCert || !hasCallback):
-		return nil, errors.New("it does not verify callers: set ClientAuth to RequireAndVerifyClientCert")
-	case cfg.ClientCAs == nil && !hasCallback:
-		return nil, errors.New("it admits callers of every public CA: set ClientCAs")
-	case cfg.RootCAs == nil && !hasCallback:
-		return nil, errors.New("it trusts members of every public CA: set RootCAs")
+		return nil, errors.New("it does not verify callers: set ClientAuth to RequireAndVerifyClientCert, or to RequireAnyClientCert with a callback")
+	case cfg.ClientAuth == tls.RequireAndVerifyClientCert && cfg.ClientCAs == nil:
+		return nil, errors.New("it admits callers of every public CA: set ClientCAs, or RequireAnyClientCert with a callback")
 	case cfg.InsecureSkipVerify && !hasCallback:
-		return nil, errors.New("it does not verify the members that we dial: InsecureSkipVerify needs VerifyConnection")
+		return nil, errors.New("it does not verify the members that we dial: InsecureSkipVerify needs a callback")
+	case !cfg.InsecureSkipVerify && cfg.RootCAs == nil:
+		return nil, errors.New("it trusts members of every public CA: set RootCAs, or InsecureSkipVerify with a callback")
 	case cfg.GetConfigForClient != nil:
 		return nil, errors.New("GetConfigForClient is not allowed")
 	case cfg.GetClientCertificate != nil:
@@ -51,33 +55,43 @@ func ownCertificate(cfg *tls.Config) (own *tls.Certificate, err error) {
 }
 
 func newSettings(cfg *tls.Config, own *tls.Certificate) (*settings, error) {
-	s := &settings{cfg: cfg, certificate: *own}
-	for _, der := range own.Certificate {
-		c, err := x509.ParseCertificate(der)
-		if err != nil {
-			return nil, err
-		}
-		s.chain = append(s.chain, c)
+	chain, err := x509.ParseCertificates(slices.Concat(own.Certificate...))
+	if err != nil || len(chain) == 0 {
+		return nil, cmp.Or(err, errNoCertificate)
 	}
-	state := tls.ConnectionState{Version: tls.VersionTLS13, HandshakeComplete: true, PeerCertificates: s.chain}
-	if err := s.verify(state, netip.AddrPort{}); causeOf(err) != otherCause { // a callback may know only the others
+	s := &settings{cfg: cfg, certificate: *own, leaf: chain[0]}
+	state := tls.ConnectionState{Version: tls.VersionTLS13, HandshakeComplete: true, PeerCertificates: chain}
+	if err := s.verify(&state, netip.AddrPort{}); causeOf(err) != otherCause { // a callback may know only the others
 		s.unusable = err
 	}
-	s.expiry = s.chain[0].NotAfter
-	if chains, err := s.chains(s.chain, cfg.ClientCAs, x509.ExtKeyUsageAny, ""); err == nil {
-		s.expiry = expiryOf(slices.MaxFunc(chains, func(a, b []*x509.Certificate) int { return expiryOf(a).Compare(expiryOf(b)) }))
-	}
+	s.limit = s.limitOf(state)
 	if e, _ := errors.AsType[x509.CertificateInvalidError](s.unusable); e.Reason == x509.Expired && e.Cert != nil {
-		s.expiry = expiryOf([]*x509.Certificate{s.chain[0], e.Cert})
+		s.limit = firstToExpire([]*x509.Certificate{s.leaf, e.Cert})
 	}
-	if s.review = s.expiry; s.unusable != nil || s.now().After(s.expiry) {
+	if s.review = s.limit.NotAfter; s.unusable != nil {
 		s.review = s.now().Add(watchEvery / 2) // it may become valid
 	}
 	return s, nil
 }
 
-func expiryOf(chain []*x509.Certificate) time.Time {
-	return slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter
+// limitOf returns the certificate with which a verified connection expires. If a callback has verified it, that is
+// one of those that were presented.
+func (s *settings) limitOf(state tls.ConnectionState) *x509.Certificate {
+	var limits []*x509.Certificate
+	for _, chain := range state.VerifiedChains {
+		limits = append(limits, firstToExpire(chain))
+	}
+	if len(limits) > 0 {
+		return slices.MaxFunc(limits, byExpiry)
+	}
+	presented := state.PeerCertificates
+	return firstToExpire(append(slices.DeleteFunc(slices.Clone(presented), func(c *x509.Certificate) bool { return s.now().After(c.NotAfter) }), presented[0]))
+}
+
+func byExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+
+func firstToExpire(chain []*x509.Certificate) *x509.Certificate {
+	return slices.MinFunc(chain, byExpiry)
 }
 
 // now returns the time of the wall clock, so that comparisons follow its steps.
@@ -93,50 +107,76 @@ func (s *settings) forHandshake(protocols ...string) *tls.Config {
 	cfg := s.cfg.Clone()
 	cfg.MinVersion, cfg.MaxVersion, cfg.NextProtos = tls.VersionTLS13, 0, protocols
 	cfg.SessionTicketsDisabled, cfg.ClientSessionCache = true, nil
+	if strings.ContainsAny(cfg.ServerName, ":*") {
+		cfg.ServerName = "" // a handshake can only name a host
+	}
 	cfg.Certificates, cfg.GetCertificate = []tls.Certificate{s.certificate}, nil
 	// Package tls would send none if the other side names other CAs, and that side could not say what is wrong.
 	cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &s.certificate, nil }
 	return cfg
 }
 
-// verify does what package tls does with the configuration in a handshake, but at any time. The address has a port if
-// we have dialled it.
-func (s *settings) verify(state tls.ConnectionState, remote netip.AddrPort) (err error) {
+var errNoCertificate = errors.New("no certificate")
+
+// verify verifies the other side of a connection at any time, and sets its chains. The address has a port if we have
+// dialled it.
+func (s *settings) verify(state *tls.ConnectionState, remote netip.AddrPort) (err error) {
 	cfg, chain := s.cfg, state.PeerCertificates
 	if len(chain) == 0 {
-		return errors.New("tcp: no certificate")
+		return errNoCertificate
 	}
-	if now := s.now(); now.After(chain[0].NotAfter) || now.Before(chain[0].NotBefore) { // also if a callback ignores that
-		return x509.CertificateInvalidError{Cert: chain[0], Reason: x509.Expired}
-	}
-	state.VerifiedChains = nil
+	options := x509.VerifyOptions{Intermediates: poolOf(chain[1:]), CurrentTime: s.now()}
 	switch isDialled := remote.Port() != 0; {
 	case isDialled && !cfg.InsecureSkipVerify:
-		name := cfg.ServerName
-		if name == "" {
-			name = remote.Addr().WithZone("").String()
+		if options.Roots = cfg.RootCAs; cfg.ServerName == "" {
+			options.DNSName = remote.Addr().WithZone("").String()
 		}
-		state.VerifiedChains, err = s.chains(chain, cfg.RootCAs, x509.ExtKeyUsageServerAuth, name)
 	case !isDialled && cfg.ClientAuth == tls.RequireAndVerifyClientCert:
-		state.VerifiedChains, err = s.chains(chain, cfg.ClientCAs, x509.ExtKeyUsageClientAuth, "")
+		options.Roots, options.KeyUsages = cfg.ClientCAs, []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	}
-	if err == nil && cfg.VerifyPeerCertificate != nil {
-		var raw [][]byte
-		for _, c := range chain {
-			raw = append(raw, c.Raw)
+	if state.VerifiedChains = nil; options.Roots != nil {
+		if state.VerifiedChains, err = chain[0].Verify(options); err != nil {
+			return err
 		}
-		err = cfg.VerifyPeerCertificate(raw, state.VerifiedChains)
 	}
-	if err == nil && cfg.VerifyConnection != nil {
-		err = cfg.VerifyConnection(state)
-	}
-	return err
+	return s.verifyRest(*state)
 }
 
-func (s *settings) chains(chain []*x509.Certificate, cas *x509.CertPool, usage x509.ExtKeyUsage, name string) ([][]*x509.Certificate, error) {
-	return chain[0].Verify(x509.VerifyOptions{
-		Roots: cas, Intermediates: poolOf(chain[1:]), KeyUsages: []x509.ExtKeyUsage{usage}, DNSName: name, CurrentTime: s.now(),
-	})
+// verifyRest verifies all but the chains.
+func (s *settings) verifyRest(state tls.ConnectionState) error {
+	cfg, leaf := s.cfg, state.PeerCertificates[0]
+	allows := func(usage x509.ExtKeyUsage) bool {
+		return len(leaf.ExtKeyUsage) == 0 || slices.Contains(leaf.ExtKeyUsage, usage) || slices.Contains(leaf.ExtKeyUsage, x509.ExtKeyUsageAny)
+	}
+	switch now := s.now(); {
+	case now.After(leaf.NotAfter) || now.Before(leaf.NotBefore): // also if a callback ignores that
+		return x509.CertificateInvalidError{Cert: leaf, Reason: x509.Expired}
+	case cfg.InsecureSkipVerify:
+	case !allows(x509.ExtKeyUsageServerAuth) || !allows(x509.ExtKeyUsageClientAuth): // it would work in one direction
+		return x509.CertificateInvalidError{Cert: leaf, Reason: x509.IncompatibleUsage}
+	case cfg.ServerName != "" && !hasName(leaf, cfg.ServerName):
+		return nameError{cfg.ServerName}
+	}
+	if cfg.VerifyPeerCertificate != nil {
+		var raw [][]byte
+		for _, c := range state.PeerCertificates {
+			raw = append(raw, c.Raw)
+		}
+		if err := cfg.VerifyPeerCertificate(raw, state.VerifiedChains); err != nil {
+			return err
+		}
+	}
+	if cfg.VerifyConnection != nil {
+		return cfg.VerifyConnection(state)
+	}
+	return nil
+}
+
+// hasName reports whether a name is among the alternative ones. A wildcard stands only for itself.
+func hasName(c *x509.Certificate, name string) bool {
+	return slices.ContainsFunc(c.DNSNames, func(n string) bool { return strings.EqualFold(n, strings.TrimSuffix(name, ".")) }) ||
+		slices.ContainsFunc(c.URIs, func(u *url.URL) bool { return u.String() == name }) ||
+		slices.ContainsFunc(c.IPAddresses, func(ip net.IP) bool { return ip.String() == name })
 }
 
 func poolOf(certificates []*x509.Certificate) *x509.CertPool {
@@ -149,19 +189,9 @@ func poolOf(certificates []*x509.Certificate) *x509.CertPool {
 
 // A pass says by what a connection was admitted. It never changes.
 type pass struct {
-	by          *settings
-	own, theirs *x509.Certificate
-	review      time.Time // when the next of their certificates expires
-}
-
-func (s *settings) newPass(own *x509.Certificate, theirs []*x509.Certificate) *pass {
-	p := &pass{by: s, own: own, theirs: theirs[0], review: theirs[0].NotAfter}
-	for _, c := range theirs {
-		if c.NotAfter.After(s.now()) && c.NotAfter.Before(p.review) {
-			p.review = c.NotAfter
-		}
-	}
-	return p
+	by    *settings
+	own   *x509.Certificate
+	limit *x509.Certificate // of the other side, see [settings.limitOf]
 }
 
 // stillAdmits reports whether a connection may stay open. It verifies it again if anything has changed.
@@ -172,14 +202,14 @@ func (s *settings) stillAdmits(c *conn) bool {
 		return true
 	case now.After(p.own.NotAfter):
 		return false
-	case p.by == s && !now.After(p.review):
+	case p.by == s && !now.After(p.limit.NotAfter):
 		return true
 	}
 	state := c.Conn.(*tls.Conn).ConnectionState()
-	if s.verify(state, c.remote) != nil {
+	if s.verify(&state, c.remote) != nil {
 		return false
 	}
-	c.pass.Store(s.newPass(p.own, state.PeerCertificates))
+	c.pass.Store(&pass{s, p.own, s.limitOf(state)})
 	return true
 }
 

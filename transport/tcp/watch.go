@@ -29,7 +29,7 @@ func (t *Transport) watch() {
 			}
 		}
 		t.peers.retireSome(func(p *packets) bool {
-			return p.isDialled() && p.self != self || !bytes.Equal(p.pass.Load().own.Raw, ours.chain[0].Raw)
+			return p.isDialled() && p.self != self || !bytes.Equal(p.pass.Load().own.Raw, ours.leaf.Raw)
 		})
 		t.certs.faults.noteExpiring(t.peers.all())
 	}

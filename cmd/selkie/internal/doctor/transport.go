@@ -33,6 +33,7 @@ var certificateRemedies = []struct{ phrase, remedy string }{
 	{"unknown CA", "put the CAs of all members into --tls-ca on both sides, and intermediate ones into --tls-cert; or stop a member that does not belong here"},
 	{"wrong name", "give all members the same --tls-peer, and certificates that have it as an alternative name"},
 	{"serverAuth", "issue the certificate with both extended key usages"},
+	{"CA is about to expire", "put a new CA into --tls-ca on all members, and renew the certificates"},
 	{"about to expire", "renew it in time: replace the files of --tls-cert and --tls-key there, which needs no restart"},
 	{"not valid before", "synchronise the clocks of the members and the CA"},
 	{"CA expired", "put a new CA into --tls-ca on all members, and renew the certificates"},
