@@ -159,7 +159,7 @@ func (n *network) delay() time.Duration {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	d := n.mem.Latency
-	for wait := 200 * time.Millisecond; n.delaysStreams && wait < time.Minute && n.rand.Float64() < n.loss; wait *= 2 {
+	for wait := 200 * time.Millisecond; n.delaysStreams && wait < 10*time.Second && n.rand.Float64() < n.loss; wait *= 2 {
 		d += wait
 	}
 	return d
