@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -49,9 +50,10 @@ func benchTransports(b *testing.B, size int) {
 				b.Fatal(err)
 			}
 			b.Cleanup(l.kill)
+			defer l.process.Process.Signal(syscall.SIGSTOP) //nolint:errcheck // or the survivors of each kill overload the machine
 			c.members[name] = append(c.members[name], l)
 		}
-		pass(time.Duration(i) * 4 * time.Millisecond) // one machine makes all handshakes
+		pass(time.Duration(i) * 12 * time.Millisecond) // one machine makes all handshakes
 	}
 	c.awaitOneView(b)
 	results := map[string][]float64{}
