@@ -50,7 +50,7 @@ func benchTransports(b *testing.B, size int) {
 				b.Fatal(err)
 			}
 			b.Cleanup(l.kill)
-			defer l.process.Process.Signal(syscall.SIGSTOP) //nolint:errcheck // or the survivors of each kill overload the machine
+			defer l.process.Process.Signal(syscall.SIGSTOP) // or the survivors of each kill overload the machine
 			c.members[name] = append(c.members[name], l)
 		}
 		pass(time.Duration(i) * 12 * time.Millisecond) // one machine makes all handshakes

@@ -23,7 +23,8 @@ func (s *Streams) dial(conn net.Conn) (*Stream, error) {
 		return nil, err
 	}
 	opened := &Stream{conn: conn, secrets: s.secrets.Load(), records: clearRecords{}}
-	reply, err := clearReply(s.cfg.Cluster), error(nil)
+	var err error
+	reply := clearReply(s.cfg.Cluster)
 	if opened.secrets != nil {
 		if reply, opened.records, err = opened.secrets.Dial(g, random); err != nil {
 			return nil, err

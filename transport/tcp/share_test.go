@@ -56,7 +56,8 @@ func TestMembersAndBrowsersShareAPort(t *testing.T) {
 	}
 
 	browser := &http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{RootCAs: ca.Config(web).RootCAs, ServerName: certtest.Peer}}
-	answer := must(browser.RoundTrip(must(http.NewRequest(http.MethodGet, "https://"+a.LocalAddr().String(), nil))))
+	answer, err := browser.RoundTrip(must(http.NewRequest(http.MethodGet, "https://"+a.LocalAddr().String(), nil)))
+	must(0, err)
 	if body := must(io.ReadAll(answer.Body)); string(body) != "HTTP/2.0" {
 		t.Errorf("the page is %q", body)
 	}
