@@ -61,8 +61,8 @@ var networkFaults = []networkFault{
 	{name: "only answers in", input: stateful + "drop", problem: `^unreachable: .*open port 7946 for incoming UDP and TCP`, unready: true},
 	{name: "nothing out", output: "drop", isLate: true, problem: `^unreachable: .*let UDP and TCP out`, unready: true},
 
-	{name: "UDP in", input: dropUDP, problem: `^datagrams: .*do not arrive.*incoming UDP\n$`, doctor: `FAIL +udp +no member reaches 10.77.0.3:7946`},
-	{name: "UDP in, later", input: dropUDP, isLate: true, problem: `^datagrams: .*incoming UDP\n$`},
+	{name: "UDP in", input: dropUDP, problem: `^datagrams: .*do not arrive.*incoming UDP; .*--transport tcp.*\n$`, doctor: `FAIL +udp +no member reaches 10.77.0.3:7946`},
+	{name: "UDP in, later", input: dropUDP, isLate: true, problem: `^datagrams: .*incoming UDP; .*--transport tcp.*\n$`},
 	{name: "UDP in, but for answers", input: stateful + dropUDP, problem: `^datagrams: .*only as answers.*\n$`},
 	{name: "UDP out", output: dropUDP, problem: `^datagrams: .*let UDP out.*\n$`},
 	{name: "UDP out, later", output: dropUDP, isLate: true, problem: `^datagrams: .*let UDP out.*\n$`},
