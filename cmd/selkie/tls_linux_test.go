@@ -160,9 +160,9 @@ func (c *tlsCluster) testUnknownCA() {
 func (c *tlsCluster) testWrongName() {
 	c.issue(1, "old", "other.example.com", quarter)
 	c.mount(1, "old.pem")
-	began := c.meet(tlsFlags(1) + "--tls-peer other.example.com")
+	began := c.meet(tlsFlags(1))
 	c.names(0, began, `10.77.0.2\S* has a certificate with a wrong name`, "--tls-peer")
-	c.names(1, began, `10.77.0.1:7946 has a certificate with a wrong name`, "--tls-peer")
+	c.names(1, began, `this member has a certificate with a wrong name`, "--tls-peer")
 }
 
 func (c *tlsCluster) testOtherTransports() {

@@ -94,8 +94,8 @@ func (v *validator) certificates(_ context.Context, p *plan) (err error) {
 	return nil
 }
 
-// rehearseTransport returns the transport of a plan on a network in memory. A certificate that is expired, or of
-// another CA, is no error: the agent is not ready until the files are replaced, and needs no restart then.
+// rehearseTransport returns the transport of a plan on a network in memory. A certificate that would be refused
+// is no error: the agent is not ready until the files are replaced, and needs no restart then.
 func (v *validator) rehearseTransport(conn *mem.Conn, p *plan) (selkie.Transport, error) {
 	if !v.set.transport.isTCP() {
 		return conn, nil
@@ -104,11 +104,8 @@ func (v *validator) rehearseTransport(conn *mem.Conn, p *plan) (selkie.Transport
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	switch status := t.Status(); {
-	case strings.Contains(status.Unusable, "with a wrong name"):
-		return nil, errors.Join(exit.Errorf(exit.Usage, "%s: %s among its alternative names", v.set.called("tls-peer"), status.Unusable), t.Close())
-	case status.Certificate != "" && v.isAhead: // at a start the node says so
-		v.warn(status.Certificate)
+	if problem := t.Status().Certificate; problem != "" && v.isAhead { // at a start the node says so
+		v.warn(problem)
 	}
 	return t, nil
 }

@@ -76,7 +76,7 @@ func TestMistakesWithTheTransportNameTheirSetting(t *testing.T) {
 		all + "--tls-ca key":            `^error: --tls-ca: key has no certificate`,
 		all + "--tls-key other/tls.key": `^error: --tls-cert and --tls-key: the key in other/tls.key does not match`,
 		all + "--tls-peer 10.0.0.1":     `^error: --tls-peer: .*neither a DNS name nor a URI`,
-		all + "--tls-peer typo.example": `^error: --tls-peer: .*lacks "typo.example"`,
+		all + "--tls-peer typo.example": `^time=.*WARN.*wrong name.*typo.example.*\n$`,
 		all + "--tls-ca other/ca.crt":   `^time=.*WARN.*unknown CA.*\n$`,
 
 		all + "--tls-key all.key --allow-readable-secrets":           `^$`,
