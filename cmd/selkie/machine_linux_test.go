@@ -92,6 +92,8 @@ func (m *machine) mkdir(path string) {
 // write makes a file of root.
 func (m *machine) write(path, content string, mode os.FileMode) {
 	m.t.Helper()
+	syscall.ForkLock.RLock() // a child of another test would have the file open, and then it could not be run
+	defer syscall.ForkLock.RUnlock()
 	m.mkdir(filepath.Dir(path))
 	check(m.t, os.WriteFile(m.outside(path), []byte(content), mode))
 	check(m.t, os.Chmod(m.outside(path), mode))
