@@ -28,12 +28,12 @@ const tlsPort = 7948
 // BenchmarkTransports runs a cluster over UDP with a key and one over TLS side by side, as real processes on the
 // loopback interface of a namespace. It reports for a member the processor time until it has reached all others, and
 // the median of idle processor time; the heap and stacks that TLS adds for each peer; and the median from SIGKILL until
-// all have the member down. It has the requirements of BenchmarkDetection. Run it with -benchtime 1x.
+// all have the member down. It has the requirements of BenchmarkDetection. Run it with -benchtime 1x -timeout 1h.
 func BenchmarkTransports(b *testing.B) {
 	if os.Getenv("SELKIE_REAL") == "" {
 		b.Skip("a busy machine spoils it: see BenchmarkDetection")
 	}
-	for _, size := range []int{40, 200} {
+	for _, size := range []int{40, 100, 200} {
 		b.Run(fmt.Sprint("members=", size), func(b *testing.B) { benchTransports(b, size) })
 	}
 }
