@@ -29,12 +29,13 @@ func (t *Transport) acceptAll() {
 
 // settle closes the connection of a caller that was not taken, and counts it.
 func (t *Transport) settle(c *conn, err error) {
-	if err != nil && !errors.Is(err, errBare) {
+	if err == nil {
+		return
+	}
+	if !errors.Is(err, errBare) {
 		t.refused.Add(1)
 	}
-	if err != nil {
-		c.close()
-	}
+	c.close()
 }
 
 // answer opens the connection of a caller, and passes it on.

@@ -49,10 +49,10 @@ func isName(peer string) bool {
 type files struct {
 	paths   [3]string // of the certificate, the key and the CAs
 	peer    string
-	current atomic.Pointer[tls.Config]
 	failure *atomic.Pointer[readFailure]
 
 	mu           sync.Mutex
+	current      *tls.Config
 	checked      time.Time
 	stats        [3]fs.FileInfo  // before the files were last read
 	pair         tls.Certificate // in them
@@ -86,7 +86,7 @@ func (f *files) config() *tls.Config {
 			f.failure.Store(&readFailure{err, before.since})
 		}
 	}
-	return f.current.Load()
+	return f.current
 }
 
 // read replaces the configuration if a file has changed.
@@ -107,7 +107,7 @@ func (f *files) read() (err error) {
 		return nil
 	}
 	if isSame {
-		return f.use(f.current.Load().ClientCAs)
+		return f.use(f.current.ClientCAs)
 	}
 	own, err := readKeyPair(f.paths[0], f.paths[1])
 	if err != nil {
@@ -126,14 +126,14 @@ func (f *files) read() (err error) {
 // use makes the configuration. If the CAs refuse the pair of the files and accept the one in use, it keeps that, and
 // returns why. The CAs change in any case, because that may end the access of others.
 func (f *files) use(cas *x509.CertPool) error {
-	next, old := f.with(f.pair, cas), f.current.Load()
+	next, old := f.with(f.pair, cas), f.current
 	refusal := refusalOf(next)
 	if f.keepsOldPair = refusal != nil && old != nil && refusalOf(f.with(old.Certificates[0], cas)) == nil; !f.keepsOldPair {
-		f.current.Store(next)
+		f.current = next
 		return nil
 	}
 	if old.ClientCAs != cas {
-		f.current.Store(f.with(old.Certificates[0], cas))
+		f.current = f.with(old.Certificates[0], cas)
 	}
 	return fmt.Errorf("%s has a certificate %s", f.paths[0], describe(refusal, time.Now()))
 }

@@ -18,8 +18,9 @@ func (t *Transport) watch() {
 			return
 		}
 		self := t.node.Load().Addr()
+		hasMoved := func(p *packets) bool { return p.isDialled() && p.self != self }
 		if t.certs == nil {
-			t.peers.retireSome(func(p *packets) bool { return p.isDialled() && p.self != self })
+			t.peers.retireSome(hasMoved)
 			continue
 		}
 		ours := t.certs.refresh()
@@ -29,7 +30,7 @@ func (t *Transport) watch() {
 			}
 		}
 		t.peers.retireSome(func(p *packets) bool {
-			return p.isDialled() && p.self != self || !bytes.Equal(p.pass.Load().own.Raw, ours.leaf.Raw)
+			return hasMoved(p) || !bytes.Equal(p.pass.Load().own.Raw, ours.leaf.Raw)
 		})
 		t.certs.faults.noteExpiring(t.peers.all())
 	}
