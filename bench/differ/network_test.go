@@ -62,7 +62,7 @@ func (p *process) pauseLeft() (d time.Duration) {
 
 func (t *transport[P]) WriteTo(b []byte, addr string) (time.Time, error) {
 	if *datagrams {
-		t.trace("%s writes to %s: %s", t.name, addr, describe(b))
+		t.trace("%s writes to %s: %s", t.name, addr, describe(b, t.plan.config().Label))
 	}
 	if t.writers != nil {
 		t.writers <- struct{}{}
@@ -78,11 +78,14 @@ func (t *transport[P]) WriteTo(b []byte, addr string) (time.Time, error) {
 	return time.Now(), nil
 }
 
-// describe lists the messages of a datagram without label and encryption.
-func describe(datagram []byte) (s string) {
-	messages, _ := new(mlwire.Layers).ParseDatagram(nil, datagram)
+// describe lists the messages of a datagram without encryption.
+func describe(datagram []byte, label string) (s string) {
+	messages, _ := (&mlwire.Layers{Label: label}).ParseDatagram(nil, datagram)
 	for _, m := range messages {
-		s += fmt.Sprintf("%v %s; ", m.Kind, m.Name)
+		if s += fmt.Sprintf("%v %s", m.Kind, m.Name); m.Incarnation > 0 {
+			s += fmt.Sprintf(" at %d %s", m.Incarnation, m.From)
+		}
+		s += "; "
 	}
 	return s
 }
