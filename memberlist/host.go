@@ -66,14 +66,12 @@ func (m *Memberlist) dial(id identity, to target) {
 			return ping
 		}); {
 		case err == nil:
-			var missesAck bool
 			m.step(func() {
-				missesAck = m.bridge.pings.awaitsAck(id)
+				if m.bridge.missesUDP(id) {
+					m.warnOfBlockedUDP(to.Name)
+				}
 				m.bridge.handleStreamAck(id)
 			})
-			if missesAck {
-				m.warnIfUDPIsBlocked(to.Address)
-			}
 		case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, windowsRefused):
 			m.step(func() { m.bridge.handleDial(id, swim.DialRefused) })
 		}

@@ -29,6 +29,7 @@ type peer struct {
 	since      swim.Instant // when its state last changed
 	lastAck    swim.Instant
 	portTested bool
+	missesAck  bool          // a probe was answered only over a stream, and no ack has come since
 	lag        time.Duration // the round trip of its latest ack, however late that was
 	noticed    swim.Instant  // when a notice that it is suspected last came with a ping
 

@@ -147,7 +147,7 @@ func (b *bridge) handleAck(m *mlwire.Message, ago time.Duration) {
 	}
 	roundTrip := max(0, b.out.Now().Sub(asked.sent)-ago)
 	if asked.sent = -1; asked.message != swim.MessagePingReq {
-		p.lag = roundTrip
+		p.lag, p.missesAck = roundTrip, false
 		b.noteLag(roundTrip)
 	}
 	if b.noteAnswer(p, asked.message); !p.isActive() {

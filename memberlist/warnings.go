@@ -32,11 +32,21 @@ func (t *throttle) allows(subject string) bool {
 	return true
 }
 
-// warnIfUDPIsBlocked follows a ping that was answered over a stream. One datagram may get lost, so it sends
-// another before it warns.
-func (m *Memberlist) warnIfUDPIsBlocked(to Address) {
-	if _, err := m.ping(to, m.config.ProbeTimeout); err != nil && m.ctx.Err() == nil && m.warnings.blockedUDP.allows(to.Name) {
-		m.log.printf("WARN", "Was able to connect to %q over TCP but UDP probes failed, network may be misconfigured", to.Name)
+// missesUDP follows a ping that was answered over a stream. It reports whether datagrams seem blocked: one may get
+// lost or be late, so that takes two probes in a row.
+func (b *bridge) missesUDP(id identity) bool {
+	p := b.peers.byName[id.name]
+	if p == nil || !b.pings.awaitsAck(id) {
+		return false
+	}
+	wasMissing := p.missesAck
+	p.missesAck = true
+	return wasMissing
+}
+
+func (m *Memberlist) warnOfBlockedUDP(name string) {
+	if m.warnings.blockedUDP.allows(name) {
+		m.log.printf("WARN", "Was able to connect to %q over TCP but UDP probes failed, network may be misconfigured", name)
 	}
 }
 

@@ -21,6 +21,19 @@ func TestBlockedUDPIsLoggedOnceAMinute(t *testing.T) {
 	})
 }
 
+// A few more pings are enough to keep a transport busy that takes a sixth of a second for each ack.
+func TestMemberWhoseAcksAreLateGetsNoWarningAndNoExtraPing(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		all := w.cluster(2)
+		all[1].link.slowWrites(700 * time.Millisecond)
+		before := all[0].link.written.Load()
+		time.Sleep(20 * time.Second)
+		if n, warned := all[0].link.written.Load()-before, all[0].journal.count("UDP probes failed"); n > 42 || warned > 0 {
+			t.Errorf("%d datagrams for 20 pings and 20 acks, and %d warnings", n, warned)
+		}
+	})
+}
+
 func TestSeedThatCannotBeResolvedIsLoggedOnceAMinute(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		a := w.start(0)
