@@ -4,13 +4,31 @@ import (
 	"bytes"
 	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie/mlwire"
 )
 
+// receiveDatagrams handles datagrams one at a time, until a channel is closed.
 func (m *Memberlist) receiveDatagrams(closed <-chan struct{}) {
-	var messages []mlwire.Message
+	var (
+		mu       sync.Mutex
+		messages []mlwire.Message
+	)
+	receive := func(p *Packet) {
+		mu.Lock()
+		defer mu.Unlock()
+		var err error
+		if messages, err = m.config.layers().ParseDatagram(messages[:0], p.Buf); err != nil {
+			m.log.printf("ERR", "Failed to read packet: %v %s", err, LogAddress(p.From))
+		}
+		m.handleDatagram(p, messages)
+		clear(messages)
+	}
+	if t, isUDP := m.network.transport.(*NetTransport); isUDP {
+		t.receiver.Store(&receive)
+	}
 	for packets := m.network.transport.PacketCh(); ; {
 		select {
 		case <-closed:
@@ -19,12 +37,7 @@ func (m *Memberlist) receiveDatagrams(closed <-chan struct{}) {
 			if !open {
 				return
 			}
-			var err error
-			if messages, err = m.config.layers().ParseDatagram(messages[:0], p.Buf); err != nil {
-				m.log.printf("ERR", "Failed to read packet: %v %s", err, LogAddress(p.From))
-			}
-			m.handleDatagram(p, messages)
-			clear(messages)
+			receive(p)
 		}
 	}
 }

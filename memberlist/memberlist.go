@@ -113,15 +113,28 @@ func (m *Memberlist) start() {
 		cancel(errShutDown)
 		return m.stop()
 	})
-	m.timer = time.AfterFunc(day, func() { m.step(m.bridge.runTimers) })
+	m.timer = time.NewTimer(day)
+	go m.runTimers()
 	m.step(m.steerGossip)
 	m.step(m.bridge.begin)
 	m.notifier.events.wait(ctx)
 	go m.receiveDatagrams(closed)
 	go m.acceptStreams(closed)
 	go m.every(m.pushPullInterval, m.pushPullWithAny)
-	go m.every(m.config.broadcastInterval, m.gossipBroadcasts)
+	go m.runBroadcasts()
 	go m.every(func() time.Duration { return m.config.QueueCheckInterval }, m.reportGauges)
+}
+
+// runTimers runs the events of the core until Shutdown. A goroutine for each would have to grow its stack each time.
+func (m *Memberlist) runTimers() {
+	for run := m.bridge.runTimers; ; {
+		select {
+		case <-m.ctx.Done():
+			return
+		case <-m.timer.C:
+			m.step(run)
+		}
+	}
 }
 
 // step runs an input of the bridge, and reports false if the member is shut down.
@@ -148,8 +161,9 @@ func (m *Memberlist) every(interval func() time.Duration, task func()) {
 		case <-m.ctx.Done():
 			return
 		case <-timer.C:
-			timer.Reset(interval())
+			began := time.Now()
 			task()
+			timer.Reset(interval() - time.Since(began))
 		}
 	}
 }

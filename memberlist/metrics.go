@@ -7,12 +7,22 @@ import (
 	"github.com/selkie-go/selkie/mlwire"
 )
 
+var firstMetrics = metricsInUse()
+
+// hasSink reports whether the program has set go-metrics up, perhaps before this package was initialized.
+func hasSink() bool {
+	m := metricsInUse()
+	return m != firstMetrics || m.TimerGranularity != 0
+}
+
 // metricKey returns the full name of a metric.
 func metricKey(name ...string) []string { return append([]string{"memberlist"}, name...) }
 
 // count adds to a counter. Like the functions below it clips the labels, because go-metrics appends to them.
 func count(labels []metricLabel, n int, name ...string) {
-	incrCounter(metricKey(name...), float32(n), slices.Clip(labels))
+	if hasSink() {
+		incrCounter(metricKey(name...), float32(n), slices.Clip(labels))
+	}
 }
 
 func gauge(labels []metricLabel, n int, name ...string) {
@@ -25,7 +35,9 @@ func sampleValue(labels []metricLabel, n int, name ...string) {
 
 // measure adds the time since a moment to a timer.
 func measure(labels []metricLabel, began time.Time, name string) {
-	measureSince(metricKey(name), began, slices.Clip(labels))
+	if hasSink() {
+		measureSince(metricKey(name), began, slices.Clip(labels))
+	}
 }
 
 // withLabel returns new labels with one more.

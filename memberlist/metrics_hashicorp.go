@@ -12,4 +12,5 @@ var (
 	setGauge     = metrics.SetGaugeWithLabels
 	addSample    = metrics.AddSampleWithLabels
 	measureSince = metrics.MeasureSinceWithLabels
+	metricsInUse = metrics.Default
 )

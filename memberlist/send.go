@@ -57,14 +57,32 @@ func (c *Config) broadcastInterval() time.Duration {
 	}
 }
 
+// idleRound is the time between rounds of broadcasts if there is neither a Delegate nor a sink of metrics. To
+// wake up costs as much as a datagram.
+const idleRound = 5 * time.Second
+
+// runBroadcasts runs the rounds of broadcasts until Shutdown. A program may set its Delegate after Create, and without
+// a data race until it joins. So nothing reads that while the member is alone.
+func (m *Memberlist) runBroadcasts() {
+	var least time.Duration
+	m.every(func() time.Duration { return max(m.config.broadcastInterval(), least) }, func() {
+		defer measure(m.config.MetricLabels, time.Now(), "gossip")
+		receivers := m.broadcastReceivers()
+		if least = 0; len(receivers) == 0 || m.config.Delegate != nil {
+			m.gossipBroadcasts(receivers)
+		} else if !hasSink() {
+			least = idleRound
+		}
+	})
+}
+
 // gossipBroadcasts sends the broadcasts of the delegate to some members. They have datagrams of their own,
 // so that no probe waits for the delegate. They are fetched only as fast as they are written.
-func (m *Memberlist) gossipBroadcasts() {
-	defer measure(m.config.MetricLabels, time.Now(), "gossip")
+func (m *Memberlist) gossipBroadcasts(receivers []target) {
 	c := mlwire.Compound{Room: m.config.room()}
-	for i, to := range m.broadcastReceivers() {
-		isFirst := i == 0 && m.config.NodeSelection != nil                                    // it may be the only way to another zone
-		if m.config.Delegate == nil || !isFirst && m.outbox.isWriting(broadcastTraffic, to) { // a program may set it after Create
+	for i, to := range receivers {
+		isFirst := i == 0 && m.config.NodeSelection != nil // it may be the only way to another zone
+		if !isFirst && m.outbox.isWriting(broadcastTraffic, to) {
 			continue
 		}
 		payloads := m.config.Delegate.GetBroadcasts(mlwire.CompoundOverhead+1, m.config.broadcastRoom())

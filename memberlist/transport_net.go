@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -30,6 +31,7 @@ type NetTransport struct {
 	config    NetTransportConfig
 	listeners []*net.TCPListener
 	sockets   []*udp.Conn
+	receiver  atomic.Pointer[func(*Packet)] // takes the place of PacketCh, to wake no second goroutine
 }
 
 const bindTries = 10 // a port that is free for TCP may be taken for UDP
@@ -118,7 +120,12 @@ func (t *NetTransport) read(socket *udp.Conn, buf []byte) error {
 		return err
 	}
 	count(t.config.MetricLabels, n, "udp", "received")
-	return deliver(t.packets, &Packet{bytes.Clone(buf[:n]), net.UDPAddrFromAddrPort(from), time.Now()}, t.closed)
+	p := &Packet{bytes.Clone(buf[:n]), net.UDPAddrFromAddrPort(from), time.Now()}
+	if receive := t.receiver.Load(); receive != nil {
+		(*receive)(p)
+		return nil
+	}
+	return deliver(t.packets, p, t.closed)
 }
 
 func (t *NetTransport) bound() *net.TCPAddr { return t.listeners[0].Addr().(*net.TCPAddr) }
