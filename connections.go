@@ -13,11 +13,6 @@ type connections struct {
 	transport tcplink.Transport // nil for other transports
 }
 
-func connectionsOf(transport Transport) connections {
-	t, _ := transport.(tcplink.Transport)
-	return connections{t}
-}
-
 func (c connections) status() tcplink.Status {
 	if c.transport == nil {
 		return tcplink.Status{Kind: tcplink.UDP}

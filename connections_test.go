@@ -7,6 +7,10 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
 	"net/netip"
 	"os"
 	"os/exec"
@@ -383,12 +387,48 @@ func TestLimitOfConnectionsIsAProblem(t *testing.T) {
 	})
 }
 
+const sharedTLS = "TLS on a shared port"
+
+// onSharedPort returns a transport, and the web server whose port it shares. That serves only after a call of serve.
+func onSharedPort(t *testing.T, ca *certtest.Cert) (_ *tcp.Transport, s *http.Server, serve func()) {
+	t.Helper()
+	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IP{127, 0, 0, 1}})
+	must(t, err)
+	s = &http.Server{ErrorLog: log.New(io.Discard, "", 0), ReadHeaderTimeout: time.Minute}
+	t.Cleanup(func() { _, _ = s.Close(), l.Close() })
+	transport, err := tcp.Share(s, netip.MustParseAddrPort(l.Addr().String()), withFiles(t, t.TempDir(), ca.Issue(certtest.Member()), ca))
+	must(t, err)
+	return transport, s, func() { go func() { _ = s.ServeTLS(l, "", "") }() }
+}
+
+func TestFirstMemberOnASharedPortIsReadyOnlyWhileItsServerServes(t *testing.T) {
+	transport, server, serve := onSharedPort(t, certtest.NewCA("ca"))
+	n, err := Start(t.Context(), Config{Transport: struct{ *tcp.Transport }{transport}})
+	must(t, err)
+	defer n.Close()
+	for _, step := range []struct {
+		do   func()
+		want string
+	}{{func() {}, "does not serve TLS yet"}, {serve, "<nil>"}, {func() { must(t, server.Shutdown(t.Context())) }, "is shut down"}} {
+		step.do()
+		for late := time.Now().Add(time.Minute); !strings.Contains(fmt.Sprint(n.Ready()), step.want); time.Sleep(time.Millisecond) {
+			if time.Now().After(late) {
+				t.Fatalf("want %q, got %v", step.want, n.Ready())
+			}
+		}
+	}
+}
+
 // onLoopback starts a node on a real port.
 func onLoopback(t *testing.T, transport string, ca *certtest.Cert, cfg Config) *Node {
 	var err error
 	switch at := netip.MustParseAddrPort("127.0.0.1:0"); transport {
 	case "TLS":
 		cfg.Transport, err = tcp.Listen(at, withFiles(t, t.TempDir(), ca.Issue(certtest.Member()), ca))
+	case sharedTLS:
+		var serve func()
+		cfg.Transport, _, serve = onSharedPort(t, ca)
+		serve()
 	case "plain TCP":
 		cfg.Transport, err = tcp.Listen(at, tcp.Config{})
 	}
@@ -400,14 +440,15 @@ func onLoopback(t *testing.T, transport string, ca *certtest.Cert, cfg Config) *
 }
 
 func TestAnotherTransportIsNamedOnBothSides(t *testing.T) {
-	ca, all, want := certtest.NewCA("ca"), []string{"UDP", "plain TCP", "TLS"}, make(map[*Node]string)
+	ca, all, want := certtest.NewCA("ca"), []string{"UDP", "plain TCP", "TLS", sharedTLS}, make(map[*Node]string)
+	kind := strings.NewReplacer(sharedTLS, "TLS").Replace
 	for _, ours := range all {
-		for _, theirs := range slices.DeleteFunc(slices.Clone(all), func(s string) bool { return s == ours }) {
+		for _, theirs := range slices.DeleteFunc(slices.Clone(all), func(s string) bool { return kind(s) == kind(ours) }) {
 			cfg := Config{Protocol: swim.Config{Period: 200 * time.Millisecond, RoundTrip: 100 * time.Millisecond}}
 			seed := onLoopback(t, theirs, ca, cfg)
 			cfg.Seeds = []string{seed.Self().Addr().String()}
-			want[seed] = fmt.Sprintf("uses another transport, %s, and ours is %s", ours, theirs)
-			want[onLoopback(t, ours, ca, cfg)] = fmt.Sprintf("%s uses another transport, %s, and ours is %s", cfg.Seeds[0], theirs, ours)
+			want[seed] = fmt.Sprintf("uses another transport, %s, and ours is %s", kind(ours), kind(theirs))
+			want[onLoopback(t, ours, ca, cfg)] = fmt.Sprintf("%s uses another transport, %s, and ours is %s", cfg.Seeds[0], kind(theirs), kind(ours))
 		}
 	}
 	late := time.After(2 * time.Minute)

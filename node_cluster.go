@@ -114,8 +114,9 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 // If no member has the maps, as in a new cluster, the other seeds have the same time to answer. If the
 // member that has the maps goes down during the copy, the node waits until that returns or is forgotten.
 //
-// Once ready, the node stays so until it leaves, has a [ProblemIsolated] or [ProblemUnreachable], or has a
-// certificate that it would refuse itself. One that was alone and calls [Node.Join] is not ready while it copies the maps.
+// Once ready, the node stays so until it leaves, has a [ProblemIsolated] or [ProblemUnreachable], has a
+// certificate that it would refuse itself, or shares the port of a server that does not serve. One that was alone and
+// calls [Node.Join] is not ready while it copies the maps.
 func (n *Node) Ready() error {
 	return n.try(func() error {
 		if self := n.core.Self(); !self.State.Active() {

@@ -2,8 +2,11 @@ package link
 
 import (
 	"encoding/binary"
+	"errors"
 	"io"
 	"net"
+	"os"
+	"time"
 
 	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/transport/sealed"
@@ -17,9 +20,13 @@ type records interface {
 }
 
 // dial begins a stream on a connection that we dialled.
-func (s *Streams) dial(conn net.Conn) (*Stream, error) {
+func (s *Streams) dial(conn net.Conn, mayKnock bool) (*Stream, error) {
 	var g sealed.Greeting
-	if _, err := io.ReadFull(conn, g[:]); err != nil {
+	if size, err := io.ReadFull(conn, g[:]); err != nil {
+		if mayKnock && size == 0 && errors.Is(err, os.ErrDeadlineExceeded) && speaksTLS(conn) {
+			s.cfg.Stranger(conn.RemoteAddr(), tcplink.TLS)
+			return nil, tcplink.TLS.Refusal()
+		}
 		return nil, err
 	}
 	opened := &Stream{conn: conn, secrets: s.secrets.Load(), records: clearRecords{}}
@@ -38,6 +45,18 @@ func (s *Streams) dial(conn net.Conn) (*Stream, error) {
 	return opened, err
 }
 
+// speaksTLS reports whether the silent side of a connection is a server of TLS, such as one that shares its port with
+// a member.
+func speaksTLS(conn net.Conn) bool {
+	var answer [1]byte
+	_ = conn.SetDeadline(time.Now().Add(slowOpening)) // it has deadlines
+	_, err := io.WriteString(conn, string(tcplink.Ungreeted))
+	if err == nil {
+		_, err = io.ReadFull(conn, answer[:])
+	}
+	return err == nil && answer[0] == tcplink.Alert
+}
+
 // accept begins a stream on a connection that we accepted.
 func (s *Streams) accept(conn net.Conn) (*Stream, error) {
 	secrets, g := s.secrets.Load(), sealed.Greeting{tcplink.Greeting}
@@ -49,7 +68,7 @@ func (s *Streams) accept(conn net.Conn) (*Stream, error) {
 	}
 	var reply [sealed.DiallerSize]byte
 	size, err := io.ReadFull(conn, reply[:])
-	switch theirs := tcplink.OfCaller(reply[0]); {
+	switch theirs := tcplink.OfCaller(reply[:size]); {
 	case size == 0:
 		return nil, orDialled(err)
 	case theirs == tcplink.TCP || theirs == tcplink.TLS:

@@ -22,24 +22,38 @@ func (k Kind) Refusal() Refusal { return Refusal("uses another transport: " + k.
 
 // The first bytes of connections.
 const (
-	Packets byte = 0xf1 // of a caller on plain TCP that sends datagrams
-	Stream  byte = 0xf2 // of one that opens a stream
-
 	Greeting byte = 0x32 // of a stream of package sealed, from the side that was dialled
 	Reply    byte = 0x33 // to that greeting
 
-	handshake = 0x16 // of TLS
+	Alert     byte = 0x15 // of TLS
+	handshake byte = 0x16 // of TLS
 )
 
-// OfCaller returns the transport of a caller by its first byte.
-func OfCaller(first byte) Kind {
-	switch first {
-	case Packets, Stream:
+// A Knock opens a connection without TLS. It has the form of the header of a TLS record that is too long. So an HTTPS
+// server answers with an [Alert], and keeps the knock in its error: both sides can name the mismatch.
+type Knock string
+
+// The knocks.
+const (
+	KnockSize = 5
+
+	Packets   Knock = "\x15\x03\x03\xff\xf1" // of a caller on plain TCP that sends datagrams
+	Stream    Knock = "\x15\x03\x03\xff\xf2" // of one that opens a stream
+	Ungreeted Knock = "\x15\x03\x03\xff\x33" // of a caller on UDP that has got no greeting
+)
+
+// OfCaller returns the transport of a caller by its first byte, or by its knock.
+func OfCaller(first []byte) Kind {
+	if len(first) == 0 {
+		return Unknown
+	}
+	switch knock := Knock(first[:min(len(first), KnockSize)]); {
+	case knock == Packets, knock == Stream:
 		return TCP
-	case handshake:
-		return TLS
-	case Reply:
+	case knock == Ungreeted, first[0] == Reply:
 		return UDP
+	case first[0] == handshake:
+		return TLS
 	}
 	return Unknown
 }

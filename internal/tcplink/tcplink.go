@@ -13,6 +13,23 @@ type Transport interface {
 	Status() Status
 }
 
+// A Handle is embedded in a transport of a program. It leads to the [Transport], and adds no method that others
+// can call.
+type Handle struct{ to Transport }
+
+// NewHandle returns the handle of a transport.
+func NewHandle(to Transport) Handle { return Handle{to} }
+
+func (h Handle) transport() Transport { return h.to }
+
+// Of returns the transport of a value that embeds a [Handle], or else nil.
+func Of(v interface{ LocalAddr() netip.AddrPort }) Transport {
+	if h, ok := v.(interface{ transport() Transport }); ok {
+		return h.transport()
+	}
+	return nil
+}
+
 // A Node is the user of a [Transport]. Its functions may be called concurrently.
 type Node struct {
 	Addr     func() netip.AddrPort     // returns the advertised address, and does not wait
@@ -29,7 +46,7 @@ type Status struct {
 	Expiry time.Time // of our certificate, or of one above it
 
 	Certificate string // what is wrong with any certificate
-	Unusable    string // why members with our settings refuse ours
+	Unusable    string // why members with our settings cannot connect to us
 	Crowded     string // that connections were closed to make room
 
 	Conns   int    // that carry datagrams

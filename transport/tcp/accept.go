@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/tcplink"
@@ -40,40 +41,46 @@ func (t *Transport) settle(c *conn, err error) {
 
 // answer opens the connection of a caller, and passes it on.
 func (t *Transport) answer(c *conn) error {
-	first, err := t.firstByte(c)
+	first, err := t.firstBytes(c)
 	if err != nil {
 		return err
 	}
 	if t.certs == nil {
-		return t.admit(c, first == tcplink.Packets)
+		return t.admit(c, tcplink.Knock(first) == tcplink.Packets)
 	}
-	protocol, err := t.certs.answer(c, &peeked{c.socket, []byte{first}})
+	protocol, err := t.certs.answer(c, &peeked{c.socket, first})
 	if err != nil {
 		return err
 	}
 	return t.admit(c, protocol == packetsProtocol)
 }
 
-// firstByte returns the first byte of a caller on our transport. Silent callers and others get a notice.
-func (t *Transport) firstByte(c *conn) (byte, error) {
-	began, first := time.Now(), make([]byte, 1)
+// firstBytes returns the knock or the first byte of a caller on our transport. Silent callers and others get a notice.
+func (t *Transport) firstBytes(c *conn) ([]byte, error) {
+	began, first := time.Now(), make([]byte, 1, tcplink.KnockSize)
+	notify := sync.OnceFunc(func() { _, _ = c.socket.Write(t.kind().Notice()) }) // a broken connection fails the next step
 	_ = c.socket.SetDeadline(began.Add(silence))
 	_, err := io.ReadFull(c.socket, first)
 	_ = c.socket.SetDeadline(began.Add(openingTime))
-	wasSilent := errors.Is(err, os.ErrDeadlineExceeded)
-	if theirs := tcplink.OfCaller(first[0]); wasSilent || theirs != t.kind() && theirs != tcplink.Unknown {
-		_, _ = c.socket.Write(t.kind().Notice()) // a broken connection fails the next step
-	}
-	if wasSilent {
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		notify()
 		_, err = io.ReadFull(c.socket, first)
 	}
-	switch {
-	case errors.Is(err, os.ErrDeadlineExceeded):
-		return 0, err
-	case err != nil:
-		return 0, errBare
+	if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+		return nil, errBare
 	}
-	return first[0], t.otherTransport(c, tcplink.OfCaller(first[0]))
+	if err == nil && first[0] == tcplink.Alert {
+		first = first[:tcplink.KnockSize]
+		_, err = io.ReadFull(c.socket, first[1:])
+	}
+	if err != nil {
+		return nil, err
+	}
+	theirs := tcplink.OfCaller(first)
+	if theirs != t.kind() && theirs != tcplink.Unknown {
+		notify()
+	}
+	return first, t.otherTransport(c, theirs)
 }
 
 // admit ends the opening of a caller that is verified.

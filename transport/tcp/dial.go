@@ -79,24 +79,26 @@ func (t *Transport) connect(to netip.AddrPort) {
 // are the reason.
 func (t *Transport) call(c *conn, protocol string, address []byte) (isMutual bool, err error) {
 	defer time.AfterFunc(openingTime, c.close).Stop() // the deadlines of a stream are its user's
-	first := tcplink.Stream
+	first := []byte(tcplink.Stream)
 	if protocol == packetsProtocol {
-		first = tcplink.Packets
+		first = []byte(tcplink.Packets)
 	}
 	c.Conn = &answered{Conn: c.socket, greeted: func(theirs tcplink.Kind) error { return t.otherTransport(c, theirs) }}
 	if t.certs != nil {
 		if err := t.certs.call(c, protocol); err != nil {
 			return false, err
 		}
-		first = byte(noCause)
+		first = []byte{byte(noCause)}
 	}
 	// A connection without a buffer would block while the other side writes its refusal. If writing fails, so does reading.
-	t.workers.start(func() { _, _ = c.Write(append([]byte{first}, address...)) })
+	t.workers.start(func() { _, _ = c.Write(append(first, address...)) })
 	answer := make([]byte, 1)
 	_, err = io.ReadFull(c, answer)
 	switch why := causeOfAlert(err); {
 	case why != noCause:
 		return false, t.certs.faults.addOurs(c.remote, why)
+	case err == nil && answer[0] == tcplink.Alert && t.certs == nil:
+		return false, t.otherTransport(c, tcplink.TLS)
 	case err == nil && answer[0] > welcomeMutual:
 		return false, errNoWelcome
 	}

@@ -7,11 +7,15 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"sync/atomic"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
-// Share returns a transport on the port of an HTTPS server, which others reach at an address. Call it before
-// ServeTLS or ListenAndServeTLS, and once for a server. It needs [Config.TLS].
+// Share returns a transport on the port of an HTTPS server, which others reach at an address. Call it once,
+// after all fields of the server are set and before ServeTLS or ListenAndServeTLS. It needs [Config.TLS]. The node is
+// ready only from the start of the server until its Shutdown; the server tells nobody of Close.
 //
 // Members are told from other clients by the protocol in their handshake. Only they are asked for a certificate, and
 // only they get that of the Config. HTTP/2 stays as it was. A proxy that ends TLS lets no member through.
@@ -31,7 +35,7 @@ func Share(s *http.Server, at netip.AddrPort, cfg Config) (*Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.isShared = true
+	t.server = new(server)
 	if s.TLSNextProto == nil {
 		if s.TLSNextProto = make(map[string]func(*http.Server, *tls.Conn, http.Handler)); s.Protocols == nil {
 			s.Protocols = new(http.Protocols) // otherwise such a map turns HTTP/2 off
@@ -53,8 +57,54 @@ func Share(s *http.Server, at netip.AddrPort, cfg Config) (*Transport, error) {
 		}
 		return nil, nil // the configuration of the server
 	}
+	t.server.follow(s, t.noteClosed)
 	s.RegisterOnShutdown(t.endCallers)
 	return t, nil
+}
+
+// A server is what a transport knows of the HTTP server whose port it shares.
+type server struct{ hasBegun, isShutDown atomic.Bool }
+
+// follow adds to the hooks of a server. It calls closed for each connection that has ended.
+func (v *server) follow(s *http.Server, closed func(*tls.Conn)) {
+	baseContext, connState := s.BaseContext, s.ConnState
+	s.BaseContext = func(l net.Listener) context.Context {
+		if _, isPlain := l.(*net.TCPListener); !isPlain {
+			v.hasBegun.Store(true)
+		}
+		if baseContext == nil {
+			return context.Background()
+		}
+		return baseContext(l)
+	}
+	s.ConnState = func(c net.Conn, state http.ConnState) {
+		if secure, ok := c.(*tls.Conn); ok && state == http.StateClosed {
+			closed(secure)
+		}
+		if connState != nil {
+			connState(c, state)
+		}
+	}
+}
+
+func (v *server) whyNotServing() string {
+	switch {
+	case v.isShutDown.Load():
+		return "the server whose port this member shares is shut down"
+	case !v.hasBegun.Load():
+		return "the server whose port this member shares does not serve TLS yet, or its BaseContext was set after Share"
+	}
+	return ""
+}
+
+// noteClosed reports a caller that has knocked. Handshake only repeats its error.
+func (t *Transport) noteClosed(c *tls.Conn) {
+	if e, ok := errors.AsType[tls.RecordHeaderError](c.Handshake()); ok && t.ctx.Err() == nil {
+		if theirs := tcplink.OfCaller(e.RecordHeader[:]); theirs == tcplink.UDP || theirs == tcplink.TCP {
+			t.refused.Add(1)
+			t.node.Load().Stranger(hostOf(c), theirs)
+		}
+	}
 }
 
 // forSharedHandshake returns the configuration for a member that calls. A callback verifies it, because the server
@@ -80,7 +130,7 @@ func (t *Transport) forSharedHandshake(from netip.AddrPort) (*tls.Config, error)
 func (t *Transport) serveShared(_ *http.Server, secure *tls.Conn, _ http.Handler) {
 	c, s, state := t.open.add(secure.NetConn(), hostOf(secure)), t.certs.refresh(), secure.ConnectionState()
 	_ = c.socket.SetDeadline(time.Now().Add(openingTime))
-	if t.isShutDown.Load() {
+	if t.server.isShutDown.Load() {
 		c.close()
 		return
 	}
@@ -95,7 +145,7 @@ func (t *Transport) serveShared(_ *http.Server, secure *tls.Conn, _ http.Handler
 
 // endCallers ends the connections that the server has accepted, because its Shutdown waits for them.
 func (t *Transport) endCallers() {
-	t.isShutDown.Store(true)
+	t.server.isShutDown.Store(true)
 	awaitDone(t.ctx, t.peers.retireAll(func(p *packets) bool { return !p.isDialled() }))
 	for _, c := range t.open.all() {
 		if !c.isDialled() {

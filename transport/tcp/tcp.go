@@ -48,10 +48,10 @@ type Config struct {
 
 // A Transport is a selkie.StreamTransport. Its methods may be called concurrently.
 type Transport struct {
-	network    Network
-	certs      *certificates // nil for plain TCP
-	isShared   bool
-	isShutDown atomic.Bool // the server whose port it shares
+	handle
+	network Network
+	certs   *certificates // nil for plain TCP
+	server  *server       // nil unless the port is shared
 
 	ctx     context.Context
 	stop    context.CancelFunc
@@ -136,6 +136,7 @@ func newTransport(network Network, cfg Config) (*Transport, error) {
 			return nil, fmt.Errorf("tcp: Config.TLS: %w", err)
 		}
 	}
+	t.handle = tcplink.NewHandle(nodeSide{t})
 	t.ctx, t.stop = context.WithCancel(context.Background())
 	t.close = sync.OnceValue(t.end)
 	t.node.Store(&tcplink.Node{
@@ -202,19 +203,6 @@ func (t *Transport) Prefer(preferred func(netip.Addr) bool) {
 	if p, ok := t.network.(port); ok {
 		p.Prefer(preferred)
 	}
-}
-
-// Attach connects the transport to its node, which calls it.
-func (t *Transport) Attach(n tcplink.Node) { t.node.Store(&n) }
-
-// Status is for the node. Programs find the same in its Stats and Problems.
-func (t *Transport) Status() tcplink.Status {
-	s := tcplink.Status{Kind: t.kind(), Dropped: t.dropped.Load(), Refused: t.refused.Load()}
-	s.Conns, s.Crowded = t.peers.status()
-	if t.certs != nil {
-		s.Expiry, s.Unusable, s.Certificate = t.certs.status()
-	}
-	return s
 }
 
 func (t *Transport) kind() tcplink.Kind {

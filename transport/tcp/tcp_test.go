@@ -46,12 +46,13 @@ func member(ca *certtest.Cert) Config {
 // An end is a transport with what it has received and reported.
 type end struct {
 	*Transport
+	nodeSide
 	got    chan datagram
 	broken chan netip.AddrPort
 }
 
 func endOf(t *testing.T, transport *Transport) *end {
-	e := &end{transport, make(chan datagram, 10_000), make(chan netip.AddrPort, 100)}
+	e := &end{transport, nodeSide{transport}, make(chan datagram, 10_000), make(chan netip.AddrPort, 100)}
 	e.Attach(tcplink.Node{
 		Addr: e.LocalAddr, IsMember: func(at netip.AddrPort) bool { return at == addr(2) },
 		Broken: func(at netip.AddrPort) { e.broken <- at }, Stranger: func(netip.AddrPort, tcplink.Kind) {},
@@ -175,7 +176,7 @@ func TestEndOfAProcessIsReported(t *testing.T) {
 func callPlain(t *testing.T, from *mem.Conn, to, as netip.AddrPort) net.Conn {
 	c := must(from.Dial(t.Context(), to))
 	t.Cleanup(func() { c.Close() })
-	must(c.Write(appendAddr([]byte{tcplink.Packets}, as)))
+	must(c.Write(appendAddr([]byte(tcplink.Packets), as)))
 	must(c.Read(make([]byte, 1)))
 	return c
 }
@@ -202,7 +203,7 @@ func TestPlainCallersNeitherGetDatagramsNorKeepMembersOut(t *testing.T) {
 func TestSlowAndSilentCallersAreClosedAndCounted(t *testing.T) {
 	plainAndTLS(t, func(t *testing.T, network *mem.Network, ca *certtest.Cert) {
 		a, b, stranger := inMemory(t, network, 1, member(ca)), inMemory(t, network, 2, member(ca)), must(network.Listen(addr(9)))
-		texts := []string{"", "GET / HTTP/1.1\r\n", "\xf1\x00\x06", "\xf1\x00\x01x", "\x16\x03\x01\x3f\xff" + strings.Repeat("\x01", 100)}
+		texts := []string{"", "GET / HTTP/1.1\r\n", "\x15\x03", string(tcplink.Packets) + "\x00\x06", string(tcplink.Packets) + "\x00\x01x", "\x16\x03\x01\x3f\xff" + strings.Repeat("\x01", 100)}
 		for _, text := range texts {
 			c := must(stranger.Dial(t.Context(), addr(1)))
 			go io.Copy(io.Discard, c)
@@ -275,7 +276,7 @@ func TestPeerThatStopsReadingDelaysNobody(t *testing.T) {
 			a, b, deaf := inMemory(t, network, 1, Config{}), inMemory(t, network, 2, Config{}), must(network.Listen(addr(3)))
 			must(0, a.WriteTo([]byte{1}, addr(3)))
 			c := must(deaf.Accept())
-			must(io.ReadFull(c, make([]byte, len(appendAddr([]byte{0}, addr(1))))))
+			must(io.ReadFull(c, make([]byte, len(appendAddr([]byte(tcplink.Packets), addr(1))))))
 			if must(c.Write([]byte{welcome})); isReading {
 				go io.Copy(io.Discard, c)
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/internal/input"
+	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/tcp"
 	"github.com/spf13/pflag"
@@ -104,7 +105,7 @@ func (v *validator) rehearseTransport(conn *mem.Conn, p *plan) (selkie.Transport
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	if problem := t.Status().Certificate; problem != "" && v.isAhead { // at a start the node says so
+	if problem := tcplink.Of(t).Status().Certificate; problem != "" && v.isAhead { // at a start the node says so
 		v.warn(problem)
 	}
 	return t, nil
