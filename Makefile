@@ -22,7 +22,7 @@ check: ## Run the checks: format, vet, other platforms, races, each module alone
 	.ci/check all
 
 race: ## Look for data races only
-	.ci/check raceless
+	.ci/check raceless raceless_programs
 
 fuzz: ## Fuzz every target for ten minutes, or FUZZTIME
 	.ci/fuzz $(or $(FUZZTIME),10m)
