@@ -23,7 +23,7 @@ func (c *ownerCache) of(v *view) *ownerIndex {
 	} else if latest.view == v {
 		return latest
 	}
-	x := newOwnerIndex(v, mapPages(v, latest.view, latest.pages, func(page []Member) indexedPage {
+	x := newOwnerIndex(v, mapPages(v, latest.view, latest.pages, func(page []Member) []class {
 		return indexPage(page, c.includes, addressNumber)
 	}))
 	c.latest.Store(x)
@@ -50,7 +50,7 @@ func mapPages[T any](v, other *view, known []T, f func(page []Member) T) []T {
 // An ownerIndex has some members of a view by zone and weight, so that a search reads no tag. It never changes.
 type ownerIndex struct {
 	view     *view
-	pages    []indexedPage // one for each of the view
+	pages    [][]class // one for each of the view
 	zones    []zone
 	zoneless zone // each of its members is a zone of its own
 }
@@ -75,13 +75,11 @@ type seat int32
 
 func (x *ownerIndex) member(s seat) *Member { return &x.view.pages[s/pageSize][s%pageSize] }
 
-// An indexedPage has the classes of one page. Their seats count from the start of the page.
-type indexedPage struct{ classes []class }
-
 func addressNumber(m *Member) uint64 { return m.ID.Addr().Number() }
 
-// indexPage indexes some members of a page. Keys follow the number of a member.
-func indexPage(page []Member, includes func(*Member) bool, numberOf func(*Member) uint64) indexedPage {
+// indexPage returns the classes of some members of a page. Their seats count from the start of the page. Keys follow
+// the number of a member.
+func indexPage(page []Member, includes func(*Member) bool, numberOf func(*Member) uint64) []class {
 	var classes []class
 	for i := range page {
 		m := &page[i]
@@ -96,7 +94,7 @@ func indexPage(page []Member, includes func(*Member) bool, numberOf func(*Member
 		c := &classes[at]
 		c.hashes, c.seats = append(c.hashes, beginMix(mix(numberOf(m)))), append(c.seats, seat(i))
 	}
-	return indexedPage{classes}
+	return classes
 }
 
 func classOf(m *Member) classKey {
@@ -109,7 +107,7 @@ func classOf(m *Member) classKey {
 	return key
 }
 
-func newOwnerIndex(v *view, pages []indexedPage) *ownerIndex {
+func newOwnerIndex(v *view, pages [][]class) *ownerIndex {
 	x := &ownerIndex{view: v, pages: pages}
 	places := make(map[string]int)
 	for _, c := range joinClasses(pages) {
@@ -128,12 +126,12 @@ func newOwnerIndex(v *view, pages []indexedPage) *ownerIndex {
 
 // joinClasses joins the equal classes of all pages, because a search of one long list is faster than one of
 // many short ones.
-func joinClasses(pages []indexedPage) (joined []class) {
+func joinClasses(pages [][]class) (joined []class) {
 	places := make(map[classKey]int)
 	var sizes []int                       // of the joined classes
 	targets := make([]int, 0, len(pages)) // the place of each class of each page
 	for _, page := range pages {
-		for _, c := range page.classes {
+		for _, c := range page {
 			at, ok := places[c.classKey]
 			if !ok {
 				at, places[c.classKey] = len(joined), len(joined)
@@ -147,14 +145,14 @@ func joinClasses(pages []indexedPage) (joined []class) {
 		joined[i].hashes, joined[i].seats = make([]uint64, 0, size), make([]seat, 0, size)
 	}
 	for p, page := range pages {
-		for i, c := range page.classes {
+		for i, c := range page {
 			to := &joined[targets[i]]
 			to.hashes = append(to.hashes, c.hashes...)
 			for _, s := range c.seats {
 				to.seats = append(to.seats, seat(p*pageSize)+s)
 			}
 		}
-		targets = targets[len(page.classes):]
+		targets = targets[len(page):]
 	}
 	return joined
 }
