@@ -1,19 +1,20 @@
 package memberlist
 
 import (
+	"reflect"
 	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/mlwire"
 )
 
-var firstMetrics = metricsInUse()
+var (
+	firstMetrics = metricsInUse()
+	hadSink      = !reflect.ValueOf(firstMetrics.Config).IsZero() // another package was initialized before this one
+)
 
-// hasSink reports whether the program has set go-metrics up, perhaps before this package was initialized.
-func hasSink() bool {
-	m := metricsInUse()
-	return m != firstMetrics || m.TimerGranularity != 0
-}
+// hasSink reports whether the program has set go-metrics up.
+func hasSink() bool { return hadSink || metricsInUse() != firstMetrics }
 
 // metricKey returns the full name of a metric.
 func metricKey(name ...string) []string { return append([]string{"memberlist"}, name...) }
