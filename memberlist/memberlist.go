@@ -47,7 +47,7 @@ type Memberlist struct {
 var errShutDown = errors.New("memberlist is shut down")
 
 // Create starts a member that listens and knows no other. It completes conf with the port that it chose
-// and with the keyring. Do not change conf afterwards.
+// and with the keyring. Do not change conf afterwards, but for setting its Delegate before the member joins.
 func Create(conf *Config) (*Memberlist, error) {
 	if err := conf.prepare(); err != nil {
 		return nil, err

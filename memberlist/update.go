@@ -15,12 +15,15 @@ type updateCall struct {
 	told    <-chan struct{} // closed when the message has no transmissions left; nil if it had none
 }
 
-var errUpdateNotWritten = errors.New("the transport took no update broadcast")
+var (
+	errUpdateNotWritten = errors.New("the transport took no update broadcast")
+	errUpdateAfterLeave = errors.New("no update is broadcast after Leave")
+)
 
 // UpdateNode asks [Delegate.NodeMeta] again, and returns when the result was gossiped and the transport has taken
 // that, or nobody is there to tell. After a timeout that is not 0 it returns an error, and gossip goes on. While all
 // writes fail it tries again, with a timeout of 0 once. If a later call replaces the update, the timeout is an error
-// only if a write has failed.
+// only if a write has failed. A goodbye replaces it too, and after one an update is an error.
 func (m *Memberlist) UpdateNode(timeout time.Duration) error {
 	ctx, cancel := m.within(timeout, "update")
 	defer cancel()
@@ -61,6 +64,10 @@ func (m *Memberlist) renewMeta(ctx context.Context, call *updateCall) error {
 		return err
 	}
 	if !m.step(func() {
+		if !m.bridge.self.isActive() && m.bridge.core.NumActive() > 0 {
+			err = errUpdateAfterLeave
+			return
+		}
 		m.updating[call.writes] = true
 		if call.told = m.bridge.self.told; call.number > m.metas.applied {
 			m.metas.applied, call.told = call.number, m.bridge.setMeta(meta)
@@ -69,7 +76,7 @@ func (m *Memberlist) renewMeta(ctx context.Context, call *updateCall) error {
 		return errShutDown
 	}
 	context.AfterFunc(ctx, func() { m.unfollow(call) })
-	return nil
+	return err
 }
 
 func (m *Memberlist) unfollow(call *updateCall) { m.step(func() { delete(m.updating, call.writes) }) }

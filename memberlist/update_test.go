@@ -102,3 +102,16 @@ func TestUpdateFailsIfShutdownComesDuringNodeMeta(t *testing.T) {
 		}
 	})
 }
+
+func TestUpdateAfterLeaveFailsUnlessNobodyIsThereToTell(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		for m, want := range map[*machine]error{w.cluster(3)[0]: errUpdateAfterLeave, w.start(9): nil} {
+			if err := m.Leave(time.Minute); err != nil {
+				t.Fatal(err)
+			}
+			if err := m.UpdateNode(0); err != want {
+				t.Errorf("%s: %v, want %v", m.conf.Name, err, want)
+			}
+		}
+	})
+}

@@ -46,7 +46,7 @@ func (b *bridge) missesUDP(id identity) bool {
 
 func (m *Memberlist) warnOfBlockedUDP(name string) {
 	if m.warnings.blockedUDP.allows(name) {
-		m.log.printf("WARN", "Was able to connect to %q over TCP but UDP probes failed, network may be misconfigured", name)
+		m.log.printf("WARN", "Was able to connect to %q over TCP but UDP probes failed, network may be misconfigured or very slow", name)
 	}
 }
 
