@@ -6,7 +6,7 @@ import (
 
 	"github.com/armon/go-metrics"
 	"github.com/hashicorp/memberlist"
-	"The/testdata/armon/early"
+	"github.com/selkie-go/selkie/memberlist/compat/testdata/armon/early"
 )
 
 func main() {
