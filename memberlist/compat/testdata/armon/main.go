@@ -3,19 +3,22 @@ package main
 
 import (
 	"log"
+	"time"
 
 	"github.com/armon/go-metrics"
 	"github.com/hashicorp/memberlist"
-	"github.com/selkie-go/selkie/memberlist/compat/testdata/armon/early"
 )
 
 func main() {
+	sink := metrics.NewInmemSink(time.Hour, 2*time.Hour)
+	_, err := metrics.NewGlobal(&metrics.Config{FilterDefault: true}, sink)
+	check(err)
 	c := memberlist.DefaultLocalConfig()
 	c.Transport, c.MetricLabels = new(memberlist.MockNetwork).NewTransport(c.Name), []metrics.Label{{Name: "zone", Value: "a"}}
 	m, err := memberlist.Create(c)
 	check(err)
 	check(m.SendBestEffort(m.LocalNode(), []byte{1}))
-	for _, interval := range early.Sink.Data() {
+	for _, interval := range sink.Data() {
 		if _, ok := interval.Counters["memberlist.udp.sent;zone=a"]; ok {
 			return
 		}
