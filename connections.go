@@ -43,6 +43,6 @@ func (c connections) diagnose(now time.Time, p *problems) {
 	if c.transport != nil {
 		s := c.transport.Status()
 		p.set(now, ProblemCertificate, s.Certificate)
-		p.set(now, ProblemConnections, s.Crowded)
+		p.set(now, ProblemConnections, s.Connections)
 	}
 }

@@ -389,32 +389,61 @@ func TestLimitOfConnectionsIsAProblem(t *testing.T) {
 
 const sharedTLS = "TLS on a shared port"
 
-// onSharedPort returns a transport, and the web server whose port it shares. That serves only after a call of serve.
-func onSharedPort(t *testing.T, ca *certtest.Cert) (_ *tcp.Transport, s *http.Server, serve func()) {
+// onSharedPort returns a transport, and the web server whose port it shares. That does not serve yet.
+func onSharedPort(t *testing.T, ca *certtest.Cert) (*tcp.Transport, *http.Server, net.Listener) {
 	t.Helper()
-	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IP{127, 0, 0, 1}})
+	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
-	s = &http.Server{ErrorLog: log.New(io.Discard, "", 0), ReadHeaderTimeout: time.Minute}
+	s := &http.Server{ErrorLog: log.New(io.Discard, "", 0), ReadHeaderTimeout: 900 * time.Millisecond} // before a caller on UDP gives up
 	t.Cleanup(func() { _, _ = s.Close(), l.Close() })
 	transport, err := tcp.Share(s, netip.MustParseAddrPort(l.Addr().String()), withFiles(t, t.TempDir(), ca.Issue(certtest.Member()), ca))
 	must(t, err)
-	return transport, s, func() { go func() { _ = s.ServeTLS(l, "", "") }() }
+	return transport, s, l
 }
 
-func TestFirstMemberOnASharedPortIsReadyOnlyWhileItsServerServes(t *testing.T) {
-	transport, server, serve := onSharedPort(t, certtest.NewCA("ca"))
-	n, err := Start(t.Context(), Config{Transport: struct{ *tcp.Transport }{transport}})
-	must(t, err)
-	defer n.Close()
-	for _, step := range []struct {
-		do   func()
-		want string
-	}{{func() {}, "does not serve TLS yet"}, {serve, "<nil>"}, {func() { must(t, server.Shutdown(t.Context())) }, "is shut down"}} {
-		step.do()
-		for late := time.Now().Add(time.Minute); !strings.Contains(fmt.Sprint(n.Ready()), step.want); time.Sleep(time.Millisecond) {
-			if time.Now().After(late) {
-				t.Fatalf("want %q, got %v", step.want, n.Ready())
-			}
+// awaitText waits in real time until a text has a part.
+func awaitText(t *testing.T, text func() string, part string) {
+	t.Helper()
+	for late := time.Now().Add(2 * time.Minute); !strings.Contains(text(), part); time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(late) {
+			t.Fatalf("want %q, got %q", part, text())
+		}
+	}
+}
+
+func TestFirstMemberOnASharedPortIsReadyOnlyWhileItsServerServesMembers(t *testing.T) {
+	ca := certtest.NewCA("ca")
+	web := &tls.Config{Certificates: ca.Issue(certtest.Member()).Config().Certificates}
+	serveTLS := func(s *http.Server, l net.Listener) { s.ServeTLS(l, "", "") }
+	cases := []struct {
+		serve, end func(*http.Server, net.Listener) // without an end it never serves members
+		node       *Node
+	}{
+		{serve: serveTLS, end: func(s *http.Server, _ net.Listener) { s.Shutdown(t.Context()) }},
+		{serve: serveTLS, end: func(_ *http.Server, l net.Listener) { l.Close() }},
+		{serve: func(s *http.Server, l net.Listener) { s.Serve(tls.NewListener(l, s.TLSConfig)) }, end: func(s *http.Server, _ net.Listener) { s.Close() }},
+		{serve: func(s *http.Server, l net.Listener) { s.Serve(tls.NewListener(l, web)) }},
+		{serve: func(s *http.Server, l net.Listener) { s.Serve(l) }},
+	}
+	for i := range cases { // they wait together
+		c := &cases[i]
+		transport, server, l := onSharedPort(t, ca)
+		n, err := Start(t.Context(), Config{Transport: struct{ *tcp.Transport }{transport}})
+		must(t, err)
+		t.Cleanup(func() { n.Close() })
+		if c.node = n; n.Ready() == nil {
+			t.Error("ready before the server serves")
+		}
+		go c.serve(server, l)
+		if c.end != nil {
+			awaitText(t, func() string { return fmt.Sprint(n.Ready()) }, "<nil>")
+			c.end(server, l)
+		}
+	}
+	for i, c := range cases {
+		awaitText(t, func() string { return problemText(c.node, ProblemConnections) }, "whose port this member shares")
+		if c.node.Ready() == nil {
+			t.Errorf("case %d is ready", i)
 		}
 	}
 }
@@ -426,9 +455,9 @@ func onLoopback(t *testing.T, transport string, ca *certtest.Cert, cfg Config) *
 	case "TLS":
 		cfg.Transport, err = tcp.Listen(at, withFiles(t, t.TempDir(), ca.Issue(certtest.Member()), ca))
 	case sharedTLS:
-		var serve func()
-		cfg.Transport, _, serve = onSharedPort(t, ca)
-		serve()
+		shared, s, l := onSharedPort(t, ca)
+		cfg.Transport = shared
+		go s.ServeTLS(l, "", "")
 	case "plain TCP":
 		cfg.Transport, err = tcp.Listen(at, tcp.Config{})
 	}
@@ -451,15 +480,8 @@ func TestAnotherTransportIsNamedOnBothSides(t *testing.T) {
 			want[onLoopback(t, ours, ca, cfg)] = fmt.Sprintf("%s uses another transport, %s, and ours is %s", cfg.Seeds[0], kind(theirs), kind(ours))
 		}
 	}
-	late := time.After(2 * time.Minute)
 	for n, text := range want {
-		for !strings.Contains(problemText(n, ProblemRefused), text) {
-			select {
-			case <-time.After(50 * time.Millisecond):
-			case <-late:
-				t.Fatalf("want %q, got %v", text, n.Problems())
-			}
-		}
+		awaitText(t, func() string { return problemText(n, ProblemRefused) }, text)
 	}
 }
 

@@ -44,7 +44,7 @@ func (s *Streams) Hold(ctx context.Context, to swim.ID, question []byte) (*Held,
 }
 
 func (s *Streams) beginHeld(conn net.Conn, question []byte) (*Stream, Message, error) {
-	opened, err := s.dial(conn, false)
+	opened, err := s.dial(conn)
 	if err != nil {
 		return nil, Message{}, broken(err)
 	}

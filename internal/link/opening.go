@@ -1,12 +1,12 @@
 package link
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"io"
 	"net"
-	"os"
-	"time"
+	"net/netip"
 
 	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/transport/sealed"
@@ -20,13 +20,11 @@ type records interface {
 }
 
 // dial begins a stream on a connection that we dialled.
-func (s *Streams) dial(conn net.Conn, mayKnock bool) (*Stream, error) {
+func (s *Streams) dial(conn net.Conn) (*Stream, error) {
 	var g sealed.Greeting
-	if size, err := io.ReadFull(conn, g[:]); err != nil {
-		if mayKnock && size == 0 && errors.Is(err, os.ErrDeadlineExceeded) && speaksTLS(conn) {
-			s.cfg.Stranger(conn.RemoteAddr(), tcplink.TLS)
-			return nil, tcplink.TLS.Refusal()
-		}
+	if size, err := io.ReadFull(conn, g[:]); size == 0 {
+		return nil, ungreetedError{broken(err)}
+	} else if err != nil {
 		return nil, err
 	}
 	opened := &Stream{conn: conn, secrets: s.secrets.Load(), records: clearRecords{}}
@@ -45,16 +43,32 @@ func (s *Streams) dial(conn net.Conn, mayKnock bool) (*Stream, error) {
 	return opened, err
 }
 
-// speaksTLS reports whether the silent side of a connection is a server of TLS, such as one that shares its port with
-// a member.
-func speaksTLS(conn net.Conn) bool {
+// An ungreetedError is that of a stream on which the other side has said nothing.
+type ungreetedError struct{ error }
+
+func (e ungreetedError) Unwrap() error { return e.error }
+
+// Explain returns the error of a stream to an address, or a [tcplink.Refusal] if the reason is a server of TLS, such as
+// one that shares its port with a member. It may take a second connection to find that out.
+func (s *Streams) Explain(ctx context.Context, to netip.AddrPort, failure error) error {
+	if _, ok := errors.AsType[ungreetedError](failure); !ok || s.cfg.OnlyTCP {
+		return failure
+	}
+	conn, err := s.Dial(ctx, to)
+	if err != nil {
+		return failure
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	var answer [1]byte
-	_ = conn.SetDeadline(time.Now().Add(slowOpening)) // it has deadlines
-	_, err := io.WriteString(conn, string(tcplink.Ungreeted))
-	if err == nil {
+	if _, err = io.WriteString(conn, string(tcplink.Ungreeted)); err == nil {
 		_, err = io.ReadFull(conn, answer[:])
 	}
-	return err == nil && answer[0] == tcplink.Alert
+	if err != nil || answer[0] != tcplink.Alert {
+		return failure
+	}
+	s.cfg.Stranger(conn.RemoteAddr(), tcplink.TLS)
+	return tcplink.TLS.Refusal()
 }
 
 // accept begins a stream on a connection that we accepted.

@@ -47,7 +47,7 @@ type Status struct {
 
 	Certificate string // what is wrong with any certificate
 	Unusable    string // why members with our settings cannot connect to us
-	Crowded     string // that connections were closed to make room
+	Connections string // that some were closed to make room, or that none are accepted
 
 	Conns   int    // that carry datagrams
 	Dropped uint64 // datagrams that were taken, and not written

@@ -54,13 +54,9 @@ func is[E error](err error) bool {
 }
 
 // causeOfAlert returns the cause if the other side has refused our certificate in the handshake. Package tls has one
-// alert for all that a callback finds, and exports alerts only as text.
+// alert for all that a callback finds.
 func causeOfAlert(err error) cause {
-	alert, ok := errors.AsType[*net.OpError](err)
-	if !ok || alert.Op != "remote error" {
-		return noCause
-	}
-	switch alert.Err.Error() {
+	switch alertOf(err) {
 	case "tls: unknown certificate authority":
 		return unknownCA
 	case "tls: expired certificate":
@@ -69,6 +65,14 @@ func causeOfAlert(err error) cause {
 		return otherCause
 	}
 	return noCause
+}
+
+// alertOf returns the alert of the other side in an error, or "". Package tls exports alerts only as text.
+func alertOf(err error) string {
+	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" {
+		return alert.Err.Error()
+	}
+	return ""
 }
 
 // describe continues "has a certificate". It quotes what the certificate says, which anybody may have written.

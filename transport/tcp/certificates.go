@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
 // certificates makes the handshakes of TLS, and knows what is wrong with them. Its methods may be called
@@ -26,6 +28,8 @@ type certificates struct {
 
 // sourceTime is how long anybody waits for [Config.TLS]. Its disk may hang.
 const sourceTime = 250 * time.Millisecond
+
+const errWebServer tcplink.Refusal = "speaks TLS, but is no member: it may be a web server, or a proxy that ends TLS"
 
 var errProtocol = errors.New("tcp: the other side does not speak our protocol")
 
@@ -90,7 +94,10 @@ func (c *certificates) call(to *conn, protocol string) error {
 	cfg := s.forHandshake(protocol)
 	cfg.InsecureSkipVerify, cfg.VerifyConnection, cfg.VerifyPeerCertificate = true, nil, nil
 	secure := tls.Client(to.Conn, cfg)
-	if err := secure.Handshake(); err != nil {
+	switch err := secure.Handshake(); {
+	case alertOf(err) == "tls: no application protocol":
+		return errWebServer
+	case err != nil:
 		return err
 	}
 	state := secure.ConnectionState()

@@ -7,18 +7,21 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"sync/atomic"
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
-// Share returns a transport on the port of an HTTPS server, which others reach at an address. Call it once,
-// after all fields of the server are set and before ServeTLS or ListenAndServeTLS. It needs [Config.TLS]. The node is
-// ready only from the start of the server until its Shutdown; the server tells nobody of Close.
+// Share returns a transport on the port of an HTTPS server, which others reach at an address. It needs [Config.TLS].
+// Call it once, after the fields of the server are set and before it serves. A TLS listener of your own has to be made
+// from the server's TLSConfig after that. ServeTLS no longer fails for want of a certificate for other clients.
 //
 // Members are told from other clients by the protocol in their handshake. Only they are asked for a certificate, and
 // only they get that of the Config. HTTP/2 stays as it was. A proxy that ends TLS lets no member through.
+//
+// The node is ready only while the server serves members. While none is connected, the transport calls the server every
+// 1.5 s to find that out.
 //
 // The server's ReadHeaderTimeout bounds the handshakes of callers, so set it. Let the node leave before Shutdown:
 // with the port closed, the others suspect it. Closing the transport does not affect the server.
@@ -35,23 +38,17 @@ func Share(s *http.Server, at netip.AddrPort, cfg Config) (*Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.server = new(server)
-	if s.TLSNextProto == nil {
-		if s.TLSNextProto = make(map[string]func(*http.Server, *tls.Conn, http.Handler)); s.Protocols == nil {
-			s.Protocols = new(http.Protocols) // otherwise such a map turns HTTP/2 off
-			s.Protocols.SetHTTP1(true)
-			s.Protocols.SetHTTP2(true)
-		}
-	}
+	t.server = newServer(unmap(at))
+	keepHTTP2(s)
 	s.TLSNextProto[packetsProtocol], s.TLSNextProto[streamProtocol] = t.serveShared, t.serveShared
-	if s.TLSConfig = s.TLSConfig.Clone(); s.TLSConfig == nil {
-		s.TLSConfig = new(tls.Config)
-	}
+	s.TLSNextProto[t.server.protocol] = func(*http.Server, *tls.Conn, http.Handler) {}
 	forOthers := s.TLSConfig.GetConfigForClient
 	s.TLSConfig.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		switch {
 		case isMemberHello(hello):
 			return t.forSharedHandshake(hostOf(hello.Conn))
+		case slices.Contains(hello.SupportedProtos, t.server.protocol):
+			return t.certs.refresh().forCheck(t.server.protocol), nil
 		case forOthers != nil:
 			return forOthers(hello)
 		}
@@ -59,42 +56,32 @@ func Share(s *http.Server, at netip.AddrPort, cfg Config) (*Transport, error) {
 	}
 	t.server.follow(s, t.noteClosed)
 	s.RegisterOnShutdown(t.endCallers)
+	t.workers.start(t.watchServer)
 	return t, nil
 }
 
-// A server is what a transport knows of the HTTP server whose port it shares.
-type server struct{ hasBegun, isShutDown atomic.Bool }
-
-// follow adds to the hooks of a server. It calls closed for each connection that has ended.
-func (v *server) follow(s *http.Server, closed func(*tls.Conn)) {
-	baseContext, connState := s.BaseContext, s.ConnState
-	s.BaseContext = func(l net.Listener) context.Context {
-		if _, isPlain := l.(*net.TCPListener); !isPlain {
-			v.hasBegun.Store(true)
+// keepHTTP2 gives a server a TLSNextProto and a TLSConfig of its own. Each of them would turn HTTP/2 off.
+func keepHTTP2(s *http.Server) {
+	if s.TLSNextProto == nil {
+		if s.TLSNextProto = make(map[string]func(*http.Server, *tls.Conn, http.Handler)); s.Protocols == nil {
+			s.Protocols = new(http.Protocols)
+			s.Protocols.SetHTTP1(true)
+			s.Protocols.SetHTTP2(isHTTP2Default())
 		}
-		if baseContext == nil {
-			return context.Background()
-		}
-		return baseContext(l)
 	}
-	s.ConnState = func(c net.Conn, state http.ConnState) {
-		if secure, ok := c.(*tls.Conn); ok && state == http.StateClosed {
-			closed(secure)
-		}
-		if connState != nil {
-			connState(c, state)
+	if s.TLSConfig = s.TLSConfig.Clone(); s.TLSConfig == nil {
+		if s.TLSConfig = new(tls.Config); s.Protocols != nil && s.Protocols.HTTP2() {
+			s.TLSConfig.NextProtos = []string{"h2", "http/1.1"}
 		}
 	}
 }
 
-func (v *server) whyNotServing() string {
-	switch {
-	case v.isShutDown.Load():
-		return "the server whose port this member shares is shut down"
-	case !v.hasBegun.Load():
-		return "the server whose port this member shares does not serve TLS yet, or its BaseContext was set after Share"
-	}
-	return ""
+// isHTTP2Default reports whether servers have HTTP/2. GODEBUG and a build tag can turn it off.
+func isHTTP2Default() bool {
+	var s http.Server
+	_ = s.Close()
+	_ = s.Serve(new(net.TCPListener)) // it sets its protocols up, and then finds that it is closed
+	return s.TLSNextProto["h2"] != nil
 }
 
 // noteClosed reports a caller that has knocked. Handshake only repeats its error.
@@ -139,7 +126,9 @@ func (t *Transport) serveShared(_ *http.Server, secure *tls.Conn, _ http.Handler
 		s.admit(c, secure, state)
 		err = t.admit(c, state.NegotiatedProtocol == packetsProtocol)
 	}
-	t.settle(c, err)
+	if t.settle(c, err); err == nil {
+		t.server.state.Store(serving)
+	}
 	<-c.closed
 }
 

@@ -7,6 +7,7 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -96,5 +97,43 @@ func TestShutdownWaitsForNoMemberThatWasInItsHandshake(t *testing.T) {
 	defer c.Close()
 	if _, err := c.Write([]byte{1}); err == nil {
 		t.Error("the stream is open")
+	}
+}
+
+func TestShareLeavesHTTP2AsItWas(t *testing.T) {
+	ca := certtest.NewCA("ca")
+	web := &tls.Config{Certificates: ca.Issue(certtest.Member()).Config().Certificates, NextProtos: []string{"h2", "http/1.1"}}
+	for godebug, want := range map[string]string{"http2server=1": "HTTP/2.0", "http2server=0": "HTTP/1.1"} {
+		t.Setenv("GODEBUG", godebug)
+		l := must(net.Listen("tcp", loopback.String()))
+		s := &http.Server{Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
+		endOf(t, must(Share(s, l.Addr().(*net.TCPAddr).AddrPort(), member(ca))))
+		if want == "HTTP/2.0" {
+			s.ErrorLog = log.New(io.Discard, "", 0)
+			go s.Serve(tls.NewListener(l, web))
+		} else {
+			s.TLSConfig.Certificates = web.Certificates
+			go s.ServeTLS(l, "", "")
+		}
+		browser := &http.Transport{ForceAttemptHTTP2: true, TLSClientConfig: &tls.Config{RootCAs: ca.Config(ca).RootCAs, ServerName: certtest.Peer}}
+		answer, err := browser.RoundTrip(must(http.NewRequest(http.MethodGet, "https://"+l.Addr().String(), nil)))
+		must(0, err)
+		if answer.Body.Close(); answer.Proto != want {
+			t.Errorf("%s: %s", godebug, answer.Proto)
+		}
+		s.Close()
+	}
+}
+
+func TestWebServerIsNamedAsOne(t *testing.T) {
+	s := httptest.NewUnstartedServer(nil)
+	s.Config.ErrorLog = log.New(io.Discard, "", 0)
+	s.StartTLS()
+	defer s.Close()
+	c := must(endOf(t, must(Listen(loopback, member(certtest.NewCA("ca"))))).Dial(t.Context(), s.Listener.Addr().(*net.TCPAddr).AddrPort()))
+	defer c.Close()
+	c.SetDeadline(time.Now().Add(time.Minute))
+	if _, err := c.Write([]byte{1}); err != errWebServer {
+		t.Error(err)
 	}
 }

@@ -194,7 +194,7 @@ func TestPlainCallersNeitherGetDatagramsNorKeepMembersOut(t *testing.T) {
 			}
 		}
 		synctest.Wait()
-		if s := a.Status(); s.Conns != 4 || len(a.open.all()) != 4 || s.Crowded == "" || len(a.broken)+len(b.broken) > 0 {
+		if s := a.Status(); s.Conns != 4 || len(a.open.all()) != 4 || s.Connections == "" || len(a.broken)+len(b.broken) > 0 {
 			t.Errorf("%+v, with %d open connections", s, len(a.open.all()))
 		}
 	})

@@ -18,6 +18,8 @@ func (e *Evidence) transportRemedy(kind selkie.ProblemKind, text string) (remedy
 	switch {
 	case strings.Contains(text, "uses another transport"):
 		return "give all members the same --transport, --cluster and key, and the --tls flags to all or to none; or stop that member"
+	case strings.Contains(text, "whose port this member shares"):
+		return "correct the program: it has to serve TLS with that server for as long as its node runs"
 	case kind == selkie.ProblemNoSeed && e.isTLS() && strings.Contains(text, "certificate"):
 		return "correct the certificate, as its own finding says"
 	case kind == selkie.ProblemNoSeed && e.isTCP():
