@@ -29,7 +29,7 @@ type certificates struct {
 // sourceTime is how long anybody waits for [Config.TLS]. Its disk may hang.
 const sourceTime = 250 * time.Millisecond
 
-const errWebServer tcplink.Refusal = "speaks TLS, but is no member: it may be a web server, or a proxy that ends TLS"
+const errWebServer tcplink.Refusal = "is a TLS server without a member, such as a web server or a proxy that ends TLS"
 
 var errProtocol = errors.New("tcp: the other side does not speak our protocol")
 
