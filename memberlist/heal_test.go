@@ -139,3 +139,17 @@ func TestGossipInTheAckOfADeadMemberBringsNoStrangers(t *testing.T) {
 		}
 	})
 }
+
+// Only an ack leaves open whether a namesake of another cluster has sent it.
+func TestDeadMemberThatPingsUsByNameIsBelieved(t *testing.T) {
+	for name, isDoubtful := range map[string]bool{"a": false, "": true} {
+		r, b := newRig(t), member("b", 1)
+		r.hear("alive", b)
+		r.pass(time.Minute)
+		pings := r.takePings("b")
+		r.handlePing(&mlwire.Message{Kind: mlwire.Ping, Member: mlwire.Member{Name: name}, SourceNode: "b", SourceAddr: b.Addr, SourcePort: b.Port}, target{}, nil)
+		if got := r.isAckOfTheDead(mlwire.Message{Kind: mlwire.Ack, SeqNo: pings[len(pings)-1].SeqNo}); got != isDoubtful {
+			t.Errorf("after a ping for %q its ack is doubted: %t", name, got)
+		}
+	}
+}

@@ -105,6 +105,9 @@ func (b *bridge) handlePing(m *mlwire.Message, from target, payload []byte) {
 	} else if p != nil && p.isAt(m.SourceAddr, m.SourcePort) {
 		answer.Add(p.accusation(mlwire.Suspect, b.self.Name))
 		answer.Add(b.self.alive)
+		if m.Name == b.self.Name { // it remembers us, so it is no namesake
+			p.doubted = b.out.Now()
+		}
 	}
 	b.host.send(from, answer.Append(nil))
 }
