@@ -44,7 +44,7 @@ type host interface {
 	repair(to target)
 	// catchUp is a push/pull with any member.
 	catchUp()
-	// verify calls handleAlive if the process of an alive message is there, and of our cluster.
+	// verify calls handleAlive with the latest state of the process of an alive message, if that is there and of our cluster.
 	verify(claim *mlwire.Member)
 }
 

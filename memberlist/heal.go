@@ -3,6 +3,7 @@ package memberlist
 import (
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
@@ -54,13 +55,13 @@ const aloneTime = 5 * time.Second
 
 // heal is a push/pull with a member that was lost, unless that is of another cluster now.
 func (m *Memberlist) heal(to Address, join bool) {
-	isAlone, err := m.examine(to)
+	_, isAlone, err := m.examine(to)
 	if isAlone {
 		select {
 		case <-m.ctx.Done():
 		case <-time.After(aloneTime):
 		}
-		_, err = m.examine(to)
+		_, _, err = m.examine(to)
 	}
 	if errors.Is(err, errStranger) {
 		m.step(func() { m.bridge.giveUp(to.Name) })
@@ -71,19 +72,21 @@ func (m *Memberlist) heal(to Address, join bool) {
 	m.logPushPull(to, err)
 }
 
-// examine reads the list of a member, and tells nothing. It returns an error unless the member is alone, or of
-// our cluster.
-func (m *Memberlist) examine(to Address) (isAlone bool, err error) {
+// examine reads the list of a member, and tells nothing. It returns the member's own entry, and an error unless the
+// member is alone, or of our cluster.
+func (m *Memberlist) examine(to Address) (own mlwire.Member, isAlone bool, err error) {
 	theirs, err := m.network.exchange(m.ctx, to, m.config.TCPTimeout, func() *mlwire.Message { return &mlwire.Message{Kind: mlwire.PushPull} })
 	if err != nil {
-		return false, err
+		return own, false, err
 	}
-	others := slices.DeleteFunc(slices.Clone(theirs.Members), func(other mlwire.Member) bool { return other.Name == to.Name })
-	switch len(others) {
-	case len(theirs.Members):
-		return false, errors.New("another process has its address")
-	case 0:
-		return true, nil
+	at := slices.IndexFunc(theirs.Members, func(other mlwire.Member) bool { return other.Name == to.Name })
+	if at < 0 {
+		return own, false, errors.New("another process has its address")
+	}
+	own = theirs.Members[at]
+	others := slices.DeleteFunc(theirs.Members, func(other mlwire.Member) bool { return other.Name == to.Name })
+	if len(others) == 0 {
+		return own, true, nil
 	}
 	err = errStranger
 	m.step(func() {
@@ -91,7 +94,7 @@ func (m *Memberlist) examine(to Address) (isAlone bool, err error) {
 			err = nil
 		}
 	})
-	return false, err
+	return own, false, err
 }
 
 // isAckOfTheDead reports whether a message answers a ping for a member that has been dead for a while, and of which
@@ -184,8 +187,13 @@ func (m *Memberlist) catchUp() { m.repairs.try(m.pushPullWithAny) }
 
 func (m *Memberlist) verify(claim *mlwire.Member) {
 	m.errands.try(func() {
-		if isAlone, err := m.examine(nodeOf(claim).FullAddress()); !isAlone && err == nil {
-			m.step(func() { m.bridge.handleAlive(claim) })
+		select {
+		case <-m.ctx.Done():
+		case <-time.After(min(m.config.ProbeTimeout, time.Second) / 4): // for its refutation
+		}
+		own, isAlone, err := m.examine(nodeOf(claim).FullAddress())
+		if !isAlone && err == nil && own.State == int(StateAlive) && net.IP(own.Addr).Equal(claim.Addr) && m.config.portOf(&own) == claim.Port {
+			m.step(func() { m.handleAlive(&own, nil) })
 		}
 	})
 }

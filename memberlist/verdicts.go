@@ -147,6 +147,9 @@ func (b *bridge) awaitName(p *peer) {
 		claim := p.claim
 		p.claim, p.isClaimDue = nil, false
 		if current, state := b.find(p.Name); current == p && !state.Active() {
+			if claim.Incarnation <= p.Incarnation { // originals still gossip the end of that incarnation
+				b.host.send(target{Address: nodeOf(claim).FullAddress()}, p.accusation(mlwire.Suspect, b.self.Name))
+			}
 			b.host.verify(claim)
 		}
 	})

@@ -79,6 +79,31 @@ func TestMemberThatIsBackAtAnotherAddressGetsItsNameWithTheVerdict(t *testing.T)
 	}
 }
 
+// Originals that come to the verdict later gossip it, and it must not hit the new process.
+func TestMemberAtAnotherAddressIsTakenWithAHigherIncarnationThanTheDeadOne(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		all := w.cluster(3, func(m *machine) { m.conf.DeadNodeReclaimTime = time.Second })
+		incarnation := func() (n uint32) {
+			all[0].step(func() { n = all[0].bridge.peers.byName["m2"].Incarnation })
+			return n
+		}
+		moved := w.join(w.start(9, named("m2")), all[0])
+		for range 5 {
+			if err := all[2].UpdateNode(time.Minute); err != nil {
+				t.Fatal(err)
+			}
+		}
+		all[2].link.silent.Store(true)
+		moved.link.noUDP.Store(true) // it does not hear of the verdict
+		dead := incarnation()
+		until(time.Minute, func() bool { return all[0].leaves.Load() > 0 })
+		moved.link.noUDP.Store(false)
+		if until(time.Minute, hasPort(all[:1], 1009)); incarnation() <= dead {
+			t.Errorf("it has %d, and the dead one had %d", incarnation(), dead)
+		}
+	})
+}
+
 func TestClaimOfAProcessThatIsGoneIsDropped(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		all := w.cluster(3)

@@ -77,19 +77,23 @@ var accepted = []acceptance{
 	{"an original that needs a third of `ProbeInterval` for an ack", []measure{falseDeaths, silentDeaths}, func(p plan, _ step, k kind) int64 {
 		return when(k == mixed && p.ackTime() >= p.pace().probe/3, 1)
 	}},
-	{"a member that is back at another address", []measure{falseDeaths}, func(p plan, s step, k kind) int64 {
-		return when(k == mixed && s.fault == move && p.config().SuspicionMult == 1, s.victims)
-	}},
 	{"`HandoffQueueDepth` 0", slices.Concat(counts, durations), func(p plan, _ step, k kind) int64 {
 		return when(k == mixed && p.config().HandoffQueueDepth == 0, notCompared)
 	}},
 	{"user messages that keep coming faster than `NotifyMsg` returns", []measure{lostMessages, lateMessage}, func(p plan, _ step, _ kind) int64 {
-		return when(p.chatter && slices.ContainsFunc(p.slow, func(s slowness) bool { return s.method == notifyMsg && s.takes >= p.pace().gossip }), notCompared)
+		return when(p.chatter && p.takesARoundForEachMessage(), notCompared)
+	}},
+	{"user messages that keep coming faster than `NotifyMsg` returns", []measure{lateBroadcast}, func(p plan, _ step, _ kind) int64 {
+		return when(p.relay && p.takesARoundForEachMessage(), notCompared) // the copies of earlier ones are ahead of the last
 	}},
 }
 
 // notCompared is a grace that no measure exceeds.
 const notCompared = 1000 * time.Hour
+
+func (p plan) takesARoundForEachMessage() bool {
+	return slices.ContainsFunc(p.slow, func(s slowness) bool { return s.method == notifyMsg && s.takes >= p.pace().gossip })
+}
 
 func (p plan) gossips() bool { return p.config().GossipInterval > 0 && p.config().GossipNodes > 0 }
 
