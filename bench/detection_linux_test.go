@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -247,10 +248,11 @@ type life struct {
 	ended   chan struct{}
 	memory  chan int
 
-	mu    sync.Mutex
-	view  map[netip.Addr]bool
-	downs map[netip.Addr]time.Time // time of the latest report about each member
-	gones map[netip.Addr]time.Time // the same for the proof that its process is gone
+	mu       sync.Mutex
+	view     map[netip.Addr]bool
+	downs    map[netip.Addr]time.Time // time of the latest report about each member
+	lastDown atomic.Pointer[notice]
+	gones    map[netip.Addr]time.Time // the same for the proof that its process is gone
 }
 
 func newLife() *life {
@@ -287,6 +289,7 @@ func (l *life) listen(out io.Reader) {
 		} else {
 			delete(l.view, n.Addr)
 			l.downs[n.Addr] = n.At
+			l.lastDown.Store(&n)
 		}
 		l.mu.Unlock()
 	}

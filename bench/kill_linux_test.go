@@ -125,12 +125,16 @@ func BenchmarkNoDeath(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			c, deaths := newClustersOf(b, 6, options{}, "selkie"), 0
 			for i := 0; b.Loop(); i++ {
+				began := time.Now()
 				suffer(c, b, 1+i%5)
 				if c.awaitOneView(b); name != "reset" {
 					pass(time.Second)
 				}
-				for _, l := range c.members["selkie"] {
-					deaths += l.forgetDowns()
+				for k, l := range c.members["selkie"] {
+					if n, last := l.forgetDowns(), l.lastDown.Load(); n > 0 {
+						deaths += n
+						b.Logf("%v after %v began to suffer, %v has %v down%s", last.At.Sub(began), netns.Host(1+i%5), netns.Host(k), last.Addr, last.Why)
+					}
 				}
 			}
 			b.ReportMetric(float64(deaths), "deaths")

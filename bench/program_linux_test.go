@@ -60,6 +60,7 @@ type notice struct {
 	Addr netip.Addr
 	Up   bool
 	Gone bool
+	Why  string // it is down
 
 	Memory int // if it is not 0, the notice is the answer to reportMemory
 }
@@ -129,7 +130,7 @@ func beSelkie(p program, say func(notice)) (err error) {
 			case selkie.EventUp:
 				say(notice{Addr: e.Member.Addr().Addr(), Up: true})
 			case selkie.EventDown:
-				say(notice{Addr: e.Member.Addr().Addr()})
+				say(notice{Addr: e.Member.Addr().Addr(), Why: fmt.Sprint(e.Member.Cause)})
 			case selkie.EventSuspect:
 				say(notice{Addr: e.Member.Addr().Addr(), Up: true, Gone: e.Member.Gone()})
 			}
