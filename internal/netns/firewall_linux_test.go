@@ -2,6 +2,7 @@ package netns
 
 import (
 	"errors"
+	"net"
 	"net/netip"
 	"syscall"
 	"testing"
@@ -20,6 +21,30 @@ func TestRejectionByICMPIsToldFromAClosedPort(t *testing.T) {
 		if !errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, stream.ErrRejected) != isRejected {
 			t.Errorf("with %q: %v", rule, err)
 		}
+	}
+}
+
+// The rule of a firewall may come between the first and the last packet of a handshake.
+func TestRejectionOfTheLastPacketOfAHandshakeIsNoClosedPort(t *testing.T) {
+	t.Parallel()
+	network := New(t, 2)
+	network.Ports[1].Do(func() {
+		if l, err := net.Listen("tcp", addr(1).String()); err != nil {
+			t.Error(err)
+		} else {
+			t.Cleanup(func() { l.Close() })
+		}
+	})
+	network.Ports[1].Filter(t, "ip", "input", "tcp flags & syn == 0 reject")
+	for range 5 { // the system limits ICMP after that
+		network.Ports[0].Do(func() {
+			switch c, err := stream.Dial(t.Context(), netip.AddrPort{}, addr(1), stream.Limits{}); {
+			case err == nil:
+				c.Close()
+			case !errors.Is(err, stream.ErrRejected):
+				t.Error(err)
+			}
+		})
 	}
 }
 

@@ -28,11 +28,13 @@ func setReports(fd int, network string, on int) error {
 	return syscall.SetsockoptInt(fd, syscall.IPPROTO_IP, syscall.IP_RECVERR, on)
 }
 
-// end reports whether an ICMP message has come. It turns them off again: each would break an open connection.
+// end reports whether a refusal, if there was one, has come by ICMP. It turns the messages off again: each would break
+// an open connection.
 func (w *dialWatch) end(network string) (gotICMP bool) {
 	for _, fd := range w.copies {
 		_, _, _, _, err := syscall.Recvmsg(fd, nil, nil, syscall.MSG_ERRQUEUE|syscall.MSG_DONTWAIT)
-		gotICMP = err == nil
+		_, unconnected := syscall.Getpeername(fd) // if the last packet of the handshake is rejected, there is no message
+		gotICMP = err == nil || unconnected == nil
 		_ = setReports(fd, network, 0) // it was possible before
 		_ = syscall.Close(fd)
 	}
