@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie/mlwire"
 	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/stream"
 )
 
 // These methods make a Memberlist the [host] of its bridge. They run under its lock.
@@ -72,6 +73,7 @@ func (m *Memberlist) dial(id identity, to target) {
 				}
 				m.bridge.handleStreamAck(id)
 			})
+		case errors.Is(err, stream.ErrRejected): // by a firewall
 		case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, windowsRefused):
 			m.step(func() { m.bridge.handleDial(id, swim.DialRefused) })
 		}

@@ -3,6 +3,7 @@ package memberlist
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log"
@@ -14,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/selkie-go/selkie/transport/stream"
 	"github.com/selkie-go/selkie/transport/udp"
 )
 
@@ -227,9 +229,22 @@ func (t *NetTransport) WriteToAddress(b []byte, a Address) (time.Time, error) {
 	return t.WriteTo(b, a.Addr)
 }
 
-// DialTimeout implements [Transport].
+// DialTimeout implements [Transport]. On Linux its error tells a firewall that rejects from a closed port.
 func (t *NetTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
-	return net.DialTimeout("tcp", addr, timeout)
+	to, err := netip.ParseAddrPort(addr)
+	if err != nil || timeout == 0 {
+		return net.DialTimeout("tcp", addr, timeout)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	c, err := stream.Dial(ctx, netip.AddrPort{}, to, stream.Limits{})
+	if err != nil {
+		return nil, err
+	}
+	if socket, ok := c.Conn.(*net.TCPConn); ok { // with the settings of net.Dial; if they fail, so does its first use
+		_, _ = socket.SetKeepAliveConfig(net.KeepAliveConfig{Enable: true}), socket.SetDeadline(time.Time{})
+	}
+	return c.Conn, nil
 }
 
 // DialAddressTimeout implements [NodeAwareTransport].

@@ -6,11 +6,13 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/mlwire"
+	"github.com/selkie-go/selkie/transport/stream"
 )
 
 func TestSmallClusterWaitsForNoConfirmations(t *testing.T) {
@@ -202,4 +204,31 @@ func TestHelpersDoNotAccuseAPausedProcess(t *testing.T) {
 			t.Errorf("%d accusers after %d failed probes", accusers, failedProbes)
 		}
 	})
+}
+
+// A refusing is a transport whose dials fail while the other machine is silent.
+type refusing struct {
+	*link
+	err error
+}
+
+func (r refusing) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+	if r.reach(addr) == nil {
+		return nil, r.err
+	}
+	return r.link.DialTimeout(addr, timeout)
+}
+
+func TestFirewallThatRejectsForAMomentKillsNobody(t *testing.T) {
+	for err, want := range map[error]int64{syscall.ECONNREFUSED: 1, errors.Join(stream.ErrRejected, syscall.ECONNREFUSED): 0} {
+		inWorld(t, func(t *testing.T, w *world) {
+			all := w.cluster(3, func(m *machine) { m.conf.Transport = refusing{m.link, err} })
+			all[2].link.silent.Store(true)
+			time.Sleep(3 * time.Second)
+			all[2].link.silent.Store(false)
+			if time.Sleep(time.Minute); all[0].leaves.Load() != want {
+				t.Errorf("%d deaths after %q", all[0].leaves.Load(), err)
+			}
+		})
+	}
 }
