@@ -53,14 +53,19 @@ func (m *Memberlist) logPushPull(with Address, err error) {
 // may be about to join another cluster.
 const aloneTime = 5 * time.Second
 
+// pause waits for some time, or until Shutdown.
+func (m *Memberlist) pause(d time.Duration) {
+	select {
+	case <-m.ctx.Done():
+	case <-time.After(d):
+	}
+}
+
 // heal is a push/pull with a member that was lost, unless that is of another cluster now.
 func (m *Memberlist) heal(to Address, join bool) {
 	_, isAlone, err := m.examine(to)
 	if isAlone {
-		select {
-		case <-m.ctx.Done():
-		case <-time.After(aloneTime):
-		}
+		m.pause(aloneTime)
 		_, _, err = m.examine(to)
 	}
 	if errors.Is(err, errStranger) {
@@ -138,10 +143,7 @@ func (m *Memberlist) rejoin(to target) { m.repairs.try(func() { m.heal(to.Addres
 
 func (m *Memberlist) repair(to target) {
 	m.repairs.try(func() {
-		select {
-		case <-m.ctx.Done():
-		case <-time.After(m.config.ProbeTimeout / 4):
-		}
+		m.pause(m.config.ProbeTimeout / 4)
 		state := swim.Alive
 		m.step(func() { _, state = m.bridge.find(to.Name) })
 		if state == swim.Suspect || state == swim.Down {
@@ -187,10 +189,7 @@ func (m *Memberlist) catchUp() { m.repairs.try(m.pushPullWithAny) }
 
 func (m *Memberlist) verify(claim *mlwire.Member) {
 	m.errands.try(func() {
-		select {
-		case <-m.ctx.Done():
-		case <-time.After(min(m.config.ProbeTimeout, time.Second) / 4): // for its refutation
-		}
+		m.pause(min(m.config.ProbeTimeout, time.Second) / 4) // for its refutation
 		own, isAlone, err := m.examine(nodeOf(claim).FullAddress())
 		if !isAlone && err == nil && own.State == int(StateAlive) && net.IP(own.Addr).Equal(claim.Addr) && m.config.portOf(&own) == claim.Port {
 			m.step(func() { m.handleAlive(&own, nil) })
