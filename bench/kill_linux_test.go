@@ -133,7 +133,7 @@ func BenchmarkNoDeath(b *testing.B) {
 				for k, l := range c.members["selkie"] {
 					if n, last := l.forgetDowns(), l.lastDown.Load(); n > 0 {
 						deaths += n
-						b.Logf("%v after %v began to suffer, %v has %v down%s", last.At.Sub(began), netns.Host(1+i%5), netns.Host(k), last.Addr, last.Why)
+						b.Logf("%v after %v began to suffer, %v has %v down: %s", last.At.Sub(began), netns.Host(1+i%5), netns.Host(k), last.Addr, last.Why)
 					}
 				}
 			}
