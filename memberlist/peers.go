@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/mlwire"
@@ -99,18 +100,25 @@ func (ps *peers) allActive() []*peer {
 	return ps.active
 }
 
-// nextInTurn returns up to n active peers, in rounds of random order. A message is sent only a few times, and so
-// reaches more of them than with receivers that are drawn anew.
-func (ps *peers) nextInTurn(n int) (some []target) {
+// upNext returns up to n active peers whose turn it is. Turns come in rounds of random order. A message is sent
+// only a few times, and so reaches more peers than with receivers that are drawn anew.
+func (ps *peers) upNext(n int) (some []target) {
 	all := ps.allActive()
 	if n = min(n, len(all)); ps.turn+n > len(all) {
-		rand.Shuffle(len(all), func(i, k int) { all[i], all[k] = all[k], all[i] })
-		ps.turn = 0
+		rand.Shuffle(ps.turn, func(i, k int) { all[i], all[k] = all[k], all[i] })
+		all = slices.Concat(all[ps.turn:], all[:ps.turn]) // those that still wait stay ahead
+		ps.active, ps.turn = all, 0
 	}
 	for _, p := range all[ps.turn : ps.turn+n] {
 		some = append(some, p.target)
 	}
-	ps.turn += n
+	return some
+}
+
+// nextInTurn is upNext, and ends the turn of these peers.
+func (ps *peers) nextInTurn(n int) []target {
+	some := ps.upNext(n)
+	ps.turn += len(some)
 	return some
 }
 

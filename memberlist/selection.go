@@ -81,10 +81,12 @@ func (m *Memberlist) broadcastReceivers() []target {
 	if !m.config.gossips() {
 		n = 2 // an original adds them to its ping and to its ack
 	}
-	if m.config.NodeSelection == nil {
-		return m.nextInTurn(n)
+	if m.config.NodeSelection != nil {
+		return m.choose(n, swim.State.Active)
 	}
-	return m.choose(n, swim.State.Active)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.bridge.peers.upNext(n)
 }
 
 // maxPartners bounds the push/pulls of a round that run at a time. Each holds all state twice.

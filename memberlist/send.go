@@ -69,7 +69,7 @@ func (m *Memberlist) runBroadcasts() {
 		defer measure(m.config.MetricLabels, time.Now(), "gossip")
 		receivers := m.broadcastReceivers()
 		if least = 0; len(receivers) == 0 || m.config.Delegate != nil {
-			m.gossipBroadcasts(receivers)
+			m.nextInTurn(m.gossipBroadcasts(receivers)) // the others keep their turn
 		} else if !hasSink() {
 			least = idleRound
 		}
@@ -77,8 +77,9 @@ func (m *Memberlist) runBroadcasts() {
 }
 
 // gossipBroadcasts sends the broadcasts of the delegate to some members. They have datagrams of their own,
-// so that no probe waits for the delegate. They are fetched only as fast as they are written.
-func (m *Memberlist) gossipBroadcasts(receivers []target) {
+// so that no probe waits for the delegate. They are fetched only as fast as they are written. It returns how many
+// receivers had their turn before the broadcasts ran out.
+func (m *Memberlist) gossipBroadcasts(receivers []target) int {
 	c := mlwire.Compound{Room: m.config.room()}
 	for i, to := range receivers {
 		isFirst := i == 0 && m.config.NodeSelection != nil // it may be the only way to another zone
@@ -87,7 +88,7 @@ func (m *Memberlist) gossipBroadcasts(receivers []target) {
 		}
 		payloads := m.config.Delegate.GetBroadcasts(mlwire.CompoundOverhead+1, m.config.broadcastRoom())
 		if len(payloads) == 0 {
-			return
+			return i
 		}
 		payloads = slices.Clone(payloads)
 		slices.Reverse(payloads) // a queue returns the newest first
@@ -96,11 +97,12 @@ func (m *Memberlist) gossipBroadcasts(receivers []target) {
 				payloads = payloads[1:]
 			}
 			if m.ctx.Err() != nil {
-				return
+				return i
 			}
 			m.outbox.broadcast(m.ctx, to, c.Append(nil))
 		}
 	}
+	return len(receivers)
 }
 
 // broadcastRoom returns the limit for GetBroadcasts. The largest broadcast that an original sends must

@@ -81,9 +81,6 @@ var accepted = []acceptance{
 		timeout := p.config().ProbeTimeout
 		return when(k == mixed && timeout > 0 && p.ackTime() > timeout/2, p.pace().probe)
 	}},
-	{"broadcasts with `RetransmitMult` 0", []measure{leftOut}, func(p plan, _ step, _ kind) int64 {
-		return when(p.config().RetransmitMult == 0, p.members)
-	}},
 	{"`HandoffQueueDepth` 0", slices.Concat(counts, durations), func(p plan, _ step, k kind) int64 {
 		return when(k == mixed && p.config().HandoffQueueDepth == 0, notCompared)
 	}},
