@@ -8,13 +8,14 @@ import (
 	"github.com/selkie-go/selkie/mlwire"
 )
 
-var (
-	firstMetrics = metricsInUse()
-	hadSink      = !reflect.ValueOf(firstMetrics.Config).IsZero() // another package was initialized before this one
-)
-
 // hasSink reports whether the program has set go-metrics up.
-func hasSink() bool { return hadSink || metricsInUse() != firstMetrics }
+var hasSink = watchForSink()
+
+func watchForSink() func() bool {
+	first := metricsInUse()
+	hadSink := !reflect.ValueOf(first.Config).IsZero() // another package was initialized before this one
+	return func() bool { return hadSink || metricsInUse() != first }
+}
 
 // metricKey returns the full name of a metric.
 func metricKey(name ...string) []string { return append([]string{"memberlist"}, name...) }

@@ -225,3 +225,13 @@ func TestPushPullWithASilentMemberIsMeasured(t *testing.T) {
 		}
 	})
 }
+
+func TestSinkIsFoundIfItWasSetUpBeforeThePackage(t *testing.T) {
+	s := newSink(t)
+	if _, err := metrics.NewGlobal(&metrics.Config{FilterDefault: true}, s); err != nil {
+		t.Fatal(err)
+	}
+	if !watchForSink()() {
+		t.Error("a sink with as few settings as possible would get no counters")
+	}
+}
