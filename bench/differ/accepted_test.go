@@ -35,9 +35,7 @@ var accepted = []acceptance{
 		return when(k == mixed, min(15*time.Second, p.longestSuspicion()))
 	}},
 	{"broadcasts on a slow transport", []measure{lateBroadcast}, func(p plan, _ step, _ kind) int64 {
-		c := p.config()
-		sent := max(c.RetransmitMult, 1) * len(fmt.Sprint(p.members))
-		return int64(p.link.write) * int64(sent*min(c.GossipNodes, p.members-1))
+		return int64(p.link.write) * int64(p.transmissions()*min(p.config().GossipNodes, p.members-1))
 	}},
 	{"gossip on a slow transport", []measure{lateJoin, lateGoodbye, lateMetadata}, func(p plan, _ step, _ kind) int64 {
 		return int64(p.link.write) * int64(min(p.config().GossipNodes, 3)+1)
@@ -88,15 +86,37 @@ var accepted = []acceptance{
 		return when(p.chatter && p.takesARoundForEachMessage(), notCompared)
 	}},
 	{"user messages that keep coming faster than `NotifyMsg` returns", []measure{lateBroadcast}, func(p plan, _ step, _ kind) int64 {
-		return when(p.relay && p.takesARoundForEachMessage(), notCompared) // the copies of earlier ones are ahead of the last
+		return when(p.takesARoundForEachMessage(), p.messageTime()*time.Duration(p.spareCopies()))
 	}},
 }
 
 // notCompared is a grace that no measure exceeds.
 const notCompared = 1000 * time.Hour
 
-func (p plan) takesARoundForEachMessage() bool {
-	return slices.ContainsFunc(p.slow, func(s slowness) bool { return s.method == notifyMsg && s.takes >= p.pace().gossip })
+func (p plan) takesARoundForEachMessage() bool { return p.messageTime() >= p.pace().gossip }
+
+// messageTime returns how long the slowest NotifyMsg takes.
+func (p plan) messageTime() (d time.Duration) {
+	for _, s := range p.slow {
+		if s.method == notifyMsg {
+			d += s.takes
+		}
+	}
+	return d
+}
+
+// transmissions returns how often a member sends a broadcast.
+func (p plan) transmissions() int {
+	return max(p.config().RetransmitMult, 1) * len(fmt.Sprint(p.members))
+}
+
+// spareCopies returns how many broadcasts of a step a member gets that it has already.
+func (p plan) spareCopies() int {
+	others, copies := p.members-1, p.transmissions()
+	if !p.relay {
+		copies = (copies + others - 1) / others
+	}
+	return (copies - 1) * rumoursOfEach * min(mostSpreaders, others)
 }
 
 func (p plan) gossips() bool { return p.config().GossipInterval > 0 && p.config().GossipNodes > 0 }

@@ -24,6 +24,9 @@ var loads = []load{idle, updates, messages, broadcasts, backlog, joins}
 // mostUpdaters is how many members call UpdateNode. All but the last call of each are replaced, and succeed.
 const mostUpdaters = 3
 
+// The load of broadcasts has so many senders at most, and so many broadcasts of each.
+const mostSpreaders, rumoursOfEach = 3, 10
+
 func (r *round) work() {
 	last := r.survivors[len(r.survivors)-1]
 	switch r.load {
@@ -33,7 +36,7 @@ func (r *round) work() {
 	case messages:
 		r.eachOf(r.survivors, r.write)
 	case broadcasts:
-		r.eachOf(r.survivors[:min(3, len(r.survivors))], r.spread)
+		r.eachOf(r.survivors[:min(mostSpreaders, len(r.survivors))], r.spread)
 	case backlog:
 		r.do(func() { r.swamp(r.survivors[0], r.victims[0]) })
 		r.swamp(last, r.survivors[0])
@@ -78,7 +81,7 @@ func (r *round) write(p *process) {
 }
 
 func (r *round) spread(p *process) {
-	all := make([]string, 10)
+	all := make([]string, rumoursOfEach)
 	for n := range all {
 		all[n] = r.word(rumour, p, n) + strings.Repeat(".", 12*n)
 	}
