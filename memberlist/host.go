@@ -62,7 +62,9 @@ func (m *Memberlist) dial(id identity, to target) {
 		if disabled := m.config.DisableTcpPingsForNode; disabled != nil && disabled(to.Name) {
 			return
 		}
+		wasOpen := false
 		switch _, err := m.network.exchange(m.ctx, to.Address, m.config.ProbeInterval, func() *mlwire.Message {
+			wasOpen = true
 			m.step(func() { m.bridge.handleDial(id, swim.DialAccepted) })
 			return ping
 		}); {
@@ -73,7 +75,7 @@ func (m *Memberlist) dial(id identity, to target) {
 				}
 				m.bridge.handleStreamAck(id)
 			})
-		case errors.Is(err, stream.ErrRejected): // by a firewall
+		case wasOpen, errors.Is(err, stream.ErrRejected): // only a firewall refuses a stream that is open
 		case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, windowsRefused):
 			m.step(func() { m.bridge.handleDial(id, swim.DialRefused) })
 		}

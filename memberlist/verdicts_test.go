@@ -232,3 +232,31 @@ func TestFirewallThatRejectsForAMomentKillsNobody(t *testing.T) {
 		})
 	}
 }
+
+// A lateRejecting is a transport whose streams open while the other machine is silent, and fail at their first write.
+type lateRejecting struct{ *link }
+
+type rejectedConn struct{ net.Conn }
+
+func (rejectedConn) Write([]byte) (int, error) { return 0, syscall.ECONNREFUSED }
+
+func (l lateRejecting) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
+	if l.reach(addr) != nil {
+		return l.link.DialTimeout(addr, timeout)
+	}
+	conn, _ := net.Pipe()
+	return rejectedConn{conn}, nil
+}
+
+// Linux reports so that a firewall has rejected the last packet of the handshake.
+func TestRefusalOnAnOpenStreamKillsNobody(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		all := w.cluster(3, func(m *machine) { m.conf.Transport = lateRejecting{m.link} })
+		all[2].link.silent.Store(true)
+		time.Sleep(3 * time.Second)
+		all[2].link.silent.Store(false)
+		if time.Sleep(time.Minute); all[0].leaves.Load() != 0 {
+			t.Error(all[0].leaves.Load(), "deaths")
+		}
+	})
+}
