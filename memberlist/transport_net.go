@@ -229,10 +229,11 @@ func (t *NetTransport) WriteToAddress(b []byte, a Address) (time.Time, error) {
 	return t.WriteTo(b, a.Addr)
 }
 
-// DialTimeout implements [Transport]. On Linux its error tells a firewall that rejects from a closed port.
+// DialTimeout implements [Transport]. On Linux its error tells a firewall that rejects from a closed port, if it
+// has an IP address and a timeout.
 func (t *NetTransport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
 	to, err := netip.ParseAddrPort(addr)
-	if err != nil || timeout == 0 {
+	if err != nil || timeout == 0 || to.Addr().IsUnspecified() { // net.Dial tries both versions of IP for ::
 		return net.DialTimeout("tcp", addr, timeout)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)

@@ -22,6 +22,20 @@ func TestBindAddrThatIsNoIPIsNoWildcard(t *testing.T) {
 	}
 }
 
+// An original may advertise "::".
+func TestDialOfTheIPv6WildcardReachesAListenerOnIPv4(t *testing.T) {
+	transport, err := NewNetTransport(&NetTransportConfig{BindAddrs: []string{"127.0.0.1"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = transport.Shutdown() }()
+	conn, err := transport.DialTimeout(fmt.Sprint("[::]:", transport.GetAutoBindPort()), time.Minute)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = conn.Close()
+}
+
 func TestOnlyTheIPv4WildcardNeedsAPrivateAddress(t *testing.T) {
 	loopback, public, private := net.ParseIP("127.0.0.1"), net.ParseIP("2600::1"), net.ParseIP("10.0.0.1")
 	for _, c := range []struct {

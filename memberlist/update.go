@@ -17,7 +17,7 @@ type updateCall struct {
 
 var (
 	errUpdateNotWritten = errors.New("the transport took no update broadcast")
-	errUpdateAfterLeave = errors.New("no update is broadcast after Leave")
+	errUpdateAfterLeave = errors.New("no update is broadcast by a member that has left")
 )
 
 // UpdateNode asks [Delegate.NodeMeta] again, and returns when the result was gossiped and the transport has taken

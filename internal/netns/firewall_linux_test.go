@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"reflect"
 	"syscall"
 	"testing"
 	"time"
@@ -20,6 +21,9 @@ func TestRejectionByICMPIsToldFromAClosedPort(t *testing.T) {
 		network.Ports[0].Do(func() { _, err = stream.Dial(t.Context(), netip.AddrPort{}, addr(1), stream.Limits{}) })
 		if !errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, stream.ErrRejected) != isRejected {
 			t.Errorf("with %q: %v", rule, err)
+		}
+		if reflect.TypeOf(err) != reflect.TypeFor[*net.OpError]() { // programs assert that, as for net.Dial
+			t.Errorf("with %q the error is a %T", rule, err)
 		}
 	}
 }

@@ -55,10 +55,10 @@ func Dial(ctx context.Context, local, to netip.AddrPort, limits Limits) (*Conn, 
 	}
 	socket, err := dialer.DialContext(ctx, network, to.String())
 	if watch.end(network) && errors.Is(err, syscall.ECONNREFUSED) {
-		err = fmt.Errorf("%w: %w", ErrRejected, err)
+		addCause(err, ErrRejected)
 	}
 	if errors.Is(err, windowsRefused) {
-		err = fmt.Errorf("%w: %w", syscall.ECONNREFUSED, err)
+		addCause(err, syscall.ECONNREFUSED)
 	}
 	if err != nil {
 		return nil, err
@@ -69,6 +69,13 @@ func Dial(ctx context.Context, local, to netip.AddrPort, limits Limits) (*Conn, 
 		return nil, err
 	}
 	return c, nil
+}
+
+// addCause makes the error of a dial wrap one more. It keeps its type.
+func addCause(err, cause error) {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		op.Err = fmt.Errorf("%w: %w", cause, op.Err)
+	}
 }
 
 // ErrRejected says that a connection was refused by an ICMP message, as firewalls do. A machine on which no process
