@@ -44,8 +44,9 @@ type host interface {
 	repair(to target)
 	// catchUp is a push/pull with any member.
 	catchUp()
-	// verify calls handleAlive with the latest state of the process of an alive message, if that is there and of our cluster.
-	verify(claim *mlwire.Member)
+	// verify calls handleAlive with the latest state of the process of a claim, if that is there and of our cluster.
+	// It also gets the last incarnation of the member that had the name.
+	verify(claim *mlwire.Member, last uint32)
 }
 
 // A bridge runs a core on memberlist's wire. Like the core it does no IO, and is not

@@ -57,7 +57,7 @@ func (*rig) pinged(*Node, time.Duration, []byte) {}
 func (r *rig) dial(identity, target)             { r.dials++ }
 func (*rig) rejoin(target)                       {}
 func (r *rig) catchUp()                          { r.catchUps++ }
-func (*rig) verify(*mlwire.Member)               {}
+func (*rig) verify(*mlwire.Member, uint32)       {}
 func (*rig) repair(target)                       {}
 
 func (r *rig) pass(d time.Duration) {

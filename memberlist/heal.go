@@ -3,7 +3,6 @@ package memberlist
 import (
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"time"
 
@@ -110,7 +109,7 @@ func (b *bridge) isAckOfTheDead(m mlwire.Message) bool {
 		return false
 	}
 	_, p := b.answerer(m.SeqNo)
-	return p != nil && p.State == int(StateDead) && b.out.Now().Sub(max(p.since, p.doubted)) > b.config.ProbeInterval
+	return p != nil && p.State == int(StateDead) && b.out.Now().Sub(max(p.since, p.doubted, p.pingedUs)) > b.config.ProbeInterval
 }
 
 // keepRefutation remembers an alive message from such an ack, if it would bring a dead member back. An original
@@ -186,13 +185,3 @@ func (b *bridge) catchUpSoon() {
 }
 
 func (m *Memberlist) catchUp() { m.repairs.try(m.pushPullWithAny) }
-
-func (m *Memberlist) verify(claim *mlwire.Member) {
-	m.errands.try(func() {
-		m.pause(min(m.config.ProbeTimeout, time.Second) / 4) // for its refutation
-		own, isAlone, err := m.examine(nodeOf(claim).FullAddress())
-		if !isAlone && err == nil && own.State == int(StateAlive) && net.IP(own.Addr).Equal(claim.Addr) && m.config.portOf(&own) == claim.Port {
-			m.step(func() { m.handleAlive(&own, nil) })
-		}
-	})
-}

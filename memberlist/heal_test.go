@@ -140,16 +140,21 @@ func TestGossipInTheAckOfADeadMemberBringsNoStrangers(t *testing.T) {
 	})
 }
 
-// Only an ack leaves open whether a namesake of another cluster has sent it.
-func TestDeadMemberThatPingsUsByNameIsBelieved(t *testing.T) {
-	for name, isDoubtful := range map[string]bool{"a": false, "": true} {
+// Only an ack leaves open whether a namesake of another cluster has sent it. But a member that was gone for long may
+// be in another cluster itself, and still look for us.
+func TestDeadMemberThatPingsUsByNameIsBelievedUntilItIsForgotten(t *testing.T) {
+	for _, c := range []struct {
+		name       string
+		after      time.Duration
+		isDoubtful bool
+	}{{"a", 25 * time.Second, false}, {"", 25 * time.Second, true}, {"a", time.Minute, true}} {
 		r, b := newRig(t), member("b", 1)
 		r.hear("alive", b)
-		r.pass(time.Minute)
+		r.pass(c.after)
 		pings := r.takePings("b")
-		r.handlePing(&mlwire.Message{Kind: mlwire.Ping, Member: mlwire.Member{Name: name}, SourceNode: "b", SourceAddr: b.Addr, SourcePort: b.Port}, target{}, nil)
-		if got := r.isAckOfTheDead(mlwire.Message{Kind: mlwire.Ack, SeqNo: pings[len(pings)-1].SeqNo}); got != isDoubtful {
-			t.Errorf("after a ping for %q its ack is doubted: %t", name, got)
+		r.handlePing(&mlwire.Message{Kind: mlwire.Ping, Member: mlwire.Member{Name: c.name}, SourceNode: "b", SourceAddr: b.Addr, SourcePort: b.Port}, target{}, nil)
+		if got := r.isAckOfTheDead(mlwire.Message{Kind: mlwire.Ack, SeqNo: pings[len(pings)-1].SeqNo}); got != c.isDoubtful {
+			t.Errorf("%v later, after a ping for %q, its ack is doubted: %t", c.after, c.name, got)
 		}
 	}
 }

@@ -21,11 +21,12 @@ type Memberlist struct {
 	notifier    notifier
 	admissions  worker // calls the AliveDelegate
 	ackPayloads worker // calls the PingDelegate
-	errands     group  // pings over streams, and indirect pings for unknown members
+	errands     group  // pings over streams, indirect pings for unknown members, and claims of names
 	repairs     group
 	merges      group        // incoming push/pulls
 	updates     group        // calls of NodeMeta
 	undelivered atomic.Int64 // see maxUndelivered
+	hasClaimed  atomic.Bool  // see claimName
 	outbox      outbox
 	goodbyes    *writes
 	warnings    warnings

@@ -40,7 +40,8 @@ type peer struct {
 
 	deadSince            swim.Instant   // of a dead message that it has neither refuted nor answered; 0 if there is none
 	began, doubted       swim.Instant   // when we learnt of this life or joined ourselves, and last doubted its end
-	claim                *mlwire.Member // the latest alive message with its name and another address
+	pingedUs             swim.Instant   // when it last did so by name, although it is gone
+	claim                *mlwire.Member // the latest process with its name and another address
 	isJudged, isClaimDue bool           // there is a task for these
 }
 

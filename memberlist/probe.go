@@ -100,14 +100,19 @@ func (b *bridge) handlePing(m *mlwire.Message, from target, payload []byte) {
 	}
 	answer := mlwire.Compound{Room: b.config.room()}
 	answer.Add((&mlwire.Message{Kind: mlwire.Ack, SeqNo: m.SeqNo, Payload: payload}).Append(nil))
-	if p, _ := b.find(m.SourceNode); !b.self.isActive() {
+	p, _ := b.find(m.SourceNode)
+	// A namesake in another cluster does not know our name. One that we have forgotten may have moved on.
+	isOurs := p != nil && m.Name == b.self.Name && !b.isForgotten(p)
+	switch {
+	case !b.self.isActive():
 		answer.Add(b.self.goodbye())
-	} else if p != nil && p.isAt(m.SourceAddr, m.SourcePort) {
+	case p != nil && p.isAt(m.SourceAddr, m.SourcePort):
 		answer.Add(p.accusation(mlwire.Suspect, b.self.Name))
-		answer.Add(b.self.alive)
-		if m.Name == b.self.Name { // it remembers us, so it is no namesake
-			p.doubted = b.out.Now()
+		if answer.Add(b.self.alive); isOurs {
+			p.pingedUs = b.out.Now()
 		}
+	case isOurs && isIP(m.SourceAddr) && b.config.IPAllowed(m.SourceAddr) == nil: // originals pass no claim on
+		b.noteClaim(p, &mlwire.Member{Name: p.Name, Addr: m.SourceAddr, Port: m.SourcePort})
 	}
 	b.host.send(from, answer.Append(nil))
 }

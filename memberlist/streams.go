@@ -206,6 +206,7 @@ func (m *Memberlist) pushPull(with Address, join bool) error {
 	}
 	if join {
 		m.step(func() { m.bridge.joined(isKnown, time.Since(answered)) })
+		m.claimName(theirs.Members)
 	}
 	m.mergeUserState(theirs)
 	return nil

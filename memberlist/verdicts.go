@@ -123,34 +123,3 @@ func (b *bridge) doubtDeparture(p *peer) {
 		b.challenge(p)
 	}
 }
-
-// noteClaim remembers that a process at another address has the name of a member. The member may have crashed,
-// and nobody repeats the message when the name is free.
-func (b *bridge) noteClaim(p *peer, m *mlwire.Member) {
-	claim := cloneMember(m)
-	if p.claim = &claim; !p.isActive() {
-		b.awaitName(p)
-	}
-}
-
-// awaitName lets a process that claims the name of a member that is gone have it, as soon as that is allowed.
-func (b *bridge) awaitName(p *peer) {
-	if p.claim == nil || p.isClaimDue {
-		return
-	}
-	var wait time.Duration
-	if p.State != int(StateLeft) {
-		wait = min(b.config.DeadNodeReclaimTime, b.config.GossipToTheDeadTime, day) + time.Millisecond - b.out.Now().Sub(p.since)
-	}
-	p.isClaimDue = true
-	b.after(max(wait, 0), func() {
-		claim := p.claim
-		p.claim, p.isClaimDue = nil, false
-		if current, state := b.find(p.Name); current == p && !state.Active() {
-			if claim.Incarnation <= p.Incarnation { // originals still gossip the end of that incarnation
-				b.host.send(target{Address: nodeOf(claim).FullAddress()}, p.accusation(mlwire.Suspect, b.self.Name))
-			}
-			b.host.verify(claim)
-		}
-	})
-}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"math"
 	"net"
-	"slices"
 	"sync"
 	"syscall"
 	"testing"
@@ -57,64 +56,6 @@ func TestDeadMessageWaitsForABoundedTime(t *testing.T) {
 			}
 		})
 	}
-}
-
-func hasPort(all []*machine, port uint16) func() bool {
-	return func() bool {
-		return !slices.ContainsFunc(all, func(m *machine) bool {
-			return !slices.ContainsFunc(m.Members(), func(n *Node) bool { return n.Port == port })
-		})
-	}
-}
-
-func TestMemberThatIsBackAtAnotherAddressGetsItsNameWithTheVerdict(t *testing.T) {
-	for _, reclaim := range []time.Duration{0, 10 * time.Second} {
-		inWorld(t, func(t *testing.T, w *world) {
-			all := w.cluster(5, func(m *machine) { m.conf.DeadNodeReclaimTime = reclaim })
-			all[4].link.silent.Store(true)
-			w.join(w.start(9, named("m4")), all[0])
-			until(time.Minute, func() bool { return all[0].leaves.Load() > 0 })
-			if took := until(time.Minute, hasPort(all[:4], 1009)); took < reclaim-time.Second || took > reclaim+5*time.Second {
-				t.Errorf("with a time to reclaim of %v it took %v", reclaim, took)
-			}
-		})
-	}
-}
-
-// Originals that come to the verdict later gossip it, and it must not hit the new process.
-func TestMemberAtAnotherAddressIsTakenWithAHigherIncarnationThanTheDeadOne(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		all := w.cluster(3, func(m *machine) { m.conf.DeadNodeReclaimTime = time.Second })
-		incarnation := func() (n uint32) {
-			all[0].step(func() { n = all[0].bridge.peers.byName["m2"].Incarnation })
-			return n
-		}
-		moved := w.join(w.start(9, named("m2")), all[0])
-		for range 5 {
-			if err := all[2].UpdateNode(time.Minute); err != nil {
-				t.Fatal(err)
-			}
-		}
-		all[2].link.silent.Store(true)
-		moved.link.noUDP.Store(true) // it does not hear of the verdict
-		dead := incarnation()
-		until(time.Minute, func() bool { return all[0].leaves.Load() > 0 })
-		moved.link.noUDP.Store(false)
-		if until(time.Minute, hasPort(all[:1], 1009)); incarnation() <= dead {
-			t.Errorf("it has %d, and the dead one had %d", incarnation(), dead)
-		}
-	})
-}
-
-func TestClaimOfAProcessThatIsGoneIsDropped(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
-		all := w.cluster(3)
-		all[2].link.silent.Store(true)
-		w.join(w.start(9, named("m2")), all[0]).link.silent.Store(true)
-		if took := until(time.Minute, hasPort(all[:1], 1009)); took < time.Minute {
-			t.Error("it was taken after", took)
-		}
-	})
 }
 
 func TestAckOfAMemberThatLeavesTooConfirmsNoGoodbye(t *testing.T) {

@@ -1,0 +1,119 @@
+package memberlist
+
+import (
+	"math/rand/v2"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie/mlwire"
+)
+
+// A process may claim the name of a member at another address. The member may have crashed, and nobody repeats the
+// claim when the name is free. So it is remembered until then.
+
+// noteClaim remembers an alive message, or the sender of a ping.
+func (b *bridge) noteClaim(p *peer, m *mlwire.Member) {
+	claim := cloneMember(m)
+	if p.claim = &claim; !p.isActive() {
+		b.awaitName(p)
+	}
+}
+
+// awaitName lets a process that claims the name of a member that is gone have it, as soon as that is allowed.
+func (b *bridge) awaitName(p *peer) {
+	if p.claim == nil || p.isClaimDue {
+		return
+	}
+	var wait time.Duration
+	if p.State != int(StateLeft) {
+		wait = min(b.config.DeadNodeReclaimTime, b.config.GossipToTheDeadTime, day) + time.Millisecond - b.out.Now().Sub(p.since)
+	}
+	p.isClaimDue = true
+	b.after(max(wait, 0), func() {
+		claim := p.claim
+		p.claim, p.isClaimDue = nil, false
+		if current, state := b.find(p.Name); current == p && !state.Active() {
+			b.host.verify(claim, p.Incarnation)
+		}
+	})
+}
+
+// lookSpacing is the mean time between the looks of two members at one claim. Each look costs the process all its
+// state, and the first that ends spares the others.
+const lookSpacing = 20 * time.Millisecond
+
+func (m *Memberlist) verify(claim *mlwire.Member, last uint32) {
+	m.errands.try(func() {
+		m.pause(rand.N(time.Duration(1+min(m.NumMembers(), maxTold)) * lookSpacing))
+		own, isValid := m.askClaimant(claim, last)
+		if !isValid || m.hasMember(claim) {
+			return
+		}
+		if m.mergeEntries([]mlwire.Member{own}); m.hasMember(claim) {
+			alive := (&mlwire.Message{Kind: mlwire.Alive, Member: own}).Append(nil)
+			m.tellEach(func(target) []byte { return alive })
+		}
+	})
+}
+
+// hasMember reports whether an active member has a name and address.
+func (m *Memberlist) hasMember(other *mlwire.Member) (has bool) {
+	m.step(func() { has = m.bridge.activeAt(other.Name, other.Addr, other.Port) != nil })
+	return has
+}
+
+// maxLooks is how often a process is asked to raise its incarnation, before it is taken as it is.
+const maxLooks = 3
+
+// askClaimant returns the latest state of the process of a claim, and whether that is there, of our cluster and
+// no member yet. Its incarnation should be above the last one of its name, because originals still gossip the end
+// of that.
+func (m *Memberlist) askClaimant(claim *mlwire.Member, last uint32) (own mlwire.Member, isValid bool) {
+	to := target{Address: nodeOf(claim).FullAddress()}
+	accusation := mlwire.Message{Kind: mlwire.Suspect, Member: mlwire.Member{Name: claim.Name, Incarnation: last}, From: m.config.Name}
+	for range maxLooks {
+		m.step(func() { m.send(to, accusation.Append(nil)) })
+		m.pause(min(m.config.ProbeTimeout, time.Second) / 4) // for its refutation
+		if m.hasMember(claim) {
+			return own, false
+		}
+		entry, isAlone, err := m.examine(to.Address)
+		own, own.Port = entry, m.config.portOf(&entry)
+		isValid = !isAlone && err == nil && own.State == int(StateAlive) && net.IP(own.Addr).Equal(claim.Addr) && own.Port == claim.Port
+		if !isValid || own.Incarnation > last {
+			break
+		}
+	}
+	return own, isValid
+}
+
+// claimName pings the members the first time that a list has our name at another address.
+func (m *Memberlist) claimName(list []mlwire.Member) {
+	self := m.LocalNode()
+	if !slices.ContainsFunc(list, func(e mlwire.Member) bool {
+		return e.Name == self.Name && e.State != int(StateLeft) && (!self.Addr.Equal(e.Addr) || m.config.portOf(&e) != self.Port)
+	}) || m.hasClaimed.Swap(true) {
+		return
+	}
+	m.errands.try(func() {
+		m.tellEach(func(to target) (ping []byte) {
+			m.step(func() { ping = m.bridge.self.ping(to.Name, m.bridge.pings.nextSeq()).Append(nil) })
+			return ping
+		})
+	})
+}
+
+// maxTold is how many members are told of a claim directly.
+const maxTold = 64
+
+// tellEach sends members what originals do not pass on. It writes one datagram at a time, so that probes find room.
+func (m *Memberlist) tellEach(message func(to target) []byte) {
+	for _, to := range m.nextInTurn(maxTold) {
+		content := message(to)
+		if m.ctx.Err() != nil {
+			return
+		}
+		_ = m.network.write(to, content) // gossip and probes bring it later
+	}
+}
