@@ -114,6 +114,18 @@ func TestPingOfAMovedMemberIsAClaim(t *testing.T) {
 	}
 }
 
+// It gets no gossip before it has its name.
+func TestAckForAMovedMemberRefutesItsSuspicion(t *testing.T) {
+	r, moved := newRig(t), member("c", 1)
+	r.hear("alive", member("b", 1))
+	r.hear("suspect from b", member("a", 1))
+	r.sent = nil
+	r.handlePing(&mlwire.Message{Kind: mlwire.Ping, Member: mlwire.Member{Name: "a"}, SourceNode: "b", SourceAddr: moved.Addr, SourcePort: moved.Port}, target{}, nil)
+	if !r.hasSent(mlwire.Alive, "a") {
+		t.Errorf("%+v", r.sent)
+	}
+}
+
 func TestMovedMemberIsKnownWithTheVerdictThoughNobodyPassesItOn(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		noGossip := losing(func(_ string, m mlwire.Message) bool { return m.Kind == mlwire.Alive && m.Port == 1099 })

@@ -104,7 +104,9 @@ func TestHealingWaitsForAProcessThatIsAboutToJoinOthers(t *testing.T) {
 func TestClaimOfAProcessThatIsNowInAnotherClusterIsDropped(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		ours := w.cluster(3)
-		w.join(w.start(9, named("m2")), ours[0]).link.silent.Store(true)
+		claimant := w.join(w.start(9, named("m2")), ours[0])
+		synctest.Wait() // the acks for its pings arrive, before another process has its address
+		claimant.link.silent.Store(true)
 		other := w.start(10)
 		w.join(w.start(9, named("m2")), other)
 		ours[2].link.silent.Store(true)

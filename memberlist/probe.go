@@ -112,6 +112,7 @@ func (b *bridge) handlePing(m *mlwire.Message, from target, payload []byte) {
 			p.pingedUs = b.out.Now()
 		}
 	case isOurs && isIP(m.SourceAddr) && b.config.IPAllowed(m.SourceAddr) == nil: // originals pass no claim on
+		answer.Add(b.self.alive) // it gets no gossip, and may suspect us
 		b.noteClaim(p, &mlwire.Member{Name: p.Name, Addr: m.SourceAddr, Port: m.SourcePort})
 	}
 	b.host.send(from, answer.Append(nil))
