@@ -27,6 +27,8 @@ func configure[C any](config *C, settings []setting) *C {
 	return config
 }
 
+var dskit = []setting{{"ProbeInterval", 5 * time.Second}, {"ProbeTimeout", 2 * time.Second}, {"DisableTcpPings", true}, {"UDPBufferSize", 10 << 20}}
+
 // presets are what programs change in DefaultLANConfig.
 var presets = [][]setting{
 	{}, // Serf, and Consul's gossip_lan
@@ -40,9 +42,7 @@ var presets = [][]setting{
 		{"TCPTimeout", time.Second}, {"PushPullInterval", 15 * time.Second}, {"GossipToTheDeadTime", 15 * time.Second},
 		{"ProbeTimeout", 200 * ms}, {"IndirectChecks", 1}, {"SuspicionMult", 3}, {"GossipInterval", 100 * ms}, {"RetransmitMult", 2},
 	},
-	{ // dskit
-		{"ProbeInterval", 5 * time.Second}, {"ProbeTimeout", 2 * time.Second}, {"DisableTcpPings", true}, {"UDPBufferSize", 10 << 20},
-	},
+	dskit,
 	{ // the tests of Serf
 		{"ProbeInterval", 50 * ms}, {"ProbeTimeout", 25 * ms}, {"GossipInterval", 5 * ms}, {"SuspicionMult", 1}, {"TCPTimeout", 100 * ms},
 	},
