@@ -12,7 +12,18 @@ import (
 // A process may claim the name of a member at another address. The member may have crashed, and nobody repeats the
 // claim when the name is free. So it is remembered until then.
 
-// noteClaim remembers an alive message, or the sender of a ping.
+// notePing takes the source of a ping for a claim, because originals pass no alive message with a conflict on.
+func (b *bridge) notePing(p *peer, ip net.IP, port uint16) {
+	if isIP(ip) && b.config.IPAllowed(ip) == nil {
+		b.noteClaim(p, &mlwire.Member{Name: p.Name, Addr: ip, Port: port})
+	}
+}
+
+// hasJoined reports whether a claim is more than a ping. That may come from a namesake in another cluster, which
+// looks for the last owner of our address. Such a process must be told nothing.
+func hasJoined(claim *mlwire.Member) bool { return claim.Incarnation > 0 }
+
+// noteClaim remembers the latest claim.
 func (b *bridge) noteClaim(p *peer, m *mlwire.Member) {
 	claim := cloneMember(m)
 	if p.claim = &claim; !p.isActive() {
@@ -31,10 +42,9 @@ func (b *bridge) awaitName(p *peer) {
 	}
 	p.isClaimDue = true
 	b.after(max(wait, 0), func() {
-		claim := p.claim
-		p.claim, p.isClaimDue = nil, false
+		p.isClaimDue = false
 		if current, state := b.find(p.Name); current == p && !state.Active() {
-			b.host.verify(claim, p.Incarnation)
+			b.host.verify(p.claim, p.Incarnation)
 		}
 	})
 }
@@ -63,8 +73,8 @@ func (m *Memberlist) hasMember(other *mlwire.Member) (has bool) {
 	return has
 }
 
-// maxLooks is how often a process is asked to raise its incarnation, before it is taken as it is.
-const maxLooks = 3
+// maxLooks is after how many looks a process that has not raised its incarnation is taken as it is.
+const maxLooks = 4
 
 // askClaimant returns the latest state of the process of a claim, and whether that is there, of our cluster and
 // no member yet. Its incarnation should be above the last one of its name, because originals still gossip the end
@@ -73,19 +83,27 @@ func (m *Memberlist) askClaimant(claim *mlwire.Member, last uint32) (own mlwire.
 	to := target{Address: nodeOf(claim).FullAddress()}
 	accusation := mlwire.Message{Kind: mlwire.Suspect, Member: mlwire.Member{Name: claim.Name, Incarnation: last}, From: m.config.Name}
 	for range maxLooks {
-		m.step(func() { m.send(to, accusation.Append(nil)) })
-		m.pause(min(m.config.ProbeTimeout, time.Second) / 4) // for its refutation
+		if isValid || hasJoined(claim) {
+			m.step(func() { m.send(to, accusation.Append(nil)) })
+			m.pause(min(m.config.ProbeTimeout, time.Second) / 4) // for its refutation
+		}
 		if m.hasMember(claim) {
 			return own, false
 		}
-		entry, isAlone, err := m.examine(to.Address)
+		entry, isAlone, err := m.examine(to.Address, m.bridge.sharesLiving)
 		own, own.Port = entry, m.config.portOf(&entry)
-		isValid = !isAlone && err == nil && own.State == int(StateAlive) && net.IP(own.Addr).Equal(claim.Addr) && own.Port == claim.Port
+		isValid = !isAlone && err == nil && own.State == int(StateAlive) && isAt(&own, claim.Addr, claim.Port)
 		if !isValid || own.Incarnation > last {
 			break
 		}
 	}
 	return own, isValid
+}
+
+// sharesLiving reports whether an entry shows that its list came from our cluster. A dead one does not: a member of
+// ours may have its name and address by now.
+func (b *bridge) sharesLiving(m mlwire.Member) bool {
+	return m.State == int(StateAlive) && b.remembers(m)
 }
 
 // claimName pings the members the first time that a list has our name at another address.
@@ -110,10 +128,8 @@ const maxTold = 64
 // tellEach sends members what originals do not pass on. It writes one datagram at a time, so that probes find room.
 func (m *Memberlist) tellEach(message func(to target) []byte) {
 	for _, to := range m.nextInTurn(maxTold) {
-		content := message(to)
-		if m.ctx.Err() != nil {
-			return
+		if content := message(to); m.ctx.Err() == nil {
+			m.outbox.broadcast(m.ctx, to, content)
 		}
-		_ = m.network.write(to, content) // gossip and probes bring it later
 	}
 }

@@ -1,9 +1,11 @@
 package memberlist
 
 import (
+	"errors"
 	"net"
 	"net/netip"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -95,7 +97,7 @@ func TestRequestToRaiseTheIncarnationIsRepeated(t *testing.T) {
 		}))
 		all[2].link.silent.Store(true)
 		moved := w.join(w.start(9, named("m2"), losing(func(string, mlwire.Message) bool { return true })), all[0])
-		own, isValid := all[0].askClaimant(&mlwire.Member{Name: "m2", Addr: moved.link.addr.IP, Port: 1009}, 5)
+		own, isValid := all[0].askClaimant(&mlwire.Member{Name: "m2", Addr: moved.link.addr.IP, Port: 1009, Incarnation: 1}, 5)
 		if !isValid || own.Incarnation != 6 {
 			t.Errorf("valid %t, at %d", isValid, own.Incarnation)
 		}
@@ -114,15 +116,21 @@ func TestPingOfAMovedMemberIsAClaim(t *testing.T) {
 	}
 }
 
-// It gets no gossip before it has its name.
+// It gets no gossip before it has its name. But one that has never joined us may be a namesake in another cluster,
+// and suspect the last owner of our address.
 func TestAckForAMovedMemberRefutesItsSuspicion(t *testing.T) {
-	r, moved := newRig(t), member("c", 1)
-	r.hear("alive", member("b", 1))
-	r.hear("suspect from b", member("a", 1))
-	r.sent = nil
-	r.handlePing(&mlwire.Message{Kind: mlwire.Ping, Member: mlwire.Member{Name: "a"}, SourceNode: "b", SourceAddr: moved.Addr, SourcePort: moved.Port}, target{}, nil)
-	if !r.hasSent(mlwire.Alive, "a") {
-		t.Errorf("%+v", r.sent)
+	for _, hasJoined := range []bool{true, false} {
+		r, moved := newRig(t), member("b", 1)
+		r.hear("alive", member("b", 1))
+		if moved.Port++; hasJoined {
+			r.hear("alive", moved)
+		}
+		r.hear("suspect from b", member("a", 1))
+		r.sent = nil
+		r.handlePing(&mlwire.Message{Kind: mlwire.Ping, Member: mlwire.Member{Name: "a"}, SourceNode: "b", SourceAddr: moved.Addr, SourcePort: moved.Port}, target{}, nil)
+		if r.hasSent(mlwire.Alive, "a") != hasJoined {
+			t.Errorf("joined %t: %+v", hasJoined, r.sent)
+		}
 	}
 }
 
@@ -132,7 +140,9 @@ func TestMovedMemberIsKnownWithTheVerdictThoughNobodyPassesItOn(t *testing.T) {
 		all := w.cluster(30, noGossip)
 		all[29].link.silent.Store(true)
 		w.join(w.start(99, named("m29"), noGossip), all[0])
-		until(time.Minute, func() bool { return all[0].leaves.Load() > 0 })
+		until(time.Minute, func() bool {
+			return !slices.ContainsFunc(all[:29], func(m *machine) bool { return m.leaves.Load() == 0 })
+		})
 		if took := until(time.Minute, hasPort(all[:29], 1099)); took > 5*time.Second {
 			t.Error("it took", took)
 		}
@@ -173,6 +183,68 @@ func TestFewMembersReadTheListOfAMovedOne(t *testing.T) {
 		}), all[0])
 		if took := until(time.Minute, hasPort(all[:39], 1099)); took > 15*time.Second || looks.Load() > 13 {
 			t.Error(looks.Load(), "looks in", took)
+		}
+	})
+}
+
+// Two clusters may have the same names, as two StatefulSets do. One member of ours gets the address of its namesake,
+// for which the other cluster still looks.
+func TestPingsOfANamesakeMergeNoClusters(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		theirs := w.cluster(4)
+		ours := []*machine{w.start(10, named("m0")), w.start(11, named("m1")), w.start(13)}
+		w.join(ours[1], w.join(ours[2], ours[0]))
+		theirs[2].link.silent.Store(true)
+		time.Sleep(10 * time.Second)
+		w.join(w.start(2), ours[0])
+		time.Sleep(12 * time.Second)
+		if err := errors.Join(ours[1].Leave(time.Second), ours[1].Shutdown()); err != nil {
+			t.Fatal(err)
+		}
+		if time.Sleep(2 * time.Minute); ours[0].NumMembers() != 3 || theirs[0].NumMembers() != 3 {
+			t.Error(ours[0].Members(), theirs[0].Members())
+		}
+	})
+}
+
+type refusesPort uint16
+
+func (port refusesPort) NotifyAlive(n *Node) error {
+	if n.Port == uint16(port) {
+		return errors.New("not welcome")
+	}
+	return nil
+}
+
+func TestPingsOfARefusedProcessBringOneCheckForEachMember(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		all := w.cluster(5, func(m *machine) { m.conf.Alive = refusesPort(1099) })
+		all[4].link.silent.Store(true)
+		var looks atomic.Int64
+		w.join(w.start(99, named("m4"), func(m *machine) {
+			m.conf.PushPullInterval, m.state = 0, func() []byte { looks.Add(1); return nil }
+		}), all[0])
+		if time.Sleep(time.Minute); looks.Load() > 1+4*2 || all[0].NumMembers() != 4 {
+			t.Error(looks.Load(), "looks;", all[0].Members())
+		}
+	})
+}
+
+func TestWriteThatHangsDoesNotHoldUpThePingsOfAClaim(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		all := w.cluster(12)
+		var pinged sync.Map
+		w.join(w.start(99, named("m11"), losing(func(to string, m mlwire.Message) bool {
+			if pinged.Store(to, true); to < "127.0.0.1:1004" {
+				time.Sleep(10 * time.Second)
+			}
+			return m.Kind != mlwire.Ping
+		}), func(m *machine) { m.conf.GossipNodes = 0 }), all[0])
+		time.Sleep(3 * time.Second)
+		for _, m := range all[:11] {
+			if _, ok := pinged.Load(m.link.addr.String()); !ok {
+				t.Error(m.conf.Name, "was not pinged")
+			}
 		}
 	})
 }

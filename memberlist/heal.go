@@ -62,10 +62,10 @@ func (m *Memberlist) pause(d time.Duration) {
 
 // heal is a push/pull with a member that was lost, unless that is of another cluster now.
 func (m *Memberlist) heal(to Address, join bool) {
-	_, isAlone, err := m.examine(to)
+	_, isAlone, err := m.examine(to, m.bridge.remembers)
 	if isAlone {
 		m.pause(aloneTime)
-		_, _, err = m.examine(to)
+		_, _, err = m.examine(to, m.bridge.remembers)
 	}
 	if errors.Is(err, errStranger) {
 		m.step(func() { m.bridge.giveUp(to.Name) })
@@ -77,8 +77,8 @@ func (m *Memberlist) heal(to Address, join bool) {
 }
 
 // examine reads the list of a member, and tells nothing. It returns the member's own entry, and an error unless the
-// member is alone, or of our cluster.
-func (m *Memberlist) examine(to Address) (own mlwire.Member, isAlone bool, err error) {
+// member is alone, or another entry vouches for it. That is asked under the lock.
+func (m *Memberlist) examine(to Address, vouches func(mlwire.Member) bool) (own mlwire.Member, isAlone bool, err error) {
 	theirs, err := m.network.exchange(m.ctx, to, m.config.TCPTimeout, func() *mlwire.Message { return &mlwire.Message{Kind: mlwire.PushPull} })
 	if err != nil {
 		return own, false, err
@@ -94,7 +94,7 @@ func (m *Memberlist) examine(to Address) (own mlwire.Member, isAlone bool, err e
 	}
 	err = errStranger
 	m.step(func() {
-		if slices.ContainsFunc(others, m.bridge.remembers) {
+		if slices.ContainsFunc(others, vouches) {
 			err = nil
 		}
 	})

@@ -78,7 +78,7 @@ func (o *outbox) send(ctx context.Context, to target, content []byte, done func(
 	}
 }
 
-// broadcast sends user messages, and returns after their turn. It keeps the content.
+// broadcast sends a content that is combined with no other, and returns after its turn. It keeps the content.
 func (o *outbox) broadcast(ctx context.Context, to target, content []byte) {
 	if ignore := func(error) {}; !o.writeNow(to, content, ignore) {
 		o.queue(ctx, broadcastTraffic, to, func() []byte { return content }, ignore)

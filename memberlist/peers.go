@@ -55,7 +55,9 @@ func (p *peer) describe(m *mlwire.Member) {
 
 func (p *peer) isActive() bool { return p.State == int(StateAlive) }
 
-func (p *peer) isAt(ip net.IP, port uint16) bool { return ip.Equal(p.Addr) && port == p.Port }
+func (p *peer) isAt(ip net.IP, port uint16) bool { return isAt(&p.Member, ip, port) }
+
+func isAt(m *mlwire.Member, ip net.IP, port uint16) bool { return ip.Equal(m.Addr) && port == m.Port }
 
 // isDescribedBy reports whether a message differs from the peer in its incarnation at most.
 func (p *peer) isDescribedBy(m *mlwire.Member) bool {

@@ -101,19 +101,20 @@ func (b *bridge) handlePing(m *mlwire.Message, from target, payload []byte) {
 	answer := mlwire.Compound{Room: b.config.room()}
 	answer.Add((&mlwire.Message{Kind: mlwire.Ack, SeqNo: m.SeqNo, Payload: payload}).Append(nil))
 	p, _ := b.find(m.SourceNode)
-	// A namesake in another cluster does not know our name. One that we have forgotten may have moved on.
-	isOurs := p != nil && m.Name == b.self.Name && !b.isForgotten(p)
+	knowsUs := p != nil && m.Name == b.self.Name && !b.isForgotten(p) // one that we have forgotten may have moved on
 	switch {
 	case !b.self.isActive():
 		answer.Add(b.self.goodbye())
 	case p != nil && p.isAt(m.SourceAddr, m.SourcePort):
 		answer.Add(p.accusation(mlwire.Suspect, b.self.Name))
-		if answer.Add(b.self.alive); isOurs {
+		if answer.Add(b.self.alive); knowsUs {
 			p.pingedUs = b.out.Now()
 		}
-	case isOurs && isIP(m.SourceAddr) && b.config.IPAllowed(m.SourceAddr) == nil: // originals pass no claim on
+	case !knowsUs:
+	case p.claim == nil || !isAt(p.claim, m.SourceAddr, m.SourcePort):
+		b.notePing(p, m.SourceAddr, m.SourcePort)
+	case hasJoined(p.claim):
 		answer.Add(b.self.alive) // it gets no gossip, and may suspect us
-		b.noteClaim(p, &mlwire.Member{Name: p.Name, Addr: m.SourceAddr, Port: m.SourcePort})
 	}
 	b.host.send(from, answer.Append(nil))
 }
