@@ -1,9 +1,12 @@
 package memberlist
 
 import (
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/mlwire"
 )
 
 func TestBroadcastsThatAreSentOnceGoToEachMemberInTurn(t *testing.T) {
@@ -33,4 +36,23 @@ func TestBroadcastsThatAreSentOnceGoToEachMemberInTurn(t *testing.T) {
 			}
 		})
 	}
+}
+
+// On a slow transport a second datagram for the rest would halve the rate of broadcasts.
+func TestBroadcastsOfOneCallFitInOneDatagram(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		var wire tap
+		m := w.join(w.start(1, wire.attach, func(m *machine) {
+			const overhead = mlwire.CompoundOverhead + 1
+			m.broadcasts = func() [][]byte {
+				return [][]byte{make([]byte, 100), make([]byte, m.conf.broadcastRoom()-100-2*overhead)}
+			}
+		}), w.start(0))
+		time.Sleep(time.Second)
+		const checksum = 5 // which the original does not count either
+		longest := slices.MaxFunc(wire.take(), func(a, b tapped) int { return len(a.data) - len(b.data) })
+		if len(longest.data) != m.conf.UDPBufferSize+checksum {
+			t.Error("the longest datagram has", len(longest.data), "bytes")
+		}
+	})
 }
