@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/mlwire"
@@ -164,6 +165,7 @@ func TestMemberThatTakesAMovedOneTellsTheOthers(t *testing.T) {
 		all[29].link.silent.Store(true)
 		w.join(w.start(99, named("m29"), losing(func(string, mlwire.Message) bool { return true })), all[0])
 		until(time.Minute, hasPort(all[:1], 1099))
+		synctest.Wait()
 		for i := 1; i < 29; i++ {
 			if !told[i].Load() {
 				t.Error("it has not told member", i)

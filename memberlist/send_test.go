@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/mlwire"
@@ -28,6 +29,7 @@ func TestBroadcastsThatAreSentOnceGoToEachMemberInTurn(t *testing.T) {
 					isDue.Store(true)
 					time.Sleep(time.Second) // with empty rounds
 				}
+				synctest.Wait()
 				for _, m := range all[1:] {
 					if got := m.messages.Load(); got != round {
 						t.Fatalf("%s has %d of %d broadcasts to %d members", m.conf.Name, got, round*int64(others), others)
