@@ -10,18 +10,15 @@ import (
 )
 
 // A process may claim the name of a member at another address. The member may have crashed, and nobody repeats the
-// claim when the name is free. So it is remembered until then.
+// claim when the name is free. So it is remembered until then. But it may also come from a namesake in another
+// cluster, which takes us for the last owner of our address. So the process is told nothing before it was checked.
 
 // notePing takes the source of a ping for a claim, because originals pass no alive message with a conflict on.
 func (b *bridge) notePing(p *peer, ip net.IP, port uint16) {
-	if isIP(ip) && b.config.IPAllowed(ip) == nil {
+	if isNew := p.claim == nil || !isAt(p.claim, ip, port); isNew && !b.isForgotten(p) && isIP(ip) && b.config.IPAllowed(ip) == nil {
 		b.noteClaim(p, &mlwire.Member{Name: p.Name, Addr: ip, Port: port})
 	}
 }
-
-// hasJoined reports whether a claim is more than a ping. That may come from a namesake in another cluster, which
-// looks for the last owner of our address. Such a process must be told nothing.
-func hasJoined(claim *mlwire.Member) bool { return claim.Incarnation > 0 }
 
 // noteClaim remembers the latest claim.
 func (b *bridge) noteClaim(p *peer, m *mlwire.Member) {
@@ -82,28 +79,23 @@ const maxLooks = 4
 func (m *Memberlist) askClaimant(claim *mlwire.Member, last uint32) (own mlwire.Member, isValid bool) {
 	to := target{Address: nodeOf(claim).FullAddress()}
 	accusation := mlwire.Message{Kind: mlwire.Suspect, Member: mlwire.Member{Name: claim.Name, Incarnation: last}, From: m.config.Name}
-	for range maxLooks {
-		if isValid || hasJoined(claim) {
-			m.step(func() { m.send(to, accusation.Append(nil)) })
-			m.pause(min(m.config.ProbeTimeout, time.Second) / 4) // for its refutation
-		}
-		if m.hasMember(claim) {
-			return own, false
-		}
-		entry, isAlone, err := m.examine(to.Address, m.bridge.sharesLiving)
+	for looks := 1; !m.hasMember(claim); looks++ {
+		entry, isAlone, err := m.examine(to.Address, m.bridge.isAliveHereToo)
 		own, own.Port = entry, m.config.portOf(&entry)
 		isValid = !isAlone && err == nil && own.State == int(StateAlive) && isAt(&own, claim.Addr, claim.Port)
-		if !isValid || own.Incarnation > last {
-			break
+		if !isValid || own.Incarnation > last || looks == maxLooks {
+			return own, isValid
 		}
+		m.step(func() { m.send(to, accusation.Append(nil)) })
+		m.pause(min(m.config.ProbeTimeout, time.Second) / 4) // for its refutation
 	}
-	return own, isValid
+	return own, false
 }
 
-// sharesLiving reports whether an entry shows that its list came from our cluster. A dead one does not: a member of
-// ours may have its name and address by now.
-func (b *bridge) sharesLiving(m mlwire.Member) bool {
-	return m.State == int(StateAlive) && b.remembers(m)
+// isAliveHereToo reports whether an entry of a list is alive, and is an active member of ours. If it is gone on one
+// side, the other cluster may have its name and address by now.
+func (b *bridge) isAliveHereToo(m mlwire.Member) bool {
+	return m.State == int(StateAlive) && b.remembers(m) && (m.Name == b.self.Name || b.peers.byName[m.Name].isActive())
 }
 
 // claimName pings the members the first time that a list has our name at another address.

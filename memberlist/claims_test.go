@@ -94,11 +94,11 @@ func TestRequestToRaiseTheIncarnationIsRepeated(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		var lost atomic.Int64
 		all := w.cluster(3, losing(func(to string, m mlwire.Message) bool {
-			return to == "127.0.0.1:1009" && m.Kind == mlwire.Suspect && lost.Add(1) < maxLooks
+			return to == "127.0.0.1:1009" && m.Kind == mlwire.Suspect && lost.Add(1) < maxLooks-1
 		}))
 		all[2].link.silent.Store(true)
 		moved := w.join(w.start(9, named("m2"), losing(func(string, mlwire.Message) bool { return true })), all[0])
-		own, isValid := all[0].askClaimant(&mlwire.Member{Name: "m2", Addr: moved.link.addr.IP, Port: 1009, Incarnation: 1}, 5)
+		own, isValid := all[0].askClaimant(&mlwire.Member{Name: "m2", Addr: moved.link.addr.IP, Port: 1009}, 5)
 		if !isValid || own.Incarnation != 6 {
 			t.Errorf("valid %t, at %d", isValid, own.Incarnation)
 		}
@@ -117,20 +117,29 @@ func TestPingOfAMovedMemberIsAClaim(t *testing.T) {
 	}
 }
 
-// It gets no gossip before it has its name. But one that has never joined us may be a namesake in another cluster,
-// and suspect the last owner of our address.
-func TestAckForAMovedMemberRefutesItsSuspicion(t *testing.T) {
-	for _, hasJoined := range []bool{true, false} {
-		r, moved := newRig(t), member("b", 1)
-		r.hear("alive", member("b", 1))
-		if moved.Port++; hasJoined {
-			r.hear("alive", moved)
-		}
-		r.hear("suspect from b", member("a", 1))
-		r.sent = nil
-		r.handlePing(&mlwire.Message{Kind: mlwire.Ping, Member: mlwire.Member{Name: "a"}, SourceNode: "b", SourceAddr: moved.Addr, SourcePort: moved.Port}, target{}, nil)
-		if r.hasSent(mlwire.Alive, "a") != hasJoined {
-			t.Errorf("joined %t: %+v", hasJoined, r.sent)
+// It may be a namesake in another cluster, whose suspicion of the last owner of our address we must not refute.
+func TestAckForAClaimantTellsNothing(t *testing.T) {
+	r, moved := newRig(t), member("b", 1)
+	r.hear("alive", member("b", 1))
+	moved.Port++
+	r.hear("alive", moved)
+	r.hear("suspect from b", member("a", 1))
+	r.sent = nil
+	r.handlePing(&mlwire.Message{Kind: mlwire.Ping, Member: mlwire.Member{Name: "a"}, SourceNode: "b", SourceAddr: moved.Addr, SourcePort: moved.Port}, target{}, nil)
+	if len(r.sent) != 1 || r.sent[0].Kind != mlwire.Ack {
+		t.Errorf("%+v", r.sent)
+	}
+}
+
+func TestOnlyAMemberThatLivesOnBothSidesVouchesForAClaim(t *testing.T) {
+	r, dead := newRig(t), member("b", 1)
+	r.hear("alive", member("b", 1))
+	r.hear("alive", member("c", 1))
+	r.hear("left", member("c", 1))
+	dead.State = int(StateDead)
+	for entry, want := range map[*mlwire.Member]bool{member("a", 1): true, member("b", 1): true, dead: false, member("c", 1): false, member("d", 1): false} {
+		if r.isAliveHereToo(*entry) != want {
+			t.Errorf("%+v", entry)
 		}
 	}
 }

@@ -24,9 +24,12 @@ type codec struct {
 	compound mlwire.Compound
 }
 
+// maxUDP is the size of the largest datagram over IPv4.
+const maxUDP = 65507
+
 // standIn is passed to the core as the data of each packet. Its length limits the
 // core's answer.
-var standIn [65507]byte
+var standIn [maxUDP]byte
 
 // minRoom is the minimum room for the messages of a datagram, in bytes.
 const minRoom = 128

@@ -63,7 +63,8 @@ func (m *Memberlist) pause(d time.Duration) {
 // heal is a push/pull with a member that was lost, unless that is of another cluster now.
 func (m *Memberlist) heal(to Address, join bool) {
 	_, isAlone, err := m.examine(to, m.bridge.remembers)
-	if isAlone {
+	var missesUs bool
+	if m.step(func() { missesUs = m.bridge.missesUs(to.Name) }); isAlone && !missesUs {
 		m.pause(aloneTime)
 		_, _, err = m.examine(to, m.bridge.remembers)
 	}
@@ -74,6 +75,12 @@ func (m *Memberlist) heal(to Address, join bool) {
 		err = m.pushPull(to, join)
 	}
 	m.logPushPull(to, err)
+}
+
+// missesUs reports whether a member that is gone has just pinged us by name. Then it is no new process.
+func (b *bridge) missesUs(name string) bool {
+	p, _ := b.find(name)
+	return p != nil && p.pingedUs != 0 && b.out.Now().Sub(p.pingedUs) < aloneTime
 }
 
 // examine reads the list of a member, and tells nothing. It returns the member's own entry, and an error unless the
@@ -109,7 +116,7 @@ func (b *bridge) isAckOfTheDead(m mlwire.Message) bool {
 		return false
 	}
 	_, p := b.answerer(m.SeqNo)
-	return p != nil && p.State == int(StateDead) && b.out.Now().Sub(max(p.since, p.doubted, p.pingedUs)) > b.config.ProbeInterval
+	return p != nil && p.State == int(StateDead) && b.out.Now().Sub(max(p.since, p.doubted)) > b.config.ProbeInterval
 }
 
 // keepRefutation remembers an alive message from such an ack, if it would bring a dead member back. An original

@@ -142,21 +142,29 @@ func TestGossipInTheAckOfADeadMemberBringsNoStrangers(t *testing.T) {
 	})
 }
 
-// Only an ack leaves open whether a namesake of another cluster has sent it. But a member that was gone for long may
-// be in another cluster itself, and still look for us.
-func TestDeadMemberThatPingsUsByNameIsBelievedUntilItIsForgotten(t *testing.T) {
-	for _, c := range []struct {
-		name       string
-		after      time.Duration
-		isDoubtful bool
-	}{{"a", 25 * time.Second, false}, {"", 25 * time.Second, true}, {"a", time.Minute, true}} {
-		r, b := newRig(t), member("b", 1)
-		r.hear("alive", b)
-		r.pass(c.after)
-		pings := r.takePings("b")
-		r.handlePing(&mlwire.Message{Kind: mlwire.Ping, Member: mlwire.Member{Name: c.name}, SourceNode: "b", SourceAddr: b.Addr, SourcePort: b.Port}, target{}, nil)
-		if got := r.isAckOfTheDead(mlwire.Message{Kind: mlwire.Ack, SeqNo: pings[len(pings)-1].SeqNo}); got != c.isDoubtful {
-			t.Errorf("%v later, after a ping for %q, its ack is doubted: %t", c.after, c.name, got)
-		}
+// It may be in another cluster by now, and still look for us.
+func TestAckOfADeadMemberIsDoubtedEvenIfItPingsUs(t *testing.T) {
+	r, b := newRig(t), member("b", 1)
+	r.hear("alive", b)
+	r.pass(25 * time.Second)
+	pings := r.takePings("b")
+	r.handlePing(&mlwire.Message{Kind: mlwire.Ping, Member: mlwire.Member{Name: "a"}, SourceNode: "b", SourceAddr: b.Addr, SourcePort: b.Port}, target{}, nil)
+	if !r.isAckOfTheDead(mlwire.Message{Kind: mlwire.Ack, SeqNo: pings[len(pings)-1].SeqNo}) {
+		t.Error("its gossip would count")
 	}
+}
+
+func TestLoneMemberThatPingsUsByNameIsJoinedAtOnce(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		all := w.cluster(2)
+		all[1].link.silent.Store(true)
+		time.Sleep(time.Minute)
+		all[1].link.silent.Store(false)
+		if _, err := all[1].Ping("m0", all[0].link.addr); err != nil {
+			t.Fatal(err)
+		}
+		if took := timed(func() { all[0].heal(all[1].LocalNode().FullAddress(), true) }); took > time.Second || until(time.Second, allKnow(all, 2)) >= time.Second {
+			t.Error("it took", took, all[0].Members(), all[1].Members())
+		}
+	})
 }

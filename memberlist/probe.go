@@ -100,21 +100,17 @@ func (b *bridge) handlePing(m *mlwire.Message, from target, payload []byte) {
 	}
 	answer := mlwire.Compound{Room: b.config.room()}
 	answer.Add((&mlwire.Message{Kind: mlwire.Ack, SeqNo: m.SeqNo, Payload: payload}).Append(nil))
-	p, _ := b.find(m.SourceNode)
-	knowsUs := p != nil && m.Name == b.self.Name && !b.isForgotten(p) // one that we have forgotten may have moved on
-	switch {
+	switch p, _ := b.find(m.SourceNode); {
 	case !b.self.isActive():
 		answer.Add(b.self.goodbye())
-	case p != nil && p.isAt(m.SourceAddr, m.SourcePort):
+	case p == nil:
+	case p.isAt(m.SourceAddr, m.SourcePort):
 		answer.Add(p.accusation(mlwire.Suspect, b.self.Name))
-		if answer.Add(b.self.alive); knowsUs {
+		if answer.Add(b.self.alive); m.Name == b.self.Name {
 			p.pingedUs = b.out.Now()
 		}
-	case !knowsUs:
-	case p.claim == nil || !isAt(p.claim, m.SourceAddr, m.SourcePort):
+	case m.Name == b.self.Name:
 		b.notePing(p, m.SourceAddr, m.SourcePort)
-	case hasJoined(p.claim):
-		answer.Add(b.self.alive) // it gets no gossip, and may suspect us
 	}
 	b.host.send(from, answer.Append(nil))
 }

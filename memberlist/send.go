@@ -80,7 +80,8 @@ func (m *Memberlist) runBroadcasts() {
 // so that no probe waits for the delegate. They are fetched only as fast as they are written. It returns how many
 // receivers had their turn before the broadcasts ran out.
 func (m *Memberlist) gossipBroadcasts(receivers []target) int {
-	c := mlwire.Compound{Room: max(m.config.room(), mlwire.CompoundOverhead+m.config.broadcastRoom())}
+	offered := min(mlwire.CompoundOverhead+m.config.broadcastRoom(), maxUDP-m.config.layers().Overhead())
+	c := mlwire.Compound{Room: max(m.config.room(), offered)}
 	for i, to := range receivers {
 		isFirst := i == 0 && m.config.NodeSelection != nil // it may be the only way to another zone
 		if !isFirst && m.outbox.isWriting(broadcastTraffic, to) {

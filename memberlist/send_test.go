@@ -42,19 +42,31 @@ func TestBroadcastsThatAreSentOnceGoToEachMemberInTurn(t *testing.T) {
 
 // On a slow transport a second datagram for the rest would halve the rate of broadcasts.
 func TestBroadcastsOfOneCallFitInOneDatagram(t *testing.T) {
-	inWorld(t, func(t *testing.T, w *world) {
+	const checksum = 5 // which the original does not count either
+	if longest := longestDatagram(t, 1400); longest != 1400+checksum {
+		t.Error("the longest datagram has", longest, "bytes")
+	}
+}
+
+func TestBroadcastsAreSplitAtTheLimitOfUDP(t *testing.T) {
+	if longest := longestDatagram(t, 65535); longest > maxUDP || longest < maxUDP-200 {
+		t.Error("the longest datagram has", longest, "bytes")
+	}
+}
+
+// longestDatagram returns its size for a delegate that fills all room with two broadcasts.
+func longestDatagram(t *testing.T, bufferSize int) (size int) {
+	t.Helper()
+	inWorld(t, func(_ *testing.T, w *world) {
 		var wire tap
-		m := w.join(w.start(1, wire.attach, func(m *machine) {
+		w.join(w.start(1, wire.attach, func(m *machine) {
 			const overhead = mlwire.CompoundOverhead + 1
-			m.broadcasts = func() [][]byte {
+			m.conf.UDPBufferSize, m.broadcasts = bufferSize, func() [][]byte {
 				return [][]byte{make([]byte, 100), make([]byte, m.conf.broadcastRoom()-100-2*overhead)}
 			}
 		}), w.start(0))
 		time.Sleep(time.Second)
-		const checksum = 5 // which the original does not count either
-		longest := slices.MaxFunc(wire.take(), func(a, b tapped) int { return len(a.data) - len(b.data) })
-		if len(longest.data) != m.conf.UDPBufferSize+checksum {
-			t.Error("the longest datagram has", len(longest.data), "bytes")
-		}
+		size = len(slices.MaxFunc(wire.take(), func(a, b tapped) int { return len(a.data) - len(b.data) }).data)
 	})
+	return size
 }
