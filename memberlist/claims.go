@@ -11,13 +11,19 @@ import (
 
 // A process may claim the name of a member at another address. The member may have crashed, and nobody repeats the
 // claim when the name is free. So it is remembered until then. But it may also come from a namesake in another
-// cluster, which takes us for the last owner of our address. So the process is told nothing before it was checked.
+// cluster, which takes us for the last owner of our address. So unless a push/pull has listed the process, it is told
+// nothing before it was checked.
 
 // notePing takes the source of a ping for a claim, because originals pass no alive message with a conflict on.
 func (b *bridge) notePing(p *peer, ip net.IP, port uint16) {
 	if isNew := p.claim == nil || !isAt(p.claim, ip, port); isNew && !b.isForgotten(p) && isIP(ip) && b.config.IPAllowed(ip) == nil {
 		b.noteClaim(p, &mlwire.Member{Name: p.Name, Addr: ip, Port: port})
 	}
+}
+
+// isListedAt reports whether a push/pull has had the name of a peer at another address.
+func (p *peer) isListedAt(ip net.IP, port uint16) bool {
+	return p.listed != nil && isAt(p.listed, ip, port)
 }
 
 // noteClaim remembers the latest claim.
@@ -41,6 +47,9 @@ func (b *bridge) awaitName(p *peer) {
 	b.after(max(wait, 0), func() {
 		p.isClaimDue = false
 		if current, state := b.find(p.Name); current == p && !state.Active() {
+			if p.isListedAt(p.claim.Addr, p.claim.Port) { // its refutation may spare the looks
+				b.host.send(target{Address: nodeOf(p.claim).FullAddress()}, p.accusation(mlwire.Suspect, b.self.Name))
+			}
 			b.host.verify(p.claim, p.Incarnation)
 		}
 	})

@@ -117,17 +117,22 @@ func TestPingOfAMovedMemberIsAClaim(t *testing.T) {
 	}
 }
 
-// It may be a namesake in another cluster, whose suspicion of the last owner of our address we must not refute.
-func TestAckForAClaimantTellsNothing(t *testing.T) {
-	r, moved := newRig(t), member("b", 1)
-	r.hear("alive", member("b", 1))
-	moved.Port++
-	r.hear("alive", moved)
-	r.hear("suspect from b", member("a", 1))
-	r.sent = nil
-	r.handlePing(&mlwire.Message{Kind: mlwire.Ping, Member: mlwire.Member{Name: "a"}, SourceNode: "b", SourceAddr: moved.Addr, SourcePort: moved.Port}, target{}, nil)
-	if len(r.sent) != 1 || r.sent[0].Kind != mlwire.Ack {
-		t.Errorf("%+v", r.sent)
+// A moved member gets no gossip before it has its name. But gossip may come from a namesake in another cluster,
+// whose suspicion of the last owner of our address we must not refute.
+func TestAckForAClaimantRefutesOnlyIfItHasJoined(t *testing.T) {
+	for _, hasJoined := range []bool{true, false} {
+		r, moved := newRig(t), member("b", 1)
+		r.hear("alive", member("b", 1))
+		if moved.Port++; hasJoined {
+			r.handleEntry(moved)
+		}
+		r.hear("alive", moved)
+		r.hear("suspect from b", member("a", 1))
+		r.sent = nil
+		r.handlePing(&mlwire.Message{Kind: mlwire.Ping, Member: mlwire.Member{Name: "a"}, SourceNode: "b", SourceAddr: moved.Addr, SourcePort: moved.Port}, target{}, nil)
+		if r.hasSent(mlwire.Alive, "a") != hasJoined {
+			t.Errorf("joined %t: %+v", hasJoined, r.sent)
+		}
 	}
 }
 

@@ -178,7 +178,9 @@ func (b *bridge) handleEntry(m *mlwire.Member) {
 		if isSame && b.isForgotten(p) && m.Incarnation <= p.Incarnation && b.out.Now().Sub(p.since)-lingerTime < b.config.GossipToTheDeadTime {
 			b.challenge(p)
 		}
-		b.handleAlive(m)
+		if b.handleAlive(m); p != nil && p.claim != nil && isAt(p.claim, m.Addr, m.Port) {
+			p.listed = p.claim
+		}
 	case said > StateLeft, p != nil && !isSame, b.accused(m) == nil:
 	case said == StateLeft:
 		b.markLeft(p)

@@ -110,7 +110,9 @@ func (b *bridge) handlePing(m *mlwire.Message, from target, payload []byte) {
 			p.pingedUs = b.out.Now()
 		}
 	case m.Name == b.self.Name:
-		b.notePing(p, m.SourceAddr, m.SourcePort)
+		if b.notePing(p, m.SourceAddr, m.SourcePort); p.isListedAt(m.SourceAddr, m.SourcePort) {
+			answer.Add(b.self.alive) // it gets no gossip, and may suspect us
+		}
 	}
 	b.host.send(from, answer.Append(nil))
 }
