@@ -16,6 +16,8 @@ import (
 // are over, or as many were written as by hashicorp/memberlist before it returns. With 0 it returns one if all
 // writes fail.
 //
+// Within the timeout it also sends the broadcasts that wait, in as many datagrams as one broadcast is sent in.
+//
 // Until Shutdown the member still answers, merges updates and sends broadcasts. Leave may be called again.
 func (m *Memberlist) Leave(timeout time.Duration) error {
 	ctx, cancel := m.within(timeout, "leave")
@@ -36,6 +38,7 @@ func (m *Memberlist) Leave(timeout time.Duration) error {
 		return err
 	}
 	m.finishGoodbyes(ctx, others)
+	m.finishBroadcasts(ctx, transmissions(m.config.RetransmitMult, others+1))
 	m.notifier.events.wait(ctx)
 	return nil
 }

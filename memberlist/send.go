@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"context"
 	"net"
 	"slices"
 	"time"
@@ -69,17 +70,43 @@ func (m *Memberlist) runBroadcasts() {
 		defer measure(m.config.MetricLabels, time.Now(), "gossip")
 		receivers := m.broadcastReceivers()
 		if least = 0; len(receivers) == 0 || m.config.Delegate != nil {
-			m.nextInTurn(m.gossipBroadcasts(receivers)) // the others keep their turn
+			m.gossipBroadcasts(receivers)
 		} else if !hasSink() {
 			least = idleRound
 		}
 	})
 }
 
+// finishBroadcasts runs rounds at once, until the delegate has nothing left or some datagrams are sent. An original
+// adds broadcasts to each of its goodbyes, so programs queue their last words right before Leave.
+func (m *Memberlist) finishBroadcasts(ctx context.Context, datagrams int) {
+	roundTime := blockedAfter + time.Duration(clamp(m.config.GossipNodes, 2, 8))*m.config.patience()
+	for left := max(datagrams, 1); left > 0 && ctx.Err() == nil; {
+		served := make(chan int, 1)
+		m.errands.try(func() {
+			n := 0
+			if receivers := m.broadcastReceivers(); len(receivers) > 0 && m.config.Delegate != nil {
+				n = m.gossipBroadcasts(receivers)
+			}
+			served <- n
+		})
+		select {
+		case n := <-served:
+			if left -= n; n == 0 {
+				return
+			}
+		case <-time.After(roundTime):
+			return
+		case <-ctx.Done():
+		}
+	}
+}
+
 // gossipBroadcasts sends the broadcasts of the delegate to some members. They have datagrams of their own,
 // so that no probe waits for the delegate. They are fetched only as fast as they are written. It returns how many
 // receivers had their turn before the broadcasts ran out.
-func (m *Memberlist) gossipBroadcasts(receivers []target) int {
+func (m *Memberlist) gossipBroadcasts(receivers []target) (served int) {
+	defer func() { m.nextInTurn(served) }() // the others keep their turn
 	offered := min(mlwire.CompoundOverhead+m.config.broadcastRoom(), maxUDP-m.config.layers().Overhead())
 	c := mlwire.Compound{Room: max(m.config.room(), offered)}
 	for i, to := range receivers {

@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"errors"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -69,4 +70,51 @@ func longestDatagram(t *testing.T, bufferSize int) (size int) {
 		size = len(slices.MaxFunc(wire.take(), func(a, b tapped) int { return len(a.data) - len(b.data) }).data)
 	})
 	return size
+}
+
+func TestLeaveSendsTheBroadcastsThatWait(t *testing.T) {
+	for _, writeTime := range []time.Duration{0, 300 * time.Millisecond} {
+		inWorld(t, func(t *testing.T, w *world) {
+			var left atomic.Int64 // transmissions
+			all := w.cluster(4, overTCP)
+			leaver := w.join(w.start(4, overTCP, func(m *machine) {
+				m.broadcasts = func() [][]byte {
+					if left.Add(-1) < 0 {
+						return nil
+					}
+					return [][]byte{[]byte("bye")}
+				}
+			}), all[0])
+			leaver.link.slowWrites(writeTime)
+			time.Sleep(time.Minute)
+			left.Store(4)
+			if err := errors.Join(leaver.Leave(10*time.Second), leaver.Shutdown()); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			var got int64
+			for _, m := range all {
+				got += m.messages.Load()
+			}
+			if got != 4 {
+				t.Errorf("%d of 4 have arrived, with writes of %v", got, writeTime)
+			}
+		})
+	}
+}
+
+func TestLeaveEndsThoughBroadcastsDoNot(t *testing.T) {
+	for _, fetchTime := range []time.Duration{0, time.Minute} {
+		for timeout, atMost := range map[time.Duration]time.Duration{0: 3 * time.Second, time.Second: time.Second} {
+			inWorld(t, func(t *testing.T, w *world) {
+				all := w.cluster(3, func(m *machine) {
+					m.broadcasts = func() [][]byte { time.Sleep(fetchTime); return [][]byte{{1}} }
+				})
+				var err error
+				if took := timed(func() { err = all[0].Leave(timeout) }); err != nil || took > atMost {
+					t.Errorf("Leave(%v) took %v if GetBroadcasts takes %v: %v", timeout, took, fetchTime, err)
+				}
+			})
+		}
+	}
 }

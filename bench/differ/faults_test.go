@@ -98,6 +98,13 @@ func (r *round) crash(victim *process) {
 }
 
 func (r *round) depart(victim *process) {
+	if r.load == broadcasts {
+		last := r.word(rumour, victim, 0)
+		for _, p := range r.survivors {
+			r.expectAt(p, last, lostBroadcasts, lateBroadcast)
+		}
+		victim.broadcast(last)
+	}
 	r.locked(func() { victim.isLeaving = true })
 	r.call(r.timeout, func() error { return victim.Leave(r.timeout) })
 	victim.stop()

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// A load is what programs do during a step. Only what survivors tell each other has to arrive.
+// A load is what programs do during a step. Only what survivors tell each other has to arrive, and the last
+// broadcast of a member that leaves.
 type load string
 
 const (
