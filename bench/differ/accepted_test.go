@@ -66,6 +66,9 @@ var accepted = []acceptance{
 		isAlone := p.members-s.victims == 1
 		return when(k == mixed && s.load == updates && (s.fault == leaving || s.fault == rollout) && isAlone && !slices.Contains(p.selkies, 0), 1)
 	}},
+	{"the ack of a goodbye", []measure{lostBroadcasts}, func(p plan, s step, k kind) int64 {
+		return when(k == mixed && (s.fault == leaving || s.fault == rollout) && p.transmissions() <= 2, rumoursOfEach)
+	}},
 	{"an original that needs a third of `ProbeInterval` for an ack", []measure{lateMessage, lateBroadcast, lateJoin, lateGoodbye, lateMetadata}, func(p plan, _ step, k kind) int64 {
 		return when(k == mixed && p.ackTime() >= p.pace().probe/3, 10*p.pace().probe)
 	}},
