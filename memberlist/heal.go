@@ -77,10 +77,13 @@ func (m *Memberlist) heal(to Address, join bool) {
 	m.logPushPull(to, err)
 }
 
+// restartTime is less than a process needs to end and start again.
+const restartTime = 100 * time.Millisecond
+
 // missesUs reports whether a member that is gone has just pinged us by name. Then it is no new process.
 func (b *bridge) missesUs(name string) bool {
 	p, _ := b.find(name)
-	return p != nil && p.pingedUs != 0 && b.out.Now().Sub(p.pingedUs) < aloneTime
+	return p != nil && p.pingedUs != 0 && b.out.Now().Sub(p.pingedUs) < restartTime
 }
 
 // examine reads the list of a member, and tells nothing. It returns the member's own entry, and an error unless the

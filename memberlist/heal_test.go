@@ -168,3 +168,20 @@ func TestLoneMemberThatPingsUsByNameIsJoinedAtOnce(t *testing.T) {
 		}
 	})
 }
+
+func TestPingOfTheLastProcessSparesTheNextOneNoWait(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		all, other := w.cluster(2), w.start(10)
+		all[1].link.silent.Store(true)
+		time.Sleep(time.Minute)
+		all[0].step(func() { all[0].bridge.handlePing(all[1].bridge.self.ping("m0", 1), target{}, nil) })
+		time.Sleep(time.Second)
+		next := w.start(1)
+		go all[0].heal(next.LocalNode().FullAddress(), true)
+		time.Sleep(3 * time.Second)
+		w.join(next, other)
+		if time.Sleep(time.Minute); other.NumMembers() != 2 {
+			t.Error(other.Members())
+		}
+	})
+}

@@ -16,7 +16,8 @@ import (
 // are over, or as many were written as by hashicorp/memberlist before it returns. With 0 it returns one if all
 // writes fail.
 //
-// Within the timeout it also sends the broadcasts that wait, in as many datagrams as one broadcast is sent in.
+// Within the timeout it then sends the broadcasts that wait, in as many rounds as one broadcast needs. It gives
+// that up if the delegates take a second for a round.
 //
 // Until Shutdown the member still answers, merges updates and sends broadcasts. Leave may be called again.
 func (m *Memberlist) Leave(timeout time.Duration) error {

@@ -27,6 +27,7 @@ type Memberlist struct {
 	updates     group        // calls of NodeMeta
 	undelivered atomic.Int64 // see maxUndelivered
 	hasClaimed  atomic.Bool  // see claimName
+	isFinishing atomic.Bool  // see finishBroadcasts
 	outbox      outbox
 	goodbyes    *writes
 	warnings    warnings

@@ -86,6 +86,13 @@ func (o *outbox) broadcast(ctx context.Context, to target, content []byte) {
 	}
 }
 
+// rush sends a content without waiting for a turn or for the write. It keeps the content.
+func (o *outbox) rush(kind traffic, to target, content []byte, done func(error)) {
+	if !o.writeNow(to, content, done) {
+		o.start(kind, to, content, done)
+	}
+}
+
 // writeNow reports whether a content could be dealt with at once.
 func (o *outbox) writeNow(to target, content []byte, done func(error)) bool {
 	socket, isUDP := o.network.transport.(*NetTransport)

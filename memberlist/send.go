@@ -2,6 +2,7 @@ package memberlist
 
 import (
 	"context"
+	"math"
 	"net"
 	"slices"
 	"time"
@@ -70,23 +71,31 @@ func (m *Memberlist) runBroadcasts() {
 		defer measure(m.config.MetricLabels, time.Now(), "gossip")
 		receivers := m.broadcastReceivers()
 		if least = 0; len(receivers) == 0 || m.config.Delegate != nil {
-			m.gossipBroadcasts(receivers)
+			m.gossipBroadcasts(receivers, m.outbox.broadcast)
 		} else if !hasSink() {
 			least = idleRound
 		}
 	})
 }
 
-// finishBroadcasts runs rounds at once, until the delegate has nothing left or some datagrams are sent. An original
-// adds broadcasts to each of its goodbyes, so programs queue their last words right before Leave.
+// finishBroadcasts runs rounds at once, until the delegate has nothing left, blocks, or has filled some datagrams.
+// An original adds broadcasts to each of its goodbyes, so programs queue their last words right before Leave. They
+// wait for no turn: the gossip ahead of them only repeats the goodbye.
 func (m *Memberlist) finishBroadcasts(ctx context.Context, datagrams int) {
-	roundTime := blockedAfter + time.Duration(clamp(m.config.GossipNodes, 2, 8))*m.config.patience()
+	if m.isFinishing.Swap(true) { // GetBroadcasts may call Leave
+		return
+	}
+	defer m.isFinishing.Store(false)
+	sent := newWrites()
+	send := func(_ context.Context, to target, content []byte) {
+		m.outbox.rush(broadcastTraffic, to, content, follow([]*writes{sent}))
+	}
 	for left := max(datagrams, 1); left > 0 && ctx.Err() == nil; {
 		served := make(chan int, 1)
 		m.errands.try(func() {
 			n := 0
 			if receivers := m.broadcastReceivers(); len(receivers) > 0 && m.config.Delegate != nil {
-				n = m.gossipBroadcasts(receivers)
+				n = m.gossipBroadcasts(receivers, send)
 			}
 			served <- n
 		})
@@ -95,7 +104,8 @@ func (m *Memberlist) finishBroadcasts(ctx context.Context, datagrams int) {
 			if left -= n; n == 0 {
 				return
 			}
-		case <-time.After(roundTime):
+			sent.await(ctx, m.config.patience(), math.MaxInt64)
+		case <-time.After(blockedAfter):
 			return
 		case <-ctx.Done():
 		}
@@ -105,7 +115,7 @@ func (m *Memberlist) finishBroadcasts(ctx context.Context, datagrams int) {
 // gossipBroadcasts sends the broadcasts of the delegate to some members. They have datagrams of their own,
 // so that no probe waits for the delegate. They are fetched only as fast as they are written. It returns how many
 // receivers had their turn before the broadcasts ran out.
-func (m *Memberlist) gossipBroadcasts(receivers []target) (served int) {
+func (m *Memberlist) gossipBroadcasts(receivers []target, send func(context.Context, target, []byte)) (served int) {
 	defer func() { m.nextInTurn(served) }() // the others keep their turn
 	offered := min(mlwire.CompoundOverhead+m.config.broadcastRoom(), maxUDP-m.config.layers().Overhead())
 	c := mlwire.Compound{Room: max(m.config.room(), offered)}
@@ -127,7 +137,7 @@ func (m *Memberlist) gossipBroadcasts(receivers []target) (served int) {
 			if m.ctx.Err() != nil {
 				return i
 			}
-			m.outbox.broadcast(m.ctx, to, c.Append(nil))
+			send(m.ctx, to, c.Append(nil))
 		}
 	}
 	return len(receivers)
