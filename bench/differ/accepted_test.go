@@ -66,6 +66,9 @@ var accepted = []acceptance{
 		isAlone := p.members-s.victims == 1
 		return when(k == mixed && s.load == updates && (s.fault == leaving || s.fault == rollout) && isAlone && !slices.Contains(p.selkies, 0), 1)
 	}},
+	{"a crashed member whose address brings in strangers through gossip", []measure{lateDeath}, func(p plan, s step, _ kind) int64 {
+		return when(s.fault == reuse && s.load == updates && s.lasts == 0, time.Duration(p.members)*p.pace().probe)
+	}},
 	{"the ack of a goodbye", []measure{lostBroadcasts}, func(p plan, s step, k kind) int64 {
 		return when(k == mixed && (s.fault == leaving || s.fault == rollout) && p.transmissions() <= 2, rumoursOfEach)
 	}},
