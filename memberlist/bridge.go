@@ -42,7 +42,7 @@ type host interface {
 	rejoin(to target)
 	// repair is a push/pull with a member, unless it is alive again in a moment.
 	repair(to target)
-	// catchUp is a push/pull with any member.
+	// catchUp exchanges lists with any member.
 	catchUp()
 	// verify calls handleAlive with the latest state of the process of a claim, if that is there and of our cluster.
 	// It also gets the last incarnation of the member that had the name.

@@ -30,11 +30,11 @@ func (m *Memberlist) isThere(to Address) bool {
 	return err == nil
 }
 
-// pushPullWithMember is the periodic push/pull with one member.
-func (m *Memberlist) pushPullWithMember(to Address) {
+// pushPullWithMember is a push/pull with one member that is there.
+func (m *Memberlist) pushPullWithMember(to Address, pushPull func(Address) error) {
 	var err error
 	if began := time.Now(); m.isThere(to) {
-		err = m.pushPull(to, false)
+		err = pushPull(to)
 	} else {
 		measure(m.config.MetricLabels, began, "pushPullNode")
 		err = fmt.Errorf("it does not answer at %s", to.Addr)
@@ -194,4 +194,18 @@ func (b *bridge) catchUpSoon() {
 	})
 }
 
-func (m *Memberlist) catchUp() { m.repairs.try(m.pushPullWithAny) }
+func (m *Memberlist) catchUp() { m.repairs.try(func() { m.pushPullRound(m.swapLists) }) }
+
+// swapLists is a push/pull without the state of the program, which expects none at this time.
+func (m *Memberlist) swapLists(with Address) error {
+	theirs, err := m.network.exchange(m.ctx, with, m.config.TCPTimeout, func() *mlwire.Message {
+		ours := &mlwire.Message{Kind: mlwire.PushPull}
+		m.step(func() { ours.Members = m.bridge.list() })
+		return ours
+	})
+	if err != nil {
+		return err
+	}
+	theirs.Join = false
+	return m.mergeMembers(theirs)
+}

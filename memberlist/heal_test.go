@@ -3,6 +3,7 @@ package memberlist
 import (
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -182,6 +183,24 @@ func TestPingOfTheLastProcessSparesTheNextOneNoWait(t *testing.T) {
 		w.join(next, other)
 		if time.Sleep(time.Minute); other.NumMembers() != 2 {
 			t.Error(other.Members())
+		}
+	})
+}
+
+// Serf takes a member for failed if a push/pull overtakes its intent to leave, and in a rollout one leaves just
+// after another has joined.
+func TestCatchingUpExchangesMembersOnly(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		var merges atomic.Int64
+		all := w.cluster(2, func(m *machine) {
+			m.conf.PushPullInterval = time.Hour
+			m.state, m.onMerge = func() []byte { return []byte{1} }, func([]byte) { merges.Add(1) }
+		})
+		all[1].step(func() { all[1].bridge.handleAlive(member("x", 1)); all[1].bridge.core.Steer(func(int) {}) }) // no gossip
+		merges.Store(0)
+		all[0].catchUp()
+		if synctest.Wait(); merges.Load() != 0 || all[0].NumMembers() != 3 {
+			t.Error(merges.Load(), "merges;", all[0].Members())
 		}
 	})
 }

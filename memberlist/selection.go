@@ -92,14 +92,19 @@ func (m *Memberlist) broadcastReceivers() []target {
 // maxPartners bounds the push/pulls of a round that run at a time. Each holds all state twice.
 const maxPartners = 8
 
-// pushPullWithAny is a round of periodic push/pulls. A partner that is silent delays no other.
+// pushPullWithAny is a round of periodic push/pulls.
 func (m *Memberlist) pushPullWithAny() {
+	m.pushPullRound(func(with Address) error { return m.pushPull(with, false) })
+}
+
+// pushPullRound chooses partners for a push/pull. One that is silent delays no other.
+func (m *Memberlist) pushPullRound(pushPull func(Address) error) {
 	var all sync.WaitGroup
 	room := make(chan struct{}, maxPartners)
 	for _, to := range m.choose(max(m.config.PushPullNodes, 1), func(s swim.State) bool { return s == swim.Alive }) {
 		room <- struct{}{}
 		all.Go(func() {
-			m.pushPullWithMember(to.Address)
+			m.pushPullWithMember(to.Address, pushPull)
 			<-room
 		})
 	}
