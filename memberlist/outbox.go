@@ -86,10 +86,10 @@ func (o *outbox) broadcast(ctx context.Context, to target, content []byte) {
 	}
 }
 
-// rush sends a content without waiting for a turn or for the write. It keeps the content.
-func (o *outbox) rush(kind traffic, to target, content []byte, done func(error)) {
+// rush is broadcast without waiting for a turn or for the write.
+func (o *outbox) rush(to target, content []byte, done func(error)) {
 	if !o.writeNow(to, content, done) {
-		o.start(kind, to, content, done)
+		o.start(broadcastTraffic, to, content, done)
 	}
 }
 

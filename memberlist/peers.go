@@ -40,7 +40,7 @@ type peer struct {
 
 	deadSince            swim.Instant   // of a dead message that it has neither refuted nor answered; 0 if there is none
 	began, doubted       swim.Instant   // when we learnt of this life or joined ourselves, and last doubted its end
-	pingedUs             swim.Instant   // when it last did so by name, although it is gone
+	pingedUs             swim.Instant   // when it last pinged us by name, although it is gone
 	claim                *mlwire.Member // the latest process with its name and another address
 	listed               *mlwire.Member // the latest claim that came with a push/pull, and so from our cluster
 	isJudged, isClaimDue bool           // there is a task for these

@@ -88,7 +88,7 @@ func (m *Memberlist) finishBroadcasts(ctx context.Context, datagrams int) {
 	defer m.isFinishing.Store(false)
 	sent := newWrites()
 	send := func(_ context.Context, to target, content []byte) {
-		m.outbox.rush(broadcastTraffic, to, content, follow([]*writes{sent}))
+		m.outbox.rush(to, content, follow([]*writes{sent}))
 	}
 	for left := max(datagrams, 1); left > 0 && ctx.Err() == nil; {
 		served := make(chan int, 1)
@@ -116,15 +116,19 @@ func (m *Memberlist) finishBroadcasts(ctx context.Context, datagrams int) {
 // so that no probe waits for the delegate. They are fetched only as fast as they are written. It returns how many
 // receivers had their turn before the broadcasts ran out.
 func (m *Memberlist) gossipBroadcasts(receivers []target, send func(context.Context, target, []byte)) (served int) {
+	if len(receivers) == 0 {
+		return 0
+	}
 	defer func() { m.nextInTurn(served) }() // the others keep their turn
-	offered := min(mlwire.CompoundOverhead+m.config.broadcastRoom(), maxUDP-m.config.layers().Overhead())
+	limit := m.config.broadcastRoom()
+	offered := min(mlwire.CompoundOverhead+limit, maxUDP-m.config.layers().Overhead())
 	c := mlwire.Compound{Room: max(m.config.room(), offered)}
 	for i, to := range receivers {
 		isFirst := i == 0 && m.config.NodeSelection != nil // it may be the only way to another zone
 		if !isFirst && m.outbox.isWriting(broadcastTraffic, to) {
 			continue
 		}
-		payloads := m.config.Delegate.GetBroadcasts(mlwire.CompoundOverhead+1, m.config.broadcastRoom())
+		payloads := m.config.Delegate.GetBroadcasts(mlwire.CompoundOverhead+1, limit)
 		if len(payloads) == 0 {
 			return i
 		}
