@@ -3,9 +3,11 @@ package clitest
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 )
 
 // MustRead returns the content of a file.
@@ -26,6 +28,26 @@ func PrivateFile(t *testing.T, name string, content []byte) string {
 		t.Fatal(err)
 	}
 	return path
+}
+
+// SocketDir is like t.TempDir, but returns a path that is short enough for unix sockets. Their paths have at
+// most 103 bytes on macOS, where TMPDIR alone takes half of that.
+func SocketDir(t *testing.T) string {
+	t.Helper()
+	parent := "/tmp"
+	if runtime.GOOS == "windows" || safefile.CheckDir(parent) != nil {
+		parent = os.TempDir()
+	}
+	dir, err := os.MkdirTemp(parent, "s") //nolint:usetesting // the path of t.TempDir is too long
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			t.Error(err)
+		}
+	})
+	return dir
 }
 
 // NewKeyFile makes a key file with a mode.

@@ -41,10 +41,8 @@ func AsNobody(t *testing.T, do func() error) {
 // OpenTemp returns a directory as /tmp: every user may make files in it.
 func OpenTemp(t *testing.T) string {
 	t.Helper()
-	dir := t.TempDir()
-	for at := dir; at != os.TempDir() && at != "/"; at = filepath.Dir(at) {
-		Chmod(t, at, 0o755)
-	}
+	dir := SocketDir(t)
+	Chmod(t, dir, 0o755)
 	return Mkdir(t, filepath.Join(dir, "tmp"), 0o777|os.ModeSticky)
 }
 

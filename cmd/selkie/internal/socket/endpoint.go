@@ -21,6 +21,9 @@ import (
 	"github.com/selkie-go/selkie/internal/localaddr"
 )
 
+// maxPath is the greatest length of the path of a unix socket, in bytes.
+const maxPath = len(syscall.RawSockaddrUnix{}.Path) - 1
+
 // An Endpoint is where an agent serves its admin API: a unix socket, or a TCP address.
 type Endpoint struct {
 	Network, Addr string
@@ -74,9 +77,10 @@ func localPort(s string) (uint16, bool) {
 // Name returns the file name of the socket of an agent that is bound to port.
 func Name(port uint16) string { return fmt.Sprintf("%d.sock", port) }
 
-// Own returns the endpoint for an agent that we start. name is the file name of its socket.
+// Own returns the endpoint for an agent that we start. name is the file name of its socket. The error
+// matches [ErrNoDirectory].
 func Own(name string) (Endpoint, error) {
-	dir, err := thisMachine().take()
+	dir, err := thisMachine().take(name)
 	return Endpoint{Network: "unix", Addr: filepath.Join(dir, name)}, err
 }
 
@@ -121,8 +125,8 @@ func (e Endpoint) Check() error {
 	if e.Network != "unix" {
 		return nil
 	}
-	if most := len(syscall.RawSockaddrUnix{}.Path) - 1; len(e.Addr) > most {
-		return exit.Errorf(exit.Usage, "%s has %d bytes, and the path of a socket at most %d: choose another --admin", e.Addr, len(e.Addr), most)
+	if len(e.Addr) > maxPath {
+		return exit.Errorf(exit.Usage, "%s has %d bytes, and the path of a socket at most %d: choose another --admin", e.Addr, len(e.Addr), maxPath)
 	}
 	info, err := os.Lstat(e.Addr)
 	switch {

@@ -1,6 +1,7 @@
 package socket
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -23,12 +24,14 @@ type machine struct {
 	runtime string
 	temp    []string
 	service bool // we were started with RuntimeDirectory=selkie
+	isInit  bool // we are process 1, as in a container
 }
 
 // thisMachine returns the directories for this process.
 func thisMachine() machine {
 	m := machine{user: os.Geteuid(), run: "/run", runtime: os.Getenv("XDG_RUNTIME_DIR"), temp: []string{os.TempDir(), "/tmp"}}
 	m.service = slices.Contains(filepath.SplitList(os.Getenv("RUNTIME_DIRECTORY")), m.serviceDir())
+	m.isInit = os.Getpid() == 1
 	return m
 }
 
@@ -38,6 +41,16 @@ func (m machine) serviceDir() string { return filepath.Join(m.run, "selkie") }
 
 // ServiceDir returns the directory for the socket of a systemd service. Only root can make it.
 func ServiceDir() string { return thisMachine().serviceDir() }
+
+// shared returns the directories in which each user makes a directory for its own sockets. The service
+// directory is one of them if a container has a volume there, which belongs to root and is open to all.
+func (m machine) shared() []string {
+	info, err := os.Lstat(m.serviceDir())
+	if err == nil && info.IsDir() && safefile.Owner(info) == 0 && info.Mode().Perm()&0o002 != 0 {
+		return append(slices.Clone(m.temp), m.serviceDir())
+	}
+	return m.temp
+}
 
 // dirs returns the directories for our own agents, in the order in which a starting agent tries them.
 func (m machine) dirs() []string {
@@ -49,7 +62,7 @@ func (m machine) dirs() []string {
 	if info, err := os.Stat(m.runtime); err == nil && safefile.Owner(info) == m.user {
 		dirs = append(dirs, filepath.Join(m.runtime, "selkie"))
 	}
-	for _, temp := range m.temp {
+	for _, temp := range m.shared() {
 		dirs = append(dirs, filepath.Join(temp, fmt.Sprintf("selkie-%d", m.user)))
 	}
 	dirs = append(dirs, m.serviceDir(), filepath.Join(m.run, "user", strconv.Itoa(m.user), "selkie"))
@@ -62,23 +75,49 @@ func (m machine) dirs() []string {
 	return once
 }
 
-// take returns the directory for the socket of a new agent: the first that is ours or can be made.
-func (m machine) take() (string, error) {
-	var refused []string
+// ErrNoDirectory means that none of the default directories can hold the socket of an agent.
+var ErrNoDirectory = errors.New("no directory for a socket")
+
+// take returns the directory for the socket of a new agent: the first that is usable, and that other users
+// cannot replace. name is the file name of the socket.
+//
+// If there is none, process 1 accepts a usable directory whose parent is open to all. An emptyDir volume of
+// Kubernetes is such a parent, but only the containers that mount it can reach it.
+func (m machine) take(name string) (string, error) {
+	var refused, replaceable []string
 	for _, dir := range m.dirs() {
-		err := os.MkdirAll(dir, 0o700)
+		err := m.prepare(dir, name)
 		if err == nil {
-			err = belongs(dir, m.user)
-		}
-		if err == nil {
-			err = safefile.CheckPath(dir)
-		}
-		if err == nil {
-			return dir, nil
+			if err = safefile.CheckPath(dir); err == nil {
+				return dir, nil
+			}
+			replaceable = append(replaceable, dir)
 		}
 		refused = append(refused, fmt.Sprintf("%s (%v)", dir, reason(err)))
 	}
-	return "", fmt.Errorf("no directory for a socket: tried %s: name a socket with --admin", strings.Join(refused, ", "))
+	if m.isInit && len(replaceable) > 0 {
+		return replaceable[0], nil
+	}
+	return "", fmt.Errorf("%w: tried %s: name a socket with --admin, or provide a writable temporary directory (in a container, a tmpfs or an emptyDir at /tmp)",
+		ErrNoDirectory, strings.Join(refused, ", "))
+}
+
+// prepare makes a directory if it is missing. It returns an error unless the directory is ours, and we can
+// create a socket with a name in it.
+func (m machine) prepare(dir, name string) error {
+	if len(filepath.Join(dir, name)) > maxPath {
+		return errors.New("too long for a socket")
+	}
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	if err := belongs(dir, m.user); err != nil {
+		return err
+	}
+	if err := safefile.CheckDir(dir); err != nil {
+		return cmp.Or(errors.Unwrap(err), err) // the caller names the directory
+	}
+	return nil
 }
 
 // belongs returns an error unless dir is a directory of a user, and other users cannot write to it.
@@ -155,7 +194,7 @@ func (m machine) look(name string) SearchResult {
 // others returns patterns for the directories of all users.
 func (m machine) others() []string {
 	patterns := []string{filepath.Join(m.run, "user", "*", "selkie")}
-	for _, temp := range m.temp {
+	for _, temp := range m.shared() {
 		patterns = append(patterns, filepath.Join(temp, "selkie-*"))
 	}
 	return slices.Compact(patterns)

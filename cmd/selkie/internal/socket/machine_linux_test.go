@@ -10,11 +10,11 @@ import (
 )
 
 func TestDirectoryOfAnotherUserIsNotTaken(t *testing.T) {
-	temp, run := clitest.OpenTemp(t), t.TempDir()
+	temp, run := clitest.OpenTemp(t), clitest.SocketDir(t)
 	theirs := filepath.Join(temp, "selkie-0")
 	clitest.AsNobody(t, func() error { return os.Mkdir(theirs, 0o700) })
 	m := machine{user: 0, run: run, temp: []string{temp}}
-	if dir, err := m.take(); err != nil || dir != filepath.Join(run, "selkie") {
+	if dir, err := m.take("1.sock"); err != nil || dir != filepath.Join(run, "selkie") {
 		t.Errorf("got %s, %v", dir, err)
 	}
 	// Other users have no other directory.
@@ -22,7 +22,7 @@ func TestDirectoryOfAnotherUserIsNotTaken(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.run = filepath.Join(run, "selkie") + "/none\x00"
-	_, err := m.take()
+	_, err := m.take("1.sock")
 	clitest.WantError(t, "taking", err, theirs+" (belongs to user nobody)")
 	clitest.WantError(t, "taking", err, "name a socket with --admin")
 }
@@ -47,5 +47,33 @@ func TestAgentsOfOtherUsersAreFoundByRootAlone(t *testing.T) {
 	m.user = 1000
 	if s := m.look("*.sock"); len(s.Agents) != 0 {
 		t.Errorf("another user found %v", s.Agents)
+	}
+}
+
+func TestReadOnlyDirectoryIsSkipped(t *testing.T) {
+	first, second := clitest.OpenTemp(t), clitest.OpenTemp(t)
+	m := machine{user: clitest.Nobody, run: os.DevNull, temp: []string{first, second}}
+	var dir string
+	clitest.AsNobody(t, func() (err error) {
+		if err = os.Mkdir(filepath.Join(first, "selkie-65534"), 0o500); err == nil {
+			dir, err = m.take("1.sock")
+		}
+		return err
+	})
+	if filepath.Dir(dir) != second {
+		t.Errorf("the agent takes %s, want a directory in %s", dir, second)
+	}
+}
+
+func TestVolumeAtTheServiceDirectoryIsUsed(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("needs root, who owns the volumes of a container")
+	}
+	for name, mode := range map[string]os.FileMode{"emptyDir": 0o777, "tmpfs": 0o777 | os.ModeSticky} {
+		t.Run(name, func(t *testing.T) {
+			m := machine{user: 0, run: clitest.SocketDir(t), isInit: name == "emptyDir"}
+			clitest.Mkdir(t, filepath.Join(m.run, "user"), 0o777) // root could otherwise use /run/user/0
+			wantFoundIn(t, m, clitest.Mkdir(t, m.serviceDir(), mode))
+		})
 	}
 }
