@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -17,8 +18,9 @@ import (
 
 // The releases that have states in testdata/releases.
 var (
-	releasesWithMaps = []string{"dc9418c"}
-	allReleases      = append([]string{"b2bd704"}, releasesWithMaps...)
+	releasesWithServices = []string{"8c47db0"}
+	releasesWithMaps     = append([]string{"dc9418c"}, releasesWithServices...)
+	allReleases          = append([]string{"b2bd704"}, releasesWithMaps...)
 )
 
 // statesBegan is when the clusters in testdata/releases started. They ran for less than two minutes.
@@ -26,6 +28,7 @@ var statesBegan = time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC)
 
 // A releasedState is a copy of a data directory that a release wrote.
 type releasedState struct {
+	release string
 	dir     string
 	keys    []Key
 	network *mem.Network
@@ -52,7 +55,7 @@ func eachReleasedState(t *testing.T, releases []string, after time.Duration, tes
 				must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "releases", release, kind))))
 				synctest.Test(t, func(t *testing.T) {
 					time.Sleep(time.Until(statesBegan.Add(after)))
-					test(t, releasedState{dir, keys, mem.NewNetwork()})
+					test(t, releasedState{release, dir, keys, mem.NewNetwork()})
 				})
 			})
 		}
@@ -102,6 +105,23 @@ func wantReleasedMaps(t *testing.T, n *Node, bits byte) {
 	}
 }
 
+// releasedServiceTags are the tags of an offer and of a drain, by the name of the member.
+var releasedServiceTags = map[string]map[string]string{
+	"alive":   {"selkie.service.web": "192.0.2.1:8080"},
+	"suspect": {"selkie.drained": "repair", "weight": "0"},
+}
+
+func TestReleasedStatesHaveTheirServicesAndDrains(t *testing.T) {
+	eachReleasedState(t, releasesWithServices, 10_000*time.Hour, func(t *testing.T, s releasedState) {
+		n := s.open(t)
+		server, _ := n.MemberNamed("alive")
+		equal(t, "services", slices.Collect(server.Services()), []Service{{Name: "web", Addr: netip.MustParseAddrPort("192.0.2.1:8080")}})
+		drained, _ := n.MemberNamed("suspect")
+		reason, _ := drained.Drained()
+		equal(t, "reason of the drain", reason, "repair")
+	})
+}
+
 func TestReleasedStatesHaveTheirMapsAndTags(t *testing.T) {
 	for _, after := range []time.Duration{2 * time.Minute, 10_000 * time.Hour} {
 		eachReleasedState(t, releasesWithMaps, after, func(t *testing.T, s releasedState) {
@@ -110,7 +130,11 @@ func TestReleasedStatesHaveTheirMapsAndTags(t *testing.T) {
 				wantReleasedMaps(t, n, 1|4)
 				for name, rack := range map[string]string{"alive": "1", "suspect": "2"} {
 					m, _ := n.MemberNamed(name)
-					equal(t, "tags of "+name, maps.Collect(m.Tags()), map[string]string{"rack": rack})
+					want := map[string]string{"rack": rack}
+					if slices.Contains(releasesWithServices, s.release) {
+						maps.Copy(want, releasedServiceTags[name])
+					}
+					equal(t, "tags of "+name, maps.Collect(m.Tags()), want)
 				}
 				must(t, n.Close())
 			}

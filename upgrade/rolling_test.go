@@ -8,8 +8,13 @@ import (
 
 // withEachPeer runs a test with each release that can be in one cluster with the working tree.
 func withEachPeer(t *testing.T, test func(t *testing.T, release *Version)) {
+	withPeersAmong(t, Releases, test)
+}
+
+// withPeersAmong is withEachPeer for some of the releases.
+func withPeersAmong(t *testing.T, releases []*Version, test func(t *testing.T, release *Version)) {
 	t.Parallel()
-	for _, release := range Releases {
+	for _, release := range releases {
 		if !release.OtherWire {
 			t.Run(release.Name, func(t *testing.T) {
 				t.Parallel()

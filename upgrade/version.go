@@ -17,8 +17,9 @@ import (
 
 // Releases has every release, by its tag or commit.
 var Releases = []*Version{
-	{Name: "b2bd704", OtherWire: true},
-	{Name: "dc9418c"},
+	{Name: "b2bd704", OtherWire: true, NoServices: true}, // 0.1.0
+	{Name: "dc9418c", NoServices: true},                  // 0.2.0
+	{Name: "8c47db0"},                                    // 0.3.0
 }
 
 // Current is the working tree, with changes that are not committed.
@@ -29,8 +30,9 @@ const repository = ".."
 
 // A Version is a state of the source. It is built once, at its first use.
 type Version struct {
-	Name      string
-	OtherWire bool // its agents cannot join those of the working tree
+	Name       string
+	OtherWire  bool // its agents cannot join those of the working tree
+	NoServices bool // its agents have no services, drains or TLS
 
 	once        sync.Once
 	dir, binary string
