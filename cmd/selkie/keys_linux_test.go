@@ -14,7 +14,7 @@ import (
 
 func TestKeysGoToChosenAgentsOnly(t *testing.T) {
 	temp := clitest.OpenTemp(t)
-	service := filepath.Join(t.TempDir(), "service")
+	service := filepath.Join(filepath.Dir(temp), "service")
 	clitest.AsNobody(t, func() error { return nil }) // or skip
 	if err := os.Chown(clitest.Mkdir(t, service, 0o755), clitest.Nobody, clitest.Nobody); err != nil {
 		t.Fatal(err)
