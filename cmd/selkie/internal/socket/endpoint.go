@@ -44,6 +44,10 @@ func Parse(s string, named func(name string) (Endpoint, error)) (Endpoint, error
 	if s, _ = input.Unquote(input.Trim(s)); filepath.IsAbs(safefile.Expand(s)) {
 		return Endpoint{Network: "unix", Addr: safefile.Expand(s)}, nil
 	}
+	// The path is taken literally. A URL could have neither a drive letter, nor characters such as % and #.
+	if path, ok := strings.CutPrefix(s, "unix://"); ok && filepath.IsAbs(path) {
+		return Endpoint{Network: "unix", Addr: path}, nil
+	}
 	if port, ok := localPort(s); ok {
 		return named(Name(port))
 	}

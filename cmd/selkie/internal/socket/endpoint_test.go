@@ -1,6 +1,9 @@
 package socket
 
-import "testing"
+import (
+	"path/filepath"
+	"testing"
+)
 
 func TestAdminIsReadAsTyped(t *testing.T) {
 	for typed, want := range map[string]string{
@@ -14,6 +17,15 @@ func TestAdminIsReadAsTyped(t *testing.T) {
 		e, err := Parse(typed, func(name string) (Endpoint, error) { return Endpoint{Addr: name}, nil })
 		if e.Addr != want || (err != nil) != (want == "") {
 			t.Errorf("%q: %v, %v", typed, e.Addr, err)
+		}
+	}
+}
+
+func TestParseReadsWhatStringWrites(t *testing.T) {
+	for _, name := range []string{"a.sock", "100%", "a%20b", "a#b", "a?b", "a b"} {
+		want := Endpoint{Network: "unix", Addr: filepath.Join(t.TempDir(), name)}
+		if got, err := Parse(want.String(), nil); got != want || err != nil {
+			t.Errorf("%v is read as %v, %v", want, got, err)
 		}
 	}
 }

@@ -54,6 +54,9 @@ func (m machine) shared() []string {
 
 // dirs returns the directories for our own agents, in the order in which a starting agent tries them.
 func (m machine) dirs() []string {
+	if m.user < 0 { // Windows has no user IDs, and gives each user a temporary directory
+		return []string{filepath.Join(m.temp[0], "selkie")}
+	}
 	var dirs []string
 	if m.service {
 		dirs = append(dirs, m.serviceDir())
