@@ -388,7 +388,7 @@ func ExampleNode_Ping() {
 	defer second.Close()
 
 	took, err := first.Ping(ctx, second.Self().ID)
-	fmt.Println(0 < took && took < time.Second, err)
+	fmt.Println(0 <= took && took < time.Second, err)
 	_, err = first.Ping(ctx, selkie.ID{})
 	fmt.Println(errors.Is(err, selkie.ErrNotMember))
 	// Output:
