@@ -114,6 +114,9 @@ func checkTCP(ctx context.Context, target string) checkResult {
 	return checkResult{}
 }
 
+// windowsRefused is the error of Windows for a refused connection. It does not match [syscall.ECONNREFUSED].
+const windowsRefused = syscall.Errno(10061)
+
 // unanswered returns the result for an error of the network.
 func unanswered(ctx context.Context, err error) checkResult {
 	_, isName := errors.AsType[*net.DNSError](err)
@@ -122,7 +125,7 @@ func unanswered(ctx context.Context, err error) checkResult {
 	switch {
 	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded):
 		r.failure = "timeout"
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, windowsRefused):
 		r.failure = "connection refused"
 	case isName:
 		r.failure = "host not found"

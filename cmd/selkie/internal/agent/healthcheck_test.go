@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"log"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -52,6 +53,22 @@ func TestChecksOverTheNetworkPublishOnlyAPhrase(t *testing.T) {
 	if checkClient.Transport.(*http.Transport).Proxy != nil {
 		t.Error("checks use a proxy")
 	}
+}
+
+func TestClosedPortFailsItsCheck(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	// Nothing listens at the port of a caller, and no other test gets it.
+	caller, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer caller.Close()
+	wantResult(t, t.Context(), "tcp://"+caller.LocalAddr().String(), "connection refused", "")
+	wantResult(t, t.Context(), "http://"+caller.LocalAddr().String(), "connection refused", "")
 }
 
 func TestCommandOfACheckPublishesOnlyAPhrase(t *testing.T) {

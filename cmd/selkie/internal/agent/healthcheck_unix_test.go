@@ -5,7 +5,6 @@ package agent
 import (
 	"context"
 	"io"
-	"net"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -40,22 +39,6 @@ func TestCheckLeavesNoProcessBehind(t *testing.T) {
 		}
 		giveUp()
 	}
-}
-
-func TestClosedPortFailsItsCheck(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	// Nothing listens at the port of a caller, and no other test gets it.
-	caller, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer caller.Close()
-	wantResult(t, t.Context(), "tcp://"+caller.LocalAddr().String(), "connection refused", "")
-	wantResult(t, t.Context(), "http://"+caller.LocalAddr().String(), "connection refused", "")
 }
 
 func TestCheckGetsNoSecretsOfTheAgent(t *testing.T) {
