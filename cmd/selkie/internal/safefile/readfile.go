@@ -1,6 +1,7 @@
 package safefile
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -27,8 +28,9 @@ func Read(path string, most int) ([]byte, fs.FileInfo, error) {
 	if info.IsDir() {
 		return nil, nil, fmt.Errorf("%s is a directory", path)
 	}
-	_ = f.SetReadDeadline(time.Now().Add(pipeTime)) // only pipes have one
-	text, err := io.ReadAll(io.LimitReader(f, int64(most)+1))
+	deadline := time.Now().Add(pipeTime)
+	_ = f.SetReadDeadline(deadline) // only pipes have one
+	text, err := io.ReadAll(io.LimitReader(pollingReader{f, deadline}, int64(most)+1))
 	switch {
 	case err != nil:
 		return nil, nil, err
@@ -38,4 +40,24 @@ func Read(path string, most int) ([]byte, fs.FileInfo, error) {
 		return nil, nil, fmt.Errorf("%s is a pipe that nobody writes to", path)
 	}
 	return text, info, nil
+}
+
+// A pollingReader waits for the writer of an empty pipe until a deadline. Package os does that itself,
+// except on macOS, where it returns EAGAIN.
+type pollingReader struct {
+	pipe     io.Reader
+	deadline time.Time
+}
+
+func (r pollingReader) Read(b []byte) (int, error) {
+	for {
+		n, err := r.pipe.Read(b)
+		if !errors.Is(err, syscall.EAGAIN) {
+			return n, err
+		}
+		if !time.Now().Before(r.deadline) {
+			return 0, os.ErrDeadlineExceeded
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
 }
