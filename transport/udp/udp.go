@@ -55,9 +55,8 @@ func Listen(bind netip.AddrPort) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Smaller buffers work too.
-	_ = socket.SetReadBuffer(readBuffer)
-	_ = socket.SetWriteBuffer(writeBuffer)
+	growBuffer(readBuffer, socket.SetReadBuffer)
+	growBuffer(writeBuffer, socket.SetWriteBuffer)
 	raw, err := socket.SyscallConn()
 	if err != nil {
 		return nil, errors.Join(err, socket.Close())

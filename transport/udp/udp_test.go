@@ -246,10 +246,12 @@ func TestWhereNobodyListensDatagramsAreRefused(t *testing.T) {
 			}
 			c, gone, silent := listen(t, bind), listen(t, bind), listen(t, bind)
 			gone.Close()
-			if !c.Refused(t.Context(), []byte("anybody?"), gone.LocalAddr()) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			if !c.Refused(ctx, []byte("anybody?"), gone.LocalAddr()) {
 				t.Error("nobody listens, and it is not refused")
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+			ctx, cancel = context.WithTimeout(t.Context(), 50*time.Millisecond)
 			defer cancel()
 			if c.Refused(ctx, []byte("anybody?"), silent.LocalAddr()) {
 				t.Error("somebody listens, and it is refused")
