@@ -101,6 +101,8 @@ func (f *files) read() (err error) {
 		if !now.Mode().IsRegular() || now.Size() > maxFile {
 			return fmt.Errorf("%s is not a regular file of at most %d MiB", path, maxFile>>20)
 		}
+		// Windows identifies a file only at its first comparison, when the path may lead to its successor.
+		_ = os.SameFile(now, now)
 		isSame = isSame && was != nil && os.SameFile(was, now) && was.Size() == now.Size() && was.ModTime().Equal(now.ModTime())
 	}
 	if isSame && !f.keepsOldPair {

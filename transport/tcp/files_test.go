@@ -6,12 +6,14 @@ import (
 	"crypto/rsa"
 	"crypto/x509"
 	"encoding/pem"
+	"fmt"
 	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/selkie-go/selkie/internal/certtest"
 )
@@ -100,5 +102,27 @@ func TestPeerIsANameOrAURI(t *testing.T) {
 		if _, err := load(t, own.PEM(), own.KeyPEM(), ca.PEM(), peer); err == nil {
 			t.Errorf("%q is accepted", peer)
 		}
+	}
+}
+
+// Files that are written within one tick of the clock can have the same size and the same time.
+func TestFileThatIsReplacedByOneOfTheSameSizeAndTimeIsReadAgain(t *testing.T) {
+	ca, dir, written := certtest.NewCA("ca"), t.TempDir(), time.Now()
+	path := filepath.Join(dir, "all")
+	replace := func() *certtest.Cert {
+		own := ca.Issue(certtest.Member())
+		text := fmt.Appendf(nil, "%-4000s", slices.Concat(own.PEM(), own.KeyPEM(), ca.PEM()))
+		must(0, os.WriteFile(path+".new", text, 0o600))
+		must(0, os.Chtimes(path+".new", written, written))
+		must(0, os.Rename(path+".new", path))
+		return own
+	}
+	replace()
+	f := &files{paths: [...]string{path, path, path}, peer: certtest.Peer}
+	must(0, f.read())
+	next := replace()
+	must(0, f.read())
+	if !bytes.Equal(f.current.Certificates[0].Certificate[0], next.Raw) {
+		t.Error("the old certificate is still in use")
 	}
 }
