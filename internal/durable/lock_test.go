@@ -62,3 +62,15 @@ func TestLockIsForOne(t *testing.T) {
 	}
 	again.Close()
 }
+
+func TestLockDoesNotKeepItsDirectoryFromBeingCopied(t *testing.T) {
+	dir := t.TempDir()
+	held, err := Lock(filepath.Join(dir, "lock"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer held.Close()
+	if err := os.CopyFS(t.TempDir(), os.DirFS(dir)); err != nil {
+		t.Error(err)
+	}
+}
