@@ -3,7 +3,6 @@ package admin_test
 import (
 	"net"
 	"net/http"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -73,7 +72,8 @@ func TestOtherSitesDoNotLearnWhyANodeIsNotReady(t *testing.T) {
 
 func TestUnixSocketNeedsNoHostName(t *testing.T) {
 	node, _ := pair(t)
-	path := filepath.Join(t.TempDir(), "s")
+	t.Chdir(t.TempDir()) // its absolute path may be too long for a socket
+	const path = "s"
 	l, err := net.Listen("unix", path)
 	check(t, err)
 	s := &http.Server{Handler: admin.New(node, admin.Options{})}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/lmittmann/tint"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/escape"
@@ -60,7 +61,7 @@ const bad = "x\x1b[2J\r\n10.6.6.6:1  alive\t\u202e\u009b$(reboot)"
 // hostileAgent returns the socket of an agent with such texts in all answers.
 func hostileAgent(t *testing.T) socket.Endpoint {
 	t.Helper()
-	at := socket.Endpoint{Network: "unix", Addr: filepath.Join(t.TempDir(), "s")}
+	at := socket.Endpoint{Network: "unix", Addr: filepath.Join(clitest.SocketDir(t), "s")}
 	l, err := net.Listen(at.Network, at.Addr)
 	if err != nil {
 		t.Fatal(err)

@@ -149,7 +149,7 @@ func referenceOfEvents(t *testing.T) string {
 
 // scrapeAgent returns the metrics of a new agent.
 func scrapeAgent(t *testing.T) string {
-	dir := t.TempDir()
+	dir := clitest.SocketDir(t)
 	authority := certtest.NewCA("ca")
 	cert, key, ca := authority.Issue(certtest.Member()).Write(dir, authority)
 	startExampleAgent(t, dir, "a", selkie.NewKey(), "--service=web=8080", "--dns=127.0.0.1:0",

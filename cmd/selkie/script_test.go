@@ -9,8 +9,10 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -66,7 +68,9 @@ func skipUnlessReal(t *testing.T) {
 
 func runScripts(t *testing.T, dir string) {
 	testscript.Run(t, testscript.Params{
-		Dir: dir,
+		Dir:         dir,
+		WorkdirRoot: clitest.SocketDir(t),
+		Setup:       setErrorTexts,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits,
 			"addr":  addr,
@@ -78,6 +82,18 @@ func runScripts(t *testing.T, dir string) {
 			"certificates": certificates,
 		},
 	})
+}
+
+// setErrorTexts gives scripts patterns for the errors that each system words in its own way.
+func setErrorTexts(env *testscript.Env) error {
+	refused, inUse := syscall.ECONNREFUSED, syscall.EADDRINUSE
+	if runtime.GOOS == "windows" {
+		refused, inUse = 10061, 10048 // package syscall has no names for the errors of Winsock
+	}
+	for name, err := range map[string]error{"ENOENT": syscall.ENOENT, "ECONNREFUSED": refused, "EADDRINUSE": inUse} {
+		env.Setenv(name, regexp.QuoteMeta(err.Error()))
+	}
+	return nil
 }
 
 func exits(ts *testscript.TestScript, neg bool, args []string) {

@@ -7,11 +7,12 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 )
 
 func TestVersionNeedsAnAgentOnlyIfOneIsNamed(t *testing.T) {
-	none := "unix://" + filepath.Join(t.TempDir(), "none")
+	none := "unix://" + filepath.Join(clitest.SocketDir(t), "none")
 	t.Setenv("SELKIE_ADMIN", none)
 	for want, args := range map[int][]string{exit.Done: {"version"}, exit.Unreachable: {"version", "--admin", none}} {
 		if code, out, said := command(nil, args...); code != want || !strings.HasPrefix(out, "selkie "+selkie.Version()+"\n") || strings.Contains(out, "agent") {

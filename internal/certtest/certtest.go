@@ -11,6 +11,7 @@ import (
 	"encoding/pem"
 	"os"
 	"path/filepath"
+	"runtime"
 	"time"
 )
 
@@ -91,9 +92,19 @@ func (c *Cert) Write(dir string, cas ...*Cert) (cert, key, ca string) {
 	write := func(name string, text []byte) string {
 		path := filepath.Join(dir, name)
 		must(0, os.WriteFile(path+".new", text, 0o600))
-		return must(path, os.Rename(path+".new", path))
+		return must(path, rename(path+".new", path))
 	}
 	return write("tls.crt", c.PEM()), write("tls.key", c.KeyPEM()), write("ca.crt", bundle)
+}
+
+// rename replaces a file. Windows refuses that while a node reads the file, so it tries again there.
+func rename(from, to string) error {
+	for try := 1; ; try++ {
+		if err := os.Rename(from, to); err == nil || runtime.GOOS != "windows" || try == 1000 {
+			return err
+		}
+		time.Sleep(time.Millisecond)
+	}
 }
 
 func must[T any](v T, err error) T {

@@ -60,6 +60,9 @@ func (s *saboteur) on(d disk) disk {
 				f = brokenFile{made, s}
 				return err
 			})
+			if opened, ok := f.(brokenFile); ok && errors.Is(err, errBroken) {
+				_ = opened.file.Close() // the caller cannot, and Windows removes no open file
+			}
 			return f, err
 		},
 		openDir: func(name string) (dir directory, err error) {
@@ -68,6 +71,9 @@ func (s *saboteur) on(d disk) disk {
 				dir = brokenDirectory{opened, s}
 				return err
 			})
+			if opened, ok := dir.(brokenDirectory); ok && errors.Is(err, errBroken) {
+				_ = opened.directory.Close()
+			}
 			return dir, err
 		},
 		rename: func(from, to string) error {

@@ -109,7 +109,7 @@ func TestWriteRemovesWhatACrashLeftBehind(t *testing.T) {
 		".state.selkie-Z" + text:                    leftover / 2,           // may be in use
 		".other.selkie-" + text:                     time.Hour,              // of another file
 		".state.selkie-" + text[1:]:                 time.Hour,              // too short for ours
-		".state.selkie-" + strings.ToLower(text):    time.Hour,              // not random text
+		".state.selkie-b" + strings.ToLower(text):   time.Hour,              // not random text
 		".state.selkie-" + text + ".selkie-" + text: time.Hour,              // of a file with an odd name
 		"state.selkie-" + text:                      time.Hour,
 		".state":                                    time.Hour,

@@ -58,7 +58,10 @@ func TestSecretsOfKubernetesAreAccepted(t *testing.T) {
 }
 
 func TestPathsThatEveryUserMayChangeAreFound(t *testing.T) {
-	root := t.TempDir()
+	root, err := filepath.EvalSymlinks(t.TempDir()) // the errors name real paths
+	if err != nil {
+		t.Fatal(err)
+	}
 	open := clitest.Mkdir(t, filepath.Join(root, "open"), 0o777)
 	sticky := clitest.Mkdir(t, filepath.Join(root, "sticky"), 0o777|os.ModeSticky)
 	closed := clitest.Mkdir(t, filepath.Join(open, "closed"), 0o700)

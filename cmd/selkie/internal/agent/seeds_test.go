@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
@@ -55,7 +56,7 @@ func TestFilesNameSeeds(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}
-	for path, want := range map[string]string{filepath.Join(dir, "none"): "no such file", dir: "is a directory"} {
+	for path, want := range map[string]string{filepath.Join(dir, "none"): syscall.ENOENT.Error(), dir: "is a directory"} {
 		if _, err := seedFile(t.Context(), path); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v", path, err)
 		}

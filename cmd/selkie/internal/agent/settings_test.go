@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
@@ -129,7 +130,7 @@ func TestMistakesInSettingsAreNamed(t *testing.T) {
 		{map[string]string{"SELKIE_INSECURE": "yes"}, "", `SELKIE_INSECURE: "yes" is neither true nor false`},
 		{map[string]string{"SELKIE_LEAVE_TIMEOUT": "5"}, "", `SELKIE_LEAVE_TIMEOUT: "5" is not a duration`},
 		{map[string]string{"SELKIE_TAG": "zone"}, "", `SELKIE_TAG: "zone" is not key=value`},
-		{map[string]string{"SELKIE_CONFIG": "/no/such/file"}, "", "no such file"},
+		{map[string]string{"SELKIE_CONFIG": "no-such-file"}, "", syscall.ENOENT.Error()},
 	} {
 		_, err := load(t, nil, c.env, c.file)
 		coded, ok := errors.AsType[*exit.Error](err)
