@@ -3,10 +3,11 @@
 #	go run ../cmd/selkie keygen key && chmod 0644 key
 #	docker compose up --detach
 #	docker compose exec a selkie members
-name: selkie
+#
+# The volumes keep the shared maps when the containers stop. The agents do not use --strict-bootstrap,
+# because Docker does not resolve the name of a stopped container: one agent alone would never be ready.
 
 x-agent: &agent
-  image: selkie
   build: {context: .., dockerfile: deploy/Dockerfile}
   command: [agent, --bind=0.0.0.0:7946, --join=a, --join=b, --key-file=/run/secrets/key, --allow-readable-secrets, --data-dir=/var/lib/selkie]
   secrets: [key]
@@ -20,17 +21,18 @@ services:
   a:
     <<: *agent
     environment: {SELKIE_ADVERTISE: a, SELKIE_NAME: a}
-    volumes: ["a:/var/lib/selkie", "/run/selkie"]
+    volumes: ["state-a:/var/lib/selkie", "/run/selkie"]
   b:
     <<: *agent
     environment: {SELKIE_ADVERTISE: b, SELKIE_NAME: b}
-    volumes: ["b:/var/lib/selkie", "/run/selkie"]
+    volumes: ["state-b:/var/lib/selkie", "/run/selkie"]
   c:
     <<: *agent
     environment: {SELKIE_ADVERTISE: c, SELKIE_NAME: c}
-    volumes: ["c:/var/lib/selkie", "/run/selkie"]
+    volumes: ["state-c:/var/lib/selkie", "/run/selkie"]
 
-volumes: {a: , b: , c: }
+# Compose would take a name of one letter for a drive of Windows.
+volumes: {state-a: , state-b: , state-c: }
 
 secrets:
   key: {file: key}
