@@ -1,12 +1,15 @@
 # An image with the agent and nothing else. In the root of the repository:
 #
 #	docker build -f deploy/Dockerfile -t selkie .
+#
+# It runs as any user. With a read-only root, mount a directory for the agent's socket: --tmpfs /tmp.
 FROM golang:1.26 AS build
 WORKDIR /src
 COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -ldflags='-s -w' -o /out/usr/bin/selkie ./cmd/selkie
-# The agent's socket and its state. It may not make directories here itself.
-RUN mkdir -p /out/run/selkie /out/var/lib/selkie && chown -R 65532:65532 /out/run/selkie /out/var/lib/selkie && chmod 0700 /out/run/selkie /out/var/lib/selkie
+# The directories for the agent's socket and state. Another user has its socket below /run/user, and
+# may use /var/lib/selkie through group 0, which 'docker run --user UID' and OpenShift give it.
+RUN mkdir -p /out/run/selkie /out/run/user /out/var/lib/selkie && chown 65532:65532 /out/run/selkie && chown 65532:0 /out/var/lib/selkie && chmod 0700 /out/run/selkie && chmod 1777 /out/run/user && chmod 0770 /out/var/lib/selkie
 
 FROM scratch
 COPY --from=build /out /
