@@ -23,6 +23,10 @@ type guard struct {
 	origins http.CrossOriginProtection
 	most    int64 // requests at a time
 	running atomic.Int64
+
+	reloadTokens  atomic.Pointer[[]string] // see Server.SetReloadTokens
+	refreshTokens func(context.Context)    // may be nil
+	refreshing    atomic.Int64             // requests that wait for refreshTokens
 }
 
 // tokens are those that a guard accepts. Without any it requires none.
@@ -46,12 +50,37 @@ func (s *Server) SetTokens(accepted ...string) {
 	}
 }
 
-// admits reports whether a request has one of the tokens, or needs none. The scheme may be in any letter case,
-// see RFC 9110, 11.1. A client may pass on the invisible characters of a token file.
+// SetReloadTokens sets the tokens that are accepted for POST /-/reload and for nothing else. Empty ones match no
+// request. Any goroutine may call it.
+func (s *Server) SetReloadTokens(accepted ...string) {
+	accepted = slices.Clone(accepted)
+	s.guard.reloadTokens.Store(&accepted)
+}
+
+// Accepts reports whether the token of a request is accepted at this moment. The server checks each request on
+// arrival, so a handler needs this only if the token may have been revoked since.
+func (s *Server) Accepts(r *http.Request) bool {
+	_, ok := s.guard.checkToken(r)
+	return ok
+}
+
+// RefuseToken answers a request whose token is not accepted.
+func RefuseToken(w http.ResponseWriter) {
+	w.Header().Set("WWW-Authenticate", "Bearer")
+	Refuse(w, http.StatusUnauthorized, "the token is missing or wrong")
+}
+
+// admits reports whether a request has one of the tokens, or needs none.
 func (t *tokens) admits(r *http.Request) bool {
+	return len(t.accepted) == 0 || hasAnyToken(r, t.accepted)
+}
+
+// hasAnyToken reports whether a request has one of some tokens. The scheme may be in any letter case, see
+// RFC 9110, 11.1. A client may pass on the invisible characters of a token file.
+func hasAnyToken(r *http.Request, accepted []string) bool {
 	shown, _ := input.CutKeyword(r.Header.Get("Authorization"), "Bearer ")
-	return len(t.accepted) == 0 || slices.ContainsFunc(t.accepted, func(token string) bool {
-		return isToken(shown, token) || isToken(input.Trim(shown), token)
+	return slices.ContainsFunc(accepted, func(token string) bool {
+		return token != "" && (isToken(shown, token) || isToken(input.Trim(shown), token))
 	})
 }
 
@@ -60,7 +89,8 @@ func isToken(shown, token string) bool {
 }
 
 func newGuard(cfg Config) *guard {
-	g := &guard{most: int64(cfg.MaxRequests)}
+	g := &guard{most: int64(cfg.MaxRequests), refreshTokens: cfg.RefreshTokens}
+	g.reloadTokens.Store(new([]string))
 	g.tokens.Store(newTokens(cfg.Token))
 	for _, host := range cfg.Hosts {
 		g.hosts = append(g.hosts, hostName(host))
@@ -92,10 +122,13 @@ func (g *guard) protect(h http.Handler) http.Handler {
 // admit refuses requests that may not read, and limits the others.
 func (g *guard) admit(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		tokens := g.tokens.Load()
-		if !tokens.admits(r) {
-			w.Header().Set("WWW-Authenticate", "Bearer")
-			Refuse(w, http.StatusUnauthorized, "the token is missing or wrong")
+		tokens, ok := g.checkToken(r)
+		if !ok {
+			g.refresh(r)
+			tokens, ok = g.checkToken(r)
+		}
+		if !ok {
+			RefuseToken(w)
 			return
 		}
 		if err := g.checkSite(r); err != nil {
@@ -115,6 +148,25 @@ func (g *guard) admit(h http.Handler) http.Handler {
 		}
 		h.ServeHTTP(w, r)
 	})
+}
+
+// checkToken returns the current tokens, and reports whether the token of a request is good for its route.
+func (g *guard) checkToken(r *http.Request) (current *tokens, ok bool) {
+	current = g.tokens.Load()
+	isReload := r.Method == http.MethodPost && r.URL.EscapedPath() == "/-/reload"
+	return current, current.admits(r) || isReload && hasAnyToken(r, *g.reloadTokens.Load())
+}
+
+// refresh gives the program a chance to learn the unknown token of a request. Only a limited number of requests
+// wait for that, so that clients with wrong tokens cannot occupy all connections.
+func (g *guard) refresh(r *http.Request) {
+	if g.refreshTokens == nil || r.Header.Get("Authorization") == "" {
+		return
+	}
+	defer g.refreshing.Add(-1)
+	if g.refreshing.Add(1) <= max(g.most/2, 1) {
+		g.refreshTokens(r.Context())
+	}
 }
 
 // hasToken reports whether a request has the token, or needs none.

@@ -1,8 +1,10 @@
 package apiserver
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 )
@@ -49,6 +51,50 @@ func TestReplacedTokenIsRefusedAndItsStreamsEnd(t *testing.T) {
 		for header, want := range map[string]bool{"Bearer old": false, "Bearer new": true, "": false} {
 			if s.guard.hasToken(requestWith(header)) != want {
 				t.Errorf("%q: want %v", header, want)
+			}
+		}
+	})
+}
+
+func TestReloadTokenIsGoodForNoOtherRequest(t *testing.T) {
+	s := &Server{guard: newGuard(Config{Token: "new"})}
+	s.SetReloadTokens("old", "")
+	for _, c := range []struct {
+		method, path, authorization string
+		want                        bool
+	}{
+		{http.MethodPost, "/-/reload", "Bearer old", true},
+		{http.MethodPost, "/-/reload", "Bearer new", true},
+		{http.MethodPost, "/-/reload", "Bearer ", false},
+		{http.MethodPost, "/-/reload", "", false},
+		{http.MethodGet, "/-/reload", "Bearer old", false},
+		{http.MethodPost, "/-/reload/../../api/v1/leave", "Bearer old", false},
+		{http.MethodPost, "/api/v1/leave", "Bearer old", false},
+	} {
+		r := httptest.NewRequestWithContext(t.Context(), c.method, c.path, nil)
+		r.Header.Set("Authorization", c.authorization)
+		if got := s.Accepts(r); got != c.want {
+			t.Errorf("%+v: got %t", c, got)
+		}
+	}
+}
+
+func TestOnlySomeRequestsWaitForTheTokensToBeRefreshed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var waiting atomic.Int64
+		g := newGuard(Config{Token: "secret", MaxRequests: 8, RefreshTokens: func(context.Context) {
+			waiting.Add(1)
+			<-t.Context().Done()
+		}})
+		for _, step := range []struct {
+			authorization string
+			want          int64
+		}{{"", 0}, {"Bearer secret", 0}, {"Bearer wrong", 4}} {
+			for range 20 {
+				go g.admit(http.NotFoundHandler()).ServeHTTP(httptest.NewRecorder(), requestWith(step.authorization))
+			}
+			if synctest.Wait(); waiting.Load() != step.want {
+				t.Errorf("%q: %d requests wait, want %d", step.authorization, waiting.Load(), step.want)
 			}
 		}
 	})

@@ -4,6 +4,7 @@ package apiserver
 
 import (
 	"cmp"
+	"context"
 	"log/slog"
 	"maps"
 	"net/http"
@@ -33,6 +34,10 @@ type Config struct {
 	Drainer   Drainer                 // without one, drains go straight to the node
 	Services  func() []selkie.Service // those that the program means to offer, even if the node does not
 	Routes    Routes                  // more routes, which need the token; they replace ours
+
+	// RefreshTokens is called before a request with an unknown token is refused. It may call [Server.SetTokens], and
+	// must return soon.
+	RefreshTokens func(context.Context)
 }
 
 const defaultMaxRequests = 128

@@ -35,6 +35,7 @@ type agent struct {
 
 	at     socket.Endpoint // the admin endpoint
 	server *apiserver.Server
+	token  adminToken
 
 	log    *slog.Logger // never blocks
 	lines  *logqueue.Queue

@@ -20,8 +20,18 @@ var reloadable = []string{"admin-token-file", ReadableFlag, "check", "check-inte
 
 // reload reads all files again, and applies what can change. After an error everything is as before.
 func (g *agent) reload() (client.Reloaded, error) {
+	return g.reloadIf(func() bool { return true })
+}
+
+var errRevoked = errors.New("the token of the request was revoked")
+
+// reloadIf waits for earlier reloads. Then it reloads if isAllowed returns true, and returns errRevoked otherwise.
+func (g *agent) reloadIf(isAllowed func() bool) (client.Reloaded, error) {
 	g.reloading.Lock()
 	defer g.reloading.Unlock()
+	if !isAllowed() {
+		return client.Reloaded{}, errRevoked
+	}
 	info, err := g.tryReload()
 	if err != nil {
 		g.log.Error("not reloaded: all settings stay what they were", "error", err)
@@ -42,7 +52,9 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 		return client.Reloaded{}, err
 	}
 	v := newValidator(set, g.log)
-	v.started, v.running = g.started, g.now
+	began, running := time.Now(), *g.now
+	running.token = g.token.get() // the file may have changed since the last reload
+	v.started, v.running = g.started, &running
 	next, err := v.validateAhead(ctx)
 	if err != nil {
 		return client.Reloaded{}, err
@@ -54,6 +66,7 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 	if err != nil {
 		return client.Reloaded{}, err
 	}
+	g.token.load(next.token, newTokenFile(set), began)
 	restart := slices.DeleteFunc(set.differs(g.set), func(name string) bool {
 		return slices.Contains(reloadable, name) || name == "bind" && next.bind == g.started.bind
 	})
@@ -83,8 +96,9 @@ func (v *validator) keepSecrets(next *plan) (err error) {
 	return err
 }
 
-// apply puts a valid plan in force, and returns the names of what has changed. Only tags and services can fail
-// while the node is open, because the tags that were set at run time count too. So they are first.
+// apply puts a valid plan in force, except for its token, and returns the names of what has changed since the
+// start or the last reload. Only tags and services can fail while the node is open, because the tags that
+// were set at run time count too. So they are first.
 func (g *agent) apply(next *plan) (changed []string, err error) {
 	differs := next.set.differs(g.now.set)
 	did := make(map[string]bool)
@@ -108,7 +122,6 @@ func (g *agent) apply(next *plan) (changed []string, err error) {
 		}
 	}
 	did["token"] = next.token != g.now.token
-	g.server.SetTokens(next.token.Value, next.token.Also)
 	for _, name := range []string{"admin-token-file", ReadableFlag, "check", "check-interval", "drain-time", "log-level", "service"} {
 		did[name] = slices.Contains(differs, name)
 	}

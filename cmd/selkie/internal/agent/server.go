@@ -2,10 +2,12 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/http"
 	"net/http/pprof"
 	"net/netip"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/selkie-go/selkie/client"
@@ -16,9 +18,19 @@ import (
 
 // serve serves the admin API.
 func (g *agent) serve(l net.Listener) (stop func()) {
-	g.server = g.handler(g.at.Network == "unix" || isLoopback(l.Addr()))
-	g.server.SetTokens(g.now.token.Value, g.now.token.Also)
-	return socket.Serve(l, g.server, g.log)
+	g.startAPI(g.at.Network == "unix" || isLoopback(l.Addr()))
+	stopServing := socket.Serve(l, g.server, g.log)
+	return func() {
+		g.token.close()
+		stopServing()
+	}
+}
+
+// startAPI makes the handler of the admin API, and protects it with the token.
+func (g *agent) startAPI(profiling bool) {
+	g.server = g.handler(profiling)
+	g.token.guard, g.token.log = g.server, g.log
+	g.token.load(g.now.token, newTokenFile(g.set), time.Now())
 }
 
 // handler returns the API of any node, with the routes that only an agent has. It requires no token yet.
@@ -55,6 +67,8 @@ func (g *agent) handler(profiling bool) *apiserver.Server {
 		Drainer:     g.drainer,
 		Services:    g.services.configured,
 		Routes:      routes,
+
+		RefreshTokens: g.token.refresh,
 	})
 }
 
@@ -78,13 +92,16 @@ func (g *agent) postTags(_ context.Context, req api.TagsRequest) (any, error) {
 	return g.tags.change(req.Set, req.Unset)
 }
 
-func (g *agent) postReload(w http.ResponseWriter, _ *http.Request) {
-	changed, err := g.reload()
-	if err != nil {
+func (g *agent) postReload(w http.ResponseWriter, r *http.Request) {
+	// A replaced token is good for one reload, and another request may use it while this one waits for its turn.
+	switch changed, err := g.reloadIf(func() bool { return g.server.Accepts(r) }); {
+	case errors.Is(err, errRevoked):
+		apiserver.RefuseToken(w)
+	case err != nil:
 		apiserver.Refuse(w, http.StatusUnprocessableEntity, err.Error())
-		return
+	default:
+		apiserver.Answer(w, changed)
 	}
-	apiserver.Answer(w, changed)
 }
 
 // isLoopback reports whether only this machine can reach an address.

@@ -1,0 +1,154 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
+	"github.com/selkie-go/selkie/internal/input"
+)
+
+const (
+	// tokenPollInterval is the time between two reads of the token file while no request asks for one.
+	tokenPollInterval = time.Second
+	// tokenSettleTime is the shortest time between two reads. A change counts only if two consecutive reads
+	// agree, so that the first part of a token that is being written does not become the token.
+	tokenSettleTime = 100 * time.Millisecond
+	// tokenRefreshTimeout is how long a request with an unknown token waits for the disk.
+	tokenRefreshTimeout = time.Second
+)
+
+// A tokenFile is the file of --admin-token-file.
+type tokenFile struct {
+	path string                      // empty if the token comes from the environment
+	read func() (input.Token, error) // may block for as long as the disk does
+}
+
+func newTokenFile(s *settings) tokenFile {
+	return tokenFile{path: s.tokenFile, read: func() (input.Token, error) {
+		if safefile.IsStream(s.tokenFile) { // a read would take data that is meant for somebody else
+			return input.Token{}, fmt.Errorf("%s is a pipe or a device", s.tokenFile)
+		}
+		return socket.ReadToken(s.tokenFile, s.readable)
+	}}
+}
+
+// A tokenReading is the result of one read of the token file: a token, or the text of an error.
+type tokenReading struct {
+	token   input.Token
+	failure string
+}
+
+// A tokenWatcher polls a token file. It compares the content, because two tokens usually have the same size and
+// may have the same modification time. Only its own goroutine touches the disk, and nothing waits for that to end.
+type tokenWatcher struct {
+	file    tokenFile
+	log     *slog.Logger
+	changed func(*tokenWatcher, input.Token)
+	stop    context.CancelFunc
+	stopped <-chan struct{}
+	wake    chan struct{} // has an element if a request waits for a check
+
+	mu      sync.Mutex
+	checked chan struct{} // is closed when the next check that begins has ended
+}
+
+// watchToken calls changed for each valid token that replaces the given one in a file.
+func watchToken(file tokenFile, token input.Token, log *slog.Logger, changed func(*tokenWatcher, input.Token)) *tokenWatcher {
+	ctx, stop := context.WithCancel(context.Background())
+	w := &tokenWatcher{
+		file: file, log: log, changed: changed, stop: stop, stopped: ctx.Done(),
+		wake: make(chan struct{}, 1), checked: make(chan struct{}),
+	}
+	go w.run(token)
+	return w
+}
+
+func (w *tokenWatcher) run(token input.Token) {
+	defer w.stop()
+	if safefile.IsStream(w.file.path) {
+		return // it has given its token once, and has no other
+	}
+	known := tokenReading{token: token}
+	for w.sleep(tokenPollInterval-tokenSettleTime, w.wake) {
+		checked := w.beginCheck()
+		if reading, ok := w.readSettled(known); ok && reading != known {
+			w.logFailure(known, reading)
+			if known = reading; reading.token.Value != "" && reading.token != token {
+				token = reading.token
+				w.changed(w, token)
+			}
+		}
+		close(checked)
+		w.sleep(tokenSettleTime, nil)
+	}
+}
+
+// beginCheck returns the channel of the requests that have asked for a check so far.
+func (w *tokenWatcher) beginCheck() chan struct{} {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	checked := w.checked
+	w.checked = make(chan struct{})
+	return checked
+}
+
+// readSettled reads the file until two consecutive readings agree. It is not ok if the watcher was stopped.
+func (w *tokenWatcher) readSettled(previous tokenReading) (_ tokenReading, ok bool) {
+	for {
+		var reading tokenReading
+		if token, err := w.file.read(); err != nil {
+			reading.failure = err.Error()
+		} else {
+			reading.token = token
+		}
+		if reading == previous {
+			return reading, true
+		}
+		if previous = reading; !w.sleep(tokenSettleTime, nil) {
+			return reading, false
+		}
+	}
+}
+
+// logFailure logs that a failure has begun or ended between two different readings.
+func (w *tokenWatcher) logFailure(before, now tokenReading) {
+	switch {
+	case now.failure != "":
+		w.log.Warn("the token file is unusable, so the last valid token stays in force", "error", now.failure)
+	case before.failure != "":
+		w.log.Info("the token file is usable again", "file", w.file.path)
+	}
+}
+
+// sleep waits for a duration or for wake. It returns false if the watcher was stopped.
+func (w *tokenWatcher) sleep(d time.Duration, wake <-chan struct{}) bool {
+	select {
+	case <-time.After(d):
+	case <-wake:
+	case <-w.stopped:
+		return false
+	}
+	return true
+}
+
+// refresh waits for a check that begins after the call, for at most tokenRefreshTimeout. Concurrent calls share one.
+func (w *tokenWatcher) refresh(ctx context.Context) {
+	w.mu.Lock()
+	checked := w.checked
+	w.mu.Unlock()
+	select {
+	case w.wake <- struct{}{}:
+	default: // another request has asked already
+	}
+	select {
+	case <-checked:
+	case <-time.After(tokenRefreshTimeout):
+	case <-w.stopped:
+	case <-ctx.Done():
+	}
+}
