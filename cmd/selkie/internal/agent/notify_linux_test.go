@@ -16,7 +16,7 @@ import (
 // The socket takes fewer datagrams than these until they are read.
 func TestSlowServiceManagerGetsAllStatesInOrderAndDelaysNothing(t *testing.T) {
 	const states = 600
-	for _, name := range []string{filepath.Join(t.TempDir(), "n"), "@selkie-" + rand.Text()} {
+	for _, name := range []string{filepath.Join(clitest.SocketDir(t), "n"), "@selkie-" + rand.Text()} {
 		manager, err := net.ListenPacket("unixgram", name)
 		if err != nil {
 			t.Fatal(err)
