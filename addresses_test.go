@@ -73,7 +73,7 @@ func TestJoinLogsABadSeedAndUsesTheOthers(t *testing.T) {
 }
 
 func TestSeedsAreLimitedAndMayHaveAnImpossibleName(t *testing.T) {
-	all, err := sourcesOf(slices.Repeat([]string{"10.0.0.256:1"}, 2*seedset.MaxSeeds), nil)
+	all, err := sourcesOf(slices.Repeat([]string{"10.0.0.256:1"}, 2*seedset.MaxSeeds), nil, false)
 	must(t, err)
 	equal(t, "sources", len(all), seedset.MaxSeeds)
 }

@@ -1,24 +1,107 @@
 package selkie
 
 import (
+	"fmt"
 	"net/netip"
+	"slices"
+	"time"
 
+	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/internal/seedset"
 	"github.com/selkie-go/selkie/swim"
 )
 
-// settle finds out whether the node is ready as far as seeds matter, and returns their status.
-func (d *discovery) settle(now swim.Instant) *seedset.Status {
-	t := setOf(d.lasting()).Status(now)
-	d.ready = d.ready || d.heard || !t.IsWaiting && !t.IsRunning && !t.IsOutOfReach
-	return t
+// status returns why no member has answered at the seeds.
+func (d *discovery) status() *seedset.Status { return setOf(d.lasting()).Status(d.clock()) }
+
+// isSearching reports whether a seed that leads to no member yet may still do so in time.
+func (d *discovery) isSearching() bool { return setOf(d.sources).IsSearching(d.clock(), d.isFound) }
+
+// doubts returns why the seeds do not rule out a cluster that we have not met.
+func (d *discovery) doubts() *seedset.Status {
+	return setOf(d.lasting()).Doubts(d.core.Self().ID.Addr(), d.isFound)
 }
 
-// isSearching reports whether a seed that leads to no member yet may still do so in time. Any goroutine but
-// the loop may call it.
-func (d *discovery) isSearching() (is bool) {
-	d.report(func() { is = setOf(d.sources).IsSearching(d.clock(), d.isFound) })
-	return is
+// isBootstrapping reports whether the node has a strict bootstrap, and has neither joined nor started a
+// cluster yet. Any goroutine may call it.
+func (d *discovery) isBootstrapping() bool { return d.isStrict && !d.hasMaps() }
+
+// isAccountedFor reports whether a strict bootstrap need not ask an address, because it is that of an active
+// member. This lets a long list be checked with a limited number of contacts.
+func (d *discovery) isAccountedFor(at ID) bool {
+	return d.isBootstrapping() && d.hasMemberAt(at.Addr())
+}
+
+// isNameAccountedFor is isAccountedFor for a seed that is an IP address. It is false for a host name.
+func (d *discovery) isNameAccountedFor(seed string) bool {
+	if !d.isBootstrapping() {
+		return false
+	}
+	parsed, _ := input.ParseSeed(seed)
+	at, _ := parsed.Literal()
+	id, err := swim.NewID(at, 0)
+	return err == nil && d.isAccountedFor(id)
+}
+
+// awaitSeed reports a problem if a source has led to no member in time. It has a goroutine of its
+// own.
+func (d *discovery) awaitSeed(s *source) {
+	select {
+	case <-time.After(seedset.Timeout):
+		d.during(s, d.checkSeeds)
+	case <-d.answered:
+	case <-s.ctx.Done():
+	}
+}
+
+// checkSeeds reports or ends the problem that the seeds have led to no cluster.
+func (d *discovery) checkSeeds() {
+	now, text := d.clock(), ""
+	late := func(s *source) bool { return now.Sub(s.Since) >= seedset.Timeout }
+	switch {
+	case d.isBootstrapping() && time.Since(d.started) >= seedset.Timeout:
+		if t := d.doubts(); !t.IsEmpty() {
+			text = d.explainDoubts(t)
+		}
+	case d.heard:
+	case slices.ContainsFunc(d.sources, late):
+		if t := setOf(d.sources).Status(now); !t.IsEmpty() {
+			text = "no seed answered in " + seconds(seedset.Timeout) + ": " + d.explain(t)
+		}
+	case len(d.sources) > 0 && !d.isStrict:
+		return // a problem with earlier seeds stays until the new ones have had their time
+	}
+	d.problems.set(time.Now(), ProblemNoSeed, text)
+}
+
+// explainDoubts says why a strict bootstrap waits.
+func (d *discovery) explainDoubts(t *seedset.Status) string {
+	const text = "this member has not joined a cluster, and its seeds do not prove that it is the first: "
+	if t.IsStranger {
+		return text + d.explain(t)
+	}
+	return text + t.String()
+}
+
+// heardMember notes that the core accepted a packet. The first one ends the search.
+func (d *discovery) heardMember() {
+	if !d.heard {
+		d.heard = true
+		close(d.answered)
+		d.checkSeeds()
+	}
+}
+
+// explain adds our credentials to a status, because they may be the reason.
+func (d *discovery) explain(t *seedset.Status) string {
+	if d.wire.Foreign() {
+		return t.String()
+	}
+	text := fmt.Sprintf("%v (ours is %v)", t, d.ours)
+	if _, isDefault := otherDefault(d.ours.cluster); isDefault && t.IsStranger {
+		text += "; " + defaultClusters
+	}
+	return text
 }
 
 // otherSource returns where our packets to a seed come from, if that may be why a stream to it has failed.

@@ -41,10 +41,11 @@ type call struct {
 // never is later than anything that is due.
 const never = swim.Instant(math.MaxInt64)
 
-// clock returns the time for the core. It starts at a second, because an instant of 0 means never.
-func (e *env) clock() swim.Instant {
-	return swim.Instant(time.Second).Add(time.Since(e.started))
-}
+// clockStart is the time of the clock when the node starts. It is not 0, because that instant means never.
+const clockStart = swim.Instant(time.Second)
+
+// clock returns the time for the core.
+func (e *env) clock() swim.Instant { return clockStart.Add(time.Since(e.started)) }
 
 // timeOf converts an instant of the core, given the current time of both clocks. Zero stays zero.
 func timeOf(at swim.Instant, now time.Time, clock swim.Instant) time.Time {

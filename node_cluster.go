@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/seedset"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -17,7 +16,7 @@ import (
 // error, and changes nothing, if a seed is no address, or if a source lacks its name or
 // function.
 func (n *Node) SetSeeds(seeds []string, sources ...SeedSource) error {
-	next, err := sourcesOf(seeds, sources)
+	next, err := sourcesOf(seeds, sources, n.discovery.isStrict)
 	if err != nil {
 		return fmt.Errorf("selkie: %w", err)
 	}
@@ -31,7 +30,7 @@ func (n *Node) SetSeeds(seeds []string, sources ...SeedSource) error {
 // Join joins a cluster through one of its members, given as in [Config.Seeds]. It asks all of them at
 // once, at all addresses of their names, and returns when the first has answered and sent its members,
 // their names and tags, and the maps. If that takes more than a few seconds, the rest arrives later,
-// and [Node.Ready] says when the maps are there.
+// and [Node.WaitReady] waits for it.
 // An address may also be that of a load balancer or a published port in front of a member. A node that
 // has left, or is leaving, comes back under a new generation. A seed that is no address is logged and
 // skipped.
@@ -51,7 +50,10 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 	err = n.try(func() error {
 		wasAlone = n.core.NumActive() == 0 || !n.core.Self().Active()
 		if !n.core.Self().Active() { // we have missed the writes since we left
-			n.maps.SetComplete(false)
+			n.readiness.restart()
+		}
+		if wasAlone {
+			n.readiness.members.expectLists()
 		}
 		reading.feeds, reading.copied = n.core.Stats().Received[swim.MessageFeed], n.shared.copied
 		return n.presence.comeBack()
@@ -80,8 +82,10 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 		}
 		if seed != (ID{}) && wasAlone && !n.wire.Foreign() {
 			wasAlone = false
-			n.maps.SetComplete(false)
-			n.report(func() { n.shared.mapsCopied = n.maps.Copy(seed) })
+			n.report(func() {
+				n.readiness.restart()
+				n.shared.mapsCopied = n.maps.Copy(seed)
+			})
 		}
 		if seed != (ID{}) && reading.isDone(seed) {
 			n.shared.waitForCopy(ctx)
@@ -102,60 +106,45 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 	}
 }
 
-// Ready returns nil if the node can do its work, and otherwise an error with the reason.
+// Ready returns nil if the node can do its work, and otherwise an error with the reason. It does not wait:
+// see [Node.WaitReady].
 //
-// A node is ready when it has heard from a member and has the maps of the cluster, or when there is no
-// member to join. The latter means
-// that each address of each seed refused a stream, was not found, or was silent for ten seconds. Other
-// errors of a lookup count as silence. If a seed accepts streams but does not let the node join, it
-// has another key, cluster or version, and the node is not ready. Neither is a node on loopback whose seed
-// is on another machine, nor one that has joined and has not yet received anything at its advertised address.
+// A node that joins a cluster is ready when it lists the members of the cluster with their names and tags, has
+// copied the maps, and has received something at its advertised address. It stops waiting for the list,
+// and for names and tags, if ten seconds pass without progress. If the member that has the maps goes down
+// during the copy, the node waits until that member returns or is forgotten.
 //
-// If no member has the maps, as in a new cluster, the other seeds have the same time to answer. If the
-// member that has the maps goes down during the copy, the node waits until that returns or is forgotten.
+// A node that finds no member with maps starts a new cluster, alone or together with other new nodes. By
+// default it does so when each address of each seed has refused a stream, was not found, or was silent for ten
+// seconds. Other errors of a lookup count as silence. [Config.StrictBootstrap] demands proof instead. If a
+// seed accepts streams but does not let the node join, it has another key, cluster or version, and the node is
+// not ready. Neither is a node on loopback whose seed is on another machine.
 //
 // Once ready, the node stays so until it leaves, has a [ProblemIsolated] or [ProblemUnreachable], has a
-// certificate that it would refuse itself, or shares the port of a server that does not serve. One that was alone and
-// calls [Node.Join] is not ready while it copies the maps.
-func (n *Node) Ready() error {
-	return n.try(func() error {
-		if self := n.core.Self(); !self.State.Active() {
-			return fmt.Errorf("selkie: not ready: this member is %v", self.State)
-		}
-		if why := n.connections.status().Unusable; why != "" {
-			return fmt.Errorf("selkie: not ready: %s", why)
-		}
-		for _, p := range n.Problems() {
-			if p.Kind == ProblemIsolated || p.Kind == ProblemUnreachable {
-				return fmt.Errorf("selkie: not ready: %s", p.Text)
-			}
-		}
-		if t := n.discovery.settle(n.clock()); !n.discovery.ready {
-			return fmt.Errorf("selkie: not ready: no seed has answered yet: %s", n.discovery.explain(t))
-		}
-		if n.settleAlone(); !n.maps.IsComplete() {
-			return errors.New("selkie: not ready: the maps of the cluster have not arrived yet")
-		}
-		if n.wasReady = n.wasReady || !n.discovery.heard || n.paths.isKnown(); !n.wasReady {
-			return fmt.Errorf("selkie: not ready: no member has reached the advertised address %v yet", n.core.Self().ID.Addr())
+// certificate that it would refuse itself, or shares the port of a server that does not serve. A node that was
+// alone and calls [Node.Join] is not ready from the seed's answer until it has the members and the maps.
+func (n *Node) Ready() error { return n.try(n.readiness.check) }
+
+// WaitReady waits until [Node.Ready] returns nil, and returns at once if it does so already. Call it before you
+// serve requests that depend on the members, the owners of keys, or the maps.
+//
+// If the context ends first, the error wraps its cause and says why the node is not ready. If the node is
+// closed, the error is [ErrClosed].
+func (n *Node) WaitReady(ctx context.Context) error {
+	var ready <-chan struct{}
+	if err := n.do(func() { ready = n.readiness.whenReady() }); err != nil {
+		return err
+	}
+	select {
+	case <-ready:
+		return nil
+	case <-n.stopped:
+		return ErrClosed
+	case <-ctx.Done():
+		if err := n.Ready(); err != nil {
+			return fmt.Errorf("%w: %w", err, context.Cause(ctx))
 		}
 		return nil
-	})
-}
-
-// settleAlone ends the wait for the maps if there is nobody to copy them from. Members of a saved state
-// have as long to answer as seeds. The loop calls it.
-func (n *Node) settleAlone() {
-	d := n.discovery
-	isAlone, hasWaited := n.core.NumActive() == 0, time.Since(n.started) >= seedset.Timeout
-	if d.heard {
-		// A member that rejects our generation is heard before it is active.
-		isAlone = isAlone && hasWaited && n.maps.LostSource(n.isDown) == ID{}
-	} else {
-		isAlone = isAlone || hasWaited
-	}
-	if d.ready && (n.wire.Foreign() || isAlone) {
-		n.maps.SetAlone()
 	}
 }
 

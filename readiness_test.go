@@ -1,7 +1,10 @@
 package selkie
 
 import (
+	"context"
+	"errors"
 	"net/netip"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -54,5 +57,66 @@ func TestSurvivorIsReadyIfNoLostMemberHadMore(t *testing.T) {
 		must(t, first.Close())
 		settle([]*Node{second}, isReady)
 		must(t, second.Ready())
+	})
+}
+
+func TestWaitReadyReturnsAtTheMomentOfReadiness(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		cutWhere(network, everyPath)
+		n := start(t, network, addr(1), seeds(addr(0)), func(c *Config) { c.Protocol.Period = time.Minute })
+		began, results := time.Now(), make(chan error)
+		for range 3 {
+			go func() { results <- n.WaitReady(t.Context()) }()
+		}
+		for range 3 {
+			must(t, <-results)
+		}
+		equal(t, "the wait for a silent seed", time.Since(began), 10*time.Second)
+
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		for range 20 {
+			must(t, n.WaitReady(ended))
+		}
+	})
+}
+
+func TestWaitReadyReturnsWithTheMapsAndTheMembers(t *testing.T) {
+	onLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		set(t, nodes[0].Map("m"), "k", "v")
+		began := time.Now()
+		n := start(t, network, addr(3), seeds(addr(0)))
+		must(t, n.WaitReady(t.Context()))
+		atMost(t, "the wait", time.Since(began), 50*time.Millisecond)
+		equal(t, "named members", numNamed(n), 3)
+		equal(t, "entries", n.Stats().MapEntries, 1)
+	}, func(c *Config) { c.Name = "old" })
+}
+
+func TestWaitReadySaysWhyItGaveUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		start(t, network, addr(0), withKeys(NewKey()))
+		n := start(t, network, addr(1), withKeys(NewKey()), seeds(addr(0)))
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := n.WaitReady(ctx); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "another key") {
+			t.Errorf("the error is %v", err)
+		}
+		time.AfterFunc(time.Second, func() { n.Close() })
+		wantError(t, "while the node is closed", n.WaitReady(t.Context()), ErrClosed)
+		wantError(t, "after it was closed", n.WaitReady(t.Context()), ErrClosed)
+	})
+}
+
+func TestWaitReadyWaitsForANodeThatLeftToJoinAgain(t *testing.T) {
+	onLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*Node) {
+		must(t, nodes[1].Leave(t.Context()))
+		set(t, nodes[0].Map("m"), "k", "v")
+		time.AfterFunc(time.Minute, func() { nodes[1].Join(t.Context(), addr(0)) })
+		must(t, nodes[1].WaitReady(t.Context()))
+		equal(t, "entries", nodes[1].Stats().MapEntries, 1)
+		wantStates(t, nodes[1], Alive, 2)
 	})
 }

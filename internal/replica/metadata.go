@@ -103,6 +103,9 @@ func (m *Metadata) Own() []byte {
 // Get returns the latest value of a member that we have.
 func (m *Metadata) Get(owner string) string { return m.entries[owner].value }
 
+// Version returns the version of the value that [Metadata.Get] returns, or 0 if there is none.
+func (m *Metadata) Version(owner string) uint64 { return m.entries[owner].version }
+
 // Expect notes the version that a member has announced. Version 0 ends the search for its entry.
 func (m *Metadata) Expect(owner string, version uint64) {
 	switch {

@@ -32,8 +32,9 @@ type Set []*Source
 // A Source names hosts.
 type Source struct {
 	Attempt
-	Name  string
-	Hosts []*Host
+	Name    string
+	Hosts   []*Host
+	omitted int // hosts of the last answer that found no room, and are not known to be members
 }
 
 // A Host is a "host:port" that a source named.
@@ -41,7 +42,10 @@ type Host struct {
 	Attempt
 	Name     string
 	Contacts []*Contact
-	looking  bool // a lookup is on its way
+	// ListsSelf says that the address of this node is among those of the host. It has no contact.
+	ListsSelf bool
+	omitted   int  // addresses that found no room, and are not known to be members
+	looking   bool // a lookup is on its way
 }
 
 // A Contact is an address of a host. Its attempt is a stream to it. No error means that a node
@@ -66,6 +70,11 @@ func (c *Contact) IsService() bool { return c.Member != (swim.ID{}) && c.Member.
 // isRunning reports whether a node is at the address.
 func (c *Contact) isRunning() bool {
 	return c.Member != (swim.ID{}) || c.Answered && c.Err == nil || c.refusal() != ""
+}
+
+// isStranger reports whether the node at the address has other credentials.
+func (c *Contact) isStranger() bool {
+	return c.isRunning() && c.Member == (swim.ID{}) && c.refusal() == ""
 }
 
 // refusal returns why the transport cannot talk to the node at the address, if it knows.
@@ -97,10 +106,12 @@ func (a *Attempt) open(now swim.Instant) bool {
 	return !known && now.Sub(a.Since) < Timeout
 }
 
-// TakeNames takes the answer of a source, and returns the hosts to look up.
-func (s *Source) TakeNames(names []string, err error, now swim.Instant) []*Host {
+// TakeNames takes the answer of a source, and returns the hosts to look up. If there are too many, those
+// for which isMember is true are left out first.
+func (s *Source) TakeNames(names []string, err error, now swim.Instant, isMember func(name string) bool) []*Host {
 	s.Answer(err)
 	if err == nil {
+		names, s.omitted = choose(names, MaxAddresses, isMember)
 		before := s.Hosts
 		s.Hosts = nil
 		for _, name := range names {
@@ -130,15 +141,17 @@ func (s *Source) TakeNames(names []string, err error, now swim.Instant) []*Host 
 	return look
 }
 
-// TakeAddresses takes the answer to the lookup of a host, as far as the set has room.
-func (all Set) TakeAddresses(h *Host, ids []swim.ID, err error, now swim.Instant) {
+// TakeAddresses takes the answer to the lookup of a host, as far as the set has room. Addresses for which
+// isMember is true are left out first.
+func (all Set) TakeAddresses(h *Host, ids []swim.ID, err error, now swim.Instant, isMember func(swim.ID) bool) {
 	h.looking = false
 	h.Answer(err)
 	if err != nil {
 		return // the contacts stay
 	}
+	ids, h.omitted = choose(ids, min(MaxAddresses, MaxSeeds-all.size()+len(h.Contacts)), isMember)
 	var next []*Contact
-	for _, id := range Sample(ids, MaxSeeds-all.size()+len(h.Contacts)) {
+	for _, id := range ids {
 		at := func(c *Contact) bool { return c.ID == id }
 		if slices.ContainsFunc(next, at) {
 			continue
@@ -183,6 +196,25 @@ func Sample[T comparable](all []T, most int) []T {
 		return cmp.Compare(maphash.Comparable(sampleSeed, a), maphash.Comparable(sampleSeed, b))
 	})
 	return all[:most]
+}
+
+// choose returns a sample that has members only if there is room beside all other elements. It also
+// returns how many of those others it lacks.
+func choose[T comparable](all []T, most int, isMember func(T) bool) (chosen []T, omitted int) {
+	if len(all) <= most {
+		return all, 0
+	}
+	var members, others []T
+	for _, element := range all {
+		if isMember(element) {
+			members = append(members, element)
+		} else {
+			others = append(others, element)
+		}
+	}
+	chosen = Sample(others, most)
+	omitted = len(others) - len(chosen)
+	return append(chosen, Sample(members, most-len(chosen))...), omitted
 }
 
 var sampleSeed = maphash.MakeSeed()

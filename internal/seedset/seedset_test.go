@@ -18,6 +18,8 @@ func idAt(i int) swim.ID {
 	return id
 }
 
+func none[T any](T) bool { return false }
+
 func wantSample(t *testing.T, got, want []string) {
 	t.Helper()
 	if !slices.Equal(got, want) {
@@ -38,23 +40,23 @@ func TestSetKeepsWhatStays(t *testing.T) {
 	now := swim.Instant(time.Second)
 	s := &Source{Name: "list"}
 	all := Set{s}
-	hosts := s.TakeNames([]string{"a:1", "b:1", "a:1"}, nil, now)
+	hosts := s.TakeNames([]string{"a:1", "b:1", "a:1"}, nil, now, none)
 	if len(hosts) != 2 {
 		t.Fatalf("%d hosts are looked up, want 2", len(hosts))
 	}
-	if again := s.TakeNames([]string{"a:1", "b:1"}, nil, now); len(again) != 0 {
+	if again := s.TakeNames([]string{"a:1", "b:1"}, nil, now, none); len(again) != 0 {
 		t.Errorf("%d hosts are looked up twice at once", len(again))
 	}
 	one, two, three := idAt(1), idAt(2), idAt(3)
-	all.TakeAddresses(hosts[0], []swim.ID{one, two}, nil, now)
-	all.TakeAddresses(hosts[1], []swim.ID{three}, nil, now)
+	all.TakeAddresses(hosts[0], []swim.ID{one, two}, nil, now, none)
+	all.TakeAddresses(hosts[1], []swim.ID{three}, nil, now, none)
 	if seeds := all.Seeds(); len(seeds) != 3 {
 		t.Errorf("the seeds are %v", seeds)
 	}
 	first, gone := hosts[0].Contacts[0], hosts[1].Contacts[0]
-	s.TakeNames([]string{"a:1"}, nil, now)
-	all.TakeAddresses(hosts[0], []swim.ID{one}, nil, now)
-	s.TakeNames(nil, errors.New("not now"), now)
+	s.TakeNames([]string{"a:1"}, nil, now, none)
+	all.TakeAddresses(hosts[0], []swim.ID{one}, nil, now, none)
+	s.TakeNames(nil, errors.New("not now"), now, none)
 	if seeds := all.Seeds(); len(seeds) != 1 || hosts[0].Contacts[0] != first || !gone.IsGone {
 		t.Errorf("of one host with one address the seeds are %v, and the other one is gone: %v", seeds, gone.IsGone)
 	}

@@ -10,12 +10,14 @@ import (
 	"unicode"
 
 	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/stream"
 )
 
 // A Status has the reasons why no member has answered at the seeds of some sources.
 type Status struct {
-	IsWaiting bool // an answer may still come in time
-	IsRunning bool // a node is there that does not let us in
+	IsWaiting bool         // an answer may still come in time
+	Until     swim.Instant // when that time is over, if IsWaiting
+	IsRunning bool         // a node is there that does not let us in
 	// IsOutOfReach says that a seed is on another machine, and this node on loopback.
 	IsOutOfReach bool
 	IsStranger   bool // a node is there that has other credentials
@@ -37,6 +39,13 @@ func (t *Status) add(seed, why string) {
 	}
 	if !slices.Contains(t.reasons[i].seeds, seed) {
 		t.reasons[i].seeds = append(t.reasons[i].seeds, seed)
+	}
+}
+
+// waitFor notes an attempt whose result may still change in time.
+func (t *Status) waitFor(a *Attempt, now swim.Instant) {
+	if a.open(now) {
+		t.IsWaiting, t.Until = true, max(t.Until, a.Since.Add(Timeout))
 	}
 }
 
@@ -73,12 +82,12 @@ func (t *Status) String() string {
 func (all Set) Status(now swim.Instant) *Status {
 	t := &Status{}
 	for _, s := range all {
-		t.IsWaiting = t.IsWaiting || s.open(now)
+		t.waitFor(&s.Attempt, now)
 		if !s.Answered || s.Err != nil {
 			t.add(s.Name, notFound(s.Attempt))
 		}
 		for _, h := range s.Hosts {
-			t.IsWaiting = t.IsWaiting || h.open(now)
+			t.waitFor(&h.Attempt, now)
 			if !h.Answered || h.Err != nil {
 				t.add(h.Name, notFound(h.Attempt))
 			}
@@ -86,10 +95,10 @@ func (all Set) Status(now swim.Instant) *Status {
 				if c.IsSelf {
 					continue
 				}
-				t.IsWaiting = t.IsWaiting || c.open(now)
+				t.waitFor(&c.Attempt, now)
 				t.IsRunning = t.IsRunning || c.isRunning()
 				t.IsOutOfReach = t.IsOutOfReach || c.isOutOfReach()
-				t.IsStranger = t.IsStranger || c.isRunning() && c.Member == (swim.ID{}) && c.refusal() == ""
+				t.IsStranger = t.IsStranger || c.isStranger()
 				t.add(c.ID.Addr().String(), c.reason())
 			}
 		}
@@ -130,6 +139,8 @@ func (c *Contact) reason() string {
 		return fmt.Sprintf("not running, or a firewall: our packets come from %v, so if it admits only the advertised address, bind to that", c.Source)
 	case isTimeout(c.Err):
 		return "not running, or a firewall"
+	case errors.Is(c.Err, stream.ErrRejected):
+		return "a firewall rejects the connection"
 	case errors.Is(c.Err, syscall.ECONNREFUSED):
 		return "not running"
 	}

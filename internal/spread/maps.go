@@ -32,7 +32,8 @@ type Maps struct {
 	isComplete atomic.Bool
 	wasAlone   atomic.Bool // the copy is complete only because we found nobody
 	sources    sources
-	refused    atomic.Uint64 // batches, by other members
+	awaited    atomic.Pointer[swim.ID] // during a long wait for the maps: the member that waits too, or zero
+	refused    atomic.Uint64           // batches, by other members
 
 	gossiper gossiper
 	older    olderMembers
@@ -49,6 +50,13 @@ type MapsConfig struct {
 	Now               func() time.Time
 	// IsSearching reports whether a seed that has not let us in yet may still do so. It may wait.
 	IsSearching func() bool
+	// HasMembers reports whether we have the member list of our cluster. Until then we do not tell other
+	// members that our copy is complete, because they would rely on our list too. It must not wait.
+	HasMembers func() bool
+	// Copied is called, while HasMembers is false, after we have copied the entries of a member.
+	// isComplete says whether that member had those of the cluster. If the copy is complete because no
+	// member has more, the member is zero. Copied may wait.
+	Copied func(from swim.ID, isComplete bool)
 	// WrongClock is told if the clock of another member is more than a day ahead of ours, or behind.
 	WrongClock func(ahead time.Duration)
 }
@@ -71,7 +79,7 @@ const (
 	flagComplete = 1 << iota // the member has the maps of its cluster
 	flagLeaving
 	flagWasAlone // with flagComplete: it found no cluster, and has not copied the maps of one since
-	flagWaiting  // without flagComplete: it knows of a seed or a member that may have the maps
+	flagWaiting  // without flagComplete: it knows of a seed or a member that may have the maps, or awaits the member list
 )
 
 // maxWrites is how many writes wait for a slow member. Beyond that it catches up by a repair.
@@ -182,9 +190,10 @@ func (m *Maps) answer(question []byte) (answer []byte, err error) {
 	}
 	m.checkClock(question)
 	flags, isWaiting := byte(0), !m.IsComplete() && m.isWaiting()
-	if m.IsComplete() { // after the wait may have ended, and before the store answers
+	isComplete := m.IsComplete() // after the wait may have ended, and before the store answers
+	if isComplete && m.cfg.HasMembers() {
 		flags |= flagComplete
-	} else if isWaiting {
+	} else if isComplete || isWaiting {
 		flags |= flagWaiting
 	}
 	if m.wasAlone.Load() {

@@ -51,13 +51,30 @@ func (m *Maps) Copy(from swim.ID) <-chan struct{} {
 // IsComplete reports whether we have the entries that the cluster had when we joined.
 func (m *Maps) IsComplete() bool { return m.isComplete.Load() }
 
-// SetComplete says that we have the entries of the cluster, or that there is a new one to copy from.
-func (m *Maps) SetComplete(is bool) {
-	m.isComplete.Store(is)
+// SetIncomplete says that there is a new cluster to copy from.
+func (m *Maps) SetIncomplete() {
+	m.isComplete.Store(false)
 	m.wasAlone.Store(false)
-	if is {
-		m.sources.clear()
+	m.awaited.Store(nil)
+}
+
+// setComplete says that we have the entries of the cluster, from a member that had all of them. The member
+// is zero if none had.
+func (m *Maps) setComplete(from swim.ID) {
+	m.isComplete.Store(true)
+	m.wasAlone.Store(false)
+	m.sources.clear()
+	if !m.cfg.HasMembers() {
+		m.cfg.Copied(from, true)
 	}
+}
+
+// Awaited returns a member whose search for a cluster keeps our copy incomplete, or zero. It does not wait.
+func (m *Maps) Awaited() swim.ID {
+	if id := m.awaited.Load(); id != nil && !m.IsComplete() {
+		return *id
+	}
+	return swim.ID{}
 }
 
 // Heard notes that a packet of a member has come. It does not wait.
@@ -125,7 +142,7 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 		if d.sum == 0 { // or the packet had no room for the digest
 			_, _ = m.copyFrom(ctx, d.from)
 		}
-		m.SetComplete(true)
+		m.setComplete(d.from)
 	}
 }
 
@@ -139,8 +156,12 @@ const (
 // complete completes our copy, if it can. When all members start together none has a complete one. Then it
 // is that of the oldest members together, once none of us waits for another one.
 func (m *Maps) complete(ctx context.Context) {
+	if m.IsComplete() || m.isStillWaiting(ctx) {
+		return
+	}
 	copied := make(map[swim.ID]bool)
 	for pass := 0; !m.IsComplete(); pass++ {
+		var awaited swim.ID
 		isWaiting := m.isWaiting() // before, or a seed could answer between the two
 		sources := m.cluster.Members().Active()
 		slices.SortFunc(sources, func(a, b swim.ID) int { return cmp.Compare(a.Generation(), b.Generation()) })
@@ -154,19 +175,42 @@ func (m *Maps) complete(ctx context.Context) {
 				return
 			}
 			copied[id] = err == nil && flags&flagWaiting == 0
-			hasAll, isWaiting = hasAll && err == nil, isWaiting || flags&flagWaiting != 0
+			hasAll = hasAll && err == nil
+			if flags&flagWaiting != 0 {
+				isWaiting, awaited = true, id
+			}
 		}
 		switch {
 		case !hasAll:
 			return
 		case pass > 0 && !isWaiting:
-			m.SetComplete(true)
+			m.setComplete(swim.ID{})
 		case pass == maxPasses: // the next digest leads here again
+			m.awaited.Store(&awaited)
 			return
 		case sleep(ctx, m.cfg.RoundTrip/2, nil) != nil: // more members may be about to appear
 			return
 		}
 	}
+}
+
+// isStillWaiting reports whether the reason for a long wait still holds. Such a wait may last for hours, so
+// this asks at most one member, where the passes of complete ask many.
+func (m *Maps) isStillWaiting(ctx context.Context) bool {
+	awaited := m.awaited.Load()
+	if awaited == nil {
+		return false
+	}
+	if m.isWaiting() {
+		return true
+	}
+	if m.cluster.Members().IsActive(*awaited) {
+		if flags, _ := m.copyFrom(ctx, *awaited); flags&flagWaiting != 0 {
+			return true
+		}
+	}
+	m.awaited.Store(nil)
+	return false
 }
 
 // copyFrom gets all entries of a member of any version, and returns its flags.
@@ -177,7 +221,7 @@ func (m *Maps) copyFrom(ctx context.Context, id swim.ID) (flags byte, err error)
 		return flags, nil
 	case errors.Is(err, courier.ErrOlder):
 		if err = m.cluster.Exchange(ctx, id, replica.WantAll()); err == nil {
-			m.SetComplete(true)
+			m.setComplete(id)
 		}
 	}
 	return flags, err
@@ -211,9 +255,12 @@ func (m *Maps) repair(ctx context.Context, with swim.ID, unlessJoining bool) (al
 		}
 	}
 	if isComplete {
-		m.SetComplete(true)
+		m.setComplete(with)
 	} else if !m.IsComplete() {
 		m.sources.note(with, true)
+		if !m.cfg.HasMembers() {
+			m.cfg.Copied(with, false)
+		}
 	}
 	if r.Refused {
 		return all, errRefused

@@ -27,6 +27,7 @@ type settings struct {
 	name                              string
 	tags                              cli.TagsFlag
 	join                              []string
+	strictBootstrap                   bool
 	insecure, readable                bool
 	keyFile, dataDir                  string
 	admin, tokenFile                  string
@@ -71,6 +72,7 @@ func newSettings() *settings {
 	f.StringVar(&s.bind, "bind", "127.0.0.1:7946", "address to listen at: IP, host, interface or subnet, each with or without :port; with port 0 the system chooses one")
 	f.StringVar(&s.advertise, "advertise", "", "address at which others reach this member, in the forms of --bind (default --bind)")
 	f.StringArrayVar(&s.join, "join", nil, "other members: host, host:port, dns+name:port, dnssrv+name, file=PATH or exec=COMMAND; repeatable")
+	f.BoolVar(&s.strictBootstrap, "strict-bootstrap", false, "start a new cluster only if --join lists this member, and all others there refuse connections or wait too")
 	f.StringVar(&s.cluster, "cluster", "default", "name of the cluster; packets of other clusters are refused")
 	f.StringVar(&s.name, "name", "", "name of this member for people; several members may have the same")
 	f.Var(&s.tags, "tag", "tag of this member, key=value, which all members know; repeatable")

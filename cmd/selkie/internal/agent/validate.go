@@ -177,6 +177,10 @@ func (v *validator) seeds(ctx context.Context, p *plan) error {
 		v.warn("a seed of --join will not be found", "error", err)
 	}
 	p.node.Seeds, p.node.Sources, p.listed = j.seeds, j.sources, make(map[string][]string)
+	p.node.StrictBootstrap = v.set.strictBootstrap
+	if v.set.strictBootstrap && len(v.set.join) == 0 {
+		v.warn("with --strict-bootstrap and without --join, the agent is not ready until a running cluster contacts it")
+	}
 	for _, path := range j.files {
 		if safefile.IsStream(path) {
 			continue

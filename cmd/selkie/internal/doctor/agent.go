@@ -3,6 +3,7 @@ package doctor
 import (
 	"cmp"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/selkie-go/selkie"
@@ -46,7 +47,7 @@ func agent(e *Evidence) (found []Finding) {
 		if kind == selkie.ProblemCertificate {
 			continue // it has a check of its own
 		}
-		f.Text, f.Remedy = p.Text, cmp.Or(e.transportRemedy(kind, p.Text), f.Remedy)
+		f.Text, f.Remedy = p.Text, cmp.Or(bootstrapRemedy(p.Text), e.transportRemedy(kind, p.Text), f.Remedy)
 		found = append(found, f)
 	}
 	called := describe.Called(describe.Ref(e.Self.Member))
@@ -54,6 +55,15 @@ func agent(e *Evidence) (found []Finding) {
 		return orFine(found, "%s is ready", called)
 	}
 	return orFine(found, "%s is ready, and has no problem", called)
+}
+
+// bootstrapRemedy returns the remedy for a strict bootstrap that waits. If a seed runs and does not let the agent
+// in, the usual remedies apply.
+func bootstrapRemedy(text string) string {
+	if !strings.Contains(text, "do not prove that it is the first") || strings.Contains(text, ": running, ") {
+		return ""
+	}
+	return "check the names in --join and the name server: they have to list every member, including this one, and no silent address"
 }
 
 func keys(e *Evidence) (found []Finding) {

@@ -1,0 +1,426 @@
+package selkie
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/seedset"
+	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/transport/stream"
+)
+
+func strict(c *Config) { c.StrictBootstrap = true }
+
+// A headlessService stands in for the resolver. Its name lists all pods, behind a cache, as in Kubernetes.
+type headlessService struct {
+	network *mem.Network
+	ttl     time.Duration
+
+	mu       sync.Mutex
+	pods     []netip.Addr
+	cached   []netip.Addr
+	cachedAt time.Time
+	failure  error
+	lookups  int
+}
+
+const serviceName = "selkie:7946"
+
+// withService runs a test in virtual time, with a service whose answers are cached for some time.
+func withService(t *testing.T, ttl time.Duration, test func(*testing.T, *headlessService)) {
+	before := resolve
+	defer func() { resolve = before }()
+	synctest.Test(t, func(t *testing.T) {
+		s := &headlessService{network: mem.NewNetwork(), ttl: ttl}
+		s.network.Latency = time.Millisecond
+		resolve = s.resolve
+		test(t, s)
+	})
+}
+
+func (s *headlessService) resolve(_ context.Context, host string) ([]netip.Addr, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.lookups++
+	if s.failure != nil {
+		return nil, s.failure
+	}
+	if time.Since(s.cachedAt) >= s.ttl {
+		s.cached, s.cachedAt = slices.Clone(s.pods), time.Now()
+	}
+	if host != "selkie" || len(s.cached) == 0 {
+		return nil, &net.DNSError{IsNotFound: true}
+	}
+	return slices.Clone(s.cached), nil
+}
+
+func (s *headlessService) change(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f()
+}
+
+func ipOf(pod int) netip.Addr { return netip.MustParseAddrPort(addr(pod)).Addr() }
+
+func (s *headlessService) list(pod int) { s.change(func() { s.pods = append(s.pods, ipOf(pod)) }) }
+
+func (s *headlessService) unlist(pod int) {
+	s.change(func() { s.pods = slices.DeleteFunc(s.pods, func(ip netip.Addr) bool { return ip == ipOf(pod) }) })
+}
+
+// start starts a pod that is not listed yet.
+func (s *headlessService) start(t *testing.T, pod int, configure ...func(*Config)) *Node {
+	t.Helper()
+	return start(t, s.network, addr(pod), append([]func(*Config){strict, seeds(serviceName)}, configure...)...)
+}
+
+// add lists a pod and starts it.
+func (s *headlessService) add(t *testing.T, pod int, configure ...func(*Config)) *Node {
+	t.Helper()
+	s.list(pod)
+	return s.start(t, pod, configure...)
+}
+
+// silence makes the machine of a pod drop everything.
+func (s *headlessService) silence(pod int) { cutWhere(s.network, into(addr(pod))) }
+
+func readyWithin(t *testing.T, most time.Duration, nodes ...*Node) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), most)
+	defer cancel()
+	for _, n := range nodes {
+		must(t, n.WaitReady(ctx))
+		if text := problemOf(n, ProblemNoSeed); strings.Contains(text, "the first") {
+			t.Errorf("%v is ready, and has the problem %q", n.Self(), text)
+		}
+	}
+}
+
+// stayUnready checks that no node is ready for some minutes.
+func stayUnready(t *testing.T, nodes ...*Node) {
+	t.Helper()
+	for range 120 {
+		time.Sleep(time.Second)
+		if i := slices.IndexFunc(nodes, isReady); i >= 0 {
+			t.Fatalf("%v is ready", nodes[i].Self())
+		}
+	}
+}
+
+// wantCause checks that both Ready and the problem name a cause.
+func wantCause(t *testing.T, n *Node, cause string) {
+	t.Helper()
+	if err, text := n.Ready(), problemOf(n, ProblemNoSeed); !strings.Contains(fmt.Sprint(err), cause) || !strings.Contains(text, cause) {
+		t.Errorf("Ready returns %q and the problem is %q, want %q in both", err, text, cause)
+	}
+}
+
+// rejecting is a transport behind a firewall that rejects its connections by ICMP while it is on.
+type rejecting struct {
+	StreamTransport
+	isOn *atomic.Bool
+}
+
+func (r rejecting) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	if r.isOn.Load() {
+		return nil, errors.Join(syscall.ECONNREFUSED, stream.ErrRejected)
+	}
+	return r.StreamTransport.Dial(ctx, to)
+}
+
+func TestStrictBootstrapWaitsUntilTheCauseIsGone(t *testing.T) {
+	// Each case returns the first pod, and a function that removes the cause.
+	for name, c := range map[string]struct {
+		begin func(*testing.T, *headlessService) (*Node, func())
+		cause string
+	}{
+		"the name does not exist": {func(t *testing.T, s *headlessService) (*Node, func()) {
+			n := s.add(t, 0, seeds("selkei:7946"))
+			return n, func() { must(t, n.SetSeeds([]string{serviceName})) }
+		}, "selkei:7946: no such host"},
+		"one of two names does not exist": {func(t *testing.T, s *headlessService) (*Node, func()) {
+			n := s.add(t, 0, seeds(serviceName, "selkei:7946"))
+			return n, func() { must(t, n.SetSeeds([]string{serviceName})) }
+		}, "selkei:7946: no such host"},
+		"the name server is down": {func(t *testing.T, s *headlessService) (*Node, func()) {
+			s.failure = &net.DNSError{Err: "read udp: connection refused"}
+			return s.add(t, 0), func() { s.change(func() { s.failure = nil }) }
+		}, "selkie:7946: the lookup failed: connection refused"},
+		"a source never answers": {func(t *testing.T, s *headlessService) (*Node, func()) {
+			n := s.add(t, 0, sources(silent))
+			return n, func() { must(t, n.SetSeeds([]string{serviceName})) }
+		}, "silent: the lookup is not answered"},
+		"the answer lacks the member": {func(t *testing.T, s *headlessService) (*Node, func()) {
+			s.list(9)
+			return s.start(t, 0), func() { s.list(0) }
+		}, "selkie:7946: this member's address " + addr(0) + " is not listed"},
+		"the seed has another port": {func(t *testing.T, s *headlessService) (*Node, func()) {
+			n := s.add(t, 0, seeds("selkie:7947"))
+			return n, func() { must(t, n.SetSeeds([]string{serviceName})) }
+		}, addr(0) + " is not listed"},
+		"a source finds nobody": {func(t *testing.T, s *headlessService) (*Node, func()) {
+			n := s.start(t, 0, seeds(), sources(from("list", func() ([]string, error) { return nil, nil })))
+			return n, func() { must(t, n.SetSeeds([]string{addr(0)})) }
+		}, "list: this member's address"},
+		"there are no seeds": {func(t *testing.T, s *headlessService) (*Node, func()) {
+			n := s.start(t, 0, seeds())
+			return n, func() { must(t, n.SetSeeds([]string{addr(0)})) }
+		}, "seeds: none is configured"},
+		"an address is silent until it refuses": {func(t *testing.T, s *headlessService) (*Node, func()) {
+			s.list(9)
+			s.silence(9)
+			return s.add(t, 0), func() { cutWhere(s.network, nil) }
+		}, addr(9) + ": silent"},
+		"an address is silent until it is removed": {func(t *testing.T, s *headlessService) (*Node, func()) {
+			s.list(9)
+			s.silence(9)
+			return s.add(t, 0), func() { s.unlist(9) }
+		}, addr(9) + ": silent"},
+		"a firewall rejects the connection": {func(t *testing.T, s *headlessService) (*Node, func()) {
+			var isOn atomic.Bool
+			isOn.Store(true)
+			s.list(9)
+			n := s.add(t, 0, func(c *Config) { c.Transport = rejecting{c.Transport.(StreamTransport), &isOn} })
+			return n, func() { isOn.Store(false) }
+		}, addr(9) + ": a firewall rejects the connection"},
+		"a member has another key": {func(t *testing.T, s *headlessService) (*Node, func()) {
+			stranger := s.add(t, 9, withKeys(NewKey()))
+			return s.add(t, 0), func() { must(t, stranger.Close()) }
+		}, "another key"},
+		"a member that waited too has fallen silent": {func(t *testing.T, s *headlessService) (*Node, func()) {
+			s.list(9)
+			s.list(8)
+			s.silence(8)
+			n := s.add(t, 0)
+			time.Sleep(time.Second) // it is refused at first
+			other := s.start(t, 9)
+			time.Sleep(20 * time.Second)
+			s.silence(9)
+			must(t, other.Close())
+			return n, func() { s.unlist(9) }
+		}, addr(9) + ": it has answered before, but is silent now"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withService(t, 0, func(t *testing.T, s *headlessService) {
+				n, remove := c.begin(t, s)
+				stayUnready(t, n)
+				wantCause(t, n, c.cause)
+				remove()
+				readyWithin(t, 11*time.Second, n)
+			})
+		})
+	}
+}
+
+func TestFirstMemberIsReadyAtOnceWhenTheSeedsProveIt(t *testing.T) {
+	for name, with := range map[string]func(*Config){
+		"a name":              seeds(serviceName),
+		"addresses":           seeds(addr(0), addr(1), addr(2)),
+		"a source":            func(c *Config) { c.Seeds, c.Sources = nil, []SeedSource{fixedSource(serviceName)} },
+		"only its own, foca":  func(c *Config) { c.Seeds, c.Wire = []string{addr(0)}, WireFoca },
+		"its advertised one":  func(c *Config) { c.Seeds, c.Advertise = []string{"10.9.9.9"}, "10.9.9.9" },
+		"its own among a lot": func(c *Config) { c.Seeds = addresses(200) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withService(t, 0, func(t *testing.T, s *headlessService) {
+				s.list(1)
+				readyWithin(t, time.Second/2, s.add(t, 0, with))
+			})
+		})
+	}
+}
+
+func addresses(count int) (all []string) {
+	for i := range count {
+		all = append(all, addr(i))
+	}
+	return all
+}
+
+func TestDoubtsDoNotDelayJoiningARunningCluster(t *testing.T) {
+	withService(t, time.Hour, func(t *testing.T, s *headlessService) {
+		s.list(9)
+		first := s.add(t, 0)
+		readyWithin(t, time.Second, first)
+		set(t, first.Map("m"), "k", "v")
+		s.silence(9)
+		n := s.add(t, 1, seeds(serviceName, "selkei:7946")) // the cached answer lacks it
+		readyWithin(t, time.Second/10, n)
+		equal(t, "entries", n.Stats().MapEntries, 1)
+
+		s.change(func() { s.failure = errTest })
+		must(t, first.Leave(t.Context()))
+		stayWell(t, time.Minute, n)
+	})
+}
+
+func TestMembersThatMeetWhileInDoubtWaitTogether(t *testing.T) {
+	withService(t, 0, func(t *testing.T, s *headlessService) {
+		old := s.add(t, 0)
+		readyWithin(t, time.Second, old)
+		set(t, old.Map("m"), "k", "v")
+		s.silence(0)
+		pods := []*Node{s.add(t, 1), s.add(t, 2), s.add(t, 3, seeds(addr(1), addr(3)))}
+		stayUnready(t, pods...)
+		wantStates(t, pods[2], Alive, 3)
+		wantCause(t, pods[0], addr(0)+": ")
+		if err := pods[2].Ready(); !strings.Contains(err.Error(), "is still looking") {
+			t.Errorf("the member without doubts of its own says %q", err)
+		}
+		cutWhere(s.network, nil)
+		for _, n := range pods {
+			readyWithin(t, 10*time.Second, n)
+			equal(t, "entries", n.Stats().MapEntries, 1)
+		}
+	})
+}
+
+func TestMemberIsNotFirstBecauseItsCompanionLeft(t *testing.T) {
+	withService(t, 0, func(t *testing.T, s *headlessService) {
+		pods := []*Node{s.start(t, 0, seeds(addr(1))), s.start(t, 1, seeds(addr(0)))}
+		stayUnready(t, pods...)
+		must(t, pods[1].Leave(t.Context()))
+		must(t, pods[1].Close())
+		stayUnready(t, pods[0])
+		wantCause(t, pods[0], "is not listed")
+	})
+}
+
+func TestSavedStateIsNoProofOfBeingFirst(t *testing.T) {
+	dir := t.TempDir()
+	withService(t, 0, func(t *testing.T, s *headlessService) {
+		saving := func(c *Config) { c.DataDir = dir }
+		pods := []*Node{s.add(t, 0, saving), s.add(t, 1)}
+		readyWithin(t, 5*time.Second, pods...)
+		set(t, pods[0].Map("m"), "k", "v")
+		must(t, errors.Join(pods[0].Close(), pods[1].Close()))
+		s.unlist(0)
+		s.unlist(1)
+		n := s.start(t, 2, saving)
+		stayUnready(t, n)
+		s.list(2)
+		readyWithin(t, 6*time.Second, n)
+		equal(t, "entries", n.Stats().MapEntries, 1)
+	})
+}
+
+// A wait may last for hours. It must cost neither the name server nor the oldest members much.
+func TestLongWaitIsCheap(t *testing.T) {
+	withService(t, 0, func(t *testing.T, s *headlessService) {
+		const size, seconds = 20, 120
+		s.list(99)
+		s.silence(99)
+		var pods []*Node
+		for i := range size {
+			pods = append(pods, s.add(t, i))
+		}
+		time.Sleep(time.Minute)
+		var datagrams atomic.Int64
+		s.change(func() { s.lookups = 0 })
+		s.network.Change(func(n *mem.Network) {
+			n.Lost = func(from, to netip.AddrPort) bool { return datagrams.Add(1) < 0 || into(addr(99))(from, to) }
+		})
+		stayUnready(t, pods...)
+		s.change(func() { atMost(t, "lookups of a member", s.lookups/size, seconds/4) })
+		atMost(t, "datagrams of a member in a second", int(datagrams.Load())/size/seconds, 10)
+	})
+}
+
+func TestMoreMembersThanAreAskedStartOneCluster(t *testing.T) {
+	const size = seedset.MaxAddresses + 16
+	for name, with := range map[string]func(*Config){
+		"a name": seeds(serviceName),
+		"a source of addresses": func(c *Config) {
+			c.Seeds, c.Sources = nil, []SeedSource{from("list", func() ([]string, error) { return addresses(size), nil })}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withService(t, 0, func(t *testing.T, s *headlessService) {
+				for i := range size {
+					s.list(i)
+				}
+				pods := []*Node{s.start(t, 0, with)}
+				stayUnready(t, pods...)
+				wantCause(t, pods[0], "more than can be checked at once")
+				for i := 1; i < 20; i++ {
+					pods = append(pods, s.start(t, i, with))
+				}
+				readyWithin(t, 30*time.Second, pods...)
+				for _, n := range pods {
+					wantStates(t, n, Alive, len(pods))
+				}
+			})
+		})
+	}
+}
+
+func TestStrictBootstrapRefusesMoreSeedsThanItCanAsk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		tooMany := addresses(seedset.MaxSeeds + 1)
+		if _, err := Start(t.Context(), Config{StrictBootstrap: true, Seeds: tooMany}); err == nil {
+			t.Error("Start accepts them")
+		}
+		if err := start(t, mem.NewNetwork(), addr(0), strict).SetSeeds(tooMany); err == nil {
+			t.Error("SetSeeds accepts them")
+		}
+	})
+}
+
+// Pods are started and replaced at random times, while the name server caches for 30 s and fails now and then.
+// The address of a deleted pod is silent.
+func TestRolloutsNeverSplitTheClusterNorLoseTheMaps(t *testing.T) {
+	for seed := range uint64(20) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			withService(t, 30*time.Second, func(t *testing.T, s *headlessService) {
+				draw := rand.New(rand.NewPCG(seed, 43))
+				pause := func(most time.Duration) { time.Sleep(time.Duration(draw.Int64N(int64(most)))) }
+				create := func(pod int) *Node {
+					if draw.IntN(4) == 0 {
+						s.change(func() { s.failure = errTest })
+						time.AfterFunc(time.Duration(draw.IntN(40))*time.Second, func() { s.change(func() { s.failure = nil }) })
+					}
+					time.AfterFunc(time.Duration(draw.IntN(2000))*time.Millisecond, func() { s.list(pod) })
+					pause(2 * time.Second)
+					return s.start(t, pod)
+				}
+				size, isOrdered := 2+draw.IntN(4), seed%2 == 0
+				var pods []*Node
+				for i := range size {
+					pods = append(pods, create(i))
+					if isOrdered {
+						readyWithin(t, 2*time.Minute, pods[i])
+					}
+				}
+				readyWithin(t, 2*time.Minute, pods...)
+				time.Sleep(time.Second)
+				for _, n := range pods {
+					wantStates(t, n, Alive, size)
+				}
+
+				set(t, pods[0].Map("m"), "k", "v")
+				for i := range size {
+					must(t, errors.Join(pods[i].Leave(t.Context()), pods[i].Close()))
+					s.unlist(i)
+					cutWhere(s.network, func(_, to netip.AddrPort) bool { return to.Addr().Compare(ipOf(i)) <= 0 })
+					pods[i] = create(size + i)
+					readyWithin(t, 2*time.Minute, pods[i])
+					equal(t, "entries of a ready pod", pods[i].Stats().MapEntries, 1)
+					wantStates(t, pods[i], Alive, size)
+					pause(3 * time.Second)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,79 @@
+package seedset
+
+import (
+	"errors"
+	"fmt"
+	"syscall"
+
+	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/stream"
+)
+
+// Doubts returns the reasons why the seeds do not rule out a cluster that the node at self has not met. It is
+// empty if every lookup has succeeded, self is listed, and every other address has refused a connection or
+// leads to a member, which isFound tells. Unlike with [Set.Status], time settles nothing.
+//
+// The seeds are meant to list every member. So an answer that lacks self is older than this node, and may
+// lack others too.
+func (all Set) Doubts(self swim.Addr, isFound func(*Contact) bool) *Status {
+	t := &Status{}
+	if len(all) == 0 {
+		t.add("seeds", "none is configured")
+		return t
+	}
+	var names []string
+	listsSelf, isAnswered := false, true
+	for _, s := range all {
+		names = append(names, s.Name)
+		isAnswered = t.checkLookup(s.Name, s.Attempt, s.omitted) && isAnswered
+		for _, h := range s.Hosts {
+			isAnswered = t.checkLookup(h.Name, h.Attempt, h.omitted) && isAnswered
+			listsSelf = listsSelf || h.ListsSelf
+		}
+	}
+	if isAnswered && !listsSelf {
+		for _, name := range names {
+			t.add(name, fmt.Sprintf("this member's address %v is not listed, so the list is outdated or incomplete", self))
+		}
+	}
+	for _, s := range all {
+		for _, c := range s.Others() {
+			if !c.hasRefused() && !isFound(c) {
+				t.IsStranger = t.IsStranger || c.isStranger()
+				t.add(c.ID.Addr().String(), c.doubt())
+			}
+		}
+	}
+	return t
+}
+
+// checkLookup adds the doubts about the lookup of a source or a host, and reports whether its whole answer is
+// known.
+func (t *Status) checkLookup(name string, lookup Attempt, omitted int) bool {
+	switch {
+	case !lookup.Answered || lookup.Err != nil:
+		t.add(name, notFound(lookup))
+	case omitted > 0:
+		t.add(name, fmt.Sprintf("it lists more than can be checked at once, and %d entries were left out", omitted))
+	default:
+		return true
+	}
+	return false
+}
+
+// hasRefused reports whether the machine at the address said that no process listens there. A firewall that
+// rejects the connection may hide a running member.
+func (c *Contact) hasRefused() bool {
+	return errors.Is(c.Err, syscall.ECONNREFUSED) && !errors.Is(c.Err, stream.ErrRejected)
+}
+
+// doubt returns why an address that has not refused may hide a cluster.
+func (c *Contact) doubt() string {
+	switch {
+	case c.Member != (swim.ID{}) && c.Err != nil && c.refusal() == "":
+		return "it has answered before, but is silent now"
+	case isTimeout(c.Err) && !c.isOutOfReach():
+		return "silent (" + c.reason() + ")"
+	}
+	return c.reason()
+}

@@ -1,0 +1,169 @@
+package selkie
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+// withPadding gives a member a name, and a tag of some size.
+func withPadding(size int) func(*Config) {
+	return func(c *Config) { c.Name, c.Tags = "old", map[string]string{"padding": strings.Repeat("x", size)} }
+}
+
+// wantInformed waits until a node is ready, and checks that it lists some members with their tags at that moment.
+func wantInformed(t *testing.T, n *Node, members []*Node) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	must(t, n.WaitReady(ctx))
+	unknown := 0
+	for _, other := range members {
+		if m, _ := n.Member(other.Self().Addr()); m.Name() == "" {
+			unknown++
+		}
+	}
+	if unknown > 0 {
+		t.Errorf("%v is ready, and lacks %d of %d members or their tags", n.Self(), unknown, len(members))
+	}
+}
+
+func TestReadyNodeKnowsTheOwners(t *testing.T) {
+	for name, c := range map[string]struct{ members, padding, rate int }{
+		"tags arrive a little after the maps":     {5, 2000, 128 << 10},
+		"tags take longer than a member is held":  {5, 30_000, 32 << 10},
+		"tags take longer than the node waits":    {12, 60_000, 32 << 10},
+		"the list of members takes several pages": {130, 10, 1 << 30},
+	} {
+		t.Run(name, func(t *testing.T) {
+			onLAN(t, c.members, func(t *testing.T, network *mem.Network, nodes []*Node) {
+				set(t, nodes[0].Map("m"), "k", "v")
+				settle(nodes, func(n *Node) bool { return numNamed(n) == c.members })
+				n := start(t, network, addr(c.members), seeds(addr(0)))
+				wantInformed(t, n, nodes)
+				equal(t, "owners", len(n.Owners("job", c.members+1)), c.members+1)
+			}, withPadding(c.padding), upload(c.rate))
+		})
+	}
+}
+
+// The node has asked nobody for a list. It knows only the member that has found it.
+func TestNodeThatAMemberFindsIsNotReadyBeforeItKnowsTheOthers(t *testing.T) {
+	onLAN(t, 40, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		for i := range 5 {
+			n := start(t, network, addr(40+i), sources(silent))
+			time.Sleep(time.Duration(i) * 170 * time.Millisecond)
+			must(t, nodes[7].SetSeeds([]string{addr(40 + i)}))
+			wantInformed(t, n, nodes)
+			time.Sleep(10 * time.Second)
+		}
+	}, withPadding(10))
+}
+
+func TestNodeDoesNotRelyOnTheListOfASeedThatIsJoiningItself(t *testing.T) {
+	onLAN(t, 40, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		for i := range 5 {
+			at := 40 + 2*i
+			cutWhere(network, func(_, to netip.AddrPort) bool { return to.String() == addr(0) })
+			start(t, network, addr(at), seeds(addr(0)))
+			n := start(t, network, addr(at+1), seeds(addr(at)))
+			time.Sleep(300*time.Millisecond + time.Duration(i)*130*time.Millisecond)
+			cutWhere(network, nil)
+			wantInformed(t, n, nodes)
+			time.Sleep(10 * time.Second)
+		}
+	}, withPadding(10))
+}
+
+func TestReadyNodeKnowsTheMembersInSpiteOfLoss(t *testing.T) {
+	onLAN(t, 30, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		draw := rand.New(rand.NewPCG(1, 2))
+		for i := range 15 {
+			joiner := addr(30 + i)
+			network.Change(func(n *mem.Network) {
+				n.Lost = func(from, to netip.AddrPort) bool {
+					return (from.String() == joiner || to.String() == joiner) && draw.IntN(4) == 0
+				}
+			})
+			wantInformed(t, start(t, network, joiner, seeds(addr(0))), nodes)
+		}
+	}, withPadding(10))
+}
+
+func TestNodeThatCallsJoinIsReadyWithTheMembers(t *testing.T) {
+	onLAN(t, 5, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		settle(nodes, func(n *Node) bool { return numNamed(n) == 5 })
+		n := start(t, network, addr(5))
+		synctest.Wait()
+		must(t, n.Ready())
+		must(t, n.Join(t.Context(), addr(0))) // it returns before all tags have arrived
+		wantInformed(t, n, nodes)
+	}, withPadding(60_000), upload(32<<10))
+}
+
+func TestNodeWithoutIncomingDatagramsLearnsTheTags(t *testing.T) {
+	onLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		network.Change(func(n *mem.Network) { n.Lost = into(addr(3)) })
+		wantInformed(t, start(t, network, addr(3), seeds(addr(0))), nodes)
+	}, withPadding(10))
+}
+
+func TestNodeBecomesReadyWithoutTagsThatCannotArrive(t *testing.T) {
+	onLAN(t, 3, func(t *testing.T, network *mem.Network, _ []*Node) {
+		network.Change(func(n *mem.Network) { n.CutStream = everyPath })
+		began := time.Now()
+		n := start(t, network, addr(3), seeds(addr(0)))
+		time.Sleep(syncPatience / 2)
+		if err := n.Ready(); err == nil || !strings.Contains(err.Error(), "name and tags") {
+			t.Errorf("while the tags may still arrive: %v", err)
+		}
+		must(t, n.WaitReady(t.Context()))
+		atMost(t, "the wait", time.Since(began), syncPatience+3*time.Second)
+		wantStates(t, n, Alive, 4)
+	}, withPadding(5000))
+}
+
+func TestLaterMembersDoNotDelayReadiness(t *testing.T) {
+	onLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		n := start(t, network, addr(3), seeds(addr(0)))
+		wantInformed(t, n, nodes)
+		network.Change(func(n *mem.Network) { n.CutStream = everyPath })
+		start(t, network, addr(4), seeds(addr(0)), withPadding(5000))
+		for range 100 {
+			time.Sleep(50 * time.Millisecond)
+			must(t, n.Ready())
+		}
+	}, withPadding(10))
+}
+
+func TestJoiningThroughAReadySeedReadsOneList(t *testing.T) {
+	onLAN(t, 10, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		n := start(t, network, addr(10), seeds(addr(0)))
+		asked := 0
+		n.report(func() { n.readiness.members.askForList = func(ID, bool) { asked++ } })
+		wantInformed(t, n, nodes)
+		equal(t, "further questions for a list", asked, 0)
+	}, withPadding(10))
+}
+
+func TestSilentSourceIsAskedEverMoreRarelyAndThenGivenUp(t *testing.T) {
+	l, now := idleLoop(t, alive(ann)), swim.Instant(time.Second)
+	var questions []string
+	s := newMemberSync(l.core, newShared(l, nil, nil), func(_ ID, byStream bool) {
+		questions = append(questions, fmt.Sprint(now.Sub(swim.Instant(time.Second)), " ", byStream))
+	})
+	s.noteCopy(ann, true, now)
+	for s.run(now); s.obstacle() != nil; s.run(now) {
+		now = s.due()
+	}
+	equal(t, "times of the questions, and whether by stream", questions, []string{"500ms false", "1.5s true", "3.5s false", "7.5s true"})
+	equal(t, "the end", now, swim.Instant(time.Second).Add(syncPatience))
+}
