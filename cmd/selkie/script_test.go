@@ -90,7 +90,7 @@ func setErrorTexts(env *testscript.Env) error {
 	if runtime.GOOS == "windows" {
 		refused, inUse = 10061, 10048 // package syscall has no names for the errors of Winsock
 	}
-	for name, err := range map[string]error{"ENOENT": syscall.ENOENT, "ECONNREFUSED": refused, "EADDRINUSE": inUse} {
+	for name, err := range map[string]error{"ENOENT": syscall.ENOENT, "ENOTDIR": syscall.ENOTDIR, "ECONNREFUSED": refused, "EADDRINUSE": inUse} {
 		env.Setenv(name, regexp.QuoteMeta(err.Error()))
 	}
 	return nil
