@@ -40,6 +40,13 @@ compat: ## Run the tests of Serf, Alertmanager, dskit, ckit and Olric on our mem
 upgrade: ## Compare with every release, and upgrade a cluster of real agents; needs the git history
 	.ci/compat
 
+.PHONY: wine arm64
+wine: ## Run the demo and the tests for Windows under wine
+	.ci/wine
+
+arm64: ## Run the tests for linux/arm64 under qemu
+	.ci/arm64
+
 soak: ## Simulate fresh seeds for an hour, or HOURS, and enter that into the ledger
 	go build -o bin/lab ./lab
 	bin/lab swarm --for $(or $(HOURS),1)h --full-coverage --ledger sim/ledger.jsonl
@@ -56,7 +63,7 @@ lint: ## Run the linters of .golangci.yml on new code
 vuln: ## Look for known vulnerabilities in the published modules
 	go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./... ./cmd/selkie/... ./memberlist/... ./prom/...
 
-deploy: ## Check the manifests, the compose file and the image; needs root
+deploy: ## Run the manifests and the compose file on a real Kubernetes and Docker; needs root on Debian 12
 	.ci/deploy
 
 release: ## Build and test the release VERSION in a clone; publishes nothing
@@ -68,4 +75,4 @@ picture: ## Run the demo, and draw it for the README
 	mv bin/demo.svg docs/figures/demo.svg
 
 help: ## List the targets
-	@sed -nE 's/^([a-z]+):.*## (.*)/\1	\2/p' $(MAKEFILE_LIST) | expand -t 8
+	@sed -nE 's/^([a-z0-9]+):.*## (.*)/\1	\2/p' $(MAKEFILE_LIST) | expand -t 8
