@@ -18,6 +18,9 @@ type State struct {
 	Keys       []string       `json:"keys,omitempty"` // IDs; the first one sealed
 	Members    []member       `json:"members"`
 	Maps       []byte         `json:"maps,omitempty"` // names and tags; dc9418c also kept the maps here
+
+	// Left says whether the node had left its cluster. It is nil in the files of 0.3.0 and earlier releases.
+	Left *bool `json:"left,omitempty"`
 }
 
 type member struct {
@@ -63,11 +66,12 @@ func idOf(of swim.ID) id { return id{of.Addr().AddrPort(), of.Generation()} }
 
 func (i id) parse() (swim.ID, error) { return swim.NewID(i.Addr, i.Generation) }
 
-// New returns the state of a node. It leaves out the node's own record.
+// New returns the state of a node. Of the node's own record it keeps only whether the node has left.
 func New(self swim.ID, cluster string, keys []string, records iter.Seq[swim.Update[swim.ID]]) *State {
-	s := &State{Addr: self.Addr().AddrPort(), Generation: self.Generation(), Cluster: cluster, Keys: keys}
+	s := &State{Addr: self.Addr().AddrPort(), Generation: self.Generation(), Cluster: cluster, Keys: keys, Left: new(false)}
 	for u := range records {
 		if u.ID == self {
+			*s.Left = u.State == swim.Left
 			continue
 		}
 		m := member{id: idOf(u.ID), Incarnation: uint64(u.Incarnation), State: statuses[u.State], Metadata: u.Metadata, Remaining: u.Remaining}
@@ -77,6 +81,17 @@ func New(self swim.ID, cluster string, keys []string, records iter.Seq[swim.Upda
 		s.Members = append(s.Members, m)
 	}
 	return s
+}
+
+// HasLeft reports whether the node left its cluster before it stopped. If the file does not say, it is assumed to
+// have, because most stops are clean.
+func (s *State) HasLeft() bool { return s.Left == nil || *s.Left }
+
+// Departure returns the record that says that the saved node has left. It is ok only if that is so, and the node now
+// starts at another address. At the same address its new identity replaces the old one.
+func (s *State) Departure(at swim.Addr) (_ swim.Update[swim.ID], ok bool) {
+	before, err := swim.NewID(s.Addr, s.Generation)
+	return swim.Update[swim.ID]{Member: swim.Member[swim.ID]{ID: before, State: swim.Left}}, err == nil && before.Addr() != at && s.HasLeft()
 }
 
 // Records returns the records for a node that starts at an address, without invalid identities. If the

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/selkie-go/selkie/swim"
 )
 
 func TestRecordsLeaveOutInvalidIdentitiesAndOurAddress(t *testing.T) {
@@ -22,5 +24,20 @@ func TestRecordsLeaveOutInvalidIdentitiesAndOurAddress(t *testing.T) {
 	want := []member{{id: at(2), State: "suspect", By: []id{at(3)}}}
 	if got := New(records[0].ID, "", nil, slices.Values(records)).Members; !reflect.DeepEqual(got, want) {
 		t.Errorf("they are saved as %v, want %v", got, want)
+	}
+}
+
+func TestOnlyANodeThatLeftAndMovedHasADeparture(t *testing.T) {
+	before, _ := swim.NewID(netip.MustParseAddrPort("10.0.0.1:1"), 7)
+	moved, _ := swim.NewID(netip.MustParseAddrPort("10.0.0.2:1"), 8)
+	for state, want := range map[swim.State]bool{swim.Alive: false, swim.Down: false, swim.Left: true} {
+		own := swim.Update[swim.ID]{Member: swim.Member[swim.ID]{ID: before, State: state}}
+		s := New(before, "", nil, slices.Values([]swim.Update[swim.ID]{own}))
+		if got, ok := s.Departure(moved.Addr()); ok != want || ok && got.Member != own.Member {
+			t.Errorf("%v: got %v, %t", state, got, ok)
+		}
+		if _, ok := s.Departure(before.Addr()); ok {
+			t.Errorf("%v: there is a departure from the same address", state)
+		}
 	}
 }

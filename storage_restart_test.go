@@ -1,0 +1,231 @@
+package selkie
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/durable"
+	"github.com/selkie-go/selkie/internal/statefile"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+// A fleet is a cluster of members with data directories, which a test stops and starts again.
+type fleet struct {
+	t         *testing.T
+	network   *mem.Network
+	configure func(member int, c *Config)
+	dirs      []string
+	nodes     []*Node
+	events    []*recorder // of the latest start
+}
+
+// newFleet starts members at the first addresses, and writes an entry of a map.
+func newFleet(t *testing.T, size int, configure func(member int, c *Config)) *fleet {
+	t.Helper()
+	f := &fleet{t: t, network: mem.NewNetwork(), configure: configure, nodes: make([]*Node, size), events: make([]*recorder, size)}
+	f.network.Latency = time.Millisecond
+	for i := range size {
+		f.dirs = append(f.dirs, t.TempDir())
+		f.start(i, addr(i), addr(0))
+	}
+	time.Sleep(10 * time.Second)
+	must(t, f.nodes[0].Map("settings").Set("colour", []byte("blue")))
+	time.Sleep(time.Second)
+	return f
+}
+
+func anonymous(int, *Config) {}
+
+func (f *fleet) start(member int, at string, seedAddrs ...string) {
+	f.nodes[member] = start(f.t, f.network, at, keeping(f.dirs[member]), seeds(seedAddrs...), func(c *Config) { f.configure(member, c) })
+	f.events[member] = record(f.t, f.nodes[member])
+}
+
+// stop makes some members leave and close, with a gap between them.
+func (f *fleet) stop(gap time.Duration, members ...int) {
+	var stopping sync.WaitGroup
+	for _, i := range members {
+		stopping.Go(func() {
+			_ = f.nodes[i].Leave(f.t.Context()) // members that leave together may not confirm each other's handover
+			if err := f.nodes[i].Close(); err != nil {
+				f.t.Error(err)
+			}
+		})
+		time.Sleep(gap)
+	}
+	stopping.Wait()
+	time.Sleep(time.Second)
+}
+
+// downs returns the members that a member has reported down since the last call.
+func (f *fleet) downs(member int) (down []ID) {
+	synctest.Wait()
+	for events := f.events[member].events; len(events) > 0; {
+		if e := <-events; e.Kind == EventDown {
+			down = append(down, e.Member.ID)
+		}
+	}
+	return down
+}
+
+// useOlderFormat leaves only those fields in the saved states that 0.2.0 and 0.3.0 write.
+func (f *fleet) useOlderFormat() {
+	for _, dir := range f.dirs {
+		path := filepath.Join(dir, statefile.Name)
+		text, err := durable.Load(path)
+		must(f.t, err)
+		var fields map[string]json.RawMessage
+		must(f.t, json.Unmarshal(text, &fields))
+		for name := range fields {
+			if !slices.Contains([]string{"addr", "generation", "cluster", "keys", "members", "maps"}, name) {
+				delete(fields, name)
+			}
+		}
+		text, err = json.Marshal(fields)
+		must(f.t, err)
+		must(f.t, durable.Store(path, 0o600, text))
+	}
+}
+
+// A fullRestart is a way to stop all three members of a fleet, and to start them again.
+type fullRestart struct {
+	stopGap, startGap time.Duration
+	order             [3]int // of the starts
+	hosts             [3]int // of each member after its start
+	isNamed, isOlder  bool   // the members have names and a key; their states have the format of 0.3.0
+}
+
+func (r fullRestart) run(t *testing.T) {
+	configure, key := anonymous, NewKey()
+	if r.isNamed {
+		configure = func(member int, c *Config) { c.Name, c.Keys = fmt.Sprint("member-", member), []Key{key} }
+	}
+	f := newFleet(t, 3, configure)
+	if f.stop(r.stopGap, 0, 1, 2); r.isOlder {
+		f.useOlderFormat()
+	}
+	for _, i := range r.order {
+		equal(t, fmt.Sprint("reported down during the stop by member ", i), f.downs(i), nil)
+		f.start(i, addr(r.hosts[i]), addr(r.hosts[0]), addr(r.hosts[1]))
+		time.Sleep(r.startGap)
+	}
+	time.Sleep(8 * time.Second)
+	for _, n := range f.nodes {
+		must(t, n.Ready())
+	}
+	time.Sleep(2 * restartWait)
+	for i, n := range f.nodes {
+		equal(t, fmt.Sprint("reported down by member ", i), f.downs(i), nil)
+		wantStates(t, n, Alive, 3)
+		wantStates(t, n, Suspect, 0)
+		wantStates(t, n, Down, 0)
+		value, _ := n.Map("settings").Get("colour")
+		equal(t, "the entry", string(value), "blue")
+	}
+}
+
+func TestStopAndStartOfAllMembersReportsNobodyDown(t *testing.T) {
+	for name, hosts := range map[string][3]int{"same": {0, 1, 2}, "new": {3, 4, 5}, "swapped": {1, 0, 2}, "shifted": {1, 2, 3}} {
+		for _, stopGap := range []time.Duration{0, 2 * time.Second} {
+			for i, r := range []fullRestart{
+				{order: [3]int{0, 1, 2}, isNamed: true},
+				{order: [3]int{2, 1, 0}, startGap: 300 * time.Millisecond, isOlder: true},
+				{order: [3]int{0, 1, 2}, startGap: 5 * time.Second},
+				{order: [3]int{0, 2, 1}, startGap: 5 * time.Second, isNamed: true, isOlder: true},
+			} {
+				r.hosts, r.stopGap = hosts, stopGap
+				t.Run(fmt.Sprint(name, "/", stopGap, "/", i), func(t *testing.T) { synctest.Test(t, r.run) })
+			}
+		}
+	}
+}
+
+func TestStopAndStartOfManyMembersReportsNobodyDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 12
+		f := newFleet(t, size, anonymous)
+		f.stop(time.Millisecond, rand.Perm(size)...)
+		for _, i := range rand.Perm(size) {
+			equal(t, "reported down during the stop", f.downs(i), nil)
+			f.start(i, addr(i+size/2), addr(size/2), addr(size/2+1))
+			time.Sleep(100 * time.Millisecond)
+		}
+		time.Sleep(2 * restartWait)
+		for i, n := range f.nodes {
+			equal(t, "reported down", f.downs(i), nil)
+			wantStates(t, n, Alive, size)
+			wantStates(t, n, Down, 0)
+		}
+	})
+}
+
+func TestMemberThatCrashedWhileTheOthersWereAwayIsReportedDown(t *testing.T) {
+	for name, returnsElsewhere := range map[string]bool{"it stays away": false, "it returns elsewhere": true} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFleet(t, 3, anonymous)
+				crashed := f.nodes[2].Self().ID
+				f.stop(0, 0, 1)
+				must(t, f.nodes[2].Close())
+				f.start(0, addr(3), addr(4))
+				if f.start(1, addr(4), addr(3)); returnsElsewhere {
+					f.start(2, addr(5), addr(3))
+				}
+				time.Sleep(25 * time.Second)
+				equal(t, "reported down by member 0", f.downs(0), []ID{crashed})
+				equal(t, "reported down by member 1", f.downs(1), []ID{crashed})
+			})
+		})
+	}
+}
+
+func TestMemberThatHasJustRestartedReportsACrashWithoutDelay(t *testing.T) {
+	for _, size := range []int{2, 20} {
+		synctest.Test(t, func(t *testing.T) {
+			f := newFleet(t, size, anonymous)
+			f.stop(0, 0)
+			f.start(0, addr(0))
+			time.Sleep(2 * time.Second)
+			must(t, f.nodes[1].Close())
+			time.Sleep(3 * time.Second)
+			equal(t, "reported down", f.downs(0), []ID{f.nodes[1].Self().ID})
+		})
+	}
+}
+
+func TestMemberThatCrashedItselfDoesNotWaitForTheOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, 2, anonymous)
+		must(t, f.nodes[0].Close())
+		must(t, f.nodes[1].Close())
+		f.start(0, addr(0))
+		time.Sleep(restartWait * 3 / 4)
+		equal(t, "reported down", f.downs(0), []ID{f.nodes[1].Self().ID})
+	})
+}
+
+func TestRestartedMemberDoesNotReportDownOneThatLeftAfterIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, 5, anonymous)
+		f.stop(time.Second, 0, 1)
+		f.start(0, addr(0))
+		time.Sleep(time.Minute)
+		equal(t, "reported down", f.downs(0), nil)
+		wantState(t, f.nodes[0], addr(1), Left)
+	})
+}
+
+func TestMemberOfAReleasedStateHasLeftItsFormerAddress(t *testing.T) {
+	eachReleasedState(t, allReleases, 2*time.Minute, func(t *testing.T, s releasedState) {
+		n := start(t, s.network, addr(9), s.configure, keeping(s.dir))
+		time.Sleep(2 * time.Second)
+		wantState(t, n, addr(0), Left)
+	})
+}
