@@ -18,22 +18,23 @@ import (
 // A pod runs the template of a set of the manifests.
 type pod struct {
 	*machine
-	all  map[string]any
-	spec any
+	all     map[string]any
+	spec    any
+	secrets map[string]map[string]string // the items of each Secret; all pods share the map
 }
 
-// newPods returns the pods of a set, which have not started. Its secrets are filled in.
+// newPods returns the pods of a set, which have not started. The Secret selkie exists.
 func newPods(t *testing.T, kind, subnet string) (pods []pod, machines []*machine) {
 	t.Helper()
 	all := manifests(t)
-	all["Secret"].(map[string]any)["stringData"] = map[string]any{"key": selkie.NewKey().Reveal(), "token": "secret"}
+	secrets := map[string]map[string]string{"selkie": {"key": selkie.NewKey().Reveal(), "token": "secret"}}
 	var hosts []string
 	for i := range at(all, "StatefulSet.spec.replicas").(int) {
 		hosts = append(hosts, fmt.Sprintf("%v-%d %s%d", at(all, kind+".metadata.name"), i, subnet, 1+i))
 	}
 	machines = newMachines(t, hosts...)
 	for _, m := range machines {
-		pods = append(pods, pod{m, all, at(all, kind+".spec.template.spec")})
+		pods = append(pods, pod{m, all, at(all, kind+".spec.template.spec"), secrets})
 	}
 	return pods, machines
 }
@@ -43,8 +44,28 @@ func (p pod) list(path string) []any {
 	return list
 }
 
-func (p pod) secret(key any) string {
-	return at(p.all, "Secret.stringData").(map[string]any)[key.(string)].(string) // a key may have dots
+// mountSecrets writes the files of the pod's volume, which is a Secret or a projection of several.
+func (p pod) mountSecrets() {
+	p.t.Helper()
+	if volume := at(p.spec, "volumes.0.secret"); volume != nil {
+		p.mountSecret(at(volume, "secretName").(string), at(volume, "items").([]any), at(volume, "defaultMode").(int))
+	}
+	for _, source := range p.list("volumes.0.projected.sources") {
+		p.mountSecret(at(source, "secret.name").(string), at(source, "secret.items").([]any), at(p.spec, "volumes.0.projected.defaultMode").(int))
+	}
+}
+
+func (p pod) mountSecret(name string, items []any, mode int) {
+	p.t.Helper()
+	for _, item := range items {
+		content, ok := p.secrets[name][at(item, "key").(string)]
+		if !ok {
+			p.t.Fatalf("the Secret %s has no %v", name, at(item, "key"))
+		}
+		file := path.Join(at(p.spec, "containers.0.volumeMounts.0.mountPath").(string), at(item, "path").(string))
+		p.write(file, content, os.FileMode(mode))
+		check(p.t, os.Chown(p.outside(file), 0, at(p.spec, "securityContext.fsGroup").(int)))
+	}
 }
 
 // start does what the kubelet does. The headless service has the addresses of the published pods.
@@ -55,11 +76,7 @@ func (p pod) start(published []*machine) *daemon {
 	check(p.t, os.RemoveAll(p.outside("/run"))) // the root is read-only, and these are no volumes
 	check(p.t, os.RemoveAll(p.outside("/var")))
 	p.resolve(published, at(p.all, "Service.metadata.name").(string))
-	for _, item := range p.list("volumes.0.secret.items") {
-		file := path.Join(at(p.spec, "containers.0.volumeMounts.0.mountPath").(string), at(item, "path").(string))
-		p.write(file, p.secret(at(item, "key")), os.FileMode(at(p.spec, "volumes.0.secret.defaultMode").(int)))
-		check(p.t, os.Chown(p.outside(file), 0, at(p.spec, "securityContext.fsGroup").(int)))
-	}
+	p.mountSecrets()
 	var references []string
 	for _, v := range p.list("containers.0.env") {
 		name, value := at(v, "name").(string), p.valueOf(v)
@@ -78,9 +95,6 @@ func (p pod) valueOf(variable any) string {
 		return p.ip.String()
 	case "metadata.name":
 		return p.name
-	}
-	if key := at(variable, "valueFrom.secretKeyRef.key"); key != nil {
-		return p.secret(key)
 	}
 	return at(variable, "value").(string)
 }
@@ -146,11 +160,10 @@ func TestPodsWithATLSSecretNeedNoUDP(t *testing.T) {
 	t.Parallel()
 	pods, machines := newPods(t, "TLSSet", "10.7.0.")
 	dir, page := makeCertificatesOfThePage(t), shipped(t, "docs/kubernetes.md")
-	if name := part(t, page, `^kubectl create secret generic (\S+)`); at(pods[0].spec, "volumes.0.secret.secretName") != name {
-		t.Errorf("the pods do not mount %s", name)
-	}
+	secret := make(map[string]string)
+	pods[0].secrets[part(t, page, `^kubectl create secret generic (\S+) --from-file=tls`)] = secret
 	for _, key := range []string{"tls.crt", "tls.key", "ca.crt"} {
-		at(pods[0].all, "Secret.stringData").(map[string]any)[key] = clitest.MustRead(t, path.Join(dir, part(t, page, `--from-file=`+key+`=(\S+)`)))
+		secret[key] = clitest.MustRead(t, path.Join(dir, part(t, page, `--from-file=`+key+`=(\S+)`)))
 	}
 	for i, p := range pods {
 		p.network.Filter(t, "ip", "input", noUDP)

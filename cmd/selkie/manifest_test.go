@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -80,7 +81,7 @@ func TestManifestsFitTogether(t *testing.T) {
 		"TLSSet.spec.template.metadata":         at(all, "StatefulSet.spec.template.metadata"),
 		"LocalService.spec.selector":            at(all, "StatefulSet.spec.template.metadata.labels"),
 		"LocalService.spec.ports.0.port":        at(all, container+"ports.2.containerPort"),
-		pod + "volumes.0.secret.secretName":     at(all, "Secret.metadata.name"),
+		pod + "volumes.0.secret.secretName":     "selkie",
 		pod + "volumes.0.name":                  at(all, container+"volumeMounts.0.name"),
 		container + "readinessProbe.httpGet":    map[string]any{"path": "/readyz", "port": at(all, container+"ports.2.name")},
 		container + "livenessProbe.httpGet":     map[string]any{"path": "/livez", "port": at(all, container+"ports.2.name")},
@@ -94,9 +95,6 @@ func TestManifestsFitTogether(t *testing.T) {
 		pod + "hostNetwork":                                    nil,
 		"StatefulSet.metadata.namespace":                       nil,
 		"Service.metadata.namespace":                           nil,
-		"Secret.metadata.namespace":                            nil,
-		pod + "volumes.0.secret.items.0.key":                   "key",
-		container + "env.3.valueFrom.secretKeyRef":             map[string]any{"name": at(all, "Secret.metadata.name"), "key": "token"},
 		container + "env.0.valueFrom.fieldRef.fieldPath":       "status.podIP",
 		container + "ports.2.containerPort":                    7947,
 		pod + "securityContext.fsGroup":                        at(all, pod+"securityContext.runAsGroup"),
@@ -112,13 +110,59 @@ func TestManifestsFitTogether(t *testing.T) {
 			}
 		}
 	}
-	secrets, _ := at(all, "Secret.stringData").(map[string]any)
-	if _, ok := secrets["key"]; !ok || len(secrets) != 2 {
-		t.Errorf("secrets %v", secrets)
-	}
 	grace, _ := at(all, pod+"terminationGracePeriodSeconds").(int)
 	if leave := agent.DefaultLeaveTimeout; time.Duration(grace)*time.Second <= leave {
 		t.Errorf("pods have %d s to leave, which may take %v", grace, leave)
+	}
+}
+
+func TestApplyingTheManifestsReplacesNoSecret(t *testing.T) {
+	if secret, ok := manifests(t)["Secret"]; ok {
+		t.Errorf("the manifests contain %v", secret)
+	}
+}
+
+func TestEveryWorkloadBootstrapsStrictlyAndCanFollowItsSecrets(t *testing.T) {
+	all := manifests(t)
+	for _, kind := range []string{"StatefulSet", "TLSSet", "DaemonSet"} {
+		agent := at(all, kind+".spec.template.spec.containers.0")
+		if !slices.Contains(at(agent, "args").([]any), any("--strict-bootstrap")) {
+			t.Errorf("%s has the arguments %v", kind, at(agent, "args"))
+		}
+		// Kubernetes updates neither of these in a running pod.
+		for _, variable := range at(agent, "env").([]any) {
+			if at(variable, "valueFrom.secretKeyRef") != nil {
+				t.Errorf("%s has a Secret in the variable %v", kind, at(variable, "name"))
+			}
+		}
+		for _, mount := range at(agent, "volumeMounts").([]any) {
+			if at(mount, "subPath") != nil {
+				t.Errorf("%s has a subPath in %v", kind, mount)
+			}
+		}
+	}
+}
+
+// Compose reads "a:/path" as a path with a drive letter, and fails only when it starts a container.
+func TestComposeFileHasNoVolumeNameOfOneLetter(t *testing.T) {
+	text, err := os.ReadFile("../../deploy/compose.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var file struct {
+		Name    string
+		Volumes map[string]any
+	}
+	if err := yaml.Unmarshal(text, &file); err != nil || len(file.Volumes) == 0 {
+		t.Fatalf("the volumes are %v: %v", file.Volumes, err)
+	}
+	for name := range file.Volumes {
+		if len(name) == 1 {
+			t.Errorf("a volume is named %s", name)
+		}
+	}
+	if file.Name != "" {
+		t.Error("the file has a name, which Compose 1.29 refuses")
 	}
 }
 

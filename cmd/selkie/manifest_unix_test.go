@@ -3,7 +3,6 @@
 package main
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,28 +15,39 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-func TestKubernetesPageFillsInTheManifests(t *testing.T) {
+// This kubectl saves what it is given, in a file with the name of the subcommand.
+const recordingKubectl = `kubectl() { case "$*" in *" -f -" | *=/dev/stdin) cat >"$1" ;; esac; }` + "\n"
+
+func TestKubernetesPageMakesTheSecretAndSetsTheImage(t *testing.T) {
 	if _, err := exec.LookPath("openssl"); err != nil {
 		t.Skip("openssl is not installed")
 	}
-	sh := exec.Command("sh", "-ec", regexp.MustCompile("umask[^`]*").FindString(clitest.MustRead(t, "../../docs/kubernetes.md")))
+	_, section, _ := strings.Cut(clitest.MustRead(t, "../../docs/kubernetes.md"), "\n## Install\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	script := "docker() { :; }\n" + recordingKubectl
+	for _, block := range regexp.MustCompile("```sh\n([^`]*)```").FindAllStringSubmatch(section, -1) {
+		script += block[1]
+	}
+	sh := exec.Command("sh", "-ec", script)
 	sh.Dir, sh.Env = t.TempDir(), append(os.Environ(), "IMAGE=example.com/selkie:1")
-	if err := os.CopyFS(filepath.Join(sh.Dir, "deploy"), os.DirFS("../../deploy")); err != nil {
+	if err := os.CopyFS(filepath.Join(sh.Dir, "deploy/kubernetes"), os.DirFS("../../deploy/kubernetes")); err != nil {
 		t.Fatal(err)
 	}
 	if out, err := sh.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	all := make(map[string]any)
-	for text := range strings.SplitSeq(clitest.MustRead(t, filepath.Join(sh.Dir, "selkie.yaml")), "\n---\n") {
-		var one map[string]any
-		if err := yaml.Unmarshal([]byte(text), &one); err != nil {
-			t.Fatal(err)
-		}
-		all[fmt.Sprint(one["kind"])] = one
+
+	secret := clitest.MustRead(t, filepath.Join(sh.Dir, "create"))
+	if items := regexp.MustCompile(`^key=(.*)\ntoken=[0-9a-f]{64}\n$`).FindStringSubmatch(secret); items == nil {
+		t.Errorf("the Secret is %q", secret)
+	} else if _, err := selkie.ParseKey(items[1]); err != nil {
+		t.Error(err)
 	}
-	_, err := selkie.ParseKey(fmt.Sprint(at(all, "Secret.stringData.key")))
-	if err != nil || len(fmt.Sprint(at(all, "Secret.stringData.token"))) != 64 || at(all, container+"image") != "example.com/selkie:1" {
-		t.Errorf("%v: %v", err, all)
+	var workload map[string]any
+	if err := yaml.Unmarshal([]byte(clitest.MustRead(t, filepath.Join(sh.Dir, "apply"))), &workload); err != nil {
+		t.Fatal(err)
+	}
+	if image := at(workload, "spec.template.spec.containers.0.image"); image != "example.com/selkie:1" {
+		t.Errorf("the image is %v", image)
 	}
 }

@@ -1,5 +1,5 @@
-# An agent on each machine, instead of statefulset.yaml. Apply cluster.yaml first. Programs reach
-# the agent of their own machine at http://selkie-local:7947, with the token.
+# An agent on each node, instead of statefulset.yaml. It needs cluster.yaml and the Secret selkie, as
+# docs/kubernetes.md shows. Programs reach the agent of their own node at http://selkie-local:7947.
 apiVersion: v1
 kind: Service
 metadata:
@@ -45,16 +45,17 @@ spec:
         - --bind=$(POD_IP)
         - --name=$(POD_NAME)
         - --join=selkie:7946
+        - --strict-bootstrap # a pod that cannot join is not ready, and stops the rollout
         - --key-file=/etc/selkie/key
         env:
         - name: POD_IP
           valueFrom: {fieldRef: {fieldPath: status.podIP}}
         - name: POD_NAME
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
-        - name: SELKIE_ADMIN # of the agent, and of commands in the pod
+        - name: SELKIE_ADMIN # this and the token are for the agent, and for commands in the pod
           value: http://:7947
-        - name: SELKIE_ADMIN_TOKEN
-          valueFrom: {secretKeyRef: {name: selkie, key: token}}
+        - name: SELKIE_ADMIN_TOKEN_FILE
+          value: /etc/selkie/token
         ports:
         - {name: gossip-udp, containerPort: 7946, protocol: UDP}
         - {name: gossip-tcp, containerPort: 7946, protocol: TCP}
@@ -71,11 +72,12 @@ spec:
           capabilities:
             drop: [ALL]
         volumeMounts:
-        - {name: key, mountPath: /etc/selkie, readOnly: true}
+        - {name: secrets, mountPath: /etc/selkie, readOnly: true} # a subPath would never be updated
       volumes:
-      - name: key
+      - name: secrets
         secret:
           secretName: selkie
           defaultMode: 0440
           items:
           - {key: key, path: key}
+          - {key: token, path: token}

@@ -1,5 +1,5 @@
-# statefulset.yaml with mutual TLS instead of a key, and without UDP. Apply cluster.yaml first, and
-# make the secret selkie-tls, as docs/kubernetes.md shows.
+# statefulset.yaml with mutual TLS instead of a key, and without UDP. It needs cluster.yaml and the
+# Secrets selkie and selkie-tls, as docs/kubernetes.md shows.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -36,6 +36,7 @@ spec:
         - --bind=$(POD_IP)
         - --name=$(POD_NAME)
         - --join=selkie:7946
+        - --strict-bootstrap # a pod that cannot join is not ready, and stops the rollout
         - --tls-cert=/etc/selkie/tls.crt
         - --tls-key=/etc/selkie/tls.key
         - --tls-ca=/etc/selkie/ca.crt
@@ -45,10 +46,10 @@ spec:
           valueFrom: {fieldRef: {fieldPath: status.podIP}}
         - name: POD_NAME
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
-        - name: SELKIE_ADMIN # of the agent, and of commands in the pod
+        - name: SELKIE_ADMIN # this and the token are for the agent, and for commands in the pod
           value: http://:7947
-        - name: SELKIE_ADMIN_TOKEN
-          valueFrom: {secretKeyRef: {name: selkie, key: token}}
+        - name: SELKIE_ADMIN_TOKEN_FILE
+          value: /etc/selkie/token
         ports:
         - {name: gossip-tcp, containerPort: 7946, protocol: TCP}
         - {name: admin, containerPort: 7947}
@@ -64,13 +65,19 @@ spec:
           capabilities:
             drop: [ALL]
         volumeMounts:
-        - {name: tls, mountPath: /etc/selkie, readOnly: true} # a subPath would never be renewed
+        - {name: secrets, mountPath: /etc/selkie, readOnly: true} # a subPath would never be updated
       volumes:
-      - name: tls
-        secret:
-          secretName: selkie-tls
+      - name: secrets
+        projected:
           defaultMode: 0440
-          items:
-          - {key: tls.crt, path: tls.crt}
-          - {key: tls.key, path: tls.key}
-          - {key: ca.crt, path: ca.crt}
+          sources:
+          - secret:
+              name: selkie-tls
+              items:
+              - {key: tls.crt, path: tls.crt}
+              - {key: tls.key, path: tls.key}
+              - {key: ca.crt, path: ca.crt}
+          - secret:
+              name: selkie
+              items:
+              - {key: token, path: token}

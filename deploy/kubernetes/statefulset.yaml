@@ -1,5 +1,5 @@
-# Three agents. Apply cluster.yaml first. Pods start one after another, each when the one before
-# is ready.
+# Three agents, which start one after another. They need cluster.yaml and the Secret selkie, as
+# docs/kubernetes.md shows.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -36,16 +36,17 @@ spec:
         - --bind=$(POD_IP)
         - --name=$(POD_NAME)
         - --join=selkie:7946
+        - --strict-bootstrap # a pod that cannot join is not ready, and stops the rollout
         - --key-file=/etc/selkie/key
         env:
         - name: POD_IP
           valueFrom: {fieldRef: {fieldPath: status.podIP}}
         - name: POD_NAME
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
-        - name: SELKIE_ADMIN # of the agent, and of commands in the pod
+        - name: SELKIE_ADMIN # this and the token are for the agent, and for commands in the pod
           value: http://:7947
-        - name: SELKIE_ADMIN_TOKEN
-          valueFrom: {secretKeyRef: {name: selkie, key: token}}
+        - name: SELKIE_ADMIN_TOKEN_FILE
+          value: /etc/selkie/token
         ports:
         - {name: gossip-udp, containerPort: 7946, protocol: UDP}
         - {name: gossip-tcp, containerPort: 7946, protocol: TCP}
@@ -62,11 +63,12 @@ spec:
           capabilities:
             drop: [ALL]
         volumeMounts:
-        - {name: key, mountPath: /etc/selkie, readOnly: true}
+        - {name: secrets, mountPath: /etc/selkie, readOnly: true} # a subPath would never be updated
       volumes:
-      - name: key
+      - name: secrets
         secret:
           secretName: selkie
           defaultMode: 0440
           items:
           - {key: key, path: key}
+          - {key: token, path: token}

@@ -25,7 +25,6 @@ func decode(manifest string) error {
 	}
 	object, ok := map[string]any{
 		"v1 Service":          new(core.Service),
-		"v1 Secret":           new(core.Secret),
 		"apps/v1 StatefulSet": new(apps.StatefulSet),
 		"apps/v1 DaemonSet":   new(apps.DaemonSet),
 	}[head.APIVersion+" "+head.Kind]
@@ -38,10 +37,11 @@ func decode(manifest string) error {
 
 func TestManifestsFitTheAPI(t *testing.T) {
 	files, _ := filepath.Glob("../*.yaml")
-	if len(files) == 0 {
-		t.Fatal("no manifests")
+	patches, _ := filepath.Glob("../patches/*.yaml")
+	if len(files) == 0 || len(patches) == 0 {
+		t.Fatalf("the manifests are %v, and the patches %v", files, patches)
 	}
-	for _, file := range files {
+	for _, file := range append(files, patches...) {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
