@@ -94,7 +94,9 @@ func (s *headlessService) add(t *testing.T, pod int, configure ...func(*Config))
 }
 
 // silence makes the machine of a pod drop everything.
-func (s *headlessService) silence(pod int) { cutWhere(s.network, into(addr(pod))) }
+func (s *headlessService) silence(pod int) {
+	cutWhere(s.network, func(from, to netip.AddrPort) bool { return from.String() == addr(pod) || to.String() == addr(pod) })
+}
 
 func readyWithin(t *testing.T, most time.Duration, nodes ...*Node) {
 	t.Helper()
@@ -285,6 +287,19 @@ func TestMembersThatMeetWhileInDoubtWaitTogether(t *testing.T) {
 			equal(t, "entries", n.Stats().MapEntries, 1)
 		}
 	})
+}
+
+// The member with the maps ends the doubts of the others by connecting to them, but they cannot copy from it.
+func TestWaitingMembersDoNotStartAClusterWhenAnOldMemberAppears(t *testing.T) {
+	for range 30 {
+		withService(t, 0, func(t *testing.T, s *headlessService) {
+			readyWithin(t, time.Second, s.add(t, 0))
+			cutWhere(s.network, into(addr(0)))
+			pods := []*Node{s.add(t, 1), s.add(t, 2), s.add(t, 3, seeds(addr(1), addr(3)))}
+			time.Sleep(5 * time.Second)
+			equal(t, "any is ready", slices.ContainsFunc(pods, isReady), false)
+		})
+	}
 }
 
 func TestMemberIsNotFirstBecauseItsCompanionLeft(t *testing.T) {

@@ -160,6 +160,9 @@ func (m *Maps) complete(ctx context.Context) {
 		return
 	}
 	copied := make(map[swim.ID]bool)
+	// A wait often ends because a member has appeared, which we may not know of yet. So two passes in a row
+	// have to find that nobody waits.
+	wasWaiting := true
 	for pass := 0; !m.IsComplete(); pass++ {
 		var awaited swim.ID
 		isWaiting := m.isWaiting() // before, or a seed could answer between the two
@@ -183,7 +186,7 @@ func (m *Maps) complete(ctx context.Context) {
 		switch {
 		case !hasAll:
 			return
-		case pass > 0 && !isWaiting:
+		case !wasWaiting && !isWaiting:
 			m.setComplete(swim.ID{})
 		case pass == maxPasses: // the next digest leads here again
 			m.awaited.Store(&awaited)
@@ -191,6 +194,7 @@ func (m *Maps) complete(ctx context.Context) {
 		case sleep(ctx, m.cfg.RoundTrip/2, nil) != nil: // more members may be about to appear
 			return
 		}
+		wasWaiting = isWaiting
 	}
 }
 
