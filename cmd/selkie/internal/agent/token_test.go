@@ -224,12 +224,14 @@ func wantTokenKeptWhile(t *testing.T, reason string, damage func(*tokenRig)) {
 	t.Helper()
 	withTokenRig(t, func(_ *testing.T, r *tokenRig) {
 		r.change("second")
+		synctest.Wait() // Windows neither removes nor replaces a file that is being read
 		damage(r)
 		time.Sleep(time.Minute)
 		r.wantOnly("second", "first", "other")
 		r.wantLogged("level=WARN", 1)
 		r.wantLogged(reason, 1)
 		r.write(r.tokenPath+".new", "third")
+		synctest.Wait()
 		r.must(os.Rename(r.tokenPath+".new", r.tokenPath))
 		r.wantOnly("third")
 		r.wantLogged("usable again", 1)
