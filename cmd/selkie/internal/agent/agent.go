@@ -94,8 +94,10 @@ func (g *agent) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if admin != nil {
+		defer admin.Close() // for a start that fails; otherwise the server has closed it
+	}
 	if g.node, err = selkie.Start(ctx, cfg); err != nil {
-		admin.Close()
 		return g.set.rephrase(err)
 	}
 	defer g.node.Close()
@@ -104,10 +106,8 @@ func (g *agent) run(ctx context.Context) error {
 	err = g.startServices()
 	defer g.services.close()
 	if err != nil {
-		admin.Close()
 		return err
 	}
-	g.log.Info("serving", "admin", g.at)
 	defer g.serve(admin)()
 	defer g.node.Close() // ends the event streams, for which stop would wait
 	var out logqueue.Queue
@@ -136,10 +136,16 @@ func (g *agent) open(ctx context.Context, cfg *selkie.Config) (net.Listener, err
 	return admin, nil
 }
 
-// listen opens the admin endpoint. port is that of the node.
+// listen opens the admin endpoint. port is that of the node. If no endpoint was named and no directory can hold
+// the default socket, it returns nil: the agent is a useful member without one.
 func (g *agent) listen(ctx context.Context, port uint16) (_ net.Listener, err error) {
 	if g.at = g.now.admin; g.at == (socket.Endpoint{}) {
-		if g.at, err = socket.Own(cmp.Or(g.now.socketName, socket.Name(port))); err != nil {
+		g.at, err = socket.Own(cmp.Or(g.now.socketName, socket.Name(port)))
+		if errors.Is(err, socket.ErrNoDirectory) && g.now.socketName == "" {
+			g.log.Warn("there is no admin endpoint, so commands cannot reach this agent", "error", err)
+			return nil, nil
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -16,8 +16,13 @@ import (
 	"github.com/selkie-go/selkie/internal/apiserver"
 )
 
-// serve serves the admin API.
+// serve serves the admin API. l is nil if the agent has no endpoint.
 func (g *agent) serve(l net.Listener) (stop func()) {
+	if l == nil {
+		g.startAPI(false) // a reload by a signal passes the token to it
+		return g.token.close
+	}
+	g.log.Info("serving", "admin", g.at)
 	g.startAPI(g.at.Network == "unix" || isLoopback(l.Addr()))
 	stopServing := socket.Serve(l, g.server, g.log)
 	return func() {

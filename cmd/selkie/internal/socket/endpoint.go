@@ -29,8 +29,11 @@ type Endpoint struct {
 	Network, Addr string
 }
 
-// String returns the endpoint as --admin takes it.
+// String returns the endpoint as --admin takes it. That of the zero endpoint is empty.
 func (e Endpoint) String() string {
+	if e == (Endpoint{}) {
+		return ""
+	}
 	if e.Network == "unix" {
 		return "unix://" + e.Addr
 	}
@@ -85,7 +88,10 @@ func Name(port uint16) string { return fmt.Sprintf("%d.sock", port) }
 // matches [ErrNoDirectory].
 func Own(name string) (Endpoint, error) {
 	dir, err := thisMachine().take(name)
-	return Endpoint{Network: "unix", Addr: filepath.Join(dir, name)}, err
+	if err != nil {
+		return Endpoint{}, err
+	}
+	return Endpoint{Network: "unix", Addr: filepath.Join(dir, name)}, nil
 }
 
 // probe returns the user whose agent listens at a unix socket.

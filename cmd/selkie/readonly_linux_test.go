@@ -1,0 +1,45 @@
+package main
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// readOnlyImage returns a machine whose user can write nowhere, and the command line of the image.
+func readOnlyImage(t *testing.T) (*machine, []string) {
+	t.Helper()
+	m := newMachines(t, "alone 172.17.0.2")[0]
+	command := slices.Concat(m.pullImage())
+	check(t, os.RemoveAll(m.outside("/run")))
+	m.writeOnlyTo(nil)
+	return m, command
+}
+
+func TestAgentWithoutAWritableDirectoryRunsWithoutASocket(t *testing.T) {
+	t.Parallel()
+	m, command := readOnlyImage(t)
+	said, err := m.try("selkie", "agent", "--admin", "7946")
+	if err == nil || !strings.Contains(said, "no directory for a socket") {
+		t.Errorf("an agent with a named socket must fail: %v: %s", err, said)
+	}
+	agent := m.boot(command...)
+	agent.serves()
+	agent.await(`WRN .*no admin endpoint.*emptyDir at /tmp`)
+	check(t, agent.Process.Signal(syscall.SIGHUP))
+	agent.await(`INF reloaded`)
+	agent.stop()
+}
+
+func TestCommandsFindTheAgentInAnEmptyDir(t *testing.T) {
+	t.Parallel()
+	m, command := readOnlyImage(t)
+	m.mkdir("/tmp")
+	check(t, os.Chmod(m.outside("/tmp"), 0o777))
+	agent := m.boot(command...)
+	agent.serves()
+	m.run("selkie", "wait", "--members", "1")
+	agent.stop()
+}
