@@ -69,7 +69,8 @@ func Listen(at netip.AddrPort, domain string, node Node, failed func(error)) (*S
 
 // listenBoth opens one port for UDP and TCP.
 func listenBoth(at netip.AddrPort) (*net.UDPConn, *net.TCPListener, error) {
-	const tries = 16 // the port that the system chooses for UDP may be taken for TCP
+	// The port that the system chooses for UDP may be taken for TCP, on Windows hundreds in a row.
+	const tries = 2048
 	family := ""
 	if at.Addr().Is4() {
 		family = "4" // else 0.0.0.0 would mean IPv6 as well
