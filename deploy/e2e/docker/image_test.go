@@ -47,9 +47,10 @@ func TestImageRunsAsAnyUserAndWithAReadOnlyRoot(t *testing.T) {
 
 	t.Run("read-only without a mount", func(t *testing.T) {
 		t.Parallel()
-		_, err := recipe.NewShell(t, t.TempDir()).Try("timeout 60 docker run --rm --read-only selkie")
-		if err == nil || !strings.Contains(err.Error(), "no directory for a socket") || !strings.Contains(err.Error(), "--admin") {
-			t.Errorf("the agent does not name the remedy: %v", err)
+		// The agent runs until its input ends, which is at once, and then leaves with exit code 0.
+		said, err := recipe.NewShell(t, t.TempDir()).Try("timeout 60 docker run --rm --read-only selkie agent --while-input 2>&1")
+		if err != nil || !strings.Contains(said, "no directory for a socket") || !strings.Contains(said, "--admin") {
+			t.Errorf("the agent does not run, or does not name the remedy: %v\n%s", err, said)
 		}
 	})
 }
