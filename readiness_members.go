@@ -88,10 +88,11 @@ func (s *memberSync) restart() {
 	}
 }
 
-// skip ends the wait of a node that starts a cluster alone.
+// skip ends the wait of a node that starts a cluster alone. Lists are still noted, because a call of Join may
+// have asked for one.
 func (s *memberSync) skip() {
 	if s.stage == awaitingMaps {
-		s.stage, s.read = synced, nil
+		s.stage = synced
 		s.hasList.Store(true)
 	}
 }

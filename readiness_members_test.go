@@ -167,3 +167,26 @@ func TestSilentSourceIsAskedEverMoreRarelyAndThenGivenUp(t *testing.T) {
 	equal(t, "times of the questions, and whether by stream", questions, []string{"500ms false", "1.5s true", "3.5s false", "7.5s true"})
 	equal(t, "the end", now, swim.Instant(time.Second).Add(syncPatience))
 }
+
+// Programs call Join, and then serve. The list that the seed sends must count even if the node has only just
+// concluded that it is alone.
+func TestNodeIsReadyWhenJoinReturns(t *testing.T) {
+	for _, size := range []int{1, 5, 130} {
+		t.Run(fmt.Sprint(size, " members"), func(t *testing.T) {
+			onLAN(t, size, func(t *testing.T, network *mem.Network, _ []*Node) {
+				for i := range 20 {
+					n := start(t, network, addr(size+i), withPadding(10))
+					join(t, n, addr(0))
+					if err := n.Ready(); err != nil {
+						t.Errorf("after the start: %v", err)
+					}
+					must(t, n.Leave(t.Context()))
+					join(t, n, addr(0))
+					if err := n.Ready(); err != nil {
+						t.Errorf("after a leave: %v", err)
+					}
+				}
+			}, withPadding(10))
+		})
+	}
+}
