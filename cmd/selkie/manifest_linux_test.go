@@ -148,7 +148,7 @@ func TestPodsOfTheDaemonSetStartTogether(t *testing.T) {
 	}
 	for i, p := range pods {
 		agents[i].serves()
-		p.passes("readinessProbe")
+		p.passes("startupProbe")
 	}
 	wantOneCluster(t, machines)
 	for _, agent := range agents {

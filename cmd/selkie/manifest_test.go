@@ -76,7 +76,6 @@ func TestManifestsFitTogether(t *testing.T) {
 		"Service.spec.selector":                 at(all, "StatefulSet.spec.template.metadata.labels"),
 		"StatefulSet.spec.selector.matchLabels": at(all, "StatefulSet.spec.template.metadata.labels"),
 		"StatefulSet.spec.serviceName":          at(all, "Service.metadata.name"),
-		"DaemonSet.spec.template":               at(all, "StatefulSet.spec.template"),
 		"DaemonSet.spec.selector":               at(all, "StatefulSet.spec.selector"),
 		"TLSSet.spec.template.metadata":         at(all, "StatefulSet.spec.template.metadata"),
 		"LocalService.spec.selector":            at(all, "StatefulSet.spec.template.metadata.labels"),
@@ -113,6 +112,22 @@ func TestManifestsFitTogether(t *testing.T) {
 	grace, _ := at(all, pod+"terminationGracePeriodSeconds").(int)
 	if leave := agent.DefaultLeaveTimeout; time.Duration(grace)*time.Second <= leave {
 		t.Errorf("pods have %d s to leave, which may take %v", grace, leave)
+	}
+}
+
+// A rollout of a DaemonSet replaces all unready pods at once, so a pod must stay ready once it has the maps.
+func TestPodsOfTheDaemonSetDifferOnlyInStayingReady(t *testing.T) {
+	all := manifests(t)
+	agent := at(all, "DaemonSet.spec.template.spec.containers.0").(map[string]any)
+	probe, _ := agent["startupProbe"].(map[string]any)
+	if threshold, _ := probe["failureThreshold"].(int); threshold < 100_000 || agent["readinessProbe"] != nil {
+		t.Fatalf("the startup probe is %v, and the readiness probe %v", probe, agent["readinessProbe"])
+	}
+	delete(probe, "failureThreshold")
+	delete(agent, "startupProbe")
+	agent["readinessProbe"] = probe
+	if got, want := at(all, "DaemonSet.spec.template"), at(all, "StatefulSet.spec.template"); !reflect.DeepEqual(got, want) {
+		t.Errorf("the pods are %v, want %v", got, want)
 	}
 }
 

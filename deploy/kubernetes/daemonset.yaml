@@ -60,9 +60,11 @@ spec:
         - {name: gossip-udp, containerPort: 7946, protocol: UDP}
         - {name: gossip-tcp, containerPort: 7946, protocol: TCP}
         - {name: admin, containerPort: 7947}
-        readinessProbe:
+        # This is no readiness probe, because a rollout replaces all pods that are not ready at once.
+        startupProbe:
           httpGet: {path: /readyz, port: admin}
           periodSeconds: 2
+          failureThreshold: 1000000 # a restart does not help a pod that waits for its cluster
         livenessProbe:
           httpGet: {path: /livez, port: admin}
           timeoutSeconds: 3

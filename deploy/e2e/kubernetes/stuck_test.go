@@ -183,6 +183,34 @@ func blockDNS(t *testing.T, verdict string) (restore func()) {
 	return restore
 }
 
+// The firewall also makes the old agents unready, and the rollout of a DaemonSet replaces all unready pods at once.
+// This test is not parallel, because the firewall applies to all namespaces.
+func TestRolloutStopsAtAFirewallBetweenThePods(t *testing.T) {
+	n := prepare(t, daemonSet)
+	n.rollOut()
+	n.writeEntry()
+	old := n.readyPods()
+
+	const onNodes = `for pid in "$SANDBOX"/node*/pid; do nsenter -t "$(cat "$pid")" -n nft '%s'; done`
+	const remove = "add table inet policy; delete table inet policy"
+	shell := recipe.NewShell(t, t.TempDir())
+	shell.Run(fmt.Sprintf(onNodes, `add table inet policy
+		add chain inet policy forward { type filter hook forward priority 0; }
+		add rule inet policy forward meta l4proto { udp, tcp } th dport 7946 ct state new drop`))
+	open := func() { shell.Run(fmt.Sprintf(onNodes, remove)) }
+	t.Cleanup(open)
+
+	n.Run(restart)
+	n.awaitNewPod(old)
+	recipe.Consistently(t, 2*standstill, func() error { return n.stopped(old) })
+	n.awaitCause("silent")
+
+	open()
+	n.finishRollout()
+	n.wantReplaced(old)
+	n.wantEntry()
+}
+
 // The Service lists an address that no node answers for, as it lists the pod of a dead node.
 func TestFirstPodWaitsWhileAListedAddressIsSilent(t *testing.T) {
 	const silent = "10.200.0.99"
