@@ -439,3 +439,35 @@ func TestRolloutsNeverSplitTheClusterNorLoseTheMaps(t *testing.T) {
 		})
 	}
 }
+
+func TestMemberWithoutDoubtsNamesTheMemberThatItWaitsFor(t *testing.T) {
+	withService(t, 0, func(t *testing.T, s *headlessService) {
+		s.list(9)
+		s.silence(9)
+		waiting := s.add(t, 0)
+		n := start(t, s.network, addr(1), seeds(addr(0)))
+		stayUnready(t, waiting, n)
+		if text := problemOf(n, ProblemMaps); !strings.Contains(text, addr(0)) {
+			t.Errorf("the problem is %q", text)
+		}
+		equal(t, "a second problem of the member with the doubts", problemOf(waiting, ProblemMaps), "")
+
+		s.unlist(9)
+		readyWithin(t, 20*time.Second, waiting, n)
+		time.Sleep(10 * time.Second)
+		equal(t, "the problem in the end", problemOf(n, ProblemMaps), "")
+	})
+}
+
+func TestSeedThatHasLeftIsNamedAsAPossibleCause(t *testing.T) {
+	withService(t, 0, func(t *testing.T, s *headlessService) {
+		seed := s.add(t, 0)
+		readyWithin(t, time.Second, seed)
+		must(t, seed.Leave(t.Context()))
+		n := s.add(t, 1)
+		stayUnready(t, n)
+		wantCause(t, n, "it has left")
+		must(t, seed.Close())
+		readyWithin(t, 10*time.Second, n)
+	})
+}

@@ -3,6 +3,7 @@ package selkie
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/seedset"
@@ -21,6 +22,7 @@ type readiness struct {
 	maps        *sharedMaps
 	discovery   *discovery
 	members     *memberSync
+	isAbsent    func(ID) bool // a member is known only from a state that was saved after a leave
 
 	// seedsHadTime says that a member was heard, or that the seeds had their time to answer. It stays true.
 	seedsHadTime bool
@@ -91,8 +93,7 @@ func (r *readiness) advance() {
 	d, now := r.discovery, r.clock()
 	r.followSeeds()
 	if r.isAlone(now) && r.mayStartCluster() {
-		r.maps.SetAlone()
-		r.members.skip()
+		r.startCluster()
 	}
 	r.members.run(now)
 	isDecided, hasWaited := r.maps.IsComplete(), now >= firstWaitEnds
@@ -101,6 +102,17 @@ func (r *readiness) advance() {
 		d.checkSeeds()
 	}
 	r.isReachable = r.isReachable || r.isDecided && (!d.heard || r.paths.isKnown())
+}
+
+// startCluster ends the wait of a node that is alone.
+func (r *readiness) startCluster() {
+	if !r.maps.IsComplete() {
+		if source := r.maps.LostSource(func(id ID) bool { return !isActive(r.core, id) }); source != (ID{}) {
+			r.log.Warn("the maps may be incomplete, because the only other member left while they were copied", "member", source.Addr())
+		}
+	}
+	r.maps.SetAlone()
+	r.members.skip()
 }
 
 // isAlone reports whether there is no member to copy the maps from. The members of a saved state have as long
@@ -183,6 +195,17 @@ func (r *readiness) isSearching() (is bool) {
 	d := r.discovery
 	r.report(func() { is = d.isSearching() || d.isStrict && !d.doubts().IsEmpty() })
 	return is
+}
+
+// withoutAbsent removes the saved members that have had their time to answer. They stay active while the node
+// waits for their restart, which may in turn wait for this node to be ready.
+func (r *readiness) withoutAbsent(members []ID) []ID {
+	r.report(func() {
+		if r.hasWaited {
+			members = slices.DeleteFunc(members, r.isAbsent)
+		}
+	})
+	return members
 }
 
 func (r *readiness) hasMembers() bool { return r.members.hasList.Load() }

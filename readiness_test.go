@@ -3,6 +3,7 @@ package selkie
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net/netip"
 	"strings"
 	"testing"
@@ -42,6 +43,25 @@ func TestJoinersWaitForASeedThatCrashesDuringTheCopy(t *testing.T) {
 		start(t, network, addr(0), seeds(addr(1))) // it has lost its maps, so nobody has more
 		settle(joiners, isReady)
 		must(t, joiners[0].Ready())
+	}, upload(100<<10))
+}
+
+func TestJoinerWarnsIfItsOnlySourceLeavesDuringTheCopy(t *testing.T) {
+	onLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*Node) {
+		fill(t, nodes[0].Map("m"), 50, 10_000)
+		time.Sleep(5 * time.Second)
+		var log *logBook
+		n := start(t, network, addr(1), seeds(addr(0)), func(c *Config) { log = logOf(&c.Log, slog.LevelWarn) })
+		time.Sleep(time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if nodes[0].Leave(ctx) == nil {
+			t.Fatal("the handover has succeeded")
+		}
+		must(t, nodes[0].Close())
+		settle([]*Node{n}, isReady)
+		synctest.Wait()
+		log.want(t, "the maps may be incomplete")
 	}, upload(100<<10))
 }
 

@@ -229,3 +229,43 @@ func TestMemberOfAReleasedStateHasLeftItsFormerAddress(t *testing.T) {
 		wantState(t, n, addr(0), Left)
 	})
 }
+
+// A StatefulSet starts each pod when the one before it is ready, and the first one waits for the DNS cache.
+func TestPodsThatReturnInOrderReportNobodyDown(t *testing.T) {
+	withService(t, 30*time.Second, func(t *testing.T, s *headlessService) {
+		const size = 7
+		f := newFleet(t, size, anonymous)
+		f.stop(time.Second, 0, 1, 2, 3, 4, 5, 6)
+		f.network, f.configure = s.network, func(_ int, c *Config) { strict(c) }
+		if _, err := s.resolve(t.Context(), "selkie"); err == nil { // the cache now says that there are no pods
+			t.Fatal("the service lists a pod")
+		}
+		for i := range size {
+			s.list(size + i)
+			f.start(i, addr(size+i), serviceName)
+			readyWithin(t, time.Minute, f.nodes[i])
+			time.Sleep(6 * time.Second)
+		}
+		time.Sleep(2 * restartWait)
+		for i, n := range f.nodes {
+			equal(t, fmt.Sprint("reported down by member ", i), f.downs(i), nil)
+			wantStates(t, n, Alive, size)
+		}
+	})
+}
+
+func TestNewcomersDoNotPostponeTheVerdictOnASavedMemberForEver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, 2, anonymous)
+		f.stop(0, 0)
+		must(t, f.nodes[1].Close())
+		f.start(0, addr(0))
+		for i := range 6 {
+			time.Sleep(restartWait / 2)
+			n := start(t, f.network, addr(10+i), seeds(addr(0)))
+			time.Sleep(time.Second)
+			_ = n.Leave(t.Context())
+		}
+		equal(t, "reported down", f.downs(0), []ID{f.nodes[1].Self().ID})
+	})
+}

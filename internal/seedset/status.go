@@ -134,7 +134,7 @@ func (c *Contact) reason() string {
 	case !c.Answered:
 		return "not running, a firewall, another cluster name, or another key"
 	case c.Err == nil:
-		return "running, with another cluster name, another key or another version"
+		return "running, with another cluster name, another key or another version, or it has left"
 	case isTimeout(c.Err) && c.Source.IsValid():
 		return fmt.Sprintf("not running, or a firewall: our packets come from %v, so if it admits only the advertised address, bind to that", c.Source)
 	case isTimeout(c.Err):

@@ -50,6 +50,8 @@ type MapsConfig struct {
 	Now               func() time.Time
 	// IsSearching reports whether a seed that has not let us in yet may still do so. It may wait.
 	IsSearching func() bool
+	// WithoutAbsent removes those from a list of active members whose entries need not be waited for. It may wait.
+	WithoutAbsent func([]swim.ID) []swim.ID
 	// HasMembers reports whether we have the member list of our cluster. Until then we do not tell other
 	// members that our copy is complete, because they would rely on our list too. It must not wait.
 	HasMembers func() bool

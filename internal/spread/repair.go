@@ -104,8 +104,11 @@ func (m *Maps) SetAlone() {
 // that was alone has either founded the cluster, or has been restarted without seeds beside it.
 func (m *Maps) isCompleteAt(id swim.ID, flags byte) bool {
 	startedBefore := func(other swim.ID) bool { return other.Generation() < id.Generation() }
-	return flags&flagComplete != 0 && (flags&flagWasAlone == 0 || !slices.ContainsFunc(m.cluster.Members().Active(), startedBefore))
+	return flags&flagComplete != 0 && (flags&flagWasAlone == 0 || !slices.ContainsFunc(m.possibleSources(), startedBefore))
 }
+
+// possibleSources returns the members that may have the entries of the cluster.
+func (m *Maps) possibleSources() []swim.ID { return m.cfg.WithoutAbsent(m.cluster.Members().Active()) }
 
 // Run repairs the copy, with one member at a time, until the context ends.
 func (m *Maps) Run(ctx context.Context) {
@@ -166,7 +169,7 @@ func (m *Maps) complete(ctx context.Context) {
 	for pass := 0; !m.IsComplete(); pass++ {
 		var awaited swim.ID
 		isWaiting := m.isWaiting() // before, or a seed could answer between the two
-		sources := m.cluster.Members().Active()
+		sources := m.possibleSources()
 		slices.SortFunc(sources, func(a, b swim.ID) int { return cmp.Compare(a.Generation(), b.Generation()) })
 		hasAll := len(sources) > 0
 		for _, id := range sources[:min(len(sources), maxSources)] {
