@@ -192,11 +192,11 @@ func TestRolloutStopsAtAFirewallBetweenThePods(t *testing.T) {
 	old := n.readyPods()
 
 	const onNodes = `for pid in "$SANDBOX"/node*/pid; do nsenter -t "$(cat "$pid")" -n nft '%s'; done`
-	const remove = "add table inet policy; delete table inet policy"
+	const remove = "add table inet firewall; delete table inet firewall"
 	shell := recipe.NewShell(t, t.TempDir())
-	shell.Run(fmt.Sprintf(onNodes, `add table inet policy
-		add chain inet policy forward { type filter hook forward priority 0; }
-		add rule inet policy forward meta l4proto { udp, tcp } th dport 7946 ct state new drop`))
+	shell.Run(fmt.Sprintf(onNodes, `add table inet firewall
+		add chain inet firewall forward { type filter hook forward priority 0; }
+		add rule inet firewall forward meta l4proto { udp, tcp } th dport 7946 ct state new drop`))
 	open := func() { shell.Run(fmt.Sprintf(onNodes, remove)) }
 	t.Cleanup(open)
 
