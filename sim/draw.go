@@ -18,8 +18,8 @@ type Mix struct {
 
 // Draw returns the plan of a seed: a cluster, its configuration and its faults. Of 100
 // plans, 15 have no faults, 15 have one severe fault, and 70 have many. With held streams and four
-// nodes or more, every fourth seed with faults has a deployment instead. The same seed and
-// mix give the same plan.
+// nodes or more, every fourth seed with faults has a deployment instead. One plan in eight has
+// [LateDrivers]. The same seed and mix give the same plan.
 func Draw(seed uint64, m Mix) Plan {
 	if m.MaxNodes == 0 {
 		m.MaxNodes = 64
@@ -65,6 +65,9 @@ func Draw(seed uint64, m Mix) Plan {
 	s.drawHealed(rng)
 	if s.rng = newRNG(seed, "writes"); s.rng.below(2) == 0 {
 		s.writes()
+	}
+	if s.rng = newRNG(seed, "late drivers"); s.rng.below(8) == 0 {
+		s.lateDrivers()
 	}
 	if p.Wire == WireSealed {
 		s.rng = newRNG(seed, "rotations")

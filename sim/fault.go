@@ -345,6 +345,7 @@ func (r *PlanRun) grow(count int) {
 
 func (r *PlanRun) add() *Node {
 	n := r.World.Add()
+	r.plan.Late.install(n)
 	if n.number%8 != 7 { // one in eight owners has no handler
 		n.Handler = func() swim.BroadcastHandler[ID] { return newOwner(n) }
 	}

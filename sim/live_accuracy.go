@@ -56,7 +56,7 @@ func (c *reporter) checkAccuracy(n, m *Node, note *swim.Notification[ID]) {
 // declared down.
 func (c *reporter) checkRestart(n, m *Node, was ID) {
 	p := c.promises
-	if !p.holds("L2") || c.w.now >= p.accurate || m.core.Self().ID.Life <= was.Life {
+	if !p.holds("L2") || c.w.now >= p.accurate || m.core.Self().ID.Life <= was.Life || p.plan.Late.has(m.number) { // it announces itself late
 		return
 	}
 	a := c.of(m)

@@ -161,6 +161,9 @@ func (p *promises) promiseHeld(cfg swim.Config) {
 	if !watchesStreams(&cfg) {
 		p.not("members hold no streams", all...)
 	}
+	if p.plan.Late.most() > 0 {
+		p.not("late drivers cannot keep times within a period", all...)
+	}
 	if !p.holds("L2") {
 		p.not(p.about["L2"].Not, all...)
 	}

@@ -23,6 +23,8 @@ type Promise struct {
 // promises are the promises that apply to a run.
 type promises struct {
 	bounds bounds
+	// punctual are the bounds of the second phase without regard to late drivers.
+	punctual bounds
 	// begins is when the faults begin, and ends when the first phase ends. The second
 	// phase cuts off the other nodes, which is not a fault of the plan.
 	begins, ends swim.Instant
@@ -58,6 +60,7 @@ func promise(p Plan, profile Profile) promises {
 	}
 	all := promises{bounds: boundsOf(p.Wire, p.nodeCount(), 3, configs...), plan: &p, ends: never, settled: never, undisturbed: time.Duration(never), about: map[string]*Promise{}}
 	b := &all.bounds
+	b.allowFor(p.Late.most())
 	for _, name := range promiseNames {
 		all.about[name] = &Promise{Invariant: name}
 	}

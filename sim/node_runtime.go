@@ -41,9 +41,9 @@ func (r *effects) SubmitAfter(event swim.Timer[ID], after time.Duration) {
 	if g := n.seen.guard; g != nil {
 		g.Submitted(event, after)
 	}
-	shift := time.Duration(0)
+	shift := n.late
 	if n.Lag > 0 {
-		shift = n.rng.duration(0, n.Lag)
+		shift += n.rng.duration(0, n.Lag)
 	}
 	if n.Early > 0 && n.rng.below(8) == 0 {
 		shift = -n.Early

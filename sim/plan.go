@@ -24,6 +24,8 @@ type Plan struct {
 	// the faults last.
 	Form, For time.Duration
 	Faults    []Fault
+	// Late, if not nil, has the nodes whose timer events are always late.
+	Late *LateDrivers `json:",omitempty"`
 	// Healed are the nodes that are healed after the faults. They must agree with each
 	// other in the end. The other nodes are cut off. If nil, the run ends with the
 	// faults.

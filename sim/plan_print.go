@@ -21,6 +21,9 @@ func (p Plan) String() string {
 	if changed := unusual(p.Config, usual); len(changed) > 0 {
 		fmt.Fprintf(&b, "\nconfig  %s", strings.Join(changed, "  "))
 	}
+	if p.Late != nil {
+		fmt.Fprintf(&b, "\nlate    %v", p.Late)
+	}
 	for i := range p.Faults {
 		f := &p.Faults[i]
 		fmt.Fprintf(&b, "\n%-8s %v", f.Name, f)

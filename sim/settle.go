@@ -144,6 +144,8 @@ func (r *PlanRun) rebound(live []*Node) {
 		b.lost = max(b.lost, stats.Down+stats.Unconfirmed)
 		b.conflicts = b.conflicts || stats.Renewals >= 32
 	}
+	p.punctual = b
+	b.allowFor(r.plan.Late.most())
 	p.bounds = b
 	bound := b.agree()
 	if p.holds("L10") {

@@ -304,11 +304,14 @@ func (s *shrinker) simplify() {
 	}
 }
 
-// usual tries the plan without a second phase, with the plain wire, and with the usual
+// usual tries the plan without a second phase, with punctual drivers, with the plain wire, and with the usual
 // profile and configuration.
 func (s *shrinker) usual() {
 	p := s.best.clone()
 	p.Healed = nil
+	s.try(p)
+	p = s.best.clone()
+	p.Late = nil
 	s.try(p)
 	p = s.best.clone()
 	p.Wire = WirePlain

@@ -124,7 +124,8 @@ type Config struct {
 	// seconds.
 	LeaveTimeout time.Duration
 	// StallLimit is how late a timer event may come before the core concludes that its own
-	// process paused. If zero, a quarter of the Period; [Off] for never.
+	// process paused. While events keep coming later than that, the core raises the limit by
+	// itself. If zero, a quarter of the Period; [Off] for never.
 	StallLimit time.Duration
 	// DeafLimit is how long no packet may arrive before the core concludes that its own
 	// connection is broken. Then it declares no member down for the longest suspicion

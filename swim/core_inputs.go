@@ -2,6 +2,7 @@ package swim
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"math/rand/v2"
 )
@@ -14,17 +15,23 @@ import (
 //
 // It returns [ErrLeft] after [Core.Leave] or when we are down for good, [DropEcho] for
 // our own address, [ErrFull] if too many addresses have not answered, and [ErrEncode]
-// if the codec cannot write the identity.
+// if the codec cannot write the identity or the packet.
 func (c *Core[ID, Addr]) Announce(to ID, rt Runtime[ID]) error {
 	c.begin(rt)
 	defer c.end()
 	if !c.self.running() {
 		return ErrLeft
 	}
+	wasNamed := c.contacts.has(to)
 	if err := c.contacts.add(to); err != nil {
 		return err
 	}
-	c.join.announceTo(to, firstPage)
+	if err := c.join.announceTo(to, firstPage); err != nil {
+		if !wasNamed {
+			c.contacts.remove(to)
+		}
+		return fmt.Errorf("%w: the announce to %v: %w", ErrEncode, to, err)
+	}
 	c.contacts.arm()
 	return nil
 }
@@ -116,6 +123,9 @@ func (c *Core[ID, Addr]) SetMetadata(version uint64, rt Runtime[ID]) error {
 // an earlier identity of our address says that this process follows that one: packets
 // for the earlier identity are then for us.
 //
+// A record of generation 0 stands for whichever process runs at its address, so applying it as Down
+// names a seed until the record is forgotten. This needs an identity with the method Generation of [ID].
+//
 // It returns [ErrFull] if some records found no room and [ErrMalformed] if some are
 // invalid. The others are applied all the same.
 func (c *Core[ID, Addr]) Apply(known iter.Seq[Update[ID]], tell bool, rt Runtime[ID]) error {
@@ -172,18 +182,19 @@ func (c *Core[ID, Addr]) HandleDial(to ID, said Dialled, rt Runtime[ID]) {
 	}
 }
 
-// Gossip sends updates to some members now, or only our header if there are none.
-// Without an active member, or after we left or were declared down, it is
-// [ErrNotConnected].
+// Gossip sends updates to some members now, or only our header if there are none. It chooses among
+// the members that have answered us. If there is none yet, it asks some to answer, and their gossip
+// follows. It returns [ErrNotConnected] if there is no member left to ask, or after we left or were
+// declared down.
 func (c *Core[ID, Addr]) Gossip(rt Runtime[ID]) error {
 	c.begin(rt)
 	defer c.end()
 	if !c.self.isActive() {
 		return ErrNotConnected
 	}
-	c.gossip.sendToSome(c.cfg.Gossip.Num, true)
+	err := c.gossip.sendNow(c.cfg.Gossip.Num)
 	c.finish()
-	return nil
+	return err
 }
 
 // Steer lets the owner choose the receivers of gossip; nil ends that. In place of a round the core

@@ -96,6 +96,9 @@ func (c *Core[ID, Addr]) handlePacket(h *Header[ID], size int) error {
 	if len(c.in.Updates) > 0 {
 		sender = c.merger.applyPacket(&c.in, sender)
 	}
+	if c.self.owesActive && h.Dst == c.self.id && sender != none && c.members.at(sender).isActive() {
+		c.self.noteAddressed()
+	}
 	if h.Message == MessageFeed {
 		c.join.handleFeed(h, len(c.in.Updates), c.members.len() > known)
 	}

@@ -5,10 +5,11 @@ import "time"
 // HandleTimer takes back an event that [Runtime.SubmitAfter] was given. An event that
 // was replaced does nothing. One that comes early, or whose task is due later by now, is
 // submitted again. One that comes much too late shows the core that its process paused.
+// Events that are always late slow the detection of failures, and never stop it.
 //
 // It returns [ErrNotConnected] for a probe event while no member is active, or after we
-// left or were declared down, and [ErrIncompleteProbe] if the events of a probe came out
-// of order. Probing goes on after both.
+// left or were declared down, and [ErrIncompleteProbe] if a probe was void because its events
+// came out of order. Probing goes on after both.
 func (c *Core[ID, Addr]) HandleTimer(t Timer[ID], rt Runtime[ID]) error {
 	c.begin(rt)
 	defer c.end()
@@ -47,6 +48,10 @@ func (c *Core[ID, Addr]) runTask(k TimerKind) (err error) {
 	case TimerNack:
 		c.relays.handleNackTimer(c.detector.number())
 	case TimerProbe:
+		if c.detector.catchUp() {
+			break
+		}
+		c.health.notePeriod()
 		err = c.detector.endProbe()
 		c.introductions.expire()
 		c.holds.introduce()

@@ -21,6 +21,7 @@ type detector[ID Identity[ID, Addr], Addr comparable] struct {
 
 	probe            probe[ID]
 	neighbourWasLast bool // the last probe was the turn of our neighbour
+	isOutOfOrder     bool // the end of the last unanswered probe came before its indirect stage
 }
 
 // A probe is the check of one member.
@@ -129,6 +130,9 @@ func (d *detector[ID, Addr]) startProbe() {
 // nextTarget returns the next member to probe: our neighbour and the others in turns. Rule 3.2.
 func (d *detector[ID, Addr]) nextTarget() (slot uint32, any bool) {
 	if d.neighbourWasLast = !d.neighbourWasLast && d.cfg.LongestPause != Off && !d.isTroubled(); d.neighbourWasLast {
+		if slot, any = d.suspicions.nextToConfirm(); any {
+			return slot, true
+		}
 		if slot, any = d.members.findNeighbour(d.self.id, d.suspicions.mayBeNeighbour); any {
 			return slot, true
 		}
@@ -170,14 +174,41 @@ func (d *detector[ID, Addr]) handleIndirectTimer() {
 	case p.indirect:
 		d.askHelpers()
 	default:
-		p.indirect = true
+		d.isOutOfOrder = false
 		d.probeIndirectly()
+	}
+}
+
+// catchUp begins the indirect stage of a probe whose time is over, and reports whether it does. It is for drivers
+// whose events are late or out of order again and again, and whose probes would otherwise all be void. Rule 3.9.
+func (d *detector[ID, Addr]) catchUp() bool {
+	if p := &d.probe; !p.running || p.acked || p.indirect {
+		return false
+	}
+	if !d.isOutOfOrder && d.health.slack() == 0 {
+		d.isOutOfOrder = true
+		return false
+	}
+	d.timers.disarm(TimerIndirect)
+	d.probeIndirectly()
+	return true
+}
+
+// leaveTimeForHelpers moves the end of the running probe, if its indirect stage begins late. That stage gets at
+// least half of its usual time, unless the owner has turned off the care for late events.
+func (d *detector[ID, Addr]) leaveTimeForHelpers() {
+	least := d.health.scale(d.cfg.Period-d.cfg.RoundTrip)/2 + d.health.slack()
+	isShort := d.cfg.StallLimit != Off && d.timers.due(TimerProbe) < d.now.Add(least)
+	if isShort || !d.timers.isArmed(TimerProbe) {
+		d.timers.arm(TimerProbe, d.now, least)
 	}
 }
 
 // probeIndirectly tests the port of the target, and asks helpers for the first time. Rule 3.4.
 func (d *detector[ID, Addr]) probeIndirectly() {
 	p := &d.probe
+	p.indirect = true
+	d.leaveTimeForHelpers()
 	target, active := d.members.activeSlot(p.target)
 	if active {
 		d.dial(d.members.at(target))
@@ -375,10 +406,14 @@ func (d *detector[ID, Addr]) suspectTarget() {
 		helpers, nacks := uint8(len(p.helpers)), uint8(len(p.helpers)-p.silent())
 		d.rt.Notify(Notification[ID]{Kind: NotifyProbeFailed, Helpers: helpers, Nacks: nacks, Number: p.number, Member: r.member()})
 	}
+	wasAlive := r.state == Alive
 	d.merger.suspectByProbe(slot, r, p.inc, prioSuspect)
 	if r.state == Suspect {
 		// It should hear of it first: only it can refute.
 		d.sender.gossipWith(slot, withUpdates)
+	}
+	if wasAlive && r.state == Suspect && p.portAccepted {
+		d.askForConfirmations(slot)
 	}
 }
 
@@ -391,7 +426,7 @@ func (d *detector[ID, Addr]) age(rnd *rand.Rand) {
 
 // check returns an error if no probe will come in time, or a probe has too many helpers.
 func (d *detector[ID, Addr]) check(most *Config) error {
-	latest := d.now.Add(2 * multiple(most.Period, 1+max(most.MaxHealth, 0)))
+	latest := d.now.Add(2 * multiple(most.Period, 1+max(most.MaxHealth, 0))).Add(d.health.lateness.limit(max(most.StallLimit, 0)))
 	if d.self.isActive() && !d.timers.runsBy(TimerProbe, latest) {
 		return violation("S37", "no probe comes by %v", latest)
 	}

@@ -34,14 +34,15 @@ type Guard[ID Identity[ID, Addr], Addr comparable] struct {
 	changes []Change[ID]
 	names   []ID // where the accusers in changes lie
 
-	self      self[ID, Addr]
-	health    int     // of the core about itself
-	lastHeard Instant // when the core last listened to a member, or became active
-	probe     probe[ID]
-	now       Instant
-	most      Config // the loosest limits of all configurations so far
-	peak      int    // the most members that were ever known
-	stats     countersBefore
+	self       self[ID, Addr]
+	health     int           // of the core about itself
+	lastHeard  Instant       // when the core last listened to a member, or became active
+	stallLimit time.Duration // how late an event may be without showing a pause
+	probe      probe[ID]
+	now        Instant
+	most       Config // the loosest limits of all configurations so far
+	peak       int    // the most members that were ever known
+	stats      countersBefore
 
 	input  inputRecord[ID]
 	events int // submitted, and not handed back
@@ -132,7 +133,7 @@ func (g *Guard[ID, Addr]) begin() {
 		g.lastHeard = c.now
 	}
 	g.self, g.now, g.health = c.self, c.now, c.health.score
-	g.probe = c.detector.probe
+	g.probe, g.stallLimit = c.detector.probe, c.health.stallLimit()
 	g.stats = countersBefore{evicted: c.stats.Evicted, pauses: c.stats.Pauses, queued: c.queue.updates.len()}
 	g.peak = max(g.peak, c.members.len())
 	active := len(g.up)

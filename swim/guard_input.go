@@ -112,7 +112,7 @@ func (g *Guard[ID, Addr]) checkEvent() {
 // has to.
 func (g *Guard[ID, Addr]) checkPause(late time.Duration) {
 	c := g.core
-	stood := c.cfg.StallLimit != Off && late > c.cfg.StallLimit
+	stood := g.stallLimit != Off && late > g.stallLimit
 	if stood != (c.stats.Pauses != g.stats.pauses) {
 		g.violated("S18", "an event came %v late, and a pause was counted: %v", late, !stood)
 	}

@@ -64,6 +64,9 @@ func (g *Guard[ID, Addr]) checkUpdates(p *Packet[ID]) {
 		if t := &c.holds.target; t.isOpen && t.opened == c.now && t.id.Addr() == to && u.Proof == ProofRefused {
 			continue // once for a stream that has opened (rule 11.9)
 		}
+		if g.input.fired && g.input.event.Kind == TimerProbe && g.probe.portAccepted && g.probe.target == u.ID && c.suspicions.confirmsQuickly() {
+			continue // once for each member of a small cluster (rule 3.12)
+		}
 		s := g.shadow(slot)
 		if s.sent != v {
 			s.sent, s.timesSent = v, 0
@@ -114,6 +117,9 @@ func (g *Guard[ID, Addr]) mostPackets() int {
 	}
 	if in.fired && in.event.Kind == TimerProbe {
 		most += maxIntroductions
+		if g.probe.portAccepted {
+			most += maxQuickCluster
+		}
 	}
 	if g.self.state() != Left && c.self.state() == Left { // members that we asked learn that we left
 		most += len(c.contacts.list) + c.members.lost.len()

@@ -268,6 +268,9 @@ func (h *holds[ID, Addr]) advance(t *portTest[ID]) {
 	case t.step < len(testSteps)-1 && h.suspicions.proofOf(h.members.at(slot)) != ProofRefused:
 		h.suspicions.dialAnyway(h.members.at(slot))
 	}
+	if t.step == len(testSteps)-2 { // the result of the last dial needs its time, however late the event came
+		t.begin = t.begin.Add(h.now.Sub(t.due(h.cfg.RoundTrip)))
+	}
 	t.step++
 }
 

@@ -61,6 +61,14 @@ func (t *introductions[ID, Addr]) noteAnswer(r *record[ID]) (gossipWaits bool) {
 	return gossipWaits
 }
 
+// gossipAfterAnswers lets a gossip follow the answer to each open introduction, and reports whether there is any.
+func (t *introductions[ID, Addr]) gossipAfterAnswers() bool {
+	for i := range t.list {
+		t.list[i].gossip = true
+	}
+	return len(t.list) > 0
+}
+
 // expire suspects the members that have not answered an introduction for as long as a
 // probe takes, but none that still speaks to us: the network may only lose
 // what we send.

@@ -119,7 +119,7 @@ func TestMoveIsNoDeath(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.run(2 * time.Minute)
-	if got := c.happened("b"); got != "" {
+	if got := c.happened("b"); got != "active" {
 		t.Errorf("the member that moved was told %q", got)
 	}
 	c.wantView("b", "a alive 0, b left, c alive 0, d alive 0")

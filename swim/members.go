@@ -2,6 +2,7 @@ package swim
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/heap"
@@ -164,6 +165,17 @@ func (m *members[ID, Addr]) nextLost() (slot uint32, any bool) { return m.next(&
 // call of pick, pickLost or page.
 func (m *members[ID, Addr]) pick(k int, reject func(slot uint32) bool) []uint32 {
 	m.picked = m.sample(&m.active, k, m.rnd, m.picked, reject)
+	return m.picked
+}
+
+// pickReached is pick for members that were reached. It finds one however rare they are.
+func (m *members[ID, Addr]) pickReached(k int) []uint32 {
+	isReached := func(slot uint32) bool { return m.at(slot).isReached() }
+	if len(m.pick(k, func(slot uint32) bool { return !isReached(slot) })) == 0 {
+		if i := slices.IndexFunc(m.active.slots, isReached); i >= 0 {
+			m.picked = append(m.picked, m.active.slots[i])
+		}
+	}
 	return m.picked
 }
 

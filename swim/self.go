@@ -36,6 +36,8 @@ type self[ID Identity[ID, Addr], Addr comparable] struct {
 	refutedDown    Incarnation // above that of the last verdict that we had refuted before we knew of it
 	refutedAt      Instant     // when we last gossiped a refutation at once
 
+	owesActive bool // NotifyActive is due when a member addresses our new identity
+
 	// These hold until the end of the input.
 	owesGossip bool // some members should get our header at once
 	owesHeader bool // the sender of the packet should get it
@@ -104,9 +106,17 @@ func (s *self[ID, Addr]) running() bool {
 func (s *self[ID, Addr]) isActive() bool { return s.phase == phaseActive }
 
 func (s *self[ID, Addr]) becomeActive() {
-	s.phase = phaseActive
+	s.phase, s.owesActive = phaseActive, false
 	s.health.noteActive()
 	s.rt.Notify(Notification[ID]{Kind: NotifyActive})
+}
+
+// noteAddressed notes that an active member has sent a packet to our present identity, and so knows it. Rule 2.10.
+func (s *self[ID, Addr]) noteAddressed() {
+	if s.owesActive && s.isActive() && !s.isDeclaredDead() {
+		s.owesActive = false
+		s.rt.Notify(Notification[ID]{Kind: NotifyActive, Member: s.member()})
+	}
 }
 
 func (s *self[ID, Addr]) becomeIdle() {

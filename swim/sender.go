@@ -88,6 +88,8 @@ func (s *sender[ID, Addr]) firstRecord(to uint32, h *Header[ID], with content) (
 	case !h.Message.HasUpdates():
 	case with&withTarget != 0:
 		first = s.members.slotOf(h.About)
+	case to != none && s.limits.Terse && s.members.at(to).state == Left:
+		// The record would say that the member is down, and foca answers that with a new identity. Rule 7.4.
 	case to != none && isNeededBy(s.members.at(to), h, s.self.inc):
 		first = to
 	case h.Message.isRelayResult():
@@ -132,16 +134,25 @@ func (s *sender[ID, Addr]) gossipWith(to uint32, with content) {
 	}
 }
 
+// gossipAbout sends our record of one member to another, if that was reached. It does not count as a transmission.
+func (s *sender[ID, Addr]) gossipAbout(to, about uint32) {
+	if r := s.members.at(to); r.isReached() {
+		p := s.newPacket(&Header[ID]{Dst: r.id, Message: MessageGossip})
+		s.appendRecords(p, []uint32{about})
+		_ = s.transmit(p, s.cfg.MaxPacket) // it is counted, and regular gossip follows
+	}
+}
+
 // sendSuspicion tells a suspect of the suspicion, and nothing else.
 func (s *sender[ID, Addr]) sendSuspicion(slot uint32) {
 	s.gossipWith(slot, headerOnly)
 }
 
 // sendPadded sends a header, padded to a size.
-func (s *sender[ID, Addr]) sendPadded(h Header[ID], size int) {
+func (s *sender[ID, Addr]) sendPadded(h Header[ID], size int) error {
 	p := s.newPacket(&h)
 	p.PadTo = size
-	s.transmit(p, s.cfg.MaxPacket)
+	return s.transmit(p, s.cfg.MaxPacket)
 }
 
 // appendRecords appends the records of some slots as others get them. It touches all of them
