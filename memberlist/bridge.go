@@ -77,7 +77,7 @@ type bridge struct {
 
 func newBridge(c *Config, own *mlwire.Member, h host, log *logger, clock func() swim.Instant, rnd *rand.Rand) (b *bridge, err error) {
 	b = &bridge{config: c, host: h, log: log, out: swim.NewOutbox[identity](clock)}
-	b.self = self{peer: peer{id: identity{name: own.Name}}, left: make(chan struct{})}
+	b.self = self{peer: peer{id: identity{name: own.Name}}, local: newLocalNode(nodeOf(own)), left: make(chan struct{})}
 	b.self.describe(own)
 	b.peers.byName = map[string]*peer{}
 	b.pings.last = rnd.Uint32N(1 << 15) // acks for an earlier process at this address should not count
@@ -191,7 +191,13 @@ func (b *bridge) isForgotten(p *peer) bool {
 	return !p.isActive() && b.out.Now().Sub(p.since) > b.config.GossipToTheDeadTime
 }
 
-// list returns the members for a push/pull.
+// listToSend returns the members for a push/pull, with the metadata that the program has written to the local node.
+func (b *bridge) listToSend() []mlwire.Member {
+	b.announceWrittenMeta()
+	return b.list()
+}
+
+// list returns this member, and the others that are not forgotten.
 func (b *bridge) list() []mlwire.Member {
 	list := append(make([]mlwire.Member, 0, 1+b.core.NumActive()), b.self.Member)
 	for known := range b.core.Known() {

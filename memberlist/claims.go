@@ -109,7 +109,10 @@ func (b *bridge) isAliveHereToo(m mlwire.Member) bool {
 
 // claimName pings the members the first time that a list has our name at another address.
 func (m *Memberlist) claimName(list []mlwire.Member) {
-	self := m.LocalNode()
+	var self *Node
+	if !m.step(func() { self = m.bridge.self.node }) {
+		return
+	}
 	if !slices.ContainsFunc(list, func(e mlwire.Member) bool {
 		return e.Name == self.Name && e.State != int(StateLeft) && (!self.Addr.Equal(e.Addr) || m.config.portOf(&e) != self.Port)
 	}) || m.hasClaimed.Swap(true) {

@@ -25,8 +25,8 @@ type Delegate interface {
 // not change the node. If it falls behind by 16,384 events, it gets the net change of the later ones.
 type EventDelegate interface {
 	NotifyJoin(*Node)
-	NotifyLeave(*Node)  // the member left or is dead; its State says which
-	NotifyUpdate(*Node) // its metadata changed
+	NotifyLeave(*Node)  // the member left or is dead; the node is that of its last join or update
+	NotifyUpdate(*Node) // its metadata changed; another member has a new node
 }
 
 // An AliveDelegate chooses the members.

@@ -25,6 +25,7 @@ const (
 // notifier calls the delegates.
 type notifier struct {
 	config                             *Config
+	local                              *localNode
 	events, messages, pings, conflicts worker
 
 	state  sync.Mutex
@@ -48,21 +49,28 @@ func (n *notifier) stop() {
 	}
 }
 
+// event queues an event that waits for no messages.
 func (n *notifier) event(kind NodeEventType, node *Node) {
+	n.queue(kind, node, func() bool { return true })
+}
+
+// goodbye queues the event for another member that has left, behind the messages so far.
+func (n *notifier) goodbye(node *Node) { n.queue(NodeLeave, node, n.messages.ahead(goodbyeWait)) }
+
+func (n *notifier) queue(kind NodeEventType, node *Node, waitForMessages func() bool) {
 	if n.config.Events == nil {
 		return
 	}
-	waitForMessages := func() bool { return true }
-	if kind == NodeLeave && node.State == StateLeft && node.Name != n.config.Name {
-		waitForMessages = n.messages.ahead(goodbyeWait)
+	n.state.Lock()
+	defer n.state.Unlock()
+	if last := n.active[node.Name]; kind == NodeLeave && last != nil {
+		node = last // A change of versions replaces the node without an event.
 	}
 	call := func() {
 		if waitForMessages() {
 			n.call(kind, node)
 		}
 	}
-	n.state.Lock()
-	defer n.state.Unlock()
 	if n.told == nil && !n.events.add(maxEvents, call) {
 		n.told = maps.Clone(n.active)
 		n.events.add(math.MaxInt, n.catchUp)
@@ -80,9 +88,7 @@ func (n *notifier) catchUp() {
 	n.state.Unlock()
 	for name, was := range told {
 		if is := active[name]; is == nil || is.Address() != was.Address() {
-			gone := *was
-			gone.State = StateDead
-			n.call(NodeLeave, &gone)
+			n.call(NodeLeave, was)
 			delete(told, name)
 		}
 	}
@@ -98,10 +104,19 @@ func (n *notifier) catchUp() {
 func (n *notifier) call(kind NodeEventType, node *Node) {
 	switch kind {
 	case NodeJoin:
-		n.config.Events.NotifyJoin(node)
+		n.handOut(node, n.config.Events.NotifyJoin)
 	case NodeLeave:
-		n.config.Events.NotifyLeave(node)
+		n.handOut(node, n.config.Events.NotifyLeave)
 	case NodeUpdate:
-		n.config.Events.NotifyUpdate(node)
+		n.handOut(node, n.config.Events.NotifyUpdate)
 	}
+}
+
+// handOut calls a delegate with a node, or with the local node if that is the same member.
+func (n *notifier) handOut(node *Node, call func(*Node)) {
+	if node.Name == n.config.Name {
+		n.local.lend(call)
+		return
+	}
+	call(node)
 }

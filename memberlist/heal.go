@@ -200,7 +200,7 @@ func (m *Memberlist) catchUp() { m.repairs.try(func() { m.pushPullRound(m.swapLi
 func (m *Memberlist) swapLists(with Address) error {
 	theirs, err := m.network.exchange(m.ctx, with, m.config.TCPTimeout, func() *mlwire.Message {
 		ours := &mlwire.Message{Kind: mlwire.PushPull}
-		m.step(func() { ours.Members = m.bridge.list() })
+		m.step(func() { ours.Members = m.bridge.listToSend() })
 		return ours
 	})
 	if err != nil {

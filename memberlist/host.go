@@ -32,11 +32,19 @@ func (m *Memberlist) probing() (isBusy bool, took time.Duration) {
 	return m.outbox.isBusy(probeTraffic), time.Duration(m.outbox.took[probeTraffic].Load())
 }
 
-func (m *Memberlist) notify(kind NodeEventType, node *Node) { m.notifier.event(kind, node) }
+func (m *Memberlist) notify(kind NodeEventType, node *Node) {
+	if p := m.bridge.peers.byName[node.Name]; kind == NodeLeave && p != nil && p.State == int(StateLeft) {
+		m.notifier.goodbye(node)
+		return
+	}
+	m.notifier.event(kind, node)
+}
 
 func (m *Memberlist) conflict(existing, other *Node) {
 	m.log.printf("ERR", "Conflicting address for %q. Mine: %s Theirs: %s", existing.Name, existing.Address(), other.Address())
-	if d := m.config.Conflict; d != nil && !m.notifier.offer(&m.notifier.conflicts, func() { d.NotifyConflict(existing, other) }) {
+	if d := m.config.Conflict; d != nil && !m.notifier.offer(&m.notifier.conflicts, func() {
+		m.notifier.handOut(existing, func(n *Node) { d.NotifyConflict(n, other) })
+	}) {
 		m.log.printf("WARN", "handler queue full, dropping conflict of %q", existing.Name)
 	}
 }

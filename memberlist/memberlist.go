@@ -73,6 +73,7 @@ func Create(conf *Config) (*Memberlist, error) {
 	if err := m.makeBridge(); err != nil {
 		return nil, errors.Join(err, m.network.transport.Shutdown())
 	}
+	m.notifier.local = m.bridge.self.local
 	m.start()
 	return m, nil
 }
@@ -84,7 +85,10 @@ func (m *Memberlist) makeBridge() error {
 	}
 	m.warnIfPublic(ip)
 	own := &mlwire.Member{Name: m.config.Name, Addr: ip, Port: uint16(port), Vsn: m.config.BuildVsnArray(), Incarnation: 1}
-	if own.Meta, err = m.ownMeta(); err != nil {
+	if d := m.config.Delegate; d != nil {
+		own.Meta = d.NodeMeta(MetaMaxSize)
+	}
+	if err := checkMeta(own.Meta); err != nil {
 		return err
 	}
 	if !m.isWelcome(own) {
@@ -94,17 +98,6 @@ func (m *Memberlist) makeBridge() error {
 	clock := func() swim.Instant { return 1 + swim.Instant(time.Since(began)) }
 	m.bridge, err = newBridge(m.config, own, m, m.log, clock, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
 	return err
-}
-
-func (m *Memberlist) ownMeta() ([]byte, error) {
-	if m.config.Delegate == nil {
-		return nil, nil
-	}
-	meta := m.config.Delegate.NodeMeta(MetaMaxSize)
-	if len(meta) > MetaMaxSize {
-		return nil, fmt.Errorf("node meta data has %d bytes, at most %d", len(meta), MetaMaxSize)
-	}
-	return meta, nil
 }
 
 func (m *Memberlist) start() {
@@ -170,14 +163,15 @@ func (m *Memberlist) every(interval func() time.Duration, task func()) {
 	}
 }
 
-// Members returns the members that are alive or suspect, and this one until it leaves. Do not change the nodes.
+// Members returns the members that are alive or suspect, and this one until it leaves. Do not change the
+// nodes of other members.
 func (m *Memberlist) Members() []*Node {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b := m.bridge
 	nodes := make([]*Node, 0, 1+b.core.NumActive())
 	if b.self.isActive() {
-		nodes = append(nodes, b.self.node)
+		nodes = append(nodes, b.self.local.node)
 	}
 	for _, p := range b.peers.allActive() {
 		nodes = append(nodes, p.node)
@@ -202,11 +196,16 @@ func (m *Memberlist) nextInTurn(n int) []target {
 	return m.bridge.peers.nextInTurn(n)
 }
 
-// LocalNode returns a copy of this member as it is now.
+// LocalNode returns this member. It is always the same node, also in [Memberlist.Members] and in events.
+//
+// The program may set its Meta to at most [MetaMaxSize] bytes. That is announced with the next push/pull, such as
+// that of a Join, or earlier. [Memberlist.UpdateNode] writes the result of [Delegate.NodeMeta] there. As with
+// hashicorp/memberlist, no lock guards the field: set it before the member joins, and do not read it while
+// UpdateNode runs on another goroutine, except in a delegate that was given the node.
 func (m *Memberlist) LocalNode() *Node {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return nodeOf(&m.bridge.self.Member)
+	return m.bridge.self.local.node
 }
 
 // GetHealthScore returns Lifeguard's local health multiplier: 0 if probes are answered in time, and

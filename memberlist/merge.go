@@ -99,6 +99,9 @@ func (b *bridge) beginLife(id identity, m *mlwire.Member) {
 		return
 	}
 	p := &peer{id: id, began: b.out.Now()}
+	if last := b.peers.byName[m.Name]; last != nil {
+		p.Member, p.node = last.Member, last.node // The node is kept if the member returns unchanged.
+	}
 	p.describe(m)
 	b.peers.byName[m.Name] = p
 	b.apply(p.record(swim.Alive), true)

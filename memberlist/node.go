@@ -22,14 +22,16 @@ const (
 	StateLeft
 )
 
-// A Node describes a member at one moment. This package never changes one that it has handed out.
+// A Node describes a member. Another member keeps its node while its fields are unchanged, and gets a new one
+// otherwise: this package never writes to such a node. The node of this member is described at
+// [Memberlist.LocalNode].
 type Node struct {
 	Name string
 	Addr net.IP
 	Port uint16
 	Meta []byte // from [Delegate.NodeMeta]
-	// State is StateDead or StateLeft once the member is gone. A suspect is still alive here, except in
-	// the list of another member that a [MergeDelegate] gets.
+	// State stays StateAlive in Members and in events, also in NotifyLeave, as with hashicorp/memberlist. The
+	// lists that a [MergeDelegate] and a [NodeSelectionDelegate] get have other states too.
 	State            NodeStateType
 	PMin, PMax, PCur uint8 // the lowest, highest and current version of the protocol
 	DMin, DMax, DCur uint8 // and of the delegate
@@ -65,6 +67,13 @@ func cloneMember(m *mlwire.Member) mlwire.Member {
 	clone := *m
 	clone.Addr, clone.Meta, clone.Vsn = bytes.Clone(m.Addr), bytes.Clone(m.Meta), bytes.Clone(m.Vsn)
 	return clone
+}
+
+func checkMeta(meta []byte) error {
+	if len(meta) > MetaMaxSize {
+		return fmt.Errorf("node meta data has %d bytes, at most %d", len(meta), MetaMaxSize)
+	}
+	return nil
 }
 
 // numVersions is the length of a complete Vsn.

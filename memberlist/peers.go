@@ -24,7 +24,7 @@ type peer struct {
 
 	id     identity
 	alive  []byte // its last alive message
-	node   *Node  // for the program; replaced, never changed
+	node   *Node  // for the program; it is never written, and is replaced only if a field changes
 	target target
 
 	since      swim.Instant // when its state last changed
@@ -48,9 +48,11 @@ type peer struct {
 
 // describe takes a copy of an alive message.
 func (p *peer) describe(m *mlwire.Member) {
+	if p.node == nil || !p.isDescribedBy(m) {
+		p.node = nodeOf(m)
+	}
 	p.Member = cloneMember(m)
 	p.alive = (&mlwire.Message{Kind: mlwire.Alive, Member: *m}).Append(make([]byte, 0, 80+len(m.Name)+len(m.Meta)))
-	p.node = nodeOf(m)
 	p.target = target{p.node.FullAddress(), p.node.PMax}
 }
 
@@ -83,11 +85,7 @@ type peers struct {
 }
 
 func (ps *peers) setState(p *peer, state NodeStateType, now swim.Instant) {
-	if p.State != int(state) {
-		p.State = int(state)
-		p.node = nodeOf(&p.Member)
-	}
-	p.since, ps.active = now, nil
+	p.State, p.since, ps.active = int(state), now, nil
 }
 
 // allActive returns the peers that are alive or suspect.

@@ -15,7 +15,9 @@ func (b *bridge) nodeStates() []*NodeState {
 	wall, now := time.Now(), b.out.Now()
 	states := make([]NodeState, 0, 1+b.core.NumActive())
 	add := func(p *peer, state NodeStateType) {
-		states = append(states, NodeState{*p.node, p.Incarnation, state, wall.Add(p.since.Sub(now))})
+		node := *p.node
+		node.State = NodeStateType(p.State)
+		states = append(states, NodeState{node, p.Incarnation, state, wall.Add(p.since.Sub(now))})
 	}
 	add(&b.self.peer, NodeStateType(b.self.State))
 	for known := range b.core.Known() {

@@ -1,6 +1,7 @@
 package memberlist
 
 import (
+	"bytes"
 	"math"
 	"slices"
 
@@ -13,10 +14,17 @@ import (
 // change.
 type self struct {
 	peer
+	local   *localNode    // stands in for the node of the peer wherever the program gets one
 	among   int           // how many members there were when we last announced ourselves
 	pending int           // how many more packets carry it
 	told    chan struct{} // closed after the last of them; nil if there is none
 	left    chan struct{} // closed when others know that we left
+}
+
+// redescribe brings the node and the alive message up to date after a field has changed.
+func (s *self) redescribe() {
+	s.node = nil
+	s.describe(&s.Member)
 }
 
 // noteSent counts a packet with our alive message.
@@ -92,7 +100,7 @@ func (b *bridge) announceAbove(incarnation uint32) {
 	if incarnation < math.MaxUint32 {
 		b.self.Incarnation = incarnation + 1
 	}
-	b.self.describe(&b.self.Member)
+	b.self.redescribe()
 	b.self.release() // nobody waits for the message that this one replaces
 	b.announce()
 }
@@ -105,6 +113,7 @@ func (b *bridge) refute(incarnation uint32) {
 		b.self.pending = max(b.self.pending, 1) // if a ping came with it, the ack says so
 	default:
 		b.log.printf("WARN", "Refuting what others say of this node at incarnation %d", incarnation)
+		b.adoptMeta()
 		b.announceAbove(incarnation)
 		b.catchUpSoon()
 		suspected := update{Member: b.core.Self()}
@@ -120,6 +129,30 @@ func (b *bridge) handleOwnAlive(m *mlwire.Member) {
 		b.host.conflict(s.node, nodeOf(m))
 	case m.Incarnation > s.Incarnation, m.Incarnation == s.Incarnation && !s.isDescribedBy(m):
 		b.refute(m.Incarnation)
+	case m.Incarnation == s.Incarnation: // Our announcement has come back, and may be out of date by now.
+		b.announceWrittenMeta()
+	}
+}
+
+// adoptMeta takes over the metadata that the program has written to the local node, and reports whether it differs
+// from ours. The caller then has to raise the incarnation.
+func (b *bridge) adoptMeta() bool {
+	meta, isNew := b.self.local.load()
+	if !isNew || bytes.Equal(meta, b.self.Meta) {
+		return false
+	}
+	if err := checkMeta(meta); err != nil {
+		b.log.printf("ERR", "Not announcing the Meta of the local node: %v", err)
+		return false
+	}
+	b.self.Meta = meta
+	return true
+}
+
+// announceWrittenMeta gossips the metadata that the program has written to the local node, if there is any.
+func (b *bridge) announceWrittenMeta() {
+	if b.self.isActive() && b.adoptMeta() {
+		b.announceAbove(b.self.Incarnation)
 	}
 }
 
@@ -128,7 +161,7 @@ func (b *bridge) handleOwnAlive(m *mlwire.Member) {
 func (b *bridge) adoptAddress(m *mlwire.Member) {
 	if s := &b.self; s.isAt(m.Addr, m.Port) && len(m.Addr) != len(s.Addr) {
 		s.Addr = m.Addr
-		s.describe(&s.Member)
+		s.redescribe()
 	}
 }
 
@@ -137,8 +170,9 @@ func (b *bridge) setMeta(meta []byte) <-chan struct{} {
 	if !b.self.isActive() {
 		return nil
 	}
-	changed := string(meta) != string(b.self.Meta)
+	changed := !bytes.Equal(meta, b.self.Meta)
 	b.self.Meta = meta
+	b.self.local.store(meta)
 	if b.announceAbove(b.self.Incarnation); changed {
 		b.host.notify(NodeUpdate, b.self.node)
 	}

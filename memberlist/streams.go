@@ -139,7 +139,7 @@ func (m *Memberlist) localState(join bool) *mlwire.Message {
 	if m.config.Delegate != nil {
 		state.Payload = m.config.Delegate.LocalState(join)
 	}
-	m.step(func() { state.Members = m.bridge.list() })
+	m.step(func() { state.Members = m.bridge.listToSend() })
 	m.step(m.bridge.reportState)
 	return state
 }

@@ -24,6 +24,8 @@ var (
 // that, or nobody is there to tell. After a timeout that is not 0 it returns an error, and gossip goes on. While all
 // writes fail it tries again, with a timeout of 0 once. If a later call replaces the update, the timeout is an error
 // only if a write has failed. A goodbye replaces it too, and after one an update is an error.
+//
+// Without a Delegate it announces the Meta of [Memberlist.LocalNode].
 func (m *Memberlist) UpdateNode(timeout time.Duration) error {
 	ctx, cancel := m.within(timeout, "update")
 	defer cancel()
@@ -59,7 +61,8 @@ func (m *Memberlist) renewMeta(ctx context.Context, call *updateCall) error {
 	if !m.step(func() { m.metas.asked++; call.number = m.metas.asked }) {
 		return errShutDown
 	}
-	meta, err := m.ownMeta()
+	meta := m.currentMeta()
+	err := checkMeta(meta)
 	if err != nil {
 		return err
 	}
@@ -77,6 +80,15 @@ func (m *Memberlist) renewMeta(ctx context.Context, call *updateCall) error {
 	}
 	context.AfterFunc(ctx, func() { m.unfollow(call) })
 	return err
+}
+
+// currentMeta returns the metadata of the delegate, or else that of the local node.
+func (m *Memberlist) currentMeta() []byte {
+	if d := m.config.Delegate; d != nil {
+		return d.NodeMeta(MetaMaxSize)
+	}
+	meta, _ := m.bridge.self.local.load()
+	return meta
 }
 
 func (m *Memberlist) unfollow(call *updateCall) { m.step(func() { delete(m.updating, call.writes) }) }

@@ -42,7 +42,9 @@ func TestDeadMessageWaitsForABoundedTime(t *testing.T) {
 			}
 			judge, living, dead := start(0), start(1), start(2)
 			var state NodeStateType
-			judge.onEvent = func(_ NodeEventType, n *Node) { state = n.State }
+			judge.onEvent = func(_ NodeEventType, n *Node) {
+				judge.step(func() { state = NodeStateType(judge.bridge.peers.byName[n.Name].State) })
+			}
 			w.join(living, judge)
 			w.join(dead, judge)
 			dead.link.silent.Store(true)

@@ -53,11 +53,6 @@ var suites = []suite{
 	{"olric", "github.com/olric-data/olric/internal/cluster/routingtable", 4, versions{}},
 }
 
-// excused are the tests that depend on behaviour which selkie does not imitate.
-var excused = map[string]string{
-	"TestRoutingTable_NodeUpdate": "changes the member through the pointer that LocalNode returns",
-}
-
 // flaky are the tests that sometimes fail on the original too, on a busy machine. They get flakyRuns
 // tries.
 var flaky = []string{
@@ -161,8 +156,6 @@ func (s suite) compare(work string) error {
 			err = errors.Join(err, fmt.Errorf("%s fails with both:\n%s", name, said[max(0, len(said)-2000):]))
 		case theirs.failed[name] != "":
 			fmt.Fprintf(table, "  %s fails with both\n", name)
-		case excused[name] != "":
-			fmt.Fprintf(table, "  %s %s\n", name, excused[name])
 		default:
 			err = errors.Join(err, fmt.Errorf("%s passes only with the original:\n%s", name, said[max(0, len(said)-2000):]))
 		}
