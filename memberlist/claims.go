@@ -66,7 +66,7 @@ func (m *Memberlist) verify(claim *mlwire.Member, last uint32) {
 		if !isValid || m.hasMember(claim) {
 			return
 		}
-		if m.mergeEntries([]mlwire.Member{own}); m.hasMember(claim) {
+		if m.mergeEntries([]mlwire.Member{own}) == nil && m.hasMember(claim) {
 			alive := (&mlwire.Message{Kind: mlwire.Alive, Member: own}).Append(nil)
 			m.tellEach(func(target) []byte { return alive })
 		}

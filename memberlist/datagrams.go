@@ -116,25 +116,12 @@ func (m *Memberlist) handleAlive(member *mlwire.Member, from net.Addr) {
 	}
 	kept := cloneMember(member)
 	if !m.admissions.add(max(m.config.HandoffQueueDepth, 1), func() {
-		if m.isWelcome(&kept) {
+		if isWelcome, _ := m.isWelcome(m.ctx, &kept, 0); isWelcome { // The only error is Shutdown.
 			m.step(func() { m.bridge.handleAlive(&kept) })
 		}
 	}) {
 		m.log.printf("WARN", "handler queue full, dropping message %s", LogAddress(from))
 	}
-}
-
-// isWelcome asks the AliveDelegate.
-func (m *Memberlist) isWelcome(member *mlwire.Member) bool {
-	return m.config.Alive == nil || !m.ignores(member, m.config.Alive.NotifyAlive(nodeOf(member)))
-}
-
-// ignores logs the reason to ignore a member, and reports whether there is one.
-func (m *Memberlist) ignores(member *mlwire.Member, reason error) bool {
-	if reason != nil {
-		m.log.printf("WARN", "Ignoring alive message for %.200q: %v", member.Name, reason)
-	}
-	return reason != nil
 }
 
 func (m *Memberlist) handlePing(ping *mlwire.Message, from net.Addr) {

@@ -32,6 +32,7 @@ type EventDelegate interface {
 // An AliveDelegate chooses the members.
 type AliveDelegate interface {
 	// NotifyAlive gets a member that is new, back or changed, and this one. With an error the message is ignored.
+	// It is called one at a time. A push/pull that waits 10 s for its turn fails, and so does a Join from here.
 	NotifyAlive(peer *Node) error
 }
 

@@ -19,9 +19,10 @@ type Memberlist struct {
 	log    *logger
 
 	notifier    notifier
-	admissions  worker // calls the AliveDelegate
-	ackPayloads worker // calls the PingDelegate
-	errands     group  // pings over streams, indirect pings for unknown members, and claims of names
+	admissions  worker        // calls the AliveDelegate for gossip
+	aliveTurn   chan struct{} // is full while the AliveDelegate runs
+	ackPayloads worker        // calls the PingDelegate
+	errands     group         // pings over streams, indirect pings for unknown members, and claims of names
 	repairs     group
 	merges      group        // incoming push/pulls
 	updates     group        // calls of NodeMeta
@@ -58,6 +59,7 @@ func Create(conf *Config) (*Memberlist, error) {
 		config: conf, log: newLogger(conf), notifier: notifier{config: conf, active: map[string]*Node{}},
 		errands: make(group, maxStreams), repairs: make(group, 2), acks: map[uint32]chan struct{}{},
 		merges: make(group, maxStreams), updates: make(group, maxStreams), goodbyes: newWrites(), updating: map[*writes]bool{},
+		aliveTurn: make(chan struct{}, 1),
 	}
 	m.network = network{config: conf, transport: conf.Transport, log: m.log}
 	m.outbox = outbox{network: &m.network, writing: map[lane]int{}, postponed: map[lane][]func(){}}
@@ -91,7 +93,7 @@ func (m *Memberlist) makeBridge() error {
 	if err := checkMeta(own.Meta); err != nil {
 		return err
 	}
-	if !m.isWelcome(own) {
+	if isWelcome, _ := m.isWelcome(context.Background(), own, 0); !isWelcome { // There is no other call to wait for.
 		own.State = int(StateLeft)
 	}
 	began := time.Now()

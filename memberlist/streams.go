@@ -144,7 +144,7 @@ func (m *Memberlist) localState(join bool) *mlwire.Message {
 	return state
 }
 
-// mergeMembers merges the list of a push/pull, or nothing and returns why.
+// mergeMembers merges the list of a push/pull, or returns why it has not merged all of it.
 func (m *Memberlist) mergeMembers(state *mlwire.Message) error {
 	var ours []mlwire.Member
 	m.step(func() { ours = m.bridge.list() })
@@ -161,23 +161,21 @@ func (m *Memberlist) mergeMembers(state *mlwire.Message) error {
 		}
 	}
 	for some := range slices.Chunk(state.Members, 256) { // pings are answered in between
-		m.mergeEntries(some)
+		if err := m.mergeEntries(some); err != nil {
+			return err
+		}
 	}
 	return context.Cause(m.ctx)
 }
 
-func (m *Memberlist) mergeEntries(entries []mlwire.Member) {
-	var admitted []*mlwire.Member
-	for i := range entries {
-		if e := &entries[i]; !m.ignores(e, m.config.admit(e)) && (NodeStateType(e.State) != StateAlive || m.isWelcome(e)) {
-			admitted = append(admitted, e)
-		}
-	}
+func (m *Memberlist) mergeEntries(entries []mlwire.Member) error {
+	admitted, err := m.admitEntries(entries)
 	m.step(func() {
 		for _, e := range admitted {
 			m.bridge.handleEntry(e)
 		}
 	})
+	return err
 }
 
 // mergeUserState hands the program its state, after the events about the members that came with it.
