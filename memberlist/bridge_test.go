@@ -258,15 +258,14 @@ func (r *rig) play(op byte, m *mlwire.Member, n byte) {
 
 func TestMemberThatReturnsWhileOriginalsMayRememberItIsAskedToRefute(t *testing.T) {
 	for away, want := range map[time.Duration]bool{time.Minute: true, time.Hour: false} {
-		r := newRig(t)
-		r.hear("alive", member("b", 3))
-		r.hear("left", member("b", 3))
-		r.pass(away)
-		r.sent, r.events = nil, nil
+		r := rigAfterLeave(t, away)
 		r.handleEntry(member("b", 1))
 		asked := slices.ContainsFunc(r.sent, func(m mlwire.Message) bool { return m.Kind == mlwire.Suspect && m.Incarnation == 3 })
-		if asked != want || !slices.Equal(r.events, []string{"join b"}) {
+		if waits := len(r.events) == 0; asked != want || waits != want {
 			t.Errorf("after %v: asked %v, with the events %v", away, asked, r.events)
+		}
+		if r.hear("alive", member("b", 4)); !slices.Equal(r.events, []string{"join b"}) {
+			t.Errorf("after %v: its refutation caused the events %v", away, r.events)
 		}
 	}
 }

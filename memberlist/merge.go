@@ -55,6 +55,10 @@ func (b *bridge) handleAlive(m *mlwire.Member) {
 	case p == nil:
 		b.peers.sweep(b.core)
 		b.beginLife(identity{name: m.Name}, m)
+	case b.mayBeOld(p, m):
+		if !p.isRetryDue { // Gossip comes many times.
+			b.doubtComeback(p, m)
+		}
 	case b.mayReturn(p, state, m):
 		b.beginLife(identity{m.Name, p.id.life + 1}, m)
 	case !p.isAt(m.Addr, m.Port):
@@ -101,6 +105,7 @@ func (b *bridge) beginLife(id identity, m *mlwire.Member) {
 	p := &peer{id: id, began: b.out.Now()}
 	if last := b.peers.byName[m.Name]; last != nil {
 		p.Member, p.node = last.Member, last.node // The node is kept if the member returns unchanged.
+		last.endComeback()
 	}
 	p.describe(m)
 	b.peers.byName[m.Name] = p
@@ -130,6 +135,9 @@ func (b *bridge) accused(m *mlwire.Member) *peer {
 func (b *bridge) handleAccusation(m *mlwire.Message, accusers int) {
 	if len(m.From) > maxAliveSize {
 		return
+	}
+	if p, _ := b.find(m.Name); p != nil && m.Kind == mlwire.Dead && m.From == m.Name {
+		p.endComeback() // A process that has left still acks, but adds its goodbye.
 	}
 	p := b.accused(&m.Member)
 	if p == nil {
@@ -177,10 +185,9 @@ func (b *bridge) handleEntry(m *mlwire.Member) {
 		b.adoptAddress(m)
 	}
 	switch said := NodeStateType(m.State); {
+	case said == StateAlive && b.mayBeOld(p, m):
+		b.doubtComeback(p, m)
 	case said == StateAlive:
-		if isSame && b.isForgotten(p) && m.Incarnation <= p.Incarnation && b.out.Now().Sub(p.since)-lingerTime < b.config.GossipToTheDeadTime {
-			b.challenge(p)
-		}
 		if b.handleAlive(m); p != nil && p.claim != nil && isAt(p.claim, m.Addr, m.Port) {
 			p.listed = p.claim
 		}

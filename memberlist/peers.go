@@ -44,6 +44,9 @@ type peer struct {
 	claim                *mlwire.Member // the latest process with its name and another address
 	listed               *mlwire.Member // the latest claim that came with a push/pull, and so from our cluster
 	isJudged, isClaimDue bool           // there is a task for these
+
+	comeback   *comeback // nil unless an alive message waits for its answer
+	isRetryDue bool      // there is a task that asks it again
 }
 
 // describe takes a copy of an alive message.

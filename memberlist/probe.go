@@ -150,7 +150,7 @@ func (b *bridge) answerer(seq uint32) (*ping, *peer) {
 // handleAck takes an ack that arrived some time ago.
 func (b *bridge) handleAck(m *mlwire.Message, ago time.Duration) {
 	asked, p := b.answerer(m.SeqNo)
-	if p == nil {
+	if p == nil || b.confirmComeback(p) {
 		return
 	}
 	roundTrip := max(0, b.out.Now().Sub(asked.sent)-ago)
@@ -237,7 +237,7 @@ func (b *bridge) handleDial(id identity, result swim.Dialled) {
 // handleStreamAck takes the answer to a ping over a stream. It counts for the probe, too.
 func (b *bridge) handleStreamAck(id identity) {
 	p, state := b.find(id.name)
-	if !state.Active() || !b.self.isActive() {
+	if p != nil && b.confirmComeback(p) || !state.Active() || !b.self.isActive() {
 		return
 	}
 	if b.noteAnswer(p, swim.MessagePing); b.pings.probe.to == id {

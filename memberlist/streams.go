@@ -165,6 +165,7 @@ func (m *Memberlist) mergeMembers(state *mlwire.Message) error {
 			return err
 		}
 	}
+	m.awaitComebacks(state.Members)
 	return context.Cause(m.ctx)
 }
 
