@@ -104,6 +104,10 @@ type Config struct {
 	RequireNodeNames    bool        // refuse to send to an address without a name
 	CIDRsAllowed        []net.IPNet // where members may be; anywhere if empty
 
+	// DisableHealing keeps this member from looking for dead members and joining them again, and from being found
+	// that way while it is alone. A partition then needs a Join to end. hashicorp/memberlist has no such field.
+	DisableHealing bool
+
 	MetricLabels       []metricLabel // of all metrics: Label of hashicorp/go-metrics, or of armon's with the tag armonmetrics
 	QueueCheckInterval time.Duration // between reports of the gauges; 0 for none
 
@@ -247,6 +251,9 @@ func (c *Config) protocol() swim.Config {
 		SteadyProbes:    true,
 		MaxPacket:       min(c.room(), len(standIn)),
 		Notify:          swim.Notify{Suspect: true},
+	}
+	if c.DisableHealing {
+		cfg.AnnounceDown.Every = swim.Off
 	}
 	if c.gossips() {
 		cfg.Gossip = swim.Task{Every: clamp(c.GossipInterval, time.Millisecond, period), Num: min(c.GossipNodes, 64)}

@@ -13,7 +13,10 @@ import (
 // A push/pull names no receiver, and another cluster may have taken over an address. So those that no program
 // has asked for first make sure of their partner.
 
-var errStranger = errors.New("all of its other members are strangers")
+var (
+	errStranger = errors.New("all of its other members are strangers")
+	errDeclined = errors.New("it is alone and has disabled healing")
+)
 
 // isThere reports whether a process with the name of a member answers at its address.
 func (m *Memberlist) isThere(to Address) bool {
@@ -62,19 +65,41 @@ func (m *Memberlist) pause(d time.Duration) {
 
 // heal is a push/pull with a member that was lost, unless that is of another cluster now.
 func (m *Memberlist) heal(to Address, join bool) {
+	if m.config.DisableHealing && !m.isActive(to.Name) {
+		return
+	}
 	_, isAlone, err := m.examine(to, m.bridge.remembers)
+	if m.config.DisableHealing && isAlone { // It is a new process that has not joined us.
+		return
+	}
 	var missesUs bool
 	if m.step(func() { missesUs = m.bridge.missesUs(to.Name) }); isAlone && !missesUs {
 		m.pause(aloneTime)
 		_, _, err = m.examine(to, m.bridge.remembers)
 	}
-	if errors.Is(err, errStranger) {
+	if errors.Is(err, errStranger) || errors.Is(err, errDeclined) {
 		m.step(func() { m.bridge.giveUp(to.Name) })
 	}
 	if err == nil {
 		err = m.pushPull(to, join)
 	}
 	m.logPushPull(to, err)
+}
+
+// isActive reports whether another member is alive or suspect.
+func (m *Memberlist) isActive(name string) bool {
+	state := swim.Left
+	m.step(func() { _, state = m.bridge.find(name) })
+	return state.Active()
+}
+
+// declines reports whether a push/pull is the examination that precedes healing, and this member wants to stay
+// alone. It then answers with an empty list.
+func (m *Memberlist) declines(request *mlwire.Message) (declines bool) {
+	if m.config.DisableHealing && len(request.Members) == 0 {
+		m.step(func() { declines = m.bridge.core.NumActive() == 0 })
+	}
+	return declines
 }
 
 // restartTime is less than a process needs to end and start again.
@@ -92,6 +117,9 @@ func (m *Memberlist) examine(to Address, vouches func(mlwire.Member) bool) (own 
 	theirs, err := m.network.exchange(m.ctx, to, m.config.TCPTimeout, func() *mlwire.Message { return &mlwire.Message{Kind: mlwire.PushPull} })
 	if err != nil {
 		return own, false, err
+	}
+	if len(theirs.Members) == 0 {
+		return own, false, errDeclined
 	}
 	at := slices.IndexFunc(theirs.Members, func(other mlwire.Member) bool { return other.Name == to.Name })
 	if at < 0 {

@@ -2,6 +2,7 @@ package memberlist
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -201,6 +202,64 @@ func TestCatchingUpExchangesMembersOnly(t *testing.T) {
 		all[0].catchUp()
 		if synctest.Wait(); merges.Load() != 0 || all[0].NumMembers() != 3 {
 			t.Error(merges.Load(), "merges;", all[0].Members())
+		}
+	})
+}
+
+func withoutHealing(m *machine) { m.conf.DisableHealing = true }
+
+func TestProcessThatIsRestartedAloneStaysAloneIfEitherSideDisablesHealing(t *testing.T) {
+	off := []func(*machine){withoutHealing}
+	for name, options := range map[string]struct{ cluster, process []func(*machine) }{
+		"both": {off, off}, "cluster": {cluster: off}, "process": {process: off},
+	} {
+		for _, away := range []time.Duration{10 * time.Second, 5 * time.Minute} {
+			t.Run(fmt.Sprint(name, " after ", away), func(t *testing.T) {
+				inWorld(t, func(t *testing.T, w *world) {
+					all := w.cluster(4, options.cluster...)
+					all[3].Shutdown()
+					time.Sleep(away)
+					all[3] = w.start(3, options.process...)
+					if time.Sleep(10 * time.Minute); all[3].NumMembers() != 1 || !allKnow(all[:3], 3)() {
+						t.Fatal(all[0].Members(), all[3].Members())
+					}
+					if n := all[0].journal.count(errDeclined.Error()); n > 4 {
+						t.Errorf("it was asked %d times", n)
+					}
+					if w.join(all[3], all[0]); until(time.Minute, allKnow(all, 4)) > time.Second {
+						t.Error("its Join took too long to spread")
+					}
+				})
+			})
+		}
+	}
+}
+
+func TestPartitionLastsAndTheDeadGetNoTrafficWithoutHealing(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		var wire tap
+		m := w.start(0, withoutHealing, wire.attach)
+		other := w.join(w.start(1, withoutHealing), m)
+		other.link.silent.Store(true)
+		time.Sleep(time.Minute)
+		other.link.silent.Store(false)
+		wire.take()
+		time.Sleep(10 * time.Minute)
+		if sent := wire.take(); len(sent) > 0 || !allKnow([]*machine{m, other}, 1)() {
+			t.Error(len(sent), "writes;", m.Members(), other.Members())
+		}
+	})
+}
+
+func TestLoneProcessThatAnswersForASuspectIsNotJoinedWithoutHealing(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		all := w.cluster(4, withoutHealing)
+		all[3].Shutdown()
+		until(time.Minute, func() bool { return all[0].stats().Suspect > 0 })
+		next := w.start(3)
+		all[0].heal(next.LocalNode().FullAddress(), false)
+		if next.NumMembers() != 1 {
+			t.Error(next.Members())
 		}
 	})
 }

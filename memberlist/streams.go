@@ -72,6 +72,8 @@ func (m *Memberlist) answer(conn net.Conn) error {
 		}
 	case request.Kind == mlwire.User:
 		return m.deliverReliable(request.Payload)
+	case request.Kind == mlwire.PushPull && m.declines(request):
+		return reply(&mlwire.Message{Kind: mlwire.PushPull})
 	case request.Kind == mlwire.PushPull:
 		ours := make(chan *mlwire.Message, 1)
 		from := LogConn(conn)

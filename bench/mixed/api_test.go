@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -25,6 +26,9 @@ var ofTheFork = []string{
 	"NodeState DeadOrLeft", "NodeState Address", "NodeState FullAddress", "NodeState String",
 }
 
+// ofOurOwn are the names that only selkie has.
+var ofOurOwn = []string{"Config DisableHealing"}
+
 func TestNamesAndSignaturesAreThoseOfTheOriginal(t *testing.T) {
 	got, want := apiOf(t, "github.com/selkie-go/selkie/memberlist"), apiOf(t, "github.com/hashicorp/memberlist")
 	for name, signature := range want {
@@ -32,7 +36,7 @@ func TestNamesAndSignaturesAreThoseOfTheOriginal(t *testing.T) {
 			t.Errorf("%s is %q, and should be %q", name, got[name], signature)
 		}
 	}
-	for _, name := range ofTheFork {
+	for _, name := range slices.Concat(ofTheFork, ofOurOwn) {
 		if got[name] == "" {
 			t.Errorf("%s is missing", name)
 		}
@@ -46,6 +50,7 @@ func TestNamesAndSignaturesAreThoseOfTheOriginal(t *testing.T) {
 func TestPresetsAreThoseOfTheOriginal(t *testing.T) {
 	got := fmt.Sprintf("%+v", []any{*ours.DefaultLANConfig(), *ours.DefaultWANConfig(), *ours.DefaultLocalConfig()})
 	got = strings.NewReplacer(" PushPullNodes:1 ", " ", " CompressionAlgorithm:lzw ", " ", " NodeSelection:<nil> ", " ").Replace(got) // the fork's
+	got = strings.ReplaceAll(got, " DisableHealing:false ", " ")
 	if want := fmt.Sprintf("%+v", []any{*theirs.DefaultLANConfig(), *theirs.DefaultWANConfig(), *theirs.DefaultLocalConfig()}); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
