@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -34,7 +35,9 @@ func TestNotifyAliveIsCalledOneAtATimeForListsAndGossip(t *testing.T) {
 		if n, err := m.Join(seeds); n != len(seeds) {
 			t.Fatal(n, err)
 		}
-		if time.Sleep(time.Minute); overlaps.Load() > 0 || m.NumMembers() != 9 {
+		time.Sleep(time.Minute)
+		synctest.Wait()
+		if overlaps.Load() > 0 || m.NumMembers() != 9 {
 			t.Errorf("%d calls began during another, and the members are %v", overlaps.Load(), m.Members())
 		}
 	})

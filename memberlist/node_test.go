@@ -3,6 +3,7 @@ package memberlist
 import (
 	"reflect"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -32,6 +33,7 @@ func TestMemberKeepsItsPointerWhileItsFieldsAreUnchanged(t *testing.T) {
 		time.Sleep(time.Minute)
 		other.Leave(0)
 		time.Sleep(time.Second)
+		synctest.Wait()
 		if len(events) != 4 {
 			t.Fatalf("got %d events, want two joins and two leaves", len(events))
 		}
