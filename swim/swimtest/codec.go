@@ -3,7 +3,6 @@ package swimtest
 import (
 	"bytes"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 	"testing"
@@ -18,14 +17,29 @@ import (
 // Of packets that were damaged on the way it demands that a shortened one is
 // refused, unless whole payloads were cut off, and that Parse either refuses or
 // gives what Append can write.
+//
+// A [swim.Narrow] codec gets incarnations and numbers up to its [swim.Limits], and
+// only the messages that a core sends with them. It must accept the following, but
+// need not preserve it:
+//
+//   - Unpadded: the padding of an announce.
+//   - Unsynced: the page of an announce or a feed.
+//   - Anonymous: the accusers of an update.
+//   - Terse: versions of metadata, and the time until a member is forgotten. An update
+//     that says left may be read as down, every announce as one for anybody, and a
+//     turn-undead as one about its receiver at the highest incarnation. A packet may
+//     also be accepted if it ends right after its header.
 func Codec[ID comparable](t testing.TB, c swim.Codec[ID], ids ...ID) {
 	t.Helper()
 	if len(ids) <= swim.MaxAccusers {
 		t.Fatalf("Codec needs at least %d identities to try", swim.MaxAccusers+1)
 	}
-	l := laws[ID]{t: t, c: c, broken: make(map[string]int)}
+	l := laws[ID]{t: t, c: c, limits: swim.LimitsOf(c), broken: make(map[string]int)}
+	if n := l.limits.Number; n&(n+1) != 0 {
+		l.errorf("Limits.Number is %d, which is not one less than a power of two", n)
+	}
 	l.identities(ids)
-	for _, p := range packets(ids) {
+	for _, p := range packets(ids, l.limits) {
 		if len(l.broken) > 0 {
 			return // what follows would be the same again
 		}
@@ -42,6 +56,7 @@ func Codec[ID comparable](t testing.TB, c swim.Codec[ID], ids ...ID) {
 type laws[ID comparable] struct {
 	t      testing.TB
 	c      swim.Codec[ID]
+	limits swim.Limits
 	broken map[string]int // how often, by the format of the report
 }
 
@@ -91,7 +106,7 @@ func (l laws[ID]) roundTrip(p *swim.Packet[ID]) []byte {
 		l.errorf("Parse refuses what Append wrote of %v", p)
 		return nil
 	}
-	if diff := difference(p, got); diff != "" {
+	if diff := difference(l.expected(p, got), got); diff != "" {
 		l.errorf("Parse of what Append wrote of %v: %s", p, diff)
 	}
 	again, err := l.c.Append(nil, math.MaxInt32, got)
@@ -126,7 +141,7 @@ func (l laws[ID]) parse(data []byte) (p *swim.Packet[ID], ok bool) {
 }
 
 // padding checks that an announce is padded, within its room, and that Parse
-// overlooks it.
+// overlooks it. A format without padding only has to accept the request for it.
 func (l laws[ID]) padding(p *swim.Packet[ID]) {
 	l.t.Helper()
 	if p.Header.Message != swim.MessageAnnounce {
@@ -136,7 +151,7 @@ func (l laws[ID]) padding(p *swim.Packet[ID]) {
 	padded.PadTo = 1000
 	for room, want := range map[int]int{1200: 1000, 900: 900} {
 		data, err := l.c.Append(nil, room, &padded)
-		if err != nil || len(data) != want {
+		if err != nil || len(data) > want || len(data) < want && !l.limits.Unpadded {
 			l.errorf("Append of an announce padded to 1000 in %d bytes: %d bytes, %v; want %d", room, len(data), err, want)
 			continue
 		}
@@ -145,25 +160,28 @@ func (l laws[ID]) padding(p *swim.Packet[ID]) {
 			l.errorf("Parse refuses a padded announce")
 			continue
 		}
-		if diff := difference(p, got); diff != "" {
+		if diff := difference(l.expected(p, got), got); diff != "" {
 			l.errorf("Parse of a padded announce: %s", diff)
 		}
 	}
 }
 
 // strays checks that what the message of a packet does not carry is refused
-// rather than lost on the way.
+// rather than lost on the way. Fields that the format lacks altogether are exempt.
 func (l laws[ID]) strays(p *swim.Packet[ID]) {
 	l.t.Helper()
-	m := p.Header.Message
+	m, lacks := p.Header.Message, l.limits
 	for what, stray := range map[string]func(h *swim.Header[ID]) bool{
-		"a number":              func(h *swim.Header[ID]) bool { h.Number++; return !m.HasNumber() },
-		"a time before a nack":  func(h *swim.Header[ID]) bool { h.NackAfter++; return m != swim.MessagePingReq },
-		"a page":                func(h *swim.Header[ID]) bool { h.Page++; return !hasPages(m) },
-		"a word for anybody":    func(h *swim.Header[ID]) bool { h.Anybody = true; return m != swim.MessageAnnounce },
-		"a digest":              func(h *swim.Header[ID]) bool { h.Digest.Members++; return !hasDigest(m) },
-		"an owner's digest":     func(h *swim.Header[ID]) bool { h.StateDigest++; return m != swim.MessageAck },
-		"another's incarnation": func(h *swim.Header[ID]) bool { h.AboutIncarnation++; return m != swim.MessageTurnUndead },
+		"a number":             func(h *swim.Header[ID]) bool { h.Number++; return !m.HasNumber() },
+		"a time before a nack": func(h *swim.Header[ID]) bool { h.NackAfter++; return m != swim.MessagePingReq && !lacks.Anonymous },
+		"a page":               func(h *swim.Header[ID]) bool { h.Page++; return !hasPages(m) && !lacks.Unsynced },
+		"a word for anybody":   func(h *swim.Header[ID]) bool { h.Anybody = true; return m != swim.MessageAnnounce && !lacks.Terse },
+		"a digest":             func(h *swim.Header[ID]) bool { h.Digest.Members++; return !hasDigest(m) && !lacks.Unsynced },
+		"an owner's digest":    func(h *swim.Header[ID]) bool { h.StateDigest++; return m != swim.MessageAck && !lacks.Unsynced },
+		"another's incarnation": func(h *swim.Header[ID]) bool {
+			h.AboutIncarnation++
+			return m != swim.MessageTurnUndead && !lacks.Terse
+		},
 	} {
 		with := *p
 		if !stray(&with.Header) {
@@ -180,7 +198,7 @@ func (l laws[ID]) damage(p *swim.Packet[ID], data []byte) {
 	l.t.Helper()
 	for n := range data {
 		short := slices.Clip(data[:n])
-		if _, ok := l.parse(short); ok && len(p.Payloads) <= 1 {
+		if got, ok := l.parse(short); ok && len(p.Payloads) <= 1 && !l.isBareHeader(p, got) {
 			l.errorf("Parse accepts %d of the %d bytes of %v", n, len(data), p)
 		}
 		l.accepted(short)
@@ -212,7 +230,7 @@ func (l laws[ID]) accepted(data []byte) {
 	if diff := difference(p, q); diff != "" {
 		l.errorf("Parse of what Append wrote of %x: %s", data, diff)
 	}
-	if p.Unknown > 0 {
+	if p.Unknown > 0 || l.hasOtherForms(p, data, again) {
 		return
 	}
 	rest, ok := bytes.CutPrefix(data, again)
@@ -255,7 +273,7 @@ func (l laws[ID]) rooms(p *swim.Packet[ID], data []byte) {
 		}
 		if got, ok := l.parse(out); !ok {
 			l.errorf("Parse refuses what Append wrote of %v in %d bytes", p, room)
-		} else if diff := difference(sent(p), got); diff != "" {
+		} else if diff := difference(l.expected(sent(p), got), got); diff != "" {
 			l.errorf("Parse of what Append wrote of %v in %d bytes: %s", p, room, diff)
 		}
 		if room%8 == 0 {
@@ -321,30 +339,4 @@ func (l laws[ID]) bounds(p *swim.Packet[ID]) {
 			l.errorf("%v takes %d bytes, more than MaxUpdate, %d", u, n, l.c.MaxUpdate())
 		}
 	}
-}
-
-// difference says how what arrived differs from what was sent, apart from
-// what does not travel.
-func difference[ID comparable](sent, got *swim.Packet[ID]) string {
-	switch {
-	case got.Header != sent.Header:
-		return fmt.Sprintf("header %+v, want %+v", got.Header, sent.Header)
-	case got.PadTo != 0:
-		return "PadTo is not 0"
-	case len(got.Updates) != len(sent.Updates):
-		return fmt.Sprintf("%d updates, want %d", len(got.Updates), len(sent.Updates))
-	case !slices.EqualFunc(got.Payloads, sent.Payloads, bytes.Equal):
-		return fmt.Sprintf("payloads %x, want %x", got.Payloads, sent.Payloads)
-	}
-	for i, u := range got.Updates {
-		if v := sent.Updates[i]; u.Member != v.Member || u.Remaining != v.Remaining || !slices.Equal(u.By, v.By) {
-			return fmt.Sprintf("update %s, want %s", describe(u), describe(v))
-		}
-	}
-	return ""
-}
-
-// describe says all that travels of an update.
-func describe[ID any](u swim.Update[ID]) string {
-	return fmt.Sprintf("{%v, incarnation %d, metadata %d, remaining %d}", u, u.Incarnation, u.Metadata, u.Remaining)
 }

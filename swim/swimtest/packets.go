@@ -8,12 +8,12 @@ import (
 
 // packets returns packets of every message: with small values and with the
 // largest, empty and with as much of updates and payloads as it may carry. Each
-// identity takes every place.
-func packets[ID comparable](ids []ID) []*swim.Packet[ID] {
+// identity takes every place. They stay within the limits, as those of a core do.
+func packets[ID comparable](ids []ID, limits swim.Limits) []*swim.Packet[ID] {
 	var all []*swim.Packet[ID]
 	large := false
 	for m := range swim.Message(math.MaxUint8) {
-		if !m.Valid() {
+		if !isSent(m, limits) {
 			continue
 		}
 		for range 2 {
@@ -30,6 +30,9 @@ func packets[ID comparable](ids []ID) []*swim.Packet[ID] {
 		}
 		all = append(all, p)
 		large = !large
+	}
+	for _, p := range all {
+		confine(p, limits)
 	}
 	return all
 }

@@ -356,3 +356,58 @@ func TestBrokenCodecsAreReported(t *testing.T) {
 	}
 	wantReport(t, "at least 5 identities", func(t testing.TB) { Codec(t, good, ids(t)[:4]...) })
 }
+
+// narrow is a codec that declares limits.
+type narrow struct {
+	swim.Codec[swim.ID]
+	limits swim.Limits
+}
+
+func (c narrow) Limits() swim.Limits { return c.limits }
+
+// losing returns the default codec with a Parse that loses something.
+func losing(lose func(p *swim.Packet[swim.ID])) swim.Codec[swim.ID] {
+	good := swim.Compact()
+	return broken{Codec: good, parse: func(data []byte, p *swim.Packet[swim.ID]) error {
+		err := good.Parse(data, p)
+		lose(p)
+		return err
+	}}
+}
+
+// A codec may keep more than its limits promise.
+func TestCodecThatDeclaresNeedlessLimitsKeepsTheLaws(t *testing.T) {
+	limits := swim.Limits{Incarnation: 3, Number: 1, Unpadded: true, Unsynced: true, Terse: true, Anonymous: true}
+	Codec(t, narrow{swim.Compact(), limits}, ids(t)[:5]...)
+}
+
+func TestLossWithinTheLimitsIsReportedWithItsField(t *testing.T) {
+	type packet = swim.Packet[swim.ID]
+	each := func(lose func(u *swim.Update[swim.ID])) func(*packet) {
+		return func(p *packet) {
+			for i := range p.Updates {
+				lose(&p.Updates[i])
+			}
+		}
+	}
+	limits := swim.Limits{Incarnation: 65535, Number: 255, Unpadded: true, Unsynced: true, Terse: true, Anonymous: true}
+	for want, lose := range map[string]func(*packet){
+		"Number is 127, want 255":             func(p *packet) { p.Header.Number &= 127 },
+		"SrcIncarnation is 32767, want 65535": func(p *packet) { p.Header.SrcIncarnation &= 32767 },
+		"SrcState is alive, want left":        func(p *packet) { p.Header.SrcState = swim.Alive },
+		"SrcMetadata is 1, want 0":            func(p *packet) { p.Header.SrcMetadata = 1 },
+		"About is":                            func(p *packet) { p.Header.About = swim.ID{} },
+		": Incarnation is 0, want":            each(func(u *swim.Update[swim.ID]) { u.Incarnation = 0 }),
+		": State is alive, want down":         each(func(u *swim.Update[swim.ID]) { u.State = swim.Alive }),
+		": Remaining is 7, want":              each(func(u *swim.Update[swim.ID]) { u.Remaining = 7 }),
+	} {
+		t.Run(want, func(t *testing.T) {
+			wantReport(t, want, func(t testing.TB) { Codec(t, narrow{losing(lose), limits}, ids(t)[:5]...) })
+		})
+	}
+	limits.Terse = false
+	noMetadata := losing(func(p *packet) { p.Header.SrcMetadata = 0 })
+	wantReport(t, "SrcMetadata is 0", func(t testing.TB) { Codec(t, narrow{noMetadata, limits}, ids(t)[:5]...) })
+	limits.Number = 200
+	wantReport(t, "Limits.Number", func(t testing.TB) { Codec(t, narrow{swim.Compact(), limits}, ids(t)...) })
+}
