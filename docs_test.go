@@ -93,11 +93,11 @@ func TestCodeOfTheGuideIsThatOfTheExamples(t *testing.T) {
 		}
 		return flat(string(text))
 	}
-	examples := ""
+	examples := read("foca/settings_test.go")
 	for _, path := range paths {
 		examples += read(path)
 	}
-	for _, page := range []string{"docs/guide.md", "docs/testing.md", "docs/services.md"} {
+	for _, page := range []string{"docs/guide.md", "docs/testing.md", "docs/services.md", "docs/foca.md"} {
 		blocks := strings.Split(read(page), "```go\n")[1:]
 		for _, block := range blocks {
 			if code, _, _ := strings.Cut(block, "```"); !strings.Contains(examples, code) {

@@ -203,3 +203,21 @@ func TestPayloadsBehindVectors(t *testing.T) {
 		}
 	}
 }
+
+// These packets were captured in a mixed cluster. The file says which commit of foca 2 sent them.
+func TestPacketsOfFoca2AreReadAndWrittenAsTheSameBytes(t *testing.T) {
+	c, all := Postcard(), vectorsOf(t, "foca2-live.json")
+	if len(all) != 16 {
+		t.Fatalf("there are %d vectors", len(all))
+	}
+	for _, v := range all {
+		data := unhex(v.Hex)
+		got := parsed(t, c, data)
+		if got.String() != v.Means {
+			t.Errorf("%s: got %v, want %s", v.What, got, v.Means)
+		}
+		if out, err := c.Append(nil, len(data), got); err != nil || !bytes.Equal(out, data) {
+			t.Errorf("%s: written as\n%x, %v, want\n%x", v.What, out, err, data)
+		}
+	}
+}
