@@ -1,19 +1,23 @@
 // Package swim is the SWIM membership protocol: it finds out which members of a cluster are
 // alive, and spreads that by gossip.
 //
-// Most programs want [github.com/selkie-go/selkie.Node], which is a core with a socket, a
-// clock and a goroutine. This package is for programs that drive a core themselves. They
-// need these names:
+// A [Core] is the protocol without a goroutine, clock, socket or randomness of its own. A
+// driver makes one with [New], and needs only four of its methods:
 //
-//   - [Core], made by [New]: the protocol. Its inputs are [Core.HandleData],
-//     [Core.HandleTimer], [Core.Announce], to join, and [Core.Leave].
-//   - [Config]: its settings. [LAN], [WAN] and [Local] are good ones.
-//   - [Outbox]: what the core wants to send and to be woken for.
-//   - [Notification] and [Member]: what the core found out.
-//   - [ID], made by [NewID], and [Compact]: identities, and the format of packets.
+//   - [Core.Announce] asks a known address to let this member join.
+//   - [Core.HandleData] takes each packet that arrives.
+//   - [Core.HandleTimer] takes each timer event when it is due.
+//   - [Core.Leave] tells the others that this member stops.
 //
-// A core has no goroutine, clock, socket or randomness of its own. Packets and timer events
-// go in. Packets, timer events and notifications come out. This is a driver:
+// Each of them takes a [Runtime], which is your side of the protocol. The core asks it for
+// the time, and has it send packets, schedule timer events, test ports, and report each
+// [Notification], such as a [Member] that is up or down. examples/runtime implements one
+// in under 100 lines. Most programs want [github.com/selkie-go/selkie.Node] instead, which
+// is a core with a socket, a clock and a goroutine.
+//
+// [New] takes an identity from [NewID], settings such as [LAN], [WAN] or [Local], and a
+// packet format such as [Compact]. An [Outbox] is a ready-made Runtime that collects what
+// the core asks for, which suits an event loop:
 //
 //	out := swim.NewOutbox[swim.ID](clock)
 //	for {
@@ -31,8 +35,8 @@
 //	}
 //
 // The other names are for special needs: [Identity], [Codec] and [Plain] for identities and
-// formats of your own, [BroadcastHandler] for payloads that travel with the gossip, [Runtime]
-// for a driver without an Outbox, and [Guard] for tests and simulations.
+// formats of your own, [BroadcastHandler] for payloads that travel with the gossip, and
+// [Guard] for tests and simulations.
 //
 // # Departures from the paper
 //
