@@ -112,11 +112,13 @@ func (n *notifier) call(kind NodeEventType, node *Node) {
 	}
 }
 
-// handOut calls a delegate with a node, or with the local node if that is the same member.
+// handOut calls a delegate with a node, or with the local node if that is the same member. In either case the
+// delegate may read the local node, which it may have kept from an earlier call.
 func (n *notifier) handOut(node *Node, call func(*Node)) {
-	if node.Name == n.config.Name {
-		n.local.lend(call)
-		return
-	}
-	call(node)
+	n.local.lend(func(local *Node) {
+		if node.Name == n.config.Name {
+			node = local
+		}
+		call(node)
+	})
 }

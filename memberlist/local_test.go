@@ -160,3 +160,31 @@ func TestLocalNodeDoesNotChangeWhileADelegateHasIt(t *testing.T) {
 		}
 	})
 }
+
+// Programs keep the nodes of their events, and read all of them in each event.
+func TestLocalNodeDoesNotChangeDuringAnEventOfAnotherMember(t *testing.T) {
+	inWorld(t, func(t *testing.T, w *world) {
+		var local *Node
+		m := w.start(0, func(m *machine) {
+			m.onEvent = func(_ NodeEventType, n *Node) {
+				if n.Name == "m0" {
+					local = n
+					return
+				}
+				before := string(local.Meta)
+				time.Sleep(time.Second)
+				if string(local.Meta) != before {
+					t.Errorf("the metadata changed from %q to %q during an event", before, local.Meta)
+				}
+			}
+		})
+		go join(w.start(1).Memberlist, m.Memberlist)
+		time.Sleep(time.Second / 2)
+		m.meta.Store(1)
+		if err := m.UpdateNode(0); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		m.wantMeta(t, "m0", "1")
+	})
+}

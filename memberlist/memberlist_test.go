@@ -151,7 +151,7 @@ func TestAnyTimesAndCountsMakeAValidCore(t *testing.T) {
 
 func TestSlowDelegateGetsTheNetChange(t *testing.T) {
 	events := make(chan NodeEvent)
-	n := notifier{config: &Config{Events: &ChannelEventDelegate{events}}, active: map[string]*Node{}}
+	n := notifier{config: &Config{Events: &ChannelEventDelegate{events}}, local: newLocalNode(&Node{}), active: map[string]*Node{}}
 	for i := range 3 * maxEvents {
 		n.event(NodeEventType(i%2), &Node{Name: "flaps"})
 	}
