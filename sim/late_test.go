@@ -128,6 +128,17 @@ func TestFrozenProcessIsDownAlmostAsSoonAsASilentMachine(t *testing.T) {
 	}
 }
 
+// Rule 3.12.
+func TestShorterLongestPauseDoesNotDelayTheVerdictOnAFrozenProcess(t *testing.T) {
+	for seed := range uint64(20) {
+		usual := death{nodes: 5, isFrozen: true}.took(t, seed)
+		shorter := death{nodes: 5, config: swim.Config{LongestPause: 2 * time.Second}, isFrozen: true}.took(t, seed)
+		if shorter > usual+time.Second/2 {
+			t.Errorf("seed %d: it is down after %v, and with the default after %v", seed, shorter, usual)
+		}
+	}
+}
+
 // Rules 3.12 and 4.3.
 func TestPausesAreSurvivedAsConfigured(t *testing.T) {
 	for _, c := range []struct {

@@ -205,6 +205,8 @@ func orDefault[T comparable](field *T, def T) {
 	}
 }
 
+const defaultSuspicionFactor = 4
+
 // WithDefaults returns the configuration with every zero field set to its default.
 func (c Config) WithDefaults() Config {
 	orDefault(&c.Period, time.Second)
@@ -216,7 +218,7 @@ func (c Config) WithDefaults() Config {
 	orDefault(&c.Announce.Num, 1)
 	orDefault(&c.AnnounceDown.Every, 65*time.Second)
 	orDefault(&c.AnnounceDown.Num, 2)
-	orDefault(&c.SuspicionFactor, 4)
+	orDefault(&c.SuspicionFactor, defaultSuspicionFactor)
 	orDefault(&c.MaxSuspicion, 6)
 	orDefault(&c.Confirmations, MaxAccusers-1)
 	orDefault(&c.LongestPause, min(5*c.Period, 24*time.Hour))

@@ -7,10 +7,13 @@ package swim
 // maxQuickCluster is the greatest number of members for which the shortest suspicion timeout does not grow.
 const maxQuickCluster = 10
 
-// confirmsQuickly reports whether suspects are probed out of turn. That holds in a small cluster whose settings ask
-// for no more tolerance than [Config.LongestPause].
+// confirmsQuickly reports whether suspects are probed out of turn. That holds in a small cluster, unless
+// [Config.SuspicionFactor] was raised to ask for more tolerance than [Config.LongestPause] gives.
 func (t *suspicions[ID, Addr]) confirmsQuickly() bool {
-	return t.members.numActive() < maxQuickCluster && t.members.size().suspicion <= t.cfg.pauseTolerance()
+	if t.members.numActive() >= maxQuickCluster || t.cfg.LongestPause == Off {
+		return false
+	}
+	return t.cfg.SuspicionFactor <= defaultSuspicionFactor || t.members.size().suspicion <= t.cfg.pauseTolerance()
 }
 
 // lacksConfirmations reports whether more accusers would shorten the timeout of a suspect.
