@@ -209,7 +209,7 @@ func (p *Plan) isHarmless(f *Fault, cfg *swim.Config) bool {
 	switch harms[f.Kind] {
 	case harmNone, harmLife:
 		refuses := func(g Fault) bool { // that is a reason for a suspicion after a broken stream (rule 11.2)
-			return g.Kind == FaultKernel && Kernel(g.Amount) == KernelClosed && g.At < f.At+f.For+2*cfg.Period
+			return g.Kind == FaultKernel && Kernel(g.Amount) == KernelClosed && g.At < f.At+f.For+2*cfg.Period+2*p.Late.most()
 		}
 		return f.Kind != FaultReset || !slices.ContainsFunc(p.Faults, refuses)
 	case harmNodes:

@@ -112,8 +112,10 @@ const (
 	maxHoldDoublings = 8
 )
 
-func (t *portTest[ID]) due(roundTrip time.Duration) Instant {
-	return t.begin.Add(roundTrip * testSteps[t.step] / 64)
+func (t *portTest[ID]) due(roundTrip time.Duration) Instant { return t.dueOf(t.step, roundTrip) }
+
+func (t *portTest[ID]) dueOf(step int, roundTrip time.Duration) Instant {
+	return t.begin.Add(roundTrip * testSteps[step] / 64)
 }
 
 // follow ends an input. It chooses the next member on the ring. If the last one is gone, others may have died with
@@ -261,6 +263,9 @@ func (h *holds[ID, Addr]) handleTimer() {
 func (h *holds[ID, Addr]) advance(t *portTest[ID]) {
 	if t.due(h.cfg.RoundTrip) > h.now {
 		return
+	}
+	for t.step < len(testSteps)-2 && t.dueOf(t.step+1, h.cfg.RoundTrip) <= h.now { // one dial replaces the overdue ones
+		t.step++
 	}
 	switch slot, active := h.members.activeSlot(t.id); {
 	case !active || !h.watchesStreams():

@@ -142,3 +142,19 @@ func TestLateTestOfAPortWaitsForItsLastResult(t *testing.T) {
 	c.HandleDial(ring[1], DialRefused, c.out)
 	c.wantMember(ring[1].name, ring[1].name+" alive 0")
 }
+
+// Rules 4.15 and 11.2: a test that took one step with each late event would go on dialling long after its stream broke.
+func TestLateTestOfAPortSkipsTheDialsThatItHasMissed(t *testing.T) {
+	c, ring := newHolder(t, Config{})
+	c.HandleStream(ring[0], StreamBroken, c.out)
+	c.now = c.now.Add(3 * time.Second)
+	c.out.Reset()
+	c.begin(c.out)
+	for range 4 {
+		c.holds.handleTimer()
+	}
+	c.end()
+	if len(c.out.Dials) != 1 {
+		t.Errorf("it dialled %v, want one dial in place of the three that are overdue", c.out.Dials)
+	}
+}
