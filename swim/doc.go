@@ -4,7 +4,8 @@
 // A [Core] is the protocol without a goroutine, clock, socket or randomness of its own. A
 // driver makes one with [New], and needs only four of its methods:
 //
-//   - [Core.Announce] asks a known address to let this member join.
+//   - [Core.Announce] asks a known address to let this member join. [Core.SetSeeds]
+//     does so again whenever the member there is gone.
 //   - [Core.HandleData] takes each packet that arrives.
 //   - [Core.HandleTimer] takes each timer event when it is due.
 //   - [Core.Leave] tells the others that this member stops.
@@ -29,7 +30,7 @@
 //		for event := range out.Due() {
 //			core.HandleTimer(event, out)
 //		}
-//		// send out.Packets, publish out.Notifications
+//		// send out.Packets, publish out.Notifications, and optionally test out.Dials
 //		out.Reset()
 //		alarm.Reset(out.Wake())
 //	}

@@ -65,10 +65,11 @@ func run(ctx context.Context, conn *udp.Conn, seeds []string, notify func(swim.N
 	self := must(swim.NewID(conn.LocalAddr(), uint64(d.began.Unix())))
 	d.core = must(swim.New(self, swim.LAN(10), foca.Postcard(), rand.New(rand.NewPCG(rand.Uint64(), 0))))
 	defer d.input(func() { d.core = nil })
+	var ids []swim.ID
 	for _, seed := range seeds {
-		id := must(swim.NewID(netip.MustParseAddrPort(seed), 0)) // generation 0 is any process there
-		d.input(func() { _ = d.core.Announce(id, d) })
+		ids = append(ids, must(swim.NewID(must(netip.ParseAddrPort(seed)), 0))) // generation 0 is any process there
 	}
+	d.input(func() { _ = d.core.SetSeeds(ids, d) }) // unlike Announce, this also finds a seed after its restart
 	defer context.AfterFunc(ctx, func() { d.input(func() { _ = d.core.Leave(d) }) })()
 	for packet := make([]byte, 1<<16); ; {
 		n, _, err := conn.ReadFrom(packet)
@@ -87,11 +88,11 @@ func must[T any](value T, err error) T {
 }
 
 func main() {
-	if len(os.Args) < 2 {
-		log.Fatal("usage: runtime ADDRESS [SEED...]")
+	if len(os.Args) < 2 || os.Args[1] == "-h" {
+		log.Fatal("usage: runtime IP:PORT [SEED-IP:PORT...]")
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	conn := must(udp.Listen(netip.MustParseAddrPort(os.Args[1])))
+	conn := must(udp.Listen(must(netip.ParseAddrPort(os.Args[1]))))
 	run(ctx, conn, os.Args[2:], func(n swim.Notification[swim.ID]) { fmt.Println(n) })
 }
