@@ -7,11 +7,19 @@ import "time"
 // A pause voids the running probe and moves all deadlines, so a core that took every late event for a pause
 // would never find a death. Therefore each pause that closely follows another one doubles how late an event may
 // be. The limit falls again when the events no longer need it.
+//
+// A busy member of a large cluster is the exception. Its lateness is probably caused by the load, as in a mass join, and pauses shed
+// load because they put off all tasks. So a limited number of its pauses leave the limit as it is.
 type lateness struct {
 	doublings  int           // of Config.StallLimit
 	closeUntil Instant       // a pause that begins before this follows the last one closely
 	worst      time.Duration // the greatest lateness in the current window
 	periods    int           // probe periods in the current window
+
+	countedSince Instant // when the count of packets began
+	packets      int
+	busyUntil    Instant
+	excused      int // pauses that were put down to the load since the events were last punctual
 }
 
 const (
@@ -22,6 +30,14 @@ const (
 	latenessWindow = 8
 	// maxDoublings keeps the limit far from an overflow.
 	maxDoublings = 30
+
+	// A member that knows busyMembers and receives busyPackets in one period is busy for busyPeriods. An idle one
+	// receives two or three.
+	busyMembers = 64
+	busyPackets = 20
+	busyPeriods = 16
+	// maxExcused is how many pauses of a busy member do not raise the limit.
+	maxExcused = 16
 )
 
 // limit returns how late an event may be without showing a pause.
@@ -37,10 +53,29 @@ func (l *lateness) noteEvent(late, stallLimit time.Duration) (isPause bool) {
 
 // notePause raises the limit if a pause follows the last one closely. period is the present time between two probes.
 func (l *lateness) notePause(began, ended Instant, period time.Duration) {
-	if began < l.closeUntil {
+	switch {
+	case ended < l.busyUntil && l.excused < maxExcused:
+		l.excused++
+	case began < l.closeUntil:
 		l.doublings = min(l.doublings+1, maxDoublings)
 	}
 	l.closeUntil = ended.Add(multiple(period, closePauses))
+}
+
+// notePacket counts a packet in a cluster of at least busyMembers. A member that becomes busy returns to the configured
+// limit, because the same load may have raised it. period is [Config.Period].
+func (l *lateness) notePacket(now Instant, period time.Duration) {
+	if now.Sub(l.countedSince) > period {
+		l.countedSince, l.packets = now, 0
+	}
+	l.packets++
+	if l.packets < busyPackets {
+		return
+	}
+	if l.excused == 0 { // only once, or regular bursts could prevent all verdicts
+		l.doublings = 0
+	}
+	l.busyUntil = now.Add(multiple(period, busyPeriods))
 }
 
 // notePeriod notes that a probe period has ended.
@@ -50,6 +85,9 @@ func (l *lateness) notePeriod(stallLimit time.Duration) {
 	}
 	for l.doublings > 0 && l.worst <= l.limit(stallLimit)/2 {
 		l.doublings--
+	}
+	if l.worst <= stallLimit {
+		l.excused = 0
 	}
 	l.worst, l.periods = 0, 0
 }

@@ -158,3 +158,44 @@ func TestLateTestOfAPortSkipsTheDialsThatItHasMissed(t *testing.T) {
 		t.Errorf("it dialled %v, want one dial in place of the three that are overdue", c.out.Dials)
 	}
 }
+
+// Rule 4.15: without their pauses, 400 members that joined at once on two cores needed three times as long.
+func TestOnlyTheFirstPausesOfABusyMemberLeaveTheLimitAsItIs(t *testing.T) {
+	const stall = time.Second / 4
+	var l lateness
+	now := Instant(time.Hour)
+	pause := func(packets int) time.Duration {
+		for range packets {
+			l.notePacket(now, time.Second)
+		}
+		began := now
+		now = now.Add(1100 * time.Millisecond)
+		l.notePause(began, now, time.Second)
+		return l.limit(stall)
+	}
+	pause(busyPackets - 1)
+	if got := pause(busyPackets - 1); got != 2*stall {
+		t.Errorf("a member that is not busy has the limit %v after two pauses", got)
+	}
+	for i := range maxExcused {
+		if got := pause(busyPackets); got != stall {
+			t.Fatalf("a busy member has the limit %v after %d pauses", got, i+1)
+		}
+	}
+	for _, want := range []time.Duration{2 * stall, 4 * stall} {
+		if got := pause(busyPackets); got != want {
+			t.Errorf("a member that stays busy has the limit %v, want %v", got, want)
+		}
+	}
+	now = now.Add(time.Minute)
+	if got := pause(busyPackets); got != 4*stall {
+		t.Errorf("the next burst has changed the limit to %v, although the events are still late", got)
+	}
+	for range 2 * latenessWindow {
+		l.notePeriod(stall)
+	}
+	pause(busyPackets)
+	if got := pause(busyPackets); got != stall {
+		t.Errorf("a burst after a punctual time has raised the limit to %v", got)
+	}
+}
