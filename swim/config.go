@@ -205,7 +205,10 @@ func orDefault[T comparable](field *T, def T) {
 	}
 }
 
-const defaultSuspicionFactor = 4
+const (
+	defaultSuspicionFactor = 4
+	defaultMaxPacket       = 1400
+)
 
 // WithDefaults returns the configuration with every zero field set to its default.
 func (c Config) WithDefaults() Config {
@@ -232,7 +235,7 @@ func (c Config) WithDefaults() Config {
 	orDefault(&c.LeaveTimeout, 5*time.Second)
 	orDefault(&c.StallLimit, c.Period/4)
 	orDefault(&c.DeafLimit, min(max(5*c.Period, 3*time.Second), 24*time.Hour))
-	orDefault(&c.MaxPacket, 1400)
+	orDefault(&c.MaxPacket, defaultMaxPacket)
 	orDefault(&c.MaxReceive, maxDatagram)
 	orDefault(&c.MaxMembers, 100_000)
 	orDefault(&c.MaxTombstones, 100_000)
