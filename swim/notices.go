@@ -76,7 +76,7 @@ func (n *notices[ID, Addr]) sendTurnUndead(to ID, at Incarnation, newest ID, roo
 func (n *notices[ID, Addr]) sendFinalNotice(slot uint32) {
 	n.sender.sendSuspicion(slot)
 	if r := n.members.at(slot); !r.isReached() && n.contacts.tryLastRequest(r.id) {
-		n.sender.sendPadded(Header[ID]{Dst: r.id, Message: MessageAnnounce}, introductionSize)
+		_ = n.sender.sendPadded(Header[ID]{Dst: r.id, Message: MessageAnnounce}, introductionSize) // the sender counts its errors
 	}
 }
 
