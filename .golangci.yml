@@ -46,7 +46,7 @@ linters:
     staticcheck:
       checks:
         - all
-        # The linter's defaults; internal/tidy and revive check comments and names.
+        # The linter's defaults; internal/dev/lint and revive check comments and names.
         - -ST1000
         - -ST1003
         - -ST1016
@@ -62,7 +62,7 @@ linters:
       require-specific: true
     revive:
       rules:
-        # The documentation of exported names is checked by internal/tidy,
+        # The documentation of exported names is checked by internal/dev/lint,
         # which knows our articles ("A Core is …"); revive's rule does not.
         - name: exported
           disabled: true
@@ -141,7 +141,7 @@ linters:
         source: err\.\((frame|sealed)\.Fault\)
       # The command and its examples are the callers who choose: their standard
       # output is the terminal.
-      - path: ^(cmd|lab|examples|internal/mutate/overlay)/
+      - path: ^(cmd|lab|examples|internal/dev/mutate/overlay)/
         linters: [forbidigo]
 
 formatters:

@@ -13,10 +13,10 @@ real: ## Test clusters of real processes, which a busy machine can fail: run not
 
 .PHONY: browser verdicts
 browser: ## Test the page in chromium, with real agents and 1,000 simulated members
-	cd browser && GOWORK=off go test -count=1 -v -run Page
+	cd internal/dev/browser && GOWORK=off go test -count=1 -v -run Page
 
 verdicts: ## Kill and pause real agents 50 times each, and check what 'selkie why' says
-	cd browser && GOWORK=off go test -count=1 -v -run Verdicts
+	cd internal/dev/browser && GOWORK=off go test -count=1 -v -run Verdicts
 
 check: ## Run the checks: format, vet, other platforms, races, each module alone, a fresh clone
 	.ci/check all
@@ -53,7 +53,7 @@ soak: ## Simulate fresh seeds for an hour, or HOURS, and enter that into the led
 
 bench: ## Print the figures of the protocol, then those of other implementations
 	go test ./swim -run '^$$' -bench .
-	cd bench && go test -run '^$$' -bench .
+	cd internal/dev/bench && go test -run '^$$' -bench .
 
 lint: ## Run the linters of .golangci.yml on new code
 	.ci/lint
@@ -70,7 +70,7 @@ release: ## Build and test the release VERSION in a clone; publishes nothing
 	.ci/release $(VERSION)
 
 picture: ## Run the demo, and draw it for the README
-	go build -o bin/ ./cmd/selkie ./internal/demosvg
+	go build -o bin/ ./cmd/selkie ./internal/dev/demosvg
 	bin/selkie demo | bin/demosvg >bin/demo.svg
 	mv bin/demo.svg docs/figures/demo.svg
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/internal/localaddr"
-	"github.com/selkie-go/selkie/internal/seedset"
+	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/swim"
 )
 

@@ -16,7 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/seedset"
+	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/stream"
 )

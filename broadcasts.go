@@ -7,14 +7,14 @@ import (
 	"sync/atomic"
 
 	"github.com/selkie-go/selkie/foca"
-	"github.com/selkie-go/selkie/internal/link"
-	"github.com/selkie-go/selkie/internal/spread"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // broadcasts turns the payloads of the owner into items, and those of other members into messages.
 type broadcasts struct {
-	*spread.Broadcasts
+	*replication.Broadcasts
 	queues  *queues
 	wire    Wire
 	maxItem int // bytes
@@ -58,7 +58,7 @@ func readBroadcast(item []byte) (origin ID, payload []byte, ok bool) {
 	return link.ReadID(item[broadcastHead:])
 }
 
-// receiver is [spread.BroadcastsConfig.Receiver].
+// receiver is [replication.BroadcastsConfig.Receiver].
 func (b *broadcasts) receiver(topic string) func(item []byte) bool {
 	waiting := b.queues.find(topic)
 	if waiting == nil {

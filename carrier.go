@@ -9,17 +9,17 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/courier"
-	"github.com/selkie-go/selkie/internal/link"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/replication"
+	"github.com/selkie-go/selkie/internal/node/replication/rpc"
 	"github.com/selkie-go/selkie/internal/replica"
-	"github.com/selkie-go/selkie/internal/spread"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // A carrier connects maps and broadcasts, which have goroutines of their own, to the loop and the network.
-// It is their [spread.Cluster]. Any goroutine but the loop may call it, unless a method says otherwise.
+// It is their [replication.Cluster]. Any goroutine but the loop may call it, unless a method says otherwise.
 type carrier struct {
-	*courier.Courier
+	*rpc.Courier
 	requests *requests
 	presence *presence
 	shared   *shared // for members of dc9418c
@@ -44,7 +44,7 @@ const maxNewcomers = 4
 // A roster is the members of the core at one moment. Unlike the view, it does not wait for their names.
 type roster struct {
 	self   swim.Member[ID]
-	others spread.Members
+	others replication.Members
 }
 
 // rosterLife is how long a roster is kept. A node that needs none after joining gets its memory back.
@@ -54,10 +54,10 @@ const rosterLife = 5 * time.Second
 func newCarrier(r *requests, f *features, p *presence, s *shared, cfg swim.Config, handle func([]byte) ([]byte, error)) *carrier {
 	c := &carrier{requests: r, presence: p, shared: s, period: cfg.Period}
 	c.expiry = time.AfterFunc(rosterLife, c.membersChanged)
-	c.Courier = courier.New(courier.Config{
+	c.Courier = rpc.New(rpc.Config{
 		Features: f.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: handle,
 		Go:   r.workers.Go, // the loop calls it
-		Room: max(cfg.MaxPacket-link.MaxHeader, courier.MinRoom), RoundTrip: cfg.RoundTrip,
+		Room: max(cfg.MaxPacket-link.MaxHeader, rpc.MinRoom), RoundTrip: cfg.RoundTrip,
 	})
 	return c
 }
@@ -72,7 +72,7 @@ func (c *carrier) noteNewcomer(id ID) {
 	c.newcomers = append(c.newcomers[max(0, len(c.newcomers)-maxNewcomers+1):], newcomer{id, time.Now()})
 }
 
-// AppendNewcomers implements [spread.Cluster].
+// AppendNewcomers implements [replication.Cluster].
 func (c *carrier) AppendNewcomers(b []byte) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -84,7 +84,7 @@ func (c *carrier) AppendNewcomers(b []byte) []byte {
 	return b
 }
 
-// KnowsNewcomers implements [spread.Cluster].
+// KnowsNewcomers implements [replication.Cluster].
 func (c *carrier) KnowsNewcomers(b []byte) bool {
 	for id, rest, ok := link.ReadID(b); ok; id, rest, ok = link.ReadID(rest) {
 		r := c.current()
@@ -100,7 +100,7 @@ func (c *carrier) current() *roster {
 	if r != nil {
 		return r
 	}
-	r = &roster{others: make(spread.Members)}
+	r = &roster{others: make(replication.Members)}
 	c.requests.report(func() {
 		if made := c.roster.Load(); made != nil {
 			r = made
@@ -116,10 +116,10 @@ func (c *carrier) current() *roster {
 	return r
 }
 
-// Members implements [spread.Cluster].
-func (c *carrier) Members() spread.Members { return c.current().others }
+// Members implements [replication.Cluster].
+func (c *carrier) Members() replication.Members { return c.current().others }
 
-// Refusal implements [spread.Cluster]. The loop may call it.
+// Refusal implements [replication.Cluster]. The loop may call it.
 func (c *carrier) Refusal() error {
 	switch {
 	case c.requests.ctx.Err() != nil:
@@ -130,7 +130,7 @@ func (c *carrier) Refusal() error {
 	return nil
 }
 
-// Go implements [spread.Cluster]. The loop may call it.
+// Go implements [replication.Cluster]. The loop may call it.
 func (c *carrier) Go(f func(context.Context)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -199,18 +199,18 @@ func (c *carrier) handleStream(m link.Message) ([]link.Message, error) {
 	return []link.Message{{Kind: link.KindDone, From: m.To, To: m.From, Body: c.Answer(c.requests.ctx, m.Body)}}, nil
 }
 
-// Gossip implements [spread.Cluster].
+// Gossip implements [replication.Cluster].
 func (c *carrier) Gossip(items [][]byte) int { return c.shared.gossip(items) }
 
-// SendItem implements [spread.Cluster].
+// SendItem implements [replication.Cluster].
 func (c *carrier) SendItem(to ID, item []byte) { c.shared.sendItem(to, item) }
 
-// Exchange implements [spread.Cluster].
+// Exchange implements [replication.Cluster].
 func (c *carrier) Exchange(ctx context.Context, to ID, items ...[]byte) error {
 	return askForItems(ctx, c.requests.streams, c.current().self.ID, to, items, c.shared.takeItems)
 }
 
-// Ask implements [spread.Cluster].
+// Ask implements [replication.Cluster].
 func (c *carrier) Ask(ctx context.Context, to ID, items ...[]byte) (answers [][]byte, err error) {
 	size := 0
 	err = askForItems(ctx, c.requests.streams, c.current().self.ID, to, items, func(part []byte) error {

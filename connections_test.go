@@ -20,7 +20,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/certtest"
+	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/sealed"

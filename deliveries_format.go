@@ -7,7 +7,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/link"
+	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/swim"
 )
 

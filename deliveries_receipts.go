@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/link"
+	"github.com/selkie-go/selkie/internal/node/link"
 )
 
 // receipts tell members which of our requests have ended, with or without an answer. They are sent

@@ -3,7 +3,7 @@ package selkie
 import (
 	"time"
 
-	"github.com/selkie-go/selkie/internal/link"
+	"github.com/selkie-go/selkie/internal/node/link"
 )
 
 // A download is a stream that carries the outcome of a request. Its caller does not ask meanwhile, but still

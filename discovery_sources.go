@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/selkie-go/selkie/internal/seedset"
+	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 )
 
 // A source is a [SeedSource] that is in use.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"github.com/selkie-go/selkie/internal/seedset"
+	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/swim"
 )
 

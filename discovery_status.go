@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/input"
-	"github.com/selkie-go/selkie/internal/seedset"
+	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/swim"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/seedset"
+	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 )
 
 func TestStatusIsOpenUntilSeedsHadTheirTime(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/feature"
-	"github.com/selkie-go/selkie/internal/link"
+	"github.com/selkie-go/selkie/internal/node/feature"
+	"github.com/selkie-go/selkie/internal/node/link"
 )
 
 // features exchanges announcements with other members. An announcement follows a ping or, over a

@@ -19,7 +19,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/machine"
+	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -190,7 +190,7 @@ func TestFigureOfBytesWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var written atomic.Int64
 		dir := t.TempDir()
-		n := startOn(t, machine.Machine{Write: func(size int) (int, error) { written.Add(int64(size)); return size, nil }}, mem.NewNetwork(), 0, keeping(dir))
+		n := startOn(t, testhook.Machine{Write: func(size int) (int, error) { written.Add(int64(size)); return size, nil }}, mem.NewNetwork(), 0, keeping(dir))
 		fill(t, n.Map("m"), 1000, 1000)
 		time.Sleep(time.Minute)
 		before, err := os.Stat(filepath.Join(dir, mapsFileName))
@@ -214,7 +214,7 @@ func BenchmarkEntries(b *testing.B) {
 	for _, size := range []int{10_000, 100_000} {
 		b.Run(strconv.Itoa(size), func(b *testing.B) {
 			network := mem.NewNetwork()
-			first := startOn(b, machine.Machine{}, network, 0)
+			first := startOn(b, testhook.Machine{}, network, 0)
 			began := time.Now()
 			first.maps.With(func(s *replica.Store) { // Set would wait for its rate
 				for i := range size {
@@ -228,7 +228,7 @@ func BenchmarkEntries(b *testing.B) {
 				if n != nil {
 					must(b, n.Close())
 				}
-				n = startOn(b, machine.Machine{}, network, 1, seeds(addr(0)))
+				n = startOn(b, testhook.Machine{}, network, 1, seeds(addr(0)))
 				for !n.maps.IsComplete() {
 					time.Sleep(time.Millisecond)
 				}

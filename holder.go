@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/selkie-go/selkie/internal/feature"
-	"github.com/selkie-go/selkie/internal/link"
+	"github.com/selkie-go/selkie/internal/node/feature"
+	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/swim"
 )
 

@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/feature"
+	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 	tcp "github.com/selkie-go/selkie/transport/stream"

@@ -3,7 +3,7 @@ package selkie
 import (
 	"slices"
 
-	"github.com/selkie-go/selkie/internal/link"
+	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/swim"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/wallclock"
+	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -33,7 +33,7 @@ func (m Member) json() memberJSON {
 		State:       m.State,
 		Generation:  m.ID.Generation(),
 		Incarnation: m.Incarnation,
-		Since:       wallclock.Now(m.Since),
+		Since:       explain.WallClock(m.Since),
 		Self:        m.Self,
 		Tags:        maps.Collect(m.Tags()),
 		Cause:       m.Cause,
@@ -100,7 +100,7 @@ func (c Cause) MarshalJSON() ([]byte, error) {
 		fields
 		Text string `json:"text"`
 	}{State: c.State, fields: fields(c), Text: c.String()}
-	j.LastHeard = wallclock.Now(c.LastHeard)
+	j.LastHeard = explain.WallClock(c.LastHeard)
 	if c.State != Left {
 		j.Proof = c.Proof.String()
 	}

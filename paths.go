@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/reach"
+	"github.com/selkie-go/selkie/internal/node/pathcheck/reach"
 	"github.com/selkie-go/selkie/swim"
 )
 

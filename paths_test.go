@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/machine"
+	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -256,7 +256,7 @@ func TestWrongClockIsAProblemSoonAfterJoining(t *testing.T) {
 	onLAN(t, 2, func(t *testing.T, network *mem.Network, _ []*Node) {
 		conn, err := network.Listen(netip.MustParseAddrPort(addr(2)))
 		must(t, err)
-		ctx := machine.With(t.Context(), machine.Machine{Now: func() time.Time { return time.Now().Add(50 * time.Hour) }})
+		ctx := testhook.With(t.Context(), testhook.Machine{Now: func() time.Time { return time.Now().Add(50 * time.Hour) }})
 		n, err := Start(ctx, Config{Transport: conn, Seeds: []string{addr(0)}})
 		must(t, err)
 		time.Sleep(noticeTime)

@@ -9,10 +9,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/feature"
 	"github.com/selkie-go/selkie/internal/inspect"
-	"github.com/selkie-go/selkie/internal/link"
-	"github.com/selkie-go/selkie/internal/reach"
+	"github.com/selkie-go/selkie/internal/node/feature"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/pathcheck/reach"
 )
 
 // trials tries the paths between this node and another one, for either of them. Its methods wait, and may be

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/link"
-	"github.com/selkie-go/selkie/internal/reach"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/pathcheck/reach"
 )
 
 // This file has the side of the witness: it tries another member at the request of that member.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/seedset"
+	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/swim"
 )
 

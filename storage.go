@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/durable"
-	"github.com/selkie-go/selkie/internal/machine"
+	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/swim"
@@ -67,7 +67,7 @@ func openStorage(cfg Config, e *env, ours *credentials, problems *problems) (*st
 }
 
 // connect loads the maps into a store, and saves it and the metadata from now on.
-func (s *storage) connect(cfg Config, host machine.Machine, core records, store *replica.Store, names *replica.Metadata) (err error) {
+func (s *storage) connect(cfg Config, host testhook.Machine, core records, store *replica.Store, names *replica.Metadata) (err error) {
 	s.keep = func(path string, mode fs.FileMode, content []byte) error {
 		if _, err := host.Write(len(content)); err != nil {
 			return err

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/journal"
-	"github.com/selkie-go/selkie/internal/machine"
+	"github.com/selkie-go/selkie/internal/node/storage/journal"
+	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/internal/statefile"
 )
@@ -26,7 +26,7 @@ type mapsFile struct {
 }
 
 // openMaps loads the saved maps into a store, together with those of a saved state.
-func openMaps(cfg Config, m machine.Machine, store *replica.Store, ofState []byte, problems *problems) (*mapsFile, error) {
+func openMaps(cfg Config, m testhook.Machine, store *replica.Store, ofState []byte, problems *problems) (*mapsFile, error) {
 	now := m.Now()
 	j, aside, err := journal.Open(journal.Config{
 		Path: filepath.Join(cfg.DataDir, mapsFileName), Label: cfg.Cluster, Admit: m.Write,

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/durable"
-	"github.com/selkie-go/selkie/internal/machine"
+	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -25,7 +25,7 @@ import (
 const day = 24 * time.Hour
 
 // startOn starts the i-th node on a machine. Unlike with start, its Close may fail.
-func startOn(t testing.TB, m machine.Machine, network *mem.Network, i int, configure ...func(*Config)) *Node {
+func startOn(t testing.TB, m testhook.Machine, network *mem.Network, i int, configure ...func(*Config)) *Node {
 	t.Helper()
 	conn, err := network.Listen(netip.MustParseAddrPort(addr(i)))
 	must(t, err)
@@ -33,14 +33,14 @@ func startOn(t testing.TB, m machine.Machine, network *mem.Network, i int, confi
 	for _, c := range configure {
 		c(&cfg)
 	}
-	n, err := Start(machine.With(t.Context(), m), cfg)
+	n, err := Start(testhook.With(t.Context(), m), cfg)
 	must(t, err)
 	t.Cleanup(func() { n.Close() })
 	return n
 }
 
-func clockOff(by time.Duration) machine.Machine {
-	return machine.Machine{Now: func() time.Time { return time.Now().Add(by) }}
+func clockOff(by time.Duration) testhook.Machine {
+	return testhook.Machine{Now: func() time.Time { return time.Now().Add(by) }}
 }
 
 // afterCrash starts a lone node with a copy of a directory as it is now.
@@ -84,7 +84,7 @@ func TestSavedMapsDependOnNeitherClockNorKeys(t *testing.T) {
 func TestFullDiskFailsSyncAndClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var isFull atomic.Bool
-		n := startOn(t, machine.Machine{Write: func(size int) (int, error) {
+		n := startOn(t, testhook.Machine{Write: func(size int) (int, error) {
 			if isFull.Load() {
 				return size / 2, syscall.ENOSPC
 			}
@@ -107,7 +107,7 @@ func TestCloseNeedsNoRoomIfAllIsSaved(t *testing.T) {
 		n := start(t, mem.NewNetwork(), addr(0), keeping(dir))
 		set(t, n.Map("m"), "k", "v")
 		must(t, n.Close())
-		full := machine.Machine{Write: func(int) (int, error) { return 0, syscall.ENOSPC }}
+		full := testhook.Machine{Write: func(int) (int, error) { return 0, syscall.ENOSPC }}
 		must(t, startOn(t, full, mem.NewNetwork(), 0, keeping(dir)).Close())
 	})
 }
@@ -130,7 +130,7 @@ func TestMapsStayInAnOldStateUntilTheyHaveMoved(t *testing.T) {
 		must(t, errors.Join(err, durable.Store(filepath.Join(dir, statefile.Name), 0o600, content)))
 		obstacle := filepath.Join(dir, mapsFileName+".new")
 		must(t, os.MkdirAll(filepath.Join(obstacle, "full"), 0o700))
-		if startOn(t, machine.Machine{}, mem.NewNetwork(), 0, keeping(dir)).Close() == nil {
+		if startOn(t, testhook.Machine{}, mem.NewNetwork(), 0, keeping(dir)).Close() == nil {
 			t.Fatal("the journal was written")
 		}
 		must(t, os.RemoveAll(obstacle))
@@ -193,7 +193,7 @@ func TestDeletedKeyStaysDeleted(t *testing.T) {
 func TestCloseFailsIfTheSavedMapsAreGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		n := startOn(t, machine.Machine{}, mem.NewNetwork(), 0, keeping(dir))
+		n := startOn(t, testhook.Machine{}, mem.NewNetwork(), 0, keeping(dir))
 		set(t, n.Map("m"), "k", "v")
 		must(t, n.Sync(t.Context()))
 		must(t, os.Remove(filepath.Join(dir, mapsFileName)))

@@ -6,7 +6,7 @@ import (
 	"iter"
 	"sync"
 
-	"github.com/selkie-go/selkie/internal/link"
+	"github.com/selkie-go/selkie/internal/node/link"
 )
 
 // ErrNoTopic means that a member has not called [Node.Topic] with the name, or is too old to have topics.

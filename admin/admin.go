@@ -15,7 +15,7 @@ import (
 	"net/http"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/internal/api/server"
 )
 
 // Options are the settings of the handler. With the zero value it is read-only and needs no token.
@@ -47,5 +47,5 @@ type Options struct {
 // The routes with which an agent changes its tags and keys, leaves, reloads, and serves its log and
 // metrics answer 501. The module github.com/selkie-go/selkie/prom has the metrics.
 func New(node *selkie.Node, opts Options) http.Handler {
-	return apiserver.New(node, apiserver.Config{Token: opts.Token, Hosts: opts.Hosts, ReadOnly: !opts.AllowChanges})
+	return server.New(node, server.Config{Token: opts.Token, Hosts: opts.Hosts, ReadOnly: !opts.AllowChanges})
 }

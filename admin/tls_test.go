@@ -12,7 +12,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/admin"
 	"github.com/selkie-go/selkie/client"
-	"github.com/selkie-go/selkie/internal/certtest"
+	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/tcp"
 )

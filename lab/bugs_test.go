@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/selkie-go/selkie/internal/mutate"
+	"github.com/selkie-go/selkie/internal/dev/mutate"
 	"github.com/selkie-go/selkie/sim"
 )
 

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/selkie-go/selkie/internal/mutate"
+	"github.com/selkie-go/selkie/internal/dev/mutate"
 	"github.com/selkie-go/selkie/sim"
 	"github.com/spf13/cobra"
 )

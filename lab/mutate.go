@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/mutate"
+	"github.com/selkie-go/selkie/internal/dev/mutate"
 	"github.com/spf13/cobra"
 )
 

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/mutate"
+	"github.com/selkie-go/selkie/internal/dev/mutate"
 )
 
 // A trial is one test, or some seeds. It runs once without a mutant and records the mutants that would

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/selkie-go/selkie/internal/mutate"
+	"github.com/selkie-go/selkie/internal/dev/mutate"
 )
 
 //go:embed survivors

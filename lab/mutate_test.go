@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/selkie-go/selkie/internal/mutate"
+	"github.com/selkie-go/selkie/internal/dev/mutate"
 )
 
 var someMutants = []mutate.Mutant{{Number: 1, Name: "one"}, {Number: 2, Name: "two"}, {Number: 3, Name: "three"}, {Number: 4, Name: "four"}}

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/api/webui"
 	sentences "github.com/selkie-go/selkie/internal/explain"
-	"github.com/selkie-go/selkie/internal/page"
 	"github.com/selkie-go/selkie/sim"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/spf13/cobra"
@@ -144,7 +144,7 @@ func (a *app) servePage(ctx context.Context, z *zoned) error {
 		return err
 	}
 	mux := http.NewServeMux()
-	page.Register(mux)
+	webui.Register(mux)
 	mux.HandleFunc("/api/v1/{route}", z.answer)
 	s := http.Server{Handler: mux, ReadTimeout: 10 * time.Second}
 	defer s.Close()

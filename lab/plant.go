@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/selkie-go/selkie/internal/mutate"
+	"github.com/selkie-go/selkie/internal/dev/mutate"
 	"github.com/selkie-go/selkie/lab/experiment"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/mutate"
+	"github.com/selkie-go/selkie/internal/dev/mutate"
 	"github.com/selkie-go/selkie/sim"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/spf13/cobra"

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/client"
-	"github.com/selkie-go/selkie/internal/netns"
+	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
 // noticeTime is how soon a fault has to be a problem, and for how long a healthy cluster is watched.

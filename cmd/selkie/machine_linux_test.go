@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
-	"github.com/selkie-go/selkie/internal/netns"
+	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
 // A machine is a container or a host on which shipped command lines run unchanged. It has its own network,

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/internal/api/server"
 )
 
 // memberCalled returns a member as the API returns it.
@@ -96,7 +96,7 @@ func TestNameOfAMemberThatMovedAndIsGoneMeansItsLatestAddress(t *testing.T) {
 
 func TestListOfMembersSaysWhereOneHasMoved(t *testing.T) {
 	members := movingMembers(t)
-	run := commandsFor(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { apiserver.Answer(w, members) }))
+	run := commandsFor(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { server.Answer(w, members) }))
 	if _, out, said := run("members", "--status", " Down"); strings.Count(out, "moved to 10.0.0.3:1") != 2 || strings.Count(out, "moved") != 2 {
 		t.Error(out, said)
 	}

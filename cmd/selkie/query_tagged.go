@@ -12,7 +12,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
-	"github.com/selkie-go/selkie/internal/describe"
+	"github.com/selkie-go/selkie/internal/api/describe"
 )
 
 // queryTagged asks the members with the tags of a query. An agent of dc9418c refuses that without asking

@@ -18,7 +18,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/internal/api"
-	"github.com/selkie-go/selkie/internal/certtest"
+	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )

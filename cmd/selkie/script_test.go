@@ -20,8 +20,8 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/agent"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
-	"github.com/selkie-go/selkie/internal/certtest"
-	host "github.com/selkie-go/selkie/internal/machine"
+	"github.com/selkie-go/selkie/internal/dev/certtest"
+	host "github.com/selkie-go/selkie/internal/node/testhook"
 )
 
 // TestMain lets this program be run as selkie, by scripts and by the demo.

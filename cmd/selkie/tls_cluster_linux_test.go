@@ -18,8 +18,8 @@ import (
 
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
-	"github.com/selkie-go/selkie/internal/certtest"
-	"github.com/selkie-go/selkie/internal/netns"
+	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
 // A tlsCluster has three agents and a spare machine, in a network that drops all UDP. Its certificates are made by

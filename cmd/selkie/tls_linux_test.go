@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/certtest"
-	"github.com/selkie-go/selkie/internal/netns"
+	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
 var isLongTLS = flag.Bool("long-tls", false, "give agents without UDP a partition of a minute, ten minutes of loss, and exact time limits")

@@ -13,7 +13,7 @@ import (
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
-	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/explain"
 	"golang.org/x/sys/unix"
 )
@@ -44,7 +44,7 @@ func newTerminal(t *testing.T) (person, program *os.File) {
 
 func TestTopEndsWithAKeyAndAlwaysRestoresTheTerminal(t *testing.T) {
 	t.Setenv("TERM", "xterm")
-	answers := func(w http.ResponseWriter, _ *http.Request) { apiserver.Answer(w, explain.Overview{Title: "shop"}) }
+	answers := func(w http.ResponseWriter, _ *http.Request) { server.Answer(w, explain.Overview{Title: "shop"}) }
 	for name, c := range map[string]struct {
 		agent       http.HandlerFunc
 		after, keys string

@@ -3,7 +3,7 @@ package experiment
 import (
 	"time"
 
-	"github.com/selkie-go/selkie/internal/mutate"
+	"github.com/selkie-go/selkie/internal/dev/mutate"
 	"github.com/selkie-go/selkie/sim"
 	"github.com/selkie-go/selkie/swim"
 )

@@ -3,7 +3,7 @@ package experiment
 import (
 	"testing"
 
-	"github.com/selkie-go/selkie/internal/mutate"
+	"github.com/selkie-go/selkie/internal/dev/mutate"
 )
 
 func TestMembersThatBlockDeclareHealthyOnesDead(t *testing.T) {

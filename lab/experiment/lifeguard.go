@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/mutate"
+	"github.com/selkie-go/selkie/internal/dev/mutate"
 	"github.com/selkie-go/selkie/sim"
 	"github.com/selkie-go/selkie/swim"
 )

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/certtest"
+	"github.com/selkie-go/selkie/internal/dev/certtest"
 )
 
 func block(kind string, der []byte) []byte {

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/certtest"
+	"github.com/selkie-go/selkie/internal/dev/certtest"
 )
 
 // lines is a log.

@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/certtest"
+	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/transport/mem"
 )

@@ -18,8 +18,8 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/api"
-	"github.com/selkie-go/selkie/internal/apiserver"
-	"github.com/selkie-go/selkie/internal/describe"
+	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/logqueue"
 	"github.com/spf13/pflag"
 )
@@ -34,7 +34,7 @@ type agent struct {
 	started *plan     // of these
 
 	at     socket.Endpoint // the admin endpoint
-	server *apiserver.Server
+	server *server.Server
 	token  adminToken
 
 	log    *slog.Logger // never blocks
@@ -42,7 +42,7 @@ type agent struct {
 	tap    logTap
 	level  slog.LevelVar
 	node   *selkie.Node
-	events *apiserver.EventLog
+	events *server.EventLog
 	tags   *tagStore
 	keys   *keyring // nil without --key-file
 	hooks  []*hook

@@ -8,7 +8,7 @@ import (
 	"github.com/lmittmann/tint"
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
-	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/input"
 )
@@ -19,7 +19,7 @@ const DefaultPort = input.DefaultPort
 // config returns the configuration of the node, and makes the parts that go with it.
 func (g *agent) config() selkie.Config {
 	cfg := g.started.node
-	cfg.Log, g.events = g.log, apiserver.NewEventLog()
+	cfg.Log, g.events = g.log, server.NewEventLog()
 	if t := g.set.transport; t.isTLS() {
 		g.log.Info("connections are encrypted with TLS", "certificate", t.cert, "peer", t.peer)
 	} else if g.started.keys == nil {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/api"
-	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/internal/api/server"
 )
 
 const (
@@ -33,7 +33,7 @@ type diskRun struct {
 
 func newDiskTest(dir string) *diskTest { return &diskTest{dir: dir, write: writeAndRemove} }
 
-func (d *diskTest) ServeHTTP(w http.ResponseWriter, _ *http.Request) { apiserver.Answer(w, d.run()) }
+func (d *diskTest) ServeHTTP(w http.ResponseWriter, _ *http.Request) { server.Answer(w, d.run()) }
 
 func (d *diskTest) run() api.Disk {
 	if d.dir == "" {

@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -33,7 +33,7 @@ type drainer struct {
 	isEnding bool
 }
 
-// Drain implements [apiserver.Drainer]. It drains even if the disk fails.
+// Drain implements [server.Drainer]. It drains even if the disk fails.
 func (d *drainer) Drain(reason string) (isSaved bool, err error) {
 	d.requests.Lock()
 	defer d.requests.Unlock()
@@ -52,7 +52,7 @@ func (d *drainer) Drain(reason string) (isSaved bool, err error) {
 	return true, nil
 }
 
-// Resume implements [apiserver.Drainer]. After an error the agent stays drained.
+// Resume implements [server.Drainer]. After an error the agent stays drained.
 func (d *drainer) Resume() error {
 	d.requests.Lock()
 	defer d.requests.Unlock()
@@ -79,7 +79,7 @@ func (d *drainer) unlessEnding(f func() error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.isEnding || d.node.Self().State == selkie.Left {
-		return apiserver.Conflict(errors.New("the agent is shutting down, and stays drained"))
+		return server.Conflict(errors.New("the agent is shutting down, and stays drained"))
 	}
 	return f()
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
-	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/escape"
 )
 
@@ -36,7 +36,7 @@ type hook struct {
 	limit   time.Duration
 
 	mu      sync.Mutex
-	waiting apiserver.Queues
+	waiting server.Queues
 	closed  bool
 	failed  uint64
 	slow    time.Time // first of the recently dropped events
@@ -48,11 +48,11 @@ type hook struct {
 
 func newHook(command string, log *slog.Logger, env ...string) *hook {
 	return &hook{command: command, env: env, log: log, limit: hookTime, wake: make(chan struct{}, 1), done: make(chan struct{}),
-		waiting: apiserver.NewQueues(hookChanges, hookDetails, hookBytes)}
+		waiting: server.NewQueues(hookChanges, hookDetails, hookBytes)}
 }
 
 // push queues an event. It does not block.
-func (h *hook) push(e apiserver.Event) {
+func (h *hook) push(e server.Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.closed {
@@ -133,7 +133,7 @@ func (h *hook) counts() (dropped, failed uint64) {
 }
 
 // serve runs the command for one event.
-func (h *hook) serve(ctx context.Context, e apiserver.Event) {
+func (h *hook) serve(ctx context.Context, e server.Event) {
 	ctx, cancel := context.WithTimeoutCause(ctx, h.limit, fmt.Errorf("it took more than %v", h.limit))
 	defer cancel()
 	said := &tail{limit: hookOutput}

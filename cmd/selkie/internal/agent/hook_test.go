@@ -13,11 +13,11 @@ import (
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/internal/api"
-	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/internal/api/server"
 )
 
 // runHook passes events to a command and returns the log.
-func runHook(t *testing.T, h *hook, events ...apiserver.Event) string {
+func runHook(t *testing.T, h *hook, events ...server.Event) string {
 	t.Helper()
 	var said bytes.Buffer
 	h.log = slog.New(slog.NewTextHandler(&said, nil))
@@ -33,10 +33,10 @@ func TestHookRunsForOneEventAfterAnother(t *testing.T) {
 	clitest.NeedShell(t)
 	file := filepath.Join(t.TempDir(), "said")
 	h := newHook(`read line; echo "$SELKIE_EVENT $SELKIE_MEMBER $SELKIE_NAME $MORE $line" >>`+file, nil, "MORE=more")
-	var events []apiserver.Event
+	var events []server.Event
 	want := ""
 	for i := range 5 {
-		events = append(events, apiserver.Event{Kind: "up", Addr: "a:1", Name: "ann", Data: fmt.Appendf(nil, `{"n":%d}`, i)})
+		events = append(events, server.Event{Kind: "up", Addr: "a:1", Name: "ann", Data: fmt.Appendf(nil, `{"n":%d}`, i)})
 		want += fmt.Sprintf("up a:1 ann more {\"n\":%d}\n", i)
 	}
 	if log := runHook(t, h, events...); log != "" {
@@ -54,12 +54,12 @@ func TestSlowHookLosesPayloadsAndNoDeath(t *testing.T) {
 	if _, slow := h.problem(time.Now()); slow {
 		t.Error("too slow before there was anything to do")
 	}
-	h.push(apiserver.Event{Kind: api.KindBroadcast, Data: []byte("first")})
+	h.push(server.Event{Kind: api.KindBroadcast, Data: []byte("first")})
 	for i := range 1000 {
-		h.push(apiserver.Event{Kind: "down", Addr: fmt.Sprint(i)})
+		h.push(server.Event{Kind: "down", Addr: fmt.Sprint(i)})
 	}
 	for i := range hookDetails + 2 {
-		h.push(apiserver.Event{Kind: api.KindBroadcast, Data: fmt.Append(nil, i)})
+		h.push(server.Event{Kind: api.KindBroadcast, Data: fmt.Append(nil, i)})
 	}
 	if dropped, _ := h.counts(); dropped != 3 {
 		t.Errorf("dropped %d", dropped)
@@ -82,7 +82,7 @@ func TestSlowHookLosesPayloadsAndNoDeath(t *testing.T) {
 		t.Errorf("the first payload is %s", e.Data)
 	}
 	for range 3 {
-		h.push(apiserver.Event{Kind: api.KindMessage, Data: make([]byte, hookBytes/2)})
+		h.push(server.Event{Kind: api.KindMessage, Data: make([]byte, hookBytes/2)})
 	}
 	events, size := 0, 0
 	for e, ok := h.waiting.Take(); ok; e, ok = h.waiting.Take() {
@@ -96,13 +96,13 @@ func TestSlowHookLosesPayloadsAndNoDeath(t *testing.T) {
 func TestHookThatFailsOrTakesTooLongIsLogged(t *testing.T) {
 	clitest.NeedShell(t)
 	h := newHook("echo no luck >&2; exit 3", nil)
-	if log := runHook(t, h, apiserver.Event{Kind: "up"}); !strings.Contains(log, "exit status 3") || !strings.Contains(log, "no luck") {
+	if log := runHook(t, h, server.Event{Kind: "up"}); !strings.Contains(log, "exit status 3") || !strings.Contains(log, "no luck") {
 		t.Errorf("logged %s", log)
 	}
 	h = newHook("sleep 600", nil)
 	h.limit = 20 * time.Millisecond
 	began := time.Now()
-	if log := runHook(t, h, apiserver.Event{Kind: "up"}); !strings.Contains(log, "it took more than 20ms") {
+	if log := runHook(t, h, server.Event{Kind: "up"}); !strings.Contains(log, "it took more than 20ms") {
 		t.Errorf("logged %s", log)
 	}
 	if took := time.Since(began); took > 5*time.Minute {
@@ -126,7 +126,7 @@ func TestNamesBreakNoHook(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "said")
 	h := newHook(`printf '%s\n' "$SELKIE_NAME" >`+file, nil)
 	h.limit = time.Minute
-	if said := runHook(t, h, apiserver.Event{Kind: "down", Addr: "a:1", Name: "x\x00\n$(reboot)", Data: []byte("{}")}); said != "" {
+	if said := runHook(t, h, server.Event{Kind: "down", Addr: "a:1", Name: "x\x00\n$(reboot)", Data: []byte("{}")}); said != "" {
 		t.Error(said)
 	}
 	if got, err := os.ReadFile(file); err != nil || string(got) != `"x\x00\n\x24(reboot)"`+"\n" {

@@ -11,8 +11,8 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
-	"github.com/selkie-go/selkie/internal/describe"
-	"github.com/selkie-go/selkie/internal/wallclock"
+	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -223,7 +223,7 @@ func (k *keyring) describe() client.Keys {
 	for _, s := range k.node.Keys() {
 		key := client.Key{ID: s.ID.String(), Held: s.Held, Primary: s.Primary, Missing: describe.Refs(s.Missing), Using: describe.Refs(s.Using)}
 		if !s.Heard.IsZero() {
-			heard := wallclock.Now(s.Heard)
+			heard := explain.WallClock(s.Heard)
 			key.Heard = &heard
 		}
 		if i, err := file.find(s.ID); err == nil && s.Held && !file.lines[i].retired.IsZero() {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/internal/api"
-	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -24,7 +24,7 @@ func TestMetricsKeepTheirNames(t *testing.T) {
 	w := httptest.NewRecorder()
 	h := []*hook{newHook("true", slog.New(slog.DiscardHandler))}
 	for range hookDetails + 1 {
-		h[0].push(apiserver.Event{Kind: api.KindMessage})
+		h[0].push(server.Event{Kind: api.KindMessage})
 	}
 	metricsHandler(node, h).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, want := range []string{

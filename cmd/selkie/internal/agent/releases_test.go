@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
-	"github.com/selkie-go/selkie/internal/certtest"
+	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/explain"
 )
 

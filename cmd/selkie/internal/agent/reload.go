@@ -11,7 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
-	"github.com/selkie-go/selkie/internal/describe"
+	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/input"
 )
 

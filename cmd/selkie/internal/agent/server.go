@@ -13,7 +13,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/api"
-	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/internal/api/server"
 )
 
 // serve serves the admin API. l is nil if the agent has no endpoint.
@@ -39,14 +39,14 @@ func (g *agent) startAPI(profiling bool) {
 }
 
 // handler returns the API of any node, with the routes that only an agent has. It requires no token yet.
-func (g *agent) handler(profiling bool) *apiserver.Server {
+func (g *agent) handler(profiling bool) *server.Server {
 	var more []prometheus.Collector
 	if g.dns != nil {
 		more = append(more, dnsCollector(g.dns.Stats))
 	}
-	routes := apiserver.Routes{
+	routes := server.Routes{
 		"GET /api/v1/tags":         g.getTags,
-		"POST /api/v1/tags":        apiserver.WithBody(1<<20, g.postTags),
+		"POST /api/v1/tags":        server.WithBody(1<<20, g.postTags),
 		"GET /api/v1/keys":         g.getKeys,
 		"POST /api/v1/keys/add":    g.postAdd,
 		"POST /api/v1/keys/use":    g.postUse,
@@ -63,7 +63,7 @@ func (g *agent) handler(profiling bool) *apiserver.Server {
 		routes["GET /debug/pprof/symbol"] = pprof.Symbol
 		routes["GET /debug/pprof/trace"] = pprof.Trace
 	}
-	return apiserver.New(g.node, apiserver.Config{
+	return server.New(g.node, server.Config{
 		MaxRequests: socket.MaxConnections() / 2, // so that there is always a connection for probes
 		Events:      g.events,
 		Profile:     g.set.profile,
@@ -85,13 +85,13 @@ func (g *agent) postLeave(w http.ResponseWriter, r *http.Request) {
 	default: // called before
 	}
 	if err != nil {
-		apiserver.Refuse(w, http.StatusInternalServerError, err.Error())
+		server.Refuse(w, http.StatusInternalServerError, err.Error())
 		return
 	}
-	apiserver.Answer(w, g.node.Self())
+	server.Answer(w, g.node.Self())
 }
 
-func (g *agent) getTags(w http.ResponseWriter, _ *http.Request) { apiserver.Answer(w, g.tags.tags()) }
+func (g *agent) getTags(w http.ResponseWriter, _ *http.Request) { server.Answer(w, g.tags.tags()) }
 
 func (g *agent) postTags(_ context.Context, req api.TagsRequest) (any, error) {
 	return g.tags.change(req.Set, req.Unset)
@@ -101,11 +101,11 @@ func (g *agent) postReload(w http.ResponseWriter, r *http.Request) {
 	// A replaced token is good for one reload, and another request may use it while this one waits for its turn.
 	switch changed, err := g.reloadIf(func() bool { return g.server.Accepts(r) }); {
 	case errors.Is(err, errRevoked):
-		apiserver.RefuseToken(w)
+		server.RefuseToken(w)
 	case err != nil:
-		apiserver.Refuse(w, http.StatusUnprocessableEntity, err.Error())
+		server.Refuse(w, http.StatusUnprocessableEntity, err.Error())
 	default:
-		apiserver.Answer(w, changed)
+		server.Answer(w, changed)
 	}
 }
 

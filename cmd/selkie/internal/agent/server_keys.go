@@ -7,7 +7,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api"
-	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/transport/sealed"
 )
@@ -15,39 +15,39 @@ import (
 // hasKeys reports whether the agent has keys, and refuses the request otherwise.
 func (g *agent) hasKeys(w http.ResponseWriter) bool {
 	if g.keys == nil {
-		apiserver.Refuse(w, http.StatusConflict, "the agent has no keys: it was started without --key-file")
+		server.Refuse(w, http.StatusConflict, "the agent has no keys: it was started without --key-file")
 	}
 	return g.keys != nil
 }
 
 func (g *agent) getKeys(w http.ResponseWriter, _ *http.Request) {
 	if g.hasKeys(w) {
-		apiserver.Answer(w, g.keys.describe())
+		server.Answer(w, g.keys.describe())
 	}
 }
 
 // postAdd adds a key. It works through a unix socket only.
 func (g *agent) postAdd(w http.ResponseWriter, r *http.Request) {
 	if g.at.Network != "unix" {
-		apiserver.Refuse(w, http.StatusForbidden, "keys are accepted through a unix socket only")
+		server.Refuse(w, http.StatusForbidden, "keys are accepted through a unix socket only")
 		return
 	}
 	var req api.NewKeyRequest
-	if !g.hasKeys(w) || !apiserver.ReadBody(w, r, 1<<10, &req) {
+	if !g.hasKeys(w) || !server.ReadBody(w, r, 1<<10, &req) {
 		return
 	}
 	key, err := selkie.ParseKey(input.Bare(req.Key))
 	if err != nil {
-		apiserver.Refuse(w, http.StatusBadRequest, "key must be 32 bytes in base64")
+		server.Refuse(w, http.StatusBadRequest, "key must be 32 bytes in base64")
 		return
 	}
 	g.reloading.Lock()
 	defer g.reloading.Unlock()
 	if err := g.keys.add(key); err != nil {
-		apiserver.Refuse(w, http.StatusConflict, err.Error())
+		server.Refuse(w, http.StatusConflict, err.Error())
 		return
 	}
-	apiserver.Answer(w, g.keys.describe())
+	server.Answer(w, g.keys.describe())
 }
 
 func (g *agent) postUse(w http.ResponseWriter, r *http.Request) {
@@ -77,24 +77,24 @@ var errGrace = errors.New("grace_seconds must be from 0 to 45 days")
 // changeKeys handles a request with the id of a key.
 func (g *agent) changeKeys(w http.ResponseWriter, r *http.Request, do func(selkie.KeyID, api.KeyRequest) error) {
 	var req api.KeyRequest
-	if !g.hasKeys(w) || !apiserver.ReadBody(w, r, 1<<10, &req) {
+	if !g.hasKeys(w) || !server.ReadBody(w, r, 1<<10, &req) {
 		return
 	}
 	id, err := sealed.ParseKeyID(input.Bare(req.ID))
 	if err != nil {
-		apiserver.Refuse(w, http.StatusBadRequest, err.Error())
+		server.Refuse(w, http.StatusBadRequest, err.Error())
 		return
 	}
 	g.reloading.Lock()
 	defer g.reloading.Unlock()
 	switch err := do(id, req); {
 	case err == nil:
-		apiserver.Answer(w, g.keys.describe())
+		server.Answer(w, g.keys.describe())
 	case errors.Is(err, errUnknownKey):
-		apiserver.Refuse(w, http.StatusNotFound, err.Error())
+		server.Refuse(w, http.StatusNotFound, err.Error())
 	case errors.Is(err, errGrace):
-		apiserver.Refuse(w, http.StatusBadRequest, err.Error())
+		server.Refuse(w, http.StatusBadRequest, err.Error())
 	default:
-		apiserver.Refuse(w, http.StatusConflict, err.Error())
+		server.Refuse(w, http.StatusConflict, err.Error())
 	}
 }

@@ -10,7 +10,7 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/logqueue"
 )
@@ -119,12 +119,12 @@ func (t *logTap) take(r *logReader) []byte {
 func (g *agent) getLog(w http.ResponseWriter, r *http.Request) {
 	var level slog.Level
 	if level.UnmarshalText([]byte(cmp.Or(r.URL.Query().Get("level"), "info"))) != nil {
-		apiserver.Refuse(w, http.StatusBadRequest, "level must be debug, info, warn or error")
+		server.Refuse(w, http.StatusBadRequest, "level must be debug, info, warn or error")
 		return
 	}
 	reader := g.tap.subscribe(level)
 	if reader == nil {
-		apiserver.Refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("the agent serves its log to no more than %d clients", maxLogReaders))
+		server.Refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("the agent serves its log to no more than %d clients", maxLogReaders))
 		return
 	}
 	defer g.tap.unsubscribe(reader)

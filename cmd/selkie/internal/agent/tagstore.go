@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -66,7 +66,7 @@ func (s *tagStore) publish(tags map[string]string) error {
 	for key, value := range tags {
 		if s.isOverruled(key, value) {
 			_ = s.set(before) // it had these a moment ago
-			return apiserver.Conflict(reservedTag(key))
+			return server.Conflict(reservedTag(key))
 		}
 	}
 	return err
@@ -89,7 +89,7 @@ func (s *tagStore) change(set map[string]string, unset []string) (map[string]str
 	for _, key := range slices.AppendSeq(slices.Clone(unset), maps.Keys(set)) {
 		_, isOurs := tags[key]
 		if _, isPublished := s.published(key); servicetag.IsReserved(key) && isPublished && !isOurs {
-			return nil, apiserver.Conflict(reservedTag(key))
+			return nil, server.Conflict(reservedTag(key))
 		}
 	}
 	changed, gone := overlay(s.changed, set, nil), make(map[string]bool)

@@ -16,7 +16,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
-	"github.com/selkie-go/selkie/internal/certtest"
+	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/tcp"
 )

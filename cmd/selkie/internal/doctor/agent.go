@@ -8,7 +8,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
-	"github.com/selkie-go/selkie/internal/describe"
+	"github.com/selkie-go/selkie/internal/api/describe"
 )
 
 // This file has the checks of the agent itself.

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/apiserver"
+	"github.com/selkie-go/selkie/internal/api/server"
 )
 
 // A limitListener limits the number of open connections of the admin endpoint. A new connection
@@ -90,7 +90,7 @@ func (l *limitListener) handler(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := r.Context().Value(connectionKey{}).(*connection)
 		if !c.beginRequest() {
-			apiserver.Refuse(w, http.StatusServiceUnavailable, "too many requests at a time")
+			server.Refuse(w, http.StatusServiceUnavailable, "too many requests at a time")
 			return
 		}
 		defer c.endRequest()

@@ -1,0 +1,116 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/escape"
+)
+
+// withMapNames refuses a path in which the name of a map is missing or not escaped. An [http.ServeMux] would
+// redirect it to another route, or answer without a reason.
+func withMapNames(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		escaped, hasName := strings.CutPrefix(r.URL.EscapedPath(), "/api/v1/maps/")
+		var err error
+		switch {
+		case r.URL.Path == "/api/v1/maps" && r.Method == http.MethodPost:
+			err = api.CheckMapName("")
+		case !hasName:
+		case escaped == "." || escaped == "..":
+			err = errors.New("write the dots in this name of a map as %2E")
+		case strings.Contains(escaped, "/"):
+			err = errors.New("the path goes on after the name of the map: write a slash in a name as %2F, and give a key as key")
+		default:
+			err = api.CheckMapName(strings.TrimPrefix(r.URL.Path, "/api/v1/maps/"))
+		}
+		if err != nil {
+			refuseInvalid(w, err)
+			return
+		}
+		h.ServeHTTP(w, r)
+	})
+}
+
+func (s *Server) getMaps(w http.ResponseWriter, _ *http.Request) {
+	keys, all := s.node.Maps(), []client.Map{}
+	for _, name := range slices.Sorted(maps.Keys(keys)) {
+		all = append(all, client.Map{Name: name, Keys: keys[name]})
+	}
+	Answer(w, all)
+}
+
+// getMap answers with one entry of a map or with all, or with a stream of these and their changes.
+func (s *Server) getMap(w http.ResponseWriter, r *http.Request) {
+	m, query := s.node.Map(r.PathValue("map")), r.URL.Query()
+	key := query.Get("key")
+	switch watch, err := isOn(query, "watch"); {
+	case err != nil:
+		refuseInvalid(w, err)
+	case watch:
+		wanted := func(changed string) bool { return changed == key || !query.Has("key") }
+		s.serveStream(w, "application/jsonl", func(out stream) { watchMap(r.Context(), out, m, wanted) })
+	case query.Has("key"):
+		value, ok := m.Get(key)
+		if !ok {
+			Refuse(w, http.StatusNotFound, fmt.Sprintf("there is no key %s", escape.Quote(key)))
+			return
+		}
+		Answer(w, describe.Entry(selkie.Entry{Key: key, Value: value}))
+	default:
+		entries := []client.Entry{}
+		for key, value := range m.All() {
+			entries = append(entries, describe.Entry(selkie.Entry{Key: key, Value: value}))
+		}
+		Answer(w, entries)
+	}
+}
+
+func watchMap(ctx context.Context, out stream, m *selkie.Map, wanted func(key string) bool) {
+	for e := range m.Watch(ctx) {
+		if wanted(e.Key) && (writeLine(out, describe.Entry(e)) != nil || out.flush() != nil) {
+			return // the client is gone
+		}
+	}
+}
+
+func (s *Server) postMap(w http.ResponseWriter, r *http.Request) {
+	var req api.WriteRequest
+	if ReadBody(w, r, maxSend, &req) {
+		reply(w, api.Written{Synced: req.Sync}, s.write(r.Context(), s.node.Map(r.PathValue("map")), req))
+	}
+}
+
+func (s *Server) write(ctx context.Context, m *selkie.Map, req api.WriteRequest) error {
+	ctx, cancel, err := limited(ctx, cmp.Or(req.TimeoutSeconds, api.SyncTime.Seconds()))
+	if err != nil {
+		return err
+	}
+	defer cancel()
+	if req.Deleted {
+		err = m.Delete(req.Key)
+	} else {
+		err = m.Set(req.Key, req.Value)
+	}
+	if err != nil || !req.Sync {
+		return err
+	}
+	if err = s.node.Sync(ctx); err == nil {
+		return nil
+	}
+	status := http.StatusBadGateway
+	if ctx.Err() != nil {
+		status = http.StatusGatewayTimeout
+	}
+	return withStatus(status, "written, but not safe yet: %w", err)
+}

@@ -1,0 +1,83 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/escape"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// Answer writes a value as JSON.
+func Answer(w http.ResponseWriter, v any) {
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(escape.JSON(w)).Encode(v) // the client may be gone
+}
+
+// Refuse answers with an error status and a reason.
+func Refuse(w http.ResponseWriter, status int, why string) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(escape.JSON(w)).Encode(api.Failure{Error: why})
+}
+
+// A statusError is an error with the HTTP status of its answer.
+type statusError struct {
+	error
+	status int
+}
+
+func withStatus(status int, format string, args ...any) error {
+	return statusError{fmt.Errorf(format, args...), status}
+}
+
+// Conflict returns an error whose answer says that the state of the member does not allow a request.
+func Conflict(err error) error { return statusError{err, http.StatusConflict} }
+
+// reply answers with a result, or with err if that is not nil.
+func reply(w http.ResponseWriter, result any, err error) {
+	if err != nil {
+		Refuse(w, statusOf(err), err.Error())
+		return
+	}
+	Answer(w, result)
+}
+
+// limited returns a context with the timeout of a request.
+func limited(ctx context.Context, seconds float64) (context.Context, context.CancelFunc, error) {
+	timeout := time.Duration(seconds * float64(time.Second))
+	if timeout <= 0 || timeout > time.Hour {
+		return nil, nil, withStatus(http.StatusBadRequest, "timeout_seconds must be more than 0 and at most 3600")
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no answer within %v", timeout))
+	return ctx, cancel, nil
+}
+
+// statusOf returns the HTTP status for an error.
+func statusOf(err error) int {
+	if known, ok := errors.AsType[statusError](err); ok {
+		return known.status
+	}
+	switch {
+	case errors.Is(err, selkie.ErrNotMember):
+		return http.StatusConflict
+	case errors.Is(err, swim.ErrTooBig):
+		return http.StatusRequestEntityTooLarge
+	case errors.Is(err, swim.ErrFull):
+		return http.StatusTooManyRequests
+	case errors.Is(err, errors.ErrUnsupported):
+		return http.StatusNotImplemented
+	default:
+		return http.StatusBadGateway
+	}
+}
+
+// writeLine writes a value as one line of JSON.
+func writeLine(w io.Writer, v any) error { return json.NewEncoder(escape.JSON(w)).Encode(v) }

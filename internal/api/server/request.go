@@ -1,0 +1,164 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/escape"
+)
+
+// WithBody returns a handler that decodes a request of at most most bytes, and replies with the
+// result of handle.
+func WithBody[T any](most int64, handle func(context.Context, T) (any, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var req T
+		if ReadBody(w, r, most, &req) {
+			result, err := handle(r.Context(), req)
+			reply(w, result, err)
+		}
+	}
+}
+
+// ReadBody decodes a request of at most most bytes with [api.Decode], or refuses it.
+func ReadBody(w http.ResponseWriter, r *http.Request, most int64, req any) bool {
+	return accept(w, r, most, func(body []byte, parameters []string) error { return api.Decode(body, parameters, req) })
+}
+
+// accept hands the body of a request and the names of its parameters to check, and refuses the request
+// after an error.
+func accept(w http.ResponseWriter, r *http.Request, most int64, check func(body []byte, parameters []string) error) bool {
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, most))
+	if _, big := errors.AsType[*http.MaxBytesError](err); big {
+		Refuse(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("the request has more than %d bytes", most))
+		return false
+	}
+	if err == nil {
+		var names []string
+		for name := range parametersOf(r) {
+			names = append(names, name)
+		}
+		err = check(body, names)
+	}
+	if err != nil {
+		refuseInvalid(w, err)
+	}
+	return err == nil
+}
+
+func refuseInvalid(w http.ResponseWriter, err error) {
+	Refuse(w, http.StatusBadRequest, "invalid request: "+err.Error())
+}
+
+// parametersOf returns the names in the query of a request, and their values, which are still escaped.
+// [url.URL.Query] would drop those that it cannot read. Names that begin with _ only get around caches.
+func parametersOf(r *http.Request) iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		for pair := range strings.SplitSeq(r.URL.RawQuery, "&") {
+			name, value, _ := strings.Cut(pair, "=")
+			if plain, err := url.QueryUnescape(name); err == nil {
+				name = strings.TrimSpace(plain)
+			}
+			if pair != "" && !strings.HasPrefix(name, "_") && !yield(name, value) {
+				return
+			}
+		}
+	}
+}
+
+// inputChecks wrap the routes whose input is not a body for [ReadBody], also those of an agent.
+var inputChecks = map[string]func(http.HandlerFunc) http.HandlerFunc{
+	"GET /api/v1/maps/{map}":      withParameters("key", "watch"),
+	"GET /api/v1/services":        withParameters("all"),
+	"GET /api/v1/services/{name}": withParameters("all"),
+	"GET /api/v1/why":             withParameters("member"),
+	"GET /api/v1/log":             withParameters("level"),
+	"POST /api/v1/leave":          withoutMember,
+}
+
+// withParameters lets a handler see only the known parameters, once each and in lower case. The first one
+// is the target of the route: without it, an unknown parameter is refused if it may be meant for a missing one.
+// Others are ignored, because a request that only reads is complete without any.
+func withParameters(known ...string) func(http.HandlerFunc) http.HandlerFunc {
+	return func(h http.HandlerFunc) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
+			values, err := readParameters(r, known)
+			if err != nil {
+				refuseInvalid(w, err)
+				return
+			}
+			r = r.Clone(r.Context())
+			r.URL.RawQuery = values.Encode()
+			h(w, r)
+		}
+	}
+}
+
+func readParameters(r *http.Request, known []string) (url.Values, error) {
+	values := make(url.Values)
+	var unknown []string
+	for written, escaped := range parametersOf(r) {
+		name := strings.ToLower(written)
+		if !slices.Contains(known, name) {
+			unknown = append(unknown, written)
+			continue
+		}
+		value, err := url.QueryUnescape(escaped)
+		if err != nil {
+			return nil, fmt.Errorf("%s has a %% without two hexadecimal digits: write the sign itself as %%25", name)
+		}
+		if name != "key" { // spaces are part of a key
+			value = strings.TrimSpace(value)
+		}
+		if values.Has(name) && values.Get(name) != value {
+			return nil, fmt.Errorf("%s is given twice, with different values", name)
+		}
+		values.Set(name, value)
+	}
+	for _, name := range known {
+		i := slices.IndexFunc(unknown, func(written string) bool { return mayMean(strings.ToLower(written), name) })
+		if i >= 0 && !values.Has(name) && !values.Has(known[0]) {
+			return nil, fmt.Errorf("the parameter %s is not known, and %s is missing: the parameters are %s", escape.Short(unknown[i]), name, strings.Join(known, ", "))
+		}
+	}
+	return values, nil
+}
+
+// otherNames are what people write for a parameter.
+var otherNames = map[string][]string{
+	"key": {"entry", "filter", "id", "name", "prefix"}, "watch": {"follow", "stream"},
+	"member": {"addr", "address", "name", "node", "to"}, "level": {"severity"},
+}
+
+// mayMean reports whether an unknown parameter may be meant for a known one. A slip of the keyboard seldom
+// changes the first letter.
+func mayMean(unknown, known string) bool {
+	return strings.HasPrefix(unknown, known[:1]) || slices.Contains(otherNames[known], unknown)
+}
+
+// isOn reports whether a parameter that is a switch is on. Its name alone turns it on.
+func isOn(query url.Values, name string) (bool, error) {
+	switch strings.ToLower(query.Get(name)) {
+	case "", "true", "t", "1", "yes", "y", "on":
+		return query.Has(name), nil
+	case "false", "f", "0", "no", "n", "off":
+		return false, nil
+	}
+	return false, fmt.Errorf("%s must be true or false, not %s", name, escape.Short(query.Get(name)))
+}
+
+// withoutMember refuses a request to leave that names a member.
+func withoutMember(h http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if accept(w, r, 1<<20, api.CheckLeave) {
+			h(w, r)
+		}
+	}
+}

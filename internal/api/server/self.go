@@ -1,0 +1,75 @@
+package server
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/explain"
+)
+
+func (s *Server) getSelf(w http.ResponseWriter, _ *http.Request) {
+	stats := s.node.Stats()
+	Answer(w, client.Self{
+		Member:    s.node.Self(),
+		Wire:      s.node.Wire().String(),
+		Cluster:   s.node.Cluster(),
+		Profile:   s.cfg.Profile,
+		Encrypted: s.keys() != nil || !stats.CertificateExpiry.IsZero(),
+		Version:   selkie.Version(),
+		Uptime:    time.Since(s.started),
+		Members:   describe.States(s.node.Members()),
+		Problems:  s.problems(),
+
+		Transport:         cmp.Or(s.cfg.Transport, transportOf(stats)),
+		CertificateExpiry: stats.CertificateExpiry.UTC(),
+	})
+}
+
+// transportOf returns the transport of a node, if its counters show it.
+func transportOf(s selkie.Stats) string {
+	if s.Connections > 0 || !s.CertificateExpiry.IsZero() {
+		return "tcp"
+	}
+	return ""
+}
+
+func (s *Server) getMembers(w http.ResponseWriter, _ *http.Request) {
+	Answer(w, describe.SelfFirst(s.node.Members()))
+}
+
+func (s *Server) getStats(w http.ResponseWriter, _ *http.Request) {
+	Answer(w, describe.Stats(s.node.Stats()))
+}
+
+func (s *Server) getTags(w http.ResponseWriter, _ *http.Request) {
+	Answer(w, maps.Collect(s.node.Self().Tags()))
+}
+
+func (s *Server) getProblems(w http.ResponseWriter, _ *http.Request) { Answer(w, s.problems()) }
+
+// problems returns the current problems of the node and of its program.
+func (s *Server) problems() []client.Problem {
+	all := []client.Problem{}
+	for _, p := range s.node.Problems() {
+		all = append(all, client.Problem{Kind: string(p.Kind), Since: explain.WallClock(p.Since), Text: p.Text})
+	}
+	if s.cfg.Problems != nil {
+		all = append(all, s.cfg.Problems()...)
+	}
+	return all
+}
+
+// keys returns the status of all keys, or nothing if the node has none.
+func (s *Server) keys() []selkie.KeyStatus {
+	keys := s.node.Keys()
+	if !slices.ContainsFunc(keys, func(k selkie.KeyStatus) bool { return k.Held }) {
+		return nil
+	}
+	return keys
+}

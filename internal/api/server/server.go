@@ -1,0 +1,188 @@
+// Package server serves the admin API and the web UI of a node. Package admin is its public form, and
+// the agent adds routes of its own. docs/api.md describes the routes.
+package server
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"maps"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/api/webui"
+)
+
+// A Config has the settings of a Server. The zero value is valid.
+type Config struct {
+	Token       string   // required from clients, unless it is empty
+	Hosts       []string // names by which clients without a token may reach the server
+	ReadOnly    bool     // refuse requests that change something
+	MaxRequests int      // at a time, without probes and the files of the page; half of them may be streams
+
+	Events    *EventLog               // follows the node; without one the server makes its own
+	Profile   string                  // the name of the timing profile
+	Transport string                  // "udp" or "tcp"; without it the server names what the node shows of it
+	Problems  func() []client.Problem // those of the program around the node
+	Drainer   Drainer                 // without one, drains go straight to the node
+	Services  func() []selkie.Service // those that the program means to offer, even if the node does not
+	Routes    Routes                  // more routes, which need the token; they replace ours
+
+	// RefreshTokens is called before a request with an unknown token is refused. It may call [Server.SetTokens], and
+	// must return soon.
+	RefreshTokens func(context.Context)
+}
+
+const defaultMaxRequests = 128
+
+// Routes are handlers by their patterns for an [http.ServeMux].
+type Routes map[string]http.HandlerFunc
+
+// A Server is the handler of the API. Its goroutines and streams end when the node is closed.
+type Server struct {
+	node    *selkie.Node
+	cfg     Config
+	started time.Time
+	events  *EventLog
+	guard   *guard
+	handler http.Handler
+
+	streams   atomic.Int64 // running streams
+	versions  versions
+	surveying sync.Mutex
+	beat      heartbeat
+}
+
+// New returns the server of a node.
+func New(node *selkie.Node, cfg Config) *Server {
+	cfg.MaxRequests = cmp.Or(cfg.MaxRequests, defaultMaxRequests)
+	if cfg.Drainer == nil {
+		cfg.Drainer = nodeDrainer{node}
+	}
+	s := &Server{node: node, cfg: cfg, started: time.Now(), events: cfg.Events, guard: newGuard(cfg)}
+	if s.events == nil {
+		s.events = NewEventLog()
+		go s.events.Follow(node, slog.New(slog.DiscardHandler))
+	}
+	s.events.await()
+	guarded := http.NewServeMux()
+	for pattern, handler := range s.guardedRoutes() {
+		guarded.Handle(pattern, handler)
+	}
+	mux := http.NewServeMux()
+	mux.Handle("/", s.guard.admit(s.whileOpen(guarded)))
+	for pattern, handler := range s.probes() {
+		mux.Handle(pattern, handler)
+	}
+	webui.Register(mux)
+	s.handler = s.guard.protect(withMapNames(mux))
+	return s
+}
+
+// ServeHTTP implements [http.Handler].
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	// http.StripPrefix may have taken the first slash, too.
+	if !strings.HasPrefix(r.URL.Path, "/") {
+		if asked, _, _ := strings.Cut(r.RequestURI, "?"); r.URL.Path == "" && !strings.HasSuffix(asked, "/") {
+			// The links of the page are relative, so its address has to end with a slash.
+			w.Header().Set("Location", "./"+path.Base(asked)+"/")
+			w.WriteHeader(http.StatusTemporaryRedirect)
+			return
+		}
+		r = r.Clone(r.Context())
+		if r.URL.Path = "/" + r.URL.Path; r.URL.RawPath != "" {
+			r.URL.RawPath = "/" + r.URL.RawPath
+		}
+	}
+	s.handler.ServeHTTP(w, r)
+}
+
+// Patterns returns those of all routes but the files of the page.
+func (s *Server) Patterns() []string {
+	return slices.AppendSeq(slices.Sorted(maps.Keys(s.guardedRoutes())), maps.Keys(s.probes()))
+}
+
+// guardedRoutes returns the routes that need the token.
+func (s *Server) guardedRoutes() Routes {
+	routes := Routes{
+		"GET /api/v1/self":            s.getSelf,
+		"GET /api/v1/members":         s.getMembers,
+		"GET /api/v1/events":          s.getEvents,
+		"GET /api/v1/stats":           s.getStats,
+		"GET /api/v1/problems":        s.getProblems,
+		"GET /api/v1/tags":            s.getTags,
+		"GET /api/v1/maps":            s.getMaps,
+		"GET /api/v1/maps/{map}":      s.getMap,
+		"GET /api/v1/services":        s.getServices,
+		"GET /api/v1/services/{name}": s.getServices,
+		"POST /api/v1/ping":           WithBody(1<<10, s.postPing),
+		"POST /api/v1/query":          s.postQuery,
+		"POST /api/v1/join":           s.changing(WithBody(1<<20, s.postJoin)),
+		"POST /api/v1/forget":         s.changing(WithBody(1<<10, s.postForget)),
+		"POST /api/v1/drain":          s.changing(s.postDrain),
+		"POST /api/v1/resume":         s.changing(s.postResume),
+		"POST /api/v1/send":           s.changing(WithBody(maxSend, s.postSend)),
+		"POST /api/v1/broadcast":      s.changing(WithBody(maxSend, s.postBroadcast)),
+		"POST /api/v1/maps/{map}":     s.changing(s.postMap),
+	}
+	maps.Copy(routes, s.pageRoutes())
+	maps.Copy(routes, agentRoutes)
+	maps.Copy(routes, s.cfg.Routes)
+	for pattern, check := range inputChecks {
+		routes[pattern] = check(routes[pattern])
+	}
+	return routes
+}
+
+func (s *Server) probes() Routes {
+	return Routes{"GET /livez": s.whileOpen(http.HandlerFunc(s.getLive)), "GET /readyz": s.getReady}
+}
+
+// whileOpen refuses requests once the node of a program is closed, or they would show its last state as the
+// present one. An agent ends with its node.
+func (s *Server) whileOpen(h http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if s.cfg.Events == nil && s.events.hasEnded() {
+			Refuse(w, http.StatusServiceUnavailable, "the node is closed")
+			return
+		}
+		h.ServeHTTP(w, r)
+	}
+}
+
+const readOnly = "this admin API is read-only: its program has not set admin.Options.AllowChanges"
+
+// changing returns the handler of a route that changes something.
+func (s *Server) changing(h http.HandlerFunc) http.HandlerFunc {
+	if !s.cfg.ReadOnly {
+		return h
+	}
+	return func(w http.ResponseWriter, _ *http.Request) { Refuse(w, http.StatusForbidden, readOnly) }
+}
+
+// agentRoutes stand in for the routes that only an agent has.
+var agentRoutes = Routes{
+	"POST /api/v1/tags":        notAnAgent("it sets its tags itself"),
+	"GET /api/v1/keys":         notAnAgent("it manages its keys itself"),
+	"POST /api/v1/keys/add":    notAnAgent("it manages its keys itself"),
+	"POST /api/v1/keys/use":    notAnAgent("it manages its keys itself"),
+	"POST /api/v1/keys/retire": notAnAgent("it manages its keys itself"),
+	"POST /api/v1/leave":       notAnAgent("it decides itself when to leave"),
+	"POST /api/v1/disk":        notAnAgent("it does not test its disk"),
+	"GET /api/v1/log":          notAnAgent("it does not serve its log"),
+	"POST /-/reload":           notAnAgent("it has no settings to reload"),
+	"GET /metrics":             notAnAgent("it may serve metrics at another path, with the module selkie/prom"),
+}
+
+func notAnAgent(instead string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		Refuse(w, http.StatusNotImplemented, "this is a program that embeds selkie, not an agent: "+instead)
+	}
+}

@@ -1,0 +1,98 @@
+package server
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+)
+
+// writeTime is the longest time that a client of a stream may take to read what was written at once.
+const writeTime = time.Minute
+
+// lastTime is how long it may take for the rest, once the node is closed.
+const lastTime = time.Second
+
+// A stream writes an answer that may last long. It replaces the WriteTimeout of the HTTP server, which
+// would end that answer or be missing, with a limit for each write.
+type stream struct {
+	w       http.ResponseWriter
+	control *http.ResponseController
+	last    *lastDeadline
+}
+
+// A lastDeadline takes the place of all others, unless it is zero.
+type lastDeadline struct {
+	mu sync.Mutex
+	at time.Time
+}
+
+func newStream(w http.ResponseWriter, contentType string) stream {
+	w.Header().Set("Content-Type", contentType)
+	w.Header().Set("Cache-Control", "no-store")
+	s := stream{w, http.NewResponseController(w), &lastDeadline{}}
+	s.limit(time.Time{})
+	return s
+}
+
+func (s stream) limit(end time.Time) {
+	s.last.mu.Lock()
+	defer s.last.mu.Unlock()
+	_ = s.control.SetWriteDeadline(cmp.Or(s.last.at, end)) // not every writer has a deadline
+}
+
+// hurryAfter ends a write that is blocked soon after a channel is closed. The handler calls stop at its end.
+func (s stream) hurryAfter(closed <-chan struct{}) (stop func()) {
+	done := make(chan struct{})
+	var waiting sync.WaitGroup
+	waiting.Go(func() {
+		select {
+		case <-closed:
+			s.last.mu.Lock()
+			s.last.at = time.Now().Add(lastTime)
+			s.last.mu.Unlock()
+			s.limit(time.Time{})
+		case <-done:
+		}
+	})
+	return func() {
+		close(done)
+		waiting.Wait()
+	}
+}
+
+// Write implements [io.Writer].
+func (s stream) Write(b []byte) (int, error) {
+	s.limit(time.Now().Add(writeTime))
+	return s.w.Write(b)
+}
+
+// flush sends what was written. The error wraps [http.ErrNotSupported] if the writer cannot do that.
+func (s stream) flush() error {
+	s.limit(time.Now().Add(writeTime))
+	defer s.limit(time.Time{})
+	return s.control.Flush()
+}
+
+// end limits the time for the last bytes, which the HTTP server writes.
+func (s stream) end() { s.limit(time.Now().Add(writeTime)) }
+
+// serveStream runs write for an answer without an end, unless there are too many.
+func (s *Server) serveStream(w http.ResponseWriter, contentType string, write func(stream)) {
+	defer s.streams.Add(-1)
+	if most := s.cfg.MaxRequests / 2; s.streams.Add(1) > int64(most) {
+		Refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("the agent serves no more than %d event streams", most))
+		return
+	}
+	out := newStream(w, contentType)
+	defer out.end()
+	defer out.hurryAfter(s.events.ended)()
+	switch err := out.flush(); {
+	case err == nil:
+		write(out)
+	case errors.Is(err, http.ErrNotSupported):
+		Refuse(w, http.StatusNotImplemented, "the program cannot serve streams: its middleware hides http.Flusher")
+	}
+}

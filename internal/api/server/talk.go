@@ -1,0 +1,182 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"net/http"
+	"net/netip"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/escape"
+	"github.com/selkie-go/selkie/internal/inspect"
+)
+
+// maxSend is the largest request with a payload of 1 MiB.
+const maxSend = 1<<20/3*4 + 1<<10
+
+// addresses returns those of all members.
+func addresses(node *selkie.Node) iter.Seq[netip.AddrPort] {
+	return func(yield func(netip.AddrPort) bool) {
+		for m := range node.Members() {
+			if !yield(m.Addr()) {
+				return
+			}
+		}
+	}
+}
+
+// memberAt returns the member at an address, which may lack the port.
+func memberAt(node *selkie.Node, addr string) (selkie.Member, error) {
+	found := api.Addressed(addr, addresses(node))
+	switch {
+	case len(found) == 0:
+		return selkie.Member{}, withStatus(http.StatusBadRequest, "the address of the member must be IP or IP:port, not %s", escape.Short(addr))
+	case len(found) > 1:
+		return selkie.Member{}, ambiguous(found)
+	}
+	m, ok := node.Member(found[0])
+	if !ok {
+		return m, withStatus(http.StatusNotFound, "there is no member at %v", found[0])
+	}
+	return m, nil
+}
+
+// ambiguous returns the error for an IP address that several members have.
+func ambiguous(found []netip.AddrPort) error {
+	return withStatus(http.StatusBadRequest, "%d members are at %v: add the port, as in %v", len(found), found[0].Addr(), found[0])
+}
+
+// memberIn is memberAt for a field of a request, which it names if its value is invalid.
+func memberIn(node *selkie.Node, field, addr string) (selkie.Member, error) {
+	m, err := memberAt(node, addr)
+	if err != nil && statusOf(err) == http.StatusBadRequest {
+		err = fmt.Errorf("%s: %w", field, err)
+	}
+	return m, err
+}
+
+func (s *Server) postSend(ctx context.Context, req api.SendRequest) (any, error) {
+	to, err := memberIn(s.node, "to", req.To)
+	if err != nil {
+		return nil, err
+	}
+	return struct{}{}, s.node.Send(ctx, to.ID, req.Payload)
+}
+
+func (s *Server) postBroadcast(_ context.Context, req api.BroadcastRequest) (any, error) {
+	return struct{}{}, s.node.Broadcast(req.Payload)
+}
+
+// postQuery sends a query to members, and streams their answers.
+func (s *Server) postQuery(w http.ResponseWriter, r *http.Request) {
+	var req api.QueryRequest
+	if !ReadBody(w, r, maxSend, &req) {
+		return
+	}
+	if s.cfg.ReadOnly {
+		// Nodes answer these questions themselves, so no program gets them. A survey makes all ping all.
+		if !inspect.IsQuestion(req.Payload) {
+			Refuse(w, http.StatusForbidden, readOnly)
+			return
+		}
+		if !s.surveying.TryLock() {
+			Refuse(w, http.StatusTooManyRequests, "another survey is running")
+			return
+		}
+		defer s.surveying.Unlock()
+	}
+	s.query(w, r, req)
+}
+
+// asked returns the members that a query is for.
+func (s *Server) asked(req api.QueryRequest) ([]selkie.Member, error) {
+	if req.To != "" {
+		to, err := memberIn(s.node, "to", req.To)
+		if err == nil && !to.State.Active() {
+			err = withStatus(http.StatusConflict, "%v is %v", to.Addr(), to.State)
+		}
+		return []selkie.Member{to}, err
+	}
+	members := slices.Collect(s.node.Members())
+	if req.Tags == nil {
+		return members, nil
+	}
+	filter, err := api.NewTagFilter(req.Tags)
+	if err != nil {
+		return nil, withStatus(http.StatusBadRequest, "tags: %w", err)
+	}
+	members = slices.DeleteFunc(members, func(m selkie.Member) bool { return !m.State.Active() || !filter.Matches(m.Tag) })
+	if len(members) == 0 {
+		return nil, withStatus(http.StatusNotFound, "no active member has these tags")
+	}
+	return members, nil
+}
+
+func (s *Server) query(w http.ResponseWriter, r *http.Request, req api.QueryRequest) {
+	members, err := s.asked(req)
+	if err != nil {
+		reply(w, nil, err)
+		return
+	}
+	ctx, cancel, err := limited(r.Context(), req.TimeoutSeconds)
+	if err != nil {
+		reply(w, nil, err)
+		return
+	}
+	defer cancel()
+	out := newStream(w, "application/jsonl")
+	defer out.end()
+	for response := range s.node.RequestAll(ctx, req.Payload, slices.Values(members)) {
+		err := cmp.Or(writeLine(out, describe.Response(response)), out.flush())
+		if err != nil && !errors.Is(err, http.ErrNotSupported) {
+			return // the client is gone
+		}
+	}
+}
+
+func (s *Server) postPing(ctx context.Context, req api.PingRequest) (any, error) {
+	to, err := memberIn(s.node, "to", req.To)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel, err := limited(ctx, req.TimeoutSeconds)
+	if err != nil {
+		return nil, err
+	}
+	defer cancel()
+	rtt, err := s.node.Ping(ctx, to.ID)
+	if err != nil && ctx.Err() != nil {
+		return nil, statusError{err, http.StatusGatewayTimeout}
+	}
+	return api.Pong{RTT: rtt.Round(time.Microsecond).String(), RTTSeconds: rtt.Seconds()}, err
+}
+
+func (s *Server) postForget(_ context.Context, req api.ForgetRequest) (any, error) {
+	m, err := memberIn(s.node, "addr", req.Addr)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.node.Forget(m.ID); err != nil {
+		return nil, statusError{err, http.StatusConflict}
+	}
+	return struct{}{}, nil
+}
+
+func (s *Server) postJoin(ctx context.Context, req api.JoinRequest) (any, error) {
+	ctx, cancel, err := limited(ctx, req.TimeoutSeconds)
+	if err != nil {
+		return nil, err
+	}
+	defer cancel()
+	if err := s.node.Join(ctx, req.Seeds...); err != nil {
+		return nil, statusError{err, http.StatusBadGateway}
+	}
+	return describe.SelfFirst(s.node.Members()), nil
+}

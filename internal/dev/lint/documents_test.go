@@ -1,0 +1,91 @@
+package lint
+
+import (
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var (
+	link      = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	heading   = regexp.MustCompile(`(?m)^#+ (.+)$`)
+	notAnchor = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
+	testName  = regexp.MustCompile("`((?:Test|Fuzz)[A-Z0-9]\\w*)`")
+)
+
+func TestLinksInDocumentsWork(t *testing.T) {
+	documents := make(map[string]string)
+	for _, s := range sources(t, ".md") {
+		documents[s.path] = string(s.text)
+	}
+	for from, text := range documents {
+		for _, match := range link.FindAllStringSubmatch(text, -1) {
+			if strings.Contains(match[1], "://") {
+				continue
+			}
+			file, anchor, _ := strings.Cut(match[1], "#")
+			to := from
+			if file != "" {
+				to = path.Join(path.Dir(from), file)
+			}
+			if _, err := os.Stat(filepath.Join(root, to)); err != nil {
+				t.Errorf("%s: %v", from, err)
+			} else if anchor != "" && !anchors(documents[to])[anchor] {
+				t.Errorf("%s links to %s, which has no section %q", from, to, anchor)
+			}
+		}
+	}
+	if !anchors("text\n## What `it` does, or not\n")["what-it-does-or-not"] {
+		t.Error("a section was not found")
+	}
+}
+
+// anchors returns the names by which links refer to the sections of a document.
+func anchors(text string) map[string]bool {
+	found := make(map[string]bool)
+	for _, match := range heading.FindAllStringSubmatch(text, -1) {
+		name := notAnchor.ReplaceAllString(strings.ToLower(match[1]), "")
+		found[strings.ReplaceAll(name, " ", "-")] = true
+	}
+	return found
+}
+
+func TestTestsInDocumentsExist(t *testing.T) {
+	var code strings.Builder
+	for _, s := range sources(t, "_test.go") {
+		code.Write(s.text)
+	}
+	for _, s := range sources(t, ".md") {
+		for _, match := range testName.FindAllStringSubmatch(string(s.text), -1) {
+			if !strings.Contains(code.String(), "\nfunc "+match[1]+"(") {
+				t.Errorf("%s names %s, which does not exist", s.path, match[1])
+			}
+		}
+	}
+}
+
+func TestReadmeLinksToEveryPage(t *testing.T) {
+	readme := string(read(t, "README.md"))
+	for _, s := range sources(t, ".md") {
+		if path.Dir(s.path) == "docs" && !strings.Contains(readme, "]("+s.path+")") {
+			t.Errorf("README.md does not link to %s", s.path)
+		}
+	}
+}
+
+// The README is the one page that repeats measured figures, so it must follow when they change.
+func TestFiguresOfTheReadmeAreThoseOfThePerformancePage(t *testing.T) {
+	measured := string(read(t, "docs/performance.md"))
+	figures := regexp.MustCompile(`[\d.]+ / [\d.]+\b|\d+\.\d+ ms|\d{3} KiB`).FindAllString(string(read(t, "README.md")), -1)
+	for _, figure := range figures {
+		if !strings.Contains(measured, figure) {
+			t.Errorf("README.md has %q, which docs/performance.md lacks", figure)
+		}
+	}
+	if len(figures) == 0 {
+		t.Error("found no figure")
+	}
+}

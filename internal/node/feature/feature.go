@@ -1,0 +1,132 @@
+// Package feature keeps what other members have announced that they can do.
+//
+// A member is asked when its features are first needed, so an idle cluster sends nothing for them.
+// They belong to an identity: a process that is upgraded or downgraded has a new one, and is asked
+// again.
+package feature
+
+import (
+	"context"
+	"encoding/binary"
+	"maps"
+	"sync"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A Set has one bit for each feature. A bit never changes its meaning. Members of dc9418c have none.
+type Set uint64
+
+// The features. docs/wire.md lists them.
+const (
+	// Announces says that the member takes part in this mechanism.
+	Announces Set = 1 << 0
+	// Calls says that it takes entries and broadcasts in calls, see packages rpc and replication.
+	Calls Set = 1 << 1
+	// KeptStreams says that it reads further messages from a stream that the dialler has not ended.
+	KeptStreams Set = 1 << 2
+	// Deadlines says that it takes questions with a deadline, and receipts.
+	Deadlines Set = 1 << 3
+	// Topics says that it takes messages and questions for topics.
+	Topics Set = 1 << 4
+	// Trials says that it tries the paths to a member that asks for it, see package reach.
+	Trials Set = 1 << 5
+	// HeldStreams says that it takes held streams, and knows of the grace for a restart.
+	HeldStreams Set = 1 << 6
+)
+
+// Ours are the features of this version.
+const Ours = Announces | Calls | KeptStreams | Deadlines | Topics | Trials | HeldStreams
+
+// Has reports whether s has all features of another set.
+func (s Set) Has(all Set) bool { return s&all == all }
+
+// Append appends the announcement of a set. The empty set takes no bytes.
+func (s Set) Append(b []byte) []byte {
+	if s == 0 {
+		return b
+	}
+	return binary.AppendUvarint(b, uint64(s))
+}
+
+// Read reads an announcement, and ignores what later versions put after it. A malformed one announces
+// nothing.
+func Read(b []byte) Set {
+	bits, _ := binary.Uvarint(b)
+	return Set(bits)
+}
+
+// A Table has the features of other members. Its methods may be called concurrently.
+type Table struct {
+	ask func(context.Context, swim.ID) (Set, error)
+
+	mu     sync.Mutex
+	known  map[swim.ID]Set
+	asking map[swim.ID]chan struct{} // closed when the question has ended
+}
+
+// NewTable returns a table that calls ask for the features that it lacks.
+func NewTable(ask func(context.Context, swim.ID) (Set, error)) *Table {
+	return &Table{ask: ask, known: make(map[swim.ID]Set), asking: make(map[swim.ID]chan struct{})}
+}
+
+// Known returns the features of a member, if it has announced them. It does not wait.
+func (t *Table) Known(id swim.ID) (s Set, ok bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	s, ok = t.known[id]
+	return s, ok
+}
+
+// Note records an announcement.
+func (t *Table) Note(id swim.ID, s Set) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.known[id] = s
+}
+
+// Of returns the features of a member, and asks it if they are not known. A member gets one question
+// at a time, however many callers wait.
+func (t *Table) Of(ctx context.Context, id swim.ID) (Set, error) {
+	for {
+		t.mu.Lock()
+		s, isKnown := t.known[id]
+		done, isAsked := t.asking[id]
+		if !isKnown && !isAsked {
+			t.asking[id] = make(chan struct{})
+		}
+		t.mu.Unlock()
+		switch {
+		case isKnown:
+			return s, nil
+		case !isAsked:
+			return t.learn(ctx, id)
+		}
+		select {
+		case <-done:
+		case <-ctx.Done():
+			return 0, context.Cause(ctx)
+		}
+	}
+}
+
+func (t *Table) learn(ctx context.Context, id swim.ID) (Set, error) {
+	s, err := t.ask(ctx, id)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err == nil {
+		t.known[id] = s
+	}
+	close(t.asking[id])
+	delete(t.asking, id)
+	return s, err
+}
+
+// Prune forgets the identities that are no longer active, once they outnumber the active ones.
+func (t *Table) Prune(active int, isActive func(swim.ID) bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.known) > 2*active {
+		maps.DeleteFunc(t.known, func(id swim.ID, _ Set) bool { return !isActive(id) })
+	}
+}

@@ -1,0 +1,117 @@
+package replication
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+
+	"github.com/selkie-go/selkie/internal/node/replication/rpc"
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A channel sends our broadcasts of one topic.
+type channel struct {
+	topic  string
+	sender uint64
+	out    outbox[[]byte]
+	older  *gossiper
+	starts *starts
+}
+
+func (b *Broadcasts) newChannel(topic string) *channel {
+	c := &channel{topic: topic, sender: rand.Uint64(), older: &b.older, starts: &b.starts}
+	c.out = outbox[[]byte]{
+		cluster: b.cluster, period: b.cfg.Period, limit: b.cfg.Limit, keep: patience(b.cfg.Period), send: c.send, hasJoined: b.cfg.HasJoined,
+	}
+	return c
+}
+
+func (c *channel) add(item []byte) error {
+	err := c.out.offer(item)
+	if errors.Is(err, swim.ErrFull) {
+		c.out.update()
+		err = c.out.offer(item)
+	}
+	if errors.Is(err, swim.ErrFull) {
+		return fmt.Errorf("%w: %d broadcasts have not reached every member yet", err, c.out.limit)
+	}
+	return err
+}
+
+func (c *channel) send(ctx context.Context, to swim.ID, next batch[[]byte]) (receipt, error) {
+	taken, err := c.call(ctx, to, next)
+	switch {
+	case errors.Is(err, rpc.ErrOlder) && c.topic != "":
+		taken = len(next.items)
+	case errors.Is(err, rpc.ErrOlder):
+		taken = c.older.gossip(next.after, len(next.items), func(i int) []byte { return next.items[i].value })
+	case err != nil:
+		return receipt{}, err
+	}
+	c.out.markSafe(next.after + uint64(taken))
+	return receipt{taken: taken}, nil
+}
+
+// call returns how many items of a batch the member has taken, or need not take.
+func (c *channel) call(ctx context.Context, to swim.ID, next batch[[]byte]) (int, error) {
+	started, err := c.starts.of(ctx, to)
+	if err != nil {
+		return 0, err
+	}
+	if next.missedAt.Before(started) {
+		next.missed = 0
+	}
+	first := 0
+	for first < len(next.items) && next.items[first].added.Before(started) {
+		first++
+	}
+	question := []byte{forBroadcasts}
+	for _, number := range []uint64{c.sender, next.after + uint64(first), next.missed} {
+		question = binary.BigEndian.AppendUint64(question, number)
+	}
+	question = append(append(question, byte(len(c.topic))), c.topic...)
+	end := first
+	for ; end < len(next.items) && len(question) < next.size; end++ {
+		question = replica.AppendItem(question, next.items[end].value)
+	}
+	answer, err := c.out.cluster.Call(ctx, to, question, 4)
+	if err != nil {
+		return 0, err
+	}
+	if len(answer) < 4 || binary.BigEndian.Uint32(answer) > uint32(end-first) {
+		return 0, errMalformed
+	}
+	c.awaitNewcomers(ctx, answer[4:])
+	return first + int(binary.BigEndian.Uint32(answer)), nil
+}
+
+// awaitNewcomers waits until we know the members that another one has just let in, for at most a period.
+// Meanwhile the outbox keeps the items, which they need too.
+func (c *channel) awaitNewcomers(ctx context.Context, newcomers []byte) {
+	for waited := 0; waited < roundsInPeriod && !c.out.cluster.KnowsNewcomers(newcomers); waited++ {
+		if sleep(ctx, c.out.period/roundsInPeriod, nil) != nil {
+			return
+		}
+	}
+}
+
+func (c *channel) handOver(ctx context.Context) error {
+	for c.out.hurry() > 0 {
+		progress, members := c.out.progress.next(), c.out.update()
+		switch s := c.out.standing(); {
+		case s.lacked > 0:
+			c.out.remind()
+			if err := sleep(ctx, c.out.period/10, progress); err != nil {
+				return fmt.Errorf("%d broadcasts have not reached every member: %w", s.lacked, err)
+			}
+		case s.safe < s.last && len(members.Active()) == 0 && members.anyDown():
+			return fmt.Errorf("%d broadcasts have reached nobody: the other members are down", s.last-s.safe)
+		default:
+			return nil
+		}
+	}
+	return nil
+}

@@ -1,0 +1,164 @@
+package replication
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file has what members of dc9418c need. They take no calls.
+
+// A gossiper hands each item of an outbox to gossip once, however many older members there are.
+type gossiper struct {
+	cluster Cluster
+	turn    turn
+	last    uint64    // the number of the latest item
+	at      time.Time // when it was queued
+}
+
+func newGossiper(cluster Cluster) gossiper { return gossiper{cluster: cluster, turn: newTurn()} }
+
+// maxGossip is how many items are handed to the goroutine of the protocol at once.
+const maxGossip = 256
+
+// gossip queues the count items after a number, and returns how many of them are queued by now.
+func (g *gossiper) gossip(after uint64, count int, item func(i int) []byte) int {
+	g.turn.take()
+	defer g.turn.give()
+	g.last = max(g.last, after)
+	var items [][]byte
+	for i := int(g.last - after); i < count && len(items) < maxGossip; i++ {
+		items = append(items, item(i))
+	}
+	if len(items) > 0 {
+		g.last, g.at = g.last+uint64(g.cluster.Gossip(items)), time.Now()
+	}
+	return min(count, int(g.last-after))
+}
+
+// linger gives gossip some time for the latest item. Nothing confirms it.
+func (g *gossiper) linger(ctx context.Context, d time.Duration) {
+	g.turn.take()
+	until := g.at.Add(d)
+	g.turn.give()
+	_ = sleep(ctx, time.Until(until), nil)
+}
+
+// olderMembers are the members that have turned out to be older ones.
+type olderMembers struct {
+	mu  sync.Mutex
+	ids map[swim.ID]struct{}
+}
+
+// add notes a member, and drops those that are gone once they may outnumber the others.
+func (o *olderMembers) add(id swim.ID, members Members) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.ids == nil || len(o.ids) > 2*len(members) {
+		o.ids = make(map[swim.ID]struct{})
+	}
+	o.ids[id] = struct{}{}
+}
+
+func (o *olderMembers) anyActive(members Members) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for id := range o.ids {
+		if members.IsActive(id) {
+			return true
+		}
+		delete(o.ids, id)
+	}
+	return false
+}
+
+// gossip hands the entries of a batch to gossip, and returns how many. Sketches find those that are too
+// large for it.
+func (m *Maps) gossip(next batch[key]) int {
+	return m.gossiper.gossip(next.after, len(next.items), func(i int) (change []byte) {
+		m.With(func(s *replica.Store) {
+			if e := next.items[i].value.in(s); e != nil && len(e.Value) < m.cfg.MaxItem {
+				change = e.Change()
+			}
+		})
+		return change
+	})
+}
+
+// sketch begins an exchange of sketches with an older member.
+func (m *Maps) sketch(with swim.ID) {
+	var item []byte
+	if m.With(func(s *replica.Store) { item = s.Begin(m.cfg.Now(), m.cfg.MaxItem) }); item != nil {
+		m.cluster.SendItem(with, item)
+	}
+}
+
+// handToOlder sends an older member the writes of ours that no member has confirmed. If we leave it also
+// gets all else that it lacks: the members that have those entries may be gone.
+func (m *Maps) handToOlder(ctx context.Context, to swim.ID) error {
+	if d := m.matched.Load(); d != nil && d.from == to && m.Status().Matches(d.sum) {
+		return nil // also where no stream works
+	}
+	at := m.out.standing()
+	var entries []*replica.Entry
+	m.With(func(s *replica.Store) { entries = s.WrittenAfter(at.safe) })
+	items := make([][]byte, len(entries))
+	for i, e := range entries {
+		if len(e.Value) > replica.MaxValue {
+			return errRefused
+		}
+		items[i] = e.Append(nil)
+	}
+	if err := m.converse(ctx, to, items, 0); err != nil {
+		return err
+	}
+	if m.out.markSafe(at.last); m.cluster.Refusal() == nil {
+		return nil
+	}
+	var first []byte
+	if m.With(func(s *replica.Store) { first = s.Begin(m.cfg.Now(), replica.MaxValue) }); first == nil {
+		return replica.ErrRate
+	}
+	return m.converse(ctx, to, [][]byte{first}, 0)
+}
+
+// maxReplies is more than the times that sketches can be split.
+const maxReplies = 16
+
+// converse sends items to an older member, and then our replies to its answers, until there are none.
+func (m *Maps) converse(ctx context.Context, with swim.ID, items [][]byte, depth int) error {
+	if depth > maxReplies {
+		return errMalformed
+	}
+	for len(items) > 0 {
+		count := questionLength(items)
+		answers, err := m.cluster.Ask(ctx, with, items[:count]...)
+		if err != nil {
+			return err
+		}
+		items = items[count:]
+		for _, answer := range answers {
+			var replies [][]byte
+			m.With(func(s *replica.Store) { replies, err = s.Exchange(m.cfg.Now(), answer, replica.MaxBytes) })
+			if err != nil && !replica.IsEntry(answer) { // we do not need its entries
+				return err
+			}
+			if err := m.converse(ctx, with, replies, depth+1); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// questionLength returns how many of some items fit into one question, and at least 1.
+func questionLength(items [][]byte) int {
+	count, size := 1, len(items[0])
+	for ; count < min(len(items), 3) && size+len(items[count]) <= replica.MaxValue; count++ {
+		size += len(items[count])
+	}
+	return count
+}

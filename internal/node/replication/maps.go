@@ -1,0 +1,219 @@
+package replication
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/replication/rpc"
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// Maps keeps a store equal to those of the other members. Its methods may be called concurrently.
+//
+//	question  wall clock in milliseconds u64 | a question for [replica.Store.Answer]
+//	answer    wall clock in milliseconds u64 | flags u8 | its answer
+type Maps struct {
+	cfg     MapsConfig
+	cluster Cluster
+	out     outbox[key]
+
+	turn  turn // guards the next two
+	store *replica.Store
+	ran   time.Time // until when the store knows that it has run
+
+	digests    chan digest
+	seeds      chan seed
+	handing    turn // one Sync at a time compares whole copies
+	isComplete atomic.Bool
+	wasAlone   atomic.Bool // the copy is complete only because we found nobody
+	sources    sources
+	awaited    atomic.Pointer[swim.ID] // during a long wait for the maps: the member that waits too, or zero
+	refused    atomic.Uint64           // batches, by other members
+
+	gossiper gossiper
+	older    olderMembers
+	matched  atomic.Pointer[digest] // the latest one that was equal to ours
+
+	mu     sync.Mutex
+	status Status
+}
+
+// A MapsConfig configures [Maps].
+type MapsConfig struct {
+	Period, RoundTrip time.Duration // of the protocol
+	MaxItem           int           // bytes in a packet of the protocol
+	Now               func() time.Time
+	// IsSearching reports whether a seed that has not let us in yet may still do so. It may wait.
+	IsSearching func() bool
+	// WithoutAbsent removes those from a list of active members whose entries need not be waited for. It may wait.
+	WithoutAbsent func([]swim.ID) []swim.ID
+	// HasMembers reports whether we have the member list of our cluster. Until then we do not tell other
+	// members that our copy is complete, because they would rely on our list too. It must not wait.
+	HasMembers func() bool
+	// Copied is called, while HasMembers is false, after we have copied the entries of a member.
+	// isComplete says whether that member had those of the cluster. If the copy is complete because no
+	// member has more, the member is zero. Copied may wait.
+	Copied func(from swim.ID, isComplete bool)
+	// WrongClock is told if the clock of another member is more than a day ahead of ours, or behind.
+	WrongClock func(ahead time.Duration)
+}
+
+// A Status is the state of the store after its latest use.
+type Status struct {
+	replica.Summary
+	replica.Usage
+	replica.Stats
+	writes uint64
+}
+
+// A key stands for a write. The outbox holds no values: a member is sent the latest one.
+type key struct{ name, key string }
+
+func (k key) in(s *replica.Store) *replica.Entry { return s.Get(k.name, k.key) }
+
+// The flags of an answer.
+const (
+	flagComplete = 1 << iota // the member has the maps of its cluster
+	flagLeaving
+	flagWasAlone // with flagComplete: it found no cluster, and has not copied the maps of one since
+	flagWaiting  // without flagComplete: it knows of a seed or a member that may have the maps, or awaits the member list
+)
+
+// maxWrites is how many writes wait for a slow member. Beyond that it catches up by a repair.
+const maxWrites = 1 << 16
+
+// NewMaps returns the part, which owns the store from now on. [Maps.Run] has to run.
+func NewMaps(cluster Cluster, store *replica.Store, cfg MapsConfig) *Maps {
+	m := &Maps{
+		cfg: cfg, cluster: cluster, turn: newTurn(), store: store, ran: time.Now(),
+		digests: make(chan digest, 1), seeds: make(chan seed, 16), handing: newTurn(), gossiper: newGossiper(cluster),
+	}
+	m.out = outbox[key]{cluster: cluster, period: cfg.Period, limit: maxWrites, keep: 2 * cfg.Period, send: m.send, hasJoined: m.IsComplete}
+	m.With(func(*replica.Store) {})
+	return m
+}
+
+// With runs f while nobody else uses the store. f must not wait for the goroutine of the protocol.
+func (m *Maps) With(f func(*replica.Store)) {
+	m.turn.take()
+	defer m.turn.give()
+	s, now := m.store, time.Now()
+	s.Run(now.Sub(m.ran))
+	m.ran = now
+	f(s)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.status = Status{s.Summary(), s.Usage(), s.Stats, s.Writes()}
+}
+
+// Status does not wait for the store.
+func (m *Maps) Status() Status {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.status
+}
+
+// Pending returns how many writes of ours an active member lacks.
+func (m *Maps) Pending() int { return m.out.standing().pending }
+
+// RefusedByOthers returns how often another member had no room for a write of ours.
+func (m *Maps) RefusedByOthers() uint64 { return m.refused.Load() }
+
+// Write writes to the store as [replica.Store.Write] does, and sends the entry to all members.
+func (m *Maps) Write(name, k string, value []byte) (err error) {
+	hasOlder := m.older.anyActive(m.cluster.Members())
+	m.With(func(s *replica.Store) {
+		if err = m.cluster.Refusal(); err != nil { // with the store, so that a handover misses no write
+			return
+		}
+		s.HasOlder = hasOlder
+		if _, err = s.Write(m.cfg.Now(), name, k, value); err == nil {
+			m.out.add(key{name, k}) // under the number of the write
+		}
+	})
+	return err
+}
+
+func (m *Maps) send(ctx context.Context, to swim.ID, next batch[key]) (receipt, error) {
+	question, count, last := replica.Put(), 0, next.after+uint64(len(next.items))
+	m.With(func(s *replica.Store) {
+		sent := make(map[*replica.Entry]bool) // of those that were written again since the batch was taken
+		for ; count < len(next.items) && len(question) < next.size; count++ {
+			switch e := next.items[count].value.in(s); {
+			case e == nil:
+			case e.Own() == next.after+uint64(count)+1:
+				question = s.AppendRecord(question, e)
+			case e.Own() > last && !sent[e]:
+				question, sent[e] = s.AppendRecord(question, e), true
+			}
+		}
+	})
+	answer, flags, err := m.call(ctx, to, question)
+	if errors.Is(err, rpc.ErrOlder) {
+		return receipt{taken: m.gossip(next), unsafe: true}, nil
+	}
+	if err != nil {
+		return receipt{}, err
+	}
+	if !replica.IsTaken(answer) {
+		m.refused.Add(1)
+	}
+	return receipt{count, !replica.IsTaken(answer) || flags&flagLeaving != 0, count < len(next.items)}, nil
+}
+
+// call returns the answer of the store of another member.
+func (m *Maps) call(ctx context.Context, to swim.ID, question []byte) (answer []byte, flags byte, err error) {
+	size := 0
+	if replica.HasLargeAnswer(question) {
+		size = replica.BatchSize
+	}
+	answer, err = m.cluster.Call(ctx, to, append(m.appendClock([]byte{forMaps}), question...), size)
+	if errors.Is(err, rpc.ErrOlder) {
+		m.older.add(to, m.cluster.Members())
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	if len(answer) < 8+1 {
+		return nil, 0, errMalformed
+	}
+	m.checkClock(answer)
+	return answer[8+1:], answer[8], nil
+}
+
+func (m *Maps) answer(question []byte) (answer []byte, err error) {
+	if len(question) < 8 {
+		return nil, errMalformed
+	}
+	m.checkClock(question)
+	flags, isWaiting := byte(0), !m.IsComplete() && m.isWaiting()
+	isComplete := m.IsComplete() // after the wait may have ended, and before the store answers
+	if isComplete && m.cfg.HasMembers() {
+		flags |= flagComplete
+	} else if isComplete || isWaiting {
+		flags |= flagWaiting
+	}
+	if m.wasAlone.Load() {
+		flags |= flagWasAlone
+	}
+	m.With(func(s *replica.Store) { answer, err = s.Answer(m.cfg.Now(), question[8:]) })
+	if m.cluster.Refusal() != nil { // after it: otherwise our own handover has these entries
+		flags |= flagLeaving
+	}
+	return append(append(m.appendClock(nil), flags), answer...), err
+}
+
+func (m *Maps) appendClock(b []byte) []byte {
+	return binary.BigEndian.AppendUint64(b, uint64(m.cfg.Now().UnixMilli()))
+}
+
+func (m *Maps) checkClock(b []byte) {
+	if ahead := time.UnixMilli(int64(binary.BigEndian.Uint64(b))).Sub(m.cfg.Now()); ahead.Abs() > replica.MaxAhead {
+		m.cfg.WrongClock(ahead)
+	}
+}

@@ -1,0 +1,321 @@
+package replication
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// An outbox sends a sequence of items to every active member, to each at its own pace. Items are numbered
+// from 1. It has goroutines only while it has items.
+type outbox[T any] struct {
+	cluster Cluster
+	period  time.Duration // of the protocol
+	limit   int           // of items
+	// keep is how long an item stays for members that we do not know yet, or hold down by mistake.
+	keep time.Duration
+	// hasJoined reports whether the search for the cluster is over. Until then items wait for it.
+	hasJoined func() bool
+	// send sends the first items of a batch.
+	send func(context.Context, swim.ID, batch[T]) (receipt, error)
+
+	work     bell // there are new items, or a member is free for them
+	urgent   bell // somebody waits for them to arrive
+	progress bell // a member has taken some
+
+	mu        sync.Mutex
+	items     []item[T] // never changed, so batches share them
+	dropped   uint64    // the number before the first item
+	droppedAt time.Time // when that item was added
+	cursors   map[swim.Addr]*cursor
+	slowest   uint64 // all active members have taken the items up to this one
+	awaited   uint64 // the same of those that answer
+	safe      uint64 // the items up to this one are at another member
+	hurried   uint64 // somebody waits for the items up to this one
+	abandoned uint64 // how many items were dropped while an active member lacked them
+	isRunning bool
+}
+
+type item[T any] struct {
+	value T
+	added time.Time
+}
+
+// A cursor is how far the member at an address has come. The next process there goes on from it.
+type cursor struct {
+	member swim.Member[swim.ID]
+	from   uint64    // this identity keeps the items after this one,
+	taken  uint64    // up to this one
+	silent time.Time // since when it has not answered; zero if it does
+	cancel func()    // ends the goroutine that sends; nil if there is none
+}
+
+// A batch is all the items that a member lacks.
+type batch[T any] struct {
+	items    []item[T]
+	after    uint64    // the number before the first
+	missed   uint64    // how many were dropped before the member had them
+	missedAt time.Time // when the latest of these was added
+	size     int       // bytes at which to add no further item
+}
+
+// A receipt says what became of a batch.
+type receipt struct {
+	taken   int  // how many items need not be sent again
+	unsafe  bool // the member may not keep them
+	partial bool // some were left out because later ones replace them
+}
+
+const (
+	// Rounds are a part of a period apart, so that items that come close together share a batch. In a large
+	// cluster each member adds to that, and their calls begin one after another.
+	roundsInPeriod = 50
+	longestRound   = 100 * time.Millisecond
+	timeForMember  = 200 * time.Microsecond
+	// bytesInRound bounds the batches of all members together, as far as minBatch allows.
+	bytesInRound, minBatch = 16 << 20, 16 << 10
+)
+
+// patience returns for how long a member may not answer before items are dropped without it.
+func patience(period time.Duration) time.Duration { return 30 * max(period, time.Second) }
+
+// offer appends an item, unless the node refuses it, or there is no room without dropping one that a member
+// still needs.
+func (o *outbox[T]) offer(value T) error {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if err := o.cluster.Refusal(); err != nil { // with the mutex, so that a handover misses no item
+		return err
+	}
+	if len(o.items) >= o.limit && o.awaited <= o.dropped {
+		return swim.ErrFull
+	}
+	o.append(value)
+	return nil
+}
+
+// add appends an item, at the limit in place of the oldest one.
+func (o *outbox[T]) add(value T) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.append(value)
+}
+
+func (o *outbox[T]) append(value T) {
+	if len(o.items) >= o.limit {
+		o.drop()
+	}
+	o.items = append(o.items, item[T]{value, time.Now()})
+	o.wake()
+}
+
+// remind makes a round even without items, so that a member that is back learns what it has missed.
+func (o *outbox[T]) remind() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.dropped > 0 {
+		o.wake()
+	}
+}
+
+func (o *outbox[T]) wake() {
+	if o.work.ring(); !o.isRunning {
+		o.isRunning = true
+		o.cluster.Go(o.run)
+	}
+}
+
+func (o *outbox[T]) last() uint64 { return o.dropped + uint64(len(o.items)) }
+
+func (o *outbox[T]) drop() {
+	o.dropped, o.droppedAt, o.items = o.dropped+1, o.items[0].added, o.items[1:]
+	if o.slowest < o.dropped {
+		o.abandoned++
+	}
+}
+
+// run makes rounds until the outbox is empty.
+func (o *outbox[T]) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		work, urgent := o.work.next(), o.urgent.next()
+		pause, more := o.round(o.cluster.Members())
+		if !more || sleep(ctx, pause, urgent) != nil {
+			return
+		}
+		_ = sleep(ctx, o.period/5, work) // without work, a round looks for new members
+	}
+}
+
+// round starts a goroutine for each member that lacks items, and drops the old ones.
+func (o *outbox[T]) round(members Members) (pause time.Duration, more bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.follow(members)
+	for len(o.items) > 0 && o.awaited > o.dropped && time.Since(o.items[0].added) > o.keep {
+		o.drop()
+	}
+	for _, c := range o.cursors {
+		if c.member.Active() && c.taken < o.last() && c.cancel == nil {
+			o.start(c, pause/4)
+			pause += timeForMember
+		}
+	}
+	if len(o.items) == 0 {
+		o.items, o.isRunning = nil, false
+		return 0, false
+	}
+	if pause == 0 || o.hurried > o.safe {
+		return pause / 4, true
+	}
+	return max(pause, min(o.period/roundsInPeriod, longestRound)), true
+}
+
+// follow adjusts the cursors to the members. The mutex is held.
+func (o *outbox[T]) follow(members Members) {
+	if o.cursors == nil {
+		o.cursors = make(map[swim.Addr]*cursor)
+	}
+	maps.DeleteFunc(o.cursors, func(at swim.Addr, c *cursor) bool {
+		if c.cancel != nil && !members.IsActive(c.member.ID) {
+			c.cancel()
+		}
+		_, isKnown := members[at]
+		return !isKnown
+	})
+	o.slowest, o.awaited = o.last(), o.last()
+	if !o.hasJoined() {
+		o.awaited = o.safe
+	}
+	for at, m := range members {
+		c := o.cursors[at]
+		switch {
+		case c == nil:
+			c = &cursor{from: o.dropped, taken: o.dropped}
+			o.cursors[at] = c
+		case c.member.State == swim.Left: // it has missed nothing
+			c.taken = max(c.taken, o.dropped)
+			fallthrough
+		case c.member.ID != m.ID || !c.member.Active():
+			c.from, c.silent = c.taken, time.Time{}
+		}
+		if c.member = m; !m.Active() {
+			continue
+		}
+		o.slowest = min(o.slowest, c.taken)
+		if c.silent.IsZero() || time.Since(c.silent) < patience(o.period) {
+			o.awaited = min(o.awaited, c.taken)
+		}
+	}
+}
+
+// start sends a member the items up to the present last one, after a delay. The mutex is held.
+func (o *outbox[T]) start(c *cursor, delay time.Duration) {
+	to, goal := c.member.ID, o.last()
+	ctx, cancel := context.WithCancel(context.Background())
+	c.cancel = cancel
+	o.cluster.Go(func(node context.Context) {
+		defer context.AfterFunc(node, cancel)()
+		defer o.stop(c)
+		for sleep(ctx, delay, nil) == nil {
+			b := o.batchFor(c)
+			if b.after-b.missed >= goal {
+				return
+			}
+			r, err := o.send(ctx, to, b)
+			if o.note(c, to, b, r, err); len(b.items) == 0 {
+				return // it only said what the member has missed
+			}
+			if r.taken > 0 {
+				delay = 0
+			} else {
+				delay = min(2*delay+time.Millisecond, o.period/2)
+			}
+		}
+	})
+}
+
+func (o *outbox[T]) stop(c *cursor) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	c.cancel()
+	if c.cancel = nil; c.taken < o.last() {
+		o.work.ring()
+	}
+}
+
+func (o *outbox[T]) batchFor(c *cursor) batch[T] {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	after := max(c.taken, o.dropped)
+	size := min(max(bytesInRound/(1+len(o.cursors)), minBatch), replica.BatchSize)
+	return batch[T]{o.items[after-o.dropped:], after, after - c.taken, o.droppedAt, size}
+}
+
+// note moves a cursor by the result of a batch.
+func (o *outbox[T]) note(c *cursor, to swim.ID, b batch[T], r receipt, err error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if err != nil {
+		if c.silent.IsZero() {
+			c.silent = time.Now()
+		}
+		return
+	}
+	c.taken, c.silent = b.after+uint64(r.taken), time.Time{}
+	switch {
+	case r.unsafe || c.member.ID != to:
+		c.from = c.taken
+	case b.missed > 0:
+		c.from = b.after
+	}
+	if c.from <= o.safe && !r.partial {
+		o.safe = max(o.safe, c.taken)
+	}
+	o.progress.ring()
+}
+
+// hurry sends the items without the pause between rounds, and returns the number of the last one.
+func (o *outbox[T]) hurry() uint64 {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.hurried = o.last()
+	o.work.ring()
+	o.urgent.ring()
+	return o.hurried
+}
+
+// markSafe notes that another member has got the items up to a number in some other way.
+func (o *outbox[T]) markSafe(number uint64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if number > o.safe {
+		o.safe = number
+		o.progress.ring()
+	}
+}
+
+// A standing is how far the items of an outbox have come.
+type standing struct {
+	last, safe, abandoned uint64
+	// Items that an active member lacks, as of the last update: those that we still have, and all.
+	pending, lacked int
+}
+
+func (o *outbox[T]) standing() standing {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return standing{o.last(), o.safe, o.abandoned, int(o.last() - max(o.slowest, o.dropped)), int(o.last() - o.slowest)}
+}
+
+// update looks at the members now, and not only in the next round.
+func (o *outbox[T]) update() Members {
+	members := o.cluster.Members()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.follow(members)
+	return members
+}

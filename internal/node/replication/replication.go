@@ -1,0 +1,152 @@
+// Package replication brings the writes and broadcasts of a member to all others, and knows when they have
+// arrived.
+//
+// The writer sends to each member itself, in batches, and repeats a batch until it is confirmed. Gossip
+// could not do that: it carries a few packets a second, and nobody learns what it has lost. It is used
+// only for members of dc9418c. [Maps] and [Broadcasts] have an outbox each, and run beside the goroutine
+// of the protocol, so that none of the three waits for another.
+package replication
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A Cluster is what the package needs of a node. Its methods are called concurrently, and may wait for the
+// goroutine of the protocol. Those that do are never called with a lock that this goroutine takes.
+type Cluster interface {
+	// Members returns the other members, also those that are gone.
+	Members() Members
+	// Call returns the result of [Answer] at a member. Its errors are those of package rpc.
+	Call(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error)
+	// AppendNewcomers appends the members that have just become active here. It does not wait.
+	AppendNewcomers([]byte) []byte
+	// KnowsNewcomers reports whether we have heard of those of another member.
+	KnowsNewcomers([]byte) bool
+	// Refusal returns an error once the node leaves or is closed. It does not wait.
+	Refusal() error
+	// Go starts a goroutine, unless the node has ended. The context ends with the node. It does not wait.
+	Go(func(context.Context))
+
+	// The rest is for members of dc9418c.
+
+	// Gossip queues items for gossip, and returns how many found room.
+	Gossip(items [][]byte) int
+	// SendItem sends an item to a member in a datagram.
+	SendItem(to swim.ID, item []byte)
+	// Exchange sends up to three items to a member over a stream, and handles its answers.
+	Exchange(ctx context.Context, to swim.ID, items ...[]byte) error
+	// Ask is like Exchange, but returns the items that answer.
+	Ask(ctx context.Context, to swim.ID, items ...[]byte) ([][]byte, error)
+}
+
+// Members has members by their addresses. It is never changed.
+type Members map[swim.Addr]swim.Member[swim.ID]
+
+// IsActive reports whether an identity is that of an active member.
+func (all Members) IsActive(id swim.ID) bool {
+	m, ok := all[id.Addr()]
+	return ok && m.ID == id && m.Active()
+}
+
+// Active returns the active members in any order.
+func (all Members) Active() (ids []swim.ID) {
+	for _, m := range all {
+		if m.Active() {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+// hasNotLeft reports whether an identity is that of a member that is active or down.
+func (all Members) hasNotLeft(id swim.ID) bool {
+	m := all[id.Addr()]
+	return m.ID == id && m.State != swim.Left
+}
+
+// anyDown reports whether a member is down. It may only be out of our reach.
+func (all Members) anyDown() bool {
+	for _, m := range all {
+		if m.State == swim.Down {
+			return true
+		}
+	}
+	return false
+}
+
+// The first byte of a question says which part it is for.
+const (
+	forMaps byte = iota + 1
+	forBroadcasts
+	forUptime
+)
+
+var errMalformed = errors.New("malformed call")
+
+// Answer answers the call of another member.
+func Answer(m *Maps, b *Broadcasts, question []byte) ([]byte, error) {
+	switch {
+	case len(question) == 0:
+	case question[0] == forMaps:
+		return m.answer(question[1:])
+	case question[0] == forBroadcasts:
+		return b.answer(question[1:])
+	case question[0] == forUptime:
+		return b.starts.answer(), nil
+	}
+	return nil, errMalformed
+}
+
+// sleep waits for some time, or for a signal, which may be nil. It returns an error if the context ends.
+func sleep(ctx context.Context, d time.Duration, signal <-chan struct{}) error {
+	if d <= 0 { // expired timers can crash the race detector under synctest: go.dev/issue/78156
+		return context.Cause(ctx)
+	}
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-signal:
+	case <-ctx.Done():
+	}
+	return context.Cause(ctx)
+}
+
+// A bell wakes all goroutines that wait for a change.
+type bell struct {
+	mu   sync.Mutex
+	rung chan struct{}
+}
+
+// next returns a channel that is closed at the next ring.
+func (b *bell) next() <-chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.rung == nil {
+		b.rung = make(chan struct{})
+	}
+	return b.rung
+}
+
+func (b *bell) ring() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.rung != nil {
+		close(b.rung)
+		b.rung = nil
+	}
+}
+
+// A turn is a lock that may be held while its holder waits. Unlike with a mutex, time goes on for a test
+// under testing/synctest.
+type turn chan struct{}
+
+func newTurn() turn { return make(turn, 1) }
+
+func (t turn) take() { t <- struct{}{} }
+func (t turn) give() { <-t }

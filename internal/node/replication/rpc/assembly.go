@@ -1,0 +1,31 @@
+package rpc
+
+// An assembly puts the pieces of a call or a result together, in whatever order they arrive.
+type assembly struct {
+	data  []byte         // from the beginning, without a gap
+	ahead map[int][]byte // by their offsets
+	size  int            // of both
+}
+
+// add keeps a copy of some bytes, unless they are known or too many pieces wait.
+func (a *assembly) add(offset int, b []byte) {
+	if offset > len(a.data) {
+		if _, isKnown := a.ahead[offset]; !isKnown && len(a.ahead) < maxWindow {
+			if a.ahead == nil {
+				a.ahead = make(map[int][]byte)
+			}
+			a.ahead[offset], a.size = append([]byte(nil), b...), a.size+len(b)
+		}
+		return
+	}
+	fresh := b[min(len(b), len(a.data)-offset):]
+	a.data, a.size = append(a.data, fresh...), a.size+len(fresh)
+	for offset, b := range a.ahead {
+		if offset <= len(a.data) {
+			delete(a.ahead, offset)
+			a.size -= len(b)
+			a.add(offset, b)
+			return
+		}
+	}
+}

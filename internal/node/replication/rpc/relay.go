@@ -1,0 +1,96 @@
+package rpc
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"net/netip"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A call and its result are
+//
+//	direct   0 | question
+//	relayed  1 | expected size of the answer u32 | generation u64 | length u8, address | a direct call
+//	result   outcome u8 | answer
+//
+// The answer to a relayed call is the result of the direct one.
+const (
+	callDirect byte = iota
+	callRelayed
+
+	relayedHead = 1 + 4 + 8 + 1
+)
+
+const (
+	resultAnswered byte = iota
+	resultFailed
+	resultOlder
+)
+
+func resultOf(answer []byte, err error) []byte {
+	switch {
+	case errors.Is(err, ErrOlder):
+		return []byte{resultOlder}
+	case err != nil:
+		return []byte{resultFailed}
+	}
+	return append([]byte{resultAnswered}, answer...)
+}
+
+func readResult(result []byte) ([]byte, error) {
+	switch {
+	case len(result) == 0:
+		return nil, errMalformed
+	case result[0] == resultAnswered:
+		return result[1:], nil
+	case result[0] == resultOlder:
+		return nil, ErrOlder
+	}
+	return nil, errFailed
+}
+
+// relay makes a call through a third member, or through a random one if via is zero.
+func (c *Courier) relay(ctx context.Context, via, to swim.ID, body []byte, answerSize int) (answer []byte, used swim.ID, err error) {
+	if via == (swim.ID{}) {
+		var ok bool
+		if via, ok = c.cfg.Relay(to); !ok {
+			return nil, via, errSilent
+		}
+	}
+	at, _ := to.Addr().AddrPort().MarshalBinary() // it never fails
+	head := binary.BigEndian.AppendUint32([]byte{callRelayed}, uint32(answerSize))
+	head = append(append(binary.BigEndian.AppendUint64(head, to.Generation()), byte(len(at))), at...)
+	result, err := c.call(ctx, via, append(head, body...), answerSize, false)
+	if err != nil {
+		return nil, via, errSilent // the error is about the relay, not about the target
+	}
+	answer, err = readResult(result)
+	return answer, via, err
+}
+
+// Answer returns the result of a call of another member. It waits for a relayed one.
+func (c *Courier) Answer(ctx context.Context, body []byte) []byte {
+	if len(body) > 0 && body[0] == callDirect {
+		return resultOf(c.cfg.Handle(body[1:]))
+	}
+	to, inner, answerSize, ok := readRelayed(body)
+	if !ok {
+		return resultOf(nil, errMalformed)
+	}
+	return resultOf(resultOf(c.call(ctx, to, inner, answerSize, false)), nil)
+}
+
+func readRelayed(body []byte) (to swim.ID, inner []byte, answerSize int, ok bool) {
+	if len(body) < relayedHead || body[0] != callRelayed {
+		return to, nil, 0, false
+	}
+	end := relayedHead + int(body[relayedHead-1])
+	var at netip.AddrPort
+	if len(body) <= end || body[end] != callDirect || at.UnmarshalBinary(body[relayedHead:end]) != nil {
+		return to, nil, 0, false
+	}
+	to, err := swim.NewID(at, binary.BigEndian.Uint64(body[5:]))
+	return to, body[end:], int(min(binary.BigEndian.Uint32(body[1:]), MaxSize)), err == nil
+}

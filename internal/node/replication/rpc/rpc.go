@@ -1,0 +1,199 @@
+// Package rpc takes a question of any size to another member, and brings back the answer, by whichever
+// way works: datagrams, a stream, or a third member. So data reaches every member that the failure
+// detector reaches. A question may be handled more than once.
+package rpc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/feature"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// MaxSize is the most bytes of a question or an answer, with what the courier adds.
+const MaxSize = 2 << 20
+
+// MinRoom is the least Room.
+const MinRoom = 2 * pieceHead
+
+// Errors of a call.
+var (
+	// ErrOlder: the member takes no calls.
+	ErrOlder = errors.New("the member is of an older version")
+
+	errUnknown   = errors.New("the member has not announced its features")
+	errSilent    = errors.New("no answer")
+	errFailed    = errors.New("the call was refused")
+	errMalformed = errors.New("malformed call")
+	errBusy      = errors.New("too many calls")
+)
+
+// A Config connects a courier to its node. All functions are called concurrently.
+type Config struct {
+	// Features returns what a member can do. It may have to ask.
+	Features func(context.Context, swim.ID) (feature.Set, error)
+	// Datagram sends at most Room bytes to [Courier.HandleDatagram] of a member.
+	Datagram func(to swim.ID, body []byte) error
+	// Stream returns the result of [Courier.Answer] of a member. It fails if the stream does not open in
+	// time, or then makes no progress for the time of silence.
+	Stream func(ctx context.Context, to swim.ID, body []byte, opening, silence time.Duration) ([]byte, error)
+	// Relay returns a random active member other than this one and the target.
+	Relay func(target swim.ID) (swim.ID, bool)
+	// Handle answers the question of another member.
+	Handle func(question []byte) ([]byte, error)
+	// Go starts a goroutine.
+	Go func(func())
+
+	Room      int
+	RoundTrip time.Duration // the longest
+}
+
+// A Courier makes and answers calls. Its methods may be called concurrently.
+type Courier struct {
+	cfg     Config
+	streams chan struct{} // has a token for each call over a stream
+	pieces  pieces
+
+	mu      sync.Mutex
+	detours map[path]detour
+}
+
+// A path is a member, and whether the calls to it are larger than a datagram.
+type path struct {
+	to      swim.ID
+	isLarge bool
+}
+
+// A detour is the way that worked when the usual one did not.
+type detour struct {
+	way   way
+	via   swim.ID
+	until time.Time
+}
+
+type way uint8
+
+const (
+	byDatagrams way = iota
+	byStream
+	byRelay
+)
+
+const (
+	maxStreams = 128
+	// detourTime is after how many round trips the usual way is tried again.
+	detourTime = 120
+)
+
+// New returns a courier.
+func New(cfg Config) *Courier {
+	return &Courier{cfg: cfg, streams: make(chan struct{}, maxStreams), detours: make(map[path]detour)}
+}
+
+// Call returns the answer of a member, which is expected to have about answerSize bytes. It tries each way
+// once, and gives up on one when it makes no progress.
+func (c *Courier) Call(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error) {
+	return c.call(ctx, to, append([]byte{callDirect}, question...), answerSize, true)
+}
+
+func (c *Courier) call(ctx context.Context, to swim.ID, body []byte, answerSize int, mayRelay bool) ([]byte, error) {
+	p := path{to, max(len(body), answerSize) > c.cfg.Room-pieceHead}
+	ways, known := c.ways(p)
+	var failed error
+	for i, w := range ways {
+		var answer []byte
+		var err error
+		switch {
+		case w == byRelay && !mayRelay, w != byRelay && errors.Is(failed, errUnknown):
+			continue
+		case w == byRelay:
+			answer, known.via, err = c.relay(ctx, known.via, to, body, answerSize)
+		default:
+			answer, err = c.direct(ctx, w, to, body, answerSize)
+		}
+		if err == nil || errors.Is(err, ErrOlder) {
+			if i > 0 {
+				c.setDetour(p, detour{w, known.via, time.Now().Add(detourTime * c.cfg.RoundTrip)})
+			}
+			return answer, err
+		}
+		if ctx.Err() != nil {
+			return nil, context.Cause(ctx)
+		}
+		if errors.Is(err, errFailed) && w != byRelay { // it arrived, so another way has the same result
+			return nil, err
+		}
+		if failed == nil || errors.Is(err, errUnknown) {
+			failed = err
+		}
+	}
+	c.setDetour(p, detour{})
+	return nil, failed
+}
+
+// ways returns the ways in the order in which to try them.
+func (c *Courier) ways(p path) ([]way, detour) {
+	ways := []way{byDatagrams, byStream, byRelay}
+	if p.isLarge {
+		ways[0], ways[1] = byStream, byDatagrams
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	d := c.detours[p]
+	if time.Now().After(d.until) {
+		return ways, detour{}
+	}
+	return append([]way{d.way}, slices.DeleteFunc(ways, func(w way) bool { return w == d.way })...), d
+}
+
+func (c *Courier) setDetour(p path, d detour) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.detours[p] = d
+}
+
+// Expire frees the memory of detours and calls that have ended. It is called now and then.
+func (c *Courier) Expire() {
+	now := time.Now()
+	c.pieces.expire(now)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.DeleteFunc(c.detours, func(_ path, d detour) bool { return now.After(d.until) })
+}
+
+func (c *Courier) direct(ctx context.Context, w way, to swim.ID, body []byte, answerSize int) (result []byte, err error) {
+	switch theirs, err := c.cfg.Features(ctx, to); {
+	case err != nil:
+		return nil, fmt.Errorf("%w: %w", errUnknown, err)
+	case !theirs.Has(feature.Calls):
+		return nil, ErrOlder
+	}
+	if w == byStream {
+		result, err = c.stream(ctx, to, body, answerSize)
+	} else {
+		result, err = c.datagrams(ctx, to, body)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return readResult(result)
+}
+
+func (c *Courier) stream(ctx context.Context, to swim.ID, body []byte, answerSize int) ([]byte, error) {
+	select {
+	case c.streams <- struct{}{}:
+		defer func() { <-c.streams }()
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	// What waits in buffers or at a relay shows no progress. The open streams share our bandwidth.
+	transfer := time.Duration(len(body)+answerSize) * time.Second / link.MinRate * time.Duration(1+len(c.streams)/8)
+	return c.cfg.Stream(ctx, to, body, 2*c.cfg.RoundTrip, 2*c.cfg.RoundTrip+transfer)
+}

@@ -1,0 +1,192 @@
+package rpc
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/feature"
+	"github.com/selkie-go/selkie/swim"
+)
+
+const room, roundTrip = 1200, time.Second / 2
+
+// A network has three couriers, which answer with the question reversed. Number 0 calls 1, and 2 relays.
+type network struct {
+	noDatagrams, noStreams bool
+	isCut                  bool // between 0 and 1
+	isOlder                bool // number 1
+	loss                   int  // of 100 datagrams
+	work                   time.Duration
+
+	couriers [3]*Courier
+	mu       sync.Mutex
+	random   *rand.Rand
+}
+
+func member(i int) swim.ID {
+	id, _ := swim.NewID(netip.AddrPortFrom(netip.MustParseAddr("10.0.0.1"), uint16(i+1)), 1)
+	return id
+}
+
+func numberOf(id swim.ID) int { return int(id.Addr().AddrPort().Port()) - 1 }
+
+func reversed(b []byte) []byte {
+	b = bytes.Clone(b)
+	slices.Reverse(b)
+	return b
+}
+
+func (n *network) start(t *testing.T) *Courier {
+	n.random = rand.New(rand.NewPCG(1, 2))
+	t.Cleanup(func() { time.Sleep(time.Minute) })
+	for i := range n.couriers {
+		n.couriers[i] = New(Config{
+			Room: room, RoundTrip: roundTrip, Go: func(f func()) { go f() },
+			Relay:    func(swim.ID) (swim.ID, bool) { return member(2), true },
+			Handle:   func(question []byte) ([]byte, error) { time.Sleep(n.work); return reversed(question), nil },
+			Datagram: func(to swim.ID, body []byte) error { n.send(t, i, numberOf(to), body); return nil },
+			Features: func(_ context.Context, of swim.ID) (feature.Set, error) {
+				switch {
+				case n.isCut && i+numberOf(of) == 1:
+					return 0, errSilent
+				case n.isOlder && of == member(1):
+					return 0, nil
+				}
+				return feature.Ours, nil
+			},
+			Stream: func(ctx context.Context, to swim.ID, body []byte, opening, _ time.Duration) ([]byte, error) {
+				if n.noStreams {
+					time.Sleep(opening)
+					return nil, errSilent
+				}
+				return n.couriers[numberOf(to)].Answer(ctx, body), nil
+			},
+		})
+	}
+	return n.couriers[0]
+}
+
+func (n *network) send(t *testing.T, from, to int, body []byte) {
+	if len(body) > room {
+		t.Errorf("a datagram of %d bytes", len(body))
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if body == nil || n.noDatagrams || n.random.IntN(100) < n.loss {
+		return
+	}
+	for range 1 + n.random.IntN(2) { // some come twice, and out of order
+		time.AfterFunc(time.Duration(n.random.IntN(1e6)), func() {
+			reply, _ := n.couriers[to].HandleDatagram(t.Context(), member(from), body)
+			n.send(t, to, from, reply)
+		})
+	}
+}
+
+func TestCallTakesAnyWayThatWorks(t *testing.T) {
+	for name, n := range map[string]*network{
+		"healthy":          {},
+		"streams alone":    {noDatagrams: true},
+		"datagrams alone":  {noStreams: true, loss: 10},
+		"a slow member":    {noStreams: true, work: 10 * roundTrip},
+		"a relay":          {isCut: true},
+		"a relay with UDP": {isCut: true, noStreams: true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := n.start(t)
+			for _, size := range []int{0, 1, room - pieceHead - 1, room - pieceHead, 100_000} {
+				question := make([]byte, size)
+				rand.NewChaCha8([32]byte{}).Read(question)
+				if answer, err := c.Call(t.Context(), member(1), question, size); err != nil || !bytes.Equal(answer, reversed(question)) {
+					t.Errorf("%s: %d bytes are answered with %d: %v", name, size, len(answer), err)
+				}
+			}
+			time.Sleep(2 * detourTime * roundTrip)
+			for _, c := range n.couriers {
+				if c.Expire(); len(c.detours)+len(c.pieces.served)+len(c.pieces.ours)+c.pieces.bytes != 0 {
+					t.Errorf("%s: left behind %v and %v", name, c.detours, c.pieces.served)
+				}
+			}
+		})
+	}
+}
+
+func TestWayThatWorkedIsTriedFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := (&network{noDatagrams: true}).start(t)
+		for _, want := range []time.Duration{roundTrip, 0} {
+			began := time.Now()
+			if _, err := c.Call(t.Context(), member(1), nil, 0); err != nil || time.Since(began) != want {
+				t.Errorf("took %v, want %v: %v", time.Since(began), want, err)
+			}
+		}
+	})
+}
+
+func TestFailedCallSaysWhy(t *testing.T) {
+	for n, want := range map[*network]error{
+		{isOlder: true}:                                   ErrOlder,
+		{isOlder: true, isCut: true}:                      ErrOlder,
+		{noDatagrams: true, noStreams: true}:              errSilent,
+		{noDatagrams: true, noStreams: true, isCut: true}: errUnknown,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			if _, err := n.start(t).Call(t.Context(), member(1), nil, 0); !errors.Is(err, want) {
+				t.Errorf("error %v, want %v", err, want)
+			}
+		})
+	}
+}
+
+func TestUnfinishedCallsAreLimitedAndExpire(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := new(network).start(t)
+		begin := func(number uint64) error {
+			_, err := c.HandleDatagram(t.Context(), member(1), piece{pieceCall, number, 0, MaxSize, []byte{0}}.bytes())
+			return err
+		}
+		for number := range uint64(maxServed + 1) {
+			if err := begin(number); (err != nil) != (number == maxServed) {
+				t.Fatalf("call %d: %v", number, err)
+			}
+		}
+		if time.Sleep(3 * roundTrip); begin(maxServed) != nil {
+			t.Error("old calls keep their room")
+		}
+	})
+}
+
+func FuzzDatagrams(f *testing.F) {
+	f.Add(piece{pieceCall, 1, 0, 2, []byte{0}}.bytes(), piece{pieceCall, 1, 1, 2, []byte{1}}.bytes())
+	f.Add(cut(pieceCall, 1, make([]byte, 500), 0, room).bytes(), piece{pieceFetch, 1, 1, 500, nil}.bytes())
+	f.Add(cut(pieceCall, 1, []byte("\x01sizeidentity\x06\x0a\x00\x00\x01\x02\x00\x00"), 0, room).bytes(), []byte{})
+	f.Fuzz(func(t *testing.T, first, second []byte) {
+		var serving sync.WaitGroup
+		most := 0
+		check := func(_ swim.ID, reply []byte) error {
+			if _, ok := readPiece(reply); reply != nil && (!ok || len(reply) > most) {
+				t.Errorf("the reply is %x; at most %d bytes are allowed", reply, most)
+			}
+			return nil
+		}
+		c := New(Config{
+			Room: room, RoundTrip: roundTrip, Go: serving.Go, Datagram: check,
+			Handle:   func([]byte) ([]byte, error) { return make([]byte, 5000), nil },
+			Features: func(context.Context, swim.ID) (feature.Set, error) { return 0, nil },
+		})
+		for _, body := range [][]byte{first, second} {
+			most = amplification * len(body)
+			reply, _ := c.HandleDatagram(t.Context(), member(1), body)
+			serving.Wait()
+			check(member(1), reply)
+		}
+	})
+}

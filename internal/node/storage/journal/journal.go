@@ -1,0 +1,279 @@
+// Package journal keeps the records of the maps in a file. It appends changes as they come, and replaces the
+// file by a snapshot when that has doubled. After a crash at any byte the file has all records up to some
+// point.
+package journal
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"iter"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/durable"
+)
+
+// A Config configures a [Journal].
+type Config struct {
+	Path string
+	// Label is the name of the cluster. A file with another one is set aside.
+	Label string
+	// Load is given each saved record in order.
+	Load func(record []byte) error
+	// Admit is asked before each write, see package testhook.
+	Admit func(size int) (int, error)
+}
+
+// A Journal is an open file. Its methods may be called concurrently.
+type Journal struct {
+	label        string
+	wake, urgent chan struct{}
+
+	// Owned by Run.
+	file       file // of size 0 if it has to be written anew
+	compaction *compaction
+	compactAt  int64
+
+	mu       sync.Mutex
+	waiting  [][]byte
+	bytes    int       // of waiting
+	overflow bool      // some records found no room, so only a snapshot has them
+	since    time.Time // when the oldest record came that is not saved
+	appended uint64    // records
+	saved    uint64
+	failure  error         // of the latest attempt
+	attempt  chan struct{} // closed when the next one has ended
+}
+
+const (
+	// pause is the time between two writes, unless somebody waits, and retry that after a failure.
+	pause, retry = 100 * time.Millisecond, time.Second
+	// slow is after how long a record that is not saved is an error.
+	slow = 5 * time.Second
+	// maxWaiting is how many bytes of records wait for the disk.
+	maxWaiting = 64 << 20
+	// slack is by how much a file may outgrow twice its snapshot.
+	slack = 1 << 20
+)
+
+// ErrSlow means that the disk has not answered for some seconds.
+var ErrSlow = errors.New("the disk does not answer")
+
+// An Aside is a file that could not be used as it was, and is kept under another name.
+type Aside struct{ Path, Reason string }
+
+// Open loads a file, if there is one. Of a damaged one it loads what it can, and sets a copy aside. A file
+// that cannot be read, or is of another version, is an error and stays as it is.
+func Open(cfg Config) (*Journal, *Aside, error) {
+	j := &Journal{
+		label: cfg.Label, file: file{path: cfg.Path, admit: cfg.Admit},
+		wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), attempt: make(chan struct{}),
+	}
+	data, err := os.ReadFile(cfg.Path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return j, nil, nil
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	c, err := parse(data)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s: %w", cfg.Path, err)
+	}
+	if c.label != nil && string(c.label) != cfg.Label {
+		name, err := durable.SetAside(cfg.Path)
+		return j, &Aside{name, fmt.Sprintf("they are of cluster %q, and this node is of %q", c.label, cfg.Label)}, err
+	}
+	for _, record := range c.records {
+		c.isDamaged = cfg.Load(record) != nil || c.isDamaged
+	}
+	if c.isDamaged {
+		j.appended, j.since = 1, time.Now()
+		signal(j.wake)
+		name, err := durable.WriteAside(cfg.Path, data)
+		return j, &Aside{name, "the file is damaged, and only its intact entries were loaded"}, err
+	}
+	j.file.size, j.appended, j.saved = c.size, 1, 1 // the loaded records count as one
+	return j, nil, nil
+}
+
+// SetAside writes records to a file beside the journal that can take its place, and returns the name.
+func (j *Journal) SetAside(records iter.Seq[[]byte]) (string, error) {
+	b := appendFrame([]byte(header), 0, []byte(j.label))
+	for record := range records {
+		b = appendFrame(b, 0, record)
+	}
+	return durable.WriteAside(j.file.path, b)
+}
+
+// Append saves a record soon, and keeps it. It does not wait.
+func (j *Journal) Append(record []byte) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.appended == j.saved {
+		j.since = time.Now()
+	}
+	j.appended++
+	if j.waiting, j.bytes = append(j.waiting, record), j.bytes+len(record); j.bytes > maxWaiting {
+		j.waiting, j.bytes, j.overflow = nil, 0, true
+	}
+	signal(j.wake)
+}
+
+// Sync waits until the records so far are on the disk, or an attempt to write them has failed.
+func (j *Journal) Sync(ctx context.Context) error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for goal := j.appended; j.saved < goal; {
+		attempt := j.attempt
+		j.mu.Unlock()
+		signal(j.urgent)
+		select {
+		case <-attempt:
+			j.mu.Lock()
+		case <-ctx.Done():
+			j.mu.Lock()
+			return context.Cause(ctx)
+		}
+		if j.saved < goal && j.failure != nil {
+			return j.failure
+		}
+	}
+	return nil
+}
+
+// Progress returns how many records are saved, and how many were appended.
+func (j *Journal) Progress() (saved, appended uint64) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.saved, j.appended
+}
+
+// Err returns why some records are not saved in time, or nil.
+func (j *Journal) Err() error {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.failure == nil && j.saved < j.appended && time.Since(j.since) > slow {
+		return ErrSlow
+	}
+	return j.failure
+}
+
+// Run writes until stop is closed, and returns an error if some records are not saved then. snapshot
+// returns records that stand for all so far. They take about size bytes at present.
+func (j *Journal) Run(stop <-chan struct{}, size int, snapshot func() iter.Seq[[]byte]) error {
+	j.compactAt = 2*int64(size) + slack
+	for {
+		var compacted chan error
+		if j.compaction != nil {
+			compacted = j.compaction.done
+		}
+		select {
+		case <-j.wake:
+		case err := <-compacted:
+			_ = j.endCompaction(err) // the old file has everything
+			continue
+		case <-stop:
+			err := j.flush(snapshot)
+			j.awaitCompaction()
+			return err
+		}
+		rest := pause
+		if j.flush(snapshot) != nil {
+			rest = retry
+			signal(j.wake)
+		} else if j.compaction == nil && j.file.size > j.compactAt {
+			j.compact(snapshot)
+		}
+		select {
+		case <-time.After(rest):
+		case <-j.urgent:
+		case <-stop:
+		}
+	}
+}
+
+// flush writes the records that wait.
+func (j *Journal) flush(snapshot func() iter.Seq[[]byte]) (err error) {
+	j.mu.Lock()
+	records, size, overflow, last, began := j.waiting, j.bytes, j.overflow, j.appended, time.Now()
+	j.waiting, j.bytes, j.overflow = nil, 0, false
+	isSaved := j.saved == last
+	j.mu.Unlock()
+	if isSaved {
+		return nil
+	}
+	anew := overflow || j.file.size == 0
+	if !anew {
+		err = j.append(records, size)
+		if anew = errors.Is(err, fs.ErrNotExist); anew {
+			j.lose()
+		}
+	}
+	if anew {
+		j.awaitCompaction()
+		j.compact(snapshot)
+		err = j.endCompaction(<-j.compaction.done)
+	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	switch j.failure = err; {
+	case err == nil:
+		j.saved, j.since = last, began
+	case anew:
+		j.overflow = true
+	default:
+		j.waiting, j.bytes = append(records, j.waiting...), j.bytes+size
+	}
+	close(j.attempt)
+	j.attempt = make(chan struct{})
+	return err
+}
+
+// lose notes that the file is gone, and with it the records that were saved.
+func (j *Journal) lose() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.saved = 0
+}
+
+func (j *Journal) append(records [][]byte, size int) error {
+	if err := j.file.append(records); err != nil || j.compaction == nil {
+		return err
+	}
+	c := j.compaction
+	if c.tail, c.size = append(c.tail, records...), c.size+size; c.size > maxWaiting {
+		j.awaitCompaction()
+	}
+	return nil
+}
+
+// compact begins a compaction. Records that wait may be in the snapshot, too. They lead to the same state
+// again.
+func (j *Journal) compact(snapshot func() iter.Seq[[]byte]) {
+	c, records := &compaction{file: file{path: j.file.path + ".new", admit: j.file.admit}, done: make(chan error, 1)}, snapshot()
+	j.compaction = c
+	go func() { c.done <- c.create(j.label, records) }()
+}
+
+func (j *Journal) endCompaction(failed error) error {
+	err := j.compaction.install(&j.file, failed)
+	j.compaction, j.compactAt = nil, 2*j.file.size+slack
+	return err
+}
+
+func (j *Journal) awaitCompaction() {
+	if j.compaction != nil {
+		_ = j.endCompaction(<-j.compaction.done) // the old file has everything
+	}
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

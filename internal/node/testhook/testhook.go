@@ -1,0 +1,33 @@
+// Package testhook lets a test give a node a wrong clock and a failing disk, through the context of Start.
+package testhook
+
+import (
+	"context"
+	"time"
+)
+
+// A Machine is the wall clock and the disk of a node. Its functions are called concurrently.
+type Machine struct {
+	// Now returns the time for generations and for the stamps of entries.
+	Now func() time.Time
+	// Write is asked before size bytes are written to the data directory. It returns how many are, and
+	// an error if the write fails after these. It may block.
+	Write func(size int) (int, error)
+}
+
+type key struct{}
+
+// With returns a context that has a machine. A nil function is that of the real one.
+func With(ctx context.Context, m Machine) context.Context { return context.WithValue(ctx, key{}, m) }
+
+// Of returns the machine of a context.
+func Of(ctx context.Context) Machine {
+	m, _ := ctx.Value(key{}).(Machine)
+	if m.Now == nil {
+		m.Now = time.Now
+	}
+	if m.Write == nil {
+		m.Write = func(size int) (int, error) { return size, nil }
+	}
+	return m
+}
