@@ -9,6 +9,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -22,7 +23,7 @@ func TestLookupPrefersOurFamily(t *testing.T) {
 		{"six:65536", "10.0.0.1:1", "[]"},
 	} {
 		found, _ := lookupSeed(t.Context(), c.name, netip.MustParseAddrPort(c.self))
-		equal(t, c.name, fmt.Sprint(found), c.want)
+		assert.Equal(t, c.name, fmt.Sprint(found), c.want)
 	}
 }
 
@@ -32,15 +33,15 @@ func TestZoneMayBeTheNameOfAnInterface(t *testing.T) {
 		t.Skip("there is no interface")
 	}
 	id, err := identify(netip.AddrPortFrom(netip.MustParseAddr("fe80::1").WithZone(all[0].Name), 1), 1)
-	must(t, err)
-	equal(t, "zone", addrOf(id).Addr().Zone(), fmt.Sprint(all[0].Index))
+	assert.Must(t, err)
+	assert.Equal(t, "zone", addrOf(id).Addr().Zone(), fmt.Sprint(all[0].Index))
 }
 
 func TestLinkLocalAddressKeepsItsZoneAndPort(t *testing.T) {
 	for at, want := range map[string]string{"[fe80::1%1]:5": "[fe80::1%1]:5", "fe80::1%1": "[fe80::1%1]:7946"} {
 		found, err := lookupSeed(t.Context(), at, netip.AddrPort{})
-		wantError(t, at, err, nil)
-		equal(t, at, found, []netip.AddrPort{netip.MustParseAddrPort(want)})
+		assert.WantError(t, at, err, nil)
+		assert.Equal(t, at, found, []netip.AddrPort{netip.MustParseAddrPort(want)})
 	}
 }
 
@@ -53,9 +54,9 @@ func TestNodeBindsAndAdvertisesByInterfaceOrSubnet(t *testing.T) {
 	}
 	for _, cfg := range []Config{{Bind: "127.0.0.1/8:0"}, {Bind: ":0", Advertise: all[i].Name}} {
 		n, err := Start(t.Context(), cfg)
-		must(t, err)
-		equal(t, "address", addrOf(n.Self().ID).Addr().String(), "127.0.0.1")
-		must(t, n.Close())
+		assert.Must(t, err)
+		assert.Equal(t, "address", addrOf(n.Self().ID).Addr().String(), "127.0.0.1")
+		assert.Must(t, n.Close())
 	}
 }
 
@@ -63,17 +64,17 @@ func TestJoinLogsABadSeedAndUsesTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		start(t, network, addr(0))
-		var book *logBook
-		n := start(t, network, addr(1), func(c *Config) { book = logOf(&c.Log, slog.LevelWarn) })
-		wantError(t, "only bad seeds", n.Join(t.Context(), "to be decided"), ErrNoSeed)
-		must(t, n.Join(t.Context(), "to be decided", " DNS+10.0.0.1\r"))
+		var book *assert.LogBook
+		n := start(t, network, addr(1), func(c *Config) { book = assert.LogOf(&c.Log, slog.LevelWarn) })
+		assert.WantError(t, "only bad seeds", n.Join(t.Context(), "to be decided"), ErrNoSeed)
+		assert.Must(t, n.Join(t.Context(), "to be decided", " DNS+10.0.0.1\r"))
 		synctest.Wait()
-		book.want(t, "to be decided")
+		book.Want(t, "to be decided")
 	})
 }
 
 func TestSeedsAreLimitedAndMayHaveAnImpossibleName(t *testing.T) {
 	all, err := sourcesOf(slices.Repeat([]string{"10.0.0.256:1"}, 2*seedset.MaxSeeds), nil, false)
-	must(t, err)
-	equal(t, "sources", len(all), seedset.MaxSeeds)
+	assert.Must(t, err)
+	assert.Equal(t, "sources", len(all), seedset.MaxSeeds)
 }

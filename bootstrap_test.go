@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/stream"
@@ -103,7 +104,7 @@ func readyWithin(t *testing.T, most time.Duration, nodes ...*Node) {
 	ctx, cancel := context.WithTimeout(t.Context(), most)
 	defer cancel()
 	for _, n := range nodes {
-		must(t, n.WaitReady(ctx))
+		assert.Must(t, n.WaitReady(ctx))
 		if text := problemOf(n, ProblemNoSeed); strings.Contains(text, "the first") {
 			t.Errorf("%v is ready, and has the problem %q", n.Self(), text)
 		}
@@ -150,11 +151,11 @@ func TestStrictBootstrapWaitsUntilTheCauseIsGone(t *testing.T) {
 	}{
 		"the name does not exist": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			n := s.add(t, 0, seeds("selkei:7946"))
-			return n, func() { must(t, n.SetSeeds([]string{serviceName})) }
+			return n, func() { assert.Must(t, n.SetSeeds([]string{serviceName})) }
 		}, "selkei:7946: no such host"},
 		"one of two names does not exist": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			n := s.add(t, 0, seeds(serviceName, "selkei:7946"))
-			return n, func() { must(t, n.SetSeeds([]string{serviceName})) }
+			return n, func() { assert.Must(t, n.SetSeeds([]string{serviceName})) }
 		}, "selkei:7946: no such host"},
 		"the name server is down": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			s.failure = &net.DNSError{Err: "read udp: connection refused"}
@@ -162,7 +163,7 @@ func TestStrictBootstrapWaitsUntilTheCauseIsGone(t *testing.T) {
 		}, "selkie:7946: the lookup failed: connection refused"},
 		"a source never answers": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			n := s.add(t, 0, sources(silent))
-			return n, func() { must(t, n.SetSeeds([]string{serviceName})) }
+			return n, func() { assert.Must(t, n.SetSeeds([]string{serviceName})) }
 		}, "silent: the lookup is not answered"},
 		"the answer lacks the member": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			s.list(9)
@@ -170,15 +171,15 @@ func TestStrictBootstrapWaitsUntilTheCauseIsGone(t *testing.T) {
 		}, "selkie:7946: this member's address " + addr(0) + " is not listed"},
 		"the seed has another port": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			n := s.add(t, 0, seeds("selkie:7947"))
-			return n, func() { must(t, n.SetSeeds([]string{serviceName})) }
+			return n, func() { assert.Must(t, n.SetSeeds([]string{serviceName})) }
 		}, addr(0) + " is not listed"},
 		"a source finds nobody": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			n := s.start(t, 0, seeds(), sources(from("list", func() ([]string, error) { return nil, nil })))
-			return n, func() { must(t, n.SetSeeds([]string{addr(0)})) }
+			return n, func() { assert.Must(t, n.SetSeeds([]string{addr(0)})) }
 		}, "list: this member's address"},
 		"there are no seeds": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			n := s.start(t, 0, seeds())
-			return n, func() { must(t, n.SetSeeds([]string{addr(0)})) }
+			return n, func() { assert.Must(t, n.SetSeeds([]string{addr(0)})) }
 		}, "seeds: none is configured"},
 		"an address is silent until it refuses": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			s.list(9)
@@ -199,7 +200,7 @@ func TestStrictBootstrapWaitsUntilTheCauseIsGone(t *testing.T) {
 		}, addr(9) + ": a firewall rejects the connection"},
 		"a member has another key": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			stranger := s.add(t, 9, withKeys(NewKey()))
-			return s.add(t, 0), func() { must(t, stranger.Close()) }
+			return s.add(t, 0), func() { assert.Must(t, stranger.Close()) }
 		}, "another key"},
 		"a member that waited too has fallen silent": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			s.list(9)
@@ -210,7 +211,7 @@ func TestStrictBootstrapWaitsUntilTheCauseIsGone(t *testing.T) {
 			other := s.start(t, 9)
 			time.Sleep(20 * time.Second)
 			s.silence(9)
-			must(t, other.Close())
+			assert.Must(t, other.Close())
 			return n, func() { s.unlist(9) }
 		}, addr(9) + ": it has answered before, but is silent now"},
 	} {
@@ -260,10 +261,10 @@ func TestDoubtsDoNotDelayJoiningARunningCluster(t *testing.T) {
 		s.silence(9)
 		n := s.add(t, 1, seeds(serviceName, "selkei:7946")) // the cached answer lacks it
 		readyWithin(t, time.Second/10, n)
-		equal(t, "entries", n.Stats().MapEntries, 1)
+		assert.Equal(t, "entries", n.Stats().MapEntries, 1)
 
-		s.change(func() { s.failure = errTest })
-		must(t, first.Leave(t.Context()))
+		s.change(func() { s.failure = assert.ErrTest })
+		assert.Must(t, first.Leave(t.Context()))
 		stayWell(t, time.Minute, n)
 	})
 }
@@ -284,7 +285,7 @@ func TestMembersThatMeetWhileInDoubtWaitTogether(t *testing.T) {
 		cutWhere(s.network, nil)
 		for _, n := range pods {
 			readyWithin(t, 10*time.Second, n)
-			equal(t, "entries", n.Stats().MapEntries, 1)
+			assert.Equal(t, "entries", n.Stats().MapEntries, 1)
 		}
 	})
 }
@@ -297,7 +298,7 @@ func TestWaitingMembersDoNotStartAClusterWhenAnOldMemberAppears(t *testing.T) {
 			cutWhere(s.network, into(addr(0)))
 			pods := []*Node{s.add(t, 1), s.add(t, 2), s.add(t, 3, seeds(addr(1), addr(3)))}
 			time.Sleep(5 * time.Second)
-			equal(t, "any is ready", slices.ContainsFunc(pods, isReady), false)
+			assert.Equal(t, "any is ready", slices.ContainsFunc(pods, isReady), false)
 		})
 	}
 }
@@ -306,8 +307,8 @@ func TestMemberIsNotFirstBecauseItsCompanionLeft(t *testing.T) {
 	withService(t, 0, func(t *testing.T, s *headlessService) {
 		pods := []*Node{s.start(t, 0, seeds(addr(1))), s.start(t, 1, seeds(addr(0)))}
 		stayUnready(t, pods...)
-		must(t, pods[1].Leave(t.Context()))
-		must(t, pods[1].Close())
+		assert.Must(t, pods[1].Leave(t.Context()))
+		assert.Must(t, pods[1].Close())
 		stayUnready(t, pods[0])
 		wantCause(t, pods[0], "is not listed")
 	})
@@ -320,14 +321,14 @@ func TestSavedStateIsNoProofOfBeingFirst(t *testing.T) {
 		pods := []*Node{s.add(t, 0, saving), s.add(t, 1)}
 		readyWithin(t, 5*time.Second, pods...)
 		set(t, pods[0].Map("m"), "k", "v")
-		must(t, errors.Join(pods[0].Close(), pods[1].Close()))
+		assert.Must(t, errors.Join(pods[0].Close(), pods[1].Close()))
 		s.unlist(0)
 		s.unlist(1)
 		n := s.start(t, 2, saving)
 		stayUnready(t, n)
 		s.list(2)
 		readyWithin(t, 6*time.Second, n)
-		equal(t, "entries", n.Stats().MapEntries, 1)
+		assert.Equal(t, "entries", n.Stats().MapEntries, 1)
 	})
 }
 
@@ -348,8 +349,8 @@ func TestLongWaitIsCheap(t *testing.T) {
 			n.Lost = func(from, to netip.AddrPort) bool { return datagrams.Add(1) < 0 || into(addr(99))(from, to) }
 		})
 		stayUnready(t, pods...)
-		s.change(func() { atMost(t, "lookups of a member", s.lookups/size, seconds/4) })
-		atMost(t, "datagrams of a member in a second", int(datagrams.Load())/size/seconds, 10)
+		s.change(func() { assert.AtMost(t, "lookups of a member", s.lookups/size, seconds/4) })
+		assert.AtMost(t, "datagrams of a member in a second", int(datagrams.Load())/size/seconds, 10)
 	})
 }
 
@@ -403,7 +404,7 @@ func TestRolloutsNeverSplitTheClusterNorLoseTheMaps(t *testing.T) {
 				pause := func(most time.Duration) { time.Sleep(time.Duration(draw.Int64N(int64(most)))) }
 				create := func(pod int) *Node {
 					if draw.IntN(4) == 0 {
-						s.change(func() { s.failure = errTest })
+						s.change(func() { s.failure = assert.ErrTest })
 						time.AfterFunc(time.Duration(draw.IntN(40))*time.Second, func() { s.change(func() { s.failure = nil }) })
 					}
 					time.AfterFunc(time.Duration(draw.IntN(2000))*time.Millisecond, func() { s.list(pod) })
@@ -426,12 +427,12 @@ func TestRolloutsNeverSplitTheClusterNorLoseTheMaps(t *testing.T) {
 
 				set(t, pods[0].Map("m"), "k", "v")
 				for i := range size {
-					must(t, errors.Join(pods[i].Leave(t.Context()), pods[i].Close()))
+					assert.Must(t, errors.Join(pods[i].Leave(t.Context()), pods[i].Close()))
 					s.unlist(i)
 					cutWhere(s.network, func(_, to netip.AddrPort) bool { return to.Addr().Compare(ipOf(i)) <= 0 })
 					pods[i] = create(size + i)
 					readyWithin(t, 2*time.Minute, pods[i])
-					equal(t, "entries of a ready pod", pods[i].Stats().MapEntries, 1)
+					assert.Equal(t, "entries of a ready pod", pods[i].Stats().MapEntries, 1)
 					wantStates(t, pods[i], Alive, size)
 					pause(3 * time.Second)
 				}
@@ -450,12 +451,12 @@ func TestMemberWithoutDoubtsNamesTheMemberThatItWaitsFor(t *testing.T) {
 		if text := problemOf(n, ProblemMaps); !strings.Contains(text, addr(0)) {
 			t.Errorf("the problem is %q", text)
 		}
-		equal(t, "a second problem of the member with the doubts", problemOf(waiting, ProblemMaps), "")
+		assert.Equal(t, "a second problem of the member with the doubts", problemOf(waiting, ProblemMaps), "")
 
 		s.unlist(9)
 		readyWithin(t, 20*time.Second, waiting, n)
 		time.Sleep(10 * time.Second)
-		equal(t, "the problem in the end", problemOf(n, ProblemMaps), "")
+		assert.Equal(t, "the problem in the end", problemOf(n, ProblemMaps), "")
 	})
 }
 
@@ -463,11 +464,11 @@ func TestSeedThatHasLeftIsNamedAsAPossibleCause(t *testing.T) {
 	withService(t, 0, func(t *testing.T, s *headlessService) {
 		seed := s.add(t, 0)
 		readyWithin(t, time.Second, seed)
-		must(t, seed.Leave(t.Context()))
+		assert.Must(t, seed.Leave(t.Context()))
 		n := s.add(t, 1)
 		stayUnready(t, n)
 		wantCause(t, n, "it has left")
-		must(t, seed.Close())
+		assert.Must(t, seed.Close())
 		readyWithin(t, 10*time.Second, n)
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
@@ -117,11 +118,11 @@ func TestPayloadsAreSortedByTheirFirstByteOnlyOnOurWire(t *testing.T) {
 	unknown := newBroadcast(ann, nil)
 	unknown[0]++
 	_, _, err := handlerFor(t, 0, WireCompact).Receive(unknown, ann)
-	wantError(t, "unknown kind", err, errBroadcast)
+	assert.WantError(t, "unknown kind", err, errBroadcast)
 	p := handlerFor(t, 0, WireFoca)
 	p.Receive(replica.WantAll(), ann)
 	m, _ := p.broadcasts.queues.plain.first()
-	equal(t, "payload on foca's wire", m.Payload, replica.WantAll())
+	assert.Equal(t, "payload on foca's wire", m.Payload, replica.WantAll())
 }
 
 // newBroadcast returns an item as dc9418c makes it.
@@ -135,7 +136,7 @@ func TestOverloadRefusesBroadcastsAndLosesOnlyThoseOfIdleReaders(t *testing.T) {
 	onLAN(t, 4, func(t *testing.T, _ *mem.Network, nodes []*Node) {
 		var next atomic.Uint32
 		receive(nodes[1], func(m Message) {
-			equal(t, "number", binary.BigEndian.Uint32(m.Payload), next.Add(1)-1)
+			assert.Equal(t, "number", binary.BigEndian.Uint32(m.Payload), next.Add(1)-1)
 			time.Sleep(time.Millisecond / 2)
 		})
 		receive(nodes[2], func(Message) { <-t.Context().Done() })
@@ -145,18 +146,18 @@ func TestOverloadRefusesBroadcastsAndLosesOnlyThoseOfIdleReaders(t *testing.T) {
 			if err := nodes[0].Broadcast(binary.BigEndian.AppendUint32(nil, i)); err == nil {
 				i++
 			} else {
-				wantError(t, "Broadcast", err, swim.ErrFull)
+				assert.WantError(t, "Broadcast", err, swim.ErrFull)
 				refused++
 				time.Sleep(10 * time.Millisecond)
 			}
 		}
-		atMost(t, "sending", time.Since(began), 4*time.Second)
+		assert.AtMost(t, "sending", time.Since(began), 4*time.Second)
 		time.Sleep(5 * time.Second)
-		equal(t, "some were refused", refused > 0, true)
-		equal(t, "received", next.Load(), all)
+		assert.Equal(t, "some were refused", refused > 0, true)
+		assert.Equal(t, "received", next.Load(), all)
 		for i, want := range []uint64{0, 0, all - 1025, all - 1024} {
-			equal(t, "lost", nodes[i].Stats().BroadcastsLost, want)
-			equal(t, "it is a problem", problemOf(nodes[i], ProblemLost) != "", want > 0)
+			assert.Equal(t, "lost", nodes[i].Stats().BroadcastsLost, want)
+			assert.Equal(t, "it is a problem", problemOf(nodes[i], ProblemLost) != "", want > 0)
 		}
 	})
 }
@@ -167,27 +168,27 @@ func TestMemberThatWasCutOffGetsOrCountsEachBroadcast(t *testing.T) {
 			got := countMessages(nodes[2])
 			cutWhere(network, func(from, to netip.AddrPort) bool { return from.String() == addr(2) || to.String() == addr(2) })
 			for range 3 {
-				must(t, nodes[0].Broadcast(nil))
+				assert.Must(t, nodes[0].Broadcast(nil))
 				time.Sleep(time.Duration(seconds) * time.Second / 3)
 			}
 			cutWhere(network, nil)
 			time.Sleep(5 * time.Minute)
 			lost := nodes[2].Stats().BroadcastsLost
-			equal(t, "received and lost", got.Load()+int64(lost), 3)
-			equal(t, "some are lost", lost > 0, seconds > 30)
+			assert.Equal(t, "received and lost", got.Load()+int64(lost), 3)
+			assert.Equal(t, "some are lost", lost > 0, seconds > 30)
 		})
 	}
 }
 
 func TestBroadcastIsNotForLaterProcesses(t *testing.T) {
 	onLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*Node) {
-		must(t, nodes[0].Broadcast([]byte("restart")))
+		assert.Must(t, nodes[0].Broadcast([]byte("restart")))
 		time.Sleep(time.Second / 10)
-		must(t, nodes[1].Close())
+		assert.Must(t, nodes[1].Close())
 		got := countMessages(start(t, network, addr(1), seeds(addr(0))), start(t, network, addr(2), seeds(addr(0))))
-		must(t, nodes[0].Broadcast([]byte("before they are known")))
+		assert.Must(t, nodes[0].Broadcast([]byte("before they are known")))
 		time.Sleep(5 * time.Second)
-		equal(t, "deliveries", got.Load(), 2)
+		assert.Equal(t, "deliveries", got.Load(), 2)
 	})
 }
 
@@ -204,7 +205,7 @@ func TestBroadcastsReachAMemberThatOnlyOthersKnowYet(t *testing.T) {
 			fresh := start(t, network, addr(6), seeds(addr(0)))
 			got := countMessages(fresh)
 			time.Sleep(time.Until(end))
-			must(t, fresh.Ready())
+			assert.Must(t, fresh.Ready())
 			for sent := int64(0); sent < all; {
 				if sender.Broadcast(nil) == nil {
 					sent++
@@ -212,10 +213,10 @@ func TestBroadcastsReachAMemberThatOnlyOthersKnowYet(t *testing.T) {
 					time.Sleep(time.Millisecond)
 				}
 			}
-			must(t, sender.Leave(t.Context()))
-			must(t, sender.Close())
+			assert.Must(t, sender.Leave(t.Context()))
+			assert.Must(t, sender.Close())
 			time.Sleep(time.Second)
-			equal(t, "received", got.Load(), all)
+			assert.Equal(t, "received", got.Load(), all)
 		})
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -13,8 +14,8 @@ func TestIdleNodeKeepsNoRoster(t *testing.T) {
 		a, b := pair(t, mem.NewNetwork())
 		for range 2 {
 			time.Sleep(2 * rosterLife)
-			equal(t, "the roster is dropped", a.carrier.roster.Load() == nil, true)
-			equal(t, "the other member is in the next one", a.carrier.Members().IsActive(b.Self().ID), true)
+			assert.Equal(t, "the roster is dropped", a.carrier.roster.Load() == nil, true)
+			assert.Equal(t, "the other member is in the next one", a.carrier.Members().IsActive(b.Self().ID), true)
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -77,6 +78,6 @@ func TestConfigIsValidUpToItsLimits(t *testing.T) {
 		"postcard with a key":   {Config{Wire: WireFocaPostcard, Keys: []Key{keyA}}, false},
 		"source without a name": {Config{Sources: []SeedSource{{Find: silent.Find}}}, false},
 	} {
-		equal(t, name, c.withDefaults().validate() == nil, c.valid)
+		assert.Equal(t, name, c.withDefaults().validate() == nil, c.valid)
 	}
 }

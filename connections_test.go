@@ -20,6 +20,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -31,7 +32,7 @@ import (
 func overTCP(t *testing.T, cfg tcp.Config) func(*Config) {
 	return func(c *Config) {
 		transport, err := tcp.New(c.Transport.(tcp.Network), cfg)
-		must(t, err)
+		assert.Must(t, err)
 		c.Transport = transport
 	}
 }
@@ -40,7 +41,7 @@ func overTCP(t *testing.T, cfg tcp.Config) func(*Config) {
 func withFiles(t *testing.T, dir string, own *certtest.Cert, cas ...*certtest.Cert) tcp.Config {
 	cert, key, ca := own.Write(dir, cas...)
 	files, err := tcp.Files(cert, key, ca, certtest.Peer)
-	must(t, err)
+	assert.Must(t, err)
 	return tcp.Config{TLS: files}
 }
 
@@ -58,7 +59,7 @@ func clusterOver(t *testing.T, network *mem.Network, size int, option func(i int
 	settle(nodes, func(n *Node) bool { return count(n, Alive) == size && n.Ready() == nil })
 	for _, n := range nodes {
 		wantStates(t, n, Alive, size)
-		must(t, n.Ready())
+		assert.Must(t, n.Ready())
 	}
 	return nodes
 }
@@ -108,7 +109,7 @@ func wantDataToTravel(t *testing.T, from, to *Node) {
 			t.Errorf("a request of %d bytes: an answer of %d, %v", size, len(answer), err)
 		}
 	}
-	must(t, from.Broadcast([]byte("to all")))
+	assert.Must(t, from.Broadcast([]byte("to all")))
 	for e := range from.Map("m").Watch(t.Context()) {
 		if string(e.Value) == "to all" {
 			return
@@ -142,7 +143,7 @@ func TestEverythingWorksOverConnections(t *testing.T) {
 					c, stats.Connections, stats.SendErrors, stats.CertificateExpiry, network.Stats().Sent)
 			}
 			events := record(t, nodes[0])
-			must(t, errors.Join(nodes[3].Leave(t.Context()), nodes[3].Close()))
+			assert.Must(t, errors.Join(nodes[3].Leave(t.Context()), nodes[3].Close()))
 			time.Sleep(5 * time.Second)
 			if about := events.about(addr(3)); len(about) != 1 || about[0].Kind != EventLeft {
 				t.Errorf("%+v: events of a member that leaves: %v", c, about)
@@ -228,20 +229,20 @@ func TestAccessEndsWithTheCertificateAndReturnsWithTheNext(t *testing.T) {
 		}
 		time.Sleep(time.Until(short.NotAfter) + 2*time.Second)
 		before := nodes[2].Stats().PacketsReceived
-		equal(t, "connections of the expired member", nodes[2].Stats().Connections, 0)
+		assert.Equal(t, "connections of the expired member", nodes[2].Stats().Connections, 0)
 		time.Sleep(8 * time.Second)
 		for _, n := range nodes {
 			wantProblemText(t, n, ProblemCertificate, "expired")
 		}
 		time.Sleep(time.Minute)
 		wantState(t, nodes[0], addr(2), Down)
-		equal(t, "datagrams that it has received", nodes[2].Stats().PacketsReceived, before)
+		assert.Equal(t, "datagrams that it has received", nodes[2].Stats().PacketsReceived, before)
 
 		ca.Issue(certtest.Member()).Write(dir, ca)
 		settle(nodes, func(n *Node) bool { return count(n, Alive) == 3 && len(n.Problems()) == 0 })
 		for _, n := range nodes {
 			wantStates(t, n, Alive, 3)
-			equal(t, "problems", n.Problems(), nil)
+			assert.Equal(t, "problems", n.Problems(), nil)
 		}
 	})
 }
@@ -274,12 +275,12 @@ func TestCertificatesAndTheCAAreReplacedWithoutASuspicion(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			wantCalm(t, append(nodes, late))
 		}
-		equal(t, "expiry", nodes[0].Stats().CertificateExpiry, certs[0].NotAfter)
+		assert.Equal(t, "expiry", nodes[0].Stats().CertificateExpiry, certs[0].NotAfter)
 		for i := range nodes {
 			certs[i].Write(dirs[i], next)
 		}
 		time.Sleep(2 * time.Second)
-		equal(t, "connections of a member of the old CA", late.Stats().Connections, 0)
+		assert.Equal(t, "connections of a member of the old CA", late.Stats().Connections, 0)
 		late.Close()
 		time.Sleep(6 * time.Minute)
 		wantCalm(t, nodes)
@@ -291,13 +292,13 @@ func TestFilesThatDoNotParseLeaveTheOldOnesInUse(t *testing.T) {
 		ca, network, dir := certtest.NewCA("ca"), mem.NewNetwork(), t.TempDir()
 		own := ca.Issue(certtest.Member())
 		seed := start(t, network, addr(0), overTCP(t, withFiles(t, dir, own, ca)))
-		must(t, os.WriteFile(dir+"/tls.key", ca.KeyPEM(), 0o600))
+		assert.Must(t, os.WriteFile(dir+"/tls.key", ca.KeyPEM(), 0o600))
 		time.Sleep(6 * time.Second)
 		wantProblemText(t, seed, ProblemCertificate, "stay in use", "does not match")
-		must(t, start(t, network, addr(1), overTLS(t, own, ca)).Join(t.Context(), addr(0)))
+		assert.Must(t, start(t, network, addr(1), overTLS(t, own, ca)).Join(t.Context(), addr(0)))
 		own.Write(dir, ca)
 		time.Sleep(3 * time.Second)
-		equal(t, "problems", seed.Problems(), nil)
+		assert.Equal(t, "problems", seed.Problems(), nil)
 	})
 }
 
@@ -393,11 +394,11 @@ const sharedTLS = "TLS on a shared port"
 func onSharedPort(t *testing.T, ca *certtest.Cert) (*tcp.Transport, *http.Server, net.Listener) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	assert.Must(t, err)
 	s := &http.Server{ErrorLog: log.New(io.Discard, "", 0), ReadHeaderTimeout: 900 * time.Millisecond} // before a caller on UDP gives up
 	t.Cleanup(func() { _, _ = s.Close(), l.Close() })
 	transport, err := tcp.Share(s, netip.MustParseAddrPort(l.Addr().String()), withFiles(t, t.TempDir(), ca.Issue(certtest.Member()), ca))
-	must(t, err)
+	assert.Must(t, err)
 	return transport, s, l
 }
 
@@ -429,7 +430,7 @@ func TestFirstMemberOnASharedPortIsReadyOnlyWhileItsServerServesMembers(t *testi
 		c := &cases[i]
 		transport, server, l := onSharedPort(t, ca)
 		n, err := Start(t.Context(), Config{Transport: struct{ *tcp.Transport }{transport}})
-		must(t, err)
+		assert.Must(t, err)
 		t.Cleanup(func() { n.Close() })
 		if c.node = n; n.Ready() == nil {
 			t.Error("ready before the server serves")
@@ -461,9 +462,9 @@ func onLoopback(t *testing.T, transport string, ca *certtest.Cert, cfg Config) *
 	case "plain TCP":
 		cfg.Transport, err = tcp.Listen(at, tcp.Config{})
 	}
-	must(t, err)
+	assert.Must(t, err)
 	n, err := Start(t.Context(), cfg)
-	must(t, err)
+	assert.Must(t, err)
 	t.Cleanup(func() { n.Close() })
 	return n
 }
@@ -496,12 +497,12 @@ func TestTLSWithoutAKeyRunsInFIPSOnlyMode(t *testing.T) {
 	}
 	ca := certtest.NewCA("ca") // in real time: the entropy of this mode needs a clock that runs
 	a, b := onLoopback(t, "TLS", ca, Config{DataDir: t.TempDir()}), onLoopback(t, "TLS", ca, Config{})
-	must(t, b.Join(t.Context(), a.Self().Addr().String()))
+	assert.Must(t, b.Join(t.Context(), a.Self().Addr().String()))
 	wantDataToTravel(t, b, a)
 	for i, cfg := range []tcp.Config{{}, withFiles(t, t.TempDir(), ca.Issue(certtest.Member()), ca)} {
 		transport, err := tcp.Listen(netip.MustParseAddrPort("127.0.0.1:0"), cfg)
-		must(t, err)
+		assert.Must(t, err)
 		_, err = Start(t.Context(), Config{Transport: transport, Keys: []Key{keyA}[:i]})
-		wantError(t, "plain TCP, or TLS with a key", err, sealed.ErrFIPSOnly)
+		assert.WantError(t, "plain TCP, or TLS with a key", err, sealed.ErrFIPSOnly)
 	}
 }

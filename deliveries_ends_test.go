@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -49,8 +50,8 @@ func TestAcceptedAnswersArriveBeforeLeaveReturns(t *testing.T) {
 				left <- errors.Join(b.Leave(t.Context()), b.Close())
 			}
 		})
-		must(t, atOnce(80, func() error { return askWithin(time.Minute, a, b, nil) }))
-		must(t, <-left)
+		assert.Must(t, atOnce(80, func() error { return askWithin(time.Minute, a, b, nil) }))
+		assert.Must(t, <-left)
 	})
 }
 
@@ -60,16 +61,16 @@ func TestAbandonedRequestsAreSkipped(t *testing.T) {
 		receive(b, func(m Message) {
 			served.Add(1)
 			deadline, _ := m.Deadline()
-			equal(t, "time left", time.Until(deadline).Round(time.Second), time.Second)
+			assert.Equal(t, "time left", time.Until(deadline).Round(time.Second), time.Second)
 			time.Sleep(5 * time.Second)
 		})
-		wantError(t, "expired", atOnce(9, func() error { return askWithin(time.Second, a, b, nil) }), context.DeadlineExceeded)
+		assert.WantError(t, "expired", atOnce(9, func() error { return askWithin(time.Second, a, b, nil) }), context.DeadlineExceeded)
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, cancel)
 		_, err := a.Request(ctx, b.Self().ID, nil)
-		wantError(t, "cancelled", err, context.Canceled)
+		assert.WantError(t, "cancelled", err, context.Canceled)
 		time.Sleep(time.Minute)
-		equal(t, "served", served.Load(), 1)
+		assert.Equal(t, "served", served.Load(), 1)
 	})
 }
 
@@ -78,9 +79,9 @@ func TestCallersLearnOfAHandlerThatGaveUp(t *testing.T) {
 		go b.Receive(t.Context())(func(m Message) bool { return m.Respond(make([]byte, 2<<20)) == nil })
 		for _, why := range []string{"too large", "Receive ended"} {
 			_, refused := errors.AsType[*refusedError](askWithin(time.Second, a, b, nil))
-			equal(t, why, refused, true)
+			assert.Equal(t, why, refused, true)
 		}
-		wantError(t, "Send", a.Send(t.Context(), b.Self().ID, nil), errors.ErrUnsupported)
+		assert.WantError(t, "Send", a.Send(t.Context(), b.Self().ID, nil), errors.ErrUnsupported)
 	})
 }
 
@@ -89,9 +90,9 @@ func TestLargeRequestsShareAStream(t *testing.T) {
 		receive(b, echo)
 		before := a.Stats().Streams
 		for range 10 {
-			must(t, askWithin(time.Second, a, b, make([]byte, 5000)))
+			assert.Must(t, askWithin(time.Second, a, b, make([]byte, 5000)))
 		}
-		equal(t, "streams", a.Stats().Streams-before, 1)
+		assert.Equal(t, "streams", a.Stats().Streams-before, 1)
 	})
 }
 
@@ -116,7 +117,7 @@ func TestFigureOverloadedHandler(t *testing.T) {
 		all.Wait()
 		percent := 100 * answered.Load() / int64(time.Since(began)/work)
 		t.Logf("%d %% of the capacity succeeded", percent)
-		equal(t, "at least 80 %", percent >= 80, true)
+		assert.Equal(t, "at least 80 %", percent >= 80, true)
 		time.Sleep(time.Second)
 	})
 }
@@ -130,15 +131,15 @@ func TestOnlyASlowAnswerHasToBeFetched(t *testing.T) {
 			for round := range 3 {
 				began := time.Now()
 				answer, err := a.Request(t.Context(), b.Self().ID, question)
-				must(t, err)
-				equal(t, "the answer is the question", bytes.Equal(answer, question), true)
+				assert.Must(t, err)
+				assert.Equal(t, "the answer is the question", bytes.Equal(answer, question), true)
 				if took := time.Since(began); round > 0 && took > work+extra {
 					t.Errorf("a handler that takes %v answers after %v", work, took)
 				}
 			}
 			time.Sleep(time.Second / 10)
-			must(t, b.try(b.check))
-			must(t, b.do(func() { equal(t, "bytes kept after the receipts", b.deliveries.history.answerBytes, 0) }))
+			assert.Must(t, b.try(b.check))
+			assert.Must(t, b.do(func() { assert.Equal(t, "bytes kept after the receipts", b.deliveries.history.answerBytes, 0) }))
 		})
 	}
 }
@@ -147,9 +148,9 @@ func TestRequestThatExpiresBeforeTheFeaturesAreKnownIsNotSent(t *testing.T) {
 	onLAN(t, 4, func(t *testing.T, _ *mem.Network, nodes []*Node) {
 		got := countMessages(nodes[2])
 		in(t, nodes[1], func() { nodes[1].features.Prune(0, func(ID) bool { return false }) })
-		wantError(t, "Request", askWithin(time.Millisecond, nodes[1], nodes[2], nil), context.DeadlineExceeded)
+		assert.WantError(t, "Request", askWithin(time.Millisecond, nodes[1], nodes[2], nil), context.DeadlineExceeded)
 		time.Sleep(time.Second)
-		equal(t, "served", got.Load(), 0)
+		assert.Equal(t, "served", got.Load(), 0)
 	})
 }
 
@@ -161,6 +162,6 @@ func TestAnswerAfterTheHandoverIsNotPromised(t *testing.T) {
 			responded <- errors.Join(b.handOver(t.Context(), time.Second), m.Respond(nil))
 		})
 		_ = askWithin(time.Minute, a, b, nil)
-		wantError(t, "Respond", <-responded, swim.ErrLeft)
+		assert.WantError(t, "Respond", <-responded, swim.ErrLeft)
 	})
 }

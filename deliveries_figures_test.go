@@ -14,25 +14,27 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 func loopbackPair(b *testing.B, handle func(Message)) (from, to *Node) {
 	cfg := Config{Bind: "127.0.0.1:0"}
 	keys(NewKey())(&cfg)
 	from, err := Start(b.Context(), cfg)
-	must(b, err)
+	assert.Must(b, err)
 	to, err = Start(b.Context(), cfg)
-	must(b, err)
-	b.Cleanup(func() { must(b, errors.Join(from.Close(), to.Close())) })
+	assert.Must(b, err)
+	b.Cleanup(func() { assert.Must(b, errors.Join(from.Close(), to.Close())) })
 	receive(to, handle)
-	must(b, from.Join(b.Context(), to.Self().Addr().String()))
+	assert.Must(b, from.Join(b.Context(), to.Self().Addr().String()))
 	return from, to
 }
 
 func BenchmarkRequestsOfManyCallers(b *testing.B) {
 	from, to := loopbackPair(b, echo)
 	for b.Loop() {
-		must(b, atOnce(64, func() error { return askWithin(time.Minute, from, to, make([]byte, 1<<20)) }))
+		assert.Must(b, atOnce(64, func() error { return askWithin(time.Minute, from, to, make([]byte, 1<<20)) }))
 	}
 }
 
@@ -67,14 +69,14 @@ func echoOverHTTPS(b *testing.B, callers int, payload []byte) func() error {
 // cpuOfCalls returns the CPU time of the process while each of some callers makes a number of calls.
 func cpuOfCalls(b *testing.B, callers, count int, call func() error) float64 {
 	var before, after syscall.Rusage
-	must(b, errors.Join(atOnce(callers, call), syscall.Getrusage(syscall.RUSAGE_SELF, &before)))
-	must(b, atOnce(callers, func() (err error) {
+	assert.Must(b, errors.Join(atOnce(callers, call), syscall.Getrusage(syscall.RUSAGE_SELF, &before)))
+	assert.Must(b, atOnce(callers, func() (err error) {
 		for i := 0; i < count && err == nil; i++ {
 			err = call()
 		}
 		return err
 	}))
-	must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &after))
+	assert.Must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &after))
 	return float64(after.Utime.Nano() + after.Stime.Nano() - before.Utime.Nano() - before.Stime.Nano())
 }
 

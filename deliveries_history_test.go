@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -87,16 +88,16 @@ func TestRepeatedRequestKeepsItsAnswerLonger(t *testing.T) {
 	h.add(messageNumber{}, outcomeAnswered, nil)
 	now = now.Add(time.Second)
 	h.find(messageNumber{})
-	equal(t, "expiry", h.due(), now.Add(answerTime))
+	assert.Equal(t, "expiry", h.due(), now.Add(answerTime))
 }
 
 func TestFirstCopyIsNewEvenIfOthersWereJustForgotten(t *testing.T) {
 	now := swim.Instant(time.Hour)
 	h := newHistory(func() swim.Instant { return now })
 	h.forgotten = now
-	equal(t, "first copy", h.isNew(0), true)
+	assert.Equal(t, "first copy", h.isNew(0), true)
 	now = now.Add(time.Second + maxDelay)
-	equal(t, "copy of a message of that moment", h.isNew(time.Second), false)
+	assert.Equal(t, "copy of a message of that moment", h.isNew(time.Second), false)
 }
 
 // A sender can reuse the number of a forgotten request, which the owner may still answer.
@@ -104,7 +105,7 @@ func TestSecondAnswerWithTheSameNumberReplacesTheFirst(t *testing.T) {
 	h := newHistory(func() swim.Instant { return 1 })
 	for range 2 {
 		h.add(messageNumber{}, outcomeAnswered, []byte("answer"))
-		must(t, h.check())
+		assert.Must(t, h.check())
 	}
 }
 
@@ -115,11 +116,11 @@ func TestOwedAnswerMakesRoomOnlyIfItsCallerIsSilent(t *testing.T) {
 	h.add(downloaded, outcomeOwed, make([]byte, maxOwedBytes/2))
 	h.add(silent, outcomeOwed, make([]byte, maxOwedBytes/2))
 	h.past[downloaded].downloads.Add(1)
-	equal(t, "room at once", h.makeRoom(1), false)
+	assert.Equal(t, "room at once", h.makeRoom(1), false)
 	now = now.Add(askTime)
 	h.expire()
-	equal(t, "owed while no room is needed", h.owedBytes, maxOwedBytes)
-	equal(t, "room later", h.makeRoom(1), true)
-	equal(t, "outcomes", []outcome{h.past[downloaded].result, h.past[silent].result}, []outcome{outcomeOwed, outcomeAnswered})
-	must(t, h.check())
+	assert.Equal(t, "owed while no room is needed", h.owedBytes, maxOwedBytes)
+	assert.Equal(t, "room later", h.makeRoom(1), true)
+	assert.Equal(t, "outcomes", []outcome{h.past[downloaded].result, h.past[silent].result}, []outcome{outcomeOwed, outcomeAnswered})
+	assert.Must(t, h.check())
 }

@@ -3,6 +3,8 @@ package selkie
 import (
 	"testing"
 	"testing/synctest"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 func wantedQueue() *waitingMessages {
@@ -16,21 +18,21 @@ func TestMessagesAndBroadcastsAreReceivedInOrder(t *testing.T) {
 	kinds := []MessageKind{KindDirect, KindBroadcast, KindRequest, KindBroadcast}
 	for _, kind := range kinds {
 		w.add(Message{Kind: kind, From: ann, Payload: []byte("a")})
-		must(t, w.check())
+		assert.Must(t, w.check())
 	}
 	for _, kind := range kinds {
 		m, _ := w.first()
-		equal(t, "kind", m.Kind, kind)
-		must(t, w.check())
+		assert.Equal(t, "kind", m.Kind, kind)
+		assert.Must(t, w.check())
 	}
 }
 
 func TestSenderIsRefusedBeyondHalfOfTheBytes(t *testing.T) {
 	w := wantedQueue()
 	w.add(Message{From: ann, Payload: make([]byte, maxWaitingBytes/2)})
-	equal(t, "at half", w.add(Message{From: ann, Payload: []byte{1}}), outcomeTaken)
-	equal(t, "beyond half", w.add(Message{From: ann}), outcomeFull)
-	equal(t, "another sender", w.add(Message{From: ben}), outcomeTaken)
+	assert.Equal(t, "at half", w.add(Message{From: ann, Payload: []byte{1}}), outcomeTaken)
+	assert.Equal(t, "beyond half", w.add(Message{From: ann}), outcomeFull)
+	assert.Equal(t, "another sender", w.add(Message{From: ben}), outcomeTaken)
 }
 
 func TestReceiverPassesItsSignalOn(t *testing.T) {
@@ -40,12 +42,12 @@ func TestReceiverPassesItsSignalOn(t *testing.T) {
 		w.add(Message{})
 		<-w.more
 		w.next(expired(t).Done(), nil)
-		equal(t, "signals after a receiver gave up", len(w.more), 1)
+		assert.Equal(t, "signals after a receiver gave up", len(w.more), 1)
 		<-w.more
 		w.first()
-		equal(t, "signals while a message is left", len(w.more), 1)
+		assert.Equal(t, "signals while a message is left", len(w.more), 1)
 		<-w.more
 		w.first()
-		equal(t, "signals of an empty queue", len(w.more), 0)
+		assert.Equal(t, "signals of an empty queue", len(w.more), 0)
 	})
 }

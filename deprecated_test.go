@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -27,31 +28,31 @@ func TestCallbacksGetEachMessageOnce(t *testing.T) {
 			c.OnMessage = func(from ID, p []byte) { got = append(got, fmt.Sprintf("%v sent %d", from.Addr(), len(p))) }
 			c.OnBroadcast = func(from ID, key string, p []byte) { got = append(got, fmt.Sprintf("%v %q %s", from.Addr(), key, p)) }
 		})
-		must(t, a.Send(t.Context(), b.Self().ID, make([]byte, 100_000)))
-		must(t, b.Send(t.Context(), b.Self().ID, []byte("me")))
-		must(t, a.Broadcast([]byte("all")))
-		must(t, b.Broadcast([]byte("own")))
+		assert.Must(t, a.Send(t.Context(), b.Self().ID, make([]byte, 100_000)))
+		assert.Must(t, b.Send(t.Context(), b.Self().ID, []byte("me")))
+		assert.Must(t, a.Broadcast([]byte("all")))
+		assert.Must(t, b.Broadcast([]byte("own")))
 		time.Sleep(5 * time.Second)
-		must(t, b.Close())
-		equal(t, "calls", got, []string{addr(0) + " sent 100000", addr(1) + " sent 2", addr(0) + ` "" all`})
+		assert.Must(t, b.Close())
+		assert.Equal(t, "calls", got, []string{addr(0) + " sent 100000", addr(1) + " sent 2", addr(0) + ` "" all`})
 	})
 }
 
 func TestMessageWithoutACallbackIsRefusedOrReceived(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, b := senderAndReceiver(t, func(c *Config) { c.OnBroadcast = func(ID, string, []byte) {} })
-		wantError(t, "send", a.Send(t.Context(), b.Self().ID, nil), errors.ErrUnsupported)
+		assert.WantError(t, "send", a.Send(t.Context(), b.Self().ID, nil), errors.ErrUnsupported)
 		go func() {
 			for m := range b.Receive(t.Context()) {
-				equal(t, "received", m.Kind, KindRequest)
+				assert.Equal(t, "received", m.Kind, KindRequest)
 				m.Respond([]byte("yes"))
 			}
 		}()
-		must(t, a.Broadcast([]byte("all")))
+		assert.Must(t, a.Broadcast([]byte("all")))
 		time.Sleep(time.Second)
 		answer, err := a.Request(t.Context(), b.Self().ID, nil)
-		must(t, err)
-		equal(t, "answer", string(answer), "yes")
+		assert.Must(t, err)
+		assert.Equal(t, "answer", string(answer), "yes")
 	})
 }
 
@@ -64,15 +65,15 @@ func TestSlowCallbackCausesCountedDropsAndDelaysClose(t *testing.T) {
 			c.OnBroadcast = func(ID, string, []byte) { finished++ }
 		})
 		for i, want := range []error{nil, nil, swim.ErrFull} {
-			wantError(t, "send", a.Send(t.Context(), b.Self().ID, nil), want)
+			assert.WantError(t, "send", a.Send(t.Context(), b.Self().ID, nil), want)
 			synctest.Wait()
-			must(t, a.Broadcast([]byte{byte(i)}))
+			assert.Must(t, a.Broadcast([]byte{byte(i)}))
 			time.Sleep(time.Second)
 		}
-		equal(t, "lost messages", b.Stats().MessagesLost, 1)
-		equal(t, "lost broadcasts", b.Stats().BroadcastsLost, 2)
-		must(t, b.Close())
-		equal(t, "finished calls", finished, 1)
+		assert.Equal(t, "lost messages", b.Stats().MessagesLost, 1)
+		assert.Equal(t, "lost broadcasts", b.Stats().BroadcastsLost, 2)
+		assert.Must(t, b.Close())
+		assert.Equal(t, "finished calls", finished, 1)
 	})
 }
 
@@ -96,10 +97,10 @@ func TestEventsHaveTheirEarlierNameAndCause(t *testing.T) {
 		leaving = start(t, network, addr(1), seeds(addr(0)))
 		failing.Close()
 		time.Sleep(time.Minute)
-		must(t, leaving.Leave(t.Context()))
+		assert.Must(t, leaving.Leave(t.Context()))
 		synctest.Wait()
-		equal(t, "renamed", renamed, true)
-		equal(t, "causes", causes, map[EventKind]State{EventSuspect: Suspect, EventDown: Down, EventLeft: Left})
+		assert.Equal(t, "renamed", renamed, true)
+		assert.Equal(t, "causes", causes, map[EventKind]State{EventSuspect: Suspect, EventDown: Down, EventLeft: Left})
 	})
 }
 
@@ -109,7 +110,7 @@ func TestOnlyAMemberWithMetadataIsDescribed(t *testing.T) {
 		for _, n := range []*Node{a, b} {
 			wantStates(t, n, Alive, 2)
 			for m := range n.Members() {
-				equal(t, m.String(), m.Described(), m.ID == b.Self().ID)
+				assert.Equal(t, m.String(), m.Described(), m.ID == b.Self().ID)
 			}
 		}
 	})
@@ -117,6 +118,6 @@ func TestOnlyAMemberWithMetadataIsDescribed(t *testing.T) {
 
 func TestKeyOfABroadcastFitsIntoAMap(t *testing.T) {
 	m := start(t, mem.NewNetwork(), addr(0)).Map("m")
-	must(t, m.Set(strings.Repeat("k", MaxKey), nil))
-	wantError(t, "a longer key", m.Set(strings.Repeat("k", MaxKey+1), nil), swim.ErrTooBig)
+	assert.Must(t, m.Set(strings.Repeat("k", MaxKey), nil))
+	assert.WantError(t, "a longer key", m.Set(strings.Repeat("k", MaxKey+1), nil), swim.ErrTooBig)
 }

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -182,10 +183,10 @@ func TestIsolationBeginsAfterSilentRoundsAndLastsUntilAPacket(t *testing.T) {
 	i.received(ben.Addr())
 	rounds(silentRounds)
 	i.received(eve.Addr())
-	equal(t, "a round too early", rounds(silentRounds), false)
-	equal(t, "in time", rounds(1), true)
+	assert.Equal(t, "a round too early", rounds(silentRounds), false)
+	assert.Equal(t, "in time", rounds(1), true)
 	left = true
-	equal(t, "without a packet", rounds(1), true)
+	assert.Equal(t, "without a packet", rounds(1), true)
 }
 
 func TestDiagnosisRunsOnceInAPeriodWithoutWakingTheLoop(t *testing.T) {
@@ -198,30 +199,30 @@ func TestDiagnosisRunsOnceInAPeriodWithoutWakingTheLoop(t *testing.T) {
 			}
 			time.Sleep(turn)
 		}
-		equal(t, "rounds in 45 s", d.isolation.round, 46)
+		assert.Equal(t, "rounds in 45 s", d.isolation.round, 46)
 	})
 }
 
 func TestDiagnosisReportsAndEndsProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := diagnosis{env: newEnv(nil), period: time.Second, hasLeft: func(swim.Addr) bool { return false }, problems: newProblems(nil), losses: func() []loss { return nil }}
-		log := logOf(&d.problems.log, slog.LevelInfo)
+		log := assert.LogOf(&d.problems.log, slog.LevelInfo)
 		run := func(left bool) {
 			time.Sleep(d.period)
 			d.run(left, viewOf(0))
 		}
 		d.isolation.isolated = true
 		run(false)
-		log.want(t, "cut off")
+		log.Want(t, "cut off")
 		run(true)
-		log.want(t, "problem solved")
+		log.Want(t, "problem solved")
 		d.steps.ahead = smallStep
 		run(true)
 		d.steps.ahead = -smallStep
 		run(true)
-		log.want(t, "stepped back by 1s")
+		log.Want(t, "stepped back by 1s")
 		time.Sleep(problemLogEvery)
 		run(true)
-		log.want(t, "stepped forward by 1s")
+		log.Want(t, "stepped forward by 1s")
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -17,7 +18,7 @@ func TestCoreGetsOnlySeedsThatItCanUse(t *testing.T) {
 	d := discovery{sources: []*source{sourceOf(
 		&seedset.Contact{ID: ann, Member: ann}, &seedset.Contact{ID: ben, Member: ann}, &seedset.Contact{ID: eve, Attempt: seedset.Attempt{Err: swim.ErrEncode}},
 	)}}
-	equal(t, "seeds", d.seeds(), []ID{ann})
+	assert.Equal(t, "seeds", d.seeds(), []ID{ann})
 }
 
 func TestFirstPacketOfASeedWakesJoin(t *testing.T) {
@@ -27,5 +28,5 @@ func TestFirstPacketOfASeedWakesJoin(t *testing.T) {
 	for _, id := range []ID{ben, ann, ann} {
 		d.heardFrom(id)
 	}
-	equal(t, "signals", len(s.joining), 1)
+	assert.Equal(t, "signals", len(s.joining), 1)
 }

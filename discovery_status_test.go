@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 )
 
@@ -27,7 +28,7 @@ func TestStatusIsOpenUntilSeedsHadTheirTime(t *testing.T) {
 		if r.followSeeds(); r.seedsHadTime {
 			t.Error("ready before the address had time to answer")
 		}
-		equal(t, "the end of the wait", r.seedsDue, now.Add(seedset.Timeout))
+		assert.Equal(t, "the end of the wait", r.seedsDue, now.Add(seedset.Timeout))
 		hosts[0].Contacts[0].Answer(nil) // it accepts streams, and does not let us in
 		time.Sleep(time.Hour)
 		if r.followSeeds(); r.seedsHadTime || !strings.Contains(d.status().String(), "another key") {

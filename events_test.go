@@ -3,6 +3,7 @@ package selkie
 import (
 	"testing"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -95,13 +96,13 @@ func TestWatcherMayBeAWholeBufferBehind(t *testing.T) {
 	m.publish(m.view(), eventAbout(1))
 	m.unsubscribe(w)
 	m.publish(m.view(), eventAbout(2))
-	equal(t, "events", m.take(w, nil), eventAbout(1))
+	assert.Equal(t, "events", m.take(w, nil), eventAbout(1))
 }
 
 func TestOnlyKnownEventKindsAreReadFromText(t *testing.T) {
 	for kind := range numEventKinds + 1 {
 		var got EventKind
 		err := got.UnmarshalText([]byte(kind.String()))
-		equal(t, kind.String(), err == nil && got == kind, kind < numEventKinds)
+		assert.Equal(t, kind.String(), err == nil && got == kind, kind < numEventKinds)
 	}
 }

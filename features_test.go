@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -30,10 +31,10 @@ func TestMembersAnnounceTheirFeatures(t *testing.T) {
 				in(t, b, func() { b.features.ours = c.theirs })
 				network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return c.noDatagrams } })
 				got, err := a.features.ask(t.Context(), b.Self().ID)
-				must(t, err)
-				equal(t, "their features", got, c.theirs)
+				assert.Must(t, err)
+				assert.Equal(t, "their features", got, c.theirs)
 				got, _ = b.features.Known(a.Self().ID)
-				equal(t, "our features there", got, feature.Ours)
+				assert.Equal(t, "our features there", got, feature.Ours)
 			})
 		})
 	}
@@ -47,13 +48,13 @@ func TestFeaturesAreAskedForOnceByManyCallers(t *testing.T) {
 		for range 10 {
 			callers.Go(func() {
 				got, err := f.Of(t.Context(), ann)
-				wantError(t, "asking", err, nil)
-				equal(t, "features", got, 5)
+				assert.WantError(t, "asking", err, nil)
+				assert.Equal(t, "features", got, 5)
 			})
 		}
 		pass(p.loop, time.Millisecond)
 		sent := p.messages()
-		equal(t, "questions", len(sent), 1)
+		assert.Equal(t, "questions", len(sent), 1)
 		r.pending.answered(link.Message{Kind: link.KindPong, From: ann, To: me, Body: append(sent[0].Body[:8], 5, 0xff)})
 		callers.Wait()
 	})
@@ -65,14 +66,14 @@ func TestFeaturesEndWithTheIdentity(t *testing.T) {
 		a, b := pair(t, network)
 		before := b.Self().ID
 		_, err := a.features.Of(t.Context(), before)
-		must(t, err)
-		must(t, b.Close())
+		assert.Must(t, err)
+		assert.Must(t, b.Close())
 		b = start(t, network, addr(1))
 		_, err = a.features.ask(t.Context(), before)
-		wantError(t, "the next process answers for the last", err, ErrNotMember)
-		must(t, b.Close())
+		assert.WantError(t, "the next process answers for the last", err, ErrNotMember)
+		assert.Must(t, b.Close())
 		time.Sleep(time.Minute)
 		_, isKept := a.features.Known(before)
-		equal(t, "the features of a member that is down are kept", isKept, false)
+		assert.Equal(t, "the features of a member that is down are kept", isKept, false)
 	})
 }

@@ -19,6 +19,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -73,13 +74,6 @@ func onLAN(t *testing.T, size int, test func(*testing.T, *mem.Network, []*Node),
 	})
 }
 
-func atMost[T int | time.Duration](t *testing.T, what string, got, most T) {
-	t.Helper()
-	if t.Logf("%s: %v", what, got); got > most {
-		t.Errorf("%s: at most %v is allowed", what, most)
-	}
-}
-
 func hasEntries(count int) func(*Node) bool {
 	return func(n *Node) bool { return n.Stats().MapEntries == count }
 }
@@ -87,15 +81,15 @@ func hasEntries(count int) func(*Node) bool {
 func fill(t testing.TB, m *Map, count, size int) {
 	t.Helper()
 	for i := range count {
-		must(t, m.Set(strconv.Itoa(i), make([]byte, size)))
+		assert.Must(t, m.Set(strconv.Itoa(i), make([]byte, size)))
 	}
 }
 
 func TestFigureOfOneValue(t *testing.T) {
 	onLAN(t, 30, func(t *testing.T, _ *mem.Network, nodes []*Node) {
 		for i, size := range []int{1, 2000, 64 << 10} {
-			must(t, nodes[i+1].Map("m").Set(strconv.Itoa(size), make([]byte, size)))
-			atMost(t, fmt.Sprint(size, " bytes"), timeUntil(nodes, 0, hasEntries(i+1)), time.Second/2)
+			assert.Must(t, nodes[i+1].Map("m").Set(strconv.Itoa(size), make([]byte, size)))
+			assert.AtMost(t, fmt.Sprint(size, " bytes"), timeUntil(nodes, 0, hasEntries(i+1)), time.Second/2)
 		}
 	})
 }
@@ -103,7 +97,7 @@ func TestFigureOfOneValue(t *testing.T) {
 func TestFigureOfABurst(t *testing.T) {
 	onLAN(t, 20, func(t *testing.T, _ *mem.Network, nodes []*Node) {
 		fill(t, nodes[1].Map("m"), 1000, 1000)
-		atMost(t, "1,000 writes", timeUntil(nodes, 0, hasEntries(1000)), time.Second)
+		assert.AtMost(t, "1,000 writes", timeUntil(nodes, 0, hasEntries(1000)), time.Second)
 	})
 }
 
@@ -126,7 +120,7 @@ func (d *delays) load(t *testing.T, nodes []*Node, rate, size, receivers int, se
 		for _, n := range nodes {
 			payload := make([]byte, size)
 			binary.BigEndian.PutUint64(payload, uint64(time.Now().UnixNano()))
-			must(t, send(n, sent, payload))
+			assert.Must(t, send(n, sent, payload))
 			sent++
 		}
 		time.Sleep(time.Second / time.Duration(rate))
@@ -134,12 +128,12 @@ func (d *delays) load(t *testing.T, nodes []*Node, rate, size, receivers int, se
 	time.Sleep(2 * time.Second)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	equal(t, "deliveries", len(d.all), sent*receivers)
+	assert.Equal(t, "deliveries", len(d.all), sent*receivers)
 	slices.Sort(d.all)
-	atMost(t, fmt.Sprintf("p99 at %d a second", rate), d.all[len(d.all)*99/100], time.Second)
+	assert.AtMost(t, fmt.Sprintf("p99 at %d a second", rate), d.all[len(d.all)*99/100], time.Second)
 	for _, n := range nodes {
-		equal(t, "failed probes", n.Stats().Protocol.ProbesFailed, 0)
-		equal(t, "problems", n.Problems(), nil)
+		assert.Equal(t, "failed probes", n.Stats().Protocol.ProbesFailed, 0)
+		assert.Equal(t, "problems", n.Problems(), nil)
 	}
 }
 
@@ -174,7 +168,7 @@ func TestFigureOfChangedTags(t *testing.T) {
 		network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return rand.IntN(10) == 0 } })
 		var times []time.Duration
 		for _, writer := range nodes[:scaled(3, 30)] {
-			must(t, writer.SetTag("role", "changed"))
+			assert.Must(t, writer.SetTag("role", "changed"))
 			times = append(times, timeUntil(nodes, 0, func(n *Node) bool {
 				m, _ := n.Member(writer.Self().Addr())
 				role, _ := m.Tag("role")
@@ -182,7 +176,7 @@ func TestFigureOfChangedTags(t *testing.T) {
 			}))
 			time.Sleep(2 * time.Second)
 		}
-		atMost(t, "the worst trial", slices.Max(times), 2*time.Second)
+		assert.AtMost(t, "the worst trial", slices.Max(times), 2*time.Second)
 	}, named("member"))
 }
 
@@ -194,18 +188,18 @@ func TestFigureOfBytesWritten(t *testing.T) {
 		fill(t, n.Map("m"), 1000, 1000)
 		time.Sleep(time.Minute)
 		before, err := os.Stat(filepath.Join(dir, mapsFileName))
-		must(t, err)
+		assert.Must(t, err)
 		time.Sleep(2 * time.Hour)
 		after, err := os.Stat(filepath.Join(dir, mapsFileName))
-		must(t, err)
-		equal(t, "the file of an idle node is untouched", os.SameFile(before, after) && before.Size() == after.Size(), true)
+		assert.Must(t, err)
+		assert.Equal(t, "the file of an idle node is untouched", os.SameFile(before, after) && before.Size() == after.Size(), true)
 		written.Store(0)
 		changes := scaled(20, 30_000) // enough for a compaction
 		for i := range changes {
 			set(t, n.Map("m"), "0", strconv.Itoa(i))
 			time.Sleep(time.Second)
 		}
-		atMost(t, "bytes for a change", int(written.Load())/changes, 4000)
+		assert.AtMost(t, "bytes for a change", int(written.Load())/changes, 4000)
 	})
 }
 
@@ -219,20 +213,20 @@ func BenchmarkEntries(b *testing.B) {
 			first.maps.With(func(s *replica.Store) { // Set would wait for its rate
 				for i := range size {
 					_, err := s.Write(began.Add(time.Duration(i)*time.Millisecond), "m", strconv.Itoa(i), make([]byte, 40))
-					must(b, err)
+					assert.Must(b, err)
 				}
 			})
 			writing, before := time.Since(began), heapInUse()
 			var n *Node
 			for b.Loop() {
 				if n != nil {
-					must(b, n.Close())
+					assert.Must(b, n.Close())
 				}
 				n = startOn(b, testhook.Machine{}, network, 1, seeds(addr(0)))
 				for !n.maps.IsComplete() {
 					time.Sleep(time.Millisecond)
 				}
-				equal(b, "entries", n.Stats().MapEntries, size)
+				assert.Equal(b, "entries", n.Stats().MapEntries, size)
 				if before > 0 {
 					b.StopTimer()
 					defer b.ReportMetric(float64(heapInUse()-before)/float64(size), "heap-B/entry")

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -42,17 +43,17 @@ func TestLeaveHandsOverWritesAndBroadcasts(t *testing.T) {
 				})
 				fill(t, leaver.Map("m"), 100, 2000)
 				for range 100 {
-					must(t, leaver.Broadcast(make([]byte, 100)))
+					assert.Must(t, leaver.Broadcast(make([]byte, 100)))
 				}
-				must(t, leaver.Leave(t.Context()))
-				wantError(t, "Set after Leave", leaver.Map("m").Set("late", nil), swim.ErrLeft)
-				wantError(t, "Broadcast after Leave", leaver.Broadcast(nil), swim.ErrLeft)
-				must(t, leaver.Close())
-				wantError(t, "Delete after Close", leaver.Map("m").Delete("0"), ErrClosed)
+				assert.Must(t, leaver.Leave(t.Context()))
+				assert.WantError(t, "Set after Leave", leaver.Map("m").Set("late", nil), swim.ErrLeft)
+				assert.WantError(t, "Broadcast after Leave", leaver.Broadcast(nil), swim.ErrLeft)
+				assert.Must(t, leaver.Close())
+				assert.WantError(t, "Delete after Close", leaver.Map("m").Delete("0"), ErrClosed)
 				synctest.Wait()
-				equal(t, "broadcasts", got.Load(), 300)
-				equal(t, "a member has the entries", slices.ContainsFunc(nodes[:3], hasEntries(100)), true)
-				atMost(t, "until all have them", timeUntil(nodes[:3], 0, hasEntries(100)), 10*time.Second)
+				assert.Equal(t, "broadcasts", got.Load(), 300)
+				assert.Equal(t, "a member has the entries", slices.ContainsFunc(nodes[:3], hasEntries(100)), true)
+				assert.AtMost(t, "until all have them", timeUntil(nodes[:3], 0, hasEntries(100)), 10*time.Second)
 			}, func(cfg *Config) {
 				if c.noStreams {
 					withoutStreams(cfg)
@@ -68,15 +69,15 @@ func TestMemberThatIsCutOffConfirmsNothing(t *testing.T) {
 			cutWhere(network, everyPath)
 			time.Sleep(since)
 			set(t, nodes[1].Map("m"), "k", "v")
-			must(t, nodes[2].Broadcast(nil))
+			assert.Must(t, nodes[2].Broadcast(nil))
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			wantError(t, "Sync", nodes[1].Sync(ctx), ErrUnconfirmed)
+			assert.WantError(t, "Sync", nodes[1].Sync(ctx), ErrUnconfirmed)
 			for _, n := range []*Node{nodes[1], nodes[2], nodes[2]} {
-				wantError(t, "Leave", n.Leave(t.Context()), ErrUnconfirmed)
-				equal(t, "state", n.Self().State, Left)
+				assert.WantError(t, "Leave", n.Leave(t.Context()), ErrUnconfirmed)
+				assert.Equal(t, "state", n.Self().State, Left)
 			}
-			must(t, nodes[3].Leave(t.Context())) // it has nothing to hand over
+			assert.Must(t, nodes[3].Leave(t.Context())) // it has nothing to hand over
 		})
 	}
 }
@@ -86,8 +87,8 @@ func TestShortJobHandsOverBeforeItHasJoined(t *testing.T) {
 		onLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*Node) {
 			job := start(t, network, addr(2), seeds(addr(0)))
 			set(t, job.Map("m"), "result", "42")
-			must(t, errors.Join(end(job, t.Context()), job.Close()))
-			equal(t, "a member has the entry", slices.ContainsFunc(nodes, hasEntries(1)), true)
+			assert.Must(t, errors.Join(end(job, t.Context()), job.Close()))
+			assert.Equal(t, "a member has the entry", slices.ContainsFunc(nodes, hasEntries(1)), true)
 		})
 	}
 }
@@ -98,11 +99,11 @@ func TestMembersThatLeaveTogetherHandOverToOneThatStays(t *testing.T) {
 			var all sync.WaitGroup
 			for i, n := range nodes[staying:] {
 				fill(t, n.Map(fmt.Sprint(i)), 50, 1000)
-				must(t, n.Broadcast(nil))
-				all.Go(func() { wantError(t, "Leave", errors.Join(n.Leave(t.Context()), n.Close()), nil) })
+				assert.Must(t, n.Broadcast(nil))
+				all.Go(func() { assert.WantError(t, "Leave", errors.Join(n.Leave(t.Context()), n.Close()), nil) })
 			}
 			if all.Wait(); staying > 0 {
-				equal(t, "entries", nodes[0].Stats().MapEntries, 250)
+				assert.Equal(t, "entries", nodes[0].Stats().MapEntries, 250)
 			}
 		})
 	}
@@ -118,7 +119,7 @@ func TestSyncBringsWritesFromBeforeThereWasAPeer(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 		set(t, nodes[0].Map("m"), "late", "2")
-		must(t, nodes[0].Sync(t.Context()))
+		assert.Must(t, nodes[0].Sync(t.Context()))
 		wantEntries(t, nodes[1], "m", "early=1 late=2")
 	})
 }
@@ -131,7 +132,7 @@ func TestReadyIncludesTheMaps(t *testing.T) {
 		for i := range 3 {
 			nodes = append(nodes, start(t, network, addr(i+1), seeds(addr(i)), withoutStreams))
 		}
-		atMost(t, "until all are ready", timeUntil(nodes, 0, func(n *Node) bool {
+		assert.AtMost(t, "until all are ready", timeUntil(nodes, 0, func(n *Node) bool {
 			isReady := n.Ready() == nil
 			if got := n.Stats().MapEntries; isReady && got != 500 {
 				t.Errorf("%v is ready with %d entries", n.Self(), got)
@@ -146,22 +147,22 @@ func TestReadyDoesNotTrustASeedThatRestartedAlone(t *testing.T) {
 	onLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*Node) {
 		fill(t, nodes[1].Map("m"), 500, 2000)
 		time.Sleep(time.Second)
-		must(t, nodes[0].Close())
-		must(t, start(t, network, addr(0)).Ready())
+		assert.Must(t, nodes[0].Close())
+		assert.Must(t, start(t, network, addr(0)).Ready())
 		n := start(t, network, addr(3), seeds(addr(0), addr(1)))
-		equal(t, "entries", entriesWhenReady(t, n), 500)
+		assert.Equal(t, "entries", entriesWhenReady(t, n), 500)
 	})
 }
 
 func TestMemberThatComesBackIsReadyWithTheMaps(t *testing.T) {
 	onLAN(t, 3, func(t *testing.T, _ *mem.Network, nodes []*Node) {
-		must(t, nodes[0].Leave(t.Context()))
+		assert.Must(t, nodes[0].Leave(t.Context()))
 		fill(t, nodes[1].Map("m"), 500, 2000)
 		time.Sleep(time.Minute)
 		joined := make(chan error)
 		go func() { joined <- nodes[0].Join(t.Context(), addr(1)) }()
-		equal(t, "entries", entriesWhenReady(t, nodes[0]), 500)
-		must(t, <-joined)
+		assert.Equal(t, "entries", entriesWhenReady(t, nodes[0]), 500)
+		assert.Must(t, <-joined)
 	})
 }
 
@@ -182,9 +183,9 @@ func TestLeaveTimeoutIsEnoughBesideASilentMember(t *testing.T) {
 		set(t, nodes[0].Map("m"), "k", "v")
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second+time.Second/4)
 		defer cancel()
-		must(t, nodes[0].Leave(ctx))
+		assert.Must(t, nodes[0].Leave(ctx))
 		wantEntries(t, nodes[1], "m", "k=v")
-		equal(t, "members that have left", count(nodes[1], Left), 1)
+		assert.Equal(t, "members that have left", count(nodes[1], Left), 1)
 	}, func(c *Config) { c.Protocol.LeaveTimeout = 2 * time.Second })
 }
 
@@ -192,13 +193,13 @@ func TestLastUpgradedMemberHandsAllEntriesToAnOlderOne(t *testing.T) {
 	onLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*Node) {
 		older := start(t, network, addr(2))
 		in(t, older, func() { older.features.ours = 0 })
-		must(t, older.Join(t.Context(), addr(0)))
+		assert.Must(t, older.Join(t.Context(), addr(0)))
 		time.Sleep(10 * time.Second)
 		fill(t, nodes[0].Map("small"), 500, 100)
 		fill(t, nodes[0].Map("large"), 20, 64<<10)
 		time.Sleep(time.Second / 5)
-		must(t, errors.Join(nodes[0].Close(), nodes[1].Leave(t.Context())))
-		equal(t, "entries", older.Stats().MapEntries, 520)
+		assert.Must(t, errors.Join(nodes[0].Close(), nodes[1].Leave(t.Context())))
+		assert.Equal(t, "entries", older.Stats().MapEntries, 520)
 	})
 }
 
@@ -206,9 +207,9 @@ func TestLeaveNeedsNoStreamIfAnOlderMemberHasAllEntries(t *testing.T) {
 	onLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*Node) {
 		older := start(t, network, addr(1), withoutStreams)
 		in(t, older, func() { older.features.ours = 0 })
-		must(t, older.Join(t.Context(), addr(0)))
+		assert.Must(t, older.Join(t.Context(), addr(0)))
 		set(t, nodes[0].Map("m"), "k", "v")
-		must(t, nodes[0].Leave(t.Context()))
+		assert.Must(t, nodes[0].Leave(t.Context()))
 		wantEntries(t, older, "m", "k=v")
 	}, withoutStreams)
 }
@@ -224,7 +225,7 @@ func TestNewMembersDoNotMakeEachOtherReadyWhileASeedMayAnswer(t *testing.T) {
 			for fresh[0].Ready() != nil && fresh[1].Ready() != nil {
 				time.Sleep(time.Millisecond)
 			}
-			equal(t, "one that is ready has entries", slices.ContainsFunc(fresh, hasEntries(1)), true)
+			assert.Equal(t, "one that is ready has entries", slices.ContainsFunc(fresh, hasEntries(1)), true)
 		})
 	}
 }
@@ -234,7 +235,7 @@ func TestNewClusterIsReadySoonIfItsOtherSeedsDoNotRun(t *testing.T) {
 		network, all := mem.NewNetwork(), seeds(addr(0), addr(1), addr(2))
 		network.Latency = time.Millisecond
 		fresh := []*Node{start(t, network, addr(1), all), start(t, network, addr(2), all)}
-		atMost(t, "until both are ready", timeUntil(fresh, 0, isReady), 2*time.Second) // the copy may wait for the first probe
+		assert.AtMost(t, "until both are ready", timeUntil(fresh, 0, isReady), 2*time.Second) // the copy may wait for the first probe
 	})
 }
 
@@ -251,11 +252,11 @@ func TestJoinerThatIsCutOffBeforeItHasTheMapsIsNotReady(t *testing.T) {
 		set(t, n.Map("m"), "own", "v")
 		ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
 		defer cancel()
-		wantError(t, "Sync", n.Sync(ctx), ErrUnconfirmed)
-		equal(t, "ready", n.Ready() == nil, false)
+		assert.WantError(t, "Sync", n.Sync(ctx), ErrUnconfirmed)
+		assert.Equal(t, "ready", n.Ready() == nil, false)
 		cutWhere(network, nil)
 		settle([]*Node{n}, func(n *Node) bool { return n.Ready() == nil })
-		equal(t, "entries", n.Stats().MapEntries, 2)
+		assert.Equal(t, "entries", n.Stats().MapEntries, 2)
 	})
 }
 
@@ -268,7 +269,7 @@ func TestMapsAreCopiedWithoutStreamsHoweverLongARoundTripMayBe(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		n := start(t, network, addr(1), slow, seeds(addr(0)))
 		time.Sleep(10 * time.Minute)
-		must(t, n.Ready())
-		equal(t, "entries", n.Stats().MapEntries, 10)
+		assert.Must(t, n.Ready())
+		assert.Equal(t, "entries", n.Stats().MapEntries, 10)
 	})
 }

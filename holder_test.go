@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -138,7 +139,7 @@ func (r *rack) wantSeen(about int, want string) {
 	r.t.Helper()
 	for i, seen := range r.seen {
 		if i != about {
-			equal(r.t, fmt.Sprintf("what %d has seen of %d", i, about), seen.kinds(addr(about)), want)
+			assert.Equal(r.t, fmt.Sprintf("what %d has seen of %d", i, about), seen.kinds(addr(about)), want)
 		}
 	}
 }
@@ -159,10 +160,10 @@ func TestKilledProcessIsGoneAtOnceAndDownAfterTheGrace(t *testing.T) {
 	for _, size := range []int{2, 6, 24} {
 		inRack(t, size, func(t *testing.T, r *rack) {
 			last := size - 1
-			equal(t, "ends of held streams", r.numHeld(), 2*size)
-			must(t, r.nodes[last].Close())
+			assert.Equal(t, "ends of held streams", r.numHeld(), 2*size)
+			assert.Must(t, r.nodes[last].Close())
 			gone := r.until(last, []int{last}, Member.Gone)
-			atMost(t, "until it is gone", gone, 100*time.Millisecond)
+			assert.AtMost(t, "until it is gone", gone, 100*time.Millisecond)
 			if down := gone + r.until(last, []int{last}, isDownMember); down < 750*time.Millisecond || down > 850*time.Millisecond {
 				t.Errorf("of %d it was down after %v", size, down)
 			}
@@ -180,8 +181,8 @@ func TestKilledProcessIsGoneAtOnceAndDownAfterTheGrace(t *testing.T) {
 // Rule 11.3.
 func TestKilledProcessIsDownAtOnceWithoutAGrace(t *testing.T) {
 	inRack(t, 6, func(t *testing.T, r *rack) {
-		must(t, r.nodes[5].Close())
-		atMost(t, "until it is down", r.until(5, []int{5}, isDownMember), 50*time.Millisecond)
+		assert.Must(t, r.nodes[5].Close())
+		assert.AtMost(t, "until it is down", r.until(5, []int{5}, isDownMember), 50*time.Millisecond)
 	}, withoutGrace)
 }
 
@@ -191,9 +192,9 @@ func TestHalfOfTheMembersAreKilledTogether(t *testing.T) {
 		var victims []int
 		for i := 12; i < 24; i++ {
 			victims = append(victims, i)
-			must(t, r.nodes[i].Close())
+			assert.Must(t, r.nodes[i].Close())
 		}
-		atMost(t, "until all are down", r.until(12, victims, isDownMember), 2*time.Second)
+		assert.AtMost(t, "until all are down", r.until(12, victims, isDownMember), 2*time.Second)
 	})
 }
 
@@ -202,7 +203,7 @@ func TestQuickRestartIsNoDeath(t *testing.T) {
 	inRack(t, 6, func(t *testing.T, r *rack) {
 		for round := range 12 {
 			i := round % 3 // the first has no seed
-			must(t, r.nodes[i].Close())
+			assert.Must(t, r.nodes[i].Close())
 			time.Sleep(time.Duration(round) * 45 * time.Millisecond)
 			r.start(i)
 			time.Sleep(5 * time.Second)
@@ -218,7 +219,7 @@ func TestOnlySeedRestartsTogetherWithAnotherMember(t *testing.T) {
 		for round := range 25 {
 			pair := []int{0, 1 + round%5}
 			for _, i := range pair {
-				must(t, r.nodes[i].Close())
+				assert.Must(t, r.nodes[i].Close())
 			}
 			time.Sleep(time.Duration(round) * 20 * time.Millisecond)
 			if round%2 == 1 {
@@ -231,7 +232,7 @@ func TestOnlySeedRestartsTogetherWithAnotherMember(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			for i, n := range r.nodes {
 				if about := pair[1-round%2]; !slices.Contains(pair, i) {
-					equal(t, fmt.Sprintf("round %d: what %d has seen of %d", round, i, about), r.seen[i].kinds(addr(about)), "restarted")
+					assert.Equal(t, fmt.Sprintf("round %d: what %d has seen of %d", round, i, about), r.seen[i].kinds(addr(about)), "restarted")
 				}
 				r.seen[i] = record(t, n)
 			}
@@ -248,14 +249,14 @@ func TestFirstMemberRestartsWithinAnyGrace(t *testing.T) {
 	} {
 		inRack(t, 8, func(t *testing.T, r *rack) {
 			for _, n := range r.nodes[2:] { // only one other has it as a seed
-				must(t, n.SetSeeds([]string{addr(1)}))
+				assert.Must(t, n.SetSeeds([]string{addr(1)}))
 			}
 			time.Sleep(time.Minute)
-			must(t, r.nodes[0].Close())
+			assert.Must(t, r.nodes[0].Close())
 			time.Sleep(away)
 			r.start(0)
 			time.Sleep(10 * time.Second)
-			equal(t, fmt.Sprint("after ", away), r.seen[1].kinds(addr(0)), "restarted")
+			assert.Equal(t, fmt.Sprint("after ", away), r.seen[1].kinds(addr(0)), "restarted")
 		}, option)
 	}
 }
@@ -265,8 +266,8 @@ func TestLeaveIsNoDeathEvenWithoutAGrace(t *testing.T) {
 	inRack(t, 6, func(t *testing.T, r *rack) {
 		for round := range 10 {
 			i := 1 + round%5
-			must(t, r.nodes[i].Leave(t.Context()))
-			must(t, r.nodes[i].Close())
+			assert.Must(t, r.nodes[i].Leave(t.Context()))
+			assert.Must(t, r.nodes[i].Close())
 			time.Sleep(time.Second)
 			r.start(i)
 			time.Sleep(time.Duration(round+1) * 300 * time.Millisecond)
@@ -282,10 +283,10 @@ func TestResetsOfHeldStreamsCauseNoEvent(t *testing.T) {
 		for range 20 {
 			r.resetAll()
 			time.Sleep(3 * time.Second)
-			equal(t, "ends of held streams", r.numHeld(), 10)
+			assert.Equal(t, "ends of held streams", r.numHeld(), 10)
 		}
 		for _, seen := range r.seen {
-			equal(t, "events", len(seen.events), 0)
+			assert.Equal(t, "events", len(seen.events), 0)
 		}
 	}, withoutGrace)
 }
@@ -301,7 +302,7 @@ func TestFirewallThatRejectsForAWhileKillsNobody(t *testing.T) {
 		inRack(t, 4, func(t *testing.T, r *rack) {
 			r.reject(3, c.err, 4*time.Second)
 			time.Sleep(10 * time.Second)
-			equal(t, fmt.Sprintf("with %+v it was down", c), r.seen[0].kinds(addr(3)) != "", c.isDeath)
+			assert.Equal(t, fmt.Sprintf("with %+v it was down", c), r.seen[0].kinds(addr(3)) != "", c.isDeath)
 		}, func(config *Config) { config.Protocol.IgnoreRefusals = c.isIgnored })
 	}
 }
@@ -311,14 +312,14 @@ func TestOneMemberIgnoresRefusals(t *testing.T) {
 	const last = 5
 	for _, ignoring := range []int{last, 1, 2, 3, 4} {
 		inRack(t, last+1, func(t *testing.T, r *rack) {
-			equal(t, "ends of held streams", r.numHeld(), 2*(last+1))
-			must(t, r.nodes[last].Close())
+			assert.Equal(t, "ends of held streams", r.numHeld(), 2*(last+1))
+			assert.Must(t, r.nodes[last].Close())
 			time.Sleep(1200 * time.Millisecond)
 			for i, n := range r.nodes[:last] {
 				m, _ := n.Member(netip.MustParseAddrPort(addr(last)))
-				equal(t, fmt.Sprintf("%d ignores refusals: gone at %d", ignoring, i), m.Gone() && m.State == Down, i != ignoring)
+				assert.Equal(t, fmt.Sprintf("%d ignores refusals: gone at %d", ignoring, i), m.Gone() && m.State == Down, i != ignoring)
 			}
-			atMost(t, "until all know", r.until(last, []int{last}, isDownMember), 6*time.Second)
+			assert.AtMost(t, "until all know", r.until(last, []int{last}, isDownMember), 6*time.Second)
 		}, func(c *Config) { c.Protocol.IgnoreRefusals = c.Transport.LocalAddr().String() == addr(ignoring) })
 	}
 }
@@ -327,7 +328,7 @@ func TestHeldStreamEndsWithItsKey(t *testing.T) {
 	inRack(t, 3, func(t *testing.T, r *rack) {
 		var before []*heldStream
 		in(t, r.nodes[0], func() { before = slices.Clone(r.nodes[0].holder.open) })
-		must(t, r.nodes[0].ReloadKeys(keyA, NewKey()))
+		assert.Must(t, r.nodes[0].ReloadKeys(keyA, NewKey()))
 		time.Sleep(2 * time.Second)
 		in(t, r.nodes[0], func() {
 			if now := r.nodes[0].holder.open; len(now) != 2 || slices.Contains(before, now[0]) || slices.Contains(before, now[1]) {
@@ -364,24 +365,24 @@ func TestAllWaitWithASuspicionWhileAnOlderMemberIsActive(t *testing.T) {
 		in(t, older, func() {
 			cfg := older.core.Config()
 			cfg.HoldStreams, older.features.ours = false, feature.Ours&^feature.HeldStreams
-			must(t, older.core.Configure(cfg, older.out))
+			assert.Must(t, older.core.Configure(cfg, older.out))
 		})
-		must(t, older.Join(t.Context(), addr(0)))
+		assert.Must(t, older.Join(t.Context(), addr(0)))
 		time.Sleep(5 * time.Second)
 		seen := record(t, older)
 		for i := 1; i < 8; i++ {
-			must(t, r.nodes[i].Close())
+			assert.Must(t, r.nodes[i].Close())
 			time.Sleep(time.Second / 2)
 			r.start(i)
 			time.Sleep(5 * time.Second)
-			equal(t, "the older member has seen", seen.kinds(addr(i)), "restarted")
+			assert.Equal(t, "the older member has seen", seen.kinds(addr(i)), "restarted")
 		}
-		equal(t, "streams that it has refused", older.Stats().StreamsRefused, 0)
+		assert.Equal(t, "streams that it has refused", older.Stats().StreamsRefused, 0)
 
-		must(t, older.Leave(t.Context()))
+		assert.Must(t, older.Leave(t.Context()))
 		time.Sleep(time.Second)
-		must(t, r.nodes[7].Close())
-		atMost(t, "until one is gone", r.until(7, []int{7}, Member.Gone), 100*time.Millisecond)
+		assert.Must(t, r.nodes[7].Close())
+		assert.AtMost(t, "until one is gone", r.until(7, []int{7}, Member.Gone), 100*time.Millisecond)
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -17,23 +18,23 @@ func TestNodeAnswersInspectionsItself(t *testing.T) {
 		got := countMessages(nodes[1]) // the others never call Receive
 		for r := range nodes[0].RequestAll(t.Context(), []byte(inspect.VersionQuestion), nodes[0].Members()) {
 			var v inspect.Version
-			must(t, r.Err)
-			must(t, json.Unmarshal(r.Payload, &v))
-			equal(t, "version", v.Version, Version())
+			assert.Must(t, r.Err)
+			assert.Must(t, json.Unmarshal(r.Payload, &v))
+			assert.Equal(t, "version", v.Version, Version())
 		}
-		must(t, nodes[2].Close())
+		assert.Must(t, nodes[2].Close())
 		survey := func(addrs string) ([]byte, error) {
 			return nodes[0].Request(t.Context(), nodes[1].Self().ID, []byte(inspect.SurveyQuestion+addrs))
 		}
 		answer, err := survey("")
-		must(t, err)
+		assert.Must(t, err)
 		s, _ := inspect.ParseSurvey(answer)
-		equal(t, "round trips", s.RTTs, map[string]int64{addr(0): 2000, addr(2): -1})
+		assert.Equal(t, "round trips", s.RTTs, map[string]int64{addr(0): 2000, addr(2): -1})
 		_, err = survey(strings.Repeat("a ", inspect.MaxSurveyed))
-		equal(t, "too many addresses are refused", err != nil, true)
-		wantError(t, "too many at once", atOnce(maxInspections+1, func() error { _, err := survey(addr(0)); return err }), swim.ErrFull)
+		assert.Equal(t, "too many addresses are refused", err != nil, true)
+		assert.WantError(t, "too many at once", atOnce(maxInspections+1, func() error { _, err := survey(addr(0)); return err }), swim.ErrFull)
 		synctest.Wait()
-		equal(t, "received", got.Load(), 0)
+		assert.Equal(t, "received", got.Load(), 0)
 	})
 }
 
@@ -46,16 +47,16 @@ func TestVersionIsThatOfSelkieNotOfTheProgram(t *testing.T) {
 		"v0.2.0 abc": {Main: debug.Module{Path: ours + "/cmd/selkie", Version: "v0.2.0"}, Settings: revision},
 		"unknown":    {Main: program},
 	} {
-		equal(t, "version", versionIn(&info), want)
+		assert.Equal(t, "version", versionIn(&info), want)
 	}
 }
 
 func TestSurveyOfANodeWithoutStreamsDoesNotSayThatTheyWork(t *testing.T) {
 	onLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*Node) {
 		answer, err := nodes[0].Request(t.Context(), nodes[1].Self().ID, []byte(inspect.SurveyQuestion))
-		must(t, err)
+		assert.Must(t, err)
 		s, _ := inspect.ParseSurvey(answer)
-		equal(t, "paths", s.Paths, map[string]inspect.Paths{addr(0): {IsStreamUntried: true}})
+		assert.Equal(t, "paths", s.Paths, map[string]inspect.Paths{addr(0): {IsStreamUntried: true}})
 	}, withoutStreams)
 }
 
@@ -63,8 +64,8 @@ func TestSurveyThatCloseCutsShortHasNoResult(t *testing.T) {
 	onLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*Node) {
 		n, other := nodes[0], nodes[1].Self().ID
 		about := inspect.Node{Self: n.Self().ID, Members: []swim.Member[ID]{{ID: other, State: Alive}}, Ping: n.Ping, Try: n.paths.trials.survey}
-		must(t, n.Close())
+		assert.Must(t, n.Close())
 		answer, err := about.Answer(n.ctx, []byte(inspect.SurveyQuestion))
-		equal(t, "the answer "+string(answer)+" is refused", err != nil, true)
+		assert.Equal(t, "the answer "+string(answer)+" is refused", err != nil, true)
 	})
 }

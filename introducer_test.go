@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -45,21 +46,21 @@ func TestOnlyUnansweredIntroductionsAreRepeated(t *testing.T) {
 	unreached := map[ID]bool{ann: true, ben: true}
 	i := introducer{isUnreached: func(id ID) bool { return unreached[id] }}
 	i.sent(ann, packetOf(swim.MessageGossip, me, ann), 1)
-	equal(t, "due after a gossip", i.due(), never)
+	assert.Equal(t, "due after a gossip", i.due(), never)
 
 	toAnn, toBen := packetOf(swim.MessageAnnounce, me, ann), packetOf(swim.MessageAnnounce, me, ben)
 	i.sent(ann, toAnn, 2)
 	i.sent(ben, toBen, 3)
-	equal(t, "too early", i.take(1), nil)
+	assert.Equal(t, "too early", i.take(1), nil)
 	unreached[ann] = false
-	equal(t, "repeated", i.take(3), []waitingIntroduction{{ben, toBen, 3}})
-	equal(t, "due afterwards", i.due(), never)
+	assert.Equal(t, "repeated", i.take(3), []waitingIntroduction{{ben, toBen, 3}})
+	assert.Equal(t, "due afterwards", i.due(), never)
 
 	for range 2 * maxWaitingIntroductions {
 		i.sent(ben, toBen, 4)
 	}
-	equal(t, "waiting", len(i.waiting), maxWaitingIntroductions)
+	assert.Equal(t, "waiting", len(i.waiting), maxWaitingIntroductions)
 	unreached[ann], unreached[ben] = true, false
 	i.sent(ann, toAnn, 5)
-	equal(t, "answers make room", i.take(5), []waitingIntroduction{{ann, toAnn, 5}})
+	assert.Equal(t, "answers make room", i.take(5), []waitingIntroduction{{ann, toAnn, 5}})
 }

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -211,9 +212,9 @@ func TestJoinNeedsAnActiveMemberThatAnswered(t *testing.T) {
 				t.Errorf("the seed is %v: %v", seed, err)
 			}
 			_, err = d.checkJoin([]*source{{Source: seedset.Source{Attempt: seedset.Attempt{Answered: true}, Hosts: []*seedset.Host{{}}}}}, time.Now())
-			wantError(t, "during a lookup", err, nil)
+			assert.WantError(t, "during a lookup", err, nil)
 			_, err = d.checkJoin([]*source{sourceOf(&seedset.Contact{IsSelf: true})}, time.Now())
-			equal(t, "error", fmt.Sprint(err), "selkie: no seed answered: all addresses are those of this node")
+			assert.Equal(t, "error", fmt.Sprint(err), "selkie: no seed answered: all addresses are those of this node")
 		}()
 		pass(d.loop, 0)
 	})
@@ -243,9 +244,9 @@ func TestJoinWaitsForTheListTheNamesAndTheCopy(t *testing.T) {
 			if c.list {
 				w.feeds--
 			}
-			go func() { equal(t, name, w.isDone(ann), c.done) }()
+			go func() { assert.Equal(t, name, w.isDone(ann), c.done) }()
 			pass(s.loop, 0)
-			equal(t, name+": announces", len(receivers(s.loop)), c.announces)
+			assert.Equal(t, name+": announces", len(receivers(s.loop)), c.announces)
 		}
 	})
 }
@@ -257,7 +258,7 @@ func TestCatchUpNeedsOurWire(t *testing.T) {
 		d := viewOf(0).edit()
 		d.set(Member{ID: ann})
 		(&Node{loop: p.loop, members: newMembers(1, d.done()), catchUp: catchUp{left: 1}}).compareMembers()
-		equal(t, wire.String(), receivers(p.loop), want)
+		assert.Equal(t, wire.String(), receivers(p.loop), want)
 	}
 }
 
@@ -267,10 +268,10 @@ func TestJoinFailsAtOnceIfTheWireCannotEncodeTheSeed(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		err := n.Join(ctx, "[fe80::1%1]:1")
-		wantError(t, "Join", err, ErrNoSeed)
+		assert.WantError(t, "Join", err, ErrNoSeed)
 		if !strings.Contains(err.Error(), swim.ErrEncode.Error()) {
 			t.Error(err)
 		}
-		must(t, ctx.Err())
+		assert.Must(t, ctx.Err())
 	})
 }

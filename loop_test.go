@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -64,10 +65,10 @@ func TestCallsFailWhenTheLoopHasEnded(t *testing.T) {
 
 func TestIgnoredErrorsAreInTheDebugLog(t *testing.T) {
 	l := idleLoop(t)
-	log := logOf(&l.log, slog.LevelDebug)
+	log := assert.LogOf(&l.log, slog.LevelDebug)
 	l.ignore(nil)
-	l.ignore(errTest)
-	log.want(t, errTest.Error())
+	l.ignore(assert.ErrTest)
+	log.Want(t, assert.ErrTest.Error())
 }
 
 func TestWatchYieldsNothingAfterItsContext(t *testing.T) {
@@ -79,5 +80,5 @@ func TestWatchYieldsNothingAfterItsContext(t *testing.T) {
 		cancel()
 		return true
 	})
-	equal(t, "items", got, []int{1})
+	assert.Equal(t, "items", got, []int{1})
 }

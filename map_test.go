@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -219,14 +220,14 @@ func TestMapMayChangeWhileItIsRead(t *testing.T) {
 	w := m.subscribe()
 	for _, key := range []string{"a", "b"} {
 		e, _ := m.take(w)
-		equal(t, "first keys of a watcher", e.Key, key)
+		assert.Equal(t, "first keys of a watcher", e.Key, key)
 	}
 	m.unsubscribe(w)
 	for key := range m.All() {
-		equal(t, "key", key, "a")
+		assert.Equal(t, "key", key, "a")
 		m.change(&replica.Entry{Key: "b"})
 	}
-	equal(t, "keys after the end of a watcher", w.pending.Len(), 0)
+	assert.Equal(t, "keys after the end of a watcher", w.pending.Len(), 0)
 }
 
 func TestMapsWithKeysAreListedAtEveryMember(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -29,7 +30,7 @@ func TestDeleteWinsOverAnEarlierWriteOnItsWay(t *testing.T) {
 		network.Change(func(n *mem.Network) { n.Latency = 20 * time.Millisecond })
 		set(t, nodes[0].Map("m"), "k", "v")
 		time.Sleep(10 * time.Millisecond)
-		must(t, nodes[1].Map("m").Delete("k"))
+		assert.Must(t, nodes[1].Map("m").Delete("k"))
 		time.Sleep(time.Second)
 		for _, n := range nodes {
 			wantEntries(t, n, "m", "")
@@ -41,17 +42,17 @@ func TestMergedValueThatOutgrowsItsLimitIsKept(t *testing.T) {
 	onLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*Node) {
 		word := func(letter string) string { return strings.Repeat(letter, 40_000) }
 		set(t, nodes[0].Map("m"), "k", word("a"))
-		wantError(t, "growth at one member", nodes[0].Map("m").Set("k", []byte(word("c"))), swim.ErrTooBig)
+		assert.WantError(t, "growth at one member", nodes[0].Map("m").Set("k", []byte(word("c"))), swim.ErrTooBig)
 		set(t, nodes[1].Map("m"), "k", word("b"))
 		time.Sleep(3 * time.Second)
 		for _, n := range nodes {
 			wantEntries(t, n, "m", "k="+word("a")+" "+word("b"))
-			wantError(t, "further growth", n.Map("m").Set("k", []byte("c")), swim.ErrTooBig)
-			equal(t, "it is a problem", problemOf(n, ProblemMaps) != "", true)
+			assert.WantError(t, "further growth", n.Map("m").Set("k", []byte("c")), swim.ErrTooBig)
+			assert.Equal(t, "it is a problem", problemOf(n, ProblemMaps) != "", true)
 		}
-		must(t, nodes[0].Map("m").Delete("k"))
+		assert.Must(t, nodes[0].Map("m").Delete("k"))
 		time.Sleep(3 * time.Second)
-		equal(t, "problems after the deletion", nodes[1].Problems(), nil)
+		assert.Equal(t, "problems after the deletion", nodes[1].Problems(), nil)
 	}, mergingWords)
 }
 
@@ -67,7 +68,7 @@ func TestJoinerGetsMoreThanTheShareOfOneWriter(t *testing.T) {
 		}
 		time.Sleep(5 * time.Second)
 		late := start(t, network, addr(2), seeds(addr(1)))
-		atMost(t, "the copy", timeUntil([]*Node{late}, 0, hasEntries(300)), 5*time.Second)
+		assert.AtMost(t, "the copy", timeUntil([]*Node{late}, 0, hasEntries(300)), 5*time.Second)
 	})
 }
 
@@ -78,7 +79,7 @@ func TestWrongClockIsAProblemAndLosesNoWrite(t *testing.T) {
 			set(t, nodes[i%2].Map("m"), "k", fmt.Sprint(i))
 			time.Sleep(time.Second)
 			wantEntries(t, nodes[1-i%2], "m", fmt.Sprint("k=", i))
-			equal(t, "it is a problem", strings.Contains(problemOf(nodes[i%2], ProblemClock), "48 hours"), true)
+			assert.Equal(t, "it is a problem", strings.Contains(problemOf(nodes[i%2], ProblemClock), "48 hours"), true)
 		}
 	})
 }
@@ -89,11 +90,11 @@ func TestSlowMergeDelaysNeitherProbesNorBroadcasts(t *testing.T) {
 		set(t, nodes[0].Map("m"), "k", "a")
 		set(t, nodes[1].Map("m"), "k", "b")
 		for i := range int64(20) {
-			must(t, nodes[0].Broadcast(nil))
+			assert.Must(t, nodes[0].Broadcast(nil))
 			time.Sleep(time.Second)
-			equal(t, "broadcasts", got.Load(), i+1)
+			assert.Equal(t, "broadcasts", got.Load(), i+1)
 		}
-		equal(t, "failed probes", nodes[0].Stats().Protocol.ProbesFailed, 0)
+		assert.Equal(t, "failed probes", nodes[0].Stats().Protocol.ProbesFailed, 0)
 	}, func(c *Config) {
 		c.Merge = map[string]MergeFunc{"m": func(string, []byte, []byte) []byte { time.Sleep(5 * time.Second); return []byte("c") }}
 	})
@@ -109,9 +110,9 @@ func TestWatcherGetsNoEventWithoutAChange(t *testing.T) {
 		for _, value := range []string{"1", "2", "1"} {
 			set(t, m, "a", value)
 		}
-		must(t, errors.Join(m.Delete("unknown"), m.Set("brief", nil), m.Delete("brief"), m.Set("empty", nil)))
+		assert.Must(t, errors.Join(m.Delete("unknown"), m.Set("brief", nil), m.Delete("brief"), m.Set("empty", nil)))
 		e, _ := next()
-		equal(t, "the next event", e, Entry{"empty", []byte{}})
+		assert.Equal(t, "the next event", e, Entry{"empty", []byte{}})
 	})
 }
 
@@ -119,7 +120,7 @@ func TestIdleClusterSendsNothingForItsData(t *testing.T) {
 	onLAN(t, 5, func(t *testing.T, _ *mem.Network, nodes []*Node) {
 		n := nodes[1]
 		fill(t, n.Map("m"), 100, 1000)
-		must(t, n.Broadcast(nil))
+		assert.Must(t, n.Broadcast(nil))
 		besideProtocol := func() uint64 {
 			time.Sleep(5 * time.Minute)
 			synctest.Wait()
@@ -130,7 +131,7 @@ func TestIdleClusterSendsNothingForItsData(t *testing.T) {
 			return s.PacketsSent + s.Streams
 		}
 		before := besideProtocol()
-		equal(t, "datagrams and streams", besideProtocol(), before)
+		assert.Equal(t, "datagrams and streams", besideProtocol(), before)
 	})
 }
 
@@ -144,15 +145,15 @@ func TestEmptyMapsStayOnlyWhileTheyAreUsed(t *testing.T) {
 			}
 		}
 		a.maps.With(func(*replica.Store) {
-			atMost(t, "open maps", len(a.maps.open), 1500)
-			equal(t, "the written one is kept", a.maps.open["written"].Value() != nil, true)
+			assert.AtMost(t, "open maps", len(a.maps.open), 1500)
+			assert.Equal(t, "the written one is kept", a.maps.open["written"].Value() != nil, true)
 		})
 		set(t, b.Map("held"), "k", "v")
 		set(t, b.Map("0"), "k", "v")
 		time.Sleep(time.Second)
 		for _, m := range []*Map{held, a.Map("0")} {
 			_, ok := m.Get("k")
-			equal(t, "the entry of "+m.name+" has arrived", ok, true)
+			assert.Equal(t, "the entry of "+m.name+" has arrived", ok, true)
 		}
 	})
 }

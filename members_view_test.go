@@ -3,17 +3,19 @@ package selkie
 import (
 	"net/netip"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 func TestViewKnowsTheHostsOfItsMembers(t *testing.T) {
 	for _, size := range []int{0, 3 * pageSize} {
 		v := viewOf(size)
-		must(t, v.check())
+		assert.Must(t, v.check())
 		for i := range 4 * pageSize {
 			host := memberAt(i).Addr().Addr()
-			equal(t, host.String(), v.isHost(host), i < size)
+			assert.Equal(t, host.String(), v.isHost(host), i < size)
 		}
-		equal(t, "host after the last", v.isHost(netip.MustParseAddr("11.0.0.1")), false)
+		assert.Equal(t, "host after the last", v.isHost(netip.MustParseAddr("11.0.0.1")), false)
 	}
 }
 
@@ -31,7 +33,7 @@ func TestOldestIsAnActivePeerThatAnswered(t *testing.T) {
 		t.Errorf("drawn: %v", drawn)
 	}
 	for id, want := range map[ID]bool{ann: false, ben: true, idAt(t, 2): false} {
-		equal(t, id.String()+" is active", d.isActive(addrOf(id)), want)
+		assert.Equal(t, id.String()+" is active", d.isActive(addrOf(id)), want)
 	}
 }
 
@@ -40,12 +42,12 @@ func TestMetadataStaysWithItsIdentity(t *testing.T) {
 	d.set(Member{ID: ann, metadata: noMetadata})
 	for i, want := range []metadata{noMetadata, ""} {
 		d.set(Member{ID: generation(ann, uint64(1+i)), State: Suspect})
-		equal(t, "metadata", d.list()[0].metadata, want)
+		assert.Equal(t, "metadata", d.list()[0].metadata, want)
 	}
 }
 
 func TestNewMemberIsNotInOlderViews(t *testing.T) {
 	v := viewOf(3)
 	v.edit().set(memberAt(3))
-	equal(t, "members", v.list(), viewOf(3).list())
+	assert.Equal(t, "members", v.list(), viewOf(3).list())
 }

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -50,7 +51,7 @@ func memberDrawer(t *testing.T, rnd *rand.Rand) func() Member {
 			at = fmt.Sprintf("[2001:db8:0:%x::%x]:7946", rnd.IntN(16), rnd.IntN(16))
 		}
 		id, err := swim.NewID(netip.MustParseAddrPort(at), 1+rnd.Uint64N(2))
-		must(t, err)
+		assert.Must(t, err)
 		tags := map[string]string{"zone": fmt.Sprint(rnd.IntN(zones)), "weight": weights[rnd.IntN(len(weights))], "role": "cache"}
 		if rnd.IntN(10) < untagged {
 			delete(tags, "zone")
@@ -85,7 +86,7 @@ func TestOnlyIncludedMembersOwnKeys(t *testing.T) {
 	v := ownersOf(t, 10, untagged)
 	chosen := v.pages[0][4]
 	cache := ownerCache{includes: func(m *Member) bool { return *m == chosen }}
-	equal(t, "owners", cache.of(v).owners("key", math.MaxInt), []Member{chosen})
+	assert.Equal(t, "owners", cache.of(v).owners("key", math.MaxInt), []Member{chosen})
 }
 
 // A scanClaim is the score of a member for a key.

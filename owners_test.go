@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -229,7 +230,7 @@ func BenchmarkOwnersAfterAChange(b *testing.B) {
 
 func TestNegativeWeightIsIgnored(t *testing.T) {
 	v := ownersOf(t, 1, func(int) map[string]string { return map[string]string{"weight": "-1"} })
-	equal(t, "owners", len(v.owners("key", 1)), 1)
+	assert.Equal(t, "owners", len(v.owners("key", 1)), 1)
 }
 
 func TestMembersWithoutAZoneDoNotShareOne(t *testing.T) {
@@ -240,10 +241,10 @@ func TestMembersWithoutAZoneDoNotShareOne(t *testing.T) {
 		return nil
 	})
 	zone, _ := v.owners("key", 5)[4].Tag("zone")
-	equal(t, "zone of the last owner", zone, "north")
+	assert.Equal(t, "zone of the last owner", zone, "north")
 }
 
 func TestWeightZeroOwnsNothingEvenIfOwnersAreMissing(t *testing.T) {
 	v := ownersOf(t, 1, func(int) map[string]string { return map[string]string{"weight": "0"} })
-	equal(t, "owners", len(v.owners("key", 1)), 0)
+	assert.Equal(t, "owners", len(v.owners("key", 1)), 0)
 }

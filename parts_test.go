@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // partsOfNode returns the types of the parts, in their order.
@@ -57,7 +59,7 @@ func TestOnlyFourTypesHaveTheLoop(t *testing.T) {
 		}
 	}
 	slices.Sort(holders)
-	equal(t, "types with the loop or the core", holders, []string{"Node", "discovery", "publisher", "shared"})
+	assert.Equal(t, "types with the loop or the core", holders, []string{"Node", "discovery", "publisher", "shared"})
 }
 
 func isLoopOrCore(name string) bool { return name == "loop" || strings.HasPrefix(name, "swim.Core[") }
@@ -85,12 +87,12 @@ func TestFilesOfPartsDoNotKnowTheNode(t *testing.T) {
 // sourceFiles returns the files of the package by their names, without the tests.
 func sourceFiles(t *testing.T) map[string]*ast.File {
 	names, err := filepath.Glob("*.go")
-	must(t, err)
+	assert.Must(t, err)
 	files := make(map[string]*ast.File)
 	for _, name := range names {
 		if !strings.HasSuffix(name, "_test.go") {
 			files[name], err = parser.ParseFile(token.NewFileSet(), name, nil, parser.SkipObjectResolution)
-			must(t, err)
+			assert.Must(t, err)
 		}
 	}
 	return files

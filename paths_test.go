@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -57,7 +58,7 @@ func stayWell(t *testing.T, d time.Duration, nodes ...*Node) {
 	for end := time.Now().Add(d); time.Now().Before(end) && !t.Failed(); time.Sleep(time.Second / 2) {
 		for _, n := range nodes {
 			wantPaths(t, n)
-			must(t, n.Ready())
+			assert.Must(t, n.Ready())
 		}
 	}
 }
@@ -99,7 +100,7 @@ func TestBrokenPathIsNamedWhereItIsBroken(t *testing.T) {
 					stayWell(t, noticeTime, nodes...)
 					for range 3 {
 						wantPaths(t, n, c.want)
-						equal(t, "ready", isReady(n), c.isReady)
+						assert.Equal(t, "ready", isReady(n), c.isReady)
 						stayWell(t, time.Minute, nodes...)
 					}
 					cutWhere(network, nil)
@@ -117,7 +118,7 @@ func sendLarge(t *testing.T, from, to *Node) {
 	go func() {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
-		wantError(t, "a message that needs a stream", from.Send(ctx, to.Self().ID, make([]byte, 100_000)), context.DeadlineExceeded)
+		assert.WantError(t, "a message that needs a stream", from.Send(ctx, to.Self().ID, make([]byte, 100_000)), context.DeadlineExceeded)
 	}()
 }
 
@@ -138,7 +139,7 @@ func TestMemberWithAWrongAddressIsNeverReady(t *testing.T) {
 					if time.Since(began) >= noticeTime {
 						wantPaths(t, n, "unreachable: *"+want)
 					}
-					must(t, nodes[0].Ready())
+					assert.Must(t, nodes[0].Ready())
 				}
 			})
 		})
@@ -154,7 +155,7 @@ func TestFirstMemberLearnsFromAJoinerThatItsAddressIsWrong(t *testing.T) {
 		time.Sleep(noticeTime)
 		wantPaths(t, first, "unreachable: *10.9.9.9:7946")
 		wantPaths(t, joiner, "datagrams: *10.9.9.9:7946*correct what it advertises", "streams: ")
-		must(t, joiner.Close())
+		assert.Must(t, joiner.Close())
 		time.Sleep(noticeTime)
 		stayWell(t, time.Minute, first) // nobody is left to show it
 	})
@@ -169,7 +170,7 @@ func TestMembersThatAdvertiseTheSameLoopbackAddressDoNotTakeEachOtherForThemselv
 		joiner := start(t, network, addr(1), seeds(addr(0), addr(1)), advertising("127.0.1.1"))
 		time.Sleep(noticeTime)
 		wantPaths(t, joiner, "unreachable: *loopback")
-		equal(t, "ready", isReady(joiner), false)
+		assert.Equal(t, "ready", isReady(joiner), false)
 	})
 }
 
@@ -183,7 +184,7 @@ func TestMemberOnLoopbackWithASeedElsewhereIsNotReady(t *testing.T) {
 		if err := far.Ready(); err == nil || !strings.Contains(err.Error(), "loopback") || !strings.Contains(fmt.Sprint(far.Problems()), "--bind") {
 			t.Errorf("%v, with %v", err, far.Problems())
 		}
-		must(t, near.Ready())
+		assert.Must(t, near.Ready())
 	})
 }
 
@@ -215,7 +216,7 @@ func TestOlderMembersShowBrokenPathsWithoutTheirDirection(t *testing.T) {
 		well := start(t, network, addr(1), seeds(addr(0)))
 		time.Sleep(time.Second)
 		stayWell(t, time.Minute, well)
-		must(t, well.Leave(t.Context()))
+		assert.Must(t, well.Leave(t.Context()))
 		n := start(t, network, addr(2), seeds(addr(0)), advertising("10.9.9.9"))
 		time.Sleep(noticeTime)
 		wantPaths(t, n, "datagrams: *both directions*10.9.9.9:7946")
@@ -234,9 +235,9 @@ func TestLossRestartsAndDeathsAreNoBrokenPaths(t *testing.T) {
 			for round := range 12 {
 				i := round % size
 				if round%3 == 0 {
-					must(t, nodes[i].Leave(t.Context()))
+					assert.Must(t, nodes[i].Leave(t.Context()))
 				}
-				must(t, nodes[i].Close())
+				assert.Must(t, nodes[i].Close())
 				other := nodes[(i+1)%size]
 				stayWell(t, time.Duration(round)*time.Second, other)
 				nodes[i] = start(t, network, addr(i), seeds(addr((i+1)%size)))
@@ -244,7 +245,7 @@ func TestLossRestartsAndDeathsAreNoBrokenPaths(t *testing.T) {
 				stayWell(t, 5*time.Second, nodes...)
 			}
 			for _, n := range nodes[1:] {
-				must(t, n.Close())
+				assert.Must(t, n.Close())
 				stayWell(t, 30*time.Second, nodes[0])
 			}
 			stayWell(t, 5*time.Minute, nodes[0])
@@ -255,15 +256,15 @@ func TestLossRestartsAndDeathsAreNoBrokenPaths(t *testing.T) {
 func TestWrongClockIsAProblemSoonAfterJoining(t *testing.T) {
 	onLAN(t, 2, func(t *testing.T, network *mem.Network, _ []*Node) {
 		conn, err := network.Listen(netip.MustParseAddrPort(addr(2)))
-		must(t, err)
+		assert.Must(t, err)
 		ctx := testhook.With(t.Context(), testhook.Machine{Now: func() time.Time { return time.Now().Add(50 * time.Hour) }})
 		n, err := Start(ctx, Config{Transport: conn, Seeds: []string{addr(0)}})
-		must(t, err)
+		assert.Must(t, err)
 		time.Sleep(noticeTime)
 		if got := fmt.Sprint(n.Problems()); !strings.Contains(got, "50 hours behind") {
 			t.Errorf("problems: %s", got)
 		}
-		must(t, n.Close())
+		assert.Must(t, n.Close())
 	})
 }
 
@@ -296,9 +297,9 @@ func TestMemberWhosePeersAreAllDeafStaysReady(t *testing.T) {
 		cutWhere(network, func(_, to netip.AddrPort) bool { return to.String() != addr(0) })
 		for range 60 {
 			time.Sleep(time.Second)
-			must(t, nodes[0].Ready())
+			assert.Must(t, nodes[0].Ready())
 		}
-		must(t, errors.Join(nodes[1].Close(), nodes[2].Close()))
+		assert.Must(t, errors.Join(nodes[1].Close(), nodes[2].Close()))
 		time.Sleep(time.Minute)
 		stayWell(t, time.Minute, nodes[0])
 	})
@@ -307,7 +308,7 @@ func TestMemberWhosePeersAreAllDeafStaysReady(t *testing.T) {
 func TestMemberWithAKeyThatOthersLackIsToldToCompareKeys(t *testing.T) {
 	key := NewKey()
 	onLAN(t, 3, func(t *testing.T, _ *mem.Network, nodes []*Node) {
-		must(t, nodes[2].ReloadKeys(NewKey(), key))
+		assert.Must(t, nodes[2].ReloadKeys(NewKey(), key))
 		time.Sleep(30 * time.Second)
 		wantPaths(t, nodes[2], "datagrams: *compare the keys", "streams: *another key")
 	}, withKeys(key))

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -78,7 +79,7 @@ func TestChangingProblemIsLoggedOnceAMinute(t *testing.T) {
 
 func TestDelayedTextIsLoggedOnlyWhileItsProblemLasts(t *testing.T) {
 	p, now := newProblems(nil), time.Now()
-	log := logOf(&p.log, slog.LevelInfo)
+	log := assert.LogOf(&p.log, slog.LevelInfo)
 	for _, text := range []string{"first", "second", "second"} {
 		p.incident(now, ProblemLost, text)
 	}
@@ -88,32 +89,32 @@ func TestDelayedTextIsLoggedOnlyWhileItsProblemLasts(t *testing.T) {
 	now = now.Add(time.Hour)
 	p.logDelayed(now)
 	p.end(now, ProblemLost)
-	log.want(t, "first", "second")
+	log.Want(t, "first", "second")
 }
 
 func TestIncidentAfterAPauseIsANewProblem(t *testing.T) {
 	p, now := newProblems(slog.New(slog.DiscardHandler)), time.Now()
 	p.incident(now.Add(-time.Hour), ProblemLost, "lost")
 	p.incident(now, ProblemLost, "lost")
-	equal(t, "problems", p.list(now), []Problem{{ProblemLost, now, "lost"}})
+	assert.Equal(t, "problems", p.list(now), []Problem{{ProblemLost, now, "lost"}})
 }
 
 func TestPausesBetweenRepeatedErrorsGrowAndAreForgotten(t *testing.T) {
 	var logger *slog.Logger
-	r, now, log := make(repeats), swim.Instant(1), logOf(&logger, slog.LevelInfo)
+	r, now, log := make(repeats), swim.Instant(1), assert.LogOf(&logger, slog.LevelInfo)
 	for _, step := range []struct {
 		after time.Duration
 		err   error
 		want  string
 	}{
-		{0, nil, ""}, {0, errTest, "failed"},
-		{firstPause - 1, errTest, ""}, {1, errTest, "failed"},
+		{0, nil, ""}, {0, assert.ErrTest, "failed"},
+		{firstPause - 1, assert.ErrTest, ""}, {1, assert.ErrTest, "failed"},
 		{0, nil, "again"}, {0, nil, ""},
-		{lastPause, errTest, "failed"}, {firstPause, errTest, ""},
-		{lastPause + 1, errTest, "failed"}, {firstPause, errTest, "failed"},
+		{lastPause, assert.ErrTest, "failed"}, {firstPause, assert.ErrTest, ""},
+		{lastPause + 1, assert.ErrTest, "failed"}, {firstPause, assert.ErrTest, "failed"},
 	} {
 		now = now.Add(step.after)
 		r.report(logger, now, "failed", "name", step.err)
-		log.want(t, strings.Fields(step.want)...)
+		log.Want(t, strings.Fields(step.want)...)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -43,9 +44,9 @@ func TestArrivalsWaitForASecondAndStayInOrder(t *testing.T) {
 func TestNotificationsPassIfNoMemberIsHeldBack(t *testing.T) {
 	var a arrivals
 	for _, kind := range []swim.NotificationKind{swim.NotifyUpdated, swim.NotifyActive} {
-		equal(t, "ready before", a.hasReady(), false)
+		assert.Equal(t, "ready before", a.hasReady(), false)
 		a.add(swim.Notification[ID]{Kind: kind, Member: alive(ann)}, true, 1)
-		must(t, a.check())
-		equal(t, kind.String(), len(a.take(1)), 1)
+		assert.Must(t, a.check())
+		assert.Equal(t, kind.String(), len(a.take(1)), 1)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -138,25 +139,25 @@ func idlePublisher(t *testing.T) (*publisher, func(...swim.Member[ID])) {
 		}
 		p.out.Reset()
 		p.publish()
-		must(t, p.check())
+		assert.Must(t, p.check())
 	}
 }
 
 func TestMemberIsPublishedAsSoonAsItsNameIsKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, publish := idlePublisher(t)
-		log := logOf(&p.log, slog.LevelDebug)
+		log := assert.LogOf(&p.log, slog.LevelDebug)
 		giveName(t, p.shared, ben)
 		publish(tagged(ann))
-		log.want(t)
-		equal(t, "peers while one is held back", len(p.peers()), 1)
+		log.Want(t)
+		assert.Equal(t, "peers while one is held back", len(p.peers()), 1)
 		giveName(t, p.shared, ann)
 		publish()
-		log.want(t, "INFO msg=up", "INFO msg=active")
+		log.Want(t, "INFO msg=up", "INFO msg=active")
 		publish(tagged(ben))
-		log.want(t, "INFO msg=up")
+		log.Want(t, "INFO msg=up")
 		publish(alive(eve))
-		equal(t, "peers", len(p.peers()), 3)
+		assert.Equal(t, "peers", len(p.peers()), 3)
 	})
 }
 
@@ -166,14 +167,14 @@ func TestCauseHasOurFailedProbe(t *testing.T) {
 		p.probes.add(Member{ID: ann}, FailedProbe{Helpers: 2})
 		publish(alive(ann), swim.Member[ID]{ID: ann, State: Suspect})
 		m, _ := p.members.view().find(ann.Addr())
-		equal(t, "helpers", m.Cause.Probe.Helpers, 2)
+		assert.Equal(t, "helpers", m.Cause.Probe.Helpers, 2)
 	})
 }
 
 func TestComparisonDropsWhatTheCoreHasForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, publish := idlePublisher(t)
-		must(t, p.shared.setOwn(noMetadata))
+		assert.Must(t, p.shared.setOwn(noMetadata))
 		p.shared.followSelf()
 		giveName(t, p.shared, ann)
 		giveName(t, p.shared, ben)
@@ -185,10 +186,10 @@ func TestComparisonDropsWhatTheCoreHasForgotten(t *testing.T) {
 		time.Sleep(compareRest)
 		publish()
 		for id, want := range map[ID]bool{me: true, ann: true, ben: false} {
-			equal(t, "metadata of "+id.String(), p.shared.metadataOf(id) != "", want)
+			assert.Equal(t, "metadata of "+id.String(), p.shared.metadataOf(id) != "", want)
 		}
-		equal(t, "members", p.members.view().size, 2)
-		equal(t, "forgotten identities", len(p.forgotten), 0)
+		assert.Equal(t, "members", p.members.view().size, 2)
+		assert.Equal(t, "forgotten identities", len(p.forgotten), 0)
 	})
 }
 
@@ -196,48 +197,48 @@ func TestForgetTakesOnlyTheIdentityOfAnotherMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, publish := idlePublisher(t)
 		publish(alive(ann), gone(ann))
-		must(t, p.core.Leave(p.out))
+		assert.Must(t, p.core.Leave(p.out))
 		publish()
-		log := logOf(&p.log, slog.LevelInfo)
+		log := assert.LogOf(&p.log, slog.LevelInfo)
 		for _, id := range []ID{{}, me, generation(ann, 2)} {
 			if err := p.forget(id); !strings.Contains(fmt.Sprint(err), "no other member") {
 				t.Errorf("%v: %v", id, err)
 			}
 		}
-		must(t, p.forget(ann))
-		log.want(t, "forgotten")
+		assert.Must(t, p.forget(ann))
+		log.Want(t, "forgotten")
 		time.Sleep(compareRest)
 		publish()
-		equal(t, "members", p.members.view().size, 1)
+		assert.Equal(t, "members", p.members.view().size, 1)
 		publish(alive(generation(ann, 2)))
-		equal(t, "forgotten identities after its return", len(p.forgotten), 0)
+		assert.Equal(t, "forgotten identities after its return", len(p.forgotten), 0)
 	})
 }
 
 func TestEventsAreLoggedByTheirImportance(t *testing.T) {
 	var logger *slog.Logger
-	log := logOf(&logger, slog.LevelDebug)
+	log := assert.LogOf(&logger, slog.LevelDebug)
 	for kind, want := range map[swim.NotificationKind]string{
 		swim.NotifySuspect: "DEBUG msg=suspect", swim.NotifyDefunct: "INFO msg=defunct", swim.NotifyConflict: "WARN", swim.NotifyRejoin: "WARN",
 	} {
 		logEvent(logger, Event{Kind: kindOf(swim.Notification[ID]{Kind: kind, Member: gone(me)})})
-		log.want(t, want)
+		log.Want(t, want)
 	}
 	logEvent(logger, Event{Kind: EventDown, Member: Member{Cause: &Cause{}}})
-	log.want(t, "cause=")
+	log.Want(t, "cause=")
 }
 
 func TestUnansweredMemberIsAPeerOnlyWithMetadata(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, publish := idlePublisher(t)
-		must(t, p.core.HandleUpdate(swim.Update[ID]{Member: alive(ann)}, p.out))
-		must(t, p.core.SendState(ann, replica.WantAll(), p.out))
+		assert.Must(t, p.core.HandleUpdate(swim.Update[ID]{Member: alive(ann)}, p.out))
+		assert.Must(t, p.core.SendState(ann, replica.WantAll(), p.out))
 		time.Sleep(2 * p.core.Config().Period)
 		publish(alive(ben))
-		equal(t, "peers without it", len(p.peers()), 1)
+		assert.Equal(t, "peers without it", len(p.peers()), 1)
 		giveName(t, p.shared, ann)
 		publish()
-		equal(t, "peers with it", len(p.peers()), 2)
+		assert.Equal(t, "peers with it", len(p.peers()), 2)
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -24,7 +25,7 @@ func wantInformed(t *testing.T, n *Node, members []*Node) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	must(t, n.WaitReady(ctx))
+	assert.Must(t, n.WaitReady(ctx))
 	unknown := 0
 	for _, other := range members {
 		if m, _ := n.Member(other.Self().Addr()); m.Name() == "" {
@@ -49,7 +50,7 @@ func TestReadyNodeKnowsTheOwners(t *testing.T) {
 				settle(nodes, func(n *Node) bool { return numNamed(n) == c.members })
 				n := start(t, network, addr(c.members), seeds(addr(0)))
 				wantInformed(t, n, nodes)
-				equal(t, "owners", len(n.Owners("job", c.members+1)), c.members+1)
+				assert.Equal(t, "owners", len(n.Owners("job", c.members+1)), c.members+1)
 			}, withPadding(c.padding), upload(c.rate))
 		})
 	}
@@ -61,7 +62,7 @@ func TestNodeThatAMemberFindsIsNotReadyBeforeItKnowsTheOthers(t *testing.T) {
 		for i := range 5 {
 			n := start(t, network, addr(40+i), sources(silent))
 			time.Sleep(time.Duration(i) * 170 * time.Millisecond)
-			must(t, nodes[7].SetSeeds([]string{addr(40 + i)}))
+			assert.Must(t, nodes[7].SetSeeds([]string{addr(40 + i)}))
 			wantInformed(t, n, nodes)
 			time.Sleep(10 * time.Second)
 		}
@@ -103,8 +104,8 @@ func TestNodeThatCallsJoinIsReadyWithTheMembers(t *testing.T) {
 		settle(nodes, func(n *Node) bool { return numNamed(n) == 5 })
 		n := start(t, network, addr(5))
 		synctest.Wait()
-		must(t, n.Ready())
-		must(t, n.Join(t.Context(), addr(0))) // it returns before all tags have arrived
+		assert.Must(t, n.Ready())
+		assert.Must(t, n.Join(t.Context(), addr(0))) // it returns before all tags have arrived
 		wantInformed(t, n, nodes)
 	}, withPadding(60_000), upload(32<<10))
 }
@@ -125,8 +126,8 @@ func TestNodeBecomesReadyWithoutTagsThatCannotArrive(t *testing.T) {
 		if err := n.Ready(); err == nil || !strings.Contains(err.Error(), "name and tags") {
 			t.Errorf("while the tags may still arrive: %v", err)
 		}
-		must(t, n.WaitReady(t.Context()))
-		atMost(t, "the wait", time.Since(began), syncPatience+3*time.Second)
+		assert.Must(t, n.WaitReady(t.Context()))
+		assert.AtMost(t, "the wait", time.Since(began), syncPatience+3*time.Second)
 		wantStates(t, n, Alive, 4)
 	}, withPadding(5000))
 }
@@ -139,7 +140,7 @@ func TestLaterMembersDoNotDelayReadiness(t *testing.T) {
 		start(t, network, addr(4), seeds(addr(0)), withPadding(5000))
 		for range 100 {
 			time.Sleep(50 * time.Millisecond)
-			must(t, n.Ready())
+			assert.Must(t, n.Ready())
 		}
 	}, withPadding(10))
 }
@@ -150,7 +151,7 @@ func TestJoiningThroughAReadySeedReadsOneList(t *testing.T) {
 		asked := 0
 		n.report(func() { n.readiness.members.askForList = func(ID, bool) { asked++ } })
 		wantInformed(t, n, nodes)
-		equal(t, "further questions for a list", asked, 0)
+		assert.Equal(t, "further questions for a list", asked, 0)
 	}, withPadding(10))
 }
 
@@ -164,8 +165,8 @@ func TestSilentSourceIsAskedEverMoreRarelyAndThenGivenUp(t *testing.T) {
 	for s.run(now); s.obstacle() != nil; s.run(now) {
 		now = s.due()
 	}
-	equal(t, "times of the questions, and whether by stream", questions, []string{"500ms false", "1.5s true", "3.5s false", "7.5s true"})
-	equal(t, "the end", now, swim.Instant(time.Second).Add(syncPatience))
+	assert.Equal(t, "times of the questions, and whether by stream", questions, []string{"500ms false", "1.5s true", "3.5s false", "7.5s true"})
+	assert.Equal(t, "the end", now, swim.Instant(time.Second).Add(syncPatience))
 }
 
 // Programs call Join, and then serve. The list that the seed sends must count even if the node has only just
@@ -180,7 +181,7 @@ func TestNodeIsReadyWhenJoinReturns(t *testing.T) {
 					if err := n.Ready(); err != nil {
 						t.Errorf("after the start: %v", err)
 					}
-					must(t, n.Leave(t.Context()))
+					assert.Must(t, n.Leave(t.Context()))
 					join(t, n, addr(0))
 					if err := n.Ready(); err != nil {
 						t.Errorf("after a leave: %v", err)

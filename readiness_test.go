@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -27,7 +28,7 @@ func TestMemberThatJoinsAWaitingOneWaitsWithIt(t *testing.T) {
 			}
 			return isReady(n)
 		})
-		must(t, chain[1].Ready())
+		assert.Must(t, chain[1].Ready())
 	})
 }
 
@@ -37,12 +38,12 @@ func TestJoinersWaitForASeedThatCrashesDuringTheCopy(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		joiners := []*Node{start(t, network, addr(1), seeds(addr(0))), start(t, network, addr(2), seeds(addr(0)))}
 		time.Sleep(time.Second)
-		must(t, nodes[0].Close())
+		assert.Must(t, nodes[0].Close())
 		time.Sleep(time.Minute)
-		equal(t, "ready", []bool{isReady(joiners[0]), isReady(joiners[1])}, []bool{false, false})
+		assert.Equal(t, "ready", []bool{isReady(joiners[0]), isReady(joiners[1])}, []bool{false, false})
 		start(t, network, addr(0), seeds(addr(1))) // it has lost its maps, so nobody has more
 		settle(joiners, isReady)
-		must(t, joiners[0].Ready())
+		assert.Must(t, joiners[0].Ready())
 	}, upload(100<<10))
 }
 
@@ -50,18 +51,18 @@ func TestJoinerWarnsIfItsOnlySourceLeavesDuringTheCopy(t *testing.T) {
 	onLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*Node) {
 		fill(t, nodes[0].Map("m"), 50, 10_000)
 		time.Sleep(5 * time.Second)
-		var log *logBook
-		n := start(t, network, addr(1), seeds(addr(0)), func(c *Config) { log = logOf(&c.Log, slog.LevelWarn) })
+		var log *assert.LogBook
+		n := start(t, network, addr(1), seeds(addr(0)), func(c *Config) { log = assert.LogOf(&c.Log, slog.LevelWarn) })
 		time.Sleep(time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if nodes[0].Leave(ctx) == nil {
 			t.Fatal("the handover has succeeded")
 		}
-		must(t, nodes[0].Close())
+		assert.Must(t, nodes[0].Close())
 		settle([]*Node{n}, isReady)
 		synctest.Wait()
-		log.want(t, "the maps may be incomplete")
+		log.Want(t, "the maps may be incomplete")
 	}, upload(100<<10))
 }
 
@@ -74,9 +75,9 @@ func TestSurvivorIsReadyIfNoLostMemberHadMore(t *testing.T) {
 		time.Sleep(time.Second)
 		second := start(t, network, addr(1), silent)
 		time.Sleep(3 * time.Second)
-		must(t, first.Close())
+		assert.Must(t, first.Close())
 		settle([]*Node{second}, isReady)
-		must(t, second.Ready())
+		assert.Must(t, second.Ready())
 	})
 }
 
@@ -90,14 +91,14 @@ func TestWaitReadyReturnsAtTheMomentOfReadiness(t *testing.T) {
 			go func() { results <- n.WaitReady(t.Context()) }()
 		}
 		for range 3 {
-			must(t, <-results)
+			assert.Must(t, <-results)
 		}
-		equal(t, "the wait for a silent seed", time.Since(began), 10*time.Second)
+		assert.Equal(t, "the wait for a silent seed", time.Since(began), 10*time.Second)
 
 		ended, cancel := context.WithCancel(t.Context())
 		cancel()
 		for range 20 {
-			must(t, n.WaitReady(ended))
+			assert.Must(t, n.WaitReady(ended))
 		}
 	})
 }
@@ -107,10 +108,10 @@ func TestWaitReadyReturnsWithTheMapsAndTheMembers(t *testing.T) {
 		set(t, nodes[0].Map("m"), "k", "v")
 		began := time.Now()
 		n := start(t, network, addr(3), seeds(addr(0)))
-		must(t, n.WaitReady(t.Context()))
-		atMost(t, "the wait", time.Since(began), 50*time.Millisecond)
-		equal(t, "named members", numNamed(n), 3)
-		equal(t, "entries", n.Stats().MapEntries, 1)
+		assert.Must(t, n.WaitReady(t.Context()))
+		assert.AtMost(t, "the wait", time.Since(began), 50*time.Millisecond)
+		assert.Equal(t, "named members", numNamed(n), 3)
+		assert.Equal(t, "entries", n.Stats().MapEntries, 1)
 	}, func(c *Config) { c.Name = "old" })
 }
 
@@ -125,18 +126,18 @@ func TestWaitReadySaysWhyItGaveUp(t *testing.T) {
 			t.Errorf("the error is %v", err)
 		}
 		time.AfterFunc(time.Second, func() { n.Close() })
-		wantError(t, "while the node is closed", n.WaitReady(t.Context()), ErrClosed)
-		wantError(t, "after it was closed", n.WaitReady(t.Context()), ErrClosed)
+		assert.WantError(t, "while the node is closed", n.WaitReady(t.Context()), ErrClosed)
+		assert.WantError(t, "after it was closed", n.WaitReady(t.Context()), ErrClosed)
 	})
 }
 
 func TestWaitReadyWaitsForANodeThatLeftToJoinAgain(t *testing.T) {
 	onLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*Node) {
-		must(t, nodes[1].Leave(t.Context()))
+		assert.Must(t, nodes[1].Leave(t.Context()))
 		set(t, nodes[0].Map("m"), "k", "v")
 		time.AfterFunc(time.Minute, func() { nodes[1].Join(t.Context(), addr(0)) })
-		must(t, nodes[1].WaitReady(t.Context()))
-		equal(t, "entries", nodes[1].Stats().MapEntries, 1)
+		assert.Must(t, nodes[1].WaitReady(t.Context()))
+		assert.Equal(t, "entries", nodes[1].Stats().MapEntries, 1)
 		wantStates(t, nodes[1], Alive, 2)
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -27,13 +28,13 @@ func wantEndpoints(t *testing.T, nodes []*Node, want string) {
 		for _, e := range n.Endpoints("web") {
 			got = append(got, e.Addr.String())
 		}
-		equal(t, fmt.Sprint("endpoints at ", n.Self().Addr()), strings.Join(got, " "), want)
+		assert.Equal(t, fmt.Sprint("endpoints at ", n.Self().Addr()), strings.Join(got, " "), want)
 	}
 }
 
 func wantTags(t *testing.T, n *Node, want string) {
 	t.Helper()
-	equal(t, "tags", fmt.Sprint(maps.Collect(n.Self().Tags())), "map["+want+"]")
+	assert.Equal(t, "tags", fmt.Sprint(maps.Collect(n.Self().Tags())), "map["+want+"]")
 }
 
 // withNode runs a test with a node that is alone.
@@ -60,24 +61,24 @@ func TestEndpointsFollowOffersFailuresAndDrains(t *testing.T) {
 			{b.Resume, "10.0.0.2:8080"},
 			{func() error { return b.Leave(t.Context()) }, ""},
 		} {
-			must(t, step.do())
+			assert.Must(t, step.do())
 			time.Sleep(time.Second)
 			wantEndpoints(t, []*Node{a, r.nodes[2]}, step.want)
 		}
-		equal(t, "events", r.seen[2].kinds(addr(1)), "updated updated updated left")
+		assert.Equal(t, "events", r.seen[2].kinds(addr(1)), "updated updated updated left")
 	})
 }
 
 func TestKilledMemberIsNoEndpointBeforeItsVerdict(t *testing.T) {
 	inRack(t, 6, func(t *testing.T, r *rack) {
-		must(t, r.nodes[5].Offer(web))
+		assert.Must(t, r.nodes[5].Offer(web))
 		time.Sleep(time.Second)
-		must(t, r.nodes[5].Close())
+		assert.Must(t, r.nodes[5].Close())
 		time.Sleep(100 * time.Millisecond)
 		wantEndpoints(t, r.nodes[:5], "")
 		for _, n := range r.nodes[:5] {
 			wantState(t, n, addr(5), Suspect)
-			equal(t, "owners, which stay for the grace", len(n.OwnersOf("web", "key", 1)), 1)
+			assert.Equal(t, "owners, which stay for the grace", len(n.OwnersOf("web", "key", 1)), 1)
 		}
 	})
 }
@@ -88,12 +89,12 @@ func TestCallThatChangesNothingSendsNothing(t *testing.T) {
 			in(t, n, func() { v = n.core.Self().Metadata })
 			return v
 		}
-		must(t, errors.Join(n.Resume(), n.Withdraw("web")))
-		equal(t, "version", version(), 0)
+		assert.Must(t, errors.Join(n.Resume(), n.Withdraw("web")))
+		assert.Equal(t, "version", version(), 0)
 		for range 3 {
-			must(t, errors.Join(n.Offer(web), n.Drain("deploy")))
+			assert.Must(t, errors.Join(n.Offer(web), n.Drain("deploy")))
 		}
-		equal(t, "version", version(), 2)
+		assert.Equal(t, "version", version(), 2)
 	})
 }
 
@@ -108,30 +109,30 @@ func TestBadOffersChangeNothing(t *testing.T) {
 				t.Errorf("%v: %v", s, err)
 			}
 		}
-		equal(t, "a bad name is withdrawn", n.Withdraw("Web") == nil, false)
-		must(t, n.SetTag("a", strings.Repeat("x", MaxMetadata-20)))
-		wantError(t, "Offer", n.Offer(web), swim.ErrTooBig)
-		wantError(t, "Drain", n.Drain("deploy"), swim.ErrTooBig)
-		must(t, n.SetTags(nil))
+		assert.Equal(t, "a bad name is withdrawn", n.Withdraw("Web") == nil, false)
+		assert.Must(t, n.SetTag("a", strings.Repeat("x", MaxMetadata-20)))
+		assert.WantError(t, "Offer", n.Offer(web), swim.ErrTooBig)
+		assert.WantError(t, "Drain", n.Drain("deploy"), swim.ErrTooBig)
+		assert.Must(t, n.SetTags(nil))
 		wantTags(t, n, "")
 
-		must(t, n.Drain(""))
-		wantError(t, "a weight that Resume could not publish", n.SetTag("weight", strings.Repeat("0", MaxMetadata)), swim.ErrTooBig)
-		must(t, errors.Join(n.Resume(), n.Close()))
-		wantError(t, "Resume", n.Resume(), ErrClosed)
+		assert.Must(t, n.Drain(""))
+		assert.WantError(t, "a weight that Resume could not publish", n.SetTag("weight", strings.Repeat("0", MaxMetadata)), swim.ErrTooBig)
+		assert.Must(t, errors.Join(n.Resume(), n.Close()))
+		assert.WantError(t, "Resume", n.Resume(), ErrClosed)
 	})
 	withNode(t, func(t *testing.T, n *Node) {
-		wantError(t, "Drain", n.Drain(""), errors.ErrUnsupported)
+		assert.WantError(t, "Drain", n.Drain(""), errors.ErrUnsupported)
 	}, func(c *Config) { c.Wire = WireFoca })
 }
 
 func TestReasonsAreCut(t *testing.T) {
 	withNode(t, func(t *testing.T, n *Node) {
 		long := strings.Repeat("€", 100)
-		must(t, errors.Join(n.Offer(Service{"web", web.Addr, long}), n.Drain(long)))
+		assert.Must(t, errors.Join(n.Offer(Service{"web", web.Addr, long}), n.Drain(long)))
 		reason, _ := n.Self().Drained()
-		equal(t, "reason", reason, long[:198])
-		equal(t, "services", slices.Collect(n.Self().Services()), []Service{{"web", netip.MustParseAddrPort("10.0.0.1:8080"), long[:198]}})
+		assert.Equal(t, "reason", reason, long[:198])
+		assert.Equal(t, "services", slices.Collect(n.Self().Services()), []Service{{"web", netip.MustParseAddrPort("10.0.0.1:8080"), long[:198]}})
 	})
 }
 
@@ -139,77 +140,77 @@ func TestTagsOfTheProgramAndOfDrainsDoNotUndoEachOther(t *testing.T) {
 	const offer = "selkie.service.web:0.0.0.0:8080"
 	withNode(t, func(t *testing.T, n *Node) {
 		wantTags(t, n, "selkie.drained:warming up weight:0")
-		must(t, n.Offer(web))
+		assert.Must(t, n.Offer(web))
 		read := maps.Collect(n.Self().Tags())
 		read["role"] = "db"
-		must(t, errors.Join(n.SetTags(read), n.Resume()))
+		assert.Must(t, errors.Join(n.SetTags(read), n.Resume()))
 		wantTags(t, n, "role:db "+offer+" weight:3")
-		must(t, n.Withdraw("web"))
-		equal(t, "an old copy offers the service again", n.SetTags(read) == nil, false)
+		assert.Must(t, n.Withdraw("web"))
+		assert.Equal(t, "an old copy offers the service again", n.SetTags(read) == nil, false)
 		delete(read, "selkie.service.web")
-		must(t, n.SetTags(read))
+		assert.Must(t, n.SetTags(read))
 		wantTags(t, n, "role:db weight:3")
 
-		must(t, errors.Join(n.Offer(web), n.Drain("deploy"), n.SetTags(nil), n.ReloadKeys(keyA, keyB)))
+		assert.Must(t, errors.Join(n.Offer(web), n.Drain("deploy"), n.SetTags(nil), n.ReloadKeys(keyA, keyB)))
 		wantTags(t, n, "selkie.drained:deploy "+offer+" weight:0")
-		must(t, errors.Join(n.SetTags(maps.Collect(n.Self().Tags())), n.Resume()))
+		assert.Must(t, errors.Join(n.SetTags(maps.Collect(n.Self().Tags())), n.Resume()))
 		wantTags(t, n, offer)
 
-		must(t, errors.Join(n.Drain(""), n.SetTag("weight", "0"), n.Resume()))
+		assert.Must(t, errors.Join(n.Drain(""), n.SetTag("weight", "0"), n.Resume()))
 		wantTags(t, n, offer+" weight:0")
-		equal(t, "a drain is set as a tag", n.SetTag("selkie.drained", "") == nil, false)
+		assert.Equal(t, "a drain is set as a tag", n.SetTag("selkie.drained", "") == nil, false)
 	}, tagging(map[string]string{"weight": "3"}), withKeys(keyA), func(c *Config) { c.Drained = "warming up" })
 }
 
 func TestResumeAndWithdrawEndWhatWasSetByHand(t *testing.T) {
 	withNode(t, func(t *testing.T, n *Node) {
-		must(t, n.SetTag("selkie.service.db", "0.0.0.0:1"))
+		assert.Must(t, n.SetTag("selkie.service.db", "0.0.0.0:1"))
 		wantTags(t, n, "selkie.drained:old selkie.service.db:0.0.0.0:1")
-		must(t, n.Resume())
+		assert.Must(t, n.Resume())
 		wantTags(t, n, "selkie.service.db:0.0.0.0:1")
-		must(t, n.Withdraw("db"))
+		assert.Must(t, n.Withdraw("db"))
 		wantTags(t, n, "")
 	}, tagging(map[string]string{"selkie.drained": "old"}))
 }
 
 func TestDrainDoesNotChangeWhatSetTagsDoesWithServices(t *testing.T) {
 	withNode(t, func(t *testing.T, n *Node) {
-		must(t, errors.Join(n.Drain("deploy"), n.SetTags(map[string]string{"selkie.service.web": "0.0.0.0:2"})))
+		assert.Must(t, errors.Join(n.Drain("deploy"), n.SetTags(map[string]string{"selkie.service.web": "0.0.0.0:2"})))
 		wantTags(t, n, "selkie.drained:deploy selkie.service.web:0.0.0.0:2 weight:0")
-		must(t, errors.Join(n.Resume(), n.SetTag("selkie.service.web", "0.0.0.0:3")))
+		assert.Must(t, errors.Join(n.Resume(), n.SetTag("selkie.service.web", "0.0.0.0:3")))
 		wantTags(t, n, "selkie.service.web:0.0.0.0:3")
-		must(t, n.SetTags(nil))
+		assert.Must(t, n.SetTags(nil))
 		wantTags(t, n, "")
 	}, tagging(map[string]string{"selkie.service.db": "0.0.0.0:1"}))
 }
 
 func TestSetTagsDropsNothingSilently(t *testing.T) {
-	var log *logBook
+	var log *assert.LogBook
 	withNode(t, func(t *testing.T, n *Node) {
-		must(t, errors.Join(n.Offer(web), n.Drain("deploy"), n.Resume()))
+		assert.Must(t, errors.Join(n.Offer(web), n.Drain("deploy"), n.Resume()))
 		for _, key := range []string{"selkie.service.web", "selkie.service.new", "selkie.drained"} {
 			if err := n.SetTags(map[string]string{key: "0.0.0.0:2"}); err == nil || !strings.Contains(err.Error(), key) {
 				t.Errorf("%s: %v", key, err)
 			}
 		}
-		must(t, n.SetTag("selkie.service.db", "0.0.0.0:2"))
+		assert.Must(t, n.SetTag("selkie.service.db", "0.0.0.0:2"))
 		wantTags(t, n, "selkie.service.db:0.0.0.0:2 selkie.service.web:0.0.0.0:8080")
-		must(t, n.SetTags(map[string]string{"selkie.drained": "deploy", "weight": "0"}))
+		assert.Must(t, n.SetTags(map[string]string{"selkie.drained": "deploy", "weight": "0"}))
 		wantTags(t, n, "selkie.service.web:0.0.0.0:8080")
-		must(t, n.Close())
-		log.want(t, "a drain that has ended")
-	}, tagging(map[string]string{"selkie.service.db": "0.0.0.0:1"}), func(c *Config) { log = logOf(&c.Log, slog.LevelWarn) })
+		assert.Must(t, n.Close())
+		log.Want(t, "a drain that has ended")
+	}, tagging(map[string]string{"selkie.service.db": "0.0.0.0:1"}), func(c *Config) { log = assert.LogOf(&c.Log, slog.LevelWarn) })
 }
 
 func TestNodeThatHasLeftAnnouncesNothingUntilItJoins(t *testing.T) {
 	inRack(t, 2, func(t *testing.T, r *rack) {
 		n := r.nodes[1]
-		must(t, errors.Join(n.Offer(web), n.Leave(t.Context())))
-		wantError(t, "Offer", n.Offer(web), swim.ErrLeft)
-		wantError(t, "Withdraw", n.Withdraw("web"), swim.ErrLeft)
-		wantError(t, "Resume", n.Resume(), swim.ErrLeft)
-		wantError(t, "Drain", n.Drain(""), swim.ErrLeft)
-		must(t, errors.Join(n.SetTags(map[string]string{"a": "b"}), n.Join(t.Context(), addr(0)), n.Resume()))
+		assert.Must(t, errors.Join(n.Offer(web), n.Leave(t.Context())))
+		assert.WantError(t, "Offer", n.Offer(web), swim.ErrLeft)
+		assert.WantError(t, "Withdraw", n.Withdraw("web"), swim.ErrLeft)
+		assert.WantError(t, "Resume", n.Resume(), swim.ErrLeft)
+		assert.WantError(t, "Drain", n.Drain(""), swim.ErrLeft)
+		assert.Must(t, errors.Join(n.SetTags(map[string]string{"a": "b"}), n.Join(t.Context(), addr(0)), n.Resume()))
 		time.Sleep(time.Second)
 		wantEndpoints(t, r.nodes, "10.0.0.2:8080")
 	})
@@ -217,32 +218,32 @@ func TestNodeThatHasLeftAnnouncesNothingUntilItJoins(t *testing.T) {
 
 func TestMalformedServicesOfOthersAreSkippedAndCounted(t *testing.T) {
 	inRack(t, 2, func(t *testing.T, r *rack) {
-		must(t, r.nodes[1].SetTags(map[string]string{
+		assert.Must(t, r.nodes[1].SetTags(map[string]string{
 			"selkie.service.": "0.0.0.0:1", "selkie.service.DB": "0.0.0.0:1", "selkie.service.db": "port 1", "selkie.service.web": "[::]:8080",
 		}))
 		time.Sleep(time.Minute)
 		wantEndpoints(t, r.nodes, "10.0.0.2:8080")
-		equal(t, "endpoints of db", len(r.nodes[0].Endpoints("db")), 0)
-		equal(t, "count", r.nodes[0].Stats().BadServices, 3)
+		assert.Equal(t, "endpoints of db", len(r.nodes[0].Endpoints("db")), 0)
+		assert.Equal(t, "count", r.nodes[0].Stats().BadServices, 3)
 	})
 }
 
 func TestWeightThatIsNoWholeNumberIsWarnedOfOnce(t *testing.T) {
-	var log *logBook
+	var log *assert.LogBook
 	withNode(t, func(t *testing.T, n *Node) {
 		for _, tag := range [][2]string{{"role", "db"}, {"weight", "2"}, {"weight", "-1"}, {"weight", ""}} {
-			must(t, n.SetTag(tag[0], tag[1]))
+			assert.Must(t, n.SetTag(tag[0], tag[1]))
 		}
-		must(t, n.Close())
-		log.want(t, "weight=1.5", "weight=-1", `weight=""`)
-	}, tagging(map[string]string{"weight": "1.5"}), func(c *Config) { log = logOf(&c.Log, slog.LevelWarn) })
+		assert.Must(t, n.Close())
+		log.Want(t, "weight=1.5", "weight=-1", `weight=""`)
+	}, tagging(map[string]string{"weight": "1.5"}), func(c *Config) { log = assert.LogOf(&c.Log, slog.LevelWarn) })
 }
 
 // pod returns a member that offers web.
 func pod(tb testing.TB, name string, at int, generation uint64, tags ...string) Member {
 	tb.Helper()
 	id, err := swim.NewID(netip.MustParseAddrPort(addr(at)), generation)
-	must(tb, err)
+	assert.Must(tb, err)
 	all := map[string]string{"selkie.service.web": "0.0.0.0:8080"}
 	for pair := range slices.Chunk(tags, 2) {
 		all[pair[0]] = pair[1]
@@ -275,7 +276,7 @@ func TestKeysOfAServiceFollowTheNamesOfItsMembers(t *testing.T) {
 		pods = append(pods, pod(t, fmt.Sprint("pod-", i), i, 1, "zone", fmt.Sprint(i%3), "weight", fmt.Sprint(1+i%2)))
 	}
 	want, others := namesOfOwners(pods...), slices.Clip(pods[1:])
-	equal(t, "members with keys", len(slices.Compact(slices.Sorted(slices.Values(want)))), len(pods))
+	assert.Equal(t, "members with keys", len(slices.Compact(slices.Sorted(slices.Values(want)))), len(pods))
 	moved, suspect, down, agent := pod(t, "pod-0", 99, 2, "zone", "0"), pods[0], pods[0], pod(t, "agent", 50, 1)
 	suspect.State, down.State, agent.metadata = Suspect, Down, newMetadata("agent", nil, nil)
 	for what, more := range map[string][]Member{
@@ -288,7 +289,7 @@ func TestKeysOfAServiceFollowTheNamesOfItsMembers(t *testing.T) {
 		"a member offers nothing":       {pods[0], agent},
 		"a member has a weight of zero": {pods[0], pod(t, "spare", 50, 1, "weight", "0")},
 	} {
-		equal(t, "the owners are the same if "+what, slices.Equal(namesOfOwners(append(others, more...)...), want), true)
+		assert.Equal(t, "the owners are the same if "+what, slices.Equal(namesOfOwners(append(others, more...)...), want), true)
 	}
 }
 
@@ -297,7 +298,7 @@ func TestNamesakesAndNamelessMembersShareTheKeysOfAService(t *testing.T) {
 		v := viewOfPods(pod(t, name, 0, 1), pod(t, name, 1, 2), pod(t, name, 2, 3))
 		x := new(serviceCache).of(v)
 		for key := range 100 {
-			equal(t, "owners", x.owners("web", fmt.Sprint(key), 2), v.owners(fmt.Sprint(key), 2))
+			assert.Equal(t, "owners", x.owners("web", fmt.Sprint(key), 2), v.owners(fmt.Sprint(key), 2))
 		}
 	}
 }
@@ -334,13 +335,13 @@ func TestEndpointsFromReusedPagesAreThoseOfTheView(t *testing.T) {
 
 func TestDrainedMemberOwnsNoKeys(t *testing.T) {
 	inRack(t, 2, func(t *testing.T, r *rack) {
-		must(t, errors.Join(r.nodes[0].Offer(web), r.nodes[1].Offer(web), r.nodes[1].Drain("")))
+		assert.Must(t, errors.Join(r.nodes[0].Offer(web), r.nodes[1].Offer(web), r.nodes[1].Drain("")))
 		time.Sleep(time.Second)
 		for _, n := range r.nodes {
 			for _, owners := range [][]Member{n.Owners("key", 2), n.OwnersOf("web", "key", 2)} {
-				equal(t, "owners", fmt.Sprint(owners), "["+addr(0)+" alive]")
+				assert.Equal(t, "owners", fmt.Sprint(owners), "["+addr(0)+" alive]")
 			}
-			equal(t, "owners of nothing", len(n.OwnersOf("db", "key", 2)), 0)
+			assert.Equal(t, "owners of nothing", len(n.OwnersOf("db", "key", 2)), 0)
 		}
 	})
 }
@@ -351,18 +352,18 @@ func TestFigureOfADrain(t *testing.T) {
 			network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return rand.IntN(100) < percent } })
 			var times []time.Duration
 			for _, n := range nodes[:scaled(2, 30)] {
-				must(t, n.Drain("deploy"))
+				assert.Must(t, n.Drain("deploy"))
 				times = append(times, timeUntil(nodes, 0, func(other *Node) bool {
 					m, _ := other.Member(n.Self().Addr())
 					_, isDrained := m.Drained()
 					return isDrained
 				}))
-				must(t, n.Resume())
+				assert.Must(t, n.Resume())
 				time.Sleep(5 * time.Second)
 			}
 			slices.Sort(times)
 			t.Logf("the median at %d %% loss: %v", percent, times[len(times)/2])
-			atMost(t, fmt.Sprintf("the worst trial at %d %% loss", percent), slices.Max(times), limit)
+			assert.AtMost(t, fmt.Sprintf("the worst trial at %d %% loss", percent), slices.Max(times), limit)
 		}
 	}, named("member"))
 }

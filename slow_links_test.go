@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -65,13 +66,13 @@ func TestLeaveWaitsForAnswersThatAreBeingDownloaded(t *testing.T) {
 		onLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*Node) {
 			left, answered := make(chan error, 1), 0
 			receive(nodes[1], func(m Message) {
-				must(t, m.Respond(make([]byte, 1<<20)))
+				assert.Must(t, m.Respond(make([]byte, 1<<20)))
 				if answered++; answered == callers {
 					left <- errors.Join(nodes[1].Leave(t.Context()), nodes[1].Close())
 				}
 			})
-			must(t, atOnce(callers, func() error { return askWithin(time.Minute, nodes[0], nodes[1], nil) }))
-			must(t, <-left)
+			assert.Must(t, atOnce(callers, func() error { return askWithin(time.Minute, nodes[0], nodes[1], nil) }))
+			assert.Must(t, <-left)
 		}, upload(rate))
 	}
 }
@@ -79,8 +80,8 @@ func TestLeaveWaitsForAnswersThatAreBeingDownloaded(t *testing.T) {
 func TestAnswersAreKeptWhileTheyAreDownloaded(t *testing.T) {
 	onLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*Node) {
 		answer := make([]byte, 1<<20)
-		receive(nodes[1], func(m Message) { must(t, m.Respond(answer)) })
-		must(t, atOnce(30, func() error { return askWithin(time.Minute, nodes[0], nodes[1], nil) }))
+		receive(nodes[1], func(m Message) { assert.Must(t, m.Respond(answer)) })
+		assert.Must(t, atOnce(30, func() error { return askWithin(time.Minute, nodes[0], nodes[1], nil) }))
 	}, upload(1<<20))
 }
 
@@ -94,7 +95,7 @@ func TestLeaveUnderRequestsLosesNoAcceptedAnswer(t *testing.T) {
 		})
 		left := make(chan error, 1)
 		time.AfterFunc(time.Second/4, func() { left <- nodes[1].Leave(t.Context()) })
-		wantError(t, "the last requests", atOnce(16, func() (err error) {
+		assert.WantError(t, "the last requests", atOnce(16, func() (err error) {
 			for err == nil {
 				if err = askWithin(time.Minute, nodes[0], nodes[1], nil); err == nil {
 					arrived.Add(1)
@@ -102,9 +103,9 @@ func TestLeaveUnderRequestsLosesNoAcceptedAnswer(t *testing.T) {
 			}
 			return err
 		}), ErrNotMember)
-		must(t, <-left)
+		assert.Must(t, <-left)
 		time.Sleep(time.Second)
-		equal(t, "answers", arrived.Load(), accepted.Load())
+		assert.Equal(t, "answers", arrived.Load(), accepted.Load())
 	})
 }
 
@@ -113,7 +114,7 @@ func TestRespondFailsAfterLeave(t *testing.T) {
 		responded := make(chan error, 1)
 		receive(b, func(m Message) { responded <- errors.Join(b.Leave(t.Context()), m.Respond(nil)) })
 		_ = askWithin(time.Minute, a, b, nil)
-		wantError(t, "Respond", <-responded, swim.ErrLeft)
+		assert.WantError(t, "Respond", <-responded, swim.ErrLeft)
 	})
 }
 
@@ -122,10 +123,10 @@ func TestDeadlineAllowsForTheUploadOfTheQuestion(t *testing.T) {
 		want := time.Now().Add(3 * time.Second)
 		receive(nodes[1], func(m Message) {
 			got, _ := m.Deadline()
-			atMost(t, "the error of the deadline", got.Sub(want).Abs(), 50*time.Millisecond)
-			must(t, m.Respond(nil))
+			assert.AtMost(t, "the error of the deadline", got.Sub(want).Abs(), 50*time.Millisecond)
+			assert.Must(t, m.Respond(nil))
 		})
-		must(t, askWithin(time.Until(want), nodes[0], nodes[1], make([]byte, 1<<20)))
+		assert.Must(t, askWithin(time.Until(want), nodes[0], nodes[1], make([]byte, 1<<20)))
 	}, upload(512<<10))
 }
 
@@ -135,10 +136,10 @@ func TestSlowStreamsCarryEverythingWithoutDatagrams(t *testing.T) {
 		network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return true } })
 		fill(t, nodes[0].Map("m"), 500, 1000)
 		for range 500 {
-			must(t, nodes[0].Broadcast(make([]byte, 1000)))
+			assert.Must(t, nodes[0].Broadcast(make([]byte, 1000)))
 		}
 		time.Sleep(20 * time.Second)
-		equal(t, "entries and broadcasts", []int{nodes[1].Stats().MapEntries, int(got.Load())}, []int{500, 500})
+		assert.Equal(t, "entries and broadcasts", []int{nodes[1].Stats().MapEntries, int(got.Load())}, []int{500, 500})
 	}, upload(100<<10))
 }
 
@@ -154,7 +155,7 @@ func TestMapsAreCopiedAtTheSpeedOfALongPath(t *testing.T) {
 			for n.Stats().MapEntries < 2000 && time.Since(began) < time.Minute {
 				time.Sleep(time.Second / 10)
 			}
-			atMost(t, "copying 2 MB", time.Since(began), map[bool]time.Duration{true: 20, false: 12}[hasStreams]*time.Second)
+			assert.AtMost(t, "copying 2 MB", time.Since(began), map[bool]time.Duration{true: 20, false: 12}[hasStreams]*time.Second)
 			time.Sleep(time.Second)
 		})
 	}
@@ -179,8 +180,8 @@ func TestLargeSendEndsWhenItsMemberIsDown(t *testing.T) {
 		countMessages(nodes[1])
 		time.AfterFunc(time.Second, func() { cutWhere(network, everyPath) }) // the open stream goes on
 		began := time.Now()
-		wantError(t, "Send", nodes[0].Send(t.Context(), nodes[1].Self().ID, make([]byte, 1<<20)), ErrNotMember)
-		atMost(t, "its time", time.Since(began), 40*time.Second)
+		assert.WantError(t, "Send", nodes[0].Send(t.Context(), nodes[1].Self().ID, make([]byte, 1<<20)), ErrNotMember)
+		assert.AtMost(t, "its time", time.Since(began), 40*time.Second)
 		time.Sleep(time.Second)
 	}, upload(16<<10))
 }

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/swim"
@@ -24,7 +25,7 @@ func TestGenerationsMoreThanACenturyAheadAreRefused(t *testing.T) {
 		last := WireCompact.generation(time.Now().Add(century))
 		for id, want := range map[ID]bool{generation(ann, last): true, generation(ben, last+1): false} {
 			n.receive(link.ReadPacket(packetOf(swim.MessageGossip, id, n.Self().ID)))
-			equal(t, id.String(), n.isActive(id), want)
+			assert.Equal(t, id.String(), n.isActive(id), want)
 		}
 	})
 }
@@ -37,7 +38,7 @@ func TestNodesMakeDifferentRandomChoices(t *testing.T) {
 				learn(t, n.loop, alive(idAt(t, i)))
 			}
 			for range 10 {
-				must(t, n.core.Gossip(n.out))
+				assert.Must(t, n.core.Gossip(n.out))
 			}
 			return receivers(n.loop)
 		}
@@ -57,17 +58,17 @@ func (s slowly) Write(b []byte) (int, error) {
 
 func TestLogIsWrittenBeforeCloseOrAFailedStartReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var log logBook
+		var log assert.LogBook
 		logger, network := slog.New(slog.NewTextHandler(slowly{&log}, nil)), mem.NewNetwork()
 		start(t, network, addr(0), func(c *Config) { c.Log = logger }).Close()
-		log.want(t, "msg=started")
+		log.Want(t, "msg=started")
 
 		cfg := Config{Log: logger, DataDir: t.TempDir(), Name: strings.Repeat("x", MaxMetadata)}
-		must(t, os.WriteFile(filepath.Join(cfg.DataDir, statefile.Name), nil, 0o600))
+		assert.Must(t, os.WriteFile(filepath.Join(cfg.DataDir, statefile.Name), nil, 0o600))
 		cfg.Transport, _ = network.Listen(addrOf(me))
 		_, err := Start(t.Context(), cfg)
-		wantError(t, "Start", err, swim.ErrTooBig)
-		log.want(t, "set aside")
+		assert.WantError(t, "Start", err, swim.ErrTooBig)
+		log.Want(t, "set aside")
 	})
 }
 
@@ -91,8 +92,8 @@ func TestTransportPrefersTheHostsOfMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var c choosy
 		n := start(t, mem.NewNetwork(), addr(0), c.wrap)
-		equal(t, "a member", c.preferred(n.Self().Addr().Addr()), true)
-		equal(t, "a stranger", c.preferred(addrOf(ann).Addr()), false)
+		assert.Equal(t, "a member", c.preferred(n.Self().Addr().Addr()), true)
+		assert.Equal(t, "a stranger", c.preferred(addrOf(ann).Addr()), false)
 	})
 }
 
@@ -100,7 +101,7 @@ func TestCallReturnsAfterItsPacketsWereSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := choosy{sending: func() { time.Sleep(time.Millisecond) }}
 		n, began := start(t, mem.NewNetwork(), addr(0), c.wrap), time.Now()
-		must(t, n.try(func() error { return n.core.Announce(ann, n.out) }))
-		equal(t, "duration", time.Since(began), time.Millisecond)
+		assert.Must(t, n.try(func() error { return n.core.Announce(ann, n.out) }))
+		assert.Equal(t, "duration", time.Since(began), time.Millisecond)
 	})
 }

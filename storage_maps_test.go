@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/durable"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/replica"
@@ -28,13 +29,13 @@ const day = 24 * time.Hour
 func startOn(t testing.TB, m testhook.Machine, network *mem.Network, i int, configure ...func(*Config)) *Node {
 	t.Helper()
 	conn, err := network.Listen(netip.MustParseAddrPort(addr(i)))
-	must(t, err)
+	assert.Must(t, err)
 	cfg := Config{Transport: conn}
 	for _, c := range configure {
 		c(&cfg)
 	}
 	n, err := Start(testhook.With(t.Context(), m), cfg)
-	must(t, err)
+	assert.Must(t, err)
 	t.Cleanup(func() { n.Close() })
 	return n
 }
@@ -48,7 +49,7 @@ func afterCrash(t *testing.T, dir string) *Node {
 	t.Helper()
 	synctest.Wait()
 	left := t.TempDir()
-	must(t, os.CopyFS(left, os.DirFS(dir)))
+	assert.Must(t, os.CopyFS(left, os.DirFS(dir)))
 	return start(t, mem.NewNetwork(), addr(0), keeping(left))
 }
 
@@ -59,7 +60,7 @@ func TestWriteIsSavedAfterASecondOrSync(t *testing.T) {
 		for i := range 4 {
 			set(t, n.Map("m"), "k", fmt.Sprint(i))
 			if i%2 == 0 {
-				must(t, n.Sync(t.Context()))
+				assert.Must(t, n.Sync(t.Context()))
 			} else {
 				time.Sleep(time.Second)
 			}
@@ -76,7 +77,7 @@ func TestSavedMapsDependOnNeitherClockNorKeys(t *testing.T) {
 			wantEntries(t, n, "m", want)
 			set(t, n.Map("m"), "k", off.String())
 			want = "k=" + off.String()
-			must(t, n.Close())
+			assert.Must(t, n.Close())
 		}
 	})
 }
@@ -93,11 +94,11 @@ func TestFullDiskFailsSyncAndClose(t *testing.T) {
 		for _, want := range []error{nil, syscall.ENOSPC, nil, syscall.ENOSPC} {
 			isFull.Store(want != nil)
 			set(t, n.Map("m"), "k", "v")
-			wantError(t, "Sync", n.Sync(t.Context()), want)
+			assert.WantError(t, "Sync", n.Sync(t.Context()), want)
 			time.Sleep(3500 * time.Millisecond)
-			equal(t, "it is a problem", problemOf(n, ProblemStorage) != "", want != nil)
+			assert.Equal(t, "it is a problem", problemOf(n, ProblemStorage) != "", want != nil)
 		}
-		wantError(t, "Close", n.Close(), syscall.ENOSPC)
+		assert.WantError(t, "Close", n.Close(), syscall.ENOSPC)
 	})
 }
 
@@ -106,9 +107,9 @@ func TestCloseNeedsNoRoomIfAllIsSaved(t *testing.T) {
 		dir := t.TempDir()
 		n := start(t, mem.NewNetwork(), addr(0), keeping(dir))
 		set(t, n.Map("m"), "k", "v")
-		must(t, n.Close())
+		assert.Must(t, n.Close())
 		full := testhook.Machine{Write: func(int) (int, error) { return 0, syscall.ENOSPC }}
-		must(t, startOn(t, full, mem.NewNetwork(), 0, keeping(dir)).Close())
+		assert.Must(t, startOn(t, full, mem.NewNetwork(), 0, keeping(dir)).Close())
 	})
 }
 
@@ -118,8 +119,8 @@ func TestMapsOfTheFirstFormatOpenWhole(t *testing.T) {
 		n := afterCrash(t, "testdata/maps-1")
 		wantEntries(t, n, "settings", "empty= rate=200")
 		wantEntries(t, n, "m", "words=a b")
-		equal(t, "bytes of deletions", n.Stats().MapDeletedBytes, replica.Overhead+len("settings"+"gone"))
-		equal(t, "problems", n.Problems(), nil)
+		assert.Equal(t, "bytes of deletions", n.Stats().MapDeletedBytes, replica.Overhead+len("settings"+"gone"))
+		assert.Equal(t, "problems", n.Problems(), nil)
 	})
 }
 
@@ -127,14 +128,14 @@ func TestMapsStayInAnOldStateUntilTheyHaveMoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir, e := t.TempDir(), replica.Entry{Map: "m", Key: "k", Value: []byte("v")}
 		content, err := json.Marshal(statefile.State{Keys: []string{"gone"}, Maps: replica.AppendItem(make([]byte, 8), e.Append(nil))})
-		must(t, errors.Join(err, durable.Store(filepath.Join(dir, statefile.Name), 0o600, content)))
+		assert.Must(t, errors.Join(err, durable.Store(filepath.Join(dir, statefile.Name), 0o600, content)))
 		obstacle := filepath.Join(dir, mapsFileName+".new")
-		must(t, os.MkdirAll(filepath.Join(obstacle, "full"), 0o700))
+		assert.Must(t, os.MkdirAll(filepath.Join(obstacle, "full"), 0o700))
 		if startOn(t, testhook.Machine{}, mem.NewNetwork(), 0, keeping(dir)).Close() == nil {
 			t.Fatal("the journal was written")
 		}
-		must(t, os.RemoveAll(obstacle))
-		must(t, start(t, mem.NewNetwork(), addr(0), keeping(dir)).Close())
+		assert.Must(t, os.RemoveAll(obstacle))
+		assert.Must(t, start(t, mem.NewNetwork(), addr(0), keeping(dir)).Close())
 		if content, _ = os.ReadFile(filepath.Join(dir, statefile.Name)); bytes.Contains(content, []byte("maps")) {
 			t.Errorf("the state still has the maps: %s", content)
 		}
@@ -161,7 +162,7 @@ func TestDeletedKeyStaysDeleted(t *testing.T) {
 			set(t, nodes[0].Map("m"), "revoked", "x")
 			set(t, nodes[0].Map("m"), "valid", "x")
 			time.Sleep(time.Minute)
-			must(t, errors.Join(nodes[2].Close(), nodes[0].Map("m").Delete("revoked"), nodes[0].Sync(t.Context())))
+			assert.Must(t, errors.Join(nodes[2].Close(), nodes[0].Map("m").Delete("revoked"), nodes[0].Sync(t.Context())))
 			var events atomic.Int32
 			go func(m *Map) {
 				for range m.Watch(t.Context()) {
@@ -169,7 +170,7 @@ func TestDeletedKeyStaysDeleted(t *testing.T) {
 				}
 			}(nodes[1].Map("m"))
 			if !othersRun {
-				must(t, errors.Join(nodes[0].Close(), nodes[1].Close()))
+				assert.Must(t, errors.Join(nodes[0].Close(), nodes[1].Close()))
 			}
 			if time.Sleep(4 * day); !othersRun {
 				begin(0, 1)
@@ -177,13 +178,13 @@ func TestDeletedKeyStaysDeleted(t *testing.T) {
 			begin(2)
 			for _, n := range nodes {
 				wantEntries(t, n, "m", "valid=x")
-				equal(t, name+": the room is back", n.Stats().MapDeletedBytes == 0, othersRun)
+				assert.Equal(t, name+": the room is back", n.Stats().MapDeletedBytes == 0, othersRun)
 			}
-			equal(t, name+": events", events.Load(), 1)
+			assert.Equal(t, name+": events", events.Load(), 1)
 			_, aside, isAside := strings.Cut(problemOf(nodes[2], ProblemSetAside), "copy is in ")
-			if equal(t, name+": set aside", isAside, othersRun); isAside {
+			if assert.Equal(t, name+": set aside", isAside, othersRun); isAside {
 				dir := t.TempDir()
-				must(t, os.Rename(aside, filepath.Join(dir, mapsFileName)))
+				assert.Must(t, os.Rename(aside, filepath.Join(dir, mapsFileName)))
 				wantEntries(t, afterCrash(t, dir), "m", "revoked=x valid=x")
 			}
 		})
@@ -195,9 +196,9 @@ func TestCloseFailsIfTheSavedMapsAreGone(t *testing.T) {
 		dir := t.TempDir()
 		n := startOn(t, testhook.Machine{}, mem.NewNetwork(), 0, keeping(dir))
 		set(t, n.Map("m"), "k", "v")
-		must(t, n.Sync(t.Context()))
-		must(t, os.Remove(filepath.Join(dir, mapsFileName)))
-		must(t, os.MkdirAll(filepath.Join(dir, mapsFileName+".new", "in the way"), 0o700))
+		assert.Must(t, n.Sync(t.Context()))
+		assert.Must(t, os.Remove(filepath.Join(dir, mapsFileName)))
+		assert.Must(t, os.MkdirAll(filepath.Join(dir, mapsFileName+".new", "in the way"), 0o700))
 		if n.Close() == nil {
 			t.Error("Close returned nil, and the maps are on no disk")
 		}

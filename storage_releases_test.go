@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -47,12 +48,12 @@ func (s releasedState) open(t *testing.T, configure ...func(*Config)) *Node {
 // eachReleasedState runs a test for each state, in virtual time from some time after statesBegan.
 func eachReleasedState(t *testing.T, releases []string, after time.Duration, test func(*testing.T, releasedState)) {
 	key, err := ParseKey("c2Vsa2llIHRlc3RkYXRhLCBub3QgYSBzZWNyZXQgIzE=")
-	must(t, err)
+	assert.Must(t, err)
 	for _, release := range releases {
 		for kind, keys := range map[string][]Key{"plain": nil, "keyed": {key}} {
 			t.Run(fmt.Sprint(release, "/", kind, "/", after), func(t *testing.T) {
 				dir := t.TempDir()
-				must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "releases", release, kind))))
+				assert.Must(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "releases", release, kind))))
 				synctest.Test(t, func(t *testing.T) {
 					time.Sleep(time.Until(statesBegan.Add(after)))
 					test(t, releasedState{release, dir, keys, mem.NewNetwork()})
@@ -70,13 +71,13 @@ func TestReleasedStatesHaveTheirMembers(t *testing.T) {
 				time.Sleep(1100 * time.Millisecond)                               // members that are gone or have no tags are listed after a second
 				for i, want := range map[int]State{1: Alive, 2: Suspect, 3: Down, 4: Left} {
 					m, _ := n.Member(netip.MustParseAddrPort(addr(i)))
-					equal(t, "generation of "+addr(i), m.ID.Generation(), uint64(statesBegan.UnixMilli()))
-					equal(t, "state of "+addr(i), m.State, want)
+					assert.Equal(t, "generation of "+addr(i), m.ID.Generation(), uint64(statesBegan.UnixMilli()))
+					assert.Equal(t, "state of "+addr(i), m.State, want)
 				}
 				if got := n.Self().ID.Generation(); got <= uint64(statesBegan.UnixMilli()) {
 					t.Errorf("generation %d is not above the saved one", got)
 				}
-				must(t, n.Close())
+				assert.Must(t, n.Close())
 			}
 		})
 	}
@@ -89,7 +90,7 @@ func TestReleasedStatesFindTheirClusterWithoutASeed(t *testing.T) {
 		n := s.open(t)
 		time.Sleep(30 * time.Second)
 		m, _ := other.Member(n.Self().Addr())
-		equal(t, "identity at the other member", m.ID, n.Self().ID)
+		assert.Equal(t, "identity at the other member", m.ID, n.Self().ID)
 		wantStates(t, n, Alive, 2)
 	})
 }
@@ -101,7 +102,7 @@ func wantReleasedMaps(t *testing.T, n *Node, bits byte) {
 		"files":    {"large": make([]byte, 2000)},
 		"flags":    {"bits": {bits}},
 	} {
-		equal(t, name, maps.Collect(n.Map(name).All()), want)
+		assert.Equal(t, name, maps.Collect(n.Map(name).All()), want)
 	}
 }
 
@@ -115,10 +116,10 @@ func TestReleasedStatesHaveTheirServicesAndDrains(t *testing.T) {
 	eachReleasedState(t, releasesWithServices, 10_000*time.Hour, func(t *testing.T, s releasedState) {
 		n := s.open(t)
 		server, _ := n.MemberNamed("alive")
-		equal(t, "services", slices.Collect(server.Services()), []Service{{Name: "web", Addr: netip.MustParseAddrPort("192.0.2.1:8080")}})
+		assert.Equal(t, "services", slices.Collect(server.Services()), []Service{{Name: "web", Addr: netip.MustParseAddrPort("192.0.2.1:8080")}})
 		drained, _ := n.MemberNamed("suspect")
 		reason, _ := drained.Drained()
-		equal(t, "reason of the drain", reason, "repair")
+		assert.Equal(t, "reason of the drain", reason, "repair")
 	})
 }
 
@@ -134,9 +135,9 @@ func TestReleasedStatesHaveTheirMapsAndTags(t *testing.T) {
 					if slices.Contains(releasesWithServices, s.release) {
 						maps.Copy(want, releasedServiceTags[name])
 					}
-					equal(t, "tags of "+name, maps.Collect(m.Tags()), want)
+					assert.Equal(t, "tags of "+name, maps.Collect(m.Tags()), want)
 				}
-				must(t, n.Close())
+				assert.Must(t, n.Close())
 			}
 		})
 	}
@@ -145,12 +146,12 @@ func TestReleasedStatesHaveTheirMapsAndTags(t *testing.T) {
 func TestReleasedEntriesAndDeletionsWinOverEarlierWrites(t *testing.T) {
 	eachReleasedState(t, releasesWithMaps, 0, func(t *testing.T, s releasedState) {
 		other := start(t, s.network, addr(9), s.configure)
-		must(t, other.Map("settings").Set("deleted", []byte("stale")))
-		must(t, other.Map("settings").Set("colour", []byte("stale")))
-		must(t, other.Map("flags").Set("bits", []byte{2}))
+		assert.Must(t, other.Map("settings").Set("deleted", []byte("stale")))
+		assert.Must(t, other.Map("settings").Set("colour", []byte("stale")))
+		assert.Must(t, other.Map("flags").Set("bits", []byte{2}))
 		time.Sleep(2 * time.Minute)
 		n := s.open(t)
-		must(t, n.Join(t.Context(), addr(9)))
+		assert.Must(t, n.Join(t.Context(), addr(9)))
 		time.Sleep(time.Minute)
 		wantReleasedMaps(t, n, 1|2|4)
 		wantReleasedMaps(t, other, 1|2|4)
@@ -160,7 +161,7 @@ func TestReleasedEntriesAndDeletionsWinOverEarlierWrites(t *testing.T) {
 func TestStateOfALaterFormatStopsTheStartAndStaysUntouched(t *testing.T) {
 	dir, body := t.TempDir(), []byte("selkie state 99\n{}\n")
 	path, file := filepath.Join(dir, "state"), fmt.Appendf(body, "sha256 %x\n", sha256.Sum256(body))
-	must(t, os.WriteFile(path, file, 0o600))
+	assert.Must(t, os.WriteFile(path, file, 0o600))
 	for range 2 { // the first attempt releases the lock
 		n, err := Start(t.Context(), Config{DataDir: dir})
 		if err == nil {
@@ -174,6 +175,6 @@ func TestStateOfALaterFormatStopsTheStartAndStaysUntouched(t *testing.T) {
 		}
 	}
 	got, err := os.ReadFile(path)
-	must(t, err)
-	equal(t, "the file", got, file)
+	assert.Must(t, err)
+	assert.Equal(t, "the file", got, file)
 }

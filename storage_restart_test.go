@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/durable"
 	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -36,7 +37,7 @@ func newFleet(t *testing.T, size int, configure func(member int, c *Config)) *fl
 		f.start(i, addr(i), addr(0))
 	}
 	time.Sleep(10 * time.Second)
-	must(t, f.nodes[0].Map("settings").Set("colour", []byte("blue")))
+	assert.Must(t, f.nodes[0].Map("settings").Set("colour", []byte("blue")))
 	time.Sleep(time.Second)
 	return f
 }
@@ -80,17 +81,17 @@ func (f *fleet) useOlderFormat() {
 	for _, dir := range f.dirs {
 		path := filepath.Join(dir, statefile.Name)
 		text, err := durable.Load(path)
-		must(f.t, err)
+		assert.Must(f.t, err)
 		var fields map[string]json.RawMessage
-		must(f.t, json.Unmarshal(text, &fields))
+		assert.Must(f.t, json.Unmarshal(text, &fields))
 		for name := range fields {
 			if !slices.Contains([]string{"addr", "generation", "cluster", "keys", "members", "maps"}, name) {
 				delete(fields, name)
 			}
 		}
 		text, err = json.Marshal(fields)
-		must(f.t, err)
-		must(f.t, durable.Store(path, 0o600, text))
+		assert.Must(f.t, err)
+		assert.Must(f.t, durable.Store(path, 0o600, text))
 	}
 }
 
@@ -112,22 +113,22 @@ func (r fullRestart) run(t *testing.T) {
 		f.useOlderFormat()
 	}
 	for _, i := range r.order {
-		equal(t, fmt.Sprint("reported down during the stop by member ", i), f.downs(i), nil)
+		assert.Equal(t, fmt.Sprint("reported down during the stop by member ", i), f.downs(i), nil)
 		f.start(i, addr(r.hosts[i]), addr(r.hosts[0]), addr(r.hosts[1]))
 		time.Sleep(r.startGap)
 	}
 	time.Sleep(8 * time.Second)
 	for _, n := range f.nodes {
-		must(t, n.Ready())
+		assert.Must(t, n.Ready())
 	}
 	time.Sleep(2 * restartWait)
 	for i, n := range f.nodes {
-		equal(t, fmt.Sprint("reported down by member ", i), f.downs(i), nil)
+		assert.Equal(t, fmt.Sprint("reported down by member ", i), f.downs(i), nil)
 		wantStates(t, n, Alive, 3)
 		wantStates(t, n, Suspect, 0)
 		wantStates(t, n, Down, 0)
 		value, _ := n.Map("settings").Get("colour")
-		equal(t, "the entry", string(value), "blue")
+		assert.Equal(t, "the entry", string(value), "blue")
 	}
 }
 
@@ -153,13 +154,13 @@ func TestStopAndStartOfManyMembersReportsNobodyDown(t *testing.T) {
 		f := newFleet(t, size, anonymous)
 		f.stop(time.Millisecond, rand.Perm(size)...)
 		for _, i := range rand.Perm(size) {
-			equal(t, "reported down during the stop", f.downs(i), nil)
+			assert.Equal(t, "reported down during the stop", f.downs(i), nil)
 			f.start(i, addr(i+size/2), addr(size/2), addr(size/2+1))
 			time.Sleep(100 * time.Millisecond)
 		}
 		time.Sleep(2 * restartWait)
 		for i, n := range f.nodes {
-			equal(t, "reported down", f.downs(i), nil)
+			assert.Equal(t, "reported down", f.downs(i), nil)
 			wantStates(t, n, Alive, size)
 			wantStates(t, n, Down, 0)
 		}
@@ -173,14 +174,14 @@ func TestMemberThatCrashedWhileTheOthersWereAwayIsReportedDown(t *testing.T) {
 				f := newFleet(t, 3, anonymous)
 				crashed := f.nodes[2].Self().ID
 				f.stop(0, 0, 1)
-				must(t, f.nodes[2].Close())
+				assert.Must(t, f.nodes[2].Close())
 				f.start(0, addr(3), addr(4))
 				if f.start(1, addr(4), addr(3)); returnsElsewhere {
 					f.start(2, addr(5), addr(3))
 				}
 				time.Sleep(25 * time.Second)
-				equal(t, "reported down by member 0", f.downs(0), []ID{crashed})
-				equal(t, "reported down by member 1", f.downs(1), []ID{crashed})
+				assert.Equal(t, "reported down by member 0", f.downs(0), []ID{crashed})
+				assert.Equal(t, "reported down by member 1", f.downs(1), []ID{crashed})
 			})
 		})
 	}
@@ -193,9 +194,9 @@ func TestMemberThatHasJustRestartedReportsACrashWithoutDelay(t *testing.T) {
 			f.stop(0, 0)
 			f.start(0, addr(0))
 			time.Sleep(2 * time.Second)
-			must(t, f.nodes[1].Close())
+			assert.Must(t, f.nodes[1].Close())
 			time.Sleep(3 * time.Second)
-			equal(t, "reported down", f.downs(0), []ID{f.nodes[1].Self().ID})
+			assert.Equal(t, "reported down", f.downs(0), []ID{f.nodes[1].Self().ID})
 		})
 	}
 }
@@ -203,11 +204,11 @@ func TestMemberThatHasJustRestartedReportsACrashWithoutDelay(t *testing.T) {
 func TestMemberThatCrashedItselfDoesNotWaitForTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, 2, anonymous)
-		must(t, f.nodes[0].Close())
-		must(t, f.nodes[1].Close())
+		assert.Must(t, f.nodes[0].Close())
+		assert.Must(t, f.nodes[1].Close())
 		f.start(0, addr(0))
 		time.Sleep(restartWait * 3 / 4)
-		equal(t, "reported down", f.downs(0), []ID{f.nodes[1].Self().ID})
+		assert.Equal(t, "reported down", f.downs(0), []ID{f.nodes[1].Self().ID})
 	})
 }
 
@@ -217,7 +218,7 @@ func TestRestartedMemberDoesNotReportDownOneThatLeftAfterIt(t *testing.T) {
 		f.stop(time.Second, 0, 1)
 		f.start(0, addr(0))
 		time.Sleep(time.Minute)
-		equal(t, "reported down", f.downs(0), nil)
+		assert.Equal(t, "reported down", f.downs(0), nil)
 		wantState(t, f.nodes[0], addr(1), Left)
 	})
 }
@@ -248,7 +249,7 @@ func TestPodsThatReturnInOrderReportNobodyDown(t *testing.T) {
 		}
 		time.Sleep(2 * restartWait)
 		for i, n := range f.nodes {
-			equal(t, fmt.Sprint("reported down by member ", i), f.downs(i), nil)
+			assert.Equal(t, fmt.Sprint("reported down by member ", i), f.downs(i), nil)
 			wantStates(t, n, Alive, size)
 		}
 	})
@@ -258,7 +259,7 @@ func TestNewcomersDoNotPostponeTheVerdictOnASavedMemberForEver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, 2, anonymous)
 		f.stop(0, 0)
-		must(t, f.nodes[1].Close())
+		assert.Must(t, f.nodes[1].Close())
 		f.start(0, addr(0))
 		for i := range 6 {
 			time.Sleep(restartWait / 2)
@@ -266,6 +267,6 @@ func TestNewcomersDoNotPostponeTheVerdictOnASavedMemberForEver(t *testing.T) {
 			time.Sleep(time.Second)
 			_ = n.Leave(t.Context())
 		}
-		equal(t, "reported down", f.downs(0), []ID{f.nodes[1].Self().ID})
+		assert.Equal(t, "reported down", f.downs(0), []ID{f.nodes[1].Self().ID})
 	})
 }

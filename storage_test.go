@@ -17,6 +17,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/durable"
 	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/swim"
@@ -237,24 +238,24 @@ func TestStartThatFailsSendsNothing(t *testing.T) {
 
 func TestRestoreSkipsInvalidRecordsAndContactsActiveMembers(t *testing.T) {
 	l := loopOf(t, generation(me, 2))
-	log := logOf(&l.log, slog.LevelInfo)
+	log := assert.LogOf(&l.log, slog.LevelInfo)
 	suspect := func(id ID, by ...ID) swim.Update[ID] {
 		return swim.Update[ID]{Member: swim.Member[ID]{ID: id, State: Suspect}, By: by}
 	}
 	s := statefile.New(eve, "", nil, slices.Values([]swim.Update[ID]{{}, suspect(generation(me, 2)), suspect(ann, ID{}, ben)}))
 	l.restore(s)
-	log.want(t, "msg=restored")
-	equal(t, "contacted", receivers(l), []ID{ann})
-	equal(t, "our record", l.core.Self(), alive(generation(me, 2)))
+	log.Want(t, "msg=restored")
+	assert.Equal(t, "contacted", receivers(l), []ID{ann})
+	assert.Equal(t, "our record", l.core.Self(), alive(generation(me, 2)))
 	saved := func(records iter.Seq[swim.Update[ID]]) *statefile.State {
 		return statefile.New(generation(me, 2), "", nil, records)
 	}
-	equal(t, "members", saved(l.core.State()), saved(slices.Values([]swim.Update[ID]{suspect(ann, ben)})))
+	assert.Equal(t, "members", saved(l.core.State()), saved(slices.Values([]swim.Update[ID]{suspect(ann, ben)})))
 
 	s = statefile.New(eve, "", nil, slices.Values([]swim.Update[ID]{suspect(ben)}))
 	s.Members[0].State = "asleep"
 	l.restore(s)
-	log.want(t, "not restored", "msg=restored")
+	log.Want(t, "not restored", "msg=restored")
 }
 
 func TestDiskIsSlowOnlyIfAWriteIsOverdue(t *testing.T) {
@@ -265,23 +266,23 @@ func TestDiskIsSlowOnlyIfAWriteIsOverdue(t *testing.T) {
 	}{{false, time.Hour, 0}, {true, storeEvery, 0}, {true, storeEvery + 1, 1}} {
 		s := storage{writing: c.writing, problems: newProblems(slog.New(slog.DiscardHandler))}
 		s.begin(s.next.Add(c.after))
-		equal(t, fmt.Sprintf("%+v", c), len(s.problems.list(time.Now())), c.problems)
+		assert.Equal(t, fmt.Sprintf("%+v", c), len(s.problems.list(time.Now())), c.problems)
 		s.close() // without a lock, as on some file systems
 	}
 }
 
 func TestUnreadableStateFailsAndReleasesTheLock(t *testing.T) {
 	cfg := Config{DataDir: t.TempDir()}
-	log, file := logOf(&cfg.Log, slog.LevelWarn), filepath.Join(cfg.DataDir, statefile.Name)
-	must(t, os.Mkdir(file, 0o700))
+	log, file := assert.LogOf(&cfg.Log, slog.LevelWarn), filepath.Join(cfg.DataDir, statefile.Name)
+	assert.Must(t, os.Mkdir(file, 0o700))
 	if _, _, err := openStorage(cfg, nil, nil, nil); err == nil {
 		t.Fatal("a directory was read as a state")
 	}
-	must(t, os.Remove(file))
+	assert.Must(t, os.Remove(file))
 	s, _, err := openStorage(cfg, nil, nil, nil) // the first call has released its lock
-	must(t, err)
+	assert.Must(t, err)
 	s.close()
-	log.want(t)
+	log.Want(t)
 }
 
 func TestChangesOfMembersAreSaved(t *testing.T) {
@@ -295,7 +296,7 @@ func TestChangesOfMembersAreSaved(t *testing.T) {
 			n.storage.changed = false
 			change()
 			n.publish()
-			equal(t, name, n.storage.due() != never, name != "nothing")
+			assert.Equal(t, name, n.storage.due() != never, name != "nothing")
 		}
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/swim"
@@ -24,7 +25,7 @@ func serveTopic(t *testing.T, n *Node, name string) *atomic.Int64 {
 	go func() {
 		for m := range messages {
 			if got.Add(1); m.Kind == KindRequest {
-				must(t, m.Respond(append([]byte(name), m.Payload...)))
+				assert.Must(t, m.Respond(append([]byte(name), m.Payload...)))
 			}
 		}
 	}()
@@ -42,25 +43,25 @@ func TestTopicsKeepTheirMessagesApart(t *testing.T) {
 		for i, name := range names {
 			topic := nodes[0].Topic(name)
 			for range i + 1 {
-				must(t, topic.Broadcast([]byte("to all")))
+				assert.Must(t, topic.Broadcast([]byte("to all")))
 			}
 			for _, size := range []int{0, 1200, 1 << 19} {
 				payload := bytes.Repeat([]byte{'p'}, size)
-				must(t, topic.Send(t.Context(), nodes[1].Self().ID, payload))
+				assert.Must(t, topic.Send(t.Context(), nodes[1].Self().ID, payload))
 				for r := range topic.RequestAll(t.Context(), payload, nodes[0].Members()) {
-					must(t, r.Err)
-					equal(t, "the answer is that of the topic", string(r.Payload) == name+string(payload), true)
+					assert.Must(t, r.Err)
+					assert.Equal(t, "the answer is that of the topic", string(r.Payload) == name+string(payload), true)
 				}
 			}
 		}
 		time.Sleep(time.Second)
 		for i, got := range counts {
-			equal(t, "messages at the sender and the other member", []int64{got[0].Load(), got[1].Load()}, []int64{3, int64(6 + i + 1)})
+			assert.Equal(t, "messages at the sender and the other member", []int64{got[0].Load(), got[1].Load()}, []int64{3, int64(6 + i + 1)})
 		}
 		answer, err := nodes[0].Topic("cache").Request(t.Context(), nodes[1].Self().ID, []byte(inspect.VersionQuestion))
-		must(t, err)
-		equal(t, "a topic reserves no payload", string(answer), "cache"+inspect.VersionQuestion)
-		must(t, nodes[0].Topic(names[2]).Send(t.Context(), nodes[1].Self().ID, make([]byte, 1<<20)))
+		assert.Must(t, err)
+		assert.Equal(t, "a topic reserves no payload", string(answer), "cache"+inspect.VersionQuestion)
+		assert.Must(t, nodes[0].Topic(names[2]).Send(t.Context(), nodes[1].Self().ID, make([]byte, 1<<20)))
 	})
 }
 
@@ -72,21 +73,21 @@ func TestMemberWithoutTheTopicRefusesAtOnceAndLosesNothing(t *testing.T) {
 		for _, other := range nodes[1:] {
 			began := time.Now()
 			_, err := topic.Request(t.Context(), other.Self().ID, make([]byte, 5000))
-			wantError(t, "Request", err, ErrNoTopic)
-			wantError(t, "Send", topic.Send(t.Context(), other.Self().ID, nil), ErrNoTopic)
-			atMost(t, "both", time.Since(began), 20*time.Millisecond)
+			assert.WantError(t, "Request", err, ErrNoTopic)
+			assert.WantError(t, "Send", topic.Send(t.Context(), other.Self().ID, nil), ErrNoTopic)
+			assert.AtMost(t, "both", time.Since(began), 20*time.Millisecond)
 		}
 		for range 3 {
 			for range 1000 {
-				must(t, topic.Broadcast(nil))
+				assert.Must(t, topic.Broadcast(nil))
 			}
 			time.Sleep(time.Second)
 		}
-		must(t, nodes[0].Leave(t.Context()))
+		assert.Must(t, nodes[0].Leave(t.Context()))
 		time.Sleep(5 * time.Second)
-		equal(t, "in Receive", got.Load(), 0)
+		assert.Equal(t, "in Receive", got.Load(), 0)
 		for _, n := range nodes {
-			equal(t, "problems", n.Problems(), nil)
+			assert.Equal(t, "problems", n.Problems(), nil)
 		}
 	})
 }
@@ -102,31 +103,31 @@ func TestStuckTopicDelaysNoOther(t *testing.T) {
 				time.Sleep(50 * time.Millisecond)
 			}
 		}
-		must(t, other.Broadcast(nil))
-		must(t, other.Send(t.Context(), to, make([]byte, 1<<20)))
+		assert.Must(t, other.Broadcast(nil))
+		assert.Must(t, other.Send(t.Context(), to, make([]byte, 1<<20)))
 		time.Sleep(30 * time.Millisecond)
-		equal(t, "messages of the other topic", got.Load(), 2)
+		assert.Equal(t, "messages of the other topic", got.Load(), 2)
 		time.Sleep(5 * time.Second)
 		s := nodes[1].Stats()
-		equal(t, "the losses are counted", s.MessagesLost > 0 && s.BroadcastsLost > 0, true)
+		assert.Equal(t, "the losses are counted", s.MessagesLost > 0 && s.BroadcastsLost > 0, true)
 	})
 }
 
 func TestTopicsHaveLimits(t *testing.T) {
 	withPair(t, func(t *testing.T, a, b *Node) {
 		for i := range maxTopics {
-			must(t, a.Topic(strconv.Itoa(i)).Broadcast(nil))
+			assert.Must(t, a.Topic(strconv.Itoa(i)).Broadcast(nil))
 		}
-		must(t, a.Topic("0").Broadcast(nil))
+		assert.Must(t, a.Topic("0").Broadcast(nil))
 		for name, want := range map[string]error{"one more": swim.ErrFull, strings.Repeat("x", maxTopicName+1): swim.ErrTooBig} {
-			wantError(t, "Broadcast", a.Topic(name).Broadcast(nil), want)
-			wantError(t, "Send", a.Topic(name).Send(t.Context(), b.Self().ID, nil), want)
+			assert.WantError(t, "Broadcast", a.Topic(name).Broadcast(nil), want)
+			assert.WantError(t, "Send", a.Topic(name).Send(t.Context(), b.Self().ID, nil), want)
 			for range a.Topic(name).Receive(t.Context()) {
 				t.Error("received")
 			}
 		}
-		must(t, a.Leave(t.Context()))
-		wantError(t, "after Leave", a.Topic("0").Broadcast(nil), swim.ErrLeft)
+		assert.Must(t, a.Leave(t.Context()))
+		assert.WantError(t, "after Leave", a.Topic("0").Broadcast(nil), swim.ErrLeft)
 	})
 }
 
@@ -135,15 +136,15 @@ func TestSendToATopicEndsBesideASilentMember(t *testing.T) {
 		cutWhere(network, everyPath)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
-		wantError(t, "with a deadline", nodes[0].Topic("t").Send(ctx, nodes[1].Self().ID, nil), context.DeadlineExceeded)
-		wantError(t, "without one", nodes[0].Topic("t").Send(t.Context(), nodes[1].Self().ID, nil), ErrNotMember)
+		assert.WantError(t, "with a deadline", nodes[0].Topic("t").Send(ctx, nodes[1].Self().ID, nil), context.DeadlineExceeded)
+		assert.WantError(t, "without one", nodes[0].Topic("t").Send(t.Context(), nodes[1].Self().ID, nil), ErrNotMember)
 	})
 }
 
 func TestFocasWireHasNoTopics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := start(t, mem.NewNetwork(), addr(0), func(c *Config) { c.Wire = WireFoca })
-		wantError(t, "Broadcast", n.Topic("t").Broadcast([]byte("b")), errors.ErrUnsupported)
+		assert.WantError(t, "Broadcast", n.Topic("t").Broadcast([]byte("b")), errors.ErrUnsupported)
 	})
 }
 
@@ -159,6 +160,6 @@ func FuzzLetter(f *testing.F) {
 		}
 		kind, head := l.head()
 		again, _ := readLetter(kind, append(head, l.payload...))
-		equal(t, "written and read", again, l)
+		assert.Equal(t, "written and read", again, l)
 	})
 }

@@ -4,6 +4,8 @@ import (
 	"net/netip"
 	"testing"
 	"testing/synctest"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 func TestFullInboxWaitsForTheLoop(t *testing.T) {
@@ -16,7 +18,7 @@ func TestFullInboxWaitsForTheLoop(t *testing.T) {
 		}()
 		for _, want := range []int{maxWaiting, 1, 0} {
 			synctest.Wait()
-			equal(t, "datagrams", len(i.take()), want)
+			assert.Equal(t, "datagrams", len(i.take()), want)
 		}
 	})
 }
@@ -40,7 +42,7 @@ func TestErrorsOfTheTransportAreCountedAndLogged(t *testing.T) {
 	d := NewDatagrams(&faulty{}, Plain(), log.logger())
 	d.Read(100, nil)
 	d.Send(ann, ChannelProtocol, nil)
-	equal(t, "bytes received, sent, refused", []uint64{d.receivedBytes.Load(), d.sent, d.refused}, []uint64{5, 0, 1})
+	assert.Equal(t, "bytes received, sent, refused", []uint64{d.receivedBytes.Load(), d.sent, d.refused}, []uint64{5, 0, 1})
 	log.want(t, "receiving ended", "not sent")
 }
 
@@ -62,6 +64,6 @@ func TestReaderAwaitsADatagramBeforeItTakesABuffer(t *testing.T) {
 	socket := &patient{}
 	d := NewDatagrams(socket, Plain(), log.logger())
 	d.Read(100, nil)
-	equal(t, "calls", socket.calls, []any{"await", 101, "await", 101})
-	equal(t, "datagrams", len(d.inbox.take()), 1)
+	assert.Equal(t, "calls", socket.calls, []any{"await", 101, "await", 101})
+	assert.Equal(t, "datagrams", len(d.inbox.take()), 1)
 }

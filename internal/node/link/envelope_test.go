@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/sealed"
 )
@@ -16,7 +17,7 @@ func sealedFor(t *testing.T, key sealed.Key, id swim.ID) Envelope {
 		Ours:  func(p sealed.Party[swim.Addr]) (bool, bool) { return p.Addr == id.Addr(), p == party(id) },
 		Knows: func(swim.Addr) bool { return false },
 	}, func() swim.Instant { return swim.Instant(time.Second) })
-	must(t, err)
+	assert.Must(t, err)
 	return e
 }
 
@@ -27,11 +28,11 @@ func TestCookieIsValidOnlyFromTheChallengedAddressAndPort(t *testing.T) {
 	source := netip.MustParseAddrPort("10.0.0.1:1")
 	challenge, _ := receiver.unwrap(sender.wrap(nil, to, ChannelMessages, Message{Kind: KindWho, From: ann, To: to}.bytes()), source)
 	again, err := sender.unwrap(challenge.reply, addrOf(me))
-	must(t, err)
+	assert.Must(t, err)
 	for _, other := range []string{"10.0.0.2:1", "10.0.0.1:2"} {
 		_, err := receiver.unwrap(bytes.Clone(again.reply), netip.MustParseAddrPort(other))
-		wantError(t, other, err, sealed.FaultChallenge)
+		assert.WantError(t, other, err, sealed.FaultChallenge)
 	}
 	_, err = receiver.unwrap(again.reply, source)
-	must(t, err)
+	assert.Must(t, err)
 }

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"net/netip"
-	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -31,22 +30,6 @@ func idAt(at string) swim.ID {
 func addrOf(id swim.ID) netip.AddrPort { return id.Addr().AddrPort() }
 
 func (m Message) bytes() []byte { return append(AppendMessage(nil, m.Kind, m.From, m.To), m.Body...) }
-
-func must(t *testing.T, err error) { t.Helper(); wantError(t, "call", err, nil) }
-
-func equal[T any](t *testing.T, what string, got, want T) {
-	t.Helper()
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("%s: %v, want %v", what, got, want)
-	}
-}
-
-func wantError(t *testing.T, what string, got, want error) {
-	t.Helper()
-	if !errors.Is(got, want) {
-		t.Errorf("%s: error %v, want %v", what, got, want)
-	}
-}
 
 // A logBook keeps the messages of a log.
 type logBook struct{ strings.Builder }

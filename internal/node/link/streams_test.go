@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/sealed"
@@ -49,8 +50,8 @@ func TestAskRepeatsOnlyMessagesThatWereNotRead(t *testing.T) {
 			p := &tap{serve: c.serve}
 			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 			defer cancel()
-			wantError(t, name, streamsOf(t.Context(), p).Ask(ctx, ann, Question{Head: pong.bytes()}, func(Message) error { return errTest }), c.want)
-			equal(t, name+": dials", p.dials.Load(), c.dials)
+			assert.WantError(t, name, streamsOf(t.Context(), p).Ask(ctx, ann, Question{Head: pong.bytes()}, func(Message) error { return errTest }), c.want)
+			assert.Equal(t, name+": dials", p.dials.Load(), c.dials)
 		})
 	}
 }
@@ -72,7 +73,7 @@ func TestAskDialsAgainAfterAReset(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		done := Message{Kind: KindDone, From: ann, To: me}
 		for _, reset := range []error{syscall.ECONNRESET, windowsReset} {
-			must(t, streamsOf(t.Context(), resetting{&tap{serve: answers(done)}, reset}).Ask(t.Context(), ann, Question{Head: done.bytes()}, nil))
+			assert.Must(t, streamsOf(t.Context(), resetting{&tap{serve: answers(done)}, reset}).Ask(t.Context(), ann, Question{Head: done.bytes()}, nil))
 		}
 	})
 }
@@ -98,9 +99,9 @@ func TestConfirmedStreamSucceedsEvenIfItsContextEnds(t *testing.T) {
 		defer cancel()
 		var conn trusted
 		conn.Conn, _ = p.Dial(ctx, addrOf(ann))
-		must(t, s.Converse(ctx, &conn, done.bytes(), func(Message) error { cancel(); return nil }))
-		equal(t, "streams", s.count.Load(), 1)
-		equal(t, "bytes of the deadline", int(conn.size), len(done.bytes())+s.cfg.MaxMessage)
+		assert.Must(t, s.Converse(ctx, &conn, done.bytes(), func(Message) error { cancel(); return nil }))
+		assert.Equal(t, "streams", s.count.Load(), 1)
+		assert.Equal(t, "bytes of the deadline", int(conn.size), len(done.bytes())+s.cfg.MaxMessage)
 	})
 }
 
@@ -113,14 +114,14 @@ func TestMessageOnAStreamHasALimit(t *testing.T) {
 	}{{pong, len(pong), nil}, {pong, len(pong) - 1, errBroken}, {nil, 1, ErrMessage}} {
 		s := Stream{unread: append(binary.BigEndian.AppendUint32(nil, uint32(len(c.message))), c.message...), ended: true}
 		_, err := s.read(c.most)
-		wantError(t, fmt.Sprint(len(c.message), " of ", c.most), err, c.want)
+		assert.WantError(t, fmt.Sprint(len(c.message), " of ", c.most), err, c.want)
 	}
 }
 
 func TestAcceptedStreamsAreCountedAndEndWithTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		conn, err := mem.NewNetwork().Listen(addrOf(me))
-		must(t, err)
+		assert.Must(t, err)
 		defer conn.Close()
 		ctx, end := context.WithCancel(t.Context())
 		s, log := streamsOf(ctx, conn), &logBook{}
@@ -132,7 +133,7 @@ func TestAcceptedStreamsAreCountedAndEndWithTheNode(t *testing.T) {
 		})
 		dial := func() net.Conn {
 			opened, err := conn.Dial(t.Context(), addrOf(me))
-			must(t, err)
+			assert.Must(t, err)
 			return opened
 		}
 		dial().Write([]byte{1})
@@ -142,13 +143,13 @@ func TestAcceptedStreamsAreCountedAndEndWithTheNode(t *testing.T) {
 		log.want(t, "stream broken off")
 		end()
 		workers.Wait()
-		equal(t, "served and refused", []uint64{s.count.Load(), s.refused.Load()}, []uint64{1, 1})
+		assert.Equal(t, "served and refused", []uint64{s.count.Load(), s.refused.Load()}, []uint64{1, 1})
 	})
 }
 
 func TestOnlyAStreamThatTheOtherSideClosedIsADial(t *testing.T) {
 	for err, want := range map[error]error{io.EOF: errDialled, os.ErrDeadlineExceeded: os.ErrDeadlineExceeded, net.ErrClosed: net.ErrClosed} {
-		wantError(t, err.Error(), orDialled(err), want)
+		assert.WantError(t, err.Error(), orDialled(err), want)
 	}
 }
 
@@ -162,13 +163,13 @@ func TestStreamsAreKeptReplacedAndClosed(t *testing.T) {
 		s := streamsOf(t.Context(), p)
 		s.cfg.MayKeep = func(swim.ID) bool { return true }
 		for i := range 10 {
-			must(t, s.Ask(t.Context(), ann, Question{Head: done.bytes(), Payload: make([]byte, 50_000)}, nil))
+			assert.Must(t, s.Ask(t.Context(), ann, Question{Head: done.bytes(), Payload: make([]byte, 50_000)}, nil))
 			if i == 5 {
-				must(t, s.kept.idle[0].conn.Close())
+				assert.Must(t, s.kept.idle[0].conn.Close())
 			}
 		}
-		equal(t, "streams", p.dials.Load(), 2)
+		assert.Equal(t, "streams", p.dials.Load(), 2)
 		time.Sleep(3 * keptTime)
-		equal(t, "held", other.held.Load(), 0)
+		assert.Equal(t, "held", other.held.Load(), 0)
 	})
 }

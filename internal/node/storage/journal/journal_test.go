@@ -16,6 +16,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/durable"
 )
 
@@ -30,19 +31,12 @@ type table struct {
 	disk    func(size int) (int, error) // nil if it works
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func open(t *testing.T, path string) *table {
 	t.Helper()
 	x := &table{records: make(map[byte][]byte)}
 	var err error
 	x.Journal, x.aside, err = Open(Config{Path: path, Label: "shop", Load: x.load, Admit: x.admit})
-	must(t, err)
+	assert.Must(t, err)
 	stop, done := make(chan struct{}), make(chan error)
 	go func() { done <- x.Run(stop, 0, x.snapshot) }()
 	x.close = sync.OnceValue(func() error { close(stop); return <-done })
@@ -92,9 +86,9 @@ func (x *table) String() string { return fmt.Sprintf("%.2s", slices.Collect(x.sn
 // sample returns a path, and a file with three records of two bytes.
 func sample(t *testing.T) (path string, file []byte) {
 	path = filepath.Join(t.TempDir(), "maps")
-	must(t, open(t, path).put("a1", "b1", "c1").close())
+	assert.Must(t, open(t, path).put("a1", "b1", "c1").close())
 	file, err := os.ReadFile(path)
-	must(t, err)
+	assert.Must(t, err)
 	return path, file
 }
 
@@ -110,9 +104,9 @@ func TestCrashAtAnyByteKeepsTheEarlierRecords(t *testing.T) {
 	path, file := sample(t)
 	const frame = frameHead + 2
 	for size := range 3*frame + 1 {
-		must(t, os.WriteFile(path, file[:len(file)-3*frame+size], 0o600))
+		assert.Must(t, os.WriteFile(path, file[:len(file)-3*frame+size], 0o600))
 		x := open(t, path)
-		if must(t, x.put("d").close()); x.aside != nil {
+		if assert.Must(t, x.put("d").close()); x.aside != nil {
 			t.Errorf("after %d bytes: %v", size, x.aside)
 		}
 		wantSaved(t, path, fmt.Sprint(append([]string{"a1", "b1", "c1"}[:size/frame], "d")))
@@ -124,9 +118,9 @@ func TestDamageAtAnyByteCostsOneRecordAndIsKept(t *testing.T) {
 	for i := range file {
 		damaged := bytes.Clone(file)
 		damaged[i] ^= 0x80
-		must(t, os.WriteFile(path, damaged, 0o600))
+		assert.Must(t, os.WriteFile(path, damaged, 0o600))
 		x := open(t, path)
-		if must(t, x.close()); x.aside == nil || len(x.records) < 2 {
+		if assert.Must(t, x.close()); x.aside == nil || len(x.records) < 2 {
 			t.Fatalf("byte %d: loaded %v; set aside: %v", i, x, x.aside)
 		}
 		if kept, err := os.ReadFile(x.aside.Path); !bytes.Equal(kept, damaged) {
@@ -139,11 +133,11 @@ func TestDamageAtAnyByteCostsOneRecordAndIsKept(t *testing.T) {
 func TestForeignFilesAreNotOverwritten(t *testing.T) {
 	path, file := sample(t)
 	_, aside, err := Open(Config{Path: path, Label: "other"})
-	must(t, err)
+	assert.Must(t, err)
 	wantSaved(t, aside.Path, "[a1 b1 c1]")
 
 	later := bytes.Replace(file, []byte("maps 1"), []byte("maps 2"), 1)
-	must(t, os.WriteFile(path, later, 0o600))
+	assert.Must(t, os.WriteFile(path, later, 0o600))
 	_, _, err = Open(Config{Path: path})
 	if got, _ := os.ReadFile(path); !errors.Is(err, durable.ErrVersion) || !bytes.Equal(got, later) ||
 		!strings.Contains(err.Error(), `"selkie maps 2", expected "selkie maps 1"`) {
@@ -170,7 +164,7 @@ func TestRecordsAreSavedWhenTheDiskWorksAgain(t *testing.T) {
 				meanwhile(x, path)
 				x.put("d1").setDisk(nil)
 				time.Sleep(2 * retry)
-				must(t, x.Err())
+				assert.Must(t, x.Err())
 				wantSaved(t, path, "[a2 b1 c1 d1]")
 			})
 		})
@@ -188,13 +182,13 @@ func TestChangesAreSavedDuringACompaction(t *testing.T) {
 			return size, nil
 		})
 		large := "a2" + strings.Repeat("x", slack/2)
-		must(t, x.put(large, large).Sync(t.Context()))
+		assert.Must(t, x.put(large, large).Sync(t.Context()))
 		synctest.Wait()
-		must(t, x.put("b2").Sync(t.Context()))
+		assert.Must(t, x.put("b2").Sync(t.Context()))
 		wantSaved(t, path, "[a2 b2 c1]")
 		close(resume)
 		time.Sleep(time.Second)
-		must(t, x.put("c2").Sync(t.Context()))
+		assert.Must(t, x.put("c2").Sync(t.Context()))
 		wantSaved(t, path, "[a2 b2 c2]")
 		if file, _ := os.ReadFile(path); len(file) > slack {
 			t.Errorf("%d bytes after a compaction", len(file))
@@ -210,7 +204,7 @@ func TestDiskThatHangsIsAnError(t *testing.T) {
 		if time.Sleep(2 * slow); x.Err() != ErrSlow {
 			t.Errorf("error %v", x.Err())
 		}
-		must(t, errors.Join(x.Sync(t.Context()), x.Err()))
+		assert.Must(t, errors.Join(x.Sync(t.Context()), x.Err()))
 	})
 }
 
