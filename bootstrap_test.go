@@ -18,6 +18,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
+	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/stream"
 )
@@ -41,12 +42,12 @@ const serviceName = "selkie:7946"
 
 // withService runs a test in virtual time, with a service whose answers are cached for some time.
 func withService(t *testing.T, ttl time.Duration, test func(*testing.T, *headlessService)) {
-	before := resolve
-	defer func() { resolve = before }()
+	before := testhook.Resolve
+	defer func() { testhook.Resolve = before }()
 	synctest.Test(t, func(t *testing.T) {
 		s := &headlessService{network: mem.NewNetwork(), ttl: ttl}
 		s.network.Latency = time.Millisecond
-		resolve = s.resolve
+		testhook.Resolve = s.resolve
 		test(t, s)
 	})
 }
@@ -229,9 +230,11 @@ func TestStrictBootstrapWaitsUntilTheCauseIsGone(t *testing.T) {
 
 func TestFirstMemberIsReadyAtOnceWhenTheSeedsProveIt(t *testing.T) {
 	for name, with := range map[string]func(*Config){
-		"a name":              seeds(serviceName),
-		"addresses":           seeds(addr(0), addr(1), addr(2)),
-		"a source":            func(c *Config) { c.Seeds, c.Sources = nil, []SeedSource{fixedSource(serviceName)} },
+		"a name":    seeds(serviceName),
+		"addresses": seeds(addr(0), addr(1), addr(2)),
+		"a source": func(c *Config) {
+			c.Seeds, c.Sources = nil, []SeedSource{from("list", func() ([]string, error) { return []string{serviceName}, nil })}
+		},
 		"only its own, foca":  func(c *Config) { c.Seeds, c.Wire = []string{addr(0)}, WireFoca },
 		"its advertised one":  func(c *Config) { c.Seeds, c.Advertise = []string{"10.9.9.9"}, "10.9.9.9" },
 		"its own among a lot": func(c *Config) { c.Seeds = addresses(200) },

@@ -8,15 +8,14 @@ import (
 
 	"github.com/selkie-go/selkie/foca"
 	"github.com/selkie-go/selkie/internal/node/link"
-	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // broadcasts turns the payloads of the owner into items, and those of other members into messages.
 type broadcasts struct {
-	*replication.Broadcasts
+	add     func(topic string, item []byte) error
 	queues  *queues
-	wire    Wire
+	wire    wireFormat
 	maxItem int // bytes
 	count   atomic.Uint32
 	seen    foca.Seen // in gossip; the loop uses it
@@ -41,9 +40,9 @@ func (b *broadcasts) send(self ID, topic string, payload []byte) error {
 	item := append([]byte{broadcastItem}, confirmedTag...)
 	item = link.AppendID(append(item, byte(count>>16), byte(count>>8), byte(count)), self)
 	if most := b.maxItem - len(item); len(payload) > most {
-		return &sizeError{"the broadcast has", len(payload), most}
+		return &sizeError{What: "the broadcast has", Size: len(payload), Limit: most}
 	}
-	err := b.Add(topic, append(item, payload...))
+	err := b.add(topic, append(item, payload...))
 	if errors.Is(err, swim.ErrFull) {
 		return fmt.Errorf("selkie: %w", err)
 	}
@@ -69,7 +68,7 @@ func (b *broadcasts) receiver(topic string) func(item []byte) bool {
 		if !ok || len(item) > link.MaxDatagram {
 			return true
 		}
-		return waiting.offer(Message{Kind: KindBroadcast, From: origin, Payload: bytes.Clone(payload)})
+		return waiting.offer(message{Kind: kindBroadcast, From: origin, Payload: bytes.Clone(payload)})
 	}
 }
 
@@ -89,7 +88,36 @@ func (b *broadcasts) receive(item []byte, sender, self ID, now swim.Instant) (sw
 	}
 	key, isNew := b.seen.Add(item, now)
 	if isNew && !isConfirmed && origin.Addr() != self.Addr() {
-		b.queues.plain.add(Message{Kind: KindBroadcast, From: origin, Payload: bytes.Clone(payload)})
+		b.queues.plain.add(message{Kind: kindBroadcast, From: origin, Payload: bytes.Clone(payload)})
 	}
 	return key, isNew, nil
+}
+
+// Broadcast sends a payload to the inboxes of a topic at all other members. self is our identity.
+func (d *deliveries) Broadcast(self ID, topic string, payload []byte) error {
+	if !d.broadcasts.wire.Foreign() {
+		return d.broadcasts.send(self, topic, payload)
+	}
+	l := d.cfg.Loop
+	return l.DoErr(func() error {
+		if err := d.cfg.Self.Refusal(); err != nil {
+			return err
+		}
+		if _, err := l.Core().AddBroadcast(payload, l.Outbox()); err != nil {
+			d.broadcasts.seen.Forget(payload) // it may be tried again
+			return fmt.Errorf("selkie: %w", err)
+		}
+		return nil
+	})
+}
+
+// BroadcastReceiver returns a function that queues the broadcast items of a topic, and reports false if the sender has
+// to try again. It returns nil if the topic has no inbox.
+func (d *deliveries) BroadcastReceiver(topic string) func(item []byte) bool {
+	return d.broadcasts.receiver(topic)
+}
+
+// HandleGossip handles a broadcast that came by gossip, as [swim.BroadcastHandler] does.
+func (d *deliveries) HandleGossip(item []byte, sender ID) (swim.Key, bool, error) {
+	return d.broadcasts.receive(item, sender, d.core.Self().ID, d.env.Clock())
 }

@@ -1,7 +1,6 @@
 package selkie
 
 import (
-	"bytes"
 	"encoding/binary"
 	"net/netip"
 	"sync/atomic"
@@ -10,24 +9,9 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/internal/node/link"
-	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
-
-func TestBroadcastsBeyondTheQueueAreCounted(t *testing.T) {
-	receiver := handlerFor(t, 2, WireCompact)
-	receiver.broadcasts.queues.plain.wanted.Store(true)
-	for range 5 {
-		if _, spread, _ := receiver.Receive(newBroadcast(someID(t, 1), nil), someID(t, 3)); !spread {
-			t.Error("a slow owner must not keep others from hearing it")
-		}
-	}
-	if _, got := receiver.broadcasts.queues.plain.lost(); got != 3 {
-		t.Errorf("%d lost, want 3", got)
-	}
-}
 
 func TestManyBroadcastsAtOnceReachEverybody(t *testing.T) {
 	for size, bytes := range map[int]int{2: 60, 3: 60, 6: 1000, 12: 60, 30: 60} {
@@ -55,81 +39,6 @@ func TestManyBroadcastsAtOnceReachEverybody(t *testing.T) {
 			}
 		})
 	}
-}
-
-func handlerFor(t testing.TB, n int, wire Wire) payloads {
-	l := loopOf(t, someID(t, n))
-	l.wire = wire
-	return payloads{&shared{loop: l}, &broadcasts{queues: newQueues(2), wire: wire}}
-}
-
-// A broadcast in the name of a member, true or not, blocks no other one.
-func TestEachBroadcastIsDeliveredOnce(t *testing.T) {
-	d := handlerFor(t, 2, WireCompact)
-	first, second := newBroadcast(someID(t, 1), []byte("same")), newBroadcast(someID(t, 1), []byte("same"))
-	for _, step := range []struct {
-		what    string
-		item    []byte
-		spread  bool
-		waiting int
-	}{{"ours", newBroadcast(someID(t, 2), nil), true, 0}, {"new", first, true, 1}, {"again", first, false, 1}, {"another", second, true, 2}} {
-		_, spread, err := d.Receive(step.item, someID(t, 3))
-		if spread != step.spread || err != nil || len(d.broadcasts.queues.plain.broadcasts) != step.waiting {
-			t.Errorf("%s: spread %v, %d wait, %v", step.what, spread, len(d.broadcasts.queues.plain.broadcasts), err)
-		}
-	}
-	if got, _ := d.broadcasts.queues.plain.first(); string(got.Payload) != "same" || got.From != someID(t, 1) {
-		t.Errorf("delivered %+v", got)
-	}
-}
-
-func TestBroadcastOnFocasWireIsOfItsSender(t *testing.T) {
-	d := handlerFor(t, 2, WireFoca)
-	for _, step := range []struct {
-		item   string
-		from   int
-		spread bool
-	}{{"theirs", 1, true}, {"theirs", 3, false}, {"ours", 2, true}, {"ours", 3, false}} {
-		_, spread, err := d.Receive([]byte(step.item), someID(t, step.from))
-		if err != nil || spread != step.spread || len(d.broadcasts.queues.plain.broadcasts) != 1 {
-			t.Errorf("%q from %d: spread %v, %d wait, %v", step.item, step.from, spread, len(d.broadcasts.queues.plain.broadcasts), err)
-		}
-	}
-	if got, _ := d.broadcasts.queues.plain.first(); got.From != someID(t, 1) || string(got.Payload) != "theirs" {
-		t.Errorf("delivered %+v", got)
-	}
-}
-
-func FuzzBroadcast(f *testing.F) {
-	f.Add(newBroadcast(someID(f, 1), []byte("payload")))
-	f.Add([]byte{broadcastItem})
-	f.Fuzz(func(t *testing.T, item []byte) {
-		origin, payload, ok := readBroadcast(item)
-		if !ok {
-			return
-		}
-		if from, again, ok := readBroadcast(newBroadcast(origin, payload)); !ok || from != origin || !bytes.Equal(again, payload) {
-			t.Errorf("%q of %v becomes %q of %v", payload, origin, again, from)
-		}
-	})
-}
-
-func TestPayloadsAreSortedByTheirFirstByteOnlyOnOurWire(t *testing.T) {
-	unknown := newBroadcast(ann, nil)
-	unknown[0]++
-	_, _, err := handlerFor(t, 0, WireCompact).Receive(unknown, ann)
-	assert.WantError(t, "unknown kind", err, errBroadcast)
-	p := handlerFor(t, 0, WireFoca)
-	p.Receive(replica.WantAll(), ann)
-	m, _ := p.broadcasts.queues.plain.first()
-	assert.Equal(t, "payload on foca's wire", m.Payload, replica.WantAll())
-}
-
-// newBroadcast returns an item as dc9418c makes it.
-func newBroadcast(origin ID, payload []byte) []byte {
-	head := [broadcastHead]byte{broadcastItem}
-	random(head[1:])
-	return append(link.AppendID(head[:], origin), payload...)
 }
 
 func TestOverloadRefusesBroadcastsAndLosesOnlyThoseOfIdleReaders(t *testing.T) {

@@ -2,7 +2,6 @@ package selkie
 
 import (
 	"context"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -12,17 +11,17 @@ import (
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
-	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // A carrier connects maps and broadcasts, which have goroutines of their own, to the loop and the network.
 // It is their [replication.Cluster]. Any goroutine but the loop may call it, unless a method says otherwise.
 type carrier struct {
-	*rpc.Courier
+	endpoint *rpc.Courier
+	loop     *loop
 	requests *requests
-	presence *presence
-	shared   *shared // for members of dc9418c
+	refusal  func() error
+	shared   *shared // for members of release 0.2
 
 	roster atomic.Pointer[roster] // nil if it has to be made again
 	expiry *time.Timer            // drops the roster
@@ -50,17 +49,33 @@ type roster struct {
 // rosterLife is how long a roster is kept. A node that needs none after joining gets its memory back.
 const rosterLife = 5 * time.Second
 
-// newCarrier returns a carrier that passes the calls of other members to handle.
-func newCarrier(r *requests, f *features, p *presence, s *shared, cfg swim.Config, handle func([]byte) ([]byte, error)) *carrier {
-	c := &carrier{requests: r, presence: p, shared: s, period: cfg.Period}
+// A carrierConfig configures an adapter.
+type carrierConfig struct {
+	Loop     *loop // must have its core
+	Client   *requests
+	Features *features
+	Metadata *shared // carries the map items of members of release 0.2
+	// Refusal returns an error once the node leaves or is closed. Any goroutine calls it.
+	Refusal func() error
+	// Handle answers the call of another member. Any goroutine but the loop calls it.
+	Handle func(question []byte) ([]byte, error)
+}
+
+// newCarrier returns an adapter for the maps and the broadcasts of a node.
+func newCarrier(cfg carrierConfig) *carrier {
+	protocol := cfg.Loop.Core().Config()
+	c := &carrier{loop: cfg.Loop, requests: cfg.Client, refusal: cfg.Refusal, shared: cfg.Metadata, period: protocol.Period}
 	c.expiry = time.AfterFunc(rosterLife, c.membersChanged)
-	c.Courier = rpc.New(rpc.Config{
-		Features: f.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: handle,
-		Go:   r.workers.Go, // the loop calls it
-		Room: max(cfg.MaxPacket-link.MaxHeader, rpc.MinRoom), RoundTrip: cfg.RoundTrip,
+	c.endpoint = rpc.New(rpc.Config{
+		Features: cfg.Features.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: cfg.Handle,
+		Go:   cfg.Loop.Go, // the loop calls it
+		Room: max(protocol.MaxPacket-link.MaxHeader, rpc.MinRoom), RoundTrip: protocol.RoundTrip,
 	})
 	return c
 }
+
+// Expire forgets the calls of other members that were never completed.
+func (c *carrier) Expire() { c.endpoint.Expire() }
 
 // membersChanged drops the roster. The loop may call it.
 func (c *carrier) membersChanged() { c.roster.Store(nil) }
@@ -70,6 +85,11 @@ func (c *carrier) noteNewcomer(id ID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.newcomers = append(c.newcomers[max(0, len(c.newcomers)-maxNewcomers+1):], newcomer{id, time.Now()})
+}
+
+// Call implements [replication.Cluster].
+func (c *carrier) Call(ctx context.Context, to ID, question []byte, answerSize int) ([]byte, error) {
+	return c.endpoint.Call(ctx, to, question, answerSize)
 }
 
 // AppendNewcomers implements [replication.Cluster].
@@ -101,13 +121,13 @@ func (c *carrier) current() *roster {
 		return r
 	}
 	r = &roster{others: make(replication.Members)}
-	c.requests.report(func() {
+	c.loop.DoIfOpen(func() {
 		if made := c.roster.Load(); made != nil {
 			r = made
 			return
 		}
-		r.self = c.requests.core.Self()
-		for m := range c.requests.core.Known() {
+		r.self = c.loop.Core().Self()
+		for m := range c.loop.Core().Known() {
 			r.others[m.ID.Addr()] = m
 		}
 		c.roster.Store(r)
@@ -120,22 +140,14 @@ func (c *carrier) current() *roster {
 func (c *carrier) Members() replication.Members { return c.current().others }
 
 // Refusal implements [replication.Cluster]. The loop may call it.
-func (c *carrier) Refusal() error {
-	switch {
-	case c.requests.ctx.Err() != nil:
-		return ErrClosed
-	case c.presence.isGoing.Load():
-		return fmt.Errorf("selkie: %w", swim.ErrLeft)
-	}
-	return nil
-}
+func (c *carrier) Refusal() error { return c.refusal() }
 
 // Go implements [replication.Cluster]. The loop may call it.
 func (c *carrier) Go(f func(context.Context)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.hasEnded {
-		c.requests.workers.Go(func() { f(c.requests.ctx) })
+		c.loop.Go(func() { f(c.loop.Context()) })
 	}
 }
 
@@ -148,7 +160,7 @@ func (c *carrier) end() {
 }
 
 func (c *carrier) datagram(to ID, body []byte) error {
-	return c.requests.try(func() error {
+	return c.loop.DoErr(func() error {
 		err := c.requests.mayAsk(to)
 		if err == nil {
 			c.requests.send(link.KindCall, to, body)
@@ -160,10 +172,10 @@ func (c *carrier) datagram(to ID, body []byte) error {
 func (c *carrier) stream(ctx context.Context, to ID, body []byte, opening, silence time.Duration) (result []byte, err error) {
 	r := c.current()
 	if !r.self.Active() || !r.others.IsActive(to) {
-		return nil, ErrNotMember
+		return nil, errNotMember
 	}
 	question := link.Question{Head: link.AppendMessage(nil, link.KindCall, r.self.ID, to), Payload: body, Opening: opening, Silence: silence}
-	err = c.requests.streams.Ask(ctx, to, question, func(m link.Message) error {
+	err = c.requests.Streams().Ask(ctx, to, question, func(m link.Message) error {
 		result = m.Body
 		return nil
 	})
@@ -181,10 +193,10 @@ func (c *carrier) relay(target ID) (ID, bool) {
 // handleDatagram handles a piece of a call. The loop calls it.
 func (c *carrier) handleDatagram(m link.Message) error {
 	r := c.requests
-	if !r.isBetweenMembers(m) || !r.core.Self().Active() {
-		return ErrNotMember
+	if !r.isBetweenMembers(m) || !c.loop.Core().Self().Active() {
+		return errNotMember
 	}
-	reply, err := c.HandleDatagram(r.ctx, m.From, m.Body)
+	reply, err := c.endpoint.HandleDatagram(c.loop.Context(), m.From, m.Body)
 	if reply != nil {
 		r.send(link.KindCall, m.From, reply)
 	}
@@ -194,31 +206,7 @@ func (c *carrier) handleDatagram(m link.Message) error {
 // handleStream answers a call that came over a stream.
 func (c *carrier) handleStream(m link.Message) ([]link.Message, error) {
 	if r := c.current(); m.To != r.self.ID || !r.self.Active() || !r.others.IsActive(m.From) {
-		return nil, ErrNotMember
+		return nil, errNotMember
 	}
-	return []link.Message{{Kind: link.KindDone, From: m.To, To: m.From, Body: c.Answer(c.requests.ctx, m.Body)}}, nil
-}
-
-// Gossip implements [replication.Cluster].
-func (c *carrier) Gossip(items [][]byte) int { return c.shared.gossip(items) }
-
-// SendItem implements [replication.Cluster].
-func (c *carrier) SendItem(to ID, item []byte) { c.shared.sendItem(to, item) }
-
-// Exchange implements [replication.Cluster].
-func (c *carrier) Exchange(ctx context.Context, to ID, items ...[]byte) error {
-	return askForItems(ctx, c.requests.streams, c.current().self.ID, to, items, c.shared.takeItems)
-}
-
-// Ask implements [replication.Cluster].
-func (c *carrier) Ask(ctx context.Context, to ID, items ...[]byte) (answers [][]byte, err error) {
-	size := 0
-	err = askForItems(ctx, c.requests.streams, c.current().self.ID, to, items, func(part []byte) error {
-		if size += len(part); size > replica.MaxBytes {
-			return link.ErrMessage
-		}
-		answers = slices.AppendSeq(answers, replica.Items(slices.Clone(part)))
-		return nil
-	})
-	return answers, err
+	return []link.Message{{Kind: link.KindDone, From: m.To, To: m.From, Body: c.endpoint.Answer(c.loop.Context(), m.Body)}}, nil
 }

@@ -6,16 +6,19 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/transport/mem"
 )
 
 func TestIdleNodeKeepsNoRoster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, b := pair(t, mem.NewNetwork())
+		client, p := idleRequests(t)
+		c := newCarrier(carrierConfig{Loop: p.loop, Client: client, Features: newFeatures(client, time.Second)})
+		defer c.end()
 		for range 2 {
 			time.Sleep(2 * rosterLife)
-			assert.Equal(t, "the roster is dropped", a.carrier.roster.Load() == nil, true)
-			assert.Equal(t, "the other member is in the next one", a.carrier.Members().IsActive(b.Self().ID), true)
+			assert.Equal(t, "the roster is dropped", c.roster.Load() == nil, true)
+			go func() { assert.Equal(t, "the other member is in the next one", c.Members().IsActive(ann), true) }()
+			pass(p.loop, 0)
+			assert.Equal(t, "the roster is kept meanwhile", c.roster.Load() != nil, true)
 		}
 	})
 }

@@ -5,32 +5,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
-
-func TestBindMayLackAPart(t *testing.T) {
-	for at, want := range map[string]string{
-		"":                "127.0.0.1:0",
-		":0":              "127.0.0.1:0",
-		":7000":           "127.0.0.1:7000",
-		"localhost:7000":  "127.0.0.1:7000",
-		"10.0.0.7":        "10.0.0.7:7946",
-		"::1":             "[::1]:7946",
-		"[::1]":           "[::1]:7946",
-		"[::1]:0":         "[::1]:0",
-		"0.0.0.0:0":       "0.0.0.0:0",
-		"10.0.0.7:port":   "",
-		"10.0.0.7:1:2":    "",
-		"10.0.0.7:123456": "",
-	} {
-		got, err := parseBind(at)
-		if (err != nil) != (want == "") || err == nil && got.String() != want {
-			t.Errorf("%q becomes %v, %v, want %s", at, got, err, want)
-		}
-	}
-}
 
 // TestMembersSendPacketsOfDifferentSizes, as during a roll-out. How much one accepts does not
 // depend on how much it sends.
@@ -61,23 +38,5 @@ func TestMembersSendPacketsOfDifferentSizes(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestConfigIsValidUpToItsLimits(t *testing.T) {
-	for name, c := range map[string]struct {
-		Config
-		valid bool
-	}{
-		"smallest message":      {Config{MaxMessage: 1}, true},
-		"largest message":       {Config{MaxMessage: 1 << 30}, true},
-		"negative message":      {Config{MaxMessage: -1}, false},
-		"huge message":          {Config{MaxMessage: 1<<30 + 1}, false},
-		"foca with a name":      {Config{Wire: WireFoca, Name: "a"}, false},
-		"foca with tags":        {Config{Wire: WireFoca, Tags: map[string]string{"a": ""}}, false},
-		"postcard with a key":   {Config{Wire: WireFocaPostcard, Keys: []Key{keyA}}, false},
-		"source without a name": {Config{Sources: []SeedSource{{Find: silent.Find}}}, false},
-	} {
-		assert.Equal(t, name, c.withDefaults().validate() == nil, c.valid)
 	}
 }

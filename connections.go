@@ -42,7 +42,7 @@ func (c connections) attach(view func() *view, broken func(ID), stranger func(ne
 func (c connections) diagnose(now time.Time, p *problems) {
 	if c.transport != nil {
 		s := c.transport.Status()
-		p.set(now, ProblemCertificate, s.Certificate)
-		p.set(now, ProblemConnections, s.Connections)
+		p.set(now, problemCertificate, s.Certificate)
+		p.set(now, problemConnections, s.Connections)
 	}
 }

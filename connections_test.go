@@ -157,7 +157,9 @@ func TestBrokenConnectionIsAHint(t *testing.T) {
 		ca := certtest.NewCA("ca")
 		nodes := clusterOver(t, mem.NewNetwork(), 4, func(int) func(*Config) { return overTLS(t, ca.Issue(certtest.Member()), ca) })
 		before := nodes[0].Stats().Dials
-		nodes[0].noteBroken(nodes[2].Self().ID) // it is not next on the ring
+		in(t, nodes[0], func() {
+			part[*loop](nodes[0]).Core().HandleStream(nodes[2].Self().ID, swim.StreamBroken, part[*loop](nodes[0]).Outbox())
+		}) // it is not next on the ring
 		time.Sleep(10 * time.Second)
 		if wantCalm(t, nodes); nodes[0].Stats().Dials == before {
 			t.Error("the port was not tested")

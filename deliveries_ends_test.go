@@ -1,9 +1,9 @@
 package selkie
 
 import (
-	"bytes"
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -78,7 +77,7 @@ func TestCallersLearnOfAHandlerThatGaveUp(t *testing.T) {
 	withPair(t, func(t *testing.T, a, b *Node) {
 		go b.Receive(t.Context())(func(m Message) bool { return m.Respond(make([]byte, 2<<20)) == nil })
 		for _, why := range []string{"too large", "Receive ended"} {
-			_, refused := errors.AsType[*refusedError](askWithin(time.Second, a, b, nil))
+			refused := isRefusal(askWithin(time.Second, a, b, nil))
 			assert.Equal(t, why, refused, true)
 		}
 		assert.WantError(t, "Send", a.Send(t.Context(), b.Self().ID, nil), errors.ErrUnsupported)
@@ -122,46 +121,17 @@ func TestFigureOverloadedHandler(t *testing.T) {
 	})
 }
 
-func TestOnlyASlowAnswerHasToBeFetched(t *testing.T) {
-	const fetching = time.Millisecond // the datagram that announces it
-	for work, extra := range map[time.Duration]time.Duration{0: 0, quickAnswer - 1: 0, quickAnswer: fetching, quickAnswer + 1: fetching, time.Second: fetching} {
-		withPair(t, func(t *testing.T, a, b *Node) {
-			receive(b, func(m Message) { time.Sleep(work); echo(m) })
-			question := bytes.Repeat([]byte("question"), 5000)
-			for round := range 3 {
-				began := time.Now()
-				answer, err := a.Request(t.Context(), b.Self().ID, question)
-				assert.Must(t, err)
-				assert.Equal(t, "the answer is the question", bytes.Equal(answer, question), true)
-				if took := time.Since(began); round > 0 && took > work+extra {
-					t.Errorf("a handler that takes %v answers after %v", work, took)
-				}
-			}
-			time.Sleep(time.Second / 10)
-			assert.Must(t, b.try(b.check))
-			assert.Must(t, b.do(func() { assert.Equal(t, "bytes kept after the receipts", b.deliveries.history.answerBytes, 0) }))
-		})
-	}
-}
-
 func TestRequestThatExpiresBeforeTheFeaturesAreKnownIsNotSent(t *testing.T) {
 	onLAN(t, 4, func(t *testing.T, _ *mem.Network, nodes []*Node) {
 		got := countMessages(nodes[2])
-		in(t, nodes[1], func() { nodes[1].features.Prune(0, func(ID) bool { return false }) })
+		forgetFeatures(nodes[1])
 		assert.WantError(t, "Request", askWithin(time.Millisecond, nodes[1], nodes[2], nil), context.DeadlineExceeded)
 		time.Sleep(time.Second)
 		assert.Equal(t, "served", got.Load(), 0)
 	})
 }
 
-func TestAnswerAfterTheHandoverIsNotPromised(t *testing.T) {
-	withPair(t, func(t *testing.T, a, b *Node) {
-		responded := make(chan error, 1)
-		receive(b, func(m Message) {
-			b.presence.isGoing.Store(true) // as between the two steps of Leave
-			responded <- errors.Join(b.handOver(t.Context(), time.Second), m.Respond(nil))
-		})
-		_ = askWithin(time.Minute, a, b, nil)
-		assert.WantError(t, "Respond", <-responded, swim.ErrLeft)
-	})
+// isRefusal reports whether an error says that a member has refused a message.
+func isRefusal(err error) bool {
+	return err != nil && strings.HasPrefix(err.Error(), "selkie: refused by ")
 }

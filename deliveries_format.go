@@ -25,6 +25,9 @@ type letter struct {
 
 const maxTopicHead = 1 + maxTopicName + 1
 
+// maxOverhead is the most bytes that the body of a message has beside its payload.
+const maxOverhead = maxIntroduction + maxTopicHead + 2*maxAge
+
 // head returns the kind of the request for a letter, and its rest up to the payload.
 func (l letter) head() (kind link.Kind, b []byte) {
 	if kind = l.kind; l.topic != "" {
@@ -124,7 +127,7 @@ func (o outcome) err(to ID) error {
 	case outcomeTaken:
 		return nil
 	case outcomeForgotten:
-		return &refusedError{to, "it does not know any more whether it answered this", ErrUnconfirmed}
+		return &refusedError{to, "it does not know any more whether it answered this", errUnconfirmed}
 	case outcomeFull:
 		return &refusedError{to, "too many messages wait for it", swim.ErrFull}
 	case outcomeTooBig:
@@ -132,9 +135,9 @@ func (o outcome) err(to ID) error {
 	case outcomeUnwanted:
 		return &refusedError{to, "it takes no messages", errors.ErrUnsupported}
 	case outcomeNoTopic:
-		return fmt.Errorf("%w: %v", ErrNoTopic, to.Addr())
+		return fmt.Errorf("%w: %v", errNoTopic, to.Addr())
 	case outcomeGone:
-		return fmt.Errorf("%w: %v", ErrNotMember, to)
+		return fmt.Errorf("%w: %v", errNotMember, to)
 	}
 	return link.ErrMessage
 }

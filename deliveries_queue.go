@@ -31,7 +31,7 @@ type waitingMessages struct {
 }
 
 type waitingMessage struct {
-	Message
+	message
 	number uint64
 	since  time.Time
 }
@@ -47,13 +47,13 @@ func newWaitingMessages(most int) *waitingMessages {
 }
 
 // add queues a message, and returns the outcome.
-func (w *waitingMessages) add(m Message) outcome {
+func (w *waitingMessages) add(m message) outcome {
 	if w.callbacks.takes(m.Kind) {
 		return w.callbacks.waiting.add(m)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if m.Kind == KindBroadcast {
+	if m.Kind == kindBroadcast {
 		return w.addBroadcast(m)
 	}
 	theirs := w.shares[m.From.Addr()]
@@ -77,7 +77,7 @@ const longestLag = time.Second
 
 // offer is add for a broadcast whose sender can wait. It returns false if the sender is to try again: the
 // queue is full, but only for a moment.
-func (w *waitingMessages) offer(m Message) bool {
+func (w *waitingMessages) offer(m message) bool {
 	if w.callbacks.takes(m.Kind) {
 		return w.callbacks.waiting.offer(m)
 	}
@@ -90,7 +90,7 @@ func (w *waitingMessages) offer(m Message) bool {
 	return true
 }
 
-func (w *waitingMessages) addBroadcast(m Message) outcome {
+func (w *waitingMessages) addBroadcast(m message) outcome {
 	if len(w.broadcasts) == w.most {
 		w.lostBroadcasts++
 		return outcomeFull
@@ -100,14 +100,14 @@ func (w *waitingMessages) addBroadcast(m Message) outcome {
 }
 
 // arrive numbers a message, and wakes a receiver. The mutex is held.
-func (w *waitingMessages) arrive(m Message) waitingMessage {
+func (w *waitingMessages) arrive(m message) waitingMessage {
 	w.arrived++
 	signal(w.more)
 	return waitingMessage{m, w.arrived, time.Now()}
 }
 
 // account changes the shares by a message that comes (1) or goes (-1). The mutex is held.
-func (w *waitingMessages) account(m Message, sign int) {
+func (w *waitingMessages) account(m message, sign int) {
 	from := m.From.Addr()
 	theirs := w.shares[from]
 	for _, s := range []*share{&w.all, &theirs} {
@@ -120,7 +120,7 @@ func (w *waitingMessages) account(m Message, sign int) {
 }
 
 // next waits for the next message, until one of the channels is closed.
-func (w *waitingMessages) next(done, closed <-chan struct{}) (m Message, ok bool) {
+func (w *waitingMessages) next(done, closed <-chan struct{}) (m message, ok bool) {
 	w.wanted.Store(true)
 	for {
 		select {
@@ -143,7 +143,7 @@ func (w *waitingMessages) next(done, closed <-chan struct{}) (m Message, ok bool
 }
 
 // first takes the oldest message.
-func (w *waitingMessages) first() (m Message, ok bool) {
+func (w *waitingMessages) first() (m message, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	from := &w.direct
@@ -153,10 +153,10 @@ func (w *waitingMessages) first() (m Message, ok bool) {
 	if len(*from) == 0 {
 		return m, false
 	}
-	m = (*from)[0].Message
+	m = (*from)[0].message
 	(*from)[0] = waitingMessage{}
 	*from = (*from)[1:]
-	if m.Kind != KindBroadcast {
+	if m.Kind != kindBroadcast {
 		w.account(m, -1)
 		w.lastTaken = time.Now()
 	}

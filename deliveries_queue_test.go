@@ -15,9 +15,9 @@ func wantedQueue() *waitingMessages {
 
 func TestMessagesAndBroadcastsAreReceivedInOrder(t *testing.T) {
 	w := wantedQueue()
-	kinds := []MessageKind{KindDirect, KindBroadcast, KindRequest, KindBroadcast}
+	kinds := []messageKind{kindDirect, kindBroadcast, kindRequest, kindBroadcast}
 	for _, kind := range kinds {
-		w.add(Message{Kind: kind, From: ann, Payload: []byte("a")})
+		w.add(message{Kind: kind, From: ann, Payload: []byte("a")})
 		assert.Must(t, w.check())
 	}
 	for _, kind := range kinds {
@@ -29,17 +29,17 @@ func TestMessagesAndBroadcastsAreReceivedInOrder(t *testing.T) {
 
 func TestSenderIsRefusedBeyondHalfOfTheBytes(t *testing.T) {
 	w := wantedQueue()
-	w.add(Message{From: ann, Payload: make([]byte, maxWaitingBytes/2)})
-	assert.Equal(t, "at half", w.add(Message{From: ann, Payload: []byte{1}}), outcomeTaken)
-	assert.Equal(t, "beyond half", w.add(Message{From: ann}), outcomeFull)
-	assert.Equal(t, "another sender", w.add(Message{From: ben}), outcomeTaken)
+	w.add(message{From: ann, Payload: make([]byte, maxWaitingBytes/2)})
+	assert.Equal(t, "at half", w.add(message{From: ann, Payload: []byte{1}}), outcomeTaken)
+	assert.Equal(t, "beyond half", w.add(message{From: ann}), outcomeFull)
+	assert.Equal(t, "another sender", w.add(message{From: ben}), outcomeTaken)
 }
 
 func TestReceiverPassesItsSignalOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := wantedQueue()
-		w.add(Message{})
-		w.add(Message{})
+		w.add(message{})
+		w.add(message{})
 		<-w.more
 		w.next(expired(t).Done(), nil)
 		assert.Equal(t, "signals after a receiver gave up", len(w.more), 1)

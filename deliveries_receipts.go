@@ -14,6 +14,7 @@ import (
 // receipts tell members which of our requests have ended, with or without an answer. They are sent
 // once: a member that misses one notices that we no longer ask.
 type receipts struct {
+	env      *env
 	requests *requests
 	mu       sync.Mutex
 	unsent   map[ID][]byte
@@ -27,7 +28,7 @@ func (r *receipts) add(to ID, number uint64) {
 	defer r.mu.Unlock()
 	if r.unsent == nil {
 		r.unsent = make(map[ID][]byte)
-		time.AfterFunc(receiptDelay, func() { _ = r.requests.do(r.send) }) // fails only after Close
+		time.AfterFunc(receiptDelay, func() { _ = r.env.Do(r.send) }) // fails only after Close
 	}
 	r.unsent[to] = binary.BigEndian.AppendUint64(r.unsent[to], number)
 }
@@ -58,10 +59,10 @@ func (d *deliveries) takeReceipts(m link.Message) error {
 func (d *deliveries) handOver(ctx context.Context) error {
 	for {
 		var owes bool
-		if err := d.do(func() { owes = d.history.owes(); d.hasHandedOver = !owes }); err != nil || !owes {
+		if err := d.env.Do(func() { owes = d.history.owes(); d.hasHandedOver = !owes }); err != nil || !owes {
 			return err
 		}
-		if err := pause(ctx); err != nil {
+		if err := waitBriefly(ctx); err != nil {
 			return fmt.Errorf("answers to requests: %w", err)
 		}
 	}

@@ -1,6 +1,7 @@
 package selkie
 
 import (
+	"context"
 	"slices"
 	"time"
 )
@@ -8,6 +9,22 @@ import (
 // receiveGap is how long messages are still accepted after the last loop over [Node.Receive], as a
 // program may start one loop for each message.
 const receiveGap = time.Second / 2
+
+// Receive passes the messages of an inbox to yield, until that returns false, the context ends or the node is closed.
+// It skips requests whose callers no longer wait.
+func (d *deliveries) Receive(ctx context.Context, inbox *waitingMessages, yield func(message) bool) {
+	inbox.enter()
+	defer inbox.exit()
+	for {
+		m, ok := inbox.next(ctx.Done(), d.env.Context().Done())
+		if ok && m.Request != nil && !m.Request.admit() {
+			continue
+		}
+		if !ok || !yield(m) {
+			return
+		}
+	}
+}
 
 // enter counts a loop over Receive.
 func (w *waitingMessages) enter() {
@@ -29,21 +46,21 @@ func (w *waitingMessages) exit() {
 
 // refuseUnwanted refuses waiting requests and further messages, if nobody receives.
 func (w *waitingMessages) refuseUnwanted() {
-	var refused []Message
+	var refused []message
 	w.mu.Lock()
 	if w.receivers == 0 {
 		w.wanted.Store(false)
 		w.direct = slices.DeleteFunc(w.direct, func(m waitingMessage) bool {
-			if m.request != nil {
-				w.account(m.Message, -1)
-				refused = append(refused, m.Message)
+			if m.Request != nil {
+				w.account(m.message, -1)
+				refused = append(refused, m.message)
 			}
-			return m.request != nil
+			return m.Request != nil
 		})
 	}
 	w.mu.Unlock()
 	for _, m := range refused {
-		_ = m.Refuse("it no longer takes messages") // fails only after Close
+		_ = m.Request.Refuse("it no longer takes messages") // fails only after Close
 	}
 }
 
@@ -77,7 +94,7 @@ func (r *request) admit() bool {
 	}
 	isWanted := !r.isAbandoned.Load()
 	if isWanted && time.Since(r.arrived) > maxDelay { // the caller was active when it arrived
-		_ = r.do(func() { isWanted = r.from == r.core.Self().ID || isActive(r.core, r.from) })
+		_ = r.env.Do(func() { isWanted = r.from == r.core.Self().ID || isActive(r.core, r.from) })
 	}
 	if !isWanted {
 		_ = r.respond(answerRefused, []byte("it took the caller for gone"))

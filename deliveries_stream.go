@@ -46,12 +46,12 @@ func (w *download) awaitAnswer() (outcome []byte) {
 	select {
 	case outcome = <-r.toStream:
 	case <-late.C:
-		w.report(func() {
+		w.env.DoIfOpen(func() {
 			if r.isAwaited = false; len(r.toStream) > 0 {
 				outcome = <-r.toStream
 			}
 		})
-	case <-w.ctx.Done():
+	case <-w.env.Context().Done():
 	}
 	return outcome
 }
@@ -62,7 +62,7 @@ func (w *download) end() {
 		return
 	}
 	if time.Since(w.began) > quickAnswer {
-		w.report(func() { w.history.find(w.past.messageNumber) })
+		w.env.DoIfOpen(func() { w.history.find(w.past.messageNumber) })
 	}
 	w.past.downloads.Add(-1)
 	w.history.downloads.Add(-1)

@@ -1,13 +1,11 @@
 package selkie
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -128,21 +126,5 @@ func (r *refusal) text(ours *credentials) string {
 	if r.from.Port() == 0 {
 		from = r.from.Addr().String()
 	}
-	switch {
-	case r.why >= otherTransport:
-		return fmt.Sprintf("%s uses another transport, %v, and ours is %v", from, tcplink.Kind(r.why-otherTransport), ours.transport)
-	case r.why == otherDefaultCluster:
-		theirs, _ := otherDefault(ours.cluster)
-		return fmt.Sprintf("%s is of cluster %q, ours is %q (%s)", from, theirs, ours.cluster, defaultClusters)
-	case r.why == otherCluster:
-		return fmt.Sprintf("%s is of another cluster, ours is %q", from, ours.cluster)
-	case r.why == noKey:
-		return fmt.Sprintf("%s has no key, ours is %s", from, ours.keys[0])
-	case r.why == otherKey && len(ours.keys) == 0:
-		return fmt.Sprintf("%s uses key %s, and we have none", from, r.key)
-	case r.why == otherKey:
-		return fmt.Sprintf("%s uses key %s, ours is %s", from, r.key, ours.keys[0])
-	default:
-		return from + " speaks another version, or is another program"
-	}
+	return ours.Describe(from, r.why, r.key)
 }

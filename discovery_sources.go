@@ -2,9 +2,15 @@ package selkie
 
 import (
 	"context"
+	"fmt"
+	"log/slog"
+	"net/netip"
 	"slices"
 
+	"github.com/selkie-go/selkie/internal/input"
+	"github.com/selkie-go/selkie/internal/localaddr"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
+	"github.com/selkie-go/selkie/internal/node/testhook"
 )
 
 // A source is a [SeedSource] that is in use.
@@ -19,7 +25,7 @@ type source struct {
 	joining chan struct{}
 }
 
-func newSource(s SeedSource) *source {
+func newSource(s seedSource) *source {
 	return &source{Source: seedset.Source{Name: s.Name}, find: s.Find}
 }
 
@@ -61,4 +67,40 @@ func (d *discovery) heardFrom(at ID) {
 			}
 		}
 	}
+}
+
+// lookupSeed returns the addresses of a seed. If some are of our family, IPv4 or IPv6, the
+// others are left out, because our socket may not reach them.
+func lookupSeed(ctx context.Context, seed string, self netip.AddrPort) (found []netip.AddrPort, err error) {
+	a, err := input.ParseSeed(seed)
+	if err != nil {
+		return nil, err
+	}
+	if at, ok := a.Literal(); ok {
+		return []netip.AddrPort{at}, nil // the resolver would drop its zone
+	}
+	ips, err := testhook.Resolve(ctx, a.Host)
+	if err != nil {
+		return nil, fmt.Errorf("%v: %w", a, err)
+	}
+	for _, ip := range localaddr.OfFamily(ips, self.Addr()) {
+		found = append(found, netip.AddrPortFrom(ip, a.Port))
+	}
+	return found, nil
+}
+
+// usableSeeds returns the seeds of a call of Join that are addresses, within the limit. It logs the others, or
+// returns an error if none is left.
+func usableSeeds(seeds []string, log *slog.Logger) ([]string, error) {
+	var list input.SeedList
+	for _, seed := range seeds {
+		list.Add("", seed)
+	}
+	switch err := list.Err(); {
+	case len(list.Seeds) == 0:
+		return nil, fmt.Errorf("%w: %w", errNoSeed, err)
+	case err != nil:
+		log.Warn("some seeds are skipped", "error", err)
+	}
+	return seedset.Sample(list.Seeds, seedset.MaxSeeds), nil
 }

@@ -2,6 +2,9 @@ package selkie
 
 import (
 	"context"
+	"fmt"
+	"net/netip"
+	"slices"
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
@@ -29,4 +32,31 @@ func TestFirstPacketOfASeedWakesJoin(t *testing.T) {
 		d.heardFrom(id)
 	}
 	assert.Equal(t, "signals", len(s.joining), 1)
+}
+
+func TestLookupPrefersOurFamily(t *testing.T) {
+	names(t, map[string][]string{"both": {"::2", "10.0.0.2"}, "six": {"::2"}})
+	for _, c := range []struct{ name, self, want string }{
+		{"both", "10.0.0.1:1", "[10.0.0.2:7946]"},
+		{"both:5", "[::1]:1", "[[::2]:5]"},
+		{"six", "10.0.0.1:1", "[[::2]:7946]"},
+		{"six:65536", "10.0.0.1:1", "[]"},
+	} {
+		found, _ := lookupSeed(t.Context(), c.name, netip.MustParseAddrPort(c.self))
+		assert.Equal(t, c.name, fmt.Sprint(found), c.want)
+	}
+}
+
+func TestLinkLocalAddressKeepsItsZoneAndPort(t *testing.T) {
+	for at, want := range map[string]string{"[fe80::1%1]:5": "[fe80::1%1]:5", "fe80::1%1": "[fe80::1%1]:7946"} {
+		found, err := lookupSeed(t.Context(), at, netip.AddrPort{})
+		assert.WantError(t, at, err, nil)
+		assert.Equal(t, at, found, []netip.AddrPort{netip.MustParseAddrPort(want)})
+	}
+}
+
+func TestSeedsAreLimitedAndMayHaveAnImpossibleName(t *testing.T) {
+	all, err := sourcesOf(slices.Repeat([]string{"10.0.0.256:1"}, 2*seedset.MaxSeeds), nil, false)
+	assert.Must(t, err)
+	assert.Equal(t, "sources", len(all), seedset.MaxSeeds)
 }

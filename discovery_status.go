@@ -12,10 +12,35 @@ import (
 )
 
 // status returns why no member has answered at the seeds.
-func (d *discovery) status() *seedset.Status { return setOf(d.lasting()).Status(d.clock()) }
+func (d *discovery) status() *seedset.Status { return setOf(d.lasting()).Status(d.loop.Clock()) }
 
-// isSearching reports whether a seed that leads to no member yet may still do so in time.
-func (d *discovery) isSearching() bool { return setOf(d.sources).IsSearching(d.clock(), d.isFound) }
+// isSearching reports whether the seeds may still lead to a cluster: an address still has time to answer, or a strict
+// bootstrap has doubts.
+func (d *discovery) isSearching() bool {
+	return setOf(d.sources).IsSearching(d.loop.Clock(), d.isFound) || d.isStrict && !d.doubts().IsEmpty()
+}
+
+// HasHeard reports whether the core has accepted a packet of any member.
+func (d *discovery) HasHeard() bool { return d.heard }
+
+// HaveSeedsHadTime reports whether every seed has refused, was not found, or was silent for long enough. If time alone
+// may change that, until says when, and is otherwise never.
+func (d *discovery) HaveSeedsHadTime() (hadTime bool, until swim.Instant) {
+	status := d.status()
+	if status.IsWaiting {
+		return false, status.Until
+	}
+	return !status.IsRunning && !status.IsOutOfReach, never
+}
+
+// ExplainSilence returns the likely reason for each seed that has not answered.
+func (d *discovery) ExplainSilence() string { return d.explain(d.status()) }
+
+// HasDoubts reports whether the seeds fail to rule out a cluster that the node has not met.
+func (d *discovery) HasDoubts() bool { return !d.doubts().IsEmpty() }
+
+// ExplainDoubts says why a strict bootstrap waits.
+func (d *discovery) ExplainDoubts() string { return d.explainDoubts(d.doubts()) }
 
 // doubts returns why the seeds do not rule out a cluster that we have not met.
 func (d *discovery) doubts() *seedset.Status {
@@ -56,10 +81,10 @@ func (d *discovery) awaitSeed(s *source) {
 
 // checkSeeds reports or ends the problem that the seeds have led to no cluster.
 func (d *discovery) checkSeeds() {
-	now, text := d.clock(), ""
+	now, text := d.loop.Clock(), ""
 	late := func(s *source) bool { return now.Sub(s.Since) >= seedset.Timeout }
 	switch {
-	case d.isBootstrapping() && time.Since(d.started) >= seedset.Timeout:
+	case d.isBootstrapping() && time.Since(d.loop.Started()) >= seedset.Timeout:
 		if t := d.doubts(); !t.IsEmpty() {
 			text = d.explainDoubts(t)
 		}
@@ -71,7 +96,7 @@ func (d *discovery) checkSeeds() {
 	case len(d.sources) > 0 && !d.isStrict:
 		return // a problem with earlier seeds stays until the new ones have had their time
 	}
-	d.problems.set(time.Now(), ProblemNoSeed, text)
+	d.problems.set(time.Now(), problemNoSeed, text)
 }
 
 // explainDoubts says why a strict bootstrap waits.
@@ -94,12 +119,12 @@ func (d *discovery) heardMember() {
 
 // explain adds our credentials to a status, because they may be the reason.
 func (d *discovery) explain(t *seedset.Status) string {
-	if d.wire.Foreign() {
+	if d.loop.Wire().Foreign() {
 		return t.String()
 	}
 	text := fmt.Sprintf("%v (ours is %v)", t, d.ours)
-	if _, isDefault := otherDefault(d.ours.cluster); isDefault && t.IsStranger {
-		text += "; " + defaultClusters
+	if hint := d.ours.DefaultClusterHint(); hint != "" && t.IsStranger {
+		text += "; " + hint
 	}
 	return text
 }
@@ -108,7 +133,7 @@ func (d *discovery) explain(t *seedset.Status) string {
 // Any goroutine but the loop may call it.
 func (d *discovery) otherSource(s *source, c *seedset.Contact, failed error) netip.Addr {
 	var self ID
-	if failed == nil || !d.isOnAll || d.do(func() { self = d.core.Self().ID }) != nil {
+	if failed == nil || !d.isOnAll || d.loop.Do(func() { self = d.core.Self().ID }) != nil {
 		return netip.Addr{}
 	}
 	return thisMachine().OtherSource(s.ctx, self.Addr().AddrPort().Addr(), c.ID.Addr().AddrPort())

@@ -13,29 +13,33 @@ import (
 
 func TestStatusIsOpenUntilSeedsHadTheirTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &discovery{loop: newLoop(nil)}
-		r := &readiness{discovery: d}
-		s := newSource(SeedSource{Name: "list"})
+		d := &discovery{loop: newLoop(loopConfig{})}
+		hadTime := func() bool {
+			had, _ := d.HaveSeedsHadTime()
+			return had
+		}
+		s := newSource(seedSource{Name: "list"})
 		d.sources = []*source{s}
-		now := d.clock()
+		now := d.loop.Clock()
 		s.Since = now
-		if r.followSeeds(); r.seedsHadTime {
+		if hadTime() {
 			t.Error("ready before the source has answered")
 		}
 		hosts := s.TakeNames([]string{"a:1"}, nil, now, d.isNameAccountedFor)
-		setOf(d.sources).TakeAddresses(hosts[0], []ID{memberAt(1).ID}, nil, now, d.isAccountedFor)
+		setOf(d.sources).TakeAddresses(hosts[0], []ID{idOfNumber(1)}, nil, now, d.isAccountedFor)
 		time.Sleep(seedset.Timeout - 1)
-		if r.followSeeds(); r.seedsHadTime {
+		if hadTime() {
 			t.Error("ready before the address had time to answer")
 		}
-		assert.Equal(t, "the end of the wait", r.seedsDue, now.Add(seedset.Timeout))
+		_, until := d.HaveSeedsHadTime()
+		assert.Equal(t, "the end of the wait", until, now.Add(seedset.Timeout))
 		hosts[0].Contacts[0].Answer(nil) // it accepts streams, and does not let us in
 		time.Sleep(time.Hour)
-		if r.followSeeds(); r.seedsHadTime || !strings.Contains(d.status().String(), "another key") {
-			t.Errorf("a node runs there, and we are ready: %v, %v", r.seedsHadTime, d.status())
+		if hadTime() || !strings.Contains(d.status().String(), "another key") {
+			t.Errorf("a node runs there, and we are ready: %v, %v", hadTime(), d.status())
 		}
 		hosts[0].Contacts[0].Answer(errors.New("no route"))
-		if r.followSeeds(); !r.seedsHadTime {
+		if !hadTime() {
 			t.Error("not ready after the time has passed")
 		}
 	})

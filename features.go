@@ -14,21 +14,34 @@ import (
 // stream, a who, and the answer has that of the other side. A member of dc9418c ignores the extra bytes
 // and answers without any. So it is known to be old after one round trip, and counts no drop.
 type features struct {
-	*feature.Table
+	table     *feature.Table
 	ours      feature.Set
 	requests  *requests
 	roundTrip time.Duration
 }
 
+// newFeatures returns an empty table. roundTrip is the longest round trip of the protocol.
 func newFeatures(r *requests, roundTrip time.Duration) *features {
 	f := &features{ours: feature.Ours, requests: r, roundTrip: roundTrip}
-	f.Table = feature.NewTable(f.ask)
+	f.table = feature.NewTable(f.ask)
 	return f
 }
 
+// Of returns the features of a member, and asks it if they are unknown.
+func (f *features) Of(ctx context.Context, id ID) (feature.Set, error) { return f.table.Of(ctx, id) }
+
+// Prune forgets members that are no longer active, if the table has grown beyond the active ones.
+func (f *features) Prune(active int, isActive func(ID) bool) { f.table.Prune(active, isActive) }
+
+// AppendOurs appends our announcement to a question.
+func (f *features) AppendOurs(b []byte) []byte { return f.ours.Append(b) }
+
+// SetOurs replaces the features that we announce, so that a test can imitate another release.
+func (f *features) SetOurs(ours feature.Set) { f.ours = ours }
+
 // has reports whether a member is known to have a feature. It does not wait.
 func (f *features) has(id ID, one feature.Set) bool {
-	theirs, _ := f.Known(id)
+	theirs, _ := f.table.Known(id)
 	return theirs.Has(one)
 }
 
@@ -41,17 +54,17 @@ func (f *features) ask(ctx context.Context, to ID) (feature.Set, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r, answers := f.requests, make(chan reply, 1)
-	number := r.pending.add(to, answers)
-	defer r.pending.remove(number)
+	number := r.Expect(to, answers)
+	defer r.Forget(number)
 	for try := range featurePings {
-		err := r.try(func() error {
+		err := r.env.DoErr(func() error {
 			if err := r.mayAsk(to); err != nil {
 				return err
 			}
 			r.send(link.KindPing, to, r.appendRequest(nil, to, number, f.ours.Append(nil)))
 			if try == 2 && r.hasSecondWay() {
 				question := f.ours.Append(link.AppendMessage(nil, link.KindWho, r.core.Self().ID, to))
-				r.workers.Go(func() { f.askByStream(ctx, to, question, number) })
+				r.env.Go(func() { f.askByStream(ctx, to, question, number) })
 			}
 			return nil
 		})
@@ -61,17 +74,17 @@ func (f *features) ask(ctx context.Context, to ID) (feature.Set, error) {
 		select {
 		case answer := <-answers:
 			if answer.from != to {
-				return 0, fmt.Errorf("%w: %v", ErrNotMember, to)
+				return 0, fmt.Errorf("%w: %v", errNotMember, to)
 			}
 			return feature.Read(answer.body), nil
 		case <-time.After(f.roundTrip / 8 << try):
 		case <-ctx.Done():
 			return 0, context.Cause(ctx)
-		case <-r.ctx.Done():
-			return 0, ErrClosed
+		case <-r.env.Context().Done():
+			return 0, errClosed
 		}
 	}
-	return 0, fmt.Errorf("%w from %v", errAgain, to.Addr())
+	return 0, fmt.Errorf("%w from %v", errNoReply, to.Addr())
 }
 
 // askByStream passes the answer of a stream to the request with a number.
@@ -81,11 +94,11 @@ func (f *features) askByStream(ctx context.Context, to ID, question []byte, numb
 	if err == nil {
 		err = r.streams.Converse(ctx, conn, question, func(m link.Message) error {
 			m.Body = append(binary.BigEndian.AppendUint64(nil, number), m.Body...)
-			r.pending.answered(m)
+			r.HandleReply(m)
 			return nil
 		})
 	}
-	r.ignore(err)
+	r.env.LogDropped(err)
 }
 
 // appendAnswer appends our announcement if the question had one. The loop calls it.
@@ -94,7 +107,7 @@ func (f *features) appendAnswer(b []byte, from ID, question []byte) []byte {
 		return b
 	}
 	if f.requests.core.Reached(from) { // any other sender may be made up
-		f.Note(from, feature.Read(question))
+		f.table.Note(from, feature.Read(question))
 	}
 	return f.ours.Append(b)
 }

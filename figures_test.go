@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -187,10 +188,10 @@ func TestFigureOfBytesWritten(t *testing.T) {
 		n := startOn(t, testhook.Machine{Write: func(size int) (int, error) { written.Add(int64(size)); return size, nil }}, mem.NewNetwork(), 0, keeping(dir))
 		fill(t, n.Map("m"), 1000, 1000)
 		time.Sleep(time.Minute)
-		before, err := os.Stat(filepath.Join(dir, mapsFileName))
+		before, err := os.Stat(filepath.Join(dir, mapsFileOnDisk))
 		assert.Must(t, err)
 		time.Sleep(2 * time.Hour)
-		after, err := os.Stat(filepath.Join(dir, mapsFileName))
+		after, err := os.Stat(filepath.Join(dir, mapsFileOnDisk))
 		assert.Must(t, err)
 		assert.Equal(t, "the file of an idle node is untouched", os.SameFile(before, after) && before.Size() == after.Size(), true)
 		written.Store(0)
@@ -210,7 +211,7 @@ func BenchmarkEntries(b *testing.B) {
 			network := mem.NewNetwork()
 			first := startOn(b, testhook.Machine{}, network, 0)
 			began := time.Now()
-			first.maps.With(func(s *replica.Store) { // Set would wait for its rate
+			part[*replication.Maps](first).With(func(s *replica.Store) { // Set would wait for its rate
 				for i := range size {
 					_, err := s.Write(began.Add(time.Duration(i)*time.Millisecond), "m", strconv.Itoa(i), make([]byte, 40))
 					assert.Must(b, err)
@@ -223,7 +224,7 @@ func BenchmarkEntries(b *testing.B) {
 					assert.Must(b, n.Close())
 				}
 				n = startOn(b, testhook.Machine{}, network, 1, seeds(addr(0)))
-				for !n.maps.IsComplete() {
+				for !part[*replication.Maps](n).IsComplete() {
 					time.Sleep(time.Millisecond)
 				}
 				assert.Equal(b, "entries", n.Stats().MapEntries, size)

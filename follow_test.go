@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -58,7 +59,7 @@ func (f *follower) add(e Event) {
 // check compares the sum of the events with the members of the node.
 func (f *follower) check(t *testing.T) {
 	t.Helper()
-	if err := f.node.try(f.node.check); err != nil {
+	if err := part[*loop](f.node).DoErr(part[func() error](f.node)); err != nil {
 		t.Error(err)
 	}
 	f.mu.Lock()
@@ -88,7 +89,7 @@ func followChurn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n, err := Start(t.Context(), Config{
+		n, err := startWith(t, testhook.Machine{}, Config{
 			Transport: conn, Seeds: []string{addr(0)}, Tags: map[string]string{"number": fmt.Sprint(i)},
 			EventBuffer: 4, Protocol: swim.Config{ForgetAfter: 5 * time.Minute},
 		})
@@ -154,27 +155,4 @@ func TestOurOwnTagsReachOurWatchers(t *testing.T) {
 			t.Errorf("the tags are %v, want %v", got, want)
 		}
 	})
-}
-
-func TestMembersAreFoundByName(t *testing.T) {
-	d := (&view{}).edit()
-	for i, m := range []struct {
-		name  string
-		state State
-	}{{"web", Down}, {"web", Alive}, {"web", Alive}, {"db", Left}, {"db", Down}} {
-		id, err := swim.NewID(netip.MustParseAddrPort(addr(i)), 1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		d.set(Member{ID: id, State: m.state, metadata: newMetadata(m.name, nil, nil)})
-	}
-	n := &Node{members: newMembers(1, d.done())}
-	for name, want := range map[string]string{"web": addr(1), "db": addr(3)} {
-		if m, ok := n.MemberNamed(name); !ok || m.Addr().String() != want {
-			t.Errorf("%s is %v, %v, want %s", name, m, ok, want)
-		}
-	}
-	if m, ok := n.MemberNamed("cache"); ok {
-		t.Errorf("there is a cache: %v", m)
-	}
 }

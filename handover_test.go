@@ -192,7 +192,7 @@ func TestLeaveTimeoutIsEnoughBesideASilentMember(t *testing.T) {
 func TestLastUpgradedMemberHandsAllEntriesToAnOlderOne(t *testing.T) {
 	onLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*Node) {
 		older := start(t, network, addr(2))
-		in(t, older, func() { older.features.ours = 0 })
+		announceFeatures(t, older, 0)
 		assert.Must(t, older.Join(t.Context(), addr(0)))
 		time.Sleep(10 * time.Second)
 		fill(t, nodes[0].Map("small"), 500, 100)
@@ -206,7 +206,7 @@ func TestLastUpgradedMemberHandsAllEntriesToAnOlderOne(t *testing.T) {
 func TestLeaveNeedsNoStreamIfAnOlderMemberHasAllEntries(t *testing.T) {
 	onLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*Node) {
 		older := start(t, network, addr(1), withoutStreams)
-		in(t, older, func() { older.features.ours = 0 })
+		announceFeatures(t, older, 0)
 		assert.Must(t, older.Join(t.Context(), addr(0)))
 		set(t, nodes[0].Map("m"), "k", "v")
 		assert.Must(t, nodes[0].Leave(t.Context()))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
@@ -13,9 +14,10 @@ import (
 // A holder holds an idle stream to the member that the core names, and takes those of others (rule 11.1). The loop
 // owns it.
 type holder struct {
-	*env
+	env      *env
 	core     holdRecords
 	requests *requests
+	receive  func(link.Packet)
 	features *features
 	handle   func(ID, swim.StreamEvent)
 	failed   func(ID) // is told of a member to which no stream opens
@@ -50,6 +52,8 @@ const (
 	maxTaken = 8
 	// maxOpening bounds holder.opening.
 	maxOpening = 4
+	// minOpenTimeout is the least time that a stream has to open. It lets TCP repeat a lost segment.
+	minOpenTimeout = 2 * time.Second
 )
 
 var (
@@ -92,22 +96,22 @@ func (h *holder) follow() {
 // mayHold reports whether a stream is between two active members, under a key that is in use.
 func (h *holder) mayHold(s *heldStream) bool {
 	self := h.core.Self()
-	return self.Active() && self.ID == s.self && isActive(h.core, s.peer) && h.requests.streams.HasKeysInUse(s.Held)
+	return self.Active() && self.ID == s.self && isActive(h.core, s.peer) && h.requests.Streams().HasKeysInUse(s.Held)
 }
 
 // begin opens our stream, and holds it.
 func (h *holder) begin(s *heldStream) {
 	h.ours = s
 	h.opening++
-	patience := max(trialTime, 2*h.core.Config().RoundTrip)
-	h.workers.Go(func() {
-		ctx, cancel := context.WithTimeout(h.ctx, patience)
+	patience := max(minOpenTimeout, 2*h.core.Config().RoundTrip)
+	h.env.Go(func() {
+		ctx, cancel := context.WithTimeout(h.env.Context(), patience)
 		held, answer, err := h.dial(ctx, s)
 		if cancel(); held != nil {
 			defer held.Close()
-			defer context.AfterFunc(h.ctx, held.Close)()
+			defer context.AfterFunc(h.env.Context(), held.Close)()
 		}
-		h.report(func() {
+		h.env.DoIfOpen(func() {
 			h.opening--
 			h.opened(s, held, answer, err)
 		})
@@ -126,7 +130,7 @@ func (h *holder) dial(ctx context.Context, s *heldStream) (*link.Held, link.Mess
 	if !theirs.Has(feature.HeldStreams) {
 		return nil, link.Message{}, errOlder
 	}
-	held, answer, err := h.requests.streams.Hold(ctx, s.peer, link.AppendMessage(nil, link.KindHold, s.self, s.peer))
+	held, answer, err := h.requests.Streams().Hold(ctx, s.peer, link.AppendMessage(nil, link.KindHold, s.self, s.peer))
 	if err == nil && (answer.Kind != link.KindHold || answer.From != s.peer) {
 		err = errDeclined
 	}
@@ -143,7 +147,7 @@ func (h *holder) opened(s *heldStream, held *link.Held, answer link.Message, err
 		}
 		return
 	}
-	h.log.Debug("no stream is held", "member", s.peer.Addr(), "error", err)
+	h.env.Log().Debug("no stream is held", "member", s.peer.Addr(), "error", err)
 	switch m, _ := h.core.Member(s.peer.Addr()); {
 	case errors.Is(err, errOlder):
 		h.older = s.peer
@@ -157,7 +161,7 @@ func (h *holder) opened(s *heldStream, held *link.Held, answer link.Message, err
 func (h *holder) serve(stream *link.Stream, m link.Message) {
 	s := &heldStream{Held: stream.Hold(), self: m.To, peer: m.From}
 	defer s.Close()
-	h.report(func() {
+	h.env.DoIfOpen(func() {
 		taken := slices.DeleteFunc(slices.Clone(h.open), func(o *heldStream) bool { return o.isOurs })
 		h.open = append(h.open, s)
 		if i := slices.IndexFunc(taken, func(o *heldStream) bool { return o.peer == s.peer }); i >= 0 {
@@ -174,12 +178,12 @@ func (h *holder) read(s *heldStream, held *link.Held) {
 	for isOver := false; !isOver; {
 		m, err := held.Read()
 		isOver = err != nil || m.Kind == link.KindDone
-		h.report(func() {
-			if h.take(s, m); !isOver || !slices.Contains(h.open, s) || h.ctx.Err() != nil {
+		h.env.DoIfOpen(func() {
+			if h.take(s, m); !isOver || !slices.Contains(h.open, s) || h.env.Context().Err() != nil {
 				return
 			}
 			if err != nil {
-				h.log.Debug("held stream broken", "member", s.peer.Addr(), "error", err)
+				h.env.Log().Debug("held stream broken", "member", s.peer.Addr(), "error", err)
 				h.handle(s.peer, swim.StreamBroken)
 			}
 			h.remove(s)
@@ -195,7 +199,7 @@ func (h *holder) take(s *heldStream, m link.Message) {
 		s.said, _, _ = link.ReadID(m.Body)
 	case m.Kind == link.KindDone && len(m.Body) > 0:
 		if packet := link.ReadPacket(m.Body); packet.From == s.peer {
-			h.requests.receive(packet)
+			h.receive(packet)
 		}
 	}
 }
@@ -223,7 +227,7 @@ func (h *holder) release(s *heldStream) {
 func (h *holder) write(s *heldStream, kind link.Kind, body []byte) {
 	earlier, done := s.written, make(chan struct{})
 	s.written, s.isAnswered = done, true
-	h.workers.Go(func() {
+	h.env.Go(func() {
 		defer close(done)
 		if earlier != nil {
 			<-earlier
@@ -238,7 +242,7 @@ func (h *holder) write(s *heldStream, kind link.Kind, body []byte) {
 // the loop may call it.
 func (h *holder) awaitGoodbyes(ctx context.Context) {
 	var all []<-chan struct{}
-	h.report(func() { all = slices.Clone(h.goodbyes) })
+	h.env.DoIfOpen(func() { all = slices.Clone(h.goodbyes) })
 	for _, written := range all {
 		select {
 		case <-written:

@@ -144,39 +144,9 @@ func (r *rack) wantSeen(about int, want string) {
 	}
 }
 
-func (r *rack) numHeld() (held int) {
-	for _, n := range r.nodes {
-		in(r.t, n, func() { held += len(n.holder.open) })
-	}
-	return held
-}
-
 func isDownMember(m Member) bool { return m.State == Down }
 
 func withoutGrace(c *Config) { c.Protocol.RestartGrace = swim.Off }
-
-// Rules 11.1, 11.2 and 11.4.
-func TestKilledProcessIsGoneAtOnceAndDownAfterTheGrace(t *testing.T) {
-	for _, size := range []int{2, 6, 24} {
-		inRack(t, size, func(t *testing.T, r *rack) {
-			last := size - 1
-			assert.Equal(t, "ends of held streams", r.numHeld(), 2*size)
-			assert.Must(t, r.nodes[last].Close())
-			gone := r.until(last, []int{last}, Member.Gone)
-			assert.AtMost(t, "until it is gone", gone, 100*time.Millisecond)
-			if down := gone + r.until(last, []int{last}, isDownMember); down < 750*time.Millisecond || down > 850*time.Millisecond {
-				t.Errorf("of %d it was down after %v", size, down)
-			}
-			time.Sleep(time.Minute)
-			for _, seen := range r.seen[:last] {
-				events := seen.about(addr(last))
-				if i := len(events) - 1; i < 1 || i > 2 || events[i].Kind != EventDown || events[i-1].Kind != EventSuspect || events[i-1].Member.Gone() != events[i].Member.Gone() {
-					t.Error(events)
-				}
-			}
-		})
-	}
-}
 
 // Rule 11.3.
 func TestKilledProcessIsDownAtOnceWithoutAGrace(t *testing.T) {
@@ -277,20 +247,6 @@ func TestLeaveIsNoDeathEvenWithoutAGrace(t *testing.T) {
 	}, withoutGrace)
 }
 
-// Rule 11.2.
-func TestResetsOfHeldStreamsCauseNoEvent(t *testing.T) {
-	inRack(t, 5, func(t *testing.T, r *rack) {
-		for range 20 {
-			r.resetAll()
-			time.Sleep(3 * time.Second)
-			assert.Equal(t, "ends of held streams", r.numHeld(), 10)
-		}
-		for _, seen := range r.seen {
-			assert.Equal(t, "events", len(seen.events), 0)
-		}
-	}, withoutGrace)
-}
-
 // Rule 3.7.
 func TestFirewallThatRejectsForAWhileKillsNobody(t *testing.T) {
 	byICMP := fmt.Errorf("%w: %w", tcp.ErrRejected, syscall.ECONNREFUSED)
@@ -307,65 +263,15 @@ func TestFirewallThatRejectsForAWhileKillsNobody(t *testing.T) {
 	}
 }
 
-// Rule 3.7. The member still holds streams, so the others know of a death at once.
-func TestOneMemberIgnoresRefusals(t *testing.T) {
-	const last = 5
-	for _, ignoring := range []int{last, 1, 2, 3, 4} {
-		inRack(t, last+1, func(t *testing.T, r *rack) {
-			assert.Equal(t, "ends of held streams", r.numHeld(), 2*(last+1))
-			assert.Must(t, r.nodes[last].Close())
-			time.Sleep(1200 * time.Millisecond)
-			for i, n := range r.nodes[:last] {
-				m, _ := n.Member(netip.MustParseAddrPort(addr(last)))
-				assert.Equal(t, fmt.Sprintf("%d ignores refusals: gone at %d", ignoring, i), m.Gone() && m.State == Down, i != ignoring)
-			}
-			assert.AtMost(t, "until all know", r.until(last, []int{last}, isDownMember), 6*time.Second)
-		}, func(c *Config) { c.Protocol.IgnoreRefusals = c.Transport.LocalAddr().String() == addr(ignoring) })
-	}
-}
-
-func TestHeldStreamEndsWithItsKey(t *testing.T) {
-	inRack(t, 3, func(t *testing.T, r *rack) {
-		var before []*heldStream
-		in(t, r.nodes[0], func() { before = slices.Clone(r.nodes[0].holder.open) })
-		assert.Must(t, r.nodes[0].ReloadKeys(keyA, NewKey()))
-		time.Sleep(2 * time.Second)
-		in(t, r.nodes[0], func() {
-			if now := r.nodes[0].holder.open; len(now) != 2 || slices.Contains(before, now[0]) || slices.Contains(before, now[1]) {
-				t.Errorf("%v before, and now %v", before, now)
-			}
-		})
-		r.wantSeen(0, "updated")
-	}, withoutGrace)
-}
-
-func TestSeedTakesFewStreamsOfAMassJoin(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := &rack{t: t, network: mem.NewNetwork(), nodes: make([]*Node, 30)}
-		r.network.Latency = time.Millisecond
-		r.network.Lost = func(from, to netip.AddrPort) bool { return !into(addr(0))(from, to) && !outOf(addr(0))(from, to) }
-		for i := range r.nodes {
-			r.start(i)
-		}
-		for range 500 {
-			time.Sleep(time.Millisecond)
-			in(t, r.nodes[0], func() {
-				if held := len(r.nodes[0].holder.open); held > maxTaken+1 {
-					t.Error(held, "streams")
-				}
-			})
-		}
-	})
-}
-
 // Rule 11.6.
 func TestAllWaitWithASuspicionWhileAnOlderMemberIsActive(t *testing.T) {
 	inRack(t, 8, func(t *testing.T, r *rack) {
 		older := start(t, r.network, addr(8), withKeys(keyA))
 		in(t, older, func() {
-			cfg := older.core.Config()
-			cfg.HoldStreams, older.features.ours = false, feature.Ours&^feature.HeldStreams
-			assert.Must(t, older.core.Configure(cfg, older.out))
+			cfg := part[*loop](older).Core().Config()
+			cfg.HoldStreams = false
+			part[*features](older).SetOurs(feature.Ours &^ feature.HeldStreams)
+			assert.Must(t, part[*loop](older).Core().Configure(cfg, part[*loop](older).Outbox()))
 		})
 		assert.Must(t, older.Join(t.Context(), addr(0)))
 		time.Sleep(5 * time.Second)

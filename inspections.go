@@ -10,27 +10,27 @@ const maxInspections = 16
 
 // inspect answers a request of package inspect in the background. It returns false if too many are running.
 // The loop calls it.
-func (n *Node) inspect(m Message) bool {
+func (n *Node) inspect(m message) bool {
 	select {
 	case n.inspections <- struct{}{}:
 	default:
 		return false
 	}
-	n.workers.Go(func() {
+	n.loop.Go(func() {
 		defer func() { <-n.inspections }()
-		about := inspect.Node{Version: Version(), Self: n.Self().ID, Ping: n.Ping, Try: n.paths.trials.survey}
+		about := inspect.Node{Version: Version(), Self: n.Self().ID, Ping: n.Ping, Try: n.paths.Survey}
 		for _, p := range n.Problems() {
 			about.Problems = append(about.Problems, string(p.Kind))
 		}
 		for member := range n.Members() {
 			about.Members = append(about.Members, swim.Member[ID]{ID: member.ID, State: member.State})
 		}
-		answer, err := about.Answer(n.ctx, m.Payload)
+		answer, err := about.Answer(n.loop.Context(), m.Payload)
 		if err == nil {
-			err = m.Respond(answer)
+			err = m.Request.Respond(answer)
 		}
 		if err != nil {
-			n.ignore(m.Refuse(err.Error()))
+			n.loop.LogDropped(m.Request.Refuse(err.Error()))
 		}
 	})
 	return true

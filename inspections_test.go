@@ -2,7 +2,6 @@ package selkie
 
 import (
 	"encoding/json"
-	"runtime/debug"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -32,23 +31,10 @@ func TestNodeAnswersInspectionsItself(t *testing.T) {
 		assert.Equal(t, "round trips", s.RTTs, map[string]int64{addr(0): 2000, addr(2): -1})
 		_, err = survey(strings.Repeat("a ", inspect.MaxSurveyed))
 		assert.Equal(t, "too many addresses are refused", err != nil, true)
-		assert.WantError(t, "too many at once", atOnce(maxInspections+1, func() error { _, err := survey(addr(0)); return err }), swim.ErrFull)
+		assert.WantError(t, "too many at once", atOnce(inspectionLimit+1, func() error { _, err := survey(addr(0)); return err }), swim.ErrFull)
 		synctest.Wait()
 		assert.Equal(t, "received", got.Load(), 0)
 	})
-}
-
-func TestVersionIsThatOfSelkieNotOfTheProgram(t *testing.T) {
-	const ours = "github.com/selkie-go/selkie"
-	program, revision := debug.Module{Path: ours + "-app", Version: "v9.0.0"}, []debug.BuildSetting{{Key: "vcs.revision", Value: "abc"}}
-	for want, info := range map[string]debug.BuildInfo{
-		"v0.1.0":     {Main: program, Settings: revision, Deps: []*debug.Module{{Path: ours + "/prom"}, {Path: ours, Version: "v0.1.0"}}},
-		"(devel)":    {Main: program, Deps: []*debug.Module{{Path: ours, Version: "v0.1.0", Replace: &debug.Module{Path: "../selkie"}}}},
-		"v0.2.0 abc": {Main: debug.Module{Path: ours + "/cmd/selkie", Version: "v0.2.0"}, Settings: revision},
-		"unknown":    {Main: program},
-	} {
-		assert.Equal(t, "version", versionIn(&info), want)
-	}
 }
 
 func TestSurveyOfANodeWithoutStreamsDoesNotSayThatTheyWork(t *testing.T) {
@@ -63,9 +49,9 @@ func TestSurveyOfANodeWithoutStreamsDoesNotSayThatTheyWork(t *testing.T) {
 func TestSurveyThatCloseCutsShortHasNoResult(t *testing.T) {
 	onLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*Node) {
 		n, other := nodes[0], nodes[1].Self().ID
-		about := inspect.Node{Self: n.Self().ID, Members: []swim.Member[ID]{{ID: other, State: Alive}}, Ping: n.Ping, Try: n.paths.trials.survey}
+		about := inspect.Node{Self: n.Self().ID, Members: []swim.Member[ID]{{ID: other, State: Alive}}, Ping: n.Ping, Try: part[*paths](n).Survey}
 		assert.Must(t, n.Close())
-		answer, err := about.Answer(n.ctx, []byte(inspect.SurveyQuestion))
+		answer, err := about.Answer(part[*loop](n).Context(), []byte(inspect.SurveyQuestion))
 		assert.Equal(t, "the answer "+string(answer)+" is refused", err != nil, true)
 	})
 }

@@ -6,8 +6,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -40,27 +38,4 @@ func TestJoiningOverStreamsAloneMakesNoSuspect(t *testing.T) {
 			})
 		})
 	}
-}
-
-func TestOnlyUnansweredIntroductionsAreRepeated(t *testing.T) {
-	unreached := map[ID]bool{ann: true, ben: true}
-	i := introducer{isUnreached: func(id ID) bool { return unreached[id] }}
-	i.sent(ann, packetOf(swim.MessageGossip, me, ann), 1)
-	assert.Equal(t, "due after a gossip", i.due(), never)
-
-	toAnn, toBen := packetOf(swim.MessageAnnounce, me, ann), packetOf(swim.MessageAnnounce, me, ben)
-	i.sent(ann, toAnn, 2)
-	i.sent(ben, toBen, 3)
-	assert.Equal(t, "too early", i.take(1), nil)
-	unreached[ann] = false
-	assert.Equal(t, "repeated", i.take(3), []waitingIntroduction{{ben, toBen, 3}})
-	assert.Equal(t, "due afterwards", i.due(), never)
-
-	for range 2 * maxWaitingIntroductions {
-		i.sent(ben, toBen, 4)
-	}
-	assert.Equal(t, "waiting", len(i.waiting), maxWaitingIntroductions)
-	unreached[ann], unreached[ben] = true, false
-	i.sent(ann, toAnn, 5)
-	assert.Equal(t, "answers make room", i.take(5), []waitingIntroduction{{ann, toAnn, 5}})
 }

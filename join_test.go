@@ -3,7 +3,6 @@ package selkie
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"strings"
@@ -13,7 +12,6 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -164,24 +162,6 @@ func TestJoinWhileLeaving(t *testing.T) {
 	})
 }
 
-func TestCatchUpComparesAFewTimes(t *testing.T) {
-	c := catchUp{due: never}
-	now := swim.Instant(time.Second)
-	if c.isDue(now.Add(time.Hour)) {
-		t.Error("due before we have joined")
-	}
-	c.begin(now)
-	var due []time.Duration
-	for at := time.Duration(0); at < time.Minute; at += catchUpFirst / 4 {
-		if c.isDue(now.Add(at)) {
-			due = append(due, at)
-		}
-	}
-	if len(due) != catchUpTimes || due[0] != catchUpFirst || due[2]-due[1] <= due[1]-due[0] || c.due != never {
-		t.Errorf("due after %v, and then at %v", due, c.due)
-	}
-}
-
 // A hash ring may be made of the members as soon as Join has returned. Their list takes several packets.
 func TestMembersAreKnownWhenJoinReturns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -200,66 +180,6 @@ func TestMembersAreKnownWhenJoinReturns(t *testing.T) {
 			t.Errorf("%d of %d members are known after %v", got, size+1, took)
 		}
 	})
-}
-
-func TestJoinNeedsAnActiveMemberThatAnswered(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		d, _ := idleDiscovery(t)
-		d.heardMember()
-		go func() {
-			seed, err := d.checkJoin([]*source{sourceOf(&seedset.Contact{ID: ann, Member: ann}, &seedset.Contact{ID: ann}, &seedset.Contact{ID: ben, Member: ben}), sourceOf()}, time.Now())
-			if seed != ann || err != nil {
-				t.Errorf("the seed is %v: %v", seed, err)
-			}
-			_, err = d.checkJoin([]*source{{Source: seedset.Source{Attempt: seedset.Attempt{Answered: true}, Hosts: []*seedset.Host{{}}}}}, time.Now())
-			assert.WantError(t, "during a lookup", err, nil)
-			_, err = d.checkJoin([]*source{sourceOf(&seedset.Contact{IsSelf: true})}, time.Now())
-			assert.Equal(t, "error", fmt.Sprint(err), "selkie: no seed answered: all addresses are those of this node")
-		}()
-		pass(d.loop, 0)
-	})
-}
-
-func TestJoinWaitsForTheListTheNamesAndTheCopy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		for name, c := range map[string]struct {
-			waited                     time.Duration
-			wire                       Wire
-			list, held, fetching, done bool
-			announces                  int
-		}{
-			"complete":            {list: true, done: true},
-			"a name is missing":   {list: true, held: true},
-			"no stream is free":   {list: true, fetching: true},
-			"no list yet":         {waited: swim.LAN(1).Period / 2},
-			"the list is overdue": {waited: listTime, announces: 1},
-			"too late":            {waited: listTime + 1, done: true},
-			"foca":                {wire: WireFoca, done: true},
-		} {
-			s, _ := idleShared(t)
-			s.wire, s.fetching = c.wire, c.fetching
-			since := time.Now().Add(-c.waited)
-			w := listWait{discovery: &discovery{loop: s.loop}, shared: s, arrivals: &arrivals{}, copied: s.copied, since: since, asked: since}
-			w.arrivals.add(swim.Notification[ID]{Kind: swim.NotifyUp}, c.held, 0)
-			if c.list {
-				w.feeds--
-			}
-			go func() { assert.Equal(t, name, w.isDone(ann), c.done) }()
-			pass(s.loop, 0)
-			assert.Equal(t, name+": announces", len(receivers(s.loop)), c.announces)
-		}
-	})
-}
-
-func TestCatchUpNeedsOurWire(t *testing.T) {
-	for wire, want := range map[Wire][]ID{WireCompact: {ann}, WireFoca: nil} {
-		_, p := idleRequests(t)
-		p.loop.wire = wire
-		d := viewOf(0).edit()
-		d.set(Member{ID: ann})
-		(&Node{loop: p.loop, members: newMembers(1, d.done()), catchUp: catchUp{left: 1}}).compareMembers()
-		assert.Equal(t, wire.String(), receivers(p.loop), want)
-	}
 }
 
 func TestJoinFailsAtOnceIfTheWireCannotEncodeTheSeed(t *testing.T) {

@@ -36,7 +36,7 @@ func TestBlockedLogDelaysNothing(t *testing.T) {
 			if err := n.SetTags(map[string]string{"now": time.Now().String()}); err != nil {
 				t.Fatal(err)
 			}
-			n.log.Info("one more")
+			part[*loop](n).Log().Info("one more")
 		}
 		time.Sleep(time.Minute)
 		wantStates(t, n, Alive, 4)

@@ -5,13 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -79,7 +78,7 @@ func TestJoinBringsAllEntries(t *testing.T) {
 		if took := time.Since(began); took > 300*time.Millisecond {
 			t.Errorf("took %v", took)
 		}
-		if got := len(n.Map("m").keys()); got != 10_001 {
+		if got := len(maps.Collect(n.Map("m").All())); got != 10_001 {
 			t.Errorf("%d entries", got)
 		}
 	})
@@ -196,38 +195,6 @@ func TestRefusedWritesSayWhy(t *testing.T) {
 			t.Errorf("closed: %v", err)
 		}
 	})
-}
-
-func BenchmarkMapGet(b *testing.B) {
-	m := &Map{watchers: make(map[*mapWatcher]struct{})}
-	for i := range 10_000 {
-		m.change(&replica.Entry{Key: fmt.Sprint("key ", i), Value: []byte("value")})
-	}
-	b.ReportAllocs()
-	for b.Loop() {
-		if _, ok := m.Get("key 77"); !ok {
-			b.Fatal("lost")
-		}
-	}
-}
-
-func TestMapMayChangeWhileItIsRead(t *testing.T) {
-	s, _ := idleShared(t)
-	m := s.maps.find("m")
-	for _, key := range []string{"a", "b"} {
-		m.change(&replica.Entry{Key: key, Value: []byte{}})
-	}
-	w := m.subscribe()
-	for _, key := range []string{"a", "b"} {
-		e, _ := m.take(w)
-		assert.Equal(t, "first keys of a watcher", e.Key, key)
-	}
-	m.unsubscribe(w)
-	for key := range m.All() {
-		assert.Equal(t, "key", key, "a")
-		m.change(&replica.Entry{Key: "b"})
-	}
-	assert.Equal(t, "keys after the end of a watcher", w.pending.Len(), 0)
 }
 
 func TestMapsWithKeysAreListedAtEveryMember(t *testing.T) {

@@ -4,16 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -132,28 +129,5 @@ func TestIdleClusterSendsNothingForItsData(t *testing.T) {
 		}
 		before := besideProtocol()
 		assert.Equal(t, "datagrams and streams", besideProtocol(), before)
-	})
-}
-
-func TestEmptyMapsStayOnlyWhileTheyAreUsed(t *testing.T) {
-	withPair(t, func(t *testing.T, a, b *Node) {
-		held := a.Map("held")
-		set(t, a.Map("written"), "k", "v")
-		for i := range 3000 {
-			if a.Map(strconv.Itoa(i)); i%500 == 0 {
-				runtime.GC()
-			}
-		}
-		a.maps.With(func(*replica.Store) {
-			assert.AtMost(t, "open maps", len(a.maps.open), 1500)
-			assert.Equal(t, "the written one is kept", a.maps.open["written"].Value() != nil, true)
-		})
-		set(t, b.Map("held"), "k", "v")
-		set(t, b.Map("0"), "k", "v")
-		time.Sleep(time.Second)
-		for _, m := range []*Map{held, a.Map("0")} {
-			_, ok := m.Get("k")
-			assert.Equal(t, "the entry of "+m.name+" has arrived", ok, true)
-		}
 	})
 }

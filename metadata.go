@@ -2,54 +2,10 @@ package selkie
 
 import (
 	"encoding/binary"
-	"fmt"
 	"iter"
 	"maps"
 	"slices"
-
-	"github.com/selkie-go/selkie/swim"
 )
-
-// MaxMetadata is the most bytes that the name and tags of a member may take together when encoded.
-// Each string takes up to 3 bytes more than its length.
-const MaxMetadata = 64 << 10
-
-// Name returns the name from the [Config] of the member. It is empty if there is none.
-//
-// A member is listed when its name and tags are known. If that takes more than a second, it is listed
-// without them, and an [EventUpdated] follows.
-func (m Member) Name() string {
-	name, _, _ := m.metadata.split()
-	return name
-}
-
-// Tag returns the value of one tag of the member. The time it takes grows with the number of tags.
-func (m Member) Tag(key string) (value string, ok bool) {
-	for _, _, rest := m.metadata.split(); len(rest) > 0; {
-		var k string
-		k, rest, _ = cutString(rest)
-		if value, rest, _ = cutString(rest); k == key {
-			return value, true
-		}
-		if k > key {
-			break
-		}
-	}
-	return "", false
-}
-
-// Tags returns the tags of the member, sorted by key.
-func (m Member) Tags() iter.Seq2[string, string] {
-	return func(yield func(string, string) bool) {
-		var key, value string
-		for _, _, rest := m.metadata.split(); len(rest) > 0; {
-			key, rest, _ = cutString(rest)
-			if value, rest, _ = cutString(rest); !yield(key, value) {
-				return
-			}
-		}
-	}
-}
 
 // metadata is the name, keys and tags of a member. It stays encoded, because many small strings take many
 // times the memory:
@@ -62,9 +18,13 @@ type metadata string
 // noMetadata has no name, key or tag.
 const noMetadata metadata = "\x00\x00"
 
-// maxEncodedMetadata is the most bytes of metadata.
-const maxEncodedMetadata = MaxMetadata + 2 + 255*len(KeyID{})
+// maxMetadata is the most bytes of an encoded name and tags. It equals the public constant MaxMetadata.
+const maxMetadata = 64 << 10
 
+// maxEncodedMetadata is the most bytes of metadata.
+const maxEncodedMetadata = maxMetadata + 2 + 255*len(KeyID{})
+
+// newMetadata encodes a name, the IDs of keys, and tags.
 func newMetadata(name string, keys []KeyID, tags map[string]string) metadata {
 	var ids []byte
 	for _, id := range keys {
@@ -83,7 +43,60 @@ func (m metadata) split() (name, keys, tags string) {
 	return name, keys, tags
 }
 
-// size returns the bytes that count against [MaxMetadata].
+// Name returns the name of the member, which may be empty.
+func (m metadata) Name() string {
+	name, _, _ := m.split()
+	return name
+}
+
+// Tag returns the value of one tag.
+func (m metadata) Tag(key string) (value string, ok bool) {
+	for _, _, rest := m.split(); len(rest) > 0; {
+		var k string
+		k, rest, _ = cutString(rest)
+		if value, rest, _ = cutString(rest); k == key {
+			return value, true
+		}
+		if k > key {
+			break
+		}
+	}
+	return "", false
+}
+
+// Tags returns the tags, sorted by key.
+func (m metadata) Tags() iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		var key, value string
+		for _, _, rest := m.split(); len(rest) > 0; {
+			key, rest, _ = cutString(rest)
+			if value, rest, _ = cutString(rest); !yield(key, value) {
+				return
+			}
+		}
+	}
+}
+
+// Keys returns the IDs of the keys that the member accepts, the primary one first.
+func (m metadata) Keys() (ids []KeyID) {
+	_, keys, _ := m.split()
+	for id := range slices.Chunk([]byte(keys), len(KeyID{})) {
+		ids = append(ids, KeyID(id))
+	}
+	return ids
+}
+
+// Weight returns the share of the keys that the member owns, which is 1 unless it has a valid weight tag.
+func (m metadata) Weight() int {
+	tag, ok := m.Tag(weightTag)
+	if !ok {
+		return 1
+	}
+	weight, _ := parseWeight(tag) // the member itself logs an invalid one
+	return weight
+}
+
+// size returns the bytes that count against [maxMetadata].
 func (m metadata) size() int {
 	_, keys, _ := m.split()
 	return len(m) - len(keys)
@@ -101,19 +114,6 @@ func isMetadata(value string) bool {
 	}
 	return ok && len(keys)%len(KeyID{}) == 0 && len(value) <= maxEncodedMetadata
 }
-
-// A sizeError says by how much something is too big. It wraps [swim.ErrTooBig], whose text is
-// about packets.
-type sizeError struct {
-	what       string // with its verb
-	size, most int
-}
-
-func (e *sizeError) Error() string {
-	return fmt.Sprintf("selkie: %s %d bytes, at most %d are allowed", e.what, e.size, e.most)
-}
-
-func (e *sizeError) Unwrap() error { return swim.ErrTooBig }
 
 func appendString(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)

@@ -1,7 +1,6 @@
 package selkie
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,15 +15,7 @@ import (
 // error, and changes nothing, if a seed is no address, or if a source lacks its name or
 // function.
 func (n *Node) SetSeeds(seeds []string, sources ...SeedSource) error {
-	next, err := sourcesOf(seeds, sources, n.discovery.isStrict)
-	if err != nil {
-		return fmt.Errorf("selkie: %w", err)
-	}
-	return n.do(func() {
-		n.discovery.dropSources(n.discovery.lasting())
-		n.discovery.useSources(next)
-		n.discovery.checkSeeds()
-	})
+	return n.discovery.SetSeeds(seeds, sourcesFor(sources))
 }
 
 // Join joins a cluster through one of its members, given as in [Config.Seeds]. It asks all of them at
@@ -38,24 +29,21 @@ func (n *Node) SetSeeds(seeds []string, sources ...SeedSource) error {
 // If no member answers before the context ends, or there is no address to ask, the error wraps
 // [ErrNoSeed] and gives a likely reason for each seed. The node continues to ask them.
 func (n *Node) Join(ctx context.Context, seeds ...string) error {
-	if len(seeds) == 0 {
-		return fmt.Errorf("%w: none was given", ErrNoSeed)
-	}
-	seeds, err := usableSeeds(seeds, n.log)
+	search, err := n.discovery.NewJoin(seeds)
 	if err != nil {
 		return err
 	}
-	reading := listWait{discovery: n.discovery, shared: n.shared, arrivals: &n.publisher.arrivals}
+	reading := listWait{loop: n.loop, shared: n.shared, arrivals: &n.publisher.arrivals}
 	wasAlone := false
-	err = n.try(func() error {
+	err = n.loop.DoErr(func() error {
 		wasAlone = n.core.NumActive() == 0 || !n.core.Self().Active()
 		if !n.core.Self().Active() { // we have missed the writes since we left
 			n.readiness.restart()
 		}
 		if wasAlone {
-			n.readiness.members.expectLists()
+			n.readiness.ExpectLists()
 		}
-		reading.feeds, reading.copied = n.core.Stats().Received[swim.MessageFeed], n.shared.copied
+		reading.feeds, reading.copied = n.core.Stats().Received[swim.MessageFeed], n.shared.Copied()
 		return n.presence.comeBack()
 	})
 	if err != nil {
@@ -63,44 +51,36 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 	}
 	w := n.members.subscribe()
 	defer n.members.unsubscribe(w)
-	began := time.Now()
-
-	news := make(chan struct{}, 1)
-	sources := make([]*source, len(seeds))
-	for i, seed := range seeds {
-		sources[i] = newSource(fixedSource(seed))
-		sources[i].joining = news
-	}
-	if err := n.do(func() { n.discovery.useSources(sources) }); err != nil {
+	if err := search.Begin(); err != nil {
 		return err
 	}
-	defer n.report(func() { n.discovery.endJoin(sources) })
+	defer search.End()
 	for {
-		seed, err := n.discovery.checkJoin(sources, began)
+		seed, err := search.Member()
 		if err != nil {
 			return err
 		}
 		if seed != (ID{}) && wasAlone && !n.wire.Foreign() {
 			wasAlone = false
-			n.report(func() {
+			n.loop.DoIfOpen(func() {
 				n.readiness.restart()
-				n.shared.mapsCopied = n.maps.Copy(seed)
+				n.copyMaps(seed)
 			})
 		}
 		if seed != (ID{}) && reading.isDone(seed) {
-			n.shared.waitForCopy(ctx)
+			n.waitForCopy(ctx)
 			return nil
 		}
 		select {
 		case <-w.wake:
-		case <-news:
+		case <-search.Changed():
 		case <-reading.again:
 		case <-ctx.Done():
 			if !reading.since.IsZero() {
 				return nil // it answered, and the rest will be found
 			}
-			return n.discovery.noSeed(sources, began, context.Cause(ctx))
-		case <-n.stopped:
+			return search.Err(context.Cause(ctx))
+		case <-n.loop.Stopped():
 			return ErrClosed
 		}
 	}
@@ -123,7 +103,7 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 // Once ready, the node stays so until it leaves, has a [ProblemIsolated] or [ProblemUnreachable], has a
 // certificate that it would refuse itself, or shares the port of a server that does not serve. A node that was
 // alone and calls [Node.Join] is not ready from the seed's answer until it has the members and the maps.
-func (n *Node) Ready() error { return n.try(n.readiness.check) }
+func (n *Node) Ready() error { return n.loop.DoErr(n.readiness.check) }
 
 // WaitReady waits until [Node.Ready] returns nil, and returns at once if it does so already. Call it before you
 // serve requests that depend on the members, the owners of keys, or the maps.
@@ -132,13 +112,13 @@ func (n *Node) Ready() error { return n.try(n.readiness.check) }
 // closed, the error is [ErrClosed].
 func (n *Node) WaitReady(ctx context.Context) error {
 	var ready <-chan struct{}
-	if err := n.do(func() { ready = n.readiness.whenReady() }); err != nil {
+	if err := n.loop.Do(func() { ready = n.readiness.whenReady() }); err != nil {
 		return err
 	}
 	select {
 	case <-ready:
 		return nil
-	case <-n.stopped:
+	case <-n.loop.Stopped():
 		return ErrClosed
 	case <-ctx.Done():
 		if err := n.Ready(); err != nil {
@@ -150,7 +130,13 @@ func (n *Node) WaitReady(ctx context.Context) error {
 
 // Problems returns what is wrong at the moment, sorted by kind. It is empty if all is well.
 // Problems are also logged, each kind at most once a minute.
-func (n *Node) Problems() []Problem { return n.problems.list(time.Now()) }
+func (n *Node) Problems() []Problem {
+	var all []Problem
+	for _, p := range n.problems.list(time.Now()) {
+		all = append(all, Problem{Kind: ProblemKind(p.Kind), Since: p.Since, Text: p.Text})
+	}
+	return all
+}
 
 // Leave hands over what the node has accepted, and then announces that it leaves. The other members get
 // [EventLeft], not [EventDown]. From the call on, writes, broadcasts and new messages of others are refused,
@@ -162,32 +148,29 @@ func (n *Node) Problems() []Problem { return n.problems.list(time.Now()) }
 // first, the announcement goes on, and that is an error if Leave had less than one LeaveTimeout in all.
 // Leaving again does nothing, and reports the same handover.
 func (n *Node) Leave(ctx context.Context) error {
-	ours := &departure{done: make(chan struct{})}
 	var d *departure
+	var isFirst bool
 	var most time.Duration
 	began := time.Now()
-	err := n.do(func() {
-		n.presence.departure = cmp.Or(n.presence.departure, ours)
-		n.presence.isGoing.Store(true)
-		d, most = n.presence.departure, n.core.Config().LeaveTimeout
+	err := n.loop.Do(func() {
+		d, isFirst = n.presence.BeginLeave()
+		most = n.core.Config().LeaveTimeout
 	})
 	if err != nil {
 		return err
 	}
-	if d == ours {
-		if !n.wire.Foreign() {
-			d.failed = n.handOver(ctx, most)
-		}
-		close(d.done)
+	if isFirst {
+		d.Finish(n.handOver(ctx, most))
 	} else {
 		select {
-		case <-d.done:
+		case <-d.Done():
 		case <-ctx.Done():
 			return fmt.Errorf("selkie: leaving goes on: %w", context.Cause(ctx))
 		}
 	}
-	if err = n.announceLeave(ctx, d, began.Add(most)); d.failed != nil {
-		return errors.Join(d.failed, err)
+	err = n.announceLeave(ctx, d, began.Add(most))
+	if d.Err() != nil {
+		return errors.Join(d.Err(), err)
 	}
 	return err
 }
@@ -196,8 +179,8 @@ func (n *Node) Leave(ctx context.Context) error {
 // After the time limit the end of the context is no error: a silent member is none either.
 func (n *Node) announceLeave(ctx context.Context, d *departure, limit time.Time) error {
 	done := make(chan struct{})
-	err := n.try(func() error {
-		if n.presence.left || n.presence.departure != d {
+	err := n.loop.DoErr(func() error {
+		if !n.presence.IsPending(d) {
 			close(done)
 			return nil
 		}
@@ -208,23 +191,23 @@ func (n *Node) announceLeave(ctx context.Context, d *departure, limit time.Time)
 		if err != nil && !errors.Is(err, swim.ErrLeft) {
 			return fmt.Errorf("selkie: %w", err)
 		}
-		n.presence.leaving = append(n.presence.leaving, done)
+		n.presence.NotifyLeft(done)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	n.holder.awaitGoodbyes(ctx)
+	n.liveness.AwaitGoodbyes(ctx)
 	select {
 	case <-done:
-		n.report(func() {}) // waits until the view has our new state
+		n.loop.DoIfOpen(func() {}) // waits until the view has our new state
 		return nil
 	case <-ctx.Done():
 		if time.Now().After(limit) {
 			return nil
 		}
 		return fmt.Errorf("selkie: leaving goes on: %w", context.Cause(ctx))
-	case <-n.stopped:
+	case <-n.loop.Stopped():
 		return ErrClosed
 	}
 }

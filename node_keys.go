@@ -2,7 +2,6 @@ package selkie
 
 import (
 	"fmt"
-	"maps"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -16,11 +15,11 @@ import (
 func (n *Node) Keys() []KeyStatus {
 	known := make(map[KeyID]KeyStatus)
 	var peers []Member
-	err := n.do(func() {
+	err := n.loop.Do(func() {
 		peers = n.publisher.peers()
 		if box := n.datagrams.Box(); box != nil {
 			for i, use := range box.Keys() {
-				known[use.ID] = KeyStatus{Held: true, Primary: i == 0, Heard: timeOf(swim.Instant(use.Heard), time.Now(), n.clock())}
+				known[use.ID] = KeyStatus{Held: true, Primary: i == 0, Heard: timeOf(swim.Instant(use.Heard), time.Now(), n.loop.Clock())}
 			}
 		}
 	})
@@ -35,7 +34,7 @@ func (n *Node) Keys() []KeyStatus {
 // gives. An error wraps sealed.ErrKey; then nothing has changed. A node that started without keys
 // cannot get any.
 func (n *Node) ReloadKeys(keys ...Key) error {
-	return n.try(func() error {
+	return n.loop.DoErr(func() error {
 		box := n.datagrams.Box()
 		if box == nil {
 			return fmt.Errorf("selkie: %w: the node started without keys", sealed.ErrKey)
@@ -43,12 +42,11 @@ func (n *Node) ReloadKeys(keys ...Key) error {
 		if err := box.Reload(keys); err != nil {
 			return fmt.Errorf("selkie: %w", err)
 		}
-		n.credentials.keys = idsOf(keys)
+		n.credentials.SetKeys(keys)
 		if n.streams != nil {
 			n.streams.SetSecrets(box.Streams())
 		}
-		self := n.Self()
-		if err := n.shared.setOwn(newMetadata(self.Name(), n.credentials.keys, maps.Collect(self.Tags()))); err != nil {
+		if err := n.shared.SetKeys(n.credentials.Keys()); err != nil {
 			n.log.Error("the other members do not learn of our keys", "error", err)
 		}
 		return nil

@@ -51,7 +51,7 @@ func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
 		w := n.members.subscribe()
 		defer n.members.unsubscribe(w)
 		var batch []Event
-		watch(ctx, n.env, w.wake, func() []Event {
+		watch(ctx, n.loop.env, w.wake, func() []Event {
 			batch = n.members.take(w, batch)
 			return batch
 		}, yield)
@@ -65,7 +65,7 @@ func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
 // [swim.Config.ForgetAfter], so that old gossip cannot bring the member back. [Node.Stats] counts
 // that record.
 func (n *Node) Forget(id ID) error {
-	return n.try(func() error { return n.publisher.forget(id) })
+	return n.loop.DoErr(func() error { return n.publisher.forget(id) })
 }
 
 // SetTags replaces our tags. The other members learn them within a second. An error wraps
@@ -77,16 +77,11 @@ func (n *Node) Forget(id ID) error {
 // weight of 0. Any other new tag of a service is an error after the first Offer, and any other tag
 // of a drain after the first Drain.
 func (n *Node) SetTags(tags map[string]string) error {
-	return n.shared.changeTags(func(t *ownTags) error {
-		if !t.isDrained && t.hasCopyOfDrain(tags) {
-			n.log.Warn("SetTags got the tag of a drain that has ended, and ignores it", "reason", t.reason)
-		}
-		return t.replace(tags)
-	})
+	return n.shared.SetTags(tags)
 }
 
 // SetTag sets one of our tags, and leaves the others. The errors are those of [Node.SetTags],
 // also for a copy of an offer or a drain. A weight that is set during a drain counts from its end.
 func (n *Node) SetTag(key, value string) error {
-	return n.shared.changeTags(func(t *ownTags) error { return t.set(key, value) })
+	return n.shared.SetTag(key, value)
 }

@@ -6,12 +6,16 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -19,30 +23,63 @@ import (
 // The tests of this file run whole clusters over a network in memory and in
 // fake time.
 
-// addr returns the address of the n-th node of a test.
-func addr(n int) string { return fmt.Sprintf("10.0.%d.%d:7946", n/200, 1+n%200) }
-
 // start returns a node at an address, closed at the end of the test.
 func start(t *testing.T, network *mem.Network, at string, configure ...func(*Config)) *Node {
 	t.Helper()
-	conn, err := network.Listen(netip.MustParseAddrPort(at))
-	if err != nil {
-		t.Fatal(err)
-	}
-	cfg := Config{Transport: conn}
-	for _, c := range configure {
-		c(&cfg)
-	}
-	n, err := Start(t.Context(), cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	n, err := startWith(t, testhook.Machine{}, configAt(t, network, at, configure))
+	assert.Must(t, err)
 	t.Cleanup(func() {
-		if err := errors.Join(n.Close(), n.check()); err != nil {
+		if err := n.Close(); err != nil {
 			t.Error(err)
 		}
 	})
 	return n
+}
+
+func configAt(t testing.TB, network *mem.Network, at string, configure []func(*Config)) Config {
+	t.Helper()
+	conn, err := network.Listen(netip.MustParseAddrPort(at))
+	assert.Must(t, err)
+	cfg := Config{Transport: conn}
+	for _, c := range configure {
+		c(&cfg)
+	}
+	return cfg
+}
+
+// nodeParts has the parts of each node that a running test has started.
+var nodeParts sync.Map
+
+// startWith starts a node with hooks. It is closed at the end of the test, which fails if its invariants do not hold.
+func startWith(t testing.TB, hooks testhook.Machine, cfg Config) (*Node, error) {
+	var parts []any
+	hooks.Built = func(built ...any) { parts = built }
+	hooks.Checked = func(err error) {
+		if err != nil {
+			t.Error(err)
+		}
+	}
+	n, err := Start(testhook.With(t.Context(), hooks), cfg)
+	if err != nil {
+		return nil, err
+	}
+	nodeParts.Store(n, parts)
+	t.Cleanup(func() {
+		n.Close()
+		nodeParts.Delete(n)
+	})
+	return n, nil
+}
+
+// part returns the part of a node that has a type, such as *loop.Loop.
+func part[T any](n *Node) T {
+	parts, _ := nodeParts.Load(n)
+	for _, p := range parts.([]any) {
+		if found, ok := p.(T); ok {
+			return found
+		}
+	}
+	panic(fmt.Sprintf("a node has no part of the type %v", reflect.TypeFor[T]()))
 }
 
 // receive hands the messages of a node to f until the node is closed.
@@ -531,7 +568,7 @@ func TestBadConfigurationIsNamed(t *testing.T) {
 			{"Seeds", func(c *Config) { c.Seeds = []string{":7946"} }},
 			{"Advertise", func(c *Config) { c.Advertise = "10.0.0.1:no-such-service" }},
 			{"Period", func(c *Config) { c.Protocol.Period = 1 }},
-			{"Wire", func(c *Config) { c.Wire = numWires }},
+			{"Wire", func(c *Config) { c.Wire = WireFocaPostcard + 1 }},
 		} {
 			conn, err := network.Listen(netip.MustParseAddrPort(addr(0)))
 			if err != nil {

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/inspect"
+	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/pathcheck/reach"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -14,7 +16,7 @@ import (
 // paths finds out whether this node and the others can reach each other, see package reach. It checks after
 // joining and after symptoms, so a healthy cluster sends nothing for it. The loop calls it.
 type paths struct {
-	*env
+	env      *env
 	core     records
 	trials   *trials // nil on a foreign wire
 	problems *problems
@@ -31,27 +33,64 @@ type paths struct {
 	isReached bool            // a datagram or stream of a member has arrived
 }
 
-func newPaths(r *requests, f *features, wasOurs func(uint64) bool, p *problems, transport Transport) *paths {
-	protocol := r.core.Config()
+// A pathsConfig configures a checker.
+type pathsConfig struct {
+	Loop     *loop
+	Client   *requests
+	Features *features
+	Problems *problems
+	Bound    netip.AddrPort // the address of the transport
+	Refuser  refuser        // sends from another port; nil if the transport cannot
+	OnlyTCP  bool           // datagrams travel over connections
+	// WasOurs reports whether this process has had a generation. It is called on the loop.
+	WasOurs func(generation uint64) bool
+}
+
+// newPaths returns a checker that has no check scheduled.
+func newPaths(cfg pathsConfig) *paths {
+	env, core := cfg.Loop.env, cfg.Loop.Core()
+	protocol := core.Config()
 	// A member that holds us to be down sends us one packet in AnnounceDown.Every.
 	memory := max(time.Minute, 2*protocol.AnnounceDown.Every)
-	all := &paths{env: r.env, core: r.core, problems: p, bound: transport.LocalAddr(), monitor: reach.NewMonitor(memory), self: r.core.Self()}
-	all.onlyTCP = r.onlyTCP
-	if !r.wire.Foreign() {
-		all.trials = &trials{requests: r, features: f, patience: max(trialTime, protocol.RoundTrip), wasOurs: wasOurs, suspect: all.suspectWith}
-		all.trials.apart, _ = transport.(refuser)
-		if all.trials.streamTries = streamTries; all.onlyTCP {
-			all.trials.streamTries, all.trials.patience = 1, max(handshakeTrialTime, all.trials.patience)
-		}
+	p := &paths{
+		env: env, core: core, problems: cfg.Problems, bound: cfg.Bound, onlyTCP: cfg.OnlyTCP,
+		monitor: reach.NewMonitor(memory), self: core.Self(),
 	}
-	return all
+	if cfg.Loop.Wire().Foreign() {
+		return p
+	}
+	p.trials = &trials{
+		env: env, core: core, requests: cfg.Client, features: cfg.Features, apart: cfg.Refuser, wasOurs: cfg.WasOurs,
+		patience: max(trialTime, protocol.RoundTrip), streamTries: streamTries, suspect: p.suspectWith,
+	}
+	if p.onlyTCP {
+		p.trials.streamTries, p.trials.patience = 1, max(handshakeTrialTime, p.trials.patience)
+	}
+	return p
 }
+
+// NoteReached notes that a datagram or a stream of another member has arrived at our address.
+func (p *paths) NoteReached() { p.isReached = true }
+
+// NoteDeclaredDown notes that other members have declared this node down.
+func (p *paths) NoteDeclaredDown() { p.monitor.DeclaredDown(p.env.Clock()) }
+
+// HandleDatagram begins to test the paths to a member that has asked for that in a datagram.
+func (p *paths) HandleDatagram(m link.Message) error { return p.trials.handleDatagram(m) }
+
+// HandleStream tests the paths to a member that has asked for that over a stream, and returns the answer.
+func (p *paths) HandleStream(m link.Message, source netip.Addr) (link.Message, error) {
+	return p.trials.handleStream(m, source)
+}
+
+// Survey tests a stream and a full datagram to a member.
+func (p *paths) Survey(to ID) inspect.Paths { return p.trials.survey(to) }
 
 // suspect asks for a check, because something hints at a broken path.
 func (p *paths) suspect() { p.suspectWith(ID{}) }
 
 // suspectWith asks for a check that begins with a member.
-func (p *paths) suspectWith(id ID) { p.monitor.Suspect(p.clock(), id) }
+func (p *paths) suspectWith(id ID) { p.monitor.Suspect(p.env.Clock(), id) }
 
 // followProbe asks for a check if the acks of two probes in a row are late. One is no symptom: its target may
 // be down.
@@ -68,7 +107,7 @@ func (p *paths) followProbe(timer swim.TimerKind, isUnanswered bool) {
 
 // joined asks for a check. If packets arrive, it waits until the rush of joining is over.
 func (p *paths) joined() {
-	at := p.clock()
+	at := p.env.Clock()
 	if p.isReached {
 		at = at.Add(time.Second + rand.N(time.Second))
 	}
@@ -95,12 +134,12 @@ func (p *paths) ownAddressIsSeed() {
 	if p.trials == nil || at == p.bound {
 		return
 	}
-	p.workers.Go(func() {
+	p.env.Go(func() {
 		if p.bound.Addr().IsUnspecified() && at.Port() == p.bound.Port() && thisMachine().Has(at.Addr()) {
 			return
 		}
 		c := p.trials.dial(self, at, ID{})
-		p.report(func() {
+		p.env.DoIfOpen(func() {
 			if c.outcome == reach.Works && !p.trials.wasOurs(c.member.Generation()) {
 				p.seedAnswered(at, c.member)
 			}
@@ -110,7 +149,7 @@ func (p *paths) ownAddressIsSeed() {
 
 // heard notes a packet of the protocol.
 func (p *paths) heard(from ID) {
-	p.monitor.Heard(p.clock(), from)
+	p.monitor.Heard(p.env.Clock(), from)
 	if !slices.Contains(p.senders, from) && p.core.Reached(from) {
 		if len(p.senders) == reach.Witnesses {
 			p.senders = slices.Delete(p.senders, 0, 1)
@@ -139,7 +178,7 @@ func (p *paths) run() {
 	if self.ID != p.self.ID || self.Incarnation != p.self.Incarnation {
 		p.suspect() // others have suspected us
 	}
-	if p.self = self; p.clock() < p.due() {
+	if p.self = self; p.env.Clock() < p.due() {
 		return
 	}
 	witnesses := p.monitor.Begin(p.candidates())
@@ -161,14 +200,14 @@ func (p *paths) run() {
 			}
 		}
 	}
-	p.workers.Go(func() {
+	p.env.Go(func() {
 		results := make([]reach.Trial, len(witnesses))
 		var all sync.WaitGroup
 		for i, w := range witnesses {
 			all.Go(func() { results[i] = p.trials.run(self.ID, w) })
 		}
-		if all.Wait(); p.ctx.Err() == nil {
-			p.report(func() { p.finish(results) })
+		if all.Wait(); p.env.Context().Err() == nil {
+			p.env.DoIfOpen(func() { p.finish(results) })
 		}
 	})
 }
@@ -223,13 +262,13 @@ func (p *paths) finish(results []reach.Trial) {
 			p.astray = swim.Addr{}
 		}
 	}
-	p.monitor.Finish(p.clock(), results)
+	p.monitor.Finish(p.env.Clock(), results)
 	if p.awaitsSecondWitness() {
 		p.monitor.Postpone()
 	}
 	r := p.monitor.Report(reach.Self{Advertised: p.self.ID.Addr().AddrPort(), Bound: p.bound, OnlyTCP: p.onlyTCP})
 	now := time.Now()
-	p.problems.set(now, ProblemUnreachable, r.Unreachable)
-	p.problems.set(now, ProblemDatagrams, r.Datagrams)
-	p.problems.set(now, ProblemStreams, r.Streams)
+	p.problems.set(now, problemUnreachable, r.Unreachable)
+	p.problems.set(now, problemDatagrams, r.Datagrams)
+	p.problems.set(now, problemStreams, r.Streams)
 }

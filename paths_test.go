@@ -212,7 +212,7 @@ func TestProxyThatAcceptsForNobodyIsNamedOnBothSides(t *testing.T) {
 
 func TestOlderMembersShowBrokenPathsWithoutTheirDirection(t *testing.T) {
 	onLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*Node) {
-		in(t, nodes[0], func() { nodes[0].features.ours = 0 })
+		announceFeatures(t, nodes[0], 0)
 		well := start(t, network, addr(1), seeds(addr(0)))
 		time.Sleep(time.Second)
 		stayWell(t, time.Minute, well)

@@ -18,6 +18,8 @@ import (
 // trials tries the paths between this node and another one, for either of them. Its methods wait, and may be
 // called concurrently, unless they say that the loop calls them.
 type trials struct {
+	env         *env
+	core        records
 	requests    *requests
 	features    *features
 	apart       refuser       // sends from another port; nil if the transport cannot
@@ -46,8 +48,8 @@ func (t *trials) run(self ID, w reach.Witness) reach.Trial {
 		trial.Outcomes[reach.Echo], trial.Outcomes[reach.Dial] = reach.Misled, reach.Misled
 	} else {
 		contacts := make(chan contact, 2)
-		t.requests.workers.Go(func() { contacts <- t.echo(w.ID) })
-		t.requests.workers.Go(func() { contacts <- t.dial(self, w.ID.Addr().AddrPort(), w.ID) })
+		t.env.Go(func() { contacts <- t.echo(w.ID) })
+		t.env.Go(func() { contacts <- t.dial(self, w.ID.Addr().AddrPort(), w.ID) })
 		for range cap(contacts) { // the first way that works carries the question, and the second if need be
 			c := <-contacts
 			trial.Outcomes[c.path] = c.outcome
@@ -68,23 +70,23 @@ func (t *trials) survey(to ID) (p inspect.Paths) {
 	r := t.requests
 	var self ID
 	var size int
-	if r.do(func() { self, size = r.core.Self().ID, r.core.Config().MaxPacket }) != nil {
+	if t.env.Do(func() { self, size = t.core.Self().ID, t.core.Config().MaxPacket }) != nil {
 		return p
 	}
 	var all sync.WaitGroup
 	all.Go(func() {
 		_, ok := t.repeat(link.KindPing, to, t.patience, func(number uint64) []byte {
-			body := r.appendRequest(nil, to, number, t.features.ours.Append(nil))
+			body := r.appendRequest(nil, to, number, t.features.AppendOurs(nil))
 			return append(body, make([]byte, max(0, size-len(link.AppendMessage(nil, link.KindPing, self, to))-len(body)))...)
 		})
 		if !ok {
-			p.Large = size + r.datagrams.Overhead()
+			p.Large = size + r.Datagrams().Overhead()
 		}
 	})
 	outcome := t.dial(self, to.Addr().AddrPort(), to).outcome
 	if p.IsStreamUntried = outcome == reach.Untried; outcome.Fails() {
 		p.Stream = outcome.String()
-		r.report(func() { t.suspect(to) })
+		t.env.DoIfOpen(func() { t.suspect(to) })
 	}
 	all.Wait()
 	return p
@@ -115,15 +117,15 @@ func (t *trials) echo(id ID) contact {
 // repeat sends a message until it is answered, or the time is over.
 func (t *trials) repeat(kind link.Kind, to ID, most time.Duration, body func(number uint64) []byte) (answer reply, ok bool) {
 	r, answers := t.requests, make(chan reply, 1)
-	number := r.pending.add(to, answers)
-	defer r.pending.remove(number)
+	number := r.Expect(to, answers)
+	defer r.Forget(number)
 	for range datagramTries {
-		r.report(func() { r.send(kind, to, body(number)) })
+		t.env.DoIfOpen(func() { r.send(kind, to, body(number)) })
 		select {
 		case answer = <-answers:
 			return answer, true
 		case <-time.After(most / datagramTries):
-		case <-r.ctx.Done():
+		case <-t.env.Context().Done():
 			return reply{}, false
 		}
 	}
@@ -132,10 +134,10 @@ func (t *trials) repeat(kind link.Kind, to ID, most time.Duration, body func(num
 
 // dial asks over new streams who is at an address. Any other member will do if want is zero.
 func (t *trials) dial(self ID, at netip.AddrPort, want ID) contact {
-	if t.requests.streams == nil {
+	if t.requests.Streams() == nil {
 		return contact{path: reach.Dial}
 	}
-	ctx, cancel := context.WithTimeout(t.requests.ctx, t.patience)
+	ctx, cancel := context.WithTimeout(t.env.Context(), t.patience)
 	defer cancel()
 	results := make([]contact, t.streamTries)
 	var all sync.WaitGroup
@@ -165,7 +167,7 @@ func (t *trials) dial(self ID, at netip.AddrPort, want ID) contact {
 }
 
 func (t *trials) dialOnce(ctx context.Context, self ID, at netip.AddrPort, want ID) contact {
-	conn, err := t.requests.streams.Dial(ctx, at)
+	conn, err := t.requests.Streams().Dial(ctx, at)
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return contact{outcome: reach.Refused}
@@ -174,8 +176,8 @@ func (t *trials) dialOnce(ctx context.Context, self ID, at netip.AddrPort, want 
 	}
 	c := contact{path: reach.Dial, outcome: reach.Unanswered, stream: at}
 	to, _ := identify(at, 0)
-	question := t.features.ours.Append(link.AppendMessage(nil, link.KindWho, self, to))
-	_ = t.requests.streams.Converse(ctx, conn, question, func(m link.Message) error { // the outcome says it
+	question := t.features.AppendOurs(link.AppendMessage(nil, link.KindWho, self, to))
+	_ = t.requests.Streams().Converse(ctx, conn, question, func(m link.Message) error { // the outcome says it
 		c.outcome, c.member, c.features = reach.Works, m.From, feature.Read(m.Body)
 		if m.From == self || want != (ID{}) && m.From.Addr() != want.Addr() {
 			c.outcome = reach.Misled
@@ -192,7 +194,7 @@ func (t *trials) askBack(self ID, c contact, trial *reach.Trial) {
 	}
 	r := t.requests
 	trial.ID, trial.HasAnswered = c.member, true
-	ctx, cancel := context.WithTimeout(r.ctx, 2*t.patience)
+	ctx, cancel := context.WithTimeout(t.env.Context(), 2*t.patience)
 	defer cancel()
 	if c.path == reach.Echo {
 		var err error
@@ -204,15 +206,15 @@ func (t *trials) askBack(self ID, c contact, trial *reach.Trial) {
 		return
 	}
 	arrived := make(chan reply, 1)
-	question := reach.Question{Token: r.pending.add(c.member, arrived), Dial: r.streams != nil, Complains: trial.HasFailed}
-	defer r.pending.remove(question.Token)
+	question := reach.Question{Token: r.Expect(c.member, arrived), Dial: r.Streams() != nil, Complains: trial.HasFailed}
+	defer r.Forget(question.Token)
 	late := time.After(t.patience)
 	answer, ok := reach.ReadAnswer(t.ask(ctx, self, c, question))
 	if !ok {
 		return
 	}
 	if answer.Dial == reach.Works {
-		r.report(func() {
+		t.env.DoIfOpen(func() {
 			if !t.wasOurs(answer.Generation) {
 				answer.Dial = reach.Misled
 			}
@@ -226,7 +228,7 @@ func (t *trials) askBack(self ID, c contact, trial *reach.Trial) {
 	case <-arrived:
 	case <-late:
 		trial.Outcomes[reach.DatagramsIn] = reach.Silent
-	case <-r.ctx.Done():
+	case <-t.env.Context().Done():
 	}
 }
 
@@ -240,15 +242,15 @@ func (t *trials) ask(ctx context.Context, self ID, c contact, q reach.Question) 
 		})
 		return reply.body
 	}
-	conn, err := r.streams.Dial(ctx, c.stream)
+	conn, err := r.Streams().Dial(ctx, c.stream)
 	if err == nil {
-		err = r.streams.Converse(ctx, conn, q.Append(link.AppendMessage(nil, link.KindTrial, self, c.member)), func(m link.Message) error {
+		err = r.Streams().Converse(ctx, conn, q.Append(link.AppendMessage(nil, link.KindTrial, self, c.member)), func(m link.Message) error {
 			if m.From == c.member && len(m.Body) >= 8 {
 				answer = m.Body[8:]
 			}
 			return nil
 		})
 	}
-	r.ignore(err)
+	t.env.LogDropped(err)
 	return answer
 }

@@ -26,17 +26,17 @@ var errBusy = errors.New("selkie: too many members are being tried")
 // handleDatagram answers a question in the background. The loop calls it.
 func (t *trials) handleDatagram(m link.Message) error {
 	r := t.requests
-	if !r.core.Reached(m.From) { // the sender may be made up
-		return ErrNotMember
+	if !t.core.Reached(m.From) { // the sender may be made up
+		return errNotMember
 	}
 	try, err := t.admit(m)
 	if try == nil {
 		return err
 	}
 	from := m.From
-	r.workers.Go(func() {
+	t.env.Go(func() {
 		answer, outcome := try(netip.Addr{})
-		r.report(func() {
+		t.env.DoIfOpen(func() {
 			r.send(link.KindDone, from, answer)
 			for i := 1; i < copies && outcome.Fails(); i++ { // there is no time to ask again
 				r.send(link.KindDone, from, answer)
@@ -50,8 +50,8 @@ func (t *trials) handleDatagram(m link.Message) error {
 func (t *trials) handleStream(m link.Message, source netip.Addr) (link.Message, error) {
 	var try func(netip.Addr) ([]byte, reach.Outcome)
 	done := link.Message{Kind: link.KindDone, To: m.From}
-	err := t.requests.try(func() (err error) {
-		done.From = t.requests.core.Self().ID
+	err := t.env.DoErr(func() (err error) {
+		done.From = t.core.Self().ID
 		try, err = t.admit(m)
 		return err
 	})
@@ -64,8 +64,8 @@ func (t *trials) handleStream(m link.Message, source netip.Addr) (link.Message, 
 // admit returns a function that tries the sender of a question and returns the answer. It has to be called.
 // The loop calls admit.
 func (t *trials) admit(m link.Message) (try func(source netip.Addr) ([]byte, reach.Outcome), err error) {
-	r, from := t.requests, m.From
-	self := r.core.Self()
+	from := m.From
+	self := t.core.Self()
 	q, ok := reach.ReadQuestion(m.Body)
 	switch {
 	case !ok || !self.Active():
@@ -81,9 +81,9 @@ func (t *trials) admit(m link.Message) (try func(source netip.Addr) ([]byte, rea
 			c := t.dial(self.ID, from.Addr().AddrPort(), from)
 			answer.Dial, answer.Generation = c.outcome, c.member.Generation()
 		}
-		r.report(func() {
+		t.env.DoIfOpen(func() {
 			t.serving = slices.DeleteFunc(t.serving, func(id ID) bool { return id == from })
-			if q.Complains && (answer.Dial == reach.Works || r.core.Reached(from)) {
+			if q.Complains && (answer.Dial == reach.Works || t.core.Reached(from)) {
 				t.suspect(from)
 			}
 		})
@@ -100,9 +100,9 @@ func (t *trials) sendToken(to ID, token uint64) {
 			r.send(link.KindPong, to, body)
 			continue
 		}
-		datagram := r.datagrams.Wrap(to, link.ChannelMessages, append(link.AppendMessage(nil, link.KindPong, r.core.Self().ID, to), body...))
-		r.workers.Go(func() {
-			ctx, cancel := context.WithTimeout(r.ctx, time.Second)
+		datagram := r.Datagrams().Wrap(to, link.ChannelMessages, append(link.AppendMessage(nil, link.KindPong, t.core.Self().ID, to), body...))
+		t.env.Go(func() {
+			ctx, cancel := context.WithTimeout(t.env.Context(), time.Second)
 			defer cancel()
 			t.apart.Refused(ctx, datagram, to.Addr().AddrPort())
 		})

@@ -2,6 +2,7 @@ package selkie
 
 import (
 	"bytes"
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
@@ -14,13 +15,13 @@ import (
 func TestProblemIsListedUntilItEnds(t *testing.T) {
 	p := newProblems(slog.New(slog.DiscardHandler))
 	start := time.Now()
-	p.begin(start, ProblemStorage, "no space left")
-	p.begin(start.Add(time.Hour), ProblemStorage, "read-only file system")
-	want := Problem{ProblemStorage, start, "read-only file system"}
+	p.begin(start, problemStorage, "no space left")
+	p.begin(start.Add(time.Hour), problemStorage, "read-only file system")
+	want := currentProblem{problemStorage, start, "read-only file system"}
 	if all := p.list(start.Add(time.Hour)); len(all) != 1 || all[0] != want {
 		t.Errorf("problems are %v, want %v", all, want)
 	}
-	p.end(start.Add(2*time.Hour), ProblemStorage)
+	p.end(start.Add(2*time.Hour), problemStorage)
 	if all := p.list(start.Add(2 * time.Hour)); len(all) != 0 {
 		t.Errorf("after the end there are still %v", all)
 	}
@@ -29,8 +30,8 @@ func TestProblemIsListedUntilItEnds(t *testing.T) {
 func TestIncidentEndsByItself(t *testing.T) {
 	p := newProblems(slog.New(slog.DiscardHandler))
 	start := time.Now()
-	p.incident(start, ProblemLost, "3 events were dropped")
-	p.incident(start.Add(problemMemory), ProblemLost, "4 events were dropped")
+	p.incident(start, problemLost, "3 events were dropped")
+	p.incident(start.Add(problemMemory), problemLost, "4 events were dropped")
 	if all := p.list(start.Add(2 * problemMemory)); len(all) != 1 {
 		t.Errorf("an incident that happened again is forgotten: %v", all)
 	}
@@ -46,13 +47,13 @@ func TestProblemThatComesAndGoesIsLoggedOnceAMinute(t *testing.T) {
 	start := time.Now()
 	for second := range 50 {
 		now := start.Add(time.Duration(second) * time.Second)
-		p.begin(now, ProblemStorage, "no space left")
-		p.end(now, ProblemStorage)
+		p.begin(now, problemStorage, "no space left")
+		p.end(now, problemStorage)
 	}
 	if lines := strings.Count(log.String(), "\n"); lines != 2 {
 		t.Errorf("one minute gave %d lines, want 2:\n%s", lines, log.String())
 	}
-	p.begin(start.Add(55*time.Second), ProblemStorage, "it is gone")
+	p.begin(start.Add(55*time.Second), problemStorage, "it is gone")
 	log.Reset()
 	p.logDelayed(start.Add(59 * time.Second))
 	if log.Len() > 0 {
@@ -70,7 +71,7 @@ func TestChangingProblemIsLoggedOnceAMinute(t *testing.T) {
 	p := newProblems(slog.New(slog.NewTextHandler(&log, nil)))
 	start := time.Now()
 	for second := range 121 {
-		p.incident(start.Add(time.Duration(second)*time.Second), ProblemRefused, strings.Repeat("x", second+1))
+		p.incident(start.Add(time.Duration(second)*time.Second), problemRefused, strings.Repeat("x", second+1))
 	}
 	if lines := strings.Count(log.String(), "\n"); lines != 3 {
 		t.Errorf("two minutes gave %d lines, want 3:\n%s", lines, log.String())
@@ -81,22 +82,22 @@ func TestDelayedTextIsLoggedOnlyWhileItsProblemLasts(t *testing.T) {
 	p, now := newProblems(nil), time.Now()
 	log := assert.LogOf(&p.log, slog.LevelInfo)
 	for _, text := range []string{"first", "second", "second"} {
-		p.incident(now, ProblemLost, text)
+		p.incident(now, problemLost, text)
 	}
 	now = now.Add(problemLogEvery)
 	p.logDelayed(now)
-	p.incident(now, ProblemLost, "third")
+	p.incident(now, problemLost, "third")
 	now = now.Add(time.Hour)
 	p.logDelayed(now)
-	p.end(now, ProblemLost)
+	p.end(now, problemLost)
 	log.Want(t, "first", "second")
 }
 
 func TestIncidentAfterAPauseIsANewProblem(t *testing.T) {
 	p, now := newProblems(slog.New(slog.DiscardHandler)), time.Now()
-	p.incident(now.Add(-time.Hour), ProblemLost, "lost")
-	p.incident(now, ProblemLost, "lost")
-	assert.Equal(t, "problems", p.list(now), []Problem{{ProblemLost, now, "lost"}})
+	p.incident(now.Add(-time.Hour), problemLost, "lost")
+	p.incident(now, problemLost, "lost")
+	assert.Equal(t, "problems", p.list(now), []currentProblem{{problemLost, now, "lost"}})
 }
 
 func TestPausesBetweenRepeatedErrorsGrowAndAreForgotten(t *testing.T) {
@@ -116,5 +117,21 @@ func TestPausesBetweenRepeatedErrorsGrowAndAreForgotten(t *testing.T) {
 		now = now.Add(step.after)
 		r.report(logger, now, "failed", "name", step.err)
 		log.Want(t, strings.Fields(step.want)...)
+	}
+}
+
+func TestRepeatsAreBounded(t *testing.T) {
+	r := make(repeats)
+	for i := range 10 * maxRepeats {
+		r.failed(1, fmt.Sprint(i))
+	}
+	if len(r) != maxRepeats {
+		t.Errorf("%d are remembered", len(r))
+	}
+	if !r.solved("1") || r.solved("1") || r.solved("never") {
+		t.Error("what was logged is solved once")
+	}
+	if !r.failed(1+2*86_400e9, "new") || len(r) != 1 {
+		t.Errorf("after two days %d are remembered", len(r))
 	}
 }

@@ -14,23 +14,25 @@ import (
 // The publisher turns the notifications of the core and new metadata into views and events. The loop
 // owns it.
 type publisher struct {
-	*loop
-	members *members
-	shared  *shared
-	probes  *failedProbes
+	loop *loop
+	core *swim.Core[ID, swim.Addr]
+
+	members     *members
+	shared      *shared
+	failedProbe func(id ID, incarnation uint64) failedProbe // our latest one that the member has not refuted
 
 	arrivals  arrivals
 	forgotten map[swim.Addr]ID // by [Node.Forget]
 	compared  swim.Instant     // when the view was last compared with the core
 }
 
-func newPublisher(l *loop, m *members, s *shared, probes *failedProbes) *publisher {
-	return &publisher{loop: l, members: m, shared: s, probes: probes, forgotten: make(map[swim.Addr]ID)}
+func newPublisher(l *loop, m *members, s *shared, probes func(ID, uint64) failedProbe) *publisher {
+	return &publisher{loop: l, core: l.Core(), members: m, shared: s, failedProbe: probes, forgotten: make(map[swim.Addr]ID)}
 }
 
 // add queues a notification for publish.
 func (p *publisher) add(note swim.Notification[ID]) {
-	p.arrivals.add(note, note.Member.Metadata > 0 && p.shared.metadataOf(note.Member.ID) == "", p.clock())
+	p.arrivals.add(note, note.Member.Metadata > 0 && p.shared.metadataOf(note.Member.ID) == "", p.loop.Clock())
 }
 
 // due returns when publish has work without a new notification.
@@ -40,13 +42,13 @@ func (p *publisher) due() swim.Instant { return min(p.arrivals.due, p.compareDue
 func (p *publisher) publish() bool {
 	updated := p.shared.takeUpdated()
 	for _, id := range updated {
-		if p.isActive(id) {
+		if p.loop.isActive(id) {
 			p.arrivals.release(id.Addr())
 		}
 	}
-	now, clock := time.Now(), p.clock()
+	now, clock := time.Now(), p.loop.Clock()
 	self := memberOf(p.core.Self(), now)
-	self.Self, self.metadata = true, p.shared.own
+	self.Self, self.metadata = true, p.shared.Own()
 	notes, before := p.arrivals.take(clock), p.members.view()
 	compare := len(notes) == 0 && p.compareDue() <= clock // the sizes differ until notes are applied
 	if len(notes) == 0 && len(updated) == 0 && before.self.same(self) && !compare {
@@ -61,7 +63,7 @@ func (p *publisher) publish() bool {
 	if compare {
 		p.compared = clock
 		p.pruneForgotten()
-		d.compare(p.core.Known(), p.isKnown, p.isHidden, now)
+		d.compare(p.core.Known(), p.loop.isKnown, p.isHidden, now)
 		p.shared.forgetUnknown()
 	}
 	for _, id := range updated {
@@ -72,7 +74,7 @@ func (p *publisher) publish() bool {
 	}
 	events = d.complete(before, events, now)
 	for _, e := range events {
-		logEvent(p.log, e)
+		logEvent(p.loop.Log(), e)
 	}
 	p.members.publish(d.done(), events)
 	return true
@@ -85,7 +87,7 @@ func (p *publisher) applyAll(d *draft, notes []swim.Notification[ID], now time.T
 		delete(p.forgotten, note.Member.ID.Addr())
 		e := d.apply(note, p.shared.metadataOf(note.Member.ID), now, clock)
 		if hasCause(note) {
-			e.Member.Cause.Probe = p.probes.of(e.Member) // the cause is not yet published
+			e.Member.Cause.Probe = FailedProbe(p.failedProbe(e.Member.ID, e.Member.Incarnation)) // the cause is not yet published
 			e.Cause = e.Member.Cause
 		}
 		switch last := len(events) - 1; {
@@ -296,7 +298,7 @@ func (p *publisher) forget(id ID) error {
 	d.remove(id.Addr())
 	events := d.complete(before, nil, time.Now())
 	p.members.publish(d.done(), events)
-	p.log.Info("forgotten", "member", id.Addr())
+	p.loop.Log().Info("forgotten", "member", id.Addr())
 	return nil
 }
 
@@ -312,4 +314,20 @@ func (p *publisher) pruneForgotten() {
 		m, _ := p.core.Member(at)
 		return m.ID != id
 	})
+}
+
+// timeOf converts an instant of the core, given the current time of both clocks. Zero stays zero.
+func timeOf(at swim.Instant, now time.Time, clock swim.Instant) time.Time {
+	if at == 0 {
+		return time.Time{}
+	}
+	return now.Add(at.Sub(clock))
+}
+
+// A FailedProbe says over which paths this node probed a member without an answer.
+type FailedProbe struct {
+	Time    time.Time // of its end
+	Helpers int       // members that were asked to probe, too
+	Nacks   int       // helpers that reported no answer
+	Stream  bool      // the ping was also tried over a stream
 }

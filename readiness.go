@@ -7,22 +7,25 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/swim"
 )
 
-// readiness has the rule of [Node.Ready]. The other parts supply facts, and it decides whether the node has
-// joined a cluster, may start one, or has to wait. Its methods run on the loop, except those of [joining].
+// readiness decides whether the node has joined a cluster, may start one, or has to wait. The other parts supply the
+// facts.
 type readiness struct {
-	*env
-	core        activeRecords
-	wire        Wire
-	problems    *problems
-	connections *connections
-	paths       *paths
-	maps        *sharedMaps
-	discovery   *discovery
-	members     *memberSync
-	isAbsent    func(ID) bool // a member is known only from a state that was saved after a leave
+	env       *env
+	core      activeRecords
+	wire      wireFormat
+	isStrict  bool
+	problems  *problems
+	unusable  func() string
+	paths     *paths
+	maps      *replication.Maps
+	discovery *discovery
+	members   *memberSync
+	restarts  restartWaiter
 
 	// seedsHadTime says that a member was heard, or that the seeds had their time to answer. It stays true.
 	seedsHadTime bool
@@ -34,6 +37,56 @@ type readiness struct {
 	// hasWaited that firstWaitEnds has passed.
 	isDecided, hasWaited bool
 	waiters              chan struct{} // closed when the node is ready; nil if nobody has waited since
+}
+
+// A readinessConfig configures a tracker. Its functions are called on the loop.
+type readinessConfig struct {
+	Loop      *loop // must have its core
+	Problems  *problems
+	Paths     *paths
+	Discovery *discovery
+	Metadata  *shared
+	IsStrict  bool // the node starts a cluster only if its seeds prove that there is none
+
+	// Unusable returns why the transport cannot be used, or nothing.
+	Unusable func() string
+	// AskForList asks a member for its member list, in a datagram or over a stream.
+	AskForList func(to ID, byStream bool)
+}
+
+// newReadiness returns a tracker for a node that has just started. It needs SetMaps before any other call.
+func newReadiness(cfg readinessConfig) *readiness {
+	l := cfg.Loop
+	return &readiness{
+		env: l.env, core: l.Core(), wire: l.Wire(), isStrict: cfg.IsStrict, problems: cfg.Problems, unusable: cfg.Unusable,
+		paths: cfg.Paths, discovery: cfg.Discovery, members: newMemberSync(l.Core(), cfg.Metadata, cfg.AskForList),
+		restarts: restartWaiter{clock: l.Clock, await: func(d time.Duration) { l.Core().AwaitRestarts(d, l.Outbox()) }},
+	}
+}
+
+// SetMaps gives the tracker the maps. They cannot be made earlier, because they call the tracker.
+func (r *readiness) SetMaps(maps *replication.Maps) { r.maps = maps }
+
+// AwaitRestarts gives the members of a state that was saved after a leave time to start again.
+func (r *readiness) AwaitRestarts() { r.restarts.begin(r.core.Active(), r.isStrict) }
+
+// NoteArrival notes that a member has come up or has restarted.
+func (r *readiness) NoteArrival() { r.restarts.noteArrival() }
+
+// Heard notes a packet of a member.
+func (r *readiness) Heard(from ID) { r.restarts.noteHeard(from) }
+
+// ExpectLists begins to note whose member lists are read. It must precede the first question to a seed.
+func (r *readiness) ExpectLists() { r.members.expectLists() }
+
+// HandlePacket hands a packet to the core by calling handle, and notes if it ends a member list.
+func (r *readiness) HandlePacket(packet link.Packet, handle func() error) error {
+	page, isPage := r.members.pageOf(packet)
+	err := handle()
+	if isPage && err == nil {
+		r.members.notePage(page)
+	}
+	return err
 }
 
 // check returns why the node is not ready, or nil.
@@ -51,11 +104,11 @@ func (r *readiness) obstacle() error {
 	if !self.State.Active() {
 		return fmt.Errorf("this member is %v", self.State)
 	}
-	if why := r.connections.status().Unusable; why != "" {
+	if why := r.unusable(); why != "" {
 		return errors.New(why)
 	}
 	for _, p := range r.problems.list(time.Now()) {
-		if p.Kind == ProblemIsolated || p.Kind == ProblemUnreachable {
+		if p.Kind == problemIsolated || p.Kind == problemUnreachable {
 			return errors.New(p.Text)
 		}
 	}
@@ -75,12 +128,12 @@ func (r *readiness) obstacle() error {
 func (r *readiness) whyNoMaps() error {
 	const text = "the maps of the cluster have not arrived yet"
 	d := r.discovery
-	if d.isStrict {
-		if doubts := d.doubts(); !doubts.IsEmpty() {
-			return errors.New(d.explainDoubts(doubts))
+	if r.isStrict {
+		if d.HasDoubts() {
+			return errors.New(d.ExplainDoubts())
 		}
 	} else if !r.seedsHadTime {
-		return fmt.Errorf("no seed has answered yet: %s", d.explain(d.status()))
+		return fmt.Errorf("no seed has answered yet: %s", d.ExplainSilence())
 	}
 	if awaited := r.maps.Awaited(); awaited != (ID{}) {
 		return fmt.Errorf("%s, and the member at %v is still looking for them too", text, awaited.Addr())
@@ -90,7 +143,7 @@ func (r *readiness) whyNoMaps() error {
 
 // advance draws the conclusions from what the other parts know by now.
 func (r *readiness) advance() {
-	d, now := r.discovery, r.clock()
+	d, now := r.discovery, r.env.Clock()
 	r.followSeeds()
 	if r.isAlone(now) && r.mayStartCluster() {
 		r.startCluster()
@@ -101,14 +154,14 @@ func (r *readiness) advance() {
 		r.isDecided, r.hasWaited = isDecided, hasWaited
 		d.checkSeeds()
 	}
-	r.isReachable = r.isReachable || r.isDecided && (!d.heard || r.paths.isKnown())
+	r.isReachable = r.isReachable || r.isDecided && (!d.HasHeard() || r.paths.isKnown())
 }
 
 // startCluster ends the wait of a node that is alone.
 func (r *readiness) startCluster() {
 	if !r.maps.IsComplete() {
 		if source := r.maps.LostSource(func(id ID) bool { return !isActive(r.core, id) }); source != (ID{}) {
-			r.log.Warn("the maps may be incomplete, because the only other member left while they were copied", "member", source.Addr())
+			r.env.Log().Warn("the maps may be incomplete, because the only other member left while they were copied", "member", source.Addr())
 		}
 	}
 	r.maps.SetAlone()
@@ -122,7 +175,7 @@ func (r *readiness) isAlone(now swim.Instant) bool {
 	switch {
 	case r.wire.Foreign():
 		return true
-	case !r.discovery.heard:
+	case !r.discovery.HasHeard():
 		return isAlone || hasWaited
 	}
 	// A member that rejects our generation is heard before it is active.
@@ -135,8 +188,8 @@ const firstWaitEnds = clockStart + swim.Instant(seedset.Timeout)
 // mayStartCluster reports whether the seeds allow a node that is alone to conclude that there is no cluster.
 func (r *readiness) mayStartCluster() bool {
 	d := r.discovery
-	if d.isStrict {
-		return r.maps.IsComplete() || d.heard && r.wire.Foreign() || d.doubts().IsEmpty()
+	if r.isStrict {
+		return r.maps.IsComplete() || d.HasHeard() && r.wire.Foreign() || !d.HasDoubts()
 	}
 	return r.seedsHadTime
 }
@@ -145,15 +198,11 @@ func (r *readiness) mayStartCluster() bool {
 func (r *readiness) followSeeds() {
 	d := r.discovery
 	r.seedsDue = never
-	r.seedsHadTime = r.seedsHadTime || d.heard
-	if r.seedsHadTime || d.isStrict {
+	r.seedsHadTime = r.seedsHadTime || d.HasHeard()
+	if r.seedsHadTime || r.isStrict {
 		return
 	}
-	status := d.status()
-	r.seedsHadTime = !status.IsWaiting && !status.IsRunning && !status.IsOutOfReach
-	if status.IsWaiting {
-		r.seedsDue = status.Until
-	}
+	r.seedsHadTime, r.seedsDue = d.HaveSeedsHadTime()
 }
 
 // run advances, and wakes the callers of [Node.WaitReady] if the node is ready.
@@ -163,6 +212,7 @@ func (r *readiness) run() {
 		close(r.waiters)
 		r.waiters = nil
 	}
+	r.restarts.run(r.isDecided)
 }
 
 // due returns when time alone may change the result of run.
@@ -192,24 +242,25 @@ func (r *readiness) restart() {
 // isSearching reports whether the seeds may still lead to a member that has the maps. While that holds for
 // a node in a group of new ones, the group does not start a cluster.
 func (r *readiness) isSearching() (is bool) {
-	d := r.discovery
-	r.report(func() { is = d.isSearching() || d.isStrict && !d.doubts().IsEmpty() })
+	r.env.DoIfOpen(func() { is = r.discovery.isSearching() })
 	return is
 }
 
 // withoutAbsent removes the saved members that have had their time to answer. They stay active while the node
 // waits for their restart, which may in turn wait for this node to be ready.
 func (r *readiness) withoutAbsent(members []ID) []ID {
-	r.report(func() {
+	r.env.DoIfOpen(func() {
 		if r.hasWaited {
-			members = slices.DeleteFunc(members, r.isAbsent)
+			members = slices.DeleteFunc(members, r.restarts.isAbsent)
 		}
 	})
 	return members
 }
 
+// hasMembers reports whether the node has the member list of its cluster. Any goroutine may call it.
 func (r *readiness) hasMembers() bool { return r.members.hasList.Load() }
 
+// noteCopy notes that the maps of a member were copied, and whether it had those of the cluster.
 func (r *readiness) noteCopy(from ID, isComplete bool) {
-	r.report(func() { r.members.noteCopy(from, isComplete, r.clock()) })
+	r.env.DoIfOpen(func() { r.members.noteCopy(from, isComplete, r.env.Clock()) })
 }

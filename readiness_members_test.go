@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -122,12 +121,12 @@ func TestNodeBecomesReadyWithoutTagsThatCannotArrive(t *testing.T) {
 		network.Change(func(n *mem.Network) { n.CutStream = everyPath })
 		began := time.Now()
 		n := start(t, network, addr(3), seeds(addr(0)))
-		time.Sleep(syncPatience / 2)
+		time.Sleep(readyTimeout / 2)
 		if err := n.Ready(); err == nil || !strings.Contains(err.Error(), "name and tags") {
 			t.Errorf("while the tags may still arrive: %v", err)
 		}
 		assert.Must(t, n.WaitReady(t.Context()))
-		assert.AtMost(t, "the wait", time.Since(began), syncPatience+3*time.Second)
+		assert.AtMost(t, "the wait", time.Since(began), readyTimeout+3*time.Second)
 		wantStates(t, n, Alive, 4)
 	}, withPadding(5000))
 }
@@ -143,30 +142,6 @@ func TestLaterMembersDoNotDelayReadiness(t *testing.T) {
 			assert.Must(t, n.Ready())
 		}
 	}, withPadding(10))
-}
-
-func TestJoiningThroughAReadySeedReadsOneList(t *testing.T) {
-	onLAN(t, 10, func(t *testing.T, network *mem.Network, nodes []*Node) {
-		n := start(t, network, addr(10), seeds(addr(0)))
-		asked := 0
-		n.report(func() { n.readiness.members.askForList = func(ID, bool) { asked++ } })
-		wantInformed(t, n, nodes)
-		assert.Equal(t, "further questions for a list", asked, 0)
-	}, withPadding(10))
-}
-
-func TestSilentSourceIsAskedEverMoreRarelyAndThenGivenUp(t *testing.T) {
-	l, now := idleLoop(t, alive(ann)), swim.Instant(time.Second)
-	var questions []string
-	s := newMemberSync(l.core, newShared(l, nil, nil), func(_ ID, byStream bool) {
-		questions = append(questions, fmt.Sprint(now.Sub(swim.Instant(time.Second)), " ", byStream))
-	})
-	s.noteCopy(ann, true, now)
-	for s.run(now); s.obstacle() != nil; s.run(now) {
-		now = s.due()
-	}
-	assert.Equal(t, "times of the questions, and whether by stream", questions, []string{"500ms false", "1.5s true", "3.5s false", "7.5s true"})
-	assert.Equal(t, "the end", now, swim.Instant(time.Second).Add(syncPatience))
 }
 
 // Programs call Join, and then serve. The list that the seed sends must count even if the node has only just

@@ -36,6 +36,7 @@ func (w *restartWaiter) begin(saved iter.Seq[swim.Member[ID]], isStrict bool) {
 		w.absent[m.ID] = true
 	}
 	w.renewals, w.isBootstrapping = len(w.absent), isStrict
+	w.hasArrival = false // the saved members have come up without a packet
 	if isStrict {
 		w.waitFor(bootstrapWait)
 	} else {

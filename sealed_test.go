@@ -19,9 +19,6 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// Keys for tests.
-var keyA, keyB = Key{1}, Key{2}
-
 func withKeys(keys ...Key) func(*Config) { return func(c *Config) { c.Keys = keys } }
 
 // sealedCluster returns nodes with a key that know and describe each other.
@@ -306,7 +303,7 @@ func TestKeyDoesNotWaitForMembersThatNeverAnswered(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := nodes[0].try(func() error { return nodes[0].handlePacket(link.ReadPacket(packet), netip.AddrPort{}) }); err != nil {
+		if err := part[*loop](nodes[0]).Do(func() { part[*loop](nodes[0]).Receive(link.ReadPacket(packet)) }); err != nil {
 			t.Fatal(err)
 		}
 		if missing := nodes[0].Keys()[0].Missing; len(missing) != 1 {
@@ -314,7 +311,7 @@ func TestKeyDoesNotWaitForMembersThatNeverAnswered(t *testing.T) {
 		}
 		time.Sleep(3 * time.Second)
 		active := false
-		if err := nodes[0].do(func() { active = nodes[0].isActive(idAt(t, 1)) }); err != nil || !active {
+		if err := part[*loop](nodes[0]).Do(func() { active = part[*loop](nodes[0]).isActive(idAt(t, 1)) }); err != nil || !active {
 			t.Fatalf("it is down already (%v)", err)
 		}
 		if missing := nodes[0].Keys()[0].Missing; len(missing) > 0 {

@@ -46,7 +46,7 @@ func (n *Node) Offer(s Service) error {
 	if err := servicetag.CheckAddr(s.Addr); err != nil {
 		return fmt.Errorf("selkie: service %s: %w", s.Name, err)
 	}
-	return n.shared.announce(func(t *ownTags) { t.offer(servicetag.Prefix+s.Name, servicetag.Format(s.Addr, s.Failure)) })
+	return n.shared.Offer(s.Name, s.Addr, s.Failure)
 }
 
 // Withdraw ends the offer of a service, if there is one. The errors are those of [Node.Offer].
@@ -54,7 +54,7 @@ func (n *Node) Withdraw(name string) error {
 	if err := servicetag.CheckName(name); err != nil {
 		return fmt.Errorf("selkie: %w", err)
 	}
-	return n.shared.announce(func(t *ownTags) { t.withdraw(servicetag.Prefix + name) })
+	return n.shared.Withdraw(name)
 }
 
 // Drain asks the others for no new work: this member is no [Endpoint] and owns no key until [Node.Resume]. It still
@@ -63,12 +63,12 @@ func (n *Node) Withdraw(name string) error {
 // Drain does not wait for the others, which learn of it within a second. To shut down without a failed request,
 // drain, wait a few seconds, stop the server, and then [Node.Leave]. The errors are those of [Node.Offer].
 func (n *Node) Drain(reason string) error {
-	return n.shared.announce(func(t *ownTags) { t.drain(reason) })
+	return n.shared.Drain(reason)
 }
 
 // Resume ends a drain, if there is one. The tag weight has the program's own value again. The errors are those of
 // [Node.Offer].
-func (n *Node) Resume() error { return n.shared.announce((*ownTags).resume) }
+func (n *Node) Resume() error { return n.shared.Resume() }
 
 // Endpoints returns where a service can take work, sorted by address, in a new slice. Those are the offers that
 // are [Member.Usable]. It takes no lock. [Node.Watch] has an event for each change.

@@ -140,7 +140,7 @@ func indexByName(v *view, members []*Member) *ownerIndex {
 		}
 		return addressNumber(m)
 	}
-	pages := make([][]class, len(v.pages))
+	pages := make([]pageClasses, len(v.pages))
 	for i, page := range v.pages {
 		pages[i] = indexPage(page, func(m *Member) bool { return included[m] }, numberOf)
 	}

@@ -3,8 +3,11 @@ package selkie
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"net/netip"
 
 	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -23,12 +26,12 @@ func (s *shared) setOwn(next metadata) error {
 }
 
 func (s *shared) checkSize(next metadata) error {
-	size, most := next.size(), MaxMetadata
+	size, most := next.size(), maxMetadata
 	if s.streams == nil { // it has to fit into a datagram
 		most = size + s.core.MaxPayload() - replica.MetadataSize(ownerOf(s.core.Self().ID), string(next))
 	}
 	if size > most {
-		return &sizeError{"name and tags take", size, most}
+		return &sizeError{What: "name and tags take", Size: size, Limit: most}
 	}
 	return nil
 }
@@ -50,7 +53,7 @@ func (s *shared) setTags(name string, keys []KeyID, tags ownTags) error {
 	weight, hasWeight := tags.program[weightTag]
 	last, hadWeight := s.tags.program[weightTag]
 	if _, ok := parseWeight(weight); hasWeight && !ok && (!hadWeight || weight != last) {
-		s.log.Warn("the tag weight is no whole number of 0 or more, so it counts as 1", "weight", weight)
+		s.loop.Log().Warn("the tag weight is no whole number of 0 or more, so it counts as 1", "weight", weight)
 	}
 	s.tags = tags
 	return nil
@@ -58,15 +61,15 @@ func (s *shared) setTags(name string, keys []KeyID, tags ownTags) error {
 
 // changeTags lets f change a copy of our tags, and publishes that. Any goroutine may call it.
 func (s *shared) changeTags(f func(*ownTags) error) error {
-	if s.wire.Foreign() {
+	if s.loop.Wire().Foreign() {
 		return errForeign
 	}
-	return s.try(func() error {
-		self, tags := Member{metadata: s.own}, s.tags.clone()
+	return s.loop.DoErr(func() error {
+		tags := s.tags.clone()
 		if err := f(&tags); err != nil {
 			return err
 		}
-		return s.setTags(self.Name(), self.keys(), tags)
+		return s.setTags(s.own.Name(), s.own.Keys(), tags)
 	})
 }
 
@@ -80,3 +83,48 @@ func (s *shared) announce(f func(*ownTags)) error {
 		return nil
 	})
 }
+
+// Publish publishes the metadata with which the node starts. A reason that is not empty makes it start drained.
+func (s *shared) Publish(name string, keys []KeyID, tags map[string]string, drainReason string) error {
+	own := ownTags{program: tags}.clone()
+	if drainReason != "" {
+		own.drain(drainReason)
+	}
+	return s.setTags(name, keys, own)
+}
+
+// SetKeys publishes the IDs of new keys.
+func (s *shared) SetKeys(keys []KeyID) error {
+	return s.setOwn(newMetadata(s.own.Name(), keys, maps.Collect(s.own.Tags())))
+}
+
+// SetTags replaces the application's tags, and keeps the offers and the drain.
+func (s *shared) SetTags(tags map[string]string) error {
+	return s.changeTags(func(t *ownTags) error {
+		if !t.isDrained && t.hasCopyOfDrain(tags) {
+			s.loop.Log().Warn("SetTags got the tag of a drain that has ended, and ignores it", "reason", t.reason)
+		}
+		return t.replace(tags)
+	})
+}
+
+// SetTag sets one of the application's tags.
+func (s *shared) SetTag(key, value string) error {
+	return s.changeTags(func(t *ownTags) error { return t.set(key, value) })
+}
+
+// Offer announces a service, or replaces the one with its name.
+func (s *shared) Offer(name string, at netip.AddrPort, failure string) error {
+	return s.announce(func(t *ownTags) { t.offer(servicetag.Prefix+name, servicetag.Format(at, failure)) })
+}
+
+// Withdraw ends the offer of a service, if there is one.
+func (s *shared) Withdraw(name string) error {
+	return s.announce(func(t *ownTags) { t.withdraw(servicetag.Prefix + name) })
+}
+
+// Drain announces that the node wants no new work.
+func (s *shared) Drain(reason string) error { return s.announce(func(t *ownTags) { t.drain(reason) }) }
+
+// Resume ends a drain, if there is one.
+func (s *shared) Resume() error { return s.announce((*ownTags).resume) }

@@ -162,7 +162,7 @@ func TestMapsAreCopiedAtTheSpeedOfALongPath(t *testing.T) {
 }
 
 func TestPayloadThatWasRefusedForCertainDoesNotArrive(t *testing.T) {
-	for wait := startTime - 300*time.Millisecond; wait < startTime+300*time.Millisecond; wait += 100 * time.Millisecond {
+	for wait := receiveGrace - 300*time.Millisecond; wait < receiveGrace+300*time.Millisecond; wait += 100 * time.Millisecond {
 		onLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*Node) {
 			network.Change(func(n *mem.Network) { n.Latency = 150 * time.Millisecond })
 			var got atomic.Int64

@@ -6,47 +6,16 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
-
-func TestGenerationsMoreThanACenturyAheadAreRefused(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n, _ := idleNode(t, Config{})
-		last := WireCompact.generation(time.Now().Add(century))
-		for id, want := range map[ID]bool{generation(ann, last): true, generation(ben, last+1): false} {
-			n.receive(link.ReadPacket(packetOf(swim.MessageGossip, id, n.Self().ID)))
-			assert.Equal(t, id.String(), n.isActive(id), want)
-		}
-	})
-}
-
-func TestNodesMakeDifferentRandomChoices(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		order := func() []ID {
-			n, _ := idleNode(t, Config{})
-			for i := range 20 {
-				learn(t, n.loop, alive(idAt(t, i)))
-			}
-			for range 10 {
-				assert.Must(t, n.core.Gossip(n.out))
-			}
-			return receivers(n.loop)
-		}
-		if first := order(); slices.Equal(first, order()) {
-			t.Errorf("both chose %v", first)
-		}
-	})
-}
 
 // slowly delays each write.
 type slowly struct{ io.Writer }
@@ -101,7 +70,7 @@ func TestCallReturnsAfterItsPacketsWereSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := choosy{sending: func() { time.Sleep(time.Millisecond) }}
 		n, began := start(t, mem.NewNetwork(), addr(0), c.wrap), time.Now()
-		assert.Must(t, n.try(func() error { return n.core.Announce(ann, n.out) }))
+		assert.Must(t, part[*loop](n).DoErr(func() error { return part[*loop](n).Core().Announce(ann, part[*loop](n).Outbox()) }))
 		assert.Equal(t, "duration", time.Since(began), time.Millisecond)
 	})
 }

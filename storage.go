@@ -1,20 +1,26 @@
 package selkie
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"path/filepath"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/durable"
+	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/swim"
 )
+
+// errInUse means that another node has locked the directory.
+var errInUse = errors.New("selkie: another node uses Config.DataDir")
 
 // storeEvery is how often a changed state is written at most, and when a failed write is tried
 // again. The first few times are sooner, because a new member has most to lose.
@@ -22,14 +28,15 @@ const storeEvery = 10 * time.Second
 
 // storage saves the state in [Config.DataDir]. It is nil without a directory.
 type storage struct {
-	*env
+	env      *env
 	core     records
 	ours     *credentials
 	path     string
 	lock     io.Closer // nil if there are no locks
 	keep     func(path string, mode fs.FileMode, content []byte) error
 	problems *problems
-	names    *replica.Metadata
+	names    func() []byte // returns the names and tags of the members
+	cfg      storageConfig
 	maps     *mapsFile
 	loaded   []byte // the field Maps of the saved state, until connect
 
@@ -38,27 +45,38 @@ type storage struct {
 	writing  bool
 	next     swim.Instant // when it may be written again
 	count    uint64       // of snapshots
-	mapsFail bool         // ProblemStorage is about the maps
+	mapsFail bool         // problemStorage is about the maps
 	unsaved  error        // of the maps, at the end
 
 	disk    chan struct{} // has a token while the state is written
 	written uint64        // number of the latest snapshot that was tried, guarded by disk
 }
 
-// openStorage locks the directory, and returns the state in it, or nil if there is none.
-func openStorage(cfg Config, e *env, ours *credentials, problems *problems) (*storage, *statefile.State, error) {
-	if cfg.DataDir == "" {
+// A storageConfig configures a data directory.
+type storageConfig struct {
+	Path        string // empty if nothing is saved
+	Env         *env
+	Credentials *credentials
+	Problems    *problems
+	Hooks       testhook.Machine // has the clock and the disk
+}
+
+// openStorage locks the directory, and returns the state in it, or nil if there is none. Without a path the directory is
+// nil too.
+func openStorage(cfg storageConfig) (*storage, *statefile.State, error) {
+	ours, log := cfg.Credentials, cfg.Env.Log()
+	if cfg.Path == "" {
 		return nil, nil, nil
 	}
-	lock, err := statefile.Lock(cfg.DataDir, cfg.Log)
+	lock, err := statefile.Lock(cfg.Path, log)
 	switch {
 	case errors.Is(err, durable.ErrLocked):
-		return nil, nil, fmt.Errorf("%w: %s", ErrDataDirInUse, cfg.DataDir)
+		return nil, nil, fmt.Errorf("%w: %s", errInUse, cfg.Path)
 	case err != nil:
 		return nil, nil, fmt.Errorf("selkie: Config.DataDir: %w", err)
 	}
-	s := &storage{env: e, ours: ours, path: filepath.Join(cfg.DataDir, statefile.Name), lock: lock, problems: problems, changed: true, disk: make(chan struct{}, 1)}
-	saved, maps, err := statefile.Load(cfg.DataDir, cfg.Cluster, namesOf(idsOf(cfg.Keys)), cfg.Log)
+	s := &storage{cfg: cfg, env: cfg.Env, ours: ours, path: filepath.Join(cfg.Path, statefile.Name), lock: lock, problems: cfg.Problems, changed: true, disk: make(chan struct{}, 1)}
+	saved, maps, err := statefile.Load(cfg.Path, ours.Cluster(), ours.KeyNames(), log)
 	if s.loaded = maps; err != nil {
 		s.close()
 		return nil, nil, fmt.Errorf("selkie: Config.DataDir: %w", err)
@@ -67,16 +85,47 @@ func openStorage(cfg Config, e *env, ours *credentials, problems *problems) (*st
 }
 
 // connect loads the maps into a store, and saves it and the metadata from now on.
-func (s *storage) connect(cfg Config, host testhook.Machine, core records, store *replica.Store, names *replica.Metadata) (err error) {
+func (s *storage) connect(core records, store *replica.Store, names func() []byte) (err error) {
+	if s == nil {
+		return nil
+	}
 	s.keep = func(path string, mode fs.FileMode, content []byte) error {
-		if _, err := host.Write(len(content)); err != nil {
+		if _, err := s.cfg.Hooks.Write(len(content)); err != nil {
 			return err
 		}
 		return durable.Store(path, mode, content)
 	}
-	s.maps, err = openMaps(cfg, host, store, s.loaded, s.problems)
+	s.maps, err = openMaps(s.cfg, store, s.loaded)
 	s.core, s.names, s.loaded = core, names, nil
 	return err
+}
+
+// Start begins to write the changes of the maps, on a goroutine of its own.
+func (s *storage) Start(maps *replication.Maps) {
+	if s != nil {
+		s.maps.start(maps, s.cfg.Hooks.Now)
+	}
+}
+
+// SyncMaps waits until all changes of the maps so far are on the disk.
+func (s *storage) SyncMaps(ctx context.Context) error {
+	if s == nil {
+		return nil
+	}
+	return unsavedError(s.maps.journal.Sync(ctx))
+}
+
+// SetAside saves the records of the maps in a file of their own, and returns its name. The directory must not be nil.
+func (s *storage) SetAside(records iter.Seq[[]byte]) (string, error) {
+	return s.maps.journal.SetAside(records)
+}
+
+// Err returns why the maps were not saved when the loop ended, or nil.
+func (s *storage) Err() error {
+	if s == nil {
+		return nil
+	}
+	return s.unsaved
 }
 
 // diagnose reports maps that are not saved. The loop calls it now and then.
@@ -84,11 +133,11 @@ func (s *storage) diagnose(now time.Time) {
 	if s == nil {
 		return
 	}
-	err := s.maps.Err()
+	err := s.maps.journal.Err()
 	if err != nil {
-		s.problems.begin(now, ProblemStorage, fmt.Sprintf("the maps cannot be written: %v", err))
+		s.problems.begin(now, problemStorage, fmt.Sprintf("the maps cannot be written: %v", err))
 	} else if s.mapsFail {
-		s.changed, s.next = true, s.clock() // the problem ends if the state can be written, too
+		s.changed, s.next = true, s.env.Clock() // the problem ends if the state can be written, too
 	}
 	s.mapsFail = err != nil
 }
@@ -110,20 +159,20 @@ func (s *storage) due() swim.Instant {
 
 // store writes the state beside the loop if it is due. The loop calls it.
 func (s *storage) store() {
-	if s == nil || !s.begin(s.clock()) {
+	if s == nil || !s.begin(s.env.Clock()) {
 		return
 	}
 	write := s.snapshot()
-	s.workers.Go(func() {
+	s.env.Go(func() {
 		err := s.await(write)
-		s.report(func() { s.end(err) })
+		s.env.DoIfOpen(func() { s.end(err) })
 	})
 }
 
 // begin reports whether to write the state now. The caller does, and then calls end.
 func (s *storage) begin(now swim.Instant) bool {
 	if s.writing && now > s.next.Add(storeEvery) {
-		s.problems.begin(time.Now(), ProblemStorage, slowDisk)
+		s.problems.begin(time.Now(), problemStorage, slowDisk)
 	}
 	if s.due() > now {
 		return false
@@ -145,8 +194,8 @@ func (s *storage) end(err error) {
 // before. The function waits for the disk. Any goroutine may call it.
 func (s *storage) snapshot() (write func() error) {
 	s.count++
-	state, number := statefile.New(s.core.Self().ID, s.ours.cluster, namesOf(s.ours.keys), s.core.State()), s.count
-	state.Maps = s.names.Snapshot()
+	state, number := statefile.New(s.core.Self().ID, s.ours.Cluster(), s.ours.KeyNames(), s.core.State()), s.count
+	state.Maps = s.names()
 	return func() error { return s.write(state, number) }
 }
 
@@ -165,11 +214,11 @@ func (s *storage) write(state *statefile.State, number uint64) error {
 		err = s.keep(s.path, 0o600, content)
 	}
 	if err != nil {
-		s.problems.begin(time.Now(), ProblemStorage, fmt.Sprintf("the state cannot be written: %v", err))
+		s.problems.begin(time.Now(), problemStorage, fmt.Sprintf("the state cannot be written: %v", err))
 		return err
 	}
-	if s.maps.Err() == nil {
-		s.problems.end(time.Now(), ProblemStorage)
+	if s.maps.journal.Err() == nil {
+		s.problems.end(time.Now(), problemStorage)
 	}
 	return nil
 }
@@ -189,7 +238,7 @@ func (s *storage) await(write func() error) error {
 	select {
 	case err := <-written:
 		return err
-	case <-s.ctx.Done():
+	case <-s.env.Context().Done():
 	}
 	select {
 	case err := <-written:
@@ -217,7 +266,7 @@ func (s *storage) finish() {
 		s.unsaved = unsavedError(errSlowDisk)
 	}
 	if errors.Is(err, errSlowDisk) { // others were reported
-		s.problems.begin(time.Now(), ProblemStorage, slowDisk)
+		s.problems.begin(time.Now(), problemStorage, slowDisk)
 	}
 }
 

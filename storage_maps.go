@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/internal/node/storage/journal"
-	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/internal/statefile"
 )
@@ -16,7 +16,7 @@ const mapsFileName = "maps"
 
 // A mapsFile keeps the maps in [Config.DataDir]. Unlike the state, it depends on no key.
 type mapsFile struct {
-	*journal.Journal
+	journal *journal.Journal
 	// dc9418c kept the maps in the state. They stay there until the journal has that many records.
 	earlier  []byte
 	imported uint64
@@ -26,10 +26,10 @@ type mapsFile struct {
 }
 
 // openMaps loads the saved maps into a store, together with those of a saved state.
-func openMaps(cfg Config, m testhook.Machine, store *replica.Store, ofState []byte, problems *problems) (*mapsFile, error) {
-	now := m.Now()
+func openMaps(cfg storageConfig, store *replica.Store, ofState []byte) (*mapsFile, error) {
+	now := cfg.Hooks.Now()
 	j, aside, err := journal.Open(journal.Config{
-		Path: filepath.Join(cfg.DataDir, mapsFileName), Label: cfg.Cluster, Admit: m.Write,
+		Path: filepath.Join(cfg.Path, mapsFileName), Label: cfg.Credentials.Cluster(), Admit: cfg.Hooks.Write,
 		Load: func(record []byte) error { return store.Load(now, record) },
 	})
 	if err != nil {
@@ -38,13 +38,13 @@ func openMaps(cfg Config, m testhook.Machine, store *replica.Store, ofState []by
 	store.Save = j.Append
 	count, err := store.Import(now, ofState)
 	if err != nil {
-		return nil, fmt.Errorf("selkie: Config.DataDir: the maps in %s cannot be loaded: %w", filepath.Join(cfg.DataDir, statefile.Name), err)
+		return nil, fmt.Errorf("selkie: Config.DataDir: the maps in %s cannot be loaded: %w", filepath.Join(cfg.Path, statefile.Name), err)
 	}
 	if aside != nil {
 		store.Damaged()
-		problems.incident(time.Now(), ProblemSetAside, fmt.Sprintf("the saved maps were set aside as %s: %s", aside.Path, aside.Reason))
+		cfg.Problems.incident(time.Now(), problemSetAside, fmt.Sprintf("the saved maps were set aside as %s: %s", aside.Path, aside.Reason))
 	}
-	f := &mapsFile{Journal: j}
+	f := &mapsFile{journal: j}
 	if count > 0 {
 		store.SaveHistory(now)
 		f.earlier = ofState
@@ -54,23 +54,23 @@ func openMaps(cfg Config, m testhook.Machine, store *replica.Store, ofState []by
 }
 
 // start begins to write. Its goroutine is no worker, because Close does not wait for a disk that hangs.
-func (f *mapsFile) start(s *sharedMaps) {
-	stop, done, used := make(chan struct{}), make(chan error, 1), s.Status()
+func (f *mapsFile) start(maps *replication.Maps, now func() time.Time) {
+	stop, done, used := make(chan struct{}), make(chan error, 1), maps.Status()
 	go func() {
-		done <- f.Run(stop, used.Bytes+used.Deleted, func() (records iter.Seq[[]byte]) {
-			s.With(func(store *replica.Store) { records = store.Records() })
+		done <- f.journal.Run(stop, used.Bytes+used.Deleted, func() (records iter.Seq[[]byte]) {
+			maps.With(func(store *replica.Store) { records = store.Records() })
 			return records
 		})
 	}()
 	f.finish = func() error {
 		var needed uint64 // the history only refines when deletions end
-		s.With(func(store *replica.Store) {
-			_, needed = f.Progress()
-			store.SaveHistory(s.now())
+		maps.With(func(store *replica.Store) {
+			_, needed = f.journal.Progress()
+			store.SaveHistory(now())
 		})
 		close(stop)
 		err := <-done
-		if saved, _ := f.Progress(); saved >= needed {
+		if saved, _ := f.journal.Progress(); saved >= needed {
 			return nil
 		}
 		return err
@@ -79,7 +79,7 @@ func (f *mapsFile) start(s *sharedMaps) {
 
 // unmigrated returns the maps of the saved state, until they are in the journal.
 func (f *mapsFile) unmigrated() []byte {
-	if saved, _ := f.Progress(); saved >= f.imported {
+	if saved, _ := f.journal.Progress(); saved >= f.imported {
 		f.earlier = nil
 	}
 	return f.earlier

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
@@ -25,18 +24,11 @@ import (
 
 const day = 24 * time.Hour
 
-// startOn starts the i-th node on a machine. Unlike with start, its Close may fail.
+// startOn starts the i-th node of a test with a clock and a disk of its own.
 func startOn(t testing.TB, m testhook.Machine, network *mem.Network, i int, configure ...func(*Config)) *Node {
 	t.Helper()
-	conn, err := network.Listen(netip.MustParseAddrPort(addr(i)))
+	n, err := startWith(t, m, configAt(t, network, addr(i), configure))
 	assert.Must(t, err)
-	cfg := Config{Transport: conn}
-	for _, c := range configure {
-		c(&cfg)
-	}
-	n, err := Start(testhook.With(t.Context(), m), cfg)
-	assert.Must(t, err)
-	t.Cleanup(func() { n.Close() })
 	return n
 }
 
@@ -129,7 +121,7 @@ func TestMapsStayInAnOldStateUntilTheyHaveMoved(t *testing.T) {
 		dir, e := t.TempDir(), replica.Entry{Map: "m", Key: "k", Value: []byte("v")}
 		content, err := json.Marshal(statefile.State{Keys: []string{"gone"}, Maps: replica.AppendItem(make([]byte, 8), e.Append(nil))})
 		assert.Must(t, errors.Join(err, durable.Store(filepath.Join(dir, statefile.Name), 0o600, content)))
-		obstacle := filepath.Join(dir, mapsFileName+".new")
+		obstacle := filepath.Join(dir, mapsFileOnDisk+".new")
 		assert.Must(t, os.MkdirAll(filepath.Join(obstacle, "full"), 0o700))
 		if startOn(t, testhook.Machine{}, mem.NewNetwork(), 0, keeping(dir)).Close() == nil {
 			t.Fatal("the journal was written")
@@ -184,7 +176,7 @@ func TestDeletedKeyStaysDeleted(t *testing.T) {
 			_, aside, isAside := strings.Cut(problemOf(nodes[2], ProblemSetAside), "copy is in ")
 			if assert.Equal(t, name+": set aside", isAside, othersRun); isAside {
 				dir := t.TempDir()
-				assert.Must(t, os.Rename(aside, filepath.Join(dir, mapsFileName)))
+				assert.Must(t, os.Rename(aside, filepath.Join(dir, mapsFileOnDisk)))
 				wantEntries(t, afterCrash(t, dir), "m", "revoked=x valid=x")
 			}
 		})
@@ -197,8 +189,8 @@ func TestCloseFailsIfTheSavedMapsAreGone(t *testing.T) {
 		n := startOn(t, testhook.Machine{}, mem.NewNetwork(), 0, keeping(dir))
 		set(t, n.Map("m"), "k", "v")
 		assert.Must(t, n.Sync(t.Context()))
-		assert.Must(t, os.Remove(filepath.Join(dir, mapsFileName)))
-		assert.Must(t, os.MkdirAll(filepath.Join(dir, mapsFileName+".new", "in the way"), 0o700))
+		assert.Must(t, os.Remove(filepath.Join(dir, mapsFileOnDisk)))
+		assert.Must(t, os.MkdirAll(filepath.Join(dir, mapsFileOnDisk+".new", "in the way"), 0o700))
 		if n.Close() == nil {
 			t.Error("Close returned nil, and the maps are on no disk")
 		}

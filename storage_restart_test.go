@@ -121,7 +121,7 @@ func (r fullRestart) run(t *testing.T) {
 	for _, n := range f.nodes {
 		assert.Must(t, n.Ready())
 	}
-	time.Sleep(2 * restartWait)
+	time.Sleep(2 * restartTime)
 	for i, n := range f.nodes {
 		assert.Equal(t, fmt.Sprint("reported down by member ", i), f.downs(i), nil)
 		wantStates(t, n, Alive, 3)
@@ -158,7 +158,7 @@ func TestStopAndStartOfManyMembersReportsNobodyDown(t *testing.T) {
 			f.start(i, addr(i+size/2), addr(size/2), addr(size/2+1))
 			time.Sleep(100 * time.Millisecond)
 		}
-		time.Sleep(2 * restartWait)
+		time.Sleep(2 * restartTime)
 		for i, n := range f.nodes {
 			assert.Equal(t, "reported down", f.downs(i), nil)
 			wantStates(t, n, Alive, size)
@@ -207,7 +207,7 @@ func TestMemberThatCrashedItselfDoesNotWaitForTheOthers(t *testing.T) {
 		assert.Must(t, f.nodes[0].Close())
 		assert.Must(t, f.nodes[1].Close())
 		f.start(0, addr(0))
-		time.Sleep(restartWait * 3 / 4)
+		time.Sleep(restartTime * 3 / 4)
 		assert.Equal(t, "reported down", f.downs(0), []ID{f.nodes[1].Self().ID})
 	})
 }
@@ -247,7 +247,7 @@ func TestPodsThatReturnInOrderReportNobodyDown(t *testing.T) {
 			readyWithin(t, time.Minute, f.nodes[i])
 			time.Sleep(6 * time.Second)
 		}
-		time.Sleep(2 * restartWait)
+		time.Sleep(2 * restartTime)
 		for i, n := range f.nodes {
 			assert.Equal(t, fmt.Sprint("reported down by member ", i), f.downs(i), nil)
 			wantStates(t, n, Alive, size)
@@ -262,7 +262,7 @@ func TestNewcomersDoNotPostponeTheVerdictOnASavedMemberForEver(t *testing.T) {
 		assert.Must(t, f.nodes[1].Close())
 		f.start(0, addr(0))
 		for i := range 6 {
-			time.Sleep(restartWait / 2)
+			time.Sleep(restartTime / 2)
 			n := start(t, f.network, addr(10+i), seeds(addr(0)))
 			time.Sleep(time.Second)
 			_ = n.Leave(t.Context())

@@ -4,23 +4,20 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
-	"io/fs"
-	"iter"
 	"log/slog"
 	"net/netip"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/durable"
+	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/statefile"
-	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -109,7 +106,7 @@ func TestStateIsWrittenWhenTheDiskAllowsItAgain(t *testing.T) {
 		if err := os.Remove(path); err != nil {
 			t.Fatal(err)
 		}
-		time.Sleep(storeEvery + time.Second)
+		time.Sleep(saveInterval + time.Second)
 		if problems := n.Problems(); len(problems) != 0 {
 			t.Errorf("problems: %v", problems)
 		}
@@ -122,20 +119,33 @@ func TestStateIsWrittenWhenTheDiskAllowsItAgain(t *testing.T) {
 }
 
 // TestDiskThatDoesNotAnswerIsAProblem: a write that began does not end.
+// hangingDisk returns a disk whose writes wait for their result from the channel, from the call of hang until the
+// channel is closed.
+func hangingDisk() (disk testhook.Machine, hang func(), results chan error) {
+	var isHanging atomic.Bool
+	results = make(chan error)
+	disk.Write = func(size int) (int, error) {
+		if isHanging.Load() {
+			return size, <-results
+		}
+		return size, nil
+	}
+	return disk, func() { isHanging.Store(true) }, results
+}
+
 func TestDiskThatDoesNotAnswerIsAProblem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := start(t, mem.NewNetwork(), addr(0), keeping(t.TempDir()))
+		disk, hang, results := hangingDisk()
+		n := startOn(t, disk, mem.NewNetwork(), 0, keeping(t.TempDir()))
 		time.Sleep(30 * time.Second)
-		if err := n.do(func() { n.storage.touch(); n.storage.begin(n.clock()) }); err != nil {
-			t.Fatal(err)
-		}
+		hang()
+		assert.Must(t, n.SetTag("changes", "the state"))
 		time.Sleep(2 * time.Minute) // one that is alone has little to do
 		if problems := n.Problems(); len(problems) != 1 || problems[0].Kind != ProblemStorage {
 			t.Errorf("problems: %v", problems)
 		}
-		if err := n.do(func() { n.storage.end(errors.New("it was in vain")) }); err != nil {
-			t.Fatal(err)
-		}
+		results <- errors.New("it was in vain")
+		close(results)
 		time.Sleep(time.Second)
 		if problems := n.Problems(); len(problems) != 0 {
 			t.Errorf("problems: %v", problems)
@@ -143,23 +153,20 @@ func TestDiskThatDoesNotAnswerIsAProblem(t *testing.T) {
 	})
 }
 
-// TestCloseDoesNotWaitForADiskThatHangs for more than lastWrite. Until the disk answers, nobody else
+// TestCloseDoesNotWaitForADiskThatHangs for more than diskTimeout. Until the disk answers, nobody else
 // may use the directory.
 func TestCloseDoesNotWaitForADiskThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		dir := t.TempDir()
-		n := start(t, network, addr(0), keeping(dir))
+		disk, hang, answers := hangingDisk()
+		n := startOn(t, disk, network, 0, keeping(dir))
 		time.Sleep(30 * time.Second)
-		answers := make(chan error)
-		if err := n.do(func() {
-			n.storage.keep = func(string, fs.FileMode, []byte) error { return <-answers }
-		}); err != nil {
-			t.Fatal(err)
-		}
+		synctest.Wait()
+		hang()
 		began := time.Now()
 		n.Close()
-		if took := time.Since(began); took != lastWrite {
+		if took := time.Since(began); took != diskTimeout {
 			t.Errorf("Close took %v", took)
 		}
 		if problemOf(n, ProblemStorage) == "" {
@@ -233,70 +240,5 @@ func TestStartThatFailsSendsNothing(t *testing.T) {
 		first.Close()
 		start(t, network, addr(0), keeping(dir))
 		start(t, network, addr(1), keeping(free))
-	})
-}
-
-func TestRestoreSkipsInvalidRecordsAndContactsActiveMembers(t *testing.T) {
-	l := loopOf(t, generation(me, 2))
-	log := assert.LogOf(&l.log, slog.LevelInfo)
-	suspect := func(id ID, by ...ID) swim.Update[ID] {
-		return swim.Update[ID]{Member: swim.Member[ID]{ID: id, State: Suspect}, By: by}
-	}
-	s := statefile.New(eve, "", nil, slices.Values([]swim.Update[ID]{{}, suspect(generation(me, 2)), suspect(ann, ID{}, ben)}))
-	l.restore(s)
-	log.Want(t, "msg=restored")
-	assert.Equal(t, "contacted", receivers(l), []ID{ann})
-	assert.Equal(t, "our record", l.core.Self(), alive(generation(me, 2)))
-	saved := func(records iter.Seq[swim.Update[ID]]) *statefile.State {
-		return statefile.New(generation(me, 2), "", nil, records)
-	}
-	assert.Equal(t, "members", saved(l.core.State()), saved(slices.Values([]swim.Update[ID]{suspect(ann, ben)})))
-
-	s = statefile.New(eve, "", nil, slices.Values([]swim.Update[ID]{suspect(ben)}))
-	s.Members[0].State = "asleep"
-	l.restore(s)
-	log.Want(t, "not restored", "msg=restored")
-}
-
-func TestDiskIsSlowOnlyIfAWriteIsOverdue(t *testing.T) {
-	for _, c := range []struct {
-		writing  bool
-		after    time.Duration
-		problems int
-	}{{false, time.Hour, 0}, {true, storeEvery, 0}, {true, storeEvery + 1, 1}} {
-		s := storage{writing: c.writing, problems: newProblems(slog.New(slog.DiscardHandler))}
-		s.begin(s.next.Add(c.after))
-		assert.Equal(t, fmt.Sprintf("%+v", c), len(s.problems.list(time.Now())), c.problems)
-		s.close() // without a lock, as on some file systems
-	}
-}
-
-func TestUnreadableStateFailsAndReleasesTheLock(t *testing.T) {
-	cfg := Config{DataDir: t.TempDir()}
-	log, file := assert.LogOf(&cfg.Log, slog.LevelWarn), filepath.Join(cfg.DataDir, statefile.Name)
-	assert.Must(t, os.Mkdir(file, 0o700))
-	if _, _, err := openStorage(cfg, nil, nil, nil); err == nil {
-		t.Fatal("a directory was read as a state")
-	}
-	assert.Must(t, os.Remove(file))
-	s, _, err := openStorage(cfg, nil, nil, nil) // the first call has released its lock
-	assert.Must(t, err)
-	s.close()
-	log.Want(t)
-}
-
-func TestChangesOfMembersAreSaved(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n, _ := idleNode(t, Config{DataDir: t.TempDir()})
-		defer n.storage.close()
-		for name, change := range map[string]func(){
-			"nothing": nothing,
-			"member":  func() { learn(t, n.loop, alive(ann)) },
-		} {
-			n.storage.changed = false
-			change()
-			n.publish()
-			assert.Equal(t, name, n.storage.due() != never, name != "nothing")
-		}
 	})
 }

@@ -2,15 +2,12 @@ package selkie
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"sync"
-
-	"github.com/selkie-go/selkie/internal/node/link"
 )
 
 // ErrNoTopic means that a member has not called [Node.Topic] with the name, or is too old to have topics.
-var ErrNoTopic = errors.New("selkie: the member does not have the topic")
+var ErrNoTopic = errNoTopic
 
 // A Topic carries the messages of one component of a program. They arrive only at the topic of the same name,
 // and never in [Node.Receive]. Each topic has queues of its own, with the limits of those of the node, so a
@@ -35,30 +32,25 @@ func (n *Node) Topic(name string) *Topic {
 	if name == "" {
 		return n.plain
 	}
-	t := &Topic{node: n, name: name, err: errForeign}
-	if !n.wire.Foreign() {
-		t.waiting, t.err = n.deliveries.queues.open(name)
-	}
-	return t
+	inbox, err := n.deliveries.Inbox(name)
+	return &Topic{node: n, name: name, waiting: inbox, err: err}
 }
 
 // Send is [Node.Send] for the topic. If the member does not have it, Send returns [ErrNoTopic] at once.
 func (t *Topic) Send(ctx context.Context, to ID, payload []byte) error {
-	_, err := t.exchange(ctx, link.KindPayload, to, payload)
-	return err
+	if t.err != nil {
+		return t.err
+	}
+	return t.node.deliveries.Send(ctx, t.name, to, payload)
 }
 
 // Request is [Node.Request] for the topic. If the member does not have it, Request returns [ErrNoTopic] at
 // once.
 func (t *Topic) Request(ctx context.Context, to ID, question []byte) (answer []byte, err error) {
-	return t.exchange(ctx, link.KindQuestion, to, question)
-}
-
-func (t *Topic) exchange(ctx context.Context, kind link.Kind, to ID, payload []byte) ([]byte, error) {
 	if t.err != nil {
 		return nil, t.err
 	}
-	return t.node.deliveries.exchange(ctx, kind, t.name, to, payload)
+	return t.node.deliveries.Request(ctx, t.name, to, question)
 }
 
 // maxAtOnce is how many members are asked at the same time.
@@ -97,14 +89,10 @@ func (t *Topic) RequestAll(ctx context.Context, question []byte, members iter.Se
 // Broadcast is [Node.Broadcast] for the topic. Members without it ignore the payload. Broadcasts of different
 // topics may overtake each other.
 func (t *Topic) Broadcast(payload []byte) error {
-	switch n := t.node; {
-	case t.err != nil:
+	if t.err != nil {
 		return t.err
-	case n.wire.Foreign():
-		return n.gossip(payload)
-	default:
-		return n.broadcasts.send(n.Self().ID, t.name, payload)
 	}
+	return t.node.deliveries.Broadcast(t.node.Self().ID, t.name, payload)
 }
 
 // Receive is [Node.Receive] for the topic.
@@ -114,16 +102,8 @@ func (t *Topic) Receive(ctx context.Context) iter.Seq[Message] {
 			t.node.log.Error("a topic receives nothing", "error", t.err)
 			return
 		}
-		t.waiting.enter()
-		defer t.waiting.exit()
-		for {
-			m, ok := t.waiting.next(ctx.Done(), t.node.ctx.Done())
-			if ok && m.request != nil && !m.request.admit() {
-				continue
-			}
-			if !ok || !yield(m) {
-				return
-			}
-		}
+		t.node.deliveries.Receive(ctx, t.waiting, func(m message) bool {
+			return yield(Message{Kind: MessageKind(m.Kind), From: m.From, Payload: m.Payload, request: m.Request})
+		})
 	}
 }

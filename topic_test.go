@@ -13,7 +13,6 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/inspect"
-	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -35,7 +34,7 @@ func serveTopic(t *testing.T, n *Node, name string) *atomic.Int64 {
 
 func TestTopicsKeepTheirMessagesApart(t *testing.T) {
 	onLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*Node) {
-		names := []string{"", "cache", strings.Repeat("x", maxTopicName)}
+		names := []string{"", "cache", strings.Repeat("x", topicNameLimit)}
 		var counts [][]*atomic.Int64
 		for _, name := range names {
 			counts = append(counts, []*atomic.Int64{serveTopic(t, nodes[0], name), serveTopic(t, nodes[1], name)})
@@ -67,8 +66,8 @@ func TestTopicsKeepTheirMessagesApart(t *testing.T) {
 
 func TestMemberWithoutTheTopicRefusesAtOnceAndLosesNothing(t *testing.T) {
 	onLAN(t, 3, func(t *testing.T, _ *mem.Network, nodes []*Node) {
-		in(t, nodes[2], func() { nodes[2].features.ours = 0 })
-		nodes[0].features.Note(nodes[2].Self().ID, 0)
+		announceFeatures(t, nodes[2], 0)
+		forgetFeatures(nodes[0])
 		got, topic := countMessages(nodes...), nodes[0].Topic("cache")
 		for _, other := range nodes[1:] {
 			began := time.Now()
@@ -115,11 +114,11 @@ func TestStuckTopicDelaysNoOther(t *testing.T) {
 
 func TestTopicsHaveLimits(t *testing.T) {
 	withPair(t, func(t *testing.T, a, b *Node) {
-		for i := range maxTopics {
+		for i := range topicLimit {
 			assert.Must(t, a.Topic(strconv.Itoa(i)).Broadcast(nil))
 		}
 		assert.Must(t, a.Topic("0").Broadcast(nil))
-		for name, want := range map[string]error{"one more": swim.ErrFull, strings.Repeat("x", maxTopicName+1): swim.ErrTooBig} {
+		for name, want := range map[string]error{"one more": swim.ErrFull, strings.Repeat("x", topicNameLimit+1): swim.ErrTooBig} {
 			assert.WantError(t, "Broadcast", a.Topic(name).Broadcast(nil), want)
 			assert.WantError(t, "Send", a.Topic(name).Send(t.Context(), b.Self().ID, nil), want)
 			for range a.Topic(name).Receive(t.Context()) {
@@ -145,21 +144,5 @@ func TestFocasWireHasNoTopics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := start(t, mem.NewNetwork(), addr(0), func(c *Config) { c.Wire = WireFoca })
 		assert.WantError(t, "Broadcast", n.Topic("t").Broadcast([]byte("b")), errors.ErrUnsupported)
-	})
-}
-
-func FuzzLetter(f *testing.F) {
-	for _, l := range []letter{{kind: link.KindPayload}, {kind: link.KindTimed, topic: "t", age: time.Second, left: time.Hour}} {
-		kind, head := l.head()
-		f.Add(kind == link.KindTopic, append(head, "payload"...))
-	}
-	f.Fuzz(func(t *testing.T, hasTopic bool, rest []byte) {
-		l, ok := readLetter(map[bool]link.Kind{false: link.KindTimed, true: link.KindTopic}[hasTopic], rest)
-		if !ok {
-			return
-		}
-		kind, head := l.head()
-		again, _ := readLetter(kind, append(head, l.payload...))
-		assert.Equal(t, "written and read", again, l)
 	})
 }

@@ -4,6 +4,7 @@ package assert
 import (
 	"errors"
 	"log/slog"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -49,6 +50,7 @@ var ErrTest = errors.New("error of the test")
 
 // A LogBook keeps the lines of a log.
 type LogBook struct {
+	level slog.LevelVar
 	mu    sync.Mutex
 	lines []string
 }
@@ -73,7 +75,25 @@ func (b *LogBook) Want(t *testing.T, texts ...string) {
 
 // LogOf replaces a logger by one that keeps the lines from a level on.
 func LogOf(log **slog.Logger, level slog.Level) *LogBook {
+	*log = NewLogger()
+	return BookOf(*log, level)
+}
+
+// NewLogger returns a logger that keeps nothing until [BookOf] is called.
+func NewLogger() *slog.Logger {
 	b := &LogBook{}
-	*log = slog.New(slog.NewTextHandler(b, &slog.HandlerOptions{Level: level}))
+	b.level.Set(math.MaxInt)
+	return slog.New(bookHandler{slog.NewTextHandler(b, &slog.HandlerOptions{Level: &b.level}), b})
+}
+
+type bookHandler struct {
+	slog.Handler
+	book *LogBook
+}
+
+// BookOf makes a logger from [NewLogger] keep its lines from a level on, and returns the book in which it does.
+func BookOf(log *slog.Logger, level slog.Level) *LogBook {
+	b := log.Handler().(bookHandler).book
+	b.level.Set(level)
 	return b
 }

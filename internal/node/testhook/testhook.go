@@ -4,6 +4,8 @@ package testhook
 import (
 	"context"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/localaddr"
 )
 
 // A Machine is the wall clock and the disk of a node. Its functions are called concurrently.
@@ -13,6 +15,11 @@ type Machine struct {
 	// Write is asked before size bytes are written to the data directory. It returns how many are, and
 	// an error if the write fails after these. It may block.
 	Write func(size int) (int, error)
+
+	// Built is given the parts of the node before it starts, for tests that look inside.
+	Built func(parts ...any)
+	// Checked is given the result of the check of the node's invariants when its loop ends.
+	Checked func(error)
 }
 
 type key struct{}
@@ -31,3 +38,6 @@ func Of(ctx context.Context) Machine {
 	}
 	return m
 }
+
+// Resolve returns the IP addresses of a host name. Tests replace it.
+var Resolve = localaddr.This().Lookup

@@ -1,0 +1,51 @@
+package selkie
+
+import (
+	"context"
+	"slices"
+
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/replica"
+)
+
+// Gossip implements [replication.Cluster]. Entries take at most half of the queue: sketches find the rest of
+// them, and nothing finds a broadcast.
+func (c *carrier) Gossip(items [][]byte) (count int) {
+	c.loop.DoIfOpen(func() {
+		core := c.loop.Core()
+		most := core.Config().MaxBroadcasts
+		for ; count < len(items); count++ {
+			item := items[count]
+			if len(item) == 0 || len(item) > core.MaxPayload() || replica.IsItem(item) && core.Stats().Broadcasts > most/2 {
+				continue
+			}
+			if _, err := core.AddBroadcast(item, c.loop.Outbox()); err != nil {
+				return
+			}
+		}
+	})
+	return count
+}
+
+// SendItem implements [replication.Cluster].
+func (c *carrier) SendItem(to ID, item []byte) {
+	c.loop.DoIfOpen(func() { c.loop.LogDropped(c.loop.Core().SendState(to, item, c.loop.Outbox())) })
+}
+
+// Exchange implements [replication.Cluster].
+func (c *carrier) Exchange(ctx context.Context, to ID, items ...[]byte) error {
+	return askForItems(ctx, c.requests.Streams(), c.current().self.ID, to, items, c.shared.takeItems)
+}
+
+// Ask implements [replication.Cluster].
+func (c *carrier) Ask(ctx context.Context, to ID, items ...[]byte) (answers [][]byte, err error) {
+	size := 0
+	err = askForItems(ctx, c.requests.Streams(), c.current().self.ID, to, items, func(part []byte) error {
+		if size += len(part); size > replica.MaxBytes {
+			return link.ErrMessage
+		}
+		answers = slices.AppendSeq(answers, replica.Items(slices.Clone(part)))
+		return nil
+	})
+	return answers, err
+}

@@ -1,0 +1,163 @@
+package selkie
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/selkie-go/selkie/internal/tcplink"
+	"github.com/selkie-go/selkie/transport/frame"
+	"github.com/selkie-go/selkie/transport/sealed"
+)
+
+// credentials are in each of our packets: the name of the cluster and the key.
+type credentials struct {
+	cluster string
+	hash    [4]byte // of the name, as packets have it
+	keys    []KeyID // the first one seals, and all are accepted
+
+	transport tcplink.Kind
+
+	otherDefault [4]byte // the hash of the other default name if ours is one, or else our own
+}
+
+// String describes the credentials for the log.
+func (c *credentials) String() string {
+	key := "no key"
+	if len(c.keys) > 0 {
+		key = "key " + c.keys[0].String()
+	}
+	if c.transport == tcplink.TCP || c.transport == tcplink.TLS {
+		key += ", " + c.transport.String()
+	}
+	return fmt.Sprintf("cluster %q, %s", c.cluster, key)
+}
+
+// compare compares the credentials of another node with ours. The key is zero if it has none.
+func (c *credentials) compare(cluster [4]byte, key KeyID) mismatch {
+	switch {
+	case cluster == c.otherDefault && cluster != c.hash:
+		return otherDefaultCluster
+	case cluster != c.hash:
+		return otherCluster
+	case key == KeyID{} && len(c.keys) == 0, slices.Contains(c.keys, key):
+		return match
+	case key == KeyID{}:
+		return noKey
+	}
+	return otherKey
+}
+
+// examine finds out whether the credentials are the reason why a datagram was refused. They match
+// if it is damaged or forged.
+func (c *credentials) examine(datagram []byte, fault error) (mismatch, KeyID) {
+	if clear, err := sealed.ReadClear(datagram); err == nil {
+		why := c.compare(clear.Cluster, clear.Key)
+		if why == match && errors.Is(fault, sealed.FaultPayload) {
+			why = otherVersion // it has the key, and we cannot read the rest
+		}
+		return why, clear.Key
+	}
+	switch cluster, err := frame.ReadCluster(datagram); {
+	case err == nil:
+		return c.compare(cluster, KeyID{}), KeyID{}
+	case errors.Is(err, frame.FaultVersion):
+		return otherVersion, KeyID{}
+	}
+	return match, KeyID{}
+}
+
+// newCredentials returns the credentials of a node that uses a kind of transport.
+func newCredentials(cluster string, keys []Key, transport tcplink.Kind) *credentials {
+	c := &credentials{cluster: cluster, hash: sealed.ClusterOf(cluster), keys: idsOf(keys), transport: transport}
+	c.otherDefault = c.hash
+	if other, isDefault := otherDefault(cluster); isDefault {
+		c.otherDefault = sealed.ClusterOf(other)
+	}
+	return c
+}
+
+func idsOf(keys []Key) []KeyID {
+	ids := make([]KeyID, len(keys))
+	for i, k := range keys {
+		ids[i] = k.ID()
+	}
+	return ids
+}
+
+// Cluster returns the name of the cluster. Any goroutine may call it.
+func (c *credentials) Cluster() string { return c.cluster }
+
+// Keys returns the IDs of our keys, the primary one first.
+func (c *credentials) Keys() []KeyID { return c.keys }
+
+// SetKeys replaces our keys.
+func (c *credentials) SetKeys(keys []Key) { c.keys = idsOf(keys) }
+
+// KeyNames returns the IDs of our keys as text.
+func (c *credentials) KeyNames() (names []string) {
+	for _, id := range c.keys {
+		names = append(names, id.String())
+	}
+	return names
+}
+
+// DefaultClusterHint explains that agents and programs have different default names for the cluster, if ours is one of
+// them. Otherwise it is empty.
+func (c *credentials) DefaultClusterHint() string {
+	if _, isDefault := otherDefault(c.cluster); isDefault {
+		return defaultClusters
+	}
+	return ""
+}
+
+// defaultClusters explains the commonest reason for another name. Running clusters depend on both.
+const defaultClusters = `by default an agent is in cluster "default" and a program in cluster "": ` +
+	"to mix them, set --cluster or Config.Cluster"
+
+// otherDefault returns the agent's default name of the cluster for the library's, and the other way round.
+func otherDefault(cluster string) (other string, isDefault bool) {
+	if cluster == "" {
+		return "default", true
+	}
+	return "", cluster == "default"
+}
+
+// A mismatch is how the credentials of another node differ from ours.
+type mismatch uint8
+
+// The ways in which credentials differ.
+const (
+	match        mismatch = iota
+	otherVersion          // or another program
+	otherCluster
+	otherDefaultCluster // one side has the default of the agent, and the other that of the library
+	otherKey
+	noKey          // we have one
+	otherTransport // plus its tcplink.Kind
+)
+
+// mismatchOf returns the mismatch with a node that uses another transport.
+func mismatchOf(theirs tcplink.Kind) mismatch { return otherTransport + mismatch(theirs) }
+
+// Describe says in a sentence how the credentials of the node at an address differ from ours. The key is the one that
+// it uses.
+func (c *credentials) Describe(from string, why mismatch, key KeyID) string {
+	switch {
+	case why >= otherTransport:
+		return fmt.Sprintf("%s uses another transport, %v, and ours is %v", from, tcplink.Kind(why-otherTransport), c.transport)
+	case why == otherDefaultCluster:
+		theirs, _ := otherDefault(c.cluster)
+		return fmt.Sprintf("%s is of cluster %q, ours is %q (%s)", from, theirs, c.cluster, defaultClusters)
+	case why == otherCluster:
+		return fmt.Sprintf("%s is of another cluster, ours is %q", from, c.cluster)
+	case why == noKey:
+		return fmt.Sprintf("%s has no key, ours is %s", from, c.keys[0])
+	case why == otherKey && len(c.keys) == 0:
+		return fmt.Sprintf("%s uses key %s, and we have none", from, key)
+	case why == otherKey:
+		return fmt.Sprintf("%s uses key %s, ours is %s", from, key, c.keys[0])
+	default:
+		return from + " speaks another version, or is another program"
+	}
+}

@@ -1,0 +1,46 @@
+package selkie
+
+// callbacks serves [Config.OnMessage] and [Config.OnBroadcast]. It has a queue of its own, so that a
+// message without a callback is left to [Node.Receive], or refused, and never confirmed and dropped.
+type callbacks struct {
+	onMessage   func(from ID, payload []byte)
+	onBroadcast func(from ID, key string, payload []byte)
+	waiting     *waitingMessages
+}
+
+// takes reports whether there is a callback for a kind of message.
+func (c *callbacks) takes(kind messageKind) bool {
+	return c != nil && (kind == kindDirect && c.onMessage != nil || kind == kindBroadcast && c.onBroadcast != nil)
+}
+
+// run hands messages to the callbacks until the node is closed.
+func (c *callbacks) run(closed <-chan struct{}) {
+	for {
+		switch m, ok := c.waiting.next(nil, closed); {
+		case !ok:
+			return
+		case m.Kind == kindBroadcast:
+			c.onBroadcast(m.From, "", m.Payload)
+		default:
+			c.onMessage(m.From, m.Payload)
+		}
+	}
+}
+
+// lost returns how many messages the callbacks were too slow for.
+func (c *callbacks) lost() (direct, broadcasts uint64) {
+	if c == nil {
+		return 0, 0
+	}
+	return c.waiting.lost()
+}
+
+// newCallbacks returns nil if the configuration has no callback.
+func newCallbacks(cfg deliveriesConfig) *callbacks {
+	if cfg.OnMessage == nil && cfg.OnBroadcast == nil {
+		return nil
+	}
+	c := &callbacks{cfg.OnMessage, cfg.OnBroadcast, newWaitingMessages(cfg.InboxSize)}
+	c.waiting.wanted.Store(true)
+	return c
+}

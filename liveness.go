@@ -1,0 +1,131 @@
+package selkie
+
+import (
+	"context"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A monitorConfig configures a monitor.
+type monitorConfig struct {
+	Loop     *loop // must have its core
+	Client   *requests
+	Features *features
+	Refuser  refuser // nil if the transport cannot tell whether a datagram is refused
+	// StreamFailed is called on the loop with an alive member to which no stream opens.
+	StreamFailed func(ID)
+}
+
+// A monitor gives the core the evidence about other members that needs streams or extra sockets.
+type monitor struct {
+	loop       *loop
+	client     *requests
+	prober     prober
+	introducer introducer
+	dialler    dialler
+	holder     holder
+}
+
+// newMonitor returns a monitor that holds no stream yet.
+func newMonitor(cfg monitorConfig) *monitor {
+	l, client := cfg.Loop, cfg.Client
+	core, out := l.Core(), l.Outbox()
+	protocol := core.Config()
+	return &monitor{
+		loop:       l,
+		client:     client,
+		prober:     prober{env: l.env, core: core, receive: l.Receive, streams: client.Streams()},
+		introducer: introducer{isUnreached: func(id ID) bool { return l.isActive(id) && !core.Reached(id) }},
+		dialler: dialler{
+			env: l.env, period: protocol.Period, roundTrip: protocol.RoundTrip, datagram: client.introduction,
+			isReached: core.Reached, refuser: cfg.Refuser, streams: client.Streams(), isForeign: l.Wire().Foreign(),
+			handle: func(to ID, result swim.Dialled) { core.HandleDial(to, result, out) },
+		},
+		holder: holder{
+			env: l.env, core: core, requests: client, receive: l.Receive, features: cfg.Features, failed: cfg.StreamFailed,
+			handle: func(with ID, event swim.StreamEvent) { core.HandleStream(with, event, out) },
+		},
+	}
+}
+
+// FollowProbe follows the running probe after a timer event, for which the core has sent some packets. If the probe
+// reaches its indirect stage, its ping is also sent over a stream.
+func (m *monitor) FollowProbe(timer swim.TimerKind, sent []swim.Datagram[ID]) {
+	target, isOpen := m.loop.Core().Probing()
+	switch {
+	case !isOpen || !m.client.hasSecondWay():
+	case timer == swim.TimerProbe:
+		m.prober.started(sent)
+	case timer == swim.TimerIndirect:
+		m.prober.tryStream(target)
+	}
+}
+
+// NoteFailedProbe records the paths that a failed probe has tried.
+func (m *monitor) NoteFailedProbe(note swim.Notification[ID]) { m.prober.fail(note, time.Now()) }
+
+// FailedProbe returns our latest failed probe of an incarnation of a member, or the zero value.
+func (m *monitor) FailedProbe(id ID, incarnation uint64) failedProbe {
+	return m.prober.failed.of(id, incarnation)
+}
+
+// CheckPort finds out whether the process of a member is gone, and passes the result to the core.
+func (m *monitor) CheckPort(to ID) { m.dialler.dial(to) }
+
+// UpdateStreams opens the idle stream that the core asks for, and ends those that are no longer needed.
+func (m *monitor) UpdateStreams() { m.holder.follow() }
+
+// ServeStream keeps the idle stream of another member until it ends.
+func (m *monitor) ServeStream(s *link.Stream, first link.Message) { m.holder.serve(s, first) }
+
+// AwaitGoodbyes returns when the ends of streams that were announced so far are written, or the context ends.
+func (m *monitor) AwaitGoodbyes(ctx context.Context) { m.holder.awaitGoodbyes(ctx) }
+
+// NoteSent remembers an outgoing packet if it is an introduction. A member answers one announce in half a
+// period (rule 9.4), and is a suspect after a whole one, so the repetition is due in between.
+func (m *monitor) NoteSent(to ID, packet []byte) {
+	if core := m.loop.Core(); m.client.hasSecondWay() && !core.Reached(to) {
+		m.introducer.sent(to, packet, m.loop.Clock().Add(core.Config().Period/5*3))
+	}
+}
+
+// Due returns when to call Run.
+func (m *monitor) Due() swim.Instant { return m.introducer.due() }
+
+// Run repeats the unanswered introductions over streams. Each gets a single connection, because others
+// may have made the address up.
+func (m *monitor) Run() {
+	for _, w := range m.introducer.take(m.loop.Clock()) {
+		question := link.Question{Head: link.AppendMessage(nil, link.KindPacket, m.loop.Core().Self().ID, w.to), Payload: w.packet}
+		m.SendByStream(w.to, question, "introduction repeated over a stream")
+	}
+}
+
+// SendByStream sends a packet of the protocol over a single connection, hands the answers to the core, and
+// logs the outcome.
+func (m *monitor) SendByStream(to ID, question link.Question, logged string) {
+	ctx, cancel := context.WithTimeout(m.loop.Context(), m.loop.Core().Config().Period)
+	m.loop.Go(func() {
+		defer cancel()
+		err := m.client.Streams().AskOnce(ctx, to, question, func(answer link.Message) error {
+			if answer.Kind != link.KindPacket {
+				return link.ErrMessage
+			}
+			return m.loop.Do(func() { m.loop.Receive(link.ReadPacket(answer.Body)) })
+		})
+		m.loop.Log().Debug(logged, "member", to.Addr(), "error", err)
+	})
+}
+
+// monitorStats are the counters of a monitor. The public type Stats explains them.
+type monitorStats struct {
+	StreamProbes, StreamAcks          uint64
+	Dials, DialsRefused, DialsDropped uint64
+}
+
+// Stats returns the counters.
+func (m *monitor) Stats() monitorStats {
+	return monitorStats{m.prober.count, m.prober.acks, m.dialler.count, m.dialler.refused, m.dialler.dropped}
+}

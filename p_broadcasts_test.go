@@ -1,0 +1,118 @@
+package selkie
+
+import (
+	"bytes"
+	crand "crypto/rand"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+// receiverOn returns the service of a member whose inbox has room for two broadcasts.
+func receiverOn(t testing.TB, n int, wire wireFormat) *deliveries {
+	return newDeliveries(deliveriesConfig{Loop: loopOf(t, wire, idOfNumber(n)), InboxSize: 2})
+}
+
+// newBroadcast returns an item as dc9418c makes it.
+func newBroadcast(origin ID, payload []byte) []byte {
+	head := [broadcastHead]byte{broadcastItem}
+	crand.Read(head[1:])
+	return append(link.AppendID(head[:], origin), payload...)
+}
+
+func FuzzBroadcast(f *testing.F) {
+	f.Add(newBroadcast(idOfNumber(1), []byte("payload")))
+	f.Add([]byte{broadcastItem})
+	f.Fuzz(func(t *testing.T, item []byte) {
+		origin, payload, ok := readBroadcast(item)
+		if !ok {
+			return
+		}
+		if from, again, ok := readBroadcast(newBroadcast(origin, payload)); !ok || from != origin || !bytes.Equal(again, payload) {
+			t.Errorf("%q of %v becomes %q of %v", payload, origin, again, from)
+		}
+	})
+}
+
+func TestBroadcastsBeyondTheQueueAreCounted(t *testing.T) {
+	receiver := receiverOn(t, 2, wireCompact)
+	receiver.queues.plain.wanted.Store(true)
+	for range 5 {
+		if _, spread, _ := receiver.HandleGossip(newBroadcast(idOfNumber(1), nil), idOfNumber(3)); !spread {
+			t.Error("a slow owner must not keep others from hearing it")
+		}
+	}
+	if _, got := receiver.queues.plain.lost(); got != 3 {
+		t.Errorf("%d lost, want 3", got)
+	}
+}
+
+// A broadcast in the name of a member, true or not, blocks no other one.
+func TestEachBroadcastIsDeliveredOnce(t *testing.T) {
+	d := receiverOn(t, 2, wireCompact)
+	first, second := newBroadcast(idOfNumber(1), []byte("same")), newBroadcast(idOfNumber(1), []byte("same"))
+	for _, step := range []struct {
+		what    string
+		item    []byte
+		spread  bool
+		waiting int
+	}{{"ours", newBroadcast(idOfNumber(2), nil), true, 0}, {"new", first, true, 1}, {"again", first, false, 1}, {"another", second, true, 2}} {
+		_, spread, err := d.HandleGossip(step.item, idOfNumber(3))
+		if spread != step.spread || err != nil || len(d.queues.plain.broadcasts) != step.waiting {
+			t.Errorf("%s: spread %v, %d wait, %v", step.what, spread, len(d.queues.plain.broadcasts), err)
+		}
+	}
+	if got, _ := d.queues.plain.first(); string(got.Payload) != "same" || got.From != idOfNumber(1) {
+		t.Errorf("delivered %+v", got)
+	}
+}
+
+func TestBroadcastOnFocasWireIsDeliveredOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		got := make(chan string, 100)
+		var nodes []*Node
+		for i := range 5 {
+			n := start(t, network, addr(i), likeFoca, seeds(addr(0)), func(c *Config) {
+				c.Protocol.Transmissions = swim.Scale{Factor: 4, Least: 20} // so that gossip misses nobody by chance
+			})
+			nodes = append(nodes, receive(n, func(m Message) { got <- string(m.Payload) }))
+		}
+		time.Sleep(5 * time.Second)
+		for range 2 {
+			if err := nodes[1].Broadcast([]byte("green")); err != nil {
+				t.Error(err)
+			}
+			time.Sleep(10 * time.Second)
+		}
+		if len(got) != 4 {
+			t.Errorf("delivered %d times, want 4", len(got))
+		}
+		for range len(got) {
+			if g := <-got; g != "green" {
+				t.Errorf("delivered %q", g)
+			}
+		}
+	})
+}
+
+func TestBroadcastOnFocasWireIsOfItsSender(t *testing.T) {
+	d := receiverOn(t, 2, wireFoca)
+	for _, step := range []struct {
+		item   string
+		from   int
+		spread bool
+	}{{"theirs", 1, true}, {"theirs", 3, false}, {"ours", 2, true}, {"ours", 3, false}} {
+		_, spread, err := d.HandleGossip([]byte(step.item), idOfNumber(step.from))
+		if err != nil || spread != step.spread || len(d.queues.plain.broadcasts) != 1 {
+			t.Errorf("%q from %d: spread %v, %d wait, %v", step.item, step.from, spread, len(d.queues.plain.broadcasts), err)
+		}
+	}
+	if got, _ := d.queues.plain.first(); got.From != idOfNumber(1) || string(got.Payload) != "theirs" {
+		t.Errorf("delivered %+v", got)
+	}
+}

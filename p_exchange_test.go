@@ -1,0 +1,110 @@
+package selkie
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/link"
+)
+
+func idleExchange(t *testing.T) (*exchange, *tap) {
+	d, p := idleDeliveries(t)
+	return &exchange{deliveries: d, kind: link.KindPayload, to: ann, began: time.Now(), resendAfter: time.Second, streamTime: time.Second, answers: make(chan reply, 2)}, p
+}
+
+func TestMessageTakesAStreamIfItIsLargeOrUnanswered(t *testing.T) {
+	for _, c := range []struct{ excess, silent, datagrams, streams int }{{0, 1, 1, 0}, {1, 0, 0, 1}, {0, 2, 1, 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			x, p := idleExchange(t)
+			empty, _ := x.open()
+			x.payload, x.silent = make([]byte, x.core.Config().MaxPacket-len(empty)+c.excess), c.silent
+			go x.send(t.Context())
+			pass(p.loop, 0)
+			assert.Equal(t, fmt.Sprintf("%+v", c), []int{len(p.sent), int(p.dials.Load())}, []int{c.datagrams, c.streams})
+		})
+	}
+}
+
+func TestOnlyAnOutcomeAnswersAMessageOnAStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x, p := idleExchange(t)
+		x.isLarge = true
+		taken := outcomeOf(0, outcomeTaken)
+		p.serve = answering(func(link.Message) []link.Message {
+			all := []link.Message{{Kind: link.KindPong, From: ann, To: me, Body: taken}, {Kind: link.KindDone, From: ann, To: me, Body: taken[1:]}, {Kind: link.KindDone, From: ann, To: me, Body: taken}}
+			return all[p.dials.Load()-1:][:1]
+		})
+		for _, want := range []int{0, 0, 1} {
+			go x.send(t.Context())
+			pass(p.loop, 0)
+			assert.Equal(t, "answers", len(x.answers), want)
+		}
+	})
+}
+
+func TestLargeAnswerIsFetchedAtOnceButOnlyOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x, _ := idleExchange(t)
+		for _, want := range []time.Duration{0, x.resendAfter} {
+			x.answers <- reply{body: []byte{byte(outcomeLarge)}}
+			_, err := x.wait(t.Context())
+			assert.WantError(t, "wait", err, errAgain)
+			assert.Equal(t, "delay", time.Since(x.began), want)
+		}
+	})
+}
+
+func TestReceiverHasStartTimeToCallReceive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x, _ := idleExchange(t)
+		for age, want := range map[time.Duration]error{startTime - 1: errAgain, startTime: errors.ErrUnsupported} {
+			x.began = time.Now().Add(-age)
+			x.answers <- reply{body: []byte{byte(outcomeUnwanted)}}
+			_, err := x.wait(t.Context())
+			assert.WantError(t, age.String(), err, want)
+		}
+	})
+}
+
+func TestNoMessageToOurselvesOnFocasWire(t *testing.T) {
+	x, _ := idleExchange(t)
+	x.deliveries, _ = idleDeliveriesOn(t, wireFoca)
+	x.to = me
+	_, err := x.open()
+	assert.WantError(t, "open", err, errors.ErrUnsupported)
+}
+
+func TestAnswerMayFillItsRoom(t *testing.T) {
+	for room, want := range map[int]outcome{outcomeSize: outcomeLarge, outcomeSize + 1: outcomeAnswered} {
+		got, _ := readOutcome(appendOutcome(1, outcomeAnswered, []byte{1}, room)[8:])
+		assert.Equal(t, fmt.Sprint("room ", room), got, want)
+	}
+}
+
+func TestAgeHasAtMost32Bits(t *testing.T) {
+	for b, want := range map[string]bool{"": false, string(appendAge(nil, century)): true, string(binary.AppendUvarint(nil, 1<<32)): false} {
+		_, _, ok := readAge([]byte(b))
+		assert.Equal(t, fmt.Sprintf("%x", b), ok, want)
+	}
+}
+
+func FuzzLetter(f *testing.F) {
+	for _, l := range []letter{{kind: link.KindPayload}, {kind: link.KindTimed, topic: "t", age: time.Second, left: time.Hour}} {
+		kind, head := l.head()
+		f.Add(kind == link.KindTopic, append(head, "payload"...))
+	}
+	f.Fuzz(func(t *testing.T, hasTopic bool, rest []byte) {
+		l, ok := readLetter(map[bool]link.Kind{false: link.KindTimed, true: link.KindTopic}[hasTopic], rest)
+		if !ok {
+			return
+		}
+		kind, head := l.head()
+		again, _ := readLetter(kind, append(head, l.payload...))
+		assert.Equal(t, "written and read", again, l)
+	})
+}

@@ -1,0 +1,116 @@
+package selkie
+
+import (
+	"fmt"
+	"log/slog"
+	"math"
+	"net"
+	"net/netip"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/sealed"
+)
+
+func TestZoneMayBeTheNameOfAnInterface(t *testing.T) {
+	all, _ := net.Interfaces()
+	if len(all) == 0 {
+		t.Skip("there is no interface")
+	}
+	id, err := identify(netip.AddrPortFrom(netip.MustParseAddr("fe80::1").WithZone(all[0].Name), 1), 1)
+	assert.Must(t, err)
+	assert.Equal(t, "zone", addrOf(id).Addr().Zone(), fmt.Sprint(all[0].Index))
+}
+
+func TestEndedGenerationCountsOnlyForAMoment(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for age, want := range map[time.Duration]uint64{-1: 0, 0: 7, endedMemory: 7, endedMemory + 1: 0} {
+			e := endedGenerations{last: map[swim.Addr]endedGeneration{ann.Addr(): {7, time.Now().Add(-age)}}}
+			assert.Equal(t, age.String(), e.latest(ann.Addr()), want)
+		}
+	})
+}
+
+func TestEndedGenerationsAreBoundedAndForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := endedGenerations{last: make(map[swim.Addr]endedGeneration)}
+		for i := range maxEnded + 10 {
+			e.add(idOfNumber(i))
+		}
+		if len(e.last) != 10 {
+			t.Errorf("%d are remembered", len(e.last))
+		}
+		id := idOfNumber(maxEnded + 1)
+		if got := e.latest(id.Addr()); got != id.Generation() {
+			t.Errorf("at once: %d, and it was %v", got, id)
+		}
+		time.Sleep(endedMemory + 1)
+		if got := e.latest(id.Addr()); got != 0 {
+			t.Errorf("later: %d", got)
+		}
+	})
+}
+
+// TestFirstGenerationFollowsTheNodeBefore at the same address, unless that counted generations in
+// other units.
+func TestFirstGenerationFollowsTheNodeBefore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		at, now := netip.MustParseAddrPort("10.3.3.3:1"), time.Now()
+		clock := wireCompact.generation(now)
+		for _, test := range []struct {
+			wire         wireFormat
+			ended, saved uint64
+			want         uint64
+		}{
+			{wireCompact, 0, 0, clock},
+			{wireCompact, clock, 0, clock + 1},
+			{wireCompact, clock + 5, clock + 3, clock + 6},
+			{wireCompact, clock, clock + 3, clock + 4},
+			{wireCompact, clock, math.MaxUint64, clock + 1},
+			{wireFoca, clock, 0, wireFoca.generation(now)},
+		} {
+			before, err := swim.NewID(at, test.ended)
+			if err != nil {
+				t.Fatal(err)
+			}
+			endedNodes.add(before)
+			id, err := firstID(at, test.wire, now, test.saved)
+			if err != nil || id.Generation() != test.want {
+				t.Errorf("%+v: %v, %v", test, id, err)
+			}
+		}
+	})
+}
+
+func TestIdentityFollowsOurName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		names(t, map[string][]string{"same": {"10.9.9.9", addrOf(me).Addr().String()}, "invalid": {"fe80::1%no-such-zone"}, "moved": {"10.9.9.9"}})
+		l := idleLoop(t)
+		stopAtEnd(t, l)
+		p := newPresence(l)
+		log := assert.BookOf(l.Log(), slog.LevelInfo)
+		for _, name := range []string{"same:1", "unknown:1", "invalid:1", "moved:1"} {
+			assert.Equal(t, "identity before "+name, l.Core().Self().ID, me)
+			go p.follow(name, addrOf(me))
+			pass(l, 0)
+		}
+		log.Want(t, "not found", "cannot change", "to=10.9.9.9:1")
+	})
+}
+
+func TestRecentGenerationsOfThisProcessAreOurs(t *testing.T) {
+	l := loopOf(t, wireCompact, me)
+	p := newPresence(l)
+	const last = maxPrevious + 3
+	for next := uint64(2); next <= last; next++ {
+		p.followSelf()
+		assert.Must(t, l.Core().ChangeIdentity(generation(me, next), l.Outbox()))
+	}
+	for id, want := range map[ID]bool{me: false, generation(me, 3): true, generation(me, last): true, generation(me, last+1): false, generation(ann, last): false} {
+		_, got := p.isOurs(sealed.Party[swim.Addr]{Addr: id.Addr(), Generation: id.Generation()})
+		assert.Equal(t, id.String(), got, want)
+	}
+}

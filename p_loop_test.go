@@ -1,0 +1,50 @@
+package selkie
+
+import (
+	"errors"
+	"log/slog"
+	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/swim"
+)
+
+func TestCallsFailWhenTheLoopHasEnded(t *testing.T) {
+	l := idleLoop(t)
+	go func() {
+		for range 2 {
+			c := <-l.Calls()
+			c.Run(func() {})
+		}
+		l.MarkStopped()
+	}()
+	calls, failed := 0, errors.New("failed")
+	if err := l.Do(func() { calls++ }); err != nil || calls != 1 {
+		t.Errorf("%d calls, %v", calls, err)
+	}
+	if err := l.DoErr(func() error { return failed }); err != failed {
+		t.Errorf("the error of a call became %v", err)
+	}
+	if err := l.Do(func() { calls++ }); err != errClosed || calls != 1 {
+		t.Errorf("after the end: %d calls, %v", calls, err)
+	}
+}
+
+func TestIgnoredErrorsAreInTheDebugLog(t *testing.T) {
+	l := idleLoop(t)
+	log := assert.BookOf(l.Log(), slog.LevelDebug)
+	l.LogDropped(nil)
+	l.LogDropped(assert.ErrTest)
+	log.Want(t, assert.ErrTest.Error())
+}
+
+func TestPacketOnAStreamMustBeOfItsSender(t *testing.T) {
+	l := idleLoop(t, alive(ann))
+	for from, want := range map[ID]int{ann: 1, ben: 0} {
+		acks, err := l.answerPacket(link.Message{Kind: link.KindPacket, From: from, To: me, Body: packetOf(swim.MessagePing, ann, me)})
+		if len(acks) != want || (err == nil) != (want == 1) {
+			t.Errorf("%v: %d acks, %v", from, len(acks), err)
+		}
+	}
+}

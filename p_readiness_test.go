@@ -1,0 +1,24 @@
+package selkie
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/swim"
+)
+
+func TestSilentSourceIsAskedEverMoreRarelyAndThenGivenUp(t *testing.T) {
+	l, now := idleLoop(t, alive(ann)), swim.Instant(time.Second)
+	var questions []string
+	s := newMemberSync(l.Core(), newShared(sharedConfig{Loop: l}), func(_ ID, byStream bool) {
+		questions = append(questions, fmt.Sprint(now.Sub(swim.Instant(time.Second)), " ", byStream))
+	})
+	s.noteCopy(ann, true, now)
+	for s.run(now); s.obstacle() != nil; s.run(now) {
+		now = s.due()
+	}
+	assert.Equal(t, "times of the questions, and whether by stream", questions, []string{"500ms false", "1.5s true", "3.5s false", "7.5s true"})
+	assert.Equal(t, "the end", now, swim.Instant(time.Second).Add(syncPatience))
+}

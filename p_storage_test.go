@@ -1,0 +1,67 @@
+package selkie
+
+import (
+	"fmt"
+	"iter"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/statefile"
+	"github.com/selkie-go/selkie/internal/tcplink"
+	"github.com/selkie-go/selkie/swim"
+)
+
+func TestRestoreSkipsInvalidRecordsAndContactsActiveMembers(t *testing.T) {
+	l := loopOf(t, wireCompact, generation(me, 2))
+	log := assert.BookOf(l.Log(), slog.LevelInfo)
+	suspect := func(id ID, by ...ID) swim.Update[ID] {
+		return swim.Update[ID]{Member: swim.Member[ID]{ID: id, State: Suspect}, By: by}
+	}
+	s := statefile.New(eve, "", nil, slices.Values([]swim.Update[ID]{{}, suspect(generation(me, 2)), suspect(ann, ID{}, ben)}))
+	restore(l, s)
+	log.Want(t, "msg=restored")
+	assert.Equal(t, "contacted", receivers(l), []ID{ann})
+	assert.Equal(t, "our record", l.Core().Self(), alive(generation(me, 2)))
+	saved := func(records iter.Seq[swim.Update[ID]]) *statefile.State {
+		return statefile.New(generation(me, 2), "", nil, records)
+	}
+	assert.Equal(t, "members", saved(l.Core().State()), saved(slices.Values([]swim.Update[ID]{suspect(ann, ben)})))
+
+	s = statefile.New(eve, "", nil, slices.Values([]swim.Update[ID]{suspect(ben)}))
+	s.Members[0].State = "asleep"
+	restore(l, s)
+	log.Want(t, "not restored", "msg=restored")
+}
+
+func TestDiskIsSlowOnlyIfAWriteIsOverdue(t *testing.T) {
+	for _, c := range []struct {
+		writing  bool
+		after    time.Duration
+		problems int
+	}{{false, time.Hour, 0}, {true, storeEvery, 0}, {true, storeEvery + 1, 1}} {
+		s := storage{writing: c.writing, problems: newProblems(slog.New(slog.DiscardHandler))}
+		s.begin(s.next.Add(c.after))
+		assert.Equal(t, fmt.Sprintf("%+v", c), len(s.problems.list(time.Now())), c.problems)
+		s.close() // without a lock, as on some file systems
+	}
+}
+
+func TestUnreadableStateFailsAndReleasesTheLock(t *testing.T) {
+	l := idleLoop(t)
+	cfg := storageConfig{Path: t.TempDir(), Env: l.env, Credentials: newCredentials("", nil, tcplink.UDP)}
+	log, file := assert.BookOf(l.Log(), slog.LevelWarn), filepath.Join(cfg.Path, statefile.Name)
+	assert.Must(t, os.Mkdir(file, 0o700))
+	if _, _, err := openStorage(cfg); err == nil {
+		t.Fatal("a directory was read as a state")
+	}
+	assert.Must(t, os.Remove(file))
+	s, _, err := openStorage(cfg) // the first call has released its lock
+	assert.Must(t, err)
+	s.close()
+	log.Want(t)
+}

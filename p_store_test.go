@@ -1,0 +1,112 @@
+package selkie
+
+import (
+	"bytes"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
+)
+
+func TestJoiningMemberGivesItsMetadataAndCopiesOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, p := idleShared(t)
+		log := assert.BookOf(s.loop.Log(), slog.LevelDebug)
+		learn(t, s.loop, alive(ann))
+		s.joined()
+		log.Want(t)
+		assert.Must(t, s.setOwn(noMetadata))
+		s.followSelf()
+		s.out.Reset()
+		s.joined()
+		assert.Equal(t, "receivers of our metadata", receivers(s.loop), []ID{ann})
+
+		own := s.names.Own()
+		p.serve = answering(func(m link.Message) []link.Message {
+			assert.Equal(t, "the stream has our metadata", bytes.HasSuffix(m.Body, own), true)
+			return nil
+		})
+		before := s.copied
+		s.fetching = true
+		assert.Equal(t, "asked beside another stream", s.copyAgain(ann, before), false)
+		s.fetching = false
+		for range 2 {
+			assert.Equal(t, "asked", s.copyAgain(ann, before), true)
+			pass(s.loop, 0)
+		}
+		log.Want(t, "entries not fetched")
+	})
+}
+
+func TestEntriesAreFetchedFromOneReachedMemberAtATime(t *testing.T) {
+	s, _ := idleShared(t)
+	learn(t, s.loop, alive(ann), alive(ben), gone(ben))
+	assert.Must(t, s.core.HandleUpdate(swim.Update[ID]{Member: alive(eve)}, s.out))
+	for id, want := range map[ID]bool{ann: true, ben: false, eve: false} {
+		assert.Equal(t, id.String(), s.mayFetch(id), want)
+	}
+	s.fetching = true
+	assert.Equal(t, "beside another stream", s.mayFetch(ann), false)
+	s.fetching, s.streams = false, nil
+	assert.Equal(t, "without streams", s.mayFetch(ann), false)
+}
+
+func TestEntriesArePackedIntoFewMessages(t *testing.T) {
+	var entries []replica.Entry
+	for _, key := range []string{"a", "b", "c"} {
+		entries = append(entries, replica.Entry{Map: "m", Key: key, Value: make([]byte, replica.MaxValue/3)})
+	}
+	s, _ := idleShared(t, entries...)
+	log := assert.BookOf(s.loop.Log(), slog.LevelDebug)
+	parts, err := s.answer(replica.AppendItem(replica.AppendItem(nil, []byte("junk")), replica.WantAll()))
+	assert.Must(t, err)
+	assert.Equal(t, "messages", len(parts), 2)
+	log.Want(t, "not an item")
+}
+
+func TestMissingMetadataIsRequestedFromAnActiveSender(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := idleShared(t)
+		log := assert.BookOf(s.loop.Log(), slog.LevelDebug)
+		learn(t, s.loop, alive(ann))
+		s.expect(tagged(ben))
+		s.heard(eve)
+		assert.Equal(t, "due after a stranger", s.due(), never)
+		s.askForMetadata()
+		s.heard(ann)
+		assert.Equal(t, "due after a member", s.due(), s.loop.Clock())
+		s.out.Reset()
+		s.askForMetadata()
+		s.askForMetadata()
+		assert.Equal(t, "asked", receivers(s.loop), []ID{ann})
+		log.Want(t)
+	})
+}
+
+func TestDamagedSavedEntriesAreLogged(t *testing.T) {
+	s, _ := idleShared(t)
+	log := assert.BookOf(s.loop.Log(), slog.LevelWarn)
+	s.restore([]byte{1})
+	log.Want(t, "not restored")
+}
+
+// idleShared returns a store on an idle loop, beside maps with some entries.
+func idleShared(t *testing.T, entries ...replica.Entry) (*shared, *tap) {
+	l, p, maps := idleLoop(t), &tap{}, &replica.Store{}
+	stopAtEnd(t, l)
+	for _, e := range entries {
+		_, err := maps.Set(time.Now(), e.Map, e.Key, e.Value)
+		assert.Must(t, err)
+	}
+	s := newShared(sharedConfig{
+		Loop: l, Streams: streamsOf(l, p), CopyMaps: func(ID) {},
+		ExchangeMapItem: func(item []byte, maxBytes int) ([][]byte, error) { return maps.Exchange(time.Now(), item, maxBytes) },
+	})
+	s.followSelf()
+	return s, p
+}

@@ -1,0 +1,133 @@
+package selkie
+
+import (
+	"io"
+	"net"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/sealed"
+)
+
+func TestFirstMemberIsAskedForEntriesAndMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{})
+		before := n.shared.Copied()
+		learn(t, n.loop, alive(ann))
+		turns(t, n, catchUpFirst+time.Millisecond)
+		assert.Equal(t, "a copy has begun", n.shared.Copied() != before, true)
+		assert.Equal(t, "comparisons to come", n.catchUp.left, catchUpTimes-1)
+	})
+}
+
+func TestCatchUpComparesAFewTimes(t *testing.T) {
+	c := catchUp{due: never}
+	now := swim.Instant(time.Second)
+	if c.isDue(now.Add(time.Hour)) {
+		t.Error("due before we have joined")
+	}
+	c.begin(now)
+	var due []time.Duration
+	for at := time.Duration(0); at < time.Minute; at += catchUpFirst / 4 {
+		if c.isDue(now.Add(at)) {
+			due = append(due, at)
+		}
+	}
+	if len(due) != catchUpTimes || due[0] != catchUpFirst || due[2]-due[1] <= due[1]-due[0] || c.due != never {
+		t.Errorf("due after %v, and then at %v", due, c.due)
+	}
+}
+
+func TestJoinWaitsForTheListTheNamesAndTheCopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for name, c := range map[string]struct {
+			waited                     time.Duration
+			wire                       Wire
+			list, held, fetching, done bool
+			announces                  int
+		}{
+			"complete":            {list: true, done: true},
+			"a name is missing":   {list: true, held: true},
+			"no stream is free":   {list: true, fetching: true},
+			"no list yet":         {waited: swim.LAN(1).Period / 2},
+			"the list is overdue": {waited: listTime, announces: 1},
+			"too late":            {waited: listTime + 1, done: true},
+			"foca":                {wire: WireFoca, done: true},
+		} {
+			n, p := idleNode(t, Config{Wire: c.wire})
+			s := n.shared
+			if c.fetching {
+				p.serve = func(conn net.Conn) { io.Copy(io.Discard, conn) }
+				learn(t, n.loop, alive(ben))
+				s.copyMetadataOnce(ben)
+				n.out.Reset()
+			}
+			since := time.Now().Add(-c.waited)
+			w := listWait{loop: n.loop, shared: s, arrivals: &arrivals{}, copied: s.Copied(), since: since, asked: since}
+			w.arrivals.add(swim.Notification[ID]{Kind: swim.NotifyUp}, c.held, 0)
+			if c.list {
+				w.feeds--
+			}
+			go func() { assert.Equal(t, name, w.isDone(ann), c.done) }()
+			pass(n.loop, 0)
+			assert.Equal(t, name+": announces", len(receivers(n.loop)), c.announces)
+		}
+	})
+}
+
+func TestCatchUpNeedsOurWire(t *testing.T) {
+	for wire, want := range map[Wire][]ID{WireCompact: {ann}, WireFoca: nil} {
+		_, p := idleRequests(t)
+		d := viewOf(0).edit()
+		d.set(Member{ID: ann})
+		(&Node{loop: p.loop, core: p.loop.Core(), out: p.loop.Outbox(), wire: wire, members: newMembers(1, d.done()), catchUp: catchUp{left: 1}}).compareMembers()
+		assert.Equal(t, wire.String(), receivers(p.loop), want)
+	}
+}
+
+func TestJoinDoesNotWaitWithoutACopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{})
+		var done atomic.Bool
+		go func() { n.waitForCopy(t.Context()); done.Store(true) }()
+		pass(n.loop, 0)
+		assert.Equal(t, "done", done.Load(), true)
+	})
+}
+
+func TestNodeThatLeftRepeatsNoEarlierPacket(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, p := idleNode(t, Config{Keys: []Key{keyA}})
+		n.requests.send(link.KindWho, generation(ann, 0), nil)
+		theirs, challenges := loopOf(t, wireCompact, ann), &tap{}
+		envelope, err := newPresence(theirs).newEnvelope(envelopeConfig{Keys: []Key{keyA}})
+		assert.Must(t, err)
+		other := link.NewDatagrams(challenges, envelope, theirs.Log())
+		other.Open(p.sent[0], addrOf(me))
+		go n.Leave(t.Context())
+		pass(n.loop, 0)
+		assert.WantError(t, "challenge", n.datagrams.Open(challenges.sent[0], addrOf(ann)).Err, sealed.FaultChallenge)
+	})
+}
+
+func TestLeaveReturnsAfterTheTurnInWhichItEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{})
+		state := make(chan State, 1)
+		go func() {
+			n.Leave(t.Context())
+			state <- n.Self().State
+		}()
+		pass(n.loop, 0)
+		n.takeNotifications()
+		synctest.Wait()
+		n.publish()
+		pass(n.loop, 0)
+		assert.Equal(t, "state", <-state, Left)
+	})
+}

@@ -1,0 +1,199 @@
+package selkie
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// idleNode returns a node whose loop does not run.
+func idleNode(t *testing.T, cfg Config) (*Node, *tap) {
+	p := &tap{}
+	n, err := newNode(t.Context(), cfg.withDefaults(), p)
+	assert.Must(t, err)
+	stopAtEnd(t, n.loop)
+
+	return n, p
+}
+
+// turns runs the loop of an idle node for some time, and checks it after each turn.
+func turns(t *testing.T, n *Node, d time.Duration) {
+	t.Helper()
+	for end := time.Now().Add(d); !time.Now().After(end); pass(n.loop, min(max(n.untilDue(), 0), time.Until(end))) {
+		n.turn()
+		assert.Must(t, n.check())
+	}
+}
+
+// The outcomes of a message with the number 7, as they are on the wire.
+const (
+	taken          = "\x00\x00\x00\x00\x00\x00\x00\x07\x00"
+	receiverIsGone = "\x00\x00\x00\x00\x00\x00\x00\x07\x08"
+	tryLater       = "\x00\x00\x00\x00\x00\x00\x00\x07\x09"
+)
+
+func TestMessageIsDeliveredOnlyBetweenListedMembers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{})
+		go n.Receive(t.Context())(func(Message) bool { return true })
+		synctest.Wait()
+		self, old := n.Self().ID, me
+		learn(t, n.loop, tagged(ben), gone(eve))
+		n.publish()
+		deliver := func(from, to ID) []byte {
+			answer, _ := n.deliveries.HandleStream(requestOf(link.KindPayload, from, to, packetOf(swim.MessageGossip, from, to)), 0)
+			return answer
+		}
+		assert.Equal(t, "from a new member", deliver(ann, self), []byte(taken))
+		assert.Equal(t, "the new member is listed", n.members.view().isActive(addrOf(ann)), true)
+		assert.Equal(t, "from a member without its name", deliver(ben, self), []byte(tryLater))
+		assert.Equal(t, "from a member that left", deliver(eve, self), nil)
+		assert.Equal(t, "for an earlier generation", deliver(ann, old), []byte(receiverIsGone))
+		assert.Equal(t, "for another address", deliver(ann, ben), nil)
+		_, err := n.deliveries.HandleStream(link.Message{Kind: link.KindPayload, From: ann, To: old}, 0)
+		assert.WantError(t, "malformed", err, link.ErrMessage)
+		_, err = n.handleStreamMessage(link.Message{Kind: link.KindEntries, From: eve, To: self}, 0)
+		assert.WantError(t, "entries for a member that left", err, ErrNotMember)
+	})
+}
+
+func TestOnlyPacketsOfOthersEndIsolation(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		isIsolated := func(n *Node, rounds int) bool {
+			for range rounds {
+				time.Sleep(time.Second)
+				n.diagnosis.run(false)
+			}
+			return n.problems.has(time.Now(), problemIsolated)
+		}
+		isolatedNode := func(cfg Config) *Node {
+			n, _ := idleNode(t, cfg)
+			for _, id := range []ID{ann, ben, eve} {
+				n.diagnosis.Heard(id.Addr())
+			}
+			assert.Equal(t, "isolated at first", isIsolated(n, 15), true)
+			return n
+		}
+		n := isolatedNode(Config{})
+		self := n.Self().ID
+		for i, packet := range [][]byte{nil, packetOf(swim.MessagePing, self, self), packetOf(swim.MessagePing, ann, self)} {
+			n.loop.Receive(link.ReadPacket(packet))
+			assert.Equal(t, fmt.Sprint("isolated after packet ", i), isIsolated(n, 1), i < 2)
+			assert.Equal(t, fmt.Sprint("heard after packet ", i), n.discovery.HasHeard(), i == 2)
+		}
+		n = isolatedNode(Config{Wire: WireFoca})
+		n.noteSender(link.Packet{}, addrOf(ann))
+		assert.Equal(t, "isolated on foca's wire", isIsolated(n, 1), false)
+	})
+}
+
+func TestRefusedDatagramIsInTheDebugLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var cfg Config
+		log := assert.LogOf(&cfg.Log, slog.LevelDebug)
+		n, _ := idleNode(t, cfg)
+		n.handleDatagram(n.datagrams.Open(nil, addrOf(ann)))
+		synctest.Wait()
+		log.Want(t, "msg=updated", "msg=ignored")
+	})
+}
+
+func TestRestartsAreTracked(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{})
+		first := n.Self().ID.Generation()
+		giveName(t, n.shared, ann)
+		learn(t, n.loop, tagged(ann), alive(generation(ann, 2)))
+		for _, number := range []uint64{first + 1, first + 2} {
+			assert.Must(t, n.core.ChangeIdentity(generation(me, number), n.out))
+			n.publish()
+		}
+		assert.Equal(t, "metadata of the old identity", n.shared.metadataOf(ann), "")
+		for i, want := range []bool{false, true, true, true, false} {
+			number := first - 1 + uint64(i)
+			assert.Equal(t, fmt.Sprint("generation ", number, " was ours"), n.presence.wasOurs(number), want)
+		}
+	})
+}
+
+func TestStreamIsTriedWithTheIndirectProbes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{})
+		learn(t, n.loop, alive(ann))
+		for n.core.Stats().Probes == 0 {
+			turns(t, n, 10*time.Millisecond)
+		}
+		turns(t, n, n.core.Config().RoundTrip-20*time.Millisecond)
+		assert.Equal(t, "streams before the timeout", n.liveness.Stats().StreamProbes, 0)
+		turns(t, n, 30*time.Millisecond)
+		assert.Equal(t, "streams after it", n.liveness.Stats().StreamProbes, 1)
+	})
+}
+
+func TestPayloadsAreSortedByTheirFirstByteOnlyOnOurWire(t *testing.T) {
+	n, _ := idleNode(t, Config{})
+	unknown := link.AppendID(append([]byte{2}, "some tag"...), ann) // a broadcast begins with 1
+	_, _, err := payloads{n}.Receive(unknown, ann)
+	assert.Equal(t, "unknown kind", fmt.Sprint(err), "selkie: not a broadcast of a node")
+	n, _ = idleNode(t, Config{Wire: WireFoca})
+	payloads{n}.Receive(replica.WantAll(), ann)
+	for m := range n.Receive(t.Context()) {
+		assert.Equal(t, "payload on foca's wire", m.Payload, replica.WantAll())
+		break
+	}
+}
+
+func TestGenerationsMoreThanACenturyAheadAreRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{})
+		last := wireCompact.generation(time.Now().Add(century))
+		for id, want := range map[ID]bool{generation(ann, last): true, generation(ben, last+1): false} {
+			n.loop.Receive(link.ReadPacket(packetOf(swim.MessageGossip, id, n.Self().ID)))
+			assert.Equal(t, id.String(), n.loop.isActive(id), want)
+		}
+	})
+}
+
+func TestNodesMakeDifferentRandomChoices(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		order := func() []ID {
+			n, _ := idleNode(t, Config{})
+			for i := range 20 {
+				learn(t, n.loop, alive(idAt(t, i)))
+			}
+			for range 10 {
+				assert.Must(t, n.core.Gossip(n.out))
+			}
+			return receivers(n.loop)
+		}
+		if first := order(); slices.Equal(first, order()) {
+			t.Errorf("both chose %v", first)
+		}
+	})
+}
+
+func TestChangesOfMembersAreSaved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := idleNode(t, Config{DataDir: t.TempDir()})
+		defer n.storage.close()
+		for name, change := range map[string]func(){
+			"nothing": func() {},
+			"member":  func() { learn(t, n.loop, alive(ann)) },
+		} {
+			time.Sleep(time.Minute)
+			n.turn() // saves the state
+			pass(n.loop, 0)
+			change()
+			n.publish()
+			assert.Equal(t, name, n.storage.due() != never, name != "nothing")
+		}
+	})
+}

@@ -1,0 +1,86 @@
+package selkie
+
+import (
+	"fmt"
+	"net/netip"
+	"runtime"
+	"strconv"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+func BenchmarkMapGet(b *testing.B) {
+	m := &Map{watchers: make(map[*mapWatcher]struct{})}
+	for i := range 10_000 {
+		m.change(&replica.Entry{Key: fmt.Sprint("key ", i), Value: []byte("value")})
+	}
+	b.ReportAllocs()
+	for b.Loop() {
+		if _, ok := m.Get("key 77"); !ok {
+			b.Fatal("lost")
+		}
+	}
+}
+
+func TestMapMayChangeWhileItIsRead(t *testing.T) {
+	n, _ := idleNode(t, Config{})
+	m := n.Map("m")
+	for _, key := range []string{"a", "b"} {
+		m.change(&replica.Entry{Key: key, Value: []byte{}})
+	}
+	w := m.subscribe()
+	for _, key := range []string{"a", "b"} {
+		e, _ := m.take(w)
+		assert.Equal(t, "first keys of a watcher", e.Key, key)
+	}
+	m.unsubscribe(w)
+	for key := range m.All() {
+		assert.Equal(t, "key", key, "a")
+		m.change(&replica.Entry{Key: "b"})
+	}
+	assert.Equal(t, "keys after the end of a watcher", w.pending.Len(), 0)
+}
+
+func TestWriterIsTheSameAfterARestart(t *testing.T) {
+	assert.Equal(t, "another generation", writerOf(generation(ann, 2)), writerOf(ann))
+	assert.Equal(t, "another member is the same writer", writerOf(ben) == writerOf(ann), false)
+}
+
+func TestEmptyMapsStayOnlyWhileTheyAreUsed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		var nodes [2]*Node
+		for i := range nodes {
+			conn, err := network.Listen(netip.MustParseAddrPort(addr(i)))
+			assert.Must(t, err)
+			nodes[i], err = Start(t.Context(), Config{Transport: conn, Seeds: []string{addr(0)}})
+			assert.Must(t, err)
+			defer nodes[i].Close()
+			assert.Must(t, nodes[i].WaitReady(t.Context()))
+		}
+		a, b := nodes[0], nodes[1]
+		held := a.Map("held")
+		assert.Must(t, a.Map("written").Set("k", []byte("v")))
+		for i := range 3000 {
+			if a.Map(strconv.Itoa(i)); i%500 == 0 {
+				runtime.GC()
+			}
+		}
+		a.maps.replicated.With(func(*replica.Store) {
+			assert.AtMost(t, "open maps", len(a.maps.open), 1500)
+			assert.Equal(t, "the written one is kept", a.maps.open["written"].Value() != nil, true)
+		})
+		assert.Must(t, b.Map("held").Set("k", []byte("v")))
+		assert.Must(t, b.Map("0").Set("k", []byte("v")))
+		time.Sleep(time.Second)
+		for _, m := range []*Map{held, a.Map("0")} {
+			_, ok := m.Get("k")
+			assert.Equal(t, "the entry of "+m.name+" has arrived", ok, true)
+		}
+	})
+}

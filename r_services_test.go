@@ -1,0 +1,135 @@
+package selkie
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"net/netip"
+	"slices"
+	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// pod returns a member that offers web.
+func pod(tb testing.TB, name string, at int, generation uint64, tags ...string) Member {
+	tb.Helper()
+	id, err := swim.NewID(netip.MustParseAddrPort(addr(at)), generation)
+	assert.Must(tb, err)
+	all := map[string]string{"selkie.service.web": "0.0.0.0:8080"}
+	for pair := range slices.Chunk(tags, 2) {
+		all[pair[0]] = pair[1]
+	}
+	return Member{ID: id, metadata: newMetadata(name, nil, all)}
+}
+
+func viewOfPods(members ...Member) *view {
+	d := (&view{}).edit()
+	for _, m := range members {
+		d.set(m)
+	}
+	return d.done()
+}
+
+// namesOfOwners returns the first two owners of many keys.
+func namesOfOwners(members ...Member) (all []string) {
+	x := new(serviceCache).of(viewOfPods(members...))
+	for key := range 2000 {
+		for _, m := range x.owners("web", fmt.Sprint(key), 2) {
+			all = append(all, m.Name())
+		}
+	}
+	return all
+}
+
+func TestKeysOfAServiceFollowTheNamesOfItsMembers(t *testing.T) {
+	var pods []Member
+	for i := range 40 {
+		pods = append(pods, pod(t, fmt.Sprint("pod-", i), i, 1, "zone", fmt.Sprint(i%3), "weight", fmt.Sprint(1+i%2)))
+	}
+	want, others := namesOfOwners(pods...), slices.Clip(pods[1:])
+	assert.Equal(t, "members with keys", len(slices.Compact(slices.Sorted(slices.Values(want)))), len(pods))
+	moved, suspect, down, agent := pod(t, "pod-0", 99, 2, "zone", "0"), pods[0], pods[0], pod(t, "agent", 50, 1)
+	suspect.State, down.State, agent.metadata = Suspect, Down, newMetadata("agent", nil, nil)
+	for what, more := range map[string][]Member{
+		"it is a suspect":               {suspect},
+		"it has moved":                  {moved},
+		"its predecessor is a suspect":  {moved, suspect},
+		"its predecessor is down":       {moved, down},
+		"its predecessor is drained":    {moved, pod(t, "pod-0", 0, 1, "selkie.drained", "")},
+		"it fails":                      {pod(t, "pod-0", 0, 1, "zone", "0", "selkie.service.web", "0.0.0.0:8080 refused")},
+		"a member offers nothing":       {pods[0], agent},
+		"a member has a weight of zero": {pods[0], pod(t, "spare", 50, 1, "weight", "0")},
+	} {
+		assert.Equal(t, "the owners are the same if "+what, slices.Equal(namesOfOwners(append(others, more...)...), want), true)
+	}
+}
+
+func TestNamesakesAndNamelessMembersShareTheKeysOfAService(t *testing.T) {
+	for _, name := range []string{"", "same"} {
+		v := viewOfPods(pod(t, name, 0, 1), pod(t, name, 1, 2), pod(t, name, 2, 3))
+		x := new(serviceCache).of(v)
+		for key := range 100 {
+			assert.Equal(t, "owners", x.owners("web", fmt.Sprint(key), 2), v.owners(fmt.Sprint(key), 2))
+		}
+	}
+}
+
+func TestEndpointsFromReusedPagesAreThoseOfTheView(t *testing.T) {
+	var cache serviceCache
+	v := viewOfPods()
+	for range 1000 {
+		m := pod(t, "pod", rand.IntN(150), 1, [][]string{
+			nil, {"selkie.drained", ""}, {"selkie.service.web", "0.0.0.0:1 fails"}, {"selkie.service.web", "10.0.0.9:1"}, {"selkie.service.db", "0.0.0.0:1"},
+		}[rand.IntN(5)]...)
+		m.State = []State{Alive, Alive, Suspect, Down}[rand.IntN(4)]
+		d := v.edit()
+		if d.set(m); rand.IntN(4) == 0 {
+			d.remove(m.ID.Addr())
+		}
+		v = d.done()
+		var want []Endpoint
+		for m := range v.all() {
+			for s := range m.Services() {
+				if s.Name == "web" && m.Usable(s) {
+					want = append(want, Endpoint{s.Addr, &m})
+				}
+			}
+		}
+		slices.SortStableFunc(want, func(a, b Endpoint) int { return a.Addr.Compare(b.Addr) })
+		clear(cache.of(v).endpoints("web")) // the slice is the caller's
+		got := cache.of(v).endpoints("web")
+		if !slices.EqualFunc(got, want, func(a, b Endpoint) bool { return a.Addr == b.Addr && a.Member() == b.Member() }) {
+			t.Fatalf("got %v, want %v", got, want)
+		}
+	}
+}
+
+// BenchmarkEndpoints measures a service that all of 1,000 members offer.
+func BenchmarkEndpoints(b *testing.B) {
+	var pods []Member
+	for i := range 1000 {
+		pods = append(pods, pod(b, fmt.Sprint("pod-", i), i, 1, "zone", "a"))
+	}
+	v := viewOfPods(pods...)
+	b.Run("steady", func(b *testing.B) {
+		var cache serviceCache
+		for b.Loop() {
+			cache.of(v).endpoints("web")
+		}
+	})
+	b.Run("after a change", func(b *testing.B) {
+		var cache serviceCache
+		d := v.edit()
+		d.set(pod(b, "pod-500", 500, 1, "zone", "b"))
+		views := []*view{v, d.done()}
+		for i := 0; b.Loop(); i++ {
+			cache.of(views[i%2]).endpoints("web")
+		}
+	})
+	b.Run("first", func(b *testing.B) {
+		for b.Loop() {
+			new(serviceCache).of(v).endpoints("web")
+		}
+	})
+}

@@ -1,0 +1,187 @@
+package selkie
+
+import (
+	"math"
+	"slices"
+)
+
+// A claim is the score of a member for a key. The chance of the highest one is proportional to the weight.
+type claim struct {
+	score float64
+	seat  seat
+	rank  int  // how many members of the zone have a higher score
+	turn  seat // decides between equal scores
+}
+
+// before orders claims: first the best ones of each zone, then the second ones, and so on. So a
+// member that comes or goes changes at most one owner.
+func (c claim) before(o claim) bool {
+	switch {
+	case c.rank != o.rank:
+		return c.rank < o.rank
+	case c.score != o.score:
+		return c.score > o.score
+	}
+	return c.turn < o.turn
+}
+
+// addClaim inserts a claim into sorted ones, and keeps the first of them.
+func addClaim(best []claim, c claim, keep int) []claim {
+	at := len(best)
+	for at > 0 && c.before(best[at-1]) {
+		at--
+	}
+	if at == keep {
+		return best
+	}
+	return slices.Insert(best[:min(len(best), keep-1)], at, c)
+}
+
+// needed returns a score below which no claim is among the first of some.
+func needed(best []claim, keep int) float64 {
+	if len(best) < keep || best[keep-1].rank > 0 {
+		return 0
+	}
+	return best[keep-1].score
+}
+
+// fewOwners is for how many owners a search needs no memory but the stack.
+const fewOwners = 8
+
+// Position returns the member's page times the page size, plus its index in the page.
+func (c claim) Position() int { return int(c.seat) }
+
+// search returns up to count owners of a key, the most important one first. count must be positive. It uses the memory
+// of best, which must be empty, so a caller that needs few owners can keep them on its stack.
+func (x *table) search(best []claim, key string, count int) []claim {
+	hash := beginMix(hashKey(key))
+	best = x.zoneless.best(best, hash, count, 0)
+	// Each other zone, and each member without one, comes before the second of a zone.
+	depth := max(1, count-len(best)-max(0, len(x.zones)-1))
+	ofZone := make([]claim, 0, fewOwners)
+	for _, z := range x.zones {
+		ofZone = z.best(ofZone[:0], hash, depth, needed(best, count))
+		rankClaims(ofZone)
+		for _, c := range ofZone {
+			best = addClaim(best, c, count)
+		}
+	}
+	return best
+}
+
+// rankClaims ranks the sorted claims of one zone.
+//
+// Two IPv6 addresses can have the same number, and so equal scores. All versions must order them alike:
+// as a stable sort does that is repeated after each member, in the order of addresses. That puts a claim
+// behind its equals when it is added, and in front of them when a later member of its zone outranks it.
+func rankClaims(claims []claim) {
+	var last seat
+	for i := range claims {
+		c := &claims[i]
+		if c.rank, last = i, max(last, c.seat); last > c.seat {
+			c.turn = -last
+		}
+	}
+}
+
+// best adds the best claims of a zone to an empty list, without ranks. It may leave out scores below least.
+func (z zone) best(claims []claim, key uint64, keep int, least float64) []claim {
+	draws := make([]draw, 0, fewOwners)
+	for i := range z {
+		c := &z[i]
+		draws = highestDraws(draws[:0], c.hashes, key, keep)
+		for _, d := range draws {
+			random := (float64(d.hash>>11) + 0.5) / (1 << 53)
+			if c.weight < max(least, needed(claims, keep))*(1-random) {
+				break // the logarithm is further from 0 than that, and slower
+			}
+			at := c.seats[d.index]
+			claims = addClaim(claims, claim{score: -c.weight / math.Log(random), seat: at, turn: at}, keep)
+		}
+	}
+	return claims
+}
+
+// A draw is the hash of a key and a member. At equal weights a higher one has a higher score.
+type draw struct {
+	hash  uint64
+	index int
+}
+
+// highestDraws adds the highest draws of some members to an empty list, in order. Of equal ones the earlier is
+// first. The key and the hashes have passed beginMix.
+func highestDraws(draws []draw, hashes []uint64, key uint64, keep int) []draw {
+	if keep == 1 && len(hashes) <= fewHashes {
+		return append(draws, highestDraw(hashes, key))
+	}
+	var least uint64
+	for i := 0; ; i++ {
+		if i += skipLower(hashes[i:], key, least); i == len(hashes) {
+			return draws
+		}
+		d := draw{endMix(stirMix(key ^ hashes[i])), i}
+		if len(draws) < keep {
+			draws = append(draws, d)
+		} else if d.hash <= draws[keep-1].hash {
+			continue
+		}
+		at := len(draws) - 1
+		for ; at > 0 && draws[at-1].hash < d.hash; at-- {
+			draws[at] = draws[at-1]
+		}
+		if draws[at] = d; len(draws) == keep {
+			least = draws[keep-1].hash >> 33 << 33 // endMix keeps these bits
+		}
+	}
+}
+
+// fewHashes is up to how many members highestDraw is faster than skipping.
+const fewHashes = 128
+
+// highestDraw has no branch that the processor can mispredict.
+//
+//go:noinline
+func highestDraw(hashes []uint64, key uint64) (d draw) {
+	for i, h := range hashes {
+		if h = endMix(stirMix(key ^ h)); h > d.hash {
+			d = draw{h, i}
+		}
+	}
+	return d
+}
+
+// skipLower returns the index of the first draw that is at least some value before endMix, or the
+// length. A search spends most of its time here.
+func skipLower(hashes []uint64, key, least uint64) int {
+	rest := hashes
+	for len(rest) >= 4 && stirMix(key^rest[0]) < least && stirMix(key^rest[1]) < least &&
+		stirMix(key^rest[2]) < least && stirMix(key^rest[3]) < least {
+		rest = rest[4:]
+	}
+	for len(rest) > 0 && stirMix(key^rest[0]) < least {
+		rest = rest[1:]
+	}
+	return len(hashes) - len(rest)
+}
+
+// hashKey is FNV-1a. All members have to compute the same.
+func hashKey(key string) uint64 {
+	hash := uint64(14695981039346656037)
+	for i := range len(key) {
+		hash = (hash ^ uint64(key[i])) * 1099511628211
+	}
+	return hash
+}
+
+// mix makes each bit of a number depend on all of its bits. It is the end of SplitMix64.
+func mix(x uint64) uint64 { return endMix(stirMix(beginMix(x))) }
+
+// beginMix of a^b is beginMix(a)^beginMix(b), so it is done once for each key and member.
+func beginMix(x uint64) uint64 { return x ^ x>>30 }
+
+func stirMix(x uint64) uint64 {
+	x *= 0xbf58476d1ce4e5b9
+	return (x ^ x>>27) * 0x94d049bb133111eb
+}
+
+func endMix(x uint64) uint64 { return x ^ x>>31 }

@@ -1,0 +1,94 @@
+package selkie
+
+import "slices"
+
+// A table has members by zone and weight, ready for searches. It never changes.
+type table struct {
+	zones    []zone
+	zoneless zone // each of its members is a zone of its own
+}
+
+// A pageClasses has some members whose positions are close together. A new table can reuse the pages that have not changed.
+// The zero value is empty.
+type pageClasses struct{ classes []class }
+
+// Add adds the member at an index of the page, after those with lower indexes. Its keys follow its number, and its
+// share of them is proportional to its weight, which must be positive. An empty zone is one of its own.
+func (p *pageClasses) Add(index int, number uint64, zone string, weight int) {
+	key := classKey{zone: zone, weight: float64(weight)}
+	at := slices.IndexFunc(p.classes, func(c class) bool { return c.classKey == key })
+	if at < 0 {
+		at, p.classes = len(p.classes), append(p.classes, class{classKey: key})
+	}
+	c := &p.classes[at]
+	c.hashes, c.seats = append(c.hashes, beginMix(mix(number))), append(c.seats, seat(index))
+}
+
+// A zone has one class for each weight.
+type zone []class
+
+// A class has the members of one zone and weight, in the order of their addresses.
+type class struct {
+	classKey
+	hashes []uint64 // of the members, after beginMix
+	seats  []seat
+}
+
+type classKey struct {
+	zone   string
+	weight float64
+}
+
+// A seat is the place of a member: the number of its page times the page size, plus its index there.
+type seat int32
+
+// newTable returns the table of some pages, in which each index is below pageSize.
+func newTable(pages []pageClasses, pageSize int) table {
+	var x table
+	places := make(map[string]int)
+	for _, c := range joinClasses(pages, pageSize) {
+		if c.zone == "" {
+			x.zoneless = append(x.zoneless, c)
+			continue
+		}
+		at, ok := places[c.zone]
+		if !ok {
+			at, places[c.zone], x.zones = len(x.zones), len(x.zones), append(x.zones, nil)
+		}
+		x.zones[at] = append(x.zones[at], c)
+	}
+	return x
+}
+
+// joinClasses joins the equal classes of all pages, because a search of one long list is faster than one of
+// many short ones.
+func joinClasses(pages []pageClasses, pageSize int) (joined []class) {
+	places := make(map[classKey]int)
+	var sizes []int                       // of the joined classes
+	targets := make([]int, 0, len(pages)) // the place of each class of each page
+	for _, page := range pages {
+		for _, c := range page.classes {
+			at, ok := places[c.classKey]
+			if !ok {
+				at, places[c.classKey] = len(joined), len(joined)
+				joined, sizes = append(joined, class{classKey: c.classKey}), append(sizes, 0)
+			}
+			sizes[at] += len(c.seats)
+			targets = append(targets, at)
+		}
+	}
+	for i, size := range sizes {
+		joined[i].hashes, joined[i].seats = make([]uint64, 0, size), make([]seat, 0, size)
+	}
+	for p, page := range pages {
+		for i, c := range page.classes {
+			to := &joined[targets[i]]
+			to.hashes = append(to.hashes, c.hashes...)
+			for _, s := range c.seats {
+				to.seats = append(to.seats, seat(p*pageSize)+s)
+			}
+		}
+		targets = targets[len(page.classes):]
+	}
+	return joined
+}

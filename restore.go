@@ -1,0 +1,30 @@
+package selkie
+
+import (
+	"slices"
+
+	"github.com/selkie-go/selkie/internal/statefile"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// restore hands a saved state to a new core.
+func restore(l *loop, saved *statefile.State) {
+	core, out := l.Core(), l.Outbox()
+	self := core.Self().ID.Addr()
+	records := saved.Records(self)
+	if err := core.Apply(slices.Values(records), false, out); err != nil {
+		l.Log().Warn("some saved members were not restored", "error", err)
+	}
+	if saved.HasLeft() && !l.Wire().Foreign() {
+		// Members that stopped before us, or with us, still have our former address as alive.
+		if departure, ok := saved.Departure(self); ok {
+			l.LogDropped(core.Apply(slices.Values([]swim.Update[ID]{departure}), true, out))
+		}
+	}
+	// Contact a few members at once, before others suspect us.
+	active := slices.DeleteFunc(records, func(u swim.Update[ID]) bool { return !u.Active() || u.ID.Addr() == self })
+	for _, u := range active[:min(len(active), 3)] {
+		l.LogDropped(core.Announce(u.ID, out))
+	}
+	l.Log().Info("restored", "members", len(saved.Members))
+}

@@ -1,0 +1,20 @@
+package selkie
+
+import (
+	"fmt"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A sizeError says by how much something is too big. It wraps [swim.ErrTooBig], whose text is
+// about packets.
+type sizeError struct {
+	What        string // with its verb
+	Size, Limit int
+}
+
+func (e *sizeError) Error() string {
+	return fmt.Sprintf("selkie: %s %d bytes, at most %d are allowed", e.What, e.Size, e.Limit)
+}
+
+func (e *sizeError) Unwrap() error { return swim.ErrTooBig }
