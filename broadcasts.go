@@ -40,7 +40,7 @@ func (b *broadcasts) send(self ID, topic string, payload []byte) error {
 	item := append([]byte{broadcastItem}, confirmedTag...)
 	item = link.AppendID(append(item, byte(count>>16), byte(count>>8), byte(count)), self)
 	if most := b.maxItem - len(item); len(payload) > most {
-		return &sizeError{What: "the broadcast has", Size: len(payload), Limit: most}
+		return &link.SizeError{What: "the broadcast has", Size: len(payload), Limit: most}
 	}
 	err := b.add(topic, append(item, payload...))
 	if errors.Is(err, swim.ErrFull) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -45,7 +46,7 @@ func (q *queues) open(topic string) (*waitingMessages, error) {
 	switch {
 	case q.named[topic] != nil:
 	case len(topic) > maxTopicName:
-		return nil, &sizeError{What: "the name of the topic has", Size: len(topic), Limit: maxTopicName}
+		return nil, &link.SizeError{What: "the name of the topic has", Size: len(topic), Limit: maxTopicName}
 	case len(q.named) == maxTopics:
 		return nil, fmt.Errorf("selkie: topic %q: %w: a node has at most %d topics", topic, swim.ErrFull, maxTopics)
 	default:

@@ -13,7 +13,7 @@ type monitorConfig struct {
 	Loop     *loop // must have its core
 	Client   *requests
 	Features *features
-	Refuser  refuser // nil if the transport cannot tell whether a datagram is refused
+	Refuser  link.Refuser // nil if the transport cannot tell whether a datagram is refused
 	// StreamFailed is called on the loop with an alive member to which no stream opens.
 	StreamFailed func(ID)
 }

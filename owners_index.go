@@ -1,6 +1,10 @@
 package selkie
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"github.com/selkie-go/selkie/internal/node/rendezvous"
+)
 
 // An ownerCache has the index of the view that was last asked for. Any goroutine may call it.
 type ownerCache struct {
@@ -20,7 +24,7 @@ func (c *ownerCache) of(v *view) *ownerIndex {
 	} else if latest.view == v {
 		return latest
 	}
-	x := newOwnerIndex(v, mapPages(v, latest.view, latest.pages, func(page []Member) pageClasses {
+	x := newOwnerIndex(v, mapPages(v, latest.view, latest.pages, func(page []Member) rendezvous.Page {
 		return indexPage(page, c.includes, addressNumber)
 	}))
 	c.latest.Store(x)
@@ -47,12 +51,12 @@ func mapPages[T any](v, other *view, known []T, f func(page []Member) T) []T {
 // An ownerIndex has some members of a view by zone and weight, so that a search reads no tag. It never changes.
 type ownerIndex struct {
 	view  *view
-	pages []pageClasses // one for each of the view
-	table table
+	pages []rendezvous.Page // one for each of the view
+	table rendezvous.Table
 }
 
-func newOwnerIndex(v *view, pages []pageClasses) *ownerIndex {
-	return &ownerIndex{view: v, pages: pages, table: newTable(pages, pageSize)}
+func newOwnerIndex(v *view, pages []rendezvous.Page) *ownerIndex {
+	return &ownerIndex{view: v, pages: pages, table: rendezvous.NewTable(pages, pageSize)}
 }
 
 // owners returns the owners of a key.
@@ -60,7 +64,7 @@ func (x *ownerIndex) owners(key string, count int) []Member {
 	if count < 1 {
 		return nil
 	}
-	best := x.table.search(make([]claim, 0, fewOwners), key, count)
+	best := x.table.Search(make([]rendezvous.Candidate, 0, rendezvous.FewOwners), key, count)
 	owners := make([]Member, len(best))
 	for i, c := range best {
 		at := c.Position()
@@ -72,7 +76,7 @@ func (x *ownerIndex) owners(key string, count int) []Member {
 func addressNumber(m *Member) uint64 { return m.ID.Addr().Number() }
 
 // indexPage returns the members of a page that may own keys. Keys follow the number of a member.
-func indexPage(page []Member, includes func(*Member) bool, numberOf func(*Member) uint64) (indexed pageClasses) {
+func indexPage(page []Member, includes func(*Member) bool, numberOf func(*Member) uint64) (indexed rendezvous.Page) {
 	for i := range page {
 		m := &page[i]
 		if weight := m.metadata.Weight(); weight > 0 && includes(m) {

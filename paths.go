@@ -40,7 +40,7 @@ type pathsConfig struct {
 	Features *features
 	Problems *problems
 	Bound    netip.AddrPort // the address of the transport
-	Refuser  refuser        // sends from another port; nil if the transport cannot
+	Refuser  link.Refuser   // sends from another port; nil if the transport cannot
 	OnlyTCP  bool           // datagrams travel over connections
 	// WasOurs reports whether this process has had a generation. It is called on the loop.
 	WasOurs func(generation uint64) bool

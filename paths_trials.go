@@ -22,7 +22,7 @@ type trials struct {
 	core        records
 	requests    *requests
 	features    *features
-	apart       refuser       // sends from another port; nil if the transport cannot
+	apart       link.Refuser  // sends from another port; nil if the transport cannot
 	patience    time.Duration // with one path
 	streamTries int
 	wasOurs     func(generation uint64) bool // the loop calls it

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/rendezvous"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -345,7 +346,7 @@ func scanOwners(v *view, key string, count int) []Member {
 	if count < 1 {
 		return nil
 	}
-	hash := hashKey(key)
+	hash := rendezvous.HashKey(key)
 	best := make([]scanClaim, 0, 8) // on the stack for most callers
 	needed := 0.0                   // score of an owner
 	for _, page := range v.pages {

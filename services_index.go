@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"github.com/selkie-go/selkie/internal/node/rendezvous"
 )
 
 // A serviceCache has the index of the view that was last asked for. Any goroutine may call it.
@@ -136,11 +138,11 @@ func indexByName(v *view, members []*Member) *ownerIndex {
 	}
 	numberOf := func(m *Member) uint64 {
 		if name := m.Name(); name != "" && namesakes[name] == 1 {
-			return hashKey(name)
+			return rendezvous.HashKey(name)
 		}
 		return addressNumber(m)
 	}
-	pages := make([]pageClasses, len(v.pages))
+	pages := make([]rendezvous.Page, len(v.pages))
 	for i, page := range v.pages {
 		pages[i] = indexPage(page, func(m *Member) bool { return included[m] }, numberOf)
 	}

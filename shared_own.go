@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/netip"
 
+	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/swim"
@@ -31,7 +32,7 @@ func (s *shared) checkSize(next metadata) error {
 		most = size + s.core.MaxPayload() - replica.MetadataSize(ownerOf(s.core.Self().ID), string(next))
 	}
 	if size > most {
-		return &sizeError{What: "name and tags take", Size: size, Limit: most}
+		return &link.SizeError{What: "name and tags take", Size: size, Limit: most}
 	}
 	return nil
 }

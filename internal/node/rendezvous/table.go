@@ -1,20 +1,20 @@
-package selkie
+package rendezvous
 
 import "slices"
 
-// A table has members by zone and weight, ready for searches. It never changes.
-type table struct {
+// A Table has members by zone and weight, ready for searches. It never changes.
+type Table struct {
 	zones    []zone
 	zoneless zone // each of its members is a zone of its own
 }
 
-// A pageClasses has some members whose positions are close together. A new table can reuse the pages that have not changed.
+// A Page has some members whose positions are close together. A new table can reuse the pages that have not changed.
 // The zero value is empty.
-type pageClasses struct{ classes []class }
+type Page struct{ classes []class }
 
 // Add adds the member at an index of the page, after those with lower indexes. Its keys follow its number, and its
 // share of them is proportional to its weight, which must be positive. An empty zone is one of its own.
-func (p *pageClasses) Add(index int, number uint64, zone string, weight int) {
+func (p *Page) Add(index int, number uint64, zone string, weight int) {
 	key := classKey{zone: zone, weight: float64(weight)}
 	at := slices.IndexFunc(p.classes, func(c class) bool { return c.classKey == key })
 	if at < 0 {
@@ -42,9 +42,9 @@ type classKey struct {
 // A seat is the place of a member: the number of its page times the page size, plus its index there.
 type seat int32
 
-// newTable returns the table of some pages, in which each index is below pageSize.
-func newTable(pages []pageClasses, pageSize int) table {
-	var x table
+// NewTable returns the table of some pages, in which each index is below pageSize.
+func NewTable(pages []Page, pageSize int) Table {
+	var x Table
 	places := make(map[string]int)
 	for _, c := range joinClasses(pages, pageSize) {
 		if c.zone == "" {
@@ -62,7 +62,7 @@ func newTable(pages []pageClasses, pageSize int) table {
 
 // joinClasses joins the equal classes of all pages, because a search of one long list is faster than one of
 // many short ones.
-func joinClasses(pages []pageClasses, pageSize int) (joined []class) {
+func joinClasses(pages []Page, pageSize int) (joined []class) {
 	places := make(map[classKey]int)
 	var sizes []int                       // of the joined classes
 	targets := make([]int, 0, len(pages)) // the place of each class of each page

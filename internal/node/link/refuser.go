@@ -1,13 +1,13 @@
-package selkie
+package link
 
 import (
 	"context"
 	"net/netip"
 )
 
-// A refuser is a transport that can check whether a process receives datagrams.
+// A Refuser is a transport that can check whether a process receives datagrams.
 // Refused sends a datagram from a socket of its own. It reports whether the machine answers, before
 // the context ends, that no process listens there.
-type refuser interface {
+type Refuser interface {
 	Refused(ctx context.Context, b []byte, to netip.AddrPort) bool
 }

@@ -1,12 +1,12 @@
-package selkie
+package rendezvous
 
 import (
 	"math"
 	"slices"
 )
 
-// A claim is the score of a member for a key. The chance of the highest one is proportional to the weight.
-type claim struct {
+// A Candidate is the score of a member for a key. The chance of the highest one is proportional to the weight.
+type Candidate struct {
 	score float64
 	seat  seat
 	rank  int  // how many members of the zone have a higher score
@@ -15,7 +15,7 @@ type claim struct {
 
 // before orders claims: first the best ones of each zone, then the second ones, and so on. So a
 // member that comes or goes changes at most one owner.
-func (c claim) before(o claim) bool {
+func (c Candidate) before(o Candidate) bool {
 	switch {
 	case c.rank != o.rank:
 		return c.rank < o.rank
@@ -26,7 +26,7 @@ func (c claim) before(o claim) bool {
 }
 
 // addClaim inserts a claim into sorted ones, and keeps the first of them.
-func addClaim(best []claim, c claim, keep int) []claim {
+func addClaim(best []Candidate, c Candidate, keep int) []Candidate {
 	at := len(best)
 	for at > 0 && c.before(best[at-1]) {
 		at--
@@ -38,27 +38,27 @@ func addClaim(best []claim, c claim, keep int) []claim {
 }
 
 // needed returns a score below which no claim is among the first of some.
-func needed(best []claim, keep int) float64 {
+func needed(best []Candidate, keep int) float64 {
 	if len(best) < keep || best[keep-1].rank > 0 {
 		return 0
 	}
 	return best[keep-1].score
 }
 
-// fewOwners is for how many owners a search needs no memory but the stack.
-const fewOwners = 8
+// FewOwners is for how many owners a search needs no memory but the stack.
+const FewOwners = 8
 
 // Position returns the member's page times the page size, plus its index in the page.
-func (c claim) Position() int { return int(c.seat) }
+func (c Candidate) Position() int { return int(c.seat) }
 
-// search returns up to count owners of a key, the most important one first. count must be positive. It uses the memory
+// Search returns up to count owners of a key, the most important one first. count must be positive. It uses the memory
 // of best, which must be empty, so a caller that needs few owners can keep them on its stack.
-func (x *table) search(best []claim, key string, count int) []claim {
-	hash := beginMix(hashKey(key))
+func (x *Table) Search(best []Candidate, key string, count int) []Candidate {
+	hash := beginMix(HashKey(key))
 	best = x.zoneless.best(best, hash, count, 0)
 	// Each other zone, and each member without one, comes before the second of a zone.
 	depth := max(1, count-len(best)-max(0, len(x.zones)-1))
-	ofZone := make([]claim, 0, fewOwners)
+	ofZone := make([]Candidate, 0, FewOwners)
 	for _, z := range x.zones {
 		ofZone = z.best(ofZone[:0], hash, depth, needed(best, count))
 		rankClaims(ofZone)
@@ -74,7 +74,7 @@ func (x *table) search(best []claim, key string, count int) []claim {
 // Two IPv6 addresses can have the same number, and so equal scores. All versions must order them alike:
 // as a stable sort does that is repeated after each member, in the order of addresses. That puts a claim
 // behind its equals when it is added, and in front of them when a later member of its zone outranks it.
-func rankClaims(claims []claim) {
+func rankClaims(claims []Candidate) {
 	var last seat
 	for i := range claims {
 		c := &claims[i]
@@ -85,8 +85,8 @@ func rankClaims(claims []claim) {
 }
 
 // best adds the best claims of a zone to an empty list, without ranks. It may leave out scores below least.
-func (z zone) best(claims []claim, key uint64, keep int, least float64) []claim {
-	draws := make([]draw, 0, fewOwners)
+func (z zone) best(claims []Candidate, key uint64, keep int, least float64) []Candidate {
+	draws := make([]draw, 0, FewOwners)
 	for i := range z {
 		c := &z[i]
 		draws = highestDraws(draws[:0], c.hashes, key, keep)
@@ -96,7 +96,7 @@ func (z zone) best(claims []claim, key uint64, keep int, least float64) []claim 
 				break // the logarithm is further from 0 than that, and slower
 			}
 			at := c.seats[d.index]
-			claims = addClaim(claims, claim{score: -c.weight / math.Log(random), seat: at, turn: at}, keep)
+			claims = addClaim(claims, Candidate{score: -c.weight / math.Log(random), seat: at, turn: at}, keep)
 		}
 	}
 	return claims
@@ -164,8 +164,8 @@ func skipLower(hashes []uint64, key, least uint64) int {
 	return len(hashes) - len(rest)
 }
 
-// hashKey is FNV-1a. All members have to compute the same.
-func hashKey(key string) uint64 {
+// HashKey is FNV-1a. All members have to compute the same.
+func HashKey(key string) uint64 {
 	hash := uint64(14695981039346656037)
 	for i := range len(key) {
 		hash = (hash ^ uint64(key[i])) * 1099511628211
