@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
@@ -39,10 +40,10 @@ func (c connections) attach(view func() *view, broken func(ID), stranger func(ne
 }
 
 // diagnose reports the problems of the transport.
-func (c connections) diagnose(now time.Time, p *problems) {
+func (c connections) diagnose(now time.Time, p *problem.List) {
 	if c.transport != nil {
 		s := c.transport.Status()
-		p.set(now, problemCertificate, s.Certificate)
-		p.set(now, problemConnections, s.Connections)
+		p.Set(now, problem.Certificate, s.Certificate)
+		p.Set(now, problem.Connections, s.Connections)
 	}
 }

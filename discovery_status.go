@@ -8,6 +8,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
+	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -96,7 +97,7 @@ func (d *discovery) checkSeeds() {
 	case len(d.sources) > 0 && !d.isStrict:
 		return // a problem with earlier seeds stays until the new ones have had their time
 	}
-	d.problems.set(time.Now(), problemNoSeed, text)
+	d.problems.Set(time.Now(), problem.NoSeed, text)
 }
 
 // explainDoubts says why a strict bootstrap waits.

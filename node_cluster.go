@@ -132,7 +132,7 @@ func (n *Node) WaitReady(ctx context.Context) error {
 // Problems are also logged, each kind at most once a minute.
 func (n *Node) Problems() []Problem {
 	var all []Problem
-	for _, p := range n.problems.list(time.Now()) {
+	for _, p := range n.problems.Current(time.Now()) {
 		all = append(all, Problem{Kind: ProblemKind(p.Kind), Since: p.Since, Text: p.Text})
 	}
 	return all

@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
@@ -19,7 +20,7 @@ import (
 func idleDiscovery(t *testing.T) (*discovery, *tap) {
 	r, p := idleRequests(t)
 	d := newDiscovery(discoveryConfig{
-		Loop: p.loop, Client: r, Problems: newProblems(slog.New(slog.DiscardHandler)), Credentials: newCredentials("", nil, tcplink.UDP),
+		Loop: p.loop, Client: r, Problems: problem.NewList(slog.New(slog.DiscardHandler)), Credentials: newCredentials("", nil, tcplink.UDP),
 		HasMaps: func() bool { return true }, WasOurs: newPresence(p.loop).wasOurs, Found: func(netip.AddrPort, ID) {}, FoundOwn: func() {},
 	})
 	t.Cleanup(func() { assert.Must(t, d.check()) })
@@ -120,12 +121,12 @@ func TestFailedLookupsAreLoggedAtOnceAndAProblemLater(t *testing.T) {
 		d.use(sourceFrom("registry", func() ([]string, error) { return nil, assert.ErrTest }))
 		d.use(fixedSource("unknown"))
 		log.Want(t, "seed source failed", "seed not found")
-		assert.Equal(t, "problems at first", len(d.problems.list(time.Now())), 0)
+		assert.Equal(t, "problems at first", len(d.problems.Current(time.Now())), 0)
 		pass(d.loop, seedset.Timeout)
-		assert.Equal(t, "problems later", len(d.problems.list(time.Now())), 1)
+		assert.Equal(t, "problems later", len(d.problems.Current(time.Now())), 1)
 		d.heardMember()
 		d.checkSeeds()
-		assert.Equal(t, "problems with a member", len(d.problems.list(time.Now())), 0)
+		assert.Equal(t, "problems with a member", len(d.problems.Current(time.Now())), 0)
 	})
 }
 

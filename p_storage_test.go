@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/swim"
@@ -44,9 +45,9 @@ func TestDiskIsSlowOnlyIfAWriteIsOverdue(t *testing.T) {
 		after    time.Duration
 		problems int
 	}{{false, time.Hour, 0}, {true, storeEvery, 0}, {true, storeEvery + 1, 1}} {
-		s := storage{writing: c.writing, problems: newProblems(slog.New(slog.DiscardHandler))}
+		s := storage{writing: c.writing, problems: problem.NewList(slog.New(slog.DiscardHandler))}
 		s.begin(s.next.Add(c.after))
-		assert.Equal(t, fmt.Sprintf("%+v", c), len(s.problems.list(time.Now())), c.problems)
+		assert.Equal(t, fmt.Sprintf("%+v", c), len(s.problems.Current(time.Now())), c.problems)
 		s.close() // without a lock, as on some file systems
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/pathcheck/reach"
+	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -19,7 +20,7 @@ type paths struct {
 	env      *env
 	core     records
 	trials   *trials // nil on a foreign wire
-	problems *problems
+	problems *problem.List
 	bound    netip.AddrPort
 	onlyTCP  bool
 	monitor  *reach.Monitor
@@ -38,7 +39,7 @@ type pathsConfig struct {
 	Loop     *loop
 	Client   *requests
 	Features *features
-	Problems *problems
+	Problems *problem.List
 	Bound    netip.AddrPort // the address of the transport
 	Refuser  link.Refuser   // sends from another port; nil if the transport cannot
 	OnlyTCP  bool           // datagrams travel over connections
@@ -268,7 +269,7 @@ func (p *paths) finish(results []reach.Trial) {
 	}
 	r := p.monitor.Report(reach.Self{Advertised: p.self.ID.Addr().AddrPort(), Bound: p.bound, OnlyTCP: p.onlyTCP})
 	now := time.Now()
-	p.problems.set(now, problemUnreachable, r.Unreachable)
-	p.problems.set(now, problemDatagrams, r.Datagrams)
-	p.problems.set(now, problemStreams, r.Streams)
+	p.problems.Set(now, problem.Unreachable, r.Unreachable)
+	p.problems.Set(now, problem.Datagrams, r.Datagrams)
+	p.problems.Set(now, problem.Streams, r.Streams)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/problem"
 )
 
 func TestBindMayLackAPart(t *testing.T) {
@@ -86,9 +87,9 @@ func TestConstantsEqualThoseOfTheParts(t *testing.T) {
 		[]MessageKind{MessageKind(kindDirect), MessageKind(kindBroadcast), MessageKind(kindRequest)})
 	assert.Equal(t, "MaxMetadata", MaxMetadata, maxMetadata)
 	var kinds []ProblemKind
-	for _, kind := range []problemKind{
-		problemCertificate, problemClock, problemConnections, problemDatagrams, problemIsolated, problemLost, problemMaps,
-		problemNoSeed, problemRefused, problemSetAside, problemStorage, problemStreams, problemUnreachable,
+	for _, kind := range []problem.Kind{
+		problem.Certificate, problem.Clock, problem.Connections, problem.Datagrams, problem.Isolated, problem.Lost, problem.Maps,
+		problem.NoSeed, problem.Refused, problem.SetAside, problem.Storage, problem.Streams, problem.Unreachable,
 	} {
 		kinds = append(kinds, ProblemKind(kind))
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -72,7 +73,7 @@ func TestOnlyPacketsOfOthersEndIsolation(t *testing.T) {
 				time.Sleep(time.Second)
 				n.diagnosis.run(false)
 			}
-			return n.problems.has(time.Now(), problemIsolated)
+			return n.problems.Has(time.Now(), problem.Isolated)
 		}
 		isolatedNode := func(cfg Config) *Node {
 			n, _ := idleNode(t, cfg)

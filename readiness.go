@@ -8,6 +8,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -19,7 +20,7 @@ type readiness struct {
 	core      activeRecords
 	wire      wireFormat
 	isStrict  bool
-	problems  *problems
+	problems  *problem.List
 	unusable  func() string
 	paths     *paths
 	maps      *replication.Maps
@@ -42,7 +43,7 @@ type readiness struct {
 // A readinessConfig configures a tracker. Its functions are called on the loop.
 type readinessConfig struct {
 	Loop      *loop // must have its core
-	Problems  *problems
+	Problems  *problem.List
 	Paths     *paths
 	Discovery *discovery
 	Metadata  *shared
@@ -107,8 +108,8 @@ func (r *readiness) obstacle() error {
 	if why := r.unusable(); why != "" {
 		return errors.New(why)
 	}
-	for _, p := range r.problems.list(time.Now()) {
-		if p.Kind == problemIsolated || p.Kind == problemUnreachable {
+	for _, p := range r.problems.Current(time.Now()) {
+		if p.Kind == problem.Isolated || p.Kind == problem.Unreachable {
 			return errors.New(p.Text)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/durable"
+	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/replica"
@@ -34,7 +35,7 @@ type storage struct {
 	path     string
 	lock     io.Closer // nil if there are no locks
 	keep     func(path string, mode fs.FileMode, content []byte) error
-	problems *problems
+	problems *problem.List
 	names    func() []byte // returns the names and tags of the members
 	cfg      storageConfig
 	maps     *mapsFile
@@ -57,7 +58,7 @@ type storageConfig struct {
 	Path        string // empty if nothing is saved
 	Env         *env
 	Credentials *credentials
-	Problems    *problems
+	Problems    *problem.List
 	Hooks       testhook.Machine // has the clock and the disk
 }
 
@@ -135,7 +136,7 @@ func (s *storage) diagnose(now time.Time) {
 	}
 	err := s.maps.journal.Err()
 	if err != nil {
-		s.problems.begin(now, problemStorage, fmt.Sprintf("the maps cannot be written: %v", err))
+		s.problems.Begin(now, problem.Storage, fmt.Sprintf("the maps cannot be written: %v", err))
 	} else if s.mapsFail {
 		s.changed, s.next = true, s.env.Clock() // the problem ends if the state can be written, too
 	}
@@ -172,7 +173,7 @@ func (s *storage) store() {
 // begin reports whether to write the state now. The caller does, and then calls end.
 func (s *storage) begin(now swim.Instant) bool {
 	if s.writing && now > s.next.Add(storeEvery) {
-		s.problems.begin(time.Now(), problemStorage, slowDisk)
+		s.problems.Begin(time.Now(), problem.Storage, slowDisk)
 	}
 	if s.due() > now {
 		return false
@@ -214,11 +215,11 @@ func (s *storage) write(state *statefile.State, number uint64) error {
 		err = s.keep(s.path, 0o600, content)
 	}
 	if err != nil {
-		s.problems.begin(time.Now(), problemStorage, fmt.Sprintf("the state cannot be written: %v", err))
+		s.problems.Begin(time.Now(), problem.Storage, fmt.Sprintf("the state cannot be written: %v", err))
 		return err
 	}
 	if s.maps.journal.Err() == nil {
-		s.problems.end(time.Now(), problemStorage)
+		s.problems.End(time.Now(), problem.Storage)
 	}
 	return nil
 }
@@ -266,7 +267,7 @@ func (s *storage) finish() {
 		s.unsaved = unsavedError(errSlowDisk)
 	}
 	if errors.Is(err, errSlowDisk) { // others were reported
-		s.problems.begin(time.Now(), problemStorage, slowDisk)
+		s.problems.Begin(time.Now(), problem.Storage, slowDisk)
 	}
 }
 

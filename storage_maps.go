@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/internal/node/storage/journal"
 	"github.com/selkie-go/selkie/internal/replica"
@@ -42,7 +43,7 @@ func openMaps(cfg storageConfig, store *replica.Store, ofState []byte) (*mapsFil
 	}
 	if aside != nil {
 		store.Damaged()
-		cfg.Problems.incident(time.Now(), problemSetAside, fmt.Sprintf("the saved maps were set aside as %s: %s", aside.Path, aside.Reason))
+		cfg.Problems.Incident(time.Now(), problem.SetAside, fmt.Sprintf("the saved maps were set aside as %s: %s", aside.Path, aside.Reason))
 	}
 	f := &mapsFile{journal: j}
 	if count > 0 {

@@ -1,4 +1,4 @@
-package selkie
+package problem
 
 import (
 	"log/slog"
@@ -8,13 +8,13 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// repeats decides which repeated errors are logged: the first about something, then three on the
+// ErrorLog decides which repeated errors are logged: the first about something, then three on the
 // first day and one a day after that. It makes no difference whether something fails for good or
 // now and then.
-type repeats map[string]*repeated
+type ErrorLog map[string]*repeated
 
-// report logs that something is not found, and that it is found again.
-func (r repeats) report(log *slog.Logger, now swim.Instant, failure, name string, err error) {
+// Report logs that something is not found, and that it is found again.
+func (r ErrorLog) Report(log *slog.Logger, now swim.Instant, failure, name string, err error) {
 	switch what := failure + " " + name; {
 	case err != nil && r.failed(now, what):
 		log.Warn(failure, "name", name, "error", err)
@@ -24,7 +24,7 @@ func (r repeats) report(log *slog.Logger, now swim.Instant, failure, name string
 }
 
 // failed reports whether to log that something failed.
-func (r repeats) failed(now swim.Instant, what string) bool {
+func (r ErrorLog) failed(now swim.Instant, what string) bool {
 	maps.DeleteFunc(r, func(_ string, e *repeated) bool { return now.Sub(e.last) > lastPause })
 	e := r[what]
 	if e == nil {
@@ -44,7 +44,7 @@ func (r repeats) failed(now swim.Instant, what string) bool {
 }
 
 // solved reports whether to log that something works again: if its last failure was logged.
-func (r repeats) solved(what string) bool {
+func (r ErrorLog) solved(what string) bool {
 	e := r[what]
 	if e == nil || !e.logged {
 		return false

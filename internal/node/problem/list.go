@@ -1,0 +1,163 @@
+package problem
+
+import (
+	"cmp"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+)
+
+// A Kind names one kind of problem. It has the values of the public type ProblemKind.
+type Kind string
+
+// The kinds of problems that the parts of a node report.
+const (
+	Isolated    Kind = "isolated"
+	NoSeed      Kind = "no-seed"
+	Refused     Kind = "refused"
+	Storage     Kind = "storage"
+	Clock       Kind = "clock"
+	Lost        Kind = "lost"
+	Maps        Kind = "maps"
+	SetAside    Kind = "set-aside"
+	Unreachable Kind = "unreachable"
+	Datagrams   Kind = "datagrams"
+	Streams     Kind = "streams"
+	Certificate Kind = "certificate"
+	Connections Kind = "connections"
+)
+
+// A Problem is something that is wrong with a node at the moment.
+type Problem struct {
+	Kind  Kind
+	Since time.Time
+	Text  string
+}
+
+const (
+	// IncidentDuration is how long an incident counts as a problem.
+	IncidentDuration = 10 * time.Minute
+	// problemLogEvery is how often the log repeats one kind of problem at most.
+	problemLogEvery = time.Minute
+)
+
+// List is the list of what is wrong with a node. The parts of the node report to it. Any
+// goroutine may call it.
+type List struct {
+	log    *slog.Logger
+	mu     sync.Mutex
+	byKind map[Kind]*reported
+}
+
+// Begin reports a problem that lasts until end is called. A new text replaces the old one.
+func (p *List) Begin(now time.Time, kind Kind, text string) {
+	p.report(now, kind, text, time.Time{})
+}
+
+// Set begins a problem, or ends it if the text is empty.
+func (p *List) Set(now time.Time, kind Kind, text string) {
+	if text == "" {
+		p.End(now, kind)
+		return
+	}
+	p.Begin(now, kind, text)
+}
+
+// Incident reports a problem that happened once. It ends if it does not happen again within
+// problemMemory.
+func (p *List) Incident(now time.Time, kind Kind, text string) {
+	p.report(now, kind, text, now.Add(IncidentDuration))
+}
+
+func (p *List) report(now time.Time, kind Kind, text string, until time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.expire(now)
+	r := p.byKind[kind]
+	if r == nil {
+		r = &reported{}
+		p.byKind[kind] = r
+	}
+	if !r.current {
+		r.Problem, r.current, r.unlogged = Problem{Kind: kind, Since: now}, true, true
+	}
+	r.unlogged = r.unlogged || r.Text != text
+	r.Text, r.until = text, until
+	p.logNew(now, r)
+}
+
+// logNew logs a text that the log lacks, unless there was a line about this kind a moment ago. The
+// mutex is held.
+func (p *List) logNew(now time.Time, r *reported) {
+	if r.current && r.unlogged && now.Sub(r.logged) >= problemLogEvery {
+		r.logged, r.unlogged = now, false
+		p.log.Warn(r.Text, "problem", string(r.Kind))
+	}
+}
+
+// LogDelayed logs texts that had to wait. It is called now and then.
+func (p *List) LogDelayed(now time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.expire(now)
+	for _, r := range p.byKind {
+		p.logNew(now, r)
+	}
+}
+
+// End ends a problem, if there was one.
+func (p *List) End(now time.Time, kind Kind) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	r := p.byKind[kind]
+	if r == nil || !r.current {
+		return
+	}
+	r.current = false
+	if !r.logged.Before(r.Since) {
+		p.log.Info("problem solved", "problem", string(kind), "after", now.Sub(r.Since).Round(time.Second))
+	}
+}
+
+// expire ends incidents that have not happened again. The mutex is held.
+func (p *List) expire(now time.Time) {
+	for _, r := range p.byKind {
+		r.current = r.current && (r.until.IsZero() || !now.After(r.until))
+	}
+}
+
+// Has reports whether there is a problem of a kind.
+func (p *List) Has(now time.Time, kind Kind) bool {
+	return slices.ContainsFunc(p.Current(now), func(found Problem) bool { return found.Kind == kind })
+}
+
+// Current returns the current problems, sorted by kind.
+func (p *List) Current(now time.Time) []Problem {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.expire(now)
+	var all []Problem
+	for _, r := range p.byKind {
+		if r.current {
+			all = append(all, r.Problem)
+		}
+	}
+	slices.SortFunc(all, func(a, b Problem) int { return cmp.Compare(a.Kind, b.Kind) })
+	return all
+}
+
+// A reported is a problem and its state in the log. It is kept when the problem is over, so that a
+// problem that comes and goes does not fill the log.
+type reported struct {
+	Problem
+	current  bool
+	until    time.Time // when it ends without a call of end; zero means never
+	logged   time.Time // time of the latest log line
+	unlogged bool      // the log lacks this text
+}
+
+// NewList returns an empty list that logs its problems.
+func NewList(log *slog.Logger) *List {
+	return &List{log: log, byKind: make(map[Kind]*reported)}
+}
