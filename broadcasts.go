@@ -8,6 +8,7 @@ import (
 
 	"github.com/selkie-go/selkie/foca"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -15,7 +16,7 @@ import (
 type broadcasts struct {
 	add     func(topic string, item []byte) error
 	queues  *queues
-	wire    wireFormat
+	wire    loop.Wire
 	maxItem int // bytes
 	count   atomic.Uint32
 	seen    foca.Seen // in gossip; the loop uses it

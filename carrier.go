@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
 	"github.com/selkie-go/selkie/swim"
@@ -18,7 +19,7 @@ import (
 // It is their [replication.Cluster]. Any goroutine but the loop may call it, unless a method says otherwise.
 type carrier struct {
 	endpoint *rpc.Courier
-	loop     *loop
+	loop     *loop.Loop
 	requests *requests
 	refusal  func() error
 	shared   *shared // for members of release 0.2
@@ -51,7 +52,7 @@ const rosterLife = 5 * time.Second
 
 // A carrierConfig configures an adapter.
 type carrierConfig struct {
-	Loop     *loop // must have its core
+	Loop     *loop.Loop // must have its core
 	Client   *requests
 	Features *features
 	Metadata *shared // carries the map items of members of release 0.2

@@ -4,12 +4,13 @@ import (
 	"context"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // A listWait waits for the members and entries that a seed has.
 type listWait struct {
-	loop     *loop
+	loop     *loop.Loop
 	shared   *shared
 	arrivals *arrivals
 
@@ -81,7 +82,7 @@ func (c *catchUp) isDue(now swim.Instant) bool {
 	c.left--
 	c.due = now.Add(catchUpFirst << (catchUpTimes - c.left))
 	if c.left == 0 {
-		c.due = never
+		c.due = loop.Never
 	}
 	return true
 }

@@ -22,6 +22,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/sealed"
@@ -158,7 +159,7 @@ func TestBrokenConnectionIsAHint(t *testing.T) {
 		nodes := clusterOver(t, mem.NewNetwork(), 4, func(int) func(*Config) { return overTLS(t, ca.Issue(certtest.Member()), ca) })
 		before := nodes[0].Stats().Dials
 		in(t, nodes[0], func() {
-			part[*loop](nodes[0]).Core().HandleStream(nodes[2].Self().ID, swim.StreamBroken, part[*loop](nodes[0]).Outbox())
+			part[*loop.Loop](nodes[0]).Core().HandleStream(nodes[2].Self().ID, swim.StreamBroken, part[*loop.Loop](nodes[0]).Outbox())
 		}) // it is not next on the ring
 		time.Sleep(10 * time.Second)
 		if wantCalm(t, nodes); nodes[0].Stats().Dials == before {

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -199,7 +200,7 @@ func (h *history) dueOf(result outcome, after time.Duration) swim.Instant {
 	if oldest := h.byOutcome[result].Front(); oldest != nil {
 		return oldest.Value.(*pastMessage).heard.Add(after)
 	}
-	return never
+	return loop.Never
 }
 
 // expire drops answers that are due.
@@ -219,13 +220,13 @@ func (h *history) check() error {
 		for e := h.byOutcome[result].Front(); e != nil; e = e.Next() {
 			p := e.Value.(*pastMessage)
 			if p.result != result || p.place != e || h.past[p.messageNumber] != p {
-				return violation("message %v is misplaced in the history", p.messageNumber)
+				return loop.Violation("message %v is misplaced in the history", p.messageNumber)
 			}
 			count, bytes = count+1, bytes+len(p.answer)
 		}
 	}
 	if count != len(h.past) || bytes != h.answerBytes {
-		return violation("the history has %d messages with %d bytes, counted as %d with %d", count, bytes, len(h.past), h.answerBytes)
+		return loop.Violation("the history has %d messages with %d bytes, counted as %d with %d", count, bytes, len(h.past), h.answerBytes)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -56,7 +57,7 @@ func TestRequestsWhoseSendersWaitAreKept(t *testing.T) {
 func TestAnswersAreForgotten(t *testing.T) {
 	now := swim.Instant(time.Hour)
 	h := newHistory(func() swim.Instant { return now })
-	if h.due() != never {
+	if h.due() != loop.Never {
 		t.Error("something is due")
 	}
 	sizes := []int{maxAnswerBytes / 2, maxAnswerBytes / 2, 1, 2 * maxAnswerBytes}
@@ -74,7 +75,7 @@ func TestAnswersAreForgotten(t *testing.T) {
 	}
 	now = h.due()
 	h.expire()
-	if h.answerBytes != 0 || h.due() != never {
+	if h.answerBytes != 0 || h.due() != loop.Never {
 		t.Errorf("%d bytes are left", h.answerBytes)
 	}
 	if became, _, ok := h.find(messageNumber{number: 3}); became != outcomeForgotten || !ok {

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -102,7 +103,7 @@ func (w *waitingMessages) addBroadcast(m message) outcome {
 // arrive numbers a message, and wakes a receiver. The mutex is held.
 func (w *waitingMessages) arrive(m message) waitingMessage {
 	w.arrived++
-	signal(w.more)
+	loop.Signal(w.more)
 	return waitingMessage{m, w.arrived, time.Now()}
 }
 
@@ -125,7 +126,7 @@ func (w *waitingMessages) next(done, closed <-chan struct{}) (m message, ok bool
 	for {
 		select {
 		case <-done:
-			signal(w.more) // we may have been woken instead of another receiver
+			loop.Signal(w.more) // we may have been woken instead of another receiver
 			return m, false
 		case <-closed:
 			return m, false
@@ -161,7 +162,7 @@ func (w *waitingMessages) first() (m message, ok bool) {
 		w.lastTaken = time.Now()
 	}
 	if len(w.direct)+len(w.broadcasts) > 0 {
-		signal(w.more)
+		loop.Signal(w.more)
 	}
 	return m, true
 }
@@ -186,7 +187,7 @@ func (w *waitingMessages) check() error {
 		all = share{all.count + 1, all.bytes + len(m.Payload)}
 	}
 	if all != w.all || !maps.Equal(shares, w.shares) || max(len(w.direct), len(w.broadcasts)) > w.most {
-		return violation("%d broadcasts and the messages %v wait, counted as %v, in all %v", len(w.broadcasts), shares, w.shares, w.all)
+		return loop.Violation("%d broadcasts and the messages %v wait, counted as %v, in all %v", len(w.broadcasts), shares, w.shares, w.all)
 	}
 	return nil
 }

@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 )
 
 // receipts tell members which of our requests have ended, with or without an answer. They are sent
 // once: a member that misses one notices that we no longer ask.
 type receipts struct {
-	env      *env
+	env      *loop.Env
 	requests *requests
 	mu       sync.Mutex
 	unsent   map[ID][]byte

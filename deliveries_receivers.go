@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/node/loop"
 )
 
 // receiveGap is how long messages are still accepted after the last loop over [Node.Receive], as a
@@ -94,7 +96,7 @@ func (r *request) admit() bool {
 	}
 	isWanted := !r.isAbandoned.Load()
 	if isWanted && time.Since(r.arrived) > maxDelay { // the caller was active when it arrived
-		_ = r.env.Do(func() { isWanted = r.from == r.core.Self().ID || isActive(r.core, r.from) })
+		_ = r.env.Do(func() { isWanted = r.from == r.core.Self().ID || loop.IsActive(r.core, r.from) })
 	}
 	if !isWanted {
 		_ = r.respond(answerRefused, []byte("it took the caller for gone"))

@@ -10,6 +10,7 @@ import (
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/internal/localaddr"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 )
 
@@ -43,7 +44,7 @@ func (d *discovery) seeds() []ID { return setOf(d.lasting()).Seeds() }
 // check verifies the limit of contacts, and that the core has the current seeds.
 func (d *discovery) check() error {
 	if !slices.Equal(d.seeds(), d.coreSeeds) {
-		return violation("the seeds are %v, and the core has %v", d.seeds(), d.coreSeeds)
+		return loop.Violation("the seeds are %v, and the core has %v", d.seeds(), d.coreSeeds)
 	}
 	return setOf(d.sources).Check()
 }
@@ -63,7 +64,7 @@ func (d *discovery) heardFrom(at ID) {
 		for _, c := range s.Others() {
 			if c.ID.Addr() == at.Addr() && c.Member == (ID{}) {
 				c.Member = at
-				signal(s.joining)
+				loop.Signal(s.joining)
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -31,7 +32,7 @@ func (d *discovery) HaveSeedsHadTime() (hadTime bool, until swim.Instant) {
 	if status.IsWaiting {
 		return false, status.Until
 	}
-	return !status.IsRunning && !status.IsOutOfReach, never
+	return !status.IsRunning && !status.IsOutOfReach, loop.Never
 }
 
 // ExplainSilence returns the likely reason for each seed that has not answered.

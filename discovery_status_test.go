@@ -9,11 +9,12 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
+	"github.com/selkie-go/selkie/internal/node/loop"
 )
 
 func TestStatusIsOpenUntilSeedsHadTheirTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &discovery{loop: newLoop(loopConfig{})}
+		d := &discovery{loop: loop.New(loop.Config{})}
 		hadTime := func() bool {
 			had, _ := d.HaveSeedsHadTime()
 			return had

@@ -8,6 +8,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 )
 
 // features exchanges announcements with other members. An announcement follows a ping or, over a
@@ -81,7 +82,7 @@ func (f *features) ask(ctx context.Context, to ID) (feature.Set, error) {
 		case <-ctx.Done():
 			return 0, context.Cause(ctx)
 		case <-r.env.Context().Done():
-			return 0, errClosed
+			return 0, loop.ErrClosed
 		}
 	}
 	return 0, fmt.Errorf("%w from %v", errNoReply, to.Addr())

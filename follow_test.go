@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -59,7 +60,7 @@ func (f *follower) add(e Event) {
 // check compares the sum of the events with the members of the node.
 func (f *follower) check(t *testing.T) {
 	t.Helper()
-	if err := part[*loop](f.node).DoErr(part[func() error](f.node)); err != nil {
+	if err := part[*loop.Loop](f.node).DoErr(part[func() error](f.node)); err != nil {
 		t.Error(err)
 	}
 	f.mu.Lock()

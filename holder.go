@@ -8,13 +8,14 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // A holder holds an idle stream to the member that the core names, and takes those of others (rule 11.1). The loop
 // owns it.
 type holder struct {
-	env      *env
+	env      *loop.Env
 	core     holdRecords
 	requests *requests
 	receive  func(link.Packet)
@@ -32,7 +33,7 @@ type holder struct {
 
 // holdRecords is the core for a holder.
 type holdRecords interface {
-	records
+	loop.Records
 	Held() (ID, bool)
 	NoteOlder(ID)
 	Older() (ID, bool)
@@ -96,7 +97,7 @@ func (h *holder) follow() {
 // mayHold reports whether a stream is between two active members, under a key that is in use.
 func (h *holder) mayHold(s *heldStream) bool {
 	self := h.core.Self()
-	return self.Active() && self.ID == s.self && isActive(h.core, s.peer) && h.requests.Streams().HasKeysInUse(s.Held)
+	return self.Active() && self.ID == s.self && loop.IsActive(h.core, s.peer) && h.requests.Streams().HasKeysInUse(s.Held)
 }
 
 // begin opens our stream, and holds it.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/feature"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 	tcp "github.com/selkie-go/selkie/transport/stream"
@@ -268,10 +269,10 @@ func TestAllWaitWithASuspicionWhileAnOlderMemberIsActive(t *testing.T) {
 	inRack(t, 8, func(t *testing.T, r *rack) {
 		older := start(t, r.network, addr(8), withKeys(keyA))
 		in(t, older, func() {
-			cfg := part[*loop](older).Core().Config()
+			cfg := part[*loop.Loop](older).Core().Config()
 			cfg.HoldStreams = false
 			part[*features](older).SetOurs(feature.Ours &^ feature.HeldStreams)
-			assert.Must(t, part[*loop](older).Core().Configure(cfg, part[*loop](older).Outbox()))
+			assert.Must(t, part[*loop.Loop](older).Core().Configure(cfg, part[*loop.Loop](older).Outbox()))
 		})
 		assert.Must(t, older.Join(t.Context(), addr(0)))
 		time.Sleep(5 * time.Second)

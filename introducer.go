@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -36,7 +37,7 @@ func (i *introducer) sent(to ID, packet []byte, due swim.Instant) {
 
 func (i *introducer) due() swim.Instant {
 	if len(i.waiting) == 0 {
-		return never
+		return loop.Never
 	}
 	return i.waiting[0].due
 }

@@ -5,12 +5,13 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // A monitorConfig configures a monitor.
 type monitorConfig struct {
-	Loop     *loop // must have its core
+	Loop     *loop.Loop // must have its core
 	Client   *requests
 	Features *features
 	Refuser  link.Refuser // nil if the transport cannot tell whether a datagram is refused
@@ -20,7 +21,7 @@ type monitorConfig struct {
 
 // A monitor gives the core the evidence about other members that needs streams or extra sockets.
 type monitor struct {
-	loop       *loop
+	loop       *loop.Loop
 	client     *requests
 	prober     prober
 	introducer introducer
@@ -36,15 +37,15 @@ func newMonitor(cfg monitorConfig) *monitor {
 	return &monitor{
 		loop:       l,
 		client:     client,
-		prober:     prober{env: l.env, core: core, receive: l.Receive, streams: client.Streams()},
-		introducer: introducer{isUnreached: func(id ID) bool { return l.isActive(id) && !core.Reached(id) }},
+		prober:     prober{env: l.Env, core: core, receive: l.Receive, streams: client.Streams()},
+		introducer: introducer{isUnreached: func(id ID) bool { return l.IsActive(id) && !core.Reached(id) }},
 		dialler: dialler{
-			env: l.env, period: protocol.Period, roundTrip: protocol.RoundTrip, datagram: client.introduction,
+			env: l.Env, period: protocol.Period, roundTrip: protocol.RoundTrip, datagram: client.introduction,
 			isReached: core.Reached, refuser: cfg.Refuser, streams: client.Streams(), isForeign: l.Wire().Foreign(),
 			handle: func(to ID, result swim.Dialled) { core.HandleDial(to, result, out) },
 		},
 		holder: holder{
-			env: l.env, core: core, requests: client, receive: l.Receive, features: cfg.Features, failed: cfg.StreamFailed,
+			env: l.Env, core: core, requests: client, receive: l.Receive, features: cfg.Features, failed: cfg.StreamFailed,
 			handle: func(with ID, event swim.StreamEvent) { core.HandleStream(with, event, out) },
 		},
 	}

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -36,7 +37,7 @@ func TestBlockedLogDelaysNothing(t *testing.T) {
 			if err := n.SetTags(map[string]string{"now": time.Now().String()}); err != nil {
 				t.Fatal(err)
 			}
-			part[*loop](n).Log().Info("one more")
+			part[*loop.Loop](n).Log().Info("one more")
 		}
 		time.Sleep(time.Minute)
 		wantStates(t, n, Alive, 4)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"iter"
 
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/replica"
 )
 
@@ -66,7 +67,7 @@ func (w *mapWatcher) add(key string, before, after []byte) {
 	switch place := w.places[key]; {
 	case place == nil && !isSameValue(before, after):
 		w.places[key] = w.pending.PushBack(Entry{key, before})
-		signal(w.wake)
+		loop.Signal(w.wake)
 	case place != nil && isSameValue(place.Value.(Entry).Value, after):
 		w.remove(place)
 	}

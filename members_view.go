@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -101,16 +102,16 @@ func (v *view) isHost(at netip.Addr) bool {
 // check verifies the pages, the order and the size.
 func (v *view) check() error {
 	if slices.ContainsFunc(v.pages, func(page []Member) bool { return len(page) == 0 || len(page) > pageSize }) {
-		return violation("a page of the view is empty or too large")
+		return loop.Violation("a page of the view is empty or too large")
 	}
 	all := v.list()
 	for i, m := range all {
 		if i > 0 && all[i-1].ID.Addr().Compare(m.ID.Addr()) >= 0 || m.Self != (m == v.self) {
-			return violation("%v is misplaced in the view of %v", m, v.self)
+			return loop.Violation("%v is misplaced in the view of %v", m, v.self)
 		}
 	}
 	if len(all) != v.size {
-		return violation("the view has %d members, counted as %d", len(all), v.size)
+		return loop.Violation("the view has %d members, counted as %d", len(all), v.size)
 	}
 	return nil
 }

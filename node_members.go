@@ -51,7 +51,7 @@ func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
 		w := n.members.subscribe()
 		defer n.members.unsubscribe(w)
 		var batch []Event
-		watch(ctx, n.loop.env, w.wake, func() []Event {
+		watch(ctx, n.loop.Env, w.wake, func() []Event {
 			batch = n.members.take(w, batch)
 			return batch
 		}, yield)

@@ -8,12 +8,13 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
 // receiverOn returns the service of a member whose inbox has room for two broadcasts.
-func receiverOn(t testing.TB, n int, wire wireFormat) *deliveries {
+func receiverOn(t testing.TB, n int, wire loop.Wire) *deliveries {
 	return newDeliveries(deliveriesConfig{Loop: loopOf(t, wire, idOfNumber(n)), InboxSize: 2})
 }
 
@@ -39,7 +40,7 @@ func FuzzBroadcast(f *testing.F) {
 }
 
 func TestBroadcastsBeyondTheQueueAreCounted(t *testing.T) {
-	receiver := receiverOn(t, 2, wireCompact)
+	receiver := receiverOn(t, 2, loop.Compact)
 	receiver.queues.plain.wanted.Store(true)
 	for range 5 {
 		if _, spread, _ := receiver.HandleGossip(newBroadcast(idOfNumber(1), nil), idOfNumber(3)); !spread {
@@ -53,7 +54,7 @@ func TestBroadcastsBeyondTheQueueAreCounted(t *testing.T) {
 
 // A broadcast in the name of a member, true or not, blocks no other one.
 func TestEachBroadcastIsDeliveredOnce(t *testing.T) {
-	d := receiverOn(t, 2, wireCompact)
+	d := receiverOn(t, 2, loop.Compact)
 	first, second := newBroadcast(idOfNumber(1), []byte("same")), newBroadcast(idOfNumber(1), []byte("same"))
 	for _, step := range []struct {
 		what    string
@@ -101,7 +102,7 @@ func TestBroadcastOnFocasWireIsDeliveredOnce(t *testing.T) {
 }
 
 func TestBroadcastOnFocasWireIsOfItsSender(t *testing.T) {
-	d := receiverOn(t, 2, wireFoca)
+	d := receiverOn(t, 2, loop.Foca)
 	for _, step := range []struct {
 		item   string
 		from   int

@@ -5,6 +5,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/transport/sealed"
 )
@@ -54,7 +55,7 @@ func TestCredentialsSayThatThereIsNoKey(t *testing.T) {
 
 // sealedFor returns the datagrams of a node with keyA, and what they send.
 func sealedFor(t *testing.T, id ID) (*link.Datagrams, *tap) {
-	l, p := loopOf(t, wireCompact, id), &tap{}
+	l, p := loopOf(t, loop.Compact, id), &tap{}
 	e, err := newPresence(l).newEnvelope(envelopeConfig{Keys: []Key{keyA}})
 	assert.Must(t, err)
 	return link.NewDatagrams(p, e, l.Log()), p

@@ -97,7 +97,7 @@ func TestIsolationBeginsAfterSilentRoundsAndLastsUntilAPacket(t *testing.T) {
 
 func TestDiagnosisRunsOnceInAPeriodWithoutWakingTheLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := diagnosis{env: idleLoop(t).env, period: time.Second, problems: problem.NewList(nil), losses: func() []loss { return nil }}
+		d := diagnosis{env: idleLoop(t).Env, period: time.Second, problems: problem.NewList(nil), losses: func() []loss { return nil }}
 		const turn = 450 * time.Millisecond
 		for range 100 {
 			if d.run(false); d.due <= d.env.Clock().Add(turn) {
@@ -112,7 +112,7 @@ func TestDiagnosisRunsOnceInAPeriodWithoutWakingTheLoop(t *testing.T) {
 func TestDiagnosisReportsAndEndsProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		logger := assert.NewLogger()
-		d := diagnosis{env: idleLoop(t).env, period: time.Second, hasLeft: func(swim.Addr) bool { return false }, problems: problem.NewList(logger), losses: func() []loss { return nil }}
+		d := diagnosis{env: idleLoop(t).Env, period: time.Second, hasLeft: func(swim.Addr) bool { return false }, problems: problem.NewList(logger), losses: func() []loss { return nil }}
 		log := assert.BookOf(logger, slog.LevelInfo)
 		run := func(left bool) {
 			time.Sleep(d.period)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 )
 
 func idleExchange(t *testing.T) (*exchange, *tap) {
@@ -73,7 +74,7 @@ func TestReceiverHasStartTimeToCallReceive(t *testing.T) {
 
 func TestNoMessageToOurselvesOnFocasWire(t *testing.T) {
 	x, _ := idleExchange(t)
-	x.deliveries, _ = idleDeliveriesOn(t, wireFoca)
+	x.deliveries, _ = idleDeliveriesOn(t, loop.Foca)
 	x.to = me
 	_, err := x.open()
 	assert.WantError(t, "open", err, errors.ErrUnsupported)
@@ -87,7 +88,7 @@ func TestAnswerMayFillItsRoom(t *testing.T) {
 }
 
 func TestAgeHasAtMost32Bits(t *testing.T) {
-	for b, want := range map[string]bool{"": false, string(appendAge(nil, century)): true, string(binary.AppendUvarint(nil, 1<<32)): false} {
+	for b, want := range map[string]bool{"": false, string(appendAge(nil, loop.Century)): true, string(binary.AppendUvarint(nil, 1<<32)): false} {
 		_, _, ok := readAge([]byte(b))
 		assert.Equal(t, fmt.Sprintf("%x", b), ok, want)
 	}

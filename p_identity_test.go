@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/sealed"
 )
@@ -59,18 +60,18 @@ func TestEndedGenerationsAreBoundedAndForgotten(t *testing.T) {
 func TestFirstGenerationFollowsTheNodeBefore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		at, now := netip.MustParseAddrPort("10.3.3.3:1"), time.Now()
-		clock := wireCompact.generation(now)
+		clock := loop.Compact.Generation(now)
 		for _, test := range []struct {
-			wire         wireFormat
+			wire         loop.Wire
 			ended, saved uint64
 			want         uint64
 		}{
-			{wireCompact, 0, 0, clock},
-			{wireCompact, clock, 0, clock + 1},
-			{wireCompact, clock + 5, clock + 3, clock + 6},
-			{wireCompact, clock, clock + 3, clock + 4},
-			{wireCompact, clock, math.MaxUint64, clock + 1},
-			{wireFoca, clock, 0, wireFoca.generation(now)},
+			{loop.Compact, 0, 0, clock},
+			{loop.Compact, clock, 0, clock + 1},
+			{loop.Compact, clock + 5, clock + 3, clock + 6},
+			{loop.Compact, clock, clock + 3, clock + 4},
+			{loop.Compact, clock, math.MaxUint64, clock + 1},
+			{loop.Foca, clock, 0, loop.Foca.Generation(now)},
 		} {
 			before, err := swim.NewID(at, test.ended)
 			if err != nil {
@@ -102,7 +103,7 @@ func TestIdentityFollowsOurName(t *testing.T) {
 }
 
 func TestRecentGenerationsOfThisProcessAreOurs(t *testing.T) {
-	l := loopOf(t, wireCompact, me)
+	l := loopOf(t, loop.Compact, me)
 	p := newPresence(l)
 	const last = maxPrevious + 3
 	for next := uint64(2); next <= last; next++ {

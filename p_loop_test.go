@@ -7,6 +7,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -26,7 +27,7 @@ func TestCallsFailWhenTheLoopHasEnded(t *testing.T) {
 	if err := l.DoErr(func() error { return failed }); err != failed {
 		t.Errorf("the error of a call became %v", err)
 	}
-	if err := l.Do(func() { calls++ }); err != errClosed || calls != 1 {
+	if err := l.Do(func() { calls++ }); err != loop.ErrClosed || calls != 1 {
 		t.Errorf("after the end: %d calls, %v", calls, err)
 	}
 }
@@ -42,7 +43,7 @@ func TestIgnoredErrorsAreInTheDebugLog(t *testing.T) {
 func TestPacketOnAStreamMustBeOfItsSender(t *testing.T) {
 	l := idleLoop(t, alive(ann))
 	for from, want := range map[ID]int{ann: 1, ben: 0} {
-		acks, err := l.answerPacket(link.Message{Kind: link.KindPacket, From: from, To: me, Body: packetOf(swim.MessagePing, ann, me)})
+		acks, err := l.AnswerPacket(link.Message{Kind: link.KindPacket, From: from, To: me, Body: packetOf(swim.MessagePing, ann, me)})
 		if len(acks) != want || (err == nil) != (want == 1) {
 			t.Errorf("%v: %d acks, %v", from, len(acks), err)
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/internal/tcplink"
@@ -18,7 +19,7 @@ import (
 )
 
 func TestRestoreSkipsInvalidRecordsAndContactsActiveMembers(t *testing.T) {
-	l := loopOf(t, wireCompact, generation(me, 2))
+	l := loopOf(t, loop.Compact, generation(me, 2))
 	log := assert.BookOf(l.Log(), slog.LevelInfo)
 	suspect := func(id ID, by ...ID) swim.Update[ID] {
 		return swim.Update[ID]{Member: swim.Member[ID]{ID: id, State: Suspect}, By: by}
@@ -54,7 +55,7 @@ func TestDiskIsSlowOnlyIfAWriteIsOverdue(t *testing.T) {
 
 func TestUnreadableStateFailsAndReleasesTheLock(t *testing.T) {
 	l := idleLoop(t)
-	cfg := storageConfig{Path: t.TempDir(), Env: l.env, Credentials: newCredentials("", nil, tcplink.UDP)}
+	cfg := storageConfig{Path: t.TempDir(), Env: l.Env, Credentials: newCredentials("", nil, tcplink.UDP)}
 	log, file := assert.BookOf(l.Log(), slog.LevelWarn), filepath.Join(cfg.Path, statefile.Name)
 	assert.Must(t, os.Mkdir(file, 0o700))
 	if _, _, err := openStorage(cfg); err == nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -76,7 +77,7 @@ func TestMissingMetadataIsRequestedFromAnActiveSender(t *testing.T) {
 		learn(t, s.loop, alive(ann))
 		s.expect(tagged(ben))
 		s.heard(eve)
-		assert.Equal(t, "due after a stranger", s.due(), never)
+		assert.Equal(t, "due after a stranger", s.due(), loop.Never)
 		s.askForMetadata()
 		s.heard(ann)
 		assert.Equal(t, "due after a member", s.due(), s.loop.Clock())

@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/pathcheck/reach"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/swim"
@@ -17,8 +18,8 @@ import (
 // paths finds out whether this node and the others can reach each other, see package reach. It checks after
 // joining and after symptoms, so a healthy cluster sends nothing for it. The loop calls it.
 type paths struct {
-	env      *env
-	core     records
+	env      *loop.Env
+	core     loop.Records
 	trials   *trials // nil on a foreign wire
 	problems *problem.List
 	bound    netip.AddrPort
@@ -36,7 +37,7 @@ type paths struct {
 
 // A pathsConfig configures a checker.
 type pathsConfig struct {
-	Loop     *loop
+	Loop     *loop.Loop
 	Client   *requests
 	Features *features
 	Problems *problem.List
@@ -49,7 +50,7 @@ type pathsConfig struct {
 
 // newPaths returns a checker that has no check scheduled.
 func newPaths(cfg pathsConfig) *paths {
-	env, core := cfg.Loop.env, cfg.Loop.Core()
+	env, core := cfg.Loop.Env, cfg.Loop.Core()
 	protocol := core.Config()
 	// A member that holds us to be down sends us one packet in AnnounceDown.Every.
 	memory := max(time.Minute, 2*protocol.AnnounceDown.Every)
@@ -163,12 +164,12 @@ func (p *paths) heard(from ID) {
 func (p *paths) isKnown() bool { return p.trials == nil || p.isReached || p.monitor.HasDecided() }
 
 // isSilent reports whether a member does not answer at its address.
-func (p *paths) isSilent(id ID) bool { return id.Addr() == p.astray || isDown(p.core, id) }
+func (p *paths) isSilent(id ID) bool { return id.Addr() == p.astray || loop.IsDown(p.core, id) }
 
 // due returns when to call run.
 func (p *paths) due() swim.Instant {
 	if p.trials == nil {
-		return never
+		return loop.Never
 	}
 	return p.monitor.Due()
 }

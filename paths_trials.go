@@ -12,14 +12,15 @@ import (
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/pathcheck/reach"
 )
 
 // trials tries the paths between this node and another one, for either of them. Its methods wait, and may be
 // called concurrently, unless they say that the loop calls them.
 type trials struct {
-	env         *env
-	core        records
+	env         *loop.Env
+	core        loop.Records
 	requests    *requests
 	features    *features
 	apart       link.Refuser  // sends from another port; nil if the transport cannot

@@ -8,13 +8,14 @@ import (
 	"maps"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // The publisher turns the notifications of the core and new metadata into views and events. The loop
 // owns it.
 type publisher struct {
-	loop *loop
+	loop *loop.Loop
 	core *swim.Core[ID, swim.Addr]
 
 	members     *members
@@ -26,7 +27,7 @@ type publisher struct {
 	compared  swim.Instant     // when the view was last compared with the core
 }
 
-func newPublisher(l *loop, m *members, s *shared, probes func(ID, uint64) failedProbe) *publisher {
+func newPublisher(l *loop.Loop, m *members, s *shared, probes func(ID, uint64) failedProbe) *publisher {
 	return &publisher{loop: l, core: l.Core(), members: m, shared: s, failedProbe: probes, forgotten: make(map[swim.Addr]ID)}
 }
 
@@ -42,7 +43,7 @@ func (p *publisher) due() swim.Instant { return min(p.arrivals.due, p.compareDue
 func (p *publisher) publish() bool {
 	updated := p.shared.takeUpdated()
 	for _, id := range updated {
-		if p.loop.isActive(id) {
+		if p.loop.IsActive(id) {
 			p.arrivals.release(id.Addr())
 		}
 	}
@@ -63,7 +64,7 @@ func (p *publisher) publish() bool {
 	if compare {
 		p.compared = clock
 		p.pruneForgotten()
-		d.compare(p.core.Known(), p.loop.isKnown, p.isHidden, now)
+		d.compare(p.core.Known(), p.loop.IsKnown, p.isHidden, now)
 		p.shared.forgetUnknown()
 	}
 	for _, id := range updated {
@@ -123,11 +124,11 @@ func (p *publisher) peers() (peers []Member) {
 func (p *publisher) check() error {
 	v := p.members.view()
 	if self := p.core.Self(); v.self.ID != self.ID {
-		return violation("we are %v, and %v in the view", self.ID, v.self.ID)
+		return loop.Violation("we are %v, and %v in the view", self.ID, v.self.ID)
 	}
 	for m := range p.core.Active() {
 		if shown, _ := v.find(m.ID.Addr()); !p.arrivals.holds(m.ID.Addr()) && (shown.ID != m.ID || shown.State != m.State) {
-			return violation("the core has %v, and the view %v", m, shown)
+			return loop.Violation("the core has %v, and the view %v", m, shown)
 		}
 	}
 	return errors.Join(v.check(), p.arrivals.check())

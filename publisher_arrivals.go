@@ -3,6 +3,7 @@ package selkie
 import (
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -63,14 +64,14 @@ func (a *arrivals) release(at swim.Addr) {
 		a.ready, a.active = append(a.ready, swim.Notification[ID]{Kind: swim.NotifyActive}), false
 	}
 	if delete(a.held, at); len(a.held) == 0 {
-		a.held, a.due = nil, never
+		a.held, a.due = nil, loop.Never
 	}
 }
 
 // take returns the notifications that are ready.
 func (a *arrivals) take(now swim.Instant) (ready []swim.Notification[ID]) {
 	if a.due <= now {
-		a.due = never
+		a.due = loop.Never
 		for at, h := range a.held {
 			if h.until <= now {
 				a.release(at)
@@ -87,11 +88,11 @@ func (a *arrivals) take(now swim.Instant) (ready []swim.Notification[ID]) {
 func (a *arrivals) check() error {
 	for at, h := range a.held {
 		if h.until < a.due {
-			return violation("the arrival of %v expires at %v, before the timer at %v", at, h.until, a.due)
+			return loop.Violation("the arrival of %v expires at %v, before the timer at %v", at, h.until, a.due)
 		}
 	}
 	if a.active && len(a.held) == 0 {
-		return violation("NotifyActive waits, and no member is held back")
+		return loop.Violation("NotifyActive waits, and no member is held back")
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/sealed"
 )
@@ -26,7 +27,7 @@ func TestFirstMemberIsAskedForEntriesAndMembers(t *testing.T) {
 }
 
 func TestCatchUpComparesAFewTimes(t *testing.T) {
-	c := catchUp{due: never}
+	c := catchUp{due: loop.Never}
 	now := swim.Instant(time.Second)
 	if c.isDue(now.Add(time.Hour)) {
 		t.Error("due before we have joined")
@@ -38,7 +39,7 @@ func TestCatchUpComparesAFewTimes(t *testing.T) {
 			due = append(due, at)
 		}
 	}
-	if len(due) != catchUpTimes || due[0] != catchUpFirst || due[2]-due[1] <= due[1]-due[0] || c.due != never {
+	if len(due) != catchUpTimes || due[0] != catchUpFirst || due[2]-due[1] <= due[1]-due[0] || c.due != loop.Never {
 		t.Errorf("due after %v, and then at %v", due, c.due)
 	}
 }
@@ -104,7 +105,7 @@ func TestNodeThatLeftRepeatsNoEarlierPacket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, p := idleNode(t, Config{Keys: []Key{keyA}})
 		n.requests.send(link.KindWho, generation(ann, 0), nil)
-		theirs, challenges := loopOf(t, wireCompact, ann), &tap{}
+		theirs, challenges := loopOf(t, loop.Compact, ann), &tap{}
 		envelope, err := newPresence(theirs).newEnvelope(envelopeConfig{Keys: []Key{keyA}})
 		assert.Must(t, err)
 		other := link.NewDatagrams(challenges, envelope, theirs.Log())

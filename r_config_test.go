@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/problem"
 )
 
@@ -81,7 +82,7 @@ func TestStatusHasEachKeyOfAnyMemberOnce(t *testing.T) {
 
 // The parts cannot import this package, so they have constants of their own.
 func TestConstantsEqualThoseOfTheParts(t *testing.T) {
-	assert.Equal(t, "wires", []Wire{WireCompact, WireFoca, WireFocaPostcard}, []Wire{Wire(wireCompact), Wire(wireFoca), Wire(wireFocaPostcard)})
+	assert.Equal(t, "wires", []Wire{WireCompact, WireFoca, WireFocaPostcard}, []Wire{Wire(loop.Compact), Wire(loop.Foca), Wire(loop.FocaPostcard)})
 	assert.Equal(t, "number of wires", numWires, 3)
 	assert.Equal(t, "kinds of messages", []MessageKind{KindDirect, KindBroadcast, KindRequest},
 		[]MessageKind{MessageKind(kindDirect), MessageKind(kindBroadcast), MessageKind(kindRequest)})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
@@ -155,10 +156,10 @@ func TestPayloadsAreSortedByTheirFirstByteOnlyOnOurWire(t *testing.T) {
 func TestGenerationsMoreThanACenturyAheadAreRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := idleNode(t, Config{})
-		last := wireCompact.generation(time.Now().Add(century))
+		last := loop.Compact.Generation(time.Now().Add(loop.Century))
 		for id, want := range map[ID]bool{generation(ann, last): true, generation(ben, last+1): false} {
 			n.loop.Receive(link.ReadPacket(packetOf(swim.MessageGossip, id, n.Self().ID)))
-			assert.Equal(t, id.String(), n.loop.isActive(id), want)
+			assert.Equal(t, id.String(), n.loop.IsActive(id), want)
 		}
 	})
 }
@@ -194,7 +195,7 @@ func TestChangesOfMembersAreSaved(t *testing.T) {
 			pass(n.loop, 0)
 			change()
 			n.publish()
-			assert.Equal(t, name, n.storage.due() != never, name != "nothing")
+			assert.Equal(t, name, n.storage.due() != loop.Never, name != "nothing")
 		}
 	})
 }

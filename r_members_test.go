@@ -113,7 +113,7 @@ func TestWatchYieldsNothingAfterItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var got []int
-	watch(ctx, idleLoop(t).env, nil, func() []int { return []int{1, 2} }, func(i int) bool {
+	watch(ctx, idleLoop(t).Env, nil, func() []int { return []int{1, 2} }, func(i int) bool {
 		got = append(got, i)
 		cancel()
 		return true

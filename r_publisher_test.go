@@ -11,6 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -61,7 +62,7 @@ func TestComparedViewHasTheKnownMembers(t *testing.T) {
 	if due := p.compareDue(); due != p.compared.Add(compareRest) {
 		t.Errorf("the sizes agree, and the view is compared at %v", due)
 	}
-	d.compare(l.Core().Known(), l.isKnown, new(arrivals).holds, time.Now())
+	d.compare(l.Core().Known(), l.IsKnown, new(arrivals).holds, time.Now())
 	var got []ID
 	for m := range d.all() {
 		got = append(got, m.ID)
@@ -257,7 +258,7 @@ func TestArrivalsWaitForASecondAndStayInOrder(t *testing.T) {
 	now++
 	want("after a second", swim.NotifyRename)
 	now = a.due
-	if want("after another one", swim.NotifyUp); a.due != never {
+	if want("after another one", swim.NotifyUp); a.due != loop.Never {
 		t.Errorf("nothing is held, and %v is due", a.due)
 	}
 }

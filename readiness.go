@@ -8,6 +8,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/swim"
@@ -16,9 +17,9 @@ import (
 // readiness decides whether the node has joined a cluster, may start one, or has to wait. The other parts supply the
 // facts.
 type readiness struct {
-	env       *env
+	env       *loop.Env
 	core      activeRecords
-	wire      wireFormat
+	wire      loop.Wire
 	isStrict  bool
 	problems  *problem.List
 	unusable  func() string
@@ -42,7 +43,7 @@ type readiness struct {
 
 // A readinessConfig configures a tracker. Its functions are called on the loop.
 type readinessConfig struct {
-	Loop      *loop // must have its core
+	Loop      *loop.Loop // must have its core
 	Problems  *problem.List
 	Paths     *paths
 	Discovery *discovery
@@ -59,7 +60,7 @@ type readinessConfig struct {
 func newReadiness(cfg readinessConfig) *readiness {
 	l := cfg.Loop
 	return &readiness{
-		env: l.env, core: l.Core(), wire: l.Wire(), isStrict: cfg.IsStrict, problems: cfg.Problems, unusable: cfg.Unusable,
+		env: l.Env, core: l.Core(), wire: l.Wire(), isStrict: cfg.IsStrict, problems: cfg.Problems, unusable: cfg.Unusable,
 		paths: cfg.Paths, discovery: cfg.Discovery, members: newMemberSync(l.Core(), cfg.Metadata, cfg.AskForList),
 		restarts: restartWaiter{clock: l.Clock, await: func(d time.Duration) { l.Core().AwaitRestarts(d, l.Outbox()) }},
 	}
@@ -161,7 +162,7 @@ func (r *readiness) advance() {
 // startCluster ends the wait of a node that is alone.
 func (r *readiness) startCluster() {
 	if !r.maps.IsComplete() {
-		if source := r.maps.LostSource(func(id ID) bool { return !isActive(r.core, id) }); source != (ID{}) {
+		if source := r.maps.LostSource(func(id ID) bool { return !loop.IsActive(r.core, id) }); source != (ID{}) {
 			r.env.Log().Warn("the maps may be incomplete, because the only other member left while they were copied", "member", source.Addr())
 		}
 	}
@@ -180,11 +181,11 @@ func (r *readiness) isAlone(now swim.Instant) bool {
 		return isAlone || hasWaited
 	}
 	// A member that rejects our generation is heard before it is active.
-	return isAlone && hasWaited && r.maps.LostSource(func(id ID) bool { return isDown(r.core, id) }) == ID{}
+	return isAlone && hasWaited && r.maps.LostSource(func(id ID) bool { return loop.IsDown(r.core, id) }) == ID{}
 }
 
 // firstWaitEnds is the time on the node's clock until which the members of a saved state may answer.
-const firstWaitEnds = clockStart + swim.Instant(seedset.Timeout)
+const firstWaitEnds = loop.ClockStart + swim.Instant(seedset.Timeout)
 
 // mayStartCluster reports whether the seeds allow a node that is alone to conclude that there is no cluster.
 func (r *readiness) mayStartCluster() bool {
@@ -198,7 +199,7 @@ func (r *readiness) mayStartCluster() bool {
 // followSeeds notes when the seeds have had their time.
 func (r *readiness) followSeeds() {
 	d := r.discovery
-	r.seedsDue = never
+	r.seedsDue = loop.Never
 	r.seedsHadTime = r.seedsHadTime || d.HasHeard()
 	if r.seedsHadTime || r.isStrict {
 		return

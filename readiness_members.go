@@ -9,12 +9,13 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // activeRecords is the core for a part that also follows the active members.
 type activeRecords interface {
-	records
+	loop.Records
 	Active() iter.Seq[swim.Member[ID]]
 	NumActive() int
 	Reading() bool
@@ -107,7 +108,7 @@ type listPage struct {
 // pageOf returns the page in a packet that the core is about to handle. The answer to an introduction is a
 // feed too, but has no room for the list.
 func (s *memberSync) pageOf(packet link.Packet) (page listPage, ok bool) {
-	if s.read == nil || !packet.Is(swim.MessageFeed) || isActive(s.core, packet.From) && !s.core.Reached(packet.From) {
+	if s.read == nil || !packet.Is(swim.MessageFeed) || loop.IsActive(s.core, packet.From) && !s.core.Reached(packet.From) {
 		return listPage{}, false
 	}
 	var feed swim.Packet[ID]
@@ -184,7 +185,7 @@ func (s *memberSync) postpone(now swim.Instant) {
 // ask asks the source for its list, every other time over a stream in case datagrams do not arrive.
 // If the source is gone, another member takes its place.
 func (s *memberSync) ask() {
-	if !isActive(s.core, s.source) {
+	if !loop.IsActive(s.core, s.source) {
 		for m := range s.core.Active() {
 			if s.core.Reached(m.ID) {
 				s.source = m.ID
@@ -220,7 +221,7 @@ func (s *memberSync) due() swim.Instant {
 	case awaitingMetadata:
 		return s.deadline
 	}
-	return never
+	return loop.Never
 }
 
 // obstacle returns what the node still waits for, or nil.

@@ -3,12 +3,13 @@ package selkie
 import (
 	"slices"
 
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // restore hands a saved state to a new core.
-func restore(l *loop, saved *statefile.State) {
+func restore(l *loop.Loop, saved *statefile.State) {
 	core, out := l.Core(), l.Outbox()
 	self := core.Self().ID.Addr()
 	records := saved.Records(self)

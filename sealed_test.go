@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/sealed"
@@ -303,7 +304,7 @@ func TestKeyDoesNotWaitForMembersThatNeverAnswered(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := part[*loop](nodes[0]).Do(func() { part[*loop](nodes[0]).Receive(link.ReadPacket(packet)) }); err != nil {
+		if err := part[*loop.Loop](nodes[0]).Do(func() { part[*loop.Loop](nodes[0]).Receive(link.ReadPacket(packet)) }); err != nil {
 			t.Fatal(err)
 		}
 		if missing := nodes[0].Keys()[0].Missing; len(missing) != 1 {
@@ -311,7 +312,7 @@ func TestKeyDoesNotWaitForMembersThatNeverAnswered(t *testing.T) {
 		}
 		time.Sleep(3 * time.Second)
 		active := false
-		if err := part[*loop](nodes[0]).Do(func() { active = part[*loop](nodes[0]).isActive(idAt(t, 1)) }); err != nil || !active {
+		if err := part[*loop.Loop](nodes[0]).Do(func() { active = part[*loop.Loop](nodes[0]).IsActive(idAt(t, 1)) }); err != nil || !active {
 			t.Fatalf("it is down already (%v)", err)
 		}
 		if missing := nodes[0].Keys()[0].Missing; len(missing) > 0 {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -86,7 +87,7 @@ func TestKilledMemberIsNoEndpointBeforeItsVerdict(t *testing.T) {
 func TestCallThatChangesNothingSendsNothing(t *testing.T) {
 	withNode(t, func(t *testing.T, n *Node) {
 		version := func() (v uint64) {
-			in(t, n, func() { v = part[*loop](n).Core().Self().Metadata })
+			in(t, n, func() { v = part[*loop.Loop](n).Core().Self().Metadata })
 			return v
 		}
 		assert.Must(t, errors.Join(n.Resume(), n.Withdraw("web")))

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/swim"
@@ -63,7 +64,7 @@ func (s *shared) setTags(name string, keys []KeyID, tags ownTags) error {
 // changeTags lets f change a copy of our tags, and publishes that. Any goroutine may call it.
 func (s *shared) changeTags(f func(*ownTags) error) error {
 	if s.loop.Wire().Foreign() {
-		return errForeign
+		return loop.ErrForeign
 	}
 	return s.loop.DoErr(func() error {
 		tags := s.tags.clone()

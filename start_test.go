@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -70,7 +71,7 @@ func TestCallReturnsAfterItsPacketsWereSent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := choosy{sending: func() { time.Sleep(time.Millisecond) }}
 		n, began := start(t, mem.NewNetwork(), addr(0), c.wrap), time.Now()
-		assert.Must(t, part[*loop](n).DoErr(func() error { return part[*loop](n).Core().Announce(ann, part[*loop](n).Outbox()) }))
+		assert.Must(t, part[*loop.Loop](n).DoErr(func() error { return part[*loop.Loop](n).Core().Announce(ann, part[*loop.Loop](n).Outbox()) }))
 		assert.Equal(t, "duration", time.Since(began), time.Millisecond)
 	})
 }

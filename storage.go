@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/durable"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/internal/node/testhook"
@@ -29,8 +30,8 @@ const storeEvery = 10 * time.Second
 
 // storage saves the state in [Config.DataDir]. It is nil without a directory.
 type storage struct {
-	env      *env
-	core     records
+	env      *loop.Env
+	core     loop.Records
 	ours     *credentials
 	path     string
 	lock     io.Closer // nil if there are no locks
@@ -56,7 +57,7 @@ type storage struct {
 // A storageConfig configures a data directory.
 type storageConfig struct {
 	Path        string // empty if nothing is saved
-	Env         *env
+	Env         *loop.Env
 	Credentials *credentials
 	Problems    *problem.List
 	Hooks       testhook.Machine // has the clock and the disk
@@ -86,7 +87,7 @@ func openStorage(cfg storageConfig) (*storage, *statefile.State, error) {
 }
 
 // connect loads the maps into a store, and saves it and the metadata from now on.
-func (s *storage) connect(core records, store *replica.Store, names func() []byte) (err error) {
+func (s *storage) connect(core loop.Records, store *replica.Store, names func() []byte) (err error) {
 	if s == nil {
 		return nil
 	}
@@ -153,7 +154,7 @@ func (s *storage) touch() {
 // due returns when to write the state.
 func (s *storage) due() swim.Instant {
 	if s == nil || !s.changed || s.writing {
-		return never
+		return loop.Never
 	}
 	return s.next
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -28,8 +29,8 @@ func TestOnlyASlowAnswerHasToBeFetched(t *testing.T) {
 				}
 			}
 			time.Sleep(time.Second / 10)
-			assert.Must(t, part[*loop](b).DoErr(part[*deliveries](b).Check))
-			assert.Must(t, part[*loop](b).Do(func() { assert.Equal(t, "bytes kept after the receipts", part[*deliveries](b).AnswerBytes(), 0) }))
+			assert.Must(t, part[*loop.Loop](b).DoErr(part[*deliveries](b).Check))
+			assert.Must(t, part[*loop.Loop](b).Do(func() { assert.Equal(t, "bytes kept after the receipts", part[*deliveries](b).AnswerBytes(), 0) }))
 		})
 	}
 }
@@ -41,7 +42,7 @@ func TestForgottenRequestsFail(t *testing.T) {
 		received := 0
 		receive(b, func(Message) {
 			received++
-			_ = part[*loop](b).Do(func() { part[*deliveries](b).ForgetOldestRequest() })
+			_ = part[*loop.Loop](b).Do(func() { part[*deliveries](b).ForgetOldestRequest() })
 		})
 		_, err := a.Request(t.Context(), b.Self().ID, nil)
 		if !isRefusal(err) || received != 1 {

@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/foca"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -22,7 +23,7 @@ import (
 func dialling(t *testing.T, n *Node) (running int) {
 	t.Helper()
 	synctest.Wait()
-	if err := part[*loop](n).Do(func() { running = part[*monitor](n).RunningDials() }); err != nil {
+	if err := part[*loop.Loop](n).Do(func() { running = part[*monitor](n).RunningDials() }); err != nil {
 		t.Fatal(err)
 	}
 	return running
@@ -137,7 +138,7 @@ func TestMembersOfFocaAreDialledByDatagram(t *testing.T) {
 		t.Fatal(err)
 	}
 	var try func(context.Context) swim.Dialled
-	if err := part[*loop](n).Do(func() { try = part[*monitor](n).PortCheck(id) }); err != nil {
+	if err := part[*loop.Loop](n).Do(func() { try = part[*monitor](n).PortCheck(id) }); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
@@ -264,7 +265,7 @@ func dialAs(t *testing.T, n *Node, at string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := part[*loop](n).Do(func() { part[*loop](n).Outbox().Dial(id) }); err != nil {
+	if err := part[*loop.Loop](n).Do(func() { part[*loop.Loop](n).Outbox().Dial(id) }); err != nil {
 		t.Fatal(err)
 	}
 }

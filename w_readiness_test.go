@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -11,7 +12,7 @@ func TestJoiningThroughAReadySeedReadsOneList(t *testing.T) {
 	onLAN(t, 10, func(t *testing.T, network *mem.Network, nodes []*Node) {
 		n := start(t, network, addr(10), seeds(addr(0)))
 		asked := 0
-		part[*loop](n).DoIfOpen(func() { part[*readiness](n).SetAskForList(func(ID, bool) { asked++ }) })
+		part[*loop.Loop](n).DoIfOpen(func() { part[*readiness](n).SetAskForList(func(ID, bool) { asked++ }) })
 		wantInformed(t, n, nodes)
 		assert.Equal(t, "further questions for a list", asked, 0)
 	}, withPadding(10))

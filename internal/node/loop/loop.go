@@ -1,0 +1,99 @@
+package loop
+
+import (
+	"iter"
+	"log/slog"
+	"slices"
+
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A Loop is the protocol, which one goroutine owns. Only the node and the parts that drive the core in many
+// ways have it. The others get its [records], or single functions.
+type Loop struct {
+	*Env
+	core    *swim.Core[swim.ID, swim.Addr]
+	out     *swim.Outbox[swim.ID]
+	wire    Wire
+	receive func(link.Packet)
+}
+
+// A Config configures a loop.
+type Config struct {
+	Log  *slog.Logger // must never block
+	Wire Wire
+	// Receive handles a packet of the protocol that came inside a message. It is called on the loop.
+	Receive func(link.Packet)
+}
+
+// New returns a loop that has no core yet.
+func New(cfg Config) *Loop {
+	l := &Loop{Env: newEnv(cfg.Log), wire: cfg.Wire, receive: cfg.Receive}
+	l.out = swim.NewOutbox[swim.ID](l.Clock)
+	return l
+}
+
+// SetCore gives the loop its core, before the node starts. The core cannot be made earlier, because its packet
+// size depends on parts that need the loop.
+func (l *Loop) SetCore(core *swim.Core[swim.ID, swim.Addr]) { l.core = core }
+
+// Core returns the protocol's state machine.
+func (l *Loop) Core() *swim.Core[swim.ID, swim.Addr] { return l.core }
+
+// Outbox returns the runtime for all inputs of the core.
+func (l *Loop) Outbox() *swim.Outbox[swim.ID] { return l.out }
+
+// Wire returns the packet format. Any goroutine may call it.
+func (l *Loop) Wire() Wire { return l.wire }
+
+// Receive handles a packet of the protocol that came inside a message.
+func (l *Loop) Receive(packet link.Packet) { l.receive(packet) }
+
+// Records is the core for a part that only reads it. The loop calls it.
+type Records interface {
+	Self() swim.Member[swim.ID]
+	Member(swim.Addr) (swim.Member[swim.ID], bool)
+	Known() iter.Seq[swim.Member[swim.ID]]
+	State() iter.Seq[swim.Update[swim.ID]]
+	Reached(swim.ID) bool
+	Config() swim.Config
+}
+
+// IsActive reports whether an identity is that of an active member.
+func IsActive(core Records, id swim.ID) bool {
+	m, ok := core.Member(id.Addr())
+	return ok && m.ID == id && m.Active()
+}
+
+// IsDown reports whether an identity is that of a member that is down.
+func IsDown(core Records, id swim.ID) bool {
+	m, _ := core.Member(id.Addr())
+	return m.ID == id && m.State == swim.Down
+}
+
+// IsActive reports whether an identity is that of an active member.
+func (l *Loop) IsActive(id swim.ID) bool { return IsActive(l.core, id) }
+
+// AnswerPacket handles a packet of the protocol from a stream. It returns the packets that the core
+// sends back. The loop calls it.
+func (l *Loop) AnswerPacket(m link.Message) (answers [][]byte, err error) {
+	packet := link.ReadPacket(m.Body)
+	if packet.From != m.From {
+		return nil, link.ErrMessage
+	}
+	sent := len(l.out.Packets)
+	l.receive(packet)
+	for _, p := range l.out.Packets[sent:] {
+		if p.To.Addr() == m.From.Addr() {
+			answers = append(answers, slices.Clone(p.Data))
+		}
+	}
+	return answers, nil
+}
+
+// IsKnown reports whether there is a record of another member at an address. The loop calls it.
+func (l *Loop) IsKnown(at swim.Addr) bool {
+	_, ok := l.core.Member(at)
+	return ok
+}
