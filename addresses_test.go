@@ -8,11 +8,12 @@ import (
 	"testing/synctest"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
 func TestNodeBindsAndAdvertisesByInterfaceOrSubnet(t *testing.T) {
-	names(t, nil)
+	parttest.SetHosts(t, nil)
 	all, _ := net.Interfaces()
 	i := slices.IndexFunc(all, func(i net.Interface) bool { return i.Flags&net.FlagLoopback != 0 })
 	if i < 0 {
@@ -21,7 +22,7 @@ func TestNodeBindsAndAdvertisesByInterfaceOrSubnet(t *testing.T) {
 	for _, cfg := range []Config{{Bind: "127.0.0.1/8:0"}, {Bind: ":0", Advertise: all[i].Name}} {
 		n, err := Start(t.Context(), cfg)
 		assert.Must(t, err)
-		assert.Equal(t, "address", addrOf(n.Self().ID).Addr().String(), "127.0.0.1")
+		assert.Equal(t, "address", parttest.AddrOf(n.Self().ID).Addr().String(), "127.0.0.1")
 		assert.Must(t, n.Close())
 	}
 }
@@ -29,9 +30,9 @@ func TestNodeBindsAndAdvertisesByInterfaceOrSubnet(t *testing.T) {
 func TestJoinLogsABadSeedAndUsesTheOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
-		start(t, network, addr(0))
+		start(t, network, parttest.Addr(0))
 		var book *assert.LogBook
-		n := start(t, network, addr(1), func(c *Config) { book = assert.LogOf(&c.Log, slog.LevelWarn) })
+		n := start(t, network, parttest.Addr(1), func(c *Config) { book = assert.LogOf(&c.Log, slog.LevelWarn) })
 		assert.WantError(t, "only bad seeds", n.Join(t.Context(), "to be decided"), ErrNoSeed)
 		assert.Must(t, n.Join(t.Context(), "to be decided", " DNS+10.0.0.1\r"))
 		synctest.Wait()

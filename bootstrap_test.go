@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -74,7 +75,7 @@ func (s *headlessService) change(f func()) {
 	f()
 }
 
-func ipOf(pod int) netip.Addr { return netip.MustParseAddrPort(addr(pod)).Addr() }
+func ipOf(pod int) netip.Addr { return netip.MustParseAddrPort(parttest.Addr(pod)).Addr() }
 
 func (s *headlessService) list(pod int) { s.change(func() { s.pods = append(s.pods, ipOf(pod)) }) }
 
@@ -85,7 +86,7 @@ func (s *headlessService) unlist(pod int) {
 // start starts a pod that is not listed yet.
 func (s *headlessService) start(t *testing.T, pod int, configure ...func(*Config)) *Node {
 	t.Helper()
-	return start(t, s.network, addr(pod), append([]func(*Config){strict, seeds(serviceName)}, configure...)...)
+	return start(t, s.network, parttest.Addr(pod), append([]func(*Config){strict, seeds(serviceName)}, configure...)...)
 }
 
 // add lists a pod and starts it.
@@ -97,7 +98,9 @@ func (s *headlessService) add(t *testing.T, pod int, configure ...func(*Config))
 
 // silence makes the machine of a pod drop everything.
 func (s *headlessService) silence(pod int) {
-	cutWhere(s.network, func(from, to netip.AddrPort) bool { return from.String() == addr(pod) || to.String() == addr(pod) })
+	cutWhere(s.network, func(from, to netip.AddrPort) bool {
+		return from.String() == parttest.Addr(pod) || to.String() == parttest.Addr(pod)
+	})
 }
 
 func readyWithin(t *testing.T, most time.Duration, nodes ...*Node) {
@@ -169,36 +172,36 @@ func TestStrictBootstrapWaitsUntilTheCauseIsGone(t *testing.T) {
 		"the answer lacks the member": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			s.list(9)
 			return s.start(t, 0), func() { s.list(0) }
-		}, "selkie:7946: this member's address " + addr(0) + " is not listed"},
+		}, "selkie:7946: this member's address " + parttest.Addr(0) + " is not listed"},
 		"the seed has another port": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			n := s.add(t, 0, seeds("selkie:7947"))
 			return n, func() { assert.Must(t, n.SetSeeds([]string{serviceName})) }
-		}, addr(0) + " is not listed"},
+		}, parttest.Addr(0) + " is not listed"},
 		"a source finds nobody": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			n := s.start(t, 0, seeds(), sources(from("list", func() ([]string, error) { return nil, nil })))
-			return n, func() { assert.Must(t, n.SetSeeds([]string{addr(0)})) }
+			return n, func() { assert.Must(t, n.SetSeeds([]string{parttest.Addr(0)})) }
 		}, "list: this member's address"},
 		"there are no seeds": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			n := s.start(t, 0, seeds())
-			return n, func() { assert.Must(t, n.SetSeeds([]string{addr(0)})) }
+			return n, func() { assert.Must(t, n.SetSeeds([]string{parttest.Addr(0)})) }
 		}, "seeds: none is configured"},
 		"an address is silent until it refuses": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			s.list(9)
 			s.silence(9)
 			return s.add(t, 0), func() { cutWhere(s.network, nil) }
-		}, addr(9) + ": silent"},
+		}, parttest.Addr(9) + ": silent"},
 		"an address is silent until it is removed": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			s.list(9)
 			s.silence(9)
 			return s.add(t, 0), func() { s.unlist(9) }
-		}, addr(9) + ": silent"},
+		}, parttest.Addr(9) + ": silent"},
 		"a firewall rejects the connection": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			var isOn atomic.Bool
 			isOn.Store(true)
 			s.list(9)
 			n := s.add(t, 0, func(c *Config) { c.Transport = rejecting{c.Transport.(StreamTransport), &isOn} })
 			return n, func() { isOn.Store(false) }
-		}, addr(9) + ": a firewall rejects the connection"},
+		}, parttest.Addr(9) + ": a firewall rejects the connection"},
 		"a member has another key": {func(t *testing.T, s *headlessService) (*Node, func()) {
 			stranger := s.add(t, 9, withKeys(NewKey()))
 			return s.add(t, 0), func() { assert.Must(t, stranger.Close()) }
@@ -214,7 +217,7 @@ func TestStrictBootstrapWaitsUntilTheCauseIsGone(t *testing.T) {
 			s.silence(9)
 			assert.Must(t, other.Close())
 			return n, func() { s.unlist(9) }
-		}, addr(9) + ": it has answered before, but is silent now"},
+		}, parttest.Addr(9) + ": it has answered before, but is silent now"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withService(t, 0, func(t *testing.T, s *headlessService) {
@@ -231,11 +234,11 @@ func TestStrictBootstrapWaitsUntilTheCauseIsGone(t *testing.T) {
 func TestFirstMemberIsReadyAtOnceWhenTheSeedsProveIt(t *testing.T) {
 	for name, with := range map[string]func(*Config){
 		"a name":    seeds(serviceName),
-		"addresses": seeds(addr(0), addr(1), addr(2)),
+		"addresses": seeds(parttest.Addr(0), parttest.Addr(1), parttest.Addr(2)),
 		"a source": func(c *Config) {
 			c.Seeds, c.Sources = nil, []SeedSource{from("list", func() ([]string, error) { return []string{serviceName}, nil })}
 		},
-		"only its own, foca":  func(c *Config) { c.Seeds, c.Wire = []string{addr(0)}, WireFoca },
+		"only its own, foca":  func(c *Config) { c.Seeds, c.Wire = []string{parttest.Addr(0)}, WireFoca },
 		"its advertised one":  func(c *Config) { c.Seeds, c.Advertise = []string{"10.9.9.9"}, "10.9.9.9" },
 		"its own among a lot": func(c *Config) { c.Seeds = addresses(200) },
 	} {
@@ -250,7 +253,7 @@ func TestFirstMemberIsReadyAtOnceWhenTheSeedsProveIt(t *testing.T) {
 
 func addresses(count int) (all []string) {
 	for i := range count {
-		all = append(all, addr(i))
+		all = append(all, parttest.Addr(i))
 	}
 	return all
 }
@@ -278,10 +281,10 @@ func TestMembersThatMeetWhileInDoubtWaitTogether(t *testing.T) {
 		readyWithin(t, time.Second, old)
 		set(t, old.Map("m"), "k", "v")
 		s.silence(0)
-		pods := []*Node{s.add(t, 1), s.add(t, 2), s.add(t, 3, seeds(addr(1), addr(3)))}
+		pods := []*Node{s.add(t, 1), s.add(t, 2), s.add(t, 3, seeds(parttest.Addr(1), parttest.Addr(3)))}
 		stayUnready(t, pods...)
 		wantStates(t, pods[2], Alive, 3)
-		wantCause(t, pods[0], addr(0)+": ")
+		wantCause(t, pods[0], parttest.Addr(0)+": ")
 		if err := pods[2].Ready(); !strings.Contains(err.Error(), "is still looking") {
 			t.Errorf("the member without doubts of its own says %q", err)
 		}
@@ -298,8 +301,8 @@ func TestWaitingMembersDoNotStartAClusterWhenAnOldMemberAppears(t *testing.T) {
 	for range 30 {
 		withService(t, 0, func(t *testing.T, s *headlessService) {
 			readyWithin(t, time.Second, s.add(t, 0))
-			cutWhere(s.network, into(addr(0)))
-			pods := []*Node{s.add(t, 1), s.add(t, 2), s.add(t, 3, seeds(addr(1), addr(3)))}
+			cutWhere(s.network, into(parttest.Addr(0)))
+			pods := []*Node{s.add(t, 1), s.add(t, 2), s.add(t, 3, seeds(parttest.Addr(1), parttest.Addr(3)))}
 			time.Sleep(5 * time.Second)
 			assert.Equal(t, "any is ready", slices.ContainsFunc(pods, isReady), false)
 		})
@@ -308,7 +311,7 @@ func TestWaitingMembersDoNotStartAClusterWhenAnOldMemberAppears(t *testing.T) {
 
 func TestMemberIsNotFirstBecauseItsCompanionLeft(t *testing.T) {
 	withService(t, 0, func(t *testing.T, s *headlessService) {
-		pods := []*Node{s.start(t, 0, seeds(addr(1))), s.start(t, 1, seeds(addr(0)))}
+		pods := []*Node{s.start(t, 0, seeds(parttest.Addr(1))), s.start(t, 1, seeds(parttest.Addr(0)))}
 		stayUnready(t, pods...)
 		assert.Must(t, pods[1].Leave(t.Context()))
 		assert.Must(t, pods[1].Close())
@@ -349,7 +352,7 @@ func TestLongWaitIsCheap(t *testing.T) {
 		var datagrams atomic.Int64
 		s.change(func() { s.lookups = 0 })
 		s.network.Change(func(n *mem.Network) {
-			n.Lost = func(from, to netip.AddrPort) bool { return datagrams.Add(1) < 0 || into(addr(99))(from, to) }
+			n.Lost = func(from, to netip.AddrPort) bool { return datagrams.Add(1) < 0 || into(parttest.Addr(99))(from, to) }
 		})
 		stayUnready(t, pods...)
 		s.change(func() { assert.AtMost(t, "lookups of a member", s.lookups/size, seconds/4) })
@@ -391,7 +394,7 @@ func TestStrictBootstrapRefusesMoreSeedsThanItCanAsk(t *testing.T) {
 		if _, err := Start(t.Context(), Config{StrictBootstrap: true, Seeds: tooMany}); err == nil {
 			t.Error("Start accepts them")
 		}
-		if err := start(t, mem.NewNetwork(), addr(0), strict).SetSeeds(tooMany); err == nil {
+		if err := start(t, mem.NewNetwork(), parttest.Addr(0), strict).SetSeeds(tooMany); err == nil {
 			t.Error("SetSeeds accepts them")
 		}
 	})
@@ -449,9 +452,9 @@ func TestMemberWithoutDoubtsNamesTheMemberThatItWaitsFor(t *testing.T) {
 		s.list(9)
 		s.silence(9)
 		waiting := s.add(t, 0)
-		n := start(t, s.network, addr(1), seeds(addr(0)))
+		n := start(t, s.network, parttest.Addr(1), seeds(parttest.Addr(0)))
 		stayUnready(t, waiting, n)
-		if text := problemOf(n, ProblemMaps); !strings.Contains(text, addr(0)) {
+		if text := problemOf(n, ProblemMaps); !strings.Contains(text, parttest.Addr(0)) {
 			t.Errorf("the problem is %q", text)
 		}
 		assert.Equal(t, "a second problem of the member with the doubts", problemOf(waiting, ProblemMaps), "")

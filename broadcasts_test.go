@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -21,7 +22,7 @@ func TestManyBroadcastsAtOnceReachEverybody(t *testing.T) {
 			var got atomic.Int64
 			var nodes []*Node
 			for i := range size {
-				nodes = append(nodes, receive(start(t, network, addr(i), seeds(addr(0))), func(Message) { got.Add(1) }))
+				nodes = append(nodes, receive(start(t, network, parttest.Addr(i), seeds(parttest.Addr(0))), func(Message) { got.Add(1) }))
 			}
 			time.Sleep(10 * time.Second)
 			const bursts, most = 5, 100
@@ -75,7 +76,9 @@ func TestMemberThatWasCutOffGetsOrCountsEachBroadcast(t *testing.T) {
 	for _, seconds := range []int{3, 100} {
 		onLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*Node) {
 			got := countMessages(nodes[2])
-			cutWhere(network, func(from, to netip.AddrPort) bool { return from.String() == addr(2) || to.String() == addr(2) })
+			cutWhere(network, func(from, to netip.AddrPort) bool {
+				return from.String() == parttest.Addr(2) || to.String() == parttest.Addr(2)
+			})
 			for range 3 {
 				assert.Must(t, nodes[0].Broadcast(nil))
 				time.Sleep(time.Duration(seconds) * time.Second / 3)
@@ -94,7 +97,7 @@ func TestBroadcastIsNotForLaterProcesses(t *testing.T) {
 		assert.Must(t, nodes[0].Broadcast([]byte("restart")))
 		time.Sleep(time.Second / 10)
 		assert.Must(t, nodes[1].Close())
-		got := countMessages(start(t, network, addr(1), seeds(addr(0))), start(t, network, addr(2), seeds(addr(0))))
+		got := countMessages(start(t, network, parttest.Addr(1), seeds(parttest.Addr(0))), start(t, network, parttest.Addr(2), seeds(parttest.Addr(0))))
 		assert.Must(t, nodes[0].Broadcast([]byte("before they are known")))
 		time.Sleep(5 * time.Second)
 		assert.Equal(t, "deliveries", got.Load(), 2)
@@ -108,10 +111,10 @@ func TestBroadcastsReachAMemberThatOnlyOthersKnowYet(t *testing.T) {
 			countMessages(nodes...)
 			network.Change(func(n *mem.Network) { // it misses the first gossip
 				n.Lost = func(from, to netip.AddrPort) bool {
-					return to.String() == addr(3) && (time.Now().Before(end) || from.String() == addr(6) && time.Since(end) < time.Second/10)
+					return to.String() == parttest.Addr(3) && (time.Now().Before(end) || from.String() == parttest.Addr(6) && time.Since(end) < time.Second/10)
 				}
 			})
-			fresh := start(t, network, addr(6), seeds(addr(0)))
+			fresh := start(t, network, parttest.Addr(6), seeds(parttest.Addr(0)))
 			got := countMessages(fresh)
 			time.Sleep(time.Until(end))
 			assert.Must(t, fresh.Ready())

@@ -6,18 +6,21 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 )
 
 func TestIdleNodeKeepsNoRoster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, p := idleRequests(t)
-		c := newCarrier(carrierConfig{Loop: p.loop, Client: client, Features: newFeatures(client, time.Second)})
+		c := newCarrier(carrierConfig{Loop: p.Loop, Client: client, Features: newFeatures(client, time.Second)})
 		defer c.end()
 		for range 2 {
 			time.Sleep(2 * rosterLife)
 			assert.Equal(t, "the roster is dropped", c.roster.Load() == nil, true)
-			go func() { assert.Equal(t, "the other member is in the next one", c.Members().IsActive(ann), true) }()
-			pass(p.loop, 0)
+			go func() {
+				assert.Equal(t, "the other member is in the next one", c.Members().IsActive(parttest.Ann), true)
+			}()
+			parttest.RunCalls(p.Loop, 0)
 			assert.Equal(t, "the roster is kept meanwhile", c.roster.Load() != nil, true)
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -20,8 +21,8 @@ func TestMembersSendPacketsOfDifferentSizes(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			network := mem.NewNetwork()
 			got := make(chan int, 10)
-			large := start(t, network, addr(0), speak, func(c *Config) { c.Protocol.MaxPacket = swim.Config{}.WithDefaults().MaxReceive })
-			receive(start(t, network, addr(1), speak, seeds(addr(0))), func(m Message) { got <- len(m.Payload) })
+			large := start(t, network, parttest.Addr(0), speak, func(c *Config) { c.Protocol.MaxPacket = swim.Config{}.WithDefaults().MaxReceive })
+			receive(start(t, network, parttest.Addr(1), speak, seeds(parttest.Addr(0))), func(m Message) { got <- len(m.Payload) })
 			time.Sleep(3 * time.Second)
 			for _, size := range []int{5_000, 65_000} {
 				if err := large.Broadcast(make([]byte, size)); err != nil {

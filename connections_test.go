@@ -22,6 +22,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -55,7 +56,7 @@ func clusterOver(t *testing.T, network *mem.Network, size int, option func(i int
 	t.Helper()
 	nodes := make([]*Node, size)
 	for i := range nodes {
-		nodes[i] = start(t, network, addr(i), seeds(addr(0)), option(i))
+		nodes[i] = start(t, network, parttest.Addr(i), seeds(parttest.Addr(0)), option(i))
 	}
 	settle(nodes, func(n *Node) bool { return count(n, Alive) == size && n.Ready() == nil })
 	for _, n := range nodes {
@@ -126,7 +127,7 @@ func TestEverythingWorksOverConnections(t *testing.T) {
 			nodes := clusterOver(t, network, size, func(int) func(*Config) {
 				return func(cfg *Config) {
 					if c.hasKey {
-						cfg.Keys = []Key{keyA}
+						cfg.Keys = []Key{parttest.KeyA}
 					}
 					if c.isTLS {
 						overTLS(t, ca.Issue(certtest.Member()), ca)(cfg)
@@ -146,7 +147,7 @@ func TestEverythingWorksOverConnections(t *testing.T) {
 			events := record(t, nodes[0])
 			assert.Must(t, errors.Join(nodes[3].Leave(t.Context()), nodes[3].Close()))
 			time.Sleep(5 * time.Second)
-			if about := events.about(addr(3)); len(about) != 1 || about[0].Kind != EventLeft {
+			if about := events.about(parttest.Addr(3)); len(about) != 1 || about[0].Kind != EventLeft {
 				t.Errorf("%+v: events of a member that leaves: %v", c, about)
 			}
 		})
@@ -167,7 +168,7 @@ func TestBrokenConnectionIsAHint(t *testing.T) {
 		}
 		nodes[2].Close()
 		time.Sleep(900 * time.Millisecond)
-		wantState(t, nodes[0], addr(2), Down)
+		wantState(t, nodes[0], parttest.Addr(2), Down)
 	})
 }
 
@@ -194,8 +195,8 @@ func TestEachFaultOfACertificateIsNamedOnBothSides(t *testing.T) {
 						c.change(&template)
 					}
 					nodes := []*Node{
-						start(t, network, addr(0), seeds(addr(seed)), overTLS(t, ca.Issue(certtest.Member()), ca)),
-						start(t, network, addr(1), seeds(addr(seed)), overTLS(t, issuer.Issue(template), issuer, ca)),
+						start(t, network, parttest.Addr(0), seeds(parttest.Addr(seed)), overTLS(t, ca.Issue(certtest.Member()), ca)),
+						start(t, network, parttest.Addr(1), seeds(parttest.Addr(seed)), overTLS(t, issuer.Issue(template), issuer, ca)),
 					}
 					time.Sleep(5 * time.Second)
 					wantProblemText(t, nodes[0], ProblemCertificate, c.there, "10.0.0.2")
@@ -238,7 +239,7 @@ func TestAccessEndsWithTheCertificateAndReturnsWithTheNext(t *testing.T) {
 			wantProblemText(t, n, ProblemCertificate, "expired")
 		}
 		time.Sleep(time.Minute)
-		wantState(t, nodes[0], addr(2), Down)
+		wantState(t, nodes[0], parttest.Addr(2), Down)
 		assert.Equal(t, "datagrams that it has received", nodes[2].Stats().PacketsReceived, before)
 
 		ca.Issue(certtest.Member()).Write(dir, ca)
@@ -266,7 +267,7 @@ func TestCertificatesAndTheCAAreReplacedWithoutASuspicion(t *testing.T) {
 			dirs, certs = append(dirs, t.TempDir()), append(certs, old.Issue(certtest.Member()))
 			return overTCP(t, withFiles(t, dirs[i], certs[i], old))
 		})
-		late := start(t, network, addr(8), seeds(addr(0)), overTLS(t, old.Issue(certtest.Member()), old, next))
+		late := start(t, network, parttest.Addr(8), seeds(parttest.Addr(0)), overTLS(t, old.Issue(certtest.Member()), old, next))
 		for _, step := range []func(i int){
 			func(i int) { certs[i].Write(dirs[i], old, next) },
 			func(i int) { certs[i] = next.Issue(certtest.Member()); certs[i].Write(dirs[i], old, next) },
@@ -294,11 +295,11 @@ func TestFilesThatDoNotParseLeaveTheOldOnesInUse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ca, network, dir := certtest.NewCA("ca"), mem.NewNetwork(), t.TempDir()
 		own := ca.Issue(certtest.Member())
-		seed := start(t, network, addr(0), overTCP(t, withFiles(t, dir, own, ca)))
+		seed := start(t, network, parttest.Addr(0), overTCP(t, withFiles(t, dir, own, ca)))
 		assert.Must(t, os.WriteFile(dir+"/tls.key", ca.KeyPEM(), 0o600))
 		time.Sleep(6 * time.Second)
 		wantProblemText(t, seed, ProblemCertificate, "stay in use", "does not match")
-		assert.Must(t, start(t, network, addr(1), overTLS(t, own, ca)).Join(t.Context(), addr(0)))
+		assert.Must(t, start(t, network, parttest.Addr(1), overTLS(t, own, ca)).Join(t.Context(), parttest.Addr(0)))
 		own.Write(dir, ca)
 		time.Sleep(3 * time.Second)
 		assert.Equal(t, "problems", seed.Problems(), nil)
@@ -330,12 +331,12 @@ func TestCertificateThatWouldBeRefusedReplacesNoneThatWorks(t *testing.T) {
 func TestClusterAndKeyAreComparedOverTLS(t *testing.T) {
 	for want, other := range map[string]func(*Config){
 		"another cluster": func(c *Config) { c.Cluster = "other" },
-		"uses key":        withKeys(keyA),
+		"uses key":        withKeys(parttest.KeyA),
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			ca, network := certtest.NewCA("ca"), mem.NewNetwork()
-			a := start(t, network, addr(0), seeds(addr(1)), overTLS(t, ca.Issue(certtest.Member()), ca))
-			b := start(t, network, addr(1), seeds(addr(0)), overTLS(t, ca.Issue(certtest.Member()), ca), other)
+			a := start(t, network, parttest.Addr(0), seeds(parttest.Addr(1)), overTLS(t, ca.Issue(certtest.Member()), ca))
+			b := start(t, network, parttest.Addr(1), seeds(parttest.Addr(0)), overTLS(t, ca.Issue(certtest.Member()), ca), other)
 			time.Sleep(20 * time.Second)
 			wantProblemText(t, a, ProblemRefused, want)
 			for _, n := range []*Node{a, b} {
@@ -348,12 +349,12 @@ func TestClusterAndKeyAreComparedOverTLS(t *testing.T) {
 }
 
 func TestMemberWithAWrongAddressIsNotReadyOverTLS(t *testing.T) {
-	for _, wrong := range []string{"10.0.0.99:7946", "10.0.0.4:7947", addr(1)} {
+	for _, wrong := range []string{"10.0.0.99:7946", "10.0.0.4:7947", parttest.Addr(1)} {
 		synctest.Test(t, func(t *testing.T) {
 			ca, network := certtest.NewCA("ca"), mem.NewNetwork()
 			option := func(int) func(*Config) { return overTLS(t, ca.Issue(certtest.Member()), ca) }
 			clusterOver(t, network, 3, option)
-			n := start(t, network, addr(3), seeds(addr(0)), option(3), func(c *Config) { c.Advertise = wrong })
+			n := start(t, network, parttest.Addr(3), seeds(parttest.Addr(0)), option(3), func(c *Config) { c.Advertise = wrong })
 			time.Sleep(time.Minute)
 			if text := problemText(n, ProblemUnreachable); n.Ready() == nil || text == "" || strings.Contains(text, "UDP") {
 				t.Errorf("%s: %v, %v", wrong, n.Ready(), n.Problems())
@@ -505,7 +506,7 @@ func TestTLSWithoutAKeyRunsInFIPSOnlyMode(t *testing.T) {
 	for i, cfg := range []tcp.Config{{}, withFiles(t, t.TempDir(), ca.Issue(certtest.Member()), ca)} {
 		transport, err := tcp.Listen(netip.MustParseAddrPort("127.0.0.1:0"), cfg)
 		assert.Must(t, err)
-		_, err = Start(t.Context(), Config{Transport: transport, Keys: []Key{keyA}[:i]})
+		_, err = Start(t.Context(), Config{Transport: transport, Keys: []Key{parttest.KeyA}[:i]})
 		assert.WantError(t, "plain TCP, or TLS with a key", err, sealed.ErrFIPSOnly)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 )
 
 func wantedQueue() *waitingMessages {
@@ -17,7 +18,7 @@ func TestMessagesAndBroadcastsAreReceivedInOrder(t *testing.T) {
 	w := wantedQueue()
 	kinds := []messageKind{kindDirect, kindBroadcast, kindRequest, kindBroadcast}
 	for _, kind := range kinds {
-		w.add(message{Kind: kind, From: ann, Payload: []byte("a")})
+		w.add(message{Kind: kind, From: parttest.Ann, Payload: []byte("a")})
 		assert.Must(t, w.check())
 	}
 	for _, kind := range kinds {
@@ -29,10 +30,10 @@ func TestMessagesAndBroadcastsAreReceivedInOrder(t *testing.T) {
 
 func TestSenderIsRefusedBeyondHalfOfTheBytes(t *testing.T) {
 	w := wantedQueue()
-	w.add(message{From: ann, Payload: make([]byte, maxWaitingBytes/2)})
-	assert.Equal(t, "at half", w.add(message{From: ann, Payload: []byte{1}}), outcomeTaken)
-	assert.Equal(t, "beyond half", w.add(message{From: ann}), outcomeFull)
-	assert.Equal(t, "another sender", w.add(message{From: ben}), outcomeTaken)
+	w.add(message{From: parttest.Ann, Payload: make([]byte, maxWaitingBytes/2)})
+	assert.Equal(t, "at half", w.add(message{From: parttest.Ann, Payload: []byte{1}}), outcomeTaken)
+	assert.Equal(t, "beyond half", w.add(message{From: parttest.Ann}), outcomeFull)
+	assert.Equal(t, "another sender", w.add(message{From: parttest.Ben}), outcomeTaken)
 }
 
 func TestReceiverPassesItsSignalOn(t *testing.T) {
@@ -41,7 +42,7 @@ func TestReceiverPassesItsSignalOn(t *testing.T) {
 		w.add(message{})
 		w.add(message{})
 		<-w.more
-		w.next(expired(t).Done(), nil)
+		w.next(parttest.ExpiredContext(t).Done(), nil)
 		assert.Equal(t, "signals after a receiver gave up", len(w.more), 1)
 		<-w.more
 		w.first()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -16,7 +17,7 @@ import (
 // senderAndReceiver returns two members of one cluster. Only the receiver is configured.
 func senderAndReceiver(t *testing.T, configure func(*Config)) (sender, receiver *Node) {
 	network := mem.NewNetwork()
-	sender, receiver = start(t, network, addr(0)), start(t, network, addr(1), seeds(addr(0)), configure)
+	sender, receiver = start(t, network, parttest.Addr(0)), start(t, network, parttest.Addr(1), seeds(parttest.Addr(0)), configure)
 	time.Sleep(3 * time.Second)
 	return sender, receiver
 }
@@ -34,7 +35,7 @@ func TestCallbacksGetEachMessageOnce(t *testing.T) {
 		assert.Must(t, b.Broadcast([]byte("own")))
 		time.Sleep(5 * time.Second)
 		assert.Must(t, b.Close())
-		assert.Equal(t, "calls", got, []string{addr(0) + " sent 100000", addr(1) + " sent 2", addr(0) + ` "" all`})
+		assert.Equal(t, "calls", got, []string{parttest.Addr(0) + " sent 100000", parttest.Addr(1) + " sent 2", parttest.Addr(0) + ` "" all`})
 	})
 }
 
@@ -80,7 +81,7 @@ func TestSlowCallbackCausesCountedDropsAndDelaysClose(t *testing.T) {
 func TestEventsHaveTheirEarlierNameAndCause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
-		n := start(t, network, addr(0))
+		n := start(t, network, parttest.Addr(0))
 		causes := make(map[EventKind]State)
 		renamed := false
 		go func() {
@@ -91,10 +92,10 @@ func TestEventsHaveTheirEarlierNameAndCause(t *testing.T) {
 				}
 			}
 		}()
-		leaving, failing := start(t, network, addr(1), seeds(addr(0))), start(t, network, addr(2), seeds(addr(0)))
+		leaving, failing := start(t, network, parttest.Addr(1), seeds(parttest.Addr(0))), start(t, network, parttest.Addr(2), seeds(parttest.Addr(0)))
 		time.Sleep(3 * time.Second)
 		leaving.Close()
-		leaving = start(t, network, addr(1), seeds(addr(0)))
+		leaving = start(t, network, parttest.Addr(1), seeds(parttest.Addr(0)))
 		failing.Close()
 		time.Sleep(time.Minute)
 		assert.Must(t, leaving.Leave(t.Context()))
@@ -117,7 +118,7 @@ func TestOnlyAMemberWithMetadataIsDescribed(t *testing.T) {
 }
 
 func TestKeyOfABroadcastFitsIntoAMap(t *testing.T) {
-	m := start(t, mem.NewNetwork(), addr(0)).Map("m")
+	m := start(t, mem.NewNetwork(), parttest.Addr(0)).Map("m")
 	assert.Must(t, m.Set(strings.Repeat("k", MaxKey), nil))
 	assert.WantError(t, "a longer key", m.Set(strings.Repeat("k", MaxKey+1), nil), swim.ErrTooBig)
 }

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -18,7 +19,7 @@ func TestSlowOwnerLearnsWhatWasLost(t *testing.T) {
 		network := mem.NewNetwork()
 		slow := make(chan struct{})
 		said := make(chan string, 10)
-		node := start(t, network, addr(0), func(c *Config) { c.EventBuffer = 10 })
+		node := start(t, network, parttest.Addr(0), func(c *Config) { c.EventBuffer = 10 })
 		receive(node, func(m Message) {
 			if m.Kind == KindBroadcast {
 				<-slow
@@ -26,7 +27,7 @@ func TestSlowOwnerLearnsWhatWasLost(t *testing.T) {
 				said <- string(m.Payload)
 			}
 		})
-		other := start(t, network, addr(1), seeds(addr(0)))
+		other := start(t, network, parttest.Addr(1), seeds(parttest.Addr(0)))
 		time.Sleep(5 * time.Second)
 		for i := range 31 { // one is being handled, ten wait
 			if err := other.Broadcast(fmt.Append(nil, i)); err != nil {

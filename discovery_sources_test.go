@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -19,23 +20,23 @@ func sourceOf(contacts ...*seedset.Contact) *source {
 
 func TestCoreGetsOnlySeedsThatItCanUse(t *testing.T) {
 	d := discovery{sources: []*source{sourceOf(
-		&seedset.Contact{ID: ann, Member: ann}, &seedset.Contact{ID: ben, Member: ann}, &seedset.Contact{ID: eve, Attempt: seedset.Attempt{Err: swim.ErrEncode}},
+		&seedset.Contact{ID: parttest.Ann, Member: parttest.Ann}, &seedset.Contact{ID: parttest.Ben, Member: parttest.Ann}, &seedset.Contact{ID: parttest.Eve, Attempt: seedset.Attempt{Err: swim.ErrEncode}},
 	)}}
-	assert.Equal(t, "seeds", d.seeds(), []ID{ann})
+	assert.Equal(t, "seeds", d.seeds(), []ID{parttest.Ann})
 }
 
 func TestFirstPacketOfASeedWakesJoin(t *testing.T) {
-	s := sourceOf(&seedset.Contact{ID: ann})
+	s := sourceOf(&seedset.Contact{ID: parttest.Ann})
 	s.joining = make(chan struct{}, 5)
 	d := discovery{sources: []*source{s}}
-	for _, id := range []ID{ben, ann, ann} {
+	for _, id := range []ID{parttest.Ben, parttest.Ann, parttest.Ann} {
 		d.heardFrom(id)
 	}
 	assert.Equal(t, "signals", len(s.joining), 1)
 }
 
 func TestLookupPrefersOurFamily(t *testing.T) {
-	names(t, map[string][]string{"both": {"::2", "10.0.0.2"}, "six": {"::2"}})
+	parttest.SetHosts(t, map[string][]string{"both": {"::2", "10.0.0.2"}, "six": {"::2"}})
 	for _, c := range []struct{ name, self, want string }{
 		{"both", "10.0.0.1:1", "[10.0.0.2:7946]"},
 		{"both:5", "[::1]:1", "[[::2]:5]"},

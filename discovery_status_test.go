@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/internal/node/loop"
 )
@@ -27,7 +28,7 @@ func TestStatusIsOpenUntilSeedsHadTheirTime(t *testing.T) {
 			t.Error("ready before the source has answered")
 		}
 		hosts := s.TakeNames([]string{"a:1"}, nil, now, d.isNameAccountedFor)
-		setOf(d.sources).TakeAddresses(hosts[0], []ID{idOfNumber(1)}, nil, now, d.isAccountedFor)
+		setOf(d.sources).TakeAddresses(hosts[0], []ID{parttest.ScatteredID(1)}, nil, now, d.isAccountedFor)
 		time.Sleep(seedset.Timeout - 1)
 		if hadTime() {
 			t.Error("ready before the address had time to answer")

@@ -3,11 +3,12 @@ package selkie
 import (
 	"testing"
 
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
 )
 
 func TestACauseSaysHowItIsKnown(t *testing.T) {
-	accuser := idOfNumber(0)
+	accuser := parttest.ScatteredID(0)
 	for _, test := range []struct {
 		cause Cause
 		want  string

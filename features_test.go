@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -54,7 +55,7 @@ func TestFeaturesEndWithTheIdentity(t *testing.T) {
 		network := mem.NewNetwork()
 		a, b := pair(t, network)
 		assert.Must(t, b.Close())
-		start(t, network, addr(1))
+		start(t, network, parttest.Addr(1))
 		forgetFeatures(a)
 		_, err := part[*features](a).Of(t.Context(), b.Self().ID)
 		assert.WantError(t, "the next process answers for the last", err, ErrNotMember)

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/replica"
@@ -63,10 +64,10 @@ func onLAN(t *testing.T, size int, test func(*testing.T, *mem.Network, []*Node),
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		network.Latency = time.Millisecond
-		all := append([]func(*Config){seeds(addr(0)), func(c *Config) { c.Transport = distant{c.Transport.(StreamTransport)} }}, configure...)
+		all := append([]func(*Config){seeds(parttest.Addr(0)), func(c *Config) { c.Transport = distant{c.Transport.(StreamTransport)} }}, configure...)
 		nodes := make([]*Node, size)
 		for i := range nodes {
-			nodes[i] = start(t, network, addr(i), all...)
+			nodes[i] = start(t, network, parttest.Addr(i), all...)
 			time.Sleep(37 * time.Millisecond)
 		}
 		settle(nodes, func(n *Node) bool { return count(n, Alive) == size })
@@ -223,7 +224,7 @@ func BenchmarkEntries(b *testing.B) {
 				if n != nil {
 					assert.Must(b, n.Close())
 				}
-				n = startOn(b, testhook.Machine{}, network, 1, seeds(addr(0)))
+				n = startOn(b, testhook.Machine{}, network, 1, seeds(parttest.Addr(0)))
 				for !part[*replication.Maps](n).IsComplete() {
 					time.Sleep(time.Millisecond)
 				}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/foca"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -135,9 +136,9 @@ func about(id ID, s State) func(p *swim.Packet[ID]) bool {
 // joined returns a node and a member played by hand, which joined it.
 func joined(t *testing.T, network *mem.Network, configure ...func(*Config)) (*Node, *rustMember) {
 	t.Helper()
-	n := start(t, network, addr(0), append(configure, likeFoca)...)
-	r := startRust(t, network, addr(1))
-	toAnyLife, err := swim.NewID(netip.MustParseAddrPort(addr(0)), 0)
+	n := start(t, network, parttest.Addr(0), append(configure, likeFoca)...)
+	r := startRust(t, network, parttest.Addr(1))
+	toAnyLife, err := swim.NewID(netip.MustParseAddrPort(parttest.Addr(0)), 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -148,7 +149,7 @@ func joined(t *testing.T, network *mem.Network, configure ...func(*Config)) (*No
 	if feeds := r.after(announce, 3*time.Second, is(swim.MessageFeed)); len(feeds) != 1 {
 		t.Errorf("fed %d times", len(feeds))
 	}
-	wantState(t, n, addr(1), Alive)
+	wantState(t, n, parttest.Addr(1), Alive)
 	return n, r
 }
 
@@ -164,7 +165,7 @@ func TestFocaMemberIsProbedAndProbes(t *testing.T) {
 		}
 		// 300 periods later its numbers have begun anew.
 		time.Sleep(5 * time.Minute)
-		wantState(t, n, addr(1), Alive)
+		wantState(t, n, parttest.Addr(1), Alive)
 		if s := n.Stats(); s.Protocol.ProbesFailed != 0 || s.Protocol.Probes < 300 {
 			t.Errorf("%d of %d probes failed", s.Protocol.ProbesFailed, s.Protocol.Probes)
 		}
@@ -178,10 +179,10 @@ func TestFocaMemberIsSuspectedAndRefutes(t *testing.T) {
 		if told := r.after(mute, 3*time.Second, about(r.id, Suspect)); len(told) == 0 {
 			t.Error("a suspect is not told")
 		}
-		wantState(t, n, addr(1), Suspect)
+		wantState(t, n, parttest.Addr(1), Suspect)
 		r.become(func() { r.mute, r.inc = false, 1 })
 		time.Sleep(10 * time.Second)
-		if m := wantState(t, n, addr(1), Alive); m.Incarnation != 1 {
+		if m := wantState(t, n, parttest.Addr(1), Alive); m.Incarnation != 1 {
 			t.Errorf("it is known as %v", m)
 		}
 	})
@@ -215,24 +216,24 @@ func TestFocaMemberGoesDownAndRenews(t *testing.T) {
 		if told := r.after(mute, time.Minute, is(swim.MessageTurnUndead)); len(told) == 0 {
 			t.Error("who is down is not told")
 		}
-		wantState(t, n, addr(1), Down)
+		wantState(t, n, parttest.Addr(1), Down)
 		// A verdict is final: no incarnation brings this identity back.
 		r.become(func() { r.inc = 9 })
 		ping := func() { r.say(n.Self().ID, swim.Header[ID]{Message: swim.MessagePing, Number: 1}) }
 		if told := r.after(ping, 2*time.Second, is(swim.MessageTurnUndead)); len(told) == 0 {
 			t.Error("who is down and speaks is not told")
 		}
-		wantState(t, n, addr(1), Down)
+		wantState(t, n, parttest.Addr(1), Down)
 		r.become(func() {
 			r.id, _ = r.id.Renew()
 			r.inc, r.mute = 0, false
 		})
 		r.say(n.Self().ID, swim.Header[ID]{Message: swim.MessageAnnounce})
 		time.Sleep(5 * time.Second)
-		if m := wantState(t, n, addr(1), Alive); m.ID != r.id {
+		if m := wantState(t, n, parttest.Addr(1), Alive); m.ID != r.id {
 			t.Errorf("it is known as %v", m)
 		}
-		if got := events.kinds(addr(1)); !strings.HasSuffix(got, "down up") {
+		if got := events.kinds(parttest.Addr(1)); !strings.HasSuffix(got, "down up") {
 			t.Errorf("events: %q", got)
 		}
 	})
@@ -257,7 +258,7 @@ func TestLeavingWorksWithFoca(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		n, r := joined(t, network)
-		other := startRust(t, network, addr(2))
+		other := startRust(t, network, parttest.Addr(2))
 		other.say(n.Self().ID, swim.Header[ID]{Message: swim.MessageAnnounce})
 		time.Sleep(5 * time.Second)
 		// foca's goodbye is a gossip in which a member says that it is down itself.
@@ -268,7 +269,7 @@ func TestLeavingWorksWithFoca(t *testing.T) {
 		if told := r.after(goodbye, 5*time.Second, about(other.id, Down)); len(told) == 0 {
 			t.Error("a goodbye is not passed on")
 		}
-		wantState(t, n, addr(2), Left)
+		wantState(t, n, parttest.Addr(2), Left)
 		leave := func() {
 			if err := n.Leave(t.Context()); err != nil {
 				t.Error(err)
@@ -286,7 +287,7 @@ func TestBroadcastsWorkWithFoca(t *testing.T) {
 		got := make(chan string, 10)
 		n, r := joined(t, network)
 		receive(n, func(m Message) { got <- fmt.Sprintf("%v %s", m.From.Addr(), m.Payload) })
-		other := startRust(t, network, addr(2))
+		other := startRust(t, network, parttest.Addr(2))
 		other.say(n.Self().ID, swim.Header[ID]{Message: swim.MessageAnnounce})
 		time.Sleep(5 * time.Second)
 		carries := func(payload string) func(*swim.Packet[ID]) bool {
@@ -302,7 +303,7 @@ func TestBroadcastsWorkWithFoca(t *testing.T) {
 		if told := other.after(broadcast, 5*time.Second, carries("theirs")); len(told) == 0 {
 			t.Error("a payload is not passed on")
 		}
-		if g := <-got; g != addr(1)+" theirs" || len(got) > 0 {
+		if g := <-got; g != parttest.Addr(1)+" theirs" || len(got) > 0 {
 			t.Errorf("delivered %q and %d more", g, len(got))
 		}
 		ours := func() {
@@ -328,7 +329,7 @@ func TestFocaMemberThatLeavesIsNotDown(t *testing.T) {
 		const size = 40
 		var nodes []*Node
 		for i := range size {
-			nodes = append(nodes, start(t, network, addr(i), seeds(addr(0)), func(c *Config) { c.Wire = WireFocaPostcard }))
+			nodes = append(nodes, start(t, network, parttest.Addr(i), seeds(parttest.Addr(0)), func(c *Config) { c.Wire = WireFocaPostcard }))
 		}
 		time.Sleep(time.Minute)
 		for _, n := range nodes {

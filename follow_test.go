@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/swim"
@@ -86,12 +87,12 @@ func followChurn(t *testing.T) {
 	var sent atomic.Uint64
 	network.Lost = func(_, _ netip.AddrPort) bool { return sent.Add(1)%5 == 0 }
 	begin := func(i int) *Node {
-		conn, err := network.Listen(netip.MustParseAddrPort(addr(i)))
+		conn, err := network.Listen(netip.MustParseAddrPort(parttest.Addr(i)))
 		if err != nil {
 			t.Fatal(err)
 		}
 		n, err := startWith(t, testhook.Machine{}, Config{
-			Transport: conn, Seeds: []string{addr(0)}, Tags: map[string]string{"number": fmt.Sprint(i)},
+			Transport: conn, Seeds: []string{parttest.Addr(0)}, Tags: map[string]string{"number": fmt.Sprint(i)},
 			EventBuffer: 4, Protocol: swim.Config{ForgetAfter: 5 * time.Minute},
 		})
 		if err != nil {
@@ -142,12 +143,12 @@ func followChurn(t *testing.T) {
 
 func TestOurOwnTagsReachOurWatchers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := start(t, mem.NewNetwork(), addr(0), func(c *Config) { c.Tags = map[string]string{"zone": "north", "state": "loading"} })
+		n := start(t, mem.NewNetwork(), parttest.Addr(0), func(c *Config) { c.Tags = map[string]string{"zone": "north", "state": "loading"} })
 		r := record(t, n)
 		if err := n.SetTag("state", "ready"); err != nil {
 			t.Fatal(err)
 		}
-		about := r.about(addr(0))
+		about := r.about(parttest.Addr(0))
 		if len(about) != 1 || about[0].Kind != EventUpdated {
 			t.Fatalf("got %v", about)
 		}

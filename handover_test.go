@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -39,7 +40,7 @@ func TestLeaveHandsOverWritesAndBroadcasts(t *testing.T) {
 			onLAN(t, 4, func(t *testing.T, network *mem.Network, nodes []*Node) {
 				leaver, got := nodes[3], countMessages(nodes...)
 				cutWhere(network, func(from, to netip.AddrPort) bool {
-					return c.isCut && from.String() == addr(3) && to.String() == addr(1)
+					return c.isCut && from.String() == parttest.Addr(3) && to.String() == parttest.Addr(1)
 				})
 				fill(t, leaver.Map("m"), 100, 2000)
 				for range 100 {
@@ -85,7 +86,7 @@ func TestMemberThatIsCutOffConfirmsNothing(t *testing.T) {
 func TestShortJobHandsOverBeforeItHasJoined(t *testing.T) {
 	for _, end := range []func(*Node, context.Context) error{(*Node).Leave, (*Node).Sync} {
 		onLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*Node) {
-			job := start(t, network, addr(2), seeds(addr(0)))
+			job := start(t, network, parttest.Addr(2), seeds(parttest.Addr(0)))
 			set(t, job.Map("m"), "result", "42")
 			assert.Must(t, errors.Join(end(job, t.Context()), job.Close()))
 			assert.Equal(t, "a member has the entry", slices.ContainsFunc(nodes, hasEntries(1)), true)
@@ -130,7 +131,7 @@ func TestReadyIncludesTheMaps(t *testing.T) {
 		fill(t, nodes[0].Map("m"), 500, 1000)
 		time.Sleep(time.Minute)
 		for i := range 3 {
-			nodes = append(nodes, start(t, network, addr(i+1), seeds(addr(i)), withoutStreams))
+			nodes = append(nodes, start(t, network, parttest.Addr(i+1), seeds(parttest.Addr(i)), withoutStreams))
 		}
 		assert.AtMost(t, "until all are ready", timeUntil(nodes, 0, func(n *Node) bool {
 			isReady := n.Ready() == nil
@@ -148,8 +149,8 @@ func TestReadyDoesNotTrustASeedThatRestartedAlone(t *testing.T) {
 		fill(t, nodes[1].Map("m"), 500, 2000)
 		time.Sleep(time.Second)
 		assert.Must(t, nodes[0].Close())
-		assert.Must(t, start(t, network, addr(0)).Ready())
-		n := start(t, network, addr(3), seeds(addr(0), addr(1)))
+		assert.Must(t, start(t, network, parttest.Addr(0)).Ready())
+		n := start(t, network, parttest.Addr(3), seeds(parttest.Addr(0), parttest.Addr(1)))
 		assert.Equal(t, "entries", entriesWhenReady(t, n), 500)
 	})
 }
@@ -160,7 +161,7 @@ func TestMemberThatComesBackIsReadyWithTheMaps(t *testing.T) {
 		fill(t, nodes[1].Map("m"), 500, 2000)
 		time.Sleep(time.Minute)
 		joined := make(chan error)
-		go func() { joined <- nodes[0].Join(t.Context(), addr(1)) }()
+		go func() { joined <- nodes[0].Join(t.Context(), parttest.Addr(1)) }()
 		assert.Equal(t, "entries", entriesWhenReady(t, nodes[0]), 500)
 		assert.Must(t, <-joined)
 	})
@@ -179,7 +180,9 @@ func entriesWhenReady(t *testing.T, n *Node) int {
 // The agent calls Leave in this way.
 func TestLeaveTimeoutIsEnoughBesideASilentMember(t *testing.T) {
 	onLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*Node) {
-		cutWhere(network, func(from, to netip.AddrPort) bool { return from.String() == addr(2) || to.String() == addr(2) })
+		cutWhere(network, func(from, to netip.AddrPort) bool {
+			return from.String() == parttest.Addr(2) || to.String() == parttest.Addr(2)
+		})
 		set(t, nodes[0].Map("m"), "k", "v")
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second+time.Second/4)
 		defer cancel()
@@ -191,9 +194,9 @@ func TestLeaveTimeoutIsEnoughBesideASilentMember(t *testing.T) {
 
 func TestLastUpgradedMemberHandsAllEntriesToAnOlderOne(t *testing.T) {
 	onLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*Node) {
-		older := start(t, network, addr(2))
+		older := start(t, network, parttest.Addr(2))
 		announceFeatures(t, older, 0)
-		assert.Must(t, older.Join(t.Context(), addr(0)))
+		assert.Must(t, older.Join(t.Context(), parttest.Addr(0)))
 		time.Sleep(10 * time.Second)
 		fill(t, nodes[0].Map("small"), 500, 100)
 		fill(t, nodes[0].Map("large"), 20, 64<<10)
@@ -205,9 +208,9 @@ func TestLastUpgradedMemberHandsAllEntriesToAnOlderOne(t *testing.T) {
 
 func TestLeaveNeedsNoStreamIfAnOlderMemberHasAllEntries(t *testing.T) {
 	onLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*Node) {
-		older := start(t, network, addr(1), withoutStreams)
+		older := start(t, network, parttest.Addr(1), withoutStreams)
 		announceFeatures(t, older, 0)
-		assert.Must(t, older.Join(t.Context(), addr(0)))
+		assert.Must(t, older.Join(t.Context(), parttest.Addr(0)))
 		set(t, nodes[0].Map("m"), "k", "v")
 		assert.Must(t, nodes[0].Leave(t.Context()))
 		wantEntries(t, older, "m", "k=v")
@@ -219,9 +222,9 @@ func TestNewMembersDoNotMakeEachOtherReadyWhileASeedMayAnswer(t *testing.T) {
 		onLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*Node) {
 			set(t, nodes[0].Map("m"), "k", "v")
 			end := time.Now().Add(outage)
-			cutWhere(network, func(_, to netip.AddrPort) bool { return to.String() == addr(0) && time.Now().Before(end) })
-			all := seeds(addr(0), addr(1), addr(2))
-			fresh := []*Node{start(t, network, addr(1), all), start(t, network, addr(2), all)}
+			cutWhere(network, func(_, to netip.AddrPort) bool { return to.String() == parttest.Addr(0) && time.Now().Before(end) })
+			all := seeds(parttest.Addr(0), parttest.Addr(1), parttest.Addr(2))
+			fresh := []*Node{start(t, network, parttest.Addr(1), all), start(t, network, parttest.Addr(2), all)}
 			for fresh[0].Ready() != nil && fresh[1].Ready() != nil {
 				time.Sleep(time.Millisecond)
 			}
@@ -232,9 +235,9 @@ func TestNewMembersDoNotMakeEachOtherReadyWhileASeedMayAnswer(t *testing.T) {
 
 func TestNewClusterIsReadySoonIfItsOtherSeedsDoNotRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network, all := mem.NewNetwork(), seeds(addr(0), addr(1), addr(2))
+		network, all := mem.NewNetwork(), seeds(parttest.Addr(0), parttest.Addr(1), parttest.Addr(2))
 		network.Latency = time.Millisecond
-		fresh := []*Node{start(t, network, addr(1), all), start(t, network, addr(2), all)}
+		fresh := []*Node{start(t, network, parttest.Addr(1), all), start(t, network, parttest.Addr(2), all)}
 		assert.AtMost(t, "until both are ready", timeUntil(fresh, 0, isReady), 2*time.Second) // the copy may wait for the first probe
 	})
 }
@@ -244,11 +247,13 @@ func TestJoinerThatIsCutOffBeforeItHasTheMapsIsNotReady(t *testing.T) {
 		set(t, nodes[0].Map("m"), "k", "v")
 		time.Sleep(5 * time.Second)
 		network.Change(func(n *mem.Network) { n.Latency = 20 * time.Millisecond })
-		n := start(t, network, addr(3), seeds(addr(0)))
+		n := start(t, network, parttest.Addr(3), seeds(parttest.Addr(0)))
 		for count(n, Alive) < 2 {
 			time.Sleep(time.Millisecond)
 		}
-		cutWhere(network, func(from, to netip.AddrPort) bool { return from.String() == addr(3) || to.String() == addr(3) })
+		cutWhere(network, func(from, to netip.AddrPort) bool {
+			return from.String() == parttest.Addr(3) || to.String() == parttest.Addr(3)
+		})
 		set(t, n.Map("m"), "own", "v")
 		ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
 		defer cancel()
@@ -265,9 +270,9 @@ func TestMapsAreCopiedWithoutStreamsHoweverLongARoundTripMayBe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network, slow := mem.NewNetwork(), func(c *Config) { c.Protocol = swim.Config{Period: 2 * time.Minute} }
 		network.CutStream = everyPath
-		fill(t, start(t, network, addr(0), slow).Map("m"), 10, 1000)
+		fill(t, start(t, network, parttest.Addr(0), slow).Map("m"), 10, 1000)
 		time.Sleep(10 * time.Minute)
-		n := start(t, network, addr(1), slow, seeds(addr(0)))
+		n := start(t, network, parttest.Addr(1), slow, seeds(parttest.Addr(0)))
 		time.Sleep(10 * time.Minute)
 		assert.Must(t, n.Ready())
 		assert.Equal(t, "entries", n.Stats().MapEntries, 10)

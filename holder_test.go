@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
@@ -87,9 +88,9 @@ func inRack(t *testing.T, size int, test func(*testing.T, *rack), options ...fun
 }
 
 func (r *rack) start(i int) {
-	r.nodes[i] = start(r.t, r.network, addr(i), append([]func(*Config){withKeys(keyA), func(c *Config) {
+	r.nodes[i] = start(r.t, r.network, parttest.Addr(i), append([]func(*Config){withKeys(parttest.KeyA), func(c *Config) {
 		if c.Transport = (racked{c.Transport.(StreamTransport), r}); i > 0 {
-			c.Seeds = []string{addr(0)}
+			c.Seeds = []string{parttest.Addr(0)}
 		}
 	}}, r.options...)...)
 }
@@ -112,8 +113,8 @@ func (r *rack) reject(i int, err error, d time.Duration) {
 		defer r.mu.Unlock()
 		r.rejected = rejected
 	}
-	set(map[netip.AddrPort]error{netip.MustParseAddrPort(addr(i)): err}, func(from, to netip.AddrPort) bool {
-		return into(addr(i))(from, to) || outOf(addr(i))(from, to)
+	set(map[netip.AddrPort]error{netip.MustParseAddrPort(parttest.Addr(i)): err}, func(from, to netip.AddrPort) bool {
+		return into(parttest.Addr(i))(from, to) || outOf(parttest.Addr(i))(from, to)
 	})
 	r.resetAll()
 	time.Sleep(d)
@@ -125,7 +126,7 @@ func (r *rack) until(observers int, about []int, holds func(Member) bool) time.D
 	began := time.Now()
 	doubts := func(n *Node) bool {
 		return slices.ContainsFunc(about, func(i int) bool {
-			m, _ := n.Member(netip.MustParseAddrPort(addr(i)))
+			m, _ := n.Member(netip.MustParseAddrPort(parttest.Addr(i)))
 			return !holds(m)
 		})
 	}
@@ -140,7 +141,7 @@ func (r *rack) wantSeen(about int, want string) {
 	r.t.Helper()
 	for i, seen := range r.seen {
 		if i != about {
-			assert.Equal(r.t, fmt.Sprintf("what %d has seen of %d", i, about), seen.kinds(addr(about)), want)
+			assert.Equal(r.t, fmt.Sprintf("what %d has seen of %d", i, about), seen.kinds(parttest.Addr(about)), want)
 		}
 	}
 }
@@ -203,7 +204,7 @@ func TestOnlySeedRestartsTogetherWithAnotherMember(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			for i, n := range r.nodes {
 				if about := pair[1-round%2]; !slices.Contains(pair, i) {
-					assert.Equal(t, fmt.Sprintf("round %d: what %d has seen of %d", round, i, about), r.seen[i].kinds(addr(about)), "restarted")
+					assert.Equal(t, fmt.Sprintf("round %d: what %d has seen of %d", round, i, about), r.seen[i].kinds(parttest.Addr(about)), "restarted")
 				}
 				r.seen[i] = record(t, n)
 			}
@@ -220,14 +221,14 @@ func TestFirstMemberRestartsWithinAnyGrace(t *testing.T) {
 	} {
 		inRack(t, 8, func(t *testing.T, r *rack) {
 			for _, n := range r.nodes[2:] { // only one other has it as a seed
-				assert.Must(t, n.SetSeeds([]string{addr(1)}))
+				assert.Must(t, n.SetSeeds([]string{parttest.Addr(1)}))
 			}
 			time.Sleep(time.Minute)
 			assert.Must(t, r.nodes[0].Close())
 			time.Sleep(away)
 			r.start(0)
 			time.Sleep(10 * time.Second)
-			assert.Equal(t, fmt.Sprint("after ", away), r.seen[1].kinds(addr(0)), "restarted")
+			assert.Equal(t, fmt.Sprint("after ", away), r.seen[1].kinds(parttest.Addr(0)), "restarted")
 		}, option)
 	}
 }
@@ -259,7 +260,7 @@ func TestFirewallThatRejectsForAWhileKillsNobody(t *testing.T) {
 		inRack(t, 4, func(t *testing.T, r *rack) {
 			r.reject(3, c.err, 4*time.Second)
 			time.Sleep(10 * time.Second)
-			assert.Equal(t, fmt.Sprintf("with %+v it was down", c), r.seen[0].kinds(addr(3)) != "", c.isDeath)
+			assert.Equal(t, fmt.Sprintf("with %+v it was down", c), r.seen[0].kinds(parttest.Addr(3)) != "", c.isDeath)
 		}, func(config *Config) { config.Protocol.IgnoreRefusals = c.isIgnored })
 	}
 }
@@ -267,14 +268,14 @@ func TestFirewallThatRejectsForAWhileKillsNobody(t *testing.T) {
 // Rule 11.6.
 func TestAllWaitWithASuspicionWhileAnOlderMemberIsActive(t *testing.T) {
 	inRack(t, 8, func(t *testing.T, r *rack) {
-		older := start(t, r.network, addr(8), withKeys(keyA))
+		older := start(t, r.network, parttest.Addr(8), withKeys(parttest.KeyA))
 		in(t, older, func() {
 			cfg := part[*loop.Loop](older).Core().Config()
 			cfg.HoldStreams = false
 			part[*features](older).SetOurs(feature.Ours &^ feature.HeldStreams)
 			assert.Must(t, part[*loop.Loop](older).Core().Configure(cfg, part[*loop.Loop](older).Outbox()))
 		})
-		assert.Must(t, older.Join(t.Context(), addr(0)))
+		assert.Must(t, older.Join(t.Context(), parttest.Addr(0)))
 		time.Sleep(5 * time.Second)
 		seen := record(t, older)
 		for i := 1; i < 8; i++ {
@@ -282,7 +283,7 @@ func TestAllWaitWithASuspicionWhileAnOlderMemberIsActive(t *testing.T) {
 			time.Sleep(time.Second / 2)
 			r.start(i)
 			time.Sleep(5 * time.Second)
-			assert.Equal(t, "the older member has seen", seen.kinds(addr(i)), "restarted")
+			assert.Equal(t, "the older member has seen", seen.kinds(parttest.Addr(i)), "restarted")
 		}
 		assert.Equal(t, "streams that it has refused", older.Stats().StreamsRefused, 0)
 
@@ -295,7 +296,7 @@ func TestAllWaitWithASuspicionWhileAnOlderMemberIsActive(t *testing.T) {
 
 func TestTCPThatIsClosedOnAnIdleClusterIsAProblem(t *testing.T) {
 	inRack(t, 4, func(t *testing.T, r *rack) {
-		r.network.Change(func(n *mem.Network) { n.CutStream = into(addr(3)) })
+		r.network.Change(func(n *mem.Network) { n.CutStream = into(parttest.Addr(3)) })
 		r.resetAll()
 		stayWell(t, 2*noticeTime, r.nodes[:3]...)
 		wantPaths(t, r.nodes[3], "streams: *incoming TCP")

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
@@ -29,10 +30,10 @@ func TestNodeAnswersInspectionsItself(t *testing.T) {
 		answer, err := survey("")
 		assert.Must(t, err)
 		s, _ := inspect.ParseSurvey(answer)
-		assert.Equal(t, "round trips", s.RTTs, map[string]int64{addr(0): 2000, addr(2): -1})
+		assert.Equal(t, "round trips", s.RTTs, map[string]int64{parttest.Addr(0): 2000, parttest.Addr(2): -1})
 		_, err = survey(strings.Repeat("a ", inspect.MaxSurveyed))
 		assert.Equal(t, "too many addresses are refused", err != nil, true)
-		assert.WantError(t, "too many at once", atOnce(inspectionLimit+1, func() error { _, err := survey(addr(0)); return err }), swim.ErrFull)
+		assert.WantError(t, "too many at once", atOnce(inspectionLimit+1, func() error { _, err := survey(parttest.Addr(0)); return err }), swim.ErrFull)
 		synctest.Wait()
 		assert.Equal(t, "received", got.Load(), 0)
 	})
@@ -43,7 +44,7 @@ func TestSurveyOfANodeWithoutStreamsDoesNotSayThatTheyWork(t *testing.T) {
 		answer, err := nodes[0].Request(t.Context(), nodes[1].Self().ID, []byte(inspect.SurveyQuestion))
 		assert.Must(t, err)
 		s, _ := inspect.ParseSurvey(answer)
-		assert.Equal(t, "paths", s.Paths, map[string]inspect.Paths{addr(0): {IsStreamUntried: true}})
+		assert.Equal(t, "paths", s.Paths, map[string]inspect.Paths{parttest.Addr(0): {IsStreamUntried: true}})
 	}, withoutStreams)
 }
 

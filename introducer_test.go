@@ -6,12 +6,13 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
 // Rule 3.11.
 func TestJoiningOverStreamsAloneMakesNoSuspect(t *testing.T) {
-	late := netip.MustParseAddrPort(addr(50))
+	late := netip.MustParseAddrPort(parttest.Addr(50))
 	for name, lost := range map[string]func(from, to netip.AddrPort) bool{
 		"all datagrams":     func(_, _ netip.AddrPort) bool { return true },
 		"to the newcomer":   func(_, to netip.AddrPort) bool { return to == late },
@@ -22,12 +23,12 @@ func TestJoiningOverStreamsAloneMakesNoSuspect(t *testing.T) {
 				network := mem.NewNetwork()
 				var cluster []*Node
 				for i := range 4 {
-					cluster = append(cluster, start(t, network, addr(i), seeds(addr(0))))
+					cluster = append(cluster, start(t, network, parttest.Addr(i), seeds(parttest.Addr(0))))
 				}
 				time.Sleep(10 * time.Second)
 				network.Change(func(n *mem.Network) { n.Lost = lost })
 				n := start(t, network, late.String())
-				join(t, n, addr(0))
+				join(t, n, parttest.Addr(0))
 				time.Sleep(30 * time.Second)
 				for _, other := range cluster {
 					self := other.Self()

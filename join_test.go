@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -65,14 +66,14 @@ func TestJoinThroughAService(t *testing.T) {
 				network := mem.NewNetwork()
 				network.Latency = time.Millisecond
 				c.path(network)
-				start(t, network, addr(0), c.configure)
-				n := start(t, network, addr(1), through(always(addr(0))), c.configure)
+				start(t, network, parttest.Addr(0), c.configure)
+				n := start(t, network, parttest.Addr(1), through(always(parttest.Addr(0))), c.configure)
 				ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 				defer cancel()
 				if err := n.Join(ctx, serviceAddr); err != nil {
 					t.Fatal(err)
 				}
-				wantState(t, n, addr(0), Alive)
+				wantState(t, n, parttest.Addr(0), Alive)
 			})
 		})
 	}
@@ -83,24 +84,24 @@ func TestAServiceIsASeedForEver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		var at atomic.Value
-		at.Store(addr(0))
-		first := start(t, network, addr(0))
-		n := start(t, network, addr(1), through(func() string { return at.Load().(string) }), seeds(serviceAddr))
+		at.Store(parttest.Addr(0))
+		first := start(t, network, parttest.Addr(0))
+		n := start(t, network, parttest.Addr(1), through(func() string { return at.Load().(string) }), seeds(serviceAddr))
 		time.Sleep(5 * time.Second)
 		wantStates(t, n, Alive, 2)
 		first.Close()
 		time.Sleep(time.Hour)
 		wantStates(t, n, Alive, 1)
-		at.Store(addr(2))
-		start(t, network, addr(2))
+		at.Store(parttest.Addr(2))
+		start(t, network, parttest.Addr(2))
 		time.Sleep(2 * time.Minute)
-		wantState(t, n, addr(2), Alive)
+		wantState(t, n, parttest.Addr(2), Alive)
 	})
 }
 
 func TestServiceThatLeadsToThisNodeIsNoSeed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := start(t, mem.NewNetwork(), addr(0), through(always(addr(0))))
+		n := start(t, mem.NewNetwork(), parttest.Addr(0), through(always(parttest.Addr(0))))
 		if err := n.Join(t.Context(), serviceAddr); !errors.Is(err, ErrNoSeed) {
 			t.Errorf("joined itself: %v", err)
 		}
@@ -114,9 +115,9 @@ func TestJoinWantsAnAnswer(t *testing.T) {
 			speak := func(c *Config) { c.Wire = wire }
 			network := mem.NewNetwork()
 			network.Latency = time.Millisecond
-			rock := start(t, network, addr(0), speak)
-			start(t, network, addr(2), speak, seeds(addr(0)))
-			seal := start(t, network, addr(1), speak, seeds(addr(0)))
+			rock := start(t, network, parttest.Addr(0), speak)
+			start(t, network, parttest.Addr(2), speak, seeds(parttest.Addr(0)))
+			seal := start(t, network, parttest.Addr(1), speak, seeds(parttest.Addr(0)))
 			time.Sleep(5 * time.Second)
 			wants := func(what string, at string, answered bool) {
 				t.Helper()
@@ -126,16 +127,16 @@ func TestJoinWantsAnAnswer(t *testing.T) {
 					t.Errorf("%v, %s: %v", wire, what, err)
 				}
 			}
-			wants("a member", addr(0), true)
+			wants("a member", parttest.Addr(0), true)
 			rock.Close()
 			time.Sleep(10 * time.Millisecond)
-			wants("a member that died just now", addr(0), false)
-			wants("nobody, though there is another member", addr(9), false)
+			wants("a member that died just now", parttest.Addr(0), false)
+			wants("nobody, though there is another member", parttest.Addr(9), false)
 			if err := seal.Leave(t.Context()); err != nil {
 				t.Error(err)
 			}
-			wants("who died, after a goodbye", addr(0), false)
-			wants("another member", addr(2), true)
+			wants("who died, after a goodbye", parttest.Addr(0), false)
+			wants("another member", parttest.Addr(2), true)
 		})
 	}
 }
@@ -144,21 +145,21 @@ func TestJoinWhileLeaving(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		network.Latency = 50 * time.Millisecond
-		rock := start(t, network, addr(0))
-		seal := start(t, network, addr(1), seeds(addr(0)))
+		rock := start(t, network, parttest.Addr(0))
+		seal := start(t, network, parttest.Addr(1), seeds(parttest.Addr(0)))
 		time.Sleep(5 * time.Second)
 		before, left := seal.Self().ID, make(chan error, 1)
 		go func() { left <- seal.Leave(t.Context()) }()
 		synctest.Wait()
-		join(t, seal, addr(0))
+		join(t, seal, parttest.Addr(0))
 		if err := <-left; err != nil {
 			t.Errorf("leaving ended with %v", err)
 		}
 		time.Sleep(time.Minute)
-		if m := wantState(t, rock, addr(1), Alive); m.ID != seal.Self().ID || !m.ID.Supersedes(before) {
+		if m := wantState(t, rock, parttest.Addr(1), Alive); m.ID != seal.Self().ID || !m.ID.Supersedes(before) {
 			t.Errorf("%v is held for %v", seal.Self(), m)
 		}
-		wantState(t, seal, addr(0), Alive)
+		wantState(t, seal, parttest.Addr(0), Alive)
 	})
 }
 
@@ -170,12 +171,12 @@ func TestMembersAreKnownWhenJoinReturns(t *testing.T) {
 		const size = 60
 		small := func(c *Config) { c.Protocol.MaxPacket = 512 }
 		for i := range size {
-			start(t, network, addr(i), small, seeds(addr(0)))
+			start(t, network, parttest.Addr(i), small, seeds(parttest.Addr(0)))
 		}
 		time.Sleep(20 * time.Second)
-		late := start(t, network, addr(size), small)
+		late := start(t, network, parttest.Addr(size), small)
 		began := time.Now()
-		join(t, late, addr(0))
+		join(t, late, parttest.Addr(0))
 		if got, took := count(late, Alive), time.Since(began); got != size+1 || took > 300*time.Millisecond {
 			t.Errorf("%d of %d members are known after %v", got, size+1, took)
 		}
@@ -184,7 +185,7 @@ func TestMembersAreKnownWhenJoinReturns(t *testing.T) {
 
 func TestJoinFailsAtOnceIfTheWireCannotEncodeTheSeed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := start(t, mem.NewNetwork(), addr(0), likeFoca)
+		n := start(t, mem.NewNetwork(), parttest.Addr(0), likeFoca)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		err := n.Join(ctx, "[fe80::1%1]:1")

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -31,7 +32,7 @@ func TestBlockedLogDelaysNothing(t *testing.T) {
 		network := mem.NewNetwork()
 		nodes := cluster(t, network, 3)
 		log := stuck{slog.DiscardHandler, make(chan struct{})}
-		n := start(t, network, addr(5), seeds(addr(0)), func(c *Config) { c.Log = slog.New(log) })
+		n := start(t, network, parttest.Addr(5), seeds(parttest.Addr(0)), func(c *Config) { c.Log = slog.New(log) })
 		seen := record(t, nodes[1])
 		for range 10_000 { // each is a line
 			if err := n.SetTags(map[string]string{"now": time.Now().String()}); err != nil {
@@ -41,7 +42,7 @@ func TestBlockedLogDelaysNothing(t *testing.T) {
 		}
 		time.Sleep(time.Minute)
 		wantStates(t, n, Alive, 4)
-		if got := seen.kinds(addr(5)); got == "" || n.Stats().LogLost == 0 {
+		if got := seen.kinds(parttest.Addr(5)); got == "" || n.Stats().LogLost == 0 {
 			t.Errorf("seen: %s, lost: %d", got, n.Stats().LogLost)
 		}
 		wantStates(t, nodes[1], Alive, 4)
@@ -77,9 +78,9 @@ func TestLogMayCallTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		log := caller{slog.DiscardHandler, make(chan *Node, 1)}
-		n := start(t, network, addr(0), func(c *Config) { c.Log = slog.New(log) })
+		n := start(t, network, parttest.Addr(0), func(c *Config) { c.Log = slog.New(log) })
 		log.node <- n
-		start(t, network, addr(1), seeds(addr(0)))
+		start(t, network, parttest.Addr(1), seeds(parttest.Addr(0)))
 		time.Sleep(time.Minute)
 		wantStates(t, n, Alive, 2)
 		if lost := n.Stats().LogLost; lost != 0 {

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -63,16 +64,16 @@ func TestJoinBringsAllEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		network.Latency = 500 * time.Microsecond
-		first := start(t, network, addr(0))
+		first := start(t, network, parttest.Addr(0))
 		large := strings.Repeat("x", 60_000)
 		for i := range 10_000 {
 			set(t, first.Map("m"), fmt.Sprint(i), strings.Repeat("v", 40))
 		}
 		time.Sleep(time.Second)
 		set(t, first.Map("m"), "large", large)
-		n := start(t, network, addr(1))
+		n := start(t, network, parttest.Addr(1))
 		began := time.Now()
-		if err := n.Join(t.Context(), addr(0)); err != nil {
+		if err := n.Join(t.Context(), parttest.Addr(0)); err != nil {
 			t.Fatal(err)
 		}
 		if took := time.Since(began); took > 300*time.Millisecond {
@@ -131,7 +132,9 @@ func TestWatchHasEveryEntryAndThenEveryChange(t *testing.T) {
 func TestMapsSurviveARestartOfAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network, dirs := mem.NewNetwork(), []string{t.TempDir(), t.TempDir()}
-		begin := func(i int) *Node { return start(t, network, addr(i), keeping(dirs[i]), seeds(addr(0), addr(1))) }
+		begin := func(i int) *Node {
+			return start(t, network, parttest.Addr(i), keeping(dirs[i]), seeds(parttest.Addr(0), parttest.Addr(1)))
+		}
 		a, b := begin(0), begin(1)
 		time.Sleep(5 * time.Second)
 		set(t, a.Map("m"), "a", "1")
@@ -164,7 +167,7 @@ func TestMergedMapsKeepBothWrites(t *testing.T) {
 			}}
 		}
 		network := mem.NewNetwork()
-		a, b := start(t, network, addr(0), sum), start(t, network, addr(1), sum, seeds(addr(0)))
+		a, b := start(t, network, parttest.Addr(0), sum), start(t, network, parttest.Addr(1), sum, seeds(parttest.Addr(0)))
 		set(t, a.Map("longest"), "a", "aaaa")
 		set(t, b.Map("longest"), "a", "bb")
 		time.Sleep(10 * time.Second)
@@ -175,7 +178,7 @@ func TestMergedMapsKeepBothWrites(t *testing.T) {
 
 func TestRefusedWritesSayWhy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := start(t, mem.NewNetwork(), addr(0)).Map("m")
+		m := start(t, mem.NewNetwork(), parttest.Addr(0)).Map("m")
 		if err := m.Set("a", make([]byte, 64<<10+1)); !errors.Is(err, swim.ErrTooBig) {
 			t.Errorf("error %v, want %v", err, swim.ErrTooBig)
 		}
@@ -186,7 +189,7 @@ func TestRefusedWritesSayWhy(t *testing.T) {
 		if !errors.Is(err, swim.ErrFull) || !strings.Contains(err.Error(), "second") {
 			t.Errorf("error %v, want %v", err, swim.ErrFull)
 		}
-		foca := start(t, mem.NewNetwork(), addr(0), func(c *Config) { c.Wire = WireFoca })
+		foca := start(t, mem.NewNetwork(), parttest.Addr(0), func(c *Config) { c.Wire = WireFoca })
 		if err := foca.Map("m").Set("a", nil); !errors.Is(err, errors.ErrUnsupported) {
 			t.Errorf("foca: error %v, want %v", err, errors.ErrUnsupported)
 		}

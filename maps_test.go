@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -64,14 +65,14 @@ func TestJoinerGetsMoreThanTheShareOfOneWriter(t *testing.T) {
 			t.Errorf("with %d bytes: %v", own, err)
 		}
 		time.Sleep(5 * time.Second)
-		late := start(t, network, addr(2), seeds(addr(1)))
+		late := start(t, network, parttest.Addr(2), seeds(parttest.Addr(1)))
 		assert.AtMost(t, "the copy", timeUntil([]*Node{late}, 0, hasEntries(300)), 5*time.Second)
 	})
 }
 
 func TestWrongClockIsAProblemAndLosesNoWrite(t *testing.T) {
 	onLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*Node) {
-		nodes = append(nodes, startOn(t, clockOff(2*day), network, 1, seeds(addr(0))))
+		nodes = append(nodes, startOn(t, clockOff(2*day), network, 1, seeds(parttest.Addr(0))))
 		for i := range 4 {
 			set(t, nodes[i%2].Map("m"), "k", fmt.Sprint(i))
 			time.Sleep(time.Second)

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -110,7 +111,7 @@ func cluster(t *testing.T, network *mem.Network, size int) []*Node {
 	t.Helper()
 	nodes := make([]*Node, size)
 	for i := range nodes {
-		nodes[i] = start(t, network, addr(i), seeds(addr(0)))
+		nodes[i] = start(t, network, parttest.Addr(i), seeds(parttest.Addr(0)))
 	}
 	settle(nodes, func(n *Node) bool { return count(n, Alive) == size })
 	for _, n := range nodes {
@@ -203,13 +204,13 @@ func (r *recorder) about(at string) []Event {
 func TestNodesFindEachOther(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network = mem.NewNetwork()
-		a := start(t, network, addr(0))
-		b := start(t, network, addr(1))
-		c := start(t, network, addr(2))
-		if err := b.Join(t.Context(), addr(0)); err != nil {
+		a := start(t, network, parttest.Addr(0))
+		b := start(t, network, parttest.Addr(1))
+		c := start(t, network, parttest.Addr(2))
+		if err := b.Join(t.Context(), parttest.Addr(0)); err != nil {
 			t.Fatal(err)
 		}
-		if err := c.Join(t.Context(), addr(1)); err != nil {
+		if err := c.Join(t.Context(), parttest.Addr(1)); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
@@ -240,11 +241,11 @@ func TestCrashIsReportedWithItsCause(t *testing.T) {
 		nodes[4].Close()
 		time.Sleep(15 * time.Second)
 		for _, n := range nodes[:4] {
-			wantState(t, n, addr(4), Down)
+			wantState(t, n, parttest.Addr(4), Down)
 			wantStates(t, n, Alive, 4)
 		}
 		var down []Event
-		for _, e := range r.about(addr(4)) {
+		for _, e := range r.about(parttest.Addr(4)) {
 			if e.Kind == EventDown {
 				down = append(down, e)
 			}
@@ -256,7 +257,7 @@ func TestCrashIsReportedWithItsCause(t *testing.T) {
 		if cause.State != Down || cause.Accuser == (ID{}) || cause.LastHeard.After(before) || cause.LastHeard.Before(before.Add(-10*time.Second)) {
 			t.Errorf("cause %+v of a crash at %v", *cause, before)
 		}
-		if got := wantState(t, nodes[0], addr(4), Down).Since; got != down[0].Time {
+		if got := wantState(t, nodes[0], parttest.Addr(4), Down).Since; got != down[0].Time {
 			t.Errorf("down since %v, reported at %v", got, down[0].Time)
 		}
 	})
@@ -275,9 +276,9 @@ func TestMemberThatLeavesIsNotDown(t *testing.T) {
 		nodes[2].Close()
 		time.Sleep(time.Minute)
 		for _, n := range nodes[:2] {
-			wantState(t, n, addr(2), Left)
+			wantState(t, n, parttest.Addr(2), Left)
 		}
-		if got := r.kinds(addr(2)); got != "left" {
+		if got := r.kinds(parttest.Addr(2)); got != "left" {
 			t.Errorf("events: %q, want one goodbye", got)
 		}
 	})
@@ -285,7 +286,7 @@ func TestMemberThatLeavesIsNotDown(t *testing.T) {
 
 func TestLeavingAloneIsQuick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := start(t, mem.NewNetwork(), addr(0))
+		n := start(t, mem.NewNetwork(), parttest.Addr(0))
 		before := time.Now()
 		if err := n.Leave(t.Context()); err != nil {
 			t.Error(err)
@@ -304,12 +305,12 @@ func TestNodeCanJoinAfterLeaving(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(5 * time.Second)
-		if err := nodes[2].Join(t.Context(), addr(0)); err != nil {
+		if err := nodes[2].Join(t.Context(), parttest.Addr(0)); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second)
 		for _, n := range nodes {
-			if m := wantState(t, n, addr(2), Alive); !m.ID.Supersedes(before) {
+			if m := wantState(t, n, parttest.Addr(2), Alive); !m.ID.Supersedes(before) {
 				t.Errorf("came back as %v, was %v", m.ID, before)
 			}
 			wantStates(t, n, Alive, 3)
@@ -324,15 +325,15 @@ func TestRestartAtTheSameAddressIsANewGeneration(t *testing.T) {
 		before := nodes[2].Self().ID
 		r := record(t, nodes[0])
 		nodes[2].Close()
-		again := start(t, network, addr(2), seeds(addr(0)))
+		again := start(t, network, parttest.Addr(2), seeds(parttest.Addr(0)))
 		time.Sleep(10 * time.Second)
 		for _, n := range []*Node{nodes[0], nodes[1], again} {
-			if m := wantState(t, n, addr(2), Alive); !m.ID.Supersedes(before) {
+			if m := wantState(t, n, parttest.Addr(2), Alive); !m.ID.Supersedes(before) {
 				t.Errorf("%v still knows %v", n.Self(), m.ID)
 			}
 			wantStates(t, n, Alive, 3)
 		}
-		if got := r.kinds(addr(2)); got != "restarted" {
+		if got := r.kinds(parttest.Addr(2)); got != "restarted" {
 			t.Errorf("events: %q, want one renaming", got)
 		}
 	})
@@ -345,10 +346,10 @@ func TestRestartAfterDownIsANewGeneration(t *testing.T) {
 		r := record(t, nodes[0])
 		nodes[2].Close()
 		time.Sleep(30 * time.Second)
-		start(t, network, addr(2), seeds(addr(0)))
+		start(t, network, parttest.Addr(2), seeds(parttest.Addr(0)))
 		time.Sleep(10 * time.Second)
-		wantState(t, nodes[1], addr(2), Alive)
-		if got := r.kinds(addr(2)); got != "down up" {
+		wantState(t, nodes[1], parttest.Addr(2), Alive)
+		if got := r.kinds(parttest.Addr(2)); got != "down up" {
 			t.Errorf("events: %q", got)
 		}
 	})
@@ -357,9 +358,9 @@ func TestRestartAfterDownIsANewGeneration(t *testing.T) {
 func TestSeedsAreContactedForAsLongAsItTakes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
-		a := start(t, network, addr(0), seeds(addr(0), addr(1)))
+		a := start(t, network, parttest.Addr(0), seeds(parttest.Addr(0), parttest.Addr(1)))
 		time.Sleep(time.Hour)
-		b := start(t, network, addr(1))
+		b := start(t, network, parttest.Addr(1))
 		time.Sleep(2 * time.Minute)
 		wantStates(t, a, Alive, 2)
 		wantStates(t, b, Alive, 2)
@@ -369,8 +370,8 @@ func TestSeedsAreContactedForAsLongAsItTakes(t *testing.T) {
 func TestSeedsAreContactedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
-		start(t, network, addr(0))
-		n := start(t, network, addr(1), seeds(addr(7), addr(0)), func(c *Config) { c.Protocol = swim.WAN(1) })
+		start(t, network, parttest.Addr(0))
+		n := start(t, network, parttest.Addr(1), seeds(parttest.Addr(7), parttest.Addr(0)), func(c *Config) { c.Protocol = swim.WAN(1) })
 		synctest.Wait()
 		wantStates(t, n, Alive, 2)
 	})
@@ -379,10 +380,10 @@ func TestSeedsAreContactedAtOnce(t *testing.T) {
 func TestJoinReturnsWithTheFirstAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
-		start(t, network, addr(0))
-		n := start(t, network, addr(1))
+		start(t, network, parttest.Addr(0))
+		n := start(t, network, parttest.Addr(1))
 		before := time.Now()
-		if err := n.Join(t.Context(), addr(7), addr(0), addr(8)); err != nil {
+		if err := n.Join(t.Context(), parttest.Addr(7), parttest.Addr(0), parttest.Addr(8)); err != nil {
 			t.Fatal(err)
 		}
 		if took := time.Since(before); took > time.Second {
@@ -394,14 +395,14 @@ func TestJoinReturnsWithTheFirstAnswer(t *testing.T) {
 func TestJoinWithoutAnAnswerSaysSo(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
-		n := start(t, network, addr(0))
+		n := start(t, network, parttest.Addr(0))
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
-		err := n.Join(ctx, addr(1))
+		err := n.Join(ctx, parttest.Addr(1))
 		if !errors.Is(err, ErrNoSeed) || !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("got %v", err)
 		}
-		late := start(t, network, addr(1))
+		late := start(t, network, parttest.Addr(1))
 		time.Sleep(2 * time.Minute)
 		wantStates(t, late, Alive, 2)
 	})
@@ -409,8 +410,8 @@ func TestJoinWithoutAnAnswerSaysSo(t *testing.T) {
 
 func TestJoinWithNobodyToAskFailsAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := start(t, mem.NewNetwork(), addr(0))
-		for _, asked := range [][]string{nil, {addr(0)}, {"10.0.0.1"}, {"10.0.0.1:port"}, {"224.0.0.1:7946"}} {
+		n := start(t, mem.NewNetwork(), parttest.Addr(0))
+		for _, asked := range [][]string{nil, {parttest.Addr(0)}, {"10.0.0.1"}, {"10.0.0.1:port"}, {"224.0.0.1:7946"}} {
 			if err := n.Join(t.Context(), asked...); !errors.Is(err, ErrNoSeed) {
 				t.Errorf("%q: got %v", asked, err)
 			}
@@ -421,7 +422,7 @@ func TestJoinWithNobodyToAskFailsAtOnce(t *testing.T) {
 func TestBlockedWatcherDelaysNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
-		n := start(t, network, addr(0), func(c *Config) { c.EventBuffer = 4 })
+		n := start(t, network, parttest.Addr(0), func(c *Config) { c.EventBuffer = 4 })
 		unblock, seen := make(chan struct{}), make(chan Event, 100)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
@@ -436,7 +437,7 @@ func TestBlockedWatcherDelaysNothing(t *testing.T) {
 			t.Errorf("first %v with %d members", first.Kind, len(first.Members))
 		}
 		for i := 1; i < 20; i++ {
-			start(t, network, addr(i), seeds(addr(0)))
+			start(t, network, parttest.Addr(i), seeds(parttest.Addr(0)))
 		}
 		time.Sleep(10 * time.Second)
 		wantStates(t, n, Alive, 20)
@@ -456,17 +457,17 @@ func TestForgottenMembersDisappear(t *testing.T) {
 		network := mem.NewNetwork()
 		var nodes []*Node
 		for i := range 4 {
-			nodes = append(nodes, start(t, network, addr(i), seeds(addr(0)), func(c *Config) {
+			nodes = append(nodes, start(t, network, parttest.Addr(i), seeds(parttest.Addr(0)), func(c *Config) {
 				c.Protocol.ForgetAfter = time.Minute
 			}))
 		}
 		time.Sleep(5 * time.Second)
 		nodes[3].Close()
 		time.Sleep(30 * time.Second)
-		wantState(t, nodes[0], addr(3), Down)
+		wantState(t, nodes[0], parttest.Addr(3), Down)
 		time.Sleep(2 * time.Minute)
 		for _, n := range nodes[:3] {
-			if m, ok := n.Member(netip.MustParseAddrPort(addr(3))); ok {
+			if m, ok := n.Member(netip.MustParseAddrPort(parttest.Addr(3))); ok {
 				t.Errorf("%v still knows %v", n.Self(), m)
 			}
 		}
@@ -475,7 +476,7 @@ func TestForgottenMembersDisappear(t *testing.T) {
 
 func TestWatchEndsWithItsContextAndWithTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := start(t, mem.NewNetwork(), addr(0))
+		n := start(t, mem.NewNetwork(), parttest.Addr(0))
 		ctx, cancel := context.WithCancel(t.Context())
 		ended := make(chan string, 2)
 		go func() {
@@ -505,7 +506,7 @@ func TestBroadcastReachesEverybodyOnce(t *testing.T) {
 		got := make(chan string, 100)
 		var nodes []*Node
 		for i := range size {
-			n := start(t, network, addr(i), seeds(addr(0)))
+			n := start(t, network, parttest.Addr(i), seeds(parttest.Addr(0)))
 			nodes = append(nodes, receive(n, func(m Message) { got <- fmt.Sprintf("%v %s", m.From.Addr(), m.Payload) }))
 		}
 		time.Sleep(5 * time.Second)
@@ -517,7 +518,7 @@ func TestBroadcastReachesEverybodyOnce(t *testing.T) {
 			t.Errorf("delivered %d times, want %d", len(got), size-1)
 		}
 		for range len(got) {
-			if g, want := <-got, addr(3)+" green"; g != want {
+			if g, want := <-got, parttest.Addr(3)+" green"; g != want {
 				t.Errorf("delivered %q, want %q", g, want)
 			}
 		}
@@ -526,7 +527,7 @@ func TestBroadcastReachesEverybodyOnce(t *testing.T) {
 
 func TestBroadcastThatDoesNotFitIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := start(t, mem.NewNetwork(), addr(0))
+		n := start(t, mem.NewNetwork(), parttest.Addr(0))
 		if err := n.Broadcast(make([]byte, 1400)); !errors.Is(err, swim.ErrTooBig) {
 			t.Errorf("payload: %v", err)
 		}
@@ -540,7 +541,7 @@ func TestClosedNodeSaysSo(t *testing.T) {
 		sent := n.Stats().PacketsSent
 		n.Close()
 		for name, err := range map[string]error{
-			"Join":      n.Join(t.Context(), addr(0)),
+			"Join":      n.Join(t.Context(), parttest.Addr(0)),
 			"Leave":     n.Leave(t.Context()),
 			"Broadcast": n.Broadcast(nil),
 		} {
@@ -570,7 +571,7 @@ func TestBadConfigurationIsNamed(t *testing.T) {
 			{"Period", func(c *Config) { c.Protocol.Period = 1 }},
 			{"Wire", func(c *Config) { c.Wire = WireFocaPostcard + 1 }},
 		} {
-			conn, err := network.Listen(netip.MustParseAddrPort(addr(0)))
+			conn, err := network.Listen(netip.MustParseAddrPort(parttest.Addr(0)))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -589,8 +590,8 @@ func TestBadConfigurationIsNamed(t *testing.T) {
 
 func TestAdvertiseNamesWhereOthersReachUs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for advertise, want := range map[string]string{"": addr(0), "10.9.9.9": "10.9.9.9:7946", "10.9.9.9:1": "10.9.9.9:1"} {
-			n := start(t, mem.NewNetwork(), addr(0), func(c *Config) { c.Advertise = advertise })
+		for advertise, want := range map[string]string{"": parttest.Addr(0), "10.9.9.9": "10.9.9.9:7946", "10.9.9.9:1": "10.9.9.9:1"} {
+			n := start(t, mem.NewNetwork(), parttest.Addr(0), func(c *Config) { c.Advertise = advertise })
 			if got := n.Self().Addr().String(); got != want {
 				t.Errorf("%q: %s, want %s", advertise, got, want)
 			}

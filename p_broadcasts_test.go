@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
@@ -15,7 +16,7 @@ import (
 
 // receiverOn returns the service of a member whose inbox has room for two broadcasts.
 func receiverOn(t testing.TB, n int, wire loop.Wire) *deliveries {
-	return newDeliveries(deliveriesConfig{Loop: loopOf(t, wire, idOfNumber(n)), InboxSize: 2})
+	return newDeliveries(deliveriesConfig{Loop: parttest.NewLoop(t, wire, parttest.ScatteredID(n)), InboxSize: 2})
 }
 
 // newBroadcast returns an item as dc9418c makes it.
@@ -26,7 +27,7 @@ func newBroadcast(origin ID, payload []byte) []byte {
 }
 
 func FuzzBroadcast(f *testing.F) {
-	f.Add(newBroadcast(idOfNumber(1), []byte("payload")))
+	f.Add(newBroadcast(parttest.ScatteredID(1), []byte("payload")))
 	f.Add([]byte{broadcastItem})
 	f.Fuzz(func(t *testing.T, item []byte) {
 		origin, payload, ok := readBroadcast(item)
@@ -43,7 +44,7 @@ func TestBroadcastsBeyondTheQueueAreCounted(t *testing.T) {
 	receiver := receiverOn(t, 2, loop.Compact)
 	receiver.queues.plain.wanted.Store(true)
 	for range 5 {
-		if _, spread, _ := receiver.HandleGossip(newBroadcast(idOfNumber(1), nil), idOfNumber(3)); !spread {
+		if _, spread, _ := receiver.HandleGossip(newBroadcast(parttest.ScatteredID(1), nil), parttest.ScatteredID(3)); !spread {
 			t.Error("a slow owner must not keep others from hearing it")
 		}
 	}
@@ -55,19 +56,19 @@ func TestBroadcastsBeyondTheQueueAreCounted(t *testing.T) {
 // A broadcast in the name of a member, true or not, blocks no other one.
 func TestEachBroadcastIsDeliveredOnce(t *testing.T) {
 	d := receiverOn(t, 2, loop.Compact)
-	first, second := newBroadcast(idOfNumber(1), []byte("same")), newBroadcast(idOfNumber(1), []byte("same"))
+	first, second := newBroadcast(parttest.ScatteredID(1), []byte("same")), newBroadcast(parttest.ScatteredID(1), []byte("same"))
 	for _, step := range []struct {
 		what    string
 		item    []byte
 		spread  bool
 		waiting int
-	}{{"ours", newBroadcast(idOfNumber(2), nil), true, 0}, {"new", first, true, 1}, {"again", first, false, 1}, {"another", second, true, 2}} {
-		_, spread, err := d.HandleGossip(step.item, idOfNumber(3))
+	}{{"ours", newBroadcast(parttest.ScatteredID(2), nil), true, 0}, {"new", first, true, 1}, {"again", first, false, 1}, {"another", second, true, 2}} {
+		_, spread, err := d.HandleGossip(step.item, parttest.ScatteredID(3))
 		if spread != step.spread || err != nil || len(d.queues.plain.broadcasts) != step.waiting {
 			t.Errorf("%s: spread %v, %d wait, %v", step.what, spread, len(d.queues.plain.broadcasts), err)
 		}
 	}
-	if got, _ := d.queues.plain.first(); string(got.Payload) != "same" || got.From != idOfNumber(1) {
+	if got, _ := d.queues.plain.first(); string(got.Payload) != "same" || got.From != parttest.ScatteredID(1) {
 		t.Errorf("delivered %+v", got)
 	}
 }
@@ -78,7 +79,7 @@ func TestBroadcastOnFocasWireIsDeliveredOnce(t *testing.T) {
 		got := make(chan string, 100)
 		var nodes []*Node
 		for i := range 5 {
-			n := start(t, network, addr(i), likeFoca, seeds(addr(0)), func(c *Config) {
+			n := start(t, network, parttest.Addr(i), likeFoca, seeds(parttest.Addr(0)), func(c *Config) {
 				c.Protocol.Transmissions = swim.Scale{Factor: 4, Least: 20} // so that gossip misses nobody by chance
 			})
 			nodes = append(nodes, receive(n, func(m Message) { got <- string(m.Payload) }))
@@ -108,12 +109,12 @@ func TestBroadcastOnFocasWireIsOfItsSender(t *testing.T) {
 		from   int
 		spread bool
 	}{{"theirs", 1, true}, {"theirs", 3, false}, {"ours", 2, true}, {"ours", 3, false}} {
-		_, spread, err := d.HandleGossip([]byte(step.item), idOfNumber(step.from))
+		_, spread, err := d.HandleGossip([]byte(step.item), parttest.ScatteredID(step.from))
 		if err != nil || spread != step.spread || len(d.queues.plain.broadcasts) != 1 {
 			t.Errorf("%q from %d: spread %v, %d wait, %v", step.item, step.from, spread, len(d.queues.plain.broadcasts), err)
 		}
 	}
-	if got, _ := d.queues.plain.first(); got.From != idOfNumber(1) || string(got.Payload) != "theirs" {
+	if got, _ := d.queues.plain.first(); got.From != parttest.ScatteredID(1) || string(got.Payload) != "theirs" {
 		t.Errorf("delivered %+v", got)
 	}
 }

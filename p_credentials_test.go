@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/tcplink"
@@ -12,7 +13,7 @@ import (
 
 func TestCredentialsAreCompared(t *testing.T) {
 	blue, red := sealed.ClusterOf("blue"), sealed.ClusterOf("red")
-	open, keyed := newCredentials("blue", nil, tcplink.UDP), newCredentials("blue", []Key{keyA, keyB}, tcplink.UDP)
+	open, keyed := newCredentials("blue", nil, tcplink.UDP), newCredentials("blue", []Key{parttest.KeyA, parttest.KeyB}, tcplink.UDP)
 	for _, c := range []struct {
 		ours    *credentials
 		cluster [4]byte
@@ -21,12 +22,12 @@ func TestCredentialsAreCompared(t *testing.T) {
 	}{
 		{open, blue, KeyID{}, match},
 		{open, red, KeyID{}, otherCluster},
-		{open, blue, keyA.ID(), otherKey},
-		{keyed, blue, keyA.ID(), match},
-		{keyed, blue, keyB.ID(), match},
+		{open, blue, parttest.KeyA.ID(), otherKey},
+		{keyed, blue, parttest.KeyA.ID(), match},
+		{keyed, blue, parttest.KeyB.ID(), match},
 		{keyed, blue, KeyID{}, noKey},
 		{keyed, blue, NewKey().ID(), otherKey},
-		{keyed, red, keyA.ID(), otherCluster},
+		{keyed, red, parttest.KeyA.ID(), otherCluster},
 	} {
 		if got := c.ours.compare(c.cluster, c.key); got != c.want {
 			t.Errorf("%v and key %v: %d, want %d", c.ours, c.key, got, c.want)
@@ -35,14 +36,14 @@ func TestCredentialsAreCompared(t *testing.T) {
 }
 
 func TestUnreadablePayloadWithOurKeyIsAnotherVersion(t *testing.T) {
-	d, p := sealedFor(t, ann)
-	d.Send(me, link.ChannelProtocol, nil)
-	datagram := p.sent[0]
+	d, p := sealedFor(t, parttest.Ann)
+	d.Send(parttest.Me, link.ChannelProtocol, nil)
+	datagram := p.Sent[0]
 	for _, c := range []struct {
 		key   Key
 		fault error
 		want  mismatch
-	}{{keyA, sealed.FaultPayload, otherVersion}, {keyA, sealed.FaultForged, match}, {keyB, sealed.FaultPayload, otherKey}} {
+	}{{parttest.KeyA, sealed.FaultPayload, otherVersion}, {parttest.KeyA, sealed.FaultForged, match}, {parttest.KeyB, sealed.FaultPayload, otherKey}} {
 		ours := newCredentials("", []Key{c.key}, tcplink.UDP)
 		got, _ := ours.examine(datagram, c.fault)
 		assert.Equal(t, c.fault.Error(), got, c.want)
@@ -54,9 +55,9 @@ func TestCredentialsSayThatThereIsNoKey(t *testing.T) {
 }
 
 // sealedFor returns the datagrams of a node with keyA, and what they send.
-func sealedFor(t *testing.T, id ID) (*link.Datagrams, *tap) {
-	l, p := loopOf(t, loop.Compact, id), &tap{}
-	e, err := newPresence(l).newEnvelope(envelopeConfig{Keys: []Key{keyA}})
+func sealedFor(t *testing.T, id ID) (*link.Datagrams, *parttest.Tap) {
+	l, p := parttest.NewLoop(t, loop.Compact, id), &parttest.Tap{}
+	e, err := newPresence(l).newEnvelope(envelopeConfig{Keys: []Key{parttest.KeyA}})
 	assert.Must(t, err)
 	return link.NewDatagrams(p, e, l.Log()), p
 }

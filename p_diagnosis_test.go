@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -47,14 +48,14 @@ func TestIsolatedWhenSeveralFellSilentTogether(t *testing.T) {
 		{"one of four", []int{20, 18, 16}, nobody, true},
 		{"one of many", []int{20, 20, 20, 20, 19, 19, 15, 12, 3}, nobody, true},
 		{"one after another died", []int{20, 14, 3}, nobody, false},
-		{"one said goodbye", []int{20, 20, 20}, func(at swim.Addr) bool { return at == idOfNumber(1).Addr() }, false},
+		{"one said goodbye", []int{20, 20, 20}, func(at swim.Addr) bool { return at == parttest.ScatteredID(1).Addr() }, false},
 	} {
 		var i isolation
 		isolated := false
 		for round := range 100 {
 			for n, last := range c.last {
 				if round <= last {
-					i.received(idOfNumber(n).Addr())
+					i.received(parttest.ScatteredID(n).Addr())
 				}
 			}
 			found := i.next(c.left)
@@ -69,7 +70,7 @@ func TestIsolatedWhenSeveralFellSilentTogether(t *testing.T) {
 		if isolated != c.want {
 			t.Errorf("%s: isolated %v, want %v", c.name, isolated, c.want)
 		}
-		i.received(idOfNumber(9).Addr())
+		i.received(parttest.ScatteredID(9).Addr())
 		if i.next(c.left) {
 			t.Errorf("%s: isolated though somebody was heard", c.name)
 		}
@@ -85,10 +86,10 @@ func TestIsolationBeginsAfterSilentRoundsAndLastsUntilAPacket(t *testing.T) {
 		}
 		return isolated
 	}
-	i.received(ann.Addr())
-	i.received(ben.Addr())
+	i.received(parttest.Ann.Addr())
+	i.received(parttest.Ben.Addr())
 	rounds(silentRounds)
-	i.received(eve.Addr())
+	i.received(parttest.Eve.Addr())
 	assert.Equal(t, "a round too early", rounds(silentRounds), false)
 	assert.Equal(t, "in time", rounds(1), true)
 	left = true
@@ -97,7 +98,7 @@ func TestIsolationBeginsAfterSilentRoundsAndLastsUntilAPacket(t *testing.T) {
 
 func TestDiagnosisRunsOnceInAPeriodWithoutWakingTheLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := diagnosis{env: idleLoop(t).Env, period: time.Second, problems: problem.NewList(nil), losses: func() []loss { return nil }}
+		d := diagnosis{env: parttest.IdleLoop(t).Env, period: time.Second, problems: problem.NewList(nil), losses: func() []loss { return nil }}
 		const turn = 450 * time.Millisecond
 		for range 100 {
 			if d.run(false); d.due <= d.env.Clock().Add(turn) {
@@ -112,7 +113,7 @@ func TestDiagnosisRunsOnceInAPeriodWithoutWakingTheLoop(t *testing.T) {
 func TestDiagnosisReportsAndEndsProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		logger := assert.NewLogger()
-		d := diagnosis{env: idleLoop(t).Env, period: time.Second, hasLeft: func(swim.Addr) bool { return false }, problems: problem.NewList(logger), losses: func() []loss { return nil }}
+		d := diagnosis{env: parttest.IdleLoop(t).Env, period: time.Second, hasLeft: func(swim.Addr) bool { return false }, problems: problem.NewList(logger), losses: func() []loss { return nil }}
 		log := assert.BookOf(logger, slog.LevelInfo)
 		run := func(left bool) {
 			time.Sleep(d.period)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/problem"
@@ -17,11 +18,11 @@ import (
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
-func idleDiscovery(t *testing.T) (*discovery, *tap) {
+func idleDiscovery(t *testing.T) (*discovery, *parttest.Tap) {
 	r, p := idleRequests(t)
 	d := newDiscovery(discoveryConfig{
-		Loop: p.loop, Client: r, Problems: problem.NewList(slog.New(slog.DiscardHandler)), Credentials: newCredentials("", nil, tcplink.UDP),
-		HasMaps: func() bool { return true }, WasOurs: newPresence(p.loop).wasOurs, Found: func(netip.AddrPort, ID) {}, FoundOwn: func() {},
+		Loop: p.Loop, Client: r, Problems: problem.NewList(slog.New(slog.DiscardHandler)), Credentials: newCredentials("", nil, tcplink.UDP),
+		HasMaps: func() bool { return true }, WasOurs: newPresence(p.Loop).wasOurs, Found: func(netip.AddrPort, ID) {}, FoundOwn: func() {},
 	})
 	t.Cleanup(func() { assert.Must(t, d.check()) })
 	return d, p
@@ -31,7 +32,7 @@ func idleDiscovery(t *testing.T) (*discovery, *tap) {
 func (d *discovery) use(s seedSource) *source {
 	used := newSource(s)
 	d.useSources([]*source{used})
-	pass(d.loop, 0)
+	parttest.RunCalls(d.loop, 0)
 	return used
 }
 
@@ -41,14 +42,14 @@ func TestAddressIsAskedUntilItIsOfNoUse(t *testing.T) {
 			contact               seedset.Contact
 			heard, joining, again bool
 		}{
-			"silent":                   {seedset.Contact{ID: ben}, false, false, true},
-			"gone":                     {seedset.Contact{ID: ben, IsGone: true}, false, false, false},
-			"ourselves":                {seedset.Contact{ID: ben, IsSelf: true}, false, false, false},
-			"saved member":             {seedset.Contact{ID: ann, Member: ann}, false, false, true},
-			"another member was heard": {seedset.Contact{ID: ben}, true, false, false},
-			"Join: silent member":      {seedset.Contact{ID: ann}, true, true, true},
-			"Join: not a member yet":   {seedset.Contact{ID: ben, Member: ben}, true, true, true},
-			"Join: member":             {seedset.Contact{ID: ann, Member: ann}, true, true, false},
+			"silent":                   {seedset.Contact{ID: parttest.Ben}, false, false, true},
+			"gone":                     {seedset.Contact{ID: parttest.Ben, IsGone: true}, false, false, false},
+			"ourselves":                {seedset.Contact{ID: parttest.Ben, IsSelf: true}, false, false, false},
+			"saved member":             {seedset.Contact{ID: parttest.Ann, Member: parttest.Ann}, false, false, true},
+			"another member was heard": {seedset.Contact{ID: parttest.Ben}, true, false, false},
+			"Join: silent member":      {seedset.Contact{ID: parttest.Ann}, true, true, true},
+			"Join: not a member yet":   {seedset.Contact{ID: parttest.Ben, Member: parttest.Ben}, true, true, true},
+			"Join: member":             {seedset.Contact{ID: parttest.Ann, Member: parttest.Ann}, true, true, false},
 		} {
 			d, _ := idleDiscovery(t)
 			s, again := sourceOf(), make(chan bool, 1)
@@ -60,10 +61,10 @@ func TestAddressIsAskedUntilItIsOfNoUse(t *testing.T) {
 			}
 			round, end := s.round(time.Second)
 			go func() { again <- d.wait(s, &c.contact, round) }()
-			pass(d.loop, 0)
+			parttest.RunCalls(d.loop, 0)
 			assert.Equal(t, name+": the round ends early", len(again) == 1, c.heard && !c.joining)
 			end()
-			pass(d.loop, 0)
+			parttest.RunCalls(d.loop, 0)
 			assert.Equal(t, name, <-again, c.again)
 			assert.Equal(t, name+": rounds stay short", d.later(s, time.Hour) == maxJoinRetry, c.joining)
 		}
@@ -73,24 +74,24 @@ func TestAddressIsAskedUntilItIsOfNoUse(t *testing.T) {
 func TestLookupAsksOnlyAddressesThatNeedIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, p := idleDiscovery(t)
-		s := d.use(fixedSource(ben.Addr().String()))
+		s := d.use(fixedSource(parttest.Ben.Addr().String()))
 		assert.Must(t, d.check())
-		assert.Equal(t, "questions at first", len(p.messages()), 1)
+		assert.Equal(t, "questions at first", len(p.Messages()), 1)
 		want := func(when string, questions int) {
 			t.Helper()
 			d.askNow()
-			pass(d.loop, 0)
+			parttest.RunCalls(d.loop, 0)
 			assert.Must(t, d.check())
-			assert.Equal(t, "questions "+when, len(p.messages()), questions)
+			assert.Equal(t, "questions "+when, len(p.Messages()), questions)
 		}
 		want("while it is asked", 0)
 		d.heardMember()
-		pass(d.loop, time.Second/2)
+		parttest.RunCalls(d.loop, time.Second/2)
 		want("after the search has ended", 1)
-		pass(d.loop, time.Second/2)
+		parttest.RunCalls(d.loop, time.Second/2)
 		s.Others()[0].IsSelf = true
 		want("to ourselves", 0)
-		d.use(fixedSource(ann.Addr().String()))
+		d.use(fixedSource(parttest.Ann.Addr().String()))
 		want("to a member", 0)
 		d.dropSources(d.lasting())
 	})
@@ -98,31 +99,31 @@ func TestLookupAsksOnlyAddressesThatNeedIt(t *testing.T) {
 
 func TestHostThatIsDroppedDuringItsLookupIsNotAsked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		names(t, nil)
+		parttest.SetHosts(t, nil)
 		testhook.Resolve = func(context.Context, string) ([]netip.Addr, error) {
 			time.Sleep(time.Second / 2)
-			return []netip.Addr{addrOf(ben).Addr()}, nil
+			return []netip.Addr{parttest.AddrOf(parttest.Ben).Addr()}, nil
 		}
 		d, p := idleDiscovery(t)
 		hosts := []string{"slow"}
 		d.use(sourceFrom("list", func() ([]string, error) { return hosts, nil }))
 		hosts = nil
 		d.askNow()
-		pass(d.loop, time.Minute)
-		assert.Equal(t, "questions", len(p.messages()), 0)
+		parttest.RunCalls(d.loop, time.Minute)
+		assert.Equal(t, "questions", len(p.Messages()), 0)
 	})
 }
 
 func TestFailedLookupsAreLoggedAtOnceAndAProblemLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		names(t, nil)
+		parttest.SetHosts(t, nil)
 		d, _ := idleDiscovery(t)
 		log := assert.BookOf(d.loop.Log(), slog.LevelWarn)
 		d.use(sourceFrom("registry", func() ([]string, error) { return nil, assert.ErrTest }))
 		d.use(fixedSource("unknown"))
 		log.Want(t, "seed source failed", "seed not found")
 		assert.Equal(t, "problems at first", len(d.problems.Current(time.Now())), 0)
-		pass(d.loop, seedset.Timeout)
+		parttest.RunCalls(d.loop, seedset.Timeout)
 		assert.Equal(t, "problems later", len(d.problems.Current(time.Now())), 1)
 		d.heardMember()
 		d.checkSeeds()
@@ -132,10 +133,10 @@ func TestFailedLookupsAreLoggedAtOnceAndAProblemLater(t *testing.T) {
 
 func TestNodeIsReadyAsSoonAsNoSeedCanAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for _, s := range []seedSource{sourceFrom("empty", func() ([]string, error) { return nil, nil }), fixedSource(ben.Addr().String())} {
+		for _, s := range []seedSource{sourceFrom("empty", func() ([]string, error) { return nil, nil }), fixedSource(parttest.Ben.Addr().String())} {
 			d, _ := idleDiscovery(t)
 			d.use(s)
-			pass(d.loop, 3*firstSeedRetry)
+			parttest.RunCalls(d.loop, 3*firstSeedRetry)
 			hadTime, _ := d.HaveSeedsHadTime()
 			assert.Equal(t, s.Name, hadTime, true)
 		}
@@ -145,31 +146,31 @@ func TestNodeIsReadyAsSoonAsNoSeedCanAnswer(t *testing.T) {
 func TestSeedOnAStreamCountsOnlyWithItsLastMessage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, p := idleDiscovery(t)
-		log, c := assert.BookOf(d.loop.Log(), slog.LevelDebug), &seedset.Contact{ID: ben}
-		p.serve = answers(link.Message{Kind: link.KindPong, From: ben, To: me})
+		log, c := assert.BookOf(d.loop.Log(), slog.LevelDebug), &seedset.Contact{ID: parttest.Ben}
+		p.Serve = parttest.Answers(link.Message{Kind: link.KindPong, From: parttest.Ben, To: parttest.Me})
 		go d.askByStream(sourceOf(c), c)
-		pass(d.loop, 0)
+		parttest.RunCalls(d.loop, 0)
 		assert.Equal(t, "member", c.Member, ID{})
 		log.Want(t, "broke off")
 		assert.Must(t, d.core.Leave(d.out))
-		assert.Equal(t, "announcement after leaving", d.announcement(ben), bytesOf(link.Message{Kind: link.KindPacket, From: me, To: ben}))
+		assert.Equal(t, "announcement after leaving", d.announcement(parttest.Ben), parttest.Encode(link.Message{Kind: link.KindPacket, From: parttest.Me, To: parttest.Ben}))
 	})
 }
 
 func TestAnswerForADroppedSourceIsIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, p := idleDiscovery(t)
-		c := &seedset.Contact{ID: ben}
+		c := &seedset.Contact{ID: parttest.Ben}
 		s := sourceOf(c)
 		s.ctx, s.end = context.WithCancel(t.Context())
-		p.serve = answers(link.Message{Kind: link.KindDone, From: ben, To: me})
+		p.Serve = parttest.Answers(link.Message{Kind: link.KindDone, From: parttest.Ben, To: parttest.Me})
 		go d.askByStream(s, c)
 		question := <-d.loop.Calls()
 		question.Run(func() {})
 		synctest.Wait() // the answer waits for the loop
 		s.end()
-		pass(d.loop, 0)
-		assert.Equal(t, "contacted", receivers(d.loop), nil)
+		parttest.RunCalls(d.loop, 0)
+		assert.Equal(t, "contacted", parttest.TakeReceivers(d.loop), nil)
 	})
 }
 
@@ -190,8 +191,8 @@ func TestJoinNeedsAnActiveMemberThatAnswered(t *testing.T) {
 		d, _ := idleDiscovery(t)
 		d.heardMember()
 		go func() {
-			seed, err := d.checkJoin([]*source{sourceOf(&seedset.Contact{ID: ann, Member: ann}, &seedset.Contact{ID: ann}, &seedset.Contact{ID: ben, Member: ben}), sourceOf()}, time.Now())
-			if seed != ann || err != nil {
+			seed, err := d.checkJoin([]*source{sourceOf(&seedset.Contact{ID: parttest.Ann, Member: parttest.Ann}, &seedset.Contact{ID: parttest.Ann}, &seedset.Contact{ID: parttest.Ben, Member: parttest.Ben}), sourceOf()}, time.Now())
+			if seed != parttest.Ann || err != nil {
 				t.Errorf("the seed is %v: %v", seed, err)
 			}
 			_, err = d.checkJoin([]*source{{Source: seedset.Source{Attempt: seedset.Attempt{Answered: true}, Hosts: []*seedset.Host{{}}}}}, time.Now())
@@ -199,7 +200,7 @@ func TestJoinNeedsAnActiveMemberThatAnswered(t *testing.T) {
 			_, err = d.checkJoin([]*source{sourceOf(&seedset.Contact{IsSelf: true})}, time.Now())
 			assert.Equal(t, "error", fmt.Sprint(err), "selkie: no seed answered: all addresses are those of this node")
 		}()
-		pass(d.loop, 0)
+		parttest.RunCalls(d.loop, 0)
 	})
 }
 

@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 )
 
-func idleExchange(t *testing.T) (*exchange, *tap) {
+func idleExchange(t *testing.T) (*exchange, *parttest.Tap) {
 	d, p := idleDeliveries(t)
-	return &exchange{deliveries: d, kind: link.KindPayload, to: ann, began: time.Now(), resendAfter: time.Second, streamTime: time.Second, answers: make(chan reply, 2)}, p
+	return &exchange{deliveries: d, kind: link.KindPayload, to: parttest.Ann, began: time.Now(), resendAfter: time.Second, streamTime: time.Second, answers: make(chan reply, 2)}, p
 }
 
 func TestMessageTakesAStreamIfItIsLargeOrUnanswered(t *testing.T) {
@@ -25,8 +26,8 @@ func TestMessageTakesAStreamIfItIsLargeOrUnanswered(t *testing.T) {
 			empty, _ := x.open()
 			x.payload, x.silent = make([]byte, x.core.Config().MaxPacket-len(empty)+c.excess), c.silent
 			go x.send(t.Context())
-			pass(p.loop, 0)
-			assert.Equal(t, fmt.Sprintf("%+v", c), []int{len(p.sent), int(p.dials.Load())}, []int{c.datagrams, c.streams})
+			parttest.RunCalls(p.Loop, 0)
+			assert.Equal(t, fmt.Sprintf("%+v", c), []int{len(p.Sent), int(p.Dials.Load())}, []int{c.datagrams, c.streams})
 		})
 	}
 }
@@ -36,13 +37,13 @@ func TestOnlyAnOutcomeAnswersAMessageOnAStream(t *testing.T) {
 		x, p := idleExchange(t)
 		x.isLarge = true
 		taken := outcomeOf(0, outcomeTaken)
-		p.serve = answering(func(link.Message) []link.Message {
-			all := []link.Message{{Kind: link.KindPong, From: ann, To: me, Body: taken}, {Kind: link.KindDone, From: ann, To: me, Body: taken[1:]}, {Kind: link.KindDone, From: ann, To: me, Body: taken}}
-			return all[p.dials.Load()-1:][:1]
+		p.Serve = parttest.Answering(func(link.Message) []link.Message {
+			all := []link.Message{{Kind: link.KindPong, From: parttest.Ann, To: parttest.Me, Body: taken}, {Kind: link.KindDone, From: parttest.Ann, To: parttest.Me, Body: taken[1:]}, {Kind: link.KindDone, From: parttest.Ann, To: parttest.Me, Body: taken}}
+			return all[p.Dials.Load()-1:][:1]
 		})
 		for _, want := range []int{0, 0, 1} {
 			go x.send(t.Context())
-			pass(p.loop, 0)
+			parttest.RunCalls(p.Loop, 0)
 			assert.Equal(t, "answers", len(x.answers), want)
 		}
 	})
@@ -75,7 +76,7 @@ func TestReceiverHasStartTimeToCallReceive(t *testing.T) {
 func TestNoMessageToOurselvesOnFocasWire(t *testing.T) {
 	x, _ := idleExchange(t)
 	x.deliveries, _ = idleDeliveriesOn(t, loop.Foca)
-	x.to = me
+	x.to = parttest.Me
 	_, err := x.open()
 	assert.WantError(t, "open", err, errors.ErrUnsupported)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/sealed"
@@ -23,14 +24,14 @@ func TestZoneMayBeTheNameOfAnInterface(t *testing.T) {
 	}
 	id, err := identify(netip.AddrPortFrom(netip.MustParseAddr("fe80::1").WithZone(all[0].Name), 1), 1)
 	assert.Must(t, err)
-	assert.Equal(t, "zone", addrOf(id).Addr().Zone(), fmt.Sprint(all[0].Index))
+	assert.Equal(t, "zone", parttest.AddrOf(id).Addr().Zone(), fmt.Sprint(all[0].Index))
 }
 
 func TestEndedGenerationCountsOnlyForAMoment(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for age, want := range map[time.Duration]uint64{-1: 0, 0: 7, endedMemory: 7, endedMemory + 1: 0} {
-			e := endedGenerations{last: map[swim.Addr]endedGeneration{ann.Addr(): {7, time.Now().Add(-age)}}}
-			assert.Equal(t, age.String(), e.latest(ann.Addr()), want)
+			e := endedGenerations{last: map[swim.Addr]endedGeneration{parttest.Ann.Addr(): {7, time.Now().Add(-age)}}}
+			assert.Equal(t, age.String(), e.latest(parttest.Ann.Addr()), want)
 		}
 	})
 }
@@ -39,12 +40,12 @@ func TestEndedGenerationsAreBoundedAndForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := endedGenerations{last: make(map[swim.Addr]endedGeneration)}
 		for i := range maxEnded + 10 {
-			e.add(idOfNumber(i))
+			e.add(parttest.ScatteredID(i))
 		}
 		if len(e.last) != 10 {
 			t.Errorf("%d are remembered", len(e.last))
 		}
-		id := idOfNumber(maxEnded + 1)
+		id := parttest.ScatteredID(maxEnded + 1)
 		if got := e.latest(id.Addr()); got != id.Generation() {
 			t.Errorf("at once: %d, and it was %v", got, id)
 		}
@@ -88,29 +89,29 @@ func TestFirstGenerationFollowsTheNodeBefore(t *testing.T) {
 
 func TestIdentityFollowsOurName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		names(t, map[string][]string{"same": {"10.9.9.9", addrOf(me).Addr().String()}, "invalid": {"fe80::1%no-such-zone"}, "moved": {"10.9.9.9"}})
-		l := idleLoop(t)
-		stopAtEnd(t, l)
+		parttest.SetHosts(t, map[string][]string{"same": {"10.9.9.9", parttest.AddrOf(parttest.Me).Addr().String()}, "invalid": {"fe80::1%no-such-zone"}, "moved": {"10.9.9.9"}})
+		l := parttest.IdleLoop(t)
+		parttest.StopAtEnd(t, l)
 		p := newPresence(l)
 		log := assert.BookOf(l.Log(), slog.LevelInfo)
 		for _, name := range []string{"same:1", "unknown:1", "invalid:1", "moved:1"} {
-			assert.Equal(t, "identity before "+name, l.Core().Self().ID, me)
-			go p.follow(name, addrOf(me))
-			pass(l, 0)
+			assert.Equal(t, "identity before "+name, l.Core().Self().ID, parttest.Me)
+			go p.follow(name, parttest.AddrOf(parttest.Me))
+			parttest.RunCalls(l, 0)
 		}
 		log.Want(t, "not found", "cannot change", "to=10.9.9.9:1")
 	})
 }
 
 func TestRecentGenerationsOfThisProcessAreOurs(t *testing.T) {
-	l := loopOf(t, loop.Compact, me)
+	l := parttest.NewLoop(t, loop.Compact, parttest.Me)
 	p := newPresence(l)
 	const last = maxPrevious + 3
 	for next := uint64(2); next <= last; next++ {
 		p.followSelf()
-		assert.Must(t, l.Core().ChangeIdentity(generation(me, next), l.Outbox()))
+		assert.Must(t, l.Core().ChangeIdentity(parttest.WithGeneration(parttest.Me, next), l.Outbox()))
 	}
-	for id, want := range map[ID]bool{me: false, generation(me, 3): true, generation(me, last): true, generation(me, last+1): false, generation(ann, last): false} {
+	for id, want := range map[ID]bool{parttest.Me: false, parttest.WithGeneration(parttest.Me, 3): true, parttest.WithGeneration(parttest.Me, last): true, parttest.WithGeneration(parttest.Me, last+1): false, parttest.WithGeneration(parttest.Ann, last): false} {
 		_, got := p.isOurs(sealed.Party[swim.Addr]{Addr: id.Addr(), Generation: id.Generation()})
 		assert.Equal(t, id.String(), got, want)
 	}

@@ -6,16 +6,17 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
 )
 
 func TestSilentSourceIsAskedEverMoreRarelyAndThenGivenUp(t *testing.T) {
-	l, now := idleLoop(t, alive(ann)), swim.Instant(time.Second)
+	l, now := parttest.IdleLoop(t, parttest.Alive(parttest.Ann)), swim.Instant(time.Second)
 	var questions []string
 	s := newMemberSync(l.Core(), newShared(sharedConfig{Loop: l}), func(_ ID, byStream bool) {
 		questions = append(questions, fmt.Sprint(now.Sub(swim.Instant(time.Second)), " ", byStream))
 	})
-	s.noteCopy(ann, true, now)
+	s.noteCopy(parttest.Ann, true, now)
 	for s.run(now); s.obstacle() != nil; s.run(now) {
 		now = s.due()
 	}

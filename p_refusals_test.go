@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/frame"
@@ -17,7 +18,7 @@ import (
 // TestFloodOfStrangersFillsNothing from however many addresses it comes.
 func TestFloodOfStrangersFillsNothing(t *testing.T) {
 	var r refusals
-	ours := newCredentials("blue", []Key{keyA}, tcplink.UDP)
+	ours := newCredentials("blue", []Key{parttest.KeyA}, tcplink.UDP)
 	nobody := func(netip.AddrPort) bool { return false }
 	now := swim.Instant(time.Second)
 	r.next(now, ours, nobody)
@@ -34,18 +35,18 @@ func TestFloodOfStrangersFillsNothing(t *testing.T) {
 	if text := r.next(now.Add(refusalMemory+1), ours, nobody); text != "" {
 		t.Errorf("it is over, and it says %q", text)
 	}
-	from := netip.MustParseAddrPort(addr(1))
+	from := netip.MustParseAddrPort(parttest.Addr(1))
 	for _, port := range []uint16{0, from.Port(), 0} { // a stream is of the member with that address
 		r.add(netip.AddrPortFrom(from.Addr(), port), otherCluster, KeyID{})
 	}
-	if text := r.next(now.Add(refusalMemory+1+gatherTime), ours, nobody); text != "packets are refused: "+addr(1)+` is of another cluster, ours is "blue"` {
+	if text := r.next(now.Add(refusalMemory+1+gatherTime), ours, nobody); text != "packets are refused: "+parttest.Addr(1)+` is of another cluster, ours is "blue"` {
 		t.Errorf("it says %q", text)
 	}
 }
 
 func TestRefusingAllocatesNothing(t *testing.T) {
-	ours, r := newCredentials("blue", []Key{keyA}, tcplink.UDP), &refusals{}
-	from := netip.MustParseAddrPort(addr(1))
+	ours, r := newCredentials("blue", []Key{parttest.KeyA}, tcplink.UDP), &refusals{}
+	from := netip.MustParseAddrPort(parttest.Addr(1))
 	for _, datagram := range [][]byte{frame.Append(nil, frame.ClusterOf("red"), 0, make([]byte, 100)), make([]byte, 100)} {
 		if allocs := testing.AllocsPerRun(100, func() {
 			why, key := ours.examine(datagram, sealed.FaultCluster)
@@ -67,7 +68,7 @@ func TestRefusalIsNamedForALimitedTime(t *testing.T) {
 		{refusalMemory, false, true}, {refusalMemory + 1, false, false},
 	} {
 		r := refusals{now: began}
-		r.add(addrOf(ann), otherVersion, KeyID{})
+		r.add(parttest.AddrOf(parttest.Ann), otherVersion, KeyID{})
 		text := r.next(began.Add(c.after), newCredentials("", nil, tcplink.UDP), func(netip.AddrPort) bool { return c.isMember })
 		assert.Equal(t, fmt.Sprintf("%+v", c), text != "", c.named)
 	}
@@ -80,10 +81,10 @@ func TestRefusalsSayIfSomeAreNotNamed(t *testing.T) {
 	}{{maxNamed, 0, false}, {maxNamed + 1, 0, true}, {maxRefusals, maxRefusals - 1, false}, {maxRefusals + 1, maxRefusals - 1, true}} {
 		r := refusals{now: 1}
 		for i := range c.refused {
-			r.add(netip.MustParseAddrPort(addr(i)), otherVersion, KeyID{})
+			r.add(netip.MustParseAddrPort(parttest.Addr(i)), otherVersion, KeyID{})
 		}
-		text := r.next(r.now.Add(refusalMemory), newCredentials("", nil, tcplink.UDP), func(at netip.AddrPort) bool { return at.String() < addr(c.repaired) })
-		if !strings.HasPrefix(text, "packets are refused: "+addr(c.repaired)) || strings.HasSuffix(text, "and others") != c.others {
+		text := r.next(r.now.Add(refusalMemory), newCredentials("", nil, tcplink.UDP), func(at netip.AddrPort) bool { return at.String() < parttest.Addr(c.repaired) })
+		if !strings.HasPrefix(text, "packets are refused: "+parttest.Addr(c.repaired)) || strings.HasSuffix(text, "and others") != c.others {
 			t.Errorf("%+v: %s", c, text)
 		}
 	}
@@ -103,7 +104,7 @@ func TestRefusedStreamBelongsToANodeWithTheSameHostAndReason(t *testing.T) {
 }
 
 func BenchmarkRefuse(b *testing.B) {
-	ours, r := newCredentials("blue", []Key{keyA}, tcplink.UDP), &refusals{}
+	ours, r := newCredentials("blue", []Key{parttest.KeyA}, tcplink.UDP), &refusals{}
 	var froms [1000]netip.AddrPort
 	for i := range froms {
 		froms[i] = netip.MustParseAddrPort(fmt.Sprintf("10.0.0.1:%d", i+1))

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/statefile"
@@ -19,22 +20,22 @@ import (
 )
 
 func TestRestoreSkipsInvalidRecordsAndContactsActiveMembers(t *testing.T) {
-	l := loopOf(t, loop.Compact, generation(me, 2))
+	l := parttest.NewLoop(t, loop.Compact, parttest.WithGeneration(parttest.Me, 2))
 	log := assert.BookOf(l.Log(), slog.LevelInfo)
 	suspect := func(id ID, by ...ID) swim.Update[ID] {
 		return swim.Update[ID]{Member: swim.Member[ID]{ID: id, State: Suspect}, By: by}
 	}
-	s := statefile.New(eve, "", nil, slices.Values([]swim.Update[ID]{{}, suspect(generation(me, 2)), suspect(ann, ID{}, ben)}))
+	s := statefile.New(parttest.Eve, "", nil, slices.Values([]swim.Update[ID]{{}, suspect(parttest.WithGeneration(parttest.Me, 2)), suspect(parttest.Ann, ID{}, parttest.Ben)}))
 	restore(l, s)
 	log.Want(t, "msg=restored")
-	assert.Equal(t, "contacted", receivers(l), []ID{ann})
-	assert.Equal(t, "our record", l.Core().Self(), alive(generation(me, 2)))
+	assert.Equal(t, "contacted", parttest.TakeReceivers(l), []ID{parttest.Ann})
+	assert.Equal(t, "our record", l.Core().Self(), parttest.Alive(parttest.WithGeneration(parttest.Me, 2)))
 	saved := func(records iter.Seq[swim.Update[ID]]) *statefile.State {
-		return statefile.New(generation(me, 2), "", nil, records)
+		return statefile.New(parttest.WithGeneration(parttest.Me, 2), "", nil, records)
 	}
-	assert.Equal(t, "members", saved(l.Core().State()), saved(slices.Values([]swim.Update[ID]{suspect(ann, ben)})))
+	assert.Equal(t, "members", saved(l.Core().State()), saved(slices.Values([]swim.Update[ID]{suspect(parttest.Ann, parttest.Ben)})))
 
-	s = statefile.New(eve, "", nil, slices.Values([]swim.Update[ID]{suspect(ben)}))
+	s = statefile.New(parttest.Eve, "", nil, slices.Values([]swim.Update[ID]{suspect(parttest.Ben)}))
 	s.Members[0].State = "asleep"
 	restore(l, s)
 	log.Want(t, "not restored", "msg=restored")
@@ -54,7 +55,7 @@ func TestDiskIsSlowOnlyIfAWriteIsOverdue(t *testing.T) {
 }
 
 func TestUnreadableStateFailsAndReleasesTheLock(t *testing.T) {
-	l := idleLoop(t)
+	l := parttest.IdleLoop(t)
 	cfg := storageConfig{Path: t.TempDir(), Env: l.Env, Credentials: newCredentials("", nil, tcplink.UDP)}
 	log, file := assert.BookOf(l.Log(), slog.LevelWarn), filepath.Join(cfg.Path, statefile.Name)
 	assert.Must(t, os.Mkdir(file, 0o700))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/replica"
@@ -18,27 +19,27 @@ func TestJoiningMemberGivesItsMetadataAndCopiesOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, p := idleShared(t)
 		log := assert.BookOf(s.loop.Log(), slog.LevelDebug)
-		learn(t, s.loop, alive(ann))
+		parttest.Learn(t, s.loop, parttest.Alive(parttest.Ann))
 		s.joined()
 		log.Want(t)
 		assert.Must(t, s.setOwn(noMetadata))
 		s.followSelf()
 		s.out.Reset()
 		s.joined()
-		assert.Equal(t, "receivers of our metadata", receivers(s.loop), []ID{ann})
+		assert.Equal(t, "receivers of our metadata", parttest.TakeReceivers(s.loop), []ID{parttest.Ann})
 
 		own := s.names.Own()
-		p.serve = answering(func(m link.Message) []link.Message {
+		p.Serve = parttest.Answering(func(m link.Message) []link.Message {
 			assert.Equal(t, "the stream has our metadata", bytes.HasSuffix(m.Body, own), true)
 			return nil
 		})
 		before := s.copied
 		s.fetching = true
-		assert.Equal(t, "asked beside another stream", s.copyAgain(ann, before), false)
+		assert.Equal(t, "asked beside another stream", s.copyAgain(parttest.Ann, before), false)
 		s.fetching = false
 		for range 2 {
-			assert.Equal(t, "asked", s.copyAgain(ann, before), true)
-			pass(s.loop, 0)
+			assert.Equal(t, "asked", s.copyAgain(parttest.Ann, before), true)
+			parttest.RunCalls(s.loop, 0)
 		}
 		log.Want(t, "entries not fetched")
 	})
@@ -46,15 +47,15 @@ func TestJoiningMemberGivesItsMetadataAndCopiesOnce(t *testing.T) {
 
 func TestEntriesAreFetchedFromOneReachedMemberAtATime(t *testing.T) {
 	s, _ := idleShared(t)
-	learn(t, s.loop, alive(ann), alive(ben), gone(ben))
-	assert.Must(t, s.core.HandleUpdate(swim.Update[ID]{Member: alive(eve)}, s.out))
-	for id, want := range map[ID]bool{ann: true, ben: false, eve: false} {
+	parttest.Learn(t, s.loop, parttest.Alive(parttest.Ann), parttest.Alive(parttest.Ben), parttest.Left(parttest.Ben))
+	assert.Must(t, s.core.HandleUpdate(swim.Update[ID]{Member: parttest.Alive(parttest.Eve)}, s.out))
+	for id, want := range map[ID]bool{parttest.Ann: true, parttest.Ben: false, parttest.Eve: false} {
 		assert.Equal(t, id.String(), s.mayFetch(id), want)
 	}
 	s.fetching = true
-	assert.Equal(t, "beside another stream", s.mayFetch(ann), false)
+	assert.Equal(t, "beside another stream", s.mayFetch(parttest.Ann), false)
 	s.fetching, s.streams = false, nil
-	assert.Equal(t, "without streams", s.mayFetch(ann), false)
+	assert.Equal(t, "without streams", s.mayFetch(parttest.Ann), false)
 }
 
 func TestEntriesArePackedIntoFewMessages(t *testing.T) {
@@ -74,17 +75,17 @@ func TestMissingMetadataIsRequestedFromAnActiveSender(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, _ := idleShared(t)
 		log := assert.BookOf(s.loop.Log(), slog.LevelDebug)
-		learn(t, s.loop, alive(ann))
-		s.expect(tagged(ben))
-		s.heard(eve)
+		parttest.Learn(t, s.loop, parttest.Alive(parttest.Ann))
+		s.expect(parttest.Tagged(parttest.Ben))
+		s.heard(parttest.Eve)
 		assert.Equal(t, "due after a stranger", s.due(), loop.Never)
 		s.askForMetadata()
-		s.heard(ann)
+		s.heard(parttest.Ann)
 		assert.Equal(t, "due after a member", s.due(), s.loop.Clock())
 		s.out.Reset()
 		s.askForMetadata()
 		s.askForMetadata()
-		assert.Equal(t, "asked", receivers(s.loop), []ID{ann})
+		assert.Equal(t, "asked", parttest.TakeReceivers(s.loop), []ID{parttest.Ann})
 		log.Want(t)
 	})
 }
@@ -97,15 +98,15 @@ func TestDamagedSavedEntriesAreLogged(t *testing.T) {
 }
 
 // idleShared returns a store on an idle loop, beside maps with some entries.
-func idleShared(t *testing.T, entries ...replica.Entry) (*shared, *tap) {
-	l, p, maps := idleLoop(t), &tap{}, &replica.Store{}
-	stopAtEnd(t, l)
+func idleShared(t *testing.T, entries ...replica.Entry) (*shared, *parttest.Tap) {
+	l, p, maps := parttest.IdleLoop(t), &parttest.Tap{}, &replica.Store{}
+	parttest.StopAtEnd(t, l)
 	for _, e := range entries {
 		_, err := maps.Set(time.Now(), e.Map, e.Key, e.Value)
 		assert.Must(t, err)
 	}
 	s := newShared(sharedConfig{
-		Loop: l, Streams: streamsOf(l, p), CopyMaps: func(ID) {},
+		Loop: l, Streams: parttest.NewStreams(l, p), CopyMaps: func(ID) {},
 		ExchangeMapItem: func(item []byte, maxBytes int) ([][]byte, error) { return maps.Exchange(time.Now(), item, maxBytes) },
 	})
 	s.followSelf()

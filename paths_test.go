@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -64,7 +65,7 @@ func stayWell(t *testing.T, d time.Duration, nodes ...*Node) {
 }
 
 func TestBrokenPathIsNamedWhereItIsBroken(t *testing.T) {
-	faulty, key := addr(3), NewKey()
+	faulty, key := parttest.Addr(3), NewKey()
 	for name, c := range map[string]struct {
 		lost, cut rule
 		want      string
@@ -85,13 +86,13 @@ func TestBrokenPathIsNamedWhereItIsBroken(t *testing.T) {
 				onLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*Node) {
 					var n *Node
 					if when == "later" {
-						n = start(t, network, faulty, seeds(addr(0)), withKeys(key))
+						n = start(t, network, faulty, seeds(parttest.Addr(0)), withKeys(key))
 						time.Sleep(time.Minute)
 					}
 					network.Change(func(n *mem.Network) { n.Lost, n.CutStream = c.lost, c.cut })
 					switch {
 					case n == nil:
-						n = start(t, network, faulty, seeds(addr(0)), withKeys(key))
+						n = start(t, network, faulty, seeds(parttest.Addr(0)), withKeys(key))
 					case name == "TCP in": // only its use shows it
 						sendLarge(t, nodes[0], n)
 					case name == "TCP out":
@@ -127,11 +128,11 @@ func TestMemberWithAWrongAddressIsNeverReady(t *testing.T) {
 		"10.9.9.9:7946":  "10.9.9.9:7946*come from 10.0.0.3*--advertise",
 		"10.0.0.3:1":     "10.0.0.3:1*listens at port 7946",
 		"127.0.0.1:7946": "loopback*such as 10.0.0.3",
-		addr(1):          "another member answers there",
+		parttest.Addr(1): "another member answers there",
 	} {
 		t.Run(advertised, func(t *testing.T) {
 			onLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*Node) {
-				n := start(t, network, addr(2), seeds(addr(0)), advertising(advertised))
+				n := start(t, network, parttest.Addr(2), seeds(parttest.Addr(0)), advertising(advertised))
 				for began := time.Now(); time.Since(began) < 3*time.Minute; time.Sleep(time.Second / 4) {
 					if isReady(n) {
 						t.Fatalf("it is ready after %v", time.Since(began))
@@ -149,9 +150,9 @@ func TestMemberWithAWrongAddressIsNeverReady(t *testing.T) {
 func TestFirstMemberLearnsFromAJoinerThatItsAddressIsWrong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
-		first := start(t, network, addr(0), advertising("10.9.9.9"))
+		first := start(t, network, parttest.Addr(0), advertising("10.9.9.9"))
 		stayWell(t, time.Minute, first)
-		joiner := start(t, network, addr(1), seeds(addr(0)))
+		joiner := start(t, network, parttest.Addr(1), seeds(parttest.Addr(0)))
 		time.Sleep(noticeTime)
 		wantPaths(t, first, "unreachable: *10.9.9.9:7946")
 		wantPaths(t, joiner, "datagrams: *10.9.9.9:7946*correct what it advertises", "streams: ")
@@ -165,9 +166,9 @@ func TestFirstMemberLearnsFromAJoinerThatItsAddressIsWrong(t *testing.T) {
 func TestMembersThatAdvertiseTheSameLoopbackAddressDoNotTakeEachOtherForThemselves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
-		start(t, network, addr(0), advertising("127.0.1.1"))
+		start(t, network, parttest.Addr(0), advertising("127.0.1.1"))
 		time.Sleep(time.Second)
-		joiner := start(t, network, addr(1), seeds(addr(0), addr(1)), advertising("127.0.1.1"))
+		joiner := start(t, network, parttest.Addr(1), seeds(parttest.Addr(0), parttest.Addr(1)), advertising("127.0.1.1"))
 		time.Sleep(noticeTime)
 		wantPaths(t, joiner, "unreachable: *loopback")
 		assert.Equal(t, "ready", isReady(joiner), false)
@@ -177,9 +178,9 @@ func TestMembersThatAdvertiseTheSameLoopbackAddressDoNotTakeEachOtherForThemselv
 func TestMemberOnLoopbackWithASeedElsewhereIsNotReady(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
-		cutWhere(network, into(addr(0)))
-		far := start(t, network, "127.0.0.1:7946", seeds(addr(0)))
-		near := start(t, network, "127.0.0.2:7946", seeds(addr(1))) // it refuses, so it is this machine
+		cutWhere(network, into(parttest.Addr(0)))
+		far := start(t, network, "127.0.0.1:7946", seeds(parttest.Addr(0)))
+		near := start(t, network, "127.0.0.2:7946", seeds(parttest.Addr(1))) // it refuses, so it is this machine
 		time.Sleep(noticeTime)
 		if err := far.Ready(); err == nil || !strings.Contains(err.Error(), "loopback") || !strings.Contains(fmt.Sprint(far.Problems()), "--bind") {
 			t.Errorf("%v, with %v", err, far.Problems())
@@ -203,21 +204,21 @@ func (p proxied) Accept() (net.Conn, error) {
 
 func TestProxyThatAcceptsForNobodyIsNamedOnBothSides(t *testing.T) {
 	onLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*Node) {
-		n := start(t, network, addr(1), seeds(addr(0)), func(c *Config) { c.Transport = proxied{c.Transport.(StreamTransport)} })
+		n := start(t, network, parttest.Addr(1), seeds(parttest.Addr(0)), func(c *Config) { c.Transport = proxied{c.Transport.(StreamTransport)} })
 		time.Sleep(noticeTime)
-		wantPaths(t, n, "streams: *to "+addr(1)+" are accepted*proxy")
-		wantPaths(t, nodes[0], "streams: our TCP connections to "+addr(1)+"*proxy")
+		wantPaths(t, n, "streams: *to "+parttest.Addr(1)+" are accepted*proxy")
+		wantPaths(t, nodes[0], "streams: our TCP connections to "+parttest.Addr(1)+"*proxy")
 	})
 }
 
 func TestOlderMembersShowBrokenPathsWithoutTheirDirection(t *testing.T) {
 	onLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*Node) {
 		announceFeatures(t, nodes[0], 0)
-		well := start(t, network, addr(1), seeds(addr(0)))
+		well := start(t, network, parttest.Addr(1), seeds(parttest.Addr(0)))
 		time.Sleep(time.Second)
 		stayWell(t, time.Minute, well)
 		assert.Must(t, well.Leave(t.Context()))
-		n := start(t, network, addr(2), seeds(addr(0)), advertising("10.9.9.9"))
+		n := start(t, network, parttest.Addr(2), seeds(parttest.Addr(0)), advertising("10.9.9.9"))
 		time.Sleep(noticeTime)
 		wantPaths(t, n, "datagrams: *both directions*10.9.9.9:7946")
 	})
@@ -240,7 +241,7 @@ func TestLossRestartsAndDeathsAreNoBrokenPaths(t *testing.T) {
 				assert.Must(t, nodes[i].Close())
 				other := nodes[(i+1)%size]
 				stayWell(t, time.Duration(round)*time.Second, other)
-				nodes[i] = start(t, network, addr(i), seeds(addr((i+1)%size)))
+				nodes[i] = start(t, network, parttest.Addr(i), seeds(parttest.Addr((i+1)%size)))
 				settle(nodes, isReady)
 				stayWell(t, 5*time.Second, nodes...)
 			}
@@ -255,10 +256,10 @@ func TestLossRestartsAndDeathsAreNoBrokenPaths(t *testing.T) {
 
 func TestWrongClockIsAProblemSoonAfterJoining(t *testing.T) {
 	onLAN(t, 2, func(t *testing.T, network *mem.Network, _ []*Node) {
-		conn, err := network.Listen(netip.MustParseAddrPort(addr(2)))
+		conn, err := network.Listen(netip.MustParseAddrPort(parttest.Addr(2)))
 		assert.Must(t, err)
 		ctx := testhook.With(t.Context(), testhook.Machine{Now: func() time.Time { return time.Now().Add(50 * time.Hour) }})
-		n, err := Start(ctx, Config{Transport: conn, Seeds: []string{addr(0)}})
+		n, err := Start(ctx, Config{Transport: conn, Seeds: []string{parttest.Addr(0)}})
 		assert.Must(t, err)
 		time.Sleep(noticeTime)
 		if got := fmt.Sprint(n.Problems()); !strings.Contains(got, "50 hours behind") {
@@ -272,8 +273,8 @@ func TestBothSidesNameTheTwoDefaultClusters(t *testing.T) {
 	for _, names := range [][2]string{{"", "default"}, {"default", ""}} {
 		synctest.Test(t, func(t *testing.T) {
 			network := mem.NewNetwork()
-			first := start(t, network, addr(0), func(c *Config) { c.Cluster = names[0] })
-			joiner := start(t, network, addr(1), seeds(addr(0)), func(c *Config) { c.Cluster = names[1] })
+			first := start(t, network, parttest.Addr(0), func(c *Config) { c.Cluster = names[0] })
+			joiner := start(t, network, parttest.Addr(1), seeds(parttest.Addr(0)), func(c *Config) { c.Cluster = names[1] })
 			time.Sleep(noticeTime)
 			for _, n := range []*Node{first, joiner} {
 				if got := fmt.Sprint(n.Problems()); !strings.Contains(got, `an agent is in cluster "default" and a program in cluster ""`) {
@@ -286,7 +287,7 @@ func TestBothSidesNameTheTwoDefaultClusters(t *testing.T) {
 
 func TestMemberThatAdvertisesTheAddressOfItsSeedIsNotReady(t *testing.T) {
 	onLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*Node) {
-		copied := start(t, network, addr(1), seeds(addr(0)), advertising(addr(0)))
+		copied := start(t, network, parttest.Addr(1), seeds(parttest.Addr(0)), advertising(parttest.Addr(0)))
 		stayWell(t, noticeTime, nodes...)
 		wantPaths(t, copied, "unreachable: *another member answers there")
 	})
@@ -294,7 +295,7 @@ func TestMemberThatAdvertisesTheAddressOfItsSeedIsNotReady(t *testing.T) {
 
 func TestMemberWhosePeersAreAllDeafStaysReady(t *testing.T) {
 	onLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*Node) {
-		cutWhere(network, func(_, to netip.AddrPort) bool { return to.String() != addr(0) })
+		cutWhere(network, func(_, to netip.AddrPort) bool { return to.String() != parttest.Addr(0) })
 		for range 60 {
 			time.Sleep(time.Second)
 			assert.Must(t, nodes[0].Ready())
@@ -317,9 +318,9 @@ func TestMemberWithAKeyThatOthersLackIsToldToCompareKeys(t *testing.T) {
 func TestJoinersNameTheSeedWhoseMapsTheyCannotGet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
-		start(t, network, addr(0), advertising("10.9.9.9"))
+		start(t, network, parttest.Addr(0), advertising("10.9.9.9"))
 		time.Sleep(time.Second)
-		joiners := []*Node{start(t, network, addr(1), seeds(addr(0))), start(t, network, addr(2), seeds(addr(0)))}
+		joiners := []*Node{start(t, network, parttest.Addr(1), seeds(parttest.Addr(0))), start(t, network, parttest.Addr(2), seeds(parttest.Addr(0)))}
 		time.Sleep(noticeTime)
 		for _, n := range joiners {
 			if got := fmt.Sprint(n.Problems()); !isReady(n) && !strings.Contains(got, "10.9.9.9:7946") {
@@ -334,12 +335,12 @@ func TestJoinersNameTheSeedWhoseMapsTheyCannotGet(t *testing.T) {
 func TestLoneWitnessWithAFaultIsOutweighedByAMemberThatIsIntroducedLate(t *testing.T) {
 	for range 50 {
 		onLAN(t, 0, func(t *testing.T, network *mem.Network, _ []*Node) {
-			network.Change(func(n *mem.Network) { n.CutStream = outOf(addr(2)) })
-			first := start(t, network, addr(0), seeds(addr(0), addr(1)))
+			network.Change(func(n *mem.Network) { n.CutStream = outOf(parttest.Addr(2)) })
+			first := start(t, network, parttest.Addr(0), seeds(parttest.Addr(0), parttest.Addr(1)))
 			time.Sleep(1050 * time.Millisecond)
-			start(t, network, addr(1), seeds(addr(0), addr(1)))
+			start(t, network, parttest.Addr(1), seeds(parttest.Addr(0), parttest.Addr(1)))
 			time.Sleep(800 * time.Millisecond)
-			start(t, network, addr(2), seeds(addr(0), addr(1)))
+			start(t, network, parttest.Addr(2), seeds(parttest.Addr(0), parttest.Addr(1)))
 			stayWell(t, noticeTime, first)
 		})
 	}

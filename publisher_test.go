@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -31,11 +32,11 @@ func TestForgottenMemberIsNotListedUntilItReturns(t *testing.T) {
 		wantStates(t, n, Down, 0)
 		wantStates(t, nodes[1], Down, 1)
 
-		back := start(t, network, addr(3), seeds(addr(1)))
+		back := start(t, network, parttest.Addr(3), seeds(parttest.Addr(1)))
 		settle(nodes[:3], func(n *Node) bool { return count(n, Alive) == 4 })
-		wantState(t, n, addr(3), Alive)
+		wantState(t, n, parttest.Addr(3), Alive)
 		back.Close()
 		time.Sleep(3 * viewRefresh)
-		wantState(t, n, addr(3), Down)
+		wantState(t, n, parttest.Addr(3), Down)
 	})
 }

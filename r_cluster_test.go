@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
@@ -19,7 +20,7 @@ func TestFirstMemberIsAskedForEntriesAndMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := idleNode(t, Config{})
 		before := n.shared.Copied()
-		learn(t, n.loop, alive(ann))
+		parttest.Learn(t, n.loop, parttest.Alive(parttest.Ann))
 		turns(t, n, catchUpFirst+time.Millisecond)
 		assert.Equal(t, "a copy has begun", n.shared.Copied() != before, true)
 		assert.Equal(t, "comparisons to come", n.catchUp.left, catchUpTimes-1)
@@ -63,9 +64,9 @@ func TestJoinWaitsForTheListTheNamesAndTheCopy(t *testing.T) {
 			n, p := idleNode(t, Config{Wire: c.wire})
 			s := n.shared
 			if c.fetching {
-				p.serve = func(conn net.Conn) { io.Copy(io.Discard, conn) }
-				learn(t, n.loop, alive(ben))
-				s.copyMetadataOnce(ben)
+				p.Serve = func(conn net.Conn) { io.Copy(io.Discard, conn) }
+				parttest.Learn(t, n.loop, parttest.Alive(parttest.Ben))
+				s.copyMetadataOnce(parttest.Ben)
 				n.out.Reset()
 			}
 			since := time.Now().Add(-c.waited)
@@ -74,20 +75,20 @@ func TestJoinWaitsForTheListTheNamesAndTheCopy(t *testing.T) {
 			if c.list {
 				w.feeds--
 			}
-			go func() { assert.Equal(t, name, w.isDone(ann), c.done) }()
-			pass(n.loop, 0)
-			assert.Equal(t, name+": announces", len(receivers(n.loop)), c.announces)
+			go func() { assert.Equal(t, name, w.isDone(parttest.Ann), c.done) }()
+			parttest.RunCalls(n.loop, 0)
+			assert.Equal(t, name+": announces", len(parttest.TakeReceivers(n.loop)), c.announces)
 		}
 	})
 }
 
 func TestCatchUpNeedsOurWire(t *testing.T) {
-	for wire, want := range map[Wire][]ID{WireCompact: {ann}, WireFoca: nil} {
+	for wire, want := range map[Wire][]ID{WireCompact: {parttest.Ann}, WireFoca: nil} {
 		_, p := idleRequests(t)
 		d := viewOf(0).edit()
-		d.set(Member{ID: ann})
-		(&Node{loop: p.loop, core: p.loop.Core(), out: p.loop.Outbox(), wire: wire, members: newMembers(1, d.done()), catchUp: catchUp{left: 1}}).compareMembers()
-		assert.Equal(t, wire.String(), receivers(p.loop), want)
+		d.set(Member{ID: parttest.Ann})
+		(&Node{loop: p.Loop, core: p.Loop.Core(), out: p.Loop.Outbox(), wire: wire, members: newMembers(1, d.done()), catchUp: catchUp{left: 1}}).compareMembers()
+		assert.Equal(t, wire.String(), parttest.TakeReceivers(p.Loop), want)
 	}
 }
 
@@ -96,23 +97,23 @@ func TestJoinDoesNotWaitWithoutACopy(t *testing.T) {
 		n, _ := idleNode(t, Config{})
 		var done atomic.Bool
 		go func() { n.waitForCopy(t.Context()); done.Store(true) }()
-		pass(n.loop, 0)
+		parttest.RunCalls(n.loop, 0)
 		assert.Equal(t, "done", done.Load(), true)
 	})
 }
 
 func TestNodeThatLeftRepeatsNoEarlierPacket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, p := idleNode(t, Config{Keys: []Key{keyA}})
-		n.requests.send(link.KindWho, generation(ann, 0), nil)
-		theirs, challenges := loopOf(t, loop.Compact, ann), &tap{}
-		envelope, err := newPresence(theirs).newEnvelope(envelopeConfig{Keys: []Key{keyA}})
+		n, p := idleNode(t, Config{Keys: []Key{parttest.KeyA}})
+		n.requests.send(link.KindWho, parttest.WithGeneration(parttest.Ann, 0), nil)
+		theirs, challenges := parttest.NewLoop(t, loop.Compact, parttest.Ann), &parttest.Tap{}
+		envelope, err := newPresence(theirs).newEnvelope(envelopeConfig{Keys: []Key{parttest.KeyA}})
 		assert.Must(t, err)
 		other := link.NewDatagrams(challenges, envelope, theirs.Log())
-		other.Open(p.sent[0], addrOf(me))
+		other.Open(p.Sent[0], parttest.AddrOf(parttest.Me))
 		go n.Leave(t.Context())
-		pass(n.loop, 0)
-		assert.WantError(t, "challenge", n.datagrams.Open(challenges.sent[0], addrOf(ann)).Err, sealed.FaultChallenge)
+		parttest.RunCalls(n.loop, 0)
+		assert.WantError(t, "challenge", n.datagrams.Open(challenges.Sent[0], parttest.AddrOf(parttest.Ann)).Err, sealed.FaultChallenge)
 	})
 }
 
@@ -124,11 +125,11 @@ func TestLeaveReturnsAfterTheTurnInWhichItEnds(t *testing.T) {
 			n.Leave(t.Context())
 			state <- n.Self().State
 		}()
-		pass(n.loop, 0)
+		parttest.RunCalls(n.loop, 0)
 		n.takeNotifications()
 		synctest.Wait()
 		n.publish()
-		pass(n.loop, 0)
+		parttest.RunCalls(n.loop, 0)
 		assert.Equal(t, "state", <-state, Left)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/problem"
 )
@@ -43,7 +44,7 @@ func TestConfigIsValidUpToItsLimits(t *testing.T) {
 		"huge message":          {Config{MaxMessage: 1<<30 + 1}, false},
 		"foca with a name":      {Config{Wire: WireFoca, Name: "a"}, false},
 		"foca with tags":        {Config{Wire: WireFoca, Tags: map[string]string{"a": ""}}, false},
-		"postcard with a key":   {Config{Wire: WireFocaPostcard, Keys: []Key{keyA}}, false},
+		"postcard with a key":   {Config{Wire: WireFocaPostcard, Keys: []Key{parttest.KeyA}}, false},
 		"source without a name": {Config{Sources: []SeedSource{{Find: func(context.Context) ([]string, error) { return nil, nil }}}}, false},
 	} {
 		assert.Equal(t, name, c.withDefaults().validate() == nil, c.valid)
@@ -73,7 +74,7 @@ func TestVersionIsThatOfSelkieNotOfTheProgram(t *testing.T) {
 
 func TestStatusHasEachKeyOfAnyMemberOnce(t *testing.T) {
 	one, two := KeyID{1}, KeyID{2}
-	peers := []Member{{ID: ann, metadata: newMetadata("", []KeyID{one, two}, nil)}, {ID: ben}}
+	peers := []Member{{ID: parttest.Ann, metadata: newMetadata("", []KeyID{one, two}, nil)}, {ID: parttest.Ben}}
 	assert.Equal(t, "status", keyStatuses(map[KeyID]KeyStatus{two: {Held: true}}, peers), []KeyStatus{
 		{ID: one, Missing: peers[1:], Using: peers},
 		{ID: two, Held: true, Missing: peers[1:], Using: peers[1:]},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/problem"
@@ -17,11 +18,11 @@ import (
 )
 
 // idleNode returns a node whose loop does not run.
-func idleNode(t *testing.T, cfg Config) (*Node, *tap) {
-	p := &tap{}
+func idleNode(t *testing.T, cfg Config) (*Node, *parttest.Tap) {
+	p := &parttest.Tap{}
 	n, err := newNode(t.Context(), cfg.withDefaults(), p)
 	assert.Must(t, err)
-	stopAtEnd(t, n.loop)
+	parttest.StopAtEnd(t, n.loop)
 
 	return n, p
 }
@@ -29,7 +30,7 @@ func idleNode(t *testing.T, cfg Config) (*Node, *tap) {
 // turns runs the loop of an idle node for some time, and checks it after each turn.
 func turns(t *testing.T, n *Node, d time.Duration) {
 	t.Helper()
-	for end := time.Now().Add(d); !time.Now().After(end); pass(n.loop, min(max(n.untilDue(), 0), time.Until(end))) {
+	for end := time.Now().Add(d); !time.Now().After(end); parttest.RunCalls(n.loop, min(max(n.untilDue(), 0), time.Until(end))) {
 		n.turn()
 		assert.Must(t, n.check())
 	}
@@ -47,22 +48,22 @@ func TestMessageIsDeliveredOnlyBetweenListedMembers(t *testing.T) {
 		n, _ := idleNode(t, Config{})
 		go n.Receive(t.Context())(func(Message) bool { return true })
 		synctest.Wait()
-		self, old := n.Self().ID, me
-		learn(t, n.loop, tagged(ben), gone(eve))
+		self, old := n.Self().ID, parttest.Me
+		parttest.Learn(t, n.loop, parttest.Tagged(parttest.Ben), parttest.Left(parttest.Eve))
 		n.publish()
 		deliver := func(from, to ID) []byte {
-			answer, _ := n.deliveries.HandleStream(requestOf(link.KindPayload, from, to, packetOf(swim.MessageGossip, from, to)), 0)
+			answer, _ := n.deliveries.HandleStream(parttest.Request(link.KindPayload, from, to, parttest.Packet(swim.MessageGossip, from, to)), 0)
 			return answer
 		}
-		assert.Equal(t, "from a new member", deliver(ann, self), []byte(taken))
-		assert.Equal(t, "the new member is listed", n.members.view().isActive(addrOf(ann)), true)
-		assert.Equal(t, "from a member without its name", deliver(ben, self), []byte(tryLater))
-		assert.Equal(t, "from a member that left", deliver(eve, self), nil)
-		assert.Equal(t, "for an earlier generation", deliver(ann, old), []byte(receiverIsGone))
-		assert.Equal(t, "for another address", deliver(ann, ben), nil)
-		_, err := n.deliveries.HandleStream(link.Message{Kind: link.KindPayload, From: ann, To: old}, 0)
+		assert.Equal(t, "from a new member", deliver(parttest.Ann, self), []byte(taken))
+		assert.Equal(t, "the new member is listed", n.members.view().isActive(parttest.AddrOf(parttest.Ann)), true)
+		assert.Equal(t, "from a member without its name", deliver(parttest.Ben, self), []byte(tryLater))
+		assert.Equal(t, "from a member that left", deliver(parttest.Eve, self), nil)
+		assert.Equal(t, "for an earlier generation", deliver(parttest.Ann, old), []byte(receiverIsGone))
+		assert.Equal(t, "for another address", deliver(parttest.Ann, parttest.Ben), nil)
+		_, err := n.deliveries.HandleStream(link.Message{Kind: link.KindPayload, From: parttest.Ann, To: old}, 0)
 		assert.WantError(t, "malformed", err, link.ErrMessage)
-		_, err = n.handleStreamMessage(link.Message{Kind: link.KindEntries, From: eve, To: self}, 0)
+		_, err = n.handleStreamMessage(link.Message{Kind: link.KindEntries, From: parttest.Eve, To: self}, 0)
 		assert.WantError(t, "entries for a member that left", err, ErrNotMember)
 	})
 }
@@ -78,7 +79,7 @@ func TestOnlyPacketsOfOthersEndIsolation(t *testing.T) {
 		}
 		isolatedNode := func(cfg Config) *Node {
 			n, _ := idleNode(t, cfg)
-			for _, id := range []ID{ann, ben, eve} {
+			for _, id := range []ID{parttest.Ann, parttest.Ben, parttest.Eve} {
 				n.diagnosis.Heard(id.Addr())
 			}
 			assert.Equal(t, "isolated at first", isIsolated(n, 15), true)
@@ -86,13 +87,13 @@ func TestOnlyPacketsOfOthersEndIsolation(t *testing.T) {
 		}
 		n := isolatedNode(Config{})
 		self := n.Self().ID
-		for i, packet := range [][]byte{nil, packetOf(swim.MessagePing, self, self), packetOf(swim.MessagePing, ann, self)} {
+		for i, packet := range [][]byte{nil, parttest.Packet(swim.MessagePing, self, self), parttest.Packet(swim.MessagePing, parttest.Ann, self)} {
 			n.loop.Receive(link.ReadPacket(packet))
 			assert.Equal(t, fmt.Sprint("isolated after packet ", i), isIsolated(n, 1), i < 2)
 			assert.Equal(t, fmt.Sprint("heard after packet ", i), n.discovery.HasHeard(), i == 2)
 		}
 		n = isolatedNode(Config{Wire: WireFoca})
-		n.noteSender(link.Packet{}, addrOf(ann))
+		n.noteSender(link.Packet{}, parttest.AddrOf(parttest.Ann))
 		assert.Equal(t, "isolated on foca's wire", isIsolated(n, 1), false)
 	})
 }
@@ -102,7 +103,7 @@ func TestRefusedDatagramIsInTheDebugLog(t *testing.T) {
 		var cfg Config
 		log := assert.LogOf(&cfg.Log, slog.LevelDebug)
 		n, _ := idleNode(t, cfg)
-		n.handleDatagram(n.datagrams.Open(nil, addrOf(ann)))
+		n.handleDatagram(n.datagrams.Open(nil, parttest.AddrOf(parttest.Ann)))
 		synctest.Wait()
 		log.Want(t, "msg=updated", "msg=ignored")
 	})
@@ -112,13 +113,13 @@ func TestRestartsAreTracked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := idleNode(t, Config{})
 		first := n.Self().ID.Generation()
-		giveName(t, n.shared, ann)
-		learn(t, n.loop, tagged(ann), alive(generation(ann, 2)))
+		giveName(t, n.shared, parttest.Ann)
+		parttest.Learn(t, n.loop, parttest.Tagged(parttest.Ann), parttest.Alive(parttest.WithGeneration(parttest.Ann, 2)))
 		for _, number := range []uint64{first + 1, first + 2} {
-			assert.Must(t, n.core.ChangeIdentity(generation(me, number), n.out))
+			assert.Must(t, n.core.ChangeIdentity(parttest.WithGeneration(parttest.Me, number), n.out))
 			n.publish()
 		}
-		assert.Equal(t, "metadata of the old identity", n.shared.metadataOf(ann), "")
+		assert.Equal(t, "metadata of the old identity", n.shared.metadataOf(parttest.Ann), "")
 		for i, want := range []bool{false, true, true, true, false} {
 			number := first - 1 + uint64(i)
 			assert.Equal(t, fmt.Sprint("generation ", number, " was ours"), n.presence.wasOurs(number), want)
@@ -129,7 +130,7 @@ func TestRestartsAreTracked(t *testing.T) {
 func TestStreamIsTriedWithTheIndirectProbes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := idleNode(t, Config{})
-		learn(t, n.loop, alive(ann))
+		parttest.Learn(t, n.loop, parttest.Alive(parttest.Ann))
 		for n.core.Stats().Probes == 0 {
 			turns(t, n, 10*time.Millisecond)
 		}
@@ -142,11 +143,11 @@ func TestStreamIsTriedWithTheIndirectProbes(t *testing.T) {
 
 func TestPayloadsAreSortedByTheirFirstByteOnlyOnOurWire(t *testing.T) {
 	n, _ := idleNode(t, Config{})
-	unknown := link.AppendID(append([]byte{2}, "some tag"...), ann) // a broadcast begins with 1
-	_, _, err := payloads{n}.Receive(unknown, ann)
+	unknown := link.AppendID(append([]byte{2}, "some tag"...), parttest.Ann) // a broadcast begins with 1
+	_, _, err := payloads{n}.Receive(unknown, parttest.Ann)
 	assert.Equal(t, "unknown kind", fmt.Sprint(err), "selkie: not a broadcast of a node")
 	n, _ = idleNode(t, Config{Wire: WireFoca})
-	payloads{n}.Receive(replica.WantAll(), ann)
+	payloads{n}.Receive(replica.WantAll(), parttest.Ann)
 	for m := range n.Receive(t.Context()) {
 		assert.Equal(t, "payload on foca's wire", m.Payload, replica.WantAll())
 		break
@@ -157,8 +158,8 @@ func TestGenerationsMoreThanACenturyAheadAreRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := idleNode(t, Config{})
 		last := loop.Compact.Generation(time.Now().Add(loop.Century))
-		for id, want := range map[ID]bool{generation(ann, last): true, generation(ben, last+1): false} {
-			n.loop.Receive(link.ReadPacket(packetOf(swim.MessageGossip, id, n.Self().ID)))
+		for id, want := range map[ID]bool{parttest.WithGeneration(parttest.Ann, last): true, parttest.WithGeneration(parttest.Ben, last+1): false} {
+			n.loop.Receive(link.ReadPacket(parttest.Packet(swim.MessageGossip, id, n.Self().ID)))
 			assert.Equal(t, id.String(), n.loop.IsActive(id), want)
 		}
 	})
@@ -169,12 +170,12 @@ func TestNodesMakeDifferentRandomChoices(t *testing.T) {
 		order := func() []ID {
 			n, _ := idleNode(t, Config{})
 			for i := range 20 {
-				learn(t, n.loop, alive(idAt(t, i)))
+				parttest.Learn(t, n.loop, parttest.Alive(parttest.NumberedID(t, i)))
 			}
 			for range 10 {
 				assert.Must(t, n.core.Gossip(n.out))
 			}
-			return receivers(n.loop)
+			return parttest.TakeReceivers(n.loop)
 		}
 		if first := order(); slices.Equal(first, order()) {
 			t.Errorf("both chose %v", first)
@@ -188,11 +189,11 @@ func TestChangesOfMembersAreSaved(t *testing.T) {
 		defer n.storage.close()
 		for name, change := range map[string]func(){
 			"nothing": func() {},
-			"member":  func() { learn(t, n.loop, alive(ann)) },
+			"member":  func() { parttest.Learn(t, n.loop, parttest.Alive(parttest.Ann)) },
 		} {
 			time.Sleep(time.Minute)
 			n.turn() // saves the state
-			pass(n.loop, 0)
+			parttest.RunCalls(n.loop, 0)
 			change()
 			n.publish()
 			assert.Equal(t, name, n.storage.due() != loop.Never, name != "nothing")

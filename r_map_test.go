@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -47,8 +48,8 @@ func TestMapMayChangeWhileItIsRead(t *testing.T) {
 }
 
 func TestWriterIsTheSameAfterARestart(t *testing.T) {
-	assert.Equal(t, "another generation", writerOf(generation(ann, 2)), writerOf(ann))
-	assert.Equal(t, "another member is the same writer", writerOf(ben) == writerOf(ann), false)
+	assert.Equal(t, "another generation", writerOf(parttest.WithGeneration(parttest.Ann, 2)), writerOf(parttest.Ann))
+	assert.Equal(t, "another member is the same writer", writerOf(parttest.Ben) == writerOf(parttest.Ann), false)
 }
 
 func TestEmptyMapsStayOnlyWhileTheyAreUsed(t *testing.T) {
@@ -56,9 +57,9 @@ func TestEmptyMapsStayOnlyWhileTheyAreUsed(t *testing.T) {
 		network := mem.NewNetwork()
 		var nodes [2]*Node
 		for i := range nodes {
-			conn, err := network.Listen(netip.MustParseAddrPort(addr(i)))
+			conn, err := network.Listen(netip.MustParseAddrPort(parttest.Addr(i)))
 			assert.Must(t, err)
-			nodes[i], err = Start(t.Context(), Config{Transport: conn, Seeds: []string{addr(0)}})
+			nodes[i], err = Start(t.Context(), Config{Transport: conn, Seeds: []string{parttest.Addr(0)}})
 			assert.Must(t, err)
 			defer nodes[i].Close()
 			assert.Must(t, nodes[i].WaitReady(t.Context()))

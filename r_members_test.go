@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -92,14 +93,14 @@ func TestMembersAreFoundByName(t *testing.T) {
 		name  string
 		state State
 	}{{"web", Down}, {"web", Alive}, {"web", Alive}, {"db", Left}, {"db", Down}} {
-		id, err := swim.NewID(netip.MustParseAddrPort(addr(i)), 1)
+		id, err := swim.NewID(netip.MustParseAddrPort(parttest.Addr(i)), 1)
 		if err != nil {
 			t.Fatal(err)
 		}
 		d.set(Member{ID: id, State: m.state, metadata: newMetadata(m.name, nil, nil)})
 	}
 	n := &Node{members: newMembers(1, d.done())}
-	for name, want := range map[string]string{"web": addr(1), "db": addr(3)} {
+	for name, want := range map[string]string{"web": parttest.Addr(1), "db": parttest.Addr(3)} {
 		if m, ok := n.MemberNamed(name); !ok || m.Addr().String() != want {
 			t.Errorf("%s is %v, %v, want %s", name, m, ok, want)
 		}
@@ -113,7 +114,7 @@ func TestWatchYieldsNothingAfterItsContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var got []int
-	watch(ctx, idleLoop(t).Env, nil, func() []int { return []int{1, 2} }, func(i int) bool {
+	watch(ctx, parttest.IdleLoop(t).Env, nil, func() []int { return []int{1, 2} }, func(i int) bool {
 		got = append(got, i)
 		cancel()
 		return true

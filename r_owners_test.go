@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/rendezvous"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -21,7 +22,7 @@ import (
 func ownersOf(t testing.TB, size int, tags func(i int) map[string]string) *view {
 	d := (&view{}).edit()
 	for i := range size {
-		id, err := swim.NewID(netip.MustParseAddrPort(addr(i)), 1)
+		id, err := swim.NewID(netip.MustParseAddrPort(parttest.Addr(i)), 1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -59,7 +60,7 @@ func TestOwnersHaveTheirShares(t *testing.T) {
 	owned := shares(v, keys, 1)
 	for i, weight := range weights {
 		want := float64(keys*weight) / 10
-		if got := float64(owned[netip.MustParseAddrPort(addr(i))]); math.Abs(got-want) > 4*math.Sqrt(want) {
+		if got := float64(owned[netip.MustParseAddrPort(parttest.Addr(i))]); math.Abs(got-want) > 4*math.Sqrt(want) {
 			t.Errorf("weight %d: %v keys, want about %v", weight, got, want)
 		}
 	}
@@ -284,7 +285,7 @@ func memberDrawer(t *testing.T, rnd *rand.Rand) func() Member {
 	weights = weights[:1+rnd.IntN(1+rnd.IntN(len(weights)))]
 	zones, isV6, untagged := []int{1, 2, 3, 5, 100}[rnd.IntN(5)], rnd.IntN(2) == 0, rnd.IntN(3)*rnd.IntN(6)
 	return func() Member {
-		at := addr(rnd.IntN(200))
+		at := parttest.Addr(rnd.IntN(200))
 		if isV6 {
 			at = fmt.Sprintf("[2001:db8:0:%x::%x]:7946", rnd.IntN(16), rnd.IntN(16))
 		}

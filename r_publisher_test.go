@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/replica"
@@ -51,7 +52,7 @@ func TestNotificationsChangeTheView(t *testing.T) {
 }
 
 func TestComparedViewHasTheKnownMembers(t *testing.T) {
-	l := idleLoop(t, swim.Member[ID]{ID: memberAt(1).ID}, swim.Member[ID]{ID: memberAt(2).ID})
+	l := parttest.IdleLoop(t, swim.Member[ID]{ID: memberAt(1).ID}, swim.Member[ID]{ID: memberAt(2).ID})
 	d := viewOf(0).edit()
 	self := memberAt(0)
 	self.Self = true
@@ -78,16 +79,16 @@ func TestMemberIsPublishedAsSoonAsItsNameIsKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, publish := idlePublisher(t)
 		log := assert.BookOf(p.loop.Log(), slog.LevelDebug)
-		giveName(t, p.shared, ben)
-		publish(tagged(ann))
+		giveName(t, p.shared, parttest.Ben)
+		publish(parttest.Tagged(parttest.Ann))
 		log.Want(t)
 		assert.Equal(t, "peers while one is held back", len(p.peers()), 1)
-		giveName(t, p.shared, ann)
+		giveName(t, p.shared, parttest.Ann)
 		publish()
 		log.Want(t, "INFO msg=up", "INFO msg=active")
-		publish(tagged(ben))
+		publish(parttest.Tagged(parttest.Ben))
 		log.Want(t, "INFO msg=up")
-		publish(alive(eve))
+		publish(parttest.Alive(parttest.Eve))
 		assert.Equal(t, "peers", len(p.peers()), 3)
 	})
 }
@@ -96,13 +97,13 @@ func TestCauseHasOurFailedProbe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, publish := idlePublisher(t)
 		p.failedProbe = func(id ID, incarnation uint64) failedProbe {
-			if id != ann || incarnation != 0 {
+			if id != parttest.Ann || incarnation != 0 {
 				return failedProbe{}
 			}
 			return failedProbe{Helpers: 2}
 		}
-		publish(alive(ann), swim.Member[ID]{ID: ann, State: Suspect})
-		m, _ := p.members.view().find(ann.Addr())
+		publish(parttest.Alive(parttest.Ann), swim.Member[ID]{ID: parttest.Ann, State: Suspect})
+		m, _ := p.members.view().find(parttest.Ann.Addr())
 		assert.Equal(t, "helpers", m.Cause.Probe.Helpers, 2)
 	})
 }
@@ -112,16 +113,16 @@ func TestComparisonDropsWhatTheCoreHasForgotten(t *testing.T) {
 		p, publish := idlePublisher(t)
 		assert.Must(t, p.shared.SetKeys(nil))
 		p.shared.followSelf()
-		giveName(t, p.shared, ann)
-		giveName(t, p.shared, ben)
-		publish(tagged(ann))
+		giveName(t, p.shared, parttest.Ann)
+		giveName(t, p.shared, parttest.Ben)
+		publish(parttest.Tagged(parttest.Ann))
 		d := p.members.view().edit()
-		d.set(Member{ID: eve, State: Down})
+		d.set(Member{ID: parttest.Eve, State: Down})
 		p.members.publish(d.done(), nil)
-		p.forgotten[ben.Addr()] = ben
+		p.forgotten[parttest.Ben.Addr()] = parttest.Ben
 		time.Sleep(compareRest)
 		publish()
-		for id, want := range map[ID]bool{me: true, ann: true, ben: false} {
+		for id, want := range map[ID]bool{parttest.Me: true, parttest.Ann: true, parttest.Ben: false} {
 			assert.Equal(t, "metadata of "+id.String(), p.shared.metadataOf(id) != "", want)
 		}
 		assert.Equal(t, "members", p.members.view().size, 2)
@@ -132,21 +133,21 @@ func TestComparisonDropsWhatTheCoreHasForgotten(t *testing.T) {
 func TestForgetTakesOnlyTheIdentityOfAnotherMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, publish := idlePublisher(t)
-		publish(alive(ann), gone(ann))
+		publish(parttest.Alive(parttest.Ann), parttest.Left(parttest.Ann))
 		assert.Must(t, p.core.Leave(p.loop.Outbox()))
 		publish()
 		log := assert.BookOf(p.loop.Log(), slog.LevelInfo)
-		for _, id := range []ID{{}, me, generation(ann, 2)} {
+		for _, id := range []ID{{}, parttest.Me, parttest.WithGeneration(parttest.Ann, 2)} {
 			if err := p.forget(id); !strings.Contains(fmt.Sprint(err), "no other member") {
 				t.Errorf("%v: %v", id, err)
 			}
 		}
-		assert.Must(t, p.forget(ann))
+		assert.Must(t, p.forget(parttest.Ann))
 		log.Want(t, "forgotten")
 		time.Sleep(compareRest)
 		publish()
 		assert.Equal(t, "members", p.members.view().size, 1)
-		publish(alive(generation(ann, 2)))
+		publish(parttest.Alive(parttest.WithGeneration(parttest.Ann, 2)))
 		assert.Equal(t, "forgotten identities after its return", len(p.forgotten), 0)
 	})
 }
@@ -157,7 +158,7 @@ func TestEventsAreLoggedByTheirImportance(t *testing.T) {
 	for kind, want := range map[swim.NotificationKind]string{
 		swim.NotifySuspect: "DEBUG msg=suspect", swim.NotifyDefunct: "INFO msg=defunct", swim.NotifyConflict: "WARN", swim.NotifyRejoin: "WARN",
 	} {
-		logEvent(logger, Event{Kind: kindOf(swim.Notification[ID]{Kind: kind, Member: gone(me)})})
+		logEvent(logger, Event{Kind: kindOf(swim.Notification[ID]{Kind: kind, Member: parttest.Left(parttest.Me)})})
 		log.Want(t, want)
 	}
 	logEvent(logger, Event{Kind: EventDown, Member: Member{Cause: &Cause{}}})
@@ -167,12 +168,12 @@ func TestEventsAreLoggedByTheirImportance(t *testing.T) {
 func TestUnansweredMemberIsAPeerOnlyWithMetadata(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, publish := idlePublisher(t)
-		assert.Must(t, p.core.HandleUpdate(swim.Update[ID]{Member: alive(ann)}, p.loop.Outbox()))
-		assert.Must(t, p.core.SendState(ann, replica.WantAll(), p.loop.Outbox()))
+		assert.Must(t, p.core.HandleUpdate(swim.Update[ID]{Member: parttest.Alive(parttest.Ann)}, p.loop.Outbox()))
+		assert.Must(t, p.core.SendState(parttest.Ann, replica.WantAll(), p.loop.Outbox()))
 		time.Sleep(2 * p.core.Config().Period)
-		publish(alive(ben))
+		publish(parttest.Alive(parttest.Ben))
 		assert.Equal(t, "peers without it", len(p.peers()), 1)
-		giveName(t, p.shared, ann)
+		giveName(t, p.shared, parttest.Ann)
 		publish()
 		assert.Equal(t, "peers with it", len(p.peers()), 2)
 	})
@@ -192,9 +193,9 @@ func TestLogOfAnEventHasTheNameOfTheMember(t *testing.T) {
 func TestForgottenMemberTakesNoMemoryAfterItsRecordEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := idleNode(t, Config{Protocol: swim.Config{ForgetAfter: time.Hour}})
-		learn(t, n.loop, alive(ann), gone(ann))
+		parttest.Learn(t, n.loop, parttest.Alive(parttest.Ann), parttest.Left(parttest.Ann))
 		turns(t, n, time.Second)
-		assert.Must(t, n.publisher.forget(ann))
+		assert.Must(t, n.publisher.forget(parttest.Ann))
 		turns(t, n, time.Hour+compareRest)
 		if len(n.publisher.forgotten) > 0 {
 			t.Errorf("still kept: %v", n.publisher.forgotten)
@@ -204,14 +205,14 @@ func TestForgottenMemberTakesNoMemoryAfterItsRecordEnds(t *testing.T) {
 
 // idlePublisher returns a publisher, and a function that publishes some new records.
 func idlePublisher(t *testing.T) (*publisher, func(...swim.Member[ID])) {
-	l := idleLoop(t)
+	l := parttest.IdleLoop(t)
 	s := newShared(sharedConfig{Loop: l})
 	s.followSelf()
 	p := newPublisher(l, newMembers(10, &view{}), s, func(ID, uint64) failedProbe { return failedProbe{} })
 	p.publish()
 	return p, func(members ...swim.Member[ID]) {
 		t.Helper()
-		learn(t, p.loop, members...)
+		parttest.Learn(t, p.loop, members...)
 		for _, note := range p.loop.Outbox().Notifications {
 			p.add(note)
 		}
@@ -225,7 +226,7 @@ func idlePublisher(t *testing.T) (*publisher, func(...swim.Member[ID])) {
 func giveName(t *testing.T, s *shared, id ID) {
 	var theirs replica.Metadata
 	theirs.SetOwn(string(link.AppendID(nil, id)), 1, string(newMetadata("name", nil, nil)))
-	s.expect(tagged(id))
+	s.expect(parttest.Tagged(id))
 	_, err := s.Exchange(theirs.Own(), id, 1000)
 	assert.Must(t, err)
 }
@@ -234,7 +235,7 @@ func TestArrivalsWaitForASecondAndStayInOrder(t *testing.T) {
 	var a arrivals
 	now := swim.Instant(1)
 	add := func(kind swim.NotificationKind, member int) {
-		a.add(swim.Notification[ID]{Kind: kind, Member: swim.Member[ID]{ID: idOfNumber(member)}}, true, now)
+		a.add(swim.Notification[ID]{Kind: kind, Member: swim.Member[ID]{ID: parttest.ScatteredID(member)}}, true, now)
 	}
 	want := func(when string, kinds ...swim.NotificationKind) {
 		t.Helper()
@@ -248,7 +249,7 @@ func TestArrivalsWaitForASecondAndStayInOrder(t *testing.T) {
 	add(swim.NotifyUpdated, 1)
 	a.add(swim.Notification[ID]{Kind: swim.NotifyActive}, false, now)
 	want("without names")
-	a.release(idOfNumber(1).Addr())
+	a.release(parttest.ScatteredID(1).Addr())
 	want("with a name", swim.NotifyUp, swim.NotifyActive)
 	add(swim.NotifyDown, 2)
 	want("after a short visit", swim.NotifyUp, swim.NotifyDown)
@@ -267,7 +268,7 @@ func TestNotificationsPassIfNoMemberIsHeldBack(t *testing.T) {
 	var a arrivals
 	for _, kind := range []swim.NotificationKind{swim.NotifyUpdated, swim.NotifyActive} {
 		assert.Equal(t, "ready before", a.hasReady(), false)
-		a.add(swim.Notification[ID]{Kind: kind, Member: alive(ann)}, true, 1)
+		a.add(swim.Notification[ID]{Kind: kind, Member: parttest.Alive(parttest.Ann)}, true, 1)
 		assert.Must(t, a.check())
 		assert.Equal(t, kind.String(), len(a.take(1)), 1)
 	}

@@ -8,13 +8,14 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // pod returns a member that offers web.
 func pod(tb testing.TB, name string, at int, generation uint64, tags ...string) Member {
 	tb.Helper()
-	id, err := swim.NewID(netip.MustParseAddrPort(addr(at)), generation)
+	id, err := swim.NewID(netip.MustParseAddrPort(parttest.Addr(at)), generation)
 	assert.Must(tb, err)
 	all := map[string]string{"selkie.service.web": "0.0.0.0:8080"}
 	for pair := range slices.Chunk(tags, 2) {

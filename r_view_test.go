@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -192,28 +193,28 @@ func TestViewKnowsTheHostsOfItsMembers(t *testing.T) {
 }
 
 func TestOldestIsAnActivePeerThatAnswered(t *testing.T) {
-	d, old := viewOf(0).edit(), generation(idAt(t, 1), 2)
-	for _, m := range []Member{{ID: me, Self: true}, {ID: ann, State: Down}, {ID: ben}, {ID: old}, {ID: generation(eve, 3)}} {
+	d, old := viewOf(0).edit(), parttest.WithGeneration(parttest.NumberedID(t, 1), 2)
+	for _, m := range []Member{{ID: parttest.Me, Self: true}, {ID: parttest.Ann, State: Down}, {ID: parttest.Ben}, {ID: old}, {ID: parttest.WithGeneration(parttest.Eve, 3)}} {
 		d.set(m)
 	}
 	drawn := make(map[ID]int)
 	for range 200 {
-		m, _ := d.oldest(func(id ID) bool { return id != ben })
+		m, _ := d.oldest(func(id ID) bool { return id != parttest.Ben })
 		drawn[m.ID]++
 	}
 	if drawn[old] < 160 { // 194 are expected
 		t.Errorf("drawn: %v", drawn)
 	}
-	for id, want := range map[ID]bool{ann: false, ben: true, idAt(t, 2): false} {
-		assert.Equal(t, id.String()+" is active", d.isActive(addrOf(id)), want)
+	for id, want := range map[ID]bool{parttest.Ann: false, parttest.Ben: true, parttest.NumberedID(t, 2): false} {
+		assert.Equal(t, id.String()+" is active", d.isActive(parttest.AddrOf(id)), want)
 	}
 }
 
 func TestMetadataStaysWithItsIdentity(t *testing.T) {
 	d := viewOf(0).edit()
-	d.set(Member{ID: ann, metadata: newMetadata("", nil, nil)})
+	d.set(Member{ID: parttest.Ann, metadata: newMetadata("", nil, nil)})
 	for i, want := range []metadata{newMetadata("", nil, nil), ""} {
-		d.set(Member{ID: generation(ann, uint64(1+i)), State: Suspect})
+		d.set(Member{ID: parttest.WithGeneration(parttest.Ann, uint64(1+i)), State: Suspect})
 		assert.Equal(t, "metadata", d.list()[0].metadata, want)
 	}
 }
@@ -225,4 +226,4 @@ func TestNewMemberIsNotInOlderViews(t *testing.T) {
 }
 
 // memberAt returns the n-th of many members in some order that is not sorted.
-func memberAt(n int) Member { return Member{ID: idOfNumber(n)} }
+func memberAt(n int) Member { return Member{ID: parttest.ScatteredID(n)} }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -47,7 +48,7 @@ func TestReadyNodeKnowsTheOwners(t *testing.T) {
 			onLAN(t, c.members, func(t *testing.T, network *mem.Network, nodes []*Node) {
 				set(t, nodes[0].Map("m"), "k", "v")
 				settle(nodes, func(n *Node) bool { return numNamed(n) == c.members })
-				n := start(t, network, addr(c.members), seeds(addr(0)))
+				n := start(t, network, parttest.Addr(c.members), seeds(parttest.Addr(0)))
 				wantInformed(t, n, nodes)
 				assert.Equal(t, "owners", len(n.Owners("job", c.members+1)), c.members+1)
 			}, withPadding(c.padding), upload(c.rate))
@@ -59,9 +60,9 @@ func TestReadyNodeKnowsTheOwners(t *testing.T) {
 func TestNodeThatAMemberFindsIsNotReadyBeforeItKnowsTheOthers(t *testing.T) {
 	onLAN(t, 40, func(t *testing.T, network *mem.Network, nodes []*Node) {
 		for i := range 5 {
-			n := start(t, network, addr(40+i), sources(silent))
+			n := start(t, network, parttest.Addr(40+i), sources(silent))
 			time.Sleep(time.Duration(i) * 170 * time.Millisecond)
-			assert.Must(t, nodes[7].SetSeeds([]string{addr(40 + i)}))
+			assert.Must(t, nodes[7].SetSeeds([]string{parttest.Addr(40 + i)}))
 			wantInformed(t, n, nodes)
 			time.Sleep(10 * time.Second)
 		}
@@ -72,9 +73,9 @@ func TestNodeDoesNotRelyOnTheListOfASeedThatIsJoiningItself(t *testing.T) {
 	onLAN(t, 40, func(t *testing.T, network *mem.Network, nodes []*Node) {
 		for i := range 5 {
 			at := 40 + 2*i
-			cutWhere(network, func(_, to netip.AddrPort) bool { return to.String() == addr(0) })
-			start(t, network, addr(at), seeds(addr(0)))
-			n := start(t, network, addr(at+1), seeds(addr(at)))
+			cutWhere(network, func(_, to netip.AddrPort) bool { return to.String() == parttest.Addr(0) })
+			start(t, network, parttest.Addr(at), seeds(parttest.Addr(0)))
+			n := start(t, network, parttest.Addr(at+1), seeds(parttest.Addr(at)))
 			time.Sleep(300*time.Millisecond + time.Duration(i)*130*time.Millisecond)
 			cutWhere(network, nil)
 			wantInformed(t, n, nodes)
@@ -87,13 +88,13 @@ func TestReadyNodeKnowsTheMembersInSpiteOfLoss(t *testing.T) {
 	onLAN(t, 30, func(t *testing.T, network *mem.Network, nodes []*Node) {
 		draw := rand.New(rand.NewPCG(1, 2))
 		for i := range 15 {
-			joiner := addr(30 + i)
+			joiner := parttest.Addr(30 + i)
 			network.Change(func(n *mem.Network) {
 				n.Lost = func(from, to netip.AddrPort) bool {
 					return (from.String() == joiner || to.String() == joiner) && draw.IntN(4) == 0
 				}
 			})
-			wantInformed(t, start(t, network, joiner, seeds(addr(0))), nodes)
+			wantInformed(t, start(t, network, joiner, seeds(parttest.Addr(0))), nodes)
 		}
 	}, withPadding(10))
 }
@@ -101,18 +102,18 @@ func TestReadyNodeKnowsTheMembersInSpiteOfLoss(t *testing.T) {
 func TestNodeThatCallsJoinIsReadyWithTheMembers(t *testing.T) {
 	onLAN(t, 5, func(t *testing.T, network *mem.Network, nodes []*Node) {
 		settle(nodes, func(n *Node) bool { return numNamed(n) == 5 })
-		n := start(t, network, addr(5))
+		n := start(t, network, parttest.Addr(5))
 		synctest.Wait()
 		assert.Must(t, n.Ready())
-		assert.Must(t, n.Join(t.Context(), addr(0))) // it returns before all tags have arrived
+		assert.Must(t, n.Join(t.Context(), parttest.Addr(0))) // it returns before all tags have arrived
 		wantInformed(t, n, nodes)
 	}, withPadding(60_000), upload(32<<10))
 }
 
 func TestNodeWithoutIncomingDatagramsLearnsTheTags(t *testing.T) {
 	onLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*Node) {
-		network.Change(func(n *mem.Network) { n.Lost = into(addr(3)) })
-		wantInformed(t, start(t, network, addr(3), seeds(addr(0))), nodes)
+		network.Change(func(n *mem.Network) { n.Lost = into(parttest.Addr(3)) })
+		wantInformed(t, start(t, network, parttest.Addr(3), seeds(parttest.Addr(0))), nodes)
 	}, withPadding(10))
 }
 
@@ -120,7 +121,7 @@ func TestNodeBecomesReadyWithoutTagsThatCannotArrive(t *testing.T) {
 	onLAN(t, 3, func(t *testing.T, network *mem.Network, _ []*Node) {
 		network.Change(func(n *mem.Network) { n.CutStream = everyPath })
 		began := time.Now()
-		n := start(t, network, addr(3), seeds(addr(0)))
+		n := start(t, network, parttest.Addr(3), seeds(parttest.Addr(0)))
 		time.Sleep(readyTimeout / 2)
 		if err := n.Ready(); err == nil || !strings.Contains(err.Error(), "name and tags") {
 			t.Errorf("while the tags may still arrive: %v", err)
@@ -133,10 +134,10 @@ func TestNodeBecomesReadyWithoutTagsThatCannotArrive(t *testing.T) {
 
 func TestLaterMembersDoNotDelayReadiness(t *testing.T) {
 	onLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*Node) {
-		n := start(t, network, addr(3), seeds(addr(0)))
+		n := start(t, network, parttest.Addr(3), seeds(parttest.Addr(0)))
 		wantInformed(t, n, nodes)
 		network.Change(func(n *mem.Network) { n.CutStream = everyPath })
-		start(t, network, addr(4), seeds(addr(0)), withPadding(5000))
+		start(t, network, parttest.Addr(4), seeds(parttest.Addr(0)), withPadding(5000))
 		for range 100 {
 			time.Sleep(50 * time.Millisecond)
 			assert.Must(t, n.Ready())
@@ -151,13 +152,13 @@ func TestNodeIsReadyWhenJoinReturns(t *testing.T) {
 		t.Run(fmt.Sprint(size, " members"), func(t *testing.T) {
 			onLAN(t, size, func(t *testing.T, network *mem.Network, _ []*Node) {
 				for i := range 20 {
-					n := start(t, network, addr(size+i), withPadding(10))
-					join(t, n, addr(0))
+					n := start(t, network, parttest.Addr(size+i), withPadding(10))
+					join(t, n, parttest.Addr(0))
 					if err := n.Ready(); err != nil {
 						t.Errorf("after the start: %v", err)
 					}
 					assert.Must(t, n.Leave(t.Context()))
-					join(t, n, addr(0))
+					join(t, n, parttest.Addr(0))
 					if err := n.Ready(); err != nil {
 						t.Errorf("after a leave: %v", err)
 					}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -19,9 +20,9 @@ func isReady(n *Node) bool { return n.Ready() == nil }
 func TestMemberThatJoinsAWaitingOneWaitsWithIt(t *testing.T) {
 	onLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*Node) {
 		set(t, nodes[0].Map("m"), "k", "v")
-		cutWhere(network, func(_, to netip.AddrPort) bool { return to.String() == addr(0) })
+		cutWhere(network, func(_, to netip.AddrPort) bool { return to.String() == parttest.Addr(0) })
 		time.AfterFunc(5*time.Second, func() { cutWhere(network, nil) })
-		chain := []*Node{start(t, network, addr(1), seeds(addr(0))), start(t, network, addr(2), seeds(addr(1)))}
+		chain := []*Node{start(t, network, parttest.Addr(1), seeds(parttest.Addr(0))), start(t, network, parttest.Addr(2), seeds(parttest.Addr(1)))}
 		timeUntil(chain, 0, func(n *Node) bool {
 			if isReady(n) && !hasEntries(1)(n) {
 				t.Fatalf("%v is ready without the maps", n.Self())
@@ -36,12 +37,12 @@ func TestJoinersWaitForASeedThatCrashesDuringTheCopy(t *testing.T) {
 	onLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*Node) {
 		fill(t, nodes[0].Map("m"), 50, 10_000)
 		time.Sleep(5 * time.Second)
-		joiners := []*Node{start(t, network, addr(1), seeds(addr(0))), start(t, network, addr(2), seeds(addr(0)))}
+		joiners := []*Node{start(t, network, parttest.Addr(1), seeds(parttest.Addr(0))), start(t, network, parttest.Addr(2), seeds(parttest.Addr(0)))}
 		time.Sleep(time.Second)
 		assert.Must(t, nodes[0].Close())
 		time.Sleep(time.Minute)
 		assert.Equal(t, "ready", []bool{isReady(joiners[0]), isReady(joiners[1])}, []bool{false, false})
-		start(t, network, addr(0), seeds(addr(1))) // it has lost its maps, so nobody has more
+		start(t, network, parttest.Addr(0), seeds(parttest.Addr(1))) // it has lost its maps, so nobody has more
 		settle(joiners, isReady)
 		assert.Must(t, joiners[0].Ready())
 	}, upload(100<<10))
@@ -52,7 +53,7 @@ func TestJoinerWarnsIfItsOnlySourceLeavesDuringTheCopy(t *testing.T) {
 		fill(t, nodes[0].Map("m"), 50, 10_000)
 		time.Sleep(5 * time.Second)
 		var log *assert.LogBook
-		n := start(t, network, addr(1), seeds(addr(0)), func(c *Config) { log = assert.LogOf(&c.Log, slog.LevelWarn) })
+		n := start(t, network, parttest.Addr(1), seeds(parttest.Addr(0)), func(c *Config) { log = assert.LogOf(&c.Log, slog.LevelWarn) })
 		time.Sleep(time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
@@ -68,12 +69,12 @@ func TestJoinerWarnsIfItsOnlySourceLeavesDuringTheCopy(t *testing.T) {
 
 func TestSurvivorIsReadyIfNoLostMemberHadMore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network, silent := mem.NewNetwork(), seeds(addr(0), addr(1), addr(2))
+		network, silent := mem.NewNetwork(), seeds(parttest.Addr(0), parttest.Addr(1), parttest.Addr(2))
 		network.Latency = time.Millisecond
-		cutWhere(network, func(_, to netip.AddrPort) bool { return to.String() == addr(2) })
-		first := start(t, network, addr(0), silent)
+		cutWhere(network, func(_, to netip.AddrPort) bool { return to.String() == parttest.Addr(2) })
+		first := start(t, network, parttest.Addr(0), silent)
 		time.Sleep(time.Second)
-		second := start(t, network, addr(1), silent)
+		second := start(t, network, parttest.Addr(1), silent)
 		time.Sleep(3 * time.Second)
 		assert.Must(t, first.Close())
 		settle([]*Node{second}, isReady)
@@ -85,7 +86,7 @@ func TestWaitReadyReturnsAtTheMomentOfReadiness(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		cutWhere(network, everyPath)
-		n := start(t, network, addr(1), seeds(addr(0)), func(c *Config) { c.Protocol.Period = time.Minute })
+		n := start(t, network, parttest.Addr(1), seeds(parttest.Addr(0)), func(c *Config) { c.Protocol.Period = time.Minute })
 		began, results := time.Now(), make(chan error)
 		for range 3 {
 			go func() { results <- n.WaitReady(t.Context()) }()
@@ -107,7 +108,7 @@ func TestWaitReadyReturnsWithTheMapsAndTheMembers(t *testing.T) {
 	onLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*Node) {
 		set(t, nodes[0].Map("m"), "k", "v")
 		began := time.Now()
-		n := start(t, network, addr(3), seeds(addr(0)))
+		n := start(t, network, parttest.Addr(3), seeds(parttest.Addr(0)))
 		assert.Must(t, n.WaitReady(t.Context()))
 		assert.AtMost(t, "the wait", time.Since(began), 50*time.Millisecond)
 		assert.Equal(t, "named members", numNamed(n), 3)
@@ -118,8 +119,8 @@ func TestWaitReadyReturnsWithTheMapsAndTheMembers(t *testing.T) {
 func TestWaitReadySaysWhyItGaveUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
-		start(t, network, addr(0), withKeys(NewKey()))
-		n := start(t, network, addr(1), withKeys(NewKey()), seeds(addr(0)))
+		start(t, network, parttest.Addr(0), withKeys(NewKey()))
+		n := start(t, network, parttest.Addr(1), withKeys(NewKey()), seeds(parttest.Addr(0)))
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		if err := n.WaitReady(ctx); !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "another key") {
@@ -135,7 +136,7 @@ func TestWaitReadyWaitsForANodeThatLeftToJoinAgain(t *testing.T) {
 	onLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*Node) {
 		assert.Must(t, nodes[1].Leave(t.Context()))
 		set(t, nodes[0].Map("m"), "k", "v")
-		time.AfterFunc(time.Minute, func() { nodes[1].Join(t.Context(), addr(0)) })
+		time.AfterFunc(time.Minute, func() { nodes[1].Join(t.Context(), parttest.Addr(0)) })
 		assert.Must(t, nodes[1].WaitReady(t.Context()))
 		assert.Equal(t, "entries", nodes[1].Stats().MapEntries, 1)
 		wantStates(t, nodes[1], Alive, 2)

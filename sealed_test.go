@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
@@ -27,8 +28,8 @@ func sealedCluster(t *testing.T, network *mem.Network, size int, configure ...fu
 	t.Helper()
 	var nodes []*Node
 	for i := range size {
-		named := func(c *Config) { c.Name, c.Keys = fmt.Sprintf("node-%d", i), []Key{keyA} }
-		nodes = append(nodes, start(t, network, addr(i), append([]func(*Config){named, seeds(addr(0))}, configure...)...))
+		named := func(c *Config) { c.Name, c.Keys = fmt.Sprintf("node-%d", i), []Key{parttest.KeyA} }
+		nodes = append(nodes, start(t, network, parttest.Addr(i), append([]func(*Config){named, seeds(parttest.Addr(0))}, configure...)...))
 	}
 	time.Sleep(4 * time.Second) // so that most have answered each other
 	settle(nodes, func(n *Node) bool {
@@ -43,7 +44,7 @@ func sealedCluster(t *testing.T, network *mem.Network, size int, configure ...fu
 	for _, n := range nodes {
 		wantStates(t, n, Alive, size)
 		for i := range size {
-			if m, _ := n.Member(netip.MustParseAddrPort(addr(i))); m.Name() != fmt.Sprintf("node-%d", i) {
+			if m, _ := n.Member(netip.MustParseAddrPort(parttest.Addr(i))); m.Name() != fmt.Sprintf("node-%d", i) {
 				t.Errorf("%v knows %v as %q", n.Self(), m, m.Name())
 			}
 		}
@@ -70,13 +71,13 @@ func TestSealedNodesFindEachOtherWithMetadata(t *testing.T) {
 func TestPacketsWithoutTheKeyAreRefused(t *testing.T) {
 	for reason, stranger := range map[string]func(*Config){
 		"version": func(*Config) {},
-		"key":     withKeys(keyB),
-		"cluster": func(c *Config) { c.Keys, c.Cluster = []Key{keyA}, "another" },
+		"key":     withKeys(parttest.KeyB),
+		"cluster": func(c *Config) { c.Keys, c.Cluster = []Key{parttest.KeyA}, "another" },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			network := mem.NewNetwork()
 			nodes := sealedCluster(t, network, 3)
-			other := start(t, network, addr(7), stranger, seeds(addr(0), addr(1)))
+			other := start(t, network, parttest.Addr(7), stranger, seeds(parttest.Addr(0), parttest.Addr(1)))
 			time.Sleep(time.Minute)
 			wantStates(t, other, Alive, 1)
 			for _, n := range nodes {
@@ -92,7 +93,7 @@ func TestPacketsWithoutTheKeyAreRefused(t *testing.T) {
 func TestTagsArriveAndAreReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := sealedCluster(t, mem.NewNetwork(), 12, func(c *Config) { c.Tags = map[string]string{"zone": "a", "role": "db"} })
-		at := netip.MustParseAddrPort(addr(3))
+		at := netip.MustParseAddrPort(parttest.Addr(3))
 		seen := record(t, nodes[7])
 		for i, large := range []int{10, 2000, 60_000, 3} {
 			value := strings.Repeat("x", large)
@@ -114,7 +115,7 @@ func TestTagsArriveAndAreReplaced(t *testing.T) {
 				}
 			}
 		}
-		if got := seen.kinds(addr(3)); got != "updated updated updated updated" {
+		if got := seen.kinds(parttest.Addr(3)); got != "updated updated updated updated" {
 			t.Errorf("events: %s", got)
 		}
 		var list []string
@@ -170,7 +171,7 @@ func TestSendAndPing(t *testing.T) {
 		if err := nodes[1].Send(ctx, to, make([]byte, 1<<20+1)); !errors.Is(err, swim.ErrTooBig) {
 			t.Errorf("too large: %v", err)
 		}
-		stranger, _ := swim.NewID(netip.MustParseAddrPort(addr(50)), 1)
+		stranger, _ := swim.NewID(netip.MustParseAddrPort(parttest.Addr(50)), 1)
 		if err := nodes[1].Send(ctx, stranger, nil); !errors.Is(err, ErrNotMember) {
 			t.Errorf("to nobody: %v", err)
 		}
@@ -204,7 +205,7 @@ func TestStreamsKeepMembersAliveWhenDatagramsAreLost(t *testing.T) {
 		network.Change(func(n *mem.Network) { n.CutStream = func(_, _ netip.AddrPort) bool { return true } })
 		time.Sleep(time.Minute)
 		for i, n := range nodes {
-			wantState(t, n, addr(1-i), Down)
+			wantState(t, n, parttest.Addr(1-i), Down)
 		}
 	})
 }
@@ -229,19 +230,19 @@ func TestKeysAreRotatedWithoutLosingAPacket(t *testing.T) {
 			time.Sleep(700 * time.Millisecond)
 		}
 		for i, n := range nodes {
-			reload(n, keyA, keyB)
-			if s := status(nodes[0], keyB.ID()); len(s.Missing) != 7-i {
+			reload(n, parttest.KeyA, parttest.KeyB)
+			if s := status(nodes[0], parttest.KeyB.ID()); len(s.Missing) != 7-i {
 				t.Errorf("after %d reloads %d members miss the key", i+1, len(s.Missing))
 			}
 		}
 		for _, n := range nodes {
-			reload(n, keyB, keyA)
+			reload(n, parttest.KeyB, parttest.KeyA)
 		}
-		if s := status(nodes[0], keyA.ID()); len(s.Using) != 0 || s.Primary || !s.Held {
+		if s := status(nodes[0], parttest.KeyA.ID()); len(s.Using) != 0 || s.Primary || !s.Held {
 			t.Errorf("old key: %+v", s)
 		}
 		for _, n := range nodes {
-			reload(n, keyB)
+			reload(n, parttest.KeyB)
 		}
 		time.Sleep(time.Minute)
 		for _, n := range nodes {
@@ -264,8 +265,8 @@ func TestRestartFromDisk(t *testing.T) {
 		network := mem.NewNetwork()
 		nodes := sealedCluster(t, network, 5)
 		dir := filepath.Join(t.TempDir(), "made", "by", "the", "node")
-		configure := func(c *Config) { c.Keys, c.DataDir, c.Name = []Key{keyA}, dir, "kept" }
-		kept := start(t, network, addr(9), configure, seeds(addr(0)))
+		configure := func(c *Config) { c.Keys, c.DataDir, c.Name = []Key{parttest.KeyA}, dir, "kept" }
+		kept := start(t, network, parttest.Addr(9), configure, seeds(parttest.Addr(0)))
 		time.Sleep(30 * time.Second)
 		before := kept.Self().ID
 		seen := record(t, nodes[1])
@@ -273,7 +274,7 @@ func TestRestartFromDisk(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second / 2)
-		kept = start(t, network, addr(9), configure)
+		kept = start(t, network, parttest.Addr(9), configure)
 		if got := len(slices.Collect(kept.Members())); got != 6 {
 			t.Errorf("it remembers %d members", got)
 		}
@@ -285,10 +286,10 @@ func TestRestartFromDisk(t *testing.T) {
 		for _, n := range append(nodes, kept) {
 			wantStates(t, n, Alive, 6)
 		}
-		if got := seen.kinds(addr(9)); got != "restarted" {
+		if got := seen.kinds(parttest.Addr(9)); got != "restarted" {
 			t.Errorf("others saw: %s", got)
 		}
-		if got := own.kinds(addr(2)); got != "" {
+		if got := own.kinds(parttest.Addr(2)); got != "" {
 			t.Errorf("it saw of one that it remembered: %s", got)
 		}
 	})
@@ -299,7 +300,7 @@ func TestKeyDoesNotWaitForMembersThatNeverAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := sealedCluster(t, mem.NewNetwork(), 3)
 		p := swim.Packet[ID]{Header: swim.Header[ID]{Src: nodes[1].Self().ID, Dst: nodes[0].Self().ID, Message: swim.MessageGossip},
-			Updates: []swim.Update[ID]{{Member: swim.Member[ID]{ID: idAt(t, 1), Metadata: 1}}}}
+			Updates: []swim.Update[ID]{{Member: swim.Member[ID]{ID: parttest.NumberedID(t, 1), Metadata: 1}}}}
 		packet, err := swim.Compact().Append(nil, 1400, &p)
 		if err != nil {
 			t.Fatal(err)
@@ -312,7 +313,7 @@ func TestKeyDoesNotWaitForMembersThatNeverAnswered(t *testing.T) {
 		}
 		time.Sleep(3 * time.Second)
 		active := false
-		if err := part[*loop.Loop](nodes[0]).Do(func() { active = part[*loop.Loop](nodes[0]).IsActive(idAt(t, 1)) }); err != nil || !active {
+		if err := part[*loop.Loop](nodes[0]).Do(func() { active = part[*loop.Loop](nodes[0]).IsActive(parttest.NumberedID(t, 1)) }); err != nil || !active {
 			t.Fatalf("it is down already (%v)", err)
 		}
 		if missing := nodes[0].Keys()[0].Missing; len(missing) > 0 {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -41,7 +42,7 @@ func wantTags(t *testing.T, n *Node, want string) {
 // withNode runs a test with a node that is alone.
 func withNode(t *testing.T, test func(*testing.T, *Node), configure ...func(*Config)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) { test(t, start(t, mem.NewNetwork(), addr(0), configure...)) })
+	synctest.Test(t, func(t *testing.T) { test(t, start(t, mem.NewNetwork(), parttest.Addr(0), configure...)) })
 }
 
 func tagging(tags map[string]string) func(*Config) { return func(c *Config) { c.Tags = tags } }
@@ -66,7 +67,7 @@ func TestEndpointsFollowOffersFailuresAndDrains(t *testing.T) {
 			time.Sleep(time.Second)
 			wantEndpoints(t, []*Node{a, r.nodes[2]}, step.want)
 		}
-		assert.Equal(t, "events", r.seen[2].kinds(addr(1)), "updated updated updated left")
+		assert.Equal(t, "events", r.seen[2].kinds(parttest.Addr(1)), "updated updated updated left")
 	})
 }
 
@@ -78,7 +79,7 @@ func TestKilledMemberIsNoEndpointBeforeItsVerdict(t *testing.T) {
 		time.Sleep(100 * time.Millisecond)
 		wantEndpoints(t, r.nodes[:5], "")
 		for _, n := range r.nodes[:5] {
-			wantState(t, n, addr(5), Suspect)
+			wantState(t, n, parttest.Addr(5), Suspect)
 			assert.Equal(t, "owners, which stay for the grace", len(n.OwnersOf("web", "key", 1)), 1)
 		}
 	})
@@ -152,7 +153,7 @@ func TestTagsOfTheProgramAndOfDrainsDoNotUndoEachOther(t *testing.T) {
 		assert.Must(t, n.SetTags(read))
 		wantTags(t, n, "role:db weight:3")
 
-		assert.Must(t, errors.Join(n.Offer(web), n.Drain("deploy"), n.SetTags(nil), n.ReloadKeys(keyA, keyB)))
+		assert.Must(t, errors.Join(n.Offer(web), n.Drain("deploy"), n.SetTags(nil), n.ReloadKeys(parttest.KeyA, parttest.KeyB)))
 		wantTags(t, n, "selkie.drained:deploy "+offer+" weight:0")
 		assert.Must(t, errors.Join(n.SetTags(maps.Collect(n.Self().Tags())), n.Resume()))
 		wantTags(t, n, offer)
@@ -160,7 +161,7 @@ func TestTagsOfTheProgramAndOfDrainsDoNotUndoEachOther(t *testing.T) {
 		assert.Must(t, errors.Join(n.Drain(""), n.SetTag("weight", "0"), n.Resume()))
 		wantTags(t, n, offer+" weight:0")
 		assert.Equal(t, "a drain is set as a tag", n.SetTag("selkie.drained", "") == nil, false)
-	}, tagging(map[string]string{"weight": "3"}), withKeys(keyA), func(c *Config) { c.Drained = "warming up" })
+	}, tagging(map[string]string{"weight": "3"}), withKeys(parttest.KeyA), func(c *Config) { c.Drained = "warming up" })
 }
 
 func TestResumeAndWithdrawEndWhatWasSetByHand(t *testing.T) {
@@ -211,7 +212,7 @@ func TestNodeThatHasLeftAnnouncesNothingUntilItJoins(t *testing.T) {
 		assert.WantError(t, "Withdraw", n.Withdraw("web"), swim.ErrLeft)
 		assert.WantError(t, "Resume", n.Resume(), swim.ErrLeft)
 		assert.WantError(t, "Drain", n.Drain(""), swim.ErrLeft)
-		assert.Must(t, errors.Join(n.SetTags(map[string]string{"a": "b"}), n.Join(t.Context(), addr(0)), n.Resume()))
+		assert.Must(t, errors.Join(n.SetTags(map[string]string{"a": "b"}), n.Join(t.Context(), parttest.Addr(0)), n.Resume()))
 		time.Sleep(time.Second)
 		wantEndpoints(t, r.nodes, "10.0.0.2:8080")
 	})
@@ -246,7 +247,7 @@ func TestDrainedMemberOwnsNoKeys(t *testing.T) {
 		time.Sleep(time.Second)
 		for _, n := range r.nodes {
 			for _, owners := range [][]Member{n.Owners("key", 2), n.OwnersOf("web", "key", 2)} {
-				assert.Equal(t, "owners", fmt.Sprint(owners), "["+addr(0)+" alive]")
+				assert.Equal(t, "owners", fmt.Sprint(owners), "["+parttest.Addr(0)+" alive]")
 			}
 			assert.Equal(t, "owners of nothing", len(n.OwnersOf("db", "key", 2)), 0)
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -149,9 +150,9 @@ func TestMapsAreCopiedAtTheSpeedOfALongPath(t *testing.T) {
 			network := mem.NewNetwork()
 			network.Latency = 50 * time.Millisecond
 			network.CutStream = func(_, _ netip.AddrPort) bool { return !hasStreams }
-			fill(t, start(t, network, addr(0), upload(128<<10)).Map("m"), 2000, 1000)
+			fill(t, start(t, network, parttest.Addr(0), upload(128<<10)).Map("m"), 2000, 1000)
 			time.Sleep(10 * time.Second)
-			n, began := start(t, network, addr(1), seeds(addr(0))), time.Now()
+			n, began := start(t, network, parttest.Addr(1), seeds(parttest.Addr(0))), time.Now()
 			for n.Stats().MapEntries < 2000 && time.Since(began) < time.Minute {
 				time.Sleep(time.Second / 10)
 			}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/durable"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/replica"
@@ -27,7 +28,7 @@ const day = 24 * time.Hour
 // startOn starts the i-th node of a test with a clock and a disk of its own.
 func startOn(t testing.TB, m testhook.Machine, network *mem.Network, i int, configure ...func(*Config)) *Node {
 	t.Helper()
-	n, err := startWith(t, m, configAt(t, network, addr(i), configure))
+	n, err := startWith(t, m, configAt(t, network, parttest.Addr(i), configure))
 	assert.Must(t, err)
 	return n
 }
@@ -42,13 +43,13 @@ func afterCrash(t *testing.T, dir string) *Node {
 	synctest.Wait()
 	left := t.TempDir()
 	assert.Must(t, os.CopyFS(left, os.DirFS(dir)))
-	return start(t, mem.NewNetwork(), addr(0), keeping(left))
+	return start(t, mem.NewNetwork(), parttest.Addr(0), keeping(left))
 }
 
 func TestWriteIsSavedAfterASecondOrSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		n := start(t, mem.NewNetwork(), addr(0), keeping(dir))
+		n := start(t, mem.NewNetwork(), parttest.Addr(0), keeping(dir))
 		for i := range 4 {
 			set(t, n.Map("m"), "k", fmt.Sprint(i))
 			if i%2 == 0 {
@@ -97,7 +98,7 @@ func TestFullDiskFailsSyncAndClose(t *testing.T) {
 func TestCloseNeedsNoRoomIfAllIsSaved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		n := start(t, mem.NewNetwork(), addr(0), keeping(dir))
+		n := start(t, mem.NewNetwork(), parttest.Addr(0), keeping(dir))
 		set(t, n.Map("m"), "k", "v")
 		assert.Must(t, n.Close())
 		full := testhook.Machine{Write: func(int) (int, error) { return 0, syscall.ENOSPC }}
@@ -127,7 +128,7 @@ func TestMapsStayInAnOldStateUntilTheyHaveMoved(t *testing.T) {
 			t.Fatal("the journal was written")
 		}
 		assert.Must(t, os.RemoveAll(obstacle))
-		assert.Must(t, start(t, mem.NewNetwork(), addr(0), keeping(dir)).Close())
+		assert.Must(t, start(t, mem.NewNetwork(), parttest.Addr(0), keeping(dir)).Close())
 		if content, _ = os.ReadFile(filepath.Join(dir, statefile.Name)); bytes.Contains(content, []byte("maps")) {
 			t.Errorf("the state still has the maps: %s", content)
 		}
@@ -146,7 +147,7 @@ func TestDeletedKeyStaysDeleted(t *testing.T) {
 			nodes := make([]*Node, 3)
 			begin := func(which ...int) {
 				for _, i := range which {
-					nodes[i] = start(t, network, addr(i), keeping(dirs[i]), seeds(addr(0)), func(c *Config) { c.Protocol.Period = time.Minute })
+					nodes[i] = start(t, network, parttest.Addr(i), keeping(dirs[i]), seeds(parttest.Addr(0)), func(c *Config) { c.Protocol.Period = time.Minute })
 					time.Sleep(5 * time.Minute)
 				}
 			}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -42,7 +43,7 @@ func (s releasedState) configure(c *Config) {
 
 // open starts the member that wrote the state.
 func (s releasedState) open(t *testing.T, configure ...func(*Config)) *Node {
-	return start(t, s.network, addr(0), append(configure, s.configure, keeping(s.dir))...)
+	return start(t, s.network, parttest.Addr(0), append(configure, s.configure, keeping(s.dir))...)
 }
 
 // eachReleasedState runs a test for each state, in virtual time from some time after statesBegan.
@@ -70,9 +71,9 @@ func TestReleasedStatesHaveTheirMembers(t *testing.T) {
 				n := s.open(t, func(c *Config) { c.Protocol.Period = time.Hour }) // no probe changes a state
 				time.Sleep(1100 * time.Millisecond)                               // members that are gone or have no tags are listed after a second
 				for i, want := range map[int]State{1: Alive, 2: Suspect, 3: Down, 4: Left} {
-					m, _ := n.Member(netip.MustParseAddrPort(addr(i)))
-					assert.Equal(t, "generation of "+addr(i), m.ID.Generation(), uint64(statesBegan.UnixMilli()))
-					assert.Equal(t, "state of "+addr(i), m.State, want)
+					m, _ := n.Member(netip.MustParseAddrPort(parttest.Addr(i)))
+					assert.Equal(t, "generation of "+parttest.Addr(i), m.ID.Generation(), uint64(statesBegan.UnixMilli()))
+					assert.Equal(t, "state of "+parttest.Addr(i), m.State, want)
 				}
 				if got := n.Self().ID.Generation(); got <= uint64(statesBegan.UnixMilli()) {
 					t.Errorf("generation %d is not above the saved one", got)
@@ -85,7 +86,7 @@ func TestReleasedStatesHaveTheirMembers(t *testing.T) {
 
 func TestReleasedStatesFindTheirClusterWithoutASeed(t *testing.T) {
 	eachReleasedState(t, allReleases, 0, func(t *testing.T, s releasedState) {
-		other := start(t, s.network, addr(1), s.configure) // it has the saved generation
+		other := start(t, s.network, parttest.Addr(1), s.configure) // it has the saved generation
 		time.Sleep(2 * time.Minute)
 		n := s.open(t)
 		time.Sleep(30 * time.Second)
@@ -145,13 +146,13 @@ func TestReleasedStatesHaveTheirMapsAndTags(t *testing.T) {
 
 func TestReleasedEntriesAndDeletionsWinOverEarlierWrites(t *testing.T) {
 	eachReleasedState(t, releasesWithMaps, 0, func(t *testing.T, s releasedState) {
-		other := start(t, s.network, addr(9), s.configure)
+		other := start(t, s.network, parttest.Addr(9), s.configure)
 		assert.Must(t, other.Map("settings").Set("deleted", []byte("stale")))
 		assert.Must(t, other.Map("settings").Set("colour", []byte("stale")))
 		assert.Must(t, other.Map("flags").Set("bits", []byte{2}))
 		time.Sleep(2 * time.Minute)
 		n := s.open(t)
-		assert.Must(t, n.Join(t.Context(), addr(9)))
+		assert.Must(t, n.Join(t.Context(), parttest.Addr(9)))
 		time.Sleep(time.Minute)
 		wantReleasedMaps(t, n, 1|2|4)
 		wantReleasedMaps(t, other, 1|2|4)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/durable"
 	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -34,7 +35,7 @@ func newFleet(t *testing.T, size int, configure func(member int, c *Config)) *fl
 	f.network.Latency = time.Millisecond
 	for i := range size {
 		f.dirs = append(f.dirs, t.TempDir())
-		f.start(i, addr(i), addr(0))
+		f.start(i, parttest.Addr(i), parttest.Addr(0))
 	}
 	time.Sleep(10 * time.Second)
 	assert.Must(t, f.nodes[0].Map("settings").Set("colour", []byte("blue")))
@@ -114,7 +115,7 @@ func (r fullRestart) run(t *testing.T) {
 	}
 	for _, i := range r.order {
 		assert.Equal(t, fmt.Sprint("reported down during the stop by member ", i), f.downs(i), nil)
-		f.start(i, addr(r.hosts[i]), addr(r.hosts[0]), addr(r.hosts[1]))
+		f.start(i, parttest.Addr(r.hosts[i]), parttest.Addr(r.hosts[0]), parttest.Addr(r.hosts[1]))
 		time.Sleep(r.startGap)
 	}
 	time.Sleep(8 * time.Second)
@@ -155,7 +156,7 @@ func TestStopAndStartOfManyMembersReportsNobodyDown(t *testing.T) {
 		f.stop(time.Millisecond, rand.Perm(size)...)
 		for _, i := range rand.Perm(size) {
 			assert.Equal(t, "reported down during the stop", f.downs(i), nil)
-			f.start(i, addr(i+size/2), addr(size/2), addr(size/2+1))
+			f.start(i, parttest.Addr(i+size/2), parttest.Addr(size/2), parttest.Addr(size/2+1))
 			time.Sleep(100 * time.Millisecond)
 		}
 		time.Sleep(2 * restartTime)
@@ -175,9 +176,9 @@ func TestMemberThatCrashedWhileTheOthersWereAwayIsReportedDown(t *testing.T) {
 				crashed := f.nodes[2].Self().ID
 				f.stop(0, 0, 1)
 				assert.Must(t, f.nodes[2].Close())
-				f.start(0, addr(3), addr(4))
-				if f.start(1, addr(4), addr(3)); returnsElsewhere {
-					f.start(2, addr(5), addr(3))
+				f.start(0, parttest.Addr(3), parttest.Addr(4))
+				if f.start(1, parttest.Addr(4), parttest.Addr(3)); returnsElsewhere {
+					f.start(2, parttest.Addr(5), parttest.Addr(3))
 				}
 				time.Sleep(25 * time.Second)
 				assert.Equal(t, "reported down by member 0", f.downs(0), []ID{crashed})
@@ -192,7 +193,7 @@ func TestMemberThatHasJustRestartedReportsACrashWithoutDelay(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFleet(t, size, anonymous)
 			f.stop(0, 0)
-			f.start(0, addr(0))
+			f.start(0, parttest.Addr(0))
 			time.Sleep(2 * time.Second)
 			assert.Must(t, f.nodes[1].Close())
 			time.Sleep(3 * time.Second)
@@ -206,7 +207,7 @@ func TestMemberThatCrashedItselfDoesNotWaitForTheOthers(t *testing.T) {
 		f := newFleet(t, 2, anonymous)
 		assert.Must(t, f.nodes[0].Close())
 		assert.Must(t, f.nodes[1].Close())
-		f.start(0, addr(0))
+		f.start(0, parttest.Addr(0))
 		time.Sleep(restartTime * 3 / 4)
 		assert.Equal(t, "reported down", f.downs(0), []ID{f.nodes[1].Self().ID})
 	})
@@ -216,18 +217,18 @@ func TestRestartedMemberDoesNotReportDownOneThatLeftAfterIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, 5, anonymous)
 		f.stop(time.Second, 0, 1)
-		f.start(0, addr(0))
+		f.start(0, parttest.Addr(0))
 		time.Sleep(time.Minute)
 		assert.Equal(t, "reported down", f.downs(0), nil)
-		wantState(t, f.nodes[0], addr(1), Left)
+		wantState(t, f.nodes[0], parttest.Addr(1), Left)
 	})
 }
 
 func TestMemberOfAReleasedStateHasLeftItsFormerAddress(t *testing.T) {
 	eachReleasedState(t, allReleases, 2*time.Minute, func(t *testing.T, s releasedState) {
-		n := start(t, s.network, addr(9), s.configure, keeping(s.dir))
+		n := start(t, s.network, parttest.Addr(9), s.configure, keeping(s.dir))
 		time.Sleep(2 * time.Second)
-		wantState(t, n, addr(0), Left)
+		wantState(t, n, parttest.Addr(0), Left)
 	})
 }
 
@@ -243,7 +244,7 @@ func TestPodsThatReturnInOrderReportNobodyDown(t *testing.T) {
 		}
 		for i := range size {
 			s.list(size + i)
-			f.start(i, addr(size+i), serviceName)
+			f.start(i, parttest.Addr(size+i), serviceName)
 			readyWithin(t, time.Minute, f.nodes[i])
 			time.Sleep(6 * time.Second)
 		}
@@ -260,10 +261,10 @@ func TestNewcomersDoNotPostponeTheVerdictOnASavedMemberForEver(t *testing.T) {
 		f := newFleet(t, 2, anonymous)
 		f.stop(0, 0)
 		assert.Must(t, f.nodes[1].Close())
-		f.start(0, addr(0))
+		f.start(0, parttest.Addr(0))
 		for i := range 6 {
 			time.Sleep(restartTime / 2)
-			n := start(t, f.network, addr(10+i), seeds(addr(0)))
+			n := start(t, f.network, parttest.Addr(10+i), seeds(parttest.Addr(0)))
 			time.Sleep(time.Second)
 			_ = n.Leave(t.Context())
 		}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/durable"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/statefile"
@@ -38,7 +39,7 @@ func TestUselessStateIsSetAside(t *testing.T) {
 		"one bit":      {func(b []byte) []byte { b[len(b)/3] ^= 4; return b }, same, "damaged file"},
 		"not a state":  {func([]byte) []byte { return durable.Seal([]byte("[]")) }, same, "cannot unmarshal"},
 		"bad member":   {func([]byte) []byte { return durable.Seal([]byte(`{"members":[{"state":4}]}`)) }, same, "4 is not the state"},
-		"new keys":     {nil, withKeys(keyB), "it was saved with keys [" + keyA.ID().String() + "], of which this node has none: its keys are [" + keyB.ID().String()},
+		"new keys":     {nil, withKeys(parttest.KeyB), "it was saved with keys [" + parttest.KeyA.ID().String() + "], of which this node has none: its keys are [" + parttest.KeyB.ID().String()},
 		"no keys":      {nil, withKeys(), "of which this node has none"},
 		"new cluster":  {nil, func(c *Config) { c.Cluster = "other" }, `it is of cluster \"\", and this node of \"other\"`},
 		"another wire": {nil, func(c *Config) { c.Wire, c.Keys = WireFoca, nil }, "of which this node has none"},
@@ -48,7 +49,7 @@ func TestUselessStateIsSetAside(t *testing.T) {
 				network := mem.NewNetwork()
 				dir := t.TempDir()
 				sealedCluster(t, network, 2)
-				start(t, network, addr(9), withKeys(keyA), keeping(dir), seeds(addr(0))).Close()
+				start(t, network, parttest.Addr(9), withKeys(parttest.KeyA), keeping(dir), seeds(parttest.Addr(0))).Close()
 				path := filepath.Join(dir, statefile.Name)
 				content, err := os.ReadFile(path)
 				if err != nil {
@@ -61,7 +62,7 @@ func TestUselessStateIsSetAside(t *testing.T) {
 					t.Fatal(err)
 				}
 				var said bytes.Buffer
-				n := start(t, network, addr(9), withKeys(keyA), keeping(dir), test.change, func(c *Config) {
+				n := start(t, network, parttest.Addr(9), withKeys(parttest.KeyA), keeping(dir), test.change, func(c *Config) {
 					c.Log = slog.New(slog.NewTextHandler(&said, nil))
 				})
 				wantStates(t, n, Alive, 1)
@@ -86,7 +87,7 @@ func TestStateIsWrittenWhenTheDiskAllowsItAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		dir := t.TempDir()
-		n := start(t, network, addr(0), keeping(dir))
+		n := start(t, network, parttest.Addr(0), keeping(dir))
 		time.Sleep(time.Minute)
 		synctest.Wait() // a write begins at this moment
 		path := filepath.Join(dir, statefile.Name)
@@ -96,7 +97,7 @@ func TestStateIsWrittenWhenTheDiskAllowsItAgain(t *testing.T) {
 		if err := os.Mkdir(path, 0o700); err != nil { // no file replaces a directory
 			t.Fatal(err)
 		}
-		start(t, network, addr(1), seeds(addr(0)))
+		start(t, network, parttest.Addr(1), seeds(parttest.Addr(0)))
 		time.Sleep(5 * time.Minute)
 		synctest.Wait()
 		problems := n.Problems()
@@ -173,7 +174,7 @@ func TestCloseDoesNotWaitForADiskThatHangs(t *testing.T) {
 			t.Error("it does not say that the state was not written")
 		}
 		again := func() error {
-			conn, err := network.Listen(netip.MustParseAddrPort(addr(0)))
+			conn, err := network.Listen(netip.MustParseAddrPort(parttest.Addr(0)))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -210,7 +211,7 @@ func TestStartThatFailsSendsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		dir := t.TempDir()
-		first := start(t, network, addr(0), keeping(dir))
+		first := start(t, network, parttest.Addr(0), keeping(dir))
 		file := filepath.Join(t.TempDir(), "file")
 		if err := os.WriteFile(file, nil, 0o600); err != nil {
 			t.Fatal(err)
@@ -227,18 +228,18 @@ func TestStartThatFailsSendsNothing(t *testing.T) {
 			"an address of no port":  {func(c *Config) { c.Advertise = "10.0.0.1:port" }, nil},
 			"a protocol that is off": {func(c *Config) { c.Protocol.Period = -1 }, nil},
 		} {
-			conn, err := network.Listen(netip.MustParseAddrPort(addr(1)))
+			conn, err := network.Listen(netip.MustParseAddrPort(parttest.Addr(1)))
 			if err != nil {
 				t.Fatal(err)
 			}
-			cfg := Config{Transport: unused{conn, t}, DataDir: free, Seeds: []string{addr(0)}}
+			cfg := Config{Transport: unused{conn, t}, DataDir: free, Seeds: []string{parttest.Addr(0)}}
 			test.change(&cfg)
 			if _, err := Start(t.Context(), cfg); err == nil || test.want != nil && !errors.Is(err, test.want) {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
 		first.Close()
-		start(t, network, addr(0), keeping(dir))
-		start(t, network, addr(1), keeping(free))
+		start(t, network, parttest.Addr(0), keeping(dir))
+		start(t, network, parttest.Addr(1), keeping(free))
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -142,7 +143,7 @@ func TestSendToATopicEndsBesideASilentMember(t *testing.T) {
 
 func TestFocasWireHasNoTopics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := start(t, mem.NewNetwork(), addr(0), func(c *Config) { c.Wire = WireFoca })
+		n := start(t, mem.NewNetwork(), parttest.Addr(0), func(c *Config) { c.Wire = WireFoca })
 		assert.WantError(t, "Broadcast", n.Topic("t").Broadcast([]byte("b")), errors.ErrUnsupported)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -53,7 +54,7 @@ func TestForgottenRequestsFail(t *testing.T) {
 
 func TestTurnDropsOldAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := start(t, mem.NewNetwork(), addr(0))
+		n := start(t, mem.NewNetwork(), parttest.Addr(0))
 		service := part[*deliveries](n)
 		in(t, n, func() { service.KeepAnswer([]byte("a")) })
 		time.Sleep(answerLifetime)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie/foca"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/testhook"
@@ -46,15 +47,15 @@ func TestWhatComesOfADialIsKnownInTime(t *testing.T) {
 				network := mem.NewNetwork()
 				network.CutStream = func(netip.AddrPort, netip.AddrPort) bool { return test.silent }
 				if test.listens {
-					conn, err := network.Listen(netip.MustParseAddrPort(addr(1)))
+					conn, err := network.Listen(netip.MustParseAddrPort(parttest.Addr(1)))
 					if err != nil {
 						t.Fatal(err)
 					}
 					defer conn.Close()
 				}
-				n := start(t, network, addr(0))
+				n := start(t, network, parttest.Addr(0))
 				before := n.Stats()
-				dialAs(t, n, addr(1))
+				dialAs(t, n, parttest.Addr(1))
 				running := dialling(t, n)
 				if all, refused, dropped := dials(n, before); all != 1 || refused != test.refused || dropped != 0 || running != test.running {
 					t.Errorf("%d dials, %d refused, %d dropped, %d run on", all, refused, dropped, running)
@@ -72,9 +73,9 @@ func TestDialsAreLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		network.CutStream = func(netip.AddrPort, netip.AddrPort) bool { return true }
-		n := start(t, network, addr(0))
+		n := start(t, network, parttest.Addr(0))
 		for i := range dialLimit + 3 {
-			dialAs(t, n, addr(1+i))
+			dialAs(t, n, parttest.Addr(1+i))
 		}
 		if all, _, dropped := dials(n, Stats{}); all != dialLimit || dropped != 3 {
 			t.Errorf("%d dials, %d dropped, want %d and 3", all, dropped, dialLimit)
@@ -177,7 +178,7 @@ func TestKilledProcessIsGoneAtOnceAndDownAfterTheGrace(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 			for _, seen := range r.seen[:last] {
-				events := seen.about(addr(last))
+				events := seen.about(parttest.Addr(last))
 				if i := len(events) - 1; i < 1 || i > 2 || events[i].Kind != EventDown || events[i-1].Kind != EventSuspect || events[i-1].Member.Gone() != events[i].Member.Gone() {
 					t.Error(events)
 				}
@@ -209,11 +210,13 @@ func TestOneMemberIgnoresRefusals(t *testing.T) {
 			assert.Must(t, r.nodes[last].Close())
 			time.Sleep(1200 * time.Millisecond)
 			for i, n := range r.nodes[:last] {
-				m, _ := n.Member(netip.MustParseAddrPort(addr(last)))
+				m, _ := n.Member(netip.MustParseAddrPort(parttest.Addr(last)))
 				assert.Equal(t, fmt.Sprintf("%d ignores refusals: gone at %d", ignoring, i), m.Gone() && m.State == Down, i != ignoring)
 			}
 			assert.AtMost(t, "until all know", r.until(last, []int{last}, isDownMember), 6*time.Second)
-		}, func(c *Config) { c.Protocol.IgnoreRefusals = c.Transport.LocalAddr().String() == addr(ignoring) })
+		}, func(c *Config) {
+			c.Protocol.IgnoreRefusals = c.Transport.LocalAddr().String() == parttest.Addr(ignoring)
+		})
 	}
 }
 
@@ -221,7 +224,7 @@ func TestHeldStreamEndsWithItsKey(t *testing.T) {
 	inRack(t, 3, func(t *testing.T, r *rack) {
 		var before []*link.Held
 		in(t, r.nodes[0], func() { before = part[*monitor](r.nodes[0]).OpenStreams() })
-		assert.Must(t, r.nodes[0].ReloadKeys(keyA, NewKey()))
+		assert.Must(t, r.nodes[0].ReloadKeys(parttest.KeyA, NewKey()))
 		time.Sleep(2 * time.Second)
 		in(t, r.nodes[0], func() {
 			if now := part[*monitor](r.nodes[0]).OpenStreams(); len(now) != 2 || slices.Contains(before, now[0]) || slices.Contains(before, now[1]) {
@@ -236,7 +239,9 @@ func TestSeedTakesFewStreamsOfAMassJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rack{t: t, network: mem.NewNetwork(), nodes: make([]*Node, 30)}
 		r.network.Latency = time.Millisecond
-		r.network.Lost = func(from, to netip.AddrPort) bool { return !into(addr(0))(from, to) && !outOf(addr(0))(from, to) }
+		r.network.Lost = func(from, to netip.AddrPort) bool {
+			return !into(parttest.Addr(0))(from, to) && !outOf(parttest.Addr(0))(from, to)
+		}
 		for i := range r.nodes {
 			r.start(i)
 		}

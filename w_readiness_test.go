@@ -4,13 +4,14 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
 func TestJoiningThroughAReadySeedReadsOneList(t *testing.T) {
 	onLAN(t, 10, func(t *testing.T, network *mem.Network, nodes []*Node) {
-		n := start(t, network, addr(10), seeds(addr(0)))
+		n := start(t, network, parttest.Addr(10), seeds(parttest.Addr(0)))
 		asked := 0
 		part[*loop.Loop](n).DoIfOpen(func() { part[*readiness](n).SetAskForList(func(ID, bool) { asked++ }) })
 		wantInformed(t, n, nodes)

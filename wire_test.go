@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/foca"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -21,7 +22,7 @@ func focaCluster(t *testing.T, network *mem.Network, size int) []*Node {
 	t.Helper()
 	var nodes []*Node
 	for i := range size {
-		nodes = append(nodes, start(t, network, addr(i), likeFoca, seeds(addr(0))))
+		nodes = append(nodes, start(t, network, parttest.Addr(i), likeFoca, seeds(parttest.Addr(0))))
 	}
 	time.Sleep(5 * time.Second)
 	for _, n := range nodes {
@@ -44,21 +45,21 @@ func TestNodesOnFocasWireNoticeCrashesAndLeaves(t *testing.T) {
 		}
 		time.Sleep(30 * time.Second)
 		for _, n := range nodes[:4] {
-			wantState(t, n, addr(5), Down)
-			if m, _ := n.Member(netip.MustParseAddrPort(addr(4))); m.State != Left && m.State != Down {
+			wantState(t, n, parttest.Addr(5), Down)
+			if m, _ := n.Member(netip.MustParseAddrPort(parttest.Addr(4))); m.State != Left && m.State != Down {
 				t.Errorf("%v holds the member that left for %v", n.Self(), m.State)
 			}
 			wantStates(t, n, Alive, 4)
 		}
 		nodes[3].Close()
-		again := start(t, network, addr(3), likeFoca, seeds(addr(0)))
-		if err := nodes[4].Join(t.Context(), addr(0)); err != nil {
+		again := start(t, network, parttest.Addr(3), likeFoca, seeds(parttest.Addr(0)))
+		if err := nodes[4].Join(t.Context(), parttest.Addr(0)); err != nil {
 			t.Error(err)
 		}
 		time.Sleep(30 * time.Second) // the member that left missed the crash, and may have to detect it itself
 		for _, n := range []*Node{nodes[0], nodes[1], nodes[2], nodes[4], again} {
 			wantStates(t, n, Alive, 5)
-			if m := wantState(t, n, addr(3), Alive); !m.ID.Supersedes(before) {
+			if m := wantState(t, n, parttest.Addr(3), Alive); !m.ID.Supersedes(before) {
 				t.Errorf("started again as %v, was %v", m.ID, before)
 			}
 		}
@@ -91,8 +92,8 @@ func TestBroadcastThatFoundNoRoomOnFocasWireMayBeTriedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		got := make(chan string, 10)
-		n := start(t, network, addr(0), likeFoca, func(c *Config) { c.Protocol.MaxBroadcasts = 1 })
-		receive(start(t, network, addr(1), likeFoca, seeds(addr(0))), func(m Message) { got <- string(m.Payload) })
+		n := start(t, network, parttest.Addr(0), likeFoca, func(c *Config) { c.Protocol.MaxBroadcasts = 1 })
+		receive(start(t, network, parttest.Addr(1), likeFoca, seeds(parttest.Addr(0))), func(m Message) { got <- string(m.Payload) })
 		time.Sleep(5 * time.Second)
 		if err := n.Broadcast([]byte("first")); err != nil {
 			t.Fatal(err)
@@ -120,7 +121,7 @@ func TestNodeAnswersBytesThatFocaWrote(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		start(t, network, "10.1.2.3:65535", likeFoca)
-		start(t, network, addr(1), likeFoca, seeds("10.1.2.3:65535"))
+		start(t, network, parttest.Addr(1), likeFoca, seeds("10.1.2.3:65535"))
 		rust, err := network.Listen(netip.MustParseAddrPort("127.0.0.1:8001"))
 		if err != nil {
 			t.Fatal(err)
@@ -144,7 +145,7 @@ func TestNodeAnswersBytesThatFocaWrote(t *testing.T) {
 				t.Fatalf("%x from %v: %v", b[:n], from, err)
 			}
 		}
-		if len(feed.Updates) != 1 || feed.Updates[0].ID.Addr().String() != addr(1) {
+		if len(feed.Updates) != 1 || feed.Updates[0].ID.Addr().String() != parttest.Addr(1) {
 			t.Errorf("fed with %v", &feed)
 		}
 	})

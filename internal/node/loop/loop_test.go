@@ -1,4 +1,4 @@
-package selkie
+package loop_test
 
 import (
 	"errors"
@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
 func TestCallsFailWhenTheLoopHasEnded(t *testing.T) {
-	l := idleLoop(t)
+	l := parttest.IdleLoop(t)
 	go func() {
 		for range 2 {
 			c := <-l.Calls()
@@ -33,7 +34,7 @@ func TestCallsFailWhenTheLoopHasEnded(t *testing.T) {
 }
 
 func TestIgnoredErrorsAreInTheDebugLog(t *testing.T) {
-	l := idleLoop(t)
+	l := parttest.IdleLoop(t)
 	log := assert.BookOf(l.Log(), slog.LevelDebug)
 	l.LogDropped(nil)
 	l.LogDropped(assert.ErrTest)
@@ -41,9 +42,9 @@ func TestIgnoredErrorsAreInTheDebugLog(t *testing.T) {
 }
 
 func TestPacketOnAStreamMustBeOfItsSender(t *testing.T) {
-	l := idleLoop(t, alive(ann))
-	for from, want := range map[ID]int{ann: 1, ben: 0} {
-		acks, err := l.AnswerPacket(link.Message{Kind: link.KindPacket, From: from, To: me, Body: packetOf(swim.MessagePing, ann, me)})
+	l := parttest.IdleLoop(t, parttest.Alive(parttest.Ann))
+	for from, want := range map[swim.ID]int{parttest.Ann: 1, parttest.Ben: 0} {
+		acks, err := l.AnswerPacket(link.Message{Kind: link.KindPacket, From: from, To: parttest.Me, Body: parttest.Packet(swim.MessagePing, parttest.Ann, parttest.Me)})
 		if len(acks) != want || (err == nil) != (want == 1) {
 			t.Errorf("%v: %d acks, %v", from, len(acks), err)
 		}
