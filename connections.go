@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
@@ -31,7 +32,7 @@ func (c connections) attach(view func() *view, broken func(ID), stranger func(ne
 		IsMember: func(at netip.AddrPort) bool { return view().isActive(at) },
 		Stranger: stranger,
 		Broken: func(at netip.AddrPort) {
-			id, _ := identify(at, 0) // no member has the zero identity
+			id, _ := identity.At(at, 0) // no member has the zero identity
 			if m, ok := view().find(id.Addr()); ok && !m.Self {
 				broken(m.ID)
 			}

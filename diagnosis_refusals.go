@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -22,9 +23,9 @@ type refusals struct {
 
 // A refusal is an address with the reason for refusing its packets.
 type refusal struct {
-	from netip.AddrPort // without a port if it was a stream
-	why  mismatch       // match if the place is free
-	key  KeyID          // that seals them, with otherKey
+	from netip.AddrPort    // without a port if it was a stream
+	why  identity.Mismatch // match if the place is free
+	key  KeyID             // that seals them, with otherKey
 	last swim.Instant
 }
 
@@ -44,11 +45,11 @@ const (
 )
 
 // add adds the sender of a refused packet.
-func (r *refusals) add(from netip.AddrPort, why mismatch, key KeyID) {
+func (r *refusals) add(from netip.AddrPort, why identity.Mismatch, key KeyID) {
 	switch why {
-	case match:
+	case identity.Match:
 		return
-	case otherKey:
+	case identity.OtherKey:
 	default:
 		key = KeyID{} // it is not the reason
 	}
@@ -58,7 +59,7 @@ func (r *refusals) add(from netip.AddrPort, why mismatch, key KeyID) {
 	next := refusal{from, why, key, r.now}
 	place := -1
 	for i := range r.known {
-		if k := &r.known[i]; k.why == match {
+		if k := &r.known[i]; k.why == identity.Match {
 			place = i
 		} else if k.isFrom(&next) {
 			place = i
@@ -69,7 +70,7 @@ func (r *refusals) add(from netip.AddrPort, why mismatch, key KeyID) {
 		r.overflowed = r.now
 		return
 	}
-	if k := &r.known[place]; k.why != match && (from.Port() == 0 || k.from.Port() != 0 && next.isTrialOf(k)) {
+	if k := &r.known[place]; k.why != identity.Match && (from.Port() == 0 || k.from.Port() != 0 && next.isTrialOf(k)) {
 		next.from = r.known[place].from // datagrams show the port
 	}
 	r.known[place] = next
@@ -89,17 +90,17 @@ const firstEphemeral = 32768
 
 // isTrialOf reports whether a datagram is probably one that the node of another refusal sent from a second socket.
 func (r *refusal) isTrialOf(o *refusal) bool {
-	return r.from.Port() >= firstEphemeral && o.from.Port() < firstEphemeral && r.from.Addr() == o.from.Addr() && r.why == otherKey && r.key == o.key
+	return r.from.Port() >= firstEphemeral && o.from.Port() < firstEphemeral && r.from.Addr() == o.from.Addr() && r.why == identity.OtherKey && r.key == o.key
 }
 
 // next begins a round, and returns a text about the refused addresses. It is empty if there are
 // none.
-func (r *refusals) next(now swim.Instant, ours *credentials, isMember func(netip.AddrPort) bool) string {
+func (r *refusals) next(now swim.Instant, ours *identity.Credentials, isMember func(netip.AddrPort) bool) string {
 	r.now = now
 	var named []string
 	for i := range r.known {
 		switch k, silent := &r.known[i], now.Sub(r.known[i].last); {
-		case k.why == match:
+		case k.why == identity.Match:
 		case silent > refusalMemory, silent > repairedMemory && isMember(k.from):
 			*k = refusal{}
 		default:
@@ -121,7 +122,7 @@ func (r *refusals) next(now swim.Instant, ours *credentials, isMember func(netip
 }
 
 // text returns why an address is refused, and our own configuration.
-func (r *refusal) text(ours *credentials) string {
+func (r *refusal) text(ours *identity.Credentials) string {
 	from := r.from.String()
 	if r.from.Port() == 0 {
 		from = r.from.Addr().String()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
+	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/swim"
@@ -138,5 +139,5 @@ func (d *discovery) otherSource(s *source, c *seedset.Contact, failed error) net
 	if failed == nil || !d.isOnAll || d.loop.Do(func() { self = d.core.Self().ID }) != nil {
 		return netip.Addr{}
 	}
-	return thisMachine().OtherSource(s.ctx, self.Addr().AddrPort().Addr(), c.ID.Addr().AddrPort())
+	return identity.ThisMachine().OtherSource(s.ctx, self.Addr().AddrPort().Addr(), c.ID.Addr().AddrPort())
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -44,7 +45,7 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 			n.readiness.ExpectLists()
 		}
 		reading.feeds, reading.copied = n.core.Stats().Received[swim.MessageFeed], n.shared.Copied()
-		return n.presence.comeBack()
+		return n.presence.ComeBack()
 	})
 	if err != nil {
 		return err
@@ -148,7 +149,7 @@ func (n *Node) Problems() []Problem {
 // first, the announcement goes on, and that is an error if Leave had less than one LeaveTimeout in all.
 // Leaving again does nothing, and reports the same handover.
 func (n *Node) Leave(ctx context.Context) error {
-	var d *departure
+	var d *identity.Departure
 	var isFirst bool
 	var most time.Duration
 	began := time.Now()
@@ -177,7 +178,7 @@ func (n *Node) Leave(ctx context.Context) error {
 
 // announceLeave returns when other members have heard that we leave, unless we have come back meanwhile.
 // After the time limit the end of the context is no error: a silent member is none either.
-func (n *Node) announceLeave(ctx context.Context, d *departure, limit time.Time) error {
+func (n *Node) announceLeave(ctx context.Context, d *identity.Departure, limit time.Time) error {
 	done := make(chan struct{})
 	err := n.loop.DoErr(func() error {
 		if !n.presence.IsPending(d) {

@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
+	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/node/testhook"
@@ -21,8 +22,8 @@ import (
 func idleDiscovery(t *testing.T) (*discovery, *parttest.Tap) {
 	r, p := idleRequests(t)
 	d := newDiscovery(discoveryConfig{
-		Loop: p.Loop, Client: r, Problems: problem.NewList(slog.New(slog.DiscardHandler)), Credentials: newCredentials("", nil, tcplink.UDP),
-		HasMaps: func() bool { return true }, WasOurs: newPresence(p.Loop).wasOurs, Found: func(netip.AddrPort, ID) {}, FoundOwn: func() {},
+		Loop: p.Loop, Client: r, Problems: problem.NewList(slog.New(slog.DiscardHandler)), Credentials: identity.NewCredentials("", nil, tcplink.UDP),
+		HasMaps: func() bool { return true }, WasOurs: identity.NewSelf(p.Loop).WasOurs, Found: func(netip.AddrPort, ID) {}, FoundOwn: func() {},
 	})
 	t.Cleanup(func() { assert.Must(t, d.check()) })
 	return d, p

@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/frame"
@@ -18,12 +19,12 @@ import (
 // TestFloodOfStrangersFillsNothing from however many addresses it comes.
 func TestFloodOfStrangersFillsNothing(t *testing.T) {
 	var r refusals
-	ours := newCredentials("blue", []Key{parttest.KeyA}, tcplink.UDP)
+	ours := identity.NewCredentials("blue", []Key{parttest.KeyA}, tcplink.UDP)
 	nobody := func(netip.AddrPort) bool { return false }
 	now := swim.Instant(time.Second)
 	r.next(now, ours, nobody)
 	for i := range 100_000 {
-		r.add(netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), 1), otherKey, KeyID{byte(i)})
+		r.add(netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), 1), identity.OtherKey, KeyID{byte(i)})
 	}
 	if text := r.next(now, ours, nobody); text != "" {
 		t.Errorf("it says at once %q", text)
@@ -37,7 +38,7 @@ func TestFloodOfStrangersFillsNothing(t *testing.T) {
 	}
 	from := netip.MustParseAddrPort(parttest.Addr(1))
 	for _, port := range []uint16{0, from.Port(), 0} { // a stream is of the member with that address
-		r.add(netip.AddrPortFrom(from.Addr(), port), otherCluster, KeyID{})
+		r.add(netip.AddrPortFrom(from.Addr(), port), identity.OtherCluster, KeyID{})
 	}
 	if text := r.next(now.Add(refusalMemory+1+gatherTime), ours, nobody); text != "packets are refused: "+parttest.Addr(1)+` is of another cluster, ours is "blue"` {
 		t.Errorf("it says %q", text)
@@ -45,11 +46,11 @@ func TestFloodOfStrangersFillsNothing(t *testing.T) {
 }
 
 func TestRefusingAllocatesNothing(t *testing.T) {
-	ours, r := newCredentials("blue", []Key{parttest.KeyA}, tcplink.UDP), &refusals{}
+	ours, r := identity.NewCredentials("blue", []Key{parttest.KeyA}, tcplink.UDP), &refusals{}
 	from := netip.MustParseAddrPort(parttest.Addr(1))
 	for _, datagram := range [][]byte{frame.Append(nil, frame.ClusterOf("red"), 0, make([]byte, 100)), make([]byte, 100)} {
 		if allocs := testing.AllocsPerRun(100, func() {
-			why, key := ours.examine(datagram, sealed.FaultCluster)
+			why, key := ours.Examine(datagram, sealed.FaultCluster)
 			r.add(from, why, key)
 		}); allocs != 0 {
 			t.Errorf("%v allocations", allocs)
@@ -68,8 +69,8 @@ func TestRefusalIsNamedForALimitedTime(t *testing.T) {
 		{refusalMemory, false, true}, {refusalMemory + 1, false, false},
 	} {
 		r := refusals{now: began}
-		r.add(parttest.AddrOf(parttest.Ann), otherVersion, KeyID{})
-		text := r.next(began.Add(c.after), newCredentials("", nil, tcplink.UDP), func(netip.AddrPort) bool { return c.isMember })
+		r.add(parttest.AddrOf(parttest.Ann), identity.OtherVersion, KeyID{})
+		text := r.next(began.Add(c.after), identity.NewCredentials("", nil, tcplink.UDP), func(netip.AddrPort) bool { return c.isMember })
 		assert.Equal(t, fmt.Sprintf("%+v", c), text != "", c.named)
 	}
 }
@@ -81,9 +82,9 @@ func TestRefusalsSayIfSomeAreNotNamed(t *testing.T) {
 	}{{maxNamed, 0, false}, {maxNamed + 1, 0, true}, {maxRefusals, maxRefusals - 1, false}, {maxRefusals + 1, maxRefusals - 1, true}} {
 		r := refusals{now: 1}
 		for i := range c.refused {
-			r.add(netip.MustParseAddrPort(parttest.Addr(i)), otherVersion, KeyID{})
+			r.add(netip.MustParseAddrPort(parttest.Addr(i)), identity.OtherVersion, KeyID{})
 		}
-		text := r.next(r.now.Add(refusalMemory), newCredentials("", nil, tcplink.UDP), func(at netip.AddrPort) bool { return at.String() < parttest.Addr(c.repaired) })
+		text := r.next(r.now.Add(refusalMemory), identity.NewCredentials("", nil, tcplink.UDP), func(at netip.AddrPort) bool { return at.String() < parttest.Addr(c.repaired) })
 		if !strings.HasPrefix(text, "packets are refused: "+parttest.Addr(c.repaired)) || strings.HasSuffix(text, "and others") != c.others {
 			t.Errorf("%+v: %s", c, text)
 		}
@@ -92,26 +93,26 @@ func TestRefusalsSayIfSomeAreNotNamed(t *testing.T) {
 
 func TestRefusedStreamBelongsToANodeWithTheSameHostAndReason(t *testing.T) {
 	at := netip.MustParseAddrPort
-	datagram := refusal{from: at("10.0.0.1:1"), why: otherKey}
+	datagram := refusal{from: at("10.0.0.1:1"), why: identity.OtherKey}
 	for stream, want := range map[refusal]bool{
-		{from: at("10.0.0.1:0"), why: otherKey}:                true,
-		{from: at("10.0.0.2:0"), why: otherKey}:                false,
-		{from: at("10.0.0.1:0"), why: noKey}:                   false,
-		{from: at("10.0.0.1:0"), why: otherKey, key: KeyID{1}}: false,
+		{from: at("10.0.0.1:0"), why: identity.OtherKey}:                true,
+		{from: at("10.0.0.2:0"), why: identity.OtherKey}:                false,
+		{from: at("10.0.0.1:0"), why: identity.NoKey}:                   false,
+		{from: at("10.0.0.1:0"), why: identity.OtherKey, key: KeyID{1}}: false,
 	} {
 		assert.Equal(t, fmt.Sprint(stream), datagram.isFrom(&stream), want)
 	}
 }
 
 func BenchmarkRefuse(b *testing.B) {
-	ours, r := newCredentials("blue", []Key{parttest.KeyA}, tcplink.UDP), &refusals{}
+	ours, r := identity.NewCredentials("blue", []Key{parttest.KeyA}, tcplink.UDP), &refusals{}
 	var froms [1000]netip.AddrPort
 	for i := range froms {
 		froms[i] = netip.MustParseAddrPort(fmt.Sprintf("10.0.0.1:%d", i+1))
 	}
 	datagram := frame.Append(nil, frame.ClusterOf("red"), 0, make([]byte, 100))
 	for i := 0; b.Loop(); i++ {
-		why, key := ours.examine(datagram, sealed.FaultCluster)
+		why, key := ours.Examine(datagram, sealed.FaultCluster)
 		r.add(froms[i%1000], why, key)
 	}
 }

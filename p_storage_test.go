@@ -12,6 +12,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/statefile"
@@ -56,7 +57,7 @@ func TestDiskIsSlowOnlyIfAWriteIsOverdue(t *testing.T) {
 
 func TestUnreadableStateFailsAndReleasesTheLock(t *testing.T) {
 	l := parttest.IdleLoop(t)
-	cfg := storageConfig{Path: t.TempDir(), Env: l.Env, Credentials: newCredentials("", nil, tcplink.UDP)}
+	cfg := storageConfig{Path: t.TempDir(), Env: l.Env, Credentials: identity.NewCredentials("", nil, tcplink.UDP)}
 	log, file := assert.BookOf(l.Log(), slog.LevelWarn), filepath.Join(cfg.Path, statefile.Name)
 	assert.Must(t, os.Mkdir(file, 0o700))
 	if _, _, err := openStorage(cfg); err == nil {

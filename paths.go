@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/inspect"
+	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/pathcheck/reach"
@@ -137,7 +138,7 @@ func (p *paths) ownAddressIsSeed() {
 		return
 	}
 	p.env.Go(func() {
-		if p.bound.Addr().IsUnspecified() && at.Port() == p.bound.Port() && thisMachine().Has(at.Addr()) {
+		if p.bound.Addr().IsUnspecified() && at.Port() == p.bound.Port() && identity.ThisMachine().Has(at.Addr()) {
 			return
 		}
 		c := p.trials.dial(self, at, ID{})

@@ -11,6 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/internal/node/feature"
+	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/pathcheck/reach"
@@ -104,7 +105,7 @@ type contact struct {
 
 // echo asks in datagrams who is at the address of a member.
 func (t *trials) echo(id ID) contact {
-	to, _ := identify(id.Addr().AddrPort(), 0) // it may have started again
+	to, _ := identity.At(id.Addr().AddrPort(), 0) // it may have started again
 	answer, ok := t.repeat(link.KindWho, to, t.patience, func(number uint64) []byte { return binary.BigEndian.AppendUint64(nil, number) })
 	switch {
 	case !ok:
@@ -176,7 +177,7 @@ func (t *trials) dialOnce(ctx context.Context, self ID, at netip.AddrPort, want 
 		return contact{outcome: reach.Silent}
 	}
 	c := contact{path: reach.Dial, outcome: reach.Unanswered, stream: at}
-	to, _ := identify(at, 0)
+	to, _ := identity.At(at, 0)
 	question := t.features.AppendOurs(link.AppendMessage(nil, link.KindWho, self, to))
 	_ = t.requests.Streams().Converse(ctx, conn, question, func(m link.Message) error { // the outcome says it
 		c.outcome, c.member, c.features = reach.Works, m.From, feature.Read(m.Body)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
@@ -107,7 +108,7 @@ func TestNodeThatLeftRepeatsNoEarlierPacket(t *testing.T) {
 		n, p := idleNode(t, Config{Keys: []Key{parttest.KeyA}})
 		n.requests.send(link.KindWho, parttest.WithGeneration(parttest.Ann, 0), nil)
 		theirs, challenges := parttest.NewLoop(t, loop.Compact, parttest.Ann), &parttest.Tap{}
-		envelope, err := newPresence(theirs).newEnvelope(envelopeConfig{Keys: []Key{parttest.KeyA}})
+		envelope, err := identity.NewSelf(theirs).NewEnvelope(identity.EnvelopeConfig{Keys: []Key{parttest.KeyA}})
 		assert.Must(t, err)
 		other := link.NewDatagrams(challenges, envelope, theirs.Log())
 		other.Open(p.Sent[0], parttest.AddrOf(parttest.Me))

@@ -122,7 +122,7 @@ func TestRestartsAreTracked(t *testing.T) {
 		assert.Equal(t, "metadata of the old identity", n.shared.metadataOf(parttest.Ann), "")
 		for i, want := range []bool{false, true, true, true, false} {
 			number := first - 1 + uint64(i)
-			assert.Equal(t, fmt.Sprint("generation ", number, " was ours"), n.presence.wasOurs(number), want)
+			assert.Equal(t, fmt.Sprint("generation ", number, " was ours"), n.presence.WasOurs(number), want)
 		}
 	})
 }

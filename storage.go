@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/durable"
+	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/node/replication"
@@ -32,7 +33,7 @@ const storeEvery = 10 * time.Second
 type storage struct {
 	env      *loop.Env
 	core     loop.Records
-	ours     *credentials
+	ours     *identity.Credentials
 	path     string
 	lock     io.Closer // nil if there are no locks
 	keep     func(path string, mode fs.FileMode, content []byte) error
@@ -58,7 +59,7 @@ type storage struct {
 type storageConfig struct {
 	Path        string // empty if nothing is saved
 	Env         *loop.Env
-	Credentials *credentials
+	Credentials *identity.Credentials
 	Problems    *problem.List
 	Hooks       testhook.Machine // has the clock and the disk
 }

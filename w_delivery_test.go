@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -67,7 +68,7 @@ func TestAnswerAfterTheHandoverIsNotPromised(t *testing.T) {
 	withPair(t, func(t *testing.T, a, b *Node) {
 		responded := make(chan error, 1)
 		receive(b, func(m Message) {
-			in(t, b, func() { part[*presence](b).BeginLeave() }) // as between the two steps of Leave
+			in(t, b, func() { part[*identity.Self](b).BeginLeave() }) // as between the two steps of Leave
 			responded <- errors.Join(part[*deliveries](b).handOver(t.Context()), m.Respond(nil))
 		})
 		_ = askWithin(time.Minute, a, b, nil)

@@ -1,4 +1,4 @@
-package selkie
+package identity
 
 import (
 	"fmt"
@@ -22,7 +22,7 @@ func TestZoneMayBeTheNameOfAnInterface(t *testing.T) {
 	if len(all) == 0 {
 		t.Skip("there is no interface")
 	}
-	id, err := identify(netip.AddrPortFrom(netip.MustParseAddr("fe80::1").WithZone(all[0].Name), 1), 1)
+	id, err := At(netip.AddrPortFrom(netip.MustParseAddr("fe80::1").WithZone(all[0].Name), 1), 1)
 	assert.Must(t, err)
 	assert.Equal(t, "zone", parttest.AddrOf(id).Addr().Zone(), fmt.Sprint(all[0].Index))
 }
@@ -79,7 +79,7 @@ func TestFirstGenerationFollowsTheNodeBefore(t *testing.T) {
 				t.Fatal(err)
 			}
 			endedNodes.add(before)
-			id, err := firstID(at, test.wire, now, test.saved)
+			id, err := FirstID(at, test.wire, now, test.saved)
 			if err != nil || id.Generation() != test.want {
 				t.Errorf("%+v: %v, %v", test, id, err)
 			}
@@ -92,11 +92,11 @@ func TestIdentityFollowsOurName(t *testing.T) {
 		parttest.SetHosts(t, map[string][]string{"same": {"10.9.9.9", parttest.AddrOf(parttest.Me).Addr().String()}, "invalid": {"fe80::1%no-such-zone"}, "moved": {"10.9.9.9"}})
 		l := parttest.IdleLoop(t)
 		parttest.StopAtEnd(t, l)
-		p := newPresence(l)
+		p := NewSelf(l)
 		log := assert.BookOf(l.Log(), slog.LevelInfo)
 		for _, name := range []string{"same:1", "unknown:1", "invalid:1", "moved:1"} {
 			assert.Equal(t, "identity before "+name, l.Core().Self().ID, parttest.Me)
-			go p.follow(name, parttest.AddrOf(parttest.Me))
+			go p.CheckName(name, parttest.AddrOf(parttest.Me))
 			parttest.RunCalls(l, 0)
 		}
 		log.Want(t, "not found", "cannot change", "to=10.9.9.9:1")
@@ -105,13 +105,13 @@ func TestIdentityFollowsOurName(t *testing.T) {
 
 func TestRecentGenerationsOfThisProcessAreOurs(t *testing.T) {
 	l := parttest.NewLoop(t, loop.Compact, parttest.Me)
-	p := newPresence(l)
+	p := NewSelf(l)
 	const last = maxPrevious + 3
 	for next := uint64(2); next <= last; next++ {
-		p.followSelf()
+		p.FollowSelf()
 		assert.Must(t, l.Core().ChangeIdentity(parttest.WithGeneration(parttest.Me, next), l.Outbox()))
 	}
-	for id, want := range map[ID]bool{parttest.Me: false, parttest.WithGeneration(parttest.Me, 3): true, parttest.WithGeneration(parttest.Me, last): true, parttest.WithGeneration(parttest.Me, last+1): false, parttest.WithGeneration(parttest.Ann, last): false} {
+	for id, want := range map[swim.ID]bool{parttest.Me: false, parttest.WithGeneration(parttest.Me, 3): true, parttest.WithGeneration(parttest.Me, last): true, parttest.WithGeneration(parttest.Me, last+1): false, parttest.WithGeneration(parttest.Ann, last): false} {
 		_, got := p.isOurs(sealed.Party[swim.Addr]{Addr: id.Addr(), Generation: id.Generation()})
 		assert.Equal(t, id.String(), got, want)
 	}

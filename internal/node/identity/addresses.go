@@ -1,4 +1,4 @@
-package selkie
+package identity
 
 import (
 	"context"
@@ -26,21 +26,21 @@ func isLiteral(hostport string) bool {
 	return err == nil
 }
 
-// thisMachine returns the addresses and the resolver of this machine.
-func thisMachine() localaddr.Machine {
+// ThisMachine returns the addresses and the resolver of this machine.
+func ThisMachine() localaddr.Machine {
 	m := localaddr.This()
 	m.Lookup = testhook.Resolve
 	return m
 }
 
-// lookup returns the addresses that [Config.Advertise] stands for.
-func lookup(ctx context.Context, advertise string, bound netip.AddrPort) ([]netip.AddrPort, error) {
-	return thisMachine().Advertise(ctx, advertise, bound)
+// LookupAdvertised returns the addresses that [Config.Advertise] stands for.
+func LookupAdvertised(ctx context.Context, advertise string, bound netip.AddrPort) ([]netip.AddrPort, error) {
+	return ThisMachine().Advertise(ctx, advertise, bound)
 }
 
-// identify returns the identity of a generation at an address. The zone of an IPv6 address may be
+// At returns the identity of a generation at an address. The zone of an IPv6 address may be
 // the name of an interface.
-func identify(at netip.AddrPort, generation uint64) (ID, error) {
+func At(at netip.AddrPort, generation uint64) (swim.ID, error) {
 	if iface, err := net.InterfaceByName(at.Addr().Zone()); err == nil {
 		at = netip.AddrPortFrom(at.Addr().WithZone(strconv.Itoa(iface.Index)), at.Port())
 	}

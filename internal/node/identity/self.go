@@ -1,4 +1,4 @@
-package selkie
+package identity
 
 import (
 	"fmt"
@@ -15,8 +15,8 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// presence decides whether we take part, and under which identity. The loop owns it.
-type presence struct {
+// Self decides whether we take part, and under which identity. The loop owns it.
+type Self struct {
 	loop *loop.Loop
 
 	lookups     problem.ErrorLog  // of our own name
@@ -24,56 +24,56 @@ type presence struct {
 	leaving     []chan<- struct{} // closed when other members have acked that we leave, or when we come back
 	generations []uint64          // the latest ones of this process, the current one last
 
-	departure *departure  // since the first call of Leave, until we come back
-	isGoing   atomic.Bool // writes and broadcasts are refused; any goroutine reads it
+	departure *Departure  // since the first call of Leave, until we come back
+	isLeaving atomic.Bool // writes and broadcasts are refused; any goroutine reads it
 }
 
-// newPresence returns the identity of a loop's core, which may be set later.
-func newPresence(l *loop.Loop) *presence { return &presence{loop: l, lookups: make(problem.ErrorLog)} }
+// NewSelf returns the identity of a loop's core, which may be set later.
+func NewSelf(l *loop.Loop) *Self { return &Self{loop: l, lookups: make(problem.ErrorLog)} }
 
-// A departure is the handover before we announce that we leave.
-type departure struct {
+// A Departure is the handover before we announce that we leave.
+type Departure struct {
 	done   chan struct{}
 	failed error // valid when done is closed
 }
 
 // Finish records the result of the handover. Only the caller that began the departure calls it.
-func (d *departure) Finish(err error) {
+func (d *Departure) Finish(err error) {
 	d.failed = err
 	close(d.done)
 }
 
 // Done returns a channel that is closed when the handover has ended.
-func (d *departure) Done() <-chan struct{} { return d.done }
+func (d *Departure) Done() <-chan struct{} { return d.done }
 
 // Err returns the result of the handover after it has ended.
-func (d *departure) Err() error { return d.failed }
+func (d *Departure) Err() error { return d.failed }
 
 // BeginLeave makes the node refuse writes and new messages. It returns the node's departure, and whether this call
 // has begun it.
-func (p *presence) BeginLeave() (d *departure, isFirst bool) {
+func (p *Self) BeginLeave() (d *Departure, isFirst bool) {
 	isFirst = p.departure == nil
 	if isFirst {
-		p.departure = &departure{done: make(chan struct{})}
+		p.departure = &Departure{done: make(chan struct{})}
 	}
-	p.isGoing.Store(true)
+	p.isLeaving.Store(true)
 	return p.departure, isFirst
 }
 
 // IsPending reports whether a departure has neither been completed nor been called off by a return.
-func (p *presence) IsPending(d *departure) bool { return !p.left && p.departure == d }
+func (p *Self) IsPending(d *Departure) bool { return !p.left && p.departure == d }
 
 // NotifyLeft has a channel closed when the node has left or has come back.
-func (p *presence) NotifyLeft(done chan<- struct{}) { p.leaving = append(p.leaving, done) }
+func (p *Self) NotifyLeft(done chan<- struct{}) { p.leaving = append(p.leaving, done) }
 
 // HasLeft reports whether the node has left and has not come back.
-func (p *presence) HasLeft() bool { return p.left }
+func (p *Self) HasLeft() bool { return p.left }
 
 // IsLeaving reports whether the node is leaving or has left. Any goroutine may call it.
-func (p *presence) IsLeaving() bool { return p.isGoing.Load() }
+func (p *Self) IsLeaving() bool { return p.isLeaving.Load() }
 
 // Refusal returns the error for new writes and broadcasts, or nil if the node accepts them. Any goroutine may call it.
-func (p *presence) Refusal() error {
+func (p *Self) Refusal() error {
 	switch {
 	case p.loop.Context().Err() != nil:
 		return loop.ErrClosed
@@ -84,7 +84,7 @@ func (p *presence) Refusal() error {
 }
 
 // Close records our last generation, so that a node that starts at once at the same address gets a later one.
-func (p *presence) Close() { endedNodes.add(p.loop.Core().Self().ID) }
+func (p *Self) Close() { endedNodes.add(p.loop.Core().Self().ID) }
 
 // lookupEvery is about how often an advertised name is looked up.
 const lookupEvery = time.Minute
@@ -92,26 +92,26 @@ const lookupEvery = time.Minute
 // maxPrevious is how many of our previous generations may still be addressed by packets.
 const maxPrevious = 16
 
-// endLeave notes that we have left or have come back, and ends the calls of Leave.
-func (p *presence) endLeave(left bool) {
+// EndLeave notes that we have left or have come back, and ends the calls of Leave.
+func (p *Self) EndLeave(left bool) {
 	if p.left = left; !left {
 		p.departure = nil
 	}
-	p.isGoing.Store(left)
+	p.isLeaving.Store(left)
 	for _, done := range p.leaving {
 		close(done)
 	}
 	p.leaving = nil
 }
 
-// rejoined notes that we go on after we were declared down.
-func (p *presence) rejoined() {
+// Rejoined notes that we go on after we were declared down.
+func (p *Self) Rejoined() {
 	p.left = false
-	p.isGoing.Store(p.departure != nil)
+	p.isLeaving.Store(p.departure != nil)
 }
 
-// followSelf records each generation that the core takes.
-func (p *presence) followSelf() {
+// FollowSelf records each generation that the core takes.
+func (p *Self) FollowSelf() {
 	if current := p.loop.Core().Self().ID.Generation(); !slices.Contains(p.generations, current) {
 		p.generations = append(p.generations[max(0, len(p.generations)-maxPrevious):], current)
 	}
@@ -119,40 +119,40 @@ func (p *presence) followSelf() {
 
 // isOurs reports whether an address is ours, and whether a generation is one of this process.
 // Generation 0 stands for any: a packet to a service or a published port does not name our address.
-func (p *presence) isOurs(to sealed.Party[swim.Addr]) (addr, generation bool) {
+func (p *Self) isOurs(to sealed.Party[swim.Addr]) (addr, generation bool) {
 	self := p.loop.Core().Self().ID
 	addr = to.Addr == self.Addr()
-	return addr || to.Generation == 0, addr && p.wasOurs(to.Generation)
+	return addr || to.Generation == 0, addr && p.WasOurs(to.Generation)
 }
 
-// wasOurs reports whether this process has had a generation.
-func (p *presence) wasOurs(generation uint64) bool {
+// WasOurs reports whether this process has had a generation.
+func (p *Self) WasOurs(generation uint64) bool {
 	return generation == p.loop.Core().Self().ID.Generation() || slices.Contains(p.generations, generation)
 }
 
-// comeBack takes a new identity if we have left or are leaving. The loop calls it.
-func (p *presence) comeBack() error {
+// ComeBack takes a new identity if we have left or are leaving. The loop calls it.
+func (p *Self) ComeBack() error {
 	self := p.loop.Core().Self()
 	if !self.State.Active() {
 		if err := p.renew(self.ID.Addr().AddrPort()); err != nil {
 			return fmt.Errorf("selkie: %w", err)
 		}
 	}
-	p.endLeave(false)
+	p.EndLeave(false)
 	return nil
 }
 
 // renew takes a new identity at an address. The loop calls it.
-func (p *presence) renew(at netip.AddrPort) error {
-	next, err := identify(at, max(p.loop.Wire().Generation(time.Now()), p.loop.Core().Self().ID.Generation()+1))
+func (p *Self) renew(at netip.AddrPort) error {
+	next, err := At(at, max(p.loop.Wire().Generation(time.Now()), p.loop.Core().Self().ID.Generation()+1))
 	if err != nil {
 		return err
 	}
 	return p.loop.Core().ChangeIdentity(next, p.loop.Outbox())
 }
 
-// followName looks up the advertised address from time to time, on a goroutine of its own, if it is a name.
-func (p *presence) followName(advertise string, bound netip.AddrPort) {
+// FollowName looks up the advertised address from time to time, on a goroutine of its own, if it is a name.
+func (p *Self) FollowName(advertise string, bound netip.AddrPort) {
 	name := withPort(advertise, bound.Port())
 	if advertise == "" || isLiteral(name) {
 		return
@@ -161,7 +161,7 @@ func (p *presence) followName(advertise string, bound netip.AddrPort) {
 		for {
 			select {
 			case <-time.After(lookupEvery + rand.N(lookupEvery/4)):
-				p.follow(name, bound)
+				p.CheckName(name, bound)
 			case <-p.loop.Context().Done():
 				return
 			}
@@ -169,9 +169,9 @@ func (p *presence) followName(advertise string, bound netip.AddrPort) {
 	})
 }
 
-// follow takes a new identity if our own name has other addresses than ours.
-func (p *presence) follow(name string, bound netip.AddrPort) {
-	found, err := lookup(p.loop.Context(), name, bound)
+// CheckName takes a new identity if our own name has other addresses than ours.
+func (p *Self) CheckName(name string, bound netip.AddrPort) {
+	found, err := LookupAdvertised(p.loop.Context(), name, bound)
 	p.loop.DoIfOpen(func() {
 		if p.lookups.Report(p.loop.Log(), p.loop.Clock(), "our own name not found", name, err); err != nil {
 			return // we stay where we are
@@ -181,7 +181,7 @@ func (p *presence) follow(name string, bound netip.AddrPort) {
 			return // a new identity would bring us back
 		}
 		for _, at := range found {
-			if id, _ := identify(at, 0); id.Addr() == self.ID.Addr() {
+			if id, _ := At(at, 0); id.Addr() == self.ID.Addr() {
 				return // still one of them
 			}
 		}
@@ -193,10 +193,10 @@ func (p *presence) follow(name string, bound netip.AddrPort) {
 	})
 }
 
-// firstID returns the identity of a node that starts. Its generation is the time, or the one after
+// FirstID returns the identity of a node that starts. Its generation is the time, or the one after
 // that of the previous node at the same address, if that is later.
-func firstID(at netip.AddrPort, wire loop.Wire, now time.Time, savedGeneration uint64) (ID, error) {
-	id, err := identify(at, wire.Generation(now))
+func FirstID(at netip.AddrPort, wire loop.Wire, now time.Time, savedGeneration uint64) (swim.ID, error) {
+	id, err := At(at, wire.Generation(now))
 	if err != nil {
 		return id, err
 	}
@@ -231,7 +231,7 @@ const (
 )
 
 // add notes that a node was closed.
-func (e *endedGenerations) add(id ID) {
+func (e *endedGenerations) add(id swim.ID) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if len(e.last) >= maxEnded {

@@ -1,4 +1,4 @@
-package selkie
+package identity
 
 import (
 	"errors"
@@ -10,11 +10,11 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// credentials are in each of our packets: the name of the cluster and the key.
-type credentials struct {
+// Credentials are in each of our packets: the name of the cluster and the key.
+type Credentials struct {
 	cluster string
-	hash    [4]byte // of the name, as packets have it
-	keys    []KeyID // the first one seals, and all are accepted
+	hash    [4]byte        // of the name, as packets have it
+	keys    []sealed.KeyID // the first one seals, and all are accepted
 
 	transport tcplink.Kind
 
@@ -22,7 +22,7 @@ type credentials struct {
 }
 
 // String describes the credentials for the log.
-func (c *credentials) String() string {
+func (c *Credentials) String() string {
 	key := "no key"
 	if len(c.keys) > 0 {
 		key = "key " + c.keys[0].String()
@@ -33,43 +33,43 @@ func (c *credentials) String() string {
 	return fmt.Sprintf("cluster %q, %s", c.cluster, key)
 }
 
-// compare compares the credentials of another node with ours. The key is zero if it has none.
-func (c *credentials) compare(cluster [4]byte, key KeyID) mismatch {
+// Compare compares the credentials of another node with ours. The key is zero if it has none.
+func (c *Credentials) Compare(cluster [4]byte, key sealed.KeyID) Mismatch {
 	switch {
 	case cluster == c.otherDefault && cluster != c.hash:
 		return otherDefaultCluster
 	case cluster != c.hash:
-		return otherCluster
-	case key == KeyID{} && len(c.keys) == 0, slices.Contains(c.keys, key):
-		return match
-	case key == KeyID{}:
-		return noKey
+		return OtherCluster
+	case key == sealed.KeyID{} && len(c.keys) == 0, slices.Contains(c.keys, key):
+		return Match
+	case key == sealed.KeyID{}:
+		return NoKey
 	}
-	return otherKey
+	return OtherKey
 }
 
-// examine finds out whether the credentials are the reason why a datagram was refused. They match
+// Examine finds out whether the credentials are the reason why a datagram was refused. They match
 // if it is damaged or forged.
-func (c *credentials) examine(datagram []byte, fault error) (mismatch, KeyID) {
+func (c *Credentials) Examine(datagram []byte, fault error) (Mismatch, sealed.KeyID) {
 	if clear, err := sealed.ReadClear(datagram); err == nil {
-		why := c.compare(clear.Cluster, clear.Key)
-		if why == match && errors.Is(fault, sealed.FaultPayload) {
-			why = otherVersion // it has the key, and we cannot read the rest
+		why := c.Compare(clear.Cluster, clear.Key)
+		if why == Match && errors.Is(fault, sealed.FaultPayload) {
+			why = OtherVersion // it has the key, and we cannot read the rest
 		}
 		return why, clear.Key
 	}
 	switch cluster, err := frame.ReadCluster(datagram); {
 	case err == nil:
-		return c.compare(cluster, KeyID{}), KeyID{}
+		return c.Compare(cluster, sealed.KeyID{}), sealed.KeyID{}
 	case errors.Is(err, frame.FaultVersion):
-		return otherVersion, KeyID{}
+		return OtherVersion, sealed.KeyID{}
 	}
-	return match, KeyID{}
+	return Match, sealed.KeyID{}
 }
 
-// newCredentials returns the credentials of a node that uses a kind of transport.
-func newCredentials(cluster string, keys []Key, transport tcplink.Kind) *credentials {
-	c := &credentials{cluster: cluster, hash: sealed.ClusterOf(cluster), keys: idsOf(keys), transport: transport}
+// NewCredentials returns the credentials of a node that uses a kind of transport.
+func NewCredentials(cluster string, keys []sealed.Key, transport tcplink.Kind) *Credentials {
+	c := &Credentials{cluster: cluster, hash: sealed.ClusterOf(cluster), keys: idsOf(keys), transport: transport}
 	c.otherDefault = c.hash
 	if other, isDefault := otherDefault(cluster); isDefault {
 		c.otherDefault = sealed.ClusterOf(other)
@@ -77,8 +77,8 @@ func newCredentials(cluster string, keys []Key, transport tcplink.Kind) *credent
 	return c
 }
 
-func idsOf(keys []Key) []KeyID {
-	ids := make([]KeyID, len(keys))
+func idsOf(keys []sealed.Key) []sealed.KeyID {
+	ids := make([]sealed.KeyID, len(keys))
 	for i, k := range keys {
 		ids[i] = k.ID()
 	}
@@ -86,16 +86,16 @@ func idsOf(keys []Key) []KeyID {
 }
 
 // Cluster returns the name of the cluster. Any goroutine may call it.
-func (c *credentials) Cluster() string { return c.cluster }
+func (c *Credentials) Cluster() string { return c.cluster }
 
 // Keys returns the IDs of our keys, the primary one first.
-func (c *credentials) Keys() []KeyID { return c.keys }
+func (c *Credentials) Keys() []sealed.KeyID { return c.keys }
 
 // SetKeys replaces our keys.
-func (c *credentials) SetKeys(keys []Key) { c.keys = idsOf(keys) }
+func (c *Credentials) SetKeys(keys []sealed.Key) { c.keys = idsOf(keys) }
 
 // KeyNames returns the IDs of our keys as text.
-func (c *credentials) KeyNames() (names []string) {
+func (c *Credentials) KeyNames() (names []string) {
 	for _, id := range c.keys {
 		names = append(names, id.String())
 	}
@@ -104,7 +104,7 @@ func (c *credentials) KeyNames() (names []string) {
 
 // DefaultClusterHint explains that agents and programs have different default names for the cluster, if ours is one of
 // them. Otherwise it is empty.
-func (c *credentials) DefaultClusterHint() string {
+func (c *Credentials) DefaultClusterHint() string {
 	if _, isDefault := otherDefault(c.cluster); isDefault {
 		return defaultClusters
 	}
@@ -123,39 +123,39 @@ func otherDefault(cluster string) (other string, isDefault bool) {
 	return "", cluster == "default"
 }
 
-// A mismatch is how the credentials of another node differ from ours.
-type mismatch uint8
+// A Mismatch is how the credentials of another node differ from ours.
+type Mismatch uint8
 
 // The ways in which credentials differ.
 const (
-	match        mismatch = iota
-	otherVersion          // or another program
-	otherCluster
+	Match        Mismatch = iota
+	OtherVersion          // or another program
+	OtherCluster
 	otherDefaultCluster // one side has the default of the agent, and the other that of the library
-	otherKey
-	noKey          // we have one
+	OtherKey
+	NoKey          // we have one
 	otherTransport // plus its tcplink.Kind
 )
 
-// mismatchOf returns the mismatch with a node that uses another transport.
-func mismatchOf(theirs tcplink.Kind) mismatch { return otherTransport + mismatch(theirs) }
+// MismatchOf returns the mismatch with a node that uses another transport.
+func MismatchOf(theirs tcplink.Kind) Mismatch { return otherTransport + Mismatch(theirs) }
 
 // Describe says in a sentence how the credentials of the node at an address differ from ours. The key is the one that
 // it uses.
-func (c *credentials) Describe(from string, why mismatch, key KeyID) string {
+func (c *Credentials) Describe(from string, why Mismatch, key sealed.KeyID) string {
 	switch {
 	case why >= otherTransport:
 		return fmt.Sprintf("%s uses another transport, %v, and ours is %v", from, tcplink.Kind(why-otherTransport), c.transport)
 	case why == otherDefaultCluster:
 		theirs, _ := otherDefault(c.cluster)
 		return fmt.Sprintf("%s is of cluster %q, ours is %q (%s)", from, theirs, c.cluster, defaultClusters)
-	case why == otherCluster:
+	case why == OtherCluster:
 		return fmt.Sprintf("%s is of another cluster, ours is %q", from, c.cluster)
-	case why == noKey:
+	case why == NoKey:
 		return fmt.Sprintf("%s has no key, ours is %s", from, c.keys[0])
-	case why == otherKey && len(c.keys) == 0:
+	case why == OtherKey && len(c.keys) == 0:
 		return fmt.Sprintf("%s uses key %s, and we have none", from, key)
-	case why == otherKey:
+	case why == OtherKey:
 		return fmt.Sprintf("%s uses key %s, ours is %s", from, key, c.keys[0])
 	default:
 		return from + " speaks another version, or is another program"

@@ -1,4 +1,4 @@
-package selkie
+package identity
 
 import (
 	"cmp"
@@ -10,16 +10,16 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// An envelopeConfig has the settings that decide how datagrams are protected.
-type envelopeConfig struct {
+// An EnvelopeConfig has the settings that decide how datagrams are protected.
+type EnvelopeConfig struct {
 	Cluster    string
-	Keys       []Key
+	Keys       []sealed.Key
 	IsTLS      bool // the transport encrypts its connections
 	MaxMembers int  // 0 is the protocol's default
 }
 
-// newEnvelope returns the envelope for our datagrams: sealed with keys, framed without, and plain on foca's wire.
-func (p *presence) newEnvelope(cfg envelopeConfig) (link.Envelope, error) {
+// NewEnvelope returns the envelope for our datagrams: sealed with keys, framed without, and plain on foca's wire.
+func (p *Self) NewEnvelope(cfg EnvelopeConfig) (link.Envelope, error) {
 	switch {
 	case p.loop.Wire().Foreign():
 		return link.Plain(), nil
