@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
 	"github.com/selkie-go/selkie/swim"
@@ -20,7 +21,7 @@ import (
 type carrier struct {
 	endpoint *rpc.Courier
 	loop     *loop.Loop
-	requests *requests
+	requests *peer.Client
 	refusal  func() error
 	shared   *shared // for members of release 0.2
 
@@ -53,8 +54,8 @@ const rosterLife = 5 * time.Second
 // A carrierConfig configures an adapter.
 type carrierConfig struct {
 	Loop     *loop.Loop // must have its core
-	Client   *requests
-	Features *features
+	Client   *peer.Client
+	Features *peer.Features
 	Metadata *shared // carries the map items of members of release 0.2
 	// Refusal returns an error once the node leaves or is closed. Any goroutine calls it.
 	Refusal func() error
@@ -162,9 +163,9 @@ func (c *carrier) end() {
 
 func (c *carrier) datagram(to ID, body []byte) error {
 	return c.loop.DoErr(func() error {
-		err := c.requests.mayAsk(to)
+		err := c.requests.MayAsk(to)
 		if err == nil {
-			c.requests.send(link.KindCall, to, body)
+			c.requests.Send(link.KindCall, to, body)
 		}
 		return err
 	})
@@ -173,7 +174,7 @@ func (c *carrier) datagram(to ID, body []byte) error {
 func (c *carrier) stream(ctx context.Context, to ID, body []byte, opening, silence time.Duration) (result []byte, err error) {
 	r := c.current()
 	if !r.self.Active() || !r.others.IsActive(to) {
-		return nil, errNotMember
+		return nil, peer.ErrNotMember
 	}
 	question := link.Question{Head: link.AppendMessage(nil, link.KindCall, r.self.ID, to), Payload: body, Opening: opening, Silence: silence}
 	err = c.requests.Streams().Ask(ctx, to, question, func(m link.Message) error {
@@ -194,12 +195,12 @@ func (c *carrier) relay(target ID) (ID, bool) {
 // handleDatagram handles a piece of a call. The loop calls it.
 func (c *carrier) handleDatagram(m link.Message) error {
 	r := c.requests
-	if !r.isBetweenMembers(m) || !c.loop.Core().Self().Active() {
-		return errNotMember
+	if !r.IsBetweenMembers(m) || !c.loop.Core().Self().Active() {
+		return peer.ErrNotMember
 	}
 	reply, err := c.endpoint.HandleDatagram(c.loop.Context(), m.From, m.Body)
 	if reply != nil {
-		r.send(link.KindCall, m.From, reply)
+		r.Send(link.KindCall, m.From, reply)
 	}
 	return err
 }
@@ -207,7 +208,7 @@ func (c *carrier) handleDatagram(m link.Message) error {
 // handleStream answers a call that came over a stream.
 func (c *carrier) handleStream(m link.Message) ([]link.Message, error) {
 	if r := c.current(); m.To != r.self.ID || !r.self.Active() || !r.others.IsActive(m.From) {
-		return nil, errNotMember
+		return nil, peer.ErrNotMember
 	}
 	return []link.Message{{Kind: link.KindDone, From: m.To, To: m.From, Body: c.endpoint.Answer(c.loop.Context(), m.Body)}}, nil
 }

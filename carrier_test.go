@@ -7,12 +7,13 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/peer"
 )
 
 func TestIdleNodeKeepsNoRoster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		client, p := idleRequests(t)
-		c := newCarrier(carrierConfig{Loop: p.Loop, Client: client, Features: newFeatures(client, time.Second)})
+		client, p := parttest.IdleClient(t)
+		c := newCarrier(carrierConfig{Loop: p.Loop, Client: client, Features: peer.NewFeatures(client, time.Second)})
 		defer c.end()
 		for range 2 {
 			time.Sleep(2 * rosterLife)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -26,7 +27,7 @@ type letter struct {
 const maxTopicHead = 1 + maxTopicName + 1
 
 // maxOverhead is the most bytes that the body of a message has beside its payload.
-const maxOverhead = maxIntroduction + maxTopicHead + 2*maxAge
+const maxOverhead = peer.MaxRequestHead + maxTopicHead + 2*maxAge
 
 // head returns the kind of the request for a letter, and its rest up to the payload.
 func (l letter) head() (kind link.Kind, b []byte) {
@@ -137,7 +138,7 @@ func (o outcome) err(to ID) error {
 	case outcomeNoTopic:
 		return fmt.Errorf("%w: %v", errNoTopic, to.Addr())
 	case outcomeGone:
-		return fmt.Errorf("%w: %v", errNotMember, to)
+		return fmt.Errorf("%w: %v", peer.ErrNotMember, to)
 	}
 	return link.ErrMessage
 }

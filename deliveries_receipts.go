@@ -10,13 +10,14 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/peer"
 )
 
 // receipts tell members which of our requests have ended, with or without an answer. They are sent
 // once: a member that misses one notices that we no longer ask.
 type receipts struct {
 	env      *loop.Env
-	requests *requests
+	requests *peer.Client
 	mu       sync.Mutex
 	unsent   map[ID][]byte
 }
@@ -38,8 +39,8 @@ func (r *receipts) send() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for to, numbers := range r.unsent {
-		for some := range slices.Chunk(numbers, max(r.requests.room()/8, 1)*8) {
-			r.requests.send(link.KindReceipt, to, some)
+		for some := range slices.Chunk(numbers, max(r.requests.MaxBody()/8, 1)*8) {
+			r.requests.Send(link.KindReceipt, to, some)
 		}
 	}
 	r.unsent = nil

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/peer"
 )
 
 // A download is a stream that carries the outcome of a request. Its caller does not ask meanwhile, but still
@@ -22,7 +23,7 @@ const quickAnswer = 50 * time.Millisecond
 // beginDownload returns nil unless a message is about a known request. Only the first copy of a question may
 // wait for its answer. The loop calls it.
 func (d *deliveries) beginDownload(m link.Message, mayWait bool) *download {
-	number, _, _, ok := readRequest(m.Body)
+	number, _, _, ok := peer.ReadRequest(m.Body)
 	p := d.history.past[messageNumber{m.From.Addr(), number}]
 	if !ok || p == nil || m.Kind != link.KindTimed && m.Kind != link.KindAgain && m.Kind != link.KindTopic {
 		return nil

@@ -9,6 +9,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/feature"
+	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -30,10 +31,10 @@ func TestMembersAnnounceTheirFeatures(t *testing.T) {
 				announceFeatures(t, b, c.theirs)
 				network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return c.noDatagrams } })
 				forgetFeatures(a)
-				got, err := part[*features](a).Of(t.Context(), b.Self().ID)
+				got, err := part[*peer.Features](a).Of(t.Context(), b.Self().ID)
 				assert.Must(t, err)
 				assert.Equal(t, "their features", got, c.theirs)
-				assert.Equal(t, "our features are known there", part[*features](b).has(a.Self().ID, feature.Ours), true)
+				assert.Equal(t, "our features are known there", part[*peer.Features](b).Has(a.Self().ID, feature.Ours), true)
 			})
 		})
 	}
@@ -44,12 +45,12 @@ func TestFeaturesEndWithTheIdentity(t *testing.T) {
 		network := mem.NewNetwork()
 		a, b := pair(t, network)
 		before := b.Self().ID
-		_, err := part[*features](a).Of(t.Context(), before)
+		_, err := part[*peer.Features](a).Of(t.Context(), before)
 		assert.Must(t, err)
 		assert.Must(t, b.Close())
 
 		time.Sleep(time.Minute)
-		assert.Equal(t, "the features of a member that is down are kept", part[*features](a).has(before, feature.Announces), false)
+		assert.Equal(t, "the features of a member that is down are kept", part[*peer.Features](a).Has(before, feature.Announces), false)
 	})
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
@@ -57,7 +58,7 @@ func TestFeaturesEndWithTheIdentity(t *testing.T) {
 		assert.Must(t, b.Close())
 		start(t, network, parttest.Addr(1))
 		forgetFeatures(a)
-		_, err := part[*features](a).Of(t.Context(), b.Self().ID)
+		_, err := part[*peer.Features](a).Of(t.Context(), b.Self().ID)
 		assert.WantError(t, "the next process answers for the last", err, ErrNotMember)
 	})
 }
@@ -65,8 +66,8 @@ func TestFeaturesEndWithTheIdentity(t *testing.T) {
 // announceFeatures makes a node imitate a release that has other features.
 func announceFeatures(t *testing.T, n *Node, ours feature.Set) {
 	t.Helper()
-	in(t, n, func() { part[*features](n).SetOurs(ours) })
+	in(t, n, func() { part[*peer.Features](n).SetOurs(ours) })
 }
 
 // forgetFeatures makes a node ask the other members for their features again.
-func forgetFeatures(n *Node) { part[*features](n).Prune(0, func(ID) bool { return false }) }
+func forgetFeatures(n *Node) { part[*peer.Features](n).Prune(0, func(ID) bool { return false }) }

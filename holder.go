@@ -9,6 +9,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -17,9 +18,9 @@ import (
 type holder struct {
 	env      *loop.Env
 	core     holdRecords
-	requests *requests
+	requests *peer.Client
 	receive  func(link.Packet)
-	features *features
+	features *peer.Features
 	handle   func(ID, swim.StreamEvent)
 	failed   func(ID) // is told of a member to which no stream opens
 
@@ -217,7 +218,7 @@ func (h *holder) remove(s *heldStream) {
 func (h *holder) release(s *heldStream) {
 	var packet []byte
 	if h.core.Self().State == Left {
-		packet, _ = h.requests.introduce(nil, s.peer) // it fits
+		packet, _ = h.requests.AppendIntroduction(nil, s.peer) // it fits
 	}
 	h.write(s, link.KindDone, packet)
 	h.goodbyes = append(slices.DeleteFunc(h.goodbyes, isClosed), s.written)

@@ -18,6 +18,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 	tcp "github.com/selkie-go/selkie/transport/stream"
@@ -272,7 +273,7 @@ func TestAllWaitWithASuspicionWhileAnOlderMemberIsActive(t *testing.T) {
 		in(t, older, func() {
 			cfg := part[*loop.Loop](older).Core().Config()
 			cfg.HoldStreams = false
-			part[*features](older).SetOurs(feature.Ours &^ feature.HeldStreams)
+			part[*peer.Features](older).SetOurs(feature.Ours &^ feature.HeldStreams)
 			assert.Must(t, part[*loop.Loop](older).Core().Configure(cfg, part[*loop.Loop](older).Outbox()))
 		})
 		assert.Must(t, older.Join(t.Context(), parttest.Addr(0)))

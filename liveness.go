@@ -6,14 +6,15 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // A monitorConfig configures a monitor.
 type monitorConfig struct {
 	Loop     *loop.Loop // must have its core
-	Client   *requests
-	Features *features
+	Client   *peer.Client
+	Features *peer.Features
 	Refuser  link.Refuser // nil if the transport cannot tell whether a datagram is refused
 	// StreamFailed is called on the loop with an alive member to which no stream opens.
 	StreamFailed func(ID)
@@ -22,7 +23,7 @@ type monitorConfig struct {
 // A monitor gives the core the evidence about other members that needs streams or extra sockets.
 type monitor struct {
 	loop       *loop.Loop
-	client     *requests
+	client     *peer.Client
 	prober     prober
 	introducer introducer
 	dialler    dialler
@@ -40,7 +41,7 @@ func newMonitor(cfg monitorConfig) *monitor {
 		prober:     prober{env: l.Env, core: core, receive: l.Receive, streams: client.Streams()},
 		introducer: introducer{isUnreached: func(id ID) bool { return l.IsActive(id) && !core.Reached(id) }},
 		dialler: dialler{
-			env: l.Env, period: protocol.Period, roundTrip: protocol.RoundTrip, datagram: client.introduction,
+			env: l.Env, period: protocol.Period, roundTrip: protocol.RoundTrip, datagram: client.IntroductionDatagram,
 			isReached: core.Reached, refuser: cfg.Refuser, streams: client.Streams(), isForeign: l.Wire().Foreign(),
 			handle: func(to ID, result swim.Dialled) { core.HandleDial(to, result, out) },
 		},
@@ -56,7 +57,7 @@ func newMonitor(cfg monitorConfig) *monitor {
 func (m *monitor) FollowProbe(timer swim.TimerKind, sent []swim.Datagram[ID]) {
 	target, isOpen := m.loop.Core().Probing()
 	switch {
-	case !isOpen || !m.client.hasSecondWay():
+	case !isOpen || !m.client.HasSecondWay():
 	case timer == swim.TimerProbe:
 		m.prober.started(sent)
 	case timer == swim.TimerIndirect:
@@ -87,7 +88,7 @@ func (m *monitor) AwaitGoodbyes(ctx context.Context) { m.holder.awaitGoodbyes(ct
 // NoteSent remembers an outgoing packet if it is an introduction. A member answers one announce in half a
 // period (rule 9.4), and is a suspect after a whole one, so the repetition is due in between.
 func (m *monitor) NoteSent(to ID, packet []byte) {
-	if core := m.loop.Core(); m.client.hasSecondWay() && !core.Reached(to) {
+	if core := m.loop.Core(); m.client.HasSecondWay() && !core.Reached(to) {
 		m.introducer.sent(to, packet, m.loop.Clock().Add(core.Config().Period/5*3))
 	}
 }

@@ -20,7 +20,7 @@ import (
 )
 
 func idleDiscovery(t *testing.T) (*discovery, *parttest.Tap) {
-	r, p := idleRequests(t)
+	r, p := parttest.IdleClient(t)
 	d := newDiscovery(discoveryConfig{
 		Loop: p.Loop, Client: r, Problems: problem.NewList(slog.New(slog.DiscardHandler)), Credentials: identity.NewCredentials("", nil, tcplink.UDP),
 		HasMaps: func() bool { return true }, WasOurs: identity.NewSelf(p.Loop).WasOurs, Found: func(netip.AddrPort, ID) {}, FoundOwn: func() {},

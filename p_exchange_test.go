@@ -12,11 +12,12 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/peer"
 )
 
 func idleExchange(t *testing.T) (*exchange, *parttest.Tap) {
 	d, p := idleDeliveries(t)
-	return &exchange{deliveries: d, kind: link.KindPayload, to: parttest.Ann, began: time.Now(), resendAfter: time.Second, streamTime: time.Second, answers: make(chan reply, 2)}, p
+	return &exchange{deliveries: d, kind: link.KindPayload, to: parttest.Ann, began: time.Now(), resendAfter: time.Second, streamTime: time.Second, answers: make(chan peer.Reply, 2)}, p
 }
 
 func TestMessageTakesAStreamIfItIsLargeOrUnanswered(t *testing.T) {
@@ -53,7 +54,7 @@ func TestLargeAnswerIsFetchedAtOnceButOnlyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		x, _ := idleExchange(t)
 		for _, want := range []time.Duration{0, x.resendAfter} {
-			x.answers <- reply{body: []byte{byte(outcomeLarge)}}
+			x.answers <- peer.Reply{Body: []byte{byte(outcomeLarge)}}
 			_, err := x.wait(t.Context())
 			assert.WantError(t, "wait", err, errAgain)
 			assert.Equal(t, "delay", time.Since(x.began), want)
@@ -66,7 +67,7 @@ func TestReceiverHasStartTimeToCallReceive(t *testing.T) {
 		x, _ := idleExchange(t)
 		for age, want := range map[time.Duration]error{startTime - 1: errAgain, startTime: errors.ErrUnsupported} {
 			x.began = time.Now().Add(-age)
-			x.answers <- reply{body: []byte{byte(outcomeUnwanted)}}
+			x.answers <- peer.Reply{Body: []byte{byte(outcomeUnwanted)}}
 			_, err := x.wait(t.Context())
 			assert.WantError(t, age.String(), err, want)
 		}

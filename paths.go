@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/pathcheck/reach"
+	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -39,8 +40,8 @@ type paths struct {
 // A pathsConfig configures a checker.
 type pathsConfig struct {
 	Loop     *loop.Loop
-	Client   *requests
-	Features *features
+	Client   *peer.Client
+	Features *peer.Features
 	Problems *problem.List
 	Bound    netip.AddrPort // the address of the transport
 	Refuser  link.Refuser   // sends from another port; nil if the transport cannot

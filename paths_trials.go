@@ -15,6 +15,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/pathcheck/reach"
+	"github.com/selkie-go/selkie/internal/node/peer"
 )
 
 // trials tries the paths between this node and another one, for either of them. Its methods wait, and may be
@@ -22,8 +23,8 @@ import (
 type trials struct {
 	env         *loop.Env
 	core        loop.Records
-	requests    *requests
-	features    *features
+	requests    *peer.Client
+	features    *peer.Features
 	apart       link.Refuser  // sends from another port; nil if the transport cannot
 	patience    time.Duration // with one path
 	streamTries int
@@ -78,7 +79,7 @@ func (t *trials) survey(to ID) (p inspect.Paths) {
 	var all sync.WaitGroup
 	all.Go(func() {
 		_, ok := t.repeat(link.KindPing, to, t.patience, func(number uint64) []byte {
-			body := r.appendRequest(nil, to, number, t.features.AppendOurs(nil))
+			body := r.AppendRequest(nil, to, number, t.features.AppendOurs(nil))
 			return append(body, make([]byte, max(0, size-len(link.AppendMessage(nil, link.KindPing, self, to))-len(body)))...)
 		})
 		if !ok {
@@ -110,28 +111,28 @@ func (t *trials) echo(id ID) contact {
 	switch {
 	case !ok:
 		return contact{path: reach.Echo, outcome: reach.Silent}
-	case answer.from.Addr() != id.Addr():
+	case answer.From.Addr() != id.Addr():
 		return contact{path: reach.Echo, outcome: reach.Misled}
 	}
-	return contact{path: reach.Echo, outcome: reach.Works, member: answer.from}
+	return contact{path: reach.Echo, outcome: reach.Works, member: answer.From}
 }
 
 // repeat sends a message until it is answered, or the time is over.
-func (t *trials) repeat(kind link.Kind, to ID, most time.Duration, body func(number uint64) []byte) (answer reply, ok bool) {
-	r, answers := t.requests, make(chan reply, 1)
+func (t *trials) repeat(kind link.Kind, to ID, most time.Duration, body func(number uint64) []byte) (answer peer.Reply, ok bool) {
+	r, answers := t.requests, make(chan peer.Reply, 1)
 	number := r.Expect(to, answers)
 	defer r.Forget(number)
 	for range datagramTries {
-		t.env.DoIfOpen(func() { r.send(kind, to, body(number)) })
+		t.env.DoIfOpen(func() { r.Send(kind, to, body(number)) })
 		select {
 		case answer = <-answers:
 			return answer, true
 		case <-time.After(most / datagramTries):
 		case <-t.env.Context().Done():
-			return reply{}, false
+			return peer.Reply{}, false
 		}
 	}
-	return reply{}, false
+	return peer.Reply{}, false
 }
 
 // dial asks over new streams who is at an address. Any other member will do if want is zero.
@@ -207,7 +208,7 @@ func (t *trials) askBack(self ID, c contact, trial *reach.Trial) {
 	if trial.IsOld = !c.features.Has(feature.Trials); trial.IsOld {
 		return
 	}
-	arrived := make(chan reply, 1)
+	arrived := make(chan peer.Reply, 1)
 	question := reach.Question{Token: r.Expect(c.member, arrived), Dial: r.Streams() != nil, Complains: trial.HasFailed}
 	defer r.Forget(question.Token)
 	late := time.After(t.patience)
@@ -242,7 +243,7 @@ func (t *trials) ask(ctx context.Context, self ID, c contact, q reach.Question) 
 			q.Number = number
 			return q.Append(nil)
 		})
-		return reply.body
+		return reply.Body
 	}
 	conn, err := r.Streams().Dial(ctx, c.stream)
 	if err == nil {

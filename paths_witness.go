@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/pathcheck/reach"
+	"github.com/selkie-go/selkie/internal/node/peer"
 )
 
 // This file has the side of the witness: it tries another member at the request of that member.
@@ -27,7 +28,7 @@ var errBusy = errors.New("selkie: too many members are being tried")
 func (t *trials) handleDatagram(m link.Message) error {
 	r := t.requests
 	if !t.core.Reached(m.From) { // the sender may be made up
-		return errNotMember
+		return peer.ErrNotMember
 	}
 	try, err := t.admit(m)
 	if try == nil {
@@ -37,9 +38,9 @@ func (t *trials) handleDatagram(m link.Message) error {
 	t.env.Go(func() {
 		answer, outcome := try(netip.Addr{})
 		t.env.DoIfOpen(func() {
-			r.send(link.KindDone, from, answer)
+			r.Send(link.KindDone, from, answer)
 			for i := 1; i < copies && outcome.Fails(); i++ { // there is no time to ask again
-				r.send(link.KindDone, from, answer)
+				r.Send(link.KindDone, from, answer)
 			}
 		})
 	})
@@ -97,7 +98,7 @@ func (t *trials) sendToken(to ID, token uint64) {
 	r, body := t.requests, binary.BigEndian.AppendUint64(nil, token)
 	for range copies {
 		if t.apart == nil {
-			r.send(link.KindPong, to, body)
+			r.Send(link.KindPong, to, body)
 			continue
 		}
 		datagram := r.Datagrams().Wrap(to, link.ChannelMessages, append(link.AppendMessage(nil, link.KindPong, t.core.Self().ID, to), body...))

@@ -85,7 +85,7 @@ func TestJoinWaitsForTheListTheNamesAndTheCopy(t *testing.T) {
 
 func TestCatchUpNeedsOurWire(t *testing.T) {
 	for wire, want := range map[Wire][]ID{WireCompact: {parttest.Ann}, WireFoca: nil} {
-		_, p := idleRequests(t)
+		_, p := parttest.IdleClient(t)
 		d := viewOf(0).edit()
 		d.set(Member{ID: parttest.Ann})
 		(&Node{loop: p.Loop, core: p.Loop.Core(), out: p.Loop.Outbox(), wire: wire, members: newMembers(1, d.done()), catchUp: catchUp{left: 1}}).compareMembers()
@@ -106,7 +106,7 @@ func TestJoinDoesNotWaitWithoutACopy(t *testing.T) {
 func TestNodeThatLeftRepeatsNoEarlierPacket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, p := idleNode(t, Config{Keys: []Key{parttest.KeyA}})
-		n.requests.send(link.KindWho, parttest.WithGeneration(parttest.Ann, 0), nil)
+		n.requests.Send(link.KindWho, parttest.WithGeneration(parttest.Ann, 0), nil)
 		theirs, challenges := parttest.NewLoop(t, loop.Compact, parttest.Ann), &parttest.Tap{}
 		envelope, err := identity.NewSelf(theirs).NewEnvelope(identity.EnvelopeConfig{Keys: []Key{parttest.KeyA}})
 		assert.Must(t, err)

@@ -14,6 +14,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -98,7 +99,7 @@ func TestBeingDialledIsNoRefusal(t *testing.T) {
 			}
 			defer a.Close()
 			for range 20 {
-				if said := dialStreamForTest(t.Context(), part[*requests](a).Streams(), a.Self().Addr()); said != swim.DialAccepted {
+				if said := dialStreamForTest(t.Context(), part[*peer.Client](a).Streams(), a.Self().Addr()); said != swim.DialAccepted {
 					t.Errorf("the dial says %v", said)
 				}
 			}
@@ -115,7 +116,7 @@ func TestBeingDialledIsNoRefusal(t *testing.T) {
 			if s := a.Stats(); s.StreamsRefused != 0 {
 				t.Errorf("%d streams refused", s.StreamsRefused)
 			}
-			if said := dialStreamForTest(t.Context(), part[*requests](b).Streams(), a.Self().Addr()); said != swim.DialRefused {
+			if said := dialStreamForTest(t.Context(), part[*peer.Client](b).Streams(), a.Self().Addr()); said != swim.DialRefused {
 				t.Errorf("the dial of a closed node says %v", said)
 			}
 		}

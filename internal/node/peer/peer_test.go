@@ -1,4 +1,4 @@
-package selkie
+package peer_test
 
 import (
 	"encoding/binary"
@@ -10,19 +10,20 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // TestAnAnswerCountsOnce, and only from the address that was asked.
 func TestAnAnswerCountsOnce(t *testing.T) {
-	q, _ := idleRequests(t)
-	id, answer := parttest.ScatteredID(1), make(chan reply, 1)
+	q, _ := parttest.IdleClient(t)
+	id, answer := parttest.ScatteredID(1), make(chan peer.Reply, 1)
 	number := q.Expect(id, answer)
 	body := binary.BigEndian.AppendUint64(nil, number)
 	for _, m := range []link.Message{{From: parttest.ScatteredID(2), Body: body}, {From: id, Body: body[:7]}, {From: id, Body: body}, {From: id, Body: body}} {
 		q.HandleReply(m)
 	}
-	if len(answer) != 1 || (<-answer).from != id {
+	if len(answer) != 1 || (<-answer).From != id {
 		t.Errorf("%d answers, or one of another member", len(answer))
 	}
 	q.Forget(number)
@@ -31,17 +32,17 @@ func TestAnAnswerCountsOnce(t *testing.T) {
 }
 
 func TestNumbersOfRequestsDifferAfterARestart(t *testing.T) {
-	before, _ := idleRequests(t)
-	after, _ := idleRequests(t)
+	before, _ := parttest.IdleClient(t)
+	after, _ := parttest.IdleClient(t)
 	if first, second := before.Expect(parttest.Ann, nil), after.Expect(parttest.Ann, nil); first == second {
 		t.Errorf("both begin with %d", first)
 	}
 }
 
 func TestRequestOfAStrangerNeedsAMatchingIntroduction(t *testing.T) {
-	hello := func(from, to ID) []byte { return parttest.Packet(swim.MessageGossip, from, to) }
+	hello := func(from, to swim.ID) []byte { return parttest.Packet(swim.MessageGossip, from, to) }
 	for name, c := range map[string]struct {
-		from, to     ID
+		from, to     swim.ID
 		introduction []byte
 		isNew        bool
 		want         error
@@ -51,30 +52,30 @@ func TestRequestOfAStrangerNeedsAMatchingIntroduction(t *testing.T) {
 		"stranger":               {parttest.Ben, parttest.Me, hello(parttest.Ben, parttest.Me), false, nil},
 		"of another sender":      {parttest.Ben, parttest.Me, hello(parttest.Ann, parttest.Me), false, link.ErrMessage},
 		"for another receiver":   {parttest.Ben, parttest.Me, hello(parttest.Ben, parttest.Ann), false, link.ErrMessage},
-		"misaddressed":           {parttest.Ann, parttest.Ben, hello(parttest.Ann, parttest.Ben), false, errNotMember},
-		"member that left":       {parttest.Eve, parttest.Me, hello(parttest.Eve, parttest.Me), false, errNotMember},
+		"misaddressed":           {parttest.Ann, parttest.Ben, hello(parttest.Ann, parttest.Ben), false, peer.ErrNotMember},
+		"member that left":       {parttest.Eve, parttest.Me, hello(parttest.Eve, parttest.Me), false, peer.ErrNotMember},
 	} {
-		r, p := idleRequests(t)
+		r, p := parttest.IdleClient(t)
 		parttest.Learn(t, p.Loop, parttest.Left(parttest.Eve))
-		_, _, err := r.open(parttest.Request(link.KindPing, c.from, c.to, c.introduction), c.isNew)
+		_, _, err := r.Open(parttest.Request(link.KindPing, c.from, c.to, c.introduction), c.isNew)
 		assert.WantError(t, name, err, c.want)
 	}
 }
 
 func TestWhoIsAnsweredOnlyWithANumberAndWhileWeTakePart(t *testing.T) {
-	r, p := idleRequests(t)
+	r, p := parttest.IdleClient(t)
 	number := make([]byte, 8)
-	assert.WantError(t, "long body", r.answerWho(link.Message{Kind: link.KindWho, From: parttest.Ben, To: parttest.Me, Body: make([]byte, 9)}), link.ErrMessage)
-	assert.Must(t, r.answerWho(link.Message{Kind: link.KindWho, From: parttest.Ben, To: parttest.Me, Body: number}))
+	assert.WantError(t, "long body", r.AnswerWho(link.Message{Kind: link.KindWho, From: parttest.Ben, To: parttest.Me, Body: make([]byte, 9)}), link.ErrMessage)
+	assert.Must(t, r.AnswerWho(link.Message{Kind: link.KindWho, From: parttest.Ben, To: parttest.Me, Body: number}))
 	assert.Must(t, p.Loop.Core().Leave(p.Loop.Outbox()))
-	assert.WantError(t, "after leaving", r.answerWho(link.Message{Kind: link.KindWho, From: parttest.Ben, To: parttest.Me, Body: number}), link.ErrMessage)
+	assert.WantError(t, "after leaving", r.AnswerWho(link.Message{Kind: link.KindWho, From: parttest.Ben, To: parttest.Me, Body: number}), link.ErrMessage)
 	assert.Equal(t, "answers", p.Messages(), []link.Message{{Kind: link.KindPong, From: parttest.Me, To: parttest.Ben, Body: number}})
 }
 
 func TestFeaturesAreAskedForOnceByManyCallers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r, p := idleRequests(t)
-		f := newFeatures(r, time.Second)
+		r, p := parttest.IdleClient(t)
+		f := peer.NewFeatures(r, time.Second)
 		var callers sync.WaitGroup
 		for range 10 {
 			callers.Go(func() {

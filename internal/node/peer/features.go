@@ -1,4 +1,4 @@
-package selkie
+package peer
 
 import (
 	"context"
@@ -9,39 +9,42 @@ import (
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/swim"
 )
 
-// features exchanges announcements with other members. An announcement follows a ping or, over a
+// Features exchanges announcements with other members. An announcement follows a ping or, over a
 // stream, a who, and the answer has that of the other side. A member of dc9418c ignores the extra bytes
 // and answers without any. So it is known to be old after one round trip, and counts no drop.
-type features struct {
+type Features struct {
 	table     *feature.Table
 	ours      feature.Set
-	requests  *requests
+	requests  *Client
 	roundTrip time.Duration
 }
 
-// newFeatures returns an empty table. roundTrip is the longest round trip of the protocol.
-func newFeatures(r *requests, roundTrip time.Duration) *features {
-	f := &features{ours: feature.Ours, requests: r, roundTrip: roundTrip}
+// NewFeatures returns an empty table. roundTrip is the longest round trip of the protocol.
+func NewFeatures(r *Client, roundTrip time.Duration) *Features {
+	f := &Features{ours: feature.Ours, requests: r, roundTrip: roundTrip}
 	f.table = feature.NewTable(f.ask)
 	return f
 }
 
 // Of returns the features of a member, and asks it if they are unknown.
-func (f *features) Of(ctx context.Context, id ID) (feature.Set, error) { return f.table.Of(ctx, id) }
+func (f *Features) Of(ctx context.Context, id swim.ID) (feature.Set, error) {
+	return f.table.Of(ctx, id)
+}
 
 // Prune forgets members that are no longer active, if the table has grown beyond the active ones.
-func (f *features) Prune(active int, isActive func(ID) bool) { f.table.Prune(active, isActive) }
+func (f *Features) Prune(active int, isActive func(swim.ID) bool) { f.table.Prune(active, isActive) }
 
 // AppendOurs appends our announcement to a question.
-func (f *features) AppendOurs(b []byte) []byte { return f.ours.Append(b) }
+func (f *Features) AppendOurs(b []byte) []byte { return f.ours.Append(b) }
 
 // SetOurs replaces the features that we announce, so that a test can imitate another release.
-func (f *features) SetOurs(ours feature.Set) { f.ours = ours }
+func (f *Features) SetOurs(ours feature.Set) { f.ours = ours }
 
-// has reports whether a member is known to have a feature. It does not wait.
-func (f *features) has(id ID, one feature.Set) bool {
+// Has reports whether a member is known to have a feature. It does not wait.
+func (f *Features) Has(id swim.ID, one feature.Set) bool {
 	theirs, _ := f.table.Known(id)
 	return theirs.Has(one)
 }
@@ -51,19 +54,19 @@ const featurePings = 4
 
 // ask asks a member for its features, for about two round trips. Only a process at its address can
 // answer, so success also shows that the address is real.
-func (f *features) ask(ctx context.Context, to ID) (feature.Set, error) {
+func (f *Features) ask(ctx context.Context, to swim.ID) (feature.Set, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	r, answers := f.requests, make(chan reply, 1)
+	r, answers := f.requests, make(chan Reply, 1)
 	number := r.Expect(to, answers)
 	defer r.Forget(number)
 	for try := range featurePings {
 		err := r.env.DoErr(func() error {
-			if err := r.mayAsk(to); err != nil {
+			if err := r.MayAsk(to); err != nil {
 				return err
 			}
-			r.send(link.KindPing, to, r.appendRequest(nil, to, number, f.ours.Append(nil)))
-			if try == 2 && r.hasSecondWay() {
+			r.Send(link.KindPing, to, r.AppendRequest(nil, to, number, f.ours.Append(nil)))
+			if try == 2 && r.HasSecondWay() {
 				question := f.ours.Append(link.AppendMessage(nil, link.KindWho, r.core.Self().ID, to))
 				r.env.Go(func() { f.askByStream(ctx, to, question, number) })
 			}
@@ -74,10 +77,10 @@ func (f *features) ask(ctx context.Context, to ID) (feature.Set, error) {
 		}
 		select {
 		case answer := <-answers:
-			if answer.from != to {
-				return 0, fmt.Errorf("%w: %v", errNotMember, to)
+			if answer.From != to {
+				return 0, fmt.Errorf("%w: %v", ErrNotMember, to)
 			}
-			return feature.Read(answer.body), nil
+			return feature.Read(answer.Body), nil
 		case <-time.After(f.roundTrip / 8 << try):
 		case <-ctx.Done():
 			return 0, context.Cause(ctx)
@@ -85,11 +88,11 @@ func (f *features) ask(ctx context.Context, to ID) (feature.Set, error) {
 			return 0, loop.ErrClosed
 		}
 	}
-	return 0, fmt.Errorf("%w from %v", errNoReply, to.Addr())
+	return 0, fmt.Errorf("%w from %v", ErrNoReply, to.Addr())
 }
 
 // askByStream passes the answer of a stream to the request with a number.
-func (f *features) askByStream(ctx context.Context, to ID, question []byte, number uint64) {
+func (f *Features) askByStream(ctx context.Context, to swim.ID, question []byte, number uint64) {
 	r := f.requests
 	conn, err := r.streams.Dial(ctx, to.Addr().AddrPort())
 	if err == nil {
@@ -102,8 +105,8 @@ func (f *features) askByStream(ctx context.Context, to ID, question []byte, numb
 	r.env.LogDropped(err)
 }
 
-// appendAnswer appends our announcement if the question had one. The loop calls it.
-func (f *features) appendAnswer(b []byte, from ID, question []byte) []byte {
+// AppendAnswer appends our announcement if the question had one. The loop calls it.
+func (f *Features) AppendAnswer(b []byte, from swim.ID, question []byte) []byte {
 	if len(question) == 0 {
 		return b
 	}
