@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
@@ -23,7 +24,7 @@ type carrier struct {
 	loop     *loop.Loop
 	requests *peer.Client
 	refusal  func() error
-	shared   *shared // for members of release 0.2
+	shared   *metadata.Store // for members of release 0.2
 
 	roster atomic.Pointer[roster] // nil if it has to be made again
 	expiry *time.Timer            // drops the roster
@@ -56,7 +57,7 @@ type carrierConfig struct {
 	Loop     *loop.Loop // must have its core
 	Client   *peer.Client
 	Features *peer.Features
-	Metadata *shared // carries the map items of members of release 0.2
+	Metadata *metadata.Store // carries the map items of members of release 0.2
 	// Refusal returns an error once the node leaves or is closed. Any goroutine calls it.
 	Refusal func() error
 	// Handle answers the call of another member. Any goroutine but the loop calls it.

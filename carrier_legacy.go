@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/internal/replica"
 )
 
@@ -34,13 +35,13 @@ func (c *carrier) SendItem(to ID, item []byte) {
 
 // Exchange implements [replication.Cluster].
 func (c *carrier) Exchange(ctx context.Context, to ID, items ...[]byte) error {
-	return askForItems(ctx, c.requests.Streams(), c.current().self.ID, to, items, c.shared.takeItems)
+	return metadata.AskForItems(ctx, c.requests.Streams(), c.current().self.ID, to, items, c.shared.TakeItems)
 }
 
 // Ask implements [replication.Cluster].
 func (c *carrier) Ask(ctx context.Context, to ID, items ...[]byte) (answers [][]byte, err error) {
 	size := 0
-	err = askForItems(ctx, c.requests.Streams(), c.current().self.ID, to, items, func(part []byte) error {
+	err = metadata.AskForItems(ctx, c.requests.Streams(), c.current().self.ID, to, items, func(part []byte) error {
 		if size += len(part); size > replica.MaxBytes {
 			return link.ErrMessage
 		}

@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // A listWait waits for the members and entries that a seed has.
 type listWait struct {
 	loop     *loop.Loop
-	shared   *shared
+	shared   *metadata.Store
 	arrivals *arrivals
 
 	feeds  uint64          // that had been received before the call
@@ -34,7 +35,7 @@ func (w *listWait) isDone(seed ID) bool {
 	done := false
 	w.loop.DoIfOpen(func() {
 		if w.hasList(seed) {
-			done = w.shared.copyAgain(seed, w.copied) && len(w.arrivals.held) == 0
+			done = w.shared.CopyAgain(seed, w.copied) && len(w.arrivals.held) == 0
 			w.copied = nil
 		}
 	})

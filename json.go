@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -59,7 +60,7 @@ func (m *Member) UnmarshalJSON(text []byte) error {
 	}
 	*m = Member{
 		ID: id, Incarnation: j.Incarnation, State: j.State, Since: j.Since, Cause: j.Cause, Self: j.Self,
-		metadata: newMetadata(j.Name, nil, j.Tags),
+		metadata: metadata.Encode(j.Name, nil, j.Tags),
 	}
 	return nil
 }

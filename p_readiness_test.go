@@ -7,13 +7,14 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/swim"
 )
 
 func TestSilentSourceIsAskedEverMoreRarelyAndThenGivenUp(t *testing.T) {
 	l, now := parttest.IdleLoop(t, parttest.Alive(parttest.Ann)), swim.Instant(time.Second)
 	var questions []string
-	s := newMemberSync(l.Core(), newShared(sharedConfig{Loop: l}), func(_ ID, byStream bool) {
+	s := newMemberSync(l.Core(), metadata.NewStore(metadata.Config{Loop: l}), func(_ ID, byStream bool) {
 		questions = append(questions, fmt.Sprint(now.Sub(swim.Instant(time.Second)), " ", byStream))
 	})
 	s.noteCopy(parttest.Ann, true, now)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -19,7 +20,7 @@ type publisher struct {
 	core *swim.Core[ID, swim.Addr]
 
 	members     *members
-	shared      *shared
+	shared      *metadata.Store
 	failedProbe func(id ID, incarnation uint64) failedProbe // our latest one that the member has not refuted
 
 	arrivals  arrivals
@@ -27,13 +28,13 @@ type publisher struct {
 	compared  swim.Instant     // when the view was last compared with the core
 }
 
-func newPublisher(l *loop.Loop, m *members, s *shared, probes func(ID, uint64) failedProbe) *publisher {
+func newPublisher(l *loop.Loop, m *members, s *metadata.Store, probes func(ID, uint64) failedProbe) *publisher {
 	return &publisher{loop: l, core: l.Core(), members: m, shared: s, failedProbe: probes, forgotten: make(map[swim.Addr]ID)}
 }
 
 // add queues a notification for publish.
 func (p *publisher) add(note swim.Notification[ID]) {
-	p.arrivals.add(note, note.Member.Metadata > 0 && p.shared.metadataOf(note.Member.ID) == "", p.loop.Clock())
+	p.arrivals.add(note, note.Member.Metadata > 0 && p.shared.Of(note.Member.ID) == "", p.loop.Clock())
 }
 
 // due returns when publish has work without a new notification.
@@ -41,7 +42,7 @@ func (p *publisher) due() swim.Instant { return min(p.arrivals.due, p.compareDue
 
 // publish replaces the view and sends events to the watchers. It reports whether there was work.
 func (p *publisher) publish() bool {
-	updated := p.shared.takeUpdated()
+	updated := p.shared.TakeUpdated()
 	for _, id := range updated {
 		if p.loop.IsActive(id) {
 			p.arrivals.release(id.Addr())
@@ -65,11 +66,11 @@ func (p *publisher) publish() bool {
 		p.compared = clock
 		p.pruneForgotten()
 		d.compare(p.core.Known(), p.loop.IsKnown, p.isHidden, now)
-		p.shared.forgetUnknown()
+		p.shared.ForgetUnknown()
 	}
 	for _, id := range updated {
 		if m, _ := d.find(id.Addr()); m.ID == id {
-			m.metadata = p.shared.metadataOf(id)
+			m.metadata = p.shared.Of(id)
 			d.set(m)
 		}
 	}
@@ -86,7 +87,7 @@ func (p *publisher) applyAll(d *draft, notes []swim.Notification[ID], now time.T
 	events := make([]Event, 0, len(notes))
 	for _, note := range notes {
 		delete(p.forgotten, note.Member.ID.Addr())
-		e := d.apply(note, p.shared.metadataOf(note.Member.ID), now, clock)
+		e := d.apply(note, p.shared.Of(note.Member.ID), now, clock)
 		if hasCause(note) {
 			e.Member.Cause.Probe = FailedProbe(p.failedProbe(e.Member.ID, e.Member.Incarnation)) // the cause is not yet published
 			e.Cause = e.Member.Cause
@@ -139,7 +140,7 @@ func memberOf(m swim.Member[ID], since time.Time) Member {
 }
 
 // apply applies a notification to the view, and returns its event.
-func (d *draft) apply(note swim.Notification[ID], known metadata, now time.Time, clock swim.Instant) Event {
+func (d *draft) apply(note swim.Notification[ID], known metadata.Encoded, now time.Time, clock swim.Instant) Event {
 	e := Event{Time: now, Kind: kindOf(note), Member: d.self, Old: note.Old}
 	switch note.Kind {
 	case swim.NotifyActive, swim.NotifyIdle, swim.NotifyDefunct, swim.NotifyRejoin, swim.NotifyConflict:

@@ -67,7 +67,7 @@ func TestJoinWaitsForTheListTheNamesAndTheCopy(t *testing.T) {
 			if c.fetching {
 				p.Serve = func(conn net.Conn) { io.Copy(io.Discard, conn) }
 				parttest.Learn(t, n.loop, parttest.Alive(parttest.Ben))
-				s.copyMetadataOnce(parttest.Ben)
+				s.CopyOnce(parttest.Ben)
 				n.out.Reset()
 			}
 			since := time.Now().Add(-c.waited)

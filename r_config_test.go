@@ -8,6 +8,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/internal/node/problem"
 )
 
@@ -74,7 +75,7 @@ func TestVersionIsThatOfSelkieNotOfTheProgram(t *testing.T) {
 
 func TestStatusHasEachKeyOfAnyMemberOnce(t *testing.T) {
 	one, two := KeyID{1}, KeyID{2}
-	peers := []Member{{ID: parttest.Ann, metadata: newMetadata("", []KeyID{one, two}, nil)}, {ID: parttest.Ben}}
+	peers := []Member{{ID: parttest.Ann, metadata: metadata.Encode("", []KeyID{one, two}, nil)}, {ID: parttest.Ben}}
 	assert.Equal(t, "status", keyStatuses(map[KeyID]KeyStatus{two: {Held: true}}, peers), []KeyStatus{
 		{ID: one, Missing: peers[1:], Using: peers},
 		{ID: two, Held: true, Missing: peers[1:], Using: peers[1:]},
@@ -87,7 +88,7 @@ func TestConstantsEqualThoseOfTheParts(t *testing.T) {
 	assert.Equal(t, "number of wires", numWires, 3)
 	assert.Equal(t, "kinds of messages", []MessageKind{KindDirect, KindBroadcast, KindRequest},
 		[]MessageKind{MessageKind(kindDirect), MessageKind(kindBroadcast), MessageKind(kindRequest)})
-	assert.Equal(t, "MaxMetadata", MaxMetadata, maxMetadata)
+	assert.Equal(t, "MaxMetadata", MaxMetadata, metadata.MaxSize)
 	var kinds []ProblemKind
 	for _, kind := range []problem.Kind{
 		problem.Certificate, problem.Clock, problem.Connections, problem.Datagrams, problem.Isolated, problem.Lost, problem.Maps,

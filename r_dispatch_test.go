@@ -119,7 +119,7 @@ func TestRestartsAreTracked(t *testing.T) {
 			assert.Must(t, n.core.ChangeIdentity(parttest.WithGeneration(parttest.Me, number), n.out))
 			n.publish()
 		}
-		assert.Equal(t, "metadata of the old identity", n.shared.metadataOf(parttest.Ann), "")
+		assert.Equal(t, "metadata of the old identity", n.shared.Of(parttest.Ann), "")
 		for i, want := range []bool{false, true, true, true, false} {
 			number := first - 1 + uint64(i)
 			assert.Equal(t, fmt.Sprint("generation ", number, " was ours"), n.presence.WasOurs(number), want)

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -16,7 +17,7 @@ func memberForJSON(t *testing.T) (Member, string) {
 		t.Fatal(err)
 	}
 	since := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
-	described := newMetadata("web-1", nil, map[string]string{"zone": "north"})
+	described := metadata.Encode("web-1", nil, map[string]string{"zone": "north"})
 	m := Member{ID: id, Incarnation: 2, State: Down, Since: since, metadata: described,
 		Cause: &Cause{State: Down, Proof: swim.ProofRefused, Accuser: id, LastHeard: since}}
 	return m, `"name":"web-1","addr":"10.0.0.1:7946","state":"down","generation":7,"incarnation":2,` +

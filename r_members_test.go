@@ -7,6 +7,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -97,7 +98,7 @@ func TestMembersAreFoundByName(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d.set(Member{ID: id, State: m.state, metadata: newMetadata(m.name, nil, nil)})
+		d.set(Member{ID: id, State: m.state, metadata: metadata.Encode(m.name, nil, nil)})
 	}
 	n := &Node{members: newMembers(1, d.done())}
 	for name, want := range map[string]string{"web": parttest.Addr(1), "db": parttest.Addr(3)} {

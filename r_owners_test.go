@@ -14,6 +14,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/internal/node/rendezvous"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -26,7 +27,7 @@ func ownersOf(t testing.TB, size int, tags func(i int) map[string]string) *view 
 		if err != nil {
 			t.Fatal(err)
 		}
-		d.set(Member{ID: id, metadata: newMetadata("", nil, tags(i))})
+		d.set(Member{ID: id, metadata: metadata.Encode("", nil, tags(i))})
 	}
 	return d.done()
 }
@@ -298,7 +299,7 @@ func memberDrawer(t *testing.T, rnd *rand.Rand) func() Member {
 		}
 		m := Member{ID: id, State: []State{Alive, Alive, Alive, Suspect, Down, Left}[rnd.IntN(6)]}
 		if rnd.IntN(20) >= untagged {
-			m.metadata = newMetadata("", nil, tags)
+			m.metadata = metadata.Encode("", nil, tags)
 		}
 		return m
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -112,7 +113,7 @@ func TestComparisonDropsWhatTheCoreHasForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, publish := idlePublisher(t)
 		assert.Must(t, p.shared.SetKeys(nil))
-		p.shared.followSelf()
+		p.shared.FollowSelf()
 		giveName(t, p.shared, parttest.Ann)
 		giveName(t, p.shared, parttest.Ben)
 		publish(parttest.Tagged(parttest.Ann))
@@ -123,7 +124,7 @@ func TestComparisonDropsWhatTheCoreHasForgotten(t *testing.T) {
 		time.Sleep(compareRest)
 		publish()
 		for id, want := range map[ID]bool{parttest.Me: true, parttest.Ann: true, parttest.Ben: false} {
-			assert.Equal(t, "metadata of "+id.String(), p.shared.metadataOf(id) != "", want)
+			assert.Equal(t, "metadata of "+id.String(), p.shared.Of(id) != "", want)
 		}
 		assert.Equal(t, "members", p.members.view().size, 2)
 		assert.Equal(t, "forgotten identities", len(p.forgotten), 0)
@@ -183,7 +184,7 @@ func TestLogOfAnEventHasTheNameOfTheMember(t *testing.T) {
 	var text strings.Builder
 	log, m := slog.New(slog.NewTextHandler(&text, nil)), memberAt(1)
 	logEvent(log, Event{Kind: EventUp, Member: m})
-	m.metadata = newMetadata("web-3", nil, nil)
+	m.metadata = metadata.Encode("web-3", nil, nil)
 	logEvent(log, Event{Kind: EventLeft, Member: m})
 	if got := text.String(); strings.Count(got, "name=") != 1 || !strings.HasSuffix(got, fmt.Sprintf("msg=left member=%v name=web-3\n", m.Addr())) {
 		t.Error(got)
@@ -206,8 +207,8 @@ func TestForgottenMemberTakesNoMemoryAfterItsRecordEnds(t *testing.T) {
 // idlePublisher returns a publisher, and a function that publishes some new records.
 func idlePublisher(t *testing.T) (*publisher, func(...swim.Member[ID])) {
 	l := parttest.IdleLoop(t)
-	s := newShared(sharedConfig{Loop: l})
-	s.followSelf()
+	s := metadata.NewStore(metadata.Config{Loop: l})
+	s.FollowSelf()
 	p := newPublisher(l, newMembers(10, &view{}), s, func(ID, uint64) failedProbe { return failedProbe{} })
 	p.publish()
 	return p, func(members ...swim.Member[ID]) {
@@ -223,10 +224,10 @@ func idlePublisher(t *testing.T) (*publisher, func(...swim.Member[ID])) {
 }
 
 // giveName passes the metadata of a member to the store.
-func giveName(t *testing.T, s *shared, id ID) {
+func giveName(t *testing.T, s *metadata.Store, id ID) {
 	var theirs replica.Metadata
-	theirs.SetOwn(string(link.AppendID(nil, id)), 1, string(newMetadata("name", nil, nil)))
-	s.expect(parttest.Tagged(id))
+	theirs.SetOwn(string(link.AppendID(nil, id)), 1, string(metadata.Encode("name", nil, nil)))
+	s.Expect(parttest.Tagged(id))
 	_, err := s.Exchange(theirs.Own(), id, 1000)
 	assert.Must(t, err)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -21,7 +22,7 @@ func pod(tb testing.TB, name string, at int, generation uint64, tags ...string) 
 	for pair := range slices.Chunk(tags, 2) {
 		all[pair[0]] = pair[1]
 	}
-	return Member{ID: id, metadata: newMetadata(name, nil, all)}
+	return Member{ID: id, metadata: metadata.Encode(name, nil, all)}
 }
 
 func viewOfPods(members ...Member) *view {
@@ -51,7 +52,7 @@ func TestKeysOfAServiceFollowTheNamesOfItsMembers(t *testing.T) {
 	want, others := namesOfOwners(pods...), slices.Clip(pods[1:])
 	assert.Equal(t, "members with keys", len(slices.Compact(slices.Sorted(slices.Values(want)))), len(pods))
 	moved, suspect, down, agent := pod(t, "pod-0", 99, 2, "zone", "0"), pods[0], pods[0], pod(t, "agent", 50, 1)
-	suspect.State, down.State, agent.metadata = Suspect, Down, newMetadata("agent", nil, nil)
+	suspect.State, down.State, agent.metadata = Suspect, Down, metadata.Encode("agent", nil, nil)
 	for what, more := range map[string][]Member{
 		"it is a suspect":               {suspect},
 		"it has moved":                  {moved},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -212,8 +213,8 @@ func TestOldestIsAnActivePeerThatAnswered(t *testing.T) {
 
 func TestMetadataStaysWithItsIdentity(t *testing.T) {
 	d := viewOf(0).edit()
-	d.set(Member{ID: parttest.Ann, metadata: newMetadata("", nil, nil)})
-	for i, want := range []metadata{newMetadata("", nil, nil), ""} {
+	d.set(Member{ID: parttest.Ann, metadata: metadata.Encode("", nil, nil)})
+	for i, want := range []metadata.Encoded{metadata.Encode("", nil, nil), ""} {
 		d.set(Member{ID: parttest.WithGeneration(parttest.Ann, uint64(1+i)), State: Suspect})
 		assert.Equal(t, "metadata", d.list()[0].metadata, want)
 	}

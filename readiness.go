@@ -9,6 +9,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/swim"
@@ -47,7 +48,7 @@ type readinessConfig struct {
 	Problems  *problem.List
 	Paths     *paths
 	Discovery *discovery
-	Metadata  *shared
+	Metadata  *metadata.Store
 	IsStrict  bool // the node starts a cluster only if its seeds prove that there is none
 
 	// Unusable returns why the transport cannot be used, or nothing.

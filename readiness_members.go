@@ -23,8 +23,8 @@ type activeRecords interface {
 
 // A metadataStore has the names and tags of the members.
 type metadataStore interface {
-	lacksMetadata(swim.Member[ID]) bool
-	copyMetadataOnce(from ID)
+	Lacks(swim.Member[ID]) bool
+	CopyOnce(from ID)
 }
 
 // A memberSync finds out when a joining node knows the members of its cluster. The loop owns it.
@@ -144,12 +144,12 @@ func (s *memberSync) run(now swim.Instant) {
 		s.stage, s.read, s.deadline = awaitingMetadata, nil, now.Add(syncPatience)
 		s.hasList.Store(true)
 		for m := range s.core.Active() {
-			if s.metadata.lacksMetadata(m) {
+			if s.metadata.Lacks(m) {
 				s.missing = append(s.missing, m)
 			}
 		}
 		if len(s.missing) > 0 {
-			s.metadata.copyMetadataOnce(s.source)
+			s.metadata.CopyOnce(s.source)
 		}
 	}
 	if s.stage == awaitingMetadata && s.followMetadata(now) {
@@ -201,11 +201,11 @@ func (s *memberSync) ask() {
 // it looks at the whole list only at the deadline.
 func (s *memberSync) followMetadata(now swim.Instant) (isOver bool) {
 	before := len(s.missing)
-	for len(s.missing) > 0 && !s.metadata.lacksMetadata(s.missing[len(s.missing)-1]) {
+	for len(s.missing) > 0 && !s.metadata.Lacks(s.missing[len(s.missing)-1]) {
 		s.missing = s.missing[:len(s.missing)-1]
 	}
 	if now >= s.deadline {
-		s.missing = slices.DeleteFunc(s.missing, func(m swim.Member[ID]) bool { return !s.metadata.lacksMetadata(m) })
+		s.missing = slices.DeleteFunc(s.missing, func(m swim.Member[ID]) bool { return !s.metadata.Lacks(m) })
 	}
 	if len(s.missing) < before {
 		s.deadline = now.Add(syncPatience)

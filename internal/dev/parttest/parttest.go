@@ -250,3 +250,16 @@ func (noPayloads) Wants(swim.Member[swim.ID]) bool                 { return true
 func (noPayloads) Digest() uint64                                  { return 0 }
 func (noPayloads) Compare(uint64, int) []byte                      { return nil }
 func (noPayloads) Exchange([]byte, swim.ID, int) ([][]byte, error) { return nil, nil }
+
+// IDsOfEachFamily returns identities with an IPv4, an IPv6 and a link-local address.
+func IDsOfEachFamily(t testing.TB) []swim.ID {
+	var ids []swim.ID
+	for _, at := range []string{"10.0.0.1:7946", "[2001:db8::1]:1", "[fe80::1%7]:65535"} {
+		id, err := swim.NewID(netip.MustParseAddrPort(at), 1<<40)
+		if err != nil {
+			t.Fatal(err)
+		}
+		ids = append(ids, id)
+	}
+	return ids
+}

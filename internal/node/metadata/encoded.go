@@ -1,31 +1,33 @@
-package selkie
+package metadata
 
 import (
 	"encoding/binary"
 	"iter"
 	"maps"
 	"slices"
+
+	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// metadata is the name, keys and tags of a member. It stays encoded, because many small strings take many
+// Encoded is the name, keys and tags of a member. It stays encoded, because many small strings take many
 // times the memory:
 //
 //	name | ids of the keys that the member accepts, of which the first one encrypts | (key | value) …
 //
 // Each of these has its length before it as a uvarint. Tags are sorted by key.
-type metadata string
+type Encoded string
 
 // noMetadata has no name, key or tag.
-const noMetadata metadata = "\x00\x00"
+const noMetadata Encoded = "\x00\x00"
 
-// maxMetadata is the most bytes of an encoded name and tags. It equals the public constant MaxMetadata.
-const maxMetadata = 64 << 10
+// MaxSize is the most bytes of an encoded name and tags. It equals the public constant MaxMetadata.
+const MaxSize = 64 << 10
 
 // maxEncodedMetadata is the most bytes of metadata.
-const maxEncodedMetadata = maxMetadata + 2 + 255*len(KeyID{})
+const maxEncodedMetadata = MaxSize + 2 + 255*len(sealed.KeyID{})
 
-// newMetadata encodes a name, the IDs of keys, and tags.
-func newMetadata(name string, keys []KeyID, tags map[string]string) metadata {
+// Encode encodes a name, the IDs of keys, and tags.
+func Encode(name string, keys []sealed.KeyID, tags map[string]string) Encoded {
 	var ids []byte
 	for _, id := range keys {
 		ids = append(ids, id[:]...)
@@ -34,23 +36,23 @@ func newMetadata(name string, keys []KeyID, tags map[string]string) metadata {
 	for _, key := range slices.Sorted(maps.Keys(tags)) {
 		b = appendString(appendString(b, key), tags[key])
 	}
-	return metadata(b)
+	return Encoded(b)
 }
 
-func (m metadata) split() (name, keys, tags string) {
+func (m Encoded) split() (name, keys, tags string) {
 	name, rest, _ := cutString(string(m))
 	keys, tags, _ = cutString(rest)
 	return name, keys, tags
 }
 
 // Name returns the name of the member, which may be empty.
-func (m metadata) Name() string {
+func (m Encoded) Name() string {
 	name, _, _ := m.split()
 	return name
 }
 
 // Tag returns the value of one tag.
-func (m metadata) Tag(key string) (value string, ok bool) {
+func (m Encoded) Tag(key string) (value string, ok bool) {
 	for _, _, rest := m.split(); len(rest) > 0; {
 		var k string
 		k, rest, _ = cutString(rest)
@@ -65,7 +67,7 @@ func (m metadata) Tag(key string) (value string, ok bool) {
 }
 
 // Tags returns the tags, sorted by key.
-func (m metadata) Tags() iter.Seq2[string, string] {
+func (m Encoded) Tags() iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		var key, value string
 		for _, _, rest := m.split(); len(rest) > 0; {
@@ -78,16 +80,16 @@ func (m metadata) Tags() iter.Seq2[string, string] {
 }
 
 // Keys returns the IDs of the keys that the member accepts, the primary one first.
-func (m metadata) Keys() (ids []KeyID) {
+func (m Encoded) Keys() (ids []sealed.KeyID) {
 	_, keys, _ := m.split()
-	for id := range slices.Chunk([]byte(keys), len(KeyID{})) {
-		ids = append(ids, KeyID(id))
+	for id := range slices.Chunk([]byte(keys), len(sealed.KeyID{})) {
+		ids = append(ids, sealed.KeyID(id))
 	}
 	return ids
 }
 
 // Weight returns the share of the keys that the member owns, which is 1 unless it has a valid weight tag.
-func (m metadata) Weight() int {
+func (m Encoded) Weight() int {
 	tag, ok := m.Tag(weightTag)
 	if !ok {
 		return 1
@@ -97,7 +99,7 @@ func (m metadata) Weight() int {
 }
 
 // size returns the bytes that count against [maxMetadata].
-func (m metadata) size() int {
+func (m Encoded) size() int {
 	_, keys, _ := m.split()
 	return len(m) - len(keys)
 }
@@ -112,7 +114,7 @@ func isMetadata(value string) bool {
 		_, rest, ok = cutString(rest)
 		ok, last = ok && (first || key > last), key
 	}
-	return ok && len(keys)%len(KeyID{}) == 0 && len(value) <= maxEncodedMetadata
+	return ok && len(keys)%len(sealed.KeyID{}) == 0 && len(value) <= maxEncodedMetadata
 }
 
 func appendString(b []byte, s string) []byte {

@@ -1,4 +1,4 @@
-package selkie
+package metadata
 
 import (
 	"cmp"
@@ -11,12 +11,13 @@ import (
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/sealed"
 )
 
 // This file changes our own metadata.
 
 // setOwn replaces our own metadata, and announces its version.
-func (s *shared) setOwn(next metadata) error {
+func (s *Store) setOwn(next Encoded) error {
 	if err := s.checkSize(next); err != nil {
 		return err
 	}
@@ -27,8 +28,8 @@ func (s *shared) setOwn(next metadata) error {
 	return nil
 }
 
-func (s *shared) checkSize(next metadata) error {
-	size, most := next.size(), maxMetadata
+func (s *Store) checkSize(next Encoded) error {
+	size, most := next.size(), MaxSize
 	if s.streams == nil { // it has to fit into a datagram
 		most = size + s.core.MaxPayload() - replica.MetadataSize(ownerOf(s.core.Self().ID), string(next))
 	}
@@ -39,15 +40,15 @@ func (s *shared) checkSize(next metadata) error {
 }
 
 // setTags publishes our name, keys and tags, unless that changes nothing.
-func (s *shared) setTags(name string, keys []KeyID, tags ownTags) error {
+func (s *Store) setTags(name string, keys []sealed.KeyID, tags ownTags) error {
 	if tags.isDrained { // the tags must also fit without the drain, or that could not end
 		resumed := tags.clone()
 		resumed.resume()
-		if err := s.checkSize(newMetadata(name, keys, resumed.published())); err != nil {
+		if err := s.checkSize(Encode(name, keys, resumed.published())); err != nil {
 			return err
 		}
 	}
-	if next := newMetadata(name, keys, tags.published()); next != cmp.Or(s.own, noMetadata) {
+	if next := Encode(name, keys, tags.published()); next != cmp.Or(s.own, noMetadata) {
 		if err := s.setOwn(next); err != nil {
 			return err
 		}
@@ -62,7 +63,7 @@ func (s *shared) setTags(name string, keys []KeyID, tags ownTags) error {
 }
 
 // changeTags lets f change a copy of our tags, and publishes that. Any goroutine may call it.
-func (s *shared) changeTags(f func(*ownTags) error) error {
+func (s *Store) changeTags(f func(*ownTags) error) error {
 	if s.loop.Wire().Foreign() {
 		return loop.ErrForeign
 	}
@@ -76,7 +77,7 @@ func (s *shared) changeTags(f func(*ownTags) error) error {
 }
 
 // announce is changeTags for offers and drains, which promise that the others learn of them.
-func (s *shared) announce(f func(*ownTags)) error {
+func (s *Store) announce(f func(*ownTags)) error {
 	return s.changeTags(func(t *ownTags) error {
 		if !s.core.Self().Active() {
 			return fmt.Errorf("selkie: %w", swim.ErrLeft)
@@ -87,7 +88,7 @@ func (s *shared) announce(f func(*ownTags)) error {
 }
 
 // Publish publishes the metadata with which the node starts. A reason that is not empty makes it start drained.
-func (s *shared) Publish(name string, keys []KeyID, tags map[string]string, drainReason string) error {
+func (s *Store) Publish(name string, keys []sealed.KeyID, tags map[string]string, drainReason string) error {
 	own := ownTags{program: tags}.clone()
 	if drainReason != "" {
 		own.drain(drainReason)
@@ -96,12 +97,12 @@ func (s *shared) Publish(name string, keys []KeyID, tags map[string]string, drai
 }
 
 // SetKeys publishes the IDs of new keys.
-func (s *shared) SetKeys(keys []KeyID) error {
-	return s.setOwn(newMetadata(s.own.Name(), keys, maps.Collect(s.own.Tags())))
+func (s *Store) SetKeys(keys []sealed.KeyID) error {
+	return s.setOwn(Encode(s.own.Name(), keys, maps.Collect(s.own.Tags())))
 }
 
 // SetTags replaces the application's tags, and keeps the offers and the drain.
-func (s *shared) SetTags(tags map[string]string) error {
+func (s *Store) SetTags(tags map[string]string) error {
 	return s.changeTags(func(t *ownTags) error {
 		if !t.isDrained && t.hasCopyOfDrain(tags) {
 			s.loop.Log().Warn("SetTags got the tag of a drain that has ended, and ignores it", "reason", t.reason)
@@ -111,22 +112,22 @@ func (s *shared) SetTags(tags map[string]string) error {
 }
 
 // SetTag sets one of the application's tags.
-func (s *shared) SetTag(key, value string) error {
+func (s *Store) SetTag(key, value string) error {
 	return s.changeTags(func(t *ownTags) error { return t.set(key, value) })
 }
 
 // Offer announces a service, or replaces the one with its name.
-func (s *shared) Offer(name string, at netip.AddrPort, failure string) error {
+func (s *Store) Offer(name string, at netip.AddrPort, failure string) error {
 	return s.announce(func(t *ownTags) { t.offer(servicetag.Prefix+name, servicetag.Format(at, failure)) })
 }
 
 // Withdraw ends the offer of a service, if there is one.
-func (s *shared) Withdraw(name string) error {
+func (s *Store) Withdraw(name string) error {
 	return s.announce(func(t *ownTags) { t.withdraw(servicetag.Prefix + name) })
 }
 
 // Drain announces that the node wants no new work.
-func (s *shared) Drain(reason string) error { return s.announce(func(t *ownTags) { t.drain(reason) }) }
+func (s *Store) Drain(reason string) error { return s.announce(func(t *ownTags) { t.drain(reason) }) }
 
 // Resume ends a drain, if there is one.
-func (s *shared) Resume() error { return s.announce((*ownTags).resume) }
+func (s *Store) Resume() error { return s.announce((*ownTags).resume) }

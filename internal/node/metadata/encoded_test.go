@@ -1,21 +1,21 @@
-package selkie
+package metadata
 
 import (
 	"fmt"
 	"maps"
-	"net/netip"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
-	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/sealed"
 )
 
 func TestMetadataIsValidUpToItsLimit(t *testing.T) {
 	for size, want := range map[int]bool{127: true, 128: true, maxEncodedMetadata - 4: true, maxEncodedMetadata - 3: false} {
-		m := newMetadata(strings.Repeat("x", size), nil, nil)
+		m := Encode(strings.Repeat("x", size), nil, nil)
 		assert.Equal(t, "size of the name", len(m.Name()), size)
 		assert.Equal(t, fmt.Sprint(size, " is valid"), isMetadata(string(m)), want)
 	}
@@ -28,8 +28,8 @@ func TestMetadataIsReadAsItWasWritten(t *testing.T) {
 		large[fmt.Sprint("key-", i)] = fmt.Sprint("value-", i*i)
 	}
 	for _, tags := range []map[string]string{nil, {"": ""}, {"b": "2", "a": "1"}, large} {
-		keys := []KeyID{{1}, {2, 3, 4, 5}}
-		m := newMetadata("näme", keys, tags)
+		keys := []sealed.KeyID{{1}, {2, 3, 4, 5}}
+		m := Encode("näme", keys, tags)
 		b := string(m)
 		if !isMetadata(b) || m.Name() != "näme" || !slices.Equal(m.Keys(), keys) || !maps.Equal(maps.Collect(m.Tags()), tags) {
 			t.Fatalf("%d tags are read from %q", len(tags), b)
@@ -45,9 +45,9 @@ func TestMetadataIsReadAsItWasWritten(t *testing.T) {
 // FuzzReadMessage checks that anything can be read without a panic, and that metadata is the same
 // when it is written again.
 func FuzzReadMessage(f *testing.F) {
-	ids := messageIDs(f)
+	ids := parttest.IDsOfEachFamily(f)
 	f.Add(link.AppendMessage(nil, link.KindPing, ids[0], ids[1]))
-	f.Add(append(link.AppendMessage(nil, link.KindEntries, ids[0], ids[1]), newMetadata("n", []KeyID{{1}}, map[string]string{"a": "1"})...))
+	f.Add(append(link.AppendMessage(nil, link.KindEntries, ids[0], ids[1]), Encode("n", []sealed.KeyID{{1}}, map[string]string{"a": "1"})...))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		m, ok := link.ReadMessage(data)
 		if !ok {
@@ -56,24 +56,12 @@ func FuzzReadMessage(f *testing.F) {
 		if again := append(link.AppendMessage(nil, m.Kind, m.From, m.To), m.Body...); len(again) > len(data)+64 {
 			t.Fatalf("%x is read as %x", data, again)
 		}
-		if read := metadata(m.Body); isMetadata(string(m.Body)) {
+		if read := Encoded(m.Body); isMetadata(string(m.Body)) {
 			tags := maps.Collect(read.Tags())
-			again := newMetadata(read.Name(), read.Keys(), tags)
+			again := Encode(read.Name(), read.Keys(), tags)
 			if again.Name() != read.Name() || !maps.Equal(maps.Collect(again.Tags()), tags) {
 				t.Fatalf("%q becomes %q", read, again)
 			}
 		}
 	})
-}
-
-func messageIDs(t testing.TB) []ID {
-	var ids []ID
-	for _, at := range []string{"10.0.0.1:7946", "[2001:db8::1]:1", "[fe80::1%7]:65535"} {
-		id, err := swim.NewID(netip.MustParseAddrPort(at), 1<<40)
-		if err != nil {
-			t.Fatal(err)
-		}
-		ids = append(ids, id)
-	}
-	return ids
 }

@@ -1,4 +1,4 @@
-package selkie
+package metadata
 
 import (
 	"bytes"
@@ -20,13 +20,13 @@ func TestJoiningMemberGivesItsMetadataAndCopiesOnce(t *testing.T) {
 		s, p := idleShared(t)
 		log := assert.BookOf(s.loop.Log(), slog.LevelDebug)
 		parttest.Learn(t, s.loop, parttest.Alive(parttest.Ann))
-		s.joined()
+		s.Joined()
 		log.Want(t)
 		assert.Must(t, s.setOwn(noMetadata))
-		s.followSelf()
+		s.FollowSelf()
 		s.out.Reset()
-		s.joined()
-		assert.Equal(t, "receivers of our metadata", parttest.TakeReceivers(s.loop), []ID{parttest.Ann})
+		s.Joined()
+		assert.Equal(t, "receivers of our metadata", parttest.TakeReceivers(s.loop), []swim.ID{parttest.Ann})
 
 		own := s.names.Own()
 		p.Serve = parttest.Answering(func(m link.Message) []link.Message {
@@ -35,10 +35,10 @@ func TestJoiningMemberGivesItsMetadataAndCopiesOnce(t *testing.T) {
 		})
 		before := s.copied
 		s.fetching = true
-		assert.Equal(t, "asked beside another stream", s.copyAgain(parttest.Ann, before), false)
+		assert.Equal(t, "asked beside another stream", s.CopyAgain(parttest.Ann, before), false)
 		s.fetching = false
 		for range 2 {
-			assert.Equal(t, "asked", s.copyAgain(parttest.Ann, before), true)
+			assert.Equal(t, "asked", s.CopyAgain(parttest.Ann, before), true)
 			parttest.RunCalls(s.loop, 0)
 		}
 		log.Want(t, "entries not fetched")
@@ -48,8 +48,8 @@ func TestJoiningMemberGivesItsMetadataAndCopiesOnce(t *testing.T) {
 func TestEntriesAreFetchedFromOneReachedMemberAtATime(t *testing.T) {
 	s, _ := idleShared(t)
 	parttest.Learn(t, s.loop, parttest.Alive(parttest.Ann), parttest.Alive(parttest.Ben), parttest.Left(parttest.Ben))
-	assert.Must(t, s.core.HandleUpdate(swim.Update[ID]{Member: parttest.Alive(parttest.Eve)}, s.out))
-	for id, want := range map[ID]bool{parttest.Ann: true, parttest.Ben: false, parttest.Eve: false} {
+	assert.Must(t, s.core.HandleUpdate(swim.Update[swim.ID]{Member: parttest.Alive(parttest.Eve)}, s.out))
+	for id, want := range map[swim.ID]bool{parttest.Ann: true, parttest.Ben: false, parttest.Eve: false} {
 		assert.Equal(t, id.String(), s.mayFetch(id), want)
 	}
 	s.fetching = true
@@ -65,7 +65,7 @@ func TestEntriesArePackedIntoFewMessages(t *testing.T) {
 	}
 	s, _ := idleShared(t, entries...)
 	log := assert.BookOf(s.loop.Log(), slog.LevelDebug)
-	parts, err := s.answer(replica.AppendItem(replica.AppendItem(nil, []byte("junk")), replica.WantAll()))
+	parts, err := s.Answer(replica.AppendItem(replica.AppendItem(nil, []byte("junk")), replica.WantAll()))
 	assert.Must(t, err)
 	assert.Equal(t, "messages", len(parts), 2)
 	log.Want(t, "not an item")
@@ -76,16 +76,16 @@ func TestMissingMetadataIsRequestedFromAnActiveSender(t *testing.T) {
 		s, _ := idleShared(t)
 		log := assert.BookOf(s.loop.Log(), slog.LevelDebug)
 		parttest.Learn(t, s.loop, parttest.Alive(parttest.Ann))
-		s.expect(parttest.Tagged(parttest.Ben))
-		s.heard(parttest.Eve)
-		assert.Equal(t, "due after a stranger", s.due(), loop.Never)
+		s.Expect(parttest.Tagged(parttest.Ben))
+		s.Heard(parttest.Eve)
+		assert.Equal(t, "due after a stranger", s.Due(), loop.Never)
 		s.askForMetadata()
-		s.heard(parttest.Ann)
-		assert.Equal(t, "due after a member", s.due(), s.loop.Clock())
+		s.Heard(parttest.Ann)
+		assert.Equal(t, "due after a member", s.Due(), s.loop.Clock())
 		s.out.Reset()
 		s.askForMetadata()
 		s.askForMetadata()
-		assert.Equal(t, "asked", parttest.TakeReceivers(s.loop), []ID{parttest.Ann})
+		assert.Equal(t, "asked", parttest.TakeReceivers(s.loop), []swim.ID{parttest.Ann})
 		log.Want(t)
 	})
 }
@@ -93,22 +93,22 @@ func TestMissingMetadataIsRequestedFromAnActiveSender(t *testing.T) {
 func TestDamagedSavedEntriesAreLogged(t *testing.T) {
 	s, _ := idleShared(t)
 	log := assert.BookOf(s.loop.Log(), slog.LevelWarn)
-	s.restore([]byte{1})
+	s.Restore([]byte{1})
 	log.Want(t, "not restored")
 }
 
 // idleShared returns a store on an idle loop, beside maps with some entries.
-func idleShared(t *testing.T, entries ...replica.Entry) (*shared, *parttest.Tap) {
+func idleShared(t *testing.T, entries ...replica.Entry) (*Store, *parttest.Tap) {
 	l, p, maps := parttest.IdleLoop(t), &parttest.Tap{}, &replica.Store{}
 	parttest.StopAtEnd(t, l)
 	for _, e := range entries {
 		_, err := maps.Set(time.Now(), e.Map, e.Key, e.Value)
 		assert.Must(t, err)
 	}
-	s := newShared(sharedConfig{
-		Loop: l, Streams: parttest.NewStreams(l, p), CopyMaps: func(ID) {},
+	s := NewStore(Config{
+		Loop: l, Streams: parttest.NewStreams(l, p), CopyMaps: func(swim.ID) {},
 		ExchangeMapItem: func(item []byte, maxBytes int) ([][]byte, error) { return maps.Exchange(time.Now(), item, maxBytes) },
 	})
-	s.followSelf()
+	s.FollowSelf()
 	return s, p
 }

@@ -1,4 +1,4 @@
-package selkie
+package metadata
 
 import (
 	"cmp"
@@ -16,54 +16,54 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A shared has the names and tags of all members, and fetches missing ones. Small items travel in packets of the core,
+// A Store has the names and tags of all members, and fetches missing ones. Small items travel in packets of the core,
 // and many or large ones over a stream. The items of the maps of release 0.2 take the same ways, and are passed on.
-type shared struct {
+type Store struct {
 	loop    *loop.Loop
-	core    *swim.Core[ID, swim.Addr]
-	out     *swim.Outbox[ID]
+	core    *swim.Core[swim.ID, swim.Addr]
+	out     *swim.Outbox[swim.ID]
 	streams *link.Streams // nil if the transport has none
-	cfg     sharedConfig
+	cfg     Config
 	names   replica.Metadata
 
-	own     metadata
-	tags    ownTags         // from which own is made
-	self    swim.Member[ID] // as names has it
-	updated []ID            // members with new metadata that is not published yet
+	own     Encoded
+	tags    ownTags              // from which own is made
+	self    swim.Member[swim.ID] // as names has it
+	updated []swim.ID            // members with new metadata that is not published yet
 
 	badServices uint64 // malformed tags of services that came from others
 
-	seed      ID            // through which we joined, until we ask it for its entries
+	seed      swim.ID       // through which we joined, until we ask it for its entries
 	fetching  bool          // over a stream
 	hasCopied bool          // a copy of the metadata has begun
 	copied    chan struct{} // closed when we have the metadata from before we joined
 
 }
 
-// A sharedConfig configures a store. Its functions are called on the loop.
-type sharedConfig struct {
+// A Config configures a store. Its functions are called on the loop.
+type Config struct {
 	Loop    *loop.Loop    // must have its core
 	Streams *link.Streams // nil if the transport has none
 	// ExchangeMapItem handles an item of the maps of release 0.2, and returns answers of at most maxBytes.
 	ExchangeMapItem func(item []byte, maxBytes int) ([][]byte, error)
 	// CopyMaps is called with the member that has let us in, as soon as we have its member list.
-	CopyMaps func(seed ID)
+	CopyMaps func(seed swim.ID)
 }
 
-// newShared returns a store that knows no metadata, not even our own.
-func newShared(cfg sharedConfig) *shared {
+// NewStore returns a store that knows no metadata, not even our own.
+func NewStore(cfg Config) *Store {
 	l := cfg.Loop
-	s := &shared{loop: l, core: l.Core(), out: l.Outbox(), streams: cfg.Streams, cfg: cfg, copied: make(chan struct{})}
+	s := &Store{loop: l, core: l.Core(), out: l.Outbox(), streams: cfg.Streams, cfg: cfg, copied: make(chan struct{})}
 	close(s.copied)
 	s.names.Valid = isMetadata
 	s.names.Changed = func(owner string) {
 		s.updated = append(s.updated, idOf(owner))
-		s.countBadServices(metadata(s.names.Get(owner)))
+		s.countBadServices(Encoded(s.names.Get(owner)))
 	}
 	return s
 }
 
-func (s *shared) countBadServices(m metadata) {
+func (s *Store) countBadServices(m Encoded) {
 	for key, value := range m.Tags() {
 		if name, isService := strings.CutPrefix(key, servicetag.Prefix); isService {
 			if _, _, ok := servicetag.Parse(name, value, netip.Addr{}); !ok {
@@ -74,25 +74,25 @@ func (s *shared) countBadServices(m metadata) {
 }
 
 // Own returns our own metadata.
-func (s *shared) Own() metadata { return s.own }
+func (s *Store) Own() Encoded { return s.own }
 
 // Snapshot returns the metadata of all members in the form that Restore reads.
-func (s *shared) Snapshot() []byte { return s.names.Snapshot() }
+func (s *Store) Snapshot() []byte { return s.names.Snapshot() }
 
 // Counts returns how many entries found no room, and how many malformed service tags have arrived.
-func (s *shared) Counts() (refused, badServices uint64) { return s.names.Refused, s.badServices }
+func (s *Store) Counts() (refused, badServices uint64) { return s.names.Refused, s.badServices }
 
 // Copied returns a channel that is closed when the latest copy of another member's metadata has ended.
-func (s *shared) Copied() <-chan struct{} { return s.copied }
+func (s *Store) Copied() <-chan struct{} { return s.copied }
 
 // Run begins the copies and requests that are due.
-func (s *shared) Run() {
+func (s *Store) Run() {
 	s.copy()
 	s.askForMetadata()
 }
 
 // Exchange implements [swim.StateHandler].
-func (s *shared) Exchange(item []byte, from ID, room int) (answers [][]byte, err error) {
+func (s *Store) Exchange(item []byte, from swim.ID, room int) (answers [][]byte, err error) {
 	if want, ok := replica.WantLarge(item); ok {
 		if s.mayFetch(from) {
 			s.fetch(from, want)
@@ -102,15 +102,15 @@ func (s *shared) Exchange(item []byte, from ID, room int) (answers [][]byte, err
 	return s.handleItem(item, room)
 }
 
-func (s *shared) handleItem(item []byte, room int) (answers [][]byte, err error) {
+func (s *Store) handleItem(item []byte, room int) (answers [][]byte, err error) {
 	if replica.IsMetadata(item) {
 		return s.names.Exchange(time.Now(), item, room)
 	}
 	return s.cfg.ExchangeMapItem(item, room)
 }
 
-// takeItems handles the items that answer a stream. Any goroutine but the loop may call it.
-func (s *shared) takeItems(items []byte) error {
+// TakeItems handles the items that answer a stream. Any goroutine but the loop may call it.
+func (s *Store) TakeItems(items []byte) error {
 	return s.loop.DoErr(func() error {
 		for item := range replica.Items(items) {
 			if !replica.IsEntry(item) {
@@ -126,8 +126,8 @@ func (s *shared) takeItems(items []byte) error {
 // A member that was away for days answers with a question about deletions.
 var errNoEntries = errors.New("selkie: the member has not answered with its entries")
 
-// joined gives our metadata to the member that has let us in, which is about to tell others of us.
-func (s *shared) joined() {
+// Joined gives our metadata to the member that has let us in, which is about to tell others of us.
+func (s *Store) Joined() {
 	for other := range s.core.Active() {
 		if s.core.Reached(other.ID) {
 			if s.seed = other.ID; s.self.Metadata > 0 {
@@ -139,7 +139,7 @@ func (s *shared) joined() {
 }
 
 // copy exchanges entries with the member that has let us in, as soon as we have its list of members.
-func (s *shared) copy() {
+func (s *Store) copy() {
 	seed := s.seed
 	if s.fetching || s.core.Reading() {
 		return
@@ -147,13 +147,13 @@ func (s *shared) copy() {
 	if s.loop.IsActive(seed) && !s.loop.Wire().Foreign() {
 		s.cfg.CopyMaps(seed)
 	}
-	if s.seed = (ID{}); s.mayFetch(seed) {
+	if s.seed = (swim.ID{}); s.mayFetch(seed) {
 		s.copyMetadata(seed)
 	}
 }
 
 // copyMetadata fetches all missing metadata from a member, and gives it ours.
-func (s *shared) copyMetadata(from ID) {
+func (s *Store) copyMetadata(from swim.ID) {
 	items := [][]byte{s.names.Want(time.Now(), replica.MaxValue)}
 	if own := s.names.Own(); own != nil {
 		items = append(items, own)
@@ -161,42 +161,42 @@ func (s *shared) copyMetadata(from ID) {
 	s.copied, s.hasCopied = s.fetch(from, items...), true
 }
 
-// copyMetadataOnce is copyMetadata for a node that no seed has let in, because a member has found it first.
-func (s *shared) copyMetadataOnce(from ID) {
+// CopyOnce is copyMetadata for a node that no seed has let in, because a member has found it first.
+func (s *Store) CopyOnce(from swim.ID) {
 	if !s.hasCopied && s.mayFetch(from) {
 		s.copyMetadata(from)
 	}
 }
 
-// copyAgain asks a member for its entries, unless a copy has begun since the one that is given. It
+// CopyAgain asks a member for its entries, unless a copy has begun since the one that is given. It
 // reports whether the request is on its way.
-func (s *shared) copyAgain(seed ID, since <-chan struct{}) bool {
+func (s *Store) CopyAgain(seed swim.ID, since <-chan struct{}) bool {
 	if s.copied == since {
 		s.seed = seed
 		s.copy()
 	}
-	return s.seed == (ID{})
+	return s.seed == (swim.ID{})
 }
 
 const (
 	// A question over a stream has at most maxQuestions items, and a message at most maxItems bytes.
 	maxQuestions = 3
-	maxItems     = maxEncodedMetadata + replica.MaxValue + 1<<10
+	MaxMessage   = maxEncodedMetadata + replica.MaxValue + 1<<10
 )
 
 // mayFetch reports whether a stream to a member may be opened now.
-func (s *shared) mayFetch(from ID) bool {
+func (s *Store) mayFetch(from swim.ID) bool {
 	return s.streams != nil && !s.fetching && s.loop.IsActive(from) && s.core.Reached(from)
 }
 
 // fetch sends items to a member over a stream, and takes the entries that answer them. The channel is closed
 // at the end.
-func (s *shared) fetch(from ID, items ...[]byte) (done chan struct{}) {
+func (s *Store) fetch(from swim.ID, items ...[]byte) (done chan struct{}) {
 	s.fetching, done = true, make(chan struct{})
 	self := s.core.Self().ID
 	s.loop.Go(func() {
 		defer close(done)
-		if err := askForItems(s.loop.Context(), s.streams, self, from, items, s.takeItems); err != nil {
+		if err := AskForItems(s.loop.Context(), s.streams, self, from, items, s.TakeItems); err != nil {
 			s.loop.Log().Debug("entries not fetched: they are found later", "member", from.Addr(), "error", err)
 		}
 		s.loop.DoIfOpen(func() { s.fetching = false })
@@ -204,9 +204,9 @@ func (s *shared) fetch(from ID, items ...[]byte) (done chan struct{}) {
 	return done
 }
 
-// askForItems sends items to a member over a stream, and passes those that answer them to take. It gives up
+// AskForItems sends items to a member over a stream, and passes those that answer them to take. It gives up
 // when nothing comes for itemsTime.
-func askForItems(ctx context.Context, s *link.Streams, from, to ID, items [][]byte, take func(items []byte) error) error {
+func AskForItems(ctx context.Context, s *link.Streams, from, to swim.ID, items [][]byte, take func(items []byte) error) error {
 	question := link.AppendMessage(nil, link.KindEntries, from, to)
 	for _, item := range items {
 		question = replica.AppendItem(question, item)
@@ -221,8 +221,8 @@ func askForItems(ctx context.Context, s *link.Streams, from, to ID, items [][]by
 
 const itemsTime = 10 * time.Second
 
-// answer handles the items of a stream, and returns the answers in parts that fit into a message.
-func (s *shared) answer(question []byte) (parts [][]byte, err error) {
+// Answer handles the items of a stream, and returns the answers in parts that fit into a message.
+func (s *Store) Answer(question []byte) (parts [][]byte, err error) {
 	var entries [][]byte
 	count := 0
 	for item := range replica.Items(question) {
@@ -243,33 +243,33 @@ func (s *shared) answer(question []byte) (parts [][]byte, err error) {
 }
 
 // ownerOf returns an identity as the store names it.
-func ownerOf(id ID) string { return string(link.AppendID(make([]byte, 0, link.MaxHeader/2), id)) }
+func ownerOf(id swim.ID) string { return string(link.AppendID(make([]byte, 0, link.MaxHeader/2), id)) }
 
 // idOf is the inverse of ownerOf.
-func idOf(owner string) ID {
+func idOf(owner string) swim.ID {
 	id, _, _ := link.ReadID([]byte(owner))
 	return id
 }
 
-// takeUpdated returns the members whose metadata has changed since the last call.
-func (s *shared) takeUpdated() (ids []ID) {
+// TakeUpdated returns the members whose metadata has changed since the last call.
+func (s *Store) TakeUpdated() (ids []swim.ID) {
 	ids, s.updated = s.updated, nil
 	return ids
 }
 
-// restore takes the metadata of a saved state. The core has its members already.
-func (s *shared) restore(snapshot []byte) {
+// Restore takes the metadata of a saved state. The core has its members already.
+func (s *Store) Restore(snapshot []byte) {
 	for m := range s.core.Active() {
-		s.expect(m)
+		s.Expect(m)
 	}
 	if err := s.names.Restore(snapshot); err != nil {
 		s.loop.Log().Warn("some saved names and tags were not restored", "error", err)
 	}
 }
 
-// followSelf keeps our entry at the identity and version that the core announces. The core raises the
+// FollowSelf keeps our entry at the identity and version that the core announces. The core raises the
 // version if another member knows a higher one (rule 2.6). It reports whether our record has changed.
-func (s *shared) followSelf() bool {
+func (s *Store) FollowSelf() bool {
 	self := s.core.Self()
 	if self == s.self {
 		return false
@@ -279,44 +279,44 @@ func (s *shared) followSelf() bool {
 	return true
 }
 
-// metadataOf returns the latest metadata of a member that we have.
-func (s *shared) metadataOf(id ID) metadata { return metadata(s.names.Get(ownerOf(id))) }
+// Of returns the latest metadata of a member that we have.
+func (s *Store) Of(id swim.ID) Encoded { return Encoded(s.names.Get(ownerOf(id))) }
 
-// lacksMetadata reports whether a member is active, and we lack the metadata that it has announced.
-func (s *shared) lacksMetadata(m swim.Member[ID]) bool {
+// Lacks reports whether a member is active, and we lack the metadata that it has announced.
+func (s *Store) Lacks(m swim.Member[swim.ID]) bool {
 	return s.names.Version(ownerOf(m.ID)) < m.Metadata && s.loop.IsActive(m.ID)
 }
 
-// expect looks for the metadata that a member has announced, as long as the member is active.
-func (s *shared) expect(m swim.Member[ID]) {
+// Expect looks for the metadata that a member has announced, as long as the member is active.
+func (s *Store) Expect(m swim.Member[swim.ID]) {
 	if !m.Active() {
 		m.Metadata = 0
 	}
 	s.names.Expect(ownerOf(m.ID), m.Metadata)
 }
 
-// forget removes the metadata of an identity.
-func (s *shared) forget(id ID) { s.names.Forget(ownerOf(id)) }
+// Forget removes the metadata of an identity.
+func (s *Store) Forget(id swim.ID) { s.names.Forget(ownerOf(id)) }
 
-// forgetUnknown removes the metadata of the members that the core has forgotten.
-func (s *shared) forgetUnknown() {
+// ForgetUnknown removes the metadata of the members that the core has forgotten.
+func (s *Store) ForgetUnknown() {
 	for owner := range s.names.Owners() {
 		id := idOf(owner)
 		if m, _ := s.core.Member(id.Addr()); m.ID != id && id != s.self.ID {
-			s.forget(id)
+			s.Forget(id)
 		}
 	}
 }
 
-// heard notes the sender of a packet as a member that may have missing metadata.
-func (s *shared) heard(from ID) {
+// Heard notes the sender of a packet as a member that may have missing metadata.
+func (s *Store) Heard(from swim.ID) {
 	if s.names.NumMissing() > 0 && s.loop.IsActive(from) {
 		s.names.Heard(ownerOf(from))
 	}
 }
 
-// due returns when to ask for missing metadata.
-func (s *shared) due() swim.Instant {
+// Due returns when to ask for missing metadata.
+func (s *Store) Due() swim.Instant {
 	member, wait := s.names.Due(time.Now())
 	if member == "" {
 		return loop.Never
@@ -325,7 +325,7 @@ func (s *shared) due() swim.Instant {
 }
 
 // askForMetadata asks for the missing metadata if that is due.
-func (s *shared) askForMetadata() {
+func (s *Store) askForMetadata() {
 	now := time.Now()
 	member, wait := s.names.Due(now)
 	if member == "" || wait > 0 {
@@ -337,7 +337,7 @@ func (s *shared) askForMetadata() {
 		return
 	}
 	// The first may need an introduction, and so twice the packets that can get lost.
-	second, count := ID{}, 0
+	second, count := swim.ID{}, 0
 	for m := range s.core.Active() {
 		if m.ID != first && s.core.Reached(m.ID) {
 			if count++; rand.IntN(count) == 0 {

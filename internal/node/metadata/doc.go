@@ -1,0 +1,6 @@
+// Package metadata has the names, key IDs and tags of all members: their encoding, our own, and the exchange that
+// fetches missing ones. Offers of services and the drain are tags too.
+//
+// The methods of a [Store] run on the loop, with these exceptions, which wait for it and so run on other goroutines:
+// SetTags, SetTag, Offer, Withdraw, Drain, Resume and TakeItems. An [Encoded] value never changes.
+package metadata
