@@ -10,6 +10,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/pathcheck"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -51,7 +52,7 @@ func TestSurveyOfANodeWithoutStreamsDoesNotSayThatTheyWork(t *testing.T) {
 func TestSurveyThatCloseCutsShortHasNoResult(t *testing.T) {
 	onLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*Node) {
 		n, other := nodes[0], nodes[1].Self().ID
-		about := inspect.Node{Self: n.Self().ID, Members: []swim.Member[ID]{{ID: other, State: Alive}}, Ping: n.Ping, Try: part[*paths](n).Survey}
+		about := inspect.Node{Self: n.Self().ID, Members: []swim.Member[ID]{{ID: other, State: Alive}}, Ping: n.Ping, Try: part[*pathcheck.Checker](n).Survey}
 		assert.Must(t, n.Close())
 		answer, err := about.Answer(part[*loop.Loop](n).Context(), []byte(inspect.SurveyQuestion))
 		assert.Equal(t, "the answer "+string(answer)+" is refused", err != nil, true)

@@ -10,6 +10,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/metadata"
+	"github.com/selkie-go/selkie/internal/node/pathcheck"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/swim"
@@ -24,7 +25,7 @@ type readiness struct {
 	isStrict  bool
 	problems  *problem.List
 	unusable  func() string
-	paths     *paths
+	paths     *pathcheck.Checker
 	maps      *replication.Maps
 	discovery *discovery
 	members   *memberSync
@@ -46,7 +47,7 @@ type readiness struct {
 type readinessConfig struct {
 	Loop      *loop.Loop // must have its core
 	Problems  *problem.List
-	Paths     *paths
+	Paths     *pathcheck.Checker
 	Discovery *discovery
 	Metadata  *metadata.Store
 	IsStrict  bool // the node starts a cluster only if its seeds prove that there is none
@@ -157,7 +158,7 @@ func (r *readiness) advance() {
 		r.isDecided, r.hasWaited = isDecided, hasWaited
 		d.checkSeeds()
 	}
-	r.isReachable = r.isReachable || r.isDecided && (!d.HasHeard() || r.paths.isKnown())
+	r.isReachable = r.isReachable || r.isDecided && (!d.HasHeard() || r.paths.IsKnown())
 }
 
 // startCluster ends the wait of a node that is alone.

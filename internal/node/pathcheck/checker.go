@@ -1,4 +1,4 @@
-package selkie
+package pathcheck
 
 import (
 	"math/rand/v2"
@@ -17,28 +17,28 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// paths finds out whether this node and the others can reach each other, see package reach. It checks after
+// Checker finds out whether this node and the others can reach each other, see package reach. It checks after
 // joining and after symptoms, so a healthy cluster sends nothing for it. The loop calls it.
-type paths struct {
+type Checker struct {
 	env      *loop.Env
 	core     loop.Records
-	trials   *trials // nil on a foreign wire
+	trials   *tester // nil on a foreign wire
 	problems *problem.List
 	bound    netip.AddrPort
 	onlyTCP  bool
 	monitor  *reach.Monitor
 
-	seeds     []reach.Witness // the latest that have answered
-	senders   []ID            // the latest members that were heard, which may be down by now
-	self      swim.Member[ID] // at the last turn
-	astray    swim.Addr       // of a member that answers as a seed, but not there
-	isLate    bool            // the ack of the running probe
-	wasLate   bool            // that of the one before
-	isReached bool            // a datagram or stream of a member has arrived
+	seeds        []reach.Witness      // the latest that have answered
+	senders      []swim.ID            // the latest members that were heard, which may be down by now
+	self         swim.Member[swim.ID] // at the last turn
+	misaddressed swim.Addr            // of a member that answers as a seed, but not there
+	isLate       bool                 // the ack of the running probe
+	wasLate      bool                 // that of the one before
+	isReached    bool                 // a datagram or stream of a member has arrived
 }
 
-// A pathsConfig configures a checker.
-type pathsConfig struct {
+// A Config configures a checker.
+type Config struct {
 	Loop     *loop.Loop
 	Client   *peer.Client
 	Features *peer.Features
@@ -50,22 +50,22 @@ type pathsConfig struct {
 	WasOurs func(generation uint64) bool
 }
 
-// newPaths returns a checker that has no check scheduled.
-func newPaths(cfg pathsConfig) *paths {
+// NewChecker returns a checker that has no check scheduled.
+func NewChecker(cfg Config) *Checker {
 	env, core := cfg.Loop.Env, cfg.Loop.Core()
 	protocol := core.Config()
 	// A member that holds us to be down sends us one packet in AnnounceDown.Every.
 	memory := max(time.Minute, 2*protocol.AnnounceDown.Every)
-	p := &paths{
+	p := &Checker{
 		env: env, core: core, problems: cfg.Problems, bound: cfg.Bound, onlyTCP: cfg.OnlyTCP,
 		monitor: reach.NewMonitor(memory), self: core.Self(),
 	}
 	if cfg.Loop.Wire().Foreign() {
 		return p
 	}
-	p.trials = &trials{
+	p.trials = &tester{
 		env: env, core: core, requests: cfg.Client, features: cfg.Features, apart: cfg.Refuser, wasOurs: cfg.WasOurs,
-		patience: max(trialTime, protocol.RoundTrip), streamTries: streamTries, suspect: p.suspectWith,
+		patience: max(trialTime, protocol.RoundTrip), streamTries: streamTries, suspect: p.SuspectWith,
 	}
 	if p.onlyTCP {
 		p.trials.streamTries, p.trials.patience = 1, max(handshakeTrialTime, p.trials.patience)
@@ -74,65 +74,65 @@ func newPaths(cfg pathsConfig) *paths {
 }
 
 // NoteReached notes that a datagram or a stream of another member has arrived at our address.
-func (p *paths) NoteReached() { p.isReached = true }
+func (p *Checker) NoteReached() { p.isReached = true }
 
 // NoteDeclaredDown notes that other members have declared this node down.
-func (p *paths) NoteDeclaredDown() { p.monitor.DeclaredDown(p.env.Clock()) }
+func (p *Checker) NoteDeclaredDown() { p.monitor.DeclaredDown(p.env.Clock()) }
 
 // HandleDatagram begins to test the paths to a member that has asked for that in a datagram.
-func (p *paths) HandleDatagram(m link.Message) error { return p.trials.handleDatagram(m) }
+func (p *Checker) HandleDatagram(m link.Message) error { return p.trials.handleDatagram(m) }
 
 // HandleStream tests the paths to a member that has asked for that over a stream, and returns the answer.
-func (p *paths) HandleStream(m link.Message, source netip.Addr) (link.Message, error) {
+func (p *Checker) HandleStream(m link.Message, source netip.Addr) (link.Message, error) {
 	return p.trials.handleStream(m, source)
 }
 
 // Survey tests a stream and a full datagram to a member.
-func (p *paths) Survey(to ID) inspect.Paths { return p.trials.survey(to) }
+func (p *Checker) Survey(to swim.ID) inspect.Paths { return p.trials.survey(to) }
 
-// suspect asks for a check, because something hints at a broken path.
-func (p *paths) suspect() { p.suspectWith(ID{}) }
+// Suspect asks for a check, because something hints at a broken path.
+func (p *Checker) Suspect() { p.SuspectWith(swim.ID{}) }
 
-// suspectWith asks for a check that begins with a member.
-func (p *paths) suspectWith(id ID) { p.monitor.Suspect(p.env.Clock(), id) }
+// SuspectWith asks for a check that begins with a member.
+func (p *Checker) SuspectWith(id swim.ID) { p.monitor.Suspect(p.env.Clock(), id) }
 
-// followProbe asks for a check if the acks of two probes in a row are late. One is no symptom: its target may
+// FollowProbe asks for a check if the acks of two probes in a row are late. One is no symptom: its target may
 // be down.
-func (p *paths) followProbe(timer swim.TimerKind, isUnanswered bool) {
+func (p *Checker) FollowProbe(timer swim.TimerKind, isUnanswered bool) {
 	if timer == swim.TimerProbe {
 		p.wasLate, p.isLate = p.isLate, false
 	}
 	if timer == swim.TimerIndirect && isUnanswered && !p.isLate {
 		if p.isLate = true; p.wasLate {
-			p.suspect()
+			p.Suspect()
 		}
 	}
 }
 
-// joined asks for a check. If packets arrive, it waits until the rush of joining is over.
-func (p *paths) joined() {
+// Joined asks for a check. If packets arrive, it waits until the rush of joining is over.
+func (p *Checker) Joined() {
 	at := p.env.Clock()
 	if p.isReached {
 		at = at.Add(time.Second + rand.N(time.Second))
 	}
-	p.monitor.Suspect(at, ID{})
+	p.monitor.Suspect(at, swim.ID{})
 }
 
-// seedAnswered notes the member at the address of a seed.
-func (p *paths) seedAnswered(seed netip.AddrPort, member ID) {
+// SeedAnswered notes the member at the address of a seed.
+func (p *Checker) SeedAnswered(seed netip.AddrPort, member swim.ID) {
 	w := reach.Witness{ID: member}
 	if seed != member.Addr().AddrPort() || member.Addr() == p.self.ID.Addr() {
 		w.Seed = seed
 	}
 	if !slices.Contains(p.seeds, w) {
 		p.seeds = append(p.seeds[max(0, len(p.seeds)-reach.Witnesses+1):], w)
-		p.joined()
+		p.Joined()
 	}
 }
 
-// ownAddressIsSeed asks who is at our advertised address, unless that is ours for sure. A copied setting may have
+// OwnAddressIsSeed asks who is at our advertised address, unless that is ours for sure. A copied setting may have
 // given us the address of the seed.
-func (p *paths) ownAddressIsSeed() {
+func (p *Checker) OwnAddressIsSeed() {
 	self := p.self.ID
 	at := self.Addr().AddrPort()
 	if p.trials == nil || at == p.bound {
@@ -142,17 +142,17 @@ func (p *paths) ownAddressIsSeed() {
 		if p.bound.Addr().IsUnspecified() && at.Port() == p.bound.Port() && identity.ThisMachine().Has(at.Addr()) {
 			return
 		}
-		c := p.trials.dial(self, at, ID{})
+		c := p.trials.dial(self, at, swim.ID{})
 		p.env.DoIfOpen(func() {
 			if c.outcome == reach.Works && !p.trials.wasOurs(c.member.Generation()) {
-				p.seedAnswered(at, c.member)
+				p.SeedAnswered(at, c.member)
 			}
 		})
 	})
 }
 
-// heard notes a packet of the protocol.
-func (p *paths) heard(from ID) {
+// Heard notes a packet of the protocol.
+func (p *Checker) Heard(from swim.ID) {
 	p.monitor.Heard(p.env.Clock(), from)
 	if !slices.Contains(p.senders, from) && p.core.Reached(from) {
 		if len(p.senders) == reach.Witnesses {
@@ -162,27 +162,29 @@ func (p *paths) heard(from ID) {
 	}
 }
 
-// isKnown reports whether it is known if others can reach this node.
-func (p *paths) isKnown() bool { return p.trials == nil || p.isReached || p.monitor.HasDecided() }
+// IsKnown reports whether it is known if others can reach this node.
+func (p *Checker) IsKnown() bool { return p.trials == nil || p.isReached || p.monitor.HasDecided() }
 
-// isSilent reports whether a member does not answer at its address.
-func (p *paths) isSilent(id ID) bool { return id.Addr() == p.astray || loop.IsDown(p.core, id) }
+// IsSilent reports whether a member does not answer at its address.
+func (p *Checker) IsSilent(id swim.ID) bool {
+	return id.Addr() == p.misaddressed || loop.IsDown(p.core, id)
+}
 
-// due returns when to call run.
-func (p *paths) due() swim.Instant {
+// Due returns when to call run.
+func (p *Checker) Due() swim.Instant {
 	if p.trials == nil {
 		return loop.Never
 	}
 	return p.monitor.Due()
 }
 
-// run begins a round of trials if one is due.
-func (p *paths) run() {
+// Run begins a round of trials if one is due.
+func (p *Checker) Run() {
 	self := p.core.Self()
 	if self.ID != p.self.ID || self.Incarnation != p.self.Incarnation {
-		p.suspect() // others have suspected us
+		p.Suspect() // others have suspected us
 	}
-	if p.self = self; p.env.Clock() < p.due() {
+	if p.self = self; p.env.Clock() < p.Due() {
 		return
 	}
 	witnesses := p.monitor.Begin(p.candidates())
@@ -191,7 +193,7 @@ func (p *paths) run() {
 	}
 	witnesses = slices.DeleteFunc(witnesses, func(w reach.Witness) bool {
 		m, _ := p.core.Member(w.ID.Addr())
-		return m.ID == w.ID && m.State == Left
+		return m.ID == w.ID && m.State == swim.Left
 	})
 	if len(witnesses) == 0 {
 		p.finish(nil)
@@ -218,7 +220,7 @@ func (p *paths) run() {
 
 // candidates returns a few active members at random, and then those that may answer if none is active. All
 // have answered us or were named by the owner, because others may make addresses up.
-func (p *paths) candidates() []reach.Witness {
+func (p *Checker) candidates() []reach.Witness {
 	var sample []reach.Witness
 	count := 0
 	for m := range p.core.Known() {
@@ -245,12 +247,12 @@ func (p *paths) candidates() []reach.Witness {
 
 // awaitsSecondWitness reports whether one member has answered us, and another is still to be introduced. A fault that
 // shows with the first alone may be its own.
-func (p *paths) awaitsSecondWitness() bool {
+func (p *Checker) awaitsSecondWitness() bool {
 	reached, awaited := 0, false
 	for m := range p.core.Known() {
 		if m.Active() && p.core.Reached(m.ID) {
 			reached++
-		} else if m.State == Alive {
+		} else if m.State == swim.Alive {
 			awaited = true
 		}
 	}
@@ -258,12 +260,12 @@ func (p *paths) awaitsSecondWitness() bool {
 }
 
 // finish ends a round, and reports what is broken.
-func (p *paths) finish(results []reach.Trial) {
+func (p *Checker) finish(results []reach.Trial) {
 	for _, t := range results {
 		if at := t.ID.Addr(); t.IsAstray() {
-			p.astray = at
-		} else if at == p.astray && t.HasAnswered {
-			p.astray = swim.Addr{}
+			p.misaddressed = at
+		} else if at == p.misaddressed && t.HasAnswered {
+			p.misaddressed = swim.Addr{}
 		}
 	}
 	p.monitor.Finish(p.env.Clock(), results)

@@ -1,4 +1,4 @@
-package selkie
+package pathcheck
 
 import (
 	"context"
@@ -16,11 +16,12 @@ import (
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/pathcheck/reach"
 	"github.com/selkie-go/selkie/internal/node/peer"
+	"github.com/selkie-go/selkie/swim"
 )
 
-// trials tries the paths between this node and another one, for either of them. Its methods wait, and may be
+// tester tries the paths between this node and another one, for either of them. Its methods wait, and may be
 // called concurrently, unless they say that the loop calls them.
-type trials struct {
+type tester struct {
 	env         *loop.Env
 	core        loop.Records
 	requests    *peer.Client
@@ -29,9 +30,9 @@ type trials struct {
 	patience    time.Duration // with one path
 	streamTries int
 	wasOurs     func(generation uint64) bool // the loop calls it
-	suspect     func(ID)                     // asks for a check with a member, on the loop
+	suspect     func(swim.ID)                // asks for a check with a member, on the loop
 
-	serving []ID // the members that we are trying at their request; the loop owns it
+	serving []swim.ID // the members that we are trying at their request; the loop owns it
 }
 
 const (
@@ -45,7 +46,7 @@ const (
 )
 
 // run tries all paths with a witness.
-func (t *trials) run(self ID, w reach.Witness) reach.Trial {
+func (t *tester) run(self swim.ID, w reach.Witness) reach.Trial {
 	trial := reach.Trial{Witness: w}
 	if w.ID.Addr() == self.Addr() { // both advertise it
 		trial.Outcomes[reach.Echo], trial.Outcomes[reach.Dial] = reach.Misled, reach.Misled
@@ -60,7 +61,7 @@ func (t *trials) run(self ID, w reach.Witness) reach.Trial {
 		}
 	}
 	if !trial.HasAnswered && w.Seed.IsValid() {
-		t.askBack(self, t.dial(self, w.Seed, ID{}), &trial)
+		t.askBack(self, t.dial(self, w.Seed, swim.ID{}), &trial)
 		if trial.ID.Addr() != w.ID.Addr() { // a load balancer has chosen another one
 			trial.Outcomes[reach.Echo], trial.Outcomes[reach.Dial] = reach.Untried, reach.Untried
 		}
@@ -69,9 +70,9 @@ func (t *trials) run(self ID, w reach.Witness) reach.Trial {
 }
 
 // survey tries a stream and a full datagram to a member. A stream that fails leads to a check.
-func (t *trials) survey(to ID) (p inspect.Paths) {
+func (t *tester) survey(to swim.ID) (p inspect.Paths) {
 	r := t.requests
-	var self ID
+	var self swim.ID
 	var size int
 	if t.env.Do(func() { self, size = t.core.Self().ID, t.core.Config().MaxPacket }) != nil {
 		return p
@@ -99,13 +100,13 @@ func (t *trials) survey(to ID) (p inspect.Paths) {
 type contact struct {
 	path     reach.Path // Echo or Dial
 	outcome  reach.Outcome
-	member   ID
+	member   swim.ID
 	stream   netip.AddrPort // where it was dialled
 	features feature.Set    // known after a stream
 }
 
 // echo asks in datagrams who is at the address of a member.
-func (t *trials) echo(id ID) contact {
+func (t *tester) echo(id swim.ID) contact {
 	to, _ := identity.At(id.Addr().AddrPort(), 0) // it may have started again
 	answer, ok := t.repeat(link.KindWho, to, t.patience, func(number uint64) []byte { return binary.BigEndian.AppendUint64(nil, number) })
 	switch {
@@ -118,7 +119,7 @@ func (t *trials) echo(id ID) contact {
 }
 
 // repeat sends a message until it is answered, or the time is over.
-func (t *trials) repeat(kind link.Kind, to ID, most time.Duration, body func(number uint64) []byte) (answer peer.Reply, ok bool) {
+func (t *tester) repeat(kind link.Kind, to swim.ID, most time.Duration, body func(number uint64) []byte) (answer peer.Reply, ok bool) {
 	r, answers := t.requests, make(chan peer.Reply, 1)
 	number := r.Expect(to, answers)
 	defer r.Forget(number)
@@ -136,7 +137,7 @@ func (t *trials) repeat(kind link.Kind, to ID, most time.Duration, body func(num
 }
 
 // dial asks over new streams who is at an address. Any other member will do if want is zero.
-func (t *trials) dial(self ID, at netip.AddrPort, want ID) contact {
+func (t *tester) dial(self swim.ID, at netip.AddrPort, want swim.ID) contact {
 	if t.requests.Streams() == nil {
 		return contact{path: reach.Dial}
 	}
@@ -169,7 +170,7 @@ func (t *trials) dial(self ID, at netip.AddrPort, want ID) contact {
 	return best
 }
 
-func (t *trials) dialOnce(ctx context.Context, self ID, at netip.AddrPort, want ID) contact {
+func (t *tester) dialOnce(ctx context.Context, self swim.ID, at netip.AddrPort, want swim.ID) contact {
 	conn, err := t.requests.Streams().Dial(ctx, at)
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -182,7 +183,7 @@ func (t *trials) dialOnce(ctx context.Context, self ID, at netip.AddrPort, want 
 	question := t.features.AppendOurs(link.AppendMessage(nil, link.KindWho, self, to))
 	_ = t.requests.Streams().Converse(ctx, conn, question, func(m link.Message) error { // the outcome says it
 		c.outcome, c.member, c.features = reach.Works, m.From, feature.Read(m.Body)
-		if m.From == self || want != (ID{}) && m.From.Addr() != want.Addr() {
+		if m.From == self || want != (swim.ID{}) && m.From.Addr() != want.Addr() {
 			c.outcome = reach.Misled
 		}
 		return nil
@@ -191,7 +192,7 @@ func (t *trials) dialOnce(ctx context.Context, self ID, at netip.AddrPort, want 
 }
 
 // askBack asks the member that has answered to try us, by the same way, unless it has done so.
-func (t *trials) askBack(self ID, c contact, trial *reach.Trial) {
+func (t *tester) askBack(self swim.ID, c contact, trial *reach.Trial) {
 	if c.outcome != reach.Works || trial.IsOld || trial.Outcomes[reach.DatagramsIn] != reach.Untried {
 		return
 	}
@@ -236,7 +237,7 @@ func (t *trials) askBack(self ID, c contact, trial *reach.Trial) {
 }
 
 // ask returns the answer to a question, without its number. It is empty if none came.
-func (t *trials) ask(ctx context.Context, self ID, c contact, q reach.Question) (answer []byte) {
+func (t *tester) ask(ctx context.Context, self swim.ID, c contact, q reach.Question) (answer []byte) {
 	r := t.requests
 	if c.path == reach.Echo {
 		reply, _ := t.repeat(link.KindTrial, c.member, 2*t.patience, func(number uint64) []byte {

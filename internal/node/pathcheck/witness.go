@@ -1,4 +1,4 @@
-package selkie
+package pathcheck
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/pathcheck/reach"
 	"github.com/selkie-go/selkie/internal/node/peer"
+	"github.com/selkie-go/selkie/swim"
 )
 
 // This file has the side of the witness: it tries another member at the request of that member.
@@ -25,7 +26,7 @@ const (
 var errBusy = errors.New("selkie: too many members are being tried")
 
 // handleDatagram answers a question in the background. The loop calls it.
-func (t *trials) handleDatagram(m link.Message) error {
+func (t *tester) handleDatagram(m link.Message) error {
 	r := t.requests
 	if !t.core.Reached(m.From) { // the sender may be made up
 		return peer.ErrNotMember
@@ -48,7 +49,7 @@ func (t *trials) handleDatagram(m link.Message) error {
 }
 
 // handleStream returns the answer to a question that came over a stream.
-func (t *trials) handleStream(m link.Message, source netip.Addr) (link.Message, error) {
+func (t *tester) handleStream(m link.Message, source netip.Addr) (link.Message, error) {
 	var try func(netip.Addr) ([]byte, reach.Outcome)
 	done := link.Message{Kind: link.KindDone, To: m.From}
 	err := t.env.DoErr(func() (err error) {
@@ -64,7 +65,7 @@ func (t *trials) handleStream(m link.Message, source netip.Addr) (link.Message, 
 
 // admit returns a function that tries the sender of a question and returns the answer. It has to be called.
 // The loop calls admit.
-func (t *trials) admit(m link.Message) (try func(source netip.Addr) ([]byte, reach.Outcome), err error) {
+func (t *tester) admit(m link.Message) (try func(source netip.Addr) ([]byte, reach.Outcome), err error) {
 	from := m.From
 	self := t.core.Self()
 	q, ok := reach.ReadQuestion(m.Body)
@@ -83,7 +84,7 @@ func (t *trials) admit(m link.Message) (try func(source netip.Addr) ([]byte, rea
 			answer.Dial, answer.Generation = c.outcome, c.member.Generation()
 		}
 		t.env.DoIfOpen(func() {
-			t.serving = slices.DeleteFunc(t.serving, func(id ID) bool { return id == from })
+			t.serving = slices.DeleteFunc(t.serving, func(id swim.ID) bool { return id == from })
 			if q.Complains && (answer.Dial == reach.Works || t.core.Reached(from)) {
 				t.suspect(from)
 			}
@@ -94,7 +95,7 @@ func (t *trials) admit(m link.Message) (try func(source netip.Addr) ([]byte, rea
 
 // sendToken sends datagrams to a member. They come from other ports if possible, because a firewall that
 // tracks connections lets ours in as answers. The loop calls it.
-func (t *trials) sendToken(to ID, token uint64) {
+func (t *tester) sendToken(to swim.ID, token uint64) {
 	r, body := t.requests, binary.BigEndian.AppendUint64(nil, token)
 	for range copies {
 		if t.apart == nil {
