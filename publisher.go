@@ -8,6 +8,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/liveness"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/swim"
@@ -21,14 +22,14 @@ type publisher struct {
 
 	members     *members
 	shared      *metadata.Store
-	failedProbe func(id ID, incarnation uint64) failedProbe // our latest one that the member has not refuted
+	failedProbe func(id ID, incarnation uint64) liveness.FailedProbe // our latest one that the member has not refuted
 
 	arrivals  arrivals
 	forgotten map[swim.Addr]ID // by [Node.Forget]
 	compared  swim.Instant     // when the view was last compared with the core
 }
 
-func newPublisher(l *loop.Loop, m *members, s *metadata.Store, probes func(ID, uint64) failedProbe) *publisher {
+func newPublisher(l *loop.Loop, m *members, s *metadata.Store, probes func(ID, uint64) liveness.FailedProbe) *publisher {
 	return &publisher{loop: l, core: l.Core(), members: m, shared: s, failedProbe: probes, forgotten: make(map[swim.Addr]ID)}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/liveness"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/internal/replica"
@@ -97,11 +98,11 @@ func TestMemberIsPublishedAsSoonAsItsNameIsKnown(t *testing.T) {
 func TestCauseHasOurFailedProbe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, publish := idlePublisher(t)
-		p.failedProbe = func(id ID, incarnation uint64) failedProbe {
+		p.failedProbe = func(id ID, incarnation uint64) liveness.FailedProbe {
 			if id != parttest.Ann || incarnation != 0 {
-				return failedProbe{}
+				return liveness.FailedProbe{}
 			}
-			return failedProbe{Helpers: 2}
+			return liveness.FailedProbe{Helpers: 2}
 		}
 		publish(parttest.Alive(parttest.Ann), swim.Member[ID]{ID: parttest.Ann, State: Suspect})
 		m, _ := p.members.view().find(parttest.Ann.Addr())
@@ -209,7 +210,7 @@ func idlePublisher(t *testing.T) (*publisher, func(...swim.Member[ID])) {
 	l := parttest.IdleLoop(t)
 	s := metadata.NewStore(metadata.Config{Loop: l})
 	s.FollowSelf()
-	p := newPublisher(l, newMembers(10, &view{}), s, func(ID, uint64) failedProbe { return failedProbe{} })
+	p := newPublisher(l, newMembers(10, &view{}), s, func(ID, uint64) liveness.FailedProbe { return liveness.FailedProbe{} })
 	p.publish()
 	return p, func(members ...swim.Member[ID]) {
 		t.Helper()

@@ -13,6 +13,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/liveness"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/internal/node/testhook"
@@ -25,7 +26,7 @@ import (
 func dialling(t *testing.T, n *Node) (running int) {
 	t.Helper()
 	synctest.Wait()
-	if err := part[*loop.Loop](n).Do(func() { running = part[*monitor](n).RunningDials() }); err != nil {
+	if err := part[*loop.Loop](n).Do(func() { running = part[*liveness.Monitor](n).RunningDials() }); err != nil {
 		t.Fatal(err)
 	}
 	return running
@@ -75,11 +76,11 @@ func TestDialsAreLimited(t *testing.T) {
 		network := mem.NewNetwork()
 		network.CutStream = func(netip.AddrPort, netip.AddrPort) bool { return true }
 		n := start(t, network, parttest.Addr(0))
-		for i := range dialLimit + 3 {
+		for i := range liveness.DialLimit + 3 {
 			dialAs(t, n, parttest.Addr(1+i))
 		}
-		if all, _, dropped := dials(n, Stats{}); all != dialLimit || dropped != 3 {
-			t.Errorf("%d dials, %d dropped, want %d and 3", all, dropped, dialLimit)
+		if all, _, dropped := dials(n, Stats{}); all != liveness.DialLimit || dropped != 3 {
+			t.Errorf("%d dials, %d dropped, want %d and 3", all, dropped, liveness.DialLimit)
 		}
 		began := time.Now()
 		if err := n.Close(); err != nil || time.Since(began) > 0 {
@@ -99,7 +100,7 @@ func TestBeingDialledIsNoRefusal(t *testing.T) {
 			}
 			defer a.Close()
 			for range 20 {
-				if said := dialStreamForTest(t.Context(), part[*peer.Client](a).Streams(), a.Self().Addr()); said != swim.DialAccepted {
+				if said := liveness.DialStreamForTest(t.Context(), part[*peer.Client](a).Streams(), a.Self().Addr()); said != swim.DialAccepted {
 					t.Errorf("the dial says %v", said)
 				}
 			}
@@ -116,7 +117,7 @@ func TestBeingDialledIsNoRefusal(t *testing.T) {
 			if s := a.Stats(); s.StreamsRefused != 0 {
 				t.Errorf("%d streams refused", s.StreamsRefused)
 			}
-			if said := dialStreamForTest(t.Context(), part[*peer.Client](b).Streams(), a.Self().Addr()); said != swim.DialRefused {
+			if said := liveness.DialStreamForTest(t.Context(), part[*peer.Client](b).Streams(), a.Self().Addr()); said != swim.DialRefused {
 				t.Errorf("the dial of a closed node says %v", said)
 			}
 		}
@@ -140,7 +141,7 @@ func TestMembersOfFocaAreDialledByDatagram(t *testing.T) {
 		t.Fatal(err)
 	}
 	var try func(context.Context) swim.Dialled
-	if err := part[*loop.Loop](n).Do(func() { try = part[*monitor](n).PortCheck(id) }); err != nil {
+	if err := part[*loop.Loop](n).Do(func() { try = part[*liveness.Monitor](n).PortCheck(id) }); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
@@ -224,11 +225,11 @@ func TestOneMemberIgnoresRefusals(t *testing.T) {
 func TestHeldStreamEndsWithItsKey(t *testing.T) {
 	inRack(t, 3, func(t *testing.T, r *rack) {
 		var before []*link.Held
-		in(t, r.nodes[0], func() { before = part[*monitor](r.nodes[0]).OpenStreams() })
+		in(t, r.nodes[0], func() { before = part[*liveness.Monitor](r.nodes[0]).OpenStreams() })
 		assert.Must(t, r.nodes[0].ReloadKeys(parttest.KeyA, NewKey()))
 		time.Sleep(2 * time.Second)
 		in(t, r.nodes[0], func() {
-			if now := part[*monitor](r.nodes[0]).OpenStreams(); len(now) != 2 || slices.Contains(before, now[0]) || slices.Contains(before, now[1]) {
+			if now := part[*liveness.Monitor](r.nodes[0]).OpenStreams(); len(now) != 2 || slices.Contains(before, now[0]) || slices.Contains(before, now[1]) {
 				t.Errorf("%v before, and now %v", before, now)
 			}
 		})
@@ -249,7 +250,7 @@ func TestSeedTakesFewStreamsOfAMassJoin(t *testing.T) {
 		for range 500 {
 			time.Sleep(time.Millisecond)
 			in(t, r.nodes[0], func() {
-				if held := len(part[*monitor](r.nodes[0]).OpenStreams()); held > streamLimit+1 {
+				if held := len(part[*liveness.Monitor](r.nodes[0]).OpenStreams()); held > liveness.StreamLimit+1 {
 					t.Error(held, "streams")
 				}
 			})
@@ -259,7 +260,7 @@ func TestSeedTakesFewStreamsOfAMassJoin(t *testing.T) {
 
 func numHeld(r *rack) (held int) {
 	for _, n := range r.nodes {
-		in(r.t, n, func() { held += len(part[*monitor](n).OpenStreams()) })
+		in(r.t, n, func() { held += len(part[*liveness.Monitor](n).OpenStreams()) })
 	}
 	return held
 }

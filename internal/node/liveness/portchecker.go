@@ -1,4 +1,4 @@
-package selkie
+package liveness
 
 import (
 	"context"
@@ -13,15 +13,15 @@ import (
 	tcp "github.com/selkie-go/selkie/transport/stream"
 )
 
-// A dialler checks for the core whether the process of a member is gone. It opens a connection, which
+// A portChecker checks for the core whether the process of a member is gone. It opens a connection, which
 // the machine refuses if no process listens, and then sends a datagram with our introduction. On foca's wire
 // there is only the datagram.
-type dialler struct {
+type portChecker struct {
 	env               *loop.Env
 	period, roundTrip time.Duration
-	handle            func(ID, swim.Dialled)   // takes a result
-	datagram          func(ID) ([]byte, error) // returns our introduction as it is sent
-	isReached         func(ID) bool
+	handle            func(swim.ID, swim.Dialled)   // takes a result
+	datagram          func(swim.ID) ([]byte, error) // returns our introduction as it is sent
+	isReached         func(swim.ID) bool
 	refuser           link.Refuser // nil if the transport is none
 	streams           *link.Streams
 	isForeign         bool
@@ -35,7 +35,7 @@ const maxDials = 64
 
 // dial checks whether the process of a member is gone, and passes the result to the core. The loop
 // calls it.
-func (d *dialler) dial(to ID) {
+func (d *portChecker) dial(to swim.ID) {
 	switch try := d.way(to); {
 	case try == nil:
 	case d.running >= maxDials:
@@ -50,7 +50,7 @@ func (d *dialler) dial(to ID) {
 type portCheck = func(context.Context) swim.Dialled
 
 // way returns the check for a member, or nil if the transport does not support one.
-func (d *dialler) way(to ID) portCheck {
+func (d *portChecker) way(to swim.ID) portCheck {
 	switch {
 	case d.streams != nil:
 		return func(ctx context.Context) swim.Dialled { return dialStream(ctx, d.streams, to.Addr().AddrPort()) }
@@ -61,7 +61,7 @@ func (d *dialler) way(to ID) portCheck {
 	}
 }
 
-func (d *dialler) run(to ID, try portCheck) {
+func (d *portChecker) run(to swim.ID, try portCheck) {
 	d.running++
 	d.env.Go(func() {
 		ctx, cancel := context.WithTimeout(d.env.Context(), d.period)
@@ -75,7 +75,7 @@ func (d *dialler) run(to ID, try portCheck) {
 	})
 }
 
-func (d *dialler) take(to ID, result swim.Dialled) {
+func (d *portChecker) take(to swim.ID, result swim.Dialled) {
 	if d.handle(to, result); result != swim.DialRefused {
 		return
 	}
@@ -94,7 +94,7 @@ func (d *dialler) take(to ID, result swim.Dialled) {
 
 // byDatagram returns a check that sends a datagram for each of some waits, until the machine refuses one. It
 // returns nil if the transport cannot do that.
-func (d *dialler) byDatagram(to ID, ifRefused swim.Dialled, waits ...time.Duration) portCheck {
+func (d *portChecker) byDatagram(to swim.ID, ifRefused swim.Dialled, waits ...time.Duration) portCheck {
 	if d.refuser == nil {
 		return nil
 	}

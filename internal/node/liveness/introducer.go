@@ -1,4 +1,4 @@
-package selkie
+package liveness
 
 import (
 	"slices"
@@ -11,12 +11,12 @@ import (
 // An introducer decides which introductions (rule 3.11) are repeated over a stream. Without that, a
 // node whose datagrams are blocked would accuse every member that it has only heard of. The loop owns it.
 type introducer struct {
-	isUnreached func(ID) bool         // an active member has never answered us
+	isUnreached func(swim.ID) bool    // an active member has never answered us
 	waiting     []waitingIntroduction // the oldest first
 }
 
 type waitingIntroduction struct {
-	to     ID
+	to     swim.ID
 	packet []byte
 	due    swim.Instant
 }
@@ -25,7 +25,7 @@ type waitingIntroduction struct {
 const maxWaitingIntroductions = 16
 
 // sent remembers an outgoing packet until it is due, if it is an introduction.
-func (i *introducer) sent(to ID, packet []byte, due swim.Instant) {
+func (i *introducer) sent(to swim.ID, packet []byte, due swim.Instant) {
 	if !link.ReadPacket(packet).Is(swim.MessageAnnounce) || !i.isUnreached(to) {
 		return
 	}

@@ -1,4 +1,4 @@
-package selkie
+package liveness
 
 import (
 	"context"
@@ -10,26 +10,26 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A prober has the ping of the running probe. If its datagrams are not answered, it sends the
+// A streamProber has the ping of the running probe. If its datagrams are not answered, it sends the
 // same ping over a stream. The core handles the ack as any other.
-type prober struct {
+type streamProber struct {
 	env     *loop.Env
 	core    loop.Records
 	receive func(link.Packet)
 	streams *link.Streams // nil if the transport has none
 
-	to      ID // zero if it was sent over a stream
+	to      swim.ID // zero if it was sent over a stream
 	ping    []byte
 	running bool // over a stream
 
-	streamed ID // the target of the running probe, if it was tried over a stream
+	streamed swim.ID // the target of the running probe, if it was tried over a stream
 	failed   failedProbes
 
 	count, acks uint64
 }
 
 // started remembers the ping among the packets with which the core has started a probe.
-func (p *prober) started(packets []swim.Datagram[ID]) {
+func (p *streamProber) started(packets []swim.Datagram[swim.ID]) {
 	for _, packet := range packets {
 		if link.ReadPacket(packet.Data).Is(swim.MessagePing) {
 			p.to, p.ping = packet.To, append(p.ping[:0], packet.Data...)
@@ -38,25 +38,25 @@ func (p *prober) started(packets []swim.Datagram[ID]) {
 }
 
 // begin returns the member to probe over a stream, if there is one. unanswered is the target of the core.
-func (p *prober) begin(unanswered ID) (to ID, ok bool) {
-	if p.to == (ID{}) || p.to != unanswered || p.running {
-		return ID{}, false
+func (p *streamProber) begin(unanswered swim.ID) (to swim.ID, ok bool) {
+	if p.to == (swim.ID{}) || p.to != unanswered || p.running {
+		return swim.ID{}, false
 	}
-	to, p.to, p.running = p.to, ID{}, true
+	to, p.to, p.running = p.to, swim.ID{}, true
 	p.streamed = to
 	p.count++
 	return to, true
 }
 
 // fail notes that the running probe has failed.
-func (p *prober) fail(note swim.Notification[ID], now time.Time) {
-	p.failed.add(note.Member.ID, uint64(note.Member.Incarnation), failedProbe{now, int(note.Helpers), int(note.Nacks), p.streamed == note.Member.ID})
-	p.streamed = ID{}
+func (p *streamProber) fail(note swim.Notification[swim.ID], now time.Time) {
+	p.failed.add(note.Member.ID, uint64(note.Member.Incarnation), FailedProbe{now, int(note.Helpers), int(note.Nacks), p.streamed == note.Member.ID})
+	p.streamed = swim.ID{}
 }
 
 // tryStream sends the ping of the running probe over a stream. The loop calls it when
 // other members are asked to probe, too.
-func (p *prober) tryStream(unanswered ID) {
+func (p *streamProber) tryStream(unanswered swim.ID) {
 	to, ok := p.begin(unanswered)
 	if !ok {
 		return
@@ -88,8 +88,8 @@ func (p *prober) tryStream(unanswered ID) {
 	})
 }
 
-// A failedProbe says over which paths a member was probed without an answer. It has the fields of the public type.
-type failedProbe struct {
+// A FailedProbe says over which paths a member was probed without an answer. It has the fields of the public type.
+type FailedProbe struct {
 	Time    time.Time
 	Helpers int
 	Nacks   int
@@ -100,23 +100,23 @@ type failedProbe struct {
 type failedProbes []probeOfRecord
 
 type probeOfRecord struct {
-	id          ID
+	id          swim.ID
 	incarnation uint64
-	probe       failedProbe
+	probe       FailedProbe
 }
 
 const maxFailedProbes = 32
 
-func (f *failedProbes) add(id ID, incarnation uint64, p failedProbe) {
+func (f *failedProbes) add(id swim.ID, incarnation uint64, p FailedProbe) {
 	*f = append((*f)[max(0, len(*f)-maxFailedProbes+1):], probeOfRecord{id, incarnation, p})
 }
 
 // of returns the latest failed probe that a member has not refuted.
-func (f *failedProbes) of(id ID, incarnation uint64) failedProbe {
+func (f *failedProbes) of(id swim.ID, incarnation uint64) FailedProbe {
 	for _, p := range slices.Backward(*f) {
 		if p.id == id && p.incarnation == incarnation {
 			return p.probe
 		}
 	}
-	return failedProbe{}
+	return FailedProbe{}
 }

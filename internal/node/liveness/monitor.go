@@ -1,4 +1,4 @@
-package selkie
+package liveness
 
 import (
 	"context"
@@ -10,51 +10,51 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A monitorConfig configures a monitor.
-type monitorConfig struct {
+// A Config configures a monitor.
+type Config struct {
 	Loop     *loop.Loop // must have its core
 	Client   *peer.Client
 	Features *peer.Features
 	Refuser  link.Refuser // nil if the transport cannot tell whether a datagram is refused
 	// StreamFailed is called on the loop with an alive member to which no stream opens.
-	StreamFailed func(ID)
+	StreamFailed func(swim.ID)
 }
 
-// A monitor gives the core the evidence about other members that needs streams or extra sockets.
-type monitor struct {
+// A Monitor gives the core the evidence about other members that needs streams or extra sockets.
+type Monitor struct {
 	loop       *loop.Loop
 	client     *peer.Client
-	prober     prober
+	prober     streamProber
 	introducer introducer
-	dialler    dialler
-	holder     holder
+	dialler    portChecker
+	holder     streamWatcher
 }
 
-// newMonitor returns a monitor that holds no stream yet.
-func newMonitor(cfg monitorConfig) *monitor {
+// NewMonitor returns a monitor that holds no stream yet.
+func NewMonitor(cfg Config) *Monitor {
 	l, client := cfg.Loop, cfg.Client
 	core, out := l.Core(), l.Outbox()
 	protocol := core.Config()
-	return &monitor{
+	return &Monitor{
 		loop:       l,
 		client:     client,
-		prober:     prober{env: l.Env, core: core, receive: l.Receive, streams: client.Streams()},
-		introducer: introducer{isUnreached: func(id ID) bool { return l.IsActive(id) && !core.Reached(id) }},
-		dialler: dialler{
+		prober:     streamProber{env: l.Env, core: core, receive: l.Receive, streams: client.Streams()},
+		introducer: introducer{isUnreached: func(id swim.ID) bool { return l.IsActive(id) && !core.Reached(id) }},
+		dialler: portChecker{
 			env: l.Env, period: protocol.Period, roundTrip: protocol.RoundTrip, datagram: client.IntroductionDatagram,
 			isReached: core.Reached, refuser: cfg.Refuser, streams: client.Streams(), isForeign: l.Wire().Foreign(),
-			handle: func(to ID, result swim.Dialled) { core.HandleDial(to, result, out) },
+			handle: func(to swim.ID, result swim.Dialled) { core.HandleDial(to, result, out) },
 		},
-		holder: holder{
+		holder: streamWatcher{
 			env: l.Env, core: core, requests: client, receive: l.Receive, features: cfg.Features, failed: cfg.StreamFailed,
-			handle: func(with ID, event swim.StreamEvent) { core.HandleStream(with, event, out) },
+			handle: func(with swim.ID, event swim.StreamEvent) { core.HandleStream(with, event, out) },
 		},
 	}
 }
 
 // FollowProbe follows the running probe after a timer event, for which the core has sent some packets. If the probe
 // reaches its indirect stage, its ping is also sent over a stream.
-func (m *monitor) FollowProbe(timer swim.TimerKind, sent []swim.Datagram[ID]) {
+func (m *Monitor) FollowProbe(timer swim.TimerKind, sent []swim.Datagram[swim.ID]) {
 	target, isOpen := m.loop.Core().Probing()
 	switch {
 	case !isOpen || !m.client.HasSecondWay():
@@ -66,39 +66,39 @@ func (m *monitor) FollowProbe(timer swim.TimerKind, sent []swim.Datagram[ID]) {
 }
 
 // NoteFailedProbe records the paths that a failed probe has tried.
-func (m *monitor) NoteFailedProbe(note swim.Notification[ID]) { m.prober.fail(note, time.Now()) }
+func (m *Monitor) NoteFailedProbe(note swim.Notification[swim.ID]) { m.prober.fail(note, time.Now()) }
 
 // FailedProbe returns our latest failed probe of an incarnation of a member, or the zero value.
-func (m *monitor) FailedProbe(id ID, incarnation uint64) failedProbe {
+func (m *Monitor) FailedProbe(id swim.ID, incarnation uint64) FailedProbe {
 	return m.prober.failed.of(id, incarnation)
 }
 
 // CheckPort finds out whether the process of a member is gone, and passes the result to the core.
-func (m *monitor) CheckPort(to ID) { m.dialler.dial(to) }
+func (m *Monitor) CheckPort(to swim.ID) { m.dialler.dial(to) }
 
 // UpdateStreams opens the idle stream that the core asks for, and ends those that are no longer needed.
-func (m *monitor) UpdateStreams() { m.holder.follow() }
+func (m *Monitor) UpdateStreams() { m.holder.follow() }
 
 // ServeStream keeps the idle stream of another member until it ends.
-func (m *monitor) ServeStream(s *link.Stream, first link.Message) { m.holder.serve(s, first) }
+func (m *Monitor) ServeStream(s *link.Stream, first link.Message) { m.holder.serve(s, first) }
 
 // AwaitGoodbyes returns when the ends of streams that were announced so far are written, or the context ends.
-func (m *monitor) AwaitGoodbyes(ctx context.Context) { m.holder.awaitGoodbyes(ctx) }
+func (m *Monitor) AwaitGoodbyes(ctx context.Context) { m.holder.awaitGoodbyes(ctx) }
 
 // NoteSent remembers an outgoing packet if it is an introduction. A member answers one announce in half a
 // period (rule 9.4), and is a suspect after a whole one, so the repetition is due in between.
-func (m *monitor) NoteSent(to ID, packet []byte) {
+func (m *Monitor) NoteSent(to swim.ID, packet []byte) {
 	if core := m.loop.Core(); m.client.HasSecondWay() && !core.Reached(to) {
 		m.introducer.sent(to, packet, m.loop.Clock().Add(core.Config().Period/5*3))
 	}
 }
 
 // Due returns when to call Run.
-func (m *monitor) Due() swim.Instant { return m.introducer.due() }
+func (m *Monitor) Due() swim.Instant { return m.introducer.due() }
 
 // Run repeats the unanswered introductions over streams. Each gets a single connection, because others
 // may have made the address up.
-func (m *monitor) Run() {
+func (m *Monitor) Run() {
 	for _, w := range m.introducer.take(m.loop.Clock()) {
 		question := link.Question{Head: link.AppendMessage(nil, link.KindPacket, m.loop.Core().Self().ID, w.to), Payload: w.packet}
 		m.SendByStream(w.to, question, "introduction repeated over a stream")
@@ -107,7 +107,7 @@ func (m *monitor) Run() {
 
 // SendByStream sends a packet of the protocol over a single connection, hands the answers to the core, and
 // logs the outcome.
-func (m *monitor) SendByStream(to ID, question link.Question, logged string) {
+func (m *Monitor) SendByStream(to swim.ID, question link.Question, logged string) {
 	ctx, cancel := context.WithTimeout(m.loop.Context(), m.loop.Core().Config().Period)
 	m.loop.Go(func() {
 		defer cancel()
@@ -121,13 +121,13 @@ func (m *monitor) SendByStream(to ID, question link.Question, logged string) {
 	})
 }
 
-// monitorStats are the counters of a monitor. The public type Stats explains them.
-type monitorStats struct {
+// Stats are the counters of a monitor. The public type Stats explains them.
+type Stats struct {
 	StreamProbes, StreamAcks          uint64
 	Dials, DialsRefused, DialsDropped uint64
 }
 
 // Stats returns the counters.
-func (m *monitor) Stats() monitorStats {
-	return monitorStats{m.prober.count, m.prober.acks, m.dialler.count, m.dialler.refused, m.dialler.dropped}
+func (m *Monitor) Stats() Stats {
+	return Stats{m.prober.count, m.prober.acks, m.dialler.count, m.dialler.refused, m.dialler.dropped}
 }

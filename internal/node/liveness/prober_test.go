@@ -1,4 +1,4 @@
-package selkie
+package liveness
 
 import (
 	"io"
@@ -15,20 +15,20 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-func sentTo(to ID, kinds ...swim.Message) (packets []swim.Datagram[ID]) {
+func sentTo(to swim.ID, kinds ...swim.Message) (packets []swim.Datagram[swim.ID]) {
 	for _, kind := range kinds {
-		packets = append(packets, swim.Datagram[ID]{To: to, Data: parttest.Packet(kind, parttest.Me, to)})
+		packets = append(packets, swim.Datagram[swim.ID]{To: to, Data: parttest.Packet(kind, parttest.Me, to)})
 	}
 	return packets
 }
 
 func TestUnansweredProbeGoesOverAStreamOnce(t *testing.T) {
-	var p prober
-	begins := func(unanswered ID) bool {
+	var p streamProber
+	begins := func(unanswered swim.ID) bool {
 		to, ok := p.begin(unanswered)
 		return ok && to == unanswered
 	}
-	p.started(append(sentTo(parttest.Ann, swim.MessageGossip), swim.Datagram[ID]{To: parttest.Ann, Data: []byte("of another wire")}))
+	p.started(append(sentTo(parttest.Ann, swim.MessageGossip), swim.Datagram[swim.ID]{To: parttest.Ann, Data: []byte("of another wire")}))
 	assert.Equal(t, "without a ping", begins(parttest.Ann), false)
 	p.started(sentTo(parttest.Ann, swim.MessagePing, swim.MessageGossip))
 	assert.Equal(t, "for another probe", begins(parttest.Ben), false)
@@ -45,9 +45,9 @@ func TestUnansweredProbeGoesOverAStreamOnce(t *testing.T) {
 func TestFailedProbesBelongToOneIncarnation(t *testing.T) {
 	var f failedProbes
 	for i := range 100 {
-		f.add(ID{}, uint64(i), failedProbe{Helpers: i})
+		f.add(swim.ID{}, uint64(i), FailedProbe{Helpers: i})
 	}
-	if len(f) != maxFailedProbes || f.of(ID{}, 98).Helpers != 98 || f.of(ID{}, 100) != (failedProbe{}) {
+	if len(f) != maxFailedProbes || f.of(swim.ID{}, 98).Helpers != 98 || f.of(swim.ID{}, 100) != (FailedProbe{}) {
 		t.Errorf("probes: %v", f)
 	}
 }
@@ -57,7 +57,7 @@ func TestAckOverAStreamReachesTheCore(t *testing.T) {
 		r, other := parttest.IdleClient(t)
 		log := assert.BookOf(other.Loop.Log(), slog.LevelDebug)
 		other.Serve = parttest.Answers(link.Message{Kind: link.KindPacket, From: parttest.Ann, To: parttest.Me, Body: parttest.Packet(swim.MessageAck, parttest.Ann, parttest.Me)}, link.Message{Kind: link.KindDone, From: parttest.Ann, To: parttest.Me})
-		p := prober{env: other.Loop.Env, core: other.Loop.Core(), receive: other.Loop.Receive, streams: r.Streams()}
+		p := streamProber{env: other.Loop.Env, core: other.Loop.Core(), receive: other.Loop.Receive, streams: r.Streams()}
 		for range 2 {
 			p.started(sentTo(parttest.Ann, swim.MessagePing))
 			p.tryStream(parttest.Ann)
@@ -65,16 +65,16 @@ func TestAckOverAStreamReachesTheCore(t *testing.T) {
 			log.Want(t, "only a stream")
 		}
 		assert.Equal(t, "acks", []uint64{p.acks, other.Loop.Core().Stats().Received[swim.MessageAck]}, []uint64{2, 2})
-		for _, id := range []ID{parttest.Ann, parttest.Ben} {
-			p.fail(swim.Notification[ID]{Member: parttest.Alive(id), Helpers: 3}, time.Now())
+		for _, id := range []swim.ID{parttest.Ann, parttest.Ben} {
+			p.fail(swim.Notification[swim.ID]{Member: parttest.Alive(id), Helpers: 3}, time.Now())
 		}
-		assert.Equal(t, "failed probe", p.failed.of(parttest.Ann, 0), failedProbe{time.Now(), 3, 0, true})
+		assert.Equal(t, "failed probe", p.failed.of(parttest.Ann, 0), FailedProbe{time.Now(), 3, 0, true})
 	})
 }
 
 func TestOnlyUnansweredIntroductionsAreRepeated(t *testing.T) {
-	unreached := map[ID]bool{parttest.Ann: true, parttest.Ben: true}
-	i := introducer{isUnreached: func(id ID) bool { return unreached[id] }}
+	unreached := map[swim.ID]bool{parttest.Ann: true, parttest.Ben: true}
+	i := introducer{isUnreached: func(id swim.ID) bool { return unreached[id] }}
 	i.sent(parttest.Ann, parttest.Packet(swim.MessageGossip, parttest.Me, parttest.Ann), 1)
 	assert.Equal(t, "due after a gossip", i.due(), loop.Never)
 
@@ -98,13 +98,13 @@ func TestOnlyUnansweredIntroductionsAreRepeated(t *testing.T) {
 func TestRefusedDialMakesAMemberSuspect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, p := parttest.IdleClient(t)
-		d := newMonitor(monitorConfig{Loop: p.Loop, Client: r})
+		d := NewMonitor(Config{Loop: p.Loop, Client: r})
 		p.Serve = func(conn net.Conn) { io.Copy(io.Discard, conn) } // it ends only if the dialler closes
 		for _, want := range []bool{true, false} {
 			d.CheckPort(parttest.Ann)
 			parttest.RunCalls(p.Loop, 0)
 			m, _ := p.Loop.Core().Member(parttest.Ann.Addr())
-			assert.Equal(t, "alive", m.State == Alive, want)
+			assert.Equal(t, "alive", m.State == swim.Alive, want)
 			p.Serve = nil
 		}
 	})

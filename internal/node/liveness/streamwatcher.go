@@ -1,4 +1,4 @@
-package selkie
+package liveness
 
 import (
 	"context"
@@ -13,21 +13,21 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A holder holds an idle stream to the member that the core names, and takes those of others (rule 11.1). The loop
+// A streamWatcher holds an idle stream to the member that the core names, and takes those of others (rule 11.1). The loop
 // owns it.
-type holder struct {
+type streamWatcher struct {
 	env      *loop.Env
 	core     holdRecords
 	requests *peer.Client
 	receive  func(link.Packet)
 	features *peer.Features
-	handle   func(ID, swim.StreamEvent)
-	failed   func(ID) // is told of a member to which no stream opens
+	handle   func(swim.ID, swim.StreamEvent)
+	failed   func(swim.ID) // is told of a member to which no stream opens
 
 	ours    *heldStream // to the member of the core; nil if there is none
 	open    []*heldStream
-	opening int // streams of ours, also those that are no longer wanted
-	older   ID  // the latest member of the core that cannot hold a stream
+	opening int     // streams of ours, also those that are no longer wanted
+	older   swim.ID // the latest member of the core that cannot hold a stream
 
 	goodbyes []<-chan struct{} // closed when the last ones are written
 }
@@ -35,17 +35,17 @@ type holder struct {
 // holdRecords is the core for a holder.
 type holdRecords interface {
 	loop.Records
-	Held() (ID, bool)
-	NoteOlder(ID)
-	Older() (ID, bool)
+	Held() (swim.ID, bool)
+	NoteOlder(swim.ID)
+	Older() (swim.ID, bool)
 }
 
 type heldStream struct {
 	*link.Held
-	self, peer ID
+	self, peer swim.ID
 	isOurs     bool
 	isAnswered bool            // we have sent the first message
-	told, said ID              // the older member of which we have told the other side, and it us
+	told, said swim.ID         // the older member of which we have told the other side, and it us
 	written    <-chan struct{} // closed when all messages so far are; nil if there was none
 }
 
@@ -65,7 +65,7 @@ var (
 
 // follow ends the streams that are no longer needed, opens the one that is, and passes on what is known of older
 // members (rule 11.6).
-func (h *holder) follow() {
+func (h *streamWatcher) follow() {
 	self := h.core.Self()
 	to, isWanted := h.core.Held()
 	if s := h.ours; s != nil && (!isWanted || s.peer != to || s.self != self.ID) {
@@ -96,13 +96,13 @@ func (h *holder) follow() {
 }
 
 // mayHold reports whether a stream is between two active members, under a key that is in use.
-func (h *holder) mayHold(s *heldStream) bool {
+func (h *streamWatcher) mayHold(s *heldStream) bool {
 	self := h.core.Self()
 	return self.Active() && self.ID == s.self && loop.IsActive(h.core, s.peer) && h.requests.Streams().HasKeysInUse(s.Held)
 }
 
 // begin opens our stream, and holds it.
-func (h *holder) begin(s *heldStream) {
+func (h *streamWatcher) begin(s *heldStream) {
 	h.ours = s
 	h.opening++
 	patience := max(minOpenTimeout, 2*h.core.Config().RoundTrip)
@@ -124,7 +124,7 @@ func (h *holder) begin(s *heldStream) {
 }
 
 // dial asks for a stream. Members of dc9418c would count that as an error, so they are not asked.
-func (h *holder) dial(ctx context.Context, s *heldStream) (*link.Held, link.Message, error) {
+func (h *streamWatcher) dial(ctx context.Context, s *heldStream) (*link.Held, link.Message, error) {
 	theirs, err := h.features.Of(ctx, s.peer)
 	if err != nil {
 		return nil, link.Message{}, err
@@ -140,7 +140,7 @@ func (h *holder) dial(ctx context.Context, s *heldStream) (*link.Held, link.Mess
 }
 
 // opened takes the result of dial.
-func (h *holder) opened(s *heldStream, held *link.Held, answer link.Message, err error) {
+func (h *streamWatcher) opened(s *heldStream, held *link.Held, answer link.Message, err error) {
 	h.take(s, answer)
 	if err == nil {
 		s.Held = held
@@ -153,14 +153,14 @@ func (h *holder) opened(s *heldStream, held *link.Held, answer link.Message, err
 	switch m, _ := h.core.Member(s.peer.Addr()); {
 	case errors.Is(err, errOlder):
 		h.older = s.peer
-	case !errors.Is(err, errDeclined) && m.ID == s.peer && m.State == Alive:
+	case !errors.Is(err, errDeclined) && m.ID == s.peer && m.State == swim.Alive:
 		h.failed(s.peer)
 	}
 	h.remove(s)
 }
 
 // serve holds the stream of another member until it ends. Any goroutine but the loop may call it.
-func (h *holder) serve(stream *link.Stream, m link.Message) {
+func (h *streamWatcher) serve(stream *link.Stream, m link.Message) {
 	s := &heldStream{Held: stream.Hold(), self: m.To, peer: m.From}
 	defer s.Close()
 	h.env.DoIfOpen(func() {
@@ -176,7 +176,7 @@ func (h *holder) serve(stream *link.Stream, m link.Message) {
 }
 
 // read passes the messages of a stream to the loop, and then its end.
-func (h *holder) read(s *heldStream, held *link.Held) {
+func (h *streamWatcher) read(s *heldStream, held *link.Held) {
 	for isOver := false; !isOver; {
 		m, err := held.Read()
 		isOver = err != nil || m.Kind == link.KindDone
@@ -194,7 +194,7 @@ func (h *holder) read(s *heldStream, held *link.Held) {
 }
 
 // take handles a message of the other side. The goodbye of a member that leaves has a packet which says so.
-func (h *holder) take(s *heldStream, m link.Message) {
+func (h *streamWatcher) take(s *heldStream, m link.Message) {
 	switch {
 	case m.From != s.peer:
 	case m.Kind == link.KindHold:
@@ -207,7 +207,7 @@ func (h *holder) take(s *heldStream, m link.Message) {
 }
 
 // remove forgets a stream that has ended.
-func (h *holder) remove(s *heldStream) {
+func (h *streamWatcher) remove(s *heldStream) {
 	if h.open = slices.DeleteFunc(h.open, func(o *heldStream) bool { return o == s }); s == h.ours {
 		h.ours = nil
 		h.handle(s.peer, swim.StreamEnded)
@@ -215,9 +215,9 @@ func (h *holder) remove(s *heldStream) {
 }
 
 // release announces the end of a stream. Without that, the end of a member that leaves would overtake its gossip.
-func (h *holder) release(s *heldStream) {
+func (h *streamWatcher) release(s *heldStream) {
 	var packet []byte
-	if h.core.Self().State == Left {
+	if h.core.Self().State == swim.Left {
 		packet, _ = h.requests.AppendIntroduction(nil, s.peer) // it fits
 	}
 	h.write(s, link.KindDone, packet)
@@ -226,7 +226,7 @@ func (h *holder) release(s *heldStream) {
 }
 
 // write sends a message after the earlier ones. The last one closes the stream, and so does an error.
-func (h *holder) write(s *heldStream, kind link.Kind, body []byte) {
+func (h *streamWatcher) write(s *heldStream, kind link.Kind, body []byte) {
 	earlier, done := s.written, make(chan struct{})
 	s.written, s.isAnswered = done, true
 	h.env.Go(func() {
@@ -242,7 +242,7 @@ func (h *holder) write(s *heldStream, kind link.Kind, body []byte) {
 
 // awaitGoodbyes returns when the ends that were announced so far are written, or the context ends. Any goroutine but
 // the loop may call it.
-func (h *holder) awaitGoodbyes(ctx context.Context) {
+func (h *streamWatcher) awaitGoodbyes(ctx context.Context) {
 	var all []<-chan struct{}
 	h.env.DoIfOpen(func() { all = slices.Clone(h.goodbyes) })
 	for _, written := range all {
