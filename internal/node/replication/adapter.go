@@ -1,4 +1,4 @@
-package selkie
+package replication
 
 import (
 	"context"
@@ -12,14 +12,13 @@ import (
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/internal/node/peer"
-	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A carrier connects maps and broadcasts, which have goroutines of their own, to the loop and the network.
-// It is their [replication.Cluster]. Any goroutine but the loop may call it, unless a method says otherwise.
-type carrier struct {
+// An Adapter connects maps and broadcasts, which have goroutines of their own, to the loop and the network.
+// It is their [Cluster]. Any goroutine but the loop may call it, unless a method says otherwise.
+type Adapter struct {
 	endpoint *rpc.Courier
 	loop     *loop.Loop
 	requests *peer.Client
@@ -37,7 +36,7 @@ type carrier struct {
 
 // A newcomer is a member that has just become active.
 type newcomer struct {
-	id    ID
+	id    swim.ID
 	since time.Time
 }
 
@@ -45,15 +44,15 @@ const maxNewcomers = 4
 
 // A roster is the members of the core at one moment. Unlike the view, it does not wait for their names.
 type roster struct {
-	self   swim.Member[ID]
-	others replication.Members
+	self   swim.Member[swim.ID]
+	others Members
 }
 
 // rosterLife is how long a roster is kept. A node that needs none after joining gets its memory back.
 const rosterLife = 5 * time.Second
 
-// A carrierConfig configures an adapter.
-type carrierConfig struct {
+// An AdapterConfig configures an adapter.
+type AdapterConfig struct {
 	Loop     *loop.Loop // must have its core
 	Client   *peer.Client
 	Features *peer.Features
@@ -64,11 +63,11 @@ type carrierConfig struct {
 	Handle func(question []byte) ([]byte, error)
 }
 
-// newCarrier returns an adapter for the maps and the broadcasts of a node.
-func newCarrier(cfg carrierConfig) *carrier {
+// NewAdapter returns an adapter for the maps and the broadcasts of a node.
+func NewAdapter(cfg AdapterConfig) *Adapter {
 	protocol := cfg.Loop.Core().Config()
-	c := &carrier{loop: cfg.Loop, requests: cfg.Client, refusal: cfg.Refusal, shared: cfg.Metadata, period: protocol.Period}
-	c.expiry = time.AfterFunc(rosterLife, c.membersChanged)
+	c := &Adapter{loop: cfg.Loop, requests: cfg.Client, refusal: cfg.Refusal, shared: cfg.Metadata, period: protocol.Period}
+	c.expiry = time.AfterFunc(rosterLife, c.MembersChanged)
 	c.endpoint = rpc.New(rpc.Config{
 		Features: cfg.Features.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: cfg.Handle,
 		Go:   cfg.Loop.Go, // the loop calls it
@@ -78,25 +77,25 @@ func newCarrier(cfg carrierConfig) *carrier {
 }
 
 // Expire forgets the calls of other members that were never completed.
-func (c *carrier) Expire() { c.endpoint.Expire() }
+func (c *Adapter) Expire() { c.endpoint.Expire() }
 
-// membersChanged drops the roster. The loop may call it.
-func (c *carrier) membersChanged() { c.roster.Store(nil) }
+// MembersChanged drops the roster. The loop may call it.
+func (c *Adapter) MembersChanged() { c.roster.Store(nil) }
 
-// noteNewcomer is called by the loop.
-func (c *carrier) noteNewcomer(id ID) {
+// NoteNewcomer is called by the loop.
+func (c *Adapter) NoteNewcomer(id swim.ID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.newcomers = append(c.newcomers[max(0, len(c.newcomers)-maxNewcomers+1):], newcomer{id, time.Now()})
 }
 
-// Call implements [replication.Cluster].
-func (c *carrier) Call(ctx context.Context, to ID, question []byte, answerSize int) ([]byte, error) {
+// Call implements [Cluster].
+func (c *Adapter) Call(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error) {
 	return c.endpoint.Call(ctx, to, question, answerSize)
 }
 
-// AppendNewcomers implements [replication.Cluster].
-func (c *carrier) AppendNewcomers(b []byte) []byte {
+// AppendNewcomers implements [Cluster].
+func (c *Adapter) AppendNewcomers(b []byte) []byte {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, n := range c.newcomers {
@@ -107,8 +106,8 @@ func (c *carrier) AppendNewcomers(b []byte) []byte {
 	return b
 }
 
-// KnowsNewcomers implements [replication.Cluster].
-func (c *carrier) KnowsNewcomers(b []byte) bool {
+// KnowsNewcomers implements [Cluster].
+func (c *Adapter) KnowsNewcomers(b []byte) bool {
 	for id, rest, ok := link.ReadID(b); ok; id, rest, ok = link.ReadID(rest) {
 		r := c.current()
 		if m, isKnown := r.others[id.Addr()]; id.Addr() != r.self.ID.Addr() && (!isKnown || m.ID.Generation() < id.Generation()) {
@@ -118,12 +117,12 @@ func (c *carrier) KnowsNewcomers(b []byte) bool {
 	return true
 }
 
-func (c *carrier) current() *roster {
+func (c *Adapter) current() *roster {
 	r := c.roster.Load()
 	if r != nil {
 		return r
 	}
-	r = &roster{others: make(replication.Members)}
+	r = &roster{others: make(Members)}
 	c.loop.DoIfOpen(func() {
 		if made := c.roster.Load(); made != nil {
 			r = made
@@ -139,14 +138,14 @@ func (c *carrier) current() *roster {
 	return r
 }
 
-// Members implements [replication.Cluster].
-func (c *carrier) Members() replication.Members { return c.current().others }
+// Members implements [Cluster].
+func (c *Adapter) Members() Members { return c.current().others }
 
-// Refusal implements [replication.Cluster]. The loop may call it.
-func (c *carrier) Refusal() error { return c.refusal() }
+// Refusal implements [Cluster]. The loop may call it.
+func (c *Adapter) Refusal() error { return c.refusal() }
 
-// Go implements [replication.Cluster]. The loop may call it.
-func (c *carrier) Go(f func(context.Context)) {
+// Go implements [Cluster]. The loop may call it.
+func (c *Adapter) Go(f func(context.Context)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.hasEnded {
@@ -154,15 +153,15 @@ func (c *carrier) Go(f func(context.Context)) {
 	}
 }
 
-// end is called by the loop at its end. After that Close may already have waited for all workers.
-func (c *carrier) end() {
+// End is called by the loop at its end. After that Close may already have waited for all workers.
+func (c *Adapter) End() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.hasEnded = true
 	c.expiry.Stop()
 }
 
-func (c *carrier) datagram(to ID, body []byte) error {
+func (c *Adapter) datagram(to swim.ID, body []byte) error {
 	return c.loop.DoErr(func() error {
 		err := c.requests.MayAsk(to)
 		if err == nil {
@@ -172,7 +171,7 @@ func (c *carrier) datagram(to ID, body []byte) error {
 	})
 }
 
-func (c *carrier) stream(ctx context.Context, to ID, body []byte, opening, silence time.Duration) (result []byte, err error) {
+func (c *Adapter) stream(ctx context.Context, to swim.ID, body []byte, opening, silence time.Duration) (result []byte, err error) {
 	r := c.current()
 	if !r.self.Active() || !r.others.IsActive(to) {
 		return nil, peer.ErrNotMember
@@ -185,16 +184,16 @@ func (c *carrier) stream(ctx context.Context, to ID, body []byte, opening, silen
 	return result, err
 }
 
-func (c *carrier) relay(target ID) (ID, bool) {
-	others := slices.DeleteFunc(c.Members().Active(), func(id ID) bool { return id == target })
+func (c *Adapter) relay(target swim.ID) (swim.ID, bool) {
+	others := slices.DeleteFunc(c.Members().Active(), func(id swim.ID) bool { return id == target })
 	if len(others) == 0 {
-		return ID{}, false
+		return swim.ID{}, false
 	}
 	return others[rand.IntN(len(others))], true
 }
 
-// handleDatagram handles a piece of a call. The loop calls it.
-func (c *carrier) handleDatagram(m link.Message) error {
+// HandleDatagram handles a piece of a call. The loop calls it.
+func (c *Adapter) HandleDatagram(m link.Message) error {
 	r := c.requests
 	if !r.IsBetweenMembers(m) || !c.loop.Core().Self().Active() {
 		return peer.ErrNotMember
@@ -206,8 +205,8 @@ func (c *carrier) handleDatagram(m link.Message) error {
 	return err
 }
 
-// handleStream answers a call that came over a stream.
-func (c *carrier) handleStream(m link.Message) ([]link.Message, error) {
+// HandleStream answers a call that came over a stream.
+func (c *Adapter) HandleStream(m link.Message) ([]link.Message, error) {
 	if r := c.current(); m.To != r.self.ID || !r.self.Active() || !r.others.IsActive(m.From) {
 		return nil, peer.ErrNotMember
 	}

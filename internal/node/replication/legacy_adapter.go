@@ -1,4 +1,4 @@
-package selkie
+package replication
 
 import (
 	"context"
@@ -7,11 +7,12 @@ import (
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
 )
 
-// Gossip implements [replication.Cluster]. Entries take at most half of the queue: sketches find the rest of
+// Gossip implements [Cluster]. Entries take at most half of the queue: sketches find the rest of
 // them, and nothing finds a broadcast.
-func (c *carrier) Gossip(items [][]byte) (count int) {
+func (c *Adapter) Gossip(items [][]byte) (count int) {
 	c.loop.DoIfOpen(func() {
 		core := c.loop.Core()
 		most := core.Config().MaxBroadcasts
@@ -28,18 +29,18 @@ func (c *carrier) Gossip(items [][]byte) (count int) {
 	return count
 }
 
-// SendItem implements [replication.Cluster].
-func (c *carrier) SendItem(to ID, item []byte) {
+// SendItem implements [Cluster].
+func (c *Adapter) SendItem(to swim.ID, item []byte) {
 	c.loop.DoIfOpen(func() { c.loop.LogDropped(c.loop.Core().SendState(to, item, c.loop.Outbox())) })
 }
 
-// Exchange implements [replication.Cluster].
-func (c *carrier) Exchange(ctx context.Context, to ID, items ...[]byte) error {
+// Exchange implements [Cluster].
+func (c *Adapter) Exchange(ctx context.Context, to swim.ID, items ...[]byte) error {
 	return metadata.AskForItems(ctx, c.requests.Streams(), c.current().self.ID, to, items, c.shared.TakeItems)
 }
 
-// Ask implements [replication.Cluster].
-func (c *carrier) Ask(ctx context.Context, to ID, items ...[]byte) (answers [][]byte, err error) {
+// Ask implements [Cluster].
+func (c *Adapter) Ask(ctx context.Context, to swim.ID, items ...[]byte) (answers [][]byte, err error) {
 	size := 0
 	err = metadata.AskForItems(ctx, c.requests.Streams(), c.current().self.ID, to, items, func(part []byte) error {
 		if size += len(part); size > replica.MaxBytes {

@@ -1,4 +1,4 @@
-package selkie
+package replication
 
 import (
 	"testing"
@@ -13,8 +13,8 @@ import (
 func TestIdleNodeKeepsNoRoster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, p := parttest.IdleClient(t)
-		c := newCarrier(carrierConfig{Loop: p.Loop, Client: client, Features: peer.NewFeatures(client, time.Second)})
-		defer c.end()
+		c := NewAdapter(AdapterConfig{Loop: p.Loop, Client: client, Features: peer.NewFeatures(client, time.Second)})
+		defer c.End()
 		for range 2 {
 			time.Sleep(2 * rosterLife)
 			assert.Equal(t, "the roster is dropped", c.roster.Load() == nil, true)
