@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/discovery"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
@@ -27,7 +28,7 @@ type readiness struct {
 	unusable  func() string
 	paths     *pathcheck.Checker
 	maps      *replication.Maps
-	discovery *discovery
+	discovery *discovery.Finder
 	members   *memberSync
 	restarts  restartWaiter
 
@@ -48,7 +49,7 @@ type readinessConfig struct {
 	Loop      *loop.Loop // must have its core
 	Problems  *problem.List
 	Paths     *pathcheck.Checker
-	Discovery *discovery
+	Discovery *discovery.Finder
 	Metadata  *metadata.Store
 	IsStrict  bool // the node starts a cluster only if its seeds prove that there is none
 
@@ -156,7 +157,7 @@ func (r *readiness) advance() {
 	isDecided, hasWaited := r.maps.IsComplete(), now >= firstWaitEnds
 	if isDecided != r.isDecided || hasWaited != r.hasWaited {
 		r.isDecided, r.hasWaited = isDecided, hasWaited
-		d.checkSeeds()
+		d.CheckSeeds()
 	}
 	r.isReachable = r.isReachable || r.isDecided && (!d.HasHeard() || r.paths.IsKnown())
 }
@@ -246,7 +247,7 @@ func (r *readiness) restart() {
 // isSearching reports whether the seeds may still lead to a member that has the maps. While that holds for
 // a node in a group of new ones, the group does not start a cluster.
 func (r *readiness) isSearching() (is bool) {
-	r.env.DoIfOpen(func() { is = r.discovery.isSearching() })
+	r.env.DoIfOpen(func() { is = r.discovery.IsSearching() })
 	return is
 }
 

@@ -1,4 +1,4 @@
-package selkie
+package discovery
 
 import (
 	"errors"
@@ -11,16 +11,17 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/swim"
 )
 
 func TestStatusIsOpenUntilSeedsHadTheirTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := &discovery{loop: loop.New(loop.Config{})}
+		d := &Finder{loop: loop.New(loop.Config{})}
 		hadTime := func() bool {
 			had, _ := d.HaveSeedsHadTime()
 			return had
 		}
-		s := newSource(seedSource{Name: "list"})
+		s := newSource(Source{Name: "list"})
 		d.sources = []*source{s}
 		now := d.loop.Clock()
 		s.Since = now
@@ -28,7 +29,7 @@ func TestStatusIsOpenUntilSeedsHadTheirTime(t *testing.T) {
 			t.Error("ready before the source has answered")
 		}
 		hosts := s.TakeNames([]string{"a:1"}, nil, now, d.isNameAccountedFor)
-		setOf(d.sources).TakeAddresses(hosts[0], []ID{parttest.ScatteredID(1)}, nil, now, d.isAccountedFor)
+		setOf(d.sources).TakeAddresses(hosts[0], []swim.ID{parttest.ScatteredID(1)}, nil, now, d.isAccountedFor)
 		time.Sleep(seedset.Timeout - 1)
 		if hadTime() {
 			t.Error("ready before the address had time to answer")

@@ -1,4 +1,4 @@
-package selkie
+package discovery
 
 import (
 	"context"
@@ -19,18 +19,18 @@ func sourceOf(contacts ...*seedset.Contact) *source {
 }
 
 func TestCoreGetsOnlySeedsThatItCanUse(t *testing.T) {
-	d := discovery{sources: []*source{sourceOf(
+	d := Finder{sources: []*source{sourceOf(
 		&seedset.Contact{ID: parttest.Ann, Member: parttest.Ann}, &seedset.Contact{ID: parttest.Ben, Member: parttest.Ann}, &seedset.Contact{ID: parttest.Eve, Attempt: seedset.Attempt{Err: swim.ErrEncode}},
 	)}}
-	assert.Equal(t, "seeds", d.seeds(), []ID{parttest.Ann})
+	assert.Equal(t, "seeds", d.seeds(), []swim.ID{parttest.Ann})
 }
 
 func TestFirstPacketOfASeedWakesJoin(t *testing.T) {
 	s := sourceOf(&seedset.Contact{ID: parttest.Ann})
 	s.joining = make(chan struct{}, 5)
-	d := discovery{sources: []*source{s}}
-	for _, id := range []ID{parttest.Ben, parttest.Ann, parttest.Ann} {
-		d.heardFrom(id)
+	d := Finder{sources: []*source{s}}
+	for _, id := range []swim.ID{parttest.Ben, parttest.Ann, parttest.Ann} {
+		d.HeardFrom(id)
 	}
 	assert.Equal(t, "signals", len(s.joining), 1)
 }

@@ -1,4 +1,4 @@
-package selkie
+package discovery
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/testhook"
+	"github.com/selkie-go/selkie/swim"
 )
 
 // A source is a [SeedSource] that is in use.
@@ -26,7 +27,7 @@ type source struct {
 	joining chan struct{}
 }
 
-func newSource(s seedSource) *source {
+func newSource(s Source) *source {
 	return &source{Source: seedset.Source{Name: s.Name}, find: s.Find}
 }
 
@@ -39,10 +40,10 @@ func setOf(sources []*source) seedset.Set {
 }
 
 // seeds returns the members that the core contacts until they are active.
-func (d *discovery) seeds() []ID { return setOf(d.lasting()).Seeds() }
+func (d *Finder) seeds() []swim.ID { return setOf(d.lasting()).Seeds() }
 
-// check verifies the limit of contacts, and that the core has the current seeds.
-func (d *discovery) check() error {
+// Check verifies the limit of contacts, and that the core has the current seeds.
+func (d *Finder) Check() error {
 	if !slices.Equal(d.seeds(), d.coreSeeds) {
 		return loop.Violation("the seeds are %v, and the core has %v", d.seeds(), d.coreSeeds)
 	}
@@ -50,19 +51,19 @@ func (d *discovery) check() error {
 }
 
 // lasting returns the sources that do not belong to a call of Join.
-func (d *discovery) lasting() []*source {
+func (d *Finder) lasting() []*source {
 	return slices.DeleteFunc(slices.Clone(d.sources), func(s *source) bool { return s.joining != nil })
 }
 
-// heardFrom notes that a packet came from an address, on a wire without messages. Only calls of
+// HeardFrom notes that a packet came from an address, on a wire without messages. Only calls of
 // Join need it.
-func (d *discovery) heardFrom(at ID) {
+func (d *Finder) HeardFrom(at swim.ID) {
 	for _, s := range d.sources {
 		if s.joining == nil {
 			continue
 		}
 		for _, c := range s.Others() {
-			if c.ID.Addr() == at.Addr() && c.Member == (ID{}) {
+			if c.ID.Addr() == at.Addr() && c.Member == (swim.ID{}) {
 				c.Member = at
 				loop.Signal(s.joining)
 			}
@@ -99,7 +100,7 @@ func usableSeeds(seeds []string, log *slog.Logger) ([]string, error) {
 	}
 	switch err := list.Err(); {
 	case len(list.Seeds) == 0:
-		return nil, fmt.Errorf("%w: %w", errNoSeed, err)
+		return nil, fmt.Errorf("%w: %w", ErrNoSeed, err)
 	case err != nil:
 		log.Warn("some seeds are skipped", "error", err)
 	}

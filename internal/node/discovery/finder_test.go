@@ -1,4 +1,4 @@
-package selkie
+package discovery
 
 import (
 	"context"
@@ -17,20 +17,21 @@ import (
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/tcplink"
+	"github.com/selkie-go/selkie/swim"
 )
 
-func idleDiscovery(t *testing.T) (*discovery, *parttest.Tap) {
+func idleDiscovery(t *testing.T) (*Finder, *parttest.Tap) {
 	r, p := parttest.IdleClient(t)
-	d := newDiscovery(discoveryConfig{
+	d := NewFinder(Config{
 		Loop: p.Loop, Client: r, Problems: problem.NewList(slog.New(slog.DiscardHandler)), Credentials: identity.NewCredentials("", nil, tcplink.UDP),
-		HasMaps: func() bool { return true }, WasOurs: identity.NewSelf(p.Loop).WasOurs, Found: func(netip.AddrPort, ID) {}, FoundOwn: func() {},
+		HasMaps: func() bool { return true }, WasOurs: identity.NewSelf(p.Loop).WasOurs, Found: func(netip.AddrPort, swim.ID) {}, FoundOwn: func() {},
 	})
-	t.Cleanup(func() { assert.Must(t, d.check()) })
+	t.Cleanup(func() { assert.Must(t, d.Check()) })
 	return d, p
 }
 
 // use adds a source, and lets its first lookups run.
-func (d *discovery) use(s seedSource) *source {
+func (d *Finder) use(s Source) *source {
 	used := newSource(s)
 	d.useSources([]*source{used})
 	parttest.RunCalls(d.loop, 0)
@@ -55,7 +56,7 @@ func TestAddressIsAskedUntilItIsOfNoUse(t *testing.T) {
 			d, _ := idleDiscovery(t)
 			s, again := sourceOf(), make(chan bool, 1)
 			if c.heard {
-				d.heardMember()
+				d.HeardMember()
 			}
 			if c.joining {
 				s.joining = make(chan struct{})
@@ -76,17 +77,17 @@ func TestLookupAsksOnlyAddressesThatNeedIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, p := idleDiscovery(t)
 		s := d.use(fixedSource(parttest.Ben.Addr().String()))
-		assert.Must(t, d.check())
+		assert.Must(t, d.Check())
 		assert.Equal(t, "questions at first", len(p.Messages()), 1)
 		want := func(when string, questions int) {
 			t.Helper()
-			d.askNow()
+			d.AskNow()
 			parttest.RunCalls(d.loop, 0)
-			assert.Must(t, d.check())
+			assert.Must(t, d.Check())
 			assert.Equal(t, "questions "+when, len(p.Messages()), questions)
 		}
 		want("while it is asked", 0)
-		d.heardMember()
+		d.HeardMember()
 		parttest.RunCalls(d.loop, time.Second/2)
 		want("after the search has ended", 1)
 		parttest.RunCalls(d.loop, time.Second/2)
@@ -109,7 +110,7 @@ func TestHostThatIsDroppedDuringItsLookupIsNotAsked(t *testing.T) {
 		hosts := []string{"slow"}
 		d.use(sourceFrom("list", func() ([]string, error) { return hosts, nil }))
 		hosts = nil
-		d.askNow()
+		d.AskNow()
 		parttest.RunCalls(d.loop, time.Minute)
 		assert.Equal(t, "questions", len(p.Messages()), 0)
 	})
@@ -126,15 +127,15 @@ func TestFailedLookupsAreLoggedAtOnceAndAProblemLater(t *testing.T) {
 		assert.Equal(t, "problems at first", len(d.problems.Current(time.Now())), 0)
 		parttest.RunCalls(d.loop, seedset.Timeout)
 		assert.Equal(t, "problems later", len(d.problems.Current(time.Now())), 1)
-		d.heardMember()
-		d.checkSeeds()
+		d.HeardMember()
+		d.CheckSeeds()
 		assert.Equal(t, "problems with a member", len(d.problems.Current(time.Now())), 0)
 	})
 }
 
 func TestNodeIsReadyAsSoonAsNoSeedCanAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		for _, s := range []seedSource{sourceFrom("empty", func() ([]string, error) { return nil, nil }), fixedSource(parttest.Ben.Addr().String())} {
+		for _, s := range []Source{sourceFrom("empty", func() ([]string, error) { return nil, nil }), fixedSource(parttest.Ben.Addr().String())} {
 			d, _ := idleDiscovery(t)
 			d.use(s)
 			parttest.RunCalls(d.loop, 3*firstSeedRetry)
@@ -151,10 +152,10 @@ func TestSeedOnAStreamCountsOnlyWithItsLastMessage(t *testing.T) {
 		p.Serve = parttest.Answers(link.Message{Kind: link.KindPong, From: parttest.Ben, To: parttest.Me})
 		go d.askByStream(sourceOf(c), c)
 		parttest.RunCalls(d.loop, 0)
-		assert.Equal(t, "member", c.Member, ID{})
+		assert.Equal(t, "member", c.Member, swim.ID{})
 		log.Want(t, "broke off")
 		assert.Must(t, d.core.Leave(d.out))
-		assert.Equal(t, "announcement after leaving", d.announcement(parttest.Ben), parttest.Encode(link.Message{Kind: link.KindPacket, From: parttest.Me, To: parttest.Ben}))
+		assert.Equal(t, "announcement after leaving", d.Announcement(parttest.Ben), parttest.Encode(link.Message{Kind: link.KindPacket, From: parttest.Me, To: parttest.Ben}))
 	})
 }
 
@@ -179,7 +180,7 @@ func TestContextOfASourceEndsWithItsAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, _ := idleDiscovery(t)
 		var given context.Context
-		d.use(seedSource{Find: func(ctx context.Context) ([]string, error) {
+		d.use(Source{Find: func(ctx context.Context) ([]string, error) {
 			given = ctx
 			return nil, nil
 		}})
@@ -190,7 +191,7 @@ func TestContextOfASourceEndsWithItsAnswer(t *testing.T) {
 func TestJoinNeedsAnActiveMemberThatAnswered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d, _ := idleDiscovery(t)
-		d.heardMember()
+		d.HeardMember()
 		go func() {
 			seed, err := d.checkJoin([]*source{sourceOf(&seedset.Contact{ID: parttest.Ann, Member: parttest.Ann}, &seedset.Contact{ID: parttest.Ann}, &seedset.Contact{ID: parttest.Ben, Member: parttest.Ben}), sourceOf()}, time.Now())
 			if seed != parttest.Ann || err != nil {
@@ -205,6 +206,6 @@ func TestJoinNeedsAnActiveMemberThatAnswered(t *testing.T) {
 	})
 }
 
-func sourceFrom(name string, find func() ([]string, error)) seedSource {
-	return seedSource{Name: name, Find: func(context.Context) ([]string, error) { return find() }}
+func sourceFrom(name string, find func() ([]string, error)) Source {
+	return Source{Name: name, Find: func(context.Context) ([]string, error) { return find() }}
 }

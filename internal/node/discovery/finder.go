@@ -1,4 +1,4 @@
-package selkie
+package discovery
 
 import (
 	"context"
@@ -22,16 +22,16 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// errNoSeed means that no seed has answered.
-var errNoSeed = errors.New("selkie: no seed answered")
+// ErrNoSeed means that no seed has answered.
+var ErrNoSeed = errors.New("selkie: no seed answered")
 
-// discovery finds members to join. It asks the sources of seeds, looks up the names that they return,
+// Finder finds members to join. It asks the sources of seeds, looks up the names that they return,
 // and asks which member is at each address. The loop owns the fields. It calls all methods that do not
 // wait for an answer.
-type discovery struct {
+type Finder struct {
 	loop     *loop.Loop
-	core     *swim.Core[ID, swim.Addr]
-	out      *swim.Outbox[ID]
+	core     *swim.Core[swim.ID, swim.Addr]
+	out      *swim.Outbox[swim.ID]
 	requests *peer.Client
 	problems *problem.List
 	ours     *identity.Credentials
@@ -40,23 +40,23 @@ type discovery struct {
 	isOnAll  bool   // the transport is bound to all addresses of the machine
 	isStrict bool   // [Config.StrictBootstrap]
 	foundOwn func() // a seed has our own address
-	found    func(seed netip.AddrPort, member ID)
+	found    func(seed netip.AddrPort, member swim.ID)
 
 	sources   []*source
 	answered  chan struct{} // closed when the first member was heard
 	heard     bool          // a member was heard
-	coreSeeds []ID          // the seeds that the core has
+	coreSeeds []swim.ID     // the seeds that the core has
 	repeats   problem.ErrorLog
 }
 
-// A seedSource finds the addresses of members. It has the fields of the public type SeedSource.
-type seedSource struct {
+// A Source finds the addresses of members. It has the fields of the public type SeedSource.
+type Source struct {
 	Name string
 	Find func(ctx context.Context) ([]string, error)
 }
 
-// A discoveryConfig configures a finder.
-type discoveryConfig struct {
+// A Config configures a finder.
+type Config struct {
 	Loop        *loop.Loop // must have its core
 	Client      *peer.Client
 	Problems    *problem.List
@@ -69,36 +69,36 @@ type discoveryConfig struct {
 	// WasOurs reports whether this process has had a generation. It is called on the loop, as the next two are.
 	WasOurs func(generation uint64) bool
 	// Found is told of each member that answers at the address of a seed.
-	Found func(seed netip.AddrPort, member ID)
+	Found func(seed netip.AddrPort, member swim.ID)
 	// FoundOwn is told that a seed has our own address.
 	FoundOwn func()
 }
 
-// newDiscovery returns a finder without seeds.
-func newDiscovery(cfg discoveryConfig) *discovery {
+// NewFinder returns a finder without seeds.
+func NewFinder(cfg Config) *Finder {
 	l := cfg.Loop
-	return &discovery{
+	return &Finder{
 		loop: l, core: l.Core(), out: l.Outbox(), requests: cfg.Client, problems: cfg.Problems, ours: cfg.Credentials,
 		hasMaps: cfg.HasMaps, wasOurs: cfg.WasOurs, found: cfg.Found, foundOwn: cfg.FoundOwn,
 		isOnAll: cfg.IsOnAll, isStrict: cfg.IsStrict, answered: make(chan struct{}), repeats: make(problem.ErrorLog),
 	}
 }
 
-// validateSeeds returns the error that SetSeeds would return.
-func validateSeeds(seeds []string, sources []seedSource, isStrict bool) error {
+// ValidateSeeds returns the error that SetSeeds would return.
+func ValidateSeeds(seeds []string, sources []Source, isStrict bool) error {
 	_, err := sourcesOf(seeds, sources, isStrict)
 	return err
 }
 
 // Start begins to ask the first seeds and sources, which must be valid. It has to be called before the loop runs, or
 // the node would conclude that it has no seeds.
-func (d *discovery) Start(seeds []string, sources []seedSource) {
+func (d *Finder) Start(seeds []string, sources []Source) {
 	first, _ := sourcesOf(seeds, sources, d.isStrict)
 	d.useSources(first)
 }
 
 // SetSeeds replaces the seeds and sources, or changes nothing if one of them is invalid.
-func (d *discovery) SetSeeds(seeds []string, sources []seedSource) error {
+func (d *Finder) SetSeeds(seeds []string, sources []Source) error {
 	next, err := sourcesOf(seeds, sources, d.isStrict)
 	if err != nil {
 		return fmt.Errorf("selkie: %w", err)
@@ -106,7 +106,7 @@ func (d *discovery) SetSeeds(seeds []string, sources []seedSource) error {
 	return d.loop.Do(func() {
 		d.dropSources(d.lasting())
 		d.useSources(next)
-		d.checkSeeds()
+		d.CheckSeeds()
 	})
 }
 
@@ -128,7 +128,7 @@ const (
 )
 
 // sourcesOf checks seeds and sources. A seed becomes a source that always returns it.
-func sourcesOf(seeds []string, sources []seedSource, isStrict bool) ([]*source, error) {
+func sourcesOf(seeds []string, sources []Source, isStrict bool) ([]*source, error) {
 	if isStrict && len(seeds) > seedset.MaxSeeds {
 		return nil, fmt.Errorf("Seeds: a strict bootstrap has to ask all seeds, and allows at most %d", seedset.MaxSeeds)
 	}
@@ -151,12 +151,12 @@ func sourcesOf(seeds []string, sources []seedSource, isStrict bool) ([]*source, 
 	return all, nil
 }
 
-func fixedSource(seed string) seedSource {
-	return seedSource{Name: seed, Find: func(context.Context) ([]string, error) { return []string{seed}, nil }}
+func fixedSource(seed string) Source {
+	return Source{Name: seed, Find: func(context.Context) ([]string, error) { return []string{seed}, nil }}
 }
 
 // useSources begins to ask sources.
-func (d *discovery) useSources(sources []*source) {
+func (d *Finder) useSources(sources []*source) {
 	for _, s := range sources {
 		s.ctx, s.end = context.WithCancel(d.loop.Context())
 		s.askNow = make(chan struct{}, 1)
@@ -168,7 +168,7 @@ func (d *discovery) useSources(sources []*source) {
 }
 
 // dropSources stops asking sources.
-func (d *discovery) dropSources(sources []*source) {
+func (d *Finder) dropSources(sources []*source) {
 	for _, s := range sources {
 		s.end()
 	}
@@ -177,7 +177,7 @@ func (d *discovery) dropSources(sources []*source) {
 }
 
 // during runs f on the loop if a source is still in use. Any goroutine may call it.
-func (d *discovery) during(s *source, f func()) {
+func (d *Finder) during(s *source, f func()) {
 	d.loop.DoIfOpen(func() {
 		if s.ctx.Err() == nil {
 			f()
@@ -186,7 +186,7 @@ func (d *discovery) during(s *source, f func()) {
 }
 
 // askSource asks a source as long as it is in use, on a goroutine of its own.
-func (d *discovery) askSource(s *source) {
+func (d *Finder) askSource(s *source) {
 	for wait := firstRetry; ; {
 		ctx, cancel := context.WithTimeout(s.ctx, lookupTimeout)
 		found, err := s.find(ctx)
@@ -215,11 +215,11 @@ func (d *discovery) askSource(s *source) {
 }
 
 // isUseful reports whether an address of a source leads to an active member.
-func (d *discovery) isUseful(s *source) bool { return slices.ContainsFunc(s.Others(), d.isFound) }
+func (d *Finder) isUseful(s *source) bool { return slices.ContainsFunc(s.Others(), d.isFound) }
 
 // isFound reports whether an address leads to an active member. Members of the saved state do not
 // count before one was heard.
-func (d *discovery) isFound(c *seedset.Contact) bool {
+func (d *Finder) isFound(c *seedset.Contact) bool {
 	at := c.ID.Addr()
 	if c.IsService() {
 		at = c.Member.Addr()
@@ -227,14 +227,14 @@ func (d *discovery) isFound(c *seedset.Contact) bool {
 	return d.hasMemberAt(at)
 }
 
-func (d *discovery) hasMemberAt(at swim.Addr) bool {
+func (d *Finder) hasMemberAt(at swim.Addr) bool {
 	m, ok := d.core.Member(at)
 	return ok && m.Active() && d.heard
 }
 
 // lookUp finds the addresses of a host, and begins to ask each address that leads to no member yet. It
 // has a goroutine of its own.
-func (d *discovery) lookUp(s *source, h *seedset.Host) {
+func (d *Finder) lookUp(s *source, h *seedset.Host) {
 	ctx, cancel := context.WithTimeout(s.ctx, lookupTimeout)
 	defer cancel()
 	ids, listsSelf, err := d.addresses(ctx, h.Name)
@@ -259,7 +259,7 @@ func (d *discovery) lookUp(s *source, h *seedset.Host) {
 
 // ask begins to ask which member is at an address. It ends when that member is active. Outside Join it
 // also ends when any member was heard, and the maps are complete.
-func (d *discovery) ask(s *source, c *seedset.Contact) {
+func (d *Finder) ask(s *source, c *seedset.Contact) {
 	c.IsBeyondLoopback = isLoopback(d.core.Self().ID) && !isLoopback(c.ID)
 	if d.loop.Wire().Foreign() {
 		if err := d.core.Announce(c.ID, d.out); errors.Is(err, swim.ErrEncode) {
@@ -279,7 +279,7 @@ func (d *discovery) ask(s *source, c *seedset.Contact) {
 	})
 }
 
-func isLoopback(id ID) bool { return id.Addr().AddrPort().Addr().IsLoopback() }
+func isLoopback(id swim.ID) bool { return id.Addr().AddrPort().Addr().IsLoopback() }
 
 // round returns a context that ends when an address may be asked again.
 func (s *source) round(wait time.Duration) (context.Context, context.CancelFunc) {
@@ -287,7 +287,7 @@ func (s *source) round(wait time.Duration) (context.Context, context.CancelFunc)
 }
 
 // later returns the length of the round that follows.
-func (d *discovery) later(s *source, wait time.Duration) time.Duration {
+func (d *Finder) later(s *source, wait time.Duration) time.Duration {
 	if s.joining != nil || d.isBootstrapping() {
 		return min(2*wait, maxJoinRetry)
 	}
@@ -295,7 +295,7 @@ func (d *discovery) later(s *source, wait time.Duration) time.Duration {
 }
 
 // wait waits for the end of a round, and reports whether to ask the address again.
-func (d *discovery) wait(s *source, c *seedset.Contact, round context.Context) (open bool) {
+func (d *Finder) wait(s *source, c *seedset.Contact, round context.Context) (open bool) {
 	answered := d.answered
 	if s.joining != nil || !d.hasMaps() {
 		answered = nil // an answer of another member may be of no use
@@ -305,13 +305,13 @@ func (d *discovery) wait(s *source, c *seedset.Contact, round context.Context) (
 	case <-answered:
 	}
 	d.during(s, func() {
-		open = !c.IsGone && !c.IsSelf && (s.joining != nil || !d.heard || !d.hasMaps()) && (c.Member == (ID{}) || !d.isFound(c))
+		open = !c.IsGone && !c.IsSelf && (s.joining != nil || !d.heard || !d.hasMaps()) && (c.Member == (swim.ID{}) || !d.isFound(c))
 	})
 	return open
 }
 
 // askByDatagram asks an address in datagrams, again and again.
-func (d *discovery) askByDatagram(s *source, c *seedset.Contact) {
+func (d *Finder) askByDatagram(s *source, c *seedset.Contact) {
 	for wait, open := firstSeedRetry, true; open; wait = d.later(s, wait) {
 		round, end := s.round(wait)
 		answer, err := d.requests.Await(round, c.ID, func(number uint64) error {
@@ -327,7 +327,7 @@ func (d *discovery) askByDatagram(s *source, c *seedset.Contact) {
 }
 
 // handleAnswer notes which member answered at an address, and asks it to let us in.
-func (d *discovery) handleAnswer(s *source, c *seedset.Contact, member ID) {
+func (d *Finder) handleAnswer(s *source, c *seedset.Contact, member swim.ID) {
 	self := d.core.Self().ID
 	// A seed whose member has our address in another generation is a second process that advertises it.
 	c.Member, c.IsSelf = member, member.Addr() == self.Addr() && d.wasOurs(member.Generation())
@@ -343,7 +343,7 @@ func (d *discovery) handleAnswer(s *source, c *seedset.Contact, member ID) {
 
 // askByStreams asks an address that does not answer datagrams over streams, again and again. If
 // there is no answer either, we learn whether a node is there.
-func (d *discovery) askByStreams(s *source, c *seedset.Contact) {
+func (d *Finder) askByStreams(s *source, c *seedset.Contact) {
 	for wait := 2 * firstSeedRetry; ; wait = d.later(s, wait) {
 		round, end := s.round(wait)
 		open := d.wait(s, c, round)
@@ -362,7 +362,7 @@ func (d *discovery) askByStreams(s *source, c *seedset.Contact) {
 
 // askByStream asks which member is at an address, and then that member to let us in. It returns an
 // error if no stream is accepted, or if the transport knows why one is refused.
-func (d *discovery) askByStream(s *source, c *seedset.Contact) error {
+func (d *Finder) askByStream(s *source, c *seedset.Contact) error {
 	ctx, cancel := context.WithTimeout(s.ctx, seedset.Timeout/2)
 	defer cancel()
 	for isKnown := false; !isKnown; {
@@ -372,8 +372,8 @@ func (d *discovery) askByStream(s *source, c *seedset.Contact) error {
 		}
 		var question []byte
 		d.during(s, func() {
-			if isKnown = c.Member != (ID{}); isKnown {
-				question = d.announcement(c.Member)
+			if isKnown = c.Member != (swim.ID{}); isKnown {
+				question = d.Announcement(c.Member)
 			} else {
 				question = link.AppendMessage(nil, link.KindWho, d.core.Self().ID, c.ID)
 			}
@@ -399,8 +399,8 @@ func (d *discovery) askByStream(s *source, c *seedset.Contact) error {
 	return nil
 }
 
-// announcement returns a message that asks a member to let us in.
-func (d *discovery) announcement(to ID) []byte {
+// Announcement returns a message that asks a member to let us in.
+func (d *Finder) Announcement(to swim.ID) []byte {
 	question := link.AppendMessage(nil, link.KindPacket, d.core.Self().ID, to)
 	sent := len(d.out.Packets)
 	if d.loop.LogDropped(d.core.Announce(to, d.out)); len(d.out.Packets) > sent {
@@ -411,16 +411,16 @@ func (d *discovery) announcement(to ID) []byte {
 }
 
 // update passes a change of a source to the core, the problems and Join.
-func (d *discovery) update(s *source) {
+func (d *Finder) update(s *source) {
 	d.updateSeeds()
-	d.checkSeeds()
+	d.CheckSeeds()
 	if s.joining != nil {
 		loop.Signal(s.joining)
 	}
 }
 
 // updateSeeds hands the seeds to the core if they have changed.
-func (d *discovery) updateSeeds() {
+func (d *Finder) updateSeeds() {
 	if seeds := d.seeds(); !slices.Equal(seeds, d.coreSeeds) {
 		d.coreSeeds = seeds
 		d.loop.LogDropped(d.core.SetSeeds(seeds, d.out))
@@ -428,14 +428,14 @@ func (d *discovery) updateSeeds() {
 }
 
 // logSeed logs whether something was found. A call of Join returns its errors instead.
-func (d *discovery) logSeed(s *source, failure, name string, err error) {
+func (d *Finder) logSeed(s *source, failure, name string, err error) {
 	if s.joining == nil {
 		d.repeats.Report(d.loop.Log(), d.loop.Clock(), failure, name, err)
 	}
 }
 
-// askNow asks all sources at once.
-func (d *discovery) askNow() {
+// AskNow asks all sources at once.
+func (d *Finder) AskNow() {
 	for _, s := range d.sources {
 		loop.Signal(s.askNow)
 	}
@@ -443,8 +443,8 @@ func (d *discovery) askNow() {
 
 // addresses looks up a "host:port", and returns an identity of generation 0 for each address,
 // which stands for any generation. Our own address is not among them: listsSelf says whether it was found.
-func (d *discovery) addresses(ctx context.Context, hostport string) (ids []ID, listsSelf bool, err error) {
-	var self ID
+func (d *Finder) addresses(ctx context.Context, hostport string) (ids []swim.ID, listsSelf bool, err error) {
+	var self swim.ID
 	if err := d.loop.Do(func() { self = d.core.Self().ID }); err != nil {
 		return nil, false, err
 	}

@@ -1,4 +1,4 @@
-package selkie
+package discovery
 
 import (
 	"cmp"
@@ -7,11 +7,12 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
+	"github.com/selkie-go/selkie/swim"
 )
 
-// A joinCall asks some addresses for one call of the node's method Join. Any goroutine but the loop may use it.
-type joinCall struct {
-	finder  *discovery
+// A Join asks some addresses for one call of the node's method Join. Any goroutine but the loop may use it.
+type Join struct {
+	finder  *Finder
 	sources []*source
 	began   time.Time
 	news    chan struct{}
@@ -19,15 +20,15 @@ type joinCall struct {
 
 // NewJoin returns a search through some seeds that has not begun. It logs those that are no address, and returns an
 // error if none is left.
-func (d *discovery) NewJoin(seeds []string) (*joinCall, error) {
+func (d *Finder) NewJoin(seeds []string) (*Join, error) {
 	if len(seeds) == 0 {
-		return nil, fmt.Errorf("%w: none was given", errNoSeed)
+		return nil, fmt.Errorf("%w: none was given", ErrNoSeed)
 	}
 	seeds, err := usableSeeds(seeds, d.loop.Log())
 	if err != nil {
 		return nil, err
 	}
-	j := &joinCall{finder: d, began: time.Now(), news: make(chan struct{}, 1)}
+	j := &Join{finder: d, began: time.Now(), news: make(chan struct{}, 1)}
 	for _, seed := range seeds {
 		s := newSource(fixedSource(seed))
 		s.joining = j.news
@@ -37,30 +38,30 @@ func (d *discovery) NewJoin(seeds []string) (*joinCall, error) {
 }
 
 // Begin begins to ask the seeds.
-func (j *joinCall) Begin() error { return j.finder.loop.Do(func() { j.finder.useSources(j.sources) }) }
+func (j *Join) Begin() error { return j.finder.loop.Do(func() { j.finder.useSources(j.sources) }) }
 
 // End ends the search. The core goes on asking the addresses that have not answered.
-func (j *joinCall) End() { j.finder.loop.DoIfOpen(func() { j.finder.endJoin(j.sources) }) }
+func (j *Join) End() { j.finder.loop.DoIfOpen(func() { j.finder.endJoin(j.sources) }) }
 
 // Changed returns a channel that gets a signal when something was learnt about a seed.
-func (j *joinCall) Changed() <-chan struct{} { return j.news }
+func (j *Join) Changed() <-chan struct{} { return j.news }
 
 // Member returns a member that has answered and let us in, or the zero identity. It returns an error if there is no
 // address to ask and none will come.
-func (j *joinCall) Member() (ID, error) { return j.finder.checkJoin(j.sources, j.began) }
+func (j *Join) Member() (swim.ID, error) { return j.finder.checkJoin(j.sources, j.began) }
 
 // Err returns the error for a search that a context has ended, with a likely reason for each seed.
-func (j *joinCall) Err(cause error) error { return j.finder.noSeed(j.sources, j.began, cause) }
+func (j *Join) Err(cause error) error { return j.finder.noSeed(j.sources, j.began, cause) }
 
 // checkJoin returns a member that has answered a call of Join and let us in, if there is one. It returns an
 // error if there is no address to ask and none will come.
-func (d *discovery) checkJoin(sources []*source, began time.Time) (seed ID, err error) {
+func (d *Finder) checkJoin(sources []*source, began time.Time) (seed swim.ID, err error) {
 	asked := false
 	d.loop.DoIfOpen(func() {
 		for _, s := range sources {
 			others := s.Others()
 			for _, c := range others {
-				if c.Member != (ID{}) && d.isFound(c) {
+				if c.Member != (swim.ID{}) && d.isFound(c) {
 					seed = c.Member
 				}
 			}
@@ -68,23 +69,23 @@ func (d *discovery) checkJoin(sources []*source, began time.Time) (seed ID, err 
 		}
 	})
 	if !asked {
-		return ID{}, d.noSeed(sources, began, nil) // or errClosed
+		return swim.ID{}, d.noSeed(sources, began, nil) // or errClosed
 	}
 	return seed, nil
 }
 
 // endJoin ends a call of Join. The core goes on asking the addresses that have not answered. The
 // loop calls it.
-func (d *discovery) endJoin(sources []*source) {
+func (d *Finder) endJoin(sources []*source) {
 	for _, s := range sources {
 		for _, c := range s.Others() {
-			if c.Member == (ID{}) {
+			if c.Member == (swim.ID{}) {
 				d.loop.LogDropped(d.core.Announce(c.ID, d.out))
 			}
 		}
 	}
 	d.dropSources(sources)
-	d.checkSeeds()
+	d.CheckSeeds()
 }
 
 // A noSeedError has the reasons why no member answered a call of Join.
@@ -95,10 +96,10 @@ type noSeedError struct {
 
 func (e *noSeedError) Error() string { return e.text }
 
-func (e *noSeedError) Unwrap() []error { return []error{errNoSeed, e.cause} }
+func (e *noSeedError) Unwrap() []error { return []error{ErrNoSeed, e.cause} }
 
-func (d *discovery) noSeed(sources []*source, began time.Time, cause error) error {
-	e := &noSeedError{text: errNoSeed.Error(), cause: cause}
+func (d *Finder) noSeed(sources []*source, began time.Time, cause error) error {
+	e := &noSeedError{text: ErrNoSeed.Error(), cause: cause}
 	if cause != nil {
 		e.text += " in " + seconds(time.Since(began))
 	}

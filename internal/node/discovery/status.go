@@ -1,4 +1,4 @@
-package selkie
+package discovery
 
 import (
 	"fmt"
@@ -15,20 +15,20 @@ import (
 )
 
 // status returns why no member has answered at the seeds.
-func (d *discovery) status() *seedset.Status { return setOf(d.lasting()).Status(d.loop.Clock()) }
+func (d *Finder) status() *seedset.Status { return setOf(d.lasting()).Status(d.loop.Clock()) }
 
-// isSearching reports whether the seeds may still lead to a cluster: an address still has time to answer, or a strict
+// IsSearching reports whether the seeds may still lead to a cluster: an address still has time to answer, or a strict
 // bootstrap has doubts.
-func (d *discovery) isSearching() bool {
+func (d *Finder) IsSearching() bool {
 	return setOf(d.sources).IsSearching(d.loop.Clock(), d.isFound) || d.isStrict && !d.doubts().IsEmpty()
 }
 
 // HasHeard reports whether the core has accepted a packet of any member.
-func (d *discovery) HasHeard() bool { return d.heard }
+func (d *Finder) HasHeard() bool { return d.heard }
 
 // HaveSeedsHadTime reports whether every seed has refused, was not found, or was silent for long enough. If time alone
 // may change that, until says when, and is otherwise never.
-func (d *discovery) HaveSeedsHadTime() (hadTime bool, until swim.Instant) {
+func (d *Finder) HaveSeedsHadTime() (hadTime bool, until swim.Instant) {
 	status := d.status()
 	if status.IsWaiting {
 		return false, status.Until
@@ -37,31 +37,31 @@ func (d *discovery) HaveSeedsHadTime() (hadTime bool, until swim.Instant) {
 }
 
 // ExplainSilence returns the likely reason for each seed that has not answered.
-func (d *discovery) ExplainSilence() string { return d.explain(d.status()) }
+func (d *Finder) ExplainSilence() string { return d.explain(d.status()) }
 
 // HasDoubts reports whether the seeds fail to rule out a cluster that the node has not met.
-func (d *discovery) HasDoubts() bool { return !d.doubts().IsEmpty() }
+func (d *Finder) HasDoubts() bool { return !d.doubts().IsEmpty() }
 
 // ExplainDoubts says why a strict bootstrap waits.
-func (d *discovery) ExplainDoubts() string { return d.explainDoubts(d.doubts()) }
+func (d *Finder) ExplainDoubts() string { return d.explainDoubts(d.doubts()) }
 
 // doubts returns why the seeds do not rule out a cluster that we have not met.
-func (d *discovery) doubts() *seedset.Status {
+func (d *Finder) doubts() *seedset.Status {
 	return setOf(d.lasting()).Doubts(d.core.Self().ID.Addr(), d.isFound)
 }
 
 // isBootstrapping reports whether the node has a strict bootstrap, and has neither joined nor started a
 // cluster yet. Any goroutine may call it.
-func (d *discovery) isBootstrapping() bool { return d.isStrict && !d.hasMaps() }
+func (d *Finder) isBootstrapping() bool { return d.isStrict && !d.hasMaps() }
 
 // isAccountedFor reports whether a strict bootstrap need not ask an address, because it is that of an active
 // member. This lets a long list be checked with a limited number of contacts.
-func (d *discovery) isAccountedFor(at ID) bool {
+func (d *Finder) isAccountedFor(at swim.ID) bool {
 	return d.isBootstrapping() && d.hasMemberAt(at.Addr())
 }
 
 // isNameAccountedFor is isAccountedFor for a seed that is an IP address. It is false for a host name.
-func (d *discovery) isNameAccountedFor(seed string) bool {
+func (d *Finder) isNameAccountedFor(seed string) bool {
 	if !d.isBootstrapping() {
 		return false
 	}
@@ -73,17 +73,17 @@ func (d *discovery) isNameAccountedFor(seed string) bool {
 
 // awaitSeed reports a problem if a source has led to no member in time. It has a goroutine of its
 // own.
-func (d *discovery) awaitSeed(s *source) {
+func (d *Finder) awaitSeed(s *source) {
 	select {
 	case <-time.After(seedset.Timeout):
-		d.during(s, d.checkSeeds)
+		d.during(s, d.CheckSeeds)
 	case <-d.answered:
 	case <-s.ctx.Done():
 	}
 }
 
-// checkSeeds reports or ends the problem that the seeds have led to no cluster.
-func (d *discovery) checkSeeds() {
+// CheckSeeds reports or ends the problem that the seeds have led to no cluster.
+func (d *Finder) CheckSeeds() {
 	now, text := d.loop.Clock(), ""
 	late := func(s *source) bool { return now.Sub(s.Since) >= seedset.Timeout }
 	switch {
@@ -103,7 +103,7 @@ func (d *discovery) checkSeeds() {
 }
 
 // explainDoubts says why a strict bootstrap waits.
-func (d *discovery) explainDoubts(t *seedset.Status) string {
+func (d *Finder) explainDoubts(t *seedset.Status) string {
 	const text = "this member has not joined a cluster, and its seeds do not prove that it is the first: "
 	if t.IsStranger {
 		return text + d.explain(t)
@@ -111,17 +111,17 @@ func (d *discovery) explainDoubts(t *seedset.Status) string {
 	return text + t.String()
 }
 
-// heardMember notes that the core accepted a packet. The first one ends the search.
-func (d *discovery) heardMember() {
+// HeardMember notes that the core accepted a packet. The first one ends the search.
+func (d *Finder) HeardMember() {
 	if !d.heard {
 		d.heard = true
 		close(d.answered)
-		d.checkSeeds()
+		d.CheckSeeds()
 	}
 }
 
 // explain adds our credentials to a status, because they may be the reason.
-func (d *discovery) explain(t *seedset.Status) string {
+func (d *Finder) explain(t *seedset.Status) string {
 	if d.loop.Wire().Foreign() {
 		return t.String()
 	}
@@ -134,8 +134,8 @@ func (d *discovery) explain(t *seedset.Status) string {
 
 // otherSource returns where our packets to a seed come from, if that may be why a stream to it has failed.
 // Any goroutine but the loop may call it.
-func (d *discovery) otherSource(s *source, c *seedset.Contact, failed error) netip.Addr {
-	var self ID
+func (d *Finder) otherSource(s *source, c *seedset.Contact, failed error) netip.Addr {
+	var self swim.ID
 	if failed == nil || !d.isOnAll || d.loop.Do(func() { self = d.core.Self().ID }) != nil {
 		return netip.Addr{}
 	}
