@@ -186,7 +186,7 @@ func TestNodesMakeDifferentRandomChoices(t *testing.T) {
 func TestChangesOfMembersAreSaved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := idleNode(t, Config{DataDir: t.TempDir()})
-		defer n.storage.close()
+		defer n.storage.Close()
 		for name, change := range map[string]func(){
 			"nothing": func() {},
 			"member":  func() { parttest.Learn(t, n.loop, parttest.Alive(parttest.Ann)) },
@@ -196,7 +196,7 @@ func TestChangesOfMembersAreSaved(t *testing.T) {
 			parttest.RunCalls(n.loop, 0)
 			change()
 			n.publish()
-			assert.Equal(t, name, n.storage.due() != loop.Never, name != "nothing")
+			assert.Equal(t, name, n.storage.Due() != loop.Never, name != "nothing")
 		}
 	})
 }

@@ -1,4 +1,4 @@
-package selkie
+package storage
 
 import (
 	"slices"
@@ -8,8 +8,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// restore hands a saved state to a new core.
-func restore(l *loop.Loop, saved *statefile.State) {
+// Restore hands a saved state to a new core.
+func Restore(l *loop.Loop, saved *statefile.State) {
 	core, out := l.Core(), l.Outbox()
 	self := core.Self().ID.Addr()
 	records := saved.Records(self)
@@ -19,11 +19,11 @@ func restore(l *loop.Loop, saved *statefile.State) {
 	if saved.HasLeft() && !l.Wire().Foreign() {
 		// Members that stopped before us, or with us, still have our former address as alive.
 		if departure, ok := saved.Departure(self); ok {
-			l.LogDropped(core.Apply(slices.Values([]swim.Update[ID]{departure}), true, out))
+			l.LogDropped(core.Apply(slices.Values([]swim.Update[swim.ID]{departure}), true, out))
 		}
 	}
 	// Contact a few members at once, before others suspect us.
-	active := slices.DeleteFunc(records, func(u swim.Update[ID]) bool { return !u.Active() || u.ID.Addr() == self })
+	active := slices.DeleteFunc(records, func(u swim.Update[swim.ID]) bool { return !u.Active() || u.ID.Addr() == self })
 	for _, u := range active[:min(len(active), 3)] {
 		l.LogDropped(core.Announce(u.ID, out))
 	}

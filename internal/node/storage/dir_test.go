@@ -1,4 +1,4 @@
-package selkie
+package storage
 
 import (
 	"fmt"
@@ -23,22 +23,22 @@ import (
 func TestRestoreSkipsInvalidRecordsAndContactsActiveMembers(t *testing.T) {
 	l := parttest.NewLoop(t, loop.Compact, parttest.WithGeneration(parttest.Me, 2))
 	log := assert.BookOf(l.Log(), slog.LevelInfo)
-	suspect := func(id ID, by ...ID) swim.Update[ID] {
-		return swim.Update[ID]{Member: swim.Member[ID]{ID: id, State: Suspect}, By: by}
+	suspect := func(id swim.ID, by ...swim.ID) swim.Update[swim.ID] {
+		return swim.Update[swim.ID]{Member: swim.Member[swim.ID]{ID: id, State: swim.Suspect}, By: by}
 	}
-	s := statefile.New(parttest.Eve, "", nil, slices.Values([]swim.Update[ID]{{}, suspect(parttest.WithGeneration(parttest.Me, 2)), suspect(parttest.Ann, ID{}, parttest.Ben)}))
-	restore(l, s)
+	s := statefile.New(parttest.Eve, "", nil, slices.Values([]swim.Update[swim.ID]{{}, suspect(parttest.WithGeneration(parttest.Me, 2)), suspect(parttest.Ann, swim.ID{}, parttest.Ben)}))
+	Restore(l, s)
 	log.Want(t, "msg=restored")
-	assert.Equal(t, "contacted", parttest.TakeReceivers(l), []ID{parttest.Ann})
+	assert.Equal(t, "contacted", parttest.TakeReceivers(l), []swim.ID{parttest.Ann})
 	assert.Equal(t, "our record", l.Core().Self(), parttest.Alive(parttest.WithGeneration(parttest.Me, 2)))
-	saved := func(records iter.Seq[swim.Update[ID]]) *statefile.State {
+	saved := func(records iter.Seq[swim.Update[swim.ID]]) *statefile.State {
 		return statefile.New(parttest.WithGeneration(parttest.Me, 2), "", nil, records)
 	}
-	assert.Equal(t, "members", saved(l.Core().State()), saved(slices.Values([]swim.Update[ID]{suspect(parttest.Ann, parttest.Ben)})))
+	assert.Equal(t, "members", saved(l.Core().State()), saved(slices.Values([]swim.Update[swim.ID]{suspect(parttest.Ann, parttest.Ben)})))
 
-	s = statefile.New(parttest.Eve, "", nil, slices.Values([]swim.Update[ID]{suspect(parttest.Ben)}))
+	s = statefile.New(parttest.Eve, "", nil, slices.Values([]swim.Update[swim.ID]{suspect(parttest.Ben)}))
 	s.Members[0].State = "asleep"
-	restore(l, s)
+	Restore(l, s)
 	log.Want(t, "not restored", "msg=restored")
 }
 
@@ -48,24 +48,24 @@ func TestDiskIsSlowOnlyIfAWriteIsOverdue(t *testing.T) {
 		after    time.Duration
 		problems int
 	}{{false, time.Hour, 0}, {true, storeEvery, 0}, {true, storeEvery + 1, 1}} {
-		s := storage{writing: c.writing, problems: problem.NewList(slog.New(slog.DiscardHandler))}
+		s := Dir{writing: c.writing, problems: problem.NewList(slog.New(slog.DiscardHandler))}
 		s.begin(s.next.Add(c.after))
 		assert.Equal(t, fmt.Sprintf("%+v", c), len(s.problems.Current(time.Now())), c.problems)
-		s.close() // without a lock, as on some file systems
+		s.Close() // without a lock, as on some file systems
 	}
 }
 
 func TestUnreadableStateFailsAndReleasesTheLock(t *testing.T) {
 	l := parttest.IdleLoop(t)
-	cfg := storageConfig{Path: t.TempDir(), Env: l.Env, Credentials: identity.NewCredentials("", nil, tcplink.UDP)}
+	cfg := Config{Path: t.TempDir(), Env: l.Env, Credentials: identity.NewCredentials("", nil, tcplink.UDP)}
 	log, file := assert.BookOf(l.Log(), slog.LevelWarn), filepath.Join(cfg.Path, statefile.Name)
 	assert.Must(t, os.Mkdir(file, 0o700))
-	if _, _, err := openStorage(cfg); err == nil {
+	if _, _, err := Open(cfg); err == nil {
 		t.Fatal("a directory was read as a state")
 	}
 	assert.Must(t, os.Remove(file))
-	s, _, err := openStorage(cfg) // the first call has released its lock
+	s, _, err := Open(cfg) // the first call has released its lock
 	assert.Must(t, err)
-	s.close()
+	s.Close()
 	log.Want(t)
 }

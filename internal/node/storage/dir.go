@@ -1,4 +1,4 @@
-package selkie
+package storage
 
 import (
 	"context"
@@ -22,15 +22,15 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// errInUse means that another node has locked the directory.
-var errInUse = errors.New("selkie: another node uses Config.DataDir")
+// ErrInUse means that another node has locked the directory.
+var ErrInUse = errors.New("selkie: another node uses Config.DataDir")
 
 // storeEvery is how often a changed state is written at most, and when a failed write is tried
 // again. The first few times are sooner, because a new member has most to lose.
 const storeEvery = 10 * time.Second
 
-// storage saves the state in [Config.DataDir]. It is nil without a directory.
-type storage struct {
+// Dir saves the state in [Config.DataDir]. It is nil without a directory.
+type Dir struct {
 	env      *loop.Env
 	core     loop.Records
 	ours     *identity.Credentials
@@ -39,7 +39,7 @@ type storage struct {
 	keep     func(path string, mode fs.FileMode, content []byte) error
 	problems *problem.List
 	names    func() []byte // returns the names and tags of the members
-	cfg      storageConfig
+	cfg      Config
 	maps     *mapsFile
 	loaded   []byte // the field Maps of the saved state, until connect
 
@@ -55,8 +55,8 @@ type storage struct {
 	written uint64        // number of the latest snapshot that was tried, guarded by disk
 }
 
-// A storageConfig configures a data directory.
-type storageConfig struct {
+// A Config configures a data directory.
+type Config struct {
 	Path        string // empty if nothing is saved
 	Env         *loop.Env
 	Credentials *identity.Credentials
@@ -64,9 +64,9 @@ type storageConfig struct {
 	Hooks       testhook.Machine // has the clock and the disk
 }
 
-// openStorage locks the directory, and returns the state in it, or nil if there is none. Without a path the directory is
+// Open locks the directory, and returns the state in it, or nil if there is none. Without a path the directory is
 // nil too.
-func openStorage(cfg storageConfig) (*storage, *statefile.State, error) {
+func Open(cfg Config) (*Dir, *statefile.State, error) {
 	ours, log := cfg.Credentials, cfg.Env.Log()
 	if cfg.Path == "" {
 		return nil, nil, nil
@@ -74,21 +74,21 @@ func openStorage(cfg storageConfig) (*storage, *statefile.State, error) {
 	lock, err := statefile.Lock(cfg.Path, log)
 	switch {
 	case errors.Is(err, durable.ErrLocked):
-		return nil, nil, fmt.Errorf("%w: %s", errInUse, cfg.Path)
+		return nil, nil, fmt.Errorf("%w: %s", ErrInUse, cfg.Path)
 	case err != nil:
 		return nil, nil, fmt.Errorf("selkie: Config.DataDir: %w", err)
 	}
-	s := &storage{cfg: cfg, env: cfg.Env, ours: ours, path: filepath.Join(cfg.Path, statefile.Name), lock: lock, problems: cfg.Problems, changed: true, disk: make(chan struct{}, 1)}
+	s := &Dir{cfg: cfg, env: cfg.Env, ours: ours, path: filepath.Join(cfg.Path, statefile.Name), lock: lock, problems: cfg.Problems, changed: true, disk: make(chan struct{}, 1)}
 	saved, maps, err := statefile.Load(cfg.Path, ours.Cluster(), ours.KeyNames(), log)
 	if s.loaded = maps; err != nil {
-		s.close()
+		s.Close()
 		return nil, nil, fmt.Errorf("selkie: Config.DataDir: %w", err)
 	}
 	return s, saved, nil
 }
 
-// connect loads the maps into a store, and saves it and the metadata from now on.
-func (s *storage) connect(core loop.Records, store *replica.Store, names func() []byte) (err error) {
+// Connect loads the maps into a store, and saves it and the metadata from now on.
+func (s *Dir) Connect(core loop.Records, store *replica.Store, names func() []byte) (err error) {
 	if s == nil {
 		return nil
 	}
@@ -104,14 +104,14 @@ func (s *storage) connect(core loop.Records, store *replica.Store, names func() 
 }
 
 // Start begins to write the changes of the maps, on a goroutine of its own.
-func (s *storage) Start(maps *replication.Maps) {
+func (s *Dir) Start(maps *replication.Maps) {
 	if s != nil {
 		s.maps.start(maps, s.cfg.Hooks.Now)
 	}
 }
 
 // SyncMaps waits until all changes of the maps so far are on the disk.
-func (s *storage) SyncMaps(ctx context.Context) error {
+func (s *Dir) SyncMaps(ctx context.Context) error {
 	if s == nil {
 		return nil
 	}
@@ -119,20 +119,20 @@ func (s *storage) SyncMaps(ctx context.Context) error {
 }
 
 // SetAside saves the records of the maps in a file of their own, and returns its name. The directory must not be nil.
-func (s *storage) SetAside(records iter.Seq[[]byte]) (string, error) {
+func (s *Dir) SetAside(records iter.Seq[[]byte]) (string, error) {
 	return s.maps.journal.SetAside(records)
 }
 
 // Err returns why the maps were not saved when the loop ended, or nil.
-func (s *storage) Err() error {
+func (s *Dir) Err() error {
 	if s == nil {
 		return nil
 	}
 	return s.unsaved
 }
 
-// diagnose reports maps that are not saved. The loop calls it now and then.
-func (s *storage) diagnose(now time.Time) {
+// Diagnose reports maps that are not saved. The loop calls it now and then.
+func (s *Dir) Diagnose(now time.Time) {
 	if s == nil {
 		return
 	}
@@ -145,23 +145,23 @@ func (s *storage) diagnose(now time.Time) {
 	s.mapsFail = err != nil
 }
 
-// touch notes that the state has changed.
-func (s *storage) touch() {
+// Touch notes that the state has changed.
+func (s *Dir) Touch() {
 	if s != nil {
 		s.changed = true
 	}
 }
 
-// due returns when to write the state.
-func (s *storage) due() swim.Instant {
+// Due returns when to write the state.
+func (s *Dir) Due() swim.Instant {
 	if s == nil || !s.changed || s.writing {
 		return loop.Never
 	}
 	return s.next
 }
 
-// store writes the state beside the loop if it is due. The loop calls it.
-func (s *storage) store() {
+// Run writes the state beside the loop if it is due. The loop calls it.
+func (s *Dir) Run() {
 	if s == nil || !s.begin(s.env.Clock()) {
 		return
 	}
@@ -173,11 +173,11 @@ func (s *storage) store() {
 }
 
 // begin reports whether to write the state now. The caller does, and then calls end.
-func (s *storage) begin(now swim.Instant) bool {
+func (s *Dir) begin(now swim.Instant) bool {
 	if s.writing && now > s.next.Add(storeEvery) {
 		s.problems.Begin(time.Now(), problem.Storage, slowDisk)
 	}
-	if s.due() > now {
+	if s.Due() > now {
 		return false
 	}
 	s.changed, s.writing = false, true
@@ -186,7 +186,7 @@ func (s *storage) begin(now swim.Instant) bool {
 }
 
 // end takes the result of write.
-func (s *storage) end(err error) {
+func (s *Dir) end(err error) {
 	s.writing = false
 	if err != nil {
 		s.changed = true // so that it is tried again
@@ -195,14 +195,14 @@ func (s *storage) end(err error) {
 
 // snapshot returns a function that writes the state of this moment, unless a later one was written
 // before. The function waits for the disk. Any goroutine may call it.
-func (s *storage) snapshot() (write func() error) {
+func (s *Dir) snapshot() (write func() error) {
 	s.count++
 	state, number := statefile.New(s.core.Self().ID, s.ours.Cluster(), s.ours.KeyNames(), s.core.State()), s.count
 	state.Maps = s.names()
 	return func() error { return s.write(state, number) }
 }
 
-func (s *storage) write(state *statefile.State, number uint64) error {
+func (s *Dir) write(state *statefile.State, number uint64) error {
 	s.disk <- struct{}{}
 	defer func() { <-s.disk }()
 	if number < s.written {
@@ -235,7 +235,7 @@ var errSlowDisk = errors.New(slowDisk)
 
 // await returns the result of a function that waits for the disk. If the node is closed it gives up
 // after lastWrite, and the function ends when the disk lets it.
-func (s *storage) await(write func() error) error {
+func (s *Dir) await(write func() error) error {
 	written := make(chan error, 1)
 	go func() { written <- write() }()
 	select {
@@ -251,14 +251,14 @@ func (s *storage) await(write func() error) error {
 	}
 }
 
-// finish writes the last state and unlocks the directory. The loop calls it at its end.
-func (s *storage) finish() {
+// Finish writes the last state and unlocks the directory. The loop calls it at its end.
+func (s *Dir) Finish() {
 	if s == nil {
 		return
 	}
 	write, saved := s.snapshot(), make(chan error, 1)
 	err := s.await(func() error {
-		defer s.close()
+		defer s.Close()
 		saved <- s.maps.finish()
 		return write()
 	})
@@ -273,8 +273,8 @@ func (s *storage) finish() {
 	}
 }
 
-// close unlocks the directory.
-func (s *storage) close() {
+// Close unlocks the directory.
+func (s *Dir) Close() {
 	if s != nil && s.lock != nil {
 		s.lock.Close()
 	}

@@ -1,4 +1,4 @@
-package selkie
+package storage
 
 import (
 	"fmt"
@@ -27,7 +27,7 @@ type mapsFile struct {
 }
 
 // openMaps loads the saved maps into a store, together with those of a saved state.
-func openMaps(cfg storageConfig, store *replica.Store, ofState []byte) (*mapsFile, error) {
+func openMaps(cfg Config, store *replica.Store, ofState []byte) (*mapsFile, error) {
 	now := cfg.Hooks.Now()
 	j, aside, err := journal.Open(journal.Config{
 		Path: filepath.Join(cfg.Path, mapsFileName), Label: cfg.Credentials.Cluster(), Admit: cfg.Hooks.Write,
