@@ -73,7 +73,7 @@ func TestOnlyPacketsOfOthersEndIsolation(t *testing.T) {
 		isIsolated := func(n *Node, rounds int) bool {
 			for range rounds {
 				time.Sleep(time.Second)
-				n.diagnosis.run(false)
+				n.diagnosis.Run(false)
 			}
 			return n.problems.Has(time.Now(), problem.Isolated)
 		}

@@ -1,4 +1,4 @@
-package selkie
+package diagnosis
 
 import (
 	"log/slog"
@@ -98,10 +98,10 @@ func TestIsolationBeginsAfterSilentRoundsAndLastsUntilAPacket(t *testing.T) {
 
 func TestDiagnosisRunsOnceInAPeriodWithoutWakingTheLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := diagnosis{env: parttest.IdleLoop(t).Env, period: time.Second, problems: problem.NewList(nil), losses: func() []loss { return nil }}
+		d := Monitor{env: parttest.IdleLoop(t).Env, period: time.Second, problems: problem.NewList(nil), losses: func() []Loss { return nil }}
 		const turn = 450 * time.Millisecond
 		for range 100 {
-			if d.run(false); d.due <= d.env.Clock().Add(turn) {
+			if d.Run(false); d.due <= d.env.Clock().Add(turn) {
 				t.Fatalf("at %v it is due at %v, before the next turn", d.env.Clock(), d.due)
 			}
 			time.Sleep(turn)
@@ -113,11 +113,11 @@ func TestDiagnosisRunsOnceInAPeriodWithoutWakingTheLoop(t *testing.T) {
 func TestDiagnosisReportsAndEndsProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		logger := assert.NewLogger()
-		d := diagnosis{env: parttest.IdleLoop(t).Env, period: time.Second, hasLeft: func(swim.Addr) bool { return false }, problems: problem.NewList(logger), losses: func() []loss { return nil }}
+		d := Monitor{env: parttest.IdleLoop(t).Env, period: time.Second, hasLeft: func(swim.Addr) bool { return false }, problems: problem.NewList(logger), losses: func() []Loss { return nil }}
 		log := assert.BookOf(logger, slog.LevelInfo)
 		run := func(left bool) {
 			time.Sleep(d.period)
-			d.run(left)
+			d.Run(left)
 		}
 		d.isolation.isolated = true
 		run(false)

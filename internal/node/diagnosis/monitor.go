@@ -1,4 +1,4 @@
-package selkie
+package diagnosis
 
 import (
 	"fmt"
@@ -13,16 +13,17 @@ import (
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// diagnosis finds problems that no other part notices.
-type diagnosis struct {
+// Monitor finds problems that no other part notices.
+type Monitor struct {
 	env      *loop.Env
 	period   time.Duration
 	hasLeft  func(swim.Addr) bool
 	problems *problem.List
 	ours     *identity.Credentials
-	losses   func() []loss
+	losses   func() []Loss
 	isMember func(netip.AddrPort) bool
 
 	due       swim.Instant // when to look next
@@ -32,8 +33,8 @@ type diagnosis struct {
 	lost      string // the losses that were reported
 }
 
-// A diagnosisConfig configures a monitor. Its functions are called on the loop.
-type diagnosisConfig struct {
+// A Config configures a monitor. Its functions are called on the loop.
+type Config struct {
 	Env         *loop.Env
 	Problems    *problem.List
 	Credentials *identity.Credentials
@@ -42,40 +43,40 @@ type diagnosisConfig struct {
 	HasLeft  func(swim.Addr) bool
 	IsMember func(netip.AddrPort) bool
 	// Losses returns the counters of what was dropped because its reader was too slow.
-	Losses func() []loss
+	Losses func() []Loss
 }
 
-// newDiagnosis returns a monitor whose first round is due.
-func newDiagnosis(cfg diagnosisConfig) *diagnosis {
-	return &diagnosis{
+// NewMonitor returns a monitor whose first round is due.
+func NewMonitor(cfg Config) *Monitor {
+	return &Monitor{
 		env: cfg.Env, period: cfg.Period, problems: cfg.Problems, ours: cfg.Credentials,
 		hasLeft: cfg.HasLeft, isMember: cfg.IsMember, losses: cfg.Losses,
 	}
 }
 
 // Heard notes a packet of the member at an address.
-func (d *diagnosis) Heard(from swim.Addr) { d.isolation.received(from) }
+func (d *Monitor) Heard(from swim.Addr) { d.isolation.received(from) }
 
 // MalformedPacket records a sender whose datagram had our credentials and a packet that we cannot read.
-func (d *diagnosis) MalformedPacket(from netip.AddrPort) {
-	d.refusals.add(from, identity.OtherVersion, KeyID{})
+func (d *Monitor) MalformedPacket(from netip.AddrPort) {
+	d.refusals.add(from, identity.OtherVersion, sealed.KeyID{})
 }
 
 // OtherTransport records a node that uses another kind of transport.
-func (d *diagnosis) OtherTransport(at netip.AddrPort, theirs tcplink.Kind) {
-	d.refusals.add(at, identity.MismatchOf(theirs), KeyID{})
+func (d *Monitor) OtherTransport(at netip.AddrPort, theirs tcplink.Kind) {
+	d.refusals.add(at, identity.MismatchOf(theirs), sealed.KeyID{})
 }
 
 // Due returns when to call Run at the latest.
-func (d *diagnosis) Due() swim.Instant { return d.due }
+func (d *Monitor) Due() swim.Instant { return d.due }
 
-// isDue reports whether run has work. That may be half a period early, when the loop is awake for a
+// IsDue reports whether run has work. That may be half a period early, when the loop is awake for a
 // probe anyway: waking it costs more than the work.
-func (d *diagnosis) isDue() bool { return d.env.Clock().Add(d.period/2) >= d.due }
+func (d *Monitor) IsDue() bool { return d.env.Clock().Add(d.period/2) >= d.due }
 
-// run looks for problems, on average once in a period of the protocol. The loop calls it.
-func (d *diagnosis) run(left bool) {
-	if !d.isDue() {
+// Run looks for problems, on average once in a period of the protocol. The loop calls it.
+func (d *Monitor) Run(left bool) {
+	if !d.IsDue() {
 		return
 	}
 	clock := d.env.Clock()
@@ -98,14 +99,14 @@ func (d *diagnosis) run(left bool) {
 	d.problems.LogDelayed(now)
 }
 
-// refusedDatagram records the sender of a refused datagram, if its credentials are the reason.
-func (d *diagnosis) refusedDatagram(r link.Datagram) {
+// RefusedDatagram records the sender of a refused datagram, if its credentials are the reason.
+func (d *Monitor) RefusedDatagram(r link.Datagram) {
 	why, key := d.ours.Examine(r.Raw, r.Err)
 	d.refusals.add(r.From, why, key)
 }
 
-// refusedStream records a node that opened a stream with other credentials.
-func (d *diagnosis) refusedStream(from net.Addr, e *link.StrangerError) {
+// RefusedStream records a node that opened a stream with other credentials.
+func (d *Monitor) RefusedStream(from net.Addr, e *link.StrangerError) {
 	at, err := netip.ParseAddrPort(from.String())
 	if err != nil {
 		return // a transport with addresses of its own
@@ -119,13 +120,13 @@ func (d *diagnosis) refusedStream(from net.Addr, e *link.StrangerError) {
 	d.refusals.add(netip.AddrPortFrom(at.Addr().Unmap(), 0), why, e.Key)
 }
 
-// A loss counts the items that were dropped since the start because their reader was too slow.
-type loss struct {
+// A Loss counts the items that were dropped since the start because their reader was too slow.
+type Loss struct {
 	Count uint64
 	What  string
 }
 
-func lossText(losses []loss) string {
+func lossText(losses []Loss) string {
 	var what []string
 	for _, l := range losses {
 		if l.Count > 0 {

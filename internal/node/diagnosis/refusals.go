@@ -1,4 +1,4 @@
-package selkie
+package diagnosis
 
 import (
 	"net/netip"
@@ -8,6 +8,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/transport/sealed"
 )
 
 // refusals has the addresses whose packets were refused because of their configuration: the key,
@@ -25,7 +26,7 @@ type refusals struct {
 type refusal struct {
 	from netip.AddrPort    // without a port if it was a stream
 	why  identity.Mismatch // match if the place is free
-	key  KeyID             // that seals them, with otherKey
+	key  sealed.KeyID      // that seals them, with otherKey
 	last swim.Instant
 }
 
@@ -45,13 +46,13 @@ const (
 )
 
 // add adds the sender of a refused packet.
-func (r *refusals) add(from netip.AddrPort, why identity.Mismatch, key KeyID) {
+func (r *refusals) add(from netip.AddrPort, why identity.Mismatch, key sealed.KeyID) {
 	switch why {
 	case identity.Match:
 		return
 	case identity.OtherKey:
 	default:
-		key = KeyID{} // it is not the reason
+		key = sealed.KeyID{} // it is not the reason
 	}
 	if r.first == 0 {
 		r.first = r.now

@@ -1,4 +1,4 @@
-package selkie
+package diagnosis
 
 import (
 	"fmt"
@@ -19,12 +19,12 @@ import (
 // TestFloodOfStrangersFillsNothing from however many addresses it comes.
 func TestFloodOfStrangersFillsNothing(t *testing.T) {
 	var r refusals
-	ours := identity.NewCredentials("blue", []Key{parttest.KeyA}, tcplink.UDP)
+	ours := identity.NewCredentials("blue", []sealed.Key{parttest.KeyA}, tcplink.UDP)
 	nobody := func(netip.AddrPort) bool { return false }
 	now := swim.Instant(time.Second)
 	r.next(now, ours, nobody)
 	for i := range 100_000 {
-		r.add(netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), 1), identity.OtherKey, KeyID{byte(i)})
+		r.add(netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), 1), identity.OtherKey, sealed.KeyID{byte(i)})
 	}
 	if text := r.next(now, ours, nobody); text != "" {
 		t.Errorf("it says at once %q", text)
@@ -38,7 +38,7 @@ func TestFloodOfStrangersFillsNothing(t *testing.T) {
 	}
 	from := netip.MustParseAddrPort(parttest.Addr(1))
 	for _, port := range []uint16{0, from.Port(), 0} { // a stream is of the member with that address
-		r.add(netip.AddrPortFrom(from.Addr(), port), identity.OtherCluster, KeyID{})
+		r.add(netip.AddrPortFrom(from.Addr(), port), identity.OtherCluster, sealed.KeyID{})
 	}
 	if text := r.next(now.Add(refusalMemory+1+gatherTime), ours, nobody); text != "packets are refused: "+parttest.Addr(1)+` is of another cluster, ours is "blue"` {
 		t.Errorf("it says %q", text)
@@ -46,7 +46,7 @@ func TestFloodOfStrangersFillsNothing(t *testing.T) {
 }
 
 func TestRefusingAllocatesNothing(t *testing.T) {
-	ours, r := identity.NewCredentials("blue", []Key{parttest.KeyA}, tcplink.UDP), &refusals{}
+	ours, r := identity.NewCredentials("blue", []sealed.Key{parttest.KeyA}, tcplink.UDP), &refusals{}
 	from := netip.MustParseAddrPort(parttest.Addr(1))
 	for _, datagram := range [][]byte{frame.Append(nil, frame.ClusterOf("red"), 0, make([]byte, 100)), make([]byte, 100)} {
 		if allocs := testing.AllocsPerRun(100, func() {
@@ -69,7 +69,7 @@ func TestRefusalIsNamedForALimitedTime(t *testing.T) {
 		{refusalMemory, false, true}, {refusalMemory + 1, false, false},
 	} {
 		r := refusals{now: began}
-		r.add(parttest.AddrOf(parttest.Ann), identity.OtherVersion, KeyID{})
+		r.add(parttest.AddrOf(parttest.Ann), identity.OtherVersion, sealed.KeyID{})
 		text := r.next(began.Add(c.after), identity.NewCredentials("", nil, tcplink.UDP), func(netip.AddrPort) bool { return c.isMember })
 		assert.Equal(t, fmt.Sprintf("%+v", c), text != "", c.named)
 	}
@@ -82,7 +82,7 @@ func TestRefusalsSayIfSomeAreNotNamed(t *testing.T) {
 	}{{maxNamed, 0, false}, {maxNamed + 1, 0, true}, {maxRefusals, maxRefusals - 1, false}, {maxRefusals + 1, maxRefusals - 1, true}} {
 		r := refusals{now: 1}
 		for i := range c.refused {
-			r.add(netip.MustParseAddrPort(parttest.Addr(i)), identity.OtherVersion, KeyID{})
+			r.add(netip.MustParseAddrPort(parttest.Addr(i)), identity.OtherVersion, sealed.KeyID{})
 		}
 		text := r.next(r.now.Add(refusalMemory), identity.NewCredentials("", nil, tcplink.UDP), func(at netip.AddrPort) bool { return at.String() < parttest.Addr(c.repaired) })
 		if !strings.HasPrefix(text, "packets are refused: "+parttest.Addr(c.repaired)) || strings.HasSuffix(text, "and others") != c.others {
@@ -95,17 +95,17 @@ func TestRefusedStreamBelongsToANodeWithTheSameHostAndReason(t *testing.T) {
 	at := netip.MustParseAddrPort
 	datagram := refusal{from: at("10.0.0.1:1"), why: identity.OtherKey}
 	for stream, want := range map[refusal]bool{
-		{from: at("10.0.0.1:0"), why: identity.OtherKey}:                true,
-		{from: at("10.0.0.2:0"), why: identity.OtherKey}:                false,
-		{from: at("10.0.0.1:0"), why: identity.NoKey}:                   false,
-		{from: at("10.0.0.1:0"), why: identity.OtherKey, key: KeyID{1}}: false,
+		{from: at("10.0.0.1:0"), why: identity.OtherKey}:                       true,
+		{from: at("10.0.0.2:0"), why: identity.OtherKey}:                       false,
+		{from: at("10.0.0.1:0"), why: identity.NoKey}:                          false,
+		{from: at("10.0.0.1:0"), why: identity.OtherKey, key: sealed.KeyID{1}}: false,
 	} {
 		assert.Equal(t, fmt.Sprint(stream), datagram.isFrom(&stream), want)
 	}
 }
 
 func BenchmarkRefuse(b *testing.B) {
-	ours, r := identity.NewCredentials("blue", []Key{parttest.KeyA}, tcplink.UDP), &refusals{}
+	ours, r := identity.NewCredentials("blue", []sealed.Key{parttest.KeyA}, tcplink.UDP), &refusals{}
 	var froms [1000]netip.AddrPort
 	for i := range froms {
 		froms[i] = netip.MustParseAddrPort(fmt.Sprintf("10.0.0.1:%d", i+1))
