@@ -39,7 +39,7 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 	err = n.loop.DoErr(func() error {
 		wasAlone = n.core.NumActive() == 0 || !n.core.Self().Active()
 		if !n.core.Self().Active() { // we have missed the writes since we left
-			n.readiness.restart()
+			n.readiness.Restart()
 		}
 		if wasAlone {
 			n.readiness.ExpectLists()
@@ -64,7 +64,7 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 		if seed != (ID{}) && wasAlone && !n.wire.Foreign() {
 			wasAlone = false
 			n.loop.DoIfOpen(func() {
-				n.readiness.restart()
+				n.readiness.Restart()
 				n.copyMaps(seed)
 			})
 		}
@@ -104,7 +104,7 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 // Once ready, the node stays so until it leaves, has a [ProblemIsolated] or [ProblemUnreachable], has a
 // certificate that it would refuse itself, or shares the port of a server that does not serve. A node that was
 // alone and calls [Node.Join] is not ready from the seed's answer until it has the members and the maps.
-func (n *Node) Ready() error { return n.loop.DoErr(n.readiness.check) }
+func (n *Node) Ready() error { return n.loop.DoErr(n.readiness.Err) }
 
 // WaitReady waits until [Node.Ready] returns nil, and returns at once if it does so already. Call it before you
 // serve requests that depend on the members, the owners of keys, or the maps.
@@ -113,7 +113,7 @@ func (n *Node) Ready() error { return n.loop.DoErr(n.readiness.check) }
 // closed, the error is [ErrClosed].
 func (n *Node) WaitReady(ctx context.Context) error {
 	var ready <-chan struct{}
-	if err := n.loop.Do(func() { ready = n.readiness.whenReady() }); err != nil {
+	if err := n.loop.Do(func() { ready = n.readiness.WhenReady() }); err != nil {
 		return err
 	}
 	select {

@@ -1,4 +1,4 @@
-package selkie
+package readiness
 
 import (
 	"errors"
@@ -16,15 +16,15 @@ import (
 // activeRecords is the core for a part that also follows the active members.
 type activeRecords interface {
 	loop.Records
-	Active() iter.Seq[swim.Member[ID]]
+	Active() iter.Seq[swim.Member[swim.ID]]
 	NumActive() int
 	Reading() bool
 }
 
 // A metadataStore has the names and tags of the members.
 type metadataStore interface {
-	Lacks(swim.Member[ID]) bool
-	CopyOnce(from ID)
+	Lacks(swim.Member[swim.ID]) bool
+	CopyOnce(from swim.ID)
 }
 
 // A memberSync finds out when a joining node knows the members of its cluster. The loop owns it.
@@ -36,7 +36,7 @@ type metadataStore interface {
 type memberSync struct {
 	core       activeRecords
 	metadata   metadataStore
-	askForList func(to ID, byStream bool)
+	askForList func(to swim.ID, byStream bool)
 
 	stage    syncStage
 	hasList  atomic.Bool  // the stage is past awaitingList; any goroutine may read it
@@ -44,14 +44,14 @@ type memberSync struct {
 
 	// read has the members whose whole list was read since they last lacked the maps. It is nil while no
 	// list is expected.
-	read map[ID]bool
+	read map[swim.ID]bool
 	// source is the member whose list is needed. It is zero in a new cluster, where no member knows more.
-	source     ID
+	source     swim.ID
 	mostActive int          // the greatest number of active members so far
 	askAt      swim.Instant // when to ask the source for its list
 	asked      int          // how often it was asked
 
-	missing []swim.Member[ID] // members whose metadata is awaited
+	missing []swim.Member[swim.ID] // members whose metadata is awaited
 }
 
 type syncStage uint8
@@ -71,14 +71,14 @@ const (
 	maxLists = 64
 )
 
-func newMemberSync(core activeRecords, metadata metadataStore, askForList func(to ID, byStream bool)) *memberSync {
+func newMemberSync(core activeRecords, metadata metadataStore, askForList func(to swim.ID, byStream bool)) *memberSync {
 	s := &memberSync{core: core, metadata: metadata, askForList: askForList}
 	s.expectLists()
 	return s
 }
 
 // expectLists begins to note whose lists are read. It must precede the first question to a seed.
-func (s *memberSync) expectLists() { s.read = make(map[ID]bool) }
+func (s *memberSync) expectLists() { s.read = make(map[swim.ID]bool) }
 
 // restart begins the wait for the members of another cluster.
 func (s *memberSync) restart() {
@@ -100,7 +100,7 @@ func (s *memberSync) skip() {
 
 // A listPage is a feed that may be the end of a member's list.
 type listPage struct {
-	from       ID
+	from       swim.ID
 	number     uint32 // 0 if the feed has the rest of the list
 	wasReading bool   // the core was reading a list before the feed
 }
@@ -111,7 +111,7 @@ func (s *memberSync) pageOf(packet link.Packet) (page listPage, ok bool) {
 	if s.read == nil || !packet.Is(swim.MessageFeed) || loop.IsActive(s.core, packet.From) && !s.core.Reached(packet.From) {
 		return listPage{}, false
 	}
-	var feed swim.Packet[ID]
+	var feed swim.Packet[swim.ID]
 	err := swim.Compact().Parse(packet.Data, &feed)
 	return listPage{packet.From, feed.Header.Page, s.core.Reading()}, err == nil
 }
@@ -125,7 +125,7 @@ func (s *memberSync) notePage(page listPage) {
 }
 
 // noteCopy notes that the maps of a member were copied, and whether it had those of the cluster.
-func (s *memberSync) noteCopy(from ID, isComplete bool, now swim.Instant) {
+func (s *memberSync) noteCopy(from swim.ID, isComplete bool, now swim.Instant) {
 	switch {
 	case !isComplete:
 		delete(s.read, from)
@@ -168,7 +168,7 @@ func (s *memberSync) followList(now swim.Instant) (isOver bool) {
 		return true
 	case s.core.Reading():
 		s.postpone(now)
-	case s.source == ID{}:
+	case s.source == swim.ID{}:
 		return true
 	case now >= s.askAt:
 		s.ask()
@@ -205,7 +205,7 @@ func (s *memberSync) followMetadata(now swim.Instant) (isOver bool) {
 		s.missing = s.missing[:len(s.missing)-1]
 	}
 	if now >= s.deadline {
-		s.missing = slices.DeleteFunc(s.missing, func(m swim.Member[ID]) bool { return !s.metadata.Lacks(m) })
+		s.missing = slices.DeleteFunc(s.missing, func(m swim.Member[swim.ID]) bool { return !s.metadata.Lacks(m) })
 	}
 	if len(s.missing) < before {
 		s.deadline = now.Add(syncPatience)

@@ -1,4 +1,4 @@
-package selkie
+package readiness
 
 import (
 	"errors"
@@ -17,9 +17,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// readiness decides whether the node has joined a cluster, may start one, or has to wait. The other parts supply the
+// Tracker decides whether the node has joined a cluster, may start one, or has to wait. The other parts supply the
 // facts.
-type readiness struct {
+type Tracker struct {
 	env       *loop.Env
 	core      activeRecords
 	wire      loop.Wire
@@ -44,8 +44,8 @@ type readiness struct {
 	waiters              chan struct{} // closed when the node is ready; nil if nobody has waited since
 }
 
-// A readinessConfig configures a tracker. Its functions are called on the loop.
-type readinessConfig struct {
+// A Config configures a tracker. Its functions are called on the loop.
+type Config struct {
 	Loop      *loop.Loop // must have its core
 	Problems  *problem.List
 	Paths     *pathcheck.Checker
@@ -56,13 +56,13 @@ type readinessConfig struct {
 	// Unusable returns why the transport cannot be used, or nothing.
 	Unusable func() string
 	// AskForList asks a member for its member list, in a datagram or over a stream.
-	AskForList func(to ID, byStream bool)
+	AskForList func(to swim.ID, byStream bool)
 }
 
-// newReadiness returns a tracker for a node that has just started. It needs SetMaps before any other call.
-func newReadiness(cfg readinessConfig) *readiness {
+// NewTracker returns a tracker for a node that has just started. It needs SetMaps before any other call.
+func NewTracker(cfg Config) *Tracker {
 	l := cfg.Loop
-	return &readiness{
+	return &Tracker{
 		env: l.Env, core: l.Core(), wire: l.Wire(), isStrict: cfg.IsStrict, problems: cfg.Problems, unusable: cfg.Unusable,
 		paths: cfg.Paths, discovery: cfg.Discovery, members: newMemberSync(l.Core(), cfg.Metadata, cfg.AskForList),
 		restarts: restartWaiter{clock: l.Clock, await: func(d time.Duration) { l.Core().AwaitRestarts(d, l.Outbox()) }},
@@ -70,22 +70,22 @@ func newReadiness(cfg readinessConfig) *readiness {
 }
 
 // SetMaps gives the tracker the maps. They cannot be made earlier, because they call the tracker.
-func (r *readiness) SetMaps(maps *replication.Maps) { r.maps = maps }
+func (r *Tracker) SetMaps(maps *replication.Maps) { r.maps = maps }
 
 // AwaitRestarts gives the members of a state that was saved after a leave time to start again.
-func (r *readiness) AwaitRestarts() { r.restarts.begin(r.core.Active(), r.isStrict) }
+func (r *Tracker) AwaitRestarts() { r.restarts.begin(r.core.Active(), r.isStrict) }
 
 // NoteArrival notes that a member has come up or has restarted.
-func (r *readiness) NoteArrival() { r.restarts.noteArrival() }
+func (r *Tracker) NoteArrival() { r.restarts.noteArrival() }
 
 // Heard notes a packet of a member.
-func (r *readiness) Heard(from ID) { r.restarts.noteHeard(from) }
+func (r *Tracker) Heard(from swim.ID) { r.restarts.noteHeard(from) }
 
 // ExpectLists begins to note whose member lists are read. It must precede the first question to a seed.
-func (r *readiness) ExpectLists() { r.members.expectLists() }
+func (r *Tracker) ExpectLists() { r.members.expectLists() }
 
 // HandlePacket hands a packet to the core by calling handle, and notes if it ends a member list.
-func (r *readiness) HandlePacket(packet link.Packet, handle func() error) error {
+func (r *Tracker) HandlePacket(packet link.Packet, handle func() error) error {
 	page, isPage := r.members.pageOf(packet)
 	err := handle()
 	if isPage && err == nil {
@@ -94,8 +94,8 @@ func (r *readiness) HandlePacket(packet link.Packet, handle func() error) error 
 	return err
 }
 
-// check returns why the node is not ready, or nil.
-func (r *readiness) check() error {
+// Err returns why the node is not ready, or nil.
+func (r *Tracker) Err() error {
 	r.advance()
 	if err := r.obstacle(); err != nil {
 		return fmt.Errorf("selkie: not ready: %w", err)
@@ -104,7 +104,7 @@ func (r *readiness) check() error {
 }
 
 // obstacle returns the first condition of readiness that does not hold.
-func (r *readiness) obstacle() error {
+func (r *Tracker) obstacle() error {
 	self := r.core.Self()
 	if !self.State.Active() {
 		return fmt.Errorf("this member is %v", self.State)
@@ -130,7 +130,7 @@ func (r *readiness) obstacle() error {
 }
 
 // whyNoMaps returns why the node has neither copied the maps of a cluster nor started a new one.
-func (r *readiness) whyNoMaps() error {
+func (r *Tracker) whyNoMaps() error {
 	const text = "the maps of the cluster have not arrived yet"
 	d := r.discovery
 	if r.isStrict {
@@ -140,14 +140,14 @@ func (r *readiness) whyNoMaps() error {
 	} else if !r.seedsHadTime {
 		return fmt.Errorf("no seed has answered yet: %s", d.ExplainSilence())
 	}
-	if awaited := r.maps.Awaited(); awaited != (ID{}) {
+	if awaited := r.maps.Awaited(); awaited != (swim.ID{}) {
 		return fmt.Errorf("%s, and the member at %v is still looking for them too", text, awaited.Addr())
 	}
 	return errors.New(text)
 }
 
 // advance draws the conclusions from what the other parts know by now.
-func (r *readiness) advance() {
+func (r *Tracker) advance() {
 	d, now := r.discovery, r.env.Clock()
 	r.followSeeds()
 	if r.isAlone(now) && r.mayStartCluster() {
@@ -163,9 +163,9 @@ func (r *readiness) advance() {
 }
 
 // startCluster ends the wait of a node that is alone.
-func (r *readiness) startCluster() {
+func (r *Tracker) startCluster() {
 	if !r.maps.IsComplete() {
-		if source := r.maps.LostSource(func(id ID) bool { return !loop.IsActive(r.core, id) }); source != (ID{}) {
+		if source := r.maps.LostSource(func(id swim.ID) bool { return !loop.IsActive(r.core, id) }); source != (swim.ID{}) {
 			r.env.Log().Warn("the maps may be incomplete, because the only other member left while they were copied", "member", source.Addr())
 		}
 	}
@@ -175,7 +175,7 @@ func (r *readiness) startCluster() {
 
 // isAlone reports whether there is no member to copy the maps from. The members of a saved state have as long
 // to answer as seeds. Members on a foreign wire have no maps.
-func (r *readiness) isAlone(now swim.Instant) bool {
+func (r *Tracker) isAlone(now swim.Instant) bool {
 	isAlone, hasWaited := r.core.NumActive() == 0, now >= firstWaitEnds
 	switch {
 	case r.wire.Foreign():
@@ -184,14 +184,14 @@ func (r *readiness) isAlone(now swim.Instant) bool {
 		return isAlone || hasWaited
 	}
 	// A member that rejects our generation is heard before it is active.
-	return isAlone && hasWaited && r.maps.LostSource(func(id ID) bool { return loop.IsDown(r.core, id) }) == ID{}
+	return isAlone && hasWaited && r.maps.LostSource(func(id swim.ID) bool { return loop.IsDown(r.core, id) }) == swim.ID{}
 }
 
 // firstWaitEnds is the time on the node's clock until which the members of a saved state may answer.
 const firstWaitEnds = loop.ClockStart + swim.Instant(seedset.Timeout)
 
 // mayStartCluster reports whether the seeds allow a node that is alone to conclude that there is no cluster.
-func (r *readiness) mayStartCluster() bool {
+func (r *Tracker) mayStartCluster() bool {
 	d := r.discovery
 	if r.isStrict {
 		return r.maps.IsComplete() || d.HasHeard() && r.wire.Foreign() || !d.HasDoubts()
@@ -200,7 +200,7 @@ func (r *readiness) mayStartCluster() bool {
 }
 
 // followSeeds notes when the seeds have had their time.
-func (r *readiness) followSeeds() {
+func (r *Tracker) followSeeds() {
 	d := r.discovery
 	r.seedsDue = loop.Never
 	r.seedsHadTime = r.seedsHadTime || d.HasHeard()
@@ -210,8 +210,8 @@ func (r *readiness) followSeeds() {
 	r.seedsHadTime, r.seedsDue = d.HaveSeedsHadTime()
 }
 
-// run advances, and wakes the callers of [Node.WaitReady] if the node is ready.
-func (r *readiness) run() {
+// Run advances, and wakes the callers of [Node.WaitReady] if the node is ready.
+func (r *Tracker) Run() {
 	r.advance()
 	if r.waiters != nil && r.isDecided && r.obstacle() == nil {
 		close(r.waiters)
@@ -220,8 +220,8 @@ func (r *readiness) run() {
 	r.restarts.run(r.isDecided)
 }
 
-// due returns when time alone may change the result of run.
-func (r *readiness) due() swim.Instant {
+// Due returns when time alone may change the result of run.
+func (r *Tracker) Due() swim.Instant {
 	due := min(r.seedsDue, r.members.due())
 	if !r.isDecided && !r.hasWaited {
 		return min(due, firstWaitEnds)
@@ -229,31 +229,31 @@ func (r *readiness) due() swim.Instant {
 	return due
 }
 
-// whenReady returns a channel that run closes as soon as the node is ready.
-func (r *readiness) whenReady() <-chan struct{} {
+// WhenReady returns a channel that run closes as soon as the node is ready.
+func (r *Tracker) WhenReady() <-chan struct{} {
 	if r.waiters == nil {
 		r.waiters = make(chan struct{})
 	}
 	return r.waiters
 }
 
-// restart makes the node unready until it has the members and the maps of the cluster that it is joining.
-func (r *readiness) restart() {
+// Restart makes the node unready until it has the members and the maps of the cluster that it is joining.
+func (r *Tracker) Restart() {
 	r.maps.SetIncomplete()
 	r.members.restart()
 	r.isReachable = false
 }
 
-// isSearching reports whether the seeds may still lead to a member that has the maps. While that holds for
+// IsSearching reports whether the seeds may still lead to a member that has the maps. While that holds for
 // a node in a group of new ones, the group does not start a cluster.
-func (r *readiness) isSearching() (is bool) {
+func (r *Tracker) IsSearching() (is bool) {
 	r.env.DoIfOpen(func() { is = r.discovery.IsSearching() })
 	return is
 }
 
-// withoutAbsent removes the saved members that have had their time to answer. They stay active while the node
+// WithoutAbsent removes the saved members that have had their time to answer. They stay active while the node
 // waits for their restart, which may in turn wait for this node to be ready.
-func (r *readiness) withoutAbsent(members []ID) []ID {
+func (r *Tracker) WithoutAbsent(members []swim.ID) []swim.ID {
 	r.env.DoIfOpen(func() {
 		if r.hasWaited {
 			members = slices.DeleteFunc(members, r.restarts.isAbsent)
@@ -262,10 +262,10 @@ func (r *readiness) withoutAbsent(members []ID) []ID {
 	return members
 }
 
-// hasMembers reports whether the node has the member list of its cluster. Any goroutine may call it.
-func (r *readiness) hasMembers() bool { return r.members.hasList.Load() }
+// HasMembers reports whether the node has the member list of its cluster. Any goroutine may call it.
+func (r *Tracker) HasMembers() bool { return r.members.hasList.Load() }
 
-// noteCopy notes that the maps of a member were copied, and whether it had those of the cluster.
-func (r *readiness) noteCopy(from ID, isComplete bool) {
+// NoteCopy notes that the maps of a member were copied, and whether it had those of the cluster.
+func (r *Tracker) NoteCopy(from swim.ID, isComplete bool) {
 	r.env.DoIfOpen(func() { r.members.noteCopy(from, isComplete, r.env.Clock()) })
 }

@@ -1,4 +1,4 @@
-package selkie
+package readiness
 
 import (
 	"iter"
@@ -22,7 +22,7 @@ type restartWaiter struct {
 	clock func() swim.Instant
 	await func(time.Duration) // passes the time from now on to the core
 
-	absent          map[ID]bool // the saved members that were not heard yet; nil when the wait is over
+	absent          map[swim.ID]bool // the saved members that were not heard yet; nil when the wait is over
 	until           swim.Instant
 	renewals        int // how many more arrivals renew the wait
 	hasArrival      bool
@@ -30,8 +30,8 @@ type restartWaiter struct {
 }
 
 // begin starts to wait for the active members of a saved state.
-func (w *restartWaiter) begin(saved iter.Seq[swim.Member[ID]], isStrict bool) {
-	w.absent = make(map[ID]bool)
+func (w *restartWaiter) begin(saved iter.Seq[swim.Member[swim.ID]], isStrict bool) {
+	w.absent = make(map[swim.ID]bool)
 	for m := range saved {
 		w.absent[m.ID] = true
 	}
@@ -48,10 +48,10 @@ func (w *restartWaiter) begin(saved iter.Seq[swim.Member[ID]], isStrict bool) {
 func (w *restartWaiter) noteArrival() { w.hasArrival = true }
 
 // noteHeard notes a packet of a member.
-func (w *restartWaiter) noteHeard(from ID) { delete(w.absent, from) }
+func (w *restartWaiter) noteHeard(from swim.ID) { delete(w.absent, from) }
 
 // isAbsent reports whether a member is known only from the saved state, and is still waited for.
-func (w *restartWaiter) isAbsent(id ID) bool { return w.absent[id] }
+func (w *restartWaiter) isAbsent(id swim.ID) bool { return w.absent[id] }
 
 // run renews the wait after progress. isDecided says that the node has joined or started a cluster.
 func (w *restartWaiter) run(isDecided bool) {

@@ -1,4 +1,4 @@
-package selkie
+package readiness
 
 import (
 	"fmt"
@@ -14,7 +14,7 @@ import (
 func TestSilentSourceIsAskedEverMoreRarelyAndThenGivenUp(t *testing.T) {
 	l, now := parttest.IdleLoop(t, parttest.Alive(parttest.Ann)), swim.Instant(time.Second)
 	var questions []string
-	s := newMemberSync(l.Core(), metadata.NewStore(metadata.Config{Loop: l}), func(_ ID, byStream bool) {
+	s := newMemberSync(l.Core(), metadata.NewStore(metadata.Config{Loop: l}), func(_ swim.ID, byStream bool) {
 		questions = append(questions, fmt.Sprint(now.Sub(swim.Instant(time.Second)), " ", byStream))
 	})
 	s.noteCopy(parttest.Ann, true, now)
