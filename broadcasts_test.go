@@ -132,3 +132,32 @@ func TestBroadcastsReachAMemberThatOnlyOthersKnowYet(t *testing.T) {
 		})
 	}
 }
+
+func TestBroadcastOnFocasWireIsDeliveredOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		got := make(chan string, 100)
+		var nodes []*Node
+		for i := range 5 {
+			n := start(t, network, parttest.Addr(i), likeFoca, seeds(parttest.Addr(0)), func(c *Config) {
+				c.Protocol.Transmissions = swim.Scale{Factor: 4, Least: 20} // so that gossip misses nobody by chance
+			})
+			nodes = append(nodes, receive(n, func(m Message) { got <- string(m.Payload) }))
+		}
+		time.Sleep(5 * time.Second)
+		for range 2 {
+			if err := nodes[1].Broadcast([]byte("green")); err != nil {
+				t.Error(err)
+			}
+			time.Sleep(10 * time.Second)
+		}
+		if len(got) != 4 {
+			t.Errorf("delivered %d times, want 4", len(got))
+		}
+		for range len(got) {
+			if g := <-got; g != "green" {
+				t.Errorf("delivered %q", g)
+			}
+		}
+	})
+}

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/node/delivery"
 )
 
 // ErrUnconfirmed means that other members have not confirmed some data of this node. It may still
 // arrive while the node runs. [Node.Sync] and [Node.Leave] wrap it.
-var ErrUnconfirmed = errUnconfirmed
+var ErrUnconfirmed = delivery.ErrUnconfirmed
 
 // Sync waits until all writes that this node has made to its maps are on its disk, if it has a
 // [Config.DataDir], and at another member, if there is an active one. After nil they survive a crash of
@@ -78,7 +80,7 @@ func (n *Node) handOver(ctx context.Context, most time.Duration) error {
 		all.Go(func() { failed[i] = part(ctx) })
 	}
 	all.Wait()
-	failed = append(failed, n.deliveries.handOver(ctx)) // last, because handlers go on answering
+	failed = append(failed, n.deliveries.HandOver(ctx)) // last, because handlers go on answering
 	if err := errors.Join(failed...); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
 	}

@@ -2,6 +2,7 @@ package selkie
 
 import (
 	"github.com/selkie-go/selkie/internal/inspect"
+	"github.com/selkie-go/selkie/internal/node/delivery"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -10,7 +11,7 @@ const maxInspections = 16
 
 // inspect answers a request of package inspect in the background. It returns false if too many are running.
 // The loop calls it.
-func (n *Node) inspect(m message) bool {
+func (n *Node) inspect(m delivery.Message) bool {
 	select {
 	case n.inspections <- struct{}{}:
 	default:

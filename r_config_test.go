@@ -7,6 +7,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/delivery"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/internal/node/problem"
@@ -87,7 +88,7 @@ func TestConstantsEqualThoseOfTheParts(t *testing.T) {
 	assert.Equal(t, "wires", []Wire{WireCompact, WireFoca, WireFocaPostcard}, []Wire{Wire(loop.Compact), Wire(loop.Foca), Wire(loop.FocaPostcard)})
 	assert.Equal(t, "number of wires", numWires, 3)
 	assert.Equal(t, "kinds of messages", []MessageKind{KindDirect, KindBroadcast, KindRequest},
-		[]MessageKind{MessageKind(kindDirect), MessageKind(kindBroadcast), MessageKind(kindRequest)})
+		[]MessageKind{MessageKind(delivery.KindDirect), MessageKind(delivery.KindBroadcast), MessageKind(delivery.KindRequest)})
 	assert.Equal(t, "MaxMetadata", MaxMetadata, metadata.MaxSize)
 	var kinds []ProblemKind
 	for _, kind := range []problem.Kind{

@@ -4,10 +4,12 @@ import (
 	"context"
 	"iter"
 	"sync"
+
+	"github.com/selkie-go/selkie/internal/node/delivery"
 )
 
 // ErrNoTopic means that a member has not called [Node.Topic] with the name, or is too old to have topics.
-var ErrNoTopic = errNoTopic
+var ErrNoTopic = delivery.ErrNoTopic
 
 // A Topic carries the messages of one component of a program. They arrive only at the topic of the same name,
 // and never in [Node.Receive]. Each topic has queues of its own, with the limits of those of the node, so a
@@ -18,7 +20,7 @@ var ErrNoTopic = errNoTopic
 type Topic struct {
 	node    *Node
 	name    string
-	waiting *waitingMessages
+	waiting *delivery.Inbox
 	err     error // why the topic cannot be used
 }
 
@@ -102,7 +104,7 @@ func (t *Topic) Receive(ctx context.Context) iter.Seq[Message] {
 			t.node.log.Error("a topic receives nothing", "error", t.err)
 			return
 		}
-		t.node.deliveries.Receive(ctx, t.waiting, func(m message) bool {
+		t.node.deliveries.Receive(ctx, t.waiting, func(m delivery.Message) bool {
 			return yield(Message{Kind: MessageKind(m.Kind), From: m.From, Payload: m.Payload, request: m.Request})
 		})
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/delivery"
 	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
@@ -17,7 +18,7 @@ import (
 
 func TestOnlyASlowAnswerHasToBeFetched(t *testing.T) {
 	const fetching = time.Millisecond // the datagram that announces it
-	for work, extra := range map[time.Duration]time.Duration{0: 0, quickAnswerTime - 1: 0, quickAnswerTime: fetching, quickAnswerTime + 1: fetching, time.Second: fetching} {
+	for work, extra := range map[time.Duration]time.Duration{0: 0, delivery.QuickAnswerTime - 1: 0, delivery.QuickAnswerTime: fetching, delivery.QuickAnswerTime + 1: fetching, time.Second: fetching} {
 		withPair(t, func(t *testing.T, a, b *Node) {
 			receive(b, func(m Message) { time.Sleep(work); echo(m) })
 			question := bytes.Repeat([]byte("question"), 5000)
@@ -31,8 +32,8 @@ func TestOnlyASlowAnswerHasToBeFetched(t *testing.T) {
 				}
 			}
 			time.Sleep(time.Second / 10)
-			assert.Must(t, part[*loop.Loop](b).DoErr(part[*deliveries](b).Check))
-			assert.Must(t, part[*loop.Loop](b).Do(func() { assert.Equal(t, "bytes kept after the receipts", part[*deliveries](b).AnswerBytes(), 0) }))
+			assert.Must(t, part[*loop.Loop](b).DoErr(part[*delivery.Service](b).Check))
+			assert.Must(t, part[*loop.Loop](b).Do(func() { assert.Equal(t, "bytes kept after the receipts", part[*delivery.Service](b).AnswerBytes(), 0) }))
 		})
 	}
 }
@@ -44,7 +45,7 @@ func TestForgottenRequestsFail(t *testing.T) {
 		received := 0
 		receive(b, func(Message) {
 			received++
-			_ = part[*loop.Loop](b).Do(func() { part[*deliveries](b).ForgetOldestRequest() })
+			_ = part[*loop.Loop](b).Do(func() { part[*delivery.Service](b).ForgetOldestRequest() })
 		})
 		_, err := a.Request(t.Context(), b.Self().ID, nil)
 		if !isRefusal(err) || received != 1 {
@@ -56,9 +57,9 @@ func TestForgottenRequestsFail(t *testing.T) {
 func TestTurnDropsOldAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := start(t, mem.NewNetwork(), parttest.Addr(0))
-		service := part[*deliveries](n)
+		service := part[*delivery.Service](n)
 		in(t, n, func() { service.KeepAnswer([]byte("a")) })
-		time.Sleep(answerLifetime)
+		time.Sleep(delivery.AnswerLifetime)
 		synctest.Wait()
 		in(t, n, func() { assert.Equal(t, "bytes of answers", service.AnswerBytes(), 0) })
 	})
@@ -69,7 +70,7 @@ func TestAnswerAfterTheHandoverIsNotPromised(t *testing.T) {
 		responded := make(chan error, 1)
 		receive(b, func(m Message) {
 			in(t, b, func() { part[*identity.Self](b).BeginLeave() }) // as between the two steps of Leave
-			responded <- errors.Join(part[*deliveries](b).handOver(t.Context()), m.Respond(nil))
+			responded <- errors.Join(part[*delivery.Service](b).HandOver(t.Context()), m.Respond(nil))
 		})
 		_ = askWithin(time.Minute, a, b, nil)
 		assert.WantError(t, "Respond", <-responded, swim.ErrLeft)

@@ -1,4 +1,4 @@
-package selkie
+package delivery
 
 import (
 	"errors"
@@ -15,13 +15,13 @@ import (
 	"github.com/selkie-go/selkie/internal/node/peer"
 )
 
-func idleDeliveries(t *testing.T) (*deliveries, *parttest.Tap) {
+func idleDeliveries(t *testing.T) (*Service, *parttest.Tap) {
 	return idleDeliveriesOn(t, loop.Compact)
 }
 
-func idleDeliveriesOn(t *testing.T, wire loop.Wire) (*deliveries, *parttest.Tap) {
+func idleDeliveriesOn(t *testing.T, wire loop.Wire) (*Service, *parttest.Tap) {
 	r, p := parttest.IdleClientOn(t, wire)
-	d := newDeliveries(deliveriesConfig{
+	d := NewService(Config{
 		Loop: p.Loop, Client: r, Features: peer.NewFeatures(r, time.Second), Self: identity.NewSelf(p.Loop), MaxMessage: 1 << 20, InboxSize: 1024,
 	})
 	d.queues.plain.wanted.Store(true)

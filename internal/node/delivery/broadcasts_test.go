@@ -1,26 +1,23 @@
-package selkie
+package delivery
 
 import (
 	"bytes"
 	crand "crypto/rand"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
-	"github.com/selkie-go/selkie/transport/mem"
 )
 
 // receiverOn returns the service of a member whose inbox has room for two broadcasts.
-func receiverOn(t testing.TB, n int, wire loop.Wire) *deliveries {
-	return newDeliveries(deliveriesConfig{Loop: parttest.NewLoop(t, wire, parttest.ScatteredID(n)), InboxSize: 2})
+func receiverOn(t testing.TB, n int, wire loop.Wire) *Service {
+	return NewService(Config{Loop: parttest.NewLoop(t, wire, parttest.ScatteredID(n)), InboxSize: 2})
 }
 
 // newBroadcast returns an item as dc9418c makes it.
-func newBroadcast(origin ID, payload []byte) []byte {
+func newBroadcast(origin swim.ID, payload []byte) []byte {
 	head := [broadcastHead]byte{broadcastItem}
 	crand.Read(head[1:])
 	return append(link.AppendID(head[:], origin), payload...)
@@ -71,35 +68,6 @@ func TestEachBroadcastIsDeliveredOnce(t *testing.T) {
 	if got, _ := d.queues.plain.first(); string(got.Payload) != "same" || got.From != parttest.ScatteredID(1) {
 		t.Errorf("delivered %+v", got)
 	}
-}
-
-func TestBroadcastOnFocasWireIsDeliveredOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		got := make(chan string, 100)
-		var nodes []*Node
-		for i := range 5 {
-			n := start(t, network, parttest.Addr(i), likeFoca, seeds(parttest.Addr(0)), func(c *Config) {
-				c.Protocol.Transmissions = swim.Scale{Factor: 4, Least: 20} // so that gossip misses nobody by chance
-			})
-			nodes = append(nodes, receive(n, func(m Message) { got <- string(m.Payload) }))
-		}
-		time.Sleep(5 * time.Second)
-		for range 2 {
-			if err := nodes[1].Broadcast([]byte("green")); err != nil {
-				t.Error(err)
-			}
-			time.Sleep(10 * time.Second)
-		}
-		if len(got) != 4 {
-			t.Errorf("delivered %d times, want 4", len(got))
-		}
-		for range len(got) {
-			if g := <-got; g != "green" {
-				t.Errorf("delivered %q", g)
-			}
-		}
-	})
 }
 
 func TestBroadcastOnFocasWireIsOfItsSender(t *testing.T) {

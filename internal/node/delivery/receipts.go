@@ -1,4 +1,4 @@
-package selkie
+package delivery
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/peer"
+	"github.com/selkie-go/selkie/swim"
 )
 
 // receipts tell members which of our requests have ended, with or without an answer. They are sent
@@ -19,17 +20,17 @@ type receipts struct {
 	env      *loop.Env
 	requests *peer.Client
 	mu       sync.Mutex
-	unsent   map[ID][]byte
+	unsent   map[swim.ID][]byte
 }
 
 // receiptDelay is how long receipts are collected for one datagram.
 const receiptDelay = 2 * time.Millisecond
 
-func (r *receipts) add(to ID, number uint64) {
+func (r *receipts) add(to swim.ID, number uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.unsent == nil {
-		r.unsent = make(map[ID][]byte)
+		r.unsent = make(map[swim.ID][]byte)
 		time.AfterFunc(receiptDelay, func() { _ = r.env.Do(r.send) }) // fails only after Close
 	}
 	r.unsent[to] = binary.BigEndian.AppendUint64(r.unsent[to], number)
@@ -46,8 +47,8 @@ func (r *receipts) send() {
 	r.unsent = nil
 }
 
-// takeReceipts ends the requests that a message lists. The loop calls it.
-func (d *deliveries) takeReceipts(m link.Message) error {
+// TakeReceipts ends the requests that a message lists. The loop calls it.
+func (d *Service) TakeReceipts(m link.Message) error {
 	if len(m.Body)%8 != 0 {
 		return link.ErrMessage
 	}
@@ -57,8 +58,8 @@ func (d *deliveries) takeReceipts(m link.Message) error {
 	return nil
 }
 
-// handOver waits until the callers that still ask have their answers.
-func (d *deliveries) handOver(ctx context.Context) error {
+// HandOver waits until the callers that still ask have their answers.
+func (d *Service) HandOver(ctx context.Context) error {
 	for {
 		var owes bool
 		if err := d.env.Do(func() { owes = d.history.owes(); d.hasHandedOver = !owes }); err != nil || !owes {

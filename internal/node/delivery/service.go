@@ -1,4 +1,4 @@
-package selkie
+package delivery
 
 import (
 	"bytes"
@@ -18,12 +18,12 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// deliveries delivers messages between the application and other members.
-type deliveries struct {
+// Service delivers messages between the application and other members.
+type Service struct {
 	env        *loop.Env
 	core       loop.Records
 	requests   *peer.Client
-	cfg        deliveriesConfig
+	cfg        Config
 	maxMessage int // bytes
 	queues     *queues
 	history    *history // of messages and requests to us
@@ -33,8 +33,8 @@ type deliveries struct {
 	hasHandedOver bool // Leave was called, and no longer waits for answers
 }
 
-// A deliveriesConfig configures a service.
-type deliveriesConfig struct {
+// A Config configures a service.
+type Config struct {
 	Loop       *loop.Loop // must have its core
 	Client     *peer.Client
 	Features   *peer.Features
@@ -49,17 +49,17 @@ type deliveriesConfig struct {
 	IsHeldBack func(swim.Addr) bool
 	Publish    func()
 	// Inspect takes a request that the node answers itself, and returns false if it is busy. It is called on the loop.
-	Inspect func(message) bool
+	Inspect func(Message) bool
 
 	// OnMessage and OnBroadcast take payloads in place of the default inbox, unless they are nil.
-	OnMessage   func(from ID, payload []byte)
-	OnBroadcast func(from ID, key string, payload []byte)
+	OnMessage   func(from swim.ID, payload []byte)
+	OnBroadcast func(from swim.ID, key string, payload []byte)
 }
 
-// newDeliveries returns a service that has only the default inbox.
-func newDeliveries(cfg deliveriesConfig) *deliveries {
+// NewService returns a service that has only the default inbox.
+func NewService(cfg Config) *Service {
 	l := cfg.Loop
-	d := &deliveries{
+	d := &Service{
 		env:        l.Env,
 		core:       l.Core(),
 		requests:   cfg.Client,
@@ -75,14 +75,14 @@ func newDeliveries(cfg deliveriesConfig) *deliveries {
 }
 
 // Start begins to call the callbacks, if there are any.
-func (d *deliveries) Start() {
+func (d *Service) Start() {
 	if c := d.queues.plain.callbacks; c != nil {
 		d.env.Go(func() { c.run(d.env.Context().Done()) })
 	}
 }
 
 // Inbox returns the inbox of a topic, and adds it if need be. The empty name stands for the default inbox.
-func (d *deliveries) Inbox(topic string) (*waitingMessages, error) {
+func (d *Service) Inbox(topic string) (*Inbox, error) {
 	switch {
 	case topic == "":
 		return d.queues.plain, nil
@@ -93,18 +93,18 @@ func (d *deliveries) Inbox(topic string) (*waitingMessages, error) {
 }
 
 // Send sends a payload to a member, and returns when that has confirmed it.
-func (d *deliveries) Send(ctx context.Context, topic string, to ID, payload []byte) error {
+func (d *Service) Send(ctx context.Context, topic string, to swim.ID, payload []byte) error {
 	_, err := d.exchange(ctx, link.KindPayload, topic, to, payload)
 	return err
 }
 
 // Request sends a question to a member, and returns its answer.
-func (d *deliveries) Request(ctx context.Context, topic string, to ID, question []byte) ([]byte, error) {
+func (d *Service) Request(ctx context.Context, topic string, to swim.ID, question []byte) ([]byte, error) {
 	return d.exchange(ctx, link.KindQuestion, topic, to, question)
 }
 
 // HandleDatagram handles a message or request that came in a datagram, and sends its outcome if there is one yet.
-func (d *deliveries) HandleDatagram(m link.Message) error {
+func (d *Service) HandleDatagram(m link.Message) error {
 	outcome, err := d.deliver(m, path{room: d.requests.MaxBody()})
 	if outcome != nil {
 		d.requests.Send(link.KindDone, m.From, outcome)
@@ -114,38 +114,38 @@ func (d *deliveries) HandleDatagram(m link.Message) error {
 
 // HandleStream handles a message or request that came over a stream, and returns its outcome. transit is how long the
 // message took to arrive.
-func (d *deliveries) HandleStream(m link.Message, transit time.Duration) ([]byte, error) {
+func (d *Service) HandleStream(m link.Message, transit time.Duration) ([]byte, error) {
 	return d.deliver(m, path{anyRoom, transit})
 }
 
 // Due returns when to call Expire.
-func (d *deliveries) Due() swim.Instant { return d.history.due() }
+func (d *Service) Due() swim.Instant { return d.history.due() }
 
 // Expire drops the answers that nobody has asked for in time.
-func (d *deliveries) Expire() { d.history.expire() }
+func (d *Service) Expire() { d.history.expire() }
 
 // Lost returns how many messages and how many broadcasts found no room in an inbox.
-func (d *deliveries) Lost() (messages, broadcasts uint64) { return d.queues.lost() }
+func (d *Service) Lost() (messages, broadcasts uint64) { return d.queues.lost() }
 
 // Check verifies the invariants of the inboxes and of the memory of past messages.
-func (d *deliveries) Check() error { return errors.Join(d.history.check(), d.queues.check()) }
+func (d *Service) Check() error { return errors.Join(d.history.check(), d.queues.check()) }
 
-// A message is a payload of another member. The public type Message is built from it.
-type message struct {
-	Kind    messageKind
-	From    ID
+// A Message is a payload of another member. The public type Message is built from it.
+type Message struct {
+	Kind    Kind
+	From    swim.ID
 	Payload []byte
-	Request *request // nil unless the sender waits for an answer
+	Request *Request // nil unless the sender waits for an answer
 }
 
-// A messageKind is the way in which a message was sent. It has the values of the public type MessageKind.
-type messageKind uint8
+// A Kind is the way in which a message was sent. It has the values of the public type MessageKind.
+type Kind uint8
 
 // The kinds of messages.
 const (
-	kindDirect messageKind = iota
-	kindBroadcast
-	kindRequest
+	KindDirect Kind = iota
+	KindBroadcast
+	KindRequest
 )
 
 // A path is how a message came.
@@ -156,7 +156,7 @@ type path struct {
 
 // accept handles a direct message, a request, or a query for the outcome of a request. It returns the
 // body of the answer. The first datagram of a request gets no answer yet.
-func (d *deliveries) accept(kind link.Kind, from ID, number uint64, rest []byte, by path) ([]byte, error) {
+func (d *Service) accept(kind link.Kind, from swim.ID, number uint64, rest []byte, by path) ([]byte, error) {
 	id := messageNumber{from.Addr(), number}
 	result, answer, known := d.history.find(id)
 	if !known && kind != link.KindAgain {
@@ -177,14 +177,14 @@ func (d *deliveries) accept(kind link.Kind, from ID, number uint64, rest []byte,
 	return appendOutcome(number, result, answer, by.room), nil
 }
 
-func (d *deliveries) sendsReceipts(id ID) bool { return d.cfg.Features.Has(id, feature.Deadlines) }
+func (d *Service) sendsReceipts(id swim.ID) bool { return d.cfg.Features.Has(id, feature.Deadlines) }
 
 // take queues a new message or request for the owner.
-func (d *deliveries) take(l letter, from ID, number uint64, transit time.Duration) outcome {
-	m, result, waiting := message{Kind: kindDirect, From: from}, outcomeTaken, d.queues.find(l.topic)
+func (d *Service) take(l letter, from swim.ID, number uint64, transit time.Duration) outcome {
+	m, result, waiting := Message{Kind: KindDirect, From: from}, outcomeTaken, d.queues.find(l.topic)
 	if l.kind != link.KindPayload {
-		m.Kind, result = kindRequest, outcomeWaits
-		m.Request = &request{deliveries: d, waiting: waiting, from: from, number: number, arrived: time.Now(), isTimed: l.kind == link.KindTimed}
+		m.Kind, result = KindRequest, outcomeWaits
+		m.Request = &Request{Service: d, waiting: waiting, from: from, number: number, arrived: time.Now(), isTimed: l.kind == link.KindTimed}
 		if l.left > 0 {
 			m.Request.deadline = m.Request.arrived.Add(l.left - transit)
 		}
@@ -213,13 +213,13 @@ func (d *deliveries) take(l letter, from ID, number uint64, transit time.Duratio
 }
 
 // answer remembers and sends the answer to a request.
-func (d *deliveries) answer(to ID, number uint64, answer []byte) {
+func (d *Service) answer(to swim.ID, number uint64, answer []byte) {
 	d.history.add(messageNumber{to.Addr(), number}, outcomeOwed, answer)
 	d.reply(to, appendOutcome(number, outcomeAnswered, answer, d.requests.MaxBody()))
 }
 
 // reply sends the answer to a message, which may be our own.
-func (d *deliveries) reply(to ID, body []byte) {
+func (d *Service) reply(to swim.ID, body []byte) {
 	if self := d.core.Self().ID; to == self {
 		d.requests.HandleReply(link.Message{Kind: link.KindDone, From: self, To: to, Body: body})
 		return
@@ -227,11 +227,11 @@ func (d *deliveries) reply(to ID, body []byte) {
 	d.requests.Send(link.KindDone, to, body)
 }
 
-// A request is the return address of a question.
-type request struct {
-	*deliveries
-	waiting *waitingMessages
-	from    ID
+// A Request is the return address of a question.
+type Request struct {
+	*Service
+	waiting *Inbox
+	from    swim.ID
 	number  uint64
 
 	// The loop uses these.
@@ -255,20 +255,20 @@ const (
 const secondTry = 100 * time.Millisecond
 
 // Respond answers the request. On a nil request it returns an error.
-func (r *request) Respond(answer []byte) error { return r.respond(answerGiven, answer) }
+func (r *Request) Respond(answer []byte) error { return r.respond(answerGiven, answer) }
 
 // Refuse answers the request with the reason why it has no answer. On a nil request it returns an error.
-func (r *request) Refuse(reason string) error { return r.respond(answerRefused, []byte(reason)) }
+func (r *Request) Refuse(reason string) error { return r.respond(answerRefused, []byte(reason)) }
 
 // Deadline returns when the caller stops waiting. It returns false if that is unknown, or the request is nil.
-func (r *request) Deadline() (time.Time, bool) {
+func (r *Request) Deadline() (time.Time, bool) {
 	if r == nil {
 		return time.Time{}, false
 	}
 	return r.deadline, !r.deadline.IsZero()
 }
 
-func (r *request) respond(kind byte, answer []byte) error {
+func (r *Request) respond(kind byte, answer []byte) error {
 	if r == nil {
 		return errNoRequest
 	}
@@ -284,7 +284,7 @@ func (r *request) respond(kind byte, answer []byte) error {
 }
 
 // offer sends the outcome with an answer. The error is errAgain if there is no room for it yet.
-func (r *request) offer(outcome []byte) error {
+func (r *Request) offer(outcome []byte) error {
 	body := outcome[outcomeSize:] // begins with the kind of the answer
 	return r.env.DoErr(func() error {
 		most := r.maxMessage
@@ -318,15 +318,15 @@ func (r *request) offer(outcome []byte) error {
 }
 
 // checkPresence returns an error if Leave does not wait for an answer, so that the caller may give up.
-func (r *request) checkPresence() error {
-	if self := r.core.Self(); r.from != self.ID && (self.State == Left || r.hasHandedOver && r.cfg.Self.IsLeaving()) {
+func (r *Request) checkPresence() error {
+	if self := r.core.Self(); r.from != self.ID && (self.State == swim.Left || r.hasHandedOver && r.cfg.Self.IsLeaving()) {
 		return fmt.Errorf("selkie: %w", swim.ErrLeft)
 	}
 	return nil
 }
 
 // readAnswer reads an answer of another node.
-func readAnswer(from ID, b []byte) ([]byte, error) {
+func readAnswer(from swim.ID, b []byte) ([]byte, error) {
 	switch {
 	case len(b) == 0:
 	case b[0] == answerGiven:
@@ -340,17 +340,17 @@ func readAnswer(from ID, b []byte) ([]byte, error) {
 }
 
 var (
-	// errUnconfirmed means that other members have not confirmed some data, which may still arrive.
-	errUnconfirmed = errors.New("selkie: not confirmed by other members")
-	// errNoTopic means that a member has not opened a topic, or cannot have any.
-	errNoTopic = errors.New("selkie: the member does not have the topic")
+	// ErrUnconfirmed means that other members have not confirmed some data, which may still arrive.
+	ErrUnconfirmed = errors.New("selkie: not confirmed by other members")
+	// ErrNoTopic means that a member has not opened a topic, or cannot have any.
+	ErrNoTopic = errors.New("selkie: the member does not have the topic")
 
 	errNoRequest = errors.New("selkie: only a request has an answer")
 	errAnswered  = errors.New("selkie: the request was answered before")
 )
 
 // deliver hands a message to the owner, and returns the body of the answer, or nil if there is none yet.
-func (d *deliveries) deliver(m link.Message, by path) (answer []byte, err error) {
+func (d *Service) deliver(m link.Message, by path) (answer []byte, err error) {
 	number, rest, err := d.requests.Open(m, d.cfg.IsHeldBack(m.From.Addr()))
 	if self := d.core.Self().ID; errors.Is(err, peer.ErrNotMember) && m.To != self && m.To.Addr() == self.Addr() {
 		return appendOutcome(number, outcomeGone, nil, by.room), nil

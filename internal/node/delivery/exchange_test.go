@@ -1,4 +1,4 @@
-package selkie
+package delivery
 
 import (
 	"encoding/binary"
@@ -17,7 +17,7 @@ import (
 
 func idleExchange(t *testing.T) (*exchange, *parttest.Tap) {
 	d, p := idleDeliveries(t)
-	return &exchange{deliveries: d, kind: link.KindPayload, to: parttest.Ann, began: time.Now(), resendAfter: time.Second, streamTime: time.Second, answers: make(chan peer.Reply, 2)}, p
+	return &exchange{Service: d, kind: link.KindPayload, to: parttest.Ann, began: time.Now(), resendAfter: time.Second, streamTime: time.Second, answers: make(chan peer.Reply, 2)}, p
 }
 
 func TestMessageTakesAStreamIfItIsLargeOrUnanswered(t *testing.T) {
@@ -76,7 +76,7 @@ func TestReceiverHasStartTimeToCallReceive(t *testing.T) {
 
 func TestNoMessageToOurselvesOnFocasWire(t *testing.T) {
 	x, _ := idleExchange(t)
-	x.deliveries, _ = idleDeliveriesOn(t, loop.Foca)
+	x.Service, _ = idleDeliveriesOn(t, loop.Foca)
 	x.to = parttest.Me
 	_, err := x.open()
 	assert.WantError(t, "open", err, errors.ErrUnsupported)

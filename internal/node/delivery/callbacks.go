@@ -1,16 +1,18 @@
-package selkie
+package delivery
+
+import "github.com/selkie-go/selkie/swim"
 
 // callbacks serves [Config.OnMessage] and [Config.OnBroadcast]. It has a queue of its own, so that a
 // message without a callback is left to [Node.Receive], or refused, and never confirmed and dropped.
 type callbacks struct {
-	onMessage   func(from ID, payload []byte)
-	onBroadcast func(from ID, key string, payload []byte)
-	waiting     *waitingMessages
+	onMessage   func(from swim.ID, payload []byte)
+	onBroadcast func(from swim.ID, key string, payload []byte)
+	waiting     *Inbox
 }
 
 // takes reports whether there is a callback for a kind of message.
-func (c *callbacks) takes(kind messageKind) bool {
-	return c != nil && (kind == kindDirect && c.onMessage != nil || kind == kindBroadcast && c.onBroadcast != nil)
+func (c *callbacks) takes(kind Kind) bool {
+	return c != nil && (kind == KindDirect && c.onMessage != nil || kind == KindBroadcast && c.onBroadcast != nil)
 }
 
 // run hands messages to the callbacks until the node is closed.
@@ -19,7 +21,7 @@ func (c *callbacks) run(closed <-chan struct{}) {
 		switch m, ok := c.waiting.next(nil, closed); {
 		case !ok:
 			return
-		case m.Kind == kindBroadcast:
+		case m.Kind == KindBroadcast:
 			c.onBroadcast(m.From, "", m.Payload)
 		default:
 			c.onMessage(m.From, m.Payload)
@@ -36,7 +38,7 @@ func (c *callbacks) lost() (direct, broadcasts uint64) {
 }
 
 // newCallbacks returns nil if the configuration has no callback.
-func newCallbacks(cfg deliveriesConfig) *callbacks {
+func newCallbacks(cfg Config) *callbacks {
 	if cfg.OnMessage == nil && cfg.OnBroadcast == nil {
 		return nil
 	}

@@ -1,4 +1,4 @@
-package selkie
+package delivery
 
 import (
 	"bytes"
@@ -36,7 +36,7 @@ const (
 
 var errBroadcast = errors.New("selkie: not a broadcast of a node")
 
-func (b *broadcasts) send(self ID, topic string, payload []byte) error {
+func (b *broadcasts) send(self swim.ID, topic string, payload []byte) error {
 	count := b.count.Add(1)
 	item := append([]byte{broadcastItem}, confirmedTag...)
 	item = link.AppendID(append(item, byte(count>>16), byte(count>>8), byte(count)), self)
@@ -51,7 +51,7 @@ func (b *broadcasts) send(self ID, topic string, payload []byte) error {
 }
 
 // readBroadcast reads an item. The payload points into it.
-func readBroadcast(item []byte) (origin ID, payload []byte, ok bool) {
+func readBroadcast(item []byte) (origin swim.ID, payload []byte, ok bool) {
 	if len(item) < broadcastHead || item[0] != broadcastItem {
 		return origin, nil, false
 	}
@@ -69,13 +69,13 @@ func (b *broadcasts) receiver(topic string) func(item []byte) bool {
 		if !ok || len(item) > link.MaxDatagram {
 			return true
 		}
-		return waiting.offer(message{Kind: kindBroadcast, From: origin, Payload: bytes.Clone(payload)})
+		return waiting.offer(Message{Kind: KindBroadcast, From: origin, Payload: bytes.Clone(payload)})
 	}
 }
 
 // receive handles an item of gossip, as [swim.BroadcastHandler] does. On foca's wire it has no origin, so
 // its sender counts as the origin. The loop calls it.
-func (b *broadcasts) receive(item []byte, sender, self ID, now swim.Instant) (swim.Key, bool, error) {
+func (b *broadcasts) receive(item []byte, sender, self swim.ID, now swim.Instant) (swim.Key, bool, error) {
 	origin, payload, ok := sender, item, true
 	if !b.wire.Foreign() {
 		origin, payload, ok = readBroadcast(item)
@@ -89,13 +89,13 @@ func (b *broadcasts) receive(item []byte, sender, self ID, now swim.Instant) (sw
 	}
 	key, isNew := b.seen.Add(item, now)
 	if isNew && !isConfirmed && origin.Addr() != self.Addr() {
-		b.queues.plain.add(message{Kind: kindBroadcast, From: origin, Payload: bytes.Clone(payload)})
+		b.queues.plain.add(Message{Kind: KindBroadcast, From: origin, Payload: bytes.Clone(payload)})
 	}
 	return key, isNew, nil
 }
 
 // Broadcast sends a payload to the inboxes of a topic at all other members. self is our identity.
-func (d *deliveries) Broadcast(self ID, topic string, payload []byte) error {
+func (d *Service) Broadcast(self swim.ID, topic string, payload []byte) error {
 	if !d.broadcasts.wire.Foreign() {
 		return d.broadcasts.send(self, topic, payload)
 	}
@@ -114,11 +114,11 @@ func (d *deliveries) Broadcast(self ID, topic string, payload []byte) error {
 
 // BroadcastReceiver returns a function that queues the broadcast items of a topic, and reports false if the sender has
 // to try again. It returns nil if the topic has no inbox.
-func (d *deliveries) BroadcastReceiver(topic string) func(item []byte) bool {
+func (d *Service) BroadcastReceiver(topic string) func(item []byte) bool {
 	return d.broadcasts.receiver(topic)
 }
 
 // HandleGossip handles a broadcast that came by gossip, as [swim.BroadcastHandler] does.
-func (d *deliveries) HandleGossip(item []byte, sender ID) (swim.Key, bool, error) {
+func (d *Service) HandleGossip(item []byte, sender swim.ID) (swim.Key, bool, error) {
 	return d.broadcasts.receive(item, sender, d.core.Self().ID, d.env.Clock())
 }

@@ -1,4 +1,4 @@
-package selkie
+package delivery
 
 import (
 	"testing"

@@ -1,4 +1,4 @@
-package selkie
+package delivery
 
 import (
 	"container/list"
@@ -36,7 +36,7 @@ type pastMessage struct {
 	answer  []byte
 	heard   swim.Instant
 	place   *list.Element
-	request *request // while it waits
+	request *Request // while it waits
 
 	downloads atomic.Int32 // running ones
 }

@@ -1,4 +1,4 @@
-package selkie
+package delivery
 
 import (
 	"time"
@@ -7,22 +7,22 @@ import (
 	"github.com/selkie-go/selkie/internal/node/peer"
 )
 
-// A download is a stream that carries the outcome of a request. Its caller does not ask meanwhile, but still
+// A Download is a stream that carries the outcome of a request. Its caller does not ask meanwhile, but still
 // waits. A quick answer takes the stream of its question. Otherwise a datagram announces the answer, and
 // the caller fetches it.
-type download struct {
-	*deliveries
+type Download struct {
+	*Service
 	past    *pastMessage
 	began   time.Time
-	awaited *request // nil unless the stream waits for the answer
+	awaited *Request // nil unless the stream waits for the answer
 }
 
 // quickAnswer is how long the stream of a question waits for its answer.
 const quickAnswer = 50 * time.Millisecond
 
-// beginDownload returns nil unless a message is about a known request. Only the first copy of a question may
+// BeginDownload returns nil unless a message is about a known request. Only the first copy of a question may
 // wait for its answer. The loop calls it.
-func (d *deliveries) beginDownload(m link.Message, mayWait bool) *download {
+func (d *Service) BeginDownload(m link.Message, mayWait bool) *Download {
 	number, _, _, ok := peer.ReadRequest(m.Body)
 	p := d.history.past[messageNumber{m.From.Addr(), number}]
 	if !ok || p == nil || m.Kind != link.KindTimed && m.Kind != link.KindAgain && m.Kind != link.KindTopic {
@@ -30,15 +30,15 @@ func (d *deliveries) beginDownload(m link.Message, mayWait bool) *download {
 	}
 	p.downloads.Add(1)
 	d.history.downloads.Add(1)
-	w := &download{deliveries: d, past: p, began: time.Now()}
+	w := &Download{Service: d, past: p, began: time.Now()}
 	if r := p.request; mayWait && m.Kind != link.KindAgain && r != nil && r.toStream == nil {
 		r.isAwaited, r.toStream, w.awaited = true, make(chan []byte, 1), r
 	}
 	return w
 }
 
-// awaitAnswer returns the outcome of a request that is answered quickly, and otherwise nil.
-func (w *download) awaitAnswer() (outcome []byte) {
+// AwaitAnswer returns the outcome of a request that is answered quickly, and otherwise nil.
+func (w *Download) AwaitAnswer() (outcome []byte) {
 	if w == nil || w.awaited == nil {
 		return nil
 	}
@@ -57,8 +57,8 @@ func (w *download) awaitAnswer() (outcome []byte) {
 	return outcome
 }
 
-// end ends a download, which may be nil. The end of a long one counts as a question of the caller.
-func (w *download) end() {
+// End ends a download, which may be nil. The end of a long one counts as a question of the caller.
+func (w *Download) End() {
 	if w == nil {
 		return
 	}

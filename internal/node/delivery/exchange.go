@@ -1,4 +1,4 @@
-package selkie
+package delivery
 
 import (
 	"cmp"
@@ -11,16 +11,17 @@ import (
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/peer"
+	"github.com/selkie-go/selkie/swim"
 )
 
 // An exchange repeats a message until it is confirmed, or a question until it is answered. It has the
 // format of [requests], followed by its age and the payload. All copies have the same number. Once the
 // member has a question, the copies have only the number.
 type exchange struct {
-	*deliveries
+	*Service
 	kind    link.Kind
 	topic   string
-	to      ID
+	to      swim.ID
 	payload []byte
 
 	number      uint64
@@ -52,12 +53,12 @@ const (
 var errAgain = peer.ErrNoReply
 
 // exchange sends a message or question until there is an answer.
-func (d *deliveries) exchange(ctx context.Context, kind link.Kind, topic string, to ID, payload []byte) (answer []byte, err error) {
+func (d *Service) exchange(ctx context.Context, kind link.Kind, topic string, to swim.ID, payload []byte) (answer []byte, err error) {
 	if len(payload) > d.maxMessage {
 		return nil, &link.SizeError{What: "the message has", Size: len(payload), Limit: d.maxMessage}
 	}
 	x := &exchange{
-		deliveries: d, kind: kind, topic: topic, to: to, payload: payload,
+		Service: d, kind: kind, topic: topic, to: to, payload: payload,
 		streamTime: firstStreamTime, answers: make(chan peer.Reply, 2),
 	}
 	x.deadline, _ = ctx.Deadline()
@@ -108,7 +109,7 @@ func (x *exchange) checkTopics(ctx context.Context) error {
 		case err != nil && ctx.Err() != nil:
 			return x.noAnswer(ctx)
 		case err == nil && !theirs.Has(feature.Topics):
-			return fmt.Errorf("%w: %v is of an older version", errNoTopic, x.to.Addr())
+			return fmt.Errorf("%w: %v is of an older version", ErrNoTopic, x.to.Addr())
 		default:
 			return err
 		}
@@ -195,7 +196,7 @@ func (x *exchange) send(ctx context.Context) error {
 func (x *exchange) endIfDown(ctx context.Context, cancel func()) *time.Timer {
 	return time.AfterFunc(maxResendAfter, func() {
 		x.env.DoIfOpen(func() {
-			if m, _ := x.core.Member(x.to.Addr()); m.ID != x.to || m.State == Down {
+			if m, _ := x.core.Member(x.to.Addr()); m.ID != x.to || m.State == swim.Down {
 				cancel()
 			}
 		})
@@ -213,7 +214,7 @@ func (x *exchange) open() (request []byte, err error) {
 	isOurs := x.to == self && !x.cfg.Loop.Wire().Foreign()
 	if err := r.MayAsk(x.to); err != nil && !isOurs {
 		if x.resendAfter != 0 { // a copy was sent
-			err = fmt.Errorf("%w (%w: the message may have arrived)", err, errUnconfirmed)
+			err = fmt.Errorf("%w (%w: the message may have arrived)", err, ErrUnconfirmed)
 		}
 		return nil, err
 	}
@@ -252,7 +253,7 @@ func (x *exchange) wait(ctx context.Context) ([]byte, error) {
 			case result == outcomeForgotten && x.refusal != nil:
 				return nil, x.refusal
 			case result == outcomeGone:
-				return nil, fmt.Errorf("%w (%w: an earlier copy may have arrived)", result.err(x.to), errUnconfirmed)
+				return nil, fmt.Errorf("%w (%w: an earlier copy may have arrived)", result.err(x.to), ErrUnconfirmed)
 			case result == outcomeLarge, result == outcomeLater:
 			case result == outcomeUnwanted && time.Since(x.began) < startTime:
 			case result.isRefusal() && x.isHeld: // of an earlier copy

@@ -1,4 +1,4 @@
-package selkie
+package delivery
 
 import (
 	"context"
@@ -14,7 +14,7 @@ const receiveGap = time.Second / 2
 
 // Receive passes the messages of an inbox to yield, until that returns false, the context ends or the node is closed.
 // It skips requests whose callers no longer wait.
-func (d *deliveries) Receive(ctx context.Context, inbox *waitingMessages, yield func(message) bool) {
+func (d *Service) Receive(ctx context.Context, inbox *Inbox, yield func(Message) bool) {
 	inbox.enter()
 	defer inbox.exit()
 	for {
@@ -29,14 +29,14 @@ func (d *deliveries) Receive(ctx context.Context, inbox *waitingMessages, yield 
 }
 
 // enter counts a loop over Receive.
-func (w *waitingMessages) enter() {
+func (w *Inbox) enter() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.receivers++
 }
 
 // exit ends a loop over Receive.
-func (w *waitingMessages) exit() {
+func (w *Inbox) exit() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.receivers--
@@ -47,15 +47,15 @@ func (w *waitingMessages) exit() {
 }
 
 // refuseUnwanted refuses waiting requests and further messages, if nobody receives.
-func (w *waitingMessages) refuseUnwanted() {
-	var refused []message
+func (w *Inbox) refuseUnwanted() {
+	var refused []Message
 	w.mu.Lock()
 	if w.receivers == 0 {
 		w.wanted.Store(false)
 		w.direct = slices.DeleteFunc(w.direct, func(m waitingMessage) bool {
 			if m.Request != nil {
-				w.account(m.message, -1)
-				refused = append(refused, m.message)
+				w.account(m.Message, -1)
+				refused = append(refused, m.Message)
 			}
 			return m.Request != nil
 		})
@@ -67,13 +67,13 @@ func (w *waitingMessages) refuseUnwanted() {
 }
 
 // isMoving reports whether a full queue will soon have room. The mutex is held.
-func (w *waitingMessages) isMoving() bool {
+func (w *Inbox) isMoving() bool {
 	return w.receivers > 0 && len(w.direct) > 0 && min(time.Since(w.lastTaken), time.Since(w.direct[0].since)) < longestLag
 }
 
 // isLate reports whether a request is past its deadline or, while requests expire in the queue, has
 // spent half of its time there. Otherwise an overloaded handler would get only those about to expire.
-func (w *waitingMessages) isLate(r *request) bool {
+func (w *Inbox) isLate(r *Request) bool {
 	if r.deadline.IsZero() {
 		return false
 	}
@@ -89,7 +89,7 @@ func (w *waitingMessages) isLate(r *request) bool {
 }
 
 // admit reports whether the owner is to get a request, and ends it if not.
-func (r *request) admit() bool {
+func (r *Request) admit() bool {
 	if r.waiting.isLate(r) {
 		_ = r.respond(answerBusy, nil) // fails only after Close
 		return false

@@ -1,4 +1,4 @@
-package selkie
+package delivery
 
 import (
 	"testing"
@@ -8,7 +8,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 )
 
-func wantedQueue() *waitingMessages {
+func wantedQueue() *Inbox {
 	w := newWaitingMessages(10)
 	w.wanted.Store(true)
 	return w
@@ -16,9 +16,9 @@ func wantedQueue() *waitingMessages {
 
 func TestMessagesAndBroadcastsAreReceivedInOrder(t *testing.T) {
 	w := wantedQueue()
-	kinds := []messageKind{kindDirect, kindBroadcast, kindRequest, kindBroadcast}
+	kinds := []Kind{KindDirect, KindBroadcast, KindRequest, KindBroadcast}
 	for _, kind := range kinds {
-		w.add(message{Kind: kind, From: parttest.Ann, Payload: []byte("a")})
+		w.add(Message{Kind: kind, From: parttest.Ann, Payload: []byte("a")})
 		assert.Must(t, w.check())
 	}
 	for _, kind := range kinds {
@@ -30,17 +30,17 @@ func TestMessagesAndBroadcastsAreReceivedInOrder(t *testing.T) {
 
 func TestSenderIsRefusedBeyondHalfOfTheBytes(t *testing.T) {
 	w := wantedQueue()
-	w.add(message{From: parttest.Ann, Payload: make([]byte, maxWaitingBytes/2)})
-	assert.Equal(t, "at half", w.add(message{From: parttest.Ann, Payload: []byte{1}}), outcomeTaken)
-	assert.Equal(t, "beyond half", w.add(message{From: parttest.Ann}), outcomeFull)
-	assert.Equal(t, "another sender", w.add(message{From: parttest.Ben}), outcomeTaken)
+	w.add(Message{From: parttest.Ann, Payload: make([]byte, maxWaitingBytes/2)})
+	assert.Equal(t, "at half", w.add(Message{From: parttest.Ann, Payload: []byte{1}}), outcomeTaken)
+	assert.Equal(t, "beyond half", w.add(Message{From: parttest.Ann}), outcomeFull)
+	assert.Equal(t, "another sender", w.add(Message{From: parttest.Ben}), outcomeTaken)
 }
 
 func TestReceiverPassesItsSignalOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := wantedQueue()
-		w.add(message{})
-		w.add(message{})
+		w.add(Message{})
+		w.add(Message{})
 		<-w.more
 		w.next(parttest.ExpiredContext(t).Done(), nil)
 		assert.Equal(t, "signals after a receiver gave up", len(w.more), 1)

@@ -1,4 +1,4 @@
-package selkie
+package delivery
 
 import (
 	"errors"
@@ -19,18 +19,18 @@ const (
 
 // queues has the waiting messages of each topic. Any goroutine may call it.
 type queues struct {
-	plain *waitingMessages // of the topic without a name
+	plain *Inbox // of the topic without a name
 
 	mu    sync.Mutex
-	named map[string]*waitingMessages
+	named map[string]*Inbox
 }
 
 func newQueues(most int) *queues {
-	return &queues{plain: newWaitingMessages(most), named: make(map[string]*waitingMessages)}
+	return &queues{plain: newWaitingMessages(most), named: make(map[string]*Inbox)}
 }
 
 // find returns the queue of a topic, or nil if the owner does not have it.
-func (q *queues) find(topic string) *waitingMessages {
+func (q *queues) find(topic string) *Inbox {
 	if topic == "" {
 		return q.plain
 	}
@@ -40,7 +40,7 @@ func (q *queues) find(topic string) *waitingMessages {
 }
 
 // open returns the queue of a topic with a name, and adds it if need be.
-func (q *queues) open(topic string) (*waitingMessages, error) {
+func (q *queues) open(topic string) (*Inbox, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch {
@@ -55,10 +55,10 @@ func (q *queues) open(topic string) (*waitingMessages, error) {
 	return q.named[topic], nil
 }
 
-func (q *queues) all() []*waitingMessages {
+func (q *queues) all() []*Inbox {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return slices.AppendSeq([]*waitingMessages{q.plain}, maps.Values(q.named))
+	return slices.AppendSeq([]*Inbox{q.plain}, maps.Values(q.named))
 }
 
 // lost returns how many messages found no place.

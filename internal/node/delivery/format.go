@@ -1,4 +1,4 @@
-package selkie
+package delivery
 
 import (
 	"encoding/binary"
@@ -26,8 +26,8 @@ type letter struct {
 
 const maxTopicHead = 1 + maxTopicName + 1
 
-// maxOverhead is the most bytes that the body of a message has beside its payload.
-const maxOverhead = peer.MaxRequestHead + maxTopicHead + 2*maxAge
+// MaxOverhead is the most bytes that the body of a message has beside its payload.
+const MaxOverhead = peer.MaxRequestHead + maxTopicHead + 2*maxAge
 
 // head returns the kind of the request for a letter, and its rest up to the payload.
 func (l letter) head() (kind link.Kind, b []byte) {
@@ -123,12 +123,12 @@ func (o outcome) isRefusal() bool {
 }
 
 // err returns the error for the sender.
-func (o outcome) err(to ID) error {
+func (o outcome) err(to swim.ID) error {
 	switch o {
 	case outcomeTaken:
 		return nil
 	case outcomeForgotten:
-		return &refusedError{to, "it does not know any more whether it answered this", errUnconfirmed}
+		return &refusedError{to, "it does not know any more whether it answered this", ErrUnconfirmed}
 	case outcomeFull:
 		return &refusedError{to, "too many messages wait for it", swim.ErrFull}
 	case outcomeTooBig:
@@ -136,7 +136,7 @@ func (o outcome) err(to ID) error {
 	case outcomeUnwanted:
 		return &refusedError{to, "it takes no messages", errors.ErrUnsupported}
 	case outcomeNoTopic:
-		return fmt.Errorf("%w: %v", errNoTopic, to.Addr())
+		return fmt.Errorf("%w: %v", ErrNoTopic, to.Addr())
 	case outcomeGone:
 		return fmt.Errorf("%w: %v", peer.ErrNotMember, to)
 	}
@@ -146,7 +146,7 @@ func (o outcome) err(to ID) error {
 // A refusedError has the reason why a member refused a message. The text of its cause is about
 // packets, so it has one of its own.
 type refusedError struct {
-	by    ID
+	by    swim.ID
 	why   string
 	cause error // or nil
 }

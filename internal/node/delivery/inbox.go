@@ -1,4 +1,4 @@
-package selkie
+package delivery
 
 import (
 	"maps"
@@ -10,8 +10,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// waitingMessages wait for [Node.Receive]. Broadcasts do not take the room of direct messages.
-type waitingMessages struct {
+// Inbox wait for [Node.Receive]. Broadcasts do not take the room of direct messages.
+type Inbox struct {
 	most   int           // of each sort
 	more   chan struct{} // wakes one receiver
 	wanted atomic.Bool   // Receive is in use
@@ -32,7 +32,7 @@ type waitingMessages struct {
 }
 
 type waitingMessage struct {
-	message
+	Message
 	number uint64
 	since  time.Time
 }
@@ -43,18 +43,18 @@ type share struct{ count, bytes int }
 // maxWaitingBytes is how many bytes of direct messages may wait before more are refused.
 const maxWaitingBytes = 16 << 20
 
-func newWaitingMessages(most int) *waitingMessages {
-	return &waitingMessages{most: most, more: make(chan struct{}, 1), shares: make(map[swim.Addr]share)}
+func newWaitingMessages(most int) *Inbox {
+	return &Inbox{most: most, more: make(chan struct{}, 1), shares: make(map[swim.Addr]share)}
 }
 
 // add queues a message, and returns the outcome.
-func (w *waitingMessages) add(m message) outcome {
+func (w *Inbox) add(m Message) outcome {
 	if w.callbacks.takes(m.Kind) {
 		return w.callbacks.waiting.add(m)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if m.Kind == kindBroadcast {
+	if m.Kind == KindBroadcast {
 		return w.addBroadcast(m)
 	}
 	theirs := w.shares[m.From.Addr()]
@@ -78,7 +78,7 @@ const longestLag = time.Second
 
 // offer is add for a broadcast whose sender can wait. It returns false if the sender is to try again: the
 // queue is full, but only for a moment.
-func (w *waitingMessages) offer(m message) bool {
+func (w *Inbox) offer(m Message) bool {
 	if w.callbacks.takes(m.Kind) {
 		return w.callbacks.waiting.offer(m)
 	}
@@ -91,7 +91,7 @@ func (w *waitingMessages) offer(m message) bool {
 	return true
 }
 
-func (w *waitingMessages) addBroadcast(m message) outcome {
+func (w *Inbox) addBroadcast(m Message) outcome {
 	if len(w.broadcasts) == w.most {
 		w.lostBroadcasts++
 		return outcomeFull
@@ -101,14 +101,14 @@ func (w *waitingMessages) addBroadcast(m message) outcome {
 }
 
 // arrive numbers a message, and wakes a receiver. The mutex is held.
-func (w *waitingMessages) arrive(m message) waitingMessage {
+func (w *Inbox) arrive(m Message) waitingMessage {
 	w.arrived++
 	loop.Signal(w.more)
 	return waitingMessage{m, w.arrived, time.Now()}
 }
 
 // account changes the shares by a message that comes (1) or goes (-1). The mutex is held.
-func (w *waitingMessages) account(m message, sign int) {
+func (w *Inbox) account(m Message, sign int) {
 	from := m.From.Addr()
 	theirs := w.shares[from]
 	for _, s := range []*share{&w.all, &theirs} {
@@ -121,7 +121,7 @@ func (w *waitingMessages) account(m message, sign int) {
 }
 
 // next waits for the next message, until one of the channels is closed.
-func (w *waitingMessages) next(done, closed <-chan struct{}) (m message, ok bool) {
+func (w *Inbox) next(done, closed <-chan struct{}) (m Message, ok bool) {
 	w.wanted.Store(true)
 	for {
 		select {
@@ -144,7 +144,7 @@ func (w *waitingMessages) next(done, closed <-chan struct{}) (m message, ok bool
 }
 
 // first takes the oldest message.
-func (w *waitingMessages) first() (m message, ok bool) {
+func (w *Inbox) first() (m Message, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	from := &w.direct
@@ -154,10 +154,10 @@ func (w *waitingMessages) first() (m message, ok bool) {
 	if len(*from) == 0 {
 		return m, false
 	}
-	m = (*from)[0].message
+	m = (*from)[0].Message
 	(*from)[0] = waitingMessage{}
 	*from = (*from)[1:]
-	if m.Kind != kindBroadcast {
+	if m.Kind != KindBroadcast {
 		w.account(m, -1)
 		w.lastTaken = time.Now()
 	}
@@ -168,7 +168,7 @@ func (w *waitingMessages) first() (m message, ok bool) {
 }
 
 // lost returns how many messages found no place.
-func (w *waitingMessages) lost() (direct, broadcasts uint64) {
+func (w *Inbox) lost() (direct, broadcasts uint64) {
 	direct, broadcasts = w.callbacks.lost()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -176,7 +176,7 @@ func (w *waitingMessages) lost() (direct, broadcasts uint64) {
 }
 
 // check compares the shares with the queue.
-func (w *waitingMessages) check() error {
+func (w *Inbox) check() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var all share
