@@ -1,43 +1,101 @@
 package selkie
 
 import (
+	"context"
+	"runtime/debug"
 	"testing"
-	"testing/synctest"
-	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
-	"github.com/selkie-go/selkie/swim"
-	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/internal/node/delivery"
+	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/metadata"
+	"github.com/selkie-go/selkie/internal/node/problem"
 )
 
-// TestMembersSendPacketsOfDifferentSizes, as during a roll-out. How much one accepts does not
-// depend on how much it sends.
-func TestMembersSendPacketsOfDifferentSizes(t *testing.T) {
-	for name, speak := range map[string]func(*Config){
-		"framed": func(*Config) {},
-		"sealed": keys(NewKey()),
-		"foca":   likeFoca,
+func TestBindMayLackAPart(t *testing.T) {
+	for at, want := range map[string]string{
+		"":                "127.0.0.1:0",
+		":0":              "127.0.0.1:0",
+		":7000":           "127.0.0.1:7000",
+		"localhost:7000":  "127.0.0.1:7000",
+		"10.0.0.7":        "10.0.0.7:7946",
+		"::1":             "[::1]:7946",
+		"[::1]":           "[::1]:7946",
+		"[::1]:0":         "[::1]:0",
+		"0.0.0.0:0":       "0.0.0.0:0",
+		"10.0.0.7:port":   "",
+		"10.0.0.7:1:2":    "",
+		"10.0.0.7:123456": "",
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			network := mem.NewNetwork()
-			got := make(chan int, 10)
-			large := start(t, network, parttest.Addr(0), speak, func(c *Config) { c.Protocol.MaxPacket = swim.Config{}.WithDefaults().MaxReceive })
-			receive(start(t, network, parttest.Addr(1), speak, seeds(parttest.Addr(0))), func(m Message) { got <- len(m.Payload) })
-			time.Sleep(3 * time.Second)
-			for _, size := range []int{5_000, 65_000} {
-				if err := large.Broadcast(make([]byte, size)); err != nil {
-					t.Fatal(err)
-				}
-				time.Sleep(5 * time.Second)
-				select {
-				case arrived := <-got:
-					if arrived != size {
-						t.Errorf("%s: %d bytes arrived of %d", name, arrived, size)
-					}
-				default:
-					t.Errorf("%s: %d bytes did not arrive", name, size)
-				}
-			}
-		})
+		got, err := parseBind(at)
+		if (err != nil) != (want == "") || err == nil && got.String() != want {
+			t.Errorf("%q becomes %v, %v, want %s", at, got, err, want)
+		}
 	}
+}
+
+func TestConfigIsValidUpToItsLimits(t *testing.T) {
+	for name, c := range map[string]struct {
+		Config
+		valid bool
+	}{
+		"smallest message":      {Config{MaxMessage: 1}, true},
+		"largest message":       {Config{MaxMessage: 1 << 30}, true},
+		"negative message":      {Config{MaxMessage: -1}, false},
+		"huge message":          {Config{MaxMessage: 1<<30 + 1}, false},
+		"foca with a name":      {Config{Wire: WireFoca, Name: "a"}, false},
+		"foca with tags":        {Config{Wire: WireFoca, Tags: map[string]string{"a": ""}}, false},
+		"postcard with a key":   {Config{Wire: WireFocaPostcard, Keys: []Key{parttest.KeyA}}, false},
+		"source without a name": {Config{Sources: []SeedSource{{Find: func(context.Context) ([]string, error) { return nil, nil }}}}, false},
+	} {
+		assert.Equal(t, name, c.withDefaults().validate() == nil, c.valid)
+	}
+}
+
+func TestWiresHaveNames(t *testing.T) {
+	for w, want := range map[Wire]string{WireCompact: "compact", WireFoca: "foca", WireFocaPostcard: "foca-postcard", numWires: "Wire(3)"} {
+		if got := w.String(); got != want {
+			t.Errorf("%d is %q, want %q", w, got, want)
+		}
+	}
+}
+
+func TestVersionIsThatOfSelkieNotOfTheProgram(t *testing.T) {
+	const ours = "github.com/selkie-go/selkie"
+	program, revision := debug.Module{Path: ours + "-app", Version: "v9.0.0"}, []debug.BuildSetting{{Key: "vcs.revision", Value: "abc"}}
+	for want, info := range map[string]debug.BuildInfo{
+		"v0.1.0":     {Main: program, Settings: revision, Deps: []*debug.Module{{Path: ours + "/prom"}, {Path: ours, Version: "v0.1.0"}}},
+		"(devel)":    {Main: program, Deps: []*debug.Module{{Path: ours, Version: "v0.1.0", Replace: &debug.Module{Path: "../selkie"}}}},
+		"v0.2.0 abc": {Main: debug.Module{Path: ours + "/cmd/selkie", Version: "v0.2.0"}, Settings: revision},
+		"unknown":    {Main: program},
+	} {
+		assert.Equal(t, "version", versionIn(&info), want)
+	}
+}
+
+func TestStatusHasEachKeyOfAnyMemberOnce(t *testing.T) {
+	one, two := KeyID{1}, KeyID{2}
+	peers := []Member{{ID: parttest.Ann, metadata: metadata.Encode("", []KeyID{one, two}, nil)}, {ID: parttest.Ben}}
+	assert.Equal(t, "status", keyStatuses(map[KeyID]KeyStatus{two: {Held: true}}, peers), []KeyStatus{
+		{ID: one, Missing: peers[1:], Using: peers},
+		{ID: two, Held: true, Missing: peers[1:], Using: peers[1:]},
+	})
+}
+
+// The parts cannot import this package, so they have constants of their own.
+func TestConstantsEqualThoseOfTheParts(t *testing.T) {
+	assert.Equal(t, "wires", []Wire{WireCompact, WireFoca, WireFocaPostcard}, []Wire{Wire(loop.Compact), Wire(loop.Foca), Wire(loop.FocaPostcard)})
+	assert.Equal(t, "number of wires", numWires, 3)
+	assert.Equal(t, "kinds of messages", []MessageKind{KindDirect, KindBroadcast, KindRequest},
+		[]MessageKind{MessageKind(delivery.KindDirect), MessageKind(delivery.KindBroadcast), MessageKind(delivery.KindRequest)})
+	assert.Equal(t, "MaxMetadata", MaxMetadata, metadata.MaxSize)
+	var kinds []ProblemKind
+	for _, kind := range []problem.Kind{
+		problem.Certificate, problem.Clock, problem.Connections, problem.Datagrams, problem.Isolated, problem.Lost, problem.Maps,
+		problem.NoSeed, problem.Refused, problem.SetAside, problem.Storage, problem.Streams, problem.Unreachable,
+	} {
+		kinds = append(kinds, ProblemKind(kind))
+	}
+	assert.Equal(t, "kinds of problems", ProblemKinds(), kinds)
 }

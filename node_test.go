@@ -1,600 +1,590 @@
-package selkie
+package selkie_test
 
 import (
-	"context"
 	"errors"
-	"fmt"
-	"net"
+	"log/slog"
+	"math"
 	"net/netip"
-	"reflect"
+	"runtime"
 	"slices"
+	"strconv"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/inspect"
+	"github.com/selkie-go/selkie/internal/node/feature"
+	"github.com/selkie-go/selkie/internal/node/identity"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/metadata"
+	"github.com/selkie-go/selkie/internal/node/pathcheck"
+	"github.com/selkie-go/selkie/internal/node/peer"
+	"github.com/selkie-go/selkie/internal/node/problem"
+	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/internal/node/testhook"
+	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// The tests of this file run whole clusters over a network in memory and in
-// fake time.
-
-// start returns a node at an address, closed at the end of the test.
-func start(t *testing.T, network *mem.Network, at string, configure ...func(*Config)) *Node {
-	t.Helper()
-	n, err := startWith(t, testhook.Machine{}, configAt(t, network, at, configure))
-	assert.Must(t, err)
-	t.Cleanup(func() {
-		if err := n.Close(); err != nil {
-			t.Error(err)
-		}
-	})
-	return n
-}
-
-func configAt(t testing.TB, network *mem.Network, at string, configure []func(*Config)) Config {
-	t.Helper()
-	conn, err := network.Listen(netip.MustParseAddrPort(at))
-	assert.Must(t, err)
-	cfg := Config{Transport: conn}
-	for _, c := range configure {
-		c(&cfg)
-	}
-	return cfg
-}
-
-// nodeParts has the parts of each node that a running test has started.
-var nodeParts sync.Map
-
-// startWith starts a node with hooks. It is closed at the end of the test, which fails if its invariants do not hold.
-func startWith(t testing.TB, hooks testhook.Machine, cfg Config) (*Node, error) {
-	var parts []any
-	hooks.Built = func(built ...any) { parts = built }
-	hooks.Checked = func(err error) {
-		if err != nil {
-			t.Error(err)
-		}
-	}
-	n, err := Start(testhook.With(t.Context(), hooks), cfg)
-	if err != nil {
-		return nil, err
-	}
-	nodeParts.Store(n, parts)
-	t.Cleanup(func() {
-		n.Close()
-		nodeParts.Delete(n)
-	})
-	return n, nil
-}
-
-// part returns the part of a node that has a type, such as *loop.Loop.
-func part[T any](n *Node) T {
-	parts, _ := nodeParts.Load(n)
-	for _, p := range parts.([]any) {
-		if found, ok := p.(T); ok {
-			return found
-		}
-	}
-	panic(fmt.Sprintf("a node has no part of the type %v", reflect.TypeFor[T]()))
-}
-
-// receive hands the messages of a node to f until the node is closed.
-func receive(n *Node, f func(Message)) *Node {
-	go func() {
-		for m := range n.Receive(context.Background()) {
-			f(m)
-		}
-	}()
-	return n
-}
-
-func seeds(at ...string) func(*Config) { return func(c *Config) { c.Seeds = at } }
-
-// settle waits until something holds for all nodes, at most two minutes. Gossip may miss a node,
-// and what it missed is found when members compare their lists.
-func settle(nodes []*Node, holds func(*Node) bool) {
-	for range 120 {
-		time.Sleep(time.Second)
-		if !slices.ContainsFunc(nodes, func(n *Node) bool { return !holds(n) }) {
-			return
-		}
+func TestMembersAnnounceTheirFeatures(t *testing.T) {
+	for name, c := range map[string]struct {
+		theirs      feature.Set
+		noDatagrams bool
+	}{
+		"this version":               {feature.Ours, false},
+		"a later version":            {feature.Ours | 1<<63, false},
+		"dc9418c":                    {0, false},
+		"this version over a stream": {feature.Ours, true},
+		"dc9418c over a stream":      {0, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				network := mem.NewNetwork()
+				a, b := nodetest.Pair(t, network)
+				nodetest.AnnounceFeatures(t, b, c.theirs)
+				network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return c.noDatagrams } })
+				nodetest.ForgetFeatures(a)
+				got, err := nodetest.Part[*peer.Features](a).Of(t.Context(), b.Self().ID)
+				assert.Must(t, err)
+				assert.Equal(t, "their features", got, c.theirs)
+				assert.Equal(t, "our features are known there", nodetest.Part[*peer.Features](b).Has(a.Self().ID, feature.Ours), true)
+			})
+		})
 	}
 }
 
-// cluster returns size nodes that know each other.
-func cluster(t *testing.T, network *mem.Network, size int) []*Node {
-	t.Helper()
-	nodes := make([]*Node, size)
-	for i := range nodes {
-		nodes[i] = start(t, network, parttest.Addr(i), seeds(parttest.Addr(0)))
-	}
-	settle(nodes, func(n *Node) bool { return count(n, Alive) == size })
-	for _, n := range nodes {
-		wantStates(t, n, Alive, size)
-	}
-	if t.Failed() {
-		t.FailNow()
-	}
-	return nodes
-}
-
-// count returns how many members a node holds to be in a state.
-func count(n *Node, s State) int {
-	count := 0
-	for m := range n.Members() {
-		if m.State == s {
-			count++
-		}
-	}
-	return count
-}
-
-// wantStates checks how many members a node holds to be in a state.
-func wantStates(t *testing.T, n *Node, s State, want int) {
-	t.Helper()
-	if got := count(n, s); got != want {
-		t.Errorf("%v knows %d %v members, want %d: %v", n.Self(), got, s, want, slices.Collect(n.Members()))
-	}
-}
-
-// wantState checks what a node thinks of the member at an address.
-func wantState(t *testing.T, n *Node, at string, want State) Member {
-	t.Helper()
-	m, ok := n.Member(netip.MustParseAddrPort(at))
-	if !ok || m.State != want {
-		t.Errorf("%v thinks of %s: %v (known: %v), want %v", n.Self(), at, m.State, ok, want)
-	}
-	return m
-}
-
-// A recorder keeps the events of a node.
-type recorder struct {
-	end    context.CancelFunc
-	events chan Event
-}
-
-// record starts to keep the events of a node; the snapshot is passed over.
-func record(t *testing.T, n *Node) *recorder {
-	ctx, end := context.WithCancel(t.Context())
-	t.Cleanup(end)
-	r := &recorder{end: end, events: make(chan Event, 10_000)}
-	go func() {
-		for e := range n.Watch(ctx) {
-			if e.Kind != EventSnapshot {
-				r.events <- e
-			}
-		}
-	}()
-	synctest.Wait()
-	return r
-}
-
-// kinds returns the kinds of events about the member at an address, but for suspicions and
-// refutations.
-func (r *recorder) kinds(at string) string {
-	var kinds []string
-	for _, e := range r.about(at) {
-		if e.Kind != EventSuspect && e.Kind != EventRefuted {
-			kinds = append(kinds, e.Kind.String())
-		}
-	}
-	return strings.Join(kinds, " ")
-}
-
-func (r *recorder) about(at string) []Event {
-	synctest.Wait()
-	var about []Event
-	for {
-		select {
-		case e := <-r.events:
-			if e.Member.Addr().String() == at {
-				about = append(about, e)
-			}
-		default:
-			return about
-		}
-	}
-}
-
-func TestNodesFindEachOther(t *testing.T) {
+func TestFeaturesEndWithTheIdentity(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var network = mem.NewNetwork()
-		a := start(t, network, parttest.Addr(0))
-		b := start(t, network, parttest.Addr(1))
-		c := start(t, network, parttest.Addr(2))
-		if err := b.Join(t.Context(), parttest.Addr(0)); err != nil {
-			t.Fatal(err)
-		}
-		if err := c.Join(t.Context(), parttest.Addr(1)); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(5 * time.Second)
-		for _, n := range []*Node{a, b, c} {
-			wantStates(t, n, Alive, 3)
-			self, _ := n.Member(n.Self().Addr())
-			if !self.Self || self != n.Self() {
-				t.Errorf("own record %+v, Self %+v", self, n.Self())
-			}
-		}
-		if members := slices.Collect(a.Members()); !slices.IsSortedFunc(members, byAddr) {
-			t.Errorf("members are not sorted by address: %v", members)
-		}
-	})
-}
+		network := mem.NewNetwork()
+		a, b := nodetest.Pair(t, network)
+		before := b.Self().ID
+		_, err := nodetest.Part[*peer.Features](a).Of(t.Context(), before)
+		assert.Must(t, err)
+		assert.Must(t, b.Close())
 
-func TestFiftyNodesConverge(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		cluster(t, mem.NewNetwork(), 50)
-	})
-}
-
-func TestCrashIsReportedWithItsCause(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := cluster(t, mem.NewNetwork(), 5)
-		r := record(t, nodes[0])
-		before := time.Now()
-		nodes[4].Close()
-		time.Sleep(15 * time.Second)
-		for _, n := range nodes[:4] {
-			wantState(t, n, parttest.Addr(4), Down)
-			wantStates(t, n, Alive, 4)
-		}
-		var down []Event
-		for _, e := range r.about(parttest.Addr(4)) {
-			if e.Kind == EventDown {
-				down = append(down, e)
-			}
-		}
-		if len(down) != 1 {
-			t.Fatalf("%d reports of the crash, want 1", len(down))
-		}
-		cause := down[0].Member.Cause
-		if cause.State != Down || cause.Accuser == (ID{}) || cause.LastHeard.After(before) || cause.LastHeard.Before(before.Add(-10*time.Second)) {
-			t.Errorf("cause %+v of a crash at %v", *cause, before)
-		}
-		if got := wantState(t, nodes[0], parttest.Addr(4), Down).Since; got != down[0].Time {
-			t.Errorf("down since %v, reported at %v", got, down[0].Time)
-		}
-	})
-}
-
-func TestMemberThatLeavesIsNotDown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := cluster(t, mem.NewNetwork(), 3)
-		r := record(t, nodes[0])
-		if err := nodes[2].Leave(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		if err := nodes[2].Leave(t.Context()); err != nil {
-			t.Errorf("leaving again: %v", err)
-		}
-		nodes[2].Close()
 		time.Sleep(time.Minute)
-		for _, n := range nodes[:2] {
-			wantState(t, n, parttest.Addr(2), Left)
+		assert.Equal(t, "the features of a member that is down are kept", nodetest.Part[*peer.Features](a).Has(before, feature.Announces), false)
+	})
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		a, b := nodetest.Pair(t, network)
+		assert.Must(t, b.Close())
+		nodetest.Start(t, network, parttest.Addr(1))
+		nodetest.ForgetFeatures(a)
+		_, err := nodetest.Part[*peer.Features](a).Of(t.Context(), b.Self().ID)
+		assert.WantError(t, "the next process answers for the last", err, selkie.ErrNotMember)
+	})
+}
+
+// TestKeyDoesNotWaitForMembersThatNeverAnswered before a new key is used: others may have made it up.
+func TestKeyDoesNotWaitForMembersThatNeverAnswered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := nodetest.SealedCluster(t, mem.NewNetwork(), 3)
+		p := swim.Packet[selkie.ID]{Header: swim.Header[selkie.ID]{Src: nodes[1].Self().ID, Dst: nodes[0].Self().ID, Message: swim.MessageGossip},
+			Updates: []swim.Update[selkie.ID]{{Member: swim.Member[selkie.ID]{ID: parttest.NumberedID(t, 1), Metadata: 1}}}}
+		packet, err := swim.Compact().Append(nil, 1400, &p)
+		if err != nil {
+			t.Fatal(err)
 		}
-		if got := r.kinds(parttest.Addr(2)); got != "left" {
-			t.Errorf("events: %q, want one goodbye", got)
+		if err := nodetest.Part[*loop.Loop](nodes[0]).Do(func() { nodetest.Part[*loop.Loop](nodes[0]).Receive(link.ReadPacket(packet)) }); err != nil {
+			t.Fatal(err)
+		}
+		if missing := nodes[0].Keys()[0].Missing; len(missing) != 1 {
+			t.Errorf("%v are waited for before they were asked", missing)
+		}
+		time.Sleep(3 * time.Second)
+		active := false
+		if err := nodetest.Part[*loop.Loop](nodes[0]).Do(func() { active = nodetest.Part[*loop.Loop](nodes[0]).IsActive(parttest.NumberedID(t, 1)) }); err != nil || !active {
+			t.Fatalf("it is down already (%v)", err)
+		}
+		if missing := nodes[0].Keys()[0].Missing; len(missing) > 0 {
+			t.Errorf("%v are waited for", missing)
 		}
 	})
 }
 
-func TestLeavingAloneIsQuick(t *testing.T) {
+func TestReadyEndsWithIsolationAndLeaving(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := start(t, mem.NewNetwork(), parttest.Addr(0))
-		before := time.Now()
+		nodes := nodetest.Cluster(t, mem.NewNetwork(), 2)
+		n := nodes[0]
+		nodes[1].Close()
+		time.Sleep(5 * time.Minute)
+		if err := n.Ready(); err != nil {
+			t.Errorf("the survivor of two: %v", err)
+		}
+		nodetest.Part[*problem.List](n).Begin(time.Now(), problem.Isolated, "nobody is heard")
+		if err := n.Ready(); err == nil || !strings.Contains(err.Error(), "nobody is heard") {
+			t.Errorf("isolated: %v", err)
+		}
+		nodetest.Part[*problem.List](n).End(time.Now(), problem.Isolated)
 		if err := n.Leave(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if n.Ready() == nil {
+			t.Error("ready though it left")
+		}
+		n.Close()
+		if err := n.Ready(); !errors.Is(err, selkie.ErrClosed) {
+			t.Errorf("closed: %v", err)
+		}
+	})
+}
+
+func TestRefusedEntriesAndBadMergesAreCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := nodetest.Pair(t, mem.NewNetwork(), func(c *selkie.Config) {
+			c.Merge = map[string]selkie.MergeFunc{"merged": func(string, []byte, []byte) []byte { panic("a bug") }}
+		})
+		ahead, err := new(replica.Store).Set(time.Now().AddDate(1, 0, 0), "m", "k", nil)
+		if err := errors.Join(err, a.Map("merged").Set("k", []byte("a")), b.Map("merged").Set("k", []byte("b"))); err != nil {
+			t.Fatal(err)
+		}
+		nodetest.OnLoop(t, b, func() {
+			_, err = nodetest.Part[*loop.Loop](b).Core().AddBroadcast(ahead, nodetest.Part[*loop.Loop](b).Outbox())
+		})
+		time.Sleep(time.Second)
+		if s := a.Stats(); err != nil || s.EntriesRefused == 0 || s.BadMerges == 0 {
+			t.Errorf("%d entries were refused, %d merges were bad, %v", s.EntriesRefused, s.BadMerges, err)
+		}
+	})
+}
+
+func TestSurveyThatCloseCutsShortHasNoResult(t *testing.T) {
+	nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
+		n, other := nodes[0], nodes[1].Self().ID
+		about := inspect.Node{Self: n.Self().ID, Members: []swim.Member[selkie.ID]{{ID: other, State: selkie.Alive}}, Ping: n.Ping, Try: nodetest.Part[*pathcheck.Checker](n).Survey}
+		assert.Must(t, n.Close())
+		answer, err := about.Answer(nodetest.Part[*loop.Loop](n).Context(), []byte(inspect.SurveyQuestion))
+		assert.Equal(t, "the answer "+string(answer)+" is refused", err != nil, true)
+	})
+}
+
+func TestStreamOfAnotherKeyIsNamed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		node := nodetest.Start(t, network, parttest.Addr(0), nodetest.WithKeys(parttest.KeyA))
+		for i, with := range []func(*selkie.Config){nodetest.WithKeys(parttest.KeyB), nodetest.WithKeys()} {
+			other := nodetest.Start(t, network, parttest.Addr(1+i), with)
+			if err := nodetest.Part[*peer.Client](other).Streams().Ask(t.Context(), node.Self().ID, link.Question{Head: []byte{0}}, nil); err == nil {
+				t.Error("the stream was accepted")
+			}
+		}
+		time.Sleep(5 * time.Second)
+		got := nodetest.ProblemOf(node, selkie.ProblemRefused)
+		for _, want := range []string{"10.0.0.2 uses key " + parttest.KeyB.ID().String(), "10.0.0.3 has no key"} {
+			if !strings.Contains(got, want) {
+				t.Errorf("%q does not say %q", got, want)
+			}
+		}
+	})
+}
+
+// The core confirms each new identity with NotifyActive, but EventActive means that the node is no longer alone.
+func TestRejoinIsNoNewActiveEvent(t *testing.T) {
+	nodetest.OnLAN(t, 3, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
+		n := nodes[2]
+		seen := nodetest.Record(t, n)
+		assert.Must(t, nodetest.Part[*loop.Loop](n).DoErr(func() error {
+			return nodetest.Part[*loop.Loop](n).Core().HandleUpdate(swim.Update[selkie.ID]{Member: swim.Member[selkie.ID]{ID: nodetest.Part[*loop.Loop](n).Core().Self().ID, State: selkie.Down}}, nodetest.Part[*loop.Loop](n).Outbox())
+		}))
+		time.Sleep(10 * time.Second)
+		synctest.Wait()
+		counts := map[selkie.EventKind]int{}
+		for len(seen.Events) > 0 {
+			counts[(<-seen.Events).Kind]++
+		}
+		assert.Equal(t, "rejoin and active events", []int{counts[selkie.EventRejoined], counts[selkie.EventActive]}, []int{1, 0})
+	})
+}
+
+// TestBlockedLogDelaysNothing: the member lives on, says that lines are lost, and
+// ends when it is told.
+func TestBlockedLogDelaysNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		nodes := nodetest.Cluster(t, network, 3)
+		log := nodetest.Stuck{slog.DiscardHandler, make(chan struct{})}
+		n := nodetest.Start(t, network, parttest.Addr(5), nodetest.Seeds(parttest.Addr(0)), func(c *selkie.Config) { c.Log = slog.New(log) })
+		seen := nodetest.Record(t, nodes[1])
+		for range 10_000 { // each is a line
+			if err := n.SetTags(map[string]string{"now": time.Now().String()}); err != nil {
+				t.Fatal(err)
+			}
+			nodetest.Part[*loop.Loop](n).Log().Info("one more")
+		}
+		time.Sleep(time.Minute)
+		nodetest.WantStates(t, n, selkie.Alive, 4)
+		if got := seen.Kinds(parttest.Addr(5)); got == "" || n.Stats().LogLost == 0 {
+			t.Errorf("seen: %s, lost: %d", got, n.Stats().LogLost)
+		}
+		nodetest.WantStates(t, nodes[1], selkie.Alive, 4)
+		if problems := n.Problems(); len(problems) != 1 || problems[0].Kind != selkie.ProblemLost {
+			t.Errorf("problems: %v", problems)
+		}
+		began := time.Now()
+		n.Close()
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("it took %v to close it", took)
+		}
+		close(log.Release) // the test fails if a goroutine is left
+	})
+}
+
+// TestAFloodOfForgeriesChangesNothing: what a stranger without the key sends takes
+// neither memory nor answers, and no member is suspected.
+func TestAFloodOfForgeriesChangesNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		nodes := nodetest.SealedCluster(t, network, 4)
+		victim := netip.MustParseAddrPort(parttest.Addr(1))
+		stranger, err := network.Listen(netip.MustParseAddrPort("10.9.9.9:1"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer stranger.Close()
+		seen := nodetest.Record(t, nodes[0])
+		forged := make([]byte, 1200) // begins as something real
+		outsider, _ := swim.NewID(stranger.LocalAddr(), 0)
+		assert.Must(t, nodetest.Part[*loop.Loop](nodes[0]).Do(func() { nodetest.Part[*peer.Client](nodes[0]).Send(link.KindWho, outsider, nil) }))
+		_, _, err = stranger.ReadFrom(forged)
+		assert.Must(t, err)
+		before := network.Stats().Sent
+		for i := range 30_000 {
+			forged[10], forged[11], forged[18+i%8] = byte(i), byte(i>>8), byte(i>>3)
+			if err := stranger.WriteTo(forged, victim); err != nil {
+				t.Fatal(err)
+			}
+			if i%100 == 0 {
+				time.Sleep(10 * time.Millisecond)
+			}
+		}
+		time.Sleep(10 * time.Second)
+		if got := seen.Kinds(parttest.Addr(1)); got != "" {
+			t.Errorf("others saw: %s", got)
+		}
+		for _, n := range nodes {
+			nodetest.WantStates(t, n, selkie.Alive, 4)
+		}
+		s := nodes[1].Stats()
+		if s.Refused["forged"] < 29_000 {
+			t.Errorf("refused %v", s.Refused)
+		}
+		var got sealed.Stats
+		if err := nodetest.Part[*loop.Loop](nodes[1]).Do(func() { got = nodetest.Part[*peer.Client](nodes[1]).Datagrams().Box().Stats() }); err != nil {
+			t.Fatal(err)
+		}
+		if got.Sessions > 3 || got.Derived > 10 {
+			t.Errorf("%d sessions, %d keys derived", got.Sessions, got.Derived)
+		}
+		// Four members say little in 13 s; none of it is an answer to forgeries.
+		if sent := network.Stats().Sent - before - 30_000; sent > 1000 {
+			t.Errorf("%d datagrams were sent meanwhile", sent)
+		}
+		stranger.Close()
+		if n := network.Stats().Nowhere; n != 0 {
+			t.Errorf("%d datagrams went to nobody", n)
+		}
+	})
+}
+
+func TestMemberWithoutMetadataIsNotAskedForever(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := nodetest.Pair(t, mem.NewNetwork())
+		nodetest.OnLoop(t, b, func() {
+			// Gossip says that a has metadata. It is asked, and has to answer, or it would be
+			// asked again and again.
+			u := swim.Update[selkie.ID]{Member: swim.Member[selkie.ID]{ID: a.Self().ID, Metadata: 5}}
+			if err := nodetest.Part[*loop.Loop](b).Core().Apply(func(yield func(swim.Update[selkie.ID]) bool) { yield(u) }, true, nodetest.Part[*loop.Loop](b).Outbox()); err != nil {
+				t.Error(err)
+			}
+		})
+		time.Sleep(time.Minute)
+		nodetest.OnLoop(t, b, func() {
+			if m, _ := nodetest.Part[*loop.Loop](b).Core().Member(a.Self().ID.Addr()); nodetest.Part[*metadata.Store](b).Lacks(m) || nodetest.Part[*metadata.Store](b).Due() != loop.Never {
+				t.Error("the metadata is still missing")
+			}
+		})
+		nodetest.WantStates(t, a, selkie.Alive, 2)
+	})
+}
+
+// TestMetadataOfOthersIsNotBelieved: a liar replaces neither ours nor that of other members.
+func TestMetadataOfOthersIsNotBelieved(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		a := nodetest.Start(t, network, parttest.Addr(0))
+		b := nodetest.Start(t, network, parttest.Addr(1), nodetest.Seeds(parttest.Addr(0)), func(c *selkie.Config) { c.Name = "b" })
+		liar := nodetest.Start(t, network, parttest.Addr(2), nodetest.Seeds(parttest.Addr(0)))
+		time.Sleep(5 * time.Second)
+		at := netip.MustParseAddrPort(parttest.Addr(1))
+		nodetest.OnLoop(t, liar, func() {
+			for _, n := range []*selkie.Node{a, b} {
+				var lie replica.Metadata
+				lie.SetOwn(string(link.AppendID(nil, n.Self().ID)), math.MaxUint64, string(metadata.Encode("a lie", nil, nil)))
+				for _, to := range []*selkie.Node{a, b} {
+					if err := nodetest.Part[*loop.Loop](liar).Core().SendState(to.Self().ID, lie.Own(), nodetest.Part[*loop.Loop](liar).Outbox()); err != nil {
+						t.Error(err)
+					}
+				}
+			}
+		})
+		time.Sleep(5 * time.Second)
+		for _, n := range []*selkie.Node{a, b} {
+			for m := range n.Members() {
+				if m.Name() == "a lie" {
+					t.Errorf("%v holds %v for %q", n.Self(), m, m.Name())
+				}
+			}
+		}
+		if err := b.SetTags(map[string]string{"k": "v"}); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(2 * time.Second)
+		m, _ := a.Member(at)
+		if v, _ := m.Tag("k"); v != "v" || m.Name() != "b" {
+			t.Errorf("after a change it is still %q with %q", m.Name(), v)
+		}
+	})
+}
+
+// TestRequestIsAnsweredOnceForEachMember, however large it is.
+func TestRequestIsAnsweredOnceForEachMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		large := map[string]string{"k": strings.Repeat("x", 60_000)}
+		a, b := nodetest.Pair(t, mem.NewNetwork(), func(c *selkie.Config) { c.Tags = large })
+		want := nodetest.WantOf(a)
+		want = append(want[:1], slices.Repeat([]byte{0xff}, 20_000)...) // everything
+		question := replica.AppendItem(link.AppendMessage(nil, link.KindEntries, b.Self().ID, a.Self().ID), want)
+		bytes := 0
+		err := nodetest.Part[*peer.Client](b).Streams().Ask(t.Context(), a.Self().ID, link.Question{Head: question}, func(m link.Message) error {
+			bytes += len(m.Body)
+			return nil
+		})
+		if err != nil || bytes < 2*60_000 || bytes > 2*61_000 {
+			t.Errorf("%d bytes came, %v", bytes, err)
+		}
+	})
+}
+
+// TestMemberThatLeftStaysAwayWhenItsNameMoves, and is told that it left.
+func TestMemberThatLeftStaysAwayWhenItsNameMoves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		a, b := nodetest.Pair(t, network)
+		bound := netip.MustParseAddrPort(parttest.Addr(0))
+		network.Change(func(n *mem.Network) { n.Latency = time.Millisecond })
+		left := make(chan error, 1)
+		go func() { left <- a.Leave(t.Context()) }()
+		synctest.Wait()
+		nodetest.Part[*identity.Self](a).CheckName("127.0.0.1:7946", bound) // in the middle of it
+		if err := <-left; err != nil {
 			t.Error(err)
 		}
-		if took := time.Since(before); took > time.Second {
-			t.Errorf("took %v with nobody to tell", took)
+		nodetest.Part[*identity.Self](a).CheckName("127.0.0.1:7946", bound)
+		time.Sleep(3 * time.Second)
+		nodetest.WantState(t, b, parttest.Addr(0), selkie.Left)
+		if self := a.Self(); self.State != selkie.Left || self.Addr().String() != parttest.Addr(0) {
+			t.Errorf("who left is %v", self)
 		}
 	})
 }
 
-func TestNodeCanJoinAfterLeaving(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := cluster(t, mem.NewNetwork(), 3)
-		before := nodes[2].Self().ID
-		if err := nodes[2].Leave(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(5 * time.Second)
-		if err := nodes[2].Join(t.Context(), parttest.Addr(0)); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(10 * time.Second)
-		for _, n := range nodes {
-			if m := wantState(t, n, parttest.Addr(2), Alive); !m.ID.Supersedes(before) {
-				t.Errorf("came back as %v, was %v", m.ID, before)
-			}
-			wantStates(t, n, Alive, 3)
-		}
-	})
-}
-
-func TestRestartAtTheSameAddressIsANewGeneration(t *testing.T) {
+// TestNodeCanTakeOverTheAddressOfAMember: it takes the place of that member.
+func TestNodeCanTakeOverTheAddressOfAMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
-		nodes := cluster(t, network, 3)
-		before := nodes[2].Self().ID
-		r := record(t, nodes[0])
-		nodes[2].Close()
-		again := start(t, network, parttest.Addr(2), seeds(parttest.Addr(0)))
-		time.Sleep(10 * time.Second)
-		for _, n := range []*Node{nodes[0], nodes[1], again} {
-			if m := wantState(t, n, parttest.Addr(2), Alive); !m.ID.Supersedes(before) {
-				t.Errorf("%v still knows %v", n.Self(), m.ID)
-			}
-			wantStates(t, n, Alive, 3)
-		}
-		if got := r.kinds(parttest.Addr(2)); got != "restarted" {
-			t.Errorf("events: %q, want one renaming", got)
-		}
-	})
-}
-
-func TestRestartAfterDownIsANewGeneration(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		nodes := cluster(t, network, 3)
-		r := record(t, nodes[0])
-		nodes[2].Close()
-		time.Sleep(30 * time.Second)
-		start(t, network, parttest.Addr(2), seeds(parttest.Addr(0)))
-		time.Sleep(10 * time.Second)
-		wantState(t, nodes[1], parttest.Addr(2), Alive)
-		if got := r.kinds(parttest.Addr(2)); got != "down up" {
-			t.Errorf("events: %q", got)
-		}
-	})
-}
-
-func TestSeedsAreContactedForAsLongAsItTakes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		a := start(t, network, parttest.Addr(0), seeds(parttest.Addr(0), parttest.Addr(1)))
-		time.Sleep(time.Hour)
-		b := start(t, network, parttest.Addr(1))
-		time.Sleep(2 * time.Minute)
-		wantStates(t, a, Alive, 2)
-		wantStates(t, b, Alive, 2)
-	})
-}
-
-func TestSeedsAreContactedAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		start(t, network, parttest.Addr(0))
-		n := start(t, network, parttest.Addr(1), seeds(parttest.Addr(7), parttest.Addr(0)), func(c *Config) { c.Protocol = swim.WAN(1) })
-		synctest.Wait()
-		wantStates(t, n, Alive, 2)
-	})
-}
-
-func TestJoinReturnsWithTheFirstAnswer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		start(t, network, parttest.Addr(0))
-		n := start(t, network, parttest.Addr(1))
-		before := time.Now()
-		if err := n.Join(t.Context(), parttest.Addr(7), parttest.Addr(0), parttest.Addr(8)); err != nil {
-			t.Fatal(err)
-		}
-		if took := time.Since(before); took > time.Second {
-			t.Errorf("took %v although one answered at once", took)
-		}
-	})
-}
-
-func TestJoinWithoutAnAnswerSaysSo(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		n := start(t, network, parttest.Addr(0))
-		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-		defer cancel()
-		err := n.Join(ctx, parttest.Addr(1))
-		if !errors.Is(err, ErrNoSeed) || !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("got %v", err)
-		}
-		late := start(t, network, parttest.Addr(1))
-		time.Sleep(2 * time.Minute)
-		wantStates(t, late, Alive, 2)
-	})
-}
-
-func TestJoinWithNobodyToAskFailsAtOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := start(t, mem.NewNetwork(), parttest.Addr(0))
-		for _, asked := range [][]string{nil, {parttest.Addr(0)}, {"10.0.0.1"}, {"10.0.0.1:port"}, {"224.0.0.1:7946"}} {
-			if err := n.Join(t.Context(), asked...); !errors.Is(err, ErrNoSeed) {
-				t.Errorf("%q: got %v", asked, err)
+		a := nodetest.Start(t, network, parttest.Addr(0))
+		nodetest.Start(t, network, "127.0.0.1:7946", nodetest.Seeds(parttest.Addr(0)))
+		time.Sleep(3 * time.Second)
+		nodetest.WantStates(t, a, selkie.Alive, 2)
+		nodetest.Part[*identity.Self](a).CheckName("127.0.0.1:7946", netip.MustParseAddrPort(parttest.Addr(0)))
+		selves := 0
+		for m := range a.Members() {
+			if m.Self {
+				selves++
 			}
 		}
+		if selves != 1 || a.Self().Addr().String() != "127.0.0.1:7946" {
+			t.Errorf("%d of us among the members, at %v", selves, a.Self().Addr())
+		}
 	})
 }
 
-func TestBlockedWatcherDelaysNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		n := start(t, network, parttest.Addr(0), func(c *Config) { c.EventBuffer = 4 })
-		unblock, seen := make(chan struct{}), make(chan Event, 100)
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		go func() {
-			for e := range n.Watch(ctx) {
-				seen <- e
-				<-unblock
+// TestMadeUpMembersAreNotFlooded: one packet names many members at addresses that
+// never answer. With a key and without they get few small packets, and none after a minute.
+func TestMadeUpMembersAreNotFlooded(t *testing.T) {
+	// 8 times the bytes of the packet are usual, and 14 where all is sealed.
+	for times, with := range map[int]func(*selkie.Config){12: func(*selkie.Config) {}, 20: nodetest.WithKeys(parttest.KeyA)} {
+		synctest.Test(t, func(t *testing.T) {
+			network := mem.NewNetwork()
+			var nodes []*selkie.Node
+			for i := range 5 {
+				nodes = append(nodes, nodetest.Start(t, network, parttest.Addr(i), nodetest.Seeds(parttest.Addr(0)), with))
 			}
-		}()
-		synctest.Wait()
-		if first := <-seen; first.Kind != EventSnapshot || len(first.Members) != 1 {
-			t.Errorf("first %v with %d members", first.Kind, len(first.Members))
-		}
-		for i := 1; i < 20; i++ {
-			start(t, network, parttest.Addr(i), seeds(parttest.Addr(0)))
-		}
-		time.Sleep(10 * time.Second)
-		wantStates(t, n, Alive, 20)
-		close(unblock)
-		synctest.Wait()
-		if second := <-seen; second.Kind != EventSnapshot || len(second.Members) != 20 {
-			t.Errorf("after falling behind: %v with %d members", second.Kind, len(second.Members))
-		}
-		if n.Stats().EventsLost != 1 {
-			t.Errorf("fell behind %d times, want 1", n.Stats().EventsLost)
-		}
-	})
-}
-
-func TestForgottenMembersDisappear(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		var nodes []*Node
-		for i := range 4 {
-			nodes = append(nodes, start(t, network, parttest.Addr(i), seeds(parttest.Addr(0)), func(c *Config) {
-				c.Protocol.ForgetAfter = time.Minute
-			}))
-		}
-		time.Sleep(5 * time.Second)
-		nodes[3].Close()
-		time.Sleep(30 * time.Second)
-		wantState(t, nodes[0], parttest.Addr(3), Down)
-		time.Sleep(2 * time.Minute)
-		for _, n := range nodes[:3] {
-			if m, ok := n.Member(netip.MustParseAddrPort(parttest.Addr(3))); ok {
-				t.Errorf("%v still knows %v", n.Self(), m)
+			time.Sleep(10 * time.Second)
+			const ghosts = 150
+			var got atomic.Int64
+			var named []swim.Update[selkie.ID]
+			for i := range ghosts {
+				ghost, err := network.Listen(parttest.NumberedID(t, i).Addr().AddrPort())
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer ghost.Close()
+				go func() {
+					for b := make([]byte, 1<<16); ; {
+						n, _, err := ghost.ReadFrom(b)
+						if err != nil {
+							return
+						}
+						got.Add(int64(n))
+					}
+				}()
+				named = append(named, swim.Update[selkie.ID]{Member: swim.Member[selkie.ID]{ID: parttest.NumberedID(t, i), Metadata: 1}})
 			}
-		}
-	})
-}
-
-func TestWatchEndsWithItsContextAndWithTheNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := start(t, mem.NewNetwork(), parttest.Addr(0))
-		ctx, cancel := context.WithCancel(t.Context())
-		ended := make(chan string, 2)
-		go func() {
-			for range n.Watch(ctx) {
-			}
-			ended <- "context"
-		}()
-		go func() {
-			for range n.Watch(t.Context()) {
-			}
-			ended <- "node"
-		}()
-		synctest.Wait()
-		cancel()
-		if got := <-ended; got != "context" {
-			t.Error("the wrong one ended")
-		}
-		n.Close()
-		<-ended
-	})
-}
-
-func TestBroadcastReachesEverybodyOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		const size = 10
-		network := mem.NewNetwork()
-		got := make(chan string, 100)
-		var nodes []*Node
-		for i := range size {
-			n := start(t, network, parttest.Addr(i), seeds(parttest.Addr(0)))
-			nodes = append(nodes, receive(n, func(m Message) { got <- fmt.Sprintf("%v %s", m.From.Addr(), m.Payload) }))
-		}
-		time.Sleep(5 * time.Second)
-		if err := nodes[3].Broadcast([]byte("green")); err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(10 * time.Second)
-		if len(got) != size-1 {
-			t.Errorf("delivered %d times, want %d", len(got), size-1)
-		}
-		for range len(got) {
-			if g, want := <-got, parttest.Addr(3)+" green"; g != want {
-				t.Errorf("delivered %q, want %q", g, want)
-			}
-		}
-	})
-}
-
-func TestBroadcastThatDoesNotFitIsRefused(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := start(t, mem.NewNetwork(), parttest.Addr(0))
-		if err := n.Broadcast(make([]byte, 1400)); !errors.Is(err, swim.ErrTooBig) {
-			t.Errorf("payload: %v", err)
-		}
-	})
-}
-
-func TestClosedNodeSaysSo(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := cluster(t, mem.NewNetwork(), 2)
-		n := nodes[1]
-		sent := n.Stats().PacketsSent
-		n.Close()
-		for name, err := range map[string]error{
-			"Join":      n.Join(t.Context(), parttest.Addr(0)),
-			"Leave":     n.Leave(t.Context()),
-			"Broadcast": n.Broadcast(nil),
-		} {
-			if !errors.Is(err, ErrClosed) {
-				t.Errorf("%s: %v", name, err)
-			}
-		}
-		wantStates(t, n, Alive, 2)
-		if got := n.Stats().PacketsSent; got < sent || sent == 0 {
-			t.Errorf("%d packets sent at the end, %d before", got, sent)
-		}
-	})
-}
-
-func TestBadConfigurationIsNamed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		network := mem.NewNetwork()
-		for _, bad := range []struct {
-			field  string
-			change func(*Config)
-		}{
-			{"EventBuffer", func(c *Config) { c.EventBuffer = -1 }},
-			{"Seeds", func(c *Config) { c.Seeds = []string{"no host"} }},
-			{"Seeds", func(c *Config) { c.Seeds = []string{"10.0.0.1:0"} }},
-			{"Seeds", func(c *Config) { c.Seeds = []string{":7946"} }},
-			{"Advertise", func(c *Config) { c.Advertise = "10.0.0.1:no-such-service" }},
-			{"Period", func(c *Config) { c.Protocol.Period = 1 }},
-			{"Wire", func(c *Config) { c.Wire = WireFocaPostcard + 1 }},
-		} {
-			conn, err := network.Listen(netip.MustParseAddrPort(parttest.Addr(0)))
+			p := swim.Packet[selkie.ID]{Header: swim.Header[selkie.ID]{Src: nodes[1].Self().ID, Dst: nodes[0].Self().ID, Message: swim.MessageGossip}, Updates: named}
+			packet, err := swim.Compact().Append(nil, 1<<15, &p)
 			if err != nil {
 				t.Fatal(err)
 			}
-			cfg := Config{Transport: conn}
-			bad.change(&cfg)
-			if n, err := Start(t.Context(), cfg); err == nil || !strings.Contains(err.Error(), bad.field) {
-				t.Errorf("%s: %v, %v", bad.field, n, err)
+			if err := nodetest.Part[*loop.Loop](nodes[0]).Do(func() { nodetest.Part[*loop.Loop](nodes[0]).Receive(link.ReadPacket(packet)) }); err != nil {
+				t.Fatal(err)
 			}
-			if err := conn.WriteTo(nil, conn.LocalAddr()); !errors.Is(err, net.ErrClosed) {
-				t.Errorf("%s: the transport was left open: %v", bad.field, err)
-				conn.Close()
+			time.Sleep(time.Minute)
+			if most := int64(times * len(packet)); got.Load() == 0 || got.Load() > most {
+				t.Errorf("a packet of %d bytes had %d sent to strangers, at most %d", len(packet), got.Load(), most)
 			}
-		}
+			before := got.Load()
+			time.Sleep(10 * time.Minute)
+			if got.Load() != before {
+				t.Errorf("%d more bytes after a minute", got.Load()-before)
+			}
+		})
+	}
+}
+
+// BenchmarkEntries measures a member that copies the maps of another one.
+func BenchmarkEntries(b *testing.B) {
+	for _, size := range []int{10_000, 100_000} {
+		b.Run(strconv.Itoa(size), func(b *testing.B) {
+			network := mem.NewNetwork()
+			first := nodetest.StartOn(b, testhook.Machine{}, network, 0)
+			began := time.Now()
+			nodetest.Part[*replication.Maps](first).With(func(s *replica.Store) { // Set would wait for its rate
+				for i := range size {
+					_, err := s.Write(began.Add(time.Duration(i)*time.Millisecond), "m", strconv.Itoa(i), make([]byte, 40))
+					assert.Must(b, err)
+				}
+			})
+			writing, before := time.Since(began), heapInUse()
+			var n *selkie.Node
+			for b.Loop() {
+				if n != nil {
+					assert.Must(b, n.Close())
+				}
+				n = nodetest.StartOn(b, testhook.Machine{}, network, 1, nodetest.Seeds(parttest.Addr(0)))
+				for !nodetest.Part[*replication.Maps](n).IsComplete() {
+					time.Sleep(time.Millisecond)
+				}
+				assert.Equal(b, "entries", n.Stats().MapEntries, size)
+				if before > 0 {
+					b.StopTimer()
+					defer b.ReportMetric(float64(heapInUse()-before)/float64(size), "heap-B/entry")
+					before = 0
+					b.StartTimer()
+				}
+			}
+			b.ReportMetric(float64(writing)/float64(size), "ns/write")
+		})
+	}
+}
+
+func TestCallReturnsAfterItsPacketsWereSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := nodetest.Choosy{Sending: func() { time.Sleep(time.Millisecond) }}
+		n, began := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0), c.Wrap), time.Now()
+		assert.Must(t, nodetest.Part[*loop.Loop](n).DoErr(func() error {
+			return nodetest.Part[*loop.Loop](n).Core().Announce(parttest.Ann, nodetest.Part[*loop.Loop](n).Outbox())
+		}))
+		assert.Equal(t, "duration", time.Since(began), time.Millisecond)
 	})
 }
 
-func TestAdvertiseNamesWhereOthersReachUs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		for advertise, want := range map[string]string{"": parttest.Addr(0), "10.9.9.9": "10.9.9.9:7946", "10.9.9.9:1": "10.9.9.9:1"} {
-			n := start(t, mem.NewNetwork(), parttest.Addr(0), func(c *Config) { c.Advertise = advertise })
-			if got := n.Self().Addr().String(); got != want {
-				t.Errorf("%q: %s, want %s", advertise, got, want)
-			}
+func TestCallThatChangesNothingSendsNothing(t *testing.T) {
+	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
+		version := func() (v uint64) {
+			nodetest.OnLoop(t, n, func() { v = nodetest.Part[*loop.Loop](n).Core().Self().Metadata })
+			return v
 		}
+		assert.Must(t, errors.Join(n.Resume(), n.Withdraw("web")))
+		assert.Equal(t, "version", version(), 0)
+		for range 3 {
+			assert.Must(t, errors.Join(n.Offer(nodetest.Web), n.Drain("deploy")))
+		}
+		assert.Equal(t, "version", version(), 2)
 	})
+}
+
+func TestBrokenConnectionIsAHint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ca := certtest.NewCA("ca")
+		nodes := nodetest.ClusterOver(t, mem.NewNetwork(), 4, func(int) func(*selkie.Config) { return nodetest.OverTLS(t, ca.Issue(certtest.Member()), ca) })
+		before := nodes[0].Stats().Dials
+		nodetest.OnLoop(t, nodes[0], func() {
+			nodetest.Part[*loop.Loop](nodes[0]).Core().HandleStream(nodes[2].Self().ID, swim.StreamBroken, nodetest.Part[*loop.Loop](nodes[0]).Outbox())
+		}) // it is not next on the ring
+		time.Sleep(10 * time.Second)
+		if nodetest.WantCalm(t, nodes); nodes[0].Stats().Dials == before {
+			t.Error("the port was not tested")
+		}
+		nodes[2].Close()
+		time.Sleep(900 * time.Millisecond)
+		nodetest.WantState(t, nodes[0], parttest.Addr(2), selkie.Down)
+	})
+}
+
+// Rule 11.6.
+func TestAllWaitWithASuspicionWhileAnOlderMemberIsActive(t *testing.T) {
+	nodetest.InRack(t, 8, func(t *testing.T, r *nodetest.Rack) {
+		older := nodetest.Start(t, r.Network, parttest.Addr(8), nodetest.WithKeys(parttest.KeyA))
+		nodetest.OnLoop(t, older, func() {
+			cfg := nodetest.Part[*loop.Loop](older).Core().Config()
+			cfg.HoldStreams = false
+			nodetest.Part[*peer.Features](older).SetOurs(feature.Ours &^ feature.HeldStreams)
+			assert.Must(t, nodetest.Part[*loop.Loop](older).Core().Configure(cfg, nodetest.Part[*loop.Loop](older).Outbox()))
+		})
+		assert.Must(t, older.Join(t.Context(), parttest.Addr(0)))
+		time.Sleep(5 * time.Second)
+		seen := nodetest.Record(t, older)
+		for i := 1; i < 8; i++ {
+			assert.Must(t, r.Nodes[i].Close())
+			time.Sleep(time.Second / 2)
+			r.Start(i)
+			time.Sleep(5 * time.Second)
+			assert.Equal(t, "the older member has seen", seen.Kinds(parttest.Addr(i)), "restarted")
+		}
+		assert.Equal(t, "streams that it has refused", older.Stats().StreamsRefused, 0)
+
+		assert.Must(t, older.Leave(t.Context()))
+		time.Sleep(time.Second)
+		assert.Must(t, r.Nodes[7].Close())
+		assert.AtMost(t, "until one is gone", r.Until(7, []int{7}, selkie.Member.Gone), 100*time.Millisecond)
+	})
+}
+
+func heapInUse() uint64 {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&m)
+	return m.HeapAlloc
 }

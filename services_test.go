@@ -1,277 +1,137 @@
 package selkie
 
 import (
-	"errors"
 	"fmt"
-	"log/slog"
-	"maps"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
-	"strings"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
-	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/swim"
-	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// web is a service at the address of its member.
-var web = Service{Name: "web", Addr: netip.AddrPortFrom(netip.Addr{}, 8080)}
+// pod returns a member that offers web.
+func pod(tb testing.TB, name string, at int, generation uint64, tags ...string) Member {
+	tb.Helper()
+	id, err := swim.NewID(netip.MustParseAddrPort(parttest.Addr(at)), generation)
+	assert.Must(tb, err)
+	all := map[string]string{"selkie.service.web": "0.0.0.0:8080"}
+	for pair := range slices.Chunk(tags, 2) {
+		all[pair[0]] = pair[1]
+	}
+	return Member{ID: id, metadata: metadata.Encode(name, nil, all)}
+}
 
-func wantEndpoints(t *testing.T, nodes []*Node, want string) {
-	t.Helper()
-	for _, n := range nodes {
-		var got []string
-		for _, e := range n.Endpoints("web") {
-			got = append(got, e.Addr.String())
+func viewOfPods(members ...Member) *view {
+	d := (&view{}).edit()
+	for _, m := range members {
+		d.set(m)
+	}
+	return d.done()
+}
+
+// namesOfOwners returns the first two owners of many keys.
+func namesOfOwners(members ...Member) (all []string) {
+	x := new(serviceCache).of(viewOfPods(members...))
+	for key := range 2000 {
+		for _, m := range x.owners("web", fmt.Sprint(key), 2) {
+			all = append(all, m.Name())
 		}
-		assert.Equal(t, fmt.Sprint("endpoints at ", n.Self().Addr()), strings.Join(got, " "), want)
+	}
+	return all
+}
+
+func TestKeysOfAServiceFollowTheNamesOfItsMembers(t *testing.T) {
+	var pods []Member
+	for i := range 40 {
+		pods = append(pods, pod(t, fmt.Sprint("pod-", i), i, 1, "zone", fmt.Sprint(i%3), "weight", fmt.Sprint(1+i%2)))
+	}
+	want, others := namesOfOwners(pods...), slices.Clip(pods[1:])
+	assert.Equal(t, "members with keys", len(slices.Compact(slices.Sorted(slices.Values(want)))), len(pods))
+	moved, suspect, down, agent := pod(t, "pod-0", 99, 2, "zone", "0"), pods[0], pods[0], pod(t, "agent", 50, 1)
+	suspect.State, down.State, agent.metadata = Suspect, Down, metadata.Encode("agent", nil, nil)
+	for what, more := range map[string][]Member{
+		"it is a suspect":               {suspect},
+		"it has moved":                  {moved},
+		"its predecessor is a suspect":  {moved, suspect},
+		"its predecessor is down":       {moved, down},
+		"its predecessor is drained":    {moved, pod(t, "pod-0", 0, 1, "selkie.drained", "")},
+		"it fails":                      {pod(t, "pod-0", 0, 1, "zone", "0", "selkie.service.web", "0.0.0.0:8080 refused")},
+		"a member offers nothing":       {pods[0], agent},
+		"a member has a weight of zero": {pods[0], pod(t, "spare", 50, 1, "weight", "0")},
+	} {
+		assert.Equal(t, "the owners are the same if "+what, slices.Equal(namesOfOwners(append(others, more...)...), want), true)
 	}
 }
 
-func wantTags(t *testing.T, n *Node, want string) {
-	t.Helper()
-	assert.Equal(t, "tags", fmt.Sprint(maps.Collect(n.Self().Tags())), "map["+want+"]")
-}
-
-// withNode runs a test with a node that is alone.
-func withNode(t *testing.T, test func(*testing.T, *Node), configure ...func(*Config)) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) { test(t, start(t, mem.NewNetwork(), parttest.Addr(0), configure...)) })
-}
-
-func tagging(tags map[string]string) func(*Config) { return func(c *Config) { c.Tags = tags } }
-
-func TestEndpointsFollowOffersFailuresAndDrains(t *testing.T) {
-	inRack(t, 3, func(t *testing.T, r *rack) {
-		a, b := r.nodes[0], r.nodes[1]
-		for _, step := range []struct {
-			do   func() error
-			want string
-		}{
-			{func() error { return b.Offer(web) }, "10.0.0.2:8080"},
-			{func() error { return a.Offer(Service{"web", netip.MustParseAddrPort("10.9.0.1:80"), ""}) }, "10.0.0.2:8080 10.9.0.1:80"},
-			{func() error { return a.Offer(Service{"web", web.Addr, "status 503"}) }, "10.0.0.2:8080"},
-			{func() error { return a.Offer(web) }, "10.0.0.1:8080 10.0.0.2:8080"},
-			{func() error { return b.Drain("") }, "10.0.0.1:8080"},
-			{func() error { return a.Withdraw("web") }, ""},
-			{b.Resume, "10.0.0.2:8080"},
-			{func() error { return b.Leave(t.Context()) }, ""},
-		} {
-			assert.Must(t, step.do())
-			time.Sleep(time.Second)
-			wantEndpoints(t, []*Node{a, r.nodes[2]}, step.want)
+func TestNamesakesAndNamelessMembersShareTheKeysOfAService(t *testing.T) {
+	for _, name := range []string{"", "same"} {
+		v := viewOfPods(pod(t, name, 0, 1), pod(t, name, 1, 2), pod(t, name, 2, 3))
+		x := new(serviceCache).of(v)
+		for key := range 100 {
+			assert.Equal(t, "owners", x.owners("web", fmt.Sprint(key), 2), v.owners(fmt.Sprint(key), 2))
 		}
-		assert.Equal(t, "events", r.seen[2].kinds(parttest.Addr(1)), "updated updated updated left")
-	})
+	}
 }
 
-func TestKilledMemberIsNoEndpointBeforeItsVerdict(t *testing.T) {
-	inRack(t, 6, func(t *testing.T, r *rack) {
-		assert.Must(t, r.nodes[5].Offer(web))
-		time.Sleep(time.Second)
-		assert.Must(t, r.nodes[5].Close())
-		time.Sleep(100 * time.Millisecond)
-		wantEndpoints(t, r.nodes[:5], "")
-		for _, n := range r.nodes[:5] {
-			wantState(t, n, parttest.Addr(5), Suspect)
-			assert.Equal(t, "owners, which stay for the grace", len(n.OwnersOf("web", "key", 1)), 1)
+func TestEndpointsFromReusedPagesAreThoseOfTheView(t *testing.T) {
+	var cache serviceCache
+	v := viewOfPods()
+	for range 1000 {
+		m := pod(t, "pod", rand.IntN(150), 1, [][]string{
+			nil, {"selkie.drained", ""}, {"selkie.service.web", "0.0.0.0:1 fails"}, {"selkie.service.web", "10.0.0.9:1"}, {"selkie.service.db", "0.0.0.0:1"},
+		}[rand.IntN(5)]...)
+		m.State = []State{Alive, Alive, Suspect, Down}[rand.IntN(4)]
+		d := v.edit()
+		if d.set(m); rand.IntN(4) == 0 {
+			d.remove(m.ID.Addr())
 		}
-	})
-}
-
-func TestCallThatChangesNothingSendsNothing(t *testing.T) {
-	withNode(t, func(t *testing.T, n *Node) {
-		version := func() (v uint64) {
-			in(t, n, func() { v = part[*loop.Loop](n).Core().Self().Metadata })
-			return v
-		}
-		assert.Must(t, errors.Join(n.Resume(), n.Withdraw("web")))
-		assert.Equal(t, "version", version(), 0)
-		for range 3 {
-			assert.Must(t, errors.Join(n.Offer(web), n.Drain("deploy")))
-		}
-		assert.Equal(t, "version", version(), 2)
-	})
-}
-
-func TestBadOffersChangeNothing(t *testing.T) {
-	withNode(t, func(t *testing.T, n *Node) {
-		for want, s := range map[string]Service{
-			`"Web" is no name`: {Name: "Web", Addr: web.Addr},
-			"web: the port":    {Name: "web"},
-			"has a zone":       {Name: "web", Addr: netip.MustParseAddrPort("[fe80::1%eth0]:80")},
-		} {
-			if err := n.Offer(s); err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("%v: %v", s, err)
+		v = d.done()
+		var want []Endpoint
+		for m := range v.all() {
+			for s := range m.Services() {
+				if s.Name == "web" && m.Usable(s) {
+					want = append(want, Endpoint{s.Addr, &m})
+				}
 			}
 		}
-		assert.Equal(t, "a bad name is withdrawn", n.Withdraw("Web") == nil, false)
-		assert.Must(t, n.SetTag("a", strings.Repeat("x", MaxMetadata-20)))
-		assert.WantError(t, "Offer", n.Offer(web), swim.ErrTooBig)
-		assert.WantError(t, "Drain", n.Drain("deploy"), swim.ErrTooBig)
-		assert.Must(t, n.SetTags(nil))
-		wantTags(t, n, "")
-
-		assert.Must(t, n.Drain(""))
-		assert.WantError(t, "a weight that Resume could not publish", n.SetTag("weight", strings.Repeat("0", MaxMetadata)), swim.ErrTooBig)
-		assert.Must(t, errors.Join(n.Resume(), n.Close()))
-		assert.WantError(t, "Resume", n.Resume(), ErrClosed)
-	})
-	withNode(t, func(t *testing.T, n *Node) {
-		assert.WantError(t, "Drain", n.Drain(""), errors.ErrUnsupported)
-	}, func(c *Config) { c.Wire = WireFoca })
-}
-
-func TestReasonsAreCut(t *testing.T) {
-	withNode(t, func(t *testing.T, n *Node) {
-		long := strings.Repeat("€", 100)
-		assert.Must(t, errors.Join(n.Offer(Service{"web", web.Addr, long}), n.Drain(long)))
-		reason, _ := n.Self().Drained()
-		assert.Equal(t, "reason", reason, long[:198])
-		assert.Equal(t, "services", slices.Collect(n.Self().Services()), []Service{{"web", netip.MustParseAddrPort("10.0.0.1:8080"), long[:198]}})
-	})
-}
-
-func TestTagsOfTheProgramAndOfDrainsDoNotUndoEachOther(t *testing.T) {
-	const offer = "selkie.service.web:0.0.0.0:8080"
-	withNode(t, func(t *testing.T, n *Node) {
-		wantTags(t, n, "selkie.drained:warming up weight:0")
-		assert.Must(t, n.Offer(web))
-		read := maps.Collect(n.Self().Tags())
-		read["role"] = "db"
-		assert.Must(t, errors.Join(n.SetTags(read), n.Resume()))
-		wantTags(t, n, "role:db "+offer+" weight:3")
-		assert.Must(t, n.Withdraw("web"))
-		assert.Equal(t, "an old copy offers the service again", n.SetTags(read) == nil, false)
-		delete(read, "selkie.service.web")
-		assert.Must(t, n.SetTags(read))
-		wantTags(t, n, "role:db weight:3")
-
-		assert.Must(t, errors.Join(n.Offer(web), n.Drain("deploy"), n.SetTags(nil), n.ReloadKeys(parttest.KeyA, parttest.KeyB)))
-		wantTags(t, n, "selkie.drained:deploy "+offer+" weight:0")
-		assert.Must(t, errors.Join(n.SetTags(maps.Collect(n.Self().Tags())), n.Resume()))
-		wantTags(t, n, offer)
-
-		assert.Must(t, errors.Join(n.Drain(""), n.SetTag("weight", "0"), n.Resume()))
-		wantTags(t, n, offer+" weight:0")
-		assert.Equal(t, "a drain is set as a tag", n.SetTag("selkie.drained", "") == nil, false)
-	}, tagging(map[string]string{"weight": "3"}), withKeys(parttest.KeyA), func(c *Config) { c.Drained = "warming up" })
-}
-
-func TestResumeAndWithdrawEndWhatWasSetByHand(t *testing.T) {
-	withNode(t, func(t *testing.T, n *Node) {
-		assert.Must(t, n.SetTag("selkie.service.db", "0.0.0.0:1"))
-		wantTags(t, n, "selkie.drained:old selkie.service.db:0.0.0.0:1")
-		assert.Must(t, n.Resume())
-		wantTags(t, n, "selkie.service.db:0.0.0.0:1")
-		assert.Must(t, n.Withdraw("db"))
-		wantTags(t, n, "")
-	}, tagging(map[string]string{"selkie.drained": "old"}))
-}
-
-func TestDrainDoesNotChangeWhatSetTagsDoesWithServices(t *testing.T) {
-	withNode(t, func(t *testing.T, n *Node) {
-		assert.Must(t, errors.Join(n.Drain("deploy"), n.SetTags(map[string]string{"selkie.service.web": "0.0.0.0:2"})))
-		wantTags(t, n, "selkie.drained:deploy selkie.service.web:0.0.0.0:2 weight:0")
-		assert.Must(t, errors.Join(n.Resume(), n.SetTag("selkie.service.web", "0.0.0.0:3")))
-		wantTags(t, n, "selkie.service.web:0.0.0.0:3")
-		assert.Must(t, n.SetTags(nil))
-		wantTags(t, n, "")
-	}, tagging(map[string]string{"selkie.service.db": "0.0.0.0:1"}))
-}
-
-func TestSetTagsDropsNothingSilently(t *testing.T) {
-	var log *assert.LogBook
-	withNode(t, func(t *testing.T, n *Node) {
-		assert.Must(t, errors.Join(n.Offer(web), n.Drain("deploy"), n.Resume()))
-		for _, key := range []string{"selkie.service.web", "selkie.service.new", "selkie.drained"} {
-			if err := n.SetTags(map[string]string{key: "0.0.0.0:2"}); err == nil || !strings.Contains(err.Error(), key) {
-				t.Errorf("%s: %v", key, err)
-			}
+		slices.SortStableFunc(want, func(a, b Endpoint) int { return a.Addr.Compare(b.Addr) })
+		clear(cache.of(v).endpoints("web")) // the slice is the caller's
+		got := cache.of(v).endpoints("web")
+		if !slices.EqualFunc(got, want, func(a, b Endpoint) bool { return a.Addr == b.Addr && a.Member() == b.Member() }) {
+			t.Fatalf("got %v, want %v", got, want)
 		}
-		assert.Must(t, n.SetTag("selkie.service.db", "0.0.0.0:2"))
-		wantTags(t, n, "selkie.service.db:0.0.0.0:2 selkie.service.web:0.0.0.0:8080")
-		assert.Must(t, n.SetTags(map[string]string{"selkie.drained": "deploy", "weight": "0"}))
-		wantTags(t, n, "selkie.service.web:0.0.0.0:8080")
-		assert.Must(t, n.Close())
-		log.Want(t, "a drain that has ended")
-	}, tagging(map[string]string{"selkie.service.db": "0.0.0.0:1"}), func(c *Config) { log = assert.LogOf(&c.Log, slog.LevelWarn) })
+	}
 }
 
-func TestNodeThatHasLeftAnnouncesNothingUntilItJoins(t *testing.T) {
-	inRack(t, 2, func(t *testing.T, r *rack) {
-		n := r.nodes[1]
-		assert.Must(t, errors.Join(n.Offer(web), n.Leave(t.Context())))
-		assert.WantError(t, "Offer", n.Offer(web), swim.ErrLeft)
-		assert.WantError(t, "Withdraw", n.Withdraw("web"), swim.ErrLeft)
-		assert.WantError(t, "Resume", n.Resume(), swim.ErrLeft)
-		assert.WantError(t, "Drain", n.Drain(""), swim.ErrLeft)
-		assert.Must(t, errors.Join(n.SetTags(map[string]string{"a": "b"}), n.Join(t.Context(), parttest.Addr(0)), n.Resume()))
-		time.Sleep(time.Second)
-		wantEndpoints(t, r.nodes, "10.0.0.2:8080")
-	})
-}
-
-func TestMalformedServicesOfOthersAreSkippedAndCounted(t *testing.T) {
-	inRack(t, 2, func(t *testing.T, r *rack) {
-		assert.Must(t, r.nodes[1].SetTags(map[string]string{
-			"selkie.service.": "0.0.0.0:1", "selkie.service.DB": "0.0.0.0:1", "selkie.service.db": "port 1", "selkie.service.web": "[::]:8080",
-		}))
-		time.Sleep(time.Minute)
-		wantEndpoints(t, r.nodes, "10.0.0.2:8080")
-		assert.Equal(t, "endpoints of db", len(r.nodes[0].Endpoints("db")), 0)
-		assert.Equal(t, "count", r.nodes[0].Stats().BadServices, 3)
-	})
-}
-
-func TestWeightThatIsNoWholeNumberIsWarnedOfOnce(t *testing.T) {
-	var log *assert.LogBook
-	withNode(t, func(t *testing.T, n *Node) {
-		for _, tag := range [][2]string{{"role", "db"}, {"weight", "2"}, {"weight", "-1"}, {"weight", ""}} {
-			assert.Must(t, n.SetTag(tag[0], tag[1]))
-		}
-		assert.Must(t, n.Close())
-		log.Want(t, "weight=1.5", "weight=-1", `weight=""`)
-	}, tagging(map[string]string{"weight": "1.5"}), func(c *Config) { log = assert.LogOf(&c.Log, slog.LevelWarn) })
-}
-
-func TestDrainedMemberOwnsNoKeys(t *testing.T) {
-	inRack(t, 2, func(t *testing.T, r *rack) {
-		assert.Must(t, errors.Join(r.nodes[0].Offer(web), r.nodes[1].Offer(web), r.nodes[1].Drain("")))
-		time.Sleep(time.Second)
-		for _, n := range r.nodes {
-			for _, owners := range [][]Member{n.Owners("key", 2), n.OwnersOf("web", "key", 2)} {
-				assert.Equal(t, "owners", fmt.Sprint(owners), "["+parttest.Addr(0)+" alive]")
-			}
-			assert.Equal(t, "owners of nothing", len(n.OwnersOf("db", "key", 2)), 0)
+// BenchmarkEndpoints measures a service that all of 1,000 members offer.
+func BenchmarkEndpoints(b *testing.B) {
+	var pods []Member
+	for i := range 1000 {
+		pods = append(pods, pod(b, fmt.Sprint("pod-", i), i, 1, "zone", "a"))
+	}
+	v := viewOfPods(pods...)
+	b.Run("steady", func(b *testing.B) {
+		var cache serviceCache
+		for b.Loop() {
+			cache.of(v).endpoints("web")
 		}
 	})
-}
-
-func TestFigureOfADrain(t *testing.T) {
-	onLAN(t, scaled(30, 100), func(t *testing.T, network *mem.Network, nodes []*Node) {
-		for percent, limit := range map[int]time.Duration{0: time.Second / 2, 10: 2 * time.Second} {
-			network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return rand.IntN(100) < percent } })
-			var times []time.Duration
-			for _, n := range nodes[:scaled(2, 30)] {
-				assert.Must(t, n.Drain("deploy"))
-				times = append(times, timeUntil(nodes, 0, func(other *Node) bool {
-					m, _ := other.Member(n.Self().Addr())
-					_, isDrained := m.Drained()
-					return isDrained
-				}))
-				assert.Must(t, n.Resume())
-				time.Sleep(5 * time.Second)
-			}
-			slices.Sort(times)
-			t.Logf("the median at %d %% loss: %v", percent, times[len(times)/2])
-			assert.AtMost(t, fmt.Sprintf("the worst trial at %d %% loss", percent), slices.Max(times), limit)
+	b.Run("after a change", func(b *testing.B) {
+		var cache serviceCache
+		d := v.edit()
+		d.set(pod(b, "pod-500", 500, 1, "zone", "b"))
+		views := []*view{v, d.done()}
+		for i := 0; b.Loop(); i++ {
+			cache.of(views[i%2]).endpoints("web")
 		}
-	}, named("member"))
+	})
+	b.Run("first", func(b *testing.B) {
+		for b.Loop() {
+			new(serviceCache).of(v).endpoints("web")
+		}
+	})
 }

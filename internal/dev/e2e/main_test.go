@@ -1,0 +1,9 @@
+package e2e
+
+import (
+	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
+)
+
+func TestMain(m *testing.M) { nodetest.Main(m) }
