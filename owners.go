@@ -1,5 +1,11 @@
 package selkie
 
+import (
+	"sync/atomic"
+
+	"github.com/selkie-go/selkie/internal/node/rendezvous"
+)
+
 // Owners returns the members that a key belongs to, the most important one first: up to count active
 // ones. Nodes that know the same members return the same owners. When a member comes or goes, only
 // its own keys move, and one that restarts at its address owns what it did before.
@@ -12,4 +18,85 @@ package selkie
 // chooses among the members of one service.
 func (n *Node) Owners(key string, count int) []Member {
 	return n.members.owners.of(n.members.view()).owners(key, count)
+}
+
+// An ownerCache has the index of the view that was last asked for. Any goroutine may call it.
+type ownerCache struct {
+	// includes chooses the members that may own keys. Its answer depends on the member alone.
+	includes func(*Member) bool
+	latest   atomic.Pointer[ownerIndex]
+}
+
+// isActiveMember chooses the members for [Node.Owners].
+func isActiveMember(m *Member) bool { return m.State.Active() }
+
+// of returns the index of a view. It reads only the pages that the latest index does not have.
+func (c *ownerCache) of(v *view) *ownerIndex {
+	latest := c.latest.Load()
+	if latest == nil {
+		latest = &ownerIndex{view: new(view)}
+	} else if latest.view == v {
+		return latest
+	}
+	x := newOwnerIndex(v, mapPages(v, latest.view, latest.pages, func(page []Member) rendezvous.Page {
+		return indexPage(page, c.includes, addressNumber)
+	}))
+	c.latest.Store(x)
+	return x
+}
+
+// mapPages returns what f makes of each page of a view. known has that for another view, whose pages it may share.
+func mapPages[T any](v, other *view, known []T, f func(page []Member) T) []T {
+	results, at := make([]T, len(v.pages)), 0
+	for i, page := range v.pages {
+		for at < len(known) && &other.pages[at][0] != &page[0] && other.pages[at][0].ID.Addr().Compare(page[0].ID.Addr()) <= 0 {
+			at++
+		}
+		if at < len(known) && &other.pages[at][0] == &page[0] { // a page that changes is copied
+			results[i] = known[at]
+			at++
+		} else {
+			results[i] = f(page)
+		}
+	}
+	return results
+}
+
+// An ownerIndex has some members of a view by zone and weight, so that a search reads no tag. It never changes.
+type ownerIndex struct {
+	view  *view
+	pages []rendezvous.Page // one for each of the view
+	table rendezvous.Table
+}
+
+func newOwnerIndex(v *view, pages []rendezvous.Page) *ownerIndex {
+	return &ownerIndex{view: v, pages: pages, table: rendezvous.NewTable(pages, pageSize)}
+}
+
+// owners returns the owners of a key.
+func (x *ownerIndex) owners(key string, count int) []Member {
+	if count < 1 {
+		return nil
+	}
+	best := x.table.Search(make([]rendezvous.Candidate, 0, rendezvous.FewOwners), key, count)
+	owners := make([]Member, len(best))
+	for i, c := range best {
+		at := c.Position()
+		owners[i] = x.view.pages[at/pageSize][at%pageSize]
+	}
+	return owners
+}
+
+func addressNumber(m *Member) uint64 { return m.ID.Addr().Number() }
+
+// indexPage returns the members of a page that may own keys. Keys follow the number of a member.
+func indexPage(page []Member, includes func(*Member) bool, numberOf func(*Member) uint64) (indexed rendezvous.Page) {
+	for i := range page {
+		m := &page[i]
+		if weight := m.metadata.Weight(); weight > 0 && includes(m) {
+			zone, _ := m.Tag("zone")
+			indexed.Add(i, numberOf(m), zone, weight)
+		}
+	}
+	return indexed
 }

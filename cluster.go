@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/delivery"
 	"github.com/selkie-go/selkie/internal/node/identity"
+	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -211,4 +215,183 @@ func (n *Node) announceLeave(ctx context.Context, d *identity.Departure, limit t
 	case <-n.loop.Stopped():
 		return ErrClosed
 	}
+}
+
+// A listWait waits for the members and entries that a seed has.
+type listWait struct {
+	loop     *loop.Loop
+	shared   *metadata.Store
+	arrivals *arrivals
+
+	feeds  uint64          // that had been received before the call
+	copied <-chan struct{} // the copy of the entries from before the call
+
+	since, asked time.Time        // when the seed answered, and when it was last asked for its list
+	again        <-chan time.Time // when to look again
+}
+
+// isDone reports whether we have the members of a seed with their names, and have asked for its
+// entries. It gives up after listTime.
+func (w *listWait) isDone(seed ID) bool {
+	if w.since.IsZero() {
+		w.since, w.asked = time.Now(), time.Now()
+	}
+	if w.loop.Wire().Foreign() || time.Since(w.since) > listTime {
+		return true
+	}
+	w.again = time.After(listPause)
+	done := false
+	w.loop.DoIfOpen(func() {
+		if w.hasList(seed) {
+			done = w.shared.CopyAgain(seed, w.copied) && len(w.arrivals.held) == 0
+			w.copied = nil
+		}
+	})
+	return done
+}
+
+const (
+	listPause = 50 * time.Millisecond
+	listTime  = 2 * time.Second // the rest is found by the protocol
+)
+
+// hasList reports whether we have read the members of a seed. If no feed has come since the call of Join, it asks the
+// seed again, unless it has just done so. The loop calls it.
+func (w *listWait) hasList(seed ID) bool {
+	core := w.loop.Core()
+	if core.Stats().Received[swim.MessageFeed] != w.feeds {
+		return !core.Reading()
+	}
+	if time.Since(w.asked) > core.Config().Period/2 { // rule 9.4
+		w.asked = time.Now()
+		w.loop.LogDropped(core.Announce(seed, w.loop.Outbox()))
+	}
+	return false
+}
+
+// copyMaps begins to copy the maps of a member. The loop calls it.
+func (n *Node) copyMaps(from ID) { n.mapsCopied = n.maps.replicated.Copy(from) }
+
+// catchUp schedules comparisons of our members with those of another one. Gossip misses some of the
+// members that join at the same time as we do, and probes would take seconds to find them.
+type catchUp struct {
+	left int
+	due  swim.Instant // never if none is left
+}
+
+func (c *catchUp) begin(now swim.Instant) {
+	*c = catchUp{left: catchUpTimes, due: now.Add(catchUpFirst)}
+}
+
+// isDue reports whether it is time to compare.
+func (c *catchUp) isDue(now swim.Instant) bool {
+	if now < c.due {
+		return false
+	}
+	c.left--
+	c.due = now.Add(catchUpFirst << (catchUpTimes - c.left))
+	if c.left == 0 {
+		c.due = loop.Never
+	}
+	return true
+}
+
+const (
+	catchUpTimes = 3
+	catchUpFirst = 400 * time.Millisecond
+)
+
+// copyTime is how long Join waits for entries. The fetch goes on after that.
+const copyTime = 3 * time.Second
+
+// waitForCopy waits for the entries from before we joined, for a limited time.
+func (n *Node) waitForCopy(ctx context.Context) {
+	var copies []<-chan struct{}
+	n.loop.DoIfOpen(func() { copies = append(copies, n.shared.Copied(), n.mapsCopied) })
+	ctx, cancel := context.WithTimeout(ctx, copyTime)
+	defer cancel()
+	for _, copied := range copies {
+		select {
+		case <-copied:
+		case <-ctx.Done():
+		case <-n.loop.Stopped():
+		}
+	}
+}
+
+// ErrUnconfirmed means that other members have not confirmed some data of this node. It may still
+// arrive while the node runs. [Node.Sync] and [Node.Leave] wrap it.
+var ErrUnconfirmed = delivery.ErrUnconfirmed
+
+// Sync waits until all writes that this node has made to its maps are on its disk, if it has a
+// [Config.DataDir], and at another member, if there is an active one. After nil they survive a crash of
+// this node, and with a disk that of all members. A node that is not [Node.Ready] does not count as alone.
+//
+// If the disk fails, the error has the reason. If the context ends before a member has confirmed the
+// writes, it wraps [ErrUnconfirmed]. The writes are not undone.
+func (n *Node) Sync(ctx context.Context) error {
+	ctx, cancel := n.loop.UntilClosed(ctx)
+	defer cancel()
+	last := n.maps.replicated.Hurry()
+	if err := n.storage.SyncMaps(ctx); err != nil {
+		return err
+	}
+	for {
+		notReady := n.Ready() // before, or the first member could come between the two
+		isConfirmed, err := n.maps.replicated.Sync(ctx, last)
+		switch {
+		case n.loop.Context().Err() != nil:
+			return ErrClosed
+		case err != nil:
+			return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
+		case isConfirmed || notReady == nil && n.Ready() == nil:
+			return nil
+		case !n.Self().State.Active():
+			return errors.Join(ErrUnconfirmed, notReady)
+		}
+		if err := pause(ctx); err != nil {
+			return errors.Join(ErrUnconfirmed, notReady, err)
+		}
+	}
+}
+
+// pause waits a moment for a node to become ready.
+func pause(ctx context.Context) error {
+	select {
+	case <-time.After(10 * time.Millisecond):
+	case <-ctx.Done():
+	}
+	return context.Cause(ctx)
+}
+
+// handOver waits until the other members have what we have accepted, for at most some time. It leaves a
+// quarter of the context's time for the goodbye.
+func (n *Node) handOver(ctx context.Context, most time.Duration) error {
+	if n.wire.Foreign() {
+		return nil
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		most = min(most, time.Until(deadline)/4*3)
+	}
+	ctx, cancel := context.WithTimeout(ctx, most)
+	defer cancel()
+	ctx, stop := n.loop.UntilClosed(ctx)
+	defer stop()
+	for !n.maps.replicated.IsComplete() && (n.maps.replicated.HasUnsent() || n.broadcasts.HasUnsent()) { // we are still joining
+		if notReady := n.Ready(); pause(ctx) != nil {
+			return errors.Join(ErrUnconfirmed, notReady, context.Cause(ctx))
+		}
+	}
+	parts := []func(context.Context) error{n.maps.replicated.HandOver, n.broadcasts.HandOver}
+	failed := make([]error, len(parts))
+	var all sync.WaitGroup
+	for i, part := range parts {
+		all.Go(func() { failed[i] = part(ctx) })
+	}
+	all.Wait()
+	failed = append(failed, n.deliveries.HandOver(ctx)) // last, because handlers go on answering
+	if err := errors.Join(failed...); err != nil {
+		return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
+	}
+	return nil
 }
