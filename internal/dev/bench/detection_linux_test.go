@@ -1,9 +1,7 @@
 package bench
 
 import (
-	"encoding/json"
 	"fmt"
-	"io"
 	"net/netip"
 	"os"
 	"slices"
@@ -134,7 +132,7 @@ func newClustersOf(b *testing.B, size int, o options, libraries ...string) *clus
 		for _, name := range libraries {
 			for _, l := range c.members[name] {
 				if l != nil {
-					l.kill()
+					l.process.Kill()
 				}
 			}
 		}
@@ -158,7 +156,7 @@ func (c *clusters) started(tb testing.TB, i int) {
 
 func (c *clusters) killed(_ testing.TB, i int) {
 	for _, name := range c.libraries {
-		c.members[name][i].kill()
+		c.members[name][i].process.Kill()
 	}
 }
 
@@ -167,7 +165,8 @@ func (c *clusters) continued(tb testing.TB, i int) { c.signal(tb, i, syscall.SIG
 
 func (c *clusters) signal(tb testing.TB, i int, s syscall.Signal) {
 	for _, name := range c.libraries {
-		if err := c.members[name][i].process.Process.Signal(s); err != nil {
+		err := c.members[name][i].process.Signal(s)
+		if err != nil {
 			tb.Fatal(err)
 		}
 	}
@@ -244,54 +243,47 @@ func await(tb testing.TB, what string, holds func() bool) {
 
 // A life is one process of a member, with its reports.
 type life struct {
-	process netns.Process
-	ended   chan struct{}
-	memory  chan int
+	process *netns.Process
 
 	mu       sync.Mutex
 	view     map[netip.Addr]bool
 	downs    map[netip.Addr]time.Time // time of the latest report about each member
-	lastDown atomic.Pointer[notice]
+	lastDown atomic.Pointer[netns.Line]
 	gones    map[netip.Addr]time.Time // the same for the proof that its process is gone
 }
 
 func newLife() *life {
 	return &life{
 		view: map[netip.Addr]bool{}, downs: map[netip.Addr]time.Time{}, gones: map[netip.Addr]time.Time{},
-		ended: make(chan struct{}), memory: make(chan int, 1),
 	}
 }
 
 func (l *life) start(in *netns.Namespace, p program) (err error) {
-	if l.process, err = in.Start(variable, p, os.Stderr); err == nil {
-		go l.listen(l.process.Out)
-	}
+	l.process, err = in.Start(p, os.Stderr, l.record)
 	return err
 }
 
-func (l *life) listen(out io.Reader) {
-	defer close(l.ended)
-	for lines := json.NewDecoder(out); ; {
-		var n notice
-		if lines.Decode(&n) != nil {
-			return
+// record applies an event to the view of the process.
+func (l *life) record(e netns.Line) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	host := e.Member.Addr.Addr()
+	switch e.Kind {
+	case "snapshot":
+		for _, m := range e.Members {
+			l.view[m.Addr.Addr()] = true
 		}
-		if n.Memory > 0 {
-			l.memory <- n.Memory
-			continue
+	case "up":
+		l.view[host] = true
+	case "suspect":
+		l.view[host] = true
+		if e.Member.Gone {
+			l.gones[host] = e.Time
 		}
-		l.mu.Lock()
-		if n.Gone {
-			l.gones[n.Addr] = n.At
-		}
-		if n.Up {
-			l.view[n.Addr] = true
-		} else {
-			delete(l.view, n.Addr)
-			l.downs[n.Addr] = n.At
-			l.lastDown.Store(&n)
-		}
-		l.mu.Unlock()
+	case "down":
+		delete(l.view, host)
+		l.downs[host] = e.Time
+		l.lastDown.Store(&e)
 	}
 }
 
@@ -316,11 +308,4 @@ func (l *life) forgetDowns() int {
 	defer l.mu.Unlock()
 	defer clear(l.downs)
 	return len(l.downs)
-}
-
-// kill ends the process as SIGKILL does.
-func (l *life) kill() {
-	_ = l.process.Process.Kill() // it may have ended
-	<-l.ended
-	_ = l.process.Wait()
 }

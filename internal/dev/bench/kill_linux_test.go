@@ -133,7 +133,7 @@ func BenchmarkNoDeath(b *testing.B) {
 				for k, l := range c.members["selkie"] {
 					if n, last := l.forgetDowns(), l.lastDown.Load(); n > 0 {
 						deaths += n
-						b.Logf("%v after %v began to suffer, %v has %v down: %s", last.At.Sub(began), netns.Host(1+i%5), netns.Host(k), last.Addr, last.Why)
+						b.Logf("%v after %v began to suffer, %v has %v down: %s", last.Time.Sub(began), netns.Host(1+i%5), netns.Host(k), last.Member.Addr.Addr(), last.Cause)
 					}
 				}
 			}
@@ -144,12 +144,10 @@ func BenchmarkNoDeath(b *testing.B) {
 }
 
 func (c *clusters) leftAndReturned(tb testing.TB, i int) {
-	l := c.members["selkie"][i]
-	if err := l.process.In.Close(); err != nil {
+	err := c.members["selkie"][i].process.Shutdown()
+	if err != nil {
 		tb.Fatal(err)
 	}
-	<-l.ended
-	l.kill()
 	pass(time.Second) // longer than the grace
 	c.started(tb, i)
 }
@@ -164,7 +162,8 @@ func (c *clusters) restarted(tb testing.TB, i int) {
 // reset resets both streams of a member. It is their turn again when they have lasted for a period.
 func (c *clusters) reset(tb testing.TB, i int) {
 	pass(500 * time.Millisecond)
-	if _, err := c.members["selkie"][i].process.In.Write([]byte{0}); err != nil {
+	err := c.members["selkie"][i].process.Send(resetCommand, "")
+	if err != nil {
 		tb.Fatal(err)
 	}
 	pass(time.Millisecond)

@@ -2,12 +2,9 @@ package bench
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"io"
 	"net/netip"
 	"os"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -16,27 +13,15 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/netns"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // libraries are the libraries that a [program] can use.
 var libraries = []string{"selkie", "memberlist"}
 
-// variable is the environment variable that passes a program to a child process, as
-// JSON.
-const variable = "SELKIE_BENCH_PROGRAM"
-
 // TestMain makes this binary a member of a cluster if it was started as one.
-func TestMain(m *testing.M) {
-	text := os.Getenv(variable)
-	if text == "" {
-		os.Exit(m.Run())
-	}
-	if err := be(text); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-}
+func TestMain(m *testing.M) { netns.Main(m, runProgram) }
 
 // A program is a member that runs until its standard input ends, or it is killed.
 type program struct {
@@ -54,39 +39,22 @@ type options struct {
 	Cert, Key, CA string // the files of overTLS
 }
 
-// A notice is the line that a program prints when a member is up, down, or proven gone.
-type notice struct {
-	At   time.Time
-	Addr netip.Addr
-	Up   bool
-	Gone bool
-	Why  string // it is down
-
-	Memory int // if it is not 0, the notice is the answer to reportMemory
+func runProgram(p program) error {
+	if p.Library != "memberlist" {
+		return beSelkie(p)
+	}
+	err := beMemberlist(p)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(io.Discard, os.Stdin)
+	return err
 }
 
-func be(text string) error {
-	var p program
-	if err := json.Unmarshal([]byte(text), &p); err != nil {
-		return err
-	}
-	var mu sync.Mutex
-	out := json.NewEncoder(os.Stdout)
-	say := func(n notice) {
-		mu.Lock()
-		defer mu.Unlock()
-		if n.At = time.Now(); out.Encode(n) != nil {
-			os.Exit(1) // the parent is gone
-		}
-	}
-	if p.Library != "memberlist" {
-		return beSelkie(p, say)
-	}
-	if err := beMemberlist(p, func(addr netip.Addr, up bool) { say(notice{Addr: addr, Up: up}) }); err != nil {
-		return err
-	}
-	_, err := io.Copy(io.Discard, os.Stdin)
-	return err
+// printEvent prints an event with the time at which the application learns of it.
+func printEvent(line netns.Line) {
+	line.Time = time.Now()
+	netns.Print(line)
 }
 
 // Both clusters use the same addresses, each with a port of its own.
@@ -95,8 +63,11 @@ const (
 	memberlistPort = 7947
 )
 
-// beSelkie leaves when its input ends. Each byte before that but reportMemory resets its connections.
-func beSelkie(p program, say func(notice)) (err error) {
+// resetCommand asks a member of selkie to reset its connections.
+const resetCommand = "reset"
+
+// beSelkie runs a member that obeys commands, and leaves when its input ends.
+func beSelkie(p program) (err error) {
 	var transport selkie.Transport
 	var keys []selkie.Key
 	if p.Library == overTLS {
@@ -123,29 +94,20 @@ func beSelkie(p program, say func(notice)) (err error) {
 	go func() {
 		for e := range node.Watch(context.Background()) {
 			switch e.Kind {
-			case selkie.EventSnapshot:
-				for _, m := range e.Members {
-					say(notice{Addr: m.Addr().Addr(), Up: true})
-				}
-			case selkie.EventUp:
-				say(notice{Addr: e.Member.Addr().Addr(), Up: true})
-			case selkie.EventDown:
-				say(notice{Addr: e.Member.Addr().Addr(), Why: fmt.Sprint(e.Member.Cause)})
-			case selkie.EventSuspect:
-				say(notice{Addr: e.Member.Addr().Addr(), Up: true, Gone: e.Member.Gone()})
+			case selkie.EventSnapshot, selkie.EventUp, selkie.EventDown, selkie.EventSuspect:
+				printEvent(netns.LineOf(e))
 			}
 		}
 	}()
-	for b := make([]byte, 1); ; {
-		switch _, err := os.Stdin.Read(b); {
-		case err != nil:
-			return node.Leave(context.Background())
-		case b[0] == reportMemory:
-			say(notice{Memory: memoryAfterPings(node)})
-		default:
+	for command := range netns.Commands() {
+		switch command {
+		case netns.ReportCommand:
+			netns.Print(netns.Line{Report: &netns.Report{Memory: memoryAfterPings(node)}})
+		case resetCommand:
 			resetConnections()
 		}
 	}
+	return node.Leave(context.Background())
 }
 
 // resetConnections resets the TCP connections of this process, as a firewall would.
@@ -159,19 +121,24 @@ func resetConnections() {
 	}
 }
 
-// A listener forwards the events of memberlist.
-type listener func(netip.Addr, bool)
+// A listener prints the events of memberlist.
+type listener struct{}
 
-func (l listener) NotifyJoin(n *memberlist.Node)  { l(netip.AddrFrom4([4]byte(n.Addr.To4())), true) }
-func (l listener) NotifyLeave(n *memberlist.Node) { l(netip.AddrFrom4([4]byte(n.Addr.To4())), false) }
+func (l listener) NotifyJoin(n *memberlist.Node)  { l.print(selkie.EventUp, n) }
+func (l listener) NotifyLeave(n *memberlist.Node) { l.print(selkie.EventDown, n) }
 func (l listener) NotifyUpdate(*memberlist.Node)  {}
 
-func beMemberlist(p program, say func(netip.Addr, bool)) error {
+func (listener) print(kind selkie.EventKind, n *memberlist.Node) {
+	addr := netip.AddrPortFrom(netip.AddrFrom4([4]byte(n.Addr.To4())), memberlistPort)
+	printEvent(netns.Line{Kind: kind.String(), Member: netns.Member{Addr: addr}})
+}
+
+func beMemberlist(p program) error {
 	config := memberlist.DefaultLANConfig()
 	config.Name = p.Host.String()
 	config.BindAddr, config.BindPort, config.AdvertisePort = p.Host.String(), memberlistPort, memberlistPort
 	config.SecretKey = make([]byte, 32)
-	config.Events = listener(say)
+	config.Events = listener{}
 	config.LogOutput = io.Discard
 	list, err := memberlist.Create(config)
 	if err != nil {

@@ -30,7 +30,7 @@ func BenchmarkTraffic(b *testing.B) {
 func (c *clusters) bytesSent(tb testing.TB) (sum float64) {
 	tb.Helper()
 	for _, l := range c.members["selkie"] {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/net/netstat", l.process.Process.Pid))
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/net/netstat", l.process.PID()))
 		if err != nil {
 			tb.Fatal(err)
 		}

@@ -49,8 +49,8 @@ func benchTransports(b *testing.B, size int) {
 			if err := l.start(c.network.Ports[0], program{Library: name, Host: host(i), Seed: host(0), Options: o}); err != nil {
 				b.Fatal(err)
 			}
-			b.Cleanup(l.kill)
-			defer l.process.Process.Signal(syscall.SIGSTOP) // or the survivors of each kill overload the machine
+			b.Cleanup(l.process.Kill)
+			defer l.process.Signal(syscall.SIGSTOP) // or the survivors of each kill overload the machine
 			c.members[name] = append(c.members[name], l)
 		}
 		pass(time.Duration(i) * 12 * time.Millisecond) // one machine makes all handshakes
@@ -81,7 +81,7 @@ func benchTransports(b *testing.B, size int) {
 	for victim := size - 1; victim >= size-5; victim-- {
 		for _, name := range c.libraries {
 			began, last := time.Now(), time.Duration(0)
-			c.members[name][victim].kill()
+			c.members[name][victim].process.Kill()
 			pass(2 * time.Second) // looking would take a core from the members
 			for _, l := range c.members[name][:victim] {
 				await(b, "all know of a death", func() bool {
@@ -102,7 +102,7 @@ func benchTransports(b *testing.B, size int) {
 // processorTime returns the mean milliseconds that the members of a cluster have used.
 func (c *clusters) processorTime(b *testing.B, name string) (sum float64) {
 	for _, l := range c.members[name] {
-		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", l.process.Process.Pid)) // the pattern is valid
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", l.process.PID())) // the pattern is valid
 		for _, path := range threads {
 			text, _ := os.ReadFile(path) // an empty one fails below
 			first, _, _ := strings.Cut(string(text), " ")
@@ -120,21 +120,14 @@ func (c *clusters) processorTime(b *testing.B, name string) (sum float64) {
 func (c *clusters) memory(b *testing.B, name string) float64 {
 	var all []float64
 	for _, l := range c.members[name] {
-		if _, err := l.process.In.Write([]byte{reportMemory}); err != nil {
-			b.Fatal(err)
+		report, err := l.process.Report(waitLimit)
+		if err != nil {
+			b.Fatalf("a member does not reach all others: %v", err)
 		}
-		select {
-		case bytes := <-l.memory:
-			all = append(all, float64(bytes))
-		case <-time.After(waitLimit):
-			b.Fatal("a member does not reach all others")
-		}
+		all = append(all, float64(report.Memory))
 	}
 	return median(all)
 }
-
-// reportMemory is the input of a program for which it calls memoryAfterPings.
-const reportMemory = 1
 
 func memoryAfterPings(node *selkie.Node) int {
 	for _, m := range slices.Collect(node.Members()) {

@@ -2,9 +2,7 @@ package netns
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
-	"io"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -69,16 +67,14 @@ type life struct {
 	cluster *cluster
 	index   int
 	program program
-	process Process
-	reports chan *report
-	ended   chan struct{} // closed when all that it said was heard
+	process *Process
 	logs    tail
 
 	paused bool // nobody expects anything of it
 	dead   bool
-	view   map[netip.AddrPort]member
-	self   member
-	heard  []line // but for snapshots and reports
+	view   map[netip.AddrPort]Member
+	self   Member
+	heard  []Line // but for snapshots and reports
 }
 
 // newCluster returns a network in which nobody lives yet. Extra ports are for
@@ -103,7 +99,7 @@ func (c *cluster) end() {
 		return
 	}
 	for _, l := range c.lives {
-		c.t.Logf("member %d, process %d, said:\n%s", l.index, l.process.Process.Pid, l.logs.String())
+		c.t.Logf("member %d, process %d, said:\n%s", l.index, l.process.PID(), l.logs.String())
 	}
 }
 
@@ -125,9 +121,7 @@ func (c *cluster) start(i int, configure ...func(*program)) *life {
 			Name:     fmt.Sprintf("member-%d", i),
 			Protocol: c.config,
 		},
-		reports: make(chan *report, 1),
-		ended:   make(chan struct{}),
-		view:    make(map[netip.AddrPort]member),
+		view: make(map[netip.AddrPort]Member),
 	}
 	for _, f := range configure {
 		f(&l.program)
@@ -151,32 +145,12 @@ func (l *life) run() error {
 		return err
 	}
 	var err error
-	l.process, err = l.cluster.network.Ports[l.index].Start(variable, l.program, &l.logs)
-	if err != nil {
-		return err
-	}
-	go l.listen(l.process.Out)
-	return nil
-}
-
-// listen hears what the process says.
-func (l *life) listen(out io.Reader) {
-	defer close(l.ended)
-	for lines := json.NewDecoder(out); ; {
-		var said line
-		if lines.Decode(&said) != nil {
-			return
-		}
-		if said.Report != nil {
-			l.reports <- said.Report
-			continue
-		}
-		l.hear(said)
-	}
+	l.process, err = l.cluster.network.Ports[l.index].Start(l.program, &l.logs, l.hear)
+	return err
 }
 
 // hear folds an event into the view.
-func (l *life) hear(e line) {
+func (l *life) hear(e Line) {
 	l.cluster.mu.Lock()
 	defer l.cluster.mu.Unlock()
 	if e.Kind == "snapshot" {
@@ -190,7 +164,7 @@ func (l *life) hear(e line) {
 	l.learn(e.Member)
 }
 
-func (l *life) learn(m member) {
+func (l *life) learn(m Member) {
 	l.view[m.Addr] = m
 	if m.Self {
 		l.self = m
@@ -211,9 +185,7 @@ func (l *life) kill() {
 	if was {
 		return
 	}
-	l.process.Process.Kill()
-	<-l.ended
-	l.process.Wait()
+	l.process.Kill()
 }
 
 // stop has the process stand still, and goOn has it go on.
@@ -224,32 +196,28 @@ func (l *life) signal(s syscall.Signal, paused bool) {
 	l.cluster.mu.Lock()
 	l.paused = paused
 	l.cluster.mu.Unlock()
-	if err := l.process.Process.Signal(s); err != nil {
+	err := l.process.Signal(s)
+	if err != nil {
 		l.cluster.t.Error(err)
 	}
 }
 
 // tell has the process broadcast a text.
 func (l *life) tell(text string) {
-	if _, err := fmt.Fprintln(l.process.In, "tell", text); err != nil {
+	err := l.process.Send("tell", text)
+	if err != nil {
 		l.cluster.t.Error(err)
 	}
 }
 
 // report asks the process for its state.
-func (l *life) report() *report {
+func (l *life) report() *Report {
 	l.cluster.t.Helper()
-	if _, err := fmt.Fprintln(l.process.In, "report"); err != nil {
-		l.cluster.t.Fatal(err)
+	r, err := l.process.Report(5 * time.Second)
+	if err != nil {
+		l.cluster.t.Fatalf("member %d does not report: %v", l.index, err)
 	}
-	select {
-	case r := <-l.reports:
-		return r
-	case <-time.After(5 * time.Second):
-	case <-l.ended:
-	}
-	l.cluster.t.Fatalf("member %d does not report", l.index)
-	return nil
+	return r
 }
 
 // living returns the processes that run.
@@ -260,7 +228,7 @@ func (c *cluster) living() []*life {
 }
 
 // seen returns what a member knows of another one, or of itself.
-func (c *cluster) seen(by, i int) member {
+func (c *cluster) seen(by, i int) Member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.agents[by].view[addr(i)]
@@ -300,13 +268,13 @@ func (c *cluster) oneView() string {
 	for _, l := range running {
 		for _, other := range running {
 			m, known := l.view[other.self.Addr]
-			if !known || !m.active() || m.Generation != other.self.Generation {
+			if !known || !m.Active() || m.Generation != other.self.Generation {
 				return fmt.Sprintf("%d holds %d to be %s of generation %d, which is of %d", l.index, other.index, m.State, m.Generation, other.self.Generation)
 			}
 		}
 		active := 0
 		for _, m := range l.view {
-			if m.active() {
+			if m.Active() {
 				active++
 			}
 		}
@@ -329,7 +297,7 @@ func (c *cluster) awaitDescribed(within time.Duration) {
 	c.await("all names known", within, func() string {
 		for _, l := range c.agents {
 			for _, m := range l.view {
-				if m.active() && m.Name == "" {
+				if m.Active() && m.Name == "" {
 					return fmt.Sprintf("%d does not know the name of %v", l.index, m.Addr)
 				}
 			}
@@ -370,7 +338,7 @@ func endure(d time.Duration) { <-time.After(d) }
 
 // A sighting is an event, and who reported it.
 type sighting struct {
-	line
+	Line
 	by *life
 }
 

@@ -71,7 +71,7 @@ func TestHalvesBecomeOneClusterAgain(t *testing.T) {
 		for _, l := range c.agents {
 			active := 0
 			for _, m := range l.view {
-				if m.active() {
+				if m.Active() {
 					active++
 				}
 			}

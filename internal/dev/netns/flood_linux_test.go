@@ -113,7 +113,7 @@ var resident = regexp.MustCompile(`VmRSS:\s+(\d+) kB`)
 
 // memory returns how many bytes of memory the process has.
 func (l *life) memory() float64 {
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", l.process.Process.Pid))
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", l.process.PID()))
 	found := resident.FindSubmatch(status)
 	if err != nil || found == nil {
 		l.cluster.t.Fatalf("no memory in %q: %v", status, err)

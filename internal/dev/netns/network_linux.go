@@ -1,9 +1,7 @@
 package netns
 
 import (
-	"encoding/json"
 	"fmt"
-	"io"
 	"net"
 	"net/netip"
 	"os"
@@ -124,38 +122,6 @@ func (n *Namespace) Do(f func()) {
 		f()
 	}
 	<-done
-}
-
-// A Process is a process of the test binary, with its standard input and output.
-type Process struct {
-	*exec.Cmd
-	In  io.WriteCloser
-	Out io.Reader
-}
-
-// Start starts a process of the test binary in the namespace. Its role is in a variable, in JSON. It
-// is killed when the thread of the namespace ends, at the latest with the test.
-func (n *Namespace) Start(variable string, program any, stderr io.Writer) (p Process, err error) {
-	text, err := json.Marshal(program)
-	if err != nil {
-		return p, err
-	}
-	self, err := os.Executable()
-	if err != nil {
-		return p, err
-	}
-	p.Cmd = exec.Command(self)
-	p.Env = append(os.Environ(), variable+"="+string(text))
-	p.Stderr = stderr
-	p.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	if p.Out, err = p.StdoutPipe(); err != nil {
-		return p, err
-	}
-	if p.In, err = p.StdinPipe(); err != nil {
-		return p, err
-	}
-	n.Do(func() { err = p.Cmd.Start() })
-	return p, err
 }
 
 // path returns the path by which other processes find the namespace.
