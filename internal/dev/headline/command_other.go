@@ -1,0 +1,8 @@
+//go:build !unix
+
+package main
+
+import "os/exec"
+
+// killGroupOnCancel does nothing on systems without process groups. Only the command itself is killed.
+func killGroupOnCancel(*exec.Cmd) {}
