@@ -57,13 +57,6 @@ func newMachines(t *testing.T, hosts ...string) (all []*machine) {
 	return all
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // eventually fails the test unless wrong returns nil in time.
 func eventually(t *testing.T, wrong func() error) {
 	t.Helper()
