@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"net"
 	"net/http"
@@ -18,6 +17,8 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
@@ -98,14 +99,11 @@ type faultyCluster struct {
 }
 
 func (f networkFault) test(t *testing.T) {
-	dir, err := os.MkdirTemp("", "selkie") //nolint:usetesting // the path of t.TempDir is too long for a socket
-	check(t, err)
-	t.Cleanup(func() { check(t, os.RemoveAll(dir)) })
-	c := &faultyCluster{networkFault: f, t: t, network: netns.New(t, 3), dir: dir}
+	c := &faultyCluster{networkFault: f, t: t, network: netns.New(t, 3), dir: clitest.SocketDir(t)}
 	check(t, c.command("selkie", "keygen", "key").Run())
 	c.start(0)
 	c.start(1)
-	eventually(t, func() error { return c.command("selkie", "wait", "--members", "2", "--admin", c.admin(1)).Run() })
+	eventually(t, func() error { return c.command("selkie", "wait", "--members", "2", "--admin", c.admin(1).URL()).Run() })
 	c.awaitReady(0)
 	c.awaitReady(1)
 	if f.isLate {
@@ -125,15 +123,15 @@ func (f networkFault) test(t *testing.T) {
 	}
 	c.wantProblem()
 	if f.doctor != "" {
-		said, err := c.command("selkie", "doctor", "--admin", c.admin(0)).Output()
+		said, err := c.command("selkie", "doctor", "--admin", c.admin(0).URL()).Output()
 		if !regexp.MustCompile(f.doctor).Match(said) || (err != nil) != strings.Contains(f.doctor, "FAIL") {
 			t.Errorf("doctor: %v:\n%s", err, said)
 		}
 	}
 }
 
-func (c *faultyCluster) admin(i int) string {
-	return "unix://" + filepath.Join(c.dir, fmt.Sprint(i, ".sock"))
+func (c *faultyCluster) admin(i int) agenttest.Socket {
+	return agenttest.Socket(filepath.Join(c.dir, fmt.Sprint(i, ".sock")))
 }
 
 func (c *faultyCluster) command(args ...string) *exec.Cmd {
@@ -147,7 +145,7 @@ func (c *faultyCluster) start(i int) {
 	if i == 2 {
 		program, flags = cmp.Or(c.program, program), cmp.Or(c.flags, flags)
 	}
-	line := fmt.Sprintf("%s agent %s --key-file key --join 10.77.0.1 --join 10.77.0.2 --data-dir %d --admin %s", program, flags, i, c.admin(i))
+	line := fmt.Sprintf("%s agent %s --key-file key --join 10.77.0.1 --join 10.77.0.2 --data-dir %d --admin %s", program, flags, i, c.admin(i).URL())
 	m := &machine{t: c.t, network: c.network.Ports[i], name: fmt.Sprint("agent ", i)}
 	c.agents[i] = m.start(c.command(strings.Fields(line)...))
 	c.agents[i].serves()
@@ -170,14 +168,8 @@ func (c *faultyCluster) breakNetwork() {
 
 // state returns the problems of an agent, and whether it is ready.
 func (c *faultyCluster) state(i int) (problems []client.Problem, isReady bool) {
-	transport := &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", strings.TrimPrefix(c.admin(i), "unix://"))
-	}}
-	agent, err := client.New(c.admin(i), client.Options{HTTPClient: &http.Client{Transport: transport}})
-	check(c.t, err)
-	problems, err = agent.Problems(c.t.Context())
-	check(c.t, err)
-	return problems, agent.Call(c.t.Context(), http.MethodGet, "/readyz", nil, nil) == nil
+	check(c.t, c.admin(i).Call(c.t.Context(), http.MethodGet, "/api/v1/problems", nil, &problems))
+	return problems, c.admin(i).Call(c.t.Context(), http.MethodGet, "/readyz", nil, nil) == nil
 }
 
 func (c *faultyCluster) awaitReady(i int) {

@@ -72,7 +72,7 @@ func TestImageRunsAnAgentWithoutArguments(t *testing.T) {
 	agent := m.boot(slices.Concat(m.pullImage())...)
 	agent.serves()
 	m.run("selkie", "wait", "--members", "1")
-	agent.stop()
+	agent.Stop()
 }
 
 func TestServicesOfTheComposeFileFormOneCluster(t *testing.T) {
@@ -126,6 +126,6 @@ func TestServicesOfTheComposeFileFormOneCluster(t *testing.T) {
 		t.Errorf("members: %s", list)
 	}
 	for _, agent := range agents {
-		agent.stop()
+		agent.Stop()
 	}
 }

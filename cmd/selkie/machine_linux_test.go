@@ -10,9 +10,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
@@ -60,14 +60,7 @@ func newMachines(t *testing.T, hosts ...string) (all []*machine) {
 // eventually fails the test unless wrong returns nil in time.
 func eventually(t *testing.T, wrong func() error) {
 	t.Helper()
-	again := time.NewTicker(20 * time.Millisecond)
-	defer again.Stop()
-	for end := time.Now().Add(clitest.WaitLimit / 2); ; <-again.C {
-		if err := wrong(); err == nil || time.Now().After(end) {
-			check(t, err)
-			return
-		}
-	}
+	agenttest.Eventually(t, clitest.WaitLimit/2, wrong)
 }
 
 // outside returns the path by which the test finds a file of the machine.
@@ -154,33 +147,14 @@ func (m *machine) run(args ...string) string {
 
 // A daemon is a process that runs beside the test.
 type daemon struct {
-	*exec.Cmd
-	t     *testing.T
-	log   string // the file with all its output
-	ended chan struct{}
+	*agenttest.Process
+	t *testing.T
 }
 
 // start starts a command of the machine. The test shows its output if it fails.
 func (m *machine) start(c *exec.Cmd) *daemon {
 	m.t.Helper()
-	log, err := os.CreateTemp(m.t.TempDir(), "log")
-	check(m.t, err)
-	defer log.Close()
-	c.Stdout, c.Stderr = log, log
-	m.network.Do(func() { err = c.Start() })
-	check(m.t, err)
-	d := &daemon{c, m.t, log.Name(), make(chan struct{})}
-	go func() {
-		defer close(d.ended)
-		c.Wait()
-	}()
-	m.t.Cleanup(func() {
-		c.Process.Kill()
-		if <-d.ended; m.t.Failed() {
-			m.t.Logf("%s: %q: %v:\n%s", m.name, c.Args, c.ProcessState, d.said())
-		}
-	})
-	return d
+	return &daemon{agenttest.StartIn(m.t, m.name, c, m.network.Do), m.t}
 }
 
 // boot starts process 1 of a container.
@@ -191,20 +165,13 @@ func (m *machine) boot(args ...string) *daemon {
 	return m.start(c)
 }
 
-func (d *daemon) said() string { return clitest.MustRead(d.t, d.log) }
-
 // await waits until the output matches a pattern.
 func (d *daemon) await(pattern string) {
 	d.t.Helper()
 	want := regexp.MustCompile("(?m)" + pattern)
-	eventually(d.t, func() error {
-		select {
-		case <-d.ended:
-			d.t.Fatalf("%q has ended", d.Args)
-		default:
-		}
-		if !want.MatchString(d.said()) {
-			return fmt.Errorf("%q does not say %s", d.Args, pattern)
+	d.Await(clitest.WaitLimit/2, func() error {
+		if !want.MatchString(d.Output()) {
+			return fmt.Errorf("%q does not say %s", d.Cmd.Args, pattern)
 		}
 		return nil
 	})
@@ -216,21 +183,8 @@ func (d *daemon) serves() { d.await(`^\S+:\d+$`) }
 // end sends a signal, and returns how the process has ended.
 func (d *daemon) end(s syscall.Signal) syscall.WaitStatus {
 	d.t.Helper()
-	check(d.t, d.Process.Signal(s))
-	select {
-	case <-d.ended:
-	case <-time.After(clitest.WaitLimit):
-		d.t.Fatalf("%q does not end", d.Args)
-	}
-	return d.ProcessState.Sys().(syscall.WaitStatus)
-}
-
-// stop ends a process as its manager does.
-func (d *daemon) stop() {
-	d.t.Helper()
-	if d.end(syscall.SIGTERM) != 0 {
-		d.t.Errorf("%q: %v", d.Args, d.ProcessState)
-	}
+	d.Signal(s)
+	return d.Wait().Sys().(syscall.WaitStatus)
 }
 
 // wantOneCluster checks that each machine lists all as alive, under their host names and addresses.

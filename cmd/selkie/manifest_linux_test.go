@@ -152,7 +152,7 @@ func TestPodsOfTheDaemonSetStartTogether(t *testing.T) {
 	}
 	wantOneCluster(t, machines)
 	for _, agent := range agents {
-		agent.stop()
+		agent.Stop()
 	}
 }
 

@@ -46,13 +46,13 @@ func TestAgentAsProcessOneLeavesNoZombiesAndKeepsExitCodes(t *testing.T) {
 		if ran, _ := os.ReadFile(m.outside("/ran")); !strings.Contains(string(ran), "seeds") || !strings.Contains(string(ran), "event") {
 			return fmt.Errorf("only these commands ran: %q", ran)
 		}
-		if left := childrenOf(agent.Process.Pid); len(left) > 0 {
+		if left := childrenOf(agent.Cmd.Process.Pid); len(left) > 0 {
 			return fmt.Errorf("%d children are left, such as %s", len(left), left[0])
 		}
 		return nil
 	})
-	if strings.Contains(agent.said(), "no child") {
+	if strings.Contains(agent.Output(), "no child") {
 		t.Error("an exit code was taken from a command")
 	}
-	agent.stop()
+	agent.Stop()
 }

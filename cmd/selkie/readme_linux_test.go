@@ -48,7 +48,7 @@ func TestProgramOfTheReadmeJoinsItsAgent(t *testing.T) {
 	if list := first.run(members...); !strings.Contains(list, second.ip.String()) {
 		t.Errorf("members: %s", list)
 	}
-	program.stop()
+	program.Stop()
 	if list := first.run(members...); !strings.Contains(list, "1 left") {
 		t.Errorf("members after the end of the program: %s", list)
 	}

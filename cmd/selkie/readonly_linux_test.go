@@ -28,9 +28,9 @@ func TestAgentWithoutAWritableDirectoryRunsWithoutASocket(t *testing.T) {
 	agent := m.boot(command...)
 	agent.serves()
 	agent.await(`WRN .*no admin endpoint.*emptyDir at /tmp`)
-	check(t, agent.Process.Signal(syscall.SIGHUP))
+	agent.Signal(syscall.SIGHUP)
 	agent.await(`INF reloaded`)
-	agent.stop()
+	agent.Stop()
 }
 
 func TestCommandsFindTheAgentInAnEmptyDir(t *testing.T) {
@@ -41,5 +41,5 @@ func TestCommandsFindTheAgentInAnEmptyDir(t *testing.T) {
 	agent := m.boot(command...)
 	agent.serves()
 	m.run("selkie", "wait", "--members", "1")
-	agent.stop()
+	agent.Stop()
 }

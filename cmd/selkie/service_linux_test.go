@@ -120,7 +120,7 @@ func TestServicesOfTheUnitFormOneCluster(t *testing.T) {
 	}
 	wantOneCluster(t, all)
 	for _, s := range services {
-		s.main.stop()
+		s.main.Stop()
 		s.wantNotice("STOPPING=1")
 		_, err := os.Stat(s.outside("/var/lib/selkie/state"))
 		check(t, err)
@@ -165,7 +165,7 @@ func TestCrashedServiceIsRestartedWithoutACoreDump(t *testing.T) {
 		s.start()
 		// No exit code keeps systemd from restarting after this signal.
 		if status := s.main.end(crash); status.Signal() != syscall.SIGABRT {
-			t.Errorf("after %v: %v", crash, s.main.ProcessState)
+			t.Errorf("after %v: %v", crash, s.main.Cmd.ProcessState)
 		}
 	}
 }

@@ -148,7 +148,7 @@ func replaceUnderLoad(t *testing.T, drainTime string) (failed int64) {
 	spare := s.machines[servers]
 	for i, b := range old {
 		s.startBackend(spare)
-		b.agent.stop()
+		b.agent.Stop()
 		check(t, b.server.Close())
 		awaitAnswerOf(spare)
 		spare = s.machines[i]

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
@@ -43,9 +43,7 @@ const (
 
 // newTLSCluster returns agents that have not started. They have certificates of the CA "old", and there is a CA "new".
 func newTLSCluster(t *testing.T) *tlsCluster {
-	dir, err := os.MkdirTemp("", "selkie") //nolint:usetesting // the path of t.TempDir is too long for a socket
-	check(t, err)
-	t.Cleanup(func() { check(t, os.RemoveAll(dir)) })
+	dir := clitest.SocketDir(t)
 	c := &tlsCluster{t: t, network: netns.New(t, 4), dir: dir}
 	c.network.Lose(t, noUDP)
 	check(t, os.WriteFile(filepath.Join(dir, "ca.cnf"), []byte(opensslConfig), 0o600))
@@ -81,14 +79,14 @@ func (c *tlsCluster) mount(i int, cas string) {
 		before=$(readlink %[1]d || true); ln -s $d next; mv -T next %[1]d; rm -rf $before`, i, cas)
 }
 
-func (c *tlsCluster) admin(i int) string {
-	return "unix://" + filepath.Join(c.dir, fmt.Sprint(i, ".sock"))
+func (c *tlsCluster) admin(i int) agenttest.Socket {
+	return agenttest.Socket(filepath.Join(c.dir, fmt.Sprint(i, ".sock")))
 }
 
 func (c *tlsCluster) command(i int, line string) *exec.Cmd {
 	self, err := os.Executable() // a test binary is selkie if that is its name
 	check(c.t, err)
-	args := strings.Fields("selkie " + line + " --admin " + c.admin(i))
+	args := strings.Fields("selkie " + line + " --admin " + c.admin(i).URL())
 	return &exec.Cmd{Path: self, Args: args, Dir: c.dir, Env: c.env, SysProcAttr: &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}}
 }
 
@@ -117,18 +115,15 @@ func (c *tlsCluster) form() {
 
 func (c *tlsCluster) get(i int, path string) string {
 	c.t.Helper()
-	agent := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: newRemote(c.admin(i)).connect}}
-	request, err := http.NewRequestWithContext(c.t.Context(), http.MethodGet, "http://agent"+path, nil)
+	answer, err := c.admin(i).Open(c.t.Context(), http.MethodGet, path, nil)
 	check(c.t, err)
-	answer, err := agent.Do(request)
-	check(c.t, err)
-	body, err := io.ReadAll(answer.Body)
-	check(c.t, errors.Join(err, answer.Body.Close()))
+	body, err := io.ReadAll(answer)
+	check(c.t, errors.Join(err, answer.Close()))
 	return string(body)
 }
 
 func (c *tlsCluster) self(i int) (self client.Self) {
-	check(c.t, json.Unmarshal([]byte(c.get(i, "/api/v1/self")), &self))
+	check(c.t, c.admin(i).Call(c.t.Context(), http.MethodGet, "/api/v1/self", nil, &self))
 	return self
 }
 
@@ -202,9 +197,7 @@ func (c *tlsCluster) names(i int, since time.Time, problem, remedy string) {
 // within waits until wrong returns nil, and checks how long that took. A busy machine gets some more time.
 func (c *tlsCluster) within(what string, since time.Time, limit time.Duration, wrong func() error) {
 	c.t.Helper()
-	for wrong() != nil && time.Since(since) < clitest.WaitLimit {
-		<-time.After(100 * time.Millisecond)
-	}
+	agenttest.Eventually(c.t, clitest.WaitLimit-time.Since(since), wrong)
 	took := time.Since(since).Round(10 * time.Millisecond)
 	if !*isLongTLS {
 		limit += 3 * time.Second

@@ -190,9 +190,9 @@ func (c *tlsCluster) testPartition() {
 
 func (c *tlsCluster) testPause() {
 	c.form()
-	check(c.t, c.agents[2].Process.Signal(syscall.SIGSTOP))
+	c.agents[2].Signal(syscall.SIGSTOP)
 	<-time.After(3 * time.Second)
-	check(c.t, c.agents[2].Process.Signal(syscall.SIGCONT))
+	c.agents[2].Signal(syscall.SIGCONT)
 	c.wantNobodyDown(8 * time.Second)
 }
 
