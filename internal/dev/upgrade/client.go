@@ -1,14 +1,11 @@
 package upgrade
 
 import (
-	"bytes"
-	"context"
-	"encoding/json"
 	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"path/filepath"
+
+	"github.com/selkie-go/selkie/internal/dev/agenttest"
 )
 
 // An Object is the body of a request.
@@ -21,9 +18,11 @@ type Member struct {
 }
 
 // Admin returns the value of --admin for commands that talk to the agent.
-func (a *Agent) Admin() string { return "unix://" + a.socket() }
+func (a *Agent) Admin() string { return a.socket().URL() }
 
-func (a *Agent) socket() string { return filepath.Join(a.Dir, "admin.sock") }
+func (a *Agent) socket() agenttest.Socket {
+	return agenttest.Socket(filepath.Join(a.Dir, a.Name+".sock"))
+}
 
 // Get reads the first JSON value at a path into answer, unless that is nil. Any status but 200 is an error.
 func (a *Agent) Get(path string, answer any) error { return a.call(http.MethodGet, path, nil, answer) }
@@ -62,48 +61,5 @@ func (a *Agent) lists(other *Agent, state string) error {
 }
 
 func (a *Agent) call(method, path string, request Object, answer any) error {
-	ctx, cancel := context.WithTimeout(a.t.Context(), patience)
-	defer cancel()
-	body, err := a.open(ctx, method, path, request)
-	if err != nil {
-		return err
-	}
-	defer body.Close()
-	if answer == nil {
-		return nil
-	}
-	if err := json.NewDecoder(body).Decode(answer); err != nil {
-		return fmt.Errorf("%s: %s %s: %w", a.Name, method, path, err)
-	}
-	return nil
-}
-
-// open returns the body of an answer with status 200.
-func (a *Agent) open(ctx context.Context, method, path string, request Object) (io.ReadCloser, error) {
-	var body bytes.Buffer
-	if request != nil {
-		if err := json.NewEncoder(&body).Encode(request); err != nil {
-			return nil, err
-		}
-	}
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+a.Name+path, &body)
-	if err != nil {
-		return nil, err
-	}
-	client := http.Client{Transport: &http.Transport{
-		DisableKeepAlives: true,
-		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			return new(net.Dialer).DialContext(ctx, "unix", a.socket())
-		},
-	}}
-	resp, err := client.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	if resp.StatusCode != http.StatusOK {
-		defer resp.Body.Close()
-		reason, _ := io.ReadAll(resp.Body)
-		return nil, fmt.Errorf("%s: %s %s: %s: %s", a.Name, method, path, resp.Status, bytes.TrimSpace(reason))
-	}
-	return resp.Body, nil
+	return a.socket().Call(a.t.Context(), method, path, request, answer)
 }

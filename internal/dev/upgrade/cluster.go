@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/agenttest"
 )
 
 // patience limits each wait. It is long, so that a busy machine fails no test.
@@ -15,13 +17,7 @@ const patience = time.Minute
 // Eventually waits until a condition returns nil. After a minute it fails the test with the last error.
 func Eventually(t *testing.T, condition func() error) {
 	t.Helper()
-	deadline := time.Now().Add(patience)
-	for err := condition(); err != nil; err = condition() {
-		if time.Now().After(deadline) {
-			t.Fatalf("after %v: %v", patience, err)
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+	agenttest.Eventually(t, patience, condition)
 }
 
 // A Cluster is a group of agents with one key. They end with the test, which prints their logs if it
@@ -55,7 +51,6 @@ func (c *Cluster) Add(v *Version, flags ...string) *Agent {
 	}
 	check(c.t, err)
 	a := &Agent{Name: fmt.Sprint("agent", len(c.Agents)), Addr: c.ip + ":0", Dir: dir, t: c.t, flags: flags}
-	c.t.Cleanup(a.cleanUp)
 	c.Agents = append(c.Agents, a)
 	a.Start(v)
 	return a

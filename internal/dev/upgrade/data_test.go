@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -44,11 +45,11 @@ func TestKillOfAllAgents(t *testing.T) {
 		}
 		killed := <-time.After(time.Second + rand.N(time.Second))
 		for _, a := range c.Agents {
-			check(t, a.cmd.Process.Kill())
+			a.process.Signal(os.Kill)
 		}
 		writing.Wait()
 		for _, a := range c.Agents {
-			<-a.exited
+			a.process.Wait()
 			a.events.reading.Wait()
 			a.Start(Current)
 		}

@@ -27,7 +27,7 @@ func metrics(t *testing.T, v *Version) names {
 }
 
 func scrape(t *testing.T, a *Agent, found names, withValues bool) {
-	body, err := a.open(t.Context(), http.MethodGet, "/metrics", nil)
+	body, err := a.socket().Open(t.Context(), http.MethodGet, "/metrics", nil)
 	check(t, err)
 	defer body.Close()
 	parser := expfmt.NewTextParser(model.UTF8Validation)

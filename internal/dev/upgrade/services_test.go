@@ -4,13 +4,14 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/agenttest"
 )
 
 // An ownersProgram is testdata/owners. No route of an agent names owners, so programs beside the agents do.
@@ -33,16 +34,11 @@ func buildOwners(t *testing.T, v *Version) *ownersProgram {
 
 func (p *ownersProgram) join(c *Cluster, seed *Agent) {
 	cmd := exec.Command(p.binary, c.ip+":0", seed.Addr, filepath.Join(seed.Dir, "key"))
-	cmd.Stderr = os.Stderr
 	in, err := cmd.StdinPipe()
 	check(p.t, err)
 	out, err := cmd.StdoutPipe()
-	check(p.t, errors.Join(err, cmd.Start()))
-	p.kill = func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-	}
-	p.t.Cleanup(p.kill)
+	check(p.t, err)
+	p.kill = agenttest.Start(p.t, "owners", cmd).Kill
 	lines := bufio.NewReader(out)
 	p.ask = func() []string {
 		fmt.Fprintln(in)
@@ -111,7 +107,7 @@ func TestOlderMembersFollowADrainAndPassOffersOn(t *testing.T) {
 		theirs.kill()
 		ours.kill()
 		awaitTags(t, older, server, offer)
-		check(t, server.cmd.Process.Signal(syscall.SIGSTOP))
+		server.process.Signal(syscall.SIGSTOP)
 		joiner := c.Add(Current, "--join", older.Addr, patient)
 		awaitTags(t, joiner, server, offer)
 		if out := Current.Run(t, "services", "--admin", joiner.Admin(), "web"); !strings.Contains(out, c.ip+":8080") {
