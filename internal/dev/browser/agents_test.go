@@ -3,13 +3,15 @@
 package browser
 
 import (
-	"bufio"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/agenttest"
 )
 
 func must(t *testing.T, err error) {
@@ -33,41 +35,26 @@ func build(t *testing.T, dir string) string {
 
 // A process runs until the test ends.
 type process struct {
-	*exec.Cmd
+	*agenttest.Process
 	addr string // its first line
 }
 
 func start(t *testing.T, program string, args ...string) process {
 	t.Helper()
-	p := process{Cmd: exec.Command(program, args...)}
-	out, err := p.StdoutPipe()
-	must(t, err)
-	must(t, p.Start())
-	t.Cleanup(p.kill)
-	line, err := bufio.NewReader(out).ReadString('\n')
-	if err != nil {
-		t.Fatalf("%v: %v", args, err)
-	}
-	p.addr = strings.TrimSpace(line)
-	return p
-}
-
-func (p process) kill() {
-	_ = p.Process.Kill() // it may have ended
-	_ = p.Wait()
+	p := agenttest.Start(t, filepath.Base(program), exec.Command(program, args...))
+	return process{p, p.AwaitAddr()}
 }
 
 // until waits for a text that contains want.
 func until(t *testing.T, want string, read func() string) {
 	t.Helper()
-	end, tick := time.After(90*time.Second), time.Tick(100*time.Millisecond)
-	for got := read(); !strings.Contains(got, want); got = read() {
-		select {
-		case <-tick:
-		case <-end:
-			t.Fatalf("got %q, want %q", got, want)
+	agenttest.Eventually(t, 90*time.Second, func() error {
+		got := read()
+		if !strings.Contains(got, want) {
+			return fmt.Errorf("got %q, want %q", got, want)
 		}
-	}
+		return nil
+	})
 }
 
 // A cluster has real agents with fast timing. The one called observer is asked.
@@ -105,8 +92,6 @@ func (c *cluster) start(name string, more ...string) {
 	c.agents[name] = start(c.t, c.selkie, append(args, more...)...)
 }
 
-func (c *cluster) signal(name string, s os.Signal) { must(c.t, c.agents[name].Process.Signal(s)) }
-
 func (c *cluster) run(args ...string) string {
 	out, _ := exec.Command(c.selkie, args...).CombinedOutput() // it has the error
 	return string(out)
@@ -119,16 +104,5 @@ func (c *cluster) prints(want string, args ...string) {
 
 // watch starts 'selkie watch'. The returned function reads its output so far.
 func (c *cluster) watch() func() string {
-	out, err := os.Create(c.path("watched"))
-	must(c.t, err)
-	defer out.Close()
-	p := process{Cmd: exec.Command(c.selkie, "watch")}
-	p.Stdout = out
-	must(c.t, p.Start())
-	c.t.Cleanup(p.kill)
-	return func() string {
-		text, err := os.ReadFile(out.Name())
-		must(c.t, err)
-		return string(text)
-	}
+	return agenttest.Start(c.t, "watch", exec.Command(c.selkie, "watch")).Stdout
 }

@@ -22,7 +22,7 @@ func TestPageOfAProgramBelowAPrefix(t *testing.T) {
 	b.do(chromedp.Navigate(strings.TrimSuffix(url, "/")))
 	b.says("headline", "All 3 members are alive")
 	c.prints("3 members: each reaches all others", "reachability")
-	killed.kill()
+	killed.Kill()
 	b.says("headline", " is down")
 	b.says("lanes", "Accused first by")
 	b.tabTo("#ask")

@@ -26,8 +26,7 @@ func TestPageOfRealAgents(t *testing.T) {
 	b.fits("agents")
 	t.Logf("\n%s\n%s\n%s", c.run("top"), c.run("why", "stopped"), c.run("members", "-o", "wide"))
 
-	c.signal("observer", syscall.SIGTERM)
-	must(t, c.agents["observer"].Wait())
+	c.agents["observer"].Stop()
 	b.says("live", "does not answer")
 	c.start("observer")
 	b.says("live", "live")
@@ -36,22 +35,22 @@ func TestPageOfRealAgents(t *testing.T) {
 }
 
 func causeFailures(c *cluster, b *tab) {
-	c.agents["killed"].kill()
+	c.agents["killed"].Kill()
 	b.says("headline", "killed is down")
 	b.says("lanes", "Accused first by")
 
-	c.signal("stopped", syscall.SIGSTOP)
+	c.agents["stopped"].Signal(syscall.SIGSTOP)
 	c.prints(" is down, ", "why", "stopped")
-	c.signal("stopped", syscall.SIGCONT)
+	c.agents["stopped"].Signal(syscall.SIGCONT)
 	b.says("lanes", "Wrongly declared down")
 
-	c.agents["restarted"].kill()
+	c.agents["restarted"].Kill()
 	c.prints(" is down, ", "why", "restarted")
 	c.start("restarted")
 	b.says("lanes", "Rightly declared down")
 
 	c.run("keygen", c.path("other"))
-	c.agents["rekeyed"].kill()
+	c.agents["rekeyed"].Kill()
 	c.start("rekeyed", "--key-file", c.path("other"))
 	b.says("findings", c.agents["rekeyed"].addr+" uses key")
 	b.says("lanes", "check its key")
@@ -85,7 +84,7 @@ func TestPageShowsAMemberThatMoved(t *testing.T) {
 	b.do(chromedp.Navigate(start(t, c.selkie, "see").addr))
 	b.says("headline", "All 5 members are alive")
 	old := c.agents[name]
-	old.kill()
+	old.Kill()
 	b.says("headline", name+" is down")
 	c.start("successor", "--name", name, "--tag", "version=2")
 	b.says("headline", "All 5 members are alive; "+name+" has moved")

@@ -31,8 +31,8 @@ func TestVerdicts(t *testing.T) {
 
 func (c *cluster) failAndRecover(killed, paused []string) {
 	for i := range killed {
-		c.agents[killed[i]].kill()
-		c.signal(paused[i], syscall.SIGSTOP)
+		c.agents[killed[i]].Kill()
+		c.agents[paused[i]].Signal(syscall.SIGSTOP)
 	}
 	for _, name := range killed {
 		c.prints(" is down, ", "why", name)
@@ -40,7 +40,7 @@ func (c *cluster) failAndRecover(killed, paused []string) {
 	}
 	for _, name := range paused {
 		c.prints(" is down, ", "why", name)
-		c.signal(name, syscall.SIGCONT)
+		c.agents[name].Signal(syscall.SIGCONT)
 	}
 }
 
