@@ -5,9 +5,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,7 +15,6 @@ import (
 
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
-	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
@@ -92,18 +88,15 @@ func TestAgentNamesWhatIsWrongWithItsNetwork(t *testing.T) {
 // A faultyCluster has three agents with a key, each on a machine of its own.
 type faultyCluster struct {
 	networkFault
-	t       *testing.T
-	network *netns.Network
-	dir     string
-	agents  [3]*daemon
+	netCluster
 }
 
 func (f networkFault) test(t *testing.T) {
-	c := &faultyCluster{networkFault: f, t: t, network: netns.New(t, 3), dir: clitest.SocketDir(t)}
-	check(t, c.command("selkie", "keygen", "key").Run())
+	c := &faultyCluster{f, netCluster{t: t, network: netns.New(t, 3), dir: clitest.SocketDir(t)}}
+	check(t, c.exec("selkie keygen key").Run())
 	c.start(0)
 	c.start(1)
-	eventually(t, func() error { return c.command("selkie", "wait", "--members", "2", "--admin", c.admin(1).URL()).Run() })
+	eventually(t, func() error { return c.command(1, "wait --members 2").Run() })
 	c.awaitReady(0)
 	c.awaitReady(1)
 	if f.isLate {
@@ -123,21 +116,11 @@ func (f networkFault) test(t *testing.T) {
 	}
 	c.wantProblem()
 	if f.doctor != "" {
-		said, err := c.command("selkie", "doctor", "--admin", c.admin(0).URL()).Output()
+		said, err := c.command(0, "doctor").Output()
 		if !regexp.MustCompile(f.doctor).Match(said) || (err != nil) != strings.Contains(f.doctor, "FAIL") {
 			t.Errorf("doctor: %v:\n%s", err, said)
 		}
 	}
-}
-
-func (c *faultyCluster) admin(i int) agenttest.Socket {
-	return agenttest.Socket(filepath.Join(c.dir, fmt.Sprint(i, ".sock")))
-}
-
-func (c *faultyCluster) command(args ...string) *exec.Cmd {
-	self, err := os.Executable() // a test binary is selkie if that is its name
-	check(c.t, err)
-	return &exec.Cmd{Path: self, Args: args, Dir: c.dir, SysProcAttr: &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}}
 }
 
 func (c *faultyCluster) start(i int) {
@@ -146,8 +129,7 @@ func (c *faultyCluster) start(i int) {
 		program, flags = cmp.Or(c.program, program), cmp.Or(c.flags, flags)
 	}
 	line := fmt.Sprintf("%s agent %s --key-file key --join 10.77.0.1 --join 10.77.0.2 --data-dir %d --admin %s", program, flags, i, c.admin(i).URL())
-	m := &machine{t: c.t, network: c.network.Ports[i], name: fmt.Sprint("agent ", i)}
-	c.agents[i] = m.start(c.command(strings.Fields(line)...))
+	c.agents[i] = c.machine(i).start(c.exec(line))
 	c.agents[i].serves()
 }
 

@@ -187,6 +187,35 @@ func (d *daemon) end(s syscall.Signal) syscall.WaitStatus {
 	return d.Wait().Sys().(syscall.WaitStatus)
 }
 
+// A netCluster runs three agents, each in a network namespace of its own, with one working directory.
+type netCluster struct {
+	t       *testing.T
+	network *netns.Network
+	dir     string
+	env     []string // of the agents
+	agents  [3]*daemon
+}
+
+func (c *netCluster) admin(i int) agenttest.Socket {
+	return agenttest.Socket(filepath.Join(c.dir, fmt.Sprint(i, ".sock")))
+}
+
+// command returns a selkie command that uses the admin socket of agent i.
+func (c *netCluster) command(i int, line string) *exec.Cmd {
+	return c.exec("selkie " + line + " --admin " + c.admin(i).URL())
+}
+
+// exec returns a command that runs the test binary with the given command line.
+func (c *netCluster) exec(line string) *exec.Cmd {
+	self, err := os.Executable() // a test binary is selkie if that is its name
+	check(c.t, err)
+	return &exec.Cmd{Path: self, Args: strings.Fields(line), Dir: c.dir, Env: c.env, SysProcAttr: &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}}
+}
+
+func (c *netCluster) machine(i int) *machine {
+	return &machine{t: c.t, network: c.network.Ports[i], name: fmt.Sprint("machine ", i)}
+}
+
 // wantOneCluster checks that each machine lists all as alive, under their host names and addresses.
 func wantOneCluster(t *testing.T, all []*machine) {
 	t.Helper()

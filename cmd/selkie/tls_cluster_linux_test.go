@@ -11,7 +11,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
@@ -24,13 +23,7 @@ import (
 
 // A tlsCluster has three agents and a spare machine, in a network that drops all UDP. Its certificates are made by
 // openssl. The files of agent i are behind the symbolic link i.
-type tlsCluster struct {
-	t       *testing.T
-	network *netns.Network
-	dir     string
-	env     []string // of the agents
-	agents  [3]*daemon
-}
+type tlsCluster struct{ netCluster }
 
 const (
 	noUDP   = "meta l4proto udp drop"
@@ -43,10 +36,9 @@ const (
 
 // newTLSCluster returns agents that have not started. They have certificates of the CA "old", and there is a CA "new".
 func newTLSCluster(t *testing.T) *tlsCluster {
-	dir := clitest.SocketDir(t)
-	c := &tlsCluster{t: t, network: netns.New(t, 4), dir: dir}
+	c := &tlsCluster{netCluster{t: t, network: netns.New(t, 4), dir: clitest.SocketDir(t)}}
 	c.network.Lose(t, noUDP)
-	check(t, os.WriteFile(filepath.Join(dir, "ca.cnf"), []byte(opensslConfig), 0o600))
+	check(t, os.WriteFile(filepath.Join(c.dir, "ca.cnf"), []byte(opensslConfig), 0o600))
 	c.shell(`: >index; for ca in old new; do openssl req -x509 %s -days 3650 -subj /CN=$ca -keyout $ca.key -out $ca.pem; done`, newKey)
 	for i := range c.agents {
 		c.issue(i, "old", certtest.Peer, quarter)
@@ -79,23 +71,8 @@ func (c *tlsCluster) mount(i int, cas string) {
 		before=$(readlink %[1]d || true); ln -s $d next; mv -T next %[1]d; rm -rf $before`, i, cas)
 }
 
-func (c *tlsCluster) admin(i int) agenttest.Socket {
-	return agenttest.Socket(filepath.Join(c.dir, fmt.Sprint(i, ".sock")))
-}
-
-func (c *tlsCluster) command(i int, line string) *exec.Cmd {
-	self, err := os.Executable() // a test binary is selkie if that is its name
-	check(c.t, err)
-	args := strings.Fields("selkie " + line + " --admin " + c.admin(i).URL())
-	return &exec.Cmd{Path: self, Args: args, Dir: c.dir, Env: c.env, SysProcAttr: &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}}
-}
-
 func tlsFlags(i int) string {
 	return fmt.Sprintf("--tls-cert %d/tls.crt --tls-key %[1]d/tls.key --tls-ca %[1]d/ca.crt --tls-peer %s ", i, certtest.Peer)
-}
-
-func (c *tlsCluster) machine(i int) *machine {
-	return &machine{t: c.t, network: c.network.Ports[i], name: fmt.Sprint("machine ", i)}
 }
 
 func (c *tlsCluster) start(i int, flags string) {
