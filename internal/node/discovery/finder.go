@@ -310,19 +310,43 @@ func (d *Finder) wait(s *source, c *seedset.Contact, round context.Context) (ope
 	return open
 }
 
-// askByDatagram asks an address in datagrams, again and again.
+// askByDatagram asks an address in datagrams, again and again. An answer ends a request but not the asking, because
+// the member may still fail to let us in.
 func (d *Finder) askByDatagram(s *source, c *seedset.Contact) {
-	for wait, open := firstSeedRetry, true; open; wait = d.later(s, wait) {
-		round, end := s.round(wait)
-		answer, err := d.requests.Await(round, c.ID, func(number uint64) error {
+	schedule := d.schedule(s, c)
+	for {
+		answer, err := d.requests.Repeat(s.ctx, c.ID, schedule, func(number uint64) error {
 			d.requests.Send(link.KindWho, c.ID, binary.BigEndian.AppendUint64(nil, number))
 			return nil
 		})
-		if err == nil {
-			d.during(s, func() { d.handleAnswer(s, c, answer.From) })
+		if err != nil {
+			return
 		}
-		open = d.wait(s, c, round)
-		end()
+		d.during(s, func() { d.handleAnswer(s, c, answer.From) })
+	}
+}
+
+// schedule returns the rounds in which an address is asked by datagrams. Each range over it continues after the
+// round in which the last one ended.
+func (d *Finder) schedule(s *source, c *seedset.Contact) peer.Schedule {
+	wait := firstSeedRetry
+	var end time.Time // of the running round; zero before the first
+	return func(yield func(time.Duration) bool) {
+		for {
+			if !end.IsZero() {
+				round, cancel := context.WithDeadline(s.ctx, end)
+				isOpen := d.wait(s, c, round)
+				cancel()
+				if !isOpen {
+					return
+				}
+				wait = d.later(s, wait)
+			}
+			end = time.Now().Add(wait + rand.N(wait/4))
+			if !yield(time.Until(end)) {
+				return
+			}
+		}
 	}
 }
 

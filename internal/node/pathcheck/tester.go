@@ -120,20 +120,11 @@ func (t *tester) echo(id swim.ID) contact {
 
 // repeat sends a message until it is answered, or the time is over.
 func (t *tester) repeat(kind link.Kind, to swim.ID, most time.Duration, body func(number uint64) []byte) (answer peer.Reply, ok bool) {
-	r, answers := t.requests, make(chan peer.Reply, 1)
-	number := r.Expect(to, answers)
-	defer r.Forget(number)
-	for range datagramTries {
-		t.env.DoIfOpen(func() { r.Send(kind, to, body(number)) })
-		select {
-		case answer = <-answers:
-			return answer, true
-		case <-time.After(most / datagramTries):
-		case <-t.env.Context().Done():
-			return peer.Reply{}, false
-		}
-	}
-	return peer.Reply{}, false
+	answer, err := t.requests.Repeat(t.env.Context(), to, peer.Evenly(datagramTries, most), func(number uint64) error {
+		t.requests.Send(kind, to, body(number))
+		return nil
+	})
+	return answer, err == nil
 }
 
 // dial asks over new streams who is at an address. Any other member will do if want is zero.

@@ -7,6 +7,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
+	"slices"
 	"sync"
 	"time"
 
@@ -224,22 +226,36 @@ func (r *Client) AnswerWho(m link.Message) error {
 	return nil
 }
 
-// Await runs send on the loop with the number of a new request, and returns the answer.
-func (r *Client) Await(ctx context.Context, to swim.ID, send func(number uint64) error) (Reply, error) {
-	answers := make(chan Reply, 1)
-	number := r.pending.add(to, answers)
-	defer r.pending.remove(number)
-	if err := r.env.DoErr(func() error { return send(number) }); err != nil {
-		return Reply{}, err
+// A Schedule yields how long to wait for a reply after each datagram of a request. The request ends with it.
+type Schedule = iter.Seq[time.Duration]
+
+// Evenly returns a schedule of some tries that take a total time.
+func Evenly(tries int, total time.Duration) Schedule {
+	return slices.Values(slices.Repeat([]time.Duration{total / time.Duration(tries)}, tries))
+}
+
+// Repeat sends a request until it is answered. For each entry of the schedule it runs send on the loop, with the number
+// of the request, and then waits. The error is that of send or of the context, or wraps [ErrNoReply] at the end of the
+// schedule.
+func (r *Client) Repeat(ctx context.Context, to swim.ID, schedule Schedule, send func(number uint64) error) (Reply, error) {
+	replies := make(chan Reply, 1)
+	number := r.Expect(to, replies)
+	defer r.Forget(number)
+	for wait := range schedule {
+		if err := r.env.DoErr(func() error { return send(number) }); err != nil {
+			return Reply{}, err
+		}
+		select {
+		case reply := <-replies:
+			return reply, nil
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return Reply{}, context.Cause(ctx)
+		case <-r.env.Context().Done():
+			return Reply{}, loop.ErrClosed
+		}
 	}
-	select {
-	case a := <-answers:
-		return a, nil
-	case <-ctx.Done():
-		return Reply{}, context.Cause(ctx)
-	case <-r.env.Context().Done():
-		return Reply{}, loop.ErrClosed
-	}
+	return Reply{}, fmt.Errorf("%w from %v", ErrNoReply, to.Addr())
 }
 
 // HasSecondWay reports whether a stream may arrive where a datagram does not. Over connections it only adds a handshake.
@@ -261,9 +277,7 @@ func (r *Client) MayAsk(to swim.ID) error {
 // ping sends one ping, and waits a second for its answer. Each ping has a new number, because the
 // answer to an earlier one would look too quick.
 func (r *Client) ping(ctx context.Context, to swim.ID) (Reply, error) {
-	ctx, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	return r.Await(ctx, to, func(number uint64) error {
+	return r.Repeat(ctx, to, Evenly(1, time.Second), func(number uint64) error {
 		if err := r.MayAsk(to); err != nil {
 			return err
 		}
@@ -281,7 +295,7 @@ func (r *Client) Ping(ctx context.Context, to swim.ID) (time.Duration, error) {
 			return answer.At.Sub(began), nil
 		case ctx.Err() != nil:
 			return 0, fmt.Errorf("selkie: no answer from %v: %w", to.Addr(), context.Cause(ctx))
-		case !errors.Is(err, context.DeadlineExceeded):
+		case !errors.Is(err, ErrNoReply):
 			return 0, err
 		}
 	}

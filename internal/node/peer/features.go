@@ -4,11 +4,11 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
-	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -49,46 +49,32 @@ func (f *Features) Has(id swim.ID, one feature.Set) bool {
 	return theirs.Has(one)
 }
 
-// featurePings is how often the question is sent in a datagram. A stream joins in after the second.
-const featurePings = 4
-
 // ask asks a member for its features, for about two round trips. Only a process at its address can
 // answer, so success also shows that the address is real.
 func (f *Features) ask(ctx context.Context, to swim.ID) (feature.Set, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	r, answers := f.requests, make(chan Reply, 1)
-	number := r.Expect(to, answers)
-	defer r.Forget(number)
-	for try := range featurePings {
-		err := r.env.DoErr(func() error {
-			if err := r.MayAsk(to); err != nil {
-				return err
-			}
-			r.Send(link.KindPing, to, r.AppendRequest(nil, to, number, f.ours.Append(nil)))
-			if try == 2 && r.HasSecondWay() {
-				question := f.ours.Append(link.AppendMessage(nil, link.KindWho, r.core.Self().ID, to))
-				r.env.Go(func() { f.askByStream(ctx, to, question, number) })
-			}
-			return nil
-		})
-		if err != nil {
-			return 0, err
+	r, sent := f.requests, 0
+	schedule := slices.Values([]time.Duration{f.roundTrip / 8, f.roundTrip / 4, f.roundTrip / 2, f.roundTrip})
+	answer, err := r.Repeat(ctx, to, schedule, func(number uint64) error {
+		if err := r.MayAsk(to); err != nil {
+			return err
 		}
-		select {
-		case answer := <-answers:
-			if answer.From != to {
-				return 0, fmt.Errorf("%w: %v", ErrNotMember, to)
-			}
-			return feature.Read(answer.Body), nil
-		case <-time.After(f.roundTrip / 8 << try):
-		case <-ctx.Done():
-			return 0, context.Cause(ctx)
-		case <-r.env.Context().Done():
-			return 0, loop.ErrClosed
+		r.Send(link.KindPing, to, r.AppendRequest(nil, to, number, f.ours.Append(nil)))
+		sent++
+		if sent == 3 && r.HasSecondWay() { // two datagrams were not answered
+			question := f.ours.Append(link.AppendMessage(nil, link.KindWho, r.core.Self().ID, to))
+			r.env.Go(func() { f.askByStream(ctx, to, question, number) })
 		}
+		return nil
+	})
+	switch {
+	case err != nil:
+		return 0, err
+	case answer.From != to:
+		return 0, fmt.Errorf("%w: %v", ErrNotMember, to)
 	}
-	return 0, fmt.Errorf("%w from %v", ErrNoReply, to.Addr())
+	return feature.Read(answer.Body), nil
 }
 
 // askByStream passes the answer of a stream to the request with a number.
