@@ -390,10 +390,6 @@ func (d *Finder) askByStream(s *source, c *seedset.Contact) error {
 	ctx, cancel := context.WithTimeout(s.ctx, seedset.Timeout/2)
 	defer cancel()
 	for isKnown := false; !isKnown; {
-		conn, err := d.requests.Streams().Dial(ctx, c.ID.Addr().AddrPort())
-		if err != nil {
-			return err
-		}
 		var question []byte
 		d.during(s, func() {
 			if isKnown = c.Member != (swim.ID{}); isKnown {
@@ -402,7 +398,10 @@ func (d *Finder) askByStream(s *source, c *seedset.Contact) error {
 				question = link.AppendMessage(nil, link.KindWho, d.core.Self().ID, c.ID)
 			}
 		})
-		err = d.requests.Streams().Converse(ctx, conn, question, func(m link.Message) error {
+		if question == nil { // the source is no longer in use
+			return nil
+		}
+		err := d.requests.Streams().AskAddress(ctx, c.ID.Addr().AddrPort(), question, func(m link.Message) error {
 			return d.loop.Do(func() {
 				switch {
 				case m.Kind == link.KindPacket:
@@ -412,6 +411,9 @@ func (d *Finder) askByStream(s *source, c *seedset.Contact) error {
 				}
 			})
 		})
+		if unconnected, ok := errors.AsType[*link.DialError](err); ok {
+			return unconnected.Cause
+		}
 		d.loop.Log().Debug("seed asked over a stream", "addr", c.ID.Addr(), "error", err)
 		if refusal, ok := errors.AsType[tcplink.Refusal](d.requests.Streams().Explain(ctx, c.ID.Addr().AddrPort(), err)); ok {
 			return refusal

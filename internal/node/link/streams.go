@@ -79,7 +79,7 @@ func (s *Streams) SetSecrets(secrets *sealed.Streams) {
 // Counts returns how many streams were opened or served, and how many were refused or broke off.
 func (s *Streams) Counts() (all, refused uint64) { return s.count.Load(), s.refused.Load() }
 
-// Dial opens a connection for [Streams.Converse].
+// Dial opens a connection on which nothing is sent yet.
 func (s *Streams) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 	return s.cfg.Transport.Dial(ctx, to)
 }
@@ -199,13 +199,29 @@ func answersOf(to swim.ID, handle func(Message) error) func(Message) error {
 	}
 }
 
-// Converse sends a message over a connection that we dialled, passes each answer to handle, and closes
-// the connection. It returns nil only if the last answer confirmed the end.
-func (s *Streams) Converse(ctx context.Context, conn net.Conn, question []byte, handle func(Message) error) error {
+// A DialError says that no connection to an address could be opened.
+type DialError struct{ Cause error }
+
+func (e *DialError) Error() string { return e.Cause.Error() }
+func (e *DialError) Unwrap() error { return e.Cause }
+
+// AskAddress sends a message over a new stream to whichever node is at an address, and passes each answer to handle.
+// The error is a [*DialError] if no connection opens.
+func (s *Streams) AskAddress(ctx context.Context, at netip.AddrPort, question []byte, handle func(Message) error) error {
+	conn, err := s.Dial(ctx, at)
+	if err != nil {
+		return &DialError{err}
+	}
+	return s.converse(ctx, conn, question, handle)
+}
+
+// converse sends a message over a connection that we dialled, passes each answer to handle, and closes the
+// connection.
+func (s *Streams) converse(ctx context.Context, conn net.Conn, question []byte, handle func(Message) error) error {
 	return s.talk(ctx, &Stream{conn: conn}, swim.ID{}, Question{Head: question}, handle)
 }
 
-// talk is Converse on a stream that may have begun. Unless keepFor is zero, it offers to keep the stream.
+// talk is converse on a stream that may have begun. Unless keepFor is zero, it offers to keep the stream.
 func (s *Streams) talk(ctx context.Context, opened *Stream, keepFor swim.ID, question Question, handle func(Message) error) (err error) {
 	conn, last := opened.conn, keepFor == swim.ID{}
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })

@@ -108,15 +108,9 @@ func (m *Monitor) Run() {
 // SendByStream sends a packet of the protocol over a single connection, hands the answers to the core, and
 // logs the outcome.
 func (m *Monitor) SendByStream(to swim.ID, question link.Question, logged string) {
-	ctx, cancel := context.WithTimeout(m.loop.Context(), m.loop.Core().Config().Period)
+	timeout := m.loop.Core().Config().Period
 	m.loop.Go(func() {
-		defer cancel()
-		err := m.client.Streams().AskOnce(ctx, to, question, func(answer link.Message) error {
-			if answer.Kind != link.KindPacket {
-				return link.ErrMessage
-			}
-			return m.loop.Do(func() { m.loop.Receive(link.ReadPacket(answer.Body)) })
-		})
+		err := exchangePacket(m.loop.Env, m.client.Streams().AskOnce, to, question, timeout, m.loop.Receive)
 		m.loop.Log().Debug(logged, "member", to.Addr(), "error", err)
 	})
 }

@@ -1,7 +1,6 @@
 package liveness
 
 import (
-	"context"
 	"slices"
 	"time"
 
@@ -67,19 +66,11 @@ func (p *streamProber) tryStream(unanswered swim.ID) {
 		ask = p.streams.AskOnce // others may have made the address up
 	}
 	p.env.Go(func() {
-		ctx, cancel := context.WithTimeout(p.env.Context(), timeout)
-		defer cancel()
-		err := ask(ctx, to, question, func(m link.Message) error {
-			if m.Kind != link.KindPacket {
-				return link.ErrMessage
+		err := exchangePacket(p.env, ask, to, question, timeout, func(packet link.Packet) {
+			if packet.Is(swim.MessageAck) {
+				p.acks++
 			}
-			return p.env.Do(func() {
-				packet := link.ReadPacket(m.Body)
-				if packet.Is(swim.MessageAck) {
-					p.acks++
-				}
-				p.receive(packet)
-			})
+			p.receive(packet)
 		})
 		p.env.DoIfOpen(func() { p.running = false })
 		if err == nil {

@@ -162,24 +162,23 @@ func (t *tester) dial(self swim.ID, at netip.AddrPort, want swim.ID) contact {
 }
 
 func (t *tester) dialOnce(ctx context.Context, self swim.ID, at netip.AddrPort, want swim.ID) contact {
-	conn, err := t.requests.Streams().Dial(ctx, at)
-	switch {
-	case errors.Is(err, syscall.ECONNREFUSED):
-		return contact{outcome: reach.Refused}
-	case err != nil:
-		return contact{outcome: reach.Silent}
-	}
 	c := contact{path: reach.Dial, outcome: reach.Unanswered, stream: at}
 	to, _ := identity.At(at, 0)
 	question := t.features.AppendOurs(link.AppendMessage(nil, link.KindWho, self, to))
-	_ = t.requests.Streams().Converse(ctx, conn, question, func(m link.Message) error { // the outcome says it
+	err := t.requests.Streams().AskAddress(ctx, at, question, func(m link.Message) error {
 		c.outcome, c.member, c.features = reach.Works, m.From, feature.Read(m.Body)
 		if m.From == self || want != (swim.ID{}) && m.From.Addr() != want.Addr() {
 			c.outcome = reach.Misled
 		}
 		return nil
 	})
-	return c
+	switch _, isUnconnected := errors.AsType[*link.DialError](err); {
+	case !isUnconnected:
+		return c // its outcome covers any other error
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return contact{outcome: reach.Refused}
+	}
+	return contact{outcome: reach.Silent}
 }
 
 // askBack asks the member that has answered to try us, by the same way, unless it has done so.
@@ -229,7 +228,6 @@ func (t *tester) askBack(self swim.ID, c contact, trial *reach.Trial) {
 
 // ask returns the answer to a question, without its number. It is empty if none came.
 func (t *tester) ask(ctx context.Context, self swim.ID, c contact, q reach.Question) (answer []byte) {
-	r := t.requests
 	if c.path == reach.Echo {
 		reply, _ := t.repeat(link.KindTrial, c.member, 2*t.patience, func(number uint64) []byte {
 			q.Number = number
@@ -237,15 +235,13 @@ func (t *tester) ask(ctx context.Context, self swim.ID, c contact, q reach.Quest
 		})
 		return reply.Body
 	}
-	conn, err := r.Streams().Dial(ctx, c.stream)
-	if err == nil {
-		err = r.Streams().Converse(ctx, conn, q.Append(link.AppendMessage(nil, link.KindTrial, self, c.member)), func(m link.Message) error {
-			if m.From == c.member && len(m.Body) >= 8 {
-				answer = m.Body[8:]
-			}
-			return nil
-		})
-	}
+	question := q.Append(link.AppendMessage(nil, link.KindTrial, self, c.member))
+	err := t.requests.Streams().AskAddress(ctx, c.stream, question, func(m link.Message) error {
+		if m.From == c.member && len(m.Body) >= 8 {
+			answer = m.Body[8:]
+		}
+		return nil
+	})
 	t.env.LogDropped(err)
 	return answer
 }

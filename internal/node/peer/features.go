@@ -80,14 +80,11 @@ func (f *Features) ask(ctx context.Context, to swim.ID) (feature.Set, error) {
 // askByStream passes the answer of a stream to the request with a number.
 func (f *Features) askByStream(ctx context.Context, to swim.ID, question []byte, number uint64) {
 	r := f.requests
-	conn, err := r.streams.Dial(ctx, to.Addr().AddrPort())
-	if err == nil {
-		err = r.streams.Converse(ctx, conn, question, func(m link.Message) error {
-			m.Body = append(binary.BigEndian.AppendUint64(nil, number), m.Body...)
-			r.HandleReply(m)
-			return nil
-		})
-	}
+	err := r.streams.AskAddress(ctx, to.Addr().AddrPort(), question, func(m link.Message) error {
+		m.Body = append(binary.BigEndian.AppendUint64(nil, number), m.Body...)
+		r.HandleReply(m)
+		return nil
+	})
 	r.env.LogDropped(err)
 }
 
