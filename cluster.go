@@ -1,6 +1,7 @@
 package selkie
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/metadata"
+	"github.com/selkie-go/selkie/internal/node/replication"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -48,6 +50,7 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 		if wasAlone {
 			n.readiness.ExpectLists()
 		}
+		reading.period = n.core.Config().Period
 		reading.feeds, reading.copied = n.core.Stats().Received[swim.MessageFeed], n.shared.Copied()
 		return n.presence.ComeBack()
 	})
@@ -72,14 +75,20 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 				n.copyMaps(seed)
 			})
 		}
-		if seed != (ID{}) && reading.isDone(seed) {
-			n.waitForCopy(ctx)
-			return nil
+		if seed != (ID{}) {
+			switch err := reading.await(ctx, seed); {
+			case err == nil:
+				n.waitForCopy(ctx)
+				return nil
+			case errors.Is(err, ErrClosed):
+				return err
+			case ctx.Err() == nil:
+				continue // the seed is asked again, if it is still a member
+			}
 		}
 		select {
 		case <-w.wake:
 		case <-search.Changed():
-		case <-reading.again:
 		case <-ctx.Done():
 			if !reading.since.IsZero() {
 				return nil // it answered, and the rest will be found
@@ -116,21 +125,14 @@ func (n *Node) Ready() error { return n.loop.DoErr(n.readiness.Err) }
 // If the context ends first, the error wraps its cause and says why the node is not ready. If the node is
 // closed, the error is [ErrClosed].
 func (n *Node) WaitReady(ctx context.Context) error {
-	var ready <-chan struct{}
-	if err := n.loop.Do(func() { ready = n.readiness.WhenReady() }); err != nil {
+	err := n.loop.Await(ctx, n.readiness.IsReady)
+	if err == nil || errors.Is(err, ErrClosed) {
 		return err
 	}
-	select {
-	case <-ready:
-		return nil
-	case <-n.loop.Stopped():
-		return ErrClosed
-	case <-ctx.Done():
-		if err := n.Ready(); err != nil {
-			return fmt.Errorf("%w: %w", err, context.Cause(ctx))
-		}
-		return nil
+	if why := n.Ready(); why != nil {
+		return fmt.Errorf("%w: %w", why, err)
 	}
+	return nil
 }
 
 // Problems returns what is wrong at the moment, sorted by kind. It is empty if all is well.
@@ -222,38 +224,40 @@ type listWait struct {
 	loop     *loop.Loop
 	shared   *metadata.Store
 	arrivals *arrivals
+	period   time.Duration // of the protocol
 
 	feeds  uint64          // that had been received before the call
 	copied <-chan struct{} // the copy of the entries from before the call
 
-	since, asked time.Time        // when the seed answered, and when it was last asked for its list
-	again        <-chan time.Time // when to look again
+	since, asked time.Time // when the seed answered, and when it was last asked for its list
 }
 
-// isDone reports whether we have the members of a seed with their names, and have asked for its
-// entries. It gives up after listTime.
-func (w *listWait) isDone(seed ID) bool {
+// await waits until isDone holds. It returns an error earlier, when it is time to ask the seed again or to give up.
+func (w *listWait) await(ctx context.Context, seed ID) error {
 	if w.since.IsZero() {
 		w.since, w.asked = time.Now(), time.Now()
 	}
+	ctx, cancel := context.WithTimeout(ctx, max(0, min(w.period/2, listTime-time.Since(w.since)))+time.Millisecond)
+	defer cancel()
+	return w.loop.Await(ctx, func() bool { return w.isDone(seed) })
+}
+
+// isDone reports whether we have the members of a seed with their names, and have asked for its
+// entries. It gives up after listTime. The loop calls it.
+func (w *listWait) isDone(seed ID) bool {
 	if w.loop.Wire().Foreign() || time.Since(w.since) > listTime {
 		return true
 	}
-	w.again = time.After(listPause)
-	done := false
-	w.loop.DoIfOpen(func() {
-		if w.hasList(seed) {
-			done = w.shared.CopyAgain(seed, w.copied) && len(w.arrivals.held) == 0
-			w.copied = nil
-		}
-	})
-	return done
+	if !w.hasList(seed) {
+		return false
+	}
+	hasAsked := w.shared.CopyAgain(seed, w.copied)
+	w.copied = nil
+	return hasAsked && len(w.arrivals.held) == 0
 }
 
-const (
-	listPause = 50 * time.Millisecond
-	listTime  = 2 * time.Second // the rest is found by the protocol
-)
+// listTime is how long Join waits for the members of a seed. The protocol finds the rest.
+const listTime = 2 * time.Second
 
 // hasList reports whether we have read the members of a seed. If no feed has come since the call of Join, it asks the
 // seed again, unless it has just done so. The loop calls it.
@@ -349,19 +353,14 @@ func (n *Node) Sync(ctx context.Context) error {
 		case !n.Self().State.Active():
 			return errors.Join(ErrUnconfirmed, notReady)
 		}
-		if err := pause(ctx); err != nil {
-			return errors.Join(ErrUnconfirmed, notReady, err)
+		err = n.loop.Await(ctx, func() bool { return n.core.NumActive() > 0 || !n.core.Self().Active() || n.readiness.IsReady() })
+		if errors.Is(err, ErrClosed) {
+			return ErrClosed
+		}
+		if err = cmp.Or(err, context.Cause(ctx)); err != nil {
+			return errors.Join(ErrUnconfirmed, n.Ready(), err)
 		}
 	}
-}
-
-// pause waits a moment for a node to become ready.
-func pause(ctx context.Context) error {
-	select {
-	case <-time.After(10 * time.Millisecond):
-	case <-ctx.Done():
-	}
-	return context.Cause(ctx)
 }
 
 // handOver waits until the other members have what we have accepted, for at most some time. It leaves a
@@ -377,10 +376,8 @@ func (n *Node) handOver(ctx context.Context, most time.Duration) error {
 	defer cancel()
 	ctx, stop := n.loop.UntilClosed(ctx)
 	defer stop()
-	for !n.maps.replicated.IsComplete() && (n.maps.replicated.HasUnsent() || n.broadcasts.HasUnsent()) { // we are still joining
-		if notReady := n.Ready(); pause(ctx) != nil {
-			return errors.Join(ErrUnconfirmed, notReady, context.Cause(ctx))
-		}
+	if err := replication.AwaitJoinedOrSent(ctx, n.maps.replicated, n.broadcasts); err != nil {
+		return errors.Join(ErrUnconfirmed, n.Ready(), err)
 	}
 	parts := []func(context.Context) error{n.maps.replicated.HandOver, n.broadcasts.HandOver}
 	failed := make([]error, len(parts))

@@ -76,7 +76,7 @@ func TestJoinWaitsForTheListTheNamesAndTheCopy(t *testing.T) {
 			if c.list {
 				w.feeds--
 			}
-			go func() { assert.Equal(t, name, w.isDone(parttest.Ann), c.done) }()
+			assert.Equal(t, name, w.isDone(parttest.Ann), c.done)
 			parttest.RunCalls(n.loop, 0)
 			assert.Equal(t, name+": announces", len(parttest.TakeReceivers(n.loop)), c.announces)
 		}

@@ -77,7 +77,7 @@ func RunCalls(l *loop.Loop, d time.Duration) {
 	for end := time.After(d + time.Nanosecond); ; {
 		select {
 		case c := <-l.Calls():
-			c.Run(func() {})
+			c.Run(l.WakeWaiters)
 		case <-end:
 			synctest.Wait() // the test may read what the workers wrote
 			return

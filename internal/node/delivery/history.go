@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"container/list"
+	"context"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +21,8 @@ type history struct {
 	owedBytes   int          // the part of answerBytes that must not be dropped
 	forgotten   swim.Instant // messages that came until then may be missing
 	downloads   atomic.Int32 // running ones
+	// settled notifies when an answer is no longer owed or wanted, and when a download ends.
+	settled loop.Notifier
 }
 
 // A messageNumber identifies a message, to recognise its repetitions.
@@ -136,6 +139,39 @@ func (h *history) owes() bool {
 	return latest != nil && (h.downloads.Load() > 0 || h.clock().Sub(latest.Value.(*pastMessage).heard) < quietTime)
 }
 
+// A wakeUp says when a goroutine that waits for the history should look again.
+type wakeUp struct {
+	settled <-chan struct{}
+	timeout <-chan time.Time // nil if time alone changes nothing
+}
+
+// wakeUpAt returns a wake-up for the next settled answer, or for an instant if that is still to come.
+func (h *history) wakeUpAt(at swim.Instant) wakeUp {
+	w := wakeUp{settled: h.settled.Next()}
+	if now := h.clock(); at > now && at != loop.Never {
+		w.timeout = time.After(at.Sub(now))
+	}
+	return w
+}
+
+// wait returns the cause of the context's end if that comes first.
+func (w wakeUp) wait(ctx context.Context) error {
+	select {
+	case <-w.settled:
+	case <-w.timeout:
+	case <-ctx.Done():
+	}
+	return context.Cause(ctx)
+}
+
+// quietAt returns when no caller counts as asking any more, unless one asks again or is downloading.
+func (h *history) quietAt() swim.Instant {
+	if latest := h.byOutcome[outcomeOwed].Back(); latest != nil {
+		return latest.Value.(*pastMessage).heard.Add(quietTime)
+	}
+	return loop.Never
+}
+
 // trim drops the oldest answers beyond the limit, but none that is owed.
 func (h *history) trim() {
 	for answers := &h.byOutcome[outcomeAnswered]; h.answerBytes-h.owedBytes > maxAnswerBytes && answers.Len() > 1; {
@@ -150,6 +186,9 @@ func (h *history) set(p *pastMessage, result outcome) {
 	}
 	if p.result == outcomeOwed {
 		h.owedBytes -= len(p.answer)
+	}
+	if p.result == outcomeOwed && result != outcomeOwed || result == outcomeForgotten && p.result == outcomeWaits {
+		h.settled.Notify()
 	}
 	if result == outcomeOwed {
 		h.owedBytes += len(p.answer)

@@ -62,10 +62,16 @@ func (d *Service) TakeReceipts(m link.Message) error {
 func (d *Service) HandOver(ctx context.Context) error {
 	for {
 		var owes bool
-		if err := d.env.Do(func() { owes = d.history.owes(); d.hasHandedOver = !owes }); err != nil || !owes {
+		var again wakeUp
+		err := d.env.Do(func() {
+			again = d.history.wakeUpAt(d.history.quietAt()) // first, because a download ends beside the loop
+			owes = d.history.owes()
+			d.hasHandedOver = !owes
+		})
+		if err != nil || !owes {
 			return err
 		}
-		if err := waitBriefly(ctx); err != nil {
+		if err := again.wait(ctx); err != nil {
 			return fmt.Errorf("answers to requests: %w", err)
 		}
 	}

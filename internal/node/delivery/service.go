@@ -274,19 +274,20 @@ func (r *Request) respond(kind byte, answer []byte) error {
 	}
 	outcome := slices.Concat(appendOutcome(r.number, outcomeAnswered, []byte{kind}, anyRoom), answer)
 	for {
-		if err := r.offer(outcome); !errors.Is(err, errAgain) {
+		again, err := r.offer(outcome)
+		if again == nil {
 			return err
 		}
-		if waitBriefly(r.env.Context()) != nil {
+		if again.wait(r.env.Context()) != nil {
 			return loop.ErrClosed
 		}
 	}
 }
 
-// offer sends the outcome with an answer. The error is errAgain if there is no room for it yet.
-func (r *Request) offer(outcome []byte) error {
+// offer sends the outcome with an answer. If there is no room for it yet, again says when there may be.
+func (r *Request) offer(outcome []byte) (again *wakeUp, err error) {
 	body := outcome[outcomeSize:] // begins with the kind of the answer
-	return r.env.DoErr(func() error {
+	err = r.env.DoErr(func() error {
 		most := r.maxMessage
 		if r.requests.Streams() == nil {
 			most = min(most, r.requests.MaxBody()-outcomeSize-1)
@@ -302,7 +303,9 @@ func (r *Request) offer(outcome []byte) error {
 			r.isAnswered = true
 			return nil
 		case !r.history.makeRoom(len(body)):
-			return errAgain
+			w := r.history.wakeUpAt(max(r.history.dueOf(outcomeOwed, askTime), r.env.Clock().Add(time.Millisecond)))
+			again = &w
+			return nil
 		}
 		if r.isAnswered = true; r.isAwaited {
 			r.history.add(messageNumber{r.from.Addr(), r.number}, outcomeOwed, body)
@@ -315,6 +318,7 @@ func (r *Request) offer(outcome []byte) error {
 		}
 		return r.checkPresence()
 	})
+	return again, err
 }
 
 // checkPresence returns an error if Leave does not wait for an answer, so that the caller may give up.
@@ -366,13 +370,4 @@ func (d *Service) deliver(m link.Message, by path) (answer []byte, err error) {
 	}
 	d.cfg.Publish() // the application is about to get a message, perhaps from a new member
 	return d.accept(m.Kind, m.From, number, rest, by)
-}
-
-// waitBriefly waits a moment.
-func waitBriefly(ctx context.Context) error {
-	select {
-	case <-time.After(10 * time.Millisecond):
-	case <-ctx.Done():
-	}
-	return context.Cause(ctx)
 }

@@ -67,4 +67,5 @@ func (w *Download) End() {
 	}
 	w.past.downloads.Add(-1)
 	w.history.downloads.Add(-1)
+	w.history.settled.Notify()
 }

@@ -22,6 +22,7 @@ type Env struct {
 	log     *slog.Logger // never waits
 	started time.Time
 	calls   chan Call
+	waiters []*waiter // the loop owns them
 
 	ctx     context.Context // until the node is closed
 	end     context.CancelFunc

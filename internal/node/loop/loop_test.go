@@ -1,9 +1,12 @@
 package loop_test
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
@@ -49,4 +52,36 @@ func TestPacketOnAStreamMustBeOfItsSender(t *testing.T) {
 			t.Errorf("%v: %d acks, %v", from, len(acks), err)
 		}
 	}
+}
+
+func TestAwaitReturnsAfterTheTurnInWhichItsConditionHolds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := parttest.IdleLoop(t)
+		holds, results := false, make(chan error, 1)
+		go func() { results <- l.Await(t.Context(), func() bool { return holds }) }()
+		parttest.RunCalls(l, time.Hour)
+		assert.Equal(t, "results before", len(results), 0)
+		holds = true
+		l.WakeWaiters()
+		assert.Must(t, <-results)
+	})
+}
+
+func TestAwaitEndsWithItsContextOrTheLoop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := parttest.IdleLoop(t)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		looks, results := 0, make(chan error, 1)
+		go func() { results <- l.Await(ctx, func() bool { looks++; return false }) }()
+		parttest.RunCalls(l, time.Hour)
+		assert.WantError(t, "after the deadline", <-results, context.DeadlineExceeded)
+		l.WakeWaiters()
+		assert.Equal(t, "evaluations of the condition in an hour", looks, 1)
+
+		go func() { results <- l.Await(t.Context(), func() bool { return false }) }()
+		parttest.RunCalls(l, 0)
+		l.MarkStopped()
+		assert.WantError(t, "after the end", <-results, loop.ErrClosed)
+	})
 }

@@ -41,7 +41,6 @@ type Tracker struct {
 	// As of the last call of advance, isDecided says that the node has joined or started a cluster, and
 	// hasWaited that firstWaitEnds has passed.
 	isDecided, hasWaited bool
-	waiters              chan struct{} // closed when the node is ready; nil if nobody has waited since
 }
 
 // A Config configures a tracker. Its functions are called on the loop.
@@ -210,13 +209,9 @@ func (r *Tracker) followSeeds() {
 	r.seedsHadTime, r.seedsDue = d.HaveSeedsHadTime()
 }
 
-// Run advances, and wakes the callers of [Node.WaitReady] if the node is ready.
+// Run draws the conclusions from what the other parts know. The loop calls it in each turn.
 func (r *Tracker) Run() {
 	r.advance()
-	if r.waiters != nil && r.isDecided && r.obstacle() == nil {
-		close(r.waiters)
-		r.waiters = nil
-	}
 	r.restarts.run(r.isDecided)
 }
 
@@ -229,13 +224,8 @@ func (r *Tracker) Due() swim.Instant {
 	return due
 }
 
-// WhenReady returns a channel that run closes as soon as the node is ready.
-func (r *Tracker) WhenReady() <-chan struct{} {
-	if r.waiters == nil {
-		r.waiters = make(chan struct{})
-	}
-	return r.waiters
-}
+// IsReady reports whether the node is ready as of the last call of Run.
+func (r *Tracker) IsReady() bool { return r.isDecided && r.obstacle() == nil }
 
 // Restart makes the node unready until it has the members and the maps of the cluster that it is joining.
 func (r *Tracker) Restart() {

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"maps"
 	"math"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -128,14 +127,6 @@ func (b *Broadcasts) Expire() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	maps.DeleteFunc(b.senders, func(_ uint64, at position) bool { return time.Since(at.heard) > 120*patience(b.cfg.Period) })
-}
-
-// HasUnsent reports whether some items have reached no other member.
-func (b *Broadcasts) HasUnsent() bool {
-	return slices.ContainsFunc(b.channels(), func(c *channel) bool {
-		s := c.out.standing()
-		return s.safe < s.last
-	})
 }
 
 // HandOver waits until every active member has all items, or has counted those that it missed.

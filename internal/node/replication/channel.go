@@ -100,7 +100,7 @@ func (c *channel) awaitNewcomers(ctx context.Context, newcomers []byte) {
 
 func (c *channel) handOver(ctx context.Context) error {
 	for c.out.hurry() > 0 {
-		progress, members := c.out.progress.next(), c.out.update()
+		progress, members := c.out.progress.Next(), c.out.update()
 		switch s := c.out.standing(); {
 		case s.lacked > 0:
 			c.out.remind()

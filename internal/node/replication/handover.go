@@ -18,10 +18,24 @@ import (
 
 var errNobodyStays = errors.New("no other member stays")
 
-// HasUnsent reports whether some writes of ours have reached no other member.
-func (m *Maps) HasUnsent() bool {
-	s := m.out.standing()
-	return s.safe < s.last
+// AwaitJoinedOrSent waits until the maps of the cluster have arrived, or until another member has all our writes and
+// broadcasts. Before that, a node that is joining cannot tell to whom it has to hand them over.
+func AwaitJoinedOrSent(ctx context.Context, m *Maps, b *Broadcasts) error {
+	for {
+		completed, progress := m.completed.Next(), m.out.progressIfUnsent()
+		for _, c := range b.channels() {
+			progress = cmp.Or(progress, c.out.progressIfUnsent())
+		}
+		if m.IsComplete() || progress == nil {
+			return nil
+		}
+		select {
+		case <-completed:
+		case <-progress:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
 }
 
 // Hurry sends our writes without a pause, and returns the number of the last one.
@@ -33,20 +47,20 @@ func (m *Maps) Sync(ctx context.Context, last uint64) (isConfirmed bool, err err
 	began := time.Now()
 	var failed error
 	for {
-		progress, members := m.out.progress.next(), m.cluster.Members()
+		progress, members := m.out.progress.Next(), m.cluster.Members()
 		safe := m.out.standing().safe
 		if safe >= last || len(members.Active()) == 0 {
 			return safe >= last, nil
 		}
 		// The outbox may have dropped some while we were alone, and older members confirm nothing.
-		var handing turn
+		var handing chanMutex
 		if time.Since(began) > m.cfg.RoundTrip/4 || m.older.anyActive(members) {
 			handing = m.handing
 		}
 		select {
 		case handing <- struct{}{}:
 			failed = m.handToAny(ctx, members.Active())
-			if handing.give(); failed == nil || errors.Is(failed, errNobodyStays) {
+			if handing.unlock(); failed == nil || errors.Is(failed, errNobodyStays) {
 				return failed == nil, nil
 			}
 			_ = sleep(ctx, m.cfg.RoundTrip/8, progress)
@@ -99,7 +113,7 @@ func (m *Maps) drain(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, m.cfg.RoundTrip)
 	defer cancel()
 	for {
-		progress := m.out.progress.next()
+		progress := m.out.progress.Next()
 		if m.out.update(); m.Pending() == 0 || sleep(ctx, m.cfg.RoundTrip, progress) != nil {
 			return
 		}

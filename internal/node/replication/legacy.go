@@ -14,20 +14,20 @@ import (
 // A gossiper hands each item of an outbox to gossip once, however many older members there are.
 type gossiper struct {
 	cluster Cluster
-	turn    turn
+	turn    chanMutex
 	last    uint64    // the number of the latest item
 	at      time.Time // when it was queued
 }
 
-func newGossiper(cluster Cluster) gossiper { return gossiper{cluster: cluster, turn: newTurn()} }
+func newGossiper(cluster Cluster) gossiper { return gossiper{cluster: cluster, turn: newChanMutex()} }
 
 // maxGossip is how many items are handed to the goroutine of the protocol at once.
 const maxGossip = 256
 
 // gossip queues the count items after a number, and returns how many of them are queued by now.
 func (g *gossiper) gossip(after uint64, count int, item func(i int) []byte) int {
-	g.turn.take()
-	defer g.turn.give()
+	g.turn.lock()
+	defer g.turn.unlock()
 	g.last = max(g.last, after)
 	var items [][]byte
 	for i := int(g.last - after); i < count && len(items) < maxGossip; i++ {
@@ -41,9 +41,9 @@ func (g *gossiper) gossip(after uint64, count int, item func(i int) []byte) int 
 
 // linger gives gossip some time for the latest item. Nothing confirms it.
 func (g *gossiper) linger(ctx context.Context, d time.Duration) {
-	g.turn.take()
+	g.turn.lock()
 	until := g.at.Add(d)
-	g.turn.give()
+	g.turn.unlock()
 	_ = sleep(ctx, time.Until(until), nil)
 }
 

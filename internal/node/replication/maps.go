@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
@@ -22,15 +23,16 @@ type Maps struct {
 	cluster Cluster
 	out     outbox[key]
 
-	turn  turn // guards the next two
+	turn  chanMutex // guards the next two
 	store *replica.Store
 	ran   time.Time // until when the store knows that it has run
 
 	digests    chan digest
 	seeds      chan seed
-	handing    turn // one Sync at a time compares whole copies
+	handing    chanMutex // one Sync at a time compares whole copies
 	isComplete atomic.Bool
-	wasAlone   atomic.Bool // the copy is complete only because we found nobody
+	completed  loop.Notifier // when isComplete becomes true
+	wasAlone   atomic.Bool   // the copy is complete only because we found nobody
 	sources    sources
 	awaited    atomic.Pointer[swim.ID] // during a long wait for the maps: the member that waits too, or zero
 	refused    atomic.Uint64           // batches, by other members
@@ -90,8 +92,8 @@ const maxWrites = 1 << 16
 // NewMaps returns the part, which owns the store from now on. [Maps.Run] has to run.
 func NewMaps(cluster Cluster, store *replica.Store, cfg MapsConfig) *Maps {
 	m := &Maps{
-		cfg: cfg, cluster: cluster, turn: newTurn(), store: store, ran: time.Now(),
-		digests: make(chan digest, 1), seeds: make(chan seed, 16), handing: newTurn(), gossiper: newGossiper(cluster),
+		cfg: cfg, cluster: cluster, turn: newChanMutex(), store: store, ran: time.Now(),
+		digests: make(chan digest, 1), seeds: make(chan seed, 16), handing: newChanMutex(), gossiper: newGossiper(cluster),
 	}
 	m.out = outbox[key]{cluster: cluster, period: cfg.Period, limit: maxWrites, keep: 2 * cfg.Period, send: m.send, hasJoined: m.IsComplete}
 	m.With(func(*replica.Store) {})
@@ -100,8 +102,8 @@ func NewMaps(cluster Cluster, store *replica.Store, cfg MapsConfig) *Maps {
 
 // With runs f while nobody else uses the store. f must not wait for the goroutine of the protocol.
 func (m *Maps) With(f func(*replica.Store)) {
-	m.turn.take()
-	defer m.turn.give()
+	m.turn.lock()
+	defer m.turn.unlock()
 	s, now := m.store, time.Now()
 	s.Run(now.Sub(m.ran))
 	m.ran = now

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -23,9 +24,9 @@ type outbox[T any] struct {
 	// send sends the first items of a batch.
 	send func(context.Context, swim.ID, batch[T]) (receipt, error)
 
-	work     bell // there are new items, or a member is free for them
-	urgent   bell // somebody waits for them to arrive
-	progress bell // a member has taken some
+	work     loop.Notifier // there are new items, or a member is free for them
+	urgent   loop.Notifier // somebody waits for them to arrive
+	progress loop.Notifier // a member has taken some
 
 	mu        sync.Mutex
 	items     []item[T] // never changed, so batches share them
@@ -123,7 +124,7 @@ func (o *outbox[T]) remind() {
 }
 
 func (o *outbox[T]) wake() {
-	if o.work.ring(); !o.isRunning {
+	if o.work.Notify(); !o.isRunning {
 		o.isRunning = true
 		o.cluster.Go(o.run)
 	}
@@ -141,7 +142,7 @@ func (o *outbox[T]) drop() {
 // run makes rounds until the outbox is empty.
 func (o *outbox[T]) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		work, urgent := o.work.next(), o.urgent.next()
+		work, urgent := o.work.Next(), o.urgent.Next()
 		pause, more := o.round(o.cluster.Members())
 		if !more || sleep(ctx, pause, urgent) != nil {
 			return
@@ -243,7 +244,7 @@ func (o *outbox[T]) stop(c *cursor) {
 	defer o.mu.Unlock()
 	c.cancel()
 	if c.cancel = nil; c.taken < o.last() {
-		o.work.ring()
+		o.work.Notify()
 	}
 }
 
@@ -275,7 +276,17 @@ func (o *outbox[T]) note(c *cursor, to swim.ID, b batch[T], r receipt, err error
 	if c.from <= o.safe && !r.partial {
 		o.safe = max(o.safe, c.taken)
 	}
-	o.progress.ring()
+	o.progress.Notify()
+}
+
+// progressIfUnsent returns nil if all items have reached another member, and otherwise a channel that is closed when that
+// may have changed.
+func (o *outbox[T]) progressIfUnsent() <-chan struct{} {
+	progress := o.progress.Next()
+	if s := o.standing(); s.safe < s.last {
+		return progress
+	}
+	return nil
 }
 
 // hurry sends the items without the pause between rounds, and returns the number of the last one.
@@ -283,8 +294,8 @@ func (o *outbox[T]) hurry() uint64 {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.hurried = o.last()
-	o.work.ring()
-	o.urgent.ring()
+	o.work.Notify()
+	o.urgent.Notify()
 	return o.hurried
 }
 
@@ -294,7 +305,7 @@ func (o *outbox[T]) markSafe(number uint64) {
 	defer o.mu.Unlock()
 	if number > o.safe {
 		o.safe = number
-		o.progress.ring()
+		o.progress.Notify()
 	}
 }
 

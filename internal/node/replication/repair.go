@@ -63,6 +63,7 @@ func (m *Maps) SetIncomplete() {
 func (m *Maps) setComplete(from swim.ID) {
 	m.isComplete.Store(true)
 	m.wasAlone.Store(false)
+	m.completed.Notify()
 	m.sources.clear()
 	if !m.cfg.HasMembers() {
 		m.cfg.Copied(from, true)
@@ -97,7 +98,9 @@ func (m *Maps) isWaiting() bool {
 // SetAlone says that there is no cluster to copy from.
 func (m *Maps) SetAlone() {
 	m.wasAlone.Store(true)
-	m.isComplete.Store(true)
+	if !m.isComplete.Swap(true) {
+		m.completed.Notify()
+	}
 }
 
 // isCompleteAt reports whether a member that answers with some flags has the entries of the cluster. One

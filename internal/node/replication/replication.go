@@ -10,7 +10,6 @@ package replication
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -117,36 +116,11 @@ func sleep(ctx context.Context, d time.Duration, signal <-chan struct{}) error {
 	return context.Cause(ctx)
 }
 
-// A bell wakes all goroutines that wait for a change.
-type bell struct {
-	mu   sync.Mutex
-	rung chan struct{}
-}
-
-// next returns a channel that is closed at the next ring.
-func (b *bell) next() <-chan struct{} {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.rung == nil {
-		b.rung = make(chan struct{})
-	}
-	return b.rung
-}
-
-func (b *bell) ring() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.rung != nil {
-		close(b.rung)
-		b.rung = nil
-	}
-}
-
-// A turn is a lock that may be held while its holder waits. Unlike with a mutex, time goes on for a test
+// A chanMutex is a lock that may be held while its holder waits. Unlike with a mutex, time goes on for a test
 // under testing/synctest.
-type turn chan struct{}
+type chanMutex chan struct{}
 
-func newTurn() turn { return make(turn, 1) }
+func newChanMutex() chanMutex { return make(chanMutex, 1) }
 
-func (t turn) take() { t <- struct{}{} }
-func (t turn) give() { <-t }
+func (t chanMutex) lock()   { t <- struct{}{} }
+func (t chanMutex) unlock() { <-t }
