@@ -91,7 +91,7 @@ linters:
       - path: _test\.go
         linters: [gocritic, unparam, wastedassign]
       # These errors begin with the name of a field of Config.
-      - path: ^discovery\.go
+      - path: ^internal/node/discovery/finder\.go
         linters: [staticcheck]
         text: ST1005
       # The bridge makes only valid inputs. What the core ignores of them is late or came twice.

@@ -22,7 +22,7 @@ check: ## Run the checks: format, vet, other platforms, races, each module alone
 	.ci/check all
 
 race: ## Look for data races only
-	.ci/check raceless raceless_programs
+	.ci/check race
 
 fuzz: ## Fuzz every target for ten minutes, or FUZZTIME
 	.ci/fuzz $(or $(FUZZTIME),10m)
@@ -50,6 +50,10 @@ arm64: ## Run the tests for linux/arm64 under qemu
 soak: ## Simulate fresh seeds for an hour, or HOURS, and enter that into the ledger
 	go build -o bin/lab ./lab
 	bin/lab swarm --for $(or $(HOURS),1)h --full-coverage --ledger sim/ledger.jsonl
+
+.PHONY: headline
+headline: ## Compare the headline benchmarks with the latest release, on a quiet machine; takes about 7 minutes
+	go run ./internal/dev/headline
 
 bench: ## Print the figures of the protocol, then those of other implementations
 	go test ./swim -run '^$$' -bench .

@@ -150,6 +150,9 @@ func (s suite) compare(work string) error {
 		}
 	}
 	fmt.Fprintf(table, "%-12s %-50s %5d %9v %9v\n", s.program, strings.TrimPrefix(s.pkg, "github.com/"), ours.tests, ours, theirs)
+	for _, retried := range slices.Sorted(slices.Values(ours.retried)) {
+		fmt.Fprintf(table, "  %s\n", retried)
+	}
 	for name, said := range ours.failed {
 		switch {
 		case theirs.failed[name] != "" && *strict:
@@ -167,6 +170,7 @@ func (s suite) compare(work string) error {
 type result struct {
 	tests, atOnce int
 	failed        map[string]string // in all runs, with the output
+	retried       []string          // a sentence for each test that passed in a later run
 }
 
 func (r result) String() string {
@@ -200,6 +204,8 @@ func (s suite) test(work, pattern string, flags ...string) (result, error) {
 				r.atOnce++
 			case tries(name):
 				r.failed[name] = said
+			default:
+				r.retried = append(r.retried, fmt.Sprintf("%s passed on try %d of %d", name, failures+1, tries(name)))
 			}
 		})
 	}
