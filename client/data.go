@@ -36,7 +36,7 @@ func (c *Client) Query(ctx context.Context, addr string, question []byte, timeou
 
 // QueryTagged is [Client.Query] for the active members that have all of some tags. Each value is a regular
 // expression that must match the whole value of the tag. The status is 404 if no member matches. An agent of
-// dc9418c asks nobody, and answers 400.
+// release 0.2 asks nobody, and answers 400.
 func (c *Client) QueryTagged(ctx context.Context, tags map[string]string, question []byte, timeout time.Duration) iter.Seq2[Response, error] {
 	if len(tags) == 0 {
 		return failed[Response](errors.New("client: no tags were given"))
@@ -48,7 +48,7 @@ func (c *Client) QueryTagged(ctx context.Context, tags map[string]string, questi
 	return stream[Response](ctx, c, http.MethodPost, "/api/v1/query", req, "")
 }
 
-// Maps returns the shared maps that have keys, sorted by name. An agent of dc9418c answers 404.
+// Maps returns the shared maps that have keys, sorted by name. An agent of release 0.2 answers 404.
 func (c *Client) Maps(ctx context.Context) ([]Map, error) { return get[[]Map](ctx, c, "/api/v1/maps") }
 
 // Entries returns all entries of the shared map with a name. The API cannot carry the names "" and "/": for
@@ -104,7 +104,7 @@ func writeOf(e Entry) api.WriteRequest {
 		return api.WriteRequest{Key: e.Key, Deleted: true}
 	}
 	if e.Value == nil && e.ValueText != nil {
-		e.Value = []byte(*e.ValueText) // an agent of dc9418c would ignore the text
+		e.Value = []byte(*e.ValueText) // an agent of release 0.2 would ignore the text
 	}
 	return api.WriteRequest{Key: e.Key, Value: e.Value}
 }

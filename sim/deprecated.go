@@ -31,7 +31,7 @@ const FaultTwin = FaultDuplicate
 // Deprecated: Use [Node.Modify].
 func (n *Node) Meddle(with func(c *Core)) { n.Modify(with) }
 
-// upgraded returns the plan with today's names for those of b2bd704.
+// upgraded returns the plan with today's names for those of release 0.1.
 func (p Plan) upgraded() Plan {
 	if p.Core != nil {
 		p.Healed, p.Core = p.Core, nil
@@ -45,7 +45,7 @@ func (p Plan) upgraded() Plan {
 	return p
 }
 
-// savedRules are the switches of the protocol in a plan or a fault of b2bd704.
+// savedRules are the switches of the protocol in a plan or a fault of release 0.1.
 type savedRules struct {
 	Config struct{ Rules map[string]bool }
 }

@@ -99,7 +99,7 @@ const (
 	FaultReset     FaultKind = "reset"     // a middlebox resets the held streams of Nodes
 	FaultReject    FaultKind = "reject"    // a firewall rejects all that is sent to Nodes: by ICMP, or connections by a reset if Amount is 1
 	FaultLostICMP  FaultKind = "lost-icmp" // the ICMP messages of Nodes are lost
-	FaultDowngrade FaultKind = "downgrade" // Nodes restart without held streams, as members of dc9418c, and with them after For
+	FaultDowngrade FaultKind = "downgrade" // Nodes restart without held streams, as members of release 0.2, and with them after For
 
 	FaultJoin      FaultKind = "join"      // new nodes start at random times within For, with the seeds To
 	FaultLeave     FaultKind = "leave"     // Nodes leave, end Amount later unless that is zero, and start again after For

@@ -18,7 +18,7 @@ const DropOldNews = DropOldRecord
 // Deprecated: Use [Guard.Notified].
 func (g *Guard[ID, Addr]) Told(n Notification[ID]) { g.Notified(n) }
 
-// UnmarshalJSON reads the word of [State.MarshalText], or the number that b2bd704 wrote.
+// UnmarshalJSON reads the word of [State.MarshalText], or the number that release 0.1 wrote.
 func (s *State) UnmarshalJSON(text []byte) error {
 	word := string(text)
 	if word == "null" {

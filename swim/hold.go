@@ -50,7 +50,7 @@ func (c *Core[ID, Addr]) HandleStream(with ID, event StreamEvent, rt Runtime[ID]
 	c.finish()
 }
 
-// NoteOlder notes that a member does not know of [Config.RestartGrace], as those of dc9418c. It does nothing if the
+// NoteOlder notes that a member does not know of [Config.RestartGrace], as those of release 0.2. It does nothing if the
 // member is not active, or if [Core.Older] has one already.
 func (c *Core[ID, Addr]) NoteOlder(id ID) { c.suspicions.noteOlder(id) }
 

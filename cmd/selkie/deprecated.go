@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// This file serves command lines that were written for b2bd704.
+// This file serves command lines that were written for release 0.1.
 
 // simCommand fails, and names the command that runs the simulator.
 func simCommand() *cobra.Command {

@@ -15,7 +15,7 @@ import (
 	"github.com/selkie-go/selkie/internal/api/describe"
 )
 
-// queryTagged asks the members with the tags of a query. An agent of dc9418c refuses that without asking
+// queryTagged asks the members with the tags of a query. An agent of release 0.2 refuses that without asking
 // anybody, and then gets a request for each member.
 func queryTagged(ctx context.Context, agent *client.Client, q query) iter.Seq2[client.Response, error] {
 	return func(yield func(client.Response, error) bool) {

@@ -41,7 +41,7 @@ type QueryRequest struct {
 	TimeoutSeconds float64           `json:"timeout_seconds"`
 }
 
-// All is the To of a query to all members, or to all with its Tags. An agent of dc9418c refuses it. That
+// All is the To of a query to all members, or to all with its Tags. An agent of release 0.2 refuses it. That
 // protects a query with Tags, which such an agent would send to everybody.
 const All = "*"
 
@@ -82,7 +82,7 @@ type WriteRequest struct {
 	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"` // of Sync
 }
 
-// A Written answers a WriteRequest. An agent of dc9418c ignores Sync, and does not set Synced.
+// A Written answers a WriteRequest. An agent of release 0.2 ignores Sync, and does not set Synced.
 type Written struct {
 	Synced bool `json:"synced,omitempty"`
 }

@@ -103,7 +103,7 @@ func TestRequestThatIsNotClearIsRefusedWithItsField(t *testing.T) {
 
 // clearRequests have a route, a body, and a part of the result.
 var clearRequests = [][3]string{
-	// The commands of dc9418c send these.
+	// The commands of release 0.2 send these.
 	{"write", `{"key":"a"}`, `{"key":"a"}`},
 	{"write", `{"key":"","value":"MQ=="}`, `{"key":"","value":"MQ=="}`},
 	{"write", `{"key":"a","deleted":true}`, `{"key":"a","deleted":true}`},
@@ -112,7 +112,7 @@ var clearRequests = [][3]string{
 	{"broadcast", `{"payload":null}`, `{"payload":null}`},
 	{"use", `{"id":"0a0b0c0d","force":false}`, `{"id":"0a0b0c0d","force":false}`},
 
-	// An agent of dc9418c takes these. Package json writes them for empty bytes.
+	// An agent of release 0.2 takes these. Package json writes them for empty bytes.
 	{"write", `{"key":"a","value":null}`, `{"key":"a"}`},
 	{"broadcast", `{}`, `{"payload":null}`},
 	// It also takes an entry that was read, and marked as deleted.

@@ -122,7 +122,7 @@ func (r *PingRequest) check(f *fields) error {
 
 func (r *ForgetRequest) check(f *fields) error { return f.requireWord("addr", &r.Addr) }
 
-// The commands of dc9418c write an empty value as a key alone, so the value is not required.
+// The commands of release 0.2 write an empty value as a key alone, so the value is not required.
 func (r *WriteRequest) check(f *fields) error {
 	if err := f.require("key"); err != nil {
 		return err

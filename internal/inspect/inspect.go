@@ -1,5 +1,5 @@
 // Package inspect has the two requests that every node answers itself: for its version, and for the members
-// that it reaches. They are plain requests with a reserved payload, because agents of dc9418c send and
+// that it reaches. They are plain requests with a reserved payload, because agents of release 0.2 send and
 // answer them that way.
 package inspect
 
@@ -45,7 +45,7 @@ type Survey struct {
 	Digest uint32           `json:"digest"` // of the active addresses
 
 	// Paths has the results with up to 6 of the active members. It is nil if the question names members, and in
-	// answers of dc9418c.
+	// answers of release 0.2.
 	Paths map[string]Paths `json:"paths"`
 	// Problems has only the kinds: the texts name files and commands.
 	Problems []string `json:"problems"`
@@ -59,7 +59,7 @@ type Paths struct {
 	IsStreamUntried bool `json:"stream_untried,omitempty"` // the transport has no streams
 }
 
-// ParseSurvey reads an answer. It is not ok if a program on dc9418c has answered in place of its node.
+// ParseSurvey reads an answer. It is not ok if a program on release 0.2 has answered in place of its node.
 func ParseSurvey(text []byte) (s Survey, ok bool) {
 	err := json.Unmarshal(text, &s)
 	return s, err == nil && s.RTTs != nil

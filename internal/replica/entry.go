@@ -18,7 +18,7 @@ type Entry struct {
 	Value    []byte // nil if the key was deleted
 	Stamp    Stamp
 	// Written is the latest write that went into a merged value, whose Stamp is that of the last
-	// deletion of its key. Its Writer is 0 beside members of dc9418c, which do not know it.
+	// deletion of its key. Its Writer is 0 beside members of release 0.2, which do not know it.
 	Written Stamp
 
 	sum     uint64        // a hash of the map, key, value and stamp

@@ -2,7 +2,7 @@ package replica
 
 import "time"
 
-// This file takes entries in the format of dc9418c. It has no room for the time that a deletion has
+// This file takes entries in the format of release 0.2. It has no room for the time that a deletion has
 // left, nor for the latest write to a merged value.
 
 // maxGossiped is how many changes are remembered as passed on.
@@ -42,7 +42,7 @@ func (s *Store) isAheadOfGossip(sum uint64) bool {
 	return s.past.hasRecords && !passedOn && s.index.find(sum) != nil
 }
 
-// takeOlder is take for an entry in the format of dc9418c.
+// takeOlder is take for an entry in the format of release 0.2.
 func (s *Store) takeOlder(now time.Time, e *Entry) (changed bool, err error) {
 	if s.index.find(e.sum) != nil {
 		return false, nil
@@ -66,7 +66,7 @@ func (s *Store) complete(now time.Time, e *Entry) *Entry {
 }
 
 // correctClock repeats our writes that are too far ahead of our clock. It was wrong before, and members
-// of dc9418c refuse them. Later members have accepted them, so beside one of those they stay.
+// of release 0.2 refuse them. Later members have accepted them, so beside one of those they stay.
 func (s *Store) correctClock(now time.Time) {
 	most := timeOf(now.Add(MaxAhead))
 	if s.exchange.latestOwn <= most || s.past.hasRecords {
@@ -83,7 +83,7 @@ func (s *Store) correctClock(now time.Time) {
 	}
 }
 
-// forget drops all values whose deletion a member of dc9418c would have forgotten by now.
+// forget drops all values whose deletion a member of release 0.2 would have forgotten by now.
 func (s *Store) forget(now time.Time) {
 	for e := range s.index.in(span{}) {
 		if e.Value != nil && e.latest().Time < timeOf(now.Add(-Remembered)) {

@@ -127,7 +127,7 @@ func (s *Store) Compare(now time.Time, theirs uint64, room int) []byte {
 	return s.Begin(now, room)
 }
 
-// Begin returns the item that begins an exchange with a member of dc9418c, or nil if there were too many.
+// Begin returns the item that begins an exchange with a member of release 0.2, or nil if there were too many.
 func (s *Store) Begin(now time.Time, room int) []byte {
 	switch {
 	case s.index.count == 0:
@@ -276,7 +276,7 @@ func appendEntries(answers [][]byte, entries iter.Seq[*Entry], room int) [][]byt
 	left := maxAnswer * room
 	for e := range entries {
 		switch size := e.size() - Overhead + entryHead; {
-		case e.isExpired() || len(e.Value) > MaxValue: // dc9418c has no such entries
+		case e.isExpired() || len(e.Value) > MaxValue: // release 0.2 has no such entries
 			continue
 		case size > room:
 			large = append(large, e.sum)

@@ -119,7 +119,7 @@ func checkSizes(e *Entry) error {
 }
 
 // checkWrite returns an error if a write of ours may not replace the entry before it, which may be nil.
-// A write that needs no more room is always allowed. Members of dc9418c count deletions as values.
+// A write that needs no more room is always allowed. Members of release 0.2 count deletions as values.
 func (a *accounts) checkWrite(e, before *Entry, hasOlder bool) error {
 	writer := e.latest().Writer
 	all, own := a.with(e, 1).with(before, -1), a.byWriter[writer].with(e, 1)

@@ -11,7 +11,7 @@ import (
 //
 //	when we last met another member, in milliseconds u64 | items
 //
-// dc9418c saved entries and metadata there. Entries are now saved as records.
+// Release 0.2 saved entries and metadata there. Entries are now saved as records.
 const snapshotHead = 8
 
 // Import merges the entries of a snapshot, whatever the clock says. It returns an error if some are

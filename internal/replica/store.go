@@ -7,7 +7,7 @@
 //   - A write travels as a record ([Store.AppendRecord], [Store.TakeRecords]).
 //   - What a member missed shows in the digests that members tell each other. A [Repair] finds and
 //     carries the difference.
-//   - Members of dc9418c know neither. They get changes by gossip ([Store.Receive]), and find the
+//   - Members of release 0.2 know neither. They get changes by gossip ([Store.Receive]), and find the
 //     difference with sketches ([Store.Compare], [Store.Exchange]).
 //
 // Of two writes to a key the later one counts, see [Stamp]. Values with the same stamp are merged. It
@@ -22,7 +22,7 @@ import (
 )
 
 // MaxAhead is how far ahead of the wall clock a stamp may be and still advance our own stamps. So a wrong
-// clock affects only the keys that were written by it. Members of dc9418c refuse a later stamp.
+// clock affects only the keys that were written by it. Members of release 0.2 refuse a later stamp.
 const MaxAhead = 24 * time.Hour
 
 // A Store is the copy of one member.
@@ -39,7 +39,7 @@ type Store struct {
 	Save func(record []byte)
 	// Outdated, if set, is told of each value before it is dropped because we were away for too long.
 	Outdated func(*Entry)
-	// HasOlder says that the cluster has members of dc9418c, whose rules our writes have to keep, too.
+	// HasOlder says that the cluster has members of release 0.2, whose rules our writes have to keep, too.
 	HasOlder bool
 	// Stats counts what went wrong.
 	Stats Stats

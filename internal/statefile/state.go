@@ -17,7 +17,7 @@ type State struct {
 	Cluster    string         `json:"cluster"`
 	Keys       []string       `json:"keys,omitempty"` // IDs; the first one sealed
 	Members    []member       `json:"members"`
-	Maps       []byte         `json:"maps,omitempty"` // names and tags; dc9418c also kept the maps here
+	Maps       []byte         `json:"maps,omitempty"` // names and tags; release 0.2 also kept the maps here
 
 	// Left says whether the node had left its cluster. It is nil in the files of 0.3.0 and earlier releases.
 	Left *bool `json:"left,omitempty"`
@@ -37,7 +37,7 @@ type status string
 
 var statuses = [...]status{swim.Alive: "alive", swim.Suspect: "suspect", swim.Down: "down", swim.Left: "left"}
 
-// UnmarshalJSON reads a word, or the number that b2bd704 wrote for it.
+// UnmarshalJSON reads a word, or the number that release 0.1 wrote for it.
 func (s *status) UnmarshalJSON(text []byte) error {
 	switch string(text) {
 	case `"alive"`, "0":

@@ -26,7 +26,7 @@ type broadcasts struct {
 //
 //	broadcastItem | tag 8 | origin | payload
 //
-// In gossip it arrives many times, and is recognised by its content. The tag of dc9418c is random. Ours is
+// In gossip it arrives many times, and is recognised by its content. The tag of release 0.2 is random. Ours is
 // confirmedTag and a counter. Such an item comes in a call, and its gossip is only for older members.
 const (
 	broadcastItem = 1 // changes of maps have another first byte

@@ -16,7 +16,7 @@ func receiverOn(t testing.TB, n int, wire loop.Wire) *Service {
 	return NewService(Config{Loop: parttest.NewLoop(t, wire, parttest.ScatteredID(n)), InboxSize: 2})
 }
 
-// newBroadcast returns an item as dc9418c makes it.
+// newBroadcast returns an item as release 0.2 makes it.
 func newBroadcast(origin swim.ID, payload []byte) []byte {
 	head := [broadcastHead]byte{broadcastItem}
 	crand.Read(head[1:])

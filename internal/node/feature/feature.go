@@ -14,7 +14,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Set has one bit for each feature. A bit never changes its meaning. Members of dc9418c have none.
+// A Set has one bit for each feature. A bit never changes its meaning. Members of release 0.2 have none.
 type Set uint64
 
 // The features. docs/wire.md lists them.

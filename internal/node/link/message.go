@@ -39,7 +39,7 @@ const (
 	KindReceipt                  // the numbers of timed questions that have ended
 	KindTopic                    // a payload or a timed question for a topic
 	KindTrial                    // asks a member to try the paths to the sender
-	KindHold                     // keeps a stream open, and may name a member of dc9418c
+	KindHold                     // keeps a stream open, and may name a member of release 0.2
 	numKinds
 )
 

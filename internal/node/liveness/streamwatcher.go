@@ -123,7 +123,7 @@ func (h *streamWatcher) begin(s *heldStream) {
 	})
 }
 
-// dial asks for a stream. Members of dc9418c would count that as an error, so they are not asked.
+// dial asks for a stream. Members of release 0.2 would count that as an error, so they are not asked.
 func (h *streamWatcher) dial(ctx context.Context, s *heldStream) (*link.Held, link.Message, error) {
 	theirs, err := h.features.Of(ctx, s.peer)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 )
 
 // Features exchanges announcements with other members. An announcement follows a ping or, over a
-// stream, a who, and the answer has that of the other side. A member of dc9418c ignores the extra bytes
+// stream, a who, and the answer has that of the other side. A member of release 0.2 ignores the extra bytes
 // and answers without any. So it is known to be old after one round trip, and counts no drop.
 type Features struct {
 	table     *feature.Table

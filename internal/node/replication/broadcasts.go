@@ -66,7 +66,7 @@ func NewBroadcasts(cluster Cluster, cfg BroadcastsConfig) *Broadcasts {
 	}
 }
 
-// Add sends an item of a topic, and keeps it. The name has at most 255 bytes. Members of dc9418c get only the
+// Add sends an item of a topic, and keeps it. The name has at most 255 bytes. Members of release 0.2 get only the
 // topic without a name. The error wraps [swim.ErrFull], or is the refusal of the node.
 func (b *Broadcasts) Add(topic string, item []byte) error {
 	c, ok := b.ours.Load(topic)

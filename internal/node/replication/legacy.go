@@ -9,7 +9,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file has what members of dc9418c need. They take no calls.
+// This file has what members of release 0.2 need. They take no calls.
 
 // A gossiper hands each item of an outbox to gossip once, however many older members there are.
 type gossiper struct {

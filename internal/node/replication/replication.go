@@ -3,7 +3,7 @@
 //
 // The writer sends to each member itself, in batches, and repeats a batch until it is confirmed. Gossip
 // could not do that: it carries a few packets a second, and nobody learns what it has lost. It is used
-// only for members of dc9418c. [Maps] and [Broadcasts] have an outbox each, and run beside the goroutine
+// only for members of release 0.2. [Maps] and [Broadcasts] have an outbox each, and run beside the goroutine
 // of the protocol, so that none of the three waits for another.
 package replication
 
@@ -31,7 +31,7 @@ type Cluster interface {
 	// Go starts a goroutine, unless the node has ended. The context ends with the node. It does not wait.
 	Go(func(context.Context))
 
-	// The rest is for members of dc9418c.
+	// The rest is for members of release 0.2.
 
 	// Gossip queues items for gossip, and returns how many found room.
 	Gossip(items [][]byte) int

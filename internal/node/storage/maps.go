@@ -18,7 +18,7 @@ const mapsFileName = "maps"
 // A mapsFile keeps the maps in [Config.DataDir]. Unlike the state, it depends on no key.
 type mapsFile struct {
 	journal *journal.Journal
-	// dc9418c kept the maps in the state. They stay there until the journal has that many records.
+	// release 0.2 kept the maps in the state. They stay there until the journal has that many records.
 	earlier  []byte
 	imported uint64
 

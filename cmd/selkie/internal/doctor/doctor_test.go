@@ -108,7 +108,7 @@ func TestWhatWasNotTriedIsNotCalledFine(t *testing.T) {
 	e := healthy(t)
 	e.Keys, e.Disk = nil, nil
 	for i := range e.Answers {
-		e.Answers[i].Paths = nil // as from dc9418c
+		e.Answers[i].Paths = nil // as from release 0.2
 	}
 	var skipped []string
 	for _, f := range Examine(e) {
