@@ -40,7 +40,7 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 	if err != nil {
 		return err
 	}
-	reading := listWait{loop: n.loop, shared: n.shared, arrivals: &n.publisher.arrivals}
+	reading := listWait{loop: n.loop, metadata: n.metadata, arrivals: &n.publisher.arrivals}
 	wasAlone := false
 	err = n.loop.DoErr(func() error {
 		wasAlone = n.core.NumActive() == 0 || !n.core.Self().Active()
@@ -51,8 +51,8 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 			n.readiness.ExpectLists()
 		}
 		reading.period = n.core.Config().Period
-		reading.feeds, reading.copied = n.core.Stats().Received[swim.MessageFeed], n.shared.Copied()
-		return n.presence.ComeBack()
+		reading.feeds, reading.copied = n.core.Stats().Received[swim.MessageFeed], n.metadata.Copied()
+		return n.self.ComeBack()
 	})
 	if err != nil {
 		return err
@@ -160,7 +160,7 @@ func (n *Node) Leave(ctx context.Context) error {
 	var most time.Duration
 	began := time.Now()
 	err := n.loop.Do(func() {
-		d, isFirst = n.presence.BeginLeave()
+		d, isFirst = n.self.BeginLeave()
 		most = n.core.Config().LeaveTimeout
 	})
 	if err != nil {
@@ -187,7 +187,7 @@ func (n *Node) Leave(ctx context.Context) error {
 func (n *Node) announceLeave(ctx context.Context, d *identity.Departure, limit time.Time) error {
 	done := make(chan struct{})
 	err := n.loop.DoErr(func() error {
-		if !n.presence.IsPending(d) {
+		if !n.self.IsPending(d) {
 			close(done)
 			return nil
 		}
@@ -198,7 +198,7 @@ func (n *Node) announceLeave(ctx context.Context, d *identity.Departure, limit t
 		if err != nil && !errors.Is(err, swim.ErrLeft) {
 			return fmt.Errorf("selkie: %w", err)
 		}
-		n.presence.NotifyLeft(done)
+		n.self.NotifyLeft(done)
 		return nil
 	})
 	if err != nil {
@@ -222,7 +222,7 @@ func (n *Node) announceLeave(ctx context.Context, d *identity.Departure, limit t
 // A listWait waits for the members and entries that a seed has.
 type listWait struct {
 	loop     *loop.Loop
-	shared   *metadata.Store
+	metadata *metadata.Store
 	arrivals *arrivals
 	period   time.Duration // of the protocol
 
@@ -251,7 +251,7 @@ func (w *listWait) isDone(seed ID) bool {
 	if !w.hasList(seed) {
 		return false
 	}
-	hasAsked := w.shared.CopyAgain(seed, w.copied)
+	hasAsked := w.metadata.CopyAgain(seed, w.copied)
 	w.copied = nil
 	return hasAsked && len(w.arrivals.held) == 0
 }
@@ -311,7 +311,7 @@ const copyTime = 3 * time.Second
 // waitForCopy waits for the entries from before we joined, for a limited time.
 func (n *Node) waitForCopy(ctx context.Context) {
 	var copies []<-chan struct{}
-	n.loop.DoIfOpen(func() { copies = append(copies, n.shared.Copied(), n.mapsCopied) })
+	n.loop.DoIfOpen(func() { copies = append(copies, n.metadata.Copied(), n.mapsCopied) })
 	ctx, cancel := context.WithTimeout(ctx, copyTime)
 	defer cancel()
 	for _, copied := range copies {

@@ -20,10 +20,10 @@ import (
 func TestFirstMemberIsAskedForEntriesAndMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := idleNode(t, Config{})
-		before := n.shared.Copied()
+		before := n.metadata.Copied()
 		parttest.Learn(t, n.loop, parttest.Alive(parttest.Ann))
 		turns(t, n, catchUpFirst+time.Millisecond)
-		assert.Equal(t, "a copy has begun", n.shared.Copied() != before, true)
+		assert.Equal(t, "a copy has begun", n.metadata.Copied() != before, true)
 		assert.Equal(t, "comparisons to come", n.catchUp.left, catchUpTimes-1)
 	})
 }
@@ -63,7 +63,7 @@ func TestJoinWaitsForTheListTheNamesAndTheCopy(t *testing.T) {
 			"foca":                {wire: WireFoca, done: true},
 		} {
 			n, p := idleNode(t, Config{Wire: c.wire})
-			s := n.shared
+			s := n.metadata
 			if c.fetching {
 				p.Serve = func(conn net.Conn) { io.Copy(io.Discard, conn) }
 				parttest.Learn(t, n.loop, parttest.Alive(parttest.Ben))
@@ -71,7 +71,7 @@ func TestJoinWaitsForTheListTheNamesAndTheCopy(t *testing.T) {
 				n.out.Reset()
 			}
 			since := time.Now().Add(-c.waited)
-			w := listWait{loop: n.loop, shared: s, arrivals: &arrivals{}, copied: s.Copied(), since: since, asked: since}
+			w := listWait{loop: n.loop, metadata: s, arrivals: &arrivals{}, copied: s.Copied(), since: since, asked: since}
 			w.arrivals.add(swim.Notification[ID]{Kind: swim.NotifyUp}, c.held, 0)
 			if c.list {
 				w.feeds--
@@ -106,7 +106,7 @@ func TestJoinDoesNotWaitWithoutACopy(t *testing.T) {
 func TestNodeThatLeftRepeatsNoEarlierPacket(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, p := idleNode(t, Config{Keys: []Key{parttest.KeyA}})
-		n.requests.Send(link.KindWho, parttest.WithGeneration(parttest.Ann, 0), nil)
+		n.client.Send(link.KindWho, parttest.WithGeneration(parttest.Ann, 0), nil)
 		theirs, challenges := parttest.NewLoop(t, loop.Compact, parttest.Ann), &parttest.Tap{}
 		envelope, err := identity.NewSelf(theirs).NewEnvelope(identity.EnvelopeConfig{Keys: []Key{parttest.KeyA}})
 		assert.Must(t, err)

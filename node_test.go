@@ -478,7 +478,7 @@ func BenchmarkEntries(b *testing.B) {
 	for _, size := range []int{10_000, 100_000} {
 		b.Run(strconv.Itoa(size), func(b *testing.B) {
 			network := mem.NewNetwork()
-			first := nodetest.StartOn(b, testhook.Machine{}, network, 0)
+			first := nodetest.StartOn(b, testhook.Hooks{}, network, 0)
 			began := time.Now()
 			nodetest.Part[*replication.Maps](first).With(func(s *replica.Store) { // Set would wait for its rate
 				for i := range size {
@@ -492,7 +492,7 @@ func BenchmarkEntries(b *testing.B) {
 				if n != nil {
 					assert.Must(b, n.Close())
 				}
-				n = nodetest.StartOn(b, testhook.Machine{}, network, 1, nodetest.Seeds(parttest.Addr(0)))
+				n = nodetest.StartOn(b, testhook.Hooks{}, network, 1, nodetest.Seeds(parttest.Addr(0)))
 				for !nodetest.Part[*replication.Maps](n).IsComplete() {
 					time.Sleep(time.Millisecond)
 				}

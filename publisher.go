@@ -21,7 +21,7 @@ type publisher struct {
 	core *swim.Core[ID, swim.Addr]
 
 	members     *members
-	shared      *metadata.Store
+	metadata    *metadata.Store
 	failedProbe func(id ID, incarnation uint64) liveness.FailedProbe // our latest one that the member has not refuted
 
 	arrivals  arrivals
@@ -30,12 +30,12 @@ type publisher struct {
 }
 
 func newPublisher(l *loop.Loop, m *members, s *metadata.Store, probes func(ID, uint64) liveness.FailedProbe) *publisher {
-	return &publisher{loop: l, core: l.Core(), members: m, shared: s, failedProbe: probes, forgotten: make(map[swim.Addr]ID)}
+	return &publisher{loop: l, core: l.Core(), members: m, metadata: s, failedProbe: probes, forgotten: make(map[swim.Addr]ID)}
 }
 
 // add queues a notification for publish.
 func (p *publisher) add(note swim.Notification[ID]) {
-	p.arrivals.add(note, note.Member.Metadata > 0 && p.shared.Of(note.Member.ID) == "", p.loop.Clock())
+	p.arrivals.add(note, note.Member.Metadata > 0 && p.metadata.Of(note.Member.ID) == "", p.loop.Clock())
 }
 
 // due returns when publish has work without a new notification.
@@ -43,7 +43,7 @@ func (p *publisher) due() swim.Instant { return min(p.arrivals.due, p.compareDue
 
 // publish replaces the view and sends events to the watchers. It reports whether there was work.
 func (p *publisher) publish() bool {
-	updated := p.shared.TakeUpdated()
+	updated := p.metadata.TakeUpdated()
 	for _, id := range updated {
 		if p.loop.IsActive(id) {
 			p.arrivals.release(id.Addr())
@@ -51,7 +51,7 @@ func (p *publisher) publish() bool {
 	}
 	now, clock := time.Now(), p.loop.Clock()
 	self := memberOf(p.core.Self(), now)
-	self.Self, self.metadata = true, p.shared.Own()
+	self.Self, self.metadata = true, p.metadata.Own()
 	notes, before := p.arrivals.take(clock), p.members.view()
 	compare := len(notes) == 0 && p.compareDue() <= clock // the sizes differ until notes are applied
 	if len(notes) == 0 && len(updated) == 0 && before.self.same(self) && !compare {
@@ -67,11 +67,11 @@ func (p *publisher) publish() bool {
 		p.compared = clock
 		p.pruneForgotten()
 		d.compare(p.core.Known(), p.loop.IsKnown, p.isHidden, now)
-		p.shared.ForgetUnknown()
+		p.metadata.ForgetUnknown()
 	}
 	for _, id := range updated {
 		if m, _ := d.find(id.Addr()); m.ID == id {
-			m.metadata = p.shared.Of(id)
+			m.metadata = p.metadata.Of(id)
 			d.set(m)
 		}
 	}
@@ -88,7 +88,7 @@ func (p *publisher) applyAll(d *draft, notes []swim.Notification[ID], now time.T
 	events := make([]Event, 0, len(notes))
 	for _, note := range notes {
 		delete(p.forgotten, note.Member.ID.Addr())
-		e := d.apply(note, p.shared.Of(note.Member.ID), now, clock)
+		e := d.apply(note, p.metadata.Of(note.Member.ID), now, clock)
 		if hasCause(note) {
 			e.Member.Cause.Probe = FailedProbe(p.failedProbe(e.Member.ID, e.Member.Incarnation)) // the cause is not yet published
 			e.Cause = e.Member.Cause

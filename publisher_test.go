@@ -81,11 +81,11 @@ func TestMemberIsPublishedAsSoonAsItsNameIsKnown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, publish := idlePublisher(t)
 		log := assert.BookOf(p.loop.Log(), slog.LevelDebug)
-		giveName(t, p.shared, parttest.Ben)
+		giveName(t, p.metadata, parttest.Ben)
 		publish(parttest.Tagged(parttest.Ann))
 		log.Want(t)
 		assert.Equal(t, "peers while one is held back", len(p.peers()), 1)
-		giveName(t, p.shared, parttest.Ann)
+		giveName(t, p.metadata, parttest.Ann)
 		publish()
 		log.Want(t, "INFO msg=up", "INFO msg=active")
 		publish(parttest.Tagged(parttest.Ben))
@@ -113,10 +113,10 @@ func TestCauseHasOurFailedProbe(t *testing.T) {
 func TestComparisonDropsWhatTheCoreHasForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, publish := idlePublisher(t)
-		assert.Must(t, p.shared.SetKeys(nil))
-		p.shared.FollowSelf()
-		giveName(t, p.shared, parttest.Ann)
-		giveName(t, p.shared, parttest.Ben)
+		assert.Must(t, p.metadata.SetKeys(nil))
+		p.metadata.FollowSelf()
+		giveName(t, p.metadata, parttest.Ann)
+		giveName(t, p.metadata, parttest.Ben)
 		publish(parttest.Tagged(parttest.Ann))
 		d := p.members.view().edit()
 		d.set(Member{ID: parttest.Eve, State: Down})
@@ -125,7 +125,7 @@ func TestComparisonDropsWhatTheCoreHasForgotten(t *testing.T) {
 		time.Sleep(compareRest)
 		publish()
 		for id, want := range map[ID]bool{parttest.Me: true, parttest.Ann: true, parttest.Ben: false} {
-			assert.Equal(t, "metadata of "+id.String(), p.shared.Of(id) != "", want)
+			assert.Equal(t, "metadata of "+id.String(), p.metadata.Of(id) != "", want)
 		}
 		assert.Equal(t, "members", p.members.view().size, 2)
 		assert.Equal(t, "forgotten identities", len(p.forgotten), 0)
@@ -175,7 +175,7 @@ func TestUnansweredMemberIsAPeerOnlyWithMetadata(t *testing.T) {
 		time.Sleep(2 * p.core.Config().Period)
 		publish(parttest.Alive(parttest.Ben))
 		assert.Equal(t, "peers without it", len(p.peers()), 1)
-		giveName(t, p.shared, parttest.Ann)
+		giveName(t, p.metadata, parttest.Ann)
 		publish()
 		assert.Equal(t, "peers with it", len(p.peers()), 2)
 	})

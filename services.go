@@ -50,7 +50,7 @@ func (n *Node) Offer(s Service) error {
 	if err := servicetag.CheckAddr(s.Addr); err != nil {
 		return fmt.Errorf("selkie: service %s: %w", s.Name, err)
 	}
-	return n.shared.Offer(s.Name, s.Addr, s.Failure)
+	return n.metadata.Offer(s.Name, s.Addr, s.Failure)
 }
 
 // Withdraw ends the offer of a service, if there is one. The errors are those of [Node.Offer].
@@ -58,7 +58,7 @@ func (n *Node) Withdraw(name string) error {
 	if err := servicetag.CheckName(name); err != nil {
 		return fmt.Errorf("selkie: %w", err)
 	}
-	return n.shared.Withdraw(name)
+	return n.metadata.Withdraw(name)
 }
 
 // Drain asks the others for no new work: this member is no [Endpoint] and owns no key until [Node.Resume]. It still
@@ -67,12 +67,12 @@ func (n *Node) Withdraw(name string) error {
 // Drain does not wait for the others, which learn of it within a second. To shut down without a failed request,
 // drain, wait a few seconds, stop the server, and then [Node.Leave]. The errors are those of [Node.Offer].
 func (n *Node) Drain(reason string) error {
-	return n.shared.Drain(reason)
+	return n.metadata.Drain(reason)
 }
 
 // Resume ends a drain, if there is one. The tag weight has the program's own value again. The errors are those of
 // [Node.Offer].
-func (n *Node) Resume() error { return n.shared.Resume() }
+func (n *Node) Resume() error { return n.metadata.Resume() }
 
 // Endpoints returns where a service can take work, sorted by address, in a new slice. Those are the offers that
 // are [Member.Usable]. It takes no lock. [Node.Watch] has an event for each change.

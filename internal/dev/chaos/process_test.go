@@ -91,7 +91,7 @@ func (c *cluster) start(h *host) *process {
 		name: fmt.Sprint(h.name, h.starts), host: h, socket: s, started: time.Now(),
 		reported: map[selkie.ProblemKind]bool{},
 	}
-	ctx := testhook.With(c.t.Context(), testhook.Machine{Now: h.now, Write: p.disk.write})
+	ctx := testhook.With(c.t.Context(), testhook.Hooks{Now: h.now, Write: p.disk.write})
 	p.Node, err = selkie.Start(ctx, c.config(h, s))
 	c.note("", "%v Start: %v", p, err)
 	c.must(err)

@@ -147,7 +147,7 @@ func TestFigureOfBytesWritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var written atomic.Int64
 		dir := t.TempDir()
-		n := nodetest.StartOn(t, testhook.Machine{Write: func(size int) (int, error) { written.Add(int64(size)); return size, nil }}, mem.NewNetwork(), 0, keeping(dir))
+		n := nodetest.StartOn(t, testhook.Hooks{Write: func(size int) (int, error) { written.Add(int64(size)); return size, nil }}, mem.NewNetwork(), 0, keeping(dir))
 		fill(t, n.Map("m"), 1000, 1000)
 		time.Sleep(time.Minute)
 		before, err := os.Stat(filepath.Join(dir, mapsFileOnDisk))

@@ -93,7 +93,7 @@ func followChurn(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		n, err := nodetest.StartWith(t, testhook.Machine{}, selkie.Config{
+		n, err := nodetest.StartWith(t, testhook.Hooks{}, selkie.Config{
 			Transport: conn, Seeds: []string{parttest.Addr(0)}, Tags: map[string]string{"number": fmt.Sprint(i)},
 			EventBuffer: 4, Protocol: swim.Config{ForgetAfter: 5 * time.Minute},
 		})

@@ -257,7 +257,7 @@ func TestWrongClockIsAProblemSoonAfterJoining(t *testing.T) {
 	nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, _ []*selkie.Node) {
 		conn, err := network.Listen(netip.MustParseAddrPort(parttest.Addr(2)))
 		assert.Must(t, err)
-		ctx := testhook.With(t.Context(), testhook.Machine{Now: func() time.Time { return time.Now().Add(50 * time.Hour) }})
+		ctx := testhook.With(t.Context(), testhook.Hooks{Now: func() time.Time { return time.Now().Add(50 * time.Hour) }})
 		n, err := selkie.Start(ctx, selkie.Config{Transport: conn, Seeds: []string{parttest.Addr(0)}})
 		assert.Must(t, err)
 		time.Sleep(noticeTime)

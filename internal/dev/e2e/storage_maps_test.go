@@ -27,8 +27,8 @@ import (
 
 const day = 24 * time.Hour
 
-func clockOff(by time.Duration) testhook.Machine {
-	return testhook.Machine{Now: func() time.Time { return time.Now().Add(by) }}
+func clockOff(by time.Duration) testhook.Hooks {
+	return testhook.Hooks{Now: func() time.Time { return time.Now().Add(by) }}
 }
 
 // afterCrash starts a lone node with a copy of a directory as it is now.
@@ -72,7 +72,7 @@ func TestSavedMapsDependOnNeitherClockNorKeys(t *testing.T) {
 func TestFullDiskFailsSyncAndClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var isFull atomic.Bool
-		n := nodetest.StartOn(t, testhook.Machine{Write: func(size int) (int, error) {
+		n := nodetest.StartOn(t, testhook.Hooks{Write: func(size int) (int, error) {
 			if isFull.Load() {
 				return size / 2, syscall.ENOSPC
 			}
@@ -95,7 +95,7 @@ func TestCloseNeedsNoRoomIfAllIsSaved(t *testing.T) {
 		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0), keeping(dir))
 		set(t, n.Map("m"), "k", "v")
 		assert.Must(t, n.Close())
-		full := testhook.Machine{Write: func(int) (int, error) { return 0, syscall.ENOSPC }}
+		full := testhook.Hooks{Write: func(int) (int, error) { return 0, syscall.ENOSPC }}
 		assert.Must(t, nodetest.StartOn(t, full, mem.NewNetwork(), 0, keeping(dir)).Close())
 	})
 }
@@ -118,7 +118,7 @@ func TestMapsStayInAnOldStateUntilTheyHaveMoved(t *testing.T) {
 		assert.Must(t, errors.Join(err, durable.Store(filepath.Join(dir, statefile.Name), 0o600, content)))
 		obstacle := filepath.Join(dir, mapsFileOnDisk+".new")
 		assert.Must(t, os.MkdirAll(filepath.Join(obstacle, "full"), 0o700))
-		if nodetest.StartOn(t, testhook.Machine{}, mem.NewNetwork(), 0, keeping(dir)).Close() == nil {
+		if nodetest.StartOn(t, testhook.Hooks{}, mem.NewNetwork(), 0, keeping(dir)).Close() == nil {
 			t.Fatal("the journal was written")
 		}
 		assert.Must(t, os.RemoveAll(obstacle))
@@ -181,7 +181,7 @@ func TestDeletedKeyStaysDeleted(t *testing.T) {
 func TestCloseFailsIfTheSavedMapsAreGone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		n := nodetest.StartOn(t, testhook.Machine{}, mem.NewNetwork(), 0, keeping(dir))
+		n := nodetest.StartOn(t, testhook.Hooks{}, mem.NewNetwork(), 0, keeping(dir))
 		set(t, n.Map("m"), "k", "v")
 		assert.Must(t, n.Sync(t.Context()))
 		assert.Must(t, os.Remove(filepath.Join(dir, mapsFileOnDisk)))

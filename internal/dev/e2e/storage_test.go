@@ -124,7 +124,7 @@ func TestStateIsWrittenWhenTheDiskAllowsItAgain(t *testing.T) {
 // TestDiskThatDoesNotAnswerIsAProblem: a write that began does not end.
 // hangingDisk returns a disk whose writes wait for their result from the channel, from the call of hang until the
 // channel is closed.
-func hangingDisk() (disk testhook.Machine, hang func(), results chan error) {
+func hangingDisk() (disk testhook.Hooks, hang func(), results chan error) {
 	var isHanging atomic.Bool
 	results = make(chan error)
 	disk.Write = func(size int) (int, error) {

@@ -24,7 +24,7 @@ import (
 // Start returns a node at an address, closed at the end of the test.
 func Start(t *testing.T, network *mem.Network, at string, configure ...func(*selkie.Config)) *selkie.Node {
 	t.Helper()
-	n, err := StartWith(t, testhook.Machine{}, configAt(t, network, at, configure))
+	n, err := StartWith(t, testhook.Hooks{}, configAt(t, network, at, configure))
 	assert.Must(t, err)
 	t.Cleanup(func() {
 		if err := n.Close(); err != nil {
@@ -46,7 +46,7 @@ func configAt(t testing.TB, network *mem.Network, at string, configure []func(*s
 }
 
 // StartOn starts the i-th node of a test with a clock and a disk of its own.
-func StartOn(t testing.TB, m testhook.Machine, network *mem.Network, i int, configure ...func(*selkie.Config)) *selkie.Node {
+func StartOn(t testing.TB, m testhook.Hooks, network *mem.Network, i int, configure ...func(*selkie.Config)) *selkie.Node {
 	t.Helper()
 	n, err := StartWith(t, m, configAt(t, network, parttest.Addr(i), configure))
 	assert.Must(t, err)

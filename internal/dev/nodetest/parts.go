@@ -17,7 +17,7 @@ import (
 var nodeParts sync.Map
 
 // StartWith starts a node with hooks. It is closed at the end of the test, which fails if its invariants do not hold.
-func StartWith(t testing.TB, hooks testhook.Machine, cfg selkie.Config) (*selkie.Node, error) {
+func StartWith(t testing.TB, hooks testhook.Hooks, cfg selkie.Config) (*selkie.Node, error) {
 	var parts []any
 	hooks.Built = func(built ...any) { parts = built }
 	hooks.Checked = func(err error) {

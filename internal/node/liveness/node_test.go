@@ -96,7 +96,7 @@ func TestBeingDialledIsNoRefusal(t *testing.T) {
 	for _, keys := range [][]selkie.Key{nil, {selkie.NewKey()}} {
 		for _, bind := range []string{"127.0.0.1:0", "[::1]:0"} {
 			cfg := selkie.Config{Protocol: swim.Config{Period: time.Hour}, Bind: bind, Keys: keys}
-			a, err := nodetest.StartWith(t, testhook.Machine{}, cfg)
+			a, err := nodetest.StartWith(t, testhook.Hooks{}, cfg)
 			if err != nil {
 				t.Skip(err) // no IPv6 on this host
 			}
@@ -107,7 +107,7 @@ func TestBeingDialledIsNoRefusal(t *testing.T) {
 				}
 			}
 			// The last stream that was accepted is one that counts.
-			b, err := nodetest.StartWith(t, testhook.Machine{}, cfg)
+			b, err := nodetest.StartWith(t, testhook.Hooks{}, cfg)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -129,7 +129,7 @@ func TestBeingDialledIsNoRefusal(t *testing.T) {
 // foca's members take no streams.
 func TestMembersOfFocaAreDialledByDatagram(t *testing.T) {
 	cfg := selkie.Config{Wire: selkie.WireFoca, Protocol: swim.Config{Period: time.Hour}}
-	n, err := nodetest.StartWith(t, testhook.Machine{}, cfg)
+	n, err := nodetest.StartWith(t, testhook.Hooks{}, cfg)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,7 +19,7 @@ import (
 // An Adapter connects maps and broadcasts, which have goroutines of their own, to the loop and the network.
 // It is their [Cluster]. Any goroutine but the loop may call it, unless a method says otherwise.
 type Adapter struct {
-	endpoint *rpc.Courier
+	endpoint *rpc.Endpoint
 	loop     *loop.Loop
 	requests *peer.Client
 	refusal  func() error

@@ -61,7 +61,7 @@ type Config struct {
 	Env         *loop.Env
 	Credentials *identity.Credentials
 	Problems    *problem.List
-	Hooks       testhook.Machine // has the clock and the disk
+	Hooks       testhook.Hooks // has the clock and the disk
 }
 
 // Open locks the directory, and returns the state in it, or nil if there is none. Without a path the directory is

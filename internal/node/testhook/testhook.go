@@ -1,4 +1,5 @@
-// Package testhook lets a test give a node a wrong clock and a failing disk, through the context of Start.
+// Package testhook lets a test give a node a wrong clock and a failing disk, and look inside it, through the context of
+// Start. Only Checked is called on the loop.
 package testhook
 
 import (
@@ -8,8 +9,8 @@ import (
 	"github.com/selkie-go/selkie/internal/localaddr"
 )
 
-// A Machine is the wall clock and the disk of a node. Its functions are called concurrently.
-type Machine struct {
+// Hooks are the wall clock and the disk of a node, and a view of its inside. The functions are called concurrently.
+type Hooks struct {
 	// Now returns the time for generations and for the stamps of entries.
 	Now func() time.Time
 	// Write is asked before size bytes are written to the data directory. It returns how many are, and
@@ -24,12 +25,12 @@ type Machine struct {
 
 type key struct{}
 
-// With returns a context that has a machine. A nil function is that of the real one.
-func With(ctx context.Context, m Machine) context.Context { return context.WithValue(ctx, key{}, m) }
+// With returns a context that has hooks. Where Now or Write is nil, the real clock or disk is used.
+func With(ctx context.Context, m Hooks) context.Context { return context.WithValue(ctx, key{}, m) }
 
-// Of returns the machine of a context.
-func Of(ctx context.Context) Machine {
-	m, _ := ctx.Value(key{}).(Machine)
+// Of returns the hooks of a context.
+func Of(ctx context.Context) Hooks {
+	m, _ := ctx.Value(key{}).(Hooks)
 	if m.Now == nil {
 		m.Now = time.Now
 	}

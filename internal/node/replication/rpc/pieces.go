@@ -84,9 +84,9 @@ type served struct {
 	until      time.Time
 }
 
-// HandleDatagram handles a datagram of another courier, and returns the one to send back, or nil. It does
+// HandleDatagram handles a datagram of another endpoint, and returns the one to send back, or nil. It does
 // not wait, and does not keep the body. The context ends with the node.
-func (c *Courier) HandleDatagram(ctx context.Context, from swim.ID, body []byte) ([]byte, error) {
+func (c *Endpoint) HandleDatagram(ctx context.Context, from swim.ID, body []byte) ([]byte, error) {
 	p, ok := readPiece(body)
 	if !ok {
 		return nil, errMalformed
@@ -124,7 +124,7 @@ func (c *Courier) HandleDatagram(ctx context.Context, from swim.ID, body []byte)
 }
 
 // serve answers a call whose last piece has arrived.
-func (c *Courier) serve(ctx context.Context, from swim.ID, s *served, last piece, room int) {
+func (c *Endpoint) serve(ctx context.Context, from swim.ID, s *served, last piece, room int) {
 	t, result := &c.pieces, c.Answer(ctx, s.data)
 	first := cut(pieceResult, last.number, result, 0, room)
 	t.mu.Lock()

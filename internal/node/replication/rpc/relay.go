@@ -52,7 +52,7 @@ func readResult(result []byte) ([]byte, error) {
 }
 
 // relay makes a call through a third member, or through a random one if via is zero.
-func (c *Courier) relay(ctx context.Context, via, to swim.ID, body []byte, answerSize int) (answer []byte, used swim.ID, err error) {
+func (c *Endpoint) relay(ctx context.Context, via, to swim.ID, body []byte, answerSize int) (answer []byte, used swim.ID, err error) {
 	if via == (swim.ID{}) {
 		var ok bool
 		if via, ok = c.cfg.Relay(to); !ok {
@@ -71,7 +71,7 @@ func (c *Courier) relay(ctx context.Context, via, to swim.ID, body []byte, answe
 }
 
 // Answer returns the result of a call of another member. It waits for a relayed one.
-func (c *Courier) Answer(ctx context.Context, body []byte) []byte {
+func (c *Endpoint) Answer(ctx context.Context, body []byte) []byte {
 	if len(body) > 0 && body[0] == callDirect {
 		return resultOf(c.cfg.Handle(body[1:]))
 	}

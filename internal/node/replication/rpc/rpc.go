@@ -17,7 +17,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// MaxSize is the most bytes of a question or an answer, with what the courier adds.
+// MaxSize is the most bytes of a question or an answer, with what the endpoint adds.
 const MaxSize = 2 << 20
 
 // MinRoom is the least Room.
@@ -35,13 +35,13 @@ var (
 	errBusy      = errors.New("too many calls")
 )
 
-// A Config connects a courier to its node. All functions are called concurrently.
+// A Config connects an endpoint to its node. All functions are called concurrently.
 type Config struct {
 	// Features returns what a member can do. It may have to ask.
 	Features func(context.Context, swim.ID) (feature.Set, error)
-	// Datagram sends at most Room bytes to [Courier.HandleDatagram] of a member.
+	// Datagram sends at most Room bytes to [Endpoint.HandleDatagram] of a member.
 	Datagram func(to swim.ID, body []byte) error
-	// Stream returns the result of [Courier.Answer] of a member. It fails if the stream does not open in
+	// Stream returns the result of [Endpoint.Answer] of a member. It fails if the stream does not open in
 	// time, or then makes no progress for the time of silence.
 	Stream func(ctx context.Context, to swim.ID, body []byte, opening, silence time.Duration) ([]byte, error)
 	// Relay returns a random active member other than this one and the target.
@@ -55,8 +55,8 @@ type Config struct {
 	RoundTrip time.Duration // the longest
 }
 
-// A Courier makes and answers calls. Its methods may be called concurrently.
-type Courier struct {
+// An Endpoint makes and answers calls. Its methods may be called concurrently.
+type Endpoint struct {
 	cfg     Config
 	streams chan struct{} // has a token for each call over a stream
 	pieces  pieces
@@ -92,18 +92,18 @@ const (
 	detourTime = 120
 )
 
-// New returns a courier.
-func New(cfg Config) *Courier {
-	return &Courier{cfg: cfg, streams: make(chan struct{}, maxStreams), detours: make(map[path]detour)}
+// New returns an endpoint.
+func New(cfg Config) *Endpoint {
+	return &Endpoint{cfg: cfg, streams: make(chan struct{}, maxStreams), detours: make(map[path]detour)}
 }
 
 // Call returns the answer of a member, which is expected to have about answerSize bytes. It tries each way
 // once, and gives up on one when it makes no progress.
-func (c *Courier) Call(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error) {
+func (c *Endpoint) Call(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error) {
 	return c.call(ctx, to, append([]byte{callDirect}, question...), answerSize, true)
 }
 
-func (c *Courier) call(ctx context.Context, to swim.ID, body []byte, answerSize int, mayRelay bool) ([]byte, error) {
+func (c *Endpoint) call(ctx context.Context, to swim.ID, body []byte, answerSize int, mayRelay bool) ([]byte, error) {
 	p := path{to, max(len(body), answerSize) > c.cfg.Room-pieceHead}
 	ways, known := c.ways(p)
 	var failed error
@@ -139,7 +139,7 @@ func (c *Courier) call(ctx context.Context, to swim.ID, body []byte, answerSize 
 }
 
 // ways returns the ways in the order in which to try them.
-func (c *Courier) ways(p path) ([]way, detour) {
+func (c *Endpoint) ways(p path) ([]way, detour) {
 	ways := []way{byDatagrams, byStream, byRelay}
 	if p.isLarge {
 		ways[0], ways[1] = byStream, byDatagrams
@@ -153,14 +153,14 @@ func (c *Courier) ways(p path) ([]way, detour) {
 	return append([]way{d.way}, slices.DeleteFunc(ways, func(w way) bool { return w == d.way })...), d
 }
 
-func (c *Courier) setDetour(p path, d detour) {
+func (c *Endpoint) setDetour(p path, d detour) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.detours[p] = d
 }
 
 // Expire frees the memory of detours and calls that have ended. It is called now and then.
-func (c *Courier) Expire() {
+func (c *Endpoint) Expire() {
 	now := time.Now()
 	c.pieces.expire(now)
 	c.mu.Lock()
@@ -168,7 +168,7 @@ func (c *Courier) Expire() {
 	maps.DeleteFunc(c.detours, func(_ path, d detour) bool { return now.After(d.until) })
 }
 
-func (c *Courier) direct(ctx context.Context, w way, to swim.ID, body []byte, answerSize int) (result []byte, err error) {
+func (c *Endpoint) direct(ctx context.Context, w way, to swim.ID, body []byte, answerSize int) (result []byte, err error) {
 	switch theirs, err := c.cfg.Features(ctx, to); {
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", errUnknown, err)
@@ -186,7 +186,7 @@ func (c *Courier) direct(ctx context.Context, w way, to swim.ID, body []byte, an
 	return readResult(result)
 }
 
-func (c *Courier) stream(ctx context.Context, to swim.ID, body []byte, answerSize int) ([]byte, error) {
+func (c *Endpoint) stream(ctx context.Context, to swim.ID, body []byte, answerSize int) ([]byte, error) {
 	select {
 	case c.streams <- struct{}{}:
 		defer func() { <-c.streams }()

@@ -26,7 +26,7 @@ type network struct {
 	loss                   int  // of 100 datagrams
 	work                   time.Duration
 
-	couriers [3]*Courier
+	couriers [3]*Endpoint
 	mu       sync.Mutex
 	random   *rand.Rand
 }
@@ -44,7 +44,7 @@ func reversed(b []byte) []byte {
 	return b
 }
 
-func (n *network) start(t *testing.T) *Courier {
+func (n *network) start(t *testing.T) *Endpoint {
 	n.random = rand.New(rand.NewPCG(1, 2))
 	t.Cleanup(func() { time.Sleep(time.Minute) })
 	for i := range n.couriers {

@@ -31,7 +31,7 @@ const (
 )
 
 // datagrams returns the result of a call.
-func (c *Courier) datagrams(ctx context.Context, to swim.ID, body []byte) ([]byte, error) {
+func (c *Endpoint) datagrams(ctx context.Context, to swim.ID, body []byte) ([]byte, error) {
 	t := &transfer{number: rand.Uint64(), room: c.cfg.Room, call: body, stride: c.cfg.Room - pieceHead}
 	id := callID{to.Addr(), t.number}
 	replies := c.pieces.open(id)
@@ -89,7 +89,7 @@ func (t *transfer) take(reply *piece) {
 
 // sendBurst sends pieces, and returns when all are answered, or some are and the replies have stopped. Until
 // then it repeats the first one.
-func (c *Courier) sendBurst(ctx context.Context, to swim.ID, t *transfer, window int, replies <-chan *piece) (err error) {
+func (c *Endpoint) sendBurst(ctx context.Context, to swim.ID, t *transfer, window int, replies <-chan *piece) (err error) {
 	pause := max(c.cfg.RoundTrip/tries, time.Millisecond)
 	again := time.NewTicker(pause)
 	defer again.Stop()
