@@ -23,8 +23,14 @@ func TestNoTestSleepsOutsideFakeTime(t *testing.T) {
 	wantFound(t, "somebody else", sleeps(parse(t, "a_test.go", `package a; import "bed"; func f() { bed.Sleep() }`)), "")
 }
 
+// inFakeTime matches the calls of the fixtures that run a test under package synctest.
+var inFakeTime = regexp.MustCompile(`\bnodetest\.(OnLAN|InRack|WithPair|WithNode)\(`)
+
 // sleeps finds time.Sleep in a file that does not use package synctest.
 func sleeps(s source) []string {
+	if inFakeTime.Match(s.text) {
+		return nil
+	}
 	clock := ""
 	for _, spec := range s.ast.Imports {
 		switch path, _ := strconv.Unquote(spec.Path.Value); path {
