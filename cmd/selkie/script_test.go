@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 // withClock returns a main function whose node has a wrong clock.
 func withClock(ahead time.Duration) func() {
 	return func() {
-		ctx := host.With(context.Background(), host.Machine{Now: func() time.Time { return time.Now().Add(ahead) }})
+		ctx := host.With(context.Background(), host.Hooks{Now: func() time.Time { return time.Now().Add(ahead) }})
 		if (&app{in: os.Stdin, out: os.Stdout, err: os.Stderr}).root().ExecuteContext(ctx) != nil {
 			os.Exit(1)
 		}
