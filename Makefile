@@ -30,8 +30,8 @@ fuzz: ## Fuzz every target for ten minutes, or FUZZTIME
 sim: ## Simulate what must pass before a change is taken: long tests, seeds, planted bugs, 32 bits, experiments
 	.ci/sim all
 
-mutants: ## Change the code in thousands of small ways, and print which changes no test notices; takes an hour
-	@status=0; for package in swim swim/internal/* internal/heap transport/sealed internal/replica .; do go run ./lab mutate --package $$package || status=1; done; exit $$status
+mutants: ## Change the code in thousands of small ways, and print which changes no test notices; takes hours
+	@status=0; for package in swim swim/internal/* internal/heap transport/sealed internal/replica . $(filter-out %/feature %/testhook,$(wildcard internal/node/*)); do go run ./lab mutate --package $$package || status=1; done; exit $$status
 
 compat: ## Run the tests of Serf, Alertmanager, dskit, ckit and Olric on our memberlist and on the original
 	cd memberlist/compat && GOWORK=off go run . && GOWORK=off go test -count 1 .

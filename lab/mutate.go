@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path"
@@ -15,8 +17,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/dev/mutate"
 	"github.com/spf13/cobra"
+
+	"github.com/selkie-go/selkie/internal/dev/mutate"
 )
 
 func (a *app) mutateCommand() *cobra.Command {
@@ -83,24 +86,39 @@ type mutation struct {
 	budget              time.Duration
 	again               map[string]bool // names to run; nil for all
 
-	dir          string // of the package
-	tests, swarm string // programs
-	trials       []trial
-	processors   chan struct{} // has an element for each busy trial
+	suites     []suite
+	swarm      string // the program for seeds
+	trials     []trial
+	processors chan struct{} // has an element for each busy trial
+}
+
+// A mutationTarget says how the mutants of a package are judged.
+type mutationTarget struct {
+	survivors string // file in lab/survivors, which need not exist
+	simulated bool
+	suites    []string // the directories of further tests
 }
 
 // mutated are the packages with mutants, by their directories.
-var mutated = map[string]struct {
-	survivors string // file in lab/survivors
-	simulated bool
-}{
-	".":                   {"node.txt", false},
-	"internal/replica":    {"replica.txt", true},
-	"transport/sealed":    {"sealed.txt", true},
-	"swim":                {"swim.txt", true},
-	"internal/heap":       {"heap.txt", false},
-	"swim/internal/index": {"index.txt", false},
-	"swim/internal/ring":  {"ring.txt", false},
+var mutated = withNodeParts(map[string]mutationTarget{
+	".":                   {"node.txt", false, []string{endToEnd}},
+	"internal/replica":    {"replica.txt", true, nil},
+	"transport/sealed":    {"sealed.txt", true, nil},
+	"swim":                {"swim.txt", true, nil},
+	"internal/heap":       {"heap.txt", false, nil},
+	"swim/internal/index": {"index.txt", false, nil},
+	"swim/internal/ring":  {"ring.txt", false, nil},
+})
+
+const endToEnd = "internal/dev/e2e"
+
+// withNodeParts adds the parts of a node, which the tests of whole nodes cover too.
+func withNodeParts(targets map[string]mutationTarget) map[string]mutationTarget {
+	for part := range strings.FieldsSeq(`link rendezvous problem loop identity peer metadata pathcheck liveness
+		replication delivery discovery storage diagnosis readiness`) {
+		targets["internal/node/"+part] = mutationTarget{"node-" + part + ".txt", false, []string{".", endToEnd}}
+	}
+	return targets
 }
 
 // mutate runs the mutants, and prints which survive.
@@ -115,7 +133,7 @@ func (a *app) mutate(ctx context.Context, m *mutation) error {
 		return err
 	}
 	text, err := survivorFiles.ReadFile("survivors/" + mutated[m.pkg].survivors)
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	explained, err := readSurvivors(string(text), all)
@@ -145,7 +163,7 @@ func (m *mutation) build(ctx context.Context, work string) ([]mutate.Mutant, err
 	if err != nil {
 		return nil, err
 	}
-	m.dir = filepath.Join(root, m.pkg)
+
 	listed, err := goTool(ctx, "list", "-f", `{{join .GoFiles "\n"}}`, path.Join(module, m.pkg))
 	if err != nil {
 		return nil, err
@@ -160,10 +178,16 @@ func (m *mutation) build(ctx context.Context, work string) ([]mutate.Mutant, err
 	if err != nil {
 		return nil, err
 	}
-	m.tests, m.swarm = filepath.Join(work, "tests"), filepath.Join(work, "swarm")
-	if _, err = goTool(ctx, "test", "-c", "-vet=off", "-overlay", overlay, "-o", m.tests, path.Join(module, m.pkg)); err != nil {
-		return nil, err
+	for i, dir := range append([]string{m.pkg}, mutated[m.pkg].suites...) {
+		s := suite{dir: filepath.Join(root, dir), program: filepath.Join(work, fmt.Sprint("tests", i))}
+		if _, err = goTool(ctx, "test", "-c", "-vet=off", "-overlay", overlay, "-o", s.program, path.Join(module, dir)); err != nil {
+			return nil, err
+		}
+		if _, err := os.Stat(s.program); err == nil { // a package without tests yields no program
+			m.suites = append(m.suites, s)
+		}
 	}
+	m.swarm = filepath.Join(work, "swarm")
 	if m.seeds == 0 {
 		return all, nil
 	}

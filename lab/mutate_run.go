@@ -20,11 +20,15 @@ import (
 // A trial is one test, or some seeds. It runs once without a mutant and records the mutants that would
 // have changed a value in it. It cannot notice any other, so it runs only for these.
 type trial struct {
+	suite   int    // the index in mutation.suites
 	test    string // empty for seeds
 	first   uint64 // seed
 	cost    time.Duration
 	reached map[int]bool
 }
+
+// A suite is the compiled tests of one package.
+type suite struct{ dir, program string }
 
 const (
 	seedsPerTrial = 5
@@ -48,12 +52,14 @@ func each(n, jobs int, do func(i int)) {
 
 // record runs all trials without a mutant, and sorts them by their cost.
 func (m *mutation) record(ctx context.Context, work string) error {
-	listed, err := exec.CommandContext(ctx, m.tests, "-test.list", "^(Test|Fuzz|Example)").Output()
-	if err != nil {
-		return err
-	}
-	for name := range strings.FieldsSeq(string(listed)) {
-		m.trials = append(m.trials, trial{test: name})
+	for i, s := range m.suites {
+		listed, err := exec.CommandContext(ctx, s.program, "-test.list", "^(Test|Fuzz|Example)").Output()
+		if err != nil {
+			return err
+		}
+		for name := range strings.FieldsSeq(string(listed)) {
+			m.trials = append(m.trials, trial{suite: i, test: name})
+		}
 	}
 	for i := 0; i < m.seeds; i += seedsPerTrial {
 		m.trials = append(m.trials, trial{first: m.first + uint64(i)})
@@ -83,8 +89,12 @@ func (m *mutation) run(ctx context.Context, number int) string {
 	tests, seeds := m.trialsFor(number)
 	for size := 8; len(tests) > 0; size *= 4 { // most mutants fail in the first few
 		some := tests[:min(size, len(tests))]
-		if tests = tests[len(some):]; !m.passes(ctx, number, some) {
-			return "tests"
+		tests = tests[len(some):]
+		for i := range m.suites {
+			ofSuite := slices.DeleteFunc(slices.Clone(some), func(t trial) bool { return t.suite != i })
+			if len(ofSuite) > 0 && !m.passes(ctx, number, ofSuite) {
+				return "tests"
+			}
 		}
 	}
 	for _, t := range seeds {
@@ -141,8 +151,9 @@ func (m *mutation) try(ctx context.Context, number int, trials []trial) error {
 	return m.command(ctx, trials, fmt.Sprintf("%s=%d", mutate.MutantVariable, number)).Run()
 }
 
-// command returns the command for some tests, or for one trial of seeds.
+// command returns the command for some tests of one suite, or for one trial of seeds.
 func (m *mutation) command(ctx context.Context, trials []trial, variable string) *exec.Cmd {
+	s := m.suites[trials[0].suite]
 	args := []string{m.swarm, "swarm", "--jobs", "1", "--seeds", fmt.Sprint(seedsPerTrial), "--first", fmt.Sprint(trials[0].first),
 		"--nodes", "12", "--least", "30s", "--most", "2m"}
 	if trials[0].test != "" {
@@ -150,13 +161,13 @@ func (m *mutation) command(ctx context.Context, trials []trial, variable string)
 		for _, t := range trials {
 			names = append(names, t.test)
 		}
-		args = []string{m.tests, "-test.failfast", "-test.run", "^(" + strings.Join(names, "|") + ")$"}
+		args = []string{s.program, "-test.failfast", "-test.run", "^(" + strings.Join(names, "|") + ")$"}
 	}
 	limits := fmt.Sprintf("ulimit -v %d;", mostMemory)
 	if cost := costOf(trials); cost > 0 {
 		limits += fmt.Sprintf("ulimit -t %d;", 2+4*cost/time.Second)
 	}
 	c := exec.CommandContext(ctx, "sh", append([]string{"-c", limits + `exec "$0" "$@"`}, args...)...)
-	c.Dir, c.Env = m.dir, append(os.Environ(), "GOMAXPROCS=1", "SELKIE_LONG=1", variable)
+	c.Dir, c.Env = s.dir, append(os.Environ(), "GOMAXPROCS=1", "SELKIE_LONG=1", variable)
 	return c
 }
