@@ -11,7 +11,7 @@ import (
 // IdleClient returns a client on an idle loop that knows ann.
 func IdleClient(t *testing.T) (*peer.Client, *Tap) { return IdleClientOn(t, loop.Compact) }
 
-// IdleClientOn is idleRequests for a packet format.
+// IdleClientOn is IdleClient for a packet format.
 func IdleClientOn(t *testing.T, wire loop.Wire) (*peer.Client, *Tap) {
 	l := NewLoop(t, wire, Me, Alive(Ann))
 	StopAtEnd(t, l)

@@ -23,9 +23,7 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// These helpers test a part without a running node. The test takes the role of the loop.
-
-// The identity of an idleLoop, and some others.
+// The identity of an IdleLoop, and some others.
 var Me, Ann, Ben, Eve = ScatteredID(0), ScatteredID(1), ScatteredID(2), ScatteredID(3)
 
 func AddrOf(id swim.ID) netip.AddrPort { return id.Addr().AddrPort() }

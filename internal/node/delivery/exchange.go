@@ -15,7 +15,7 @@ import (
 )
 
 // An exchange repeats a message until it is confirmed, or a question until it is answered. It has the
-// format of [requests], followed by its age and the payload. All copies have the same number. Once the
+// format of [peer.Client], followed by its age and the payload. All copies have the same number. Once the
 // member has a question, the copies have only the number.
 type exchange struct {
 	*Service
@@ -40,7 +40,7 @@ type exchange struct {
 	deadline   time.Time
 }
 
-// startTime is how long we wait for the owner of another node to call [Node.Receive], as its program
+// startTime is how long we wait for the owner of another node to call [Service.Receive], as its program
 // may have just started.
 const startTime = 2 * time.Second
 

@@ -12,7 +12,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A letter is a message or question of the owner. It is the rest of a request, see [requests]:
+// A letter is a message or question of the owner. It is the rest of a request, see [peer.Client]:
 //
 //	payload, question  age | payload
 //	timed              age | time left | payload

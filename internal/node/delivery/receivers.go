@@ -8,7 +8,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/loop"
 )
 
-// receiveGap is how long messages are still accepted after the last loop over [Node.Receive], as a
+// receiveGap is how long messages are still accepted after the last loop over [Service.Receive], as a
 // program may start one loop for each message.
 const receiveGap = time.Second / 2
 

@@ -70,7 +70,7 @@ func (d *Monitor) OtherTransport(at netip.AddrPort, theirs tcplink.Kind) {
 // Due returns when to call Run at the latest.
 func (d *Monitor) Due() swim.Instant { return d.due }
 
-// IsDue reports whether run has work. That may be half a period early, when the loop is awake for a
+// IsDue reports whether Run has work. That may be half a period early, when the loop is awake for a
 // probe anyway: waking it costs more than the work.
 func (d *Monitor) IsDue() bool { return d.env.Clock().Add(d.period/2) >= d.due }
 

@@ -26,7 +26,7 @@ type refusals struct {
 type refusal struct {
 	from netip.AddrPort    // without a port if it was a stream
 	why  identity.Mismatch // match if the place is free
-	key  sealed.KeyID      // that seals them, with otherKey
+	key  sealed.KeyID      // that seals them, with identity.OtherKey
 	last swim.Instant
 }
 

@@ -38,7 +38,7 @@ type Finder struct {
 	hasMaps  func() bool // until then seeds are asked even after one has answered
 	wasOurs  func(generation uint64) bool
 	isOnAll  bool   // the transport is bound to all addresses of the machine
-	isStrict bool   // [Config.StrictBootstrap]
+	isStrict bool   // see [Config.IsStrict]
 	foundOwn func() // a seed has our own address
 	found    func(seed netip.AddrPort, member swim.ID)
 

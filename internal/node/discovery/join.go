@@ -69,7 +69,7 @@ func (d *Finder) checkJoin(sources []*source, began time.Time) (seed swim.ID, er
 		}
 	})
 	if !asked {
-		return swim.ID{}, d.noSeed(sources, began, nil) // or errClosed
+		return swim.ID{}, d.noSeed(sources, began, nil) // or loop.ErrClosed
 	}
 	return seed, nil
 }

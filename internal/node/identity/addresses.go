@@ -33,7 +33,7 @@ func ThisMachine() localaddr.Machine {
 	return m
 }
 
-// LookupAdvertised returns the addresses that [Config.Advertise] stands for.
+// LookupAdvertised returns the addresses that the advertised address stands for.
 func LookupAdvertised(ctx context.Context, advertise string, bound netip.AddrPort) ([]netip.AddrPort, error) {
 	return ThisMachine().Advertise(ctx, advertise, bound)
 }

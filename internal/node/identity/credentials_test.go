@@ -55,7 +55,7 @@ func TestCredentialsSayThatThereIsNoKey(t *testing.T) {
 	assert.Equal(t, "text", (&Credentials{cluster: "blue"}).String(), `cluster "blue", no key`)
 }
 
-// sealedFor returns the datagrams of a node with keyA, and what they send.
+// sealedFor returns the datagrams of a node with a key, and what they send.
 func sealedFor(t *testing.T, id swim.ID) (*link.Datagrams, *parttest.Tap) {
 	l, p := parttest.NewLoop(t, loop.Compact, id), &parttest.Tap{}
 	e, err := NewSelf(l).NewEnvelope(EnvelopeConfig{Keys: []sealed.Key{parttest.KeyA}})

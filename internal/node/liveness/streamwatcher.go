@@ -32,7 +32,7 @@ type streamWatcher struct {
 	goodbyes []<-chan struct{} // closed when the last ones are written
 }
 
-// holdRecords is the core for a holder.
+// holdRecords is the core for a streamWatcher.
 type holdRecords interface {
 	loop.Records
 	Held() (swim.ID, bool)
@@ -52,7 +52,7 @@ type heldStream struct {
 const (
 	// maxTaken bounds the streams of others. In a mass join, the seed is next on the ring for all at first.
 	maxTaken = 8
-	// maxOpening bounds holder.opening.
+	// maxOpening bounds streamWatcher.opening.
 	maxOpening = 4
 	// minOpenTimeout is the least time that a stream has to open. It lets TCP repeat a lost segment.
 	minOpenTimeout = 2 * time.Second

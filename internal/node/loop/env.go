@@ -97,10 +97,10 @@ func (e *Env) Do(f func()) error {
 	}
 }
 
-// DoIfOpen is do for the result of a worker. A closed node does not need the result.
+// DoIfOpen is Do for the result of a worker. A closed node does not need the result.
 func (e *Env) DoIfOpen(f func()) { _ = e.Do(f) }
 
-// DoErr is do for a function that may fail.
+// DoErr is Do for a function that may fail.
 func (e *Env) DoErr(f func() error) error {
 	var failed error
 	if err := e.Do(func() { failed = f() }); err != nil {

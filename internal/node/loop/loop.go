@@ -10,7 +10,7 @@ import (
 )
 
 // A Loop is the protocol, which one goroutine owns. Only the node and the parts that drive the core in many
-// ways have it. The others get its [records], or single functions.
+// ways have it. The others get its [Records], or single functions.
 type Loop struct {
 	*Env
 	core    *swim.Core[swim.ID, swim.Addr]

@@ -98,13 +98,13 @@ func (m Encoded) Weight() int {
 	return weight
 }
 
-// size returns the bytes that count against [maxMetadata].
+// size returns the bytes that count against [MaxSize].
 func (m Encoded) size() int {
 	_, keys, _ := m.split()
 	return len(m) - len(keys)
 }
 
-// isMetadata reports whether newMetadata can have returned a value.
+// isMetadata reports whether Encode can have returned a value.
 func isMetadata(value string) bool {
 	_, rest, _ := cutString(value)
 	keys, rest, ok := cutString(rest)

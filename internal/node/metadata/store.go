@@ -161,7 +161,7 @@ func (s *Store) copyMetadata(from swim.ID) {
 	s.copied, s.hasCopied = s.fetch(from, items...), true
 }
 
-// CopyOnce is copyMetadata for a node that no seed has let in, because a member has found it first.
+// CopyOnce fetches all missing metadata, unless a copy has begun before. It is for a node that no seed has let in, because a member has found it first.
 func (s *Store) CopyOnce(from swim.ID) {
 	if !s.hasCopied && s.mayFetch(from) {
 		s.copyMetadata(from)
@@ -179,7 +179,7 @@ func (s *Store) CopyAgain(seed swim.ID, since <-chan struct{}) bool {
 }
 
 const (
-	// A question over a stream has at most maxQuestions items, and a message at most maxItems bytes.
+	// A question over a stream has at most maxQuestions items, and a message at most MaxMessage bytes.
 	maxQuestions = 3
 	MaxMessage   = maxEncodedMetadata + replica.MaxValue + 1<<10
 )

@@ -170,7 +170,7 @@ func (p *Checker) IsSilent(id swim.ID) bool {
 	return id.Addr() == p.misaddressed || loop.IsDown(p.core, id)
 }
 
-// Due returns when to call run.
+// Due returns when to call Run.
 func (p *Checker) Due() swim.Instant {
 	if p.trials == nil {
 		return loop.Never

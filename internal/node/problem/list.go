@@ -50,7 +50,7 @@ type List struct {
 	byKind map[Kind]*reported
 }
 
-// Begin reports a problem that lasts until end is called. A new text replaces the old one.
+// Begin reports a problem that lasts until End is called. A new text replaces the old one.
 func (p *List) Begin(now time.Time, kind Kind, text string) {
 	p.report(now, kind, text, time.Time{})
 }
@@ -65,7 +65,7 @@ func (p *List) Set(now time.Time, kind Kind, text string) {
 }
 
 // Incident reports a problem that happened once. It ends if it does not happen again within
-// problemMemory.
+// IncidentDuration.
 func (p *List) Incident(now time.Time, kind Kind, text string) {
 	p.report(now, kind, text, now.Add(IncidentDuration))
 }

@@ -215,7 +215,7 @@ func (r *Tracker) Run() {
 	r.restarts.run(r.isDecided)
 }
 
-// Due returns when time alone may change the result of run.
+// Due returns when time alone may change the result of Run.
 func (r *Tracker) Due() swim.Instant {
 	due := min(r.seedsDue, r.members.due())
 	if !r.isDecided && !r.hasWaited {

@@ -29,7 +29,7 @@ var ErrInUse = errors.New("selkie: another node uses Config.DataDir")
 // again. The first few times are sooner, because a new member has most to lose.
 const storeEvery = 10 * time.Second
 
-// Dir saves the state in [Config.DataDir]. It is nil without a directory.
+// A Dir is a locked data directory. It is nil if the node has none.
 type Dir struct {
 	env      *loop.Env
 	core     loop.Records
@@ -48,7 +48,7 @@ type Dir struct {
 	writing  bool
 	next     swim.Instant // when it may be written again
 	count    uint64       // of snapshots
-	mapsFail bool         // problemStorage is about the maps
+	mapsFail bool         // the problem of storage is about the maps
 	unsaved  error        // of the maps, at the end
 
 	disk    chan struct{} // has a token while the state is written

@@ -15,7 +15,7 @@ import (
 
 const mapsFileName = "maps"
 
-// A mapsFile keeps the maps in [Config.DataDir]. Unlike the state, it depends on no key.
+// A mapsFile keeps the maps in the data directory. Unlike the state, it depends on no key.
 type mapsFile struct {
 	journal *journal.Journal
 	// release 0.2 kept the maps in the state. They stay there until the journal has that many records.
