@@ -213,7 +213,7 @@ func TestBlockedLogDelaysNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodes := nodetest.Cluster(t, network, 3)
-		log := nodetest.Stuck{slog.DiscardHandler, make(chan struct{})}
+		log := nodetest.Stuck{Handler: slog.DiscardHandler, Release: make(chan struct{})}
 		n := nodetest.Start(t, network, parttest.Addr(5), nodetest.Seeds(parttest.Addr(0)), func(c *selkie.Config) { c.Log = slog.New(log) })
 		seen := nodetest.Record(t, nodes[1])
 		for range 10_000 { // each is a line

@@ -112,7 +112,7 @@ func TestWatcherGetsNoEventWithoutAChange(t *testing.T) {
 		}
 		assert.Must(t, errors.Join(m.Delete("unknown"), m.Set("brief", nil), m.Delete("brief"), m.Set("empty", nil)))
 		e, _ := next()
-		assert.Equal(t, "the next event", e, selkie.Entry{"empty", []byte{}})
+		assert.Equal(t, "the next event", e, selkie.Entry{Key: "empty", Value: []byte{}})
 	})
 }
 

@@ -48,8 +48,12 @@ func TestEndpointsFollowOffersFailuresAndDrains(t *testing.T) {
 			want string
 		}{
 			{func() error { return b.Offer(nodetest.Web) }, "10.0.0.2:8080"},
-			{func() error { return a.Offer(selkie.Service{"web", netip.MustParseAddrPort("10.9.0.1:80"), ""}) }, "10.0.0.2:8080 10.9.0.1:80"},
-			{func() error { return a.Offer(selkie.Service{"web", nodetest.Web.Addr, "status 503"}) }, "10.0.0.2:8080"},
+			{func() error {
+				return a.Offer(selkie.Service{Name: "web", Addr: netip.MustParseAddrPort("10.9.0.1:80")})
+			}, "10.0.0.2:8080 10.9.0.1:80"},
+			{func() error {
+				return a.Offer(selkie.Service{Name: "web", Addr: nodetest.Web.Addr, Failure: "status 503"})
+			}, "10.0.0.2:8080"},
 			{func() error { return a.Offer(nodetest.Web) }, "10.0.0.1:8080 10.0.0.2:8080"},
 			{func() error { return b.Drain("") }, "10.0.0.1:8080"},
 			{func() error { return a.Withdraw("web") }, ""},
@@ -109,10 +113,10 @@ func TestBadOffersChangeNothing(t *testing.T) {
 func TestReasonsAreCut(t *testing.T) {
 	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
 		long := strings.Repeat("€", 100)
-		assert.Must(t, errors.Join(n.Offer(selkie.Service{"web", nodetest.Web.Addr, long}), n.Drain(long)))
+		assert.Must(t, errors.Join(n.Offer(selkie.Service{Name: "web", Addr: nodetest.Web.Addr, Failure: long}), n.Drain(long)))
 		reason, _ := n.Self().Drained()
 		assert.Equal(t, "reason", reason, long[:198])
-		assert.Equal(t, "services", slices.Collect(n.Self().Services()), []selkie.Service{{"web", netip.MustParseAddrPort("10.0.0.1:8080"), long[:198]}})
+		assert.Equal(t, "services", slices.Collect(n.Self().Services()), []selkie.Service{{Name: "web", Addr: netip.MustParseAddrPort("10.0.0.1:8080"), Failure: long[:198]}})
 	})
 }
 
