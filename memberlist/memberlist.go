@@ -203,12 +203,8 @@ func (m *Memberlist) nextInTurn(n int) []target {
 // The program may set its Meta to at most [MetaMaxSize] bytes. That is announced with the next push/pull, such as
 // that of a Join, or earlier. [Memberlist.UpdateNode] writes the result of [Delegate.NodeMeta] there. As with
 // hashicorp/memberlist, no lock guards the field: set it before the member joins, and do not read it while
-// UpdateNode runs on another goroutine, except in a delegate that was given the node.
-func (m *Memberlist) LocalNode() *Node {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.bridge.self.local.node
-}
+// UpdateNode runs on another goroutine, except in an [EventDelegate] or a [ConflictDelegate].
+func (m *Memberlist) LocalNode() *Node { return m.notifier.local.node }
 
 // GetHealthScore returns Lifeguard's local health multiplier: 0 if probes are answered in time, and
 // always below AwarenessMaxMultiplier.

@@ -43,7 +43,7 @@ func (t *introductions[ID, Addr]) introduce(to uint32, gossip bool) {
 		// Members that reached it tell it of the suspicion.
 	case t.contacts.tryRequest(r.id, t.cfg.Period):
 		t.list = append(t.list, introduction[ID]{r.id, r.inc, t.now, gossip})
-		t.sender.sendPadded(Header[ID]{Dst: r.id, Message: MessageAnnounce}, introductionSize)
+		_ = t.sender.sendPadded(Header[ID]{Dst: r.id, Message: MessageAnnounce}, introductionSize) // the sender counts its errors
 	}
 }
 

@@ -8,8 +8,9 @@ import "time"
 // would never find a death. Therefore each pause that closely follows another one doubles how late an event may
 // be. The limit falls again when the events no longer need it.
 //
-// A busy member of a large cluster is the exception. Its lateness is probably caused by the load, as in a mass join, and pauses shed
-// load because they put off all tasks. So a limited number of its pauses leave the limit as it is.
+// A busy member of a large cluster is the exception. Its lateness is probably caused by the load, as in a mass
+// join, and pauses shed load because they put off all tasks. So a limited number of its pauses leave the limit as
+// it is.
 type lateness struct {
 	doublings  int           // of Config.StallLimit
 	closeUntil Instant       // a pause that begins before this follows the last one closely
