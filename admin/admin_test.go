@@ -21,18 +21,12 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/admin"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
 const here, there = "10.0.0.1:1", "10.0.0.2:1"
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // pair returns the nodes of a cluster of two.
 func pair(t *testing.T) (ours, other *selkie.Node) {
@@ -40,14 +34,14 @@ func pair(t *testing.T) (ours, other *selkie.Node) {
 	network := mem.NewNetwork()
 	start := func(name, at string) *selkie.Node {
 		conn, err := network.Listen(netip.MustParseAddrPort(at))
-		check(t, err)
+		assert.Must(t, err)
 		node, err := selkie.Start(t.Context(), selkie.Config{Transport: conn, Name: name, Cluster: "shop", Tags: map[string]string{"zone": "a"}})
-		check(t, err)
+		assert.Must(t, err)
 		t.Cleanup(func() { node.Close() })
 		return node
 	}
 	ours, other = start("ann", here), start("bob", there)
-	check(t, ours.Join(t.Context(), there))
+	assert.Must(t, ours.Join(t.Context(), there))
 	return ours, other
 }
 
@@ -59,7 +53,7 @@ func mount(t *testing.T, h http.Handler, token string) *client.Client {
 	s := httptest.NewServer(mux)
 	t.Cleanup(s.Close)
 	c, err := client.New(s.URL+"/selkie/", client.Options{Token: token})
-	check(t, err)
+	assert.Must(t, err)
 	return c
 }
 
@@ -92,7 +86,7 @@ func wantRefusal(t *testing.T, err error, status int, reason string) {
 
 func TestReadOnlyHandlerShowsTheCluster(t *testing.T) {
 	node, _ := pair(t)
-	check(t, node.Map("a/b").Set("k&", []byte("v")))
+	assert.Must(t, node.Map("a/b").Set("k&", []byte("v")))
 	c, ctx := mount(t, admin.New(node, admin.Options{}), ""), t.Context()
 	self, err := c.Self(ctx)
 	if err != nil || self.Member.Name() != "ann" || self.Cluster != "shop" || self.Wire != "compact" || self.Encrypted || self.Uptime <= 0 {
@@ -119,7 +113,7 @@ func TestReadOnlyHandlerShowsTheCluster(t *testing.T) {
 	if e, err := first(c.WatchMap(ctx, "a/b")); err != nil || e.Key != "k&" {
 		t.Errorf("watched entry: %v, %v", e, err)
 	}
-	check(t, second(c.Ping(ctx, there, time.Minute)))
+	assert.Must(t, second(c.Ping(ctx, there, time.Minute)))
 }
 
 func TestReadOnlyHandlerChangesNothing(t *testing.T) {
@@ -143,7 +137,7 @@ func TestReadOnlyHandlerChangesNothing(t *testing.T) {
 func TestChangesWorkWhenAllowed(t *testing.T) {
 	node, other := pair(t)
 	c, ctx := mount(t, admin.New(node, admin.Options{AllowChanges: true, Token: "secret"}), "secret"), t.Context()
-	check(t, c.WriteSync(ctx, "m", client.Entry{Key: "k", Value: []byte("v")}, time.Minute))
+	assert.Must(t, c.WriteSync(ctx, "m", client.Entry{Key: "k", Value: []byte("v")}, time.Minute))
 	if value, _ := other.Map("m").Get("k"); string(value) != "v" {
 		t.Errorf("the other member has %q", value)
 	}
@@ -180,7 +174,7 @@ func TestHandlerLeavesMessagesToTheProgramAndEndsWithTheNode(t *testing.T) {
 		}
 		const count = 20
 		for range count {
-			check(t, other.Broadcast([]byte("mine")))
+			assert.Must(t, other.Broadcast([]byte("mine")))
 		}
 		time.Sleep(5 * time.Second)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -188,7 +182,7 @@ func TestHandlerLeavesMessagesToTheProgramAndEndsWithTheNode(t *testing.T) {
 		if got := len(slices.Collect(node.Receive(ctx))); got != count {
 			t.Errorf("the program got %d of %d broadcasts", got, count)
 		}
-		check(t, node.Close())
+		assert.Must(t, node.Close())
 		if text := <-streamed + <-streamed; !strings.Contains(text, "event: snapshot") || strings.Contains(text, "mine") {
 			t.Errorf("the streams had %s", text)
 		}
@@ -199,7 +193,7 @@ func TestHistorySaysWhyAMemberIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, other := pair(t)
 		h := admin.New(node, admin.Options{})
-		check(t, other.Close())
+		assert.Must(t, other.Close())
 		time.Sleep(time.Minute)
 		if got := serve(h, "GET", "http://localhost/api/v1/why?member="+there, "").Body.String(); !strings.Contains(got, `"word":"down"`) {
 			t.Error(got)
@@ -229,7 +223,7 @@ func TestStreamOutlastsTheWriteTimeoutOfTheServer(t *testing.T) {
 	s.Start()
 	defer s.Close()
 	c, err := client.New(s.URL, client.Options{})
-	check(t, err)
+	assert.Must(t, err)
 	if e, err := first(c.Events(t.Context())); err != nil || e.Kind != "snapshot" {
 		t.Errorf("got %+v, %v", e, err)
 	}
@@ -244,7 +238,7 @@ func TestMiddlewareThatCannotFlushLosesNoAnswer(t *testing.T) {
 	wantRefusal(t, second(first(c.Events(t.Context()))), http.StatusNotImplemented, "http.Flusher")
 	answers := 0
 	for _, err := range c.Query(t.Context(), "", []byte(inspect.SurveyQuestion), time.Minute) {
-		check(t, err)
+		assert.Must(t, err)
 		answers++
 	}
 	if answers != 2 {
@@ -256,7 +250,7 @@ func TestClosedNodeDoesNotLookHealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, _ := pair(t)
 		h := admin.New(node, admin.Options{})
-		check(t, node.Close())
+		assert.Must(t, node.Close())
 		synctest.Wait()
 		for _, path := range []string{"/livez", "/readyz", "/api/v1/self", "/api/v1/overview"} {
 			if got := serve(h, "GET", "http://localhost"+path, "").Code; got != http.StatusServiceUnavailable {
@@ -293,7 +287,7 @@ func TestStreamHasTheLastEventsOrEndsSoonAfterClose(t *testing.T) {
 			node, _ := pair(t)
 			h, w, began := admin.New(node, admin.Options{}), &stalled{ResponseRecorder: httptest.NewRecorder()}, time.Now()
 			time.AfterFunc(time.Second, func() {
-				check(t, errors.Join(node.SetTag("state", "last"), node.Close()))
+				assert.Must(t, errors.Join(node.SetTag("state", "last"), node.Close()))
 				time.Sleep(time.Second / 10)
 				w.goesOn.Store(goesOn)
 			})
@@ -310,12 +304,12 @@ func TestClientCarriesTheNameOfAMapOrSaysWhyNot(t *testing.T) {
 	c, ctx := mount(t, admin.New(node, admin.Options{AllowChanges: true}), ""), t.Context()
 	names := []string{".", "..", "../a", "a?b"}
 	for _, name := range names {
-		check(t, c.Write(ctx, name, client.Entry{Key: "k", ValueText: &name}))
+		assert.Must(t, c.Write(ctx, name, client.Entry{Key: "k", ValueText: &name}))
 		if e, err := c.Entry(ctx, name, "k"); err != nil || string(e.Value) != name {
 			t.Errorf("%s: %+v, %v", name, e, err)
 		}
 	}
-	check(t, c.Write(ctx, "a?b", client.Entry{Key: "k", Value: []byte("as it was read"), Deleted: true}))
+	assert.Must(t, c.Write(ctx, "a?b", client.Entry{Key: "k", Value: []byte("as it was read"), Deleted: true}))
 	if all, err := c.Maps(ctx); err != nil || !slices.Equal(all, []client.Map{{Name: ".", Keys: 1}, {Name: "..", Keys: 1}, {Name: "../a", Keys: 1}}) {
 		t.Errorf("maps: %v, %v", all, err)
 	}

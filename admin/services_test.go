@@ -13,11 +13,12 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/admin"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 func offer(t *testing.T, node *selkie.Node, name, failure string) {
 	t.Helper()
-	check(t, node.Offer(selkie.Service{Name: name, Addr: netip.AddrPortFrom(netip.Addr{}, 80), Failure: failure}))
+	assert.Must(t, node.Offer(selkie.Service{Name: name, Addr: netip.AddrPortFrom(netip.Addr{}, 80), Failure: failure}))
 }
 
 func TestClientDrainsAndResumesAProgram(t *testing.T) {
@@ -87,12 +88,12 @@ func TestUsableOffersAreTheEndpointsWhileAMemberDies(t *testing.T) {
 		for i := range 300 {
 			var all []client.Service
 			synctest.Wait()
-			check(t, json.Unmarshal(serve(h, http.MethodGet, "http://localhost/api/v1/services?all", "").Body.Bytes(), &all))
+			assert.Must(t, json.Unmarshal(serve(h, http.MethodGet, "http://localhost/api/v1/services?all", "").Body.Bytes(), &all))
 			if isUsable := len(all) == 1 && all[0].Usable; isUsable != (len(node.Endpoints("web")) == 1) {
 				t.Fatalf("the API has %v, and the node %v", all, node.Endpoints("web"))
 			}
 			if seen[fmt.Sprint(all)] = true; i == 0 {
-				check(t, other.Close())
+				assert.Must(t, other.Close())
 			}
 			time.Sleep(50 * time.Millisecond)
 		}
@@ -106,15 +107,15 @@ func TestOverviewHasReasonsAsPrintableText(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		node, other := pair(t)
 		h := admin.New(node, admin.Options{})
-		check(t, other.SetTag("selkie.service.bad", "nowhere"))
+		assert.Must(t, other.SetTag("selkie.service.bad", "nowhere"))
 		time.Sleep(time.Second)
 		var stats client.Stats
-		if check(t, json.Unmarshal(serve(h, http.MethodGet, "http://localhost/api/v1/stats", "").Body.Bytes(), &stats)); stats.BadServices != 1 {
+		if assert.Must(t, json.Unmarshal(serve(h, http.MethodGet, "http://localhost/api/v1/stats", "").Body.Bytes(), &stats)); stats.BadServices != 1 {
 			t.Errorf("%d bad services", stats.BadServices)
 		}
 		offer(t, node, "web", "")
 		offer(t, other, "web", "a\n\xff")
-		check(t, other.Drain("\x1b[2J<b>"))
+		assert.Must(t, other.Drain("\x1b[2J<b>"))
 		time.Sleep(time.Second)
 		var o struct {
 			Services []struct {
@@ -125,7 +126,7 @@ func TestOverviewHasReasonsAsPrintableText(t *testing.T) {
 			Drains  []string
 			Members []struct{ Tags map[string]string }
 		}
-		check(t, json.Unmarshal(serve(h, http.MethodGet, "http://localhost/api/v1/overview", "").Body.Bytes(), &o))
+		assert.Must(t, json.Unmarshal(serve(h, http.MethodGet, "http://localhost/api/v1/overview", "").Body.Bytes(), &o))
 		const want = `[{web 1 2 bob (a\n\xff; drained: \x1b[2J<b>)}] [bob is drained: \x1b[2J<b>] map[weight:0 zone:a]`
 		if got := fmt.Sprint(o.Services, o.Drains, o.Members[1].Tags); got != want {
 			t.Errorf("got %s, want %s", got, want)

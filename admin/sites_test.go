@@ -8,6 +8,7 @@ import (
 
 	"github.com/selkie-go/selkie/admin"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 func TestOtherSitesAreRefused(t *testing.T) {
@@ -61,7 +62,7 @@ func TestOtherSitesAreRefused(t *testing.T) {
 func TestOtherSitesDoNotLearnWhyANodeIsNotReady(t *testing.T) {
 	node, _ := pair(t)
 	h := admin.New(node, admin.Options{})
-	check(t, node.Leave(t.Context()))
+	assert.Must(t, node.Leave(t.Context()))
 	for host, tells := range map[string]bool{"localhost": true, "other.example": false} {
 		w := serve(h, "GET", "http://"+host+"/readyz", "")
 		if w.Code != http.StatusServiceUnavailable || tells == (w.Body.String() == "not ready\n") {
@@ -75,11 +76,11 @@ func TestUnixSocketNeedsNoHostName(t *testing.T) {
 	t.Chdir(t.TempDir()) // its absolute path may be too long for a socket
 	const path = "s"
 	l, err := net.Listen("unix", path)
-	check(t, err)
+	assert.Must(t, err)
 	s := &http.Server{Handler: admin.New(node, admin.Options{})}
 	go s.Serve(l)
 	defer s.Close()
 	c, err := client.New("unix://"+path, client.Options{})
-	check(t, err)
-	check(t, second(c.Members(t.Context())))
+	assert.Must(t, err)
+	assert.Must(t, second(c.Members(t.Context())))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/admin"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/tcp"
@@ -23,15 +24,15 @@ func TestProgramWithTLSAndNoKeyIsEncrypted(t *testing.T) {
 		cert := ca.Issue(certtest.Member())
 		cfg := cert.Config(ca)
 		conn, err := mem.NewNetwork().Listen(netip.MustParseAddrPort(here))
-		check(t, err)
+		assert.Must(t, err)
 		transport, err := tcp.New(conn, tcp.Config{TLS: func() *tls.Config { return cfg }})
-		check(t, err)
+		assert.Must(t, err)
 		node, err := selkie.Start(t.Context(), selkie.Config{Transport: transport})
-		check(t, err)
+		assert.Must(t, err)
 		defer node.Close()
 		body := serve(admin.New(node, admin.Options{}), http.MethodGet, "http://localhost/api/v1/self", "").Body
 		var self client.Self
-		check(t, json.Unmarshal(body.Bytes(), &self))
+		assert.Must(t, json.Unmarshal(body.Bytes(), &self))
 		if !self.Encrypted || self.Transport != "tcp" || !self.CertificateExpiry.Equal(cert.NotAfter) {
 			t.Error(body)
 		}

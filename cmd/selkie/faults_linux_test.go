@@ -15,6 +15,7 @@ import (
 
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
@@ -93,7 +94,7 @@ type faultyCluster struct {
 
 func (f networkFault) test(t *testing.T) {
 	c := &faultyCluster{f, netCluster{t: t, network: netns.New(t, 3), dir: clitest.SocketDir(t)}}
-	check(t, c.exec("selkie keygen key").Run())
+	assert.Must(t, c.exec("selkie keygen key").Run())
 	c.start(0)
 	c.start(1)
 	eventually(t, func() error { return c.command(1, "wait --members 2").Run() })
@@ -142,15 +143,15 @@ func (c *faultyCluster) breakNetwork() {
 		var proxy net.Listener
 		var err error
 		third.Do(func() { proxy, err = new(net.ListenConfig).Listen(c.t.Context(), "tcp4", ":8000") })
-		check(c.t, err)
-		c.t.Cleanup(func() { check(c.t, proxy.Close()) }) // the system accepts for it
+		assert.Must(c.t, err)
+		c.t.Cleanup(func() { assert.Must(c.t, proxy.Close()) }) // the system accepts for it
 	}
 	third.Run(c.t, "table ip fault {\n"+rules+"}\n", "nft", "-f", "-")
 }
 
 // state returns the problems of an agent, and whether it is ready.
 func (c *faultyCluster) state(i int) (problems []client.Problem, isReady bool) {
-	check(c.t, c.admin(i).Call(c.t.Context(), http.MethodGet, "/api/v1/problems", nil, &problems))
+	assert.Must(c.t, c.admin(i).Call(c.t.Context(), http.MethodGet, "/api/v1/problems", nil, &problems))
 	return problems, c.admin(i).Call(c.t.Context(), http.MethodGet, "/readyz", nil, nil) == nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"go.yaml.in/yaml/v3"
 )
 
@@ -46,16 +47,16 @@ func (m *machine) pullImage() (entrypoint, command []string) {
 		t.Fatalf("the image has %s", built)
 	}
 	_, err := fmt.Sscanf(part(t, file, `^USER (.*)`), "%d:%d", &m.user.Uid, &m.user.Gid)
-	check(t, err)
-	check(t, json.Unmarshal([]byte(part(t, file, `^ENTRYPOINT (.*)`)), &entrypoint))
-	check(t, json.Unmarshal([]byte(part(t, file, `^CMD (.*)`)), &command))
+	assert.Must(t, err)
+	assert.Must(t, json.Unmarshal([]byte(part(t, file, `^ENTRYPOINT (.*)`)), &entrypoint))
+	assert.Must(t, json.Unmarshal([]byte(part(t, file, `^CMD (.*)`)), &command))
 	return entrypoint, command
 }
 
 // writeOnlyTo gives root all files outside of some volumes, each given as "PATH" or "NAME:PATH".
 func (m *machine) writeOnlyTo(volumes []string) {
 	m.t.Helper()
-	check(m.t, filepath.WalkDir(m.root, func(path string, _ os.DirEntry, err error) error {
+	assert.Must(m.t, filepath.WalkDir(m.root, func(path string, _ os.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -86,7 +87,7 @@ func TestServicesOfTheComposeFileFormOneCluster(t *testing.T) {
 		Secrets map[string]struct{ File string }
 	}
 	text := shipped(t, "deploy/compose.yaml")
-	check(t, yaml.Unmarshal([]byte(text), &file))
+	assert.Must(t, yaml.Unmarshal([]byte(text), &file))
 	var hosts []string
 	for i, name := range slices.Sorted(maps.Keys(file.Services)) {
 		hosts = append(hosts, fmt.Sprintf("%s 172.18.0.%d", name, 2+i))
@@ -109,7 +110,7 @@ func TestServicesOfTheComposeFileFormOneCluster(t *testing.T) {
 		for _, name := range service.Secrets { // they keep their owner and mode
 			source := filepath.Join(keygen.Dir, file.Secrets[name].File)
 			info, err := os.Stat(source)
-			check(t, err)
+			assert.Must(t, err)
 			m.write("/run/secrets/"+name, clitest.MustRead(t, source), info.Mode())
 		}
 		for name, value := range service.Environment {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/internal/dev/agenttest"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
@@ -34,7 +35,7 @@ func newMachines(t *testing.T, hosts ...string) (all []*machine) {
 	skipUnlessReal(t)
 	network := netns.New(t, len(hosts))
 	self, err := os.Executable() // a test binary is selkie if that is its name
-	check(t, err)
+	assert.Must(t, err)
 	for i, host := range hosts {
 		name, ip, _ := strings.Cut(host, " ")
 		m := &machine{t: t, network: network.Ports[i], name: name, ip: netip.MustParseAddr(ip), root: t.TempDir()}
@@ -49,8 +50,8 @@ func newMachines(t *testing.T, hosts ...string) (all []*machine) {
 				err = syscall.Sethostname([]byte(name))
 			}
 		})
-		check(t, err)
-		check(t, os.Chmod(m.root, 0o755))
+		assert.Must(t, err)
+		assert.Must(t, os.Chmod(m.root, 0o755))
 		m.install(self, "/usr/bin/selkie")
 		all = append(all, m)
 	}
@@ -69,9 +70,9 @@ func (m *machine) outside(path string) string { return filepath.Join(m.root, pat
 // mkdir makes a directory and its parents, whatever the umask is.
 func (m *machine) mkdir(path string) {
 	m.t.Helper()
-	check(m.t, os.MkdirAll(m.outside(path), 0o755))
+	assert.Must(m.t, os.MkdirAll(m.outside(path), 0o755))
 	for ; path != "/"; path = filepath.Dir(path) {
-		check(m.t, os.Chmod(m.outside(path), 0o755))
+		assert.Must(m.t, os.Chmod(m.outside(path), 0o755))
 	}
 }
 
@@ -81,15 +82,15 @@ func (m *machine) write(path, content string, mode os.FileMode) {
 	syscall.ForkLock.RLock() // a child of another test would have the file open, and then it could not be run
 	defer syscall.ForkLock.RUnlock()
 	m.mkdir(filepath.Dir(path))
-	check(m.t, os.WriteFile(m.outside(path), []byte(content), mode))
-	check(m.t, os.Chmod(m.outside(path), mode))
+	assert.Must(m.t, os.WriteFile(m.outside(path), []byte(content), mode))
+	assert.Must(m.t, os.Chmod(m.outside(path), mode))
 }
 
 // give hands a file to the user of the machine.
 func (m *machine) give(path string, mode os.FileMode) {
 	m.t.Helper()
-	check(m.t, os.Chown(m.outside(path), int(m.user.Uid), int(m.user.Gid)))
-	check(m.t, os.Chmod(m.outside(path), mode))
+	assert.Must(m.t, os.Chown(m.outside(path), int(m.user.Uid), int(m.user.Gid)))
+	assert.Must(m.t, os.Chmod(m.outside(path), mode))
 }
 
 // install copies a program to the machine, with its libraries.
@@ -141,7 +142,7 @@ func (m *machine) try(args ...string) (string, error) {
 func (m *machine) run(args ...string) string {
 	m.t.Helper()
 	said, err := m.try(args...)
-	check(m.t, err)
+	assert.Must(m.t, err)
 	return said
 }
 
@@ -208,7 +209,7 @@ func (c *netCluster) command(i int, line string) *exec.Cmd {
 // exec returns a command that runs the test binary with the given command line.
 func (c *netCluster) exec(line string) *exec.Cmd {
 	self, err := os.Executable() // a test binary is selkie if that is its name
-	check(c.t, err)
+	assert.Must(c.t, err)
 	return &exec.Cmd{Path: self, Args: strings.Fields(line), Dir: c.dir, Env: c.env, SysProcAttr: &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // A pod runs the template of a set of the manifests.
@@ -64,7 +65,7 @@ func (p pod) mountSecret(name string, items []any, mode int) {
 		}
 		file := path.Join(at(p.spec, "containers.0.volumeMounts.0.mountPath").(string), at(item, "path").(string))
 		p.write(file, content, os.FileMode(mode))
-		check(p.t, os.Chown(p.outside(file), 0, at(p.spec, "securityContext.fsGroup").(int)))
+		assert.Must(p.t, os.Chown(p.outside(file), 0, at(p.spec, "securityContext.fsGroup").(int)))
 	}
 }
 
@@ -73,8 +74,8 @@ func (p pod) start(published []*machine) *daemon {
 	p.t.Helper()
 	entrypoint, _ := p.pullImage()
 	p.user.Uid, p.user.Gid = uint32(at(p.spec, "securityContext.runAsUser").(int)), uint32(at(p.spec, "securityContext.runAsGroup").(int))
-	check(p.t, os.RemoveAll(p.outside("/run"))) // the root is read-only, and these are no volumes
-	check(p.t, os.RemoveAll(p.outside("/var")))
+	assert.Must(p.t, os.RemoveAll(p.outside("/run"))) // the root is read-only, and these are no volumes
+	assert.Must(p.t, os.RemoveAll(p.outside("/var")))
 	p.resolve(published, at(p.all, "Service.metadata.name").(string))
 	p.mountSecrets()
 	var references []string

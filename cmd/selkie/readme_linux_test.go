@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // buildReadme builds the program of the README in a module of its own, as the README says.
@@ -20,11 +22,11 @@ func buildReadme(t *testing.T, readme string) (program string) {
 		}
 	}
 	clone, err := filepath.Abs("../..")
-	check(t, err)
+	assert.Must(t, err)
 	replace := strings.Replace(part(t, readme, `^(go mod edit .*)`), "/path/to/clone", `"$0"`, 1)
 	sh := exec.Command("sh", "-ec", "go mod init program; "+replace+"; go build", clone)
 	sh.Dir, sh.Env = t.TempDir(), append(os.Environ(), "GOWORK=off", "GOPROXY=off")
-	check(t, os.WriteFile(filepath.Join(sh.Dir, "main.go"), []byte(source+"func main() {\n"+body+"}\n"), 0o600))
+	assert.Must(t, os.WriteFile(filepath.Join(sh.Dir, "main.go"), []byte(source+"func main() {\n"+body+"}\n"), 0o600))
 	if said, err := sh.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, said)
 	}

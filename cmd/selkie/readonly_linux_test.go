@@ -6,6 +6,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // readOnlyImage returns a machine whose user can write nowhere, and the command line of the image.
@@ -13,7 +15,7 @@ func readOnlyImage(t *testing.T) (*machine, []string) {
 	t.Helper()
 	m := newMachines(t, "alone 172.17.0.2")[0]
 	command := slices.Concat(m.pullImage())
-	check(t, os.RemoveAll(m.outside("/run")))
+	assert.Must(t, os.RemoveAll(m.outside("/run")))
 	m.writeOnlyTo(nil)
 	return m, command
 }
@@ -37,7 +39,7 @@ func TestCommandsFindTheAgentInAnEmptyDir(t *testing.T) {
 	t.Parallel()
 	m, command := readOnlyImage(t)
 	m.mkdir("/tmp")
-	check(t, os.Chmod(m.outside("/tmp"), 0o777))
+	assert.Must(t, os.Chmod(m.outside("/tmp"), 0o777))
 	agent := m.boot(command...)
 	agent.serves()
 	m.run("selkie", "wait", "--members", "1")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // A service runs the unit on a machine, with the files and variables that systemd gives it.
@@ -49,7 +50,7 @@ func newService(m *machine, key selkie.Key) *service {
 	m.env = append(m.env, "CREDENTIALS_DIRECTORY="+credentials, "RUNTIME_DIRECTORY="+runtime, "STATE_DIRECTORY="+state, s.line("Environment"))
 	var err error
 	m.network.Do(func() { s.notices, err = net.ListenPacket("unixgram", "@notify") })
-	check(t, err)
+	assert.Must(t, err)
 	t.Cleanup(func() { s.notices.Close() })
 	return s
 }
@@ -89,7 +90,7 @@ func (s *service) start() {
 func (s *service) wantNotice(want string) {
 	s.t.Helper()
 	b := make([]byte, 100)
-	check(s.t, s.notices.SetDeadline(time.Now().Add(clitest.WaitLimit/2)))
+	assert.Must(s.t, s.notices.SetDeadline(time.Now().Add(clitest.WaitLimit/2)))
 	if size, _, err := s.notices.ReadFrom(b); err != nil || string(b[:size]) != want {
 		s.t.Fatalf("the notice is %q, want %s: %v", b[:size], want, err)
 	}
@@ -123,7 +124,7 @@ func TestServicesOfTheUnitFormOneCluster(t *testing.T) {
 		s.main.Stop()
 		s.wantNotice("STOPPING=1")
 		_, err := os.Stat(s.outside("/var/lib/selkie/state"))
-		check(t, err)
+		assert.Must(t, err)
 	}
 }
 
@@ -152,7 +153,7 @@ func TestServiceWithAnotherAdminEndpointIsReloadedToo(t *testing.T) {
 	s.start()
 	s.add(`log-level = "debug"`)
 	_, err := s.reload()
-	check(t, err)
+	assert.Must(t, err)
 	s.main.await(`reloaded.*log-level`)
 }
 

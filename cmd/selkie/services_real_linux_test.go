@@ -20,6 +20,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/nameserver"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // These tests run the commands and the configurations of docs/services.md with Debian's programs.
@@ -66,13 +67,13 @@ func (s *site) startBackend(m *machine) backend {
 	var listener net.Listener
 	var err error
 	m.network.Do(func() { listener, err = net.ListenTCP("tcp4", &net.TCPAddr{Port: 8080}) })
-	check(s.t, err)
+	assert.Must(s.t, err)
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
 		_, _ = fmt.Fprintf(w, "# %v\n", m.ip) // for Prometheus that is a comment
 	})}
 	go func() { _ = server.Serve(listener) }() // until it is closed
-	s.t.Cleanup(func() { check(s.t, server.Close()) })
+	s.t.Cleanup(func() { assert.Must(s.t, server.Close()) })
 	line := strings.Replace(part(s.t, s.guide, `^(selkie agent .*--service .*)`), "10.0.0.6", m.ip.String(), 1)
 	return backend{server, m.start(m.command(strings.Fields(line)...))}
 }
@@ -149,7 +150,7 @@ func replaceUnderLoad(t *testing.T, drainTime string) (failed int64) {
 	for i, b := range old {
 		s.startBackend(spare)
 		b.agent.Stop()
-		check(t, b.server.Close())
+		assert.Must(t, b.server.Close())
 		awaitAnswerOf(spare)
 		spare = s.machines[i]
 	}
@@ -240,7 +241,7 @@ func TestDigGetsEachKindOfAnswer(t *testing.T) {
 			t.Errorf("%s: want %q in %s", question, wants[i], got)
 		}
 	}
-	check(t, first.server.Close())
+	assert.Must(t, first.server.Close())
 	server := s.awaitAnswer("web.selkie.internal", "ANSWER: 1,")
 	second.agent.end(syscall.SIGKILL)
 	agent := s.awaitAnswer("web.selkie.internal", "ANSWER: 0,")
@@ -269,7 +270,7 @@ func (f farm) Watch(context.Context) iter.Seq[selkie.Event] { return slices.Valu
 func TestDigGetsFiveHundredEndpointsOverTCP(t *testing.T) {
 	t.Parallel()
 	s, f := &site{t: t, balancer: newMachines(t, "balancer 10.0.0.5")[0]}, farm{endpoints: make([]selkie.Endpoint, 500)}
-	check(t, f.member.UnmarshalJSON([]byte(`{"addr":"10.1.0.0:7946","state":"alive","tags":{"selkie.service.web":"0.0.0.0:80"}}`)))
+	assert.Must(t, f.member.UnmarshalJSON([]byte(`{"addr":"10.1.0.0:7946","state":"alive","tags":{"selkie.service.web":"0.0.0.0:80"}}`)))
 	for i, ip := 0, netip.MustParseAddr("10.1.0.0"); i < len(f.endpoints); i, ip = i+1, ip.Next() {
 		f.endpoints[i].Addr = netip.AddrPortFrom(ip, 80)
 	}
@@ -278,8 +279,8 @@ func TestDigGetsFiveHundredEndpointsOverTCP(t *testing.T) {
 	s.balancer.network.Do(func() {
 		server, err = nameserver.Listen(netip.MustParseAddrPort("127.0.0.1:8653"), "selkie.internal", f, func(err error) { t.Error(err) })
 	})
-	check(t, err)
-	t.Cleanup(func() { check(t, server.Close()) })
+	assert.Must(t, err)
+	t.Cleanup(func() { assert.Must(t, server.Close()) })
 	for _, question := range []string{"A web.selkie.internal", "SRV _web._tcp.selkie.internal"} {
 		if got := s.dig(question); !strings.Contains(got, "Truncated, retrying in TCP mode") || !strings.Contains(got, "ANSWER: 500,") {
 			t.Errorf("%s: %.500s", question, got)

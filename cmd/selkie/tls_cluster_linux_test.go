@@ -17,6 +17,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/internal/dev/agenttest"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
@@ -38,7 +39,7 @@ const (
 func newTLSCluster(t *testing.T) *tlsCluster {
 	c := &tlsCluster{netCluster{t: t, network: netns.New(t, 4), dir: clitest.SocketDir(t)}}
 	c.network.Lose(t, noUDP)
-	check(t, os.WriteFile(filepath.Join(c.dir, "ca.cnf"), []byte(opensslConfig), 0o600))
+	assert.Must(t, os.WriteFile(filepath.Join(c.dir, "ca.cnf"), []byte(opensslConfig), 0o600))
 	c.shell(`: >index; for ca in old new; do openssl req -x509 %s -days 3650 -subj /CN=$ca -keyout $ca.key -out $ca.pem; done`, newKey)
 	for i := range c.agents {
 		c.issue(i, "old", certtest.Peer, quarter)
@@ -93,14 +94,14 @@ func (c *tlsCluster) form() {
 func (c *tlsCluster) get(i int, path string) string {
 	c.t.Helper()
 	answer, err := c.admin(i).Open(c.t.Context(), http.MethodGet, path, nil)
-	check(c.t, err)
+	assert.Must(c.t, err)
 	body, err := io.ReadAll(answer)
-	check(c.t, errors.Join(err, answer.Close()))
+	assert.Must(c.t, errors.Join(err, answer.Close()))
 	return string(body)
 }
 
 func (c *tlsCluster) self(i int) (self client.Self) {
-	check(c.t, c.admin(i).Call(c.t.Context(), http.MethodGet, "/api/v1/self", nil, &self))
+	assert.Must(c.t, c.admin(i).Call(c.t.Context(), http.MethodGet, "/api/v1/self", nil, &self))
 	return self
 }
 
@@ -113,7 +114,7 @@ func (c *tlsCluster) sum(pattern string) (sum int) {
 		}
 		for _, metric := range found {
 			n, err := strconv.Atoi(metric[1])
-			check(c.t, err)
+			assert.Must(c.t, err)
 			sum += n
 		}
 	}

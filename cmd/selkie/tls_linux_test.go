@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
@@ -66,7 +67,7 @@ func (c *tlsCluster) testHAProxy() {
 		config += fmt.Sprintf("listen member%d\n bind :700%[1]d\n server agent %v:7946\n", i, netns.Host(i))
 	}
 	path := filepath.Join(c.dir, "haproxy.cfg")
-	check(c.t, os.WriteFile(path, []byte(config), 0o600))
+	assert.Must(c.t, os.WriteFile(path, []byte(config), 0o600))
 	proxy := exec.CommandContext(c.t.Context(), programPath(c.t, "haproxy"), "-db", "-n", "100", "-f", path)
 	proxy.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	c.machine(3).start(proxy)
@@ -234,7 +235,7 @@ func TestAgentsOfTheTLSPageFormACluster(t *testing.T) {
 	dir := makeCertificatesOfThePage(t)
 	for _, m := range all {
 		for _, file := range []string{m.name + ".pem", m.name + ".key", "ca.pem"} {
-			check(t, os.Link(filepath.Join(dir, file), m.outside(file)))
+			assert.Must(t, os.Link(filepath.Join(dir, file), m.outside(file)))
 		}
 		m.network.Filter(t, "ip", "input", noUDP)
 		line := part(t, shipped(t, "docs/tls.md"), `^(selkie agent --bind `+m.ip.String()+` .*)`)

@@ -14,13 +14,6 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/agenttest"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // build builds a command of the workspace, and returns its path.
 func build(t *testing.T, dir string) string {
 	t.Helper()

@@ -10,6 +10,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 func TestPageOfRealAgents(t *testing.T) {
@@ -100,8 +102,8 @@ func TestPageShowsAMemberThatMoved(t *testing.T) {
 func TestPageAtTheAdminEndpoint(t *testing.T) {
 	b, selkie := newTab(t), build(t, "./cmd/selkie")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	must(t, l.Close())
+	assert.Must(t, err)
+	assert.Must(t, l.Close())
 	url := "http://" + l.Addr().String()
 	t.Setenv("SELKIE_ADMIN_TOKEN", "secret")
 	start(t, selkie, "agent", "--bind", "127.0.0.1:0", "--admin", url)

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // A tab fails its test on any message of the console: exceptions and violations of the policy are there.
@@ -26,7 +28,7 @@ type tab struct {
 
 func newTab(t *testing.T) *tab {
 	path, err := exec.LookPath("chromium")
-	must(t, err)
+	assert.Must(t, err)
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.DisableGPU)
 	if os.Geteuid() == 0 {
 		options = append(options, chromedp.NoSandbox)
@@ -65,13 +67,13 @@ func (b *tab) takeMessages() (text string) {
 
 func (b *tab) do(steps ...chromedp.Action[chromedp.Void]) {
 	b.t.Helper()
-	must(b.t, chromedp.Do(b.ctx, steps...))
+	assert.Must(b.t, chromedp.Do(b.ctx, steps...))
 }
 
 func eval[T any](b *tab, script string) T {
 	b.t.Helper()
 	v, err := chromedp.Run(b.ctx, chromedp.Evaluate[T](script))
-	must(b.t, err)
+	assert.Must(b.t, err)
 	return v
 }
 
@@ -110,8 +112,8 @@ func (b *tab) fits(name string) {
 		}
 		if dir := os.Getenv("SCREENSHOTS"); dir != "" {
 			png, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
-			must(b.t, err)
-			must(b.t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%d.png", name, width)), png, 0o600))
+			assert.Must(b.t, err)
+			assert.Must(b.t, os.WriteFile(filepath.Join(dir, fmt.Sprintf("%s-%d.png", name, width)), png, 0o600))
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // Each round kills two agents and pauses two, until the observer has declared them down.
@@ -53,7 +55,7 @@ func (c *cluster) judgement(name string, after time.Time) (word string) {
 			Down time.Time
 		}
 	}
-	must(c.t, json.Unmarshal([]byte(c.run("why", name, "-o", "json")), &why))
+	assert.Must(c.t, json.Unmarshal([]byte(c.run("why", name, "-o", "json")), &why))
 	for _, e := range why.Episodes {
 		if e.Down.After(after) {
 			word = e.Word

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/agenttest"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // An Agent is a member that keeps its address, key file and data directory from one process to the next.
@@ -35,13 +36,13 @@ func (a *Agent) Start(v *Version) {
 	cmd.Dir, cmd.Env = a.Dir, environment()
 	// The pipe ends the agent if the test is killed.
 	_, err := cmd.StdinPipe()
-	check(a.t, err)
+	assert.Must(a.t, err)
 	a.process = agenttest.Start(a.t, a.Name+" of "+v.Name, cmd)
 	var self Member
 	a.process.Await(patience, func() error { return a.Get("/api/v1/self", &self) })
 	a.Addr, a.generation = self.Addr, self.Generation
 	stream, err := a.socket().Open(a.t.Context(), "GET", "/api/v1/events", nil)
-	check(a.t, err)
+	assert.Must(a.t, err)
 	a.events.follow(stream)
 }
 

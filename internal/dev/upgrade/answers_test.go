@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 func TestAnswersAreKept(t *testing.T) { guard(t, "answers", answers, lost) }
@@ -85,7 +87,7 @@ func (r *tour) look(other *Agent) {
 	for route := range r.routes {
 		path, ok := strings.CutPrefix(route, "GET ")
 		if ok && (!strings.HasPrefix(path, "/api/") || path == "/api/v1/events" || path == "/api/v1/log") {
-			check(r.t, r.agent.Get(wildcards.Replace(path)+"?seconds=1&level=debug", nil))
+			assert.Must(r.t, r.agent.Get(wildcards.Replace(path)+"?seconds=1&level=debug", nil))
 			r.visited[route] = true
 		}
 	}
@@ -102,7 +104,7 @@ func (r *tour) changeKey() {
 			Primary bool
 		}
 	}
-	check(r.t, r.agent.Get("/api/v1/keys", &list))
+	assert.Must(r.t, r.agent.Get("/api/v1/keys", &list))
 	var old, added string
 	for _, k := range list.Keys {
 		if k.Primary {
@@ -126,7 +128,7 @@ func (r *tour) call(route, query string, request Object) bool {
 	r.visited[route] = true
 	method, path, _ := strings.Cut(route, " ")
 	var answer json.RawMessage
-	check(r.t, r.agent.call(method, wildcards.Replace(path)+query, request, &answer))
+	assert.Must(r.t, r.agent.call(method, wildcards.Replace(path)+query, request, &answer))
 	parameter, _, _ := strings.Cut(query, "=")
 	r.noteJSON(route+parameter, answer)
 	return true
@@ -134,7 +136,7 @@ func (r *tour) call(route, query string, request Object) bool {
 
 func (r *tour) noteJSON(origin string, text []byte) {
 	var value any
-	check(r.t, json.Unmarshal(text, &value))
+	assert.Must(r.t, json.Unmarshal(text, &value))
 	r.note(origin+" $", value)
 }
 

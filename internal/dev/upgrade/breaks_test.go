@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // names is a set of things that a version offers.
@@ -53,7 +55,7 @@ func guard[M ~map[string]V, V any](t *testing.T, aspect string, read func(*testi
 func knownBreaks(t *testing.T, file string) names {
 	text, err := os.ReadFile(file)
 	if !os.IsNotExist(err) {
-		check(t, err)
+		assert.Must(t, err)
 	}
 	known := make(names)
 	for line := range strings.SplitSeq(string(text), "\n") {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/agenttest"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // patience limits each wait. It is long, so that a busy machine fails no test.
@@ -40,7 +41,7 @@ func NewCluster(t *testing.T) *Cluster {
 func (c *Cluster) Add(v *Version, flags ...string) *Agent {
 	c.t.Helper()
 	dir, err := os.MkdirTemp("", "selkie") // t.TempDir can be too long for a unix socket
-	check(c.t, err)
+	assert.Must(c.t, err)
 	c.t.Cleanup(func() { os.RemoveAll(dir) })
 	keyFile := filepath.Join(dir, "key")
 	if c.key == nil {
@@ -49,7 +50,7 @@ func (c *Cluster) Add(v *Version, flags ...string) *Agent {
 	} else {
 		err = os.WriteFile(keyFile, c.key, 0o600)
 	}
-	check(c.t, err)
+	assert.Must(c.t, err)
 	a := &Agent{Name: fmt.Sprint("agent", len(c.Agents)), Addr: c.ip + ":0", Dir: dir, t: c.t, flags: flags}
 	c.Agents = append(c.Agents, a)
 	a.Start(v)
@@ -62,7 +63,7 @@ func (c *Cluster) Join() {
 	c.t.Helper()
 	request := Object{"seeds": []string{c.Agents[0].Addr}, "timeout_seconds": patience.Seconds()}
 	for _, a := range c.Agents[1:] {
-		check(c.t, a.Post("/api/v1/join", request, nil))
+		assert.Must(c.t, a.Post("/api/v1/join", request, nil))
 	}
 	c.AwaitAlive()
 }

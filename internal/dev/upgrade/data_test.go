@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 var kills = flag.Int("kills", 2, "how often TestKillOfAllAgents kills them; above 10 it also limits the age of lost writes")
@@ -56,7 +58,7 @@ func TestKillOfAllAgents(t *testing.T) {
 		c.AwaitAlive()
 		for i, a := range c.Agents {
 			entries, err := a.Map(name)
-			check(t, err)
+			assert.Must(t, err)
 			isLost := false
 			for _, w := range writes[i] {
 				if all++; entries[w.key] != w.key {
@@ -87,7 +89,7 @@ func TestOlderMemberIsHandedTheWritesOfOneThatLeaves(t *testing.T) {
 		Current.Run(t, "map", "set", "--admin", current.Admin(), "--sync", "m", "large", strings.Repeat("x", 64<<10))
 		want(older, 1)
 		for i := range 100 {
-			check(t, current.Post("/api/v1/maps/m", Object{"key": fmt.Sprint(i), "value": make([]byte, 30*i)}, nil))
+			assert.Must(t, current.Post("/api/v1/maps/m", Object{"key": fmt.Sprint(i), "value": make([]byte, 30*i)}, nil))
 		}
 		current.Stop()
 		want(older, 101)

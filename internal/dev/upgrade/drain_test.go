@@ -11,6 +11,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // tlsFlags returns the flags for mutual TLS with one self-signed certificate, which all agents share.
@@ -18,18 +20,18 @@ func tlsFlags(t *testing.T) []string {
 	t.Helper()
 	const peer = "members.example.com"
 	public, private, err := ed25519.GenerateKey(nil)
-	check(t, err)
+	assert.Must(t, err)
 	template := &x509.Certificate{
 		DNSNames: []string{peer}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(1, 0, 0),
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	cert, certErr := x509.CreateCertificate(rand.Reader, template, template, public, private)
 	key, keyErr := x509.MarshalPKCS8PrivateKey(private)
-	check(t, errors.Join(certErr, keyErr))
+	assert.Must(t, errors.Join(certErr, keyErr))
 	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert})
 	text = append(text, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...)
 	path := filepath.Join(t.TempDir(), "member.pem")
-	check(t, os.WriteFile(path, text, 0o600))
+	assert.Must(t, os.WriteFile(path, text, 0o600))
 	return []string{"--tls-cert", path, "--tls-key", path, "--tls-ca", path, "--tls-peer", peer}
 }
 
@@ -51,7 +53,7 @@ func replaceServers(t *testing.T, release *Version, flags []string) {
 	c := NewCluster(t)
 	serving, drained := c.Add(release, flags...), c.Add(release, flags...)
 	c.Join()
-	check(t, drained.Post("/api/v1/drain", Object{"reason": "repair"}, nil))
+	assert.Must(t, drained.Post("/api/v1/drain", Object{"reason": "repair"}, nil))
 	for _, v := range []*Version{Current, release} {
 		for _, a := range c.Agents {
 			a.Replace(v)
@@ -60,7 +62,7 @@ func replaceServers(t *testing.T, release *Version, flags []string) {
 			awaitTags(t, serving, drained, "selkie.drained:repair "+offer+" weight:0")
 		}
 	}
-	check(t, drained.Post("/api/v1/resume", nil, nil))
+	assert.Must(t, drained.Post("/api/v1/resume", nil, nil))
 	awaitTags(t, serving, drained, offer)
 	for _, a := range c.Agents {
 		checkEvents(t, a)

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // A load uses agents in the background. In each step one of them writes to a map, broadcasts, and sends
@@ -115,7 +117,7 @@ func (l *load) taken() []step {
 	l.t.Helper()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	check(l.t, l.err)
+	assert.Must(l.t, l.err)
 	return slices.Clone(l.steps)
 }
 

@@ -8,6 +8,8 @@ import (
 
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 func TestMetricsAreKept(t *testing.T) { guard(t, "metrics", metrics, lost) }
@@ -28,11 +30,11 @@ func metrics(t *testing.T, v *Version) names {
 
 func scrape(t *testing.T, a *Agent, found names, withValues bool) {
 	body, err := a.socket().Open(t.Context(), http.MethodGet, "/metrics", nil)
-	check(t, err)
+	assert.Must(t, err)
 	defer body.Close()
 	parser := expfmt.NewTextParser(model.UTF8Validation)
 	families, err := parser.TextToMetricFamilies(body)
-	check(t, err)
+	assert.Must(t, err)
 	for name, family := range families {
 		found[name+" "+strings.ToLower(family.GetType().String())] = true
 		for _, metric := range family.GetMetric() {

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // withEachPeer runs a test with each release that can be in one cluster with the working tree.
@@ -43,7 +45,7 @@ func TestRollingUpgradeLosesNothing(t *testing.T) {
 		for _, a := range c.Agents {
 			load.use(without(c.Agents, a))
 			load.settle(c.Agents)
-			check(t, noProblem(a))
+			assert.Must(t, noProblem(a))
 			a.Stop()
 			c.AwaitState(a, "left")
 			load.awaitPairs() // it has to catch up on these writes
@@ -55,7 +57,7 @@ func TestRollingUpgradeLosesNothing(t *testing.T) {
 		load.stop()
 		load.settle(c.Agents)
 		for _, a := range c.Agents {
-			check(t, noProblem(a))
+			assert.Must(t, noProblem(a))
 			checkEvents(t, a)
 		}
 		t.Logf("%d steps of load", len(load.taken()))
@@ -92,7 +94,7 @@ func TestLastMemberKeepsItsEntriesThroughAnUpgrade(t *testing.T) {
 		load.settle(c.Agents)
 		c.Agents[1].Stop()
 		c.Agents[0].Replace(Current)
-		check(t, hasAll(c.Agents[0], load.taken()))
+		assert.Must(t, hasAll(c.Agents[0], load.taken()))
 	})
 }
 

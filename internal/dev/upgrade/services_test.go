@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/agenttest"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // An ownersProgram is testdata/owners. No route of an agent names owners, so programs beside the agents do.
@@ -25,25 +26,25 @@ type ownersProgram struct {
 func buildOwners(t *testing.T, v *Version) *ownersProgram {
 	t.Helper()
 	source, err := filepath.Abs("testdata/owners/main.go")
-	check(t, err)
+	assert.Must(t, err)
 	p := &ownersProgram{t: t, binary: filepath.Join(t.TempDir(), "owners")}
 	_, err = run(v.Dir(t), "go", "build", "-buildvcs=false", "-o", p.binary, source)
-	check(t, err)
+	assert.Must(t, err)
 	return p
 }
 
 func (p *ownersProgram) join(c *Cluster, seed *Agent) {
 	cmd := exec.Command(p.binary, c.ip+":0", seed.Addr, filepath.Join(seed.Dir, "key"))
 	in, err := cmd.StdinPipe()
-	check(p.t, err)
+	assert.Must(p.t, err)
 	out, err := cmd.StdoutPipe()
-	check(p.t, err)
+	assert.Must(p.t, err)
 	p.kill = agenttest.Start(p.t, "owners", cmd).Kill
 	lines := bufio.NewReader(out)
 	p.ask = func() []string {
 		fmt.Fprintln(in)
 		line, err := lines.ReadString('\n')
-		check(p.t, err)
+		assert.Must(p.t, err)
 		return strings.Fields(line)
 	}
 }

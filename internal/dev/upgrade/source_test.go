@@ -12,6 +12,8 @@ import (
 
 	"golang.org/x/exp/apidiff"
 	"golang.org/x/tools/go/packages"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 const module = "github.com/selkie-go/selkie"
@@ -40,7 +42,7 @@ func source(t *testing.T, v *Version) []*packages.Package {
 	}
 	config := packages.Config{Mode: packages.LoadSyntax, Dir: dir, Env: environment()}
 	all, err := packages.Load(&config, patterns...)
-	check(t, err)
+	assert.Must(t, err)
 	if packages.PrintErrors(all) > 0 {
 		t.Fatalf("cannot load the packages of %s", v.Name)
 	}
@@ -104,9 +106,9 @@ func TestEventKindsAreKept(t *testing.T) { guard(t, "events", eventKinds, lost) 
 // eventKinds returns the kinds of the library. TestAnswersAreKept has those that the agent adds.
 func eventKinds(t *testing.T, v *Version) names {
 	program, err := filepath.Abs("testdata/kinds/main.go")
-	check(t, err)
+	assert.Must(t, err)
 	out, err := run(v.Dir(t), "go", "run", program)
-	check(t, err)
+	assert.Must(t, err)
 	found := make(names)
 	for kind := range strings.FieldsSeq(out) {
 		found[kind] = true

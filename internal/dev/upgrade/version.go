@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // Releases has every release, by its tag or commit.
@@ -51,14 +53,14 @@ func (v *Version) Run(t *testing.T, args ...string) string {
 	t.Helper()
 	v.prepare(t)
 	out, err := run(v.dir, v.binary, args...)
-	check(t, err)
+	assert.Must(t, err)
 	return out
 }
 
 func (v *Version) prepare(t *testing.T) {
 	t.Helper()
 	v.once.Do(func() { v.err = v.build() })
-	check(t, v.err)
+	assert.Must(t, v.err)
 }
 
 func (v *Version) build() error {
@@ -139,11 +141,4 @@ func environment() (env []string) {
 		}
 	}
 	return append(env, "GOWORK=auto")
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -15,15 +15,9 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/transport/mem"
 )
-
-func must(tb testing.TB, err error) {
-	tb.Helper()
-	if err != nil {
-		tb.Fatal(err)
-	}
-}
 
 // A crowd is a ready node whose members all offer web. The first three also offer db.
 type crowd []selkie.Member
@@ -36,7 +30,7 @@ func newCrowd(tb testing.TB, size int) crowd {
 		if i < 3 {
 			db = `"selkie.service.db":"0.0.0.0:5432",`
 		}
-		must(tb, c[i].UnmarshalJSON(fmt.Appendf(nil, `{"addr":"10.0.%d.%d:7946","state":"alive","tags":{%s"selkie.service.web":"0.0.0.0:80"}}`, i/250, 1+i%250, db)))
+		assert.Must(tb, c[i].UnmarshalJSON(fmt.Appendf(nil, `{"addr":"10.0.%d.%d:7946","state":"alive","tags":{%s"selkie.service.web":"0.0.0.0:80"}}`, i/250, 1+i%250, db)))
 	}
 	return c
 }
@@ -63,8 +57,8 @@ func question(name string, kind uint16) *dns.Msg { return new(dns.Msg).SetQuesti
 func summary(tb testing.TB, m *dns.Msg) string {
 	tb.Helper()
 	packed, err := m.Pack()
-	must(tb, err)
-	must(tb, m.Unpack(packed))
+	assert.Must(tb, err)
+	assert.Must(tb, m.Unpack(packed))
 	var records []string
 	for _, rr := range slices.Concat(m.Answer, m.Ns, m.Extra) {
 		text := strings.TrimPrefix(rr.String(), rr.Header().String())
@@ -86,10 +80,10 @@ func inCluster(t *testing.T, test func(*testing.T, *mem.Network, []*selkie.Node,
 		network, nodes := mem.NewNetwork(), make([]*selkie.Node, 4)
 		for i := range nodes {
 			conn, err := network.Listen(netip.MustParseAddrPort(fmt.Sprintf("10.0.0.%d:7946", i+1)))
-			must(t, err)
+			assert.Must(t, err)
 			nodes[i], err = selkie.Start(t.Context(), selkie.Config{Transport: conn, Seeds: []string{"10.0.0.1"}})
-			must(t, err)
-			t.Cleanup(func() { must(t, nodes[i].Close()) })
+			assert.Must(t, err)
+			t.Cleanup(func() { assert.Must(t, nodes[i].Close()) })
 		}
 		known := &directory{node: nodes[0]}
 		go known.follow(t.Context())
@@ -108,7 +102,7 @@ func offer(n *selkie.Node, name, at, failure string) error {
 func TestAnswers(t *testing.T) {
 	inCluster(t, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node, r *responder) {
 		const v6, nothing, never = "fd000000000000000000000000000007.addr.selkie.internal.", "NOERROR[SOA]", "NXDOMAIN[SOA]"
-		must(t, errors.Join(
+		assert.Must(t, errors.Join(
 			offer(nodes[0], "web", "0.0.0.0:80", ""), offer(nodes[1], "web", "10.0.0.1:81", ""), offer(nodes[2], "web", "[fd00::7]:82", ""),
 			offer(nodes[0], "db", "10.0.0.9:1", ""), offer(nodes[1], "db", "10.0.0.9:1", ""), offer(nodes[2], "db", "0.0.0.0:1", "refused"),
 		))
@@ -157,7 +151,7 @@ func TestAnswersFollowTheCluster(t *testing.T) {
 			{nodes[1].Close, "NOERROR[SOA]"},
 			{nodes[0].Close, "SERVFAIL[]"},
 		} {
-			must(t, step.do())
+			assert.Must(t, step.do())
 			wait(200 * time.Millisecond)
 			if got := summary(t, r.answer(question("web.selkie.internal.", dns.TypeA), false)); got != step.want {
 				t.Errorf("step %d: %s, want %s", i, got, step.want)
@@ -168,7 +162,7 @@ func TestAnswersFollowTheCluster(t *testing.T) {
 
 func TestMemberThatIsCutOffNeverSaysThatAServiceIsGone(t *testing.T) {
 	inCluster(t, func(t *testing.T, network *mem.Network, nodes []*selkie.Node, r *responder) {
-		must(t, errors.Join(offer(nodes[1], "web", "0.0.0.0:80", ""), offer(nodes[2], "web", "0.0.0.0:80", "")))
+		assert.Must(t, errors.Join(offer(nodes[1], "web", "0.0.0.0:80", ""), offer(nodes[2], "web", "0.0.0.0:80", "")))
 		wait(time.Second)
 		self := nodes[0].Self().Addr()
 		isCut := func(from, to netip.AddrPort) bool { return from == self || to == self }
@@ -230,7 +224,7 @@ func TestDomains(t *testing.T) {
 func FuzzAnswer(f *testing.F) {
 	for _, name := range []string{"web.", "_web._tcp.", "10-0-0-1.addr.", `\\.`} {
 		packed, err := question(name+"selkie.internal.", dns.TypeANY).Pack()
-		must(f, err)
+		assert.Must(f, err)
 		f.Add(packed)
 	}
 	r := newResponder("selkie.internal", &directory{node: newCrowd(f, 50)})

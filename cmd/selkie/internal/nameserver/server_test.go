@@ -8,30 +8,32 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 func listen(tb testing.TB, node Node) *Server {
 	tb.Helper()
 	s, err := Listen(netip.MustParseAddrPort("127.0.0.1:0"), "selkie.internal", node, func(err error) { tb.Error(err) })
-	must(tb, err)
-	tb.Cleanup(func() { must(tb, s.Close()) })
+	assert.Must(tb, err)
+	tb.Cleanup(func() { assert.Must(tb, s.Close()) })
 	return s
 }
 
 func dial(tb testing.TB, network, at string) *dns.Conn {
 	tb.Helper()
 	conn, err := dns.Dial(network, at)
-	must(tb, err)
-	must(tb, conn.SetDeadline(time.Now().Add(5*time.Minute)))
+	assert.Must(tb, err)
+	assert.Must(tb, conn.SetDeadline(time.Now().Add(5*time.Minute)))
 	tb.Cleanup(func() { _ = conn.Close() }) // the server may have closed it
 	return conn
 }
 
 func exchange(tb testing.TB, conn *dns.Conn, q *dns.Msg) *dns.Msg {
 	tb.Helper()
-	must(tb, conn.WriteMsg(q))
+	assert.Must(tb, conn.WriteMsg(q))
 	m, err := conn.ReadMsg()
-	must(tb, err)
+	assert.Must(tb, err)
 	return m
 }
 
@@ -55,7 +57,7 @@ func TestMalformedQuestionsAreCounted(t *testing.T) {
 		"short": false, "\x00\x01\x80" + header[3:]: false, header: true, header + "\xc0\x0c\x00\x01\x00\x01": true, header[:5] + "\x02" + header[6:]: true,
 	} {
 		_, err := conn.Write([]byte(packet))
-		if must(t, err); isAnswered {
+		if assert.Must(t, err); isAnswered {
 			if m, err := conn.ReadMsg(); err != nil || m.Rcode != dns.RcodeFormatError {
 				t.Errorf("%q: %v, %v", packet, m, err)
 			}
@@ -102,8 +104,8 @@ func BenchmarkAnswer(b *testing.B) {
 func serveConstant(b *testing.B, answer *dns.Msg) (at string) {
 	b.Helper()
 	socket, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	must(b, err)
-	b.Cleanup(func() { must(b, socket.Close()) })
+	assert.Must(b, err)
+	b.Cleanup(func() { assert.Must(b, socket.Close()) })
 	go func() {
 		_ = dns.ActivateAndServe(nil, socket, dns.HandlerFunc(func(w dns.ResponseWriter, _ *dns.Msg) { _ = w.WriteMsg(answer) })) // ends with the socket
 	}()
