@@ -80,8 +80,8 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 			case err == nil:
 				n.waitForCopy(ctx)
 				return nil
-			case errors.Is(err, ErrClosed):
-				return err
+			case n.isClosed():
+				return ErrClosed
 			case ctx.Err() == nil:
 				continue // the seed is asked again, if it is still a member
 			}
@@ -126,13 +126,29 @@ func (n *Node) Ready() error { return n.loop.DoErr(n.readiness.Err) }
 // closed, the error is [ErrClosed].
 func (n *Node) WaitReady(ctx context.Context) error {
 	err := n.loop.Await(ctx, n.readiness.IsReady)
-	if err == nil || errors.Is(err, ErrClosed) {
-		return err
+	if err == nil {
+		return nil
+	}
+	if n.isClosed() {
+		return ErrClosed
 	}
 	if why := n.Ready(); why != nil {
 		return fmt.Errorf("%w: %w", why, err)
 	}
 	return nil
+}
+
+// isClosed reports whether Close was called. An error cannot tell, because the cause of a context may wrap the
+// ErrClosed of another node.
+func (n *Node) isClosed() bool { return n.loop.Context().Err() != nil }
+
+// whyNotReady is Ready for the end of a wait. A closed node no longer knows the reason, so it returns the one from
+// before the wait.
+func (n *Node) whyNotReady(before error) error {
+	if err := n.Ready(); !errors.Is(err, ErrClosed) {
+		return err
+	}
+	return before
 }
 
 // Problems returns what is wrong at the moment, sorted by kind. It is empty if all is well.
@@ -344,7 +360,7 @@ func (n *Node) Sync(ctx context.Context) error {
 		notReady := n.Ready() // before, or the first member could come between the two
 		isConfirmed, err := n.maps.replicated.Sync(ctx, last)
 		switch {
-		case n.loop.Context().Err() != nil:
+		case n.isClosed():
 			return ErrClosed
 		case err != nil:
 			return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
@@ -354,11 +370,9 @@ func (n *Node) Sync(ctx context.Context) error {
 			return errors.Join(ErrUnconfirmed, notReady)
 		}
 		err = n.loop.Await(ctx, func() bool { return n.core.NumActive() > 0 || !n.core.Self().Active() || n.readiness.IsReady() })
-		if errors.Is(err, ErrClosed) {
-			return ErrClosed
-		}
-		if err = cmp.Or(err, context.Cause(ctx)); err != nil {
-			return errors.Join(ErrUnconfirmed, n.Ready(), err)
+		err = cmp.Or(err, context.Cause(ctx))
+		if err != nil {
+			return errors.Join(ErrUnconfirmed, n.whyNotReady(notReady), err)
 		}
 	}
 }
@@ -376,8 +390,9 @@ func (n *Node) handOver(ctx context.Context, most time.Duration) error {
 	defer cancel()
 	ctx, stop := n.loop.UntilClosed(ctx)
 	defer stop()
+	notReady := n.Ready()
 	if err := replication.AwaitJoinedOrSent(ctx, n.maps.replicated, n.broadcasts); err != nil {
-		return errors.Join(ErrUnconfirmed, n.Ready(), err)
+		return errors.Join(ErrUnconfirmed, n.whyNotReady(notReady), err)
 	}
 	parts := []func(context.Context) error{n.maps.replicated.HandOver, n.broadcasts.HandOver}
 	failed := make([]error, len(parts))

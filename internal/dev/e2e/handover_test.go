@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -279,4 +280,36 @@ func TestMapsAreCopiedWithoutStreamsHoweverLongARoundTripMayBe(t *testing.T) {
 		assert.Must(t, n.Ready())
 		assert.Equal(t, "entries", n.Stats().MapEntries, 10)
 	})
+}
+
+func TestCloseEndsAWaitForTheClusterWithItsReason(t *testing.T) {
+	for name, wait := range map[string]func(*selkie.Node, context.Context) error{"Sync": (*selkie.Node).Sync, "Leave": (*selkie.Node).Leave} {
+		t.Run(name, func(t *testing.T) {
+			nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
+				set(t, n.Map("m"), "k", "v")
+				time.AfterFunc(100*time.Millisecond, func() { n.Close() })
+				err := wait(n, t.Context())
+				assert.WantError(t, name, err, selkie.ErrClosed)
+				assert.WantError(t, name, err, selkie.ErrUnconfirmed)
+				if !strings.Contains(fmt.Sprint(err), "no seed has answered") {
+					t.Errorf("the error lacks the reason: %v", err)
+				}
+			}, sources(silent))
+		})
+	}
+}
+
+func TestErrClosedAsTheCauseOfAContextIsNotTakenForOurOwn(t *testing.T) {
+	for name, wait := range map[string]func(*selkie.Node, context.Context) error{"Sync": (*selkie.Node).Sync, "WaitReady": (*selkie.Node).WaitReady} {
+		t.Run(name, func(t *testing.T) {
+			nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
+				set(t, n.Map("m"), "k", "v")
+				ctx, cancel := context.WithTimeoutCause(t.Context(), time.Second, fmt.Errorf("another node: %w", selkie.ErrClosed))
+				defer cancel()
+				if err := wait(n, ctx); !strings.Contains(fmt.Sprint(err), "no seed has answered") {
+					t.Errorf("the error lacks the reason: %v", err)
+				}
+			}, sources(silent))
+		})
+	}
 }
