@@ -146,3 +146,34 @@ func TestNodeIsReadyWhenJoinReturns(t *testing.T) {
 		})
 	}
 }
+
+// Lost answers count against the seed's rate limit, the tags may be copied before the list has arrived, and a seed
+// that does not answer pings is asked for a random sample of its list.
+func TestNodeWithoutIncomingDatagramsIsReadySoon(t *testing.T) {
+	for _, size := range []int{2, 5, 130} {
+		for _, latency := range []time.Duration{time.Millisecond, 40 * time.Millisecond} {
+			t.Run(fmt.Sprint(size, " members, ", latency), func(t *testing.T) {
+				nodetest.OnLAN(t, size, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+					nodetest.Settle(nodes, func(n *selkie.Node) bool { return numNamed(n) == size })
+					network.Change(func(n *mem.Network) { n.Lost, n.Latency = nodetest.Into(parttest.Addr(size)), latency })
+					began := time.Now()
+					n := nodetest.Start(t, network, parttest.Addr(size), nodetest.Seeds(parttest.Addr(0), parttest.Addr(1)))
+					nodetest.WantInformed(t, n, nodes)
+					assert.AtMost(t, "the wait", time.Since(began), readyTimeout-time.Second)
+				}, nodetest.WithPadding(10))
+			})
+		}
+	}
+}
+
+func TestNodeWithoutIncomingDatagramsLearnsChangedTags(t *testing.T) {
+	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+		network.Change(func(n *mem.Network) { n.Lost = nodetest.Into(parttest.Addr(3)) })
+		n := nodetest.Start(t, network, parttest.Addr(3), nodetest.Seeds(parttest.Addr(0)))
+		nodetest.WantInformed(t, n, nodes)
+		assert.Must(t, nodes[2].SetTag("role", "new"))
+		time.Sleep(15 * time.Second)
+		role, _ := nodetest.WantState(t, n, parttest.Addr(2), selkie.Alive).Tag("role")
+		assert.Equal(t, "role", role, "new")
+	}, nodetest.WithPadding(10))
+}

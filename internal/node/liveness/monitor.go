@@ -2,6 +2,7 @@ package liveness
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
@@ -28,6 +29,8 @@ type Monitor struct {
 	introducer introducer
 	dialler    portChecker
 	holder     streamWatcher
+
+	hasDatagram, hasStreamPacket bool // whether anything has arrived in these ways since the start
 }
 
 // NewMonitor returns a monitor that holds no stream yet.
@@ -85,6 +88,29 @@ func (m *Monitor) ServeStream(s *link.Stream, first link.Message) { m.holder.ser
 // AwaitGoodbyes returns when the ends of streams that were announced so far are written, or the context ends.
 func (m *Monitor) AwaitGoodbyes(ctx context.Context) { m.holder.awaitGoodbyes(ctx) }
 
+// NoteDatagram notes that a valid datagram has arrived.
+func (m *Monitor) NoteDatagram() { m.hasDatagram = true }
+
+// NoteStreamPacket notes that a packet of the protocol has arrived over a stream.
+func (m *Monitor) NoteStreamPacket() { m.hasStreamPacket = true }
+
+// OnlyStreamsArrive reports whether members have answered over streams, while no datagram has ever arrived. That is
+// the mark of a firewall. A node that is merely slow or loses packets gets some datagrams.
+func (m *Monitor) OnlyStreamsArrive() bool {
+	return m.hasStreamPacket && !m.hasDatagram && m.client.HasSecondWay()
+}
+
+// DivertAnnounce sends an outgoing packet over a stream if it asks a member for its list and only streams arrive. It
+// reports whether it did. The datagram must not be sent as well, because its lost answer would use up the member's
+// rate limit (rule 9.4).
+func (m *Monitor) DivertAnnounce(to swim.ID, packet []byte) bool {
+	if !m.OnlyStreamsArrive() || !m.loop.Core().Reached(to) || !link.ReadPacket(packet).Is(swim.MessageAnnounce) {
+		return false
+	}
+	m.sendPacket(to, slices.Clone(packet), "member list asked for over a stream")
+	return true
+}
+
 // NoteSent remembers an outgoing packet if it is an introduction. A member answers one announce in half a
 // period (rule 9.4), and is a suspect after a whole one, so the repetition is due in between.
 func (m *Monitor) NoteSent(to swim.ID, packet []byte) {
@@ -100,9 +126,13 @@ func (m *Monitor) Due() swim.Instant { return m.introducer.due() }
 // may have made the address up.
 func (m *Monitor) Run() {
 	for _, w := range m.introducer.take(m.loop.Clock()) {
-		question := link.Question{Head: link.AppendMessage(nil, link.KindPacket, m.loop.Core().Self().ID, w.to), Payload: w.packet}
-		m.SendByStream(w.to, question, "introduction repeated over a stream")
+		m.sendPacket(w.to, w.packet, "introduction repeated over a stream")
 	}
+}
+
+func (m *Monitor) sendPacket(to swim.ID, packet []byte, logged string) {
+	head := link.AppendMessage(nil, link.KindPacket, m.loop.Core().Self().ID, to)
+	m.SendByStream(to, link.Question{Head: head, Payload: packet}, logged)
 }
 
 // SendByStream sends a packet of the protocol over a single connection, hands the answers to the core, and

@@ -37,7 +37,6 @@ type Store struct {
 	fetching  bool          // over a stream
 	hasCopied bool          // a copy of the metadata has begun
 	copied    chan struct{} // closed when we have the metadata from before we joined
-
 }
 
 // A Config configures a store. Its functions are called on the loop.
@@ -48,6 +47,8 @@ type Config struct {
 	ExchangeMapItem func(item []byte, maxBytes int) ([][]byte, error)
 	// CopyMaps is called with the member that has let us in, as soon as we have its member list.
 	CopyMaps func(seed swim.ID)
+	// OnlyStreamsArrive reports whether an answer in a datagram would get lost.
+	OnlyStreamsArrive func() bool
 }
 
 // NewStore returns a store that knows no metadata, not even our own.
@@ -331,21 +332,35 @@ func (s *Store) askForMetadata() {
 	if member == "" || wait > 0 {
 		return
 	}
+	if s.cfg.OnlyStreamsArrive() {
+		from := cmp.Or(s.reachedMember(swim.ID{}), idOf(member))
+		if want := s.names.Want(now, replica.MaxValue); s.mayFetch(from) {
+			s.fetch(from, want)
+		}
+		return
+	}
 	first, want := idOf(member), s.names.Want(now, s.core.MaxPayload())
 	s.loop.LogDropped(s.core.SendState(first, want, s.out))
 	if !s.names.IsWorthAskingTwo() {
 		return
 	}
 	// The first may need an introduction, and so twice the packets that can get lost.
-	second, count := swim.ID{}, 0
-	for m := range s.core.Active() {
-		if m.ID != first && s.core.Reached(m.ID) {
-			if count++; rand.IntN(count) == 0 {
-				second = m.ID
-			}
-		}
-	}
-	if count > 0 {
+	if second := s.reachedMember(first); second != (swim.ID{}) {
 		s.loop.LogDropped(s.core.SendState(second, want, s.out))
 	}
+}
+
+// reachedMember returns a random active member that has answered us, or zero if there is none besides except.
+func (s *Store) reachedMember(except swim.ID) (chosen swim.ID) {
+	count := 0
+	for m := range s.core.Active() {
+		if m.ID == except || !s.core.Reached(m.ID) {
+			continue
+		}
+		count++
+		if rand.IntN(count) == 0 {
+			chosen = m.ID
+		}
+	}
+	return chosen
 }

@@ -106,7 +106,7 @@ func idleShared(t *testing.T, entries ...replica.Entry) (*Store, *parttest.Tap) 
 		assert.Must(t, err)
 	}
 	s := NewStore(Config{
-		Loop: l, Streams: parttest.NewStreams(l, p), CopyMaps: func(swim.ID) {},
+		Loop: l, Streams: parttest.NewStreams(l, p), CopyMaps: func(swim.ID) {}, OnlyStreamsArrive: func() bool { return false },
 		ExchangeMapItem: func(item []byte, maxBytes int) ([][]byte, error) { return maps.Exchange(time.Now(), item, maxBytes) },
 	})
 	s.FollowSelf()

@@ -101,8 +101,8 @@ func (s *memberSync) skip() {
 // A listPage is a feed that may be the end of a member's list.
 type listPage struct {
 	from       swim.ID
-	number     uint32 // 0 if the feed has the rest of the list
-	wasReading bool   // the core was reading a list before the feed
+	isWhole    bool // the feed has the whole list
+	wasReading bool // the core was reading a list before the feed
 }
 
 // pageOf returns the page in a packet that the core is about to handle. The answer to an introduction is a
@@ -112,13 +112,16 @@ func (s *memberSync) pageOf(packet link.Packet) (page listPage, ok bool) {
 		return listPage{}, false
 	}
 	var feed swim.Packet[swim.ID]
-	err := swim.Compact().Parse(packet.Data, &feed)
-	return listPage{packet.From, feed.Header.Page, s.core.Reading()}, err == nil
+	codec := swim.Compact()
+	err := codec.Parse(packet.Data, &feed)
+	// A random sample has page 0 too. But a member marks a list as whole only if it fits at the largest size of a record.
+	isWhole := feed.Header.Page == 0 && codec.MaxHeader()+len(feed.Updates)*codec.MaxUpdate() <= s.core.Config().MaxPacket
+	return listPage{packet.From, isWhole, s.core.Reading()}, err == nil
 }
 
 // notePage notes a page that the core has accepted.
 func (s *memberSync) notePage(page listPage) {
-	isLast := !s.core.Reading() && (page.number == 0 || page.wasReading)
+	isLast := !s.core.Reading() && (page.isWhole || page.wasReading)
 	if isLast && (len(s.read) < maxLists || page.from == s.source) {
 		s.read[page.from] = true
 	}
