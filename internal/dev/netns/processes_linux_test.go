@@ -93,7 +93,7 @@ func TestStoppedMemberComesBackByItselfAndBlamesNobody(t *testing.T) {
 // One after the other is killed and started again, sooner than it is missed: a
 // restart is no failure.
 func TestRollingRestartIsNoDeath(t *testing.T) {
-	t.Parallel()
+	// It runs alone. Beside the processes of other tests, a start can take longer than the grace of 750 ms.
 	c := newCluster(t, 0)
 	c.config = swim.LAN(size)
 	c.form()
