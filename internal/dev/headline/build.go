@@ -40,6 +40,9 @@ func buildProbes(ctx context.Context, dir, choice string, progress io.Writer) (r
 		return release, current, err
 	}
 	err = build(ctx, tree, release.path)
+	if ctx.Err() != nil {
+		return release, current, context.Cause(ctx)
+	}
 	if err != nil {
 		return release, current, fmt.Errorf("cannot build the probe, which needs release 0.2 or later, against %s: %w", name, err)
 	}
@@ -50,7 +53,7 @@ func buildProbes(ctx context.Context, dir, choice string, progress io.Writer) (r
 func extract(ctx context.Context, repository, revision, tree string) error {
 	commit, err := output(ctx, command(ctx, repository, "git", "rev-parse", "--verify", "--end-of-options", revision+"^{commit}"))
 	if err != nil {
-		return fmt.Errorf("cannot find revision %s (in a shallow clone, run git fetch --unshallow --tags): %w", revision, err)
+		return fmt.Errorf("%s is neither a release such as 0.3 nor a known revision (in a shallow clone, run git fetch --unshallow --tags): %w", revision, err)
 	}
 	archive := tree + ".tar"
 	_, err = output(ctx, command(ctx, repository, "git", "archive", "--prefix", filepath.Base(tree)+"/", "-o", archive, commit))

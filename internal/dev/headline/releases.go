@@ -28,7 +28,7 @@ func findRelease(list, choice string) (revision, name string, err error) {
 		if version == "" {
 			version = strings.TrimPrefix(revision, "v")
 		}
-		if choice == revision || strings.TrimPrefix(choice, "v") == version {
+		if number := strings.TrimPrefix(choice, "v"); choice == revision || number == version || number+".0" == version {
 			return revision, "release " + version, nil
 		}
 	}

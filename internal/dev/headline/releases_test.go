@@ -19,6 +19,7 @@ var Current = &Version{Name: "current"}
 		{"", "v0.4.0", "release 0.4.0"},
 		{"0.4.0", "v0.4.0", "release 0.4.0"},
 		{"0.2.0", "abc1234", "release 0.2.0"},
+		{"0.2", "abc1234", "release 0.2.0"},
 		{"v0.2.0", "abc1234", "release 0.2.0"},
 		{"abc1234", "abc1234", "release 0.2.0"},
 		{"HEAD~1", "HEAD~1", "HEAD~1"},
