@@ -5,6 +5,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -62,6 +63,36 @@ func TestTestsInDocumentsExist(t *testing.T) {
 		for _, match := range testName.FindAllStringSubmatch(string(s.text), -1) {
 			if !strings.Contains(code.String(), "\nfunc "+match[1]+"(") {
 				t.Errorf("%s names %s, which does not exist", s.path, match[1])
+			}
+		}
+	}
+}
+
+// go test passes if a pattern matches nothing, so a command goes stale unnoticed when its test moves.
+func TestCommandsInDocumentsSelectSomething(t *testing.T) {
+	command := regexp.MustCompile("(?:cd (\\S+) && )?(?:\\w+=\\S+ )*go test ([^`\n]*)")
+	pattern := regexp.MustCompile(`-(?:run|bench) '?([^' /]+)`)
+	directory := regexp.MustCompile(` (\./\S+)`)
+	function := regexp.MustCompile(`(?m)^func ((?:Test|Benchmark)\w+)\(`)
+	names := make(map[string][]string)
+	for _, s := range sources(t, "_test.go") {
+		for _, match := range function.FindAllSubmatch(s.text, -1) {
+			names[path.Dir(s.path)] = append(names[path.Dir(s.path)], string(match[1]))
+		}
+	}
+	for _, s := range sources(t, ".md") {
+		if strings.Contains(s.path, "testdata/") {
+			continue
+		}
+		for _, match := range command.FindAllStringSubmatch(string(s.text), -1) {
+			dir := path.Clean(match[1])
+			if below := directory.FindStringSubmatch(" " + match[2]); below != nil {
+				dir = path.Join(dir, below[1])
+			}
+			for _, p := range pattern.FindAllStringSubmatch(match[2], -1) {
+				if p[1] != "^$" && !slices.ContainsFunc(names[dir], regexp.MustCompile(p[1]).MatchString) {
+					t.Errorf("%s: %s matches nothing in %s: %s", s.path, p[1], dir, match[0])
+				}
 			}
 		}
 	}
