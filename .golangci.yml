@@ -90,6 +90,10 @@ linters:
       # with a value that every path replaces, is there to be read.
       - path: _test\.go
         linters: [gocritic, unparam, wastedassign]
+      # These tests check that deprecated names keep working.
+      - path: e2e/deprecated_test\.go
+        linters: [staticcheck]
+        text: SA1019
       # These errors begin with the name of a field of Config.
       - path: ^internal/node/discovery/finder\.go
         linters: [staticcheck]

@@ -141,7 +141,8 @@ func (p *Tap) Messages() (all []link.Message) {
 // Answering returns the other end of a stream. It passes the question to f, and sends the result.
 func Answering(f func(link.Message) []link.Message) func(net.Conn) {
 	return func(conn net.Conn) {
-		NewStreams(loop.New(loop.Config{}), nil).Serve(conn, func(s *link.Stream, m link.Message) error { return s.WriteAll(f(m)) })
+		// The test sees a failure at its own end of the stream.
+		_ = NewStreams(loop.New(loop.Config{}), nil).Serve(conn, func(s *link.Stream, m link.Message) error { return s.WriteAll(f(m)) })
 	}
 }
 
