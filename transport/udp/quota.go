@@ -8,12 +8,12 @@ import (
 	"time"
 )
 
-// A ration keeps silent hosts from filling the send buffer. Linux holds a datagram there while it asks for
+// A sendQuota keeps silent hosts from filling the send buffer. Linux holds a datagram there while it asks for
 // the hardware address of the receiver, so a few dead machines of the subnet could take all of it.
 //
 // A host that was heard lately is not limited. The others get fewer datagrams the fuller the buffer is.
 // All hosts are recorded only while it is short. The methods may be called concurrently.
-type ration struct {
+type sendQuota struct {
 	measure func() (used, size int) // of the send buffer; zeros if unknown
 
 	isShort atomic.Bool // hosts is not nil
@@ -25,7 +25,7 @@ type ration struct {
 	hosts map[netip.Addr]host
 }
 
-// A host is what a ration knows of one machine.
+// A host is what a sendQuota knows of one machine.
 type host struct {
 	heard time.Time
 	round time.Time // when sent was 0
@@ -52,7 +52,7 @@ func allowance(used, size int) int {
 }
 
 // allows reports whether a payload of some bytes may be sent to a host, and counts it.
-func (r *ration) allows(to netip.Addr, bytes int) bool {
+func (r *sendQuota) allows(to netip.Addr, bytes int) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	// The system needs less memory for a datagram than this, so it is seldom asked.
@@ -86,7 +86,7 @@ func (r *ration) allows(to netip.Addr, bytes int) bool {
 }
 
 // hear notes that a host has sent a datagram.
-func (r *ration) hear(from netip.Addr) {
+func (r *sendQuota) hear(from netip.Addr) {
 	now := time.Now()
 	if r.recent.add(from, now); !r.isShort.Load() {
 		return
@@ -97,7 +97,7 @@ func (r *ration) hear(from netip.Addr) {
 }
 
 // record stores a host. The mutex is held.
-func (r *ration) record(ip netip.Addr, h host) {
+func (r *sendQuota) record(ip netip.Addr, h host) {
 	ip = ip.WithZone("") // which may be a name or a number
 	if _, known := r.hosts[ip]; r.hosts == nil || !known && len(r.hosts) == maxHosts {
 		r.hosts = make(map[netip.Addr]host)

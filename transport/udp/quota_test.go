@@ -10,8 +10,8 @@ import (
 // A gauge is a send buffer of 400 KB.
 type gauge struct{ used, asked int }
 
-func (g *gauge) ration() *ration {
-	return &ration{measure: func() (int, int) {
+func (g *gauge) quota() *sendQuota {
+	return &sendQuota{measure: func() (int, int) {
 		g.asked++
 		return g.used, 400_000
 	}}
@@ -20,7 +20,7 @@ func (g *gauge) ration() *ration {
 func hostAt(i int) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}) }
 
 // wantAllowed offers 100 datagrams.
-func wantAllowed(t *testing.T, r *ration, to netip.Addr, want int) {
+func wantAllowed(t *testing.T, r *sendQuota, to netip.Addr, want int) {
 	t.Helper()
 	got := 0
 	for range 100 {
@@ -36,7 +36,7 @@ func wantAllowed(t *testing.T, r *ration, to netip.Addr, want int) {
 func TestSilentHostsGetLessTheFullerTheBufferIs(t *testing.T) {
 	for used, want := range map[int]int{0: 100, 100_000: 100, 100_001: 16, 200_000: 2, 300_000: 0, 500_000: 0} {
 		synctest.Test(t, func(t *testing.T) {
-			r := (&gauge{used: used}).ration()
+			r := (&gauge{used: used}).quota()
 			wantAllowed(t, r, hostAt(1), want)
 			wantAllowed(t, r, hostAt(2), want)
 			time.Sleep(holdTime)
@@ -47,7 +47,7 @@ func TestSilentHostsGetLessTheFullerTheBufferIs(t *testing.T) {
 
 func TestHostIsNotLimitedWhileItIsHeard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := (&gauge{used: 390_000}).ration()
+		r := (&gauge{used: 390_000}).quota()
 		near := netip.MustParseAddr("fe80::1%2")
 		wantAllowed(t, r, near, 0)
 		r.hear(near.WithZone("eth0"))
@@ -60,7 +60,7 @@ func TestHostIsNotLimitedWhileItIsHeard(t *testing.T) {
 func TestEmptyBufferIsSeldomMeasuredAndNeedsNoTable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := &gauge{used: 200_000}
-		r := g.ration()
+		r := g.quota()
 		wantAllowed(t, r, hostAt(1), 2)
 		*g = gauge{}
 		time.Sleep(2 * holdTime)
@@ -72,11 +72,11 @@ func TestEmptyBufferIsSeldomMeasuredAndNeedsNoTable(t *testing.T) {
 }
 
 func TestUnknownBufferLimitsNothing(t *testing.T) {
-	wantAllowed(t, &ration{measure: func() (int, int) { return 0, 0 }}, hostAt(1), 100)
+	wantAllowed(t, &sendQuota{measure: func() (int, int) { return 0, 0 }}, hostAt(1), 100)
 }
 
 func TestNumberOfRecordedHostsIsBounded(t *testing.T) {
-	r := (&gauge{used: 200_000}).ration()
+	r := (&gauge{used: 200_000}).quota()
 	for i := range 2 * maxHosts {
 		r.allows(hostAt(2*i), 1000)
 		if r.hear(hostAt(2*i + 1)); len(r.hosts) > maxHosts {
@@ -88,7 +88,7 @@ func TestNumberOfRecordedHostsIsBounded(t *testing.T) {
 func TestHostThatWasHeardBeforeABurstIsNotLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := new(gauge)
-		r := g.ration()
+		r := g.quota()
 		r.hear(hostAt(1))
 		time.Sleep(holdTime / 2)
 		g.used = 200_000
@@ -107,7 +107,7 @@ func TestMeasuringTheSendBufferAllocatesNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	if got := testing.AllocsPerRun(20, func() { c.ration.measure() }); got != 0 {
+	if got := testing.AllocsPerRun(20, func() { c.quota.measure() }); got != 0 {
 		t.Errorf("%v allocations", got)
 	}
 }

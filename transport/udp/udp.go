@@ -26,7 +26,7 @@ const (
 type Conn struct {
 	socket *net.UDPConn
 	local  netip.AddrPort
-	ration *ration
+	quota  *sendQuota
 	waiter *waiter
 
 	writing sync.Mutex
@@ -65,7 +65,7 @@ func Listen(bind netip.AddrPort) (*Conn, error) {
 	return &Conn{
 		socket: socket,
 		local:  local,
-		ration: &ration{measure: sendBuffer(raw)},
+		quota:  &sendQuota{measure: sendBuffer(raw)},
 		waiter: newWaiter(raw),
 		writer: newWriter(socket, raw, local.Addr()),
 		closed: make(chan struct{}),
@@ -97,7 +97,7 @@ func (c *Conn) ReadFrom(b []byte) (n int, from netip.AddrPort, err error) {
 			c.readErrors[ErrorTooBig].Add(1)
 			continue
 		}
-		c.ration.hear(from.Addr().Unmap())
+		c.quota.hear(from.Addr().Unmap())
 		c.received.Add(1)
 		c.receivedBytes.Add(uint64(n))
 		return n, unmap(from), nil
@@ -149,12 +149,12 @@ func (c *Conn) WriteTo(b []byte, to netip.AddrPort) error {
 	return nil
 }
 
-// errRationed is the error for a datagram that a ration does not allow.
-var errRationed = fmt.Errorf("the host is silent, and the send buffer is filling up: %w", syscall.EAGAIN)
+// errOverQuota is the error for a datagram that a sendQuota does not allow.
+var errOverQuota = fmt.Errorf("the host is silent, and the send buffer is filling up: %w", syscall.EAGAIN)
 
 func (c *Conn) write(b []byte, to netip.AddrPort) error {
-	if !c.ration.allows(to.Addr(), len(b)) {
-		return errRationed
+	if !c.quota.allows(to.Addr(), len(b)) {
+		return errOverQuota
 	}
 	c.writing.Lock()
 	defer c.writing.Unlock()

@@ -16,12 +16,12 @@ const (
 
 var DialStreamForTest = dialStream
 
-func (m *Monitor) RunningDials() int { return m.dialler.running }
+func (m *Monitor) RunningDials() int { return m.ports.running }
 
-func (m *Monitor) PortCheck(to swim.ID) func(context.Context) swim.Dialled { return m.dialler.way(to) }
+func (m *Monitor) PortCheck(to swim.ID) func(context.Context) swim.Dialled { return m.ports.way(to) }
 
 func (m *Monitor) OpenStreams() (open []*link.Held) {
-	for _, s := range m.holder.open {
+	for _, s := range m.watcher.open {
 		open = append(open, s.Held)
 	}
 	return open

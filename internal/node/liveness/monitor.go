@@ -27,8 +27,8 @@ type Monitor struct {
 	client     *peer.Client
 	prober     streamProber
 	introducer introducer
-	dialler    portChecker
-	holder     streamWatcher
+	ports      portChecker
+	watcher    streamWatcher
 
 	hasDatagram, hasStreamPacket bool // whether anything has arrived in these ways since the start
 }
@@ -43,12 +43,12 @@ func NewMonitor(cfg Config) *Monitor {
 		client:     client,
 		prober:     streamProber{env: l.Env, core: core, receive: l.Receive, streams: client.Streams()},
 		introducer: introducer{isUnreached: func(id swim.ID) bool { return l.IsActive(id) && !core.Reached(id) }},
-		dialler: portChecker{
+		ports: portChecker{
 			env: l.Env, period: protocol.Period, roundTrip: protocol.RoundTrip, datagram: client.IntroductionDatagram,
 			isReached: core.Reached, refuser: cfg.Refuser, streams: client.Streams(), isForeign: l.Wire().Foreign(),
 			handle: func(to swim.ID, result swim.Dialled) { core.HandleDial(to, result, out) },
 		},
-		holder: streamWatcher{
+		watcher: streamWatcher{
 			env: l.Env, core: core, requests: client, receive: l.Receive, features: cfg.Features, failed: cfg.StreamFailed,
 			handle: func(with swim.ID, event swim.StreamEvent) { core.HandleStream(with, event, out) },
 		},
@@ -77,16 +77,16 @@ func (m *Monitor) FailedProbe(id swim.ID, incarnation uint64) FailedProbe {
 }
 
 // CheckPort finds out whether the process of a member is gone, and passes the result to the core.
-func (m *Monitor) CheckPort(to swim.ID) { m.dialler.dial(to) }
+func (m *Monitor) CheckPort(to swim.ID) { m.ports.dial(to) }
 
 // UpdateStreams opens the idle stream that the core asks for, and ends those that are no longer needed.
-func (m *Monitor) UpdateStreams() { m.holder.follow() }
+func (m *Monitor) UpdateStreams() { m.watcher.follow() }
 
 // ServeStream keeps the idle stream of another member until it ends.
-func (m *Monitor) ServeStream(s *link.Stream, first link.Message) { m.holder.serve(s, first) }
+func (m *Monitor) ServeStream(s *link.Stream, first link.Message) { m.watcher.serve(s, first) }
 
 // AwaitGoodbyes returns when the ends of streams that were announced so far are written, or the context ends.
-func (m *Monitor) AwaitGoodbyes(ctx context.Context) { m.holder.awaitGoodbyes(ctx) }
+func (m *Monitor) AwaitGoodbyes(ctx context.Context) { m.watcher.awaitGoodbyes(ctx) }
 
 // NoteDatagram notes that a valid datagram has arrived.
 func (m *Monitor) NoteDatagram() { m.hasDatagram = true }
@@ -153,5 +153,5 @@ type Stats struct {
 
 // Stats returns the counters.
 func (m *Monitor) Stats() Stats {
-	return Stats{m.prober.count, m.prober.acks, m.dialler.count, m.dialler.refused, m.dialler.dropped}
+	return Stats{m.prober.count, m.prober.acks, m.ports.count, m.ports.refused, m.ports.dropped}
 }

@@ -105,9 +105,9 @@ func (h *streamWatcher) mayHold(s *heldStream) bool {
 func (h *streamWatcher) begin(s *heldStream) {
 	h.ours = s
 	h.opening++
-	patience := max(minOpenTimeout, 2*h.core.Config().RoundTrip)
+	timeout := max(minOpenTimeout, 2*h.core.Config().RoundTrip)
 	h.env.Go(func() {
-		ctx, cancel := context.WithTimeout(h.env.Context(), patience)
+		ctx, cancel := context.WithTimeout(h.env.Context(), timeout)
 		held, answer, err := h.dial(ctx, s)
 		if cancel(); held != nil {
 			defer held.Close()

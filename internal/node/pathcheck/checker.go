@@ -65,10 +65,10 @@ func NewChecker(cfg Config) *Checker {
 	}
 	p.trials = &tester{
 		env: env, core: core, requests: cfg.Client, features: cfg.Features, apart: cfg.Refuser, wasOurs: cfg.WasOurs,
-		patience: max(trialTime, protocol.RoundTrip), streamTries: streamTries, suspect: p.SuspectWith,
+		timeout: max(trialTime, protocol.RoundTrip), streamTries: streamTries, suspect: p.SuspectWith,
 	}
 	if p.onlyTCP {
-		p.trials.streamTries, p.trials.patience = 1, max(handshakeTrialTime, p.trials.patience)
+		p.trials.streamTries, p.trials.timeout = 1, max(handshakeTrialTime, p.trials.timeout)
 	}
 	return p
 }

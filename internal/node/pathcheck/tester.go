@@ -27,7 +27,7 @@ type tester struct {
 	requests    *peer.Client
 	features    *peer.Features
 	apart       link.Refuser  // sends from another port; nil if the transport cannot
-	patience    time.Duration // with one path
+	timeout     time.Duration // for one path test
 	streamTries int
 	wasOurs     func(generation uint64) bool // the loop calls it
 	suspect     func(swim.ID)                // asks for a check with a member, on the loop
@@ -36,12 +36,12 @@ type tester struct {
 }
 
 const (
-	// trialTime is the least patience. It lets TCP repeat a lost segment.
+	// trialTime is the shortest timeout. It lets TCP repeat a lost segment.
 	trialTime = 2 * time.Second
 	// handshakeTrialTime is that over connections, where a stream is tried once: in a mass join, more would overload
 	// the members.
 	handshakeTrialTime = 5 * time.Second
-	// A path is tried several times within the patience, so that loss does not look like a firewall.
+	// A path is tried several times within the timeout, so that loss does not look like a firewall.
 	datagramTries, streamTries = 8, 5
 )
 
@@ -79,7 +79,7 @@ func (t *tester) survey(to swim.ID) (p inspect.Paths) {
 	}
 	var all sync.WaitGroup
 	all.Go(func() {
-		_, ok := t.repeat(link.KindPing, to, t.patience, func(number uint64) []byte {
+		_, ok := t.repeat(link.KindPing, to, t.timeout, func(number uint64) []byte {
 			body := r.AppendRequest(nil, to, number, t.features.AppendOurs(nil))
 			return append(body, make([]byte, max(0, size-len(link.AppendMessage(nil, link.KindPing, self, to))-len(body)))...)
 		})
@@ -108,7 +108,7 @@ type contact struct {
 // echo asks in datagrams who is at the address of a member.
 func (t *tester) echo(id swim.ID) contact {
 	to, _ := identity.At(id.Addr().AddrPort(), 0) // it may have started again
-	answer, ok := t.repeat(link.KindWho, to, t.patience, func(number uint64) []byte { return binary.BigEndian.AppendUint64(nil, number) })
+	answer, ok := t.repeat(link.KindWho, to, t.timeout, func(number uint64) []byte { return binary.BigEndian.AppendUint64(nil, number) })
 	switch {
 	case !ok:
 		return contact{path: reach.Echo, outcome: reach.Silent}
@@ -132,7 +132,7 @@ func (t *tester) dial(self swim.ID, at netip.AddrPort, want swim.ID) contact {
 	if t.requests.Streams() == nil {
 		return contact{path: reach.Dial}
 	}
-	ctx, cancel := context.WithTimeout(t.env.Context(), t.patience)
+	ctx, cancel := context.WithTimeout(t.env.Context(), t.timeout)
 	defer cancel()
 	results := make([]contact, t.streamTries)
 	var all sync.WaitGroup
@@ -146,7 +146,7 @@ func (t *tester) dial(self swim.ID, at netip.AddrPort, want swim.ID) contact {
 			break
 		}
 		select {
-		case <-time.After(t.patience / time.Duration(t.streamTries)):
+		case <-time.After(t.timeout / time.Duration(t.streamTries)):
 		case <-ctx.Done():
 		}
 	}
@@ -188,7 +188,7 @@ func (t *tester) askBack(self swim.ID, c contact, trial *reach.Trial) {
 	}
 	r := t.requests
 	trial.ID, trial.HasAnswered = c.member, true
-	ctx, cancel := context.WithTimeout(t.env.Context(), 2*t.patience)
+	ctx, cancel := context.WithTimeout(t.env.Context(), 2*t.timeout)
 	defer cancel()
 	if c.path == reach.Echo {
 		var err error
@@ -202,7 +202,7 @@ func (t *tester) askBack(self swim.ID, c contact, trial *reach.Trial) {
 	arrived := make(chan peer.Reply, 1)
 	question := reach.Question{Token: r.Expect(c.member, arrived), Dial: r.Streams() != nil, Complains: trial.HasFailed}
 	defer r.Forget(question.Token)
-	late := time.After(t.patience)
+	late := time.After(t.timeout)
 	answer, ok := reach.ReadAnswer(t.ask(ctx, self, c, question))
 	if !ok {
 		return
@@ -229,7 +229,7 @@ func (t *tester) askBack(self swim.ID, c contact, trial *reach.Trial) {
 // ask returns the answer to a question, without its number. It is empty if none came.
 func (t *tester) ask(ctx context.Context, self swim.ID, c contact, q reach.Question) (answer []byte) {
 	if c.path == reach.Echo {
-		reply, _ := t.repeat(link.KindTrial, c.member, 2*t.patience, func(number uint64) []byte {
+		reply, _ := t.repeat(link.KindTrial, c.member, 2*t.timeout, func(number uint64) []byte {
 			q.Number = number
 			return q.Append(nil)
 		})

@@ -126,7 +126,7 @@ func (b *Broadcasts) Expire() {
 	b.starts.expire()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	maps.DeleteFunc(b.senders, func(_ uint64, at position) bool { return time.Since(at.heard) > 120*patience(b.cfg.Period) })
+	maps.DeleteFunc(b.senders, func(_ uint64, at position) bool { return time.Since(at.heard) > 120*silenceTimeout(b.cfg.Period) })
 }
 
 // HandOver waits until every active member has all items, or has counted those that it missed.
@@ -151,7 +151,7 @@ type BroadcastStats struct {
 func (b *Broadcasts) Stats() BroadcastStats {
 	all := BroadcastStats{Missed: b.missed.Load()}
 	for _, c := range b.channels() {
-		s := c.out.standing()
+		s := c.out.status()
 		all.Pending, all.Abandoned = all.Pending+s.pending, all.Abandoned+s.abandoned
 	}
 	return all

@@ -24,7 +24,7 @@ type channel struct {
 func (b *Broadcasts) newChannel(topic string) *channel {
 	c := &channel{topic: topic, sender: rand.Uint64(), older: &b.older, starts: &b.starts}
 	c.out = outbox[[]byte]{
-		cluster: b.cluster, period: b.cfg.Period, limit: b.cfg.Limit, keep: patience(b.cfg.Period), send: c.send, hasJoined: b.cfg.HasJoined,
+		cluster: b.cluster, period: b.cfg.Period, limit: b.cfg.Limit, keep: silenceTimeout(b.cfg.Period), send: c.send, hasJoined: b.cfg.HasJoined,
 	}
 	return c
 }
@@ -101,7 +101,7 @@ func (c *channel) awaitNewcomers(ctx context.Context, newcomers []byte) {
 func (c *channel) handOver(ctx context.Context) error {
 	for c.out.hurry() > 0 {
 		progress, members := c.out.progress.Next(), c.out.update()
-		switch s := c.out.standing(); {
+		switch s := c.out.status(); {
 		case s.lacked > 0:
 			c.out.remind()
 			if err := sleep(ctx, c.out.period/10, progress); err != nil {

@@ -48,7 +48,7 @@ func (m *Maps) Sync(ctx context.Context, last uint64) (isConfirmed bool, err err
 	var failed error
 	for {
 		progress, members := m.out.progress.Next(), m.cluster.Members()
-		safe := m.out.standing().safe
+		safe := m.out.status().safe
 		if safe >= last || len(members.Active()) == 0 {
 			return safe >= last, nil
 		}
@@ -92,7 +92,7 @@ func (m *Maps) HandOver(ctx context.Context) error {
 	for {
 		members := m.cluster.Members()
 		err := m.handToAny(ctx, members.Active())
-		switch s := m.out.standing(); {
+		switch s := m.out.status(); {
 		case err == nil:
 			m.drain(ctx)
 			return nil

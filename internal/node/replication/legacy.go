@@ -102,7 +102,7 @@ func (m *Maps) handToOlder(ctx context.Context, to swim.ID) error {
 	if d := m.matched.Load(); d != nil && d.from == to && m.Status().Matches(d.sum) {
 		return nil // also where no stream works
 	}
-	at := m.out.standing()
+	at := m.out.status()
 	var entries []*replica.Entry
 	m.With(func(s *replica.Store) { entries = s.WrittenAfter(at.safe) })
 	items := make([][]byte, len(entries))

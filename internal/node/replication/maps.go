@@ -121,7 +121,7 @@ func (m *Maps) Status() Status {
 }
 
 // Pending returns how many writes of ours an active member lacks.
-func (m *Maps) Pending() int { return m.out.standing().pending }
+func (m *Maps) Pending() int { return m.out.status().pending }
 
 // RefusedByOthers returns how often another member had no room for a write of ours.
 func (m *Maps) RefusedByOthers() uint64 { return m.refused.Load() }

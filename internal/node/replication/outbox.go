@@ -81,8 +81,8 @@ const (
 	bytesInRound, minBatch = 16 << 20, 16 << 10
 )
 
-// patience returns for how long a member may not answer before items are dropped without it.
-func patience(period time.Duration) time.Duration { return 30 * max(period, time.Second) }
+// silenceTimeout returns for how long a member may not answer before items are dropped without it.
+func silenceTimeout(period time.Duration) time.Duration { return 30 * max(period, time.Second) }
 
 // offer appends an item, unless the node refuses it, or there is no room without dropping one that a member
 // still needs.
@@ -207,7 +207,7 @@ func (o *outbox[T]) follow(members Members) {
 			continue
 		}
 		o.slowest = min(o.slowest, c.taken)
-		if c.silent.IsZero() || time.Since(c.silent) < patience(o.period) {
+		if c.silent.IsZero() || time.Since(c.silent) < silenceTimeout(o.period) {
 			o.awaited = min(o.awaited, c.taken)
 		}
 	}
@@ -283,7 +283,7 @@ func (o *outbox[T]) note(c *cursor, to swim.ID, b batch[T], r receipt, err error
 // may have changed.
 func (o *outbox[T]) progressIfUnsent() <-chan struct{} {
 	progress := o.progress.Next()
-	if s := o.standing(); s.safe < s.last {
+	if s := o.status(); s.safe < s.last {
 		return progress
 	}
 	return nil
@@ -309,17 +309,17 @@ func (o *outbox[T]) markSafe(number uint64) {
 	}
 }
 
-// A standing is how far the items of an outbox have come.
-type standing struct {
+// An outboxStatus is how far the items of an outbox have come.
+type outboxStatus struct {
 	last, safe, abandoned uint64
 	// Items that an active member lacks, as of the last update: those that we still have, and all.
 	pending, lacked int
 }
 
-func (o *outbox[T]) standing() standing {
+func (o *outbox[T]) status() outboxStatus {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return standing{o.last(), o.safe, o.abandoned, int(o.last() - max(o.slowest, o.dropped)), int(o.last() - o.slowest)}
+	return outboxStatus{o.last(), o.safe, o.abandoned, int(o.last() - max(o.slowest, o.dropped)), int(o.last() - o.slowest)}
 }
 
 // update looks at the members now, and not only in the next round.

@@ -3,16 +3,16 @@ package agent
 // notChecked is the failure of a service before the first result of its check.
 const notChecked = "not checked yet"
 
-// A standing says whether a checked service is usable. It changes only after two results in a row, so that a check
+// A checkState says whether a checked service is usable. It changes only after two results in a row, so that a check
 // that flaps causes no traffic. Only the first result and the first success count at once.
-type standing struct {
+type checkState struct {
 	failure   string // empty if the service is usable
 	last      string // the failure of the latest result
 	hasPassed bool
 }
 
 // take notes the failure of a result, which is empty for a success.
-func (s *standing) take(failure string) {
+func (s *checkState) take(failure string) {
 	isFirst := s.failure == notChecked || failure == "" && !s.hasPassed
 	failsAgain := s.failure == "" && s.last != "" && failure != "" // for whatever reasons
 	if isFirst || failsAgain || failure == s.last {

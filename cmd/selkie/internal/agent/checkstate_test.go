@@ -16,7 +16,7 @@ func TestStandingChangesAfterTwoResultsInARow(t *testing.T) {
 		".aabcc":   "..aaac",
 		"a.aa.a.a": "a..aaaaa",
 	} {
-		s, got := standing{failure: notChecked}, ""
+		s, got := checkState{failure: notChecked}, ""
 		for _, result := range results {
 			s.take(strings.Trim(string(result), "."))
 			got += (s.failure + ".")[:1]

@@ -34,15 +34,15 @@ type serviceSet struct {
 // A service is an offer with the state of its check. The mutex of the set guards it.
 type service struct {
 	offer
-	standing  standing
-	isUnknown bool // the node has refused its standing
+	state     checkState
+	isUnknown bool // the node has refused its state
 
 	stop    context.CancelFunc // nil without a check
 	stopped <-chan struct{}    // closed when the check has ended
 }
 
 func (s *service) announced(name string) selkie.Service {
-	return selkie.Service{Name: name, Addr: s.addr, Failure: s.standing.failure}
+	return selkie.Service{Name: name, Addr: s.addr, Failure: s.state.failure}
 }
 
 func newServiceSet(node offerer, log *slog.Logger) *serviceSet {
@@ -58,7 +58,7 @@ func (s *serviceSet) configure(offers map[string]offer, interval time.Duration) 
 	}
 	next := make(map[string]*service)
 	for name, o := range offers {
-		next[name] = &service{offer: o, standing: standing{failure: o.first(name).Failure}}
+		next[name] = &service{offer: o, state: checkState{failure: o.first(name).Failure}}
 		if old := s.services[name]; old != nil && old.check == o.check {
 			*next[name] = *old
 			next[name].offer = o
@@ -134,9 +134,9 @@ func (s *serviceSet) report(ctx context.Context, name string, r checkResult) {
 		return
 	}
 	service := s.services[name]
-	before := service.standing.failure
-	service.standing.take(r.failure)
-	switch now := service.standing.failure; {
+	before := service.state.failure
+	service.state.take(r.failure)
+	switch now := service.state.failure; {
 	case now != before && now == "":
 		s.log.Info("service passes its check", "service", name)
 	case now != before:
@@ -147,7 +147,7 @@ func (s *serviceSet) report(ctx context.Context, name string, r checkResult) {
 	s.publish(name, service)
 }
 
-// publish tells the node the standing of a service.
+// publish tells the node the state of a service.
 func (s *serviceSet) publish(name string, service *service) {
 	err := s.node.Offer(service.announced(name))
 	if errors.Is(err, swim.ErrTooBig) { // otherwise the others would go on using it
@@ -168,7 +168,7 @@ func (s *serviceSet) recheck() {
 	for name, service := range s.services {
 		if service.stop != nil {
 			service.stop()
-			service.standing = standing{failure: notChecked}
+			service.state = checkState{failure: notChecked}
 			s.publish(name, service)
 			s.startCheck(name, service, s.interval)
 		}
