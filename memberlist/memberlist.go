@@ -204,7 +204,11 @@ func (m *Memberlist) nextInTurn(n int) []target {
 // that of a Join, or earlier. [Memberlist.UpdateNode] writes the result of [Delegate.NodeMeta] there. As with
 // hashicorp/memberlist, no lock guards the field: set it before the member joins, and do not read it while
 // UpdateNode runs on another goroutine, except in an [EventDelegate] or a [ConflictDelegate].
-func (m *Memberlist) LocalNode() *Node { return m.notifier.local.node }
+func (m *Memberlist) LocalNode() *Node {
+	m.mu.Lock() // This orders the caller's write of Meta after our earlier reads.
+	defer m.mu.Unlock()
+	return m.bridge.self.local.node
+}
 
 // GetHealthScore returns Lifeguard's local health multiplier: 0 if probes are answered in time, and
 // always below AwarenessMaxMultiplier.
