@@ -97,6 +97,7 @@ func TestMetaWrittenLaterIsAnnounced(t *testing.T) {
 				meta := []byte("0")
 				for _, digit := range []byte("12") { // The second change reuses the slice.
 					meta[0], all[0].LocalNode().Meta = digit, meta
+					all[0].LocalNode() // This orders the write before the reads of later push/pulls.
 					occasion(all[0])
 					time.Sleep(time.Second)
 					for _, m := range all {
