@@ -274,20 +274,28 @@ func (r *Request) respond(kind byte, answer []byte) error {
 	}
 	outcome := slices.Concat(appendOutcome(r.number, outcomeAnswered, []byte{kind}, anyRoom), answer)
 	for {
-		again, err := r.offer(outcome)
-		if again == nil {
+		err := r.offer(outcome)
+		full, isFull := errors.AsType[*noRoomError](err)
+		if !isFull {
 			return err
 		}
-		if again.wait(r.env.Context()) != nil {
+		if full.again.wait(r.env.Context()) != nil {
 			return loop.ErrClosed
 		}
 	}
 }
 
-// offer sends the outcome with an answer. If there is no room for it yet, again says when there may be.
-func (r *Request) offer(outcome []byte) (again *wakeUp, err error) {
+// A noRoomError means that an answer cannot be kept yet.
+type noRoomError struct {
+	again wakeUp // when there may be room
+}
+
+func (*noRoomError) Error() string { return "selkie: no room for the answer yet" }
+
+// offer sends the outcome with an answer, or returns a noRoomError.
+func (r *Request) offer(outcome []byte) error {
 	body := outcome[outcomeSize:] // begins with the kind of the answer
-	err = r.env.DoErr(func() error {
+	return r.env.DoErr(func() error {
 		most := r.maxMessage
 		if r.requests.Streams() == nil {
 			most = min(most, r.requests.MaxBody()-outcomeSize-1)
@@ -303,9 +311,7 @@ func (r *Request) offer(outcome []byte) (again *wakeUp, err error) {
 			r.isAnswered = true
 			return nil
 		case !r.history.makeRoom(len(body)):
-			w := r.history.wakeUpAt(max(r.history.dueOf(outcomeOwed, askTime), r.env.Clock().Add(time.Millisecond)))
-			again = &w
-			return nil
+			return &noRoomError{r.history.wakeUpAt(max(r.history.dueOf(outcomeOwed, askTime), r.env.Clock().Add(time.Millisecond)))}
 		}
 		if r.isAnswered = true; r.isAwaited {
 			r.history.add(messageNumber{r.from.Addr(), r.number}, outcomeOwed, body)
@@ -318,7 +324,6 @@ func (r *Request) offer(outcome []byte) (again *wakeUp, err error) {
 		}
 		return r.checkPresence()
 	})
-	return again, err
 }
 
 // checkPresence returns an error if Leave does not wait for an answer, so that the caller may give up.
