@@ -222,7 +222,7 @@ func (x *exchange) open() (request []byte, err error) {
 	x.resendAfter = cmp.Or(x.resendAfter, max(x.roundTrip/8, time.Millisecond))
 	kind, rest := link.KindAgain, []byte(nil)
 	if !x.isHeld {
-		kind, rest = letter{kind: x.kind, topic: x.topic, age: time.Since(x.began), left: x.timeLeft()}.head()
+		kind, rest = userMessage{kind: x.kind, topic: x.topic, age: time.Since(x.began), left: x.timeLeft()}.head()
 	}
 	if isOurs {
 		x.unanswered++

@@ -97,17 +97,17 @@ func TestAgeHasAtMost32Bits(t *testing.T) {
 }
 
 func FuzzLetter(f *testing.F) {
-	for _, l := range []letter{{kind: link.KindPayload}, {kind: link.KindTimed, topic: "t", age: time.Second, left: time.Hour}} {
+	for _, l := range []userMessage{{kind: link.KindPayload}, {kind: link.KindTimed, topic: "t", age: time.Second, left: time.Hour}} {
 		kind, head := l.head()
 		f.Add(kind == link.KindTopic, append(head, "payload"...))
 	}
 	f.Fuzz(func(t *testing.T, hasTopic bool, rest []byte) {
-		l, ok := readLetter(map[bool]link.Kind{false: link.KindTimed, true: link.KindTopic}[hasTopic], rest)
+		l, ok := readUserMessage(map[bool]link.Kind{false: link.KindTimed, true: link.KindTopic}[hasTopic], rest)
 		if !ok {
 			return
 		}
 		kind, head := l.head()
-		again, _ := readLetter(kind, append(head, l.payload...))
+		again, _ := readUserMessage(kind, append(head, l.payload...))
 		assert.Equal(t, "written and read", again, l)
 	})
 }

@@ -12,12 +12,12 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A letter is a message or question of the owner. It is the rest of a request, see [peer.Client]:
+// A userMessage is a message or request of the application. It is the rest of a request, see [peer.Client]:
 //
 //	payload, question  age | payload
 //	timed              age | time left | payload
 //	topic              length u8, name | kind u8 | as a payload, or as timed
-type letter struct {
+type userMessage struct {
 	kind      link.Kind // not link.KindTopic
 	topic     string
 	age, left time.Duration
@@ -29,8 +29,8 @@ const maxTopicHead = 1 + maxTopicName + 1
 // MaxOverhead is the most bytes that the body of a message has beside its payload.
 const MaxOverhead = peer.MaxRequestHead + maxTopicHead + 2*maxAge
 
-// head returns the kind of the request for a letter, and its rest up to the payload.
-func (l letter) head() (kind link.Kind, b []byte) {
+// head returns the kind of the request for a userMessage, and its rest up to the payload.
+func (l userMessage) head() (kind link.Kind, b []byte) {
 	if kind = l.kind; l.topic != "" {
 		kind, b = link.KindTopic, append(append([]byte{byte(len(l.topic))}, l.topic...), byte(l.kind))
 	}
@@ -40,8 +40,8 @@ func (l letter) head() (kind link.Kind, b []byte) {
 	return kind, b
 }
 
-// readLetter reads the rest of a request. The payload points into it.
-func readLetter(kind link.Kind, rest []byte) (l letter, ok bool) {
+// readUserMessage reads the rest of a request. The payload points into it.
+func readUserMessage(kind link.Kind, rest []byte) (l userMessage, ok bool) {
 	if l.kind = kind; kind == link.KindTopic {
 		name, inner, _ := link.CutShort(rest)
 		if len(name) == 0 || len(inner) == 0 || link.Kind(inner[0]) != link.KindPayload && link.Kind(inner[0]) != link.KindTimed {

@@ -160,7 +160,7 @@ func (d *Service) accept(kind link.Kind, from swim.ID, number uint64, rest []byt
 	id := messageNumber{from.Addr(), number}
 	result, answer, known := d.history.find(id)
 	if !known && kind != link.KindAgain {
-		l, ok := readLetter(kind, rest)
+		l, ok := readUserMessage(kind, rest)
 		if !ok {
 			return nil, link.ErrMessage
 		}
@@ -180,7 +180,7 @@ func (d *Service) accept(kind link.Kind, from swim.ID, number uint64, rest []byt
 func (d *Service) sendsReceipts(id swim.ID) bool { return d.cfg.Features.Has(id, feature.Deadlines) }
 
 // take queues a new message or request for the owner.
-func (d *Service) take(l letter, from swim.ID, number uint64, transit time.Duration) outcome {
+func (d *Service) take(l userMessage, from swim.ID, number uint64, transit time.Duration) outcome {
 	m, result, waiting := Message{Kind: KindDirect, From: from}, outcomeTaken, d.queues.find(l.topic)
 	if l.kind != link.KindPayload {
 		m.Kind, result = KindRequest, outcomeWaits
