@@ -52,7 +52,7 @@ soak: ## Simulate fresh seeds for an hour, or HOURS, and enter that into the led
 	bin/lab swarm --for $(or $(HOURS),1)h --full-coverage --ledger sim/ledger.jsonl
 
 .PHONY: headline
-headline: ## Compare the headline benchmarks with the latest release, on a quiet machine; takes about 7 minutes
+headline: ## Compare the headline benchmarks with the latest release, on a quiet machine; takes about 10 minutes
 	go run ./internal/dev/headline
 
 bench: ## Print the figures of the protocol, then those of other implementations

@@ -10,7 +10,7 @@
 // tree. Uncommitted changes count. The command needs a Unix system, git, tar and the history of the
 // repository. It uses only loopback, and does not need root.
 //
-// It takes about seven minutes on two cores. After 14 minutes it stops and prints what it has measured.
+// It takes about ten minutes on two cores. After 14 minutes it stops and prints what it has measured.
 // The exit status is 1 if a benchmark failed or was cut short. It does not depend on the ratios.
 package main
 
