@@ -42,9 +42,10 @@ type memberSync struct {
 	hasList  atomic.Bool  // the stage is past awaitingList; any goroutine may read it
 	deadline swim.Instant // when the stage ends if it makes no progress
 
-	// read has the members whose whole list was read since they last lacked the maps. It is nil while no
-	// list is expected.
-	read map[swim.ID]bool
+	// read has the members whose whole list was read since the last call of expectLists, and since they last
+	// lacked the maps.
+	read        map[swim.ID]bool
+	expectsList bool
 	// source is the member whose list is needed. It is zero in a new cluster, where no member knows more.
 	source     swim.ID
 	mostActive int          // the greatest number of active members so far
@@ -78,15 +79,12 @@ func newMemberSync(core activeRecords, metadata metadataStore, askForList func(t
 }
 
 // expectLists begins to note whose lists are read. It must precede the first question to a seed.
-func (s *memberSync) expectLists() { s.read = make(map[swim.ID]bool) }
+func (s *memberSync) expectLists() { s.read, s.expectsList = make(map[swim.ID]bool), true }
 
-// restart begins the wait for the members of another cluster.
+// restart begins the wait for the members of another cluster. Its list may have been read already.
 func (s *memberSync) restart() {
-	s.stage, s.missing = awaitingMaps, nil
+	s.stage, s.missing, s.expectsList = awaitingMaps, nil, true
 	s.hasList.Store(false)
-	if s.read == nil {
-		s.expectLists()
-	}
 }
 
 // skip ends the wait of a node that starts a cluster alone. Lists are still noted, because a call of Join may
@@ -108,7 +106,7 @@ type listPage struct {
 // pageOf returns the page in a packet that the core is about to handle. The answer to an introduction is a
 // feed too, but has no room for the list.
 func (s *memberSync) pageOf(packet link.Packet) (page listPage, ok bool) {
-	if s.read == nil || !packet.Is(swim.MessageFeed) || loop.IsActive(s.core, packet.From) && !s.core.Reached(packet.From) {
+	if !s.expectsList || !packet.Is(swim.MessageFeed) || loop.IsActive(s.core, packet.From) && !s.core.Reached(packet.From) {
 		return listPage{}, false
 	}
 	var feed swim.Packet[swim.ID]
@@ -144,7 +142,7 @@ func (s *memberSync) noteCopy(from swim.ID, isComplete bool, now swim.Instant) {
 // run moves on as far as possible. The view of the members has to be up to date.
 func (s *memberSync) run(now swim.Instant) {
 	if s.stage == awaitingList && s.followList(now) {
-		s.stage, s.read, s.deadline = awaitingMetadata, nil, now.Add(syncPatience)
+		s.stage, s.expectsList, s.deadline = awaitingMetadata, false, now.Add(syncPatience)
 		s.hasList.Store(true)
 		for m := range s.core.Active() {
 			if s.metadata.Lacks(m) {
