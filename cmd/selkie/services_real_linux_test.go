@@ -42,7 +42,7 @@ func newSite(t *testing.T, servers int, replace ...string) *site {
 		hosts = append(hosts, fmt.Sprintf("web-%d 10.0.0.%d", i, 6+i))
 	}
 	all := newMachines(t, hosts...)
-	s := &site{t, strings.NewReplacer(replace...).Replace(shipped(t, "docs/agent/services.md")), all[0], all[1:]}
+	s := &site{t, strings.NewReplacer(replace...).Replace(shipped(t, "docs/agent/services.md") + shipped(t, "docs/agent/load-balancers.md")), all[0], all[1:]}
 	s.balancer.start(s.balancer.command(strings.Fields(part(t, s.guide, `^(selkie agent .*--dns .*)`))...)).serves()
 	return s
 }
