@@ -1,6 +1,7 @@
 package selkie
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"net/netip"
@@ -14,7 +15,7 @@ import (
 )
 
 // A Service is something that a member offers to callers, such as an HTTP server. Services and drains travel in
-// the tags selkie.service.NAME and selkie.drained. docs/agent/services.md is their guide.
+// tags, such as selkie.service.NAME and selkie.drained. docs/agent/services.md is their guide.
 type Service struct {
 	// Name is one DNS label in lower case, of at most 62 bytes.
 	Name string
@@ -44,13 +45,34 @@ func (e Endpoint) Member() Member {
 // second. The errors are a bad name or address, those of [Node.SetTags], and swim.ErrLeft once the node has left.
 // After an error nothing has changed. A node that joins again has the offers and the drain with which it left.
 func (n *Node) Offer(s Service) error {
+	if err := s.check(); err != nil {
+		return err
+	}
+	return n.metadata.Offer(servicetag.Offer(s))
+}
+
+// SetServices replaces all offers of this node in one step. Several instances of a service may have the same name
+// and different addresses; members of release 0.3 see only one of them. [Node.Offer] and [Node.Withdraw] replace
+// all instances with a name. The errors are those of [Node.Offer].
+func (n *Node) SetServices(services []Service) error {
+	offers := make([]servicetag.Offer, len(services))
+	for i, s := range services {
+		if err := s.check(); err != nil {
+			return err
+		}
+		offers[i] = servicetag.Offer(s)
+	}
+	return n.metadata.SetOffers(offers)
+}
+
+func (s Service) check() error {
 	if err := servicetag.CheckName(s.Name); err != nil {
 		return fmt.Errorf("selkie: %w", err)
 	}
 	if err := servicetag.CheckAddr(s.Addr); err != nil {
 		return fmt.Errorf("selkie: service %s: %w", s.Name, err)
 	}
-	return n.metadata.Offer(s.Name, s.Addr, s.Failure)
+	return nil
 }
 
 // Withdraw ends the offer of a service, if there is one. The errors are those of [Node.Offer].
@@ -88,16 +110,38 @@ func (n *Node) OwnersOf(name, key string, count int) []Member {
 	return n.members.services.of(n.members.view()).owners(name, key, count)
 }
 
-// Services returns the services of the member sorted by name, also those that fail. Each address has an IP.
-// Malformed tags are skipped.
+// Services returns the services of the member sorted by name, also those that fail. The instances of one service
+// are sorted by address. Each address has an IP. Malformed tags are skipped.
 func (m Member) Services() iter.Seq[Service] {
 	return func(yield func(Service) bool) {
-		for s, ok := range m.serviceTags() {
-			if ok && !yield(s) {
+		var unsorted []Service // stays empty without further instances, whose tags come first
+		for key, value := range m.Tags() {
+			name, isService := servicetag.NameOf(key)
+			if !isService {
+				continue
+			}
+			switch at, failure, ok := servicetag.Parse(name, value, m.Addr().Addr()); {
+			case !ok:
+			case len(unsorted) > 0 || !strings.HasPrefix(key, servicetag.Prefix):
+				unsorted = append(unsorted, Service{name, at, failure})
+			case !yield(Service{name, at, failure}):
+				return
+			}
+		}
+		for _, s := range distinctServices(unsorted) {
+			if !yield(s) {
 				return
 			}
 		}
 	}
+}
+
+// distinctServices sorts instances. Of two at the same address, it keeps the one that has no failure.
+func distinctServices(all []Service) []Service {
+	slices.SortFunc(all, func(a, b Service) int {
+		return cmp.Or(strings.Compare(a.Name, b.Name), a.Addr.Compare(b.Addr), strings.Compare(a.Failure, b.Failure))
+	})
+	return slices.CompactFunc(all, func(a, b Service) bool { return a.Name == b.Name && a.Addr == b.Addr })
 }
 
 // Usable reports whether a service of the member can take work: it has no failure, and the member is alive or
@@ -105,20 +149,6 @@ func (m Member) Services() iter.Seq[Service] {
 func (m Member) Usable(s Service) bool {
 	_, isDrained := m.Tag(servicetag.Drained)
 	return s.Failure == "" && m.State.Active() && !isDrained && !m.Gone()
-}
-
-// serviceTags yields each tag of a service, and whether it is well-formed.
-func (m Member) serviceTags() iter.Seq2[Service, bool] {
-	return func(yield func(Service, bool) bool) {
-		for key, value := range m.Tags() {
-			if name, isService := strings.CutPrefix(key, servicetag.Prefix); isService {
-				at, failure, ok := servicetag.Parse(name, value, m.Addr().Addr())
-				if !yield(Service{name, at, failure}, ok) {
-					return
-				}
-			}
-		}
-	}
 }
 
 // Drained reports whether the member wants no new work, and why. See [Node.Drain].
@@ -177,7 +207,10 @@ func offersOfPage(page []Member) (all []pageOffers) {
 				at, places[s.Name], all = len(all), len(all), append(all, pageOffers{name: s.Name})
 			}
 			o := &all[at]
-			if o.members = append(o.members, m); m.Usable(s) {
+			if len(o.members) == 0 || o.members[len(o.members)-1] != m { // once for all its instances
+				o.members = append(o.members, m)
+			}
+			if m.Usable(s) {
 				o.usable = append(o.usable, Endpoint{s.Addr, m})
 			}
 		}

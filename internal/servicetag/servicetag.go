@@ -3,16 +3,24 @@
 package servicetag
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 )
 
 const (
 	// Prefix and the name of a service are the key of its tag.
 	Prefix = "selkie.service."
+	// instancePrefix, the name of a service, a dot and a number are the key of each further instance. Release 0.3
+	// takes these for ordinary tags.
+	instancePrefix = "selkie.instance."
+	// Restarting is the key of a tag with which an agent leaves if it will be back soon.
+	Restarting = "selkie.restarting"
 	// Drained is the key of the tag that has the reason of a drain.
 	Drained = "selkie.drained"
 
@@ -20,10 +28,61 @@ const (
 	MaxName = 62
 	// MaxReason is the most bytes of a failure, or of the reason of a drain.
 	MaxReason = 200
+	// RestartTime is how long the services of an agent are kept after it has left with the tag [Restarting].
+	RestartTime = 30 * time.Second
 )
 
-// IsReserved reports whether a key is that of a service or a drain.
-func IsReserved(key string) bool { return key == Drained || strings.HasPrefix(key, Prefix) }
+// IsReserved reports whether a key is that of a service, a drain or a restart.
+func IsReserved(key string) bool {
+	_, isService := NameOf(key)
+	return isService || key == Drained || key == Restarting
+}
+
+// NameOf returns the service that a tag is about. The name may be malformed.
+func NameOf(key string) (name string, isService bool) {
+	if rest, isInstance := strings.CutPrefix(key, instancePrefix); isInstance {
+		name, _, _ = strings.Cut(rest, ".")
+		return name, true
+	}
+	return strings.CutPrefix(key, Prefix)
+}
+
+// An Offer is one instance of a service. It has the fields of selkie.Service.
+type Offer struct {
+	Name    string
+	Addr    netip.AddrPort
+	Failure string
+}
+
+// Tags returns the tags for some offers, whatever their order. Release 0.3 sees only one instance of each service, so
+// that is one without a failure if possible.
+func Tags(offers []Offer) map[string]string {
+	sorted := slices.SortedFunc(slices.Values(offers), func(a, b Offer) int {
+		return cmp.Or(strings.Compare(a.Failure, b.Failure), a.Addr.Compare(b.Addr))
+	})
+	tags, counts := make(map[string]string, len(offers)), make(map[string]int)
+	for _, o := range sorted {
+		key := Prefix + o.Name
+		if counts[o.Name]++; counts[o.Name] > 1 {
+			key = fmt.Sprint(instancePrefix, o.Name, ".", counts[o.Name])
+		}
+		tags[key] = Format(o.Addr, o.Failure)
+	}
+	return tags
+}
+
+// DrainFailure returns the failure with which a drained service is announced, so that every release avoids it.
+func DrainFailure(reason string) string {
+	if reason == "" {
+		return "drained"
+	}
+	return Cut("drained: " + reason)
+}
+
+// IsDrain reports whether a failure is a result of [DrainFailure].
+func IsDrain(failure string) bool {
+	return failure == "drained" || strings.HasPrefix(failure, "drained: ")
+}
 
 // CheckName returns an error unless a name is one DNS label in lower case.
 func CheckName(name string) error {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net/netip"
 
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
@@ -116,14 +115,22 @@ func (s *Store) SetTag(key, value string) error {
 	return s.changeTags(func(t *ownTags) error { return t.set(key, value) })
 }
 
-// Offer announces a service, or replaces the one with its name.
-func (s *Store) Offer(name string, at netip.AddrPort, failure string) error {
-	return s.announce(func(t *ownTags) { t.offer(servicetag.Prefix+name, servicetag.Format(at, failure)) })
+// Offer announces a service, or replaces the instances with its name.
+func (s *Store) Offer(o servicetag.Offer) error {
+	return s.announce(func(t *ownTags) { t.offer([]servicetag.Offer{o}) })
+}
+
+// SetOffers replaces all offers.
+func (s *Store) SetOffers(offers []servicetag.Offer) error {
+	return s.announce(func(t *ownTags) {
+		clear(t.offers)
+		t.offer(offers)
+	})
 }
 
 // Withdraw ends the offer of a service, if there is one.
 func (s *Store) Withdraw(name string) error {
-	return s.announce(func(t *ownTags) { t.withdraw(servicetag.Prefix + name) })
+	return s.announce(func(t *ownTags) { t.withdraw(map[string]bool{name: true}) })
 }
 
 // Drain announces that the node wants no new work.

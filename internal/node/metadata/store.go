@@ -6,7 +6,6 @@ import (
 	"errors"
 	"math/rand/v2"
 	"net/netip"
-	"strings"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
@@ -66,7 +65,7 @@ func NewStore(cfg Config) *Store {
 
 func (s *Store) countBadServices(m Encoded) {
 	for key, value := range m.Tags() {
-		if name, isService := strings.CutPrefix(key, servicetag.Prefix); isService {
+		if name, isService := servicetag.NameOf(key); isService {
 			if _, _, ok := servicetag.Parse(name, value, netip.Addr{}); !ok {
 				s.badServices++
 			}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"strconv"
-	"strings"
 
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
@@ -36,17 +35,27 @@ func (t ownTags) clone() ownTags {
 	return t
 }
 
-func (t *ownTags) offer(key, value string) {
-	if t.offers == nil {
+// offer replaces the services that have the names of some offers.
+func (t *ownTags) offer(offers []servicetag.Offer) {
+	if t.offers == nil && len(offers) > 0 {
 		t.offers = make(map[string]string)
 	}
-	delete(t.program, key)
-	t.offers[key] = value
+	names := make(map[string]bool)
+	for _, o := range offers {
+		names[o.Name] = true
+	}
+	t.withdraw(names)
+	maps.Copy(t.offers, servicetag.Tags(offers))
 }
 
-func (t *ownTags) withdraw(key string) {
-	delete(t.program, key)
-	delete(t.offers, key)
+// withdraw removes all instances of some services.
+func (t *ownTags) withdraw(names map[string]bool) {
+	isWithdrawn := func(key, _ string) bool {
+		name, isService := servicetag.NameOf(key)
+		return isService && names[name]
+	}
+	maps.DeleteFunc(t.program, isWithdrawn)
+	maps.DeleteFunc(t.offers, isWithdrawn)
 }
 
 func (t *ownTags) drain(reason string) {
@@ -60,9 +69,10 @@ func (t *ownTags) resume() {
 
 // checkKey returns an error if a tag could be an old copy of an offer or a drain, and so undo a later change.
 func (t ownTags) checkKey(key string) error {
+	_, isService := servicetag.NameOf(key)
 	switch _, isByHand := t.program[key]; {
 	case isByHand:
-	case t.offers != nil && strings.HasPrefix(key, servicetag.Prefix):
+	case t.offers != nil && isService:
 		return fmt.Errorf("selkie: the tag %.80q cannot be set: this member has used offers for its services", key)
 	case t.wasDrained && key == servicetag.Drained:
 		return fmt.Errorf("selkie: the tag %q cannot be set: this member has been drained before", key)
