@@ -87,6 +87,10 @@ func (p *publisher) publish() bool {
 func (p *publisher) applyAll(d *draft, notes []swim.Notification[ID], now time.Time, clock swim.Instant) []Event {
 	events := make([]Event, 0, len(notes))
 	for _, note := range notes {
+		if note.Kind == swim.NotifyConfirmed {
+			d.confirm(note)
+			continue
+		}
 		delete(p.forgotten, note.Member.ID.Addr())
 		e := d.apply(note, p.metadata.Of(note.Member.ID), now, clock)
 		if hasCause(note) {
@@ -160,6 +164,22 @@ func (d *draft) apply(note swim.Notification[ID], known metadata.Encoded, now ti
 	d.set(e.Member)
 	e.Member, _ = d.find(at)
 	return e
+}
+
+// confirm adds the second accuser to the cause of a suspect, so that callers can avoid its services. A suspect without
+// services stays as it is, because an event would only make work for the watchers on a network that is already bad.
+func (d *draft) confirm(note swim.Notification[ID]) {
+	m, _ := d.find(note.Member.ID.Addr())
+	if m.ID != note.Member.ID || m.State != Suspect || m.Cause == nil {
+		return
+	}
+	for range m.Services() {
+		cause := *m.Cause
+		cause.Accuser, cause.Others, cause.Confirmed = note.Cause.Accuser, note.Cause.Others, int(note.Cause.Confirmed)
+		m.Cause = &cause
+		d.set(m)
+		return
+	}
 }
 
 // complete adds an event for each change that has none yet, so that the events always add up to the

@@ -42,6 +42,7 @@ type Notify struct {
 	Sent        bool // NotifySent
 	ProbeFailed bool // NotifyProbeFailed
 	Gone        bool // NotifyGone
+	Confirmed   bool // NotifyConfirmed
 }
 
 // A Config holds the settings of a core. It is plain data. The zero value of a field means

@@ -26,7 +26,7 @@ func (g *Guard[ID, Addr]) Notified(n Notification[ID]) {
 		if n.Member.State == Left {
 			g.input.leaves++
 		}
-	case NotifySuspect, NotifyRefuted, NotifyUpdated, NotifyGone:
+	case NotifySuspect, NotifyRefuted, NotifyUpdated, NotifyGone, NotifyConfirmed:
 		if known, up := g.up[at]; !up || known != n.Member.ID {
 			g.violated("S6", "%v while %v is up: %v", n, known, up)
 		}

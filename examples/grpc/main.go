@@ -40,7 +40,7 @@ func dial(ctx context.Context, node *selkie.Node, options ...grpc.DialOption) (*
 	go func() {
 		for range node.Watch(ctx) {
 			var state resolver.State
-			for _, e := range node.Endpoints(service) {
+			for _, e := range withoutAccused(node.Endpoints(service)) {
 				state.Addresses = append(state.Addresses, resolver.Address{Addr: e.Addr.String()})
 			}
 			endpoints.UpdateState(state)
@@ -51,6 +51,19 @@ func dial(ctx context.Context, node *selkie.Node, options ...grpc.DialOption) (*
 		grpc.WithDefaultServiceConfig(`{"loadBalancingConfig": [{"round_robin": {}}]}`),
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 	)...)
+}
+
+// withoutAccused leaves out the suspects that a second member accuses too, but keeps at least half of the endpoints.
+func withoutAccused(all []selkie.Endpoint) (kept []selkie.Endpoint) {
+	spare := len(all) / 2
+	for _, e := range all {
+		if m := e.Member(); spare > 0 && m.State == selkie.Suspect && m.Cause != nil && m.Cause.Confirmed > 0 {
+			spare--
+		} else {
+			kept = append(kept, e)
+		}
+	}
+	return kept
 }
 
 // serve offers the service until ctx ends, and then shuts down.

@@ -94,3 +94,23 @@ func TestServersAreReplacedWithoutAFailedCall(t *testing.T) {
 		}
 	})
 }
+
+func TestSilentServerIsLeftOutBeforeItsVerdict(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := mem.NewNetwork()
+		caller, silent := join(t, network, 1), address(5, 7946)
+		for host := range byte(4) {
+			must(t, join(t, network, 2+host).Offer(selkie.Service{Name: service, Addr: address(2+host, 50051)}))
+		}
+		time.Sleep(10 * time.Second)
+		isCut := func(from, to netip.AddrPort) bool { return from == silent || to == silent }
+		network.Change(func(n *mem.Network) { n.Lost, n.CutStream = isCut, isCut })
+		for len(withoutAccused(caller.Endpoints(service))) == 4 {
+			time.Sleep(10 * time.Millisecond)
+		}
+		all := caller.Endpoints(service)
+		if len(all) != 4 || len(withoutAccused(all)) != 3 || len(withoutAccused(all[3:])) != 1 {
+			t.Errorf("of %v, these are kept: %v", all, withoutAccused(all))
+		}
+	})
+}

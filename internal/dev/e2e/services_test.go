@@ -257,3 +257,62 @@ func TestFigureOfADrain(t *testing.T) {
 		}
 	}, named("member"))
 }
+
+func instance(name string, port uint16, failure string) selkie.Service {
+	return selkie.Service{Name: name, Addr: netip.AddrPortFrom(netip.Addr{}, port), Failure: failure}
+}
+
+func TestEveryInstanceIsAnEndpointAndItsMemberOwnsKeysOnce(t *testing.T) {
+	nodetest.InRack(t, 2, func(t *testing.T, r *nodetest.Rack) {
+		n, other := r.Nodes[0], r.Nodes[1]
+		assert.Must(t, n.Offer(instance("old", 9, "")))
+		assert.Must(t, n.SetServices([]selkie.Service{instance("web", 83, ""), instance("web", 81, "full"), instance("db", 5, ""), instance("web", 82, "")}))
+		// Release 0.3 reads only selkie.service.NAME, so that has a healthy instance.
+		wantTags(t, n, "selkie.instance.web.2:0.0.0.0:83 selkie.instance.web.3:0.0.0.0:81 full selkie.service.db:0.0.0.0:5 selkie.service.web:0.0.0.0:82")
+		assert.Equal(t, "services", fmt.Sprint(slices.Collect(n.Self().Services())), "[{db 10.0.0.1:5 } {web 10.0.0.1:81 full} {web 10.0.0.1:82 } {web 10.0.0.1:83 }]")
+		assert.Must(t, n.SetTags(maps.Collect(n.Self().Tags())))
+		assert.Equal(t, "a bad instance is accepted", n.SetServices([]selkie.Service{instance("web", 81, ""), instance("web", 0, "")}) == nil, false)
+		time.Sleep(time.Second)
+		wantEndpoints(t, r.Nodes, "10.0.0.1:82 10.0.0.1:83")
+		assert.Equal(t, "owners", len(other.OwnersOf("web", "key", 3)), 1)
+		assert.Equal(t, "malformed tags", other.Stats().BadServices, 0)
+
+		assert.Must(t, n.Offer(instance("web", 80, "")))
+		wantTags(t, n, "selkie.service.db:0.0.0.0:5 selkie.service.web:0.0.0.0:80")
+		assert.Must(t, n.SetServices([]selkie.Service{instance("web", 80, ""), instance("web", 80, "twice")}))
+		assert.Equal(t, "services", fmt.Sprint(slices.Collect(n.Self().Services())), "[{web 10.0.0.1:80 }]")
+		assert.Must(t, n.Withdraw("web"))
+		wantTags(t, n, "")
+	})
+}
+
+func TestASecondAccusationIsAnEventOnlyForAMemberWithServices(t *testing.T) {
+	for _, hasService := range []bool{false, true} {
+		nodetest.InRack(t, 5, func(t *testing.T, r *nodetest.Rack) {
+			frozen := r.Nodes[4].Self().Addr()
+			if hasService {
+				assert.Must(t, r.Nodes[4].Offer(nodetest.Web))
+			}
+			time.Sleep(10 * time.Second)
+			isCut := func(from, to netip.AddrPort) bool { return from == frozen || to == frozen }
+			r.Network.Change(func(n *mem.Network) { n.Lost, n.CutStream = isCut, isCut })
+			confirmed := make(map[*selkie.Node]bool) // while it was a suspect
+			for range 1000 {
+				time.Sleep(10 * time.Millisecond)
+				for _, n := range r.Nodes[:4] {
+					if m, _ := n.Member(frozen); m.State == selkie.Suspect && m.Cause.Confirmed > 0 {
+						confirmed[n] = true
+						assert.Equal(t, "is an endpoint", len(n.Endpoints("web")) == 1, hasService)
+					}
+				}
+			}
+			if hasService {
+				assert.Equal(t, "members that saw a confirmation", len(confirmed), 4)
+				return
+			}
+			for _, seen := range r.Seen[:4] {
+				assert.Equal(t, "events other than suspicions", seen.Kinds(frozen.String()), "down")
+			}
+		})
+	}
+}
