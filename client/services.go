@@ -11,7 +11,7 @@ import (
 	"github.com/selkie-go/selkie/internal/api"
 )
 
-// A Service is the offer of a service by one member that is active or down.
+// A Service is the offer of a service by one member that is active, down or restarting. Each instance is one offer.
 type Service struct {
 	Name       string         `json:"service"`
 	Addr       netip.AddrPort `json:"addr"`   // where the service listens
@@ -19,8 +19,8 @@ type Service struct {
 	MemberAddr netip.AddrPort `json:"member_addr"`
 	Usable     bool           `json:"usable"` // whether [selkie.Node.Endpoints] has it
 	Reason     string         `json:"reason"` // why it is not usable, for people
-	// Stale says that the member is down, but that the answering member may be the one that is cut off. Such an offer is
-	// listed with the usable ones, because no other endpoint of the service is known to work.
+	// Stale says that the member is absent, but that the offer is listed with the usable ones because it probably works.
+	// Either its agent is restarting, or the answering member may be cut off and knows no other endpoint of the service.
 	Stale bool `json:"stale,omitempty"`
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/spf13/cobra"
@@ -22,9 +23,9 @@ func (a *app) servicesCommand() *cobra.Command {
 		Long: `List the usable endpoints of one service, or of all services. An endpoint is usable if its
 member is alive or suspect, is not drained, and reports no failure.
 
-An agent that may be cut off also lists the last known endpoints of a service that has no
-other. The exit code is 3 if there are neither, even with --all, and 1 if the agent has not
-joined its cluster and cannot know.`,
+Stale endpoints are listed too: those of a restarting agent, and the last known ones of a
+service if this agent may be cut off. The exit code is 3 if there are neither, even with
+--all, and 1 if the agent has not joined its cluster and cannot know.`,
 		Example: "  selkie services web -o json\n  selkie services --all",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
@@ -58,7 +59,7 @@ func (a *app) listServices(ctx context.Context, name string, all bool) error {
 		return err
 	}
 	usable := slices.DeleteFunc(slices.Clone(offers), func(s client.Service) bool { return !s.Usable && !s.Stale })
-	if slices.ContainsFunc(offers, func(s client.Service) bool { return s.Stale }) {
+	if slices.ContainsFunc(offers, func(s client.Service) bool { return s.Stale && s.Reason != describe.Restarts }) {
 		a.say("warning: this agent may be cut off, so it lists the last known endpoints of members that are down")
 	}
 	shown := usable

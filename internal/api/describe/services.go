@@ -6,24 +6,27 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// Services returns the offers of the members that are active or down, sorted by name and address. A member that has
+// Services returns the offers of the members that are active, down or restarting, sorted by name and address. A member that has
 // moved counts at its new address. The usable offers are those of [selkie.Node.Endpoints].
 // meant are services that this member should offer. It adds those that are missing.
 func Services(members iter.Seq[selkie.Member], meant []selkie.Service) []client.Service {
 	all := []client.Service{}
 	add := func(m selkie.Member, s selkie.Service) {
-		all = append(all, client.Service{Name: s.Name, Addr: s.Addr, Member: Ref(m).Name, MemberAddr: m.Addr(), Usable: m.Usable(s), Reason: Unusable(m, s)})
+		all = append(all, client.Service{
+			Name: s.Name, Addr: s.Addr, Member: Ref(m).Name, MemberAddr: m.Addr(), Usable: m.Usable(s), Reason: Unusable(m, s), Stale: IsKept(m, s),
+		})
 	}
 	listed := slices.Collect(members)
 	moves := sync.OnceValue(func() map[string]string { return Moves(listed) })
 	for _, m := range listed {
-		if m.State == selkie.Left || m.State == selkie.Down && moves()[m.Addr().String()] != "" {
+		if m.State == selkie.Left && !IsRestarting(m) || !m.State.Active() && moves()[m.Addr().String()] != "" {
 			continue
 		}
 		for s := range m.Services() {
@@ -41,9 +44,10 @@ func Services(members iter.Seq[selkie.Member], meant []selkie.Service) []client.
 
 // unannounced returns those of some services that a member has no tag for, each with a failure that says so.
 func unannounced(m selkie.Member, meant []selkie.Service) (missing []selkie.Service) {
+	announced := slices.Collect(m.Services())
 	for _, s := range meant {
-		if _, isAnnounced := m.Tag(servicetag.Prefix + s.Name); !isAnnounced {
-			s.Addr, _, _ = servicetag.Parse(s.Name, servicetag.Format(s.Addr, ""), m.Addr().Addr())
+		s.Addr, _, _ = servicetag.Parse(s.Name, servicetag.Format(s.Addr, ""), m.Addr().Addr())
+		if !slices.ContainsFunc(announced, func(a selkie.Service) bool { return a.Name == s.Name && a.Addr == s.Addr }) {
 			s.Failure = strings.TrimPrefix(s.Failure+"; not announced, because the tags are full", "; ")
 			missing = append(missing, s)
 		}
@@ -55,6 +59,8 @@ func unannounced(m selkie.Member, meant []selkie.Service) (missing []selkie.Serv
 // escaped.
 func Unusable(m selkie.Member, s selkie.Service) string {
 	switch drain := Drain(m); {
+	case IsRestarting(m):
+		return cmp.Or(s.Failure, drain, Restarts)
 	case m.State == selkie.Down:
 		return "its member is down"
 	case m.Gone():
@@ -64,6 +70,24 @@ func Unusable(m selkie.Member, s selkie.Service) string {
 	default:
 		return cmp.Or(s.Failure, drain)
 	}
+}
+
+// Restarts is the result of [Unusable] for a service that was usable when its agent left for a restart.
+const Restarts = "its agent is restarting"
+
+// IsRestarting reports whether an agent has left for a restart, and still has time to come back. That is never so for
+// one that left before this member knew it, because the time of its leaving is unknown.
+func IsRestarting(m selkie.Member) bool {
+	if m.Cause == nil || m.State.Active() && !m.Gone() || time.Since(m.Since) >= servicetag.RestartTime {
+		return false
+	}
+	_, ok := m.Tag(servicetag.Restarting)
+	return ok
+}
+
+// IsKept reports whether a service stays in answers while its agent restarts.
+func IsKept(m selkie.Member, s selkie.Service) bool {
+	return IsRestarting(m) && s.Failure == "" && Drain(m) == ""
 }
 
 // Drain returns "drained" and the reason, or nothing if a member is not drained. It is not escaped.

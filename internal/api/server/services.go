@@ -63,15 +63,15 @@ func (s *Server) getServices(w http.ResponseWriter, r *http.Request) {
 
 func markStale(offers []client.Service, stale []catalog.Offer) {
 	type key struct {
-		service string
-		member  netip.AddrPort
+		service      string
+		addr, member netip.AddrPort
 	}
 	isStale := make(map[key]bool, len(stale))
 	for _, o := range stale {
-		isStale[key{o.Name, o.Member.Addr()}] = true
+		isStale[key{o.Name, o.Addr, o.Member.Addr()}] = true
 	}
 	for i, o := range offers {
-		offers[i].Stale = isStale[key{o.Name, o.MemberAddr}]
+		offers[i].Stale = o.Stale || isStale[key{o.Name, o.Addr, o.MemberAddr}]
 	}
 }
 

@@ -39,12 +39,12 @@ type directory struct {
 	node    Node
 	isFresh atomic.Bool
 
-	mu      sync.Mutex
-	members []selkie.Member
-	silent  catalog.Silent
-	stale   []catalog.Offer
-	listing *listing  // nil while the node has no member list
-	asked   time.Time // for a report
+	mu                sync.Mutex
+	members           []selkie.Member
+	silent            catalog.Silent
+	stale, restarting []catalog.Offer
+	listing           *listing  // nil while the node has no member list
+	asked             time.Time // for a report
 }
 
 // A listing has the services at one moment. It never changes.
@@ -72,6 +72,17 @@ func (d *directory) follow(ctx context.Context) {
 	}
 }
 
+// awaitCluster returns when the node knows the members of its cluster, or when the context ends.
+func (d *directory) awaitCluster(ctx context.Context) {
+	for l := d.current(); l == nil || l.isPartial; l = d.current() {
+		select {
+		case <-time.After(reportFor):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
 // current returns the listing, or nil if the node has no member list.
 func (d *directory) current() *listing {
 	d.mu.Lock()
@@ -90,55 +101,49 @@ func (d *directory) current() *listing {
 		d.members = slices.Collect(d.node.Members())
 		d.silent = catalog.SilentOf(d.members)
 	}
-	if stale := d.silent.Stale(report); hasChanged || !slices.Equal(stale, d.stale) {
-		d.stale, d.listing = stale, d.list(stale, isPartial)
+	stale, restarting := d.silent.Stale(report), catalog.Restarting(d.members)
+	if hasChanged || !slices.Equal(stale, d.stale) || !slices.Equal(restarting, d.restarting) {
+		d.stale, d.restarting = stale, restarting
+		d.listing = d.list(isPartial)
 	}
 	return d.listing
 }
 
 // list takes the usable endpoints from the same members as the stale ones, so that a member that goes down meanwhile
 // is in one of the two.
-func (d *directory) list(stale []catalog.Offer, isPartial bool) *listing {
+func (d *directory) list(isPartial bool) *listing {
 	l := &listing{services: make(map[string]usable), hosts: make(map[netip.Addr]bool), isPartial: isPartial}
+	found := make(map[string]*candidates)
 	for _, m := range d.members {
 		if m.Self {
 			l.self = m.Addr().Addr()
 		}
 		for s := range m.Services() {
-			u := l.services[s.Name]
-			if m.Usable(s) {
-				u.endpoints = append(u.endpoints, s.Addr)
+			if found[s.Name] == nil {
+				found[s.Name] = new(candidates)
 			}
-			l.services[s.Name] = u
+			if m.Usable(s) {
+				found[s.Name].add(s.Addr, m)
+			}
 			if m.State.Active() {
 				l.hosts[s.Addr.Addr()] = true
 			}
 		}
 	}
-	for _, o := range stale {
-		l.services[o.Name] = usable{endpoints: append(l.services[o.Name].endpoints, o.Addr), isStale: true}
+	for _, o := range slices.Concat(d.stale, d.restarting) {
+		found[o.Name].trusted = append(found[o.Name].trusted, o.Addr)
 		l.hosts[o.Addr.Addr()] = true
 	}
-	if len(stale) > 0 {
-		l.whyStale = catalog.Explain(stale)
+	for _, o := range d.stale {
+		found[o.Name].isStale = true
 	}
-	for name, u := range l.services {
-		l.services[name] = u.arranged()
+	if len(d.stale) > 0 {
+		l.whyStale = catalog.Explain(d.stale)
+	}
+	for name, c := range found {
+		l.services[name] = c.choose()
 	}
 	return l
-}
-
-// arranged returns u with distinct endpoints and their IPs, in random order. Two members may offer the same endpoint.
-func (u usable) arranged() usable {
-	slices.SortFunc(u.endpoints, netip.AddrPort.Compare)
-	for _, at := range u.endpoints {
-		if ip := at.Addr(); ip.Is4() {
-			u.v4 = append(u.v4, ip)
-		} else {
-			u.v6 = append(u.v6, ip)
-		}
-	}
-	return usable{shuffled(slices.Compact(u.endpoints)), shuffled(slices.Compact(u.v4)), shuffled(slices.Compact(u.v6)), u.isStale}
 }
 
 func shuffled[T any](all []T) []T {

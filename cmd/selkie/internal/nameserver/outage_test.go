@@ -1,6 +1,7 @@
 package nameserver
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -18,6 +19,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/insight"
+	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -82,14 +84,29 @@ func (s *site) watch(d time.Duration) (seen []string) {
 	return slices.Compact(seen)
 }
 
+// wantHalf checks for some time that the answers have db, and at least half of the servers of web.
+func (s *site) wantHalf(d time.Duration, servers int) {
+	s.t.Helper()
+	for _, answers := range s.watch(d) {
+		var web int
+		if _, err := fmt.Sscanf(answers, "NOERROR %d, NOERROR 1", &web); err != nil || 2*web < servers {
+			s.t.Errorf("the answers are %s", answers)
+		}
+	}
+}
+
 func TestBalancersThatLoseGossipKeepEveryEndpoint(t *testing.T) {
 	for _, c := range []struct{ balancers, servers int }{{1, 1}, {1, 2}, {1, 4}, {2, 2}, {2, 4}, {3, 8}, {1, 30}, {2, 30}} {
 		t.Run(fmt.Sprint(c.balancers, "+", c.servers), func(t *testing.T) {
 			atSite(t, c.balancers+c.servers, c.balancers, func(s *site) {
 				all := fmt.Sprintf("NOERROR %d, NOERROR 1", c.servers)
 				s.split(c.balancers)
-				if c.balancers > 2 { // they confirm each other's suspicions before they notice that they hear nobody else
+				// Several balancers confirm each other's suspicions before they notice that they hear nobody else.
+				switch {
+				case c.balancers > 2:
 					wait(30 * time.Second)
+				case c.balancers == 2:
+					s.wantHalf(30*time.Second, c.servers)
 				}
 				assert.Equal(s.t, "answers", s.watch(10*time.Minute), []string{all})
 				for _, n := range s.nodes[:c.balancers] {
@@ -112,6 +129,15 @@ func TestBalancersThatLoseGossipKeepEveryEndpoint(t *testing.T) {
 	}
 }
 
+// unaccused returns how many endpoints of a service have fewer than two accusers, or half of all if that is more.
+func (s *site) unaccused(service string) int {
+	all := s.nodes[0].Endpoints(service)
+	half := (len(all) + 1) / 2
+	return max(half, len(slices.DeleteFunc(all, func(e selkie.Endpoint) bool {
+		return e.Member().State == selkie.Suspect && e.Member().Cause.Confirmed > 0
+	})))
+}
+
 func TestMachinesThatLosePowerLeaveTheAnswersWhenTheyAreDown(t *testing.T) {
 	for _, c := range []struct {
 		size, survivors int
@@ -126,7 +152,7 @@ func TestMachinesThatLosePowerLeaveTheAnswersWhenTheyAreDown(t *testing.T) {
 			for range 4 * 120 {
 				wait(250 * time.Millisecond)
 				synctest.Wait()
-				if got, want := s.ask("web"), fmt.Sprint("NOERROR ", len(s.nodes[0].Endpoints("web"))); got != want {
+				if got, want := s.ask("web"), fmt.Sprint("NOERROR ", s.unaccused("web")); got != want {
 					s.t.Fatalf("%d of %d survive: got %s, want %s: %s", c.survivors, c.size, got, want, s)
 				}
 			}
@@ -177,6 +203,46 @@ func TestAgentThatHasReachedNoSeedKnowsOnlyItsOwnServices(t *testing.T) {
 			nodetest.Start(t, s.network, parttest.Addr(1), nodetest.Seeds(parttest.Addr(0)))
 			wait(10 * time.Second)
 			assert.Equal(t, "answer in a cluster", s.ask("db"), "NXDOMAIN 0")
+		})
+	}
+}
+
+func TestASilentMemberLeavesTheAnswersWhileItIsASuspect(t *testing.T) {
+	atSite(t, 5, 1, func(s *site) {
+		s.split(4)
+		for s.ask("web") == "NOERROR 4" {
+			wait(10 * time.Millisecond)
+		}
+		nodetest.WantState(s.t, s.nodes[0], parttest.Addr(4), selkie.Suspect)
+		assert.Equal(s.t, "web", s.ask("web"), "NOERROR 3")
+		assert.Equal(s.t, "db, which has no other endpoint", s.ask("db"), "NOERROR 1")
+		assert.Equal(s.t, "endpoints of the node", len(s.nodes[0].Endpoints("web")), 4)
+	})
+}
+
+func TestEachAnswerKeepsHalfOfItsRecords(t *testing.T) {
+	c := candidates{trusted: []netip.AddrPort{netip.MustParseAddrPort("10.0.0.1:1")}}
+	for i, text := range strings.Fields("10.0.0.1:1 [fd00::1]:1 10.0.0.2:1 10.0.0.2:2 10.0.0.3:1 10.0.0.4:1 10.0.0.4:2") {
+		c.accused = append(c.accused, accusedEndpoint{netip.MustParseAddrPort(text), time.Unix(int64(i), 0)})
+	}
+	u := c.choose()
+	slices.SortFunc(u.endpoints, netip.AddrPort.Compare)
+	slices.SortFunc(u.v4, netip.Addr.Compare)
+	assert.Equal(t, "SRV, A and AAAA", fmt.Sprint(u.endpoints, u.v4, u.v6), "[10.0.0.1:1 10.0.0.3:1 10.0.0.4:1 10.0.0.4:2] [10.0.0.1 10.0.0.4] [fd00::1]")
+}
+
+func TestEndpointsOfARestartingAgentStayForALimitedTime(t *testing.T) {
+	for name, end := range map[string]func(*selkie.Node) error{
+		"left":   func(n *selkie.Node) error { return errors.Join(n.Leave(context.Background()), n.Close()) },
+		"killed": (*selkie.Node).Close,
+	} {
+		atSite(t, 3, 1, func(s *site) {
+			assert.Must(s.t, errors.Join(offer(s.nodes[2], "db", "0.0.0.0:5432", "timeout"), s.nodes[2].SetTag(servicetag.Restarting, "")))
+			wait(time.Second)
+			assert.Must(s.t, end(s.nodes[2]))
+			assert.Equal(s.t, name, s.watch(servicetag.RestartTime-time.Second), []string{"NOERROR 2, NOERROR 0"})
+			assert.Equal(s.t, name+", later", s.watch(time.Minute), []string{"NOERROR 2, NOERROR 0", "NOERROR 1, NOERROR 0"})
+			assert.Equal(s.t, "stale answers", s.stale, 0)
 		})
 	}
 }

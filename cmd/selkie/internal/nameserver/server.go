@@ -22,6 +22,9 @@ const (
 	maxAnswering = 1024
 	// patience is how long a TCP client may take to ask, and to take an answer.
 	patience = 2 * time.Second
+	// startWait is how long after the start a query may wait for the node to join. Some clients, such as nginx, fail a
+	// request at the first SERVFAIL, and a restarted agent usually knows its cluster within milliseconds.
+	startWait = time.Second
 	// truncationLogInterval is long because most clients retry over TCP, and then nothing is wrong.
 	truncationLogInterval = time.Hour
 )
@@ -33,6 +36,7 @@ type Server struct {
 	udp, tcp  *dns.Server
 	stop      context.CancelFunc
 	workers   sync.WaitGroup
+	started   <-chan struct{} // closed when the node has joined, or after startWait
 	log       *slog.Logger
 
 	answering          atomic.Int32
@@ -67,6 +71,12 @@ func Listen(at netip.AddrPort, domain string, node Node, log *slog.Logger) (*Ser
 	s := &Server{addr: packets.LocalAddr().(*net.UDPAddr).AddrPort(), responder: newResponder(domain, known), stop: stop, log: log}
 	s.responder.ip, s.responder.onStale = at.Addr(), s.noteStale
 	s.workers.Go(func() { known.follow(ctx) })
+	starting, endStart := context.WithTimeout(ctx, startWait)
+	s.started = starting.Done()
+	s.workers.Go(func() {
+		defer endStart()
+		known.awaitCluster(starting)
+	})
 	s.udp = &dns.Server{PacketConn: packets, UDPSize: maxDatagram}
 	s.tcp = &dns.Server{
 		Listener: impatientListener{netutil.LimitListener(streams, maxConnections)}, ReadTimeout: patience,
@@ -128,6 +138,7 @@ func (s *Server) handle(w dns.ResponseWriter, question *dns.Msg, isStream bool) 
 		s.dropped.Add(1)
 		return
 	}
+	<-s.started
 	answer := s.responder.answer(question, isStream)
 	if answer.Rcode == dns.RcodeFormatError {
 		s.malformed.Add(1)
