@@ -29,6 +29,13 @@ func (c *Client) Leave(ctx context.Context) (selkie.Member, error) {
 	return post[selkie.Member](ctx, c, "/api/v1/leave", nil)
 }
 
+// LeaveForRestart is [Client.Leave] for an agent that will be started again within 30 seconds. DNS and
+// [Client.Services] keep its services meanwhile. With --data-dir, it also keeps its instances and the results of its
+// health checks.
+func (c *Client) LeaveForRestart(ctx context.Context) (selkie.Member, error) {
+	return post[selkie.Member](ctx, c, "/api/v1/leave/restart", nil)
+}
+
 // Reload makes an agent read its config file and key file again. Other programs answer 501.
 func (c *Client) Reload(ctx context.Context) (Reloaded, error) {
 	return post[Reloaded](ctx, c, "/-/reload", nil)

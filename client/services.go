@@ -6,9 +6,11 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
 // A Service is the offer of a service by one member that is active, down or restarting. Each instance is one offer.
@@ -59,4 +61,38 @@ func (c *Client) Drain(ctx context.Context, reason string) (self selkie.Member, 
 // The status is 409 while an agent shuts down, and after a member has left.
 func (c *Client) Resume(ctx context.Context) (selkie.Member, error) {
 	return post[selkie.Member](ctx, c, "/api/v1/resume", nil)
+}
+
+// Register registers an instance of a service at an agent. Its name and its address identify it. Call Register again
+// within the TTL, which is from a second to 24 hours, or the instance stops being usable. Each call replaces the
+// failure. The status is 409 if the agent has too many instances, and 501 for other programs than agents.
+func (c *Client) Register(ctx context.Context, s selkie.Service, ttl time.Duration) error {
+	if err := checkText(s.Failure); err != nil {
+		return err
+	}
+	req := api.RegisterRequest{Service: s.Name, Addr: servicetag.Format(s.Addr, ""), TTLSeconds: ttl.Seconds(), Failure: s.Failure}
+	_, err := post[api.Registered](ctx, c, "/api/v1/register", req)
+	return err
+}
+
+// Deregister removes the instance with the name and the address of s, and reports whether there was one.
+func (c *Client) Deregister(ctx context.Context, s selkie.Service) (wasRegistered bool, err error) {
+	answer, err := post[api.Changed](ctx, c, "/api/v1/deregister", api.DeregisterRequest{Service: s.Name, Addr: servicetag.Format(s.Addr, "")})
+	return answer.Changed, err
+}
+
+// DrainService is [Client.Drain] for all instances of one service at an agent, including those that register later.
+// The status is 409 if the agent has no such service.
+func (c *Client) DrainService(ctx context.Context, name, reason string) (saved bool, err error) {
+	if err := checkText(reason); err != nil {
+		return false, err
+	}
+	answer, err := post[api.Drained](ctx, c, "/api/v1/drain/service", api.DrainServiceRequest{Service: name, Reason: reason})
+	return answer.Saved, err
+}
+
+// ResumeService ends the drain of one service, and reports whether there was one. A drain of the whole agent stays.
+func (c *Client) ResumeService(ctx context.Context, name string) (wasDrained bool, err error) {
+	answer, err := post[api.Changed](ctx, c, "/api/v1/resume/service", api.ResumeServiceRequest{Service: name})
+	return answer.Changed, err
 }

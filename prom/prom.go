@@ -8,6 +8,7 @@ package prom
 
 import (
 	"runtime"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/selkie-go/selkie"
@@ -126,8 +127,14 @@ func collectData(s selkie.Stats, count counting, gauge gauging) {
 func collectServices(self selkie.Member, gauge gauging) {
 	_, isDrained := self.Drained()
 	gauge(metricDrained, oneIf(isDrained))
+	usable, undrained := make(map[string]bool), make(map[string]bool) // by service: whether any instance is so
 	for s := range self.Services() {
-		gauge(metricServiceUsable, oneIf(self.Usable(s)), s.Name)
+		usable[s.Name] = usable[s.Name] || self.Usable(s)
+		undrained[s.Name] = undrained[s.Name] || s.Failure != "drained" && !strings.HasPrefix(s.Failure, "drained: ")
+	}
+	for name, isUsable := range usable {
+		gauge(metricServiceUsable, oneIf(isUsable), name)
+		gauge(metricServiceDrained, oneIf(!undrained[name]), name)
 	}
 }
 

@@ -34,8 +34,9 @@ const settingsTopic = `Every flag of 'selkie agent' except --check-config can al
 
 Flags override environment variables, which override the file.
 
-SELKIE_JOIN, SELKIE_TAG, SELKIE_SERVICE and SELKIE_CHECK take comma-separated values.
-In the file, join, service, check and on-event are lists, and tags are a table, [tags].`
+SELKIE_JOIN, SELKIE_TAG, SELKIE_SERVICE, SELKIE_CHECK and SELKIE_CHECK_OPTION take
+comma-separated values. In the file, join, service, check, check-option and on-event are
+lists, and tags are a table, [tags].`
 
 const seedsTopic = `A seed is a member through which an agent joins the cluster. The agent contacts its seeds
 until one answers, and every few minutes after that. --join can be repeated, and takes:
@@ -58,7 +59,14 @@ usable only while TARGET is healthy:
 A health check runs every --check-interval, which is also its timeout. A service is
 unhealthy until its first success. After that, two failures in a row mark it unhealthy,
 and two successes healthy. Other members see only a short reason for a failure; output
-and response bodies go to the log.`
+and response bodies go to the log.
+
+--check-option web.KEY=VALUE changes one health check:
+
+  interval      how often it runs (default --check-interval)
+  timeout       how long it may take (default its interval)
+  server-name   the name in the Host header and in the server's certificate
+  ca-file       a PEM file with the CAs to trust in place of the system's`
 
 const eventHandlersTopic = `--on-event runs a shell command for each event that 'selkie watch --all' prints, except
 snapshots. The handler receives the event as JSON on standard input, and these

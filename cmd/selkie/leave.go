@@ -3,7 +3,8 @@ package main
 import "github.com/spf13/cobra"
 
 func (a *app) leaveCommand() *cobra.Command {
-	return a.talks(&cobra.Command{
+	var restart bool
+	c := &cobra.Command{
 		Use:         "leave",
 		SuggestFor:  []string{"stop", "quit", "exit", "shutdown"},
 		Annotations: otherwise("it stops the agent that --admin names"),
@@ -12,19 +13,31 @@ func (a *app) leaveCommand() *cobra.Command {
 
 The agent first hands over its pending writes and broadcasts, and the command fails if it
 cannot. The command returns when other members have acknowledged the leave, or after the
-agent's --leave-timeout. It does not wait for --drain-time.`,
+agent's --leave-timeout. It does not wait for --drain-time.
+
+With --restart, DNS keeps the agent's services for 30 seconds, in which you have to start
+it again. With --data-dir, it then has its registered instances and health states back.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			agent, err := a.dial()
 			if err != nil {
 				return err
 			}
-			self, err := agent.Leave(c.Context())
+			leave := agent.Leave
+			if restart {
+				leave = agent.LeaveForRestart
+			}
+			self, err := leave(c.Context())
+			if restart {
+				err = tooOld(c.Context(), agent.Client, err, "for --restart: upgrade it")
+			}
 			if err != nil {
 				return agent.explain(c.Context(), err)
 			}
 			a.say("%s has left", self.Addr())
 			return nil
 		},
-	})
+	}
+	c.Flags().BoolVar(&restart, "restart", false, "keep the services while the agent is started again")
+	return a.talks(c)
 }

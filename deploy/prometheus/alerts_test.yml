@@ -129,6 +129,9 @@ tests:
   - {series: 'selkie_service_usable{job="selkie", instance="a", service="web"}', values: 0x30}
   - {series: 'selkie_service_usable{job="selkie", instance="b", service="web"}', values: 0x30}
   - {series: 'selkie_service_usable{job="selkie", instance="c", service="web"}', values: 1x30}
+  - {series: 'selkie_service_usable{job="selkie", instance="d", service="web"}', values: 0x30}
+  - {series: 'selkie_service_drained{job="selkie", instance="b", service="web"}', values: 0x30}
+  - {series: 'selkie_service_drained{job="selkie", instance="d", service="web"}', values: 1x30}
   - {series: 'selkie_drained{job="selkie", instance="a"}', values: 1x30}
   - {series: 'selkie_drained{job="selkie", instance="b"}', values: 0x30}
   - {series: 'selkie_drained{job="selkie", instance="c"}', values: 0x30}

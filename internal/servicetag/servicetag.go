@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -87,7 +88,7 @@ func IsDrain(failure string) bool {
 // CheckName returns an error unless a name is one DNS label in lower case.
 func CheckName(name string) error {
 	if !isName(name) {
-		return fmt.Errorf("%q is not a valid service name: use 1 to %d lower-case letters, digits and inner hyphens", name, MaxName)
+		return fmt.Errorf("%.80q is not a valid service name: use 1 to %d lower-case letters, digits and inner hyphens", name, MaxName)
 	}
 	return nil
 }
@@ -108,6 +109,23 @@ func CheckAddr(at netip.AddrPort) error {
 		return fmt.Errorf("%v is a multicast address", at.Addr())
 	}
 	return nil
+}
+
+// ParseAddr reads PORT, :PORT or IP:PORT.
+func ParseAddr(text string) (netip.AddrPort, error) {
+	if port := strings.TrimPrefix(text, ":"); strings.Trim(port, "-0123456789") == "" {
+		number, err := strconv.ParseUint(port, 10, 16)
+		if err != nil {
+			number = 0 // for the error about ports
+		}
+		at := netip.AddrPortFrom(netip.Addr{}, uint16(number))
+		return at, CheckAddr(at)
+	}
+	at, err := netip.ParseAddrPort(text)
+	if err != nil {
+		return at, errors.New("the address must be a port from 1 to 65535, or IP:PORT")
+	}
+	return at, CheckAddr(at)
 }
 
 // Format returns the value of a tag: IP:PORT, then a space and the failure if there is one.

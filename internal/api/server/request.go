@@ -81,6 +81,7 @@ var inputChecks = map[string]func(http.HandlerFunc) http.HandlerFunc{
 	"GET /api/v1/why":             withParameters("member"),
 	"GET /api/v1/log":             withParameters("level"),
 	"POST /api/v1/leave":          withoutMember,
+	"POST /api/v1/leave/restart":  withoutMember,
 }
 
 // withParameters lets a handler see only the known parameters, once each and in lower case. The first one

@@ -169,16 +169,21 @@ func (s *Server) changing(h http.HandlerFunc) http.HandlerFunc {
 
 // agentRoutes stand in for the routes that only an agent has.
 var agentRoutes = Routes{
-	"POST /api/v1/tags":        notAnAgent("it sets its tags itself"),
-	"GET /api/v1/keys":         notAnAgent("it manages its keys itself"),
-	"POST /api/v1/keys/add":    notAnAgent("it manages its keys itself"),
-	"POST /api/v1/keys/use":    notAnAgent("it manages its keys itself"),
-	"POST /api/v1/keys/retire": notAnAgent("it manages its keys itself"),
-	"POST /api/v1/leave":       notAnAgent("it decides itself when to leave"),
-	"POST /api/v1/disk":        notAnAgent("it does not test its disk"),
-	"GET /api/v1/log":          notAnAgent("it does not serve its log"),
-	"POST /-/reload":           notAnAgent("it has no settings to reload"),
-	"GET /metrics":             notAnAgent("it may serve metrics at another path, with the module selkie/prom"),
+	"POST /api/v1/tags":           notAnAgent("it sets its tags itself"),
+	"GET /api/v1/keys":            notAnAgent("it manages its keys itself"),
+	"POST /api/v1/keys/add":       notAnAgent("it manages its keys itself"),
+	"POST /api/v1/keys/use":       notAnAgent("it manages its keys itself"),
+	"POST /api/v1/keys/retire":    notAnAgent("it manages its keys itself"),
+	"POST /api/v1/leave":          notAnAgent("it decides itself when to leave"),
+	"POST /api/v1/leave/restart":  notAnAgent("it decides itself when to leave"),
+	"POST /api/v1/register":       notAnAgent("it manages its services itself"),
+	"POST /api/v1/deregister":     notAnAgent("it manages its services itself"),
+	"POST /api/v1/drain/service":  notAnAgent("it manages its services itself"),
+	"POST /api/v1/resume/service": notAnAgent("it manages its services itself"),
+	"POST /api/v1/disk":           notAnAgent("it does not test its disk"),
+	"GET /api/v1/log":             notAnAgent("it does not serve its log"),
+	"POST /-/reload":              notAnAgent("it has no settings to reload"),
+	"GET /metrics":                notAnAgent("it may serve metrics at another path, with the module selkie/prom"),
 }
 
 func notAnAgent(instead string) http.HandlerFunc {

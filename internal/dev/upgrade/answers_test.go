@@ -42,6 +42,10 @@ func answers(t *testing.T, v *Version) names {
 	r.call("GET /api/v1/services", "?all=true", nil)
 	r.call("POST /api/v1/resume", "", nil)
 	r.call("GET /api/v1/services/{name}", "", nil)
+	r.call("POST /api/v1/register", "", Object{"service": "db", "addr": "5432", "ttl_seconds": 600})
+	r.call("POST /api/v1/drain/service", "", Object{"service": "db", "reason": "tour"})
+	r.call("POST /api/v1/resume/service", "", Object{"service": "db"})
+	r.call("POST /api/v1/deregister", "", Object{"service": "db", "addr": "5432"})
 	r.look(b)
 	for _, command := range []string{"info", "members", "tags", "keys list"} {
 		args := append(strings.Fields(command), "--admin", a.Admin(), "--output", "json")
@@ -54,6 +58,10 @@ func answers(t *testing.T, v *Version) names {
 	r.call("POST /api/v1/forget", "", Object{"addr": b.Addr})
 	r.changeKey()
 	r.call("POST /api/v1/leave", "", nil)
+	if r.routes["POST /api/v1/leave/restart"] {
+		r.agent = c.Add(v)
+		r.call("POST /api/v1/leave/restart", "", nil)
+	}
 	if missed := lost(r.routes, r.visited); v == Current && len(missed) > 0 {
 		t.Errorf("add these routes to the tour, so that they are guarded once they are released: %q", missed)
 	}

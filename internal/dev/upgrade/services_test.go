@@ -116,3 +116,30 @@ func TestOlderMembersFollowADrainAndPassOffersOn(t *testing.T) {
 		}
 	})
 }
+
+func TestOlderMembersSeeOneHealthyInstanceAndReportNoProblem(t *testing.T) {
+	withEachPeer(t, func(t *testing.T, release *Version) {
+		c := NewCluster(t)
+		older, server := c.Add(release), c.Add(Current)
+		c.Join()
+		Current.Run(t, "register", "--admin", server.Admin(), "--ttl=1h", "web=8081", "--failure=full")
+		Current.Run(t, "register", "--admin", server.Admin(), "--ttl=1h", "web=8082")
+		awaitTags(t, older, server, "selkie.instance.web.2:0.0.0.0:8081 full selkie.service.web:0.0.0.0:8082")
+		if release.NoServices {
+			return
+		}
+		var offers []struct{ Addr string }
+		assert.Must(t, older.Get("/api/v1/services/web", &offers))
+		assert.Equal(t, "endpoints", fmt.Sprint(offers), "[{"+c.ip+":8082}]")
+
+		Current.Run(t, "drain", "--admin", server.Admin(), "--service=web")
+		awaitTags(t, older, server, "selkie.instance.web.2:0.0.0.0:8082 drained selkie.service.web:0.0.0.0:8081 drained")
+		assert.Must(t, older.Get("/api/v1/services/web", &offers))
+		assert.Equal(t, "endpoints during a drain", len(offers), 0)
+
+		var stats Object
+		var problems []Object
+		assert.Must(t, errors.Join(older.Get("/api/v1/stats", &stats), older.Get("/api/v1/problems", &problems)))
+		assert.Equal(t, "malformed tags and problems", fmt.Sprint(stats["bad_services"], problems), "0 []")
+	})
+}

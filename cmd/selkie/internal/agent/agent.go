@@ -48,10 +48,13 @@ type agent struct {
 	hooks  []*hook
 	left   chan struct{} // gets a value after 'selkie leave'
 
-	signals  *signals
-	services *serviceSet
-	drainer  *drainer
-	dns      *dnsService // nil without --dns
+	signals        *signals
+	announcer      *announcer
+	services       *serviceSet
+	registry       *registry
+	drainer        *drainer
+	serviceDrainer *serviceDrainer
+	dns            *dnsService // nil without --dns
 
 	reloading sync.Mutex // also held for changes of the key file, which a reload must not undo
 	now       *plan      // what is in force
@@ -97,17 +100,19 @@ func (g *agent) run(ctx context.Context) error {
 	if admin != nil {
 		defer admin.Close() // for a start that fails; otherwise the server has closed it
 	}
+	if err := g.prepareServices(&cfg); err != nil {
+		return errors.Join(err, cfg.Transport.Close())
+	}
+	defer g.registry.close()
+	defer g.services.close()
 	if g.node, err = selkie.Start(ctx, cfg); err != nil {
 		return g.set.rephrase(err)
 	}
 	defer g.node.Close()
 	defer keepHistory(&g.events.History, g.set.dataDir, g.log)()
 	defer g.startHelpers(cfg)()
-	err = g.startServices()
-	defer g.services.close()
-	if err != nil {
-		return err
-	}
+	g.startServices()
+	defer g.services.close() // first, so that no check outlives the node
 	defer g.serve(admin)()
 	defer g.node.Close() // ends the event streams, for which stop would wait
 	var out logqueue.Queue
@@ -193,22 +198,39 @@ func (g *agent) startHelpers(cfg selkie.Config) (end func()) {
 	}
 }
 
-// startServices offers the services, and starts their checks and the answers of DNS.
-func (g *agent) startServices() error {
-	g.services = newServiceSet(g.node, g.log)
-	g.drainer = &drainer{node: g.node, file: newDrainFile(g.set.dataDir), recheck: g.services.recheck, stopChecks: g.services.close, log: g.log}
+// prepareServices starts the health checks, and makes the node start with its services.
+func (g *agent) prepareServices(cfg *selkie.Config) error {
+	g.announcer = newAnnouncer(g.started.drainedServices, g.log)
+	g.services, g.registry = newServiceSet(g.announcer, g.log), newRegistry(g.announcer, g.started.advertised.Addr(), g.log)
+	instances := g.inheritServices()
+	if err := g.offer(g.started); err != nil {
+		return err
+	}
+	g.restoreInstances(instances)
+	cfg.Tags = g.announcer.addTo(cfg.Tags, cfg.Name)
+	return nil
+}
+
+// startServices hands the services to the node that has started, and begins the answers of DNS.
+func (g *agent) startServices() {
+	g.announcer.attach(g.node)
+	if err := removeHandover(g.set.dataDir); err != nil {
+		g.log.Warn("the state of the services from before the restart was not removed", "error", err)
+	}
+	file := newDrainFile(g.set.dataDir)
+	g.drainer = &drainer{node: g.node, file: file, recheck: g.services.recheck, stopOffers: g.announcer.detach, log: g.log}
+	g.serviceDrainer = &serviceDrainer{announcer: g.announcer, file: file, recheck: g.services.recheckOne, log: g.log}
 	if reason := g.started.node.Drained; reason != "" {
 		g.log.Warn("still drained: 'selkie resume' ends that", "reason", reason)
 	}
-	if err := g.offer(g.started); err != nil {
-		return err
+	for name, reason := range g.started.drainedServices {
+		g.log.Warn("a service is still drained: 'selkie resume --service' ends that", "service", name, "reason", reason)
 	}
 	g.signals.drainFor(g.set.drainTime)
 	if g.dns != nil {
 		g.dns.node.set(g.node)
 		g.log.Info("answering DNS questions", "dns", g.dns.Addr(), "domain", g.set.dns.domain)
 	}
-	return nil
 }
 
 // receive handles messages of other members until the node is closed.

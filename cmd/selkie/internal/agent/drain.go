@@ -25,7 +25,7 @@ type drainer struct {
 	node       drainable
 	file       *drainFile // nil without --data-dir
 	recheck    func()     // makes the services fail until they pass their checks again
-	stopChecks func()
+	stopOffers func()
 	log        *slog.Logger
 
 	requests sync.Mutex // one at a time; held while the disk works
@@ -95,7 +95,7 @@ func (d *drainer) drainToEnd() error {
 	}
 	err := d.node.Drain("shutting down")
 	if errors.Is(err, swim.ErrTooBig) {
-		d.stopChecks() // or they would offer the services again
+		d.stopOffers() // or a check or a program would offer the services again
 		for s := range d.node.Self().Services() {
 			err = errors.Join(err, d.node.Withdraw(s.Name))
 		}

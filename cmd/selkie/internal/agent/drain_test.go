@@ -17,7 +17,7 @@ import (
 
 func newTestDrainer(t *testing.T, dir string) *drainer {
 	node := nodetest.Start(t, mem.NewNetwork(), "10.0.0.1:1")
-	return &drainer{node: node, file: newDrainFile(dir), recheck: func() {}, stopChecks: func() {}, log: slog.New(slog.DiscardHandler)}
+	return &drainer{node: node, file: newDrainFile(dir), recheck: func() {}, stopOffers: func() {}, log: slog.New(slog.DiscardHandler)}
 }
 
 func wantDrained(t *testing.T, d *drainer, want string) {

@@ -35,6 +35,11 @@ func newDrainFile(dir string) *drainFile {
 	return &drainFile{path: filepath.Join(dir, drainFileName), busy: make(chan struct{}, 1)}
 }
 
+// ofService returns the file for the drain of one service.
+func (f *drainFile) ofService(name string) *drainFile {
+	return &drainFile{path: filepath.Join(filepath.Dir(f.path), serviceDrainPrefix+name), busy: f.busy}
+}
+
 func (f *drainFile) load() (reason []byte, err error) {
 	if safefile.IsStream(f.path) { // reading it could take for ever
 		return nil, fmt.Errorf("%s is a pipe or a device: %w", f.path, durable.ErrDamaged)

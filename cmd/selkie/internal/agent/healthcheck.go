@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -22,6 +23,14 @@ import (
 type healthCheck struct {
 	kind   checkKind
 	target string // a URL, host:port or a command
+
+	serverName string         // replaces the host of the URL in the request and for TLS
+	roots      *x509.CertPool // nil for those of the system
+}
+
+// equal reports whether two checks test the same thing.
+func (c healthCheck) equal(other healthCheck) bool {
+	return c.kind == other.kind && c.target == other.target && c.serverName == other.serverName && c.roots.Equal(other.roots)
 }
 
 type checkKind int
@@ -30,6 +39,7 @@ const (
 	httpCheck checkKind = iota + 1
 	tcpCheck
 	execCheck
+	formerCheck // the unknown check of the process before a restart; it never runs
 )
 
 // parseHealthCheck reads a target. An error does not repeat it.
@@ -38,7 +48,7 @@ func parseHealthCheck(text string) (healthCheck, error) {
 		if command = input.Trim(command); command == "" || strings.ContainsRune(command, 0) {
 			return healthCheck{}, errors.New("exec= needs a command")
 		}
-		return healthCheck{execCheck, command}, nil
+		return healthCheck{kind: execCheck, target: command}, nil
 	}
 	scheme, _, _ := strings.Cut(strings.ToLower(text), "://")
 	if scheme != "http" && scheme != "https" && scheme != "tcp" {
@@ -53,11 +63,11 @@ func parseHealthCheck(text string) (healthCheck, error) {
 	case err != nil || at.Host == "" || at.Port == 0:
 		return healthCheck{}, errors.New("the target needs a host, and its port must be from 1 to 65535")
 	case scheme != "tcp":
-		return healthCheck{httpCheck, u.String()}, nil
+		return healthCheck{kind: httpCheck, target: u.String()}, nil
 	case u.Port() == "" || u.User != nil || strings.TrimPrefix(u.Path, "/")+u.RawQuery+u.Fragment != "":
 		return healthCheck{}, errors.New("the target must be tcp://HOST:PORT")
 	}
-	return healthCheck{tcpCheck, at.String()}, nil
+	return healthCheck{kind: tcpCheck, target: at.String()}, nil
 }
 
 // A checkResult is the outcome of one run of a check. It is zero after a success.
@@ -72,7 +82,7 @@ type checkResult struct {
 func (c healthCheck) run(ctx context.Context) checkResult {
 	switch c.kind {
 	case httpCheck:
-		return checkHTTP(ctx, c.target)
+		return checkHTTP(ctx, c)
 	case tcpCheck:
 		return checkTCP(ctx, c.target)
 	default:
@@ -80,22 +90,30 @@ func (c healthCheck) run(ctx context.Context) checkResult {
 	}
 }
 
-// checkClient uses no proxy and follows no redirect. It connects for each check, as a new caller would.
-var checkClient = &http.Client{
-	Transport:     &http.Transport{DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: 64 << 10},
-	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+// client uses no proxy and follows no redirect. It connects for each check, as a new caller would.
+func (c healthCheck) client() *http.Client {
+	return &http.Client{
+		Transport: &http.Transport{
+			DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: 64 << 10,
+			TLSClientConfig: &tls.Config{ServerName: c.serverName, RootCAs: c.roots}, ForceAttemptHTTP2: true,
+		},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 }
 
 // maxCheckBody is how much of a successful response is read.
 const maxCheckBody = 64 << 10
 
-func checkHTTP(ctx context.Context, target string) checkResult {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, target, nil)
+func checkHTTP(ctx context.Context, c healthCheck) checkResult {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, c.target, nil)
 	if err != nil {
 		return unanswered(ctx, err)
 	}
 	req.Header.Set("User-Agent", "selkie-check")
-	resp, err := checkClient.Do(req)
+	if c.serverName != "" {
+		req.Host = strings.TrimSuffix(c.serverName+":"+req.URL.Port(), ":")
+	}
+	resp, err := c.client().Do(req)
 	if err != nil {
 		return unanswered(ctx, errors.Unwrap(err)) // without the URL
 	}

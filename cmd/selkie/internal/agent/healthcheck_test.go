@@ -66,7 +66,7 @@ func TestChecksOverTheNetworkPublishOnlyAPhrase(t *testing.T) {
 	wantResult(t, t.Context(), "https://"+plain.Listener.Addr().String(), "no valid answer", "HTTP")
 	wantResult(t, t.Context(), "tcp://"+plain.Listener.Addr().String(), "", "")
 	// Go never uses a proxy for loopback, so no request here could show one.
-	if checkClient.Transport.(*http.Transport).Proxy != nil {
+	if (healthCheck{}).client().Transport.(*http.Transport).Proxy != nil {
 		t.Error("checks use a proxy")
 	}
 }

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -24,8 +23,9 @@ const maxServices = 256
 
 // An offer is a service as the settings describe it.
 type offer struct {
-	addr  netip.AddrPort
-	check healthCheck // zero without --check
+	addr   netip.AddrPort
+	check  healthCheck // zero without --check
+	timing checkTiming
 }
 
 // first returns what is announced before any result of the check.
@@ -48,6 +48,9 @@ func (v *validator) services(_ context.Context, p *plan) (err error) {
 	}
 	if err := addChecks(p.offers, s.checks); err != nil {
 		return exit.Errorf(exit.Usage, "%s %w", s.called("check"), err)
+	}
+	if err := addCheckOptions(p.offers, s.checkOptions); err != nil {
+		return exit.Errorf(exit.Usage, "%s %w", s.called("check-option"), err)
 	}
 	v.doubtServices(p)
 	return nil
@@ -75,7 +78,7 @@ func (v *validator) doubtServices(p *plan) {
 
 func (s *settings) checkServiceSettings() error {
 	switch {
-	case s.checkInterval < 10*time.Millisecond || s.checkInterval > 24*time.Hour:
+	case !isCheckTime(s.checkInterval):
 		return fmt.Errorf("%s must be from 10ms to 24h, not %v", s.called("check-interval"), s.checkInterval)
 	case s.drainTime < 0 || s.drainTime > 24*time.Hour:
 		return fmt.Errorf("%s must be from 0s to 24h, not %v", s.called("drain-time"), s.drainTime)
@@ -109,30 +112,13 @@ func parseOffers(values []string) (map[string]offer, error) {
 		if _, isTaken := offers[name]; isTaken {
 			return nil, fmt.Errorf("has %s twice", name)
 		}
-		addr, err := parseServiceAddr(input.Trim(text))
+		addr, err := servicetag.ParseAddr(input.Trim(text))
 		if err != nil {
 			return nil, fmt.Errorf("%.80q: %w", value, err)
 		}
 		offers[name] = offer{addr: addr}
 	}
 	return offers, nil
-}
-
-// parseServiceAddr reads PORT, :PORT or IP:PORT.
-func parseServiceAddr(text string) (netip.AddrPort, error) {
-	if port := strings.TrimPrefix(text, ":"); strings.Trim(port, "-0123456789") == "" {
-		number, err := strconv.ParseUint(port, 10, 16)
-		if err != nil {
-			number = 0 // for the error about ports
-		}
-		at := netip.AddrPortFrom(netip.Addr{}, uint16(number))
-		return at, servicetag.CheckAddr(at)
-	}
-	at, err := netip.ParseAddrPort(text)
-	if err != nil {
-		return at, errors.New("the address must be a port from 1 to 65535, or IP:PORT")
-	}
-	return at, servicetag.CheckAddr(at)
 }
 
 // addChecks gives offers the values of --check. An error continues the name of the setting. It never has the

@@ -26,9 +26,9 @@ func planOf(t *testing.T, args string, env map[string]string, file string) (*pla
 
 func TestServicesAreTheSameFromEverySource(t *testing.T) {
 	want := map[string]offer{
-		"web":   {netip.AddrPortFrom(netip.Addr{}, 80), healthCheck{httpCheck, "http://127.0.0.1/?a=1,b=2"}},
-		"db":    {netip.MustParseAddrPort("[::1]:5432"), healthCheck{tcpCheck, "[::1]:5432"}},
-		"cache": {netip.AddrPortFrom(netip.Addr{}, 1), healthCheck{execCheck, "a,b=c"}},
+		"web":   {addr: netip.AddrPortFrom(netip.Addr{}, 80), check: healthCheck{kind: httpCheck, target: "http://127.0.0.1/?a=1,b=2"}},
+		"db":    {addr: netip.MustParseAddrPort("[::1]:5432"), check: healthCheck{kind: tcpCheck, target: "[::1]:5432"}},
+		"cache": {addr: netip.AddrPortFrom(netip.Addr{}, 1), check: healthCheck{kind: execCheck, target: "a,b=c"}},
 	}
 	for source, c := range map[string]struct {
 		args, file string

@@ -16,7 +16,7 @@ import (
 )
 
 // reloadable are the settings that a running agent can change, besides the content of its files.
-var reloadable = []string{"admin-token-file", ReadableFlag, "check", "check-interval", "drain-time", "join", "log-level", "service", "tag"}
+var reloadable = []string{"admin-token-file", ReadableFlag, "check", "check-interval", "check-option", "drain-time", "join", "log-level", "service", "tag"}
 
 // reload reads all files again, and applies what can change. After an error everything is as before.
 func (g *agent) reload() (client.Reloaded, error) {
@@ -122,8 +122,11 @@ func (g *agent) apply(next *plan) (changed []string, err error) {
 		}
 	}
 	did["token"] = next.token != g.now.token
-	for _, name := range []string{"admin-token-file", ReadableFlag, "check", "check-interval", "drain-time", "log-level", "service"} {
+	for _, name := range []string{"admin-token-file", ReadableFlag, "check", "check-interval", "check-option", "drain-time", "log-level", "service"} {
 		did[name] = slices.Contains(differs, name)
+	}
+	for name, o := range next.offers { // a CA file may have changed
+		did["check-option"] = did["check-option"] || !o.check.roots.Equal(g.now.offers[name].check.roots)
 	}
 	g.level.Set(next.set.slogLevel())
 	g.signals.drainFor(next.set.drainTime)

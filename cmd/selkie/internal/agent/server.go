@@ -45,17 +45,22 @@ func (g *agent) handler(profiling bool) *server.Server {
 		more = append(more, dnsCollector(g.dns.Stats))
 	}
 	routes := server.Routes{
-		"GET /api/v1/tags":         g.getTags,
-		"POST /api/v1/tags":        server.WithBody(1<<20, g.postTags),
-		"GET /api/v1/keys":         g.getKeys,
-		"POST /api/v1/keys/add":    g.postAdd,
-		"POST /api/v1/keys/use":    g.postUse,
-		"POST /api/v1/keys/retire": g.postRetire,
-		"POST /api/v1/leave":       g.postLeave,
-		"POST /api/v1/disk":        newDiskTest(g.set.dataDir).ServeHTTP,
-		"GET /api/v1/log":          g.getLog,
-		"POST /-/reload":           g.postReload,
-		"GET /metrics":             metricsHandler(g.node, g.hooks, more...).ServeHTTP,
+		"GET /api/v1/tags":            g.getTags,
+		"POST /api/v1/tags":           server.WithBody(1<<20, g.postTags),
+		"GET /api/v1/keys":            g.getKeys,
+		"POST /api/v1/keys/add":       g.postAdd,
+		"POST /api/v1/keys/use":       g.postUse,
+		"POST /api/v1/keys/retire":    g.postRetire,
+		"POST /api/v1/leave":          g.postLeave(false),
+		"POST /api/v1/leave/restart":  g.postLeave(true),
+		"POST /api/v1/register":       server.WithBody(maxServiceRequest, g.postRegister),
+		"POST /api/v1/deregister":     server.WithBody(maxServiceRequest, g.postDeregister),
+		"POST /api/v1/drain/service":  server.WithBody(maxServiceRequest, g.postDrainService),
+		"POST /api/v1/resume/service": server.WithBody(maxServiceRequest, g.postResumeService),
+		"POST /api/v1/disk":           newDiskTest(g.set.dataDir).ServeHTTP,
+		"GET /api/v1/log":             g.getLog,
+		"POST /-/reload":              g.postReload,
+		"GET /metrics":                metricsHandler(g.node, g.hooks, more...).ServeHTTP,
 	}
 	if profiling {
 		routes["GET /debug/pprof/"] = pprof.Index
@@ -70,25 +75,27 @@ func (g *agent) handler(profiling bool) *server.Server {
 		Transport:   g.set.transport.name,
 		Problems:    func() []client.Problem { return hookProblems(g.hooks) },
 		Drainer:     g.drainer,
-		Services:    g.services.configured,
+		Services:    g.announcer.services,
 		Routes:      routes,
 
 		RefreshTokens: g.token.refresh,
 	})
 }
 
-func (g *agent) postLeave(w http.ResponseWriter, r *http.Request) {
-	// Leaving continues if the client disconnects.
-	err := g.leave(context.WithoutCancel(r.Context()))
-	select {
-	case g.left <- struct{}{}:
-	default: // called before
+func (g *agent) postLeave(isRestart bool) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		// Leaving continues if the client disconnects.
+		err := g.leave(context.WithoutCancel(r.Context()), isRestart)
+		select {
+		case g.left <- struct{}{}:
+		default: // called before
+		}
+		if err != nil {
+			server.Refuse(w, http.StatusInternalServerError, err.Error())
+			return
+		}
+		server.Answer(w, g.node.Self())
 	}
-	if err != nil {
-		server.Refuse(w, http.StatusInternalServerError, err.Error())
-		return
-	}
-	server.Answer(w, g.node.Self())
 }
 
 func (g *agent) getTags(w http.ResponseWriter, _ *http.Request) { server.Answer(w, g.tags.tags()) }

@@ -1,16 +1,13 @@
 package agent
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"log/slog"
 	"net/netip"
 	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/swim"
 )
 
 const (
@@ -21,30 +18,23 @@ const (
 	failureLogInterval = time.Minute
 )
 
-// An offerer is what a serviceSet needs of a node.
-type offerer interface {
-	Offer(selkie.Service) error
-	Withdraw(name string) error
-}
-
 // A serviceSet announces the services of the settings, and runs their checks.
 type serviceSet struct {
-	node offerer
-	log  *slog.Logger
-	run  func(healthCheck, context.Context) checkResult
+	announcer *announcer
+	log       *slog.Logger
+	run       func(healthCheck, context.Context) checkResult
 
-	checking sync.WaitGroup
-	mu       sync.Mutex
-	services map[string]*service
-	interval time.Duration
-	isClosed bool
+	checking  sync.WaitGroup
+	mu        sync.Mutex
+	services  map[string]*service
+	isPartial bool // the node has refused some states
+	isClosed  bool
 }
 
 // A service is an offer with the state of its check. The mutex of the set guards it.
 type service struct {
 	offer
-	state     checkState
-	isUnknown bool // the node has refused its state
+	state checkState
 	// formerAddr is announced in place of addr while the state is inherited, because that state is about it.
 	formerAddr netip.AddrPort
 
@@ -62,8 +52,15 @@ func (s *service) announced(name string) selkie.Service {
 	return selkie.Service{Name: name, Addr: s.addr, Failure: s.state.failure}
 }
 
-func newServiceSet(node offerer, log *slog.Logger) *serviceSet {
-	return &serviceSet{node: node, log: log, run: healthCheck.run}
+func newServiceSet(a *announcer, log *slog.Logger) *serviceSet {
+	return &serviceSet{announcer: a, log: log, run: healthCheck.run, services: make(map[string]*service)}
+}
+
+// inherit takes the state that a service had before a restart. It must precede the first call of configure.
+func (s *serviceSet) inherit(former selkie.Service) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.services[former.Name] = &service{offer: offer{addr: former.Addr, check: healthCheck{kind: formerCheck}}, state: checkState{failure: former.Failure}}
 }
 
 // configure replaces the services. One whose check is the same keeps its state, and one with another check does so
@@ -76,10 +73,11 @@ func (s *serviceSet) configure(offers map[string]offer, interval time.Duration) 
 	}
 	next := make(map[string]*service)
 	for name, o := range offers {
+		o.timing = o.timing.withDefaults(interval)
 		next[name] = &service{offer: o, state: checkState{failure: o.first(name).Failure}}
 		switch old := s.services[name]; {
 		case old == nil:
-		case old.check == o.check:
+		case old.check.equal(o.check):
 			*next[name] = *old
 			next[name].offer = o
 		case o.check != (healthCheck{}):
@@ -87,32 +85,26 @@ func (s *serviceSet) configure(offers map[string]offer, interval time.Duration) 
 			next[name].formerAddr, next[name].failures = old.announced(name).Addr, old.failures
 		}
 	}
-	if err := s.announce(s.services, next); err != nil {
-		_ = s.announce(next, s.services) // it refuses only what it refused before
+	if err := s.announcer.replace(configured, announcements(next)); err != nil {
 		return err
 	}
-	s.switchChecks(next, interval)
-	s.services, s.interval = next, interval
+	s.switchChecks(next)
+	s.services = next
 	return nil
 }
 
-// announce tells the node the difference between two sets of services, and returns the first error.
-func (s *serviceSet) announce(before, after map[string]*service) (err error) {
-	for name := range before {
-		if after[name] == nil {
-			err = cmp.Or(err, s.node.Withdraw(name))
-		}
+func announcements(services map[string]*service) (all []selkie.Service) {
+	for name, service := range services {
+		all = append(all, service.announced(name))
 	}
-	for name, service := range after {
-		err = cmp.Or(err, s.node.Offer(service.announced(name)))
-	}
-	return err
+	return all
 }
 
 // switchChecks stops the checks that the next services do not have, and starts those that they lack.
-func (s *serviceSet) switchChecks(next map[string]*service, interval time.Duration) {
+func (s *serviceSet) switchChecks(next map[string]*service) {
 	isKept := func(name string) bool {
-		return s.services[name] != nil && next[name] != nil && s.services[name].check == next[name].check && interval == s.interval
+		old, now := s.services[name], next[name]
+		return old != nil && now != nil && old.check.equal(now.check) && old.timing == now.timing
 	}
 	for name, old := range s.services {
 		if old.stop != nil && !isKept(name) {
@@ -121,37 +113,40 @@ func (s *serviceSet) switchChecks(next map[string]*service, interval time.Durati
 	}
 	for name, service := range next {
 		if service.check != (healthCheck{}) && !isKept(name) {
-			s.startCheck(name, service, interval)
+			s.startCheck(name, service)
 		}
 	}
 }
 
-func (s *serviceSet) startCheck(name string, service *service, interval time.Duration) {
+func (s *serviceSet) startCheck(name string, service *service) {
 	ctx, stop := context.WithCancel(context.Background())
-	check, previous, stopped := service.check, service.stopped, make(chan struct{})
+	check, timing, previous, stopped := service.check, service.timing, service.stopped, make(chan struct{})
 	service.stop, service.stopped = stop, stopped
 	s.checking.Go(func() {
 		defer close(stopped)
 		if previous != nil {
 			<-previous // one run at a time
 		}
-		s.repeat(ctx, name, check, interval)
+		s.repeat(ctx, name, check, timing)
 	})
 }
 
-// repeat runs a check until ctx ends.
-func (s *serviceSet) repeat(ctx context.Context, name string, check healthCheck, interval time.Duration) {
+// repeat runs a check until ctx ends. A run that takes longer than the interval delays the next one.
+func (s *serviceSet) repeat(ctx context.Context, name string, check healthCheck, timing checkTiming) {
 	for began := time.Now(); ctx.Err() == nil; {
-		turn, cancel := context.WithTimeout(ctx, interval)
+		next := time.After(timing.interval)
+		run, cancel := context.WithTimeout(ctx, timing.timeout)
+		result := s.run(check, run)
+		cancel()
 		var retry <-chan time.Time
-		if hasPassed := s.report(ctx, name, s.run(check, turn)); !hasPassed && time.Since(began) < retryTime {
+		if hasPassed := s.report(ctx, name, result); !hasPassed && time.Since(began) < retryTime {
 			retry = time.After(retryPause)
 		}
 		select {
-		case <-turn.Done():
+		case <-ctx.Done():
+		case <-next:
 		case <-retry:
 		}
-		cancel()
 	}
 }
 
@@ -179,48 +174,39 @@ func (s *serviceSet) report(ctx context.Context, name string, r checkResult) (ha
 		s.log.Warn("a health check failed once, and the service stays usable",
 			"service", name, "reason", r.failure, "said", r.detail, "failures", service.failures)
 	}
-	if now != before || service.isUnknown {
-		s.publish(name, service)
+	if now != before || s.isPartial {
+		s.publish()
 	}
 	return service.state.hasPassed
 }
 
-// publish tells the node the state of a service.
-func (s *serviceSet) publish(name string, service *service) {
-	err := s.node.Offer(service.announced(name))
-	if errors.Is(err, swim.ErrTooBig) { // otherwise the others would go on using it
-		if err = errors.Join(err, s.node.Withdraw(name)); !service.isUnknown {
-			s.log.Error("service withdrawn: its failure does not fit into the tags", "service", name, "error", err)
-		}
-	}
-	service.isUnknown = err != nil
+// publish announces the states of the services.
+func (s *serviceSet) publish() {
+	s.isPartial = !s.announcer.update(configured, announcements(s.services))
 }
 
 // recheck forgets the results of all checks, and runs them at once.
-func (s *serviceSet) recheck() {
+func (s *serviceSet) recheck() { s.recheckIf(func(string) bool { return true }) }
+
+// recheckOne is recheck for one service.
+func (s *serviceSet) recheckOne(name string) {
+	s.recheckIf(func(other string) bool { return other == name })
+}
+
+func (s *serviceSet) recheckIf(isMeant func(name string) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.isClosed {
 		return
 	}
 	for name, service := range s.services {
-		if service.stop != nil {
+		if service.stop != nil && isMeant(name) {
 			service.stop()
 			service.state = checkState{failure: notChecked}
-			s.publish(name, service)
-			s.startCheck(name, service, s.interval)
+			s.startCheck(name, service)
 		}
 	}
-}
-
-// configured returns the services of the settings, also those that the node does not announce.
-func (s *serviceSet) configured() (all []selkie.Service) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for name, service := range s.services {
-		all = append(all, service.announced(name))
-	}
-	return all
+	s.publish()
 }
 
 // failures returns how often the check of each service has failed.
@@ -240,7 +226,7 @@ func (s *serviceSet) failures() map[string]uint64 {
 func (s *serviceSet) close() {
 	s.mu.Lock()
 	s.isClosed = true
-	s.switchChecks(nil, 0)
+	s.switchChecks(nil)
 	s.mu.Unlock()
 	s.checking.Wait()
 }

@@ -33,7 +33,8 @@ type checkBench struct {
 
 func newCheckBench(t *testing.T) *checkBench {
 	b := &checkBench{t: t, node: nodetest.Start(t, mem.NewNetwork(), "10.0.0.1:1"), running: make(map[healthCheck]bool)}
-	b.serviceSet = newServiceSet(b.node, slog.New(slog.DiscardHandler))
+	b.serviceSet = newServiceSet(newAnnouncer(nil, assert.NewLogger()), slog.New(slog.DiscardHandler))
+	b.announcer.attach(b.node)
 	b.run = b.check
 	t.Cleanup(b.close)
 	return b

@@ -33,7 +33,7 @@ type settings struct {
 	admin, tokenFile                  string
 	leaveTimeout                      time.Duration
 	timing                            timing
-	services, checks                  []string
+	services, checks, checkOptions    []string
 	checkInterval, drainTime          time.Duration
 	dns                               dnsSettings
 	logLevel, logFormat               string
@@ -98,7 +98,8 @@ func newSettings() *settings {
 	f.Var(&s.tags, "tag", "tag that all members can see; repeatable")
 	f.StringArrayVar(&s.services, "service", nil, "service to announce; also NAME=IP:PORT; repeatable")
 	f.StringArrayVar(&s.checks, "check", nil, "health check of a service; repeatable; see 'selkie help health-checks'")
-	f.DurationVar(&s.checkInterval, "check-interval", 2*time.Second, "interval and timeout of health checks")
+	f.StringArrayVar(&s.checkOptions, "check-option", nil, "interval, timeout, server-name or ca-file of one health check; repeatable")
+	f.DurationVar(&s.checkInterval, "check-interval", 2*time.Second, "default interval and timeout of health checks")
 	f.DurationVar(&s.drainTime, "drain-time", 0, "how long to stay drained after SIGTERM or SIGINT before leaving")
 	s.dns.on(f)
 	s.wire.On(f, "packet format, which must be the same on all members; those of the Rust library foca have no encryption")

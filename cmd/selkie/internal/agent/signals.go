@@ -23,6 +23,7 @@ type signals struct {
 	dump      chan os.Signal
 	limit     atomic.Int64 // longest time between the close of end and the exit
 	drainTime atomic.Int64
+	isRestart atomic.Bool // the signal to end was that for a restart, which needs no drain
 }
 
 // EndTime is the longest time between leaving the cluster and the exit.
@@ -33,16 +34,18 @@ func askForSignals(ctx context.Context) *signals {
 	s := &signals{end: make(chan struct{}), drain: make(chan time.Duration, 1), reload: make(chan os.Signal, 1), dump: make(chan os.Signal, 1)}
 	s.allow(0)
 	reapOrphans()
-	hangup := make(chan os.Signal, 1)
-	notifyMore(hangup, s.reload, s.dump)
+	hangup, restart := make(chan os.Signal, 1), make(chan os.Signal, 1)
+	notifyMore(hangup, restart, s.reload, s.dump)
 	go func() {
 		select {
 		case <-ctx.Done():
 		case <-hangup:
+		case <-restart:
+			s.isRestart.Store(true)
 		}
 		again := make(chan os.Signal, 1)
 		signal.Notify(again, os.Interrupt, syscall.SIGTERM)
-		if wait := time.Duration(s.drainTime.Load()); wait > 0 {
+		if wait := time.Duration(s.drainTime.Load()); wait > 0 && !s.isRestart.Load() {
 			s.drain <- wait
 			select {
 			case <-time.After(wait):

@@ -8,13 +8,14 @@ import (
 	"syscall"
 )
 
-// notifyMore asks for SIGHUP and SIGUSR1. SIGHUP means reload. But if the terminal of the agent has closed,
+// notifyMore asks for SIGHUP, SIGUSR1 and SIGUSR2. SIGHUP means reload. But if the terminal of the agent has closed,
 // it means end, unless the agent was started with nohup.
-func notifyMore(end, reload, dump chan<- os.Signal) {
+func notifyMore(end, restart, reload, dump chan<- os.Signal) {
 	bound := !signal.Ignored(syscall.SIGHUP) && hasTerminal()
 	hangup := make(chan os.Signal, 1)
 	signal.Notify(hangup, syscall.SIGHUP)
 	signal.Notify(dump, syscall.SIGUSR1)
+	signal.Notify(restart, syscall.SIGUSR2)
 	// Then writing to a closed pipe is an error, and does not kill the process.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	// The same for writing to the terminal from the background.

@@ -53,7 +53,8 @@ func (r *tokenRig) start() {
 	g.started, err = newValidator(g.set, g.log).validate(r.t.Context())
 	r.must(err)
 	g.now, g.node = g.started, nodetest.Start(r.t, mem.NewNetwork(), "10.0.0.1:1")
-	g.tags, g.services = newTagStore(nil, g.node), newServiceSet(g.node, g.log)
+	g.announcer = newAnnouncer(nil, g.log)
+	g.tags, g.services = newTagStore(nil, g.node), newServiceSet(g.announcer, g.log)
 	g.startAPI(false)
 	r.t.Cleanup(g.token.close)
 	r.agent = g

@@ -30,8 +30,9 @@ type plan struct {
 	node             selkie.Config // without log and transport
 	tcp              tcp.Config    // for --transport tcp
 	bind, advertised netip.AddrPort
-	dns              netip.AddrPort   // zero without --dns
-	offers           map[string]offer // by the name of the service
+	dns              netip.AddrPort    // zero without --dns
+	offers           map[string]offer  // by the name of the service
+	drainedServices  map[string]string // the reasons of the saved drains; nil at a reload
 
 	admin      socket.Endpoint // zero for a socket in the default directory
 	socketName string          // of that socket; empty if it is named after the port of the node
@@ -81,7 +82,7 @@ func (v *validator) validate(ctx context.Context) (*plan, error) {
 	if !p.node.Wire.Foreign() {
 		p.node.Cluster = s.cluster
 	}
-	steps := []func(context.Context, *plan) error{v.addresses, v.protocol, v.seeds, v.services, v.dns, v.admin, v.keys, v.certificates, v.savedDrain, v.rehearse}
+	steps := []func(context.Context, *plan) error{v.addresses, v.protocol, v.seeds, v.services, v.dns, v.admin, v.keys, v.certificates, v.savedDrain, v.savedServiceDrains, v.rehearse}
 	for _, step := range steps {
 		if err := step(ctx, p); err != nil {
 			return nil, err
@@ -287,10 +288,15 @@ func (v *validator) rehearse(ctx context.Context, p *plan) error {
 
 // rehearseOffers fails if the services do not fit beside the tags.
 func (v *validator) rehearseOffers(node offerer, p *plan) error {
+	var services []selkie.Service
 	for name, o := range p.offers {
-		if err := node.Offer(o.first(name)); err != nil {
-			return exit.Errorf(exit.Usage, "%s: %w", v.set.called("service"), v.set.rephrase(err))
-		}
+		services = append(services, o.first(name))
+	}
+	if len(services) == 0 {
+		return nil
+	}
+	if err := node.SetServices(services); err != nil {
+		return exit.Errorf(exit.Usage, "%s: %w", v.set.called("service"), v.set.rephrase(err))
 	}
 	return nil
 }

@@ -41,7 +41,7 @@ func (g *agent) wait() error {
 	signals.mustEnd()
 	var err error
 	if !left {
-		err = g.leave(context.Background())
+		err = g.leave(context.Background(), signals.isRestart.Load())
 	}
 	if err = errors.Join(err, g.node.Close()); err != nil {
 		g.log.Error(err.Error())
@@ -71,8 +71,24 @@ func (g *agent) awaitEnd(input <-chan struct{}, stopping func()) (left bool) {
 	}
 }
 
-// leave leaves the cluster within --leave-timeout.
-func (g *agent) leave(ctx context.Context) error {
+// leave leaves the cluster. For a restart it makes the other members and the next process keep the services.
+func (g *agent) leave(ctx context.Context, isRestart bool) error {
+	if isRestart {
+		g.log.Info("keeping the services for a restart")
+		g.announceRestart()
+	}
+	if g.dns != nil {
+		_ = g.dns.Close() // a client tries again after silence, but may give up after SERVFAIL
+	}
+	err := g.leaveCluster(ctx)
+	if isRestart {
+		err = errors.Join(err, g.saveHandover())
+	}
+	return err
+}
+
+// leaveCluster leaves the cluster within --leave-timeout.
+func (g *agent) leaveCluster(ctx context.Context) error {
 	// The protocol has a little less time, so that it can report that no member has acked.
 	ctx, cancel := context.WithTimeout(ctx, g.set.leaveTimeout+time.Second/4)
 	defer cancel()

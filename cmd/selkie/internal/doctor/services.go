@@ -7,6 +7,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
 // maxServiceFindings is how many services get a finding of their own.
@@ -21,7 +22,7 @@ func services(e *Evidence) []Finding {
 	isFailing := make(map[string]bool) // on a member that runs; a drain is intended, and down members have their own check
 	for _, m := range e.Members {
 		for s := range m.Services() {
-			isFailing[s.Name] = isFailing[s.Name] || s.Failure != "" && m.State.Active() && describe.Drain(m) == ""
+			isFailing[s.Name] = isFailing[s.Name] || s.Failure != "" && !servicetag.IsDrain(s.Failure) && m.State.Active() && describe.Drain(m) == ""
 		}
 	}
 	var outages, others []Finding

@@ -35,6 +35,7 @@ type Server struct {
 	responder *responder
 	udp, tcp  *dns.Server
 	stop      context.CancelFunc
+	closing   sync.Once
 	workers   sync.WaitGroup
 	started   <-chan struct{} // closed when the node has joined, or after startWait
 	log       *slog.Logger
@@ -193,11 +194,13 @@ func (s *Server) Stats() Stats {
 	return stats
 }
 
-// Close stops the server, and waits for the answers that have begun.
-func (s *Server) Close() error {
-	err := errors.Join(s.udp.Shutdown(), s.tcp.Shutdown())
-	s.stop()
-	s.workers.Wait()
+// Close stops the server, and waits for the answers that have begun. Further calls do nothing.
+func (s *Server) Close() (err error) {
+	s.closing.Do(func() {
+		s.stop()
+		err = errors.Join(s.udp.Shutdown(), s.tcp.Shutdown())
+		s.workers.Wait()
+	})
 	return err
 }
 

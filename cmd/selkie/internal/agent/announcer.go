@@ -1,0 +1,214 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/netip"
+	"slices"
+	"sync"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/api/server"
+	"github.com/selkie-go/selkie/internal/servicetag"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// An offerer is what an announcer needs of a node.
+type offerer interface {
+	SetServices([]selkie.Service) error
+}
+
+// An announcer gives the node the configured and the registered services, with their drains. Any goroutine may call it.
+type announcer struct {
+	log *slog.Logger
+
+	mu        sync.Mutex
+	node      offerer // nil before the node has started, and after detach
+	sources   [numSources][]selkie.Service
+	drains    map[string]string // the reasons, by service
+	announced []selkie.Service
+	isPartial bool // some services did not fit into the tags
+}
+
+// A source is where services come from. If two have the same instance, the first one counts.
+type source int
+
+const (
+	configured source = iota
+	registered
+	numSources
+)
+
+func newAnnouncer(drains map[string]string, log *slog.Logger) *announcer {
+	a := &announcer{log: log, drains: make(map[string]string)}
+	maps.Copy(a.drains, drains)
+	return a
+}
+
+// attach announces the services that were collected before the node started.
+func (a *announcer) attach(node offerer) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.node = node
+	a.publishWhatFits()
+}
+
+// detach ends the announcements.
+func (a *announcer) detach() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.node = nil
+}
+
+// replace replaces the services of a source. After an error nothing has changed.
+func (a *announcer) replace(from source, services []selkie.Service) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	before := a.sources[from]
+	a.sources[from] = services
+	if err := a.publish(a.merged()); err != nil {
+		a.sources[from] = before
+		return err
+	}
+	a.isPartial = false
+	return nil
+}
+
+// update is replace for a change of health, which cannot be refused. It reports whether everything was announced.
+func (a *announcer) update(from source, services []selkie.Service) (isWhole bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.sources[from] = services
+	a.publishWhatFits()
+	return !a.isPartial
+}
+
+// drain drains all instances of a service, including later ones.
+func (a *announcer) drain(name, reason string) error {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if _, isDrained := a.drains[name]; !isDrained {
+		if err := a.checkOffered(name); err != nil {
+			return err
+		}
+		if len(a.drains) >= maxServices {
+			return server.Conflict(fmt.Errorf("%d services are drained already: resume those that are gone", maxServices))
+		}
+	}
+	a.drains[name] = reason
+	a.publishWhatFits()
+	return nil
+}
+
+// isDrained reports whether a service is drained. It fails for one that is neither drained nor offered.
+func (a *announcer) isDrained(name string) (bool, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if _, isDrained := a.drains[name]; isDrained {
+		return true, nil
+	}
+	return false, a.checkOffered(name)
+}
+
+func (a *announcer) checkOffered(name string) error {
+	if !slices.ContainsFunc(a.merged(), func(s selkie.Service) bool { return s.Name == name }) {
+		return server.Conflict(fmt.Errorf("this agent has no configured or registered service %s", name))
+	}
+	return nil
+}
+
+func (a *announcer) resume(name string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	delete(a.drains, name)
+	a.publishWhatFits()
+}
+
+// services returns all services, including those that the node does not announce.
+func (a *announcer) services() []selkie.Service {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.merged()
+}
+
+// servicesOf returns the services of a source without their drains.
+func (a *announcer) servicesOf(from source) []selkie.Service {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.sources[from]
+}
+
+// An instanceKey identifies an instance. Its address has no IP if that is the member's.
+type instanceKey struct {
+	name string
+	addr netip.AddrPort
+}
+
+func keyOf(s selkie.Service) instanceKey {
+	ip := s.Addr.Addr().Unmap()
+	if ip.IsUnspecified() {
+		ip = netip.Addr{}
+	}
+	return instanceKey{s.Name, netip.AddrPortFrom(ip, s.Addr.Port())}
+}
+
+func (a *announcer) merged() (all []selkie.Service) {
+	seen := make(map[instanceKey]bool)
+	for _, s := range slices.Concat(a.sources[:]...) {
+		if reason, isDrained := a.drains[s.Name]; isDrained {
+			s.Failure = servicetag.DrainFailure(reason)
+		}
+		if !seen[keyOf(s)] {
+			seen[keyOf(s)], all = true, append(all, s)
+		}
+	}
+	return all
+}
+
+func (a *announcer) publish(services []selkie.Service) error {
+	if a.node == nil || len(services)+len(a.announced) == 0 { // a node on a foreign wire refuses even that
+		return nil
+	}
+	err := a.node.SetServices(services)
+	if err == nil {
+		a.announced = services
+	}
+	return err
+}
+
+// publishWhatFits leaves out services if the tags are full, because the others must not go on using one that fails.
+// Other errors mean that the node has left, and then nobody needs the news.
+func (a *announcer) publishWhatFits() {
+	err := a.publish(a.merged())
+	isPartial := errors.Is(err, swim.ErrTooBig)
+	if isPartial && !a.isPartial {
+		a.log.Error("services withdrawn: their failures do not fit into the tags", "error", err)
+	}
+	if a.isPartial = isPartial; !isPartial {
+		return
+	}
+	healthy := slices.DeleteFunc(a.merged(), func(s selkie.Service) bool { return s.Failure != "" })
+	if a.publish(healthy) != nil {
+		_ = a.publish(slices.DeleteFunc(healthy, func(s selkie.Service) bool { return !slices.Contains(a.announced, s) })) // these did fit
+	}
+}
+
+// addTo returns the tags with which a node starts, so that no member sees it without its services. If these might not
+// fit beside its name, they are left to attach.
+func (a *announcer) addTo(tags map[string]string, name string) map[string]string {
+	const overhead, drainSize = 8, 2 * servicetag.MaxReason // of one tag, and of those of a drain
+	var offers []servicetag.Offer
+	for _, s := range a.services() {
+		offers = append(offers, servicetag.Offer(s))
+	}
+	all, size := overlay(tags, servicetag.Tags(offers), nil), len(name)+drainSize
+	for key, value := range all {
+		size += len(key) + len(value) + overhead
+	}
+	if len(offers) == 0 || size > selkie.MaxMetadata {
+		return tags
+	}
+	return all
+}

@@ -1,0 +1,140 @@
+package agent
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/durable"
+	"github.com/selkie-go/selkie/internal/servicetag"
+)
+
+// This file carries the state of the services from an agent that leaves for a restart to its successor.
+
+const (
+	handoverFileName = "restart" // in --data-dir
+	// spreadTime is how long other members need to learn a tag. They do not fetch the tags of a member that has left.
+	spreadTime = time.Second
+)
+
+// A handover is the content of the file.
+type handover struct {
+	Time       time.Time      `json:"time"`
+	Configured []savedService `json:"configured"`
+	Registered []savedService `json:"registered"`
+}
+
+type savedService struct {
+	Name       string  `json:"service"`
+	Addr       string  `json:"addr"`
+	Failure    string  `json:"failure,omitempty"`
+	TTLSeconds float64 `json:"ttl_seconds,omitempty"`
+}
+
+func savedServiceOf(s selkie.Service, ttl time.Duration) savedService {
+	return savedService{s.Name, servicetag.Format(s.Addr, ""), s.Failure, ttl.Seconds()}
+}
+
+func (s savedService) service() (selkie.Service, bool) {
+	addr, _, ok := servicetag.Parse(s.Name, s.Addr, netip.Addr{})
+	return selkie.Service{Name: s.Name, Addr: addr, Failure: s.Failure}, ok
+}
+
+// loadHandover returns nothing unless the agent has just left for a restart.
+func loadHandover(dir string) (handover, error) {
+	path := filepath.Join(dir, handoverFileName)
+	if dir == "" || !safefile.Exists(path) || safefile.IsStream(path) {
+		return handover{}, nil
+	}
+	var h handover
+	text, err := durable.Load(path)
+	if err == nil {
+		err = json.Unmarshal(text, &h)
+	}
+	if err != nil {
+		return handover{}, err
+	}
+	if age := time.Since(h.Time); age.Abs() > servicetag.RestartTime {
+		return handover{}, fmt.Errorf("the agent left %v ago, and has only %v for a restart", age.Round(time.Second), servicetag.RestartTime)
+	}
+	return h, nil
+}
+
+// removeHandover makes sure that the file is used only once. The node must have locked the directory.
+func removeHandover(dir string) error {
+	if dir == "" {
+		return nil
+	}
+	if err := os.Remove(filepath.Join(dir, handoverFileName)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// inheritServices gives the configured services their state from before the restart, and returns the instances.
+func (g *agent) inheritServices() (instances []savedService) {
+	h, err := loadHandover(g.set.dataDir)
+	if err != nil {
+		g.log.Warn("the state of the services from before the restart is not used", "error", err)
+	}
+	for _, saved := range h.Configured {
+		if s, ok := saved.service(); ok {
+			g.services.inherit(s)
+		}
+	}
+	return h.Registered
+}
+
+// restoreInstances registers instances with their whole TTL, because nobody could renew them during the restart.
+func (g *agent) restoreInstances(instances []savedService) {
+	for _, saved := range instances {
+		if s, ok := saved.service(); ok {
+			if err := g.registry.register(s, min(time.Duration(saved.TTLSeconds*float64(time.Second)), api.MaxTTL)); err != nil {
+				g.log.Warn("an instance from before the restart is not registered again", "service", s.Name, "error", err)
+			}
+		}
+	}
+}
+
+// announceRestart asks the other members to keep our services after we have left, and waits until they know.
+func (g *agent) announceRestart() {
+	if len(g.announcer.services()) == 0 {
+		return
+	}
+	if _, err := g.tags.change(map[string]string{servicetag.Restarting: ""}, nil); err != nil {
+		g.log.Error("the other members will not keep the services during the restart", "error", err)
+		return
+	}
+	time.Sleep(spreadTime)
+}
+
+// saveHandover saves the state of the services for the next start.
+func (g *agent) saveHandover() error {
+	h := handover{Time: time.Now(), Registered: g.registry.saved()}
+	for _, s := range g.announcer.servicesOf(configured) {
+		h.Configured = append(h.Configured, savedServiceOf(s, 0))
+	}
+	switch {
+	case len(h.Configured)+len(h.Registered) == 0:
+		return nil
+	case g.set.dataDir == "":
+		g.log.Warn("without --data-dir, the next start has no registered instances and no results of health checks")
+		return nil
+	}
+	text, err := json.Marshal(h)
+	if err == nil {
+		err = durable.Store(filepath.Join(g.set.dataDir, handoverFileName), 0o600, text)
+	}
+	if err != nil {
+		return fmt.Errorf("the state of the services was not saved for the restart: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,89 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+	"sync"
+
+	"github.com/selkie-go/selkie/internal/durable"
+	"github.com/selkie-go/selkie/internal/servicetag"
+)
+
+// serviceDrainPrefix and the name of a drained service are the name of its file in --data-dir.
+const serviceDrainPrefix = drainFileName + "-"
+
+// A serviceDrainer drains and resumes single services, and keeps their files in step.
+type serviceDrainer struct {
+	announcer *announcer
+	file      *drainFile        // of the whole agent; nil without --data-dir
+	recheck   func(name string) // makes a service fail until it passes its check again
+	log       *slog.Logger
+
+	requests sync.Mutex // one at a time; held while the disk works
+}
+
+// drain drains even if the disk fails. It reports whether the drain will survive a restart.
+func (d *serviceDrainer) drain(name, reason string) (isSaved bool, err error) {
+	d.requests.Lock()
+	defer d.requests.Unlock()
+	reason = servicetag.Cut(reason)
+	if err := d.announcer.drain(name, reason); err != nil {
+		return false, err
+	}
+	d.log.Info("service drained", "service", name, "reason", reason)
+	if d.file == nil {
+		return false, nil
+	}
+	if err := d.file.ofService(name).save(reason); err != nil {
+		d.log.Error("drain not saved", "service", name, "error", err)
+		return false, fmt.Errorf("drained, but not saved, so a restart may end the drain: %w", err)
+	}
+	return true, nil
+}
+
+// resume reports whether the service was drained. After an error it stays so.
+func (d *serviceDrainer) resume(name string) (wasDrained bool, err error) {
+	d.requests.Lock()
+	defer d.requests.Unlock()
+	if wasDrained, err = d.announcer.isDrained(name); !wasDrained {
+		return false, err
+	}
+	if d.file != nil {
+		if err := d.file.ofService(name).remove(); err != nil {
+			d.log.Error("saved drain not removed", "service", name, "error", err)
+			return true, fmt.Errorf("not resumed, because the saved drain cannot be removed: %w", err)
+		}
+	}
+	d.recheck(name) // its server may have been restarted since its last success
+	d.announcer.resume(name)
+	d.log.Info("service resumed", "service", name)
+	return true, nil
+}
+
+// savedServiceDrains finds the services that were drained before the start. A damaged file still says that one was.
+func (v *validator) savedServiceDrains(_ context.Context, p *plan) error {
+	f := newDrainFile(v.set.dataDir)
+	if f == nil || v.started != nil {
+		return nil
+	}
+	p.drainedServices = make(map[string]string)
+	entries, _ := os.ReadDir(v.set.dataDir) // the node refuses a directory that it cannot use
+	for _, entry := range entries {
+		name, isDrain := strings.CutPrefix(entry.Name(), serviceDrainPrefix)
+		if !isDrain || servicetag.CheckName(name) != nil {
+			continue
+		}
+		reason, err := f.ofService(name).load()
+		if errors.Is(err, durable.ErrDamaged) {
+			v.warn("the reason of the saved drain is lost", "service", name, "error", err)
+		} else if err != nil {
+			return fmt.Errorf("%s: %w", v.set.called("data-dir"), err)
+		}
+		p.drainedServices[name] = string(reason)
+	}
+	return nil
+}

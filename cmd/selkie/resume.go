@@ -1,0 +1,140 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/escape"
+	"github.com/selkie-go/selkie/internal/servicetag"
+	"github.com/spf13/cobra"
+)
+
+func (a *app) resumeCommand() *cobra.Command {
+	var wait time.Duration
+	var service string
+	c := &cobra.Command{
+		Use:         "resume",
+		SuggestFor:  []string{"undrain", "uncordon"},
+		Annotations: otherwise("it resumes the agent that --admin names"),
+		Short:       "Put a drained agent's services back into rotation",
+		Long: `End the drain of an agent, or with --service that of one service. Neither ends the other.
+An agent that is shutting down refuses.
+
+Health checks run again at once, and each service becomes usable after its first success.
+In a rolling deployment, use --wait: the exit code is 3 unless each resumed service has a
+usable instance within that time.`,
+		Example: "  selkie resume --wait 30s\n  selkie resume --service web --wait 30s",
+		Args:    cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if wait < 0 {
+				return exit.Errorf(exit.Usage, "--wait must not be negative")
+			}
+			if err := checkServiceFlag(c, service); err != nil {
+				return err
+			}
+			return a.resume(c.Context(), service, wait)
+		},
+	}
+	c.Flags().DurationVar(&wait, "wait", 0, "how long to wait for the services to become usable")
+	c.Flags().StringVar(&service, "service", "", "resume only this service")
+	nameValue(c, "service", "NAME")
+	return a.talks(c)
+}
+
+// requestResume resumes a service, or the whole agent if service is empty, and says what has happened.
+func requestResume(ctx context.Context, c *client.Client, service string) (string, error) {
+	outcomes := map[bool]string{true: " has resumed", false: " was not drained, so nothing has changed"}
+	if service != "" {
+		wasDrained, err := c.ResumeService(ctx, service)
+		return service + outcomes[wasDrained], tooOld(ctx, c, err, forServiceDrains)
+	}
+	before, err := c.Self(ctx)
+	wasDrained := err != nil || describe.Drain(before.Member) != ""
+	self, err := c.Resume(ctx)
+	return describe.Called(describe.Ref(self)) + outcomes[wasDrained], tooOld(ctx, c, err, forServices)
+}
+
+func (a *app) resume(ctx context.Context, service string, wait time.Duration) error {
+	outcome, err := ask(ctx, a, answerTime, func(c *client.Client, ctx context.Context) (string, error) { return requestResume(ctx, c, service) })
+	if err != nil {
+		return err
+	}
+	a.say("%s", outcome)
+	for end := time.Now().Add(wait); ; {
+		unusable, err := a.unusableServices(ctx, service)
+		switch {
+		case err != nil || unusable == "":
+			return err
+		case wait == 0:
+			a.say("%s", unusable)
+			return nil
+		case time.Now().After(end):
+			return exit.Errorf(exit.Nothing, "after %v, %s", wait, unusable)
+		}
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(retry):
+		}
+	}
+}
+
+// unusableServices says why a service of the agent is not usable, or, if the name is empty, any service that has no
+// drain of its own.
+func (a *app) unusableServices(ctx context.Context, service string) (string, error) {
+	var offers []client.Service
+	isOutside := false // of its cluster, so that it lists no services
+	err := a.tell(ctx, answerTime, func(c *client.Client, ctx context.Context) (err error) {
+		offers, err = c.Services(ctx, "", true)
+		if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status == http.StatusServiceUnavailable {
+			isOutside = true
+			return nil
+		}
+		return err
+	})
+	if err != nil {
+		return "", err
+	}
+	self, err := ask(ctx, a, answerTime, (*client.Client).Self) // afterwards, because one that has left lists nothing
+	if err != nil {
+		return "", err
+	}
+	if !self.Member.State.Active() {
+		return "the agent is no longer a member", nil
+	}
+	if isOutside {
+		offers = describe.Services(slices.Values([]selkie.Member{self.Member}), nil)
+	}
+	_, isDrained := self.Member.Drained()
+	offers = slices.DeleteFunc(offers, func(s client.Service) bool {
+		hasOwnDrain := !isDrained && servicetag.IsDrain(s.Reason)
+		return s.MemberAddr != self.Member.Addr() || s.Name != service && (service != "" || hasOwnDrain)
+	})
+	if service != "" && len(offers) == 0 {
+		return service + " has no instance", nil
+	}
+	return whyUnusable(offers), nil
+}
+
+// whyUnusable names the services that have no usable instance.
+func whyUnusable(offers []client.Service) string {
+	isSettled := make(map[string]bool)
+	for _, s := range offers {
+		isSettled[s.Name] = isSettled[s.Name] || s.Usable
+	}
+	var reasons []string
+	for _, s := range offers {
+		if !isSettled[s.Name] {
+			isSettled[s.Name], reasons = true, append(reasons, escape.Quote(s.Name)+" is not usable: "+s.Reason)
+		}
+	}
+	return strings.Join(reasons, "; ")
+}
