@@ -45,7 +45,7 @@ var rooms = []room{
 	{path: "internal/catalog", ours: []string{".", "client", "internal/api/describe", "internal/explain", "internal/insight"}},
 	{path: "internal/api/server", ours: []string{".", "swim", "transport/mem", "client", "internal"}},
 	{path: "admin", ours: []string{".", "client", "transport/mem", "transport/tcp", "internal/api/server", "internal/inspect"}},
-	{path: "client", ours: []string{".", "internal/api", "internal/escape"}},
+	{path: "client", ours: []string{".", "internal/api", "internal/escape", "internal/servicetag"}},
 	{path: "prom", ours: []string{".", "swim", "transport"}, others: true}, // users combine it with later versions of the root
 	{path: "deploy/kubernetes/schema", others: true},
 	{path: "deploy/e2e", ours: []string{".", "client"}},
