@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -14,18 +15,19 @@ var serviceNames = []string{"web", "db"}
 
 // offering is what a process has announced without an error.
 type offering struct {
-	services  map[string]selkie.Service
+	services  map[string][]selkie.Service // the instances, by name
 	isDrained bool
 }
 
-// changeServices offers, withdraws, drains and resumes in quick succession, and writes tags back meanwhile.
+// changeServices offers, withdraws, drains and resumes in quick succession, and writes tags back meanwhile. It also
+// changes the instances of a service, and drains or resumes that service alone in the way that the agent does.
 func (c *cluster) changeServices() {
 	for range pick(c.rand, 1, 3, 20) {
 		p, name := c.anyProcess(), pick(c.rand, serviceNames...)
-		next := offering{map[string]selkie.Service{}, p.offering.isDrained}
+		next := offering{map[string][]selkie.Service{}, p.offering.isDrained}
 		maps.Copy(next.services, p.offering.services)
 		var err error
-		switch c.rand.IntN(7) {
+		switch c.rand.IntN(10) {
 		case 0:
 			delete(next.services, name)
 			err = p.Withdraw(name)
@@ -35,10 +37,15 @@ func (c *cluster) changeServices() {
 			next.isDrained, err = false, p.Resume()
 		case 3:
 			err = p.SetTags(maps.Collect(p.Self().Tags()))
+		case 4, 5:
+			next.services[name] = c.drawInstances(p, name, pick(c.rand, 2, 3, 12, 100))
+			err = p.SetServices(next.instances())
+		case 6, 7:
+			next.services[name] = withFailure(next.services[name], pick(c.rand, "", servicetag.DrainFailure("deploy")))
+			err = p.SetServices(next.instances())
 		default:
-			at := netip.AddrPortFrom(p.host.addr.Addr(), pick[uint16](c.rand, 80, 8080))
-			next.services[name] = selkie.Service{Name: name, Addr: at, Failure: pick(c.rand, "", "", "status 503")}
-			err = p.Offer(next.services[name])
+			next.services[name] = c.drawInstances(p, name, 1)
+			err = p.Offer(next.services[name][0])
 		}
 		c.note("services", "%v announces %v: %v", p, next, err)
 		if err == nil {
@@ -49,14 +56,42 @@ func (c *cluster) changeServices() {
 	}
 }
 
+func (o offering) instances() []selkie.Service {
+	return slices.Concat(slices.Collect(maps.Values(o.services))...)
+}
+
+func (c *cluster) drawInstances(p *process, name string, count int) (all []selkie.Service) {
+	if !c.hasStreams() {
+		count = min(count, 3) // large tags do not reach a member without streams
+	}
+	for _, offset := range c.rand.Perm(count + 1)[:count] {
+		at := netip.AddrPortFrom(p.host.addr.Addr(), uint16(8080+offset))
+		all = append(all, selkie.Service{Name: name, Addr: at, Failure: pick(c.rand, "", "", "status 503")})
+	}
+	return all
+}
+
+func withFailure(instances []selkie.Service, failure string) (all []selkie.Service) {
+	for _, s := range instances {
+		s.Failure = failure
+		all = append(all, s)
+	}
+	return all
+}
+
 // checkServices checks that all processes have the endpoints and owners that follow from the announcements.
 func (c *cluster) checkServices() *violation {
 	for _, name := range serviceNames {
 		var usable []netip.AddrPort
 		var owning []string
 		for _, q := range c.running() {
-			if s, ok := q.offering.services[name]; ok && !q.offering.isDrained {
-				if owning = append(owning, q.host.name); s.Failure == "" {
+			instances := q.offering.services[name]
+			if len(instances) == 0 || q.offering.isDrained {
+				continue
+			}
+			owning = append(owning, q.host.name)
+			for _, s := range instances {
+				if s.Failure == "" {
 					usable = append(usable, s.Addr)
 				}
 			}
