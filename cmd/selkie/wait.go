@@ -25,7 +25,7 @@ After --timeout the exit code is 1, or 4 if the agent never responded.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			switch {
 			case members < 1:
-				return exit.Errorf(exit.Usage, "--members must be at least 1")
+				return exit.Errorf(exit.Usage, "--members must be at least 1: say how many members to wait for")
 			case timeout <= 0:
 				return exit.Errorf(exit.Usage, "--timeout must be more than 0")
 			}

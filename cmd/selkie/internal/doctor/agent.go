@@ -18,7 +18,7 @@ import (
 // advice has the level of a kind of problem, and a remedy if its text has none.
 var advice = map[selkie.ProblemKind]Finding{
 	selkie.ProblemNoSeed:   {Level: Failure, Remedy: "start a seed, open UDP and TCP to it, and compare --cluster and the key"},
-	selkie.ProblemRefused:  {Level: Warning, Remedy: "give that member the right --cluster and --key-file, or stop it"},
+	selkie.ProblemRefused:  {Level: Warning, Remedy: "correct that setting on the other member, or stop it"},
 	selkie.ProblemStorage:  {Level: Failure, Remedy: "free some space, and check the owner and mode of --data-dir"},
 	selkie.ProblemLost:     {Level: Warning, Remedy: "make the reader of events and messages faster, or look at the network"},
 	selkie.ProblemSetAside: {Level: Warning, Remedy: "look into the copy if you miss an entry"},
@@ -45,6 +45,8 @@ func agent(e *Evidence) (found []Finding) {
 		// The problem with seeds, which follows, has the same details as the reason.
 		if e.NotReady != "" && !slices.ContainsFunc(e.Self.Problems, func(p client.Problem) bool { return p.Kind == string(selkie.ProblemNoSeed) }) {
 			f.Text += ": " + e.NotReady
+		} else if e.NotReady != "" {
+			f.Text += ", because it has reached no seed"
 		}
 		found = append(found, f)
 	}
