@@ -58,6 +58,10 @@ soak: ## Simulate fresh seeds for an hour, or HOURS, and enter that into the led
 headline: ## Compare the headline benchmarks with the latest release, on a quiet machine; takes about 10 minutes
 	go run ./internal/dev/headline
 
+.PHONY: balancers
+balancers: ## Measure services behind HAProxy and nginx, as root on a quiet machine; takes about 20 minutes
+	.ci/balancers
+
 bench: ## Print the figures of the protocol, then those of other implementations
 	go test ./swim -run '^$$' -bench .
 	cd internal/dev/bench && go test -run '^$$' -bench .

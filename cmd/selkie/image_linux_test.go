@@ -18,13 +18,13 @@ import (
 )
 
 // shipped returns a file of the repository.
-func shipped(t *testing.T, path string) string {
+func shipped(t testing.TB, path string) string {
 	t.Helper()
 	return clitest.MustRead(t, "../../"+path)
 }
 
 // part returns what the group of a pattern matches in a text.
-func part(t *testing.T, text, pattern string) string {
+func part(t testing.TB, text, pattern string) string {
 	t.Helper()
 	found := regexp.MustCompile("(?m)" + pattern).FindStringSubmatch(text)
 	if found == nil {

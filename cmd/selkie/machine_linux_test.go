@@ -20,7 +20,7 @@ import (
 // A machine is a container or a host on which shipped command lines run unchanged. It has its own network,
 // host name and root directory.
 type machine struct {
-	t       *testing.T
+	t       testing.TB
 	network *netns.Namespace
 	name    string
 	ip      netip.Addr
@@ -30,7 +30,7 @@ type machine struct {
 }
 
 // newMachines returns machines in one subnet, each given as "NAME ADDRESS". They have /usr/bin/selkie.
-func newMachines(t *testing.T, hosts ...string) (all []*machine) {
+func newMachines(t testing.TB, hosts ...string) (all []*machine) {
 	t.Helper()
 	skipUnlessReal(t)
 	network := netns.New(t, len(hosts))
@@ -59,7 +59,7 @@ func newMachines(t *testing.T, hosts ...string) (all []*machine) {
 }
 
 // eventually fails the test unless wrong returns nil in time.
-func eventually(t *testing.T, wrong func() error) {
+func eventually(t testing.TB, wrong func() error) {
 	t.Helper()
 	agenttest.Eventually(t, clitest.WaitLimit/2, wrong)
 }
@@ -149,7 +149,7 @@ func (m *machine) run(args ...string) string {
 // A daemon is a process that runs beside the test.
 type daemon struct {
 	*agenttest.Process
-	t *testing.T
+	t testing.TB
 }
 
 // start starts a command of the machine. The test shows its output if it fails.

@@ -58,7 +58,7 @@ func TestRealScripts(t *testing.T) {
 }
 
 // skipUnlessReal skips a test that a busy machine can fail.
-func skipUnlessReal(t *testing.T) {
+func skipUnlessReal(t testing.TB) {
 	t.Helper()
 	if os.Getenv("SELKIE_REAL") == "" {
 		t.Skip("a busy machine can fail it: run make real")

@@ -22,6 +22,8 @@ type service struct {
 	unit    string
 	notices net.PacketConn
 	main    *daemon
+	// capabilities are those that a drop-in file grants.
+	capabilities []uintptr
 }
 
 const settingsPath = "/etc/selkie/agent.toml"
@@ -80,6 +82,7 @@ func (s *service) start() {
 	limited := []string{"/bin/sh", "-ec", `ulimit -c "$0"; exec "$@"`, s.line("LimitCORE")}
 	c := s.command(append(limited, s.words("ExecStart")...)...)
 	c.Env = append(slices.Clone(c.Env), "NOTIFY_SOCKET=@notify")
+	c.SysProcAttr.AmbientCaps = s.capabilities
 	s.main = s.machine.start(c)
 	s.env = append(s.env, fmt.Sprint("MAINPID=", c.Process.Pid))
 	if s.line("Type") == "notify" {

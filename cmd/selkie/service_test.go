@@ -12,7 +12,7 @@ import (
 )
 
 // serviceUnit returns the unit of systemd.
-func serviceUnit(t *testing.T) string {
+func serviceUnit(t testing.TB) string {
 	t.Helper()
 	unit, err := os.ReadFile("../../deploy/selkie.service")
 	if err != nil {
@@ -22,7 +22,7 @@ func serviceUnit(t *testing.T) string {
 }
 
 // unitLine returns the value of a setting that a unit has once.
-func unitLine(t *testing.T, unit, name string) string {
+func unitLine(t testing.TB, unit, name string) string {
 	t.Helper()
 	_, value, found := strings.Cut(unit, "\n"+name+"=")
 	value, more, _ := strings.Cut(value, "\n")

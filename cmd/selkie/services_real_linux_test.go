@@ -4,16 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"iter"
-	"net"
-	"net/http"
 	"net/netip"
-	"os/exec"
 	"slices"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -26,156 +20,6 @@ import (
 
 // These tests run the commands and the configurations of docs/agent/services.md with Debian's programs.
 
-// A site has the balancer of the guide, and machines for web servers.
-type site struct {
-	t        *testing.T
-	guide    string
-	balancer *machine
-	machines []*machine
-}
-
-// newSite starts the balancer's agent. Pairs of strings replace parts of the guide.
-func newSite(t *testing.T, servers int, replace ...string) *site {
-	t.Helper()
-	hosts := []string{"balancer 10.0.0.5"}
-	for i := range servers {
-		hosts = append(hosts, fmt.Sprintf("web-%d 10.0.0.%d", i, 6+i))
-	}
-	all := newMachines(t, hosts...)
-	s := &site{t, strings.NewReplacer(replace...).Replace(shipped(t, "docs/agent/services.md") + shipped(t, "docs/agent/load-balancers.md")), all[0], all[1:]}
-	s.balancer.start(s.balancer.command(strings.Fields(part(t, s.guide, `^(selkie agent .*--dns .*)`))...)).serves()
-	return s
-}
-
-// programPath returns where a program is. The test is skipped without it.
-func programPath(t *testing.T, name string) string {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil {
-		t.Skip(err)
-	}
-	return path
-}
-
-// A backend is a web server that answers with the IP of its machine, and the agent beside it.
-type backend struct {
-	server *http.Server
-	agent  *daemon
-}
-
-func (s *site) startBackend(m *machine) backend {
-	s.t.Helper()
-	var listener net.Listener
-	var err error
-	m.network.Do(func() { listener, err = net.ListenTCP("tcp4", &net.TCPAddr{Port: 8080}) })
-	assert.Must(s.t, err)
-	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
-		_, _ = fmt.Fprintf(w, "# %v\n", m.ip) // for Prometheus that is a comment
-	})}
-	go func() { _ = server.Serve(listener) }() // until it is closed
-	s.t.Cleanup(func() { assert.Must(s.t, server.Close()) })
-	line := strings.NewReplacer("10.0.0.6", m.ip.String(), "web-1", m.name).Replace(part(s.t, s.guide, `^(selkie agent .*--service .*)`))
-	return backend{server, m.start(m.command(strings.Fields(line)...))}
-}
-
-// client returns a client on the balancer's machine.
-func (s *site) client() *http.Client {
-	transport := &http.Transport{DialContext: func(ctx context.Context, network, at string) (conn net.Conn, err error) {
-		s.balancer.network.Do(func() { conn, err = new(net.Dialer).DialContext(ctx, network, at) })
-		return conn, err
-	}}
-	s.t.Cleanup(transport.CloseIdleConnections)
-	return &http.Client{Transport: transport, Timeout: 10 * time.Second}
-}
-
-// fetch posts, because a client may repeat other requests by itself.
-func fetch(c *http.Client, url string) (string, error) {
-	request, err := http.NewRequestWithContext(context.Background(), http.MethodPost, url, nil)
-	if err != nil {
-		return "", err
-	}
-	answer, err := c.Do(request)
-	if err != nil {
-		return "", err
-	}
-	body, err := io.ReadAll(answer.Body)
-	if err = errors.Join(err, answer.Body.Close()); err == nil && answer.StatusCode != http.StatusOK {
-		err = errors.New(answer.Status)
-	}
-	return string(body), err
-}
-
-// replaceUnderLoad replaces six servers behind HAProxy one after another, and returns how many requests have failed.
-func replaceUnderLoad(t *testing.T, drainTime string) (failed int64) {
-	t.Helper()
-	const servers, url = 6, "http://127.0.0.1:8000/"
-	s := newSite(t, servers+1, "--drain-time 3s", "--drain-time "+drainTime)
-	s.balancer.install(programPath(t, "haproxy"), "/usr/bin/haproxy")
-	s.balancer.write("/etc/haproxy.cfg", part(t, s.guide, "(?s)^```haproxy\n(.*?)^```")+"    retries 0\n", 0o644)
-	s.balancer.start(s.balancer.command("haproxy", "-db", "-n", "100", "-f", "/etc/haproxy.cfg"))
-	watcher := s.client()
-	awaitAnswerOf := func(m *machine) {
-		eventually(t, func() error {
-			if body, err := fetch(watcher, url); err != nil || body != fmt.Sprintf("# %v\n", m.ip) {
-				return errors.Join(fmt.Errorf("%s gets no request", m.name), err)
-			}
-			return nil
-		})
-	}
-	var old []backend
-	for _, m := range s.machines[:servers] {
-		old = append(old, s.startBackend(m))
-	}
-	for _, m := range s.machines[:servers] {
-		awaitAnswerOf(m)
-	}
-
-	ctx, stop := context.WithCancel(t.Context())
-	var callers sync.WaitGroup
-	var requests, failures atomic.Int64
-	defer callers.Wait()
-	defer stop()
-	for range 4 {
-		c := s.client()
-		callers.Go(func() {
-			for pace := time.Tick(23 * time.Millisecond); ctx.Err() == nil; <-pace {
-				requests.Add(1)
-				if _, err := fetch(c, url); err != nil {
-					failures.Add(1)
-				}
-			}
-		})
-	}
-	spare := s.machines[servers]
-	for i, b := range old {
-		s.startBackend(spare)
-		b.agent.Stop()
-		assert.Must(t, b.server.Close())
-		awaitAnswerOf(spare)
-		spare = s.machines[i]
-	}
-	<-time.After(time.Second) // for requests to the last one
-	stop()
-	callers.Wait()
-	t.Logf("%d of %d requests failed", failures.Load(), requests.Load())
-	return failures.Load()
-}
-
-func TestServersBehindHAProxyAreReplacedWithoutAFailedRequest(t *testing.T) {
-	t.Parallel()
-	if failed := replaceUnderLoad(t, "3s"); failed > 0 {
-		t.Error("requests have failed")
-	}
-}
-
-func TestRequestsFailBehindHAProxyWithoutADrain(t *testing.T) {
-	t.Parallel()
-	if failed := replaceUnderLoad(t, "0s"); failed == 0 {
-		t.Error("no request has failed, so the test with a drain proves nothing")
-	}
-}
-
 func TestPrometheusScrapesEveryEndpoint(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, 3, "127.0.0.1:8653", "127.0.0.1:53", "refresh_interval: 5s", "refresh_interval: 1s")
@@ -186,7 +30,7 @@ func TestPrometheusScrapesEveryEndpoint(t *testing.T) {
 	s.balancer.write("/etc/resolv.conf", "nameserver 127.0.0.1\n", 0o644)
 	s.balancer.write("/etc/prometheus.yml", "global: {scrape_interval: 1s}\n"+part(t, s.guide, "(?s)^```yaml\n(.*?)^```"), 0o644)
 	s.balancer.start(s.balancer.command("prometheus", "--config.file=/etc/prometheus.yml", "--storage.tsdb.path=/data", "--web.listen-address=127.0.0.1:9090"))
-	c := s.client()
+	c := s.balancer.client()
 	eventually(t, func() error {
 		<-time.After(200 * time.Millisecond)
 		body, err := fetch(c, "http://127.0.0.1:9090/api/v1/query?query=up==1")

@@ -11,7 +11,7 @@ import (
 )
 
 // MustRead returns the content of a file.
-func MustRead(t *testing.T, path string) string {
+func MustRead(t testing.TB, path string) string {
 	t.Helper()
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -32,7 +32,7 @@ func PrivateFile(t *testing.T, name string, content []byte) string {
 
 // SocketDir is like t.TempDir, but returns a path that is short enough for unix sockets. Their paths have at
 // most 103 bytes on macOS, where TMPDIR alone takes half of that.
-func SocketDir(t *testing.T) string {
+func SocketDir(t testing.TB) string {
 	t.Helper()
 	parent := "/tmp"
 	if runtime.GOOS == "windows" || safefile.CheckDir(parent) != nil {
