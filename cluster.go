@@ -324,7 +324,7 @@ const (
 // copyTime is how long Join waits for entries. The fetch goes on after that.
 const copyTime = 3 * time.Second
 
-// waitForCopy waits for the entries from before we joined, for a limited time.
+// waitForCopy waits for the entries from before we joined, and for the member list, for a limited time.
 func (n *Node) waitForCopy(ctx context.Context) {
 	var copies []<-chan struct{}
 	n.loop.DoIfOpen(func() { copies = append(copies, n.metadata.Copied(), n.mapsCopied) })
@@ -337,6 +337,8 @@ func (n *Node) waitForCopy(ctx context.Context) {
 		case <-n.loop.Stopped():
 		}
 	}
+	// The feed that ended the wait for the seed's list may have been another member's answer to an introduction.
+	_ = n.loop.Await(ctx, func() bool { return n.readiness.HasMembers() || !n.maps.replicated.IsComplete() }) // or it arrives later
 }
 
 // ErrUnconfirmed means that other members have not confirmed some data of this node. It may still
