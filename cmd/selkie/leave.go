@@ -1,6 +1,9 @@
 package main
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/selkie-go/selkie/internal/servicetag"
+	"github.com/spf13/cobra"
+)
 
 func (a *app) leaveCommand() *cobra.Command {
 	var restart bool
@@ -35,6 +38,9 @@ it again. With --data-dir, it then has its registered instances and health state
 				return agent.explain(c.Context(), err)
 			}
 			a.say("%s has left", self.Addr())
+			if restart {
+				a.say("start it again within %v; only with --data-dir does it keep its instances and health states", servicetag.RestartTime)
+			}
 			return nil
 		},
 	}

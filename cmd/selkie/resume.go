@@ -29,8 +29,8 @@ func (a *app) resumeCommand() *cobra.Command {
 An agent that is shutting down refuses.
 
 Health checks run again at once, and each service becomes usable after its first success.
-In a rolling deployment, use --wait: the exit code is 3 unless each resumed service has a
-usable instance within that time.`,
+In a rolling deployment, use --wait: the exit code is 3 unless the resumed services are
+usable within that time. An expired instance counts only if its service has no other.`,
 		Example: "  selkie resume --wait 30s\n  selkie resume --service web --wait 30s",
 		Args:    cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -69,9 +69,12 @@ func (a *app) resume(ctx context.Context, service string, wait time.Duration) er
 	}
 	a.say("%s", outcome)
 	for end := time.Now().Add(wait); ; {
-		unusable, err := a.unusableServices(ctx, service)
+		unusable, drained, err := a.unusableServices(ctx, service)
 		switch {
 		case err != nil || unusable == "":
+			for _, name := range drained {
+				a.say("%s is still drained: 'selkie resume --service %[1]s' ends that", name)
+			}
 			return err
 		case wait == 0:
 			a.say("%s", unusable)
@@ -88,11 +91,11 @@ func (a *app) resume(ctx context.Context, service string, wait time.Duration) er
 }
 
 // unusableServices says why a service of the agent is not usable, or, if the name is empty, any service that has no
-// drain of its own.
-func (a *app) unusableServices(ctx context.Context, service string) (string, error) {
+// drain of its own. It also names the services that it has passed over because of such a drain.
+func (a *app) unusableServices(ctx context.Context, service string) (why string, drained []string, err error) {
 	var offers []client.Service
 	isOutside := false // of its cluster, so that it lists no services
-	err := a.tell(ctx, answerTime, func(c *client.Client, ctx context.Context) (err error) {
+	err = a.tell(ctx, answerTime, func(c *client.Client, ctx context.Context) (err error) {
 		offers, err = c.Services(ctx, "", true)
 		if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status == http.StatusServiceUnavailable {
 			isOutside = true
@@ -101,14 +104,14 @@ func (a *app) unusableServices(ctx context.Context, service string) (string, err
 		return err
 	})
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
 	self, err := ask(ctx, a, answerTime, (*client.Client).Self) // afterwards, because one that has left lists nothing
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
 	if !self.Member.State.Active() {
-		return "the agent is no longer a member", nil
+		return "the agent is no longer a member", nil, nil
 	}
 	if isOutside {
 		offers = describe.Services(slices.Values([]selkie.Member{self.Member}), nil)
@@ -116,25 +119,25 @@ func (a *app) unusableServices(ctx context.Context, service string) (string, err
 	_, isDrained := self.Member.Drained()
 	offers = slices.DeleteFunc(offers, func(s client.Service) bool {
 		hasOwnDrain := !isDrained && servicetag.IsDrain(s.Reason)
+		if hasOwnDrain && service == "" && s.MemberAddr == self.Member.Addr() {
+			drained = append(drained, s.Name)
+		}
 		return s.MemberAddr != self.Member.Addr() || s.Name != service && (service != "" || hasOwnDrain)
 	})
 	if service != "" && len(offers) == 0 {
-		return service + " has no instance", nil
+		return service + " has no instance", nil, nil
 	}
-	return whyUnusable(offers), nil
+	return whyUnusable(offers), slices.Compact(drained), nil
 }
 
-// whyUnusable names the services that have no usable instance.
+// whyUnusable names the services with an instance that is not usable. Others may have replaced an expired instance.
 func whyUnusable(offers []client.Service) string {
-	isSettled := make(map[string]bool)
-	for _, s := range offers {
-		isSettled[s.Name] = isSettled[s.Name] || s.Usable
-	}
 	var reasons []string
 	for _, s := range offers {
-		if !isSettled[s.Name] {
-			isSettled[s.Name], reasons = true, append(reasons, escape.Quote(s.Name)+" is not usable: "+s.Reason)
+		isReplaced := s.Reason == servicetag.NotRenewed && slices.ContainsFunc(offers, func(o client.Service) bool { return o.Name == s.Name && o.Usable })
+		if !s.Usable && !isReplaced {
+			reasons = append(reasons, escape.Quote(s.Name)+" is not usable: "+s.Reason)
 		}
 	}
-	return strings.Join(reasons, "; ")
+	return strings.Join(slices.Compact(reasons), "; ")
 }

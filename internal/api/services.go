@@ -30,10 +30,7 @@ type Registered struct {
 }
 
 // A DeregisterRequest removes an instance. It may have the other fields of a RegisterRequest, which are ignored.
-type DeregisterRequest struct {
-	Service string `json:"service"`
-	Addr    string `json:"addr"`
-}
+type DeregisterRequest RegisterRequest
 
 // A DrainServiceRequest drains one service of the agent that gets it.
 type DrainServiceRequest struct {
@@ -62,7 +59,9 @@ func (r *RegisterRequest) check(f *fields) error {
 	return nil
 }
 
-func (r *DeregisterRequest) check(f *fields) error { return f.requireInstance(&r.Service, &r.Addr) }
+func (r *DeregisterRequest) check(f *fields) error {
+	return cmp.Or(f.onlyKnown(), f.requireInstance(&r.Service, &r.Addr))
+}
 
 func (r *DrainServiceRequest) check(f *fields) error {
 	return cmp.Or(f.onlyKnown(), f.requireService(&r.Service))

@@ -20,10 +20,13 @@ const (
 	// instancePrefix, the name of a service, a dot and a number are the key of each further instance. Release 0.3
 	// takes these for ordinary tags.
 	instancePrefix = "selkie.instance."
-	// Restarting is the key of a tag with which an agent leaves if it will be back soon.
+	// Restarting is the key of a tag with which an agent leaves if it will be back soon. Its value is the time, as in RFC 3339.
 	Restarting = "selkie.restarting"
 	// Drained is the key of the tag that has the reason of a drain.
 	Drained = "selkie.drained"
+
+	// NotRenewed is the failure of an instance whose TTL has run out.
+	NotRenewed = "not renewed"
 
 	// MaxName is the most bytes of a name. With an underscore before it, it is still one DNS label.
 	MaxName = 62

@@ -182,6 +182,9 @@ func (a *announcer) publish(services []selkie.Service) error {
 // Other errors mean that the node has left, and then nobody needs the news.
 func (a *announcer) publishWhatFits() {
 	err := a.publish(a.merged())
+	if errors.Is(err, swim.ErrTooBig) {
+		err = a.publish(withShortFailures(a.merged()))
+	}
 	isPartial := errors.Is(err, swim.ErrTooBig)
 	if isPartial && !a.isPartial {
 		a.log.Error("services withdrawn: their failures do not fit into the tags", "error", err)
@@ -193,6 +196,14 @@ func (a *announcer) publishWhatFits() {
 	if a.publish(healthy) != nil {
 		_ = a.publish(slices.DeleteFunc(healthy, func(s selkie.Service) bool { return !slices.Contains(a.announced, s) })) // these did fit
 	}
+}
+
+// withShortFailures cuts the failures so that the greatest number of instances fits into the tags.
+func withShortFailures(services []selkie.Service) []selkie.Service {
+	for i, s := range services {
+		services[i].Failure = fmt.Sprintf("%.20s", s.Failure)
+	}
+	return services
 }
 
 // addTo returns the tags with which a node starts, so that no member sees it without its services. If these might not

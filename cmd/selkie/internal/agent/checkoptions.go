@@ -35,7 +35,7 @@ func addCheckOptions(offers map[string]offer, values []string) error {
 		o := offers[name]
 		switch {
 		case !hasValue || !hasOption:
-			return fmt.Errorf("%.80q is not SERVICE.OPTION=VALUE, such as web.timeout=5s", value)
+			return fmt.Errorf("%.80q is not NAME.KEY=VALUE, such as web.timeout=5s", value)
 		case o.check == healthCheck{}:
 			return fmt.Errorf("is for %.80q, and no such service has a health check: add one with --check", name)
 		case given[key]:

@@ -27,8 +27,8 @@ func offersWith(t *testing.T, target string, options ...string) (map[string]offe
 
 func TestWrongCheckOptionsAreExplained(t *testing.T) {
 	for options, want := range map[string]string{
-		"timeout=5s":                    "is not SERVICE.OPTION=VALUE",
-		"web.timeout":                   "is not SERVICE.OPTION=VALUE",
+		"timeout=5s":                    "is not NAME.KEY=VALUE",
+		"web.timeout":                   "is not NAME.KEY=VALUE",
 		"db.timeout=5s":                 "no such service has a health check",
 		"web.timeout=5":                 "a duration from 10ms to 24h",
 		"web.interval=0s":               "a duration from 10ms to 24h",

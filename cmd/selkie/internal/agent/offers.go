@@ -56,12 +56,13 @@ func (v *validator) services(_ context.Context, p *plan) (err error) {
 	return nil
 }
 
+const loopbackWarning = "other machines cannot reach a service at a loopback address: give only its port, to use the address of this member"
+
 // doubtServices warns of services and checks that are valid, but probably not what was meant.
 func (v *validator) doubtServices(p *plan) {
 	for _, name := range slices.Sorted(maps.Keys(p.offers)) {
 		if at := p.offers[name].addr; at.Addr().Unmap().IsLoopback() && !p.advertised.Addr().IsLoopback() {
-			v.warn("other machines cannot reach a service at a loopback address: give only its port, to use the address of this member",
-				"service", name, "addr", at.String())
+			v.warn(loopbackWarning, "service", name, "addr", at.String())
 		}
 	}
 	for _, value := range v.set.checks {

@@ -10,14 +10,14 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api/server"
+	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
 const (
 	// maxInstances is how many instances can be registered at one agent.
 	maxInstances = 256
-	// notRenewed is the failure of an instance whose TTL has run out. It stays listed for expiredTime, so that a service
-	// whose instances have all crashed shows as an outage.
-	notRenewed  = "not renewed"
+	// expiredTime is how long an instance stays listed after its TTL, so that a service whose instances have all crashed
+	// shows as an outage.
 	expiredTime = time.Hour
 )
 
@@ -72,6 +72,9 @@ func (r *registry) register(s selkie.Service, ttl time.Duration) error {
 			return err
 		}
 		r.log.Info("instance registered", "service", key.name, "port", key.addr.Port(), "ttl", ttl)
+		if key.addr.Addr().IsLoopback() && !r.self.IsLoopback() {
+			r.log.Warn(loopbackWarning, "service", key.name, "addr", key.addr.String())
+		}
 	} else {
 		old.timer.Stop()
 		if r.instances[key] = next; old.failure != next.failure {
@@ -120,7 +123,7 @@ func (r *registry) expire(key instanceKey, i *instance) {
 	case time.Since(i.expires) >= expiredTime:
 		delete(r.instances, key)
 	default:
-		i.failure = notRenewed
+		i.failure = servicetag.NotRenewed
 		i.timer.Reset(expiredTime)
 		r.log.Warn("an instance was not renewed in time", "service", key.name, "port", key.addr.Port(), "ttl", i.ttl)
 	}

@@ -3,6 +3,7 @@ package agent
 import (
 	"errors"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -104,5 +105,17 @@ func TestTheDrainOfAServiceCoversLaterInstancesAndSurvivesARestart(t *testing.T)
 		assert.Must(t, err)
 		b.after(0, "db:5, web:1 not checked yet, web:2")
 		assert.Equal(t, "saved drains", len(savedDrains()), 0)
+	})
+}
+
+func TestLongFailuresAreShortenedBeforeAServiceIsWithdrawn(t *testing.T) {
+	withRegistry(t, func(t *testing.T, b *checkBench, r *registry) {
+		name := strings.Repeat("x", servicetag.MaxName)
+		for port := range uint16(maxInstances) {
+			assert.Must(t, r.register(selkie.Service{Name: name, Addr: web(1+port, "").Addr}, time.Hour))
+		}
+		assert.Must(t, b.announcer.drain(name, strings.Repeat("y", servicetag.MaxReason)))
+		assert.Equal(t, "listed instances", len(slices.Collect(b.node.Self().Services())), maxInstances)
+		assert.Equal(t, "usable instances", len(b.node.Endpoints(name)), 0)
 	})
 }

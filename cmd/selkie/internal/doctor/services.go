@@ -39,7 +39,7 @@ func services(e *Evidence) []Finding {
 			Level: Warning,
 			Text: fmt.Sprintf("%s has %d of %d endpoints usable: %s", name, count-len(unusable), count,
 				cli.ListSome(unusable, func(s client.Service) string { return s.Member + " (" + s.Reason + ")" })),
-			Remedy: "repair or resume the service on those members; their logs have the output of failed health checks",
+			Remedy: "repair, resume or deregister the service on those members; their logs have the output of failed health checks",
 		}
 		if len(unusable) == count && isFailing[name] {
 			f.Level = Failure
