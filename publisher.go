@@ -70,7 +70,11 @@ func (p *publisher) publish() bool {
 		p.metadata.ForgetUnknown()
 	}
 	for _, id := range updated {
-		if m, _ := d.find(id.Addr()); m.ID == id {
+		m, isListed := d.find(id.Addr())
+		if known, ok := p.core.Member(id.Addr()); !isListed && ok && !known.Active() && !p.isHidden(id.Addr()) {
+			m = memberOf(known, now) // from the saved state, for which the core has no notification
+		}
+		if m.ID == id {
 			m.metadata = p.metadata.Of(id)
 			d.set(m)
 		}

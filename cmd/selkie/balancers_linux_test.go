@@ -95,7 +95,11 @@ func newInstanceSite(t testing.TB, instances int) (*site, []*instanceHost) {
 func (h *instanceHost) add() webServer {
 	h.t.Helper()
 	h.lastIP = h.lastIP.Next()
-	server := h.startWebServer(h.lastIP)
+	return h.register(h.startWebServer(h.lastIP, 8080))
+}
+
+func (h *instanceHost) register(server webServer) webServer {
+	h.t.Helper()
 	assert.Must(h.t, h.agent.Register(h.t.Context(), selkie.Service{Name: "web", Addr: server.addr}, time.Hour))
 	h.servers = append(h.servers, server)
 	return server
@@ -120,7 +124,7 @@ func (h *instanceHost) deploy() {
 	}
 	<-time.After(time.Second)
 	for i, server := range h.servers {
-		h.servers[i] = h.startWebServer(server.addr.Addr())
+		h.servers[i] = h.startWebServer(server.addr.Addr(), server.addr.Port())
 	}
 	h.run("selkie", "resume", "--service", "web", "--wait", "30s")
 }
@@ -143,6 +147,31 @@ func TestBalancersFailNoRequestWhileInstancesChange(t *testing.T) {
 			tr.wantNoFailure()
 		})
 	}
+}
+
+// nginx takes no part, because it does not read SRV records.
+func TestBalancersUseEveryPortOfOneAddress(t *testing.T) {
+	t.Parallel()
+	s, hosts := newInstanceSite(t, 1)
+	tr, host := s.sendThrough(s.startHAProxy(s.balancer)), hosts[0]
+	keepLatest := func() {
+		for ; len(host.servers) > 1; host.servers = host.servers[1:] {
+			_, err := host.agent.Deregister(t.Context(), selkie.Service{Name: "web", Addr: host.servers[0].addr})
+			assert.Must(t, err)
+		}
+		<-time.After(time.Second)
+		tr.awaitServers(host.servers...)
+	}
+	for port := range uint16(4) { // the only endpoint moves
+		host.register(host.startWebServer(host.lastIP, 8081+port))
+		keepLatest()
+	}
+	for port := range uint16(199) {
+		host.register(host.startWebServer(host.lastIP, 9000+port))
+	}
+	tr.awaitServers(host.servers...)
+	keepLatest()
+	tr.wantNoFailure()
 }
 
 func TestBalancersStopUsingTheLastEndpoint(t *testing.T) {
@@ -247,6 +276,25 @@ func TestBalancersFailNoRequestWhileAgentsRestartOrReload(t *testing.T) {
 			tr.wantNoFailure()
 		})
 	}
+}
+
+func TestBalancersFailNoRequestWhileRestartsOverlap(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 2)
+	web := s.startBackends(s.machines[:1])[0]
+	s.startDNSAgent(s.machines[1]) // keeps the cluster alive
+	tr := s.startTraffic(s.balancer)
+	for _, order := range [][]**daemon{{&web.agent, &s.dnsAgent}, {&s.dnsAgent, &web.agent}} {
+		for _, agent := range order {
+			(*agent).end(syscall.SIGUSR2)
+		}
+		s.dnsAgent = s.startDNSAgent(s.balancer)
+		tr.awaitServers(web.server)
+		<-time.After(guideWait)
+		web.agent = s.startWebAgent(s.machines[0])
+		s.machines[0].run("selkie", "wait", "--members", "3")
+	}
+	tr.wantNoFailure()
 }
 
 func TestBalancersGetHalfOfTheEndpointsDespitePacketLoss(t *testing.T) {

@@ -100,14 +100,14 @@ type webServer struct {
 	addr netip.AddrPort
 }
 
-// startWebServer starts a server at port 8080. Without an IP, it listens on all addresses of the machine.
-func (m *machine) startWebServer(ip netip.Addr) webServer {
+// startWebServer starts a server. Without an IP, it listens on all addresses of the machine.
+func (m *machine) startWebServer(ip netip.Addr, port uint16) webServer {
 	m.t.Helper()
 	var listener net.Listener
 	var err error
-	m.network.Do(func() { listener, err = net.ListenTCP("tcp4", &net.TCPAddr{IP: ip.AsSlice(), Port: 8080}) })
+	m.network.Do(func() { listener, err = net.ListenTCP("tcp4", &net.TCPAddr{IP: ip.AsSlice(), Port: int(port)}) })
 	assert.Must(m.t, err)
-	addr := netip.AddrPortFrom(cmp.Or(ip, m.ip), 8080)
+	addr := netip.AddrPortFrom(cmp.Or(ip, m.ip), port)
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; version=0.0.4")
 		fmt.Fprintf(w, "# %v\n", addr) // for Prometheus that is a comment
@@ -125,7 +125,7 @@ type backend struct {
 
 func (s *site) startBackend(m *machine) backend {
 	s.t.Helper()
-	return backend{m.startWebServer(netip.Addr{}), s.startWebAgent(m)}
+	return backend{m.startWebServer(netip.Addr{}, 8080), s.startWebAgent(m)}
 }
 
 func (s *site) startWebAgent(m *machine) *daemon {

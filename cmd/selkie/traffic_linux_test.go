@@ -21,21 +21,24 @@ type proxy struct {
 	answered map[string]bool // has the body of each response
 }
 
-// startProxies starts HAProxy and nginx with the configurations of the guide, but without retries.
-func (s *site) startProxies(m *machine) []*proxy {
+// startHAProxy uses the configuration of the guide, but without retries.
+func (s *site) startHAProxy(m *machine) *proxy {
 	s.t.Helper()
 	m.write("/haproxy.cfg", s.recipe("resolvers selkie")+"    retries 0\n", 0o644)
 	m.startProgram("haproxy", "-db", "-n", "100", "-f", "haproxy.cfg")
+	return &proxy{name: "HAProxy", url: "http://127.0.0.1:8000/", machine: m, answered: make(map[string]bool)}
+}
+
+// startNginx uses the configuration of the guide, but without retries.
+func (s *site) startNginx(m *machine) *proxy {
+	s.t.Helper()
 	m.write("/nginx.conf", `daemon off; master_process off; pid nginx.pid; events {}
 		http {
 			access_log off; proxy_next_upstream off;
 			client_body_temp_path temp; proxy_temp_path temp; fastcgi_temp_path temp; uwsgi_temp_path temp; scgi_temp_path temp;
 		`+s.recipe("server {")+"}", 0o644)
 	m.startProgram("nginx", "-e", "stderr", "-p", m.root, "-c", "nginx.conf")
-	return []*proxy{
-		{name: "HAProxy", url: "http://127.0.0.1:8000/", machine: m, answered: make(map[string]bool)},
-		{name: "nginx", url: "http://127.0.0.1:8001/", machine: m, answered: make(map[string]bool)},
-	}
+	return &proxy{name: "nginx", url: "http://127.0.0.1:8001/", machine: m, answered: make(map[string]bool)}
 }
 
 func (p *proxy) request(c *http.Client) {
@@ -57,18 +60,25 @@ type traffic struct {
 	stop    func()
 }
 
-// startTraffic starts the proxies on some machines, and sends each about 170 requests a second once it has a server.
+// startTraffic starts both proxies on some machines, and sends requests through them.
 func (s *site) startTraffic(balancers ...*machine) *traffic {
+	s.t.Helper()
+	var proxies []*proxy
+	for _, m := range balancers {
+		proxies = append(proxies, s.startHAProxy(m), s.startNginx(m))
+	}
+	return s.sendThrough(proxies...)
+}
+
+// sendThrough sends each proxy about 170 requests a second once it has a server.
+func (s *site) sendThrough(proxies ...*proxy) *traffic {
 	s.t.Helper()
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var callers sync.WaitGroup
-	tr := &traffic{t: s.t, stop: func() {
+	tr := &traffic{t: s.t, proxies: proxies, stop: func() {
 		cancel()
 		callers.Wait()
 	}}
-	for _, m := range balancers {
-		tr.proxies = append(tr.proxies, s.startProxies(m)...)
-	}
 	s.t.Cleanup(tr.stop)
 	for _, p := range tr.proxies {
 		for range 4 {

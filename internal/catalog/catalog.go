@@ -35,6 +35,8 @@ type Silent struct {
 	alive   int             // including the node
 	// recent has the other members that became alive within returnTime.
 	recent []selkie.Member
+	// restarting has the agents that have left for a restart, and whose return the node may have missed.
+	restarting []selkie.Member
 }
 
 // SilentOf finds the silent members in a list of all members. A member that has moved is not one.
@@ -49,11 +51,14 @@ func SilentOf(members []selkie.Member) Silent {
 			}
 		case m.State != selkie.Left && m.Cause != nil && !m.Gone():
 			s.members = append(s.members, m)
+		case describe.HasLeftForRestart(m):
+			s.restarting = append(s.restarting, m)
 		}
 	}
 	if len(s.members) > 0 {
 		moves := describe.Moves(members)
-		s.members = slices.DeleteFunc(s.members, func(m selkie.Member) bool { return moves[m.Addr().String()] != "" })
+		hasMoved := func(m selkie.Member) bool { return moves[m.Addr().String()] != "" }
+		s.members, s.restarting = slices.DeleteFunc(s.members, hasMoved), slices.DeleteFunc(s.restarting, hasMoved)
 		slices.SortFunc(s.members, func(a, b selkie.Member) int { return b.Since.Compare(a.Since) })
 	}
 	return s
@@ -126,8 +131,12 @@ func (s Silent) Stale(r insight.Report) (stale []Offer) {
 			}
 		}
 	}
-	for _, m := range doubted {
-		if _, isDrained := m.Drained(); isDrained || m.State != selkie.Down {
+	silence := doubted[len(doubted)-1].Since
+	missed := slices.DeleteFunc(slices.Clone(s.restarting), func(m selkie.Member) bool {
+		return describe.IsRestarting(m) || silence.Sub(describe.RestartedAt(m)) > togetherGap
+	})
+	for _, m := range slices.Concat(missed, doubted) {
+		if _, isDrained := m.Drained(); isDrained || m.State.Active() {
 			continue // the endpoints of a suspect are still usable
 		}
 		for service := range m.Services() {

@@ -25,6 +25,8 @@ import (
 type Metadata struct {
 	// Valid, if set, reports whether a value is well-formed.
 	Valid func(value string) bool
+	// MustSave, if set, reports whether a snapshot has a value even though it is large.
+	MustSave func(value string) bool
 	// Changed, if set, is told of each new value of another member.
 	Changed func(owner string)
 	// Refused counts the entries that found no room.
@@ -315,7 +317,7 @@ func (e versioned) size() int {
 // saved returns the items for a snapshot.
 func (m *Metadata) saved() (items []byte) {
 	for _, owner := range slices.Sorted(m.Owners()) {
-		if owner != m.self && len(m.entries[owner].value) <= maxSaved {
+		if value := m.Get(owner); owner != m.self && (len(value) <= maxSaved || m.MustSave != nil && m.MustSave(value)) {
 			items = AppendItem(items, m.item(owner))
 		}
 	}

@@ -26,7 +26,7 @@ func Services(members iter.Seq[selkie.Member], meant []selkie.Service) []client.
 	listed := slices.Collect(members)
 	moves := sync.OnceValue(func() map[string]string { return Moves(listed) })
 	for _, m := range listed {
-		if m.State == selkie.Left && !IsRestarting(m) || !m.State.Active() && moves()[m.Addr().String()] != "" {
+		if m.State == selkie.Left && !HasLeftForRestart(m) || !m.State.Active() && moves()[m.Addr().String()] != "" {
 			continue
 		}
 		for s := range m.Services() {
@@ -61,6 +61,8 @@ func Unusable(m selkie.Member, s selkie.Service) string {
 	switch drain := Drain(m); {
 	case IsRestarting(m):
 		return cmp.Or(s.Failure, drain, Restarts)
+	case HasLeftForRestart(m):
+		return "its agent has not come back from a restart"
 	case m.State == selkie.Down:
 		return "its member is down"
 	case m.Gone():
@@ -75,14 +77,29 @@ func Unusable(m selkie.Member, s selkie.Service) string {
 // Restarts is the result of [Unusable] for a service that was usable when its agent left for a restart.
 const Restarts = "its agent is restarting"
 
-// IsRestarting reports whether an agent has left for a restart, and still has time to come back. That is never so for
-// one that left before this member knew it, because the time of its leaving is unknown.
-func IsRestarting(m selkie.Member) bool {
-	if m.Cause == nil || m.State.Active() && !m.Gone() || time.Since(m.Since) >= servicetag.RestartTime {
+// HasLeftForRestart reports whether an agent has ended with the intention to come back.
+func HasLeftForRestart(m selkie.Member) bool {
+	if m.State.Active() && !m.Gone() {
 		return false
 	}
 	_, ok := m.Tag(servicetag.Restarting)
 	return ok
+}
+
+// IsRestarting reports whether an agent has left for a restart, and still has time to come back.
+func IsRestarting(m selkie.Member) bool {
+	return HasLeftForRestart(m) && time.Since(RestartedAt(m)).Abs() < servicetag.RestartTime
+}
+
+// RestartedAt returns when an agent left for a restart. It relies on the agent's clock only if this member did not see
+// it leave.
+func RestartedAt(m selkie.Member) time.Time {
+	if m.Cause != nil {
+		return m.Since
+	}
+	value, _ := m.Tag(servicetag.Restarting)
+	at, _ := time.Parse(time.RFC3339, value) // the zero time is long ago
+	return at
 }
 
 // IsKept reports whether a service stays in answers while its agent restarts.

@@ -30,6 +30,8 @@ type Store struct {
 	self    swim.Member[swim.ID] // as names has it
 	updated []swim.ID            // members with new metadata that is not published yet
 
+	departures []departure // oldest first
+
 	badServices uint64 // malformed tags of services that came from others
 
 	seed      swim.ID       // through which we joined, until we ask it for its entries
@@ -55,7 +57,7 @@ func NewStore(cfg Config) *Store {
 	l := cfg.Loop
 	s := &Store{loop: l, core: l.Core(), out: l.Outbox(), streams: cfg.Streams, cfg: cfg, copied: make(chan struct{})}
 	close(s.copied)
-	s.names.Valid = isMetadata
+	s.names.Valid, s.names.MustSave = isMetadata, isRestarting
 	s.names.Changed = func(owner string) {
 		s.updated = append(s.updated, idOf(owner))
 		s.countBadServices(Encoded(s.names.Get(owner)))
@@ -87,6 +89,7 @@ func (s *Store) Copied() <-chan struct{} { return s.copied }
 
 // Run begins the copies and requests that are due.
 func (s *Store) Run() {
+	s.expireDepartures()
 	s.copy()
 	s.askForMetadata()
 }
@@ -259,11 +262,16 @@ func (s *Store) TakeUpdated() (ids []swim.ID) {
 
 // Restore takes the metadata of a saved state. The core has its members already.
 func (s *Store) Restore(snapshot []byte) {
-	for m := range s.core.Active() {
-		s.Expect(m)
+	for m := range s.core.Known() {
+		s.names.Expect(ownerOf(m.ID), m.Metadata)
 	}
 	if err := s.names.Restore(snapshot); err != nil {
 		s.loop.Log().Warn("some saved names and tags were not restored", "error", err)
+	}
+	for m := range s.core.Known() {
+		if !m.Active() {
+			s.names.Expect(ownerOf(m.ID), 0)
+		}
 	}
 }
 
@@ -282,14 +290,14 @@ func (s *Store) FollowSelf() bool {
 // Of returns the latest metadata of a member that we have.
 func (s *Store) Of(id swim.ID) Encoded { return Encoded(s.names.Get(ownerOf(id))) }
 
-// Lacks reports whether a member is active, and we lack the metadata that it has announced.
+// Lacks reports whether we lack the metadata that a member has announced, and still look for it.
 func (s *Store) Lacks(m swim.Member[swim.ID]) bool {
-	return s.names.Version(ownerOf(m.ID)) < m.Metadata && s.loop.IsActive(m.ID)
+	return s.names.Version(ownerOf(m.ID)) < m.Metadata && (s.loop.IsActive(m.ID) || s.isDeparture(m.ID))
 }
 
-// Expect looks for the metadata that a member has announced, as long as the member is active.
+// Expect looks for the metadata that a member has announced, while the member is active and just after it has left.
 func (s *Store) Expect(m swim.Member[swim.ID]) {
-	if !m.Active() {
+	if !m.Active() && !s.addDeparture(m) {
 		m.Metadata = 0
 	}
 	s.names.Expect(ownerOf(m.ID), m.Metadata)

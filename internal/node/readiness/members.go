@@ -17,6 +17,7 @@ import (
 type activeRecords interface {
 	loop.Records
 	Active() iter.Seq[swim.Member[swim.ID]]
+	Known() iter.Seq[swim.Member[swim.ID]]
 	NumActive() int
 	Reading() bool
 }
@@ -144,7 +145,7 @@ func (s *memberSync) run(now swim.Instant) {
 	if s.stage == awaitingList && s.followList(now) {
 		s.stage, s.expectsList, s.deadline = awaitingMetadata, false, now.Add(syncPatience)
 		s.hasList.Store(true)
-		for m := range s.core.Active() {
+		for m := range s.core.Known() {
 			if s.metadata.Lacks(m) {
 				s.missing = append(s.missing, m)
 			}

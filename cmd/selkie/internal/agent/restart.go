@@ -21,7 +21,7 @@ import (
 
 const (
 	handoverFileName = "restart" // in --data-dir
-	// spreadTime is how long other members need to learn a tag. They do not fetch the tags of a member that has left.
+	// spreadTime is how long other members need to learn a tag. A member that has left cannot be asked for it.
 	spreadTime = time.Second
 )
 
@@ -104,12 +104,13 @@ func (g *agent) restoreInstances(instances []savedService) {
 	}
 }
 
-// announceRestart asks the other members to keep our services after we have left, and waits until they know.
+// announceRestart asks the other members to keep our services after we have left, and waits until they know. An agent
+// that answers DNS queries waits too, so that it learns of the agents that were told to restart at the same moment.
 func (g *agent) announceRestart() {
-	if len(g.announcer.services()) == 0 {
+	if len(g.announcer.services()) == 0 && g.dns == nil {
 		return
 	}
-	if _, err := g.tags.change(map[string]string{servicetag.Restarting: ""}, nil); err != nil {
+	if _, err := g.tags.change(map[string]string{servicetag.Restarting: time.Now().UTC().Format(time.RFC3339)}, nil); err != nil {
 		g.log.Error("the other members will not keep the services during the restart", "error", err)
 		return
 	}

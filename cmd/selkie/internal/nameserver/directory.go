@@ -43,15 +43,17 @@ type directory struct {
 	members           []selkie.Member
 	silent            catalog.Silent
 	stale, restarting []catalog.Offer
-	listing           *listing  // nil while the node has no member list
-	asked             time.Time // for a report
+	ports             portHistory // of the latest listing
+	listing           *listing    // nil while the node has no member list
+	asked             time.Time   // for a report
 }
 
 // A listing has the services at one moment. It never changes.
 type listing struct {
 	services map[string]usable   // has every service that a listed member offers, even one that is gone
 	hosts    map[netip.Addr]bool // where an active member offers a service, usable or not, or a stale endpoint is
-	self     netip.Addr          // the address of this member
+	ports    portHistory
+	self     netip.Addr // the address of this member
 	// isPartial says that the node has not found its cluster, so that it knows only its own services.
 	isPartial bool
 	// whyStale explains the stale endpoints, if there are any.
@@ -105,6 +107,7 @@ func (d *directory) current() *listing {
 	if hasChanged || !slices.Equal(stale, d.stale) || !slices.Equal(restarting, d.restarting) {
 		d.stale, d.restarting = stale, restarting
 		d.listing = d.list(isPartial)
+		d.ports = d.listing.ports
 	}
 	return d.listing
 }
@@ -112,7 +115,8 @@ func (d *directory) current() *listing {
 // list takes the usable endpoints from the same members as the stale ones, so that a member that goes down meanwhile
 // is in one of the two.
 func (d *directory) list(isPartial bool) *listing {
-	l := &listing{services: make(map[string]usable), hosts: make(map[netip.Addr]bool), isPartial: isPartial}
+	l := &listing{services: make(map[string]usable), hosts: make(map[netip.Addr]bool), ports: make(portHistory), isPartial: isPartial}
+	isOwn := make(map[string]bool)
 	found := make(map[string]*candidates)
 	for _, m := range d.members {
 		if m.Self {
@@ -122,6 +126,8 @@ func (d *directory) list(isPartial bool) *listing {
 			if found[s.Name] == nil {
 				found[s.Name] = new(candidates)
 			}
+			l.ports.add(s.Name, s.Addr, d.ports)
+			isOwn[s.Name] = isOwn[s.Name] || m.Self
 			if m.Usable(s) {
 				found[s.Name].add(s.Addr, m)
 			}
@@ -141,7 +147,10 @@ func (d *directory) list(isPartial bool) *listing {
 		l.whyStale = catalog.Explain(d.stale)
 	}
 	for name, c := range found {
-		l.services[name] = c.choose()
+		// Saved members that are gone do not prove that the cluster has no endpoint.
+		if u := c.choose(); !isPartial || isOwn[name] || len(u.endpoints) > 0 {
+			l.services[name] = u
+		}
 	}
 	return l
 }

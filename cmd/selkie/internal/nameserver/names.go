@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"regexp"
+	"strconv"
 	"strings"
 
 	"github.com/selkie-go/selkie/internal/servicetag"
@@ -32,7 +33,7 @@ const (
 	formEmpty               // _tcp, which only has names below it
 	formService             // web
 	formPorts               // _web._tcp
-	formHost                // 10-0-0-7.addr
+	formHost                // 10-0-0-7.addr, or 10-0-0-7-p8081.addr
 	formServer              // the target of the NS record
 )
 
@@ -72,7 +73,14 @@ func hostLabel(ip netip.Addr) string {
 	return hex.EncodeToString(ip.AsSlice())
 }
 
+// portSeparator joins the label of an IP and a port.
+const portSeparator = "-p"
+
 func parseHost(label string) (netip.Addr, bool) {
+	label, port, hasPort := strings.Cut(label, portSeparator)
+	if _, err := strconv.ParseUint(port, 10, 16); hasPort && err != nil {
+		return netip.Addr{}, false
+	}
 	if b, err := hex.DecodeString(label); err == nil && len(b) == 16 {
 		return netip.AddrFromSlice(b)
 	}

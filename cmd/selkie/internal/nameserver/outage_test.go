@@ -14,6 +14,7 @@ import (
 	"github.com/miekg/dns"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/catalog"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
@@ -245,4 +246,70 @@ func TestEndpointsOfARestartingAgentStayForALimitedTime(t *testing.T) {
 			assert.Equal(s.t, "stale answers", s.stale, 0)
 		})
 	}
+}
+
+// leaveForRestart ends a node as an agent does that gets SIGUSR2.
+func (s *site) leaveForRestart(n *selkie.Node) {
+	assert.Must(s.t, n.SetTag(servicetag.Restarting, time.Now().Format(time.RFC3339)))
+	wait(time.Second)
+	assert.Must(s.t, errors.Join(n.Leave(s.t.Context()), n.Close()))
+}
+
+// startWithState starts a node with a data directory, which answers the queries from then on.
+func (s *site) startWithState(dir string) *selkie.Node {
+	n := nodetest.Start(s.t, s.network, parttest.Addr(9), nodetest.Seeds(parttest.Addr(0)), func(c *selkie.Config) { c.DataDir = dir })
+	assert.Must(s.t, n.WaitReady(s.t.Context()))
+	s.answerAt(n)
+	return n
+}
+
+func TestRestartedAgentKeepsTheEndpointsOfOneThatStillRestarts(t *testing.T) {
+	for _, serverIsFirst := range []bool{true, false} {
+		dir := t.TempDir()
+		atSite(t, 3, 2, func(s *site) {
+			assert.Must(s.t, s.nodes[2].SetTag("large", strings.Repeat("x", 5000)))
+			balancer := s.startWithState(dir)
+			wait(10 * time.Second)
+			order := []*selkie.Node{balancer, s.nodes[2]}
+			if serverIsFirst {
+				slices.Reverse(order)
+			}
+			for _, n := range order {
+				s.leaveForRestart(n)
+				wait(time.Second)
+			}
+			balancer = s.startWithState(dir)
+			what := fmt.Sprint("the server is first: ", serverIsFirst)
+			assert.Equal(s.t, what, s.watch(20*time.Second), []string{"NOERROR 1, NOERROR 1"})
+
+			wait(time.Minute)
+			s.leaveForRestart(balancer)
+			balancer = s.startWithState(dir)
+			assert.Equal(s.t, what+", too late", s.watch(time.Minute), []string{"NOERROR 0, NOERROR 0"})
+			if all := describe.Services(balancer.Members(), nil); len(all) != 2 || !strings.Contains(all[0].Reason, "has not come back") {
+				s.t.Errorf("the full list is %v", all)
+			}
+		})
+	}
+}
+
+func TestCutOffAgentKeepsTheEndpointsOfOneWhoseReturnItCannotHear(t *testing.T) {
+	atSite(t, 4, 1, func(s *site) {
+		s.leaveForRestart(s.nodes[3])
+		wait(time.Second)
+		s.split(1)
+		assert.Equal(s.t, "answers", s.watch(5*time.Minute), []string{"NOERROR 3, NOERROR 1"})
+	})
+}
+
+func TestAgentThatHasMetNoSavedMemberDoesNotDenyTheirServices(t *testing.T) {
+	dir := t.TempDir()
+	atSite(t, 1, 0, func(s *site) {
+		assert.Must(s.t, s.nodes[0].Drain("")) // otherwise its endpoint would stay as a stale one
+		s.leaveForRestart(s.startWithState(dir))
+		assert.Must(s.t, s.nodes[0].Close())
+		s.startWithState(dir)
+		wait(time.Minute)
+		assert.Equal(s.t, "answer", s.ask("web"), "SERVFAIL 0")
+	})
 }

@@ -129,7 +129,8 @@ func (r *responder) addRecords(m *dns.Msg, q dns.Question, n name, l *listing, r
 		m.Answer = []dns.RR{&dns.NS{Hdr: header(r.domain, dns.TypeNS), Ns: r.serverName()}}
 		return 1
 	case n.form == formPorts && asks(dns.TypeSRV):
-		r.addPorts(m, q.Name, r.endpointsFor(u.endpoints, room))
+		target := func(at netip.AddrPort) string { return l.ports.label(n.service, at) + ".addr." + r.domain }
+		addPorts(m, q.Name, r.endpointsFor(u.endpoints, target, room), target)
 		return len(u.endpoints)
 	case n.form == formPorts:
 	case asks(dns.TypeA) && len(u.v4) > 0:
@@ -150,11 +151,11 @@ func addAddresses(m *dns.Msg, name string, ips []netip.Addr) {
 
 // endpointsFor returns all endpoints if their SRV records fit into room. Otherwise it returns a random part that
 // leaves room for the addresses of their targets, so that a client that uses the part needs no further queries.
-func (r *responder) endpointsFor(all []netip.AddrPort, room int) []netip.AddrPort {
+func (r *responder) endpointsFor(all []netip.AddrPort, targetOf func(netip.AddrPort) string, room int) []netip.AddrPort {
 	some := draw(all, room/(sizeOfSRV+len("1-1-1-1.addr.")+len(r.domain)))
 	records, addresses, withAddresses := 0, 0, 0
 	for _, at := range some {
-		records += sizeOfSRV + len(r.target(at.Addr()))
+		records += sizeOfSRV + len(targetOf(at))
 		if addresses += sizeOfA; at.Addr().Is6() {
 			addresses += sizeOfAAAA - sizeOfA
 		}
@@ -168,22 +169,15 @@ func (r *responder) endpointsFor(all []netip.AddrPort, room int) []netip.AddrPor
 	return some[:withAddresses]
 }
 
-// target returns the name of an address within the domain.
-func (r *responder) target(ip netip.Addr) string { return hostLabel(ip) + ".addr." + r.domain }
-
 func (r *responder) serverName() string { return serverLabels + "." + r.domain }
 
 // addPorts adds SRV records, and the addresses of their targets.
-func (r *responder) addPorts(m *dns.Msg, name string, endpoints []netip.AddrPort) {
-	added := make(map[netip.Addr]bool, len(endpoints))
+func addPorts(m *dns.Msg, name string, endpoints []netip.AddrPort, targetOf func(netip.AddrPort) string) {
 	for _, at := range endpoints {
-		target := r.target(at.Addr())
+		target := targetOf(at)
 		// HAProxy gives no work to a weight of 0.
 		m.Answer = append(m.Answer, &dns.SRV{Hdr: header(name, dns.TypeSRV), Priority: 1, Weight: 1, Port: at.Port(), Target: target})
-		if !added[at.Addr()] {
-			added[at.Addr()] = true
-			m.Extra = append(m.Extra, addressRecord(target, at.Addr()))
-		}
+		m.Extra = append(m.Extra, addressRecord(target, at.Addr()))
 	}
 }
 

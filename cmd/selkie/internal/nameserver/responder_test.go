@@ -102,13 +102,15 @@ func TestAnswers(t *testing.T) {
 			"A WeB.SELKIE.internal.":    "NOERROR[10.0.0.1]",
 			"ANY web.selkie.internal.":  "NOERROR[10.0.0.1]",
 			"AAAA web.selkie.internal.": "NOERROR[fd00::7]",
-			"SRV _web._tcp.selkie.internal.": "NOERROR[1 1 80 10-0-0-1.addr.selkie.internal. 1 1 81 10-0-0-1.addr.selkie.internal. 1 1 82 " +
-				v6 + " 10.0.0.1 fd00::7]",
-			"SRV _db._tcp.selkie.internal.":    "NOERROR[1 1 1 10-0-0-9.addr.selkie.internal. 10.0.0.9]",
-			"A 10-0-0-3.addr.selkie.internal.": "NOERROR[10.0.0.3]",
-			"AAAA " + v6:                       "NOERROR[fd00::7]",
-			"A ns.addr.selkie.internal.":       "NOERROR[10.0.0.1]",
-			"SOA selkie.internal.":             "NOERROR[SOA]",
+			"SRV _web._tcp.selkie.internal.": "NOERROR[1 1 80 10-0-0-1-p80.addr.selkie.internal. 1 1 81 10-0-0-1-p81.addr.selkie.internal. 1 1 82 " +
+				v6 + " 10.0.0.1 10.0.0.1 fd00::7]",
+			"A 10-0-0-1-p81.addr.selkie.internal.": "NOERROR[10.0.0.1]",
+			"A 10-0-0-1-p.addr.selkie.internal.":   never,
+			"SRV _db._tcp.selkie.internal.":        "NOERROR[1 1 1 10-0-0-9.addr.selkie.internal. 10.0.0.9]",
+			"A 10-0-0-3.addr.selkie.internal.":     "NOERROR[10.0.0.3]",
+			"AAAA " + v6:                           "NOERROR[fd00::7]",
+			"A ns.addr.selkie.internal.":           "NOERROR[10.0.0.1]",
+			"SOA selkie.internal.":                 "NOERROR[SOA]",
 
 			"A " + v6: nothing, "A 10-0-0-2.addr.selkie.internal.": nothing, "AAAA db.selkie.internal.": nothing,
 			"A mail.selkie.internal.": never, "TXT web.selkie.internal.": nothing, "SRV web.selkie.internal.": nothing,

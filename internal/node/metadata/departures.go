@@ -1,0 +1,50 @@
+package metadata
+
+import (
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/servicetag"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// The last tags of a member that has left say whether it only restarts, in which case its services stay in use. A node
+// that has missed those tags asks the other members for them, but not for long, because nobody may have them.
+const (
+	departureSearchTime = 2 * time.Second
+	maxDepartures       = 64
+)
+
+// A departure is a member that has left, and whose last metadata is missing.
+type departure struct {
+	id    swim.ID
+	until swim.Instant
+}
+
+// addDeparture reports whether to look for the metadata of a member that is no longer active.
+func (s *Store) addDeparture(m swim.Member[swim.ID]) bool {
+	if m.State != swim.Left || s.names.Version(ownerOf(m.ID)) >= m.Metadata || len(s.departures) == maxDepartures {
+		return false
+	}
+	s.departures = append(s.departures, departure{m.ID, s.loop.Clock().Add(departureSearchTime)})
+	return true
+}
+
+func (s *Store) isDeparture(id swim.ID) bool {
+	return slices.ContainsFunc(s.departures, func(d departure) bool { return d.id == id })
+}
+
+// expireDepartures needs no timer, because it precedes every request for metadata.
+func (s *Store) expireDepartures() {
+	for len(s.departures) > 0 && s.departures[0].until <= s.loop.Clock() {
+		if id := s.departures[0].id; !s.loop.IsActive(id) {
+			s.names.Expect(ownerOf(id), 0)
+		}
+		s.departures = s.departures[1:]
+	}
+}
+
+func isRestarting(value string) bool {
+	_, ok := Encoded(value).Tag(servicetag.Restarting)
+	return ok
+}
