@@ -73,9 +73,10 @@ func BenchmarkRemovalOfThreeMachinesWithoutPower(b *testing.B) {
 	for b.Loop() {
 		measured.add("s", timePowerLoss(newIdleSite(b, 4)).Seconds())
 		if baseline := os.Getenv("SELKIE_BASELINE"); baseline != "" {
-			s := newIdleSite(b, 4, "selkie agent ", "baseline agent ")
+			s := newIdleSite(b, 4)
 			for _, m := range append(s.machines, s.balancer) {
-				m.install(baseline, "/usr/bin/baseline")
+				assert.Must(b, os.Remove(m.outside("/usr/bin/selkie")))
+				m.install(baseline, "/usr/bin/selkie")
 			}
 			measured.add("baseline-s", timePowerLoss(s).Seconds())
 		}
