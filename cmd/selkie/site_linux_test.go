@@ -21,6 +21,7 @@ import (
 	"github.com/miekg/dns"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
@@ -201,7 +202,7 @@ func (s *site) countEndpoints() int {
 
 func (s *site) awaitEndpoints(want int) {
 	s.t.Helper()
-	eventually(s.t, func() error {
+	agenttest.Eventually(s.t, 2*time.Minute, func() error {
 		if got := s.countEndpoints(); got != want {
 			return fmt.Errorf("DNS has %d endpoints, want %d", got, want)
 		}
