@@ -1,12 +1,20 @@
 package selkie
 
 import (
+	"context"
 	"errors"
 
 	"github.com/selkie-go/selkie/internal/insight"
+	"github.com/selkie-go/selkie/internal/node/feature"
 )
 
-func init() { insight.Of = func(node any) insight.Report { return node.(*Node).insight() } }
+func init() {
+	insight.Of = func(node any) insight.Report { return node.(*Node).insight() }
+	insight.IsTooOldForFirstKey = func(ctx context.Context, node any, member ID) bool {
+		theirs, err := node.(*Node).features.Of(ctx, member)
+		return err == nil && !theirs.Has(feature.KeyAdoption)
+	}
+}
 
 func (n *Node) insight() (r insight.Report) {
 	err := n.loop.Do(func() {

@@ -3,8 +3,11 @@
 package insight
 
 import (
+	"context"
 	"net/netip"
 	"time"
+
+	"github.com/selkie-go/selkie/swim"
 )
 
 // A Report says what a node knows about its own view at one moment.
@@ -32,3 +35,7 @@ type Sender struct {
 
 // Of returns the report of a *selkie.Node. Package selkie sets it.
 var Of func(node any) Report
+
+// IsTooOldForFirstKey asks a member of a *selkie.Node whether its release lacks selkie.NoKey. It returns false if the
+// member does not answer. Package selkie sets it.
+var IsTooOldForFirstKey func(ctx context.Context, node any, member swim.ID) bool

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/selkie-go/selkie/internal/nokey"
 )
 
 // A Key is the secret of a cluster: 32 random bytes. It prints as its [KeyID].
@@ -57,11 +59,19 @@ func (k Key) Format(f fmt.State, _ rune) { io.WriteString(f, k.String()) }
 // MarshalText returns the id of the key, so that it cannot get into JSON by accident.
 func (k Key) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
 
-// String returns the id in hexadecimal.
-func (id KeyID) String() string { return hex.EncodeToString(id[:]) }
+// String returns the id in hexadecimal, or "none" for that of selkie.NoKey.
+func (id KeyID) String() string {
+	if id == nokey.ID {
+		return nokey.Name
+	}
+	return hex.EncodeToString(id[:])
+}
 
 // ParseKeyID reads an id as String writes it. The error does not quote the text, which may be a key.
 func ParseKeyID(text string) (id KeyID, err error) {
+	if strings.EqualFold(text, nokey.Name) {
+		return nokey.ID, nil
+	}
 	b, err := hex.DecodeString(text)
 	if err != nil || len(b) != len(id) {
 		return id, fmt.Errorf("sealed: not the id of a key, which has %d hexadecimal digits", 2*len(id))

@@ -9,6 +9,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/selkie-go/selkie/internal/nokey"
 	"github.com/selkie-go/selkie/internal/siphash"
 )
 
@@ -41,6 +42,9 @@ func ring(keys []Key) ([]*held, error) {
 			return nil, fmt.Errorf("%w: one is all zeros", ErrKey)
 		}
 		id := k.ID()
+		if id == nokey.ID {
+			return nil, fmt.Errorf("%w: %v cannot encrypt", ErrKey, id)
+		}
 		for _, other := range ring[:i] {
 			if other.id == id {
 				return nil, fmt.Errorf("%w: %v is there twice", ErrKey, id)

@@ -21,7 +21,7 @@ func (s *Server) getSelf(w http.ResponseWriter, _ *http.Request) {
 		Wire:      s.node.Wire().String(),
 		Cluster:   s.node.Cluster(),
 		Profile:   s.cfg.Profile,
-		Encrypted: s.keys() != nil || !stats.CertificateExpiry.IsZero(),
+		Encrypted: requiresKey(s.keys()) || !stats.CertificateExpiry.IsZero(),
 		Version:   selkie.Version(),
 		Uptime:    time.Since(s.started),
 		Members:   describe.States(s.node.Members()),
@@ -74,4 +74,9 @@ func (s *Server) keys() []selkie.KeyStatus {
 		return nil
 	}
 	return keys
+}
+
+// requiresKey reports whether a node with these keys refuses traffic without a key.
+func requiresKey(keys []selkie.KeyStatus) bool {
+	return keys != nil && !slices.ContainsFunc(keys, func(k selkie.KeyStatus) bool { return k.Held && k.ID == selkie.NoKey().ID() })
 }

@@ -157,11 +157,11 @@ func (c *cluster) rotateKeys() {
 	if c.transport.ca != nil {
 		c.renewCertificates()
 	}
-	if len(c.keys) == 0 {
-		return
-	}
 	c.disturb(true, "the key is rotated")
-	old, next := c.keys[0], selkie.NewKey()
+	old, next := selkie.NoKey(), selkie.NewKey()
+	if len(c.keys) > 0 {
+		old = c.keys[0]
+	}
 	for _, c.keys = range [][]selkie.Key{{old, next}, {next, old}, {next}} {
 		for _, p := range c.running() {
 			c.must(p.ReloadKeys(c.keys...))

@@ -19,9 +19,9 @@ import (
 
 // Releases has every release, by its tag or commit.
 var Releases = []*Version{
-	{Name: "b2bd704", OtherWire: true, NoServices: true}, // 0.1.0
-	{Name: "dc9418c", NoServices: true},                  // 0.2.0
-	{Name: "8c47db0"},                                    // 0.3.0
+	{Name: "b2bd704", OtherWire: true, NoServices: true, NoFirstKey: true}, // 0.1.0
+	{Name: "dc9418c", NoServices: true, NoFirstKey: true},                  // 0.2.0
+	{Name: "8c47db0", NoFirstKey: true},                                    // 0.3.0
 }
 
 // Current is the working tree, with changes that are not committed.
@@ -35,6 +35,7 @@ type Version struct {
 	Name       string
 	OtherWire  bool // its agents cannot join those of the working tree
 	NoServices bool // its agents have no services, drains or TLS
+	NoFirstKey bool // its agents cannot get a key while their cluster runs
 
 	once        sync.Once
 	dir, binary string

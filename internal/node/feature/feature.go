@@ -33,10 +33,12 @@ const (
 	Trials Set = 1 << 5
 	// HeldStreams says that it takes held streams, and knows of the grace for a restart.
 	HeldStreams Set = 1 << 6
+	// KeyAdoption says that it can accept traffic with and without a key at the same time.
+	KeyAdoption Set = 1 << 7
 )
 
 // Ours are the features of this version.
-const Ours = Announces | Calls | KeptStreams | Deadlines | Topics | Trials | HeldStreams
+const Ours = Announces | Calls | KeptStreams | Deadlines | Topics | Trials | HeldStreams | KeyAdoption
 
 // Has reports whether s has all features of another set.
 func (s Set) Has(all Set) bool { return s&all == all }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/selkie-go/selkie/internal/nokey"
 	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/transport/frame"
 	"github.com/selkie-go/selkie/transport/sealed"
@@ -24,7 +25,7 @@ type Credentials struct {
 // String describes the credentials for the log.
 func (c *Credentials) String() string {
 	key := "no key"
-	if len(c.keys) > 0 {
+	if len(c.keys) > 0 && c.keys[0] != nokey.ID {
 		key = "key " + c.keys[0].String()
 	}
 	if c.transport == tcplink.TCP || c.transport == tcplink.TLS {
@@ -40,7 +41,7 @@ func (c *Credentials) Compare(cluster [4]byte, key sealed.KeyID) Mismatch {
 		return otherDefaultCluster
 	case cluster != c.hash:
 		return OtherCluster
-	case key == sealed.KeyID{} && len(c.keys) == 0, slices.Contains(c.keys, key):
+	case key == sealed.KeyID{} && !c.RequiresKey(), slices.Contains(c.keys, key):
 		return Match
 	case key == sealed.KeyID{}:
 		return NoKey
@@ -90,6 +91,11 @@ func (c *Credentials) Cluster() string { return c.cluster }
 
 // Keys returns the IDs of our keys, the primary one first.
 func (c *Credentials) Keys() []sealed.KeyID { return c.keys }
+
+// RequiresKey reports whether we refuse nodes that have no key.
+func (c *Credentials) RequiresKey() bool {
+	return len(c.keys) > 0 && !slices.Contains(c.keys, nokey.ID)
+}
 
 // SetKeys replaces our keys.
 func (c *Credentials) SetKeys(keys []sealed.Key) { c.keys = idsOf(keys) }

@@ -25,10 +25,8 @@ func (p *Self) NewEnvelope(cfg EnvelopeConfig) (link.Envelope, error) {
 		return link.Plain(), nil
 	case fips140.Enforced() && (!cfg.IsTLS || len(cfg.Keys) > 0): // without TLS, streams are always sealed
 		return nil, fmt.Errorf("selkie: %w", sealed.ErrFIPSOnly)
-	case len(cfg.Keys) == 0:
-		return link.Framed(cfg.Cluster), nil
 	}
-	e, err := link.Sealed(sealed.Config[swim.Addr]{
+	e, err := link.NewKeyring(sealed.Config[swim.Addr]{
 		Cluster: cfg.Cluster,
 		Keys:    cfg.Keys,
 		Self:    func() swim.Addr { return p.loop.Core().Self().ID.Addr() },

@@ -38,32 +38,25 @@ func NewDatagrams(transport Socket, envelope Envelope, log *slog.Logger) *Datagr
 // MaxDatagram is the most bytes of a datagram.
 const MaxDatagram = 65535
 
-// Box returns the encryption of our datagrams. It is nil without a key; then anybody can have sent the
-// packets that we receive.
+// Box returns the encryption of our datagrams. It is nil until the node has a key.
 func (d *Datagrams) Box() *sealed.Box[swim.Addr] {
-	if e, ok := d.envelope.(*sealedEnvelope); ok {
-		return e.box
+	if r := d.Keyring(); r != nil && r.sealed != nil {
+		return r.sealed.box
 	}
 	return nil
 }
 
-// StreamSecrets returns the secrets of our streams. Without a key, streams are sealed with the name of
-// the cluster, so that damage is noticed. Over TLS there are none then.
-func (d *Datagrams) StreamSecrets(cluster string, isTLS bool) *sealed.Streams {
-	if box := d.Box(); box != nil {
-		return box.Streams()
-	}
-	if isTLS {
-		return nil
-	}
-	return sealed.OpenStreams(cluster)
+// Keyring returns the envelope of our datagrams, or nil on the wire of another program.
+func (d *Datagrams) Keyring() *Keyring {
+	r, _ := d.envelope.(*Keyring)
+	return r
 }
 
 // Read puts datagrams with payloads of at most maxPayload bytes into the inbox, until the
 // transport ends or done is closed.
 func (d *Datagrams) Read(maxPayload int, done <-chan struct{}) {
 	// The buffer has one byte more, so that a truncated datagram can be recognised.
-	size := min(MaxDatagram, maxPayload+d.envelope.Overhead()) + 1
+	size := min(MaxDatagram, maxPayload+d.MaxOverhead()) + 1
 	var read func() (received, error)
 	if socket, ok := d.transport.(awaiter); ok {
 		read = func() (received, error) {
@@ -156,6 +149,14 @@ func (d *Datagrams) Send(to swim.ID, channel uint8, payload []byte) {
 
 // Overhead returns the most bytes that the envelope adds. Any goroutine may call it.
 func (d *Datagrams) Overhead() int { return d.envelope.Overhead() }
+
+// MaxOverhead is what Overhead can become if the node gets a key. Any goroutine may call it.
+func (d *Datagrams) MaxOverhead() int {
+	if d.Keyring() != nil {
+		return sealed.Overhead
+	}
+	return d.Overhead()
+}
 
 // Wrap returns a payload in an envelope, for a caller that sends it by other means.
 func (d *Datagrams) Wrap(to swim.ID, channel uint8, payload []byte) []byte {

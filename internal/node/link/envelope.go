@@ -51,15 +51,11 @@ func (plainEnvelope) unwrap(datagram []byte, _ netip.AddrPort) (unwrapped, error
 
 func (plainEnvelope) refused(map[string]uint64) {}
 
-// Framed returns an envelope that adds a checksum and the cluster. It protects against accidents.
-func Framed(cluster string) Envelope { return &framedEnvelope{cluster: frame.ClusterOf(cluster)} }
-
+// A framedEnvelope adds a checksum and the cluster. It protects against accidents.
 type framedEnvelope struct {
 	cluster frame.Cluster
 	faults  [frame.NumFaults]uint64
 }
-
-func (f *framedEnvelope) Overhead() int { return frame.Overhead }
 
 func (f *framedEnvelope) wrap(dst []byte, _ swim.ID, channel uint8, payload []byte) []byte {
 	return frame.Append(dst, f.cluster, channel, payload)
@@ -84,9 +80,9 @@ func (f *framedEnvelope) refused(counts map[string]uint64) {
 	}
 }
 
-// Sealed returns an envelope that encrypts. It protects against attackers without the key. It sets Random
+// newSealedEnvelope returns an envelope that encrypts. It protects against attackers without the key. It sets Random
 // and Parties of the configuration.
-func Sealed(cfg sealed.Config[swim.Addr], clock func() swim.Instant) (Envelope, error) {
+func newSealedEnvelope(cfg sealed.Config[swim.Addr], clock func() swim.Instant) (*sealedEnvelope, error) {
 	e := &sealedEnvelope{clock: clock}
 	cfg.Random, cfg.Parties = random, e.parties
 	box, err := sealed.New(int64(clock()), cfg)
@@ -113,8 +109,6 @@ func (e *sealedEnvelope) parties(channel uint8, payload []byte) (from, to sealed
 	e.latest, src, dst, ok = readContent(channel, payload)
 	return party(src), party(dst), ok
 }
-
-func (e *sealedEnvelope) Overhead() int { return sealed.Overhead }
 
 func (e *sealedEnvelope) wrap(dst []byte, to swim.ID, channel uint8, payload []byte) []byte {
 	return e.box.Seal(dst, int64(e.clock()), party(to), channel, payload)

@@ -12,7 +12,7 @@ import (
 )
 
 func sealedFor(t *testing.T, key sealed.Key, id swim.ID) Envelope {
-	e, err := Sealed(sealed.Config[swim.Addr]{
+	e, err := NewKeyring(sealed.Config[swim.Addr]{
 		Keys:  []sealed.Key{key},
 		Ours:  func(p sealed.Party[swim.Addr]) (bool, bool) { return p.Addr == id.Addr(), p == party(id) },
 		Knows: func(swim.Addr) bool { return false },

@@ -1,12 +1,14 @@
 package link
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"io"
 	"net"
 	"net/netip"
+	"slices"
 
 	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/transport/sealed"
@@ -30,8 +32,8 @@ func (s *Streams) dial(conn net.Conn) (*Stream, error) {
 	opened := &Stream{conn: conn, secrets: s.secrets.Load(), records: clearRecords{}}
 	var err error
 	reply := clearReply(s.cfg.Cluster)
-	if opened.secrets != nil {
-		if reply, opened.records, err = opened.secrets.Dial(g, random); err != nil {
+	if primary := (*opened.secrets)[0]; primary != nil {
+		if reply, opened.records, err = primary.Dial(g, random); err != nil {
 			return nil, err
 		}
 	}
@@ -74,8 +76,8 @@ func (s *Streams) Explain(ctx context.Context, to netip.AddrPort, failure error)
 // accept begins a stream on a connection that we accepted.
 func (s *Streams) accept(conn net.Conn) (*Stream, error) {
 	secrets, g := s.secrets.Load(), sealed.Greeting{tcplink.Greeting}
-	if secrets != nil {
-		g = secrets.Greet(random)
+	if i := slices.IndexFunc(*secrets, func(s *sealed.Streams) bool { return s != nil }); i >= 0 {
+		g = (*secrets)[i].Greet(random) // a greeting does not depend on the key
 	}
 	if _, err := conn.Write(g[:]); err != nil {
 		return nil, orDialled(err)
@@ -89,16 +91,22 @@ func (s *Streams) accept(conn net.Conn) (*Stream, error) {
 		return nil, &StrangerError{Transport: theirs, cause: theirs.Refusal()}
 	case err != nil:
 		return nil, err
-	case secrets == nil && reply == clearReply(s.cfg.Cluster):
-		return &Stream{conn: conn, records: clearRecords{}}, nil
-	case secrets == nil:
-		return nil, stranger(sealed.OpenStreams(s.cfg.Cluster), reply, errBroken)
 	}
-	records, err := secrets.Accept(g, reply)
-	if err != nil {
-		return nil, stranger(secrets, reply, err)
+	err = errBroken
+	for _, one := range *secrets {
+		opened := &Stream{conn: conn, records: clearRecords{}, secrets: secrets}
+		if one != nil {
+			opened.records, err = one.Accept(g, reply)
+		}
+		if err == nil || one == nil && reply == clearReply(s.cfg.Cluster) {
+			return opened, nil
+		}
 	}
-	return &Stream{conn: conn, records: records, secrets: secrets}, nil
+	reader := cmp.Or(*secrets...)
+	if reader == nil {
+		reader = sealed.OpenStreams(s.cfg.Cluster)
+	}
+	return nil, stranger(reader, reply, err)
 }
 
 // A StrangerError is about a node that dialled us with other credentials.

@@ -24,9 +24,9 @@ type Stream struct {
 	unread  []byte // opened records
 	sealed  []byte // the part of memory that is received, and not opened yet
 	memory  []byte
-	ended   bool            // the last record was read
-	isKept  bool            // our answers do not end it
-	secrets *sealed.Streams // that it began with; nil if it is not sealed
+	ended   bool               // the last record was read
+	isKept  bool               // our answers do not end it
+	secrets *[]*sealed.Streams // that were in use when it began
 
 	watchdog *watchdog // of the question that it carries; may be nil
 	began    time.Time // when the latest message to us began

@@ -53,7 +53,7 @@ type StreamsConfig struct {
 // side that accepted it, and the answers back. Its methods may be called concurrently.
 type Streams struct {
 	cfg     StreamsConfig
-	secrets atomic.Pointer[sealed.Streams] // of the keys in use
+	secrets atomic.Pointer[[]*sealed.Streams] // of the keys in use
 	kept    keptStreams
 	held    atomic.Int32 // accepted streams that may carry further messages
 
@@ -63,16 +63,17 @@ type Streams struct {
 // MinRate is the lowest rate of a stream in bytes a second.
 const MinRate = 16 << 10
 
-// NewStreams returns the streams of a transport. Without secrets they are not sealed, which needs TLS beneath.
-func NewStreams(cfg StreamsConfig, secrets *sealed.Streams) *Streams {
+// NewStreams returns the streams of a transport. The secrets are those of [Streams.SetSecrets].
+func NewStreams(cfg StreamsConfig, secrets ...*sealed.Streams) *Streams {
 	s := &Streams{cfg: cfg}
-	s.secrets.Store(secrets)
+	s.secrets.Store(&secrets)
 	return s
 }
 
-// SetSecrets replaces the secrets, and closes the streams that wait for a message.
-func (s *Streams) SetSecrets(secrets *sealed.Streams) {
-	s.secrets.Store(secrets)
+// SetSecrets replaces the secrets, and closes the streams that wait for a message. We dial with the first, and accept
+// all. A nil one stands for streams that are not sealed, which needs TLS beneath.
+func (s *Streams) SetSecrets(secrets ...*sealed.Streams) {
+	s.secrets.Store(&secrets)
 	s.kept.closeAll()
 }
 

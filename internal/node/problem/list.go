@@ -26,6 +26,7 @@ const (
 	Streams     Kind = "streams"
 	Certificate Kind = "certificate"
 	Connections Kind = "connections"
+	Keyless     Kind = "keyless"
 )
 
 // A Problem is something that is wrong with a node at the moment.

@@ -65,13 +65,15 @@ type AdapterConfig struct {
 
 // NewAdapter returns an adapter for the maps and the broadcasts of a node.
 func NewAdapter(cfg AdapterConfig) *Adapter {
+	// The size of pieces never changes, so it allows for a key that the node may get later.
+	keySpace := cfg.Client.Datagrams().MaxOverhead() - cfg.Client.Datagrams().Overhead()
 	protocol := cfg.Loop.Core().Config()
 	c := &Adapter{loop: cfg.Loop, requests: cfg.Client, refusal: cfg.Refusal, shared: cfg.Metadata, period: protocol.Period}
 	c.expiry = time.AfterFunc(rosterLife, c.MembersChanged)
 	c.endpoint = rpc.New(rpc.Config{
 		Features: cfg.Features.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: cfg.Handle,
 		Go:   cfg.Loop.Go, // the loop calls it
-		Room: max(protocol.MaxPacket-link.MaxHeader, rpc.MinRoom), RoundTrip: protocol.RoundTrip,
+		Room: max(protocol.MaxPacket-keySpace-link.MaxHeader, rpc.MinRoom), RoundTrip: protocol.RoundTrip,
 	})
 	return c
 }

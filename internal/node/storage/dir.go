@@ -199,6 +199,9 @@ func (s *Dir) snapshot() (write func() error) {
 	s.count++
 	state, number := statefile.New(s.core.Self().ID, s.ours.Cluster(), s.ours.KeyNames(), s.core.State()), s.count
 	state.Maps = s.names()
+	if !s.ours.RequiresKey() { // so that a node can also start without a key again
+		state.Keys = nil
+	}
 	return func() error { return s.write(state, number) }
 }
 

@@ -44,7 +44,7 @@ type agent struct {
 	node   *selkie.Node
 	events *server.EventLog
 	tags   *tagStore
-	keys   *keyring // nil without --key-file
+	keys   *keyring
 	hooks  []*hook
 	left   chan struct{} // gets a value after 'selkie leave'
 
@@ -168,11 +168,9 @@ func (g *agent) listen(ctx context.Context, port uint16) (_ net.Listener, err er
 // and ends them.
 func (g *agent) startHelpers(cfg selkie.Config) (end func()) {
 	g.tags = newTagStore(g.set.tags, g.node)
-	if g.keys != nil {
-		g.keys.quiet = quietTime(cfg.Protocol, cfg.Protocol.Members)
-		g.keys.grace = cfg.Protocol.WithDefaults().ForgetAfter
-		g.keys.attach(g.node)
-	}
+	g.keys.quiet = quietTime(cfg.Protocol, cfg.Protocol.Members)
+	g.keys.grace = cfg.Protocol.WithDefaults().ForgetAfter
+	g.keys.attach(g.node)
 	ctx, cancel := context.WithCancel(context.Background())
 	for _, command := range g.set.onEvent {
 		h := newHook(command, g.log, "SELKIE_ADMIN="+g.at.String())
@@ -184,9 +182,7 @@ func (g *agent) startHelpers(cfg selkie.Config) (end func()) {
 	queries := newQueryRunner(g.set.onQuery, g.log, "SELKIE_ADMIN="+g.at.String())
 	queries.all.Go(func() { g.receive(ctx, queries) })
 	return func() {
-		if g.keys != nil {
-			g.keys.close()
-		}
+		g.keys.close()
 		g.node.Close()
 		<-g.events.Ended()
 		g.finishHooks()

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"io"
 	"log/slog"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/input"
+	"github.com/selkie-go/selkie/internal/insight"
 )
 
 // DefaultPort is the port of --bind if that has none.
@@ -25,8 +27,9 @@ func (g *agent) config() selkie.Config {
 	} else if g.started.keys == nil {
 		g.log.Warn("packets are not encrypted: anybody who can send one to this address can take part in the cluster", "bind", g.started.bind)
 	}
-	if g.started.keys != nil {
-		g.keys = &keyring{log: g.log, file: g.started.keys, now: time.Now}
+	g.keys = &keyring{log: g.log, file: g.started.keys, now: time.Now}
+	g.keys.isTooOld = func(ctx context.Context, id selkie.ID) bool { return insight.IsTooOldForFirstKey(ctx, g.node, id) }
+	if g.started.keys != nil && cfg.Keys[0] != selkie.NoKey() {
 		g.log.Info("packets are encrypted", "key", cfg.Keys[0].ID().String(), "accepted", len(cfg.Keys))
 	}
 	return cfg

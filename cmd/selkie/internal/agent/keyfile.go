@@ -14,9 +14,10 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/internal/durable"
 	"github.com/selkie-go/selkie/internal/input"
+	"github.com/selkie-go/selkie/internal/nokey"
 )
 
-// A keyFile is a file with a key in base64 on each line. A retired key is followed by the time until
+// A keyFile is a file with a key in base64, or the word none, on each line. A retired key is followed by the time until
 // which it is accepted. The first key that is not retired is the primary one. Errors have the path and
 // the line, but nothing of the content.
 type keyFile struct {
@@ -102,7 +103,9 @@ func parseKeyLine(text string) (l keyLine, err error) {
 		return keyLine{text: text}, nil
 	}
 	l.isKey, l.text = true, text[len(before):]
-	if l.key, err = selkie.ParseKey(input.Bare(fields[0])); err != nil {
+	if strings.EqualFold(input.Bare(fields[0]), nokey.Name) {
+		l.key = selkie.NoKey()
+	} else if l.key, err = selkie.ParseKey(input.Bare(fields[0])); err != nil {
 		return l, errors.New("the line does not begin with a key: 32 bytes in base64")
 	}
 	for _, field := range fields[1:] {
@@ -123,7 +126,9 @@ func (f *keyFile) text() []byte {
 	var b bytes.Buffer
 	for _, l := range f.lines {
 		var words []string
-		if l.isKey {
+		if l.key == selkie.NoKey() {
+			words = append(words, nokey.Name)
+		} else if l.isKey {
 			words = append(words, l.key.Reveal())
 		}
 		if !l.retired.IsZero() {

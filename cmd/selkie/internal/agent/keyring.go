@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -24,10 +25,13 @@ type keyring struct {
 	quiet time.Duration // a key must have been unused for this long before it is retired
 	grace time.Duration // default time for which a retired key is accepted
 
+	// isTooOld reports whether the release of a member lacks the key none.
+	isTooOld func(context.Context, selkie.ID) bool
+
 	now func() time.Time // the wall clock
 
 	mu    sync.Mutex
-	file  *keyFile     // in use
+	file  *keyFile     // in use; nil until an agent without --key-file gets one
 	held  []selkie.Key // those of its keys that the node has
 	alarm *time.Timer
 }
@@ -65,9 +69,19 @@ func (k *keyring) attach(node keyNode) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.node = node
+	if k.file == nil {
+		return
+	}
 	keys, until := k.file.accepted(k.now())
 	k.held = keys
 	k.arm(until)
+}
+
+// hasFile reports whether the agent has a key file. Once it has, that stays so.
+func (k *keyring) hasFile() bool {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	return k.file != nil
 }
 
 // arm sets the alarm for the end of the next key. The mutex is held.
@@ -178,9 +192,34 @@ func (k *keyring) use(id selkie.KeyID, force bool) error {
 		return err
 	}
 	if missing := k.status(id).Missing; len(missing) > 0 && !force {
-		return fmt.Errorf("%w: %s not accept key %v yet: %s", errKeyInUse, cli.CountOf(len(missing), "member does", "members do"), id, listMembers(missing))
+		return fmt.Errorf("%w: %s not accept key %v yet: %s%s", errKeyInUse, cli.CountOf(len(missing), "member does", "members do"), id, listMembers(missing), k.upgradeAdvice(missing))
 	}
 	return k.change(func(f *keyFile) (*keyFile, error) { return f.use(id) })
+}
+
+// upgradeAdvice continues a sentence with those of some members that cannot get a first key. The mutex is held.
+func (k *keyring) upgradeAdvice(members []selkie.Member) string {
+	const maxAsked, timeout = 64, 2 * time.Second
+	if k.held[0] != selkie.NoKey() {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	old := make([]selkie.Member, min(len(members), maxAsked))
+	var asking sync.WaitGroup
+	for i := range old {
+		asking.Go(func() {
+			if k.isTooOld(ctx, members[i].ID) {
+				old[i] = members[i]
+			}
+		})
+	}
+	asking.Wait()
+	old = slices.DeleteFunc(old, func(m selkie.Member) bool { return m.ID == selkie.ID{} })
+	if len(old) == 0 {
+		return ""
+	}
+	return "; first upgrade " + listMembers(old) + ", because releases up to 0.3 cannot add a key to a running cluster"
 }
 
 // retire accepts a key for a grace period only. Unless force is set, no member may use it or have used it
@@ -202,6 +241,9 @@ func (k *keyring) retire(id selkie.KeyID, force bool, grace time.Duration) error
 
 // inUse returns an error if a member uses a key.
 func (k *keyring) inUse(s selkie.KeyStatus) error {
+	if s.Primary && s.ID == selkie.NoKey().ID() {
+		return fmt.Errorf("%w: this agent does not encrypt yet: use a key first", errKeyInUse)
+	}
 	if s.Primary {
 		return fmt.Errorf("%w: this agent encrypts with key %v: use another one first", errKeyInUse, s.ID)
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -70,6 +71,12 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 	restart := slices.DeleteFunc(set.differs(g.set), func(name string) bool {
 		return slices.Contains(reloadable, name) || name == "bind" && next.bind == g.started.bind
 	})
+	if g.started.keys == nil && next.keys != nil { // the first key file came by a reload
+		restart = slices.DeleteFunc(restart, func(name string) bool { return name == "insecure" || name == "key-file" })
+		if path, _ := filepath.Abs(set.keyFile); path != next.keys.path {
+			restart = append(restart, "key-file")
+		}
+	}
 	return client.Reloaded{Changed: changed, Restart: append([]string{}, restart...), Warnings: v.warned}, nil
 }
 
@@ -78,7 +85,12 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 func (v *validator) keepSecrets(next *plan) (err error) {
 	switch used := v.running.keys; {
 	case used == nil:
-		next.keys = nil
+		if !slices.Contains(next.node.Keys, selkie.NoKey()) { // otherwise the cluster is getting its first key
+			if next.keys != nil {
+				v.warn("the key file is not used yet, and a restart cuts this agent off from members without the key: to avoid that, begin the file with the line none")
+			}
+			next.keys = nil
+		}
 	case next.keys == nil || next.keys.path != used.path:
 		if next.keys, err = openKeyFile(used.path, v.set.readable); err != nil {
 			return err
@@ -109,7 +121,7 @@ func (g *agent) apply(next *plan) (changed []string, err error) {
 		_, undo := g.tags.configure(g.now.set.tags)
 		return nil, errors.Join(err, undo)
 	}
-	if g.keys != nil {
+	if next.keys != nil {
 		if did["keys"], err = g.keys.reload(next.keys); err != nil {
 			undoOffers := g.offer(g.now)
 			_, undo := g.tags.configure(g.now.set.tags)
@@ -159,7 +171,7 @@ func (g *agent) dump() {
 		Members: describe.SelfFirst(g.node.Members()),
 		Stats:   describe.Stats(g.node.Stats()),
 	}
-	if g.keys != nil {
+	if g.keys.hasFile() {
 		s.Keys = g.keys.describe().Keys
 	}
 	text, err := json.Marshal(s)

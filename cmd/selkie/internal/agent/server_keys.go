@@ -14,10 +14,11 @@ import (
 
 // hasKeys reports whether the agent has keys, and refuses the request otherwise.
 func (g *agent) hasKeys(w http.ResponseWriter) bool {
-	if g.keys == nil {
-		server.Refuse(w, http.StatusConflict, "the agent has no keys: it was started without --key-file")
+	has := g.keys.hasFile()
+	if !has {
+		server.Refuse(w, http.StatusConflict, "the agent has no keys: it was started without --key-file; 'selkie help keys' says how a running cluster gets its first key")
 	}
-	return g.keys != nil
+	return has
 }
 
 func (g *agent) getKeys(w http.ResponseWriter, _ *http.Request) {
@@ -59,6 +60,9 @@ func (g *agent) postUse(w http.ResponseWriter, r *http.Request) {
 func (g *agent) postRetire(w http.ResponseWriter, r *http.Request) {
 	g.changeKeys(w, r, func(id selkie.KeyID, req api.KeyRequest) error {
 		grace := g.keys.grace
+		if id == selkie.NoKey().ID() { // nobody expects that strangers are admitted for another day
+			grace = 0
+		}
 		if req.GraceSeconds != nil {
 			grace = time.Duration(*req.GraceSeconds * float64(time.Second))
 		}
