@@ -59,7 +59,7 @@ headline: ## Compare the headline benchmarks with the latest release, on a quiet
 	go run ./internal/dev/headline
 
 .PHONY: balancers
-balancers: ## Measure services behind HAProxy and nginx, as root on a quiet machine; takes about 20 minutes
+balancers: ## Measure services behind HAProxy and nginx, as root on a quiet machine; takes about 25 minutes
 	.ci/balancers
 
 bench: ## Print the figures of the protocol, then those of other implementations
