@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -18,6 +20,8 @@ const (
 	outOfDate
 	wrongUsage
 	otherCause
+	revoked // release 0.3 reads it as otherCause
+	numCauses
 )
 
 // String returns the cause for the member whose certificate it is.
@@ -27,7 +31,8 @@ func (c cause) String() string {
 		wrongName:  "it has the wrong name for that member's peer setting",
 		outOfDate:  "it is expired by that member's clock, or not valid yet",
 		wrongUsage: "it must allow both serverAuth and clientAuth",
-		otherCause: "that member's problems say why, such as an unknown CA or a wrong name",
+		otherCause: "that member's problems say why, such as an unknown CA, a wrong name or a revocation",
+		revoked:    "it is revoked by a CRL there",
 	}[c]
 }
 
@@ -42,6 +47,8 @@ func causeOf(err error) cause {
 		return wrongUsage
 	case is[x509.UnknownAuthorityError](err):
 		return unknownCA
+	case is[revokedError](err):
+		return revoked
 	case is[nameError](err), is[x509.HostnameError](err):
 		return wrongName
 	}
@@ -78,7 +85,10 @@ func alertOf(err error) string {
 // describe continues "has a certificate". It quotes what the certificate says, which anybody may have written.
 func describe(err error, now time.Time) string {
 	if e, ok := errors.AsType[x509.UnknownAuthorityError](err); ok && e.Cert != nil {
-		return fmt.Sprintf("of an unknown CA, %.80q", e.Cert.Issuer.String())
+		return describeAuthority(e)
+	}
+	if e, ok := errors.AsType[revokedError](err); ok {
+		return "that a CRL rules out: " + e.Error()
 	}
 	if e, ok := errors.AsType[nameError](err); ok {
 		return fmt.Sprintf("with a wrong name: it lacks %q", e.want)
@@ -97,6 +107,20 @@ func describe(err error, now time.Time) string {
 		return "whose CA expired at " + stamp(e.Cert.NotAfter)
 	default:
 		return "that expired at " + stamp(e.Cert.NotAfter)
+	}
+}
+
+// describeAuthority passes on why a CA with the right name did not count. Package x509 exports that only as text.
+func describeAuthority(e x509.UnknownAuthorityError) string {
+	_, rest, _ := strings.Cut(e.Error(), "possibly because of ")
+	quoted, _ := strconv.QuotedPrefix(rest)
+	switch hint, _ := strconv.Unquote(quoted); {
+	case hint == "":
+		return fmt.Sprintf("of an unknown CA, %.80q", e.Cert.Issuer.String())
+	case strings.Contains(hint, "insecure"), strings.Contains(hint, "unimplemented"):
+		return fmt.Sprintf("that is signed with an unsupported algorithm: %.200q", hint)
+	default:
+		return fmt.Sprintf("of an unknown CA, %.80q (a CA of that name was tried: %.200q)", e.Cert.Issuer.String(), hint)
 	}
 }
 

@@ -159,7 +159,11 @@ func (c *certificates) readVerdict(from *conn) error {
 	if _, err := io.ReadFull(from, verdict); err != nil || cause(verdict[0]) == noCause {
 		return err
 	}
-	return c.faults.addOurs(from.remote, min(cause(verdict[0]), otherCause))
+	why := cause(verdict[0])
+	if why >= numCauses {
+		why = otherCause
+	}
+	return c.faults.addOurs(from.remote, why)
 }
 
 // status returns when our certificate expires, why it is of no use, and all that is wrong.
@@ -175,11 +179,9 @@ func (c *certificates) status() (expiry time.Time, unusable, all string) {
 	case isExpiring(s.limit, s.now()):
 		texts = append(texts, "this member has a certificate "+expiring(s.limit))
 	}
-	if invalid == nil {
-		invalid = unreadFiles(s.cfg)
-	}
 	if invalid != nil {
-		texts = append(texts, "older files stay in use, because the new ones are not valid: "+invalid.Error())
+		texts = append(texts, olderFiles+invalid.Error())
 	}
+	texts = append(texts, annexOf(s.cfg).texts()...)
 	return s.limit.NotAfter, unusable, strings.Join(append(texts, c.faults.texts()...), "; ")
 }

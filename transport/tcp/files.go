@@ -1,18 +1,17 @@
 package tcp
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"io/fs"
 	"net/url"
-	"os"
-	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
-	"weak"
 )
 
 // Files returns a [Config.TLS] from PEM files: our certificate with its chain, its key, and the CAs of all members.
@@ -22,11 +21,15 @@ import (
 // alternative names. Without it, every certificate of the CAs would be a member. A wildcard does not stand for it, and
 // addresses need not be in certificates.
 //
-// Changed files are read again within two seconds. While they cannot be read or do not fit together, the old ones
-// stay in use, and the node has a problem. At the start that is an error. A certificate that works also stays in use
-// while its successor would be refused.
+// The CA file may also hold certificate revocation lists (CRLs). A [Transport] refuses the certificates in them, also
+// on open connections. Blocks that cannot be used are skipped, and the node reports them as a problem.
 //
-// The configuration has no callbacks, so a clone may get one that refuses more.
+// Changed files are read again within two seconds, the CAs independently of the certificate and its key. While files
+// cannot be read or do not fit together, the old ones stay in use, and the node has a problem. At the start that is an
+// error. A certificate that works also stays in use while its successor would be refused.
+//
+// The configuration has no callbacks, so a clone may get one that refuses more. The CRLs apply to a clone as long as
+// it keeps ClientCAs or RootCAs.
 func Files(cert, key, ca, peer string) (func() *tls.Config, error) {
 	if !isName(peer) {
 		return nil, fmt.Errorf("tcp: the peer %q is neither a DNS name nor a URI", peer)
@@ -46,23 +49,25 @@ func isName(peer string) bool {
 	return strings.Trim(peer, "0123456789.") != "" && strings.Trim(strings.ToLower(peer), allowed) == ""
 }
 
+// files follows the three files of a member.
 type files struct {
-	paths   [3]string // of the certificate, the key and the CAs
-	peer    string
-	failure *atomic.Pointer[readFailure]
+	paths    [3]string // of the certificate, the key and the CAs
+	peer     string
+	problems *atomic.Pointer[[]string]
 
 	mu           sync.Mutex
 	current      *tls.Config
 	checked      time.Time
-	stats        [3]fs.FileInfo  // before the files were last read
-	pair         tls.Certificate // in them
-	keepsOldPair bool
-}
+	failingSince time.Time // zero while all files are in use
 
-// A readFailure is why files have not been read since some time.
-type readFailure struct {
-	err   error
-	since time.Time
+	ca        *pemFile
+	caChanged time.Time
+	trusted   authorities
+
+	cert, key    *pemFile
+	pair         tls.Certificate // the latest that could be read
+	pairWarnings []string
+	pairErr      error
 }
 
 const (
@@ -77,68 +82,100 @@ func (f *files) config() *tls.Config {
 	defer f.mu.Unlock()
 	if time.Since(f.checked) >= checkEvery {
 		f.checked = time.Now()
-		switch err, before := f.read(), f.failure.Load(); {
-		case err == nil:
-			f.failure.Store(nil)
-		case before == nil:
-			f.failure.Store(&readFailure{err, f.checked})
-		default:
-			f.failure.Store(&readFailure{err, before.since})
-		}
+		_ = f.read() // the error is among the problems
 	}
 	return f.current
 }
 
-// read replaces the configuration if a file has changed.
-func (f *files) read() (err error) {
-	var stats [3]fs.FileInfo
-	isSame := true
-	for i, path := range f.paths {
-		if stats[i], err = os.Stat(path); err != nil {
-			return err
-		}
-		now, was := stats[i], f.stats[i]
-		if !now.Mode().IsRegular() || now.Size() > maxFile {
-			return fmt.Errorf("%s is not a regular file of at most %d MiB", path, maxFile>>20)
-		}
-		// Windows identifies a file only at its first comparison, when the path may lead to its successor.
-		_ = os.SameFile(now, now)
-		isSame = isSame && was != nil && os.SameFile(was, now) && was.Size() == now.Size() && was.ModTime().Equal(now.ModTime())
+// read brings the configuration and its problems up to date. It returns why a file is not in use.
+func (f *files) read() error {
+	if f.problems == nil {
+		f.problems = new(atomic.Pointer[[]string])
 	}
-	if isSame && !f.keepsOldPair {
+	pairErr, caErr := f.readPair(), f.readCAs()
+	if err := cmp.Or(pairErr, caErr); err != nil && f.current == nil {
+		return err
+	}
+	pairErr = cmp.Or(pairErr, f.use())
+	f.report(pairErr, caErr)
+	return cmp.Or(pairErr, caErr)
+}
+
+func (f *files) readPair() error {
+	cert, key := readPEM(f.paths[0], f.cert), readPEM(f.paths[1], f.key)
+	if cert != f.cert || key != f.key {
+		pair, warnings, err := keyPair(cert, key)
+		if f.cert, f.key, f.pairErr = cert, key, err; err == nil {
+			f.pair, f.pairWarnings = pair, append(warnings, cert.strayBlocks(true, cert.path == f.paths[2])...)
+		}
+	}
+	return f.pairErr
+}
+
+// readCAs takes the CAs from their file. A file with a damaged block may be half written. If it stays that way and
+// still has our own CA, the rest of it is used, because it may remove another.
+func (f *files) readCAs() error {
+	ca := readPEM(f.paths[2], f.ca)
+	if ca != f.ca {
+		f.ca, f.caChanged = ca, time.Now()
+	}
+	switch {
+	case ca == f.trusted.from:
 		return nil
+	case ca.err != nil && (f.current == nil || time.Since(f.caChanged) < replacing):
+		return ca.err
 	}
-	if isSame {
-		return f.use(f.current.ClientCAs)
-	}
-	own, err := readKeyPair(f.paths[0], f.paths[1])
+	next, err := readAuthorities(ca, f.trusted.intact)
 	if err != nil {
 		return err
 	}
-	authorities, err := readCertificates(f.paths[2])
-	if err != nil {
-		return err
+	lacksCAOf := func(pair tls.Certificate) bool { return causeOf(refusalOf(f.with(pair, next.pool))) == unknownCA }
+	if ca.err != nil && lacksCAOf(f.pair) && lacksCAOf(f.current.Certificates[0]) {
+		return ca.err
 	}
-	cas := poolOf(authorities)
-	f.stats, f.pair = stats, own
-	f.register(cas)
-	return f.use(cas)
+	next.warnings = append(next.warnings, ca.strayBlocks(ca.path == f.paths[1], true)...)
+	annex{next.crls, f.problems}.attachTo(next.pool)
+	f.trusted = next
+	return nil
 }
 
 // use makes the configuration. If the CAs refuse the pair of the files and accept the one in use, it keeps that, and
 // returns why. The CAs change in any case, because that may end the access of others.
-func (f *files) use(cas *x509.CertPool) error {
-	next, old := f.with(f.pair, cas), f.current
-	refusal := refusalOf(next)
-	if f.keepsOldPair = refusal != nil && old != nil && refusalOf(f.with(old.Certificates[0], cas)) == nil; !f.keepsOldPair {
-		f.current = next
-		return nil
+func (f *files) use() (err error) {
+	pair, cas, old := f.pair, f.trusted.pool, f.current
+	if old != nil && !isSameChain(pair, old.Certificates[0]) {
+		if refusal := refusalOf(f.with(pair, cas)); refusal != nil && refusalOf(f.with(old.Certificates[0], cas)) == nil {
+			pair, err = old.Certificates[0], fmt.Errorf("%s has a certificate %s", f.paths[0], describe(refusal, time.Now()))
+		}
 	}
-	if old.ClientCAs != cas {
-		f.current = f.with(old.Certificates[0], cas)
+	if old == nil || old.ClientCAs != cas || !isSameChain(pair, old.Certificates[0]) {
+		f.current = f.with(pair, cas)
 	}
-	return fmt.Errorf("%s has a certificate %s", f.paths[0], describe(refusal, time.Now()))
+	return err
 }
+
+func isSameChain(a, b tls.Certificate) bool {
+	return slices.EqualFunc(a.Certificate, b.Certificate, bytes.Equal)
+}
+
+// report publishes the warnings, and the failures that have lasted longer than it takes to replace the files.
+func (f *files) report(failures ...error) {
+	if cmp.Or(failures...) == nil {
+		f.failingSince = time.Time{}
+	} else if f.failingSince.IsZero() {
+		f.failingSince = time.Now()
+	}
+	var texts []string
+	for _, err := range failures {
+		if err != nil && time.Since(f.failingSince) >= replacing {
+			texts = append(texts, olderFiles+err.Error())
+		}
+	}
+	texts = slices.Concat(first(texts), first(f.trusted.doubtfulCRLs(f.pair)), first(slices.Concat(f.pairWarnings, f.trusted.warnings)))
+	f.problems.Store(&texts)
+}
+
+const olderFiles = "older files stay in use, because the new ones are not valid: "
 
 func (f *files) with(pair tls.Certificate, cas *x509.CertPool) *tls.Config {
 	return &tls.Config{
@@ -154,27 +191,4 @@ func refusalOf(cfg *tls.Config) error {
 		return err
 	}
 	return s.unusable
-}
-
-// failures leads from the CAs of a configuration to the failure of its files. [Config.TLS] returns no error, and a
-// program may clone the configuration to add a check. The values must not keep the keys alive.
-var failures sync.Map // weak.Pointer[x509.CertPool] to *atomic.Pointer[readFailure]
-
-func (f *files) register(cas *x509.CertPool) {
-	if f.failure == nil {
-		f.failure = new(atomic.Pointer[readFailure])
-	}
-	key := weak.Make(cas)
-	failures.Store(key, f.failure)
-	runtime.AddCleanup(cas, func(key weak.Pointer[x509.CertPool]) { failures.Delete(key) }, key)
-}
-
-// unreadFiles returns why a configuration of [Files] is older than its files.
-func unreadFiles(cfg *tls.Config) error {
-	if latest, ok := failures.Load(weak.Make(cfg.ClientCAs)); ok {
-		if f := latest.(*atomic.Pointer[readFailure]).Load(); f != nil && time.Since(f.since) >= replacing {
-			return f.err
-		}
-	}
-	return nil
 }

@@ -57,6 +57,8 @@ func TestFilesWorkAsPeopleHaveThem(t *testing.T) {
 			"text":            strings.NewReplacer("-----BEGIN", "Bag Attributes\n  name: x\n-----BEGIN"),
 			"byte order mark": strings.NewReplacer("-----BEGIN", "\ufeff-----BEGIN"),
 			"indented":        strings.NewReplacer("\n", "\n    "),
+			"CR":              strings.NewReplacer("\n", "\r"),
+			"UTF-16":          strings.NewReplacer("", "\x00"),
 			"no last newline": strings.NewReplacer("END CERTIFICATE-----\n", "END CERTIFICATE-----"),
 		} {
 			text := func(i int) []byte { return []byte(change.Replace(string(files[i]))) }

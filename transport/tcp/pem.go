@@ -3,6 +3,7 @@ package tcp
 import (
 	"bytes"
 	"cmp"
+	"crypto"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -15,73 +16,142 @@ import (
 // maxFile bounds the bytes of a PEM file. The bundle of all public CAs has a quarter of a MiB.
 const maxFile = 4 << 20
 
-// readBlocks returns the blocks of a PEM file. They may be indented, or follow other text on their line.
-func readBlocks(path string) (blocks []*pem.Block, err error) {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	const begin, end = "-----BEGIN ", "-----END "
-	for i, part := range bytes.Split(text, []byte(begin))[1:] {
-		part = bytes.Replace(part, []byte(end), []byte("\n"+end), 1)
-		block, _ := pem.Decode(slices.Concat([]byte(begin), bytes.ReplaceAll(part, []byte("\ufeff"), nil)))
-		if block == nil {
-			return nil, fmt.Errorf("%s: block %d is damaged or cut off", path, i+1)
-		}
-		blocks = append(blocks, block)
-	}
-	return blocks, nil
+const certificateBlock, crlBlock = "CERTIFICATE", "X509 CRL"
+
+// A pemFile is the content of a file at one time. It never changes.
+type pemFile struct {
+	path   string
+	text   []byte
+	blocks []*pem.Block // a damaged block has no type
+	err    error        // why the file, or one of its blocks, cannot be read
 }
 
-// readCertificates returns the certificates of a file, which has one at least.
-func readCertificates(path string) (all []*x509.Certificate, err error) {
-	blocks, err := readBlocks(path)
+// readPEM reads a file, and returns the earlier result if the content is the same. Size and modification time would
+// not tell, because some tools preserve both.
+func readPEM(path string, earlier *pemFile) *pemFile {
+	text, err := readRegular(path)
+	switch {
+	case err != nil:
+		return &pemFile{path: path, err: err}
+	case earlier != nil && len(text) > 0 && bytes.Equal(text, earlier.text):
+		return earlier
+	}
+	return parsePEM(path, text)
+}
+
+func readRegular(path string) ([]byte, error) {
+	info, err := os.Stat(path)
 	if err != nil {
 		return nil, err
 	}
-	for i, block := range blocks {
-		if block.Type != "CERTIFICATE" {
+	if !info.Mode().IsRegular() || info.Size() > maxFile {
+		return nil, fmt.Errorf("%s is not a regular file of at most %d MiB", path, maxFile>>20)
+	}
+	return os.ReadFile(path)
+}
+
+// parsePEM finds the blocks of a file. They may be indented, or follow other text on their line.
+func parsePEM(path string, text []byte) *pemFile {
+	f := &pemFile{path: path, text: text}
+	const begin, end = "-----BEGIN ", "-----END "
+	// PEM is ASCII, so dropping the zero bytes also decodes UTF-16, which Windows PowerShell writes.
+	plain := strings.NewReplacer("\x00", "", "\ufeff", "", "\u00a0", " ", "\r\n", "\n", "\r", "\n").Replace(string(text))
+	for i, part := range strings.Split(plain, begin)[1:] {
+		block, _ := pem.Decode([]byte(begin + strings.Replace(part, end, "\n"+end, 1)))
+		if block == nil {
+			block, f.err = new(pem.Block), cmp.Or(f.err, fmt.Errorf("%s: block %d is damaged or cut off", path, i+1))
+		}
+		f.blocks = append(f.blocks, block)
+	}
+	return f
+}
+
+// ignoring returns the warning about a block that is not used.
+func (f *pemFile) ignoring(index int, why any) string {
+	return fmt.Sprintf("%s: block %d is ignored: %v", f.path, index+1, why)
+}
+
+// certificates returns the certificates that parse, and warnings about the others. It is an error if there is none.
+func (f *pemFile) certificates() (all []*x509.Certificate, warnings []string, err error) {
+	var unparsed error
+	for i, block := range f.blocks {
+		if block.Type != certificateBlock {
 			continue
 		}
-		c, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, fmt.Errorf("%s: block %d: %w", path, i+1, err)
+		if c, err := x509.ParseCertificate(block.Bytes); err != nil {
+			warnings = append(warnings, f.ignoring(i, err))
+			unparsed = cmp.Or(unparsed, fmt.Errorf("%s: block %d: %w", f.path, i+1, err))
+		} else {
+			all = append(all, c)
 		}
-		all = append(all, c)
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("%s has no certificate in PEM format", path)
+		return nil, nil, cmp.Or(f.err, unparsed, fmt.Errorf("%s has no certificate in PEM format", f.path))
 	}
-	return all, nil
+	return all, warnings, nil
 }
 
-// readKeyPair returns a certificate with its key. The chain may be in any order.
-func readKeyPair(certPath, keyPath string) (pair tls.Certificate, err error) {
-	chain, err := readCertificates(certPath)
-	if err != nil {
-		return pair, err
+// strayBlocks returns warnings about blocks that are neither certificates nor of a type that the file may also hold.
+func (f *pemFile) strayBlocks(mayHaveKey, mayHaveCRLs bool) (warnings []string) {
+	for i, b := range f.blocks {
+		switch {
+		case b.Type == "":
+			warnings = append(warnings, f.ignoring(i, "it is damaged or cut off"))
+		case b.Type == certificateBlock, b.Type == crlBlock && mayHaveCRLs, mayHaveKey && (isKey(b) || b.Type == "EC PARAMETERS"):
+		default:
+			warnings = append(warnings, f.ignoring(i, fmt.Sprintf("the type %.40q is not supported in this file", b.Type)))
+		}
 	}
-	blocks, err := readBlocks(keyPath)
-	if err != nil {
-		return pair, err
-	}
-	i := slices.IndexFunc(blocks, func(b *pem.Block) bool { return strings.HasSuffix(b.Type, "PRIVATE KEY") })
-	switch {
+	return warnings
+}
+
+func isKey(b *pem.Block) bool { return strings.HasSuffix(b.Type, "PRIVATE KEY") }
+
+// key returns the first private key of a file.
+func (f *pemFile) key() (*pem.Block, error) {
+	switch i := slices.IndexFunc(f.blocks, isKey); {
 	case i < 0:
-		return pair, fmt.Errorf("%s has no private key in PEM format", keyPath)
-	case blocks[i].Type == "ENCRYPTED PRIVATE KEY" || blocks[i].Headers["Proc-Type"] != "":
-		return pair, fmt.Errorf("the key in %s has a passphrase: remove it with 'openssl pkey'", keyPath)
+		return nil, fmt.Errorf("%s has no private key in PEM format", f.path)
+	case f.blocks[i].Type == "ENCRYPTED PRIVATE KEY" || f.blocks[i].Headers["Proc-Type"] != "":
+		return nil, fmt.Errorf("the key in %s has a passphrase: remove it with 'openssl pkey'", f.path)
+	case !isSigningKey(f.blocks[i].Bytes):
+		return nil, fmt.Errorf("the key in %s is damaged or of an unsupported type: "+
+			"use RSA (not RSA-PSS), Ed25519, or ECDSA with the named curve P-256, P-384 or P-521", f.path)
+	default:
+		return f.blocks[i], nil
+	}
+}
+
+func isSigningKey(der []byte) bool {
+	if key, err := x509.ParsePKCS8PrivateKey(der); err == nil {
+		_, ok := key.(crypto.Signer)
+		return ok
+	}
+	_, notRSA := x509.ParsePKCS1PrivateKey(der)
+	_, notEC := x509.ParseECPrivateKey(der)
+	return notRSA == nil || notEC == nil
+}
+
+// keyPair returns a certificate with its key, and warnings about the rest of its chain, which may be in any order.
+func keyPair(certFile, keyFile *pemFile) (pair tls.Certificate, warnings []string, err error) {
+	chain, warnings, noChain := certFile.certificates()
+	key, noKey := keyFile.key()
+	if err := cmp.Or(certFile.err, noChain, keyFile.err, noKey); err != nil {
+		return pair, nil, err
 	}
 	var mismatch error
 	for k, leaf := range chain {
-		pair, err = tls.X509KeyPair(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: leaf.Raw}), pem.EncodeToMemory(blocks[i]))
+		pair, err = tls.X509KeyPair(pem.EncodeToMemory(&pem.Block{Type: certificateBlock, Bytes: leaf.Raw}), pem.EncodeToMemory(key))
 		if err == nil {
 			for _, c := range slices.Delete(chain, k, k+1) {
 				pair.Certificate = append(pair.Certificate, c.Raw)
 			}
-			return pair, nil
+			return pair, warnings, nil
 		}
 		mismatch = cmp.Or(mismatch, err)
 	}
-	return pair, fmt.Errorf("the key in %s does not match the certificate in %s: %w", keyPath, certPath, mismatch)
+	if len(warnings) > 0 { // the key probably belongs to the certificate that does not parse
+		return pair, nil, fmt.Errorf("there is no usable certificate for the key in %s: %s", keyFile.path, warnings[0])
+	}
+	return pair, nil, fmt.Errorf("the key in %s does not match the certificate in %s: %w", keyFile.path, certFile.path, mismatch)
 }

@@ -142,7 +142,21 @@ func (s *settings) verify(state *tls.ConnectionState, remote netip.AddrPort) (er
 	return s.verifyRest(*state)
 }
 
-// verifyRest verifies all but the chains.
+// checkChains returns an error if there are chains, and none of them is acceptable.
+func (s *settings) checkChains(chains [][]*x509.Certificate) (err error) {
+	for _, chain := range chains {
+		err = nil
+		for _, list := range annexOf(s.cfg).crls {
+			err = cmp.Or(err, list.check(chain))
+		}
+		if err == nil {
+			break
+		}
+	}
+	return err
+}
+
+// verifyRest verifies what remains once the chains are built.
 func (s *settings) verifyRest(state tls.ConnectionState) error {
 	cfg, leaf := s.cfg, state.PeerCertificates[0]
 	allows := func(usage x509.ExtKeyUsage) bool {
@@ -156,6 +170,9 @@ func (s *settings) verifyRest(state tls.ConnectionState) error {
 		return x509.CertificateInvalidError{Cert: leaf, Reason: x509.IncompatibleUsage}
 	case cfg.ServerName != "" && !hasName(leaf, cfg.ServerName):
 		return nameError{cfg.ServerName}
+	}
+	if err := s.checkChains(state.VerifiedChains); err != nil {
+		return err
 	}
 	if cfg.VerifyPeerCertificate != nil {
 		var raw [][]byte

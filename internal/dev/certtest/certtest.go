@@ -9,6 +9,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
+	"math/big"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -34,7 +35,7 @@ func NewCA(name string) *Cert { return (*Cert)(nil).Issue(CA(name)) }
 func CA(name string) x509.Certificate {
 	return x509.Certificate{
 		Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(10 * year),
-		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
+		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 }
 
@@ -48,8 +49,11 @@ func Member() x509.Certificate {
 }
 
 // Issue signs a template for a new key. A nil Cert lets it sign itself.
-func (c *Cert) Issue(template x509.Certificate) *Cert {
-	issued := &Cert{Certificate: &template, Key: must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)), Issuer: c}
+func (c *Cert) Issue(template x509.Certificate) *Cert { return c.IssueOn(elliptic.P256(), template) }
+
+// IssueOn is like Issue, with a key on the given curve.
+func (c *Cert) IssueOn(curve elliptic.Curve, template x509.Certificate) *Cert {
+	issued := &Cert{Certificate: &template, Key: must(ecdsa.GenerateKey(curve, rand.Reader)), Issuer: c}
 	if c == nil {
 		c = issued
 	}
@@ -64,6 +68,16 @@ func (c *Cert) PEM() []byte {
 		text = append(text, c.Issuer.PEM()...)
 	}
 	return text
+}
+
+// Revoke returns a CRL of this CA in PEM format. Its next update is due in a day.
+func (c *Cert) Revoke(revoked ...*Cert) []byte {
+	list := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: time.Now(), NextUpdate: time.Now().Add(24 * time.Hour)}
+	for _, r := range revoked {
+		entry := x509.RevocationListEntry{SerialNumber: r.SerialNumber, RevocationTime: time.Now()}
+		list.RevokedCertificateEntries = append(list.RevokedCertificateEntries, entry)
+	}
+	return pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: must(x509.CreateRevocationList(rand.Reader, list, c.Certificate, c.Key))})
 }
 
 // KeyPEM returns the key.

@@ -1,0 +1,44 @@
+package tcp
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"weak"
+)
+
+// An annex holds what [Files] knows and a [tls.Config] has no field for.
+type annex struct {
+	crls     []*crl
+	problems *atomic.Pointer[[]string]
+}
+
+// annexes leads from the CAs of a configuration to its annex, so that a program may clone the configuration to add a
+// check. The values must not keep the keys alive.
+var annexes sync.Map // weak.Pointer[x509.CertPool] to annex
+
+func (a annex) attachTo(cas *x509.CertPool) {
+	key := weak.Make(cas)
+	annexes.Store(key, a)
+	runtime.AddCleanup(cas, func(key weak.Pointer[x509.CertPool]) { annexes.Delete(key) }, key)
+}
+
+// annexOf returns the annex of a configuration, which is empty unless that comes from [Files].
+func annexOf(cfg *tls.Config) annex {
+	for _, cas := range []*x509.CertPool{cfg.ClientCAs, cfg.RootCAs} {
+		if a, ok := annexes.Load(weak.Make(cas)); ok {
+			return a.(annex)
+		}
+	}
+	return annex{}
+}
+
+// texts returns what is wrong with the files at present.
+func (a annex) texts() []string {
+	if a.problems == nil {
+		return nil
+	}
+	return *a.problems.Load()
+}
