@@ -124,10 +124,10 @@ func describeAuthority(e x509.UnknownAuthorityError) string {
 	}
 }
 
-// isExpiring reports whether a certificate is overdue for renewal. Issuers renew when a half or a third of the
+// isExpiring reports whether a certificate is overdue for renewal. Some issuers renew only when a tenth of the
 // lifetime is left.
 func isExpiring(c *x509.Certificate, now time.Time) bool {
-	return c.NotAfter.Sub(now) < min(max(c.NotAfter.Sub(c.NotBefore)/5, 5*time.Minute), 14*24*time.Hour)
+	return c.NotAfter.Sub(now) < min(max(c.NotAfter.Sub(c.NotBefore)/20, 15*time.Second), 14*24*time.Hour)
 }
 
 // expiring continues "has a certificate".

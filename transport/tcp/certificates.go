@@ -1,7 +1,6 @@
 package tcp
 
 import (
-	"bytes"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -19,6 +18,7 @@ import (
 type certificates struct {
 	source func() *tls.Config
 	faults faults
+	offers offers
 
 	mu      sync.Mutex
 	latest  *settings     // that were valid
@@ -45,10 +45,10 @@ func (c *certificates) ask(old *settings) (*settings, error) {
 	switch own, err := ownCertificate(cfg); {
 	case err != nil:
 		return nil, err
-	case old != nil && old.cfg == cfg && bytes.Equal(old.leaf.Raw, own.Certificate[0]):
+	case old != nil && old.cfg == cfg && isSameChain(old.given.certificate, *own):
 		return old, nil
 	default:
-		return newSettings(cfg, own)
+		return newSettings(cfg, own, old)
 	}
 }
 
@@ -63,7 +63,7 @@ func (c *certificates) refresh() *settings {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s := c.latest; s.now().After(s.review) {
-		c.latest, _ = newSettings(s.cfg, &s.certificate) // it was possible before
+		c.latest, _ = newSettings(s.cfg, &s.given.certificate, s) // it was possible before
 	}
 	return c.latest
 }
@@ -91,7 +91,11 @@ func (c *certificates) beginAsking() <-chan struct{} {
 // any data is exchanged. Thus it has seen our certificate, and can be told why its own is refused.
 func (c *certificates) call(to *conn, protocol string) error {
 	s := c.refresh()
-	cfg := s.forHandshake(protocol)
+	own := s.credential
+	if !to.isRenewal {
+		own = c.offers.choose(s, to.remote.Addr(), protocol == streamProtocol)
+	}
+	cfg := s.forHandshake(own, protocol)
 	cfg.InsecureSkipVerify, cfg.VerifyConnection, cfg.VerifyPeerCertificate = true, nil, nil
 	secure := tls.Client(to.Conn, cfg)
 	switch err := secure.Handshake(); {
@@ -104,24 +108,27 @@ func (c *certificates) call(to *conn, protocol string) error {
 	if err := s.verify(&state, to.remote); err != nil {
 		_ = secure.SetWriteDeadline(time.Now().Add(lastWords))
 		_, _ = secure.Write([]byte{byte(causeOf(err))}) // it may have refused us, too
+		c.offers.noteRefusal(s, to.remote.Addr(), own)
 		return c.faults.addTheirs(to.remote, err, s.now())
 	}
 	if state.NegotiatedProtocol != protocol {
 		return errProtocol
 	}
-	s.admit(to, secure, state)
+	s.admit(to, secure, own, state)
 	return nil
 }
 
 // answer makes the handshake of a caller, and returns its protocol.
 func (c *certificates) answer(from *conn, socket net.Conn) (protocol string, err error) {
 	var s *settings
+	var own *credential
 	secure := tls.Server(socket, &tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		if !isMemberHello(hello) {
 			return nil, errProtocol
 		}
 		s = c.refresh()
-		cfg := s.forHandshake(packetsProtocol, streamProtocol)
+		own = c.offers.choose(s, from.remote.Addr(), slices.Contains(hello.SupportedProtos, streamProtocol))
+		cfg := s.forHandshake(own, packetsProtocol, streamProtocol)
 		cfg.VerifyPeerCertificate = nil
 		cfg.VerifyConnection = func(state tls.ConnectionState) error {
 			if err := s.verifyRest(state); err != nil {
@@ -139,7 +146,7 @@ func (c *certificates) answer(from *conn, socket net.Conn) (protocol string, err
 		return "", err
 	}
 	state := secure.ConnectionState()
-	s.admit(from, secure, state)
+	s.admit(from, secure, own, state)
 	return state.NegotiatedProtocol, nil
 }
 
@@ -148,9 +155,9 @@ func isMemberHello(hello *tls.ClientHelloInfo) bool {
 }
 
 // admit makes a connection use TLS, whose other side is verified.
-func (s *settings) admit(c *conn, secure *tls.Conn, verified tls.ConnectionState) {
+func (s *settings) admit(c *conn, secure *tls.Conn, own *credential, verified tls.ConnectionState) {
 	c.Conn = secure
-	c.pass.Store(&pass{s, s.leaf, s.limitOf(verified)})
+	c.pass.Store(&pass{s, own, verified.PeerCertificates[0], s.limitOf(verified)})
 }
 
 // readVerdict returns an error unless a caller accepts our certificate.
@@ -163,7 +170,25 @@ func (c *certificates) readVerdict(from *conn) error {
 	if why >= numCauses {
 		why = otherCause
 	}
-	return c.faults.addOurs(from.remote, why)
+	return c.noteRefusal(from, why)
+}
+
+// noteRefusal records that the verified other side of a connection refuses our certificate, and returns the error.
+func (c *certificates) noteRefusal(by *conn, why cause) error {
+	p := by.pass.Load()
+	if c.offers.noteRefusal(p.by, by.remote.Addr(), p.own); p.own != p.by.credential || len(p.by.previous) == 0 {
+		return c.faults.addOurs(by.remote, why)
+	}
+	return c.faults.add(by.remote, tcplink.Refusal("does not accept our new certificate, and is offered the previous one until "+
+		stamp(p.by.previous[0].limit.NotAfter)+": "+why.String()))
+}
+
+// noteSuccess records that both sides have accepted a connection.
+func (c *certificates) noteSuccess(with *conn) {
+	c.faults.noteSuccess(with.remote.Addr())
+	if p := with.pass.Load(); p.own == p.by.credential {
+		c.offers.forget(with.remote.Addr())
+	}
 }
 
 // status returns when our certificate expires, why it is of no use, and all that is wrong.
@@ -178,6 +203,9 @@ func (c *certificates) status() (expiry time.Time, unusable, all string) {
 		texts = append(texts, unusable)
 	case isExpiring(s.limit, s.now()):
 		texts = append(texts, "this member has a certificate "+expiring(s.limit))
+	}
+	if s.given != s.credential {
+		texts = append(texts, "the previous certificate stays in use, because Config.TLS returns one "+describe(s.given.unusable, s.now()))
 	}
 	if invalid != nil {
 		texts = append(texts, olderFiles+invalid.Error())

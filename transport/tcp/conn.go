@@ -21,6 +21,8 @@ type conn struct {
 	pass   atomic.Pointer[pass]
 	closed chan struct{}
 	close  func()
+
+	isRenewal bool // it was dialled to replace a connection that has an older certificate of ours
 }
 
 func (c *conn) isDialled() bool { return c.remote.Port() != 0 }

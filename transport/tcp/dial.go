@@ -49,7 +49,7 @@ func (t *Transport) dial(ctx context.Context, to netip.AddrPort) (*conn, error) 
 }
 
 // connect opens a connection for the datagrams to an address.
-func (t *Transport) connect(to netip.AddrPort) {
+func (t *Transport) connect(to netip.AddrPort, isRenewal bool) {
 	defer t.peers.endDial(to)
 	ctx, cancel := context.WithTimeout(t.ctx, dialTime)
 	defer cancel()
@@ -57,6 +57,7 @@ func (t *Transport) connect(to netip.AddrPort) {
 	if err != nil {
 		return
 	}
+	c.isRenewal = isRenewal
 	self := t.node.Load().Addr()
 	t.handshakes <- struct{}{}
 	endTurn := sync.OnceFunc(func() { <-t.handshakes })
@@ -67,7 +68,7 @@ func (t *Transport) connect(to netip.AddrPort) {
 		return
 	}
 	c.close()
-	if _, isRefused := errors.AsType[tcplink.Refusal](err); isRefused {
+	if _, isRefused := errors.AsType[tcplink.Refusal](err); isRefused && !isRenewal {
 		select {
 		case <-time.After(rest):
 		case <-t.ctx.Done():
@@ -96,7 +97,7 @@ func (t *Transport) call(c *conn, protocol string, address []byte) (isMutual boo
 	_, err = io.ReadFull(c, answer)
 	switch why := causeOfAlert(err); {
 	case why != noCause:
-		return false, t.certs.faults.addOurs(c.remote, why)
+		return false, t.certs.noteRefusal(c, why)
 	case err == nil && answer[0] == tcplink.Alert && t.certs == nil:
 		return false, t.otherTransport(c, tcplink.TLS)
 	case err == nil && answer[0] > welcomeMutual:

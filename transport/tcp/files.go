@@ -186,7 +186,7 @@ func (f *files) with(pair tls.Certificate, cas *x509.CertPool) *tls.Config {
 
 // refusalOf returns why a configuration would refuse its own certificate.
 func refusalOf(cfg *tls.Config) error {
-	s, err := newSettings(cfg, &cfg.Certificates[0])
+	s, err := newSettings(cfg, &cfg.Certificates[0], nil)
 	if err != nil {
 		return err
 	}

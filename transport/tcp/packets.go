@@ -20,6 +20,7 @@ type packets struct {
 	workers    *workers
 	used       atomic.Int64  // when it last carried a datagram, in time since began
 	isDone     chan struct{} // closed when nothing more will be written
+	renewAfter time.Time     // when its replacement may be dialled again; peers guards it
 
 	mu         sync.Mutex
 	queue      queue
@@ -166,7 +167,7 @@ func (p *packets) read(to chan<- datagram) error {
 func (t *Transport) carry(p *packets) {
 	t.peers.add(p)
 	if t.certs != nil {
-		t.certs.faults.noteSuccess(p.remote.Addr())
+		t.certs.noteSuccess(p.conn)
 	}
 	t.workers.start(func() {
 		err := p.read(t.received)

@@ -20,7 +20,7 @@ type peers struct {
 	most    int
 	node    *atomic.Pointer[tcplink.Node]
 	dropped *atomic.Uint64
-	connect func(netip.AddrPort) // begins to dial; endDial has to follow
+	connect func(to netip.AddrPort, isRenewal bool) // begins to dial; endDial has to follow
 
 	mu       sync.Mutex
 	inUse    map[*packets]struct{}       // all that are not retired
@@ -35,7 +35,7 @@ const crowdedMemory = 5 * time.Minute
 
 var errTooManyDials = errors.New("tcp: too many connections are being opened")
 
-func newPeers(most int, node *atomic.Pointer[tcplink.Node], dropped *atomic.Uint64, connect func(netip.AddrPort)) *peers {
+func newPeers(most int, node *atomic.Pointer[tcplink.Node], dropped *atomic.Uint64, connect func(netip.AddrPort, bool)) *peers {
 	return &peers{
 		most: most, node: node, dropped: dropped, connect: connect,
 		inUse: make(map[*packets]struct{}), routes: make(map[netip.AddrPort]*packets), dialling: make(map[netip.AddrPort]*queue),
@@ -56,7 +56,7 @@ func (s *peers) send(datagram []byte, to netip.AddrPort) error {
 		return errTooManyDials
 	default:
 		s.dialling[to] = &queue{dropped: s.dropped}
-		s.connect(to)
+		s.connect(to, false)
 	}
 	return s.dialling[to].add(datagram)
 }
@@ -95,7 +95,8 @@ func (s *peers) add(p *packets) {
 // outlives reports whether a connection stays although there is a newer one. If both sides have dialled at the same
 // time, a mutual one stays, and of two such that of the lower address. Otherwise the other side has given up the older.
 func outlives(old, next *packets) bool {
-	isTie := old.isDialled() != next.isDialled() && next.began.Sub(old.began) < openingTime
+	isTie := old.isDialled() != next.isDialled() && next.began.Sub(old.began) < openingTime &&
+		old.pass.Load().hasSameCertificates(next.pass.Load())
 	return isTie && old.isMutual && (!next.isMutual || old.isDialled() == (old.self.Compare(old.peer) < 0))
 }
 
@@ -146,6 +147,31 @@ func (s *peers) retireSome(matches func(*packets) bool) {
 			s.retire(p)
 		}
 	}
+}
+
+// renewalRetry is how long a connection keeps its certificate after an attempt to replace it.
+const renewalRetry = 4 * time.Second
+
+// renewSome dials replacements for a part of the outdated connections, which stay in use until those are open. One on
+// which only the other side sends is retired once that side has accepted our certificate on another. It returns those.
+func (s *peers) renewSome(isOutdated func(*packets) bool) (retired []*packets) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	most := max(4, len(s.inUse)/10)
+	for p := range s.inUse {
+		switch route := s.routes[p.peer]; {
+		case most == 0 || !isOutdated(p):
+		case route != nil && !isOutdated(route):
+			most--
+			s.retire(p)
+			retired = append(retired, p)
+		case s.dialling[p.peer] == nil && len(s.dialling) < s.most && time.Now().After(p.renewAfter):
+			most--
+			p.renewAfter, s.dialling[p.peer] = time.Now().Add(renewalRetry), &queue{dropped: s.dropped}
+			s.connect(p.peer, true)
+		}
+	}
+	return retired
 }
 
 // retireAll retires the connections that match, and returns them.

@@ -4,10 +4,12 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/tls"
+	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -19,9 +21,15 @@ type server struct {
 	protocol string              // of these calls; no other server has it
 	began    chan netip.AddrPort // has the address of a new listener
 
+	// offered has our certificate for each verified caller that the server has neither handed over nor closed yet.
+	offered sync.Map // by endsOf
+
 	state      atomic.Int32
 	isShutDown atomic.Bool
 }
+
+// endsOf identifies a connection, whose type may not be comparable.
+func endsOf(c net.Conn) string { return fmt.Sprint(c.LocalAddr(), c.RemoteAddr()) }
 
 // The states of a server.
 const (
@@ -54,6 +62,7 @@ func (v *server) follow(s *http.Server, closed func(*tls.Conn)) {
 	}
 	s.ConnState = func(c net.Conn, state http.ConnState) {
 		if secure, ok := c.(*tls.Conn); ok && state == http.StateClosed {
+			v.offered.Delete(endsOf(c))
 			closed(secure)
 		}
 		if connState != nil {

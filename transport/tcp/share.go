@@ -46,7 +46,7 @@ func Share(s *http.Server, at netip.AddrPort, cfg Config) (*Transport, error) {
 	s.TLSConfig.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		switch {
 		case isMemberHello(hello):
-			return t.forSharedHandshake(hostOf(hello.Conn))
+			return t.forSharedHandshake(hello)
 		case slices.Contains(hello.SupportedProtos, t.server.protocol):
 			return t.certs.refresh().forCheck(t.server.protocol), nil
 		case forOthers != nil:
@@ -96,18 +96,20 @@ func (t *Transport) noteClosed(c *tls.Conn) {
 
 // forSharedHandshake returns the configuration for a member that calls. A callback verifies it, because the server
 // keeps the errors of handshakes to itself.
-func (t *Transport) forSharedHandshake(from netip.AddrPort) (*tls.Config, error) {
+func (t *Transport) forSharedHandshake(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	if t.ctx.Err() != nil {
 		return nil, net.ErrClosed
 	}
-	s := t.certs.refresh()
-	cfg := s.forHandshake(packetsProtocol, streamProtocol)
+	s, from := t.certs.refresh(), hostOf(hello.Conn)
+	own := t.certs.offers.choose(s, from.Addr(), slices.Contains(hello.SupportedProtos, streamProtocol))
+	cfg := s.forHandshake(own, packetsProtocol, streamProtocol)
 	cfg.ClientAuth, cfg.VerifyPeerCertificate = tls.RequireAnyClientCert, nil
 	cfg.VerifyConnection = func(state tls.ConnectionState) error {
 		if err := s.verify(&state, from); err != nil {
 			t.refused.Add(1)
 			return t.certs.faults.addTheirs(from, err, s.now())
 		}
+		t.server.offered.Store(endsOf(hello.Conn), own)
 		return nil
 	}
 	return cfg, nil
@@ -123,7 +125,11 @@ func (t *Transport) serveShared(_ *http.Server, secure *tls.Conn, _ http.Handler
 	}
 	err := s.verify(&state, c.remote) // the program may have changed the configuration of the server
 	if err == nil {
-		s.admit(c, secure, state)
+		own := s.credential
+		if offered, ok := t.server.offered.LoadAndDelete(endsOf(secure)); ok {
+			own = offered.(*credential)
+		}
+		s.admit(c, secure, own, state)
 		err = t.admit(c, state.NegotiatedProtocol == packetsProtocol)
 	}
 	if t.settle(c, err); err == nil {

@@ -34,7 +34,8 @@ type Config struct {
 	// plain TCP.
 	//
 	// It is called for each connection, and every 1.5 s. When it returns another pointer, open connections are
-	// verified again, and those with an older certificate of ours are replaced.
+	// verified again, and those with an older certificate of ours are replaced. While that certificate is valid, it
+	// is offered to members that refuse the new one, and stays in use if we would refuse the new one ourselves.
 	//
 	// ServerName is the DNS name or URI that every member has, callers too; a wildcard does not stand for it. Without
 	// it, callers need no name, and the others the IP address that was dialled. A callback can take the place of
@@ -143,9 +144,12 @@ func newTransport(network Network, cfg Config) (*Transport, error) {
 		Addr: network.LocalAddr, IsMember: func(netip.AddrPort) bool { return false },
 		Broken: func(netip.AddrPort) {}, Stranger: func(netip.AddrPort, tcplink.Kind) {},
 	})
-	t.peers = newPeers(cmp.Or(cfg.MaxConns, 2048), &t.node, &t.dropped, func(to netip.AddrPort) {
-		t.workers.start(func() { t.connect(to) })
+	t.peers = newPeers(cmp.Or(cfg.MaxConns, 2048), &t.node, &t.dropped, func(to netip.AddrPort, isRenewal bool) {
+		t.workers.start(func() { t.connect(to, isRenewal) })
 	})
+	if t.certs != nil {
+		t.certs.offers.open = t.peers.all
+	}
 	t.workers.start(t.watch)
 	return t, nil
 }

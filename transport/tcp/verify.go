@@ -2,6 +2,10 @@ package tcp
 
 import (
 	"cmp"
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/fips140"
+	"crypto/rsa"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -16,12 +20,11 @@ import (
 
 // settings are one result of [Config.TLS], with our certificate. They never change.
 type settings struct {
+	*credential // the one in use
 	cfg         *tls.Config
-	certificate tls.Certificate
-	leaf        *x509.Certificate
-	limit       *x509.Certificate // that expires first, of those from ours up to the CA
-	review      time.Time         // when the verdict on our certificate may change
-	unusable    error             // why we would refuse it ourselves
+	given       *credential   // by cfg; it is in use unless only an earlier one works
+	previous    []*credential // earlier ones that still work, the newest first
+	review      time.Time     // when the verdict on one of them may change
 }
 
 // ownCertificate checks a configuration, and returns our certificate in it.
@@ -54,26 +57,6 @@ func ownCertificate(cfg *tls.Config) (own *tls.Certificate, err error) {
 	return own, err
 }
 
-func newSettings(cfg *tls.Config, own *tls.Certificate) (*settings, error) {
-	chain, err := x509.ParseCertificates(slices.Concat(own.Certificate...))
-	if err != nil || len(chain) == 0 {
-		return nil, cmp.Or(err, errNoCertificate)
-	}
-	s := &settings{cfg: cfg, certificate: *own, leaf: chain[0]}
-	state := tls.ConnectionState{Version: tls.VersionTLS13, HandshakeComplete: true, PeerCertificates: chain}
-	if err := s.verify(&state, netip.AddrPort{}); causeOf(err) != otherCause { // a callback may know only the others
-		s.unusable = err
-	}
-	s.limit = s.limitOf(state)
-	if e, _ := errors.AsType[x509.CertificateInvalidError](s.unusable); e.Reason == x509.Expired && e.Cert != nil {
-		s.limit = firstToExpire([]*x509.Certificate{s.leaf, e.Cert})
-	}
-	if s.review = s.limit.NotAfter; s.unusable != nil {
-		s.review = s.now().Add(watchEvery / 2) // it may become valid
-	}
-	return s, nil
-}
-
 // limitOf returns the certificate with which a verified connection expires. If a callback has verified it, that is
 // one of those that were presented.
 func (s *settings) limitOf(state tls.ConnectionState) *x509.Certificate {
@@ -103,16 +86,16 @@ func (s *settings) now() time.Time {
 }
 
 // forHandshake returns the configuration for one side of a handshake.
-func (s *settings) forHandshake(protocols ...string) *tls.Config {
+func (s *settings) forHandshake(own *credential, protocols ...string) *tls.Config {
 	cfg := s.cfg.Clone()
 	cfg.MinVersion, cfg.MaxVersion, cfg.NextProtos = tls.VersionTLS13, 0, protocols
 	cfg.SessionTicketsDisabled, cfg.ClientSessionCache = true, nil
 	if strings.ContainsAny(cfg.ServerName, ":*") {
 		cfg.ServerName = "" // a handshake can only name a host
 	}
-	cfg.Certificates, cfg.GetCertificate = []tls.Certificate{s.certificate}, nil
+	cfg.Certificates, cfg.GetCertificate = []tls.Certificate{own.certificate}, nil
 	// Package tls would send none if the other side names other CAs, and that side could not say what is wrong.
-	cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &s.certificate, nil }
+	cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &own.certificate, nil }
 	return cfg
 }
 
@@ -145,7 +128,7 @@ func (s *settings) verify(state *tls.ConnectionState, remote netip.AddrPort) (er
 // checkChains returns an error if there are chains, and none of them is acceptable.
 func (s *settings) checkChains(chains [][]*x509.Certificate) (err error) {
 	for _, chain := range chains {
-		err = nil
+		err = checkFIPS(chain)
 		for _, list := range annexOf(s.cfg).crls {
 			err = cmp.Or(err, list.check(chain))
 		}
@@ -154,6 +137,26 @@ func (s *settings) checkChains(chains [][]*x509.Certificate) (err error) {
 		}
 	}
 	return err
+}
+
+// checkFIPS applies the rule that package tls has in FIPS 140 mode for the chains that it builds itself.
+func checkFIPS(chain []*x509.Certificate) error {
+	if fips140.Enabled() && slices.ContainsFunc(chain, func(c *x509.Certificate) bool { return !isFIPSKey(c.PublicKey) }) {
+		return errors.New("its chain has a key that is unsupported in FIPS 140 mode")
+	}
+	return nil
+}
+
+func isFIPSKey(key any) bool {
+	switch key := key.(type) {
+	case *rsa.PublicKey:
+		return key.N.BitLen() >= 2048
+	case *ecdsa.PublicKey:
+		return key.Params().BitSize >= 256
+	case ed25519.PublicKey:
+		return true
+	}
+	return false
 }
 
 // verifyRest verifies what remains once the chains are built.
@@ -174,6 +177,18 @@ func (s *settings) verifyRest(state tls.ConnectionState) error {
 	if err := s.checkChains(state.VerifiedChains); err != nil {
 		return err
 	}
+	if err := runCallbacks(cfg, state); err != nil {
+		return callbackError{err}
+	}
+	return nil
+}
+
+// A callbackError is the refusal of a certificate by a callback of the program.
+type callbackError struct{ error }
+
+func (e callbackError) Unwrap() error { return e.error }
+
+func runCallbacks(cfg *tls.Config, state tls.ConnectionState) error {
 	if cfg.VerifyPeerCertificate != nil {
 		var raw [][]byte
 		for _, c := range state.PeerCertificates {
@@ -206,9 +221,15 @@ func poolOf(certificates []*x509.Certificate) *x509.CertPool {
 
 // A pass says by what a connection was admitted. It never changes.
 type pass struct {
-	by    *settings
-	own   *x509.Certificate
-	limit *x509.Certificate // of the other side, see [settings.limitOf]
+	by     *settings
+	own    *credential
+	theirs *x509.Certificate
+	limit  *x509.Certificate // of the other side, see [settings.limitOf]
+}
+
+// hasSameCertificates reports whether neither side has renewed between two connections. Plain TCP has no passes.
+func (p *pass) hasSameCertificates(o *pass) bool {
+	return p == nil || p.own.equals(o.own) && p.theirs.Equal(o.theirs)
 }
 
 // stillAdmits reports whether a connection may stay open. It verifies it again if anything has changed.
@@ -217,7 +238,7 @@ func (s *settings) stillAdmits(c *conn) bool {
 	switch {
 	case p == nil: // in its handshake
 		return true
-	case now.After(p.own.NotAfter):
+	case now.After(p.own.leaf.NotAfter):
 		return false
 	case p.by == s && !now.After(p.limit.NotAfter):
 		return true
@@ -226,7 +247,7 @@ func (s *settings) stillAdmits(c *conn) bool {
 	if s.verify(&state, c.remote) != nil {
 		return false
 	}
-	c.pass.Store(&pass{s, p.own, s.limitOf(state)})
+	c.pass.Store(&pass{s, p.own, p.theirs, s.limitOf(state)})
 	return true
 }
 

@@ -1,7 +1,6 @@
 package tcp
 
 import (
-	"bytes"
 	"time"
 )
 
@@ -18,9 +17,8 @@ func (t *Transport) watch() {
 			return
 		}
 		self := t.node.Load().Addr()
-		hasMoved := func(p *packets) bool { return p.isDialled() && p.self != self }
+		t.peers.retireSome(func(p *packets) bool { return p.isDialled() && p.self != self })
 		if t.certs == nil {
-			t.peers.retireSome(hasMoved)
 			continue
 		}
 		ours := t.certs.refresh()
@@ -29,9 +27,9 @@ func (t *Transport) watch() {
 				c.close()
 			}
 		}
-		t.peers.retireSome(func(p *packets) bool {
-			return hasMoved(p) || !bytes.Equal(p.pass.Load().own.Raw, ours.leaf.Raw)
-		})
+		for _, p := range t.peers.renewSome(func(p *packets) bool { return !p.pass.Load().own.equals(ours.credential) }) {
+			t.certs.offers.forget(p.remote.Addr())
+		}
 		t.certs.faults.noteExpiring(t.peers.all())
 	}
 }
