@@ -58,3 +58,8 @@ type Status struct {
 type Refusal string
 
 func (r Refusal) Error() string { return "the other side " + string(r) }
+
+// ErrStalled is the refusal of a node that does not complete a handshake. The first message of TLS has more than
+// 1,400 bytes, so it is the first to be lost on a path with a wrong MTU.
+const ErrStalled Refusal = "accepts TCP and then the handshake stalls: the path may drop large packets (check its MTU), " +
+	"a proxy may be in the way, or the process is paused or overloaded"

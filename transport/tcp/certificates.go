@@ -102,17 +102,17 @@ func (c *certificates) call(to *conn, protocol string) error {
 	case alertOf(err) == "tls: no application protocol":
 		return errWebServer
 	case err != nil:
-		return err
+		return explainHandshake(err)
 	}
 	state := secure.ConnectionState()
+	if state.NegotiatedProtocol != protocol {
+		return errWebServer
+	}
 	if err := s.verify(&state, to.remote); err != nil {
 		_ = secure.SetWriteDeadline(time.Now().Add(lastWords))
 		_, _ = secure.Write([]byte{byte(causeOf(err))}) // it may have refused us, too
 		c.offers.noteRefusal(s, to.remote.Addr(), own)
 		return c.faults.addTheirs(to.remote, err, s.now())
-	}
-	if state.NegotiatedProtocol != protocol {
-		return errProtocol
 	}
 	s.admit(to, secure, own, state)
 	return nil

@@ -68,7 +68,7 @@ func (t *Transport) connect(to netip.AddrPort, isRenewal bool) {
 		return
 	}
 	c.close()
-	if _, isRefused := errors.AsType[tcplink.Refusal](err); isRefused && !isRenewal {
+	if is[tcplink.Refusal](err) && !is[handshakeError](err) && !isRenewal {
 		select {
 		case <-time.After(rest):
 		case <-t.ctx.Done():
@@ -76,8 +76,7 @@ func (t *Transport) connect(to netip.AddrPort, isRenewal bool) {
 	}
 }
 
-// call opens a connection that we have dialled. The error is a [tcplink.Refusal] if the settings of the two sides
-// are the reason.
+// call opens a connection that we have dialled. The error is a [tcplink.Refusal] if it can name the reason.
 func (t *Transport) call(c *conn, protocol string, address []byte) (isMutual bool, err error) {
 	defer time.AfterFunc(openingTime, c.close).Stop() // the deadlines of a stream are its user's
 	first := []byte(tcplink.Stream)
@@ -98,6 +97,8 @@ func (t *Transport) call(c *conn, protocol string, address []byte) (isMutual boo
 	switch why := causeOfAlert(err); {
 	case why != noCause:
 		return false, t.certs.noteRefusal(c, why)
+	case err != nil && t.certs != nil:
+		return false, explainHandshake(err)
 	case err == nil && answer[0] == tcplink.Alert && t.certs == nil:
 		return false, t.otherTransport(c, tcplink.TLS)
 	case err == nil && answer[0] > welcomeMutual:
