@@ -51,8 +51,12 @@ type ungreetedError struct{ error }
 func (e ungreetedError) Unwrap() error { return e.error }
 
 // Explain returns the error of a stream to an address, or a [tcplink.Refusal] if the reason is a server of TLS, such as
-// one that shares its port with a member. It may take a second connection to find that out.
+// one that shares its port with a member. It may take a second connection to find that out. A transport that has
+// only TCP also gets one for a connection that stalls.
 func (s *Streams) Explain(ctx context.Context, to netip.AddrPort, failure error) error {
+	if s.cfg.OnlyTCP && errors.Is(failure, context.DeadlineExceeded) {
+		return tcplink.ErrStalled
+	}
 	if _, ok := errors.AsType[ungreetedError](failure); !ok || s.cfg.OnlyTCP {
 		return failure
 	}
