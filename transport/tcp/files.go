@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -31,22 +31,28 @@ import (
 // The configuration has no callbacks, so a clone may get one that refuses more. The CRLs apply to a clone as long as
 // it keeps ClientCAs or RootCAs.
 func Files(cert, key, ca, peer string) (func() *tls.Config, error) {
-	if !isName(peer) {
-		return nil, fmt.Errorf("tcp: the peer %q is neither a DNS name nor a URI", peer)
+	return FilesForPeers(cert, key, ca, []string{peer})
+}
+
+// FilesForPeers is like [Files], but admits a certificate that matches any of several peer names. It needs at least one.
+//
+// In both functions, the name "dns-suffix:nodes.example.com" matches all DNS names below that domain except wildcards,
+// and "uri-prefix:spiffe://example.com/nodes" matches all URIs below that path. With these forms or with several names,
+// only a [Transport] understands the ServerName of the configuration.
+func FilesForPeers(cert, key, ca string, peers []string) (func() *tls.Config, error) {
+	if len(peers) == 0 {
+		return nil, errors.New("tcp: there is no peer name")
 	}
-	f := &files{paths: [...]string{cert, key, ca}, peer: peer, checked: time.Now()}
+	for _, peer := range peers {
+		if err := checkPeer(peer); err != nil {
+			return nil, fmt.Errorf("tcp: %w", err)
+		}
+	}
+	f := &files{paths: [...]string{cert, key, ca}, peer: strings.Join(peers, peerSeparator), checked: time.Now()}
 	if err := f.read(); err != nil {
 		return nil, fmt.Errorf("tcp: %w", err)
 	}
 	return f.config, nil
-}
-
-func isName(peer string) bool {
-	if uri, err := url.Parse(peer); err == nil && (uri.Scheme == "urn" || uri.Scheme != "" && uri.Host != "") {
-		return true
-	}
-	const allowed = "abcdefghijklmnopqrstuvwxyz0123456789-_.*"
-	return strings.Trim(peer, "0123456789.") != "" && strings.Trim(strings.ToLower(peer), allowed) == ""
 }
 
 // files follows the three files of a member.

@@ -10,9 +10,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
 	"net/netip"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -90,7 +88,7 @@ func (s *settings) forHandshake(own *credential, protocols ...string) *tls.Confi
 	cfg := s.cfg.Clone()
 	cfg.MinVersion, cfg.MaxVersion, cfg.NextProtos = tls.VersionTLS13, 0, protocols
 	cfg.SessionTicketsDisabled, cfg.ClientSessionCache = true, nil
-	if strings.ContainsAny(cfg.ServerName, ":*") {
+	if strings.ContainsAny(cfg.ServerName, ":*"+peerSeparator) {
 		cfg.ServerName = "" // a handshake can only name a host
 	}
 	cfg.Certificates, cfg.GetCertificate = []tls.Certificate{own.certificate}, nil
@@ -172,7 +170,7 @@ func (s *settings) verifyRest(state tls.ConnectionState) error {
 	case !allows(x509.ExtKeyUsageServerAuth) || !allows(x509.ExtKeyUsageClientAuth): // it would work in one direction
 		return x509.CertificateInvalidError{Cert: leaf, Reason: x509.IncompatibleUsage}
 	case cfg.ServerName != "" && !hasName(leaf, cfg.ServerName):
-		return nameError{cfg.ServerName}
+		return nameError{strings.ReplaceAll(cfg.ServerName, peerSeparator, " or ")}
 	}
 	if err := s.checkChains(state.VerifiedChains); err != nil {
 		return err
@@ -202,13 +200,6 @@ func runCallbacks(cfg *tls.Config, state tls.ConnectionState) error {
 		return cfg.VerifyConnection(state)
 	}
 	return nil
-}
-
-// hasName reports whether a name is among the alternative ones. A wildcard stands only for itself.
-func hasName(c *x509.Certificate, name string) bool {
-	return slices.ContainsFunc(c.DNSNames, func(n string) bool { return strings.EqualFold(n, strings.TrimSuffix(name, ".")) }) ||
-		slices.ContainsFunc(c.URIs, func(u *url.URL) bool { return u.String() == name }) ||
-		slices.ContainsFunc(c.IPAddresses, func(ip net.IP) bool { return ip.String() == name })
 }
 
 func poolOf(certificates []*x509.Certificate) *x509.CertPool {

@@ -22,8 +22,28 @@ var TransportWords = []string{"udp", "tcp"}
 
 // transportSettings say how members reach each other.
 type transportSettings struct {
-	name                string
-	cert, key, ca, peer string
+	name          string
+	cert, key, ca string
+	peer          peerNames
+}
+
+// peerNames is the value of --tls-peer, a [pflag.SliceValue]. An empty name counts as none.
+type peerNames []string
+
+func (p *peerNames) Type() string             { return "stringArray" }
+func (p *peerNames) String() string           { return strings.Join(*p, ",") }
+func (p *peerNames) GetSlice() []string       { return *p }
+func (p *peerNames) Set(name string) error    { return p.Append(name) }
+func (p *peerNames) Append(name string) error { return p.Replace(append(*p, name)) }
+
+func (p *peerNames) Replace(names []string) error {
+	*p = nil
+	for _, name := range names {
+		if name != "" {
+			*p = append(*p, input.Trim(name))
+		}
+	}
+	return nil
 }
 
 func (t *transportSettings) on(f *pflag.FlagSet) {
@@ -31,13 +51,13 @@ func (t *transportSettings) on(f *pflag.FlagSet) {
 	f.Var(cli.Choice(&t.name, TransportWords), "transport", "udp uses both UDP and TCP, and tcp uses TCP alone; it must be the same on all members")
 	f.StringVar(&t.cert, "tls-cert", "", "PEM certificate chain of this member; mutual TLS needs all four --tls flags, and implies --transport tcp")
 	f.StringVar(&t.key, "tls-key", "", "PEM private key of --tls-cert")
-	f.StringVar(&t.ca, "tls-ca", "", "PEM certificates of the CAs to trust")
-	f.StringVar(&t.peer, "tls-peer", "", "DNS name or URI that every member's certificate must have")
+	f.StringVar(&t.ca, "tls-ca", "", "PEM certificates of the CAs to trust, and their revocation lists")
+	f.Var(&t.peer, "tls-peer", "DNS name or URI that admits a certificate as a member; also dns-suffix:DOMAIN or uri-prefix:URI; repeatable")
 }
 
 func (t *transportSettings) isTCP() bool { return t.name == "tcp" }
 
-func (t *transportSettings) isTLS() bool { return t.cert+t.key+t.ca+t.peer != "" }
+func (t *transportSettings) isTLS() bool { return t.cert+t.key+t.ca != "" || len(t.peer) > 0 }
 
 // implyTransport chooses TCP for certificates, unless a transport is given.
 func (s *settings) implyTransport() {
@@ -82,13 +102,16 @@ func (v *validator) certificates(_ context.Context, p *plan) (err error) {
 		return exit.Errorf(exit.Usage, "%s: %w", s.called("tls-key"), err)
 	}
 	// Each step adds a setting, so that an error has its name.
-	const anyPeer = "localhost"
-	for _, step := range []struct{ called, ca, peer string }{
+	anyPeer := []string{"localhost"}
+	for _, step := range []struct {
+		called, ca string
+		peers      []string
+	}{
 		{s.called("tls-cert") + " and " + s.called("tls-key"), t.cert, anyPeer},
 		{s.called("tls-ca"), t.ca, anyPeer},
-		{s.called("tls-peer"), t.ca, input.Trim(t.peer)},
+		{s.called("tls-peer"), t.ca, t.peer},
 	} {
-		if p.tcp.TLS, err = tcp.Files(t.cert, t.key, step.ca, step.peer); err != nil {
+		if p.tcp.TLS, err = tcp.FilesForPeers(t.cert, t.key, step.ca, step.peers); err != nil {
 			return exit.Errorf(exit.Usage, "%s: %s", step.called, strings.TrimPrefix(err.Error(), "tcp: "))
 		}
 	}

@@ -57,28 +57,30 @@ func writeCertificates(t *testing.T) {
 func TestMistakesWithTheTransportNameTheirSetting(t *testing.T) {
 	t.Chdir(t.TempDir())
 	writeCertificates(t)
-	const all = "--tls-cert tls.crt --tls-key tls.key --tls-ca ca.crt --tls-peer " + certtest.Peer + " "
+	const files = "--tls-cert tls.crt --tls-key tls.key --tls-ca ca.crt "
+	const all = files + "--tls-peer " + certtest.Peer + " "
 	for line, want := range map[string]string{
-		all:                             `^$`,
-		all + "--transport TCP":         `^$`,
-		all + "--bind 10.0.0.1":         `^$`,
-		all + "--key-file key":          `^$`,
-		all + "--tls-key group.key":     `^$`, // as from Kubernetes and systemd
-		"--transport tcp":               `^$`,
-		all + "--tls-key all.key":       `^error: --tls-key: all.key: every user may read it`,
-		all + "--transport udp":         `^error: --transport is udp, but --tls-cert needs tcp`,
-		all + "--insecure":              `^error: --insecure and --tls-cert contradict`,
-		all + "--wire foca":             `^error: --tls-cert: foca has only UDP`,
-		"--transport tcp --wire foca":   `^error: --transport: foca has only UDP`,
-		"--tls-ca ca.crt --tls-key k":   `^error: --tls-key also needs --tls-cert, --tls-peer`,
-		all + "--tls-cert none":         `^error: --tls-cert: .*none`,
-		all + "--tls-key none":          `^error: --tls-key: .*none`,
-		all + "--tls-ca none":           `^error: --tls-ca: .*none`,
-		all + "--tls-ca key":            `^error: --tls-ca: key has no certificate`,
-		all + "--tls-key other/tls.key": `^error: --tls-cert and --tls-key: the key in other/tls.key does not match`,
-		all + "--tls-peer 10.0.0.1":     `^error: --tls-peer: .*neither a DNS name nor a URI`,
-		all + "--tls-peer typo.example": `^time=.*WARN.*wrong name.*typo.example.*\n$`,
-		all + "--tls-ca other/ca.crt":   `^time=.*WARN.*unknown CA.*\n$`,
+		all:                               `^$`,
+		all + "--transport TCP":           `^$`,
+		all + "--bind 10.0.0.1":           `^$`,
+		all + "--key-file key":            `^$`,
+		all + "--tls-key group.key":       `^$`, // as from Kubernetes and systemd
+		"--transport tcp":                 `^$`,
+		all + "--tls-key all.key":         `^error: --tls-key: all.key: every user may read it`,
+		all + "--transport udp":           `^error: --transport is udp, but --tls-cert needs tcp`,
+		all + "--insecure":                `^error: --insecure and --tls-cert contradict`,
+		all + "--wire foca":               `^error: --tls-cert: foca has only UDP`,
+		"--transport tcp --wire foca":     `^error: --transport: foca has only UDP`,
+		"--tls-ca ca.crt --tls-key k":     `^error: --tls-key also needs --tls-cert, --tls-peer`,
+		all + "--tls-cert none":           `^error: --tls-cert: .*none`,
+		all + "--tls-key none":            `^error: --tls-key: .*none`,
+		all + "--tls-ca none":             `^error: --tls-ca: .*none`,
+		all + "--tls-ca key":              `^error: --tls-ca: key has no certificate`,
+		all + "--tls-key other/tls.key":   `^error: --tls-cert and --tls-key: the key in other/tls.key does not match`,
+		all + "--tls-peer 10.0.0.1":       `^error: --tls-peer: .*neither a DNS name nor a URI`,
+		all + "--tls-peer more.example":   `^$`,
+		files + "--tls-peer typo.example": `^time=.*WARN.*wrong name.*typo.example.*\n$`,
+		all + "--tls-ca other/ca.crt":     `^time=.*WARN.*unknown CA.*\n$`,
 
 		all + "--tls-key all.key --allow-readable-secrets":           `^$`,
 		all + "--tls-cert expired/tls.crt --tls-key expired/tls.key": `^time=.*WARN.*that expired at.*\n$`,
@@ -106,4 +108,17 @@ func TestMistakesWithTheTransportNameTheirSetting(t *testing.T) {
 			t.Errorf("%s: got %q, want %s", line, said, want)
 		}
 	}
+}
+
+func TestSeveralPeerNamesComeFromEverySource(t *testing.T) {
+	want := peerNames{"a.example", "dns-suffix:b.example"}
+	check := func(s *settings, err error) {
+		t.Helper()
+		if err != nil || !slices.Equal(s.transport.peer, want) || len(s.warnings) > 0 {
+			t.Errorf("got %+v, %v", s, err)
+		}
+	}
+	check(load(t, []string{"--tls-peer", want[0], "--tls-peer", want[1]}, nil, `tls-peer = "overridden.example"`))
+	check(load(t, nil, map[string]string{"SELKIE_TLS_PEER": "a.example, dns-suffix:b.example"}, ""))
+	check(load(t, nil, nil, `tls-peer = ["a.example", "dns-suffix:b.example"]`))
 }
