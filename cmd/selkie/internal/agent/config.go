@@ -23,7 +23,7 @@ func (g *agent) config() selkie.Config {
 	cfg := g.started.node
 	cfg.Log, g.events = g.log, server.NewEventLog()
 	if t := g.set.transport; t.isTLS() {
-		g.log.Info("connections are encrypted with TLS", "certificate", t.cert, "peer", t.peer)
+		g.log.Info("connections are encrypted with TLS", "certificate", t.cert, "peer", t.peer.String())
 	} else if g.started.keys == nil {
 		g.log.Warn("packets are not encrypted: anybody who can send one to this address can take part in the cluster", "bind", g.started.bind)
 	}

@@ -232,6 +232,9 @@ func flagValues(flag *pflag.Flag, value *unstable.Node) (values []string, ok boo
 		number, err := strconv.ParseInt(text, 0, 64)
 		return []string{strconv.FormatInt(number, 10)}, value.Kind == unstable.Integer && err == nil
 	case "stringArray":
+		if flag.Name == "tls-peer" && value.Kind == unstable.String { // most clusters have one name
+			return []string{text}, true
+		}
 		for it := value.Children(); it.Next(); {
 			if it.Node().Kind != unstable.String {
 				return nil, false
