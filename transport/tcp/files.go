@@ -112,7 +112,7 @@ func (f *files) readPair() error {
 	if cert != f.cert || key != f.key {
 		pair, warnings, err := keyPair(cert, key)
 		if f.cert, f.key, f.pairErr = cert, key, err; err == nil {
-			f.pair, f.pairWarnings = pair, append(warnings, cert.strayBlocks(true, cert.path == f.paths[2])...)
+			f.pair, f.pairWarnings = pair, slices.Concat(warnings, cert.strayBlocks(true, cert.path == f.paths[2]))
 		}
 	}
 	return f.pairErr

@@ -93,6 +93,9 @@ func (f *pemFile) certificates() (all []*x509.Certificate, warnings []string, er
 
 // strayBlocks returns warnings about blocks that are neither certificates nor of a type that the file may also hold.
 func (f *pemFile) strayBlocks(mayHaveKey, mayHaveCRLs bool) (warnings []string) {
+	if bytes.Contains(f.text, []byte("\x06\x03\x55\x04")) { // this begins an attribute of a name in DER
+		warnings = append(warnings, f.path+": a certificate or CRL in DER format is ignored: convert it to PEM")
+	}
 	for i, b := range f.blocks {
 		switch {
 		case b.Type == "":
