@@ -27,6 +27,18 @@ type Self struct {
 	Transport string `json:"transport,omitempty"`
 	// CertificateExpiry is when its certificate or a CA above it expires. It is zero without TLS.
 	CertificateExpiry time.Time `json:"certificate_expiry,omitzero"`
+	// PeerCertificates are those of the members to which it has a connection at the moment, sorted by address. They
+	// are nil without TLS, and for an older agent.
+	PeerCertificates []PeerCertificate `json:"peer_certificates,omitzero"`
+}
+
+// A PeerCertificate describes the certificate that another member has presented.
+type PeerCertificate struct {
+	Addr    string    `json:"addr"`    // that was dialled, or that the member has named
+	Subject string    `json:"subject"` // cut to 256 characters
+	Issuer  string    `json:"issuer"`  // cut to 256 characters
+	Serial  string    `json:"serial"`  // in hexadecimal, as openssl prints it
+	Expiry  time.Time `json:"expiry"`  // of the certificate or a CA above it, whichever comes first
 }
 
 // selfFields are the fields of a Self without its methods.

@@ -11,7 +11,19 @@ import (
 type Transport interface {
 	Attach(Node)
 	Status() Status
+	// Peers returns the certificates on the connections that carry datagrams, sorted by address.
+	Peers() []Peer
 }
+
+// A Peer is the certificate that the member at an address has presented.
+type Peer struct {
+	Addr                    netip.AddrPort
+	Subject, Issuer, Serial string
+	Expiry                  time.Time // of the certificate, or of one above it
+}
+
+// PeersOf returns the peers of a *selkie.Node, without adding to its public API. Package selkie sets it.
+var PeersOf func(node any) []Peer
 
 // A Handle is embedded in a transport of a program. It leads to the [Transport], and adds no method that others
 // can call.
@@ -42,8 +54,9 @@ type Node struct {
 
 // A Status is the state of a [Transport]. Its texts are empty where all is well.
 type Status struct {
-	Kind   Kind
-	Expiry time.Time // of our certificate, or of one above it
+	Kind      Kind
+	Expiry    time.Time // of our certificate, or of one above it
+	IsOverdue bool      // that certificate should have been renewed by now
 
 	Certificate string // what is wrong with any certificate
 	Unusable    string // why members with our settings cannot connect to us

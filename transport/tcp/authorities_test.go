@@ -103,6 +103,7 @@ func TestBlocksThatAreNotHonouredAreReported(t *testing.T) {
 			"block 1 is ignored.*PRIVATE KEY": ca.KeyPEM(),
 			"block 1 is ignored.*CRL":         block("X509 CRL", []byte{1}),
 			"CRL .* is not signed by":         certtest.NewCA("ca").Revoke(own),
+			"DER format is ignored":           ca.Raw,
 			"^$":                              ca.Revoke(),
 		} {
 			a.overwrite("ca.crt", text, ca.PEM())
@@ -132,6 +133,9 @@ func TestRevocationClosesOpenConnectionsOfThatMemberOnly(t *testing.T) {
 			twin.SerialNumber = leaf.SerialNumber // a serial number is unique only within one CA
 			a, b := withFiles(t, network, 1, root.Issue(certtest.Member()), root), withFiles(t, network, 2, leaf, root)
 			b.reaches(t, a.end, []byte{1})
+			if peers := a.Peers(); len(peers) != 1 || peers[0].Serial != serialOf(leaf.Certificate) || peers[0].Subject != "CN=member" {
+				t.Errorf("the peers are %v", peers)
+			}
 			crl := lists(root, middle, leaf)
 			a.overwrite("ca.crt", root.PEM(), crl)
 			time.Sleep(2 * time.Second)

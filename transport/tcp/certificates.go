@@ -191,17 +191,18 @@ func (c *certificates) noteSuccess(with *conn) {
 	}
 }
 
-// status returns when our certificate expires, why it is of no use, and all that is wrong.
-func (c *certificates) status() (expiry time.Time, unusable, all string) {
+// report adds to a status when our certificate expires, why it is of no use, and all that is wrong.
+func (c *certificates) report(to *tcplink.Status) {
 	c.mu.Lock()
 	s, invalid := c.latest, c.invalid
 	c.mu.Unlock()
+	to.Expiry, to.IsOverdue = s.limit.NotAfter, isExpiring(s.limit, s.now())
 	var texts []string
 	switch {
 	case s.unusable != nil:
-		unusable = "this member has a certificate " + describe(s.unusable, s.now())
-		texts = append(texts, unusable)
-	case isExpiring(s.limit, s.now()):
+		to.Unusable = "this member has a certificate " + describe(s.unusable, s.now())
+		texts = append(texts, to.Unusable)
+	case to.IsOverdue:
 		texts = append(texts, "this member has a certificate "+expiring(s.limit))
 	}
 	if s.given != s.credential {
@@ -211,5 +212,5 @@ func (c *certificates) status() (expiry time.Time, unusable, all string) {
 		texts = append(texts, olderFiles+invalid.Error())
 	}
 	texts = append(texts, annexOf(s.cfg).texts()...)
-	return s.limit.NotAfter, unusable, strings.Join(append(texts, c.faults.texts()...), "; ")
+	to.Certificate = strings.Join(append(texts, c.faults.texts()...), "; ")
 }

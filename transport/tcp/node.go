@@ -2,6 +2,8 @@ package tcp
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
@@ -19,7 +21,7 @@ func (s nodeSide) Status() tcplink.Status {
 	status := tcplink.Status{Kind: t.kind(), Dropped: t.dropped.Load(), Refused: t.refused.Load()}
 	status.Conns, status.Connections = t.peers.status()
 	if t.certs != nil {
-		status.Expiry, status.Unusable, status.Certificate = t.certs.status()
+		t.certs.report(&status)
 	}
 	if t.server != nil {
 		why, isFault := t.server.whyNotServing()
@@ -28,4 +30,17 @@ func (s nodeSide) Status() tcplink.Status {
 		}
 	}
 	return status
+}
+
+func (s nodeSide) Peers() (all []tcplink.Peer) {
+	for _, p := range s.t.peers.all() {
+		if pass := p.pass.Load(); pass != nil && p.peer != p.self {
+			all = append(all, tcplink.Peer{
+				Addr: p.peer, Subject: fmt.Sprintf("%.256s", pass.theirs.Subject), Issuer: fmt.Sprintf("%.256s", pass.theirs.Issuer),
+				Serial: serialOf(pass.theirs), Expiry: pass.limit.NotAfter.UTC(),
+			})
+		}
+	}
+	slices.SortFunc(all, func(a, b tcplink.Peer) int { return cmp.Or(a.Addr.Compare(b.Addr), cmp.Compare(a.Serial, b.Serial)) })
+	return slices.Compact(all)
 }

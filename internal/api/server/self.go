@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/catalog"
 	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
 func (s *Server) getSelf(w http.ResponseWriter, _ *http.Request) {
@@ -29,7 +30,19 @@ func (s *Server) getSelf(w http.ResponseWriter, _ *http.Request) {
 
 		Transport:         cmp.Or(s.cfg.Transport, transportOf(stats)),
 		CertificateExpiry: stats.CertificateExpiry.UTC(),
+		PeerCertificates:  s.peerCertificates(stats),
 	})
+}
+
+func (s *Server) peerCertificates(stats selkie.Stats) []client.PeerCertificate {
+	if stats.CertificateExpiry.IsZero() {
+		return nil
+	}
+	all := []client.PeerCertificate{}
+	for _, p := range tcplink.PeersOf(s.node) {
+		all = append(all, client.PeerCertificate{Addr: p.Addr.String(), Subject: p.Subject, Issuer: p.Issuer, Serial: p.Serial, Expiry: p.Expiry})
+	}
+	return all
 }
 
 // transportOf returns the transport of a node, if its counters show it.

@@ -167,6 +167,7 @@ func TestAccessEndsWithTheCertificateAndReturnsWithTheNext(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		for _, n := range nodes {
 			wantProblemText(t, n, selkie.ProblemCertificate, "about to expire")
+			assert.Equal(t, "overdue", n.Stats().CertificateOverdue, n == nodes[2])
 		}
 		time.Sleep(time.Until(short.NotAfter) + 2*time.Second)
 		before := nodes[2].Stats().PacketsReceived
