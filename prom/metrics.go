@@ -47,6 +47,7 @@ var (
 	metricLogLost        = desc("log_lines_lost_total", "Log lines that were dropped because their reader was too slow.")
 	metricKeys           = desc("keys", "Keys that this member accepts.")
 	metricKeyMissing     = desc("primary_key_missing_members", "Active members that do not accept the primary key of this member, or have not announced it.")
+	metricOverdue        = desc("certificate_overdue", "1 if the certificate of this member, or a CA above it, is overdue for renewal. Absent without TLS.")
 	metricExpiry         = desc("certificate_expiry_seconds", "Unix time at which the certificate of this member, or a CA above it, expires. Absent without TLS.")
 	metricConnections    = desc("connections", "Connections that carry packets. 0 unless the transport is TCP.")
 	metricDrained        = desc("drained", "1 if this member is drained.")

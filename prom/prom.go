@@ -57,6 +57,11 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	gauge(metricConnections, s.Connections)
 	if !s.CertificateExpiry.IsZero() { // an int of 32 bits ends in 2038
 		to <- prometheus.MustNewConstMetric(metricExpiry, prometheus.GaugeValue, float64(s.CertificateExpiry.Unix()))
+		overdue := 0
+		if s.CertificateOverdue {
+			overdue = 1
+		}
+		gauge(metricOverdue, overdue)
 	}
 	gauge(metricBuild, 1, selkie.Version(), runtime.Version())
 }

@@ -54,6 +54,7 @@ func TestOnlyANodeWithTLSHasAnExpiry(t *testing.T) {
 		text := scrape(t, r)
 		for line, want := range map[string]bool{
 			`selkie_certificate_expiry_seconds{node="tls"} 4e+09`: true, `selkie_connections{node="tls"} 1`: true,
+			`selkie_certificate_overdue{node="tls"} 0`: true, `selkie_certificate_overdue{node="udp"}`: false,
 			`selkie_certificate_expiry_seconds{node="udp"}`: false, `selkie_connections{node="udp"} 0`: true,
 		} {
 			if strings.Contains(text, line) != want {

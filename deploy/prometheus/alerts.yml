@@ -60,8 +60,12 @@ groups:
     annotations:
       summary: '{{ $value }} members do not accept the key that {{ $labels.instance }} uses'
   - alert: SelkieCertificateExpires
-    # The problem begins at a fifth of the lifetime, so a certificate for one day raises no alert while it is renewed.
-    expr: selkie_certificate_expiry_seconds - time() < 7 * 86400 and ignoring (kind) selkie_problems{kind="certificate"} > 0
+    # A certificate is overdue in the last twentieth of its lifetime, so a short-lived one raises no alert while it is
+    # renewed in time. The last line is for members that do not have that metric yet.
+    expr: >-
+      selkie_certificate_expiry_seconds - time() < 7 * 86400 and ignoring (kind)
+      (selkie_certificate_overdue
+      or ignoring (kind) selkie_problems{kind="certificate"}) > 0
     for: 1m
     labels: {severity: critical}
     annotations:

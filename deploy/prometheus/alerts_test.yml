@@ -108,6 +108,23 @@ tests:
         summary: The certificate of overdue, or its CA, has 2d 0h 0m 0s left
         description: The member is cut off when it expires. Replace its files, which needs no restart.
 
+- name: only a member's own certificate raises the critical alert
+  interval: 1m
+  input_series:
+  - {series: 'selkie_certificate_expiry_seconds{job="selkie", instance="overdue"}', values: 173400x30}
+  - {series: 'selkie_certificate_overdue{job="selkie", instance="overdue"}', values: 1x30}
+  - {series: 'selkie_certificate_expiry_seconds{job="selkie", instance="refusing"}', values: 86400x30}
+  - {series: 'selkie_certificate_overdue{job="selkie", instance="refusing"}', values: 0x30}
+  - {series: 'selkie_problems{job="selkie", instance="refusing", kind="certificate"}', values: 1x30}
+  alert_rule_test:
+  - eval_time: 10m
+    alertname: SelkieCertificateExpires
+    exp_alerts:
+    - exp_labels: {job: selkie, instance: overdue, severity: critical}
+      exp_annotations:
+        summary: The certificate of overdue, or its CA, has 2d 0h 0m 0s left
+        description: The member is cut off when it expires. Replace its files, which needs no restart.
+
 - name: UDP is not blamed in a cluster on TCP
   interval: 1m
   input_series:
