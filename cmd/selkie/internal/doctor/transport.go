@@ -20,6 +20,8 @@ func (e *Evidence) transportRemedy(kind selkie.ProblemKind, text string) (remedy
 		return "give all members the same --transport, --cluster and key, and the --tls flags to all or to none; or stop that member"
 	case strings.Contains(text, "whose port this member shares"):
 		return "correct the program: it has to serve TLS with that server for as long as its node runs"
+	case kind == selkie.ProblemNoSeed && (strings.Contains(text, "handshake") || strings.Contains(text, "ends TLS")):
+		return "check that the seed is a running member, that the path to it carries full-sized packets, and that any proxy forwards TCP unchanged"
 	case kind == selkie.ProblemNoSeed && e.isTLS() && strings.Contains(text, "certificate"):
 		return "correct the certificate, as its own finding says"
 	case kind == selkie.ProblemNoSeed && e.isTCP():
@@ -31,6 +33,13 @@ func (e *Evidence) transportRemedy(kind selkie.ProblemKind, text string) (remedy
 // certificateRemedies are for the phrases in a problem with certificates. The first one that is found counts.
 var certificateRemedies = []struct{ phrase, remedy string }{
 	{"stay in use", "repair the files of --tls-cert, --tls-key and --tls-ca; they are read again without a restart"},
+	{"stays in use", "give the program a certificate that its own settings accept"},
+	{"our new certificate", "put its CA into --tls-ca there, and compare --tls-peer; do not restart this member before that"},
+	{"is ignored", "remove that block from the file, or replace it"},
+	{"due for an update", "put a current CRL into --tls-ca"},
+	{"may have no effect", "put the CA that signed the CRL into --tls-ca, or remove the CRL"},
+	{"is revoked", "stop that member, or give it a new key and certificate"},
+	{"unsupported", "issue the certificates again with SHA-256, and with keys of ECDSA P-256 or RSA 2048"},
 	{"problems say why", "run 'selkie doctor' there, and compare --tls-ca and --tls-peer"},
 	{"unknown CA", "put the CAs of all members into --tls-ca on both sides, and intermediate ones into --tls-cert; or stop a member that does not belong here"},
 	{"wrong name", "give all members the same --tls-peer, and certificates that have it as an alternative name"},

@@ -30,6 +30,10 @@ func TestFindingsFitAClusterWithTLS(t *testing.T) {
 		`^warn agent: .*do: .*same --transport.*$`:        problem("refused", "10.0.0.9 uses another transport, plain TCP, but this member uses TLS"),
 		`^warn agent: .*MaxConns$`:                        problem("connections", "too many"),
 
+		`^warn certificate: .*do: put its CA.*$`: problem("certificate", "10.0.0.9 does not accept our new certificate: it is of an unknown CA there"),
+		`^fail certificate: .*do: stop that.*$`:  problem("certificate", "10.0.0.9 refuses our certificate: it is revoked by a CRL there"),
+		`^fail agent: .*do: .*full-sized.*$`:     problem("no-seed", "no seed answered: it accepts TCP and then the handshake stalls"),
+
 		`^fail packets: .*do: open the port for TCP.*$`: func(e *Evidence) { e.Answers[1].RTTs[at(2)] = -1 },
 		`^fail large packets: .*MTU.*$`:                 func(e *Evidence) { e.Answers[1].Paths[at(2)] = inspect.Paths{Large: 1400} },
 	} {
