@@ -21,7 +21,7 @@ type pod struct {
 	*machine
 	all     map[string]any
 	spec    any
-	secrets map[string]map[string]string // the items of each Secret; all pods share the map
+	secrets map[string]map[string]string // the items of each Secret and ConfigMap; all pods share the map
 }
 
 // newPods returns the pods of a set, which have not started. The Secret selkie exists.
@@ -45,25 +45,28 @@ func (p pod) list(path string) []any {
 	return list
 }
 
-// mountSecrets writes the files of the pod's volume, which is a Secret or a projection of several.
+// mountSecrets writes the files of the pod's volumes: a Secret or a projection of several, and perhaps a ConfigMap.
 func (p pod) mountSecrets() {
 	p.t.Helper()
 	if volume := at(p.spec, "volumes.0.secret"); volume != nil {
-		p.mountSecret(at(volume, "secretName").(string), at(volume, "items").([]any), at(volume, "defaultMode").(int))
+		p.mountSecret(0, at(volume, "secretName").(string), at(volume, "items").([]any), at(volume, "defaultMode").(int))
 	}
 	for _, source := range p.list("volumes.0.projected.sources") {
-		p.mountSecret(at(source, "secret.name").(string), at(source, "secret.items").([]any), at(p.spec, "volumes.0.projected.defaultMode").(int))
+		p.mountSecret(0, at(source, "secret.name").(string), at(source, "secret.items").([]any), at(p.spec, "volumes.0.projected.defaultMode").(int))
+	}
+	if volume := at(p.spec, "volumes.1.configMap"); volume != nil {
+		p.mountSecret(1, at(volume, "name").(string), at(volume, "items").([]any), 0o644)
 	}
 }
 
-func (p pod) mountSecret(name string, items []any, mode int) {
+func (p pod) mountSecret(volume int, name string, items []any, mode int) {
 	p.t.Helper()
 	for _, item := range items {
 		content, ok := p.secrets[name][at(item, "key").(string)]
 		if !ok {
 			p.t.Fatalf("the Secret %s has no %v", name, at(item, "key"))
 		}
-		file := path.Join(at(p.spec, "containers.0.volumeMounts.0.mountPath").(string), at(item, "path").(string))
+		file := path.Join(at(p.list("containers.0.volumeMounts")[volume], "mountPath").(string), at(item, "path").(string))
 		p.write(file, content, os.FileMode(mode))
 		assert.Must(p.t, os.Chown(p.outside(file), 0, at(p.spec, "securityContext.fsGroup").(int)))
 	}
@@ -161,11 +164,11 @@ func TestPodsWithATLSSecretNeedNoUDP(t *testing.T) {
 	t.Parallel()
 	pods, machines := newPods(t, "TLSSet", "10.7.0.")
 	dir, page := makeCertificatesOfThePage(t), shipped(t, "docs/agent/kubernetes.md")
-	secret := make(map[string]string)
-	pods[0].secrets[part(t, page, `^kubectl create secret generic (\S+) --from-file=tls`)] = secret
-	for _, key := range []string{"tls.crt", "tls.key", "ca.crt"} {
-		secret[key] = clitest.MustRead(t, path.Join(dir, part(t, page, `--from-file=`+key+`=(\S+)`)))
+	file := func(key string) string {
+		return clitest.MustRead(t, path.Join(dir, part(t, page, `--from-file=`+key+`=(\S+)`)))
 	}
+	pods[0].secrets[part(t, page, `^kubectl create secret generic (\S+) --from-file=tls`)] = map[string]string{"tls.crt": file("tls.crt"), "tls.key": file("tls.key")}
+	pods[0].secrets[part(t, page, `^kubectl create configmap (\S+)`)] = map[string]string{"ca.crt": file("ca.crt")}
 	for i, p := range pods {
 		p.network.Filter(t, "ip", "input", noUDP)
 		p.start(machines[:i+1]).serves()

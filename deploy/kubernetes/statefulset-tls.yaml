@@ -1,5 +1,5 @@
-# statefulset.yaml with mutual TLS instead of a key, and without UDP. It needs cluster.yaml and the
-# Secrets selkie and selkie-tls, as docs/agent/kubernetes.md shows.
+# statefulset.yaml with mutual TLS instead of a key, and without UDP. It needs cluster.yaml, the
+# Secrets selkie and selkie-tls, and the ConfigMap selkie-ca, as docs/agent/kubernetes.md shows.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -39,7 +39,7 @@ spec:
         - --strict-bootstrap # a pod that cannot join is not ready, and stops the rollout
         - --tls-cert=/etc/selkie/tls.crt
         - --tls-key=/etc/selkie/tls.key
-        - --tls-ca=/etc/selkie/ca.crt
+        - --tls-ca=/etc/selkie-ca/ca.crt
         - --tls-peer=members.example.com # a name in the certificate
         env:
         - name: POD_IP
@@ -66,6 +66,7 @@ spec:
             drop: [ALL]
         volumeMounts:
         - {name: secrets, mountPath: /etc/selkie, readOnly: true} # a subPath would never be updated
+        - {name: ca, mountPath: /etc/selkie-ca, readOnly: true}
       volumes:
       - name: secrets
         projected:
@@ -76,8 +77,12 @@ spec:
               items:
               - {key: tls.crt, path: tls.crt}
               - {key: tls.key, path: tls.key}
-              - {key: ca.crt, path: ca.crt}
           - secret:
               name: selkie
               items:
               - {key: token, path: token}
+      - name: ca # apart from the certificate, so that a renewal never changes whom the pods trust
+        configMap:
+          name: selkie-ca
+          items:
+          - {key: ca.crt, path: ca.crt}
