@@ -176,7 +176,11 @@ func (c *certificates) readVerdict(from *conn) error {
 // noteRefusal records that the verified other side of a connection refuses our certificate, and returns the error.
 func (c *certificates) noteRefusal(by *conn, why cause) error {
 	p := by.pass.Load()
-	if c.offers.noteRefusal(p.by, by.remote.Addr(), p.own); p.own != p.by.credential || len(p.by.previous) == 0 {
+	mayBeRevoked := why == revoked || why == otherCause // an older certificate must not undo a revocation
+	if !mayBeRevoked {
+		c.offers.noteRefusal(p.by, by.remote.Addr(), p.own)
+	}
+	if mayBeRevoked && !by.isRenewal || p.own != p.by.credential || len(p.by.previous) == 0 {
 		return c.faults.addOurs(by.remote, why)
 	}
 	return c.faults.add(by.remote, tcplink.Refusal("does not accept our new certificate, and is offered the previous one until "+

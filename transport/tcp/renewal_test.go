@@ -175,3 +175,22 @@ func TestSharedPortOffersThePreviousCertificate(t *testing.T) {
 	wantEcho(t, b, a)
 	wantEcho(t, a, b)
 }
+
+func TestRevokedMemberDoesNotReturnWithItsPreviousCertificate(t *testing.T) {
+	for _, hasList := range []bool{false, true} {
+		inBubble(t, fmt.Sprint(hasList), func(t *testing.T) {
+			ca, network := certtest.NewCA("ca"), mem.NewNetwork()
+			a, b := withFiles(t, network, 1, ca.Issue(certtest.Member()), ca), withFiles(t, network, 2, ca.Issue(certtest.Member()), ca)
+			renewed := ca.Issue(certtest.Member())
+			renewed.Write(b.dir, ca)
+			wantContact(t, a.end, b.end, 3)
+			if a.overwrite("ca.crt", ca.PEM(), ca.Revoke(renewed)); hasList {
+				b.overwrite("ca.crt", ca.PEM(), ca.Revoke(renewed))
+			}
+			time.Sleep(2 * time.Second)
+			for range 3 {
+				wantApart(t, a.end, b.end, "revoked")
+			}
+		})
+	}
+}
