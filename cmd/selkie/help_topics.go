@@ -21,8 +21,8 @@ machine, they find it by themselves. Otherwise, name it with --admin or SELKIE_A
   unix:///path             the agent at this Unix socket
   http://host:port[/path]  an agent or a program that serves the API over HTTP
 
-Only an http:// or https:// URL reaches another machine. A plain host:port selects the
-agent with that port on this machine.
+Only an http:// or https:// URL reaches another machine. A plain IP:port selects the agent
+with that address on this machine, and the command fails if there is none.
 
 HTTP requires the admin token. It is read from the file of --admin-token-file, or else
 from SELKIE_ADMIN_TOKEN, or else from the file that SELKIE_ADMIN_TOKEN_FILE names.`

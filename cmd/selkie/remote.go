@@ -50,7 +50,7 @@ func remoteWith(name, token string) *remote {
 }
 
 // findAgent returns the remote that --admin names.
-func (a *app) findAgent() (*remote, error) {
+func (a *app) findAgent(ctx context.Context) (*remote, error) {
 	if name := input.Bare(a.admin); isMounted(name) {
 		return a.overHTTP(name)
 	}
@@ -77,6 +77,11 @@ func (a *app) findAgent() (*remote, error) {
 	}
 	r := newRemote(e.String())
 	r.chosen = !searched
+	if at, ok := socket.Address(a.admin); ok && searched {
+		if err := r.checkAddress(ctx, at); err != nil {
+			return nil, err
+		}
+	}
 	return r, nil
 }
 
@@ -147,7 +152,7 @@ func (a *app) members(ctx context.Context) ([]selkie.Member, error) {
 // dial returns the remote of this command. All its requests go to the same agent.
 func (a *app) dial() (*remote, error) {
 	if a.remote == nil {
-		c, err := a.findAgent()
+		c, err := a.findAgent(context.Background())
 		if err != nil {
 			return nil, err
 		}
@@ -221,6 +226,11 @@ func (a *app) talks(c *cobra.Command) *cobra.Command {
 	c.Flags().StringVar(&a.admin, "admin", os.Getenv("SELKIE_ADMIN"), "agent to talk to; see 'selkie help admin'")
 	c.Flags().Lookup("admin").DefValue = "" // the help must not depend on the environment
 	c.Flags().StringVar(&a.tokenFile, "admin-token-file", "", "file with the token for an HTTP endpoint")
+	c.PreRun = func(c *cobra.Command, _ []string) {
+		if c.Flags().Changed("admin") && input.Trim(a.admin) == "" {
+			a.say("selkie: warning: --admin is empty, so the command looks for an agent on this machine")
+		}
+	}
 	complete(c, "admin", func() (found []string) {
 		for _, e := range socket.Search("*.sock").Agents {
 			found = append(found, e.String())

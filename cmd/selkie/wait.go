@@ -70,7 +70,7 @@ func (a *app) wait(ctx context.Context, want int, timeout time.Duration) error {
 
 // waitOnce watches an agent until enough members are alive, and stores their number in alive.
 func (a *app) waitOnce(ctx context.Context, want int, alive *int) error {
-	agent, err := a.findAgent()
+	agent, err := a.findAgent(ctx)
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -196,47 +195,6 @@ func (v *validator) seeds(ctx context.Context, p *plan) error {
 		p.listed[path] = found
 	}
 	return nil
-}
-
-// admin reads --admin, and the token if that needs one.
-func (v *validator) admin(_ context.Context, p *plan) (err error) {
-	if input.Trim(v.set.admin) == "" {
-		return nil
-	}
-	p.admin, err = socket.Parse(v.set.admin, func(name string) (socket.Endpoint, error) {
-		p.socketName = name
-		return socket.Endpoint{}, nil
-	})
-	if err != nil {
-		return err
-	}
-	if err := p.admin.Check(); err != nil {
-		return fmt.Errorf("admin endpoint: %w", err)
-	}
-	if p.admin.Network == "tcp" {
-		p.token, err = v.token()
-	}
-	return err
-}
-
-// token returns the token that clients need over HTTP.
-func (v *validator) token() (input.Token, error) {
-	path := v.set.tokenFile
-	if r := v.running; r != nil && r.token.Value != "" && r.set.tokenFile == path && safefile.IsStream(path) {
-		return r.token, nil
-	}
-	token, err := socket.ReadToken(path, v.set.readable)
-	if err == nil && token.Value == "" {
-		err = exit.Errorf(exit.Usage, "an admin endpoint over http needs a token, in %s or in --admin-token-file", socket.TokenVariable)
-	}
-	source := cmp.Or(path, socket.TokenVariable)
-	if _, isQuoted := input.Unquote(token.Value); isQuoted {
-		v.warn("the token is in quotes: it is accepted with and without them", "in", source)
-	}
-	if _, comment := input.CutComment(token.Value); comment != "" && comment != token.Value {
-		v.warn("what follows # is part of the token", "in", source)
-	}
-	return token, err
 }
 
 func (v *validator) keys(_ context.Context, p *plan) (err error) {

@@ -54,6 +54,10 @@ func Parse(s string, named func(name string) (Endpoint, error)) (Endpoint, error
 	if port, ok := localPort(s); ok {
 		return named(Name(port))
 	}
+	if at, ok := Address(s); ok && at.Port() != 0 {
+		return Endpoint{}, exit.Errorf(exit.Usage, "%.80q names no agent: %v is not an address of this machine; run the command there, "+
+			"or name that agent's HTTP endpoint with --admin http://host:port", s, at.Addr())
+	}
 	u, err := url.Parse(s)
 	switch {
 	case err != nil:
@@ -67,17 +71,22 @@ func Parse(s string, named func(name string) (Endpoint, error)) (Endpoint, error
 	return Endpoint{}, exit.Errorf(exit.Usage, "%.80q names no agent: --admin and SELKIE_ADMIN take unix:///path, http://host:port or a port", s)
 }
 
+// Address returns the IP address and the port in a value of --admin that consists of nothing else.
+func Address(s string) (netip.AddrPort, bool) {
+	s, _ = input.Unquote(input.Trim(s))
+	a, err := input.ParseAddress(s, input.DefaultPort)
+	at, isIP := a.Literal()
+	return netip.AddrPortFrom(at.Addr().Unmap(), at.Port()), err == nil && isIP
+}
+
 // localPort returns the port of an agent on this machine, if s names one.
 func localPort(s string) (uint16, bool) {
-	if at, err := netip.ParseAddrPort(s); err == nil {
-		return at.Port(), true
-	}
 	if port, err := strconv.ParseUint(s, 10, 16); err == nil {
 		return uint16(port), port != 0
 	}
 	a, err := input.ParseAddress(s, input.DefaultPort)
 	at, isIP := a.Literal()
-	isLocal := a.Host == "" || strings.EqualFold(a.Host, "localhost") || isIP && localaddr.This().Has(at.Addr())
+	isLocal := a.Host == "" || strings.EqualFold(a.Host, "localhost") || isIP && localaddr.This().Has(at.Addr().Unmap())
 	return a.Port, err == nil && a.Port != 0 && isLocal
 }
 

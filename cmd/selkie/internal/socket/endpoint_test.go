@@ -11,7 +11,7 @@ func TestAdminIsReadAsTyped(t *testing.T) {
 		"127.0.0.1": "7946.sock", "::1": "7946.sock", "localhost": "7946.sock",
 		`"HTTP://a:1/"`: "a:1", "http://a": "a:80", "http://[::1]": "[::1]:80", "http://:1": ":1",
 		// An agent of this machine must not stand in for that of another one.
-		"192.0.2.1": "", "web-3": "", "web-3:7946": "",
+		"192.0.2.1": "", "192.0.2.1:7946": "", "[2001:db8::1]:7946": "", "web-3": "", "web-3:7946": "",
 		"0": "", "79466": "", "http://a:79466": "", "http://": "",
 	} {
 		e, err := Parse(typed, func(name string) (Endpoint, error) { return Endpoint{Addr: name}, nil })

@@ -1,0 +1,61 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"strconv"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
+	"github.com/selkie-go/selkie/internal/input"
+)
+
+// admin reads --admin, and the token if that needs one.
+func (v *validator) admin(_ context.Context, p *plan) (err error) {
+	if input.Trim(v.set.admin) == "" {
+		return nil
+	}
+	value, _ := input.Unquote(input.Trim(v.set.admin))
+	if at, err := netip.ParseAddrPort(value); err == nil {
+		p.socketName = socket.Name(at.Port()) // unlike a command, an agent accepts any IP address
+	} else if p.admin, err = socket.Parse(v.set.admin, func(name string) (socket.Endpoint, error) {
+		p.socketName = name
+		return socket.Endpoint{}, nil
+	}); err != nil {
+		return err
+	}
+	if _, err := strconv.Atoi(value); err != nil && p.socketName != "" {
+		v.warn(fmt.Sprintf("%s %.80q opens no TCP port, but the Unix socket %s: to serve HTTP, write http://host:port",
+			v.set.called("admin"), value, p.socketName))
+	}
+	if err := p.admin.Check(); err != nil {
+		return fmt.Errorf("admin endpoint: %w", err)
+	}
+	if p.admin.Network == "tcp" {
+		p.token, err = v.token()
+	}
+	return err
+}
+
+// token returns the token that clients need over HTTP.
+func (v *validator) token() (input.Token, error) {
+	path := v.set.tokenFile
+	if r := v.running; r != nil && r.token.Value != "" && r.set.tokenFile == path && safefile.IsStream(path) {
+		return r.token, nil
+	}
+	token, err := socket.ReadToken(path, v.set.readable)
+	if err == nil && token.Value == "" {
+		err = exit.Errorf(exit.Usage, "an admin endpoint over http needs a token, in %s or in --admin-token-file", socket.TokenVariable)
+	}
+	source := cmp.Or(path, socket.TokenVariable)
+	if _, isQuoted := input.Unquote(token.Value); isQuoted {
+		v.warn("the token is in quotes: it is accepted with and without them", "in", source)
+	}
+	if _, comment := input.CutComment(token.Value); comment != "" && comment != token.Value {
+		v.warn("what follows # is part of the token", "in", source)
+	}
+	return token, err
+}
