@@ -16,7 +16,7 @@ import (
 )
 
 func (a *app) drainCommand() *cobra.Command {
-	var service string
+	var services []string
 	c := &cobra.Command{
 		Use:        "drain [REASON]",
 		SuggestFor: []string{"cordon", "maint", "maintenance"},
@@ -32,13 +32,14 @@ drained, and the exit code is 1.`,
 		Example: "  selkie drain 'kernel update'\n  selkie drain --service web deploy",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if err := checkServiceFlag(c, service); err != nil {
+			targets, err := drainTargets(services)
+			if err != nil {
 				return err
 			}
-			return a.drain(c.Context(), service, strings.Join(args, ""))
+			return a.drain(c.Context(), targets, strings.Join(args, ""))
 		},
 	}
-	c.Flags().StringVar(&service, "service", "", "drain only this service")
+	c.Flags().StringArrayVar(&services, "service", nil, "drain only this service; repeatable")
 	nameValue(c, "service", "NAME")
 	return a.talks(c)
 }
@@ -46,16 +47,33 @@ drained, and the exit code is 1.`,
 // forServiceDrains is what an agent without their routes is too old for.
 const forServiceDrains = "for --service: upgrade it"
 
-// checkServiceFlag also refuses an empty name, which would stand for the whole agent.
-func checkServiceFlag(c *cobra.Command, service string) error {
-	if err := servicetag.CheckName(service); err != nil && c.Flags().Changed("service") {
-		return exit.Errorf(exit.Usage, "--service: %w", err)
+// drainTargets returns the distinct values of --service. Without any, it returns the empty name, which stands for the
+// whole agent.
+func drainTargets(services []string) ([]string, error) {
+	if len(services) == 0 {
+		return []string{""}, nil
 	}
-	return nil
+	for _, service := range services {
+		if err := servicetag.CheckName(service); err != nil {
+			return nil, exit.Errorf(exit.Usage, "--service: %w", err)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(services))), nil
 }
 
-// drain drains a service, or the whole agent if service is empty.
-func (a *app) drain(ctx context.Context, service, reason string) error {
+// tellEach makes a call for each target. If the agent refuses one, the others are still tried.
+func (a *app) tellEach(ctx context.Context, targets []string, call func(context.Context, *client.Client, string) error) error {
+	var failures []error
+	for _, target := range targets {
+		err := a.tell(ctx, answerTime, func(c *client.Client, ctx context.Context) error { return call(ctx, c, target) })
+		if failures = append(failures, err); errors.As(err, new(*exit.Error)) {
+			break // the agent is unreachable or too old, or needs another token
+		}
+	}
+	return errors.Join(failures...)
+}
+
+func (a *app) drain(ctx context.Context, targets []string, reason string) error {
 	if err := api.CheckText(reason); err != nil {
 		return exit.Errorf(exit.Usage, "%w", err)
 	}
@@ -66,7 +84,7 @@ func (a *app) drain(ctx context.Context, service, reason string) error {
 	} else if coded, ok := errors.AsType[*exit.Error](err); ok && coded.Code == exit.Unreachable {
 		return err
 	}
-	return a.tell(ctx, answerTime, func(c *client.Client, ctx context.Context) error {
+	return a.tellEach(ctx, targets, func(ctx context.Context, c *client.Client, service string) error {
 		outcome, isSaved, err := requestDrain(ctx, c, service, reason)
 		if err != nil {
 			return err

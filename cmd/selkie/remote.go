@@ -228,7 +228,7 @@ func (a *app) talks(c *cobra.Command) *cobra.Command {
 	c.Flags().StringVar(&a.tokenFile, "admin-token-file", "", "file with the token for an HTTP endpoint")
 	c.PreRun = func(c *cobra.Command, _ []string) {
 		if c.Flags().Changed("admin") && input.Trim(a.admin) == "" {
-			a.say("selkie: warning: --admin is empty, so the command looks for an agent on this machine")
+			a.warn("--admin is empty, so the command looks for an agent on this machine")
 		}
 	}
 	complete(c, "admin", func() (found []string) {

@@ -19,7 +19,7 @@ import (
 
 func (a *app) resumeCommand() *cobra.Command {
 	var wait time.Duration
-	var service string
+	var services []string
 	c := &cobra.Command{
 		Use:         "resume",
 		SuggestFor:  []string{"undrain", "uncordon"},
@@ -37,14 +37,15 @@ usable within that time. An expired instance counts only if its service has no o
 			if wait < 0 {
 				return exit.Errorf(exit.Usage, "--wait must not be negative")
 			}
-			if err := checkServiceFlag(c, service); err != nil {
+			targets, err := drainTargets(services)
+			if err != nil {
 				return err
 			}
-			return a.resume(c.Context(), service, wait)
+			return a.resume(c.Context(), targets, wait)
 		},
 	}
 	c.Flags().DurationVar(&wait, "wait", 0, "how long to wait for the services to become usable")
-	c.Flags().StringVar(&service, "service", "", "resume only this service")
+	c.Flags().StringArrayVar(&services, "service", nil, "resume only this service; repeatable")
 	nameValue(c, "service", "NAME")
 	return a.talks(c)
 }
@@ -62,13 +63,29 @@ func requestResume(ctx context.Context, c *client.Client, service string) (strin
 	return describe.Called(describe.Ref(self)) + outcomes[wasDrained], tooOld(ctx, c, err, forServices)
 }
 
-func (a *app) resume(ctx context.Context, service string, wait time.Duration) error {
-	outcome, err := ask(ctx, a, answerTime, func(c *client.Client, ctx context.Context) (string, error) { return requestResume(ctx, c, service) })
+func (a *app) resume(ctx context.Context, targets []string, wait time.Duration) error {
+	err := a.tellEach(ctx, targets, func(ctx context.Context, c *client.Client, service string) error {
+		outcome, err := requestResume(ctx, c, service)
+		if err == nil {
+			a.say("%s", outcome)
+		}
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	a.say("%s", outcome)
-	for end := time.Now().Add(wait); ; {
+	began := time.Now()
+	for _, service := range targets {
+		if err := a.awaitUsable(ctx, service, began, wait); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitUsable waits for a resumed service, or for all if service is empty.
+func (a *app) awaitUsable(ctx context.Context, service string, began time.Time, wait time.Duration) error {
+	for end := began.Add(wait); ; {
 		unusable, drained, err := a.unusableServices(ctx, service)
 		switch {
 		case err != nil || unusable == "":

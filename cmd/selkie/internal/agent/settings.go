@@ -65,24 +65,8 @@ var (
 // Flags returns the flags of an agent, with their defaults.
 func Flags() *pflag.FlagSet {
 	flags := newSettings().flags
-	flags.VisitAll(func(f *pflag.Flag) {
-		if _, isList := f.Value.(pflag.SliceValue); !isList {
-			f.Value = &singleValue{Value: f.Value}
-		}
-	})
+	cli.RecordValues(flags)
 	return flags
-}
-
-// A singleValue is the value of a flag that is not a list. It remembers the values that a later one has replaced.
-type singleValue struct {
-	pflag.Value
-	given []string
-}
-
-func (v *singleValue) Set(text string) error {
-	err := v.Value.Set(text)
-	v.given = append(v.given, v.String())
-	return err
 }
 
 // newSettings returns the defaults, and the flags that change them.
@@ -230,12 +214,10 @@ func givenFlags(f *pflag.FlagSet) layer {
 		} else {
 			l.values[flag.Name] = []string{flag.Value.String()}
 		}
-		if single, ok := flag.Value.(*singleValue); ok {
-			if i := slices.IndexFunc(single.given, func(text string) bool { return text != single.String() }); i >= 0 {
-				l.warn("--%s takes one value, so %.80q is ignored and the last one, %.80q, is used", flag.Name, single.given[i], single)
-			}
-		}
 	})
+	for _, warning := range cli.FlagWarnings(f) {
+		l.warn("%s", warning)
+	}
 	for _, tag := range l.values["tag"] {
 		if severalTags.MatchString(tag) {
 			l.warn("--tag %.80q is one tag: repeat --tag for each", tag)

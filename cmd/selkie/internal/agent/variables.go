@@ -95,6 +95,9 @@ func (l *layer) splitTags(value string) (tags []string) {
 			tags = append(tags, tag)
 		}
 	}
+	for _, warning := range cli.TagWarnings(variable("tag"), tags) {
+		l.warn("%s", warning)
+	}
 	return tags
 }
 
