@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/selkie-go/selkie"
@@ -176,7 +177,22 @@ func (s *Server) postJoin(ctx context.Context, req api.JoinRequest) (any, error)
 	}
 	defer cancel()
 	if err := s.node.Join(ctx, req.Seeds...); err != nil {
-		return nil, statusError{err, http.StatusBadGateway}
+		return nil, statusError{fmt.Errorf("%w\n%s", err, describeRetries(err)), http.StatusBadGateway}
 	}
 	return describe.SelfFirst(s.node.Members()), nil
+}
+
+// describeRetries says whether a join that has failed may still succeed.
+func describeRetries(err error) string {
+	var failure interface{ Retried() []string }
+	if !errors.As(err, &failure) || len(failure.Retried()) == 0 {
+		return "The agent does not keep trying."
+	}
+	const most = 5
+	addrs := slices.Compact(slices.Sorted(slices.Values(failure.Retried())))
+	list := strings.Join(addrs[:min(len(addrs), most)], ", ")
+	if len(addrs) > most {
+		list += fmt.Sprintf(" and %d more", len(addrs)-most)
+	}
+	return "The agent keeps trying " + list + " in the background, and joins when a member answers there. Restart the agent to stop that."
 }

@@ -90,9 +90,13 @@ func (d *Finder) endJoin(sources []*source) {
 
 // A noSeedError has the reasons why no member answered a call of Join.
 type noSeedError struct {
-	text  string
-	cause error // of the end of the context; nil if there was no address to ask
+	text    string
+	cause   error // of the end of the context; nil if there was no address to ask
+	retried []string
 }
+
+// Retried returns the addresses that the node keeps asking. The admin API finds the method through an interface.
+func (e *noSeedError) Retried() []string { return e.retried }
 
 func (e *noSeedError) Error() string { return e.text }
 
@@ -104,6 +108,11 @@ func (d *Finder) noSeed(sources []*source, began time.Time, cause error) error {
 		e.text += " in " + seconds(time.Since(began))
 	}
 	err := d.loop.Do(func() {
+		for _, s := range sources {
+			for _, c := range s.Others() {
+				e.retried = append(e.retried, c.ID.Addr().String())
+			}
+		}
 		if t := setOf(sources).Status(d.loop.Clock()); !t.IsEmpty() {
 			e.text += ": " + d.explain(t)
 		} else {
