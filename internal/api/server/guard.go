@@ -25,6 +25,7 @@ type guard struct {
 	running atomic.Int64
 
 	reloadTokens  atomic.Pointer[[]string] // see Server.SetReloadTokens
+	metricsTokens atomic.Pointer[[]string] // see Server.SetMetricsTokens
 	refreshTokens func(context.Context)    // may be nil
 	refreshing    atomic.Int64             // requests that wait for refreshTokens
 }
@@ -57,6 +58,25 @@ func (s *Server) SetReloadTokens(accepted ...string) {
 	s.guard.reloadTokens.Store(&accepted)
 }
 
+// SetMetricsTokens sets the tokens that are accepted for GET /metrics and for nothing else. Empty ones match no
+// request. Any goroutine may call it.
+func (s *Server) SetMetricsTokens(accepted ...string) {
+	accepted = slices.Clone(accepted)
+	s.guard.metricsTokens.Store(&accepted)
+}
+
+type trustedKey struct{}
+
+// Trusted returns a handler that requires no token, for a listener that only the owner of the process can reach.
+func (s *Server) Trusted() http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		s.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), trustedKey{}, true)))
+	})
+}
+
+// IsTrusted reports whether a request came through [Server.Trusted].
+func IsTrusted(r *http.Request) bool { return r.Context().Value(trustedKey{}) != nil }
+
 // Accepts reports whether the token of a request is accepted at this moment. The server checks each request on
 // arrival, so a handler needs this only if the token may have been revoked since.
 func (s *Server) Accepts(r *http.Request) bool {
@@ -72,7 +92,7 @@ func RefuseToken(w http.ResponseWriter) {
 
 // admits reports whether a request has one of the tokens, or needs none.
 func (t *tokens) admits(r *http.Request) bool {
-	return len(t.accepted) == 0 || hasAnyToken(r, t.accepted)
+	return len(t.accepted) == 0 || IsTrusted(r) || hasAnyToken(r, t.accepted)
 }
 
 // hasAnyToken reports whether a request has one of some tokens. The scheme may be in any letter case, see
@@ -91,6 +111,7 @@ func isToken(shown, token string) bool {
 func newGuard(cfg Config) *guard {
 	g := &guard{most: int64(cfg.MaxRequests), refreshTokens: cfg.RefreshTokens}
 	g.reloadTokens.Store(new([]string))
+	g.metricsTokens.Store(new([]string))
 	g.tokens.Store(newTokens(cfg.Token))
 	for _, host := range cfg.Hosts {
 		g.hosts = append(g.hosts, hostName(host))
@@ -127,6 +148,10 @@ func (g *guard) admit(h http.Handler) http.Handler {
 			g.refresh(r)
 			tokens, ok = g.checkToken(r)
 		}
+		if !ok && hasAnyToken(r, *g.metricsTokens.Load()) {
+			Refuse(w, http.StatusForbidden, "this token can only read /metrics")
+			return
+		}
 		if !ok {
 			RefuseToken(w)
 			return
@@ -140,7 +165,7 @@ func (g *guard) admit(h http.Handler) http.Handler {
 			Refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("the agent serves no more than %d requests at a time", g.most))
 			return
 		}
-		if r.Method == http.MethodGet { // it may be a stream, which must not outlast its token
+		if r.Method == http.MethodGet && !IsTrusted(r) { // it may be a stream, which must not outlast its token
 			ctx, cancel := context.WithCancel(r.Context())
 			defer cancel()
 			defer context.AfterFunc(tokens.valid, cancel)()
@@ -154,7 +179,10 @@ func (g *guard) admit(h http.Handler) http.Handler {
 func (g *guard) checkToken(r *http.Request) (current *tokens, ok bool) {
 	current = g.tokens.Load()
 	isReload := r.Method == http.MethodPost && r.URL.EscapedPath() == "/-/reload"
-	return current, current.admits(r) || isReload && hasAnyToken(r, *g.reloadTokens.Load())
+	isScrape := (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.URL.EscapedPath() == "/metrics"
+	return current, current.admits(r) ||
+		isReload && hasAnyToken(r, *g.reloadTokens.Load()) ||
+		isScrape && hasAnyToken(r, *g.metricsTokens.Load())
 }
 
 // refresh gives the program a chance to learn the unknown token of a request. Only a limited number of requests

@@ -9,13 +9,14 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"os"
+	"path/filepath"
 	"runtime/debug"
 	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
@@ -33,9 +34,10 @@ type agent struct {
 	set     *settings // at the start
 	started *plan     // of these
 
-	at     socket.Endpoint // the admin endpoint
-	server *server.Server
-	token  adminToken
+	admin        adminEndpoints
+	server       *server.Server
+	token        adminToken
+	metricsToken adminToken
 
 	log    *slog.Logger // never blocks
 	lines  *logqueue.Queue
@@ -93,13 +95,10 @@ func (g *agent) run(ctx context.Context) error {
 	if g.dns != nil {
 		defer g.dns.Close()
 	}
-	admin, err := g.open(ctx, &cfg)
-	if err != nil {
+	if err := g.open(ctx, &cfg); err != nil {
 		return err
 	}
-	if admin != nil {
-		defer admin.Close() // for a start that fails; otherwise the server has closed it
-	}
+	defer g.admin.close()
 	if err := g.prepareServices(&cfg); err != nil {
 		return errors.Join(err, cfg.Transport.Close())
 	}
@@ -113,7 +112,7 @@ func (g *agent) run(ctx context.Context) error {
 	defer g.startHelpers(cfg)()
 	g.startServices()
 	defer g.services.close() // first, so that no check outlives the node
-	defer g.serve(admin)()
+	defer g.serve()()
 	defer g.node.Close() // ends the event streams, for which stop would wait
 	var out logqueue.Queue
 	defer out.Flush(lastLines)
@@ -128,40 +127,27 @@ func (g *agent) run(ctx context.Context) error {
 const lastLines = time.Second / 2
 
 // open opens the sockets of the node and the admin endpoint.
-func (g *agent) open(ctx context.Context, cfg *selkie.Config) (net.Listener, error) {
+func (g *agent) open(ctx context.Context, cfg *selkie.Config) error {
 	transport, err := g.started.listen()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	admin, err := g.listen(ctx, transport.LocalAddr().Port())
-	if err != nil {
-		return nil, errors.Join(err, transport.Close())
+	if g.admin, err = openAdmin(ctx, g.started, transport.LocalAddr().Port(), g.log); err != nil {
+		return errors.Join(err, transport.Close())
 	}
 	cfg.Transport = transport
-	return admin, nil
+	return nil
 }
 
-// listen opens the admin endpoint. port is that of the node. If no endpoint was named and no directory can hold
-// the default socket, it returns nil: the agent is a useful member without one.
-func (g *agent) listen(ctx context.Context, port uint16) (_ net.Listener, err error) {
-	if g.at = g.now.admin; g.at == (socket.Endpoint{}) {
-		g.at, err = socket.Own(cmp.Or(g.now.socketName, socket.Name(port)))
-		if errors.Is(err, socket.ErrNoDirectory) && g.now.socketName == "" {
-			g.log.Warn("there is no admin endpoint, so commands cannot reach this agent", "error", err)
-			return nil, nil
-		}
-		if err != nil {
-			return nil, err
+// handlerEnv returns the environment variables with which the commands of a handler reach this agent.
+func (g *agent) handlerEnv() []string {
+	env := []string{"SELKIE_ADMIN=" + g.admin.named.String()}
+	if file := cmp.Or(g.token.filePath(), g.set.tokenFile); g.admin.http != nil && file != "" && !safefile.IsStream(file) {
+		if path, err := filepath.Abs(file); err == nil {
+			env = append(env, socket.TokenFileVariable+"="+path)
 		}
 	}
-	l, err := g.at.Listen(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("admin endpoint: %w", err)
-	}
-	if g.at.Network != "unix" {
-		g.at.Addr = l.Addr().String()
-	}
-	return l, nil
+	return env
 }
 
 // startHelpers starts the goroutines that work for the node. The returned function closes the node
@@ -173,13 +159,13 @@ func (g *agent) startHelpers(cfg selkie.Config) (end func()) {
 	g.keys.attach(g.node)
 	ctx, cancel := context.WithCancel(context.Background())
 	for _, command := range g.set.onEvent {
-		h := newHook(command, g.log, "SELKIE_ADMIN="+g.at.String())
+		h := newHook(command, g.log, g.handlerEnv)
 		g.hooks = append(g.hooks, h)
 		g.events.Listen(h.push)
 		go h.run(ctx)
 	}
 	go g.events.Follow(g.node, g.log)
-	queries := newQueryRunner(g.set.onQuery, g.log, "SELKIE_ADMIN="+g.at.String())
+	queries := newQueryRunner(g.set.onQuery, g.log, g.handlerEnv)
 	queries.all.Go(func() { g.receive(ctx, queries) })
 	return func() {
 		g.keys.close()

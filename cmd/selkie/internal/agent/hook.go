@@ -31,7 +31,7 @@ const (
 // are first. If the command is too slow, the oldest events are dropped.
 type hook struct {
 	command string
-	env     []string
+	env     func() []string
 	log     *slog.Logger
 	limit   time.Duration
 
@@ -46,7 +46,7 @@ type hook struct {
 	done    chan struct{} // closed when run has returned
 }
 
-func newHook(command string, log *slog.Logger, env ...string) *hook {
+func newHook(command string, log *slog.Logger, env func() []string) *hook {
 	return &hook{command: command, env: env, log: log, limit: hookTime, wake: make(chan struct{}, 1), done: make(chan struct{}),
 		waiting: server.NewQueues(hookChanges, hookDetails, hookBytes)}
 }
@@ -141,7 +141,7 @@ func (h *hook) serve(ctx context.Context, e server.Event) {
 	c.Stdin = bytes.NewReader(append(bytes.Clone(e.Data), '\n'))
 	c.Stdout, c.Stderr = said, said
 	c.Env = append(os.Environ(), "SELKIE_EVENT="+e.Kind, "SELKIE_MEMBER="+e.Addr, "SELKIE_NAME="+escape.Quote(e.Name))
-	c.Env = append(c.Env, h.env...)
+	c.Env = append(c.Env, h.env()...)
 	err := c.run(ctx)
 	if err == nil {
 		return

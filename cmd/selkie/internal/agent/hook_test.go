@@ -16,6 +16,8 @@ import (
 	"github.com/selkie-go/selkie/internal/api/server"
 )
 
+func noEnv() []string { return nil }
+
 // runHook passes events to a command and returns the log.
 func runHook(t *testing.T, h *hook, events ...server.Event) string {
 	t.Helper()
@@ -32,7 +34,7 @@ func runHook(t *testing.T, h *hook, events ...server.Event) string {
 func TestHookRunsForOneEventAfterAnother(t *testing.T) {
 	clitest.NeedShell(t)
 	file := filepath.Join(t.TempDir(), "said")
-	h := newHook(`read line; echo "$SELKIE_EVENT $SELKIE_MEMBER $SELKIE_NAME $MORE $line" >>`+file, nil, "MORE=more")
+	h := newHook(`read line; echo "$SELKIE_EVENT $SELKIE_MEMBER $SELKIE_NAME $MORE $line" >>`+file, nil, func() []string { return []string{"MORE=more"} })
 	var events []server.Event
 	want := ""
 	for i := range 5 {
@@ -50,7 +52,7 @@ func TestHookRunsForOneEventAfterAnother(t *testing.T) {
 func TestOutputOfAFailedHandlerIsInTheJSONLog(t *testing.T) {
 	clitest.NeedShell(t)
 	var log bytes.Buffer
-	newHook("echo no such host; exit 1", slog.New(slog.NewJSONHandler(&log, nil))).serve(t.Context(), server.Event{Kind: "up"})
+	newHook("echo no such host; exit 1", slog.New(slog.NewJSONHandler(&log, nil)), noEnv).serve(t.Context(), server.Event{Kind: "up"})
 	if !strings.Contains(log.String(), `"said":"no such host"`) {
 		t.Errorf("logged %s", &log)
 	}
@@ -59,7 +61,7 @@ func TestOutputOfAFailedHandlerIsInTheJSONLog(t *testing.T) {
 // TestSlowHookLosesPayloadsAndNoDeath however many payloads there are.
 func TestSlowHookLosesPayloadsAndNoDeath(t *testing.T) {
 	var said bytes.Buffer
-	h := newHook("true", slog.New(slog.NewTextHandler(&said, nil)))
+	h := newHook("true", slog.New(slog.NewTextHandler(&said, nil)), noEnv)
 	if _, slow := h.problem(time.Now()); slow {
 		t.Error("too slow before there was anything to do")
 	}
@@ -104,11 +106,11 @@ func TestSlowHookLosesPayloadsAndNoDeath(t *testing.T) {
 
 func TestHookThatFailsOrTakesTooLongIsLogged(t *testing.T) {
 	clitest.NeedShell(t)
-	h := newHook("echo no luck >&2; exit 3", nil)
+	h := newHook("echo no luck >&2; exit 3", nil, noEnv)
 	if log := runHook(t, h, server.Event{Kind: "up"}); !strings.Contains(log, "exit status 3") || !strings.Contains(log, "no luck") {
 		t.Errorf("logged %s", log)
 	}
-	h = newHook("sleep 600", nil)
+	h = newHook("sleep 600", nil, noEnv)
 	h.limit = 20 * time.Millisecond
 	began := time.Now()
 	if log := runHook(t, h, server.Event{Kind: "up"}); !strings.Contains(log, "it took more than 20ms") {
@@ -123,7 +125,7 @@ func TestHookThatFailsOrTakesTooLongIsLogged(t *testing.T) {
 }
 
 func TestHookEndsWithTheAgent(t *testing.T) {
-	h := newHook("true", slog.New(slog.DiscardHandler))
+	h := newHook("true", slog.New(slog.DiscardHandler), noEnv)
 	ctx, cancel := context.WithCancel(t.Context())
 	go h.run(ctx)
 	cancel()
@@ -133,7 +135,7 @@ func TestHookEndsWithTheAgent(t *testing.T) {
 func TestNamesBreakNoHook(t *testing.T) {
 	clitest.NeedShell(t)
 	file := filepath.Join(t.TempDir(), "said")
-	h := newHook(`printf '%s\n' "$SELKIE_NAME" >`+file, nil)
+	h := newHook(`printf '%s\n' "$SELKIE_NAME" >`+file, nil, noEnv)
 	h.limit = time.Minute
 	if said := runHook(t, h, server.Event{Kind: "down", Addr: "a:1", Name: "x\x00\n$(reboot)", Data: []byte("{}")}); said != "" {
 		t.Error(said)

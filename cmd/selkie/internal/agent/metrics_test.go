@@ -23,7 +23,7 @@ func TestMetricsKeepTheirNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	w := httptest.NewRecorder()
-	h := []*hook{newHook("true", slog.New(slog.DiscardHandler))}
+	h := []*hook{newHook("true", slog.New(slog.DiscardHandler), noEnv)}
 	for range hookDetails + 1 {
 		h[0].push(server.Event{Kind: api.KindMessage})
 	}

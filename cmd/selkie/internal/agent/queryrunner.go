@@ -21,13 +21,13 @@ const maxQueries = 16
 // A queryRunner runs the command of --on-query, which answers the queries of other members.
 type queryRunner struct {
 	command string // empty without --on-query
-	env     []string
+	env     func() []string
 	log     *slog.Logger
 	running chan struct{} // has an element for each running command
 	all     sync.WaitGroup
 }
 
-func newQueryRunner(command string, log *slog.Logger, env ...string) *queryRunner {
+func newQueryRunner(command string, log *slog.Logger, env func() []string) *queryRunner {
 	return &queryRunner{command: command, env: env, log: log, running: make(chan struct{}, maxQueries)}
 }
 
@@ -76,7 +76,7 @@ func (r *queryRunner) run(ctx context.Context, m selkie.Message, name string) ([
 	c := shell(ctx, r.command)
 	c.Stdin, c.Stdout, c.Stderr = bytes.NewReader(m.Payload), answer, said
 	c.Env = append(os.Environ(), "SELKIE_MEMBER="+m.From.Addr().String(), "SELKIE_NAME="+escape.Quote(name))
-	c.Env = append(c.Env, r.env...)
+	c.Env = append(c.Env, r.env()...)
 	switch err := c.run(ctx); {
 	case answer.isFull:
 		return nil, fmt.Errorf("the answer has more than %d bytes", api.MaxPayload)

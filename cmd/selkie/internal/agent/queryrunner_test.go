@@ -15,7 +15,7 @@ func TestQueryCommandIsBounded(t *testing.T) {
 		{"echo no >&2; exit 3", "", "exit status 3: no"},
 		{"cat /dev/zero", "", "the answer has more than 1048576 bytes"},
 	} {
-		a := newQueryRunner(c.command, slog.New(slog.DiscardHandler))
+		a := newQueryRunner(c.command, slog.New(slog.DiscardHandler), noEnv)
 		answer, err := a.run(t.Context(), selkie.Message{Payload: []byte("what\n")}, "ann")
 		if string(answer) != c.answer || (err != nil || c.err != "") && (err == nil || err.Error() != c.err) {
 			t.Errorf("%s: %q, %v", c.command, answer, err)

@@ -17,7 +17,7 @@ import (
 )
 
 // reloadable are the settings that a running agent can change, besides the content of its files.
-var reloadable = []string{"admin-token-file", ReadableFlag, "check", "check-interval", "check-option", "drain-time", "join", "log-level", "service", "tag"}
+var reloadable = []string{"admin-token-file", ReadableFlag, "check", "check-interval", "check-option", "drain-time", "join", "log-level", metricsTokenFlag, "service", "tag"}
 
 // reload reads all files again, and applies what can change. After an error everything is as before.
 func (g *agent) reload() (client.Reloaded, error) {
@@ -67,7 +67,7 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 	if err != nil {
 		return client.Reloaded{}, err
 	}
-	g.token.load(next.token, newTokenFile(set), began)
+	g.loadTokens(next, began)
 	restart := slices.DeleteFunc(set.differs(g.set), func(name string) bool {
 		return slices.Contains(reloadable, name) || name == "bind" && next.bind == g.started.bind
 	})
@@ -134,6 +134,7 @@ func (g *agent) apply(next *plan) (changed []string, err error) {
 		}
 	}
 	did["token"] = next.token != g.now.token
+	did[metricsTokenFlag] = next.metricsToken != g.now.metricsToken || slices.Contains(differs, metricsTokenFlag)
 	for _, name := range []string{"admin-token-file", ReadableFlag, "check", "check-interval", "check-option", "drain-time", "log-level", "service"} {
 		did[name] = slices.Contains(differs, name)
 	}

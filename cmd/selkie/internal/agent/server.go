@@ -16,17 +16,13 @@ import (
 	"github.com/selkie-go/selkie/internal/api/server"
 )
 
-// serve serves the admin API. l is nil if the agent has no endpoint.
-func (g *agent) serve(l net.Listener) (stop func()) {
-	if l == nil {
-		g.startAPI(false) // a reload by a signal passes the token to it
-		return g.token.close
-	}
-	g.log.Info("serving", "admin", g.at.String())
-	g.startAPI(g.at.Network == "unix" || isLoopback(l.Addr()))
-	stopServing := socket.Serve(l, g.server, g.log)
+// serve serves the admin API.
+func (g *agent) serve() (stop func()) {
+	g.startAPI(g.admin.http != nil && isLoopback(g.admin.http.Addr()))
+	stopServing := g.admin.serve(g.server, g.log)
 	return func() {
 		g.token.close()
+		g.metricsToken.close()
 		stopServing()
 	}
 }
@@ -34,11 +30,19 @@ func (g *agent) serve(l net.Listener) (stop func()) {
 // startAPI makes the handler of the admin API, and protects it with the token.
 func (g *agent) startAPI(profiling bool) {
 	g.server = g.handler(profiling)
-	g.token.guard, g.token.log = g.server, g.log
-	g.token.load(g.now.token, newTokenFile(g.set), time.Now())
+	g.token.name, g.token.guard, g.token.log = "admin", g.server, g.log
+	g.metricsToken.name, g.metricsToken.guard, g.metricsToken.log = "metrics", metricsGuard{g.server}, g.log
+	g.loadTokens(g.now, time.Now())
+}
+
+// loadTokens puts the tokens of a plan in force. They were read after began.
+func (g *agent) loadTokens(p *plan, began time.Time) {
+	g.token.load(p.token, newTokenFile(p.set), began)
+	g.metricsToken.load(p.metricsToken, tokenFileAt("--"+metricsTokenFlag, p.set.metricsTokenFile, p.set.readable), began)
 }
 
 // handler returns the API of any node, with the routes that only an agent has. It requires no token yet.
+// profiling says whether profiles are also served over HTTP.
 func (g *agent) handler(profiling bool) *server.Server {
 	more := []prometheus.Collector{checkCollector(g.services.failures)}
 	if g.dns != nil {
@@ -62,11 +66,14 @@ func (g *agent) handler(profiling bool) *server.Server {
 		"POST /-/reload":              g.postReload,
 		"GET /metrics":                metricsHandler(g.node, g.hooks, more...).ServeHTTP,
 	}
-	if profiling {
-		routes["GET /debug/pprof/"] = pprof.Index
-		routes["GET /debug/pprof/profile"] = pprof.Profile
-		routes["GET /debug/pprof/symbol"] = pprof.Symbol
-		routes["GET /debug/pprof/trace"] = pprof.Trace
+	for name, profile := range map[string]http.HandlerFunc{"": pprof.Index, "profile": pprof.Profile, "symbol": pprof.Symbol, "trace": pprof.Trace} {
+		routes["GET /debug/pprof/"+name] = func(w http.ResponseWriter, r *http.Request) {
+			if profiling || server.IsTrusted(r) {
+				profile(w, r)
+			} else {
+				http.NotFound(w, r)
+			}
+		}
 	}
 	return server.New(g.node, server.Config{
 		MaxRequests: socket.MaxConnections() / 2, // so that there is always a connection for probes
@@ -78,7 +85,10 @@ func (g *agent) handler(profiling bool) *server.Server {
 		Services:    g.announcer.services,
 		Routes:      routes,
 
-		RefreshTokens: g.token.refresh,
+		RefreshTokens: func(ctx context.Context) {
+			g.token.refresh(ctx)
+			g.metricsToken.refresh(ctx)
+		},
 	})
 }
 

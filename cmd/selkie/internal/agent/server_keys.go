@@ -29,7 +29,7 @@ func (g *agent) getKeys(w http.ResponseWriter, _ *http.Request) {
 
 // postAdd adds a key. It works through a unix socket only.
 func (g *agent) postAdd(w http.ResponseWriter, r *http.Request) {
-	if g.at.Network != "unix" {
+	if !server.IsTrusted(r) {
 		server.Refuse(w, http.StatusForbidden, "keys are accepted through a unix socket only")
 		return
 	}

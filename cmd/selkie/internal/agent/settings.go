@@ -31,6 +31,7 @@ type settings struct {
 	insecure, readable                bool
 	keyFile, dataDir                  string
 	admin, tokenFile                  string
+	metricsTokenFile                  string
 	leaveTimeout                      time.Duration
 	timing                            timing
 	services, checks, checkOptions    []string
@@ -94,8 +95,9 @@ func newSettings() *settings {
 	f.BoolVar(&s.readable, ReadableFlag, false, "accept key and token files that every user can read")
 	f.BoolVar(&s.insecure, "insecure", false, "allow unencrypted traffic with other machines")
 	f.StringVar(&s.dataDir, "data-dir", "", "directory for state that survives a restart")
-	f.StringVar(&s.admin, "admin", "", "where to serve the admin API: unix:///path or http://host:port (default a Unix socket named after the port)")
+	f.StringVar(&s.admin, "admin", "", "where to serve the admin API: unix:///path, or http://host:port in addition to the default, a Unix socket named after the port")
 	f.StringVar(&s.tokenFile, "admin-token-file", "", "file with the token for HTTP (default $"+socket.TokenVariable+")")
+	f.StringVar(&s.metricsTokenFile, metricsTokenFlag, "", "file with a second token for HTTP, which can only read /metrics")
 	f.DurationVar(&s.leaveTimeout, "leave-timeout", DefaultLeaveTimeout, "time limit for leaving the cluster")
 	f.StringArrayVar(&s.onEvent, "on-event", nil, "command to run for each event; repeatable; see 'selkie help event-handlers'")
 	f.StringVar(&s.onQuery, "on-query", "", "command that answers 'selkie query'")
@@ -187,7 +189,7 @@ func (s *settings) expandPaths() {
 }
 
 // pathFlags are the flags that name a file.
-var pathFlags = []string{"admin-token-file", "config", "data-dir", "key-file", "tls-ca", "tls-cert", "tls-key"}
+var pathFlags = []string{"admin-token-file", "config", "data-dir", "key-file", metricsTokenFlag, "tls-ca", "tls-cert", "tls-key"}
 
 // doubtTexts warns of blanks that nobody sees. They stay, because a running cluster may depend on them.
 func (s *settings) doubtTexts() {

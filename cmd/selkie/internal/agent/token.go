@@ -21,6 +21,7 @@ type tokenGuard interface {
 //
 // Its methods may be called concurrently. They never wait for the disk, except for a limited time in refresh.
 type adminToken struct {
+	name  string // for the log
 	guard tokenGuard
 	log   *slog.Logger
 
@@ -66,7 +67,7 @@ func (a *adminToken) replace(from *tokenWatcher, token input.Token) {
 	a.guard.SetReloadTokens(a.reloaded.Value, a.reloaded.Also, a.current.Value, a.current.Also)
 	a.guard.SetTokens(token.Value, token.Also)
 	a.current, a.replaced = token, time.Now()
-	a.log.Info("the admin token has changed", "file", a.path)
+	a.log.Info("the "+a.name+" token has changed", "file", a.path)
 }
 
 // get returns the current token.
@@ -74,6 +75,13 @@ func (a *adminToken) get() input.Token {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.current
+}
+
+// filePath returns the path of the token file, if there is one.
+func (a *adminToken) filePath() string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.path
 }
 
 // refresh returns when the token that is now in the file is in force, or after a limited time.

@@ -22,18 +22,22 @@ const (
 	tokenRefreshTimeout = time.Second
 )
 
-// A tokenFile is the file of --admin-token-file.
+// A tokenFile is the file of --admin-token-file or --metrics-token-file.
 type tokenFile struct {
 	path string                      // empty if the token comes from the environment
 	read func() (input.Token, error) // may block for as long as the disk does
 }
 
 func newTokenFile(s *settings) tokenFile {
-	return tokenFile{path: s.tokenFile, read: func() (input.Token, error) {
-		if safefile.IsStream(s.tokenFile) { // a read would take data that is meant for somebody else
-			return input.Token{}, fmt.Errorf("%s is a pipe or a device", s.tokenFile)
+	return tokenFileAt("--admin-token-file", s.tokenFile, s.readable)
+}
+
+func tokenFileAt(flag, path string, readable bool) tokenFile {
+	return tokenFile{path: path, read: func() (input.Token, error) {
+		if safefile.IsStream(path) { // a read would take data that is meant for somebody else
+			return input.Token{}, fmt.Errorf("%s is a pipe or a device", path)
 		}
-		return socket.ReadToken(s.tokenFile, s.readable)
+		return socket.ReadTokenFile(flag, path, readable)
 	}}
 }
 

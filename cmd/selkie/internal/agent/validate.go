@@ -33,9 +33,10 @@ type plan struct {
 	offers           map[string]offer  // by the name of the service
 	drainedServices  map[string]string // the reasons of the saved drains; nil at a reload
 
-	admin      socket.Endpoint // zero for a socket in the default directory
-	socketName string          // of that socket; empty if it is named after the port of the node
-	token      input.Token     // zero for a socket
+	admin        socket.Endpoint // zero for a socket in the default directory
+	socketName   string          // of that socket; empty if it is named after the port of the node
+	token        input.Token     // zero for a socket
+	metricsToken input.Token     // zero without --metrics-token-file
 
 	keys   *keyFile            // nil without --key-file
 	listed map[string][]string // the seeds in the files of --join, by path
@@ -81,7 +82,10 @@ func (v *validator) validate(ctx context.Context) (*plan, error) {
 	if !p.node.Wire.Foreign() {
 		p.node.Cluster = s.cluster
 	}
-	steps := []func(context.Context, *plan) error{v.addresses, v.protocol, v.seeds, v.services, v.dns, v.admin, v.keys, v.certificates, v.savedDrain, v.savedServiceDrains, v.rehearse}
+	steps := []func(context.Context, *plan) error{
+		v.addresses, v.protocol, v.seeds, v.services, v.dns, v.admin, v.metricsToken,
+		v.keys, v.certificates, v.savedDrain, v.savedServiceDrains, v.rehearse,
+	}
 	for _, step := range steps {
 		if err := step(ctx, p); err != nil {
 			return nil, err

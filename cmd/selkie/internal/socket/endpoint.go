@@ -114,12 +114,16 @@ func (e Endpoint) probe() (user int, err error) {
 }
 
 // Listen opens the endpoint. Only this user may use a socket. The socket file of a dead agent is
-// replaced.
+// replaced, and so is a spare socket.
 func (e Endpoint) Listen(ctx context.Context) (net.Listener, error) {
-	var config net.ListenConfig
 	if e.Network != "unix" {
-		return config.Listen(ctx, e.Network, e.Addr)
+		return new(net.ListenConfig).Listen(ctx, e.Network, e.Addr)
 	}
+	e.takeOverSpare()
+	return e.listenUnix(ctx)
+}
+
+func (e Endpoint) listenUnix(ctx context.Context) (net.Listener, error) {
 	if err := e.Check(); err != nil {
 		return nil, err
 	}
@@ -127,7 +131,7 @@ func (e Endpoint) Listen(ctx context.Context) (net.Listener, error) {
 		return nil, err
 	}
 	defer umask(umask(0o077)) // other users may not connect before Chmod
-	l, err := config.Listen(ctx, e.Network, e.Addr)
+	l, err := new(net.ListenConfig).Listen(ctx, e.Network, e.Addr)
 	if err != nil {
 		return nil, err
 	}

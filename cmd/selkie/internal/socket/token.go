@@ -24,13 +24,18 @@ func ReadToken(path string, readable bool) (input.Token, error) {
 		}
 		return token, nil
 	}
+	return ReadTokenFile("--admin-token-file", path, readable)
+}
+
+// ReadTokenFile returns the token in a file. An error begins with the name of the flag.
+func ReadTokenFile(flag, path string, readable bool) (input.Token, error) {
 	text, err := safefile.ReadSecret(path, readable)
 	if err != nil {
-		return input.Token{}, exit.Errorf(exit.Usage, "--admin-token-file: %w", err)
+		return input.Token{}, exit.Errorf(exit.Usage, "%s: %w", flag, err)
 	}
 	token, err := input.TokenFile(text)
 	if err != nil {
-		return token, exit.Errorf(exit.Usage, "--admin-token-file: %s: %w", path, err)
+		return token, exit.Errorf(exit.Usage, "%s: %s: %w", flag, path, err)
 	}
 	return token, nil
 }

@@ -1,0 +1,53 @@
+package socket
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"net"
+	"os"
+	"sync"
+)
+
+// An agent that serves HTTP can do without its default socket, so it must not keep another agent from starting that
+// has the same port on another IP address. A file beside the socket marks it as spare, and the other agent takes over.
+
+func (e Endpoint) spareMarker() string { return e.Addr + ".spare" }
+
+// ListenSpare opens a Unix socket that a later call of [Endpoint.Listen] may take over.
+func (e Endpoint) ListenSpare(ctx context.Context) (net.Listener, error) {
+	l, err := e.listenUnix(ctx)
+	if err != nil {
+		return nil, err
+	}
+	owner := rand.Text()
+	if err := os.WriteFile(e.spareMarker(), []byte(owner), 0o600); err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
+	return &spareListener{Listener: l, marker: e.spareMarker(), owner: owner}, nil
+}
+
+// takeOverSpare removes the socket if it is marked as spare.
+func (e Endpoint) takeOverSpare() {
+	if e.Check() == nil && os.Remove(e.spareMarker()) == nil {
+		_ = os.Remove(e.Addr) // otherwise listening fails, and says why
+	}
+}
+
+type spareListener struct {
+	net.Listener
+	marker, owner string
+	release       sync.Once
+}
+
+// Close leaves the path alone if it belongs to another agent by now.
+func (l *spareListener) Close() error {
+	l.release.Do(func() {
+		owner, err := os.ReadFile(l.marker)
+		isOurs := err == nil && string(owner) == l.owner && os.Remove(l.marker) == nil
+		if unix, ok := l.Listener.(*net.UnixListener); ok {
+			unix.SetUnlinkOnClose(isOurs)
+		}
+	})
+	return l.Listener.Close()
+}
