@@ -226,11 +226,6 @@ func (a *app) talks(c *cobra.Command) *cobra.Command {
 	c.Flags().StringVar(&a.admin, "admin", os.Getenv("SELKIE_ADMIN"), "agent to talk to; see 'selkie help admin'")
 	c.Flags().Lookup("admin").DefValue = "" // the help must not depend on the environment
 	c.Flags().StringVar(&a.tokenFile, "admin-token-file", "", "file with the token for an HTTP endpoint")
-	c.PreRun = func(c *cobra.Command, _ []string) {
-		if c.Flags().Changed("admin") && input.Trim(a.admin) == "" {
-			a.warn("--admin is empty, so the command looks for an agent on this machine")
-		}
-	}
 	complete(c, "admin", func() (found []string) {
 		for _, e := range socket.Search("*.sock").Agents {
 			found = append(found, e.String())
