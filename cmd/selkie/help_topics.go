@@ -68,9 +68,9 @@ and response bodies go to the log.
   server-name   the name in the Host header and in the server's certificate
   ca-file       a PEM file with the CAs to trust in place of the system's`
 
-const eventHandlersTopic = `--on-event runs a shell command for each event that 'selkie watch --all' prints, except
-snapshots. The handler receives the event as JSON on standard input, and these
-environment variables:
+const eventHandlersTopic = `--on-event runs a shell command for each event that 'selkie watch --all' prints. To limit
+it to some kinds, list them before a colon: --on-event snapshot,up,down:./handler.sh. The
+handler receives the event as JSON on standard input, and these environment variables:
 
   SELKIE_EVENT    the kind of the event
   SELKIE_MEMBER   the address of the member
@@ -79,6 +79,8 @@ environment variables:
 
 A handler runs for one event at a time, for at most 30 seconds. If it falls behind, events
 about members that come or go are delivered first, and the oldest events are dropped.
+A snapshot event lists all members. It comes once the agent has joined, and again after
+dropped events. The handler's output is logged at the debug level.
 
 --on-query runs a shell command that answers 'selkie query'. It receives the query on
 standard input, and the sender in SELKIE_MEMBER and SELKIE_NAME. Its output, at most

@@ -88,8 +88,8 @@ func (l *EventLog) Follow(node *selkie.Node, log *slog.Logger) {
 	}
 }
 
-// await waits until Follow has the first snapshot, or has ended.
-func (l *EventLog) await() {
+// Await waits until Follow has the first snapshot, or has ended.
+func (l *EventLog) Await() {
 	select {
 	case <-l.begun:
 	case <-l.ended:

@@ -37,6 +37,14 @@ func (q *Queues) Take() (e Event, ok bool) {
 	return e, false
 }
 
+// Len returns the numbers of waiting changes and details.
+func (q *Queues) Len() (changes, details int) { return len(q.changes.events), len(q.details.events) }
+
+// HasDetail reports whether a waiting detail satisfies a condition.
+func (q *Queues) HasDetail(matches func(Event) bool) bool {
+	return slices.ContainsFunc(q.details.events, matches)
+}
+
 // Dropped returns the number of dropped events.
 func (q *Queues) Dropped() uint64 { return q.changes.dropped + q.details.dropped }
 

@@ -71,7 +71,7 @@ func New(node *selkie.Node, cfg Config) *Server {
 		s.events = NewEventLog()
 		go s.events.Follow(node, slog.New(slog.DiscardHandler))
 	}
-	s.events.await()
+	s.events.Await()
 	guarded := http.NewServeMux()
 	for pattern, handler := range s.guardedRoutes() {
 		guarded.Handle(pattern, handler)

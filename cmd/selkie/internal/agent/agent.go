@@ -160,11 +160,15 @@ func (g *agent) startHelpers(cfg selkie.Config) (end func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	for _, command := range g.set.onEvent {
 		h := newHook(command, g.log, g.handlerEnv)
+		h.useSnapshots(snapshotsOf(g.node))
 		g.hooks = append(g.hooks, h)
 		g.events.Listen(h.push)
-		go h.run(ctx)
 	}
 	go g.events.Follow(g.node, g.log)
+	g.events.Await() // so that no change is missed between a handler's snapshot and its first event
+	for _, h := range g.hooks {
+		go h.run(ctx)
+	}
 	queries := newQueryRunner(g.set.onQuery, g.log, g.handlerEnv)
 	queries.all.Go(func() { g.receive(ctx, queries) })
 	return func() {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/escape"
 )
@@ -25,19 +26,29 @@ const (
 	hookOutput  = 1 << 10         // bytes of the output that are logged
 	hookEndTime = 2 * time.Second // for the waiting events when the agent ends
 	hookLogRest = time.Minute     // between two log lines about dropped events
+
+	snapshotRest  = time.Minute     // after a snapshot, before the next may overtake waiting events
+	snapshotRetry = time.Second / 2 // between two attempts while the members are unknown
 )
 
 // A hook runs the command of --on-event for one event at a time. Events about members that come or go
 // are first. If the command is too slow, the oldest events are dropped.
+//
+// The command is owed a snapshot at the start, and whenever its events no longer add up to the list of members. A
+// snapshot is made only when the command can take it, so any number of losses cost one run.
 type hook struct {
-	command string
-	env     func() []string
-	log     *slog.Logger
-	limit   time.Duration
+	hookSpec
+	snapshot snapshotSource // nil if the command gets none
+	env      func() []string
+	log      *slog.Logger
+	limit    time.Duration
 
 	mu      sync.Mutex
 	waiting server.Queues
 	closed  bool
+	isOwed  bool      // a snapshot
+	rested  time.Time // when snapshotRest ends
+	failure string    // of the latest run
 	failed  uint64
 	slow    time.Time // first of the recently dropped events
 	lost    time.Time // latest dropped event
@@ -46,17 +57,33 @@ type hook struct {
 	done    chan struct{} // closed when run has returned
 }
 
-func newHook(command string, log *slog.Logger, env func() []string) *hook {
-	return &hook{command: command, env: env, log: log, limit: hookTime, wake: make(chan struct{}, 1), done: make(chan struct{}),
+func newHook(value string, log *slog.Logger, env func() []string) *hook {
+	spec, _ := parseHook(value) // the validator has logged the warning
+	return &hook{hookSpec: spec, env: env, log: log, limit: hookTime, wake: make(chan struct{}, 1), done: make(chan struct{}),
 		waiting: server.NewQueues(hookChanges, hookDetails, hookBytes)}
+}
+
+// useSnapshots makes the command get snapshots, unless its filter excludes them. It must be called before push and run.
+func (h *hook) useSnapshots(source snapshotSource) {
+	if h.wants(selkie.EventSnapshot.String()) {
+		h.snapshot, h.isOwed = source, true
+	}
+}
+
+// isAboutMember reports whether an event changes the record of a member.
+func isAboutMember(e server.Event) bool {
+	return e.Kind != api.KindMessage && e.Kind != api.KindBroadcast
 }
 
 // push queues an event. It does not block.
 func (h *hook) push(e server.Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.closed {
+	if h.closed || !h.wants(e.Kind) {
 		return
+	}
+	if !api.IsDetail(e.Kind) && h.waiting.HasDetail(func(older server.Event) bool { return older.Addr == e.Addr && isAboutMember(older) }) {
+		h.isOwed = true // the older event is overtaken, and would have the last word
 	}
 	dropped := h.waiting.Dropped()
 	if h.waiting.Add(e); h.waiting.Dropped() > dropped {
@@ -70,7 +97,7 @@ func (h *hook) drops(now time.Time) {
 	if now.Sub(h.lost) > lossMemory {
 		h.slow = now
 	}
-	h.lost = now
+	h.lost, h.isOwed = now, true
 	if now.Sub(h.said) >= hookLogRest {
 		h.said = now
 		h.log.Warn("event command too slow: events dropped", "command", h.command, "dropped", h.waiting.Dropped())
@@ -98,23 +125,71 @@ func (h *hook) nudge() {
 // run handles events until the hook is closed and none waits, or ctx ends.
 func (h *hook) run(ctx context.Context) {
 	defer close(h.done)
-	for {
+	h.deliver(ctx, h.serve)
+}
+
+// deliver passes events and snapshots to serve, one at a time.
+func (h *hook) deliver(ctx context.Context, serve func(context.Context, server.Event)) {
+	for ctx.Err() == nil {
+		var retry <-chan time.Time
+		if h.claimSnapshot() {
+			e, isKnown := h.snapshot()
+			if isKnown {
+				serve(ctx, e)
+			}
+			h.settleSnapshot(isKnown)
+			if isKnown {
+				continue
+			}
+			retry = time.After(snapshotRetry)
+		}
 		h.mu.Lock()
 		e, some := h.waiting.Take()
 		closed := h.closed
 		h.mu.Unlock()
 		switch {
-		case ctx.Err() != nil || !some && closed:
-			return
 		case some:
-			h.serve(ctx, e)
+			serve(ctx, e)
 			continue
+		case closed:
+			return
 		}
 		select {
 		case <-h.wake:
+		case <-retry:
 		case <-ctx.Done():
 		}
 	}
+}
+
+// claimSnapshot reports whether it is the turn of a snapshot. That follows the waiting events, but a command that never
+// catches up with the details still gets one after each snapshotRest.
+func (h *hook) claimSnapshot() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	changes, details := h.waiting.Len()
+	if h.snapshot == nil || !h.isOwed || h.closed || changes > 0 || details > 0 && time.Now().Before(h.rested) {
+		return false
+	}
+	h.isOwed = h.waiting.HasDetail(isAboutMember) // these are older than the snapshot
+	return true
+}
+
+func (h *hook) settleSnapshot(isDelivered bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if isDelivered {
+		h.rested = time.Now().Add(snapshotRest)
+	} else {
+		h.isOwed = true
+	}
+}
+
+// latestFailure describes the latest run if it has failed, and is empty otherwise.
+func (h *hook) latestFailure() string {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.failure
 }
 
 // close makes run return after the waiting events.
@@ -143,12 +218,15 @@ func (h *hook) serve(ctx context.Context, e server.Event) {
 	c.Env = append(os.Environ(), "SELKIE_EVENT="+e.Kind, "SELKIE_MEMBER="+e.Addr, "SELKIE_NAME="+escape.Quote(e.Name))
 	c.Env = append(c.Env, h.env()...)
 	err := c.run(ctx)
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	if err == nil {
+		h.failure = ""
+		h.log.Debug("event command succeeded", "command", h.command, "event", e.Kind, "member", e.Addr, "said", said.String())
 		return
 	}
-	h.mu.Lock()
 	h.failed++
-	h.mu.Unlock()
+	h.failure = fmt.Sprintf("the event handler %.80q failed for its latest event, %s: %v", h.command, e.Kind, err)
 	h.log.Warn("event command failed", "command", h.command, "event", e.Kind, "member", e.Addr, "error", err, "said", said.String())
 }
 

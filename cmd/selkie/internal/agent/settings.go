@@ -99,7 +99,7 @@ func newSettings() *settings {
 	f.StringVar(&s.tokenFile, "admin-token-file", "", "file with the token for HTTP (default $"+socket.TokenVariable+")")
 	f.StringVar(&s.metricsTokenFile, metricsTokenFlag, "", "file with a second token for HTTP, which can only read /metrics")
 	f.DurationVar(&s.leaveTimeout, "leave-timeout", DefaultLeaveTimeout, "time limit for leaving the cluster")
-	f.StringArrayVar(&s.onEvent, "on-event", nil, "command to run for each event; repeatable; see 'selkie help event-handlers'")
+	f.StringArrayVar(&s.onEvent, "on-event", nil, "command to run for each event, or KIND,KIND:COMMAND for some; repeatable; see 'selkie help event-handlers'")
 	f.StringVar(&s.onQuery, "on-query", "", "command that answers 'selkie query'")
 	f.Var(cli.Choice(&s.logLevel, LevelWords), "log-level", "lowest level to log")
 	f.Var(cli.Choice(&s.logFormat, FormatWords), "log-format", "log format")

@@ -83,7 +83,7 @@ func (v *validator) validate(ctx context.Context) (*plan, error) {
 		p.node.Cluster = s.cluster
 	}
 	steps := []func(context.Context, *plan) error{
-		v.addresses, v.protocol, v.seeds, v.services, v.dns, v.admin, v.metricsToken,
+		v.addresses, v.protocol, v.seeds, v.services, v.dns, v.admin, v.metricsToken, v.hooks,
 		v.keys, v.certificates, v.savedDrain, v.savedServiceDrains, v.rehearse,
 	}
 	for _, step := range steps {

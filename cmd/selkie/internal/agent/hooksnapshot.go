@@ -1,0 +1,40 @@
+package agent
+
+import (
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/api/server"
+	"github.com/selkie-go/selkie/internal/escape"
+	"github.com/selkie-go/selkie/internal/insight"
+)
+
+// aloneTime is how long an agent must have been alone before it tells its handlers so. The first member of a cluster
+// has no seeds, so after a restart it has to wait until the others contact it.
+const aloneTime = 5 * time.Second
+
+// A snapshotSource returns an event that lists all members. It is not ok while they are unknown.
+type snapshotSource func() (_ server.Event, ok bool)
+
+// snapshotsOf returns the source for a node that has just started.
+func snapshotsOf(node *selkie.Node) snapshotSource {
+	started := time.Now()
+	return func() (server.Event, bool) {
+		report := insight.Of(node) // first, so that the members are at least as recent
+		if report.Uninformed != nil || report.Unjoined != nil || report.IsCutOff {
+			return server.Event{}, false
+		}
+		members := describe.SelfFirst(node.Members())
+		isAlone := !slices.ContainsFunc(members[1:], func(m selkie.Member) bool { return m.State.Active() })
+		isRecent := func(t time.Time) bool { return time.Since(t) < max(aloneTime, 3*report.Period) }
+		// A member that was just heard is not listed until its name and tags have arrived.
+		if isAlone && (isRecent(started) || slices.ContainsFunc(report.Senders, func(s insight.Sender) bool { return isRecent(s.Heard) })) {
+			return server.Event{}, false
+		}
+		data, err := escape.Marshal(selkie.Event{Time: time.Now(), Kind: selkie.EventSnapshot, Member: members[0], Members: members})
+		self := describe.Ref(members[0])
+		return server.Event{Kind: selkie.EventSnapshot.String(), Addr: self.Addr, Name: self.Name, Data: data}, err == nil
+	}
+}
