@@ -10,6 +10,11 @@ import (
 
 func init() {
 	insight.Of = func(node any) insight.Report { return node.(*Node).insight() }
+	insight.FruitlessSeeds = func(node any) (text string) {
+		n := node.(*Node)
+		n.loop.DoIfOpen(func() { text = n.discovery.ExplainFruitless() })
+		return text
+	}
 	insight.IsTooOldForFirstKey = func(ctx context.Context, node any, member ID) bool {
 		theirs, err := node.(*Node).features.Of(ctx, member)
 		return err == nil && !theirs.Has(feature.KeyAdoption)
@@ -27,6 +32,10 @@ func (n *Node) insight() (r insight.Report) {
 		}
 		if n.discovery.HasSeeds() {
 			r.Unjoined = errors.New("no seed has answered: " + n.discovery.ExplainSilence())
+			return
+		}
+		if why := n.discovery.ExplainFruitless(); why != "" {
+			r.Unjoined = errors.New("there is no seed to ask: " + why)
 			return
 		}
 		for m := range n.Members() {

@@ -39,3 +39,6 @@ var Of func(node any) Report
 // IsTooOldForFirstKey asks a member of a *selkie.Node whether its release lacks selkie.NoKey. It returns false if the
 // member does not answer. Package selkie sets it.
 var IsTooOldForFirstKey func(ctx context.Context, node any, member swim.ID) bool
+
+// FruitlessSeeds names the seed sources of a *selkie.Node that give no address, with the reasons. Package selkie sets it.
+var FruitlessSeeds func(node any) string

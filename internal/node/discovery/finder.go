@@ -192,7 +192,11 @@ func (d *Finder) askSource(s *source) {
 		found, err := s.find(ctx)
 		cancel()
 		d.during(s, func() {
-			d.logSeed(s, "seed source failed", s.Name, err)
+			if err == nil && len(found) == 0 {
+				d.logSeed(s, "seed source failed", s.Name, seedset.ErrEmpty)
+			} else {
+				d.logSeed(s, "seed source failed", s.Name, err)
+			}
 			for _, h := range s.TakeNames(found, err, d.loop.Clock(), d.isNameAccountedFor) {
 				d.loop.Go(func() { d.lookUp(s, h) })
 			}

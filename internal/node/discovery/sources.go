@@ -42,6 +42,11 @@ func setOf(sources []*source) seedset.Set {
 // seeds returns the members that the core contacts until they are active.
 func (d *Finder) seeds() []swim.ID { return setOf(d.lasting()).Seeds() }
 
+// ExplainFruitless names the sources that give no address, with the reasons. It is empty if there are none.
+func (d *Finder) ExplainFruitless() string {
+	return setOf(d.lasting()).Fruitless(d.loop.Clock()).String()
+}
+
 // Check verifies the limit of contacts, and that the core has the current seeds.
 func (d *Finder) Check() error {
 	if !slices.Equal(d.seeds(), d.coreSeeds) {

@@ -68,7 +68,7 @@ func TestSnapshotCorrectsAnOvertakenEvent(t *testing.T) {
 }
 
 func TestThereIsNoSnapshotBeforeTheAgentHasJoined(t *testing.T) {
-	for name, seeds := range map[string][]string{"the seed is not running": {"10.0.0.2:1"}} {
+	for name, seeds := range map[string][]string{"the seed is not running": {"10.0.0.2:1"}, "the source is empty": nil} {
 		synctest.Test(t, func(t *testing.T) {
 			network := mem.NewNetwork()
 			snapshot := snapshotsOf(nodetest.Start(t, network, "10.0.0.1:1", func(c *selkie.Config) {

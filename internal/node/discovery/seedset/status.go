@@ -106,6 +106,27 @@ func (all Set) Status(now swim.Instant) *Status {
 	return t
 }
 
+// ErrEmpty describes a source that has answered without any seed.
+var ErrEmpty = errors.New("it lists no members")
+
+// Fruitless returns why the latest answers of some sources have given no address, not even that of this node.
+func (all Set) Fruitless(now swim.Instant) *Status {
+	t := &Status{}
+	hasFailed := func(a Attempt) bool { return a.Err != nil || !a.Answered && !a.open(now) }
+	for _, s := range all {
+		switch {
+		case hasFailed(s.Attempt):
+			t.add(s.Name, notFound(s.Attempt))
+		case !s.Answered:
+		case len(s.Hosts) == 0:
+			t.add(s.Name, ErrEmpty.Error())
+		case !slices.ContainsFunc(s.Hosts, func(h *Host) bool { return !hasFailed(h.Attempt) }):
+			t.add(s.Name, notFound(s.Hosts[0].Attempt))
+		}
+	}
+	return t
+}
+
 // notFound returns why a source or a name has no address.
 func notFound(q Attempt) string {
 	switch dns, isDNS := errors.AsType[*net.DNSError](q.Err); {
