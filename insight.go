@@ -6,10 +6,12 @@ import (
 
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/node/feature"
+	"github.com/selkie-go/selkie/internal/node/storage"
 )
 
 func init() {
 	insight.Of = func(node any) insight.Report { return node.(*Node).insight() }
+	insight.InspectMaps = storage.InspectMaps
 	insight.FruitlessSeeds = func(node any) (text string) {
 		n := node.(*Node)
 		n.loop.DoIfOpen(func() { text = n.discovery.ExplainFruitless() })

@@ -42,3 +42,7 @@ var IsTooOldForFirstKey func(ctx context.Context, node any, member swim.ID) bool
 
 // FruitlessSeeds names the seed sources of a *selkie.Node that give no address, with the reasons. Package selkie sets it.
 var FruitlessSeeds func(node any) string
+
+// InspectMaps returns why a node of a cluster would set the maps in a data directory aside, or fail to start with them.
+// Package selkie sets it.
+var InspectMaps func(dir, cluster string) (reason string, err error)

@@ -59,6 +59,18 @@ func Load(dir, cluster string, keys []string, log *slog.Logger) (_ *State, maps 
 	return nil, maps, nil
 }
 
+// Check returns why [Load] would not use the state in a directory, or nil. It changes nothing.
+func Check(dir, cluster string, keys []string) error {
+	content, err := durable.Load(filepath.Join(dir, Name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return new(State).read(content, cluster, keys)
+}
+
 // read parses a state. It returns an error if the node cannot use it.
 func (s *State) read(content []byte, cluster string, keys []string) error {
 	if err := json.Unmarshal(content, s); err != nil {

@@ -26,6 +26,11 @@ type mapsFile struct {
 	finish func() error
 }
 
+// InspectMaps returns why a node of a cluster would set the maps in a directory aside, or fail to start with them.
+func InspectMaps(dir, cluster string) (reason string, err error) {
+	return journal.Inspect(filepath.Join(dir, mapsFileName), cluster)
+}
+
 // openMaps loads the saved maps into a store, together with those of a saved state.
 func openMaps(cfg Config, store *replica.Store, ofState []byte) (*mapsFile, error) {
 	now := cfg.Hooks.Now()

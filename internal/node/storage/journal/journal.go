@@ -4,6 +4,7 @@
 package journal
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -83,9 +84,9 @@ func Open(cfg Config) (*Journal, *Aside, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("%s: %w", cfg.Path, err)
 	}
-	if c.label != nil && string(c.label) != cfg.Label {
+	if reason := c.whyForeign(cfg.Label); reason != "" {
 		name, err := durable.SetAside(cfg.Path)
-		return j, &Aside{name, fmt.Sprintf("they are of cluster %q, and this node is of %q", c.label, cfg.Label)}, err
+		return j, &Aside{name, reason}, err
 	}
 	for _, record := range c.records {
 		c.isDamaged = cfg.Load(record) != nil || c.isDamaged
@@ -98,6 +99,33 @@ func Open(cfg Config) (*Journal, *Aside, error) {
 	}
 	j.file.size, j.appended, j.saved = c.size, 1, 1 // the loaded records count as one
 	return j, nil, nil
+}
+
+// whyForeign returns why a file does not belong to the cluster of a label, or nothing if it does.
+func (c content) whyForeign(label string) string {
+	if c.label == nil || string(c.label) == label {
+		return ""
+	}
+	return fmt.Sprintf("they are of cluster %q, and this node is of %q", c.label, label)
+}
+
+// Inspect returns why [Open] would set a file aside, or the error with which it would fail. It changes nothing.
+func Inspect(path, label string) (reason string, err error) {
+	data, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	if err != nil {
+		return "", err
+	}
+	c, err := parse(data)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	if c.isDamaged {
+		reason = "the file is damaged"
+	}
+	return cmp.Or(c.whyForeign(label), reason), nil
 }
 
 // SetAside writes records to a file beside the journal that can take its place, and returns the name.
