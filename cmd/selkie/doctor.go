@@ -27,7 +27,9 @@ func (a *app) doctorCommand() *cobra.Command {
 
 Every active member tests UDP to all others, and TCP and a full-size packet to at most 6.
 The command compares their problems, clocks, keys, certificates and versions, and lists
-the endpoints that are not usable. The agent writes a test file to its --data-dir.
+drains and the endpoints that are not usable. It also reports the agent's doubtful
+settings, failing event handlers, and seed sources that give no address.
+The agent writes a test file to its --data-dir.
 
 The exit code is 5 if a check fails, and 0 if there are only warnings.`,
 		Args: cobra.NoArgs,
@@ -89,6 +91,11 @@ func gatherEvidence(ctx context.Context, c *client.Client, timeout time.Duration
 	if refusal, ok := errors.AsType[*client.Error](readiness); ok {
 		e.NotReady = strings.TrimPrefix(strings.TrimPrefix(refusal.Reason, "not ready"), ": ")
 	}
+	hasWarnings, err := answered(c.Call(ctx, http.MethodGet, "/api/v1/warnings", nil, &e.Warnings))
+	if err != nil {
+		return err
+	}
+	e.AreWarningsUnknown = !hasWarnings
 	var disk api.Disk
 	if ok, err := answered(c.Call(ctx, http.MethodPost, "/api/v1/disk", nil, &disk)); ok {
 		e.Disk = &disk

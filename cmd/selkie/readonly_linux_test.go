@@ -45,3 +45,17 @@ func TestCommandsFindTheAgentInAnEmptyDir(t *testing.T) {
 	m.run("selkie", "wait", "--members", "1")
 	agent.Stop()
 }
+
+func TestCheckConfigForeseesWhatAnUnprivilegedUserCannotOpen(t *testing.T) {
+	t.Parallel()
+	m, _ := readOnlyImage(t)
+	m.env = append(m.env, "SELKIE_ADMIN_TOKEN=secret")
+	for _, flag := range []string{"--dns=127.0.0.1:53", "--bind=127.0.0.1:946", "--admin=http://127.0.0.1:80"} {
+		if said, err := m.try("selkie", "agent", "--check-config", flag); err == nil || !strings.Contains(said, "may not bind") {
+			t.Errorf("%s: %v: %s", flag, err, said)
+		}
+	}
+	if said := m.run("selkie", "agent", "--check-config"); !strings.Contains(said, "no admin endpoint") {
+		t.Errorf("there is no warning about the socket: %s", said)
+	}
+}

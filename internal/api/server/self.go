@@ -9,9 +9,11 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/catalog"
 	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
@@ -66,6 +68,17 @@ func (s *Server) getTags(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (s *Server) getProblems(w http.ResponseWriter, _ *http.Request) { Answer(w, s.problems()) }
+
+func (s *Server) getWarnings(w http.ResponseWriter, _ *http.Request) {
+	all := []api.Warning{}
+	if text := insight.FruitlessSeeds(s.node); text != "" {
+		all = append(all, api.Warning{Kind: api.WarningSeeds, Text: text})
+	}
+	if s.cfg.Warnings != nil {
+		all = append(all, s.cfg.Warnings()...)
+	}
+	Answer(w, all)
+}
 
 // problems returns the current problems of the node and of its program.
 func (s *Server) problems() []client.Problem {

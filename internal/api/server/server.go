@@ -17,6 +17,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/webui"
 )
 
@@ -31,6 +32,7 @@ type Config struct {
 	Profile   string                  // the name of the timing profile
 	Transport string                  // "udp" or "tcp"; without it the server names what the node shows of it
 	Problems  func() []client.Problem // those of the program around the node
+	Warnings  func() []api.Warning    // likewise
 	Drainer   Drainer                 // without one, drains go straight to the node
 	Services  func() []selkie.Service // those that the program means to offer, even if the node does not
 	Routes    Routes                  // more routes, which need the token; they replace ours
@@ -117,6 +119,7 @@ func (s *Server) guardedRoutes() Routes {
 		"GET /api/v1/events":          s.getEvents,
 		"GET /api/v1/stats":           s.getStats,
 		"GET /api/v1/problems":        s.getProblems,
+		"GET /api/v1/warnings":        s.getWarnings,
 		"GET /api/v1/tags":            s.getTags,
 		"GET /api/v1/maps":            s.getMaps,
 		"GET /api/v1/maps/{map}":      s.getMap,

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/selkie-go/selkie"
@@ -60,6 +61,8 @@ type agent struct {
 
 	reloading sync.Mutex // also held for changes of the key file, which a reload must not undo
 	now       *plan      // what is in force
+
+	warned atomic.Pointer[warnings] // at the start or the latest reload
 }
 
 // Run runs an agent until ctx ends or it is told to leave. flags are those of [Flags], after parsing. It
@@ -84,10 +87,12 @@ func (g *agent) run(ctx context.Context) error {
 	defer g.lines.Flush(lastLines)
 	// Everything that can fail does so before the node starts. So an agent that cannot start does
 	// not disturb the cluster, however often it is restarted.
-	if g.started, err = newValidator(g.set, g.log).validate(ctx); err != nil {
+	v := newValidator(g.set, g.log)
+	if g.started, err = v.validate(ctx); err != nil {
 		return err
 	}
 	g.now = g.started
+	g.warned.Store(&v.warned)
 	cfg := g.config()
 	if g.dns, err = openDNS(g.started, g.log); err != nil {
 		return err
@@ -206,12 +211,6 @@ func (g *agent) startServices() {
 	file := newDrainFile(g.set.dataDir)
 	g.drainer = &drainer{node: g.node, file: file, recheck: g.services.recheck, stopOffers: g.announcer.detach, log: g.log}
 	g.serviceDrainer = &serviceDrainer{announcer: g.announcer, file: file, recheck: g.services.recheckOne, log: g.log}
-	if reason := g.started.node.Drained; reason != "" {
-		g.log.Warn("still drained: 'selkie resume' ends that", "reason", reason)
-	}
-	for name, reason := range g.started.drainedServices {
-		g.log.Warn("a service is still drained: 'selkie resume --service' ends that", "service", name, "reason", reason)
-	}
 	g.signals.drainFor(g.set.drainTime)
 	if g.dns != nil {
 		g.dns.node.set(g.node)

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/swim"
@@ -131,6 +132,22 @@ func (a *announcer) services() []selkie.Service {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.merged()
+}
+
+// unseen describes what the tags of the member do not show: drains of services without an instance, and that services
+// did not fit.
+func (a *announcer) unseen() (all []api.Warning) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(a.drains)) {
+		if a.checkOffered(name) != nil {
+			all = append(all, api.Warning{Kind: api.WarningDrains, Text: "the service " + name + " has no instance, and is still " + servicetag.DrainFailure(a.drains[name])})
+		}
+	}
+	if a.isPartial {
+		all = append(all, api.Warning{Kind: api.WarningServices, Text: "some services of this agent are not announced, because its tags are full"})
+	}
+	return all
 }
 
 // servicesOf returns the services of a source without their drains.

@@ -28,8 +28,13 @@ func Check(ctx context.Context, flags *pflag.FlagSet, w io.Writer) error {
 	if err != nil {
 		return err
 	}
-	_, err = newValidator(set, set.logger(w, slog.LevelWarn)).validateAhead(ctx)
-	return err
+	v := newValidator(set, set.logger(w, slog.LevelWarn))
+	v.rehearsalLog = slog.New(rehearsalHandler{v.log.Handler()})
+	p, err := v.validateAhead(ctx)
+	if err != nil {
+		return err
+	}
+	return v.foreseeStart(ctx, p)
 }
 
 // validateAhead is validate for a start that does not follow. It also foresees what that would learn by
@@ -49,6 +54,9 @@ func (v *validator) validateAhead(ctx context.Context) (*plan, error) {
 	}
 	if p.dns.IsValid() && p.dns != open.dns && !v.canBind(p.dns.Addr()) {
 		return nil, fmt.Errorf("%s %v: no interface of this machine has the address", v.set.called("dns"), p.dns)
+	}
+	if err := v.foreseePorts(p, open); err != nil {
+		return nil, err
 	}
 	if p.admin != open.admin || p.bind != open.bind {
 		if err := v.foreseeAdmin(ctx, p); err != nil {
@@ -111,7 +119,7 @@ func (v *validator) foreseeHTTP(ctx context.Context, p *plan) error {
 	case overlaps && a.Port != 0 && a.Port == p.bind.Port() && !p.node.Wire.Foreign():
 		return fmt.Errorf("members use TCP at %v: choose another port", p.bind)
 	}
-	return nil
+	return v.foreseePort(p, netip.AddrPortFrom(ip, a.Port))
 }
 
 func foreseeDataDir(dir string) error {

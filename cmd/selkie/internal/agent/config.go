@@ -24,9 +24,8 @@ func (g *agent) config() selkie.Config {
 	cfg.Log, g.events = g.log, server.NewEventLog()
 	if t := g.set.transport; t.isTLS() {
 		g.log.Info("connections are encrypted with TLS", "certificate", t.cert, "peer", t.peer.String())
-	} else if g.started.keys == nil {
-		g.log.Warn("packets are not encrypted: anybody who can send one to this address can take part in the cluster", "bind", g.started.bind)
 	}
+	g.started.logRisks(g.log)
 	g.keys = &keyring{log: g.log, file: g.started.keys, now: time.Now}
 	g.keys.isTooOld = func(ctx context.Context, id selkie.ID) bool { return insight.IsTooOldForFirstKey(ctx, g.node, id) }
 	if g.started.keys != nil && cfg.Keys[0] != selkie.NoKey() {

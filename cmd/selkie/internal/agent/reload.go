@@ -68,6 +68,7 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 		return client.Reloaded{}, err
 	}
 	g.loadTokens(next, began)
+	g.warned.Store(&v.warned)
 	restart := slices.DeleteFunc(set.differs(g.set), func(name string) bool {
 		return slices.Contains(reloadable, name) || name == "bind" && next.bind == g.started.bind
 	})

@@ -25,6 +25,8 @@ const (
 	spreadTime = time.Second
 )
 
+const handoverWarning = "the state of the services from before the restart is not used"
+
 // A handover is the content of the file.
 type handover struct {
 	Time       time.Time      `json:"time"`
@@ -83,7 +85,7 @@ func removeHandover(dir string) error {
 func (g *agent) inheritServices() (instances []savedService) {
 	h, err := loadHandover(g.set.dataDir)
 	if err != nil {
-		g.log.Warn("the state of the services from before the restart is not used", "error", err)
+		g.log.Warn(handoverWarning, "error", err)
 	}
 	for _, saved := range h.Configured {
 		if s, ok := saved.service(); ok {

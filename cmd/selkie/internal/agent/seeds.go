@@ -73,14 +73,19 @@ func (j *joins) addSource(value string, log *slog.Logger) (isSource bool, err er
 		case len(j.sources) == maxSeedSources:
 			return true, fmt.Errorf("has more than %d files, commands and SRV names", maxSeedSources)
 		case form.prefix == "file=":
-			rest, _ = input.Unquote(rest)
-			rest = safefile.Expand(rest)
+			rest = seedPath(rest)
 			j.files = append(j.files, rest)
 		}
 		j.sources = append(j.sources, newSeedSource(value, rest, form.find, log))
 		return true, nil
 	}
 	return false, nil
+}
+
+// seedPath returns the path that follows file=.
+func seedPath(text string) string {
+	path, _ := input.Unquote(input.Trim(text))
+	return safefile.Expand(path)
 }
 
 func (j *joins) addSeeds(value string) error {

@@ -81,6 +81,7 @@ func (g *agent) handler(profiling bool) *server.Server {
 		Profile:     g.set.profile,
 		Transport:   g.set.transport.name,
 		Problems:    func() []client.Problem { return hookProblems(g.hooks) },
+		Warnings:    g.currentWarnings,
 		Drainer:     g.drainer,
 		Services:    g.announcer.services,
 		Routes:      routes,

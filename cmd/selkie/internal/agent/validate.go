@@ -51,6 +51,8 @@ type validator struct {
 	isAhead bool     // no start follows
 	warned  warnings // what has gone to the log
 
+	rehearsalLog *slog.Logger // for the warnings of the node; nil if a real one logs them
+
 	started, running *plan // at a reload: that of the start, and that in force; otherwise nil
 }
 
@@ -238,6 +240,7 @@ func (v *validator) rehearse(ctx context.Context, p *plan) error {
 		return err
 	}
 	cfg.Advertise, cfg.DataDir, cfg.Seeds, cfg.Sources = "", "", nil, nil
+	cfg.Log = v.rehearsalLog
 	node, err := selkie.Start(ctx, cfg)
 	if err == nil {
 		return errors.Join(v.rehearseOffers(node, p), node.Close())

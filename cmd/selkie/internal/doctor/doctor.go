@@ -26,6 +26,9 @@ type Evidence struct {
 	Versions map[string]string // by address
 	Keys     *client.Keys      // nil if the agent does not list them
 	Disk     *api.Disk         // nil if the agent does not test it
+
+	Warnings           []api.Warning
+	AreWarningsUnknown bool // the agent does not list them
 }
 
 // An Answer is that of one member to a survey.
@@ -55,8 +58,8 @@ type Finding struct {
 	Remedy string `json:"remedy,omitempty"`
 }
 
-// Examine returns at least one finding for each check. That of certificates is made only with TLS, and that of services
-// only if there are any.
+// Examine returns at least one finding for each check. That of certificates is made only with TLS, and those of services,
+// drains and warnings only if there are any.
 func Examine(e *Evidence) []Finding {
 	var all []Finding
 	packets := "udp"
@@ -68,14 +71,14 @@ func Examine(e *Evidence) []Finding {
 		run  func(*Evidence) []Finding
 	}{
 		{"agent", agent}, {"certificate", certificates}, {"members", members}, {packets, datagrams}, {"tcp", streams}, {"large packets", large},
-		{"clocks", clocks}, {"keys", keys}, {"versions", versions}, {"disk", disk}, {"services", services},
+		{"clocks", clocks}, {"keys", keys}, {"versions", versions}, {"disk", disk}, {"services", services}, {"drains", drains},
 	} {
 		for _, f := range check.run(e) {
 			f.Check = check.name
 			all = append(all, f)
 		}
 	}
-	return all
+	return append(all, warnings(e)...)
 }
 
 func fine(format string, args ...any) []Finding {

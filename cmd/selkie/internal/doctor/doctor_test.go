@@ -87,6 +87,9 @@ func TestEachFaultIsOneFindingWithARemedy(t *testing.T) {
 		`warn keys: a rotation`:                func(e *Evidence) { e.Keys.Keys = append(e.Keys.Keys, client.Key{ID: "k2", Held: true, Using: others}) },
 		`warn versions: v1 at m0 .*; v2 at m1`: func(e *Evidence) { e.Versions[at(1)] = "v2" },
 
+		`warn seeds: empty`:     func(e *Evidence) { e.Warnings = []api.Warning{{Kind: api.WarningSeeds, Text: "empty"}} },
+		`warn handlers: failed`: func(e *Evidence) { e.Warnings = []api.Warning{{Kind: api.WarningHandlers, Text: "failed"}} },
+
 		`fail disk: .*no space`:    func(e *Evidence) { e.Disk.Error = "no space" },
 		`warn disk: .* takes 2s`:   func(e *Evidence) { e.Disk.WriteSeconds = 2 },
 		`warn disk: only 1 MiB .*`: func(e *Evidence) { *e.Disk.FreeBytes = 1 << 20 },

@@ -103,6 +103,12 @@ func Own(name string) (Endpoint, error) {
 	return Endpoint{Network: "unix", Addr: filepath.Join(dir, name)}, nil
 }
 
+// IsServed reports whether a process listens at the endpoint, which must be a Unix socket.
+func (e Endpoint) IsServed() bool {
+	_, err := e.probe()
+	return err == nil
+}
+
 // probe returns the user whose agent listens at a unix socket.
 func (e Endpoint) probe() (user int, err error) {
 	conn, err := net.DialTimeout(e.Network, e.Addr, time.Second)

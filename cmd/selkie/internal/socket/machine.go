@@ -105,6 +105,28 @@ func (m machine) take(name string) (string, error) {
 		ErrNoDirectory, strings.Join(refused, ", "))
 }
 
+// CheckOwn returns [ErrNoDirectory] if [Own] would find no directory. It creates nothing.
+func CheckOwn(name string) error {
+	m := thisMachine()
+	for _, dir := range m.dirs() {
+		existing := dir
+		for !safefile.Exists(existing) && existing != filepath.Dir(existing) {
+			existing = filepath.Dir(existing)
+		}
+		isUsable := len(filepath.Join(dir, name)) <= maxPath && safefile.CheckDir(dir) == nil && (existing != dir || belongs(dir, m.user) == nil)
+		if isUsable && (m.isInit || safefile.CheckPath(existing) == nil && !isReplaceableIn(existing)) {
+			return nil
+		}
+	}
+	return fmt.Errorf("%w: tried %s", ErrNoDirectory, strings.Join(m.dirs(), ", "))
+}
+
+// isReplaceableIn reports whether every user can replace what is created in a directory.
+func isReplaceableIn(dir string) bool {
+	info, err := os.Stat(dir)
+	return err == nil && os.PathSeparator == '/' && info.Mode()&(fs.ModeSticky|0o002) == 0o002
+}
+
 // prepare makes a directory if it is missing. It returns an error unless the directory is ours, and we can
 // create a socket with a name in it.
 func (m machine) prepare(dir, name string) error {

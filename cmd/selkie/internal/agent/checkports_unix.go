@@ -1,0 +1,26 @@
+//go:build unix
+
+package agent
+
+import (
+	"errors"
+	"net/netip"
+	"syscall"
+)
+
+// tryBind asks the system whether a TCP socket may have an address, because that depends on capabilities, kernel settings
+// and security modules. The socket never listens, so it takes nothing from a running agent.
+func tryBind(at netip.AddrPort) error {
+	family, port := syscall.AF_INET6, int(at.Port())
+	var addr syscall.Sockaddr = &syscall.SockaddrInet6{Port: port, Addr: at.Addr().As16()}
+	if ip := at.Addr().Unmap(); ip.Is4() {
+		family, addr = syscall.AF_INET, &syscall.SockaddrInet4{Port: port, Addr: ip.As4()}
+	}
+	syscall.ForkLock.RLock() // so that no command inherits the socket
+	defer syscall.ForkLock.RUnlock()
+	fd, err := syscall.Socket(family, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		return err
+	}
+	return errors.Join(syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1), syscall.Bind(fd, addr), syscall.Close(fd))
+}

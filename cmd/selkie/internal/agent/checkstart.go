@@ -1,0 +1,140 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
+	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/internal/input"
+	"github.com/selkie-go/selkie/internal/insight"
+	"github.com/selkie-go/selkie/internal/statefile"
+)
+
+// This file gives --check-config the warnings that a start logs after its settings have been validated.
+
+// foreseeStart logs those warnings, and returns an error if the start would fail.
+func (v *validator) foreseeStart(ctx context.Context, p *plan) error {
+	p.logRisks(v.log)
+	if err := v.foreseeDefaultSocket(p); err != nil {
+		return fmt.Errorf("%s: %w", v.set.called("admin"), err)
+	}
+	if err := v.foreseeSavedData(p); err != nil {
+		return fmt.Errorf("%s: %w", v.set.called("data-dir"), err)
+	}
+	v.foreseeSeeds(ctx, p)
+	return nil
+}
+
+func (v *validator) foreseeDefaultSocket(p *plan) error {
+	if p.admin.Network == "unix" {
+		return nil
+	}
+	switch err := socket.CheckOwn(cmp.Or(p.socketName, socket.Name(p.bind.Port()))); {
+	case err == nil || p.socketName != "":
+		return err
+	case p.admin.Network == "tcp":
+		v.log.Warn(noSocketWarning, "error", err)
+	default:
+		v.log.Warn(noEndpointWarning, "error", err)
+	}
+	return nil
+}
+
+func (v *validator) foreseeSavedData(p *plan) error {
+	dir := p.node.DataDir
+	if dir == "" {
+		return nil
+	}
+	var keys []string
+	for _, key := range p.node.Keys {
+		keys = append(keys, key.ID().String())
+	}
+	if err := statefile.Check(dir, p.node.Cluster, keys); err != nil {
+		v.log.Warn("the saved state cannot be used: a start would set it aside", "reason", err)
+	}
+	(&historyStore{history: new(explain.History), path: filepath.Join(dir, historyFile), log: v.log}).load()
+	if _, err := loadHandover(dir); err != nil {
+		v.log.Warn(handoverWarning, "error", err)
+	}
+	reason, err := insight.InspectMaps(dir, p.node.Cluster)
+	if reason != "" {
+		v.log.Warn("a start would set the saved maps aside", "reason", reason)
+	}
+	return err
+}
+
+// Limits of the lookups of seeds.
+const (
+	seedCheckTime  = 5 * time.Second
+	maxSeedLookups = 16 // at a time
+)
+
+// foreseeSeeds asks the sources of seeds and looks up their names. It contacts no member.
+func (v *validator) foreseeSeeds(ctx context.Context, p *plan) {
+	ctx, cancel := context.WithTimeout(ctx, seedCheckTime)
+	defer cancel()
+	seeds := slices.Clone(p.node.Seeds)
+	for _, source := range p.node.Sources {
+		seeds = append(seeds, v.foreseeSource(ctx, source, p.listed)...)
+	}
+	var lookups sync.WaitGroup
+	defer lookups.Wait()
+	slots := make(chan struct{}, maxSeedLookups)
+	for _, seed := range slices.Compact(slices.Sorted(slices.Values(seeds))) {
+		a, err := input.ParseSeed(seed)
+		if _, isIP := a.Literal(); err != nil || isIP {
+			continue // a malformed seed has had its warning
+		}
+		slots <- struct{}{}
+		lookups.Go(func() {
+			defer func() { <-slots }()
+			if _, err := v.machine.Lookup(ctx, a.Host); err != nil {
+				v.log.Warn("seed not found", "name", seed, "error", err)
+			}
+		})
+	}
+}
+
+// foreseeSource returns the seeds of a source. listed has those of the files that the validator has read.
+func (v *validator) foreseeSource(ctx context.Context, source selkie.SeedSource, listed map[string][]string) []string {
+	_, isCommand := input.CutKeyword(source.Name, "exec=")
+	path, isFile := input.CutKeyword(source.Name, "file=")
+	var found []string
+	var err error
+	switch {
+	case isCommand || isFile && safefile.IsStream(seedPath(path)):
+		v.log.Warn("a seed source was not checked, because the check runs no command and reads no pipe", "name", source.Name)
+		return nil
+	case isFile:
+		found = listed[seedPath(path)]
+	default:
+		found, err = source.Find(ctx)
+	}
+	if err != nil {
+		v.log.Warn("seed source failed", "name", source.Name, "error", err)
+	} else if len(found) == 0 {
+		v.log.Warn("a seed source lists no members", "name", source.Name)
+	}
+	return found
+}
+
+// A rehearsalHandler passes on the log of a rehearsed node, except what the validator says itself about certificates.
+type rehearsalHandler struct{ slog.Handler }
+
+func (h rehearsalHandler) Handle(ctx context.Context, r slog.Record) error {
+	for attr := range r.Attrs {
+		if attr.Key == "problem" && attr.Value.String() == string(selkie.ProblemCertificate) {
+			return nil
+		}
+	}
+	return h.Handler.Handle(ctx, r)
+}

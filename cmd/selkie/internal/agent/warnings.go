@@ -1,0 +1,36 @@
+package agent
+
+import (
+	"log/slog"
+
+	"github.com/selkie-go/selkie/internal/api"
+)
+
+// logRisks warns that an agent starts without encryption, or drained.
+func (p *plan) logRisks(log *slog.Logger) {
+	if !p.set.transport.isTLS() && p.keys == nil {
+		log.Warn("packets are not encrypted: anybody who can send one to this address can take part in the cluster", "bind", p.bind)
+	}
+	if reason := p.node.Drained; reason != "" {
+		log.Warn("still drained: 'selkie resume' ends that", "reason", reason)
+	}
+	for name, reason := range p.drainedServices {
+		log.Warn("a service is still drained: 'selkie resume --service' ends that", "service", name, "reason", reason)
+	}
+}
+
+// currentWarnings returns what 'selkie doctor' can learn only from the agent itself.
+func (g *agent) currentWarnings() []api.Warning {
+	all := g.announcer.unseen()
+	if warned := g.warned.Load(); warned != nil {
+		for _, text := range *warned {
+			all = append(all, api.Warning{Kind: api.WarningSettings, Text: text})
+		}
+	}
+	for _, h := range g.hooks {
+		if text := h.latestFailure(); text != "" {
+			all = append(all, api.Warning{Kind: api.WarningHandlers, Text: text})
+		}
+	}
+	return all
+}

@@ -1,0 +1,44 @@
+package doctor
+
+import (
+	"slices"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/api/describe"
+)
+
+// drains names the running members that are drained. Even without services, such a member owns no keys.
+func drains(e *Evidence) []Finding {
+	drained := slices.DeleteFunc(slices.Clone(e.Members), func(m selkie.Member) bool { return !m.State.Active() || describe.Drain(m) == "" })
+	if len(drained) == 0 {
+		return nil
+	}
+	text := cli.ListSome(drained, func(m selkie.Member) string { return describe.Called(describe.Ref(m)) + " is " + describe.Drain(m) })
+	return []Finding{{Level: Warning, Text: text, Remedy: "if the maintenance is over, run 'selkie resume' there"}}
+}
+
+var warningRemedies = map[string]string{
+	api.WarningSeeds:    "correct that source or remove it from --join, because the agent cannot find its cluster through it",
+	api.WarningSettings: "correct the setting, then reload or restart the agent",
+	api.WarningDrains:   "run 'selkie resume --service NAME', or the next instance will not be usable",
+	api.WarningServices: "remove some tags or services",
+	api.WarningHandlers: "look for 'event command failed' in the log, which has the handler's output",
+}
+
+// warnings turns the warnings of the agent into findings. Missing seeds are a failure if they leave it alone.
+func warnings(e *Evidence) (found []Finding) {
+	if e.AreWarningsUnknown {
+		return []Finding{{Check: api.WarningSettings, Level: Skipped, Text: "the agent did not report on its settings, seeds and handlers; it may be too old"}}
+	}
+	isAlone := !slices.ContainsFunc(e.Members, func(m selkie.Member) bool { return m.State.Active() && !e.isSelf(m.Addr().String()) })
+	for _, w := range e.Warnings {
+		f := Finding{Check: w.Kind, Level: Warning, Text: w.Text, Remedy: warningRemedies[w.Kind]}
+		if w.Kind == api.WarningSeeds && isAlone {
+			f.Level = Failure
+		}
+		found = append(found, f)
+	}
+	return found
+}
