@@ -74,6 +74,18 @@ func (d *handlerDemo) awaitMembers(want ...string) {
 	})
 }
 
+// awaitEvent waits until the script has saved an event. A run for a snapshot may have updated members.json before.
+func (d *handlerDemo) awaitEvent(kind string) {
+	d.t.Helper()
+	d.Await(clitest.WaitLimit, func() error {
+		text, err := os.ReadFile(filepath.Join(d.dir, "last-event.json"))
+		if err == nil && !strings.Contains(string(text), `"kind":"`+kind+`"`) {
+			return fmt.Errorf("the last event is %s, want %s", text, kind)
+		}
+		return err
+	})
+}
+
 func TestEventHandlerOfTheManualTracksMembers(t *testing.T) {
 	t.Parallel()
 	d := startHandlerDemo(t)
@@ -81,6 +93,7 @@ func TestEventHandlerOfTheManualTracksMembers(t *testing.T) {
 	second := spawn(t, "web-2", new(exec.Cmd), append(strings.Fields(flags), "--longest-pause=1m", "--leave-timeout=1m")...)
 	addr := second.AwaitAddr()
 	d.awaitMembers("web-1", "web-2")
+	d.awaitEvent("up")
 
 	var event, shown map[string]any
 	assert.Must(t, json.Unmarshal([]byte(clitest.MustRead(t, filepath.Join(d.dir, "last-event.json"))), &event))
@@ -93,6 +106,7 @@ func TestEventHandlerOfTheManualTracksMembers(t *testing.T) {
 	}
 
 	second.Stop()
+	d.awaitEvent("left")
 	d.awaitMembers("web-1")
 	want := strings.ReplaceAll(d.find("(?s)in `events.log`:.*?```text\n(.*?)```"), "127.0.0.1:7947", addr)
 	if got := clitest.MustRead(t, filepath.Join(d.dir, "events.log")); got != want {
