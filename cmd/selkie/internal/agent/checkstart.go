@@ -122,7 +122,7 @@ func (v *validator) foreseeSource(ctx context.Context, source selkie.SeedSource,
 	if err != nil {
 		v.log.Warn("seed source failed", "name", source.Name, "error", err)
 	} else if len(found) == 0 {
-		v.log.Warn("a seed source lists no members", "name", source.Name)
+		v.log.Warn("a seed source gives no address", "name", source.Name)
 	}
 	return found
 }
