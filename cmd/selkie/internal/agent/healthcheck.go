@@ -189,7 +189,8 @@ func checkCommand(ctx context.Context, command string) checkResult {
 // have a password. Windows ignores the case of names.
 func isSecretVariable(variable string) bool {
 	name, _, _ := strings.Cut(variable, "=")
-	return slices.Contains([]string{socket.TokenVariable, socket.TokenFileVariable, "SELKIE_KEY_FILE", "SELKIE_TLS_KEY", "SELKIE_CHECK"}, strings.ToUpper(name))
+	secret := []string{socket.TokenVariable, socket.TokenFileVariable, "SELKIE_METRICS_TOKEN_FILE", "SELKIE_KEY_FILE", "SELKIE_TLS_KEY", "SELKIE_CHECK"}
+	return slices.Contains(secret, strings.ToUpper(name))
 }
 
 // A meteredTail is a tail that takes a limited number of bytes.

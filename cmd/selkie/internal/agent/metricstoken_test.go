@@ -61,3 +61,7 @@ func TestKeysAndProfilesNeedTheSocket(t *testing.T) {
 		assert.Equal(t, "profiles through the socket", answer.Code, http.StatusOK)
 	})
 }
+
+func TestHealthChecksDoNotLearnWhereTheMetricsTokenIs(t *testing.T) {
+	assert.Equal(t, "it is secret", isSecretVariable(variable(metricsTokenFlag)+"=file"), true)
+}
