@@ -24,7 +24,7 @@ func readAuthorities(f *pemFile, earlier []*crl) (authorities, error) {
 	if err != nil {
 		return authorities{}, err
 	}
-	a, isIntact := authorities{from: f, pool: poolOf(cas), warnings: warnings}, f.err == nil
+	a, isIntact := authorities{from: f, pool: poolOf(cas), warnings: warnings}, f.err == nil && !f.hasDER
 	for i, block := range f.blocks {
 		if block.Type != crlBlock {
 			continue

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
+	"encoding/base64"
 	"encoding/pem"
 	"fmt"
 	"os"
@@ -104,6 +105,7 @@ func TestBlocksThatAreNotHonouredAreReported(t *testing.T) {
 			"block 1 is ignored.*CRL":         block("X509 CRL", []byte{1}),
 			"CRL .* is not signed by":         certtest.NewCA("ca").Revoke(own),
 			"DER format is ignored":           ca.Raw,
+			"without BEGIN and END":           append(base64.StdEncoding.AppendEncode(nil, ca.Raw), '\n'),
 			"^$":                              ca.Revoke(),
 		} {
 			a.overwrite("ca.crt", text, ca.PEM())
@@ -143,7 +145,9 @@ func TestRevocationClosesOpenConnectionsOfThatMemberOnly(t *testing.T) {
 			b.wantProblem(t, "revoked")
 			withFiles(t, network, 3, root.Issue(twin), root).reaches(t, a.end, []byte{3})
 
-			for _, damaged := range [][]byte{crl[:100], block("X509 CRL", []byte{1})} {
+			der, _ := pem.Decode(middle.Revoke(leaf))
+			bare := base64.StdEncoding.AppendEncode(nil, der.Bytes) // as cfssl prints it
+			for _, damaged := range [][]byte{crl[:100], block("X509 CRL", []byte{1}), der.Bytes, bare} {
 				a.overwrite("ca.crt", root.PEM(), damaged)
 				time.Sleep(10 * time.Second)
 				wantApart(t, a.end, b.end, "revoked")

@@ -9,6 +9,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -24,6 +25,8 @@ type pemFile struct {
 	text   []byte
 	blocks []*pem.Block // a damaged block has no type
 	err    error        // why the file, or one of its blocks, cannot be read
+	// hasDER says that a certificate or CRL lies outside of the blocks, in binary or in base64.
+	hasDER bool
 }
 
 // readPEM reads a file, and returns the earlier result if the content is the same. Size and modification time would
@@ -50,13 +53,23 @@ func readRegular(path string) ([]byte, error) {
 	return os.ReadFile(path)
 }
 
+// derName begins an attribute of a name in DER.
+const derName = "\x06\x03\x55\x04"
+
+// base64DER matches the first line of a certificate or CRL in base64, which cfssl prints without the lines of PEM.
+var base64DER = regexp.MustCompile(`(?m)(^|-----)\s*M[A-Za-z0-9+/]{63}`)
+
 // parsePEM finds the blocks of a file. They may be indented, or follow other text on their line.
 func parsePEM(path string, text []byte) *pemFile {
 	f := &pemFile{path: path, text: text}
 	const begin, end = "-----BEGIN ", "-----END "
 	// PEM is ASCII, so dropping the zero bytes also decodes UTF-16, which Windows PowerShell writes.
 	plain := strings.NewReplacer("\x00", "", "\ufeff", "", "\u00a0", " ", "\r\n", "\n", "\r", "\n").Replace(string(text))
-	for i, part := range strings.Split(plain, begin)[1:] {
+	parts := strings.Split(plain, begin)
+	f.hasDER = bytes.Contains(text, []byte(derName)) || base64DER.MatchString(parts[0])
+	for i, part := range parts[1:] {
+		_, after, _ := strings.Cut(part, end)
+		f.hasDER = f.hasDER || base64DER.MatchString(after)
 		block, _ := pem.Decode([]byte(begin + strings.Replace(part, end, "\n"+end, 1)))
 		if block == nil {
 			block, f.err = new(pem.Block), cmp.Or(f.err, fmt.Errorf("%s: block %d is damaged or cut off", path, i+1))
@@ -93,13 +106,13 @@ func (f *pemFile) certificates() (all []*x509.Certificate, warnings []string, er
 
 // strayBlocks returns warnings about blocks that are neither certificates nor of a type that the file may also hold.
 func (f *pemFile) strayBlocks(mayHaveKey, mayHaveCRLs bool) (warnings []string) {
-	if bytes.Contains(f.text, []byte("\x06\x03\x55\x04")) { // this begins an attribute of a name in DER
-		warnings = append(warnings, f.path+": a certificate or CRL in DER format is ignored: convert it to PEM")
+	if f.hasDER {
+		warnings = append(warnings, f.path+": a certificate or CRL without BEGIN and END lines or in DER format is ignored: convert it to PEM")
 	}
 	for i, b := range f.blocks {
 		switch {
 		case b.Type == "":
-			warnings = append(warnings, f.ignoring(i, "it is damaged or cut off"))
+			warnings = append(warnings, f.ignoring(i, "it is damaged or cut off, which would stop the next start"))
 		case b.Type == certificateBlock, b.Type == crlBlock && mayHaveCRLs, mayHaveKey && (isKey(b) || b.Type == "EC PARAMETERS"):
 		default:
 			warnings = append(warnings, f.ignoring(i, fmt.Sprintf("the type %.40q is not supported in this file", b.Type)))
