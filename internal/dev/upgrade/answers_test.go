@@ -44,8 +44,9 @@ func answers(t *testing.T, v *Version) names {
 	r.call("GET /api/v1/services/{name}", "", nil)
 	r.call("POST /api/v1/register", "", Object{"service": "db", "addr": "5432", "ttl_seconds": 600})
 	r.call("POST /api/v1/drain/service", "", Object{"service": "db", "reason": "tour"})
-	r.call("POST /api/v1/resume/service", "", Object{"service": "db"})
 	r.call("POST /api/v1/deregister", "", Object{"service": "db", "addr": "5432"})
+	r.call("GET /api/v1/warnings", "", nil) // about the drain of a service without an instance
+	r.call("POST /api/v1/resume/service", "", Object{"service": "db"})
 	r.look(b)
 	for _, command := range []string{"info", "members", "tags", "keys list"} {
 		args := append(strings.Fields(command), "--admin", a.Admin(), "--output", "json")

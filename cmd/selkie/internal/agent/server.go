@@ -66,8 +66,13 @@ func (g *agent) handler(profiling bool) *server.Server {
 		"POST /-/reload":              g.postReload,
 		"GET /metrics":                metricsHandler(g.node, g.hooks, more...).ServeHTTP,
 	}
-	for name, profile := range map[string]http.HandlerFunc{"": pprof.Index, "profile": pprof.Profile, "symbol": pprof.Symbol, "trace": pprof.Trace} {
-		routes["GET /debug/pprof/"+name] = func(w http.ResponseWriter, r *http.Request) {
+	for route, profile := range map[string]http.HandlerFunc{
+		"GET /debug/pprof/":        pprof.Index,
+		"GET /debug/pprof/profile": pprof.Profile,
+		"GET /debug/pprof/symbol":  pprof.Symbol,
+		"GET /debug/pprof/trace":   pprof.Trace,
+	} {
+		routes[route] = func(w http.ResponseWriter, r *http.Request) {
 			if profiling || server.IsTrusted(r) {
 				profile(w, r)
 			} else {
