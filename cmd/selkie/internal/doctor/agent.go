@@ -11,6 +11,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/nokey"
 )
 
 // This file has the checks of the agent itself.
@@ -22,6 +23,7 @@ var advice = map[selkie.ProblemKind]Finding{
 	selkie.ProblemStorage:  {Level: Failure, Remedy: "free some space, and check the owner and mode of --data-dir"},
 	selkie.ProblemLost:     {Level: Warning, Remedy: "make the reader of events and messages faster, or look at the network"},
 	selkie.ProblemSetAside: {Level: Warning, Remedy: "look into the copy if you miss an entry"},
+	selkie.ProblemKeyless:  {Level: Warning},
 	selkie.ProblemClock:    {Level: Warning},
 
 	selkie.ProblemCertificate: {Level: Warning},
@@ -80,12 +82,14 @@ func keys(e *Evidence) (found []Finding) {
 		return skipped("packets of foca cannot be encrypted")
 	case e.isTLS() && e.Keys == nil:
 		return fine("none is needed: TLS encrypts all connections")
+	case e.Keys != nil && slices.ContainsFunc(e.Keys.Keys, func(k client.Key) bool { return k.Held && k.ID == nokey.Name }):
+		return []Finding{{Level: Warning, Text: "the cluster is getting its first key", Remedy: "finish the steps of 'selkie help keys' on every agent"}}
 	case !e.Self.Encrypted && e.Self.Member.Addr().Addr().IsLoopback():
 		return fine("there is none, and only this machine reaches the agent")
 	case !e.Self.Encrypted:
 		return []Finding{{
 			Level: Warning, Text: "packets are not encrypted: anybody who can send one can take part in the cluster",
-			Remedy: "make a key with 'selkie keygen', and give it to all members with --key-file",
+			Remedy: "make a key with 'selkie keygen', and give it to all members with --key-file; 'selkie help keys' says how to avoid downtime",
 		}}
 	case e.Keys == nil:
 		return skipped("packets are encrypted, but the program does not list its keys")
@@ -98,6 +102,11 @@ func keys(e *Evidence) (found []Finding) {
 			found = append(found, Finding{
 				Level: Failure, Text: fmt.Sprintf("this agent uses key %s, which is missing at %s", k.ID, cli.ListSome(k.Missing, describe.Called)),
 				Remedy: "run 'selkie keys add' there, or go back with 'selkie keys use'",
+			})
+		case !k.Held && len(k.Using) > 0 && k.ID == nokey.Name:
+			found = append(found, Finding{
+				Level: Failure, Text: "this agent requires a key, but there is no encryption yet at " + cli.ListSome(k.Using, describe.Called),
+				Remedy: "run 'selkie keys use' there",
 			})
 		case !k.Held && len(k.Using) > 0:
 			found = append(found, Finding{

@@ -84,6 +84,8 @@ func TestEachFaultIsOneFindingWithARemedy(t *testing.T) {
 		`warn keys: packets are not encrypted`: func(e *Evidence) { e.Self.Encrypted = false },
 		`fail keys: .*k1.*missing at m2 `:      func(e *Evidence) { e.Keys.Keys[0].Missing = others },
 		`fail keys: this agent lacks key k2`:   func(e *Evidence) { e.Keys.Keys = append(e.Keys.Keys, client.Key{ID: "k2", Using: others}) },
+		`fail keys: .*no encryption yet`:       func(e *Evidence) { e.Keys.Keys = append(e.Keys.Keys, client.Key{ID: "none", Using: others}) },
+		`warn keys: .*its first key`:           func(e *Evidence) { e.Keys.Keys = append(e.Keys.Keys, client.Key{ID: "none", Held: true}) },
 		`warn keys: a rotation`:                func(e *Evidence) { e.Keys.Keys = append(e.Keys.Keys, client.Key{ID: "k2", Held: true, Using: others}) },
 		`warn versions: v1 at m0 .*; v2 at m1`: func(e *Evidence) { e.Versions[at(1)] = "v2" },
 
