@@ -4,6 +4,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -135,5 +136,23 @@ func TestQueryHandlerOfTheManualResponds(t *testing.T) {
 	}
 	if out, err = d.shell("selkie query web-1 other"); err == nil || !strings.Contains(out, "unknown query") {
 		t.Errorf("an unknown query: %v: %s", err, out)
+	}
+}
+
+func TestEventHandlerOfTheManualWritesNoListBeforeTheAgentHasJoined(t *testing.T) {
+	t.Parallel()
+	d := startHandlerDemo(t, "--join=exec=true", "--log-level=debug")
+	if out, err := d.shell("selkie drain"); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	d.Await(clitest.WaitLimit, func() error {
+		if !strings.Contains(d.Output(), "event command succeeded") {
+			return errors.New("the handler has not run")
+		}
+		return nil
+	})
+	d.Stop()
+	if _, err := os.Stat(filepath.Join(d.dir, "members.json")); err == nil || strings.Contains(d.Output(), "exit status") {
+		t.Errorf("the handler has written a list, or has failed")
 	}
 }

@@ -76,6 +76,7 @@ handler receives the event as JSON on standard input, and these environment vari
   SELKIE_MEMBER   the address of the member
   SELKIE_NAME     its name, in double quotes and escaped unless it is a plain word
   SELKIE_ADMIN    the admin endpoint, so that the handler can run selkie commands
+  SELKIE_INFORMED false while the agent has not joined, is cut off or has left
 
 A handler runs for one event at a time, for at most 30 seconds. If it falls behind, events
 about members that come or go are delivered first, and the oldest events are dropped.

@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -163,7 +164,12 @@ func (a *app) dial() (*remote, error) {
 
 // search returns the agent on this machine whose socket has a name.
 func (a *app) search(name string) (socket.Endpoint, error) {
-	switch s := socket.Search(name); len(s.Agents) {
+	s := socket.Search(name)
+	// Scripts that name no agent must keep working when another one serves HTTP on this machine.
+	if plain := slices.DeleteFunc(slices.Clone(s.Agents), socket.Endpoint.IsSpare); len(plain) == 1 {
+		s.Agents = plain
+	}
+	switch len(s.Agents) {
 	case 0:
 		return socket.Endpoint{}, exit.Errorf(exit.Unreachable, "no agent of yours is running: looked for %s in %s: start one with 'selkie agent', or name one with --admin",
 			name, strings.Join(s.Looked, ", "))

@@ -9,6 +9,7 @@ type Warning struct {
 // The kinds of warnings. They are also the names of checks of 'selkie doctor'.
 const (
 	WarningSeeds    = "seeds"
+	WarningJoin     = "join"
 	WarningSettings = "settings"
 	WarningDrains   = "drains"
 	WarningServices = "services"

@@ -73,6 +73,8 @@ func (s *Server) getWarnings(w http.ResponseWriter, _ *http.Request) {
 	all := []api.Warning{}
 	if text := insight.FruitlessSeeds(s.node); text != "" {
 		all = append(all, api.Warning{Kind: api.WarningSeeds, Text: text})
+	} else if why := insight.Of(s.node).Unjoined; why != nil && len(s.node.Problems()) == 0 { // a problem follows after some seconds
+		all = append(all, api.Warning{Kind: api.WarningJoin, Text: "this member has not found its cluster yet: " + why.Error()})
 	}
 	if s.cfg.Warnings != nil {
 		all = append(all, s.cfg.Warnings()...)

@@ -22,6 +22,7 @@ import (
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/api/server"
+	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/logqueue"
 	"github.com/spf13/pflag"
 )
@@ -62,7 +63,8 @@ type agent struct {
 	reloading sync.Mutex // also held for changes of the key file, which a reload must not undo
 	now       *plan      // what is in force
 
-	warned atomic.Pointer[warnings] // at the start or the latest reload
+	warned    atomic.Pointer[warnings] // at the start or the latest reload
+	reloadErr atomic.Pointer[error]    // the result of the latest reload
 }
 
 // Run runs an agent until ctx ends or it is told to leave. flags are those of [Flags], after parsing. It
@@ -163,8 +165,10 @@ func (g *agent) startHelpers(cfg selkie.Config) (end func()) {
 	g.keys.grace = cfg.Protocol.WithDefaults().ForgetAfter
 	g.keys.attach(g.node)
 	ctx, cancel := context.WithCancel(context.Background())
+	started := time.Now()
 	for _, command := range g.set.onEvent {
 		h := newHook(command, g.log, g.handlerEnv)
+		h.isInformed = func() bool { return knowsMembers(insight.Of(g.node), started) }
 		h.useSnapshots(snapshotsOf(g.node))
 		g.hooks = append(g.hooks, h)
 		g.events.Listen(h.push)

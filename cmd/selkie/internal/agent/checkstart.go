@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -24,6 +25,9 @@ import (
 // foreseeStart logs those warnings, and returns an error if the start would fail.
 func (v *validator) foreseeStart(ctx context.Context, p *plan) error {
 	p.logRisks(v.log)
+	if at, err := netip.ParseAddrPort(p.admin.Addr); err == nil && at.Port() != 0 && at.Port() == p.dns.Port() && overlap(at.Addr(), p.dns.Addr()) {
+		return fmt.Errorf("%s: %s uses %v: choose another port", v.set.called("admin"), v.set.called("dns"), p.dns)
+	}
 	if err := v.foreseeDefaultSocket(p); err != nil {
 		return fmt.Errorf("%s: %w", v.set.called("admin"), err)
 	}

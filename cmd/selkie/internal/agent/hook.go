@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -39,9 +40,11 @@ const (
 type hook struct {
 	hookSpec
 	snapshot snapshotSource // nil if the command gets none
-	env      func() []string
-	log      *slog.Logger
-	limit    time.Duration
+	// isInformed reports whether the agent knows the members of its cluster at the moment.
+	isInformed func() bool
+	env        func() []string
+	log        *slog.Logger
+	limit      time.Duration
 
 	mu      sync.Mutex
 	waiting server.Queues
@@ -59,7 +62,7 @@ type hook struct {
 
 func newHook(value string, log *slog.Logger, env func() []string) *hook {
 	spec, _ := parseHook(value) // the validator has logged the warning
-	return &hook{hookSpec: spec, env: env, log: log, limit: hookTime, wake: make(chan struct{}, 1), done: make(chan struct{}),
+	return &hook{hookSpec: spec, env: env, isInformed: func() bool { return true }, log: log, limit: hookTime, wake: make(chan struct{}, 1), done: make(chan struct{}),
 		waiting: server.NewQueues(hookChanges, hookDetails, hookBytes)}
 }
 
@@ -217,6 +220,11 @@ func (h *hook) serve(ctx context.Context, e server.Event) {
 	c.Stdout, c.Stderr = said, said
 	c.Env = append(os.Environ(), "SELKIE_EVENT="+e.Kind, "SELKIE_MEMBER="+e.Addr, "SELKIE_NAME="+escape.Quote(e.Name))
 	c.Env = append(c.Env, h.env()...)
+	isInformed := h.isInformed()
+	c.Env = append(c.Env, "SELKIE_INFORMED="+strconv.FormatBool(isInformed))
+	if !isInformed { // the command may ignore this event
+		h.settleSnapshot(false)
+	}
 	err := c.run(ctx)
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -1,8 +1,11 @@
 package agent
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -67,9 +70,27 @@ func parseHook(value string) (spec hookSpec, warning string) {
 // hooks warns of mistakes in --on-event.
 func (v *validator) hooks(context.Context, *plan) error {
 	for _, value := range v.set.onEvent {
-		if _, warning := parseHook(value); warning != "" {
+		spec, warning := parseHook(value)
+		if warning = cmp.Or(warning, whyNotRunnable(spec.command)); warning != "" {
 			v.warn(fmt.Sprintf("%s %.80q: %s", v.set.called("on-event"), value, warning))
 		}
 	}
+	if warning := whyNotRunnable(v.set.onQuery); warning != "" {
+		v.warn(v.set.called("on-query") + ": " + warning)
+	}
 	return nil
+}
+
+// programPath matches a command that begins with the literal path of a program.
+var programPath = regexp.MustCompile(`^\s*([\w.-]*/[\w./-]+)(\s|$)`)
+
+// whyNotRunnable finds a script that is missing or not executable. A handler for a rare event would otherwise fail
+// only when it is needed.
+func whyNotRunnable(command string) string {
+	if match := programPath.FindStringSubmatch(command); match != nil {
+		if _, err := exec.LookPath(match[1]); err != nil {
+			return fmt.Sprint("its program cannot be run: ", errors.Unwrap(err))
+		}
+	}
+	return ""
 }

@@ -18,19 +18,25 @@ const aloneTime = 5 * time.Second
 // A snapshotSource returns an event that lists all members. It is not ok while they are unknown.
 type snapshotSource func() (_ server.Event, ok bool)
 
+// knowsMembers reports whether the member list of a node can be trusted.
+func knowsMembers(r insight.Report, started time.Time) bool {
+	awaitsContact := len(r.Senders) == 0 && time.Since(started) < max(aloneTime, 3*r.Period)
+	return r.Uninformed == nil && r.Unjoined == nil && !r.IsCutOff && !awaitsContact
+}
+
 // snapshotsOf returns the source for a node that has just started.
 func snapshotsOf(node *selkie.Node) snapshotSource {
 	started := time.Now()
 	return func() (server.Event, bool) {
 		report := insight.Of(node) // first, so that the members are at least as recent
-		if report.Uninformed != nil || report.Unjoined != nil || report.IsCutOff {
+		if !knowsMembers(report, started) {
 			return server.Event{}, false
 		}
 		members := describe.SelfFirst(node.Members())
 		isAlone := !slices.ContainsFunc(members[1:], func(m selkie.Member) bool { return m.State.Active() })
 		isRecent := func(t time.Time) bool { return time.Since(t) < max(aloneTime, 3*report.Period) }
 		// A member that was just heard is not listed until its name and tags have arrived.
-		if isAlone && (isRecent(started) || slices.ContainsFunc(report.Senders, func(s insight.Sender) bool { return isRecent(s.Heard) })) {
+		if isAlone && slices.ContainsFunc(report.Senders, func(s insight.Sender) bool { return isRecent(s.Heard) }) {
 			return server.Event{}, false
 		}
 		data, err := escape.Marshal(selkie.Event{Time: time.Now(), Kind: selkie.EventSnapshot, Member: members[0], Members: members})

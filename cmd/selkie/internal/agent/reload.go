@@ -34,6 +34,7 @@ func (g *agent) reloadIf(isAllowed func() bool) (client.Reloaded, error) {
 		return client.Reloaded{}, errRevoked
 	}
 	info, err := g.tryReload()
+	g.reloadErr.Store(&err)
 	if err != nil {
 		g.log.Error("not reloaded: all settings stay what they were", "error", err)
 		return info, err

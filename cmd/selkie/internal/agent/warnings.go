@@ -3,6 +3,7 @@ package agent
 import (
 	"log/slog"
 
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/api"
 )
 
@@ -26,6 +27,12 @@ func (g *agent) currentWarnings() []api.Warning {
 		for _, text := range *warned {
 			all = append(all, api.Warning{Kind: api.WarningSettings, Text: text})
 		}
+	}
+	if err := g.reloadErr.Load(); err != nil && *err != nil {
+		all = append(all, api.Warning{Kind: api.WarningSettings, Text: "the latest reload has failed, and a restart may too: " + (*err).Error()})
+	}
+	if g.admin.http != nil && !socket.HoldsSpare(g.admin.unix) {
+		all = append(all, api.Warning{Kind: api.WarningSettings, Text: "this agent does not have its default socket, so commands reach it only over HTTP"})
 	}
 	for _, h := range g.hooks {
 		if text := h.latestFailure(); text != "" {

@@ -21,6 +21,7 @@ func drains(e *Evidence) []Finding {
 
 var warningRemedies = map[string]string{
 	api.WarningSeeds:    "correct that source or remove it from --join, because the agent cannot find its cluster through it",
+	api.WarningJoin:     "unless it is the first member, start a seed and open UDP and TCP to it",
 	api.WarningSettings: "correct the setting, then reload or restart the agent",
 	api.WarningDrains:   "run 'selkie resume --service NAME', or the next instance will not be usable",
 	api.WarningServices: "remove some tags or services",

@@ -7,12 +7,17 @@ import (
 	"net"
 	"os"
 	"sync"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 )
 
 // An agent that serves HTTP can do without its default socket, so it must not keep another agent from starting that
 // has the same port on another IP address. A file beside the socket marks it as spare, and the other agent takes over.
 
 func (e Endpoint) spareMarker() string { return e.Addr + ".spare" }
+
+// IsSpare reports whether a Unix socket belongs to an agent that also serves HTTP.
+func (e Endpoint) IsSpare() bool { return safefile.Exists(e.spareMarker()) }
 
 // ListenSpare opens a Unix socket that a later call of [Endpoint.Listen] may take over.
 func (e Endpoint) ListenSpare(ctx context.Context) (net.Listener, error) {
@@ -40,11 +45,20 @@ type spareListener struct {
 	release       sync.Once
 }
 
+// HoldsSpare reports whether a listener is a spare socket that no other agent has taken over.
+func HoldsSpare(l net.Listener) bool {
+	spare, ok := l.(*spareListener)
+	if !ok {
+		return false
+	}
+	owner, err := os.ReadFile(spare.marker)
+	return err == nil && string(owner) == spare.owner
+}
+
 // Close leaves the path alone if it belongs to another agent by now.
 func (l *spareListener) Close() error {
 	l.release.Do(func() {
-		owner, err := os.ReadFile(l.marker)
-		isOurs := err == nil && string(owner) == l.owner && os.Remove(l.marker) == nil
+		isOurs := HoldsSpare(l) && os.Remove(l.marker) == nil
 		if unix, ok := l.Listener.(*net.UnixListener); ok {
 			unix.SetUnlinkOnClose(isOurs)
 		}
