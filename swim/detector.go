@@ -114,8 +114,11 @@ func (d *detector[ID, Addr]) nextNumber() uint32 {
 	return d.probe.number
 }
 
-// startProbe pings the next member. Rule 3.1.
+// startProbe pings the next member. Rules 3.1 and 4.16.
 func (d *detector[ID, Addr]) startProbe() {
+	if d.join.isReadingLongList() {
+		return
+	}
 	slot, any := d.nextTarget()
 	if !any {
 		return

@@ -14,6 +14,7 @@ type introductions[ID Identity[ID, Addr], Addr comparable] struct {
 	contacts   *contacts[ID, Addr]
 	sender     *sender[ID, Addr]
 	merger     *merger[ID, Addr]
+	join       *joiner[ID, Addr]
 
 	list []introduction[ID] // that wait for an answer, the oldest first
 }
@@ -29,16 +30,32 @@ type introduction[ID any] struct {
 const (
 	// maxIntroductions is how many introductions may wait for an answer.
 	maxIntroductions = 6
+	// congestedIntroductions replaces it while answers are late.
+	congestedIntroductions = 3
 	// introductionSize is the size to which an introduction is padded: its answer needs as
 	// many bytes.
 	introductionSize = 40
 )
 
+// limit returns how many introductions may wait for an answer. In a mass join they cause most of the packets. So the
+// list of a large cluster is read first, and the later the answers are, the fewer are sent. Rule 4.16.
+func (t *introductions[ID, Addr]) limit(forGossip bool) int {
+	switch {
+	case t.join.isReadingLongList():
+		return 0
+	case t.health.congestion() == 0:
+		return maxIntroductions
+	case forGossip:
+		return congestedIntroductions
+	}
+	return 1
+}
+
 // introduce asks a member that was never reached whether it is there, by a small announce. It
 // does so ever more rarely, as long as the member does not answer. Rule 3.11.
 func (t *introductions[ID, Addr]) introduce(to uint32, gossip bool) {
 	switch r := t.members.at(to); {
-	case r.isReached() || len(t.list) == maxIntroductions:
+	case r.isReached() || len(t.list) >= t.limit(gossip):
 	case t.suspicions.weAccuse(r) || t.suspicions.hasEnoughAccusers(r):
 		// Members that reached it tell it of the suspicion.
 	case t.contacts.tryRequest(r.id, t.cfg.Period):
@@ -55,7 +72,15 @@ func (t *introductions[ID, Addr]) noteAnswer(r *record[ID]) (gossipWaits bool) {
 	if wasReached {
 		return false
 	}
-	gossipWaits = slices.ContainsFunc(t.list, func(i introduction[ID]) bool { return i.id == r.id && i.gossip })
+	for _, i := range t.list {
+		if i.id != r.id {
+			continue
+		}
+		gossipWaits = gossipWaits || i.gossip
+		if t.health.lateness.isBusy(t.now) {
+			t.health.noteAnswerTime(t.now.Sub(i.at))
+		}
+	}
 	t.list = slices.DeleteFunc(t.list, func(i introduction[ID]) bool { return i.id == r.id })
 	t.members.noteAlive(r)
 	return gossipWaits

@@ -52,10 +52,12 @@ func (l *lateness) noteEvent(late, stallLimit time.Duration) (isPause bool) {
 	return late > l.limit(stallLimit)
 }
 
+func (l *lateness) isBusy(now Instant) bool { return now < l.busyUntil }
+
 // notePause raises the limit if a pause follows the last one closely. period is the present time between two probes.
 func (l *lateness) notePause(began, ended Instant, period time.Duration) {
 	switch {
-	case ended < l.busyUntil && l.excused < maxExcused:
+	case l.isBusy(ended) && l.excused < maxExcused:
 		l.excused++
 	case began < l.closeUntil:
 		l.doublings = min(l.doublings+1, maxDoublings)

@@ -31,10 +31,10 @@ func newRig(t testing.TB, known ...string) *rig {
 	g.contacts = &contacts[who, string]{env: e, members: m, self: g.self}
 	g.sender = &sender[who, string]{env: e, members: m, self: g.self, suspicions: g.suspicions, queue: g.queue, contacts: g.contacts}
 	g.notices = &notices[who, string]{env: e, members: m, health: g.health, self: g.self, suspicions: g.suspicions, contacts: g.contacts, sender: g.sender}
-	g.join = &joiner[who, string]{env: e, members: m, self: g.self, contacts: g.contacts, sender: g.sender}
+	g.join = &joiner[who, string]{env: e, members: m, health: g.health, self: g.self, contacts: g.contacts, sender: g.sender}
 	g.sync = &syncer[who, string]{env: e, members: m, self: g.self, sender: g.sender, join: g.join}
 	g.introductions = &introductions[who, string]{env: e, members: m, health: g.health, self: g.self, suspicions: g.suspicions,
-		contacts: g.contacts, sender: g.sender, merger: g.merger}
+		contacts: g.contacts, sender: g.sender, join: g.join, merger: g.merger}
 	g.begin(g.out)
 	g.self.start(who{"a", 1})
 	for _, name := range known {
