@@ -85,10 +85,10 @@ func TestJoinWaitsForTheListTheNamesAndTheCopy(t *testing.T) {
 
 func TestCatchUpNeedsOurWire(t *testing.T) {
 	for wire, want := range map[Wire][]ID{WireCompact: {parttest.Ann}, WireFoca: nil} {
-		_, p := parttest.IdleClient(t)
+		client, p := parttest.IdleClient(t)
 		d := viewOf(0).edit()
 		d.set(Member{ID: parttest.Ann})
-		(&Node{loop: p.Loop, core: p.Loop.Core(), out: p.Loop.Outbox(), wire: wire, members: newMembers(1, d.done()), catchUp: catchUp{left: 1}}).compareMembers()
+		(&Node{loop: p.Loop, core: p.Loop.Core(), out: p.Loop.Outbox(), wire: wire, client: client, members: newMembers(1, d.done()), catchUp: catchUp{left: 1}}).compareMembers()
 		assert.Equal(t, wire.String(), parttest.TakeReceivers(p.Loop), want)
 	}
 }

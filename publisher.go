@@ -1,6 +1,7 @@
 package selkie
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"iter"
@@ -254,6 +255,9 @@ func causeOf(note swim.Notification[ID], now time.Time, clock swim.Instant) *Cau
 
 // logEvent logs an event. Events about this node are rarer and more important.
 func logEvent(log *slog.Logger, e Event) {
+	if e.Kind != EventConflict && e.Kind != EventRejoined && !log.Enabled(context.Background(), slog.LevelInfo) {
+		return // a mass join has many events, and their attributes are not free
+	}
 	switch e.Kind {
 	case EventSuspect, EventRefuted, EventUpdated, EventForgotten:
 		log.Debug(e.Kind.String(), logAttrs(e.Member, "incarnation", e.Member.Incarnation)...)

@@ -188,6 +188,13 @@ func (m *Metadata) Want(now time.Time, room int) []byte {
 	return item
 }
 
+// AwaitAnswer gives the answer to the latest want time until an instant, unless it has longer.
+func (m *Metadata) AwaitAnswer(until time.Time) {
+	if until.After(m.awaited) {
+		m.awaited = until
+	}
+}
+
 // one returns one missing entry: that of the member to ask, or else a random one.
 func (m *Metadata) one() (one map[string]announced) {
 	if w, lacks := m.missing[m.heard]; lacks {

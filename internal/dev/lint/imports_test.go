@@ -61,7 +61,7 @@ var rooms = []room{
 
 // parts are the packages of internal/node. Each may import only those before it.
 var parts = []string{
-	"link", "feature", "testhook", "rendezvous", "problem", "loop", "identity", "peer", "metadata", "pathcheck",
+	"pace", "link", "feature", "testhook", "rendezvous", "problem", "loop", "identity", "peer", "metadata", "pathcheck",
 	"liveness", "replication", "delivery", "discovery", "storage", "diagnosis", "readiness",
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -30,12 +31,15 @@ type exchange struct {
 	// streamTime is for how long the stream of a message that does not fit into a datagram may stall.
 	streamTime time.Duration
 	answers    chan peer.Reply
-	silent     int   // how many datagrams in a row were not answered
-	isHeld     bool  // the member has the question
-	isLarge    bool  // the answer, which comes over a stream
-	isOurs     bool  // the member is this node
-	unanswered int   // copies
-	refusal    error // of one copy, while others may still arrive
+	silent     int          // how many datagrams in a row were not answered
+	isHeld     bool         // the member has the question
+	isLarge    bool         // the answer, which comes over a stream
+	isOurs     bool         // the member is this node
+	unanswered int          // copies
+	refusal    error        // of one copy, while others may still arrive
+	copies     int          // that were sent
+	isHeard    bool         // some copy was answered
+	repeat     *pace.Flight // of the latest copy, if that is a repeat in a datagram
 	roundTrip  time.Duration
 	deadline   time.Time
 }
@@ -45,7 +49,7 @@ type exchange struct {
 const startTime = 2 * time.Second
 
 const (
-	maxResendAfter  = time.Second / 5 // between two copies of a message
+	maxResendAfter  = time.Second / 5 // between two copies of a message, on a short path
 	firstStreamTime = 10 * time.Second
 )
 
@@ -79,6 +83,7 @@ func (d *Service) exchange(ctx context.Context, kind link.Kind, topic string, to
 		if err = x.send(ctx); err == nil {
 			answer, err = x.wait(ctx)
 		}
+		x.repeat.End()
 	}
 	return answer, err
 }
@@ -143,36 +148,106 @@ func (x *exchange) unsent() []byte {
 }
 
 // send sends the message in a datagram if it fits, and over a stream if not, or if two datagrams were
-// not answered.
+// not answered. A repeat for which the budget has no room is left out.
 func (x *exchange) send(ctx context.Context) error {
 	var request []byte
-	var datagram, stream bool
+	var fits bool
 	err := x.env.DoErr(func() (err error) {
 		if request, err = x.open(); request == nil {
 			return err
 		}
-		datagram = !x.isLarge && len(request)+len(x.unsent()) <= x.core.Config().MaxPacket
-		stream = !datagram || x.silent >= 2 && x.requests.Streams() != nil
-		if datagram {
-			x.unanswered++
+		if fits = !x.isLarge && len(request)+len(x.unsent()) <= x.core.Config().MaxPacket; fits && x.mayRepeat() {
+			x.count()
 			x.requests.Datagrams().Send(x.to, link.ChannelMessages, append(request, x.unsent()...))
 		}
 		return nil
 	})
-	if !stream {
+	switch {
+	case request == nil:
+	case !fits:
+		return x.sendLarge(ctx, request)
+	case x.silent >= 2 && x.requests.Streams() != nil:
+		if flight, ok := x.requests.Budget().TryAcquire(x.transmission(true)); ok {
+			timeout := max(x.resendAfter, x.requests.RoundTrips().StreamTime(x.to))
+			_ = x.ask(ctx, request, flight, timeout) // after an error the message is sent again
+		}
+	}
+	return err
+}
+
+func (x *exchange) count() { x.copies, x.unanswered = x.copies+1, x.unanswered+1 }
+
+func (x *exchange) transmission(isStream bool) pace.Transmission {
+	return pace.Transmission{To: x.to, Class: pace.Message, Bytes: len(x.unsent()), IsStream: isStream, IsRepeat: x.copies > 0}
+}
+
+// mayRepeat reports whether a copy may leave in a datagram. The first one always does, and so do those that only keep
+// a question open, which the member would otherwise forget.
+func (x *exchange) mayRepeat() (ok bool) {
+	if x.copies == 0 || x.isHeld {
+		return true
+	}
+	x.repeat, ok = x.requests.Budget().TryAcquire(x.transmission(false))
+	return ok
+}
+
+// sendLarge sends a copy that needs a stream, as soon as the budget has room for it. The question for a large answer
+// does not wait, because the member keeps that only for a caller that goes on asking.
+func (x *exchange) sendLarge(ctx context.Context, request []byte) (err error) {
+	var flight *pace.Flight
+	if !x.isHeld {
+		if flight, request, err = x.awaitBudget(ctx, request); flight == nil {
+			return err
+		}
+	}
+	err = x.ask(ctx, request, flight, x.streamTime)
+	if errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
-	x.unanswered++
-	most := x.resendAfter
-	if !datagram {
-		most = x.streamTime
+	if err != nil {
+		x.streamTime = min(2*x.streamTime, time.Minute)
 	}
-	buffered := time.Duration(len(x.unsent())/link.MinRate) * time.Second // its progress cannot be seen
-	question := link.Question{Head: request, Payload: x.unsent(), Opening: most, Silence: most + buffered}
+	return nil // after any other error the message is sent again
+}
+
+// awaitBudget returns a flight for a stream, and the request with its times brought up to date. Without a flight and
+// an error, the context has ended or the member is gone, which the next steps report.
+func (x *exchange) awaitBudget(ctx context.Context, request []byte) (*pace.Flight, []byte, error) {
+	budget := x.requests.Budget()
+	flight, ok := budget.TryAcquire(x.transmission(true))
+	if ok {
+		return flight, request, nil
+	}
+	ctx, cancel := x.env.UntilClosed(ctx)
+	defer cancel()
+	defer x.endIfDown(ctx, cancel).Stop()
+	flight, _ = budget.Acquire(ctx, x.transmission(true))
+	if flight == nil {
+		return nil, nil, nil
+	}
+	if x.copies == 0 {
+		x.began = time.Now()
+	}
+	err := x.env.DoErr(func() (err error) {
+		request, err = x.open()
+		return err
+	})
+	if request == nil || err != nil {
+		flight.End()
+		return nil, nil, err
+	}
+	return flight, request, nil
+}
+
+// ask sends a copy over a stream, which may fail to open or stall for the timeout, and ends its flight.
+func (x *exchange) ask(ctx context.Context, request []byte, flight *pace.Flight, timeout time.Duration) error {
+	defer flight.End()
+	x.count()
+	question := link.Question{Head: request, Payload: x.unsent(), Opening: timeout, Silence: timeout, Flight: flight}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer x.endIfDown(ctx, cancel).Stop()
-	err = x.requests.Streams().Ask(ctx, x.to, question, func(m link.Message) error {
+	return x.requests.Streams().Ask(ctx, x.to, question, func(m link.Message) error {
 		if m.Kind != link.KindDone || len(m.Body) < outcomeSize {
 			return link.ErrMessage
 		}
@@ -182,13 +257,6 @@ func (x *exchange) send(ctx context.Context) error {
 		}
 		return nil
 	})
-	if errors.Is(err, errors.ErrUnsupported) {
-		return err
-	}
-	if err != nil && !datagram {
-		x.streamTime = min(2*x.streamTime, time.Minute)
-	}
-	return nil // after any other error the message is sent again
 }
 
 // endIfDown cancels a stream soon after its member is gone. The answer of one that has left may still be on
@@ -213,19 +281,19 @@ func (x *exchange) open() (request []byte, err error) {
 	self := x.core.Self().ID
 	isOurs := x.to == self && !x.cfg.Loop.Wire().Foreign()
 	if err := r.MayAsk(x.to); err != nil && !isOurs {
-		if x.resendAfter != 0 { // a copy was sent
+		if x.copies > 0 {
 			err = fmt.Errorf("%w (%w: the message may have arrived)", err, ErrUnconfirmed)
 		}
 		return nil, err
 	}
 	x.roundTrip = x.core.Config().RoundTrip
-	x.resendAfter = cmp.Or(x.resendAfter, max(x.roundTrip/8, time.Millisecond))
+	x.resendAfter = cmp.Or(x.resendAfter, r.RoundTrips().RetryAfter(x.to))
 	kind, rest := link.KindAgain, []byte(nil)
 	if !x.isHeld {
 		kind, rest = userMessage{kind: x.kind, topic: x.topic, age: time.Since(x.began), left: x.timeLeft()}.head()
 	}
 	if isOurs {
-		x.unanswered++
+		x.count()
 		answer, err := x.accept(kind, self, x.number, append(rest, x.unsent()...), path{room: anyRoom})
 		x.reply(self, answer)
 		return nil, err
@@ -244,7 +312,12 @@ func (x *exchange) wait(ctx context.Context) ([]byte, error) {
 				x.silent = 0
 			}
 			x.unanswered--
-			switch result, answer := readOutcome(r.Body); {
+			result, answer := readOutcome(r.Body)
+			if !x.isHeard && !r.ByStream && result != outcomeWaits {
+				x.requests.RoundTrips().NoteBound(x.to, r.At.Sub(x.began), x.copies)
+			}
+			x.isHeard = true
+			switch {
 			case result == outcomeWaits:
 				x.isHeld, x.refusal = true, nil
 			case result == outcomeLarge && !x.isLarge:
@@ -259,7 +332,7 @@ func (x *exchange) wait(ctx context.Context) ([]byte, error) {
 			case result.isRefusal() && x.isHeld: // of an earlier copy
 			case result.isRefusal() && x.unanswered > 0:
 				x.refusal = result.err(x.to)
-				again.Reset(x.roundTrip)
+				again.Reset(max(x.roundTrip, x.resendAfter))
 			default:
 				if result == outcomeAnswered {
 					return readAnswer(x.to, answer)
@@ -269,7 +342,7 @@ func (x *exchange) wait(ctx context.Context) ([]byte, error) {
 		case <-again.C:
 			x.isHeld = x.isHeld || x.refusal != nil // no copy is on its way now, so ask whether one was taken
 			x.silent++
-			x.resendAfter = min(2*x.resendAfter, maxResendAfter)
+			x.resendAfter = min(2*x.resendAfter, x.longestPause())
 			return nil, errAgain
 		case <-ctx.Done():
 			return nil, x.noAnswer(ctx)
@@ -277,6 +350,16 @@ func (x *exchange) wait(ctx context.Context) ([]byte, error) {
 			return nil, loop.ErrClosed
 		}
 	}
+}
+
+// longestPause returns the most time between two copies. A member that has the question must hear from us well within
+// its quietTime.
+func (x *exchange) longestPause() time.Duration {
+	retry := x.requests.RoundTrips().RetryAfter(x.to)
+	if x.isHeld {
+		return min(max(retry, maxResendAfter), quietTime/2)
+	}
+	return max(3*retry, maxResendAfter)
 }
 
 // noAnswer returns the error for a context that has ended.

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
@@ -22,7 +21,7 @@ func idleDeliveries(t *testing.T) (*Service, *parttest.Tap) {
 func idleDeliveriesOn(t *testing.T, wire loop.Wire) (*Service, *parttest.Tap) {
 	r, p := parttest.IdleClientOn(t, wire)
 	d := NewService(Config{
-		Loop: p.Loop, Client: r, Features: peer.NewFeatures(r, time.Second), Self: identity.NewSelf(p.Loop), MaxMessage: 1 << 20, InboxSize: 1024,
+		Loop: p.Loop, Client: r, Features: peer.NewFeatures(r), Self: identity.NewSelf(p.Loop), MaxMessage: 1 << 20, InboxSize: 1024,
 	})
 	d.queues.plain.wanted.Store(true)
 	t.Cleanup(func() { assert.Must(t, errors.Join(d.history.check(), d.queues.plain.check())) })

@@ -344,7 +344,7 @@ func (d *Finder) schedule(s *source, c *seedset.Contact) peer.Schedule {
 				if !isOpen {
 					return
 				}
-				wait = d.later(s, wait)
+				wait = max(d.later(s, wait), d.requests.RoundTrips().RetryAfter(c.ID))
 			}
 			end = time.Now().Add(wait + rand.N(wait/4))
 			if !yield(time.Until(end)) {
@@ -378,6 +378,9 @@ func (d *Finder) askByStreams(s *source, c *seedset.Contact) {
 		if end(); !open {
 			return
 		}
+		if d.isMerelySlow(s, c, wait) {
+			continue
+		}
 		err := d.askByStream(s, c)
 		source := d.otherSource(s, c, err)
 		d.during(s, func() {
@@ -386,6 +389,15 @@ func (d *Finder) askByStreams(s *source, c *seedset.Contact) {
 			d.update(s)
 		})
 	}
+}
+
+// isMerelySlow reports whether a seed that has not let us in after some wait has answered, and needs no stream yet. In a
+// mass join, the seed is the busiest member.
+func (d *Finder) isMerelySlow(s *source, c *seedset.Contact, wait time.Duration) (is bool) {
+	d.during(s, func() {
+		is = c.Member != (swim.ID{}) && wait < min(d.requests.RoundTrips().StreamTime(c.Member), maxJoinRetry)
+	})
+	return is
 }
 
 // askByStream asks which member is at an address, and then that member to let us in. It returns an

@@ -149,15 +149,26 @@ func (s *Stream) take(size int) ([]byte, error) {
 			s.memory = make([]byte, min(max(want, 2*len(s.memory)), maxRead))
 		}
 		have := copy(s.memory, s.sealed)
-		more, err := io.ReadAtLeast(s.conn, s.memory[have:], size-have)
+		more, err := io.ReadAtLeast((*watchedReader)(s), s.memory[have:], size-have)
 		if s.sealed = s.memory[:have+more]; err != nil {
 			return nil, broken(err)
 		}
-		s.watchdog.feed()
 	}
 	b := s.sealed[:size]
 	s.sealed = s.sealed[size:]
 	return b, nil
+}
+
+// A watchedReader reads the connection of a stream, and counts any byte as progress. On a narrow link, a whole record
+// can take many seconds.
+type watchedReader Stream
+
+func (r *watchedReader) Read(b []byte) (int, error) {
+	size, err := r.conn.Read(b)
+	if size > 0 {
+		r.watchdog.feed()
+	}
+	return size, err
 }
 
 // broken turns an end that was not announced into an error.

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/sealed"
@@ -56,12 +57,10 @@ type Streams struct {
 	secrets atomic.Pointer[[]*sealed.Streams] // of the keys in use
 	kept    keptStreams
 	held    atomic.Int32 // accepted streams that may carry further messages
+	asking  atomic.Int32 // questions of ours with a watchdog, which share the link
 
 	count, refused atomic.Uint64
 }
-
-// MinRate is the lowest rate of a stream in bytes a second.
-const MinRate = 16 << 10
 
 // NewStreams returns the streams of a transport. The secrets are those of [Streams.SetSecrets].
 func NewStreams(cfg StreamsConfig, secrets ...*sealed.Streams) *Streams {
@@ -104,8 +103,12 @@ func isReset(err error) bool {
 type Question struct {
 	Head, Payload []byte
 	// Unless they are zero, the question fails if its stream does not open in time, or then makes no
-	// progress for the time of Silence.
+	// progress for the time of Silence. Bytes that wait in buffers or at a relay show no progress, so the time for the
+	// question and for an answer of AnswerSize is added.
 	Opening, Silence time.Duration
+	AnswerSize       int
+	// Flight, if set, is told when the stream is open and when the member has read the question.
+	Flight *pace.Flight
 
 	watchdog *watchdog
 	unopened *time.Timer // runs until a new stream is open
@@ -129,8 +132,8 @@ func (s *Streams) Ask(ctx context.Context, to swim.ID, question Question, handle
 	defer cancel(nil)
 	defer context.AfterFunc(s.cfg.Context, func() { cancel(s.cfg.Closed) })()
 	if question.Opening > 0 {
-		question.watchdog = &watchdog{time.AfterFunc(question.Opening, func() { cancel(errStalled) }), question.Silence}
-		defer question.watchdog.timer.Stop()
+		question.watchdog = startWatchdog(question, &s.asking, func() { cancel(errStalled) })
+		defer question.watchdog.stop()
 	}
 	for try := range streamTries {
 		if err = s.askKept(ctx, to, question, handle); !errors.Is(err, errUnhandled) && !isReset(err) {
@@ -249,6 +252,7 @@ func (s *Streams) talk(ctx context.Context, opened *Stream, keepFor swim.ID, que
 	}
 	opened.watchdog = question.watchdog
 	opened.watchdog.feed()
+	question.Flight.Opened()
 	if b, ok := conn.(bounded); ok {
 		b.Trust(int64(len(question.Head)+len(question.Payload)) + int64(s.cfg.MaxMessage))
 	}
@@ -258,6 +262,7 @@ func (s *Streams) talk(ctx context.Context, opened *Stream, keepFor swim.ID, que
 	if err != nil {
 		return fmt.Errorf("%w: %w", errUnhandled, err)
 	}
+	question.Flight.Answered()
 	for {
 		m, err := opened.read(s.cfg.MaxMessage)
 		if err != nil {
@@ -313,7 +318,7 @@ func (s *Streams) receive(conn net.Conn) (*Stream, Message, error) {
 func (s *Streams) next(opened *Stream) (Message, error) {
 	opened.began = time.Now()
 	if b, ok := opened.conn.(bounded); !ok {
-		_ = opened.conn.SetDeadline(opened.began.Add(10*time.Second + time.Duration(s.cfg.MaxMessage/MinRate)*time.Second))
+		_ = opened.conn.SetDeadline(opened.began.Add(10*time.Second + time.Duration(s.cfg.MaxMessage/pace.MinRate)*time.Second))
 	} else if !b.Trust(int64(s.cfg.MaxMessage)) {
 		return Message{}, errTooMany
 	}

@@ -24,11 +24,13 @@ type waitingIntroduction struct {
 // maxWaitingIntroductions is more than a core leaves unanswered at a time.
 const maxWaitingIntroductions = 16
 
-// sent remembers an outgoing packet until it is due, if it is an introduction.
+// isIntroduction reports whether an outgoing packet is an introduction.
+func (i *introducer) isIntroduction(to swim.ID, packet link.Packet) bool {
+	return packet.Is(swim.MessageAnnounce) && i.isUnreached(to)
+}
+
+// sent remembers an introduction until it is due.
 func (i *introducer) sent(to swim.ID, packet []byte, due swim.Instant) {
-	if !link.ReadPacket(packet).Is(swim.MessageAnnounce) || !i.isUnreached(to) {
-		return
-	}
 	i.waiting = slices.DeleteFunc(i.waiting, func(w waitingIntroduction) bool { return !i.isUnreached(w.to) })
 	if len(i.waiting) < maxWaitingIntroductions {
 		i.waiting = append(i.waiting, waitingIntroduction{to, slices.Clone(packet), due})

@@ -27,6 +27,7 @@ type Monitor struct {
 	client     *peer.Client
 	prober     streamProber
 	introducer introducer
+	stopwatch  stopwatch
 	ports      portChecker
 	watcher    streamWatcher
 
@@ -43,13 +44,15 @@ func NewMonitor(cfg Config) *Monitor {
 		client:     client,
 		prober:     streamProber{env: l.Env, core: core, receive: l.Receive, streams: client.Streams()},
 		introducer: introducer{isUnreached: func(id swim.ID) bool { return l.IsActive(id) && !core.Reached(id) }},
+		stopwatch:  stopwatch{trips: client.RoundTrips()},
 		ports: portChecker{
 			env: l.Env, period: protocol.Period, roundTrip: protocol.RoundTrip, datagram: client.IntroductionDatagram,
-			isReached: core.Reached, refuser: cfg.Refuser, streams: client.Streams(), isForeign: l.Wire().Foreign(),
+			budget: client.Budget(), isReached: core.Reached, refuser: cfg.Refuser, streams: client.Streams(), isForeign: l.Wire().Foreign(),
 			handle: func(to swim.ID, result swim.Dialled) { core.HandleDial(to, result, out) },
 		},
 		watcher: streamWatcher{
 			env: l.Env, core: core, requests: client, receive: l.Receive, features: cfg.Features, failed: cfg.StreamFailed,
+			turn: client.Budget().NewDeferral(), due: loop.Never,
 			handle: func(with swim.ID, event swim.StreamEvent) { core.HandleStream(with, event, out) },
 		},
 	}
@@ -65,6 +68,7 @@ func (m *Monitor) FollowProbe(timer swim.TimerKind, sent []swim.Datagram[swim.ID
 		m.prober.started(sent)
 	case timer == swim.TimerIndirect:
 		m.prober.tryStream(target)
+		m.stopwatch.cancel(target)
 	}
 }
 
@@ -88,8 +92,15 @@ func (m *Monitor) ServeStream(s *link.Stream, first link.Message) { m.watcher.se
 // AwaitGoodbyes returns when the ends of streams that were announced so far are written, or the context ends.
 func (m *Monitor) AwaitGoodbyes(ctx context.Context) { m.watcher.awaitGoodbyes(ctx) }
 
-// NoteDatagram notes that a valid datagram has arrived.
-func (m *Monitor) NoteDatagram() { m.hasDatagram = true }
+// NoteDatagram notes that a valid datagram has arrived. The packet is zero if it had a message.
+func (m *Monitor) NoteDatagram(packet link.Packet) {
+	m.hasDatagram = true
+	for _, answer := range []swim.Message{swim.MessageAck, swim.MessageFeed} {
+		if packet.Is(answer) {
+			m.stopwatch.received(packet.From, answer)
+		}
+	}
+}
 
 // NoteStreamPacket notes that a packet of the protocol has arrived over a stream.
 func (m *Monitor) NoteStreamPacket() { m.hasStreamPacket = true }
@@ -111,22 +122,32 @@ func (m *Monitor) DivertAnnounce(to swim.ID, packet []byte) bool {
 	return true
 }
 
-// NoteSent remembers an outgoing packet if it is an introduction. A member answers one announce in half a
-// period (rule 9.4), and is a suspect after a whole one, so the repetition is due in between.
+// NoteSent times an outgoing packet if it is a ping or an introduction, and remembers the latter. A member answers one
+// announce in half a period (rule 9.4), and is a suspect after a whole one, so the repetition is due in between,
+// unless the answer is not late by then.
 func (m *Monitor) NoteSent(to swim.ID, packet []byte) {
-	if core := m.loop.Core(); m.client.HasSecondWay() && !core.Reached(to) {
-		m.introducer.sent(to, packet, m.loop.Clock().Add(core.Config().Period/5*3))
+	switch header := link.ReadPacket(packet); {
+	case header.Is(swim.MessagePing):
+		m.stopwatch.sent(to, swim.MessageAck)
+	case m.introducer.isIntroduction(to, header):
+		m.stopwatch.sent(to, swim.MessageFeed)
+		if m.client.HasSecondWay() {
+			wait := max(m.loop.Core().Config().Period/5*3, m.client.RoundTrips().RetryAfter(to))
+			m.introducer.sent(to, packet, m.loop.Clock().Add(wait))
+		}
 	}
 }
 
 // Due returns when to call Run.
-func (m *Monitor) Due() swim.Instant { return m.introducer.due() }
+func (m *Monitor) Due() swim.Instant { return min(m.introducer.due(), m.watcher.due) }
 
 // Run repeats the unanswered introductions over streams. Each gets a single connection, because others
-// may have made the address up.
+// may have made the address up. A busy node that receives datagrams repeats none: its answers are merely late.
 func (m *Monitor) Run() {
 	for _, w := range m.introducer.take(m.loop.Clock()) {
-		m.sendPacket(w.to, w.packet, "introduction repeated over a stream")
+		if !m.hasDatagram || m.client.Budget().IsCalm() {
+			m.sendPacket(w.to, w.packet, "introduction repeated over a stream")
+		}
 	}
 }
 
@@ -138,7 +159,8 @@ func (m *Monitor) sendPacket(to swim.ID, packet []byte, logged string) {
 // SendByStream sends a packet of the protocol over a single connection, hands the answers to the core, and
 // logs the outcome.
 func (m *Monitor) SendByStream(to swim.ID, question link.Question, logged string) {
-	timeout := m.loop.Core().Config().Period
+	timeout := max(m.loop.Core().Config().Period, m.client.RoundTrips().StreamTime(to))
+	m.stopwatch.cancel(to)
 	m.loop.Go(func() {
 		err := exchangePacket(m.loop.Env, m.client.Streams().AskOnce, to, question, timeout, m.loop.Receive)
 		m.loop.Log().Debug(logged, "member", to.Addr(), "error", err)

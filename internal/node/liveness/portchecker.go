@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/swim"
 	tcp "github.com/selkie-go/selkie/transport/stream"
 )
@@ -25,12 +26,14 @@ type portChecker struct {
 	refuser           link.Refuser // nil if the transport is none
 	streams           *link.Streams
 	isForeign         bool
+	budget            *pace.Budget
 
 	running                 int
 	count, refused, dropped uint64
 }
 
-// maxDials is how many dials run at once. Others are dropped: the core waits for none.
+// maxDials is how many dials run at once. Others are dropped, as are those that a busy node cannot afford: the core
+// waits for none.
 const maxDials = 64
 
 // dial checks whether the process of a member is gone, and passes the result to the core. The loop
@@ -38,7 +41,7 @@ const maxDials = 64
 func (d *portChecker) dial(to swim.ID) {
 	switch try := d.way(to); {
 	case try == nil:
-	case d.running >= maxDials:
+	case d.running >= maxDials || !d.budget.AllowProbe():
 		d.dropped++
 	default:
 		d.count++

@@ -75,8 +75,9 @@ func TestAckOverAStreamReachesTheCore(t *testing.T) {
 func TestOnlyUnansweredIntroductionsAreRepeated(t *testing.T) {
 	unreached := map[swim.ID]bool{parttest.Ann: true, parttest.Ben: true}
 	i := introducer{isUnreached: func(id swim.ID) bool { return unreached[id] }}
-	i.sent(parttest.Ann, parttest.Packet(swim.MessageGossip, parttest.Me, parttest.Ann), 1)
-	assert.Equal(t, "due after a gossip", i.due(), loop.Never)
+	for kind, want := range map[swim.Message]bool{swim.MessageGossip: false, swim.MessageAnnounce: true} {
+		assert.Equal(t, kind.String(), i.isIntroduction(parttest.Ann, link.ReadPacket(parttest.Packet(kind, parttest.Me, parttest.Ann))), want)
+	}
 
 	toAnn, toBen := parttest.Packet(swim.MessageAnnounce, parttest.Me, parttest.Ann), parttest.Packet(swim.MessageAnnounce, parttest.Me, parttest.Ben)
 	i.sent(parttest.Ann, toAnn, 2)

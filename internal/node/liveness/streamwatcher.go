@@ -9,6 +9,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -26,8 +27,10 @@ type streamWatcher struct {
 
 	ours    *heldStream // to the member of the core; nil if there is none
 	open    []*heldStream
-	opening int     // streams of ours, also those that are no longer wanted
-	older   swim.ID // the latest member of the core that cannot hold a stream
+	opening int           // streams of ours, also those that are no longer wanted
+	turn    pace.Deferral // of the next stream of ours
+	due     swim.Instant  // when that may come
+	older   swim.ID       // the latest member of the core that cannot hold a stream
 
 	goodbyes []<-chan struct{} // closed when the last ones are written
 }
@@ -36,6 +39,7 @@ type streamWatcher struct {
 type holdRecords interface {
 	loop.Records
 	Held() (swim.ID, bool)
+	Reading() bool
 	NoteOlder(swim.ID)
 	Older() (swim.ID, bool)
 }
@@ -76,9 +80,7 @@ func (h *streamWatcher) follow() {
 			h.release(s)
 		}
 	}
-	if to, isWanted = h.core.Held(); isWanted && h.ours == nil && h.opening < maxOpening {
-		h.begin(&heldStream{self: self.ID, peer: to, isOurs: true, isAnswered: true})
-	}
+	h.openIfDue()
 	h.core.NoteOlder(h.older)
 	for _, s := range h.open {
 		h.core.NoteOlder(s.said)
@@ -95,6 +97,21 @@ func (h *streamWatcher) follow() {
 	}
 }
 
+// openIfDue opens the stream that the core asks for, unless the node is busy or still reads its member list.
+// In a mass join, the next member on the ring changes many times.
+func (h *streamWatcher) openIfDue() {
+	h.due = loop.Never
+	to, isWanted := h.core.Held()
+	if !isWanted || h.ours != nil || h.opening == maxOpening || h.core.Reading() {
+		return
+	}
+	if wait := h.turn.Wait(); wait > 0 {
+		h.due = h.env.Clock().Add(wait)
+		return
+	}
+	h.begin(&heldStream{self: h.core.Self().ID, peer: to, isOurs: true, isAnswered: true})
+}
+
 // mayHold reports whether a stream is between two active members, under a key that is in use.
 func (h *streamWatcher) mayHold(s *heldStream) bool {
 	self := h.core.Self()
@@ -105,7 +122,7 @@ func (h *streamWatcher) mayHold(s *heldStream) bool {
 func (h *streamWatcher) begin(s *heldStream) {
 	h.ours = s
 	h.opening++
-	timeout := max(minOpenTimeout, 2*h.core.Config().RoundTrip)
+	timeout := max(minOpenTimeout, 2*h.core.Config().RoundTrip, 2*h.requests.RoundTrips().StreamTime(s.peer))
 	h.env.Go(func() {
 		ctx, cancel := context.WithTimeout(h.env.Context(), timeout)
 		held, answer, err := h.dial(ctx, s)

@@ -75,6 +75,12 @@ func IsDown(core Records, id swim.ID) bool {
 // IsActive reports whether an identity is that of an active member.
 func (l *Loop) IsActive(id swim.ID) bool { return IsActive(l.core, id) }
 
+// IsActiveAt reports whether an address is that of an active member.
+func (l *Loop) IsActiveAt(at swim.Addr) bool {
+	m, ok := l.core.Member(at)
+	return ok && m.Active()
+}
+
 // AnswerPacket handles a packet of the protocol from a stream. It returns the packets that the core
 // sends back. The loop calls it.
 func (l *Loop) AnswerPacket(m link.Message) (answers [][]byte, err error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/swim"
@@ -50,6 +51,9 @@ type Config struct {
 	CopyMaps func(seed swim.ID)
 	// OnlyStreamsArrive reports whether an answer in a datagram would get lost.
 	OnlyStreamsArrive func() bool
+
+	RoundTrips *pace.RoundTrips
+	Budget     *pace.Budget
 }
 
 // NewStore returns a store that knows no metadata, not even our own.
@@ -329,14 +333,23 @@ func (s *Store) Due() swim.Instant {
 	if member == "" {
 		return loop.Never
 	}
-	return s.loop.Clock().Add(wait)
+	return s.loop.Clock().Add(max(wait, s.untilCopyIsLate()))
+}
+
+// untilCopyIsLate returns how long a busy node goes on relying on the copy from its seed. In a mass join the other
+// members do not have the entries either, and asking them only delays the seed.
+func (s *Store) untilCopyIsLate() time.Duration {
+	if !s.fetching && !s.core.Reading() {
+		return 0
+	}
+	return s.cfg.Budget.UntilCalm()
 }
 
 // askForMetadata asks for the missing metadata if that is due.
 func (s *Store) askForMetadata() {
 	now := time.Now()
 	member, wait := s.names.Due(now)
-	if member == "" || wait > 0 {
+	if member == "" || wait > 0 || s.untilCopyIsLate() > 0 {
 		return
 	}
 	if s.cfg.OnlyStreamsArrive() {
@@ -348,6 +361,7 @@ func (s *Store) askForMetadata() {
 	}
 	first, want := idOf(member), s.names.Want(now, s.core.MaxPayload())
 	s.loop.LogDropped(s.core.SendState(first, want, s.out))
+	s.names.AwaitAnswer(now.Add(s.cfg.RoundTrips.RetryAfter(first)))
 	if !s.names.IsWorthAskingTwo() {
 		return
 	}

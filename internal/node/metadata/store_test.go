@@ -11,6 +11,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -105,7 +106,9 @@ func idleShared(t *testing.T, entries ...replica.Entry) (*Store, *parttest.Tap) 
 		_, err := maps.Set(time.Now(), e.Map, e.Key, e.Value)
 		assert.Must(t, err)
 	}
+	trips := pace.NewRoundTrips(time.Second / 2)
 	s := NewStore(Config{
+		RoundTrips: trips, Budget: pace.NewBudget(trips, time.Second/2),
 		Loop: l, Streams: parttest.NewStreams(l, p), CopyMaps: func(swim.ID) {}, OnlyStreamsArrive: func() bool { return false },
 		ExchangeMapItem: func(item []byte, maxBytes int) ([][]byte, error) { return maps.Exchange(time.Now(), item, maxBytes) },
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/internal/node/pathcheck/reach"
 	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/internal/node/problem"
@@ -27,6 +28,9 @@ type Checker struct {
 	bound    netip.AddrPort
 	onlyTCP  bool
 	monitor  *reach.Monitor
+	budget   *pace.Budget
+	turn     pace.Deferral // of the next round
+	resumes  swim.Instant  // when a round that was put off is considered again
 
 	seeds        []reach.Witness      // the latest that have answered
 	senders      []swim.ID            // the latest members that were heard, which may be down by now
@@ -58,7 +62,7 @@ func NewChecker(cfg Config) *Checker {
 	memory := max(time.Minute, 2*protocol.AnnounceDown.Every)
 	p := &Checker{
 		env: env, core: core, problems: cfg.Problems, bound: cfg.Bound, onlyTCP: cfg.OnlyTCP,
-		monitor: reach.NewMonitor(memory), self: core.Self(),
+		monitor: reach.NewMonitor(memory), self: core.Self(), budget: cfg.Client.Budget(), turn: cfg.Client.Budget().NewDeferral(),
 	}
 	if cfg.Loop.Wire().Foreign() {
 		return p
@@ -175,10 +179,10 @@ func (p *Checker) Due() swim.Instant {
 	if p.trials == nil {
 		return loop.Never
 	}
-	return p.monitor.Due()
+	return max(p.monitor.Due(), p.resumes)
 }
 
-// Run begins a round of trials if one is due.
+// Run begins a round of trials if one is due, and the node has time for it.
 func (p *Checker) Run() {
 	self := p.core.Self()
 	if self.ID != p.self.ID || self.Incarnation != p.self.Incarnation {
@@ -187,6 +191,11 @@ func (p *Checker) Run() {
 	if p.self = self; p.env.Clock() < p.Due() {
 		return
 	}
+	if wait := p.turn.Wait(); wait > 0 {
+		p.resumes = p.env.Clock().Add(wait)
+		return
+	}
+	wasCalm := p.budget.IsCalm()
 	witnesses := p.monitor.Begin(p.candidates())
 	if !self.Active() {
 		witnesses = nil
@@ -213,7 +222,13 @@ func (p *Checker) Run() {
 			all.Go(func() { results[i] = p.trials.run(self.ID, w) })
 		}
 		if all.Wait(); p.env.Context().Err() == nil {
-			p.env.DoIfOpen(func() { p.finish(results) })
+			p.env.DoIfOpen(func() {
+				if wasCalm && !p.budget.IsCalm() && slices.ContainsFunc(results, reach.Trial.Fails) {
+					p.monitor.Abandon(p.env.Clock()) // our own load may be the cause
+					return
+				}
+				p.finish(results)
+			})
 		}
 	})
 }

@@ -3,7 +3,6 @@ package pathcheck
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
@@ -19,7 +18,7 @@ import (
 func idleChecker(t *testing.T, wire loop.Wire) *Checker {
 	client, tap := parttest.IdleClientOn(t, wire)
 	return NewChecker(Config{
-		Loop: tap.Loop, Client: client, Features: peer.NewFeatures(client, time.Second), Problems: problem.NewList(tap.Loop.Log()),
+		Loop: tap.Loop, Client: client, Features: peer.NewFeatures(client), Problems: problem.NewList(tap.Loop.Log()),
 		Bound: tap.LocalAddr(), WasOurs: func(uint64) bool { return true },
 	})
 }

@@ -27,7 +27,7 @@ type tester struct {
 	requests    *peer.Client
 	features    *peer.Features
 	apart       link.Refuser  // sends from another port; nil if the transport cannot
-	timeout     time.Duration // for one path test
+	timeout     time.Duration // for one path test, on a short path
 	streamTries int
 	wasOurs     func(generation uint64) bool // the loop calls it
 	suspect     func(swim.ID)                // asks for a check with a member, on the loop
@@ -44,6 +44,11 @@ const (
 	// A path is tried several times within the timeout, so that loss does not look like a firewall.
 	datagramTries, streamTries = 8, 5
 )
+
+// timeoutFor returns how long one path to a member is tried.
+func (t *tester) timeoutFor(member swim.ID) time.Duration {
+	return max(t.timeout, t.requests.RoundTrips().StreamTime(member)*3/2)
+}
 
 // run tries all paths with a witness.
 func (t *tester) run(self swim.ID, w reach.Witness) reach.Trial {
@@ -79,7 +84,7 @@ func (t *tester) survey(to swim.ID) (p inspect.Paths) {
 	}
 	var all sync.WaitGroup
 	all.Go(func() {
-		_, ok := t.repeat(link.KindPing, to, t.timeout, func(number uint64) []byte {
+		_, ok := t.repeat(link.KindPing, to, t.timeoutFor(to), func(number uint64) []byte {
 			body := r.AppendRequest(nil, to, number, t.features.AppendOurs(nil))
 			return append(body, make([]byte, max(0, size-len(link.AppendMessage(nil, link.KindPing, self, to))-len(body)))...)
 		})
@@ -108,7 +113,7 @@ type contact struct {
 // echo asks in datagrams who is at the address of a member.
 func (t *tester) echo(id swim.ID) contact {
 	to, _ := identity.At(id.Addr().AddrPort(), 0) // it may have started again
-	answer, ok := t.repeat(link.KindWho, to, t.timeout, func(number uint64) []byte { return binary.BigEndian.AppendUint64(nil, number) })
+	answer, ok := t.repeat(link.KindWho, to, t.timeoutFor(to), func(number uint64) []byte { return binary.BigEndian.AppendUint64(nil, number) })
 	switch {
 	case !ok:
 		return contact{path: reach.Echo, outcome: reach.Silent}
@@ -120,7 +125,8 @@ func (t *tester) echo(id swim.ID) contact {
 
 // repeat sends a message until it is answered, or the time is over.
 func (t *tester) repeat(kind link.Kind, to swim.ID, most time.Duration, body func(number uint64) []byte) (answer peer.Reply, ok bool) {
-	answer, err := t.requests.Repeat(t.env.Context(), to, peer.Evenly(datagramTries, most), func(number uint64) error {
+	tries := min(datagramTries, max(1, int(most/t.requests.RoundTrips().RetryAfter(to))))
+	answer, err := t.requests.Repeat(t.env.Context(), to, peer.Evenly(tries, most), func(number uint64) error {
 		t.requests.Send(kind, to, body(number))
 		return nil
 	})
@@ -132,7 +138,10 @@ func (t *tester) dial(self swim.ID, at netip.AddrPort, want swim.ID) contact {
 	if t.requests.Streams() == nil {
 		return contact{path: reach.Dial}
 	}
-	ctx, cancel := context.WithTimeout(t.env.Context(), t.timeout)
+	to, _ := identity.At(at, 0)
+	timeout := t.timeoutFor(to)
+	pause := max(timeout/time.Duration(t.streamTries), t.requests.RoundTrips().StreamTime(to))
+	ctx, cancel := context.WithTimeout(t.env.Context(), timeout)
 	defer cancel()
 	results := make([]contact, t.streamTries)
 	var all sync.WaitGroup
@@ -146,7 +155,7 @@ func (t *tester) dial(self swim.ID, at netip.AddrPort, want swim.ID) contact {
 			break
 		}
 		select {
-		case <-time.After(t.timeout / time.Duration(t.streamTries)):
+		case <-time.After(pause):
 		case <-ctx.Done():
 		}
 	}
@@ -188,7 +197,8 @@ func (t *tester) askBack(self swim.ID, c contact, trial *reach.Trial) {
 	}
 	r := t.requests
 	trial.ID, trial.HasAnswered = c.member, true
-	ctx, cancel := context.WithTimeout(t.env.Context(), 2*t.timeout)
+	timeout := t.timeoutFor(c.member)
+	ctx, cancel := context.WithTimeout(t.env.Context(), 2*timeout)
 	defer cancel()
 	if c.path == reach.Echo {
 		var err error
@@ -202,7 +212,7 @@ func (t *tester) askBack(self swim.ID, c contact, trial *reach.Trial) {
 	arrived := make(chan peer.Reply, 1)
 	question := reach.Question{Token: r.Expect(c.member, arrived), Dial: r.Streams() != nil, Complains: trial.HasFailed}
 	defer r.Forget(question.Token)
-	late := time.After(t.timeout)
+	late := time.After(timeout)
 	answer, ok := reach.ReadAnswer(t.ask(ctx, self, c, question))
 	if !ok {
 		return
@@ -229,7 +239,7 @@ func (t *tester) askBack(self swim.ID, c contact, trial *reach.Trial) {
 // ask returns the answer to a question, without its number. It is empty if none came.
 func (t *tester) ask(ctx context.Context, self swim.ID, c contact, q reach.Question) (answer []byte) {
 	if c.path == reach.Echo {
-		reply, _ := t.repeat(link.KindTrial, c.member, 2*t.timeout, func(number uint64) []byte {
+		reply, _ := t.repeat(link.KindTrial, c.member, 2*t.timeoutFor(c.member), func(number uint64) []byte {
 			q.Number = number
 			return q.Append(nil)
 		})

@@ -14,6 +14,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -37,6 +38,8 @@ type Client struct {
 	receive   func(link.Packet) // handles the introduction of another member
 	datagrams *link.Datagrams
 	streams   *link.Streams
+	trips     *pace.RoundTrips
+	budget    *pace.Budget
 	pending   *pending
 	buffer    []byte // memory of send
 	onlyTCP   bool   // datagrams travel over connections
@@ -53,7 +56,10 @@ type Config struct {
 // NewClient returns a client with no open requests.
 func NewClient(cfg Config) *Client {
 	l := cfg.Loop
+	roundTrip := l.Core().Config().RoundTrip
+	trips := pace.NewRoundTrips(roundTrip)
 	return &Client{
+		trips: trips, budget: pace.NewBudget(trips, roundTrip),
 		env: l.Env, core: l.Core(), wire: l.Wire(), receive: l.Receive,
 		datagrams: cfg.Datagrams, streams: cfg.Streams, onlyTCP: cfg.OnlyTCP, pending: newPending(),
 	}
@@ -64,6 +70,12 @@ func (r *Client) Datagrams() *link.Datagrams { return r.datagrams }
 
 // Streams returns the node's streams, or nil if its transport has none.
 func (r *Client) Streams() *link.Streams { return r.streams }
+
+// RoundTrips returns the node's estimates of how long members take to answer.
+func (r *Client) RoundTrips() *pace.RoundTrips { return r.trips }
+
+// Budget returns the node's limit on dials, repeats and bulk data.
+func (r *Client) Budget() *pace.Budget { return r.budget }
 
 // Expect returns the number of a new request to a member. Its replies go to the channel until Forget is called, and are
 // dropped while the channel is full.
@@ -106,6 +118,8 @@ type Reply struct {
 	Body     []byte
 	At       time.Time
 	ByStream bool
+
+	isPong bool // it was sent at once, so its time is a round trip
 }
 
 func newPending() *pending {
@@ -142,7 +156,7 @@ func (p *pending) answered(m link.Message) {
 		return
 	}
 	select {
-	case w.answers <- Reply{From: m.From, Body: bytes.Clone(m.Body[8:]), At: time.Now()}:
+	case w.answers <- Reply{From: m.From, Body: bytes.Clone(m.Body[8:]), At: time.Now(), isPong: m.Kind == link.KindPong}:
 	default: // the request is repeated if need be
 	}
 }
@@ -236,17 +250,26 @@ func Evenly(tries int, total time.Duration) Schedule {
 
 // Repeat sends a request until it is answered. For each entry of the schedule it runs send on the loop, with the number
 // of the request, and then waits. The error is that of send or of the context, or wraps [ErrNoReply] at the end of the
-// schedule.
+// schedule. A pong updates the estimate of the round trip.
 func (r *Client) Repeat(ctx context.Context, to swim.ID, schedule Schedule, send func(number uint64) error) (Reply, error) {
 	replies := make(chan Reply, 1)
 	number := r.Expect(to, replies)
 	defer r.Forget(number)
+	var began time.Time
+	copies := 0
 	for wait := range schedule {
+		if copies == 0 {
+			began = time.Now() // a schedule may wait before its first entry
+		}
 		if err := r.env.DoErr(func() error { return send(number) }); err != nil {
 			return Reply{}, err
 		}
+		copies++
 		select {
 		case reply := <-replies:
+			if reply.isPong {
+				r.trips.Note(reply.From, reply.At.Sub(began), copies)
+			}
 			return reply, nil
 		case <-time.After(wait):
 		case <-ctx.Done():

@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -16,15 +17,14 @@ import (
 // stream, a who, and the answer has that of the other side. A member of release 0.2 ignores the extra bytes
 // and answers without any. So it is known to be old after one round trip, and counts no drop.
 type Features struct {
-	table     *feature.Table
-	ours      feature.Set
-	requests  *Client
-	roundTrip time.Duration
+	table    *feature.Table
+	ours     feature.Set
+	requests *Client
 }
 
-// NewFeatures returns an empty table. roundTrip is the longest round trip of the protocol.
-func NewFeatures(r *Client, roundTrip time.Duration) *Features {
-	f := &Features{ours: feature.Ours, requests: r, roundTrip: roundTrip}
+// NewFeatures returns an empty table.
+func NewFeatures(r *Client) *Features {
+	f := &Features{ours: feature.Ours, requests: r}
 	f.table = feature.NewTable(f.ask)
 	return f
 }
@@ -49,13 +49,14 @@ func (f *Features) Has(id swim.ID, one feature.Set) bool {
 	return theirs.Has(one)
 }
 
-// ask asks a member for its features, for about two round trips. Only a process at its address can
+// ask asks a member for its features, in up to four datagrams. Only a process at its address can
 // answer, so success also shows that the address is real.
 func (f *Features) ask(ctx context.Context, to swim.ID) (feature.Set, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	r, sent := f.requests, 0
-	schedule := slices.Values([]time.Duration{f.roundTrip / 8, f.roundTrip / 4, f.roundTrip / 2, f.roundTrip})
+	wait := r.trips.RetryAfter(to)
+	schedule := slices.Values([]time.Duration{wait, 2 * wait, 4 * wait, 8 * wait})
 	answer, err := r.Repeat(ctx, to, schedule, func(number uint64) error {
 		if err := r.MayAsk(to); err != nil {
 			return err
@@ -80,7 +81,12 @@ func (f *Features) ask(ctx context.Context, to swim.ID) (feature.Set, error) {
 // askByStream passes the answer of a stream to the request with a number.
 func (f *Features) askByStream(ctx context.Context, to swim.ID, question []byte, number uint64) {
 	r := f.requests
-	err := r.streams.AskAddress(ctx, to.Addr().AddrPort(), question, func(m link.Message) error {
+	flight, err := r.budget.Acquire(ctx, pace.Transmission{To: to, Class: pace.Message, IsStream: true, IsRepeat: true})
+	if err != nil {
+		return // the question has ended
+	}
+	defer flight.End()
+	err = r.streams.AskAddress(ctx, to.Addr().AddrPort(), question, func(m link.Message) error {
 		m.Body = append(binary.BigEndian.AppendUint64(nil, number), m.Body...)
 		r.HandleReply(m)
 		return nil

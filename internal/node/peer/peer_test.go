@@ -75,7 +75,7 @@ func TestWhoIsAnsweredOnlyWithANumberAndWhileWeTakePart(t *testing.T) {
 func TestFeaturesAreAskedForOnceByManyCallers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, p := parttest.IdleClient(t)
-		f := peer.NewFeatures(r, time.Second)
+		f := peer.NewFeatures(r)
 		var callers sync.WaitGroup
 		for range 10 {
 			callers.Go(func() {

@@ -74,6 +74,7 @@ func NewAdapter(cfg AdapterConfig) *Adapter {
 		Features: cfg.Features.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: cfg.Handle,
 		Go:   cfg.Loop.Go, // the loop calls it
 		Room: max(protocol.MaxPacket-keySpace-link.MaxHeader, rpc.MinRoom), RoundTrip: protocol.RoundTrip,
+		RoundTrips: cfg.Client.RoundTrips(), Budget: cfg.Client.Budget(),
 	})
 	return c
 }
@@ -95,6 +96,12 @@ func (c *Adapter) NoteNewcomer(id swim.ID) {
 func (c *Adapter) Call(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error) {
 	return c.endpoint.Call(ctx, to, question, answerSize)
 }
+
+// Window implements [Cluster].
+func (c *Adapter) Window() int { return c.requests.Budget().Window() }
+
+// RetryAfter implements [Cluster].
+func (c *Adapter) RetryAfter(id swim.ID) time.Duration { return c.requests.RoundTrips().RetryAfter(id) }
 
 // AppendNewcomers implements [Cluster].
 func (c *Adapter) AppendNewcomers(b []byte) []byte {
@@ -173,12 +180,15 @@ func (c *Adapter) datagram(to swim.ID, body []byte) error {
 	})
 }
 
-func (c *Adapter) stream(ctx context.Context, to swim.ID, body []byte, opening, silence time.Duration) (result []byte, err error) {
+func (c *Adapter) stream(ctx context.Context, to swim.ID, call rpc.StreamCall) (result []byte, err error) {
 	r := c.current()
 	if !r.self.Active() || !r.others.IsActive(to) {
 		return nil, peer.ErrNotMember
 	}
-	question := link.Question{Head: link.AppendMessage(nil, link.KindCall, r.self.ID, to), Payload: body, Opening: opening, Silence: silence}
+	question := link.Question{
+		Head: link.AppendMessage(nil, link.KindCall, r.self.ID, to), Payload: call.Body,
+		Opening: call.Timeout, Silence: call.Timeout, AnswerSize: call.AnswerSize, Flight: call.Flight,
+	}
 	err = c.requests.Streams().Ask(ctx, to, question, func(m link.Message) error {
 		result = m.Body
 		return nil

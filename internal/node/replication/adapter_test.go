@@ -13,7 +13,7 @@ import (
 func TestIdleNodeKeepsNoRoster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, p := parttest.IdleClient(t)
-		c := NewAdapter(AdapterConfig{Loop: p.Loop, Client: client, Features: peer.NewFeatures(client, time.Second)})
+		c := NewAdapter(AdapterConfig{Loop: p.Loop, Client: client, Features: peer.NewFeatures(client)})
 		defer c.End()
 		for range 2 {
 			time.Sleep(2 * rosterLife)

@@ -25,10 +25,12 @@ type pair struct {
 	got     []string
 }
 
-func (p *pair) AppendNewcomers(b []byte) []byte { return b }
-func (p *pair) KnowsNewcomers([]byte) bool      { return true }
-func (p *pair) Refusal() error                  { return nil }
-func (p *pair) Go(f func(context.Context))      { go f(p.t.Context()) }
+func (p *pair) AppendNewcomers(b []byte) []byte  { return b }
+func (p *pair) KnowsNewcomers([]byte) bool       { return true }
+func (p *pair) Window() int                      { return 1 << 20 }
+func (p *pair) RetryAfter(swim.ID) time.Duration { return 10 * time.Millisecond }
+func (p *pair) Refusal() error                   { return nil }
+func (p *pair) Go(f func(context.Context))       { go f(p.t.Context()) }
 
 func (p *pair) Members() Members {
 	p.mu.Lock()

@@ -77,7 +77,7 @@ const (
 	roundsInPeriod = 50
 	longestRound   = 100 * time.Millisecond
 	timeForMember  = 200 * time.Microsecond
-	// bytesInRound bounds the batches of all members together, as far as minBatch allows.
+	// bytesInRound bounds the memory for the batches of all members together, as far as minBatch allows.
 	bytesInRound, minBatch = 16 << 20, 16 << 10
 )
 
@@ -252,7 +252,7 @@ func (o *outbox[T]) batchFor(c *cursor) batch[T] {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	after := max(c.taken, o.dropped)
-	size := min(max(bytesInRound/(1+len(o.cursors)), minBatch), replica.BatchSize)
+	size := min(max(min(bytesInRound/(1+len(o.cursors)), o.cluster.Window()), minBatch), replica.BatchSize)
 	return batch[T]{o.items[after-o.dropped:], after, after - c.taken, o.droppedAt, size}
 }
 

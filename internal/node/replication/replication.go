@@ -22,6 +22,10 @@ type Cluster interface {
 	Members() Members
 	// Call returns the result of [Answer] at a member. Its errors are those of package rpc.
 	Call(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error)
+	// Window returns how many bytes the node may have on their way. It does not wait.
+	Window() int
+	// RetryAfter returns after how long the answer of a member is late. It does not wait.
+	RetryAfter(swim.ID) time.Duration
 	// AppendNewcomers appends the members that have just become active here. It does not wait.
 	AppendNewcomers([]byte) []byte
 	// KnowsNewcomers reports whether we have heard of those of another member.

@@ -15,7 +15,7 @@ import (
 // run, so no wall clock is involved. The result is too early by at most the time that the question took.
 type starts struct {
 	cluster Cluster
-	quick   time.Duration // a question that takes longer is repeated
+	quick   time.Duration // a question that takes longer is repeated, unless the path is that long
 	ours    time.Time
 
 	mu    sync.Mutex
@@ -49,7 +49,7 @@ func (s *starts) of(ctx context.Context, id swim.ID) (time.Time, error) {
 		if earliest := asked.Add(-time.Duration(binary.BigEndian.Uint64(answer))); earliest.After(started) {
 			started = earliest
 		}
-		if took := time.Since(asked); took <= precise || try > 0 && took <= s.quick {
+		if took := time.Since(asked); took <= precise || try > 0 && took <= max(s.quick, s.cluster.RetryAfter(id)) {
 			break
 		}
 	}

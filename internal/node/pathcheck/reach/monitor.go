@@ -175,6 +175,9 @@ func (m *Monitor) Finish(now swim.Instant, trials []Trial) {
 	m.due = now.Add(wait)
 }
 
+// Abandon ends a round in place of [Monitor.Finish], without a result. The next one is due after a [Pause].
+func (m *Monitor) Abandon(now swim.Instant) { m.isRunning, m.due = false, now.Add(Pause) }
+
 // Postpone lets the next round wait for a witness that will soon be there.
 func (m *Monitor) Postpone() { m.due = max(m.due, m.ended.Add(Pause/2)) }
 
@@ -202,7 +205,7 @@ func (m *Monitor) retain(trials []Trial) {
 			if t.isAlive() != isAlive || len(m.retained) == Witnesses {
 				continue
 			}
-			s := suspect{Witness: Witness{ID: t.ID, Seed: t.Seed, HasFailed: t.fails()}, isSilent: !t.HasAnswered}
+			s := suspect{Witness: Witness{ID: t.ID, Seed: t.Seed, HasFailed: t.Fails()}, isSilent: !t.HasAnswered}
 			if i := slices.IndexFunc(before, func(o suspect) bool { return o.ID == t.ID }); i >= 0 && s.isSilent {
 				s.heard = before[i].heard
 			}

@@ -77,7 +77,8 @@ func (t *Trial) IsAstray() bool {
 	return t.HasAnswered && t.Outcomes[Echo].Fails() && t.Outcomes[Dial].Fails()
 }
 
-func (t *Trial) fails() bool {
+// Fails reports whether some path was tried in vain.
+func (t Trial) Fails() bool {
 	for _, o := range t.Outcomes {
 		if o.Fails() {
 			return true

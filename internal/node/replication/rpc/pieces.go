@@ -105,7 +105,7 @@ func (c *Endpoint) HandleDatagram(ctx context.Context, from swim.ID, body []byte
 	if s == nil {
 		return nil, err
 	}
-	s.until = time.Now().Add(2 * c.cfg.RoundTrip)
+	s.until = c.keptUntil(from)
 	switch {
 	case s.isAnswered && p.kind == pieceFetch:
 		return cut(pieceResult, p.number, s.data, p.offset, room).bytes(), nil
@@ -123,13 +123,18 @@ func (c *Endpoint) HandleDatagram(ctx context.Context, from swim.ID, body []byte
 	return piece{pieceGot, p.number, len(s.data), len(s.data), nil}.bytes(), nil
 }
 
+// keptUntil returns when a call may be forgotten if its caller sends nothing more.
+func (c *Endpoint) keptUntil(caller swim.ID) time.Time {
+	return time.Now().Add(4 * longestPause * c.cfg.RoundTrips.RetryAfter(caller))
+}
+
 // serve answers a call whose last piece has arrived.
 func (c *Endpoint) serve(ctx context.Context, from swim.ID, s *served, last piece, room int) {
 	t, result := &c.pieces, c.Answer(ctx, s.data)
 	first := cut(pieceResult, last.number, result, 0, room)
 	t.mu.Lock()
 	t.bytes += len(result) - s.size
-	*s = served{assembly: assembly{data: result, size: len(result)}, isAnswered: true, until: time.Now().Add(2 * c.cfg.RoundTrip)}
+	*s = served{assembly: assembly{data: result, size: len(result)}, isAnswered: true, until: c.keptUntil(from)}
 	if len(last.data) == last.total && len(first.data) == len(result) || t.bytes > maxServedBytes { // a repetition is served again
 		t.remove(callID{from.Addr(), last.number})
 	}

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/feature"
-	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -41,9 +41,8 @@ type Config struct {
 	Features func(context.Context, swim.ID) (feature.Set, error)
 	// Datagram sends at most Room bytes to [Endpoint.HandleDatagram] of a member.
 	Datagram func(to swim.ID, body []byte) error
-	// Stream returns the result of [Endpoint.Answer] of a member. It fails if the stream does not open in
-	// time, or then makes no progress for the time of silence.
-	Stream func(ctx context.Context, to swim.ID, body []byte, opening, silence time.Duration) ([]byte, error)
+	// Stream returns the result of [Endpoint.Answer] of a member.
+	Stream func(ctx context.Context, to swim.ID, call StreamCall) ([]byte, error)
 	// Relay returns a random active member other than this one and the target.
 	Relay func(target swim.ID) (swim.ID, bool)
 	// Handle answers the question of another member.
@@ -51,15 +50,25 @@ type Config struct {
 	// Go starts a goroutine.
 	Go func(func())
 
-	Room      int
-	RoundTrip time.Duration // the longest
+	RoundTrips *pace.RoundTrips
+	Budget     *pace.Budget
+	Room       int
+	RoundTrip  time.Duration // of the protocol
+}
+
+// A StreamCall is a call that travels over a stream.
+type StreamCall struct {
+	Body       []byte
+	AnswerSize int // about
+	// Timeout is for how long the stream may fail to open, or make no progress.
+	Timeout time.Duration
+	Flight  *pace.Flight
 }
 
 // An Endpoint makes and answers calls. Its methods may be called concurrently.
 type Endpoint struct {
-	cfg     Config
-	streams chan struct{} // has a token for each call over a stream
-	pieces  pieces
+	cfg    Config
+	pieces pieces
 
 	mu      sync.Mutex
 	detours map[path]detour
@@ -86,15 +95,12 @@ const (
 	byRelay
 )
 
-const (
-	maxStreams = 128
-	// detourTime is after how many round trips the usual way is tried again.
-	detourTime = 120
-)
+// detourTime is after how many round trips the usual way is tried again.
+const detourTime = 120
 
 // New returns an endpoint.
 func New(cfg Config) *Endpoint {
-	return &Endpoint{cfg: cfg, streams: make(chan struct{}, maxStreams), detours: make(map[path]detour)}
+	return &Endpoint{cfg: cfg, detours: make(map[path]detour)}
 }
 
 // Call returns the answer of a member, which is expected to have about answerSize bytes. It tries each way
@@ -116,7 +122,7 @@ func (c *Endpoint) call(ctx context.Context, to swim.ID, body []byte, answerSize
 		case w == byRelay:
 			answer, known.via, err = c.relay(ctx, known.via, to, body, answerSize)
 		default:
-			answer, err = c.direct(ctx, w, to, body, answerSize)
+			answer, err = c.direct(ctx, w, attempt{to, body, answerSize, failed != nil})
 		}
 		if err == nil || errors.Is(err, ErrOlder) {
 			if i > 0 {
@@ -168,17 +174,34 @@ func (c *Endpoint) Expire() {
 	maps.DeleteFunc(c.detours, func(_ path, d detour) bool { return now.After(d.until) })
 }
 
-func (c *Endpoint) direct(ctx context.Context, w way, to swim.ID, body []byte, answerSize int) (result []byte, err error) {
-	switch theirs, err := c.cfg.Features(ctx, to); {
+// An attempt is a call that is about to take one of the ways.
+type attempt struct {
+	to         swim.ID
+	body       []byte
+	answerSize int
+	isRepeat   bool // another way has failed
+}
+
+// transmission describes some bytes of the attempt for the budget.
+func (a attempt) transmission(bytes int, isStream bool) pace.Transmission {
+	t := pace.Transmission{To: a.to, Class: pace.Bulk, Bytes: bytes, IsStream: isStream, IsRepeat: a.isRepeat}
+	if a.isRepeat {
+		t.Class = pace.BulkRepeat
+	}
+	return t
+}
+
+func (c *Endpoint) direct(ctx context.Context, w way, a attempt) (result []byte, err error) {
+	switch theirs, err := c.cfg.Features(ctx, a.to); {
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", errUnknown, err)
 	case !theirs.Has(feature.Calls):
 		return nil, ErrOlder
 	}
 	if w == byStream {
-		result, err = c.stream(ctx, to, body, answerSize)
+		result, err = c.stream(ctx, a)
 	} else {
-		result, err = c.datagrams(ctx, to, body)
+		result, err = c.datagrams(ctx, a)
 	}
 	if err != nil {
 		return nil, err
@@ -186,14 +209,12 @@ func (c *Endpoint) direct(ctx context.Context, w way, to swim.ID, body []byte, a
 	return readResult(result)
 }
 
-func (c *Endpoint) stream(ctx context.Context, to swim.ID, body []byte, answerSize int) ([]byte, error) {
-	select {
-	case c.streams <- struct{}{}:
-		defer func() { <-c.streams }()
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+func (c *Endpoint) stream(ctx context.Context, a attempt) ([]byte, error) {
+	flight, err := c.cfg.Budget.Acquire(ctx, a.transmission(len(a.body), true))
+	if err != nil {
+		return nil, err
 	}
-	// What waits in buffers or at a relay shows no progress. The open streams share our bandwidth.
-	transfer := time.Duration(len(body)+answerSize) * time.Second / link.MinRate * time.Duration(1+len(c.streams)/8)
-	return c.cfg.Stream(ctx, to, body, 2*c.cfg.RoundTrip, 2*c.cfg.RoundTrip+transfer)
+	defer flight.End()
+	timeout := max(2*c.cfg.RoundTrip, 2*c.cfg.RoundTrips.StreamTime(a.to))
+	return c.cfg.Stream(ctx, a.to, StreamCall{a.body, a.answerSize, timeout, flight})
 }

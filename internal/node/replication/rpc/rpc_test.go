@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/feature"
+	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -48,7 +49,9 @@ func (n *network) start(t *testing.T) *Endpoint {
 	n.random = rand.New(rand.NewPCG(1, 2))
 	t.Cleanup(func() { time.Sleep(time.Minute) })
 	for i := range n.couriers {
+		trips := pace.NewRoundTrips(roundTrip)
 		n.couriers[i] = New(Config{
+			RoundTrips: trips, Budget: pace.NewBudget(trips, roundTrip),
 			Room: room, RoundTrip: roundTrip, Go: func(f func()) { go f() },
 			Relay:    func(swim.ID) (swim.ID, bool) { return member(2), true },
 			Handle:   func(question []byte) ([]byte, error) { time.Sleep(n.work); return reversed(question), nil },
@@ -62,12 +65,12 @@ func (n *network) start(t *testing.T) *Endpoint {
 				}
 				return feature.Ours, nil
 			},
-			Stream: func(ctx context.Context, to swim.ID, body []byte, opening, _ time.Duration) ([]byte, error) {
+			Stream: func(ctx context.Context, to swim.ID, call StreamCall) ([]byte, error) {
 				if n.noStreams {
-					time.Sleep(opening)
+					time.Sleep(call.Timeout)
 					return nil, errSilent
 				}
-				return n.couriers[numberOf(to)].Answer(ctx, body), nil
+				return n.couriers[numberOf(to)].Answer(ctx, call.Body), nil
 			},
 		})
 	}
@@ -177,7 +180,9 @@ func FuzzDatagrams(f *testing.F) {
 			}
 			return nil
 		}
+		trips := pace.NewRoundTrips(roundTrip)
 		c := New(Config{
+			RoundTrips: trips, Budget: pace.NewBudget(trips, roundTrip),
 			Room: room, RoundTrip: roundTrip, Go: serving.Go, Datagram: check,
 			Handle:   func([]byte) ([]byte, error) { return make([]byte, 5000), nil },
 			Features: func(context.Context, swim.ID) (feature.Set, error) { return 0, nil },

@@ -5,16 +5,17 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/selkie-go/selkie/swim"
+	"github.com/selkie-go/selkie/internal/node/pace"
 )
 
 // A transfer is a call of ours in datagrams. It sends pieces in bursts, each twice as large as what got
 // through of the one before.
 type transfer struct {
-	number uint64
-	room   int
-	call   []byte
-	got    int // bytes of the call that have arrived
+	attempt
+	number  uint64
+	room    int
+	got     int  // bytes of the call that have arrived
+	isHeard bool // the member has replied to some piece
 
 	isAnswered bool
 	total      int // bytes of the result
@@ -24,24 +25,27 @@ type transfer struct {
 
 const (
 	firstWindow, maxWindow = 8, 32 // pieces in a burst
-	// tries is how often a piece is sent within a round trip.
-	tries = 8
-	// maxWait is for how many round trips a member may work on a call.
+	// A piece is sent firstTries times before another way is tried, or laterTries times once the member has replied.
+	firstTries, laterTries = 4, 8
+	// The time between two copies doubles, up to longestPause times the first one.
+	longestPause = 4
+	// maxWait is for how many round trips of the protocol a member may work on a call.
 	maxWait = 60
 )
 
 // datagrams returns the result of a call.
-func (c *Endpoint) datagrams(ctx context.Context, to swim.ID, body []byte) ([]byte, error) {
-	t := &transfer{number: rand.Uint64(), room: c.cfg.Room, call: body, stride: c.cfg.Room - pieceHead}
-	id := callID{to.Addr(), t.number}
+func (c *Endpoint) datagrams(ctx context.Context, a attempt) ([]byte, error) {
+	t := &transfer{attempt: a, number: rand.Uint64(), room: c.cfg.Room, stride: c.cfg.Room - pieceHead}
+	id := callID{a.to.Addr(), t.number}
 	replies := c.pieces.open(id)
 	defer c.pieces.close(id)
 	for window := firstWindow; !t.isAnswered || len(t.result.data) < t.total; {
 		before := t.position()
-		if err := c.sendBurst(ctx, to, t, window, replies); err != nil {
+		if err := c.sendBurst(ctx, t, min(window, 1+c.cfg.Budget.Window()/t.room), replies); err != nil {
 			return nil, err
 		}
 		window = min(2*((t.position()-before)/t.stride+1), maxWindow)
+		t.isRepeat = false // this way works
 	}
 	return t.result.data, nil
 }
@@ -49,7 +53,7 @@ func (c *Endpoint) datagrams(ctx context.Context, to swim.ID, body []byte) ([]by
 // position grows with each byte that has arrived without a gap, in either direction.
 func (t *transfer) position() int {
 	if t.isAnswered {
-		return len(t.call) + len(t.result.data)
+		return len(t.body) + len(t.result.data)
 	}
 	return t.got
 }
@@ -57,9 +61,9 @@ func (t *transfer) position() int {
 // burst returns the next pieces, and the position when all are answered.
 func (t *transfer) burst(window int) (pieces []piece, end int) {
 	for end = t.position(); len(pieces) < window; {
-		switch offset := end - len(t.call); {
+		switch offset := end - len(t.body); {
 		case !t.isAnswered && offset < 0:
-			p := cut(pieceCall, t.number, t.call, end, t.room)
+			p := cut(pieceCall, t.number, t.body, end, t.room)
 			pieces, end = append(pieces, p), end+len(p.data)
 		case t.isAnswered && offset < t.total:
 			pieces = append(pieces, piece{pieceFetch, t.number, offset, t.total, make([]byte, t.room/amplification)})
@@ -73,9 +77,10 @@ func (t *transfer) burst(window int) (pieces []piece, end int) {
 
 // take handles a reply.
 func (t *transfer) take(reply *piece) {
+	t.isHeard = true
 	switch {
 	case reply.kind == pieceGot:
-		if reply.offset < len(t.call) {
+		if reply.offset < len(t.body) {
 			t.got = max(t.got, reply.offset)
 		}
 	case !t.isAnswered || reply.total == t.total:
@@ -87,38 +92,77 @@ func (t *transfer) take(reply *piece) {
 	}
 }
 
+// send sends pieces as soon as the budget has room for them. It sends nothing and returns no flight if a reply has come
+// by then.
+func (c *Endpoint) send(ctx context.Context, a attempt, pieces []piece, replies <-chan *piece) (*pace.Flight, error) {
+	bytes := 0
+	for _, p := range pieces {
+		bytes += pieceHead + len(p.data)
+	}
+	flight, err := c.cfg.Budget.Acquire(ctx, a.transmission(bytes, false))
+	if err != nil || a.isRepeat && len(replies) > 0 {
+		flight.End()
+		return nil, err
+	}
+	for _, p := range pieces {
+		if err := c.cfg.Datagram(a.to, p.bytes()); err != nil {
+			flight.End()
+			return nil, err
+		}
+	}
+	return flight, nil
+}
+
+// pauseAfter returns how long to wait for a reply to the nth copy of a piece, as a multiple of the first pause. A single
+// loss is common, so the second copy does not wait longer.
+func pauseAfter(copies int) time.Duration {
+	return min(time.Duration(1)<<min(max(copies-2, 0), laterTries), longestPause)
+}
+
 // sendBurst sends pieces, and returns when all are answered, or some are and the replies have stopped. Until
 // then it repeats the first one.
-func (c *Endpoint) sendBurst(ctx context.Context, to swim.ID, t *transfer, window int, replies <-chan *piece) (err error) {
-	pause := max(c.cfg.RoundTrip/tries, time.Millisecond)
-	again := time.NewTicker(pause)
-	defer again.Stop()
+func (c *Endpoint) sendBurst(ctx context.Context, t *transfer, window int, replies <-chan *piece) error {
 	begin := t.position()
 	burst, end := t.burst(window)
-	for i := 0; i < len(burst) && err == nil; i++ {
-		err = c.cfg.Datagram(to, burst[i].bytes())
-	}
-	for sent, last := 1, tries; err == nil && t.position() < end; {
+	flight, err := c.send(ctx, t.attempt, burst, nil)
+	defer func() { flight.End() }()
+	began, pause := time.Now(), c.cfg.RoundTrips.RetryAfter(t.to)
+	again := time.NewTimer(pause)
+	defer again.Stop()
+	// copies counts all that were sent of the first piece, and silent those since the member last said that it is busy.
+	copies, silent := 1, 1
+	for err == nil && t.position() < end {
 		select {
 		case reply := <-replies:
 			before := t.position()
+			if !t.isHeard {
+				c.cfg.RoundTrips.Note(t.to, time.Since(began), copies)
+			}
 			if t.take(reply); t.position() > before {
 				again.Reset(pause)
 			}
-			if reply.kind == pieceGot && reply.offset == len(t.call) { // the member works on it
-				last = min(sent+tries, maxWait*tries)
+			if reply.kind == pieceGot && reply.offset == len(t.body) && time.Since(began) < maxWait*c.cfg.RoundTrip {
+				silent = 0
 			}
 		case <-again.C:
 			if t.position() > begin {
 				return nil
 			}
-			if sent++; sent > last {
+			flight.Unanswered()
+			if silent == laterTries || silent == firstTries && !t.isHeard {
 				return errSilent
 			}
-			err = c.cfg.Datagram(to, burst[0].bytes())
+			repeat := t.attempt
+			repeat.isRepeat = true
+			flight, err = c.send(ctx, repeat, burst[:1], replies)
+			copies, silent = copies+1, silent+1
+			again.Reset(pause * pauseAfter(copies))
 		case <-ctx.Done():
 			err = context.Cause(ctx)
 		}
+	}
+	if err == nil {
+		flight.Answered()
 	}
 	return err
 }

@@ -1,0 +1,269 @@
+package pace
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A Budget limits the dials, repeats and bulk data that a node has on their way.
+//
+// Each transmission is a [Flight], which takes room in a window until it is answered or overdue. The window grows while
+// it is the limit and answers are prompt. It is halved when two members answer late, because one late member only shows
+// that this member is slow. Work that can be put off altogether asks [Budget.IsCalm] instead.
+type Budget struct {
+	trips *RoundTrips
+
+	mu      sync.Mutex
+	window  window
+	flying  []*Flight             // in the order of their numbers
+	waiting [numClasses][]*waiter // the oldest first
+	used    [numClasses]load      // by the flights
+	last    uint64                // the number of the latest flight
+	idle    time.Time             // since when there is no flight
+	alarm   *time.Timer           // admits waiters when a flight is overdue; nil until it is needed
+
+	// Flights up to settled say nothing new if they are late. They left before the latest cut, or before a flight that
+	// was prompt and so found no queue on our side.
+	settled        uint64
+	isDoubtful     bool      // a flight after these was late
+	slowest        swim.Addr // the member of the latest flight that was late
+	probesUsedTill time.Time // see AllowProbe
+	busyTill       time.Time
+}
+
+// A Class is the priority of a flight. A flight waits only for those of its own class and of the classes before it.
+type Class uint8
+
+// The classes, the most urgent first.
+const (
+	// Message is for messages and requests, whose callers wait, and for what the node needs to know before it sends.
+	Message Class = iota
+	// Bulk is for map entries and broadcasts.
+	Bulk
+	// BulkRepeat is for further copies of these. Members that have died must not hold up the others.
+	BulkRepeat
+	numClasses
+)
+
+// A Transmission describes what is about to be sent.
+type Transmission struct {
+	To       swim.ID
+	Class    Class
+	Bytes    int
+	IsStream bool
+	// IsRepeat says that an earlier copy was not answered. The time of an answer then means nothing.
+	IsRepeat bool
+}
+
+// load is what some flights take of the budget.
+type load struct{ bytes, streams int }
+
+const (
+	// A datagram and a stream cost these bytes beside their payload, for headers and for the handshake.
+	datagramCost, streamCost = 128, 1 << 10
+	// maxStreams is half of the connections that a member accepts.
+	maxStreams = 128
+)
+
+func (t Transmission) load() load {
+	if t.IsStream {
+		return load{t.Bytes + streamCost, 1}
+	}
+	return load{t.Bytes + datagramCost, 0}
+}
+
+type waiter struct {
+	Transmission
+	admitted chan *Flight
+}
+
+// NewBudget returns a budget with nothing on its way. roundTrip is as for [NewRoundTrips].
+func NewBudget(trips *RoundTrips, roundTrip time.Duration) *Budget {
+	return &Budget{trips: trips, window: window{target: max(roundTrip/5, minTarget), size: initialWindow}}
+}
+
+// minTarget is a delay that the scheduler alone may cause.
+const minTarget = 20 * time.Millisecond
+
+// Acquire waits until a transmission may leave. The caller has to end the flight. The error is the cause of the context.
+func (b *Budget) Acquire(ctx context.Context, t Transmission) (*Flight, error) {
+	if f, ok := b.TryAcquire(t); ok {
+		return f, nil
+	}
+	w := &waiter{t, make(chan *Flight, 1)}
+	b.mu.Lock()
+	b.waiting[t.Class] = append(b.waiting[t.Class], w)
+	b.admitWaiters(time.Now())
+	b.mu.Unlock()
+	select {
+	case f := <-w.admitted:
+		return f, nil
+	case <-ctx.Done():
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if i := slices.Index(b.waiting[t.Class], w); i >= 0 {
+		b.waiting[t.Class] = slices.Delete(b.waiting[t.Class], i, i+1)
+	} else {
+		b.land(<-w.admitted)
+	}
+	b.admitWaiters(time.Now())
+	return nil, context.Cause(ctx)
+}
+
+// TryAcquire is Acquire for a transmission that is left out if it would have to wait.
+func (b *Budget) TryAcquire(t Transmission) (*Flight, bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := time.Now()
+	if len(b.flying) == 0 && now.Sub(b.idle) > memory {
+		b.window.restart()
+	}
+	if !b.hasRoom(t) {
+		b.expire(now)
+	}
+	if len(b.waiting[t.Class]) > 0 || !b.hasRoom(t) {
+		return nil, false
+	}
+	return b.admit(t, now), true
+}
+
+// Window returns how many bytes may be on their way at present. A larger transmission travels alone.
+func (b *Budget) Window() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.window.size
+}
+
+// usedUpTo returns the load of a class and of those before it.
+func (b *Budget) usedUpTo(class Class) (sum load) {
+	for _, l := range b.used[:class+1] {
+		sum = load{sum.bytes + l.bytes, sum.streams + l.streams}
+	}
+	return sum
+}
+
+// hasRoom reports whether a transmission fits. One of each class always does, so no class starves.
+func (b *Budget) hasRoom(t Transmission) bool {
+	used, more := b.usedUpTo(t.Class), t.load()
+	return b.used[t.Class] == load{} || used.bytes+more.bytes <= b.window.size && used.streams+more.streams <= maxStreams
+}
+
+func (b *Budget) admit(t Transmission, now time.Time) *Flight {
+	l, used := t.load(), &b.used[t.Class]
+	*used = load{used.bytes + l.bytes, used.streams + l.streams}
+	b.last++
+	f := &Flight{budget: b, what: t, number: b.last, company: b.usedUpTo(numClasses - 1).bytes, isFlying: true}
+	if t.IsStream {
+		f.overdue = now.Add(b.trips.StreamTime(t.To))
+	} else {
+		f.depart(now)
+	}
+	b.flying = append(b.flying, f)
+	return f
+}
+
+// land gives back the room of a flight, unless that has happened before.
+func (b *Budget) land(f *Flight) {
+	if f.isFlying {
+		i := slices.Index(b.flying, f)
+		b.flying = slices.Delete(b.flying, i, i+1)
+		b.release(f)
+	}
+}
+
+func (b *Budget) release(f *Flight) {
+	l, used := f.what.load(), &b.used[f.what.Class]
+	*used, f.isFlying = load{used.bytes - l.bytes, used.streams - l.streams}, false
+	b.idle = time.Now()
+}
+
+// expire gives back the room of the flights that are overdue. It returns when the next one will be.
+func (b *Budget) expire(now time.Time) (next time.Time) {
+	b.flying = slices.DeleteFunc(b.flying, func(f *Flight) bool {
+		if now.Before(f.overdue) {
+			if next.IsZero() || f.overdue.Before(next) {
+				next = f.overdue
+			}
+			return false
+		}
+		b.release(f)
+		b.noteLate(f, now)
+		return true
+	})
+	return next
+}
+
+func (b *Budget) hasWaiters() bool {
+	return slices.ContainsFunc(b.waiting[:], func(queue []*waiter) bool { return len(queue) > 0 })
+}
+
+// admitWaiters lets those go that have room, and sets the alarm for the others.
+func (b *Budget) admitWaiters(now time.Time) {
+	if !b.hasWaiters() {
+		return
+	}
+	next := b.expire(now)
+	for class := range numClasses {
+		for w := b.takeWaiter(class); w != nil; w = b.takeWaiter(class) {
+			f := b.admit(w.Transmission, now)
+			if next.IsZero() || f.overdue.Before(next) {
+				next = f.overdue
+			}
+			w.admitted <- f
+		}
+	}
+	switch {
+	case !b.hasWaiters():
+	case b.alarm == nil:
+		b.alarm = time.AfterFunc(next.Sub(now), b.wake)
+	default:
+		b.alarm.Reset(next.Sub(now))
+	}
+}
+
+// takeWaiter removes the next waiter of a class, or returns nil if there is no room for it. Those for the member that
+// was last late let the others pass.
+func (b *Budget) takeWaiter(class Class) *waiter {
+	queue := b.waiting[class]
+	i := max(slices.IndexFunc(queue, func(w *waiter) bool { return w.To.Addr() != b.slowest }), 0)
+	if len(queue) == 0 || !b.hasRoom(queue[i].Transmission) {
+		return nil
+	}
+	w := queue[i]
+	b.waiting[class] = slices.Delete(queue, i, i+1)
+	return w
+}
+
+func (b *Budget) wake() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.admitWaiters(time.Now())
+}
+
+// notePrompt takes a flight that was answered in time, and waited on its way for some delay.
+func (b *Budget) notePrompt(f *Flight, delay time.Duration, now time.Time) {
+	if f.number > b.settled {
+		b.settled, b.isDoubtful = f.number, false
+	}
+	if b.hasWaiters() || 2*f.company > b.window.size {
+		b.window.grow(f.what.load().bytes, delay, now)
+	}
+}
+
+// noteLate takes a flight whose answer is late or missing.
+func (b *Budget) noteLate(f *Flight, now time.Time) {
+	if f.what.IsRepeat || f.number <= b.settled {
+		return
+	}
+	at := f.what.To.Addr()
+	if b.isDoubtful && at != b.slowest {
+		b.window.cut(f.company, now)
+		b.settled = b.last
+	}
+	b.isDoubtful, b.slowest = f.number > b.settled, at
+}

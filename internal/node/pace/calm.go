@@ -1,0 +1,74 @@
+package pace
+
+import "time"
+
+// Work that can be put off, such as diagnosis, waits until the node is calm. A node is busy while its own goroutines
+// run late, as they do on a crowded machine, or while the answers of several members come close to the timeout of a
+// probe. Its timeouts then say little about the network, and each further connection makes matters worse.
+
+// settleTime is for how long a node stays busy after it was last late.
+const settleTime = 2 * time.Second
+
+// NoteLateness records how long after its time the node got to some task.
+func (b *Budget) NoteLateness(late time.Duration) {
+	if late <= b.window.target { // the target never changes
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.busyTill = time.Now().Add(settleTime)
+}
+
+// UntilCalm returns how long the node will be busy if it is not late again. That is zero if it is calm.
+func (b *Budget) UntilCalm() time.Duration {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return max(time.Until(b.busyTill), time.Until(b.trips.slowAt().Add(settleTime)), 0)
+}
+
+// IsCalm reports whether the node has time for work that can be put off.
+func (b *Budget) IsCalm() bool { return b.UntilCalm() == 0 }
+
+// A busy node may test the ports of other members probeBurst times at once, and then once in probeInterval.
+const probeBurst, probeInterval = 6, time.Second
+
+// AllowProbe reports whether a connection may be opened to test the port of a member, and counts it. Such a test never
+// waits, and a single failure gets all that it needs. But when many members stop at once, each of the others would test
+// all of them, so a busy node leaves most to the timeouts of the protocol.
+func (b *Budget) AllowProbe() bool {
+	if b.IsCalm() {
+		return true
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	used := max(time.Until(b.probesUsedTill), 0) + probeInterval
+	if used > probeBurst*probeInterval {
+		return false
+	}
+	b.probesUsedTill = time.Now().Add(used)
+	return true
+}
+
+// A Deferral puts off a recurring task while the node is busy, but not for good. One goroutine owns it.
+type Deferral struct {
+	budget *Budget
+	since  time.Time // when the task was first put off; zero if it is not
+}
+
+// longestDeferral is after how long a task runs although the node is still busy.
+const longestDeferral = time.Minute
+
+// NewDeferral returns the deferral of one task.
+func (b *Budget) NewDeferral() Deferral { return Deferral{budget: b} }
+
+// Wait returns after how long to ask again, or zero if the task is to run now.
+func (d *Deferral) Wait() time.Duration {
+	wait := d.budget.UntilCalm()
+	if d.since.IsZero() {
+		d.since = time.Now()
+	}
+	if wait = min(wait, longestDeferral-time.Since(d.since)); wait <= 0 {
+		d.since = time.Time{}
+	}
+	return max(wait, 0)
+}

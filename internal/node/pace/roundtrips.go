@@ -1,0 +1,167 @@
+package pace
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// RoundTrips has an estimate of the round trip to each member, computed as in RFC 6298.
+type RoundTrips struct {
+	shortest, longest time.Duration // bounds of RetryAfter
+	slow              time.Duration // no path is that long
+	started           time.Time
+
+	mu         sync.Mutex
+	members    map[swim.Addr]estimate
+	overall    estimate  // of all samples; it stands in for a member that has none
+	slowMember swim.Addr // of the latest sample if that was slow, and otherwise zero
+	lastSlow   time.Time
+}
+
+// An estimate summarises the samples of one member. The zero value has none.
+type estimate struct {
+	mean, deviation micros
+	// backoff is the least time to wait for the next answer, after one that came only when its question was repeated.
+	backoff micros
+	// least and leastBefore are the shortest samples of the epoch of the latest one, and of the last epoch before it
+	// that had any. Thus a path that has become longer is not taken for a congested one for good.
+	least, leastBefore micros
+	epoch              uint32
+}
+
+// micros is a duration in microseconds. It halves the memory of an estimate.
+type micros int32
+
+func microsOf(d time.Duration) micros {
+	return micros(max(min(d, 5*time.Minute)/time.Microsecond, 1))
+}
+
+func (m micros) duration() time.Duration { return time.Duration(m) * time.Microsecond }
+
+const (
+	epochLength = 10 * time.Second
+	// maxBackoff is by what factor one late answer may raise the time until a repeat.
+	maxBackoff = 4
+)
+
+// NewRoundTrips returns estimates without samples. roundTrip is the time after which the protocol asks other members
+// to help with a probe.
+func NewRoundTrips(roundTrip time.Duration) *RoundTrips {
+	return &RoundTrips{
+		shortest: max(roundTrip/8, time.Millisecond), longest: 8 * max(roundTrip, time.Millisecond),
+		slow: max(roundTrip*4/5, minTarget), started: time.Now(), members: make(map[swim.Addr]estimate),
+	}
+}
+
+// Note records that a member has answered a question, which was sent a number of times. took counts from the first
+// copy. If there were several, it is unknown which one was answered, so the time is only an upper bound.
+func (r *RoundTrips) Note(member swim.ID, took time.Duration, copies int) {
+	if copies > 1 {
+		r.NoteBound(member, took, copies)
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	e, epoch := r.members[member.Addr()], uint32(time.Since(r.started)/epochLength)
+	e.add(microsOf(took), epoch)
+	r.overall.add(microsOf(took), epoch)
+	r.members[member.Addr()] = e
+	r.noteSpeed(member.Addr(), took)
+}
+
+// noteSpeed notes when two members in a row have answered slowly. One alone may just be a slow member.
+func (r *RoundTrips) noteSpeed(from swim.Addr, took time.Duration) {
+	if took < r.slow {
+		r.slowMember = swim.Addr{}
+		return
+	}
+	if r.slowMember != (swim.Addr{}) && r.slowMember != from {
+		r.lastSlow = time.Now()
+	}
+	r.slowMember = from
+}
+
+// slowAt returns when answers were last slow.
+func (r *RoundTrips) slowAt() time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.lastSlow
+}
+
+// NoteBound is Note for a time that may be longer than the round trip, such as that of a request with its handler. It
+// is no sample. But until there is one, an answer that is just as late does not cause a repeat.
+func (r *RoundTrips) NoteBound(member swim.ID, took time.Duration, copies int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	e := r.members[member.Addr()]
+	most := e.backoff.duration()
+	if copies > 1 {
+		most = maxBackoff * r.retryAfter(e)
+	}
+	if most > 0 {
+		e.backoff = microsOf(min(took+took/4, most))
+		r.members[member.Addr()] = e
+	}
+}
+
+func (e *estimate) add(sample micros, epoch uint32) {
+	if e.mean == 0 {
+		*e = estimate{mean: sample, deviation: sample / 2, least: sample, leastBefore: sample, epoch: epoch}
+		return
+	}
+	e.deviation += (max(sample-e.mean, e.mean-sample) - e.deviation) / 4
+	e.mean += (sample - e.mean) / 8
+	if epoch != e.epoch {
+		e.least, e.leastBefore, e.epoch = sample, e.least, epoch
+	}
+	e.least, e.backoff = min(e.least, sample), 0
+}
+
+// RetryAfter returns how long to wait for an answer of a member before the question is repeated.
+func (r *RoundTrips) RetryAfter(member swim.ID) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.retryAfter(r.members[member.Addr()])
+}
+
+func (r *RoundTrips) retryAfter(e estimate) time.Duration {
+	backoff := e.backoff.duration()
+	if e.mean == 0 {
+		e = r.overall
+	}
+	// On a steady path the deviation tends to zero, and the first delay would cause a repeat.
+	usual := e.mean.duration() + max(4*e.deviation.duration(), e.mean.duration()/4)
+	return min(max(usual, backoff, r.shortest), r.longest)
+}
+
+// handshakeTrips is how many round trips pass until a new stream has carried a question and its answer: one opens the
+// connection, one exchanges the greetings, and one the messages.
+const handshakeTrips = 3
+
+// StreamTime returns how long a small question to a member may take over a new stream, if nothing is lost.
+func (r *RoundTrips) StreamTime(member swim.ID) time.Duration {
+	return handshakeTrips * r.RetryAfter(member)
+}
+
+// base returns the round trip to a member when nothing waits on the way. Without a sample it errs on the long side.
+func (r *RoundTrips) base(member swim.ID) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	e := r.members[member.Addr()]
+	if e.mean == 0 {
+		return r.retryAfter(e)
+	}
+	return min(e.least, e.leastBefore).duration()
+}
+
+// Prune forgets the addresses without an active member, once they outnumber the active members.
+func (r *RoundTrips) Prune(active int, isActive func(swim.Addr) bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.members) > 2*active {
+		maps.DeleteFunc(r.members, func(at swim.Addr, _ estimate) bool { return !isActive(at) })
+	}
+}
