@@ -23,6 +23,9 @@ const (
 	// A member counts as heard if a packet of it came at most heardPeriods before the latest silent one went down. In
 	// that time, a node that is not cut off hears more than fewSenders, or most of a small cluster.
 	heardPeriods, fewSenders = 10, 4
+	// Verdicts can be a minute away. Meanwhile a member stops counting as heard after quietPeriods without a packet,
+	// which is longer than two of the slowest probes.
+	quietPeriods = 20
 	// returnTime is how long a member that has come back still counts towards the silent ones. When the network recovers,
 	// members return one after another, and the endpoints of the last must not be dropped when half of them are back.
 	returnTime = time.Minute
@@ -65,13 +68,18 @@ func SilentOf(members []selkie.Member) Silent {
 }
 
 // heard returns the senders that the node has heard since about the time at which the latest silent member went down.
+// It leaves out those that have long been quiet, unless they were heard after the latest member fell silent.
 func (s Silent) heard(r insight.Report) (addrs []netip.AddrPort) {
+	if len(s.members) == 0 {
+		return nil
+	}
 	var since time.Time
 	if i := slices.IndexFunc(s.members, func(m selkie.Member) bool { return m.State == selkie.Down }); i >= 0 {
 		since = s.members[i].Since.Add(-heardPeriods * r.Period)
 	}
 	for _, sender := range r.Senders {
-		if sender.Heard.After(since) {
+		isQuiet := time.Since(sender.Heard) >= quietPeriods*r.Period && sender.Heard.Before(s.members[0].Since)
+		if sender.Heard.After(since) && !isQuiet {
 			addrs = append(addrs, sender.Addr)
 		}
 	}

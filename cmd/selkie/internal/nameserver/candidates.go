@@ -16,6 +16,8 @@ type candidates struct {
 	trusted []netip.AddrPort
 	accused []accusedEndpoint
 	isStale bool // some of the trusted ones belong to members that are down
+	// isDoubted says that the agent may be cut off, and would keep an accused endpoint even after its verdict.
+	isDoubted bool
 }
 
 type accusedEndpoint struct {
@@ -23,9 +25,24 @@ type accusedEndpoint struct {
 	since time.Time
 }
 
+func isAccused(m selkie.Member) bool {
+	return m.State == selkie.Suspect && m.Cause != nil && m.Cause.Confirmed > 0
+}
+
+// afterVerdicts returns the members as they will be if no accused one refutes.
+func afterVerdicts(members []selkie.Member) []selkie.Member {
+	members = slices.Clone(members)
+	for i, m := range members {
+		if isAccused(m) {
+			members[i].State = selkie.Down
+		}
+	}
+	return members
+}
+
 // add adds a usable endpoint of a member.
 func (c *candidates) add(addr netip.AddrPort, m selkie.Member) {
-	if m.State == selkie.Suspect && m.Cause != nil && m.Cause.Confirmed > 0 {
+	if isAccused(m) {
 		c.accused = append(c.accused, accusedEndpoint{addr, m.Since})
 	} else {
 		c.trusted = append(c.trusted, addr)
@@ -41,7 +58,7 @@ func (c *candidates) choose() usable {
 		all = append(all, e.addr)
 	}
 	trusted := len(c.trusted)
-	if c.isStale {
+	if c.isDoubted {
 		trusted = len(all)
 	}
 	return usable{

@@ -42,7 +42,9 @@ type directory struct {
 	mu                sync.Mutex
 	members           []selkie.Member
 	silent            catalog.Silent
+	foreseen          catalog.Silent // after the verdicts on the accused members
 	stale, restarting []catalog.Offer
+	doubted           []string    // the services that have stale offers then
 	ports             portHistory // of the latest listing
 	listing           *listing    // nil while the node has no member list
 	asked             time.Time   // for a report
@@ -101,11 +103,15 @@ func (d *directory) current() *listing {
 	isPartial := report.Unjoined != nil
 	if hasChanged = hasChanged || d.listing == nil || d.listing.isPartial != isPartial; hasChanged {
 		d.members = slices.Collect(d.node.Members())
-		d.silent = catalog.SilentOf(d.members)
+		d.silent, d.foreseen = catalog.SilentOf(d.members), catalog.SilentOf(afterVerdicts(d.members))
 	}
 	stale, restarting := d.silent.Stale(report), catalog.Restarting(d.members)
-	if hasChanged || !slices.Equal(stale, d.stale) || !slices.Equal(restarting, d.restarting) {
-		d.stale, d.restarting = stale, restarting
+	var doubted []string
+	for _, o := range d.foreseen.Stale(report) {
+		doubted = append(doubted, o.Name)
+	}
+	if hasChanged || !slices.Equal(stale, d.stale) || !slices.Equal(restarting, d.restarting) || !slices.Equal(doubted, d.doubted) {
+		d.stale, d.restarting, d.doubted = stale, restarting, doubted
 		d.listing = d.list(isPartial)
 		d.ports = d.listing.ports
 	}
@@ -142,6 +148,9 @@ func (d *directory) list(isPartial bool) *listing {
 	}
 	for _, o := range d.stale {
 		found[o.Name].isStale = true
+	}
+	for _, name := range d.doubted {
+		found[name].isDoubted = true
 	}
 	if len(d.stale) > 0 {
 		l.whyStale = catalog.Explain(d.stale)
