@@ -365,6 +365,7 @@ func TestLongWaitIsCheap(t *testing.T) {
 }
 
 func TestMoreMembersThanAreAskedStartOneCluster(t *testing.T) {
+	skipUnlessLong(t)
 	const size = seedset.MaxAddresses + 16
 	for name, with := range map[string]func(*selkie.Config){
 		"a name": nodetest.Seeds(serviceName),

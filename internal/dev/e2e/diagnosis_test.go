@@ -65,33 +65,38 @@ func cut(network *mem.Network, at netip.AddrPort) {
 // of the smallest size for which it can be known, and larger ones.
 func TestNodeThatIsCutOffSaysSo(t *testing.T) {
 	for _, size := range []int{4, 31} {
-		synctest.Test(t, func(t *testing.T) {
-			network := mem.NewNetwork()
-			nodes := nodetest.Cluster(t, network, size)
-			time.Sleep(time.Minute)
-			for _, n := range nodes {
-				if all := n.Problems(); len(all) > 0 {
-					t.Errorf("of %d, all well: %v", size, all)
-				}
+		t.Run(fmt.Sprint(size, " members"), func(t *testing.T) {
+			if size > 10 {
+				skipUnlessLong(t)
 			}
-			cut(network, nodes[1].Self().Addr())
-			time.Sleep(12 * time.Second)
-			for range 10 {
-				if nodetest.ProblemOf(nodes[1], selkie.ProblemIsolated) == "" {
-					t.Errorf("of %d, cut off: %v", size, nodes[1].Problems())
-				}
+			synctest.Test(t, func(t *testing.T) {
+				network := mem.NewNetwork()
+				nodes := nodetest.Cluster(t, network, size)
 				time.Sleep(time.Minute)
-			}
-			if all := nodes[0].Problems(); len(all) > 0 {
-				t.Errorf("the others of %d: %v", size, all)
-			}
-			cut(network, netip.AddrPort{})
-			time.Sleep(2 * time.Minute)
-			for _, n := range nodes {
-				if all := n.Problems(); len(all) > 0 {
-					t.Errorf("of %d, healed: %v", size, all)
+				for _, n := range nodes {
+					if all := n.Problems(); len(all) > 0 {
+						t.Errorf("of %d, all well: %v", size, all)
+					}
 				}
-			}
+				cut(network, nodes[1].Self().Addr())
+				time.Sleep(12 * time.Second)
+				for range 10 {
+					if nodetest.ProblemOf(nodes[1], selkie.ProblemIsolated) == "" {
+						t.Errorf("of %d, cut off: %v", size, nodes[1].Problems())
+					}
+					time.Sleep(time.Minute)
+				}
+				if all := nodes[0].Problems(); len(all) > 0 {
+					t.Errorf("the others of %d: %v", size, all)
+				}
+				cut(network, netip.AddrPort{})
+				time.Sleep(2 * time.Minute)
+				for _, n := range nodes {
+					if all := n.Problems(); len(all) > 0 {
+						t.Errorf("of %d, healed: %v", size, all)
+					}
+				}
+			})
 		})
 	}
 }

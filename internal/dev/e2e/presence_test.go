@@ -91,6 +91,9 @@ func TestMembersThatLeaveSoonAreNotDown(t *testing.T) {
 		for quarters := range time.Duration(20) {
 			stay := quarters * latency / 4
 			t.Run(fmt.Sprintf("%v over %v, sealed %v", stay, latency, i == 3), func(t *testing.T) {
+				if quarters%3 != 0 {
+					skipUnlessLong(t)
+				}
 				synctest.Test(t, func(t *testing.T) {
 					network := mem.NewNetwork()
 					network.Latency = latency

@@ -24,6 +24,9 @@ func TestReadyNodeKnowsTheOwners(t *testing.T) {
 		"the list of members takes several pages": {130, 10, 1 << 30},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if c.members > 100 {
+				skipUnlessLong(t)
+			}
 			nodetest.OnLAN(t, c.members, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 				set(t, nodes[0].Map("m"), "k", "v")
 				nodetest.Settle(nodes, func(n *selkie.Node) bool { return numNamed(n) == c.members })
@@ -129,6 +132,9 @@ func TestLaterMembersDoNotDelayReadiness(t *testing.T) {
 func TestNodeIsReadyWhenJoinReturns(t *testing.T) {
 	for _, size := range []int{1, 5, 130} {
 		t.Run(fmt.Sprint(size, " members"), func(t *testing.T) {
+			if size > 100 {
+				skipUnlessLong(t)
+			}
 			nodetest.OnLAN(t, size, func(t *testing.T, network *mem.Network, _ []*selkie.Node) {
 				for i := range 20 {
 					n := nodetest.Start(t, network, parttest.Addr(size+i), nodetest.WithPadding(10))
@@ -153,6 +159,9 @@ func TestNodeWithoutIncomingDatagramsIsReadySoon(t *testing.T) {
 	for _, size := range []int{2, 5, 130} {
 		for _, latency := range []time.Duration{time.Millisecond, 40 * time.Millisecond} {
 			t.Run(fmt.Sprint(size, " members, ", latency), func(t *testing.T) {
+				if size > 100 {
+					skipUnlessLong(t)
+				}
 				nodetest.OnLAN(t, size, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 					nodetest.Settle(nodes, func(n *selkie.Node) bool { return numNamed(n) == size })
 					network.Change(func(n *mem.Network) { n.Lost, n.Latency = nodetest.Into(parttest.Addr(size)), latency })

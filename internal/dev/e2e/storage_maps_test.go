@@ -133,47 +133,52 @@ func TestMapsStayInAnOldStateUntilTheyHaveMoved(t *testing.T) {
 // Member 2 misses a deletion, and comes back after four days.
 func TestDeletedKeyStaysDeleted(t *testing.T) {
 	for name, othersRun := range map[string]bool{"all are stopped": false, "the others run": true} {
-		synctest.Test(t, func(t *testing.T) {
-			network, dirs := mem.NewNetwork(), []string{t.TempDir(), t.TempDir(), t.TempDir()}
+		t.Run(name, func(t *testing.T) {
 			if othersRun {
-				dirs[0], dirs[1] = "", "" // they would save their members each minute
+				skipUnlessLong(t)
 			}
-			nodes := make([]*selkie.Node, 3)
-			begin := func(which ...int) {
-				for _, i := range which {
-					nodes[i] = nodetest.Start(t, network, parttest.Addr(i), keeping(dirs[i]), nodetest.Seeds(parttest.Addr(0)), func(c *selkie.Config) { c.Protocol.Period = time.Minute })
-					time.Sleep(5 * time.Minute)
+			synctest.Test(t, func(t *testing.T) {
+				network, dirs := mem.NewNetwork(), []string{t.TempDir(), t.TempDir(), t.TempDir()}
+				if othersRun {
+					dirs[0], dirs[1] = "", "" // they would save their members each minute
 				}
-			}
-			begin(0, 1, 2)
-			set(t, nodes[0].Map("m"), "revoked", "x")
-			set(t, nodes[0].Map("m"), "valid", "x")
-			time.Sleep(time.Minute)
-			assert.Must(t, errors.Join(nodes[2].Close(), nodes[0].Map("m").Delete("revoked"), nodes[0].Sync(t.Context())))
-			var events atomic.Int32
-			go func(m *selkie.Map) {
-				for range m.Watch(t.Context()) {
-					events.Add(1)
+				nodes := make([]*selkie.Node, 3)
+				begin := func(which ...int) {
+					for _, i := range which {
+						nodes[i] = nodetest.Start(t, network, parttest.Addr(i), keeping(dirs[i]), nodetest.Seeds(parttest.Addr(0)), func(c *selkie.Config) { c.Protocol.Period = time.Minute })
+						time.Sleep(5 * time.Minute)
+					}
 				}
-			}(nodes[1].Map("m"))
-			if !othersRun {
-				assert.Must(t, errors.Join(nodes[0].Close(), nodes[1].Close()))
-			}
-			if time.Sleep(4 * day); !othersRun {
-				begin(0, 1)
-			}
-			begin(2)
-			for _, n := range nodes {
-				wantEntries(t, n, "m", "valid=x")
-				assert.Equal(t, name+": the room is back", n.Stats().MapDeletedBytes == 0, othersRun)
-			}
-			assert.Equal(t, name+": events", events.Load(), 1)
-			_, aside, isAside := strings.Cut(nodetest.ProblemOf(nodes[2], selkie.ProblemSetAside), "copy is in ")
-			if assert.Equal(t, name+": set aside", isAside, othersRun); isAside {
-				dir := t.TempDir()
-				assert.Must(t, os.Rename(aside, filepath.Join(dir, mapsFileOnDisk)))
-				wantEntries(t, afterCrash(t, dir), "m", "revoked=x valid=x")
-			}
+				begin(0, 1, 2)
+				set(t, nodes[0].Map("m"), "revoked", "x")
+				set(t, nodes[0].Map("m"), "valid", "x")
+				time.Sleep(time.Minute)
+				assert.Must(t, errors.Join(nodes[2].Close(), nodes[0].Map("m").Delete("revoked"), nodes[0].Sync(t.Context())))
+				var events atomic.Int32
+				go func(m *selkie.Map) {
+					for range m.Watch(t.Context()) {
+						events.Add(1)
+					}
+				}(nodes[1].Map("m"))
+				if !othersRun {
+					assert.Must(t, errors.Join(nodes[0].Close(), nodes[1].Close()))
+				}
+				if time.Sleep(4 * day); !othersRun {
+					begin(0, 1)
+				}
+				begin(2)
+				for _, n := range nodes {
+					wantEntries(t, n, "m", "valid=x")
+					assert.Equal(t, name+": the room is back", n.Stats().MapDeletedBytes == 0, othersRun)
+				}
+				assert.Equal(t, name+": events", events.Load(), 1)
+				_, aside, isAside := strings.Cut(nodetest.ProblemOf(nodes[2], selkie.ProblemSetAside), "copy is in ")
+				if assert.Equal(t, name+": set aside", isAside, othersRun); isAside {
+					dir := t.TempDir()
+					assert.Must(t, os.Rename(aside, filepath.Join(dir, mapsFileOnDisk)))
+					wantEntries(t, afterCrash(t, dir), "m", "revoked=x valid=x")
+				}
+			})
 		})
 	}
 }

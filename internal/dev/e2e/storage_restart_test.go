@@ -145,7 +145,12 @@ func TestStopAndStartOfAllMembersReportsNobodyDown(t *testing.T) {
 				{order: [3]int{0, 2, 1}, startGap: 5 * time.Second, isNamed: true, isOlder: true},
 			} {
 				r.hosts, r.stopGap = hosts, stopGap
-				t.Run(fmt.Sprint(name, "/", stopGap, "/", i), func(t *testing.T) { synctest.Test(t, r.run) })
+				t.Run(fmt.Sprint(name, "/", stopGap, "/", i), func(t *testing.T) {
+					if stopGap > 0 && name != "swapped" {
+						skipUnlessLong(t)
+					}
+					synctest.Test(t, r.run)
+				})
 			}
 		}
 	}

@@ -99,6 +99,9 @@ func (s *site) wantHalf(d time.Duration, servers int) {
 func TestBalancersThatLoseGossipKeepEveryEndpoint(t *testing.T) {
 	for _, c := range []struct{ balancers, servers int }{{1, 1}, {1, 2}, {1, 4}, {2, 2}, {2, 4}, {3, 8}, {1, 30}, {2, 30}} {
 		t.Run(fmt.Sprint(c.balancers, "+", c.servers), func(t *testing.T) {
+			if c.servers > 10 {
+				skipUnlessLong(t)
+			}
 			atSite(t, c.balancers+c.servers, c.balancers, func(s *site) {
 				all := fmt.Sprintf("NOERROR %d, NOERROR 1", c.servers)
 				s.split(c.balancers)
