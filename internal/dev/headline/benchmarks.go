@@ -13,6 +13,7 @@ type benchmark struct {
 	name     string
 	scenario string
 	metrics  []metric
+	isExtra  bool // it runs only if it is named
 
 	members     int
 	tinyMembers int
@@ -32,6 +33,7 @@ var joinMetrics = []metric{
 	{"time", "until all know all names", "s"},
 	{"cpu", "CPU time", "s"},
 	{"suspicions", "refuted suspicions", ""},
+	{"deaths", "members declared down", ""},
 }
 
 // benchmarks run in this order. The slowest is last, so that the total time limit cuts it short first.
@@ -53,14 +55,21 @@ var benchmarks = []benchmark{
 	},
 	{name: "join", scenario: "join", members: 200, tinyMembers: 10, limit: 30 * time.Second, metrics: joinMetrics},
 	// This many members overload two cores. Some regressions show only then.
-	{name: "overload", scenario: "join", members: 400, tinyMembers: 30, limit: 2 * time.Minute, metrics: joinMetrics},
+	{
+		name: "overload", scenario: "join", members: 400, tinyMembers: 30, limit: time.Minute, duration: 20 * time.Second,
+		metrics: append(slices.Clone(joinMetrics),
+			metric{"total", "CPU time until then, or for 20 s", "s"}, metric{"close", "CPU time to close all", "s"}),
+	},
+	{name: "thousand", scenario: "join", members: 1000, tinyMembers: 40, limit: time.Minute, metrics: joinMetrics, isExtra: true},
 }
 
-// benchmarkNames returns the names of all benchmarks, separated by commas.
-func benchmarkNames() string {
+// benchmarkNames returns the names of the benchmarks, separated by commas.
+func benchmarkNames(withExtras bool) string {
 	var names []string
 	for _, b := range benchmarks {
-		names = append(names, b.name)
+		if withExtras || !b.isExtra {
+			names = append(names, b.name)
+		}
 	}
 	return strings.Join(names, ",")
 }
@@ -70,7 +79,7 @@ func selectBenchmarks(list string, tiny bool, limit time.Duration) ([]benchmark,
 	names := strings.Split(list, ",")
 	for _, name := range names {
 		if !slices.ContainsFunc(benchmarks, func(b benchmark) bool { return b.name == name }) {
-			return nil, fmt.Errorf("unknown benchmark %q: choose from %s", name, benchmarkNames())
+			return nil, fmt.Errorf("unknown benchmark %q: choose from %s", name, benchmarkNames(true))
 		}
 	}
 	var selected []benchmark

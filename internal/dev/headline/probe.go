@@ -25,7 +25,7 @@ var errProbeTimeout = errors.New("the probe did not finish in time and was kille
 
 // run runs a benchmark once, in a new process.
 func (p probe) run(ctx context.Context, b benchmark) (result, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, b.limit+b.warmup+b.duration+gracePeriod, errProbeTimeout)
+	ctx, cancel := context.WithTimeoutCause(ctx, b.limit+b.warmup+2*b.duration+gracePeriod, errProbeTimeout)
 	defer cancel()
 	cmd := command(ctx, ".", p.path, "-members", fmt.Sprint(b.members), "-limit", b.limit.String(),
 		"-warmup", b.warmup.String(), "-duration", b.duration.String(), b.scenario)

@@ -41,6 +41,7 @@ func (m Member) Active() bool { return m.State == "alive" || m.State == "suspect
 type Report struct {
 	Members    []Member
 	Stats      selkie.Stats `json:",omitzero"`
+	Problems   []string     `json:",omitzero"`
 	Goroutines int
 	Memory     int // bytes of heap and stacks
 }

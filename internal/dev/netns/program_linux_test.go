@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"os"
 	"runtime"
+	"strconv"
 	"testing"
 	"time"
 
@@ -60,7 +61,7 @@ func logLevel() slog.Level {
 }
 
 // serve prints what happens, and does what the lines of standard input say:
-// "report", or "tell" and a text to be broadcast.
+// "report", "write" and the size of a value, or "tell" and a text to be broadcast.
 func serve(node *selkie.Node) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -76,7 +77,15 @@ func serve(node *selkie.Node) {
 			for m := range node.Members() {
 				r.Members = append(r.Members, MemberOf(m))
 			}
+			for _, p := range node.Problems() {
+				r.Problems = append(r.Problems, p.Text)
+			}
 			Print(Line{Time: time.Now(), Report: r})
+		case "write":
+			size, _ := strconv.Atoi(text)
+			if err := node.Map("m").Set("key", make([]byte, size)); err != nil {
+				os.Stderr.WriteString(err.Error() + "\n")
+			}
 		case "tell":
 			if err := node.Broadcast([]byte(text)); err != nil {
 				os.Stderr.WriteString(err.Error() + "\n")

@@ -65,6 +65,9 @@ func (f *Flight) Answered() {
 		case f.what.IsRepeat || f.departed.IsZero():
 		case delay > b.window.target+slowStart:
 			b.noteLate(f, now)
+			if b.window.isCautious(now) { // the bytes do arrive, so the link is full and not broken
+				b.busyFor(settleTime+delay, now)
+			}
 		default:
 			b.notePrompt(f, delay, now)
 		}

@@ -195,7 +195,6 @@ func (p *Checker) Run() {
 		p.resumes = p.env.Clock().Add(wait)
 		return
 	}
-	wasCalm := p.budget.IsCalm()
 	witnesses := p.monitor.Begin(p.candidates())
 	if !self.Active() {
 		witnesses = nil
@@ -223,7 +222,7 @@ func (p *Checker) Run() {
 		}
 		if all.Wait(); p.env.Context().Err() == nil {
 			p.env.DoIfOpen(func() {
-				if wasCalm && !p.budget.IsCalm() && slices.ContainsFunc(results, reach.Trial.Fails) {
+				if !p.budget.IsCalm() && slices.ContainsFunc(results, reach.Trial.HasTimedOut) {
 					p.monitor.Abandon(p.env.Clock()) // our own load may be the cause
 					return
 				}

@@ -22,33 +22,33 @@ func startNode(name, seed string) (*selkie.Node, error) {
 }
 
 // startCluster starts members that join the first one, with a pause after each. It returns when all
-// know all names, or else when the time limit has passed.
-func startCluster(cfg config, pause time.Duration) (nodes []*selkie.Node, converged bool, err error) {
+// know all names, or else when the time limit has passed. firstIDs are the identities with which they started.
+func startCluster(cfg config, pause time.Duration) (nodes []*selkie.Node, firstIDs []selkie.ID, converged bool, err error) {
 	deadline := time.Now().Add(cfg.limit)
 	seed := ""
 	for i := range cfg.members {
 		if time.Now().After(deadline) {
-			return nodes, false, nil
+			return nodes, firstIDs, false, nil
 		}
 		node, err := startNode(fmt.Sprint("cache-", i), seed)
 		if err != nil {
-			return nil, false, err
+			return nil, nil, false, err
 		}
-		nodes = append(nodes, node)
+		nodes, firstIDs = append(nodes, node), append(firstIDs, node.Self().ID)
 		seed = nodes[0].Self().Addr().String()
 		time.Sleep(pause)
 	}
 	for _, node := range nodes {
 		if !awaitNames(node, cfg.members, deadline) {
-			return nodes, false, nil
+			return nodes, firstIDs, false, nil
 		}
 	}
-	return nodes, true, nil
+	return nodes, firstIDs, true, nil
 }
 
 // startConverged is startCluster for benchmarks that can measure nothing without a complete cluster.
 func startConverged(cfg config, pause time.Duration) ([]*selkie.Node, error) {
-	nodes, converged, err := startCluster(cfg, pause)
+	nodes, _, converged, err := startCluster(cfg, pause)
 	if err == nil && !converged {
 		err = errNotConverged(cfg)
 	}

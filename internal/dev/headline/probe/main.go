@@ -46,7 +46,7 @@ func main() {
 	flag.IntVar(&cfg.members, "members", 2, "the size of the cluster")
 	flag.DurationVar(&cfg.limit, "limit", time.Minute, "how long to wait for the cluster to converge")
 	flag.DurationVar(&cfg.warmup, "warmup", 0, "how long the cluster runs before the measurement")
-	flag.DurationVar(&cfg.duration, "duration", time.Second, "how long idle and request measure")
+	flag.DurationVar(&cfg.duration, "duration", 0, "how long idle and request measure, and how long the cluster of join runs")
 	flag.StringVar(&cfg.seed, "seed", "", "the address that a member process of kill joins")
 	flag.Parse()
 	go func() {
@@ -60,7 +60,7 @@ func main() {
 	json.NewEncoder(os.Stdout).Encode(measured)
 }
 
-// run runs a benchmark. Its nodes are never closed, because the process exits right afterwards.
+// run runs a benchmark. Its nodes need not be closed, because the process exits right afterwards.
 func run(name string, cfg config) (result, error) {
 	switch name {
 	case "join":

@@ -205,7 +205,7 @@ func (m *Monitor) retain(trials []Trial) {
 			if t.isAlive() != isAlive || len(m.retained) == Witnesses {
 				continue
 			}
-			s := suspect{Witness: Witness{ID: t.ID, Seed: t.Seed, HasFailed: t.Fails()}, isSilent: !t.HasAnswered}
+			s := suspect{Witness: Witness{ID: t.ID, Seed: t.Seed, HasFailed: t.fails()}, isSilent: !t.HasAnswered}
 			if i := slices.IndexFunc(before, func(o suspect) bool { return o.ID == t.ID }); i >= 0 && s.isSilent {
 				s.heard = before[i].heard
 			}

@@ -7,6 +7,7 @@ package reach
 
 import (
 	"net/netip"
+	"slices"
 
 	"github.com/selkie-go/selkie/swim"
 )
@@ -77,8 +78,12 @@ func (t *Trial) IsAstray() bool {
 	return t.HasAnswered && t.Outcomes[Echo].Fails() && t.Outcomes[Dial].Fails()
 }
 
-// Fails reports whether some path was tried in vain.
-func (t Trial) Fails() bool {
+// HasTimedOut reports whether some path has failed in a way that slowness could explain.
+func (t Trial) HasTimedOut() bool {
+	return slices.ContainsFunc(t.Outcomes[:], func(o Outcome) bool { return o == Silent || o == Unanswered })
+}
+
+func (t *Trial) fails() bool {
 	for _, o := range t.Outcomes {
 		if o.Fails() {
 			return true

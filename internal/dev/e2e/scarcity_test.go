@@ -1,0 +1,217 @@
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+// These tests check that narrow links and long paths cause no further work. With -v they print the figures of
+// docs/performance.md.
+
+// A meteredLink counts what a member sends, and can limit its rate. Datagrams and the segments of streams wait in one
+// queue, which drops datagrams when it is long.
+type meteredLink struct {
+	selkie.StreamTransport
+	bytes, dials atomic.Int64  // including what the queue drops
+	segment      chan struct{} // has a token while the queue has a segment of a stream
+
+	mu   sync.Mutex
+	rate int       // bytes a second; 0 is no limit
+	free time.Time // when the queue is empty
+}
+
+const (
+	longestQueue = 300 * time.Millisecond
+	kilobit      = 1000 / 8 // bytes
+)
+
+func (l *meteredLink) limit(rate int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.rate = rate
+}
+
+// enqueue returns after how long some bytes have left, or false if they may be dropped and are.
+func (l *meteredLink) enqueue(size int, mayDrop bool) (time.Duration, bool) {
+	l.bytes.Add(int64(size))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	queue := max(time.Until(l.free), 0)
+	if l.rate == 0 || mayDrop && queue > longestQueue {
+		return 0, l.rate == 0
+	}
+	l.free = time.Now().Add(queue + time.Duration(size)*time.Second/time.Duration(l.rate))
+	return time.Until(l.free), true
+}
+
+func (l *meteredLink) WriteTo(b []byte, to netip.AddrPort) error {
+	wait, ok := l.enqueue(len(b), true)
+	if ok && wait == 0 {
+		return l.StreamTransport.WriteTo(b, to)
+	}
+	if ok {
+		b = slices.Clone(b)
+		time.AfterFunc(wait, func() { l.StreamTransport.WriteTo(b, to) })
+	}
+	return nil
+}
+
+func (l *meteredLink) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	l.dials.Add(1)
+	conn, err := l.StreamTransport.Dial(ctx, to)
+	return meteredConn{conn, l}, err
+}
+
+func (l *meteredLink) Accept() (net.Conn, error) {
+	conn, err := l.StreamTransport.Accept()
+	return meteredConn{conn, l}, err
+}
+
+type meteredConn struct {
+	net.Conn
+	link *meteredLink
+}
+
+func (c meteredConn) Write(b []byte) (written int, err error) {
+	for size := 0; written < len(b) && err == nil; written += size {
+		size = min(len(b)-written, 1400)
+		c.link.segment <- struct{}{}
+		if wait, _ := c.link.enqueue(size, false); wait > 0 {
+			time.Sleep(wait)
+		}
+		<-c.link.segment
+		size, err = c.Conn.Write(b[written : written+size])
+	}
+	return written, err
+}
+
+// withMeteredLinks runs a test with a settled cluster whose paths have a round trip.
+func withMeteredLinks(t *testing.T, size int, roundTrip time.Duration, test func(*testing.T, []*selkie.Node, []*meteredLink)) {
+	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Minute) }) // for what is still in a queue
+		network := mem.NewNetwork()
+		network.Latency = roundTrip / 2
+		var nodes []*selkie.Node
+		var links []*meteredLink
+		for i := range size {
+			nodes = append(nodes, nodetest.Start(t, network, parttest.Addr(i), nodetest.Seeds(parttest.Addr(0)), func(c *selkie.Config) {
+				links = append(links, &meteredLink{StreamTransport: c.Transport.(selkie.StreamTransport), segment: make(chan struct{}, 1)})
+				c.Transport = links[i]
+			}))
+			time.Sleep(37 * time.Millisecond)
+		}
+		time.Sleep(20 * time.Second)
+		test(t, nodes, links)
+		nodetest.WantCalm(t, nodes)
+	})
+}
+
+func TestFigureOfANarrowUpload(t *testing.T) {
+	size := scaled(12, 30)
+	for _, c := range []struct {
+		name          string
+		kilobits      int
+		roundTrip     time.Duration
+		writes, bytes int
+		pause         time.Duration
+		mostCopies    float64
+	}{
+		{"one large value", 512, 40 * time.Millisecond, 1, 60_000, 0, 1.3},
+		{"one large value on a long path", 256, 300 * time.Millisecond, 1, 60_000, 0, 1.3},
+		{"a burst of small values", 512, 40 * time.Millisecond, 200, 1000, 0, 1.3},
+		{"more small values than the link carries", 256, 40 * time.Millisecond, 60, 1000, 200 * time.Millisecond, 1.5},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			withMeteredLinks(t, size, c.roundTrip, func(t *testing.T, nodes []*selkie.Node, links []*meteredLink) {
+				links[1].limit(c.kilobits * kilobit)
+				began, before := time.Now(), links[1].bytes.Load()
+				for i := range c.writes {
+					assert.Must(t, nodes[1].Map("m").Set(strconv.Itoa(i), make([]byte, c.bytes)))
+					time.Sleep(c.pause)
+				}
+				needed := (size - 1) * c.writes * c.bytes
+				least := time.Duration(needed/(c.kilobits*kilobit)) * time.Second
+				for time.Sleep(time.Second); nodes[1].Stats().PendingWrites > 0 && time.Since(began) < 3*least; {
+					time.Sleep(time.Second / 4)
+				}
+				assert.AtMost(t, "time", time.Since(began), least*3/2)
+				copies := float64(links[1].bytes.Load()-before) / float64(needed)
+				if t.Logf("%.2f copies for each member", copies); copies > c.mostCopies {
+					t.Errorf("the writer has sent %.2f copies for each member, want at most %.1f", copies, c.mostCopies)
+				}
+			})
+		})
+	}
+}
+
+func TestLargeRequestsThroughANarrowUploadAreSentOnce(t *testing.T) {
+	const callers, size = 20, 50_000
+	withMeteredLinks(t, 5, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, links []*meteredLink) {
+		for _, n := range nodes[1:] {
+			nodetest.Receive(n, func(m selkie.Message) { assert.Must(t, m.Respond(nil)) })
+		}
+		links[0].limit(256 * kilobit)
+		before := links[0].bytes.Load()
+		var turn atomic.Int64
+		assert.Must(t, atOnce(callers, func() error {
+			return nodetest.AskWithin(time.Minute, nodes[0], nodes[1+turn.Add(1)%4], make([]byte, size))
+		}))
+		assert.AtMost(t, "bytes", int(links[0].bytes.Load()-before), callers*size*11/10)
+	})
+}
+
+func TestMemberWithANarrowUploadDoesNotDelayWritesToOthers(t *testing.T) {
+	withMeteredLinks(t, 8, 2*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, links []*meteredLink) {
+		links[7].limit(256 * kilobit)
+		fill(t, nodes[7].Map("slow"), 4, 50_000)
+		fill(t, nodes[0].Map("m"), 100, 10_000)
+		assert.AtMost(t, "1 MB", timeUntil(nodes[:7], 0, func(n *selkie.Node) bool {
+			_, ok := n.Map("m").Get("99")
+			return ok
+		}), time.Second)
+		time.Sleep(time.Minute)
+	})
+}
+
+func TestFigureOfALongPath(t *testing.T) {
+	payload := make([]byte, 1000)
+	for name, send := range map[string]func(from, to *selkie.Node, i int) error{
+		"write":     func(from, _ *selkie.Node, i int) error { return from.Map("m").Set(strconv.Itoa(i), payload) },
+		"broadcast": func(from, _ *selkie.Node, _ int) error { return from.Broadcast(payload) },
+		"request":   func(from, to *selkie.Node, _ int) error { return nodetest.AskWithin(time.Minute, from, to, payload) },
+	} {
+		var bytes, dials [2]int
+		for i, roundTrip := range []time.Duration{time.Millisecond, 300 * time.Millisecond} {
+			withMeteredLinks(t, 5, roundTrip, func(t *testing.T, nodes []*selkie.Node, links []*meteredLink) {
+				for _, n := range nodes[1:] {
+					nodetest.Receive(n, nodetest.Echo)
+				}
+				bytesBefore, dialsBefore := links[0].bytes.Load(), links[0].dials.Load()
+				for k := range 20 {
+					next := time.Now().Add(time.Second)
+					assert.Must(t, send(nodes[0], nodes[1+k%4], k))
+					time.Sleep(time.Until(next))
+				}
+				bytes[i], dials[i] = int(links[0].bytes.Load()-bytesBefore), int(links[0].dials.Load()-dialsBefore)
+			})
+		}
+		t.Logf("a %s takes %.2f times the bytes of a LAN", name, float64(bytes[1])/float64(bytes[0]))
+		assert.AtMost(t, fmt.Sprint("bytes of 20 ", name, "s"), bytes[1], bytes[0]*12/10)
+		assert.AtMost(t, "dials", dials[1], dials[0]+1)
+	}
+}
