@@ -5,12 +5,14 @@ import (
 	"net/netip"
 	"runtime"
 	"strconv"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -84,4 +86,29 @@ func TestEmptyMapsStayOnlyWhileTheyAreUsed(t *testing.T) {
 			assert.Equal(t, "the entry of "+m.name+" has arrived", ok, true)
 		}
 	})
+}
+
+func TestProblemWarnsBeforeTombstonesFillTheirRoom(t *testing.T) {
+	n, _ := idleNode(t, Config{})
+	now, name := time.Now(), strings.Repeat("m", replica.MaxName)
+	isProblemAfter := func(change func(*replica.Store)) bool {
+		n.maps.replicated.With(change)
+		n.maps.diagnose(now, func(ID) bool { return false })
+		return n.maps.problems.Has(now, problem.Maps)
+	}
+	deleteUpTo := func(size int) func(*replica.Store) {
+		return func(s *replica.Store) {
+			for s.Usage().Deleted < size {
+				now = now.Add(time.Millisecond)
+				_, err := s.Write(now, name, name[20:]+strconv.FormatUint(s.Writes(), 10), nil)
+				assert.Must(t, err)
+			}
+		}
+	}
+	assert.Equal(t, "a problem at 47 MiB", isProblemAfter(deleteUpTo(47<<20)), false)
+	assert.Equal(t, "a problem at 49 MiB", isProblemAfter(deleteUpTo(49<<20)), true)
+	assert.Equal(t, "a problem after they have expired", isProblemAfter(func(s *replica.Store) {
+		s.Run(replica.Remembered + time.Hour)
+		s.Sweep(now)
+	}), false)
 }

@@ -4,11 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
+	"net/netip"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
@@ -132,5 +136,78 @@ func TestIdleClusterSendsNothingForItsData(t *testing.T) {
 		}
 		before := besideProtocol()
 		assert.Equal(t, "datagrams and streams", besideProtocol(), before)
+	})
+}
+
+// The member's own probes are rare after a cut, and the others do not compare while their maps keep changing.
+func TestMemberThatWasDeclaredDownCatchesUpAtOnce(t *testing.T) {
+	for _, length := range []time.Duration{20 * time.Second, 23 * time.Second} {
+		nodetest.OnLAN(t, 5, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+			keepWriting(t, nodes[1], time.Second/2)
+			cutWhere(network, func(from, to netip.AddrPort) bool {
+				return from.String() == parttest.Addr(2) || to.String() == parttest.Addr(2)
+			})
+			set(t, nodes[0].Map("m"), "k", "v")
+			time.Sleep(length)
+			cutWhere(network, nil)
+			timeUntil(nodes, 4, func(n *selkie.Node) bool { return n != nodes[2] && nodetest.Count(n, selkie.Alive) == 5 })
+			assert.AtMost(t, "from its return until it has the write", timeUntil(nodes[2:3], 0, hasEntries(2)), time.Second/2)
+		})
+	}
+}
+
+// keepWriting changes one key until the node is closed.
+func keepWriting(t *testing.T, n *selkie.Node, every time.Duration) {
+	go func() {
+		for i := 0; n.Map("busy").Set("k", fmt.Append(nil, i)) == nil; i++ {
+			select {
+			case <-time.After(every):
+			case <-t.Context().Done():
+				return
+			}
+		}
+	}()
+}
+
+func TestReadersMayAppendToAValue(t *testing.T) {
+	nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
+		set(t, nodes[0].Map("m"), "merged", "a")
+		set(t, nodes[1].Map("m"), "merged", "b")
+		set(t, nodes[0].Map("plain"), "k", "v")
+		time.Sleep(time.Second)
+		for _, m := range []*selkie.Map{nodes[0].Map("m"), nodes[0].Map("plain"), nodes[1].Map("plain")} {
+			next, stop := iter.Pull(m.Watch(t.Context()))
+			watched, _ := next()
+			stop()
+			got, _ := m.Get(watched.Key)
+			var results []string
+			values := [][]byte{append(watched.Value, '1'), append(got, '2'), append(maps.Collect(m.All())[watched.Key], '3'), append(got, '4')}
+			for _, value := range values {
+				results = append(results, string(value[len(got):]))
+			}
+			assert.Equal(t, "what the readers appended", results, []string{"1", "2", "3", "4"})
+		}
+	}, mergingWords)
+}
+
+func TestEmptiedMapIsFreed(t *testing.T) {
+	nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
+		held := nodes[0].Map("held")
+		for _, name := range []string{"held", "emptied", "in use"} {
+			fill(t, nodes[0].Map(name), 2, 1)
+			fill(t, nodes[0].Map(name), 2, 2)
+			assert.Must(t, nodes[0].Map(name).Delete("0"))
+		}
+		emptied, inUse := weak.Make(nodes[0].Map("emptied")), weak.Make(nodes[0].Map("in use"))
+		time.Sleep(time.Second)
+		assert.Must(t, errors.Join(nodes[1].Map("emptied").Delete("1"), held.Delete("1")))
+		time.Sleep(time.Second)
+		runtime.GC()
+		assert.Equal(t, "the emptied map is freed", emptied.Value() == nil, true)
+		assert.Equal(t, "the map with an entry is kept", inUse.Value() != nil, true)
+		set(t, nodes[1].Map("held"), "k", "v")
+		time.Sleep(time.Second)
+		_, ok := held.Get("k")
+		assert.Equal(t, "an emptied map that is still used gets entries", ok, true)
 	})
 }

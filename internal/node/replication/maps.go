@@ -29,7 +29,9 @@ type Maps struct {
 
 	digests    chan digest
 	seeds      chan seed
-	handing    chanMutex // one Sync at a time compares whole copies
+	heard      chan swim.ID // a member to catch up with
+	catchUps   atomic.Int32 // how many more attempts are made to get the writes that we missed while we were down
+	handing    chanMutex    // one Sync at a time compares whole copies
 	isComplete atomic.Bool
 	completed  loop.Notifier // when isComplete becomes true
 	wasAlone   atomic.Bool   // the copy is complete only because we found nobody
@@ -93,7 +95,8 @@ const maxWrites = 1 << 16
 func NewMaps(cluster Cluster, store *replica.Store, cfg MapsConfig) *Maps {
 	m := &Maps{
 		cfg: cfg, cluster: cluster, turn: newChanMutex(), store: store, ran: time.Now(),
-		digests: make(chan digest, 1), seeds: make(chan seed, 16), handing: newChanMutex(), gossiper: newGossiper(cluster),
+		digests: make(chan digest, 1), seeds: make(chan seed, 16), heard: make(chan swim.ID, 1),
+		handing: newChanMutex(), gossiper: newGossiper(cluster),
 	}
 	m.out = outbox[key]{cluster: cluster, period: cfg.Period, limit: maxWrites, keep: 2 * cfg.Period, send: m.send, hasJoined: m.IsComplete}
 	m.With(func(*replica.Store) {})

@@ -12,7 +12,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file decides when whole copies are compared: after joining, and when digests differ.
+// This file decides when whole copies are compared: after joining, after being declared down, and when digests differ.
 
 // A digest is that of the store of another member.
 type digest struct {
@@ -83,6 +83,41 @@ func (m *Maps) Heard(from swim.ID) {
 	if !m.IsComplete() || m.wasAlone.Load() {
 		m.sources.note(from, false)
 	}
+	if m.catchUps.Load() > 0 {
+		m.offerCatchUp(from)
+	}
+}
+
+// maxCatchUps is how many members are tried after we were declared down. After that, digests find the difference.
+const maxCatchUps = 3
+
+// NoteDeclaredDown notes that a member has told us that we were declared down, so writers have left us out. Digests
+// would show that late: they come with the answers to our probes, which are rare after an outage. It does not wait.
+func (m *Maps) NoteDeclaredDown(from swim.ID) {
+	m.catchUps.Store(maxCatchUps)
+	m.offerCatchUp(from)
+}
+
+func (m *Maps) offerCatchUp(with swim.ID) {
+	select {
+	case m.heard <- with:
+	default:
+	}
+}
+
+// catchUp gets the writes that we missed while we were down.
+func (m *Maps) catchUp(ctx context.Context, with swim.ID) {
+	if m.catchUps.Load() <= 0 || !m.cluster.Members().IsActive(with) {
+		return
+	}
+	left := m.catchUps.Add(-1)
+	switch flags, err := m.repair(ctx, with, true); {
+	case errors.Is(err, rpc.ErrOlder):
+		m.sketch(with)
+	case flags&flagComplete == 0:
+		return
+	}
+	m.catchUps.CompareAndSwap(left, 0) // unless it has happened again meanwhile
 }
 
 // LostSource returns a member that may have the entries of the cluster and was lost before we had them, or
@@ -121,6 +156,8 @@ func (m *Maps) Run(ctx context.Context) {
 			_, _ = m.copyFrom(ctx, s.id) // complete tries others
 			m.complete(ctx)
 			close(s.copied)
+		case id := <-m.heard:
+			m.catchUp(ctx, id)
 		case d := <-m.digests:
 			m.compare(ctx, d)
 			m.complete(ctx)
