@@ -25,7 +25,13 @@ type Entry struct {
 	place   uint64        // a hash of the map and key
 	expires time.Duration // of a deletion, in the running time of the store; 0 if it has expired
 	own     uint64        // the number of our latest write to the key; 0 if there was none
+	// revision orders merged values with the same Written, for members without the merge function. It is
+	// part of no hash, because release 0.3 does not know it.
+	revision uint8
 }
+
+// IsMerged reports whether the entry is a value that was written with a merge function.
+func (e *Entry) IsMerged() bool { return e.Written != Stamp{} }
 
 // latest returns the stamp of the latest write.
 func (e *Entry) latest() Stamp { return later(e.Stamp, e.Written) }

@@ -56,9 +56,11 @@ func (s *Store) takeOlder(now time.Time, e *Entry) (changed bool, err error) {
 
 // complete adds what the format lacks, as if the entry was written now.
 func (s *Store) complete(now time.Time, e *Entry) *Entry {
-	switch {
+	switch ours := s.Get(e.Map, e.Key); {
 	case e.Value != nil && s.Merge[e.Map] != nil:
 		e.Written = Stamp{Time: s.time(now)}
+	case e.Value != nil && ours != nil && ours.Stamp == e.Stamp: // it may be a merged value that is older or newer
+		e.Written = ours.Written
 	case e.Value == nil && (s.past.forgotten == 0 || e.Stamp.Time > s.past.forgotten):
 		e.expires = s.past.ran + Remembered
 	}

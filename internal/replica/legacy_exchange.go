@@ -141,6 +141,15 @@ func (s *Store) Begin(now time.Time, room int) []byte {
 // WantAll returns the item that asks for all entries.
 func WantAll() []byte { return []byte{itemWant} }
 
+// Want returns the item that asks for some entries. A member answers with those that it has with the same value.
+func Want(entries []*Entry) []byte {
+	sums := make([]uint64, len(entries))
+	for i, e := range entries {
+		sums[i] = e.sum
+	}
+	return appendWant(nil, sums)
+}
+
 // WantLarge reports whether an item says that some entries are larger than an item may be, and returns
 // the one that asks for them. It needs a way with more room.
 func WantLarge(item []byte) (want []byte, ok bool) {

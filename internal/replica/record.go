@@ -16,6 +16,7 @@ import (
 //	removal   entry without a value
 //	history   since u64 | away u64 | forgotten u64 | met u64 | ran u64
 //
+// The revision of a merged value is added to the kind of its entry, which release 0.3 does not read there.
 // Durations are in nanoseconds. On a disk, expires counts as ran does. Between members it is the time
 // that is left. It is 0 after the end.
 const (
@@ -44,8 +45,8 @@ func (e *Entry) record(from time.Duration) []byte {
 		b = appendNumbers(append(b, recordDeletion), 0)
 	case e.Value == nil:
 		b = appendNumbers(append(b, recordDeletion), uint64(max(e.expires-from, 1)))
-	case e.Written != Stamp{}:
-		b = appendNumbers(append(b, recordMerged), e.Written.Time, e.Written.Writer)
+	case e.IsMerged():
+		return e.append(appendNumbers(append(b, recordMerged), e.Written.Time, e.Written.Writer), itemEntry+e.revision)
 	default:
 		b = append(b, recordValue)
 	}
@@ -73,7 +74,9 @@ func readRecord(record []byte) (*Entry, error) {
 	if err != nil || expires < 0 || (e.Value == nil) != (kind == recordDeletion) {
 		return nil, ErrMalformed
 	}
-	e.Written, e.expires = written, expires
+	if e.Written, e.expires = written, expires; e.IsMerged() {
+		e.revision = rest[0] - itemEntry
+	}
 	return e, nil
 }
 

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"encoding/binary"
 	"maps"
 	"slices"
@@ -17,6 +18,7 @@ import (
 //	                                 1 and (place u64 | version u64)…
 //	get   | place u64…               how many places are answered u64 | records
 //	put   | records                  0, or 1 if some were refused
+//	functions                        an item for each map whose merge function the member has: its name
 type Repair struct {
 	store  *Store
 	theirs history
@@ -28,6 +30,11 @@ type Repair struct {
 
 	// Refused says that one side had no room for some entries, so that the copies still differ.
 	Refused bool
+	// Sent has the merged values that the other member lacked. Without their function it may have dropped them.
+	Sent []*Entry
+	// Disputed is a merged value of ours that differs from theirs, if we lack its function and cannot tell which
+	// of the two is later.
+	Disputed *Entry
 }
 
 // A listed is an entry of the other member.
@@ -38,6 +45,7 @@ const (
 	askList
 	askGet
 	askPut
+	askFunctions
 )
 
 const (
@@ -48,11 +56,14 @@ const (
 	branchSize             = 1 + 8
 )
 
-// NewRepair begins a repair.
+// NewRepair begins a repair. It does not use the store yet.
 func (s *Store) NewRepair() *Repair { return &Repair{store: s} }
 
 // Put returns the start of a question that hands over entries. [Store.AppendRecord] appends them.
 func Put() []byte { return []byte{askPut} }
+
+// AskFunctions returns the question whose answer has the items of [Store.Functions]. Release 0.3 refuses it.
+func AskFunctions() []byte { return []byte{askFunctions} }
 
 // IsTaken reports whether the answer to [Put] says that no entry was refused.
 func IsTaken(answer []byte) bool { return len(answer) == 1 && answer[0] == 0 }
@@ -76,7 +87,11 @@ func (r *Repair) Next(now time.Time) (question []byte) {
 		}
 	case len(r.offered) > 0:
 		for question = Put(); len(r.offered) > 0 && len(question) < BatchSize; r.offered = r.offered[1:] {
-			question = s.appendRecordsAt(question, r.offered[0])
+			for _, e := range s.tree.find(r.offered[0]) {
+				if question = s.AppendRecord(question, e); e.IsMerged() {
+					r.Sent = append(r.Sent, e)
+				}
+			}
 		}
 	case len(r.branches) > 0:
 		question = []byte{askList}
@@ -103,7 +118,9 @@ func (r *Repair) finish(now time.Time) {
 	if p.inherit(r.theirs); p.history != before {
 		s.SaveHistory(now)
 	}
-	s.exchange.vain = min(s.exchange.vain, 1)
+	if r.Disputed == nil {
+		s.exchange.vain = min(s.exchange.vain, 1)
+	}
 }
 
 // Handle takes the answer to the latest question. An error ends the repair.
@@ -192,12 +209,30 @@ func (r *Repair) handleRecords(now time.Time, answer []byte) error {
 		return ErrMalformed
 	}
 	r.Refused = r.store.takeRecords(now, answer[8:], r.theirs) != nil || r.Refused
+	if r.Disputed == nil && r.store.HasUnmerged() {
+		r.Disputed = r.store.disputed(answer[8:])
+	}
 	for _, w := range r.wanted[:count] {
 		if !r.store.has(w) { // ours is later, or both were merged
 			r.offered = append(r.offered, w.place)
 		}
 	}
 	r.wanted = r.wanted[count:]
+	return nil
+}
+
+// disputed returns a value that we have kept against one of some records only by its length or bytes, or nil.
+func (s *Store) disputed(records []byte) *Entry {
+	for record := range Items(records) {
+		theirs, err := readRecord(record)
+		if err != nil || !theirs.IsMerged() || s.Merge[theirs.Map] != nil {
+			continue
+		}
+		ours := s.Get(theirs.Map, theirs.Key)
+		if ours != nil && ours.Written == theirs.Written && ours.revision == theirs.revision && !bytes.Equal(ours.Value, theirs.Value) {
+			return ours
+		}
+	}
 	return nil
 }
 
@@ -231,8 +266,17 @@ func (s *Store) Answer(now time.Time, question []byte) ([]byte, error) {
 			return []byte{1}, nil
 		}
 		return []byte{0}, nil
+	case kind == askFunctions && len(rest) == 0:
+		return s.answerFunctions(), nil
 	}
 	return nil, ErrMalformed
+}
+
+func (s *Store) answerFunctions() (answer []byte) {
+	for _, name := range s.Functions() {
+		answer = AppendItem(answer, []byte(name))
+	}
+	return answer
 }
 
 func (s *Store) answerList(branches []byte) (answer []byte) {

@@ -48,6 +48,7 @@ type Store struct {
 	tree     tree                         // all entries
 	index    index                        // those that have not expired
 	clock    uint64                       // the latest time of a stamp
+	unmerged map[string]unmergedMap       // by name
 	accounts accounts
 	writes   uint64 // ours
 	pace     rate   // of our writes
@@ -175,7 +176,7 @@ func (s *Store) Sizes() map[string]int {
 func (s *Store) take(now time.Time, e *Entry) (changed bool, err error) {
 	before := s.entries[e.Map][e.Key]
 	if before != nil {
-		if e = s.resolve(before, e); e.version() == before.version() {
+		if e = s.resolve(before, e); e.version() == before.version() && e.revision == before.revision {
 			return false, nil
 		}
 		e.own = before.own
@@ -211,6 +212,7 @@ func (s *Store) insert(now time.Time, e *Entry) {
 		s.entries[e.Map] = make(map[string]*Entry)
 	}
 	s.accounts.count(e, 1)
+	s.countUnmerged(e, 1)
 	if before := s.entries[e.Map][e.Key]; before != nil {
 		s.unlist(before)
 	}
@@ -234,6 +236,7 @@ func (s *Store) remove(e *Entry) {
 func (s *Store) unlist(e *Entry) {
 	s.tree.remove(e, 0)
 	s.accounts.count(e, -1)
+	s.countUnmerged(e, -1)
 	if !e.isExpired() {
 		s.index.remove(e)
 	}

@@ -313,3 +313,21 @@ func TestErrClosedAsTheCauseOfAContextIsNotTakenForOurOwn(t *testing.T) {
 		})
 	}
 }
+
+func TestSyncTakesOneRoundTripOnALongPath(t *testing.T) {
+	const roundTrip = 300 * time.Millisecond
+	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+		fill(t, nodes[0].Map("load"), 500, 10)
+		keepWriting(t, nodes[0], 50*time.Millisecond)
+		network.Change(func(n *mem.Network) { n.Latency = roundTrip / 2 })
+		for i := range 8 {
+			time.Sleep(time.Second)
+			set(t, nodes[2].Map([]string{"plain", "m"}[i%2]), "k", fmt.Sprint(i))
+			began := time.Now()
+			assert.Must(t, nodes[2].Sync(t.Context()))
+			if i >= 2 { // at first the members are asked what they can do
+				assert.AtMost(t, "Sync", time.Since(began), roundTrip*5/4)
+			}
+		}
+	}, mergingWords)
+}

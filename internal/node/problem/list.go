@@ -21,6 +21,7 @@ const (
 	Lost        Kind = "lost"
 	Maps        Kind = "maps"
 	SetAside    Kind = "set-aside"
+	Unmerged    Kind = "unmerged"
 	Unreachable Kind = "unreachable"
 	Datagrams   Kind = "datagrams"
 	Streams     Kind = "streams"

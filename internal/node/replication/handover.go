@@ -5,10 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
@@ -16,7 +19,11 @@ import (
 
 // This file waits until another member has our entries.
 
-var errNobodyStays = errors.New("no other member stays")
+var (
+	errNobodyStays = errors.New("no other member stays")
+	errNoFunction  = errors.New("no member that stays has the merge function")
+	errNotKept     = errors.New("a member of an older release has other values, and may lack the merge function")
+)
 
 // AwaitJoinedOrSent waits until the maps of the cluster have arrived, or until another member has all our writes and
 // broadcasts. Before that, a node that is joining cannot tell to whom it has to hand them over.
@@ -43,35 +50,124 @@ func (m *Maps) Hurry() uint64 { return m.out.hurry() }
 
 // Sync waits until our writes up to a number are at another member. It returns false and no error if no
 // active member stays.
+//
+// The outbox usually gets the confirmation. Meanwhile Sync repairs only with the members that the outbox has no more
+// to offer to, so a late answer causes no work.
 func (m *Maps) Sync(ctx context.Context, last uint64) (isConfirmed bool, err error) {
-	began := time.Now()
-	var failed error
+	var repairs sync.WaitGroup
+	defer repairs.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var (
+		failed  error
+		results chan error // nil unless a repair runs
+		tried   []swim.ID  // by the latest repair
+		pause   time.Duration
+		resume  time.Time
+	)
 	for {
-		progress, members := m.out.progress.Next(), m.cluster.Members()
-		safe := m.out.status().safe
-		if safe >= last || len(members.Active()) == 0 {
-			return safe >= last, nil
+		progress, active := m.out.progress.Next(), m.out.update().Active()
+		switch {
+		case m.isConfirmed(last):
+			return true, nil
+		case len(active) == 0, errors.Is(failed, errNobodyStays) && containsAll(tried, active):
+			return false, nil
+		case ctx.Err() != nil:
+			return false, m.whyUnconfirmed(ctx, active, last, failed)
 		}
-		// The outbox may have dropped some while we were alone, and older members confirm nothing.
 		var handing chanMutex
-		if time.Since(began) > m.cfg.RoundTrip/4 || m.older.anyActive(members) {
+		candidates := m.beyondOutbox(active, last)
+		if results == nil && len(candidates) > 0 && !time.Now().Before(resume) {
 			handing = m.handing
 		}
 		select {
 		case handing <- struct{}{}:
-			failed = m.handToAny(ctx, members.Active())
-			if handing.unlock(); failed == nil || errors.Is(failed, errNobodyStays) {
-				return failed == nil, nil
-			}
-			_ = sleep(ctx, m.cfg.RoundTrip/8, progress)
+			result := make(chan error, 1)
+			results, tried, failed = result, candidates, nil
+			repairs.Go(func() {
+				defer m.handing.unlock()
+				result <- m.handToAny(ctx, candidates, last)
+			})
+		case failed = <-results:
+			pause = m.longerPause(pause)
+			results, resume = nil, time.Now().Add(pause)
 		case <-progress:
 		case <-time.After(m.cfg.RoundTrip / 8):
 		case <-ctx.Done():
 		}
-		if ctx.Err() != nil {
-			return false, fmt.Errorf("%d writes have reached no other member: %w", last-safe, cause(ctx, failed))
+	}
+}
+
+func containsAll(all, some []swim.ID) bool {
+	return !slices.ContainsFunc(some, func(id swim.ID) bool { return !slices.Contains(all, id) })
+}
+
+// longerPause returns the pause after a failed attempt, from the pause before it.
+func (m *Maps) longerPause(pause time.Duration) time.Duration {
+	return min(max(2*pause, m.cfg.RoundTrip/8), 2*m.cfg.Period)
+}
+
+// isConfirmed reports whether our writes up to a number are safe at other members.
+func (m *Maps) isConfirmed(last uint64) bool {
+	return m.out.status().safe >= last && len(m.unconfirmed.byMap(last)) == 0
+}
+
+// beyondOutbox returns those of some members that could confirm our writes up to a number, but only by a repair.
+func (m *Maps) beyondOutbox(members []swim.ID, last uint64) (found []swim.ID) {
+	isSafe, merged := m.out.status().safe >= last, m.unconfirmed.byMap(last)
+	for _, id := range members {
+		passed, mayConfirm := m.out.prospect(id)
+		if !isSafe && (!mayConfirm || m.older.has(id)) || m.mayKeepAny(id, merged, passed) {
+			found = append(found, id)
 		}
 	}
+	return found
+}
+
+// prospect returns up to which number the outbox sends a member no item any more, and whether the member's receipts can
+// still make items safe. They cannot if an earlier item was dropped, or the member may not have kept it.
+func (o *outbox[T]) prospect(id swim.ID) (passed uint64, mayConfirm bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	c := o.cursors[id.Addr()]
+	if c == nil {
+		return o.dropped, o.dropped <= o.safe
+	}
+	return max(c.taken, o.dropped), max(c.from, o.dropped) <= o.safe && c.taken < o.last()
+}
+
+// mayKeepAny reports whether a member may have the function of a map whose first unconfirmed write is at most a number.
+func (m *Maps) mayKeepAny(id swim.ID, firsts map[string]uint64, number uint64) bool {
+	l, isKnown := m.functions.of(id)
+	for name, first := range firsts {
+		if first <= number && (!isKnown || l.mayHave(name)) {
+			return true
+		}
+	}
+	return false
+}
+
+// whyUnconfirmed returns the error of a Sync whose context has ended.
+func (m *Maps) whyUnconfirmed(ctx context.Context, active []swim.ID, last uint64, failed error) error {
+	if errors.Is(failed, errNobodyStays) || errors.Is(failed, errNoFunction) { // that is so of some members only
+		failed = nil
+	}
+	if safe := m.out.status().safe; safe < last {
+		return fmt.Errorf("%d writes have reached no other member: %w", last-safe, cause(ctx, failed))
+	}
+	merged := m.unconfirmed.byMap(last)
+	if !slices.ContainsFunc(active, func(id swim.ID) bool { return m.mayKeepAny(id, merged, last) }) {
+		failed = errNoFunction
+	}
+	return unconfirmedValues(merged, cause(ctx, failed))
+}
+
+func unconfirmedValues(byMap map[string]uint64, why error) error {
+	names := slices.Sorted(maps.Keys(byMap))
+	if len(names) == 1 {
+		return fmt.Errorf("the merged values of the map %q are not safe: %w", names[0], why)
+	}
+	return fmt.Errorf("the merged values of the maps %q are not safe: %w", names, why)
 }
 
 // cause returns why a context has ended, with the error of the last attempt.
@@ -83,27 +179,42 @@ func cause(ctx context.Context, last error) error {
 }
 
 // HandOver waits until a member that stays has all our entries, whoever wrote them: their writers may have
-// handed them to us. There is nothing to do if all others leave, too.
+// handed them to us. Merged values need a member with their function, if we have it. There is nothing to do if all
+// others leave, too.
 func (m *Maps) HandOver(ctx context.Context) error {
-	m.With(func(*replica.Store) { m.out.hurry() }) // after the entries that are arriving
+	m.With(func(s *replica.Store) { // after the entries that are arriving
+		for _, e := range s.MergedValues() {
+			m.unconfirmed.add(keyOf(e), everything)
+		}
+		m.out.hurry()
+	})
 	if m.Status().Matches(0) {
 		return nil
 	}
-	for {
+	for pause := m.cfg.RoundTrip / 8; ; {
+		knowsAll := m.IsComplete() && m.cfg.HasMembers()
 		members := m.cluster.Members()
-		err := m.handToAny(ctx, members.Active())
+		err := m.handToAny(ctx, members.Active(), everything)
 		switch s := m.out.status(); {
 		case err == nil:
 			m.drain(ctx)
 			return nil
+		case errors.Is(err, errNoFunction) && knowsAll:
+			m.drain(ctx)
+			return unconfirmedValues(m.unconfirmed.byMap(everything), err)
 		case !errors.Is(err, errNobodyStays):
 		case s.safe < s.last && members.anyDown():
 			return fmt.Errorf("%d writes have reached nobody who stays: the other members are down", s.last-s.safe)
+		case len(m.unconfirmed.keys(s.last)) > 0 && members.anyDown():
+			return errors.New("merged values have reached nobody who stays: the other members are down")
 		default:
 			return nil
 		}
-		if sleep(ctx, m.cfg.RoundTrip/8, nil) != nil {
+		if sleep(ctx, pause, nil) != nil {
 			return fmt.Errorf("no member has confirmed the maps: %w", cause(ctx, err))
+		}
+		if errors.Is(err, errNotKept) || errors.Is(err, errNoFunction) {
+			pause = m.longerPause(pause)
 		}
 	}
 }
@@ -123,45 +234,107 @@ func (m *Maps) drain(ctx context.Context) {
 // maxHanding is with how many members a handover runs at once.
 const maxHanding = 8
 
-// handToAny hands our entries to the first of some members that takes them and stays. A member that is
-// slow, or has just died, delays the next only for a moment.
-func (m *Maps) handToAny(ctx context.Context, members []swim.ID) (failed error) {
-	rand.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
+// handToAny hands our entries to some members, until one that stays has them, and the merged values up to the write
+// with a number are safe. It tries a further member when one has failed, or none has answered for a round trip, so
+// a member that has just died delays the next only for a moment.
+func (m *Maps) handToAny(ctx context.Context, members []swim.ID, last uint64) (failed error) {
+	members = m.bestFirst(members, last)
 	var all sync.WaitGroup
 	defer all.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	results := make(chan error, maxHanding)
-	for running := 0; running+len(members) > 0; {
-		if len(members) > 0 && running < maxHanding {
+	results, answers := make(chan error, maxHanding), make(chan struct{}, 1)
+	var patience time.Duration
+	var noFunction error
+	for running, due := 0, 1; running+len(members) > 0; {
+		for ; due > 0 && len(members) > 0 && running < maxHanding; due-- {
 			to := members[0]
-			members, running = members[1:], running+1
-			all.Go(func() { results <- m.handTo(ctx, to) })
+			members, running, patience = members[1:], running+1, m.cfg.RetryAfter(to)
+			all.Go(func() { results <- m.handTo(ctx, to, last, answers) })
 		}
+		due = 1
 		select {
 		case err := <-results:
-			if running--; err == nil {
+			switch running--; {
+			case err == nil:
 				return nil
-			}
-			if ctx.Err() != nil {
-				return context.Cause(ctx)
-			}
-			if !errors.Is(err, errNobodyStays) {
+			case ctx.Err() != nil:
+				return cause(ctx, failed)
+			case errors.Is(err, errNoFunction): // only merged values are left, and the right member may be one of many
+				noFunction, members, due = err, m.mayKeepMerged(members, last), maxHanding
+			case !errors.Is(err, errNobodyStays):
 				failed = err
 			}
-		case <-time.After(m.cfg.RoundTrip / 4):
+		case <-answers:
+			due = 0
+		case <-time.After(patience):
 		}
 	}
-	return cmp.Or(failed, errNobodyStays)
+	return cmp.Or(failed, noFunction, errNobodyStays)
 }
 
-func (m *Maps) handTo(ctx context.Context, to swim.ID) error {
-	flags, err := m.repair(ctx, to, false)
+// mayKeepMerged removes the members that lack the functions of all unconfirmed writes up to a number.
+func (m *Maps) mayKeepMerged(members []swim.ID, last uint64) []swim.ID {
+	merged := m.unconfirmed.byMap(last)
+	return slices.DeleteFunc(members, func(id swim.ID) bool { return !m.mayKeepAny(id, merged, last) })
+}
+
+// bestFirst returns some members in random order, but those first that are known to have a merge function
+// that we need, and those last that are known to lack it.
+func (m *Maps) bestFirst(members []swim.ID, last uint64) []swim.ID {
+	var having, unknown, lacking []swim.ID
+	merged := m.unconfirmed.byMap(last)
+	for _, i := range rand.Perm(len(members)) {
+		switch l, isKnown := m.functions.of(members[i]); {
+		case len(merged) > 0 && !m.mayKeepAny(members[i], merged, last):
+			lacking = append(lacking, members[i])
+		case len(merged) > 0 && isKnown && !l.isOlder:
+			having = append(having, members[i])
+		default:
+			unknown = append(unknown, members[i])
+		}
+	}
+	return slices.Concat(having, unknown, lacking)
+}
+
+// handTo hands our entries to a member, and signals each of its answers. It returns nil if the member stays, and the
+// merged values up to the write with a number are safe now.
+func (m *Maps) handTo(ctx context.Context, to swim.ID, last uint64, answers chan struct{}) error {
+	r := m.store.NewRepair()
+	flags, err := m.runRepair(ctx, r, to, func(byte) bool {
+		loop.Signal(answers)
+		return true
+	})
+	var l functionList
 	switch {
 	case errors.Is(err, rpc.ErrOlder):
-		return m.handToOlder(ctx, to)
-	case err == nil && flags&flagLeaving != 0:
+		if l.isOlder, err = true, m.handToOlder(ctx, to); err == nil {
+			err = m.confirmAtOlder(ctx, to, last)
+		}
+	case err != nil:
+	case flags&flagLeaving != 0:
 		return errNobodyStays
+	case !m.unconfirmed.isEmpty():
+		if l, err = m.functionsOf(ctx, to, flags); err == nil {
+			m.confirmRepaired(r, l, last)
+		}
 	}
-	return err
+	m.out.progress.Notify()
+	switch {
+	case err != nil || len(m.unconfirmed.byMap(last)) == 0:
+		return err
+	case l.isOlder:
+		return errNotKept
+	}
+	return errNoFunction
+}
+
+// confirmRepaired confirms the merged writes up to a number that a repair has made safe at a member with some functions.
+// An older member has the values that it did not have to be sent. The next repair shows whether it has kept the others.
+func (m *Maps) confirmRepaired(r *replica.Repair, l functionList, last uint64) {
+	sent := make(map[key]bool, len(r.Sent))
+	for _, e := range r.Sent {
+		sent[keyOf(e)] = true
+	}
+	m.unconfirmed.confirmAll(last, func(k key) bool { return l.has(k.name) || l.isOlder && !sent[k] })
 }

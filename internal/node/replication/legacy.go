@@ -1,7 +1,9 @@
 package replication
 
 import (
+	"bytes"
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -63,6 +65,13 @@ func (o *olderMembers) add(id swim.ID, members Members) {
 	o.ids[id] = struct{}{}
 }
 
+func (o *olderMembers) has(id swim.ID) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	_, ok := o.ids[id]
+	return ok
+}
+
 func (o *olderMembers) anyActive(members Members) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -99,7 +108,7 @@ func (m *Maps) sketch(with swim.ID) {
 // handToOlder sends an older member the writes of ours that no member has confirmed. If we leave it also
 // gets all else that it lacks: the members that have those entries may be gone.
 func (m *Maps) handToOlder(ctx context.Context, to swim.ID) error {
-	if d := m.matched.Load(); d != nil && d.from == to && m.Status().Matches(d.sum) {
+	if m.isMatchedBy(to) {
 		return nil // also where no stream works
 	}
 	at := m.out.status()
@@ -123,6 +132,42 @@ func (m *Maps) handToOlder(ctx context.Context, to swim.ID) error {
 		return replica.ErrRate
 	}
 	return m.converse(ctx, to, [][]byte{first}, 0)
+}
+
+// isMatchedBy reports whether the latest digest of a member is that of our present copy.
+func (m *Maps) isMatchedBy(id swim.ID) bool {
+	d := m.matched.Load()
+	return d != nil && d.from == id && m.Status().Matches(d.sum)
+}
+
+// maxWanted is how many entries an older member is asked for at once. It answers with eight of the largest size.
+const maxWanted = 8
+
+// confirmAtOlder confirms the merged writes up to a number whose values an older member turns out to have.
+func (m *Maps) confirmAtOlder(ctx context.Context, at swim.ID, last uint64) error {
+	var values []*replica.Entry
+	m.With(func(s *replica.Store) {
+		for _, k := range m.unconfirmed.keys(last) {
+			values = append(values, k.in(s))
+		}
+	})
+	if m.isMatchedBy(at) {
+		m.unconfirmed.confirmAll(last, func(key) bool { return true })
+		return nil
+	}
+	for some := range slices.Chunk(values, maxWanted) {
+		answers, err := m.cluster.Ask(ctx, at, replica.Want(some))
+		if err != nil {
+			return err
+		}
+		for _, e := range some {
+			item := e.Append(nil)
+			if slices.ContainsFunc(answers, func(answer []byte) bool { return bytes.Equal(answer, item) }) {
+				m.unconfirmed.confirm(keyOf(e), last)
+			}
+		}
+	}
+	return nil
 }
 
 // maxReplies is more than the times that sketches can be split.

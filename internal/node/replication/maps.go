@@ -39,6 +39,11 @@ type Maps struct {
 	awaited    atomic.Pointer[swim.ID] // during a long wait for the maps: the member that waits too, or zero
 	refused    atomic.Uint64           // batches, by other members
 
+	ourFunctions byte // the flag that says whether we have merge functions
+	functions    functions
+	unconfirmed  unconfirmed
+	unmerged     unmerged
+
 	gossiper gossiper
 	older    olderMembers
 	matched  atomic.Pointer[digest] // the latest one that was equal to ours
@@ -52,6 +57,10 @@ type MapsConfig struct {
 	Period, RoundTrip time.Duration // of the protocol
 	MaxItem           int           // bytes in a packet of the protocol
 	Now               func() time.Time
+	// RetryAfter returns how long an answer of a member usually takes at most. It must not wait.
+	RetryAfter func(swim.ID) time.Duration
+	// WriterOf returns the number that stands for a member in the stamps of its writes.
+	WriterOf func(swim.ID) uint64
 	// IsSearching reports whether a seed that has not let us in yet may still do so. It may wait.
 	IsSearching func() bool
 	// WithoutAbsent removes those from a list of active members whose entries need not be waited for. It may wait.
@@ -72,11 +81,14 @@ type Status struct {
 	replica.Summary
 	replica.Usage
 	replica.Stats
-	writes uint64
+	writes      uint64
+	hasUnmerged bool
 }
 
 // A key stands for a write. The outbox holds no values: a member is sent the latest one.
 type key struct{ name, key string }
+
+func keyOf(e *replica.Entry) key { return key{e.Map, e.Key} }
 
 func (k key) in(s *replica.Store) *replica.Entry { return s.Get(k.name, k.key) }
 
@@ -84,8 +96,10 @@ func (k key) in(s *replica.Store) *replica.Entry { return s.Get(k.name, k.key) }
 const (
 	flagComplete = 1 << iota // the member has the maps of its cluster
 	flagLeaving
-	flagWasAlone // with flagComplete: it found no cluster, and has not copied the maps of one since
-	flagWaiting  // without flagComplete: it knows of a seed or a member that may have the maps, or awaits the member list
+	flagWasAlone    // with flagComplete: it found no cluster, and has not copied the maps of one since
+	flagWaiting     // without flagComplete: it knows of a seed or a member that may have the maps, or awaits the member list
+	flagNoFunctions // it has no merge function; release 0.3 sets neither this flag nor the next
+	flagFunctions   // it has some, and names them if it is asked
 )
 
 // maxWrites is how many writes wait for a slow member. Beyond that it catches up by a repair.
@@ -99,6 +113,18 @@ func NewMaps(cluster Cluster, store *replica.Store, cfg MapsConfig) *Maps {
 		handing: newChanMutex(), gossiper: newGossiper(cluster),
 	}
 	m.out = outbox[key]{cluster: cluster, period: cfg.Period, limit: maxWrites, keep: 2 * cfg.Period, send: m.send, hasJoined: m.IsComplete}
+	if m.ourFunctions = flagNoFunctions; len(store.Functions()) > 0 {
+		m.ourFunctions = flagFunctions
+	}
+	changed := store.Changed
+	store.Changed = func(e *replica.Entry) {
+		if !e.IsMerged() && store.Merge[e.Map] != nil {
+			m.unconfirmed.remove(keyOf(e)) // any member can keep what has replaced the merged value
+		}
+		if changed != nil {
+			changed(e)
+		}
+	}
 	m.With(func(*replica.Store) {})
 	return m
 }
@@ -113,7 +139,7 @@ func (m *Maps) With(f func(*replica.Store)) {
 	f(s)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.status = Status{s.Summary(), s.Usage(), s.Stats, s.Writes()}
+	m.status = Status{s.Summary(), s.Usage(), s.Stats, s.Writes(), s.HasUnmerged()}
 }
 
 // Status does not wait for the store.
@@ -137,27 +163,20 @@ func (m *Maps) Write(name, k string, value []byte) (err error) {
 			return
 		}
 		s.HasOlder = hasOlder
-		if _, err = s.Write(m.cfg.Now(), name, k, value); err == nil {
-			m.out.add(key{name, k}) // under the number of the write
+		var e *replica.Entry
+		if e, err = s.Write(m.cfg.Now(), name, k, value); err != nil {
+			return
 		}
+		if e.IsMerged() {
+			m.unconfirmed.add(keyOf(e), e.Own())
+		}
+		m.out.add(keyOf(e)) // under the number of the write
 	})
 	return err
 }
 
 func (m *Maps) send(ctx context.Context, to swim.ID, next batch[key]) (receipt, error) {
-	question, count, last := replica.Put(), 0, next.after+uint64(len(next.items))
-	m.With(func(s *replica.Store) {
-		sent := make(map[*replica.Entry]bool) // of those that were written again since the batch was taken
-		for ; count < len(next.items) && len(question) < next.size; count++ {
-			switch e := next.items[count].value.in(s); {
-			case e == nil:
-			case e.Own() == next.after+uint64(count)+1:
-				question = s.AppendRecord(question, e)
-			case e.Own() > last && !sent[e]:
-				question, sent[e] = s.AppendRecord(question, e), true
-			}
-		}
-	})
+	question, count, merged := m.put(next)
 	answer, flags, err := m.call(ctx, to, question)
 	if errors.Is(err, rpc.ErrOlder) {
 		return receipt{taken: m.gossip(next), unsafe: true}, nil
@@ -168,7 +187,35 @@ func (m *Maps) send(ctx context.Context, to swim.ID, next batch[key]) (receipt, 
 	if !replica.IsTaken(answer) {
 		m.refused.Add(1)
 	}
-	return receipt{count, !replica.IsTaken(answer) || flags&flagLeaving != 0, count < len(next.items)}, nil
+	isSafe := replica.IsTaken(answer) && flags&flagLeaving == 0
+	if isSafe {
+		m.confirmMerged(ctx, to, flags, merged)
+	}
+	return receipt{count, !isSafe, count < len(next.items)}, nil
+}
+
+// put returns the question for the first count items of a batch, and the merged values in it.
+func (m *Maps) put(next batch[key]) (question []byte, count int, merged []*replica.Entry) {
+	question, last := replica.Put(), next.after+uint64(len(next.items))
+	m.With(func(s *replica.Store) {
+		sent := make(map[*replica.Entry]bool) // of those that were written again since the batch was taken
+		for ; count < len(next.items) && len(question) < next.size; count++ {
+			e := next.items[count].value.in(s)
+			switch {
+			case e == nil:
+				continue
+			case e.Own() == next.after+uint64(count)+1:
+			case e.Own() > last && !sent[e]:
+				sent[e] = true
+			default:
+				continue
+			}
+			if question = s.AppendRecord(question, e); e.IsMerged() {
+				merged = append(merged, e)
+			}
+		}
+	})
+	return question, count, merged
 }
 
 // call returns the answer of the store of another member.
@@ -196,7 +243,7 @@ func (m *Maps) answer(question []byte) (answer []byte, err error) {
 		return nil, errMalformed
 	}
 	m.checkClock(question)
-	flags, isWaiting := byte(0), !m.IsComplete() && m.isWaiting()
+	flags, isWaiting := m.ourFunctions, !m.IsComplete() && m.isWaiting()
 	isComplete := m.IsComplete() // after the wait may have ended, and before the store answers
 	if isComplete && m.cfg.HasMembers() {
 		flags |= flagComplete

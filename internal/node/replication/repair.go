@@ -173,6 +173,7 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 	if s := m.Status(); s.Matches(d.sum) {
 		m.out.markSafe(s.writes)
 		m.matched.Store(&d)
+		m.unmerged.noteRepair(d.from, nil)
 	}
 	if !differs && m.IsComplete() {
 		return
@@ -277,18 +278,19 @@ func (m *Maps) copyFrom(ctx context.Context, id swim.ID) (flags byte, err error)
 // repair makes our copy and that of a member equal, and returns the flags of its answers together. With
 // unlessJoining it leaves that to a member that is still copying, or the entries would travel twice.
 func (m *Maps) repair(ctx context.Context, with swim.ID, unlessJoining bool) (all byte, err error) {
+	return m.runRepair(ctx, m.store.NewRepair(), with, func(flags byte) bool { return !unlessJoining || flags&flagComplete != 0 })
+}
+
+// runRepair is like repair. It calls goesOn with the flags of each answer, and stops if that returns false.
+func (m *Maps) runRepair(ctx context.Context, r *replica.Repair, with swim.ID, goesOn func(flags byte) bool) (all byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, longestRepair*max(m.cfg.RoundTrip, time.Second/2))
 	defer cancel()
-	var r *replica.Repair
 	var question []byte
 	writes, isComplete := m.Status().writes, true
-	m.With(func(s *replica.Store) {
-		r = s.NewRepair()
-		question = r.Next(m.cfg.Now())
-	})
+	m.With(func(*replica.Store) { question = r.Next(m.cfg.Now()) })
 	for question != nil {
 		answer, flags, err := m.call(ctx, with, question)
-		if err != nil || unlessJoining && flags&flagComplete == 0 {
+		if err != nil || !goesOn(flags) {
 			return 0, err
 		}
 		isComplete, all = isComplete && m.isCompleteAt(with, flags), all|flags
@@ -301,6 +303,7 @@ func (m *Maps) repair(ctx context.Context, with swim.ID, unlessJoining bool) (al
 			return 0, err
 		}
 	}
+	m.unmerged.noteRepair(with, r.Disputed)
 	if isComplete {
 		m.setComplete(with)
 	} else if !m.IsComplete() {

@@ -23,6 +23,7 @@ var advice = map[selkie.ProblemKind]Finding{
 	selkie.ProblemStorage:  {Level: Failure, Remedy: "free some space, and check the owner and mode of --data-dir"},
 	selkie.ProblemLost:     {Level: Warning, Remedy: "make the reader of events and messages faster, or look at the network"},
 	selkie.ProblemSetAside: {Level: Warning, Remedy: "look into the copy if you miss an entry"},
+	selkie.ProblemUnmerged: {Level: Warning},
 	selkie.ProblemKeyless:  {Level: Warning},
 	selkie.ProblemClock:    {Level: Warning},
 

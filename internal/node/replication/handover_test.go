@@ -1,0 +1,196 @@
+package replication
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A star is a cluster in which we call the maps of other members, and nobody calls us.
+type star struct {
+	Cluster // the methods for members of release 0.2 are not called
+	t       *testing.T
+	members Members
+	others  map[swim.ID]*Maps
+	delay   time.Duration // of an answer
+	isOlder bool          // the others say nothing about their functions, like release 0.3
+	calls   atomic.Int64
+}
+
+func (s *star) Members() Members           { return s.members }
+func (s *star) Refusal() error             { return nil }
+func (s *star) Go(f func(context.Context)) { go f(s.t.Context()) }
+
+func (s *star) Call(ctx context.Context, to swim.ID, question []byte, _ int) ([]byte, error) {
+	s.calls.Add(1)
+	if err := sleep(ctx, s.delay, nil); err != nil {
+		return nil, err
+	}
+	answer, err := Answer(s.others[to], nil, question)
+	if err == nil && s.isOlder {
+		answer[8] &^= flagFunctions | flagNoFunctions
+	}
+	return answer, err
+}
+
+// newMaps returns complete maps that have the function for the map "m", which may be nil.
+func (s *star) newMaps(f replica.MergeFunc) *Maps {
+	store := &replica.Store{Writer: uint64(1 + len(s.others)), Merge: map[string]replica.MergeFunc{"m": f}}
+	m := NewMaps(s, store, MapsConfig{
+		Period: time.Second, RoundTrip: time.Second / 2, Now: time.Now, HasMembers: func() bool { return true },
+		RetryAfter: func(swim.ID) time.Duration { return s.delay * 3 / 2 }, WriterOf: swim.ID.Generation,
+	})
+	m.setComplete(swim.ID{})
+	return m
+}
+
+// newStar returns a cluster with another member for each function.
+func newStar(t *testing.T, functions ...replica.MergeFunc) *star {
+	s := &star{t: t, members: Members{}, others: map[swim.ID]*Maps{}, delay: time.Millisecond}
+	for i, f := range functions {
+		id, err := swim.NewID(netip.AddrPortFrom(netip.MustParseAddr("10.0.0.1"), uint16(1+i)), uint64(1+i))
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.members[id.Addr()], s.others[id] = swim.Member[swim.ID]{ID: id, State: swim.Alive}, s.newMaps(f)
+	}
+	return s
+}
+
+func letters(_ string, a, b []byte) []byte {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}
+
+// greater is what release 0.3 does in place of a function.
+func greater(_ string, a, b []byte) []byte { return slices.MaxFunc([][]byte{a, b}, bytes.Compare) }
+
+func write(t *testing.T, m *Maps, name, value string) {
+	t.Helper()
+	if err := m.Write(name, "k", []byte(value)); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func syncAll(t *testing.T, m *Maps) error {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	_, err := m.Sync(ctx, m.Hurry())
+	return err
+}
+
+func TestLateConfirmationCausesNoFurtherCall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStar(t, nil, nil, nil)
+		m := s.newMaps(nil)
+		s.delay = 5 * time.Second
+		write(t, m, "plain", "v")
+		if err := syncAll(t, m); err != nil || s.calls.Load() != 3 {
+			t.Errorf("%d calls for three members: %v", s.calls.Load(), err)
+		}
+	})
+}
+
+func TestHandoverStaysWithAMemberThatAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStar(t, nil, nil, nil)
+		m := s.newMaps(nil)
+		s.delay = 300 * time.Millisecond
+		m.With(func(store *replica.Store) { _, _ = store.Set(time.Now(), "plain", "k", nil) })
+		if err := m.HandOver(t.Context()); err != nil || s.calls.Load() != 3 {
+			t.Errorf("%d calls for a repair of three steps: %v", s.calls.Load(), err)
+		}
+	})
+}
+
+func TestSyncWaitsQuietlyForAMemberWithTheFunction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStar(t, nil, nil, nil)
+		m := s.newMaps(letters)
+		write(t, m, "m", "a")
+		if err := syncAll(t, m); !errors.Is(err, errNoFunction) || s.calls.Load() != 3 {
+			t.Errorf("%d calls for three members: %v", s.calls.Load(), err)
+		}
+	})
+}
+
+func TestHandoverFindsTheOneMemberWithTheFunction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStar(t, append(make([]replica.MergeFunc, 100), letters)...)
+		m := s.newMaps(letters)
+		m.With(func(store *replica.Store) { _, _ = store.Set(time.Now(), "m", "k", nil) })
+		began := time.Now()
+		if err := m.HandOver(t.Context()); err != nil || time.Since(began) > 50*s.delay {
+			t.Errorf("after %v: %v", time.Since(began), err)
+		}
+	})
+}
+
+func TestMemberOfRelease03CountsIfItHasKeptTheValue(t *testing.T) {
+	for _, c := range []struct {
+		theirs replica.MergeFunc
+		want   error
+	}{{letters, nil}, {greater, errNotKept}} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStar(t, c.theirs)
+			s.isOlder = true
+			m := s.newMaps(letters)
+			write(t, m, "m", "z")
+			if err := syncAll(t, m); err != nil {
+				t.Errorf("the first value: %v", err)
+			}
+			write(t, m, "m", "a")
+			if err := syncAll(t, m); !errors.Is(err, c.want) || s.calls.Load() > 200 {
+				t.Errorf("Sync after %d calls: %v, want %v", s.calls.Load(), err, c.want)
+			}
+			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+			defer cancel()
+			if err := m.HandOver(ctx); !errors.Is(err, c.want) {
+				t.Errorf("HandOver: %v, want %v", err, c.want)
+			}
+		})
+	}
+}
+
+func TestValueThatKeepsDifferingIsReportedUntilItIsReplaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStar(t, letters)
+		m, other := s.newMaps(nil), s.members.Active()[0]
+		harmAfterRepairs := func(disputed *replica.Entry, count int) string {
+			for range count {
+				m.unmerged.noteRepair(other, disputed)
+				m.Unmerged()
+				time.Sleep(time.Second)
+			}
+			return m.Unmerged()
+		}
+		copyWrite := func(value string) (e *replica.Entry) {
+			s.others[other].With(func(store *replica.Store) { _, _ = store.Set(time.Now(), "m", "k", []byte(value)) })
+			if _, err := m.repair(t.Context(), other, false); err != nil {
+				t.Fatal(err)
+			}
+			m.With(func(store *replica.Store) { e = store.Get("m", "k") })
+			return e
+		}
+		e := copyWrite("a")
+		if harm := harmAfterRepairs(e, disputePeriods); harm != "" {
+			t.Errorf("too early: %s", harm)
+		}
+		if harm := harmAfterRepairs(e, 1); !strings.Contains(harm, "differs") {
+			t.Errorf("a lasting difference: %q", harm)
+		}
+		copyWrite("b")
+		if harm := harmAfterRepairs(nil, 1); harm != "" {
+			t.Errorf("after the next write: %s", harm)
+		}
+	})
+}

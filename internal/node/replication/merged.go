@@ -1,0 +1,174 @@
+package replication
+
+import (
+	"context"
+	"maps"
+	"math"
+	"slices"
+	"sync"
+
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file decides whether a merged value is safe at a member. One without the map's merge function keeps only the
+// latest write, so its copy does not count. One of an older release does not say whether it has the function, and
+// counts once it turns out to have the value.
+
+// functions knows which merge functions some members have. They never change for an identity.
+type functions struct {
+	mu    sync.Mutex
+	known map[swim.ID]functionList
+}
+
+// A functionList is what a member says about its merge functions.
+type functionList struct {
+	isOlder bool // it says nothing
+	names   []string
+}
+
+func (l functionList) has(name string) bool     { return slices.Contains(l.names, name) }
+func (l functionList) mayHave(name string) bool { return l.isOlder || l.has(name) }
+
+func (f *functions) of(id swim.ID) (l functionList, isKnown bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	l, isKnown = f.known[id]
+	return l, isKnown
+}
+
+// note notes the functions of a member, and drops the members that are gone once they may outnumber the others.
+func (f *functions) note(id swim.ID, l functionList, members Members) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.known == nil {
+		f.known = make(map[swim.ID]functionList)
+	}
+	if len(f.known) > 2*len(members) {
+		maps.DeleteFunc(f.known, func(id swim.ID, _ functionList) bool { return !members.IsActive(id) })
+	}
+	f.known[id] = l
+}
+
+// functionsOf returns the functions of a member that has answered with some flags. It asks if it has to.
+func (m *Maps) functionsOf(ctx context.Context, id swim.ID, flags byte) (functionList, error) {
+	l, isKnown := m.functions.of(id)
+	if isKnown {
+		return l, nil
+	}
+	if l.isOlder = flags&(flagFunctions|flagNoFunctions) == 0; flags&flagFunctions != 0 {
+		answer, _, err := m.call(ctx, id, replica.AskFunctions())
+		if err != nil {
+			return l, err
+		}
+		for name := range replica.Items(answer) {
+			l.names = append(l.names, string(name))
+		}
+	}
+	m.functions.note(id, l, m.cluster.Members())
+	return l, nil
+}
+
+// confirmMerged notes that a member that stays has taken some merged values.
+func (m *Maps) confirmMerged(ctx context.Context, at swim.ID, flags byte, values []*replica.Entry) {
+	if len(values) == 0 || flags&flagFunctions != 0 && m.unconfirmed.isEmpty() { // of the others we learn without asking
+		return
+	}
+	l, err := m.functionsOf(ctx, at, flags)
+	if err != nil {
+		return // Sync makes up for it with a repair
+	}
+	for _, e := range values {
+		if l.has(e.Map) {
+			m.unconfirmed.confirm(keyOf(e), e.Own())
+		}
+	}
+}
+
+// unconfirmed has the keys of the store whose merged values are not yet safe at another member.
+type unconfirmed struct {
+	mu     sync.Mutex
+	writes map[key]writeRange
+}
+
+// A writeRange has the numbers of the first and the last write to a key that may be unconfirmed.
+type writeRange struct{ first, last uint64 }
+
+// everything takes the place of the number of a write in a handover, which includes the values of other writers.
+const everything = math.MaxUint64
+
+func (u *unconfirmed) add(k key, number uint64) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.writes == nil {
+		u.writes = make(map[key]writeRange)
+	}
+	r, ok := u.writes[k]
+	if !ok {
+		r.first = number
+	}
+	u.writes[k] = writeRange{min(r.first, number), number}
+}
+
+func (u *unconfirmed) remove(k key) { u.confirm(k, everything) }
+
+// confirm notes that the writes to a key up to a number are safe.
+func (u *unconfirmed) confirm(k key, number uint64) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.advance(k, number)
+}
+
+// confirmAll is confirm for all keys that are safe.
+func (u *unconfirmed) confirmAll(number uint64, isSafe func(key) bool) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for k := range u.writes {
+		if isSafe(k) {
+			u.advance(k, number)
+		}
+	}
+}
+
+func (u *unconfirmed) advance(k key, number uint64) {
+	switch r, ok := u.writes[k]; {
+	case !ok:
+	case r.last > number:
+		u.writes[k] = writeRange{max(r.first, number+1), r.last}
+	case len(u.writes) == 1:
+		u.writes = nil // a Go map never shrinks
+	default:
+		delete(u.writes, k)
+	}
+}
+
+func (u *unconfirmed) isEmpty() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return len(u.writes) == 0
+}
+
+// keys returns the keys that have an unconfirmed write up to a number.
+func (u *unconfirmed) keys(last uint64) (keys []key) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for k, r := range u.writes {
+		if r.first <= last {
+			keys = append(keys, k)
+		}
+	}
+	return keys
+}
+
+// byMap returns the first unconfirmed write of each map that has one up to a number.
+func (u *unconfirmed) byMap(last uint64) map[string]uint64 {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	firsts := make(map[string]uint64)
+	for k, r := range u.writes {
+		if first, ok := firsts[k.name]; r.first <= last && (!ok || r.first < first) {
+			firsts[k.name] = r.first
+		}
+	}
+	return firsts
+}
