@@ -169,6 +169,7 @@ func (n *Node) Problems() []Problem {
 // one. If that is not confirmed in time, the node leaves all the same, and the error wraps
 // [ErrUnconfirmed]. Each of the two steps takes at most [swim.Config.LeaveTimeout]. If the context ends
 // first, the announcement goes on, and that is an error if Leave had less than one LeaveTimeout in all.
+// Values of a map in [Config.Merge] are confirmed only by a member that has its function, too.
 // Leaving again does nothing, and reports the same handover.
 func (n *Node) Leave(ctx context.Context) error {
 	var d *identity.Departure
@@ -348,6 +349,7 @@ var ErrUnconfirmed = delivery.ErrUnconfirmed
 // Sync waits until all writes that this node has made to its maps are on its disk, if it has a
 // [Config.DataDir], and at another member, if there is an active one. After nil they survive a crash of
 // this node, and with a disk that of all members. A node that is not [Node.Ready] does not count as alone.
+// Values of a map in [Config.Merge] need a member that has its function, too.
 //
 // If the disk fails, the error has the reason. If the context ends before a member has confirmed the
 // writes, it wraps [ErrUnconfirmed]. The writes are not undone.
