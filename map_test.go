@@ -112,3 +112,30 @@ func TestProblemWarnsBeforeTombstonesFillTheirRoom(t *testing.T) {
 		s.Sweep(now)
 	}), false)
 }
+
+// BenchmarkMapHeap reports the heap that a full share of entries takes at a member that has received them.
+func BenchmarkMapHeap(b *testing.B) {
+	heap := func() float64 {
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&stats)
+		return float64(stats.HeapAlloc)
+	}
+	for _, size := range []int{16, 1000} {
+		b.Run(fmt.Sprint("value=", size), func(b *testing.B) {
+			for b.Loop() {
+				before, now := heap(), time.Now()
+				m, store := &Map{}, &replica.Store{}
+				store.Changed = func(e *replica.Entry) { m.change(e) }
+				for i := 0; store.Usage().Bytes < replica.MaxShare; i++ {
+					e := &replica.Entry{Map: "sessions", Key: fmt.Sprintf("key-%05x", i), Value: make([]byte, size)}
+					assert.Must(b, store.TakeRecords(now, store.AppendRecord(nil, e)))
+				}
+				used, usage := heap()-before, store.Usage()
+				b.ReportMetric(used/float64(usage.Entries), "heap-B/entry")
+				b.ReportMetric(used/float64(usage.Bytes), "heap/counted")
+				runtime.KeepAlive(store)
+			}
+		})
+	}
+}
