@@ -90,7 +90,7 @@ func (b *Box[A]) answer(now int64, key *held, c []byte) (o Opened[A], fault Faul
 	if c[offFlags] == flagHijack {
 		return b.handleHighest(now, c)
 	}
-	s, payload, ok := b.recent.take(binary.BigEndian.Uint64(c[offCounter:]))
+	s, payload, ok := b.recent.take(now, binary.BigEndian.Uint64(c[offCounter:]))
 	if !ok {
 		return o, FaultChallenge
 	}

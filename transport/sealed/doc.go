@@ -38,8 +38,11 @@
 // challenge of 42 bytes. It has a cookie that only a process at the source of the packet can read. The
 // sender repeats its packet with the cookie. Cookies are valid for 30 to 60 seconds.
 //
-// Packets of a known session from before its first accepted packet need a cookie, too. When the
-// receiver had to forget sessions, it challenges all new ones.
+// Packets of a known session from before its first accepted packet need a cookie, too.
+//
+// The receiver forgets a session after 12 hours of silence, or earlier if it has too many. It keeps the
+// forgotten sessions in a Bloom filter of a fixed size, and challenges every packet that may be of one of
+// them. The sender repeats no packet that is older than ten minutes.
 //
 // # Sender and receiver
 //

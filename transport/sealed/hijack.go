@@ -33,7 +33,7 @@ func (b *Box[A]) handleHighest(now int64, challenge []byte) (o Opened[A], fault 
 	if highest < b.counter || now-b.born < hijackSilence {
 		return o, FaultChallenge // one of our packets was replayed
 	}
-	s, payload, ok := b.recent.take(refused)
+	s, payload, ok := b.recent.take(now, refused)
 	b.rekey(now) // does not overwrite the payload
 	if ok {
 		b.stats.Resent++

@@ -13,6 +13,7 @@ type recent[A comparable] struct {
 // A sent is a packet in it.
 type sent[A comparable] struct {
 	to      Party[A]
+	at      int64
 	counter uint64
 	channel uint8
 	start   int
@@ -28,14 +29,14 @@ const (
 )
 
 // add adds a packet, unless its payload is larger than the ring.
-func (r *recent[A]) add(to Party[A], channel uint8, counter uint64, payload []byte) {
+func (r *recent[A]) add(now int64, to Party[A], channel uint8, counter uint64, payload []byte) {
 	if len(payload) > recentBytes {
 		return
 	}
 	if r.bytes == nil {
 		r.bytes, r.entries = make([]byte, recentBytes), make([]sent[A], recentPackets)
 	}
-	s := sent[A]{to, counter, channel, r.end, len(payload)}
+	s := sent[A]{to, now, counter, channel, r.end, len(payload)}
 	if s.end() > recentBytes {
 		r.forget(s.start, recentBytes)
 		s.start = 0
@@ -66,11 +67,12 @@ func (r *recent[A]) drop() {
 	r.count--
 }
 
-// take returns a packet, once. Its bytes are valid until the next add.
-func (r *recent[A]) take(counter uint64) (s sent[A], payload []byte, ok bool) {
+// take returns a packet, once. Its bytes are valid until the next add. It returns no old packet, because
+// the receiver may have accepted that, forgotten our session, and challenged a recording.
+func (r *recent[A]) take(now int64, counter uint64) (s sent[A], payload []byte, ok bool) {
 	for i := range r.count {
 		e := &r.entries[(r.first+i)%recentPackets]
-		if e.counter == counter && e.channel != taken {
+		if e.counter == counter && e.channel != taken && now-e.at <= int64(sweepSilence) {
 			s, payload = *e, r.bytes[e.start:e.start+e.size]
 			e.channel = taken
 			return s, payload, true

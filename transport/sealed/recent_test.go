@@ -18,7 +18,7 @@ func TestRecentGivesBackWhatWasAdded(t *testing.T) {
 		for counter := range uint64(500) {
 			size := []int{0, 0, 1, 40, 100, 1350, random.IntN(recentBytes), recentBytes, recentBytes + 1}[random.IntN(5+round%5)]
 			payload := bytes.Repeat(binary.BigEndian.AppendUint64(nil, counter), size/8+1)[:size]
-			r.add(Party[byte]{Addr: byte(counter)}, uint8(counter%16), counter, payload)
+			r.add(start, Party[byte]{Addr: byte(counter)}, uint8(counter%16), counter, payload)
 			added[counter] = payload
 			if random.IntN(3) == 0 {
 				wantTaken(t, &r, added, counter-min(counter, random.Uint64N(70)))
@@ -32,14 +32,14 @@ func TestRecentGivesBackWhatWasAdded(t *testing.T) {
 
 func wantTaken(t *testing.T, r *recent[byte], added map[uint64][]byte, counter uint64) {
 	t.Helper()
-	s, payload, ok := r.take(counter)
+	s, payload, ok := r.take(start, counter)
 	if !ok {
 		return
 	}
 	if s.to.Addr != byte(counter) || s.channel != uint8(counter%16) || !bytes.Equal(payload, added[counter]) {
 		t.Fatalf("packet %d is %d bytes to %d on channel %d; %d bytes were added", counter, len(payload), s.to.Addr, s.channel, len(added[counter]))
 	}
-	if _, _, ok := r.take(counter); ok {
+	if _, _, ok := r.take(start, counter); ok {
 		t.Fatalf("packet %d was taken twice", counter)
 	}
 }
@@ -49,11 +49,11 @@ func TestRecentKeepsTheLastPackets(t *testing.T) {
 		want := min(recentPackets, recentBytes/max(size, 1))
 		var r recent[byte]
 		for counter := range uint64(300) {
-			r.add(Party[byte]{}, 0, counter, make([]byte, size))
+			r.add(start, Party[byte]{}, 0, counter, make([]byte, size))
 		}
 		kept := 0
 		for counter := range uint64(300) {
-			if _, _, ok := r.take(counter); ok {
+			if _, _, ok := r.take(start, counter); ok {
 				kept++
 			} else if counter >= uint64(300-want) {
 				t.Errorf("of packets with %d bytes, number %d is gone", size, counter)
@@ -70,11 +70,11 @@ func TestRecentKeepsTheLastPackets(t *testing.T) {
 // and would have been sealed again with bytes of another one.
 func TestEmptyPacketDoesNotHideTheNextOne(t *testing.T) {
 	var r recent[byte]
-	r.add(Party[byte]{}, 0, 0, nil)
-	r.add(Party[byte]{}, 0, 1, []byte("for bob"))
-	r.add(Party[byte]{}, 0, 2, make([]byte, recentBytes-100))
-	r.add(Party[byte]{}, 0, 3, bytes.Repeat([]byte("for carol"), 20))
-	if _, payload, ok := r.take(1); ok {
+	r.add(start, Party[byte]{}, 0, 0, nil)
+	r.add(start, Party[byte]{}, 0, 1, []byte("for bob"))
+	r.add(start, Party[byte]{}, 0, 2, make([]byte, recentBytes-100))
+	r.add(start, Party[byte]{}, 0, 3, bytes.Repeat([]byte("for carol"), 20))
+	if _, payload, ok := r.take(start, 1); ok {
 		t.Errorf("the packet that was overwritten is %q", payload)
 	}
 }
@@ -82,8 +82,8 @@ func TestEmptyPacketDoesNotHideTheNextOne(t *testing.T) {
 func TestRecentUsesAllOfItsBytes(t *testing.T) {
 	var r recent[byte]
 	for counter := range uint64(4) {
-		r.add(Party[byte]{}, 0, counter, make([]byte, recentBytes/2))
-		if _, _, ok := r.take(counter - 1); !ok && counter > 0 {
+		r.add(start, Party[byte]{}, 0, counter, make([]byte, recentBytes/2))
+		if _, _, ok := r.take(start, counter-1); !ok && counter > 0 {
 			t.Errorf("packet %d displaced the one before it", counter)
 		}
 	}
