@@ -54,6 +54,9 @@ const (
 	quietTime = 5 * maxResendAfter
 	// A request whose sender has not asked for its answer for so long may be forgotten.
 	askTime = 10 * time.Second
+	// A message is forgotten when no copy of it has come for so long. That is longer than an encrypted session
+	// outlives its sender, so a first copy that was held back on the way is refused when its number is gone.
+	pastTime = 24 * time.Hour
 	// The first copy of a message may have been quicker than a later one by so much.
 	maxDelay = 10 * time.Millisecond
 )
@@ -242,13 +245,20 @@ func (h *history) dueOf(result outcome, after time.Duration) swim.Instant {
 	return loop.Never
 }
 
-// expire drops answers that are due.
+// expire drops the answers that are due, and the messages that are older than pastTime. Those are small, so they
+// need no timer and wait for the next call.
 func (h *history) expire() {
-	for h.dueOf(outcomeOwed, answerTime) <= h.clock() {
+	now := h.clock()
+	for h.dueOf(outcomeOwed, answerTime) <= now {
 		h.releaseOldest()
 	}
-	for h.due() <= h.clock() {
+	for h.due() <= now {
 		h.drop(&h.byOutcome[outcomeAnswered])
+	}
+	for _, result := range [...]outcome{outcomeTaken, outcomeWaits, outcomeForgotten} {
+		for h.dueOf(result, pastTime) <= now {
+			h.drop(&h.byOutcome[result])
+		}
 	}
 }
 

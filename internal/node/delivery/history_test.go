@@ -125,3 +125,29 @@ func TestOwedAnswerMakesRoomOnlyIfItsCallerIsSilent(t *testing.T) {
 	assert.Equal(t, "outcomes", []outcome{h.past[downloaded].result, h.past[silent].result}, []outcome{outcomeOwed, outcomeAnswered})
 	assert.Must(t, h.check())
 }
+
+func TestMessagesExpireAndTheirLateCopiesAreNotNew(t *testing.T) {
+	now := swim.Instant(time.Hour)
+	began := now
+	h := newHistory(func() swim.Instant { return now })
+	for i, result := range []outcome{outcomeTaken, outcomeForgotten, outcomeWaits, outcomeAnswered, outcomeOwed} {
+		h.add(messageNumber{number: uint64(i)}, result, nil)
+	}
+	repeated := messageNumber{number: 100}
+	h.add(repeated, outcomeWaits, nil)
+
+	now = began.Add(pastTime - 1)
+	h.expire()
+	assert.Equal(t, "messages before their time", len(h.past), 6)
+	for range 3 { // a request loses its answer first
+		h.find(repeated)
+		now = now.Add(pastTime - 1)
+		h.expire()
+	}
+	assert.Equal(t, "messages afterwards", len(h.past), 1)
+	result, _, _ := h.find(repeated)
+	assert.Equal(t, "the request whose caller still asks", result, outcomeWaits)
+	assert.Equal(t, "a late copy is new", h.isNew(now.Sub(began)), false)
+	assert.Equal(t, "a message of the last hour is new", h.isNew(time.Hour), true)
+	assert.Must(t, h.check())
+}
