@@ -111,7 +111,15 @@ func (l *addressLog[Addr]) answer(at Addr) bool {
 
 // expire removes the entries from before an instant, apart from unanswered requests.
 func (l *addressLog[Addr]) expire(before Instant) {
-	isOld := func(at Addr) bool { return l.entries[at].at < before && !l.entries[at].unanswered }
+	l.expireFunc(before, func(_ Addr, e logEntry) bool { return e.unanswered })
+}
+
+// expireFunc removes the entries from before an instant, apart from those that are still needed.
+func (l *addressLog[Addr]) expireFunc(before Instant, isNeeded func(Addr, logEntry) bool) {
+	isOld := func(at Addr) bool {
+		e := l.entries[at]
+		return e.at < before && !isNeeded(at, e)
+	}
 	if !slices.ContainsFunc(l.ring, isOld) {
 		return
 	}

@@ -290,6 +290,15 @@ func (c *contacts[ID, Addr]) releaseMemory(before Instant) {
 	c.inVain = 0
 }
 
+// expireRequests forgets the requests from before an instant. An unanswered one stays while its address is that of a
+// member or a contact, because it may be asked again.
+func (c *contacts[ID, Addr]) expireRequests(before Instant) {
+	c.requests.expireFunc(before, func(at Addr, e logEntry) bool {
+		_, isMember := c.members.find(at)
+		return e.unanswered && (isMember || slices.ContainsFunc(c.list, func(known contact[ID]) bool { return known.id.Addr() == at }))
+	})
+}
+
 // check returns an error if lost members will not be contacted, or a table is beyond its limit.
 func (c *contacts[ID, Addr]) check() error {
 	if !c.timers.isArmed(TimerAnnounceDown) && c.cfg.AnnounceDown.Every != Off && c.self.running() && c.anyLost() {

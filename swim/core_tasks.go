@@ -58,6 +58,7 @@ func (c *Core[ID, Addr]) runTask(k TimerKind) (err error) {
 		c.notices.notifyAgain()
 		c.join.askForRestartedSeed()
 		c.releaseMemory()
+		c.expireAddresses()
 		c.detector.startProbe()
 	case TimerAnnounce:
 		c.join.handleAnnounceTimer(c.sync.comparedWithin(c.cfg.Announce.Every))
@@ -169,4 +170,20 @@ func (c *Core[ID, Addr]) releaseMemory() {
 	c.notices.releaseMemory(since)
 	c.join.releaseMemory(since)
 	c.sync.releaseMemory(since)
+}
+
+// expiryPeriods is how many periods lie between two searches for old addresses.
+const expiryPeriods = 64
+
+// expireAddresses forgets the addresses that nothing was sent to for as long as a member is remembered. Unlike
+// releaseMemory, it runs in a core that is never quiet, and it ends requests that will never be answered.
+func (c *Core[ID, Addr]) expireAddresses() {
+	if c.stats.Probes%expiryPeriods != 0 {
+		return
+	}
+	before := c.now.Add(-max(c.cfg.ForgetAfter, expiryPeriods*c.cfg.Period))
+	c.contacts.expireRequests(before)
+	c.notices.sent.expire(before)
+	c.join.pagesSent.expire(before)
+	c.sync.recordsSent.expire(before)
 }

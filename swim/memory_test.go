@@ -54,3 +54,34 @@ func TestBusyCoreKeepsItsMemory(t *testing.T) {
 		equal(t, name, c.sender.out.Updates == nil, name == "quiet")
 	}
 }
+
+func TestBusyCoreForgetsOldAddresses(t *testing.T) {
+	cfg := calm()
+	cfg.ForgetAfter = 2 * expiryPeriods * cfg.WithDefaults().Period
+	c := newTestCore(t, cfg, "a", "b")
+	c.contacts.list = append(c.contacts.list, contact[who]{id: who{"seed", 0}, seed: true})
+	requests := &c.contacts.requests
+	for _, at := range []string{"b", "seed", "gone"} {
+		requests.request(at, c.now)
+	}
+	logs := []*addressLog[string]{&c.join.pagesSent, &c.notices.sent, &c.sync.recordsSent}
+	for _, log := range logs {
+		log.add("gone", c.now)
+	}
+	remembering := func(periods int) (count int) {
+		for range periods {
+			c.members.digest.changed = c.now // so the core is never quiet
+			c.nextEvent(TimerProbe, 0)
+			c.answer()
+		}
+		for _, log := range append(logs, requests) {
+			if _, ok := log.entries["gone"]; ok {
+				count++
+			}
+		}
+		return count
+	}
+	equal(t, "logs with the address before ForgetAfter", remembering(2*expiryPeriods-1), 4)
+	equal(t, "logs with the address afterwards", remembering(expiryPeriods+2), 0)
+	equal(t, "open requests to a member and a seed", [...]bool{requests.answer("b"), requests.answer("seed")}, [...]bool{true, true})
+}
