@@ -217,8 +217,9 @@ type endedGeneration struct {
 // generation is a moment of the clock, in seconds for foca. A node that starts again within the
 // same moment gets the next generation.
 type endedGenerations struct {
-	mu   sync.Mutex
-	last map[swim.Addr]endedGeneration
+	mu    sync.Mutex
+	last  map[swim.Addr]endedGeneration
+	added time.Time // the latest of them
 }
 
 var endedNodes = endedGenerations{last: make(map[swim.Addr]endedGeneration)}
@@ -234,9 +235,10 @@ const (
 func (e *endedGenerations) add(id swim.ID) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if len(e.last) >= maxEnded {
-		clear(e.last)
+	if len(e.last) >= maxEnded || time.Since(e.added) > endedMemory {
+		e.last = make(map[swim.Addr]endedGeneration) // a map does not shrink
 	}
+	e.added = time.Now().Round(0)
 	e.last[id.Addr()] = endedGeneration{id.Generation(), time.Now().Round(0)}
 }
 

@@ -53,6 +53,8 @@ func TestEndedGenerationsAreBoundedAndForgotten(t *testing.T) {
 		if got := e.latest(id.Addr()); got != 0 {
 			t.Errorf("later: %d", got)
 		}
+		e.add(id)
+		assert.Equal(t, "remembered after the next one", len(e.last), 1)
 	})
 }
 
