@@ -34,8 +34,12 @@ func (n *Node) SetSeeds(seeds []string, sources ...SeedSource) error {
 // skipped.
 //
 // If no member answers before the context ends, or there is no address to ask, the error wraps
-// [ErrNoSeed] and gives a likely reason for each seed. The node continues to ask them.
+// [ErrNoSeed] and gives a likely reason for each seed. The node continues to ask them. If the context has
+// ended before the call, Join asks nobody and changes nothing, and the error wraps the context's cause, too.
 func (n *Node) Join(ctx context.Context, seeds ...string) error {
+	if ctx.Err() != nil {
+		return fmt.Errorf("%w: none was asked: %w", ErrNoSeed, context.Cause(ctx))
+	}
 	search, err := n.discovery.NewJoin(seeds)
 	if err != nil {
 		return err
@@ -119,8 +123,9 @@ func (n *Node) Join(ctx context.Context, seeds ...string) error {
 // alone and calls [Node.Join] is not ready from the seed's answer until it has the members and the maps.
 func (n *Node) Ready() error { return n.loop.DoErr(n.readiness.Err) }
 
-// WaitReady waits until [Node.Ready] returns nil, and returns at once if it does so already. Call it before you
-// serve requests that depend on the members, the owners of keys, or the maps.
+// WaitReady waits until [Node.Ready] returns nil, and returns at once if it does so already, even if the
+// context has ended. Call it before you serve requests that depend on the members, the owners of keys, or
+// the maps.
 //
 // If the context ends first, the error wraps its cause and says why the node is not ready. If the node is
 // closed, the error is [ErrClosed].
@@ -169,6 +174,7 @@ func (n *Node) Problems() []Problem {
 // one. If that is not confirmed in time, the node leaves all the same, and the error wraps
 // [ErrUnconfirmed]. Each of the two steps takes at most [swim.Config.LeaveTimeout]. If the context ends
 // first, the announcement goes on, and that is an error if Leave had less than one LeaveTimeout in all.
+// So the node leaves even if the context has ended before the call.
 // Values of a map in [Config.Merge] are confirmed only by a member that has its function, too.
 // Leaving again does nothing, and reports the same handover.
 func (n *Node) Leave(ctx context.Context) error {
@@ -352,8 +358,12 @@ var ErrUnconfirmed = delivery.ErrUnconfirmed
 // Values of a map in [Config.Merge] need a member that has its function, too.
 //
 // If the disk fails, the error has the reason. If the context ends before a member has confirmed the
-// writes, it wraps [ErrUnconfirmed]. The writes are not undone.
+// writes, it wraps [ErrUnconfirmed]. The writes are not undone. A context that has ended before the call
+// always gives that error.
 func (n *Node) Sync(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return fmt.Errorf("%w: %w", ErrUnconfirmed, context.Cause(ctx))
+	}
 	ctx, cancel := n.loop.UntilClosed(ctx)
 	defer cancel()
 	last := n.maps.replicated.Hurry()

@@ -1,6 +1,7 @@
 package selkie
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"sync"
@@ -40,8 +41,8 @@ func (n *Node) Topic(name string) *Topic {
 
 // Send is [Node.Send] for the topic. If the member does not have it, Send returns [ErrNoTopic] at once.
 func (t *Topic) Send(ctx context.Context, to ID, payload []byte) error {
-	if t.err != nil {
-		return t.err
+	if err := cmp.Or(t.err, checkContext(ctx)); err != nil {
+		return err
 	}
 	return t.node.deliveries.Send(ctx, t.name, to, payload)
 }
@@ -49,8 +50,8 @@ func (t *Topic) Send(ctx context.Context, to ID, payload []byte) error {
 // Request is [Node.Request] for the topic. If the member does not have it, Request returns [ErrNoTopic] at
 // once.
 func (t *Topic) Request(ctx context.Context, to ID, question []byte) (answer []byte, err error) {
-	if t.err != nil {
-		return nil, t.err
+	if err := cmp.Or(t.err, checkContext(ctx)); err != nil {
+		return nil, err
 	}
 	return t.node.deliveries.Request(ctx, t.name, to, question)
 }
@@ -102,6 +103,9 @@ func (t *Topic) Receive(ctx context.Context) iter.Seq[Message] {
 	return func(yield func(Message) bool) {
 		if t.err != nil {
 			t.node.log.Error("a topic receives nothing", "error", t.err)
+			return
+		}
+		if ctx.Err() != nil { // or the node would accept messages for a moment
 			return
 		}
 		t.node.deliveries.Receive(ctx, t.waiting, func(m delivery.Message) bool {
