@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -128,4 +129,17 @@ func TestLeaveWithAContextThatHasEndedStillLeaves(t *testing.T) {
 		time.Sleep(time.Second)
 		nodetest.WantState(t, a, parttest.Addr(1), selkie.Left)
 	})
+}
+
+func TestStartWithAContextThatHasEndedClosesItsTransport(t *testing.T) {
+	network, at := mem.NewNetwork(), netip.MustParseAddrPort(parttest.Addr(0))
+	conn, err := network.Listen(at)
+	assert.Must(t, err)
+	n, err := selkie.Start(calledOff(), selkie.Config{Transport: conn})
+	if wantCalledOff(t, "Start", err); err == nil {
+		assert.Must(t, n.Close())
+	}
+	conn, err = network.Listen(at)
+	assert.Must(t, err)
+	assert.Must(t, conn.Close())
 }
