@@ -40,9 +40,9 @@ type Class uint8
 
 // The classes, the most urgent first.
 const (
-	// Message is for messages and requests, whose callers wait, and for what the node needs to know before it sends.
+	// Message is for messages and requests, whose callers wait, and for other exchanges with a single member.
 	Message Class = iota
-	// Bulk is for map entries and broadcasts.
+	// Bulk is for map writes and broadcasts, which go to all members.
 	Bulk
 	// BulkRepeat is for further copies of these. Members that have died must not hold up the others.
 	BulkRepeat
@@ -137,6 +137,13 @@ func (b *Budget) Window() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.window.size
+}
+
+// HasBacklog reports whether bulk data waits for room.
+func (b *Budget) HasBacklog() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.waiting[Bulk]) > 0
 }
 
 // usedUpTo returns the load of a class and of those before it.

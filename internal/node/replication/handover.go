@@ -249,7 +249,7 @@ func (m *Maps) handToAny(ctx context.Context, members []swim.ID, last uint64) (f
 	for running, due := 0, 1; running+len(members) > 0; {
 		for ; due > 0 && len(members) > 0 && running < maxHanding; due-- {
 			to := members[0]
-			members, running, patience = members[1:], running+1, m.cfg.RetryAfter(to)
+			members, running, patience = members[1:], running+1, m.cluster.RetryAfter(to)
 			all.Go(func() { results <- m.handTo(ctx, to, last, answers) })
 		}
 		due = 1

@@ -27,9 +27,11 @@ type star struct {
 	calls   atomic.Int64
 }
 
-func (s *star) Members() Members           { return s.members }
-func (s *star) Refusal() error             { return nil }
-func (s *star) Go(f func(context.Context)) { go f(s.t.Context()) }
+func (s *star) Members() Members                 { return s.members }
+func (s *star) Window() int                      { return 1 << 20 }
+func (s *star) RetryAfter(swim.ID) time.Duration { return s.delay * 3 / 2 }
+func (s *star) Refusal() error                   { return nil }
+func (s *star) Go(f func(context.Context))       { go f(s.t.Context()) }
 
 func (s *star) Call(ctx context.Context, to swim.ID, question []byte, _ int) ([]byte, error) {
 	s.calls.Add(1)
@@ -48,7 +50,7 @@ func (s *star) newMaps(f replica.MergeFunc) *Maps {
 	store := &replica.Store{Writer: uint64(1 + len(s.others)), Merge: map[string]replica.MergeFunc{"m": f}}
 	m := NewMaps(s, store, MapsConfig{
 		Period: time.Second, RoundTrip: time.Second / 2, Now: time.Now, HasMembers: func() bool { return true },
-		RetryAfter: func(swim.ID) time.Duration { return s.delay * 3 / 2 }, WriterOf: swim.ID.Generation,
+		WriterOf: swim.ID.Generation,
 	})
 	m.setComplete(swim.ID{})
 	return m

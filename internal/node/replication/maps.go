@@ -57,8 +57,6 @@ type MapsConfig struct {
 	Period, RoundTrip time.Duration // of the protocol
 	MaxItem           int           // bytes in a packet of the protocol
 	Now               func() time.Time
-	// RetryAfter returns how long an answer of a member usually takes at most. It must not wait.
-	RetryAfter func(swim.ID) time.Duration
 	// WriterOf returns the number that stands for a member in the stamps of its writes.
 	WriterOf func(swim.ID) uint64
 	// IsSearching reports whether a seed that has not let us in yet may still do so. It may wait.
@@ -177,7 +175,7 @@ func (m *Maps) Write(name, k string, value []byte) (err error) {
 
 func (m *Maps) send(ctx context.Context, to swim.ID, next batch[key]) (receipt, error) {
 	question, count, merged := m.put(next)
-	answer, flags, err := m.call(ctx, to, question)
+	answer, flags, err := m.call(rpc.AsBulk(ctx), to, question)
 	if errors.Is(err, rpc.ErrOlder) {
 		return receipt{taken: m.gossip(next), unsafe: true}, nil
 	}

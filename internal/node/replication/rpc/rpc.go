@@ -103,6 +103,12 @@ func New(cfg Config) *Endpoint {
 	return &Endpoint{cfg: cfg, detours: make(map[path]detour)}
 }
 
+type bulkKey struct{}
+
+// AsBulk returns a context whose calls give way to others when the link is full. It is for data that goes to all members,
+// and would otherwise hold up a handover or a repair for as long as all copies take.
+func AsBulk(ctx context.Context) context.Context { return context.WithValue(ctx, bulkKey{}, true) }
+
 // Call returns the answer of a member, which is expected to have about answerSize bytes. It tries each way
 // once, and gives up on one when it makes no progress.
 func (c *Endpoint) Call(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error) {
@@ -122,7 +128,7 @@ func (c *Endpoint) call(ctx context.Context, to swim.ID, body []byte, answerSize
 		case w == byRelay:
 			answer, known.via, err = c.relay(ctx, known.via, to, body, answerSize)
 		default:
-			answer, err = c.direct(ctx, w, attempt{to, body, answerSize, failed != nil})
+			answer, err = c.direct(ctx, w, attempt{to, body, answerSize, ctx.Value(bulkKey{}) != nil, failed != nil})
 		}
 		if err == nil || errors.Is(err, ErrOlder) {
 			if i > 0 {
@@ -179,13 +185,17 @@ type attempt struct {
 	to         swim.ID
 	body       []byte
 	answerSize int
+	isBulk     bool
 	isRepeat   bool // another way has failed
 }
 
 // transmission describes some bytes of the attempt for the budget.
 func (a attempt) transmission(bytes int, isStream bool) pace.Transmission {
 	t := pace.Transmission{To: a.to, Class: pace.Bulk, Bytes: bytes, IsStream: isStream, IsRepeat: a.isRepeat}
-	if a.isRepeat {
+	switch {
+	case !a.isBulk:
+		t.Class = pace.Message
+	case a.isRepeat:
 		t.Class = pace.BulkRepeat
 	}
 	return t
