@@ -67,7 +67,7 @@ func (c *Core[ID, Addr]) reconnect() {
 	c.notices.env, c.notices.members, c.notices.health, c.notices.self = &c.env, &c.members, &c.health, &c.self
 	c.notices.suspicions, c.notices.contacts, c.notices.sender = &c.suspicions, &c.contacts, &c.sender
 	c.join.env, c.join.members, c.join.self, c.join.contacts = &c.env, &c.members, &c.self, &c.contacts
-	c.join.sender = &c.sender
+	c.join.sender, c.join.health = &c.sender, &c.health
 	c.sync.env, c.sync.members, c.sync.self, c.sync.sender = &c.env, &c.members, &c.self, &c.sender
 	c.sync.join = &c.join
 	c.merger.env, c.merger.members, c.merger.health, c.merger.self = &c.env, &c.members, &c.health, &c.self
@@ -75,13 +75,14 @@ func (c *Core[ID, Addr]) reconnect() {
 	c.merger.notices, c.merger.join, c.merger.sync = &c.notices, &c.join, &c.sync
 	c.introductions.env, c.introductions.members, c.introductions.health, c.introductions.self = &c.env, &c.members, &c.health, &c.self
 	c.introductions.suspicions, c.introductions.contacts, c.introductions.sender, c.introductions.merger = &c.suspicions, &c.contacts, &c.sender, &c.merger
+	c.introductions.join = &c.join
 	c.detector.env, c.detector.members, c.detector.health, c.detector.self = &c.env, &c.members, &c.health, &c.self
 	c.detector.suspicions, c.detector.sender, c.detector.join, c.detector.merger = &c.suspicions, &c.sender, &c.join, &c.merger
 	c.detector.introductions = &c.introductions
 	c.relays.env, c.relays.members, c.relays.health, c.relays.self = &c.env, &c.members, &c.health, &c.self
 	c.relays.sender, c.relays.merger, c.relays.introductions = &c.sender, &c.merger, &c.introductions
 	c.gossip.env, c.gossip.members, c.gossip.self, c.gossip.queue = &c.env, &c.members, &c.self, &c.queue
-	c.gossip.sender, c.gossip.notices, c.gossip.introductions = &c.sender, &c.notices, &c.introductions
+	c.gossip.sender, c.gossip.notices, c.gossip.introductions, c.gossip.health = &c.sender, &c.notices, &c.introductions, &c.health
 	c.holds.env, c.holds.members, c.holds.self, c.holds.suspicions = &c.env, &c.members, &c.self, &c.suspicions
 	c.holds.contacts, c.holds.sender, c.holds.join, c.holds.introductions = &c.contacts, &c.sender, &c.join, &c.introductions
 	c.state.env, c.state.members, c.state.self, c.state.sender = &c.env, &c.members, &c.self, &c.sender
