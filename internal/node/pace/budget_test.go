@@ -1,0 +1,203 @@
+package pace
+
+import (
+	"context"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+)
+
+// withBudget runs a test with a budget whose first ten members are a millisecond away.
+func withBudget(t *testing.T, test func(*testing.T, *Budget)) {
+	synctest.Test(t, func(t *testing.T) {
+		trips := NewRoundTrips(roundTrip)
+		for i := range 10 {
+			noteOften(trips, i, ms)
+		}
+		test(t, NewBudget(trips, roundTrip))
+	})
+}
+
+// value returns a transmission of which the first window has room for one.
+func value(to int, class Class) Transmission {
+	return Transmission{To: member(to), Class: class, Bytes: 60_000, IsStream: true}
+}
+
+func acquire(t *testing.T, b *Budget, what Transmission) *Flight {
+	f, err := b.Acquire(t.Context(), what)
+	assert.Must(t, err)
+	f.Opened()
+	return f
+}
+
+// sendValue sends a value to a member, which confirms it after some time.
+func sendValue(t *testing.T, b *Budget, to int, took time.Duration) {
+	f := acquire(t, b, value(to, Bulk))
+	time.Sleep(took)
+	f.Answered()
+}
+
+func TestWindowOpensAtOnceOnAFastLink(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		began := time.Now()
+		var all sync.WaitGroup
+		for i := range 100 {
+			all.Go(func() { sendValue(t, b, i%10, 2*ms) })
+		}
+		all.Wait()
+		assert.Equal(t, "time for 100 values", time.Since(began), 3*2*ms)
+
+		time.Sleep(2 * memory)
+		acquire(t, b, value(0, Bulk)).End()
+		assert.Equal(t, "window after a long pause", b.Window(), initialWindow)
+	})
+}
+
+func TestWindowShrinksOnlyWhenTwoMembersAreLate(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		for range 5 {
+			sendValue(t, b, 0, time.Second)
+		}
+		assert.Equal(t, "window and calm beside a slow member", []any{b.Window(), b.IsCalm()}, []any{initialWindow, true})
+		sendValue(t, b, 1, time.Second)
+		assert.Equal(t, "window and calm on a full link", []any{b.Window(), b.IsCalm()}, []any{initialWindow / 2, false})
+		for i := range 20 {
+			sendValue(t, b, i%10, time.Second)
+		}
+		assert.Equal(t, "smallest window", b.Window(), minWindow)
+	})
+}
+
+func TestLateFlightsSayNothingIfALaterOneWasPrompt(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		small := func(to int) *Flight { return acquire(t, b, Transmission{To: member(to), Class: Bulk, Bytes: 100}) }
+		first, second := small(0), small(1)
+		small(2).Answered()
+		first.Unanswered()
+		second.Unanswered()
+		assert.Equal(t, "window", b.Window(), initialWindow)
+
+		first, second = small(0), small(1)
+		first.Unanswered()
+		second.Unanswered()
+		assert.Equal(t, "window and calm after losses", []any{b.Window(), b.IsCalm()}, []any{initialWindow / 2, true})
+	})
+}
+
+func TestSlowStartOfTCPOnALongPathIsNoCongestion(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		for i := 10; i < 12; i++ {
+			noteOften(b.trips, i, 300*ms)
+			sendValue(t, b, i, 3*300*ms)
+		}
+		if b.Window() <= initialWindow {
+			t.Errorf("the window is %d", b.Window())
+		}
+	})
+}
+
+func TestMessagesDoNotWaitForBulkData(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		defer acquire(t, b, value(0, Bulk)).End()
+		for _, c := range []struct {
+			class Class
+			want  bool
+		}{{Bulk, false}, {Message, true}, {Message, false}} {
+			_, ok := b.TryAcquire(value(1, c.class))
+			assert.Equal(t, "admitted", ok, c.want)
+		}
+	})
+}
+
+func TestDeadMemberHoldsUpTheOthersOnlyBriefly(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		for range 50 {
+			go b.Acquire(ctx, value(0, Message)) // its streams never open
+		}
+		synctest.Wait()
+		began := time.Now()
+		acquire(t, b, value(1, Message)).End()
+		assert.Equal(t, "wait", time.Since(began), b.trips.StreamTime(member(0)))
+	})
+}
+
+func TestAllRoomIsGivenBackHoweverFlightsEnd(t *testing.T) {
+	for seed := range uint64(20) {
+		withBudget(t, func(t *testing.T, b *Budget) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			var all sync.WaitGroup
+			for range 200 {
+				what := Transmission{member(random.IntN(10)), Class(random.IntN(int(numClasses))), random.IntN(50_000), random.IntN(2) == 0, random.IntN(4) == 0}
+				start, patience, took := time.Duration(random.IntN(1000))*ms, time.Duration(1+random.IntN(5000))*ms, time.Duration(random.IntN(400))*ms
+				end := []func(*Flight){(*Flight).Answered, (*Flight).Unanswered, (*Flight).End}[random.IntN(3)]
+				all.Go(func() {
+					time.Sleep(start)
+					ctx, cancel := context.WithTimeout(t.Context(), patience)
+					defer cancel()
+					f, _ := b.Acquire(ctx, what)
+					f.Opened()
+					time.Sleep(took)
+					end(f)
+					f.End()
+				})
+			}
+			all.Wait()
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			assert.Equal(t, "load, flights and waiters", []any{b.usedUpTo(numClasses - 1), len(b.flying), b.hasWaiters()}, []any{load{}, 0, false})
+		})
+	}
+}
+
+func TestNodeIsBusyAfterLateTasksOrSlowAnswersOfTwoMembers(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		b.NoteLateness(50 * ms)
+		noteOften(b.trips, 0, time.Second)
+		assert.Equal(t, "beside a slow member", b.UntilCalm(), 0)
+		b.trips.Note(member(1), time.Second, 1)
+		assert.Equal(t, "beside two", b.UntilCalm(), settleTime)
+		time.Sleep(settleTime)
+		assert.Equal(t, "later", b.UntilCalm(), 0)
+		b.NoteLateness(200 * ms)
+		assert.Equal(t, "after a late task", b.UntilCalm(), settleTime)
+	})
+}
+
+func TestBusyNodeTestsFewPorts(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		allowed := func() (count int) {
+			for range 100 {
+				if b.AllowProbe() {
+					count++
+				}
+			}
+			return count
+		}
+		assert.Equal(t, "calm", allowed(), 100)
+		b.NoteLateness(time.Second)
+		assert.Equal(t, "busy", allowed(), probeBurst)
+		time.Sleep(probeInterval)
+		assert.Equal(t, "still busy", allowed(), 1)
+	})
+}
+
+func TestDeferredTaskRunsEvenIfTheNodeStaysBusy(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		turn := b.NewDeferral()
+		assert.Equal(t, "wait of a calm node", turn.Wait(), 0)
+		for range 2 {
+			began := time.Now()
+			for wait := time.Second; wait > 0; wait = turn.Wait() {
+				time.Sleep(wait)
+				b.NoteLateness(time.Second)
+			}
+			assert.Equal(t, "wait of a busy node", time.Since(began), time.Second+longestDeferral)
+		}
+	})
+}
