@@ -175,6 +175,33 @@ func TestLargeRequestsThroughANarrowUploadAreSentOnce(t *testing.T) {
 	})
 }
 
+func TestLostMessageIsRepeatedWhileLargeOnesWait(t *testing.T) {
+	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+		countMessages(nodes[1])
+		countMessages(nodes[2])
+		var large sync.WaitGroup
+		defer large.Wait()
+		for range 20 {
+			large.Go(func() { assert.Must(t, nodes[0].Send(t.Context(), nodes[1].Self().ID, make([]byte, 60_000))) })
+		}
+		time.Sleep(time.Second)
+		began := time.Now()
+		network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return time.Now().Equal(began) } })
+		assert.Must(t, nodes[0].Send(t.Context(), nodes[2].Self().ID, nil))
+		assert.AtMost(t, "time of the small message", time.Since(began), 100*time.Millisecond)
+	}, upload(64<<10))
+}
+
+func TestManyRequestsGetThroughWithoutDatagrams(t *testing.T) {
+	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+		nodetest.Receive(nodes[1], nodetest.Echo)
+		network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return true } })
+		fill(t, nodes[0].Map("m"), 1, 1) // its losses shrink the window
+		time.Sleep(time.Second)
+		assert.Must(t, atOnce(500, func() error { return nodetest.AskWithin(3*time.Second, nodes[0], nodes[1], make([]byte, 1000)) }))
+	})
+}
+
 func TestMemberWithANarrowUploadDoesNotDelayWritesToOthers(t *testing.T) {
 	withMeteredLinks(t, 8, 2*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, links []*meteredLink) {
 		links[7].limit(256 * kilobit)

@@ -167,7 +167,8 @@ func (x *exchange) send(ctx context.Context) error {
 	case !fits:
 		return x.sendLarge(ctx, request)
 	case x.silent >= 2 && x.requests.Streams() != nil:
-		if flight, ok := x.requests.Budget().TryAcquire(x.transmission(true)); ok {
+		x.repeat.End() // its room goes to the stream, which has the better chance by now
+		if flight, ok := x.requests.Budget().TryAcquire(x.transmission(pace.MessageRepeat, true)); ok {
 			timeout := max(x.resendAfter, x.requests.RoundTrips().StreamTime(x.to))
 			_ = x.ask(ctx, request, flight, timeout) // after an error the message is sent again
 		}
@@ -177,8 +178,8 @@ func (x *exchange) send(ctx context.Context) error {
 
 func (x *exchange) count() { x.copies, x.unanswered = x.copies+1, x.unanswered+1 }
 
-func (x *exchange) transmission(isStream bool) pace.Transmission {
-	return pace.Transmission{To: x.to, Class: pace.Message, Bytes: len(x.unsent()), IsStream: isStream, IsRepeat: x.copies > 0}
+func (x *exchange) transmission(class pace.Class, isStream bool) pace.Transmission {
+	return pace.Transmission{To: x.to, Class: class, Bytes: len(x.unsent()), IsStream: isStream, IsRepeat: x.copies > 0}
 }
 
 // mayRepeat reports whether a copy may leave in a datagram. The first one always does, and so do those that only keep
@@ -187,7 +188,7 @@ func (x *exchange) mayRepeat() (ok bool) {
 	if x.copies == 0 || x.isHeld {
 		return true
 	}
-	x.repeat, ok = x.requests.Budget().TryAcquire(x.transmission(false))
+	x.repeat, ok = x.requests.Budget().TryAcquire(x.transmission(pace.MessageRepeat, false))
 	return ok
 }
 
@@ -214,14 +215,14 @@ func (x *exchange) sendLarge(ctx context.Context, request []byte) (err error) {
 // an error, the context has ended or the member is gone, which the next steps report.
 func (x *exchange) awaitBudget(ctx context.Context, request []byte) (*pace.Flight, []byte, error) {
 	budget := x.requests.Budget()
-	flight, ok := budget.TryAcquire(x.transmission(true))
+	flight, ok := budget.TryAcquire(x.transmission(pace.Message, true))
 	if ok {
 		return flight, request, nil
 	}
 	ctx, cancel := x.env.UntilClosed(ctx)
 	defer cancel()
 	defer x.endIfDown(ctx, cancel).Stop()
-	flight, _ = budget.Acquire(ctx, x.transmission(true))
+	flight, _ = budget.Acquire(ctx, x.transmission(pace.Message, true))
 	if flight == nil {
 		return nil, nil, nil
 	}

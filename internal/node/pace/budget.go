@@ -28,11 +28,12 @@ type Budget struct {
 
 	// Flights up to settled say nothing new if they are late. They left before the latest cut, or before a flight that
 	// was prompt and so found no queue on our side.
-	settled        uint64
-	isDoubtful     bool      // a flight after these was late
-	slowest        swim.Addr // the member of the latest flight that was late
-	probesUsedTill time.Time // see AllowProbe
+	settled    uint64
+	isDoubtful bool      // a flight after these was late
+	slowest    swim.Addr // the member of the latest flight that was late
+
 	busyTill       time.Time
+	probesUsedTill time.Time // each port test of a busy node moves it on
 }
 
 // A Class is the priority of a flight. A flight waits only for those of its own class and of the classes before it.
@@ -40,8 +41,10 @@ type Class uint8
 
 // The classes, the most urgent first.
 const (
-	// Message is for messages and requests, whose callers wait, and for other exchanges with a single member.
-	Message Class = iota
+	// MessageRepeat is for further copies of small messages and requests, whose first copy did not have to wait.
+	MessageRepeat Class = iota
+	// Message is for large messages and requests, and for other exchanges with a single member.
+	Message
 	// Bulk is for map writes and broadcasts, which go to all members.
 	Bulk
 	// BulkRepeat is for further copies of these. Members that have died must not hold up the others.
@@ -55,7 +58,7 @@ type Transmission struct {
 	Class    Class
 	Bytes    int
 	IsStream bool
-	// IsRepeat says that an earlier copy was not answered. The time of an answer then means nothing.
+	// IsRepeat says that an earlier copy was not answered. If this one is late too, that is no news.
 	IsRepeat bool
 }
 

@@ -62,7 +62,7 @@ func (f *Flight) Answered() {
 			slowStart = base * time.Duration(bits.Len(uint(f.what.Bytes/firstSegments)))
 		}
 		switch {
-		case f.what.IsRepeat || f.departed.IsZero():
+		case f.what.IsRepeat && !f.what.IsStream: // the answer may be that to an earlier copy
 		case delay > b.window.target+slowStart:
 			b.noteLate(f, now)
 			if b.window.isCautious(now) { // the bytes do arrive, so the link is full and not broken
