@@ -77,9 +77,7 @@ func (t *introductions[ID, Addr]) noteAnswer(r *record[ID]) (gossipWaits bool) {
 			continue
 		}
 		gossipWaits = gossipWaits || i.gossip
-		if t.health.lateness.isBusy(t.now) {
-			t.health.noteAnswerTime(t.now.Sub(i.at))
-		}
+		t.health.noteIntroductionTime(t.now.Sub(i.at))
 	}
 	t.list = slices.DeleteFunc(t.list, func(i introduction[ID]) bool { return i.id == r.id })
 	t.members.noteAlive(r)

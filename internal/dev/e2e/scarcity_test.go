@@ -175,6 +175,39 @@ func TestLargeRequestsThroughANarrowUploadAreSentOnce(t *testing.T) {
 	})
 }
 
+func TestSyncDoesNotWaitForAllCopiesOfAnEarlierWrite(t *testing.T) {
+	withMeteredLinks(t, 12, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, links []*meteredLink) {
+		links[1].limit(512 * kilobit)
+		for i, size := range []int{60_000, 1, 60_000} {
+			began := time.Now()
+			assert.Must(t, nodes[1].Map("m").Set(strconv.Itoa(i), make([]byte, size)))
+			assert.Must(t, nodes[1].Sync(t.Context()))
+			assert.AtMost(t, "Sync", time.Since(began), 2500*time.Millisecond)
+		}
+		time.Sleep(time.Minute)
+	})
+}
+
+func TestFirewallIsNamedWhileWritesFillTheLink(t *testing.T) {
+	for kind, block := range map[selkie.ProblemKind]func(*mem.Network, nodetest.Rule){
+		selkie.ProblemDatagrams: func(n *mem.Network, rule nodetest.Rule) { n.Lost = rule },
+		selkie.ProblemStreams:   func(n *mem.Network, rule nodetest.Rule) { n.CutStream = rule },
+	} {
+		nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, _ []*selkie.Node) {
+			network.Change(func(n *mem.Network) { block(n, nodetest.Into(parttest.Addr(3))) })
+			writer := nodetest.Start(t, network, parttest.Addr(3), nodetest.Seeds(parttest.Addr(0)), upload(64<<10))
+			for i := range int(noticeTime / time.Second) {
+				assert.Must(t, writer.Map("m").Set(strconv.Itoa(i), make([]byte, 20_000)))
+				time.Sleep(time.Second)
+			}
+			if nodetest.ProblemOf(writer, kind) == "" {
+				t.Errorf("the problems are %v, want %s", writer.Problems(), kind)
+			}
+			time.Sleep(20 * time.Second)
+		})
+	}
+}
+
 func TestLostMessageIsRepeatedWhileLargeOnesWait(t *testing.T) {
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		countMessages(nodes[1])

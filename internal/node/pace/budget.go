@@ -17,20 +17,23 @@ import (
 type Budget struct {
 	trips *RoundTrips
 
-	mu      sync.Mutex
-	window  window
-	flying  []*Flight             // in the order of their numbers
-	waiting [numClasses][]*waiter // the oldest first
-	used    [numClasses]load      // by the flights
-	last    uint64                // the number of the latest flight
-	idle    time.Time             // since when there is no flight
-	alarm   *time.Timer           // admits waiters when a flight is overdue; nil until it is needed
+	mu         sync.Mutex
+	window     window
+	flying     []*Flight             // in the order of their numbers
+	waiting    [numClasses][]*waiter // the oldest first
+	used       [numClasses]load      // by the flights
+	usedBySlow [numClasses]load      // by those of them that left for slow members
+	last       uint64                // the number of the latest flight
+	idle       time.Time             // since when there is no flight
+	alarm      *time.Timer           // admits waiters when a flight is overdue; nil until it is needed
 
 	// Flights up to settled say nothing new if they are late. They left before the latest cut, or before a flight that
 	// was prompt and so found no queue on our side.
 	settled    uint64
-	isDoubtful bool      // a flight after these was late
-	slowest    swim.Addr // the member of the latest flight that was late
+	isDoubtful bool // a flight after these was late
+	// slow has the members whose latest flight was late, the latest last. Flights to others do not wait for them.
+	slow     []swim.Addr
+	fullTill time.Time // see IsLinkFull
 
 	busyTill       time.Time
 	probesUsedTill time.Time // each port test of a busy node moves it on
@@ -60,16 +63,23 @@ type Transmission struct {
 	IsStream bool
 	// IsRepeat says that an earlier copy was not answered. If this one is late too, that is no news.
 	IsRepeat bool
+	// IsUrgent puts it ahead of the others that wait in its class.
+	IsUrgent bool
 }
 
 // load is what some flights take of the budget.
 type load struct{ bytes, streams int }
+
+func (l load) plus(o load) load  { return load{l.bytes + o.bytes, l.streams + o.streams} }
+func (l load) minus(o load) load { return load{l.bytes - o.bytes, l.streams - o.streams} }
 
 const (
 	// A datagram and a stream cost these bytes beside their payload, for headers and for the handshake.
 	datagramCost, streamCost = 128, 1 << 10
 	// maxStreams is half of the connections that a member accepts.
 	maxStreams = 128
+	// maxSlow bounds Budget.slow. If more members are late, our own link is the likelier cause.
+	maxSlow = 8
 )
 
 func (t Transmission) load() load {
@@ -149,25 +159,35 @@ func (b *Budget) HasBacklog() bool {
 	return len(b.waiting[Bulk]) > 0
 }
 
-// usedUpTo returns the load of a class and of those before it.
-func (b *Budget) usedUpTo(class Class) (sum load) {
-	for _, l := range b.used[:class+1] {
-		sum = load{sum.bytes + l.bytes, sum.streams + l.streams}
+// total returns the load of all flights.
+func (b *Budget) total() (sum load) {
+	for _, l := range b.used {
+		sum = sum.plus(l)
 	}
 	return sum
 }
 
+func (b *Budget) isSlow(t Transmission) bool { return slices.Contains(b.slow, t.To.Addr()) }
+
 // hasRoom reports whether a transmission fits. One of each class always does, so no class starves.
 func (b *Budget) hasRoom(t Transmission) bool {
-	used, more := b.usedUpTo(t.Class), t.load()
-	return b.used[t.Class] == load{} || used.bytes+more.bytes <= b.window.size && used.streams+more.streams <= maxStreams
+	sum, ofClass := t.load(), load{}
+	for class := range t.Class + 1 {
+		if ofClass = b.used[class]; !b.isSlow(t) {
+			ofClass = ofClass.minus(b.usedBySlow[class])
+		}
+		sum = sum.plus(ofClass)
+	}
+	return ofClass == load{} || sum.bytes <= b.window.size && sum.streams <= maxStreams
 }
 
 func (b *Budget) admit(t Transmission, now time.Time) *Flight {
-	l, used := t.load(), &b.used[t.Class]
-	*used = load{used.bytes + l.bytes, used.streams + l.streams}
 	b.last++
-	f := &Flight{budget: b, what: t, number: b.last, company: b.usedUpTo(numClasses - 1).bytes, isFlying: true}
+	b.used[t.Class] = b.used[t.Class].plus(t.load())
+	f := &Flight{budget: b, what: t, number: b.last, company: b.total().bytes, isToSlow: b.isSlow(t), isFlying: true}
+	if f.isToSlow {
+		b.usedBySlow[t.Class] = b.usedBySlow[t.Class].plus(t.load())
+	}
 	if t.IsStream {
 		f.overdue = now.Add(b.trips.StreamTime(t.To))
 	} else {
@@ -187,8 +207,11 @@ func (b *Budget) land(f *Flight) {
 }
 
 func (b *Budget) release(f *Flight) {
-	l, used := f.what.load(), &b.used[f.what.Class]
-	*used, f.isFlying = load{used.bytes - l.bytes, used.streams - l.streams}, false
+	class := f.what.Class
+	b.used[class], f.isFlying = b.used[class].minus(f.what.load()), false
+	if f.isToSlow {
+		b.usedBySlow[class] = b.usedBySlow[class].minus(f.what.load())
+	}
 	b.idle = time.Now()
 }
 
@@ -236,11 +259,14 @@ func (b *Budget) admitWaiters(now time.Time) {
 	}
 }
 
-// takeWaiter removes the next waiter of a class, or returns nil if there is no room for it. Those for the member that
-// was last late let the others pass.
+// takeWaiter removes the next waiter of a class, or returns nil if there is no room for it. Urgent ones go first, and
+// those for slow members last.
 func (b *Budget) takeWaiter(class Class) *waiter {
 	queue := b.waiting[class]
-	i := max(slices.IndexFunc(queue, func(w *waiter) bool { return w.To.Addr() != b.slowest }), 0)
+	i := slices.IndexFunc(queue, func(w *waiter) bool { return w.IsUrgent })
+	if i < 0 {
+		i = max(slices.IndexFunc(queue, func(w *waiter) bool { return !b.isSlow(w.Transmission) }), 0)
+	}
 	if len(queue) == 0 || !b.hasRoom(queue[i].Transmission) {
 		return nil
 	}
@@ -257,6 +283,7 @@ func (b *Budget) wake() {
 
 // notePrompt takes a flight that was answered in time, and waited on its way for some delay.
 func (b *Budget) notePrompt(f *Flight, delay time.Duration, now time.Time) {
+	b.forgetSlow(f.what.To.Addr())
 	if f.number > b.settled {
 		b.settled, b.isDoubtful = f.number, false
 	}
@@ -267,13 +294,24 @@ func (b *Budget) notePrompt(f *Flight, delay time.Duration, now time.Time) {
 
 // noteLate takes a flight whose answer is late or missing.
 func (b *Budget) noteLate(f *Flight, now time.Time) {
-	if f.what.IsRepeat || f.number <= b.settled {
+	if f.what.IsRepeat {
 		return
 	}
 	at := f.what.To.Addr()
-	if b.isDoubtful && at != b.slowest {
-		b.window.cut(f.company, now)
-		b.settled = b.last
+	if f.number > b.settled {
+		if b.isDoubtful && len(b.slow) > 0 && at != b.slow[len(b.slow)-1] {
+			b.window.cut(f.company, now)
+			b.settled = b.last
+		}
+		b.isDoubtful = f.number > b.settled
 	}
-	b.isDoubtful, b.slowest = f.number > b.settled, at
+	b.forgetSlow(at)
+	if len(b.slow) == maxSlow {
+		b.slow = slices.Delete(b.slow, 0, 1)
+	}
+	b.slow = append(b.slow, at)
+}
+
+func (b *Budget) forgetSlow(at swim.Addr) {
+	b.slow = slices.DeleteFunc(b.slow, func(other swim.Addr) bool { return other == at })
 }

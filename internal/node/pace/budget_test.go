@@ -62,9 +62,9 @@ func TestWindowShrinksOnlyWhenTwoMembersAreLate(t *testing.T) {
 		for range 5 {
 			sendValue(t, b, 0, time.Second)
 		}
-		assert.Equal(t, "window and calm beside a slow member", []any{b.Window(), b.IsCalm()}, []any{initialWindow, true})
+		assert.Equal(t, "window and link beside a slow member", []any{b.Window(), b.IsLinkFull()}, []any{initialWindow, false})
 		sendValue(t, b, 1, time.Second)
-		assert.Equal(t, "window and calm on a full link", []any{b.Window(), b.IsCalm()}, []any{initialWindow / 2, false})
+		assert.Equal(t, "window and link beside two", []any{b.Window(), b.IsLinkFull()}, []any{initialWindow / 2, true})
 		for i := range 20 {
 			sendValue(t, b, i%10, time.Second)
 		}
@@ -84,7 +84,7 @@ func TestLateFlightsSayNothingIfALaterOneWasPrompt(t *testing.T) {
 		first, second = small(0), small(1)
 		first.Unanswered()
 		second.Unanswered()
-		assert.Equal(t, "window and calm after losses", []any{b.Window(), b.IsCalm()}, []any{initialWindow / 2, true})
+		assert.Equal(t, "window and link after losses", []any{b.Window(), b.IsLinkFull()}, []any{initialWindow / 2, false})
 	})
 }
 
@@ -127,13 +127,25 @@ func TestDeadMemberHoldsUpTheOthersOnlyBriefly(t *testing.T) {
 	})
 }
 
+func TestFlightsToSlowMembersDoNotHoldUpOthers(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		sendValue(t, b, 0, time.Second)
+		sendValue(t, b, 1, time.Second)
+		defer acquire(t, b, value(0, Bulk)).End()
+		for to, want := range []bool{false, false, true, false} {
+			_, ok := b.TryAcquire(value(to, Bulk))
+			assert.Equal(t, member(to).String(), ok, want)
+		}
+	})
+}
+
 func TestAllRoomIsGivenBackHoweverFlightsEnd(t *testing.T) {
 	for seed := range uint64(20) {
 		withBudget(t, func(t *testing.T, b *Budget) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			var all sync.WaitGroup
 			for range 200 {
-				what := Transmission{member(random.IntN(10)), Class(random.IntN(int(numClasses))), random.IntN(50_000), random.IntN(2) == 0, random.IntN(4) == 0}
+				what := Transmission{member(random.IntN(10)), Class(random.IntN(int(numClasses))), random.IntN(50_000), random.IntN(2) == 0, random.IntN(4) == 0, random.IntN(20) == 0}
 				start, patience, took := time.Duration(random.IntN(1000))*ms, time.Duration(1+random.IntN(5000))*ms, time.Duration(random.IntN(400))*ms
 				end := []func(*Flight){(*Flight).Answered, (*Flight).Unanswered, (*Flight).End}[random.IntN(3)]
 				all.Go(func() {
@@ -150,7 +162,7 @@ func TestAllRoomIsGivenBackHoweverFlightsEnd(t *testing.T) {
 			all.Wait()
 			b.mu.Lock()
 			defer b.mu.Unlock()
-			assert.Equal(t, "load, flights and waiters", []any{b.usedUpTo(numClasses - 1), len(b.flying), b.hasWaiters()}, []any{load{}, 0, false})
+			assert.Equal(t, "load, flights and waiters", []any{b.total(), len(b.flying), b.hasWaiters()}, []any{load{}, 0, false})
 		})
 	}
 }

@@ -3,9 +3,8 @@ package pace
 import "time"
 
 // Work that can be put off, such as diagnosis, waits until the node is calm. A node is busy while its own goroutines
-// run late, as they do on a crowded machine, while its data fills its link, or while the answers of several members come
-// close to the timeout of a probe. Its timeouts then say little about the network, and each further connection makes
-// matters worse.
+// run late, as they do on a crowded machine, or while the answers of several members come close to the timeout of a
+// probe. Its timeouts then say little about the network, and each further connection makes matters worse.
 
 // settleTime is for how long a node stays busy after it was last late.
 const settleTime = 2 * time.Second
@@ -17,13 +16,14 @@ func (b *Budget) NoteLateness(late time.Duration) {
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.busyFor(settleTime, time.Now())
+	b.busyTill = time.Now().Add(settleTime)
 }
 
-func (b *Budget) busyFor(d time.Duration, now time.Time) {
-	if until := now.Add(d); until.After(b.busyTill) {
-		b.busyTill = until
-	}
+// IsLinkFull reports whether the node's own data has lately filled its link. A handshake may then take seconds.
+func (b *Budget) IsLinkFull() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return time.Now().Before(b.fullTill)
 }
 
 // UntilCalm returns how long the node will be busy if it is not late again. That is zero if it is calm.

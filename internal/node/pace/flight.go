@@ -7,10 +7,11 @@ import (
 
 // A Flight is a transmission that the [Budget] has admitted. All methods do nothing on a nil flight.
 type Flight struct {
-	budget  *Budget
-	what    Transmission
-	number  uint64
-	company int // the bytes that were on their way when it was admitted, with its own
+	budget   *Budget
+	what     Transmission
+	number   uint64
+	company  int  // the bytes that were on their way when it was admitted, with its own
+	isToSlow bool // its member was a slow one then
 
 	// The mutex of the budget guards the rest.
 	departed time.Time // zero while its stream opens
@@ -66,7 +67,7 @@ func (f *Flight) Answered() {
 		case delay > b.window.target+slowStart:
 			b.noteLate(f, now)
 			if b.window.isCautious(now) { // the bytes do arrive, so the link is full and not broken
-				b.busyFor(settleTime+delay, now)
+				b.fullTill = now.Add(settleTime + delay)
 			}
 		default:
 			b.notePrompt(f, delay, now)

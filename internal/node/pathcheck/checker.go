@@ -195,6 +195,7 @@ func (p *Checker) Run() {
 		p.resumes = p.env.Clock().Add(wait)
 		return
 	}
+	isForced := !p.budget.IsCalm()
 	witnesses := p.monitor.Begin(p.candidates())
 	if !self.Active() {
 		witnesses = nil
@@ -222,14 +223,24 @@ func (p *Checker) Run() {
 		}
 		if all.Wait(); p.env.Context().Err() == nil {
 			p.env.DoIfOpen(func() {
-				if !p.budget.IsCalm() && slices.ContainsFunc(results, reach.Trial.HasTimedOut) {
-					p.monitor.Abandon(p.env.Clock()) // our own load may be the cause
+				if !isForced && p.mayBeOurDelay(results) {
+					p.monitor.Abandon(p.env.Clock())
 					return
 				}
 				p.finish(results)
 			})
 		}
 	})
+}
+
+// mayBeOurDelay reports whether the node's own load could explain a failure of some trials. A full link still lets
+// single packets through, so it explains only a connection that opens and then stalls.
+func (p *Checker) mayBeOurDelay(results []reach.Trial) bool {
+	has := func(o reach.Outcome) bool {
+		return slices.ContainsFunc(results, func(t reach.Trial) bool { return slices.Contains(t.Outcomes[:], o) })
+	}
+	isBusy := !p.budget.IsCalm()
+	return isBusy && has(reach.Silent) || (isBusy || p.budget.IsLinkFull()) && has(reach.Unanswered)
 }
 
 // candidates returns a few active members at random, and then those that may answer if none is active. All

@@ -77,7 +77,7 @@ func (c *channel) call(ctx context.Context, to swim.ID, next batch[[]byte]) (int
 	for ; end < len(next.items) && len(question) < next.size; end++ {
 		question = replica.AppendItem(question, next.items[end].value)
 	}
-	answer, err := c.out.cluster.Call(rpc.AsBulk(ctx), to, question, 4)
+	answer, err := c.out.cluster.Call(rpc.AsBulk(ctx, next.isFirstCopy), to, question, 4)
 	if err != nil {
 		return 0, err
 	}

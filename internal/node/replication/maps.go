@@ -175,7 +175,7 @@ func (m *Maps) Write(name, k string, value []byte) (err error) {
 
 func (m *Maps) send(ctx context.Context, to swim.ID, next batch[key]) (receipt, error) {
 	question, count, merged := m.put(next)
-	answer, flags, err := m.call(rpc.AsBulk(ctx), to, question)
+	answer, flags, err := m.call(rpc.AsBulk(ctx, next.isFirstCopy), to, question)
 	if errors.Is(err, rpc.ErrOlder) {
 		return receipt{taken: m.gossip(next), unsafe: true}, nil
 	}

@@ -33,11 +33,12 @@ type outbox[T any] struct {
 	dropped   uint64    // the number before the first item
 	droppedAt time.Time // when that item was added
 	cursors   map[swim.Addr]*cursor
-	slowest   uint64 // all active members have taken the items up to this one
-	awaited   uint64 // the same of those that answer
-	safe      uint64 // the items up to this one are at another member
-	hurried   uint64 // somebody waits for the items up to this one
-	abandoned uint64 // how many items were dropped while an active member lacked them
+	slowest   uint64  // all active members have taken the items up to this one
+	awaited   uint64  // the same of those that answer
+	safe      uint64  // the items up to this one are at another member
+	hurried   uint64  // somebody waits for the items up to this one
+	abandoned uint64  // how many items were dropped while an active member lacked them
+	leader    *cursor // its running batch is the first copy of some items; nil if there is none
 	isRunning bool
 }
 
@@ -57,11 +58,12 @@ type cursor struct {
 
 // A batch is all the items that a member lacks.
 type batch[T any] struct {
-	items    []item[T]
-	after    uint64    // the number before the first
-	missed   uint64    // how many were dropped before the member had them
-	missedAt time.Time // when the latest of these was added
-	size     int       // bytes at which to add no further item
+	items       []item[T]
+	after       uint64    // the number before the first
+	missed      uint64    // how many were dropped before the member had them
+	missedAt    time.Time // when the latest of these was added
+	size        int       // bytes at which to add no further item
+	isFirstCopy bool      // no member has its last items yet, and this one is to get them first
 }
 
 // A receipt says what became of a batch.
@@ -243,8 +245,16 @@ func (o *outbox[T]) stop(c *cursor) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	c.cancel()
+	o.resign(c)
 	if c.cancel = nil; c.taken < o.last() {
 		o.work.Notify()
+	}
+}
+
+// resign lets another cursor become the leader, if this one is. The mutex is held.
+func (o *outbox[T]) resign(c *cursor) {
+	if o.leader == c {
+		o.leader = nil
 	}
 }
 
@@ -253,13 +263,17 @@ func (o *outbox[T]) batchFor(c *cursor) batch[T] {
 	defer o.mu.Unlock()
 	after := max(c.taken, o.dropped)
 	size := min(max(min(bytesInRound/(1+len(o.cursors)), o.cluster.Window()), minBatch), replica.BatchSize)
-	return batch[T]{o.items[after-o.dropped:], after, after - c.taken, o.droppedAt, size}
+	if (o.leader == nil || o.leader.taken < o.safe) && c.taken >= o.safe && c.taken < o.last() && c.silent.IsZero() {
+		o.leader = c
+	}
+	return batch[T]{o.items[after-o.dropped:], after, after - c.taken, o.droppedAt, size, o.leader == c}
 }
 
 // note moves a cursor by the result of a batch.
 func (o *outbox[T]) note(c *cursor, to swim.ID, b batch[T], r receipt, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	o.resign(c)
 	if err != nil {
 		if c.silent.IsZero() {
 			c.silent = time.Now()

@@ -7,7 +7,6 @@ package reach
 
 import (
 	"net/netip"
-	"slices"
 
 	"github.com/selkie-go/selkie/swim"
 )
@@ -76,11 +75,6 @@ func (t *Trial) isAlive() bool { return t.HasAnswered || t.isHeard }
 // IsAstray reports whether the witness has answered at the seed, and not at the address that it advertises.
 func (t *Trial) IsAstray() bool {
 	return t.HasAnswered && t.Outcomes[Echo].Fails() && t.Outcomes[Dial].Fails()
-}
-
-// HasTimedOut reports whether some path has failed in a way that slowness could explain.
-func (t Trial) HasTimedOut() bool {
-	return slices.ContainsFunc(t.Outcomes[:], func(o Outcome) bool { return o == Silent || o == Unanswered })
 }
 
 func (t *Trial) fails() bool {

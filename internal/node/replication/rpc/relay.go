@@ -79,7 +79,7 @@ func (c *Endpoint) Answer(ctx context.Context, body []byte) []byte {
 	if !ok {
 		return resultOf(nil, errMalformed)
 	}
-	return resultOf(resultOf(c.call(AsBulk(ctx), to, inner, answerSize, false)), nil)
+	return resultOf(resultOf(c.call(AsBulk(ctx, false), to, inner, answerSize, false)), nil)
 }
 
 func readRelayed(body []byte) (to swim.ID, inner []byte, answerSize int, ok bool) {

@@ -103,11 +103,15 @@ func New(cfg Config) *Endpoint {
 	return &Endpoint{cfg: cfg, detours: make(map[path]detour)}
 }
 
+// bulkKey is the key of the argument of AsBulk in a context.
 type bulkKey struct{}
 
 // AsBulk returns a context whose calls give way to others when the link is full. It is for data that goes to all members,
-// and would otherwise hold up a handover or a repair for as long as all copies take.
-func AsBulk(ctx context.Context) context.Context { return context.WithValue(ctx, bulkKey{}, true) }
+// and would otherwise hold up a handover or a repair for as long as all copies take. The first copy goes ahead of the
+// rest, because the data is not safe until one member has it.
+func AsBulk(ctx context.Context, isFirstCopy bool) context.Context {
+	return context.WithValue(ctx, bulkKey{}, isFirstCopy)
+}
 
 // Call returns the answer of a member, which is expected to have about answerSize bytes. It tries each way
 // once, and gives up on one when it makes no progress.
@@ -118,6 +122,7 @@ func (c *Endpoint) Call(ctx context.Context, to swim.ID, question []byte, answer
 func (c *Endpoint) call(ctx context.Context, to swim.ID, body []byte, answerSize int, mayRelay bool) ([]byte, error) {
 	p := path{to, max(len(body), answerSize) > c.cfg.Room-pieceHead}
 	ways, known := c.ways(p)
+	isFirstCopy, isBulk := ctx.Value(bulkKey{}).(bool)
 	var failed error
 	for i, w := range ways {
 		var answer []byte
@@ -128,7 +133,7 @@ func (c *Endpoint) call(ctx context.Context, to swim.ID, body []byte, answerSize
 		case w == byRelay:
 			answer, known.via, err = c.relay(ctx, known.via, to, body, answerSize)
 		default:
-			answer, err = c.direct(ctx, w, attempt{to, body, answerSize, ctx.Value(bulkKey{}) != nil, failed != nil})
+			answer, err = c.direct(ctx, w, attempt{to, body, answerSize, isBulk, isFirstCopy, failed != nil})
 		}
 		if err == nil || errors.Is(err, ErrOlder) {
 			if i > 0 {
@@ -182,16 +187,17 @@ func (c *Endpoint) Expire() {
 
 // An attempt is a call that is about to take one of the ways.
 type attempt struct {
-	to         swim.ID
-	body       []byte
-	answerSize int
-	isBulk     bool
-	isRepeat   bool // another way has failed
+	to          swim.ID
+	body        []byte
+	answerSize  int
+	isBulk      bool
+	isFirstCopy bool
+	isRepeat    bool // another way has failed
 }
 
 // transmission describes some bytes of the attempt for the budget.
 func (a attempt) transmission(bytes int, isStream bool) pace.Transmission {
-	t := pace.Transmission{To: a.to, Class: pace.Bulk, Bytes: bytes, IsStream: isStream, IsRepeat: a.isRepeat}
+	t := pace.Transmission{To: a.to, Class: pace.Bulk, Bytes: bytes, IsStream: isStream, IsRepeat: a.isRepeat, IsUrgent: a.isFirstCopy}
 	switch {
 	case !a.isBulk:
 		t.Class = pace.Message
