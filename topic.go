@@ -105,9 +105,6 @@ func (t *Topic) Receive(ctx context.Context) iter.Seq[Message] {
 			t.node.log.Error("a topic receives nothing", "error", t.err)
 			return
 		}
-		if ctx.Err() != nil { // or the node would accept messages for a moment
-			return
-		}
 		t.node.deliveries.Receive(ctx, t.waiting, func(m delivery.Message) bool {
 			return yield(Message{Kind: MessageKind(m.Kind), From: m.From, Payload: m.Payload, request: m.Request})
 		})

@@ -109,17 +109,12 @@ func TestSyncWithAContextThatHasEndedConfirmsNothing(t *testing.T) {
 	})
 }
 
-func TestSequencesWithAContextThatHasEndedAreEmptyAndChangeNothing(t *testing.T) {
-	nodetest.WithPair(t, func(t *testing.T, a, b *selkie.Node) {
+func TestSequencesWithAContextThatHasEndedAreEmpty(t *testing.T) {
+	nodetest.WithPair(t, func(t *testing.T, _, b *selkie.Node) {
 		assert.Must(t, b.Map("m").Set("k", nil))
-		assert.Must(t, a.Broadcast([]byte("waits")))
-		time.Sleep(time.Second)
 		assert.Equal(t, "events", len(slices.Collect(b.Watch(calledOff()))), 0)
 		assert.Equal(t, "entries", len(slices.Collect(b.Map("m").Watch(calledOff()))), 0)
 		assert.Equal(t, "messages", len(slices.Collect(b.Receive(calledOff()))), 0)
-		if err := a.Send(t.Context(), b.Self().ID, nil); !errors.Is(err, errors.ErrUnsupported) {
-			t.Errorf("Send to a member that has never received returned %v", err)
-		}
 	})
 }
 
