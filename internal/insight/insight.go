@@ -14,6 +14,8 @@ import (
 type Report struct {
 	// Uninformed says why the node has no member list to answer from: it is still joining, has left or is closed.
 	Uninformed error
+	// LacksMaps says that the node has neither copied the maps of a cluster nor started a new one. Uninformed says why.
+	LacksMaps bool
 	// Unjoined says why a node that has seeds or saved members has met none of them. It knows only itself.
 	Unjoined error
 	// IsCutOff says that the node has a member list, but is not ready because it cannot talk to the others.

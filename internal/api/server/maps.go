@@ -15,6 +15,7 @@ import (
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/escape"
+	"github.com/selkie-go/selkie/internal/insight"
 )
 
 // withMapNames refuses a path in which the name of a map is missing or not escaped. An [http.ServeMux] would
@@ -42,7 +43,20 @@ func withMapNames(h http.Handler) http.Handler {
 	})
 }
 
+// refusesEmpty refuses a request that has found nothing, if the maps of the cluster have not arrived. It reports whether
+// it did.
+func (s *Server) refusesEmpty(w http.ResponseWriter) bool {
+	report := insight.Of(s.node)
+	if report.LacksMaps {
+		Refuse(w, http.StatusServiceUnavailable, "this member does not know the maps of the cluster: "+strings.TrimPrefix(report.Uninformed.Error(), "selkie: "))
+	}
+	return report.LacksMaps
+}
+
 func (s *Server) getMaps(w http.ResponseWriter, _ *http.Request) {
+	if len(s.node.Maps()) == 0 && s.refusesEmpty(w) {
+		return
+	}
 	keys, all := s.node.Maps(), []client.Map{}
 	for _, name := range slices.Sorted(maps.Keys(keys)) {
 		all = append(all, client.Map{Name: name, Keys: keys[name]})
@@ -61,13 +75,19 @@ func (s *Server) getMap(w http.ResponseWriter, r *http.Request) {
 		wanted := func(changed string) bool { return changed == key || !query.Has("key") }
 		s.serveStream(w, "application/jsonl", func(out stream) { watchMap(r.Context(), out, m, wanted) })
 	case query.Has("key"):
-		value, ok := m.Get(key)
+		if _, ok := m.Get(key); !ok && s.refusesEmpty(w) {
+			return
+		}
+		value, ok := m.Get(key) // it may have arrived meanwhile
 		if !ok {
 			Refuse(w, http.StatusNotFound, fmt.Sprintf("there is no key %s", escape.Quote(key)))
 			return
 		}
 		Answer(w, describe.Entry(selkie.Entry{Key: key, Value: value}))
 	default:
+		if s.node.Maps()[r.PathValue("map")] == 0 && s.refusesEmpty(w) {
+			return
+		}
 		entries := []client.Entry{}
 		for key, value := range m.All() {
 			entries = append(entries, describe.Entry(selkie.Entry{Key: key, Value: value}))

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -71,6 +72,30 @@ func TestReadyWhenTheClusterIsFound(t *testing.T) {
 	if got, _ := agenttest.Request(t, http.MethodGet, h.URL+"/readyz", "", ""); got != http.StatusOK {
 		t.Errorf("joined: %d", got)
 	}
+}
+
+func TestMissingKeyIsUnknownUntilTheMapsHaveArrived(t *testing.T) {
+	network := mem.NewNetwork()
+	nodetest.Start(t, network, "10.0.0.1:1")
+	silent := func(ctx context.Context) ([]string, error) { <-ctx.Done(); return nil, ctx.Err() }
+	node := nodetest.Start(t, network, "10.0.0.2:1", func(c *selkie.Config) {
+		c.Sources, c.StrictBootstrap = []selkie.SeedSource{{Name: "registry", Find: silent}}, true
+	})
+	h := httptest.NewServer(New(node, Config{}))
+	defer h.Close()
+	wantStatus := func(ofLists, ofKey int) {
+		t.Helper()
+		for path, want := range map[string]int{"": ofLists, "/m": ofLists, "/m?key=k": ofKey} {
+			if got, body := agenttest.Request(t, http.MethodGet, h.URL+"/api/v1/maps"+path, "", ""); got != want {
+				t.Errorf("maps%s: %d, want %d: %s", path, got, want, body)
+			}
+		}
+	}
+	wantStatus(http.StatusServiceUnavailable, http.StatusServiceUnavailable)
+	if err := errors.Join(node.Join(t.Context(), "10.0.0.1:1"), node.WaitReady(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	wantStatus(http.StatusOK, http.StatusNotFound)
 }
 
 // TestNotReadyWhenCutOff for as long as it lasts, also when the others were declared down.
