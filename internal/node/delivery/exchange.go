@@ -1,7 +1,6 @@
 package delivery
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +27,9 @@ type exchange struct {
 	number      uint64
 	began       time.Time
 	resendAfter time.Duration // until it is sent again
+	// firstPause is the member's estimate when the exchange began. Under packet loss, the late answers to other
+	// exchanges raise that estimate, which must not stretch the pauses of this one.
+	firstPause time.Duration
 	// streamTime is for how long the stream of a message that does not fit into a datagram may stall.
 	streamTime time.Duration
 	answers    chan peer.Reply
@@ -288,7 +290,10 @@ func (x *exchange) open() (request []byte, err error) {
 		return nil, err
 	}
 	x.roundTrip = x.core.Config().RoundTrip
-	x.resendAfter = cmp.Or(x.resendAfter, r.RoundTrips().RetryAfter(x.to))
+	if x.resendAfter == 0 {
+		x.firstPause = r.RoundTrips().RetryAfter(x.to)
+		x.resendAfter = x.firstPause
+	}
 	kind, rest := link.KindAgain, []byte(nil)
 	if !x.isHeld {
 		kind, rest = userMessage{kind: x.kind, topic: x.topic, age: time.Since(x.began), left: x.timeLeft()}.head()
@@ -356,11 +361,10 @@ func (x *exchange) wait(ctx context.Context) ([]byte, error) {
 // longestPause returns the most time between two copies. A member that has the question must hear from us well within
 // its quietTime.
 func (x *exchange) longestPause() time.Duration {
-	retry := x.requests.RoundTrips().RetryAfter(x.to)
 	if x.isHeld {
-		return min(max(retry, maxResendAfter), quietTime/2)
+		return min(max(x.firstPause, maxResendAfter), quietTime/2)
 	}
-	return max(3*retry, maxResendAfter)
+	return max(3*x.firstPause, maxResendAfter)
 }
 
 // noAnswer returns the error for a context that has ended.
