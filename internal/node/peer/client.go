@@ -256,10 +256,12 @@ func (r *Client) Repeat(ctx context.Context, to swim.ID, schedule Schedule, send
 	number := r.Expect(to, replies)
 	defer r.Forget(number)
 	var began time.Time
-	copies := 0
+	// If the first copy had more time than the estimate allows, it was probably lost, as in an outage. The answer to a
+	// later one is then no reason to wait longer.
+	copies, isPatient := 0, false
 	for wait := range schedule {
 		if copies == 0 {
-			began = time.Now() // a schedule may wait before its first entry
+			began, isPatient = time.Now(), wait > r.trips.RetryAfter(to) // a schedule may wait before its first entry
 		}
 		if err := r.env.DoErr(func() error { return send(number) }); err != nil {
 			return Reply{}, err
@@ -267,7 +269,7 @@ func (r *Client) Repeat(ctx context.Context, to swim.ID, schedule Schedule, send
 		copies++
 		select {
 		case reply := <-replies:
-			if reply.isPong {
+			if reply.isPong && (copies == 1 || !isPatient) {
 				r.trips.Note(reply.From, reply.At.Sub(began), copies)
 			}
 			return reply, nil
