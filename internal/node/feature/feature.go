@@ -64,7 +64,7 @@ type Table struct {
 
 	mu     sync.Mutex
 	known  map[swim.ID]Set
-	asking map[swim.ID]chan struct{} // closed when the question has ended
+	asking map[swim.ID]chan struct{} // closed when the question has ended, or the features are known
 }
 
 // NewTable returns a table that calls ask for the features that it lacks.
@@ -80,11 +80,20 @@ func (t *Table) Known(id swim.ID) (s Set, ok bool) {
 	return s, ok
 }
 
-// Note records an announcement.
+// Note records an announcement. Callers that wait for an earlier question to the member go on at once.
 func (t *Table) Note(id swim.ID, s Set) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.known[id] = s
+	t.wake(id)
+}
+
+// wake lets the callers go on that wait for the question to a member. The mutex is held.
+func (t *Table) wake(id swim.ID) {
+	if done, isAsked := t.asking[id]; isAsked {
+		close(done)
+		delete(t.asking, id)
+	}
 }
 
 // Of returns the features of a member, and asks it if they are not known. A member gets one question
@@ -119,8 +128,7 @@ func (t *Table) learn(ctx context.Context, id swim.ID) (Set, error) {
 	if err == nil {
 		t.known[id] = s
 	}
-	close(t.asking[id])
-	delete(t.asking, id)
+	t.wake(id)
 	return s, err
 }
 
