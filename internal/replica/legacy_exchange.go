@@ -68,6 +68,9 @@ type exchange struct {
 // isSettled is the bit of a digest that says that the entries have not changed lately.
 const isSettled = 1
 
+// IsSettled reports whether a digest says that its entries have not changed lately.
+func IsSettled(digest uint64) bool { return digest&isSettled != 0 }
+
 // A Summary is enough of a store to compute its digest later.
 type Summary struct {
 	digest  uint64

@@ -60,7 +60,7 @@ type AdapterConfig struct {
 	// Refusal returns an error once the node leaves or is closed. Any goroutine calls it.
 	Refusal func() error
 	// Handle answers the call of another member. Any goroutine but the loop calls it.
-	Handle func(question []byte) ([]byte, error)
+	Handle func(from swim.ID, question []byte) ([]byte, error)
 }
 
 // NewAdapter returns an adapter for the maps and the broadcasts of a node.
@@ -222,5 +222,5 @@ func (c *Adapter) HandleStream(m link.Message) ([]link.Message, error) {
 	if r := c.current(); m.To != r.self.ID || !r.self.Active() || !r.others.IsActive(m.From) {
 		return nil, peer.ErrNotMember
 	}
-	return []link.Message{{Kind: link.KindDone, From: m.To, To: m.From, Body: c.endpoint.Answer(c.loop.Context(), m.Body)}}, nil
+	return []link.Message{{Kind: link.KindDone, From: m.To, To: m.From, Body: c.endpoint.Answer(c.loop.Context(), m.From, m.Body)}}, nil
 }

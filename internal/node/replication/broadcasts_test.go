@@ -48,7 +48,7 @@ func (p *pair) Call(ctx context.Context, _ swim.ID, question []byte, _ int) ([]b
 	if err := sleep(ctx, delay, nil); err != nil {
 		return nil, err
 	}
-	return Answer(nil, other, question)
+	return Answer(nil, other, swim.ID{}, question)
 }
 
 func (p *pair) newBroadcasts() *Broadcasts {
@@ -105,9 +105,9 @@ func FuzzAnswer(f *testing.F) {
 		p := &pair{t: t}
 		b := p.newBroadcasts()
 		m := NewMaps(p, &replica.Store{}, MapsConfig{Period: time.Second, Now: time.Now, WrongClock: func(time.Duration) {}, WithoutAbsent: slices.Clone[[]swim.ID], IsSearching: func() bool { return false }, HasMembers: func() bool { return true }})
-		_, err := Answer(m, b, question)
+		_, err := Answer(m, b, swim.ID{}, question)
 		count := len(p.got)
-		if _, again := Answer(m, b, question); (again == nil) != (err == nil) || len(p.got) != count || err != nil && count > 0 {
+		if _, again := Answer(m, b, swim.ID{}, question); (again == nil) != (err == nil) || len(p.got) != count || err != nil && count > 0 {
 			t.Errorf("%d items and %v, then %d and %v", count, err, len(p.got)-count, again)
 		}
 	})

@@ -191,6 +191,7 @@ func (m *Maps) HandOver(ctx context.Context) error {
 	if m.Status().Matches(0) {
 		return nil
 	}
+	m.awaitFirstCopy(ctx)
 	for pause := m.cfg.RoundTrip / 8; ; {
 		knowsAll := m.IsComplete() && m.cfg.HasMembers()
 		members := m.cluster.Members()
@@ -215,6 +216,16 @@ func (m *Maps) HandOver(ctx context.Context) error {
 		}
 		if errors.Is(err, errNotKept) || errors.Is(err, errNoFunction) {
 			pause = m.longerPause(pause)
+		}
+	}
+}
+
+// awaitFirstCopy waits while the outbox can bring our writes to any member. A repair would send them a second time.
+func (m *Maps) awaitFirstCopy(ctx context.Context) {
+	for {
+		progress, active := m.out.progressIfUnsent(), m.out.update().Active()
+		if progress == nil || len(active) == 0 || len(m.beyondOutbox(active, m.out.status().last)) > 0 || sleep(ctx, m.cfg.RoundTrip/8, progress) != nil {
+			return
 		}
 	}
 }
@@ -280,11 +291,16 @@ func (m *Maps) mayKeepMerged(members []swim.ID, last uint64) []swim.ID {
 }
 
 // bestFirst returns some members in random order, but those first that are known to have a merge function
-// that we need, and those last that are known to lack it.
+// that we need, and those last that are known to lack it. Among equals, those that have more of our writes go first.
 func (m *Maps) bestFirst(members []swim.ID, last uint64) []swim.ID {
 	var having, unknown, lacking []swim.ID
 	merged := m.unconfirmed.byMap(last)
-	for _, i := range rand.Perm(len(members)) {
+	order, passed := rand.Perm(len(members)), make([]uint64, len(members))
+	for i, id := range members {
+		passed[i], _ = m.out.prospect(id)
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(passed[b], passed[a]) })
+	for _, i := range order {
 		switch l, isKnown := m.functions.of(members[i]); {
 		case len(merged) > 0 && !m.mayKeepAny(members[i], merged, last):
 			lacking = append(lacking, members[i])

@@ -38,7 +38,7 @@ func (s *star) Call(ctx context.Context, to swim.ID, question []byte, _ int) ([]
 	if err := sleep(ctx, s.delay, nil); err != nil {
 		return nil, err
 	}
-	answer, err := Answer(s.others[to], nil, question)
+	answer, err := Answer(s.others[to], nil, swim.ID{}, question)
 	if err == nil && s.isOlder {
 		answer[8] &^= flagFunctions | flagNoFunctions
 	}

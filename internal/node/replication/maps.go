@@ -98,6 +98,7 @@ const (
 	flagWaiting     // without flagComplete: it knows of a seed or a member that may have the maps, or awaits the member list
 	flagNoFunctions // it has no merge function; release 0.3 sets neither this flag nor the next
 	flagFunctions   // it has some, and names them if it is asked
+	flagSending     // its writes are slow to reach the caller, but on their way
 )
 
 // maxWrites is how many writes wait for a slow member. Beyond that it catches up by a repair.
@@ -236,7 +237,7 @@ func (m *Maps) call(ctx context.Context, to swim.ID, question []byte) (answer []
 	return answer[8+1:], answer[8], nil
 }
 
-func (m *Maps) answer(question []byte) (answer []byte, err error) {
+func (m *Maps) answer(from swim.ID, question []byte) (answer []byte, err error) {
 	if len(question) < 8 {
 		return nil, errMalformed
 	}
@@ -247,6 +248,9 @@ func (m *Maps) answer(question []byte) (answer []byte, err error) {
 		flags |= flagComplete
 	} else if isComplete || isWaiting {
 		flags |= flagWaiting
+	}
+	if m.out.isBehind(from) {
+		flags |= flagSending
 	}
 	if m.wasAlone.Load() {
 		flags |= flagWasAlone

@@ -75,7 +75,7 @@ type receipt struct {
 
 const (
 	// Rounds are a part of a period apart, so that items that come close together share a batch. In a large
-	// cluster each member adds to that, and their calls begin one after another.
+	// cluster each member adds to that.
 	roundsInPeriod = 50
 	longestRound   = 100 * time.Millisecond
 	timeForMember  = 200 * time.Microsecond
@@ -163,7 +163,7 @@ func (o *outbox[T]) round(members Members) (pause time.Duration, more bool) {
 	}
 	for _, c := range o.cursors {
 		if c.member.Active() && c.taken < o.last() && c.cancel == nil {
-			o.start(c, pause/4)
+			o.start(c)
 			pause += timeForMember
 		}
 	}
@@ -215,15 +215,15 @@ func (o *outbox[T]) follow(members Members) {
 	}
 }
 
-// start sends a member the items up to the present last one, after a delay. The mutex is held.
-func (o *outbox[T]) start(c *cursor, delay time.Duration) {
+// start sends a member the items up to the present last one. The mutex is held.
+func (o *outbox[T]) start(c *cursor) {
 	to, goal := c.member.ID, o.last()
 	ctx, cancel := context.WithCancel(context.Background())
 	c.cancel = cancel
 	o.cluster.Go(func(node context.Context) {
 		defer context.AfterFunc(node, cancel)()
 		defer o.stop(c)
-		for sleep(ctx, delay, nil) == nil {
+		for delay := time.Duration(0); sleep(ctx, delay, nil) == nil; {
 			b := o.batchFor(c)
 			if b.after-b.missed >= goal {
 				return
@@ -301,6 +301,15 @@ func (o *outbox[T]) progressIfUnsent() <-chan struct{} {
 		return progress
 	}
 	return nil
+}
+
+// isBehind reports whether a member that answers has been waiting for an item for longer than its path explains.
+func (o *outbox[T]) isBehind(id swim.ID) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	c := o.cursors[id.Addr()]
+	return c != nil && c.member.ID == id && c.cancel != nil && c.silent.IsZero() && o.dropped <= c.taken && c.taken < o.last() &&
+		time.Since(o.items[c.taken-o.dropped].added) > 2*o.cluster.RetryAfter(id)
 }
 
 // hurry sends the items without the pause between rounds, and returns the number of the last one.

@@ -168,6 +168,9 @@ func (m *Maps) Run(ctx context.Context) {
 }
 
 func (m *Maps) compare(ctx context.Context, d digest) {
+	if d.sum != 0 && !replica.IsSettled(d.sum) && m.IsComplete() && m.Status().Matches(0) {
+		return // the first writes of the cluster are on their way
+	}
 	var differs, isEqual bool
 	m.With(func(s *replica.Store) { differs, isEqual = s.Differs(m.cfg.Now(), d.sum), s.Summary().Matches(d.sum) })
 	if s := m.Status(); s.Matches(d.sum) {
@@ -175,10 +178,15 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 		m.matched.Store(&d)
 		m.unmerged.noteRepair(d.from, nil)
 	}
-	if !differs && m.IsComplete() {
+	isComplete := m.IsComplete()
+	if isComplete && !differs {
 		return
 	}
-	switch _, err := m.repair(ctx, d.from, m.IsComplete()); {
+	// Entries would travel twice while the member is still copying, or while writes between us are on their way.
+	goesOn := func(flags byte) bool {
+		return !isComplete || flags&(flagComplete|flagSending) == flagComplete && !m.out.isBehind(d.from)
+	}
+	switch _, err := m.runRepair(ctx, m.store.NewRepair(), d.from, goesOn); {
 	case !errors.Is(err, rpc.ErrOlder):
 	case differs:
 		m.sketch(d.from)

@@ -92,11 +92,11 @@ const (
 var errMalformed = errors.New("malformed call")
 
 // Answer answers the call of another member.
-func Answer(m *Maps, b *Broadcasts, question []byte) ([]byte, error) {
+func Answer(m *Maps, b *Broadcasts, from swim.ID, question []byte) ([]byte, error) {
 	switch {
 	case len(question) == 0:
 	case question[0] == forMaps:
-		return m.answer(question[1:])
+		return m.answer(from, question[1:])
 	case question[0] == forBroadcasts:
 		return b.answer(question[1:])
 	case question[0] == forUptime:

@@ -130,7 +130,7 @@ func (c *Endpoint) keptUntil(caller swim.ID) time.Time {
 
 // serve answers a call whose last piece has arrived.
 func (c *Endpoint) serve(ctx context.Context, from swim.ID, s *served, last piece, room int) {
-	t, result := &c.pieces, c.Answer(ctx, s.data)
+	t, result := &c.pieces, c.Answer(ctx, from, s.data)
 	first := cut(pieceResult, last.number, result, 0, room)
 	t.mu.Lock()
 	t.bytes += len(result) - s.size

@@ -71,9 +71,9 @@ func (c *Endpoint) relay(ctx context.Context, via, to swim.ID, body []byte, answ
 }
 
 // Answer returns the result of a call of another member. It waits for a relayed one.
-func (c *Endpoint) Answer(ctx context.Context, body []byte) []byte {
+func (c *Endpoint) Answer(ctx context.Context, from swim.ID, body []byte) []byte {
 	if len(body) > 0 && body[0] == callDirect {
-		return resultOf(c.cfg.Handle(body[1:]))
+		return resultOf(c.cfg.Handle(from, body[1:]))
 	}
 	to, inner, answerSize, ok := readRelayed(body)
 	if !ok {

@@ -45,8 +45,8 @@ type Config struct {
 	Stream func(ctx context.Context, to swim.ID, call StreamCall) ([]byte, error)
 	// Relay returns a random active member other than this one and the target.
 	Relay func(target swim.ID) (swim.ID, bool)
-	// Handle answers the question of another member.
-	Handle func(question []byte) ([]byte, error)
+	// Handle answers the question of another member, or one that it has relayed.
+	Handle func(from swim.ID, question []byte) ([]byte, error)
 	// Go starts a goroutine.
 	Go func(func())
 

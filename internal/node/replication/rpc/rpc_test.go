@@ -54,7 +54,7 @@ func (n *network) start(t *testing.T) *Endpoint {
 			RoundTrips: trips, Budget: pace.NewBudget(trips, roundTrip),
 			Room: room, RoundTrip: roundTrip, Go: func(f func()) { go f() },
 			Relay:    func(swim.ID) (swim.ID, bool) { return member(2), true },
-			Handle:   func(question []byte) ([]byte, error) { time.Sleep(n.work); return reversed(question), nil },
+			Handle:   func(_ swim.ID, question []byte) ([]byte, error) { time.Sleep(n.work); return reversed(question), nil },
 			Datagram: func(to swim.ID, body []byte) error { n.send(t, i, numberOf(to), body); return nil },
 			Features: func(_ context.Context, of swim.ID) (feature.Set, error) {
 				switch {
@@ -70,7 +70,7 @@ func (n *network) start(t *testing.T) *Endpoint {
 					time.Sleep(call.Timeout)
 					return nil, errSilent
 				}
-				return n.couriers[numberOf(to)].Answer(ctx, call.Body), nil
+				return n.couriers[numberOf(to)].Answer(ctx, swim.ID{}, call.Body), nil
 			},
 		})
 	}
@@ -184,7 +184,7 @@ func FuzzDatagrams(f *testing.F) {
 		c := New(Config{
 			RoundTrips: trips, Budget: pace.NewBudget(trips, roundTrip),
 			Room: room, RoundTrip: roundTrip, Go: serving.Go, Datagram: check,
-			Handle:   func([]byte) ([]byte, error) { return make([]byte, 5000), nil },
+			Handle:   func(swim.ID, []byte) ([]byte, error) { return make([]byte, 5000), nil },
 			Features: func(context.Context, swim.ID) (feature.Set, error) { return 0, nil },
 		})
 		for _, body := range [][]byte{first, second} {
