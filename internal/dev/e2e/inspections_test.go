@@ -34,7 +34,7 @@ func TestNodeAnswersInspectionsItself(t *testing.T) {
 		assert.Equal(t, "round trips", s.RTTs, map[string]int64{parttest.Addr(0): 2000, parttest.Addr(2): -1})
 		_, err = survey(strings.Repeat("a ", inspect.MaxSurveyed))
 		assert.Equal(t, "too many addresses are refused", err != nil, true)
-		assert.WantError(t, "too many at once", atOnce(inspectionLimit+1, func() error { _, err := survey(parttest.Addr(0)); return err }), swim.ErrFull)
+		assert.WantError(t, "too many at once", atOnce(inspectionLimit+1, func() error { _, err := survey(parttest.Addr(2)); return err }), swim.ErrFull)
 		synctest.Wait()
 		assert.Equal(t, "received", got.Load(), 0)
 	})

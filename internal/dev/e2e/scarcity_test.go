@@ -188,6 +188,31 @@ func TestSyncDoesNotWaitForAllCopiesOfAnEarlierWrite(t *testing.T) {
 	})
 }
 
+func TestLeaveThroughANarrowUploadSendsItsWritesOnce(t *testing.T) {
+	withMeteredLinks(t, 2, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, links []*meteredLink) {
+		links[1].limit(512 * kilobit)
+		before := links[1].bytes.Load()
+		fill(t, nodes[1].Map("m"), 2, 40_000)
+		assert.Must(t, nodes[1].Leave(t.Context()))
+		assert.Equal(t, "entries", nodes[0].Stats().MapEntries, 2)
+		assert.AtMost(t, "bytes", int(links[1].bytes.Load()-before), 90_000)
+		err := nodes[1].Join(t.Context(), parttest.Addr(0))
+		assert.Must(t, err)
+		time.Sleep(5 * time.Second)
+	})
+}
+
+func TestSlowHandlersNeitherCauseRepeatsNorHoldUpOtherRequests(t *testing.T) {
+	const callers, size, work = 200, 1000, 100 * time.Millisecond
+	withMeteredLinks(t, 2, 2*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, links []*meteredLink) {
+		nodetest.Receive(nodes[1], func(m selkie.Message) { time.AfterFunc(work, func() { m.Respond(nil) }) })
+		began, before := time.Now(), links[0].bytes.Load()
+		assert.Must(t, atOnce(callers, func() error { return nodetest.AskWithin(time.Minute, nodes[0], nodes[1], make([]byte, size)) }))
+		assert.AtMost(t, "time", time.Since(began), work+30*time.Millisecond)
+		assert.AtMost(t, "bytes", int(links[0].bytes.Load()-before), callers*size*13/10)
+	})
+}
+
 func TestFirewallIsNamedWhileWritesFillTheLink(t *testing.T) {
 	for kind, block := range map[selkie.ProblemKind]func(*mem.Network, nodetest.Rule){
 		selkie.ProblemDatagrams: func(n *mem.Network, rule nodetest.Rule) { n.Lost = rule },

@@ -23,6 +23,8 @@ type exchange struct {
 	topic   string
 	to      swim.ID
 	payload []byte
+	// isAcknowledged says that the member replies to the first copy without waiting for its handler.
+	isAcknowledged bool
 
 	number      uint64
 	began       time.Time
@@ -31,19 +33,22 @@ type exchange struct {
 	// exchanges raise that estimate, which must not stretch the pauses of this one.
 	firstPause time.Duration
 	// streamTime is for how long the stream of a message that does not fit into a datagram may stall.
-	streamTime time.Duration
-	answers    chan peer.Reply
-	silent     int          // how many datagrams in a row were not answered
-	isHeld     bool         // the member has the question
-	isLarge    bool         // the answer, which comes over a stream
-	isOurs     bool         // the member is this node
-	unanswered int          // copies
-	refusal    error        // of one copy, while others may still arrive
-	copies     int          // that were sent
-	isHeard    bool         // some copy was answered
-	repeat     *pace.Flight // of the latest copy, if that is a repeat in a datagram
-	roundTrip  time.Duration
-	deadline   time.Time
+	streamTime  time.Duration
+	answers     chan peer.Reply
+	silent      int          // how many datagrams in a row were not answered
+	isHeld      bool         // the member has the question
+	isLarge     bool         // the answer, which comes over a stream
+	isOurs      bool         // the member is this node
+	unanswered  int          // copies
+	refusal     error        // of one copy, while others may still arrive
+	copies      int          // that were sent
+	triesStream bool         // the next copy goes over a stream as well as in a datagram
+	isSilent    bool         // the latest copy was not answered
+	isHeard     bool         // some copy was answered
+	queued      *pace.Flight // of the next copy, while it waits for the budget
+	flight      *pace.Flight // of the latest copy, while that is a datagram without a reply
+	roundTrip   time.Duration
+	deadline    time.Time
 }
 
 // startTime is how long we wait for the owner of another node to call [Service.Receive], as its program
@@ -65,7 +70,7 @@ func (d *Service) exchange(ctx context.Context, kind link.Kind, topic string, to
 	}
 	x := &exchange{
 		Service: d, kind: kind, topic: topic, to: to, payload: payload,
-		streamTime: firstStreamTime, answers: make(chan peer.Reply, 2),
+		streamTime: firstStreamTime, answers: make(chan peer.Reply, 3),
 	}
 	x.deadline, _ = ctx.Deadline()
 	if err := x.checkTopics(ctx); err != nil {
@@ -78,14 +83,14 @@ func (d *Service) exchange(ctx context.Context, kind link.Kind, topic string, to
 	if kind == link.KindQuestion && ctx.Err() != nil { // without its deadline the member would serve it
 		return nil, x.noAnswer(ctx)
 	}
-	x.began = time.Now()
+	x.isAcknowledged = kind == link.KindPayload || d.cfg.Features.Has(to, feature.Acknowledgements)
 	x.number = d.requests.Expect(to, x.answers)
 	defer d.requests.Forget(x.number)
 	for err = errAgain; errors.Is(err, errAgain); {
 		if err = x.send(ctx); err == nil {
 			answer, err = x.wait(ctx)
 		}
-		x.repeat.End()
+		x.endFlights()
 	}
 	return answer, err
 }
@@ -141,215 +146,28 @@ func (x *exchange) timeLeft() time.Duration {
 	return min(max(time.Until(x.deadline), 1), loop.Century) + time.Millisecond - 1
 }
 
-// unsent returns the payload, unless the member has it.
-func (x *exchange) unsent() []byte {
-	if x.isHeld {
-		return nil
-	}
-	return x.payload
-}
-
-// send sends the message in a datagram if it fits, and over a stream if not, or if two datagrams were
-// not answered. A repeat for which the budget has no room is left out.
-func (x *exchange) send(ctx context.Context) error {
-	var request []byte
-	var fits bool
-	err := x.env.DoErr(func() (err error) {
-		if request, err = x.open(); request == nil {
-			return err
-		}
-		if fits = !x.isLarge && len(request)+len(x.unsent()) <= x.core.Config().MaxPacket; fits && x.mayRepeat() {
-			x.count()
-			x.requests.Datagrams().Send(x.to, link.ChannelMessages, append(request, x.unsent()...))
-		}
-		return nil
-	})
-	switch {
-	case request == nil:
-	case !fits:
-		return x.sendLarge(ctx, request)
-	case x.silent >= 2 && x.requests.Streams() != nil:
-		x.repeat.End() // its room goes to the stream, which has the better chance by now
-		if flight, ok := x.requests.Budget().TryAcquire(x.transmission(pace.MessageRepeat, true)); ok {
-			timeout := max(x.resendAfter, x.requests.RoundTrips().StreamTime(x.to))
-			_ = x.ask(ctx, request, flight, timeout) // after an error the message is sent again
-		}
-	}
-	return err
-}
-
-func (x *exchange) count() { x.copies, x.unanswered = x.copies+1, x.unanswered+1 }
-
-func (x *exchange) transmission(class pace.Class, isStream bool) pace.Transmission {
-	return pace.Transmission{To: x.to, Class: class, Bytes: len(x.unsent()), IsStream: isStream, IsRepeat: x.copies > 0}
-}
-
-// mayRepeat reports whether a copy may leave in a datagram. The first one always does, and so do those that only keep
-// a question open, which the member would otherwise forget.
-func (x *exchange) mayRepeat() (ok bool) {
-	if x.copies == 0 || x.isHeld {
-		return true
-	}
-	x.repeat, ok = x.requests.Budget().TryAcquire(x.transmission(pace.MessageRepeat, false))
-	return ok
-}
-
-// sendLarge sends a copy that needs a stream, as soon as the budget has room for it. The question for a large answer
-// does not wait, because the member keeps that only for a caller that goes on asking.
-func (x *exchange) sendLarge(ctx context.Context, request []byte) (err error) {
-	var flight *pace.Flight
-	if !x.isHeld {
-		if flight, request, err = x.awaitBudget(ctx, request); flight == nil {
-			return err
-		}
-	}
-	err = x.ask(ctx, request, flight, x.streamTime)
-	if errors.Is(err, errors.ErrUnsupported) {
-		return err
-	}
-	if err != nil {
-		x.streamTime = min(2*x.streamTime, time.Minute)
-	}
-	return nil // after any other error the message is sent again
-}
-
-// awaitBudget returns a flight for a stream, and the request with its times brought up to date. Without a flight and
-// an error, the context has ended or the member is gone, which the next steps report.
-func (x *exchange) awaitBudget(ctx context.Context, request []byte) (*pace.Flight, []byte, error) {
-	budget := x.requests.Budget()
-	flight, ok := budget.TryAcquire(x.transmission(pace.Message, true))
-	if ok {
-		return flight, request, nil
-	}
-	ctx, cancel := x.env.UntilClosed(ctx)
-	defer cancel()
-	defer x.endIfDown(ctx, cancel).Stop()
-	flight, _ = budget.Acquire(ctx, x.transmission(pace.Message, true))
-	if flight == nil {
-		return nil, nil, nil
-	}
-	if x.copies == 0 {
-		x.began = time.Now()
-	}
-	err := x.env.DoErr(func() (err error) {
-		request, err = x.open()
-		return err
-	})
-	if request == nil || err != nil {
-		flight.End()
-		return nil, nil, err
-	}
-	return flight, request, nil
-}
-
-// ask sends a copy over a stream, which may fail to open or stall for the timeout, and ends its flight.
-func (x *exchange) ask(ctx context.Context, request []byte, flight *pace.Flight, timeout time.Duration) error {
-	defer flight.End()
-	x.count()
-	question := link.Question{Head: request, Payload: x.unsent(), Opening: timeout, Silence: timeout, Flight: flight}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer x.endIfDown(ctx, cancel).Stop()
-	return x.requests.Streams().Ask(ctx, x.to, question, func(m link.Message) error {
-		if m.Kind != link.KindDone || len(m.Body) < outcomeSize {
-			return link.ErrMessage
-		}
-		select {
-		case x.answers <- peer.Reply{From: m.From, Body: m.Body[8:], ByStream: true}:
-		default: // datagrams brought answers meanwhile
-		}
-		return nil
-	})
-}
-
-// endIfDown cancels a stream soon after its member is gone. The answer of one that has left may still be on
-// its way.
-func (x *exchange) endIfDown(ctx context.Context, cancel func()) *time.Timer {
-	return time.AfterFunc(maxResendAfter, func() {
-		x.env.DoIfOpen(func() {
-			if m, _ := x.core.Member(x.to.Addr()); m.ID != x.to || m.State == swim.Down {
-				cancel()
-			}
-		})
-		if ctx.Err() == nil {
-			x.endIfDown(ctx, cancel)
-		}
-	})
-}
-
-// open returns the next copy up to its payload. It delivers a message to ourselves at once, and returns
-// nil. The loop calls it.
-func (x *exchange) open() (request []byte, err error) {
-	r := x.requests
-	self := x.core.Self().ID
-	isOurs := x.to == self && !x.cfg.Loop.Wire().Foreign()
-	if err := r.MayAsk(x.to); err != nil && !isOurs {
-		if x.copies > 0 {
-			err = fmt.Errorf("%w (%w: the message may have arrived)", err, ErrUnconfirmed)
-		}
-		return nil, err
-	}
-	x.roundTrip = x.core.Config().RoundTrip
-	if x.resendAfter == 0 {
-		x.firstPause = r.RoundTrips().RetryAfter(x.to)
-		x.resendAfter = x.firstPause
-	}
-	kind, rest := link.KindAgain, []byte(nil)
-	if !x.isHeld {
-		kind, rest = userMessage{kind: x.kind, topic: x.topic, age: time.Since(x.began), left: x.timeLeft()}.head()
-	}
-	if isOurs {
-		x.count()
-		answer, err := x.accept(kind, self, x.number, append(rest, x.unsent()...), path{room: anyRoom})
-		x.reply(self, answer)
-		return nil, err
-	}
-	return r.AppendRequest(link.AppendMessage(nil, kind, self, x.to), x.to, x.number, rest), nil
-}
-
-// wait waits for the answer. The error is errAgain if the message is to be sent again.
+// wait waits for the answer, and sends a copy that had to wait for the budget. The error is errAgain if the message is
+// to be sent again.
 func (x *exchange) wait(ctx context.Context) ([]byte, error) {
 	again := time.NewTimer(x.resendAfter)
 	defer again.Stop()
 	for {
 		select {
+		case <-x.admitted():
+			if err := x.send(ctx); err != nil {
+				return nil, err
+			}
+			again.Reset(x.resendAfter)
 		case r := <-x.answers:
-			if !r.ByStream {
-				x.silent = 0
-			}
-			x.unanswered--
-			result, answer := readOutcome(r.Body)
-			if !x.isHeard && !r.ByStream && result != outcomeWaits {
-				x.requests.RoundTrips().NoteBound(x.to, r.At.Sub(x.began), x.copies)
-			}
-			x.isHeard = true
-			switch {
-			case result == outcomeWaits:
-				x.isHeld, x.refusal = true, nil
-			case result == outcomeLarge && !x.isLarge:
-				x.isHeld, x.isLarge, x.refusal = true, true, nil
-				return nil, errAgain
-			case result == outcomeForgotten && x.refusal != nil:
-				return nil, x.refusal
-			case result == outcomeGone:
-				return nil, fmt.Errorf("%w (%w: an earlier copy may have arrived)", result.err(x.to), ErrUnconfirmed)
-			case result == outcomeLarge, result == outcomeLater:
-			case result == outcomeUnwanted && time.Since(x.began) < startTime:
-			case result.isRefusal() && x.isHeld: // of an earlier copy
-			case result.isRefusal() && x.unanswered > 0:
-				x.refusal = result.err(x.to)
-				again.Reset(max(x.roundTrip, x.resendAfter))
-			default:
-				if result == outcomeAnswered {
-					return readAnswer(x.to, answer)
-				}
-				return nil, result.err(x.to)
+			if answer, isOver, err := x.take(r, again); isOver {
+				return answer, err
 			}
 		case <-again.C:
-			x.isHeld = x.isHeld || x.refusal != nil // no copy is on its way now, so ask whether one was taken
-			x.silent++
-			x.resendAfter = min(2*x.resendAfter, x.longestPause())
-			return nil, errAgain
+			more, err := x.timeOut()
+			if err != nil {
+				return nil, err
+			}
+			again.Reset(more)
 		case <-ctx.Done():
 			return nil, x.noAnswer(ctx)
 		case <-x.env.Context().Done():
@@ -358,11 +176,72 @@ func (x *exchange) wait(ctx context.Context) ([]byte, error) {
 	}
 }
 
+// take handles a reply, and reports whether it ends the wait.
+func (x *exchange) take(r peer.Reply, again *time.Timer) (answer []byte, isOver bool, err error) {
+	result, answer := readOutcome(r.Body)
+	x.noteReply(r, result)
+	switch {
+	case result == outcomeWaits:
+		x.isHeld, x.refusal = true, nil
+	case result == outcomeLarge && !x.isLarge:
+		x.isHeld, x.isLarge, x.refusal = true, true, nil
+		return nil, true, errAgain
+	case result == outcomeForgotten && x.refusal != nil:
+		return nil, true, x.refusal
+	case result == outcomeGone:
+		return nil, true, fmt.Errorf("%w (%w: an earlier copy may have arrived)", result.err(x.to), ErrUnconfirmed)
+	case result == outcomeLarge, result == outcomeLater:
+	case result == outcomeUnwanted && time.Since(x.began) < startTime:
+	case result.isRefusal() && x.isHeld: // of an earlier copy
+	case result.isRefusal() && x.unanswered > 0:
+		x.refusal = result.err(x.to)
+		again.Reset(max(x.roundTrip, x.resendAfter))
+	case result == outcomeAnswered:
+		answer, err = readAnswer(x.to, answer)
+		return answer, true, err
+	default:
+		return nil, true, result.err(x.to)
+	}
+	return nil, false, nil
+}
+
+// noteReply passes the time of a reply to the estimates and the budget. A copy that still waits is no longer needed.
+func (x *exchange) noteReply(r peer.Reply, result outcome) {
+	if !r.ByStream {
+		switch took, trips := r.At.Sub(x.began), x.requests.RoundTrips(); {
+		case x.isHeard:
+		case x.isAcknowledged && x.flight != nil:
+			trips.Note(x.to, took, x.copies)
+		case result != outcomeWaits:
+			trips.NoteBound(x.to, took, x.copies)
+		}
+		x.silent = 0
+		x.flight.Answered()
+	}
+	x.endFlights()
+	x.isHeard, x.isSilent, x.unanswered = true, false, x.unanswered-1
+}
+
+// timeOut handles the end of a pause. It returns errAgain, or how much longer to wait.
+func (x *exchange) timeOut() (more time.Duration, err error) {
+	if x.queued != nil {
+		return quietTime / 2, x.env.DoErr(x.checkMember)
+	}
+	if more := x.flight.Patience(x.resendAfter); more > 0 {
+		return more, nil
+	}
+	x.silent++
+	x.flight.Unanswered()
+	x.isHeld = x.isHeld || x.refusal != nil // no copy is on its way now, so ask whether one was taken
+	x.resendAfter = min(2*x.resendAfter, x.longestPause())
+	return 0, errAgain
+}
+
 // longestPause returns the most time between two copies. A member that has the question must hear from us well within
 // its quietTime.
 func (x *exchange) longestPause() time.Duration {
 	if x.isHeld {
-		return min(max(x.firstPause, maxResendAfter), quietTime/2)
+		return min(max(x.firstPause, maxResendAfter, time.Since(x.began)/8), quietTime/2)
 	}
 	return max(3*x.firstPause, maxResendAfter)
 }

@@ -30,7 +30,8 @@ type Service struct {
 	receipts   receipts
 	broadcasts broadcasts
 
-	hasHandedOver bool // Leave was called, and no longer waits for answers
+	acknowledgements acknowledgements
+	hasHandedOver    bool // Leave was called, and no longer waits for answers
 }
 
 // A Config configures a service.
@@ -119,10 +120,13 @@ func (d *Service) HandleStream(m link.Message, transit time.Duration) ([]byte, e
 }
 
 // Due returns when to call Expire.
-func (d *Service) Due() swim.Instant { return d.history.due() }
+func (d *Service) Due() swim.Instant { return min(d.history.due(), d.acknowledgements.due()) }
 
-// Expire drops the answers that nobody has asked for in time.
-func (d *Service) Expire() { d.history.expire() }
+// Expire drops the answers that nobody has asked for in time, and acknowledges the requests whose handlers are slow.
+func (d *Service) Expire() {
+	d.history.expire()
+	d.acknowledge()
+}
 
 // Lost returns how many messages and how many broadcasts found no room in an inbox.
 func (d *Service) Lost() (messages, broadcasts uint64) { return d.queues.lost() }
@@ -168,7 +172,8 @@ func (d *Service) accept(kind link.Kind, from swim.ID, number uint64, rest []byt
 			result = d.take(l, from, number, by.transit)
 		}
 		if result == outcomeWaits && by.room != anyRoom {
-			return nil, nil // the sender repeats its message
+			d.acknowledgements.owed = append(d.acknowledgements.owed, acknowledgement{from, number, d.env.Clock().Add(acknowledgeAfter)})
+			return nil, nil
 		}
 	}
 	if result == outcomeAnswered && by.room == anyRoom && !d.sendsReceipts(from) {

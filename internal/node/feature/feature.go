@@ -35,10 +35,12 @@ const (
 	HeldStreams Set = 1 << 6
 	// KeyAdoption says that it can accept traffic with and without a key at the same time.
 	KeyAdoption Set = 1 << 7
+	// Acknowledgements says that it acknowledges a request whose handler does not answer at once.
+	Acknowledgements Set = 1 << 8
 )
 
 // Ours are the features of this version.
-const Ours = Announces | Calls | KeptStreams | Deadlines | Topics | Trials | HeldStreams | KeyAdoption
+const Ours = Announces | Calls | KeptStreams | Deadlines | Topics | Trials | HeldStreams | KeyAdoption | Acknowledgements
 
 // Has reports whether s has all features of another set.
 func (s Set) Has(all Set) bool { return s&all == all }

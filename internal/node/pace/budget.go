@@ -1,148 +1,103 @@
 package pace
 
 import (
+	"cmp"
 	"context"
-	"slices"
+	"maps"
 	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Budget limits the dials, repeats and bulk data that a node has on their way.
+// A Budget limits the messages, dials, repeats and bulk data that a node has on their way.
 //
-// Each transmission is a [Flight], which takes room in a window until it is answered or overdue. The window grows while
-// it is the limit and answers are prompt. It is halved when two members answer late, because one late member only shows
-// that this member is slow. Work that can be put off altogether asks [Budget.IsCalm] instead.
+// Each transmission is a [Flight], which takes room in two windows until it is answered or overdue: first in that of its
+// member, and then in that of the node. A window grows while it is the limit and answers are prompt, and is halved when
+// they are late. That of the node needs two late members, because one only shows that this member is slow. Work that
+// can be put off altogether asks [Budget.IsCalm] instead.
 type Budget struct {
-	trips *RoundTrips
+	trips  *RoundTrips
+	target time.Duration // the delay that is acceptable
+	// grace is the least time for the answer to a datagram. It is zero unless datagrams travel over connections.
+	grace time.Duration
 
 	mu         sync.Mutex
 	window     window
-	flying     []*Flight             // in the order of their numbers
-	waiting    [numClasses][]*waiter // the oldest first
-	used       [numClasses]load      // by the flights
-	usedBySlow [numClasses]load      // by those of them that left for slow members
-	last       uint64                // the number of the latest flight
-	idle       time.Time             // since when there is no flight
-	alarm      *time.Timer           // admits waiters when a flight is overdue; nil until it is needed
-
-	// Flights up to settled say nothing new if they are late. They left before the latest cut, or before a flight that
-	// was prompt and so found no queue on our side.
-	settled    uint64
-	isDoubtful bool // a flight after these was late
-	// slow has the members whose latest flight was late, the latest last. Flights to others do not wait for them.
-	slow     []swim.Addr
-	fullTill time.Time // see IsLinkFull
+	lanes      map[swim.Addr]*lane
+	waiting    [numClasses]waitingRoom // those that have passed their lanes
+	waiters    int                     // there and in the lanes
+	flying     queue
+	used       [numClasses]load // by the flights
+	usedBySlow [numClasses]load // by those of them that left for slow members
+	last       uint64           // the number of the latest flight
+	idle       time.Time        // since when there is no flight
+	expiry     time.Time        // no flight is overdue before then
+	alarm      *time.Timer      // admits waiters at that time; nil until it is needed
+	doubt      *lane            // of a late flight that is not settled; nil if there is none
+	fullTill   time.Time        // see IsLinkFull
 
 	busyTill       time.Time
 	probesUsedTill time.Time // each port test of a busy node moves it on
 }
 
-// A Class is the priority of a flight. A flight waits only for those of its own class and of the classes before it.
-type Class uint8
+// A waitingRoom has the flights of one class that wait for the node's window.
+type waitingRoom struct{ urgent, usual, slow queue }
 
-// The classes, the most urgent first.
-const (
-	// MessageRepeat is for further copies of small messages and requests, whose first copy did not have to wait.
-	MessageRepeat Class = iota
-	// Message is for large messages and requests, and for other exchanges with a single member.
-	Message
-	// Bulk is for map writes and broadcasts, which go to all members.
-	Bulk
-	// BulkRepeat is for further copies of these. Members that have died must not hold up the others.
-	BulkRepeat
-	numClasses
-)
-
-// A Transmission describes what is about to be sent.
-type Transmission struct {
-	To       swim.ID
-	Class    Class
-	Bytes    int
-	IsStream bool
-	// IsRepeat says that an earlier copy was not answered. If this one is late too, that is no news.
-	IsRepeat bool
-	// IsUrgent puts it ahead of the others that wait in its class.
-	IsUrgent bool
-}
-
-// load is what some flights take of the budget.
-type load struct{ bytes, streams int }
-
-func (l load) plus(o load) load  { return load{l.bytes + o.bytes, l.streams + o.streams} }
-func (l load) minus(o load) load { return load{l.bytes - o.bytes, l.streams - o.streams} }
-
-const (
-	// A datagram and a stream cost these bytes beside their payload, for headers and for the handshake.
-	datagramCost, streamCost = 128, 1 << 10
-	// maxStreams is half of the connections that a member accepts.
-	maxStreams = 128
-	// maxSlow bounds Budget.slow. If more members are late, our own link is the likelier cause.
-	maxSlow = 8
-)
-
-func (t Transmission) load() load {
-	if t.IsStream {
-		return load{t.Bytes + streamCost, 1}
+func (w *waitingRoom) add(f *Flight) {
+	switch {
+	case f.what.IsUrgent:
+		w.urgent.add(f)
+	case f.lane.isSlow:
+		w.slow.add(f)
+	default:
+		w.usual.add(f)
 	}
-	return load{t.Bytes + datagramCost, 0}
-}
-
-type waiter struct {
-	Transmission
-	admitted chan *Flight
 }
 
 // NewBudget returns a budget with nothing on its way. roundTrip is as for [NewRoundTrips].
 func NewBudget(trips *RoundTrips, roundTrip time.Duration) *Budget {
-	return &Budget{trips: trips, window: window{target: max(roundTrip/5, minTarget), size: initialWindow}}
+	return &Budget{trips: trips, target: max(roundTrip/5, minTarget), window: window{size: initialWindow}}
 }
+
+// OverConnections says that datagrams travel over connections, before the first flight. They are then hardly ever lost,
+// and a repeat would only wait behind the first copy.
+func (b *Budget) OverConnections() { b.grace = 5 * b.target }
 
 // minTarget is a delay that the scheduler alone may cause.
 const minTarget = 20 * time.Millisecond
 
-// Acquire waits until a transmission may leave. The caller has to end the flight. The error is the cause of the context.
-func (b *Budget) Acquire(ctx context.Context, t Transmission) (*Flight, error) {
-	if f, ok := b.TryAcquire(t); ok {
-		return f, nil
-	}
-	w := &waiter{t, make(chan *Flight, 1)}
-	b.mu.Lock()
-	b.waiting[t.Class] = append(b.waiting[t.Class], w)
-	b.admitWaiters(time.Now())
-	b.mu.Unlock()
-	select {
-	case f := <-w.admitted:
-		return f, nil
-	case <-ctx.Done():
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if i := slices.Index(b.waiting[t.Class], w); i >= 0 {
-		b.waiting[t.Class] = slices.Delete(b.waiting[t.Class], i, i+1)
-	} else {
-		b.land(<-w.admitted)
-	}
-	b.admitWaiters(time.Now())
-	return nil, context.Cause(ctx)
-}
-
-// TryAcquire is Acquire for a transmission that is left out if it would have to wait.
-func (b *Budget) TryAcquire(t Transmission) (*Flight, bool) {
+// Enqueue returns a flight that may leave once it is [Flight.Admitted]. The caller has to end it in any case.
+func (b *Budget) Enqueue(t Transmission) *Flight {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := time.Now()
-	if len(b.flying) == 0 && now.Sub(b.idle) > memory {
+	if b.flying.first == nil && now.Sub(b.idle) > memory {
 		b.window.restart()
 	}
-	if !b.hasRoom(t) {
-		b.expire(now)
+	f := &Flight{budget: b, what: t, lane: b.laneTo(t.To, now)}
+	b.waiters++
+	f.lane.waiting[t.Class].add(f)
+	b.advance(f.lane)
+	if b.admitWaiters(now); f.stage != flying {
+		f.admitted = make(chan struct{})
 	}
-	if len(b.waiting[t.Class]) > 0 || !b.hasRoom(t) {
-		return nil, false
+	return f
+}
+
+// Acquire waits until a transmission may leave. The caller has to end the flight. The error is the cause of the context.
+func (b *Budget) Acquire(ctx context.Context, t Transmission) (*Flight, error) {
+	f := b.Enqueue(t)
+	if !f.HasToWait() {
+		return f, nil
 	}
-	return b.admit(t, now), true
+	select {
+	case <-f.Admitted():
+		return f, nil
+	case <-ctx.Done():
+		f.End()
+		return nil, context.Cause(ctx)
+	}
 }
 
 // Window returns how many bytes may be on their way at present. A larger transmission travels alone.
@@ -152,11 +107,48 @@ func (b *Budget) Window() int {
 	return b.window.size
 }
 
-// HasBacklog reports whether bulk data waits for room.
+// WindowTo is like Window, but for the transmissions to one member.
+func (b *Budget) WindowTo(member swim.ID) int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return min(b.window.size, b.laneTo(member, time.Now()).window.size)
+}
+
+// AnswersDatagrams reports whether a member has answered some datagram within the last second.
+func (b *Budget) AnswersDatagrams(member swim.ID) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	l := b.lanes[member.Addr()]
+	return l != nil && time.Since(l.heard) < time.Second
+}
+
+// HasBacklog reports whether bulk data waits for room in the node's window.
 func (b *Budget) HasBacklog() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return len(b.waiting[Bulk]) > 0
+	return b.waiting[Bulk] != waitingRoom{}
+}
+
+// Prune frees the memory for members to which nothing has been sent lately. It is called now and then.
+func (b *Budget) Prune() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := time.Now()
+	if maps.DeleteFunc(b.lanes, func(_ swim.Addr, l *lane) bool { return l.isOutdated(now) }); len(b.lanes) == 0 {
+		b.lanes = nil // a Go map never shrinks
+	}
+}
+
+func (b *Budget) laneTo(member swim.ID, now time.Time) *lane {
+	l := b.lanes[member.Addr()]
+	if l == nil || l.isOutdated(now) {
+		if b.lanes == nil {
+			b.lanes = make(map[swim.Addr]*lane)
+		}
+		l = &lane{window: window{size: leastWindow(b.trips.base(member))}, lastUse: now}
+		b.lanes[member.Addr()] = l
+	}
+	return l
 }
 
 // total returns the load of all flights.
@@ -167,112 +159,55 @@ func (b *Budget) total() (sum load) {
 	return sum
 }
 
-func (b *Budget) isSlow(t Transmission) bool { return slices.Contains(b.slow, t.To.Addr()) }
-
-// hasRoom reports whether a transmission fits. One of each class always does, so no class starves.
-func (b *Budget) hasRoom(t Transmission) bool {
-	sum, ofClass := t.load(), load{}
-	for class := range t.Class + 1 {
-		if ofClass = b.used[class]; !b.isSlow(t) {
-			ofClass = ofClass.minus(b.usedBySlow[class])
+// advance passes the flights that have room in a lane on to the node's window.
+func (b *Budget) advance(l *lane) {
+	for class := range numClasses {
+		for q := &l.waiting[class]; q.first != nil && l.hasRoom(q.first.what); {
+			f := q.first
+			l.used[class] += f.what.bothWays()
+			f.stage, f.laneCompany = waitingForNode, l.usedUpTo(numClasses-1)
+			b.waiting[class].add(f)
 		}
-		sum = sum.plus(ofClass)
-	}
-	return ofClass == load{} || sum.bytes <= b.window.size && sum.streams <= maxStreams
-}
-
-func (b *Budget) admit(t Transmission, now time.Time) *Flight {
-	b.last++
-	b.used[t.Class] = b.used[t.Class].plus(t.load())
-	f := &Flight{budget: b, what: t, number: b.last, company: b.total().bytes, isToSlow: b.isSlow(t), isFlying: true}
-	if f.isToSlow {
-		b.usedBySlow[t.Class] = b.usedBySlow[t.Class].plus(t.load())
-	}
-	if t.IsStream {
-		f.overdue = now.Add(b.trips.StreamTime(t.To))
-	} else {
-		f.depart(now)
-	}
-	b.flying = append(b.flying, f)
-	return f
-}
-
-// land gives back the room of a flight, unless that has happened before.
-func (b *Budget) land(f *Flight) {
-	if f.isFlying {
-		i := slices.Index(b.flying, f)
-		b.flying = slices.Delete(b.flying, i, i+1)
-		b.release(f)
 	}
 }
 
-func (b *Budget) release(f *Flight) {
-	class := f.what.Class
-	b.used[class], f.isFlying = b.used[class].minus(f.what.load()), false
-	if f.isToSlow {
-		b.usedBySlow[class] = b.usedBySlow[class].minus(f.what.load())
-	}
-	b.idle = time.Now()
-}
-
-// expire gives back the room of the flights that are overdue. It returns when the next one will be.
-func (b *Budget) expire(now time.Time) (next time.Time) {
-	b.flying = slices.DeleteFunc(b.flying, func(f *Flight) bool {
-		if now.Before(f.overdue) {
-			if next.IsZero() || f.overdue.Before(next) {
-				next = f.overdue
-			}
-			return false
+// hasRoom reports whether a flight fits into the node's window. Flights to slow members do not hold up the others. In
+// each class there is always room for one of either kind, so nothing starves.
+func (b *Budget) hasRoom(f *Flight, isToSlow bool) bool {
+	sum, alike := f.what.load(), load{}
+	for class := range f.what.Class + 1 {
+		alike = b.used[class].minus(b.usedBySlow[class])
+		if sum = sum.plus(alike); isToSlow {
+			alike = b.usedBySlow[class]
+			sum = sum.plus(alike)
 		}
-		b.release(f)
-		b.noteLate(f, now)
-		return true
-	})
-	return next
-}
-
-func (b *Budget) hasWaiters() bool {
-	return slices.ContainsFunc(b.waiting[:], func(queue []*waiter) bool { return len(queue) > 0 })
+	}
+	isAlone := alike == load{} && (!isToSlow || !f.what.IsStream || b.used[f.what.Class] == load{})
+	return isAlone || sum.bytes <= b.window.size && sum.streams <= maxStreams
 }
 
 // admitWaiters lets those go that have room, and sets the alarm for the others.
 func (b *Budget) admitWaiters(now time.Time) {
-	if !b.hasWaiters() {
+	if b.waiters == 0 {
 		return
 	}
-	next := b.expire(now)
+	b.expire(now)
 	for class := range numClasses {
-		for w := b.takeWaiter(class); w != nil; w = b.takeWaiter(class) {
-			f := b.admit(w.Transmission, now)
-			if next.IsZero() || f.overdue.Before(next) {
-				next = f.overdue
-			}
-			w.admitted <- f
+		w := &b.waiting[class]
+		for f := cmp.Or(w.urgent.first, w.usual.first); f != nil && b.hasRoom(f, false); f = cmp.Or(w.urgent.first, w.usual.first) {
+			b.admit(f, false, now)
+		}
+		for w.slow.first != nil && b.hasRoom(w.slow.first, true) {
+			b.admit(w.slow.first, true, now)
 		}
 	}
 	switch {
-	case !b.hasWaiters():
+	case b.waiters == 0:
 	case b.alarm == nil:
-		b.alarm = time.AfterFunc(next.Sub(now), b.wake)
+		b.alarm = time.AfterFunc(b.expiry.Sub(now), b.wake)
 	default:
-		b.alarm.Reset(next.Sub(now))
+		b.alarm.Reset(b.expiry.Sub(now))
 	}
-}
-
-// takeWaiter removes the next waiter of a class, or returns nil if there is no room for it. Urgent ones go first, and
-// those for slow members last.
-func (b *Budget) takeWaiter(class Class) *waiter {
-	queue := b.waiting[class]
-	i := slices.IndexFunc(queue, func(w *waiter) bool { return w.IsUrgent })
-	if i < 0 {
-		i = max(slices.IndexFunc(queue, func(w *waiter) bool { return !b.isSlow(w.Transmission) }), 0)
-	}
-	if len(queue) == 0 || !b.hasRoom(queue[i].Transmission) {
-		return nil
-	}
-	w := queue[i]
-	b.waiting[class] = slices.Delete(queue, i, i+1)
-	return w
 }
 
 func (b *Budget) wake() {
@@ -281,14 +216,87 @@ func (b *Budget) wake() {
 	b.admitWaiters(time.Now())
 }
 
-// notePrompt takes a flight that was answered in time, and waited on its way for some delay.
-func (b *Budget) notePrompt(f *Flight, delay time.Duration, now time.Time) {
-	b.forgetSlow(f.what.To.Addr())
-	if f.number > b.settled {
-		b.settled, b.isDoubtful = f.number, false
+func (b *Budget) admit(f *Flight, isToSlow bool, now time.Time) {
+	t := f.what
+	b.last, b.waiters = b.last+1, b.waiters-1
+	if b.used[t.Class] = b.used[t.Class].plus(t.load()); isToSlow {
+		b.usedBySlow[t.Class] = b.usedBySlow[t.Class].plus(t.load())
 	}
-	if b.hasWaiters() || 2*f.company > b.window.size {
-		b.window.grow(f.what.load().bytes, delay, now)
+	f.stage, f.number, f.company, f.isToSlow = flying, b.last, b.total().bytes, isToSlow
+	b.flying.add(f)
+	if t.IsStream {
+		f.allow(b.trips.StreamTime(t.To), now)
+	} else {
+		f.allow(max(b.trips.RetryAfter(t.To), b.grace)+b.target, now)
+	}
+	if f.admitted != nil {
+		close(f.admitted)
+	}
+}
+
+// land gives back the room of a flight, unless that has happened before.
+func (b *Budget) land(f *Flight, now time.Time) {
+	class := f.what.Class
+	switch f.leaveQueue(); f.stage {
+	case waitingForLane:
+		b.waiters--
+	case waitingForNode:
+		b.waiters--
+		f.lane.used[class] -= f.what.bothWays()
+	case flying:
+		f.lane.used[class] -= f.what.bothWays()
+		if b.used[class] = b.used[class].minus(f.what.load()); f.isToSlow {
+			b.usedBySlow[class] = b.usedBySlow[class].minus(f.what.load())
+		}
+	}
+	f.stage, f.lane.lastUse, b.idle = landed, now, now
+}
+
+// expire gives back the room of the flights that are overdue.
+func (b *Budget) expire(now time.Time) {
+	if now.Before(b.expiry) {
+		return
+	}
+	b.expiry = now.Add(memory)
+	for next := b.flying.first; next != nil; {
+		f := next
+		next = f.next
+		if overdue := f.waitingSince().Add(f.allowed); now.Before(overdue) {
+			b.expireBy(overdue)
+			continue
+		}
+		b.land(f, now)
+		b.noteLate(f, now)
+		b.advance(f.lane)
+	}
+}
+
+func (b *Budget) expireBy(overdue time.Time) {
+	if overdue.Before(b.expiry) {
+		b.expiry = overdue
+	}
+}
+
+// notePrompt takes a flight that was answered in time.
+func (b *Budget) notePrompt(f *Flight, g growth, now time.Time) {
+	l := f.lane
+	l.isSlow, l.window.settled = false, max(l.window.settled, f.number)
+	if f.number > b.window.settled {
+		b.window.settled, b.doubt = f.number, nil
+	}
+	if b.waiting != [numClasses]waitingRoom{} || 2*f.company > b.window.size {
+		b.window.grow(f.what.load().bytes, g, now)
+	}
+	if l.waiting != [numClasses]queue{} || 2*f.laneCompany > l.window.size {
+		l.window.grow(f.what.bothWays(), g, now)
+	}
+}
+
+// cutLane halves the window of a flight's member. It may shrink to a single flight, because many members may be waiting
+// for answers through the same narrow link.
+func (b *Budget) cutLane(f *Flight, now time.Time) {
+	if f.number > f.lane.window.settled {
+		f.lane.window.cut(f.laneCompany, datagramCost, b.last, now)
 	}
 }
 
@@ -297,21 +305,13 @@ func (b *Budget) noteLate(f *Flight, now time.Time) {
 	if f.what.IsRepeat {
 		return
 	}
-	at := f.what.To.Addr()
-	if f.number > b.settled {
-		if b.isDoubtful && len(b.slow) > 0 && at != b.slow[len(b.slow)-1] {
-			b.window.cut(f.company, now)
-			b.settled = b.last
-		}
-		b.isDoubtful = f.number > b.settled
+	f.lane.isSlow = true
+	switch {
+	case f.number <= b.window.settled:
+	case b.doubt == nil:
+		b.doubt = f.lane
+	case b.doubt != f.lane:
+		b.window.cut(f.company, leastWindow(b.trips.base(f.what.To)), b.last, now)
+		b.doubt = nil
 	}
-	b.forgetSlow(at)
-	if len(b.slow) == maxSlow {
-		b.slow = slices.Delete(b.slow, 0, 1)
-	}
-	b.slow = append(b.slow, at)
-}
-
-func (b *Budget) forgetSlow(at swim.Addr) {
-	b.slow = slices.DeleteFunc(b.slow, func(other swim.Addr) bool { return other == at })
 }

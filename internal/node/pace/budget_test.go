@@ -34,6 +34,15 @@ func acquire(t *testing.T, b *Budget, what Transmission) *Flight {
 	return f
 }
 
+// isAdmitted begins a flight if there is room for it.
+func isAdmitted(b *Budget, what Transmission) bool {
+	f := b.Enqueue(what)
+	if f.HasToWait() {
+		f.End()
+	}
+	return !f.HasToWait()
+}
+
 // sendValue sends a value to a member, which confirms it after some time.
 func sendValue(t *testing.T, b *Budget, to int, took time.Duration) {
 	f := acquire(t, b, value(to, Bulk))
@@ -46,7 +55,7 @@ func TestWindowOpensAtOnceOnAFastLink(t *testing.T) {
 		began := time.Now()
 		var all sync.WaitGroup
 		for i := range 100 {
-			all.Go(func() { sendValue(t, b, i%10, 2*ms) })
+			all.Go(func() { sendValue(t, b, i, 2*ms) })
 		}
 		all.Wait()
 		assert.Equal(t, "time for 100 values", time.Since(began), 3*2*ms)
@@ -107,8 +116,7 @@ func TestMessagesDoNotWaitForBulkData(t *testing.T) {
 			class Class
 			want  bool
 		}{{Bulk, false}, {Message, true}, {Message, false}} {
-			_, ok := b.TryAcquire(value(1, c.class))
-			assert.Equal(t, "admitted", ok, c.want)
+			assert.Equal(t, "admitted", isAdmitted(b, value(1, c.class)), c.want)
 		}
 	})
 }
@@ -133,8 +141,7 @@ func TestFlightsToSlowMembersDoNotHoldUpOthers(t *testing.T) {
 		sendValue(t, b, 1, time.Second)
 		defer acquire(t, b, value(0, Bulk)).End()
 		for to, want := range []bool{false, false, true, false} {
-			_, ok := b.TryAcquire(value(to, Bulk))
-			assert.Equal(t, member(to).String(), ok, want)
+			assert.Equal(t, member(to).String(), isAdmitted(b, value(to, Bulk)), want)
 		}
 	})
 }
@@ -145,7 +152,7 @@ func TestAllRoomIsGivenBackHoweverFlightsEnd(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			var all sync.WaitGroup
 			for range 200 {
-				what := Transmission{member(random.IntN(10)), Class(random.IntN(int(numClasses))), random.IntN(50_000), random.IntN(2) == 0, random.IntN(4) == 0, random.IntN(20) == 0}
+				what := Transmission{member(random.IntN(10)), Class(random.IntN(int(numClasses))), random.IntN(50_000), random.IntN(2000), random.IntN(2) == 0, random.IntN(4) == 0, random.IntN(20) == 0}
 				start, patience, took := time.Duration(random.IntN(1000))*ms, time.Duration(1+random.IntN(5000))*ms, time.Duration(random.IntN(400))*ms
 				end := []func(*Flight){(*Flight).Answered, (*Flight).Unanswered, (*Flight).End}[random.IntN(3)]
 				all.Go(func() {
@@ -162,7 +169,10 @@ func TestAllRoomIsGivenBackHoweverFlightsEnd(t *testing.T) {
 			all.Wait()
 			b.mu.Lock()
 			defer b.mu.Unlock()
-			assert.Equal(t, "load, flights and waiters", []any{b.total(), len(b.flying), b.hasWaiters()}, []any{load{}, 0, false})
+			assert.Equal(t, "load, flights and waiters", []any{b.total(), b.flying, b.waiters}, []any{load{}, queue{}, 0})
+			for _, l := range b.lanes {
+				assert.Equal(t, "load of a lane", l.used, [numClasses]int{})
+			}
 		})
 	}
 }
@@ -211,5 +221,47 @@ func TestDeferredTaskRunsEvenIfTheNodeStaysBusy(t *testing.T) {
 			}
 			assert.Equal(t, "wait of a busy node", time.Since(began), time.Second+longestDeferral)
 		}
+	})
+}
+
+func message(to int) Transmission {
+	return Transmission{To: member(to), Class: SmallMessage, Bytes: 1000}
+}
+
+func TestSlowMemberGetsOneMessageAtATimeAndOthersDoNotWait(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		for range 2 {
+			f := acquire(t, b, message(0))
+			time.Sleep(150 * ms)
+			f.Answered()
+		}
+		var got []bool
+		for _, to := range []int{0, 0, 1, 1} {
+			got = append(got, isAdmitted(b, message(to)))
+		}
+		assert.Equal(t, "admitted", got, []bool{true, false, true, true})
+	})
+}
+
+func TestFlightIsNotLostWhileEarlierOnesAreBeingAnswered(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		first, second, third := acquire(t, b, message(0)), acquire(t, b, message(1)), acquire(t, b, message(2))
+		time.Sleep(40 * ms)
+		assert.Equal(t, "before any answer", second.Patience(60*ms), 0)
+		first.Answered()
+		time.Sleep(20 * ms)
+		assert.Equal(t, "after an earlier one", second.Patience(60*ms), 40*ms)
+		third.Answered()
+		assert.Equal(t, "after a later one", second.Patience(60*ms), 0)
+	})
+}
+
+func TestIdleLanesAreFreed(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		acquire(t, b, message(0)).Answered()
+		defer acquire(t, b, message(1)).End()
+		time.Sleep(2 * memory)
+		b.Prune()
+		assert.Equal(t, "lanes", len(b.lanes), 1)
 	})
 }

@@ -5,20 +5,34 @@ import (
 	"time"
 )
 
-// A Flight is a transmission that the [Budget] has admitted. All methods do nothing on a nil flight.
+// A Flight is a transmission that waits for the [Budget], or that it has admitted. The methods that report on a flight
+// do nothing on a nil one.
 type Flight struct {
 	budget   *Budget
+	lane     *lane
 	what     Transmission
-	number   uint64
-	company  int  // the bytes that were on their way when it was admitted, with its own
-	isToSlow bool // its member was a slow one then
+	admitted chan struct{} // nil if it did not have to wait
 
 	// The mutex of the budget guards the rest.
-	departed time.Time // zero while its stream opens
-	overdue  time.Time // when it stops taking room, so that a dead member does not block the others
-	isFlying bool      // it takes room
-	hasEnded bool
+	place
+	stage  stage
+	number uint64
+	// company and laneCompany are the bytes that were on their way when it was admitted, with its own.
+	company, laneCompany int
+	isToSlow             bool // its member was a slow one
+	departed             time.Time
+	allowed              time.Duration // until it stops taking room, so that a dead member does not block the others
+	hasEnded             bool
 }
+
+type stage uint8
+
+const (
+	waitingForLane stage = iota
+	waitingForNode
+	flying
+	landed // it has ended or is overdue
+)
 
 const (
 	// MinRate is the lowest rate of a link that counts as working, in bytes a second.
@@ -32,24 +46,77 @@ const (
 	firstSegments = 14 << 10
 )
 
+// HasToWait reports whether there was no room for the flight when it was enqueued.
+func (f *Flight) HasToWait() bool { return f.admitted != nil }
+
+// Admitted returns a channel that is closed when a flight that has to wait may leave.
+func (f *Flight) Admitted() <-chan struct{} { return f.admitted }
+
 // Opened notes that the stream of a flight is open, and that its bytes begin to leave.
 func (f *Flight) Opened() {
+	if f == nil || !f.what.IsStream {
+		return
+	}
+	b := f.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := time.Now()
+	transfer := time.Duration(min(f.company, maxCompany*f.what.Bytes)) * time.Second / MinRate
+	if !b.window.isCautious(now) {
+		transfer = min(transfer, firstPatience)
+	}
+	f.allow(b.trips.RetryAfter(f.what.To)+b.target+transfer, now)
+	b.admitWaiters(now)
+}
+
+func (f *Flight) allow(d time.Duration, now time.Time) {
+	f.departed, f.allowed = now, d
+	f.budget.expireBy(now.Add(d))
+}
+
+// waitingSince returns when the flight left, or when the queue ahead of it last moved.
+func (f *Flight) waitingSince() time.Time {
+	return f.lane.window.waitingSince(f.number, f.budget.window.waitingSince(f.number, f.departed))
+}
+
+// Patience returns how much longer to wait for an answer, after a pause has passed without one. It is zero unless the
+// answers to earlier flights are still arriving, which shows that this one is in a queue, or it is in a connection.
+func (f *Flight) Patience(pause time.Duration) time.Duration {
+	if f == nil {
+		return 0
+	}
+	b := f.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if f.stage != flying {
+		return 0
+	}
+	since := f.waitingSince()
+	if since.Equal(f.departed) {
+		pause = 0
+	}
+	return max(time.Until(since.Add(max(pause, b.grace))), 0)
+}
+
+// Progressed notes that a part of the flight was confirmed.
+func (f *Flight) Progressed() {
 	if f == nil {
 		return
 	}
 	f.budget.mu.Lock()
 	defer f.budget.mu.Unlock()
-	f.depart(time.Now())
+	now := time.Now()
+	f.allowed = max(f.allowed, now.Sub(f.departed)+f.budget.trips.RetryAfter(f.what.To))
+	f.noteAnswer(now)
 }
 
-func (f *Flight) depart(now time.Time) {
-	f.departed, f.overdue = now, now.Add(f.budget.trips.RetryAfter(f.what.To)+f.budget.window.target)
-	if f.what.IsStream {
-		transfer := time.Duration(min(f.company, maxCompany*f.what.Bytes)) * time.Second / MinRate
-		if !f.budget.window.isCautious(now) {
-			transfer = min(transfer, firstPatience)
-		}
-		f.overdue = f.overdue.Add(transfer)
+func (f *Flight) noteAnswer(now time.Time) {
+	if !f.what.IsStream {
+		f.lane.heard = now
+	}
+	if !f.what.IsRepeat {
+		f.budget.window.noteAnswer(f.number, now)
+		f.lane.window.noteAnswer(f.number, now)
 	}
 }
 
@@ -62,21 +129,30 @@ func (f *Flight) Answered() {
 		if f.what.IsStream {
 			slowStart = base * time.Duration(bits.Len(uint(f.what.Bytes/firstSegments)))
 		}
-		switch {
+		switch f.noteAnswer(now); {
 		case f.what.IsRepeat && !f.what.IsStream: // the answer may be that to an earlier copy
-		case delay > b.window.target+slowStart:
+		case delay > b.target+slowStart:
+			b.cutLane(f, now)
 			b.noteLate(f, now)
 			if b.window.isCautious(now) { // the bytes do arrive, so the link is full and not broken
 				b.fullTill = now.Add(settleTime + delay)
 			}
 		default:
-			b.notePrompt(f, delay, now)
+			b.notePrompt(f, growthAfter(base, delay, b.target, f.what.IsStream), now)
 		}
 	})
 }
 
 // Unanswered ends a flight whose answer has not come in time.
-func (f *Flight) Unanswered() { f.end(func(b *Budget, now time.Time) { b.noteLate(f, now) }) }
+func (f *Flight) Unanswered() {
+	f.end(func(b *Budget, now time.Time) {
+		// If the start of a burst is answered and several flights at its end are not, a queue has overflowed.
+		if f.lane.isSlow && f.lane.window.answeredAt.After(f.departed) {
+			b.cutLane(f, now)
+		}
+		b.noteLate(f, now)
+	})
+}
 
 // End ends a flight without a conclusion about the link. It does nothing if the flight has ended before.
 func (f *Flight) End() { f.end(func(*Budget, time.Time) {}) }
@@ -93,7 +169,8 @@ func (f *Flight) end(conclude func(*Budget, time.Time)) {
 	}
 	now := time.Now()
 	f.hasEnded = true
-	b.land(f)
+	b.land(f, now)
 	conclude(b, now)
+	b.advance(f.lane)
 	b.admitWaiters(now)
 }

@@ -2,44 +2,89 @@ package pace
 
 import "time"
 
-// A window is how many bytes a node may have on their way. It follows the delay of answers, not their loss: a queue in
-// front of a narrow link delays the node's probes long before it overflows.
+// A window is how many bytes may be on their way, to one member or to all. It follows the delay of answers, not their
+// loss: a queue in front of a narrow link delays the node's probes long before it overflows.
 type window struct {
-	target time.Duration // the delay that is acceptable
-	size   int
+	size int
 	// cautiousUntil is when the latest cut is forgotten. Until then the window is close to what the link carries, and
 	// grows slowly.
 	cautiousUntil time.Time
+	// Flights up to settled say nothing new if they are late. They left before the latest cut, or before a flight that
+	// was prompt and so found no queue.
+	settled uint64
+	// answered is the latest flight that has an answer, which came at answeredAt.
+	answered   uint64
+	answeredAt time.Time
 }
 
 const (
-	// initialWindow holds one value of the greatest size, or a small write for a few hundred members.
-	initialWindow = 64 << 10
-	// minWindow takes an eighth of a second at 256 kbit/s.
-	minWindow = 4 << 10
-	maxWindow = 16 << 20
+	// narrowRate is the rate of a link of 256 kbit/s in bytes a second. Windows begin with what such a link can take.
+	narrowRate = 32 << 10
+	// initialWindow is that of all members together. It holds a small write for forty of them.
+	initialWindow = narrowRate / 8 * 3
+	minWindow     = narrowRate / 8
+	maxWindow     = 16 << 20
 	// maxGrowth is the most bytes by which a confirmed byte opens the window.
 	maxGrowth = 16
 	// memory is for how long a cut, or a large window that is not used, still says something about the link.
 	memory = 10 * time.Second
 )
 
+// leastWindow returns the window that keeps a narrow link busy on a path with some round trip.
+func leastWindow(roundTrip time.Duration) int {
+	return int(min(max(roundTrip*narrowRate/time.Second, minWindow), initialWindow))
+}
+
 func (w *window) isCautious(now time.Time) bool { return now.Before(w.cautiousUntil) }
 
-// grow opens the window after some bytes were confirmed in time. The shorter their delay, the more room the link has.
-func (w *window) grow(bytes int, delay time.Duration, now time.Time) {
-	more := bytes / 2
-	if !w.isCautious(now) {
-		more = bytes * int(max(w.target/max(delay, w.target/maxGrowth, 1), 1))
+// A growth is by how many bytes a confirmed byte opens a window.
+type growth struct{ usual, cautious float64 }
+
+// growthAfter returns the growth for an answer that took some delay beyond the base round trip. If there is hardly any,
+// the link has plenty of room. Otherwise a queue has formed, which may grow to the target in the next round trip.
+//
+// The delay of a stream says less, because it includes the slow start of TCP.
+func growthAfter(base, delay, target time.Duration, isStream bool) growth {
+	delay = max(delay, target/2/maxGrowth)
+	factor := float64(target-delay) / float64(base+delay)
+	if isStream {
+		factor = 1
 	}
-	w.size = min(w.size+more, maxWindow)
+	if delay <= target/4 {
+		return growth{float64(target/2) / float64(delay), min(factor, 0.5)}
+	}
+	return growth{factor, min(factor, 0.5)}
 }
 
-// cut halves the window, or the part of it that was in use when the link fell behind.
-func (w *window) cut(used int, now time.Time) {
-	w.size = max(min(w.size, max(used, initialWindow))/2, minWindow)
-	w.cautiousUntil = now.Add(memory)
+// grow opens the window after some bytes were confirmed in time.
+func (w *window) grow(bytes int, g growth, now time.Time) {
+	factor := g.usual
+	if w.isCautious(now) {
+		factor = g.cautious
+	}
+	w.size = min(w.size+int(factor*float64(bytes)), maxWindow)
 }
 
-// restart takes back the growth of a window that has not been used for a while.
-func (w *window) restart() { w.size = min(w.size, initialWindow) }
+// cut halves the window, or the part of it that was in use when the link fell behind. last is the latest flight.
+func (w *window) cut(used, least int, last uint64, now time.Time) {
+	w.size = max(min(w.size, max(used, initialWindow))/2, least)
+	w.cautiousUntil, w.settled = now.Add(memory), last
+}
+
+// restart takes back the growth of a window that has not been used for a while, and forgets its cuts.
+func (w *window) restart() { w.size = initialWindow }
+
+func (w *window) noteAnswer(flight uint64, now time.Time) {
+	if flight >= w.answered {
+		w.answered, w.answeredAt = flight, now
+	}
+}
+
+// waitingSince returns from when to count the wait for the answer to a flight. While the answers to earlier flights
+// keep coming and none to a later one has, it is in a queue and not lost.
+func (w *window) waitingSince(flight uint64, departed time.Time) time.Time {
+	if flight > w.answered && w.answeredAt.After(departed) {
+		return w.answeredAt
+	}
+	return departed
+}

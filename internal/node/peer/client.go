@@ -58,8 +58,12 @@ func NewClient(cfg Config) *Client {
 	l := cfg.Loop
 	roundTrip := l.Core().Config().RoundTrip
 	trips := pace.NewRoundTrips(roundTrip)
+	budget := pace.NewBudget(trips, roundTrip)
+	if cfg.OnlyTCP {
+		budget.OverConnections()
+	}
 	return &Client{
-		trips: trips, budget: pace.NewBudget(trips, roundTrip),
+		trips: trips, budget: budget,
 		env: l.Env, core: l.Core(), wire: l.Wire(), receive: l.Receive,
 		datagrams: cfg.Datagrams, streams: cfg.Streams, onlyTCP: cfg.OnlyTCP, pending: newPending(),
 	}

@@ -41,7 +41,7 @@ func (c *Endpoint) datagrams(ctx context.Context, a attempt) ([]byte, error) {
 	defer c.pieces.close(id)
 	for window := firstWindow; !t.isAnswered || len(t.result.data) < t.total; {
 		before := t.position()
-		if err := c.sendBurst(ctx, t, min(window, 1+c.cfg.Budget.Window()/t.room), replies); err != nil {
+		if err := c.sendBurst(ctx, t, min(window, max(c.cfg.Budget.WindowTo(t.to)/t.room, 2)), replies); err != nil {
 			return nil, err
 		}
 		window = min(2*((t.position()-before)/t.stride+1), maxWindow)
@@ -99,7 +99,11 @@ func (c *Endpoint) send(ctx context.Context, a attempt, pieces []piece, replies 
 	for _, p := range pieces {
 		bytes += pieceHead + len(p.data)
 	}
-	flight, err := c.cfg.Budget.Acquire(ctx, a.transmission(bytes, false))
+	what := a.transmission(bytes, false)
+	if pieces[0].kind == pieceFetch {
+		what.AnswerBytes = amplification * bytes
+	}
+	flight, err := c.cfg.Budget.Acquire(ctx, what)
 	if err != nil || a.isRepeat && len(replies) > 0 {
 		flight.End()
 		return nil, err
@@ -139,6 +143,7 @@ func (c *Endpoint) sendBurst(ctx context.Context, t *transfer, window int, repli
 				c.cfg.RoundTrips.Note(t.to, time.Since(began), copies)
 			}
 			if t.take(reply); t.position() > before {
+				flight.Progressed()
 				again.Reset(pause)
 			}
 			if reply.kind == pieceGot && reply.offset == len(t.body) && time.Since(began) < maxWait*c.cfg.RoundTrip {
@@ -147,6 +152,10 @@ func (c *Endpoint) sendBurst(ctx context.Context, t *transfer, window int, repli
 		case <-again.C:
 			if t.position() > begin {
 				return nil
+			}
+			if more := flight.Patience(pause); more > 0 {
+				again.Reset(more)
+				continue
 			}
 			flight.Unanswered()
 			if silent == laterTries || silent == firstTries && !t.isHeard {

@@ -1,0 +1,189 @@
+package delivery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/pace"
+	"github.com/selkie-go/selkie/internal/node/peer"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file sends the copies of an exchange, each as soon as the budget has room for it.
+
+// unsent returns the payload, unless the member has it.
+func (x *exchange) unsent() []byte {
+	if x.isHeld {
+		return nil
+	}
+	return x.payload
+}
+
+// send sends the message in a datagram if it fits, and over a stream if not, or if datagrams may be blocked. If
+// the copy has to wait, send is to be called again when it is admitted.
+func (x *exchange) send(ctx context.Context) error {
+	var request []byte
+	var fits, isStream bool
+	err := x.env.DoErr(func() (err error) {
+		if request, err = x.open(); request == nil {
+			return err
+		}
+		fits = !x.isLarge && len(request)+len(x.unsent()) <= x.core.Config().MaxPacket
+		if x.queued == nil {
+			x.triesStream = x.mayBeBlocked()
+		}
+		isStream = !fits || x.triesStream
+		if x.reserve(fits, isStream) && fits {
+			x.count()
+			x.requests.Datagrams().Send(x.to, link.ChannelMessages, append(request, x.unsent()...))
+		}
+		return nil
+	})
+	switch {
+	case !isStream || x.queued != nil:
+		return err
+	case fits:
+		_ = x.ask(ctx, request, max(x.resendAfter, x.requests.RoundTrips().StreamTime(x.to)))
+	default:
+		if err = x.ask(ctx, request, x.streamTime); errors.Is(err, errors.ErrUnsupported) {
+			return err
+		} else if err != nil {
+			x.streamTime = min(2*x.streamTime, time.Minute)
+		}
+	}
+	return nil // after an error of a stream the message is sent again
+}
+
+// mayBeBlocked reports whether so many datagrams were not answered that a stream has the better chance. If others are
+// answered, a full queue is the likelier cause, to which a stream would only add.
+func (x *exchange) mayBeBlocked() bool {
+	return x.requests.HasSecondWay() && (x.silent >= 4 || x.silent >= 2 && !x.requests.Budget().AnswersDatagrams(x.to))
+}
+
+// reserve gets the flight for the next copy, and reports whether that may leave now.
+//
+// Two kinds need none. The question for a large answer must not wait, because the member keeps the answer only for a
+// caller that goes on asking. And a request that is not acknowledged would take room for as long as its handler runs.
+func (x *exchange) reserve(fits, isStream bool) bool {
+	if x.queued == nil && !x.isLarge && (x.isAcknowledged || x.copies > 0 || !fits) {
+		if x.queued = x.requests.Budget().Enqueue(x.transmission(fits, isStream)); x.queued.HasToWait() {
+			return false
+		}
+	}
+	x.flight, x.queued = x.queued, nil
+	return true
+}
+
+// usualAnswer is the room that is set aside for the answer to a request, in bytes.
+const usualAnswer = 1 << 10
+
+func (x *exchange) transmission(fits, isStream bool) pace.Transmission {
+	t := pace.Transmission{To: x.to, Class: pace.SmallMessage, Bytes: len(x.unsent()), IsStream: isStream, IsRepeat: x.isSilent}
+	if x.kind != link.KindPayload {
+		t.AnswerBytes = usualAnswer
+	}
+	switch {
+	case !fits:
+		t.Class = pace.Message
+	case t.IsRepeat:
+		t.Class = pace.MessageRepeat
+	}
+	return t
+}
+
+// admitted returns a channel that is closed when the copy that waits may leave, or nil if none waits.
+func (x *exchange) admitted() <-chan struct{} {
+	if x.queued == nil {
+		return nil
+	}
+	return x.queued.Admitted()
+}
+
+func (x *exchange) endFlights() {
+	x.queued.End()
+	x.flight.End()
+	x.queued, x.flight = nil, nil
+}
+
+// count notes that a copy leaves. The first copy of a request that is not acknowledged expects no reply.
+func (x *exchange) count() {
+	x.isSilent = x.isAcknowledged || x.copies > 0
+	x.copies, x.unanswered = x.copies+1, x.unanswered+1
+}
+
+// ask sends a copy over a stream, which may fail to open or stall for the timeout, and ends its flight.
+func (x *exchange) ask(ctx context.Context, request []byte, timeout time.Duration) error {
+	defer x.endFlights()
+	x.count()
+	question := link.Question{Head: request, Payload: x.unsent(), Opening: timeout, Silence: timeout, Flight: x.flight}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer x.endIfDown(ctx, cancel).Stop()
+	return x.requests.Streams().Ask(ctx, x.to, question, func(m link.Message) error {
+		if m.Kind != link.KindDone || len(m.Body) < outcomeSize {
+			return link.ErrMessage
+		}
+		for {
+			select {
+			case x.answers <- peer.Reply{From: m.From, Body: m.Body[8:], ByStream: true}:
+				return nil
+			default: // datagrams brought replies meanwhile, which are cheaper to ask for again
+				<-x.answers
+			}
+		}
+	})
+}
+
+// endIfDown cancels a stream soon after its member is gone. The answer of one that has left may still be on
+// its way.
+func (x *exchange) endIfDown(ctx context.Context, cancel func()) *time.Timer {
+	return time.AfterFunc(maxResendAfter, func() {
+		x.env.DoIfOpen(func() {
+			if m, _ := x.core.Member(x.to.Addr()); m.ID != x.to || m.State == swim.Down {
+				cancel()
+			}
+		})
+		if ctx.Err() == nil {
+			x.endIfDown(ctx, cancel)
+		}
+	})
+}
+
+// checkMember returns an error if the member can no longer answer. The loop calls it.
+func (x *exchange) checkMember() error {
+	err := x.requests.MayAsk(x.to)
+	if err != nil && x.copies > 0 {
+		return fmt.Errorf("%w (%w: the message may have arrived)", err, ErrUnconfirmed)
+	}
+	return err
+}
+
+// open returns the next copy up to its payload. It delivers a message to ourselves at once, and returns
+// nil. The loop calls it.
+func (x *exchange) open() (request []byte, err error) {
+	r := x.requests
+	self := x.core.Self().ID
+	isOurs := x.to == self && !x.cfg.Loop.Wire().Foreign()
+	if err := x.checkMember(); err != nil && !isOurs {
+		return nil, err
+	}
+	x.roundTrip = x.core.Config().RoundTrip
+	if x.copies == 0 {
+		x.began, x.firstPause = time.Now(), r.RoundTrips().RetryAfter(x.to)
+		x.resendAfter = x.firstPause
+	}
+	kind, rest := link.KindAgain, []byte(nil)
+	if !x.isHeld {
+		kind, rest = userMessage{kind: x.kind, topic: x.topic, age: time.Since(x.began), left: x.timeLeft()}.head()
+	}
+	if isOurs {
+		x.count()
+		answer, err := x.accept(kind, self, x.number, append(rest, x.unsent()...), path{room: anyRoom})
+		x.reply(self, answer)
+		return nil, err
+	}
+	return r.AppendRequest(link.AppendMessage(nil, kind, self, x.to), x.to, x.number, rest), nil
+}

@@ -1,0 +1,58 @@
+package pace
+
+import "github.com/selkie-go/selkie/swim"
+
+// A Class is the priority of a flight. A flight waits only for those of its own class and of the classes before it.
+type Class uint8
+
+// The classes, the most urgent first.
+const (
+	// MessageRepeat is for further copies of small messages and requests.
+	MessageRepeat Class = iota
+	// SmallMessage is for the first copies of these, and for the questions whether an answer is ready.
+	SmallMessage
+	// Message is for large messages and requests, and for other exchanges with a single member.
+	Message
+	// Bulk is for map writes and broadcasts, which go to all members.
+	Bulk
+	// BulkRepeat is for further copies of these. Members that have died must not hold up the others.
+	BulkRepeat
+	numClasses
+)
+
+// A Transmission describes what is about to be sent.
+type Transmission struct {
+	To    swim.ID
+	Class Class
+	Bytes int
+	// AnswerBytes is how large the answer may be.
+	AnswerBytes int
+	IsStream    bool
+	// IsRepeat says that an earlier copy was not answered. If this one is late too, that is no news.
+	IsRepeat bool
+	// IsUrgent puts it ahead of the others that wait in its class.
+	IsUrgent bool
+}
+
+// load is what some flights take of the budget.
+type load struct{ bytes, streams int }
+
+func (l load) plus(o load) load  { return load{l.bytes + o.bytes, l.streams + o.streams} }
+func (l load) minus(o load) load { return load{l.bytes - o.bytes, l.streams - o.streams} }
+
+const (
+	// A datagram and a stream cost these bytes beside their payload, for headers and for the handshake.
+	datagramCost, streamCost = 128, 1 << 10
+	// maxStreams is half of the connections that a member accepts.
+	maxStreams = 128
+)
+
+func (t Transmission) load() load {
+	if t.IsStream {
+		return load{t.Bytes + streamCost, 1}
+	}
+	return load{t.Bytes + datagramCost, 0}
+}
+
+// bothWays returns the bytes that a transmission and its answer take in the lane of their member.
+func (t Transmission) bothWays() int { return max(t.load().bytes, t.AnswerBytes+datagramCost) }
