@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,6 +16,7 @@ var (
 	seedCount = flag.Uint64("seeds", 15, "the number of seeds")
 	oneSeed   = flag.Uint64("seed", 0, "run only this seed, and print its whole history")
 	without   = flag.String("without", "^$", "skip the steps whose names match this regular expression")
+	with      = flag.String("with", "", "begin each run with the step of this name")
 )
 
 // A step is a workload or a fault. Costly ones have low weights.
@@ -44,7 +46,9 @@ var steps = []step{
 	{"too many requests", 4, 0, (*cluster).tooManyRequests},
 	{"leave under requests", 10, 0, (*cluster).leaveUnderRequests},
 	{"hopeless requests", 10, 0, (*cluster).hopelessRequests},
+	{"scarce workload", 30, 0, (*cluster).scarceWorkload},
 
+	{"scarce resources", 20, 0, (*cluster).scarceResources},
 	{"loss", 40, 0, (*cluster).losePackets},
 	{"slow streams", 20, 0, (*cluster).slowStreams},
 	{"one-way cut", 30, 0, (*cluster).cutOneWay},
@@ -95,11 +99,14 @@ func run(t *testing.T, seed uint64, skipped *regexp.Regexp) {
 	if c.isSlow() {
 		count = 6
 	}
-	for range count {
+	for i := range count {
 		s := drawStep(plan, c.isSlow())
+		if i == 0 && *with != "" && !c.isSlow() {
+			s = stepNamed(t, *with)
+		}
 		// What one step draws depends on the nodes, and must not change the later steps.
 		c.rand = rand.New(rand.NewPCG(seed, plan.Uint64()))
-		if skipped.MatchString(s.name) {
+		if skipped.MatchString(s.name) && s.name != *with {
 			continue
 		}
 		c.note("", "-- %s", s.name)
@@ -107,6 +114,14 @@ func run(t *testing.T, seed uint64, skipped *regexp.Regexp) {
 		c.wait(pick(c.rand, 0, 0, 0, 5*time.Millisecond, 100*time.Millisecond, 1100*time.Millisecond, 4*c.period))
 	}
 	c.settle()
+}
+
+func stepNamed(t *testing.T, name string) step {
+	i := slices.IndexFunc(steps, func(s step) bool { return s.name == name })
+	if i < 0 {
+		t.Fatalf("there is no step %q", name)
+	}
+	return steps[i]
 }
 
 func drawStep(r *rand.Rand, isSlow bool) (drawn step) {

@@ -35,8 +35,10 @@ type cluster struct {
 	lastWrite  time.Time
 
 	// Since the cluster has last settled:
-	isCalm atomic.Bool // there was no fault of the network, and no start or stop
-	wasCut bool        // a running member may have been unreachable
+	isCalm     atomic.Bool // there was no fault of the network, and no start or stop
+	isScarce   atomic.Bool // some machine has had limited resources
+	maySuspect atomic.Bool // a link was too full for probes to be on time
+	wasCut     bool        // a running member may have been unreachable
 }
 
 func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
@@ -78,6 +80,7 @@ func (c *cluster) close() {
 		p.Close()
 	}
 	c.callers.Wait()
+	c.liftLimits()
 	c.network.resetStreams()
 	sleep(time.Minute) // for slow receivers, and what is in flight
 }
@@ -152,6 +155,8 @@ func (c *cluster) settle() {
 	c.eventually(30, c.requests.checkArrivals)
 	c.broadcasts.settle(c.running())
 	c.wasCut = false
+	c.isScarce.Store(false)
+	c.maySuspect.Store(false)
 	c.isCalm.Store(true)
 	c.note("", "settled")
 }

@@ -2,10 +2,12 @@
 //
 // A seed draws a cluster and a sequence of steps, each a workload or a fault. Every call is recorded with
 // its result. Now and then the faults end, and the members must settle in a state that the models of maps,
-// broadcasts and requests allow. The models know only the public API.
+// broadcasts and requests allow. The models know only the public API. Under scarce resources, which are narrow
+// uploads, long paths and slow machines, the bytes, dials and time of a workload are bounded too.
 //
 //	go test ./internal/dev/chaos -first 1000 -seeds 500
 //	go test ./internal/dev/chaos -transport tls -seeds 500
+//	go test ./internal/dev/chaos -with "scarce workload" -without . -seeds 500
 //	go test ./internal/dev/chaos -seed 1234 -v -count 20
 //
 // A seed fixes the steps, but neither the scheduler nor the random choices of the nodes, so a failure may

@@ -11,6 +11,7 @@ func (c *cluster) heal() {
 		c.network.loss, c.network.rate = 0, 0
 		clear(c.network.cuts)
 	})
+	c.liftLimits()
 	for _, p := range c.running() {
 		p.disk.repair()
 		p.delay.Store(0)

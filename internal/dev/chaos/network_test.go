@@ -34,6 +34,7 @@ type network struct {
 	cuts    map[path]protocols
 	dark    map[netip.AddrPort]bool // machines without power
 	sockets map[netip.AddrPort]*socket
+	links   map[netip.AddrPort]*link
 	changed chan struct{}   // closed and replaced with each change
 	streams context.Context // of all that are open
 	reset   context.CancelFunc
@@ -42,7 +43,7 @@ type network struct {
 func newNetwork(latency time.Duration, r *rand.Rand) *network {
 	n := &network{
 		mem: mem.NewNetwork(), rand: r, cuts: map[path]protocols{}, dark: map[netip.AddrPort]bool{},
-		sockets: map[netip.AddrPort]*socket{}, changed: make(chan struct{}),
+		sockets: map[netip.AddrPort]*socket{}, links: map[netip.AddrPort]*link{}, changed: make(chan struct{}),
 	}
 	n.streams, n.reset = context.WithCancel(context.Background())
 	n.mem.Latency = latency
@@ -94,20 +95,22 @@ func (n *network) await(ctx context.Context, p path) bool {
 type socket struct {
 	*mem.Conn
 	network    *network
+	link       *link
 	hasCrashed atomic.Bool
 	busy       time.Time // until when its upload is; the network guards it
 }
 
 func (n *network) listen(at netip.AddrPort) (*socket, error) {
 	conn, err := n.mem.Listen(at)
-	s := &socket{Conn: conn, network: n}
+	s := &socket{Conn: conn, network: n, link: n.linkOf(at)}
 	n.change(func() { n.sockets[at], n.dark[at] = s, false })
 	return s, err
 }
 
 func (s *socket) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 	n, out, back := s.network, path{s.LocalAddr(), to}, path{to, s.LocalAddr()}
-	if !n.await(ctx, out) || !n.await(ctx, back) {
+	s.link.dials.Add(1)
+	if !n.await(ctx, out) || !n.await(ctx, back) || !s.shakeHands(ctx, to) {
 		return nil, context.Cause(ctx)
 	}
 	far, err := s.Conn.Dial(ctx, to)
@@ -127,31 +130,67 @@ func (s *socket) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) 
 	return stream{near, far}, nil
 }
 
+// shakeHands waits for the round trip that opens a stream, and reports whether that was before the context ended.
+func (s *socket) shakeHands(ctx context.Context, to netip.AddrPort) bool {
+	out, _ := s.link.enqueue(0, false)
+	back, _ := s.network.linkOf(to).enqueue(0, false)
+	if wait := out + back + 2*s.latencyTo(to); wait > 0 {
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+		}
+	}
+	return ctx.Err() == nil
+}
+
+// A segment is a part of a stream on its way.
+type segment struct {
+	data []byte
+	due  time.Time
+}
+
 // forward carries what this socket writes to a stream, and then the end of the stream.
 func (s *socket) forward(ctx context.Context, end func(), p path, from, to net.Conn) {
-	type segment struct {
-		data []byte
-		due  time.Time
-	}
-	window := make(chan segment, 32)
+	buffered, window := make(chan []byte, 4), make(chan segment, 32)
 	go func() {
-		defer close(window)
+		defer close(buffered)
 		for buffer := make([]byte, 16<<10); ; {
 			size, err := from.Read(buffer)
 			if err != nil {
 				return
 			}
-			window <- segment{bytes.Clone(buffer[:size]), time.Now().Add(s.network.delay())}
+			buffered <- bytes.Clone(buffer[:size])
 		}
 	}()
+	go s.transmit(ctx, p.to, buffered, window)
+	receiver := s.network.linkOf(p.to)
 	for next := range window {
-		sleep(max(time.Until(next.due), s.upload(len(next.data))))
+		sleep(max(time.Until(next.due), s.upload(len(next.data))) + receiver.limits().handling)
 		if s.network.await(ctx, p) && !s.hasCrashed.Load() {
 			to.Write(next.data)
 		}
 	}
 	s.network.await(ctx, p)
 	end()
+}
+
+// transmit moves the bytes of a stream from its buffer through the link.
+func (s *socket) transmit(ctx context.Context, to netip.AddrPort, buffered <-chan []byte, window chan<- segment) {
+	defer close(window)
+	for data := range buffered {
+		for len(data) > 0 && ctx.Err() == nil {
+			size := len(data)
+			if s.link.limits().rate > 0 {
+				for len(data) < segmentSize && len(buffered) > 0 { // writes that have waited share a segment
+					data = append(data, <-buffered...)
+				}
+				size = min(len(data), segmentSize)
+			}
+			wait := s.link.enqueueSegment(size) + s.latencyTo(to) + s.network.delay()
+			window <- segment{data[:size], time.Now().Add(wait)}
+			data = data[size:]
+		}
+	}
 }
 
 // delay returns how long a segment travels. TCP repeats a lost one ever later.

@@ -100,7 +100,10 @@ func (c *cluster) start(h *host) *process {
 	p.watcher.start(ctx, p, c.history)
 	go func() {
 		for e := range p.Watch(ctx) {
-			if e.Kind == selkie.EventSuspect && c.isCalm.Load() {
+			if e.Kind == selkie.EventDown && c.isCalm.Load() {
+				c.fail("", "%v declares %v down without a fault", p, e.Member)
+			}
+			if e.Kind == selkie.EventSuspect && c.isCalm.Load() && !c.maySuspect.Load() {
 				c.fail("", "%v suspects %v without a fault", p, e.Member)
 			}
 		}

@@ -18,6 +18,14 @@ const (
 	transit = 250 * time.Millisecond
 )
 
+// transit returns ample time for a message while the network has no fault.
+func (c *cluster) transit() time.Duration {
+	if c.isScarce.Load() {
+		return 8 * transit
+	}
+	return transit
+}
+
 // A request is a call of Request, or of Send if it has no answer.
 type request struct {
 	from, to         *process
@@ -112,7 +120,7 @@ func (c *cluster) serve(p *process, topic string, m selkie.Message) {
 	if late := time.Since(r.deadline); late > transit && c.isCalm.Load() {
 		c.fail(r.String(), "is served %v after its caller gave up", late)
 	}
-	if seen, ok := m.Deadline(); c.isCalm.Load() && (!ok || seen.Sub(r.deadline).Abs() > transit) {
+	if seen, ok := m.Deadline(); c.isCalm.Load() && (!ok || seen.Sub(r.deadline).Abs() > c.transit()) {
 		c.fail(r.String(), "has a deadline that is off by %v for its handler", seen.Sub(r.deadline))
 	}
 	sleep(r.work)

@@ -1,0 +1,261 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie"
+)
+
+// drawResources limits one machine or all of them. It returns the limits, and a process that has them.
+func (c *cluster) drawResources() (resources, *process) {
+	r := resources{
+		rate:     pick(c.rand, 0, 256, 256, 512, 2000) * kilobit,
+		latency:  pick(c.rand, 0, 20*time.Millisecond, 150*time.Millisecond-c.network.mem.Latency),
+		backlog:  pick(c.rand, 0, 100*time.Millisecond),
+		handling: pick(c.rand, 0, 0, time.Millisecond, 5*time.Millisecond),
+	}
+	if r.latency > r.backlog { // round trips stay within 300 ms
+		r.latency -= r.backlog
+	}
+	p, isEverywhere := c.anyProcess(), c.rand.IntN(2) == 0
+	for _, h := range c.hosts {
+		if h == p.host || isEverywhere {
+			c.network.linkOf(h.addr).limit(r)
+		}
+	}
+	c.isScarce.Store(true)
+	c.note("", "%v has %v; the others too: %v", p, r, isEverywhere)
+	return r, p
+}
+
+func (c *cluster) liftLimits() {
+	for _, h := range c.hosts {
+		c.network.linkOf(h.addr).limit(resources{})
+	}
+}
+
+// scarceResources lets the following steps, with all their faults, run on narrow links and slow machines.
+func (c *cluster) scarceResources() {
+	c.disturb(false, "resources become scarce")
+	c.drawResources()
+}
+
+// A demand is what a workload has to move through the network at the least.
+type demand struct {
+	bytes    int // of payloads, once for each receiver
+	messages int // that do not share a packet with others
+	// mayBeFetched says that a member may also fetch the payloads from one that got them earlier, and be handed them.
+	mayBeFetched bool
+}
+
+// A scarceLoad is a workload around a process whose resources are scarce.
+type scarceLoad struct {
+	name string
+	run  func(*cluster, *process) demand
+	// isIncast says that several callers make the process send at once, which none of them can know.
+	isIncast bool
+}
+
+var scarceLoads = []scarceLoad{
+	{"large values", func(c *cluster, p *process) demand { return c.writeSteadily(p, 1+c.rand.IntN(2), 60_000, 0) }, false},
+	{"a burst of values", func(c *cluster, p *process) demand { return c.writeSteadily(p, 100, 1000, 0) }, false},
+	{"a series of values", func(c *cluster, p *process) demand { return c.writeSteadily(p, 60, 1000, 100*time.Millisecond) }, false},
+	{"values of all members", (*cluster).writeEverywhere, false},
+	{"values with Sync", (*cluster).writeAndSync, false},
+	{"broadcasts", (*cluster).broadcastBurst, false},
+	{"small questions", func(c *cluster, p *process) demand { return c.exchange(p, 200, 1000, 10) }, false},
+	{"small answers", func(c *cluster, p *process) demand { return c.exchange(p, 200, 10, 1000) }, true},
+	{"small messages", func(c *cluster, p *process) demand { return c.exchange(p, 200, 1000, 0) }, false},
+	{"large questions", func(c *cluster, p *process) demand { return c.exchange(p, 8, 50_000, 10) }, false},
+	{"large answers", func(c *cluster, p *process) demand { return c.exchange(p, 8, 10, 50_000) }, true},
+	{"one huge message", func(c *cluster, p *process) demand { return c.exchange(p, 1, 500_000, 0) }, false},
+	{"a joiner", (*cluster).joinWithoutMaps, false},
+}
+
+// The work that a workload may cause.
+const (
+	mostCopies      = 1.5  // of its payloads
+	bytesForMessage = 700  // for the headers of a message, of its confirmation and of the receipt
+	bytesForPair    = 8000 // for the handshakes between two members
+	idleBytes       = 600  // of each member in a second
+	dialsForPair    = 3
+	dialsForProbe   = 4 // if it is late, its sender and the relays test the port
+)
+
+// scarceWorkload checks that slowness alone causes neither further work, nor suspicions, nor problems.
+func (c *cluster) scarceWorkload() {
+	c.settle()
+	c.wait(20 * c.period) // for the checks of paths that earlier faults have caused
+	known := append(c.problems(), selkie.ProblemClock)
+	if !c.hasStreams() {
+		known = append(known, selkie.ProblemStreams)
+	}
+	r, p := c.drawResources()
+	c.wait(40 * c.period) // until probes have measured the new paths
+	load := pick(c.rand, scarceLoads...)
+	c.note("", "workload: %s", load.name)
+	c.maySuspect.Store(c.mayDelayProbes(r, load))
+	began, before := time.Now(), c.work(p)
+	d := load.run(c, p)
+	c.eventually(600, c.checkDelivered)
+	took := time.Since(began)
+	c.wait(15 * c.period) // for work that was put off, and for problems to be named
+
+	after, pairs := c.work(p), len(c.hosts)*(len(c.hosts)-1)/2
+	bytes, dials := after.bytes-before.bytes, after.dials-before.dials
+	needed := int(mostCopies*float64(d.bytes)) + d.messages*bytesForMessage + pairs*bytesForPair
+	c.note("", "%d bytes and %d dials in %v, for %+v", bytes, dials, took, d)
+	most := needed + len(c.hosts)*idleBytes*int(time.Since(began)/time.Second)
+	if c.transport.ca != nil {
+		most += dials * bytesForPair / 2
+	}
+	if own := after.ownBytes - before.ownBytes; own > most {
+		c.fail("", "%s: %v sends %d bytes for %+v, want at most %d", load.name, p, own, d, most)
+	}
+	if d.mayBeFetched {
+		most += int(mostCopies * float64(d.bytes))
+	}
+	if bytes > most {
+		c.fail("", "%s: the members send %d bytes for %+v, want at most %d", load.name, bytes, d, most)
+	}
+	if most := (pairs+2)*dialsForPair + d.bytes/20_000 + 2*dialsForProbe*int(took/c.period); dials > most && c.hasStreams() {
+		c.fail("", "%s: the members dial %d times for %+v, want at most %d", load.name, dials, d, most)
+	}
+	if most := 20*c.period + r.timeFor(2*needed); took > most && c.hasStreams() {
+		c.fail("", "%s: it takes %v, want at most %v", load.name, took, most)
+	}
+	for _, q := range c.running() {
+		for kind := range q.reported {
+			if !slices.Contains(known, kind) {
+				c.fail("", "%s: %v reports the problem %s: %v", load.name, q, kind, q.Problems())
+			}
+		}
+	}
+	c.settle()
+}
+
+// mayDelayProbes reports whether the start of a workload may cause a suspicion, which then has to be refuted. These are
+// the cases that docs/internals/pacing.md lists.
+func (c *cluster) mayDelayProbes(r resources, load scarceLoad) bool {
+	isAwkward := r.latency > 100*time.Millisecond || !c.transport.hasUDP() || !c.hasStreams()
+	return r.rate == 256*kilobit && isAwkward || r.rate != 0 && r.rate <= 512*kilobit && load.isIncast
+}
+
+// timeFor returns how long one machine takes to send some bytes, and another to handle them.
+func (r resources) timeFor(bytes int) time.Duration {
+	took := r.handling * time.Duration(bytes/segmentSize)
+	if r.rate > 0 {
+		took += time.Duration(bytes) * time.Second / time.Duration(r.rate)
+	}
+	return took
+}
+
+// problems returns the kinds that are reported at present, and forgets those of the past.
+func (c *cluster) problems() (kinds []selkie.ProblemKind) {
+	for _, p := range c.running() {
+		clear(p.reported)
+		for _, problem := range p.Problems() {
+			kinds, p.reported[problem.Kind] = append(kinds, problem.Kind), true
+		}
+	}
+	return kinds
+}
+
+// work is what all machines have done, and how many of the bytes one of them has sent.
+type work struct{ bytes, dials, ownBytes int }
+
+func (c *cluster) work(p *process) work {
+	w := work{ownBytes: int(p.socket.link.bytes.Load())}
+	for _, h := range c.hosts {
+		l := c.network.linkOf(h.addr)
+		w.bytes, w.dials = w.bytes+int(l.bytes.Load()), w.dials+int(l.dials.Load())
+	}
+	return w
+}
+
+// checkDelivered checks that no member has anything left to send.
+func (c *cluster) checkDelivered() *violation {
+	for _, p := range c.running() {
+		if s := p.Stats(); s.PendingWrites+s.PendingBroadcasts > 0 {
+			return violated("", "%v has %d writes and %d broadcasts left", p, s.PendingWrites, s.PendingBroadcasts)
+		}
+	}
+	return c.checkMaps()
+}
+
+func (c *cluster) writeSteadily(p *process, count, size int, pause time.Duration) demand {
+	d := demand{bytes: count * size * (len(c.hosts) - 1), mayBeFetched: true}
+	for i := range count {
+		c.set(p, key{plainMap, fmt.Sprint("scarce", p.host.name, i)}, size)
+		if c.wait(pause); pause > 0 {
+			d.messages += len(c.hosts) - 1
+		}
+	}
+	return d
+}
+
+func (c *cluster) writeEverywhere(*process) demand {
+	d := demand{mayBeFetched: true}
+	for _, p := range c.running() {
+		d.bytes += c.writeSteadily(p, 1, 20_000, 0).bytes
+	}
+	return d
+}
+
+func (c *cluster) writeAndSync(p *process) demand {
+	d := demand{mayBeFetched: true}
+	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
+	defer cancel()
+	for range 3 {
+		d.bytes += c.writeSteadily(p, 1, 30_000, 0).bytes
+		c.must(p.Sync(ctx))
+	}
+	return d
+}
+
+func (c *cluster) broadcastBurst(p *process) demand {
+	const count, size = 100, 1000
+	topic := c.anyTopic()
+	for range count {
+		c.must(c.broadcast(p, topic, size))
+	}
+	return demand{bytes: count * size * (len(c.hosts) - 1)}
+}
+
+// exchange makes requests at once. The process sends the larger half of each, and the others take turns.
+func (c *cluster) exchange(p *process, count, size, answerSize int) demand {
+	if !c.hasStreams() {
+		size, answerSize = min(size, 1000), min(answerSize, 1000)
+	}
+	others := slices.DeleteFunc(c.running(), func(q *process) bool { return q == p })
+	var all []*request
+	for i := range count {
+		r := &request{from: p, to: others[i%len(others)], size: size, answerSize: answerSize, timeout: 2 * time.Minute}
+		if answerSize > size {
+			r.from, r.to = r.to, r.from
+		}
+		all = append(all, c.call(r))
+	}
+	c.requireSuccesses(all, count)
+	return demand{bytes: count * (size + answerSize), messages: count}
+}
+
+// joinWithoutMaps replaces a member by one that has to copy the maps.
+func (c *cluster) joinWithoutMaps(p *process) demand {
+	d := c.writeSteadily(p, 20, 5000, 0)
+	c.eventually(600, c.checkDelivered)
+	h := c.spareHost()
+	c.leave(h.process)
+	c.replaceDisk(h, "")
+	c.wait(5 * c.period)
+	c.checkWhenReady(c.start(h))
+	s := h.process.Stats()
+	d.bytes += s.MapBytes + s.MapDeletedBytes + len(c.hosts)*bytesForPair
+	for _, q := range c.running() {
+		d.bytes += len(q.tag)
+	}
+	return d
+}
