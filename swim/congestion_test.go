@@ -67,6 +67,23 @@ func TestLateAnswersSpreadTheRoundsOfGossip(t *testing.T) {
 }
 
 // Rule 4.16.
+func TestOnlyARoundArmedDuringCongestionMayComeLate(t *testing.T) {
+	g := crowdedRig(t, 100)
+	g.self.pendingHeaders = 1
+	rounds := gossiper[who, string]{env: g.env, members: g.members, health: g.health, self: g.self, queue: g.queue, notices: g.notices}
+	g.health.noteAnswerTime(900 * time.Millisecond)
+	g.wait(g.health.congestedUntil.Sub(g.now) - time.Millisecond)
+	rounds.schedule()
+	g.wait(time.Millisecond)
+	equal(t, "a slow round may outlast the congestion", rounds.check() == nil, true)
+
+	rounds.stop()
+	rounds.schedule()
+	g.timers.arm(TimerGossip, g.now, 2*g.cfg.Gossip.Every)
+	equal(t, "the next round may be slow", rounds.check() == nil, false)
+}
+
+// Rule 4.16.
 func TestLongListIsReadBeforeAnythingElseIsAsked(t *testing.T) {
 	g := crowdedRig(t, 100)
 	seed, d := g.record("seed").id, g.newDetector()
