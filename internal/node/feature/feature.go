@@ -8,6 +8,7 @@ package feature
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"maps"
 	"sync"
 
@@ -66,12 +67,20 @@ type Table struct {
 
 	mu     sync.Mutex
 	known  map[swim.ID]Set
-	asking map[swim.ID]chan struct{} // closed when the question has ended, or the features are known
+	asking map[swim.ID]question
 }
+
+// A question is one that a member has not answered yet.
+type question struct {
+	done   chan struct{} // closed when the question has ended, or the features are known
+	cancel context.CancelCauseFunc
+}
+
+var errAskAgain = errors.New("the question has to be asked again")
 
 // NewTable returns a table that calls ask for the features that it lacks.
 func NewTable(ask func(context.Context, swim.ID) (Set, error)) *Table {
-	return &Table{ask: ask, known: make(map[swim.ID]Set), asking: make(map[swim.ID]chan struct{})}
+	return &Table{ask: ask, known: make(map[swim.ID]Set), asking: make(map[swim.ID]question)}
 }
 
 // Known returns the features of a member, if it has announced them. It does not wait.
@@ -90,10 +99,19 @@ func (t *Table) Note(id swim.ID, s Set) {
 	t.wake(id)
 }
 
+// AskAgain replaces the open questions by new ones, for which their callers go on waiting. It does not wait.
+func (t *Table) AskAgain() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, q := range t.asking {
+		q.cancel(errAskAgain)
+	}
+}
+
 // wake lets the callers go on that wait for the question to a member. The mutex is held.
 func (t *Table) wake(id swim.ID) {
-	if done, isAsked := t.asking[id]; isAsked {
-		close(done)
+	if q, isAsked := t.asking[id]; isAsked {
+		close(q.done)
 		delete(t.asking, id)
 	}
 }
@@ -104,19 +122,24 @@ func (t *Table) Of(ctx context.Context, id swim.ID) (Set, error) {
 	for {
 		t.mu.Lock()
 		s, isKnown := t.known[id]
-		done, isAsked := t.asking[id]
+		q, isAsked := t.asking[id]
 		if !isKnown && !isAsked {
-			t.asking[id] = make(chan struct{})
+			asking, cancel := context.WithCancelCause(ctx)
+			t.asking[id] = question{make(chan struct{}), cancel}
+			t.mu.Unlock()
+			s, err := t.learn(asking, id)
+			cancel(nil)
+			if errors.Is(context.Cause(asking), errAskAgain) {
+				continue
+			}
+			return s, err
 		}
 		t.mu.Unlock()
-		switch {
-		case isKnown:
+		if isKnown {
 			return s, nil
-		case !isAsked:
-			return t.learn(ctx, id)
 		}
 		select {
-		case <-done:
+		case <-q.done:
 		case <-ctx.Done():
 			return 0, context.Cause(ctx)
 		}

@@ -37,6 +37,10 @@ func (f *Features) Of(ctx context.Context, id swim.ID) (feature.Set, error) {
 // Prune forgets members that are no longer active, if the table has grown beyond the active ones.
 func (f *Features) Prune(active int, isActive func(swim.ID) bool) { f.table.Prune(active, isActive) }
 
+// NoteDeclaredDown asks the open questions again under our new identity, because members do not answer one that is
+// down. It does not wait.
+func (f *Features) NoteDeclaredDown() { f.table.AskAgain() }
+
 // AppendOurs appends our announcement to a question.
 func (f *Features) AppendOurs(b []byte) []byte { return f.ours.Append(b) }
 

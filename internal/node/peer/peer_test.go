@@ -91,3 +91,24 @@ func TestFeaturesAreAskedForOnceByManyCallers(t *testing.T) {
 		callers.Wait()
 	})
 }
+
+func TestOpenQuestionForFeaturesStartsAgainAfterARejoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r, p := parttest.IdleClient(t)
+		f := peer.NewFeatures(r)
+		var callers sync.WaitGroup
+		for range 3 {
+			callers.Go(func() {
+				_, err := f.Of(t.Context(), parttest.Ann)
+				assert.WantError(t, "asking", err, nil)
+			})
+		}
+		parttest.RunCalls(p.Loop, time.Millisecond)
+		f.NoteDeclaredDown()
+		parttest.RunCalls(p.Loop, time.Millisecond)
+		sent := p.Messages()
+		assert.Equal(t, "questions", len(sent), 2)
+		r.HandleReply(link.Message{Kind: link.KindPong, From: parttest.Ann, To: parttest.Me, Body: sent[len(sent)-1].Body[:8]})
+		callers.Wait()
+	})
+}
