@@ -32,8 +32,8 @@ type Repair struct {
 	Refused bool
 	// Sent has the merged values that the other member lacked. Without their function it may have dropped them.
 	Sent []*Entry
-	// Disputed is a merged value of ours that differs from theirs, if we lack its function and cannot tell which
-	// of the two is later.
+	// Disputed is a merged value of ours that differs from theirs for the same write, if we lack its function.
+	// A member of an older release may keep its own, whatever the revisions are.
 	Disputed *Entry
 }
 
@@ -221,7 +221,7 @@ func (r *Repair) handleRecords(now time.Time, answer []byte) error {
 	return nil
 }
 
-// disputed returns a value that we have kept against one of some records only by its length or bytes, or nil.
+// disputed returns a value that we have kept against one of some records for the same write, or nil.
 func (s *Store) disputed(records []byte) *Entry {
 	for record := range Items(records) {
 		theirs, err := readRecord(record)
@@ -229,7 +229,7 @@ func (s *Store) disputed(records []byte) *Entry {
 			continue
 		}
 		ours := s.Get(theirs.Map, theirs.Key)
-		if ours != nil && ours.Written == theirs.Written && ours.revision == theirs.revision && !bytes.Equal(ours.Value, theirs.Value) {
+		if ours != nil && ours.Written == theirs.Written && !bytes.Equal(ours.Value, theirs.Value) {
 			return ours
 		}
 	}

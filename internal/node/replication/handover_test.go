@@ -166,6 +166,7 @@ func TestMemberOfRelease03CountsIfItHasKeptTheValue(t *testing.T) {
 func TestValueThatKeepsDifferingIsReportedUntilItIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStar(t, letters)
+		s.isOlder = true
 		m, other := s.newMaps(nil), s.members.Active()[0]
 		harmAfterRepairs := func(disputed *replica.Entry, count int) string {
 			for range count {

@@ -46,11 +46,25 @@ func (u *unmerged) noteRepair(with swim.ID, value *replica.Entry) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	switch d := &u.dispute; {
-	case value != nil && value == d.value:
-		d.with, d.last = with, time.Now()
+	case value != nil && d.value != nil && (value == d.value || with == d.with):
+		d.value, d.last = value, time.Now()
 	case d.value == nil || d.with == with:
 		*d = dispute{value, with, time.Now(), time.Now()}
 	}
+}
+
+// current returns the result of the last check, and the dispute.
+func (u *unmerged) current() (harm string, d dispute) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.harm, u.dispute
+}
+
+// refer lets the repairs with another member decide the dispute.
+func (u *unmerged) refer(to swim.ID) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.dispute.with = to
 }
 
 // Unmerged returns a sentence if we lack the merge function of a map, and our copy of it is the only one or keeps
@@ -75,46 +89,80 @@ func (m *Maps) Unmerged() string {
 	return u.harm
 }
 
+// checkUnmerged returns the harm. A member that has not answered yet neither begins nor ends one.
 func (m *Maps) checkUnmerged(ctx context.Context) (harm string) {
 	var writers map[string]uint64
 	m.With(func(s *replica.Store) { writers = s.Unmerged() })
 	members := m.cluster.Members()
+	before, d := m.unmerged.current()
 	for _, name := range slices.Sorted(maps.Keys(writers)) {
-		if m.hasNobody(ctx, members, name, writers[name]) {
-			return fmt.Sprintf("no active member has the merge function of the map %q, and this member keeps only the latest "+
-				"write to each key: start a program that has the function, or delete the entries", name)
+		isFound, isCertain := m.findFunction(ctx, members, writers[name], func(l functionList) bool { return l.mayHave(name) })
+		if isFound {
+			continue
+		}
+		harm = fmt.Sprintf("no active member has the merge function of the map %q, and this member keeps only the latest "+
+			"write to each key: start a program that has the function, or delete the entries", name)
+		if isCertain || harm == before {
+			return harm
 		}
 	}
-	if d := m.currentDispute(members); d.value != nil && d.last.Sub(d.first) >= disputePeriods*m.cfg.Period {
+	if d.value == nil {
+		return ""
+	}
+	isCertain := m.reviewDispute(ctx, members, d)
+	if _, d = m.unmerged.current(); m.isLasting(d) && (isCertain || before != "") {
 		return fmt.Sprintf("this member lacks the merge function of the map %q, and its value of %q differs from that at %v: "+
 			"upgrade the members of older releases, or write the key again", d.value.Map, d.value.Key, d.with.Addr())
 	}
 	return ""
 }
 
-// currentDispute returns the dispute, after ending it if its value or its member is gone.
-func (m *Maps) currentDispute(members Members) (d dispute) {
-	u := &m.unmerged
-	m.With(func(s *replica.Store) {
-		u.mu.Lock()
-		defer u.mu.Unlock()
-		if d = u.dispute; d.value != nil && (keyOf(d.value).in(s) != d.value || !members.IsActive(d.with)) {
-			d, u.dispute = dispute{}, dispute{}
-		}
-	})
-	return d
+func (m *Maps) isLasting(d dispute) bool {
+	return d.value != nil && d.last.Sub(d.first) >= disputePeriods*m.cfg.Period
 }
 
-// hasNobody reports whether all active members are known to lack the merge function of a map. It asks a few that have
-// not said so yet, beginning with a writer of the map, who usually is the only one that has to be asked.
-func (m *Maps) hasNobody(ctx context.Context, members Members, name string, writer uint64) bool {
+// reviewDispute ends a dispute if it is over, or if only the other member's copy is wrong. It reports whether it got
+// the answers that it needed.
+func (m *Maps) reviewDispute(ctx context.Context, members Members, d dispute) (isCertain bool) {
+	writer := d.value.Written.Writer
+	// A member that names the function also counts revisions, so repairs give us its value.
+	isFound, isCertain := m.findFunction(ctx, members, writer, func(l functionList) bool { return l.has(d.value.Map) })
+	var isReplaced bool
+	m.With(func(s *replica.Store) { isReplaced = keyOf(d.value).in(s) != d.value })
+	if isFound || !members.IsActive(d.with) || isReplaced && !m.isLasting(d) {
+		m.unmerged.noteRepair(d.with, nil)
+		return true
+	}
+	if !m.isLasting(d) {
+		return false
+	}
+	// Of the members of older releases, only the writer is known to have the function.
+	judge := d.with
+	for _, id := range members.Active() {
+		if l, _ := m.functions.of(id); l.isOlder && m.cfg.WriterOf(id) == writer {
+			judge = id
+		}
+	}
+	if judge != d.with || isReplaced {
+		m.unmerged.refer(judge)
+		if _, err := m.repair(ctx, judge, false); err != nil {
+			m.unmerged.refer(d.with)
+			return false
+		}
+	}
+	return isCertain
+}
+
+// findFunction reports whether the functions of an active member match, and whether enough members have answered to
+// tell. It asks a few more, beginning with a writer of the map, who usually is the only one that has to be asked.
+func (m *Maps) findFunction(ctx context.Context, members Members, writer uint64, matches func(functionList) bool) (isFound, isCertain bool) {
 	var unknown []swim.ID
 	for _, id := range members.Active() {
 		switch l, isKnown := m.functions.of(id); {
 		case !isKnown:
 			unknown = append(unknown, id)
-		case l.mayHave(name):
-			return false
+		case matches(l):
+			return true, true
 		}
 	}
 	rand.Shuffle(len(unknown), func(i, j int) { unknown[i], unknown[j] = unknown[j], unknown[i] })
@@ -122,11 +170,14 @@ func (m *Maps) hasNobody(ctx context.Context, members Members, name string, writ
 		unknown[0], unknown[i] = unknown[i], unknown[0]
 	}
 	for _, id := range unknown[:min(len(unknown), maxAsked)] {
-		if l, err := m.askFunctions(ctx, id); err != nil || l.mayHave(name) {
-			return false
+		switch l, err := m.askFunctions(ctx, id); {
+		case err != nil:
+			return false, false
+		case matches(l):
+			return true, true
 		}
 	}
-	return len(unknown) <= maxAsked
+	return false, len(unknown) <= maxAsked
 }
 
 // askFunctions returns the functions of a member of any release.
