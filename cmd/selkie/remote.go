@@ -227,6 +227,33 @@ func withTimeout(ctx context.Context, enough time.Duration) (context.Context, co
 	return context.WithTimeoutCause(ctx, enough, errSilent)
 }
 
+// whileAnswering returns a context for a request that may take any time. It ends with errSilent when the remote no
+// longer answers other requests.
+func (r *remote) whileAnswering(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	go func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(answerTime):
+			}
+			if r.isSilent(ctx) {
+				cancel(errSilent)
+			}
+		}
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
+// isSilent reports whether a simple request gets neither an answer nor a refusal in time.
+func (r *remote) isSilent(ctx context.Context) bool {
+	ctx, cancel := withTimeout(ctx, answerTime)
+	defer cancel()
+	_, err := r.Self(ctx)
+	return err != nil && errors.Is(context.Cause(ctx), errSilent)
+}
+
 // talks adds --admin and --admin-token-file to a command that uses an agent.
 func (a *app) talks(c *cobra.Command) *cobra.Command {
 	c.Flags().StringVar(&a.admin, "admin", os.Getenv("SELKIE_ADMIN"), "agent to talk to; see 'selkie help admin'")
