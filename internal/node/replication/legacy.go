@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/replica"
@@ -47,41 +46,6 @@ func (g *gossiper) linger(ctx context.Context, d time.Duration) {
 	until := g.at.Add(d)
 	g.turn.unlock()
 	_ = sleep(ctx, time.Until(until), nil)
-}
-
-// olderMembers are the members that have turned out to be older ones.
-type olderMembers struct {
-	mu  sync.Mutex
-	ids map[swim.ID]struct{}
-}
-
-// add notes a member, and drops those that are gone once they may outnumber the others.
-func (o *olderMembers) add(id swim.ID, members Members) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.ids == nil || len(o.ids) > 2*len(members) {
-		o.ids = make(map[swim.ID]struct{})
-	}
-	o.ids[id] = struct{}{}
-}
-
-func (o *olderMembers) has(id swim.ID) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	_, ok := o.ids[id]
-	return ok
-}
-
-func (o *olderMembers) anyActive(members Members) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for id := range o.ids {
-		if members.IsActive(id) {
-			return true
-		}
-		delete(o.ids, id)
-	}
-	return false
 }
 
 // gossip hands the entries of a batch to gossip, and returns how many. Sketches find those that are too

@@ -40,12 +40,12 @@ type Maps struct {
 	refused    atomic.Uint64           // batches, by other members
 
 	ourFunctions byte // the flag that says whether we have merge functions
-	functions    functions
+	functions    memberTable[functionList]
 	unconfirmed  unconfirmed
 	unmerged     unmerged
 
 	gossiper gossiper
-	older    olderMembers
+	older    memberTable[struct{}]  // the members that have turned out to be of release 0.2
 	matched  atomic.Pointer[digest] // the latest one that was equal to ours
 
 	mu     sync.Mutex
@@ -225,7 +225,7 @@ func (m *Maps) call(ctx context.Context, to swim.ID, question []byte) (answer []
 	}
 	answer, err = m.cluster.Call(ctx, to, append(m.appendClock([]byte{forMaps}), question...), size)
 	if errors.Is(err, rpc.ErrOlder) {
-		m.older.add(to, m.cluster.Members())
+		m.older.note(to, struct{}{}, m.cluster.Members())
 	}
 	if err != nil {
 		return nil, 0, err

@@ -2,7 +2,6 @@ package replication
 
 import (
 	"context"
-	"maps"
 	"math"
 	"slices"
 	"sync"
@@ -15,12 +14,6 @@ import (
 // latest write, so its copy does not count. One of an older release does not say whether it has the function, and
 // counts once it turns out to have the value.
 
-// functions knows which merge functions some members have. They never change for an identity.
-type functions struct {
-	mu    sync.Mutex
-	known map[swim.ID]functionList
-}
-
 // A functionList is what a member says about its merge functions.
 type functionList struct {
 	isOlder bool // it says nothing
@@ -29,26 +22,6 @@ type functionList struct {
 
 func (l functionList) has(name string) bool     { return slices.Contains(l.names, name) }
 func (l functionList) mayHave(name string) bool { return l.isOlder || l.has(name) }
-
-func (f *functions) of(id swim.ID) (l functionList, isKnown bool) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	l, isKnown = f.known[id]
-	return l, isKnown
-}
-
-// note notes the functions of a member, and drops the members that are gone once they may outnumber the others.
-func (f *functions) note(id swim.ID, l functionList, members Members) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.known == nil {
-		f.known = make(map[swim.ID]functionList)
-	}
-	if len(f.known) > 2*len(members) {
-		maps.DeleteFunc(f.known, func(id swim.ID, _ functionList) bool { return !members.IsActive(id) })
-	}
-	f.known[id] = l
-}
 
 // functionsOf returns the functions of a member that has answered with some flags. It asks if it has to.
 func (m *Maps) functionsOf(ctx context.Context, id swim.ID, flags byte) (functionList, error) {

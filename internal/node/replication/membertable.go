@@ -1,0 +1,53 @@
+package replication
+
+import (
+	"maps"
+	"sync"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A memberTable has a fact about some members that never changes for an identity. The zero value is empty, and its
+// methods may be called concurrently.
+type memberTable[V any] struct {
+	mu    sync.Mutex
+	known map[swim.ID]V
+}
+
+// note notes the fact about a member, and drops the members that are gone once they may outnumber the others.
+func (t *memberTable[V]) note(id swim.ID, fact V, members Members) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.known == nil {
+		t.known = make(map[swim.ID]V)
+	}
+	if len(t.known) > 2*len(members) {
+		maps.DeleteFunc(t.known, func(id swim.ID, _ V) bool { return !members.IsActive(id) })
+	}
+	t.known[id] = fact
+}
+
+func (t *memberTable[V]) of(id swim.ID) (fact V, isKnown bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	fact, isKnown = t.known[id]
+	return fact, isKnown
+}
+
+func (t *memberTable[V]) has(id swim.ID) bool {
+	_, isKnown := t.of(id)
+	return isKnown
+}
+
+// anyActive reports whether the table has an active member, and drops the others that it comes across.
+func (t *memberTable[V]) anyActive(members Members) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for id := range t.known {
+		if members.IsActive(id) {
+			return true
+		}
+		delete(t.known, id)
+	}
+	return false
+}
