@@ -43,21 +43,26 @@ func withMapNames(h http.Handler) http.Handler {
 	})
 }
 
-// refusesEmpty refuses a request that has found nothing, if the maps of the cluster have not arrived. It reports whether
-// it did.
-func (s *Server) refusesEmpty(w http.ResponseWriter) bool {
-	report := insight.Of(s.node)
-	if report.LacksMaps {
-		Refuse(w, http.StatusServiceUnavailable, "this member does not know the maps of the cluster: "+strings.TrimPrefix(report.Uninformed.Error(), "selkie: "))
+// readMaps calls read, which reports whether it has found anything. If it has not, and the maps of the cluster have not
+// arrived, readMaps refuses the request and returns false. Only such a miss has to wait for the node's loop.
+func (s *Server) readMaps(w http.ResponseWriter, read func() (isFound bool)) bool {
+	if read() {
+		return true
 	}
-	return report.LacksMaps
+	if report := insight.Of(s.node); report.LacksMaps {
+		Refuse(w, http.StatusServiceUnavailable, "this member does not know the maps of the cluster: "+strings.TrimPrefix(report.Uninformed.Error(), "selkie: "))
+		return false
+	}
+	read() // the maps may have arrived meanwhile
+	return true
 }
 
 func (s *Server) getMaps(w http.ResponseWriter, _ *http.Request) {
-	if len(s.node.Maps()) == 0 && s.refusesEmpty(w) {
+	var keys map[string]int
+	if !s.readMaps(w, func() bool { keys = s.node.Maps(); return len(keys) > 0 }) {
 		return
 	}
-	keys, all := s.node.Maps(), []client.Map{}
+	all := []client.Map{}
 	for _, name := range slices.Sorted(maps.Keys(keys)) {
 		all = append(all, client.Map{Name: name, Keys: keys[name]})
 	}
@@ -75,23 +80,34 @@ func (s *Server) getMap(w http.ResponseWriter, r *http.Request) {
 		wanted := func(changed string) bool { return changed == key || !query.Has("key") }
 		s.serveStream(w, "application/jsonl", func(out stream) { watchMap(r.Context(), out, m, wanted) })
 	case query.Has("key"):
-		if _, ok := m.Get(key); !ok && s.refusesEmpty(w) {
-			return
-		}
-		value, ok := m.Get(key) // it may have arrived meanwhile
-		if !ok {
-			Refuse(w, http.StatusNotFound, fmt.Sprintf("there is no key %s", escape.Quote(key)))
-			return
-		}
-		Answer(w, describe.Entry(selkie.Entry{Key: key, Value: value}))
+		s.answerEntry(w, m, key)
 	default:
-		if s.node.Maps()[r.PathValue("map")] == 0 && s.refusesEmpty(w) {
-			return
-		}
-		entries := []client.Entry{}
+		s.answerEntries(w, m)
+	}
+}
+
+func (s *Server) answerEntry(w http.ResponseWriter, m *selkie.Map, key string) {
+	var value []byte
+	var isFound bool
+	if !s.readMaps(w, func() bool { value, isFound = m.Get(key); return isFound }) {
+		return
+	}
+	if !isFound {
+		Refuse(w, http.StatusNotFound, fmt.Sprintf("there is no key %s", escape.Quote(key)))
+		return
+	}
+	Answer(w, describe.Entry(selkie.Entry{Key: key, Value: value}))
+}
+
+func (s *Server) answerEntries(w http.ResponseWriter, m *selkie.Map) {
+	entries := []client.Entry{}
+	read := func() bool {
 		for key, value := range m.All() {
 			entries = append(entries, describe.Entry(selkie.Entry{Key: key, Value: value}))
 		}
+		return len(entries) > 0
+	}
+	if s.readMaps(w, read) {
 		Answer(w, entries)
 	}
 }
