@@ -145,7 +145,7 @@ func (b *Budget) laneTo(member swim.ID, now time.Time) *lane {
 		if b.lanes == nil {
 			b.lanes = make(map[swim.Addr]*lane)
 		}
-		l = &lane{window: window{size: leastWindow(b.trips.base(member))}, lastUse: now}
+		l = &lane{window: window{size: minWindow}, lastUse: now}
 		b.lanes[member.Addr()] = l
 	}
 	return l

@@ -146,8 +146,8 @@ func (f *Flight) Answered() {
 // Unanswered ends a flight whose answer has not come in time.
 func (f *Flight) Unanswered() {
 	f.end(func(b *Budget, now time.Time) {
-		// If the start of a burst is answered and several flights at its end are not, a queue has overflowed.
-		if f.lane.isSlow && f.lane.window.answeredAt.After(f.departed) {
+		// If datagrams do get through and several in a row have not, a queue has overflowed. A connection loses none.
+		if f.lane.isSlow && now.Sub(f.lane.heard) < settleTime || b.grace > 0 {
 			b.cutLane(f, now)
 		}
 		b.noteLate(f, now)
