@@ -27,7 +27,7 @@ func (x *exchange) unsent() []byte {
 func (x *exchange) send(ctx context.Context) error {
 	var request []byte
 	var fits, isStream bool
-	err := x.env.DoErr(func() (err error) {
+	err := x.env.DoQuietly(func() (err error) {
 		if request, err = x.open(); request == nil {
 			return err
 		}

@@ -300,7 +300,7 @@ func (*noRoomError) Error() string { return "selkie: no room for the answer yet"
 // offer sends the outcome with an answer, or returns a noRoomError.
 func (r *Request) offer(outcome []byte) error {
 	body := outcome[outcomeSize:] // begins with the kind of the answer
-	return r.env.DoErr(func() error {
+	return r.env.DoQuietly(func() error {
 		most := r.maxMessage
 		if r.requests.Streams() == nil {
 			most = min(most, r.requests.MaxBody()-outcomeSize-1)

@@ -67,13 +67,17 @@ func (e *Env) Calls() <-chan Call { return e.calls }
 type Call struct {
 	f    func()
 	done chan struct{} // closed when the effects of f can be seen
+	isQuiet bool
 }
 
-// Run runs the function and then flush, which makes its effects visible. Only then does the caller go on.
-func (c Call) Run(flush func()) {
-	c.f()
-	flush()
+// Run runs the function and then flush, which makes its effects visible. Only then does the caller go on. It reports
+// whether the call may have caused work for the loop.
+func (c Call) Run(flush func()) bool {
+	if c.f(); !c.isQuiet {
+		flush()
+	}
 	close(c.done)
+	return !c.isQuiet
 }
 
 // Never is later than anything that is due.
@@ -86,8 +90,10 @@ const ClockStart = swim.Instant(time.Second)
 func (e *Env) Clock() swim.Instant { return ClockStart.Add(time.Since(e.started)) }
 
 // Do runs f on the loop, and returns when its effects can be seen.
-func (e *Env) Do(f func()) error {
-	c := Call{f, make(chan struct{})}
+func (e *Env) Do(f func()) error { return e.do(f, false) }
+
+func (e *Env) do(f func(), isQuiet bool) error {
+	c := Call{f, make(chan struct{}), isQuiet}
 	select {
 	case e.calls <- c:
 		<-c.done
@@ -101,9 +107,15 @@ func (e *Env) Do(f func()) error {
 func (e *Env) DoIfOpen(f func()) { _ = e.Do(f) }
 
 // DoErr is Do for a function that may fail.
-func (e *Env) DoErr(f func() error) error {
+func (e *Env) DoErr(f func() error) error { return e.doErr(f, false) }
+
+// DoQuietly is DoErr for a function that sends a message, and changes neither the core nor anything that is due soon. That
+// saves the loop a turn.
+func (e *Env) DoQuietly(f func() error) error { return e.doErr(f, true) }
+
+func (e *Env) doErr(f func() error, isQuiet bool) error {
 	var failed error
-	if err := e.Do(func() { failed = f() }); err != nil {
+	if err := e.do(func() { failed = f() }, isQuiet); err != nil {
 		return err
 	}
 	return failed

@@ -171,7 +171,7 @@ func (c *Adapter) End() {
 }
 
 func (c *Adapter) datagram(to swim.ID, body []byte) error {
-	return c.loop.DoErr(func() error {
+	return c.loop.DoQuietly(func() error {
 		err := c.requests.MayAsk(to)
 		if err == nil {
 			c.requests.Send(link.KindCall, to, body)
