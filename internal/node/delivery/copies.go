@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
@@ -26,35 +27,48 @@ func (x *exchange) unsent() []byte {
 // the copy has to wait, send is to be called again when it is admitted.
 func (x *exchange) send(ctx context.Context) error {
 	var request []byte
-	var fits, isStream bool
+	var fits bool
 	err := x.env.DoQuietly(func() (err error) {
 		if request, err = x.open(); request == nil {
 			return err
 		}
 		fits = !x.isLarge && len(request)+len(x.unsent()) <= x.core.Config().MaxPacket
 		if x.queued == nil {
-			x.triesStream = x.mayBeBlocked()
+			x.triesStream = x.mayBeBlocked() && !x.isStreaming.Load()
 		}
-		isStream = !fits || x.triesStream
-		if x.reserve(fits, isStream) && fits {
-			x.count()
-			x.requests.Datagrams().Send(x.to, link.ChannelMessages, append(request, x.unsent()...))
+		if x.reserve(fits, !fits || x.triesStream) && fits {
+			x.sendSmall(ctx, request)
 		}
 		return nil
 	})
-	switch {
-	case !isStream || x.queued != nil:
+	if request == nil || fits || x.queued != nil {
 		return err
-	case fits:
-		_ = x.ask(ctx, request, max(x.resendAfter, x.requests.RoundTrips().StreamTime(x.to)))
-	default:
-		if err = x.ask(ctx, request, x.streamTime); errors.Is(err, errors.ErrUnsupported) {
-			return err
-		} else if err != nil {
-			x.streamTime = min(2*x.streamTime, time.Minute)
-		}
 	}
-	return nil // after an error of a stream the message is sent again
+	err = x.ask(ctx, x.question(request, x.unsent(), x.streamTime))
+	if errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+	if err != nil {
+		x.streamTime = min(2*x.streamTime, time.Minute)
+	}
+	return nil // after any other error the message is sent again
+}
+
+// sendSmall sends a copy in a datagram, and perhaps another over a stream. That runs in the background, because on a lossy
+// path it can take longer than many datagrams. The loop calls it.
+func (x *exchange) sendSmall(ctx context.Context, request []byte) {
+	message := slices.Concat(request, x.unsent())
+	x.count()
+	x.requests.Datagrams().Send(x.to, link.ChannelMessages, message)
+	if !x.triesStream {
+		return
+	}
+	question := x.question(message, nil, max(x.resendAfter, x.requests.RoundTrips().StreamTime(x.to)))
+	x.isStreaming.Store(true)
+	x.env.Go(func() {
+		defer x.isStreaming.Store(false)
+		_ = x.ask(ctx, question) // after an error the message is sent again
+	})
 }
 
 // mayBeBlocked reports whether so many datagrams were not answered that a stream has the better chance. If others are
@@ -114,11 +128,17 @@ func (x *exchange) count() {
 	x.copies, x.unanswered = x.copies+1, x.unanswered+1
 }
 
-// ask sends a copy over a stream, which may fail to open or stall for the timeout, and ends its flight.
-func (x *exchange) ask(ctx context.Context, request []byte, timeout time.Duration) error {
-	defer x.endFlights()
+// question returns a copy for a stream, which may fail to open or stall for the timeout. It takes over the flight.
+func (x *exchange) question(head, payload []byte, timeout time.Duration) link.Question {
+	flight := x.flight
+	x.flight = nil
 	x.count()
-	question := link.Question{Head: request, Payload: x.unsent(), Opening: timeout, Silence: timeout, Flight: x.flight}
+	return link.Question{Head: head, Payload: payload, Opening: timeout, Silence: timeout, Flight: flight}
+}
+
+// ask sends a copy over a stream, and ends its flight. Any goroutine but the loop may call it.
+func (x *exchange) ask(ctx context.Context, question link.Question) error {
+	defer question.Flight.End()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer x.endIfDown(ctx, cancel).Stop()
@@ -130,8 +150,11 @@ func (x *exchange) ask(ctx context.Context, request []byte, timeout time.Duratio
 			select {
 			case x.answers <- peer.Reply{From: m.From, Body: m.Body[8:], ByStream: true}:
 				return nil
-			default: // datagrams brought replies meanwhile, which are cheaper to ask for again
-				<-x.answers
+			default:
+			}
+			select {
+			case <-x.answers: // datagrams brought replies meanwhile, which are cheaper to ask for again
+			default:
 			}
 		}
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/feature"
@@ -43,6 +44,7 @@ type exchange struct {
 	refusal     error        // of one copy, while others may still arrive
 	copies      int          // that were sent
 	triesStream bool         // the next copy goes over a stream as well as in a datagram
+	isStreaming atomic.Bool  // such a stream is running
 	isSilent    bool         // the latest copy was not answered
 	isHeard     bool         // some copy was answered
 	queued      *pace.Flight // of the next copy, while it waits for the budget

@@ -65,8 +65,8 @@ func (e *Env) Calls() <-chan Call { return e.calls }
 
 // A Call is a function that the loop runs.
 type Call struct {
-	f    func()
-	done chan struct{} // closed when the effects of f can be seen
+	f       func()
+	done    chan struct{} // closed when the effects of f can be seen
 	isQuiet bool
 }
 

@@ -42,17 +42,30 @@ type Budget struct {
 }
 
 // A waitingRoom has the flights of one class that wait for the node's window.
-type waitingRoom struct{ urgent, usual, slow queue }
+type waitingRoom struct{ urgent, usual, slowUrgent, slow queue }
 
 func (w *waitingRoom) add(f *Flight) {
 	switch {
-	case f.what.IsUrgent:
-		w.urgent.add(f)
+	case f.lane.isSlow && f.what.IsUrgent:
+		w.slowUrgent.add(f)
 	case f.lane.isSlow:
 		w.slow.add(f)
+	case f.what.IsUrgent:
+		w.urgent.add(f)
 	default:
 		w.usual.add(f)
 	}
+}
+
+// next returns the flight whose turn it is, of those to slow members or of the others. It is nil if there is none.
+func (w *waitingRoom) next(isToSlow bool) *Flight {
+	if isToSlow {
+		return cmp.Or(w.slowUrgent.first, w.slow.first)
+	}
+	for w.usual.first != nil && w.usual.first.lane.isSlow {
+		w.add(w.usual.first)
+	}
+	return cmp.Or(w.urgent.first, w.usual.first)
 }
 
 // NewBudget returns a budget with nothing on its way. roundTrip is as for [NewRoundTrips].
@@ -173,7 +186,11 @@ func (b *Budget) advance(l *lane) {
 
 // hasRoom reports whether a flight fits into the node's window. Flights to slow members do not hold up the others. In
 // each class there is always room for one of either kind, so nothing starves.
-func (b *Budget) hasRoom(f *Flight, isToSlow bool) bool {
+func (b *Budget) hasRoom(f *Flight, isToSlow bool, now time.Time) bool {
+	size := b.window.size
+	if f.what.IsStream && !b.window.isCautious(now) {
+		size = max(size, streamWindow)
+	}
 	sum, alike := f.what.load(), load{}
 	for class := range f.what.Class + 1 {
 		alike = b.used[class].minus(b.usedBySlow[class])
@@ -182,8 +199,8 @@ func (b *Budget) hasRoom(f *Flight, isToSlow bool) bool {
 			sum = sum.plus(alike)
 		}
 	}
-	isAlone := alike == load{} && (!isToSlow || !f.what.IsStream || b.used[f.what.Class] == load{})
-	return isAlone || sum.bytes <= b.window.size && sum.streams <= maxStreams
+	isAlone := alike == load{} && (!isToSlow || !f.what.IsStream || f.what.IsUrgent || b.used[f.what.Class] == load{})
+	return isAlone || sum.bytes <= size && sum.streams <= maxStreams
 }
 
 // admitWaiters lets those go that have room, and sets the alarm for the others.
@@ -194,11 +211,10 @@ func (b *Budget) admitWaiters(now time.Time) {
 	b.expire(now)
 	for class := range numClasses {
 		w := &b.waiting[class]
-		for f := cmp.Or(w.urgent.first, w.usual.first); f != nil && b.hasRoom(f, false); f = cmp.Or(w.urgent.first, w.usual.first) {
-			b.admit(f, false, now)
-		}
-		for w.slow.first != nil && b.hasRoom(w.slow.first, true) {
-			b.admit(w.slow.first, true, now)
+		for _, isToSlow := range [...]bool{false, true} {
+			for f := w.next(isToSlow); f != nil && b.hasRoom(f, isToSlow, now); f = w.next(isToSlow) {
+				b.admit(f, isToSlow, now)
+			}
 		}
 	}
 	switch {
@@ -295,7 +311,7 @@ func (b *Budget) notePrompt(f *Flight, g growth, now time.Time) {
 // cutLane halves the window of a flight's member. It may shrink to a single flight, because many members may be waiting
 // for answers through the same narrow link.
 func (b *Budget) cutLane(f *Flight, now time.Time) {
-	if f.number > f.lane.window.settled {
+	if f.number > f.lane.window.settled && !f.what.IsStream {
 		f.lane.window.cut(f.laneCompany, datagramCost, b.last, now)
 	}
 }

@@ -265,3 +265,28 @@ func TestIdleLanesAreFreed(t *testing.T) {
 		assert.Equal(t, "lanes", len(b.lanes), 1)
 	})
 }
+
+func TestLargeMessagesToTwoSlowMembersHardlyDelayAThird(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		began := time.Now()
+		for to := range 3 {
+			defer acquire(t, b, value(to, Message)).End()
+		}
+		assert.AtMost(t, "wait", time.Since(began), 350*ms)
+
+		first := value(0, Bulk)
+		first.IsUrgent = true
+		defer b.Enqueue(first).End()
+		assert.Equal(t, "a write beside its first copy to a slow member", isAdmitted(b, value(3, Bulk)), true)
+	})
+}
+
+// On a lossy path, TCP's own repeats make many streams late.
+func TestLateStreamsToOneMemberDoNotTakeTurns(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		sendValue(t, b, 0, time.Second)
+		for range 3 {
+			assert.Equal(t, "admitted", isAdmitted(b, Transmission{To: member(0), Class: Message, Bytes: 20_000, IsStream: true}), true)
+		}
+	})
+}

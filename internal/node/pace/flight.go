@@ -39,7 +39,7 @@ const (
 	MinRate = 16 << 10
 	// maxCompany bounds for how many other flights of its size a stream allows before it is overdue.
 	maxCompany = 8
-	// firstPatience bounds how long a stream takes room while nothing shows that our link is narrow. Its member may
+	// firstPatience bounds how long bulk data takes room while nothing shows that our link is narrow. Its member may
 	// be the slow one, which only a flight to another member can tell.
 	firstPatience = 2 * time.Second
 	// firstSegments is about how many bytes TCP sends in its first round trip. It doubles them with each further one.
@@ -62,11 +62,23 @@ func (f *Flight) Opened() {
 	defer b.mu.Unlock()
 	now := time.Now()
 	transfer := time.Duration(min(f.company, maxCompany*f.what.Bytes)) * time.Second / MinRate
-	if !b.window.isCautious(now) {
+	switch {
+	case b.window.isCautious(now):
+	case f.what.Class >= Bulk:
 		transfer = min(transfer, firstPatience)
+	case !f.lane.isSlow: // messages to other members wait only until this one is late
+		transfer = f.slowStart()
 	}
 	f.allow(b.trips.RetryAfter(f.what.To)+b.target+transfer, now)
 	b.admitWaiters(now)
+}
+
+// slowStart returns how long TCP takes to get up to speed for the bytes of a flight.
+func (f *Flight) slowStart() time.Duration {
+	if !f.what.IsStream {
+		return 0
+	}
+	return f.budget.trips.base(f.what.To) * time.Duration(bits.Len(uint(f.what.Bytes/firstSegments)))
 }
 
 func (f *Flight) allow(d time.Duration, now time.Time) {
@@ -125,13 +137,9 @@ func (f *Flight) Answered() {
 	f.end(func(b *Budget, now time.Time) {
 		base := b.trips.base(f.what.To)
 		delay := now.Sub(f.departed) - base
-		var slowStart time.Duration
-		if f.what.IsStream {
-			slowStart = base * time.Duration(bits.Len(uint(f.what.Bytes/firstSegments)))
-		}
 		switch f.noteAnswer(now); {
 		case f.what.IsRepeat && !f.what.IsStream: // the answer may be that to an earlier copy
-		case delay > b.target+slowStart:
+		case delay > b.target+f.slowStart():
 			b.cutLane(f, now)
 			b.noteLate(f, now)
 			if b.window.isCautious(now) { // the bytes do arrive, so the link is full and not broken

@@ -15,7 +15,7 @@ type lane struct {
 
 // hasRoom reports whether a transmission fits. One of each class always does, so no class starves.
 func (l *lane) hasRoom(t Transmission) bool {
-	return l.used[t.Class] == 0 || l.usedUpTo(t.Class)+t.bothWays() <= l.window.size
+	return t.IsStream && !t.IsRepeat || l.used[t.Class] == 0 || l.usedUpTo(t.Class)+t.bothWays() <= l.window.size
 }
 
 func (l *lane) usedUpTo(class Class) (bytes int) {

@@ -54,5 +54,11 @@ func (t Transmission) load() load {
 	return load{t.Bytes + datagramCost, 0}
 }
 
-// bothWays returns the bytes that a transmission and its answer take in the lane of their member.
-func (t Transmission) bothWays() int { return max(t.load().bytes, t.AnswerBytes+datagramCost) }
+// bothWays returns the bytes that a transmission and its answer take in the lane of their member. A stream counts as one
+// datagram, because TCP adapts it to the path.
+func (t Transmission) bothWays() int {
+	if t.IsStream {
+		return streamCost
+	}
+	return max(t.Bytes, t.AnswerBytes) + datagramCost
+}

@@ -24,6 +24,8 @@ const (
 	initialWindow = narrowRate / 8 * 3
 	minWindow     = narrowRate / 8
 	maxWindow     = 16 << 20
+	// streamWindow is the least window for streams until there is a cut. Unlike a burst of datagrams, they start slowly.
+	streamWindow = 64 << 10
 	// maxGrowth is the most bytes by which a confirmed byte opens the window.
 	maxGrowth = 16
 	// memory is for how long a cut, or a large window that is not used, still says something about the link.
