@@ -30,6 +30,7 @@ type estimate struct {
 	// that had any. Thus a path that has become longer is not taken for a congested one for good.
 	least, leastBefore micros
 	epoch              uint32
+	asked              time.Duration // when the question of the latest sample was sent, in time since the start
 }
 
 // micros is a duration in microseconds. It halves the memory of an estimate.
@@ -65,9 +66,9 @@ func (r *RoundTrips) Note(member swim.ID, took time.Duration, copies int) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	e, epoch := r.members[member.Addr()], uint32(time.Since(r.started)/epochLength)
-	e.add(microsOf(took), epoch)
-	r.overall.add(microsOf(took), epoch)
+	e, asked := r.members[member.Addr()], time.Since(r.started)-took
+	e.add(microsOf(took), asked)
+	r.overall.add(microsOf(took), asked)
 	r.members[member.Addr()] = e
 	r.noteSpeed(member.Addr(), took)
 }
@@ -97,6 +98,9 @@ func (r *RoundTrips) NoteBound(member swim.ID, took time.Duration, copies int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	e := r.members[member.Addr()]
+	if e.asked > max(time.Since(r.started)-took, 0) {
+		return // a later question was answered sooner, so a copy of this one was lost
+	}
 	most := e.backoff.duration()
 	if copies > 1 {
 		most = maxBackoff * r.retryAfter(e)
@@ -107,9 +111,10 @@ func (r *RoundTrips) NoteBound(member swim.ID, took time.Duration, copies int) {
 	}
 }
 
-func (e *estimate) add(sample micros, epoch uint32) {
+func (e *estimate) add(sample micros, asked time.Duration) {
+	epoch := uint32((asked + sample.duration()) / epochLength)
 	if e.mean == 0 {
-		*e = estimate{mean: sample, deviation: sample / 2, least: sample, leastBefore: sample, epoch: epoch}
+		*e = estimate{mean: sample, deviation: sample / 2, least: sample, leastBefore: sample, epoch: epoch, asked: asked}
 		return
 	}
 	e.deviation += (max(sample-e.mean, e.mean-sample) - e.deviation) / 4
@@ -117,7 +122,7 @@ func (e *estimate) add(sample micros, epoch uint32) {
 	if epoch != e.epoch {
 		e.least, e.leastBefore, e.epoch = sample, e.least, epoch
 	}
-	e.least, e.backoff = min(e.least, sample), 0
+	e.least, e.backoff, e.asked = min(e.least, sample), 0, max(e.asked, asked)
 }
 
 // RetryAfter returns how long to wait for an answer of a member before the question is repeated.

@@ -88,3 +88,14 @@ func TestEstimatesOfFormerMembersAreForgotten(t *testing.T) {
 	assert.AtMost(t, "estimates", len(r.members), 2)
 	assert.Equal(t, "the active member", r.base(member(0)), ms)
 }
+
+func TestRepeatedQuestionSaysNothingIfThereWasASampleMeanwhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := NewRoundTrips(roundTrip)
+		time.Sleep(time.Second)
+		noteOften(r, 0, 100*ms)
+		before := r.RetryAfter(member(0))
+		r.Note(member(0), 900*ms, 3)
+		assert.Equal(t, "time until a repeat", r.RetryAfter(member(0)), before)
+	})
+}
