@@ -152,3 +152,6 @@ func (s *Store) drop(e *Entry) {
 		s.Changed(&Entry{Map: e.Map, Key: e.Key, Stamp: e.Stamp})
 	}
 }
+
+// NoteMeeting notes that another member has sent a digest, which is not passed to [Store.Differs].
+func (s *Store) NoteMeeting(now time.Time) { s.noteMeeting(now) }

@@ -38,10 +38,12 @@ const (
 	KeyAdoption Set = 1 << 7
 	// Acknowledgements says that it acknowledges a request whose handler does not answer at once.
 	Acknowledgements Set = 1 << 8
+	// Relays says that it passes on the writes and broadcasts of others, see package tree.
+	Relays Set = 1 << 9
 )
 
 // Ours are the features of this version.
-const Ours = Announces | Calls | KeptStreams | Deadlines | Topics | Trials | HeldStreams | KeyAdoption | Acknowledgements
+const Ours = Announces | Calls | KeptStreams | Deadlines | Topics | Trials | HeldStreams | KeyAdoption | Acknowledgements | Relays
 
 // Has reports whether s has all features of another set.
 func (s Set) Has(all Set) bool { return s&all == all }

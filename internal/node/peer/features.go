@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/feature"
@@ -18,13 +19,14 @@ import (
 // and answers without any. So it is known to be old after one round trip, and counts no drop.
 type Features struct {
 	table    *feature.Table
-	ours     feature.Set
+	ours     atomic.Uint64
 	requests *Client
 }
 
 // NewFeatures returns an empty table.
 func NewFeatures(r *Client) *Features {
-	f := &Features{ours: feature.Ours, requests: r}
+	f := &Features{requests: r}
+	f.SetOurs(feature.Ours)
 	f.table = feature.NewTable(f.ask)
 	return f
 }
@@ -42,10 +44,19 @@ func (f *Features) Prune(active int, isActive func(swim.ID) bool) { f.table.Prun
 func (f *Features) NoteDeclaredDown() { f.table.AskAgain() }
 
 // AppendOurs appends our announcement to a question.
-func (f *Features) AppendOurs(b []byte) []byte { return f.ours.Append(b) }
+func (f *Features) AppendOurs(b []byte) []byte { return f.Ours().Append(b) }
 
 // SetOurs replaces the features that we announce, so that a test can imitate another release.
-func (f *Features) SetOurs(ours feature.Set) { f.ours = ours }
+func (f *Features) SetOurs(ours feature.Set) { f.ours.Store(uint64(ours)) }
+
+// Ours returns the features that we announce.
+func (f *Features) Ours() feature.Set { return feature.Set(f.ours.Load()) }
+
+// Lacks reports whether a member is known not to have a feature. It does not wait.
+func (f *Features) Lacks(id swim.ID, one feature.Set) bool {
+	theirs, isKnown := f.table.Known(id)
+	return isKnown && !theirs.Has(one)
+}
 
 // Has reports whether a member is known to have a feature. It does not wait.
 func (f *Features) Has(id swim.ID, one feature.Set) bool {
@@ -65,10 +76,10 @@ func (f *Features) ask(ctx context.Context, to swim.ID) (feature.Set, error) {
 		if err := r.MayAsk(to); err != nil {
 			return err
 		}
-		r.Send(link.KindPing, to, r.AppendRequest(nil, to, number, f.ours.Append(nil)))
+		r.Send(link.KindPing, to, r.AppendRequest(nil, to, number, f.Ours().Append(nil)))
 		sent++
 		if sent == 3 && r.HasSecondWay() { // two datagrams were not answered
-			question := f.ours.Append(link.AppendMessage(nil, link.KindWho, r.core.Self().ID, to))
+			question := f.Ours().Append(link.AppendMessage(nil, link.KindWho, r.core.Self().ID, to))
 			r.env.Go(func() { f.askByStream(ctx, to, question, number) })
 		}
 		return nil
@@ -106,5 +117,5 @@ func (f *Features) AppendAnswer(b []byte, from swim.ID, question []byte) []byte 
 	if f.requests.core.Reached(from) { // any other sender may be made up
 		f.table.Note(from, feature.Read(question))
 	}
-	return f.ours.Append(b)
+	return f.Ours().Append(b)
 }

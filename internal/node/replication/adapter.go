@@ -13,6 +13,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
+	"github.com/selkie-go/selkie/internal/node/replication/tree"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -22,6 +23,9 @@ type Adapter struct {
 	endpoint *rpc.Endpoint
 	loop     *loop.Loop
 	requests *peer.Client
+	features *peer.Features
+	spreader *tree.Relay
+	shape    tree.Shape
 	refusal  func() error
 	shared   *metadata.Store // for members of release 0.2
 
@@ -46,6 +50,8 @@ const maxNewcomers = 4
 type roster struct {
 	self   swim.Member[swim.ID]
 	others Members
+	active int // of the others
+	view   func() *tree.View
 }
 
 // rosterLife is how long a roster is kept. A node that needs none after joining gets its memory back.
@@ -61,6 +67,9 @@ type AdapterConfig struct {
 	Refusal func() error
 	// Handle answers the call of another member. Any goroutine but the loop calls it.
 	Handle func(from swim.ID, question []byte) ([]byte, error)
+	// Take is like Handle for a parcel that was relayed. It reports whether to confirm it.
+	Take  func(self swim.ID, parcel []byte) bool
+	Shape tree.Shape
 }
 
 // NewAdapter returns an adapter for the maps and the broadcasts of a node.
@@ -69,6 +78,8 @@ func NewAdapter(cfg AdapterConfig) *Adapter {
 	keySpace := cfg.Client.Datagrams().MaxOverhead() - cfg.Client.Datagrams().Overhead()
 	protocol := cfg.Loop.Core().Config()
 	c := &Adapter{loop: cfg.Loop, requests: cfg.Client, refusal: cfg.Refusal, shared: cfg.Metadata, period: protocol.Period}
+	c.features, c.shape = cfg.Features, cfg.Shape
+	c.spreader = c.newRelay(cfg.Take)
 	c.expiry = time.AfterFunc(rosterLife, c.MembersChanged)
 	c.endpoint = rpc.New(rpc.Config{
 		Features: cfg.Features.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: cfg.Handle,
@@ -80,7 +91,10 @@ func NewAdapter(cfg AdapterConfig) *Adapter {
 }
 
 // Expire forgets the calls of other members that were never completed.
-func (c *Adapter) Expire() { c.endpoint.Expire() }
+func (c *Adapter) Expire() {
+	c.endpoint.Expire()
+	c.spreader.Expire()
+}
 
 // MembersChanged drops the roster. The loop may call it.
 func (c *Adapter) MembersChanged() { c.roster.Store(nil) }
@@ -89,7 +103,7 @@ func (c *Adapter) MembersChanged() { c.roster.Store(nil) }
 func (c *Adapter) NoteNewcomer(id swim.ID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.newcomers = append(c.newcomers[max(0, len(c.newcomers)-maxNewcomers+1):], newcomer{id, time.Now()})
+	c.newcomers = append(slices.Delete(c.newcomers, 0, max(0, len(c.newcomers)-maxNewcomers+1)), newcomer{id, time.Now()})
 }
 
 // Call implements [Cluster].
@@ -131,13 +145,15 @@ func (c *Adapter) current() *roster {
 	if r != nil {
 		return r
 	}
-	r = &roster{others: make(Members)}
+	r = &roster{}
+	r.view = sync.OnceValue(func() *tree.View { return tree.NewView(r.self.ID, r.others, c.shape) })
 	c.loop.DoIfOpen(func() {
 		if made := c.roster.Load(); made != nil {
 			r = made
 			return
 		}
-		r.self = c.loop.Core().Self()
+		r.self, r.active = c.loop.Core().Self(), c.loop.Core().NumActive()
+		r.others = make(Members, r.active)
 		for m := range c.loop.Core().Known() {
 			r.others[m.ID.Addr()] = m
 		}

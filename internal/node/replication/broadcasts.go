@@ -83,38 +83,73 @@ func (b *Broadcasts) channels() (all []*channel) {
 	return all
 }
 
+// An offer is a question or a parcel with broadcasts.
+type offer struct {
+	sender, after uint64
+	detail        uint64 // missed in a question, and the newest generation in a parcel
+	topic         string
+	items         []byte
+}
+
+func readOffer(b []byte) (o offer, ok bool) {
+	if len(b) < broadcastsHead || len(b) < broadcastsHead+int(b[broadcastsHead-1]) {
+		return o, false
+	}
+	number := func(i int) uint64 { return binary.BigEndian.Uint64(b[8*i:]) }
+	end := broadcastsHead + int(b[broadcastsHead-1])
+	o = offer{number(0), number(1), number(2), string(b[broadcastsHead:end]), b[end:]}
+	return o, o.after <= math.MaxInt64
+}
+
 func (b *Broadcasts) answer(question []byte) ([]byte, error) {
-	if len(question) < broadcastsHead || len(question) < broadcastsHead+int(question[broadcastsHead-1]) {
+	o, ok := readOffer(question)
+	if !ok {
 		return nil, errMalformed
 	}
-	number := func(i int) uint64 { return binary.BigEndian.Uint64(question[8*i:]) }
-	sender, after, missed := number(0), number(1), number(2)
-	end := broadcastsHead + int(question[broadcastsHead-1])
-	deliver := b.cfg.Receiver(string(question[broadcastsHead:end]))
-	if deliver == nil { // nothing is lost
-		deliver, missed = func([]byte) bool { return true }, 0
-	}
+	deliver := b.cfg.Receiver(o.topic)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	at, isKnown := b.senders[sender]
+	at, isKnown := b.senders[o.sender]
 	if !isKnown && len(b.senders) >= maxSenders {
 		return nil, swim.ErrFull
 	}
-	if after > math.MaxInt64 {
-		return nil, errMalformed
+	if o.after > at.number && deliver != nil { // without the topic, nothing is lost
+		b.missed.Add(min(o.detail, o.after-at.number))
 	}
-	if after > at.number {
-		b.missed.Add(min(missed, after-at.number))
+	taken, _ := b.take(o, deliver)
+	return b.cluster.AppendNewcomers(binary.BigEndian.AppendUint32(nil, taken)), nil
+}
+
+// takeParcel reports whether we have taken all items of a parcel. It takes none after a gap, and none that may be older than
+// this process. In these cases only the sender knows what we are to get.
+func (b *Broadcasts) takeParcel(self swim.ID, parcel []byte) bool {
+	o, ok := readOffer(parcel)
+	if !ok {
+		return false
 	}
-	taken := uint64(0)
-	for item := range replica.Items(question[end:]) {
-		if after+taken >= at.number && !deliver(item) {
+	deliver := b.cfg.Receiver(o.topic)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	at, isKnown := b.senders[o.sender]
+	mayBeOlder := self.Generation() > o.detail || time.Since(b.starts.ours) < time.Second
+	if o.after > at.number || !isKnown && (mayBeOlder || len(b.senders) >= maxSenders) {
+		return false
+	}
+	_, isAll := b.take(o, deliver)
+	return isAll
+}
+
+// take delivers the new items of an offer until one finds no room. deliver is nil without the topic. The mutex is held.
+func (b *Broadcasts) take(o offer, deliver func([]byte) bool) (taken uint32, isAll bool) {
+	latest, isAll := b.senders[o.sender].number, true
+	for item := range replica.Items(o.items) {
+		if isAll = o.after+uint64(taken) < latest || deliver == nil || deliver(item); !isAll {
 			break
 		}
 		taken++
 	}
-	b.senders[sender] = position{max(at.number, after+taken), time.Now()}
-	return b.cluster.AppendNewcomers(binary.BigEndian.AppendUint32(nil, uint32(taken))), nil
+	b.senders[o.sender] = position{max(latest, o.after+uint64(taken)), time.Now()}
+	return taken, isAll
 }
 
 // Expire forgets the senders that have long stopped repeating anything, and tells members that are back

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/replication/tree"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -29,6 +30,8 @@ func (p *pair) AppendNewcomers(b []byte) []byte  { return b }
 func (p *pair) KnowsNewcomers([]byte) bool       { return true }
 func (p *pair) Window() int                      { return 1 << 20 }
 func (p *pair) RetryAfter(swim.ID) time.Duration { return 10 * time.Millisecond }
+func (p *pair) Tree() *tree.View                 { return nil }
+func (p *pair) CannotRelay(swim.ID) bool         { return false }
 func (p *pair) Refusal() error                   { return nil }
 func (p *pair) Go(f func(context.Context))       { go f(p.t.Context()) }
 
@@ -102,6 +105,9 @@ func FuzzAnswer(f *testing.F) {
 	f.Add(replica.AppendItem(append([]byte{forBroadcasts}, make([]byte, broadcastsHead)...), []byte("a broadcast")))
 	f.Add(append(append([]byte{forMaps}, make([]byte, 8)...), replica.Put()...))
 	f.Fuzz(func(t *testing.T, question []byte) {
+		if len(question) > 0 && question[0] == forRelay {
+			return // package tree has its own target
+		}
 		p := &pair{t: t}
 		b := p.newBroadcasts()
 		m := NewMaps(p, &replica.Store{}, MapsConfig{Period: time.Second, Now: time.Now, WrongClock: func(time.Duration) {}, WithoutAbsent: slices.Clone[[]swim.ID], IsSearching: func() bool { return false }, HasMembers: func() bool { return true }})

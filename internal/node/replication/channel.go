@@ -6,8 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"sync/atomic"
+	"time"
 
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
+	"github.com/selkie-go/selkie/internal/node/replication/tree"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -19,12 +22,15 @@ type channel struct {
 	out    outbox[[]byte]
 	older  *gossiper
 	starts *starts
+
+	relayedAt atomic.Pointer[time.Time] // of the latest parcel; nil if there was none
 }
 
 func (b *Broadcasts) newChannel(topic string) *channel {
 	c := &channel{topic: topic, sender: rand.Uint64(), older: &b.older, starts: &b.starts}
 	c.out = outbox[[]byte]{
-		cluster: b.cluster, period: b.cfg.Period, limit: b.cfg.Limit, keep: silenceTimeout(b.cfg.Period), send: c.send, hasJoined: b.cfg.HasJoined,
+		cluster: b.cluster, period: b.cfg.Period, limit: b.cfg.Limit, keep: silenceTimeout(b.cfg.Period),
+		send: c.send, pack: c.pack, hasJoined: b.cfg.HasJoined,
 	}
 	return c
 }
@@ -68,24 +74,39 @@ func (c *channel) call(ctx context.Context, to swim.ID, next batch[[]byte]) (int
 	for first < len(next.items) && next.items[first].added.Before(started) {
 		first++
 	}
-	question := []byte{forBroadcasts}
-	for _, number := range []uint64{c.sender, next.after + uint64(first), next.missed} {
-		question = binary.BigEndian.AppendUint64(question, number)
-	}
-	question = append(append(question, byte(len(c.topic))), c.topic...)
-	end := first
-	for ; end < len(next.items) && len(question) < next.size; end++ {
-		question = replica.AppendItem(question, next.items[end].value)
-	}
+	question, count := c.encode(next.items[first:], next.after+uint64(first), next.missed, next.size)
 	answer, err := c.out.cluster.Call(rpc.AsBulk(ctx, next.isFirstCopy), to, question, 4)
 	if err != nil {
 		return 0, err
 	}
-	if len(answer) < 4 || binary.BigEndian.Uint32(answer) > uint32(end-first) {
+	if len(answer) < 4 || binary.BigEndian.Uint32(answer) > uint32(count) {
 		return 0, errMalformed
 	}
 	c.awaitNewcomers(ctx, answer[4:])
 	return first + int(binary.BigEndian.Uint32(answer)), nil
+}
+
+// pack returns a parcel. It has the form of a question, with the newest generation that we know in place of missed.
+func (c *channel) pack(next batch[[]byte], view *tree.View) (parcel []byte, count int) {
+	newest := view.Newest()
+	if time.Since(next.items[0].added) > time.Second/2 { // some members may have started since
+		newest = 0
+	}
+	c.relayedAt.Store(new(time.Now()))
+	return c.encode(next.items, next.after, newest, next.size)
+}
+
+// encode returns a question with the first count items, to which it adds none beyond a size.
+func (c *channel) encode(items []item[[]byte], after, detail uint64, size int) (question []byte, count int) {
+	question = []byte{forBroadcasts}
+	for _, number := range []uint64{c.sender, after, detail} {
+		question = binary.BigEndian.AppendUint64(question, number)
+	}
+	question = append(append(question, byte(len(c.topic))), c.topic...)
+	for ; count < len(items) && len(question) < size; count++ {
+		question = replica.AppendItem(question, items[count].value)
+	}
+	return question, count
 }
 
 // awaitNewcomers waits until we know the members that another one has just let in, for at most a period.
@@ -99,6 +120,9 @@ func (c *channel) awaitNewcomers(ctx context.Context, newcomers []byte) {
 }
 
 func (c *channel) handOver(ctx context.Context) error {
+	if at := c.relayedAt.Load(); at != nil { // relays name no newcomers, so gossip gets the time to do that
+		_ = sleep(ctx, time.Until(at.Add(min(c.out.period, time.Second)/2)), nil) // the loop reports the end of the context
+	}
 	for c.out.hurry() > 0 {
 		progress, members := c.out.progress.Next(), c.out.update()
 		switch s := c.out.status(); {

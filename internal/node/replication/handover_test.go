@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/replication/tree"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -30,6 +31,8 @@ type star struct {
 func (s *star) Members() Members                 { return s.members }
 func (s *star) Window() int                      { return 1 << 20 }
 func (s *star) RetryAfter(swim.ID) time.Duration { return s.delay * 3 / 2 }
+func (s *star) Tree() *tree.View                 { return nil }
+func (s *star) CannotRelay(swim.ID) bool         { return false }
 func (s *star) Refusal() error                   { return nil }
 func (s *star) Go(f func(context.Context))       { go f(s.t.Context()) }
 

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
+	"github.com/selkie-go/selkie/internal/node/replication/tree"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -43,6 +45,8 @@ type Maps struct {
 	functions    memberTable[functionList]
 	unconfirmed  unconfirmed
 	unmerged     unmerged
+
+	nextRepair time.Time // in a large cluster whose maps keep changing; Run owns it
 
 	gossiper gossiper
 	older    memberTable[struct{}]  // the members that have turned out to be of release 0.2
@@ -111,7 +115,10 @@ func NewMaps(cluster Cluster, store *replica.Store, cfg MapsConfig) *Maps {
 		digests: make(chan digest, 1), seeds: make(chan seed, 16), heard: make(chan swim.ID, 1),
 		handing: newChanMutex(), gossiper: newGossiper(cluster),
 	}
-	m.out = outbox[key]{cluster: cluster, period: cfg.Period, limit: maxWrites, keep: 2 * cfg.Period, send: m.send, hasJoined: m.IsComplete}
+	m.out = outbox[key]{
+		cluster: cluster, period: cfg.Period, limit: maxWrites, keep: 2 * cfg.Period, send: m.send, hasJoined: m.IsComplete,
+		pack: m.pack, mayRewind: true,
+	}
 	if m.ourFunctions = flagNoFunctions; len(store.Functions()) > 0 {
 		m.ourFunctions = flagFunctions
 	}
@@ -191,6 +198,24 @@ func (m *Maps) send(ctx context.Context, to swim.ID, next batch[key]) (receipt, 
 		m.confirmMerged(ctx, to, flags, merged)
 	}
 	return receipt{count, !isSafe, count < len(next.items)}, nil
+}
+
+// pack returns a parcel, which has the form of a call that hands over entries.
+func (m *Maps) pack(next batch[key], _ *tree.View) (parcel []byte, count int) {
+	question, count, _ := m.put(next)
+	return append(m.appendClock([]byte{forMaps}), question...), count
+}
+
+// takeParcel reports whether we have taken all entries of a parcel, and will keep them.
+func (m *Maps) takeParcel(parcel []byte) bool {
+	records, ok := bytes.CutPrefix(parcel[min(8, len(parcel)):], replica.Put())
+	if !ok {
+		return false
+	}
+	m.checkClock(parcel)
+	var err error
+	m.With(func(s *replica.Store) { err = s.TakeRecords(m.cfg.Now(), records) })
+	return err == nil && m.cluster.Refusal() == nil
 }
 
 // put returns the question for the first count items of a batch, and the merged values in it.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/replication/tree"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -23,6 +24,10 @@ type outbox[T any] struct {
 	hasJoined func() bool
 	// send sends the first items of a batch.
 	send func(context.Context, swim.ID, batch[T]) (receipt, error)
+	// pack returns a parcel for the relays with the first count items of a batch.
+	pack func(batch[T], *tree.View) (parcel []byte, count int)
+	// mayRewind says that a parcel suits members that started after its items were added.
+	mayRewind bool
 
 	work     loop.Notifier // there are new items, or a member is free for them
 	urgent   loop.Notifier // somebody waits for them to arrive
@@ -39,6 +44,7 @@ type outbox[T any] struct {
 	hurried   uint64  // somebody waits for the items up to this one
 	abandoned uint64  // how many items were dropped while an active member lacked them
 	leader    *cursor // its running batch is the first copy of some items; nil if there is none
+	relayed   relayed
 	isRunning bool
 }
 
@@ -54,6 +60,9 @@ type cursor struct {
 	taken  uint64    // up to this one
 	silent time.Time // since when it has not answered; zero if it does
 	cancel func()    // ends the goroutine that sends; nil if there is none
+
+	unrelayed uint64 // the items up to this one went to the relays before we knew the member
+	isOlder   bool   // the relays do not serve it
 }
 
 // A batch is all the items that a member lacks.
@@ -145,7 +154,11 @@ func (o *outbox[T]) drop() {
 func (o *outbox[T]) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		work, urgent := o.work.Next(), o.urgent.Next()
-		pause, more := o.round(o.cluster.Members())
+		view := o.cluster.Tree()
+		pause, more := o.round(o.cluster.Members(), view)
+		if more && o.spread(view) {
+			pause = max(pause, o.shortestPause())
+		}
 		if !more || sleep(ctx, pause, urgent) != nil {
 			return
 		}
@@ -154,27 +167,46 @@ func (o *outbox[T]) run(ctx context.Context) {
 }
 
 // round starts a goroutine for each member that lacks items, and drops the old ones.
-func (o *outbox[T]) round(members Members) (pause time.Duration, more bool) {
+func (o *outbox[T]) round(members Members, view *tree.View) (pause time.Duration, more bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.follow(members)
+	isIdle := view != nil && view == o.relayed.view && min(o.slowest, o.awaited) == o.last()
+	o.useView(view)
+	if o.collect(); !isIdle {
+		o.follow(members)
+	}
 	for len(o.items) > 0 && o.awaited > o.dropped && time.Since(o.items[0].added) > o.keep {
 		o.drop()
 	}
-	for _, c := range o.cursors {
-		if c.member.Active() && c.taken < o.last() && c.cancel == nil {
-			o.start(c)
-			pause += timeForMember
-		}
+	if !isIdle {
+		pause = time.Duration(o.startAll()) * timeForMember
 	}
 	if len(o.items) == 0 {
+		o.useView(nil)
 		o.items, o.isRunning = nil, false
 		return 0, false
 	}
 	if pause == 0 || o.hurried > o.safe {
 		return pause / 4, true
 	}
-	return max(pause, min(o.period/roundsInPeriod, longestRound)), true
+	return max(pause, o.shortestPause()), true
+}
+
+func (o *outbox[T]) shortestPause() time.Duration { return min(o.period/roundsInPeriod, longestRound) }
+
+// startAll begins to send to the members that need items from us, and returns their number. The mutex is held.
+func (o *outbox[T]) startAll() (count int) {
+	if o.mayRewind && o.relayed.view != nil {
+		o.rewind()
+	}
+	for _, c := range o.cursors {
+		if c.member.Active() && c.taken < o.last() && c.cancel == nil && o.isDirect(c) {
+			o.start(c)
+			count++
+		}
+	}
+	o.sendFirstCopies()
+	return count
 }
 
 // follow adjusts the cursors to the members. The mutex is held.
@@ -197,13 +229,13 @@ func (o *outbox[T]) follow(members Members) {
 		c := o.cursors[at]
 		switch {
 		case c == nil:
-			c = &cursor{from: o.dropped, taken: o.dropped}
+			c = &cursor{from: o.dropped, taken: o.dropped, unrelayed: o.relayed.sent}
 			o.cursors[at] = c
 		case c.member.State == swim.Left: // it has missed nothing
 			c.taken = max(c.taken, o.dropped)
 			fallthrough
 		case c.member.ID != m.ID || !c.member.Active():
-			c.from, c.silent = c.taken, time.Time{}
+			c.from, c.silent, c.unrelayed, c.isOlder = c.taken, time.Time{}, o.relayed.sent, false
 		}
 		if c.member = m; !m.Active() {
 			continue
@@ -280,17 +312,22 @@ func (o *outbox[T]) note(c *cursor, to swim.ID, b batch[T], r receipt, err error
 		}
 		return
 	}
-	c.taken, c.silent = b.after+uint64(r.taken), time.Time{}
+	c.taken, c.silent, c.isOlder = max(c.taken, b.after+uint64(r.taken)), time.Time{}, o.cluster.CannotRelay(c.member.ID)
 	switch {
 	case r.unsafe || c.member.ID != to:
 		c.from = c.taken
 	case b.missed > 0:
 		c.from = b.after
 	}
-	if c.from <= o.safe && !r.partial {
+	o.noteKept(c, r.partial || c.taken > b.after+uint64(r.taken))
+	o.progress.Notify()
+}
+
+// noteKept makes the items safe that a member has taken, if it has all that were not. The mutex is held.
+func (o *outbox[T]) noteKept(c *cursor, isPartial bool) {
+	if c.from <= o.safe && !isPartial {
 		o.safe = max(o.safe, c.taken)
 	}
-	o.progress.Notify()
 }
 
 // progressIfUnsent returns nil if all items have reached another member, and otherwise a channel that is closed when that

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -167,9 +168,33 @@ func (m *Maps) Run(ctx context.Context) {
 	}
 }
 
+// fluxPeriods is the least number of periods between two repairs in a large cluster whose maps keep changing.
+const fluxPeriods = 30
+
+// isInFlux reports whether writes that are on their way explain why a digest differs from ours. Among many writers that is
+// always so, and only an occasional repair looks for the last writes of members that have crashed.
+func (m *Maps) isInFlux(d digest) bool {
+	ours := m.Status()
+	switch {
+	case d.sum == 0:
+		return false
+	case !m.IsComplete() || ours.Matches(d.sum):
+		m.nextRepair = time.Time{}
+		return false
+	case ours.Matches(0):
+		return !replica.IsSettled(d.sum)
+	case replica.IsSettled(d.sum&ours.Digest(m.cfg.Now())) || m.cluster.Tree() == nil:
+		return false
+	case m.nextRepair.IsZero():
+		m.nextRepair = time.Now().Add(fluxPeriods*m.cfg.Period + rand.N(fluxPeriods*m.cfg.Period))
+	}
+	return time.Now().Before(m.nextRepair)
+}
+
 func (m *Maps) compare(ctx context.Context, d digest) {
-	if d.sum != 0 && !replica.IsSettled(d.sum) && m.IsComplete() && m.Status().Matches(0) {
-		return // the first writes of the cluster are on their way
+	if m.isInFlux(d) {
+		m.With(func(s *replica.Store) { s.NoteMeeting(m.cfg.Now()) })
+		return
 	}
 	var differs, isEqual bool
 	m.With(func(s *replica.Store) { differs, isEqual = s.Differs(m.cfg.Now(), d.sum), s.Summary().Matches(d.sum) })
@@ -182,6 +207,7 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 	if isComplete && !differs {
 		return
 	}
+	m.nextRepair = time.Time{}
 	// Entries would travel twice while the member is still copying, or while writes between us are on their way.
 	goesOn := func(flags byte) bool {
 		return !isComplete || flags&(flagComplete|flagSending) == flagComplete && !m.out.isBehind(d.from)

@@ -1,7 +1,8 @@
 // Package replication brings the writes and broadcasts of a member to all others, and knows when they have
 // arrived.
 //
-// The writer sends to each member itself, in batches, and repeats a batch until it is confirmed. Gossip
+// In a large cluster the relays of package tree carry the data. Otherwise, and for the members that they miss,
+// the writer sends to each member itself, in batches, and repeats a batch until it is confirmed. Gossip
 // could not do that: it carries a few packets a second, and nobody learns what it has lost. It is used
 // only for members of release 0.2. [Maps] and [Broadcasts] have an outbox each, and run beside the goroutine
 // of the protocol, so that none of the three waits for another.
@@ -12,6 +13,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/replication/tree"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -22,6 +24,12 @@ type Cluster interface {
 	Members() Members
 	// Call returns the result of [Answer] at a member. Its errors are those of package rpc.
 	Call(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error)
+	// Tree returns the view for the relay, or nil if the cluster is too small to need it.
+	Tree() *tree.View
+	// Relay returns the relay of the node. It does not wait.
+	Relay() *tree.Relay
+	// CannotRelay reports whether a member is known to be of a release without relays. It does not wait.
+	CannotRelay(swim.ID) bool
 	// Window returns how many bytes the node may have on their way. It does not wait.
 	Window() int
 	// RetryAfter returns after how long the answer of a member is late. It does not wait.
@@ -57,7 +65,8 @@ func (all Members) IsActive(id swim.ID) bool {
 }
 
 // Active returns the active members in any order.
-func (all Members) Active() (ids []swim.ID) {
+func (all Members) Active() []swim.ID {
+	ids := make([]swim.ID, 0, len(all))
 	for _, m := range all {
 		if m.Active() {
 			ids = append(ids, m.ID)
@@ -87,6 +96,7 @@ const (
 	forMaps byte = iota + 1
 	forBroadcasts
 	forUptime
+	forRelay
 )
 
 var errMalformed = errors.New("malformed call")
@@ -101,8 +111,15 @@ func Answer(m *Maps, b *Broadcasts, from swim.ID, question []byte) ([]byte, erro
 		return b.answer(question[1:])
 	case question[0] == forUptime:
 		return b.starts.answer(), nil
+	case question[0] == forRelay:
+		return b.cluster.Relay().Answer(question[1:])
 	}
 	return nil, errMalformed
+}
+
+// Take takes a parcel that was relayed, and reports whether to confirm it. A parcel is never empty.
+func Take(m *Maps, b *Broadcasts, self swim.ID, parcel []byte) bool {
+	return parcel[0] == forMaps && m.takeParcel(parcel[1:]) || parcel[0] == forBroadcasts && b.takeParcel(self, parcel[1:])
 }
 
 // sleep waits for some time, or for a signal, which may be nil. It returns an error if the context ends.

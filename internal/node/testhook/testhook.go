@@ -17,6 +17,9 @@ type Hooks struct {
 	// an error if the write fails after these. It may block.
 	Write func(size int) (int, error)
 
+	// NarrowTree makes three members enough to relay, and their tree a binary one.
+	NarrowTree bool
+
 	// Built is given the parts of the node before it starts, for tests that look inside.
 	Built func(parts ...any)
 	// Checked is given the result of the check of the node's invariants when its loop ends.

@@ -113,6 +113,14 @@ func AsBulk(ctx context.Context, isFirstCopy bool) context.Context {
 	return context.WithValue(ctx, bulkKey{}, isFirstCopy)
 }
 
+// stalledKey is the key of the argument of WhenStalled in a context.
+type stalledKey struct{}
+
+// WhenStalled returns a context whose calls run a function whenever a way has failed, before they try the next.
+func WhenStalled(ctx context.Context, f func()) context.Context {
+	return context.WithValue(ctx, stalledKey{}, f)
+}
+
 // Call returns the answer of a member, which is expected to have about answerSize bytes. It tries each way
 // once, and gives up on one when it makes no progress.
 func (c *Endpoint) Call(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error) {
@@ -146,6 +154,9 @@ func (c *Endpoint) call(ctx context.Context, to swim.ID, body []byte, answerSize
 		}
 		if errors.Is(err, errFailed) && w != byRelay { // it arrived, so another way has the same result
 			return nil, err
+		}
+		if stalled, ok := ctx.Value(stalledKey{}).(func()); ok && !errors.Is(err, errors.ErrUnsupported) {
+			stalled()
 		}
 		if failed == nil || errors.Is(err, errUnknown) {
 			failed = err

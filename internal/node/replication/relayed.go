@@ -1,0 +1,138 @@
+package replication
+
+import (
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/replication/tree"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file lets an outbox hand its items to the relays of a large cluster. It then sends directly only to the members
+// that these have not confirmed.
+
+// relayed is how far the relays have got with the items of an outbox. The mutex of the outbox guards it.
+type relayed struct {
+	view    *tree.View // of the latest round; nil if the cluster was small
+	sent    uint64     // the items up to this one are not to be handed to the relays
+	judged  uint64     // the relays will do no more for the items up to this one
+	parcels []parcel   // of the items between these two, in order
+	bytes   int        // of the parcels
+}
+
+// A parcel is a batch that the relays have.
+type parcel struct {
+	*tree.Delivery
+	after, last uint64
+	size        int
+	isPartial   bool // as in a receipt
+}
+
+const (
+	// Further items wait in the outbox, where later writes replace them, while so much is with the relays.
+	maxRelayedBytes, maxRelayedParcels = 4 << 20, 512
+	// firstCopies is to how many members urgent items also go directly. The relays confirm only when all have them.
+	firstCopies = 2
+)
+
+// spread hands the new items to the relays, as far as these have room, and reports whether there were any.
+func (o *outbox[T]) spread(view *tree.View) (hasSent bool) {
+	for ; view != nil && !o.cluster.Relay().IsOverloaded(); hasSent = true {
+		b := o.nextParcel()
+		if len(b.items) == 0 {
+			break
+		}
+		content, count := o.pack(b, view)
+		p := parcel{o.cluster.Relay().Spread(view, content, o.work.Notify), b.after, b.after + uint64(count), len(content), count < len(b.items)}
+		o.mu.Lock()
+		r := &o.relayed
+		r.parcels, r.sent, r.bytes = append(r.parcels, p), p.last, r.bytes+p.size
+		o.mu.Unlock()
+	}
+	return hasSent
+}
+
+func (o *outbox[T]) nextParcel() batch[T] {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.relayed.bytes >= maxRelayedBytes || len(o.relayed.parcels) >= maxRelayedParcels {
+		return batch[T]{}
+	}
+	after := max(o.relayed.sent, o.dropped)
+	return batch[T]{items: o.items[after-o.dropped:], after: after, size: minBatch}
+}
+
+// collect moves the cursors of the members that the relays have confirmed. From here on, the mutex is held.
+func (o *outbox[T]) collect() {
+	r := &o.relayed
+	for len(r.parcels) > 0 && r.parcels[0].IsDone() {
+		p := r.parcels[0]
+		r.parcels, r.judged, r.bytes = slices.Delete(r.parcels, 0, 1), p.last, r.bytes-p.size
+		for _, c := range o.cursors {
+			if p.after <= c.taken && c.taken < p.last && p.HasReached(c.member.ID) {
+				c.taken, c.silent = p.last, time.Time{}
+				o.noteKept(c, p.isPartial)
+			}
+		}
+		o.progress.Notify()
+	}
+}
+
+// useView says how the items travel from now on. Without a view, nothing is left to the relays.
+func (o *outbox[T]) useView(view *tree.View) {
+	if view == nil {
+		o.relayed = relayed{sent: o.last(), judged: o.last()}
+	}
+	o.relayed.view = view
+}
+
+// manyNewcomers is from how many members on the relays are given items a second time.
+const manyNewcomers = 16
+
+// rewind hands items to the relays again if many members have appeared since, as they do for a node that is joining.
+func (o *outbox[T]) rewind() {
+	count, first := 0, o.last()
+	for _, c := range o.cursors {
+		if after := max(c.taken, o.dropped); c.member.Active() && c.cancel == nil && after < c.unrelayed {
+			count, first = count+1, min(first, after)
+		}
+	}
+	if count < manyNewcomers {
+		return
+	}
+	for _, c := range o.cursors {
+		c.unrelayed = min(c.unrelayed, first)
+	}
+	first = min(first, o.relayed.judged)
+	o.relayed = relayed{view: o.relayed.view, sent: first, judged: first}
+	o.work.Notify()
+}
+
+// isDirect reports whether a member that lacks items is to get them from us. In a large cluster a suspect has to refute
+// first, or all writers would call each member that dies.
+func (o *outbox[T]) isDirect(c *cursor) bool {
+	if o.relayed.view == nil || c.isOlder {
+		return true
+	}
+	return c.taken < max(o.relayed.judged, c.unrelayed, o.dropped) && c.member.State == swim.Alive
+}
+
+// sendFirstCopies sends directly to some members nearby while somebody waits for the items to be safe.
+func (o *outbox[T]) sendFirstCopies() {
+	if o.relayed.view == nil || o.hurried <= o.safe {
+		return
+	}
+	count := 0
+	for id := range o.relayed.view.Nearby() {
+		c := o.cursors[id.Addr()]
+		if c == nil || !c.member.Active() || !c.silent.IsZero() {
+			continue
+		}
+		if c.taken < o.hurried && c.cancel == nil {
+			o.start(c)
+		}
+		if count++; count == firstCopies {
+			return
+		}
+	}
+}

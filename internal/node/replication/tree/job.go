@@ -1,0 +1,134 @@
+package tree
+
+import (
+	"maps"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A job is some parcels that we have to bring to a span of members. The mutex of the relay guards it.
+type job struct {
+	view    *View
+	parcels [][]byte
+	size    int // of the parcels, with their bookkeeping
+	open    int // tasks
+	gaps    map[gap]struct{}
+	finish  func(gaps map[gap]struct{})
+}
+
+const (
+	parcelCost = 64 // bytes
+	// maxGaps is from how many gaps on a job notes only their members.
+	maxGaps = 1 << 12
+)
+
+func newJob(view *View, parcels [][]byte) *job {
+	j := &job{view: view, parcels: parcels}
+	for _, parcel := range parcels {
+		j.size += parcelCost + len(parcel)
+	}
+	return j
+}
+
+func (j *job) addGap(member position, parcel uint16) {
+	if j.gaps == nil {
+		j.gaps = make(map[gap]struct{})
+	}
+	if len(j.parcels) == 1 || len(j.gaps) >= maxGaps {
+		parcel = allParcels
+	}
+	j.gaps[gap{member, parcel}] = struct{}{}
+}
+
+// release ends one task, and the job with its last.
+func (j *job) release() {
+	if j.open--; j.open == 0 {
+		j.finish(j.gaps)
+	}
+}
+
+// A task is the share of a job for which one other member, the head, is responsible.
+type task struct {
+	job   *job
+	span  span
+	head  int
+	since time.Time
+}
+
+func (t task) arc() arc { return t.job.view.arcOf(t.span) }
+
+// abandon ends a task without confirming any of its members.
+func (t task) abandon() {
+	for member := range t.job.view.positions(t.span) {
+		t.job.addGap(member, allParcels)
+	}
+	t.job.release()
+}
+
+// A batch is some tasks with the same arc that travel in one call.
+type batch struct {
+	number  uint64
+	tasks   []task
+	isTaken bool // the head has answered the call
+}
+
+// settle ends the tasks of a batch with the report of their head.
+func (b *batch) settle(r report) {
+	if r.members != nil {
+		slices.Sort(r.members)
+		for member := range b.tasks[0].job.view.positions(b.tasks[0].span) {
+			if _, isKnown := slices.BinarySearch(r.members, member); !isKnown {
+				r.gaps = append(r.gaps, gap{member, allParcels})
+			}
+		}
+	}
+	var first uint16
+	for _, t := range b.tasks {
+		end := first + uint16(len(t.job.parcels))
+		for _, g := range r.gaps {
+			if g.parcel == allParcels {
+				t.job.addGap(g.member, allParcels)
+			} else if first <= g.parcel && g.parcel < end {
+				t.job.addGap(g.member, g.parcel-first)
+			}
+		}
+		first = end
+		t.job.release()
+	}
+}
+
+// A record is the report on a batch of another member, which that member has yet to fetch.
+type record struct {
+	report []byte // nil while it is pending
+	asked  time.Time
+}
+
+// reportOn returns the report on a batch for an arc.
+func reportOn(view *View, a arc, gaps map[gap]struct{}) []byte {
+	r, s := report{state: done, gaps: slices.Collect(maps.Keys(gaps))}, view.spanOf(a)
+	if view.arcOf(s).sum != a.sum {
+		r.members = slices.Collect(view.positions(s))
+	}
+	return r.bytes()
+}
+
+// A Delivery is a parcel of ours on its way. Its methods may be called concurrently.
+type Delivery struct {
+	view   *View
+	gaps   map[gap]struct{}
+	isDone atomic.Bool
+}
+
+// IsDone reports whether the relays have done all that they will.
+func (d *Delivery) IsDone() bool { return d.isDone.Load() }
+
+// HasReached reports whether a member has confirmed the parcel of a delivery that is done.
+func (d *Delivery) HasReached(id swim.ID) bool {
+	member := positionOf(id)
+	_, wasKnown := d.view.search(member)
+	_, isMissing := d.gaps[gap{member, allParcels}]
+	return wasKnown && !isMissing
+}

@@ -1,0 +1,184 @@
+package tree
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A link has the tasks of one head. It makes one call at a time, which keeps them in order. The mutex of the relay
+// guards it.
+type link struct {
+	to     swim.ID
+	queue  []task
+	open   []*batch // that have no final report; all but the last are taken
+	wake   chan struct{}
+	cancel func() // ends the running call; nil before the first
+
+	nextBatch, nextPoll time.Time
+	isSilent            bool // the running call has stalled, or the latest has failed
+}
+
+// enqueue adds a task to the link of its head. The mutex is held.
+func (r *Relay) enqueue(t task) {
+	t.job.open++
+	to := t.job.view.nodes[t.head].id
+	if r.cfg.IsOlder(to) {
+		t.abandon()
+		return
+	}
+	l := r.links[to]
+	if l == nil {
+		if r.links == nil {
+			r.links = make(map[swim.ID]*link)
+		}
+		l = &link{to: to, wake: make(chan struct{}, 1)}
+		r.links[to] = l
+		r.cfg.Go(func(ctx context.Context) { r.serve(ctx, l) })
+	}
+	if l.queue = append(l.queue, t); len(l.queue) == 1 {
+		loop.Signal(l.wake)
+	}
+	if !r.isSupervising {
+		r.isSupervising = true
+		r.cfg.Go(r.supervise)
+	}
+}
+
+// serve makes the calls of a link until it has had no tasks for a while.
+func (r *Relay) serve(ctx context.Context, l *link) {
+	alarm := time.NewTimer(time.Hour)
+	defer alarm.Stop()
+	for ctx.Err() == nil {
+		q, wait := r.next(l)
+		switch {
+		case len(q.numbers) > 0:
+			r.call(ctx, l, q)
+			continue
+		case wait <= 0:
+			return
+		}
+		alarm.Reset(wait)
+		select {
+		case <-alarm.C:
+		case <-l.wake:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// next returns the next question of a link, or how long to wait for it. If it returns neither, it has removed the link.
+func (r *Relay) next(l *link) (q question, wait time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	now, due := time.Now(), l.nextPoll
+	hasBatch := len(l.queue) > 0 && len(l.open) < maxAsked && l.untaken() == nil
+	switch {
+	case hasBatch:
+		due = l.nextBatch
+	case len(l.open) == 0:
+		if wait = l.nextBatch.Add(2 * r.interval).Sub(now); wait <= 0 {
+			delete(r.links, l.to)
+		}
+		return q, wait
+	}
+	if now.Before(due) {
+		return q, due.Sub(now)
+	}
+	if hasBatch {
+		if l.cutBatch(r.cfg.BatchSize()); len(l.queue) == 0 { // a full batch has nothing to wait for
+			l.nextBatch = now.Add(r.interval)
+		}
+	}
+	return l.question(), 0
+}
+
+// untaken returns the batch that has yet to reach the head, or nil.
+func (l *link) untaken() *batch {
+	if len(l.open) == 0 || l.open[len(l.open)-1].isTaken {
+		return nil
+	}
+	return l.open[len(l.open)-1]
+}
+
+// cutBatch makes a batch of the first task, and of those after it that fit.
+func (l *link) cutBatch(room int) {
+	count, parcels, first := 0, 0, l.queue[0].arc()
+	for _, t := range l.queue {
+		room, parcels = room-t.job.size, parcels+len(t.job.parcels)
+		if count > 0 && (room < 0 || parcels > maxParcels || t.arc() != first) {
+			break
+		}
+		count++
+	}
+	l.open = append(l.open, &batch{number: rand.Uint64(), tasks: slices.Clone(l.queue[:count])})
+	l.queue = slices.Delete(l.queue, 0, count)
+}
+
+func (l *link) question() (q question) {
+	for _, b := range l.open {
+		q.numbers = append(q.numbers, b.number)
+	}
+	if b := l.untaken(); b != nil {
+		q.arc = b.tasks[0].arc()
+		for _, t := range b.tasks {
+			q.parcels = append(q.parcels, t.job.parcels...)
+		}
+	}
+	return q
+}
+
+// call asks the head of a link, and takes its reports.
+func (r *Relay) call(ctx context.Context, l *link, q question) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	r.mu.Lock()
+	l.cancel = cancel
+	r.mu.Unlock()
+	answer, err := r.cfg.Call(ctx, l.to, q.append(nil), func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		l.isSilent = true
+	})
+	reports, isOverloaded, malformed := readAnswer(answer, len(q.numbers))
+
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if l.isSilent = err != nil || malformed != nil; l.isSilent {
+		l.nextPoll = time.Now().Add(longestPoll * r.interval)
+		if r.cfg.IsOlder(l.to) {
+			r.dissolve(l)
+		}
+		return
+	}
+	if isOverloaded && !r.isOverloaded {
+		r.avoid(l.to)
+	}
+	l.takeReports(q.numbers, reports)
+	if len(l.open) > 0 {
+		age := time.Since(l.open[0].tasks[0].since)
+		l.nextPoll = time.Now().Add(min(max(age/2, r.interval*3/2), longestPoll*r.interval))
+	}
+}
+
+// longestPoll is the most intervals between two questions for reports. They also show that the head is still there.
+const longestPoll = 4
+
+func (l *link) takeReports(numbers []uint64, reports []report) {
+	l.open = slices.DeleteFunc(l.open, func(b *batch) bool {
+		r := reports[slices.Index(numbers, b.number)]
+		switch b.isTaken = true; r.state {
+		case done:
+			b.settle(r)
+		case unknown:
+			for _, t := range b.tasks {
+				t.abandon()
+			}
+		}
+		return r.state != pending
+	})
+}

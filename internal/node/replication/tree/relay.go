@@ -1,0 +1,215 @@
+package tree
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A Config connects a relay to its node. All functions are called concurrently, and only the first three may wait.
+type Config struct {
+	View func() *View
+	// Call returns the result of [Relay.Answer] at a member. It calls stalled as soon as one way there has failed.
+	Call func(ctx context.Context, to swim.ID, question []byte, stalled func()) ([]byte, error)
+	// Take takes the parcel of another member, and reports whether to confirm it. self is our identity.
+	Take func(self swim.ID, parcel []byte) bool
+	// IsOlder reports whether a member is known to be of a release that does not relay.
+	IsOlder func(swim.ID) bool
+	// BatchSize returns how many bytes a call should have at most.
+	BatchSize func() int
+	// HasBacklog reports whether data waits for our own link.
+	HasBacklog func() bool
+	// Go starts a goroutine, unless the node has ended. The context ends with the node.
+	Go func(func(context.Context))
+
+	Period time.Duration // of the protocol
+}
+
+// A Relay passes on the parcels of this member and of others. Its methods may be called concurrently. It has goroutines
+// only while it has parcels.
+type Relay struct {
+	cfg      Config
+	interval time.Duration // between two batches for a member
+	patience time.Duration // for a member that is slow or silent
+
+	mu            sync.Mutex
+	links         map[swim.ID]*link
+	avoided       map[swim.ID]time.Time // until when these members get only their own copies
+	records       map[uint64]*record    // by the numbers of their batches
+	swept         time.Time
+	bytes         int // of the records and their jobs
+	isSupervising bool
+	isOverloaded  bool
+}
+
+const (
+	// maxBytes bounds the memory for the batches of others, in which each counts with recordCost beside its content.
+	maxBytes, recordCost = 64 << 20, 512
+	// maxAvoided is for how many members we do the work although they are not suspected. If more fail, the cause is
+	// probably on our side.
+	maxAvoided = 8
+)
+
+var (
+	errFull      = errors.New("too many batches are being relayed")
+	errMisplaced = errors.New("the batch is for another identity")
+)
+
+// New returns a relay.
+func New(cfg Config) *Relay {
+	return &Relay{cfg: cfg, interval: min(cfg.Period, time.Second) / 10, patience: min(3*max(cfg.Period, time.Second), 10*time.Second)}
+}
+
+// Spread sends a parcel to the other members of a view, and keeps it. It calls notify, which must not wait, when the
+// delivery is done.
+func (r *Relay) Spread(view *View, parcel []byte, notify func()) *Delivery {
+	d, j := &Delivery{view: view}, newJob(view, [][]byte{parcel})
+	j.finish = func(gaps map[gap]struct{}) {
+		d.gaps = gaps
+		d.isDone.Store(true)
+		notify()
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.begin(j, view.others())
+	return d
+}
+
+// IsOverloaded reports whether batches have been waiting for our own link for a while.
+func (r *Relay) IsOverloaded() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.isOverloaded
+}
+
+// Answer answers the call of another member, and keeps its bytes. It does not wait for other members.
+func (r *Relay) Answer(body []byte) ([]byte, error) {
+	q, err := readQuestion(body)
+	if err == nil && len(q.parcels) > 0 {
+		err = r.accept(q)
+	}
+	if err != nil {
+		return nil, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	answer, now := []byte{0}, time.Now()
+	if r.isOverloaded {
+		answer[0] = 1
+	}
+	for _, number := range q.numbers {
+		result := []byte{byte(unknown)}
+		if known := r.records[number]; known != nil {
+			if result[0], known.asked = byte(pending), now; known.report != nil && len(answer) < replica.BatchSize {
+				result = known.report
+			}
+		}
+		answer = replica.AppendItem(answer, result)
+	}
+	r.sweep(now)
+	return answer, nil
+}
+
+// accept takes the parcels of a batch, and passes them on unless it has done so before.
+func (r *Relay) accept(q question) error {
+	view := r.cfg.View()
+	self, members, j := view.nodes[view.self], view.spanOf(q.arc), newJob(view, q.parcels)
+	if !view.contains(members, view.self) {
+		return errMisplaced
+	}
+	for i, parcel := range q.parcels {
+		if !r.cfg.Take(self.id, parcel) {
+			j.addGap(self.position, uint16(i))
+		}
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	number, result := q.numbers[len(q.numbers)-1], &record{asked: time.Now()}
+	switch r.sweep(result.asked); {
+	case r.records[number] != nil:
+		return nil
+	case r.bytes+j.size > maxBytes:
+		return errFull
+	case r.records == nil:
+		r.records = make(map[uint64]*record)
+	}
+	r.records[number], r.bytes = result, r.bytes+recordCost+j.size
+	j.finish = func(gaps map[gap]struct{}) {
+		result.report = reportOn(view, q.arc, gaps)
+		r.bytes += len(result.report) - j.size
+	}
+	r.begin(j, members)
+	return nil
+}
+
+// Expire frees the reports that nobody asks for. It is called now and then.
+func (r *Relay) Expire() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.sweep(time.Now())
+}
+
+func (r *Relay) sweep(now time.Time) {
+	if now.Sub(r.swept) < r.patience {
+		return
+	}
+	r.swept = now
+	maps.DeleteFunc(r.records, func(_ uint64, old *record) bool {
+		isOver := old.report != nil && now.Sub(old.asked) > 10*r.patience
+		if isOver {
+			r.bytes -= recordCost + len(old.report)
+		}
+		return isOver
+	})
+	if len(r.records) == 0 {
+		r.records = nil // a Go map never shrinks
+	}
+}
+
+// begin divides a job among our neighbours. From here on, the mutex is held.
+func (r *Relay) begin(j *job, members span) {
+	j.open++
+	r.passOn(task{j, members, j.view.self, time.Now()})
+	j.release()
+}
+
+// passOn does what the head of a task would do for the other members of its span.
+func (r *Relay) passOn(t task) {
+	view := t.job.view
+	for head, part := range view.divide(t.span, t.head) {
+		next, to := task{t.job, part, head, time.Now()}, &view.nodes[head]
+		switch {
+		case !view.contains(part, head):
+			r.passOn(next)
+		case to.isSuspect || r.cfg.IsOlder(to.id) || next.since.Before(r.avoided[to.id]):
+			r.bypass(next)
+		default:
+			r.enqueue(next)
+		}
+	}
+}
+
+// bypass replaces a task by one for its head alone, and others for the members behind it.
+func (r *Relay) bypass(t task) {
+	r.enqueue(task{t.job, span{t.head, 1}, t.head, t.since})
+	r.passOn(t)
+}
+
+// avoid relieves a member of relaying for a while, and reports whether we can afford that.
+func (r *Relay) avoid(id swim.ID) bool {
+	now := time.Now()
+	maps.DeleteFunc(r.avoided, func(_ swim.ID, until time.Time) bool { return now.After(until) })
+	if _, isAvoided := r.avoided[id]; !isAvoided && len(r.avoided) >= maxAvoided {
+		return false
+	}
+	if r.avoided == nil {
+		r.avoided = make(map[swim.ID]time.Time)
+	}
+	r.avoided[id] = now.Add(10 * r.patience)
+	return true
+}
