@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/mutate"
 )
 
 var (
@@ -17,6 +19,7 @@ var (
 	oneSeed   = flag.Uint64("seed", 0, "run only this seed, and print its whole history")
 	without   = flag.String("without", "^$", "skip the steps whose names match this regular expression")
 	with      = flag.String("with", "", "begin each run with the step of this name")
+	plant     = flag.Int("plant", 0, "the number of a bug in relaybugs.txt, if the test is built with these (see .ci/sim)")
 )
 
 // A step is a workload or a fault. Costly ones have low weights.
@@ -55,6 +58,7 @@ var steps = []step{
 	{"partition", 40, 20, (*cluster).partition},
 	{"block UDP or TCP", 30, 0, (*cluster).blockProtocol},
 	{"reset streams", 20, 0, (*cluster).resetStreams},
+	{"failing relay", 60, 0, (*cluster).failingRelay},
 	{"heal", 20, 10, (*cluster).heal},
 	{"slow receiver", 20, 0, (*cluster).slowReceiver},
 	{"stop", 70, 20, (*cluster).stopOne},
@@ -78,6 +82,7 @@ func TestNodesKeepTheirPromises(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	mutate.Plant(*plant)
 	first, count := *firstSeed, *seedCount
 	if *oneSeed != 0 {
 		first, count = *oneSeed, 1

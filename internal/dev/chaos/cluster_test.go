@@ -24,6 +24,7 @@ type cluster struct {
 	network   *network
 	transport *transport
 	period    time.Duration
+	isRelayed bool // the members relay, however few they are
 	keys      []selkie.Key
 	// hosts[0] never loses its copy of the maps, so what has settled once must stay.
 	hosts []*host
@@ -51,6 +52,9 @@ func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
 	}
 	c.network.delaysStreams = !c.transport.hasUDP()
 	size := pick(r, 2, 3, 3, 3, 4, 5, 7)
+	if c.isRelayed = *onlyRelayed || seed%5 < 2; c.isRelayed {
+		size += 2
+	}
 	if r.IntN(32) == 0 {
 		c.period, size = 10*time.Minute, min(size, 3)
 	}
@@ -58,10 +62,13 @@ func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
 		c.keys = []selkie.Key{selkie.NewKey()}
 	}
 	hasDisks, isMixed := r.IntN(4) > 0, r.IntN(6) == 0 && c.transport.hasUDP()
-	var noStreams []string
+	var noStreams, older []string
 	for i := range size {
 		at := netip.AddrPortFrom(netip.AddrFrom4([4]byte{192, 0, 2, byte(1 + i)}), 7946)
 		m := &host{name: string(rune('a' + i)), addr: at, hasStreams: !isMixed || r.IntN(2) == 0}
+		if m.isOlder = c.isRelayed && seed%7 < 2 && r.IntN(3) == 0; m.isOlder {
+			older = append(older, m.name)
+		}
 		if hasDisks {
 			m.dir = t.TempDir()
 		}
@@ -70,8 +77,8 @@ func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
 		}
 		c.hosts = append(c.hosts, m)
 	}
-	c.note("", "%d members over %s, period %v, latency %v, %d keys, disks %v, without streams %v",
-		size, c.transport.name, c.period, latency, len(c.keys), hasDisks, noStreams)
+	c.note("", "%d members over %s, period %v, latency %v, %d keys, disks %v, without streams %v, relayed %v, older %v",
+		size, c.transport.name, c.period, latency, len(c.keys), hasDisks, noStreams, c.isRelayed, older)
 	return c
 }
 

@@ -8,6 +8,7 @@
 //	go test ./internal/dev/chaos -first 1000 -seeds 500
 //	go test ./internal/dev/chaos -transport tls -seeds 500
 //	go test ./internal/dev/chaos -with "scarce workload" -without . -seeds 500
+//	go test ./internal/dev/chaos -relayed -with "failing relay" -seeds 500
 //	go test ./internal/dev/chaos -seed 1234 -v -count 20
 //
 // A seed fixes the steps, but neither the scheduler nor the random choices of the nodes, so a failure may

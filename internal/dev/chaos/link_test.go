@@ -38,6 +38,7 @@ type link struct {
 	mu        sync.Mutex
 	resources resources
 	free      time.Time // when the queue is empty
+	resumes   time.Time // when the process goes on after a pause
 }
 
 func (n *network) linkOf(at netip.AddrPort) *link {
@@ -59,6 +60,19 @@ func (l *link) limits() resources {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.resources
+}
+
+func (l *link) pause(d time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.resumes = time.Now().Add(d)
+}
+
+// untilHandled returns how long a packet waits that arrives now.
+func (l *link) untilHandled() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return max(time.Until(l.resumes), l.resources.handling)
 }
 
 // enqueue returns after how long a packet has left, or false if it may be dropped and is.

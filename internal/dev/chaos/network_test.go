@@ -165,7 +165,7 @@ func (s *socket) forward(ctx context.Context, end func(), p path, from, to net.C
 	go s.transmit(ctx, p.to, buffered, window)
 	receiver := s.network.linkOf(p.to)
 	for next := range window {
-		sleep(max(time.Until(next.due), s.upload(len(next.data))) + receiver.limits().handling)
+		sleep(max(time.Until(next.due), s.upload(len(next.data))) + receiver.untilHandled())
 		if s.network.await(ctx, p) && !s.hasCrashed.Load() {
 			to.Write(next.data)
 		}

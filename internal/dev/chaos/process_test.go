@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -20,6 +21,7 @@ type host struct {
 	addr       netip.AddrPort
 	dir        string // empty without a disk
 	hasStreams bool
+	isOlder    bool         // it announces the features of release 0.3
 	skew       atomic.Int64 // of the clock, in nanoseconds
 	starts     int
 	process    *process // nil while none runs
@@ -35,6 +37,7 @@ type process struct {
 	socket  *socket
 	disk    disk
 	watcher watcher
+	loop    *loop.Loop
 	started time.Time
 
 	tag      string
@@ -91,7 +94,7 @@ func (c *cluster) start(h *host) *process {
 		name: fmt.Sprint(h.name, h.starts), host: h, socket: s, started: time.Now(),
 		reported: map[selkie.ProblemKind]bool{},
 	}
-	ctx := testhook.With(c.t.Context(), testhook.Hooks{Now: h.now, Write: p.disk.write})
+	ctx := testhook.With(c.t.Context(), testhook.Hooks{Now: h.now, Write: p.disk.write, NarrowTree: c.isRelayed, Built: p.takeParts})
 	p.Node, err = selkie.Start(ctx, c.config(h, s))
 	c.note("", "%v Start: %v", p, err)
 	c.must(err)

@@ -23,6 +23,12 @@ func TestEveryBugFitsTheCode(t *testing.T) {
 	}
 }
 
+func TestEveryBugOfRelaysFitsTheCode(t *testing.T) {
+	if _, err := OverlayOf("relaybugs.txt", filepath.Join("..", "..", ".."), t.TempDir()); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestEveryPartFitsTheCode(t *testing.T) {
 	if _, err := SwitchOverlay(filepath.Join("..", "..", ".."), t.TempDir()); err != nil {
 		t.Error(err)

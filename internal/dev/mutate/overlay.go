@@ -15,9 +15,12 @@ import (
 
 // Overlay writes the files with bugs to the directory dir, and returns the argument for "go build
 // -overlay". root is the directory of the root module.
-func Overlay(root, dir string) (overlay string, err error) {
+func Overlay(root, dir string) (overlay string, err error) { return OverlayOf("bugs.txt", root, dir) }
+
+// OverlayOf is [Overlay] for the bugs in any file of this package.
+func OverlayOf(list, root, dir string) (overlay string, err error) {
 	files := map[string]string{"internal/dev/mutate/buggy.go": "package mutate\n\nconst Buggy, Switches = true, false\n"}
-	text, err := os.ReadFile(filepath.Join(root, "internal/dev/mutate/bugs.txt")) // the embedded file may be older
+	text, err := os.ReadFile(filepath.Join(root, "internal/dev/mutate", list)) // the embedded file may be older
 	if err != nil {
 		return "", err
 	}

@@ -1,5 +1,6 @@
 // Command overlay writes the files that plant all bugs of package mutate, and prints the argument for
-// "go build -overlay". Its arguments are the directory of the root module and one for the files.
+// "go build -overlay". Its arguments are the directory of the root module, one for the files, and
+// optionally another list than bugs.txt.
 package main
 
 import (
@@ -10,11 +11,15 @@ import (
 )
 
 func main() {
-	if len(os.Args) != 3 {
-		fmt.Fprintln(os.Stderr, "usage: overlay ROOT DIRECTORY")
+	if len(os.Args) != 3 && len(os.Args) != 4 {
+		fmt.Fprintln(os.Stderr, "usage: overlay ROOT DIRECTORY [LIST]")
 		os.Exit(2)
 	}
-	overlay, err := mutate.Overlay(os.Args[1], os.Args[2])
+	list := "bugs.txt"
+	if len(os.Args) == 4 {
+		list = os.Args[3]
+	}
+	overlay, err := mutate.OverlayOf(list, os.Args[1], os.Args[2])
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)

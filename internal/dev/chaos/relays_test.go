@@ -1,0 +1,82 @@
+package chaos
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/feature"
+	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/peer"
+)
+
+var onlyRelayed = flag.Bool("relayed", false, "let the members relay with all seeds; by default they do with two in five")
+
+func (p *process) takeParts(parts ...any) {
+	for _, part := range parts {
+		switch part := part.(type) {
+		case *loop.Loop:
+			p.loop = part
+		case *peer.Features:
+			if p.host.isOlder {
+				part.SetOurs(feature.Ours &^ (feature.Relays | feature.Acknowledgements))
+			}
+		}
+	}
+}
+
+// hang stops a process for a while. Its machine still accepts connections.
+func (c *cluster) hang(p *process) {
+	d := pick(c.rand, c.period, 3*c.period, 20*c.period)
+	c.disturb(false, "%v hangs for %v", p, d)
+	p.socket.link.pause(d)
+	c.callers.Go(func() { p.loop.DoIfOpen(func() { sleep(d) }) })
+}
+
+func (c *cluster) cutOff(p *process) {
+	c.disturb(false, "%v is cut off", p)
+	for _, other := range c.hosts {
+		c.separate(p.host, other, udp|tcp)
+	}
+}
+
+// restart makes the members disagree, until all have heard of the new process.
+func (c *cluster) restart(p *process) {
+	c.stop(p)
+	c.start(p.host)
+}
+
+// failingRelay lets a member fail while the writes and broadcasts of others pass through it. The rest must get them all,
+// without waiting for the fault to end.
+func (c *cluster) failingRelay() {
+	if len(c.hosts) < 4 {
+		return
+	}
+	c.settle()
+	relay := c.spareHost().process
+	rest := slices.DeleteFunc(c.running(), func(p *process) bool { return p == relay })
+	fail, failAt := pick(c.rand, c.crash, c.hang, c.leave, c.cutOff, c.restart, c.restart), c.rand.IntN(20)
+	pause, written := pick(c.rand, 2*time.Millisecond, 30*time.Millisecond), content{}
+	for i := range 20 {
+		p, k := pick(c.rand, rest...), key{plainMap, fmt.Sprint("relayed", i)}
+		c.broadcast(p, c.anyTopic(), 100)
+		c.set(p, k, pick(c.rand, 20, 2000))
+		written[k], _ = p.Map(k.mapName).Get(k.name)
+		if c.wait(pause); i == failAt {
+			fail(relay)
+		}
+	}
+	c.eventually(6, func() *violation {
+		for _, p := range rest {
+			for k, want := range written {
+				if got, _ := p.Map(k.mapName).Get(k.name); !bytes.Equal(got, want) {
+					return violated(k.String(), "has not reached %v", p)
+				}
+			}
+		}
+		return c.broadcasts.check(rest, false)
+	})
+	c.callers.Wait()
+}
