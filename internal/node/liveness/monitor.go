@@ -29,6 +29,7 @@ type Monitor struct {
 	introducer introducer
 	stopwatch  stopwatch
 	ports      portChecker
+	suspects   portQueue
 	watcher    streamWatcher
 
 	hasDatagram, hasStreamPacket bool // whether anything has arrived in these ways since the start
@@ -80,8 +81,30 @@ func (m *Monitor) FailedProbe(id swim.ID, incarnation uint64) FailedProbe {
 	return m.prober.failed.of(id, incarnation)
 }
 
-// CheckPort finds out whether the process of a member is gone, and passes the result to the core.
-func (m *Monitor) CheckPort(to swim.ID) { m.ports.dial(to) }
+// CheckPort finds out whether the process of a member is gone, and passes the result to the core. The test of a
+// suspect may have to wait for its turn.
+func (m *Monitor) CheckPort(to swim.ID) {
+	switch {
+	case !m.isSuspect(to):
+		m.ports.dial(to)
+	case m.suspects.add(to):
+		m.checkSuspects(m.loop.Clock())
+	default:
+		m.ports.dropped++
+	}
+}
+
+// checkSuspects begins the port tests whose turn has come.
+func (m *Monitor) checkSuspects(now swim.Instant) {
+	for _, id := range m.suspects.take(now, m.loop.Core().NumActive(), m.isSuspect) {
+		m.ports.dial(id)
+	}
+}
+
+func (m *Monitor) isSuspect(id swim.ID) bool {
+	known, _ := m.loop.Core().Member(id.Addr())
+	return known.ID == id && known.State == swim.Suspect
+}
 
 // UpdateStreams opens the idle stream that the core asks for, and ends those that are no longer needed.
 func (m *Monitor) UpdateStreams() { m.watcher.follow() }
@@ -139,12 +162,18 @@ func (m *Monitor) NoteSent(to swim.ID, packet []byte) {
 }
 
 // Due returns when to call Run.
-func (m *Monitor) Due() swim.Instant { return min(m.introducer.due(), m.watcher.due) }
+func (m *Monitor) Due() swim.Instant { return min(m.introducer.due(), m.suspects.due(), m.watcher.due) }
 
 // Run repeats the unanswered introductions over streams. Each gets a single connection, because others
 // may have made the address up. A busy node that receives datagrams repeats none: its answers are merely late.
+// Run also begins the port tests that have waited.
 func (m *Monitor) Run() {
-	for _, w := range m.introducer.take(m.loop.Clock()) {
+	if m.Due() == loop.Never {
+		return
+	}
+	now := m.loop.Clock()
+	m.checkSuspects(now)
+	for _, w := range m.introducer.take(now) {
 		if !m.hasDatagram || m.client.Budget().IsCalm() {
 			m.sendPacket(w.to, w.packet, "introduction repeated over a stream")
 		}
