@@ -7,6 +7,8 @@ import (
 	"iter"
 	"log/slog"
 	"maps"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/liveness"
@@ -25,13 +27,16 @@ type publisher struct {
 	metadata    *metadata.Store
 	failedProbe func(id ID, incarnation uint64) liveness.FailedProbe // our latest one that the member has not refuted
 
-	arrivals  arrivals
-	forgotten map[swim.Addr]ID // by [Node.Forget]
-	compared  swim.Instant     // when the view was last compared with the core
+	arrivals      arrivals
+	forgotten     map[swim.Addr]ID // by [Node.Forget]
+	compared      swim.Instant     // when the view was last compared with the core
+	isCompareNear *atomic.Bool     // set shortly before compareRest has passed since then
 }
 
 func newPublisher(l *loop.Loop, m *members, s *metadata.Store, probes func(ID, uint64) liveness.FailedProbe) *publisher {
-	return &publisher{loop: l, core: l.Core(), members: m, metadata: s, failedProbe: probes, forgotten: make(map[swim.Addr]ID)}
+	p := &publisher{loop: l, core: l.Core(), members: m, metadata: s, failedProbe: probes, forgotten: make(map[swim.Addr]ID)}
+	p.noteCompared(0)
+	return p
 }
 
 // add queues a notification for publish.
@@ -50,22 +55,30 @@ func (p *publisher) publish() bool {
 			p.arrivals.release(id.Addr())
 		}
 	}
-	now, clock := time.Now(), p.loop.Clock()
-	self := memberOf(p.core.Self(), now)
+	self := memberOf(p.core.Self(), time.Time{})
 	self.Self, self.metadata = true, p.metadata.Own()
-	notes, before := p.arrivals.take(clock), p.members.view()
-	compare := len(notes) == 0 && p.compareDue() <= clock // the sizes differ until notes are applied
-	if len(notes) == 0 && len(updated) == 0 && before.self.same(self) && !compare {
+	before := p.members.view()
+	hasNews := len(updated) > 0 || !before.self.same(self)
+	if !hasNews && p.isIdle() {
 		return false
 	}
+	clock := p.loop.Clock()
+	notes := p.arrivals.take(clock)
+	compare := len(notes) == 0 && p.compareDue() <= clock // the sizes differ until notes are applied
+	if len(notes) == 0 && !hasNews && !compare {
+		return false
+	}
+	now := time.Now()
+	self.Since = now
 	d := before.edit()
 	if old := d.self.ID.Addr(); old != self.ID.Addr() {
 		d.remove(old)
 	}
 	d.set(self)
 	events := p.applyAll(d, notes, now, clock)
+	spareNotes.put(notes)
 	if compare {
-		p.compared = clock
+		p.noteCompared(clock)
 		p.pruneForgotten()
 		d.compare(p.core.Known(), p.loop.IsKnown, p.isHidden, now)
 		p.metadata.ForgetUnknown()
@@ -80,17 +93,31 @@ func (p *publisher) publish() bool {
 			d.set(m)
 		}
 	}
-	events = d.complete(before, events, now)
-	for _, e := range events {
-		logEvent(p.loop.Log(), e)
-	}
-	p.members.publish(d.done(), events)
+	p.finish(d, before, events, now)
 	return true
+}
+
+// finish logs the events of a draft, and makes it the current view.
+func (p *publisher) finish(d *draft, before *view, events []Event, now time.Time) {
+	log, after, logged := p.loop.Log(), d.done(), len(events)
+	for i := range events {
+		logEvent(log, events[i])
+	}
+	// Only watchers and the debug log need the remaining events.
+	if log.Enabled(context.Background(), slog.LevelDebug) || !p.members.publishIfUnwatched(after) {
+		events = d.complete(before, events, now)
+		for _, e := range events[logged:] {
+			logEvent(log, e)
+		}
+		p.members.publish(after, events)
+	}
+	spareEvents.put(events)
 }
 
 // applyAll applies notifications to a draft, and returns their events.
 func (p *publisher) applyAll(d *draft, notes []swim.Notification[ID], now time.Time, clock swim.Instant) []Event {
-	events := make([]Event, 0, len(notes))
+	events := slices.Grow(spareEvents.get(), len(notes))
+	d.changed = slices.Grow(d.changed, len(notes))
 	for _, note := range notes {
 		if note.Kind == swim.NotifyConfirmed {
 			d.confirm(note)
@@ -126,7 +153,7 @@ func (p *publisher) peers() (peers []Member) {
 		}
 	}
 	for _, a := range p.arrivals.held {
-		peers = append(peers, memberOf(a.note.Member, time.Now()))
+		peers = append(peers, memberOf(a.member, time.Now()))
 	}
 	return peers
 }
@@ -166,8 +193,7 @@ func (d *draft) apply(note swim.Notification[ID], known metadata.Encoded, now ti
 		d.changed = append(d.changed, at)
 		return e
 	}
-	d.set(e.Member)
-	e.Member, _ = d.find(at)
+	e.Member = d.set(e.Member)
 	return e
 }
 
@@ -298,6 +324,18 @@ func (p *publisher) compareDue() swim.Instant {
 	return p.compared.Add(compareRest)
 }
 
+// noteCompared notes the time of a comparison.
+func (p *publisher) noteCompared(at swim.Instant) {
+	isNear := new(atomic.Bool) // the timer must not keep a closed node in memory
+	time.AfterFunc(at.Add(compareRest-compareSoon).Sub(p.loop.Clock()), func() { isNear.Store(true) })
+	p.compared, p.isCompareNear = at, isNear
+}
+
+// isIdle reports whether it is clear, without reading the clock, that no notification or comparison is due.
+func (p *publisher) isIdle() bool {
+	return !p.arrivals.hasReady() && p.arrivals.due == loop.Never && !p.isCompareNear.Load() && p.compareDue() == p.compared.Add(compareRest)
+}
+
 // compare makes the view hold ourselves and the known members, without hidden members.
 func (d *draft) compare(known iter.Seq[swim.Member[ID]], isKnown, isHidden func(swim.Addr) bool, now time.Time) {
 	for m := range known {
@@ -369,15 +407,18 @@ const longestArrival = time.Second
 // arrivals holds back the notifications of new identities until their name and tags are known. A hash
 // ring or a load balancer cannot use a member without them.
 type arrivals struct {
-	held   map[swim.Addr]arrival
+	held   map[swim.Addr]*arrival
 	due    swim.Instant // no arrival expires before
 	active bool         // NotifyActive waits for the first member
 	ready  []swim.Notification[ID]
 }
 
+// An arrival has those fields of a notification that NotifyUp and NotifyRename use.
 type arrival struct {
-	note  swim.Notification[ID]
-	until swim.Instant
+	kind   swim.NotificationKind
+	member swim.Member[ID]
+	old    ID
+	until  swim.Instant
 }
 
 // add takes the next notification of the core. It is incomplete if the metadata of its member is
@@ -392,14 +433,22 @@ func (a *arrivals) add(note swim.Notification[ID], incomplete bool, now swim.Ins
 	case incomplete && (note.Kind == swim.NotifyUp || note.Kind == swim.NotifyRename):
 		until := now.Add(longestArrival)
 		if a.held == nil {
-			a.held, a.due = make(map[swim.Addr]arrival), until
+			a.held, a.due = make(map[swim.Addr]*arrival), until
 		}
-		a.held[at] = arrival{note, until}
+		a.held[at] = &arrival{note.Kind, note.Member, note.Old, until}
 	case note.Kind == swim.NotifyActive && len(a.held) > 0:
 		a.active = true
 	default:
-		a.ready = append(a.ready, note)
+		a.pass(note)
 	}
+}
+
+// pass makes a notification ready.
+func (a *arrivals) pass(note swim.Notification[ID]) {
+	if a.ready == nil {
+		a.ready = spareNotes.get()
+	}
+	a.ready = append(a.ready, note)
 }
 
 // holds reports whether the member at an address is held back.
@@ -413,11 +462,14 @@ func (a *arrivals) hasReady() bool { return len(a.ready) > 0 }
 
 // release ends the wait for the member at an address, if there is one.
 func (a *arrivals) release(at swim.Addr) {
-	if !a.holds(at) {
+	h := a.held[at]
+	if h == nil {
 		return
 	}
-	if a.ready = append(a.ready, a.held[at].note); a.active {
-		a.ready, a.active = append(a.ready, swim.Notification[ID]{Kind: swim.NotifyActive}), false
+	a.pass(swim.Notification[ID]{Kind: h.kind, Member: h.member, Old: h.old})
+	if a.active {
+		a.pass(swim.Notification[ID]{Kind: swim.NotifyActive})
+		a.active = false
 	}
 	if delete(a.held, at); len(a.held) == 0 {
 		a.held, a.due = nil, loop.Never

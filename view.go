@@ -60,10 +60,9 @@ func (v *view) search(at swim.Addr) (page, index int, found bool) {
 	if page < 0 {
 		return 0, 0, false
 	}
-	index, found = slices.BinarySearchFunc(v.pages[page], at, func(m Member, at swim.Addr) int {
-		return m.ID.Addr().Compare(at)
-	})
-	return page, index, found
+	members := v.pages[page] // slices.BinarySearchFunc would copy each member that it looks at
+	index = sort.Search(len(members), func(i int) bool { return members[i].ID.Addr().Compare(at) >= 0 })
+	return page, index, index < len(members) && members[index].ID.Addr() == at
 }
 
 // oldest returns a member that has been here for long, and so knows many others: the oldest of a
@@ -116,7 +115,8 @@ func (v *view) check() error {
 	return nil
 }
 
-// A draft is a view that is being made. It copies a page before the first change.
+// A draft is a view that is being made. Before the first change of a page, it copies that into a spare one, which
+// has room to grow.
 type draft struct {
 	view
 	copied  []bool      // whether a page is a copy; nil as long as nothing has changed
@@ -125,10 +125,22 @@ type draft struct {
 
 func (v *view) edit() *draft { return &draft{view: *v} }
 
-// done returns the finished view.
+// done returns the finished view, whose pages take no more memory than they need.
 func (d *draft) done() *view {
+	for i, isCopy := range d.copied {
+		if page := d.pages[i]; isCopy {
+			d.pages[i] = slices.Clone(page)
+			sparePages.Put((*[pageSize + 1]Member)(page[:pageSize+1]))
+		}
+	}
+	d.copied = nil
 	v := d.view
 	return &v
+}
+
+// sparePage returns a spare page with a copy of some members.
+func sparePage(members ...Member) []Member {
+	return append(sparePages.Get().(*[pageSize + 1]Member)[:0], members...)
 }
 
 // copyPage makes sure that the list of pages and one page can be changed.
@@ -138,13 +150,13 @@ func (d *draft) copyPage(page int) {
 		d.copied = make([]bool, len(d.pages))
 	}
 	if !d.copied[page] {
-		d.pages[page] = slices.Clone(d.pages[page])
+		d.pages[page] = sparePage(d.pages[page]...)
 		d.copied[page] = true
 	}
 }
 
-// set replaces the member at an address. Since and Cause stay if identity and state do.
-func (d *draft) set(m Member) {
+// set replaces the member at an address, and returns the result. Since and Cause stay if identity and state do.
+func (d *draft) set(m Member) Member {
 	p, i, found := d.search(m.ID.Addr())
 	if found {
 		old := d.pages[p][i]
@@ -155,7 +167,7 @@ func (d *draft) set(m Member) {
 			m.Since, m.Cause = old.Since, cmp.Or(m.Cause, old.Cause)
 		}
 		if old == m {
-			return
+			return m
 		}
 		d.copyPage(p)
 		d.pages[p][i] = m
@@ -164,25 +176,23 @@ func (d *draft) set(m Member) {
 	}
 	d.changed = append(d.changed, m.ID.Addr())
 	if m.Self {
-		d.self, _ = d.find(m.ID.Addr())
+		d.self = m
 	}
+	return m
 }
 
 func (d *draft) insert(p, i int, m Member) {
 	d.size++
 	if len(d.pages) == 0 {
-		d.pages, d.copied = [][]Member{{m}}, []bool{true}
+		d.pages, d.copied = [][]Member{sparePage(m)}, []bool{true}
 		return
 	}
 	d.copyPage(p)
-	if page := d.pages[p]; len(page) == cap(page) { // append would double its memory
-		d.pages[p] = append(make([]Member, 0, len(page)+pageSize/8), page...)
-	}
 	d.pages[p] = slices.Insert(d.pages[p], i, m)
 	if page := d.pages[p]; len(page) > pageSize {
 		half := len(page) / 2
-		d.pages[p] = slices.Clone(page[:half])
-		d.pages = slices.Insert(d.pages, p+1, slices.Clone(page[half:]))
+		d.pages[p] = page[:half]
+		d.pages = slices.Insert(d.pages, p+1, sparePage(page[half:]...))
 		d.copied = slices.Insert(d.copied, p+1, true)
 	}
 }

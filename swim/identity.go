@@ -120,12 +120,15 @@ func (a Addr) AddrPort() netip.AddrPort {
 
 // Compare orders addresses: by IP address, then zone, then port.
 func (a Addr) Compare(b Addr) int {
-	return cmp.Or(
-		cmp.Compare(a.hi, b.hi),
-		cmp.Compare(a.lo, b.lo),
-		cmp.Compare(a.zone, b.zone),
-		cmp.Compare(a.port, b.port),
-	)
+	switch {
+	case a.hi != b.hi:
+		return cmp.Compare(a.hi, b.hi)
+	case a.lo != b.lo:
+		return cmp.Compare(a.lo, b.lo)
+	case a.zone != b.zone:
+		return cmp.Compare(a.zone, b.zone)
+	}
+	return cmp.Compare(a.port, b.port)
 }
 
 // Number returns a number for the address, the same in every process. Two IPv4
