@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"encoding/binary"
 	"iter"
 	"maps"
@@ -34,6 +35,7 @@ type Metadata struct {
 
 	self    string
 	entries map[string]versioned // by owner
+	room    int                  // for how many the map was made
 	bytes   int
 	puts    uint32
 
@@ -78,6 +80,8 @@ const (
 	wantRate = 4
 	// maxMetadataAnswer is the most bytes that answer one want, and answerRate the most in a second.
 	maxMetadataAnswer, answerRate = 4 << 20, 64 << 20
+	// wantBytes is the size of a want for each entry that it asks for, if there is room.
+	wantBytes = 4
 	// lookupBytes is the cost of one lookup in a filter, in bytes of answers.
 	lookupBytes = 16
 	// maxSaved is the size up to which a value is in a snapshot. A snapshot is taken after each change
@@ -173,7 +177,7 @@ func (m *Metadata) Want(now time.Time, room int) []byte {
 	if m.vain++; m.vain > 2 && (m.isOwner || m.vain%2 == 1) && room < MaxValue { // the path may drop large datagrams
 		asked = m.one()
 	}
-	size := min(16+4*len(asked), room-2-filterHead) // a byte more may come back, see answer
+	size := min(16+wantBytes*len(asked), room-2-filterHead) // a byte more may come back, see answer
 	item, wanted := appendFilter([]byte{itemWantMetadata}, m.salt, size)
 	for owner, w := range asked { // a random part of them, if they are more than the filter has bytes
 		if owner == m.heard || mix(w.hash, m.salt, filterBits)>>32%uint64(len(asked)) < uint64(size) {
@@ -235,8 +239,11 @@ func (m *Metadata) answer(now time.Time, want []byte, room int) (answers [][]byt
 		return nil, ErrRate
 	}
 	left, large := min(maxAnswer*room, maxMetadataAnswer), false
-	for _, owner := range m.latest(want[1:]) {
-		size := MetadataSize(owner, m.Get(owner))
+	found := m.latest(want[1:])
+	answers = slices.Grow(answers, len(found))
+	for _, f := range found {
+		e := m.entries[f.owner]
+		size := MetadataSize(f.owner, e.value)
 		if size > room {
 			large = true
 			continue
@@ -244,7 +251,7 @@ func (m *Metadata) answer(now time.Time, want []byte, room int) (answers [][]byt
 		if left -= size; left < 0 || !m.answered.take(now, float64(size), answerRate, answerRate) {
 			break
 		}
-		answers = append(answers, m.item(owner))
+		answers = append(answers, e.item(f.owner))
 	}
 	if large && len(want) < room {
 		answers = append(answers, append([]byte{itemLarge}, want...))
@@ -252,18 +259,21 @@ func (m *Metadata) answer(now time.Time, want []byte, room int) (answers [][]byt
 	return answers, nil
 }
 
+// An agedOwner is an owner, and how many entries came after its own.
+type agedOwner struct {
+	owner string
+	age   uint32
+}
+
 // latest returns the owners in a filter, those of the latest entries first.
-func (m *Metadata) latest(wanted filter) []string {
-	byAge := make(map[uint32]string)
+func (m *Metadata) latest(wanted filter) []agedOwner {
+	owners := make([]agedOwner, 0, min(len(m.entries), len(wanted)/wantBytes))
 	for owner, e := range m.entries {
 		if wanted.has(e.hash) {
-			byAge[m.puts-e.put] = owner
+			owners = append(owners, agedOwner{owner, m.puts - e.put})
 		}
 	}
-	owners := make([]string, 0, len(byAge))
-	for _, age := range slices.Sorted(maps.Keys(byAge)) {
-		owners = append(owners, byAge[age])
-	}
+	slices.SortFunc(owners, func(a, b agedOwner) int { return cmp.Compare(a.age, b.age) })
 	return owners
 }
 
@@ -279,13 +289,13 @@ func (m *Metadata) take(item []byte) error {
 	if size <= 0 {
 		return ErrMalformed
 	}
-	owner, value := string(head), rest[size:]
 	// A version that the member has not announced would keep later ones away.
-	latest, before := m.missing[owner].version, m.entries[owner]
+	latest, before := m.missing[string(head)].version, m.entries[string(head)]
 	if version = min(version, latest); version <= before.version {
 		return nil
 	}
-	e := versioned{announced: announced{version: version}, value: string(value)}
+	owner := string(head)
+	e := versioned{announced: announced{version: version}, value: string(rest[size:])}
 	if m.Valid != nil && !m.Valid(e.value) {
 		return ErrMalformed
 	}
@@ -306,8 +316,10 @@ func (m *Metadata) take(item []byte) error {
 func (m *Metadata) put(owner string, version uint64, value string) {
 	m.puts++
 	e := versioned{announced{version, hashOf(owner)}, value, m.puts}
-	if m.entries == nil {
-		m.entries = make(map[string]versioned)
+	if needed := len(m.entries) + len(m.missing); m.entries == nil || needed > 4*m.room { // a join would grow it many times
+		larger := make(map[string]versioned, needed)
+		maps.Copy(larger, m.entries)
+		m.entries, m.room = larger, needed
 	}
 	m.bytes += e.size() - m.entries[owner].size()
 	m.entries[owner] = e
@@ -331,8 +343,9 @@ func (m *Metadata) saved() (items []byte) {
 	return items
 }
 
-func (m *Metadata) item(owner string) []byte {
-	e := m.entries[owner]
+func (m *Metadata) item(owner string) []byte { return m.entries[owner].item(owner) }
+
+func (e versioned) item(owner string) []byte {
 	item := append(make([]byte, 0, MetadataSize(owner, e.value)), itemMetadata, byte(len(owner)))
 	return append(binary.AppendUvarint(append(item, owner...), e.version), e.value...)
 }

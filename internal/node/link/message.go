@@ -53,11 +53,12 @@ func AppendMessage(b []byte, kind Kind, from, to swim.ID) []byte {
 
 // AppendID appends an identity.
 func AppendID(b []byte, id swim.ID) []byte {
-	at, err := id.Addr().AddrPort().MarshalBinary()
+	start := len(b)
+	b, err := id.Addr().AddrPort().AppendBinary(append(b, 0))
 	if err != nil {
 		panic(err) // it never fails
 	}
-	b = append(append(b, byte(len(at))), at...)
+	b[start] = byte(len(b) - start - 1)
 	return binary.BigEndian.AppendUint64(b, id.Generation())
 }
 

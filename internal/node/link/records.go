@@ -24,6 +24,7 @@ type Stream struct {
 	unread  []byte // opened records
 	sealed  []byte // the part of memory that is received, and not opened yet
 	memory  []byte
+	length  int                // of the latest message
 	ended   bool               // the last record was read
 	isKept  bool               // our answers do not end it
 	secrets *[]*sealed.Streams // that were in use when it began
@@ -100,6 +101,7 @@ func (s *Stream) read(most int) (Message, error) {
 	if length > int64(most) {
 		return Message{}, fmt.Errorf("%w: a message of %d bytes, of at most %d", errBroken, length, most)
 	}
+	s.length = int(length)
 	for int64(len(s.unread)) < 4+length {
 		if have := len(s.unread); cap(s.unread) < min(4+int(length), have+sealed.MaxRecord) {
 			s.unread = slices.Grow(s.unread, min(4+int(length), max(16*have, writeSize))-have)
@@ -142,10 +144,10 @@ func (s *Stream) readRecord() error {
 }
 
 // take returns the next bytes of the connection, which are valid until the next call. It reads ahead, and
-// further on a stream with large records.
+// further on a stream with large records, but not far beyond the length of the latest message.
 func (s *Stream) take(size int) ([]byte, error) {
 	if len(s.sealed) < size {
-		if want := min(max(5*size, minRead), maxRead); len(s.memory) < want {
+		if want := min(max(5*size, minRead), max(size, s.length)+minRead, maxRead); len(s.memory) < want {
 			s.memory = make([]byte, min(max(want, 2*len(s.memory)), maxRead))
 		}
 		have := copy(s.memory, s.sealed)

@@ -3,9 +3,11 @@ package metadata
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
@@ -106,12 +108,12 @@ func (s *Store) Exchange(item []byte, from swim.ID, room int) (answers [][]byte,
 		}
 		return nil, nil
 	}
-	return s.handleItem(item, room)
+	return s.handleItem(time.Now(), item, room)
 }
 
-func (s *Store) handleItem(item []byte, room int) (answers [][]byte, err error) {
+func (s *Store) handleItem(now time.Time, item []byte, room int) (answers [][]byte, err error) {
 	if replica.IsMetadata(item) {
-		return s.names.Exchange(time.Now(), item, room)
+		return s.names.Exchange(now, item, room)
 	}
 	return s.cfg.ExchangeMapItem(item, room)
 }
@@ -119,11 +121,13 @@ func (s *Store) handleItem(item []byte, room int) (answers [][]byte, err error) 
 // TakeItems handles the items that answer a stream. Any goroutine but the loop may call it.
 func (s *Store) TakeItems(items []byte) error {
 	return s.loop.DoErr(func() error {
+		s.updated = slices.Grow(s.updated, s.names.NumMissing())
+		now := time.Now()
 		for item := range replica.Items(items) {
 			if !replica.IsEntry(item) {
 				return errNoEntries
 			}
-			_, err := s.handleItem(item, 0)
+			_, err := s.handleItem(now, item, 0)
 			s.loop.LogDropped(err)
 		}
 		return nil
@@ -148,7 +152,7 @@ func (s *Store) Joined() {
 // copy exchanges entries with the member that has let us in, as soon as we have its list of members.
 func (s *Store) copy() {
 	seed := s.seed
-	if s.fetching || s.core.Reading() {
+	if seed == (swim.ID{}) || s.fetching || s.core.Reading() {
 		return
 	}
 	if s.loop.IsActive(seed) && !s.loop.Wire().Foreign() {
@@ -236,17 +240,27 @@ func (s *Store) Answer(question []byte) (parts [][]byte, err error) {
 		if count++; count > maxQuestions {
 			return nil, link.ErrMessage
 		}
-		more, err := s.handleItem(item, replica.MaxBytes)
+		more, err := s.handleItem(time.Now(), item, replica.MaxBytes)
 		s.loop.LogDropped(err)
 		entries = append(entries, more...)
 	}
-	for _, item := range entries {
+	return pack(entries), nil
+}
+
+// pack joins items into parts that fit into a message.
+func pack(items [][]byte) (parts [][]byte) {
+	left := 0
+	for _, item := range items {
+		left += binary.MaxVarintLen16 + len(item)
+	}
+	for _, item := range items {
 		if len(parts) == 0 || len(parts[len(parts)-1])+len(item) > replica.MaxValue {
-			parts = append(parts, nil)
+			parts = append(parts, make([]byte, 0, min(left, replica.MaxValue)))
 		}
 		parts[len(parts)-1] = replica.AppendItem(parts[len(parts)-1], item)
+		left -= binary.MaxVarintLen16 + len(item)
 	}
-	return parts, nil
+	return parts
 }
 
 // ownerOf returns an identity as the store names it.
@@ -329,6 +343,9 @@ func (s *Store) Heard(from swim.ID) {
 
 // Due returns when to ask for missing metadata.
 func (s *Store) Due() swim.Instant {
+	if s.names.NumMissing() == 0 {
+		return loop.Never
+	}
 	member, wait := s.names.Due(time.Now())
 	if member == "" {
 		return loop.Never
@@ -347,6 +364,9 @@ func (s *Store) untilCopyIsLate() time.Duration {
 
 // askForMetadata asks for the missing metadata if that is due.
 func (s *Store) askForMetadata() {
+	if s.names.NumMissing() == 0 {
+		return
+	}
 	now := time.Now()
 	member, wait := s.names.Due(now)
 	if member == "" || wait > 0 || s.untilCopyIsLate() > 0 {

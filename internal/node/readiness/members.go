@@ -110,12 +110,15 @@ func (s *memberSync) pageOf(packet link.Packet) (page listPage, ok bool) {
 	if !s.expectsList || !packet.Is(swim.MessageFeed) || loop.IsActive(s.core, packet.From) && !s.core.Reached(packet.From) {
 		return listPage{}, false
 	}
+	if s.core.Reading() {
+		return listPage{from: packet.From, wasReading: true}, true
+	}
 	var feed swim.Packet[swim.ID]
 	codec := swim.Compact()
 	err := codec.Parse(packet.Data, &feed)
 	// A random sample has page 0 too. But a member marks a list as whole only if it fits at the largest size of a record.
 	isWhole := feed.Header.Page == 0 && codec.MaxHeader()+len(feed.Updates)*codec.MaxUpdate() <= s.core.Config().MaxPacket
-	return listPage{packet.From, isWhole, s.core.Reading()}, err == nil
+	return listPage{from: packet.From, isWhole: isWhole}, err == nil
 }
 
 // notePage notes a page that the core has accepted.
@@ -145,6 +148,7 @@ func (s *memberSync) run(now swim.Instant) {
 	if s.stage == awaitingList && s.followList(now) {
 		s.stage, s.expectsList, s.deadline = awaitingMetadata, false, now.Add(syncPatience)
 		s.hasList.Store(true)
+		s.missing = make([]swim.Member[swim.ID], 0, s.core.NumActive())
 		for m := range s.core.Known() {
 			if s.metadata.Lacks(m) {
 				s.missing = append(s.missing, m)
