@@ -188,7 +188,7 @@ func (p *Checker) Run() {
 	if self.ID != p.self.ID || self.Incarnation != p.self.Incarnation {
 		p.Suspect() // others have suspected us
 	}
-	if p.self = self; p.env.Clock() < p.Due() {
+	if p.self = self; p.Due() == loop.Never || p.env.Clock() < p.Due() {
 		return
 	}
 	if wait := p.turn.Wait(); wait > 0 {

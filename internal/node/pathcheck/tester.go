@@ -57,8 +57,16 @@ func (t *tester) run(self swim.ID, w reach.Witness) reach.Trial {
 		trial.Outcomes[reach.Echo], trial.Outcomes[reach.Dial] = reach.Misled, reach.Misled
 	} else {
 		contacts := make(chan contact, 2)
-		t.env.Go(func() { contacts <- t.echo(w.ID) })
-		t.env.Go(func() { contacts <- t.dial(self, w.ID.Addr().AddrPort(), w.ID) })
+		dialled := make(chan struct{})
+		t.env.Go(func() {
+			c := t.echo(w.ID)
+			t.awaitDial(w.ID, dialled)
+			contacts <- c
+		})
+		t.env.Go(func() {
+			contacts <- t.dial(self, w.ID.Addr().AddrPort(), w.ID)
+			close(dialled)
+		})
 		for range cap(contacts) { // the first way that works carries the question, and the second if need be
 			c := <-contacts
 			trial.Outcomes[c.path] = c.outcome
@@ -72,6 +80,15 @@ func (t *tester) run(self swim.ID, w reach.Witness) reach.Trial {
 		}
 	}
 	return trial
+}
+
+// awaitDial gives a stream the time to open, so that it carries the question. A witness ignores a question in a datagram
+// unless it has reached us, which few members of a large cluster have just after we joined.
+func (t *tester) awaitDial(witness swim.ID, dialled <-chan struct{}) {
+	select {
+	case <-dialled:
+	case <-time.After(t.requests.RoundTrips().StreamTime(witness)):
+	}
 }
 
 // survey tries a stream and a full datagram to a member. A stream that fails leads to a check.
