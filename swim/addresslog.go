@@ -20,12 +20,12 @@ const maxAddressLog = 4096
 // A logEntry is what is remembered of one address.
 type logEntry struct {
 	at         Instant
-	count      uint8 // of requests without an answer
-	unanswered bool
 	identity   uint64 // hash of the identity that was told that it is down, or 0
+	count      uint8  // of requests without an answer
+	unanswered bool
 
 	page     uint32 // the last one that was sent there
-	from, to int    // where in the list that page lies
+	from, to int32  // where in the list that page lies
 }
 
 // next reports whether a page follows the one that was sent last.
@@ -38,9 +38,9 @@ func (e *logEntry) has(page uint32) bool { return e.next(page) || page == e.page
 func (e *logEntry) begin(page uint32) int {
 	switch {
 	case e.next(page):
-		return e.to
+		return int(e.to)
 	case page == e.page:
-		return e.from
+		return int(e.from)
 	default:
 		return 0
 	}
@@ -112,6 +112,17 @@ func (l *addressLog[Addr]) answer(at Addr) bool {
 // expire removes the entries from before an instant, apart from unanswered requests.
 func (l *addressLog[Addr]) expire(before Instant) {
 	l.expireFunc(before, func(_ Addr, e logEntry) bool { return e.unanswered })
+}
+
+// smallAddressLog is the size up to which a log is not worth trimming.
+const smallAddressLog = 14
+
+// trim is expire for a log that has grown, and also keeps the places of those that read our list.
+func (l *addressLog[Addr]) trim(before Instant) {
+	isNeeded := func(_ Addr, e logEntry) bool { return e.unanswered || e.page != randomPage }
+	if len(l.ring) > smallAddressLog {
+		l.expireFunc(before, isNeeded)
+	}
 }
 
 // expireFunc removes the entries from before an instant, apart from those that are still needed.

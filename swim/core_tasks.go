@@ -59,6 +59,7 @@ func (c *Core[ID, Addr]) runTask(k TimerKind) (err error) {
 		c.join.askForRestartedSeed()
 		c.releaseMemory()
 		c.expireAddresses()
+		c.trimAddresses()
 		c.detector.startProbe()
 	case TimerAnnounce:
 		c.join.handleAnnounceTimer(c.sync.comparedWithin(c.cfg.Announce.Every))
@@ -170,6 +171,21 @@ func (c *Core[ID, Addr]) releaseMemory() {
 	c.notices.releaseMemory(since)
 	c.join.releaseMemory(since)
 	c.sync.releaseMemory(since)
+}
+
+// trimPeriods is for how many periods an answered request, a random feed or some records that were sent can matter.
+const trimPeriods = 2
+
+// trimAddresses forgets the introductions that are over. After a join there is one for each member, long before the
+// core is quiet.
+func (c *Core[ID, Addr]) trimAddresses() {
+	if c.stats.Probes%trimPeriods != 0 {
+		return
+	}
+	before := c.now.Add(-trimPeriods * c.cfg.Period)
+	c.contacts.requests.trim(before)
+	c.join.pagesSent.trim(before)
+	c.sync.recordsSent.trim(before)
 }
 
 // expiryPeriods is how many periods lie between two searches for old addresses.

@@ -239,7 +239,7 @@ func TestFeedsCoverTheListOnce(t *testing.T) {
 			g.join.sendFeed(asker, firstPage+page, 50)
 			if page == 0 {
 				want := map[bool]int{true: 3, false: 2}[asker <= 2] // two fit, and the asker is skipped
-				equal(t, "end of the first page", g.join.pagesSent.entries[all[asker]].to, want)
+				equal(t, "end of the first page", int(g.join.pagesSent.entries[all[asker]].to), want)
 			}
 		}
 		equal(t, "records", strings.Count(g.sent(), "alive"), len(all)-1)

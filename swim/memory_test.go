@@ -85,3 +85,25 @@ func TestBusyCoreForgetsOldAddresses(t *testing.T) {
 	equal(t, "logs with the address afterwards", remembering(expiryPeriods+2), 0)
 	equal(t, "open requests to a member and a seed", [...]bool{requests.answer("b"), requests.answer("seed")}, [...]bool{true, true})
 }
+
+func TestBusyCoreForgetsFinishedIntroductions(t *testing.T) {
+	c := newTestCore(t, calm(), "a", "b")
+	logs := []*addressLog[string]{&c.join.pagesSent, &c.contacts.requests, &c.sync.recordsSent}
+	for _, log := range logs {
+		for i := range 100 {
+			log.add(fmt.Sprint(i), c.now)
+		}
+	}
+	c.contacts.requests.request("silent", c.now)
+	c.join.pagesSent.set("reader", logEntry{at: c.now, page: firstPage})
+	for range 3 * trimPeriods {
+		c.members.digest.changed = c.now // so the core is never quiet
+		c.nextEvent(TimerProbe, 0)
+		c.answer()
+	}
+	for i, log := range logs {
+		c.wantThat(fmt.Sprint("log ", i, " is small"), len(log.entries) <= smallAddressLog)
+	}
+	equal(t, "open request", c.contacts.requests.answer("silent"), true)
+	equal(t, "page of the reader", c.join.pagesSent.entries["reader"].page, firstPage)
+}

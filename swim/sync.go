@@ -339,6 +339,7 @@ func (s *syncer[ID, Addr]) expectsRecords(from *record[ID]) bool {
 func (s *syncer[ID, Addr]) releaseMemory(before Instant) {
 	s.recordsSent.expire(before)
 	s.sketch, s.peeler, s.symbols = sketch.Sketch{}, sketch.Peeler{}, nil
+	s.received, s.body = syncBody{}, nil
 	if s.began < before {
 		s.cells, s.cellsSent, s.open = nil, 0, false
 	}
