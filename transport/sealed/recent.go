@@ -1,10 +1,10 @@
 package sealed
 
-// A recent has the payloads of the latest packets, in case one of them is challenged. It is a ring of
-// bytes, in which new payloads overwrite the oldest ones.
+// A recent has the payloads of the latest packets, in case one of them is challenged. New payloads displace the
+// oldest ones. Its memory follows their size, because those of an idle member are small.
 type recent[A comparable] struct {
-	bytes   []byte
-	end     int // where the next packet begins
+	bytes   []byte // ends with the payloads of the entries
+	used    int    // the size of these payloads
 	entries []sent[A]
 	first   int // the oldest of entries, which is a ring too
 	count   int
@@ -12,57 +12,55 @@ type recent[A comparable] struct {
 
 // A sent is a packet in it.
 type sent[A comparable] struct {
-	to      Party[A]
-	at      int64
-	counter uint64
-	channel uint8
-	start   int
-	size    int
+	to          Party[A]
+	at          int64
+	counter     uint64
+	channel     uint8
+	start, size uint16
 }
-
-// end is the start of the next payload. An empty payload takes a byte, so that each one has a place.
-func (s *sent[A]) end() int { return s.start + max(s.size, 1) }
 
 const (
 	recentBytes   = 8 << 10
 	recentPackets = 32
+	// smallRecent is the size up to which the memory does not shrink.
+	smallRecent = 4 << 10
 )
 
-// add adds a packet, unless its payload is larger than the ring.
+// add adds a packet, unless its payload is larger than recentBytes.
 func (r *recent[A]) add(now int64, to Party[A], channel uint8, counter uint64, payload []byte) {
 	if len(payload) > recentBytes {
 		return
 	}
-	if r.bytes == nil {
-		r.bytes, r.entries = make([]byte, recentBytes), make([]sent[A], recentPackets)
+	if r.entries == nil {
+		r.entries = make([]sent[A], recentPackets)
 	}
-	s := sent[A]{to, now, counter, channel, r.end, len(payload)}
-	if s.end() > recentBytes {
-		r.forget(s.start, recentBytes)
-		s.start = 0
-	}
-	r.forget(s.start, s.end())
-	if r.count == recentPackets {
+	for r.count == recentPackets || r.used+len(payload) > recentBytes {
 		r.drop()
 	}
-	copy(r.bytes[s.start:], payload)
-	r.entries[(r.first+r.count)%recentPackets] = s
+	r.makeRoom(len(payload))
+	r.entries[(r.first+r.count)%recentPackets] = sent[A]{to, now, counter, channel, uint16(len(r.bytes)), uint16(len(payload))}
+	r.bytes = append(r.bytes, payload...)
 	r.count++
-	r.end = s.end()
+	r.used += len(payload)
 }
 
-// forget drops the packets in a part of the ring. They are the oldest.
-func (r *recent[A]) forget(start, end int) {
-	for r.count > 0 {
-		e := &r.entries[r.first]
-		if e.end() <= start || e.start >= end {
-			return
-		}
-		r.drop()
+// makeRoom moves the payloads to the front if there is no room behind them, or into memory of a better size.
+func (r *recent[A]) makeRoom(size int) {
+	memory, dropped := r.bytes[:0], len(r.bytes)-r.used
+	switch needed := r.used + size; {
+	case cap(memory) < needed+needed/4 || cap(memory) > max(4*needed, smallRecent):
+		memory = make([]byte, 0, needed+needed/2)
+	case len(r.bytes)+size <= cap(memory):
+		return
+	}
+	r.bytes = append(memory, r.bytes[dropped:]...)
+	for i := range r.count {
+		r.entries[(r.first+i)%recentPackets].start -= uint16(dropped)
 	}
 }
 
 func (r *recent[A]) drop() {
+	r.used -= int(r.entries[r.first].size)
 	r.first = (r.first + 1) % recentPackets
 	r.count--
 }

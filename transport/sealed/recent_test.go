@@ -88,3 +88,15 @@ func TestRecentUsesAllOfItsBytes(t *testing.T) {
 		}
 	}
 }
+
+func TestRecentShrinksAfterLargePackets(t *testing.T) {
+	var r recent[byte]
+	for _, size := range []int{1350, 30} {
+		for counter := range uint64(recentPackets) {
+			r.add(start, Party[byte]{}, 0, counter, make([]byte, size))
+		}
+	}
+	if cap(r.bytes) > smallRecent {
+		t.Errorf("small packets take %d bytes", cap(r.bytes))
+	}
+}
