@@ -214,7 +214,11 @@ func (c *countedCluster) beat(t *testing.T, name string, by medium) time.Duratio
 	p99 := sorted[len(sorted)*99/100]
 	t.Logf("%s: p99 %v; each second, %d packets and %d bytes, or %d and %d at the busiest member", name, p99,
 		packets.mean/seconds, bytes.mean/seconds, packets.most/seconds, bytes.most/seconds)
-	if packets.mean > 60*seconds || packets.most > 10*packets.mean && !c.members[5].isDark.Load() {
+	most := 60 * seconds
+	if c.members[5].isDark.Load() { // the failures have to be gossiped
+		most *= 2
+	}
+	if packets.mean > most || packets.most > 10*packets.mean {
 		t.Errorf("%s: the members send too many packets", name)
 	}
 	return p99

@@ -61,6 +61,17 @@ var benchmarks = []benchmark{
 			metric{"total", "CPU time until then, or for 20 s", "s"}, metric{"close", "CPU time to close all", "s"}),
 	},
 	{name: "thousand", scenario: "join", members: 1000, tinyMembers: 40, limit: time.Minute, metrics: joinMetrics, isExtra: true},
+	writesOf(30),
+	writesOf(200),
+}
+
+// writesOf returns the benchmark in which all members write heartbeats.
+func writesOf(members int) benchmark {
+	return benchmark{
+		name: fmt.Sprint("writes", members), scenario: "writes", members: members, tinyMembers: 10, isExtra: true,
+		limit: 30 * time.Second, warmup: 3 * time.Second, duration: 10 * time.Second,
+		metrics: []metric{{"cpu", "CPU time per member", "ms/s"}, {"delay", "median delay of a write", "ms"}},
+	}
 }
 
 // benchmarkNames returns the names of the benchmarks, separated by commas.

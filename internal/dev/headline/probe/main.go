@@ -6,7 +6,7 @@
 //
 // Usage:
 //
-//	probe [flags] join|idle|kill|request
+//	probe [flags] join|idle|kill|request|writes
 //
 // It exits when its standard input ends, so that it cannot outlive the process that started it.
 package main
@@ -46,7 +46,7 @@ func main() {
 	flag.IntVar(&cfg.members, "members", 2, "the size of the cluster")
 	flag.DurationVar(&cfg.limit, "limit", time.Minute, "how long to wait for the cluster to converge")
 	flag.DurationVar(&cfg.warmup, "warmup", 0, "how long the cluster runs before the measurement")
-	flag.DurationVar(&cfg.duration, "duration", 0, "how long idle and request measure, and how long the cluster of join runs")
+	flag.DurationVar(&cfg.duration, "duration", 0, "how long idle, request and writes measure, and how long the cluster of join runs")
 	flag.StringVar(&cfg.seed, "seed", "", "the address that a member process of kill joins")
 	flag.Parse()
 	go func() {
@@ -71,6 +71,8 @@ func run(name string, cfg config) (result, error) {
 		return measureKill(cfg)
 	case "request":
 		return measureRequest(cfg)
+	case "writes":
+		return measureWrites(cfg)
 	case "member":
 		return nil, runMember(cfg)
 	}

@@ -161,12 +161,12 @@ func (r *Relay) call(ctx context.Context, l *link, q question) {
 	l.takeReports(q.numbers, reports)
 	if len(l.open) > 0 {
 		age := time.Since(l.open[0].tasks[0].since)
-		l.nextPoll = time.Now().Add(min(max(age/2, r.interval*3/2), longestPoll*r.interval))
+		l.nextPoll = time.Now().Add(min(max(age/2, r.interval*5/4), longestPoll*r.interval))
 	}
 }
 
 // longestPoll is the most intervals between two questions for reports. They also show that the head is still there.
-const longestPoll = 4
+const longestPoll = 3
 
 func (l *link) takeReports(numbers []uint64, reports []report) {
 	l.open = slices.DeleteFunc(l.open, func(b *batch) bool {

@@ -62,7 +62,7 @@ var (
 
 // New returns a relay.
 func New(cfg Config) *Relay {
-	return &Relay{cfg: cfg, interval: min(cfg.Period, time.Second) / 10, patience: min(3*max(cfg.Period, time.Second), 10*time.Second)}
+	return &Relay{cfg: cfg, interval: min(cfg.Period, time.Second) * 3 / 20, patience: min(3*max(cfg.Period, time.Second), 10*time.Second)}
 }
 
 // Spread sends a parcel to the other members of a view, and keeps it. It calls notify, which must not wait, when the
