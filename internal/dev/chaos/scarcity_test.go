@@ -118,6 +118,9 @@ func (c *cluster) scarceWorkload() {
 	if d.mayBeFetched {
 		most += int(mostCopies * float64(d.bytes))
 	}
+	if c.isRelayed { // a relay leaves a member that it finds too slow to the writer
+		most += d.bytes
+	}
 	if bytes > most {
 		c.fail("", "%s: the members send %d bytes for %+v, want at most %d", load.name, bytes, d, most)
 	}

@@ -263,6 +263,21 @@ func TestLargeClusterKeepsThePromisesOfASmallOne(t *testing.T) {
 	})
 }
 
+func TestLateConfirmationsOfRelaysDoNotLimitBroadcasts(t *testing.T) {
+	nodetest.OnLAN(t, 42, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
+		const count = 2500
+		got := countMessages(nodes[1])
+		for range count / 50 { // 10,000 a second
+			for range 50 {
+				assert.Must(t, nodes[0].Broadcast([]byte{1}))
+			}
+			time.Sleep(5 * time.Millisecond)
+		}
+		time.Sleep(time.Second)
+		assert.Equal(t, "broadcasts", got.Load(), count)
+	})
+}
+
 func TestWriteOfAJoiningMemberIsRelayed(t *testing.T) {
 	nodetest.OnLAN(t, 70, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		const size = 60_000

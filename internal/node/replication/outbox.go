@@ -103,7 +103,10 @@ func (o *outbox[T]) offer(value T) error {
 	if err := o.cluster.Refusal(); err != nil { // with the mutex, so that a handover misses no item
 		return err
 	}
-	if len(o.items) >= o.limit && o.awaited <= o.dropped {
+	for len(o.items) >= o.limit && o.awaited > o.dropped {
+		o.drop()
+	}
+	if len(o.items)-o.withRelays() >= o.limit {
 		return swim.ErrFull
 	}
 	o.append(value)
@@ -114,13 +117,13 @@ func (o *outbox[T]) offer(value T) error {
 func (o *outbox[T]) add(value T) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	if len(o.items) >= o.limit {
+		o.drop()
+	}
 	o.append(value)
 }
 
 func (o *outbox[T]) append(value T) {
-	if len(o.items) >= o.limit {
-		o.drop()
-	}
 	o.items = append(o.items, item[T]{value, time.Now()})
 	o.wake()
 }

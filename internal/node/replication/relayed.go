@@ -69,13 +69,19 @@ func (o *outbox[T]) collect() {
 		p := r.parcels[0]
 		r.parcels, r.judged, r.bytes = slices.Delete(r.parcels, 0, 1), p.last, r.bytes-p.size
 		for _, c := range o.cursors {
-			if p.after <= c.taken && c.taken < p.last && p.HasReached(c.member.ID) {
+			if p.after <= c.taken && c.taken < p.last && c.member.Active() && p.HasReached(c.member.ID) {
 				c.taken, c.silent = p.last, time.Time{}
 				o.noteKept(c, p.isPartial)
 			}
 		}
 		o.progress.Notify()
 	}
+}
+
+// withRelays returns how many items the relays are working on. They have a limit of their own, because it takes far longer
+// to confirm them.
+func (o *outbox[T]) withRelays() int {
+	return int(max(o.relayed.sent, o.dropped) - max(o.relayed.judged, o.dropped))
 }
 
 // useView says how the items travel from now on. Without a view, nothing is left to the relays.
