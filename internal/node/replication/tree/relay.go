@@ -41,6 +41,7 @@ type Relay struct {
 	links         map[swim.ID]*link
 	avoided       map[swim.ID]time.Time // until when these members get only their own copies
 	records       map[uint64]*record    // by the numbers of their batches
+	reviewed      *View                 // with which the links were last reviewed
 	swept         time.Time
 	bytes         int // of the records and their jobs
 	isSupervising bool
@@ -173,6 +174,9 @@ func (r *Relay) sweep(now time.Time) {
 
 // begin divides a job among our neighbours. From here on, the mutex is held.
 func (r *Relay) begin(j *job, members span) {
+	if len(r.links) > 0 && j.view != r.reviewed { // or the job would overtake those that wait for a failed head
+		r.reviewAll(j.view)
+	}
 	j.open++
 	r.passOn(task{j, members, j.view.self, time.Now()})
 	j.release()

@@ -24,15 +24,20 @@ func (r *Relay) supervise(ctx context.Context) {
 		}
 		view := r.cfg.View()
 		r.mu.Lock()
-		links := slices.Collect(maps.Values(r.links))
-		r.isOverloaded = slices.ContainsFunc(links, r.isLate) && r.cfg.HasBacklog()
-		for _, l := range links {
-			r.review(l, view)
-		}
+		r.reviewAll(view)
 		if goesOn = len(r.links) > 0; !goesOn {
-			r.links, r.isSupervising = nil, false
+			r.links, r.reviewed, r.isSupervising = nil, nil, false
 		}
 		r.mu.Unlock()
+	}
+}
+
+func (r *Relay) reviewAll(view *View) {
+	r.reviewed = view
+	links := slices.Collect(maps.Values(r.links))
+	r.isOverloaded = slices.ContainsFunc(links, r.isLate) && r.cfg.HasBacklog()
+	for _, l := range links {
+		r.review(l, view)
 	}
 }
 
