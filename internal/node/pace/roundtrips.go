@@ -113,7 +113,8 @@ func (r *RoundTrips) NoteBound(member swim.ID, took time.Duration, copies int) {
 
 func (e *estimate) add(sample micros, asked time.Duration) {
 	epoch := uint32((asked + sample.duration()) / epochLength)
-	if e.mean == 0 {
+	// A deviation of this size comes from a pause of one side, and would take dozens of samples to fade.
+	if isAfterPause := e.deviation > microsOf(time.Second/2) && sample < e.mean/4; e.mean == 0 || isAfterPause {
 		*e = estimate{mean: sample, deviation: sample / 2, least: sample, leastBefore: sample, epoch: epoch, asked: asked}
 		return
 	}

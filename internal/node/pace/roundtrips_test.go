@@ -67,6 +67,15 @@ func TestAnswerToARepeatDelaysTheNextOneUntilThereIsASample(t *testing.T) {
 	assert.Equal(t, "after a sample and a slow handler", r.RetryAfter(member(0)), roundTrip/8)
 }
 
+func TestPauseOfAMemberIsForgottenWithItsNextAnswer(t *testing.T) {
+	r := NewRoundTrips(roundTrip)
+	noteOften(r, 0, ms)
+	before := r.RetryAfter(member(0))
+	r.Note(member(0), 20*time.Second, 1)
+	r.Note(member(0), ms, 1)
+	assert.Equal(t, "time until a repeat", r.RetryAfter(member(0)), before)
+}
+
 func TestPathThatStaysLongerBecomesTheNewBase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := NewRoundTrips(roundTrip)
