@@ -7,7 +7,7 @@ import (
 // watchEvery is how often open connections are compared with the clock, the certificates and our address.
 const watchEvery = 1500 * time.Millisecond
 
-// watch closes the connections that would not be admitted any more, and replaces those that have outdated facts about
+// watch closes the connections that are idle or would not be admitted any more, and replaces those that have outdated facts about
 // us. It reports no fault: the member may have a newer certificate, and the next handshake shows that.
 func (t *Transport) watch() {
 	for ticks := time.Tick(watchEvery); ; {
@@ -16,6 +16,7 @@ func (t *Transport) watch() {
 		case <-t.ctx.Done():
 			return
 		}
+		t.peers.retireIdle()
 		self := t.node.Load().Addr()
 		t.peers.retireSome(func(p *packets) bool { return p.isDialled() && p.self != self })
 		if t.certs == nil {
