@@ -34,7 +34,7 @@ func tooMany(what string, size, limit int) error {
 // an earlier configuration allowed, so most has the highest limits so far.
 func (c *Core[ID, Addr]) check(most *Config) error {
 	return errors.Join(
-		c.members.check(most), c.health.check(), c.self.check(), c.queue.check(most), c.contacts.check(),
+		c.members.check(most), c.health.check(), c.self.check(), c.queue.check(most), c.contacts.check(), c.partners.check(),
 		c.notices.check(), c.join.check(), c.sync.check(), c.introductions.check(), c.detector.check(most),
 		c.holds.check(), c.relays.check(most), c.gossip.check(), c.state.check(), c.leaver.check(),
 	)

@@ -60,7 +60,7 @@ func TestLateAnswersSpreadTheRoundsOfGossip(t *testing.T) {
 		g := crowdedRig(t, 100)
 		g.self.pendingHeaders = MaxTransmissions // this is urgent work
 		g.health.noteAnswerTime(took)
-		rounds := gossiper[who, string]{env: g.env, members: g.members, health: g.health, self: g.self, queue: g.queue, notices: g.notices}
+		rounds := gossiper[who, string]{env: g.env, partners: g.partners, members: g.members, health: g.health, self: g.self, queue: g.queue, notices: g.notices}
 		rounds.schedule()
 		equal(t, "time until the next round", g.timers.due(TimerGossip).Sub(g.now), want)
 	}
@@ -70,7 +70,7 @@ func TestLateAnswersSpreadTheRoundsOfGossip(t *testing.T) {
 func TestOnlyARoundArmedDuringCongestionMayComeLate(t *testing.T) {
 	g := crowdedRig(t, 100)
 	g.self.pendingHeaders = 1
-	rounds := gossiper[who, string]{env: g.env, members: g.members, health: g.health, self: g.self, queue: g.queue, notices: g.notices}
+	rounds := gossiper[who, string]{env: g.env, partners: g.partners, members: g.members, health: g.health, self: g.self, queue: g.queue, notices: g.notices}
 	g.health.noteAnswerTime(900 * time.Millisecond)
 	g.wait(g.health.congestedUntil.Sub(g.now) - time.Millisecond)
 	rounds.schedule()

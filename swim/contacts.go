@@ -118,7 +118,7 @@ func (c *contacts[ID, Addr]) nextInRound() (next ID, any bool) {
 		if !any {
 			break
 		}
-		if r := c.members.at(slot); r.isReached() { // others only named the rest
+		if r := c.members.at(slot); r.takesNotices() { // others only named the rest
 			return r.id, true
 		}
 	}
@@ -146,7 +146,7 @@ func (c *contacts[ID, Addr]) isAbsent(id ID) bool {
 		return true
 	}
 	r := c.members.at(slot)
-	return !r.isActive() && (!r.isLost() || !r.isReached())
+	return !r.isActive() && (!r.isLost() || !r.takesNotices())
 }
 
 // isGoneSeed reports whether a contact is a seed whose member is down or has left.

@@ -127,6 +127,7 @@ func (c *Core[ID, Addr]) answer(sender uint32, h *Header[ID], size int, gossipWa
 	if r.isUnconfirmed() && !r.isReached() {
 		c.health.noteBadNetwork() // the answer has no room for the suspicion, so rounds of gossip alert it
 	}
+	c.partners.noteRequest(h)
 	room := c.answerRoom(r, size)
 	switch h.Message {
 	case MessagePing:

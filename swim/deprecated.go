@@ -42,7 +42,8 @@ func (s *State) UnmarshalJSON(text []byte) error {
 func (d Digest) isStable() bool { return d.Stable || d.Settled }
 
 // Clone returns a core in the same state. The two share only the codec, the broadcast handler and the
-// function of [Core.Believe]. Outstanding timer events are outstanding for the clone, too. It draws
+// functions of [Core.Believe] and [Core.UseConnections].
+// Outstanding timer events are outstanding for the clone, too. It draws
 // from rnd: if that is in the same state as the original's, both act alike.
 //
 // Deprecated: Give a new core the same inputs and seed, or pass [Core.State] to its [Core.Apply].
@@ -62,6 +63,8 @@ func (c *Core[ID, Addr]) reconnect() {
 	c.suspicions.env, c.suspicions.members, c.suspicions.health, c.suspicions.self = &c.env, &c.members, &c.health, &c.self
 	c.queue.env, c.queue.members, c.queue.self = &c.env, &c.members, &c.self
 	c.contacts.env, c.contacts.members, c.contacts.self = &c.env, &c.members, &c.self
+	c.partners.env, c.partners.members, c.partners.health, c.partners.suspicions = &c.env, &c.members, &c.health, &c.suspicions
+	c.introductions.partners, c.detector.partners, c.gossip.partners, c.leaver.partners = &c.partners, &c.partners, &c.partners, &c.partners
 	c.sender.env, c.sender.members, c.sender.self, c.sender.suspicions = &c.env, &c.members, &c.self, &c.suspicions
 	c.sender.queue, c.sender.contacts = &c.queue, &c.contacts
 	c.notices.env, c.notices.members, c.notices.health, c.notices.self = &c.env, &c.members, &c.health, &c.self
@@ -104,6 +107,9 @@ func (c *Core[ID, Addr]) unshare() {
 	unsharePages(&c.suspicions.pages)
 	unshare(&c.suspicions.free)
 	unshare(&c.contacts.list)
+	unshare(&c.partners.chosen)
+	unshare(&c.partners.guests, &c.partners.excused)
+	unshare(&c.partners.slots)
 	unshare(&c.notices.recentlyDead)
 	unshare(&c.notices.alerts, &c.leaver.acked)
 	unshare(&c.introductions.list)

@@ -14,6 +14,7 @@ type detector[ID Identity[ID, Addr], Addr comparable] struct {
 	health        *health[ID, Addr]
 	self          *self[ID, Addr]
 	suspicions    *suspicions[ID, Addr]
+	partners      *partners[ID, Addr]
 	sender        *sender[ID, Addr]
 	join          *joiner[ID, Addr]
 	merger        *merger[ID, Addr]
@@ -119,6 +120,12 @@ func (d *detector[ID, Addr]) startProbe() {
 	if d.join.isReadingLongList() {
 		return
 	}
+	if d.members.savesConnections() {
+		d.partners.takeCensus()
+		for _, id := range d.partners.renew() {
+			d.introductions.introduce(d.members.slotOf(id), false)
+		}
+	}
 	slot, any := d.nextTarget()
 	if !any {
 		return
@@ -140,7 +147,35 @@ func (d *detector[ID, Addr]) nextTarget() (slot uint32, any bool) {
 			return slot, true
 		}
 	}
+	if d.members.savesConnections() {
+		return d.nextInCircle()
+	}
 	return d.nextInTurn()
+}
+
+// nextInCircle replaces nextInTurn where connections are saved. Suspects come before partners, because too few
+// members may have chosen one to confirm the suspicion. Rule 12.3.
+func (d *detector[ID, Addr]) nextInCircle() (slot uint32, found bool) {
+	for _, slot := range d.partners.circle() {
+		if d.trySuspect(slot) {
+			return slot, true
+		}
+	}
+	if slot, _ := d.members.nextActive(); d.trySuspect(slot) {
+		return slot, true
+	}
+	return d.partners.next()
+}
+
+// trySuspect reports whether a member is a suspect that we should probe. One that was never reached gets an
+// introduction instead.
+func (d *detector[ID, Addr]) trySuspect(slot uint32) bool {
+	r := d.members.at(slot)
+	if r.state != Suspect || d.suspicions.weAccuse(r) {
+		return false
+	}
+	d.introductions.introduce(slot, false)
+	return r.isReached()
 }
 
 // isTroubled reports whether a probe has failed lately, and our health makes probes rare. Many members may have
@@ -212,6 +247,10 @@ func (d *detector[ID, Addr]) probeIndirectly() {
 	p := &d.probe
 	p.indirect = true
 	d.leaveTimeForHelpers()
+	if d.partners.excuse(p.target, p.began) { // each helper would begin a handshake too
+		d.voidProbe()
+		return
+	}
 	target, active := d.members.activeSlot(p.target)
 	if active {
 		d.dial(d.members.at(target))
@@ -241,7 +280,7 @@ func (d *detector[ID, Addr]) addHelpers(target uint32, state State) {
 		r := d.members.at(slot)
 		return slot == target || r.state != state || !r.isReached()
 	}
-	for _, slot := range d.members.pick(d.cfg.IndirectProbes-len(d.probe.helpers), reject) {
+	for _, slot := range d.partners.pick(d.cfg.IndirectProbes-len(d.probe.helpers), reject) {
 		d.probe.helpers = append(d.probe.helpers, helper[ID]{id: d.members.at(slot).id})
 	}
 }

@@ -3,6 +3,7 @@ package swim
 import (
 	"fmt"
 	"math/rand/v2"
+	"time"
 )
 
 // An env is what all parts of a core share: the settings, the timers, and the input that is being handled.
@@ -18,6 +19,8 @@ type env[ID any] struct {
 	rt  Runtime[ID] // nil between inputs
 	now Instant     // it never goes backwards
 	in  Packet[ID]  `hash:"-"` // if the input is a packet
+
+	hadHandshake func(with ID, within time.Duration) bool // nil unless packets travel over connections
 }
 
 func newEnv[ID any](cfg Config, codec Codec[ID], rnd *rand.Rand) env[ID] {

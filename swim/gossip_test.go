@@ -270,7 +270,7 @@ func TestRelayResultRepeatsOnlyARefutation(t *testing.T) {
 
 func TestRoundSkipsAMemberThatWantsNoPayloads(t *testing.T) {
 	g := newRig(t, "b", "c")
-	rounds := gossiper[who, string]{env: g.env, members: g.members, health: g.health, self: g.self, queue: g.queue, sender: g.sender, notices: g.notices, introductions: g.introductions}
+	rounds := gossiper[who, string]{env: g.env, partners: g.partners, members: g.members, health: g.health, self: g.self, queue: g.queue, sender: g.sender, notices: g.notices, introductions: g.introductions}
 	g.queue.handler = newPicky("b")
 	equal(t, "work at first", rounds.hasWork(), false)
 	g.queue.receivePayload([]byte("x=1"), g.self.id)

@@ -12,6 +12,7 @@ type introductions[ID Identity[ID, Addr], Addr comparable] struct {
 	self       *self[ID, Addr]
 	suspicions *suspicions[ID, Addr]
 	contacts   *contacts[ID, Addr]
+	partners   *partners[ID, Addr]
 	sender     *sender[ID, Addr]
 	merger     *merger[ID, Addr]
 	join       *joiner[ID, Addr]
@@ -59,9 +60,13 @@ func (t *introductions[ID, Addr]) introduce(to uint32, gossip bool) {
 	case t.suspicions.weAccuse(r) || t.suspicions.hasEnoughAccusers(r):
 		// Members that reached it tell it of the suspicion.
 	case t.contacts.tryRequest(r.id, t.cfg.Period):
-		t.list = append(t.list, introduction[ID]{r.id, r.inc, t.now, gossip})
-		_ = t.sender.sendPadded(Header[ID]{Dst: r.id, Message: MessageAnnounce}, introductionSize) // the sender counts its errors
+		t.send(r, gossip)
 	}
+}
+
+func (t *introductions[ID, Addr]) send(to *record[ID], gossip bool) {
+	t.list = append(t.list, introduction[ID]{to.id, to.inc, t.now, gossip})
+	_ = t.sender.sendPadded(Header[ID]{Dst: to.id, Message: MessageAnnounce}, introductionSize) // the sender counts its errors
 }
 
 // noteAnswer notes that a member answered us, so that its address is right. It reports whether a
@@ -99,7 +104,11 @@ func (t *introductions[ID, Addr]) expire() {
 	for len(t.list) > 0 && t.now.Sub(t.list[0].at) >= t.health.scale(t.cfg.Period) {
 		i := t.list[0]
 		t.list = slices.Delete(t.list, 0, 1)
-		if slot, active := t.members.activeSlot(i.id); active && !t.members.at(slot).isReached() && !t.self.isDeclaredDead() && !t.members.speaks(slot) {
+		switch slot, active := t.members.activeSlot(i.id); {
+		case !active || t.members.at(slot).isReached() || t.self.isDeclaredDead():
+		case t.partners.excuse(i.id, i.at): // the driver may have dropped a packet that waited so long
+			t.send(t.members.at(slot), i.gossip)
+		case !t.members.speaks(slot):
 			t.merger.suspectByProbe(slot, t.members.at(slot), i.inc, prioSuspect)
 		}
 	}

@@ -12,6 +12,7 @@ type leaver[ID Identity[ID, Addr], Addr comparable] struct {
 	members       *members[ID, Addr]
 	self          *self[ID, Addr]
 	contacts      *contacts[ID, Addr]
+	partners      *partners[ID, Addr]
 	sender        *sender[ID, Addr]
 	introductions *introductions[ID, Addr]
 	detector      *detector[ID, Addr]
@@ -66,7 +67,11 @@ func (l *leaver[ID, Addr]) ping() {
 	l.timers.arm(TimerGossip, l.now, min(l.cfg.leaveInterval(), l.until.Sub(l.now)))
 	number := l.detector.nextNumber()
 	hasAcked := func(slot uint32) bool { return slices.Contains(l.acked, l.members.at(slot).id) }
-	for _, slot := range l.members.pick(l.acksNeeded(), hasAcked) {
+	pick := l.members.pick
+	if l.rounds == 1 { // later rounds go beyond our circle, which may be leaving too (rule 12.2)
+		pick = l.partners.pick
+	}
+	for _, slot := range pick(l.acksNeeded(), hasAcked) {
 		l.sender.send(slot, Header[ID]{Dst: l.members.at(slot).id, Message: MessagePing, Number: number}, l.cfg.MaxPacket, withUpdates)
 	}
 }

@@ -97,7 +97,7 @@ func TestLeaverEndsWithTheAck(t *testing.T) {
 	g := newRig(t)
 	g.know("n alive 0")
 	g.self.becomeActive()
-	l := leaver[who, string]{env: g.env, members: g.members, self: g.self, contacts: g.contacts, sender: g.sender, introductions: g.introductions, detector: g.newDetector()}
+	l := leaver[who, string]{env: g.env, partners: g.partners, members: g.members, self: g.self, contacts: g.contacts, sender: g.sender, introductions: g.introductions, detector: g.newDetector()}
 	l.start()
 	equal(t, "phase", g.self.phase, phaseLeaving)
 	l.handleAck(&Header[who]{Src: who{"n", 1}, Number: 1}, g.record("n"))

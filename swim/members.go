@@ -168,6 +168,12 @@ func (m *members[ID, Addr]) pick(k int, reject func(slot uint32) bool) []uint32 
 	return m.picked
 }
 
+// pickAmong is pick for some of the active members.
+func (m *members[ID, Addr]) pickAmong(slots []uint32, k int, reject func(slot uint32) bool) []uint32 {
+	m.picked = m.sampleFew(&order{slots: slots}, k, m.rnd, m.picked[:0], reject)
+	return m.picked
+}
+
 // pickReached is pick for members that were reached. It finds one however rare they are.
 func (m *members[ID, Addr]) pickReached(k int) []uint32 {
 	isReached := func(slot uint32) bool { return m.at(slot).isReached() }

@@ -35,6 +35,8 @@ const (
 	wasReached                            // an earlier life there answered us, or our owner named it
 	isOpen                                // its port took a connection, perhaps of an earlier life
 	wasDialled                            // we tested its port
+	wasListed                             // it was alive at a census (rule 12.5)
+	isEstablished                         // and at a later one
 
 	inOrder = inActive | inLost
 )

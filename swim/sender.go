@@ -145,7 +145,9 @@ func (s *sender[ID, Addr]) gossipAbout(to, about uint32) {
 
 // sendSuspicion tells a suspect of the suspicion, and nothing else.
 func (s *sender[ID, Addr]) sendSuspicion(slot uint32) {
-	s.gossipWith(slot, headerOnly)
+	if r := s.members.at(slot); r.takesNotices() {
+		_ = s.send(slot, Header[ID]{Dst: r.id, Message: MessageGossip}, s.cfg.MaxPacket, headerOnly) // it counts its errors
+	}
 }
 
 // sendPadded sends a header, padded to a size.

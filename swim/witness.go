@@ -66,6 +66,8 @@ func (s *relays[ID, Addr]) accuseAsWitness(r *relay[ID]) bool {
 	switch {
 	case !active || r.since == 0 || r.nextPing != 0 || r.accepted || s.members.at(target).inc != r.inc || s.members.times(target).heard > r.since:
 		return false
+	case s.members.wasConnecting(r.target, r.since):
+		return false // rule 12.4
 	case !s.health.isGoodSince(r.since) || s.self.isDeclaredDead():
 		return false // it may be us
 	}

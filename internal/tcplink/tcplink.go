@@ -11,6 +11,8 @@ import (
 type Transport interface {
 	Attach(Node)
 	Status() Status
+	// HadHandshake reports whether a connection for datagrams is in its handshake, or has opened within a time.
+	HadHandshake(with netip.AddrPort, within time.Duration) bool
 	// Peers returns the certificates on the connections that carry datagrams, sorted by address.
 	Peers() []Peer
 }

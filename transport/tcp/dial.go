@@ -57,6 +57,7 @@ func (t *Transport) connect(to netip.AddrPort, isRenewal bool) {
 	if err != nil {
 		return
 	}
+	t.peers.setOpening(to, true)
 	c.isRenewal = isRenewal
 	self := t.node.Load().Addr()
 	t.handshakes <- struct{}{}
@@ -67,6 +68,7 @@ func (t *Transport) connect(to netip.AddrPort, isRenewal bool) {
 		t.carry(t.newPackets(c, to, self, isMutual))
 		return
 	}
+	t.peers.setOpening(to, false)
 	c.close()
 	if is[tcplink.Refusal](err) && !is[handshakeError](err) && !isRenewal {
 		select {

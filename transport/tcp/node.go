@@ -3,7 +3,9 @@ package tcp
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
@@ -15,6 +17,10 @@ type handle = tcplink.Handle
 type nodeSide struct{ t *Transport }
 
 func (s nodeSide) Attach(n tcplink.Node) { s.t.node.Store(&n) }
+
+func (s nodeSide) HadHandshake(with netip.AddrPort, within time.Duration) bool {
+	return s.t.peers.hadHandshake(unmap(with), within)
+}
 
 func (s nodeSide) Status() tcplink.Status {
 	t := s.t

@@ -26,7 +26,8 @@ type peers struct {
 	inUse    map[*packets]struct{}       // all that are not retired
 	routes   map[netip.AddrPort]*packets // those that we send on
 	dialling map[netip.AddrPort]*queue
-	crowded  time.Time // when there was last no room
+	opening  map[netip.AddrPort]bool // whether a dial has reached its handshake
+	crowded  time.Time               // when there was last no room
 	isClosed bool
 }
 
@@ -39,6 +40,7 @@ func newPeers(most int, node *atomic.Pointer[tcplink.Node], dropped *atomic.Uint
 	return &peers{
 		most: most, node: node, dropped: dropped, connect: connect,
 		inUse: make(map[*packets]struct{}), routes: make(map[netip.AddrPort]*packets), dialling: make(map[netip.AddrPort]*queue),
+		opening: make(map[netip.AddrPort]bool),
 	}
 }
 
@@ -67,6 +69,24 @@ func (s *peers) endDial(to netip.AddrPort) {
 	defer s.mu.Unlock()
 	s.dialling[to].drop()
 	delete(s.dialling, to)
+	delete(s.opening, to)
+}
+
+// setOpening notes that the handshake of a dial begins, or has failed.
+func (s *peers) setOpening(to netip.AddrPort, isOpening bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.opening[to] = isOpening
+}
+
+// hadHandshake reports whether the datagrams for an address wait for a handshake, or may have done so within a time.
+func (s *peers) hadHandshake(to netip.AddrPort, within time.Duration) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if p := s.routes[to]; p != nil {
+		return time.Since(p.began) < within
+	}
+	return s.opening[to]
 }
 
 // add takes a new connection.

@@ -7,7 +7,8 @@
 //	...
 //	node, err := selkie.Start(ctx, selkie.Config{Transport: transport, Seeds: seeds})
 //
-// All members of a cluster need the same transport. Each keeps a connection to each other one. The node reports
+// All members of a cluster need the same transport. Up to 40 members all connect to each other, and in a larger
+// cluster each talks to about 20. Beyond 48 peers, connections are closed after an idle minute. The node reports
 // what is wrong with certificates among its problems. A type that wraps a [Transport] has to embed it.
 package tcp
 
