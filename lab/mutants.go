@@ -55,9 +55,13 @@ type hunt struct {
 	jobs   int
 	only   []string
 
-	plan    func(seed uint64) sim.Plan
-	unplant func() // removes the planted bug
+	plan     func(seed uint64) sim.Plan
+	unplant  func() // removes the planted bug
+	scenario string // replaces the plans for the current bug, unless it is empty
 }
+
+// scenarioOf has the promises that only a scenario checks.
+var scenarioOf = map[string]string{"L20": "few-connections", "L21": "few-connections", "L22": "few-connections"}
 
 // A mutantInfo is a planted bug with the results of its searches.
 type mutantInfo struct {
@@ -152,11 +156,22 @@ func (h *hunt) goOn(ctx context.Context, s *search) {
 
 // try runs a seed, and returns the first broken promise or an empty text.
 func (h *hunt) try(ctx context.Context, seed uint64) string {
-	r, _ := runPlan(func() sim.Plan { return h.plan(seed) }, nil, untilViolation(ctx))
+	r := h.run(ctx, seed)
 	if len(r.Violations) == 0 {
 		return ""
 	}
 	return r.Violations[0].Invariant
+}
+
+// run runs the scenario or the plan of a seed.
+func (h *hunt) run(ctx context.Context, seed uint64) sim.Result {
+	for _, s := range sim.Scenarios() {
+		if s.Name == h.scenario {
+			return s.Run(seed, nil)
+		}
+	}
+	r, _ := runPlan(func() sim.Plan { return h.plan(seed) }, nil, untilViolation(ctx))
+	return r
 }
 
 // each calls do for every search, for h.jobs at once.
@@ -198,6 +213,10 @@ func (a *app) hunt(ctx context.Context, h *hunt, all []mutate.Bug, plant func(in
 	}
 	h.unplant = func() { plant(0) }
 	for _, b := range some {
+		h.scenario = ""
+		for _, promise := range b.Breaks {
+			h.scenario = cmp.Or(h.scenario, scenarioOf[promise])
+		}
 		searches, unrelated := h.find(ctx, func() { plant(b.Number) })
 		info := sumUp(b, searches, unrelated)
 		if ctx.Err() != nil {

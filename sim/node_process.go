@@ -36,6 +36,9 @@ func (n *Node) Start(b Boot) {
 	}
 	core.Believe(w.credible)
 	n.core, n.running, n.stopped, n.busy = core, true, 0, w.now
+	if w.connections != nil {
+		w.connections.attach(n)
+	}
 	n.streams = heldStreams{on: cfg.HoldStreams, self: core.Self().ID}
 	n.clock = clock{base: w.now, local: swim.Instant(1 + n.rng.below(1_000_000_000)), ppm: n.clock.ppm}
 	if n.sealer = nil; w.sealed() {

@@ -32,6 +32,10 @@ func (r *effects) SendTo(to ID, packet []byte) {
 func (n *Node) send(to ID, f flight) {
 	n.Traffic.Packets++
 	n.Traffic.Bytes += uint64(len(f.data))
+	if c := n.world.connections; c != nil {
+		c.send(to, f)
+		return
+	}
 	n.world.send(to, f)
 }
 

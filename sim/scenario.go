@@ -27,7 +27,7 @@ func Scenarios() []Scenario {
 // scripts returns the scripts of all scenarios, sorted by name.
 func scripts() []script {
 	return []script{
-		addressReuse, bitflip, deadTalk, isolatedObserver, longPartition, massRestart, mixedFleet, nonTransitive,
+		addressReuse, bitflip, deadTalk, fewConnections, isolatedObserver, longPartition, massRestart, mixedFleet, nonTransitive,
 		oldCluster, poisonRecord, rollingRestart, scaleCliff, syncStorm, tombstones, unnamedClusters,
 	}
 }

@@ -50,6 +50,9 @@ func TestScenariosCanFail(t *testing.T) {
 				w.Halt = func(Violation) bool { return true }
 				w.After(2*time.Minute, func() { w.each(nil, answerAll) })
 			}},
+		{scenario: fewConnections, condition: "members talk to all others", invariant: "L20",
+			profile: func(c *swim.Config) { c.HoldStreams = false },
+			spoil:   func(w *scenarioWorld) { w.Halt = func(Violation) bool { return true } }},
 		{scenario: longPartition, condition: "lost members are not contacted", invariant: "L7", spoil: stopContacting},
 		{scenario: massRestart, condition: "lost members are not contacted", invariant: "L6", spoil: stopContacting},
 		{scenario: mixedFleet, condition: "lost members are not contacted", invariant: "L7",

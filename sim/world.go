@@ -40,6 +40,8 @@ type World struct {
 	nodes   []*Node
 	codec   checkedCodec
 
+	connections *connections // nil unless packets travel over connections
+
 	impairments []*Impairment
 	sampler     [][]sampler                                     // for the links of the profile
 	linkRNG     *rng                                            // for the links of the profile
