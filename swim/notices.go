@@ -74,6 +74,9 @@ func (n *notices[ID, Addr]) sendTurnUndead(to ID, at Incarnation, newest ID, roo
 // sendFinalNotice tells a suspect of the suspicion. One that was never reached gets an introduction instead: if we
 // have missed its refutation, the header of its answer has that. Rule 4.7.
 func (n *notices[ID, Addr]) sendFinalNotice(slot uint32) {
+	if r := n.members.at(slot); n.members.wasConnecting(r.id, 0) {
+		r.flags |= isEstablished // its introduction may have been dropped during the handshake (rule 12.5)
+	}
 	n.sender.sendSuspicion(slot)
 	if r := n.members.at(slot); !r.isReached() && n.contacts.tryLastRequest(r.id) {
 		_ = n.sender.sendPadded(Header[ID]{Dst: r.id, Message: MessageAnnounce}, introductionSize) // the sender counts its errors

@@ -158,3 +158,15 @@ func TestOnlyEstablishedMembersGetNotices(t *testing.T) {
 	}
 	equal(t, "sent", g.sent(), "old gossip")
 }
+
+// Rule 12.5: an unanswered introduction is not repeated, so nothing else would make the suspect refute.
+func TestConnectedSuspectGetsItsFinalNotice(t *testing.T) {
+	g := newConnectedRig(t, 60)
+	g.know("n suspect 0")
+	g.contacts.noteRequest(who{"n", 1})
+	g.notices.sendFinalNotice(g.slot("n"))
+	equal(t, "sent without a connection", g.sent(), "")
+	g.isHandshake = true
+	g.notices.sendFinalNotice(g.slot("n"))
+	equal(t, "sent with one", g.sent(), "n gossip [n suspect 0]")
+}

@@ -36,7 +36,7 @@ const (
 	isOpen                                // its port took a connection, perhaps of an earlier life
 	wasDialled                            // we tested its port
 	wasListed                             // it was alive at a census (rule 12.5)
-	isEstablished                         // and at a later one
+	isEstablished                         // and at a later one, or it has taken our connection
 
 	inOrder = inActive | inLost
 )
