@@ -13,6 +13,8 @@ type Transport interface {
 	Status() Status
 	// HadHandshake reports whether a connection for datagrams is in its handshake, or has opened within a time.
 	HadHandshake(with netip.AddrPort, within time.Duration) bool
+	// AreHandshakesSlow reports whether a handshake has lately taken a second or more to succeed.
+	AreHandshakesSlow() bool
 	// Peers returns the certificates on the connections that carry datagrams, sorted by address.
 	Peers() []Peer
 }

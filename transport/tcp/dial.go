@@ -33,6 +33,8 @@ const (
 	turn = 250 * time.Millisecond
 	// rest is the time before a node that has refused us is dialled again.
 	rest = time.Second
+	// A handshake that takes slowHandshake is remembered for slowMemory times as long as it took.
+	slowHandshake, slowMemory = time.Second, 3
 )
 
 var errNoWelcome = errors.New("tcp: the other side is no member")
@@ -81,7 +83,7 @@ func (t *Transport) connect(to netip.AddrPort, isRenewal bool) {
 // call opens a connection that we have dialled. The error is a [tcplink.Refusal] if it can name the reason.
 func (t *Transport) call(c *conn, protocol string, address []byte) (isMutual bool, err error) {
 	defer time.AfterFunc(openingTime, c.close).Stop() // the deadlines of a stream are its user's
-	first := []byte(tcplink.Stream)
+	began, first := time.Now(), []byte(tcplink.Stream)
 	if protocol == packetsProtocol {
 		first = []byte(tcplink.Packets)
 	}
@@ -105,8 +107,17 @@ func (t *Transport) call(c *conn, protocol string, address []byte) (isMutual boo
 		return false, t.otherTransport(c, tcplink.TLS)
 	case err == nil && answer[0] > welcomeMutual:
 		return false, errNoWelcome
+	case err == nil:
+		t.noteHandshake(time.Since(began))
 	}
 	return answer[0] == welcomeMutual, err
+}
+
+// noteHandshake notes how long a successful handshake took. A failed one says nothing about the load.
+func (t *Transport) noteHandshake(took time.Duration) {
+	if took >= slowHandshake {
+		t.slowUntil.Store(new(time.Now().Add(slowMemory * took)))
+	}
 }
 
 // An answered is a socket that we have dialled. It takes a greeting or a notice off the beginning.

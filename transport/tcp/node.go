@@ -22,6 +22,11 @@ func (s nodeSide) HadHandshake(with netip.AddrPort, within time.Duration) bool {
 	return s.t.peers.hadHandshake(unmap(with), within)
 }
 
+func (s nodeSide) AreHandshakesSlow() bool {
+	until := s.t.slowUntil.Load()
+	return until != nil && time.Now().Before(*until)
+}
+
 func (s nodeSide) Status() tcplink.Status {
 	t := s.t
 	status := tcplink.Status{Kind: t.kind(), Dropped: t.dropped.Load(), Refused: t.refused.Load()}

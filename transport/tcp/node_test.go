@@ -34,3 +34,21 @@ func TestRunningAndRecentHandshakesAreReported(t *testing.T) {
 		want(hung, time.Minute, false)
 	})
 }
+
+func TestSlowHandshakeIsRememberedForAWhile(t *testing.T) {
+	plainAndTLS(t, func(t *testing.T, network *mem.Network, ca *certtest.Cert) {
+		a, late := inMemory(t, network, 1, member(ca)), must(network.Listen(addr(2)))
+		wantAfter := func(d time.Duration, want bool) {
+			t.Helper()
+			time.Sleep(d)
+			if got := a.AreHandshakesSlow(); got != want {
+				t.Errorf("handshakes are slow: %v", got)
+			}
+		}
+		must(0, a.WriteTo([]byte("ping"), addr(2)))
+		wantAfter(2*time.Second, false)
+		endOf(t, must(New(late, member(ca))))
+		wantAfter(5*time.Second, true)
+		wantAfter(2*time.Second, false)
+	})
+}

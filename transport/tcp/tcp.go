@@ -66,7 +66,8 @@ type Transport struct {
 	handshakes chan struct{} // has an element for each that we have begun for datagrams
 	received   chan datagram
 	accepted   chan net.Conn
-	served     atomic.Int32 // trusted streams of others
+	served     atomic.Int32              // trusted streams of others
+	slowUntil  atomic.Pointer[time.Time] // until when handshakes count as slow; nil if none was
 
 	dropped, refused atomic.Uint64
 }
