@@ -26,9 +26,10 @@ const overTLS = "tls"
 const tlsPort = 7948
 
 // BenchmarkTransports runs a cluster over UDP with a key and one over TLS side by side, as real processes on the
-// loopback interface of a namespace. It reports for a member the processor time until it has reached all others, and
+// loopback interface of a namespace. It reports for a member the processor time until 20 s after the last join, and
 // the median of idle processor time; the heap and stacks that TLS adds for each peer; and the median from SIGKILL until
 // all have the member down. It has the requirements of BenchmarkDetection. Run it with -benchtime 1x -timeout 1h.
+// For one size, pass -bench Transports/members=200.
 func BenchmarkTransports(b *testing.B) {
 	if os.Getenv("SELKIE_REAL") == "" {
 		b.Skip("a busy machine spoils it: see BenchmarkDetection")
@@ -53,15 +54,14 @@ func benchTransports(b *testing.B, size int) {
 			defer l.process.Signal(syscall.SIGSTOP) // or the survivors of each kill overload the machine
 			c.members[name] = append(c.members[name], l)
 		}
-		pass(time.Duration(i) * 12 * time.Millisecond) // one machine makes all handshakes
+		pass(50 * time.Millisecond)
 	}
 	c.awaitOneView(b)
 	results := map[string][]float64{}
+	pass(20 * time.Second) // so that all have chosen their partners
 	for _, name := range c.libraries {
-		c.memory(b, name) // so all connections are open
 		results[name+"-join-ms"] = []float64{c.processorTime(b, name)}
 	}
-	pass(20 * time.Second)
 	for range 5 {
 		const measured = 10 * time.Second
 		udp, tls := c.processorTime(b, "selkie"), c.processorTime(b, overTLS)
@@ -70,7 +70,9 @@ func benchTransports(b *testing.B, size int) {
 			results[name+"-idle-ms/s"] = append(results[name+"-idle-ms/s"], (c.processorTime(b, name)-before)/measured.Seconds())
 		}
 	}
-	results["tls-KiB/peer"] = []float64{(c.memory(b, overTLS) - c.memory(b, "selkie")) / 1024 / float64(size-1)}
+	if size <= 40 { // in a larger cluster, a member is not connected to all others
+		results["tls-KiB/peer"] = []float64{(c.memory(b, overTLS) - c.memory(b, "selkie")) / 1024 / float64(size-1)}
+	}
 	for _, name := range c.libraries {
 		deaths := 0
 		for _, l := range c.members[name] {

@@ -28,7 +28,7 @@ var advice = map[selkie.ProblemKind]Finding{
 	selkie.ProblemClock:    {Level: Warning},
 
 	selkie.ProblemCertificate: {Level: Warning},
-	selkie.ProblemConnections: {Level: Warning, Remedy: "stop callers that are no members; a cluster of this size needs the default transport, or a higher tcp.Config.MaxConns"},
+	selkie.ProblemConnections: {Level: Warning, Remedy: "stop callers that are no members; a member that talks to so many others within a minute needs the default transport, or a higher tcp.Config.MaxConns"},
 }
 
 // adviceFor returns a finding without a text.
