@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"iter"
-	"maps"
 	"slices"
 	"time"
 
@@ -34,8 +33,7 @@ type Metadata struct {
 	Refused uint64
 
 	self    string
-	entries map[string]versioned // by owner
-	room    int                  // for how many the map was made
+	entries metadataTable
 	bytes   int
 	puts    uint32
 
@@ -54,12 +52,6 @@ type Metadata struct {
 type announced struct {
 	version uint64
 	hash    uint64 // of the owner
-}
-
-type versioned struct {
-	announced
-	value string
-	put   uint32 // the higher, the later it came
 }
 
 func hashOf(owner string) uint64 { return sketch.Key{}.Symbol([]byte(owner)) }
@@ -100,22 +92,22 @@ func (m *Metadata) SetOwn(self string, version uint64, value string) {
 
 // Own returns our own entry as an item, or nil.
 func (m *Metadata) Own() []byte {
-	if _, ok := m.entries[m.self]; !ok {
+	if m.Version(m.self) == 0 {
 		return nil
 	}
 	return m.item(m.self)
 }
 
 // Get returns the latest value of a member that we have.
-func (m *Metadata) Get(owner string) string { return m.entries[owner].value }
+func (m *Metadata) Get(owner string) string { return m.entries.get(owner).value() }
 
 // Version returns the version of the value that [Metadata.Get] returns, or 0 if there is none.
-func (m *Metadata) Version(owner string) uint64 { return m.entries[owner].version }
+func (m *Metadata) Version(owner string) uint64 { return m.entries.get(owner).version() }
 
 // Expect notes the version that a member has announced. Version 0 ends the search for its entry.
 func (m *Metadata) Expect(owner string, version uint64) {
 	switch {
-	case owner == m.self || version <= m.entries[owner].version:
+	case owner == m.self || version <= m.Version(owner):
 		m.endSearch(owner)
 	case version > m.missing[owner].version:
 		if m.missing == nil {
@@ -137,12 +129,11 @@ func (m *Metadata) endSearch(owner string) {
 // Forget removes the entry of a member.
 func (m *Metadata) Forget(owner string) {
 	m.endSearch(owner)
-	m.bytes -= m.entries[owner].size()
-	delete(m.entries, owner)
+	m.bytes -= m.entries.remove(owner).size()
 }
 
-// Owners returns the members that have an entry, in any order. They may be forgotten meanwhile.
-func (m *Metadata) Owners() iter.Seq[string] { return maps.Keys(m.entries) }
+// Owners returns the members that have an entry, in any order. The loop may forget the current one.
+func (m *Metadata) Owners() iter.Seq[string] { return m.entries.owners }
 
 // Heard notes that a packet of an active member came, after [Metadata.Expect] was called for what it
 // told. A member whose own entry is missing is asked first, because no other is sure to have that.
@@ -235,15 +226,15 @@ func (m *Metadata) answer(now time.Time, want []byte, room int) (answers [][]byt
 	if len(want) <= 1+filterHead {
 		return nil, ErrMalformed
 	}
-	if !m.answered.take(now, float64(len(m.entries)*lookupBytes), answerRate, answerRate) {
+	if !m.answered.take(now, float64(len(m.entries.all)*lookupBytes), answerRate, answerRate) {
 		return nil, ErrRate
 	}
 	left, large := min(maxAnswer*room, maxMetadataAnswer), false
 	found := m.latest(want[1:])
 	answers = slices.Grow(answers, len(found))
 	for _, f := range found {
-		e := m.entries[f.owner]
-		size := MetadataSize(f.owner, e.value)
+		e := m.entries.all[f.index]
+		size := MetadataSize(e.owner(), e.value())
 		if size > room {
 			large = true
 			continue
@@ -251,7 +242,7 @@ func (m *Metadata) answer(now time.Time, want []byte, room int) (answers [][]byt
 		if left -= size; left < 0 || !m.answered.take(now, float64(size), answerRate, answerRate) {
 			break
 		}
-		answers = append(answers, e.item(f.owner))
+		answers = append(answers, []byte(e.item))
 	}
 	if large && len(want) < room {
 		answers = append(answers, append([]byte{itemLarge}, want...))
@@ -259,22 +250,19 @@ func (m *Metadata) answer(now time.Time, want []byte, room int) (answers [][]byt
 	return answers, nil
 }
 
-// An agedOwner is an owner, and how many entries came after its own.
-type agedOwner struct {
-	owner string
-	age   uint32
-}
+// An agedEntry is the index of an entry, and how many entries came after it.
+type agedEntry struct{ index, age uint32 }
 
-// latest returns the owners in a filter, those of the latest entries first.
-func (m *Metadata) latest(wanted filter) []agedOwner {
-	owners := make([]agedOwner, 0, min(len(m.entries), len(wanted)/wantBytes))
-	for owner, e := range m.entries {
+// latest returns the entries in a filter, the latest ones first.
+func (m *Metadata) latest(wanted filter) []agedEntry {
+	found := make([]agedEntry, 0, min(len(m.entries.all), len(wanted)/wantBytes))
+	for i, e := range m.entries.all {
 		if wanted.has(e.hash) {
-			owners = append(owners, agedOwner{owner, m.puts - e.put})
+			found = append(found, agedEntry{uint32(i), m.puts - e.put})
 		}
 	}
-	slices.SortFunc(owners, func(a, b agedOwner) int { return cmp.Compare(a.age, b.age) })
-	return owners
+	slices.SortFunc(found, func(a, b agedEntry) int { return cmp.Compare(a.age, b.age) })
+	return found
 }
 
 // MetadataSize returns the most bytes of the item of an entry.
@@ -290,13 +278,16 @@ func (m *Metadata) take(item []byte) error {
 		return ErrMalformed
 	}
 	// A version that the member has not announced would keep later ones away.
-	latest, before := m.missing[string(head)].version, m.entries[string(head)]
-	if version = min(version, latest); version <= before.version {
+	latest, before := m.missing[string(head)], m.entries.get(string(head))
+	if min(version, latest.version) <= before.version() {
 		return nil
 	}
-	owner := string(head)
-	e := versioned{announced: announced{version: version}, value: string(rest[size:])}
-	if m.Valid != nil && !m.Valid(e.value) {
+	e := versioned{item: string(item), hash: latest.hash}
+	if version > latest.version {
+		e.item = metadataItem(e.owner(), latest.version, e.value())
+	}
+	owner := e.owner()
+	if m.Valid != nil && !m.Valid(e.value()) {
 		return ErrMalformed
 	}
 	if e.size() > max(before.size(), (MaxAllMetadata-m.bytes+before.size())/64) {
@@ -304,7 +295,7 @@ func (m *Metadata) take(item []byte) error {
 		return ErrFull
 	}
 	m.awaited, m.rest, m.vain = time.Time{}, 0, 0
-	if m.put(owner, version, e.value); version == latest {
+	if m.store(e); version >= latest.version {
 		m.endSearch(owner)
 	}
 	if m.Changed != nil {
@@ -314,23 +305,13 @@ func (m *Metadata) take(item []byte) error {
 }
 
 func (m *Metadata) put(owner string, version uint64, value string) {
-	m.puts++
-	e := versioned{announced{version, hashOf(owner)}, value, m.puts}
-	if needed := len(m.entries) + len(m.missing); m.entries == nil || needed > 4*m.room { // a join would grow it many times
-		larger := make(map[string]versioned, needed)
-		maps.Copy(larger, m.entries)
-		m.entries, m.room = larger, needed
-	}
-	m.bytes += e.size() - m.entries[owner].size()
-	m.entries[owner] = e
+	m.store(versioned{item: metadataItem(owner, version, value), hash: hashOf(owner)})
 }
 
-// size returns the bytes that an entry counts as.
-func (e versioned) size() int {
-	if e.version == 0 {
-		return 0
-	}
-	return Overhead + len(e.value)
+func (m *Metadata) store(e versioned) {
+	m.puts++
+	e.put = m.puts
+	m.bytes += e.size() - m.entries.set(e, len(m.missing)).size()
 }
 
 // saved returns the items for a snapshot.
@@ -343,9 +324,4 @@ func (m *Metadata) saved() (items []byte) {
 	return items
 }
 
-func (m *Metadata) item(owner string) []byte { return m.entries[owner].item(owner) }
-
-func (e versioned) item(owner string) []byte {
-	item := append(make([]byte, 0, MetadataSize(owner, e.value)), itemMetadata, byte(len(owner)))
-	return append(binary.AppendUvarint(append(item, owner...), e.version), e.value...)
-}
+func (m *Metadata) item(owner string) []byte { return []byte(m.entries.get(owner).item) }
