@@ -1,6 +1,7 @@
 package pace
 
 import (
+	"hash/maphash"
 	"maps"
 	"sync"
 	"time"
@@ -19,6 +20,12 @@ type RoundTrips struct {
 	overall    estimate  // of all samples; it stands in for a member that has none
 	slowMember swim.Addr // of the latest sample if that was slow, and otherwise zero
 	lastSlow   time.Time
+
+	// Of a nearby member that was not asked lately, only the shortest round trip is kept, under a hash of its address.
+	// At worst, a collision causes early repeats to a distant member until that has answered.
+	resting   map[uint32]micros
+	seed      maphash.Seed
+	compacted uint32 // the epoch of the latest compaction
 }
 
 // An estimate summarises the samples of one member. The zero value has none.
@@ -46,6 +53,8 @@ const (
 	epochLength = 10 * time.Second
 	// maxBackoff is by what factor one late answer may raise the time until a repeat.
 	maxBackoff = 4
+	// fewEstimates is the number of estimates up to which none is compacted.
+	fewEstimates = 14
 )
 
 // NewRoundTrips returns estimates without samples. roundTrip is the time after which the protocol asks other members
@@ -54,6 +63,7 @@ func NewRoundTrips(roundTrip time.Duration) *RoundTrips {
 	return &RoundTrips{
 		shortest: max(roundTrip/8, time.Millisecond), longest: 8 * max(roundTrip, time.Millisecond),
 		slow: max(roundTrip*4/5, minTarget), started: time.Now(), members: make(map[swim.Addr]estimate),
+		resting: make(map[uint32]micros), seed: maphash.MakeSeed(),
 	}
 }
 
@@ -66,11 +76,40 @@ func (r *RoundTrips) Note(member swim.ID, took time.Duration, copies int) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	e, asked := r.members[member.Addr()], time.Since(r.started)-took
+	e, asked := r.of(member.Addr()), time.Since(r.started)-took
 	e.add(microsOf(took), asked)
 	r.overall.add(microsOf(took), asked)
 	r.members[member.Addr()] = e
 	r.noteSpeed(member.Addr(), took)
+	if e.epoch != r.compacted && len(r.members) > fewEstimates {
+		r.compacted = e.epoch
+		r.compact(asked - epochLength)
+	}
+}
+
+// of returns the estimate of a member.
+func (r *RoundTrips) of(at swim.Addr) estimate {
+	if e, ok := r.members[at]; ok {
+		return e
+	}
+	least := r.resting[r.hash(at)]
+	return estimate{mean: least, least: least, leastBefore: least}
+}
+
+func (r *RoundTrips) hash(at swim.Addr) uint32 { return uint32(maphash.Comparable(r.seed, at)) }
+
+// compact reduces the estimates from before a time to their shortest round trip, unless RetryAfter depends on the rest.
+func (r *RoundTrips) compact(before time.Duration) {
+	count := len(r.members)
+	for at, e := range r.members {
+		if e.mean > 0 && e.asked < before && r.retryAfter(e) == r.shortest {
+			r.resting[r.hash(at)] = min(e.least, e.leastBefore)
+			delete(r.members, at)
+		}
+	}
+	if len(r.members) < count*3/4 {
+		r.members = maps.Collect(maps.All(r.members)) // a map does not shrink
+	}
 }
 
 // noteSpeed notes when two members in a row have answered slowly. One alone may just be a slow member.
@@ -97,7 +136,7 @@ func (r *RoundTrips) slowAt() time.Time {
 func (r *RoundTrips) NoteBound(member swim.ID, took time.Duration, copies int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	e := r.members[member.Addr()]
+	e := r.of(member.Addr())
 	if e.asked > max(time.Since(r.started)-took, 0) {
 		return // a later question was answered sooner, so a copy of this one was lost
 	}
@@ -130,7 +169,7 @@ func (e *estimate) add(sample micros, asked time.Duration) {
 func (r *RoundTrips) RetryAfter(member swim.ID) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.retryAfter(r.members[member.Addr()])
+	return r.retryAfter(r.of(member.Addr()))
 }
 
 func (r *RoundTrips) retryAfter(e estimate) time.Duration {
@@ -156,7 +195,7 @@ func (r *RoundTrips) StreamTime(member swim.ID) time.Duration {
 func (r *RoundTrips) base(member swim.ID) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	e := r.members[member.Addr()]
+	e := r.of(member.Addr())
 	if e.mean == 0 {
 		return r.retryAfter(e)
 	}
@@ -169,5 +208,8 @@ func (r *RoundTrips) Prune(active int, isActive func(swim.Addr) bool) {
 	defer r.mu.Unlock()
 	if len(r.members) > 2*active {
 		maps.DeleteFunc(r.members, func(at swim.Addr, _ estimate) bool { return !isActive(at) })
+	}
+	if len(r.resting) > 2*active { // hashes do not tell which members are active, so all are measured again
+		r.resting = make(map[uint32]micros)
 	}
 }

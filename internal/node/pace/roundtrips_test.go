@@ -108,3 +108,22 @@ func TestRepeatedQuestionSaysNothingIfThereWasASampleMeanwhile(t *testing.T) {
 		assert.Equal(t, "time until a repeat", r.RetryAfter(member(0)), before)
 	})
 }
+
+func TestIdleEstimatesOfNearbyMembersShrinkAndGiveTheSameAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := NewRoundTrips(roundTrip)
+		noteOften(r, 0, 300*ms)
+		for i := 1; i < 200; i++ {
+			r.Note(member(i), ms, 1)
+			time.Sleep(time.Second)
+		}
+		assert.AtMost(t, "full estimates", len(r.members), 28)
+		noteOften(r, 200, time.Second)
+		assert.Equal(t, "a distant member", r.RetryAfter(member(0)), 375*ms)
+		assert.Equal(t, "a nearby member", r.RetryAfter(member(1)), roundTrip/8)
+		r.Note(member(1), time.Second, 1)
+		assert.Equal(t, "its base during congestion", r.base(member(1)), ms)
+		r.Prune(1, func(swim.Addr) bool { return false })
+		assert.Equal(t, "estimates of former members", len(r.members)+len(r.resting), 0)
+	})
+}
