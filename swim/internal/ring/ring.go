@@ -26,11 +26,12 @@ type Ring struct {
 	// around, and only differences of them are ever compared.
 	items []uint32
 	// bound[t] is the place behind the items that were sent t times, and the
-	// first of those sent t-1 times.
-	bound [MaxSent + 1]uint32
+	// first of those sent t-1 times. Like live, it is nil until the first push,
+	// because most rings of a healthy cluster are never used.
+	bound []uint32
 	// live[t] is the number of items that were sent t times, without holes.
 	// Items that were sent MaxSent times are about to leave.
-	live  [MaxSent + 1]int
+	live  []int
 	count int // sum of live
 
 	limit   int      // of the last gather
@@ -59,17 +60,20 @@ func (r *Ring) span() int { return int(r.bound[0] - r.bound[MaxSent]) }
 
 // Holds reports whether an item is at a place.
 func (r *Ring) Holds(item, place uint32) bool {
+	if r.bound == nil {
+		return false
+	}
 	head := r.bound[MaxSent]
 	return place-head < r.bound[0]-head && *r.at(place) == item
 }
 
 // IsNew reports whether an item is at a place, and was never sent.
 func (r *Ring) IsNew(item, place uint32) bool {
-	return place-r.bound[1] < r.bound[0]-r.bound[1] && *r.at(place) == item
+	return r.bound != nil && place-r.bound[1] < r.bound[0]-r.bound[1] && *r.at(place) == item
 }
 
 // AnyNew reports whether any item was never sent.
-func (r *Ring) AnyNew() bool { return r.live[0] > 0 }
+func (r *Ring) AnyNew() bool { return r.live != nil && r.live[0] > 0 }
 
 // class returns how often the item at a place was sent.
 func (r *Ring) class(place uint32) int {
@@ -83,6 +87,9 @@ func (r *Ring) class(place uint32) int {
 
 // Push appends an item that was never sent, and returns its place.
 func (r *Ring) Push(item uint32, m Mover) uint32 {
+	if r.bound == nil {
+		r.allocate()
+	}
 	if span := r.span(); span == len(r.items) {
 		if holes := span - r.count; holes > span/4 {
 			r.compact(m)
@@ -98,6 +105,8 @@ func (r *Ring) Push(item uint32, m Mover) uint32 {
 	r.count++
 	return place
 }
+
+func (r *Ring) allocate() { r.bound, r.live = make([]uint32, MaxSent+1), make([]int, MaxSent+1) }
 
 // grow doubles the ring. The places stay.
 func (r *Ring) grow() {
@@ -191,6 +200,9 @@ func (r *Ring) Gather(limit, most int, out []uint32, skip uint32) []uint32 {
 // MarkSent completes the last gather. This ring's part begins at index i of what was
 // gathered. It returns the index where the next ring's part begins.
 func (r *Ring) MarkSent(gathered []uint32, i int, ok func(i int) bool, m Mover) int {
+	if r.bound == nil {
+		return i
+	}
 	behind, live := r.bound[0], r.live[0]
 	for sent := 0; sent < r.limit && i < len(gathered); sent++ {
 		// Those of this class that were gathered lie before the ones that have
@@ -277,7 +289,7 @@ func leading(i, j int, ok func(i int) bool) int {
 
 // Each yields the items in the order of gather, and how often each was sent.
 func (r *Ring) Each(yield func(item uint32, sent int)) {
-	for sent := range MaxSent {
+	for sent := range len(r.bound) - 1 {
 		for place := r.bound[sent+1]; place != r.bound[sent]; place++ {
 			if item := *r.at(place); item != hole {
 				yield(item, sent)
@@ -290,5 +302,6 @@ func (r *Ring) Each(yield func(item uint32, sent int)) {
 func (r *Ring) Clone() Ring {
 	c := *r
 	c.items, c.waiting = slices.Clone(c.items), slices.Clone(c.waiting)
+	c.bound, c.live = slices.Clone(c.bound), slices.Clone(c.live)
 	return c
 }

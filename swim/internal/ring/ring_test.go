@@ -67,6 +67,7 @@ func TestRingAgreesWithAList(t *testing.T) {
 	for seed := range uint64(100) {
 		rnd := rand.New(rand.NewPCG(seed, 0))
 		var r Ring
+		r.allocate()
 		for sent := range r.bound {
 			r.bound[sent] = 1<<32 - 100 // places wrap around
 		}
