@@ -164,11 +164,12 @@ type state struct {
 	sessions       map[[8]byte]session[byte]
 	challengeAll   bool
 	rings          map[[8]byte]counterRing // of the sessions
+	reported       map[[8]byte]int64
 }
 
 // stateOf leaves out how much was refused and derived, and which keys are kept.
 func stateOf(b *Box[byte]) state {
-	s := state{b.Stats(), b.Keys(), b.session, b.first, b.counter, 0, make(map[[8]byte]session[byte]), b.challengeAll, make(map[[8]byte]counterRing)}
+	s := state{b.Stats(), b.Keys(), b.session, b.first, b.counter, 0, make(map[[8]byte]session[byte]), b.challengeAll, make(map[[8]byte]counterRing), maps.Clone(b.reported)}
 	s.stats.Refused, s.stats.Derived = [NumFaults]uint64{}, 0
 	for i := range b.recent.count {
 		if b.recent.entries[(b.recent.first+i)%recentPackets].channel != taken {
@@ -199,5 +200,5 @@ func flipped(data []byte, bit int) []byte {
 func equalStates(a, b state) bool {
 	return a.stats == b.stats && slices.Equal(a.keys, b.keys) && a.session == b.session && a.first == b.first &&
 		a.counter == b.counter && a.again == b.again && maps.Equal(a.sessions, b.sessions) && a.challengeAll == b.challengeAll &&
-		maps.Equal(a.rings, b.rings)
+		maps.Equal(a.rings, b.rings) && maps.Equal(a.reported, b.reported)
 }

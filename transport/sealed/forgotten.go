@@ -30,6 +30,7 @@ func (b *Box[A]) expire(now int64) {
 // forget forgets a session. Its packets are challenged from then on, because they may be recordings.
 func (b *Box[A]) forget(s *session[A]) {
 	delete(b.sessions, s.id)
+	delete(b.reported, s.id)
 	b.sources.remove(s)
 	if b.forgotten == nil {
 		b.forgotten = newSessionFilter(b.cfg.Random)

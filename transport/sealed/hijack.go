@@ -19,11 +19,16 @@ const (
 )
 
 // isSilent reports whether only replays came for hijackSilence.
-func (s *session[A]) isSilent(now int64) bool { return now-max(s.heard, s.asked) >= hijackSilence }
+func (b *Box[A]) isSilent(now int64, s *session[A]) bool {
+	return now-max(s.heard, b.reported[s.id]) >= hijackSilence
+}
 
 // reportHighest returns the report to the sender of a session.
-func reportHighest[A comparable](now int64, key *held, s *session[A], packet []byte) []byte {
-	s.asked = now
+func (b *Box[A]) reportHighest(now int64, key *held, s *session[A], packet []byte) []byte {
+	if b.reported == nil {
+		b.reported = make(map[[8]byte]int64)
+	}
+	b.reported[s.id] = now
 	return question(key, flagHijack, packet, s.window.next-1)
 }
 

@@ -3,6 +3,7 @@ package sealed
 import (
 	"cmp"
 	"container/heap"
+	"container/list"
 	"iter"
 	"slices"
 )
@@ -12,7 +13,8 @@ import (
 type sources[A comparable] struct {
 	of      map[A]*source[A] // nil until it is built
 	order   []*source[A]
-	packets uint64
+	places  map[*session[A]]*list.Element // in the lists of their sources
+	packets uint32                        // it may wrap around
 }
 
 // build enters the known sessions, unless it has done so before.
@@ -20,18 +22,20 @@ func (c *sources[A]) build(known iter.Seq[*session[A]]) {
 	if c.of != nil {
 		return
 	}
-	c.of = make(map[A]*source[A])
-	for _, s := range slices.SortedFunc(known, func(a, b *session[A]) int { return cmp.Compare(a.latest, b.latest) }) {
+	c.of, c.places = make(map[A]*source[A]), make(map[*session[A]]*list.Element)
+	byAge := func(a, b *session[A]) int {
+		return cmp.Or(cmp.Compare(a.heard, b.heard), int(int32(a.latest-b.latest)))
+	}
+	for _, s := range slices.SortedFunc(known, byAge) {
 		c.enter(s)
 	}
 }
 
 // A source has the sessions of one address, sorted by the time of their latest packet.
 type source[A comparable] struct {
-	addr           A
-	size           int
-	place          int // in the order
-	oldest, newest *session[A]
+	addr     A
+	place    int // in the order
+	sessions list.List
 }
 
 // add adds a new session.
@@ -49,18 +53,15 @@ func (c *sources[A]) enter(s *session[A]) {
 		c.of[s.addr] = of
 		heap.Push(c, of)
 	}
-	of.append(s)
-	of.size++
+	c.places[s] = of.sessions.PushBack(s)
 	heap.Fix(c, of.place)
 }
 
 // heard moves a session to the end after a packet.
 func (c *sources[A]) heard(s *session[A]) {
 	c.packets++
-	if s.latest = c.packets; s.newer != nil {
-		of := c.of[s.addr]
-		of.unlink(s)
-		of.append(s)
+	if s.latest = c.packets; c.of != nil {
+		c.of[s.addr].sessions.MoveToBack(c.places[s])
 	}
 }
 
@@ -69,8 +70,9 @@ func (c *sources[A]) remove(s *session[A]) {
 		return
 	}
 	of := c.of[s.addr]
-	of.unlink(s)
-	if of.size--; of.size > 0 {
+	of.sessions.Remove(c.places[s])
+	delete(c.places, s)
+	if of.size() > 0 {
 		heap.Fix(c, of.place)
 		return
 	}
@@ -83,41 +85,22 @@ func (c *sources[A]) remove(s *session[A]) {
 func (c *sources[A]) largest(next A) *source[A] {
 	of, most := c.of[next], c.order[0]
 	switch {
-	case of != nil && of.size+1 > most.size:
+	case of != nil && of.size()+1 > most.size():
 		return of
-	case most.size > 1:
+	case most.size() > 1:
 		return most
 	}
 	return nil
 }
 
-func (of *source[A]) append(s *session[A]) {
-	s.older, s.newer = of.newest, nil
-	if of.newest != nil {
-		of.newest.newer = s
-	} else {
-		of.oldest = s
-	}
-	of.newest = s
-}
+func (of *source[A]) size() int { return of.sessions.Len() }
 
-func (of *source[A]) unlink(s *session[A]) {
-	if s.older != nil {
-		s.older.newer = s.newer
-	} else {
-		of.oldest = s.newer
-	}
-	if s.newer != nil {
-		s.newer.older = s.older
-	} else {
-		of.newest = s.older
-	}
-}
+func (of *source[A]) oldest() *session[A] { return of.sessions.Front().Value.(*session[A]) }
 
 // What follows is heap.Interface.
 
 func (c *sources[A]) Len() int           { return len(c.order) }
-func (c *sources[A]) Less(i, j int) bool { return c.order[i].size > c.order[j].size }
+func (c *sources[A]) Less(i, j int) bool { return c.order[i].size() > c.order[j].size() }
 
 func (c *sources[A]) Swap(i, j int) {
 	c.order[i], c.order[j] = c.order[j], c.order[i]

@@ -9,7 +9,8 @@ import (
 
 func TestSourcesFindTheOldestSessionOfTheLargestAddress(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
-	c := sources[int]{of: map[int]*source[int]{}}
+	var c sources[int]
+	c.build(slices.Values([]*session[int]{}))
 	var model [6][]*session[int] // by address, the oldest first
 	for step := range 5000 {
 		addr := rnd.IntN(len(model))
@@ -33,7 +34,7 @@ func TestSourcesFindTheOldestSessionOfTheLargestAddress(t *testing.T) {
 		if most < 2 {
 			continue
 		}
-		if got := c.largest(addr); got.size != most || got.oldest != model[got.addr][0] || (got.addr == addr) != (len(model[addr]) == most) {
+		if got := c.largest(addr); got.size() != most || got.oldest() != model[got.addr][0] || (got.addr == addr) != (len(model[addr]) == most) {
 			t.Fatalf("step %d: %+v is not the largest of %v", step, got, model)
 		}
 	}

@@ -7,10 +7,12 @@ import "time"
 const keptSubkeys = 32
 
 // Among more than manySessions, a key is seldom used again before others displace it. Then it is kept for
-// idleSubkey only, which is longer than the time between two probes of a neighbour.
+// idleSubkey only, which is longer than the time between two probes of a neighbour. The key of a session that
+// was silent for longer than that is kept for briefSubkey, unless it is used again.
 const (
 	manySessions = 2 * keptSubkeys
 	idleSubkey   = 2500 * time.Millisecond
+	briefSubkey  = idleSubkey / 8
 )
 
 // subkeys caches the keys of the latest sessions.
@@ -32,7 +34,7 @@ func (s *subkeys) setTime(now int64, sessions int) {
 	if s.now = now; sessions <= manySessions || now < s.sweepAt {
 		return
 	}
-	s.sweepAt = now + int64(idleSubkey/8)
+	s.sweepAt = now + int64(briefSubkey)
 	for i := range s.slots {
 		if e := &s.slots[i]; now-e.usedAt > int64(idleSubkey) {
 			e.key = nil
@@ -68,3 +70,6 @@ func (s *subkeys) put(id KeyID, session [8]byte, key *subkey) int {
 	e.id, e.session, e.key, e.used, e.usedAt = id, session, key, s.clock, s.now
 	return oldest
 }
+
+// keepBriefly makes the key in a slot count as idle after briefSubkey.
+func (s *subkeys) keepBriefly(slot int) { s.slots[slot].usedAt = s.now - int64(idleSubkey-briefSubkey) }

@@ -53,3 +53,18 @@ func TestIdleSubkeysAreDroppedAmongManySessions(t *testing.T) {
 		}
 	}
 }
+
+func TestBrieflyKeptSubkeyStaysOnlyIfItIsUsedAgain(t *testing.T) {
+	for _, isUsed := range []bool{false, true} {
+		var s subkeys
+		id := keyA.ID()
+		slot := s.put(id, [8]byte{1}, &subkey{})
+		if s.keepBriefly(slot); isUsed {
+			s.get(slot, id, [8]byte{1})
+		}
+		s.setTime(int64(briefSubkey)+1, manySessions+1)
+		if isKept := s.get(slot, id, [8]byte{1}) != nil; isKept != isUsed {
+			t.Errorf("used again: %t, kept: %t", isUsed, isKept)
+		}
+	}
+}
