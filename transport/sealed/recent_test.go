@@ -49,7 +49,7 @@ func TestRecentKeepsTheLastPackets(t *testing.T) {
 		want := min(recentPackets, recentBytes/max(size, 1))
 		var r recent[byte]
 		for counter := range uint64(300) {
-			r.add(start, Party[byte]{}, 0, counter, make([]byte, size))
+			r.add(start, Party[byte]{}, 0, counter, bytes.Repeat([]byte{1}, size))
 		}
 		kept := 0
 		for counter := range uint64(300) {
@@ -93,10 +93,24 @@ func TestRecentShrinksAfterLargePackets(t *testing.T) {
 	var r recent[byte]
 	for _, size := range []int{1350, 30} {
 		for counter := range uint64(recentPackets) {
-			r.add(start, Party[byte]{}, 0, counter, make([]byte, size))
+			r.add(start, Party[byte]{}, 0, counter, bytes.Repeat([]byte{1}, size))
 		}
 	}
 	if cap(r.bytes) > smallRecent {
 		t.Errorf("small packets take %d bytes", cap(r.bytes))
+	}
+}
+
+func TestRecentRestoresPaddingWithoutStoringIt(t *testing.T) {
+	var r recent[byte]
+	padded := func(n uint64) []byte { return append(bytes.Repeat([]byte{byte(n)}, int(n%5)), make([]byte, n)...) }
+	for counter := range uint64(1400) {
+		r.add(start, Party[byte]{}, 0, counter, padded(counter))
+		if _, got, _ := r.take(start, counter-2); counter >= 2 && !bytes.Equal(got, padded(counter-2)) {
+			t.Fatalf("packet %d is %x", counter-2, got)
+		}
+	}
+	if cap(r.bytes) > smallRecent {
+		t.Errorf("padded packets take %d bytes", cap(r.bytes))
 	}
 }
