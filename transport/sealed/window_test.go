@@ -120,3 +120,26 @@ func TestWindowOfFewCountersKnowsWhatASetKnows(t *testing.T) {
 		t.Errorf("%d of 100 windows have a ring, want some", rings)
 	}
 }
+
+func TestWindowDropsTheRingOfABurstAndForgetsNothing(t *testing.T) {
+	random := rand.New(rand.NewPCG(5, 6))
+	w, m := &window{}, &windowModel{came: make(map[uint64]bool), next: 2000}
+	for round := range 100 {
+		isBurst := round%2 == 0
+		for range 15 {
+			step := random.Uint64N(50)
+			if !isBurst {
+				step += 220
+			}
+			m.check(t, w, m.next+step)
+			for counter := m.next - 1200; counter < m.next; counter++ {
+				if want := m.came[counter] || isTooOld(counter, m.next-1); w.seen(counter) != want {
+					t.Fatalf("%d must count as seen: %t; the next one is %d", counter, want, m.next)
+				}
+			}
+		}
+		if hasRing := w.ring != nil; hasRing != isBurst {
+			t.Fatalf("round %d: there is a ring: %t", round, hasRing)
+		}
+	}
+}
