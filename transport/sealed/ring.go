@@ -91,7 +91,10 @@ type subkey struct {
 }
 
 func newSubkey(k Key, salt []byte, purpose string) *subkey {
-	key := expand(k, salt, purpose)
+	return subkeyOf(expand(k, salt, purpose))
+}
+
+func subkeyOf(key [32]byte) *subkey {
 	block, err := aes.NewCipher(key[:])
 	if err != nil {
 		panic(err) // the key has another length than AES-256 takes

@@ -310,6 +310,17 @@ func TestRefusedReplyNamesItsKeyOrVersion(t *testing.T) {
 func TestRecordMustHaveTheLengthOfItsHeader(t *testing.T) {
 	d, a := ends(t)
 	head := []byte{0, 1}
-	record := d.seal.Seal(bytes.Clone(head), d.seal.at(d.out), []byte("longer"), head)
+	k := d.seal.cipher(d.out)
+	record := k.Seal(bytes.Clone(head), k.at(d.out), []byte("longer"), head)
 	wantEnd(t, a, record, d.Seal(nil, nil, false))
+}
+
+func TestStreamKeepsItsCiphersFromTheSecondRecordOn(t *testing.T) {
+	d, a := ends(t)
+	for i := range 3 {
+		wantRecord(t, a, d.Seal(nil, []byte("hello"), false), "hello", false)
+		if seals, opens := d.seal.kept != nil, a.open.kept != nil; seals != (i > 0) || opens != (i > 0) {
+			t.Errorf("after record %d the sender keeps its cipher: %t, and the receiver: %t", i, seals, opens)
+		}
+	}
 }
