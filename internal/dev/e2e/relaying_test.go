@@ -278,6 +278,25 @@ func TestLateConfirmationsOfRelaysDoNotLimitBroadcasts(t *testing.T) {
 	})
 }
 
+func TestSyncedWriteOfACrashedMemberSpreadsWhileOthersKeepWriting(t *testing.T) {
+	nodetest.OnLAN(t, 44, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
+		for _, key := range []string{"first", "last"} { // the second parcel has to wait for its batch
+			assert.Must(t, nodes[0].Map("m").Set(key, []byte{1}))
+			assert.Must(t, nodes[0].Sync(t.Context()))
+		}
+		assert.Must(t, nodes[0].Close())
+		for i := range 60 {
+			assert.Must(t, nodes[1].Map("m").Set("beat", []byte{byte(i)}))
+			time.Sleep(time.Second / 2)
+		}
+		for i, n := range nodes {
+			if _, ok := n.Map("m").Get("last"); !ok {
+				t.Fatalf("member %d lacks the write", i)
+			}
+		}
+	})
+}
+
 func TestWriteOfAJoiningMemberIsRelayed(t *testing.T) {
 	nodetest.OnLAN(t, 70, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		const size = 60_000

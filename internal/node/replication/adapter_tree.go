@@ -6,7 +6,6 @@ import (
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
 	"github.com/selkie-go/selkie/internal/node/replication/tree"
-	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -15,7 +14,7 @@ import (
 func (c *Adapter) newRelay(take func(self swim.ID, parcel []byte) bool) *tree.Relay {
 	return tree.New(tree.Config{
 		View: func() *tree.View { return c.current().view() }, Call: c.callRelay, Take: take, IsOlder: c.CannotRelay,
-		BatchSize:  func() int { return min(max(c.Window(), minBatch), replica.BatchSize) },
+		BatchSize:  func() int { return min(max(c.Window(), minBatch), 4*minBatch) },
 		HasBacklog: c.requests.Budget().HasBacklog, Go: c.Go, Period: c.period,
 	})
 }

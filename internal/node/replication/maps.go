@@ -46,7 +46,8 @@ type Maps struct {
 	unconfirmed  unconfirmed
 	unmerged     unmerged
 
-	nextRepair time.Time // in a large cluster whose maps keep changing; Run owns it
+	nextRepair time.Time                 // in a large cluster whose maps keep changing; Run owns it
+	crashedAt  atomic.Pointer[time.Time] // of another member, the latest time
 
 	gossiper gossiper
 	older    memberTable[struct{}]  // the members that have turned out to be of release 0.2

@@ -78,10 +78,10 @@ func (o *outbox[T]) collect() {
 	}
 }
 
-// withRelays returns how many items the relays are working on. They have a limit of their own, because it takes far longer
-// to confirm them.
+// withRelays returns how many items the relays are working on. These take far longer to confirm, so some are allowed
+// beyond the limit. Many more would overrun the queues of the receivers, which would then all have to be served directly.
 func (o *outbox[T]) withRelays() int {
-	return int(max(o.relayed.sent, o.dropped) - max(o.relayed.judged, o.dropped))
+	return min(int(max(o.relayed.sent, o.dropped)-max(o.relayed.judged, o.dropped)), 3*o.limit)
 }
 
 // useView says how the items travel from now on. Without a view, nothing is left to the relays.

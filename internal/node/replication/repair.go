@@ -171,10 +171,16 @@ func (m *Maps) Run(ctx context.Context) {
 // fluxPeriods is the least number of periods between two repairs in a large cluster whose maps keep changing.
 const fluxPeriods = 30
 
+// crashPeriods is for how many periods after a crash repairs are as frequent as in a small cluster.
+const crashPeriods = 40
+
+// NoteCrash notes that a member has ended without leaving, so that only a few may have its last writes. It does not wait.
+func (m *Maps) NoteCrash() { m.crashedAt.Store(new(time.Now())) }
+
 // isInFlux reports whether writes that are on their way explain why a digest differs from ours. Among many writers that is
-// always so, and only an occasional repair looks for the last writes of members that have crashed.
+// always so, and repairs are rare unless a member has crashed.
 func (m *Maps) isInFlux(d digest) bool {
-	ours := m.Status()
+	ours, crashedAt := m.Status(), m.crashedAt.Load()
 	switch {
 	case d.sum == 0:
 		return false
@@ -183,6 +189,8 @@ func (m *Maps) isInFlux(d digest) bool {
 		return false
 	case ours.Matches(0):
 		return !replica.IsSettled(d.sum)
+	case crashedAt != nil && time.Since(*crashedAt) < crashPeriods*m.cfg.Period:
+		return false
 	case replica.IsSettled(d.sum&ours.Digest(m.cfg.Now())) || m.cluster.Tree() == nil:
 		return false
 	case m.nextRepair.IsZero():

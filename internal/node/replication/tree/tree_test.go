@@ -214,7 +214,7 @@ func TestSlowRelayIsRelieved(t *testing.T) {
 		}
 		for id, m := range c.members {
 			if m != origin && m != c.root() {
-				assert.Equal(t, "copies of the last parcel", c.copies(id, 9), 1)
+				assert.Equal(t, "copies of the first and the last parcel", []int{c.copies(id, 0), c.copies(id, 9)}, []int{1, 1})
 			}
 		}
 	})
