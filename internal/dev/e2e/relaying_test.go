@@ -227,7 +227,9 @@ func (c *countedCluster) beat(t *testing.T, name string, by medium) time.Duratio
 func TestFigureOfManyWriters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 60_000
+		before := liveHeap()
 		c := startCounted(t, *writers, 0)
+		t.Logf("heap of an idle member: %d KiB", (liveHeap()-before)/int64(*writers)>>10)
 		assert.AtMost(t, "time of a large value", c.timeToAll(t, "large", size), time.Second/2)
 		time.Sleep(3 * time.Second)
 		_, bytes := c.traffic()
@@ -285,7 +287,7 @@ func TestSyncedWriteOfACrashedMemberSpreadsWhileOthersKeepWriting(t *testing.T) 
 			assert.Must(t, nodes[0].Sync(t.Context()))
 		}
 		assert.Must(t, nodes[0].Close())
-		for i := range 60 {
+		for i := range 120 {
 			assert.Must(t, nodes[1].Map("m").Set("beat", []byte{byte(i)}))
 			time.Sleep(time.Second / 2)
 		}

@@ -172,7 +172,7 @@ func (m *Maps) Run(ctx context.Context) {
 const fluxPeriods = 30
 
 // crashPeriods is for how many periods after a crash repairs are as frequent as in a small cluster.
-const crashPeriods = 40
+const crashPeriods = 60
 
 // NoteCrash notes that a member has ended without leaving, so that only a few may have its last writes. It does not wait.
 func (m *Maps) NoteCrash() { m.crashedAt.Store(new(time.Now())) }
