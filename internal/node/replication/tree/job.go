@@ -14,13 +14,16 @@ type job struct {
 	view    *View
 	parcels [][]byte
 	size    int // of the parcels, with their bookkeeping
+	// isBulky says that a parcel takes seconds on a narrow link, so a delay is no reason to send it another way.
+	isBulky bool
 	open    int // tasks
 	gaps    map[gap]struct{}
 	finish  func(gaps map[gap]struct{})
 }
 
 const (
-	parcelCost = 64 // bytes
+	parcelCost = 64       // bytes
+	bulkySize  = 20 << 10 // more than any parcel of broadcasts
 	// maxGaps is from how many gaps on a job notes only their members.
 	maxGaps = 1 << 12
 )
@@ -29,6 +32,7 @@ func newJob(view *View, parcels [][]byte) *job {
 	j := &job{view: view, parcels: parcels}
 	for _, parcel := range parcels {
 		j.size += parcelCost + len(parcel)
+		j.isBulky = j.isBulky || len(parcel) > bulkySize
 	}
 	return j
 }
@@ -104,6 +108,7 @@ func (b *batch) settle(r report) {
 type record struct {
 	report []byte // nil while it is pending
 	asked  time.Time
+	kept   time.Duration // after that
 }
 
 // reportOn returns the report on a batch for an arc.

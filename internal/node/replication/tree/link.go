@@ -142,7 +142,7 @@ func (r *Relay) call(ctx context.Context, l *link, q question) {
 	answer, err := r.cfg.Call(ctx, l.to, q.append(nil), func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		l.isSilent = true
+		l.isSilent = l.isSilent || !slices.ContainsFunc(l.open, func(b *batch) bool { return b.tasks[0].job.isBulky })
 	})
 	reports, isOverloaded, malformed := readAnswer(answer, len(q.numbers))
 

@@ -130,7 +130,10 @@ func (r *Relay) accept(q question) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	number, result := q.numbers[len(q.numbers)-1], &record{asked: time.Now()}
+	number, result := q.numbers[len(q.numbers)-1], &record{asked: time.Now(), kept: 10 * r.patience}
+	if j.isBulky { // the next question may be just as large
+		result.kept = longestTask * r.patience
+	}
 	switch r.sweep(result.asked); {
 	case r.records[number] != nil:
 		return nil
@@ -161,7 +164,7 @@ func (r *Relay) sweep(now time.Time) {
 	}
 	r.swept = now
 	maps.DeleteFunc(r.records, func(_ uint64, old *record) bool {
-		isOver := old.report != nil && now.Sub(old.asked) > 10*r.patience
+		isOver := old.report != nil && now.Sub(old.asked) > old.kept
 		if isOver {
 			r.bytes -= recordCost + len(old.report)
 		}

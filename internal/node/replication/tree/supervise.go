@@ -55,12 +55,12 @@ func (r *Relay) review(l *link, view *View) {
 		r.dissolve(l)
 	case l.isSilent || view.nodes[i].isSuspect:
 		if l.hasShared() && (view.nodes[i].isSuspect || r.avoid(l.to)) {
-			r.relieve(l)
+			r.relieve(l, isShared)
 		}
 		abandonAll(append(l.removeOpen(isOld), l.removeQueued(isOld)...))
 	case !r.isOverloaded && len(l.queue) > 0 && time.Since(l.queue[0].since) > r.patience/3:
 		if l.hasShared() && r.avoid(l.to) {
-			r.relieve(l)
+			r.relieve(l, func(t task) bool { return isShared(t) && !t.job.isBulky })
 		}
 		abandonAll(l.removeQueued(isOld))
 	}
@@ -87,9 +87,10 @@ func (r *Relay) dissolve(l *link) {
 	}
 }
 
-// relieve bypasses the head of a link. That includes the batches that it already has, or later ones would overtake them.
-func (r *Relay) relieve(l *link) {
-	for _, t := range append(l.removeOpen(isShared), l.removeQueued(isShared)...) {
+// relieve bypasses the head of a link. That includes the matching batches that it already has, or later ones would
+// overtake them.
+func (r *Relay) relieve(l *link, resends func(task) bool) {
+	for _, t := range append(l.removeOpen(resends), l.removeQueued(isShared)...) {
 		r.bypass(t)
 		t.job.release()
 	}
