@@ -185,13 +185,17 @@ func (d *detector[ID, Addr]) isTroubled() bool {
 }
 
 // nextInTurn returns the member whose turn it is, if there is any. Members that were never
-// reached get an introduction instead.
+// reached get an introduction instead. In a large cluster only one of them does, because otherwise introductions would
+// be most of the traffic for minutes after a join. Rule 3.11.
 func (d *detector[ID, Addr]) nextInTurn() (slot uint32, any bool) {
+	mayIntroduce := true
 	for range 2 * d.members.numActive() { // to the end of the next round
 		next, _ := d.members.nextActive()
 		switch r := d.members.at(next); {
 		case !r.isReached():
-			d.introductions.introduce(next, false)
+			if mayIntroduce && d.introductions.introduce(next, false) {
+				mayIntroduce = d.members.numActive() < busyMembers
+			}
 		case !d.isTroubled() || !d.suspicions.weAccuse(r) || d.members.numSuspects() == d.members.numActive():
 			return next, true
 		case !any:

@@ -46,9 +46,10 @@ func (e *env[ID]) wasOpen(r *record[ID]) bool {
 
 // testPort dials a member that answers, once. A later refusal means something only if
 // the port was open before: a firewall may refuse all connections. Where streams are held,
-// each member is watched by two others, and only our neighbour is tested.
+// each member is watched by two others, and only our neighbour is tested. That waits while we are
+// busy, because the neighbour keeps changing in a mass join. Rule 11.1.
 func (d *detector[ID, Addr]) testPort(r *record[ID]) {
-	isNeeded := !d.cfg.IgnoreRefusals && (!d.watchesStreams() || d.members.isNeighbour(r.id))
+	isNeeded := !d.cfg.IgnoreRefusals && (!d.watchesStreams() || d.members.isNeighbour(r.id) && !d.health.lateness.isBusy(d.now))
 	if r.flags&(isOpen|wasDialled) == 0 && !d.limits.Datagrams && isNeeded {
 		r.flags |= wasDialled
 		d.dial(r)

@@ -53,15 +53,17 @@ func (t *introductions[ID, Addr]) limit(forGossip bool) int {
 }
 
 // introduce asks a member that was never reached whether it is there, by a small announce. It
-// does so ever more rarely, as long as the member does not answer. Rule 3.11.
-func (t *introductions[ID, Addr]) introduce(to uint32, gossip bool) {
+// does so ever more rarely, as long as the member does not answer. It reports whether it has asked. Rule 3.11.
+func (t *introductions[ID, Addr]) introduce(to uint32, gossip bool) bool {
 	switch r := t.members.at(to); {
 	case r.isReached() || len(t.list) >= t.limit(gossip):
 	case t.suspicions.weAccuse(r) || t.suspicions.hasEnoughAccusers(r):
 		// Members that reached it tell it of the suspicion.
 	case t.contacts.tryRequest(r.id, t.cfg.Period):
 		t.send(r, gossip)
+		return true
 	}
+	return false
 }
 
 func (t *introductions[ID, Addr]) send(to *record[ID], gossip bool) {
