@@ -363,7 +363,8 @@ func (d *Finder) handleAnswer(s *source, c *seedset.Contact, member swim.ID) {
 	if !c.IsSelf {
 		d.found(c.ID.Addr().AddrPort(), member)
 	}
-	if member.Addr() != self.Addr() {
+	isLate := d.core.Reading() && d.loop.IsActive(member) // another announce would make it begin its list again
+	if member.Addr() != self.Addr() && !isLate {
 		d.loop.LogDropped(d.core.Announce(member, d.out))
 	}
 	d.update(s)
