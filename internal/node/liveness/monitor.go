@@ -112,6 +112,9 @@ func (m *Monitor) UpdateStreams() { m.watcher.follow() }
 // ServeStream keeps the idle stream of another member until it ends.
 func (m *Monitor) ServeStream(s *link.Stream, first link.Message) { m.watcher.serve(s, first) }
 
+// HoldsStreams reports whether an idle stream of ours and one of another member are open.
+func (m *Monitor) HoldsStreams() bool { return m.watcher.hasOpen(true) && m.watcher.hasOpen(false) }
+
 // AwaitGoodbyes returns when the ends of streams that were announced so far are written, or the context ends.
 func (m *Monitor) AwaitGoodbyes(ctx context.Context) { m.watcher.awaitGoodbyes(ctx) }
 

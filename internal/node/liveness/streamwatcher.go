@@ -112,6 +112,11 @@ func (h *streamWatcher) openIfDue() {
 	h.begin(&heldStream{self: h.core.Self().ID, peer: to, isOurs: true, isAnswered: true})
 }
 
+// hasOpen reports whether a stream is open that we have dialled, or else that another member has.
+func (h *streamWatcher) hasOpen(isOurs bool) bool {
+	return slices.ContainsFunc(h.open, func(s *heldStream) bool { return s.isOurs == isOurs })
+}
+
 // mayHold reports whether a stream is between two active members, under a key that is in use.
 func (h *streamWatcher) mayHold(s *heldStream) bool {
 	self := h.core.Self()

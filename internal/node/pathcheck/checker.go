@@ -28,6 +28,7 @@ type Checker struct {
 	bound    netip.AddrPort
 	onlyTCP  bool
 	monitor  *reach.Monitor
+	evidence evidence
 	budget   *pace.Budget
 	turn     pace.Deferral // of the next round
 	resumes  swim.Instant  // when a round that was put off is considered again
@@ -38,6 +39,7 @@ type Checker struct {
 	misaddressed swim.Addr            // of a member that answers as a seed, but not there
 	isLate       bool                 // the ack of the running probe
 	wasLate      bool                 // that of the one before
+	hasSymptom   bool                 // the next round has another reason than a join
 	isReached    bool                 // a datagram or stream of a member has arrived
 }
 
@@ -52,6 +54,8 @@ type Config struct {
 	OnlyTCP  bool           // datagrams travel over connections
 	// WasOurs reports whether this process has had a generation. It is called on the loop.
 	WasOurs func(generation uint64) bool
+	// HoldsStreams reports whether a stream of ours and a stream of another member are open. It is called on the loop.
+	HoldsStreams func() bool
 }
 
 // NewChecker returns a checker that has no check scheduled.
@@ -63,6 +67,7 @@ func NewChecker(cfg Config) *Checker {
 	p := &Checker{
 		env: env, core: core, problems: cfg.Problems, bound: cfg.Bound, onlyTCP: cfg.OnlyTCP,
 		monitor: reach.NewMonitor(memory), self: core.Self(), budget: cfg.Client.Budget(), turn: cfg.Client.Budget().NewDeferral(),
+		evidence: evidence{core: core, holdsStreams: cfg.HoldsStreams},
 	}
 	if cfg.Loop.Wire().Foreign() {
 		return p
@@ -79,6 +84,12 @@ func NewChecker(cfg Config) *Checker {
 
 // NoteReached notes that a datagram or a stream of another member has arrived at our address.
 func (p *Checker) NoteReached() { p.isReached = true }
+
+// NoteDatagram notes a datagram of another member. The packet is zero if it had a message.
+func (p *Checker) NoteDatagram(packet link.Packet) {
+	p.NoteReached()
+	p.evidence.note(packet)
+}
 
 // NoteDeclaredDown notes that other members have declared this node down.
 func (p *Checker) NoteDeclaredDown() { p.monitor.DeclaredDown(p.env.Clock()) }
@@ -98,7 +109,10 @@ func (p *Checker) Survey(to swim.ID) inspect.Paths { return p.trials.survey(to) 
 func (p *Checker) Suspect() { p.SuspectWith(swim.ID{}) }
 
 // SuspectWith asks for a check that begins with a member.
-func (p *Checker) SuspectWith(id swim.ID) { p.monitor.Suspect(p.env.Clock(), id) }
+func (p *Checker) SuspectWith(id swim.ID) {
+	p.hasSymptom = true
+	p.monitor.Suspect(p.env.Clock(), id)
+}
 
 // FollowProbe asks for a check if the acks of two probes in a row are late. One is no symptom: its target may
 // be down.
@@ -130,6 +144,7 @@ func (p *Checker) SeedAnswered(seed netip.AddrPort, member swim.ID) {
 	}
 	if !slices.Contains(p.seeds, w) {
 		p.seeds = append(p.seeds[max(0, len(p.seeds)-reach.Witnesses+1):], w)
+		p.hasSymptom = p.hasSymptom || w.Seed.IsValid() // only a check shows whether the seed's own address works
 		p.Joined()
 	}
 }
@@ -195,6 +210,10 @@ func (p *Checker) Run() {
 		p.resumes = p.env.Clock().Add(wait)
 		return
 	}
+	if p.reliesOnEvidence() {
+		return
+	}
+	p.hasSymptom = false
 	isForced := !p.budget.IsCalm()
 	witnesses := p.monitor.Begin(p.candidates())
 	if !self.Active() {
@@ -231,6 +250,21 @@ func (p *Checker) Run() {
 			})
 		}
 	})
+}
+
+// reliesOnEvidence cancels or delays the round that is due if ordinary traffic can replace it, and reports whether it has.
+func (p *Checker) reliesOnEvidence() bool {
+	switch {
+	case p.hasSymptom || p.onlyTCP || p.monitor.IsOpen():
+		return false
+	case p.evidence.isComplete():
+		p.monitor.Skip()
+	case p.evidence.await():
+		p.monitor.Delay(p.env.Clock().Add(evidenceTime))
+	default:
+		return false
+	}
+	return true
 }
 
 // mayBeOurDelay reports whether the node's own load could explain a failure of some trials. A full link still lets

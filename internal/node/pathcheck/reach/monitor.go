@@ -178,6 +178,15 @@ func (m *Monitor) Finish(now swim.Instant, trials []Trial) {
 // Abandon ends a round in place of [Monitor.Finish], without a result. The next one is due after a [Pause].
 func (m *Monitor) Abandon(now swim.Instant) { m.isRunning, m.due = false, now.Add(Pause) }
 
+// IsOpen reports whether the last round has left something to find out, or a path is broken.
+func (m *Monitor) IsOpen() bool { return m.isOpen }
+
+// Skip cancels the check that is due, because all paths are known to work.
+func (m *Monitor) Skip() { m.due, m.rounds = never, strikes }
+
+// Delay moves the round that is due to a later time. A call of [Monitor.Suspect] can bring it forward again.
+func (m *Monitor) Delay(until swim.Instant) { m.due = until }
+
 // Postpone lets the next round wait for a witness that will soon be there.
 func (m *Monitor) Postpone() { m.due = max(m.due, m.ended.Add(Pause/2)) }
 
