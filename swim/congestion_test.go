@@ -98,3 +98,32 @@ func TestLongListIsReadBeforeAnythingElseIsAsked(t *testing.T) {
 	d.startProbe()
 	equal(t, "probes after the seed has fallen silent", g.stats.Probes, 1)
 }
+
+// Rule 3.11.
+func TestProbeOfALargeClusterCausesOneIntroduction(t *testing.T) {
+	for others, want := range map[int]int{busyMembers - 2: maxIntroductions, busyMembers: 1} {
+		g := crowdedRig(t, others)
+		d := g.newDetector()
+		for range 3 { // one of these turns passes enough unverified members
+			before := len(g.introductions.list)
+			d.nextInTurn()
+			if added := len(g.introductions.list) - before; added > want {
+				t.Errorf("one turn among %d members caused %d introductions", others, added)
+			}
+		}
+		equal(t, "open introductions", len(g.introductions.list) >= want, true)
+	}
+}
+
+// Rule 11.1.
+func TestPortOfTheNeighborIsTestedOnlyOnceTheMemberIsCalm(t *testing.T) {
+	g := newRig(t, "b")
+	g.cfg.HoldStreams = true
+	g.members.findNeighbour(g.self.id, g.suspicions.mayBeNeighbour)
+	g.health.lateness.busyUntil = g.now.Add(time.Second)
+	g.newDetector().testPort(g.record("b"))
+	equal(t, "dials while it is busy", len(g.out.Dials), 0)
+	g.wait(time.Second)
+	g.newDetector().testPort(g.record("b"))
+	equal(t, "dials afterwards", len(g.out.Dials), 1)
+}

@@ -209,3 +209,24 @@ func TestJoinNeedsAnActiveMemberThatAnswered(t *testing.T) {
 func sourceFrom(name string, find func() ([]string, error)) Source {
 	return Source{Name: name, Find: func(context.Context) ([]string, error) { return find() }}
 }
+
+func TestRepeatedAnswerOfASeedDoesNotRestartItsList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, _ := idleDiscovery(t)
+		c := &seedset.Contact{ID: parttest.Ben}
+		s := sourceOf(c)
+		d.handleAnswer(s, c, parttest.Ben)
+		assert.Equal(t, "announced to", parttest.TakeReceivers(d.loop), []swim.ID{parttest.Ben})
+
+		page, err := swim.Compact().Append(nil, 1000, &swim.Packet[swim.ID]{
+			Header:  swim.Header[swim.ID]{Src: parttest.Ben, Dst: parttest.Me, Message: swim.MessageFeed, Page: 1},
+			Updates: []swim.Update[swim.ID]{{Member: parttest.Alive(parttest.NumberedID(t, 7))}},
+		})
+		assert.Must(t, err)
+		assert.Must(t, d.core.HandleData(page, d.out))
+		assert.Equal(t, "reading", d.core.Reading(), true)
+		parttest.TakeReceivers(d.loop)
+		d.handleAnswer(s, c, parttest.Ben)
+		assert.Equal(t, "announced again to", parttest.TakeReceivers(d.loop), nil)
+	})
+}

@@ -16,7 +16,10 @@ import (
 
 // idleChecker returns a checker on an idle loop that knows one member.
 func idleChecker(t *testing.T, wire loop.Wire) *Checker {
-	client, tap := parttest.IdleClientOn(t, wire)
+	return checkerOf(parttest.IdleClientOn(t, wire))
+}
+
+func checkerOf(client *peer.Client, tap *parttest.Tap) *Checker {
 	return NewChecker(Config{
 		Loop: tap.Loop, Client: client, Features: peer.NewFeatures(client), Problems: problem.NewList(tap.Loop.Log()),
 		Bound: tap.LocalAddr(), WasOurs: func(uint64) bool { return true },
