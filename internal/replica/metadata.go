@@ -231,6 +231,11 @@ func (m *Metadata) answer(now time.Time, want []byte, room int) (answers [][]byt
 	}
 	left, large := min(maxAnswer*room, maxMetadataAnswer), false
 	found := m.latest(want[1:])
+	total := 0
+	for _, f := range found {
+		total += len(m.entries.all[f.index].item)
+	}
+	memory := make([]byte, 0, min(total, left)) // of all answers
 	answers = slices.Grow(answers, len(found))
 	for _, f := range found {
 		e := m.entries.all[f.index]
@@ -242,7 +247,9 @@ func (m *Metadata) answer(now time.Time, want []byte, room int) (answers [][]byt
 		if left -= size; left < 0 || !m.answered.take(now, float64(size), answerRate, answerRate) {
 			break
 		}
-		answers = append(answers, []byte(e.item))
+		start := len(memory)
+		memory = append(memory, e.item...)
+		answers = append(answers, slices.Clip(memory[start:]))
 	}
 	if large && len(want) < room {
 		answers = append(answers, append([]byte{itemLarge}, want...))

@@ -25,7 +25,7 @@ type RoundTrips struct {
 	// At worst, a collision causes early repeats to a distant member until that has answered.
 	resting   map[uint32]micros
 	seed      maphash.Seed
-	compacted uint32 // the epoch of the latest compaction
+	compacted time.Duration // when the latest compaction was, in time since the start
 }
 
 // An estimate summarises the samples of one member. The zero value has none.
@@ -55,6 +55,8 @@ const (
 	maxBackoff = 4
 	// fewEstimates is the number of estimates up to which none is compacted.
 	fewEstimates = 14
+	// restTime is how long an estimate must be unused before it is compacted, and the time between two compactions.
+	restTime = 2 * time.Second
 )
 
 // NewRoundTrips returns estimates without samples. roundTrip is the time after which the protocol asks other members
@@ -81,9 +83,9 @@ func (r *RoundTrips) Note(member swim.ID, took time.Duration, copies int) {
 	r.overall.add(microsOf(took), asked)
 	r.members[member.Addr()] = e
 	r.noteSpeed(member.Addr(), took)
-	if e.epoch != r.compacted && len(r.members) > fewEstimates {
-		r.compacted = e.epoch
-		r.compact(asked - epochLength)
+	if asked-r.compacted >= restTime && len(r.members) > fewEstimates {
+		r.compacted = asked
+		r.compact(asked - restTime)
 	}
 }
 

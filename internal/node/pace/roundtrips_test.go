@@ -117,7 +117,7 @@ func TestIdleEstimatesOfNearbyMembersShrinkAndGiveTheSameAnswers(t *testing.T) {
 			r.Note(member(i), ms, 1)
 			time.Sleep(time.Second)
 		}
-		assert.AtMost(t, "full estimates", len(r.members), 28)
+		assert.AtMost(t, "full estimates", len(r.members), fewEstimates+2)
 		noteOften(r, 200, time.Second)
 		assert.Equal(t, "a distant member", r.RetryAfter(member(0)), 375*ms)
 		assert.Equal(t, "a nearby member", r.RetryAfter(member(1)), roundTrip/8)
