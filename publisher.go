@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/liveness"
@@ -27,16 +26,13 @@ type publisher struct {
 	metadata    *metadata.Store
 	failedProbe func(id ID, incarnation uint64) liveness.FailedProbe // our latest one that the member has not refuted
 
-	arrivals      arrivals
-	forgotten     map[swim.Addr]ID // by [Node.Forget]
-	compared      swim.Instant     // when the view was last compared with the core
-	isCompareNear *atomic.Bool     // set shortly before compareRest has passed since then
+	arrivals  arrivals
+	forgotten map[swim.Addr]ID // by [Node.Forget]
+	compared  swim.Instant     // when the view was last compared with the core
 }
 
 func newPublisher(l *loop.Loop, m *members, s *metadata.Store, probes func(ID, uint64) liveness.FailedProbe) *publisher {
-	p := &publisher{loop: l, core: l.Core(), members: m, metadata: s, failedProbe: probes, forgotten: make(map[swim.Addr]ID)}
-	p.noteCompared(0)
-	return p
+	return &publisher{loop: l, core: l.Core(), members: m, metadata: s, failedProbe: probes, forgotten: make(map[swim.Addr]ID)}
 }
 
 // add queues a notification for publish.
@@ -59,9 +55,6 @@ func (p *publisher) publish() bool {
 	self.Self, self.metadata = true, p.metadata.Own()
 	before := p.members.view()
 	hasNews := len(updated) > 0 || !before.self.same(self)
-	if !hasNews && p.isIdle() {
-		return false
-	}
 	clock := p.loop.Clock()
 	notes := p.arrivals.take(clock)
 	compare := len(notes) == 0 && p.compareDue() <= clock // the sizes differ until notes are applied
@@ -78,7 +71,7 @@ func (p *publisher) publish() bool {
 	events := p.applyAll(d, notes, now, clock)
 	spareNotes.put(notes)
 	if compare {
-		p.noteCompared(clock)
+		p.compared = clock
 		p.pruneForgotten()
 		d.compare(p.core.Known(), p.loop.IsKnown, p.isHidden, now)
 		p.metadata.ForgetUnknown()
@@ -322,18 +315,6 @@ func (p *publisher) compareDue() swim.Instant {
 		return p.compared.Add(compareSoon)
 	}
 	return p.compared.Add(compareRest)
-}
-
-// noteCompared notes the time of a comparison.
-func (p *publisher) noteCompared(at swim.Instant) {
-	isNear := new(atomic.Bool) // the timer must not keep a closed node in memory
-	time.AfterFunc(at.Add(compareRest-compareSoon).Sub(p.loop.Clock()), func() { isNear.Store(true) })
-	p.compared, p.isCompareNear = at, isNear
-}
-
-// isIdle reports whether it is clear, without reading the clock, that no notification or comparison is due.
-func (p *publisher) isIdle() bool {
-	return !p.arrivals.hasReady() && p.arrivals.due == loop.Never && !p.isCompareNear.Load() && p.compareDue() == p.compared.Add(compareRest)
 }
 
 // compare makes the view hold ourselves and the known members, without hidden members.
