@@ -130,40 +130,98 @@ func (c *Endpoint) Call(ctx context.Context, to swim.ID, question []byte, answer
 func (c *Endpoint) call(ctx context.Context, to swim.ID, body []byte, answerSize int, mayRelay bool) ([]byte, error) {
 	p := path{to, max(len(body), answerSize) > c.cfg.Room-pieceHead}
 	ways, known := c.ways(p)
-	isFirstCopy, isBulk := ctx.Value(bulkKey{}).(bool)
+	a := attempt{to: to, body: body, answerSize: answerSize}
+	a.isFirstCopy, a.isBulk = ctx.Value(bulkKey{}).(bool)
+	var o outcome
+	switch {
+	case !mayRelay:
+		o = c.tryWays(ctx, a, slices.DeleteFunc(slices.Clone(ways), func(w way) bool { return w == byRelay }), swim.ID{})
+	case ways[0] == byRelay:
+		o = c.hedge(ctx, a, ways[1:], known.via)
+	default:
+		o = c.tryWays(ctx, a, ways, swim.ID{})
+	}
+	switch {
+	case o.isAnswer() && o.way != ways[0]:
+		c.setDetour(p, detour{o.way, o.via, time.Now().Add(detourTime * c.cfg.RoundTrip)})
+	case o.isExhausted:
+		c.setDetour(p, detour{})
+	}
+	return o.answer, o.err
+}
+
+// An outcome is the end of trying some ways.
+type outcome struct {
+	answer      []byte
+	err         error
+	way         way // that has brought the answer
+	via         swim.ID
+	isExhausted bool // all ways have failed
+}
+
+func (o outcome) isAnswer() bool { return o.err == nil || errors.Is(o.err, ErrOlder) }
+
+// tryWays tries some ways in turn. The third member is via, or a random one if that is zero.
+func (c *Endpoint) tryWays(ctx context.Context, a attempt, ways []way, via swim.ID) outcome {
 	var failed error
-	for i, w := range ways {
-		var answer []byte
-		var err error
+	for _, w := range ways {
+		o := outcome{way: w}
 		switch {
-		case w == byRelay && !mayRelay, w != byRelay && errors.Is(failed, errUnknown):
-			continue
 		case w == byRelay:
-			answer, known.via, err = c.relay(ctx, known.via, to, body, answerSize)
+			o.answer, o.via, o.err = c.relay(ctx, via, a.to, a.body, a.answerSize)
+		case errors.Is(failed, errUnknown):
+			continue
 		default:
-			answer, err = c.direct(ctx, w, attempt{to, body, answerSize, isBulk, isFirstCopy, failed != nil})
+			o.answer, o.err = c.direct(ctx, w, a)
 		}
-		if err == nil || errors.Is(err, ErrOlder) {
-			if i > 0 {
-				c.setDetour(p, detour{w, known.via, time.Now().Add(detourTime * c.cfg.RoundTrip)})
-			}
-			return answer, err
+		switch {
+		case o.isAnswer():
+			return o
+		case ctx.Err() != nil:
+			return outcome{err: context.Cause(ctx)}
+		case errors.Is(o.err, errFailed) && w != byRelay: // it arrived, so another way has the same result
+			return o
 		}
-		if ctx.Err() != nil {
-			return nil, context.Cause(ctx)
-		}
-		if errors.Is(err, errFailed) && w != byRelay { // it arrived, so another way has the same result
-			return nil, err
-		}
-		if stalled, ok := ctx.Value(stalledKey{}).(func()); ok && !errors.Is(err, errors.ErrUnsupported) {
+		if stalled, ok := ctx.Value(stalledKey{}).(func()); ok && !errors.Is(o.err, errors.ErrUnsupported) {
 			stalled()
 		}
-		if failed == nil || errors.Is(err, errUnknown) {
-			failed = err
+		if a.isRepeat = true; failed == nil || errors.Is(o.err, errUnknown) {
+			failed = o.err
 		}
 	}
-	c.setDetour(p, detour{})
-	return nil, failed
+	return outcome{err: failed, isExhausted: true}
+}
+
+// hedge calls through the third member that worked last time. If that has not answered within a round trip, it also
+// tries the direct ways. They may have recovered long ago, and it takes seconds to find that the third member has failed.
+func (c *Endpoint) hedge(ctx context.Context, a attempt, direct []way, via swim.ID) outcome {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var relayed outcome
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		if relayed = c.tryWays(ctx, a, []way{byRelay}, via); relayed.isAnswer() {
+			cancel()
+		}
+	}()
+	select {
+	case <-done:
+		if !relayed.isExhausted {
+			return relayed
+		}
+	case <-time.After(c.cfg.RoundTrip):
+	}
+	second := a
+	second.isRepeat = true
+	o := c.tryWays(WhenStalled(ctx, func() {}), second, direct, swim.ID{}) // these are expected to fail
+	if !o.isExhausted {
+		cancel()
+	}
+	if <-done; relayed.isAnswer() || o.isExhausted {
+		return relayed
+	}
+	return o
 }
 
 // ways returns the ways in the order in which to try them.

@@ -24,6 +24,7 @@ type network struct {
 	noDatagrams, noStreams bool
 	isCut                  bool // between 0 and 1
 	isOlder                bool // number 1
+	hasNoRelay             bool // number 2 is silent
 	loss                   int  // of 100 datagrams
 	work                   time.Duration
 
@@ -66,8 +67,11 @@ func (n *network) start(t *testing.T) *Endpoint {
 				return feature.Ours, nil
 			},
 			Stream: func(ctx context.Context, to swim.ID, call StreamCall) ([]byte, error) {
-				if n.noStreams {
-					time.Sleep(call.Timeout)
+				if n.noStreams || n.hasNoRelay && to == member(2) {
+					select {
+					case <-time.After(call.Timeout):
+					case <-ctx.Done():
+					}
 					return nil, errSilent
 				}
 				return n.couriers[numberOf(to)].Answer(ctx, swim.ID{}, call.Body), nil
@@ -83,7 +87,7 @@ func (n *network) send(t *testing.T, from, to int, body []byte) {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if body == nil || n.noDatagrams || n.random.IntN(100) < n.loss {
+	if body == nil || n.noDatagrams || n.hasNoRelay && to == 2 || n.random.IntN(100) < n.loss {
 		return
 	}
 	for range 1 + n.random.IntN(2) { // some come twice, and out of order
@@ -130,6 +134,41 @@ func TestWayThatWorkedIsTriedFirst(t *testing.T) {
 			if _, err := c.Call(t.Context(), member(1), nil, 0); err != nil || time.Since(began) != want {
 				t.Errorf("took %v, want %v: %v", time.Since(began), want, err)
 			}
+		}
+	})
+}
+
+func TestThirdMemberThatFailsDelaysOneCallByARoundTrip(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &network{isCut: true}
+		c := n.start(t)
+		if _, err := c.Call(t.Context(), member(1), nil, 0); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		n.mu.Lock()
+		n.isCut, n.hasNoRelay = false, true
+		n.mu.Unlock()
+		for _, want := range []time.Duration{roundTrip, 0} {
+			began := time.Now()
+			if _, err := c.Call(t.Context(), member(1), nil, 0); err != nil || time.Since(began) > want+roundTrip/10 {
+				t.Errorf("took %v, want %v: %v", time.Since(began), want, err)
+			}
+		}
+	})
+}
+
+func TestSlowThirdMemberIsKeptWhileNoOtherWayWorks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := (&network{isCut: true, work: 3 * roundTrip}).start(t)
+		if _, err := c.Call(t.Context(), member(1), nil, 0); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Call(WhenStalled(t.Context(), func() { t.Error("the call has stalled") }), member(1), nil, 0); err != nil {
+			t.Fatal(err)
+		}
+		if ways, _ := c.ways(path{to: member(1)}); ways[0] != byRelay {
+			t.Errorf("the ways are %v", ways)
 		}
 	})
 }
