@@ -183,7 +183,11 @@ func (c *cluster) outrunRate() {
 func (c *cluster) changeTags() {
 	p, size := c.anyProcess(), pick(c.rand, 5, 200, selkie.MaxMetadata-100, selkie.MaxMetadata+1)
 	if !c.hasStreams() && size <= selkie.MaxMetadata {
-		size = min(size, 1000) // larger tags do not reach a member without streams
+		// Only a name and tags that fit into a datagram reach a member without streams. Such a member refuses more of its
+		// own, but another one has to leave room for its services.
+		if size = min(size, 1000); p.host.hasStreams {
+			size = min(size, 700)
+		}
 	}
 	tag := string(payload(c.rand.IntN(1000), size))
 	err := p.SetTag("tag", tag)
