@@ -408,15 +408,16 @@ func (n *Node) handOver(ctx context.Context, most time.Duration) error {
 	if err := replication.AwaitJoinedOrSent(ctx, n.maps.replicated, n.broadcasts); err != nil {
 		return errors.Join(ErrUnconfirmed, n.whyNotReady(notReady), err)
 	}
-	parts := []func(context.Context) error{n.maps.replicated.HandOver, n.broadcasts.HandOver}
-	failed := make([]error, len(parts))
+	var mapsErr, broadcastsErr error
 	var all sync.WaitGroup
-	for i, part := range parts {
-		all.Go(func() { failed[i] = part(ctx) })
-	}
+	all.Go(func() { mapsErr = n.maps.replicated.HandOver(ctx) })
+	all.Go(func() { broadcastsErr = n.broadcasts.HandOver(ctx) })
 	all.Wait()
-	failed = append(failed, n.deliveries.HandOver(ctx)) // last, because handlers go on answering
-	if err := errors.Join(failed...); err != nil {
+	deliveriesErr := n.deliveries.HandOver(ctx) // after these, because handlers go on answering
+	if broadcastsErr == nil {
+		broadcastsErr = n.broadcasts.HandOver(ctx) // for the members that have come back meanwhile
+	}
+	if err := errors.Join(mapsErr, broadcastsErr, deliveriesErr); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
 	}
 	return nil

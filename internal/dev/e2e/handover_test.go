@@ -67,6 +67,38 @@ func TestLeaveHandsOverWritesAndBroadcasts(t *testing.T) {
 	}
 }
 
+// The broadcasts are confirmed at once, but the write has to wait for the member that returns, which reads slowly.
+func TestLeaveHandsOverBroadcastsToAMemberThatReturnsMeanwhile(t *testing.T) {
+	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+		silent, leaver, absent := nodes[0], nodes[1], nodes[2]
+		cutOff := func(n *selkie.Node) {
+			at := n.Self().Addr()
+			cutWhere(network, func(from, to netip.AddrPort) bool { return from == at || to == at })
+		}
+		countMessages(silent)
+		var got atomic.Int64
+		nodetest.Receive(absent, func(selkie.Message) {
+			time.Sleep(100 * time.Millisecond)
+			got.Add(1)
+		})
+		cutOff(absent)
+		timeUntil(nodes[:2], 0, func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Down) == 1 })
+		for range 20 {
+			assert.Must(t, leaver.Broadcast(nil))
+		}
+		time.Sleep(time.Second / 2)
+		cutOff(silent)
+		assert.Must(t, leaver.Map("m").Set("k", nil))
+		left := make(chan error)
+		go func() { left <- leaver.Leave(t.Context()) }()
+		synctest.Wait()
+		assert.Must(t, absent.Join(t.Context(), parttest.Addr(1)))
+		assert.Must(t, <-left)
+		time.Sleep(time.Second)
+		assert.Equal(t, "broadcasts", got.Load(), 20)
+	}, func(c *selkie.Config) { c.EventBuffer = 4 })
+}
+
 func TestMemberThatIsCutOffConfirmsNothing(t *testing.T) {
 	for _, since := range []time.Duration{0, 2 * time.Minute} {
 		nodetest.OnLAN(t, 5, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"maps"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -166,13 +167,17 @@ func (b *Broadcasts) Expire() {
 
 // HandOver waits until every active member has all items, or has counted those that it missed.
 func (b *Broadcasts) HandOver(ctx context.Context) error {
-	for _, c := range b.channels() {
-		if err := c.handOver(ctx); err != nil {
-			return err
+	for {
+		for _, c := range b.channels() {
+			if err := c.handOver(ctx); err != nil {
+				return err
+			}
+		}
+		b.older.linger(ctx, b.cfg.Period)
+		if !slices.ContainsFunc(b.channels(), (*channel).isPending) { // a member may have come back meanwhile
+			return nil
 		}
 	}
-	b.older.linger(ctx, b.cfg.Period)
-	return nil
 }
 
 // BroadcastStats are the counters of [Broadcasts].

@@ -119,6 +119,12 @@ func (c *channel) awaitNewcomers(ctx context.Context, newcomers []byte) {
 	}
 }
 
+// isPending reports whether a member that is active now lacks an item.
+func (c *channel) isPending() bool {
+	c.out.update()
+	return c.out.status().lacked > 0
+}
+
 func (c *channel) handOver(ctx context.Context) error {
 	if at := c.relayedAt.Load(); at != nil { // relays name no newcomers, so gossip gets the time to do that
 		_ = sleep(ctx, time.Until(at.Add(min(c.out.period, time.Second)/2)), nil) // the loop reports the end of the context
