@@ -26,6 +26,8 @@ type star struct {
 	delay   time.Duration // of an answer
 	isOlder bool          // the others say nothing about their functions, like release 0.3
 	calls   atomic.Int64
+
+	isSending bool // the others say that their writes are slow to reach us
 }
 
 func (s *star) Members() Members                 { return s.members }
@@ -44,6 +46,9 @@ func (s *star) Call(ctx context.Context, to swim.ID, question []byte, _ int) ([]
 	answer, err := Answer(s.others[to], nil, swim.ID{}, question)
 	if err == nil && s.isOlder {
 		answer[8] &^= flagFunctions | flagNoFunctions
+	}
+	if err == nil && s.isSending {
+		answer[8] |= flagSending
 	}
 	return answer, err
 }

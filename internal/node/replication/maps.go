@@ -46,7 +46,7 @@ type Maps struct {
 	unconfirmed  unconfirmed
 	unmerged     unmerged
 
-	nextRepair time.Time                 // in a large cluster whose maps keep changing; Run owns it
+	nextRepair time.Time                 // zero unless a repair has been postponed; Run owns it
 	crashedAt  atomic.Pointer[time.Time] // of another member, the latest time
 
 	gossiper gossiper

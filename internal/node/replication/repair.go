@@ -168,7 +168,7 @@ func (m *Maps) Run(ctx context.Context) {
 	}
 }
 
-// fluxPeriods is the least number of periods between two repairs in a large cluster whose maps keep changing.
+// fluxPeriods is for how many periods writes that are on their way postpone a repair, at least. At most it is twice that.
 const fluxPeriods = 30
 
 // crashPeriods is for how many periods after a crash repairs are as frequent as in a small cluster.
@@ -193,7 +193,13 @@ func (m *Maps) isInFlux(d digest) bool {
 		return false
 	case replica.IsSettled(d.sum&ours.Digest(m.cfg.Now())) || m.cluster.Tree() == nil:
 		return false
-	case m.nextRepair.IsZero():
+	}
+	return m.postponeRepair()
+}
+
+// postponeRepair reports whether a repair may still wait for writes that are on their way. Some may always be.
+func (m *Maps) postponeRepair() bool {
+	if m.nextRepair.IsZero() {
 		m.nextRepair = time.Now().Add(fluxPeriods*m.cfg.Period + rand.N(fluxPeriods*m.cfg.Period))
 	}
 	return time.Now().Before(m.nextRepair)
@@ -215,12 +221,17 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 	if isComplete && !differs {
 		return
 	}
-	m.nextRepair = time.Time{}
 	// Entries would travel twice while the member is still copying, or while writes between us are on their way.
-	goesOn := func(flags byte) bool {
-		return !isComplete || flags&(flagComplete|flagSending) == flagComplete && !m.out.isBehind(d.from)
+	var isDeclined bool
+	_, err := m.runRepair(ctx, m.store.NewRepair(), d.from, func(flags byte) bool {
+		hasBacklog := flags&flagSending != 0 || m.out.isBehind(d.from)
+		isDeclined = isComplete && (flags&flagComplete == 0 || hasBacklog && m.postponeRepair())
+		return !isDeclined
+	})
+	if !isDeclined {
+		m.nextRepair = time.Time{}
 	}
-	switch _, err := m.runRepair(ctx, m.store.NewRepair(), d.from, goesOn); {
+	switch {
 	case !errors.Is(err, rpc.ErrOlder):
 	case differs:
 		m.sketch(d.from)

@@ -1,0 +1,52 @@
+package replication
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
+)
+
+func TestBacklogPostponesARepairOnlyForAWhile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStar(t, nil)
+		m, other := s.newMaps(nil), s.members.Active()[0]
+		s.others[other].With(func(store *replica.Store) { _, _ = store.Set(time.Now(), "plain", "missed", nil) })
+		s.isSending = true
+		if took := timeToRepair(t, m, s.others[other], other); took < fluxPeriods*time.Second || took > 3*fluxPeriods*time.Second {
+			t.Errorf("the repair came after %v", took)
+		}
+	})
+}
+
+func TestRepairThatIsDeclinedStaysDue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStar(t, nil)
+		m, other := s.newMaps(nil), s.members.Active()[0]
+		s.others[other].With(func(store *replica.Store) { _, _ = store.Set(time.Now(), "plain", "missed", nil) })
+		s.others[other].SetIncomplete()
+		s.others[other].cfg.IsSearching = func() bool { return true }
+		time.Sleep(time.Minute)
+		due := time.Now()
+		m.nextRepair = due
+		m.compare(t.Context(), digest{other, s.others[other].Status().Digest(time.Now())})
+		if s.calls.Load() != 1 || !m.nextRepair.Equal(due) {
+			t.Errorf("after %d calls the next repair is due at %v, want %v", s.calls.Load(), m.nextRepair, due)
+		}
+	})
+}
+
+// timeToRepair gives m the digest of another member once a second, until their entries are equal.
+func timeToRepair(t *testing.T, m, other *Maps, id swim.ID) time.Duration {
+	t.Helper()
+	for began := time.Now(); time.Since(began) < time.Hour; time.Sleep(time.Second) {
+		sum := other.Status().Digest(time.Now())
+		if m.compare(t.Context(), digest{id, sum}); m.Status().Matches(sum) {
+			return time.Since(began)
+		}
+	}
+	t.Fatal("no repair within an hour")
+	return 0
+}
