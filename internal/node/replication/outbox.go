@@ -65,6 +65,12 @@ type cursor struct {
 	isOlder   bool   // the relays do not serve it
 }
 
+func (c *cursor) noteSilence() {
+	if c.silent.IsZero() {
+		c.silent = time.Now()
+	}
+}
+
 // A batch is all the items that a member lacks.
 type batch[T any] struct {
 	items       []item[T]
@@ -203,7 +209,11 @@ func (o *outbox[T]) startAll() (count int) {
 		o.rewind()
 	}
 	for _, c := range o.cursors {
-		if c.member.Active() && c.taken < o.last() && c.cancel == nil && o.isDirect(c) {
+		switch {
+		case !c.member.Active() || c.taken >= o.last() || c.cancel != nil || !o.isDirect(c):
+		case o.mustRefuteFirst(c):
+			c.noteSilence()
+		default:
 			o.start(c)
 			count++
 		}
@@ -310,9 +320,7 @@ func (o *outbox[T]) note(c *cursor, to swim.ID, b batch[T], r receipt, err error
 	defer o.mu.Unlock()
 	o.resign(c)
 	if err != nil {
-		if c.silent.IsZero() {
-			c.silent = time.Now()
-		}
+		c.noteSilence()
 		return
 	}
 	c.taken, c.silent, c.isOlder = max(c.taken, b.after+uint64(r.taken)), time.Time{}, o.cluster.CannotRelay(c.member.ID)

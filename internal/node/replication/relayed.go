@@ -114,13 +114,18 @@ func (o *outbox[T]) rewind() {
 	o.work.Notify()
 }
 
-// isDirect reports whether a member that lacks items is to get them from us. In a large cluster a suspect has to refute
-// first, or all writers would call each member that dies.
+// isDirect reports whether a member that lacks items is to get them from us.
 func (o *outbox[T]) isDirect(c *cursor) bool {
 	if o.relayed.view == nil || c.isOlder {
 		return true
 	}
-	return c.taken < max(o.relayed.judged, c.unrelayed, o.dropped) && c.member.State == swim.Alive
+	return c.taken < max(o.relayed.judged, c.unrelayed, o.dropped)
+}
+
+// mustRefuteFirst reports whether a member is a suspect in a large cluster. It counts as silent without being called, or
+// all writers would call each member that dies.
+func (o *outbox[T]) mustRefuteFirst(c *cursor) bool {
+	return o.relayed.view != nil && !c.isOlder && c.member.State == swim.Suspect
 }
 
 // sendFirstCopies sends directly to some members nearby while somebody waits for the items to be safe.

@@ -1,0 +1,69 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/replication/tree"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A relayedPair is a pair that hands its broadcasts to a relay, which cannot reach the other member.
+type relayedPair struct {
+	*pair
+	relay *tree.Relay
+}
+
+func newRelayedPair(t *testing.T) *relayedPair {
+	p := &relayedPair{pair: &pair{t: t}}
+	p.startOther(nil)
+	p.relay = tree.New(tree.Config{
+		View: p.Tree, IsOlder: p.CannotRelay, BatchSize: p.Window, HasBacklog: func() bool { return false }, Go: p.Go, Period: time.Second,
+		Call: func(context.Context, swim.ID, []byte, func()) ([]byte, error) { return nil, errors.New("no answer") },
+	})
+	return p
+}
+
+func (p *relayedPair) Relay() *tree.Relay { return p.relay }
+
+func (p *relayedPair) Tree() *tree.View {
+	self, _ := swim.NewID(netip.MustParseAddrPort("192.0.2.2:7946"), 1)
+	return tree.NewView(self, p.Members(), tree.DefaultShape)
+}
+
+func (p *relayedPair) setState(state swim.State) {
+	id := p.Members().Active()[0]
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.members = Members{id.Addr(): {ID: id, State: state}}
+}
+
+func TestSuspectHoldsTheOutboxNoLongerThanASilentMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newRelayedPair(t)
+		p.setState(swim.Suspect)
+		b := NewBroadcasts(p, BroadcastsConfig{Period: time.Second, Limit: 1, HasJoined: func() bool { return true }})
+		add := func(after time.Duration, want error) {
+			t.Helper()
+			time.Sleep(after)
+			if err := b.Add("", nil); !errors.Is(err, want) {
+				t.Errorf("got %v, want %v", err, want)
+			}
+		}
+		add(0, nil)
+		add(silenceTimeout(time.Second), swim.ErrFull)
+		add(5*time.Second, nil)
+
+		p.setState(swim.Alive)
+		time.Sleep(5 * time.Second)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if missed := p.other.Stats().Missed; len(p.got) != 1 || missed != 1 {
+			t.Errorf("after refuting, it gets %d broadcasts and misses %d", len(p.got), missed)
+		}
+	})
+}
