@@ -21,7 +21,7 @@ const (
 	// VersionQuestion is answered with a [Version].
 	VersionQuestion = "\x00selkie version"
 	// SurveyQuestion asks a node to ping members, and is answered with a [Survey]. Their addresses follow,
-	// with spaces between them. Without any it pings all members.
+	// with spaces between them. Without any it pings all members, unless that would take a handshake with each.
 	SurveyQuestion = "\x00selkie survey "
 	// MaxSurveyed is the most addresses in a question.
 	MaxSurveyed = 24
@@ -29,6 +29,8 @@ const (
 	pingTime    = 3 * time.Second // for one ping, which is repeated every second
 	pingsAtOnce = 64
 	maxTried    = 6
+	// maxHandshakes replaces maxTried where connections are scarce, and then also limits the pings to active members.
+	maxHandshakes = 3
 )
 
 // A Version is the answer to [VersionQuestion], in JSON.
@@ -78,6 +80,9 @@ type Node struct {
 	Ping     func(context.Context, swim.ID) (time.Duration, error)
 	Try      func(swim.ID) Paths
 	Problems []string
+
+	// SavesConnections says that the cluster is too large for every member to connect to all others.
+	SavesConnections bool
 }
 
 // Answer answers a payload for which [IsQuestion] holds. A survey leaves out members that have left.
@@ -91,7 +96,7 @@ func (n Node) Answer(ctx context.Context, question []byte) ([]byte, error) {
 		return nil, fmt.Errorf("a survey names at most %d members", MaxSurveyed)
 	}
 	s, digest := Survey{Clock: time.Now(), Problems: n.Problems}, fnv.New32a()
-	var targets, active []swim.ID
+	var chosen []swim.Member[swim.ID]
 	for _, m := range n.Members {
 		at := m.ID.Addr().AddrPort().String()
 		if m.Active() {
@@ -99,14 +104,12 @@ func (n Node) Answer(ctx context.Context, question []byte) ([]byte, error) {
 			fmt.Fprintln(digest, at)
 		}
 		if m.ID != n.Self && m.State != swim.Left && (addrs == "" || slices.Contains(named, at)) {
-			targets = append(targets, m.ID)
-			if m.Active() {
-				active = append(active, m.ID)
-			}
+			chosen = append(chosen, m)
 		}
 	}
-	if s.RTTs = n.pingAll(ctx, targets); addrs == "" { // after the pings, which the streams of all would delay
-		s.Paths = n.tryNext(active)
+	pinged, tried := n.targets(chosen, n.SavesConnections && addrs == "")
+	if s.RTTs = n.pingAll(ctx, pinged); addrs == "" { // after the pings, which the streams of all would delay
+		s.Paths = n.tryAll(tried)
 	}
 	if err := ctx.Err(); err != nil { // trials that were cut short say nothing
 		return nil, err
@@ -115,10 +118,23 @@ func (n Node) Answer(ctx context.Context, question []byte) ([]byte, error) {
 	return json.Marshal(s)
 }
 
-// tryNext tries the members that follow our address. So in a cluster of any size each is tried equally often.
-func (n Node) tryNext(ids []swim.ID) map[string]Paths {
-	first, _ := slices.BinarySearchFunc(ids, n.Self, func(a, b swim.ID) int { return a.Addr().Compare(b.Addr()) })
-	ids = slices.Concat(ids[first:], ids[:first])[:min(len(ids), maxTried)]
+// targets returns the members to ping, and those whose other paths are tried. The latter are the active ones that
+// follow our address, so in a cluster of any size each is tried equally often. If isSparse, the pings end with them.
+func (n Node) targets(members []swim.Member[swim.ID], isSparse bool) (pinged, tried []swim.ID) {
+	first, _ := slices.BinarySearchFunc(members, n.Self.Addr(), func(m swim.Member[swim.ID], at swim.Addr) int { return m.ID.Addr().Compare(at) })
+	for _, m := range slices.Concat(members[first:], members[:first]) {
+		if isSparse && len(tried) == maxHandshakes {
+			break
+		}
+		if pinged = append(pinged, m.ID); m.Active() && len(tried) < maxTried {
+			tried = append(tried, m.ID)
+		}
+	}
+	return pinged, tried
+}
+
+// tryAll returns what fails on the way to each of some members.
+func (n Node) tryAll(ids []swim.ID) map[string]Paths {
 	results := make([]Paths, len(ids))
 	var all sync.WaitGroup
 	for i, id := range ids {

@@ -16,6 +16,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/tcp"
 )
@@ -145,6 +146,31 @@ func TestFigureOfHandshakes(t *testing.T) {
 		}
 		for _, n := range c.nodes {
 			nodetest.WantStates(t, n, selkie.Alive, len(c.nodes))
+		}
+	})
+}
+
+func TestSurveyOfALargeClusterTakesFewHandshakes(t *testing.T) {
+	const size = 45
+	synctest.Test(t, func(t *testing.T) {
+		c := &tlsCrowd{}
+		c.join(t, size)
+		time.Sleep(10 * time.Second)
+		before, tested := c.handshakes.Load(), make(map[string]int)
+		for r := range c.nodes[0].RequestAll(t.Context(), []byte(inspect.SurveyQuestion), c.nodes[0].Members()) {
+			survey, ok := inspect.ParseSurvey(r.Payload)
+			if !ok {
+				t.Fatalf("survey of %v: %v", r.Member, r.Err)
+			}
+			for at, rtt := range survey.RTTs {
+				if paths, isTried := survey.Paths[at]; rtt >= 0 && isTried && paths == (inspect.Paths{}) {
+					tested[at]++
+				}
+			}
+		}
+		assert.AtMost(t, "handshakes per member", int(c.handshakes.Load()-before)/size, 8)
+		for i := range size {
+			assert.Equal(t, "working paths to "+parttest.Addr(i), tested[parttest.Addr(i)], 3)
 		}
 	})
 }
