@@ -23,6 +23,12 @@ type credential struct {
 
 func (c *credential) equals(o *credential) bool { return isSameChain(c.certificate, o.certificate) }
 
+// hasEnded reports whether the certificate is revoked or out of date.
+func (c *credential) hasEnded() bool {
+	why := causeOf(c.unusable)
+	return why == revoked || why == outOfDate
+}
+
 // judge finds out whether a member with these settings would accept a certificate of ours, in both directions. The
 // handshake is skipped for one that has passed it before.
 func (s *settings) judge(own tls.Certificate, hasPassed bool) (*credential, error) {

@@ -21,7 +21,7 @@ func newSettings(cfg *tls.Config, own *tls.Certificate, old *settings) (s *setti
 	if s.given, err = s.judge(*own, slices.ContainsFunc(inherited, isOwn)); err != nil {
 		return nil, err
 	}
-	if why := causeOf(s.given.unusable); old != nil && isOwn(old.credential) && (why == revoked || why == outOfDate) {
+	if old != nil && isOwn(old.credential) && s.given.hasEnded() {
 		inherited = nil // the renewal had succeeded, and access is meant to end with this certificate
 	}
 	for _, before := range slices.DeleteFunc(inherited, isOwn) {

@@ -194,3 +194,20 @@ func TestRevokedMemberDoesNotReturnWithItsPreviousCertificate(t *testing.T) {
 		})
 	}
 }
+
+// A member that could keep such connections but open no others would refute its suspicions for hours.
+func TestExpiryAlsoEndsTheConnectionsThatHaveAnEarlierCertificate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, next, network := certtest.NewCA("old"), certtest.NewCA("next"), mem.NewNetwork()
+		a, b := withFiles(t, network, 1, old.Issue(certtest.Member()), old), withFiles(t, network, 2, old.Issue(certtest.Member()), old)
+		wantContact(t, a.end, b.end, 1)
+		short := certtest.Member()
+		short.NotAfter = time.Now().Add(10 * time.Second)
+		next.Issue(short).Write(a.dir, old, next)
+		wantContact(t, a.end, b.end, 5) // b does not trust it, so the connection keeps the earlier one
+		time.Sleep(time.Until(short.NotAfter) + 2*watchEvery)
+		if open := a.Status().Conns; open != 0 {
+			t.Errorf("%d connections are still open", open)
+		}
+	})
+}

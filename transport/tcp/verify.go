@@ -229,7 +229,7 @@ func (s *settings) stillAdmits(c *conn) bool {
 	switch {
 	case p == nil: // in its handshake
 		return true
-	case now.After(p.own.leaf.NotAfter):
+	case now.After(p.own.leaf.NotAfter), s.hasEnded() && !p.own.equals(s.credential):
 		return false
 	case p.by == s && !now.After(p.limit.NotAfter):
 		return true
