@@ -39,8 +39,9 @@ type StreamsConfig struct {
 	OnlyTCP    bool // the transport opens connections in a way of its own
 	// MayKeep reports whether a member is known to read further messages from a stream. It does not wait.
 	MayKeep func(swim.ID) bool
-	// Failed, if set, is told of a member to which a stream did not open, or not soon. It may wait.
-	Failed func(swim.ID)
+	// Failed, if set, is told of a member to which a stream did not open, or not soon, or has stalled. isBlocked says
+	// that the application's data is stuck as it would be behind a firewall. It may wait.
+	Failed func(to swim.ID, isBlocked bool)
 	// Stranger is told of a node that we have dialled, and that uses another transport. It may wait.
 	Stranger func(net.Addr, tcplink.Kind)
 
@@ -132,7 +133,8 @@ func (s *Streams) Ask(ctx context.Context, to swim.ID, question Question, handle
 	defer cancel(nil)
 	defer context.AfterFunc(s.cfg.Context, func() { cancel(s.cfg.Closed) })()
 	if question.Opening > 0 {
-		question.watchdog = startWatchdog(question, &s.asking, func() { cancel(errStalled) })
+		hasData := question.Flight != nil
+		question.watchdog = startWatchdog(question, &s.asking, func() { cancel(errStalled) }, func() { s.report(to, hasData, true) })
 		defer question.watchdog.stop()
 	}
 	for try := range streamTries {
@@ -154,11 +156,15 @@ func (s *Streams) AskOnce(ctx context.Context, to swim.ID, question Question, ha
 }
 
 func (s *Streams) askAnew(ctx context.Context, to, keepFor swim.ID, question Question, handle func(Message) error) error {
-	if s.cfg.Failed != nil && !isPacket(question.Head) { // a probe fails whenever a member is down
-		question.unopened = time.AfterFunc(slowOpening, func() { s.cfg.Failed(to) })
+	var isConnected atomic.Bool
+	if !isPacket(question.Head) { // a probe fails whenever a member is down
+		hasData := question.Flight != nil
+		// A busy member still accepts connections at once, and only its greeting is late.
+		report := func() { s.report(to, hasData, !isConnected.Load()) }
+		question.unopened = time.AfterFunc(slowOpening, report)
 		defer func() {
 			if question.unopened.Stop() && ctx.Err() == nil {
-				s.cfg.Failed(to)
+				report()
 			}
 		}()
 	}
@@ -166,7 +172,16 @@ func (s *Streams) askAnew(ctx context.Context, to, keepFor swim.ID, question Que
 	if err != nil {
 		return err
 	}
+	isConnected.Store(true)
 	return s.talk(ctx, &Stream{conn: conn}, keepFor, question, handle)
+}
+
+// report calls Failed. Streams without the application's data never count as blocked, because a mass join delays many
+// of them. Neither do those of a transport whose Dial includes a handshake.
+func (s *Streams) report(to swim.ID, hasData, isStuck bool) {
+	if s.cfg.Failed != nil {
+		s.cfg.Failed(to, hasData && isStuck && !s.cfg.OnlyTCP)
+	}
 }
 
 // mayKeep reports whether a message may use a kept stream. A probe has to test the port itself.
@@ -212,7 +227,12 @@ func (e *DialError) Unwrap() error { return e.Cause }
 // AskAddress sends a message over a new stream to whichever node is at an address, and passes each answer to handle.
 // The error is a [*DialError] if no connection opens.
 func (s *Streams) AskAddress(ctx context.Context, at netip.AddrPort, question []byte, handle func(Message) error) error {
-	conn, err := s.Dial(ctx, at)
+	return s.AskAddressWithin(ctx, ctx, at, question, handle)
+}
+
+// AskAddressWithin is like AskAddress, but the connection has to open before connecting ends, which is derived from ctx.
+func (s *Streams) AskAddressWithin(ctx, connecting context.Context, at netip.AddrPort, question []byte, handle func(Message) error) error {
+	conn, err := s.Dial(connecting, at)
 	if err != nil {
 		return &DialError{err}
 	}

@@ -40,6 +40,7 @@ type Checker struct {
 	isLate       bool                 // the ack of the running probe
 	wasLate      bool                 // that of the one before
 	hasSymptom   bool                 // the next round has another reason than a join
+	block        block                // unless there is none, the next round does not wait until the node is calm
 	isReached    bool                 // a datagram or stream of a member has arrived
 }
 
@@ -112,6 +113,15 @@ func (p *Checker) Suspect() { p.SuspectWith(swim.ID{}) }
 func (p *Checker) SuspectWith(id swim.ID) {
 	p.hasSymptom = true
 	p.monitor.Suspect(p.env.Clock(), id)
+}
+
+// StreamFailed asks for a check that begins with a member. If the stream seems blocked, the check does not wait
+// until the node is calm, because a node whose data fills its link may never be.
+func (p *Checker) StreamFailed(to swim.ID, isBlocked bool) {
+	p.SuspectWith(to)
+	if isBlocked {
+		p.block, p.resumes = outgoingBlock, 0
+	}
 }
 
 // FollowProbe asks for a check if the acks of two probes in a row are late. One is no symptom: its target may
@@ -206,15 +216,16 @@ func (p *Checker) Run() {
 	if p.self = self; p.Due() == loop.Never || p.env.Clock() < p.Due() {
 		return
 	}
-	if wait := p.turn.Wait(); wait > 0 {
+	wait := p.turn.Wait()
+	if wait > 0 && p.block == noBlock {
 		p.resumes = p.env.Clock().Add(wait)
 		return
 	}
 	if p.reliesOnEvidence() {
 		return
 	}
-	p.hasSymptom = false
-	isForced := !p.budget.IsCalm()
+	r := round{self: self.ID, isForced: wait == 0 && !p.budget.IsCalm(), expected: p.block}
+	p.hasSymptom, p.block = false, noBlock
 	witnesses := p.monitor.Begin(p.candidates())
 	if !self.Active() {
 		witnesses = nil
@@ -234,21 +245,35 @@ func (p *Checker) Run() {
 			}
 		}
 	}
-	p.env.Go(func() {
-		results := make([]reach.Trial, len(witnesses))
-		var all sync.WaitGroup
-		for i, w := range witnesses {
-			all.Go(func() { results[i] = p.trials.run(self.ID, w) })
+	p.env.Go(func() { p.runRound(r, witnesses) })
+}
+
+// A round has what was known when some trials began.
+type round struct {
+	self     swim.ID
+	isForced bool // it has waited in vain for the node to be calm, so its results count in any case
+	expected block
+}
+
+// runRound tries the witnesses, and passes the results to the loop. Any goroutine but the loop may call it.
+func (p *Checker) runRound(r round, witnesses []reach.Witness) {
+	results, blocks := make([]reach.Trial, len(witnesses)), make([]block, len(witnesses))
+	var all sync.WaitGroup
+	for i, w := range witnesses {
+		all.Go(func() { results[i], blocks[i] = p.trials.run(r.self, w, r.expected) })
+	}
+	if all.Wait(); p.env.Context().Err() != nil {
+		return
+	}
+	found := slices.Max(blocks)
+	p.env.DoIfOpen(func() {
+		if !r.isForced && p.mayBeOurDelay(results, found) {
+			p.block = max(p.block, r.expected)
+			p.monitor.Abandon(p.env.Clock())
+			return
 		}
-		if all.Wait(); p.env.Context().Err() == nil {
-			p.env.DoIfOpen(func() {
-				if !isForced && p.mayBeOurDelay(results) {
-					p.monitor.Abandon(p.env.Clock())
-					return
-				}
-				p.finish(results)
-			})
-		}
+		p.block = max(p.block, found)
+		p.finish(results)
 	})
 }
 
@@ -268,12 +293,12 @@ func (p *Checker) reliesOnEvidence() bool {
 }
 
 // mayBeOurDelay reports whether the node's own load could explain a failure of some trials. A full link still lets
-// single packets through, so it explains only a connection that opens and then stalls.
-func (p *Checker) mayBeOurDelay(results []reach.Trial) bool {
+// single packets through, so it explains only a connection that opens and then stalls. No load explains a block.
+func (p *Checker) mayBeOurDelay(results []reach.Trial, found block) bool {
 	has := func(o reach.Outcome) bool {
 		return slices.ContainsFunc(results, func(t reach.Trial) bool { return slices.Contains(t.Outcomes[:], o) })
 	}
-	isBusy := !p.budget.IsCalm()
+	isBusy := !p.budget.IsCalm() && found == noBlock
 	return isBusy && has(reach.Silent) || (isBusy || p.budget.IsLinkFull()) && has(reach.Unanswered)
 }
 
@@ -327,6 +352,7 @@ func (p *Checker) finish(results []reach.Trial) {
 			p.misaddressed = swim.Addr{}
 		}
 	}
+	p.turn = p.budget.NewDeferral() // this round may not have waited for its turn
 	p.monitor.Finish(p.env.Clock(), results)
 	if p.awaitsSecondWitness() {
 		p.monitor.Postpone()

@@ -50,9 +50,41 @@ func (t *tester) timeoutFor(member swim.ID) time.Duration {
 	return max(t.timeout, t.requests.RoundTrips().StreamTime(member)*3/2)
 }
 
-// run tries all paths with a witness.
-func (t *tester) run(self swim.ID, w reach.Witness) reach.Trial {
-	trial := reach.Trial{Witness: w}
+// connectTime returns how much of that time a connection has to open. It needs one of the three round trips of a stream,
+// unless it includes the handshake of the transport.
+func (t *tester) connectTime(member swim.ID) time.Duration {
+	if !t.requests.HasSecondWay() {
+		return t.timeoutFor(member)
+	}
+	return max(t.timeout, 2*t.requests.RoundTrips().RetryAfter(member))
+}
+
+// A block is a sign of a firewall for TCP. In a trial, it is a connection that does not open although a datagram is
+// answered promptly. Both take one round trip, so neither a full link nor a busy machine explains that.
+type block uint8
+
+const (
+	noBlock       block = iota
+	incomingBlock       // of the connections of others
+	outgoingBlock       // of ours, and perhaps of theirs too
+)
+
+// blockOf returns the block that a trial shows, if its datagram was answered promptly.
+func blockOf(t reach.Trial) block {
+	didNotOpen := func(p reach.Path) bool { return t.Outcomes[p] == reach.Silent || t.Outcomes[p] == reach.Refused }
+	switch {
+	case didNotOpen(reach.Dial):
+		return outgoingBlock
+	case didNotOpen(reach.DialIn):
+		return incomingBlock
+	}
+	return noBlock
+}
+
+// run tries all paths with a witness. If our stream is not expected to open, the witness is asked without waiting for it.
+func (t *tester) run(self swim.ID, w reach.Witness, expected block) (trial reach.Trial, found block) {
+	trial.Witness = w
+	isPrompt := false
 	if w.ID.Addr() == self.Addr() { // both advertise it
 		trial.Outcomes[reach.Echo], trial.Outcomes[reach.Dial] = reach.Misled, reach.Misled
 	} else {
@@ -60,7 +92,9 @@ func (t *tester) run(self swim.ID, w reach.Witness) reach.Trial {
 		dialled := make(chan struct{})
 		t.env.Go(func() {
 			c := t.echo(w.ID)
-			t.awaitDial(w.ID, dialled)
+			if expected != outgoingBlock {
+				t.awaitDial(w.ID, dialled)
+			}
 			contacts <- c
 		})
 		t.env.Go(func() {
@@ -69,7 +103,7 @@ func (t *tester) run(self swim.ID, w reach.Witness) reach.Trial {
 		})
 		for range cap(contacts) { // the first way that works carries the question, and the second if need be
 			c := <-contacts
-			trial.Outcomes[c.path] = c.outcome
+			trial.Outcomes[c.path], isPrompt = c.outcome, isPrompt || c.isPrompt
 			t.askBack(self, c, &trial)
 		}
 	}
@@ -79,7 +113,10 @@ func (t *tester) run(self swim.ID, w reach.Witness) reach.Trial {
 			trial.Outcomes[reach.Echo], trial.Outcomes[reach.Dial] = reach.Untried, reach.Untried
 		}
 	}
-	return trial
+	if isPrompt {
+		found = blockOf(trial)
+	}
+	return trial, found
 }
 
 // awaitDial gives a stream the time to open, so that it carries the question. A witness ignores a question in a datagram
@@ -125,11 +162,13 @@ type contact struct {
 	member   swim.ID
 	stream   netip.AddrPort // where it was dialled
 	features feature.Set    // known after a stream
+	isPrompt bool           // a datagram was answered in half of the least time that a connection has to open
 }
 
 // echo asks in datagrams who is at the address of a member.
 func (t *tester) echo(id swim.ID) contact {
 	to, _ := identity.At(id.Addr().AddrPort(), 0) // it may have started again
+	began := time.Now()
 	answer, ok := t.repeat(link.KindWho, to, t.timeoutFor(to), func(number uint64) []byte { return binary.BigEndian.AppendUint64(nil, number) })
 	switch {
 	case !ok:
@@ -137,7 +176,8 @@ func (t *tester) echo(id swim.ID) contact {
 	case answer.From.Addr() != id.Addr():
 		return contact{path: reach.Echo, outcome: reach.Misled}
 	}
-	return contact{path: reach.Echo, outcome: reach.Works, member: answer.From}
+	isPrompt := t.requests.HasSecondWay() && time.Since(began) <= t.timeout/2
+	return contact{path: reach.Echo, outcome: reach.Works, member: answer.From, isPrompt: isPrompt}
 }
 
 // repeat sends a message until it is answered, or the time is over.
@@ -160,11 +200,13 @@ func (t *tester) dial(self swim.ID, at netip.AddrPort, want swim.ID) contact {
 	pause := max(timeout/time.Duration(t.streamTries), t.requests.RoundTrips().StreamTime(to))
 	ctx, cancel := context.WithTimeout(t.env.Context(), timeout)
 	defer cancel()
+	connecting, stop := context.WithTimeout(ctx, t.connectTime(to))
+	defer stop()
 	results := make([]contact, t.streamTries)
 	var all sync.WaitGroup
-	for i := 0; i < t.streamTries && ctx.Err() == nil; i++ {
+	for i := 0; i < t.streamTries && connecting.Err() == nil; i++ {
 		all.Go(func() {
-			if results[i] = t.dialOnce(ctx, self, at, want); results[i].outcome == reach.Works {
+			if results[i] = t.dialOnce(ctx, connecting, self, at, want); results[i].outcome == reach.Works {
 				cancel()
 			}
 		})
@@ -173,7 +215,7 @@ func (t *tester) dial(self swim.ID, at netip.AddrPort, want swim.ID) contact {
 		}
 		select {
 		case <-time.After(pause):
-		case <-ctx.Done():
+		case <-connecting.Done():
 		}
 	}
 	all.Wait()
@@ -187,11 +229,12 @@ func (t *tester) dial(self swim.ID, at netip.AddrPort, want swim.ID) contact {
 	return best
 }
 
-func (t *tester) dialOnce(ctx context.Context, self swim.ID, at netip.AddrPort, want swim.ID) contact {
+// dialOnce asks over one stream, whose connection has to open before connecting ends.
+func (t *tester) dialOnce(ctx, connecting context.Context, self swim.ID, at netip.AddrPort, want swim.ID) contact {
 	c := contact{path: reach.Dial, outcome: reach.Unanswered, stream: at}
 	to, _ := identity.At(at, 0)
 	question := t.features.AppendOurs(link.AppendMessage(nil, link.KindWho, self, to))
-	err := t.requests.Streams().AskAddress(ctx, at, question, func(m link.Message) error {
+	err := t.requests.Streams().AskAddressWithin(ctx, connecting, at, question, func(m link.Message) error {
 		c.outcome, c.member, c.features = reach.Works, m.From, feature.Read(m.Body)
 		if m.From == self || want != (swim.ID{}) && m.From.Addr() != want.Addr() {
 			c.outcome = reach.Misled
