@@ -40,7 +40,7 @@ func (r *Relay) enqueue(t task) {
 		r.links[to] = l
 		r.cfg.Go(func(ctx context.Context) { r.serve(ctx, l) })
 	}
-	if l.queue = append(l.queue, t); len(l.queue) == 1 {
+	if l.queue = append(l.queue, t); len(l.queue) == 1 || l.hasFullBatch() {
 		loop.Signal(l.wake)
 	}
 	if !r.isSupervising {
@@ -78,6 +78,8 @@ func (r *Relay) next(l *link) (q question, wait time.Duration) {
 	now, due := time.Now(), l.nextPoll
 	hasBatch := len(l.queue) > 0 && len(l.open) < maxAsked && l.untaken() == nil
 	switch {
+	case hasBatch && l.hasFullBatch():
+		due = now
 	case hasBatch:
 		due = l.nextBatch
 	case len(l.open) == 0:
@@ -95,6 +97,21 @@ func (r *Relay) next(l *link) (q question, wait time.Duration) {
 		}
 	}
 	return l.question(), 0
+}
+
+// fullBatch is from how many bytes on a batch gains nothing by waiting for more parcels. Reports come back with the answers
+// to batches, so waiting would also limit the rate of a fast sender.
+const fullBatch = 16 << 10
+
+// hasFullBatch reports whether the queue has that many bytes.
+func (l *link) hasFullBatch() bool {
+	size := 0
+	for _, t := range l.queue {
+		if size += t.job.size; size >= fullBatch {
+			return true
+		}
+	}
+	return false
 }
 
 // untaken returns the batch that has yet to reach the head, or nil.
