@@ -128,6 +128,9 @@ func (b *Broadcasts) takeParcel(self swim.ID, parcel []byte) bool {
 	if !ok {
 		return false
 	}
+	if c, isUsed := b.ours.Load(o.topic); isUsed && c.(*channel).sender == o.sender {
+		return true // we have sent it under an earlier identity
+	}
 	deliver := b.cfg.Receiver(o.topic)
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -118,3 +118,19 @@ func FuzzAnswer(f *testing.F) {
 		}
 	})
 }
+
+// A member that was declared down has a new identity, and so another place in the tree than its parcel has left from.
+func TestOwnParcelThatComesBackIsConfirmedButNotDelivered(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &pair{t: t}
+		b := p.newBroadcasts()
+		time.Sleep(time.Minute)
+		if err := b.Add("topic", []byte("ours")); err != nil {
+			t.Fatal(err)
+		}
+		parcel, _ := b.channels()[0].encode([]item[[]byte]{{value: []byte("ours")}}, 0, 0, 1000)
+		if isConfirmed := Take(nil, b, swim.ID{}, parcel); !isConfirmed || len(p.got) > 0 {
+			t.Errorf("confirmed: %v, delivered: %q", isConfirmed, p.got)
+		}
+	})
+}
