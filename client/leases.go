@@ -1,0 +1,132 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/api"
+)
+
+// A Leader describes the group of voters that grants leases. docs/library/leases.md explains the terms.
+type Leader struct {
+	// Founded says whether the agent knows of a group.
+	Founded bool `json:"founded"`
+	// Voters are sorted by name. Without a majority, they are the last ones that the agent knew.
+	Voters []Voter `json:"voters"`
+	// Holders are sorted by lease. They are nil if they are unknown, and empty if no lease is held.
+	Holders []Holder `json:"holders"`
+	// Unavailable says, for people, why the holders are unknown. It is empty if a majority of the voters has answered.
+	Unavailable string `json:"unavailable,omitempty"`
+	// GrantsIn is how long a new group still waits before its first grant.
+	GrantsIn time.Duration `json:"-"`
+}
+
+// leaderFields are the fields of a Leader without its methods.
+type leaderFields Leader
+
+type leaderJSON struct {
+	leaderFields
+	GrantsInSeconds float64 `json:"grants_in_seconds,omitempty"`
+}
+
+// MarshalJSON returns the answer of GET /api/v1/leader.
+func (l Leader) MarshalJSON() ([]byte, error) {
+	return json.Marshal(leaderJSON{leaderFields(l), l.GrantsIn.Seconds()})
+}
+
+// UnmarshalJSON reads what MarshalJSON returns.
+func (l *Leader) UnmarshalJSON(text []byte) error {
+	var j leaderJSON
+	if err := json.Unmarshal(text, &j); err != nil {
+		return err
+	}
+	*l = Leader(j.leaderFields)
+	l.GrantsIn = duration(j.GrantsInSeconds)
+	return nil
+}
+
+// A Voter is a member that votes on leases.
+type Voter struct {
+	Name      string `json:"name"`
+	Addr      string `json:"addr,omitempty"` // IP:port; empty if no active member is this voter
+	Leader    bool   `json:"leader"`         // whether it is Raft's leader, which need not hold any lease
+	Reachable bool   `json:"reachable"`
+}
+
+// A Holder holds a lease.
+type Holder struct {
+	Lease  string `json:"lease"`
+	Name   string `json:"holder"`
+	Member string `json:"member"` // the name or address of the member through which it asked
+	Token  uint64 `json:"token"`
+}
+
+// A Grant is the answer to [Client.AcquireLease].
+type Grant struct {
+	// Token is the fencing token. If a renewal returns another token, the lease was lost in between.
+	Token uint64
+	// ValidFor counts from before the call, so read the clock first. After a wait it may have passed already.
+	ValidFor time.Duration
+}
+
+// Leader returns the voters and the holders of leases. A missing majority is no error: the result then has
+// Unavailable set. The agent may take two seconds to find that out.
+//
+// For this and the other methods about leases, the status is 404 if the agent is too old, and 501 for an agent
+// with the wire format of foca and for other programs than agents.
+func (c *Client) Leader(ctx context.Context) (Leader, error) {
+	return get[Leader](ctx, c, "/api/v1/leader")
+}
+
+// FoundLeader founds the group that grants leases. Its voters are 1, 3 or 5 active members, given by name. They may
+// be omitted if the agent has --voters. Setting force asserts that a majority of an earlier group's voters is gone
+// for good. The status is 400 for an invalid list, and 409 if the state of the cluster does not allow the request.
+func (c *Client) FoundLeader(ctx context.Context, voters []string, force bool) error {
+	if err := checkText(voters...); err != nil {
+		return err
+	}
+	return c.Call(ctx, http.MethodPost, "/api/v1/leader/found", api.FoundRequest{Voters: voters, Force: force}, nil)
+}
+
+// AcquireLease acquires a lease for a holder, or renews it. The agent never renews a lease by itself: call this
+// again every eighth of [Grant.ValidFor], and stop working when that time has passed since before the last
+// successful call. Choose a unique name for the holder, and a new one after each release.
+//
+// If wait is not zero, the agent waits that long for the lease to become free. It may be at most a minute.
+//
+// The status is 409 if another holder has the lease, 503 if there is no majority or the agent is busy or shutting
+// down, and 429 if there are too many leases or waiting requests. All three are worth another try. It is 400 for
+// an invalid name, holder or wait.
+func (c *Client) AcquireLease(ctx context.Context, name, holder string, wait time.Duration) (Grant, error) {
+	if err := checkText(holder); err != nil {
+		return Grant{}, err
+	}
+	req := api.AcquireRequest{Holder: holder, Wait: wait != 0, TimeoutSeconds: wait.Seconds()}
+	granted, err := post[api.Granted](ctx, c, leasePath(name), req)
+	switch {
+	case err != nil:
+		return Grant{}, err
+	case granted.Token == 0 || granted.ValidSeconds <= 0:
+		return Grant{}, errors.New("client: invalid answer: it grants no lease")
+	}
+	return Grant{Token: granted.Token, ValidFor: duration(granted.ValidSeconds)}, nil
+}
+
+// ReleaseLease releases a lease, so that the next holder need not wait until it expires. It also succeeds if the
+// holder does not hold the lease. The status is 503 if there is no majority.
+func (c *Client) ReleaseLease(ctx context.Context, name, holder string) error {
+	if err := checkText(holder); err != nil {
+		return err
+	}
+	return c.Call(ctx, http.MethodDelete, leasePath(name), api.ReleaseRequest{Holder: holder}, nil)
+}
+
+// leasePath escapes slashes and dots, which could otherwise lead to another lease or route.
+func leasePath(name string) string {
+	return "/api/v1/leases/" + strings.ReplaceAll(url.PathEscape(name), ".", "%2E")
+}
