@@ -29,6 +29,12 @@ func TestEveryBugOfRelaysFitsTheCode(t *testing.T) {
 	}
 }
 
+func TestEveryBugOfLeasesFitsTheCode(t *testing.T) {
+	if _, err := OverlayOf("leasebugs.txt", filepath.Join("..", "..", ".."), t.TempDir()); err != nil {
+		t.Error(err)
+	}
+}
+
 func TestEveryPartFitsTheCode(t *testing.T) {
 	if _, err := SwitchOverlay(filepath.Join("..", "..", ".."), t.TempDir()); err != nil {
 		t.Error(err)

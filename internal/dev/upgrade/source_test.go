@@ -19,7 +19,7 @@ import (
 const module = "github.com/selkie-go/selkie"
 
 // published are the directories of the modules that .ci/release publishes.
-var published = []string{".", "./cmd/selkie", "./memberlist", "./prom"}
+var published = []string{".", "./cmd/selkie", "./leader", "./memberlist", "./prom"}
 
 var (
 	loading sync.Mutex

@@ -1,0 +1,274 @@
+package leader
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/transport/mem"
+)
+
+func (w *world) wantNoGroup() {
+	w.t.Helper()
+	time.Sleep(15 * time.Second)
+	for _, m := range w.members {
+		if m.group != nil && m.group.Stats().Founded {
+			w.t.Fatalf("%s knows of a group%s", m.name, w.describe())
+		}
+	}
+}
+
+func TestListedVotersFoundTheGroupWhenAllArePresent(t *testing.T) {
+	inWorld(t, 4, abc, func(t *testing.T, w *world) {
+		w.onStart = func(m *member) { m.contend("job") }
+		d := w.named("d")
+		for _, m := range []*member{w.named("a"), d} {
+			m.start()
+		}
+		w.wantNoGroup()
+		d.wantProblem(ProblemNotFounded, "missing: b, c")
+		_, err := d.group.Status(t.Context())
+		wantText(t, err, ErrUnavailable, "missing: b, c")
+
+		w.named("b").start()
+		w.named("c").start()
+		time.Sleep(5 * time.Second)
+		status, err := d.group.Status(t.Context())
+		assert.Must(t, err)
+		assert.Equal(t, "the voters", w.voters(), "a b c")
+		assert.Equal(t, "the group still waits", status.GrantsIn > 20*time.Second, true)
+		_, err = d.group.TryAcquire(t.Context(), "other", "one")
+		wantText(t, err, ErrUnavailable, "the group is new")
+		w.wantTakeover(status.GrantsIn+300*time.Millisecond, nil)
+		assert.Equal(t, "the problems", len(d.group.Problems()), 0)
+	})
+}
+
+func TestASingleVoterIsAGroup(t *testing.T) {
+	inGroup(t, 2, []string{"a"}, func(t *testing.T, w *world) {
+		tenure := w.hold(w.named("b"))
+		w.named("a").stop()
+		w.named("a").start()
+		time.Sleep(10 * time.Second)
+		w.wantHolder(tenure)
+	})
+}
+
+func TestEmptyMembersInTwoPartitionsFoundNothing(t *testing.T) {
+	for _, voters := range [][]string{nil, {"a", "b", "c", "d", "e"}} {
+		inWorld(t, 6, voters, func(t *testing.T, w *world) {
+			for _, m := range w.members[:3] {
+				m.side.Store(1)
+			}
+			w.startAll()
+			time.Sleep(10 * time.Second)
+			w.wantNoGroup()
+		})
+	}
+}
+
+func TestListedVotersThatReturnEmptyAndCutOffFindNoSecondGroup(t *testing.T) {
+	inWorld(t, 6, abc, func(t *testing.T, w *world) {
+		w.open()
+		for _, m := range w.members[3:] { // these would take any vote that they are offered
+			m.kill()
+			m.cfg.Voters = nil
+			m.start()
+		}
+		w.hold(w.named("f"))
+		for _, m := range w.members[:3] {
+			m.wipe()
+			time.Sleep(14 * time.Second)
+		}
+		for _, m := range w.members[:3] {
+			m.side.Store(1)
+			m.start()
+		}
+		time.Sleep(50 * time.Second)
+		assert.Equal(t, "the side of the holder", w.judge.holder("job").member.side.Load(), 1)
+	})
+}
+
+func TestANewGroupOutwaitsTheLeasesOfWipedVoters(t *testing.T) {
+	inWorld(t, 4, abc, func(t *testing.T, w *world) {
+		w.named("d").cfg.TTL = 30 * time.Second
+		w.open()
+		tenure := w.hold(w.named("d"))
+		tenure.member.side.Store(1)
+		for _, name := range abc {
+			w.named(name).wipe()
+		}
+		for _, name := range abc {
+			w.named(name).start()
+		}
+		w.wantTakeover(45*time.Second, tenure)
+	})
+}
+
+func TestDifferentListsBlockTheFounding(t *testing.T) {
+	for _, other := range [][]string{{"a", "c", "d"}, nil} {
+		inWorld(t, 3, abc, func(t *testing.T, w *world) {
+			c := w.named("c")
+			c.cfg.Voters = other
+			w.startAll()
+			w.wantNoGroup()
+			w.named("a").wantProblem(ProblemVoters, "this member has a, b, c, unlike c")
+			c.wantProblem(ProblemVoters, "unlike a, b")
+
+			c.stop()
+			c.cfg.Voters = []string{"c", "b", "a"}
+			c.start()
+			w.within(5*time.Second, "the group is founded", func() bool { return w.voters() == "a b c" })
+		})
+	}
+}
+
+func TestDuplicateNamesBlockTheFounding(t *testing.T) {
+	inWorld(t, 4, abc, func(t *testing.T, w *world) {
+		twin := w.members[3]
+		twin.name = "b"
+		twin.start()
+		for _, m := range w.members[:3] {
+			time.Sleep(time.Second)
+			m.start()
+		}
+		w.wantNoGroup()
+		w.named("c").wantProblem(ProblemVoters, `10.0.0.2:7946 and 10.0.0.4:7946 have the same name, "b"`)
+		twin.stop()
+		w.within(5*time.Second, "the group is founded", func() bool { return w.voters() == "a b c" })
+	})
+}
+
+func TestFoundChecksItsVoters(t *testing.T) {
+	inWorld(t, 5, nil, func(t *testing.T, w *world) {
+		e := w.named("e")
+		e.cfg.Dir = ""
+		w.startAll()
+		w.wantNoGroup()
+		w.named("a").wantProblem(ProblemNotFounded, "has not been founded")
+		assert.Equal(t, "the problems of a member that expects no group", len(e.group.Problems()), 0)
+		found := func(ids ...selkie.ID) error { return e.group.Found(t.Context(), false, ids...) }
+		wantText(t, found(), ErrInvalid, "1, 3 or 5 voters, not 0")
+		wantText(t, found(w.ids("a", "b")...), ErrInvalid, "1, 3 or 5 voters, not 2")
+		wantText(t, found(w.ids("a", "b", "a")...), ErrInvalid, "a is named twice")
+		wantText(t, found(w.ids("a", "b", "e")...), ErrInvalid, "e is not set up to vote")
+		assert.WantError(t, "a stranger", found(selkie.ID{}), selkie.ErrNotMember)
+
+		w.named("d").side.Store(1)
+		wantText(t, found(w.ids("a", "b", "d")...), ErrUnavailable, "d has not agreed")
+		w.heal()
+		w.wantNoGroup()
+
+		assert.Must(t, found(w.ids(abc...)...))
+		wantText(t, found(w.ids(abc...)...), ErrInvalid, "belongs to a group already")
+		time.Sleep(time.Second)
+		wantText(t, found(w.ids("d")...), ErrInvalid, "belongs to a group already")
+	})
+}
+
+func TestAfterLosingAMajorityOnlyForceStartsANewGroup(t *testing.T) {
+	for _, voters := range [][]string{abc, nil} {
+		inGroup(t, 4, voters, func(t *testing.T, w *world) {
+			d := w.named("d")
+			tenure := w.hold(d)
+			w.named("a").wipe()
+			w.named("b").wipe()
+			w.named("a").start()
+			w.named("b").start()
+			time.Sleep(40 * time.Second)
+			assert.Equal(t, "somebody leads", w.judge.holder("job") != nil, false)
+			d.wantProblem(ProblemNoMajority, "a (has lost its directory), b (has lost its directory)")
+
+			var ids []selkie.ID
+			if voters == nil {
+				ids = w.ids("a", "b", "d") // c survives without a vote
+			}
+			wantText(t, d.group.Found(t.Context(), false, ids...), ErrInvalid, "force")
+			assert.Must(t, d.group.Found(t.Context(), true, ids...))
+			w.wantTakeover(32*time.Second, tenure)
+			for _, m := range w.members {
+				assert.Equal(t, "the problems of "+m.name, len(m.group.Problems()), 0)
+			}
+		})
+	}
+}
+
+func TestForceEndsAGroupThatStillRuns(t *testing.T) {
+	inWorld(t, 5, nil, func(t *testing.T, w *world) {
+		w.named("e").cfg.TTL = 30 * time.Second
+		w.open()
+		tenure := w.hold(w.named("e"))
+		assert.Must(t, w.named("a").group.Found(t.Context(), true, w.ids("d")...))
+		w.wantTakeover(32*time.Second, tenure)
+		assert.Equal(t, "the voters", w.voters(), "d")
+	})
+}
+
+func TestUnrelatedGroupsBothStopWhenTheyMeet(t *testing.T) {
+	inWorld(t, 4, nil, func(t *testing.T, w *world) {
+		a, d := w.named("a"), w.named("d")
+		d.side.Store(1)
+		w.startAll()
+		time.Sleep(15 * time.Second)
+		assert.Must(t, a.group.Found(t.Context(), false, w.ids(abc...)...))
+		assert.Must(t, d.group.Found(t.Context(), false, w.ids("d")...))
+		a.contend("job")
+		d.contend("other")
+		time.Sleep(32 * time.Second)
+		isHeld := func(lease string) bool { return w.judge.holder(lease) != nil }
+		assert.Equal(t, "both groups grant", isHeld("job") && isHeld("other"), true)
+
+		w.heal()
+		assert.Must(t, d.node.Join(t.Context(), a.at.String()))
+		a.wantProblem(ProblemConflict, "one on a, b, c and one on d")
+		d.wantProblem(ProblemConflict, "one on a, b, c and one on d")
+		time.Sleep(40 * time.Second)
+		assert.Equal(t, "a group grants", isHeld("job") || isHeld("other"), false)
+		_, err := a.group.Status(t.Context())
+		wantText(t, err, ErrUnavailable, "two unrelated groups")
+
+		d.wipe()
+		d.start()
+		time.Sleep(25 * time.Second)
+		assert.Equal(t, "the remaining group grants before the other's leases have expired", isHeld("job"), false)
+		w.wantTakeover(8*time.Second, nil)
+	})
+}
+
+func TestStartChecksItsSettings(t *testing.T) {
+	nodetest.WithNode(t, func(t *testing.T, node *selkie.Node) {
+		for text, cfg := range map[string]Config{
+			"from 3s to 30s, not 2s":   {TTL: 2 * time.Second},
+			"from 3s to 30s, not 31s":  {TTL: 31 * time.Second},
+			"1, 3 or 5 voters, not 2":  {Voters: []string{"x", "y"}},
+			`has "x" twice`:            {Voters: []string{"x", "y", "x"}},
+			"1 to 128 bytes of UTF-8":  {Voters: []string{strings.Repeat("x", 129)}},
+			`"a", is in the list of v`: {Voters: abc},
+		} {
+			_, err := Start(node, cfg)
+			wantText(t, err, ErrInvalid, text)
+		}
+		group, err := Start(node, Config{})
+		assert.Must(t, err)
+		_, err = Start(node, Config{})
+		wantText(t, err, nil, "has a Group already")
+		assert.Must(t, group.Close(t.Context()))
+		assert.Must(t, group.Close(t.Context()))
+
+		group, err = Start(node, Config{})
+		assert.Must(t, err)
+		time.AfterFunc(time.Second, func() { node.Close() })
+		work := func(context.Context, *Lease) error { return assert.ErrTest }
+		assert.WantError(t, "Lead when the node closes", group.Lead(t.Context(), "job", work), selkie.ErrClosed)
+		_, err = Start(node, Config{})
+		assert.WantError(t, "a closed node", err, selkie.ErrClosed)
+
+		_, err = Start(nodetest.Start(t, mem.NewNetwork(), "10.0.0.1:1", func(c *selkie.Config) { c.Wire = selkie.WireFoca }), Config{})
+		assert.WantError(t, "foca's format", err, errors.ErrUnsupported)
+	}, func(c *selkie.Config) { c.Name = "a" })
+}

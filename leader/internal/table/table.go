@@ -1,0 +1,217 @@
+// Package table is the state that Raft replicates: the leases and the names of the voters.
+//
+// The result of a command depends only on the commands before it, so all voters have the same table. The one
+// exception is the time at which a voter saw each renewal. It decides only when the leader proposes an expiry.
+package table
+
+import (
+	"encoding/json"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie/leader/internal/wire"
+)
+
+// An Op is the kind of a Command.
+type Op string
+
+// The commands.
+const (
+	OpOpen    Op = "open" // ends the wait of a new group, and sets the base of its tokens
+	OpAcquire Op = "acquire"
+	OpRenew   Op = "renew"
+	OpRelease Op = "release"
+	OpExpire  Op = "expire" // ends Lease, unless it was renewed after Version
+)
+
+// A Command is an entry of Raft's log.
+type Command struct {
+	Op     Op     `json:"op"`
+	Serial uint64 `json:"serial,omitzero"` // lets the leader find the request that waits for the result
+
+	Lease   string        `json:"lease,omitzero"`
+	Holder  string        `json:"holder,omitzero"`
+	Member  string        `json:"member,omitzero"`
+	TTL     time.Duration `json:"ttl,omitzero"`
+	Tokens  []uint64      `json:"tokens,omitzero"`
+	Version uint64        `json:"version,omitzero"`
+	Base    uint64        `json:"base,omitzero"`
+}
+
+type lease struct {
+	Holder  string        `json:"holder"`
+	Member  string        `json:"member"`
+	Token   uint64        `json:"token"`
+	TTL     time.Duration `json:"ttl"`
+	Version uint64        `json:"version"` // the log index of the latest grant or renewal
+
+	seen time.Time // when this voter applied Version, or loaded the table
+}
+
+// state is the part of a Table that a snapshot contains.
+type state struct {
+	Base   uint64            `json:"base"` // added to the log index of a grant; zero until OpOpen
+	Leases map[string]*lease `json:"leases"`
+	Seats  []wire.Seat       `json:"seats"` // the voters and the learner
+	Epoch  uint64            `json:"epoch"` // the log index of the latest change of Seats
+}
+
+// A Table has the leases of a group.
+type Table struct {
+	state   state
+	byToken map[uint64]*lease
+}
+
+// New returns the table of a new group.
+func New(seats []wire.Seat) *Table {
+	return &Table{state: state{Leases: map[string]*lease{}, Seats: seats}, byToken: map[uint64]*lease{}}
+}
+
+// Restore returns the table in a snapshot. Each lease gets a full TTL from now, because its age is unknown.
+func Restore(snapshot []byte, now time.Time) (*Table, error) {
+	var stored state
+	if err := json.Unmarshal(snapshot, &stored); err != nil {
+		return nil, err
+	}
+	t := New(stored.Seats)
+	t.state.Base, t.state.Epoch = stored.Base, stored.Epoch
+	for name, l := range stored.Leases {
+		if l != nil {
+			l.seen = now
+			t.state.Leases[name], t.byToken[l.Token] = l, l
+		}
+	}
+	return t, nil
+}
+
+// Snapshot returns the input for Restore.
+func (t *Table) Snapshot() []byte { return wire.Encode(t.state) }
+
+// Apply carries out the command at an index of the log.
+func (t *Table) Apply(c Command, index uint64, now time.Time) wire.Reply {
+	l := t.state.Leases[c.Lease]
+	switch c.Op {
+	case OpOpen:
+		if !t.IsOpen() {
+			t.state.Base = c.Base
+		}
+	case OpAcquire:
+		return t.acquire(c, index, now)
+	case OpRenew:
+		return t.renew(c.Tokens, index, now)
+	case OpRelease:
+		if l != nil && l.Holder == c.Holder {
+			t.remove(c.Lease)
+		}
+	case OpExpire:
+		// A renewal may have entered the log between the leader's look at its clock and this command.
+		if l != nil && l.Version == c.Version {
+			t.remove(c.Lease)
+		}
+	}
+	return wire.Reply{Outcome: wire.OK}
+}
+
+func (t *Table) acquire(c Command, index uint64, now time.Time) wire.Reply {
+	if outcome := t.Admit(c.Lease, c.Holder); outcome != wire.OK {
+		return wire.Reply{Outcome: outcome}
+	}
+	l := t.state.Leases[c.Lease]
+	if l == nil {
+		l = &lease{Holder: c.Holder, Token: t.state.Base + index}
+		t.state.Leases[c.Lease], t.byToken[l.Token] = l, l
+	}
+	l.TTL = max(l.TTL, c.TTL) // the holder may still rely on an earlier, longer TTL
+	l.Member, l.Version, l.seen = c.Member, index, now
+	return wire.Reply{Outcome: wire.OK, Token: l.Token}
+}
+
+func (t *Table) renew(tokens []uint64, index uint64, now time.Time) wire.Reply {
+	reply := wire.Reply{Outcome: wire.OK}
+	for _, token := range tokens {
+		if l := t.byToken[token]; l != nil {
+			l.Version, l.seen = index, now
+		} else {
+			reply.Lost = append(reply.Lost, token)
+		}
+	}
+	return reply
+}
+
+func (t *Table) remove(name string) {
+	delete(t.byToken, t.state.Leases[name].Token)
+	delete(t.state.Leases, name)
+}
+
+// Admit returns the outcome that an OpAcquire would have now.
+func (t *Table) Admit(name, holder string) wire.Outcome {
+	switch l := t.state.Leases[name]; {
+	case !t.IsOpen():
+		return wire.Paused
+	case l != nil && l.Holder != holder:
+		return wire.Held
+	case l == nil && t.Len() >= wire.MaxLeases:
+		return wire.Full
+	}
+	return wire.OK
+}
+
+// HolderOf returns the holder of a lease, or the empty string.
+func (t *Table) HolderOf(name string) string {
+	if l := t.state.Leases[name]; l != nil {
+		return l.Holder
+	}
+	return ""
+}
+
+// IsOpen reports whether the wait of a new group has ended.
+func (t *Table) IsOpen() bool { return t.state.Base != 0 }
+
+// Len returns the number of leases.
+func (t *Table) Len() int { return len(t.state.Leases) }
+
+// Expiries returns a command for each lease that this voter has not seen renewed for its TTL.
+func (t *Table) Expiries(now time.Time) iter.Seq[Command] {
+	return func(yield func(Command) bool) {
+		for name, l := range t.state.Leases {
+			if now.Sub(l.seen) >= l.TTL && !yield(Command{Op: OpExpire, Lease: name, Version: l.Version}) {
+				return
+			}
+		}
+	}
+}
+
+// Holders returns the holders, sorted by lease.
+func (t *Table) Holders() []wire.Holder {
+	var holders []wire.Holder
+	for _, name := range slices.Sorted(maps.Keys(t.state.Leases)) {
+		l := t.state.Leases[name]
+		holders = append(holders, wire.Holder{Lease: name, Name: l.Holder, Member: l.Member, Token: l.Token})
+	}
+	return holders
+}
+
+// Seats returns those of the voters and the learner that are among ids, sorted by name.
+func (t *Table) Seats(ids []uint64) []wire.Seat {
+	var seats []wire.Seat
+	for _, seat := range t.state.Seats {
+		if slices.Contains(ids, uint64(seat.ID)) {
+			seats = append(seats, seat)
+		}
+	}
+	slices.SortStableFunc(seats, func(a, b wire.Seat) int { return strings.Compare(a.Name, b.Name) })
+	return seats
+}
+
+// Epoch returns the log index of the latest call of Reseat.
+func (t *Table) Epoch() uint64 { return t.state.Epoch }
+
+// Reseat records a change of Raft's configuration, after which it consists of ids. The seat is that of a new learner,
+// or zero.
+func (t *Table) Reseat(ids []uint64, added wire.Seat, index uint64) {
+	t.state.Seats = append(t.state.Seats, added)
+	t.state.Seats, t.state.Epoch = t.Seats(ids), index
+}

@@ -1,0 +1,66 @@
+package table
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/leader/internal/wire"
+)
+
+var start = time.Unix(1e9, 0)
+
+func acquire(holder string, ttl time.Duration) Command {
+	return Command{Op: OpAcquire, Lease: "job", Holder: holder, TTL: ttl}
+}
+
+func TestCommandsGiveTheSameResultsOnEveryVoter(t *testing.T) {
+	table := New(nil)
+	for i, step := range []struct {
+		command Command
+		want    wire.Reply
+	}{
+		1:  {acquire("a", time.Second), wire.Reply{Outcome: wire.Paused}},
+		2:  {Command{Op: OpOpen, Base: 100}, wire.Reply{Outcome: wire.OK}},
+		3:  {Command{Op: OpOpen, Base: 50}, wire.Reply{Outcome: wire.OK}},
+		4:  {acquire("a", time.Second), wire.Reply{Outcome: wire.OK, Token: 104}},
+		5:  {Command{Op: OpRenew, Tokens: []uint64{103, 104}}, wire.Reply{Outcome: wire.OK, Lost: []uint64{103}}},
+		6:  {Command{Op: OpExpire, Lease: "job", Version: 4}, wire.Reply{Outcome: wire.OK}},
+		7:  {Command{Op: OpRelease, Lease: "job", Holder: "b"}, wire.Reply{Outcome: wire.OK}},
+		8:  {acquire("b", time.Second), wire.Reply{Outcome: wire.Held}},
+		9:  {Command{Op: OpExpire, Lease: "job", Version: 5}, wire.Reply{Outcome: wire.OK}},
+		10: {Command{Op: OpRenew, Tokens: []uint64{104}}, wire.Reply{Outcome: wire.OK, Lost: []uint64{104}}},
+		11: {acquire("b", time.Second), wire.Reply{Outcome: wire.OK, Token: 111}},
+		12: {acquire("b", time.Second), wire.Reply{Outcome: wire.OK, Token: 111}},
+		13: {Command{Op: OpRelease, Lease: "job", Holder: "b"}, wire.Reply{Outcome: wire.OK}},
+		14: {acquire("a", time.Second), wire.Reply{Outcome: wire.OK, Token: 114}},
+	}[1:] {
+		assert.Equal(t, fmt.Sprint("the result of entry ", i+1), table.Apply(step.command, uint64(i+1), start), step.want)
+		var err error
+		table, err = Restore(table.Snapshot(), start)
+		assert.Must(t, err)
+	}
+}
+
+func TestALeaseExpiresAfterTheLongestTTLThatItsHolderWasGiven(t *testing.T) {
+	table := New(nil)
+	table.Apply(Command{Op: OpOpen, Base: 1}, 1, start)
+	table.Apply(acquire("a", 30*time.Second), 2, start)
+	table.Apply(acquire("a", 3*time.Second), 3, start)
+	assert.Equal(t, "the expiries before", slices.Collect(table.Expiries(start.Add(30*time.Second-1))), nil)
+	assert.Equal(t, "the expiries", slices.Collect(table.Expiries(start.Add(30*time.Second))), []Command{{Op: OpExpire, Lease: "job", Version: 3}})
+}
+
+func TestTheLargestSnapshotFitsIntoAMessage(t *testing.T) {
+	table, quotes := New(nil), strings.Repeat(`"`, wire.MaxName)
+	table.Apply(Command{Op: OpOpen, Base: 1 << 52}, 1, start)
+	for i := range wire.MaxLeases {
+		command := Command{Op: OpAcquire, Lease: fmt.Sprintf("%0128d", i), Holder: quotes, Member: quotes, TTL: wire.MaxTTL}
+		table.Apply(command, 1<<40+uint64(i), start)
+	}
+	assert.Equal(t, "one lease more", table.Admit("more", "a"), wire.Full)
+	assert.AtMost(t, "the size", len(table.Snapshot()), 800<<10)
+}

@@ -1,0 +1,127 @@
+package voter
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/leader/internal/wire"
+)
+
+// A request is a wire.Request that waits for its reply.
+type request struct {
+	wire.Request
+	message selkie.Message
+}
+
+// reply answers the request. If the answer is lost, the sender asks again.
+func (r request) reply(reply wire.Reply) { _ = r.message.Respond(wire.Encode(reply)) }
+
+func (r request) decline(outcome wire.Outcome, reason string) {
+	r.reply(wire.Reply{Outcome: outcome, Reason: reason})
+}
+
+// receiveBatches never waits for the voter. Raft copes with lost messages, and gains nothing from old ones.
+func (v *Voter) receiveBatches(ctx context.Context) {
+	for m := range v.cfg.Node.Topic(wire.RaftTopic).Receive(ctx) {
+		b, err := decodeBatch(m.Payload)
+		if err != nil {
+			v.dropped.Add(1)
+			continue
+		}
+		select {
+		case v.batches <- b:
+		default:
+			v.dropped.Add(1)
+		}
+	}
+}
+
+// receiveRequests waits while the voter is busy, which makes the node slow the senders down.
+func (v *Voter) receiveRequests(ctx context.Context) {
+	for m := range v.cfg.Node.Topic(wire.RequestTopic).Receive(ctx) {
+		r := request{message: m}
+		err := json.Unmarshal(m.Payload, &r.Request)
+		if err == nil {
+			err = r.Check()
+		}
+		if err != nil {
+			v.dropped.Add(1)
+			r.decline(wire.Refused, err.Error())
+			continue
+		}
+		select {
+		case v.requests <- r:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// step passes a batch to Raft. A member without a group joins the first one that addresses it by its identity.
+func (v *Voter) step(b batch) error {
+	self := v.directory.identity
+	isOurs := v.directory.store != nil && b.to() == self.ID
+	if isOurs && self.Group == 0 {
+		if members := v.cfg.Roster.View().InGroup(b.group); len(members) > 0 {
+			if err := v.join(b.group, members[0].Tag.Replaces, nil); err != nil {
+				return err
+			}
+		}
+	}
+	if !isOurs || b.group != v.directory.identity.Group {
+		v.dropped.Add(1)
+		return nil
+	}
+	for _, m := range b.messages {
+		if err := v.replica.step(m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (v *Voter) handle(r request) error {
+	deadline, hasDeadline := r.message.Deadline()
+	switch {
+	case hasDeadline && time.Now().After(deadline):
+		r.decline(wire.Retry, "the voter is overloaded")
+	case r.Op == wire.OpDescribe:
+		r.reply(wire.Reply{Outcome: wire.OK, Tag: v.tag()})
+		if r.Twin != 0 && r.message.From.Addr() != v.cfg.Node.Self().ID.Addr() {
+			return v.checkTwin(twin{id: r.Twin, at: r.message.From})
+		}
+	case r.Op == wire.OpFound:
+		return v.found(r)
+	case !v.replica.leads() || r.Group != v.directory.identity.Group:
+		r.decline(wire.Retry, "Raft's leader is changing")
+	default:
+		v.replica.service.handle(r)
+	}
+	return nil
+}
+
+// found makes this member a voter of a new group.
+func (v *Voter) found(r request) error {
+	self, group := v.directory.identity, r.Charter.Group()
+	switch {
+	case v.tag().State != wire.Running:
+		r.decline(wire.Refused, "it is closing, or cannot use its directory")
+	case !slices.ContainsFunc(r.Charter.Seats, func(s wire.Seat) bool { return s.ID == self.ID }):
+		r.decline(wire.Refused, "its directory has changed")
+	case self.Group == group:
+		r.reply(wire.Reply{Outcome: wire.OK})
+	case self.Group != 0 && !slices.Contains(r.Charter.Replaces, self.Group):
+		r.decline(wire.Refused, "it belongs to another group")
+	default:
+		if err := v.join(group, r.Charter.Replaces, r.Charter.Seats); err != nil {
+			r.decline(wire.Refused, err.Error())
+			return err
+		}
+		v.cfg.Logger.Info("this member is a voter of a new group", "first_grant_in", newGroupWait)
+		_ = v.publish() // the founder may look at the tag next
+		r.reply(wire.Reply{Outcome: wire.OK})
+	}
+	return nil
+}

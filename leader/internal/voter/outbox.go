@@ -1,0 +1,136 @@
+package voter
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/leader/internal/wire"
+)
+
+const (
+	batchBytes = 64 << 10 // a batch takes no further message once it has so many bytes
+	laneLength = 16       // the batches that may wait for one member
+	// A batch is given up after sendTimeout, plus the time that it takes at slowestRate bytes per second.
+	sendTimeout = time.Second
+	slowestRate = 16 << 10
+)
+
+// A batch is the payload of the Raft topic: the group as eight big-endian bytes, and then one or more messages for the
+// same voter, each after its length as a varint.
+type batch struct {
+	group    wire.GroupID
+	messages []*pb.Message
+}
+
+func (b batch) to() wire.VoterID { return wire.VoterID(b.messages[0].GetTo()) }
+
+var errMalformed = errors.New("malformed batch")
+
+func decodeBatch(payload []byte) (batch, error) {
+	if len(payload) <= 8 {
+		return batch{}, errMalformed
+	}
+	b := batch{group: wire.GroupID(binary.BigEndian.Uint64(payload))}
+	for rest := payload[8:]; len(rest) > 0; {
+		encoded, size := protowire.ConsumeBytes(rest)
+		m := &pb.Message{}
+		if size < 0 || proto.Unmarshal(encoded, m) != nil || !isExchanged(m) {
+			return batch{}, errMalformed
+		}
+		b.messages, rest = append(b.messages, m), rest[size:]
+		if b.group == 0 || wire.VoterID(m.GetTo()) != b.to() {
+			return batch{}, errMalformed
+		}
+	}
+	return b, nil
+}
+
+// isExchanged reports whether voters send each other such a message. Raft trusts the other kinds as local input.
+func isExchanged(m *pb.Message) bool {
+	switch m.GetType() {
+	case pb.MsgApp, pb.MsgAppResp, pb.MsgHeartbeat, pb.MsgHeartbeatResp, pb.MsgSnap,
+		pb.MsgPreVote, pb.MsgPreVoteResp, pb.MsgVote, pb.MsgVoteResp, pb.MsgTimeoutNow:
+		return m.GetFrom() != 0 && m.GetFrom() != m.GetTo()
+	}
+	return false
+}
+
+// An outbox sends Raft's messages in order, with one batch on its way to each member. The slower a path is, the more
+// messages share a batch, so slowness causes fewer packets and not more.
+type outbox struct {
+	send    func(context.Context, selkie.ID, []byte) error
+	dropped *atomic.Uint64
+	ctx     context.Context
+	cancel  context.CancelFunc
+	senders sync.WaitGroup
+
+	mu    sync.Mutex
+	lanes map[lane][][]byte // the waiting batches; a lane is present while its goroutine runs
+}
+
+type lane struct {
+	member selkie.ID
+	group  wire.GroupID
+	voter  uint64
+}
+
+func newOutbox(send func(context.Context, selkie.ID, []byte) error, dropped *atomic.Uint64) *outbox {
+	o := &outbox{send: send, dropped: dropped, lanes: map[lane][][]byte{}}
+	o.ctx, o.cancel = context.WithCancel(context.Background())
+	return o
+}
+
+func (o *outbox) put(to selkie.ID, group wire.GroupID, m *pb.Message) {
+	encoded, err := proto.Marshal(m)
+	l := lane{to, group, m.GetTo()}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	waiting, isRunning := o.lanes[l]
+	if len(waiting) == 0 || len(waiting[len(waiting)-1]) >= batchBytes {
+		waiting = append(waiting, binary.BigEndian.AppendUint64(nil, uint64(group)))
+	}
+	if err != nil || len(waiting) > laneLength {
+		o.dropped.Add(1)
+		return
+	}
+	waiting[len(waiting)-1] = protowire.AppendBytes(waiting[len(waiting)-1], encoded)
+	o.lanes[l] = waiting
+	if !isRunning {
+		o.senders.Go(func() { o.drain(l) })
+	}
+}
+
+// drain sends the batches of a lane until it is empty. Raft repeats what matters of a batch that fails.
+func (o *outbox) drain(l lane) {
+	for payload := o.take(l); payload != nil; payload = o.take(l) {
+		ctx, cancel := context.WithTimeout(o.ctx, sendTimeout+time.Duration(len(payload))*time.Second/slowestRate)
+		_ = o.send(ctx, l.member, payload)
+		cancel()
+	}
+}
+
+func (o *outbox) take(l lane) []byte {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	waiting := o.lanes[l]
+	if len(waiting) == 0 {
+		delete(o.lanes, l)
+		return nil
+	}
+	o.lanes[l] = waiting[1:]
+	return waiting[0]
+}
+
+func (o *outbox) close() {
+	o.cancel()
+	o.senders.Wait()
+}

@@ -1,0 +1,276 @@
+// Package voter runs Raft on a member with a directory, and answers requests for leases while that member leads.
+//
+// One goroutine, Run, owns all state. A Voter looks after the directory and the tag. While it belongs to a group it has
+// a replica, which drives Raft, and while that replica leads it has a service and a succession.
+package voter
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/leader/internal/roster"
+	"github.com/selkie-go/selkie/leader/internal/store"
+	"github.com/selkie-go/selkie/leader/internal/wire"
+)
+
+const (
+	tickInterval = 100 * time.Millisecond
+	// queueSize is how many batches of Raft's messages, and how many requests, may wait for the voter.
+	queueSize = 256
+)
+
+// Config is what a Voter needs.
+type Config struct {
+	Node   *selkie.Node
+	Roster *roster.Roster
+	Dir    string
+	List   wire.List
+	Logger *slog.Logger
+	// Now and Wall read the monotonic clock and the wall clock.
+	Now, Wall func() time.Time
+	Disk      store.Disk
+}
+
+// A Report describes a Voter at one moment.
+type Report struct {
+	Tag            wire.Tag
+	Term           uint64
+	Leases         int
+	Syncs, Dropped uint64
+	// Trouble says what is, or recently was, wrong with the directory.
+	Trouble string
+}
+
+// A Voter is a member's part in Raft. It may also be a spare, which has no vote yet.
+type Voter struct {
+	cfg       Config
+	directory directory
+	replica   *replica // nil without a group, or without a usable directory
+	state     wire.State
+	outbox    *outbox
+
+	batches  chan batch
+	requests chan request
+	twins    chan twin     // the results of askTwin
+	leaving  chan struct{} // closed by Leave
+	relieved chan struct{} // closed by Run, when a leaving voter has nothing more to hand over
+
+	isAskingTwin bool
+	tasks        sync.WaitGroup
+	syncs        uint64
+	dropped      atomic.Uint64
+	report       atomic.Pointer[Report]
+}
+
+// New opens the directory, and sets the member's tag. It returns an error if the directory is not meant for this voter.
+// If the directory is damaged or cannot be written, the Report says so instead. The caller must call Run.
+func New(cfg Config) (*Voter, error) {
+	v := &Voter{
+		cfg:      cfg,
+		batches:  make(chan batch, queueSize),
+		requests: make(chan request, queueSize),
+		twins:    make(chan twin, 1),
+		leaving:  make(chan struct{}),
+		relieved: make(chan struct{}),
+	}
+	v.directory = directory{path: cfg.Dir, name: cfg.Node.Self().Name(), isNameFixed: len(cfg.List.Names) > 0, log: cfg.Logger}
+	v.directory.disk = cfg.Disk
+	v.directory.disk.BeforeWrite = func() error {
+		v.syncs++
+		return cfg.Disk.BeforeWrite()
+	}
+	v.outbox = newOutbox(cfg.Node.Topic(wire.RaftTopic).Send, &v.dropped)
+	err := spare(v.open)
+	if isMisconfigured(err) {
+		return nil, fmt.Errorf("%s: %w", cfg.Dir, err)
+	}
+	if err != nil {
+		v.fail(err)
+	}
+	if err := v.publish(); err != nil {
+		v.directory.close()
+		return nil, err
+	}
+	return v, nil
+}
+
+// Report returns the latest report. It may be called from any goroutine.
+func (v *Voter) Report() Report {
+	report := *v.report.Load()
+	report.Dropped = v.dropped.Load()
+	return report
+}
+
+// Leave hands over Raft's leadership and, if there is a spare, the vote. It returns when that is done or ctx ends, and
+// may be called once, from any goroutine.
+func (v *Voter) Leave(ctx context.Context) {
+	close(v.leaving)
+	select {
+	case <-v.relieved:
+	case <-ctx.Done():
+	}
+}
+
+// Run works until ctx ends, and then closes the directory.
+func (v *Voter) Run(ctx context.Context) {
+	v.tasks.Go(func() { v.receiveBatches(ctx) })
+	v.tasks.Go(func() { v.receiveRequests(ctx) })
+	ticker := time.NewTicker(tickInterval)
+	defer ticker.Stop()
+	leaving, relieve := v.leaving, sync.OnceFunc(func() { close(v.relieved) })
+	for ctx.Err() == nil {
+		select {
+		case b := <-v.batches:
+			v.turn(func() error { return v.step(b) })
+		case r := <-v.requests:
+			v.turn(func() error { return v.handle(r) })
+		case t := <-v.twins:
+			v.turn(func() error { return v.hearTwin(t) })
+		case <-ticker.C:
+			v.turn(func() error { return v.tick(ctx) })
+			_ = v.publish() // if the tags are full, the next tick tries again
+		case <-leaving:
+			leaving, v.state = nil, wire.Leaving
+			v.turn(v.handOver)
+			_ = v.publish()
+		case <-ctx.Done():
+		}
+		if v.state == wire.Leaving && (v.replica == nil || v.replica.isRelieved()) {
+			relieve()
+		}
+	}
+	v.stop()
+	v.state = wire.Stopped
+	_ = v.publish() // the node may be closed
+	v.outbox.close()
+	v.tasks.Wait()
+}
+
+// turn handles one input and all that are waiting, so that they share a write to the disk.
+func (v *Voter) turn(first func() error) {
+	led := v.replica.leads()
+	err := spare(func() error {
+		err := first()
+		for n := len(v.batches); n > 0 && err == nil; n-- {
+			err = v.step(<-v.batches)
+		}
+		for n := len(v.requests); n > 0 && err == nil; n-- {
+			err = v.handle(<-v.requests)
+		}
+		if err != nil || v.replica == nil {
+			return err
+		}
+		return v.replica.flush()
+	})
+	if err != nil {
+		v.fail(err)
+	}
+	if v.replica.leads() != led {
+		_ = v.publish() // holders are waiting for this
+	}
+}
+
+// spare returns a panic of Raft as an error. The voter then starts again from its directory, and the program goes on.
+func spare(f func() error) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("an assertion of Raft failed: %v", cause)
+		}
+	}()
+	return f()
+}
+
+func (v *Voter) tick(ctx context.Context) error {
+	if v.directory.store == nil {
+		if v.directory.isDue() {
+			return v.open()
+		}
+		return nil
+	}
+	view, self := v.cfg.Roster.View(), v.directory.identity
+	v.askTwin(ctx, view)
+	if successor, ok := view.Successor(self.Group); ok {
+		v.cfg.Logger.Warn("another group of voters was founded by force, and this member joins it", "through", successor.Name())
+		return v.join(successor.Tag.Group, successor.Tag.Replaces, nil)
+	}
+	if v.replica != nil {
+		v.replica.tick(view)
+	}
+	return v.handOver()
+}
+
+func (v *Voter) handOver() error {
+	if v.state == wire.Leaving && v.replica != nil {
+		v.replica.transferLeadership()
+	}
+	return nil
+}
+
+// open opens the directory, and resumes the group in it.
+func (v *Voter) open() error {
+	if err := v.directory.open(); err != nil {
+		return err
+	}
+	return v.resume()
+}
+
+// join leaves the present group, if there is one, for another. Without seats the log is empty until the leader fills it.
+func (v *Voter) join(group wire.GroupID, replaces []wire.GroupID, seats []wire.Seat) error {
+	v.replica.abandon()
+	v.replica = nil
+	if err := v.directory.join(group, replaces, foundingSnapshot(seats)); err != nil {
+		return err
+	}
+	return v.resume()
+}
+
+func (v *Voter) resume() (err error) {
+	if v.directory.identity.Group != 0 {
+		v.replica, err = newReplica(v.cfg, v.directory.store, v.outbox)
+	}
+	return err
+}
+
+// fail stops the voter as a crash would. The directory decides whether it returns under the same identity.
+func (v *Voter) fail(err error) {
+	v.stop()
+	v.directory.fail(err, errors.Is(err, store.ErrDamaged) || errors.Is(err, errCopied))
+}
+
+func (v *Voter) stop() {
+	v.replica.abandon()
+	v.replica = nil
+	v.directory.close()
+}
+
+func (v *Voter) tag() wire.Tag {
+	self := v.directory.identity
+	tag := wire.Tag{ID: self.ID, State: v.state, List: v.cfg.List.ID, Group: self.Group, Replaces: self.Replaces}
+	if v.directory.store == nil {
+		tag.State = wire.Stopped
+	}
+	if v.replica != nil {
+		v.replica.describe(&tag)
+	}
+	return tag
+}
+
+// publish updates the report, and sets the tag if it has changed or the program has removed it.
+func (v *Voter) publish() error {
+	report := &Report{Tag: v.tag(), Syncs: v.syncs, Trouble: v.directory.trouble()}
+	if v.replica != nil {
+		report.Term, report.Leases = v.replica.raft.BasicStatus().GetTerm(), v.replica.table.Len()
+	}
+	v.report.Store(report)
+	want := string(wire.Encode(report.Tag))
+	if have, _ := v.cfg.Node.Self().Tag(wire.TagKey); have == want {
+		return nil
+	}
+	return v.cfg.Node.SetTag(wire.TagKey, want)
+}

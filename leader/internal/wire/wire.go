@@ -1,0 +1,174 @@
+// Package wire defines what the members of a group tell each other: their tags, requests and replies.
+//
+// All of these are JSON, so that later releases can add fields. Raft's own messages are in package voter.
+package wire
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+// The topics of the module. Raft has its own, so that a flood of requests cannot delay its heartbeats.
+const (
+	RequestTopic = "selkie.leader"
+	RaftTopic    = "selkie.raft"
+)
+
+// The limits that all members of a group must agree on.
+const (
+	MinTTL     = 3 * time.Second
+	MaxTTL     = 30 * time.Second
+	MaxLeases  = 1024
+	MaxName    = 128 // bytes in the name of a lease, a holder or a voter
+	MaxVoters  = 5
+	AwaitLimit = 5 * time.Second // how long the leader keeps an OpAwait before it answers
+)
+
+// An Op is the kind of a Request.
+type Op string
+
+// The requests for Raft's leader.
+const (
+	OpAcquire Op = "acquire" // grants Lease to Holder, or renews it if Holder has it
+	OpAwait   Op = "await"   // is answered when Lease can be granted, or after AwaitLimit
+	OpRenew   Op = "renew"   // renews the leases with Tokens
+	OpRelease Op = "release" // ends Lease if Holder has it
+	OpStatus  Op = "status"
+)
+
+// The requests for any member with a directory.
+const (
+	OpDescribe Op = "describe" // asks for the current Tag, which gossip may not have spread yet
+	OpFound    Op = "found"    // makes the receiver a voter of the new group in Charter
+)
+
+// A Request asks a voter to do something.
+type Request struct {
+	Op    Op      `json:"op"`
+	Group GroupID `json:"group,omitzero"` // the group that the sender expects the leader to lead
+
+	Lease  string        `json:"lease,omitzero"`
+	Holder string        `json:"holder,omitzero"`
+	Member string        `json:"member,omitzero"` // the name of the sender, for display
+	TTL    time.Duration `json:"ttl,omitzero"`
+	Tokens []uint64      `json:"tokens,omitzero"`
+
+	Twin    VoterID `json:"twin,omitzero"` // the sender's identity, if the receiver seems to have it too
+	Charter Charter `json:"charter,omitzero"`
+}
+
+// Check returns an error if a field that the operation uses is out of range.
+func (r Request) Check() error {
+	switch r.Op {
+	case OpAcquire:
+		if r.TTL < MinTTL || r.TTL > MaxTTL {
+			return fmt.Errorf("the TTL must be from %v to %v, not %v", MinTTL, MaxTTL, r.TTL)
+		}
+		if len(r.Member) > MaxName {
+			return fmt.Errorf("the name of the member has more than %d bytes", MaxName)
+		}
+		fallthrough
+	case OpRelease:
+		if err := checkHolder(r.Holder); err != nil {
+			return err
+		}
+		fallthrough
+	case OpAwait:
+		return checkLease(r.Lease)
+	case OpRenew:
+		if len(r.Tokens) > MaxLeases {
+			return fmt.Errorf("a renewal may name %d leases, not %d", MaxLeases, len(r.Tokens))
+		}
+	case OpFound:
+		return r.Charter.Check()
+	case OpStatus, OpDescribe:
+	default:
+		return fmt.Errorf("the request %.40q is unknown to this release", r.Op)
+	}
+	return nil
+}
+
+func checkLease(name string) error {
+	isLetterOrDigit := func(r rune) bool { return r < utf8.RuneSelf && (unicode.IsLetter(r) || unicode.IsDigit(r)) }
+	isForbidden := func(r rune) bool { return !isLetterOrDigit(r) && !strings.ContainsRune("-_.:/", r) }
+	switch {
+	case name == "" || len(name) > MaxName:
+		return fmt.Errorf("the name of a lease must have 1 to %d bytes, not %d", MaxName, len(name))
+	case !isLetterOrDigit(rune(name[0])) || strings.ContainsFunc(name, isForbidden):
+		return fmt.Errorf("the name of a lease must begin with an ASCII letter or digit, and may also contain - _ . : and /, unlike %q", name)
+	}
+	return nil
+}
+
+func checkHolder(name string) error {
+	switch {
+	case name == "" || len(name) > MaxName:
+		return fmt.Errorf("the name of a holder must have 1 to %d bytes, not %d", MaxName, len(name))
+	case !utf8.ValidString(name) || strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }):
+		return fmt.Errorf("the name of a holder must be printable text, unlike %q", name)
+	}
+	return nil
+}
+
+// Shorten returns the part of a member's name that fits into MaxName bytes.
+func Shorten(name string) string {
+	return strings.ToValidUTF8(name[:min(len(name), MaxName)], "")
+}
+
+// An Outcome is the result of a Request.
+type Outcome string
+
+// The outcomes. Paused, Retry and Refused come with a reason.
+const (
+	OK      Outcome = "ok"
+	Held    Outcome = "held"    // another holder has the lease
+	Full    Outcome = "full"    // the group has MaxLeases leases
+	Paused  Outcome = "paused"  // the group grants nothing at the moment
+	Retry   Outcome = "retry"   // the receiver does not lead, or is busy; the request may have taken effect
+	Refused Outcome = "refused" // the request is wrong, and repeating it does not help
+)
+
+// A Reply answers a Request.
+type Reply struct {
+	Outcome Outcome `json:"outcome"`
+	Reason  string  `json:"reason,omitzero"`
+
+	Token  uint64   `json:"token,omitzero"` // with OpAcquire
+	Lost   []uint64 `json:"lost,omitzero"`  // with OpRenew: the tokens that were not renewed
+	Tag    Tag      `json:"tag,omitzero"`   // with OpDescribe
+	Status Status   `json:"status,omitzero"`
+}
+
+// A Status is the leader's answer to OpStatus.
+type Status struct {
+	Seats    []Seat        `json:"seats"`
+	Leader   VoterID       `json:"leader"`
+	Silent   []VoterID     `json:"silent,omitzero"` // the voters that the leader has not heard lately
+	Holders  []Holder      `json:"holders,omitzero"`
+	GrantsIn time.Duration `json:"grants_in,omitzero"`
+}
+
+// A Holder says who has a lease.
+type Holder struct {
+	Lease  string `json:"lease"`
+	Name   string `json:"name"`
+	Member string `json:"member"`
+	Token  uint64 `json:"token"`
+}
+
+// Encode returns the JSON of a value that consists of strings and integers. It leaves HTML characters as they are,
+// because their escapes could make a full table too large for one message.
+func Encode(v any) []byte {
+	var b bytes.Buffer
+	encoder := json.NewEncoder(&b)
+	encoder.SetEscapeHTML(false)
+	if err := encoder.Encode(v); err != nil {
+		panic(err)
+	}
+	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
+}

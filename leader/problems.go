@@ -1,0 +1,168 @@
+package leader
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/leader/internal/roster"
+	"github.com/selkie-go/selkie/leader/internal/voter"
+)
+
+// The kinds of [Group.Problems].
+const (
+	ProblemNoMajority   selkie.ProblemKind = "leader-majority"  // this member has known no leader of its group for 5 s
+	ProblemVoterMissing selkie.ProblemKind = "leader-voter"     // there is a majority, but a missing voter was not replaced
+	ProblemNotFounded   selkie.ProblemKind = "leader-unfounded" // voters are configured, but there is no group yet
+	ProblemVoters       selkie.ProblemKind = "leader-config"    // lists of voters differ, or two voters have the same name
+	ProblemConflict     selkie.ProblemKind = "leader-conflict"  // two unrelated groups have met, and both have stopped
+	ProblemDirectory    selkie.ProblemKind = "leader-directory" // Config.Dir cannot be written, or was damaged or copied
+)
+
+// graceOf is how long a condition must last to be a problem. Elections, restarts and replacements cause shorter ones.
+var graceOf = map[selkie.ProblemKind]time.Duration{
+	ProblemNoMajority:   5 * time.Second,
+	ProblemVoterMissing: 15 * time.Second,
+	ProblemNotFounded:   5 * time.Second,
+	ProblemVoters:       5 * time.Second,
+}
+
+// Problems returns what is wrong with the group as this member sees it, sorted by kind. It does not wait. Each problem is
+// also logged when it begins.
+func (g *Group) Problems() []selkie.Problem { return g.diagnosis.problems() }
+
+// A diagnosis explains the tags of the voters to people.
+type diagnosis struct {
+	roster  *roster.Roster
+	founder *founder
+	report  func() voter.Report
+	log     *slog.Logger
+
+	mu    sync.Mutex
+	since map[selkie.ProblemKind]time.Time // of each present condition
+	shown []selkie.Problem
+}
+
+func newDiagnosis(r *roster.Roster, f *founder, report func() voter.Report, log *slog.Logger) *diagnosis {
+	return &diagnosis{roster: r, founder: f, report: report, log: log}
+}
+
+// run looks for problems every second, unless nobody in the cluster may vote.
+func (d *diagnosis) run(ctx context.Context) {
+	for ctx.Err() == nil {
+		view := d.roster.View()
+		d.problems()
+		if len(view.Peers) == 0 && len(d.founder.list.Names) == 0 {
+			_ = await(ctx, view.Changed)
+		} else {
+			sleep(ctx, time.Second, nil)
+		}
+	}
+}
+
+func (d *diagnosis) problems() []selkie.Problem {
+	problems, begun := d.update()
+	for _, p := range begun {
+		d.log.Warn(p.Text, "problem", string(p.Kind))
+	}
+	return problems
+}
+
+// update returns the present problems, and those of them that are new.
+func (d *diagnosis) update() (problems, begun []selkie.Problem) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	now, since := time.Now(), map[selkie.ProblemKind]time.Time{}
+	for kind, text := range d.conditions(d.roster.View()) {
+		since[kind] = cmp.Or(d.since[kind], now)
+		if now.Sub(since[kind]) < graceOf[kind] {
+			continue
+		}
+		problem := selkie.Problem{Kind: kind, Since: since[kind], Text: text}
+		problems = append(problems, problem)
+		if !slices.ContainsFunc(d.shown, func(p selkie.Problem) bool { return p.Kind == kind }) {
+			begun = append(begun, problem)
+		}
+	}
+	slices.SortFunc(problems, func(a, b selkie.Problem) int { return cmp.Compare(a.Kind, b.Kind) })
+	d.since, d.shown = since, slices.Clone(problems)
+	return problems, begun
+}
+
+func (d *diagnosis) conditions(view *roster.View) map[selkie.ProblemKind]string {
+	found, report := map[selkie.ProblemKind]string{}, d.report()
+	if report.Trouble != "" {
+		found[ProblemDirectory] = report.Trouble
+	}
+	isConfigured := len(d.founder.list.Names) > 0 || report.Tag.ID != 0
+	if reason := d.founder.misconfiguration(view); reason != "" && isConfigured {
+		found[ProblemVoters] = "No group can be founded and some voters cannot be replaced, because " + reason + "."
+	}
+	leaderless := func(advice string) string {
+		return "No lease is granted, because " + d.whyLeaderless(view) + "." + advice
+	}
+	switch missing := missingVoters(view); {
+	case len(view.Groups) > 1:
+		found[ProblemConflict] = leaderless(" Delete the directories of one group, or found a new group by force.")
+	case view.Group == 0 && isConfigured:
+		found[ProblemNotFounded] = leaderless("")
+	case view.Group != 0 && !view.HasLeader():
+		found[ProblemNoMajority] = leaderless(" If a majority of the voters is gone for good, found a new group by force.")
+	case len(missing) > 0:
+		found[ProblemVoterMissing] = fmt.Sprintf("The group tolerates fewer failures, because no member can replace these voters: %s.",
+			strings.Join(missing, ", "))
+	}
+	return found
+}
+
+// whyLeaderless says why this member has no leader to ask.
+func (d *diagnosis) whyLeaderless(view *roster.View) string {
+	missing := missingVoters(view)
+	switch {
+	case len(view.Groups) > 1:
+		return fmt.Sprintf("two unrelated groups have met, one on %s and one on %s",
+			namesOf(view.InGroup(view.Groups[0])), namesOf(view.InGroup(view.Groups[1])))
+	case view.Group != 0 && len(view.Seats) == 0:
+		return "no voter of the group is reachable"
+	case view.Group != 0 && 2*len(missing) >= len(view.Seats):
+		return fmt.Sprintf("%d of the %d voters are missing: %s", len(missing), len(view.Seats), strings.Join(missing, ", "))
+	case view.Group != 0 && len(missing) > 0:
+		return "the voters have not elected a leader, and these are missing: " + strings.Join(missing, ", ")
+	case view.Group != 0:
+		return "the voters have not elected a leader"
+	}
+	if err := d.founder.node.Ready(); err != nil {
+		return fmt.Sprintf("this member does not know yet whether there is a group (%v)", err)
+	}
+	switch {
+	case len(d.founder.list.Names) > 0:
+		return "the group has not been founded: " + cmp.Or(d.founder.obstacle(view), "it waits for "+d.founder.list.Names[0])
+	case len(view.Peers) > 0:
+		return "the group has not been founded"
+	}
+	return "this member knows of no member that may vote"
+}
+
+// missingVoters returns the names of the voters that do not take part. It says so if a voter's member is present.
+func missingVoters(view *roster.View) (names []string) {
+	for _, seat := range view.Seats {
+		if _, ok := view.Voter(seat.ID); ok {
+			continue
+		}
+		switch named := view.Named(seat.Name); {
+		case len(named) == 0:
+			names = append(names, seat.Name)
+		case named[0].TakesPart():
+			names = append(names, seat.Name+" (has lost its directory)")
+		default:
+			names = append(names, seat.Name+" (has stopped voting)")
+		}
+	}
+	return names
+}

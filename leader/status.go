@@ -1,0 +1,114 @@
+package leader
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/leader/internal/roster"
+	"github.com/selkie-go/selkie/leader/internal/wire"
+)
+
+// statusTime is how long Status waits for a majority. It covers an election.
+const statusTime = 3 * time.Second
+
+// A Status lists the voters and the holders of a group.
+type Status struct {
+	Voters  []Voter  // sorted by name
+	Holders []Holder // sorted by lease
+	// GrantsIn is how long the group still waits before it grants a lease, because it is new or has met another group.
+	GrantsIn time.Duration
+}
+
+// A Voter is one of the members that decide about leases.
+type Voter struct {
+	Name      string    // that of its member, or the address of a member without a name
+	ID        selkie.ID // zero if no active member is this voter
+	Leader    bool      // it is Raft's leader, which has nothing to do with holding a lease
+	Reachable bool      // the leader has heard it within a second or, if there is no leader, it is an active member
+}
+
+// A Holder has a lease, or had it until less than a TTL ago.
+type Holder struct {
+	Lease  string // the name of the lease
+	Name   string // the name of the holder, which is random with [Group.Lead]
+	Member string // the name or address of the member through which it asked
+	Token  uint64
+}
+
+// Status asks the voters who holds which lease. It is meant for display: only a [Lease] says whether work may be done.
+//
+// If no majority answers within three seconds, the holders are unknown. Status then returns the voters that this member
+// knows of, and an error that wraps [ErrUnavailable] and says who is missing.
+func (g *Group) Status(ctx context.Context) (Status, error) {
+	ctx, exit, err := g.enter(ctx)
+	if err != nil {
+		return Status{}, err
+	}
+	defer exit()
+	a, err := g.askStatus(ctx)
+	view := g.roster.View()
+	if err != nil {
+		return Status{Voters: describeVoters(view, view.Seats)}, err
+	}
+	status := Status{Voters: describeVoters(view, a.Status.Seats), GrantsIn: a.Status.GrantsIn}
+	for i, seat := range a.Status.Seats {
+		status.Voters[i].Leader = seat.ID == a.Status.Leader
+		status.Voters[i].Reachable = !slices.Contains(a.Status.Silent, seat.ID)
+	}
+	for _, h := range a.Status.Holders {
+		status.Holders = append(status.Holders, Holder(h))
+	}
+	return status, nil
+}
+
+// askStatus does not wait if this member has no reason to expect a leader soon.
+func (g *Group) askStatus(ctx context.Context) (answer, error) {
+	view := g.roster.View()
+	isHopeless := slices.ContainsFunc(g.Problems(), func(p selkie.Problem) bool { return p.Kind == ProblemNoMajority })
+	if view.Group == 0 || len(view.Groups) > 1 || isHopeless {
+		return answer{}, unavailable(g.diagnosis.whyLeaderless(view))
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, statusTime, errors.New("no majority has answered in time"))
+	defer cancel()
+	return g.client.ask(ctx, wire.Request{Op: wire.OpStatus})
+}
+
+func describeVoters(view *roster.View, seats []wire.Seat) (voters []Voter) {
+	for _, seat := range seats {
+		peer, ok := view.Voter(seat.ID)
+		voters = append(voters, Voter{Name: seat.Name, ID: peer.Member.ID, Reachable: ok})
+	}
+	return voters
+}
+
+// Stats describes one member's part in its group.
+type Stats struct {
+	Founded   bool // the member knows of a group
+	HasLeader bool // it knows of a leader of that group
+	Voter     bool // it is a voter
+	Leader    bool // it is Raft's leader
+
+	// The other fields are zero on a member without a directory.
+	Term    uint64 // Raft's term, which grows with each election
+	Leases  int    // the leases in this member's copy of the log
+	Syncs   uint64 // writes to the directory
+	Dropped uint64 // messages that were malformed, were meant for another voter or group, or found a queue full
+}
+
+// Stats returns this member's figures. It does not wait.
+func (g *Group) Stats() Stats {
+	view, report := g.roster.View(), g.report()
+	return Stats{
+		Founded:   view.Group != 0,
+		HasLeader: view.HasLeader(),
+		Voter:     report.Tag.State != wire.Stopped && view.IsSeated(report.Tag.ID),
+		Leader:    report.Tag.Term != 0,
+		Term:      report.Term,
+		Leases:    report.Leases,
+		Syncs:     report.Syncs,
+		Dropped:   report.Dropped,
+	}
+}

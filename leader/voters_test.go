@@ -1,0 +1,207 @@
+package leader
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/leader/internal/store"
+)
+
+func (w *world) wantVoters(most time.Duration, names string) {
+	w.t.Helper()
+	w.within(most, "the voters are "+names, func() bool { return w.voters() == names })
+}
+
+func copyDir(t *testing.T, to, from string) {
+	t.Helper()
+	assert.Must(t, os.RemoveAll(to))
+	assert.Must(t, os.CopyFS(to, os.DirFS(from)))
+}
+
+func TestWipedVotersAreReplacedOneByOne(t *testing.T) {
+	inGroup(t, 4, abc, func(t *testing.T, w *world) {
+		tenure := w.hold(w.named("d"))
+		for _, m := range []*member{w.follower(), w.named("a"), w.named("b"), w.named("c")} {
+			m.wipe()
+			m.start()
+			time.Sleep(time.Second)
+			w.wantVoters(11*time.Second, "a b c")
+			time.Sleep(time.Second)
+		}
+		w.wantHolder(tenure)
+	})
+}
+
+func TestASpareFromAnUnusedZoneReplacesASilentVoter(t *testing.T) {
+	inWorld(t, 6, nil, func(t *testing.T, w *world) {
+		for i, zone := range []string{"1", "2", "3", "1", "3", "2"} {
+			w.members[i].tags = map[string]string{"zone": zone}
+		}
+		w.open()
+		c := w.named("c")
+		c.side.Store(1)
+		time.Sleep(9 * time.Second)
+		assert.Equal(t, "the voters before ten seconds have passed", w.voters(), "a b")
+		w.wantVoters(4*time.Second, "a b e")
+
+		w.heal()
+		w.within(10*time.Second, "c knows that it was replaced", func() bool { return !c.group.Stats().Voter })
+		w.named("e").kill()
+		w.wantVoters(13*time.Second, "a b c")
+	})
+}
+
+func TestCloseHandsOverTheLeadershipAndTheVote(t *testing.T) {
+	inGroup(t, 6, nil, func(t *testing.T, w *world) {
+		w.named("f").kill()
+		w.named("f").cfg.Dir = ""
+		w.named("f").start()
+		tenure := w.hold(w.named("f"))
+		for range 2 {
+			began, leader := time.Now(), w.leader()
+			assert.Must(t, leader.group.Close(t.Context()))
+			assert.AtMost(t, "the time that Close takes", time.Since(began), time.Second)
+			leader.kill()
+			assert.Equal(t, "the length of the list of voters", len(w.voters()), len("a b c"))
+			time.Sleep(time.Second)
+		}
+		w.leader().stop() // there is no spare now
+		w.within(100*time.Millisecond, "another voter leads", func() bool { return w.leader() != nil })
+		time.Sleep(5 * time.Second)
+		w.wantHolder(tenure)
+	})
+}
+
+func TestTheListOfVotersCanBeChangedOneNameAtATime(t *testing.T) {
+	inGroup(t, 6, abc, func(t *testing.T, w *world) {
+		tenure := w.hold(w.named("f"))
+		for _, c := range []struct {
+			list []string
+			want string
+		}{{[]string{"a", "b", "d"}, "a b d"}, {[]string{"a", "b", "c", "d", "e"}, "a b c d e"}} {
+			for _, m := range w.members[:5] {
+				m.stop()
+				m.cfg.Voters = c.list
+				m.start()
+				time.Sleep(3 * time.Second)
+			}
+			w.wantVoters(12*time.Second, c.want)
+		}
+		w.wantHolder(tenure)
+	})
+}
+
+func TestAStalledLeaderIsDeposedWithoutLosingALease(t *testing.T) {
+	inGroup(t, 4, abc, func(t *testing.T, w *world) {
+		tenure := w.hold(w.named("d"))
+		w.leader().stall.Store(int64(15 * time.Second))
+		time.Sleep(20 * time.Second)
+		w.wantHolder(tenure)
+		w.wantVoters(0, "a b c")
+	})
+}
+
+func TestATotalPartitionHeals(t *testing.T) {
+	inGroup(t, 5, abc, func(t *testing.T, w *world) {
+		tenure := w.hold(w.named("e"))
+		for i, m := range w.members {
+			m.side.Store(int32(i))
+		}
+		time.Sleep(time.Minute)
+		w.heal()
+		w.wantTakeover(5*time.Second, tenure)
+	})
+}
+
+func TestVotersWithFullDisksStopAndReturn(t *testing.T) {
+	inGroup(t, 4, abc, func(t *testing.T, w *world) {
+		tenure, first := w.hold(w.named("d")), w.leader()
+		first.full.Store(true)
+		first.wantProblem(ProblemDirectory, "does not vote")
+		time.Sleep(10 * time.Second)
+		w.wantHolder(tenure)
+
+		for _, m := range w.members {
+			m.full.Store(true)
+		}
+		tenure.member.wantProblem(ProblemNoMajority, "(has stopped voting)")
+		assert.Equal(t, "somebody leads", w.judge.holder("job") != nil, false)
+		first.kill()
+		first.start()
+		first.wantProblem(ProblemDirectory, "does not vote")
+
+		for _, m := range w.members {
+			m.full.Store(false)
+		}
+		w.wantTakeover(12*time.Second, tenure)
+		w.wantVoters(6*time.Second, "a b c")
+		w.within(10*time.Second, "the problem ends", func() bool { return len(first.group.Problems()) == 0 })
+	})
+}
+
+func TestARestoredDirectoryRetiresItsVoter(t *testing.T) {
+	inGroup(t, 4, abc, func(t *testing.T, w *world) {
+		tenure, m, backup := w.hold(w.named("d")), w.follower(), filepath.Join(t.TempDir(), "backup")
+		m.kill()
+		copyDir(t, backup, m.cfg.Dir)
+		m.start()
+		time.Sleep(10 * time.Second)
+		m.kill()
+		copyDir(t, m.cfg.Dir, backup)
+		m.start()
+		m.wantProblem(ProblemDirectory, "copied or restored from a backup")
+		time.Sleep(time.Second)
+		w.wantVoters(12*time.Second, "a b c")
+		w.wantHolder(tenure)
+	})
+}
+
+func TestADamagedDirectoryIsSetAside(t *testing.T) {
+	inGroup(t, 4, abc, func(t *testing.T, w *world) {
+		tenure, m := w.hold(w.named("d")), w.follower()
+		m.kill()
+		assert.Must(t, os.WriteFile(filepath.Join(m.cfg.Dir, store.File), []byte("not a database"), 0o600))
+		m.start()
+		m.wantProblem(ProblemDirectory, "the directory is damaged")
+		time.Sleep(time.Second)
+		w.wantVoters(12*time.Second, "a b c")
+		w.wantHolder(tenure)
+		kept, err := os.ReadFile(filepath.Join(m.cfg.Dir, store.RetiredFile))
+		assert.Must(t, err)
+		assert.Equal(t, "the retired file", string(kept), "not a database")
+	})
+}
+
+func TestAListedVoterRefusesTheDirectoryOfAnother(t *testing.T) {
+	inGroup(t, 3, abc, func(t *testing.T, w *world) {
+		a, b := w.named("a"), w.named("b")
+		b.kill()
+		own := b.cfg.Dir
+		b.cfg.Dir = a.cfg.Dir
+		wantText(t, b.tryStart(), nil, "another voter is using the directory")
+		a.kill()
+		copyDir(t, own, a.cfg.Dir)
+		b.cfg.Dir = own
+		wantText(t, b.tryStart(), nil, `belongs to another member, "a"`)
+		b.cfg.Dir = filepath.Join(own, store.File)
+		wantText(t, b.tryStart(), nil, store.File)
+	})
+}
+
+func TestBothCopiesOfADirectoryRetire(t *testing.T) {
+	inGroup(t, 5, nil, func(t *testing.T, w *world) {
+		original, clone := w.follower(), w.named("d")
+		original.kill()
+		clone.kill()
+		copyDir(t, clone.cfg.Dir, original.cfg.Dir)
+		original.start()
+		clone.start()
+		original.wantProblem(ProblemDirectory, "is the same voter")
+		clone.wantProblem(ProblemDirectory, "is the same voter")
+		time.Sleep(12 * time.Second)
+		assert.Equal(t, "the length of the list of voters", len(w.voters()), len("a b c"))
+	})
+}
