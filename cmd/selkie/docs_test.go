@@ -30,6 +30,9 @@ func TestCommandsAndFlagsInDocumentsExist(t *testing.T) {
 				}
 				c.InitDefaultHelpFlag()
 				for _, arg := range args {
+					if arg == "--" {
+						break // the rest belongs to another program
+					}
 					if name, isFlag := strings.CutPrefix(strings.Split(arg, "=")[0], "--"); isFlag && c.Flag(name) == nil {
 						t.Errorf("%s: %s has no flag %s", path, c.CommandPath(), arg)
 					}

@@ -96,4 +96,7 @@ const exitCodesTopic = `Exit codes:
     3  nothing matched
     4  no agent can be reached
     5  some members failed
+   75  lead has lost its lease
+  126  lead cannot run the command
+  127  lead cannot find the command
   130  interrupted`

@@ -14,6 +14,9 @@ const (
 	Nothing     = 3
 	Unreachable = 4
 	Some        = 5
+	LeaseLost   = 75 // EX_TEMPFAIL, far from the small codes that most commands use
+	CannotRun   = 126
+	NotFound    = 127
 	Interrupted = 130
 )
 

@@ -1,0 +1,118 @@
+package lead
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// A renewer renews the lease of a running command, with at most one request outstanding.
+type renewer struct {
+	*tenure
+	dog     watcher
+	pending chan renewal // of the outstanding request, or nil
+	failure error        // of the latest renewal
+	lost    error        // why the lease is lost for good
+	taken   bool         // it was lost before its deadline, so the watchdog may not have known
+	killed  bool
+}
+
+// A renewal is the answer to a request.
+type renewal struct {
+	grant grant
+	err   error
+}
+
+// wake returns a channel that yields when advance may have something to do.
+func (r *renewer) wake() <-chan time.Time {
+	if r.killed {
+		return nil
+	}
+	pause := min(clockCheck, r.grant.Deadline.left())
+	if r.pending == nil && r.lost == nil {
+		pause = min(pause, r.grant.Step-time.Since(r.sent))
+	}
+	return time.After(pause)
+}
+
+// advance sends a renewal when it is due, and gives the lease up when it is too late for one.
+func (r *renewer) advance(ctx context.Context) {
+	r.checkTime()
+	switch {
+	case r.grant.Deadline.left() <= 0:
+		r.kill() // in case that the watchdog was frozen
+	case r.lost == nil && r.pending == nil && time.Since(r.sent) >= r.grant.Step:
+		pending := make(chan renewal, 1)
+		r.pending, r.sent = pending, time.Now()
+		go func() {
+			g, err := r.request(ctx)
+			pending <- renewal{g, err}
+		}()
+	}
+}
+
+// checkTime notices that the watchdog has begun to stop the command.
+func (r *renewer) checkTime() {
+	if r.lost == nil && r.grant.left() <= 0 {
+		r.lost = r.whyLate()
+	}
+}
+
+// accept handles the answer to a renewal. A failure says nothing about the lease, unless another holder has it.
+func (r *renewer) accept(answer renewal) {
+	r.checkTime()
+	r.pending, r.failure = nil, answer.err
+	refusal, refused := errors.AsType[*Refusal](answer.err)
+	switch {
+	case r.lost != nil:
+	case refused && refusal.Held:
+		r.lost, r.taken = refusal, true
+		r.kill()
+	case answer.err != nil:
+	case answer.grant.Token != r.grant.Token:
+		r.lost, r.taken = fmt.Errorf("its token has changed from %d to %d", r.grant.Token, answer.grant.Token), true
+		r.kill()
+	default:
+		r.grant = answer.grant
+		r.dog.send(order{Grant: &answer.grant})
+	}
+}
+
+func (r *renewer) kill() {
+	if !r.killed {
+		r.killed = true
+		r.dog.send(order{Kill: true})
+	}
+}
+
+// whyLate says why no renewal has succeeded in time.
+func (r *renewer) whyLate() error {
+	switch {
+	case r.failure != nil:
+		return r.failure
+	case r.pending != nil:
+		return errors.New("a renewal got no answer in time")
+	}
+	return errors.New("this process was paused, or the clock has jumped")
+}
+
+// loss returns why the command has lost its lease, or nil if it had ended before.
+func (r *renewer) loss(end outcome) error {
+	switch {
+	case !end.Stopped && !r.taken:
+		return nil
+	case r.lost != nil:
+		return r.lost
+	}
+	return r.whyLate()
+}
+
+// stop ends the outstanding request. It first waits a little for the answer, because a renewal that arrives after
+// the release would acquire the lease again.
+func (r *renewer) stop(cancel context.CancelFunc) {
+	if r.pending != nil {
+		defer time.AfterFunc(r.grant.Step, cancel).Stop()
+		<-r.pending
+	}
+}

@@ -1,0 +1,158 @@
+package lead
+
+import (
+	"errors"
+	"os"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+)
+
+// An order is a message from the client to the watchdog. One of its fields is set.
+type order struct {
+	Grant  *grant         `json:",omitempty"` // run until its deadline
+	Signal syscall.Signal `json:",omitempty"` // forward it
+	Kill   bool           `json:",omitempty"` // the lease is lost
+}
+
+// An outcome says how a command has ended.
+type outcome struct {
+	Status      int    // as a shell would report it
+	Interrupted bool   // it was killed by SIGINT
+	HadTerminal bool   // it was in the foreground, so only it has seen Ctrl-C
+	Stopped     bool   // the lease ended before the command did
+	Failure     string // why it could not be run or watched
+	Survivors   string // why processes may be left
+}
+
+// A family is a running command and the processes that it has started.
+type family interface {
+	// signal forwards a signal.
+	signal(syscall.Signal)
+	// terminate asks the processes to end, unless they have been asked before.
+	terminate()
+	// kill kills the processes that can be found at the moment.
+	kill()
+	// exited yields the outcome of the command itself.
+	exited() <-chan outcome
+	// gone is closed when all processes have ended.
+	gone() <-chan struct{}
+}
+
+const (
+	// leftoverTime is how long the processes that a command leaves behind have between SIGTERM and SIGKILL.
+	leftoverTime = 5 * time.Second
+	// killTime is how long the watchdog tries to kill processes. It may lack the permission.
+	killTime = 5 * time.Second
+	// killPause is the time between these attempts. Each one may reveal orphans.
+	killPause = 10 * time.Millisecond
+)
+
+// supervise starts a command on the first order, and returns when its processes are gone. The end of the orders
+// means that the client has died.
+func supervise(name string, start func(env []string) (family, error), orders <-chan order) outcome {
+	first := <-orders
+	if first.Grant == nil || first.Grant.left() <= 0 {
+		return outcome{Stopped: true}
+	}
+	f, err := start(append(os.Environ(), TokenVariable+"="+strconv.FormatUint(first.Grant.Token, 10)))
+	if err != nil {
+		failure, _ := errors.AsType[*exit.Error](cannotRun(name, err))
+		return outcome{Status: failure.Code, Failure: failure.Error()}
+	}
+	s := supervisor{family: f, grant: *first.Grant}
+	if !s.watch(orders) && !killAll(f, orders) {
+		s.end.Survivors = "they could not be killed"
+	}
+	return s.end
+}
+
+// A supervisor decides when the processes of a command have to end.
+type supervisor struct {
+	family
+	grant    grant
+	expired  bool      // the processes were told to stop, so no renewal counts any more
+	exitedAt time.Time // of the command itself
+	end      outcome
+}
+
+// watch returns true when all processes have ended, and false when they must be killed.
+func (s *supervisor) watch(orders <-chan order) bool {
+	var gone <-chan struct{}
+	for {
+		select {
+		case o, ok := <-orders:
+			if !ok || o.Kill {
+				s.expire()
+				return false
+			}
+			s.obey(o)
+		case end := <-s.exited():
+			s.checkTime()
+			end.Stopped = s.expired
+			s.end, s.exitedAt, gone = end, time.Now(), s.gone()
+		case <-gone:
+			return true
+		case <-time.After(s.pause()):
+		}
+		s.checkTime()
+		hasExited := !s.exitedAt.IsZero()
+		switch {
+		case s.grant.Deadline.left() <= 0, hasExited && time.Since(s.exitedAt) >= leftoverTime:
+			return false
+		case s.expired || hasExited:
+			s.terminate()
+		}
+	}
+}
+
+func (s *supervisor) obey(o order) {
+	s.checkTime()
+	switch {
+	case o.Grant != nil && !s.expired:
+		s.grant = *o.Grant
+	case o.Signal != 0 && s.grant.Deadline.left() > 0:
+		s.signal(o.Signal)
+	}
+}
+
+func (s *supervisor) checkTime() {
+	if s.grant.left() <= 0 {
+		s.expire()
+	}
+}
+
+func (s *supervisor) expire() {
+	s.expired = true
+	if s.exitedAt.IsZero() {
+		s.end.Stopped = true
+	}
+}
+
+// pause returns the time until the next look at the clocks.
+func (s *supervisor) pause() time.Duration {
+	if s.expired {
+		return min(clockCheck, s.grant.Deadline.left())
+	}
+	return min(clockCheck, s.grant.left())
+}
+
+// killAll kills processes until none is left, and reports whether it has succeeded. It discards orders, so that the
+// client can go on renewing the lease.
+func killAll(f family, orders <-chan order) bool {
+	for began := time.Now(); time.Since(began) < killTime; {
+		f.kill()
+		select {
+		case <-f.gone():
+			return true
+		case _, ok := <-orders:
+			if !ok {
+				orders = nil
+			}
+		case <-time.After(killPause):
+		}
+	}
+	return false
+}
