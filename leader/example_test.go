@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"log"
+	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/selkie-go/selkie"
@@ -11,7 +14,8 @@ import (
 )
 
 func Example() {
-	ctx := context.Background()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
 	node, err := selkie.Start(ctx, selkie.Config{Name: "a", Seeds: []string{"a.internal", "b.internal", "c.internal"}})
 	if err != nil {
 		log.Print(err)
@@ -24,7 +28,7 @@ func Example() {
 		log.Print(err)
 		return
 	}
-	defer group.Close(ctx)
+	defer group.Close(context.Background())
 
 	for {
 		err := group.Lead(ctx, "compactor", compact)

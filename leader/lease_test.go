@@ -282,11 +282,12 @@ func cost(w *world) (bytes, syncs int) {
 
 func TestSlownessCausesNoMoreWork(t *testing.T) {
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
-		tenure := w.hold(w.named("e"))
+		w.named("e").contend("job")
+		time.Sleep(time.Second)
+		tenure := w.judge.holder("job")
 		calmBytes, calmSyncs := cost(w)
-		t.Logf("the idle leader sends %d B/s, and writes %d times a second", calmBytes, calmSyncs)
-		assert.AtMost(t, "the bytes of an idle leader", calmBytes, 3700)
-		assert.AtMost(t, "the writes of an idle leader", calmSyncs, 2)
+		assert.AtMost(t, "the bytes per second of an idle leader", calmBytes, 3700)
+		assert.AtMost(t, "the writes per second of an idle leader", calmSyncs, 2)
 
 		w.network.Change(func(n *mem.Network) { n.Latency = 150 * time.Millisecond })
 		for _, m := range w.members {

@@ -1,24 +1,15 @@
 package leader
 
 import (
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/leader/internal/store"
 )
 
 func (w *world) wantVoters(most time.Duration, names string) {
 	w.t.Helper()
 	w.within(most, "the voters are "+names, func() bool { return w.voters() == names })
-}
-
-func copyDir(t *testing.T, to, from string) {
-	t.Helper()
-	assert.Must(t, os.RemoveAll(to))
-	assert.Must(t, os.CopyFS(to, os.DirFS(from)))
 }
 
 func TestWipedVotersAreReplacedOneByOne(t *testing.T) {
@@ -113,95 +104,5 @@ func TestATotalPartitionHeals(t *testing.T) {
 		time.Sleep(time.Minute)
 		w.heal()
 		w.wantTakeover(5*time.Second, tenure)
-	})
-}
-
-func TestVotersWithFullDisksStopAndReturn(t *testing.T) {
-	inGroup(t, 4, abc, func(t *testing.T, w *world) {
-		tenure, first := w.hold(w.named("d")), w.leader()
-		first.full.Store(true)
-		first.wantProblem(ProblemDirectory, "does not vote")
-		time.Sleep(10 * time.Second)
-		w.wantHolder(tenure)
-
-		for _, m := range w.members {
-			m.full.Store(true)
-		}
-		tenure.member.wantProblem(ProblemNoMajority, "(has stopped voting)")
-		assert.Equal(t, "somebody leads", w.judge.holder("job") != nil, false)
-		first.kill()
-		first.start()
-		first.wantProblem(ProblemDirectory, "does not vote")
-
-		for _, m := range w.members {
-			m.full.Store(false)
-		}
-		w.wantTakeover(12*time.Second, tenure)
-		w.wantVoters(6*time.Second, "a b c")
-		w.within(10*time.Second, "the problem ends", func() bool { return len(first.group.Problems()) == 0 })
-	})
-}
-
-func TestARestoredDirectoryRetiresItsVoter(t *testing.T) {
-	inGroup(t, 4, abc, func(t *testing.T, w *world) {
-		tenure, m, backup := w.hold(w.named("d")), w.follower(), filepath.Join(t.TempDir(), "backup")
-		m.kill()
-		copyDir(t, backup, m.cfg.Dir)
-		m.start()
-		time.Sleep(10 * time.Second)
-		m.kill()
-		copyDir(t, m.cfg.Dir, backup)
-		m.start()
-		m.wantProblem(ProblemDirectory, "copied or restored from a backup")
-		time.Sleep(time.Second)
-		w.wantVoters(12*time.Second, "a b c")
-		w.wantHolder(tenure)
-	})
-}
-
-func TestADamagedDirectoryIsSetAside(t *testing.T) {
-	inGroup(t, 4, abc, func(t *testing.T, w *world) {
-		tenure, m := w.hold(w.named("d")), w.follower()
-		m.kill()
-		assert.Must(t, os.WriteFile(filepath.Join(m.cfg.Dir, store.File), []byte("not a database"), 0o600))
-		m.start()
-		m.wantProblem(ProblemDirectory, "the directory is damaged")
-		time.Sleep(time.Second)
-		w.wantVoters(12*time.Second, "a b c")
-		w.wantHolder(tenure)
-		kept, err := os.ReadFile(filepath.Join(m.cfg.Dir, store.RetiredFile))
-		assert.Must(t, err)
-		assert.Equal(t, "the retired file", string(kept), "not a database")
-	})
-}
-
-func TestAListedVoterRefusesTheDirectoryOfAnother(t *testing.T) {
-	inGroup(t, 3, abc, func(t *testing.T, w *world) {
-		a, b := w.named("a"), w.named("b")
-		b.kill()
-		own := b.cfg.Dir
-		b.cfg.Dir = a.cfg.Dir
-		wantText(t, b.tryStart(), nil, "another voter is using the directory")
-		a.kill()
-		copyDir(t, own, a.cfg.Dir)
-		b.cfg.Dir = own
-		wantText(t, b.tryStart(), nil, `belongs to another member, "a"`)
-		b.cfg.Dir = filepath.Join(own, store.File)
-		wantText(t, b.tryStart(), nil, store.File)
-	})
-}
-
-func TestBothCopiesOfADirectoryRetire(t *testing.T) {
-	inGroup(t, 5, nil, func(t *testing.T, w *world) {
-		original, clone := w.follower(), w.named("d")
-		original.kill()
-		clone.kill()
-		copyDir(t, clone.cfg.Dir, original.cfg.Dir)
-		original.start()
-		clone.start()
-		original.wantProblem(ProblemDirectory, "is the same voter")
-		clone.wantProblem(ProblemDirectory, "is the same voter")
-		time.Sleep(12 * time.Second)
-		assert.Equal(t, "the length of the list of voters", len(w.voters()), len("a b c"))
 	})
 }

@@ -53,7 +53,7 @@ type Disk struct {
 // A Store is an open directory, with a copy in memory that Raft reads. After an error it must be closed.
 type Store struct {
 	db       *bbolt.DB
-	file     *os.File // of db, and set even if bbolt panics while it opens the file
+	file     *os.File // of db, for closing it after a panic of bbolt
 	identity Identity
 	log      *raft.MemoryStorage
 	hard     *pb.HardState // the latest, whose commit index may be ahead of the disk
@@ -66,7 +66,7 @@ type Store struct {
 // Open opens a directory, and creates it if it does not exist. The identity of a new directory is zero.
 func Open(dir string, disk Disk) (*Store, error) {
 	s := &Store{log: raft.NewMemoryStorage(), hard: &pb.HardState{}, disk: disk}
-	if err := guard(func() error { return s.open(dir) }); err != nil {
+	if err := s.guard(func() error { return s.open(dir) }); err != nil {
 		s.Close()
 		return nil, err
 	}
@@ -177,7 +177,7 @@ func (s *Store) write(change func(writer) error) error {
 	if err := s.disk.BeforeWrite(); err != nil {
 		return err
 	}
-	return guard(func() error {
+	return s.guard(func() error {
 		return s.db.Update(func(tx *bbolt.Tx) error {
 			w, err := newWriter(tx)
 			if err != nil {
@@ -189,11 +189,12 @@ func (s *Store) write(change func(writer) error) error {
 }
 
 // guard turns the panics and memory faults with which bbolt meets a damaged file into an error.
-func guard(f func() error) (err error) {
+func (s *Store) guard(f func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("%w: %v", ErrDamaged, cause)
+			s.db = nil // it may still hold its locks, so closing it could block forever
 		}
 	}()
 	return f()

@@ -116,6 +116,9 @@ func (r *replica) tick(view *roster.View) {
 		return
 	}
 	r.raft.Tick()
+	if r.raft.BasicStatus().RaftState == raft.StateFollower && slices.Equal(r.conf.Voters, []uint64{uint64(r.self.ID)}) {
+		_ = r.raft.Campaign() // a single voter need not wait for others
+	}
 	r.checkLeadership()
 	if r.leads() {
 		r.service.tick()
