@@ -44,8 +44,8 @@ type Options struct {
 // [selkie.Start]. It takes no messages from [selkie.Node.Receive]. Its goroutine and its streams end when
 // the node is closed, so close that before you wait for [http.Server.Shutdown].
 //
-// The routes with which an agent changes its tags and keys, leaves, reloads, and serves its log and
-// metrics answer 501. The module github.com/selkie-go/selkie/prom has the metrics.
+// The routes with which an agent changes its tags and keys, leaves, reloads, and serves leases, its log and
+// its metrics answer 501. The module github.com/selkie-go/selkie/prom has the metrics.
 func New(node *selkie.Node, opts Options) http.Handler {
 	return server.New(node, server.Config{Token: opts.Token, Hosts: opts.Hosts, ReadOnly: !opts.AllowChanges})
 }

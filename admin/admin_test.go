@@ -158,6 +158,7 @@ func TestRoutesOfAnAgentSayThatThereIsNone(t *testing.T) {
 	for _, err := range []error{
 		second(c.Leave(ctx)), second(c.Reload(ctx)), second(c.Keys(ctx)), second(c.Log(ctx, slog.LevelInfo)),
 		second(c.ChangeTags(ctx, nil, []string{"zone"})), second(c.UseKey(ctx, selkie.NewKey().ID(), true)),
+		second(c.Leader(ctx)), c.FoundLeader(ctx, nil, false), second(c.AcquireLease(ctx, "a/b", "me", 0)), c.ReleaseLease(ctx, "a/b", "me"),
 	} {
 		wantRefusal(t, err, http.StatusNotImplemented, "not an agent")
 	}

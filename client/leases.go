@@ -22,7 +22,7 @@ type Leader struct {
 	Holders []Holder `json:"holders"`
 	// Unavailable says, for people, why the holders are unknown. It is empty if a majority of the voters has answered.
 	Unavailable string `json:"unavailable,omitempty"`
-	// GrantsIn is how long a new group still waits before its first grant.
+	// GrantsIn is how long the group still waits before it grants a lease, because it is new or has met another group.
 	GrantsIn time.Duration `json:"-"`
 }
 
@@ -75,7 +75,7 @@ type Grant struct {
 }
 
 // Leader returns the voters and the holders of leases. A missing majority is no error: the result then has
-// Unavailable set. The agent may take two seconds to find that out.
+// Unavailable set. The agent may take three seconds to find that out.
 //
 // For this and the other methods about leases, the status is 404 if the agent is too old, and 501 for an agent
 // with the wire format of foca and for other programs than agents.
@@ -85,7 +85,8 @@ func (c *Client) Leader(ctx context.Context) (Leader, error) {
 
 // FoundLeader founds the group that grants leases. Its voters are 1, 3 or 5 active members, given by name. They may
 // be omitted if the agent has --voters. Setting force asserts that a majority of an earlier group's voters is gone
-// for good. The status is 400 for an invalid list, and 409 if the state of the cluster does not allow the request.
+// for good. The status is 400 for an invalid list, 409 if a name is unknown or a group exists, and 503 if a voter does
+// not answer.
 func (c *Client) FoundLeader(ctx context.Context, voters []string, force bool) error {
 	if err := checkText(voters...); err != nil {
 		return err
@@ -99,9 +100,9 @@ func (c *Client) FoundLeader(ctx context.Context, voters []string, force bool) e
 //
 // If wait is not zero, the agent waits that long for the lease to become free. It may be at most a minute.
 //
-// The status is 409 if another holder has the lease, 503 if there is no majority or the agent is busy or shutting
-// down, and 429 if there are too many leases or waiting requests. All three are worth another try. It is 400 for
-// an invalid name, holder or wait.
+// The status is 409 if another holder has the lease, and 429 if there are too many leases or requests. It is 503 if
+// there is no majority, if the group is still new, or if the agent is busy or shutting down. All three are worth
+// another try. It is 400 for an invalid name, holder or wait.
 func (c *Client) AcquireLease(ctx context.Context, name, holder string, wait time.Duration) (Grant, error) {
 	if err := checkText(holder); err != nil {
 		return Grant{}, err

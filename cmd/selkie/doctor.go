@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -28,8 +29,8 @@ func (a *app) doctorCommand() *cobra.Command {
 Every active member tests UDP to all others, and TCP and a full-size packet to at most 6.
 The command compares their problems, clocks, keys, certificates and versions, and lists
 drains and the endpoints that are not usable. It also reports the agent's doubtful
-settings, failing event handlers, and seed sources that give no address.
-The agent writes a test file to its --data-dir.
+settings, failing event handlers, and seed sources that give no address. If the cluster
+uses leases, it lists their voters and holders. The agent writes a test file to its --data-dir.
 
 The exit code is 5 if a check fails, and 0 if there are only warnings.`,
 		Args: cobra.NoArgs,
@@ -111,11 +112,28 @@ func gatherEvidence(ctx context.Context, c *client.Client, timeout time.Duration
 	} else if err != nil {
 		return err
 	}
+	if err := gatherLeases(ctx, c, e); err != nil {
+		return err
+	}
 	if e.Versions, err = c.Versions(ctx); err != nil {
 		return err
 	}
 	e.Answers, err = surveyAll(ctx, c, timeout)
 	return err
+}
+
+func gatherLeases(ctx context.Context, c *client.Client, e *doctor.Evidence) error {
+	status, err := c.Leader(ctx)
+	refusal, isRefused := errors.AsType[*client.Error](err)
+	switch {
+	case err == nil:
+		e.Leader = &status
+	case !isRefused:
+		return err
+	case refusal.Status != http.StatusNotFound && refusal.Status != http.StatusNotImplemented:
+		e.LeaderError = cmp.Or(refusal.Reason, http.StatusText(refusal.Status))
+	}
+	return nil
 }
 
 // answered separates a refusal of the API from a failure to get an answer.

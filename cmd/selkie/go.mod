@@ -10,6 +10,7 @@ require (
 	github.com/prometheus/client_model v0.6.3
 	github.com/rogpeppe/go-internal v1.16.0
 	github.com/selkie-go/selkie v0.0.0
+	github.com/selkie-go/selkie/leader v0.0.0
 	github.com/selkie-go/selkie/prom v0.0.0
 	github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag v1.1.0
@@ -17,6 +18,11 @@ require (
 	golang.org/x/net v0.59.0
 	golang.org/x/sys v0.49.0
 	golang.org/x/term v0.47.0
+)
+
+require (
+	go.etcd.io/bbolt v1.5.1 // indirect
+	go.etcd.io/raft/v3 v3.7.0 // indirect
 )
 
 require (
@@ -34,5 +40,7 @@ require (
 
 // Until the first version is published, the command is built from this tree.
 replace github.com/selkie-go/selkie => ../..
+
+replace github.com/selkie-go/selkie/leader => ../../leader
 
 replace github.com/selkie-go/selkie/prom => ../../prom

@@ -81,7 +81,7 @@ var valueNames = map[string]string{
 	"admin-token-file": "FILE", "config": "FILE", "key-file": "FILE", "tls-ca": "FILE", "tls-cert": "FILE", "tls-key": "FILE",
 	"data-dir": "DIR", "cluster": "NAME", "dns-domain": "DOMAIN", "tls-peer": "NAME", "join": "SEED", "max-packet": "BYTES",
 	"on-event": "COMMAND", "on-query": "COMMAND", "service": "NAME=PORT", "check": "NAME=TARGET", "status": "STATES",
-	"name": "NAME", "tag": "KEY=VALUE", "check-option": "NAME.KEY=VALUE", "metrics-token-file": "FILE",
+	"name": "NAME", "tag": "KEY=VALUE", "check-option": "NAME.KEY=VALUE", "metrics-token-file": "FILE", "voters": "NAMES",
 }
 
 const valueAnnotation = "value"

@@ -34,9 +34,9 @@ const settingsTopic = `Every flag of 'selkie agent' except --check-config can al
 
 Flags override environment variables, which override the file.
 
-SELKIE_JOIN, SELKIE_TAG, SELKIE_SERVICE, SELKIE_CHECK and SELKIE_CHECK_OPTION take
-comma-separated values. In the file, join, service, check, check-option and on-event are
-lists, and tags are a table, [tags].`
+SELKIE_JOIN, SELKIE_TAG, SELKIE_SERVICE, SELKIE_CHECK, SELKIE_CHECK_OPTION and
+SELKIE_VOTERS take comma-separated values. In the file, join, service, check, check-option,
+voters and on-event are lists, and tags are a table, [tags].`
 
 const seedsTopic = `A seed is a member through which an agent joins the cluster. The agent contacts its seeds
 until one answers, and every few minutes after that. --join can be repeated, and takes:

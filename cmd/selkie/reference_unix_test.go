@@ -167,6 +167,7 @@ func scrapeAgent(t *testing.T) string {
 	authority := certtest.NewCA("ca")
 	cert, key, ca := authority.Issue(certtest.Member()).Write(dir, authority)
 	startExampleAgent(t, dir, "a", selkie.NewKey(), "--service=web=8080", "--check=web=exec=true", "--dns=127.0.0.1:0",
+		"--voters=a", "--data-dir="+filepath.Join(dir, "data"),
 		"--tls-cert="+cert, "--tls-key="+key, "--tls-ca="+ca, "--tls-peer="+certtest.Peer)
 	transport := &http.Transport{DialContext: newRemote("unix://" + filepath.Join(dir, "a")).connect}
 	resp, err := (&http.Client{Transport: transport}).Get("http://agent/metrics")
@@ -193,7 +194,8 @@ func referenceOfMetrics(t *testing.T) string {
 		rows = append(rows, []string{asCode(m[1]), m[3], strings.Join(labels, ", "), m[2]})
 	}
 	return "# Metrics\n\nAn agent serves these metrics at `/metrics`, beside the usual `go_*` and `process_*` metrics. " +
-		"[Monitoring](../agent/monitoring.md#prometheus) shows how to scrape them. The `selkie_dns_*` metrics need `--dns`. " +
-		"A program that [registers the collector](../library/guide.md#web-ui-and-metrics) has all except `selkie_check_*`, `selkie_hook_*` and `selkie_dns_*`.\n\n" +
+		"[Monitoring](../agent/monitoring.md#prometheus) shows how to scrape them. The `selkie_dns_*` metrics need `--dns`, and " +
+		"`selkie_leader_*` appear only in a cluster that uses [leases](../library/leases.md). " +
+		"A program that [registers the collector](../library/guide.md#web-ui-and-metrics) has all except `selkie_check_*`, `selkie_hook_*`, `selkie_dns_*` and `selkie_leader_*`.\n\n" +
 		markdownTable(rows)
 }

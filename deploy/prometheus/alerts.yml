@@ -89,6 +89,14 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: 'The program, the commands or the log of {{ $labels.instance }} are too slow, so something is lost'
+  - alert: SelkieLeaseMajorityLost
+    # An agent that is cut off reports the problem too, but then another one is still the Raft leader.
+    expr: max by (job) (selkie_problems{kind="leader-majority"}) > 0 unless max by (job) (selkie_leader_is_raft_leader) > 0
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: 'The voters of {{ $labels.job }} have no majority, so nobody can hold a lease'
+      description: "'selkie leader status' says which voters are missing."
   - alert: SelkieServiceUnavailable
     expr: max by (job, service) (selkie_service_usable) == 0
     for: 1m

@@ -163,3 +163,23 @@ tests:
     exp_alerts:
     - exp_labels: {job: selkie, instance: b, service: web, severity: warning}
       exp_annotations: {summary: The service web of b fails its health check}
+
+- name: the voters lose their majority after one of them was cut off
+  interval: 1m
+  input_series:
+  - {series: 'selkie_problems{job="selkie", instance="a", kind="leader-majority"}', values: 1x30}
+  - {series: 'selkie_leader_is_raft_leader{job="selkie", instance="a"}', values: 0x30}
+  - {series: 'selkie_problems{job="selkie", instance="b", kind="leader-majority"}', values: 0x10 1x19}
+  - {series: 'selkie_leader_is_raft_leader{job="selkie", instance="b"}', values: 1x10 0x19}
+  - {series: 'selkie_problems{job="unfounded", instance="x", kind="leader-majority"}', values: 0x30}
+  - {series: 'selkie_leader_is_raft_leader{job="unfounded", instance="x"}', values: 0x30}
+  - {series: 'selkie_leader_is_raft_leader{job="another", instance="y"}', values: 1x30}
+  alert_rule_test:
+  - {eval_time: 10m, alertname: SelkieLeaseMajorityLost}
+  - eval_time: 13m
+    alertname: SelkieLeaseMajorityLost
+    exp_alerts:
+    - exp_labels: {job: selkie, severity: critical}
+      exp_annotations:
+        summary: The voters of selkie have no majority, so nobody can hold a lease
+        description: "'selkie leader status' says which voters are missing."

@@ -43,6 +43,7 @@ type Overview struct {
 	Drains       []string    `json:"drains"`
 	Rollout      []Share     `json:"rollout"`
 	Vitals       [][2]string `json:"vitals"`
+	HasLeases    bool        `json:"has_leases,omitempty"` // the page reads the voters and holders from another route, which may be slow
 }
 
 // A Share says how many active members have a version, a key or a usable service.

@@ -24,6 +24,8 @@ const (
 	Restarting = "selkie.restarting"
 	// Drained is the key of the tag that has the reason of a drain.
 	Drained = "selkie.drained"
+	// Leader is the key of the tag in which the module leader announces a possible voter.
+	Leader = "selkie.leader"
 
 	// NotRenewed is the failure of an instance whose TTL has run out.
 	NotRenewed = "not renewed"
@@ -36,10 +38,10 @@ const (
 	RestartTime = 30 * time.Second
 )
 
-// IsReserved reports whether a key is that of a service, a drain or a restart.
+// IsReserved reports whether a key is that of a service, a drain, a restart or a voter.
 func IsReserved(key string) bool {
 	_, isService := NameOf(key)
-	return isService || key == Drained || key == Restarting
+	return isService || key == Drained || key == Restarting || key == Leader
 }
 
 // NameOf returns the service that a tag is about. The name may be malformed.

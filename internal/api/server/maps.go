@@ -123,7 +123,7 @@ func watchMap(ctx context.Context, out stream, m *selkie.Map, wanted func(key st
 func (s *Server) postMap(w http.ResponseWriter, r *http.Request) {
 	var req api.WriteRequest
 	if ReadBody(w, r, maxSend, &req) {
-		reply(w, api.Written{Synced: req.Sync}, s.write(r.Context(), s.node.Map(r.PathValue("map")), req))
+		Reply(w, api.Written{Synced: req.Sync}, s.write(r.Context(), s.node.Map(r.PathValue("map")), req))
 	}
 }
 
@@ -148,5 +148,5 @@ func (s *Server) write(ctx context.Context, m *selkie.Map, req api.WriteRequest)
 	if ctx.Err() != nil {
 		status = http.StatusGatewayTimeout
 	}
-	return withStatus(status, "written, but not safe yet: %w", err)
+	return WithStatus(status, "written, but not safe yet: %w", err)
 }

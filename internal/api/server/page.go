@@ -32,6 +32,7 @@ func PageProxy(token string, pass http.HandlerFunc) http.Handler {
 	for pattern := range new(Server).pageRoutes() {
 		mux.Handle(pattern, g.admit(pass))
 	}
+	mux.Handle("GET /api/v1/leader", g.admit(pass))
 	return mux
 }
 
@@ -71,7 +72,9 @@ func (s *Server) getOverview(w http.ResponseWriter, _ *http.Request) {
 	for _, k := range s.keys() {
 		a.Keys = append(a.Keys, explainedKey(k))
 	}
-	Answer(w, s.scene().Overview(a))
+	o := s.scene().Overview(a)
+	o.HasLeases = s.cfg.HasLeases != nil && s.cfg.HasLeases()
+	Answer(w, o)
 }
 
 func explainedKey(k selkie.KeyStatus) explain.Key {
@@ -99,7 +102,7 @@ func (s *Server) getWhy(w http.ResponseWriter, r *http.Request) {
 	case len(found) == 1:
 		member = found[0].String()
 	case len(found) > 1:
-		reply(w, nil, fmt.Errorf("member: %w", ambiguous(found)))
+		Reply(w, nil, fmt.Errorf("member: %w", ambiguous(found)))
 		return
 	}
 	why, ok := s.scene().Why(member)

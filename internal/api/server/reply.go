@@ -34,15 +34,16 @@ type statusError struct {
 	status int
 }
 
-func withStatus(status int, format string, args ...any) error {
+// WithStatus returns an error whose answer has an HTTP status.
+func WithStatus(status int, format string, args ...any) error {
 	return statusError{fmt.Errorf(format, args...), status}
 }
 
 // Conflict returns an error whose answer says that the state of the member does not allow a request.
 func Conflict(err error) error { return statusError{err, http.StatusConflict} }
 
-// reply answers with a result, or with err if that is not nil.
-func reply(w http.ResponseWriter, result any, err error) {
+// Reply answers with a result, or with err if that is not nil.
+func Reply(w http.ResponseWriter, result any, err error) {
 	if err != nil {
 		Refuse(w, statusOf(err), err.Error())
 		return
@@ -54,7 +55,7 @@ func reply(w http.ResponseWriter, result any, err error) {
 func limited(ctx context.Context, seconds float64) (context.Context, context.CancelFunc, error) {
 	timeout := time.Duration(seconds * float64(time.Second))
 	if timeout <= 0 || timeout > time.Hour {
-		return nil, nil, withStatus(http.StatusBadRequest, "timeout_seconds must be more than 0 and at most 3600")
+		return nil, nil, WithStatus(http.StatusBadRequest, "timeout_seconds must be more than 0 and at most 3600")
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no answer within %v", timeout))
 	return ctx, cancel, nil

@@ -22,7 +22,7 @@ func WithBody[T any](most int64, handle func(context.Context, T) (any, error)) h
 		var req T
 		if ReadBody(w, r, most, &req) {
 			result, err := handle(r.Context(), req)
-			reply(w, result, err)
+			Reply(w, result, err)
 		}
 	}
 }

@@ -35,6 +35,7 @@ type Config struct {
 	Warnings  func() []api.Warning    // likewise
 	Drainer   Drainer                 // without one, drains go straight to the node
 	Services  func() []selkie.Service // those that the program means to offer, even if the node does not
+	HasLeases func() bool             // whether the web UI shows the answer of GET /api/v1/leader
 	Routes    Routes                  // more routes, which need the token; they replace ours
 
 	// RefreshTokens is called before a request with an unknown token is refused. It may call [Server.SetTokens], and
@@ -172,22 +173,28 @@ func (s *Server) changing(h http.HandlerFunc) http.HandlerFunc {
 
 // agentRoutes stand in for the routes that only an agent has.
 var agentRoutes = Routes{
-	"POST /api/v1/tags":           notAnAgent("it sets its tags itself"),
-	"GET /api/v1/keys":            notAnAgent("it manages its keys itself"),
-	"POST /api/v1/keys/add":       notAnAgent("it manages its keys itself"),
-	"POST /api/v1/keys/use":       notAnAgent("it manages its keys itself"),
-	"POST /api/v1/keys/retire":    notAnAgent("it manages its keys itself"),
-	"POST /api/v1/leave":          notAnAgent("it decides itself when to leave"),
-	"POST /api/v1/leave/restart":  notAnAgent("it decides itself when to leave"),
-	"POST /api/v1/register":       notAnAgent("it manages its services itself"),
-	"POST /api/v1/deregister":     notAnAgent("it manages its services itself"),
-	"POST /api/v1/drain/service":  notAnAgent("it manages its services itself"),
-	"POST /api/v1/resume/service": notAnAgent("it manages its services itself"),
-	"POST /api/v1/disk":           notAnAgent("it does not test its disk"),
-	"GET /api/v1/log":             notAnAgent("it does not serve its log"),
-	"POST /-/reload":              notAnAgent("it has no settings to reload"),
-	"GET /metrics":                notAnAgent("it may serve metrics at another path, with the module selkie/prom"),
+	"POST /api/v1/tags":               notAnAgent("it sets its tags itself"),
+	"GET /api/v1/keys":                notAnAgent("it manages its keys itself"),
+	"POST /api/v1/keys/add":           notAnAgent("it manages its keys itself"),
+	"POST /api/v1/keys/use":           notAnAgent("it manages its keys itself"),
+	"POST /api/v1/keys/retire":        notAnAgent("it manages its keys itself"),
+	"POST /api/v1/leave":              notAnAgent("it decides itself when to leave"),
+	"POST /api/v1/leave/restart":      notAnAgent("it decides itself when to leave"),
+	"POST /api/v1/register":           notAnAgent("it manages its services itself"),
+	"POST /api/v1/deregister":         notAnAgent("it manages its services itself"),
+	"POST /api/v1/drain/service":      notAnAgent("it manages its services itself"),
+	"POST /api/v1/resume/service":     notAnAgent("it manages its services itself"),
+	"POST /api/v1/disk":               notAnAgent("it does not test its disk"),
+	"GET /api/v1/log":                 notAnAgent("it does not serve its log"),
+	"POST /-/reload":                  notAnAgent("it has no settings to reload"),
+	"GET /api/v1/leader":              notAnAgent(usesLeader),
+	"POST /api/v1/leader/found":       notAnAgent(usesLeader),
+	"POST /api/v1/leases/{name...}":   notAnAgent(usesLeader),
+	"DELETE /api/v1/leases/{name...}": notAnAgent(usesLeader),
+	"GET /metrics":                    notAnAgent("it may serve metrics at another path, with the module selkie/prom"),
 }
+
+const usesLeader = "it may use leases itself, with the module selkie/leader"
 
 func notAnAgent(instead string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {

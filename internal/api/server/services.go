@@ -82,17 +82,17 @@ func (s *Server) postDrain(w http.ResponseWriter, r *http.Request) {
 	}
 	isSaved, err := s.cfg.Drainer.Drain(req.Reason)
 	if err != nil {
-		reply(w, nil, conflictIfLeft(err))
+		Reply(w, nil, conflictIfLeft(err))
 		return
 	}
 	answer, err := api.Merge(s.node.Self(), api.Drained{Saved: isSaved})
-	reply(w, answer, err)
+	Reply(w, answer, err)
 }
 
 func (s *Server) postResume(w http.ResponseWriter, r *http.Request) {
 	if readOptionalBody(w, r, new(api.ResumeRequest)) {
 		err := s.cfg.Drainer.Resume()
-		reply(w, s.node.Self(), conflictIfLeft(err))
+		Reply(w, s.node.Self(), conflictIfLeft(err))
 	}
 }
 

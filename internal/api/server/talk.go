@@ -38,20 +38,20 @@ func memberAt(node *selkie.Node, addr string) (selkie.Member, error) {
 	found := api.Addressed(addr, addresses(node))
 	switch {
 	case len(found) == 0:
-		return selkie.Member{}, withStatus(http.StatusBadRequest, "the address of the member must be IP or IP:port, not %s", escape.Short(addr))
+		return selkie.Member{}, WithStatus(http.StatusBadRequest, "the address of the member must be IP or IP:port, not %s", escape.Short(addr))
 	case len(found) > 1:
 		return selkie.Member{}, ambiguous(found)
 	}
 	m, ok := node.Member(found[0])
 	if !ok {
-		return m, withStatus(http.StatusNotFound, "there is no member at %v", found[0])
+		return m, WithStatus(http.StatusNotFound, "there is no member at %v", found[0])
 	}
 	return m, nil
 }
 
 // ambiguous returns the error for an IP address that several members have.
 func ambiguous(found []netip.AddrPort) error {
-	return withStatus(http.StatusBadRequest, "%d members are at %v: add the port, as in %v", len(found), found[0].Addr(), found[0])
+	return WithStatus(http.StatusBadRequest, "%d members are at %v: add the port, as in %v", len(found), found[0].Addr(), found[0])
 }
 
 // memberIn is memberAt for a field of a request, which it names if its value is invalid.
@@ -101,7 +101,7 @@ func (s *Server) asked(req api.QueryRequest) ([]selkie.Member, error) {
 	if req.To != "" {
 		to, err := memberIn(s.node, "to", req.To)
 		if err == nil && !to.State.Active() {
-			err = withStatus(http.StatusConflict, "%v is %v", to.Addr(), to.State)
+			err = WithStatus(http.StatusConflict, "%v is %v", to.Addr(), to.State)
 		}
 		return []selkie.Member{to}, err
 	}
@@ -111,11 +111,11 @@ func (s *Server) asked(req api.QueryRequest) ([]selkie.Member, error) {
 	}
 	filter, err := api.NewTagFilter(req.Tags)
 	if err != nil {
-		return nil, withStatus(http.StatusBadRequest, "tags: %w", err)
+		return nil, WithStatus(http.StatusBadRequest, "tags: %w", err)
 	}
 	members = slices.DeleteFunc(members, func(m selkie.Member) bool { return !m.State.Active() || !filter.Matches(m.Tag) })
 	if len(members) == 0 {
-		return nil, withStatus(http.StatusNotFound, "no active member has these tags")
+		return nil, WithStatus(http.StatusNotFound, "no active member has these tags")
 	}
 	return members, nil
 }
@@ -123,12 +123,12 @@ func (s *Server) asked(req api.QueryRequest) ([]selkie.Member, error) {
 func (s *Server) query(w http.ResponseWriter, r *http.Request, req api.QueryRequest) {
 	members, err := s.asked(req)
 	if err != nil {
-		reply(w, nil, err)
+		Reply(w, nil, err)
 		return
 	}
 	ctx, cancel, err := limited(r.Context(), req.TimeoutSeconds)
 	if err != nil {
-		reply(w, nil, err)
+		Reply(w, nil, err)
 		return
 	}
 	defer cancel()

@@ -214,6 +214,30 @@ function drawServices() {
   put("drains", drains.map((text) => h("li", {}, text)));
 }
 
+// Leases
+
+const mostHolders = 100;
+
+// refreshLeases has a timer of its own, because the agent needs seconds to notice a missing majority.
+async function refreshLeases() {
+  const group = overview?.has_leases && await call("leader").catch((e) => ({ voters: [], unavailable: e.message }));
+  $("leases").hidden = !group;
+  if (!group) return;
+  const role = (v) => (v.leader ? "Raft leader" : v.reachable ? "voter" : "unreachable voter");
+  put("voters", group.voters.map((v) => h("li", { class: v.reachable ? "" : "cut" }, h("b", {}, v.name), ` ${role(v)}`)));
+  put("holders", holdersOf(group));
+}
+
+function holdersOf({ holders, unavailable, grants_in_seconds: wait }) {
+  if (!holders) return h("p", {}, h("b", { class: "bad" }, "The holders are unknown: "), unavailable);
+  if (!holders.length) return h("p", { class: "quiet" }, wait ? `The group begins to grant leases in ${Math.ceil(wait)} s.` : "No lease is held.");
+  const row = (tag, texts) => h("tr", {}, texts.map((text) => h(tag, {}, text)));
+  return [
+    h("table", {}, row("th", ["lease", "holder", "member", "token"]), holders.slice(0, mostHolders).map((x) => row("td", [x.lease, x.holder, x.member, `${x.token}`]))),
+    holders.length > mostHolders && h("p", { class: "quiet" }, `and ${holders.length - mostHolders} more`),
+  ];
+}
+
 // Lanes
 
 function drawLanes() {
@@ -273,5 +297,5 @@ addEventListener("input", draw);
 addEventListener("keydown", (e) => e.key === "Escape" && choose());
 addEventListener("hashchange", takeToken);
 takeToken();
-every(1000, refresh);
+every(1000, refresh).then(() => every(1000, refreshLeases));
 every(5000, () => call("versions").catch(() => {})); // the next overview has them

@@ -59,6 +59,7 @@ type agent struct {
 	drainer        *drainer
 	serviceDrainer *serviceDrainer
 	dns            *dnsService // nil without --dns
+	leases         leaseService
 
 	reloading sync.Mutex // also held for changes of the key file, which a reload must not undo
 	now       *plan      // what is in force
@@ -115,6 +116,9 @@ func (g *agent) run(ctx context.Context) error {
 		return g.set.rephrase(err)
 	}
 	defer g.node.Close()
+	if err := g.leases.start(g.node, g.started.group, g.log); err != nil {
+		return errors.Join(err, g.leave(context.WithoutCancel(ctx), false))
+	}
 	defer keepHistory(&g.events.History, g.set.dataDir, g.log)()
 	defer g.startHelpers(cfg)()
 	g.startServices()

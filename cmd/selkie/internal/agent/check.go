@@ -68,6 +68,11 @@ func (v *validator) validateAhead(ctx context.Context) (*plan, error) {
 			return nil, fmt.Errorf("%s: %w", v.set.called("data-dir"), err)
 		}
 	}
+	if dir := p.group.Dir; dir != "" && dir != open.group.Dir {
+		if err := safefile.CheckDir(dir); err != nil {
+			return nil, fmt.Errorf("%s: %w", v.set.called("data-dir"), err)
+		}
+	}
 	return p, nil
 }
 

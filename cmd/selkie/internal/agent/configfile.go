@@ -232,7 +232,7 @@ func flagValues(flag *pflag.Flag, value *unstable.Node) (values []string, ok boo
 		number, err := strconv.ParseInt(text, 0, 64)
 		return []string{strconv.FormatInt(number, 10)}, value.Kind == unstable.Integer && err == nil
 	case "stringArray":
-		if flag.Name == "tls-peer" && value.Kind == unstable.String { // most clusters have one name
+		if (flag.Name == "tls-peer" || flag.Name == "voters") && value.Kind == unstable.String { // one name, or names with commas
 			return []string{text}, true
 		}
 		for it := value.Children(); it.Next(); {

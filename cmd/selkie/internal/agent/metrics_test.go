@@ -8,11 +8,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/leader"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -55,7 +57,10 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 	node := tlsNode(t)
 	assert.Must(t, node.Offer(nodetest.Web))
 	w := httptest.NewRecorder()
-	metricsHandler(node, nil).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	var leases leaseService
+	assert.Must(t, leases.start(node, leader.Config{Voters: []string{"a"}}, slog.New(slog.DiscardHandler)))
+	defer leases.close(time.Second)
+	metricsHandler(node, nil, leaseCollector{&leases}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, file := range []string{"prometheus/alerts.yml", "grafana.json"} {
 		text, err := os.ReadFile("../../../../deploy/" + file)
 		if err != nil {

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/pprof"
@@ -44,7 +45,7 @@ func (g *agent) loadTokens(p *plan, began time.Time) {
 // handler returns the API of any node, with the routes that only an agent has. It requires no token yet.
 // profiling says whether profiles are also served over HTTP.
 func (g *agent) handler(profiling bool) *server.Server {
-	more := []prometheus.Collector{checkCollector(g.services.failures)}
+	more := []prometheus.Collector{checkCollector(g.services.failures), leaseCollector{&g.leases}}
 	if g.dns != nil {
 		more = append(more, dnsCollector(g.dns.Stats))
 	}
@@ -80,15 +81,18 @@ func (g *agent) handler(profiling bool) *server.Server {
 			}
 		}
 	}
+	maxRequests := socket.MaxConnections() / 2 // so that there is always a connection for probes
+	maps.Copy(routes, g.leases.routes(g.node, maxRequests))
 	return server.New(g.node, server.Config{
-		MaxRequests: socket.MaxConnections() / 2, // so that there is always a connection for probes
+		MaxRequests: maxRequests,
 		Events:      g.events,
 		Profile:     g.set.profile,
 		Transport:   g.set.transport.name,
-		Problems:    func() []client.Problem { return hookProblems(g.hooks) },
+		Problems:    func() []client.Problem { return append(hookProblems(g.hooks), g.leases.problems()...) },
 		Warnings:    g.currentWarnings,
 		Drainer:     g.drainer,
 		Services:    g.announcer.services,
+		HasLeases:   g.leases.isInUse,
 		Routes:      routes,
 
 		RefreshTokens: func(ctx context.Context) {

@@ -37,6 +37,7 @@ type settings struct {
 	services, checks, checkOptions    []string
 	checkInterval, drainTime          time.Duration
 	dns                               dnsSettings
+	leases                            leaseSettings
 	logLevel, logFormat               string
 	onEvent                           []string
 	onQuery                           string
@@ -87,6 +88,7 @@ func newSettings() *settings {
 	f.DurationVar(&s.checkInterval, "check-interval", 2*time.Second, "default interval and timeout of health checks")
 	f.DurationVar(&s.drainTime, "drain-time", 0, "how long to stay drained after SIGTERM or SIGINT before leaving")
 	s.dns.on(f)
+	s.leases.on(f)
 	s.wire.On(f, "packet format, which must be the same on all members; those of the Rust library foca have no encryption")
 	f.Var(cli.Choice(&s.profile, ProfileWords), "profile", "timing preset for one network, several data centres, or tests on one machine")
 	s.timing.on(f)

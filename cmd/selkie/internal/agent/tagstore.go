@@ -31,6 +31,9 @@ func newTagStore(configured map[string]string, node *selkie.Node) *tagStore {
 }
 
 func reservedTag(key string) error {
+	if key == servicetag.Leader {
+		return fmt.Errorf("the tag %q belongs to --voters and --may-vote", key)
+	}
 	return fmt.Errorf("the tag %.80q belongs to --service, 'selkie drain' and 'selkie resume'", key)
 }
 
@@ -59,17 +62,25 @@ func (s *tagStore) current() map[string]string {
 // publish gives tags to the node. It fails if the node refuses or ignores one.
 func (s *tagStore) publish(tags map[string]string) error {
 	before := s.current()
-	err := s.set(tags)
+	err := s.set(s.withVoterTag(tags))
 	if errors.Is(err, swim.ErrTooBig) || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, selkie.ErrClosed) {
 		return err
 	}
 	for key, value := range tags {
 		if s.isOverruled(key, value) {
-			_ = s.set(before) // it had these a moment ago
+			_ = s.set(s.withVoterTag(before)) // it had these a moment ago
 			return server.Conflict(reservedTag(key))
 		}
 	}
 	return err
+}
+
+// withVoterTag adds the tag that the group of voters has given to the node, if there is one.
+func (s *tagStore) withVoterTag(tags map[string]string) map[string]string {
+	if value, ok := s.published(servicetag.Leader); ok {
+		return overlay(tags, map[string]string{servicetag.Leader: value}, nil)
+	}
+	return tags
 }
 
 // overlay returns tags after changes.
@@ -88,7 +99,7 @@ func (s *tagStore) change(set map[string]string, unset []string) (map[string]str
 	tags := s.current()
 	for _, key := range slices.AppendSeq(slices.Clone(unset), maps.Keys(set)) {
 		_, isOurs := tags[key]
-		if _, isPublished := s.published(key); servicetag.IsReserved(key) && isPublished && !isOurs {
+		if _, isPublished := s.published(key); key == servicetag.Leader || servicetag.IsReserved(key) && isPublished && !isOurs {
 			return nil, server.Conflict(reservedTag(key))
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/internal/localaddr"
+	"github.com/selkie-go/selkie/leader"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/sealed"
@@ -32,6 +33,7 @@ type plan struct {
 	dns              netip.AddrPort    // zero without --dns
 	offers           map[string]offer  // by the name of the service
 	drainedServices  map[string]string // the reasons of the saved drains; nil at a reload
+	group            leader.Config     // without logger
 
 	admin        socket.Endpoint // zero for a socket in the default directory
 	socketName   string          // of that socket; empty if it is named after the port of the node
@@ -85,7 +87,7 @@ func (v *validator) validate(ctx context.Context) (*plan, error) {
 		p.node.Cluster = s.cluster
 	}
 	steps := []func(context.Context, *plan) error{
-		v.addresses, v.protocol, v.seeds, v.services, v.dns, v.admin, v.metricsToken, v.hooks,
+		v.addresses, v.protocol, v.seeds, v.leases, v.services, v.dns, v.admin, v.metricsToken, v.hooks,
 		v.keys, v.certificates, v.savedDrain, v.savedServiceDrains, v.rehearse,
 	}
 	for _, step := range steps {

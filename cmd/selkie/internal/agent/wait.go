@@ -71,12 +71,16 @@ func (g *agent) awaitEnd(input <-chan struct{}, stopping func()) (left bool) {
 	}
 }
 
-// leave leaves the cluster. For a restart it makes the other members and the next process keep the services.
+// leave leaves the cluster within --leave-timeout. For a restart it makes the other members and the next process keep the services.
 func (g *agent) leave(ctx context.Context, isRestart bool) error {
 	if isRestart {
 		g.log.Info("keeping the services for a restart")
 		g.announceRestart()
 	}
+	// The protocol has a little less time, so that it can report that no member has acked.
+	ctx, cancel := context.WithTimeout(ctx, g.set.leaveTimeout+time.Second/4)
+	defer cancel()
+	g.leases.close(g.set.leaveTimeout / 2) // a voter can hand over its duties only while it is a member
 	if g.dns != nil {
 		_ = g.dns.Close() // a client tries again after silence, but may give up after SERVFAIL
 	}
@@ -87,11 +91,8 @@ func (g *agent) leave(ctx context.Context, isRestart bool) error {
 	return err
 }
 
-// leaveCluster leaves the cluster within --leave-timeout.
+// leaveCluster tells the other members that this one leaves.
 func (g *agent) leaveCluster(ctx context.Context) error {
-	// The protocol has a little less time, so that it can report that no member has acked.
-	ctx, cancel := context.WithTimeout(ctx, g.set.leaveTimeout+time.Second/4)
-	defer cancel()
 	switch err := g.node.Leave(ctx); {
 	case errors.Is(err, selkie.ErrUnconfirmed):
 		return exit.Errorf(exit.Failed, "left without handing over all data: %w", err)

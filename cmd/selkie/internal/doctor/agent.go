@@ -55,7 +55,7 @@ func agent(e *Evidence) (found []Finding) {
 	}
 	for _, p := range e.Self.Problems {
 		kind, f := selkie.ProblemKind(p.Kind), adviceFor(p.Kind)
-		if kind == selkie.ProblemCertificate {
+		if _, isOfLeases := leaseAdvice[kind]; isOfLeases || kind == selkie.ProblemCertificate {
 			continue // it has a check of its own
 		}
 		f.Text, f.Remedy = p.Text, cmp.Or(bootstrapRemedy(p.Text), e.transportRemedy(kind, p.Text), f.Remedy)

@@ -27,6 +27,9 @@ type Evidence struct {
 	Keys     *client.Keys      // nil if the agent does not list them
 	Disk     *api.Disk         // nil if the agent does not test it
 
+	Leader      *client.Leader // nil if the agent has no leases, or has not described them
+	LeaderError string         // why it has not
+
 	Warnings           []api.Warning
 	AreWarningsUnknown bool // the agent does not list them
 }
@@ -59,7 +62,7 @@ type Finding struct {
 }
 
 // Examine returns at least one finding for each check. That of certificates is made only with TLS, and those of services,
-// drains and warnings only if there are any.
+// drains, leases and warnings only if there are any.
 func Examine(e *Evidence) []Finding {
 	var all []Finding
 	packets := "udp"
@@ -72,6 +75,7 @@ func Examine(e *Evidence) []Finding {
 	}{
 		{"agent", agent}, {"certificate", certificates}, {"members", members}, {packets, datagrams}, {"tcp", streams}, {"large packets", large},
 		{"clocks", clocks}, {"keys", keys}, {"versions", versions}, {"disk", disk}, {"services", services}, {"drains", drains},
+		{"leases", leases},
 	} {
 		for _, f := range check.run(e) {
 			f.Check = check.name

@@ -1,0 +1,65 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/leader"
+)
+
+// A leaseService is the agent's part in the group that grants leases. The zero value is that of an agent whose wire
+// format has no leases. Any goroutine may call its methods.
+type leaseService struct {
+	group        *leader.Group
+	log          *slog.Logger
+	isConfigured bool // the agent has --voters or --may-vote
+	closing      sync.Once
+}
+
+// start joins the group, unless the wire format of the node has no leases.
+func (s *leaseService) start(node *selkie.Node, cfg leader.Config, log *slog.Logger) (err error) {
+	if node.Wire().Foreign() {
+		return nil
+	}
+	cfg.Logger = log
+	s.log, s.isConfigured = log, cfg.Dir != "" || len(cfg.Voters) > 0
+	if s.group, err = leader.Start(node, cfg); err != nil {
+		return fmt.Errorf("this agent cannot take part in leases: %w", err)
+	}
+	return nil
+}
+
+// close hands over the agent's duties within a time, and ends all requests. The leases of clients stay.
+func (s *leaseService) close(limit time.Duration) {
+	if s.group == nil {
+		return
+	}
+	s.closing.Do(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), limit)
+		defer cancel()
+		if err := s.group.Close(ctx); err != nil {
+			s.log.Warn("the duties of this voter were not handed over", "error", err)
+		}
+	})
+}
+
+// isInUse reports whether the cluster has a group, or is meant to get one. Otherwise the agent shows nothing about leases.
+func (s *leaseService) isInUse() bool {
+	return s.group != nil && (s.isConfigured || s.group.Stats().Founded)
+}
+
+func (s *leaseService) problems() (all []client.Problem) {
+	if s.group == nil {
+		return nil
+	}
+	for _, p := range s.group.Problems() {
+		all = append(all, client.Problem{Kind: string(p.Kind), Since: explain.WallClock(p.Since), Text: p.Text})
+	}
+	return all
+}

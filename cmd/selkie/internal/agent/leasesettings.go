@@ -1,0 +1,104 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/internal/input"
+	"github.com/selkie-go/selkie/internal/servicetag"
+	"github.com/selkie-go/selkie/leader"
+	"github.com/spf13/pflag"
+)
+
+const (
+	voterDirName = "leader" // in --data-dir
+	maxVoterName = 128      // bytes
+)
+
+// leaseSettings are those of the group that grants leases.
+type leaseSettings struct {
+	voters  []string // each may be a list with commas
+	mayVote bool
+	ttl     time.Duration
+}
+
+func (l *leaseSettings) on(f *pflag.FlagSet) {
+	f.StringArrayVar(&l.voters, "voters", nil, "names of the 1, 3 or 5 members that vote on leases, separated by commas; a voter needs --data-dir")
+	f.BoolVar(&l.mayVote, "may-vote", false, "let this member become a voter, by 'selkie leader found' or in place of a missing one; needs --data-dir")
+	f.DurationVar(&l.ttl, "lease-ttl", 5*time.Second, "how long a lease that was acquired through this agent outlasts its holder, from 3s to 30s")
+}
+
+// leases checks the settings about leases, and decides whether the agent votes. The group would refuse wrong ones too,
+// but only after the node has joined its cluster.
+func (v *validator) leases(_ context.Context, p *plan) error {
+	s := v.set
+	voters, err := parseVoters(s.leases.voters)
+	if err != nil {
+		return exit.Errorf(exit.Usage, "%s %w", s.called("voters"), err)
+	}
+	isListed := slices.Contains(voters, s.name)
+	if err := s.checkLeaseSettings(isListed); err != nil {
+		return exit.Errorf(exit.Usage, "%w", err)
+	}
+	p.group = leader.Config{Voters: voters, TTL: s.leases.ttl}
+	switch dir := filepath.Join(s.dataDir, voterDirName); {
+	case isListed || s.leases.mayVote:
+		p.group.Dir = dir
+	case s.dataDir != "" && safefile.Exists(dir):
+		v.warn("this agent no longer votes on leases, because it has no --may-vote and --voters does not list its --name: if that is intended, remove its directory", "dir", dir)
+	}
+	return nil
+}
+
+// checkLeaseSettings returns an error for settings that do not fit together. isListed says that --voters has our name.
+func (s *settings) checkLeaseSettings(isListed bool) error {
+	l, isFoca := s.leases, s.wire.Wire().Foreign()
+	if _, ok := s.tags[servicetag.Leader]; ok {
+		return fmt.Errorf("%s: %w", s.called("tag"), reservedTag(servicetag.Leader))
+	}
+	switch {
+	case len(l.voters) > 0 && l.mayVote:
+		return fmt.Errorf("%s and %s contradict each other: either a fixed list of members votes, or any member that may", s.called("voters"), s.called("may-vote"))
+	case isFoca && len(l.voters) > 0:
+		return fmt.Errorf("%s: packets of foca have no place for leases", s.called("voters"))
+	case isFoca && l.mayVote:
+		return fmt.Errorf("%s: packets of foca have no place for leases", s.called("may-vote"))
+	case l.ttl < 3*time.Second || l.ttl > 30*time.Second:
+		return fmt.Errorf("%s must be from 3s to 30s, not %v", s.called("lease-ttl"), l.ttl)
+	case l.mayVote && s.dataDir == "":
+		return fmt.Errorf("%s needs --data-dir, because a voter must remember its votes", s.called("may-vote"))
+	case isListed && s.dataDir == "":
+		return fmt.Errorf("%s lists this member, so it needs --data-dir: a voter must remember its votes", s.called("voters"))
+	}
+	return nil
+}
+
+// parseVoters returns the names in the values of --voters. An error continues the name of the setting.
+func parseVoters(values []string) (names []string, _ error) {
+	if len(values) == 0 {
+		return nil, nil
+	}
+	for part := range strings.SplitSeq(strings.Join(values, ","), ",") {
+		name := input.Trim(part)
+		switch {
+		case name == "":
+			return nil, fmt.Errorf("%.80q has an empty name", strings.Join(values, ","))
+		case len(name) > maxVoterName || !utf8.ValidString(name):
+			return nil, fmt.Errorf("has the name %.80q, which is not UTF-8 or has more than %d bytes", name, maxVoterName)
+		case slices.Contains(names, name):
+			return nil, fmt.Errorf("lists %.80q twice", name)
+		}
+		names = append(names, name)
+	}
+	if !slices.Contains([]int{1, 3, 5}, len(names)) {
+		return nil, fmt.Errorf("must list 1, 3 or 5 names, not %d", len(names))
+	}
+	return names, nil
+}

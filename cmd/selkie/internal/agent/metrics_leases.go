@@ -1,0 +1,60 @@
+package agent
+
+import (
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/leader"
+)
+
+var (
+	metricLeaderFounded = prometheus.NewDesc("selkie_leader_founded", "1 if this member knows of a group that grants leases.", nil, nil)
+	metricLeaderKnown   = prometheus.NewDesc("selkie_leader_known", "1 if this member knows the Raft leader of the voters.", nil, nil)
+	metricLeaderVoter   = prometheus.NewDesc("selkie_leader_is_voter", "1 if this member votes on leases.", nil, nil)
+	metricLeaderElected = prometheus.NewDesc("selkie_leader_is_raft_leader", "1 if this member is the Raft leader of the voters.", nil, nil)
+	metricLeaderTerm    = prometheus.NewDesc("selkie_leader_term", "Raft term, which grows with each election. 0 on a member that may not vote.", nil, nil)
+	metricLeaderLeases  = prometheus.NewDesc("selkie_leader_leases", "Leases in this member's copy of the Raft log, which only voters have.", nil, nil)
+	metricLeaderSyncs   = prometheus.NewDesc("selkie_leader_syncs_total", "Writes of this voter to its disk.", nil, nil)
+	metricLeaderDropped = prometheus.NewDesc("selkie_leader_dropped_total", "Messages about leases that were malformed or misdirected, or found a queue full.", nil, nil)
+
+	// metricProblems continues the metric of the node, so its help text has to be the same.
+	metricProblems = prometheus.NewDesc("selkie_problems", "1 if this member has a problem of this kind, as 'selkie info' lists them.", []string{"kind"}, nil)
+)
+
+var leaseProblemKinds = []selkie.ProblemKind{
+	leader.ProblemNoMajority, leader.ProblemVoterMissing, leader.ProblemNotFounded,
+	leader.ProblemVoters, leader.ProblemConflict, leader.ProblemDirectory,
+}
+
+// A leaseCollector collects the metrics of the group, if the cluster uses leases.
+type leaseCollector struct{ *leaseService }
+
+// Describe implements [prometheus.Collector]. It describes nothing, because the node has registered selkie_problems.
+func (leaseCollector) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements [prometheus.Collector].
+func (c leaseCollector) Collect(to chan<- prometheus.Metric) {
+	if !c.isInUse() {
+		return
+	}
+	flag := func(d *prometheus.Desc, isSet bool, labels ...string) {
+		value := 0.0
+		if isSet {
+			value = 1
+		}
+		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
+	}
+	s, problems := c.group.Stats(), c.group.Problems()
+	flag(metricLeaderFounded, s.Founded)
+	flag(metricLeaderKnown, s.HasLeader)
+	flag(metricLeaderVoter, s.Voter)
+	flag(metricLeaderElected, s.Leader)
+	for _, kind := range leaseProblemKinds {
+		flag(metricProblems, slices.ContainsFunc(problems, func(p selkie.Problem) bool { return p.Kind == kind }), string(kind))
+	}
+	to <- prometheus.MustNewConstMetric(metricLeaderLeases, prometheus.GaugeValue, float64(s.Leases))
+	to <- prometheus.MustNewConstMetric(metricLeaderTerm, prometheus.GaugeValue, float64(s.Term))
+	to <- prometheus.MustNewConstMetric(metricLeaderSyncs, prometheus.CounterValue, float64(s.Syncs))
+	to <- prometheus.MustNewConstMetric(metricLeaderDropped, prometheus.CounterValue, float64(s.Dropped))
+}

@@ -1,0 +1,84 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/internal/escape"
+	"github.com/selkie-go/selkie/leader"
+)
+
+// leaseAdvice has the level and the remedy for each kind of problem of the group that grants leases.
+var leaseAdvice = map[selkie.ProblemKind]Finding{
+	leader.ProblemNoMajority:   {Level: Failure, Remedy: "start the missing voters, or repair the network; only if their disks are lost for good, see 'selkie help leader found'"},
+	leader.ProblemVoterMissing: {Level: Warning, Remedy: "start that voter; in a group without --voters, another agent with --may-vote can replace it"},
+	leader.ProblemNotFounded:   {Level: Failure, Remedy: "start every member of --voters, each with that --name and the same list; with --may-vote, run 'selkie leader found' once"},
+	leader.ProblemVoters:       {Level: Failure, Remedy: "give all agents the same --voters, and each voter its own --name"},
+	leader.ProblemConflict:     {Level: Failure, Remedy: "stop the agents of one group, and remove the directory leader from their --data-dir"},
+	leader.ProblemDirectory:    {Level: Failure, Remedy: "check the disk of --data-dir, and never copy or restore its directory leader"},
+}
+
+// leases reports the voters, the holders and the problems of the group. It finds nothing in a cluster without one.
+func leases(e *Evidence) (found []Finding) {
+	for _, p := range e.Self.Problems {
+		if f, ok := leaseAdvice[selkie.ProblemKind(p.Kind)]; ok {
+			f.Text = p.Text
+			found = append(found, f)
+		}
+	}
+	switch l := e.Leader; {
+	case e.LeaderError != "":
+		return append(found, Finding{Level: Skipped, Text: "the voters and holders are unknown: " + e.LeaderError})
+	case l == nil || !l.Founded:
+		return found
+	case l.Holders == nil && e.hasProblem(leader.ProblemNoMajority, leader.ProblemConflict):
+		return append(found, Finding{Level: Skipped, Text: "the holders are unknown; " + describeVoters(l.Voters)})
+	case l.Holders == nil:
+		f := leaseAdvice[leader.ProblemNoMajority]
+		f.Text = "the holders are unknown: " + l.Unavailable
+		return append(found, f)
+	default:
+		f := Finding{Level: OK}
+		if slices.ContainsFunc(l.Voters, func(v client.Voter) bool { return !v.Reachable }) && !e.hasProblem(leader.ProblemVoterMissing) {
+			f = leaseAdvice[leader.ProblemVoterMissing]
+		}
+		f.Text = describeVoters(l.Voters)
+		return append(found, f, Finding{Level: OK, Text: describeHolders(l)})
+	}
+}
+
+func (e *Evidence) hasProblem(kinds ...selkie.ProblemKind) bool {
+	return slices.ContainsFunc(e.Self.Problems, func(p client.Problem) bool { return slices.Contains(kinds, selkie.ProblemKind(p.Kind)) })
+}
+
+func describeVoters(voters []client.Voter) string {
+	if len(voters) == 0 {
+		return "the voters are unknown"
+	}
+	return "the voters are " + cli.ListSome(voters, func(v client.Voter) string {
+		switch name := escape.Quote(v.Name); {
+		case v.Leader:
+			return name + " (Raft leader)"
+		case !v.Reachable:
+			return name + " (unreachable)"
+		default:
+			return name
+		}
+	})
+}
+
+func describeHolders(l *client.Leader) string {
+	switch {
+	case len(l.Holders) == 0 && l.GrantsIn > 0:
+		return fmt.Sprintf("the group begins to grant leases in %v", max(l.GrantsIn.Round(time.Second), time.Second))
+	case len(l.Holders) == 0:
+		return "no lease is held"
+	}
+	return cli.CountOf(len(l.Holders), "lease is", "leases are") + " held: " + cli.ListSome(l.Holders, func(h client.Holder) string {
+		return fmt.Sprintf("%s by %s on %s", h.Lease, escape.Quote(h.Name), escape.Quote(h.Member))
+	})
+}
