@@ -89,23 +89,26 @@ func (c *client) tryAcquire(ctx context.Context, r wire.Request) (answer, error)
 	return a, unavailable(a.Reason)
 }
 
-// acquire waits for a grant. It asks for the lease again when the leader says that it is free.
+// acquire waits for a grant. It asks again when the leader says that the lease is free, or there is a new leader.
 func (c *client) acquire(ctx context.Context, r wire.Request) (answer, error) {
+	free, stop := c.notices.listen(r.Lease)
+	defer stop()
+	r.Watch = true
+	var refusal error
 	for {
-		a, refusal := c.tryAcquire(ctx, r)
+		a, err := c.tryAcquire(ctx, r)
 		if a.Outcome != wire.Held && a.Outcome != wire.Paused {
-			return a, refusal
+			if refusal != nil && errors.Is(err, ErrUnavailable) && c.roster.View().HasLeader() { // only ctx has ended
+				err = fmt.Errorf("%w: %w", refusal, context.Cause(ctx))
+			}
+			return a, err
 		}
-		wait := wire.Request{Op: wire.OpAwait, Lease: r.Lease}
-		woken, err := c.ask(ctx, wait)
-		for a.Outcome == wire.Held && woken.Outcome == wire.Held {
-			woken, err = c.ask(ctx, wait)
+		refusal = err
+		term, cancel := c.duringTerm(ctx, a.leader, wire.WatchInterval)
+		select {
+		case <-free:
+		case <-term.Done():
 		}
-		if errors.Is(err, ErrUnavailable) && c.roster.View().HasLeader() { // the leader was not expected to answer yet
-			err = fmt.Errorf("%w: %w", refusal, context.Cause(ctx))
-		}
-		if err != nil {
-			return answer{}, err
-		}
+		cancel()
 	}
 }

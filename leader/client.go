@@ -2,7 +2,6 @@ package leader
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -22,16 +21,29 @@ const (
 type client struct {
 	topic   *selkie.Topic
 	roster  *roster.Roster
+	notices notices
+	batcher batcher
 	machine machine
 	timing  timing
 	explain func(*roster.View) string // says why a view has no leader
 }
 
+// newClient returns a client that sends nothing after ctx has ended.
+func newClient(ctx context.Context, topic *selkie.Topic, r *roster.Roster, m machine, t timing, explain func(*roster.View) string) *client {
+	c := &client{topic: topic, roster: r, machine: m, timing: t, explain: explain}
+	c.batcher.send = func(leader roster.Peer, requests []wire.Request) ([]wire.Reply, error) {
+		ctx, cancel := c.duringTerm(ctx, leader, t.patience())
+		defer cancel()
+		return wire.Exchange(ctx, topic, leader.Member.ID, requests)
+	}
+	return c
+}
+
 // An answer is the leader's reply, and the circumstances of the attempt that got it.
 type answer struct {
 	wire.Reply
-	group wire.GroupID
-	sent  instant
+	leader roster.Peer
+	sent   instant
 }
 
 // ask repeats a request until a leader has decided it or ctx ends. One attempt is on its way at a time. If the request
@@ -42,7 +54,6 @@ func (c *client) ask(ctx context.Context, r wire.Request) (answer, error) {
 		view := c.roster.View()
 		if !view.HasLeader() || r.Group != 0 && r.Group != view.Group {
 			_ = await(ctx, view.Changed)
-			reason = c.explain(view)
 			continue
 		}
 		a, err := c.attempt(ctx, view, r)
@@ -62,36 +73,39 @@ func (c *client) ask(ctx context.Context, r wire.Request) (answer, error) {
 	if errors.Is(context.Cause(ctx), selkie.ErrClosed) {
 		return answer{}, context.Cause(ctx)
 	}
+	if view := c.roster.View(); !view.HasLeader() {
+		reason = c.explain(view)
+	}
 	return answer{}, fmt.Errorf("%w: %w", unavailable(reason), context.Cause(ctx))
 }
 
-// attempt asks the leader of a view. It gives up as soon as another member leads.
-func (c *client) attempt(ctx context.Context, view *roster.View, r wire.Request) (answer, error) {
-	patience, leader := c.timing.patience(), view.Leader.Member.ID
-	if r.Op == wire.OpAwait {
-		patience += wire.AwaitLimit
-	}
+// attempt asks the leader of a view. It gives up as soon as there is a new leader. The renewal of Lead must not wait for
+// a batch, and a status may be too large for one.
+func (c *client) attempt(ctx context.Context, view *roster.View, r wire.Request) (a answer, err error) {
 	r.Group = view.Group
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	a = answer{leader: view.Leader, sent: c.machine.instant()}
+	if r.Op == wire.OpAcquire || r.Op == wire.OpRelease {
+		a.Reply, err = c.batcher.do(ctx, view.Leader, r)
+		return a, err
+	}
+	ctx, cancel := c.duringTerm(ctx, view.Leader, c.timing.patience())
 	defer cancel()
-	go func() {
-		defer cancel()
-		for ctx.Err() == nil && (view.Leader.Member.ID == leader || !view.HasLeader()) {
-			_ = await(ctx, view.Changed)
-			view = c.roster.View()
-		}
-	}()
-	sent := c.machine.instant()
-	reply, err := request(ctx, c.topic, leader, r)
-	return answer{Reply: reply, group: r.Group, sent: sent}, err
+	a.Reply, err = wire.Ask(ctx, c.topic, view.Leader.Member.ID, r)
+	return a, err
 }
 
-// request asks one member once.
-func request(ctx context.Context, topic *selkie.Topic, to selkie.ID, r wire.Request) (reply wire.Reply, err error) {
-	payload, err := topic.Request(ctx, to, wire.Encode(r))
-	if err != nil {
-		return reply, err
-	}
-	err = json.Unmarshal(payload, &reply)
-	return reply, err
+// duringTerm returns a context that ends after some time, or when a leader has a successor.
+func (c *client) duringTerm(ctx context.Context, leader roster.Peer, most time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(ctx, most)
+	go func() {
+		defer cancel()
+		for ctx.Err() == nil {
+			view := c.roster.View()
+			if view.HasLeader() && !isSameTerm(view.Leader, leader) {
+				return
+			}
+			_ = await(ctx, view.Changed)
+		}
+	}()
+	return ctx, cancel
 }

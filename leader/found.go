@@ -172,7 +172,7 @@ func (f *founder) askAll(ctx context.Context, members []selkie.Member, r wire.Re
 	var asking sync.WaitGroup
 	for i, m := range members {
 		asking.Go(func() {
-			replies[i], errs[i] = request(ctx, f.topic, m.ID, r)
+			replies[i], errs[i] = wire.Ask(ctx, f.topic, m.ID, r)
 			if errs[i] == nil && replies[i].Outcome != wire.OK {
 				errs[i] = errors.New(replies[i].Reason)
 			}

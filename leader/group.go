@@ -43,7 +43,7 @@ type Group struct {
 var inUse sync.Map
 
 // Start adds leases to a node. It does not wait for other members. A node has one Group at a time, which uses the tag
-// selkie.leader and the topics selkie.leader and selkie.raft.
+// selkie.leader and the topics selkie.leader, selkie.leases and selkie.raft.
 //
 // The error wraps [ErrInvalid] if a setting is wrong, and errors.ErrUnsupported with [selkie.WireFoca]. Start also fails
 // if the directory is in use, is not accessible, belongs to another voter, or was written by a later release. A damaged
@@ -69,8 +69,6 @@ func start(node *selkie.Node, cfg Config, m machine) (*Group, error) {
 		inUse.Delete(node)
 		return nil, fmt.Errorf("leader: %w", err)
 	}
-	g.running, g.stop = context.WithCancelCause(context.Background())
-	g.open, g.shut = context.WithCancelCause(g.running)
 	go g.run()
 	return g, nil
 }
@@ -86,10 +84,13 @@ func newGroup(node *selkie.Node, cfg Config, m machine) (g *Group, err error) {
 			return nil, err
 		}
 	}
+	g.running, g.stop = context.WithCancelCause(context.Background())
+	g.open, g.shut = context.WithCancelCause(g.running)
 	topic := node.Topic(wire.RequestTopic)
+	node.Topic(wire.NoticeTopic) // it must exist before the first request
 	g.founder = &founder{node: node, topic: topic, roster: g.roster, list: list}
 	g.diagnosis = newDiagnosis(g.roster, g.founder, g.report, cfg.Logger)
-	g.client = &client{topic: topic, roster: g.roster, machine: m, timing: timing{cfg.TTL}, explain: g.diagnosis.whyLeaderless}
+	g.client = newClient(g.running, topic, g.roster, m, timing{cfg.TTL}, g.diagnosis.whyLeaderless)
 	g.renewer = newRenewer(g.client)
 	return g, nil
 }
@@ -97,6 +98,7 @@ func newGroup(node *selkie.Node, cfg Config, m machine) (g *Group, err error) {
 func (g *Group) run() {
 	var parts sync.WaitGroup
 	parts.Go(func() { g.renewer.run(g.running) })
+	parts.Go(func() { g.client.notices.receive(g.running, g.node.Topic(wire.NoticeTopic)) })
 	parts.Go(func() { g.diagnosis.run(g.running) })
 	if g.voter != nil {
 		parts.Go(func() { g.voter.Run(g.running) })

@@ -131,7 +131,7 @@ func (g *Group) obtain(ctx context.Context, r wire.Request) (*Lease, error) {
 		if err != nil {
 			return nil, err
 		}
-		lease := &Lease{token: a.Token, group: a.group, machine: g.client.machine, timing: g.client.timing, renewed: a.sent}
+		lease := &Lease{token: a.Token, group: a.leader.Tag.Group, machine: g.client.machine, timing: g.client.timing, renewed: a.sent}
 		lease.ended = make(chan struct{})
 		if lease.Valid() && ctx.Err() == nil {
 			return lease, nil

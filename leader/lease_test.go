@@ -289,13 +289,22 @@ func TestSlownessCausesNoMoreWork(t *testing.T) {
 		assert.AtMost(t, "the bytes per second of an idle leader", calmBytes, 3700)
 		assert.AtMost(t, "the writes per second of an idle leader", calmSyncs, 2)
 
+		for range 25 {
+			for _, m := range w.members[:4] {
+				m.contend("job")
+			}
+		}
+		time.Sleep(time.Second)
+		crowdedBytes, _ := cost(w)
+		assert.AtMost(t, "the bytes per second for each contender", (crowdedBytes-calmBytes)/100, 10)
+
 		w.network.Change(func(n *mem.Network) { n.Latency = 150 * time.Millisecond })
 		for _, m := range w.members {
 			m.slow.Store(int64(200 * time.Millisecond))
 		}
 		time.Sleep(5 * time.Second)
 		bytes, syncs := cost(w)
-		assert.AtMost(t, "the bytes with slow disks and links", bytes, calmBytes)
+		assert.AtMost(t, "the bytes with slow disks and links", bytes, crowdedBytes)
 		assert.AtMost(t, "the writes with slow disks and links", syncs, calmSyncs)
 		w.wantHolder(tenure)
 	})
@@ -356,12 +365,11 @@ func TestMalformedMessagesAreCounted(t *testing.T) {
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		tenure, leader, from := w.hold(w.named("d")), w.leader(), w.named("d").node
 		before := leader.group.Stats().Dropped
-		payloads := []string{"", "{", `{"op":"later"}`, `{"op":"acquire","lease":"a","holder":"b","ttl":1}`, `{"op":"found"}`}
+		payloads := []string{"", "{", "[]", `[{"op":"later"}]`, `[{"op":"acquire","lease":"a","holder":"b","ttl":1}]`, `[{"op":"found"}]`}
 		for _, payload := range payloads {
 			assert.Must(t, from.Topic(wire.RaftTopic).Send(t.Context(), leader.node.Self().ID, []byte(payload)))
 			reply, err := from.Topic(wire.RequestTopic).Request(t.Context(), leader.node.Self().ID, []byte(payload))
-			assert.Must(t, err)
-			assert.Equal(t, "the request is refused", strings.Contains(string(reply), string(wire.Refused)), true)
+			assert.Equal(t, "the request is refused", err != nil || strings.Contains(string(reply), string(wire.Refused)), true)
 		}
 		assert.Must(t, from.SetTag(wire.TagKey, "nonsense"))
 		time.Sleep(5 * time.Second)

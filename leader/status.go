@@ -95,7 +95,7 @@ type Stats struct {
 	Term    uint64 // Raft's term, which grows with each election
 	Leases  int    // the leases in this member's copy of the log
 	Syncs   uint64 // writes to the directory
-	Dropped uint64 // messages that were malformed, were meant for another voter or group, or found a queue full
+	Dropped uint64 // messages that were malformed or too large, were meant for another voter or group, or found a queue full
 }
 
 // Stats returns this member's figures. It does not wait.

@@ -13,11 +13,25 @@ import (
 // A request is a wire.Request that waits for its reply.
 type request struct {
 	wire.Request
+	*envelope
+	position int
+}
+
+// An envelope collects the replies to the requests of one message.
+type envelope struct {
 	message selkie.Message
+	replies []wire.Reply
+	missing int
 }
 
 // reply answers the request. If the answer is lost, the sender asks again.
-func (r request) reply(reply wire.Reply) { _ = r.message.Respond(wire.Encode(reply)) }
+func (r request) reply(reply wire.Reply) {
+	r.replies[r.position] = reply
+	r.missing--
+	if r.missing == 0 {
+		_ = r.message.Respond(wire.Encode(r.replies))
+	}
+}
 
 func (r request) decline(outcome wire.Outcome, reason string) {
 	r.reply(wire.Reply{Outcome: outcome, Reason: reason})
@@ -42,18 +56,19 @@ func (v *Voter) receiveBatches(ctx context.Context) {
 // receiveRequests waits while the voter is busy, which makes the node slow the senders down.
 func (v *Voter) receiveRequests(ctx context.Context) {
 	for m := range v.cfg.Node.Topic(wire.RequestTopic).Receive(ctx) {
-		r := request{message: m}
-		err := json.Unmarshal(m.Payload, &r.Request)
-		if err == nil {
-			err = r.Check()
-		}
-		if err != nil {
+		var decoded []wire.Request
+		if err := json.Unmarshal(m.Payload, &decoded); err != nil || len(decoded) == 0 || len(decoded) > wire.MaxBatch {
 			v.dropped.Add(1)
-			r.decline(wire.Refused, err.Error())
+			_ = m.Refuse("malformed requests")
 			continue
 		}
+		e := &envelope{message: m, replies: make([]wire.Reply, len(decoded)), missing: len(decoded)}
+		requests := make([]request, len(decoded))
+		for i, r := range decoded {
+			requests[i] = request{Request: r, envelope: e, position: i}
+		}
 		select {
-		case v.requests <- r:
+		case v.requests <- requests:
 		case <-ctx.Done():
 		}
 	}
@@ -82,9 +97,21 @@ func (v *Voter) step(b batch) error {
 	return nil
 }
 
+func (v *Voter) handleAll(requests []request) error {
+	for _, r := range requests {
+		if err := v.handle(r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 func (v *Voter) handle(r request) error {
 	deadline, hasDeadline := r.message.Deadline()
-	switch {
+	switch err := r.Check(); {
+	case err != nil:
+		v.dropped.Add(1)
+		r.decline(wire.Refused, err.Error())
 	case hasDeadline && time.Now().After(deadline):
 		r.decline(wire.Retry, "the voter is overloaded")
 	case r.Op == wire.OpDescribe:

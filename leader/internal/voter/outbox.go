@@ -14,6 +14,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/leader/internal/wire"
+	"github.com/selkie-go/selkie/swim"
 )
 
 const (
@@ -67,7 +68,7 @@ func isExchanged(m *pb.Message) bool {
 // An outbox sends Raft's messages in order, with one batch on its way to each member. The slower a path is, the more
 // messages share a batch, so slowness causes fewer packets and not more.
 type outbox struct {
-	send    func(context.Context, selkie.ID, []byte) error
+	send    sendFunc
 	dropped *atomic.Uint64
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -77,13 +78,16 @@ type outbox struct {
 	lanes map[lane][][]byte // the waiting batches; a lane is present while its goroutine runs
 }
 
+// A sendFunc is the method Send of a topic.
+type sendFunc func(context.Context, selkie.ID, []byte) error
+
 type lane struct {
 	member selkie.ID
 	group  wire.GroupID
 	voter  uint64
 }
 
-func newOutbox(send func(context.Context, selkie.ID, []byte) error, dropped *atomic.Uint64) *outbox {
+func newOutbox(send sendFunc, dropped *atomic.Uint64) *outbox {
 	o := &outbox{send: send, dropped: dropped, lanes: map[lane][][]byte{}}
 	o.ctx, o.cancel = context.WithCancel(context.Background())
 	return o
@@ -112,9 +116,20 @@ func (o *outbox) put(to selkie.ID, group wire.GroupID, m *pb.Message) {
 // drain sends the batches of a lane until it is empty. Raft repeats what matters of a batch that fails.
 func (o *outbox) drain(l lane) {
 	for payload := o.take(l); payload != nil; payload = o.take(l) {
-		ctx, cancel := context.WithTimeout(o.ctx, sendTimeout+time.Duration(len(payload))*time.Second/slowestRate)
-		_ = o.send(ctx, l.member, payload)
-		cancel()
+		o.attempt(o.send, l.member, payload)
+	}
+}
+
+// sendOnce sends a payload of another topic in the background.
+func (o *outbox) sendOnce(send sendFunc, to selkie.ID, payload []byte) {
+	o.senders.Go(func() { o.attempt(send, to, payload) })
+}
+
+func (o *outbox) attempt(send sendFunc, to selkie.ID, payload []byte) {
+	ctx, cancel := context.WithTimeout(o.ctx, sendTimeout+time.Duration(len(payload))*time.Second/slowestRate)
+	defer cancel()
+	if err := send(ctx, to, payload); errors.Is(err, swim.ErrTooBig) {
+		o.dropped.Add(1)
 	}
 }
 

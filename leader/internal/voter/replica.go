@@ -11,6 +11,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/leader/internal/roster"
 	"github.com/selkie-go/selkie/leader/internal/store"
 	"github.com/selkie-go/selkie/leader/internal/table"
@@ -176,7 +177,14 @@ func (r *replica) flush() error {
 			r.service.answerReads(rd.ReadStates, r.status)
 		}
 	}
+	if r.leads() {
+		r.service.watchers.flush()
+	}
 	return nil
+}
+
+func (r *replica) notify(to selkie.ID, leases []string) {
+	r.outbox.sendOnce(r.cfg.Node.Topic(wire.NoticeTopic).Send, to, wire.Encode(leases))
 }
 
 func (r *replica) send(messages []*pb.Message) {
@@ -206,7 +214,7 @@ func (r *replica) apply(entry *pb.Entry) error {
 	r.logBytes += proto.Size(entry)
 	if status := r.raft.BasicStatus(); !r.leads() && status.RaftState == raft.StateLeader && status.GetTerm() == entry.GetTerm() {
 		r.cfg.Logger.Info("this member is Raft's leader", "term", entry.GetTerm())
-		r.service, r.servedTerm = newService(r.raft, r.table, r.gate, r.cfg), entry.GetTerm()
+		r.service, r.servedTerm = newService(r.raft, r.table, r.gate, newWatchers(r.notify), r.cfg), entry.GetTerm()
 		r.succession = newSuccession(r.raft, r.self, r.cfg)
 	}
 	if entry.GetType() == pb.EntryConfChangeV2 {

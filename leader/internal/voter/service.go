@@ -3,7 +3,6 @@ package voter
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -14,7 +13,6 @@ import (
 
 const (
 	maxPending = 2 * wire.MaxLeases // requests that wait for a majority
-	maxParked  = 4 * wire.MaxLeases // requests that wait for a lease
 	// maxBase leaves room for 2^48 entries below 2^53, whatever the wall clock says.
 	maxBase = 1<<53 - 1<<48
 )
@@ -26,10 +24,9 @@ type service struct {
 	gate  *gate
 	wall  func() time.Time
 
-	pending map[uint64]request // by serial number
-	serial  uint64             // the latest; the entries of other terms were all applied before the service began
-	parked  map[string][]parked
-	waiters int // the number of parked requests
+	pending  map[uint64]request // by serial number
+	serial   uint64             // the latest; the entries of other terms were all applied before the service began
+	watchers *watchers
 
 	// These record what is in the log but not yet applied, so that a slow majority does not cause further entries.
 	granting  map[string]string // the holder, by lease
@@ -37,22 +34,15 @@ type service struct {
 	isOpening bool
 }
 
-type parked struct {
-	request
-	until time.Time
-}
-
-func newService(node *raft.RawNode, t *table.Table, g *gate, cfg Config) *service {
+func newService(node *raft.RawNode, t *table.Table, g *gate, w *watchers, cfg Config) *service {
 	return &service{
-		raft: node, table: t, gate: g, wall: cfg.Wall,
-		pending: map[uint64]request{}, parked: map[string][]parked{}, granting: map[string]string{}, expiring: map[string]bool{},
+		raft: node, table: t, gate: g, wall: cfg.Wall, watchers: w,
+		pending: map[uint64]request{}, granting: map[string]string{}, expiring: map[string]bool{},
 	}
 }
 
 func (s *service) handle(r request) {
 	switch pause := s.pause(); {
-	case r.Op == wire.OpAwait:
-		s.park(r)
 	case len(s.pending) >= maxPending:
 		r.decline(wire.Retry, "Raft's leader is overloaded")
 	case r.Op == wire.OpStatus:
@@ -63,7 +53,7 @@ func (s *service) handle(r request) {
 	case r.Op == wire.OpRelease:
 		s.release(r)
 	case pause != "":
-		r.decline(wire.Paused, pause)
+		s.turnAway(r, wire.Paused, pause)
 	case r.Op == wire.OpRenew:
 		s.submit(r, table.Command{Op: table.OpRenew, Tokens: r.Tokens})
 	default:
@@ -86,12 +76,19 @@ func (s *service) acquire(r request) {
 		outcome = wire.Held
 	}
 	if outcome != wire.OK {
-		r.reply(wire.Reply{Outcome: outcome})
+		s.turnAway(r, outcome, "")
 		return
 	}
 	if s.submit(r, table.Command{Op: table.OpAcquire, Lease: r.Lease, Holder: r.Holder, Member: r.Member, TTL: r.TTL}) {
 		s.granting[r.Lease] = r.Holder
 	}
+}
+
+func (s *service) turnAway(r request, outcome wire.Outcome, reason string) {
+	if r.Op == wire.OpAcquire && r.Watch && outcome != wire.Full {
+		s.watchers.add(r.Lease, r.message.From)
+	}
+	r.decline(outcome, reason)
 }
 
 func (s *service) release(r request) {
@@ -147,39 +144,13 @@ func (s *service) answerReads(reads []raft.ReadState, status func() wire.Status)
 	}
 }
 
-// park keeps a request until its lease is free, so that contenders need not poll. It never grants the lease: the
-// contender may have died meanwhile, and would count the TTL from when it sent the request.
-func (s *service) park(r request) {
-	if s.waiters >= maxParked {
-		r.decline(wire.Retry, "too many contenders are waiting")
-		return
-	}
-	s.waiters++
-	s.parked[r.Lease] = append(s.parked[r.Lease], parked{r, time.Now().Add(wire.AwaitLimit)})
-	s.wake(r.Lease)
-}
-
-// wake answers all that wait for a lease if it is free, and otherwise those whose time is up.
+// wake tells the members that wait for a lease if it can be granted.
 func (s *service) wake(lease string) {
-	waiting := s.parked[lease]
-	if len(waiting) == 0 {
+	if s.table.HolderOf(lease) != "" || s.granting[lease] != "" {
 		return
 	}
-	_, pause := s.gate.wait(s.table.IsOpen())
-	outcome, count, now := wire.OK, len(waiting), time.Now()
-	if s.table.HolderOf(lease) != "" || s.granting[lease] != "" || pause != "" {
-		outcome = wire.Held
-		if first := slices.IndexFunc(waiting, func(p parked) bool { return now.Before(p.until) }); first >= 0 {
-			count = first
-		}
-	}
-	for _, p := range waiting[:count] {
-		p.reply(wire.Reply{Outcome: outcome})
-	}
-	s.waiters -= count
-	s.parked[lease] = waiting[count:]
-	if count == len(waiting) {
-		delete(s.parked, lease)
+	if _, pause := s.gate.wait(s.table.IsOpen()); pause == "" {
+		s.watchers.wake(lease)
 	}
 }
 
@@ -194,20 +165,15 @@ func (s *service) tick() {
 			s.expiring[expiry.Lease] = true
 		}
 	}
-	for lease := range s.parked {
+	s.watchers.prune()
+	for lease := range s.watchers.byLease { // a pause may have ended
 		s.wake(lease)
 	}
 }
 
 // abandon tells all that wait to ask the next leader.
 func (s *service) abandon() {
-	const reason = "Raft's leader has stepped down"
 	for _, r := range s.pending {
-		r.decline(wire.Retry, reason)
-	}
-	for _, waiting := range s.parked {
-		for _, p := range waiting {
-			p.decline(wire.Retry, reason)
-		}
+		r.decline(wire.Retry, "Raft's leader has stepped down")
 	}
 }

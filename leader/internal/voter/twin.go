@@ -2,9 +2,8 @@ package voter
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"slices"
+	"math/rand/v2"
 	"time"
 
 	"github.com/selkie-go/selkie"
@@ -22,32 +21,20 @@ type twin struct {
 // our own predecessor at another address.
 func (v *Voter) askTwin(ctx context.Context, view *roster.View) {
 	id := v.directory.identity.ID
-	var twins []selkie.Member
-	for _, p := range view.Peers {
-		if p.Tag.ID == id && p.TakesPart() && !p.Member.Self {
-			twins = append(twins, p.Member)
-		}
-	}
+	twins := view.Active(func(p roster.Peer) bool { return p.Tag.ID == id && p.TakesPart() && !p.Member.Self })
 	if v.isAskingTwin || len(twins) == 0 {
 		return
 	}
 	v.isAskingTwin = true
+	asked := twins[rand.IntN(len(twins))].Member.ID
 	v.tasks.Go(func() {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
 		defer cancel()
-		found := twin{}
-		question := wire.Encode(wire.Request{Op: wire.OpDescribe, Twin: id})
-		for response := range v.cfg.Node.Topic(wire.RequestTopic).RequestAll(ctx, question, slices.Values(twins)) {
-			var reply wire.Reply
-			if json.Unmarshal(response.Payload, &reply) == nil && reply.Tag.ID == id {
-				found = twin{id: id, at: response.Member.ID}
-				break
-			}
-		}
-		if found.id == 0 {
+		reply, _ := wire.Ask(ctx, v.cfg.Node.Topic(wire.RequestTopic), asked, wire.Request{Op: wire.OpDescribe, Twin: id})
+		if reply.Tag.ID != id {
 			<-ctx.Done() // ask at most once a second
 		}
-		v.twins <- found
+		v.twins <- twin{id: reply.Tag.ID, at: asked}
 	})
 }
 

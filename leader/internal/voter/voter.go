@@ -21,7 +21,7 @@ import (
 
 const (
 	tickInterval = 100 * time.Millisecond
-	// queueSize is how many batches of Raft's messages, and how many requests, may wait for the voter.
+	// queueSize is how many batches of Raft's messages, and how many of requests, may wait for the voter.
 	queueSize = 256
 )
 
@@ -56,7 +56,7 @@ type Voter struct {
 	outbox    *outbox
 
 	batches  chan batch
-	requests chan request
+	requests chan []request
 	twins    chan twin     // the results of askTwin
 	leaving  chan struct{} // closed by Leave
 	relieved chan struct{} // closed by Run, when a leaving voter has nothing more to hand over
@@ -74,7 +74,7 @@ func New(cfg Config) (*Voter, error) {
 	v := &Voter{
 		cfg:      cfg,
 		batches:  make(chan batch, queueSize),
-		requests: make(chan request, queueSize),
+		requests: make(chan []request, queueSize),
 		twins:    make(chan twin, 1),
 		leaving:  make(chan struct{}),
 		relieved: make(chan struct{}),
@@ -129,7 +129,7 @@ func (v *Voter) Run(ctx context.Context) {
 		case b := <-v.batches:
 			v.turn(func() error { return v.step(b) })
 		case r := <-v.requests:
-			v.turn(func() error { return v.handle(r) })
+			v.turn(func() error { return v.handleAll(r) })
 		case t := <-v.twins:
 			v.turn(func() error { return v.hearTwin(t) })
 		case <-ticker.C:
@@ -161,7 +161,7 @@ func (v *Voter) turn(first func() error) {
 			err = v.step(<-v.batches)
 		}
 		for n := len(v.requests); n > 0 && err == nil; n-- {
-			err = v.handle(<-v.requests)
+			err = v.handleAll(<-v.requests)
 		}
 		if err != nil || v.replica == nil {
 			return err

@@ -17,17 +17,20 @@ import (
 const (
 	RequestTopic = "selkie.leader"
 	RaftTopic    = "selkie.raft"
+	NoticeTopic  = "selkie.leases" // carries the names of leases that have become free, as a JSON array
 )
 
 // The limits that all members of a group must agree on.
 const (
-	MinTTL     = 3 * time.Second
-	MaxTTL     = 30 * time.Second
-	MaxLeases  = 1024
-	MaxName    = 128 // bytes in the name of a lease, a holder or a voter
-	MaxVoters  = 5
-	AwaitLimit = 5 * time.Second // how long the leader keeps an OpAwait before it answers
+	MinTTL    = 3 * time.Second
+	MaxTTL    = 30 * time.Second
+	MaxLeases = 1024
+	MaxName   = 128 // bytes in the name of a lease, a holder or a voter
+	MaxVoters = 5
 )
+
+// WatchInterval is how often a contender asks again, in case a notice was lost.
+const WatchInterval = 5 * time.Second
 
 // An Op is the kind of a Request.
 type Op string
@@ -35,7 +38,6 @@ type Op string
 // The requests for Raft's leader.
 const (
 	OpAcquire Op = "acquire" // grants Lease to Holder, or renews it if Holder has it
-	OpAwait   Op = "await"   // is answered when Lease can be granted, or after AwaitLimit
 	OpRenew   Op = "renew"   // renews the leases with Tokens
 	OpRelease Op = "release" // ends Lease if Holder has it
 	OpStatus  Op = "status"
@@ -56,6 +58,7 @@ type Request struct {
 	Holder string        `json:"holder,omitzero"`
 	Member string        `json:"member,omitzero"` // the name of the sender, for display
 	TTL    time.Duration `json:"ttl,omitzero"`
+	Watch  bool          `json:"watch,omitzero"` // if the lease is not granted, the sender wants a notice when it is free
 	Tokens []uint64      `json:"tokens,omitzero"`
 
 	Twin    VoterID `json:"twin,omitzero"` // the sender's identity, if the receiver seems to have it too
@@ -77,8 +80,6 @@ func (r Request) Check() error {
 		if err := checkHolder(r.Holder); err != nil {
 			return err
 		}
-		fallthrough
-	case OpAwait:
 		return checkLease(r.Lease)
 	case OpRenew:
 		if len(r.Tokens) > MaxLeases {

@@ -1,0 +1,56 @@
+package leader
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"sync"
+
+	"github.com/selkie-go/selkie"
+)
+
+// notices wakes the contenders of this member when the leader says that their leases are free.
+type notices struct {
+	mu        sync.Mutex
+	listeners map[string][]chan struct{} // by lease
+}
+
+// listen returns a channel that gets a value after each notice about a lease, until stop is called.
+func (n *notices) listen(lease string) (free <-chan struct{}, stop func()) {
+	listener := make(chan struct{}, 1)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.listeners == nil {
+		n.listeners = map[string][]chan struct{}{}
+	}
+	n.listeners[lease] = append(n.listeners[lease], listener)
+	return listener, func() {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.listeners[lease] = slices.DeleteFunc(n.listeners[lease], func(l chan struct{}) bool { return l == listener })
+		if len(n.listeners[lease]) == 0 {
+			delete(n.listeners, lease)
+		}
+	}
+}
+
+func (n *notices) receive(ctx context.Context, topic *selkie.Topic) {
+	for m := range topic.Receive(ctx) {
+		var leases []string
+		_ = json.Unmarshal(m.Payload, &leases) // a notice only saves time, so nothing depends on it
+		n.wake(leases)
+	}
+}
+
+func (n *notices) wake(leases []string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, lease := range leases {
+		for _, listener := range n.listeners[lease] {
+			select {
+			case listener <- struct{}{}:
+			default:
+			}
+		}
+	}
+}
