@@ -15,7 +15,10 @@ import (
 // Owners have different values of the tag zone as far as there are enough.
 //
 // Owners uses rendezvous hashing. It takes no lock. A drained member owns no keys, and [Node.OwnersOf]
-// chooses among the members of one service.
+// chooses among the members of one service. [Node.WatchOwners] reports when keys move.
+//
+// Members that disagree about the cluster choose different owners, so Owners cannot ensure that only one member
+// does a job.
 func (n *Node) Owners(key string, count int) []Member {
 	return n.members.owners.of(n.members.view()).owners(key, count)
 }
@@ -73,18 +76,30 @@ func newOwnerIndex(v *view, pages []rendezvous.Page) *ownerIndex {
 	return &ownerIndex{view: v, pages: pages, table: rendezvous.NewTable(pages, pageSize)}
 }
 
-// owners returns the owners of a key.
+// owners returns the owners of a key. A nil index has none.
 func (x *ownerIndex) owners(key string, count int) []Member {
-	if count < 1 {
+	if x == nil || count < 1 {
 		return nil
 	}
 	best := x.table.Search(make([]rendezvous.Candidate, 0, rendezvous.FewOwners), key, count)
 	owners := make([]Member, len(best))
 	for i, c := range best {
-		at := c.Position()
-		owners[i] = x.view.pages[at/pageSize][at%pageSize]
+		owners[i] = *x.at(c.Position())
 	}
 	return owners
+}
+
+// search is owners without copies of the members. It uses the memory of best, which must be empty.
+func (x *ownerIndex) search(best []rendezvous.Candidate, key string, count int) []rendezvous.Candidate {
+	if x == nil || count < 1 {
+		return nil
+	}
+	return x.table.Search(best, key, count)
+}
+
+// at returns the member at a position of the table.
+func (x *ownerIndex) at(position int) *Member {
+	return &x.view.pages[position/pageSize][position%pageSize]
 }
 
 func addressNumber(m *Member) uint64 { return m.ID.Addr().Number() }

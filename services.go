@@ -243,8 +243,13 @@ func (x *serviceIndex) endpoints(name string) []Endpoint {
 }
 
 func (x *serviceIndex) owners(name, key string, count int) []Member {
+	return x.ownerIndex(name).owners(key, count)
+}
+
+// ownerIndex returns the index of the members that offer a service, or nil if there are none.
+func (x *serviceIndex) ownerIndex(name string) *ownerIndex {
 	if o := x.byName[name]; o != nil {
-		return o.owners().owners(key, count)
+		return o.owners()
 	}
 	return nil
 }

@@ -60,6 +60,20 @@ func NewTable(pages []Page, pageSize int) Table {
 	return x
 }
 
+// IsEmpty reports whether the table has no members.
+func (x *Table) IsEmpty() bool { return len(x.zones) == 0 && len(x.zoneless) == 0 }
+
+// Equal reports whether two tables have the same members in the same order, with the same numbers, zones and weights.
+// Their positions may differ: isSame reports whether a position of x and one of other hold the same member.
+func (x *Table) Equal(other *Table, isSame func(ours, theirs int) bool) bool {
+	isSameClass := func(a, b class) bool {
+		return a.classKey == b.classKey && slices.Equal(a.hashes, b.hashes) &&
+			slices.EqualFunc(a.seats, b.seats, func(a, b seat) bool { return isSame(int(a), int(b)) })
+	}
+	isSameZone := func(a, b zone) bool { return slices.EqualFunc(a, b, isSameClass) }
+	return isSameZone(x.zoneless, other.zoneless) && slices.EqualFunc(x.zones, other.zones, isSameZone)
+}
+
 // joinClasses joins the equal classes of all pages, because a search of one long list is faster than one of
 // many short ones.
 func joinClasses(pages []Page, pageSize int) (joined []class) {

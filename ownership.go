@@ -1,0 +1,112 @@
+package selkie
+
+import (
+	"context"
+	"iter"
+	"slices"
+
+	"github.com/selkie-go/selkie/internal/node/rendezvous"
+	"github.com/selkie-go/selkie/internal/servicetag"
+)
+
+// An Ownership is a snapshot of which members own which keys, from [Node.WatchOwners] or [Node.WatchOwnersOf]. It
+// never changes, is cheap to copy, and may be used by any goroutine. In the zero value, no key has an owner.
+//
+// It is the view of one node. While news of a change spreads, and during a partition, two members can both
+// believe that they own a key. Use it for work that may be done twice, such as caching and sharding.
+type Ownership struct {
+	index *ownerIndex // nil if there are no owners
+}
+
+// Owners returns what [Node.Owners] or [Node.OwnersOf] returned at the time of the snapshot, at the same cost. The
+// states and tags of the members are from that time too; [Node.Member] has the current ones.
+func (o Ownership) Owners(key string, count int) []Member { return o.index.owners(key, count) }
+
+// Owns reports whether this node is among the first count owners of a key.
+func (o Ownership) Owns(key string, count int) bool {
+	best := o.index.search(make([]rendezvous.Candidate, 0, rendezvous.FewOwners), key, count)
+	return slices.ContainsFunc(best, func(c rendezvous.Candidate) bool { return o.index.at(c.Position()).Self })
+}
+
+// Moved compares the first count owners of a key with those in an earlier snapshot. It returns the members that
+// have lost the key and those that have gained it, each with the most important one first. Both are empty if the
+// key has the same owners, in any order. This node has gained the key if one of to is [Member.Self].
+//
+// Members are compared by their [ID]. So a member that has restarted at its address, or has rejoined after it was
+// declared down, is in from with its old identity and in to with its new one: it may lack the data of its keys.
+func (o Ownership) Moved(before Ownership, key string, count int) (from, to []Member) {
+	old := before.index.search(make([]rendezvous.Candidate, 0, rendezvous.FewOwners), key, count)
+	current := o.index.search(make([]rendezvous.Candidate, 0, rendezvous.FewOwners), key, count)
+	return before.without(old, o, current), o.without(current, before, old)
+}
+
+// without returns those of some owners that are not among the owners in another snapshot.
+func (o Ownership) without(owners []rendezvous.Candidate, other Ownership, others []rendezvous.Candidate) (rest []Member) {
+	for _, c := range owners {
+		m := o.index.at(c.Position())
+		if !slices.ContainsFunc(others, func(c rendezvous.Candidate) bool { return other.index.at(c.Position()).ID == m.ID }) {
+			rest = append(rest, *m)
+		}
+	}
+	return rest
+}
+
+// equal reports whether two snapshots have the same owners with the same claims, and so agree on every key.
+func (o Ownership) equal(other Ownership) bool {
+	if o.index == nil || other.index == nil {
+		return o.isEmpty() && other.isEmpty()
+	}
+	return o.index == other.index || o.index.table.Equal(&other.index.table, func(ours, theirs int) bool {
+		return o.index.at(ours).ID == other.index.at(theirs).ID
+	})
+}
+
+func (o Ownership) isEmpty() bool { return o.index == nil || o.index.table.IsEmpty() }
+
+// WatchOwners returns snapshots of [Node.Owners]: the first as soon as the node is [Node.Ready], and another whenever
+// keys can have moved. That is when an owner joins, leaves, is declared down, gets a new [ID], drains, resumes, or
+// changes its weight or zone. Suspicions and other tags yield nothing.
+//
+// After the first snapshot, the sequence follows Node.Owners whether the node is ready or not. A node that has left
+// owns no keys. One that is cut off declares the others down and owns all keys, until it reaches them again.
+//
+// WatchOwners never delays the node. A slow loop skips to the latest snapshot, and so does not see a change that was
+// undone in the meantime. The sequence ends with ctx, and when the node is closed.
+func (n *Node) WatchOwners(ctx context.Context) iter.Seq[Ownership] {
+	return n.watchOwnership(ctx, n.members.owners.of)
+}
+
+// WatchOwnersOf is [Node.WatchOwners] for [Node.OwnersOf]. Keys also move when a member offers or withdraws the
+// service, but not when the service fails. While no member offers it, the snapshot has no owners.
+//
+// If name is not a valid [Service.Name], WatchOwnersOf logs an error and ends at once.
+func (n *Node) WatchOwnersOf(ctx context.Context, name string) iter.Seq[Ownership] {
+	if err := servicetag.CheckName(name); err != nil {
+		return func(func(Ownership) bool) { n.log.Error("the owners of a service cannot be watched", "error", err) }
+	}
+	return n.watchOwnership(ctx, func(v *view) *ownerIndex { return n.members.services.of(v).ownerIndex(name) })
+}
+
+// watchOwnership builds and compares the indexes on the watcher's goroutine, so that the loop only has to wake it.
+func (n *Node) watchOwnership(ctx context.Context, indexOf func(*view) *ownerIndex) iter.Seq[Ownership] {
+	return func(yield func(Ownership) bool) {
+		if n.WaitReady(ctx) != nil {
+			return
+		}
+		var last Ownership
+		for isFirst, isOpen := true, true; ctx.Err() == nil; isFirst = false {
+			replaced := n.members.replaced.Next()
+			current := Ownership{indexOf(n.members.view())}
+			if (isFirst || !current.equal(last)) && !yield(current) || !isOpen {
+				return
+			}
+			last = current
+			select {
+			case <-replaced:
+			case <-ctx.Done():
+			case <-n.loop.Stopped():
+				isOpen = false // look at the last view
+			}
+		}
+	}
+}
