@@ -30,10 +30,14 @@
 // [Topic] keeps the messages of one component apart. A [Node.Map] is a map that all members share, even
 // those that join later.
 //
+// [Node.Owners] divides keys among the members, and [Node.WatchOwners] reports when keys move, so that a
+// program can hand their data over.
+//
 // Package admin serves a web UI and an HTTP API for a node, and module prom has its metrics.
 //
 // Two members may see different members for a while. They agree soon after the network lets them.
-// There is no leader and no quorum: use a consensus system to decide something only once.
+// This package has no leader and no quorum, so two members can both believe that they own a key. A job that only
+// one member may do needs a lease, which module leader provides.
 //
 // With [Config.Keys] everything is encrypted and authenticated, and keys can be replaced while the
 // cluster runs. Without keys, anybody who can send a packet to a member can take part in the

@@ -352,6 +352,29 @@ func ExampleNode_Receive() {
 	// HELLO <nil>
 }
 
+// The second member has its topic from the start, and refuses a request with a reason that the caller can read.
+func ExampleRefusedError() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	first, second := pair(ctx, selkie.Config{}, selkie.Config{Topics: []string{"cache"}})
+	defer first.Close()
+	defer second.Close()
+
+	go func() {
+		for m := range second.Topic("cache").Receive(ctx) {
+			if err := m.Refuse("still warming up"); err != nil {
+				log.Print(err)
+			}
+		}
+	}()
+	_, err := first.Topic("cache").Request(ctx, second.Self().ID, []byte("user/7"))
+	if refused, ok := errors.AsType[*selkie.RefusedError](err); ok {
+		fmt.Println(refused.By.Addr(), "is", refused.Reason)
+	}
+	// Output:
+	// 10.0.0.2:7946 is still warming up
+}
+
 // Members stands for everybody, and responses come in the order in which members answer.
 func ExampleNode_RequestAll() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
@@ -436,6 +459,30 @@ func ExampleNode_Map() {
 	// Output:
 	// rate is 100
 	// 100 true
+}
+
+// The first batch has the whole map, so a program knows when it has read all its settings.
+func ExampleMap_WatchBatches() {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	node := start(ctx, mem.NewNetwork(), "10.0.0.1:7946", selkie.Config{})
+	defer node.Close()
+
+	settings := node.Map("settings")
+	if err := errors.Join(settings.Set("rate", []byte("100")), settings.Set("burst", []byte("20"))); err != nil {
+		log.Fatal(err)
+	}
+	for batch := range settings.WatchBatches(ctx) {
+		for _, e := range batch {
+			fmt.Printf("%s is %s\n", e.Key, e.Value)
+		}
+		fmt.Println("the settings are complete")
+		break
+	}
+	// Output:
+	// burst is 20
+	// rate is 100
+	// the settings are complete
 }
 
 // Keys lists the members that would be cut off if a key was used, or dropped.

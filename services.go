@@ -42,7 +42,7 @@ func (e Endpoint) Member() Member {
 
 // Offer announces a service, or replaces the one with its name. Call it again whenever the failure changes: a call
 // that changes nothing sends nothing. When it returns nil, this node lists the service, and the others do within a
-// second. The errors are a bad name or address, those of [Node.SetTags], and swim.ErrLeft once the node has left.
+// second. The errors are a bad name or address, those of [Node.SetTags], and [ErrLeft] once the node has left.
 // After an error nothing has changed. A node that joins again has the offers and the drain with which it left.
 func (n *Node) Offer(s Service) error {
 	if err := s.check(); err != nil {

@@ -3,13 +3,15 @@ package selkie
 import (
 	"cmp"
 	"context"
+	"errors"
 	"iter"
 	"sync"
 
 	"github.com/selkie-go/selkie/internal/node/delivery"
 )
 
-// ErrNoTopic means that a member has not called [Node.Topic] with the name, or is too old to have topics.
+// ErrNoTopic means that a member has neither listed the name in [Config.Topics] nor called [Node.Topic] with it, or is
+// too old to have topics.
 var ErrNoTopic = delivery.ErrNoTopic
 
 // A Topic carries the messages of one component of a program. They arrive only at the topic of the same name,
@@ -25,11 +27,12 @@ type Topic struct {
 	err     error // why the topic cannot be used
 }
 
-// Topic returns the topic with a name. The node has it from the first call until it is closed, so make that
-// call right after [Start]. The empty name stands for the messages of the node itself.
+// Topic returns the topic with a name. The node has it from the first call until it is closed. To have it before
+// any other member can send to it, also list it in [Config.Topics]. The empty name stands for the messages of the
+// node itself.
 //
 // A name may have 255 bytes, and a node 256 topics. Beyond that the methods of the topic return an error
-// that wraps [swim.ErrTooBig] or [swim.ErrFull], and Receive logs it and ends at once. With [WireFoca], which
+// that wraps [ErrTooBig] or [ErrFull], and Receive logs it and ends at once. With [WireFoca], which
 // has no topics, the error is errors.ErrUnsupported.
 func (n *Node) Topic(name string) *Topic {
 	if name == "" {
@@ -53,7 +56,11 @@ func (t *Topic) Request(ctx context.Context, to ID, question []byte) (answer []b
 	if err := cmp.Or(t.err, checkContext(ctx)); err != nil {
 		return nil, err
 	}
-	return t.node.deliveries.Request(ctx, t.name, to, question)
+	answer, err = t.node.deliveries.Request(ctx, t.name, to, question)
+	if refusal, ok := errors.AsType[*delivery.RefusedError](err); ok {
+		return nil, (*RefusedError)(refusal)
+	}
+	return answer, err
 }
 
 // maxAtOnce is how many members are asked at the same time.

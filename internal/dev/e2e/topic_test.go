@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"net/netip"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -147,5 +149,48 @@ func TestFocasWireHasNoTopics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0), func(c *selkie.Config) { c.Wire = selkie.WireFoca })
 		assert.WantError(t, "Broadcast", n.Topic("t").Broadcast([]byte("b")), errors.ErrUnsupported)
+	})
+}
+
+func TestTopicOfTheConfigExistsBeforeTheProgramOpensIt(t *testing.T) {
+	nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
+		cache, to, began := nodes[0].Topic("cache"), nodes[1].Self().ID, time.Now()
+		assert.WantError(t, "a topic that is not listed", nodes[0].Topic("other").Send(t.Context(), to, nil), selkie.ErrNoTopic)
+		assert.AtMost(t, "time until that error", time.Since(began), 20*time.Millisecond)
+		assert.WantError(t, "a topic that nobody receives", cache.Send(t.Context(), to, nil), errors.ErrUnsupported)
+
+		assert.Must(t, cache.Broadcast(nil))
+		answered := make(chan error)
+		go func() {
+			_, err := cache.Request(t.Context(), to, nil)
+			answered <- err
+		}()
+		time.Sleep(1500 * time.Millisecond)
+		got := serveTopic(t, nodes[1], "cache")
+		assert.Must(t, <-answered)
+		assert.Equal(t, "the early broadcast and request", got.Load(), 2)
+	}, func(c *selkie.Config) { c.Topics = []string{"cache", "", "cache"} })
+}
+
+func TestTopicsOfTheConfigHaveLimits(t *testing.T) {
+	var many []string
+	for i := range topicLimit + 1 {
+		many = append(many, strconv.Itoa(i))
+	}
+	synctest.Test(t, func(t *testing.T) {
+		network, dir := mem.NewNetwork(), t.TempDir() // each failure must release the address and the directory
+		for want, cfg := range map[error]selkie.Config{
+			selkie.ErrFull:        {Topics: many},
+			selkie.ErrTooBig:      {Topics: []string{strings.Repeat("x", topicNameLimit+1)}},
+			errors.ErrUnsupported: {Topics: []string{"cache"}, Wire: selkie.WireFoca},
+		} {
+			conn, err := network.Listen(netip.MustParseAddrPort(parttest.Addr(0)))
+			assert.Must(t, err)
+			cfg.Transport, cfg.DataDir = conn, dir
+			_, err = selkie.Start(t.Context(), cfg)
+			assert.WantError(t, "Start", err, want)
+			assert.Equal(t, "the error names the field", strings.Contains(fmt.Sprint(err), "Config.Topics"), true)
+		}
+		nodetest.Start(t, network, parttest.Addr(0), func(c *selkie.Config) { c.Topics = many[:topicLimit] })
 	})
 }

@@ -128,13 +128,13 @@ func (o outcome) err(to swim.ID) error {
 	case outcomeTaken:
 		return nil
 	case outcomeForgotten:
-		return &refusedError{to, "it does not know any more whether it answered this", ErrUnconfirmed}
+		return &outcomeError{to, "it does not know any more whether it answered this", ErrUnconfirmed}
 	case outcomeFull:
-		return &refusedError{to, "too many messages wait for it", swim.ErrFull}
+		return &outcomeError{to, "too many messages wait for it", swim.ErrFull}
 	case outcomeTooBig:
-		return &refusedError{to, "it takes only smaller messages", swim.ErrTooBig}
+		return &outcomeError{to, "it takes only smaller messages", swim.ErrTooBig}
 	case outcomeUnwanted:
-		return &refusedError{to, "it takes no messages", errors.ErrUnsupported}
+		return &outcomeError{to, "it takes no messages", errors.ErrUnsupported}
 	case outcomeNoTopic:
 		return fmt.Errorf("%w: %v", ErrNoTopic, to.Addr())
 	case outcomeGone:
@@ -143,16 +143,24 @@ func (o outcome) err(to swim.ID) error {
 	return link.ErrMessage
 }
 
-// A refusedError has the reason why a member refused a message. The text of its cause is about
+// A RefusedError is the answer of [Request.Refuse]. The public type RefusedError has the same fields.
+type RefusedError struct {
+	By     swim.ID
+	Reason string
+}
+
+func (e *RefusedError) Error() string {
+	return fmt.Sprintf("selkie: refused by %v: %s", e.By.Addr(), e.Reason)
+}
+
+// An outcomeError has the reason why a node did not take a message. The text of its cause is about
 // packets, so it has one of its own.
-type refusedError struct {
+type outcomeError struct {
 	by    swim.ID
 	why   string
-	cause error // or nil
+	cause error
 }
 
-func (e *refusedError) Error() string {
-	return fmt.Sprintf("selkie: refused by %v: %s", e.by.Addr(), e.why)
-}
+func (e *outcomeError) Error() string { return (&RefusedError{e.by, e.why}).Error() }
 
-func (e *refusedError) Unwrap() error { return e.cause }
+func (e *outcomeError) Unwrap() error { return e.cause }

@@ -348,7 +348,7 @@ func readAnswer(from swim.ID, b []byte) ([]byte, error) {
 	case b[0] == answerBusy:
 		return nil, outcomeFull.err(from)
 	case b[0] == answerRefused:
-		return nil, &refusedError{from, string(b[1:]), nil}
+		return nil, &RefusedError{from, string(b[1:])}
 	}
 	return nil, link.ErrMessage
 }
