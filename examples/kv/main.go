@@ -12,10 +12,10 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"log"
 	"log/slog"
-	"maps"
 	"net/http"
 	"os"
 	"os/signal"
@@ -31,39 +31,35 @@ const copies = 3
 
 // A value is what members send each other, and what they answer. Without a time it is a question.
 type value struct {
-	Key    string
-	Data   []byte
-	Time   int64           // when it was written
-	owners []selkie.Member // that have it
+	Key  string
+	Data []byte
+	Time int64 // when it was written
 }
 
 type store struct {
 	node   *selkie.Node
-	mu     sync.Mutex
-	values map[string]value
+	values sync.Map // of *value, by key
 }
 
 // serve answers other members, and ourselves.
-func (s *store) serve() {
-	for m := range s.node.Receive(context.Background()) {
-		var v value
-		if json.Unmarshal(m.Payload, &v) != nil {
+func (s *store) serve(ctx context.Context) {
+	for m := range s.node.Receive(ctx) {
+		v := new(value)
+		if json.Unmarshal(m.Payload, v) != nil {
 			continue
 		}
-		s.mu.Lock()
-		if v.Time > s.values[v.Key].Time {
-			s.values[v.Key] = v
+		if held, ok := s.values.Load(v.Key); ok && held.(*value).Time > v.Time {
+			v = held.(*value)
+		} else if v.Time > 0 {
+			s.values.Store(v.Key, v)
 		}
-		answer, _ := json.Marshal(s.values[v.Key])
-		s.mu.Unlock()
-		_ = m.Respond(answer) // who gets none asks again
+		answer, _ := json.Marshal(v)
+		_ = m.Respond(answer) // a caller that gets no answer asks again
 	}
 }
 
-// ask sends a value to members, and returns the latest that they have. All says whether each answered.
-func (s *store) ask(v value, members []selkie.Member) (latest value, all bool) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
+// ask sends a value to members. It returns the latest one that they have, and whether all of them answered.
+func (s *store) ask(ctx context.Context, v *value, members []selkie.Member) (latest value, all bool) {
 	question, _ := json.Marshal(v)
 	all = len(members) > 0
 	for r := range s.node.RequestAll(ctx, question, slices.Values(members)) {
@@ -77,33 +73,26 @@ func (s *store) ask(v value, members []selkie.Member) (latest value, all bool) {
 	return latest, all
 }
 
-// spread gives our values to their owners, if these have changed, and forgets what others own.
-func (s *store) spread() {
-	s.mu.Lock()
-	held := maps.Clone(s.values)
-	s.mu.Unlock()
-	for key, v := range held {
-		owners := s.node.Owners(key, copies)
-		if slices.EqualFunc(owners, v.owners, func(a, b selkie.Member) bool { return a.ID == b.ID }) {
-			continue
-		}
-		if _, all := s.ask(v, owners); !all {
-			continue // until the next time
-		}
-		s.mu.Lock()
-		if v.owners = owners; s.values[key].Time == v.Time {
-			s.values[key] = v
-			if !slices.ContainsFunc(owners, func(m selkie.Member) bool { return m.Self }) {
-				delete(s.values, key)
+// spread sends a value to its owners whenever its key moves, and forgets it if we are not one of them. It needs no
+// timer: a request waits until its member answers or is gone, and in the second case the key moves again.
+func (s *store) spread(ctx context.Context) {
+	var before selkie.Ownership
+	for now := range s.node.WatchOwners(ctx) {
+		for _, held := range s.values.Range {
+			v := held.(*value)
+			if _, to := now.Moved(before, v.Key, copies); len(to) > 0 || !now.Owns(v.Key, copies) {
+				if _, all := s.ask(ctx, v, now.Owners(v.Key, copies)); all && !now.Owns(v.Key, copies) {
+					s.values.CompareAndDelete(v.Key, v) // unless it was sent to us again meanwhile
+				}
 			}
 		}
-		s.mu.Unlock()
+		before = now
 	}
 }
 
-// ServeHTTP answers clients.
+// ServeHTTP answers clients once the node is ready. If an owner fails, it tries again when the owners change.
 func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	v := value{Key: r.URL.Path}
+	v := &value{Key: r.URL.Path}
 	if r.Method == http.MethodPut {
 		var err error
 		if v.Data, err = io.ReadAll(http.MaxBytesReader(w, r.Body, 1<<18)); err != nil {
@@ -112,29 +101,31 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		v.Time = time.Now().UnixNano()
 	}
-	switch latest, all := s.ask(v, s.node.Owners(v.Key, copies)); {
-	case !all && latest.Time == v.Time:
-		http.Error(w, "an owner did not answer: try again", http.StatusServiceUnavailable)
-	case latest.Time == 0:
-		http.NotFound(w, r)
-	default:
-		_, _ = w.Write(latest.Data)
+	ctx, cancel := context.WithTimeout(r.Context(), time.Second)
+	defer cancel()
+	for now := range s.node.WatchOwners(ctx) {
+		if latest, all := s.ask(ctx, v, now.Owners(v.Key, copies)); all && latest.Time == 0 {
+			http.NotFound(w, r)
+			return
+		} else if all || latest.Time > v.Time {
+			_, _ = w.Write(latest.Data)
+			return
+		}
 	}
+	http.Error(w, "an owner did not answer: try again", http.StatusServiceUnavailable)
 }
 
-// run keeps the values at their owners until ctx ends, and then drains and leaves.
+// run keeps the values at their owners until ctx ends. Then it drains, hands its values over, and leaves.
 func (s *store) run(ctx context.Context) error {
-	go s.serve()
-	for ; ctx.Err() == nil; time.Sleep(time.Second) {
-		s.spread()
+	go s.spread(ctx)
+	s.serve(ctx)
+	err := s.node.Drain("shutting down")
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	for key, v := range s.values.Range {
+		s.ask(ctx, v.(*value), s.node.Owners(key.(string), copies))
 	}
-	if err := s.node.Drain("shutting down"); err != nil {
-		return err
-	}
-	s.spread()                  // to others, because we own nothing any more
-	time.Sleep(2 * time.Second) // until all know that
-	s.spread()                  // what was written to us meanwhile
-	return s.node.Leave(context.Background())
+	return errors.Join(err, s.node.Leave(context.Background()))
 }
 
 func main() {
@@ -144,7 +135,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	s := &store{node: node, values: make(map[string]value)}
+	s := &store{node: node}
 	go func() { log.Fatal(http.ListenAndServe(os.Args[2], s)) }()
 	if err := s.run(ctx); err != nil {
 		log.Fatal(err)

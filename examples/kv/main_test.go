@@ -3,11 +3,14 @@ package main
 import (
 	"context"
 	"fmt"
+	"maps"
+	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -49,17 +52,11 @@ func (f *fleet) start(at string) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	node, err := selkie.Start(f.Context(), selkie.Config{Transport: conn})
+	node, err := selkie.Start(f.Context(), selkie.Config{Transport: conn, Seeds: slices.Collect(maps.Keys(f.stores))})
 	if err != nil {
 		f.Fatal(err)
 	}
-	for other := range f.stores {
-		if err := node.Join(f.Context(), other); err != nil {
-			f.Fatal(err)
-		}
-		break
-	}
-	s := &store{node: node, values: make(map[string]value)}
+	s := &store{node: node}
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() {
@@ -108,9 +105,7 @@ func (f *fleet) unsettled() string {
 		}
 		for key := range f.written {
 			owns := slices.ContainsFunc(s.node.Owners(key, copies), func(m selkie.Member) bool { return m.Self })
-			s.mu.Lock()
-			_, holds := s.values[key]
-			s.mu.Unlock()
+			_, holds := s.values.Load(key)
 			if owns != holds {
 				return fmt.Sprintf("%s owns %s: %v, and holds it: %v", at, key, owns, holds)
 			}
@@ -175,6 +170,69 @@ func TestValuesOutliveTheirMembers(t *testing.T) {
 			f.read(step.what)
 		}
 	})
+}
+
+// keepReading reads all values through a store, again and again, until the function that it returns is called.
+func (f *fleet) keepReading(s *store, reads *atomic.Int64) (stop func()) {
+	ctx, cancel := context.WithCancel(f.Context())
+	var reading sync.WaitGroup
+	for key, value := range f.written {
+		reading.Go(func() {
+			for ; ctx.Err() == nil; time.Sleep(rand.N(time.Second)) {
+				if code, text := ask(s, "GET", key, ""); code != http.StatusOK || text != value {
+					f.Errorf("GET %s of %v: %d %q, want %q", key, s.node.Self(), code, text, value)
+				}
+				reads.Add(1)
+			}
+		})
+	}
+	return func() {
+		cancel()
+		reading.Wait()
+	}
+}
+
+// Clients read through every member from its start until it is told to stop. A member is stopped as soon as the one
+// before it is ready again, or a second later if members are killed, because those cannot hand anything over.
+func TestNoReadMissesDuringARollingRestart(t *testing.T) {
+	for name, c := range map[string]struct{ isKilled, moves bool }{"stopped": {}, "moved": {moves: true}, "killed": {isKilled: true}} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				addrs := []string{"10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1", "10.0.0.4:1", "10.0.0.5:1"}
+				f := newFleet(t, addrs...)
+				for i := range 40 {
+					f.write(f.stores[addrs[i%5]], fmt.Sprint("/key-", i), fmt.Sprint("value ", i))
+				}
+				var reads atomic.Int64
+				var stopReading []func()
+				for _, at := range addrs {
+					stopReading = append(stopReading, f.keepReading(f.stores[at], &reads))
+				}
+				for i, at := range addrs {
+					stopReading[i]()
+					if c.isKilled {
+						time.Sleep(time.Second)
+					} else if err := f.leave[at](); err != nil {
+						t.Error(err)
+					}
+					if f.stop(at); c.moves {
+						at = fmt.Sprintf("10.0.1.%d:1", i+1)
+					}
+					f.start(at)
+					stopReading[i] = f.keepReading(f.stores[at], &reads)
+					if err := f.stores[at].node.WaitReady(t.Context()); err != nil {
+						t.Error(err)
+					}
+				}
+				for _, stop := range stopReading {
+					stop()
+				}
+				t.Log(reads.Load(), "reads")
+				f.settle()
+				f.read("after the restart")
+			})
+		})
+	}
 }
 
 func TestNoValueIsMadeUp(t *testing.T) {
