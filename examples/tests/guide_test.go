@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -72,6 +73,7 @@ func TestMergeFunctionKeepsTheHighestValue(t *testing.T) {
 func TestTopicGetsOnlyItsOwnBroadcasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network, cfg, ctx := mem.NewNetwork(), selkie.Config{Seeds: []string{"10.0.0.1"}}, t.Context()
+		cfg.Topics = []string{"cache"}
 		other, node, evicted := start(t, network, 1, cfg), start(t, network, 2, cfg), make(chan string, 2)
 		evict := func(key string) { evicted <- key }
 		cache := node.Topic("cache")
@@ -135,6 +137,42 @@ func TestOwnersFollowZonesAndWeights(t *testing.T) {
 			first, second := owners[0].ID, owners[1].ID
 			if first != alone && second != alone || first == drained || second == drained {
 				t.Errorf("key %d has the owners %v", key, owners)
+			}
+		}
+	})
+}
+
+func TestEachShardIsLoadedByItsOwner(t *testing.T) {
+	shards := strings.Split("abcdefghijklmnop", "")
+	follow := func(ctx context.Context, node *selkie.Node, loaded *sync.Map) {
+		load := func(shard string, from []selkie.Member) { loaded.Store(shard, from) }
+		unload := func(shard string) { loaded.Delete(shard) }
+		var before selkie.Ownership // no key has an owner yet
+		for now := range node.WatchOwners(ctx) {
+			for _, shard := range shards {
+				from, to := now.Moved(before, shard, 1)
+				if len(to) > 0 && to[0].Self {
+					load(shard, from)
+				} else if len(from) > 0 && from[0].Self {
+					unload(shard)
+				}
+			}
+			before = now
+		}
+	}
+	synctest.Test(t, func(t *testing.T) {
+		network, loaded := mem.NewNetwork(), make(map[*selkie.Node]*sync.Map)
+		for host := 1; host <= 3; host++ {
+			node := start(t, network, host, selkie.Config{Seeds: []string{"10.0.0.1"}})
+			loaded[node] = new(sync.Map)
+			go follow(t.Context(), node, loaded[node])
+			time.Sleep(5 * time.Second)
+		}
+		for node, has := range loaded {
+			for _, shard := range shards {
+				if _, ok := has.Load(shard); ok != node.Owners(shard, 1)[0].Self {
+					t.Errorf("%v has loaded the shard %s: %v", node.Self(), shard, ok)
+				}
 			}
 		}
 	})

@@ -51,6 +51,27 @@ func TestSyncedWriteIsAtTheOtherMember(t *testing.T) {
 	})
 }
 
+func TestFirstBatchHasTheWholeMap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, node := startPair(t)
+		for _, key := range []string{"burst", "rate"} {
+			if err := node.Map("settings").Set(key, []byte("100")); err != nil {
+				t.Fatal(err)
+			}
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		var got []selkie.Entry
+		apply := func(batch []selkie.Entry) { got = batch; cancel() }
+		for batch := range node.Map("settings").WatchBatches(ctx) {
+			apply(batch) // the first call gets the whole map
+		}
+		if len(got) != 2 {
+			t.Errorf("the first batch is %v", got)
+		}
+	})
+}
+
 func TestOneLoopReceivesMessagesAndRequests(t *testing.T) {
 	receive := func(ctx context.Context, node *selkie.Node, w io.Writer) {
 		for m := range node.Receive(ctx) {
