@@ -185,11 +185,15 @@ type pageOffers struct {
 	name    string
 	members []*Member // in the page
 	usable  []Endpoint
+
+	indexOnce sync.Once
+	index     rendezvous.Page // of the members, if none has a namesake
 }
 
 // offers are those of one service.
 type offers struct {
 	parts  []*pageOffers
+	places []int // of their pages in the view
 	usable func() []Endpoint
 	owners func() *ownerIndex
 }
@@ -220,16 +224,16 @@ func offersOfPage(page []Member) (all []pageOffers) {
 
 func newServiceIndex(v *view, pages [][]pageOffers) *serviceIndex {
 	x := &serviceIndex{view: v, pages: pages, byName: make(map[string]*offers)}
-	for _, page := range pages {
+	for at, page := range pages {
 		for i := range page {
 			o := x.byName[page[i].name]
 			if o == nil {
 				o = new(offers)
 				o.usable = sync.OnceValue(o.sortUsable)
-				o.owners = sync.OnceValue(func() *ownerIndex { return indexByName(v, o.members()) })
+				o.owners = sync.OnceValue(func() *ownerIndex { return o.indexByName(v) })
 				x.byName[page[i].name] = o
 			}
-			o.parts = append(o.parts, &page[i])
+			o.parts, o.places = append(o.parts, &page[i]), append(o.places, at)
 		}
 	}
 	return x
@@ -277,31 +281,78 @@ func (o *offers) sortUsable() []Endpoint {
 	return all
 }
 
-// indexByName returns the index of some members of a view, in which a unique name takes the place of the address.
-func indexByName(v *view, members []*Member) *ownerIndex {
-	youngest := make(map[string]uint64) // the highest generation that is alive
-	for _, m := range members {
-		if m.State == Alive {
-			youngest[m.Name()] = max(youngest[m.Name()], m.ID.Generation())
+// indexByName returns the index of the members, in which a unique name takes the place of the address. It reuses the
+// index of each page that has no namesakes.
+func (o *offers) indexByName(v *view) *ownerIndex {
+	namesakes, pages := findNamesakes(o.members()), make([]rendezvous.Page, len(v.pages))
+	for i, part := range o.parts {
+		at := o.places[i]
+		if slices.ContainsFunc(part.members, func(m *Member) bool { return namesakes[m] != ownsByName }) {
+			pages[at] = part.indexByName(v.pages[at], namesakes)
+			continue
 		}
+		part.indexOnce.Do(func() { part.index = part.indexByName(v.pages[at], nil) })
+		pages[at] = part.index
 	}
-	included, namesakes := make(map[*Member]bool), make(map[string]int)
-	for _, m := range members {
-		// A pod that has moved is back before its predecessor is down. That must not move the keys of all others.
-		if isReplaced := m.Name() != "" && m.State == Suspect && m.ID.Generation() < youngest[m.Name()]; !isReplaced {
-			included[m] = true
-			namesakes[m.Name()]++
-		}
-	}
-	numberOf := func(m *Member) uint64 {
-		if name := m.Name(); name != "" && namesakes[name] == 1 {
+	return newOwnerIndex(v, pages)
+}
+
+func (p *pageOffers) indexByName(page []Member, namesakes map[*Member]namesakeRole) rendezvous.Page {
+	includes := func(m *Member) bool { return namesakes[m] != ownsNothing && slices.Contains(p.members, m) }
+	return indexPage(page, includes, func(m *Member) uint64 {
+		if name := m.Name(); name != "" && namesakes[m] == ownsByName {
 			return rendezvous.HashKey(name)
 		}
 		return addressNumber(m)
+	})
+}
+
+// A namesakeRole says which keys of a service a member owns if another one has the same name.
+type namesakeRole uint8
+
+const (
+	ownsByName    namesakeRole = iota // as if it had no namesake
+	ownsByAddress                     // another owner has its name
+	ownsNothing                       // it has been replaced
+)
+
+// findNamesakes returns the roles of the members that cannot own keys by their names because others have the same.
+func findNamesakes(members []*Member) map[*Member]namesakeRole {
+	first, groups := make(map[string]*Member, len(members)), make(map[*Member][]*Member)
+	for _, m := range members {
+		if name := m.Name(); first[name] != nil {
+			groups[first[name]] = append(groups[first[name]], m)
+		} else if name != "" {
+			first[name] = m
+		}
 	}
-	pages := make([]rendezvous.Page, len(v.pages))
-	for i, page := range v.pages {
-		pages[i] = indexPage(page, func(m *Member) bool { return included[m] }, numberOf)
+	roles := make(map[*Member]namesakeRole)
+	for m, others := range groups {
+		assignRoles(roles, append(others, m))
 	}
-	return newOwnerIndex(v, pages)
+	return roles
+}
+
+// assignRoles adds the roles of some members that have the same name.
+func assignRoles(roles map[*Member]namesakeRole, group []*Member) {
+	var youngest uint64 // the highest generation that is alive
+	for _, m := range group {
+		if m.State == Alive {
+			youngest = max(youngest, m.ID.Generation())
+		}
+	}
+	var owners []*Member
+	for _, m := range group {
+		// A pod that has moved is back before its predecessor is down. That must not move the keys of all others.
+		if m.State == Suspect && m.ID.Generation() < youngest {
+			roles[m] = ownsNothing
+		} else {
+			owners = append(owners, m)
+		}
+	}
+	if len(owners) > 1 {
+		for _, m := range owners {
+			roles[m] = ownsByAddress
+		}
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/metadata"
+	"github.com/selkie-go/selkie/internal/node/rendezvous"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -105,6 +106,58 @@ func TestEndpointsFromReusedPagesAreThoseOfTheView(t *testing.T) {
 			t.Fatalf("got %v, want %v", got, want)
 		}
 	}
+}
+
+func TestOwnersFromReusedPagesAreThoseOfAFullScan(t *testing.T) {
+	rnd, v := rand.New(rand.NewPCG(1, 0)), viewOfPods()
+	var cache serviceCache
+	for step := range 600 {
+		name := []string{"", fmt.Sprint("shared-", rnd.IntN(10)), fmt.Sprint("pod-", step)}[min(rnd.IntN(15), 2)]
+		m := pod(t, name, rnd.IntN(150), 1+rnd.Uint64N(3), [][]string{
+			nil, {"zone", "a"}, {"weight", "2"}, {"weight", "0"}, {"selkie.drained", ""}, {"selkie.service.web", "malformed"},
+		}[rnd.IntN(6)]...)
+		m.State = []State{Alive, Alive, Suspect, Down}[rnd.IntN(4)]
+		d := v.edit()
+		if d.set(m); rnd.IntN(8) == 0 {
+			d.remove(m.ID.Addr())
+		}
+		v = d.done()
+		var want Ownership
+		if o := new(serviceCache).of(v).byName["web"]; o != nil {
+			want.index = scanByName(v, o.members())
+		}
+		if got := (Ownership{cache.of(v).ownerIndex("web")}); !got.equal(want) || !slices.Equal(got.Owners("key", 5), want.Owners("key", 5)) {
+			t.Fatalf("step %d: the owners are %v, want %v", step, got.Owners("key", 150), want.Owners("key", 150))
+		}
+	}
+}
+
+// scanByName defines the owners of a service: it is what members of earlier versions compute.
+func scanByName(v *view, members []*Member) *ownerIndex {
+	youngest := make(map[string]uint64) // the highest generation that is alive
+	for _, m := range members {
+		if m.State == Alive {
+			youngest[m.Name()] = max(youngest[m.Name()], m.ID.Generation())
+		}
+	}
+	included, namesakes := make(map[*Member]bool), make(map[string]int)
+	for _, m := range members {
+		if isReplaced := m.Name() != "" && m.State == Suspect && m.ID.Generation() < youngest[m.Name()]; !isReplaced {
+			included[m] = true
+			namesakes[m.Name()]++
+		}
+	}
+	numberOf := func(m *Member) uint64 {
+		if name := m.Name(); name != "" && namesakes[name] == 1 {
+			return rendezvous.HashKey(name)
+		}
+		return addressNumber(m)
+	}
+	pages := make([]rendezvous.Page, len(v.pages))
+	for i, page := range v.pages {
+		pages[i] = indexPage(page, func(m *Member) bool { return included[m] }, numberOf)
+	}
+	return newOwnerIndex(v, pages)
 }
 
 // BenchmarkEndpoints measures a service that all of 1,000 members offer.
