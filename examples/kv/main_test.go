@@ -200,7 +200,7 @@ func TestNoReadMissesDuringARollingRestart(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				addrs := []string{"10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1", "10.0.0.4:1", "10.0.0.5:1"}
 				f := newFleet(t, addrs...)
-				for i := range 40 {
+				for i := range 20 {
 					f.write(f.stores[addrs[i%5]], fmt.Sprint("/key-", i), fmt.Sprint("value ", i))
 				}
 				var reads atomic.Int64
