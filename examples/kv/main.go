@@ -52,6 +52,7 @@ func (s *store) serve(ctx context.Context) {
 			v = held.(*value)
 		} else if v.Time > 0 {
 			s.values.Store(v.Key, v)
+			time.AfterFunc(time.Second, func() { s.place(ctx, v, false) }) // the sender may have had old owners
 		}
 		answer, _ := json.Marshal(v)
 		_ = m.Respond(answer) // a caller that gets no answer asks again
@@ -73,20 +74,13 @@ func (s *store) ask(ctx context.Context, v *value, members []selkie.Member) (lat
 	return latest, all
 }
 
-// spread sends a value to its owners whenever its key moves, and forgets it if we are not one of them. It needs no
-// timer: a request waits until its member answers or is gone, and in the second case the key moves again.
-func (s *store) spread(ctx context.Context) {
-	var before selkie.Ownership
-	for now := range s.node.WatchOwners(ctx) {
-		for _, held := range s.values.Range {
-			v := held.(*value)
-			if _, to := now.Moved(before, v.Key, copies); len(to) > 0 || !now.Owns(v.Key, copies) {
-				if _, all := s.ask(ctx, v, now.Owners(v.Key, copies)); all && !now.Owns(v.Key, copies) {
-					s.values.CompareAndDelete(v.Key, v) // unless it was sent to us again meanwhile
-				}
-			}
+// place sends a value to its owners if its key has moved or is not ours, and in the second case forgets it.
+func (s *store) place(ctx context.Context, v *value, hasMoved bool) {
+	owners := s.node.Owners(v.Key, copies)
+	if isOurs := slices.ContainsFunc(owners, func(m selkie.Member) bool { return m.Self }); hasMoved || !isOurs {
+		if _, all := s.ask(ctx, v, owners); all && !isOurs { // an owner answers or is gone, which moves the key again
+			s.values.CompareAndDelete(v.Key, v)
 		}
-		before = now
 	}
 }
 
@@ -117,13 +111,20 @@ func (s *store) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 // run keeps the values at their owners until ctx ends. Then it drains, hands its values over, and leaves.
 func (s *store) run(ctx context.Context) error {
-	go s.spread(ctx)
-	s.serve(ctx)
+	go s.serve(ctx)
+	var before selkie.Ownership
+	for now := range s.node.WatchOwners(ctx) {
+		for key, v := range s.values.Range {
+			_, to := now.Moved(before, key.(string), copies)
+			s.place(ctx, v.(*value), len(to) > 0)
+		}
+		before = now
+	}
 	err := s.node.Drain("shutting down")
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
-	for key, v := range s.values.Range {
-		s.ask(ctx, v.(*value), s.node.Owners(key.(string), copies))
+	for _, v := range s.values.Range {
+		s.place(ctx, v.(*value), true)
 	}
 	return errors.Join(err, s.node.Leave(context.Background()))
 }

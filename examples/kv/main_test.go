@@ -46,7 +46,16 @@ func newFleet(t *testing.T, addrs ...string) *fleet {
 	return f
 }
 
+// start starts a store, and waits until it is ready.
 func (f *fleet) start(at string) {
+	f.Helper()
+	f.launch(at)
+	if err := f.stores[at].node.WaitReady(f.Context()); err != nil {
+		f.Fatal(err)
+	}
+}
+
+func (f *fleet) launch(at string) {
 	f.Helper()
 	conn, err := f.network.Listen(netip.MustParseAddrPort(at))
 	if err != nil {
@@ -192,8 +201,8 @@ func (f *fleet) keepReading(s *store, reads *atomic.Int64) (stop func()) {
 	}
 }
 
-// Clients read through every member from its start until it is told to stop. A member is stopped as soon as the one
-// before it is ready again, or a second later if members are killed, because those cannot hand anything over.
+// Clients read through every member from when it is ready until it is told to stop. A member is stopped as soon as the
+// one before it is ready again, or a second later if members are killed, because those cannot hand anything over.
 func TestNoReadMissesDuringARollingRestart(t *testing.T) {
 	for name, c := range map[string]struct{ isKilled, moves bool }{"stopped": {}, "moved": {moves: true}, "killed": {isKilled: true}} {
 		t.Run(name, func(t *testing.T) {
@@ -220,9 +229,6 @@ func TestNoReadMissesDuringARollingRestart(t *testing.T) {
 					}
 					f.start(at)
 					stopReading[i] = f.keepReading(f.stores[at], &reads)
-					if err := f.stores[at].node.WaitReady(t.Context()); err != nil {
-						t.Error(err)
-					}
 				}
 				for _, stop := range stopReading {
 					stop()
@@ -233,6 +239,17 @@ func TestNoReadMissesDuringARollingRestart(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestValueThatWasSentToAnEarlierOwnerMovesOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFleet(t, "10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1", "10.0.0.4:1")
+		s := f.stores["10.0.0.1:1"]
+		s.ask(t.Context(), &value{Key: "/late", Data: []byte("value"), Time: 1}, s.node.Owners("/late", copies+1)[1:])
+		f.written["/late"] = "value"
+		f.settle()
+		f.read("after the move")
+	})
 }
 
 func TestNoValueIsMadeUp(t *testing.T) {
@@ -253,5 +270,8 @@ func TestNoValueIsMadeUp(t *testing.T) {
 		})
 		want("GET", "", http.StatusServiceUnavailable)
 		want("PUT", "x", http.StatusServiceUnavailable)
+		f.launch("10.0.0.3:1") // it knows no other member, but must not conclude that it owns the key
+		s = f.stores["10.0.0.3:1"]
+		want("GET", "", http.StatusServiceUnavailable)
 	})
 }
