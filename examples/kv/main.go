@@ -121,12 +121,12 @@ func (s *store) run(ctx context.Context) error {
 		before = now
 	}
 	err := s.node.Drain("shutting down")
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	for _, v := range s.values.Range {
 		s.place(ctx, v.(*value), true)
 	}
-	return errors.Join(err, s.node.Leave(context.Background()))
+	return errors.Join(err, ctx.Err(), s.node.Leave(context.Background()))
 }
 
 func main() {
