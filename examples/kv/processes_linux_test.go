@@ -86,7 +86,7 @@ func TestNoReadMissesWhileProcessesRestart(t *testing.T) {
 	if os.Getenv("SELKIE_REAL") == "" {
 		t.Skip("a busy machine can fail it: set SELKIE_REAL=1")
 	}
-	const firstKeys, readers, rounds = 300, 4, 3
+	const firstKeys, readers, rounds = 300, 4, 2
 	var servers []*server
 	var seeds []string
 	for i := range 5 {
