@@ -161,8 +161,11 @@ func notifyOfForwarded(c chan<- os.Signal) {
 // interrupt ends this process with SIGINT, because a shell aborts a script or loop only if its child dies that way.
 // If the terminal has sent Ctrl-C to the command alone, the rest of this process group gets the signal too.
 func interrupt(wholeGroup bool) {
-	signal.Reset(syscall.SIGINT)
 	target := os.Getpid()
+	if target == 1 {
+		return // process 1 of a container cannot die of its own signal
+	}
+	signal.Reset(syscall.SIGINT)
 	if wholeGroup {
 		target = 0
 	}
