@@ -23,6 +23,7 @@ type client struct {
 	roster  *roster.Roster
 	notices notices
 	batcher batcher
+	silent  roster.Peer // the leader that has not answered the latest batch; only the batcher's goroutine uses it
 	machine machine
 	timing  timing
 	explain func(*roster.View) string // says why a view has no leader
@@ -34,9 +35,25 @@ func newClient(ctx context.Context, topic *selkie.Topic, r *roster.Roster, m mac
 	c.batcher.send = func(leader roster.Peer, requests []wire.Request) ([]wire.Reply, error) {
 		ctx, cancel := c.duringTerm(ctx, leader, t.patience())
 		defer cancel()
-		return wire.Exchange(ctx, topic, leader.Member.ID, requests)
+		return c.exchange(ctx, leader, requests)
 	}
 	return c
+}
+
+// exchange sends a batch. If the leader has not answered the previous one, it must first answer a harmless request.
+// Otherwise a contender that can send but not receive would keep renewing a lease that it does not know about.
+func (c *client) exchange(ctx context.Context, leader roster.Peer, requests []wire.Request) ([]wire.Reply, error) {
+	if isSameTerm(leader, c.silent) {
+		if _, err := wire.Ask(ctx, c.topic, leader.Member.ID, wire.Request{Op: wire.OpDescribe}); err != nil {
+			return nil, err
+		}
+	}
+	replies, err := wire.Exchange(ctx, c.topic, leader.Member.ID, requests)
+	c.silent = roster.Peer{}
+	if err != nil {
+		c.silent = leader
+	}
+	return replies, err
 }
 
 // An answer is the leader's reply, and the circumstances of the attempt that got it.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -40,6 +41,21 @@ func TestAnotherMemberTakesOver(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAContenderThatHearsNoAnswersDoesNotBlockTheLease(t *testing.T) {
+	inGroup(t, 5, abc, func(t *testing.T, w *world) {
+		leader, deaf := w.leader().at, w.named("d").at
+		assert.Must(t, w.named("d").group.Release(t.Context(), "job", "nobody")) // the two nodes have talked before
+		w.network.Change(func(n *mem.Network) {
+			n.Lost = func(from, to netip.AddrPort) bool { return from == leader && to == deaf }
+			n.CutStream = func(from, to netip.AddrPort) bool { return n.Lost(from, to) || n.Lost(to, from) }
+		})
+		w.named("d").contend("job")
+		time.Sleep(time.Second)
+		w.named("e").contend("job")
+		w.wantTakeover(5*time.Second, nil)
+	})
 }
 
 func TestAnElectionDoesNotDelayATakeover(t *testing.T) {

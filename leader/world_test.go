@@ -181,8 +181,10 @@ func (w *world) voters() string {
 }
 
 func (w *world) isCut(from, to netip.AddrPort) bool {
-	return w.owners[from.Addr().As4()[3]].side.Load() != w.owners[to.Addr().As4()[3]].side.Load()
+	return w.owner(from).side.Load() != w.owner(to).side.Load()
 }
+
+func (w *world) owner(at netip.AddrPort) *member { return w.owners[at.Addr().As4()[3]] }
 
 func (w *world) heal() {
 	for _, m := range w.members {
