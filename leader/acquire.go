@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/leader/internal/roster"
 	"github.com/selkie-go/selkie/leader/internal/wire"
-	"github.com/selkie-go/selkie/swim"
 )
 
 // A Grant is the result of [Group.Acquire] and [Group.TryAcquire].
@@ -84,7 +84,7 @@ func (c *client) tryAcquire(ctx context.Context, r wire.Request) (answer, error)
 	case a.Outcome == wire.Held:
 		return a, ErrHeld
 	case a.Outcome == wire.Full:
-		return a, fmt.Errorf("leader: the group has %d leases already: %w", wire.MaxLeases, swim.ErrFull)
+		return a, fmt.Errorf("leader: the group has %d leases already: %w", wire.MaxLeases, selkie.ErrFull)
 	}
 	return a, unavailable(a.Reason)
 }

@@ -85,7 +85,7 @@ func (l *Lease) awaitEnd() {
 // the context of the work ends too, but the lease is renewed until the work returns. Lead then returns the work's error.
 //
 // Lead keeps waiting while there is no majority; [Group.Problems] says why. If ctx ends before the work has begun, the
-// error wraps its cause. The error wraps [ErrInvalid] for a wrong name, [swim.ErrFull] if the group has 1,024 other
+// error wraps its cause. The error wraps [ErrInvalid] for a wrong name, [selkie.ErrFull] if the group has 1,024 other
 // leases, and [selkie.ErrClosed] after Close.
 func (g *Group) Lead(ctx context.Context, name string, work func(context.Context, *Lease) error) (err error) {
 	r, ctx, exit, err := g.begin(ctx, wire.OpAcquire, name, rand.Text())

@@ -13,7 +13,6 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/leader/internal/wire"
-	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -276,7 +275,7 @@ func TestAllLeasesOfAMemberShareOneRenewal(t *testing.T) {
 			})
 		}
 		w.within(3*time.Second, "all leases are held", func() bool { return held.Load() == wire.MaxLeases })
-		assert.WantError(t, "one lease more", w.named("a").group.Lead(t.Context(), "more", nil), swim.ErrFull)
+		assert.WantError(t, "one lease more", w.named("a").group.Lead(t.Context(), "more", nil), selkie.ErrFull)
 
 		replaced, syncs := w.follower(), w.leader().group.Stats().Syncs
 		replaced.wipe()

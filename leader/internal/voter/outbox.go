@@ -14,7 +14,6 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/leader/internal/wire"
-	"github.com/selkie-go/selkie/swim"
 )
 
 const (
@@ -128,7 +127,7 @@ func (o *outbox) sendOnce(send sendFunc, to selkie.ID, payload []byte) {
 func (o *outbox) attempt(send sendFunc, to selkie.ID, payload []byte) {
 	ctx, cancel := context.WithTimeout(o.ctx, sendTimeout+time.Duration(len(payload))*time.Second/slowestRate)
 	defer cancel()
-	if err := send(ctx, to, payload); errors.Is(err, swim.ErrTooBig) {
+	if err := send(ctx, to, payload); errors.Is(err, selkie.ErrTooBig) {
 		o.dropped.Add(1)
 	}
 }
