@@ -187,6 +187,10 @@ type ledgerEntry struct {
 	first, last   time.Time
 }
 
+func (e ledgerEntry) String() string {
+	return fmt.Sprintf("token %d of process %d from %s to %s", e.token, e.writer, e.first.Format(time.StampMilli), e.last.Format(time.StampMilli))
+}
+
 func (c *leaseCluster) newLedger() *ledger {
 	l := &ledger{leaseCluster: c, name: fmt.Sprint("lease-", len(c.ledgers))}
 	assert.Must(c.t, os.WriteFile(filepath.Join(c.dir, l.name), nil, 0o600))
@@ -267,8 +271,11 @@ func (l *ledger) takeover(since time.Time) time.Duration {
 	took := l.await(2).Sub(since)
 	// Meanwhile a first holder that has survived would write again.
 	eventually(l.t, func() error {
-		if last := l.entries()[1]; last.last.Sub(last.first) < 100*time.Millisecond {
-			l.check()
+		all := l.entries()
+		if len(all) > 2 {
+			l.t.Fatalf("two commands of %s have run at the same time: %v", l.name, all[:3])
+		}
+		if all[1].last.Sub(all[1].first) < 100*time.Millisecond {
 			return errors.New("the second holder does not go on")
 		}
 		return nil
