@@ -204,19 +204,24 @@ func BenchmarkLeaseVoterIsReplacedAfterAWipe(b *testing.B) {
 }
 
 // BenchmarkLeaseAfterATotalPartition reports the time from the repair until a waiting command runs. The partition
-// lasts until all agents have declared each other down.
+// lasts until all agents have declared each other down. In every second round the holder's agent is Raft's leader,
+// whose log can take a renewal during the partition.
 func BenchmarkLeaseAfterATotalPartition(b *testing.B) {
 	c, measured := newLeaseCluster(b), make(samples)
 	c.start().holder.end(syscall.SIGUSR1)
+	atLeader := false
 	for b.Loop() {
-		c.awaitVoters()
-		l := c.contest(rand.N(leaseAgents))
+		agent, unit := c.awaitVoters(), "at-leader-s"
+		if atLeader = !atLeader; !atLeader {
+			agent, unit = victimAgent, "s"
+		}
+		l := c.contest(agent)
 		c.network.Lose(b, "drop")
 		l.wantLost()
 		<-time.After(10*time.Second + randomPhase())
 		began := time.Now()
 		c.network.Lose(b)
-		measured.add("s", l.takeover(began).Seconds())
+		measured.add(unit, l.takeover(began).Seconds())
 	}
 	measured.report(b)
 }
