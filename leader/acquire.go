@@ -28,10 +28,15 @@ type Grant struct {
 // of printable text. It must be unique, and a holder that has called [Group.Release] needs a new one, because a delayed
 // release would end its next lease.
 //
-// The error is [ErrHeld] if the lease has another holder. It wraps [ErrUnavailable] if the group is still new, or if ctx
-// ends before a majority has decided; the lease may then have been granted. The other errors are those of Lead.
+// The error is [ErrHeld] if the lease has another holder. It wraps [ErrUnavailable] if the group is new or has met
+// another, or if ctx ends before a majority has decided; the lease may then have been granted. The other errors are those of Lead.
 func (g *Group) TryAcquire(ctx context.Context, name, holder string) (Grant, error) {
-	return g.grant(ctx, name, holder, g.client.tryAcquire)
+	return g.grant(ctx, name, holder, func(ctx context.Context, r wire.Request) (answer, error) {
+		if view := g.roster.View(); len(view.Groups) > 1 { // waiting would not help, and would hide the reason
+			return answer{}, unavailable(g.diagnosis.whyLeaderless(view))
+		}
+		return g.client.tryAcquire(ctx, r)
+	})
 }
 
 // Acquire is like [Group.TryAcquire], but waits until the lease is granted or ctx ends. The wait counts against
@@ -98,7 +103,7 @@ func (c *client) acquire(ctx context.Context, r wire.Request) (answer, error) {
 	for {
 		a, err := c.tryAcquire(ctx, r)
 		if a.Outcome != wire.Held && a.Outcome != wire.Paused {
-			if refusal != nil && errors.Is(err, ErrUnavailable) && c.roster.View().HasLeader() { // only ctx has ended
+			if refusal != nil && errors.Is(err, ErrUnavailable) && c.explain(c.roster.View()) == "" { // only ctx has ended
 				err = fmt.Errorf("%w: %w", refusal, context.Cause(ctx))
 			}
 			return a, err

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +27,7 @@ type client struct {
 	silent  roster.Peer // the leader that has not answered the latest batch; only the batcher's goroutine uses it
 	machine machine
 	timing  timing
-	explain func(*roster.View) string // says why a view has no leader
+	explain func(*roster.View) string // says why no leader can answer, or returns the empty string
 }
 
 // newClient returns a client that sends nothing after ctx has ended.
@@ -90,9 +91,7 @@ func (c *client) ask(ctx context.Context, r wire.Request) (answer, error) {
 	if errors.Is(context.Cause(ctx), selkie.ErrClosed) {
 		return answer{}, context.Cause(ctx)
 	}
-	if view := c.roster.View(); !view.HasLeader() {
-		reason = c.explain(view)
-	}
+	reason = cmp.Or(c.explain(c.roster.View()), reason)
 	return answer{}, fmt.Errorf("%w: %w", unavailable(reason), context.Cause(ctx))
 }
 

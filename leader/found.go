@@ -23,7 +23,8 @@ const foundingTime = 10 * time.Second
 //
 // Found fails if this member knows of a group already, unless force is set. Force recovers from the loss of a majority
 // of the directories. It asserts that the missing voters are gone for good, and not merely cut off; otherwise two groups
-// grant the same leases. The members of the earlier group join the new one, and all its leases end.
+// grant the same leases. The members of the earlier group join the new one, and all its leases end. Force is
+// refused while a majority of the voters answers.
 //
 // The error wraps [ErrInvalid] if the members cannot be voters or a group exists, and [ErrUnavailable] if this node is
 // not ready or a voter does not answer. In the last case the group may have been founded, as [Group.Status] shows.
@@ -33,6 +34,11 @@ func (g *Group) Found(ctx context.Context, force bool, voters ...selkie.ID) erro
 		return err
 	}
 	defer exit()
+	if force {
+		if _, err := g.askStatus(ctx); err == nil {
+			return invalid(errors.New("a majority of the voters is running, so there is no group to recover"))
+		}
+	}
 	return g.founder.found(ctx, force, voters)
 }
 
@@ -63,11 +69,10 @@ func (f *founder) run(ctx context.Context) {
 // misconfiguration describes lists of voters that differ or names that are not unique, or returns the empty string.
 func (f *founder) misconfiguration(view *roster.View) string {
 	if others := view.Active(func(p roster.Peer) bool { return p.Tag.List != f.list.ID }); len(others) > 0 {
-		ours := "none"
-		if len(f.list.Names) > 0 {
-			ours = strings.Join(f.list.Names, ", ")
+		if len(f.list.Names) == 0 {
+			return "this member has no list of voters, but there is one on " + namesOf(others)
 		}
-		return fmt.Sprintf("the lists of voters differ: this member has %s, unlike %s", ours, namesOf(others))
+		return fmt.Sprintf("this member's list of voters is %s, but it is different or missing on %s", strings.Join(f.list.Names, ","), namesOf(others))
 	}
 	for _, name := range f.list.Names {
 		if named := view.Named(name); len(named) > 1 {
@@ -92,10 +97,10 @@ func (f *founder) obstacle(view *roster.View) string {
 }
 
 func (f *founder) found(ctx context.Context, force bool, ids []selkie.ID) error {
-	if err := f.node.Ready(); err != nil { // it may not have heard of the existing group yet
+	view := f.roster.View()
+	if err := f.node.Ready(); err != nil && view.Group == 0 { // it may not have heard of the existing group yet
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	view := f.roster.View()
 	members, err := f.choose(view, ids)
 	if err != nil {
 		return err

@@ -117,8 +117,8 @@ func TestDifferentListsBlockTheFounding(t *testing.T) {
 			c.cfg.Voters = other
 			w.startAll()
 			w.wantNoGroup()
-			w.named("a").wantProblem(ProblemVoters, "this member has a, b, c, unlike c")
-			c.wantProblem(ProblemVoters, "unlike a, b")
+			w.named("a").wantProblem(ProblemVoters, "is a,b,c, but it is different or missing on c")
+			c.wantProblem(ProblemVoters, "on a, b")
 
 			c.stop()
 			c.cfg.Voters = []string{"c", "b", "a"}
@@ -198,13 +198,23 @@ func TestAfterLosingAMajorityOnlyForceStartsANewGroup(t *testing.T) {
 	}
 }
 
-func TestForceEndsAGroupThatStillRuns(t *testing.T) {
+func TestForceEndsAGroupThatWasOnlyCutOff(t *testing.T) {
 	inWorld(t, 5, nil, func(t *testing.T, w *world) {
 		w.named("e").cfg.TTL = 30 * time.Second
 		w.open()
 		tenure := w.hold(w.named("e"))
-		assert.Must(t, w.named("a").group.Found(t.Context(), true, w.ids("d")...))
-		w.wantTakeover(32*time.Second, tenure)
+		d := w.named("d")
+		wantText(t, d.group.Found(t.Context(), true, w.ids("d")...), ErrInvalid, "a majority of the voters is running")
+		d.side.Store(1)
+		status, _ := d.group.Status(t.Context())
+		for _, v := range status.Voters {
+			assert.Equal(t, v.Name+" is reachable", v.Reachable, false)
+		}
+		time.Sleep(15 * time.Second)
+		assert.Must(t, d.group.Found(t.Context(), true, w.ids("d")...))
+		time.Sleep(15 * time.Second)
+		w.heal()
+		w.wantTakeover(40*time.Second, tenure)
 		assert.Equal(t, "the voters", w.voters(), "d")
 	})
 }
@@ -231,6 +241,10 @@ func TestUnrelatedGroupsBothStopWhenTheyMeet(t *testing.T) {
 		assert.Equal(t, "a group grants", isHeld("job") || isHeld("other"), false)
 		_, err := a.group.Status(t.Context())
 		wantText(t, err, ErrUnavailable, "two unrelated groups")
+		_, err = a.group.TryAcquire(t.Context(), "job", "one")
+		wantText(t, err, ErrUnavailable, "two unrelated groups")
+		status, _ := d.group.Status(t.Context())
+		assert.Equal(t, "the voters of d's group", len(status.Voters), 1)
 
 		d.wipe()
 		d.start()

@@ -102,7 +102,10 @@ func (d *diagnosis) conditions(view *roster.View) map[selkie.ProblemKind]string 
 	}
 	isConfigured := len(d.founder.list.Names) > 0 || report.Tag.ID != 0
 	if reason := d.founder.misconfiguration(view); reason != "" && isConfigured {
-		found[ProblemVoters] = "No group can be founded and some voters cannot be replaced, because " + reason + "."
+		found[ProblemVoters] = "No group can be founded, because " + reason + "."
+		if view.Group != 0 {
+			found[ProblemVoters] = "A voter that loses its directory may not be replaced, because " + reason + "."
+		}
 	}
 	leaderless := func(advice string) string {
 		return "No lease is granted, because " + d.whyLeaderless(view) + "." + advice
@@ -121,7 +124,7 @@ func (d *diagnosis) conditions(view *roster.View) map[selkie.ProblemKind]string 
 	return found
 }
 
-// whyLeaderless says why this member has no leader to ask.
+// whyLeaderless says why this member has no leader to ask, or returns the empty string if a leader should answer.
 func (d *diagnosis) whyLeaderless(view *roster.View) string {
 	missing := missingVoters(view)
 	switch {
@@ -132,6 +135,8 @@ func (d *diagnosis) whyLeaderless(view *roster.View) string {
 		return "no voter of the group is reachable"
 	case view.Group != 0 && 2*len(missing) >= len(view.Seats):
 		return fmt.Sprintf("%d of the %d voters are missing: %s", len(missing), len(view.Seats), strings.Join(missing, ", "))
+	case view.HasLeader():
+		return ""
 	case view.Group != 0 && len(missing) > 0:
 		return "the voters have not elected a leader, and these are missing: " + strings.Join(missing, ", ")
 	case view.Group != 0:

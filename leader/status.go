@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie"
@@ -11,8 +12,10 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// statusTime is how long Status waits for a majority. It covers an election.
-const statusTime = 3 * time.Second
+const (
+	statusTime = 2 * time.Second        // how long Status waits for a majority, which covers an election
+	pingTime   = 800 * time.Millisecond // how long it then waits for each voter
+)
 
 // A Status lists the voters and the holders of a group.
 type Status struct {
@@ -27,7 +30,7 @@ type Voter struct {
 	Name      string    // that of its member, or the address of a member without a name
 	ID        selkie.ID // zero if no active member is this voter
 	Leader    bool      // it is Raft's leader, which has nothing to do with holding a lease
-	Reachable bool      // the leader has heard it within a second or, if there is no leader, it is an active member
+	Reachable bool      // the leader has heard it within a second or, if there is no leader, it answers this member
 }
 
 // A Holder has a lease, or had it until less than a TTL ago.
@@ -40,7 +43,7 @@ type Holder struct {
 
 // Status asks the voters who holds which lease. It is meant for display: only a [Lease] says whether work may be done.
 //
-// If no majority answers within three seconds, the holders are unknown. Status then returns the voters that this member
+// If no majority answers within two seconds, the holders are unknown. Status then returns the voters that this member
 // knows of, and an error that wraps [ErrUnavailable] and says who is missing.
 func (g *Group) Status(ctx context.Context) (Status, error) {
 	ctx, exit, err := g.enter(ctx)
@@ -51,7 +54,7 @@ func (g *Group) Status(ctx context.Context) (Status, error) {
 	a, err := g.askStatus(ctx)
 	view := g.roster.View()
 	if err != nil {
-		return Status{Voters: describeVoters(view, view.Seats)}, err
+		return Status{Voters: g.ping(ctx, describeVoters(view, view.Seats))}, err
 	}
 	status := Status{Voters: describeVoters(view, a.Status.Seats), GrantsIn: a.Status.GrantsIn}
 	for i, seat := range a.Status.Seats {
@@ -74,6 +77,26 @@ func (g *Group) askStatus(ctx context.Context) (answer, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, statusTime, errors.New("no majority has answered in time"))
 	defer cancel()
 	return g.client.ask(ctx, wire.Request{Op: wire.OpStatus})
+}
+
+// ping finds out which voters are reachable. Gossip would also count members that it has not yet found to be down.
+func (g *Group) ping(ctx context.Context, voters []Voter) []Voter {
+	if ctx.Err() != nil {
+		return voters
+	}
+	ctx, cancel := context.WithTimeout(ctx, pingTime)
+	defer cancel()
+	var pings sync.WaitGroup
+	for i, v := range voters {
+		if v.Reachable && v.ID != g.node.Self().ID {
+			pings.Go(func() {
+				_, err := g.node.Ping(ctx, v.ID)
+				voters[i].Reachable = err == nil
+			})
+		}
+	}
+	pings.Wait()
+	return voters
 }
 
 func describeVoters(view *roster.View, seats []wire.Seat) (voters []Voter) {

@@ -186,7 +186,9 @@ func noFlag(c *cobra.Command, typed string) error {
 		}
 	}
 	hint := cli.DidYouMean(meant...)
-	if argumentsOf(c) != "" && (hint == "" || !strings.HasPrefix(typed, "--")) {
+	if strings.Contains(argumentsOf(c), " -- ") {
+		hint += fmt.Sprintf("\nIf it belongs to the command to run, put -- before that command: %s [flags] %s", c.CommandPath(), argumentsOf(c))
+	} else if argumentsOf(c) != "" && (hint == "" || !strings.HasPrefix(typed, "--")) {
 		hint += fmt.Sprintf("\nIf it is an argument, put -- before the arguments: %s [flags] -- %s", c.CommandPath(), argumentsOf(c))
 	}
 	return unknown(c, "flag "+strings.Join(strings.Fields(typed), " "), hint)

@@ -78,6 +78,8 @@ func voterRows(voters []client.Voter) [][]string {
 			status = "Raft leader"
 		} else if v.Reachable {
 			status = "reachable"
+		} else if v.Addr == "" { // its member may be present, but without its directory
+			status = "missing"
 		}
 		rows = append(rows, []string{escape.Quote(v.Name), cmp.Or(v.Addr, "-"), status})
 	}

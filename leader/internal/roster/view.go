@@ -16,7 +16,7 @@ type View struct {
 	Peers []Peer
 	// Groups are those in which a peer takes part, and which no other has replaced. More than one is a conflict.
 	Groups []wire.GroupID
-	// Group is the first of Groups. If nobody takes part in any, it is the group of the peer that changed last.
+	// Group is this member's own group, or else the first of Groups, or else the group of the peer that changed last.
 	Group wire.GroupID
 	// Seats is the newest list of the voters of Group.
 	Seats []wire.Seat
@@ -78,13 +78,17 @@ func (v *View) chooseGroup() {
 		if p.TakesPart() && !slices.Contains(v.Groups, p.Tag.Group) {
 			v.Groups = append(v.Groups, p.Tag.Group)
 		}
+		if p.TakesPart() && p.Member.Self {
+			v.Group = p.Tag.Group
+		}
 		if !p.Member.Since.Before(latest.Member.Since) {
 			latest = p
 		}
 	}
-	v.Group = latest.Tag.Group
 	if len(v.Groups) > 0 {
-		v.Group = v.Groups[0]
+		v.Group = cmp.Or(v.Group, v.Groups[0])
+	} else {
+		v.Group = latest.Tag.Group
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 
 // leaseAdvice has the level and the remedy for each kind of problem of the group that grants leases.
 var leaseAdvice = map[selkie.ProblemKind]Finding{
-	leader.ProblemNoMajority:   {Level: Failure, Remedy: "start the missing voters, or repair the network; only if their disks are lost for good, see 'selkie help leader found'"},
+	leader.ProblemNoMajority:   {Level: Failure, Remedy: "if a majority has lost its directories for good, see 'selkie help leader found' for --force; otherwise start the missing voters, or repair the network"},
 	leader.ProblemVoterMissing: {Level: Warning, Remedy: "start that voter; in a group without --voters, another agent with --may-vote can replace it"},
 	leader.ProblemNotFounded:   {Level: Failure, Remedy: "start every member of --voters, each with that --name and the same list; with --may-vote, run 'selkie leader found' once"},
 	leader.ProblemVoters:       {Level: Failure, Remedy: "give all agents the same --voters, and each voter its own --name"},
