@@ -44,6 +44,18 @@ func TestVotersWithFullDisksStopAndReturn(t *testing.T) {
 	})
 }
 
+func TestSlowDisksAreNamed(t *testing.T) {
+	inGroup(t, 4, abc, func(t *testing.T, w *world) {
+		w.hold(w.named("d"))
+		for _, name := range abc {
+			w.named(name).slow.Store(int64(1400 * time.Millisecond))
+		}
+		for _, name := range abc {
+			w.named(name).wantProblem(ProblemDirectory, "the disk is slow")
+		}
+	})
+}
+
 func TestARestoredDirectoryRetiresItsVoter(t *testing.T) {
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		tenure, m, backup := w.hold(w.named("d")), w.follower(), filepath.Join(t.TempDir(), "backup")
@@ -110,16 +122,19 @@ func TestBothCopiesOfADirectoryRetire(t *testing.T) {
 
 func TestAFileThatIsDamagedWhileItIsOpenRetiresItsVoter(t *testing.T) {
 	if runtime.GOOS == "windows" {
-		t.Skip("Windows does not truncate a file that is mapped")
+		t.Skip("Windows does not truncate or delete a file that is mapped")
 	}
-	inGroup(t, 4, abc, func(t *testing.T, w *world) {
-		tenure, m := w.hold(w.named("d")), w.follower()
-		assert.Must(t, os.Truncate(filepath.Join(m.cfg.Dir, store.File), 0))
-		m.wantProblem(ProblemDirectory, "the directory is damaged")
-		time.Sleep(time.Second)
-		w.wantVoters(12*time.Second, "a b c")
-		w.wantHolder(tenure)
-	})
+	truncate := func(dir string) error { return os.Truncate(filepath.Join(dir, store.File), 0) }
+	for _, damage := range []func(string) error{truncate, os.RemoveAll} {
+		inGroup(t, 4, abc, func(t *testing.T, w *world) {
+			tenure, m := w.hold(w.named("d")), w.follower()
+			assert.Must(t, damage(m.cfg.Dir))
+			m.wantProblem(ProblemDirectory, "the directory is damaged")
+			time.Sleep(time.Second)
+			w.wantVoters(12*time.Second, "a b c")
+			w.wantHolder(tenure)
+		})
+	}
 }
 
 var sample = flag.String("sample", "", "the name of a directory in testdata/releases that the test writes first")

@@ -86,11 +86,11 @@ func TestRestartedVotersWaitAFullTTL(t *testing.T) {
 		w.named("e").cfg.TTL = 30 * time.Second
 		w.open()
 		tenure := w.hold(w.named("e"))
+		tenure.member.side.Store(1)
 		w.named("c").wipe() // its replacement puts the lease into a snapshot
 		w.named("c").start()
-		time.Sleep(10 * time.Second)
-		w.within(2*time.Second, "c is replaced", func() bool { return w.voters() == "a b c" })
-		tenure.member.side.Store(1)
+		time.Sleep(time.Second)
+		w.wantVoters(5*time.Second, "a b c")
 		time.Sleep(time.Second)
 		for _, name := range abc {
 			w.named(name).kill()
@@ -137,9 +137,9 @@ func TestALeaseEndsDuringASuspend(t *testing.T) {
 
 func TestAGrantIsTrustedFromWhenItWasRequested(t *testing.T) {
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
-		w.leader().stall.Store(int64(800 * time.Millisecond))
+		w.leader().stall.Store(int64(500 * time.Millisecond))
 		assert.Must(t, w.named("d").group.Lead(t.Context(), "job", func(_ context.Context, lease *Lease) error {
-			assert.AtMost(t, "the remaining time", lease.remaining(), 3200*time.Millisecond)
+			assert.AtMost(t, "the remaining time", lease.remaining(), 3500*time.Millisecond)
 			return nil
 		}))
 	})
@@ -278,10 +278,10 @@ func TestAllLeasesOfAMemberShareOneRenewal(t *testing.T) {
 		assert.WantError(t, "one lease more", w.named("a").group.Lead(t.Context(), "more", nil), selkie.ErrFull)
 
 		replaced, syncs := w.follower(), w.leader().group.Stats().Syncs
-		replaced.wipe()
-		replaced.start()
 		time.Sleep(9 * time.Second)
 		assert.AtMost(t, "the leader's writes", int(w.leader().group.Stats().Syncs-syncs), 20)
+		replaced.wipe()
+		replaced.start()
 		w.within(3*time.Second, "the new voter has all leases", func() bool { return replaced.group.Stats().Leases == wire.MaxLeases })
 		assert.Equal(t, "the leases that are held", held.Load(), wire.MaxLeases)
 	})

@@ -22,7 +22,7 @@ const (
 	ProblemNotFounded   selkie.ProblemKind = "leader-unfounded" // voters are configured, but there is no group yet
 	ProblemVoters       selkie.ProblemKind = "leader-config"    // lists of voters differ, or two voters have the same name
 	ProblemConflict     selkie.ProblemKind = "leader-conflict"  // two unrelated groups have met, and both have stopped
-	ProblemDirectory    selkie.ProblemKind = "leader-directory" // Config.Dir cannot be written, or was damaged or copied
+	ProblemDirectory    selkie.ProblemKind = "leader-directory" // Config.Dir is slow or full, or was damaged, deleted or copied
 )
 
 // graceOf is how long a condition must last to be a problem. Elections, restarts and replacements cause shorter ones.
@@ -115,6 +115,8 @@ func (d *diagnosis) conditions(view *roster.View) map[selkie.ProblemKind]string 
 		found[ProblemConflict] = leaderless(" Delete the directories of one group, or found a new group by force.")
 	case view.Group == 0 && isConfigured:
 		found[ProblemNotFounded] = leaderless("")
+	case view.Group != 0 && !view.HasLeader() && 2*len(missing) < len(view.Seats):
+		found[ProblemNoMajority] = leaderless(" Check the voters' disks, and the network between them.")
 	case view.Group != 0 && !view.HasLeader():
 		found[ProblemNoMajority] = leaderless(" If a majority of the voters is gone for good, found a new group by force.")
 	case len(missing) > 0:
@@ -138,12 +140,12 @@ func (d *diagnosis) whyLeaderless(view *roster.View) string {
 	case view.HasLeader():
 		return ""
 	case view.Group != 0 && len(missing) > 0:
-		return "the voters have not elected a leader, and these are missing: " + strings.Join(missing, ", ")
+		return "this member knows of no leader, and these voters are missing: " + strings.Join(missing, ", ")
 	case view.Group != 0:
-		return "the voters have not elected a leader"
+		return "this member knows of no leader: the voters have not elected one, or it is cut off from them"
 	}
 	if err := d.founder.node.Ready(); err != nil {
-		return fmt.Sprintf("this member does not know yet whether there is a group (%v)", err)
+		return fmt.Sprintf("this member does not know yet whether there is a group (%s)", strings.TrimPrefix(err.Error(), "selkie: "))
 	}
 	switch {
 	case len(d.founder.list.Names) > 0:

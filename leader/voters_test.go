@@ -19,7 +19,7 @@ func TestWipedVotersAreReplacedOneByOne(t *testing.T) {
 			m.wipe()
 			m.start()
 			time.Sleep(time.Second)
-			w.wantVoters(11*time.Second, "a b c")
+			w.wantVoters(5*time.Second, "a b c") // the wiped voter may have been Raft's leader
 			time.Sleep(time.Second)
 		}
 		w.wantHolder(tenure)
@@ -88,8 +88,11 @@ func TestTheListOfVotersCanBeChangedOneNameAtATime(t *testing.T) {
 func TestAStalledLeaderIsDeposedWithoutLosingALease(t *testing.T) {
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		tenure := w.hold(w.named("d"))
-		w.leader().stall.Store(int64(15 * time.Second))
-		time.Sleep(20 * time.Second)
+		stalled := w.leader()
+		stalled.stall.Store(int64(15 * time.Second))
+		stalled.wantProblem(ProblemDirectory, "has not finished")
+		time.Sleep(16 * time.Second)
+		assert.Equal(t, "the problems afterwards", len(stalled.group.Problems()), 0)
 		w.wantHolder(tenure)
 		w.wantVoters(0, "a b c")
 	})

@@ -130,6 +130,9 @@ func (s *store) run(ctx context.Context) error {
 }
 
 func main() {
+	if len(os.Args) < 3 {
+		log.Fatal("usage: kv BIND HTTP [SEED...]")
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	node, err := selkie.Start(ctx, selkie.Config{Bind: os.Args[1], Seeds: os.Args[3:], Cluster: "default", Log: slog.Default()})

@@ -76,7 +76,7 @@ func main() {
 
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	node, err := selkie.Start(ctx, selkie.Config{Name: *name, Bind: *bind, Seeds: flag.Args(), Log: slog.Default()})
+	node, err := selkie.Start(ctx, selkie.Config{Name: *name, Bind: *bind, Seeds: flag.Args(), Cluster: "default", Log: slog.Default()})
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -9,6 +9,7 @@ package store
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -89,6 +90,16 @@ func (s *Store) Close() {
 	case s.file != nil:
 		s.file.Close()
 	}
+}
+
+// Check returns an error if somebody has deleted or replaced the file, which the operating system does not report.
+func (s *Store) Check() error {
+	named, err := os.Stat(s.file.Name())
+	opened, errOpened := s.file.Stat()
+	if errors.Is(err, fs.ErrNotExist) || err == nil && errOpened == nil && !os.SameFile(named, opened) {
+		return fmt.Errorf("%w: its file was deleted or replaced", ErrDamaged)
+	}
+	return nil
 }
 
 // Identity returns the stored identity.
@@ -193,7 +204,7 @@ func (s *Store) guard(f func() error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if cause := recover(); cause != nil {
-			err = fmt.Errorf("%w: %v", ErrDamaged, cause)
+			err = fmt.Errorf("%w: its file cannot be read (%v)", ErrDamaged, cause)
 			s.db = nil // it may still hold its locks, so closing it could block forever
 		}
 	}()

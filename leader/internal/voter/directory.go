@@ -18,10 +18,13 @@ const (
 	reopenAfter = 5 * time.Second
 	// retirementShown is how long a retirement is reported, so that people and alerts can notice it.
 	retirementShown = 10 * time.Minute
+	// Writes that take longer than slowWrite endanger elections and renewals. They are reported for slownessShown.
+	slowWrite     = 400 * time.Millisecond
+	slownessShown = 30 * time.Second
 )
 
 var (
-	errCopied  = errors.New("the directory was copied or restored from a backup")
+	errCopied  = errors.New("the directory was damaged, copied or restored from a backup")
 	errForeign = errors.New("the directory belongs to another member")
 )
 
@@ -48,6 +51,7 @@ type directory struct {
 
 	mustRetire bool // the file must be set aside before it is opened again
 	reopenAt   time.Time
+	wasSlow    bool // the latest write
 	problem    string
 	shownUntil time.Time
 }
@@ -67,7 +71,7 @@ func (d *directory) open() error {
 	switch isRenamed := id.Name != wire.Shorten(d.name); {
 	case isRenamed && id.Group != 0 && d.isNameFixed:
 		s.Close()
-		return fmt.Errorf("%w, %q: if it was copied, delete the copy", errForeign, id.Name)
+		return fmt.Errorf("%w, %q: if it is a copy or this member was renamed, delete it, and the member becomes a new voter", errForeign, id.Name)
 	case id.ID == 0 || isRenamed && id.Group == 0:
 		id.ID = wire.NewVoterID()
 	}
@@ -105,7 +109,7 @@ func (d *directory) fail(err error, isUntrusted bool) {
 	if isUntrusted {
 		d.log.Error("a voter retires", "dir", d.path, "error", err)
 		d.mustRetire, d.identity, d.reopenAt = true, store.Identity{}, now.Add(tickInterval)
-		d.problem = fmt.Sprintf("The voter in %s has retired, because %v. Its file is kept as %s, and this member is a new voter.",
+		d.problem = fmt.Sprintf("The voter in %s has retired, because %v. This member is now a new voter, and the old file, if any, is kept as %s.",
 			d.path, err, store.RetiredFile)
 		d.shownUntil = now.Add(retirementShown)
 		return
@@ -113,6 +117,16 @@ func (d *directory) fail(err error, isUntrusted bool) {
 	d.problem = fmt.Sprintf("This member does not vote, because it cannot use %s: %v. It tries again every %v.", d.path, err, reopenAfter)
 	d.reopenAt = now.Add(reopenAfter)
 	d.shownUntil = now.Add(2 * reopenAfter) // a disk that is almost full works for a moment after each try
+}
+
+// noteWrite reports a disk that was slow twice in a row. A single slow write may have been a pause of the process.
+func (d *directory) noteWrite(took time.Duration) {
+	until := time.Now().Add(slownessShown)
+	if d.wasSlow && took > slowWrite && until.After(d.shownUntil) {
+		d.problem = fmt.Sprintf("Leases may be lost, because the disk is slow: a write to %s took %v.", d.path, took.Round(10*time.Millisecond))
+		d.shownUntil = until
+	}
+	d.wasSlow = took > slowWrite
 }
 
 func (d *directory) isDue() bool { return !time.Now().Before(d.reopenAt) }

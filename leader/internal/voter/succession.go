@@ -54,8 +54,12 @@ func (s *succession) tick(view *roster.View, conf *pb.ConfState, seats []wire.Se
 	}
 	pool := spares{list: s.list, group: s.self.Group, seats: seats, view: view}
 	pool.isVacant = func(id wire.VoterID) bool {
-		peer, _ := view.Voter(id)
-		return s.silence[id] >= replaceTicks || id != s.self.ID && peer.Tag.State == wire.Leaving
+		peer, isPresent := view.Voter(id)
+		// A member that is back without its directory has nothing to wait for, and a rollout may wipe the next one soon.
+		isWiped := !isPresent && slices.ContainsFunc(seats, func(seat wire.Seat) bool {
+			return seat.ID == id && slices.ContainsFunc(view.Named(seat.Name), roster.Peer.TakesPart)
+		})
+		return s.silence[id] >= replaceTicks || id != s.self.ID && (isWiped || peer.Tag.State == wire.Leaving)
 	}
 	if len(conf.Learners) > 0 {
 		s.promote(pool, wire.VoterID(conf.Learners[0]), epoch)

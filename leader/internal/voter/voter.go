@@ -21,6 +21,7 @@ import (
 
 const (
 	tickInterval = 100 * time.Millisecond
+	stuckAfter   = 3 * time.Second
 	// queueSize is how many batches of Raft's messages, and how many of requests, may wait for the voter.
 	queueSize = 256
 )
@@ -66,6 +67,7 @@ type Voter struct {
 	syncs        uint64
 	dropped      atomic.Uint64
 	report       atomic.Pointer[Report]
+	turnBegan    atomic.Pointer[time.Time] // nil between turns
 }
 
 // New opens the directory, and sets the member's tag. It returns an error if the directory is not meant for this voter.
@@ -104,6 +106,9 @@ func New(cfg Config) (*Voter, error) {
 func (v *Voter) Report() Report {
 	report := *v.report.Load()
 	report.Dropped = v.dropped.Load()
+	if began := v.turnBegan.Load(); began != nil && time.Since(*began) > stuckAfter {
+		report.Trouble = fmt.Sprintf("This member does not vote, because a write to %s has not finished in %v.", v.cfg.Dir, stuckAfter)
+	}
 	return report
 }
 
@@ -154,7 +159,9 @@ func (v *Voter) Run(ctx context.Context) {
 
 // turn handles one input and all that are waiting, so that they share a write to the disk.
 func (v *Voter) turn(first func() error) {
-	led := v.replica.leads()
+	v.turnBegan.Store(new(time.Now()))
+	defer v.turnBegan.Store(nil)
+	led, syncs := v.replica.leads(), v.syncs
 	err := spare(func() error {
 		err := first()
 		for n := len(v.batches); n > 0 && err == nil; n-- {
@@ -170,6 +177,8 @@ func (v *Voter) turn(first func() error) {
 	})
 	if err != nil {
 		v.fail(err)
+	} else if v.syncs > syncs {
+		v.directory.noteWrite(time.Since(*v.turnBegan.Load()))
 	}
 	if v.replica.leads() != led {
 		_ = v.publish() // holders are waiting for this
@@ -192,6 +201,9 @@ func (v *Voter) tick(ctx context.Context) error {
 			return v.open()
 		}
 		return nil
+	}
+	if err := v.directory.store.Check(); err != nil {
+		return err
 	}
 	view, self := v.cfg.Roster.View(), v.directory.identity
 	v.askTwin(ctx, view)

@@ -7,7 +7,10 @@ import (
 	"time"
 )
 
-var errBusy = errors.New("the agent is busy")
+var (
+	errBusy     = errors.New("the agent is busy")
+	errTimeIsUp = errors.New("the time is up")
+)
 
 // A quota limits how many requests of one kind run at a time.
 type quota struct {
@@ -25,7 +28,7 @@ func (q quota) run(ctx context.Context, limit time.Duration, f func(context.Cont
 	default:
 		return fmt.Errorf("%w: it serves no more than %d %s at a time", errBusy, cap(q.running), q.kind)
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("gave up after %v", limit))
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, errTimeIsUp)
 	defer cancel()
 	return f(ctx)
 }

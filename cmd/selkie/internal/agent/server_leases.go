@@ -15,7 +15,6 @@ import (
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/leader"
-	"github.com/selkie-go/selkie/swim"
 )
 
 // How long a request waits for a majority. Each is enough for an election.
@@ -161,13 +160,19 @@ func leaseError(err error) error {
 		status = http.StatusConflict
 	case errors.Is(err, leader.ErrUnavailable):
 		status = http.StatusServiceUnavailable
-	case errors.Is(err, swim.ErrFull), errors.Is(err, errBusy):
+	case errors.Is(err, selkie.ErrFull), errors.Is(err, errBusy):
 		status = http.StatusTooManyRequests
 	}
 	return server.WithStatus(status, "%s", reasonOf(err))
 }
 
-// reasonOf returns the text of an error of the group, without the words that only a Go programmer needs.
+// reasonOf returns the text of an error of the group, without the words that only a Go programmer needs. It leaves
+// out the end of the request's time, so that a client that asks again is given the same reason.
 func reasonOf(err error) string {
-	return strings.TrimPrefix(strings.TrimPrefix(err.Error(), leader.ErrInvalid.Error()+": "), "leader: ")
+	reason := strings.TrimPrefix(strings.TrimPrefix(err.Error(), leader.ErrInvalid.Error()+": "), "leader: ")
+	reason = strings.TrimSuffix(reason, ": "+errTimeIsUp.Error())
+	if strings.HasSuffix(reason, " may vote") || strings.HasSuffix(reason, " set up to vote") {
+		reason += "; see --voters and --may-vote of 'selkie agent'"
+	}
+	return reason
 }

@@ -86,7 +86,7 @@ func (t *tenure) try(ctx context.Context) (err error) {
 	t.sent = time.Now()
 	t.grant, err = t.request(ctx)
 	if err == nil && t.grant.left() < 4*t.grant.Step {
-		return &Refusal{Reason: "the agent answers too slowly"}
+		return &Refusal{Reason: "the grant took too long to arrive"}
 	}
 	return err
 }

@@ -59,7 +59,8 @@ func startWatchdog(command []string) (*watchdog, error) {
 		socket.Close()
 		return nil, err
 	}
-	signal.Ignore(syscall.SIGTTOU) // a message must not stop the client while the command has the terminal
+	signal.Ignore(syscall.SIGTTOU)                          // a message must not stop the client while the command has the terminal
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // nor end it, if nobody reads its messages any more
 	w := &watchdog{process: c.Process, socket: socket, end: make(chan outcome, 1)}
 	go func() {
 		end := w.await()
