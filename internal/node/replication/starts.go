@@ -27,6 +27,8 @@ const (
 	uptimeTries = 3
 	// precise takes the place of quick for the first call, which also has to find a way to the member.
 	precise = 10 * time.Millisecond
+	// longestPath limits what counts as the length of a path, because packet loss inflates the estimate.
+	longestPath = time.Second
 )
 
 // of returns when a member started. Its errors are those of [Cluster.Call].
@@ -49,7 +51,7 @@ func (s *starts) of(ctx context.Context, id swim.ID) (time.Time, error) {
 		if earliest := asked.Add(-time.Duration(binary.BigEndian.Uint64(answer))); earliest.After(started) {
 			started = earliest
 		}
-		if took := time.Since(asked); took <= precise || try > 0 && took <= max(s.quick, s.cluster.RetryAfter(id)) {
+		if took := time.Since(asked); took <= precise || try > 0 && took <= max(s.quick, min(s.cluster.RetryAfter(id), longestPath)) {
 			break
 		}
 	}
