@@ -97,6 +97,8 @@ func TestAlertsAndDashboardWorkWithoutAnAgent(t *testing.T) {
 		}
 		// Only agents have hooks. Their metric is an alternative, which may be absent.
 		rules := strings.ReplaceAll(string(text), " or rate(selkie_hook_events_dropped_total[10m]) > 0", "")
+		// The same holds for leases. Without them the alert's first condition is never met.
+		rules = strings.ReplaceAll(rules, " unless max by (job) (selkie_leader_is_raft_leader) > 0", "")
 		names := regexp.MustCompile(`\bselkie_[a-z_]+`).FindAllString(rules, -1)
 		if len(names) == 0 {
 			t.Errorf("%s has no metric", file)
