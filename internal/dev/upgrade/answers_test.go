@@ -63,6 +63,10 @@ func answers(t *testing.T, v *Version) names {
 		r.agent = c.Add(v)
 		r.call("POST /api/v1/leave/restart", "", nil)
 	}
+	if r.routes["GET /api/v1/leader"] {
+		r.agent = c.Add(v, "--may-vote")
+		r.lead()
+	}
 	if missed := lost(r.routes, r.visited); v == Current && len(missed) > 0 {
 		t.Errorf("add these routes to the tour, so that they are guarded once they are released: %q", missed)
 	}
@@ -102,6 +106,14 @@ func (r *tour) look(other *Agent) {
 	}
 }
 
+func (r *tour) lead() {
+	r.call("POST /api/v1/leader/found", "", Object{"voters": []string{r.agent.Name}})
+	r.call("GET /api/v1/leader", "", nil) // while the group is new
+	r.call("POST /api/v1/leases/{name...}", "", Object{"holder": "tour", "wait": true, "timeout_seconds": 60})
+	r.call("GET /api/v1/leader", "", nil)
+	r.call("DELETE /api/v1/leases/{name...}", "", Object{"holder": "tour"})
+}
+
 func (r *tour) changeKey() {
 	key := base64.StdEncoding.EncodeToString([]byte("thirty-two bytes for a test only"))
 	if !r.call("POST /api/v1/keys/add", "", Object{"key": key}) {
@@ -126,7 +138,7 @@ func (r *tour) changeKey() {
 	r.call("POST /api/v1/keys/retire", "", Object{"id": old, "force": true, "grace_seconds": 600})
 }
 
-var wildcards = strings.NewReplacer("{map}", "tour", "{name}", "web", "{$}", "")
+var wildcards = strings.NewReplacer("{map}", "tour", "{name}", "web", "{name...}", "job", "{$}", "")
 
 // call calls a route, which must succeed. It returns false if the version does not have the route.
 func (r *tour) call(route, query string, request Object) bool {

@@ -19,7 +19,11 @@ func TestMetricsAreKept(t *testing.T) { guard(t, "metrics", metrics, lost) }
 func metrics(t *testing.T, v *Version) names {
 	found := make(names)
 	c := NewCluster(t)
-	a := c.Add(v)
+	var flags []string
+	if routes(t, v)["GET /api/v1/leader"] {
+		flags = append(flags, "--may-vote")
+	}
+	a := c.Add(v, flags...)
 	scrape(t, a, found, true)
 	c.Add(v)
 	c.Join()
