@@ -74,11 +74,12 @@ func voterRows(voters []client.Voter) [][]string {
 	rows := [][]string{{"VOTER", "ADDRESS", "STATUS"}}
 	for _, v := range voters {
 		status := "unreachable"
-		if v.Leader {
+		switch {
+		case v.Leader:
 			status = "Raft leader"
-		} else if v.Reachable {
+		case v.Reachable:
 			status = "reachable"
-		} else if v.Addr == "" { // its member may be present, but without its directory
+		case v.Addr == "": // its member may be present, but without its directory
 			status = "missing"
 		}
 		rows = append(rows, []string{escape.Quote(v.Name), cmp.Or(v.Addr, "-"), status})
