@@ -48,7 +48,7 @@ var rooms = []room{
 	{path: "admin", ours: []string{".", "client", "transport/mem", "transport/tcp", "internal/api/server", "internal/inspect"}},
 	{path: "client", ours: []string{".", "internal/api", "internal/escape", "internal/servicetag"}},
 	{path: "prom", ours: []string{".", "swim", "transport"}, others: true}, // users combine it with later versions of the root
-	{path: "leader", ours: []string{".", "transport/mem"}, others: true}, // the same holds for it
+	{path: "leader", ours: []string{".", "transport/mem"}, others: true},   // the same holds for it
 	{path: "deploy/kubernetes/schema", others: true},
 	{path: "deploy/e2e", ours: []string{".", "client"}},
 	{path: "examples", ours: []string{".", "swim", "transport", "sim", "foca", "admin", "client"}},
