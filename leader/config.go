@@ -43,8 +43,8 @@ func (c Config) withDefaults() Config {
 
 // check validates the settings of the member with a name.
 func (c Config) check(self string) error {
-	if c.TTL < wire.MinTTL || c.TTL > wire.MaxTTL {
-		return fmt.Errorf("the TTL must be from %v to %v, not %v", wire.MinTTL, wire.MaxTTL, c.TTL)
+	if err := wire.CheckTTL(c.TTL); err != nil {
+		return err
 	}
 	if len(c.Voters) == 0 {
 		return nil

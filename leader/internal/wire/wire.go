@@ -69,8 +69,8 @@ type Request struct {
 func (r Request) Check() error {
 	switch r.Op {
 	case OpAcquire:
-		if r.TTL < MinTTL || r.TTL > MaxTTL {
-			return fmt.Errorf("the TTL must be from %v to %v, not %v", MinTTL, MaxTTL, r.TTL)
+		if err := CheckTTL(r.TTL); err != nil {
+			return err
 		}
 		if len(r.Member) > MaxName {
 			return fmt.Errorf("the name of the member has more than %d bytes", MaxName)
@@ -90,6 +90,14 @@ func (r Request) Check() error {
 	case OpStatus, OpDescribe:
 	default:
 		return fmt.Errorf("the request %.40q is unknown to this release", r.Op)
+	}
+	return nil
+}
+
+// CheckTTL returns an error unless a lease may have a TTL.
+func CheckTTL(ttl time.Duration) error {
+	if ttl < MinTTL || ttl > MaxTTL {
+		return fmt.Errorf("the TTL must be from %v to %v, not %v", MinTTL, MaxTTL, ttl)
 	}
 	return nil
 }
