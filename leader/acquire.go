@@ -40,7 +40,8 @@ func (g *Group) TryAcquire(ctx context.Context, name, holder string) (Grant, err
 }
 
 // Acquire is like [Group.TryAcquire], but waits until the lease is granted or ctx ends. The wait counts against
-// [Grant.ValidFor], so renew the lease before using it.
+// [Grant.ValidFor], so renew the lease before using it. If ctx ends, the error wraps [ErrHeld] only if the group has
+// reported another holder within the last six seconds, and otherwise [ErrUnavailable].
 func (g *Group) Acquire(ctx context.Context, name, holder string) (Grant, error) {
 	return g.grant(ctx, name, holder, g.client.acquire)
 }
@@ -94,21 +95,25 @@ func (c *client) tryAcquire(ctx context.Context, r wire.Request) (answer, error)
 	return a, unavailable(a.Reason)
 }
 
+// refusalLifetime is how long a refusal explains a wait. By then the answer to the next request is overdue.
+const refusalLifetime = wire.WatchInterval + time.Second
+
 // acquire waits for a grant. It asks again when the leader says that the lease is free, or there is a new leader.
 func (c *client) acquire(ctx context.Context, r wire.Request) (answer, error) {
 	free, stop := c.notices.listen(r.Lease)
 	defer stop()
 	r.Watch = true
 	var refusal error
+	var outdated time.Time
 	for {
 		a, err := c.tryAcquire(ctx, r)
 		if a.Outcome != wire.Held && a.Outcome != wire.Paused {
-			if refusal != nil && errors.Is(err, ErrUnavailable) && c.explain(c.roster.View()) == "" { // only ctx has ended
+			if time.Now().Before(outdated) && errors.Is(err, ErrUnavailable) && c.explain(c.roster.View()) == "" { // only ctx has ended
 				err = fmt.Errorf("%w: %w", refusal, context.Cause(ctx))
 			}
 			return a, err
 		}
-		refusal = err
+		refusal, outdated = err, time.Now().Add(refusalLifetime)
 		term, cancel := c.duringTerm(ctx, a.leader, wire.WatchInterval)
 		select {
 		case <-free:

@@ -114,7 +114,8 @@ func (g *Group) Lead(ctx context.Context, name string, work func(context.Context
 			return
 		}
 		g.log.Warn("a lease was lost", "lease", name, "token", lease.token)
-		g.calls.Go(func() { g.giveUp(r) }) // this member is probably cut off, and the caller should not wait for that
+		// This waits for a majority, which may commit a leftover renewal and would then keep the lease for another TTL.
+		g.calls.Go(func() { g.release(g.open, r) })
 		if err == nil || errors.Is(err, context.Canceled) {
 			err = ErrLost
 		} else if !errors.Is(err, ErrLost) {
@@ -143,5 +144,9 @@ func (g *Group) obtain(ctx context.Context, r wire.Request) (*Lease, error) {
 func (g *Group) giveUp(r wire.Request) {
 	ctx, cancel := context.WithTimeout(g.running, min(g.client.timing.patience(), handOverTime))
 	defer cancel()
+	g.release(ctx, r)
+}
+
+func (g *Group) release(ctx context.Context, r wire.Request) {
 	_, _ = g.client.ask(ctx, wire.Request{Op: wire.OpRelease, Lease: r.Lease, Holder: r.Holder})
 }

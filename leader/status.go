@@ -44,7 +44,8 @@ type Holder struct {
 // Status asks the voters who holds which lease. It is meant for display: only a [Lease] says whether work may be done.
 //
 // If no majority answers within two seconds, the holders are unknown. Status then returns the voters that this member
-// knows of, and an error that wraps [ErrUnavailable] and says who is missing.
+// knows of, and an error that wraps [ErrUnavailable] and says who is missing. It pings them for up to
+// another second. If ctx leaves no time for that, a voter counts as reachable until gossip has declared it down.
 func (g *Group) Status(ctx context.Context) (Status, error) {
 	ctx, exit, err := g.enter(ctx)
 	if err != nil {
@@ -81,17 +82,14 @@ func (g *Group) askStatus(ctx context.Context) (answer, error) {
 
 // ping finds out which voters are reachable. Gossip would also count members that it has not yet found to be down.
 func (g *Group) ping(ctx context.Context, voters []Voter) []Voter {
-	if ctx.Err() != nil {
-		return voters
-	}
-	ctx, cancel := context.WithTimeout(ctx, pingTime)
+	limited, cancel := context.WithTimeout(ctx, pingTime)
 	defer cancel()
 	var pings sync.WaitGroup
 	for i, v := range voters {
 		if v.Reachable && v.ID != g.node.Self().ID {
 			pings.Go(func() {
-				_, err := g.node.Ping(ctx, v.ID)
-				voters[i].Reachable = err == nil
+				_, err := g.node.Ping(limited, v.ID)
+				voters[i].Reachable = err == nil || ctx.Err() != nil // a ping that was cut short shows nothing
 			})
 		}
 	}

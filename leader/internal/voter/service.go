@@ -51,7 +51,8 @@ func (s *service) handle(r request) {
 		s.pending[s.serial] = r
 		s.raft.ReadIndex(binary.BigEndian.AppendUint64(nil, s.serial))
 	case r.Op == wire.OpRelease:
-		s.release(r)
+		// This needs the log even if the table lacks the holder, because a later leader may have granted the lease.
+		s.submit(r, table.Command{Op: table.OpRelease, Lease: r.Lease, Holder: r.Holder})
 	case pause != "":
 		s.turnAway(r, wire.Paused, pause)
 	case r.Op == wire.OpRenew:
@@ -89,14 +90,6 @@ func (s *service) turnAway(r request, outcome wire.Outcome, reason string) {
 		s.watchers.add(r.Lease, r.message.From)
 	}
 	r.decline(outcome, reason)
-}
-
-func (s *service) release(r request) {
-	if s.table.HolderOf(r.Lease) != r.Holder && s.granting[r.Lease] != r.Holder {
-		r.reply(wire.Reply{Outcome: wire.OK})
-		return
-	}
-	s.submit(r, table.Command{Op: table.OpRelease, Lease: r.Lease, Holder: r.Holder})
 }
 
 // submit proposes a command whose result answers a request, and reports whether Raft took it.
