@@ -28,6 +28,8 @@ type remote struct {
 	path   string // of its unix socket; empty over TCP
 	chosen bool   // the user named the endpoint, and did not let us search for it
 	secret bool   // requests have a key
+
+	hasToken bool // requests carry an admin token
 }
 
 // newRemote returns the remote at an endpoint, which is valid, with the token of the environment. It does not
@@ -42,6 +44,7 @@ func remoteWith(name, token string) *remote {
 		r.path, transport.DialContext = path, r.connect
 	} else {
 		opts.Token = token // not needed for a socket
+		r.hasToken = token != ""
 	}
 	var err error
 	if r.Client, err = client.New(name, opts); err != nil {

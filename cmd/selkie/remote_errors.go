@@ -55,6 +55,8 @@ func (r *remote) gone(ctx context.Context) error {
 // refusal returns the error that the remote answered.
 func (r *remote) refusal(e *client.Error) error {
 	switch {
+	case e.Status == http.StatusUnauthorized && r.hasToken:
+		return exit.Errorf(exit.Usage, "the token is wrong: the agent at %v needs its token in %s, or in the file of --admin-token-file", r.name, socket.TokenVariable)
 	case e.Status == http.StatusUnauthorized:
 		return exit.Errorf(exit.Usage, "the agent at %v needs its token in %s, or in the file of --admin-token-file", r.name, socket.TokenVariable)
 	case e.Reason == "" && e.Status == http.StatusNotFound && r.path == "":
