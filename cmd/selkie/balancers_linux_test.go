@@ -159,7 +159,7 @@ func TestBalancersUseEveryPortOfOneAddress(t *testing.T) {
 			_, err := host.agent.Deregister(t.Context(), selkie.Service{Name: "web", Addr: host.servers[0].addr})
 			assert.Must(t, err)
 		}
-		<-time.After(time.Second)
+		<-time.After(guideWait)
 		tr.awaitServers(host.servers...)
 	}
 	for port := range uint16(4) { // the only endpoint moves
@@ -172,6 +172,8 @@ func TestBalancersUseEveryPortOfOneAddress(t *testing.T) {
 	tr.awaitServers(host.servers...)
 	keepLatest()
 	tr.wantNoFailure()
+	// Such a gap is so short that a request rarely falls into it.
+	assert.Equal(t, "HAProxy's gaps without a server", strings.Count(tr.proxies[0].process.Output(), "has no server available"), 0)
 }
 
 func TestBalancersStopUsingTheLastEndpoint(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 type proxy struct {
 	name, url string
 	machine   *machine
+	process   *daemon
 
 	mu       sync.Mutex
 	requests int
@@ -25,8 +26,8 @@ type proxy struct {
 func (s *site) startHAProxy(m *machine) *proxy {
 	s.t.Helper()
 	m.write("/haproxy.cfg", s.recipe("resolvers selkie")+"    retries 0\n", 0o644)
-	m.startProgram("haproxy", "-db", "-n", "100", "-f", "haproxy.cfg")
-	return &proxy{name: "HAProxy", url: "http://127.0.0.1:8000/", machine: m, answered: make(map[string]bool)}
+	process := m.startProgram("haproxy", "-db", "-n", "100", "-f", "haproxy.cfg")
+	return &proxy{name: "HAProxy", url: "http://127.0.0.1:8000/", machine: m, process: process, answered: make(map[string]bool)}
 }
 
 // startNginx uses the configuration of the guide, but without retries.
@@ -37,8 +38,8 @@ func (s *site) startNginx(m *machine) *proxy {
 			access_log off; proxy_next_upstream off;
 			client_body_temp_path temp; proxy_temp_path temp; fastcgi_temp_path temp; uwsgi_temp_path temp; scgi_temp_path temp;
 		`+s.recipe("server {")+"}", 0o644)
-	m.startProgram("nginx", "-e", "stderr", "-p", m.root, "-c", "nginx.conf")
-	return &proxy{name: "nginx", url: "http://127.0.0.1:8001/", machine: m, answered: make(map[string]bool)}
+	process := m.startProgram("nginx", "-e", "stderr", "-p", m.root, "-c", "nginx.conf")
+	return &proxy{name: "nginx", url: "http://127.0.0.1:8001/", machine: m, process: process, answered: make(map[string]bool)}
 }
 
 func (p *proxy) request(c *http.Client) {
