@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/selkie-go/selkie"
@@ -35,7 +36,7 @@ func (g *Group) Found(ctx context.Context, force bool, voters ...selkie.ID) erro
 	}
 	defer exit()
 	if force {
-		if _, err := g.askStatus(ctx); err == nil {
+		if _, err := g.askStatus(ctx); err == nil || g.founder.reachesMajority(ctx) {
 			return invalid(errors.New("a majority of the voters is running, so there is no group to recover"))
 		}
 	}
@@ -64,6 +65,31 @@ func (f *founder) run(ctx context.Context) {
 			_ = await(ctx, view.Changed)
 		}
 	}
+}
+
+// reachesMajority reports whether most voters of the only group answer and still have their directories. This member
+// may fail to reach their leader even then.
+func (f *founder) reachesMajority(ctx context.Context) bool {
+	view := f.roster.View()
+	if len(view.Groups) != 1 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, statusTime)
+	defer cancel()
+	var running atomic.Int32
+	var asking sync.WaitGroup
+	for _, seat := range view.Seats {
+		if peer, ok := view.Voter(seat.ID); ok {
+			asking.Go(func() {
+				reply, err := wire.Ask(ctx, f.topic, peer.Member.ID, wire.Request{Op: wire.OpDescribe})
+				if tag := reply.Tag; err == nil && tag.ID == seat.ID && tag.Group == view.Group && tag.State != wire.Stopped {
+					running.Add(1)
+				}
+			})
+		}
+	}
+	asking.Wait()
+	return 2*int(running.Load()) > len(view.Seats)
 }
 
 // misconfiguration describes lists of voters that differ or names that are not unique, or returns the empty string.

@@ -13,12 +13,13 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/leader/internal/roster"
 	"github.com/selkie-go/selkie/leader/internal/voter"
+	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
 // The kinds of [Group.Problems].
 const (
 	ProblemNoMajority   selkie.ProblemKind = "leader-majority"  // this member has known no leader of its group for 5 s
-	ProblemVoterMissing selkie.ProblemKind = "leader-voter"     // there is a majority, but a missing voter was not replaced
+	ProblemVoterMissing selkie.ProblemKind = "leader-voter"     // there is a majority, but a voter is missing and was not replaced
 	ProblemNotFounded   selkie.ProblemKind = "leader-unfounded" // voters are configured, but there is no group yet
 	ProblemVoters       selkie.ProblemKind = "leader-config"    // lists of voters differ, or two voters have the same name
 	ProblemConflict     selkie.ProblemKind = "leader-conflict"  // two unrelated groups have met, and both have stopped
@@ -122,6 +123,12 @@ func (d *diagnosis) conditions(view *roster.View) map[selkie.ProblemKind]string 
 	case len(missing) > 0:
 		found[ProblemVoterMissing] = fmt.Sprintf("The group tolerates fewer failures, because no member can replace these voters: %s.",
 			strings.Join(missing, ", "))
+	case len(view.Seats) < len(d.founder.list.Names):
+		unseated := slices.DeleteFunc(slices.Clone(d.founder.list.Names), func(name string) bool {
+			return slices.ContainsFunc(view.Seats, func(seat wire.Seat) bool { return seat.Name == name })
+		})
+		found[ProblemVoterMissing] = fmt.Sprintf("The group tolerates fewer failures, because these listed members do not vote yet: %s.",
+			strings.Join(unseated, ", "))
 	}
 	return found
 }

@@ -109,3 +109,20 @@ func TestATotalPartitionHeals(t *testing.T) {
 		w.wantTakeover(5*time.Second, tenure)
 	})
 }
+
+func TestAGroupThatHasNotGrownToItsListIsAProblem(t *testing.T) {
+	inWorld(t, 3, abc, func(t *testing.T, w *world) {
+		a := w.named("a")
+		a.cfg.Voters = []string{"a"}
+		w.named("b").cfg.Dir, w.named("b").cfg.Voters = "", nil
+		w.named("b").start()
+		a.start()
+		w.wantVoters(10*time.Second, "a")
+		a.stop()
+		a.cfg.Voters = abc
+		a.start()
+		a.wantProblem(ProblemVoterMissing, "do not vote yet: b, c.")
+		w.named("c").start()
+		a.wantProblem(ProblemVoterMissing, "do not vote yet: b.")
+	})
+}

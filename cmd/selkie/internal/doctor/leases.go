@@ -14,8 +14,8 @@ import (
 
 // leaseAdvice has the level and the remedy for each kind of problem of the group that grants leases.
 var leaseAdvice = map[selkie.ProblemKind]Finding{
-	leader.ProblemNoMajority:   {Level: Failure, Remedy: "if a majority has lost its directories for good, see 'selkie help leader found' for --force; otherwise start the missing voters, or repair the network"},
-	leader.ProblemVoterMissing: {Level: Warning, Remedy: "start that voter; in a group without --voters, another agent with --may-vote can replace it"},
+	leader.ProblemNoMajority:   {Level: Failure, Remedy: "start the missing voters, and test the network with 'selkie reachability'; only if a majority has lost its directories for good, see 'selkie help leader found' for --force"},
+	leader.ProblemVoterMissing: {Level: Warning, Remedy: "start that voter, or run 'selkie doctor' on it if it is running; in a group without --voters, another agent with --may-vote can replace it"},
 	leader.ProblemNotFounded:   {Level: Failure, Remedy: "start every member of --voters, each with that --name and the same list; with --may-vote, run 'selkie leader found' once"},
 	leader.ProblemVoters:       {Level: Failure, Remedy: "give all agents the same --voters, and each voter its own --name"},
 	leader.ProblemConflict:     {Level: Failure, Remedy: "stop the agents of one group, and remove the directory leader from their --data-dir"},
