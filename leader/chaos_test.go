@@ -72,7 +72,7 @@ func injectFault(w *world, mayWipe *bool) {
 	case target == 1 && w.leader() != nil:
 		m = w.leader()
 	}
-	switch fault := w.random.IntN(14); fault {
+	switch fault := w.random.IntN(15); fault {
 	case 0:
 		for _, m := range w.members {
 			m.side.Store(w.random.Int32N(2))
@@ -97,6 +97,8 @@ func injectFault(w *world, mayWipe *bool) {
 		w.loss.Store(w.random.Int32N(30))
 		latency := w.between(time.Millisecond, 100*time.Millisecond)
 		w.network.Change(func(n *mem.Network) { n.Latency = latency })
+	case 12:
+		m.cutFrom.Store(w.leader())
 	default:
 		if holder != nil {
 			holder.resign()

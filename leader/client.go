@@ -20,7 +20,7 @@ const (
 
 // A client sends requests to Raft's leader, whoever that is at the time.
 type client struct {
-	topic   *selkie.Topic
+	router  *router
 	roster  *roster.Roster
 	notices notices
 	batcher batcher
@@ -31,8 +31,8 @@ type client struct {
 }
 
 // newClient returns a client that sends nothing after ctx has ended.
-func newClient(ctx context.Context, topic *selkie.Topic, r *roster.Roster, m machine, t timing, explain func(*roster.View) string) *client {
-	c := &client{topic: topic, roster: r, machine: m, timing: t, explain: explain}
+func newClient(ctx context.Context, router *router, r *roster.Roster, m machine, t timing, explain func(*roster.View) string) *client {
+	c := &client{router: router, roster: r, machine: m, timing: t, explain: explain}
 	c.batcher.send = func(leader roster.Peer, requests []wire.Request) ([]wire.Reply, error) {
 		ctx, cancel := c.duringTerm(ctx, leader, t.patience())
 		defer cancel()
@@ -45,11 +45,11 @@ func newClient(ctx context.Context, topic *selkie.Topic, r *roster.Roster, m mac
 // Otherwise a contender that can send but not receive would keep renewing a lease that it does not know about.
 func (c *client) exchange(ctx context.Context, leader roster.Peer, requests []wire.Request) ([]wire.Reply, error) {
 	if isSameTerm(leader, c.silent) {
-		if _, err := wire.Ask(ctx, c.topic, leader.Member.ID, wire.Request{Op: wire.OpDescribe}); err != nil {
+		if _, err := c.router.exchange(ctx, leader, wire.Request{Op: wire.OpDescribe}); err != nil {
 			return nil, err
 		}
 	}
-	replies, err := wire.Exchange(ctx, c.topic, leader.Member.ID, requests)
+	replies, err := c.router.exchange(ctx, leader, requests...)
 	c.silent = roster.Peer{}
 	if err != nil {
 		c.silent = leader
@@ -106,7 +106,10 @@ func (c *client) attempt(ctx context.Context, view *roster.View, r wire.Request)
 	}
 	ctx, cancel := c.duringTerm(ctx, view.Leader, c.timing.patience())
 	defer cancel()
-	a.Reply, err = wire.Ask(ctx, c.topic, view.Leader.Member.ID, r)
+	replies, err := c.router.exchange(ctx, view.Leader, r)
+	if err == nil {
+		a.Reply = replies[0]
+	}
 	return a, err
 }
 

@@ -3,12 +3,11 @@ package leader
 import (
 	"context"
 	"errors"
-	"net/netip"
 	"testing"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
 func TestALeaderWithoutAMajorityConfirmsNoRelease(t *testing.T) {
@@ -22,15 +21,12 @@ func TestALeaderWithoutAMajorityConfirmsNoRelease(t *testing.T) {
 }
 
 func TestAWaitThatEndsDoesNotRepeatAnOutdatedRefusal(t *testing.T) {
-	inGroup(t, 4, abc, func(t *testing.T, w *world) {
+	inGroup(t, 4, []string{"a"}, func(t *testing.T, w *world) {
 		leader, d := w.leader(), w.named("d")
 		_, err := leader.group.TryAcquire(t.Context(), "job", "one")
 		assert.Must(t, err)
-		// Only the path to the leader fails, so gossip still shows every member as alive.
-		isCut := func(from, to netip.AddrPort) bool {
-			return from == leader.at && to == d.at || from == d.at && to == leader.at
-		}
-		time.AfterFunc(time.Second, func() { w.network.Change(func(n *mem.Network) { n.Lost, n.CutStream = isCut, isCut }) })
+		// Gossip still shows the only voter as alive.
+		time.AfterFunc(time.Second, func() { d.cutFrom.Store(leader) })
 		ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
 		defer cancel()
 		_, err = d.group.Acquire(ctx, "job", "two")
@@ -70,5 +66,79 @@ func TestAPingThatIsCutShortDoesNotMakeAVoterUnreachable(t *testing.T) {
 		for _, v := range status.Voters {
 			assert.Equal(t, v.Name+" is reachable", v.Reachable, v.Name == "a")
 		}
+	})
+}
+
+func TestAHolderReachesTheLeaderThroughAnotherVoter(t *testing.T) {
+	for name, choose := range map[string]func(*world) *member{
+		"a voter":        (*world).follower,
+		"another member": func(w *world) *member { return w.named("d") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			inGroup(t, 4, abc, func(t *testing.T, w *world) {
+				m := choose(w)
+				tenure := w.hold(m)
+				m.cutFrom.Store(w.leader())
+				time.Sleep(time.Minute)
+				w.wantHolder(tenure)
+				_, err := m.group.TryAcquire(t.Context(), "other", "one")
+				assert.Must(t, err)
+				status, err := m.group.Status(t.Context())
+				assert.Must(t, err)
+				assert.Equal(t, "the holders", len(status.Holders), 2)
+
+				w.heal()
+				w.within(15*time.Second, "requests take the direct path again", func() bool {
+					return m.group.client.router.choose(w.named("d").group.roster.View().Leader).isDirect()
+				})
+				w.wantHolder(tenure)
+			})
+		})
+	}
+}
+
+func TestForceIsRefusedOnAMemberThatReachesAllVotersButTheLeader(t *testing.T) {
+	inGroup(t, 5, nil, func(t *testing.T, w *world) {
+		w.named("e").contend("job")
+		w.wantTakeover(time.Second, nil)
+		tenure, d := w.judge.holder("job"), w.named("d")
+		d.cutFrom.Store(w.leader())
+		wantText(t, d.group.Found(t.Context(), true, w.ids("d")...), ErrInvalid, "a majority of the voters is running")
+		time.Sleep(10 * time.Second)
+		w.wantHolder(tenure)
+	})
+}
+
+func TestAContenderHearsOfAReleaseThroughAnotherVoter(t *testing.T) {
+	inGroup(t, 5, abc, func(t *testing.T, w *world) {
+		w.named("e").contend("job")
+		w.wantTakeover(time.Second, nil)
+		tenure, d := w.judge.holder("job"), w.named("d")
+		d.cutFrom.Store(w.leader())
+		d.contend("job")
+		time.Sleep(20 * time.Second)
+		tenure.resign()
+		w.wantTakeover(50*time.Millisecond, tenure)
+	})
+}
+
+func TestAVoterForwardsOnlySoManyRequestsAtATime(t *testing.T) {
+	inGroup(t, 4, abc, func(t *testing.T, w *world) {
+		voter, topic := w.follower(), w.named("d").node.Topic(wire.ForwardTopic)
+		ask := func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			defer cancel()
+			_, err := wire.Ask(ctx, topic, voter.node.Self().ID, wire.Request{Op: wire.OpDescribe})
+			return err
+		}
+		voter.cutFrom.Store(w.leader())
+		for range maxForwarded {
+			go ask()
+		}
+		time.Sleep(time.Second)
+		wantText(t, ask(), nil, "forwarding too many")
+		w.heal()
+		time.Sleep(5 * time.Second)
+		assert.Must(t, ask())
 	})
 }

@@ -26,6 +26,7 @@ type Group struct {
 	voter     *voter.Voter // nil if this member never votes
 	client    *client
 	renewer   *renewer
+	forwarder *forwarder
 	founder   *founder
 	diagnosis *diagnosis
 
@@ -43,7 +44,7 @@ type Group struct {
 var inUse sync.Map
 
 // Start adds leases to a node. It does not wait for other members. A node has one Group at a time, which uses the tag
-// selkie.leader and the topics selkie.leader, selkie.leases and selkie.raft.
+// selkie.leader and the topics selkie.forward, selkie.leader, selkie.leases and selkie.raft.
 //
 // The error wraps [ErrInvalid] if a setting is wrong, and errors.ErrUnsupported with [selkie.WireFoca]. Start also fails
 // if the directory is in use, is not accessible, belongs to another voter, or was written by a later release. A damaged
@@ -87,10 +88,11 @@ func newGroup(node *selkie.Node, cfg Config, m machine) (g *Group, err error) {
 	g.running, g.stop = context.WithCancelCause(context.Background())
 	g.open, g.shut = context.WithCancelCause(g.running)
 	topic := node.Topic(wire.RequestTopic)
-	node.Topic(wire.NoticeTopic) // it must exist before the first request
+	g.forwarder = newForwarder(node, g.roster) // this opens the topic of notices, which must exist before the first request
 	g.founder = &founder{node: node, topic: topic, roster: g.roster, list: list}
 	g.diagnosis = newDiagnosis(g.roster, g.founder, g.report, cfg.Logger)
-	g.client = newClient(g.running, topic, g.roster, m, timing{cfg.TTL}, g.diagnosis.whyLeaderless)
+	routes := &router{ctx: g.running, direct: topic, forwarded: node.Topic(wire.ForwardTopic), roster: g.roster}
+	g.client = newClient(g.running, routes, g.roster, m, timing{cfg.TTL}, g.diagnosis.whyLeaderless)
 	g.renewer = newRenewer(g.client)
 	return g, nil
 }
@@ -98,11 +100,17 @@ func newGroup(node *selkie.Node, cfg Config, m machine) (g *Group, err error) {
 func (g *Group) run() {
 	var parts sync.WaitGroup
 	parts.Go(func() { g.renewer.run(g.running) })
-	parts.Go(func() { g.client.notices.receive(g.running, g.node.Topic(wire.NoticeTopic)) })
+	parts.Go(func() {
+		for m := range g.node.Topic(wire.NoticeTopic).Receive(g.running) {
+			g.client.notices.deliver(m.Payload)
+			g.forwarder.forwardNotice(g.running, m)
+		}
+	})
 	parts.Go(func() { g.diagnosis.run(g.running) })
 	if g.voter != nil {
 		parts.Go(func() { g.voter.Run(g.running) })
 		parts.Go(func() { g.founder.run(g.open) })
+		parts.Go(func() { g.forwarder.run(g.running) })
 	}
 	for event := range g.node.Watch(g.running) {
 		g.roster.Update(event)

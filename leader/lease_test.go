@@ -44,10 +44,10 @@ func TestAnotherMemberTakesOver(t *testing.T) {
 
 func TestAContenderThatHearsNoAnswersDoesNotBlockTheLease(t *testing.T) {
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
-		leader, deaf := w.leader().at, w.named("d").at
+		deaf, other := w.named("d").at, w.named("e").at
 		assert.Must(t, w.named("d").group.Release(t.Context(), "job", "nobody")) // the two nodes have talked before
 		w.network.Change(func(n *mem.Network) {
-			n.Lost = func(from, to netip.AddrPort) bool { return from == leader && to == deaf }
+			n.Lost = func(from, to netip.AddrPort) bool { return from != other && to == deaf }
 			n.CutStream = func(from, to netip.AddrPort) bool { return n.Lost(from, to) || n.Lost(to, from) }
 		})
 		w.named("d").contend("job")

@@ -1,12 +1,9 @@
 package leader
 
 import (
-	"context"
 	"encoding/json"
 	"slices"
 	"sync"
-
-	"github.com/selkie-go/selkie"
 )
 
 // notices wakes the contenders of this member when the leader says that their leases are free.
@@ -34,15 +31,9 @@ func (n *notices) listen(lease string) (free <-chan struct{}, stop func()) {
 	}
 }
 
-func (n *notices) receive(ctx context.Context, topic *selkie.Topic) {
-	for m := range topic.Receive(ctx) {
-		var leases []string
-		_ = json.Unmarshal(m.Payload, &leases) // a notice only saves time, so nothing depends on it
-		n.wake(leases)
-	}
-}
-
-func (n *notices) wake(leases []string) {
+func (n *notices) deliver(notice []byte) {
+	var leases []string
+	_ = json.Unmarshal(notice, &leases) // a notice only saves time, so nothing depends on it
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, lease := range leases {

@@ -75,7 +75,7 @@ func (g *Group) askStatus(ctx context.Context) (answer, error) {
 	if view.Group == 0 || len(view.Groups) > 1 || isHopeless {
 		return answer{}, unavailable(g.diagnosis.whyLeaderless(view))
 	}
-	ctx, cancel := context.WithTimeoutCause(ctx, statusTime, errors.New("no majority has answered in time"))
+	ctx, cancel := context.WithTimeoutCause(ctx, statusTime, errors.New("the wait for an answer has ended"))
 	defer cancel()
 	return g.client.ask(ctx, wire.Request{Op: wire.OpStatus})
 }

@@ -65,6 +65,8 @@ type member struct {
 	slow  atomic.Int64 // how long every write takes
 	full  atomic.Bool  // writes fail
 
+	cutFrom atomic.Pointer[member] // the path to that member is cut in both directions
+
 	node  *selkie.Node
 	group *Group
 	ctx   context.Context // ends with the process
@@ -181,7 +183,8 @@ func (w *world) voters() string {
 }
 
 func (w *world) isCut(from, to netip.AddrPort) bool {
-	return w.owner(from).side.Load() != w.owner(to).side.Load()
+	a, b := w.owner(from), w.owner(to)
+	return a.side.Load() != b.side.Load() || a != b && (a.cutFrom.Load() == b || b.cutFrom.Load() == a)
 }
 
 func (w *world) owner(at netip.AddrPort) *member { return w.owners[at.Addr().As4()[3]] }
@@ -189,6 +192,7 @@ func (w *world) owner(at netip.AddrPort) *member { return w.owners[at.Addr().As4
 func (w *world) heal() {
 	for _, m := range w.members {
 		m.side.Store(0)
+		m.cutFrom.Store(nil)
 	}
 }
 

@@ -17,7 +17,8 @@ import (
 const (
 	RequestTopic = "selkie.leader"
 	RaftTopic    = "selkie.raft"
-	NoticeTopic  = "selkie.leases" // carries the names of leases that have become free, as a JSON array
+	NoticeTopic  = "selkie.leases"  // carries the names of leases that have become free, as a JSON array
+	ForwardTopic = "selkie.forward" // carries requests that a voter passes on to Raft's leader
 )
 
 // The limits that all members of a group must agree on.
