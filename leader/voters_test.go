@@ -126,3 +126,23 @@ func TestAGroupThatHasNotGrownToItsListIsAProblem(t *testing.T) {
 		a.wantProblem(ProblemVoterMissing, "do not vote yet: b.")
 	})
 }
+
+// Voters that start together tick together, so about one election in ten begins with a split vote.
+func TestASplitVoteDoesNotTakeASecondElectionTimeout(t *testing.T) {
+	inWorld(t, 3, abc, func(t *testing.T, w *world) {
+		for _, m := range w.members {
+			m.start()
+		}
+		time.Sleep(5 * time.Second)
+		for range 40 {
+			old := w.leader()
+			old.kill()
+			time.Sleep(2500 * time.Millisecond)
+			if w.leader() == nil {
+				t.Fatalf("there is no leader%s", w.describe())
+			}
+			old.start()
+			time.Sleep(2 * time.Second)
+		}
+	})
+}

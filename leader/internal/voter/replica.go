@@ -37,6 +37,7 @@ type replica struct {
 	table   *table.Table
 	conf    *pb.ConfState
 	applied uint64
+	tie     tieBreaker
 
 	logBytes, snapshotBytes int
 
@@ -120,6 +121,9 @@ func (r *replica) tick(view *roster.View) {
 	if r.raft.BasicStatus().RaftState == raft.StateFollower && slices.Equal(r.conf.Voters, []uint64{uint64(r.self.ID)}) {
 		_ = r.raft.Campaign() // a single voter need not wait for others
 	}
+	if r.tie.tick(r.raft.BasicStatus()) {
+		_ = r.raft.Campaign()
+	}
 	r.checkLeadership()
 	if r.leads() {
 		r.service.tick()
@@ -135,6 +139,7 @@ func (r *replica) step(m *pb.Message) error {
 		}
 	}
 	_ = r.raft.Step(m) // it refuses replies from former voters
+	r.tie.observe(m)
 	r.checkLeadership()
 	if r.leads() && (m.GetType() == pb.MsgHeartbeatResp || m.GetType() == pb.MsgAppResp) {
 		r.succession.hear(wire.VoterID(m.GetFrom()))

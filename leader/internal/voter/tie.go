@@ -1,0 +1,33 @@
+package voter
+
+import (
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// A tieBreaker shortens the wait after a split vote. Raft would take a second election timeout, which holders may not
+// outlast. Only a refused vote starts the wait, so slow answers cause no further campaigns.
+type tieBreaker struct {
+	rivalTerm uint64 // the latest in which a voter with a higher identity was a candidate
+	rival     uint64
+	ticksLeft int
+}
+
+// observe looks for a rival that has refused its vote. That takes a round trip, so the other votes are due by then.
+func (t *tieBreaker) observe(m *pb.Message) {
+	switch {
+	case m.GetType() == pb.MsgVote && m.GetFrom() > m.GetTo():
+		*t = tieBreaker{rivalTerm: m.GetTerm(), rival: m.GetFrom()}
+	case m.GetType() == pb.MsgVoteResp && m.GetReject() && m.GetFrom() == t.rival && m.GetTerm() == t.rivalTerm:
+		t.ticksLeft = heartbeatTicks
+	}
+}
+
+// tick reports whether it is time to campaign again, because neither candidate has won.
+func (t *tieBreaker) tick(status raft.BasicStatus) bool {
+	if t.ticksLeft == 0 {
+		return false
+	}
+	t.ticksLeft--
+	return t.ticksLeft == 0 && status.RaftState == raft.StateCandidate && status.GetTerm() == t.rivalTerm
+}
