@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/baseline"
 )
 
 // A probe is the measuring program, built against one of the two trees.
@@ -27,13 +29,13 @@ var errProbeTimeout = errors.New("the probe did not finish in time and was kille
 func (p probe) run(ctx context.Context, b benchmark) (result, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, b.limit+b.warmup+2*b.duration+gracePeriod, errProbeTimeout)
 	defer cancel()
-	cmd := command(ctx, ".", p.path, "-members", fmt.Sprint(b.members), "-limit", b.limit.String(),
+	cmd := baseline.Command(ctx, ".", p.path, "-members", fmt.Sprint(b.members), "-limit", b.limit.String(),
 		"-warmup", b.warmup.String(), "-duration", b.duration.String(), b.scenario)
 	_, err := cmd.StdinPipe() // The probe exits when this pipe closes, even if this process is killed.
 	if err != nil {
 		return nil, err
 	}
-	out, err := output(ctx, cmd)
+	out, err := baseline.Output(ctx, cmd)
 	if errors.Is(err, errProbeTimeout) && b.scenario == "join" {
 		// Dropping the slowest runs would improve the median.
 		return result{

@@ -1,4 +1,4 @@
-package main
+package baseline
 
 import (
 	"context"
@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// command returns a command that is killed with all its children when the context ends.
-func command(ctx context.Context, dir, name string, args ...string) *exec.Cmd {
+// Command returns a command that is killed with all its children when the context ends.
+func Command(ctx context.Context, dir, name string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir = dir
 	cmd.WaitDelay = 5 * time.Second
@@ -17,9 +17,9 @@ func command(ctx context.Context, dir, name string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// output runs a command and returns its trimmed output. If the command fails because its context has
+// Output runs a command and returns its trimmed output. If the command fails because its context has
 // ended, the error is the cause of that.
-func output(ctx context.Context, cmd *exec.Cmd) (string, error) {
+func Output(ctx context.Context, cmd *exec.Cmd) (string, error) {
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
