@@ -8,12 +8,11 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
-	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file sends the copies of an exchange, each as soon as the budget has room for it.
+// This file sends the copies of an exchange.
 
 // unsent returns the payload, unless the member has it.
 func (x *exchange) unsent() []byte {
@@ -23,8 +22,7 @@ func (x *exchange) unsent() []byte {
 	return x.payload
 }
 
-// send sends the message in a datagram if it fits, and over a stream if not, or if datagrams may be blocked. If
-// the copy has to wait, send is to be called again when it is admitted.
+// send sends the message in a datagram if it fits, and over a stream if not, or if datagrams may be blocked.
 func (x *exchange) send(ctx context.Context) error {
 	var request []byte
 	var fits bool
@@ -33,15 +31,12 @@ func (x *exchange) send(ctx context.Context) error {
 			return err
 		}
 		fits = !x.isLarge && len(request)+len(x.unsent()) <= x.core.Config().MaxPacket
-		if x.queued == nil {
-			x.triesStream = x.mayBeBlocked() && !x.isStreaming.Load()
-		}
-		if x.reserve(fits, !fits || x.triesStream) && fits {
+		if fits {
 			x.sendSmall(ctx, request)
 		}
 		return nil
 	})
-	if request == nil || fits || x.queued != nil {
+	if request == nil || fits {
 		return err
 	}
 	err = x.ask(ctx, x.question(request, x.unsent(), x.streamTime))
@@ -57,10 +52,11 @@ func (x *exchange) send(ctx context.Context) error {
 // sendSmall sends a copy in a datagram, and perhaps another over a stream. That runs in the background, because on a lossy
 // path it can take longer than many datagrams. The loop calls it.
 func (x *exchange) sendSmall(ctx context.Context, request []byte) {
-	message := slices.Concat(request, x.unsent())
+	message, triesStream := slices.Concat(request, x.unsent()), x.mayBeBlocked() && !x.isStreaming.Load()
 	x.count()
+	x.sent = time.Now()
 	x.requests.Datagrams().Send(x.to, link.ChannelMessages, message)
-	if !x.triesStream {
+	if !triesStream {
 		return
 	}
 	question := x.question(message, nil, max(x.resendAfter, x.requests.RoundTrips().StreamTime(x.to)))
@@ -74,52 +70,7 @@ func (x *exchange) sendSmall(ctx context.Context, request []byte) {
 // mayBeBlocked reports whether so many datagrams were not answered that a stream has the better chance. If others are
 // answered, a full queue is the likelier cause, to which a stream would only add.
 func (x *exchange) mayBeBlocked() bool {
-	return x.requests.HasSecondWay() && (x.silent >= 4 || x.silent >= 2 && !x.requests.Budget().AnswersDatagrams(x.to))
-}
-
-// reserve gets the flight for the next copy, and reports whether that may leave now.
-//
-// Two kinds need none. The question for a large answer must not wait, because the member keeps the answer only for a
-// caller that goes on asking. And a request that is not acknowledged would take room for as long as its handler runs.
-func (x *exchange) reserve(fits, isStream bool) bool {
-	if x.queued == nil && !x.isLarge && (x.isAcknowledged || x.copies > 0 || !fits) {
-		if x.queued = x.requests.Budget().Enqueue(x.transmission(fits, isStream)); x.queued.HasToWait() {
-			return false
-		}
-	}
-	x.flight, x.queued = x.queued, nil
-	return true
-}
-
-// usualAnswer is the room that is set aside for the answer to a request, in bytes.
-const usualAnswer = 1 << 10
-
-func (x *exchange) transmission(fits, isStream bool) pace.Transmission {
-	t := pace.Transmission{To: x.to, Class: pace.SmallMessage, Bytes: len(x.unsent()), IsStream: isStream, IsRepeat: x.isSilent}
-	if x.kind != link.KindPayload {
-		t.AnswerBytes = usualAnswer
-	}
-	switch {
-	case !fits:
-		t.Class = pace.Message
-	case t.IsRepeat:
-		t.Class = pace.MessageRepeat
-	}
-	return t
-}
-
-// admitted returns a channel that is closed when the copy that waits may leave, or nil if none waits.
-func (x *exchange) admitted() <-chan struct{} {
-	if x.queued == nil {
-		return nil
-	}
-	return x.queued.Admitted()
-}
-
-func (x *exchange) endFlights() {
-	x.queued.End()
-	x.flight.End()
-	x.queued, x.flight = nil, nil
+	return x.requests.HasSecondWay() && x.silent >= 2 && (x.unanswered >= 4 || !x.requests.Repeats().AnswersDatagrams(x.to))
 }
 
 // count notes that a copy leaves. The first copy of a request that is not acknowledged expects no reply.
@@ -128,17 +79,14 @@ func (x *exchange) count() {
 	x.copies, x.unanswered = x.copies+1, x.unanswered+1
 }
 
-// question returns a copy for a stream, which may fail to open or stall for the timeout. It takes over the flight.
+// question returns a copy for a stream, which may fail to open or stall for the timeout.
 func (x *exchange) question(head, payload []byte, timeout time.Duration) link.Question {
-	flight := x.flight
-	x.flight = nil
 	x.count()
-	return link.Question{Head: head, Payload: payload, Opening: timeout, Silence: timeout, Flight: flight}
+	return link.Question{Head: head, Payload: payload, Opening: timeout, Silence: timeout, HasData: !x.isLarge}
 }
 
-// ask sends a copy over a stream, and ends its flight. Any goroutine but the loop may call it.
+// ask sends a copy over a stream. Any goroutine but the loop may call it.
 func (x *exchange) ask(ctx context.Context, question link.Question) error {
-	defer question.Flight.End()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer x.endIfDown(ctx, cancel).Stop()

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
-	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -29,6 +29,7 @@ type exchange struct {
 
 	number      uint64
 	began       time.Time
+	sent        time.Time     // when the latest datagram left; zero if there was none
 	resendAfter time.Duration // until it is sent again
 	// firstPause is the member's estimate when the exchange began. Under packet loss, the late answers to other
 	// exchanges raise that estimate, which must not stretch the pauses of this one.
@@ -36,19 +37,16 @@ type exchange struct {
 	// streamTime is for how long the stream of a message that does not fit into a datagram may stall.
 	streamTime  time.Duration
 	answers     chan peer.Reply
-	silent      int          // how many datagrams in a row were not answered
-	isHeld      bool         // the member has the question
-	isLarge     bool         // the answer, which comes over a stream
-	isOurs      bool         // the member is this node
-	unanswered  int          // copies
-	refusal     error        // of one copy, while others may still arrive
-	copies      int          // that were sent
-	triesStream bool         // the next copy goes over a stream as well as in a datagram
-	isStreaming atomic.Bool  // such a stream is running
-	isSilent    bool         // the latest copy was not answered
-	isHeard     bool         // some copy was answered
-	queued      *pace.Flight // of the next copy, while it waits for the budget
-	flight      *pace.Flight // of the latest copy, while that is a datagram without a reply
+	silent      int         // how many pauses in a row have passed without a datagram
+	isHeld      bool        // the member has the question
+	isLarge     bool        // the answer, which comes over a stream
+	isOurs      bool        // the member is this node
+	unanswered  int         // copies
+	refusal     error       // of one copy, while others may still arrive
+	copies      int         // that were sent
+	isStreaming atomic.Bool // a small copy is on its way over a stream
+	isSilent    bool        // the latest copy was not answered
+	isHeard     bool        // some copy was answered
 	roundTrip   time.Duration
 	deadline    time.Time
 }
@@ -92,7 +90,6 @@ func (d *Service) exchange(ctx context.Context, kind link.Kind, topic string, to
 		if err = x.send(ctx); err == nil {
 			answer, err = x.wait(ctx)
 		}
-		x.endFlights()
 	}
 	return answer, err
 }
@@ -148,18 +145,12 @@ func (x *exchange) timeLeft() time.Duration {
 	return min(max(time.Until(x.deadline), 1), loop.Century) + time.Millisecond - 1
 }
 
-// wait waits for the answer, and sends a copy that had to wait for the budget. The error is errAgain if the message is
-// to be sent again.
+// wait waits for the answer. The error is errAgain if the message is to be sent again.
 func (x *exchange) wait(ctx context.Context) ([]byte, error) {
 	again := time.NewTimer(x.resendAfter)
 	defer again.Stop()
 	for {
 		select {
-		case <-x.admitted():
-			if err := x.send(ctx); err != nil {
-				return nil, err
-			}
-			again.Reset(x.resendAfter)
 		case r := <-x.answers:
 			if answer, isOver, err := x.take(r, again); isOver {
 				return answer, err
@@ -207,33 +198,32 @@ func (x *exchange) take(r peer.Reply, again *time.Timer) (answer []byte, isOver 
 	return nil, false, nil
 }
 
-// noteReply passes the time of a reply to the estimates and the budget. A copy that still waits is no longer needed.
+// noteReply passes the time of a reply to the estimates and to the limit on repeats.
 func (x *exchange) noteReply(r peer.Reply, result outcome) {
 	if !r.ByStream {
 		switch took, trips := r.At.Sub(x.began), x.requests.RoundTrips(); {
-		case x.isHeard:
-		case x.isAcknowledged && x.flight != nil:
+		case x.isHeard || x.sent.IsZero():
+		case x.isAcknowledged:
 			trips.Note(x.to, took, x.copies)
 		case result != outcomeWaits:
 			trips.NoteBound(x.to, took, x.copies)
 		}
 		x.silent = 0
-		x.flight.Answered()
 	}
-	x.endFlights()
+	x.requests.Repeats().Answered(x.to, r.At.Sub(x.sent), r.ByStream)
 	x.isHeard, x.isSilent, x.unanswered = true, false, x.unanswered-1
 }
 
 // timeOut handles the end of a pause. It returns errAgain, or how much longer to wait.
 func (x *exchange) timeOut() (more time.Duration, err error) {
-	if x.queued != nil {
-		return quietTime / 2, x.env.DoErr(x.checkMember)
-	}
-	if more := x.flight.Patience(x.resendAfter); more > 0 {
-		return more, nil
+	if more := x.roundTrip - time.Since(x.sent); more > 0 && x.isSilent && x.requests.OnlyTCP() {
+		return more, nil // Over a connection, a repeat would only wait behind the first copy.
 	}
 	x.silent++
-	x.flight.Unanswered()
+	mayRepeat := !x.isSilent || x.requests.Repeats().Allow(x.to)
+	if !mayRepeat { // The pause is random, so that the exchanges that wait do not all ask at the same moment.
+		return x.firstPause/2 + rand.N(x.firstPause), x.env.DoErr(x.checkMember)
+	}
 	x.isHeld = x.isHeld || x.refusal != nil // no copy is on its way now, so ask whether one was taken
 	x.resendAfter = min(2*x.resendAfter, x.longestPause())
 	return 0, errAgain

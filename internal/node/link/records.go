@@ -29,8 +29,9 @@ type Stream struct {
 	isKept  bool               // our answers do not end it
 	secrets *[]*sealed.Streams // that were in use when it began
 
-	watchdog *watchdog // of the question that it carries; may be nil
-	began    time.Time // when the latest message to us began
+	watchdog  *watchdog // of the question that it carries; may be nil
+	began     time.Time // when the latest message to us began
+	allowance int       // the bytes for which its deadline allows if we have accepted it, and otherwise zero
 }
 
 // IsKept reports whether a stream that we have accepted may carry further messages.
@@ -76,6 +77,7 @@ func (s *Stream) write(head, body []byte, last bool) error {
 		if s.watchdog.feed(); err != nil || len(body) == 0 {
 			return err
 		}
+		s.renewDeadline()
 	}
 }
 
@@ -103,11 +105,15 @@ func (s *Stream) read(most int) (Message, error) {
 	}
 	s.length = int(length)
 	for int64(len(s.unread)) < 4+length {
-		if have := len(s.unread); cap(s.unread) < min(4+int(length), have+sealed.MaxRecord) {
+		have := len(s.unread)
+		if cap(s.unread) < min(4+int(length), have+sealed.MaxRecord) {
 			s.unread = slices.Grow(s.unread, min(4+int(length), max(16*have, writeSize))-have)
 		}
 		if err := s.readRecord(); err != nil {
 			return Message{}, err
+		}
+		if len(s.unread)-have == sealed.MaxRecord {
+			s.renewDeadline()
 		}
 	}
 	m, ok := ReadMessage(s.unread[4 : 4+length])

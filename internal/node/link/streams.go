@@ -110,6 +110,8 @@ type Question struct {
 	AnswerSize       int
 	// Flight, if set, is told when the stream is open and when the member has read the question.
 	Flight *pace.Flight
+	// HasData says that it carries the application's data, so that a stall may be a firewall.
+	HasData bool
 
 	watchdog *watchdog
 	unopened *time.Timer // runs until a new stream is open
@@ -133,7 +135,7 @@ func (s *Streams) Ask(ctx context.Context, to swim.ID, question Question, handle
 	defer cancel(nil)
 	defer context.AfterFunc(s.cfg.Context, func() { cancel(s.cfg.Closed) })()
 	if question.Opening > 0 {
-		hasData := question.Flight != nil
+		hasData := question.HasData
 		question.watchdog = startWatchdog(question, &s.asking, func() { cancel(errStalled) }, func() { s.report(to, hasData, true) })
 		defer question.watchdog.stop()
 	}
@@ -158,7 +160,7 @@ func (s *Streams) AskOnce(ctx context.Context, to swim.ID, question Question, ha
 func (s *Streams) askAnew(ctx context.Context, to, keepFor swim.ID, question Question, handle func(Message) error) error {
 	var isConnected atomic.Bool
 	if !isPacket(question.Head) { // a probe fails whenever a member is down
-		hasData := question.Flight != nil
+		hasData := question.HasData
 		// A busy member still accepts connections at once, and only its greeting is late.
 		report := func() { s.report(to, hasData, !isConnected.Load()) }
 		question.unopened = time.AfterFunc(slowOpening, report)
@@ -273,7 +275,9 @@ func (s *Streams) talk(ctx context.Context, opened *Stream, keepFor swim.ID, que
 	opened.watchdog = question.watchdog
 	opened.watchdog.feed()
 	question.Flight.Opened()
-	if b, ok := conn.(bounded); ok {
+	if b, ok := conn.(bounded); question.watchdog != nil {
+		_ = conn.SetDeadline(time.Time{}) // The watchdog takes its place. If the connection is closed, writing says so.
+	} else if ok {
 		b.Trust(int64(len(question.Head)+len(question.Payload)) + int64(s.cfg.MaxMessage))
 	}
 	if err = opened.write(question.Head, question.Payload, last); err == nil {
@@ -336,13 +340,27 @@ func (s *Streams) receive(conn net.Conn) (*Stream, Message, error) {
 
 // next reads a message from a stream that was accepted.
 func (s *Streams) next(opened *Stream) (Message, error) {
-	opened.began = time.Now()
-	if b, ok := opened.conn.(bounded); !ok {
-		_ = opened.conn.SetDeadline(opened.began.Add(10*time.Second + time.Duration(s.cfg.MaxMessage/pace.MinRate)*time.Second))
-	} else if !b.Trust(int64(s.cfg.MaxMessage)) {
+	opened.began, opened.allowance = time.Now(), s.cfg.MaxMessage
+	if !opened.renewDeadline() {
 		return Message{}, errTooMany
 	}
 	return opened.read(s.cfg.MaxMessage)
+}
+
+// renewDeadline gives a stream that we have accepted the time for its allowance, from now on. It reports false if the
+// transport has too many such streams.
+//
+// It is called again for each full record, so that a transfer that shares a narrow link with many others is not cut off
+// and repeated. A caller that sends only a few bytes at a time gains nothing.
+func (s *Stream) renewDeadline() bool {
+	if s.allowance == 0 {
+		return true
+	}
+	if b, ok := s.conn.(bounded); ok {
+		return b.Trust(int64(s.allowance))
+	}
+	_ = s.conn.SetDeadline(time.Now().Add(10*time.Second + time.Duration(s.allowance/pace.MinRate)*time.Second))
+	return true
 }
 
 // Serve passes the first message of a connection to answer, and further ones if both sides keep it. These get

@@ -2,6 +2,7 @@ package link
 
 import (
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -15,29 +16,42 @@ var errStalled = errors.New("selkie: the stream makes no progress")
 // A large question on a shared link may take minutes, which is too long to wait for the diagnosis of a
 // firewall. The watchdog therefore reports an open stream as soon as it has been quiet for quietTime.
 type watchdog struct {
-	timer    *time.Timer
-	quiet    *time.Timer // nil until the stream is open
-	report   func()
-	silence  time.Duration
-	transfer time.Duration // of the bytes whose progress cannot be seen, if they have the link to themselves
-	asking   *atomic.Int32
+	stalled, report func()
+	silence         time.Duration
+	transfer        time.Duration // of the bytes whose progress cannot be seen, if they have the link to themselves
+	asking          *atomic.Int32
+	// isPaced says that the question is one of replication, which has other ways to try if its stream has stalled.
+	isPaced bool
+
+	mu        sync.Mutex
+	timer     *time.Timer
+	progress  time.Time // when there was the latest; zero until the stream is open
+	reported  time.Time // the progress after which the stream was last reported
+	company   int32     // the most questions that were seen to run at the same time
+	isStopped bool
 }
 
 const (
-	// maxSharing bounds by what factor other streams extend the time for a transfer. They may be stalled too.
+	// maxSharing bounds by what factor other streams extend the time for a paced transfer. They may be stalled too.
 	maxSharing = 8
 	// quietTime is more than a link of 256 kbit/s takes for the first window of streams.
 	quietTime = 3 * time.Second
 )
 
+// IsCrowded reports whether so many transfers of ours are running that they may fill the link. s may be nil.
+func (s *Streams) IsCrowded() bool { return s != nil && s.asking.Load() > maxSharing }
+
 // startWatchdog watches the stream of a question. asking counts the watchdogs of a node.
 func startWatchdog(q Question, asking *atomic.Int32, stalled, report func()) *watchdog {
-	asking.Add(1)
 	unseen := len(q.Head) + len(q.Payload) + q.AnswerSize
-	return &watchdog{
-		timer: time.AfterFunc(q.Opening, stalled), report: report,
-		silence: q.Silence, transfer: time.Duration(unseen) * time.Second / pace.MinRate, asking: asking,
+	w := &watchdog{
+		stalled: stalled, report: report, silence: q.Silence, transfer: time.Duration(unseen) * time.Second / pace.MinRate,
+		asking: asking, isPaced: q.Flight != nil, company: asking.Add(1),
 	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.timer = time.AfterFunc(q.Opening, w.check)
+	return w
 }
 
 // feed notes some progress. The watchdog may be nil.
@@ -45,19 +59,62 @@ func (w *watchdog) feed() {
 	if w == nil {
 		return
 	}
-	w.timer.Reset(w.silence + w.transfer*time.Duration(min(1+w.asking.Load()/2, maxSharing)))
-	if w.quiet == nil {
-		w.quiet = time.AfterFunc(quietTime, w.report)
-	} else {
-		w.quiet.Reset(quietTime)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.progress.IsZero() && !w.isStopped {
+		w.timer.Reset(min(quietTime, w.silence+w.transfer))
+	}
+	w.progress = time.Now()
+}
+
+// check runs when the stream may have been quiet for too long.
+func (w *watchdog) check() {
+	isQuiet, isStalled := w.judge()
+	if isStalled {
+		w.stalled()
+	}
+	if isQuiet {
+		w.report()
 	}
 }
 
-// stop ends the watch. It reports an open stream that was given up before quietTime, unless it had less than slowOpening.
-func (w *watchdog) stop() {
-	isStalled := !w.timer.Stop()
-	w.asking.Add(-1)
-	if w.quiet != nil && w.quiet.Stop() && isStalled && w.silence >= slowOpening {
-		w.report()
+// judge reports whether the stream is to be reported, and whether it is to be given up. Otherwise it sets the timer again.
+func (w *watchdog) judge() (isQuiet, isStalled bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.isStopped || w.progress.IsZero() {
+		return false, !w.isStopped
 	}
+	idle := time.Since(w.progress)
+	left := w.allowed() - idle
+	isStalled = left <= 0
+	// A stream that is given up before quietTime is reported too, unless it had very little time.
+	isQuiet = !w.reported.Equal(w.progress) && (idle >= quietTime || isStalled && w.silence >= slowOpening)
+	if isQuiet {
+		w.reported = w.progress
+	}
+	if !isStalled {
+		w.timer.Reset(min(left, quietTime-idle%quietTime))
+	}
+	return isQuiet, isStalled
+}
+
+// allowed returns for how long an open stream may show no progress. Other questions share the link, including those that
+// began after this one. The mutex is held.
+func (w *watchdog) allowed() time.Duration {
+	w.company = max(w.company, w.asking.Load())
+	sharing := 1 + w.company/2
+	if w.isPaced {
+		sharing = min(sharing, maxSharing)
+	}
+	return w.silence + w.transfer*time.Duration(sharing)
+}
+
+// stop ends the watch.
+func (w *watchdog) stop() {
+	w.asking.Add(-1)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.isStopped = true
+	w.timer.Stop()
 }

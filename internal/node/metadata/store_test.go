@@ -108,7 +108,7 @@ func idleShared(t *testing.T, entries ...replica.Entry) (*Store, *parttest.Tap) 
 	}
 	trips := pace.NewRoundTrips(time.Second / 2)
 	s := NewStore(Config{
-		RoundTrips: trips, Budget: pace.NewBudget(trips, time.Second/2),
+		RoundTrips: trips, Budget: pace.NewBudget(trips),
 		Loop: l, Streams: parttest.NewStreams(l, p), CopyMaps: func(swim.ID) {}, OnlyStreamsArrive: func() bool { return false },
 		ExchangeMapItem: func(item []byte, maxBytes int) ([][]byte, error) { return maps.Exchange(time.Now(), item, maxBytes) },
 	})

@@ -10,88 +10,68 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Budget limits the messages, dials, repeats and bulk data that a node has on their way.
+// A Budget limits how much replication a node has on its way.
 //
-// Each transmission is a [Flight], which takes room in two windows until it is answered or overdue: first in that of its
-// member, and then in that of the node. A window grows while it is the limit and answers are prompt, and is halved when
-// they are late. That of the node needs two late members, because one only shows that this member is slow. Work that
-// can be put off altogether asks [Budget.IsCalm] instead.
+// Each transmission is a [Flight], which takes room in a window until it is answered or overdue. The window grows while it
+// is the limit and answers are prompt, and is halved when those of two members are late, because one only shows that
+// this member is slow. Work that can be put off altogether asks [Budget.IsCalm] instead.
 type Budget struct {
-	trips  *RoundTrips
-	target time.Duration // the delay that is acceptable
+	trips *RoundTrips
 	// grace is the least time for the answer to a datagram. It is zero unless datagrams travel over connections.
 	grace time.Duration
 
-	mu         sync.Mutex
-	window     window
-	lanes      map[swim.Addr]*lane
-	waiting    [numClasses]waitingRoom // those that have passed their lanes
-	waiters    int                     // there and in the lanes
-	flying     queue
-	used       [numClasses]load // by the flights
-	usedBySlow [numClasses]load // by those of them that left for slow members
-	last       uint64           // the number of the latest flight
-	idle       time.Time        // since when there is no flight
-	expiry     time.Time        // no flight is overdue before then
-	alarm      *time.Timer      // admits waiters at that time; nil until it is needed
-	doubt      *lane            // of a late flight that is not settled; nil if there is none
-	fullTill   time.Time        // see IsLinkFull
+	mu       sync.Mutex
+	window   window
+	slow     map[swim.Addr]time.Time // when the latest flight to these members was late
+	waiting  [numClasses]waitingRoom
+	waiters  int
+	flying   queue
+	used     [numClasses]load // by the flights
+	last     uint64           // the number of the latest flight
+	idle     time.Time        // since when there is no flight
+	expiry   time.Time        // no flight is overdue before then
+	alarm    *time.Timer      // admits waiters at that time; nil until it is needed
+	doubt    swim.Addr        // the member of a late flight that is not settled; zero if there is none
+	fullTill time.Time        // see IsLinkFull
 
 	busyTill       time.Time
 	probesUsedTill time.Time // each port test of a busy node moves it on
 }
 
-// A waitingRoom has the flights of one class that wait for the node's window.
-type waitingRoom struct{ urgent, usual, slowUrgent, slow queue }
+// A waitingRoom has the flights of one class that wait for room.
+type waitingRoom struct{ urgent, usual queue }
 
 func (w *waitingRoom) add(f *Flight) {
-	switch {
-	case f.lane.isSlow && f.what.IsUrgent:
-		w.slowUrgent.add(f)
-	case f.lane.isSlow:
-		w.slow.add(f)
-	case f.what.IsUrgent:
+	if f.what.IsUrgent {
 		w.urgent.add(f)
-	default:
+	} else {
 		w.usual.add(f)
 	}
 }
 
-// next returns the flight whose turn it is, of those to slow members or of the others. It is nil if there is none.
-func (w *waitingRoom) next(isToSlow bool) *Flight {
-	if isToSlow {
-		return cmp.Or(w.slowUrgent.first, w.slow.first)
-	}
-	for w.usual.first != nil && w.usual.first.lane.isSlow {
-		w.add(w.usual.first)
-	}
-	return cmp.Or(w.urgent.first, w.usual.first)
-}
+// next returns the flight whose turn it is, or nil if none waits.
+func (w *waitingRoom) next() *Flight { return cmp.Or(w.urgent.first, w.usual.first) }
 
-// NewBudget returns a budget with nothing on its way. roundTrip is as for [NewRoundTrips].
-func NewBudget(trips *RoundTrips, roundTrip time.Duration) *Budget {
-	return &Budget{trips: trips, target: max(roundTrip/5, minTarget), window: window{size: initialWindow}}
+// NewBudget returns a budget with nothing on its way.
+func NewBudget(trips *RoundTrips) *Budget {
+	return &Budget{trips: trips, window: window{size: initialWindow}, slow: make(map[swim.Addr]time.Time)}
 }
 
 // OverConnections says that datagrams travel over connections, before the first flight. They are then hardly ever lost,
 // and a repeat would only wait behind the first copy.
-func (b *Budget) OverConnections() { b.grace = 5 * b.target }
+func (b *Budget) OverConnections() { b.grace = 5 * b.trips.target }
 
-// minTarget is a delay that the scheduler alone may cause.
-const minTarget = 20 * time.Millisecond
-
-// Enqueue returns a flight that may leave once it is [Flight.Admitted]. The caller has to end it in any case.
-func (b *Budget) Enqueue(t Transmission) *Flight {
+// enqueue returns a flight that may leave at once unless it has the channel admitted.
+func (b *Budget) enqueue(t Transmission) *Flight {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := time.Now()
 	if b.flying.first == nil && now.Sub(b.idle) > memory {
 		b.window.restart()
 	}
-	f := &Flight{budget: b, what: t, lane: b.laneTo(t.To, now)}
+	f := &Flight{budget: b, what: t}
+	b.waiting[t.Class].add(f)
 	b.waiters++
-	f.lane.waiting[t.Class].add(f)
-	b.advance(f.lane)
 	if b.admitWaiters(now); f.stage != flying {
 		f.admitted = make(chan struct{})
 	}
@@ -100,12 +80,12 @@ func (b *Budget) Enqueue(t Transmission) *Flight {
 
 // Acquire waits until a transmission may leave. The caller has to end the flight. The error is the cause of the context.
 func (b *Budget) Acquire(ctx context.Context, t Transmission) (*Flight, error) {
-	f := b.Enqueue(t)
-	if !f.HasToWait() {
+	f := b.enqueue(t)
+	if f.admitted == nil {
 		return f, nil
 	}
 	select {
-	case <-f.Admitted():
+	case <-f.admitted:
 		return f, nil
 	case <-ctx.Done():
 		f.End()
@@ -120,87 +100,36 @@ func (b *Budget) Window() int {
 	return b.window.size
 }
 
-// WindowTo is like Window, but for the transmissions to one member.
-func (b *Budget) WindowTo(member swim.ID) int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return min(b.window.size, b.laneTo(member, time.Now()).window.size)
-}
-
-// AnswersDatagrams reports whether a member has answered some datagram within the last second.
-func (b *Budget) AnswersDatagrams(member swim.ID) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	l := b.lanes[member.Addr()]
-	return l != nil && time.Since(l.heard) < time.Second
-}
-
 // HasBacklog reports whether bulk data waits for room in the node's window.
 func (b *Budget) HasBacklog() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.waiting[Bulk] != waitingRoom{}
+	return b.waiting[Bulk].next() != nil || b.waiting[bulkToSlow].next() != nil
 }
 
-// Prune frees the memory for members to which nothing has been sent lately. It is called now and then.
+// Prune forgets the members that were slow some time ago. It is called now and then.
 func (b *Budget) Prune() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	now := time.Now()
-	if maps.DeleteFunc(b.lanes, func(_ swim.Addr, l *lane) bool { return l.isOutdated(now) }); len(b.lanes) == 0 {
-		b.lanes = nil // a Go map never shrinks
-	}
+	maps.DeleteFunc(b.slow, func(_ swim.Addr, late time.Time) bool { return time.Since(late) > memory })
 }
 
-func (b *Budget) laneTo(member swim.ID, now time.Time) *lane {
-	l := b.lanes[member.Addr()]
-	if l == nil || l.isOutdated(now) {
-		if b.lanes == nil {
-			b.lanes = make(map[swim.Addr]*lane)
-		}
-		l = &lane{window: window{size: minWindow}, lastUse: now}
-		b.lanes[member.Addr()] = l
-	}
-	return l
-}
-
-// total returns the load of all flights.
-func (b *Budget) total() (sum load) {
-	for _, l := range b.used {
+// usedUpTo returns the load of the flights of a class and of the classes before it.
+func (b *Budget) usedUpTo(last Class) (sum load) {
+	for _, l := range b.used[:last+1] {
 		sum = sum.plus(l)
 	}
 	return sum
 }
 
-// advance passes the flights that have room in a lane on to the node's window.
-func (b *Budget) advance(l *lane) {
-	for class := range numClasses {
-		for q := &l.waiting[class]; q.first != nil && l.hasRoom(q.first.what); {
-			f := q.first
-			l.used[class] += f.what.bothWays()
-			f.stage, f.laneCompany = waitingForNode, l.usedUpTo(numClasses-1)
-			b.waiting[class].add(f)
-		}
-	}
-}
-
-// hasRoom reports whether a flight fits into the node's window. Flights to slow members do not hold up the others. In
-// each class there is always room for one of either kind, so nothing starves.
-func (b *Budget) hasRoom(f *Flight, isToSlow bool, now time.Time) bool {
+// hasRoom reports whether a flight fits into the window. Each class always has room for one, so nothing starves.
+func (b *Budget) hasRoom(f *Flight, now time.Time) bool {
 	size := b.window.size
 	if f.what.IsStream && !b.window.isCautious(now) {
 		size = max(size, streamWindow)
 	}
-	sum, alike := f.what.load(), load{}
-	for class := range f.what.Class + 1 {
-		alike = b.used[class].minus(b.usedBySlow[class])
-		if sum = sum.plus(alike); isToSlow {
-			alike = b.usedBySlow[class]
-			sum = sum.plus(alike)
-		}
-	}
-	isAlone := alike == load{} && (!isToSlow || !f.what.IsStream || f.what.IsUrgent || b.used[f.what.Class] == load{})
-	return isAlone || sum.bytes <= size && sum.streams <= maxStreams
+	sum := b.usedUpTo(f.what.Class).plus(f.what.load())
+	return b.used[f.what.Class] == load{} || sum.bytes <= size && sum.streams <= maxStreams
 }
 
 // admitWaiters lets those go that have room, and sets the alarm for the others.
@@ -210,12 +139,7 @@ func (b *Budget) admitWaiters(now time.Time) {
 	}
 	b.expire(now)
 	for class := range numClasses {
-		w := &b.waiting[class]
-		for _, isToSlow := range [...]bool{false, true} {
-			for f := w.next(isToSlow); f != nil && b.hasRoom(f, isToSlow, now); f = w.next(isToSlow) {
-				b.admit(f, isToSlow, now)
-			}
-		}
+		b.admitClass(class, now)
 	}
 	switch {
 	case b.waiters == 0:
@@ -226,24 +150,37 @@ func (b *Budget) admitWaiters(now time.Time) {
 	}
 }
 
+// admitClass admits the flights of a class in turn, until one has no room.
+func (b *Budget) admitClass(class Class, now time.Time) {
+	for f := b.waiting[class].next(); f != nil; f = b.waiting[class].next() {
+		switch {
+		case class == Bulk && now.Sub(b.slow[f.what.To.Addr()]) <= memory:
+			f.what.Class = bulkToSlow
+			b.waiting[bulkToSlow].add(f)
+		case b.hasRoom(f, now):
+			b.admit(f, now)
+		default:
+			return
+		}
+	}
+}
+
 func (b *Budget) wake() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.admitWaiters(time.Now())
 }
 
-func (b *Budget) admit(f *Flight, isToSlow bool, now time.Time) {
+func (b *Budget) admit(f *Flight, now time.Time) {
 	t := f.what
 	b.last, b.waiters = b.last+1, b.waiters-1
-	if b.used[t.Class] = b.used[t.Class].plus(t.load()); isToSlow {
-		b.usedBySlow[t.Class] = b.usedBySlow[t.Class].plus(t.load())
-	}
-	f.stage, f.number, f.company, f.isToSlow = flying, b.last, b.total().bytes, isToSlow
+	b.used[t.Class] = b.used[t.Class].plus(t.load())
+	f.stage, f.number, f.company = flying, b.last, b.usedUpTo(numClasses-1).bytes
 	b.flying.add(f)
 	if t.IsStream {
 		f.allow(b.trips.StreamTime(t.To), now)
 	} else {
-		f.allow(max(b.trips.RetryAfter(t.To), b.grace)+b.target, now)
+		f.allow(max(b.trips.RetryAfter(t.To), b.grace)+b.trips.target, now)
 	}
 	if f.admitted != nil {
 		close(f.admitted)
@@ -254,18 +191,12 @@ func (b *Budget) admit(f *Flight, isToSlow bool, now time.Time) {
 func (b *Budget) land(f *Flight, now time.Time) {
 	class := f.what.Class
 	switch f.leaveQueue(); f.stage {
-	case waitingForLane:
+	case waiting:
 		b.waiters--
-	case waitingForNode:
-		b.waiters--
-		f.lane.used[class] -= f.what.bothWays()
 	case flying:
-		f.lane.used[class] -= f.what.bothWays()
-		if b.used[class] = b.used[class].minus(f.what.load()); f.isToSlow {
-			b.usedBySlow[class] = b.usedBySlow[class].minus(f.what.load())
-		}
+		b.used[class] = b.used[class].minus(f.what.load())
 	}
-	f.stage, f.lane.lastUse, b.idle = landed, now, now
+	f.stage, b.idle = landed, now
 }
 
 // expire gives back the room of the flights that are overdue.
@@ -283,7 +214,6 @@ func (b *Budget) expire(now time.Time) {
 		}
 		b.land(f, now)
 		b.noteLate(f, now)
-		b.advance(f.lane)
 	}
 }
 
@@ -295,24 +225,12 @@ func (b *Budget) expireBy(overdue time.Time) {
 
 // notePrompt takes a flight that was answered in time.
 func (b *Budget) notePrompt(f *Flight, g growth, now time.Time) {
-	l := f.lane
-	l.isSlow, l.window.settled = false, max(l.window.settled, f.number)
+	delete(b.slow, f.what.To.Addr())
 	if f.number > b.window.settled {
-		b.window.settled, b.doubt = f.number, nil
+		b.window.settled, b.doubt = f.number, swim.Addr{}
 	}
 	if b.waiting != [numClasses]waitingRoom{} || 2*f.company > b.window.size {
 		b.window.grow(f.what.load().bytes, g, now)
-	}
-	if l.waiting != [numClasses]queue{} || 2*f.laneCompany > l.window.size {
-		l.window.grow(f.what.bothWays(), g, now)
-	}
-}
-
-// cutLane halves the window of a flight's member. It may shrink to a single flight, because many members may be waiting
-// for answers through the same narrow link.
-func (b *Budget) cutLane(f *Flight, now time.Time) {
-	if f.number > f.lane.window.settled && !f.what.IsStream {
-		f.lane.window.cut(f.laneCompany, datagramCost, b.last, now)
 	}
 }
 
@@ -321,13 +239,14 @@ func (b *Budget) noteLate(f *Flight, now time.Time) {
 	if f.what.IsRepeat {
 		return
 	}
-	f.lane.isSlow = true
+	member := f.what.To.Addr()
+	b.slow[member] = now
 	switch {
 	case f.number <= b.window.settled:
-	case b.doubt == nil:
-		b.doubt = f.lane
-	case b.doubt != f.lane:
+	case b.doubt == swim.Addr{}:
+		b.doubt = member
+	case b.doubt != member:
 		b.window.cut(f.company, leastWindow(b.trips.base(f.what.To)), b.last, now)
-		b.doubt = nil
+		b.doubt = swim.Addr{}
 	}
 }

@@ -18,7 +18,7 @@ func withBudget(t *testing.T, test func(*testing.T, *Budget)) {
 		for i := range 10 {
 			noteOften(trips, i, ms)
 		}
-		test(t, NewBudget(trips, roundTrip))
+		test(t, NewBudget(trips))
 	})
 }
 
@@ -36,11 +36,11 @@ func acquire(t *testing.T, b *Budget, what Transmission) *Flight {
 
 // isAdmitted begins a flight if there is room for it.
 func isAdmitted(b *Budget, what Transmission) bool {
-	f := b.Enqueue(what)
-	if f.HasToWait() {
+	f := b.enqueue(what)
+	if f.admitted != nil {
 		f.End()
 	}
-	return !f.HasToWait()
+	return f.admitted == nil
 }
 
 // sendValue sends a value to a member, which confirms it after some time.
@@ -109,13 +109,13 @@ func TestSlowStartOfTCPOnALongPathIsNoCongestion(t *testing.T) {
 	})
 }
 
-func TestMessagesDoNotWaitForBulkData(t *testing.T) {
+func TestExchangesDoNotWaitForBulkData(t *testing.T) {
 	withBudget(t, func(t *testing.T, b *Budget) {
 		defer acquire(t, b, value(0, Bulk)).End()
 		for _, c := range []struct {
 			class Class
 			want  bool
-		}{{Bulk, false}, {Message, true}, {Message, false}} {
+		}{{Bulk, false}, {Exchange, true}, {Exchange, false}} {
 			assert.Equal(t, "admitted", isAdmitted(b, value(1, c.class)), c.want)
 		}
 	})
@@ -126,11 +126,11 @@ func TestDeadMemberHoldsUpTheOthersOnlyBriefly(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
 		for range 50 {
-			go b.Acquire(ctx, value(0, Message)) // its streams never open
+			go b.Acquire(ctx, value(0, Bulk)) // its streams never open
 		}
 		synctest.Wait()
 		began := time.Now()
-		acquire(t, b, value(1, Message)).End()
+		acquire(t, b, value(1, Bulk)).End()
 		assert.Equal(t, "wait", time.Since(began), b.trips.StreamTime(member(0)))
 	})
 }
@@ -152,7 +152,7 @@ func TestAllRoomIsGivenBackHoweverFlightsEnd(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 0))
 			var all sync.WaitGroup
 			for range 200 {
-				what := Transmission{member(random.IntN(10)), Class(random.IntN(int(numClasses))), random.IntN(50_000), random.IntN(2000), random.IntN(2) == 0, random.IntN(4) == 0, random.IntN(20) == 0}
+				what := Transmission{member(random.IntN(10)), Class(random.IntN(int(numClasses))), random.IntN(50_000), random.IntN(2) == 0, random.IntN(4) == 0, random.IntN(20) == 0}
 				start, patience, took := time.Duration(random.IntN(1000))*ms, time.Duration(1+random.IntN(5000))*ms, time.Duration(random.IntN(400))*ms
 				end := []func(*Flight){(*Flight).Answered, (*Flight).Unanswered, (*Flight).End}[random.IntN(3)]
 				all.Go(func() {
@@ -169,10 +169,7 @@ func TestAllRoomIsGivenBackHoweverFlightsEnd(t *testing.T) {
 			all.Wait()
 			b.mu.Lock()
 			defer b.mu.Unlock()
-			assert.Equal(t, "load, flights and waiters", []any{b.total(), b.flying, b.waiters}, []any{load{}, queue{}, 0})
-			for _, l := range b.lanes {
-				assert.Equal(t, "load of a lane", l.used, [numClasses]int{})
-			}
+			assert.Equal(t, "load, flights and waiters", []any{b.usedUpTo(numClasses - 1), b.flying, b.waiters}, []any{load{}, queue{}, 0})
 		})
 	}
 }
@@ -225,22 +222,7 @@ func TestDeferredTaskRunsEvenIfTheNodeStaysBusy(t *testing.T) {
 }
 
 func message(to int) Transmission {
-	return Transmission{To: member(to), Class: SmallMessage, Bytes: 1000}
-}
-
-func TestSlowMemberGetsOneMessageAtATimeAndOthersDoNotWait(t *testing.T) {
-	withBudget(t, func(t *testing.T, b *Budget) {
-		for range 2 {
-			f := acquire(t, b, message(0))
-			time.Sleep(150 * ms)
-			f.Answered()
-		}
-		var got []bool
-		for _, to := range []int{0, 0, 1, 1} {
-			got = append(got, isAdmitted(b, message(to)))
-		}
-		assert.Equal(t, "admitted", got, []bool{true, false, true, true})
-	})
+	return Transmission{To: member(to), Class: Exchange, Bytes: 1000}
 }
 
 func TestFlightIsNotLostWhileEarlierOnesAreBeingAnswered(t *testing.T) {
@@ -256,27 +238,17 @@ func TestFlightIsNotLostWhileEarlierOnesAreBeingAnswered(t *testing.T) {
 	})
 }
 
-func TestIdleLanesAreFreed(t *testing.T) {
-	withBudget(t, func(t *testing.T, b *Budget) {
-		acquire(t, b, message(0)).Answered()
-		defer acquire(t, b, message(1)).End()
-		time.Sleep(2 * memory)
-		b.Prune()
-		assert.Equal(t, "lanes", len(b.lanes), 1)
-	})
-}
-
-func TestLargeMessagesToTwoSlowMembersHardlyDelayAThird(t *testing.T) {
+func TestLargeExchangesWithTwoSlowMembersHardlyDelayAThird(t *testing.T) {
 	withBudget(t, func(t *testing.T, b *Budget) {
 		began := time.Now()
 		for to := range 3 {
-			defer acquire(t, b, value(to, Message)).End()
+			defer acquire(t, b, value(to, Exchange)).End()
 		}
 		assert.AtMost(t, "wait", time.Since(began), 350*ms)
 
 		first := value(0, Bulk)
 		first.IsUrgent = true
-		defer b.Enqueue(first).End()
+		defer b.enqueue(first).End()
 		assert.Equal(t, "a write beside its first copy to a slow member", isAdmitted(b, value(3, Bulk)), true)
 	})
 }
@@ -286,7 +258,7 @@ func TestLateStreamsToOneMemberDoNotTakeTurns(t *testing.T) {
 	withBudget(t, func(t *testing.T, b *Budget) {
 		sendValue(t, b, 0, time.Second)
 		for range 3 {
-			assert.Equal(t, "admitted", isAdmitted(b, Transmission{To: member(0), Class: Message, Bytes: 20_000, IsStream: true}), true)
+			assert.Equal(t, "admitted", isAdmitted(b, Transmission{To: member(0), Class: Exchange, Bytes: 20_000, IsStream: true}), true)
 		}
 	})
 }

@@ -11,7 +11,7 @@ const settleTime = 2 * time.Second
 
 // NoteLateness records how long after its time the node got to some task.
 func (b *Budget) NoteLateness(late time.Duration) {
-	if late <= b.target {
+	if late <= b.trips.target {
 		return
 	}
 	b.mu.Lock()

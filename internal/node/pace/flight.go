@@ -9,27 +9,23 @@ import (
 // do nothing on a nil one.
 type Flight struct {
 	budget   *Budget
-	lane     *lane
 	what     Transmission
-	admitted chan struct{} // nil if it did not have to wait
+	admitted chan struct{} // is closed when it may leave; nil if it did not have to wait
 
 	// The mutex of the budget guards the rest.
 	place
-	stage  stage
-	number uint64
-	// company and laneCompany are the bytes that were on their way when it was admitted, with its own.
-	company, laneCompany int
-	isToSlow             bool // its member was a slow one
-	departed             time.Time
-	allowed              time.Duration // until it stops taking room, so that a dead member does not block the others
-	hasEnded             bool
+	stage    stage
+	number   uint64
+	company  int // the bytes that were on their way when it was admitted, with its own
+	departed time.Time
+	allowed  time.Duration // until it stops taking room, so that a dead member does not block the others
+	hasEnded bool
 }
 
 type stage uint8
 
 const (
-	waitingForLane stage = iota
-	waitingForNode
+	waiting stage = iota
 	flying
 	landed // it has ended or is overdue
 )
@@ -46,12 +42,6 @@ const (
 	firstSegments = 14 << 10
 )
 
-// HasToWait reports whether there was no room for the flight when it was enqueued.
-func (f *Flight) HasToWait() bool { return f.admitted != nil }
-
-// Admitted returns a channel that is closed when a flight that has to wait may leave.
-func (f *Flight) Admitted() <-chan struct{} { return f.admitted }
-
 // Opened notes that the stream of a flight is open, and that its bytes begin to leave.
 func (f *Flight) Opened() {
 	if f == nil || !f.what.IsStream {
@@ -66,10 +56,10 @@ func (f *Flight) Opened() {
 	case b.window.isCautious(now):
 	case f.what.Class >= Bulk:
 		transfer = min(transfer, firstPatience)
-	case !f.lane.isSlow: // messages to other members wait only until this one is late
+	default: // Exchanges with other members wait only until this one is late.
 		transfer = f.slowStart()
 	}
-	f.allow(b.trips.RetryAfter(f.what.To)+b.target+transfer, now)
+	f.allow(b.trips.RetryAfter(f.what.To)+b.trips.target+transfer, now)
 	b.admitWaiters(now)
 }
 
@@ -88,7 +78,7 @@ func (f *Flight) allow(d time.Duration, now time.Time) {
 
 // waitingSince returns when the flight left, or when the queue ahead of it last moved.
 func (f *Flight) waitingSince() time.Time {
-	return f.lane.window.waitingSince(f.number, f.budget.window.waitingSince(f.number, f.departed))
+	return f.budget.window.waitingSince(f.number, f.departed)
 }
 
 // Patience returns how much longer to wait for an answer, after a pause has passed without one. It is zero unless the
@@ -123,12 +113,8 @@ func (f *Flight) Progressed() {
 }
 
 func (f *Flight) noteAnswer(now time.Time) {
-	if !f.what.IsStream {
-		f.lane.heard = now
-	}
 	if !f.what.IsRepeat {
 		f.budget.window.noteAnswer(f.number, now)
-		f.lane.window.noteAnswer(f.number, now)
 	}
 }
 
@@ -139,28 +125,19 @@ func (f *Flight) Answered() {
 		delay := now.Sub(f.departed) - base
 		switch f.noteAnswer(now); {
 		case f.what.IsRepeat && !f.what.IsStream: // the answer may be that to an earlier copy
-		case delay > b.target+f.slowStart():
-			b.cutLane(f, now)
+		case delay > b.trips.target+f.slowStart():
 			b.noteLate(f, now)
 			if b.window.isCautious(now) { // the bytes do arrive, so the link is full and not broken
 				b.fullTill = now.Add(settleTime + delay)
 			}
 		default:
-			b.notePrompt(f, growthAfter(base, delay, b.target, f.what.IsStream), now)
+			b.notePrompt(f, growthAfter(base, delay, b.trips.target, f.what.IsStream), now)
 		}
 	})
 }
 
 // Unanswered ends a flight whose answer has not come in time.
-func (f *Flight) Unanswered() {
-	f.end(func(b *Budget, now time.Time) {
-		// If datagrams do get through and several in a row have not, a queue has overflowed. A connection loses none.
-		if f.lane.isSlow && now.Sub(f.lane.heard) < settleTime || b.grace > 0 {
-			b.cutLane(f, now)
-		}
-		b.noteLate(f, now)
-	})
-}
+func (f *Flight) Unanswered() { f.end(func(b *Budget, now time.Time) { b.noteLate(f, now) }) }
 
 // End ends a flight without a conclusion about the link. It does nothing if the flight has ended before.
 func (f *Flight) End() { f.end(func(*Budget, time.Time) {}) }
@@ -179,6 +156,5 @@ func (f *Flight) end(conclude func(*Budget, time.Time)) {
 	f.hasEnded = true
 	b.land(f, now)
 	conclude(b, now)
-	b.advance(f.lane)
 	b.admitWaiters(now)
 }

@@ -13,6 +13,7 @@ import (
 type RoundTrips struct {
 	shortest, longest time.Duration // bounds of RetryAfter
 	slow              time.Duration // no path is that long
+	target            time.Duration // the delay that a queue may add before an answer is late
 	started           time.Time
 
 	mu         sync.Mutex
@@ -51,6 +52,8 @@ func (m micros) duration() time.Duration { return time.Duration(m) * time.Micros
 
 const (
 	epochLength = 10 * time.Second
+	// minTarget is a delay that the scheduler alone may cause.
+	minTarget = 20 * time.Millisecond
 	// maxBackoff is by what factor one late answer may raise the time until a repeat.
 	maxBackoff = 4
 	// fewEstimates is the number of estimates up to which none is compacted.
@@ -64,7 +67,8 @@ const (
 func NewRoundTrips(roundTrip time.Duration) *RoundTrips {
 	return &RoundTrips{
 		shortest: max(roundTrip/8, time.Millisecond), longest: 8 * max(roundTrip, time.Millisecond),
-		slow: max(roundTrip*4/5, minTarget), started: time.Now(), members: make(map[swim.Addr]estimate),
+		slow: max(roundTrip*4/5, minTarget), target: max(roundTrip/5, minTarget),
+		started: time.Now(), members: make(map[swim.Addr]estimate),
 		resting: make(map[uint32]micros), seed: maphash.MakeSeed(),
 	}
 }

@@ -7,14 +7,12 @@ type Class uint8
 
 // The classes, the most urgent first.
 const (
-	// MessageRepeat is for further copies of small messages and requests.
-	MessageRepeat Class = iota
-	// SmallMessage is for the first copies of these, and for the questions whether an answer is ready.
-	SmallMessage
-	// Message is for large messages and requests, and for other exchanges with a single member.
-	Message
+	// Exchange is for repairs, handovers and other calls to a single member.
+	Exchange Class = iota
 	// Bulk is for map writes and broadcasts, which go to all members.
 	Bulk
+	// bulkToSlow takes the place of Bulk for a member whose latest flight was late, so that it does not hold up the others.
+	bulkToSlow
 	// BulkRepeat is for further copies of these. Members that have died must not hold up the others.
 	BulkRepeat
 	numClasses
@@ -22,12 +20,10 @@ const (
 
 // A Transmission describes what is about to be sent.
 type Transmission struct {
-	To    swim.ID
-	Class Class
-	Bytes int
-	// AnswerBytes is how large the answer may be.
-	AnswerBytes int
-	IsStream    bool
+	To       swim.ID
+	Class    Class
+	Bytes    int
+	IsStream bool
 	// IsRepeat says that an earlier copy was not answered. If this one is late too, that is no news.
 	IsRepeat bool
 	// IsUrgent puts it ahead of the others that wait in its class.
@@ -52,13 +48,4 @@ func (t Transmission) load() load {
 		return load{t.Bytes + streamCost, 1}
 	}
 	return load{t.Bytes + datagramCost, 0}
-}
-
-// bothWays returns the bytes that a transmission and its answer take in the lane of their member. A stream counts as one
-// datagram, because TCP adapts it to the path.
-func (t Transmission) bothWays() int {
-	if t.IsStream {
-		return streamCost
-	}
-	return max(t.Bytes, t.AnswerBytes) + datagramCost
 }

@@ -2,7 +2,7 @@ package pace
 
 import "time"
 
-// A window is how many bytes may be on their way, to one member or to all. It follows the delay of answers, not their
+// A window is how many bytes may be on their way to all members. It follows the delay of answers, not their
 // loss: a queue in front of a narrow link delays the node's probes long before it overflows.
 type window struct {
 	size int

@@ -30,6 +30,7 @@ type Checker struct {
 	monitor  *reach.Monitor
 	evidence evidence
 	budget   *pace.Budget
+	streams  *link.Streams
 	turn     pace.Deferral // of the next round
 	resumes  swim.Instant  // when a round that was put off is considered again
 
@@ -68,7 +69,7 @@ func NewChecker(cfg Config) *Checker {
 	p := &Checker{
 		env: env, core: core, problems: cfg.Problems, bound: cfg.Bound, onlyTCP: cfg.OnlyTCP,
 		monitor: reach.NewMonitor(memory), self: core.Self(), budget: cfg.Client.Budget(), turn: cfg.Client.Budget().NewDeferral(),
-		evidence: evidence{core: core, holdsStreams: cfg.HoldsStreams},
+		evidence: evidence{core: core, holdsStreams: cfg.HoldsStreams}, streams: cfg.Client.Streams(),
 	}
 	if cfg.Loop.Wire().Foreign() {
 		return p
@@ -299,7 +300,8 @@ func (p *Checker) mayBeOurDelay(results []reach.Trial, found block) bool {
 		return slices.ContainsFunc(results, func(t reach.Trial) bool { return slices.Contains(t.Outcomes[:], o) })
 	}
 	isBusy := !p.budget.IsCalm() && found == noBlock
-	return isBusy && has(reach.Silent) || (isBusy || p.budget.IsLinkFull()) && has(reach.Unanswered)
+	isFull := p.budget.IsLinkFull() || p.streams.IsCrowded()
+	return isBusy && has(reach.Silent) || (isBusy || isFull) && has(reach.Unanswered)
 }
 
 // candidates returns a few active members at random, and then those that may answer if none is active. All

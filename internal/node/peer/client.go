@@ -40,6 +40,7 @@ type Client struct {
 	streams   *link.Streams
 	trips     *pace.RoundTrips
 	budget    *pace.Budget
+	repeats   *pace.Repeats
 	pending   *pending
 	buffer    []byte // memory of send
 	onlyTCP   bool   // datagrams travel over connections
@@ -58,12 +59,12 @@ func NewClient(cfg Config) *Client {
 	l := cfg.Loop
 	roundTrip := l.Core().Config().RoundTrip
 	trips := pace.NewRoundTrips(roundTrip)
-	budget := pace.NewBudget(trips, roundTrip)
+	budget := pace.NewBudget(trips)
 	if cfg.OnlyTCP {
 		budget.OverConnections()
 	}
 	return &Client{
-		trips: trips, budget: budget,
+		trips: trips, budget: budget, repeats: pace.NewRepeats(trips),
 		env: l.Env, core: l.Core(), wire: l.Wire(), receive: l.Receive,
 		datagrams: cfg.Datagrams, streams: cfg.Streams, onlyTCP: cfg.OnlyTCP, pending: newPending(),
 	}
@@ -78,7 +79,13 @@ func (r *Client) Streams() *link.Streams { return r.streams }
 // RoundTrips returns the node's estimates of how long members take to answer.
 func (r *Client) RoundTrips() *pace.RoundTrips { return r.trips }
 
-// Budget returns the node's limit on dials, repeats and bulk data.
+// Repeats returns the node's limit on further copies of messages.
+func (r *Client) Repeats() *pace.Repeats { return r.repeats }
+
+// OnlyTCP reports whether datagrams travel over connections.
+func (r *Client) OnlyTCP() bool { return r.onlyTCP }
+
+// Budget returns the node's limit on replication.
 func (r *Client) Budget() *pace.Budget { return r.budget }
 
 // Expect returns the number of a new request to a member. Its replies go to the channel until Forget is called, and are

@@ -96,7 +96,7 @@ func (f *Features) ask(ctx context.Context, to swim.ID) (feature.Set, error) {
 // askByStream passes the answer of a stream to the request with a number.
 func (f *Features) askByStream(ctx context.Context, to swim.ID, question []byte, number uint64) {
 	r := f.requests
-	flight, err := r.budget.Acquire(ctx, pace.Transmission{To: to, Class: pace.MessageRepeat, IsStream: true, IsRepeat: true})
+	flight, err := r.budget.Acquire(ctx, pace.Transmission{To: to, Class: pace.Exchange, IsStream: true, IsRepeat: true, IsUrgent: true})
 	if err != nil {
 		return // the question has ended
 	}

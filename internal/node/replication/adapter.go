@@ -203,7 +203,7 @@ func (c *Adapter) stream(ctx context.Context, to swim.ID, call rpc.StreamCall) (
 	}
 	question := link.Question{
 		Head: link.AppendMessage(nil, link.KindCall, r.self.ID, to), Payload: call.Body,
-		Opening: call.Timeout, Silence: call.Timeout, AnswerSize: call.AnswerSize, Flight: call.Flight,
+		Opening: call.Timeout, Silence: call.Timeout, AnswerSize: call.AnswerSize, Flight: call.Flight, HasData: true,
 	}
 	err = c.requests.Streams().Ask(ctx, to, question, func(m link.Message) error {
 		result = m.Body

@@ -269,7 +269,7 @@ func (a attempt) transmission(bytes int, isStream bool) pace.Transmission {
 	t := pace.Transmission{To: a.to, Class: pace.Bulk, Bytes: bytes, IsStream: isStream, IsRepeat: a.isRepeat, IsUrgent: a.isFirstCopy}
 	switch {
 	case !a.isBulk:
-		t.Class = pace.Message
+		t.Class = pace.Exchange
 	case a.isRepeat:
 		t.Class = pace.BulkRepeat
 	}

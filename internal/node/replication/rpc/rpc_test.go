@@ -52,7 +52,7 @@ func (n *network) start(t *testing.T) *Endpoint {
 	for i := range n.couriers {
 		trips := pace.NewRoundTrips(roundTrip)
 		n.couriers[i] = New(Config{
-			RoundTrips: trips, Budget: pace.NewBudget(trips, roundTrip),
+			RoundTrips: trips, Budget: pace.NewBudget(trips),
 			Room: room, RoundTrip: roundTrip, Go: func(f func()) { go f() },
 			Relay:    func(swim.ID) (swim.ID, bool) { return member(2), true },
 			Handle:   func(_ swim.ID, question []byte) ([]byte, error) { time.Sleep(n.work); return reversed(question), nil },
@@ -221,7 +221,7 @@ func FuzzDatagrams(f *testing.F) {
 		}
 		trips := pace.NewRoundTrips(roundTrip)
 		c := New(Config{
-			RoundTrips: trips, Budget: pace.NewBudget(trips, roundTrip),
+			RoundTrips: trips, Budget: pace.NewBudget(trips),
 			Room: room, RoundTrip: roundTrip, Go: serving.Go, Datagram: check,
 			Handle:   func(swim.ID, []byte) ([]byte, error) { return make([]byte, 5000), nil },
 			Features: func(context.Context, swim.ID) (feature.Set, error) { return 0, nil },

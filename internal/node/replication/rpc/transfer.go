@@ -41,7 +41,7 @@ func (c *Endpoint) datagrams(ctx context.Context, a attempt) ([]byte, error) {
 	defer c.pieces.close(id)
 	for window := firstWindow; !t.isAnswered || len(t.result.data) < t.total; {
 		before := t.position()
-		if err := c.sendBurst(ctx, t, min(window, max(c.cfg.Budget.WindowTo(t.to)/t.room, 2)), replies); err != nil {
+		if err := c.sendBurst(ctx, t, min(window, max(c.cfg.Budget.Window()/t.room, 2)), replies); err != nil {
 			return nil, err
 		}
 		window = min(2*((t.position()-before)/t.stride+1), maxWindow)
@@ -99,11 +99,7 @@ func (c *Endpoint) send(ctx context.Context, a attempt, pieces []piece, replies 
 	for _, p := range pieces {
 		bytes += pieceHead + len(p.data)
 	}
-	what := a.transmission(bytes, false)
-	if pieces[0].kind == pieceFetch {
-		what.AnswerBytes = amplification * bytes
-	}
-	flight, err := c.cfg.Budget.Acquire(ctx, what)
+	flight, err := c.cfg.Budget.Acquire(ctx, a.transmission(bytes, false))
 	if err != nil || a.isRepeat && len(replies) > 0 {
 		flight.End()
 		return nil, err

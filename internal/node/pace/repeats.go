@@ -1,0 +1,86 @@
+package pace
+
+import (
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// Repeats is a retry budget: it limits how many further copies of messages go to each member. First copies are not
+// limited, so their answers always show when a path has recovered.
+//
+// Each repeat is a debt, which answers pay off. At the limit, the repeats to a member therefore double with each round
+// trip while its answers are prompt, halve while they are late, and trickle while there are none.
+type Repeats struct {
+	trips *RoundTrips
+
+	mu       sync.Mutex
+	accounts map[swim.Addr]account // of the members that have needed a repeat lately
+}
+
+type account struct {
+	debt     float64   // in repeats
+	repeated time.Time // when the latest repeat was allowed
+	heard    time.Time // when the member last answered in a datagram
+}
+
+const (
+	maxDebt = 16
+	// A prompt and a late answer pay for so many repeats.
+	promptWorth, lateWorth = 2, 0.5
+	// trickle is the least time between two repeats beyond the limit.
+	trickle = time.Second / 5
+)
+
+// NewRepeats returns a budget without debts.
+func NewRepeats(trips *RoundTrips) *Repeats {
+	return &Repeats{trips: trips, accounts: make(map[swim.Addr]account)}
+}
+
+// Allow reports whether a repeat may leave now, and counts it if so.
+func (r *Repeats) Allow(to swim.ID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	a := r.accounts[to.Addr()]
+	if a.debt+1 > maxDebt && time.Since(a.repeated) < max(r.trips.RetryAfter(to), trickle) {
+		return false
+	}
+	a.debt, a.repeated = min(a.debt+1, maxDebt), time.Now()
+	r.accounts[to.Addr()] = a
+	return true
+}
+
+// Answered notes the answer of a member, which came some time after the latest datagram of its message.
+func (r *Repeats) Answered(from swim.ID, took time.Duration, byStream bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	a, ok := r.accounts[from.Addr()]
+	if !ok {
+		return
+	}
+	worth := lateWorth
+	if byStream || took <= r.trips.base(from)+r.trips.target {
+		worth = promptWorth
+	}
+	a.debt = max(a.debt-worth, 0)
+	if !byStream {
+		a.heard = time.Now()
+	}
+	r.accounts[from.Addr()] = a
+}
+
+// AnswersDatagrams reports whether a member that has needed repeats has answered a datagram within the last second.
+func (r *Repeats) AnswersDatagrams(member swim.ID) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return time.Since(r.accounts[member.Addr()].heard) < time.Second
+}
+
+// Prune forgets the members that have needed no repeat lately. It is called now and then.
+func (r *Repeats) Prune() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.accounts, func(_ swim.Addr, a account) bool { return time.Since(a.repeated) > memory })
+}
