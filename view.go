@@ -51,6 +51,16 @@ func (v *view) find(at swim.Addr) (Member, bool) {
 	return v.pages[p][i], true
 }
 
+// zoneOf returns the zone of a member of the core. It reports false if the tags of that member are not in the view yet.
+func (v *view) zoneOf(record swim.Member[ID]) (zone string, isKnown bool) {
+	m, _ := v.find(record.ID.Addr())
+	if m.ID != record.ID || m.metadata == "" {
+		return "", record.Metadata == 0
+	}
+	zone, _ = m.Tag("zone")
+	return zone, true
+}
+
 // search returns the place of the member at an address, or the place where it belongs.
 func (v *view) search(at swim.Addr) (page, index int, found bool) {
 	// The page is the last one that starts at or before the address.

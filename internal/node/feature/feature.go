@@ -40,10 +40,15 @@ const (
 	Acknowledgements Set = 1 << 8
 	// Relays says that it passes on the writes and broadcasts of others, see package tree.
 	Relays Set = 1 << 9
+	// Zones says that it takes batches that are to be relayed only within its zone.
+	Zones Set = 1 << 10
+	// Pipelining says that it takes broadcasts that were sent before earlier ones were confirmed.
+	Pipelining Set = 1 << 11
 )
 
 // Ours are the features of this version.
-const Ours = Announces | Calls | KeptStreams | Deadlines | Topics | Trials | HeldStreams | KeyAdoption | Acknowledgements | Relays
+const Ours = Announces | Calls | KeptStreams | Deadlines | Topics | Trials | HeldStreams | KeyAdoption | Acknowledgements | Relays |
+	Zones | Pipelining
 
 // Has reports whether s has all features of another set.
 func (s Set) Has(all Set) bool { return s&all == all }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/metadata"
@@ -26,6 +27,7 @@ type Adapter struct {
 	features *peer.Features
 	spreader *tree.Relay
 	shape    tree.Shape
+	zoneOf   tree.ZoneFunc
 	refusal  func() error
 	shared   *metadata.Store // for members of release 0.2
 
@@ -54,7 +56,8 @@ type roster struct {
 	view   func() *tree.View
 }
 
-// rosterLife is how long a roster is kept. A node that needs none after joining gets its memory back.
+// rosterLife is how long a roster is kept. A node that needs none after joining gets its memory back, and the relays notice
+// a member whose zone has changed.
 const rosterLife = 5 * time.Second
 
 // An AdapterConfig configures an adapter.
@@ -70,6 +73,8 @@ type AdapterConfig struct {
 	// Take is like Handle for a parcel that was relayed. It reports whether to confirm it.
 	Take  func(self swim.ID, parcel []byte) bool
 	Shape tree.Shape
+	// ZoneOf returns the zone of a member, which may be this one. It does not wait.
+	ZoneOf tree.ZoneFunc
 }
 
 // NewAdapter returns an adapter for the maps and the broadcasts of a node.
@@ -78,11 +83,11 @@ func NewAdapter(cfg AdapterConfig) *Adapter {
 	keySpace := cfg.Client.Datagrams().MaxOverhead() - cfg.Client.Datagrams().Overhead()
 	protocol := cfg.Loop.Core().Config()
 	c := &Adapter{loop: cfg.Loop, requests: cfg.Client, refusal: cfg.Refusal, shared: cfg.Metadata, period: protocol.Period}
-	c.features, c.shape = cfg.Features, cfg.Shape
+	c.features, c.shape, c.zoneOf = cfg.Features, cfg.Shape, cfg.ZoneOf
 	c.spreader = c.newRelay(cfg.Take)
 	c.expiry = time.AfterFunc(rosterLife, c.MembersChanged)
 	c.endpoint = rpc.New(rpc.Config{
-		Features: cfg.Features.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: cfg.Handle,
+		Features: cfg.Features.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: c.countingLoad(cfg.Handle),
 		Go:   cfg.Loop.Go, // the loop calls it
 		Room: max(protocol.MaxPacket-keySpace-link.MaxHeader, rpc.MinRoom), RoundTrip: protocol.RoundTrip,
 		RoundTrips: cfg.Client.RoundTrips(), Budget: cfg.Client.Budget(),
@@ -117,6 +122,19 @@ func (c *Adapter) Window() int { return c.requests.Budget().Window() }
 // RetryAfter implements [Cluster].
 func (c *Adapter) RetryAfter(id swim.ID) time.Duration { return c.requests.RoundTrips().RetryAfter(id) }
 
+// LastArrival implements [Cluster].
+func (c *Adapter) LastArrival() time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.newcomers) == 0 {
+		return time.Time{}
+	}
+	return c.newcomers[len(c.newcomers)-1].since
+}
+
+// Pipelines implements [Cluster].
+func (c *Adapter) Pipelines(id swim.ID) bool { return c.features.Has(id, feature.Pipelining) }
+
 // AppendNewcomers implements [Cluster].
 func (c *Adapter) AppendNewcomers(b []byte) []byte {
 	c.mu.Lock()
@@ -146,7 +164,7 @@ func (c *Adapter) current() *roster {
 		return r
 	}
 	r = &roster{}
-	r.view = sync.OnceValue(func() *tree.View { return tree.NewView(r.self.ID, r.others, c.shape) })
+	r.view = sync.OnceValue(func() *tree.View { return c.newView(r) })
 	c.loop.DoIfOpen(func() {
 		if made := c.roster.Load(); made != nil {
 			r = made

@@ -14,9 +14,44 @@ import (
 func (c *Adapter) newRelay(take func(self swim.ID, parcel []byte) bool) *tree.Relay {
 	return tree.New(tree.Config{
 		View: func() *tree.View { return c.current().view() }, Call: c.callRelay, Take: take, IsOlder: c.CannotRelay,
-		BatchSize:  func() int { return min(max(c.Window(), minBatch), 4*minBatch) },
-		HasBacklog: c.requests.Budget().HasBacklog, Go: c.Go, Period: c.period,
+		IgnoresZones: func(id swim.ID) bool { return c.features.Lacks(id, feature.Zones) },
+		BatchSize:    func() int { return min(max(c.Window(), minBatch), 4*minBatch) },
+		HasBacklog:   c.requests.Budget().HasBacklog, Go: c.Go, Period: c.period,
 	})
+}
+
+// newView returns the trees of a roster. If the tags of a member are still on their way, the roster is soon replaced.
+func (c *Adapter) newView(r *roster) *tree.View {
+	isComplete := true
+	view := tree.NewView(r.self, r.others, func(m swim.Member[swim.ID]) (string, bool) {
+		zone, isKnown := c.zoneOf(m)
+		isComplete = isComplete && isKnown
+		return zone, isKnown && c.features.Ours().Has(feature.Zones)
+	}, c.shape)
+	if !isComplete {
+		c.expiry.Reset(min(c.period/5, rosterLife))
+	}
+	return view
+}
+
+// ChooseDirect implements [Cluster]. Over connections each direct call could cost a handshake, and a full link needs the
+// help of the relays under any load.
+func (c *Adapter) ChooseDirect(view *tree.View) bool {
+	if view.Others() > c.shape.MaxLight || c.requests.OnlyTCP() || c.requests.Budget().IsLinkFull() || !c.spreader.IsLight() {
+		return false
+	}
+	c.spreader.NoteDirect()
+	return true
+}
+
+// countingLoad returns a handler of calls that also tells the relay of the batches that other members send directly.
+func (c *Adapter) countingLoad(handle func(swim.ID, []byte) ([]byte, error)) func(swim.ID, []byte) ([]byte, error) {
+	return func(from swim.ID, question []byte) ([]byte, error) {
+		if hasItems(question) {
+			c.spreader.NoteDirect()
+		}
+		return handle(from, question)
+	}
 }
 
 // Tree implements [Cluster].
@@ -33,12 +68,16 @@ func (c *Adapter) Relay() *tree.Relay { return c.spreader }
 // CannotRelay implements [Cluster].
 func (c *Adapter) CannotRelay(id swim.ID) bool { return c.features.Lacks(id, feature.Relays) }
 
-func (c *Adapter) callRelay(ctx context.Context, to swim.ID, question []byte, stalled func()) ([]byte, error) {
+func (c *Adapter) callRelay(ctx context.Context, to swim.ID, question []byte, isInZone bool, stalled func()) ([]byte, error) {
+	kind, needed := forRelay, feature.Relays
+	if isInZone {
+		kind, needed = forRelayInZone, feature.Relays|feature.Zones
+	}
 	// If the member does not say what it can do, a third one may still reach it. An older one refuses the call.
 	if theirs, err := c.features.Of(ctx, to); err != nil {
 		stalled()
-	} else if !theirs.Has(feature.Relays) {
+	} else if !theirs.Has(needed) {
 		return nil, rpc.ErrOlder
 	}
-	return c.Call(rpc.WhenStalled(rpc.AsBulk(ctx, false), stalled), to, append([]byte{forRelay}, question...), 0)
+	return c.Call(rpc.WhenStalled(rpc.AsBulk(ctx, false), stalled), to, append([]byte{kind}, question...), 0)
 }

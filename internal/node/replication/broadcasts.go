@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"maps"
 	"math"
 	"slices"
@@ -59,6 +60,8 @@ const (
 	maxSenders     = 1 << 18
 )
 
+var errOvertaken = errors.New("earlier broadcasts have not arrived yet")
+
 // NewBroadcasts returns the part.
 func NewBroadcasts(cluster Cluster, cfg BroadcastsConfig) *Broadcasts {
 	return &Broadcasts{
@@ -102,7 +105,8 @@ func readOffer(b []byte) (o offer, ok bool) {
 	return o, o.after <= math.MaxInt64
 }
 
-func (b *Broadcasts) answer(question []byte) ([]byte, error) {
+// answer takes the items of a question. One that was sent ahead may have overtaken earlier items, and is then refused.
+func (b *Broadcasts) answer(question []byte, isAhead bool) ([]byte, error) {
 	o, ok := readOffer(question)
 	if !ok {
 		return nil, errMalformed
@@ -113,6 +117,9 @@ func (b *Broadcasts) answer(question []byte) ([]byte, error) {
 	at, isKnown := b.senders[o.sender]
 	if !isKnown && len(b.senders) >= maxSenders {
 		return nil, swim.ErrFull
+	}
+	if isAhead && (!isKnown || o.after > at.number) {
+		return nil, errOvertaken
 	}
 	if o.after > at.number && deliver != nil { // without the topic, nothing is lost
 		b.missed.Add(min(o.detail, o.after-at.number))

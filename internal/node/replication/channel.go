@@ -36,10 +36,10 @@ func (b *Broadcasts) newChannel(topic string) *channel {
 }
 
 func (c *channel) add(item []byte) error {
-	err := c.out.offer(item)
+	err := c.out.offer(item, len(item))
 	if errors.Is(err, swim.ErrFull) {
 		c.out.update()
-		err = c.out.offer(item)
+		err = c.out.offer(item, len(item))
 	}
 	if errors.Is(err, swim.ErrFull) {
 		return fmt.Errorf("%w: %d broadcasts have not reached every member yet", err, c.out.limit)
@@ -48,6 +48,9 @@ func (c *channel) add(item []byte) error {
 }
 
 func (c *channel) send(ctx context.Context, to swim.ID, next batch[[]byte]) (receipt, error) {
+	if next.isAhead && !c.out.cluster.Pipelines(to) {
+		return receipt{}, rpc.ErrOlder
+	}
 	taken, err := c.call(ctx, to, next)
 	switch {
 	case errors.Is(err, rpc.ErrOlder) && c.topic != "":
@@ -63,7 +66,7 @@ func (c *channel) send(ctx context.Context, to swim.ID, next batch[[]byte]) (rec
 
 // call returns how many items of a batch the member has taken, or need not take.
 func (c *channel) call(ctx context.Context, to swim.ID, next batch[[]byte]) (int, error) {
-	started, err := c.starts.of(ctx, to)
+	started, err := c.startOf(ctx, to, next)
 	if err != nil {
 		return 0, err
 	}
@@ -75,6 +78,9 @@ func (c *channel) call(ctx context.Context, to swim.ID, next batch[[]byte]) (int
 		first++
 	}
 	question, count := c.encode(next.items[first:], next.after+uint64(first), next.missed, next.size)
+	if next.isAhead {
+		question[0] = forBroadcastsAhead
+	}
 	answer, err := c.out.cluster.Call(rpc.AsBulk(ctx, next.isFirstCopy), to, question, 4)
 	if err != nil {
 		return 0, err
@@ -84,6 +90,15 @@ func (c *channel) call(ctx context.Context, to swim.ID, next batch[[]byte]) (int
 	}
 	c.awaitNewcomers(ctx, answer[4:])
 	return first + int(binary.BigEndian.Uint32(answer)), nil
+}
+
+// startOf returns when a member started, or the zero time if that was before all items of a batch. The member need not be
+// asked if we knew it before these were added.
+func (c *channel) startOf(ctx context.Context, id swim.ID, next batch[[]byte]) (time.Time, error) {
+	if next.missed == 0 && len(next.items) > 0 && c.out.cluster.LastArrival().Before(next.items[0].added) {
+		return time.Time{}, nil
+	}
+	return c.starts.of(ctx, id)
 }
 
 // pack returns a parcel. It has the form of a question, with the newest generation that we know in place of missed.

@@ -109,6 +109,9 @@ const (
 // maxWrites is how many writes wait for a slow member. Beyond that it catches up by a repair.
 const maxWrites = 1 << 16
 
+// recordOverhead is about how many bytes the record of an entry has beside its map, key and value.
+const recordOverhead = 32
+
 // NewMaps returns the part, which owns the store from now on. [Maps.Run] has to run.
 func NewMaps(cluster Cluster, store *replica.Store, cfg MapsConfig) *Maps {
 	m := &Maps{
@@ -177,7 +180,7 @@ func (m *Maps) Write(name, k string, value []byte) (err error) {
 		if e.IsMerged() {
 			m.unconfirmed.add(keyOf(e), e.Own())
 		}
-		m.out.add(keyOf(e)) // under the number of the write
+		m.out.add(keyOf(e), len(e.Map)+len(e.Key)+len(e.Value)+recordOverhead) // under the number of the write
 	})
 	return err
 }
@@ -185,7 +188,7 @@ func (m *Maps) Write(name, k string, value []byte) (err error) {
 func (m *Maps) send(ctx context.Context, to swim.ID, next batch[key]) (receipt, error) {
 	question, count, merged := m.put(next)
 	answer, flags, err := m.call(rpc.AsBulk(ctx, next.isFirstCopy), to, question)
-	if errors.Is(err, rpc.ErrOlder) {
+	if errors.Is(err, rpc.ErrOlder) && !next.isAhead {
 		return receipt{taken: m.gossip(next), unsafe: true}, nil
 	}
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/replication/tree"
-	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -35,6 +34,7 @@ type outbox[T any] struct {
 
 	mu        sync.Mutex
 	items     []item[T] // never changed, so batches share them
+	bytes     uint64    // the size of all items that were ever added
 	dropped   uint64    // the number before the first item
 	droppedAt time.Time // when that item was added
 	cursors   map[swim.Addr]*cursor
@@ -49,8 +49,9 @@ type outbox[T any] struct {
 }
 
 type item[T any] struct {
-	value T
-	added time.Time
+	value  T
+	added  time.Time
+	offset uint64 // the size of all earlier items
 }
 
 // A cursor is how far the member at an address has come. The next process there goes on from it.
@@ -59,7 +60,8 @@ type cursor struct {
 	from   uint64    // this identity keeps the items after this one,
 	taken  uint64    // up to this one
 	silent time.Time // since when it has not answered; zero if it does
-	cancel func()    // ends the goroutine that sends; nil if there is none
+	// sending has the goroutines that send to the member. It is nil if there is none.
+	sending *sending
 
 	unrelayed uint64 // the items up to this one went to the relays before we knew the member
 	isOlder   bool   // the relays do not serve it
@@ -79,6 +81,8 @@ type batch[T any] struct {
 	missedAt    time.Time // when the latest of these was added
 	size        int       // bytes at which to add no further item
 	isFirstCopy bool      // no member has its last items yet, and this one is to get them first
+	// isAhead says that the member has not confirmed the items before these, which it may therefore get later or never.
+	isAhead bool
 }
 
 // A receipt says what became of a batch.
@@ -94,6 +98,11 @@ const (
 	roundsInPeriod = 50
 	longestRound   = 100 * time.Millisecond
 	timeForMember  = 200 * time.Microsecond
+	// freePauses is how much of these pauses an outbox may skip after it was idle, so that only a load is batched.
+	freePauses = 100 * time.Millisecond
+	// smallBatch is the size up to which a batch is expected to fit into one datagram, in bytes.
+	smallBatch   = 1100
+	itemOverhead = 4
 	// bytesInRound bounds the memory for the batches of all members together, as far as minBatch allows.
 	bytesInRound, minBatch = 16 << 20, 16 << 10
 )
@@ -101,9 +110,9 @@ const (
 // silenceTimeout returns for how long a member may not answer before items are dropped without it.
 func silenceTimeout(period time.Duration) time.Duration { return 30 * max(period, time.Second) }
 
-// offer appends an item, unless the node refuses it, or there is no room without dropping one that a member
+// offer appends an item of some bytes, unless the node refuses it, or there is no room without dropping one that a member
 // still needs.
-func (o *outbox[T]) offer(value T) error {
+func (o *outbox[T]) offer(value T, size int) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if err := o.cluster.Refusal(); err != nil { // with the mutex, so that a handover misses no item
@@ -115,22 +124,23 @@ func (o *outbox[T]) offer(value T) error {
 	if len(o.items)-o.withRelays() >= o.limit {
 		return swim.ErrFull
 	}
-	o.append(value)
+	o.append(value, size)
 	return nil
 }
 
 // add appends an item, at the limit in place of the oldest one.
-func (o *outbox[T]) add(value T) {
+func (o *outbox[T]) add(value T, size int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if len(o.items) >= o.limit {
 		o.drop()
 	}
-	o.append(value)
+	o.append(value, size)
 }
 
-func (o *outbox[T]) append(value T) {
-	o.items = append(o.items, item[T]{value, time.Now()})
+func (o *outbox[T]) append(value T, size int) {
+	o.items = append(o.items, item[T]{value, time.Now(), o.bytes})
+	o.bytes += uint64(size) + itemOverhead
 	o.wake()
 }
 
@@ -152,6 +162,11 @@ func (o *outbox[T]) wake() {
 
 func (o *outbox[T]) last() uint64 { return o.dropped + uint64(len(o.items)) }
 
+// isSmallAfter reports whether there are items after a number, and together they make a small batch.
+func (o *outbox[T]) isSmallAfter(number uint64) bool {
+	return o.dropped <= number && number < o.last() && o.bytes-o.items[number-o.dropped].offset <= smallBatch
+}
+
 func (o *outbox[T]) drop() {
 	o.dropped, o.droppedAt, o.items = o.dropped+1, o.items[0].added, o.items[1:]
 	if o.slowest < o.dropped {
@@ -161,6 +176,7 @@ func (o *outbox[T]) drop() {
 
 // run makes rounds until the outbox is empty.
 func (o *outbox[T]) run(ctx context.Context) {
+	var pausedTill time.Time // when the pauses of all rounds would end if none were skipped
 	for ctx.Err() == nil {
 		work, urgent := o.work.Next(), o.urgent.Next()
 		view := o.cluster.Tree()
@@ -168,7 +184,9 @@ func (o *outbox[T]) run(ctx context.Context) {
 		if more && o.spread(view) {
 			pause = max(pause, o.shortestPause())
 		}
-		if !more || sleep(ctx, pause, urgent) != nil {
+		owed := min(max(time.Until(pausedTill), 0), freePauses) + pause
+		pausedTill = time.Now().Add(owed)
+		if !more || sleep(ctx, owed-freePauses, urgent) != nil {
 			return
 		}
 		_ = sleep(ctx, o.period/5, work) // without work, a round looks for new members
@@ -188,6 +206,7 @@ func (o *outbox[T]) round(members Members, view *tree.View) (pause time.Duration
 		o.drop()
 	}
 	if !isIdle {
+		o.chooseWay()
 		pause = time.Duration(o.startAll()) * timeForMember
 	}
 	if len(o.items) == 0 {
@@ -210,7 +229,12 @@ func (o *outbox[T]) startAll() (count int) {
 	}
 	for _, c := range o.cursors {
 		switch {
-		case !c.member.Active() || c.taken >= o.last() || c.cancel != nil || !o.isDirect(c):
+		case !c.member.Active() || c.taken >= o.last() || !o.isDirect(c):
+		case c.sending != nil:
+			if o.maySendAhead(c) {
+				o.startAhead(c)
+				count++
+			}
 		case o.mustRefuteFirst(c):
 			c.noteSilence()
 		default:
@@ -228,8 +252,8 @@ func (o *outbox[T]) follow(members Members) {
 		o.cursors = make(map[swim.Addr]*cursor)
 	}
 	maps.DeleteFunc(o.cursors, func(at swim.Addr, c *cursor) bool {
-		if c.cancel != nil && !members.IsActive(c.member.ID) {
-			c.cancel()
+		if c.sending != nil && !members.IsActive(c.member.ID) {
+			c.sending.cancel()
 		}
 		_, isKnown := members[at]
 		return !isKnown
@@ -260,87 +284,6 @@ func (o *outbox[T]) follow(members Members) {
 	}
 }
 
-// start sends a member the items up to the present last one. The mutex is held.
-func (o *outbox[T]) start(c *cursor) {
-	to, goal := c.member.ID, o.last()
-	ctx, cancel := context.WithCancel(context.Background())
-	c.cancel = cancel
-	o.cluster.Go(func(node context.Context) {
-		defer context.AfterFunc(node, cancel)()
-		defer o.stop(c)
-		for delay := time.Duration(0); sleep(ctx, delay, nil) == nil; {
-			b := o.batchFor(c)
-			if b.after-b.missed >= goal {
-				return
-			}
-			r, err := o.send(ctx, to, b)
-			if o.note(c, to, b, r, err); len(b.items) == 0 {
-				return // it only said what the member has missed
-			}
-			if r.taken > 0 {
-				delay = 0
-			} else {
-				delay = min(2*delay+time.Millisecond, o.period/2)
-			}
-		}
-	})
-}
-
-func (o *outbox[T]) stop(c *cursor) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	c.cancel()
-	o.resign(c)
-	if c.cancel = nil; c.taken < o.last() {
-		o.work.Notify()
-	}
-}
-
-// resign lets another cursor become the leader, if this one is. The mutex is held.
-func (o *outbox[T]) resign(c *cursor) {
-	if o.leader == c {
-		o.leader = nil
-	}
-}
-
-func (o *outbox[T]) batchFor(c *cursor) batch[T] {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	after := max(c.taken, o.dropped)
-	size := min(max(min(bytesInRound/(1+len(o.cursors)), o.cluster.Window()), minBatch), replica.BatchSize)
-	if (o.leader == nil || o.leader.taken < o.safe) && c.taken >= o.safe && c.taken < o.last() && c.silent.IsZero() {
-		o.leader = c
-	}
-	return batch[T]{o.items[after-o.dropped:], after, after - c.taken, o.droppedAt, size, o.leader == c}
-}
-
-// note moves a cursor by the result of a batch.
-func (o *outbox[T]) note(c *cursor, to swim.ID, b batch[T], r receipt, err error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.resign(c)
-	if err != nil {
-		c.noteSilence()
-		return
-	}
-	c.taken, c.silent, c.isOlder = max(c.taken, b.after+uint64(r.taken)), time.Time{}, o.cluster.CannotRelay(c.member.ID)
-	switch {
-	case r.unsafe || c.member.ID != to:
-		c.from = c.taken
-	case b.missed > 0:
-		c.from = b.after
-	}
-	o.noteKept(c, r.partial || c.taken > b.after+uint64(r.taken))
-	o.progress.Notify()
-}
-
-// noteKept makes the items safe that a member has taken, if it has all that were not. The mutex is held.
-func (o *outbox[T]) noteKept(c *cursor, isPartial bool) {
-	if c.from <= o.safe && !isPartial {
-		o.safe = max(o.safe, c.taken)
-	}
-}
-
 // progressIfUnsent returns nil if all items have reached another member, and otherwise a channel that is closed when that
 // may have changed.
 func (o *outbox[T]) progressIfUnsent() <-chan struct{} {
@@ -356,7 +299,7 @@ func (o *outbox[T]) isBehind(id swim.ID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	c := o.cursors[id.Addr()]
-	return c != nil && c.member.ID == id && c.cancel != nil && c.silent.IsZero() && o.dropped <= c.taken && c.taken < o.last() &&
+	return c != nil && c.member.ID == id && c.sending != nil && c.silent.IsZero() && o.dropped <= c.taken && c.taken < o.last() &&
 		time.Since(o.items[c.taken-o.dropped].added) > 2*o.cluster.RetryAfter(id)
 }
 

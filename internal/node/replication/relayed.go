@@ -18,6 +18,7 @@ type relayed struct {
 	judged  uint64     // the relays will do no more for the items up to this one
 	parcels []parcel   // of the items between these two, in order
 	bytes   int        // of the parcels
+	wanted  uint64     // a round has chosen the relays for the items up to this one
 }
 
 // A parcel is a batch that the relays have.
@@ -34,6 +35,17 @@ const (
 	// firstCopies is to how many members urgent items also go directly. The relays confirm only when all have them.
 	firstCopies = 2
 )
+
+// chooseWay decides how the new items travel in a large cluster. Under a light load we send a small batch to all members
+// ourselves, which saves the hops. It must include the items that the relays have not confirmed, because a cursor moves
+// only in order. The mutex is held.
+func (o *outbox[T]) chooseWay() {
+	r := &o.relayed
+	if r.view != nil && r.sent < o.last() && o.isSmallAfter(max(r.judged, o.dropped)) && o.cluster.ChooseDirect(r.view) {
+		*r = relayed{view: r.view, sent: o.last(), judged: o.last()}
+	}
+	r.wanted = o.last()
+}
 
 // spread hands the new items to the relays, as far as these have room, and reports whether there were any.
 func (o *outbox[T]) spread(view *tree.View) (hasSent bool) {
@@ -55,7 +67,7 @@ func (o *outbox[T]) spread(view *tree.View) (hasSent bool) {
 func (o *outbox[T]) nextParcel() batch[T] {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.relayed.bytes >= maxRelayedBytes || len(o.relayed.parcels) >= maxRelayedParcels {
+	if o.relayed.sent >= o.relayed.wanted || o.relayed.bytes >= maxRelayedBytes || len(o.relayed.parcels) >= maxRelayedParcels {
 		return batch[T]{}
 	}
 	after := max(o.relayed.sent, o.dropped)
@@ -99,7 +111,7 @@ const manyNewcomers = 16
 func (o *outbox[T]) rewind() {
 	count, first := 0, o.last()
 	for _, c := range o.cursors {
-		if after := max(c.taken, o.dropped); c.member.Active() && c.cancel == nil && after < c.unrelayed {
+		if after := max(c.taken, o.dropped); c.member.Active() && c.sending == nil && after < c.unrelayed {
 			count, first = count+1, min(first, after)
 		}
 	}
@@ -110,7 +122,7 @@ func (o *outbox[T]) rewind() {
 		c.unrelayed = min(c.unrelayed, first)
 	}
 	first = min(first, o.relayed.judged)
-	o.relayed = relayed{view: o.relayed.view, sent: first, judged: first}
+	o.relayed = relayed{view: o.relayed.view, sent: first, judged: first, wanted: o.last()}
 	o.work.Notify()
 }
 
@@ -133,16 +145,17 @@ func (o *outbox[T]) sendFirstCopies() {
 	if o.relayed.view == nil || o.hurried <= o.safe {
 		return
 	}
-	count := 0
+	var chosen []*cursor
 	for id := range o.relayed.view.Nearby() {
 		c := o.cursors[id.Addr()]
-		if c == nil || !c.member.Active() || !c.silent.IsZero() {
+		if c == nil || slices.Contains(chosen, c) || !c.member.Active() || !c.silent.IsZero() {
 			continue
 		}
-		if c.taken < o.hurried && c.cancel == nil {
+		if c.taken < o.hurried && c.sending == nil {
 			o.start(c)
 		}
-		if count++; count == firstCopies {
+		chosen = append(chosen, c)
+		if len(chosen) == firstCopies {
 			return
 		}
 	}

@@ -23,7 +23,9 @@ func newRelayedPair(t *testing.T) *relayedPair {
 	p.startOther(nil)
 	p.relay = tree.New(tree.Config{
 		View: p.Tree, IsOlder: p.CannotRelay, BatchSize: p.Window, HasBacklog: func() bool { return false }, Go: p.Go, Period: time.Second,
-		Call: func(context.Context, swim.ID, []byte, func()) ([]byte, error) { return nil, errors.New("no answer") },
+		Call: func(context.Context, swim.ID, []byte, bool, func()) ([]byte, error) {
+			return nil, errors.New("no answer")
+		},
 	})
 	return p
 }
@@ -32,7 +34,13 @@ func (p *relayedPair) Relay() *tree.Relay { return p.relay }
 
 func (p *relayedPair) Tree() *tree.View {
 	self, _ := swim.NewID(netip.MustParseAddrPort("192.0.2.2:7946"), 1)
-	return tree.NewView(self, p.Members(), tree.DefaultShape)
+	return tree.NewView(swim.Member[swim.ID]{ID: self}, p.Members(), oneZone, tree.DefaultShape)
+}
+
+func oneZone(swim.Member[swim.ID]) (string, bool) { return "", true }
+
+func (p *relayedPair) ChooseDirect(*tree.View) bool {
+	return false
 }
 
 func (p *relayedPair) setState(state swim.State) {

@@ -1,7 +1,7 @@
 // Package replication brings the writes and broadcasts of a member to all others, and knows when they have
 // arrived.
 //
-// In a large cluster the relays of package tree carry the data. Otherwise, and for the members that they miss,
+// In a large cluster under load, the relays of package tree carry the data. Otherwise, and for the members that they miss,
 // the writer sends to each member itself, in batches, and repeats a batch until it is confirmed. Gossip
 // could not do that: it carries a few packets a second, and nobody learns what it has lost. It is used
 // only for members of release 0.2. [Maps] and [Broadcasts] have an outbox each, and run beside the goroutine
@@ -9,11 +9,13 @@
 package replication
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/replication/tree"
+	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -28,12 +30,19 @@ type Cluster interface {
 	Tree() *tree.View
 	// Relay returns the relay of the node. It does not wait.
 	Relay() *tree.Relay
+	// ChooseDirect reports whether a large cluster is to get a small batch from us instead of from the relays, and
+	// counts the batch if so. It does not wait.
+	ChooseDirect(*tree.View) bool
+	// Pipelines reports whether a member is known to take broadcasts ahead of a confirmation. It does not wait.
+	Pipelines(swim.ID) bool
 	// CannotRelay reports whether a member is known to be of a release without relays. It does not wait.
 	CannotRelay(swim.ID) bool
 	// Window returns how many bytes the node may have on their way. It does not wait.
 	Window() int
 	// RetryAfter returns after how long the answer of a member is late. It does not wait.
 	RetryAfter(swim.ID) time.Duration
+	// LastArrival returns when a member last became active here. It does not wait.
+	LastArrival() time.Time
 	// AppendNewcomers appends the members that have just become active here. It does not wait.
 	AppendNewcomers([]byte) []byte
 	// KnowsNewcomers reports whether we have heard of those of another member.
@@ -97,6 +106,8 @@ const (
 	forBroadcasts
 	forUptime
 	forRelay
+	forRelayInZone
+	forBroadcastsAhead
 )
 
 var errMalformed = errors.New("malformed call")
@@ -107,14 +118,22 @@ func Answer(m *Maps, b *Broadcasts, from swim.ID, question []byte) ([]byte, erro
 	case len(question) == 0:
 	case question[0] == forMaps:
 		return m.answer(from, question[1:])
-	case question[0] == forBroadcasts:
-		return b.answer(question[1:])
+	case question[0] == forBroadcasts || question[0] == forBroadcastsAhead:
+		return b.answer(question[1:], question[0] == forBroadcastsAhead)
 	case question[0] == forUptime:
 		return b.starts.answer(), nil
-	case question[0] == forRelay:
-		return b.cluster.Relay().Answer(question[1:])
+	case question[0] == forRelay || question[0] == forRelayInZone:
+		return b.cluster.Relay().Answer(question[1:], question[0] == forRelayInZone)
 	}
 	return nil, errMalformed
+}
+
+// hasItems reports whether a question hands over writes or broadcasts directly.
+func hasItems(question []byte) bool {
+	if len(question) > 1+8 && question[0] == forMaps {
+		return bytes.HasPrefix(question[1+8:], replica.Put())
+	}
+	return len(question) > 0 && (question[0] == forBroadcasts || question[0] == forBroadcastsAhead)
 }
 
 // Take takes a parcel that was relayed, and reports whether to confirm it. A parcel is never empty.

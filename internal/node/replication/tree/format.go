@@ -13,7 +13,8 @@ import (
 //	answer    1 if the member is overloaded, else 0 | a list with a report for each number
 //	report    state u8 | if it is done: [count u32 | (position u64 | parcel u16) … | position u64 …]
 //
-// The batch has the last of the numbers. A report has the gaps, and then all members of the arc if their sum differs.
+// Whether the arc is one of a zone is not part of the question, but of the kind of the call. The batch has the last
+// of the numbers. A report has the gaps, and then all members of the arc if their sum differs.
 
 var errMalformed = errors.New("malformed relay call")
 
@@ -63,7 +64,7 @@ func readQuestion(b []byte) (q question, err error) {
 	if len(b) <= arcSize {
 		return q, errMalformed
 	}
-	q.arc = arc{readPosition(b), readPosition(b[8:]), readPosition(b[16:])}
+	q.arc = arc{readPosition(b), readPosition(b[8:]), readPosition(b[16:]), false}
 	for parcel := range replica.Items(b[arcSize:]) {
 		if len(parcel) == 0 || len(q.parcels) == maxParcels {
 			return q, errMalformed

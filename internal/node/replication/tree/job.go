@@ -9,9 +9,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A job is some parcels that we have to bring to a span of members. The mutex of the relay guards it.
+// A job is some parcels that we have to bring to other members. The mutex of the relay guards it.
 type job struct {
-	view    *View
 	parcels [][]byte
 	size    int // of the parcels, with their bookkeeping
 	// isBulky says that a parcel takes seconds on a narrow link, so a delay is no reason to send it another way.
@@ -28,8 +27,8 @@ const (
 	maxGaps = 1 << 12
 )
 
-func newJob(view *View, parcels [][]byte) *job {
-	j := &job{view: view, parcels: parcels}
+func newJob(parcels [][]byte) *job {
+	j := &job{parcels: parcels}
 	for _, parcel := range parcels {
 		j.size += parcelCost + len(parcel)
 		j.isBulky = j.isBulky || len(parcel) > bulkySize
@@ -57,16 +56,22 @@ func (j *job) release() {
 // A task is the share of a job for which one other member, the head, is responsible.
 type task struct {
 	job   *job
+	ring  *ring // to which the next two refer
 	span  span
 	head  int
 	since time.Time
 }
 
-func (t task) arc() arc { return t.job.view.arcOf(t.span) }
+func (t task) arc() arc { return t.ring.arcOf(t.span) }
+
+// part returns a task for other members of the same job and ring.
+func (t task) part(members span, head int) task {
+	return task{t.job, t.ring, members, head, time.Now()}
+}
 
 // abandon ends a task without confirming any of its members.
 func (t task) abandon() {
-	for member := range t.job.view.positions(t.span) {
+	for member := range t.ring.positions(t.span) {
 		t.job.addGap(member, allParcels)
 	}
 	t.job.release()
@@ -83,7 +88,7 @@ type batch struct {
 func (b *batch) settle(r report) {
 	if r.members != nil {
 		slices.Sort(r.members)
-		for member := range b.tasks[0].job.view.positions(b.tasks[0].span) {
+		for member := range b.tasks[0].ring.positions(b.tasks[0].span) {
 			if _, isKnown := slices.BinarySearch(r.members, member); !isKnown {
 				r.gaps = append(r.gaps, gap{member, allParcels})
 			}
@@ -112,7 +117,7 @@ type record struct {
 }
 
 // reportOn returns the report on a batch for an arc.
-func reportOn(view *View, a arc, gaps map[gap]struct{}) []byte {
+func reportOn(view *ring, a arc, gaps map[gap]struct{}) []byte {
 	r, s := report{state: done, gaps: slices.Collect(maps.Keys(gaps))}, view.spanOf(a)
 	if view.arcOf(s).sum != a.sum {
 		r.members = slices.Collect(view.positions(s))

@@ -26,7 +26,7 @@ type link struct {
 // enqueue adds a task to the link of its head. The mutex is held.
 func (r *Relay) enqueue(t task) {
 	t.job.open++
-	to := t.job.view.nodes[t.head].id
+	to := t.ring.nodes[t.head].id
 	if r.cfg.IsOlder(to) {
 		t.abandon()
 		return
@@ -40,7 +40,8 @@ func (r *Relay) enqueue(t task) {
 		r.links[to] = l
 		r.cfg.Go(func(ctx context.Context) { r.serve(ctx, l) })
 	}
-	if l.queue = append(l.queue, t); len(l.queue) == 1 || l.hasFullBatch() {
+	l.queue = append(l.queue, t)
+	if len(l.queue) == 1 || r.mustNotWait(l) {
 		loop.Signal(l.wake)
 	}
 	if !r.isSupervising {
@@ -78,7 +79,7 @@ func (r *Relay) next(l *link) (q question, wait time.Duration) {
 	now, due := time.Now(), l.nextPoll
 	hasBatch := len(l.queue) > 0 && len(l.open) < maxAsked && l.untaken() == nil
 	switch {
-	case hasBatch && l.hasFullBatch():
+	case hasBatch && r.mustNotWait(l):
 		due = now
 	case hasBatch:
 		due = l.nextBatch
@@ -98,6 +99,9 @@ func (r *Relay) next(l *link) (q question, wait time.Duration) {
 	}
 	return l.question(), 0
 }
+
+// mustNotWait reports whether the next batch of a link gains nothing by waiting for more parcels.
+func (r *Relay) mustNotWait(l *link) bool { return r.load.isLight() || l.hasFullBatch() }
 
 // fullBatch is from how many bytes on a batch gains nothing by waiting for more parcels. Reports come back with the answers
 // to batches, so waiting would also limit the rate of a fast sender.
@@ -156,7 +160,7 @@ func (r *Relay) call(ctx context.Context, l *link, q question) {
 	r.mu.Lock()
 	l.cancel = cancel
 	r.mu.Unlock()
-	answer, err := r.cfg.Call(ctx, l.to, q.append(nil), func() {
+	answer, err := r.cfg.Call(ctx, l.to, q.append(nil), q.arc.isInZone, func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		l.isSilent = l.isSilent || !slices.ContainsFunc(l.open, func(b *batch) bool { return b.tasks[0].job.isBulky })
@@ -165,6 +169,10 @@ func (r *Relay) call(ctx context.Context, l *link, q question) {
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if err != nil && q.arc.isInZone && r.cfg.IgnoresZones(l.to) && !r.cfg.IsOlder(l.to) { // We have only just learnt that.
+		r.relieve(l, func(t task) bool { return t.arc().isInZone })
+		return
+	}
 	if l.isSilent = err != nil || malformed != nil; l.isSilent {
 		l.nextPoll = time.Now().Add(longestPoll * r.interval)
 		if r.cfg.IsOlder(l.to) {

@@ -14,12 +14,15 @@ import (
 // A Config connects a relay to its node. All functions are called concurrently, and only the first three may wait.
 type Config struct {
 	View func() *View
-	// Call returns the result of [Relay.Answer] at a member. It calls stalled as soon as one way there has failed.
-	Call func(ctx context.Context, to swim.ID, question []byte, stalled func()) ([]byte, error)
+	// Call returns the result of [Relay.Answer] at a member. isInZone says that the question has a batch for members of
+	// that member's zone. It calls stalled as soon as one way there has failed.
+	Call func(ctx context.Context, to swim.ID, question []byte, isInZone bool, stalled func()) ([]byte, error)
 	// Take takes the parcel of another member, and reports whether to confirm it. self is our identity.
 	Take func(self swim.ID, parcel []byte) bool
 	// IsOlder reports whether a member is known to be of a release that does not relay.
 	IsOlder func(swim.ID) bool
+	// IgnoresZones reports whether a member is known to be of a release that cannot relay within its zone.
+	IgnoresZones func(swim.ID) bool
 	// BatchSize returns how many bytes a call should have at most.
 	BatchSize func() int
 	// HasBacklog reports whether data waits for our own link.
@@ -34,7 +37,7 @@ type Config struct {
 // only while it has parcels.
 type Relay struct {
 	cfg      Config
-	interval time.Duration // between two batches for a member
+	interval time.Duration // between two batches for a member under load
 	patience time.Duration // for a member that is slow or silent
 
 	mu            sync.Mutex
@@ -43,6 +46,7 @@ type Relay struct {
 	records       map[uint64]*record    // by the numbers of their batches
 	reviewed      *View                 // with which the links were last reviewed
 	swept         time.Time
+	load          load
 	bytes         int // of the records and their jobs
 	isSupervising bool
 	isOverloaded  bool
@@ -69,7 +73,7 @@ func New(cfg Config) *Relay {
 // Spread sends a parcel to the other members of a view, and keeps it. It calls notify, which must not wait, when the
 // delivery is done.
 func (r *Relay) Spread(view *View, parcel []byte, notify func()) *Delivery {
-	d, j := &Delivery{view: view}, newJob(view, [][]byte{parcel})
+	d, j := &Delivery{view: view}, newJob([][]byte{parcel})
 	j.finish = func(gaps map[gap]struct{}) {
 		d.gaps = gaps
 		d.isDone.Store(true)
@@ -77,7 +81,7 @@ func (r *Relay) Spread(view *View, parcel []byte, notify func()) *Delivery {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.begin(j, view.others())
+	r.begin(view, task{j, view.ownZone, view.ownZone.others(), view.ownZone.self, time.Now()}, view.otherZones)
 	return d
 }
 
@@ -88,9 +92,11 @@ func (r *Relay) IsOverloaded() bool {
 	return r.isOverloaded
 }
 
-// Answer answers the call of another member, and keeps its bytes. It does not wait for other members.
-func (r *Relay) Answer(body []byte) ([]byte, error) {
+// Answer answers the call of another member, and keeps its bytes. It does not wait for other members. isInZone is
+// as in [Config].Call.
+func (r *Relay) Answer(body []byte, isInZone bool) ([]byte, error) {
 	q, err := readQuestion(body)
+	q.arc.isInZone = isInZone
 	if err == nil && len(q.parcels) > 0 {
 		err = r.accept(q)
 	}
@@ -119,8 +125,9 @@ func (r *Relay) Answer(body []byte) ([]byte, error) {
 // accept takes the parcels of a batch, and passes them on unless it has done so before.
 func (r *Relay) accept(q question) error {
 	view := r.cfg.View()
-	self, members, j := view.nodes[view.self], view.spanOf(q.arc), newJob(view, q.parcels)
-	if !view.contains(members, view.self) {
+	ring := view.ringOf(q.arc)
+	self, members, j := ring.nodes[ring.self], ring.spanOf(q.arc), newJob(q.parcels)
+	if !ring.contains(members, ring.self) {
 		return errMisplaced
 	}
 	for i, parcel := range q.parcels {
@@ -144,10 +151,10 @@ func (r *Relay) accept(q question) error {
 	}
 	r.records[number], r.bytes = result, r.bytes+recordCost+j.size
 	j.finish = func(gaps map[gap]struct{}) {
-		result.report = reportOn(view, q.arc, gaps)
+		result.report = reportOn(ring, q.arc, gaps)
 		r.bytes += len(result.report) - j.size
 	}
-	r.begin(j, members)
+	r.begin(view, task{j, ring, members, ring.self, time.Now()}, nil)
 	return nil
 }
 
@@ -173,50 +180,4 @@ func (r *Relay) sweep(now time.Time) {
 	if len(r.records) == 0 {
 		r.records = nil // a Go map never shrinks
 	}
-}
-
-// begin divides a job among our neighbours. From here on, the mutex is held.
-func (r *Relay) begin(j *job, members span) {
-	if len(r.links) > 0 && j.view != r.reviewed { // or the job would overtake those that wait for a failed head
-		r.reviewAll(j.view)
-	}
-	j.open++
-	r.passOn(task{j, members, j.view.self, time.Now()})
-	j.release()
-}
-
-// passOn does what the head of a task would do for the other members of its span.
-func (r *Relay) passOn(t task) {
-	view := t.job.view
-	for head, part := range view.divide(t.span, t.head) {
-		next, to := task{t.job, part, head, time.Now()}, &view.nodes[head]
-		switch {
-		case !view.contains(part, head):
-			r.passOn(next)
-		case to.isSuspect || r.cfg.IsOlder(to.id) || next.since.Before(r.avoided[to.id]):
-			r.bypass(next)
-		default:
-			r.enqueue(next)
-		}
-	}
-}
-
-// bypass replaces a task by one for its head alone, and others for the members behind it.
-func (r *Relay) bypass(t task) {
-	r.enqueue(task{t.job, span{t.head, 1}, t.head, t.since})
-	r.passOn(t)
-}
-
-// avoid relieves a member of relaying for a while, and reports whether we can afford that.
-func (r *Relay) avoid(id swim.ID) bool {
-	now := time.Now()
-	maps.DeleteFunc(r.avoided, func(_ swim.ID, until time.Time) bool { return now.After(until) })
-	if _, isAvoided := r.avoided[id]; !isAvoided && len(r.avoided) >= maxAvoided {
-		return false
-	}
-	if r.avoided == nil {
-		r.avoided = make(map[swim.ID]time.Time)
-	}
-	r.avoided[id] = now.Add(10 * r.patience)
-	return true
 }

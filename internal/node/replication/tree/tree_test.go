@@ -32,15 +32,29 @@ func idOf(i int) swim.ID {
 	return id
 }
 
-// viewOf returns the view of a member that knows some of the first members.
+// viewOf returns the view of a member that knows some of the first members, which are all in one zone.
 func viewOf(self, size int, knows func() bool) *View {
+	return viewWithZones(self, size, knows, inZones(1))
+}
+
+// inZones deals the members out to some zones in turn.
+func inZones(count int) ZoneFunc {
+	return func(m swim.Member[swim.ID]) (string, bool) { return fmt.Sprint(indexOf(m.ID) % count), true }
+}
+
+func indexOf(id swim.ID) int {
+	ip := id.Addr().AddrPort().Addr().As4()
+	return int(ip[2])<<8 | int(ip[3])
+}
+
+func viewWithZones(self, size int, knows func() bool, zoneOf ZoneFunc) *View {
 	others := make(map[swim.Addr]swim.Member[swim.ID])
 	for i := range size {
 		if i != self && knows() {
 			others[idOf(i).Addr()] = swim.Member[swim.ID]{ID: idOf(i), State: swim.Alive}
 		}
 	}
-	return NewView(idOf(self), others, DefaultShape)
+	return NewView(swim.Member[swim.ID]{ID: idOf(self)}, others, zoneOf, DefaultShape)
 }
 
 func always() bool { return true }
@@ -55,24 +69,28 @@ type member struct {
 	*Relay
 	view            *View
 	isDead, isOlder bool
+	ignoresZones    bool // it is of release 0.4
 	refuses         string
 	delay           time.Duration // of the calls to it
 
-	calls int // that it has made
-	got   map[string]int
+	calls     int       // that it has made
+	batchesTo []swim.ID // the receivers of those that had parcels
+	called    map[swim.ID]bool
+	got       map[string]int
 }
 
 func newCluster(t testing.TB, size int, knows func() bool) *cluster {
 	c := &cluster{members: make(map[swim.ID]*member)}
 	for i := range size {
-		m := &member{view: viewOf(i, size, knows), delay: time.Millisecond, got: make(map[string]int)}
+		m := &member{view: viewOf(i, size, knows), delay: time.Millisecond, got: make(map[string]int), called: make(map[swim.ID]bool)}
 		c.members[idOf(i)] = m
 		m.Relay = New(Config{
 			View: func() *View { return m.view }, IsOlder: func(id swim.ID) bool { return c.members[id].isOlder },
 			BatchSize: func() int { return 16 << 10 }, HasBacklog: func() bool { return false },
 			Go: func(f func(context.Context)) { go f(t.Context()) }, Period: time.Second,
-			Call: func(ctx context.Context, to swim.ID, question []byte, _ func()) ([]byte, error) {
-				return c.call(ctx, m, c.members[to], question)
+			IgnoresZones: func(id swim.ID) bool { return c.members[id].ignoresZones && m.hasCalled(c, id) },
+			Call: func(ctx context.Context, to swim.ID, question []byte, isInZone bool, _ func()) ([]byte, error) {
+				return c.call(ctx, m, to, question, isInZone)
 			},
 			Take: func(_ swim.ID, parcel []byte) bool {
 				c.mu.Lock()
@@ -87,19 +105,33 @@ func newCluster(t testing.TB, size int, knows func() bool) *cluster {
 	return c
 }
 
-func (c *cluster) call(ctx context.Context, from, to *member, question []byte) ([]byte, error) {
+func (c *cluster) call(ctx context.Context, from *member, id swim.ID, question []byte, isInZone bool) ([]byte, error) {
+	q, _ := readQuestion(question)
+	to := c.members[id]
+	isRefused := isInZone && to.ignoresZones
 	c.mu.Lock()
 	from.calls++
+	from.called[id] = true
+	if len(q.parcels) > 0 && !isRefused {
+		from.batchesTo = append(from.batchesTo, id)
+	}
 	c.mu.Unlock()
 	select {
 	case <-time.After(to.delay):
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if to.isDead {
+	if to.isDead || isRefused {
 		return nil, errors.New("no answer")
 	}
-	return to.Answer(question)
+	return to.Answer(question, isInZone)
+}
+
+// hasCalled reports whether a member has had the chance to learn what another one can do.
+func (m *member) hasCalled(c *cluster, id swim.ID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return m.called[id]
 }
 
 // spread lets each of the first members send its number, a few milliseconds after the one before.
@@ -179,13 +211,22 @@ func TestParcelsOfManyMembersShareCallsAndArriveOnce(t *testing.T) {
 }
 
 func TestOnlyMembersThatHaveAParcelAreConfirmed(t *testing.T) {
-	for seed := range uint64(10) {
+	for seed := range uint64(30) {
 		synctest.Test(t, func(t *testing.T) {
 			const size, origins = 80, 10
 			random, ignorance := rand.New(rand.NewPCG(seed, 0)), float64(seed%2)/20
 			c := newCluster(t, size, func() bool { return random.Float64() >= ignorance })
+			if seed >= 10 {
+				c.dealZones(func() bool { return random.Float64() >= ignorance }, func(m swim.Member[swim.ID]) (string, bool) {
+					if random.Float64() < ignorance { // The tag is late, or has changed.
+						return "0", random.IntN(2) == 0
+					}
+					return inZones(3)(m)
+				})
+			}
 			for i := origins; i < size; i++ {
 				m := c.members[idOf(i)]
+				m.ignoresZones = seed >= 20 && random.IntN(2) == 0
 				m.isDead, m.isOlder, m.refuses = random.IntN(20) == 0, random.IntN(10) == 0, fmt.Sprint(random.IntN(50))
 			}
 			all := c.spread(origins)
@@ -233,7 +274,7 @@ func TestRelayRefusesBatchesBeyondItsLimit(t *testing.T) {
 }
 
 func FuzzCalls(f *testing.F) {
-	f.Add(question{[]uint64{1, 2}, arc{0, 1<<64 - 1, 0}, [][]byte{[]byte("parcel")}}.append(nil))
+	f.Add(question{[]uint64{1, 2}, arc{last: 1<<64 - 1}, [][]byte{[]byte("parcel")}}.append(nil))
 	f.Add(report{done, []gap{{1, 2}}, []position{3}}.bytes())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if r, ok := readReport(b); ok {
@@ -241,7 +282,7 @@ func FuzzCalls(f *testing.F) {
 			assert.Equal(t, "report", again, r)
 		}
 		readAnswer(b, 1)
-		if answer, err := newCluster(t, 3, always).root().Answer(b); err == nil {
+		if answer, err := newCluster(t, 3, always).root().Answer(b, len(b)%2 == 0); err == nil {
 			_, _, err = readAnswer(answer, int(b[0]))
 			assert.Must(t, err)
 		}

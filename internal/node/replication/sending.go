@@ -1,0 +1,151 @@
+package replication
+
+import (
+	"context"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/replica"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file sends the items of an outbox directly to one member, and takes its confirmations.
+
+// A sending is the goroutines that send to one member. Each is responsible for the items that were added between the
+// start of the one before it and its own start, and they end in that order. The mutex of the outbox guards it.
+type sending struct {
+	ctx    context.Context
+	cancel func()
+	goal   uint64        // the last item for which one of the goroutines is responsible
+	done   chan struct{} // is closed when the latest of them has ended
+}
+
+// start sends a member the items up to the present last one. The mutex is held.
+func (o *outbox[T]) start(c *cursor) {
+	c.sending = &sending{}
+	c.sending.ctx, c.sending.cancel = context.WithCancel(context.Background())
+	o.launch(c, func(context.Context, swim.ID) {})
+}
+
+// maySendAhead reports whether a member is to get new items although it has not confirmed the earlier ones. Waiting would
+// cost up to a round trip. That is worth a further packet, unless the confirmation is late: a slow member must not cause
+// more work. The mutex is held.
+func (o *outbox[T]) maySendAhead(c *cursor) bool {
+	isForRelays := o.relayed.view != nil && o.relayed.judged < o.last()
+	if isForRelays || !o.isSmallAfter(c.sending.goal) || c.taken < o.dropped || !c.silent.IsZero() {
+		return false
+	}
+	return time.Since(o.items[c.taken-o.dropped].added) < o.cluster.RetryAfter(c.member.ID)
+}
+
+// startAhead is like start for a member whose earlier items are still on their way. It tries the new items once without
+// waiting for these, but takes the confirmations in order. The mutex is held.
+func (o *outbox[T]) startAhead(c *cursor) {
+	b := batch[T]{items: o.items[c.sending.goal-o.dropped:], after: c.sending.goal, size: minBatch, isAhead: true}
+	earlier := c.sending.done
+	o.launch(c, func(ctx context.Context, to swim.ID) {
+		ctx, cancel := context.WithTimeout(ctx, o.cluster.RetryAfter(to))
+		defer cancel()
+		r, err := o.send(ctx, to, b)
+		<-earlier
+		if err == nil {
+			o.note(c, to, b, r, nil)
+		}
+	})
+}
+
+// launch starts a goroutine that calls first, and then sends whatever the member lacks of the present items. The mutex
+// is held.
+func (o *outbox[T]) launch(c *cursor, first func(context.Context, swim.ID)) {
+	s, to, goal, done := c.sending, c.member.ID, o.last(), make(chan struct{})
+	s.goal, s.done = goal, done
+	o.cluster.Go(func(node context.Context) {
+		defer context.AfterFunc(node, s.cancel)()
+		defer o.stop(c, done)
+		first(s.ctx, to)
+		o.sendUpTo(s.ctx, c, to, goal)
+	})
+}
+
+// sendUpTo sends batches to a member until it has confirmed an item, or the context ends.
+func (o *outbox[T]) sendUpTo(ctx context.Context, c *cursor, to swim.ID, goal uint64) {
+	for delay := time.Duration(0); sleep(ctx, delay, nil) == nil; {
+		b := o.batchFor(c)
+		if b.after-b.missed >= goal {
+			return
+		}
+		r, err := o.send(ctx, to, b)
+		o.note(c, to, b, r, err)
+		switch {
+		case len(b.items) == 0:
+			return // It only said what the member has missed.
+		case r.taken > 0:
+			delay = 0
+		default:
+			delay = min(2*delay+time.Millisecond, o.period/2)
+		}
+	}
+}
+
+// stop ends the goroutine with a channel. After the latest one, the member is free for another start.
+func (o *outbox[T]) stop(c *cursor, done chan struct{}) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	close(done)
+	o.resign(c)
+	if c.sending.done != done {
+		return
+	}
+	c.sending.cancel()
+	c.sending = nil
+	if c.taken < o.last() {
+		o.work.Notify()
+	}
+}
+
+// resign lets another cursor become the leader, if this one is. The mutex is held.
+func (o *outbox[T]) resign(c *cursor) {
+	if o.leader == c {
+		o.leader = nil
+	}
+}
+
+func (o *outbox[T]) batchFor(c *cursor) batch[T] {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	after := max(c.taken, o.dropped)
+	size := min(max(min(bytesInRound/(1+len(o.cursors)), o.cluster.Window()), minBatch), replica.BatchSize)
+	if (o.leader == nil || o.leader.taken < o.safe) && c.taken >= o.safe && c.taken < o.last() && c.silent.IsZero() {
+		o.leader = c
+	}
+	return batch[T]{o.items[after-o.dropped:], after, after - c.taken, o.droppedAt, size, o.leader == c, false}
+}
+
+// note moves a cursor by the result of a batch.
+func (o *outbox[T]) note(c *cursor, to swim.ID, b batch[T], r receipt, err error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.resign(c)
+	if err != nil {
+		c.noteSilence()
+		return
+	}
+	if b.isAhead && c.taken < b.after {
+		return // The earlier items were given up, so this batch confirms nothing.
+	}
+	c.taken, c.silent, c.isOlder = max(c.taken, b.after+uint64(r.taken)), time.Time{}, o.cluster.CannotRelay(c.member.ID)
+	switch {
+	case r.unsafe || c.member.ID != to:
+		c.from = c.taken
+	case b.missed > 0:
+		c.from = b.after
+	}
+	o.noteKept(c, r.partial || c.taken > b.after+uint64(r.taken))
+	o.progress.Notify()
+}
+
+// noteKept makes the items safe that a member has taken, if it has all that were not. The mutex is held.
+func (o *outbox[T]) noteKept(c *cursor, isPartial bool) {
+	if c.from <= o.safe && !isPartial {
+		o.safe = max(o.safe, c.taken)
+	}
+}

@@ -1,0 +1,81 @@
+package tree
+
+import (
+	"maps"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file decides which members head the tasks of a job. The mutex of the relay is held in all of it.
+
+// begin divides a task of which we are the head among our neighbours, and hands the same job to some other zones.
+func (r *Relay) begin(view *View, ours task, otherZones []*ring) {
+	if len(r.links) > 0 && view != r.reviewed { // or the job would overtake those that wait for a failed head
+		r.reviewAll(view)
+	}
+	j := ours.job
+	r.load.add(len(j.parcels))
+	j.open++
+	r.passOn(ours)
+	for _, zone := range otherZones {
+		r.enter(j, zone, view.nodes[view.self].position)
+	}
+	j.release()
+}
+
+// enter hands a job to one member of another zone, which is responsible for that whole zone. It is the first suitable one
+// after our own position, so that the members of a zone share the writers of the others.
+func (r *Relay) enter(j *job, zone *ring, self position) {
+	size := len(zone.nodes)
+	first, _ := zone.search(self)
+	headedBy := func(i int) task { return task{j, zone, span{i % size, size}, i % size, time.Now()} }
+	for i := first; i < first+size; i++ {
+		if t := headedBy(i); r.maySend(t) {
+			r.enqueue(t)
+			return
+		}
+	}
+	r.bypass(headedBy(first))
+}
+
+// passOn does what the head of a task would do for the other members of its span.
+func (r *Relay) passOn(t task) {
+	for head, part := range t.ring.divide(t.span, t.head) {
+		switch next := t.part(part, head); {
+		case !t.ring.contains(part, head):
+			r.passOn(next)
+		case r.maySend(next):
+			r.enqueue(next)
+		default:
+			r.bypass(next)
+		}
+	}
+}
+
+// maySend reports whether the head of a task is able and likely to do it.
+func (r *Relay) maySend(t task) bool {
+	to := &t.ring.nodes[t.head]
+	isUnable := r.cfg.IsOlder(to.id) || t.ring.isZone && r.cfg.IgnoresZones(to.id)
+	return !isUnable && !to.isSuspect && !t.since.Before(r.avoided[to.id])
+}
+
+// bypass replaces a task by one for its head alone, and others for the members behind it.
+func (r *Relay) bypass(t task) {
+	r.enqueue(task{t.job, t.ring, span{t.head, 1}, t.head, t.since})
+	r.passOn(t)
+}
+
+// avoid relieves a member of relaying for a while, and reports whether we can afford that.
+func (r *Relay) avoid(id swim.ID) bool {
+	now := time.Now()
+	maps.DeleteFunc(r.avoided, func(_ swim.ID, until time.Time) bool { return now.After(until) })
+	if _, isAvoided := r.avoided[id]; !isAvoided && len(r.avoided) >= maxAvoided {
+		return false
+	}
+	if r.avoided == nil {
+		r.avoided = make(map[swim.ID]time.Time)
+	}
+	r.avoided[id] = now.Add(10 * r.patience)
+	return true
+}
