@@ -58,6 +58,10 @@ soak: ## Simulate fresh seeds for an hour, or HOURS, and enter that into the led
 headline: ## Compare the headline benchmarks with the latest release, on a quiet machine; takes about 10 minutes
 	go run ./internal/dev/headline
 
+.PHONY: everyday
+everyday: ## Print the table of everyday conditions beside the latest release, in virtual time; takes about 10 minutes
+	go run ./internal/dev/everyday
+
 .PHONY: balancers
 balancers: ## Measure services behind HAProxy and nginx, as root on a quiet machine; takes about 25 minutes
 	.ci/balancers

@@ -1,0 +1,98 @@
+package probe
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+var isPrinting = flag.Bool("print", false, "measure all conditions, and print each figure as a line of JSON instead of checking it")
+
+// A figure is one cell of the table. The command everyday decodes it into its type of the same name.
+type figure struct {
+	Title   string
+	Unit    string // empty for a count
+	Network string
+	Members int
+
+	Value float64
+	Limit float64 // what the network allows at best
+	Bound float64 // which Value must not exceed, or noBound
+}
+
+const noBound = -1
+
+func boundIf(applies bool, bound time.Duration) time.Duration {
+	if !applies {
+		return noBound
+	}
+	return bound
+}
+
+func (c *cluster) add(f figure) {
+	f.Network, f.Members = c.network.String(), len(c.members)
+	c.figures = append(c.figures, f)
+}
+
+func (c *cluster) addTime(title string, value, limit, bound time.Duration) {
+	inMillis := func(d time.Duration) float64 { return float64(d) / float64(ms) }
+	f := figure{Title: title, Unit: "ms", Value: inMillis(value), Limit: inMillis(limit), Bound: inMillis(bound)}
+	if bound == noBound {
+		f.Bound = noBound
+	}
+	c.add(f)
+}
+
+func percentile(all []time.Duration, p int) time.Duration {
+	return slices.Sorted(slices.Values(all))[len(all)*p/100]
+}
+
+// measure runs all workloads on one cluster, and prints or checks their figures.
+func measure(t *testing.T, n network, size int) {
+	t.Run(fmt.Sprintf("%d members, %v", size, n), func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			c := startCluster(t, n, size)
+			c.measureWrites()
+			c.measureRequests()
+			for _, f := range c.figures {
+				if *isPrinting {
+					json.NewEncoder(os.Stdout).Encode(f)
+				} else if f.Bound != noBound && f.Value > f.Bound {
+					t.Errorf("%s: %.1f %s, want at most %.1f", f.Title, f.Value, f.Unit, f.Bound)
+				}
+			}
+		})
+	})
+}
+
+// TestEverydayConditions checks the bounds for a sample of the conditions, or prints the figures of all.
+func TestEverydayConditions(t *testing.T) {
+	for _, size := range sizes {
+		for _, n := range networks {
+			if *isPrinting || isInSample(n, size) {
+				measure(t, n, size)
+			}
+		}
+	}
+}
+
+// isInSample chooses conditions that have bounds and take little real time.
+func isInSample(n network, size int) bool {
+	return size == 5 && !n.isTLS || size == 50 && n.isPlain() && (n.roundTrip == ms || n.roundTrip == 150*ms)
+}
+
+func TestEverydayConditionsOfALargeCluster(t *testing.T) {
+	skipUnlessLong(t)
+	measure(t, network{zones: 3, roundTrip: 100 * ms}, 200)
+}
+
+func skipUnlessLong(t *testing.T) {
+	if os.Getenv("SELKIE_LONG") == "" {
+		t.Skip("set SELKIE_LONG=1 to run it")
+	}
+}
