@@ -20,7 +20,10 @@ func metrics(t *testing.T, v *Version) names {
 	found := make(names)
 	c := NewCluster(t)
 	var flags []string
-	if routes(t, v)["GET /api/v1/leader"] {
+	if !v.NoServices {
+		flags = append(flags, "--service=web=8080", "--check=web=exec=true", "--dns", c.ip+":8653")
+	}
+	if !v.NoLeases {
 		flags = append(flags, "--may-vote")
 	}
 	a := c.Add(v, flags...)

@@ -19,9 +19,10 @@ import (
 
 // Releases has every release, by its tag or commit.
 var Releases = []*Version{
-	{Name: "b2bd704", OtherWire: true, NoServices: true, NoFirstKey: true}, // 0.1.0
-	{Name: "dc9418c", NoServices: true, NoFirstKey: true},                  // 0.2.0
-	{Name: "8c47db0", NoFirstKey: true},                                    // 0.3.0
+	{Name: "b2bd704", OtherWire: true, NoServices: true, NoFirstKey: true, NoLeases: true}, // 0.1.0
+	{Name: "dc9418c", NoServices: true, NoFirstKey: true, NoLeases: true},                  // 0.2.0
+	{Name: "8c47db0", NoFirstKey: true, NoLeases: true},                                    // 0.3.0
+	{Name: "0f4ac4ff"}, // 0.4.0
 }
 
 // Current is the working tree, with changes that are not committed.
@@ -36,6 +37,7 @@ type Version struct {
 	OtherWire  bool // its agents cannot join those of the working tree
 	NoServices bool // its agents have no services, drains or TLS
 	NoFirstKey bool // its agents cannot get a key while their cluster runs
+	NoLeases   bool // its agents cannot vote on leases or serve them
 
 	once        sync.Once
 	dir, binary string
