@@ -22,7 +22,8 @@ import (
 
 // The releases that have states in testdata/releases.
 var (
-	releasesWithServices = []string{"8c47db0"}
+	releasesWithLeft     = []string{"0f4ac4ff"} // their states say whether the member has left
+	releasesWithServices = append([]string{"8c47db0"}, releasesWithLeft...)
 	releasesWithMaps     = append([]string{"dc9418c"}, releasesWithServices...)
 	allReleases          = append([]string{"b2bd704"}, releasesWithMaps...)
 )

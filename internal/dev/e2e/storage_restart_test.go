@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"net/netip"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -231,11 +232,17 @@ func TestRestartedMemberDoesNotReportDownOneThatLeftAfterIt(t *testing.T) {
 	})
 }
 
-func TestMemberOfAReleasedStateHasLeftItsFormerAddress(t *testing.T) {
+// The member of each sample stopped without leaving, but only the states of later releases say so.
+func TestMemberOfAReleasedStateHasLeftItsFormerAddressUnlessTheStateDeniesIt(t *testing.T) {
 	eachReleasedState(t, allReleases, 2*time.Minute, func(t *testing.T, s releasedState) {
 		n := nodetest.Start(t, s.network, parttest.Addr(9), s.configure, keeping(s.dir))
 		time.Sleep(2 * time.Second)
-		nodetest.WantState(t, n, parttest.Addr(0), selkie.Left)
+		if !slices.Contains(releasesWithLeft, s.release) {
+			nodetest.WantState(t, n, parttest.Addr(0), selkie.Left)
+			return
+		}
+		_, isListed := n.Member(netip.MustParseAddrPort(parttest.Addr(0)))
+		assert.Equal(t, "the former address is listed", isListed, false)
 	})
 }
 

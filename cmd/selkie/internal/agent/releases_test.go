@@ -8,12 +8,17 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/explain"
 )
+
+// releasesWithServices are the releases whose samples have services, TLS and a drain.
+var releasesWithServices = []string{"8c47db0", "0f4ac4ff"}
 
 func releasedFile(t *testing.T, release, name string) []byte {
 	t.Helper()
@@ -25,28 +30,35 @@ func releasedFile(t *testing.T, release, name string) []byte {
 }
 
 func TestReleasedKeyFilesOpen(t *testing.T) {
-	for release, ids := range map[string][]string{
-		"b2bd704": {"66cc55a9", "57ce3552", "cf8058a5"},
-		"dc9418c": {"7b154a1d", "22918213", "ae1f4088"},
-		"8c47db0": {"727a8d09", "61b545c3", "a2de6bce"},
+	for _, sample := range []struct {
+		release, name string
+		early, late   string // the keys that are accepted before and after the end of a retired one
+		days          [2]int // such days in December 2026
+	}{
+		{"b2bd704", "keys", "66cc55a9 57ce3552 cf8058a5", "66cc55a9 57ce3552", [2]int{26, 28}},
+		{"dc9418c", "keys", "7b154a1d 22918213 ae1f4088", "7b154a1d 22918213", [2]int{26, 28}},
+		{"8c47db0", "keys", "727a8d09 61b545c3 a2de6bce", "727a8d09 61b545c3", [2]int{26, 28}},
+		{"0f4ac4ff", "keys", "b6c2957f 31144c0f 300feb7e", "b6c2957f 31144c0f", [2]int{30, 31}},
+		{"0f4ac4ff", "keys-none", "none 31144c0f", "none 31144c0f", [2]int{30, 31}},
+		{"0f4ac4ff", "keys-none-retired", "31144c0f none", "31144c0f", [2]int{30, 31}},
 	} {
-		text := releasedFile(t, release, "keys")
+		text := releasedFile(t, sample.release, sample.name)
 		f, err := readKeyFile(clitest.PrivateFile(t, "keys", text), false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for day, want := range map[int][]string{26: ids, 28: ids[:2]} { // the last key is retired
+		for day, want := range map[int]string{sample.days[0]: sample.early, sample.days[1]: sample.late} {
 			keys, _ := f.accepted(time.Date(2026, 12, day, 0, 0, 0, 0, time.UTC))
 			var got []string
 			for _, key := range keys {
 				got = append(got, key.ID().String())
 			}
-			if fmt.Sprint(got) != fmt.Sprint(want) {
-				t.Errorf("%s, day %d: keys %v, want %v", release, day, got, want)
+			if strings.Join(got, " ") != want {
+				t.Errorf("%s of %s, day %d: keys %v, want %s", sample.name, sample.release, day, got, want)
 			}
 		}
 		if !bytes.Equal(f.text(), text) {
-			t.Errorf("%s: written back as %s", release, f.text())
+			t.Errorf("%s of %s: written back as %s", sample.name, sample.release, f.text())
 		}
 	}
 }
@@ -61,18 +73,27 @@ func TestReleasedConfigFilesOpen(t *testing.T) {
 	const since03 = `restart-grace=150ms ignore-refusals=true transport=tcp tls-cert=tls.crt tls-key=tls.key
 		tls-ca=ca.crt tls-peer=members.example.com service=[web=8080,db=192.0.2.1:5432]
 		check=[web=http://127.0.0.1:27950/livez,db=exec=true] check-interval=3s drain-time=1s
-		dns=127.0.0.1:27953 dns-domain=shop.internal dns-public=true`
+		dns=127.0.0.1:27953 dns-domain=shop.internal dns-public=true `
+	// The sample of 0.4 also uses the new forms of two older settings.
+	const since04 = `strict-bootstrap=true check-option=[web.interval=5s,db.timeout=1s] metrics-token-file=metrics-token
+		voters=[ann,bob,cat] may-vote=false lease-ttl=8s
+		on-event=[true,"up,down:true"] tls-peer=members.example.com,dns-suffix:shop.example.com`
 	for release, all := range map[string]string{
-		"b2bd704": both,
-		"dc9418c": both + since02,
-		"8c47db0": both + since02 + since03,
+		"b2bd704":  both,
+		"dc9418c":  both + since02,
+		"8c47db0":  both + since02 + since03,
+		"0f4ac4ff": both + since02 + since03 + since04,
 	} {
 		s, err := load(t, nil, nil, string(releasedFile(t, release, "agent.toml")))
 		if err != nil {
 			t.Fatal(err)
 		}
+		values := make(map[string]string)
 		for setting := range strings.FieldsSeq(all) {
-			name, want, _ := strings.Cut(setting, "=")
+			name, value, _ := strings.Cut(setting, "=")
+			values[name] = value
+		}
+		for name, want := range values {
 			if got := s.flags.Lookup(name).Value.String(); got != want {
 				t.Errorf("%s: %s is %q, want %q", release, name, got, want)
 			}
@@ -81,14 +102,21 @@ func TestReleasedConfigFilesOpen(t *testing.T) {
 }
 
 func TestReleasedConfigFileWithServicesAndTLSIsValid(t *testing.T) {
-	config, keys := releasedFile(t, "8c47db0", "agent.toml"), releasedFile(t, "8c47db0", "keys")
+	for _, release := range releasesWithServices {
+		t.Run(release, func(t *testing.T) { wantValidConfig(t, release) })
+	}
+}
+
+func wantValidConfig(t *testing.T, release string) {
+	config, keys := releasedFile(t, release, "agent.toml"), releasedFile(t, release, "keys")
 	ca := certtest.NewCA("shop")
 	template := certtest.Member()
 	template.DNSNames = []string{"members.example.com"}
 	member := ca.Issue(template)
 	t.Chdir(t.TempDir())
 	for name, text := range map[string][]byte{
-		"keys": keys, "token": []byte("secret"), "tls.crt": member.PEM(), "tls.key": member.KeyPEM(), "ca.crt": ca.PEM(),
+		"keys": keys, "token": []byte("secret"), "metrics-token": []byte("another"),
+		"tls.crt": member.PEM(), "tls.key": member.KeyPEM(), "ca.crt": ca.PEM(),
 	} {
 		if err := os.WriteFile(name, text, 0o600); err != nil {
 			t.Fatal(err)
@@ -108,28 +136,59 @@ func TestReleasedConfigFileWithServicesAndTLSIsValid(t *testing.T) {
 }
 
 func TestReleasedDrainOpens(t *testing.T) {
-	dir := filepath.Dir(clitest.PrivateFile(t, "drain", releasedFile(t, "8c47db0", "drain")))
-	var p plan
-	err := newValidator(&settings{dataDir: dir}, slog.New(slog.DiscardHandler)).savedDrain(t.Context(), &p)
-	if want := "new disk, back at 12:00"; err != nil || p.node.Drained != want {
-		t.Errorf("got %q, %v, want %q", p.node.Drained, err, want)
+	for _, release := range releasesWithServices {
+		dir := filepath.Dir(clitest.PrivateFile(t, "drain", releasedFile(t, release, "drain")))
+		var p plan
+		err := newValidator(&settings{dataDir: dir}, slog.New(slog.DiscardHandler)).savedDrain(t.Context(), &p)
+		if want := "new disk, back at 12:00"; err != nil || p.node.Drained != want {
+			t.Errorf("%s: got %q, %v, want %q", release, p.node.Drained, err, want)
+		}
 	}
+}
+
+func TestReleasedDrainOfAServiceOpens(t *testing.T) {
+	dir := filepath.Dir(clitest.PrivateFile(t, "drain-web", releasedFile(t, "0f4ac4ff", "drain-web")))
+	var p plan
+	assert.Must(t, newValidator(&settings{dataDir: dir}, slog.New(slog.DiscardHandler)).savedServiceDrains(t.Context(), &p))
+	assert.Equal(t, "drained services", p.drainedServices, map[string]string{"web": "new version"})
+}
+
+func TestReleasedRestartFileOpens(t *testing.T) {
+	dir := filepath.Dir(clitest.PrivateFile(t, "restart", releasedFile(t, "0f4ac4ff", "restart")))
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(time.Date(2026, 12, 29, 12, 24, 50, 0, time.UTC))) // just after the agent left
+		h, err := loadHandover(dir)
+		assert.Must(t, err)
+		assert.Equal(t, "configured services", h.Configured, []savedService{
+			{Name: "web", Addr: "0.0.0.0:8080"},
+			{Name: "db", Addr: "0.0.0.0:5432", Failure: "exit status 1"},
+		})
+		assert.Equal(t, "registered instances", h.Registered, []savedService{
+			{Name: "api", Addr: "0.0.0.0:8081", TTLSeconds: 90},
+			{Name: "api", Addr: "0.0.0.0:8082", Failure: "warming up", TTLSeconds: 600},
+		})
+		for _, saved := range append(h.Configured, h.Registered...) {
+			_, ok := saved.service()
+			assert.Equal(t, saved.Addr+" is valid", ok, true)
+		}
+	})
 }
 
 func TestReleasedHistoryOpens(t *testing.T) {
-	for _, release := range []string{"dc9418c", "8c47db0"} {
-		t.Run(release, func(t *testing.T) { wantWholeHistory(t, releasedFile(t, release, "history")) })
+	for release, day := range map[string]int{"dc9418c": 27, "8c47db0": 27, "0f4ac4ff": 30} {
+		soonAfter := time.Date(2026, 12, day, 0, 0, 0, 0, time.UTC)
+		t.Run(release, func(t *testing.T) { wantWholeHistory(t, releasedFile(t, release, "history"), soonAfter) })
 	}
 }
 
-func wantWholeHistory(t *testing.T, file []byte) {
+func wantWholeHistory(t *testing.T, file []byte, now time.Time) {
 	dir := filepath.Dir(clitest.PrivateFile(t, "history", file))
 	if err := checkHistory(dir); err != nil {
 		t.Fatal(err)
 	}
 	var h explain.History
 	keepHistory(&h, dir, slog.New(slog.DiscardHandler))()
-	scene := h.Scene(time.Date(2026, 12, 27, 0, 0, 0, 0, time.UTC), nil)
+	scene := h.Scene(now, nil)
 	for name, want := range map[string]string{"bob": "wrong silent 3 2", "cat": "down refused 3 0", "dan": "left silent 0 0"} {
 		why, _ := scene.Why(name)
 		if len(why.Episodes) != 1 {
