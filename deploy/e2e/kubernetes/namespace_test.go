@@ -15,7 +15,7 @@ import (
 // The nodes of .ci/kubernetes have these images.
 const (
 	image        = "example.test/selkie:dev"
-	release      = "8c47db0" // 0.3
+	release      = "0f4ac4ff" // 0.4
 	releaseImage = "example.test/selkie:" + release
 )
 

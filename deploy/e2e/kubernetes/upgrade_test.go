@@ -8,7 +8,7 @@ import (
 	"github.com/selkie-go/selkie/deploy/e2e/internal/recipe"
 )
 
-// installRelease installs 0.3 with its own manifests and the commands of its own page.
+// installRelease installs the latest release with its own manifests and the commands of its own page.
 func (n *namespace) installRelease() {
 	n.t.Helper()
 	repository, err := filepath.Abs(recipe.Repository)
@@ -17,14 +17,10 @@ func (n *namespace) installRelease() {
 	}
 	n.Run(fmt.Sprintf(`(
 		mkdir release && cd release
-		git -C '%s' archive %s deploy/kubernetes docs/kubernetes.md | tar -x
-		sed -n '/^umask/,/>selkie.yaml$/p' docs/kubernetes.md | sed "s|deploy/kubernetes/statefulset.yaml|$MANIFEST|" | IMAGE=%s sh -e
-		kubectl apply -f selkie.yaml
+		git -C '%s' archive %s deploy/kubernetes docs/agent/kubernetes.md | tar -x
+		sed -n -e "/^printf 'key=/,+1p" -e '/^kubectl apply -f .*cluster.yaml$/,+1p' docs/agent/kubernetes.md | IMAGE=%s sh -e
 	)`, repository, release, releaseImage))
-	// The pods of 0.3 may be ready before they have found each other.
-	n.Follow(awaitRollout)
-	pods, token := n.readyPods(), n.secret("token")
-	recipe.Eventually(n.t, recipe.Patience, func() error { return listEachOther(n.t.Context(), pods, token) })
+	n.finishRollout()
 }
 
 func TestUpgradeKeepsTheKeyTheTokenAndTheMaps(t *testing.T) {
