@@ -7,7 +7,7 @@ import (
 	"sync"
 )
 
-// Version returns the version of selkie in this program, such as "v0.4.0". It is "(devel)" if selkie was
+// Version returns the version of selkie in this program, such as "v0.5.0". It is "(devel)" if selkie was
 // built from a directory. In selkie's own commands the revision follows, if the build knows it.
 func Version() string { return version() }
 

@@ -2,7 +2,7 @@
 // memberlist's wire, so a cluster changes over one process at a time. A program needs one line in its
 // go.mod:
 //
-//	replace github.com/hashicorp/memberlist => github.com/selkie-go/selkie/memberlist v0.4.0
+//	replace github.com/hashicorp/memberlist => github.com/selkie-go/selkie/memberlist v0.5.0
 //
 // Begin with [DefaultLANConfig], [Create] and [Memberlist.Join]. End with [Memberlist.Leave] and
 // [Memberlist.Shutdown].
