@@ -28,7 +28,8 @@ func buildOwners(t *testing.T, v *Version) *ownersProgram {
 	source, err := filepath.Abs("testdata/owners/main.go")
 	assert.Must(t, err)
 	p := &ownersProgram{t: t, binary: filepath.Join(t.TempDir(), "owners")}
-	_, err = run(v.Dir(t), "go", "build", "-buildvcs=false", "-o", p.binary, source)
+	v.prepare(t)
+	_, err = v.runGo("build", "-o", p.binary, source)
 	assert.Must(t, err)
 	return p
 }

@@ -16,8 +16,6 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
-const module = "github.com/selkie-go/selkie"
-
 // published are the directories of the modules that .ci/release publishes.
 var published = []string{".", "./cmd/selkie", "./leader", "./memberlist", "./prom"}
 
@@ -40,7 +38,7 @@ func source(t *testing.T, v *Version) []*packages.Package {
 			patterns = append(patterns, m+"/...")
 		}
 	}
-	config := packages.Config{Mode: packages.LoadSyntax, Dir: dir, Env: environment()}
+	config := packages.Config{Mode: packages.LoadSyntax, Dir: dir, Env: environment(), BuildFlags: v.buildFlags()}
 	all, err := packages.Load(&config, patterns...)
 	assert.Must(t, err)
 	if packages.PrintErrors(all) > 0 {
@@ -107,7 +105,8 @@ func TestEventKindsAreKept(t *testing.T) { guard(t, "events", eventKinds, lost) 
 func eventKinds(t *testing.T, v *Version) names {
 	program, err := filepath.Abs("testdata/kinds/main.go")
 	assert.Must(t, err)
-	out, err := run(v.Dir(t), "go", "run", program)
+	v.prepare(t)
+	out, err := v.runGo("run", program)
 	assert.Must(t, err)
 	found := make(names)
 	for kind := range strings.FieldsSeq(out) {

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -27,6 +28,8 @@ var Releases = []*Version{
 
 // Current is the working tree, with changes that are not committed.
 var Current = &Version{Name: "current"}
+
+const module = "github.com/selkie-go/selkie"
 
 // repository is the top of the working tree, seen from the tests of this package.
 const repository = "../../.."
@@ -77,8 +80,23 @@ func (v *Version) build() error {
 			return err
 		}
 	}
-	_, err = run(v.dir, "go", "build", "-buildvcs=false", "-o", v.binary, "./cmd/selkie")
+	_, err = v.runGo("build", "-o", v.binary, "./cmd/selkie")
 	return err
+}
+
+// buildFlags returns the flags for each go command that compiles the version. The packages of a release are not
+// optimised, which saves a third of the time to compile them. Those of the working tree are in the build cache anyway.
+func (v *Version) buildFlags() []string {
+	flags := []string{"-buildvcs=false"}
+	if v != Current {
+		flags = append(flags, "-gcflags="+module+"/...=-N -l -dwarf=false")
+	}
+	return flags
+}
+
+// runGo runs a go command such as build in the directory with the source, and returns its output.
+func (v *Version) runGo(command string, args ...string) (string, error) {
+	return run(v.dir, "go", slices.Concat([]string{command}, v.buildFlags(), args)...)
 }
 
 // extract returns a directory with the files of a release. It is the same in each run, because Go's
