@@ -84,7 +84,9 @@ func measure(ctx context.Context, tree baseline.Tree, binary, only string) (figu
 	if err != nil {
 		return nil, fmt.Errorf("cannot build the probe against %s: %w", tree.Name, err)
 	}
-	output, err := baseline.Command(ctx, ".", binary, "-print", "-test.run", "^TestEverydayConditions$/"+only).CombinedOutput()
+	cmd := baseline.Command(ctx, ".", binary, "-print", "-test.run", "^TestEverydayConditions$/"+only)
+	cmd.Env = append(cmd.Environ(), "GOMAXPROCS=1", "GOGC=400") // Virtual time passes fastest on a single thread.
+	output, err := cmd.CombinedOutput()
 	var rest strings.Builder
 	for line := range strings.Lines(string(output)) {
 		var f figure
