@@ -61,6 +61,7 @@ func (c *conn) change(f func()) error {
 
 func (c *conn) close() {
 	c.isClosed, c.unread = true, bytes.Buffer{}
+	c.isReset = c.isReset || c.host.isOff // A machine without power forgets what it had yet to send.
 	delete(c.host.conns, c)
 	c.notify()
 	c.out.resume()

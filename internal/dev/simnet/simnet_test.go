@@ -140,6 +140,26 @@ func TestKilledProcessIsRefusedButAMachineWithoutPowerIsSilent(t *testing.T) {
 	})
 }
 
+func TestMachineForgetsItsConnectionsWhenItLosesPower(t *testing.T) {
+	withPair(t, func(t *testing.T, _ *Network, a, b *Socket) {
+		dialled, accepted := connect(t, a, b)
+		b.Host().PowerOff()
+		_, err := accepted.Write([]byte{1})
+		assert.Must(t, err)
+		b.Kill()
+		defer b.Host().Listen().Kill()
+
+		assert.Must(t, dialled.SetReadDeadline(time.Now().Add(time.Minute)))
+		_, err = dialled.Read(make([]byte, 1))
+		assert.WantError(t, "Read", err, os.ErrDeadlineExceeded)
+		assert.Must(t, dialled.SetReadDeadline(time.Now().Add(time.Minute)))
+		_, err = dialled.Write([]byte{1})
+		assert.Must(t, err)
+		_, err = dialled.Read(make([]byte, 1))
+		assert.WantError(t, "Read after a write", err, syscall.ECONNRESET)
+	})
+}
+
 func TestWriterWaitsForAReaderUntilItsDeadlineOrAReset(t *testing.T) {
 	withPair(t, func(t *testing.T, n *Network, a, b *Socket) {
 		dialled, _ := connect(t, a, b)
