@@ -53,7 +53,7 @@ var steps = []step{
 
 	{"scarce resources", 20, 0, (*cluster).scarceResources},
 	{"loss", 40, 0, (*cluster).losePackets},
-	{"slow streams", 20, 0, (*cluster).slowStreams},
+	{"slow uploads", 20, 0, (*cluster).slowUploads},
 	{"one-way cut", 30, 0, (*cluster).cutOneWay},
 	{"partition", 40, 20, (*cluster).partition},
 	{"block UDP or TCP", 30, 0, (*cluster).blockProtocol},

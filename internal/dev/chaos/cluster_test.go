@@ -47,10 +47,9 @@ func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
 	latency := pick(r, time.Millisecond, time.Millisecond, 20*time.Millisecond)
 	c := &cluster{
 		history: h, t: t, rand: rand.New(rand.NewPCG(r.Uint64(), 0)), period: time.Second, transport: transportOf(seed),
-		network: newNetwork(latency, rand.New(rand.NewPCG(r.Uint64(), 0))),
+		network: newNetwork(latency, r.Uint64()),
 		maps:    newMapModel(), broadcasts: newBroadcastModel(), requests: &requestModel{},
 	}
-	c.network.delaysStreams = !c.transport.hasUDP()
 	size := pick(r, 2, 3, 3, 3, 4, 5, 7)
 	if c.isRelayed = *onlyRelayed || seed%5 < 2; c.isRelayed {
 		size += 2
@@ -88,7 +87,7 @@ func (c *cluster) close() {
 	}
 	c.callers.Wait()
 	c.liftLimits()
-	c.network.resetStreams()
+	c.network.ResetConnections()
 	sleep(time.Minute) // for slow receivers, and what is in flight
 }
 

@@ -1,5 +1,7 @@
 // Package chaos tests whole nodes against the promises of docs/library/maps-and-messages.md, in virtual time.
 //
+// The network is one of package simnet, so delay, loss, cuts and narrow uploads affect datagrams and streams alike.
+//
 // A seed draws a cluster and a sequence of steps, each a workload or a fault. Every call is recorded with
 // its result. Now and then the faults end, and the members must settle in a state that the models of maps,
 // broadcasts and requests allow. The models know only the public API. Under scarce resources, which are narrow

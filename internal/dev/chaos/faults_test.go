@@ -4,13 +4,11 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 )
 
 func (c *cluster) heal() {
-	c.network.change(func() {
-		c.network.loss, c.network.rate = 0, 0
-		clear(c.network.cuts)
-	})
+	c.network.heal()
 	c.liftLimits()
 	for _, p := range c.running() {
 		p.disk.repair()
@@ -30,14 +28,20 @@ func (c *cluster) disturb(isMild bool, format string, args ...any) {
 
 func (c *cluster) losePackets() {
 	loss := pick(c.rand, 0.02, 0.1, 0.4)
-	c.disturb(loss <= 0.1, "loss of %v", loss)
-	c.network.change(func() { c.network.loss = loss })
+	isMild := loss <= 0.1
+	c.disturb(isMild, "loss of %v", loss)
+	c.network.Change(func(n *simnet.Conditions) {
+		n.DatagramLoss, n.SegmentLoss = loss, loss
+		if !isMild && c.transport.hasUDP() { // Heavy loss spares the streams, so that members fall back on them.
+			n.SegmentLoss = 0
+		}
+	})
 }
 
-func (c *cluster) slowStreams() {
+func (c *cluster) slowUploads() {
 	rate := pick(c.rand, 100<<10, 1<<20)
-	c.disturb(true, "streams carry %d bytes a second", rate)
-	c.network.change(func() { c.network.rate = rate })
+	c.disturb(true, "uploads carry %d bytes a second", rate)
+	c.limitUploads(rate)
 }
 
 func (c *cluster) cutOneWay() {
@@ -62,14 +66,14 @@ func (c *cluster) partition() {
 	c.wait(pick(c.rand, 0, 0, 10*c.period, 45*c.period))
 }
 
-func (c *cluster) separate(a, b *host, p protocols) {
+func (c *cluster) separate(a, b *host, p simnet.Protocols) {
 	c.network.cut(a.addr, b.addr, p)
 	c.network.cut(b.addr, a.addr, p)
 }
 
 func (c *cluster) blockProtocol() {
 	h, p := pick(c.rand, c.hosts...), pick(c.rand, udp, tcp)
-	c.disturb(p == tcp && c.transport.hasUDP() || p == udp && c.hasStreams(), "%s blocks %s", h.name, map[protocols]string{udp: "UDP", tcp: "TCP"}[p])
+	c.disturb(p == tcp && c.transport.hasUDP() || p == udp && c.hasStreams(), "%s blocks %s", h.name, map[simnet.Protocols]string{udp: "UDP", tcp: "TCP"}[p])
 	for _, other := range c.hosts {
 		c.separate(h, other, p)
 	}
@@ -81,7 +85,7 @@ func (c *cluster) blockProtocol() {
 
 func (c *cluster) resetStreams() {
 	c.disturb(true, "all streams break")
-	c.network.resetStreams()
+	c.network.ResetConnections()
 }
 
 func (c *cluster) slowReceiver() {

@@ -118,7 +118,7 @@ func (c *cluster) writeBurst() {
 
 // isFast reports whether everything has to arrive within a second.
 func (c *cluster) isFast() bool {
-	return c.isCalm.Load() && c.hasStreams() && c.network.mem.Latency <= time.Millisecond
+	return c.isCalm.Load() && c.hasStreams() && c.network.latency <= time.Millisecond
 }
 
 func (c *cluster) someMerges() {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/swim"
@@ -23,6 +24,7 @@ type host struct {
 	hasStreams bool
 	isOlder    bool         // it announces the features of release 0.3
 	skew       atomic.Int64 // of the clock, in nanoseconds
+	resources  simnet.Resources
 	starts     int
 	process    *process // nil while none runs
 }
@@ -34,7 +36,7 @@ type process struct {
 	*selkie.Node
 	name    string
 	host    *host
-	socket  *socket
+	socket  *simnet.Socket
 	disk    disk
 	watcher watcher
 	loop    *loop.Loop
@@ -60,7 +62,7 @@ func (p *process) sees(q *process) bool {
 	return ok && m.ID == q.Self().ID && m.State.Active()
 }
 
-func (c *cluster) config(h *host, s *socket) selkie.Config {
+func (c *cluster) config(h *host, s *simnet.Socket) selkie.Config {
 	transport, err := c.transport.over(s)
 	c.must(err)
 	cfg := selkie.Config{
@@ -88,13 +90,13 @@ func (c *cluster) start(h *host) *process {
 	c.isCalm.Store(false)
 	sleep(2 * time.Millisecond)
 	h.starts++
-	s, err := c.network.listen(h.addr)
-	c.must(err)
+	s := c.network.Host(h.addr).Listen()
 	p := &process{
 		name: fmt.Sprint(h.name, h.starts), host: h, socket: s, started: time.Now(),
 		reported: map[selkie.ProblemKind]bool{},
 	}
 	ctx := testhook.With(c.t.Context(), testhook.Hooks{Now: h.now, Write: p.disk.write, NarrowTree: c.isRelayed, Built: p.takeParts})
+	var err error
 	p.Node, err = selkie.Start(ctx, c.config(h, s))
 	c.note("", "%v Start: %v", p, err)
 	c.must(err)
@@ -202,11 +204,12 @@ func (c *cluster) crash(p *process) {
 	}
 	room, losesPower := c.rand.IntN(pick(c.rand, 1, 100, 5000)), c.rand.IntN(2) == 0
 	c.note("", "%v crashes after %d bytes, loss of power: %v", p, room, losesPower)
-	p.socket.hasCrashed.Store(true)
-	c.network.change(func() { c.network.dark[p.host.addr] = true })
 	p.disk.failAfter(room)
+	if losesPower {
+		p.socket.Host().PowerOff()
+	}
+	p.socket.Kill()
 	p.Close()
-	c.network.change(func() { c.network.dark[p.host.addr] = losesPower })
 	c.remove(p)
 }
 

@@ -31,7 +31,7 @@ func (p *process) takeParts(parts ...any) {
 func (c *cluster) hang(p *process) {
 	d := pick(c.rand, c.period, 3*c.period, 20*c.period)
 	c.disturb(false, "%v hangs for %v", p, d)
-	p.socket.link.pause(d)
+	p.socket.Host().Pause(d)
 	c.callers.Go(func() { p.loop.DoIfOpen(func() { sleep(d) }) })
 }
 

@@ -169,8 +169,8 @@ func (c *cluster) largeRequests() {
 	from, to := c.calmPair()
 	size := pick(c.rand, 10, 500_000)
 	if c.rand.IntN(2) == 0 {
-		c.disturb(true, "streams carry 2 MiB a second")
-		c.network.change(func() { c.network.rate = 2 << 20 })
+		c.disturb(true, "uploads carry 2 MiB a second")
+		c.limitUploads(2 << 20)
 	}
 	var all []*request
 	for range 64 {

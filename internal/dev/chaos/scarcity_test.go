@@ -7,23 +7,24 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 )
 
 // drawResources limits one machine or all of them. It returns the limits, and a process that has them.
-func (c *cluster) drawResources() (resources, *process) {
-	r := resources{
-		rate:     pick(c.rand, 0, 256, 256, 512, 2000) * kilobit,
-		latency:  pick(c.rand, 0, 20*time.Millisecond, 150*time.Millisecond-c.network.mem.Latency),
-		backlog:  pick(c.rand, 0, 100*time.Millisecond),
-		handling: pick(c.rand, 0, 0, time.Millisecond, 5*time.Millisecond),
+func (c *cluster) drawResources() (simnet.Resources, *process) {
+	r := simnet.Resources{
+		Rate:     pick(c.rand, 0, 256, 256, 512, 2000) * simnet.Kilobit,
+		Latency:  pick(c.rand, 0, 20*time.Millisecond, 150*time.Millisecond-c.network.latency),
+		Backlog:  pick(c.rand, 0, 100*time.Millisecond),
+		Handling: pick(c.rand, 0, 0, time.Millisecond, 5*time.Millisecond),
 	}
-	if r.latency > r.backlog { // round trips stay within 300 ms
-		r.latency -= r.backlog
+	if r.Latency > r.Backlog { // round trips stay within 300 ms
+		r.Latency -= r.Backlog
 	}
 	p, isEverywhere := c.anyProcess(), c.rand.IntN(2) == 0
 	for _, h := range c.hosts {
 		if h == p.host || isEverywhere {
-			c.network.linkOf(h.addr).limit(r)
+			c.limit(h, r)
 		}
 	}
 	c.isScarce.Store(true)
@@ -33,7 +34,7 @@ func (c *cluster) drawResources() (resources, *process) {
 
 func (c *cluster) liftLimits() {
 	for _, h := range c.hosts {
-		c.network.linkOf(h.addr).limit(resources{})
+		c.limit(h, simnet.Resources{})
 	}
 }
 
@@ -98,21 +99,21 @@ func (c *cluster) scarceWorkload() {
 	load := pick(c.rand, scarceLoads...)
 	c.note("", "workload: %s", load.name)
 	c.maySuspect.Store(c.mayDelayProbes(r, load))
-	began, before := time.Now(), c.work(p)
+	began, before, ownBefore := time.Now(), c.network.Sent(), p.socket.Host().Sent()
 	d := load.run(c, p)
 	c.eventually(600, c.checkDelivered)
 	took := time.Since(began)
 	c.wait(15 * c.period) // for work that was put off, and for problems to be named
 
-	after, pairs := c.work(p), len(c.hosts)*(len(c.hosts)-1)/2
-	bytes, dials := after.bytes-before.bytes, after.dials-before.dials
+	sent, pairs := c.network.Sent().Since(before), len(c.hosts)*(len(c.hosts)-1)/2
+	bytes, dials := sent.Bytes(), sent.Dials
 	needed := int(mostCopies*float64(d.bytes)) + d.messages*bytesForMessage + pairs*bytesForPair
 	c.note("", "%d bytes and %d dials in %v, for %+v", bytes, dials, took, d)
 	most := needed + len(c.hosts)*idleBytes*int(time.Since(began)/time.Second)
 	if c.transport.ca != nil {
 		most += dials * bytesForPair / 2
 	}
-	if own := after.ownBytes - before.ownBytes; own > most {
+	if own := p.socket.Host().Sent().Since(ownBefore).Bytes(); own > most {
 		c.fail("", "%s: %v sends %d bytes for %+v, want at most %d", load.name, p, own, d, most)
 	}
 	if d.mayBeFetched {
@@ -127,7 +128,7 @@ func (c *cluster) scarceWorkload() {
 	if most := (pairs+2)*dialsForPair + d.bytes/20_000 + 2*dialsForProbe*int(took/c.period); dials > most && c.hasStreams() {
 		c.fail("", "%s: the members dial %d times for %+v, want at most %d", load.name, dials, d, most)
 	}
-	if most := 20*c.period + r.timeFor(2*needed); took > most && c.hasStreams() {
+	if most := 20*c.period + timeFor(r, 2*needed); took > most && c.hasStreams() {
 		c.fail("", "%s: it takes %v, want at most %v", load.name, took, most)
 	}
 	for _, q := range c.running() {
@@ -142,16 +143,16 @@ func (c *cluster) scarceWorkload() {
 
 // mayDelayProbes reports whether the start of a workload may cause a suspicion, which then has to be refuted. These are
 // the cases that docs/internals/pacing.md lists.
-func (c *cluster) mayDelayProbes(r resources, load scarceLoad) bool {
-	isAwkward := r.latency > 100*time.Millisecond || !c.transport.hasUDP() || !c.hasStreams()
-	return r.rate == 256*kilobit && isAwkward || r.rate != 0 && r.rate <= 512*kilobit && load.isIncast
+func (c *cluster) mayDelayProbes(r simnet.Resources, load scarceLoad) bool {
+	isAwkward := r.Latency > 100*time.Millisecond || !c.transport.hasUDP() || !c.hasStreams()
+	return r.Rate == 256*simnet.Kilobit && isAwkward || r.Rate != 0 && r.Rate <= 512*simnet.Kilobit && load.isIncast
 }
 
 // timeFor returns how long one machine takes to send some bytes, and another to handle them.
-func (r resources) timeFor(bytes int) time.Duration {
-	took := r.handling * time.Duration(bytes/segmentSize)
-	if r.rate > 0 {
-		took += time.Duration(bytes) * time.Second / time.Duration(r.rate)
+func timeFor(r simnet.Resources, bytes int) time.Duration {
+	took := r.Handling * time.Duration(bytes/simnet.SegmentSize)
+	if r.Rate > 0 {
+		took += time.Duration(bytes) * time.Second / time.Duration(r.Rate)
 	}
 	return took
 }
@@ -165,18 +166,6 @@ func (c *cluster) problems() (kinds []selkie.ProblemKind) {
 		}
 	}
 	return kinds
-}
-
-// work is what all machines have done, and how many of the bytes one of them has sent.
-type work struct{ bytes, dials, ownBytes int }
-
-func (c *cluster) work(p *process) work {
-	w := work{ownBytes: int(p.socket.link.bytes.Load())}
-	for _, h := range c.hosts {
-		l := c.network.linkOf(h.addr)
-		w.bytes, w.dials = w.bytes+int(l.bytes.Load()), w.dials+int(l.dials.Load())
-	}
-	return w
 }
 
 // checkDelivered checks that no member has anything left to send.

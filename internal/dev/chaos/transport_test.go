@@ -8,6 +8,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	connected "github.com/selkie-go/selkie/transport/tcp"
 )
 
@@ -41,7 +42,7 @@ func (t *transport) renew() {
 	t.tls.Store(t.ca.Issue(template).Config(t.ca))
 }
 
-func (t *transport) over(s *socket) (selkie.Transport, error) {
+func (t *transport) over(s *simnet.Socket) (selkie.Transport, error) {
 	switch t.name {
 	case "tcp":
 		return connected.New(s, connected.Config{})
