@@ -29,8 +29,18 @@ type Conditions struct {
 	// Cut returns the protocols whose packets vanish on a path. A connection needs both directions. It may be nil.
 	Cut func(from, to netip.AddrPort) Protocols
 	// Reject returns the error with which a firewall answers new connections on a path, or nil. Such a firewall also
-	// drops datagrams. It may be nil.
+	// drops datagrams, and answers even if the path is cut. It may be nil.
 	Reject func(from, to netip.AddrPort) error
+}
+
+// Cutting returns a function for [Conditions.Cut] that cuts some protocols on the paths that a rule selects.
+func Cutting(p Protocols, isCut func(from, to netip.AddrPort) bool) func(from, to netip.AddrPort) Protocols {
+	return func(from, to netip.AddrPort) Protocols {
+		if isCut(from, to) {
+			return p
+		}
+		return 0
+	}
 }
 
 // A Network connects hosts. Its methods, and those of its hosts, sockets and connections, may be called concurrently.

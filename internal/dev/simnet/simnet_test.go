@@ -160,6 +160,19 @@ func TestMachineForgetsItsConnectionsWhenItLosesPower(t *testing.T) {
 	})
 }
 
+func TestFirewallRejectsConnectionsOnAPathThatIsCut(t *testing.T) {
+	withPair(t, func(t *testing.T, n *Network, a, b *Socket) {
+		n.Change(func(c *Conditions) {
+			c.Cut = Cutting(UDP|TCP, func(_, to netip.AddrPort) bool { return to == b.LocalAddr() })
+			c.Reject = func(_, _ netip.AddrPort) error { return syscall.EHOSTUNREACH }
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), 2*roundTrip)
+		defer cancel()
+		_, err := a.Dial(ctx, b.LocalAddr())
+		assert.WantError(t, "Dial", err, syscall.EHOSTUNREACH)
+	})
+}
+
 func TestWriterWaitsForAReaderUntilItsDeadlineOrAReset(t *testing.T) {
 	withPair(t, func(t *testing.T, n *Network, a, b *Socket) {
 		dialled, _ := connect(t, a, b)

@@ -166,6 +166,9 @@ func (s *Socket) shakeHands(to *Host) (roundTrip time.Duration, isAnswered bool)
 	n.mu.Lock()
 	defer n.unlock()
 	roundTrip = from.send(to, 1, 0)
+	if n.rejection(from, to) != nil {
+		return roundTrip + n.latency(to, from), true
+	}
 	if n.losesSegment(from, to) || to.socket != nil && len(to.socket.accepted) == maxWaiting {
 		return 0, false
 	}
