@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"testing"
 	"time"
-
-	"github.com/selkie-go/selkie/transport/mem"
 )
 
 var (
@@ -53,7 +51,7 @@ func disturb(w *world) {
 	time.Sleep(w.between(0, 8*time.Second))
 
 	w.heal()
-	w.loss.Store(0)
+	w.lose(0)
 	for _, m := range w.members {
 		m.full.Store(false)
 		m.slow.Store(0)
@@ -94,9 +92,8 @@ func injectFault(w *world, mayWipe *bool) {
 	case 10:
 		m.full.Store(true)
 	case 11:
-		w.loss.Store(w.random.Int32N(30))
-		latency := w.between(time.Millisecond, 100*time.Millisecond)
-		w.network.Change(func(n *mem.Network) { n.Latency = latency })
+		w.lose(w.random.Int32N(30))
+		w.setLatency(w.between(time.Millisecond, 100*time.Millisecond))
 	case 12:
 		m.cutFrom.Store(w.leader())
 	default:

@@ -12,8 +12,8 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/leader/internal/wire"
-	"github.com/selkie-go/selkie/transport/mem"
 )
 
 func TestAnotherMemberTakesOver(t *testing.T) {
@@ -46,9 +46,8 @@ func TestAContenderThatHearsNoAnswersDoesNotBlockTheLease(t *testing.T) {
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		deaf, other := w.named("d").at, w.named("e").at
 		assert.Must(t, w.named("d").group.Release(t.Context(), "job", "nobody")) // the two nodes have talked before
-		w.network.Change(func(n *mem.Network) {
-			n.Lost = func(from, to netip.AddrPort) bool { return from != other && to == deaf }
-			n.CutStream = func(from, to netip.AddrPort) bool { return n.Lost(from, to) || n.Lost(to, from) }
+		w.network.Change(func(c *simnet.Conditions) {
+			c.Cut = simnet.Cutting(simnet.UDP|simnet.TCP, func(from, to netip.AddrPort) bool { return from != other && to == deaf })
 		})
 		w.named("d").contend("job")
 		time.Sleep(time.Second)
@@ -277,6 +276,7 @@ func TestAllLeasesOfAMemberShareOneRenewal(t *testing.T) {
 		w.within(3*time.Second, "all leases are held", func() bool { return held.Load() == wire.MaxLeases })
 		assert.WantError(t, "one lease more", w.named("a").group.Lead(t.Context(), "more", nil), selkie.ErrFull)
 
+		time.Sleep(time.Second) // The statistics count the writes of the grants only at the next tick.
 		replaced, syncs := w.follower(), w.leader().group.Stats().Syncs
 		time.Sleep(9 * time.Second)
 		assert.AtMost(t, "the leader's writes", int(w.leader().group.Stats().Syncs-syncs), 20)
@@ -313,7 +313,7 @@ func TestSlownessCausesNoMoreWork(t *testing.T) {
 		crowdedBytes, _ := cost(w)
 		assert.AtMost(t, "the bytes per second for each contender", (crowdedBytes-calmBytes)/100, 10)
 
-		w.network.Change(func(n *mem.Network) { n.Latency = 150 * time.Millisecond })
+		w.setLatency(150 * time.Millisecond)
 		for _, m := range w.members {
 			m.slow.Store(int64(200 * time.Millisecond))
 		}

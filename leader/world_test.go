@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -22,8 +21,8 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/mutate"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/leader/internal/store"
-	"github.com/selkie-go/selkie/transport/mem"
 )
 
 var plant = flag.Int("plant", 0, "the number of a bug in leasebugs.txt, if the test is built with these (see .ci/sim)")
@@ -39,14 +38,12 @@ var abc = []string{"a", "b", "c"}
 // A world is a cluster in virtual time. Its members are named a, b, c and so on.
 type world struct {
 	t       *testing.T
-	network *mem.Network
+	network *simnet.Network
 	members []*member
 	judge   *judge
 	hosts   atomic.Int32    // the addresses that have been given out
 	owners  [256]*member    // by the last byte of the address
 	rejects atomic.Bool     // a partition refuses connections, and does not only drop packets
-	loss    atomic.Int32    // in percent
-	chance  func(int) int   // for the network, which never calls it concurrently
 	random  *rand.Rand      // for the test's own goroutine
 	strict  bool            // whether end reports the judge's findings
 	onStart func(m *member) // called whenever a member has started
@@ -78,11 +75,8 @@ type member struct {
 func inWorld(t *testing.T, size int, voters []string, test func(*testing.T, *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{t: t, network: mem.NewNetwork(), judge: newJudge(), strict: true, onStart: func(*member) {}}
+		w := &world{t: t, judge: newJudge(), strict: true, onStart: func(*member) {}}
 		w.seed(1)
-		w.network.Latency = time.Millisecond
-		w.network.CutStream = w.isCut
-		w.network.Lost = func(from, to netip.AddrPort) bool { return w.isCut(from, to) || w.chance(100) < int(w.loss.Load()) }
 		dir := t.TempDir()
 		for i := range size {
 			m := &member{world: w, name: string(rune('a' + i)), rate: 1}
@@ -104,8 +98,12 @@ func inGroup(t *testing.T, size int, voters []string, test func(*testing.T, *wor
 	})
 }
 
+// seed replaces the network and the random choices of a world whose members have not started yet.
 func (w *world) seed(seed uint64) {
-	w.random, w.chance = rand.New(rand.NewPCG(seed, 1)), rand.New(rand.NewPCG(seed, 2)).IntN
+	w.random = rand.New(rand.NewPCG(seed, 1))
+	w.network = simnet.New(seed, simnet.Conditions{
+		Latency: time.Millisecond, Cut: simnet.Cutting(simnet.UDP|simnet.TCP, w.isCut), Reject: w.reject,
+	})
 }
 
 func (w *world) between(least, most time.Duration) time.Duration {
@@ -187,6 +185,24 @@ func (w *world) isCut(from, to netip.AddrPort) bool {
 	return a.side.Load() != b.side.Load() || a != b && (a.cutFrom.Load() == b || b.cutFrom.Load() == a)
 }
 
+// reject refuses the connections across a partition, if the world says so.
+func (w *world) reject(from, to netip.AddrPort) error {
+	if w.rejects.Load() && w.isCut(from, to) {
+		return syscall.ECONNREFUSED
+	}
+	return nil
+}
+
+// lose lets the network lose a share of all packets, in percent.
+func (w *world) lose(percent int32) {
+	share := float64(percent) / 100
+	w.network.Change(func(c *simnet.Conditions) { c.DatagramLoss, c.SegmentLoss = share, share })
+}
+
+func (w *world) setLatency(d time.Duration) {
+	w.network.Change(func(c *simnet.Conditions) { c.Latency = d })
+}
+
 func (w *world) owner(at netip.AddrPort) *member { return w.owners[at.Addr().As4()[3]] }
 
 func (w *world) heal() {
@@ -252,21 +268,8 @@ func (w *world) wantHolder(t *tenure) {
 // move gives a member that is not running a new address.
 func (m *member) move() {
 	host := byte(m.world.hosts.Add(1))
-	m.world.network.Change(func(*mem.Network) { m.world.owners[host] = m })
+	m.world.network.Change(func(*simnet.Conditions) { m.world.owners[host] = m })
 	m.at = netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, host}), 7946)
-}
-
-// A firewall refuses the connections across a partition, if the world says so.
-type firewall struct {
-	*mem.Conn
-	world *world
-}
-
-func (f firewall) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-	if f.world.rejects.Load() && f.world.isCut(f.LocalAddr(), to) {
-		return nil, syscall.ECONNREFUSED
-	}
-	return f.Conn.Dial(ctx, to)
 }
 
 func (m *member) start() {
@@ -275,17 +278,14 @@ func (m *member) start() {
 	m.world.onStart(m)
 }
 
-func (m *member) tryStart() error {
-	conn, err := m.world.network.Listen(m.at)
-	if err != nil {
-		return err
-	}
+func (m *member) tryStart() (err error) {
 	var seeds []string
 	for _, other := range m.world.members {
 		seeds = append(seeds, other.at.String())
 	}
 	m.ctx, m.exit = context.WithCancel(context.Background())
-	m.node, err = selkie.Start(m.ctx, selkie.Config{Transport: firewall{conn, m.world}, Name: m.name, Tags: m.tags, Seeds: seeds})
+	socket := m.world.network.Host(m.at).Listen()
+	m.node, err = selkie.Start(m.ctx, selkie.Config{Transport: socket, Name: m.name, Tags: m.tags, Seeds: seeds})
 	if err != nil {
 		return err
 	}
