@@ -3,11 +3,8 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"net"
-	"net/netip"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,53 +13,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
-	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 )
-
-// A firewall can drop the segments of open streams, which a mem.Network leaves alone.
-type firewall struct {
-	selkie.StreamTransport
-	isRaised atomic.Bool
-}
-
-func (f *firewall) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-	return f.filter(f.StreamTransport.Dial(ctx, to))
-}
-
-func (f *firewall) Accept() (net.Conn, error) { return f.filter(f.StreamTransport.Accept()) }
-
-func (f *firewall) filter(conn net.Conn, err error) (net.Conn, error) {
-	closed := make(chan struct{})
-	return filteredConn{conn, f, closed, sync.OnceFunc(func() { close(closed) })}, err
-}
-
-type filteredConn struct {
-	net.Conn
-	firewall  *firewall
-	closed    <-chan struct{}
-	noteClose func()
-}
-
-func (c filteredConn) Write(b []byte) (int, error) {
-	if c.firewall.isRaised.Load() {
-		return len(b), nil
-	}
-	return c.Conn.Write(b)
-}
-
-func (c filteredConn) Read(b []byte) (int, error) {
-	n, err := c.Conn.Read(b)
-	if c.firewall.isRaised.Load() {
-		<-c.closed
-		return 0, net.ErrClosed
-	}
-	return n, err
-}
-
-func (c filteredConn) Close() error {
-	c.noteClose()
-	return c.Conn.Close()
-}
 
 // A fullLink describes a member that writes more than its upload carries.
 type fullLink struct {
@@ -77,22 +29,16 @@ func (l fullLink) String() string {
 // run runs a test while the member writes. The test may block its TCP.
 func (l fullLink) run(t *testing.T, test func(t *testing.T, writer *selkie.Node, block func())) {
 	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Minute) }) // for what is still in a queue
-		network := mem.NewNetwork()
-		network.Latency = l.roundTrip / 2
+		network := simnet.New(1, simnet.Conditions{Latency: l.roundTrip / 2})
 		seeds, at := nodetest.Seeds(parttest.Addr(0)), parttest.Addr(l.members-1)
 		for i := range l.members - 1 {
 			nodetest.Start(t, network, parttest.Addr(i), seeds)
 			time.Sleep(37 * time.Millisecond)
 		}
-		wall := &firewall{}
-		link := &meteredLink{StreamTransport: wall, segment: make(chan struct{}, 1)}
-		writer := nodetest.Start(t, network, at, seeds, func(c *selkie.Config) {
-			wall.StreamTransport, c.Transport = c.Transport.(selkie.StreamTransport), link
-		})
+		writer := nodetest.Start(t, network, at, seeds)
 		time.Sleep(20 * time.Second)
 
-		link.limit(l.kilobits * kilobit)
+		network.Host(writer.Self().Addr()).Limit(kilobits(l.kilobits))
 		ctx, stop := context.WithCancel(t.Context())
 		var writing sync.WaitGroup
 		defer writing.Wait()
@@ -103,12 +49,7 @@ func (l fullLink) run(t *testing.T, test func(t *testing.T, writer *selkie.Node,
 				time.Sleep(time.Duration(l.valueSize) * time.Second / 30_000)
 			}
 		})
-		test(t, writer, func() {
-			network.Change(func(n *mem.Network) {
-				n.CutStream = func(from, to netip.AddrPort) bool { return from.String() == at || to.String() == at }
-			})
-			wall.isRaised.Store(true)
-		})
+		test(t, writer, func() { nodetest.Cut(network, simnet.TCP, nodetest.Around(at)) })
 	})
 }
 
@@ -131,8 +72,8 @@ const busyRoundTrip = 450 * time.Millisecond
 func TestFirewallRaisedOnAFullLinkIsNamedInTime(t *testing.T) {
 	for l, most := range map[fullLink]time.Duration{
 		{4, 256, 60_000, 20 * time.Millisecond}:  noticeTime,
-		{4, 256, 60_000, 300 * time.Millisecond}: noticeTime,
-		{4, 512, 60_000, busyRoundTrip}:          2 * noticeTime, // a busy member may otherwise wait for a minute
+		{4, 256, 60_000, 300 * time.Millisecond}: noticeTime + 5*300*time.Millisecond, // connections take their round trips
+		{4, 512, 60_000, busyRoundTrip}:          2 * noticeTime,                      // a busy member may otherwise wait for a minute
 	} {
 		t.Run(l.String(), func(t *testing.T) {
 			assert.AtMost(t, "time until the problem", l.timeToNameFirewall(t, 8*time.Second), most)

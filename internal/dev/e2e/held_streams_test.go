@@ -11,8 +11,8 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/swim"
-	"github.com/selkie-go/selkie/transport/mem"
 	tcp "github.com/selkie-go/selkie/transport/stream"
 )
 
@@ -133,8 +133,8 @@ func TestFirewallThatRejectsForAWhileKillsNobody(t *testing.T) {
 
 func TestTCPThatIsClosedOnAnIdleClusterIsAProblem(t *testing.T) {
 	nodetest.InRack(t, 4, func(t *testing.T, r *nodetest.Rack) {
-		r.Network.Change(func(n *mem.Network) { n.CutStream = nodetest.Into(parttest.Addr(3)) })
-		r.ResetAll()
+		nodetest.Cut(r.Network, simnet.TCP, nodetest.Into(parttest.Addr(3)))
+		r.Network.ResetConnections()
 		stayWell(t, 2*noticeTime, r.Nodes[:3]...)
 		wantPaths(t, r.Nodes[3], "streams: *incoming TCP")
 	})

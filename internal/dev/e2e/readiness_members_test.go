@@ -13,6 +13,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -27,13 +28,13 @@ func TestReadyNodeKnowsTheOwners(t *testing.T) {
 			if c.members > 100 {
 				skipUnlessLong(t)
 			}
-			nodetest.OnLAN(t, c.members, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+			nodetest.OnSimulatedLAN(t, c.members, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 				set(t, nodes[0].Map("m"), "k", "v")
 				nodetest.Settle(nodes, func(n *selkie.Node) bool { return numNamed(n) == c.members })
 				n := nodetest.Start(t, network, parttest.Addr(c.members), nodetest.Seeds(parttest.Addr(0)))
 				nodetest.WantInformed(t, n, nodes)
 				assert.Equal(t, "owners", len(n.Owners("job", c.members+1)), c.members+1)
-			}, nodetest.WithPadding(c.padding), upload(c.rate))
+			}, nodetest.WithPadding(c.padding), nodetest.WithUpload(c.rate))
 		})
 	}
 }
@@ -82,14 +83,14 @@ func TestReadyNodeKnowsTheMembersInSpiteOfLoss(t *testing.T) {
 }
 
 func TestNodeThatCallsJoinIsReadyWithTheMembers(t *testing.T) {
-	nodetest.OnLAN(t, 5, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+	nodetest.OnSimulatedLAN(t, 5, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		nodetest.Settle(nodes, func(n *selkie.Node) bool { return numNamed(n) == 5 })
 		n := nodetest.Start(t, network, parttest.Addr(5))
 		synctest.Wait()
 		assert.Must(t, n.Ready())
 		assert.Must(t, n.Join(t.Context(), parttest.Addr(0))) // it returns before all tags have arrived
 		nodetest.WantInformed(t, n, nodes)
-	}, nodetest.WithPadding(60_000), upload(32<<10))
+	}, nodetest.WithPadding(60_000), nodetest.WithUpload(32<<10))
 }
 
 func TestNodeWithoutIncomingDatagramsLearnsTheTags(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -36,7 +37,7 @@ func TestMemberThatJoinsAWaitingOneWaitsWithIt(t *testing.T) {
 }
 
 func TestJoinersWaitForASeedThatCrashesDuringTheCopy(t *testing.T) {
-	nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+	nodetest.OnSimulatedLAN(t, 1, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		fill(t, nodes[0].Map("m"), 50, 10_000)
 		time.Sleep(5 * time.Second)
 		joiners := []*selkie.Node{nodetest.Start(t, network, parttest.Addr(1), nodetest.Seeds(parttest.Addr(0))), nodetest.Start(t, network, parttest.Addr(2), nodetest.Seeds(parttest.Addr(0)))}
@@ -47,11 +48,11 @@ func TestJoinersWaitForASeedThatCrashesDuringTheCopy(t *testing.T) {
 		nodetest.Start(t, network, parttest.Addr(0), nodetest.Seeds(parttest.Addr(1))) // it has lost its maps, so nobody has more
 		nodetest.Settle(joiners, isReady)
 		assert.Must(t, joiners[0].Ready())
-	}, upload(100<<10))
+	}, nodetest.WithUpload(100<<10))
 }
 
 func TestJoinerWarnsIfItsOnlySourceLeavesDuringTheCopy(t *testing.T) {
-	nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+	nodetest.OnSimulatedLAN(t, 1, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		fill(t, nodes[0].Map("m"), 50, 10_000)
 		time.Sleep(5 * time.Second)
 		var log *assert.LogBook
@@ -66,7 +67,7 @@ func TestJoinerWarnsIfItsOnlySourceLeavesDuringTheCopy(t *testing.T) {
 		nodetest.Settle([]*selkie.Node{n}, isReady)
 		synctest.Wait()
 		log.Want(t, "the maps may be incomplete")
-	}, upload(100<<10))
+	}, nodetest.WithUpload(100<<10))
 }
 
 func TestSurvivorIsReadyIfNoLostMemberHadMore(t *testing.T) {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"flag"
-	"net"
-	"net/netip"
 	"slices"
 	"strconv"
 	"sync"
@@ -18,6 +16,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -26,72 +25,22 @@ import (
 
 var writers = flag.Int("writers", 48, "the size of the cluster in TestFigureOfManyWriters")
 
-// A countedMember counts what it sends. A write to a stream is a packet for each 1,400 bytes.
+// A countedMember is a node with the machine that counts what it sends.
 type countedMember struct {
 	*selkie.Node
-	packets, bytes atomic.Int64
-	isDark         atomic.Bool // its machine has lost power
-	end            context.Context
+	host    *simnet.Host
+	counted simnet.Traffic // up to the last call of traffic
+	isDark  atomic.Bool    // its machine has lost power
 }
 
-type countedTransport struct {
-	selkie.StreamTransport
-	member *countedMember
-}
-
-type countedConn struct {
-	net.Conn
-	member *countedMember
-}
-
-func (m *countedMember) count(size int) {
-	m.packets.Add(int64(size+1399) / 1400)
-	m.bytes.Add(int64(size))
-}
-
-func (t countedTransport) WriteTo(b []byte, to netip.AddrPort) error {
-	t.member.count(len(b))
-	return t.StreamTransport.WriteTo(b, to)
-}
-
-func (t countedTransport) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-	conn, err := t.StreamTransport.Dial(ctx, to)
-	return countedConn{conn, t.member}, err
-}
-
-func (t countedTransport) Accept() (net.Conn, error) {
-	conn, err := t.StreamTransport.Accept()
-	return countedConn{conn, t.member}, err
-}
-
-func (c countedConn) Write(b []byte) (int, error) {
-	c.member.count(len(b))
-	return c.Conn.Write(b)
-}
-
-// Close does not tell the other side if the machine has lost power.
-func (c countedConn) Close() error {
-	if !c.member.isDark.Load() {
-		return c.Conn.Close()
-	}
-	context.AfterFunc(c.member.end, func() { c.Conn.Close() })
-	return c.SetDeadline(time.Now())
-}
-
-type countedCluster struct {
-	network *mem.Network
-	members []*countedMember
-}
+type countedCluster struct{ members []*countedMember }
 
 // startCounted starts an encrypted cluster with paths of a millisecond, whose first members imitate release 0.3.
 func startCounted(t *testing.T, size, older int) *countedCluster {
-	c, keys := &countedCluster{network: mem.NewNetwork()}, []selkie.Key{selkie.NewKey()}
-	c.network.Latency = time.Millisecond
+	c, network, key := &countedCluster{}, nodetest.NewSimulatedLAN(), selkie.NewKey()
 	for i := range size {
-		m := &countedMember{end: t.Context()}
-		m.Node = nodetest.Start(t, c.network, parttest.Addr(i), nodetest.Seeds(parttest.Addr(0)), func(cfg *selkie.Config) {
-			cfg.Keys, cfg.Transport = keys, countedTransport{cfg.Transport.(selkie.StreamTransport), m}
-		})
+		n := nodetest.Start(t, network, parttest.Addr(i), nodetest.Seeds(parttest.Addr(0)), nodetest.WithKeys(key))
+		m := &countedMember{Node: n, host: network.Host(n.Self().Addr())}
 		if i < older {
 			nodetest.AnnounceFeatures(t, m.Node, feature.Ours&^feature.Relays)
 		}
@@ -108,7 +57,10 @@ type spread struct{ mean, most int }
 // traffic returns what the members have sent since the last call.
 func (c *countedCluster) traffic() (packets, bytes spread) {
 	for _, m := range c.members {
-		p, b := int(m.packets.Swap(0)), int(m.bytes.Swap(0))
+		total := m.host.Sent()
+		sent := total.Since(m.counted)
+		m.counted = total
+		p, b := sent.Packets, sent.Payload
 		packets, bytes = spread{packets.mean + p, max(packets.most, p)}, spread{bytes.mean + b, max(bytes.most, b)}
 	}
 	packets.mean, bytes.mean = packets.mean/len(c.members), bytes.mean/len(c.members)
@@ -129,13 +81,9 @@ func (c *countedCluster) timeToAll(t *testing.T, key string, size int) time.Dura
 
 // powerOff silences every twentieth member.
 func (c *countedCluster) powerOff() {
-	dark := make(map[netip.AddrPort]bool)
 	for i := 5; i < len(c.members); i += 20 {
-		dark[c.members[i].Self().Addr()] = true
 		c.members[i].isDark.Store(true)
-	}
-	cutWhere(c.network, func(from, to netip.AddrPort) bool { return dark[from] || dark[to] })
-	for i := 5; i < len(c.members); i += 20 {
+		c.members[i].host.PowerOff()
 		go c.members[i].Close()
 	}
 }
@@ -300,18 +248,15 @@ func TestSyncedWriteOfACrashedMemberSpreadsWhileOthersKeepWriting(t *testing.T) 
 }
 
 func TestWriteOfAJoiningMemberIsRelayed(t *testing.T) {
-	nodetest.OnLAN(t, 70, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+	nodetest.OnSimulatedLAN(t, 70, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		const size = 60_000
-		m := &countedMember{}
-		m.Node = nodetest.Start(t, network, parttest.Addr(len(nodes)), nodetest.Seeds(parttest.Addr(0)), func(cfg *selkie.Config) {
-			cfg.Transport = countedTransport{cfg.Transport.(selkie.StreamTransport), m}
-		})
-		assert.Must(t, m.Map("m").Set("k", make([]byte, size)))
+		joiner := nodetest.Start(t, network, parttest.Addr(len(nodes)), nodetest.Seeds(parttest.Addr(0)))
+		assert.Must(t, joiner.Map("m").Set("k", make([]byte, size)))
 		time.Sleep(time.Second)
 		for _, n := range nodes {
 			assert.Equal(t, "entries", n.Stats().MapEntries, 1)
 		}
 		time.Sleep(3 * time.Second)
-		assert.AtMost(t, "copies", int(m.bytes.Load()/size), 16)
+		assert.AtMost(t, "copies", network.Host(joiner.Self().Addr()).Sent().Payload/size, 16)
 	})
 }

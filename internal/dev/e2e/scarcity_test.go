@@ -1,11 +1,8 @@
 package e2e
 
 import (
-	"context"
 	"fmt"
-	"net"
 	"net/netip"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -17,109 +14,32 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
 // These tests check that narrow links and long paths cause no further work. With -v they print the figures of
 // docs/performance.md.
 
-// A meteredLink counts what a member sends, and can limit its rate. Datagrams and the segments of streams wait in one
-// queue, which drops datagrams when it is long.
-type meteredLink struct {
-	selkie.StreamTransport
-	bytes, dials atomic.Int64  // including what the queue drops
-	segment      chan struct{} // has a token while the queue has a segment of a stream
-
-	mu   sync.Mutex
-	rate int       // bytes a second; 0 is no limit
-	free time.Time // when the queue is empty
-}
-
-const (
-	longestQueue = 300 * time.Millisecond
-	kilobit      = 1000 / 8 // bytes
-)
-
-func (l *meteredLink) limit(rate int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.rate = rate
-}
-
-// enqueue returns after how long some bytes have left, or false if they may be dropped and are.
-func (l *meteredLink) enqueue(size int, mayDrop bool) (time.Duration, bool) {
-	l.bytes.Add(int64(size))
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	queue := max(time.Until(l.free), 0)
-	if l.rate == 0 || mayDrop && queue > longestQueue {
-		return 0, l.rate == 0
-	}
-	l.free = time.Now().Add(queue + time.Duration(size)*time.Second/time.Duration(l.rate))
-	return time.Until(l.free), true
-}
-
-func (l *meteredLink) WriteTo(b []byte, to netip.AddrPort) error {
-	wait, ok := l.enqueue(len(b), true)
-	if ok && wait == 0 {
-		return l.StreamTransport.WriteTo(b, to)
-	}
-	if ok {
-		b = slices.Clone(b)
-		time.AfterFunc(wait, func() { l.StreamTransport.WriteTo(b, to) })
-	}
-	return nil
-}
-
-func (l *meteredLink) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-	l.dials.Add(1)
-	conn, err := l.StreamTransport.Dial(ctx, to)
-	return meteredConn{conn, l}, err
-}
-
-func (l *meteredLink) Accept() (net.Conn, error) {
-	conn, err := l.StreamTransport.Accept()
-	return meteredConn{conn, l}, err
-}
-
-type meteredConn struct {
-	net.Conn
-	link *meteredLink
-}
-
-func (c meteredConn) Write(b []byte) (written int, err error) {
-	for size := 0; written < len(b) && err == nil; written += size {
-		size = min(len(b)-written, 1400)
-		c.link.segment <- struct{}{}
-		if wait, _ := c.link.enqueue(size, false); wait > 0 {
-			time.Sleep(wait)
-		}
-		<-c.link.segment
-		size, err = c.Conn.Write(b[written : written+size])
-	}
-	return written, err
-}
-
-// withMeteredLinks runs a test with a settled cluster whose paths have a round trip.
-func withMeteredLinks(t *testing.T, size int, roundTrip time.Duration, test func(*testing.T, []*selkie.Node, []*meteredLink)) {
+// withMeteredLinks runs a test with a settled cluster whose paths have a round trip, and with the machines of its nodes.
+func withMeteredLinks(t *testing.T, size int, roundTrip time.Duration, test func(*testing.T, []*selkie.Node, []*simnet.Host)) {
 	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Minute) }) // for what is still in a queue
-		network := mem.NewNetwork()
-		network.Latency = roundTrip / 2
+		network := simnet.New(1, simnet.Conditions{Latency: roundTrip / 2})
 		var nodes []*selkie.Node
-		var links []*meteredLink
+		var hosts []*simnet.Host
 		for i := range size {
-			nodes = append(nodes, nodetest.Start(t, network, parttest.Addr(i), nodetest.Seeds(parttest.Addr(0)), func(c *selkie.Config) {
-				links = append(links, &meteredLink{StreamTransport: c.Transport.(selkie.StreamTransport), segment: make(chan struct{}, 1)})
-				c.Transport = links[i]
-			}))
+			n := nodetest.Start(t, network, parttest.Addr(i), nodetest.Seeds(parttest.Addr(0)))
+			nodes, hosts = append(nodes, n), append(hosts, network.Host(n.Self().Addr()))
 			time.Sleep(37 * time.Millisecond)
 		}
 		time.Sleep(20 * time.Second)
-		test(t, nodes, links)
+		test(t, nodes, hosts)
 		nodetest.WantCalm(t, nodes)
 	})
 }
+
+// kilobits returns the resources of a machine with an upload of so many kbit/s.
+func kilobits(rate int) simnet.Resources { return simnet.Resources{Rate: rate * simnet.Kilobit} }
 
 func TestFigureOfANarrowUpload(t *testing.T) {
 	size := scaled(12, 30)
@@ -137,20 +57,23 @@ func TestFigureOfANarrowUpload(t *testing.T) {
 		{"more small values than the link carries", 256, 40 * time.Millisecond, 60, 1000, 200 * time.Millisecond, 1.5},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			withMeteredLinks(t, size, c.roundTrip, func(t *testing.T, nodes []*selkie.Node, links []*meteredLink) {
-				links[1].limit(c.kilobits * kilobit)
-				began, before := time.Now(), links[1].bytes.Load()
+			withMeteredLinks(t, size, c.roundTrip, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
+				hosts[1].Limit(kilobits(c.kilobits))
+				began, before := time.Now(), hosts[1].Sent()
 				for i := range c.writes {
 					assert.Must(t, nodes[1].Map("m").Set(strconv.Itoa(i), make([]byte, c.bytes)))
 					time.Sleep(c.pause)
 				}
 				needed := (size - 1) * c.writes * c.bytes
-				least := time.Duration(needed/(c.kilobits*kilobit)) * time.Second
+				least := time.Duration(needed/(c.kilobits*simnet.Kilobit)) * time.Second
 				for time.Sleep(time.Second); nodes[1].Stats().PendingWrites > 0 && time.Since(began) < 3*least; {
 					time.Sleep(time.Second / 4)
 				}
-				assert.AtMost(t, "time", time.Since(began), least*3/2)
-				copies := float64(links[1].bytes.Load()-before) / float64(needed)
+				// The upload is idle while a connection opens, while the members greet, and while the confirmation returns.
+				sent := hosts[1].Sent().Since(before)
+				idle := time.Duration(sent.Dials) * c.roundTrip * 5 / 2
+				assert.AtMost(t, "time", time.Since(began), least*3/2+idle)
+				copies := float64(sent.Payload) / float64(needed)
 				if t.Logf("%.2f copies for each member", copies); copies > c.mostCopies {
 					t.Errorf("the writer has sent %.2f copies for each member, want at most %.1f", copies, c.mostCopies)
 				}
@@ -161,23 +84,23 @@ func TestFigureOfANarrowUpload(t *testing.T) {
 
 func TestLargeRequestsThroughANarrowUploadAreSentOnce(t *testing.T) {
 	const callers, size = 20, 50_000
-	withMeteredLinks(t, 5, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, links []*meteredLink) {
+	withMeteredLinks(t, 5, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
 		for _, n := range nodes[1:] {
 			nodetest.Receive(n, func(m selkie.Message) { assert.Must(t, m.Respond(nil)) })
 		}
-		links[0].limit(256 * kilobit)
-		before := links[0].bytes.Load()
+		hosts[0].Limit(kilobits(256))
+		before := hosts[0].Sent()
 		var turn atomic.Int64
 		assert.Must(t, atOnce(callers, func() error {
 			return nodetest.AskWithin(time.Minute, nodes[0], nodes[1+turn.Add(1)%4], make([]byte, size))
 		}))
-		assert.AtMost(t, "bytes", int(links[0].bytes.Load()-before), callers*size*11/10)
+		assert.AtMost(t, "bytes", hosts[0].Sent().Since(before).Payload, callers*size*11/10)
 	})
 }
 
 func TestSyncDoesNotWaitForAllCopiesOfAnEarlierWrite(t *testing.T) {
-	withMeteredLinks(t, 12, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, links []*meteredLink) {
-		links[1].limit(512 * kilobit)
+	withMeteredLinks(t, 12, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
+		hosts[1].Limit(kilobits(512))
 		for i, size := range []int{60_000, 1, 60_000} {
 			began := time.Now()
 			assert.Must(t, nodes[1].Map("m").Set(strconv.Itoa(i), make([]byte, size)))
@@ -189,13 +112,13 @@ func TestSyncDoesNotWaitForAllCopiesOfAnEarlierWrite(t *testing.T) {
 }
 
 func TestLeaveThroughANarrowUploadSendsItsWritesOnce(t *testing.T) {
-	withMeteredLinks(t, 2, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, links []*meteredLink) {
-		links[1].limit(512 * kilobit)
-		before := links[1].bytes.Load()
+	withMeteredLinks(t, 2, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
+		hosts[1].Limit(kilobits(512))
+		before := hosts[1].Sent()
 		fill(t, nodes[1].Map("m"), 2, 40_000)
 		assert.Must(t, nodes[1].Leave(t.Context()))
 		assert.Equal(t, "entries", nodes[0].Stats().MapEntries, 2)
-		assert.AtMost(t, "bytes", int(links[1].bytes.Load()-before), 90_000)
+		assert.AtMost(t, "bytes", hosts[1].Sent().Since(before).Payload, 90_000)
 		err := nodes[1].Join(t.Context(), parttest.Addr(0))
 		assert.Must(t, err)
 		time.Sleep(5 * time.Second)
@@ -204,23 +127,20 @@ func TestLeaveThroughANarrowUploadSendsItsWritesOnce(t *testing.T) {
 
 func TestSlowHandlersNeitherCauseRepeatsNorHoldUpOtherRequests(t *testing.T) {
 	const callers, size, work = 200, 1000, 100 * time.Millisecond
-	withMeteredLinks(t, 2, 2*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, links []*meteredLink) {
+	withMeteredLinks(t, 2, 2*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
 		nodetest.Receive(nodes[1], func(m selkie.Message) { time.AfterFunc(work, func() { m.Respond(nil) }) })
-		began, before := time.Now(), links[0].bytes.Load()
+		began, before := time.Now(), hosts[0].Sent()
 		assert.Must(t, atOnce(callers, func() error { return nodetest.AskWithin(time.Minute, nodes[0], nodes[1], make([]byte, size)) }))
 		assert.AtMost(t, "time", time.Since(began), work+30*time.Millisecond)
-		assert.AtMost(t, "bytes", int(links[0].bytes.Load()-before), callers*size*13/10)
+		assert.AtMost(t, "bytes", hosts[0].Sent().Since(before).Payload, callers*size*13/10)
 	})
 }
 
 func TestFirewallIsNamedWhileWritesFillTheLink(t *testing.T) {
-	for kind, block := range map[selkie.ProblemKind]func(*mem.Network, nodetest.Rule){
-		selkie.ProblemDatagrams: func(n *mem.Network, rule nodetest.Rule) { n.Lost = rule },
-		selkie.ProblemStreams:   func(n *mem.Network, rule nodetest.Rule) { n.CutStream = rule },
-	} {
-		nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, _ []*selkie.Node) {
-			network.Change(func(n *mem.Network) { block(n, nodetest.Into(parttest.Addr(3))) })
-			writer := nodetest.Start(t, network, parttest.Addr(3), nodetest.Seeds(parttest.Addr(0)), upload(64<<10))
+	for kind, blocked := range map[selkie.ProblemKind]simnet.Protocols{selkie.ProblemDatagrams: simnet.UDP, selkie.ProblemStreams: simnet.TCP} {
+		nodetest.OnSimulatedLAN(t, 3, func(t *testing.T, network *simnet.Network, _ []*selkie.Node) {
+			nodetest.Cut(network, blocked, nodetest.Into(parttest.Addr(3)))
+			writer := nodetest.Start(t, network, parttest.Addr(3), nodetest.Seeds(parttest.Addr(0)), nodetest.WithUpload(64<<10))
 			for i := range int(noticeTime / time.Second) {
 				assert.Must(t, writer.Map("m").Set(strconv.Itoa(i), make([]byte, 20_000)))
 				time.Sleep(time.Second)
@@ -234,7 +154,7 @@ func TestFirewallIsNamedWhileWritesFillTheLink(t *testing.T) {
 }
 
 func TestLostMessageIsRepeatedWhileLargeOnesWait(t *testing.T) {
-	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+	nodetest.OnSimulatedLAN(t, 3, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		countMessages(nodes[1])
 		countMessages(nodes[2])
 		var large sync.WaitGroup
@@ -244,10 +164,10 @@ func TestLostMessageIsRepeatedWhileLargeOnesWait(t *testing.T) {
 		}
 		time.Sleep(time.Second)
 		began := time.Now()
-		network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return time.Now().Equal(began) } })
+		nodetest.Cut(network, simnet.UDP, func(_, _ netip.AddrPort) bool { return time.Now().Equal(began) })
 		assert.Must(t, nodes[0].Send(t.Context(), nodes[2].Self().ID, nil))
 		assert.AtMost(t, "time of the small message", time.Since(began), 100*time.Millisecond)
-	}, upload(64<<10))
+	}, nodetest.WithUpload(64<<10))
 }
 
 func TestManyRequestsGetThroughWithoutDatagrams(t *testing.T) {
@@ -261,8 +181,8 @@ func TestManyRequestsGetThroughWithoutDatagrams(t *testing.T) {
 }
 
 func TestMemberWithANarrowUploadDoesNotDelayWritesToOthers(t *testing.T) {
-	withMeteredLinks(t, 8, 2*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, links []*meteredLink) {
-		links[7].limit(256 * kilobit)
+	withMeteredLinks(t, 8, 2*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
+		hosts[7].Limit(kilobits(256))
 		fill(t, nodes[7].Map("slow"), 4, 50_000)
 		fill(t, nodes[0].Map("m"), 100, 10_000)
 		assert.AtMost(t, "1 MB", timeUntil(nodes[:7], 0, func(n *selkie.Node) bool {
@@ -282,17 +202,18 @@ func TestFigureOfALongPath(t *testing.T) {
 	} {
 		var bytes, dials [2]int
 		for i, roundTrip := range []time.Duration{time.Millisecond, 300 * time.Millisecond} {
-			withMeteredLinks(t, 5, roundTrip, func(t *testing.T, nodes []*selkie.Node, links []*meteredLink) {
+			withMeteredLinks(t, 5, roundTrip, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
 				for _, n := range nodes[1:] {
 					nodetest.Receive(n, nodetest.Echo)
 				}
-				bytesBefore, dialsBefore := links[0].bytes.Load(), links[0].dials.Load()
+				before := hosts[0].Sent()
 				for k := range 20 {
 					next := time.Now().Add(time.Second)
 					assert.Must(t, send(nodes[0], nodes[1+k%4], k))
 					time.Sleep(time.Until(next))
 				}
-				bytes[i], dials[i] = int(links[0].bytes.Load()-bytesBefore), int(links[0].dials.Load()-dialsBefore)
+				sent := hosts[0].Sent().Since(before)
+				bytes[i], dials[i] = sent.Payload, sent.Dials
 			})
 		}
 		t.Logf("a %s takes %.2f times the bytes of a LAN", name, float64(bytes[1])/float64(bytes[0]))

@@ -16,6 +16,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -294,8 +295,7 @@ func TestASecondAccusationIsAnEventOnlyForAMemberWithServices(t *testing.T) {
 				assert.Must(t, r.Nodes[4].Offer(nodetest.Web))
 			}
 			time.Sleep(10 * time.Second)
-			isCut := func(from, to netip.AddrPort) bool { return from == frozen || to == frozen }
-			r.Network.Change(func(n *mem.Network) { n.Lost, n.CutStream = isCut, isCut })
+			nodetest.Cut(r.Network, simnet.UDP|simnet.TCP, nodetest.Around(frozen.String()))
 			confirmed := make(map[*selkie.Node]bool) // while it was a suspect
 			for range 1000 {
 				time.Sleep(10 * time.Millisecond)

@@ -1,11 +1,7 @@
 package e2e
 
 import (
-	"context"
 	"errors"
-	"net"
-	"net/netip"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -15,60 +11,14 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
-// narrow is a transport whose streams share an upload of some bytes a second.
-type narrow struct {
-	selkie.StreamTransport
-	rate int
-
-	mu   sync.Mutex
-	free time.Time // when all that was written so far is sent
-}
-
-type narrowConn struct {
-	net.Conn
-	link *narrow
-}
-
-func upload(rate int) func(*selkie.Config) {
-	return func(c *selkie.Config) {
-		c.Transport = &narrow{StreamTransport: c.Transport.(selkie.StreamTransport), rate: rate}
-	}
-}
-
-func (n *narrow) Dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
-	conn, err := n.StreamTransport.Dial(ctx, to)
-	return narrowConn{conn, n}, err
-}
-
-func (n *narrow) Accept() (net.Conn, error) {
-	conn, err := n.StreamTransport.Accept()
-	return narrowConn{conn, n}, err
-}
-
-func (n *narrow) reserve(size int) time.Time {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.free = time.Now().Add(max(time.Until(n.free), 0) + time.Duration(size)*time.Second/time.Duration(n.rate))
-	return n.free
-}
-
-func (c narrowConn) Write(b []byte) (written int, err error) {
-	for written < len(b) && err == nil {
-		size := min(len(b)-written, 8<<10)
-		time.Sleep(time.Until(c.link.reserve(size)))
-		size, err = c.Conn.Write(b[written : written+size])
-		written += size
-	}
-	return written, err
-}
-
 func TestLeaveWaitsForAnswersThatAreBeingDownloaded(t *testing.T) {
 	for callers, rate := range map[int]int{1: 700 << 10, 20: 12 << 20} {
-		nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
+		nodetest.OnSimulatedLAN(t, 2, func(t *testing.T, _ *simnet.Network, nodes []*selkie.Node) {
 			left, answered := make(chan error, 1), 0
 			nodetest.Receive(nodes[1], func(m selkie.Message) {
 				assert.Must(t, m.Respond(make([]byte, 1<<20)))
@@ -78,16 +28,16 @@ func TestLeaveWaitsForAnswersThatAreBeingDownloaded(t *testing.T) {
 			})
 			assert.Must(t, atOnce(callers, func() error { return nodetest.AskWithin(time.Minute, nodes[0], nodes[1], nil) }))
 			assert.Must(t, <-left)
-		}, upload(rate))
+		}, nodetest.WithUpload(rate))
 	}
 }
 
 func TestAnswersAreKeptWhileTheyAreDownloaded(t *testing.T) {
-	nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
+	nodetest.OnSimulatedLAN(t, 2, func(t *testing.T, _ *simnet.Network, nodes []*selkie.Node) {
 		answer := make([]byte, 1<<20)
 		nodetest.Receive(nodes[1], func(m selkie.Message) { assert.Must(t, m.Respond(answer)) })
 		assert.Must(t, atOnce(30, func() error { return nodetest.AskWithin(time.Minute, nodes[0], nodes[1], nil) }))
-	}, upload(1<<20))
+	}, nodetest.WithUpload(1<<20))
 }
 
 func TestLeaveUnderRequestsLosesNoAcceptedAnswer(t *testing.T) {
@@ -124,7 +74,7 @@ func TestRespondFailsAfterLeave(t *testing.T) {
 }
 
 func TestDeadlineAllowsForTheUploadOfTheQuestion(t *testing.T) {
-	nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
+	nodetest.OnSimulatedLAN(t, 2, func(t *testing.T, _ *simnet.Network, nodes []*selkie.Node) {
 		want := time.Now().Add(3 * time.Second)
 		nodetest.Receive(nodes[1], func(m selkie.Message) {
 			got, _ := m.Deadline()
@@ -132,29 +82,33 @@ func TestDeadlineAllowsForTheUploadOfTheQuestion(t *testing.T) {
 			assert.Must(t, m.Respond(nil))
 		})
 		assert.Must(t, nodetest.AskWithin(time.Until(want), nodes[0], nodes[1], make([]byte, 1<<20)))
-	}, upload(512<<10))
+	}, nodetest.WithUpload(512<<10))
 }
 
 func TestSlowStreamsCarryEverythingWithoutDatagrams(t *testing.T) {
-	nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+	nodetest.OnSimulatedLAN(t, 2, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		got := countMessages(nodes[1])
-		network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return true } })
+		nodetest.Cut(network, simnet.UDP, everyPath)
 		fill(t, nodes[0].Map("m"), 500, 1000)
 		for range 500 {
 			assert.Must(t, nodes[0].Broadcast(make([]byte, 1000)))
 		}
 		time.Sleep(20 * time.Second)
 		assert.Equal(t, "entries and broadcasts", []int{nodes[1].Stats().MapEntries, int(got.Load())}, []int{500, 500})
-	}, upload(100<<10))
+	}, nodetest.WithUpload(100<<10))
 }
 
 func TestMapsAreCopiedAtTheSpeedOfALongPath(t *testing.T) {
 	for _, hasStreams := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			network := mem.NewNetwork()
-			network.Latency = 50 * time.Millisecond
-			network.CutStream = func(_, _ netip.AddrPort) bool { return !hasStreams }
-			fill(t, nodetest.Start(t, network, parttest.Addr(0), upload(128<<10)).Map("m"), 2000, 1000)
+			network := simnet.New(1, simnet.Conditions{Latency: 50 * time.Millisecond})
+			seed := nodetest.Start(t, network, parttest.Addr(0))
+			if hasStreams {
+				network.Host(seed.Self().Addr()).Limit(simnet.Resources{Rate: 128 << 10})
+			} else {
+				nodetest.Cut(network, simnet.TCP, everyPath)
+			}
+			fill(t, seed.Map("m"), 2000, 1000)
 			time.Sleep(10 * time.Second)
 			n, began := nodetest.Start(t, network, parttest.Addr(1), nodetest.Seeds(parttest.Addr(0))), time.Now()
 			for n.Stats().MapEntries < 2000 && time.Since(began) < time.Minute {
@@ -181,12 +135,12 @@ func TestPayloadThatWasRefusedForCertainDoesNotArrive(t *testing.T) {
 }
 
 func TestLargeSendEndsWhenItsMemberIsDown(t *testing.T) {
-	nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+	nodetest.OnSimulatedLAN(t, 2, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		countMessages(nodes[1])
-		time.AfterFunc(time.Second, func() { cutWhere(network, everyPath) }) // the open stream goes on
+		time.AfterFunc(time.Second, func() { nodetest.Cut(network, simnet.UDP|simnet.TCP, everyPath) })
 		began := time.Now()
 		assert.WantError(t, "Send", nodes[0].Send(t.Context(), nodes[1].Self().ID, make([]byte, 1<<20)), selkie.ErrNotMember)
 		assert.AtMost(t, "its time", time.Since(began), 40*time.Second)
 		time.Sleep(time.Second)
-	}, upload(16<<10))
+	}, nodetest.WithUpload(16<<10))
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/internal/replica"
@@ -21,8 +22,13 @@ import (
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
+// A Network is a plain one in memory, or a simulated one whose streams have delays and limits too.
+type Network interface {
+	*mem.Network | *simnet.Network
+}
+
 // Start returns a node at an address, closed at the end of the test.
-func Start(t *testing.T, network *mem.Network, at string, configure ...func(*selkie.Config)) *selkie.Node {
+func Start[N Network](t *testing.T, network N, at string, configure ...func(*selkie.Config)) *selkie.Node {
 	t.Helper()
 	n, err := StartWith(t, testhook.Hooks{}, configAt(t, network, at, configure))
 	assert.Must(t, err)
@@ -34,11 +40,17 @@ func Start(t *testing.T, network *mem.Network, at string, configure ...func(*sel
 	return n
 }
 
-func configAt(t testing.TB, network *mem.Network, at string, configure []func(*selkie.Config)) selkie.Config {
+func configAt[N Network](t testing.TB, network N, at string, configure []func(*selkie.Config)) selkie.Config {
 	t.Helper()
-	conn, err := network.Listen(netip.MustParseAddrPort(at))
-	assert.Must(t, err)
-	cfg := selkie.Config{Transport: conn}
+	var cfg selkie.Config
+	switch network := any(network).(type) {
+	case *mem.Network:
+		conn, err := network.Listen(netip.MustParseAddrPort(at))
+		assert.Must(t, err)
+		cfg.Transport = conn
+	case *simnet.Network:
+		cfg.Transport = network.Host(netip.MustParseAddrPort(at)).Listen()
+	}
 	for _, c := range configure {
 		c(&cfg)
 	}
@@ -124,21 +136,40 @@ func IsRefusal(err error) bool {
 	return err != nil && strings.HasPrefix(err.Error(), "selkie: refused by ")
 }
 
-// OnLAN runs a test with a cluster whose paths take a millisecond.
+// OnLAN runs a test with a cluster whose paths take a millisecond. Its cuts leave open streams alone.
 func OnLAN(t *testing.T, size int, test func(*testing.T, *mem.Network, []*selkie.Node), configure ...func(*selkie.Config)) {
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		network.Latency = time.Millisecond
-		all := append([]func(*selkie.Config){Seeds(parttest.Addr(0)), func(c *selkie.Config) { c.Transport = distant{c.Transport.(selkie.StreamTransport)} }}, configure...)
-		nodes := make([]*selkie.Node, size)
-		for i := range nodes {
-			nodes[i] = Start(t, network, parttest.Addr(i), all...)
-			time.Sleep(37 * time.Millisecond)
-		}
-		Settle(nodes, func(n *selkie.Node) bool { return Count(n, selkie.Alive) == size })
-		time.Sleep(10 * time.Second)
-		test(t, network, nodes)
+		delayStreams := func(c *selkie.Config) { c.Transport = distant{c.Transport.(selkie.StreamTransport)} }
+		test(t, network, startInTurn(t, network, size, append([]func(*selkie.Config){delayStreams}, configure...)))
 	})
+}
+
+// OnSimulatedLAN is OnLAN for tests that limit or count traffic, or that depend on how TCP behaves.
+func OnSimulatedLAN(t *testing.T, size int, test func(*testing.T, *simnet.Network, []*selkie.Node), configure ...func(*selkie.Config)) {
+	synctest.Test(t, func(t *testing.T) {
+		network := NewSimulatedLAN()
+		test(t, network, startInTurn(t, network, size, configure))
+	})
+}
+
+// NewSimulatedLAN returns a network whose paths take a millisecond.
+func NewSimulatedLAN() *simnet.Network {
+	return simnet.New(1, simnet.Conditions{Latency: time.Millisecond})
+}
+
+// startInTurn starts nodes whose timers are out of step, and waits until they have settled.
+func startInTurn[N Network](t *testing.T, network N, size int, configure []func(*selkie.Config)) []*selkie.Node {
+	all := append([]func(*selkie.Config){Seeds(parttest.Addr(0))}, configure...)
+	nodes := make([]*selkie.Node, size)
+	for i := range nodes {
+		nodes[i] = Start(t, network, parttest.Addr(i), all...)
+		time.Sleep(37 * time.Millisecond)
+	}
+	Settle(nodes, func(n *selkie.Node) bool { return Count(n, selkie.Alive) == size })
+	time.Sleep(10 * time.Second)
+	return nodes
 }
 
 // Pair returns two nodes that know each other.

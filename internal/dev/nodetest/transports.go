@@ -10,6 +10,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/transport/tcp"
 )
 
@@ -59,6 +60,21 @@ type Rule = func(from, to netip.AddrPort) bool
 func Into(at string) Rule { return func(_, to netip.AddrPort) bool { return to.String() == at } }
 
 func OutOf(at string) Rule { return func(from, _ netip.AddrPort) bool { return from.String() == at } }
+
+// Around selects the paths into and out of an address.
+func Around(at string) Rule {
+	return func(from, to netip.AddrPort) bool { return from.String() == at || to.String() == at }
+}
+
+// Cut replaces the cuts of a simulated network by one of some protocols on the paths that a rule selects.
+func Cut(network *simnet.Network, p simnet.Protocols, isCut Rule) {
+	network.Change(func(c *simnet.Conditions) { c.Cut = simnet.Cutting(p, isCut) })
+}
+
+// WithUpload limits the machine of a node on a simulated network to some bytes a second.
+func WithUpload(rate int) func(*selkie.Config) {
+	return func(c *selkie.Config) { c.Transport.(*simnet.Socket).Host().Limit(simnet.Resources{Rate: rate}) }
+}
 
 // A Choosy transport keeps the argument of Prefer, and calls a function before it sends.
 type Choosy struct {

@@ -14,6 +14,7 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/liveness"
 	"github.com/selkie-go/selkie/internal/node/loop"
@@ -195,7 +196,7 @@ func TestKilledProcessIsGoneAtOnceAndDownAfterTheGrace(t *testing.T) {
 func TestResetsOfHeldStreamsCauseNoEvent(t *testing.T) {
 	nodetest.InRack(t, 5, func(t *testing.T, r *nodetest.Rack) {
 		for range 20 {
-			r.ResetAll()
+			r.Network.ResetConnections()
 			time.Sleep(3 * time.Second)
 			assert.Equal(t, "ends of held streams", numHeld(r), 10)
 		}
@@ -241,11 +242,8 @@ func TestHeldStreamEndsWithItsKey(t *testing.T) {
 
 func TestSeedTakesFewStreamsOfAMassJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		r := &nodetest.Rack{T: t, Network: mem.NewNetwork(), Nodes: make([]*selkie.Node, 30)}
-		r.Network.Latency = time.Millisecond
-		r.Network.Lost = func(from, to netip.AddrPort) bool {
-			return !nodetest.Into(parttest.Addr(0))(from, to) && !nodetest.OutOf(parttest.Addr(0))(from, to)
-		}
+		r := &nodetest.Rack{T: t, Network: nodetest.NewSimulatedLAN(), Nodes: make([]*selkie.Node, 30)}
+		nodetest.Cut(r.Network, simnet.UDP, func(from, to netip.AddrPort) bool { return !nodetest.Around(parttest.Addr(0))(from, to) })
 		for i := range r.Nodes {
 			r.Start(i)
 		}
