@@ -8,8 +8,8 @@ import (
 	"github.com/selkie-go/selkie/internal/node/pace"
 )
 
-// A transfer is a call of ours in datagrams. It sends pieces in bursts, each twice as large as what got
-// through of the one before.
+// A transfer is a call of ours in datagrams. It sends pieces in bursts, whose size follows from how quickly the one
+// before got through.
 type transfer struct {
 	attempt
 	number  uint64
@@ -24,7 +24,7 @@ type transfer struct {
 }
 
 const (
-	firstWindow, maxWindow = 8, 32 // pieces in a burst
+	minWindow, maxWindow = 2, 32 // pieces in a burst
 	// A piece is sent firstTries times before another way is tried, or laterTries times once the member has replied.
 	firstTries, laterTries = 4, 8
 	// The time between two copies doubles, up to longestPause times the first one.
@@ -39,12 +39,13 @@ func (c *Endpoint) datagrams(ctx context.Context, a attempt) ([]byte, error) {
 	id := callID{a.to.Addr(), t.number}
 	replies := c.pieces.open(id)
 	defer c.pieces.close(id)
-	for window := firstWindow; !t.isAnswered || len(t.result.data) < t.total; {
-		before := t.position()
-		if err := c.sendBurst(ctx, t, min(window, max(c.cfg.Budget.Window()/t.room, 2)), replies); err != nil {
+	for window := minWindow; !t.isAnswered || len(t.result.data) < t.total; {
+		before, began := t.position(), time.Now()
+		if err := c.sendBurst(ctx, t, window, replies); err != nil {
 			return nil, err
 		}
-		window = min(2*((t.position()-before)/t.stride+1), maxWindow)
+		arrived := (t.position() - before + t.stride - 1) / t.stride
+		window = min(max(c.cfg.RoundTrips.NextBurst(t.to, arrived, time.Since(began)), minWindow), maxWindow)
 		t.isRepeat = false // this way works
 	}
 	return t.result.data, nil
