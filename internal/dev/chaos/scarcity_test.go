@@ -56,8 +56,8 @@ type demand struct {
 type scarceLoad struct {
 	name string
 	run  func(*cluster, *process) demand
-	// isIncast says that several callers make the process send at once, which none of them can know.
-	isIncast bool
+	// isUnpaced says that it consists of messages or requests, whose first copies leave at once however full the link is.
+	isUnpaced bool
 }
 
 var scarceLoads = []scarceLoad{
@@ -67,12 +67,12 @@ var scarceLoads = []scarceLoad{
 	{"values of all members", (*cluster).writeEverywhere, false},
 	{"values with Sync", (*cluster).writeAndSync, false},
 	{"broadcasts", (*cluster).broadcastBurst, false},
-	{"small questions", func(c *cluster, p *process) demand { return c.exchange(p, 200, 1000, 10) }, false},
+	{"small questions", func(c *cluster, p *process) demand { return c.exchange(p, 200, 1000, 10) }, true},
 	{"small answers", func(c *cluster, p *process) demand { return c.exchange(p, 200, 10, 1000) }, true},
-	{"small messages", func(c *cluster, p *process) demand { return c.exchange(p, 200, 1000, 0) }, false},
-	{"large questions", func(c *cluster, p *process) demand { return c.exchange(p, 8, 50_000, 10) }, false},
+	{"small messages", func(c *cluster, p *process) demand { return c.exchange(p, 200, 1000, 0) }, true},
+	{"large questions", func(c *cluster, p *process) demand { return c.exchange(p, 8, 50_000, 10) }, true},
 	{"large answers", func(c *cluster, p *process) demand { return c.exchange(p, 8, 10, 50_000) }, true},
-	{"one huge message", func(c *cluster, p *process) demand { return c.exchange(p, 1, 500_000, 0) }, false},
+	{"one huge message", func(c *cluster, p *process) demand { return c.exchange(p, 1, 500_000, 0) }, true},
 	{"a joiner", (*cluster).joinWithoutMaps, false},
 }
 
@@ -84,6 +84,8 @@ const (
 	idleBytes       = 600  // of each member in a second
 	dialsForPair    = 3
 	dialsForProbe   = 4 // if it is late, its sender and the relays test the port
+	// More than unpacedBurst messages at once overflow the queue, which costs floodCopies further copies of each.
+	unpacedBurst, floodCopies = 8, 2
 )
 
 // scarceWorkload checks that slowness alone causes neither further work, nor suspicions, nor problems.
@@ -109,6 +111,9 @@ func (c *cluster) scarceWorkload() {
 	bytes, dials := sent.Bytes(), sent.Dials
 	needed := int(mostCopies*float64(d.bytes)) + d.messages*bytesForMessage + pairs*bytesForPair
 	c.note("", "%d bytes and %d dials in %v, for %+v", bytes, dials, took, d)
+	if load.isUnpaced && d.messages > unpacedBurst {
+		needed += floodCopies * d.bytes
+	}
 	most := needed + len(c.hosts)*idleBytes*int(time.Since(began)/time.Second)
 	if c.transport.ca != nil {
 		most += dials * bytesForPair / 2
@@ -145,7 +150,7 @@ func (c *cluster) scarceWorkload() {
 // the cases that docs/internals/pacing.md lists.
 func (c *cluster) mayDelayProbes(r simnet.Resources, load scarceLoad) bool {
 	isAwkward := r.Latency > 100*time.Millisecond || !c.transport.hasUDP() || !c.hasStreams()
-	return r.Rate == 256*simnet.Kilobit && isAwkward || r.Rate != 0 && r.Rate <= 512*simnet.Kilobit && load.isIncast
+	return r.Rate == 256*simnet.Kilobit && isAwkward || load.isUnpaced && (r.Rate != 0 || r.Handling > time.Millisecond)
 }
 
 // timeFor returns how long one machine takes to send some bytes, and another to handle them.
