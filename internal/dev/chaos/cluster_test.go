@@ -65,7 +65,10 @@ func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
 	for i := range size {
 		at := netip.AddrPortFrom(netip.AddrFrom4([4]byte{192, 0, 2, byte(1 + i)}), 7946)
 		m := &host{name: string(rune('a' + i)), addr: at, hasStreams: !isMixed || r.IntN(2) == 0}
-		if m.isOlder = c.isRelayed && seed%7 < 2 && r.IntN(3) == 0; m.isOlder {
+		if c.isRelayed {
+			m.lacks, m.zone = drawLacks(seed, r), zoneOf(seed, i)
+		}
+		if m.lacks != 0 {
 			older = append(older, m.name)
 		}
 		if hasDisks {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
+	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/swim"
@@ -22,7 +23,8 @@ type host struct {
 	addr       netip.AddrPort
 	dir        string // empty without a disk
 	hasStreams bool
-	isOlder    bool         // it announces the features of release 0.3
+	lacks      feature.Set  // the features that it does not announce, to imitate an earlier release
+	zone       string       // its tag; empty if it has none
 	skew       atomic.Int64 // of the clock, in nanoseconds
 	resources  simnet.Resources
 	starts     int
@@ -68,6 +70,9 @@ func (c *cluster) config(h *host, s *simnet.Socket) selkie.Config {
 	cfg := selkie.Config{
 		Name: h.name, Keys: c.keys, DataDir: h.dir, Transport: transport,
 		Merge: map[string]selkie.MergeFunc{mergedMap: func(_ string, a, b []byte) []byte { return union(a, b) }},
+	}
+	if h.zone != "" {
+		cfg.Tags = map[string]string{"zone": h.zone}
 	}
 	if !h.hasStreams {
 		cfg.Transport = struct{ selkie.Transport }{s}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"flag"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -20,11 +21,39 @@ func (p *process) takeParts(parts ...any) {
 		case *loop.Loop:
 			p.loop = part
 		case *peer.Features:
-			if p.host.isOlder {
-				part.SetOurs(feature.Ours &^ (feature.Relays | feature.Acknowledgements))
-			}
+			part.SetOurs(feature.Ours &^ p.host.lacks)
 		}
 	}
+}
+
+// The features that earlier releases lack.
+const (
+	since04 = feature.Zones | feature.Pipelining
+	since03 = since04 | feature.Relays | feature.Acknowledgements
+)
+
+// drawLacks returns what the release of a member lacks. Two in seven seeds have members of 0.3, and two those of 0.4.
+func drawLacks(seed uint64, r *rand.Rand) feature.Set {
+	switch {
+	case seed%7 < 2 && r.IntN(3) == 0:
+		return since03
+	case seed%7 >= 5 && r.IntN(2) == 0:
+		return since04
+	}
+	return 0
+}
+
+// zoneOf returns the zone of a member. Half of the seeds have none, and the others two or three, one of them without a name.
+func zoneOf(seed uint64, member int) string {
+	zones := [...]int{1, 1, 2, 3}[seed/5%4]
+	return [...]string{"", "east", "west"}[member%zones]
+}
+
+// changeZone makes the members disagree about the zones, until all have heard of it.
+func (c *cluster) changeZone(p *process) {
+	zone := pick(c.rand, "east", "west", "north")
+	err := p.SetTag("zone", zone)
+	c.note("", "%v moves to the zone %s: %v", p, zone, err)
 }
 
 // hang stops a process for a while. Its machine still accepts connections.
@@ -57,7 +86,7 @@ func (c *cluster) failingRelay() {
 	c.settle()
 	relay := c.spareHost().process
 	rest := slices.DeleteFunc(c.running(), func(p *process) bool { return p == relay })
-	fail, failAt := pick(c.rand, c.crash, c.hang, c.leave, c.cutOff, c.restart, c.restart), c.rand.IntN(20)
+	fail, failAt := pick(c.rand, c.crash, c.hang, c.leave, c.cutOff, c.restart, c.restart, c.changeZone), c.rand.IntN(20)
 	pause, written := pick(c.rand, 2*time.Millisecond, 30*time.Millisecond), content{}
 	for i := range 20 {
 		p, k := pick(c.rand, rest...), key{plainMap, fmt.Sprint("relayed", i)}

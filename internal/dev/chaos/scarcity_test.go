@@ -84,7 +84,8 @@ const (
 	idleBytes       = 600  // of each member in a second
 	dialsForPair    = 3
 	dialsForProbe   = 4 // if it is late, its sender and the relays test the port
-	// More than unpacedBurst messages at once overflow the queue, which costs floodCopies further copies of each.
+	// More than unpacedBurst messages at once overflow the queue. That costs floodCopies further copies of each, and
+	// those that are dropped several times also try a connection.
 	unpacedBurst, floodCopies = 8, 2
 )
 
@@ -111,8 +112,10 @@ func (c *cluster) scarceWorkload() {
 	bytes, dials := sent.Bytes(), sent.Dials
 	needed := int(mostCopies*float64(d.bytes)) + d.messages*bytesForMessage + pairs*bytesForPair
 	c.note("", "%d bytes and %d dials in %v, for %+v", bytes, dials, took, d)
+	mostDials := (pairs+2)*dialsForPair + d.bytes/20_000 + 2*dialsForProbe*int(took/c.period)
 	if load.isUnpaced && d.messages > unpacedBurst {
 		needed += floodCopies * d.bytes
+		mostDials += d.messages / 2
 	}
 	most := needed + len(c.hosts)*idleBytes*int(time.Since(began)/time.Second)
 	if c.transport.ca != nil {
@@ -130,8 +133,8 @@ func (c *cluster) scarceWorkload() {
 	if bytes > most {
 		c.fail("", "%s: the members send %d bytes for %+v, want at most %d", load.name, bytes, d, most)
 	}
-	if most := (pairs+2)*dialsForPair + d.bytes/20_000 + 2*dialsForProbe*int(took/c.period); dials > most && c.hasStreams() {
-		c.fail("", "%s: the members dial %d times for %+v, want at most %d", load.name, dials, d, most)
+	if dials > mostDials && c.hasStreams() {
+		c.fail("", "%s: the members dial %d times for %+v, want at most %d", load.name, dials, d, mostDials)
 	}
 	if most := 20*c.period + timeFor(r, 2*needed); took > most && c.hasStreams() {
 		c.fail("", "%s: it takes %v, want at most %v", load.name, took, most)
@@ -228,6 +231,9 @@ func (c *cluster) exchange(p *process, count, size, answerSize int) demand {
 		size, answerSize = min(size, 1000), min(answerSize, 1000)
 	}
 	others := slices.DeleteFunc(c.running(), func(q *process) bool { return q == p })
+	// Over a connection, probes wait behind all requests. The manual asks a program to limit them on such a link.
+	const limitedCalls = 32
+	mustLimit := !c.transport.hasUDP() && p.host.resources.Rate == 256*simnet.Kilobit
 	var all []*request
 	for i := range count {
 		r := &request{from: p, to: others[i%len(others)], size: size, answerSize: answerSize, timeout: 2 * time.Minute}
@@ -235,6 +241,9 @@ func (c *cluster) exchange(p *process, count, size, answerSize int) demand {
 			r.from, r.to = r.to, r.from
 		}
 		all = append(all, c.call(r))
+		if mustLimit && len(all)%limitedCalls == 0 {
+			c.callers.Wait()
+		}
 	}
 	c.requireSuccesses(all, count)
 	return demand{bytes: count * (size + answerSize), messages: count}
