@@ -42,6 +42,8 @@ type Report struct {
 	Members    []Member
 	Stats      selkie.Stats `json:",omitzero"`
 	Problems   []string     `json:",omitzero"`
+	Answered   int          // requests of the process
+	Failed     int
 	Goroutines int
 	Memory     int // bytes of heap and stacks
 }

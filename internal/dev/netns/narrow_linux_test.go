@@ -52,6 +52,48 @@ func TestWriterOnANarrowLinkSendsOneCopyToEachMember(t *testing.T) {
 	}
 }
 
+// A requestLoad is some callers that each make a number of requests of one size, one after another.
+type requestLoad struct{ callers, count, size int }
+
+// With SELKIE_LONG=1 and -v this prints the figures of docs/performance.md.
+func TestRequestsThroughANarrowLinkAllArrive(t *testing.T) {
+	if os.Getenv("SELKIE_REAL") == "" {
+		t.Skip("a busy machine can fail it: run make real")
+	}
+	loads, queues := []requestLoad{{4, 1, 50_000}}, []string{"400ms"}
+	if os.Getenv("SELKIE_LONG") != "" {
+		loads, queues = []requestLoad{{4, 5, 50_000}, {20, 1, 50_000}, {8, 100, 1000}, {64, 12, 1000}}, []string{"50ms", "400ms", "2s"}
+	}
+	for _, load := range loads {
+		for _, queue := range queues {
+			t.Run(fmt.Sprintf("%d callers with %d bytes, queue of %s", load.callers, load.size, queue), func(t *testing.T) {
+				t.Parallel()
+				requestThroughANarrowLink(t, load, queue)
+			})
+		}
+	}
+}
+
+func requestThroughANarrowLink(t *testing.T, load requestLoad, queue string) {
+	network := New(t, 5)
+	all := startMembers(t, network)
+	caller, upload := all[1], network.Ports[1]
+	upload.Run(t, "", "tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", "256kbit", "burst", "4kb", "latency", queue)
+
+	began, total := time.Now(), load.callers*load.count
+	assert.Must(t, caller.Send("ask", fmt.Sprint(load.callers, load.count, load.size)))
+	awaitReports(t, all[1:2], func(r *Report) bool { return r.Answered+r.Failed == total })
+	took, r := time.Since(began), reportOf(t, caller)
+
+	copies := float64(bytesSent(t, upload)) / float64(total*load.size)
+	t.Logf("%.2f copies of each request, with headers and probes, in %.1f s; %d refutations; problems: %q",
+		copies, took.Seconds(), r.Stats.Protocol.Refutations, r.Problems)
+	assert.Equal(t, "failed requests", r.Failed, 0)
+	if copies > 2 {
+		t.Errorf("the caller has sent %.2f copies of each request", copies)
+	}
+}
+
 // startMembers starts a member with the default timing at each port, and waits until all know each other.
 func startMembers(t *testing.T, network *Network) (all []*Process) {
 	key := selkie.NewKey().Reveal()

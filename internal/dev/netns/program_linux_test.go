@@ -2,11 +2,14 @@ package netns
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"net/netip"
 	"os"
 	"runtime"
+	"slices"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -61,7 +64,7 @@ func logLevel() slog.Level {
 }
 
 // serve prints what happens, and does what the lines of standard input say:
-// "report", "write" and the size of a value, or "tell" and a text to be broadcast.
+// "report", "write" and the size of a value, "ask" and the arguments of [requester.ask], or "tell" and a text to be broadcast.
 func serve(node *selkie.Node) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -70,10 +73,19 @@ func serve(node *selkie.Node) {
 			Print(LineOf(e))
 		}
 	}()
+	go func() {
+		for m := range node.Receive(ctx) {
+			if m.Kind == selkie.KindRequest {
+				m.Respond(nil)
+			}
+		}
+	}()
+	var requests requester
 	for command, text := range Commands() {
 		switch command {
 		case ReportCommand:
 			r := &Report{Stats: node.Stats(), Goroutines: runtime.NumGoroutine()}
+			r.Answered, r.Failed = int(requests.answered.Load()), int(requests.failed.Load())
 			for m := range node.Members() {
 				r.Members = append(r.Members, MemberOf(m))
 			}
@@ -86,10 +98,36 @@ func serve(node *selkie.Node) {
 			if err := node.Map("m").Set("key", make([]byte, size)); err != nil {
 				os.Stderr.WriteString(err.Error() + "\n")
 			}
+		case "ask":
+			requests.ask(ctx, node, text)
 		case "tell":
 			if err := node.Broadcast([]byte(text)); err != nil {
 				os.Stderr.WriteString(err.Error() + "\n")
 			}
 		}
+	}
+}
+
+// A requester makes requests, and counts their results.
+type requester struct{ answered, failed atomic.Int64 }
+
+// ask starts callers that divide themselves among the other members. The arguments are their number, how many requests each
+// makes one after another, and the size of these.
+func (r *requester) ask(ctx context.Context, node *selkie.Node, arguments string) {
+	var callers, count, size int
+	fmt.Sscan(arguments, &callers, &count, &size)
+	others := slices.DeleteFunc(slices.Collect(node.Members()), func(m selkie.Member) bool { return m.Self })
+	for i := range callers {
+		go func() {
+			for range count {
+				_, err := node.Request(ctx, others[i%len(others)].ID, make([]byte, size))
+				if err != nil {
+					fmt.Fprintln(os.Stderr, err)
+					r.failed.Add(1)
+				} else {
+					r.answered.Add(1)
+				}
+			}
+		}()
 	}
 }
