@@ -169,7 +169,7 @@ func (d *Service) accept(kind link.Kind, from swim.ID, number uint64, rest []byt
 			return nil, link.ErrMessage
 		}
 		if d.history.isNew(l.age) {
-			result = d.take(l, from, number, by.transit)
+			result = d.take(l, from, number, by)
 		}
 		if result == outcomeWaits && by.room != anyRoom {
 			d.acknowledgements.owed = append(d.acknowledgements.owed, acknowledgement{from, number, d.env.Clock().Add(acknowledgeAfter)})
@@ -185,13 +185,13 @@ func (d *Service) accept(kind link.Kind, from swim.ID, number uint64, rest []byt
 func (d *Service) sendsReceipts(id swim.ID) bool { return d.cfg.Features.Has(id, feature.Deadlines) }
 
 // take queues a new message or request for the owner.
-func (d *Service) take(l userMessage, from swim.ID, number uint64, transit time.Duration) outcome {
+func (d *Service) take(l userMessage, from swim.ID, number uint64, by path) outcome {
 	m, result, waiting := Message{Kind: KindDirect, From: from}, outcomeTaken, d.queues.find(l.topic)
 	if l.kind != link.KindPayload {
 		m.Kind, result = KindRequest, outcomeWaits
 		m.Request = &Request{Service: d, waiting: waiting, from: from, number: number, arrived: time.Now(), isTimed: l.kind == link.KindTimed}
 		if l.left > 0 {
-			m.Request.deadline = m.Request.arrived.Add(l.left - transit)
+			m.Request.deadline = m.Request.arrived.Add(l.left - by.transit)
 		}
 	}
 	switch {
@@ -202,7 +202,8 @@ func (d *Service) take(l userMessage, from swim.ID, number uint64, transit time.
 	case m.Request != nil && d.history.isFull():
 		return outcomeFull
 	}
-	if m.Payload = l.payload; len(l.payload) <= link.MaxDatagram { // a larger one has memory of its own
+	m.Payload = slices.Clip(l.payload)
+	if by.room != anyRoom { // The memory of a datagram is used again, unlike that of a message from a stream.
 		m.Payload = bytes.Clone(l.payload)
 	}
 	if m.Request != nil && l.topic == "" && inspect.IsQuestion(l.payload) {
@@ -277,7 +278,8 @@ func (r *Request) respond(kind byte, answer []byte) error {
 	if r == nil {
 		return errNoRequest
 	}
-	outcome := slices.Concat(appendOutcome(r.number, outcomeAnswered, []byte{kind}, anyRoom), answer)
+	// Unlike slices.Concat, append does not clear the memory of a large answer before it copies.
+	outcome := append(appendOutcome(r.number, outcomeAnswered, []byte{kind}, anyRoom), answer...)
 	for {
 		err := r.offer(outcome)
 		full, isFull := errors.AsType[*noRoomError](err)

@@ -59,8 +59,8 @@ func TestOpenQuestionsDoNotBlockMessages(t *testing.T) {
 		for i := range uint64(maxPast) {
 			d.history.add(messageNumber{number: i}, outcomeWaits, nil)
 		}
-		assert.Equal(t, "question", d.take(userMessage{kind: link.KindQuestion}, parttest.Ann, 1, 0), outcomeFull)
-		assert.Equal(t, "message", d.take(userMessage{kind: link.KindPayload}, parttest.Ann, 2, 0), outcomeTaken)
+		assert.Equal(t, "question", d.take(userMessage{kind: link.KindQuestion}, parttest.Ann, 1, path{}), outcomeFull)
+		assert.Equal(t, "message", d.take(userMessage{kind: link.KindPayload}, parttest.Ann, 2, path{}), outcomeTaken)
 	})
 }
 

@@ -48,11 +48,13 @@ func (s *Stream) Transit() time.Duration { return time.Since(s.began) }
 
 func random(b []byte) { crand.Read(b) } // never fails
 
-// sealing has memory for the records of one write.
-var sealing = sync.Pool{New: func() any { return new([]byte) }}
+// writeMemory is what one write needs: the content of its first record, and the sealed records.
+type writeMemory struct{ first, out []byte }
+
+var writeMemories = sync.Pool{New: func() any { return new(writeMemory) }}
 
 const (
-	firstRecord = 512       // bytes of the body that share a record with the header
+	firstRecord = 4 << 10   // bytes of the body that share a record with the header
 	writeSize   = 128 << 10 // bytes that are collected for one write
 
 	minRead, maxRead = 512, 80 << 10 // bytes; a held stream keeps the first for good
@@ -60,20 +62,23 @@ const (
 
 // write sends a message that is in two parts. Nothing can be sent after the last one.
 func (s *Stream) write(head, body []byte, last bool) error {
-	out := sealing.Get().(*[]byte)
-	defer sealing.Put(out)
+	m := writeMemories.Get().(*writeMemory)
+	defer writeMemories.Put(m)
 	if len(body) == 0 {
 		head, body = nil, head
 	}
+	if len(body) > writeSize { // Growing step by step would copy the records several times.
+		m.out = slices.Grow(m.out[:0], writeSize+2*sealed.MaxRecord)
+	}
 	size := min(len(body), firstRecord)
-	first := slices.Concat(binary.BigEndian.AppendUint32(nil, uint32(len(head)+len(body))), head, body[:size])
-	body = body[size:]
-	for *out = s.records.Seal((*out)[:0], first, last && len(body) == 0); ; *out = (*out)[:0] {
-		for len(body) > 0 && len(*out) < writeSize {
+	m.first = binary.BigEndian.AppendUint32(m.first[:0], uint32(len(head)+len(body)))
+	m.first, body = append(append(m.first, head...), body[:size]...), body[size:]
+	for m.out = s.records.Seal(m.out[:0], m.first, last && len(body) == 0); ; m.out = m.out[:0] {
+		for len(body) > 0 && len(m.out) < writeSize {
 			size = min(len(body), sealed.MaxRecord)
-			*out, body = s.records.Seal(*out, body[:size], last && size == len(body)), body[size:]
+			m.out, body = s.records.Seal(m.out, body[:size], last && size == len(body)), body[size:]
 		}
-		_, err := s.conn.Write(*out)
+		_, err := s.conn.Write(m.out)
 		if s.watchdog.feed(); err != nil || len(body) == 0 {
 			return err
 		}
@@ -92,7 +97,7 @@ func (s *Stream) WriteAll(messages []Message) error {
 }
 
 // read returns the next message, or an error if it is longer than most bytes. Memory grows with the
-// received bytes, not with the declared length.
+// bytes that were received in this message or the one before, not with the declared length.
 func (s *Stream) read(most int) (Message, error) {
 	for len(s.unread) < 4 {
 		if err := s.readRecord(); err != nil {
@@ -103,11 +108,12 @@ func (s *Stream) read(most int) (Message, error) {
 	if length > int64(most) {
 		return Message{}, fmt.Errorf("%w: a message of %d bytes, of at most %d", errBroken, length, most)
 	}
+	previous := s.length
 	s.length = int(length)
 	for int64(len(s.unread)) < 4+length {
 		have := len(s.unread)
 		if cap(s.unread) < min(4+int(length), have+sealed.MaxRecord) {
-			s.unread = slices.Grow(s.unread, min(4+int(length), max(16*have, writeSize))-have)
+			s.unread = slices.Grow(s.unread, min(4+int(length), max(16*have, writeSize, 4+previous))-have)
 		}
 		if err := s.readRecord(); err != nil {
 			return Message{}, err
