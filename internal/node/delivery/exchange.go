@@ -221,8 +221,10 @@ func (x *exchange) timeOut() (more time.Duration, err error) {
 	}
 	x.silent++
 	mayRepeat := !x.isSilent || x.requests.Repeats().Allow(x.to)
-	if !mayRepeat { // The pause is random, so that the exchanges that wait do not all ask at the same moment.
-		return x.firstPause/2 + rand.N(x.firstPause), x.env.DoErr(x.checkMember)
+	if !mayRepeat {
+		// Thousands of exchanges may be waiting, so each soon asks less often, and at a random time.
+		pause := max(x.firstPause, min(time.Since(x.began)/2, maxResendAfter))
+		return pause/2 + rand.N(pause), x.env.DoQuietly(x.checkMember)
 	}
 	x.isHeld = x.isHeld || x.refusal != nil // no copy is on its way now, so ask whether one was taken
 	x.resendAfter = min(2*x.resendAfter, x.longestPause())
