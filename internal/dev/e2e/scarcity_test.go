@@ -98,6 +98,20 @@ func TestLargeRequestsThroughANarrowUploadAreSentOnce(t *testing.T) {
 	})
 }
 
+// Together these take much longer than a connection is given at first.
+func TestTransfersThatShareANarrowUploadForMinutesAreSentOnce(t *testing.T) {
+	const callers, size = 8, 500_000
+	for sender, sizes := range [][2]int{{size, 0}, {0, size}} { // of the question and the answer
+		withMeteredLinks(t, 3, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
+			nodetest.Receive(nodes[1], func(m selkie.Message) { assert.Must(t, m.Respond(make([]byte, sizes[1]))) })
+			hosts[sender].Limit(kilobits(256))
+			before := hosts[sender].Sent()
+			assert.Must(t, atOnce(callers, func() error { return nodetest.AskWithin(5*time.Minute, nodes[0], nodes[1], make([]byte, sizes[0])) }))
+			assert.AtMost(t, "bytes", hosts[sender].Sent().Since(before).Payload, callers*size*11/10)
+		})
+	}
+}
+
 func TestSyncDoesNotWaitForAllCopiesOfAnEarlierWrite(t *testing.T) {
 	withMeteredLinks(t, 12, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
 		hosts[1].Limit(kilobits(512))

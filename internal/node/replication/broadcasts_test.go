@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/replication/tree"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
@@ -102,12 +103,35 @@ func TestSlowCallsBringANewProcessOnlyLaterBroadcasts(t *testing.T) {
 	}
 }
 
+// Rule R13.
+func TestBroadcastThatOvertakesAnEarlierOneIsDeliveredAfterIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := &pair{t: t}
+		p.startOther(nil)
+		b := p.newBroadcasts()
+		for _, call := range []struct {
+			item         string
+			delay, pause time.Duration
+		}{{"first", time.Millisecond, time.Second}, {"slow", 8 * time.Millisecond, time.Millisecond}, {"quick", time.Millisecond, time.Second}} {
+			p.mu.Lock()
+			p.delays = []time.Duration{call.delay}
+			p.mu.Unlock()
+			assert.Must(t, b.Add("", []byte(call.item)))
+			time.Sleep(call.pause)
+		}
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		assert.Equal(t, "broadcasts", p.got, []string{"first", "slow", "quick"})
+	})
+}
+
 // A call may be handled more than once, so a repetition must deliver nothing.
 func FuzzAnswer(f *testing.F) {
 	f.Add(replica.AppendItem(append([]byte{forBroadcasts}, make([]byte, broadcastsHead)...), []byte("a broadcast")))
+	f.Add(replica.AppendItem(append([]byte{forBroadcastsAhead}, make([]byte, broadcastsHead)...), []byte("a broadcast")))
 	f.Add(append(append([]byte{forMaps}, make([]byte, 8)...), replica.Put()...))
 	f.Fuzz(func(t *testing.T, question []byte) {
-		if len(question) > 0 && question[0] == forRelay {
+		if len(question) > 0 && (question[0] == forRelay || question[0] == forRelayInZone) {
 			return // package tree has its own target
 		}
 		p := &pair{t: t}
