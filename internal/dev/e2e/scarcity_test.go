@@ -100,7 +100,7 @@ func TestLargeRequestsThroughANarrowUploadAreSentOnce(t *testing.T) {
 
 // Together these take much longer than a connection is given at first.
 func TestTransfersThatShareANarrowUploadForMinutesAreSentOnce(t *testing.T) {
-	const callers, size = 8, 500_000
+	const callers, size = 12, 500_000
 	for sender, sizes := range [][2]int{{size, 0}, {0, size}} { // of the question and the answer
 		withMeteredLinks(t, 3, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
 			nodetest.Receive(nodes[1], func(m selkie.Message) { assert.Must(t, m.Respond(make([]byte, sizes[1]))) })

@@ -38,14 +38,14 @@ func startCluster(t *testing.T, n network, size int) *cluster {
 	key, ca := selkie.NewKey(), certtest.NewCA("ca")
 	for i := range size {
 		c.start(i, key, ca)
-		time.Sleep(20*ms + time.Duration(c.random.Int64N(int64(10*ms))))
+		sleep(20*ms + time.Duration(c.random.Int64N(int64(10*ms))))
 	}
-	for began := time.Now(); slices.ContainsFunc(c.members, c.isJoining); time.Sleep(time.Second) {
+	for began := time.Now(); slices.ContainsFunc(c.members, c.isJoining); sleep(time.Second) {
 		if time.Since(began) > 2*time.Minute {
 			t.Fatal("the members have not joined in two minutes")
 		}
 	}
-	time.Sleep(15 * time.Second)
+	sleep(15 * time.Second)
 	c.paths.Change(func(all *simnet.Conditions) {
 		all.DatagramLoss, all.SegmentLoss = float64(n.loss)/100, float64(n.loss)/100
 	})

@@ -96,3 +96,6 @@ func skipUnlessLong(t *testing.T) {
 		t.Skip("set SELKIE_LONG=1 to run it")
 	}
 }
+
+// sleep passes virtual time.
+func sleep(d time.Duration) { time.Sleep(d) }

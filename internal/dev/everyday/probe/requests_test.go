@@ -32,7 +32,7 @@ func (c *cluster) request(l load) (took []time.Duration, failed int) {
 				took[i] = l.timeout
 			}
 		})
-		time.Sleep(l.pause)
+		sleep(l.pause)
 	}
 	all.Wait()
 	for _, d := range took {
@@ -65,11 +65,11 @@ func (c *cluster) measureRequests() {
 		c.paths.Change(func(all *simnet.Conditions) {
 			all.Cut = func(_, _ netip.AddrPort) simnet.Protocols { return simnet.UDP | simnet.TCP }
 		})
-		time.Sleep(time.Second)
+		sleep(time.Second)
 		c.paths.Change(func(all *simnet.Conditions) { all.Cut = nil })
-		time.Sleep(limit + 100*ms)
+		sleep(limit + 100*ms)
 	})
-	time.Sleep(10 * time.Second)
+	sleep(10 * time.Second)
 	c.measureRecovery("Of 1,500 requests after the round trip has risen fivefold, those that fail", max(500*ms, 2*5*limit), func() {
 		c.paths.Change(func(all *simnet.Conditions) { all.Latency, all.ZoneLatency = 5*all.Latency, 5*all.ZoneLatency })
 	})
@@ -91,7 +91,7 @@ func (c *cluster) measureRecovery(title string, timeout time.Duration, fault fun
 			}
 		}
 	})
-	time.Sleep(2 * time.Second)
+	sleep(2 * time.Second)
 	fault()
 	close(isOver)
 	_, failed := c.request(load{1500, smallSize, pause, timeout})

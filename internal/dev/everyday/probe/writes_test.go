@@ -56,12 +56,12 @@ func (c *cluster) spread(s series) (toAll, toOwnZone []time.Duration) {
 		it, payload := c.arrivals.add(sender, s.size)
 		assert.Must(c.t, s.send(c.members[sender], payload))
 		items = append(items, it)
-		time.Sleep(s.pause())
+		sleep(s.pause())
 	}
-	for began := time.Now(); time.Since(began) < 2*time.Minute; time.Sleep(time.Second) {
+	for began := time.Now(); time.Since(began) < 2*time.Minute; sleep(time.Second) {
 		toAll, toOwnZone, isComplete := c.arrivals.delays(items)
 		if isComplete {
-			time.Sleep(3 * time.Second)
+			sleep(3 * time.Second)
 			return toAll, toOwnZone
 		}
 	}
@@ -110,7 +110,7 @@ func (c *cluster) measureCrossings(size int) {
 	began, before := time.Now(), c.paths.Sent()
 	c.spread(series{count, size, write, c.anyMember, every(time.Second)})
 	took, after := time.Since(began), c.paths.Sent()
-	time.Sleep(took)
+	sleep(took)
 	bytes := after.Since(before).CrossZone - c.paths.Sent().Since(after).CrossZone
 	f := figure{Title: fmt.Sprintf("Copies of a value of %d kB that cross zones", size/1000), Limit: float64(c.zones - 1), Bound: noBound}
 	f.Value = float64(bytes) / float64(count*size)
