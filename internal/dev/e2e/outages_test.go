@@ -3,6 +3,7 @@ package e2e
 import (
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -57,5 +58,43 @@ func TestSteadyWriterSendsLittleToASilentMember(t *testing.T) {
 		network.Change(func(c *simnet.Conditions) { c.Cut = nil })
 		time.Sleep(2 * time.Second)
 		assert.Equal(t, "entries", nodes[1].Stats().MapEntries, 1+writes)
+	})
+}
+
+func TestBurstOfLargeRequestsOrAnswersSharesItsConnections(t *testing.T) {
+	const requests, size = 2000, 2000
+	for _, sizes := range [][2]int{{size, 0}, {0, size}} { // of the question and the answer
+		nodetest.OnSimulatedLAN(t, 2, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
+			nodetest.Receive(nodes[1], func(m selkie.Message) { assert.Must(t, m.Respond(make([]byte, sizes[1]))) })
+			before := network.Sent()
+			assert.Must(t, atOnce(requests, func() error { return nodetest.AskWithin(10*time.Second, nodes[0], nodes[1], make([]byte, sizes[0])) }))
+			assert.AtMost(t, "dials", network.Sent().Since(before).Dials, requests/8)
+		})
+	}
+}
+
+// These requests need most connections that a node allows, and have hardly the time to open one.
+func TestSteadyLargeRequestsSucceedAgainAfterAnOutage(t *testing.T) {
+	const perSecond, timeout = 600, 500 * time.Millisecond
+	withMeteredLinks(t, 2, 150*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
+		nodetest.Receive(nodes[1], func(m selkie.Message) { m.Respond(nil) })
+		var calls sync.WaitGroup
+		ask := func(seconds int, failed *atomic.Int64) {
+			for range perSecond * seconds {
+				calls.Go(func() {
+					if nodetest.AskWithin(timeout, nodes[0], nodes[1], make([]byte, 2000)) != nil {
+						failed.Add(1)
+					}
+				})
+				time.Sleep(time.Second / perSecond)
+			}
+		}
+		var meanwhile, later atomic.Int64
+		ask(2, &meanwhile)
+		hosts[1].Pause(time.Second)
+		ask(2, &meanwhile)
+		ask(2, &later)
+		calls.Wait()
+		assert.Equal(t, "failures from a second after the outage on", later.Load(), 0)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -24,22 +25,23 @@ func (x *exchange) unsent() []byte {
 
 // send sends the message in a datagram if it fits, and over a stream if not, or if datagrams may be blocked.
 func (x *exchange) send(ctx context.Context) error {
-	var request []byte
-	var fits bool
-	err := x.env.DoQuietly(func() (err error) {
-		if request, err = x.open(); request == nil {
-			return err
-		}
-		fits = !x.isLarge && len(request)+len(x.unsent()) <= x.core.Config().MaxPacket
-		if fits {
-			x.sendSmall(ctx, request)
-		}
-		return nil
-	})
-	if request == nil || fits {
+	request, err := x.sendIfSmall(ctx)
+	if request == nil {
 		return err
 	}
+	turn, isStreamLost := x.turns.take(x.to.Addr(), x.deadline), false
+	defer func() { x.turns.end(turn, isStreamLost) }()
+	if turn.granted != nil {
+		if err := x.await(ctx, turn); err != nil {
+			return err
+		}
+		request, err = x.sendIfSmall(ctx) // The times in the request have changed.
+		if request == nil {
+			return err
+		}
+	}
 	err = x.ask(ctx, x.question(request, x.unsent(), x.streamTime))
+	isStreamLost = err != nil
 	if errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
@@ -47,6 +49,47 @@ func (x *exchange) send(ctx context.Context) error {
 		x.streamTime = min(2*x.streamTime, time.Minute)
 	}
 	return nil // after any other error the message is sent again
+}
+
+// sendIfSmall sends the next copy if it fits into a datagram. Otherwise it returns that copy up to its payload.
+func (x *exchange) sendIfSmall(ctx context.Context) (request []byte, err error) {
+	err = x.env.DoQuietly(func() (err error) {
+		request, err = x.open()
+		if request != nil && !x.isLarge && len(request)+len(x.unsent()) <= x.core.Config().MaxPacket {
+			x.sendSmall(ctx, request)
+			request = nil
+		}
+		return err
+	})
+	return request, err
+}
+
+// await waits for a turn, unless the member is gone first. If that member has an answer for us, it must hear meanwhile that
+// we still want it.
+func (x *exchange) await(ctx context.Context, t *turn) error {
+	reminders := time.NewTicker(quietTime / 2)
+	defer reminders.Stop()
+	for {
+		select {
+		case <-t.granted:
+			return nil
+		case <-ctx.Done():
+			return x.noAnswer(ctx)
+		case <-x.env.Context().Done():
+			return loop.ErrClosed
+		case <-reminders.C:
+		}
+		err := x.env.DoQuietly(func() error {
+			request, err := x.open()
+			if request != nil && x.isLarge {
+				x.requests.Datagrams().Send(x.to, link.ChannelMessages, request)
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
 }
 
 // sendSmall sends a copy in a datagram, and perhaps another over a stream. That runs in the background, because on a lossy

@@ -28,6 +28,7 @@ type Service struct {
 	queues     *queues
 	history    *history // of messages and requests to us
 	receipts   receipts
+	turns      turns
 	broadcasts broadcasts
 
 	acknowledgements acknowledgements

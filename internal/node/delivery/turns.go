@@ -1,0 +1,125 @@
+package delivery
+
+import (
+	"container/list"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// turns limits how many streams carry large messages and answers at once. A member accepts only so many connections, and
+// each new one costs a handshake, so a burst is quicker if it shares a few. The limits are fixed, and nothing here remembers
+// an outage. Its methods may be called concurrently.
+type turns struct {
+	mu      sync.Mutex
+	lines   map[swim.Addr]*line // of the members with running streams
+	running int
+}
+
+const (
+	// maxRunning is how many streams may run for all members together. It is half of what one member accepts.
+	maxRunning = 128
+	// Beyond that, each member may still have an equal share of them, and at least leastShare, so that the streams of a
+	// silent member hold up no others.
+	leastShare = 8
+)
+
+// A line has the turns for one member.
+type line struct {
+	running int
+	// These lists have the turns that wait, the oldest first. Those in late have used up half of their time.
+	timely, late list.List
+}
+
+// A turn is the right to one stream, or the wait for it.
+type turn struct {
+	to      swim.Addr
+	granted chan struct{} // is closed when the wait is over; nil if there was none
+	lateAt  time.Time     // zero without a deadline
+
+	list  *list.List // in which it waits; nil once it is granted
+	place *list.Element
+}
+
+// take returns a turn, which the caller has to end. The deadline is zero if there is none.
+func (ts *turns) take(to swim.Addr, deadline time.Time) *turn {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	l, t := ts.lines[to], &turn{to: to}
+	if l == nil {
+		if ts.lines == nil {
+			ts.lines = make(map[swim.Addr]*line)
+		}
+		l = &line{}
+		ts.lines[to] = l
+	}
+	if l.timely.Len() == 0 && ts.hasRoom(l) {
+		l.running, ts.running = l.running+1, ts.running+1
+		return t
+	}
+	if !deadline.IsZero() {
+		t.lateAt = time.Now().Add(time.Until(deadline) / 2)
+	}
+	t.granted = make(chan struct{})
+	t.moveTo(&l.timely)
+	return t
+}
+
+func (ts *turns) hasRoom(l *line) bool {
+	return ts.running < maxRunning || l.running < max(maxRunning/len(ts.lines), leastShare)
+}
+
+// end gives up a turn, whether it was granted or not. isStreamLost says that its stream cannot be used again.
+func (ts *turns) end(t *turn, isStreamLost bool) {
+	ts.mu.Lock()
+	defer ts.mu.Unlock()
+	if t.list != nil {
+		t.moveTo(nil)
+		return
+	}
+	l := ts.lines[t.to]
+	l.running, ts.running = l.running-1, ts.running-1
+	for l.timely.Len()+l.late.Len() > 0 && ts.hasRoom(l) {
+		next := l.next(isStreamLost)
+		next.moveTo(nil)
+		close(next.granted)
+		l.running, ts.running = l.running+1, ts.running+1
+	}
+	if l.running == 0 {
+		delete(ts.lines, t.to)
+	}
+}
+
+// next returns the turn to grant, of which there must be one.
+//
+// If the oldest always went first, each would begin just before its deadline once the line is long. Its caller would give
+// up and close the stream, and the line would never get shorter. Late turns therefore wait for all others, and the newest
+// goes first if it needs the time to open a stream.
+func (l *line) next(needsNewStream bool) *turn {
+	for first := l.timely.Front(); first != nil; first = l.timely.Front() {
+		t := first.Value.(*turn)
+		switch {
+		case t.lateAt.IsZero():
+			return t
+		case time.Now().After(t.lateAt):
+			t.moveTo(&l.late)
+		case needsNewStream:
+			return l.timely.Back().Value.(*turn)
+		default:
+			return t
+		}
+	}
+	return l.late.Back().Value.(*turn)
+}
+
+// moveTo puts a turn at the end of a list, or into none.
+func (t *turn) moveTo(to *list.List) {
+	if t.list != nil {
+		t.list.Remove(t.place)
+	}
+	t.list = to
+	if to != nil {
+		t.place = to.PushBack(t)
+	}
+}
