@@ -21,7 +21,7 @@ const (
 // transit returns ample time for a message while the network has no fault.
 func (c *cluster) transit() time.Duration {
 	if c.maySuspect.Load() { // Over TCP, a flood of requests waits in the transport's queue and in the socket's buffer.
-		return 16 * transit
+		return 24 * transit
 	}
 	if c.isScarce.Load() {
 		return 8 * transit

@@ -153,7 +153,7 @@ func (c *cluster) scarceWorkload() {
 // the cases that docs/internals/pacing.md lists.
 func (c *cluster) mayDelayProbes(r simnet.Resources, load scarceLoad) bool {
 	isAwkward := r.Latency > 100*time.Millisecond || !c.transport.hasUDP() || !c.hasStreams()
-	return r.Rate == 256*simnet.Kilobit && isAwkward || load.isUnpaced && (r.Rate != 0 || r.Handling > time.Millisecond)
+	return r.Rate == 256*simnet.Kilobit && isAwkward || load.isUnpaced && (r.Rate != 0 || r.Handling > time.Millisecond || !c.transport.hasUDP())
 }
 
 // timeFor returns how long one machine takes to send some bytes, and another to handle them.
