@@ -100,6 +100,18 @@ func (b *Budget) Window() int {
 	return b.window.size
 }
 
+// NextBurst returns how many datagrams can be sent to a member at once without making an answer late, if the latest burst
+// of some datagrams took a time. That is at most eight times as many. Soon after a cut it allows for half of the delay.
+func (b *Budget) NextBurst(member swim.ID, count int, took time.Duration) int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	allowed := b.trips.target
+	if b.window.isCautious(time.Now()) {
+		allowed /= 2
+	}
+	return int(time.Duration(count) * allowed / max(took-b.trips.base(member), allowed/8))
+}
+
 // HasBacklog reports whether bulk data waits for room in the node's window.
 func (b *Budget) HasBacklog() bool {
 	b.mu.Lock()

@@ -262,3 +262,13 @@ func TestLateStreamsToOneMemberDoNotTakeTurns(t *testing.T) {
 		}
 	})
 }
+
+func TestBurstsGrowOnlyWhileTheyCauseNoQueue(t *testing.T) {
+	withBudget(t, func(t *testing.T, b *Budget) {
+		next := func(delay time.Duration) int { return b.NextBurst(member(2), 4, ms+delay) }
+		assert.Equal(t, "bursts", []int{next(0), next(50 * ms), next(200 * ms)}, []int{32, 8, 2})
+		sendValue(t, b, 0, time.Second)
+		sendValue(t, b, 1, time.Second)
+		assert.Equal(t, "bursts after a cut", []int{next(0), next(50 * ms), next(200 * ms)}, []int{32, 4, 1})
+	})
+}

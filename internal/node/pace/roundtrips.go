@@ -197,13 +197,6 @@ func (r *RoundTrips) StreamTime(member swim.ID) time.Duration {
 	return handshakeTrips * r.RetryAfter(member)
 }
 
-// NextBurst returns how many datagrams can be sent to a member at once without making an answer late, if the latest
-// burst of some datagrams took a time. That is at most eight times as many.
-func (r *RoundTrips) NextBurst(member swim.ID, count int, took time.Duration) int {
-	delay := max(took-r.base(member), r.target/16)
-	return int(time.Duration(count) * (r.target / 2) / delay)
-}
-
 // base returns the round trip to a member when nothing waits on the way. Without a sample it errs on the long side.
 func (r *RoundTrips) base(member swim.ID) time.Duration {
 	r.mu.Lock()

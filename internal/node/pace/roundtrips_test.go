@@ -127,11 +127,3 @@ func TestIdleEstimatesOfNearbyMembersShrinkAndGiveTheSameAnswers(t *testing.T) {
 		assert.Equal(t, "estimates of former members", len(r.members)+len(r.resting), 0)
 	})
 }
-
-func TestBurstsGrowOnlyWhileTheyCauseNoQueue(t *testing.T) {
-	r := NewRoundTrips(roundTrip)
-	noteOften(r, 0, 300*ms)
-	for took, want := range map[time.Duration]int{300 * ms: 32, 325 * ms: 8, 400 * ms: 2} {
-		assert.Equal(t, "burst after "+took.String(), r.NextBurst(member(0), 4, took), want)
-	}
-}

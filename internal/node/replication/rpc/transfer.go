@@ -45,7 +45,7 @@ func (c *Endpoint) datagrams(ctx context.Context, a attempt) ([]byte, error) {
 			return nil, err
 		}
 		arrived := (t.position() - before + t.stride - 1) / t.stride
-		window = min(max(c.cfg.RoundTrips.NextBurst(t.to, arrived, time.Since(began)), minWindow), maxWindow)
+		window = min(max(c.cfg.Budget.NextBurst(t.to, arrived, time.Since(began)), minWindow), maxWindow)
 		t.isRepeat = false // this way works
 	}
 	return t.result.data, nil
