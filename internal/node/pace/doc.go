@@ -1,7 +1,7 @@
 // Package pace keeps a node from answering slowness with more work.
 //
 // [RoundTrips] estimates how long each member takes to answer, so that a late answer is not taken for a lost one.
-// [Repeats] limits the further copies of messages and requests, whose first copies never wait. A [Budget] decides how
+// [Repeats] limits the further copies of messages and requests, whose first copies are not paced. A [Budget] decides how
 // much replication the node may have on its way, and backs off when answers are late. The protocol's probes and
 // refutations use none of these: they never wait, and their timeouts depend only on the configuration.
 //
