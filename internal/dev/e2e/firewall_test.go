@@ -88,3 +88,19 @@ func TestFullLinkIsNotTakenForAFirewall(t *testing.T) {
 		})
 	}
 }
+
+// Many running transfers may fill a link, but not if none of them ever ends.
+func TestConnectionsThatStallAreNamedWhileManyRequestsWaitForThem(t *testing.T) {
+	nodetest.OnSimulatedLAN(t, 4, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
+		caller := nodes[3]
+		network.Host(caller.Self().Addr()).Pause(time.Hour) // Connections still open, and datagrams still arrive.
+		var calls sync.WaitGroup
+		defer calls.Wait()
+		for began := time.Now(); nodetest.ProblemOf(caller, selkie.ProblemStreams) == ""; time.Sleep(100 * time.Millisecond) {
+			if time.Since(began) > 2*time.Minute {
+				t.Fatal("the caller has not named the problem in two minutes")
+			}
+			calls.Go(func() { nodetest.AskWithin(5*time.Second, caller, nodes[0], make([]byte, 2000)) })
+		}
+	})
+}

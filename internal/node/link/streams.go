@@ -59,6 +59,8 @@ type Streams struct {
 	kept    keptStreams
 	held    atomic.Int32 // accepted streams that may carry further messages
 	asking  atomic.Int32 // questions of ours with a watchdog, which share the link
+	// moved is when such a question last succeeded beside others, or began while no other was running.
+	moved atomic.Pointer[time.Time]
 
 	count, refused atomic.Uint64
 }
@@ -67,6 +69,7 @@ type Streams struct {
 func NewStreams(cfg StreamsConfig, secrets ...*sealed.Streams) *Streams {
 	s := &Streams{cfg: cfg}
 	s.secrets.Store(&secrets)
+	s.moved.Store(new(time.Now()))
 	return s
 }
 
@@ -135,6 +138,9 @@ func (s *Streams) Ask(ctx context.Context, to swim.ID, question Question, handle
 	defer cancel(nil)
 	defer context.AfterFunc(s.cfg.Context, func() { cancel(s.cfg.Closed) })()
 	if question.Opening > 0 {
+		if s.asking.Load() == 0 {
+			s.moved.Store(new(time.Now()))
+		}
 		hasData := question.HasData
 		question.watchdog = startWatchdog(question, &s.asking, func() { cancel(errStalled) }, func() { s.report(to, hasData, true) })
 		defer question.watchdog.stop()
@@ -148,6 +154,9 @@ func (s *Streams) Ask(ctx context.Context, to swim.ID, question Question, handle
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
+	}
+	if err == nil && question.watchdog != nil && s.asking.Load() > 1 {
+		s.moved.Store(new(time.Now()))
 	}
 	return err
 }

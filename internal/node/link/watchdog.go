@@ -38,8 +38,11 @@ const (
 	quietTime = 3 * time.Second
 )
 
-// IsCrowded reports whether so many transfers of ours are running that they may fill the link. s may be nil.
-func (s *Streams) IsCrowded() bool { return s != nil && s.asking.Load() > maxSharing }
+// IsCrowded reports whether so many transfers of ours are running that they may fill the link. If none has succeeded for a
+// minute, they are rather stuck. s may be nil.
+func (s *Streams) IsCrowded() bool {
+	return s != nil && s.asking.Load() > maxSharing && time.Since(*s.moved.Load()) < time.Minute
+}
 
 // startWatchdog watches the stream of a question. asking counts the watchdogs of a node.
 func startWatchdog(q Question, asking *atomic.Int32, stalled, report func()) *watchdog {
