@@ -17,6 +17,10 @@ type Transport interface {
 	AreHandshakesSlow() bool
 	// Peers returns the certificates on the connections that carry datagrams, sorted by address.
 	Peers() []Peer
+	// Trust returns the CAs and revocation lists in force. It does not wait.
+	Trust() Trust
+	// Examine judges a certificate in DER, which is followed by its chain. It may wait briefly for the disk.
+	Examine(chain []byte) Verdict
 }
 
 // A Peer is the certificate that the member at an address has presented.

@@ -11,8 +11,8 @@ import (
 
 // An annex holds what [Files] knows and a [tls.Config] has no field for.
 type annex struct {
-	crls     []*crl
-	problems *atomic.Pointer[[]string]
+	authorities authorities
+	problems    *atomic.Pointer[[]string]
 }
 
 // annexes leads from the CAs of a configuration to its annex, so that a program may clone the configuration to add a

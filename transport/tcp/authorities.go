@@ -6,48 +6,130 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
-// authorities are the usable content of a CA file. They never change.
+// authorities are the usable content of a CA file, and the revocations that the file has lost. They never change.
 type authorities struct {
-	from     *pemFile
-	pool     *x509.CertPool
-	crls     []*crl
-	intact   []*crl // the lists of the latest file in which all could be read
-	warnings []string
+	from  *pemFile
+	own   tls.Certificate // our chain without its key; it is a part of known
+	cas   []*x509.Certificate
+	known hierarchy
+
+	crls       []*crl           // all that apply
+	kept       []*crl           // those of crls that are no longer in the file
+	revokedCAs map[string]error // for each of cas, by its DER: nil unless it is revoked or lies below a revoked CA
+
+	summary  tcplink.Trust
+	warnings []string // about blocks of the file
+	gaps     []string // about revocations that may be missed
 }
 
-// readAuthorities returns the CAs and CRLs of a file. If a list is unreadable, the earlier ones still apply, so that
-// damage readmits nobody.
-func readAuthorities(f *pemFile, earlier []*crl) (authorities, error) {
+// maxKeptCRLs bounds authorities.kept. A list is kept only if it has an entry that all newer ones lack.
+const maxKeptCRLs = 64
+
+// readAuthorities returns the CAs and CRLs of a file. The revocations of the earlier authorities stay in force until
+// a later list of the same CA replaces them, so that an empty, damaged or outdated download readmits nobody.
+func readAuthorities(f *pemFile, own tls.Certificate, earlier authorities) (authorities, error) {
 	cas, warnings, err := f.certificates()
 	if err != nil {
 		return authorities{}, err
 	}
-	a, isIntact := authorities{from: f, pool: poolOf(cas), warnings: warnings}, f.err == nil && !f.hasDER
+	a := authorities{from: f, own: tls.Certificate{Certificate: own.Certificate}, cas: cas, known: slices.Concat(cas, chainOf(own)), warnings: warnings}
+	signers := slices.Clone(a.known)
+	for _, l := range earlier.crls {
+		if l.signer != nil {
+			signers = append(signers, l.signer) // it may have been in our previous chain
+		}
+	}
 	for i, block := range f.blocks {
 		if block.Type != crlBlock {
 			continue
 		}
-		if list, err := parseCRL(block.Bytes, cas); err != nil {
-			a.warnings, isIntact = append(a.warnings, f.ignoring(i, err)), false
-		} else {
-			a.crls = append(a.crls, list)
+		list, err := parseCRL(block.Bytes, signers)
+		if err != nil {
+			a.warnings = append(a.warnings, f.ignoring(i, err))
+			continue
 		}
+		a.crls = append(a.crls, list)
 	}
-	if a.intact = a.crls; !isIntact {
-		a.intact, a.crls = earlier, slices.Concat(a.crls, earlier)
-	}
+	a.keepLostCRLs(earlier)
+	a.findRevokedCAs()
+	a.summary = summarize(a.cas, a.crls, a.kept)
 	return a, nil
 }
 
-// doubtfulCRLs returns warnings about lists that are stale, or whose CA is neither in the file nor in our own chain.
-func (a authorities) doubtfulCRLs(own tls.Certificate) (warnings []string) {
-	for _, l := range a.crls {
+func (a *authorities) keepLostCRLs(earlier authorities) {
+	hasLostCA := slices.ContainsFunc(earlier.cas, func(ca *x509.Certificate) bool { return !slices.ContainsFunc(a.cas, ca.Equal) })
+	known := slices.Concat(a.known, earlier.known)
+	for _, l := range earlier.crls {
+		isRetiredWithCA := hasLostCA && !slices.ContainsFunc(a.cas, func(ca *x509.Certificate) bool { return concerns(l, ca, known) })
+		isImpostor := l.signer == nil && slices.ContainsFunc(known, func(ca *x509.Certificate) bool { return nameIn(ca.RawSubject) == l.issuer })
+		if !isRetiredWithCA && !isImpostor && len(a.kept) < maxKeptCRLs && !l.isCoveredBy(a.crls) {
+			a.crls, a.kept = append(a.crls, l), append(a.kept, l)
+		}
+	}
+}
+
+// concerns reports whether a list is known to be of a CA on the same path as a trusted one.
+func concerns(l *crl, trusted *x509.Certificate, known hierarchy) bool {
+	if l.signer == nil {
+		return l.mayBeOf(nameIn(trusted.RawIssuer), trusted.AuthorityKeyId)
+	}
+	return known.isAtOrBelow(trusted, l.signer) || known.isAtOrBelow(l.signer, trusted)
+}
+
+func (a *authorities) findRevokedCAs() {
+	if len(a.crls) == 0 {
+		return
+	}
+	a.revokedCAs = make(map[string]error)
+	for _, ca := range a.cas {
+		err := a.known.revocationOf(ca, a.crls)
+		a.revokedCAs[string(ca.Raw)] = err
+		if top := a.known.missingLink(ca, a.crls); err == nil && top != nil {
+			a.gaps = append(a.gaps, fmt.Sprintf("%s: a CRL cannot revoke %.80q, which has issued the CA %.80q, because its certificate is missing",
+				a.from.path, top.Issuer.String(), top.Subject.String()))
+		}
+	}
+}
+
+// check returns an error if a verified chain has a revoked certificate, or ends below one.
+func (a authorities) check(chain []*x509.Certificate) error {
+	last := len(chain) - 1
+	for i, c := range chain[:last] {
+		err := checkLists(a.crls, c, chain[i+1])
+		if err != nil {
+			return err
+		}
+	}
+	err, isOfFile := a.revokedCAs[string(chain[last].Raw)]
+	if !isOfFile && len(a.crls) > 0 { // the program has put CAs of its own into a clone of the configuration
+		return a.known.revocationOf(chain[last], a.crls)
+	}
+	return err
+}
+
+// lostCRLs returns a warning about each list that applies although the file no longer has it.
+func (a authorities) lostCRLs() (warnings []string) {
+	for _, l := range a.kept {
+		warnings = append(warnings, fmt.Sprintf("%s has lost the CRL that %.80q issued at %s, and has no later one: its revocations stay in force only until this member restarts",
+			a.from.path, l.issuer, stamp(l.thisUpdate)))
+	}
+	return warnings
+}
+
+// doubtfulCRLs returns warnings about the lists of the file that are stale or incomplete, or whose CA is unknown.
+func (a authorities) doubtfulCRLs() []string {
+	warnings := slices.Clone(a.gaps)
+	for _, l := range a.crls[:len(a.crls)-len(a.kept)] {
 		name := fmt.Sprintf("%s: the CRL of %.80q", a.from.path, l.issuer)
 		switch {
-		case l.signer == nil && !slices.ContainsFunc(chainOf(own), l.isSignedBy):
+		case l.signer == nil:
 			warnings = append(warnings, name+" is not signed by a CA in that file, so it may have no effect")
+		case l.lacksBase(a.crls):
+			warnings = append(warnings, fmt.Sprintf("%s is a delta CRL, and the complete list number %.40v that it adds to is missing", name, l.base.String()))
 		case !l.nextUpdate.IsZero() && time.Now().After(l.nextUpdate):
 			warnings = append(warnings, name+" still applies, but was due for an update at "+stamp(l.nextUpdate))
 		}

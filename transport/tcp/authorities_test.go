@@ -147,12 +147,12 @@ func TestRevocationClosesOpenConnectionsOfThatMemberOnly(t *testing.T) {
 
 			der, _ := pem.Decode(middle.Revoke(leaf))
 			bare := base64.StdEncoding.AppendEncode(nil, der.Bytes) // as cfssl prints it
-			for _, damaged := range [][]byte{crl[:100], block("X509 CRL", []byte{1}), der.Bytes, bare} {
+			for _, damaged := range [][]byte{crl[:100], block("X509 CRL", []byte{1}), der.Bytes, bare, nil} {
 				a.overwrite("ca.crt", root.PEM(), damaged)
 				time.Sleep(10 * time.Second)
 				wantApart(t, a.end, b.end, "revoked")
 			}
-			a.overwrite("ca.crt", root.PEM())
+			a.overwrite("ca.crt", root.PEM(), root.Revoke(), middle.Revoke(), middle.PEM())
 			b.reaches(t, a.end, []byte{1})
 		})
 	}
@@ -201,12 +201,13 @@ func FuzzPEMFiles(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text, der []byte) {
 		file := parsePEM("file", append(block(crlBlock, der), text...))
 		pair, _, _ := keyPair(file, file)
-		trusted, _ := readAuthorities(file, nil)
-		trusted.doubtfulCRLs(pair)
-		for _, l := range trusted.crls {
-			if err := l.check([]*x509.Certificate{ca.Certificate}); err != nil {
-				t.Errorf("a forged list counts: %v", err)
-			}
+		trusted, _ := readAuthorities(file, pair, authorities{})
+		trusted.doubtfulCRLs()
+		if err := checkLists(trusted.crls, ca.Certificate, ca.Certificate); err != nil {
+			t.Errorf("a forged list counts: %v", err)
+		}
+		if again, _ := readAuthorities(file, pair, trusted); len(again.kept) > 0 {
+			t.Errorf("an unchanged file has lost a list: %v", again.lostCRLs())
 		}
 	})
 }

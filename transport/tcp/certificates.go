@@ -68,6 +68,13 @@ func (c *certificates) refresh() *settings {
 	return c.latest
 }
 
+// current returns the settings without asking the source.
+func (c *certificates) current() *settings {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.latest
+}
+
 func (c *certificates) beginAsking() <-chan struct{} {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -208,6 +215,9 @@ func (c *certificates) report(to *tcplink.Status) {
 		texts = append(texts, to.Unusable)
 	case to.IsOverdue:
 		texts = append(texts, "this member has a certificate "+expiring(s.limit))
+	}
+	if text := irregularity(s.leaf, s.cfg.ServerName); text != "" && s.unusable == nil {
+		texts = append(texts, "this member has a certificate "+text)
 	}
 	if s.given != s.credential {
 		texts = append(texts, "the previous certificate stays in use, because Config.TLS returns one "+describe(s.given.unusable, s.now()))

@@ -10,11 +10,11 @@ import (
 )
 
 // faults are the latest handshakes that failed because of a certificate, and the certificates of others that will
-// fail soon. Its methods may be called concurrently.
+// fail soon or break a standard. Its methods may be called concurrently.
 type faults struct {
 	mu       sync.Mutex
 	known    []fault // the oldest first
-	expiring []string
+	doubtful []string
 }
 
 type fault struct {
@@ -67,18 +67,21 @@ func (f *faults) noteSuccess(host netip.Addr) {
 	}
 }
 
-// noteExpiring looks at the certificates of open connections.
-func (f *faults) noteExpiring(conns []*packets) {
-	var texts []string
+// noteDoubtful looks at the certificates of open connections.
+func (f *faults) noteDoubtful(conns []*packets) {
+	var texts, irregular []string
 	for _, p := range conns {
 		pass := p.pass.Load()
 		if c, now := pass.limit, pass.by.now(); p.peer != p.self && now.Before(c.NotAfter) && isExpiring(c, now) {
 			texts = append(texts, p.peer.String()+" has a certificate "+expiring(c))
 		}
+		if text := irregularity(pass.theirs, pass.by.cfg.ServerName); text != "" && p.peer != p.self {
+			irregular = append(irregular, p.peer.String()+" has a certificate "+text)
+		}
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.expiring = first(texts)
+	f.doubtful = append(first(texts), first(irregular)...)
 }
 
 func (f *faults) texts() (texts []string) {
@@ -94,7 +97,7 @@ func (f *faults) texts() (texts []string) {
 		}
 		texts = append(texts, who+" "+string(o.why))
 	}
-	return append(first(texts), f.expiring...)
+	return append(first(texts), f.doubtful...)
 }
 
 // first returns a few texts, in an order that does not change.

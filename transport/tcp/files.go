@@ -22,7 +22,8 @@ import (
 // addresses need not be in certificates.
 //
 // The CA file may also hold certificate revocation lists (CRLs). A [Transport] refuses the certificates in them, also
-// on open connections. Blocks that cannot be used are skipped, and the node reports them as a problem.
+// on open connections. If the file loses a list and has no later one of the same CA, the revocations stay in force
+// until the program ends. The node reports that as a problem, as it does the blocks that cannot be used.
 //
 // Changed files are read again within two seconds, the CAs independently of the certificate and its key. While files
 // cannot be read or do not fit together, the old ones stay in use, and the node has a problem. At the start that is an
@@ -69,6 +70,7 @@ type files struct {
 	ca        *pemFile
 	caChanged time.Time
 	trusted   authorities
+	pool      *x509.CertPool // of trusted, which must not refer to it because it is a part of the annex
 
 	cert, key    *pemFile
 	pair         tls.Certificate // the latest that could be read
@@ -126,29 +128,30 @@ func (f *files) readCAs() error {
 		f.ca, f.caChanged = ca, time.Now()
 	}
 	switch {
-	case ca == f.trusted.from:
+	case ca == f.trusted.from && isSameChain(f.pair, f.trusted.own):
 		return nil
 	case ca.err != nil && (f.current == nil || time.Since(f.caChanged) < replacing):
 		return ca.err
 	}
-	next, err := readAuthorities(ca, f.trusted.intact)
+	next, err := readAuthorities(ca, f.pair, f.trusted)
 	if err != nil {
 		return err
 	}
-	lacksCAOf := func(pair tls.Certificate) bool { return causeOf(refusalOf(f.with(pair, next.pool))) == unknownCA }
+	pool := poolOf(next.cas)
+	lacksCAOf := func(pair tls.Certificate) bool { return causeOf(refusalOf(f.with(pair, pool))) == unknownCA }
 	if ca.err != nil && lacksCAOf(f.pair) && lacksCAOf(f.current.Certificates[0]) {
 		return ca.err
 	}
 	next.warnings = append(next.warnings, ca.strayBlocks(ca.path == f.paths[1], true)...)
-	annex{next.crls, f.problems}.attachTo(next.pool)
-	f.trusted = next
+	annex{next, f.problems}.attachTo(pool)
+	f.trusted, f.pool = next, pool
 	return nil
 }
 
 // use makes the configuration. If the CAs refuse the pair of the files and accept the one in use, it keeps that, and
 // returns why. The CAs change in any case, because that may end the access of others.
 func (f *files) use() (err error) {
-	pair, cas, old := f.pair, f.trusted.pool, f.current
+	pair, cas, old := f.pair, f.pool, f.current
 	if old != nil && !isSameChain(pair, old.Certificates[0]) {
 		if refusal := refusalOf(f.with(pair, cas)); refusal != nil && refusalOf(f.with(old.Certificates[0], cas)) == nil {
 			pair, err = old.Certificates[0], fmt.Errorf("%s has a certificate %s", f.paths[0], describe(refusal, time.Now()))
@@ -177,7 +180,7 @@ func (f *files) report(failures ...error) {
 			texts = append(texts, olderFiles+err.Error())
 		}
 	}
-	texts = slices.Concat(first(texts), first(f.trusted.doubtfulCRLs(f.pair)), first(slices.Concat(f.pairWarnings, f.trusted.warnings)))
+	texts = slices.Concat(first(texts), first(f.trusted.lostCRLs()), first(f.trusted.doubtfulCRLs()), first(slices.Concat(f.pairWarnings, f.trusted.warnings)))
 	f.problems.Store(&texts)
 }
 

@@ -55,3 +55,17 @@ func (s nodeSide) Peers() (all []tcplink.Peer) {
 	slices.SortFunc(all, func(a, b tcplink.Peer) int { return cmp.Or(a.Addr.Compare(b.Addr), cmp.Compare(a.Serial, b.Serial)) })
 	return slices.Compact(all)
 }
+
+func (s nodeSide) Trust() tcplink.Trust {
+	if s.t.certs == nil {
+		return tcplink.Trust{}
+	}
+	return annexOf(s.t.certs.current().cfg).authorities.summary
+}
+
+func (s nodeSide) Examine(chain []byte) tcplink.Verdict {
+	if s.t.certs == nil {
+		return tcplink.Verdict{Reason: "it does not use TLS"}
+	}
+	return s.t.certs.refresh().examine(chain)
+}

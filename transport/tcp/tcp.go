@@ -40,8 +40,9 @@ type Config struct {
 	//
 	// ServerName is the DNS name or URI that every member has, callers too; a wildcard does not stand for it. Without
 	// it, callers need no name, and the others the IP address that was dialled. A callback can take the place of
-	// all that: set InsecureSkipVerify and RequireAnyClientCert. Callbacks also get our own certificate. Versions,
-	// protocols and resumption are set by the transport, and GetConfigForClient is not allowed.
+	// all that: set InsecureSkipVerify and RequireAnyClientCert. Callbacks also get our own certificate, and those
+	// that an operator checks with 'selkie access'. Versions, protocols and resumption are set by the transport, and
+	// GetConfigForClient is not allowed.
 	TLS func() *tls.Config
 	// MaxConns is how many connections may carry datagrams, 2,048 by default. A member takes one with TLS, and
 	// two without or behind a proxy. Beyond that the least recently used one is closed, which is slow, and a problem of the node.

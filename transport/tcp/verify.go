@@ -126,10 +126,7 @@ func (s *settings) verify(state *tls.ConnectionState, remote netip.AddrPort) (er
 // checkChains returns an error if there are chains, and none of them is acceptable.
 func (s *settings) checkChains(chains [][]*x509.Certificate) (err error) {
 	for _, chain := range chains {
-		err = checkFIPS(chain)
-		for _, list := range annexOf(s.cfg).crls {
-			err = cmp.Or(err, list.check(chain))
-		}
+		err = cmp.Or(checkFIPS(chain), annexOf(s.cfg).authorities.check(chain))
 		if err == nil {
 			break
 		}

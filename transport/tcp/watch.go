@@ -31,6 +31,6 @@ func (t *Transport) watch() {
 		for _, p := range t.peers.renewSome(func(p *packets) bool { return !p.pass.Load().own.equals(ours.credential) }) {
 			t.certs.offers.forget(p.remote.Addr())
 		}
-		t.certs.faults.noteExpiring(t.peers.all())
+		t.certs.faults.noteDoubtful(t.peers.all())
 	}
 }
