@@ -79,8 +79,8 @@ func TestStatusHasEachKeyOfAnyMemberOnce(t *testing.T) {
 	one, two := KeyID{1}, KeyID{2}
 	peers := []Member{{ID: parttest.Ann, metadata: metadata.Encode("", []KeyID{one, two}, nil)}, {ID: parttest.Ben}}
 	assert.Equal(t, "status", keyStatuses(map[KeyID]KeyStatus{two: {Held: true}}, peers), []KeyStatus{
-		{ID: one, Missing: peers[1:], Using: peers},
-		{ID: two, Held: true, Missing: peers[1:], Using: peers[1:]},
+		{ID: one, Missing: peers[1:], Using: peers, Accepting: peers[:1]},
+		{ID: two, Held: true, Missing: peers[1:], Using: peers[1:], Accepting: peers[:1]},
 	})
 }
 

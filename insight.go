@@ -3,6 +3,7 @@ package selkie
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/node/feature"
@@ -16,6 +17,15 @@ func init() {
 		n := node.(*Node)
 		n.loop.DoIfOpen(func() { text = n.discovery.ExplainFruitless() })
 		return text
+	}
+	insight.SetRetiredKeys = func(node any, ends map[string]time.Time) { node.(*Node).retiredKeys.Store(&ends) }
+	insight.AnswersAccess = func(ctx context.Context, node any, member ID) (bool, error) {
+		n := node.(*Node)
+		if member == n.Self().ID {
+			return true, nil
+		}
+		theirs, err := n.features.Of(ctx, member)
+		return theirs.Has(feature.Access), err
 	}
 	insight.IsTooOldForFirstKey = func(ctx context.Context, node any, member ID) bool {
 		theirs, err := node.(*Node).features.Of(ctx, member)

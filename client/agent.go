@@ -52,7 +52,8 @@ func (c *Client) Log(ctx context.Context, level slog.Level) (io.ReadCloser, erro
 func (c *Client) Keys(ctx context.Context) (Keys, error) { return get[Keys](ctx, c, "/api/v1/keys") }
 
 // AddKey makes an agent accept another key. The key is a secret, so this fails without sending it unless
-// the endpoint is a unix socket. The caller has to make sure that no other user could have made that.
+// the endpoint is a unix socket. The caller has to make sure that no other user could have made that. The
+// status is 409 for a retired key whose grace period has ended.
 func (c *Client) AddKey(ctx context.Context, key selkie.Key) (Keys, error) {
 	if !c.socket {
 		return Keys{}, errors.New("client: keys are sent through a unix socket only")
@@ -67,7 +68,8 @@ func (c *Client) UseKey(ctx context.Context, id selkie.KeyID, force bool) (Keys,
 }
 
 // RetireKey makes an agent drop a key after a grace period of at most 45 days. A negative one means the
-// default of the agent. Unless force is set, the status is 409 if members may still use the key.
+// default of the agent. Unless force is set, the status is 409 if members may still use the key. Another call
+// can only shorten the period, and succeeds if the key is gone.
 func (c *Client) RetireKey(ctx context.Context, id selkie.KeyID, grace time.Duration, force bool) (Keys, error) {
 	req := api.KeyRequest{ID: id.String(), Force: force}
 	if grace >= 0 {

@@ -30,6 +30,18 @@ type Self struct {
 	// PeerCertificates are those of the members to which it has a connection at the moment, sorted by address. They
 	// are nil without TLS, and for an older agent.
 	PeerCertificates []PeerCertificate `json:"peer_certificates,omitzero"`
+	// RevocationLists are those in force, sorted by issuer. They are nil without TLS, and for an older agent.
+	RevocationLists []RevocationList `json:"revocation_lists,omitzero"`
+}
+
+// A RevocationList is a [selkie.RevocationList].
+type RevocationList struct {
+	Issuer     string    `json:"issuer"`
+	Issued     time.Time `json:"issued"`
+	NextUpdate time.Time `json:"next_update,omitzero"`
+	Revoked    int       `json:"revoked"`        // the number of revoked certificates
+	Digest     string    `json:"digest"`         // of their serial numbers
+	IsKept     bool      `json:"kept,omitempty"` // the CA file has lost a list, which applies until the next restart
 }
 
 // A PeerCertificate describes the certificate that another member has presented.
@@ -164,4 +176,6 @@ type Key struct {
 	Heard   *time.Time  `json:"heard,omitempty"`   // when the latest packet under this key came
 	Missing []MemberRef `json:"missing"`           // active members that may not accept it
 	Using   []MemberRef `json:"using"`             // active members that may encrypt with it
+	// Accepting are the active members that have announced that they accept it. It is nil for an older agent.
+	Accepting []MemberRef `json:"accepting"`
 }

@@ -63,6 +63,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 		}
 		gauge(metricOverdue, overdue)
 	}
+	c.collectRevocations(to)
 	gauge(metricBuild, 1, selkie.Version(), runtime.Version())
 }
 
@@ -162,6 +163,19 @@ func (c *collector) collectKeys(gauge gauging) {
 	}
 	gauge(metricKeys, held)
 	gauge(metricKeyMissing, missing)
+}
+
+func (c *collector) collectRevocations(to chan<- prometheus.Metric) {
+	sent := make(map[[2]string]bool) // two long names may be equal after they were cut
+	for _, list := range c.node.RevocationLists() {
+		labels := [2]string{strings.ToValidUTF8(list.Issuer, "?"), list.Digest}
+		if sent[labels] {
+			continue
+		}
+		sent[labels] = true
+		to <- prometheus.MustNewConstMetric(metricRevoked, prometheus.GaugeValue, float64(list.Revoked), labels[:]...)
+		to <- prometheus.MustNewConstMetric(metricListIssued, prometheus.GaugeValue, float64(list.Issued.Unix()), labels[:]...)
+	}
 }
 
 // collectProblems sends every kind, so that an alert can tell 0 from a missing metric.

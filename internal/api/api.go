@@ -99,7 +99,16 @@ type KeyRequest struct {
 
 // A NewKeyRequest has a secret key. It is sent through a unix socket only.
 type NewKeyRequest struct {
-	Key string `json:"key"`
+	Key   string `json:"key"`
+	Force bool   `json:"force,omitempty"` // accept the key although it was retired
+}
+
+// An AccessRequest asks all members whom they admit. Without a key or a certificate, their answers are compared.
+type AccessRequest struct {
+	RefusesKey         string  `json:"refuses_key,omitempty"`         // an ID
+	RefusesCertificate string  `json:"refuses_certificate,omitempty"` // in PEM format, with the CAs above it
+	IgnoreLeft         bool    `json:"ignore_left,omitempty"`
+	TimeoutSeconds     float64 `json:"timeout_seconds,omitempty"`
 }
 
 // A Failure is the body of every answer with an error status.

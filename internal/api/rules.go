@@ -140,6 +140,20 @@ func (r *WriteRequest) check(f *fields) error {
 func (r *KeyRequest) check(f *fields) error    { return f.requireWord("id", &r.ID) }
 func (r *NewKeyRequest) check(f *fields) error { return f.requireWord("key", &r.Key) }
 
+// The answer to a misspelt or empty question could be taken for the proof that access has ended.
+func (r *AccessRequest) check(f *fields) error {
+	if f.unknown != "" {
+		return fmt.Errorf("%s is not known: the fields are %s", f.unknown, strings.Join(f.names, ", "))
+	}
+	if f.given["refuses_certificate"] != nil && r.RefusesCertificate == "" {
+		return errors.New("refuses_certificate is empty")
+	}
+	if f.given["refuses_key"] != nil {
+		return f.requireWord("refuses_key", &r.RefusesKey)
+	}
+	return nil
+}
+
 func (*DrainRequest) check(f *fields) error  { return f.refuseUnknown() }
 func (*ResumeRequest) check(f *fields) error { return f.refuseUnknown() }
 

@@ -115,10 +115,10 @@ func TestPartitionIsOneLane(t *testing.T) {
 		m.Generation++
 		h.Note(noon, m, 0)
 	}
-	o = h.Scene(noon, cluster(1000)).Overview(Agent{Keys: []Key{{"k", []string{"m3"}, 1}}})
+	o = h.Scene(noon, cluster(1000)).Overview(Agent{Keys: []Key{{ID: "k", Missing: []string{"m3"}, Using: 1}, {ID: "old", Missing: []string{"m1"}, Accepting: []string{"m2"}}}})
 	contains(t, o.Lanes, "200 of the processes came back")
 	contains(t, o.Findings, "m9 suspected 200 members that were alive")
-	contains(t, o.Rollout, "key k 999 1000", "m3 is without it")
+	contains(t, o.Rollout, "key k 999 1000", "m3 is without it", "m2 accepts it")
 }
 
 func TestSurveyNamesWhatDiffers(t *testing.T) {

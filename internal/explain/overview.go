@@ -19,11 +19,13 @@ type Agent struct {
 	Probes, ProbesFailed, Pauses, Refutations, Renewals uint64
 }
 
-// A Key has the names of the active members that lack a key, and the number that encrypt with it.
+// A Key has the names of the active members that lack a key and of those that accept it, and the number that encrypt
+// with it.
 type Key struct {
-	ID      string
-	Missing []string
-	Using   int
+	ID        string
+	Missing   []string
+	Accepting []string
+	Using     int
 }
 
 // An Overview is the content of the page and of 'selkie top'.
@@ -179,7 +181,10 @@ func (s *Scene) rollout(keys []Key) []Share {
 	}
 	for _, k := range keys[:min(len(keys), maxShares)] {
 		text := fmt.Sprintf("It is the primary key of %s.", count(k.Using, "member"))
-		if len(k.Missing) > 0 {
+		switch {
+		case len(k.Missing) > 0 && len(k.Accepting) > 0 && k.Using == 0: // it may be the old key
+			text += " " + are(k.Missing, "without it.") + " " + list(k.Accepting) + plural(len(k.Accepting), " accepts it.", " accept it.")
+		case len(k.Missing) > 0:
 			text += " " + are(k.Missing, "without it.")
 		}
 		all = append(all, Share{"key " + k.ID, max(0, len(active)-len(k.Missing)), len(active), text})

@@ -42,6 +42,13 @@ var Of func(node any) Report
 // member does not answer. Package selkie sets it.
 var IsTooOldForFirstKey func(ctx context.Context, node any, member swim.ID) bool
 
+// AnswersAccess finds out whether a member of a *selkie.Node can be asked whom it admits. Package selkie sets it.
+var AnswersAccess func(ctx context.Context, node any, member swim.ID) (bool, error)
+
+// SetRetiredKeys gives a *selkie.Node the ends of the grace periods of retired keys by ID, for its answers to that
+// question. The map must not change afterwards. Package selkie sets it.
+var SetRetiredKeys func(node any, ends map[string]time.Time)
+
 // FruitlessSeeds names the seed sources of a *selkie.Node that give no address, with the reasons. Package selkie sets it.
 var FruitlessSeeds func(node any) string
 

@@ -1,6 +1,6 @@
-// Package inspect has the two requests that every node answers itself: for its version, and for the members
-// that it reaches. They are plain requests with a reserved payload, because agents of release 0.2 send and
-// answer them that way.
+// Package inspect has the requests that every node answers itself: for its version, for the members that it reaches,
+// and for whom it admits. They are plain requests with a reserved payload, because agents of release 0.2 send and
+// answer the first two that way.
 package inspect
 
 import (
@@ -67,9 +67,9 @@ func ParseSurvey(text []byte) (s Survey, ok bool) {
 	return s, err == nil && s.RTTs != nil
 }
 
-// IsQuestion reports whether the payload of a request is one of the two questions.
+// IsQuestion reports whether the payload of a request is one of the questions.
 func IsQuestion(payload []byte) bool {
-	return string(payload) == VersionQuestion || bytes.HasPrefix(payload, []byte(SurveyQuestion))
+	return string(payload) == VersionQuestion || bytes.HasPrefix(payload, []byte(SurveyQuestion)) || bytes.HasPrefix(payload, []byte(AccessQuestion))
 }
 
 // A Node is what the answers are about.
@@ -80,6 +80,7 @@ type Node struct {
 	Ping     func(context.Context, swim.ID) (time.Duration, error)
 	Try      func(swim.ID) Paths
 	Problems []string
+	Access   func(chain []byte) (Access, error)
 
 	// SavesConnections says that the cluster is too large for every member to connect to all others.
 	SavesConnections bool
@@ -87,6 +88,9 @@ type Node struct {
 
 // Answer answers a payload for which [IsQuestion] holds. A survey leaves out members that have left.
 func (n Node) Answer(ctx context.Context, question []byte) ([]byte, error) {
+	if chain, isAccess := bytes.CutPrefix(question, []byte(AccessQuestion)); isAccess {
+		return n.answerAccess(chain)
+	}
 	addrs, isSurvey := strings.CutPrefix(string(question), SurveyQuestion)
 	if !isSurvey {
 		return json.Marshal(Version{n.Version})

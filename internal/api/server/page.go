@@ -21,6 +21,7 @@ func (s *Server) pageRoutes() Routes {
 		"GET /api/v1/overview": s.getOverview,
 		"GET /api/v1/why":      s.getWhy,
 		"GET /api/v1/versions": s.getVersions,
+		"GET /api/v1/access":   s.getAccess,
 		"POST /api/v1/survey":  s.postSurvey,
 	}
 }
@@ -82,8 +83,13 @@ func explainedKey(k selkie.KeyStatus) explain.Key {
 	if k.Primary {
 		key.Using++
 	}
-	if !k.Held {
+	if k.Held {
+		key.Accepting = []string{"This agent"}
+	} else {
 		key.Missing = []string{"This agent"}
+	}
+	for _, m := range k.Accepting {
+		key.Accepting = append(key.Accepting, escape.Short(describe.Ref(m).Name))
 	}
 	for _, m := range k.Missing {
 		key.Missing = append(key.Missing, escape.Short(describe.Ref(m).Name))

@@ -33,7 +33,19 @@ func (s *Server) getSelf(w http.ResponseWriter, _ *http.Request) {
 		Transport:         cmp.Or(s.cfg.Transport, transportOf(stats)),
 		CertificateExpiry: stats.CertificateExpiry.UTC(),
 		PeerCertificates:  s.peerCertificates(stats),
+		RevocationLists:   s.revocationLists(stats),
 	})
+}
+
+func (s *Server) revocationLists(stats selkie.Stats) []client.RevocationList {
+	if stats.CertificateExpiry.IsZero() {
+		return nil
+	}
+	all := []client.RevocationList{}
+	for _, list := range s.node.RevocationLists() {
+		all = append(all, client.RevocationList(list))
+	}
+	return all
 }
 
 func (s *Server) peerCertificates(stats selkie.Stats) []client.PeerCertificate {

@@ -127,6 +127,7 @@ func (s *Server) guardedRoutes() Routes {
 		"GET /api/v1/services":        s.getServices,
 		"GET /api/v1/services/{name}": s.getServices,
 		"POST /api/v1/ping":           WithBody(1<<10, s.postPing),
+		"POST /api/v1/access":         WithBody(maxAccessRequest, s.postAccess),
 		"POST /api/v1/query":          s.postQuery,
 		"POST /api/v1/join":           s.changing(WithBody(1<<20, s.postJoin)),
 		"POST /api/v1/forget":         s.changing(WithBody(1<<10, s.postForget)),

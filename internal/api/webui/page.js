@@ -268,6 +268,14 @@ function share({ name, have, of, text }) {
     h("span", {}, `${have} of ${of}`), h("p", {}, text));
 }
 
+// compareAccess shows whether all members accept the same keys, trust the same CAs and have the same revocations.
+async function compareAccess() {
+  put("access", h("p", { class: "quiet" }, "Asking…"));
+  const { findings } = await call("access").catch((e) => ({ findings: [{ level: "warn", check: "unknown", text: e.message }] }));
+  const tones = { fail: "bad", warn: "warn", skip: "warn" };
+  put("access", findings.map((f) => h("p", {}, h("b", { class: tones[f.level] ?? "" }, `${f.check}: `), f.remedy ? `${f.text}. To do: ${f.remedy}.` : `${f.text}.`)));
+}
+
 // The survey
 
 async function survey() {
@@ -292,6 +300,7 @@ $("grid").addEventListener("keydown", moveCursor);
 $("find").addEventListener("keydown", (e) => e.key === "Enter" && choose(firstMatch()?.addr));
 $("close").addEventListener("click", () => choose());
 $("ask").addEventListener("click", survey);
+$("compare").addEventListener("click", compareAccess);
 $("login").addEventListener("submit", () => sessionStorage.setItem(tokenKey, $("token").value.replace(/[^ -~]/g, "").trim()));
 addEventListener("input", draw);
 addEventListener("keydown", (e) => e.key === "Escape" && choose());

@@ -44,11 +44,13 @@ const (
 	Zones Set = 1 << 10
 	// Pipelining says that it takes broadcasts that were sent before earlier ones were confirmed.
 	Pipelining Set = 1 << 11
+	// Access says that it answers inspect.AccessQuestion itself.
+	Access Set = 1 << 12
 )
 
 // Ours are the features of this version.
 const Ours = Announces | Calls | KeptStreams | Deadlines | Topics | Trials | HeldStreams | KeyAdoption | Acknowledgements | Relays |
-	Zones | Pipelining
+	Zones | Pipelining | Access
 
 // Has reports whether s has all features of another set.
 func (s Set) Has(all Set) bool { return s&all == all }

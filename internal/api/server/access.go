@@ -1,0 +1,144 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+	"sync"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/access"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/insight"
+	"github.com/selkie-go/selkie/internal/inspect"
+	"github.com/selkie-go/selkie/transport/sealed"
+)
+
+const (
+	maxAccessRequest     = 4 * inspect.MaxChain
+	defaultAccessSeconds = 5
+	accessAtOnce         = 128 // members that are asked at the same time
+)
+
+// getAccess is postAccess with an empty request.
+func (s *Server) getAccess(w http.ResponseWriter, r *http.Request) {
+	for range parametersOf(r) {
+		refuseInvalid(w, errors.New("there are no parameters: send a question about a key or a certificate with POST"))
+		return
+	}
+	report, err := s.postAccess(r.Context(), api.AccessRequest{})
+	Reply(w, report, err)
+}
+
+// postAccess asks all members whom they admit, and compares the answers.
+func (s *Server) postAccess(ctx context.Context, req api.AccessRequest) (any, error) {
+	evidence := access.Evidence{HasCertificate: req.RefusesCertificate != ""}
+	if req.RefusesKey != "" {
+		id, err := sealed.ParseKeyID(req.RefusesKey)
+		if err != nil {
+			return nil, WithStatus(http.StatusBadRequest, "refuses_key must be the ID of a key, or none")
+		}
+		evidence.Key = id.String()
+	}
+	question := []byte(inspect.AccessQuestion)
+	if evidence.HasCertificate {
+		chain, err := access.ParseChain([]byte(req.RefusesCertificate))
+		if err != nil {
+			return nil, WithStatus(http.StatusBadRequest, "refuses_certificate: %w", err)
+		}
+		for _, c := range chain {
+			question = append(question, c.Raw...)
+		}
+	}
+	if s.node.Wire().Foreign() {
+		return nil, WithStatus(http.StatusNotImplemented, "the wire format of foca has neither keys nor certificates")
+	}
+	ctx, cancel, err := limited(ctx, cmp.Or(req.TimeoutSeconds, defaultAccessSeconds))
+	if err != nil {
+		return nil, err
+	}
+	defer cancel()
+	evidence.Incomplete = whyIncomplete(insight.Of(s.node))
+	evidence.Members = s.askForAccess(ctx, s.possibleMembers(req.IgnoreLeft), question)
+	if evidence.Members[0].Unknown != "" {
+		return nil, WithStatus(http.StatusServiceUnavailable, "this member has not answered itself: it is leaving, or too busy")
+	}
+	return access.Judge(evidence), nil
+}
+
+// whyIncomplete says why a node may not know all members, or returns "".
+func whyIncomplete(r insight.Report) string {
+	if why := cmp.Or(r.Uninformed, r.Unjoined); why != nil {
+		return why.Error()
+	}
+	if r.IsCutOff {
+		return "it is cut off"
+	}
+	return ""
+}
+
+// possibleMembers returns the members that run or may run again, this one first.
+func (s *Server) possibleMembers(ignoreLeft bool) []selkie.Member {
+	members := describe.SelfFirst(s.node.Members())
+	moves := describe.Moves(members)
+	return slices.DeleteFunc(members, func(m selkie.Member) bool {
+		return !m.Self && (moves[m.Addr().String()] != "" || ignoreLeft && m.State == selkie.Left)
+	})
+}
+
+// askForAccess returns what some members answer to a question, in their order.
+func (s *Server) askForAccess(ctx context.Context, members []selkie.Member, question []byte) []access.Member {
+	announced := make(map[selkie.ID][]string)
+	for _, key := range s.node.Keys() {
+		for _, m := range key.Accepting {
+			announced[m.ID] = append(announced[m.ID], key.ID.String())
+		}
+	}
+	answers := make([]access.Member, len(members))
+	slots := make(chan struct{}, accessAtOnce)
+	var asking sync.WaitGroup
+	for i, m := range members {
+		slots <- struct{}{}
+		asking.Go(func() {
+			defer func() { <-slots }()
+			ref := describe.Ref(m)
+			answer := access.Member{Name: ref.Name, Addr: ref.Addr}
+			answer.Access, answer.Unknown = s.askMemberForAccess(ctx, m, question)
+			if answer.Unknown == access.TooOld {
+				answer.Keys = announced[m.ID]
+			}
+			answers[i] = answer
+		})
+	}
+	asking.Wait()
+	return answers
+}
+
+func (s *Server) askMemberForAccess(ctx context.Context, m selkie.Member, question []byte) (inspect.Access, access.Reason) {
+	switch m.State {
+	case selkie.Down:
+		return inspect.Access{}, access.Down
+	case selkie.Left:
+		return inspect.Access{}, access.Left
+	}
+	canAnswer, err := insight.AnswersAccess(ctx, s.node, m.ID)
+	if err != nil {
+		return inspect.Access{}, access.Silent
+	}
+	if !canAnswer {
+		return inspect.Access{}, access.TooOld
+	}
+	var answer inspect.Access
+	text, err := s.node.Request(ctx, m.ID, question)
+	if err == nil {
+		err = json.Unmarshal(text, &answer)
+	}
+	if err != nil || len(answer.Keys) == 0 && !answer.IsTLS {
+		return inspect.Access{}, access.Silent
+	}
+	return answer, ""
+}

@@ -1,0 +1,41 @@
+package inspect
+
+import (
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/tcplink"
+)
+
+const (
+	// AccessQuestion is answered with an [Access]. A certificate and its chain may follow, in DER. Only members with
+	// the feature Access may be asked, because others would hand the question to their program.
+	AccessQuestion = "\x00selkie access "
+	// MaxChain is the most bytes of those certificates.
+	MaxChain = 32 << 10
+)
+
+// Access is the answer to [AccessQuestion], in JSON.
+type Access struct {
+	// Keys has the IDs of the keys that the member accepts, the primary one first. If it needs neither a key nor a
+	// certificate, it has "none".
+	Keys []string `json:"keys,omitempty"`
+	// Retired has the end of the grace period of each retired key. Those that are not among Keys have ended.
+	Retired map[string]time.Time `json:"retired,omitempty"`
+
+	IsTLS   bool            `json:"tls,omitempty"`
+	Trust   tcplink.Trust   `json:"trust,omitzero"`
+	Verdict tcplink.Verdict `json:"certificate,omitzero"` // on the certificate in the question
+}
+
+func (n Node) answerAccess(chain []byte) ([]byte, error) {
+	if len(chain) > MaxChain {
+		return nil, fmt.Errorf("the certificates have more than %d bytes", MaxChain)
+	}
+	answer, err := n.Access(chain)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(answer)
+}
