@@ -71,6 +71,17 @@ func Check(dir, cluster string, keys []string) error {
 	return new(State).read(content, cluster, keys)
 }
 
+// KeysIn returns the IDs of the keys with which the state in a directory was saved. It returns nil if there is no
+// readable state, or if its node did not require a key.
+func KeysIn(dir string) []string {
+	var saved State
+	content, err := durable.Load(filepath.Join(dir, Name))
+	if err != nil || json.Unmarshal(content, &saved) != nil {
+		return nil
+	}
+	return saved.Keys
+}
+
 // read parses a state. It returns an error if the node cannot use it.
 func (s *State) read(content []byte, cluster string, keys []string) error {
 	if err := json.Unmarshal(content, s); err != nil {

@@ -167,7 +167,7 @@ func (g *agent) startHelpers(cfg selkie.Config) (end func()) {
 	g.tags = newTagStore(g.set.tags, g.node)
 	g.keys.quiet = quietTime(cfg.Protocol, cfg.Protocol.Members)
 	g.keys.grace = cfg.Protocol.WithDefaults().ForgetAfter
-	g.keys.attach(g.node)
+	g.keys.attach(g.node, cfg.Keys)
 	ctx, cancel := context.WithCancel(context.Background())
 	started := time.Now()
 	for _, command := range g.set.onEvent {

@@ -89,7 +89,7 @@ func parseKeyFile(path string, saved []byte) (*keyFile, error) {
 	if f.primary() < 0 {
 		return nil, fmt.Errorf("all keys in %s are retired: at least one must have no retired=TIME", path)
 	}
-	return f, nil
+	return f, f.checkRecords()
 }
 
 func parseKeyLine(text string) (l keyLine, err error) {
@@ -168,6 +168,12 @@ func (f *keyFile) accepted(now time.Time) (keys []selkie.Key, until time.Time) {
 	return keys, until
 }
 
+// keys returns all keys of the file, the primary one first.
+func (f *keyFile) keys() []selkie.Key {
+	keys, _ := f.accepted(time.Time{})
+	return keys
+}
+
 // retiring names the retired keys that are still accepted at a time, with their ends.
 func (f *keyFile) retiring(now time.Time) (names []string) {
 	for _, l := range f.lines {
@@ -236,13 +242,19 @@ func (f *keyFile) use(id selkie.KeyID) (*keyFile, error) {
 	return next, nil
 }
 
-// retire returns the file with a key that is accepted until a time.
-func (f *keyFile) retire(id selkie.KeyID, until time.Time) (*keyFile, error) {
+// endsBy reports whether the file lacks a key, or accepts it no longer than until a time.
+func (f *keyFile) endsBy(id selkie.KeyID, until time.Time) bool {
 	i, err := f.find(id)
-	if err != nil {
-		return nil, err
+	return err != nil || !f.lines[i].retired.IsZero() && !f.lines[i].retired.After(until)
+}
+
+// retire returns the file with a key that is accepted until a time at the latest. It never prolongs a grace period.
+func (f *keyFile) retire(id selkie.KeyID, until time.Time) (*keyFile, error) {
+	if f.endsBy(id, until) {
+		return f, nil
 	}
-	next := &keyFile{path: f.path, readable: f.readable, lines: slices.Clone(f.lines)}
+	i, _ := f.find(id)
+	next := f.with(slices.Clone(f.lines))
 	next.lines[i].retired = until
 	if next.primary() < 0 {
 		return nil, fmt.Errorf("key %v is the only one: add another one and use it first", id)
@@ -250,17 +262,22 @@ func (f *keyFile) retire(id selkie.KeyID, until time.Time) (*keyFile, error) {
 	return next, nil
 }
 
-// write replaces the file, which must belong to us. Only its owner may read it. A symbolic link stays
-// one.
+// write is replace for a change that an operator has asked for.
 func (f *keyFile) write() error {
-	path, err := ownFile(f.path)
-	if err == nil {
-		err = durable.Write(path, 0o600, f.text())
-	}
+	err := f.replace()
 	if err != nil {
 		return fmt.Errorf("the agent cannot write its key file: edit it yourself and run 'selkie reload': %w", err)
 	}
 	return nil
+}
+
+// replace replaces the file, which must belong to us. Only its owner may read it. A symbolic link stays one.
+func (f *keyFile) replace() error {
+	path, err := ownFile(f.path)
+	if err != nil {
+		return err
+	}
+	return durable.Write(path, 0o600, f.text())
 }
 
 // ownFile returns the path of a file without symbolic links. The file must belong to us, and other

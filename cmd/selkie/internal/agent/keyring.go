@@ -1,12 +1,14 @@
 package agent
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/selkie-go/selkie"
@@ -28,16 +30,22 @@ type keyring struct {
 	// isTooOld reports whether the release of a member lacks the key none.
 	isTooOld func(context.Context, selkie.ID) bool
 
+	// announce, unless it is nil, is given the ends of the grace periods by key ID whenever they may have changed.
+	announce func(map[string]time.Time)
+
 	now func() time.Time // the wall clock
 
-	mu    sync.Mutex
-	file  *keyFile     // in use; nil until an agent without --key-file gets one
-	held  []selkie.Key // those of its keys that the node has
-	alarm *time.Timer
-}
+	mu        sync.Mutex
+	file      *keyFile                   // in use; nil until an agent without --key-file gets one
+	held      []selkie.Key               // those of its keys that the node has
+	deadlines map[selkie.KeyID]time.Time // the ends of the running grace periods, on the monotonic clock
+	alarm     *time.Timer
+	isClosed  bool
 
-// lookAgain is how often the keyring reads the wall clock, which may be stepped.
-const lookAgain = time.Minute
+	// These can be read while the mutex waits for the disk.
+	retired  atomic.Pointer[map[string]time.Time] // what announce was given last
+	leftover atomic.Pointer[client.Problem]       // says that a dropped key is still in the file; nil if none is
+}
 
 // A keyNode has the methods of a node that a keyring uses.
 type keyNode interface {
@@ -64,17 +72,17 @@ func longestSuspicion(c swim.Config, members int) time.Duration {
 	return probe + time.Duration(c.SuspicionFactor*c.MaxSuspicion*(digits+1))*c.Period
 }
 
-// attach sets the node. It has the keys of the file already.
-func (k *keyring) attach(node keyNode) {
+// attach sets the node, which has started with some keys of the file.
+func (k *keyring) attach(node keyNode, held []selkie.Key) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.node = node
+	k.node, k.held = node, held
 	if k.file == nil {
 		return
 	}
-	keys, until := k.file.accepted(k.now())
-	k.held = keys
-	k.arm(until)
+	k.expire()
+	k.cleanFile() // the start may have dropped keys already
+	k.arm()
 }
 
 // hasFile reports whether the agent has a key file. Once it has, that stays so.
@@ -84,86 +92,97 @@ func (k *keyring) hasFile() bool {
 	return k.file != nil
 }
 
-// arm sets the alarm for the end of the next key. The mutex is held.
-func (k *keyring) arm(until time.Time) {
-	if k.alarm != nil {
-		k.alarm.Stop()
-		k.alarm = nil
-	}
-	if !until.IsZero() {
-		k.alarm = time.AfterFunc(min(max(until.Sub(k.now()), 0), lookAgain), k.expire)
-	}
-}
-
-// expire drops the keys whose time is over.
-func (k *keyring) expire() {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	before := len(k.held)
-	if keys, until := k.file.accepted(k.now()); len(keys) == before {
-		k.arm(until)
-		return
-	}
-	if err := k.install(k.file); err != nil {
-		if !errors.Is(err, selkie.ErrClosed) {
-			k.log.Error("retired keys not dropped", "error", err)
-		}
-		return
-	}
-	k.log.Info("retired keys dropped", "before", before, "keys", len(k.held))
-}
-
 // close stops the alarm.
 func (k *keyring) close() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.arm(time.Time{})
+	k.isClosed = true
+	k.arm()
 }
 
-// install makes the node use the keys of a file. The mutex is held.
+// install makes the node use the keys of a file that settle has returned. The mutex is held.
 func (k *keyring) install(f *keyFile) error {
-	keys, until := f.accepted(k.now())
-	if err := k.node.ReloadKeys(keys...); err != nil {
-		return err
+	keys := f.keys()
+	if !slices.Equal(keys, k.held) {
+		err := k.node.ReloadKeys(keys...)
+		if err != nil {
+			return err
+		}
 	}
 	if k.isChange(f) {
 		k.log.Info("keys changed", f.summary(k.now())...)
 	}
 	k.file, k.held = f, keys
-	k.arm(until)
+	retired := make(map[string]time.Time)
+	for id, end := range f.dropped() {
+		retired[id.String()] = end
+	}
+	for _, l := range f.lines {
+		if !l.retired.IsZero() {
+			retired[l.key.ID().String()] = l.retired.UTC()
+		}
+	}
+	k.retired.Store(&retired)
+	if k.announce != nil {
+		k.announce(retired)
+	}
 	return nil
 }
 
 // reload makes the node use the keys of the file, which was read again. After an error they are unchanged.
-func (k *keyring) reload(next *keyFile) (changed bool, err error) {
+func (k *keyring) reload(saved *keyFile) (changed bool, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	defer k.arm()
+	next, err := k.settle(saved)
+	if err != nil {
+		return false, err
+	}
 	changed = k.isChange(next)
-	return changed, k.install(next)
+	err = k.install(next)
+	if err == nil {
+		k.cleanFile()
+	}
+	return changed, err
 }
 
 // isChange reports whether a file has other keys than the node, or other ends of them. The mutex is held.
 func (k *keyring) isChange(f *keyFile) bool {
-	keys, _ := f.accepted(k.now())
-	return !slices.Equal(keys, k.held) || !slices.Equal(f.retiring(k.now()), k.file.retiring(k.now()))
+	return !slices.Equal(f.keys(), k.held) || !slices.Equal(f.retiring(k.now()), k.file.retiring(k.now()))
 }
 
-// change edits the file on the disk, and makes the node use its keys. The mutex is held.
+// change edits the file on the disk, and makes the node use its keys. An edit that changes nothing also succeeds with
+// a read-only file. The mutex is held.
 func (k *keyring) change(edit func(*keyFile) (*keyFile, error)) error {
+	defer k.arm()
 	before, err := readKeyFile(k.file.path, k.file.readable)
 	if err != nil {
 		return err
 	}
-	next, err := edit(before)
+	edited, err := edit(before)
 	if err != nil {
 		return err
 	}
-	if err := next.write(); err != nil {
+	deadlines := k.deadlines
+	next, err := k.settle(edited)
+	if err != nil {
 		return err
 	}
-	if err := k.install(next); err != nil {
-		return errors.Join(err, before.write())
+	isEdited := !bytes.Equal(edited.text(), before.text())
+	if isEdited {
+		err = next.write()
 	}
+	if err == nil {
+		err = k.install(next)
+		if err != nil && isEdited {
+			err = errors.Join(err, before.write())
+		}
+	}
+	if err != nil {
+		k.deadlines = deadlines
+		return err
+	}
+	k.cleanFile()
 	return nil
 }
 
@@ -177,21 +196,41 @@ func (k *keyring) status(id selkie.KeyID) selkie.KeyStatus {
 	return selkie.KeyStatus{ID: id}
 }
 
-// add accepts another key.
-func (k *keyring) add(key selkie.Key) error {
+// add accepts another key, or takes back the retirement of one whose grace period still runs. Only force brings back a
+// key that was dropped.
+func (k *keyring) add(key selkie.Key, force bool) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.change(func(f *keyFile) (*keyFile, error) { return f.add(key), nil })
+	k.expire()
+	current := k.file
+	err := k.change(func(f *keyFile) (*keyFile, error) {
+		_, isDropped := f.drop(current.dropped()).dropped()[key.ID()]
+		if isDropped && !force {
+			return nil, fmt.Errorf("key %v was retired, and %w: it is added again only with --force", key.ID(), errKeyDropped)
+		}
+		if force {
+			k.file = current.forget(key.ID())
+		}
+		return f.forget(key.ID()).add(key), nil
+	})
+	if err != nil {
+		k.file = current
+	}
+	return err
 }
 
-// use makes a key the primary one. Unless force is set, every active member must accept it.
+// use makes a key the primary one. Unless force is set or it is the primary one already, every active member must
+// accept it.
 func (k *keyring) use(id selkie.KeyID, force bool) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	if _, isDropped := k.file.dropped()[id]; isDropped {
+		return fmt.Errorf("key %v is retired: add it again first", id)
+	}
 	if _, err := k.file.find(id); err != nil {
 		return err
 	}
-	if missing := k.status(id).Missing; len(missing) > 0 && !force {
+	if missing := k.status(id).Missing; len(missing) > 0 && !force && k.held[0].ID() != id {
 		return fmt.Errorf("%w: %s not accept key %v yet: %s%s", errKeyInUse, cli.CountOf(len(missing), "member does", "members do"), id, listMembers(missing), k.upgradeAdvice(missing))
 	}
 	return k.change(func(f *keyFile) (*keyFile, error) { return f.use(id) })
@@ -222,21 +261,41 @@ func (k *keyring) upgradeAdvice(members []selkie.Member) string {
 	return "; first upgrade " + listMembers(old) + ", because releases up to 0.3 cannot add a key to a running cluster"
 }
 
-// retire accepts a key for a grace period only. Unless force is set, no member may use it or have used it
-// lately.
+// retire accepts a key for a grace period only, or shortens that period. Unless force is set, no member may use the key
+// or have used it lately. It succeeds without a change if the key is gone or ends by then anyway.
 func (k *keyring) retire(id selkie.KeyID, force bool, grace time.Duration) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if _, err := k.file.find(id); err != nil {
+	until := k.now().Add(grace).Truncate(time.Second) // the file has whole seconds
+	i, err := k.file.find(id)
+	switch {
+	case err != nil:
+		return k.retireUnheld(id)
+	case k.file.endsBy(id, until):
+		until = k.file.lines[i].retired // the file on the disk may be an older copy without that time
+	case !force:
+		err = k.inUse(k.status(id))
+		if err != nil {
+			return err
+		}
+	}
+	return k.change(func(f *keyFile) (*keyFile, error) { return f.retire(id, until) })
+}
+
+// retireUnheld retires a key that the node does not accept. If the file on the disk has it all the same, it gets no
+// grace period. The mutex is held.
+func (k *keyring) retireUnheld(id selkie.KeyID) error {
+	saved, err := readKeyFile(k.file.path, k.file.readable)
+	if err != nil {
 		return err
 	}
-	if err := k.inUse(k.status(id)); err != nil && !force {
-		return err
+	i, err := saved.find(id)
+	isInFile := err == nil
+	_, isDropped := k.file.dropped()[id]
+	if !isInFile || isDropped && !saved.lines[i].retired.IsZero() {
+		return nil
 	}
-	return k.change(func(f *keyFile) (*keyFile, error) {
-		// The file has whole seconds.
-		return f.retire(id, k.now().Add(grace).Truncate(time.Second))
-	})
+	return k.change(func(f *keyFile) (*keyFile, error) { return f.retire(id, k.now().Truncate(time.Second)) })
 }
 
 // inUse returns an error if a member uses a key.
@@ -263,7 +322,7 @@ func (k *keyring) describe() client.Keys {
 	k.mu.Unlock()
 	info := client.Keys{File: file.path, Keys: []client.Key{}}
 	for _, s := range k.node.Keys() {
-		key := client.Key{ID: s.ID.String(), Held: s.Held, Primary: s.Primary, Missing: describe.Refs(s.Missing), Using: describe.Refs(s.Using)}
+		key := client.Key{ID: s.ID.String(), Held: s.Held, Primary: s.Primary, Missing: describe.Refs(s.Missing), Using: describe.Refs(s.Using), Accepting: describe.Refs(s.Accepting)}
 		if !s.Heard.IsZero() {
 			heard := explain.WallClock(s.Heard)
 			key.Heard = &heard

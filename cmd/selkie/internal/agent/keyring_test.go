@@ -65,7 +65,7 @@ func ringFor(t *testing.T, keys ...selkie.Key) (*keyring, *lockNode) {
 	node := &lockNode{status: make(map[selkie.KeyID]selkie.KeyStatus)}
 	k := &keyring{log: slog.New(slog.DiscardHandler), file: file, now: time.Now, quiet: 10 * time.Minute}
 	node.keys, _ = file.accepted(time.Now())
-	k.attach(node)
+	k.attach(node, node.keys)
 	t.Cleanup(k.close)
 	return k, node
 }
@@ -176,7 +176,7 @@ func TestKeyIsNotRetiredWhileSomebodyUsesIt(t *testing.T) {
 	if err := k.retire(primary.ID(), false, 0); !errors.Is(err, errKeyInUse) {
 		t.Errorf("the primary key: got %v", err)
 	}
-	if err := k.retire(selkie.NewKey().ID(), true, 0); !errors.Is(err, errUnknownKey) {
+	if err := k.retire(selkie.NewKey().ID(), false, 0); err != nil {
 		t.Errorf("an unknown key: got %v", err)
 	}
 	node.status[old.ID()] = selkie.KeyStatus{Heard: time.Now().Add(-11 * time.Minute)}
@@ -236,7 +236,7 @@ func TestEachChangeOfKeysIsLoggedByItsIDs(t *testing.T) {
 	k, _ := ringFor(t, old)
 	var log strings.Builder
 	k.log = slog.New(slog.NewTextHandler(&log, nil))
-	err := errors.Join(k.add(next), k.add(next), k.use(next.ID(), true), k.retire(old.ID(), true, time.Hour))
+	err := errors.Join(k.add(next, false), k.add(next, false), k.use(next.ID(), true), k.retire(old.ID(), true, time.Hour))
 	last := fmt.Sprintf(`primary=%v accepted=%[1]v,%v retired="%[2]v until `, next.ID(), old.ID())
 	if said := log.String(); err != nil || strings.Count(said, "keys changed") != 3 || !strings.Contains(said, last) || strings.Contains(said, next.Reveal()) {
 		t.Errorf("%v, and the log has %s", err, said)

@@ -44,7 +44,7 @@ func (g *agent) postAdd(w http.ResponseWriter, r *http.Request) {
 	}
 	g.reloading.Lock()
 	defer g.reloading.Unlock()
-	if err := g.keys.add(key); err != nil {
+	if err := g.keys.add(key, req.Force); err != nil {
 		server.Refuse(w, http.StatusConflict, err.Error())
 		return
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/internal/localaddr"
+	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/leader"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -209,10 +210,15 @@ func (v *validator) keys(_ context.Context, p *plan) (err error) {
 	if v.set.keyFile == "" {
 		return nil
 	}
-	if p.keys, err = openKeyFile(v.set.keyFile, v.set.readable); err == nil {
-		p.node.Keys, _ = p.keys.accepted(time.Now())
+	p.keys, err = openKeyFile(v.set.keyFile, v.set.readable)
+	if err != nil {
+		return err
 	}
-	return err
+	if v.running == nil && v.set.dataDir != "" {
+		p.keys = p.keys.withoutEarlierDrops(statefile.KeysIn(v.set.dataDir), time.Now())
+	}
+	p.node.Keys, _ = p.keys.accepted(time.Now())
+	return nil
 }
 
 // openKeyFile reads the file of --key-file. Its path becomes absolute.

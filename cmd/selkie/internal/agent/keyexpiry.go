@@ -1,0 +1,187 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/internal/explain"
+)
+
+// This file ends the grace periods of retired keys, and sees to it that those keys stay dropped. Unless a method says
+// otherwise, the mutex of the keyring is held.
+
+// problemKeyFile is the kind of the problem that a dropped key is still in the key file.
+const problemKeyFile = "key-file"
+
+// lookAgain is how often the keyring reads the wall clock, which may be stepped, and a key file that it cannot write.
+const lookAgain = time.Minute
+
+// errKeyDropped means that a change would bring back a key whose grace period has ended.
+var errKeyDropped = errors.New("its grace period has ended")
+
+// settle returns a file in which all keys are accepted, because those that have ended have become records. A grace
+// period ends at its time on the wall clock, but no later than it would have if nobody had set the clock or edited the
+// time. It is an error if the file would bring back a dropped key.
+func (k *keyring) settle(f *keyFile) (*keyFile, error) {
+	ended, deadlines := k.file.dropped(), make(map[selkie.KeyID]time.Time)
+	for i, l := range f.lines {
+		if !l.isKey {
+			continue
+		}
+		id := l.key.ID()
+		_, hasEnded := ended[id]
+		if hasEnded && l.retired.IsZero() {
+			return nil, fmt.Errorf("%s:%d: key %v was retired, and %w: delete that line, or restart the agent to accept the key again", f.path, i+1, id, errKeyDropped)
+		}
+		if hasEnded || l.retired.IsZero() {
+			continue
+		}
+		now := time.Now()
+		deadlines[id] = now.Add(l.retired.Sub(k.now()))
+		if earlier, ok := k.deadlines[id]; ok && earlier.Before(deadlines[id]) {
+			deadlines[id] = earlier
+		}
+		if time.Until(deadlines[id]) <= 0 {
+			ended[id] = earliest(l.retired, k.now())
+			delete(deadlines, id)
+		}
+	}
+	k.deadlines = deadlines
+	return f.drop(ended), nil
+}
+
+func earliest(times ...time.Time) time.Time { return slices.MinFunc(times, time.Time.Compare) }
+
+// arm sets the alarm for the end of the next key, or for another look at the key file.
+func (k *keyring) arm() {
+	if k.alarm != nil {
+		k.alarm.Stop()
+	}
+	if k.isClosed || len(k.deadlines) == 0 && k.leftover.Load() == nil {
+		return
+	}
+	wait := lookAgain
+	for _, deadline := range k.deadlines {
+		wait = min(wait, time.Until(deadline))
+	}
+	k.alarm = time.AfterFunc(wait, func() {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.expire()
+	})
+}
+
+// expire drops the keys whose time is over.
+func (k *keyring) expire() {
+	if k.isClosed {
+		return
+	}
+	before := len(k.held)
+	next, err := k.settle(k.file)
+	hasLostKeys := err == nil && len(next.keys()) < len(k.file.keys())
+	if err == nil {
+		err = k.install(next)
+	}
+	if err != nil && !errors.Is(err, selkie.ErrClosed) {
+		k.log.Error("retired keys not dropped", "error", err)
+	}
+	if err == nil && len(k.held) < before {
+		k.log.Info("retired keys dropped", "before", before, "keys", len(k.held))
+	}
+	if hasLostKeys || k.leftover.Load() != nil {
+		k.cleanFile()
+	}
+	k.arm()
+}
+
+// cleanFile takes the dropped keys out of the file on the disk, where they could decrypt recorded traffic. It leaves
+// all other lines as they are, because those may be edits that await a reload.
+func (k *keyring) cleanFile() {
+	text, before := k.removeDroppedKeys(), k.leftover.Load()
+	if text == "" {
+		k.leftover.Store(nil)
+		return
+	}
+	problem := client.Problem{Kind: problemKeyFile, Since: explain.WallClock(time.Now()), Text: text}
+	if before != nil {
+		problem.Since = before.Since
+	}
+	if before == nil || before.Text != text {
+		k.log.Warn(text, "problem", problemKeyFile)
+	}
+	k.leftover.Store(&problem)
+}
+
+// removeDroppedKeys returns the text of a problem if a dropped key may still be in the file afterwards.
+func (k *keyring) removeDroppedKeys() string {
+	ended := k.file.dropped()
+	if len(ended) == 0 || safefile.IsStream(k.file.path) {
+		return ""
+	}
+	saved, err := readKeyFile(k.file.path, k.file.readable)
+	if errors.Is(err, fs.ErrNotExist) {
+		return ""
+	}
+	if err != nil {
+		return "a key whose grace period has ended may still be in the key file, which cannot be read: " + err.Error()
+	}
+	var lines []string
+	for i, l := range saved.lines {
+		if _, hasEnded := ended[l.key.ID()]; hasEnded && !l.retired.IsZero() {
+			lines = append(lines, fmt.Sprintf("line %d (key %v)", i+1, l.key.ID()))
+		}
+	}
+	if len(lines) == 0 {
+		return ""
+	}
+	err = checkWritable(saved.path)
+	if err == nil {
+		err = saved.drop(ended).replace()
+	}
+	if err == nil {
+		return ""
+	}
+	remedy := "delete " + strings.Join(lines, " and ") + " from " + saved.path
+	if dir := os.Getenv("CREDENTIALS_DIRECTORY"); dir != "" && filepath.Dir(saved.path) == filepath.Clean(dir) {
+		remedy = "delete " + strings.Join(lines, " and ") + " from the file that LoadCredential= names, which is /etc/selkie/key in the supplied unit, and restart the agent"
+	}
+	return fmt.Sprintf("the key file still has a key whose grace period has ended, and the agent cannot write it (%v): %s", err, remedy)
+}
+
+// checkWritable returns an error if the mode of a file says that nobody should change it. Replacing it might work.
+func checkWritable(path string) error {
+	info, err := os.Stat(path)
+	if err == nil && info.Mode().Perm()&0o200 == 0 {
+		return errors.New("it is read-only")
+	}
+	return err
+}
+
+// problems returns the problem with the key file, if there is one. It needs no mutex.
+func (k *keyring) problems() []client.Problem {
+	if problem := k.leftover.Load(); problem != nil {
+		return []client.Problem{*problem}
+	}
+	return nil
+}
+
+// withoutEarlierDrops returns the file without the retired keys that an earlier run has dropped, given the IDs of the
+// keys that it had at its end. The file cannot tell if it is read-only and the clock was set back.
+func (f *keyFile) withoutEarlierDrops(lastKeys []string, now time.Time) *keyFile {
+	ended := make(map[selkie.KeyID]time.Time)
+	for _, l := range f.lines {
+		if len(lastKeys) > 0 && !l.retired.IsZero() && !slices.Contains(lastKeys, l.key.ID().String()) {
+			ended[l.key.ID()] = earliest(l.retired, now)
+		}
+	}
+	return f.drop(ended)
+}
