@@ -7,12 +7,14 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/doctor"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/access"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/spf13/cobra"
@@ -27,7 +29,7 @@ func (a *app) doctorCommand() *cobra.Command {
 		Long: `Check an agent and its cluster, and print each finding with a suggested fix.
 
 Every active member tests UDP to all others, and TCP and a full-size packet to at most 6.
-The command compares their problems, clocks, keys, certificates and versions, and lists
+The command compares their problems, clocks, keys, CAs, revocations and versions, and lists
 drains and the endpoints that are not usable. It also reports the agent's doubtful
 settings, failing event handlers, and seed sources that give no address. If the cluster
 uses leases, it lists their voters and holders. The agent writes a test file to its --data-dir.
@@ -54,22 +56,16 @@ func (a *app) doctor(ctx context.Context, timeout time.Duration) error {
 		return err
 	}
 	findings := doctor.Examine(&e)
-	var rows [][]string
 	failed := 0
 	for _, f := range findings {
-		level := string(f.Level)
 		if f.Level == doctor.Failure {
-			level = strings.ToUpper(level)
 			failed++
-		}
-		if rows = append(rows, []string{level, f.Check, f.Text}); f.Remedy != "" {
-			rows = append(rows, []string{"", "", "do: " + f.Remedy})
 		}
 	}
 	if a.output == "json" {
 		err = printJSON(a.out, findings)
 	} else {
-		err = printTable(a.out, rows)
+		err = printTable(a.out, findingRows(findings))
 	}
 	if err == nil && failed > 0 {
 		return exit.Errorf(exit.Some, "%s", cli.CountOf(failed, "finding needs attention", "findings need attention"))
@@ -118,8 +114,15 @@ func gatherEvidence(ctx context.Context, c *client.Client, timeout time.Duration
 	if e.Versions, err = c.Versions(ctx); err != nil {
 		return err
 	}
+	var report access.Report
+	var hasReport bool
+	var accessErr error
+	var asking sync.WaitGroup
+	asking.Go(func() { report, hasReport, accessErr = compareAccess(ctx, c, timeout) }) // so that a silent member costs one timeout
 	e.Answers, err = surveyAll(ctx, c, timeout)
-	return err
+	asking.Wait()
+	e.Access, e.IsAccessUnknown = report.Findings, !hasReport
+	return cmp.Or(err, accessErr)
 }
 
 func gatherLeases(ctx context.Context, c *client.Client, e *doctor.Evidence) error {

@@ -18,6 +18,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
+	"github.com/selkie-go/selkie/internal/access"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/escape"
 )
@@ -92,6 +93,7 @@ func hostileAgent(t *testing.T) socket.Endpoint {
 		"/api/v1/join":     []any{member},
 		"/-/reload":        client.Reloaded{Changed: []string{bad}, Restart: []string{bad}, Warnings: []string{bad}},
 	}
+	answers["/api/v1/access"] = access.Report{Findings: []access.Finding{{Check: access.CheckKeys, Level: access.Level(bad), Text: bad, Remedy: bad}}}
 	mux := http.NewServeMux()
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -132,8 +134,9 @@ func TestNoCommandPassesOnWhatActsOnATerminal(t *testing.T) {
 		"info -o json":       0,
 		"tags":               1,
 		"tags set a=b":       1,
-		"keys list":          2,
-		"keys list -o wide":  2,
+		"keys list":          5,
+		"keys list -o wide":  5,
+		"access":             2,
 		"keys use 00000000":  0,
 		"watch --all":        5,
 		"ping web --count 1": 1,

@@ -10,6 +10,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/internal/access"
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/nokey"
 )
@@ -82,9 +83,10 @@ func keys(e *Evidence) (found []Finding) {
 	case e.IsFoca:
 		return skipped("packets of foca cannot be encrypted")
 	case e.isTLS() && e.Keys == nil:
-		return fine("none is needed: TLS encrypts all connections")
+		return orFine(e.accessCheck(access.CheckKeys), "none is needed: TLS encrypts all connections")
 	case e.Keys != nil && slices.ContainsFunc(e.Keys.Keys, func(k client.Key) bool { return k.Held && k.ID == nokey.Name }):
-		return []Finding{{Level: Warning, Text: "the cluster is getting its first key", Remedy: "finish the steps of 'selkie help keys' on every agent"}}
+		first := Finding{Level: Warning, Text: "the cluster is getting its first key", Remedy: "finish the steps of 'selkie help keys' on every agent"}
+		return append([]Finding{first}, slices.DeleteFunc(e.accessCheck(access.CheckKeys), func(f Finding) bool { return f.Level != Failure })...)
 	case !e.Self.Encrypted && e.Self.Member.Addr().Addr().IsLoopback():
 		return fine("there is none, and only this machine reaches the agent")
 	case !e.Self.Encrypted:
@@ -92,6 +94,8 @@ func keys(e *Evidence) (found []Finding) {
 			Level: Warning, Text: "packets are not encrypted: anybody who can send one can take part in the cluster",
 			Remedy: "make a key with 'selkie keygen', and give it to all members with --key-file; 'selkie help keys' says how to avoid downtime",
 		}}
+	case e.Keys == nil && len(e.accessCheck(access.CheckKeys)) > 0:
+		return e.accessCheck(access.CheckKeys)
 	case e.Keys == nil:
 		return skipped("packets are encrypted, but the program does not list its keys")
 	}
@@ -124,7 +128,7 @@ func keys(e *Evidence) (found []Finding) {
 			primary = k.ID
 		}
 	}
-	return orFine(found, "all that answered use key %s", primary)
+	return orFine(append(found, acceptedKeys(e)...), "all that answered use key %s", primary)
 }
 
 const (

@@ -10,6 +10,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/internal/access"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/inspect"
@@ -26,6 +27,9 @@ type Evidence struct {
 	Versions map[string]string // by address
 	Keys     *client.Keys      // nil if the agent does not list them
 	Disk     *api.Disk         // nil if the agent does not test it
+
+	Access          []access.Finding // of the comparison of whom the members admit
+	IsAccessUnknown bool             // the agent has not made it
 
 	Leader      *client.Leader // nil if the agent has no leases, or has not described them
 	LeaderError string         // why it has not
@@ -61,8 +65,8 @@ type Finding struct {
 	Remedy string `json:"remedy,omitempty"`
 }
 
-// Examine returns at least one finding for each check. That of certificates is made only with TLS, and those of services,
-// drains, leases and warnings only if there are any.
+// Examine returns at least one finding for each check. Those of certificates and revocations are made only with TLS,
+// and those of services, drains, leases, differing CAs and warnings only if there are any.
 func Examine(e *Evidence) []Finding {
 	var all []Finding
 	packets := "udp"
@@ -74,7 +78,8 @@ func Examine(e *Evidence) []Finding {
 		run  func(*Evidence) []Finding
 	}{
 		{"agent", agent}, {"certificate", certificates}, {"members", members}, {packets, datagrams}, {"tcp", streams}, {"large packets", large},
-		{"clocks", clocks}, {"keys", keys}, {"versions", versions}, {"disk", disk}, {"services", services}, {"drains", drains},
+		{"clocks", clocks}, {"keys", keys}, {access.CheckCAs, authorities}, {access.CheckRevocations, revocations},
+		{"versions", versions}, {"disk", disk}, {"services", services}, {"drains", drains},
 		{"leases", leases},
 	} {
 		for _, f := range check.run(e) {

@@ -32,6 +32,10 @@ func (e *Evidence) transportRemedy(kind selkie.ProblemKind, text string) (remedy
 
 // certificateRemedies are for the phrases in a problem with certificates. The first one that is found counts.
 var certificateRemedies = []struct{ phrase, remedy string }{
+	{"has lost the CRL", "put that list or a later one into --tls-ca, and repair whatever downloads it; do not restart this member before that"},
+	{"is a delta CRL", "put the CA's complete list into --tls-ca too"},
+	{"a CRL cannot revoke", "put the missing CA into --tls-ca, or append it to --tls-cert, where it gets no trust"},
+	{"is admitted although", "issue that certificate again without the flaw, or revoke it if it is not a member's"},
 	{"stay in use", "repair the files of --tls-cert, --tls-key and --tls-ca; they are read again without a restart"},
 	{"stays in use", "give the program a certificate that its own settings accept"},
 	{"our new certificate", "put its CA into --tls-ca there, and compare --tls-peer; do not restart this member before that"},
@@ -63,13 +67,17 @@ func certificates(e *Evidence) (found []Finding) {
 		}
 		for text := range strings.SplitSeq(p.Text, "; ") {
 			f := Finding{Level: Warning, Text: text, Remedy: certificateRemedy(text)}
-			if isOurs := strings.HasPrefix(text, "this member") || strings.Contains(text, "refuses our"); isOurs && !strings.Contains(text, "about to expire") {
+			if isOurs := strings.HasPrefix(text, "this member") || strings.Contains(text, "refuses our"); isOurs && !isStillAdmitted(text) {
 				f.Level = Failure
 			}
 			found = append(found, f)
 		}
 	}
 	return orFine(found, "it is valid until %s", e.Self.CertificateExpiry.UTC().Format(time.RFC3339))
+}
+
+func isStillAdmitted(text string) bool {
+	return strings.Contains(text, "about to expire") || strings.Contains(text, "is admitted although")
 }
 
 func certificateRemedy(text string) string {

@@ -1,0 +1,131 @@
+package main
+
+import (
+	"context"
+	"encoding/pem"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/doctor"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/internal/access"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/spf13/cobra"
+)
+
+// maxCertificateFile is the most bytes of the file of --refuses-cert, which may have text beside the certificates.
+const maxCertificateFile = 1 << 20
+
+func (a *app) accessCommand() *cobra.Command {
+	var request api.AccessRequest
+	var keys, files []string
+	var timeout time.Duration
+	c := &cobra.Command{
+		Use:        "access",
+		SuggestFor: []string{"revoke", "verify", "crl"},
+		Short:      "Check that a rotation or a revocation has reached every member",
+		Long: `Ask every member whom it admits. Without flags, the command checks that all members accept
+the same single key, trust the same CAs, and have the same revocations. With --refuses-key or
+--refuses-cert, it checks that every member refuses whoever has that key or certificate.
+
+The exit code is 5 if that is not so, or if it is unknown for a member that is down, has left,
+does not answer or is too old. 'selkie forget' removes a member that is gone for good.`,
+		Example: `  selkie access --refuses-key 119bec56
+  selkie access --refuses-cert stolen.pem
+  selkie access --refuses-cert old-ca.pem`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			err := checkTimeout(timeout)
+			if err != nil {
+				return err
+			}
+			request.TimeoutSeconds = timeout.Seconds()
+			err = fillAccessRequest(&request, keys, files)
+			if err != nil {
+				return err
+			}
+			return a.access(c.Context(), request, timeout)
+		},
+	}
+	f := c.Flags()
+	f.StringArrayVar(&keys, "refuses-key", nil, "ID of a key that all members must refuse, or none")
+	f.StringArrayVar(&files, "refuses-cert", nil, "PEM file with a certificate or a CA that all members must refuse, and the CAs above it")
+	f.BoolVar(&request.IgnoreLeft, "ignore-left", false, "leave out the members that have left, because they will not return")
+	f.DurationVar(&timeout, "timeout", 5*time.Second, "how long to wait for responses")
+	nameValue(c, "refuses-key", "ID")
+	nameValue(c, "refuses-cert", "FILE")
+	return a.prints(a.talks(c), "text", "json")
+}
+
+// fillAccessRequest takes the values of --refuses-key and --refuses-cert. An empty or repeated value is an error,
+// because the command would otherwise succeed for a question that the user has not asked.
+func fillAccessRequest(request *api.AccessRequest, keys, files []string) error {
+	if len(keys) > 1 || len(files) > 1 {
+		return exit.Errorf(exit.Usage, "--refuses-key and --refuses-cert take one value each: run the command again for the next one")
+	}
+	for _, given := range keys {
+		id, err := parseKeyID(given)
+		if err != nil {
+			return fmt.Errorf("--refuses-key: %w", err)
+		}
+		request.RefusesKey = id.String()
+	}
+	for _, path := range files {
+		text, _, err := safefile.Read(safefile.Expand(path), maxCertificateFile)
+		if err != nil {
+			return exit.Errorf(exit.Usage, "--refuses-cert: %w", err)
+		}
+		chain, err := access.ParseChain(text)
+		if err != nil {
+			return exit.Errorf(exit.Usage, "--refuses-cert: %s: %w", path, err)
+		}
+		for _, c := range chain { // the file may also have a private key, which must not be sent
+			request.RefusesCertificate += string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw}))
+		}
+	}
+	return nil
+}
+
+func (a *app) access(ctx context.Context, request api.AccessRequest, timeout time.Duration) error {
+	var report access.Report
+	err := a.tell(ctx, timeout+answerTime, func(c *client.Client, ctx context.Context) error {
+		return tooOld(ctx, c, c.Call(ctx, http.MethodPost, "/api/v1/access", request, &report), "to ask other members whom they admit: upgrade it")
+	})
+	if err != nil {
+		return err
+	}
+	if a.output == "json" {
+		err = printJSON(a.out, report)
+	} else {
+		err = printTable(a.out, findingRows(doctor.OfAccess(report.Findings)))
+	}
+	if err == nil && !report.IsFinished {
+		return exit.Errorf(exit.Some, "not finished")
+	}
+	return err
+}
+
+// compareAccess asks the agent to compare all members. It returns false if the agent cannot do that.
+func compareAccess(ctx context.Context, c *client.Client, timeout time.Duration) (report access.Report, ok bool, err error) {
+	ok, err = answered(c.Call(ctx, http.MethodPost, "/api/v1/access", api.AccessRequest{TimeoutSeconds: timeout.Seconds()}, &report))
+	return report, ok, err
+}
+
+// findingRows returns a row for each finding, and another for its remedy.
+func findingRows(findings []doctor.Finding) (rows [][]string) {
+	for _, f := range findings {
+		level := string(f.Level)
+		if f.Level == doctor.Failure {
+			level = strings.ToUpper(level)
+		}
+		rows = append(rows, []string{level, f.Check, f.Text})
+		if f.Remedy != "" {
+			rows = append(rows, []string{"", "", "do: " + f.Remedy})
+		}
+	}
+	return rows
+}
