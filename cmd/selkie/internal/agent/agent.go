@@ -36,10 +36,9 @@ type agent struct {
 	set     *settings // at the start
 	started *plan     // of these
 
-	admin        adminEndpoints
-	server       *server.Server
-	token        adminToken
-	metricsToken adminToken
+	admin  adminEndpoints
+	server *server.Server
+	tokens tokenSet
 
 	log    *slog.Logger // never blocks
 	lines  *logqueue.Queue
@@ -153,7 +152,7 @@ func (g *agent) open(ctx context.Context, cfg *selkie.Config) error {
 // handlerEnv returns the environment variables with which the commands of a handler reach this agent.
 func (g *agent) handlerEnv() []string {
 	env := []string{"SELKIE_ADMIN=" + g.admin.named.String()}
-	if file := cmp.Or(g.token.filePath(), g.set.tokenFile); g.admin.http != nil && file != "" && !safefile.IsStream(file) {
+	if file := cmp.Or(g.tokens.filePath(), g.set.tokenFile); g.admin.http != nil && file != "" && !safefile.IsStream(file) {
 		if path, err := filepath.Abs(file); err == nil {
 			env = append(env, socket.TokenFileVariable+"="+path)
 		}

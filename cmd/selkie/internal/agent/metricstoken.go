@@ -6,18 +6,9 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
-	"github.com/selkie-go/selkie/internal/api/server"
 )
 
 const metricsTokenFlag = "metrics-token-file"
-
-// A metricsGuard is the [tokenGuard] for the token that can only read metrics.
-type metricsGuard struct{ server *server.Server }
-
-func (m metricsGuard) SetTokens(accepted ...string) { m.server.SetMetricsTokens(accepted...) }
-
-// SetReloadTokens does nothing, because a metrics token never allows a reload.
-func (metricsGuard) SetReloadTokens(...string) {}
 
 // metricsToken reads --metrics-token-file. The plan must have its admin token.
 func (v *validator) metricsToken(_ context.Context, p *plan) (err error) {
@@ -35,10 +26,8 @@ func (v *validator) metricsToken(_ context.Context, p *plan) (err error) {
 	if p.admin.Network != "tcp" {
 		v.warn(called + " has no effect without --admin http://host:port")
 	}
-	for _, token := range []string{p.metricsToken.Value, p.metricsToken.Also} {
-		if token != "" && (token == p.token.Value || token == p.token.Also) {
-			return exit.Errorf(exit.Usage, "%s: the token must differ from the admin token, or it would grant full control", called)
-		}
+	if err := checkMetricsToken(p.metricsToken, p.token); err != nil {
+		return exit.Errorf(exit.Usage, "%s: %w", called, err)
 	}
 	return nil
 }

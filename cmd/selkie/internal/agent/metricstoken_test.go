@@ -15,7 +15,6 @@ func (r *tokenRig) addMetricsToken(token string) string {
 	path := r.tokenPath + "-metrics"
 	r.write(path, token)
 	r.write(r.configPath, fmt.Sprintf("admin-token-file = %q\nmetrics-token-file = %q\n", r.tokenPath, path))
-	r.t.Cleanup(r.metricsToken.close)
 	r.wantReload("first", http.StatusOK, `"changed":["metrics-token-file"]`)
 	return path
 }

@@ -55,13 +55,16 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 	}
 	v := newValidator(set, g.log)
 	began, running := time.Now(), *g.now
-	running.token = g.token.get() // the file may have changed since the last reload
+	running.token, running.metricsToken = g.tokens.get() // the files may have changed since the last reload
 	v.started, v.running = g.started, &running
 	next, err := v.validateAhead(ctx)
 	if err != nil {
 		return client.Reloaded{}, err
 	}
 	if err := v.keepSecrets(next); err != nil {
+		return client.Reloaded{}, err
+	}
+	if err := g.tokens.check(next.token, next.metricsToken); err != nil {
 		return client.Reloaded{}, err
 	}
 	changed, err := g.apply(next)

@@ -22,8 +22,7 @@ func (g *agent) serve() (stop func()) {
 	g.startAPI(g.admin.http != nil && isLoopback(g.admin.http.Addr()))
 	stopServing := g.admin.serve(g.server, g.log)
 	return func() {
-		g.token.close()
-		g.metricsToken.close()
+		g.tokens.close()
 		stopServing()
 	}
 }
@@ -31,15 +30,14 @@ func (g *agent) serve() (stop func()) {
 // startAPI makes the handler of the admin API, and protects it with the token.
 func (g *agent) startAPI(profiling bool) {
 	g.server = g.handler(profiling)
-	g.token.name, g.token.guard, g.token.log = "admin", g.server, g.log
-	g.metricsToken.name, g.metricsToken.guard, g.metricsToken.log = "metrics", metricsGuard{g.server}, g.log
+	g.tokens.guard, g.tokens.log = g.server, g.log
 	g.loadTokens(g.now, time.Now())
 }
 
 // loadTokens puts the tokens of a plan in force. They were read after began.
 func (g *agent) loadTokens(p *plan, began time.Time) {
-	g.token.load(p.token, newTokenFile(p.set), began)
-	g.metricsToken.load(p.metricsToken, tokenFileAt("--"+metricsTokenFlag, p.set.metricsTokenFile, p.set.readable), began)
+	metricsFile := tokenFileAt("--"+metricsTokenFlag, p.set.metricsTokenFile, p.set.readable)
+	g.tokens.load(tokenSource{p.token, newTokenFile(p.set)}, tokenSource{p.metricsToken, metricsFile}, began)
 }
 
 // handler returns the API of any node, with the routes that only an agent has. It requires no token yet.
@@ -95,10 +93,7 @@ func (g *agent) handler(profiling bool) *server.Server {
 		HasLeases:   g.leases.isInUse,
 		Routes:      routes,
 
-		RefreshTokens: func(ctx context.Context) {
-			g.token.refresh(ctx)
-			g.metricsToken.refresh(ctx)
-		},
+		RefreshTokens: g.tokens.refresh,
 	})
 }
 

@@ -13,98 +13,198 @@ import (
 type tokenGuard interface {
 	SetTokens(accepted ...string)
 	SetReloadTokens(accepted ...string)
+	SetMetricsTokens(accepted ...string)
 }
 
-// An adminToken decides which tokens the admin API accepts. The current token is the one that was last read,
-// by a reload or by a [tokenWatcher]. A token that the watcher has replaced can still request a reload, so that
-// an operator can write a new token and then reload with the old one. A successful reload revokes it.
+// A tokenSet decides which tokens the admin API accepts. A token comes from the start, a reload or a [tokenWatcher],
+// and takes effect only if it passes the checks in tokenrules.go. An admin token that a watcher has replaced can still
+// request a reload, so that an operator can write a new token and then reload with the old one. A successful reload
+// revokes it.
 //
 // Its methods may be called concurrently. They never wait for the disk, except for a limited time in refresh.
-type adminToken struct {
-	name  string // for the log
+type tokenSet struct {
 	guard tokenGuard
 	log   *slog.Logger
 
-	mu       sync.Mutex
-	current  input.Token
-	reloaded input.Token   // the token of the start or of the latest reload
-	replaced time.Time     // when the watcher last replaced the token
-	path     string        // of the token file, if there is one
-	watcher  *tokenWatcher // nil without a token file
-	isClosed bool
+	mu             sync.Mutex
+	admin, metrics tokenSlot
+	reloaded       input.Token    // the admin token of the start or of the latest reload
+	previous       input.Token    // the admin token that a watcher has replaced since then
+	exposed        metricsHistory // these never grant more than the metrics
+	isClosed       bool
 }
 
-// load puts the token of a start or a reload in force, revokes all earlier ones, and watches the file from now
-// on. The token was read after began. The zero token is that of a unix socket, which needs none.
-func (a *adminToken) load(token input.Token, file tokenFile, began time.Time) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+// A tokenSlot is the state of the admin token or of the metrics token.
+type tokenSlot struct {
+	name    string        // "admin" or "metrics"
+	path    string        // of the token file, if there is one
+	watcher *tokenWatcher // nil without a token file
+
+	current  input.Token  // the token in force
+	latest   tokenReading // what the file holds
+	replaced time.Time    // when a watcher last replaced the token
+	failure  string       // why the latest reading is not in force, or empty
+}
+
+// A tokenSource is a token that the start or a reload has read, and the file in which its successors will appear.
+type tokenSource struct {
+	token input.Token
+	file  tokenFile
+}
+
+// load puts the tokens of a start or a reload in force, revokes all earlier ones, and watches their files from now
+// on. The tokens were read after began. The zero admin token is that of a unix socket, which needs none.
+func (t *tokenSet) load(admin, metrics tokenSource, began time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.admin.name, t.metrics.name = "admin", "metrics"
+	t.admin.follow(admin, began)
+	t.metrics.follow(metrics, began)
+	t.decide()
+	t.reloaded, t.previous = admin.token, input.Token{}
+	t.enforce()
+	t.watch(&t.admin, admin.file)
+	t.watch(&t.metrics, metrics.file)
+}
+
+// follow records what a start or a reload has read after began.
+func (s *tokenSlot) follow(source tokenSource, began time.Time) {
 	// If the file changed during a slow reload, the token of that reload is outdated and must not come back.
-	if file.path != a.path || !a.replaced.After(began) {
-		a.current = token
+	if source.file.path != s.path || !s.replaced.After(began) {
+		s.latest = tokenReading{token: source.token}
 	}
-	a.reloaded, a.path = token, file.path
-	a.guard.SetTokens(a.current.Value, a.current.Also)
-	if a.current == token {
-		a.guard.SetReloadTokens()
-	} else {
-		a.guard.SetReloadTokens(token.Value, token.Also)
-	}
-	a.stopWatcher()
-	if token.Value != "" && file.path != "" && !a.isClosed {
-		a.watcher = watchToken(file, a.current, a.log, a.replace)
-	}
+	s.path = source.file.path
 }
 
-// replace puts a token in force that a watcher has found, unless that watcher was stopped meanwhile.
-func (a *adminToken) replace(from *tokenWatcher, token input.Token) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if from != a.watcher {
+// watch replaces the watcher of a slot.
+func (t *tokenSet) watch(s *tokenSlot, file tokenFile) {
+	s.stopWatcher()
+	if s.current.Value == "" || file.path == "" || t.isClosed {
 		return
 	}
+	s.watcher = watchToken(file, s.latest, func(from *tokenWatcher, reading tokenReading) {
+		if s == &t.admin && reading.failure == "" {
+			// A token that was written to both files must not have full control until the other file is polled.
+			t.refreshSlot(context.Background(), &t.metrics)
+		}
+		t.update(s, from, reading)
+	})
+}
+
+// update acts on a change that a watcher has found, unless that watcher was stopped meanwhile.
+func (t *tokenSet) update(s *tokenSlot, from *tokenWatcher, reading tokenReading) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if from != s.watcher {
+		return
+	}
+	admin, metrics := t.admin.current, t.metrics.current
+	s.latest = reading
+	t.decide()
+	if t.admin.current != admin {
+		t.previous = admin
+		t.admin.noteReplacement(t.log)
+	}
+	if t.metrics.current != metrics {
+		t.metrics.noteReplacement(t.log)
+	}
+	t.enforce()
+}
+
+func (s *tokenSlot) noteReplacement(log *slog.Logger) {
+	s.replaced = time.Now()
+	log.Info("the "+s.name+" token has changed", "file", s.path)
+}
+
+// decide makes each file's token the current one if it passes the checks. It always looks at both files, because a
+// change of one can make the other usable.
+func (t *tokenSet) decide() {
+	t.admin.adopt(t.exposed.checkAdminToken(t.admin.latest.token), t.log)
+	t.metrics.adopt(checkMetricsToken(t.metrics.latest.token, t.admin.current), t.log)
+	t.exposed.add(t.metrics.current)
+}
+
+// adopt makes the latest token the current one, unless reading it has failed or a check has returned an objection.
+func (s *tokenSlot) adopt(objection error, log *slog.Logger) {
+	failure := s.latest.failure
+	if objection != nil {
+		failure = objection.Error()
+	}
+	if failure == "" {
+		s.current = s.latest.token
+	}
+	switch failure {
+	case s.failure: // it has been logged
+	case "":
+		log.Info("the token file is usable again", "file", s.path)
+	default:
+		log.Warn("the token file is unusable, so the last valid token stays in force", "file", s.path, "error", failure)
+	}
+	s.failure = failure
+}
+
+// enforce passes the tokens to the guard. A token loses its other rights before it becomes the metrics token.
+func (t *tokenSet) enforce() {
 	// After several changes, the operator has either the token of the last reload or the one just replaced.
-	a.guard.SetReloadTokens(a.reloaded.Value, a.reloaded.Also, a.current.Value, a.current.Also)
-	a.guard.SetTokens(token.Value, token.Also)
-	a.current, a.replaced = token, time.Now()
-	a.log.Info("the "+a.name+" token has changed", "file", a.path)
+	var mayReload []string
+	for _, token := range []input.Token{t.reloaded, t.previous} {
+		if !t.exposed.contains(token) {
+			mayReload = append(mayReload, token.Value, token.Also)
+		}
+	}
+	t.guard.SetReloadTokens(mayReload...)
+	t.guard.SetTokens(t.admin.current.Value, t.admin.current.Also)
+	t.guard.SetMetricsTokens(t.metrics.current.Value, t.metrics.current.Also)
 }
 
-// get returns the current token.
-func (a *adminToken) get() input.Token {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.current
+// check returns an error if load would refuse one of two tokens.
+func (t *tokenSet) check(admin, metrics input.Token) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.exposed.checkTokens(admin, metrics)
 }
 
-// filePath returns the path of the token file, if there is one.
-func (a *adminToken) filePath() string {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.path
+// get returns the current tokens.
+func (t *tokenSet) get() (admin, metrics input.Token) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.admin.current, t.metrics.current
 }
 
-// refresh returns when the token that is now in the file is in force, or after a limited time.
-func (a *adminToken) refresh(ctx context.Context) {
-	a.mu.Lock()
-	watcher := a.watcher
-	a.mu.Unlock()
+// filePath returns the path of the admin token's file, if there is one.
+func (t *tokenSet) filePath() string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.admin.path
+}
+
+// refresh returns when the tokens that are now in the files are in force, or after a limited time.
+func (t *tokenSet) refresh(ctx context.Context) {
+	t.refreshSlot(ctx, &t.admin)
+	t.refreshSlot(ctx, &t.metrics)
+}
+
+func (t *tokenSet) refreshSlot(ctx context.Context, s *tokenSlot) {
+	t.mu.Lock()
+	watcher := s.watcher
+	t.mu.Unlock()
 	if watcher != nil {
 		watcher.refresh(ctx)
 	}
 }
 
-// close stops watching the file. The tokens stay in force.
-func (a *adminToken) close() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.isClosed = true
-	a.stopWatcher()
+// close stops watching the files. The tokens stay in force.
+func (t *tokenSet) close() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.isClosed = true
+	t.admin.stopWatcher()
+	t.metrics.stopWatcher()
 }
 
-func (a *adminToken) stopWatcher() {
-	if a.watcher != nil {
-		a.watcher.stop()
-		a.watcher = nil
+func (s *tokenSlot) stopWatcher() {
+	if s.watcher != nil {
+		s.watcher.stop()
+		s.watcher = nil
 	}
 }

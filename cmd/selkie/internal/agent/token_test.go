@@ -56,7 +56,7 @@ func (r *tokenRig) start() {
 	g.announcer = newAnnouncer(nil, g.log)
 	g.tags, g.services = newTagStore(nil, g.node), newServiceSet(g.announcer, g.log)
 	g.startAPI(false)
-	r.t.Cleanup(g.token.close)
+	r.t.Cleanup(g.tokens.close)
 	r.agent = g
 }
 
@@ -119,10 +119,15 @@ func (r *tokenRig) wantLogged(text string, count int) {
 // beforeEachRead makes the agent call a function before it reads the token file.
 func (r *tokenRig) beforeEachRead(before func()) {
 	file := newTokenFile(r.set)
-	r.token.load(r.token.get(), tokenFile{path: file.path, read: func() (input.Token, error) {
+	r.tokens.load(tokenSource{r.now.token, hooked(file, before)}, tokenSource{}, time.Now())
+}
+
+// hooked returns a file that calls a function before each read.
+func hooked(file tokenFile, before func()) tokenFile {
+	return tokenFile{path: file.path, read: func() (input.Token, error) {
 		before()
 		return file.read()
-	}}, time.Now())
+	}}
 }
 
 func TestNewTokenWorksAsSoonAsItIsInTheFile(t *testing.T) {
@@ -309,7 +314,7 @@ func TestSlowReloadDoesNotBringAnOutdatedTokenBack(t *testing.T) {
 	withTokenRig(t, func(_ *testing.T, r *tokenRig) {
 		began := time.Now()
 		r.change("second")
-		r.token.load(input.Token{Value: "first"}, newTokenFile(r.set), began)
+		r.tokens.load(tokenSource{input.Token{Value: "first"}, newTokenFile(r.set)}, tokenSource{}, began)
 		r.wantOnly("second", "first")
 		r.wantReload("first", http.StatusOK, "changed")
 	})
@@ -317,7 +322,7 @@ func TestSlowReloadDoesNotBringAnOutdatedTokenBack(t *testing.T) {
 
 func TestFileIsNotReadAfterTheShutdown(t *testing.T) {
 	withTokenRig(t, func(_ *testing.T, r *tokenRig) {
-		r.token.close()
+		r.tokens.close()
 		r.wantReload("first", http.StatusOK, "changed")
 		r.change("second")
 		r.wantOnly("first", "second")

@@ -49,3 +49,14 @@ func TestStreamIsNotReadAsATokenFileAgain(t *testing.T) {
 		r.wantLogged("level=WARN", 0)
 	})
 }
+
+func TestReloadDoesNotBringAReplacedMetricsTokenBack(t *testing.T) {
+	withBothTokens(t, func(_ *testing.T, r *tokenRig, metricsPath string) {
+		r.changeFile(metricsPath, "next")
+		r.must(os.Remove(metricsPath))
+		r.must(os.Symlink(os.DevNull, metricsPath))
+		r.wantReload("first", http.StatusOK, "changed")
+		r.wantMetricsOnly("next")
+		r.wantOnly("first", "reader")
+	})
+}

@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -51,8 +50,7 @@ type tokenReading struct {
 // may have the same modification time. Only its own goroutine touches the disk, and nothing waits for that to end.
 type tokenWatcher struct {
 	file    tokenFile
-	log     *slog.Logger
-	changed func(*tokenWatcher, input.Token)
+	changed func(*tokenWatcher, tokenReading)
 	stop    context.CancelFunc
 	stopped <-chan struct{}
 	wake    chan struct{} // has an element if a request waits for a check
@@ -61,31 +59,28 @@ type tokenWatcher struct {
 	checked chan struct{} // is closed when the next check that begins has ended
 }
 
-// watchToken calls changed for each valid token that replaces the given one in a file.
-func watchToken(file tokenFile, token input.Token, log *slog.Logger, changed func(*tokenWatcher, input.Token)) *tokenWatcher {
+// watchToken calls changed whenever the reading of a file differs from the one before, beginning with known.
+func watchToken(file tokenFile, known tokenReading, changed func(*tokenWatcher, tokenReading)) *tokenWatcher {
 	ctx, stop := context.WithCancel(context.Background())
 	w := &tokenWatcher{
-		file: file, log: log, changed: changed, stop: stop, stopped: ctx.Done(),
+		file: file, changed: changed, stop: stop, stopped: ctx.Done(),
 		wake: make(chan struct{}, 1), checked: make(chan struct{}),
 	}
-	go w.run(token)
+	go w.run(known)
 	return w
 }
 
-func (w *tokenWatcher) run(token input.Token) {
+func (w *tokenWatcher) run(known tokenReading) {
 	defer w.stop()
 	if safefile.IsStream(w.file.path) {
 		return // it has given its token once, and has no other
 	}
-	known := tokenReading{token: token}
 	for w.sleep(tokenPollInterval-tokenSettleTime, w.wake) {
 		checked := w.beginCheck()
-		if reading, ok := w.readSettled(known); ok && reading != known {
-			w.logFailure(known, reading)
-			if known = reading; reading.token.Value != "" && reading.token != token {
-				token = reading.token
-				w.changed(w, token)
-			}
+		reading, ok := w.readSettled(known)
+		if ok && reading != known {
+			known = reading
+			w.changed(w, reading)
 		}
 		close(checked)
 		w.sleep(tokenSettleTime, nil)
@@ -116,16 +111,6 @@ func (w *tokenWatcher) readSettled(previous tokenReading) (_ tokenReading, ok bo
 		if previous = reading; !w.sleep(tokenSettleTime, nil) {
 			return reading, false
 		}
-	}
-}
-
-// logFailure logs that a failure has begun or ended between two different readings.
-func (w *tokenWatcher) logFailure(before, now tokenReading) {
-	switch {
-	case now.failure != "":
-		w.log.Warn("the token file is unusable, so the last valid token stays in force", "error", now.failure)
-	case before.failure != "":
-		w.log.Info("the token file is usable again", "file", w.file.path)
 	}
 }
 
