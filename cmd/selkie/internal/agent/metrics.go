@@ -8,15 +8,19 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/catalog"
 	"github.com/selkie-go/selkie/prom"
 
 	dto "github.com/prometheus/client_model/go"
 )
 
+// metricProblems continues the metric of the node, so its help text has to be the same.
+var metricProblems = prometheus.NewDesc("selkie_problems", "1 if this member has a problem of this kind, as 'selkie info' lists them.", []string{"kind"}, nil)
+
 // metricsHandler serves the metrics of an agent to Prometheus.
-func metricsHandler(node *selkie.Node, hooks []*hook, more ...prometheus.Collector) http.Handler {
-	m := newMetrics(node, hooks)
+func metricsHandler(node *selkie.Node, hooks []*hook, problems func() []client.Problem, more ...prometheus.Collector) http.Handler {
+	m := newMetrics(node, hooks, problems)
 	m.registry.MustRegister(more...)
 	return promhttp.HandlerFor(m, promhttp.HandlerOpts{})
 }
@@ -26,12 +30,14 @@ type metrics struct {
 	registry *prometheus.Registry
 	node     *selkie.Node
 	hooks    []*hook
+	problems func() []client.Problem // of the agent around the node
 }
 
-func newMetrics(node *selkie.Node, hooks []*hook) *metrics {
-	m := &metrics{prometheus.NewRegistry(), node, hooks}
+func newMetrics(node *selkie.Node, hooks []*hook, problems func() []client.Problem) *metrics {
+	m := &metrics{prometheus.NewRegistry(), node, hooks, problems}
 	m.registry.MustRegister(
 		prom.NewCollector(node),
+		agentProblemCollector{},
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "selkie_hook_events_dropped_total",
 			Help: "Events that were dropped because an event handler was too slow.",
@@ -54,14 +60,14 @@ func (m *metrics) hookCounts() (dropped, failed float64) {
 	return dropped, failed
 }
 
-// Gather implements [prometheus.Gatherer]. It adds the problems of the hooks and of stale answers to those of the node.
+// Gather implements [prometheus.Gatherer]. It adds the problems of the agent and of stale answers to those of the node.
 func (m *metrics) Gather() ([]*dto.MetricFamily, error) {
 	families, err := m.registry.Gather()
 	i := slices.IndexFunc(families, func(f *dto.MetricFamily) bool { return f.GetName() == "selkie_problems" })
 	if i < 0 {
 		return families, err
 	}
-	for _, p := range append(hookProblems(m.hooks), catalog.Problems(m.node)...) {
+	for _, p := range append(m.problems(), catalog.Problems(m.node)...) {
 		for _, metric := range families[i].GetMetric() {
 			if metric.GetLabel()[0].GetValue() == p.Kind {
 				metric.Gauge.Value = new(1.0)
@@ -69,4 +75,17 @@ func (m *metrics) Gather() ([]*dto.MetricFamily, error) {
 		}
 	}
 	return families, err
+}
+
+// An agentProblemCollector reports 0 for each of the agent's own kinds of problems. [metrics.Gather] sets those that are present.
+type agentProblemCollector struct{}
+
+// Describe implements [prometheus.Collector]. It describes nothing, because the node has registered selkie_problems.
+func (agentProblemCollector) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements [prometheus.Collector].
+func (agentProblemCollector) Collect(to chan<- prometheus.Metric) {
+	for _, kind := range agentProblemKinds {
+		to <- prometheus.MustNewConstMetric(metricProblems, prometheus.GaugeValue, 0, kind)
+	}
 }

@@ -17,9 +17,6 @@ var (
 	metricLeaderLeases  = prometheus.NewDesc("selkie_leader_leases", "Leases in this member's copy of the Raft log, which only voters have.", nil, nil)
 	metricLeaderSyncs   = prometheus.NewDesc("selkie_leader_syncs_total", "Writes of this voter to its disk.", nil, nil)
 	metricLeaderDropped = prometheus.NewDesc("selkie_leader_dropped_total", "Messages about leases that were malformed or misdirected, or found a queue full.", nil, nil)
-
-	// metricProblems continues the metric of the node, so its help text has to be the same.
-	metricProblems = prometheus.NewDesc("selkie_problems", "1 if this member has a problem of this kind, as 'selkie info' lists them.", []string{"kind"}, nil)
 )
 
 var leaseProblemKinds = []selkie.ProblemKind{

@@ -29,7 +29,7 @@ func TestMetricsKeepTheirNames(t *testing.T) {
 	for range hookDetails + 1 {
 		h[0].push(server.Event{Kind: api.KindMessage})
 	}
-	metricsHandler(node, h).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	metricsHandler(node, h, (&agent{hooks: h}).problems).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, want := range []string{
 		`selkie_members{state="alive"} 1`, `selkie_members{state="down"} 0`,
 		`selkie_member_transitions_total{from="suspect",to="down"} 0`, `selkie_health_score 0`,
@@ -60,7 +60,7 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 	var leases leaseService
 	assert.Must(t, leases.start(node, leader.Config{Voters: []string{"a"}}, slog.New(slog.DiscardHandler)))
 	defer leases.close(time.Second)
-	metricsHandler(node, nil, leaseCollector{&leases}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	metricsHandler(node, nil, new(agent).problems, leaseCollector{&leases}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, file := range []string{"prometheus/alerts.yml", "grafana.json"} {
 		text, err := os.ReadFile("../../../../deploy/" + file)
 		if err != nil {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/server"
@@ -63,7 +62,7 @@ func (g *agent) handler(profiling bool) *server.Server {
 		"POST /api/v1/disk":           newDiskTest(g.set.dataDir).ServeHTTP,
 		"GET /api/v1/log":             g.getLog,
 		"POST /-/reload":              g.postReload,
-		"GET /metrics":                metricsHandler(g.node, g.hooks, more...).ServeHTTP,
+		"GET /metrics":                metricsHandler(g.node, g.hooks, g.problems, more...).ServeHTTP,
 	}
 	for route, profile := range map[string]http.HandlerFunc{
 		"GET /debug/pprof/":        pprof.Index,
@@ -86,7 +85,7 @@ func (g *agent) handler(profiling bool) *server.Server {
 		Events:      g.events,
 		Profile:     g.set.profile,
 		Transport:   g.set.transport.name,
-		Problems:    func() []client.Problem { return append(hookProblems(g.hooks), g.leases.problems()...) },
+		Problems:    g.problems,
 		Warnings:    g.currentWarnings,
 		Drainer:     g.drainer,
 		Services:    g.announcer.services,

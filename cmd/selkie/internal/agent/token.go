@@ -2,10 +2,14 @@ package agent
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"sync"
 	"time"
 
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/input"
 )
 
@@ -44,6 +48,7 @@ type tokenSlot struct {
 	latest   tokenReading // what the file holds
 	replaced time.Time    // when a watcher last replaced the token
 	failure  string       // why the latest reading is not in force, or empty
+	since    time.Time    // when the file became unusable
 }
 
 // A tokenSource is a token that the start or a reload has read, and the file in which its successors will appear.
@@ -140,6 +145,9 @@ func (s *tokenSlot) adopt(objection error, log *slog.Logger) {
 	default:
 		log.Warn("the token file is unusable, so the last valid token stays in force", "file", s.path, "error", failure)
 	}
+	if s.failure == "" {
+		s.since = time.Now()
+	}
 	s.failure = failure
 }
 
@@ -162,6 +170,23 @@ func (t *tokenSet) check(admin, metrics input.Token) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.exposed.checkTokens(admin, metrics)
+}
+
+// problems returns a problem for each token file that is unusable.
+func (t *tokenSet) problems() (all []client.Problem) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, s := range []*tokenSlot{&t.admin, &t.metrics} {
+		if s.failure == "" {
+			continue
+		}
+		text := fmt.Sprintf("the %s token file %s is unusable, so the previous token is still in force: %s", s.name, s.path, s.failure)
+		if s == &t.metrics && tokensOverlap(s.latest.token, t.admin.current) {
+			text += "; replace the admin token, because whoever can read this file knows it"
+		}
+		all = append(all, client.Problem{Kind: api.ProblemToken, Since: explain.WallClock(s.since), Text: text})
+	}
+	return all
 }
 
 // get returns the current tokens.

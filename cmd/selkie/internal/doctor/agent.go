@@ -11,6 +11,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/internal/access"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/nokey"
 )
@@ -30,6 +31,8 @@ var advice = map[selkie.ProblemKind]Finding{
 
 	selkie.ProblemCertificate: {Level: Warning},
 	selkie.ProblemConnections: {Level: Warning, Remedy: "stop callers that are no members; a member that talks to so many others within a minute needs the default transport, or a higher tcp.Config.MaxConns"},
+
+	api.ProblemToken: {Level: Warning, Remedy: "write a new token to that file, and make it readable by the agent but not by every user"},
 }
 
 // adviceFor returns a finding without a text.

@@ -53,6 +53,7 @@ func TestEachFaultIsOneFindingWithARemedy(t *testing.T) {
 		`fail agent: it is not ready`:          func(e *Evidence) { e.IsReady = false },
 		`fail agent: it is not ready: copying`: func(e *Evidence) { e.IsReady, e.NotReady = false, "copying the maps" },
 		`warn agent: strangers`:                func(e *Evidence) { e.Self.Problems = []client.Problem{{Kind: "refused", Text: "strangers"}} },
+		`warn agent: unusable`:                 func(e *Evidence) { e.Self.Problems = []client.Problem{{Kind: "token", Text: "unusable"}} },
 
 		`warn members: down: m9 `: func(e *Evidence) { e.Members = append(e.Members, member(t, 9, "down")) },
 		`fail members: no answer .*: m3 `: func(e *Evidence) {

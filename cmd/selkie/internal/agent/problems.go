@@ -1,0 +1,16 @@
+package agent
+
+import (
+	"slices"
+
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/api"
+)
+
+// agentProblemKinds are the kinds of problems that only an agent has. Its metrics list each of them, even at 0.
+var agentProblemKinds = []string{api.ProblemToken}
+
+// problems returns the current problems of the agent around the node, for the API and the metrics.
+func (g *agent) problems() []client.Problem {
+	return slices.Concat(hookProblems(g.hooks), g.leases.problems(), g.tokens.problems())
+}

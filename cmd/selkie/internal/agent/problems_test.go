@@ -1,0 +1,79 @@
+package agent
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+)
+
+// wantTokenProblems checks that the API, the web UI and the metrics report a problem for each of some files.
+func (r *tokenRig) wantTokenProblems(token string, paths ...string) []client.Problem {
+	r.t.Helper()
+	var self client.Self
+	r.must(json.Unmarshal(r.request(http.MethodGet, "/api/v1/self", token).Body.Bytes(), &self))
+	if len(self.Problems) != len(paths) {
+		r.t.Fatalf("got %v, want problems with %q", self.Problems, paths)
+	}
+	for i, p := range self.Problems {
+		assert.Equal(r.t, "the kind", p.Kind, "token")
+		wantTexts(r.t, p.Text, paths[i]+" ", "the previous token is still in force")
+	}
+	overview := r.request(http.MethodGet, "/api/v1/overview", token).Body.String()
+	assert.Equal(r.t, "the web UI shows it", strings.Contains(overview, "still in force"), len(paths) > 0)
+	wantTexts(r.t, r.request(http.MethodGet, "/metrics", token).Body.String(), fmt.Sprintf("\nselkie_problems{kind=\"token\"} %d\n", min(len(paths), 1)))
+	return self.Problems
+}
+
+func TestUnusableTokenFileIsAProblemUntilItIsRepaired(t *testing.T) {
+	withBothTokens(t, func(t *testing.T, r *tokenRig, metricsPath string) {
+		r.wantTokenProblems("first")
+		for _, file := range []struct{ path, own, other string }{{r.tokenPath, "first", "reader"}, {metricsPath, "reader", "first"}} {
+			r.changeFile(file.path, "")
+			since := r.wantTokenProblems("first", file.path)[0].Since
+			r.changeFile(file.path, file.other)
+			wantTexts(t, r.wantTokenProblems("first", file.path)[0].Text, "must differ")
+			r.must(os.Remove(file.path))
+			time.Sleep(2 * time.Second)
+			synctest.Wait()
+			r.wantReload("first", http.StatusUnprocessableEntity, "")
+			assert.Equal(t, "the beginning", r.wantTokenProblems("first", file.path)[0].Since, since)
+			r.changeFile(file.path, file.own)
+			r.wantTokenProblems("first")
+		}
+	})
+}
+
+func TestTokenProblemEndsWhenTheOtherFileIsCorrected(t *testing.T) {
+	withBothTokens(t, func(t *testing.T, r *tokenRig, metricsPath string) {
+		r.write(metricsPath, "first")
+		r.change("reader")
+		wantTexts(t, r.wantTokenProblems("first", r.tokenPath, metricsPath)[1].Text, "replace the admin token")
+		r.change("second")
+		r.wantTokenProblems("second")
+	})
+}
+
+func TestTokenProblemEndsWhenTheFileLeavesTheSettings(t *testing.T) {
+	withBothTokens(t, func(_ *testing.T, r *tokenRig, metricsPath string) {
+		r.changeFile(metricsPath, "")
+		r.configure(r.tokenPath)
+		r.wantReload("first", http.StatusOK, metricsTokenFlag)
+		r.wantTokenProblems("first")
+	})
+}
+
+func TestTroubleshootingExplainsEveryProblemOfTheAgent(t *testing.T) {
+	page := clitest.MustRead(t, "../../../../docs/agent/troubleshooting.md")
+	for _, kind := range agentProblemKinds {
+		wantTexts(t, page, "\n| `"+kind+"` |")
+	}
+}

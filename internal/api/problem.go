@@ -1,0 +1,7 @@
+package api
+
+// The kinds of problems that only an agent has. They continue the kinds of a node.
+const (
+	// ProblemToken means that a token file is unusable, so the previous token is still in force.
+	ProblemToken = "token"
+)
