@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/selkie-go/selkie/internal/escape"
@@ -28,27 +29,25 @@ type guard struct {
 	metricsTokens atomic.Pointer[[]string] // see Server.SetMetricsTokens
 	refreshTokens func(context.Context)    // may be nil
 	refreshing    atomic.Int64             // requests that wait for refreshTokens
+
+	mu       sync.Mutex
+	admitted map[*admission]struct{} // the running requests, except for trusted ones; most is their limit
 }
 
 // tokens are those that a guard accepts. Without any it requires none.
 type tokens struct {
 	accepted []string
-	valid    context.Context // ends when they are replaced
-	revoke   context.CancelFunc
 }
 
 func newTokens(accepted ...string) *tokens {
-	t := &tokens{accepted: slices.DeleteFunc(slices.Clone(accepted), func(token string) bool { return token == "" })}
-	t.valid, t.revoke = context.WithCancel(context.Background())
-	return t
+	return &tokens{accepted: slices.DeleteFunc(slices.Clone(accepted), func(token string) bool { return token == "" })}
 }
 
-// SetTokens replaces [Config.Token] by some tokens, of which a client needs one. Empty ones are left out. If
-// they differ from those before, the streams that are open end. Any goroutine may call it.
+// SetTokens replaces [Config.Token] by some tokens, of which a client needs one. Empty ones are left out. Like the other
+// two setters, it ends the running requests whose tokens are no longer accepted. Any goroutine may call it.
 func (s *Server) SetTokens(accepted ...string) {
-	if next := newTokens(accepted...); !slices.Equal(next.accepted, s.guard.tokens.Load().accepted) {
-		s.guard.tokens.Swap(next).revoke()
-	}
+	s.guard.tokens.Store(newTokens(accepted...))
+	s.guard.endRevoked()
 }
 
 // SetReloadTokens sets the tokens that are accepted for POST /-/reload and for nothing else. Empty ones match no
@@ -56,6 +55,7 @@ func (s *Server) SetTokens(accepted ...string) {
 func (s *Server) SetReloadTokens(accepted ...string) {
 	accepted = slices.Clone(accepted)
 	s.guard.reloadTokens.Store(&accepted)
+	s.guard.endRevoked()
 }
 
 // SetMetricsTokens sets the tokens that are accepted for GET /metrics and for nothing else. Empty ones match no
@@ -63,6 +63,7 @@ func (s *Server) SetReloadTokens(accepted ...string) {
 func (s *Server) SetMetricsTokens(accepted ...string) {
 	accepted = slices.Clone(accepted)
 	s.guard.metricsTokens.Store(&accepted)
+	s.guard.endRevoked()
 }
 
 type trustedKey struct{}
@@ -79,10 +80,7 @@ func IsTrusted(r *http.Request) bool { return r.Context().Value(trustedKey{}) !=
 
 // Accepts reports whether the token of a request is accepted at this moment. The server checks each request on
 // arrival, so a handler needs this only if the token may have been revoked since.
-func (s *Server) Accepts(r *http.Request) bool {
-	_, ok := s.guard.checkToken(r)
-	return ok
-}
+func (s *Server) Accepts(r *http.Request) bool { return s.guard.accepts(r) }
 
 // RefuseToken answers a request whose token is not accepted.
 func RefuseToken(w http.ResponseWriter) {
@@ -109,7 +107,7 @@ func isToken(shown, token string) bool {
 }
 
 func newGuard(cfg Config) *guard {
-	g := &guard{most: int64(cfg.MaxRequests), refreshTokens: cfg.RefreshTokens}
+	g := &guard{most: int64(cfg.MaxRequests), refreshTokens: cfg.RefreshTokens, admitted: make(map[*admission]struct{})}
 	g.reloadTokens.Store(new([]string))
 	g.metricsTokens.Store(new([]string))
 	g.tokens.Store(newTokens(cfg.Token))
@@ -143,10 +141,10 @@ func (g *guard) protect(h http.Handler) http.Handler {
 // admit refuses requests that may not read, and limits the others.
 func (g *guard) admit(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		tokens, ok := g.checkToken(r)
+		ok := g.accepts(r)
 		if !ok {
 			g.refresh(r)
-			tokens, ok = g.checkToken(r)
+			ok = g.accepts(r)
 		}
 		if !ok && hasAnyToken(r, *g.metricsTokens.Load()) {
 			Refuse(w, http.StatusForbidden, "this token can only read /metrics")
@@ -165,22 +163,19 @@ func (g *guard) admit(h http.Handler) http.Handler {
 			Refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("the agent serves no more than %d requests at a time", g.most))
 			return
 		}
-		if r.Method == http.MethodGet && !IsTrusted(r) { // it may be a stream, which must not outlast its token
-			ctx, cancel := context.WithCancel(r.Context())
-			defer cancel()
-			defer context.AfterFunc(tokens.valid, cancel)()
-			r = r.WithContext(ctx)
+		if IsTrusted(r) {
+			h.ServeHTTP(w, r)
+			return
 		}
-		h.ServeHTTP(w, r)
+		g.serveRevocably(h, w, r)
 	})
 }
 
-// checkToken returns the current tokens, and reports whether the token of a request is good for its route.
-func (g *guard) checkToken(r *http.Request) (current *tokens, ok bool) {
-	current = g.tokens.Load()
+// accepts reports whether the token of a request is good for its route.
+func (g *guard) accepts(r *http.Request) bool {
 	isReload := r.Method == http.MethodPost && r.URL.EscapedPath() == "/-/reload"
 	isScrape := (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.URL.EscapedPath() == "/metrics"
-	return current, current.admits(r) ||
+	return g.hasToken(r) ||
 		isReload && hasAnyToken(r, *g.reloadTokens.Load()) ||
 		isScrape && hasAnyToken(r, *g.metricsTokens.Load())
 }

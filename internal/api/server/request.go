@@ -36,6 +36,9 @@ func ReadBody(w http.ResponseWriter, r *http.Request, most int64, req any) bool 
 // after an error.
 func accept(w http.ResponseWriter, r *http.Request, most int64, check func(body []byte, parameters []string) error) bool {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, most))
+	if isRevoked(r) { // a client can hold back its body for a while
+		return false // the guard answers
+	}
 	if _, big := errors.AsType[*http.MaxBytesError](err); big {
 		Refuse(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("the request has more than %d bytes", most))
 		return false

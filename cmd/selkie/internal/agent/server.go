@@ -98,6 +98,9 @@ func (g *agent) handler(profiling bool) *server.Server {
 
 func (g *agent) postLeave(isRestart bool) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
+		if !server.Exempt(r) {
+			return
+		}
 		// Leaving continues if the client disconnects.
 		err := g.leave(context.WithoutCancel(r.Context()), isRestart)
 		select {
@@ -120,7 +123,9 @@ func (g *agent) postTags(_ context.Context, req api.TagsRequest) (any, error) {
 
 func (g *agent) postReload(w http.ResponseWriter, r *http.Request) {
 	// A replaced token is good for one reload, and another request may use it while this one waits for its turn.
-	switch changed, err := g.reloadIf(func() bool { return g.server.Accepts(r) }); {
+	// Once its turn has come, the request gets its answer, although the reload may revoke its token.
+	changed, err := g.reloadIf(func() bool { return g.server.Accepts(r) && server.Exempt(r) })
+	switch {
 	case errors.Is(err, errRevoked):
 		server.RefuseToken(w)
 	case err != nil:
