@@ -20,6 +20,7 @@ import (
 // A guard decides which requests are served.
 type guard struct {
 	tokens  atomic.Pointer[tokens]
+	refused func(Refusal, string) // may be nil
 	hosts   []string
 	origins http.CrossOriginProtection
 	most    int64 // requests at a time
@@ -107,7 +108,7 @@ func isToken(shown, token string) bool {
 }
 
 func newGuard(cfg Config) *guard {
-	g := &guard{most: int64(cfg.MaxRequests), refreshTokens: cfg.RefreshTokens, admitted: make(map[*admission]struct{})}
+	g := &guard{most: int64(cfg.MaxRequests), refreshTokens: cfg.RefreshTokens, refused: cfg.Refused, admitted: make(map[*admission]struct{})}
 	g.reloadTokens.Store(new([]string))
 	g.metricsTokens.Store(new([]string))
 	g.tokens.Store(newTokens(cfg.Token))
@@ -146,12 +147,8 @@ func (g *guard) admit(h http.Handler) http.Handler {
 			g.refresh(r)
 			ok = g.accepts(r)
 		}
-		if !ok && hasAnyToken(r, *g.metricsTokens.Load()) {
-			Refuse(w, http.StatusForbidden, "this token can only read /metrics")
-			return
-		}
 		if !ok {
-			RefuseToken(w)
+			g.refuse(w, r)
 			return
 		}
 		if err := g.checkSite(r); err != nil {

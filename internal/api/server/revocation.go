@@ -37,6 +37,7 @@ func (g *guard) serveRevocably(h http.Handler, w http.ResponseWriter, r *http.Re
 	if !a.isRevoked {
 		return
 	}
+	g.report(RefusalRevoked, r)
 	if !a.hasBegun {
 		clear(w.Header()) // the handler may have described an answer of its own, such as a compressed one
 		maps.Copy(w.Header(), header)

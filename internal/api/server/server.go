@@ -41,6 +41,9 @@ type Config struct {
 	// RefreshTokens is called before a request with an unknown token is refused. It may call [Server.SetTokens], and
 	// must return soon.
 	RefreshTokens func(context.Context)
+
+	// Refused is called for each request that is refused or ended because of its token. It must not block.
+	Refused func(reason Refusal, remoteAddr string)
 }
 
 const defaultMaxRequests = 128

@@ -36,9 +36,10 @@ type agent struct {
 	set     *settings // at the start
 	started *plan     // of these
 
-	admin  adminEndpoints
-	server *server.Server
-	tokens tokenSet
+	admin    adminEndpoints
+	server   *server.Server
+	tokens   tokenSet
+	refusals *refusalLog
 
 	log    *slog.Logger // never blocks
 	lines  *logqueue.Queue

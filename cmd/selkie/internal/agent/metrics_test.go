@@ -60,7 +60,7 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 	var leases leaseService
 	assert.Must(t, leases.start(node, leader.Config{Voters: []string{"a"}}, slog.New(slog.DiscardHandler)))
 	defer leases.close(time.Second)
-	metricsHandler(node, nil, new(agent).problems, leaseCollector{&leases}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	metricsHandler(node, nil, new(agent).problems, leaseCollector{&leases}, newRefusalLog(nil).counts).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, file := range []string{"prometheus/alerts.yml", "grafana.json"} {
 		text, err := os.ReadFile("../../../../deploy/" + file)
 		if err != nil {

@@ -23,6 +23,7 @@ func (g *agent) serve() (stop func()) {
 	return func() {
 		g.tokens.close()
 		stopServing()
+		g.refusals.close()
 	}
 }
 
@@ -42,7 +43,8 @@ func (g *agent) loadTokens(p *plan, began time.Time) {
 // handler returns the API of any node, with the routes that only an agent has. It requires no token yet.
 // profiling says whether profiles are also served over HTTP.
 func (g *agent) handler(profiling bool) *server.Server {
-	more := []prometheus.Collector{checkCollector(g.services.failures), leaseCollector{&g.leases}}
+	g.refusals = newRefusalLog(g.log)
+	more := []prometheus.Collector{g.refusals.counts, checkCollector(g.services.failures), leaseCollector{&g.leases}}
 	if g.dns != nil {
 		more = append(more, dnsCollector(g.dns.Stats))
 	}
@@ -93,6 +95,7 @@ func (g *agent) handler(profiling bool) *server.Server {
 		Routes:      routes,
 
 		RefreshTokens: g.tokens.refresh,
+		Refused:       g.refusals.add,
 	})
 }
 

@@ -111,9 +111,17 @@ func (r *tokenRig) wantReload(token string, code int, text string) {
 
 func (r *tokenRig) wantLogged(text string, count int) {
 	r.t.Helper()
+	synctest.Wait()
 	if log := clitest.MustRead(r.t, r.logPath); strings.Count(log, text) != count {
 		r.t.Errorf("want %q %d times in the log:\n%s", text, count, log)
 	}
+}
+
+// wantWarnings checks the number of warnings other than those about the test's own refused requests.
+func (r *tokenRig) wantWarnings(count int) {
+	r.t.Helper()
+	synctest.Wait()
+	r.wantLogged("level=WARN", count+strings.Count(clitest.MustRead(r.t, r.logPath), refusalMessage))
 }
 
 // beforeEachRead makes the agent call a function before it reads the token file.
@@ -235,7 +243,7 @@ func wantTokenKeptWhile(t *testing.T, reason string, damage func(*tokenRig)) {
 		damage(r)
 		time.Sleep(time.Minute)
 		r.wantOnly("second", "first", "other")
-		r.wantLogged("level=WARN", 1)
+		r.wantWarnings(1)
 		r.wantLogged(reason, 1)
 		r.write(r.tokenPath+".new", "third")
 		synctest.Wait()
@@ -265,7 +273,7 @@ func TestHalfWrittenTokenIsNeverAccepted(t *testing.T) {
 		})
 		r.wantOnly("second", "s", "sec")
 		r.wantLogged("has changed", 1)
-		r.wantLogged("level=WARN", 0)
+		r.wantWarnings(0)
 	})
 }
 

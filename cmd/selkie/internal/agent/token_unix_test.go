@@ -46,7 +46,7 @@ func TestStreamIsNotReadAsATokenFileAgain(t *testing.T) {
 		replaceTokenFileWithDevice(r)
 		r.wantReload("second", http.StatusOK, `"changed":["token"]`)
 		r.wantOnly("second", "first")
-		r.wantLogged("level=WARN", 0)
+		r.wantWarnings(0)
 	})
 }
 

@@ -1,0 +1,85 @@
+package agent
+
+import (
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/selkie-go/selkie/internal/api/server"
+)
+
+const (
+	// refusalLogInterval is the shortest time between two log lines about refused tokens.
+	refusalLogInterval = time.Minute
+	refusalMessage     = "the admin endpoint has refused requests because of their token"
+)
+
+// A refusalLog counts the requests that were refused because of their token, and logs them at a bounded rate. It never
+// sees a request's path or headers, either of which may contain a token. Its methods may be called concurrently.
+type refusalLog struct {
+	log    *slog.Logger
+	counts *prometheus.CounterVec
+
+	mu         sync.Mutex
+	pause      *time.Timer // runs after each line; nil if the next refusal is logged at once
+	unlogged   int
+	lastReason server.Refusal
+	lastFrom   string
+}
+
+func newRefusalLog(log *slog.Logger) *refusalLog {
+	counts := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "selkie_admin_refusals_total",
+		Help: "HTTP requests that were refused because their token was missing, wrong, forbidden for the route, or revoked while they ran.",
+	}, []string{"reason"})
+	for _, reason := range []server.Refusal{server.RefusalMissing, server.RefusalWrong, server.RefusalForbidden, server.RefusalRevoked} {
+		counts.WithLabelValues(string(reason)) // so that an alert sees the first increase
+	}
+	return &refusalLog{log: log, counts: counts}
+}
+
+// add records the refusal of a request from a remote address.
+func (l *refusalLog) add(reason server.Refusal, from string) {
+	l.counts.WithLabelValues(string(reason)).Inc()
+	if reason == server.RefusalMissing {
+		return // the web UI polls without a token until its user has entered one
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.unlogged++
+	l.lastReason, l.lastFrom = reason, from
+	if l.pause == nil {
+		l.flush()
+		l.pause = time.AfterFunc(refusalLogInterval, l.endPause)
+	}
+}
+
+// endPause logs the refusals since the latest line. If there were any, another pause begins.
+func (l *refusalLog) endPause() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.unlogged == 0 {
+		l.pause = nil
+		return
+	}
+	l.flush()
+	l.pause.Reset(refusalLogInterval)
+}
+
+// close logs the remaining refusals when the agent stops.
+func (l *refusalLog) close() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.pause != nil {
+		l.pause.Stop()
+	}
+	l.flush()
+}
+
+func (l *refusalLog) flush() {
+	if l.unlogged > 0 {
+		l.log.Warn(refusalMessage, "count", l.unlogged, "last_reason", l.lastReason, "last_from", l.lastFrom)
+		l.unlogged = 0
+	}
+}

@@ -1,0 +1,41 @@
+package server
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/selkie-go/selkie/internal/input"
+)
+
+// A Refusal is the reason why a request was refused because of its token.
+type Refusal string
+
+// The reasons for [Config.Refused].
+const (
+	RefusalMissing   Refusal = "missing"   // the request has no token
+	RefusalWrong     Refusal = "wrong"     // the token is not accepted
+	RefusalForbidden Refusal = "forbidden" // the metrics token was sent to another route
+	RefusalRevoked   Refusal = "revoked"   // the token was revoked while the request was running
+)
+
+// refuse answers a request whose token is not good for its route.
+func (g *guard) refuse(w http.ResponseWriter, r *http.Request) {
+	header := input.Trim(r.Header.Get("Authorization"))
+	switch {
+	case header == "" || strings.EqualFold(header, "Bearer"):
+		g.report(RefusalMissing, r)
+		RefuseToken(w)
+	case hasAnyToken(r, *g.metricsTokens.Load()):
+		g.report(RefusalForbidden, r)
+		Refuse(w, http.StatusForbidden, "this token can only read /metrics")
+	default:
+		g.report(RefusalWrong, r)
+		RefuseToken(w)
+	}
+}
+
+func (g *guard) report(reason Refusal, r *http.Request) {
+	if g.refused != nil {
+		g.refused(reason, r.RemoteAddr)
+	}
+}
