@@ -13,6 +13,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/lead"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/spf13/cobra"
 )
@@ -98,7 +99,7 @@ func (l *agentLease) call(ctx context.Context, request func(*client.Client) erro
 		return err
 	}
 	err = request(r.Client)
-	if statusOfRefusal(err) == http.StatusUnauthorized && l.answered {
+	if statusOfRefusal(err) == http.StatusUnauthorized && l.answered && l.canRereadToken() {
 		if fresh, errToken := l.app.overHTTP(r.name); errToken == nil {
 			l.app.remote = fresh
 			err = request(fresh.Client)
@@ -109,6 +110,12 @@ func (l *agentLease) call(ctx context.Context, request func(*client.Client) erro
 	}
 	l.answered = true
 	return nil
+}
+
+// canRereadToken reports whether a new admin token can arrive. One from the environment or from a pipe never changes.
+func (l *agentLease) canRereadToken() bool {
+	path := l.app.tokenPath()
+	return path != "" && !safefile.IsStream(path)
 }
 
 // explain returns an error for people, which is a refusal if it is worth another try.
@@ -122,6 +129,8 @@ func (l *agentLease) explain(ctx context.Context, r *remote, err error) error {
 		return exit.Errorf(exit.Usage, "%w", explained)
 	case status == http.StatusNotFound:
 		return r.explain(ctx, tooOld(ctx, r.Client, err, "for leases"))
+	case status == http.StatusUnauthorized && !l.canRereadToken():
+		return explained
 	case l.answered:
 		return &lead.Refusal{Reason: explained.Error()}
 	}

@@ -8,10 +8,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/lead"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
@@ -97,5 +99,21 @@ func TestLeadFollowsAChangeOfTheAdminToken(t *testing.T) {
 		assert.Must(t, os.WriteFile(file, []byte(token), 0o600))
 		_, err := l.Acquire(t.Context(), 0)
 		assert.Must(t, err)
+	}
+}
+
+func TestLeadWaitsForANewAdminTokenOnlyIfItHasAFile(t *testing.T) {
+	t.Setenv(socket.TokenVariable, "old")
+	for file, wantsWait := range map[string]bool{"": false, clitest.PrivateFile(t, "token", []byte("old")): true} {
+		agent := newGrantingAgent(t)
+		agent.token.Store("old")
+		l := &agentLease{app: &app{admin: agent.url, tokenFile: file}, name: "job", holder: newHolder()}
+		_, err := l.Acquire(t.Context(), 0)
+		assert.Must(t, err)
+		agent.token.Store("new")
+		_, err = l.Acquire(t.Context(), time.Minute)
+		if _, waits := errors.AsType[*lead.Refusal](err); err == nil || waits != wantsWait || !strings.Contains(err.Error(), "the token is wrong") {
+			t.Errorf("token file %q: got %v, and waiting is %t", file, err, waits)
+		}
 	}
 }

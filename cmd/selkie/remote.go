@@ -92,16 +92,21 @@ func (a *app) findAgent(ctx context.Context) (*remote, error) {
 // overHTTP returns the remote at a URL. Its token is that of the flag, else of SELKIE_ADMIN_TOKEN, else of
 // SELKIE_ADMIN_TOKEN_FILE.
 func (a *app) overHTTP(name string) (*remote, error) {
-	path := a.tokenFile
-	if path == "" && os.Getenv(socket.TokenVariable) == "" {
-		path, _ = input.Unquote(input.Trim(os.Getenv(socket.TokenFileVariable)))
-	}
 	// The agent insists on the mode of the file. A refusal here would protect nothing.
-	token, err := socket.ReadToken(safefile.Expand(path), true)
+	token, err := socket.ReadToken(a.tokenPath(), true)
 	if err != nil {
 		return nil, err
 	}
 	return remoteWith(name, token.Value), nil
+}
+
+// tokenPath returns the path of the file with the admin token, or nothing if the token comes from the environment.
+func (a *app) tokenPath() string {
+	path := a.tokenFile
+	if path == "" && os.Getenv(socket.TokenVariable) == "" {
+		path, _ = input.Unquote(input.Trim(os.Getenv(socket.TokenFileVariable)))
+	}
+	return safefile.Expand(path)
 }
 
 // isMounted reports whether s is a URL at which only a program can serve the API: one with a path, or with
