@@ -6,7 +6,9 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/api/server"
@@ -109,6 +111,7 @@ func withConnection(ctx context.Context, c net.Conn) context.Context {
 type connection struct {
 	net.Conn
 	listener *limitListener
+	isCutOff atomic.Bool // see SetWriteDeadline
 
 	// The mutex of the listener guards these.
 	place  *list.Element // in idle; nil if the connection is busy or closed
@@ -166,10 +169,20 @@ func (c *connection) Read(b []byte) (int, error) {
 
 // Write implements [net.Conn]. It fails if the client does not read.
 func (c *connection) Write(b []byte) (int, error) {
-	if err := c.SetWriteDeadline(time.Now().Add(writeTime)); err != nil {
+	if err := c.Conn.SetWriteDeadline(time.Now().Add(writeTime)); err != nil {
 		return 0, err
 	}
+	if c.isCutOff.Load() {
+		return 0, os.ErrDeadlineExceeded
+	}
 	return c.Conn.Write(b)
+}
+
+// SetWriteDeadline implements [net.Conn]. Write replaces any deadline with its own, except for one that was set in the
+// past, which is how the server cuts off an answer.
+func (c *connection) SetWriteDeadline(deadline time.Time) error {
+	c.isCutOff.Store(!deadline.IsZero() && deadline.Before(time.Now()))
+	return c.Conn.SetWriteDeadline(deadline)
 }
 
 // CloseWrite lets the server finish an answer before it closes.
