@@ -59,6 +59,34 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: '{{ $value }} members do not accept the key that {{ $labels.instance }} uses'
+  - alert: SelkieRetiredKeyAccepted
+    # The first part compares the number of keys that members have not retired. A member that is too old to report its
+    # retired keys counts as having none. The last line finds a grace period that runs here, but has ended elsewhere.
+    expr: >-
+      selkie_keys - (count without (key) (selkie_key_retired_seconds > time()) or 0 * selkie_keys)
+      > on (job) group_left
+      min by (job) (selkie_keys - (count without (key) (selkie_key_retired_seconds > time()) or 0 * selkie_keys))
+      or count without (key) (selkie_key_retired_seconds > time() and on (job, key) selkie_key_retired_seconds <= time())
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.instance }} accepts a key that other members have retired or lack'
+      description: "Whoever has that key is still a member. 'selkie access' names the key."
+  - alert: SelkieRevocationMissing
+    # A member must have the digest of the latest list of each issuer, unless that is empty. Of two lists from the same
+    # second, the longer one is the later. A member that is too old to report its lists counts as having none.
+    expr: >-
+      (count without (issuer, digest) (selkie_revoked_certificates and on (job, issuer, digest)
+      topk by (job, issuer) (1, selkie_revocation_list_issued_seconds + selkie_revoked_certificates / 1e6)
+      and selkie_revoked_certificates > 0) or 0 * selkie_certificate_expiry_seconds)
+      < on (job) group_left
+      count by (job) (topk by (job, issuer) (1, selkie_revocation_list_issued_seconds + selkie_revoked_certificates / 1e6)
+      and selkie_revoked_certificates > 0)
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.instance }} lacks a revocation list that other members have, or is too old to say'
+      description: "A revoked certificate may still be admitted there. 'selkie access' names the list."
   - alert: SelkieCertificateExpires
     # A certificate is overdue in the last twentieth of its lifetime, so a short-lived one raises no alert while it is
     # renewed in time. The last line is for members that do not have that metric yet.

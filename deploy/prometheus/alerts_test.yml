@@ -183,3 +183,65 @@ tests:
       exp_annotations:
         summary: The voters of selkie have no majority, so nobody can hold a lease
         description: "'selkie leader status' says which voters are missing."
+
+- name: a rotation that has missed a member
+  # In the job "grace", c has not retired the key. In "leak", it has given the key a day. In "done", b has just joined.
+  interval: 1m
+  input_series:
+  - {series: 'selkie_keys{job="grace", instance="a"}', values: 2x20}
+  - {series: 'selkie_keys{job="grace", instance="c"}', values: 2x20}
+  - {series: 'selkie_keys{job="leak", instance="a"}', values: 1x20}
+  - {series: 'selkie_keys{job="leak", instance="c"}', values: 2x20}
+  - {series: 'selkie_keys{job="edited", instance="a"}', values: 1x20}
+  - {series: 'selkie_keys{job="edited", instance="c"}', values: 2x20}
+  - {series: 'selkie_keys{job="done", instance="a"}', values: 2x20}
+  - {series: 'selkie_keys{job="done", instance="b"}', values: 1x20}
+  - {series: 'selkie_key_retired_seconds{job="grace", instance="a", key="old"}', values: 86400x20}
+  - {series: 'selkie_key_retired_seconds{job="leak", instance="a", key="old"}', values: 0x20}
+  - {series: 'selkie_key_retired_seconds{job="leak", instance="c", key="old"}', values: 86400x20}
+  - {series: 'selkie_key_retired_seconds{job="done", instance="a", key="old"}', values: 86400x20}
+  alert_rule_test:
+  - eval_time: 15m
+    alertname: SelkieRetiredKeyAccepted
+    exp_alerts:
+    - exp_labels: {job: grace, instance: c, severity: warning}
+      exp_annotations:
+        summary: c accepts a key that other members have retired or lack
+        description: "Whoever has that key is still a member. 'selkie access' names the key."
+    - exp_labels: {job: leak, instance: c, severity: warning}
+      exp_annotations:
+        summary: c accepts a key that other members have retired or lack
+        description: "Whoever has that key is still a member. 'selkie access' names the key."
+    - exp_labels: {job: edited, instance: c, severity: warning}
+      exp_annotations:
+        summary: c accepts a key that other members have retired or lack
+        description: "Whoever has that key is still a member. 'selkie access' names the key."
+
+- name: a revocation that has missed some members
+  # b has an earlier list with the same entries, c has a shorter one, and d has none. Only a has an empty list of another CA.
+  interval: 1m
+  input_series:
+  - {series: 'selkie_certificate_expiry_seconds{job="selkie", instance="a"}', values: 9000000x20}
+  - {series: 'selkie_certificate_expiry_seconds{job="selkie", instance="b"}', values: 9000000x20}
+  - {series: 'selkie_certificate_expiry_seconds{job="selkie", instance="c"}', values: 9000000x20}
+  - {series: 'selkie_certificate_expiry_seconds{job="selkie", instance="d"}', values: 9000000x20}
+  - {series: 'selkie_revoked_certificates{job="selkie", instance="a", issuer="ca", digest="two"}', values: 2x20}
+  - {series: 'selkie_revoked_certificates{job="selkie", instance="b", issuer="ca", digest="two"}', values: 2x20}
+  - {series: 'selkie_revoked_certificates{job="selkie", instance="c", issuer="ca", digest="one"}', values: 1x20}
+  - {series: 'selkie_revoked_certificates{job="selkie", instance="a", issuer="other", digest="empty"}', values: 0x20}
+  - {series: 'selkie_revocation_list_issued_seconds{job="selkie", instance="a", issuer="ca", digest="two"}', values: 1798002000x20}
+  - {series: 'selkie_revocation_list_issued_seconds{job="selkie", instance="b", issuer="ca", digest="two"}', values: 1798001000x20}
+  - {series: 'selkie_revocation_list_issued_seconds{job="selkie", instance="c", issuer="ca", digest="one"}', values: 1798002000x20}
+  - {series: 'selkie_revocation_list_issued_seconds{job="selkie", instance="a", issuer="other", digest="empty"}', values: 1798000000x20}
+  alert_rule_test:
+  - eval_time: 15m
+    alertname: SelkieRevocationMissing
+    exp_alerts:
+    - exp_labels: {job: selkie, instance: c, severity: warning}
+      exp_annotations:
+        summary: c lacks a revocation list that other members have, or is too old to say
+        description: "A revoked certificate may still be admitted there. 'selkie access' names the list."
+    - exp_labels: {job: selkie, instance: d, severity: warning}
+      exp_annotations:
+        summary: d lacks a revocation list that other members have, or is too old to say
+        description: "A revoked certificate may still be admitted there. 'selkie access' names the list."

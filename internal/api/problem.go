@@ -4,4 +4,6 @@ package api
 const (
 	// ProblemToken means that a token file is unusable, so the previous token is still in force.
 	ProblemToken = "token"
+	// ProblemKeyFile means that the key file has a key whose grace period has ended, and the agent cannot remove it.
+	ProblemKeyFile = "key-file"
 )

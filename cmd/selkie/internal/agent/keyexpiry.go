@@ -13,14 +13,12 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/explain"
 )
 
 // This file ends the grace periods of retired keys, and sees to it that those keys stay dropped. Unless a method says
 // otherwise, the mutex of the keyring is held.
-
-// problemKeyFile is the kind of the problem that a dropped key is still in the key file.
-const problemKeyFile = "key-file"
 
 // lookAgain is how often the keyring reads the wall clock, which may be stepped, and a key file that it cannot write.
 const lookAgain = time.Minute
@@ -111,12 +109,12 @@ func (k *keyring) cleanFile() {
 		k.leftover.Store(nil)
 		return
 	}
-	problem := client.Problem{Kind: problemKeyFile, Since: explain.WallClock(time.Now()), Text: text}
+	problem := client.Problem{Kind: api.ProblemKeyFile, Since: explain.WallClock(time.Now()), Text: text}
 	if before != nil {
 		problem.Since = before.Since
 	}
 	if before == nil || before.Text != text {
-		k.log.Warn(text, "problem", problemKeyFile)
+		k.log.Warn(text, "problem", api.ProblemKeyFile)
 	}
 	k.leftover.Store(&problem)
 }

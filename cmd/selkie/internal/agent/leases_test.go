@@ -70,7 +70,7 @@ func withLeaseRigs(t *testing.T, names, config string, test func(*testing.T, []*
 func (r *leaseRig) start(t *testing.T, network *mem.Network, i int, args ...string) {
 	flags := Flags()
 	assert.Must(t, flags.Parse(args))
-	g := &agent{flags: givenFlags(flags), log: slog.New(slog.DiscardHandler), signals: &signals{}}
+	g := &agent{flags: givenFlags(flags), log: slog.New(slog.DiscardHandler), signals: &signals{}, keys: &keyring{}}
 	var err error
 	g.set, err = loadSettings(g.flags, osEnvironment())
 	assert.Must(t, err)
@@ -330,7 +330,7 @@ func TestClusterWithoutVotersShowsNothingAboutLeases(t *testing.T) {
 
 func TestAgentWithoutAGroupRefusesLeases(t *testing.T) {
 	nodetest.WithNode(t, func(t *testing.T, node *selkie.Node) {
-		r := &leaseRig{agent: &agent{node: node, set: newSettings()}}
+		r := &leaseRig{agent: &agent{node: node, set: newSettings(), keys: &keyring{}}}
 		assert.Must(t, r.leases.start(node, leader.Config{}, nil))
 		r.server = r.handler(false)
 		wantTexts(t, r.request("GET", "/api/v1/leader", ""), "501 ", "foca")

@@ -29,7 +29,7 @@ func TestMetricsKeepTheirNames(t *testing.T) {
 	for range hookDetails + 1 {
 		h[0].push(server.Event{Kind: api.KindMessage})
 	}
-	metricsHandler(node, h, (&agent{hooks: h}).problems).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	metricsHandler(node, h, (&agent{hooks: h, keys: &keyring{}}).problems).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, want := range []string{
 		`selkie_members{state="alive"} 1`, `selkie_members{state="down"} 0`,
 		`selkie_member_transitions_total{from="suspect",to="down"} 0`, `selkie_health_score 0`,

@@ -44,7 +44,7 @@ func (g *agent) loadTokens(p *plan, began time.Time) {
 // profiling says whether profiles are also served over HTTP.
 func (g *agent) handler(profiling bool) *server.Server {
 	g.refusals = newRefusalLog(g.log)
-	more := []prometheus.Collector{g.refusals.counts, checkCollector(g.services.failures), leaseCollector{&g.leases}}
+	more := []prometheus.Collector{g.refusals.counts, checkCollector(g.services.failures), leaseCollector{&g.leases}, keyCollector{g.keys}}
 	if g.dns != nil {
 		more = append(more, dnsCollector(g.dns.Stats))
 	}

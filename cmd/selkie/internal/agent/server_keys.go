@@ -91,6 +91,9 @@ func (g *agent) changeKeys(w http.ResponseWriter, r *http.Request, do func(selki
 	}
 	g.reloading.Lock()
 	defer g.reloading.Unlock()
+	if !server.Exempt(r) { // the token was revoked while the request waited
+		return
+	}
 	switch err := do(id, req); {
 	case err == nil:
 		server.Answer(w, g.keys.describe())

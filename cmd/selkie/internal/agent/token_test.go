@@ -47,7 +47,7 @@ func (r *tokenRig) start() {
 	r.t.Cleanup(func() { r.must(log.Close()) })
 	flags := Flags()
 	r.must(flags.Parse([]string{"--config", r.configPath, "--admin", "http://127.0.0.1:0"}))
-	g := &agent{flags: givenFlags(flags), log: slog.New(slog.NewTextHandler(log, nil)), signals: &signals{}}
+	g := &agent{flags: givenFlags(flags), log: slog.New(slog.NewTextHandler(log, nil)), signals: &signals{}, keys: &keyring{}}
 	g.set, err = loadSettings(g.flags, osEnvironment())
 	r.must(err)
 	g.started, err = newValidator(g.set, g.log).validate(r.t.Context())

@@ -115,6 +115,11 @@ func (v *validator) certificates(_ context.Context, p *plan) (err error) {
 			return exit.Errorf(exit.Usage, "%s: %s", step.called, strings.TrimPrefix(err.Error(), "tcp: "))
 		}
 	}
+	for _, peer := range t.peer {
+		if domain, ok := strings.CutPrefix(peer, "dns-suffix:"); ok && !strings.Contains(strings.Trim(domain, "."), ".") {
+			v.warn(s.called("tls-peer") + ": " + peer + " admits a whole top-level domain: use a domain that the CA reserves for members")
+		}
+	}
 	return nil
 }
 

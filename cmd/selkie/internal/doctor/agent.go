@@ -32,7 +32,8 @@ var advice = map[selkie.ProblemKind]Finding{
 	selkie.ProblemCertificate: {Level: Warning},
 	selkie.ProblemConnections: {Level: Warning, Remedy: "stop callers that are no members; a member that talks to so many others within a minute needs the default transport, or a higher tcp.Config.MaxConns"},
 
-	api.ProblemToken: {Level: Warning, Remedy: "write a new token to that file, and make it readable by the agent but not by every user"},
+	api.ProblemKeyFile: {Level: Warning},
+	api.ProblemToken:   {Level: Warning, Remedy: "write a new token to that file, and make it readable by the agent but not by every user"},
 }
 
 // adviceFor returns a finding without a text.
