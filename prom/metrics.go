@@ -50,7 +50,7 @@ var (
 	metricOverdue        = desc("certificate_overdue", "1 if the certificate of this member, or a CA above it, is overdue for renewal. Absent without TLS.")
 	metricExpiry         = desc("certificate_expiry_seconds", "Unix time at which the certificate of this member, or a CA above it, expires. Absent without TLS.")
 	metricRevoked        = desc("revoked_certificates", "Certificates that the revocation lists of an issuer revoke on this member. The digest is that of their serial numbers.", "issuer", "digest")
-	metricListIssued     = desc("revocation_list_issued_seconds", "Unix time at which the latest of those lists was issued.", "issuer", "digest")
+	metricListIssued     = desc("revocation_list_issued_seconds", "Unix time at which the latest revocation list of an issuer on this member was issued.", "issuer", "digest")
 	metricConnections    = desc("connections", "Connections that carry packets. 0 unless the transport is TCP.")
 	metricDrained        = desc("drained", "1 if this member is drained.")
 	metricServiceUsable  = desc("service_usable", "1 if an instance of a service on this member can take work; 0 if all fail or are drained.", "service")

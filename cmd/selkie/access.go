@@ -34,7 +34,7 @@ the same single key, trust the same CAs, and have the same revocations. With --r
 
 The exit code is 5 if that is not so, or if it is unknown for a member that is down, has left,
 does not answer or is too old. 'selkie forget' removes a member that is gone for good.`,
-		Example: `  selkie access --refuses-key 119bec56
+		Example: `  selkie access --members 3 --refuses-key 119bec56
   selkie access --refuses-cert stolen.pem
   selkie access --refuses-cert old-ca.pem`,
 		Args: cobra.NoArgs,
@@ -54,6 +54,7 @@ does not answer or is too old. 'selkie forget' removes a member that is gone for
 	f := c.Flags()
 	f.StringArrayVar(&keys, "refuses-key", nil, "ID of a key that all members must refuse, or none")
 	f.StringArrayVar(&files, "refuses-cert", nil, "PEM file with a certificate or a CA that all members must refuse, and the CAs above it")
+	f.IntVar(&request.Members, "members", 0, "fail unless the agent knows at least this many members, including itself")
 	f.BoolVar(&request.IgnoreLeft, "ignore-left", false, "leave out the members that have left, because they will not return")
 	f.DurationVar(&timeout, "timeout", 5*time.Second, "how long to wait for responses")
 	nameValue(c, "refuses-key", "ID")
@@ -61,11 +62,14 @@ does not answer or is too old. 'selkie forget' removes a member that is gone for
 	return a.prints(a.talks(c), "text", "json")
 }
 
-// fillAccessRequest takes the values of --refuses-key and --refuses-cert. An empty or repeated value is an error,
+// fillAccessRequest checks the flags, and takes the values of --refuses-key and --refuses-cert. An empty or repeated value is an error,
 // because the command would otherwise succeed for a question that the user has not asked.
 func fillAccessRequest(request *api.AccessRequest, keys, files []string) error {
 	if len(keys) > 1 || len(files) > 1 {
 		return exit.Errorf(exit.Usage, "--refuses-key and --refuses-cert take one value each: run the command again for the next one")
+	}
+	if request.Members < 0 {
+		return exit.Errorf(exit.Usage, "--members must not be negative")
 	}
 	for _, given := range keys {
 		id, err := parseKeyID(given)

@@ -18,6 +18,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -165,8 +166,11 @@ func TestHelpOfWatchListsEveryKindOfEvent(t *testing.T) {
 func scrapeAgent(t *testing.T) string {
 	dir := clitest.SocketDir(t)
 	authority := certtest.NewCA("ca")
-	cert, key, ca := authority.Issue(certtest.Member()).Write(dir, authority)
-	startExampleAgent(t, dir, "a", selkie.NewKey(), "--service=web=8080", "--check=web=exec=true", "--dns=127.0.0.1:0",
+	cert, key, ca := authority.Issue(certtest.Member()).Write(dir)
+	assert.Must(t, os.WriteFile(ca, append(authority.PEM(), authority.Revoke()...), 0o600))
+	keyFile := filepath.Join(dir, "keys")
+	assert.Must(t, os.WriteFile(keyFile, []byte(selkie.NewKey().Reveal()+"\nnone retired=2000-01-01T00:00:00Z"), 0o600))
+	startExampleAgent(t, dir, "a", selkie.NewKey(), "--key-file="+keyFile, "--service=web=8080", "--check=web=exec=true", "--dns=127.0.0.1:0",
 		"--voters=a", "--data-dir="+filepath.Join(dir, "data"),
 		"--tls-cert="+cert, "--tls-key="+key, "--tls-ca="+ca, "--tls-peer="+certtest.Peer)
 	transport := &http.Transport{DialContext: newRemote("unix://" + filepath.Join(dir, "a")).connect}
@@ -196,6 +200,6 @@ func referenceOfMetrics(t *testing.T) string {
 	return "# Metrics\n\nAn agent serves these metrics at `/metrics`, beside the usual `go_*` and `process_*` metrics. " +
 		"[Monitoring](../agent/monitoring.md#prometheus) shows how to scrape them. The `selkie_dns_*` metrics need `--dns`, and " +
 		"`selkie_leader_*` appear only in a cluster that uses [leases](../library/leases.md). " +
-		"A program that [registers the collector](../library/guide.md#web-ui-and-metrics) has all except `selkie_admin_*`, `selkie_check_*`, `selkie_hook_*`, `selkie_dns_*` and `selkie_leader_*`.\n\n" +
+		"A program that [registers the collector](../library/guide.md#web-ui-and-metrics) has all except `selkie_admin_*`, `selkie_check_*`, `selkie_hook_*`, `selkie_dns_*`, `selkie_key_retired_seconds` and `selkie_leader_*`.\n\n" +
 		markdownTable(rows)
 }

@@ -107,6 +107,12 @@ func (c *tlsCluster) testRevocation() {
 	c.underLoad(2, func() {
 		c.mount(0, "trust.pem")
 		<-time.After(shortOrLong(4*time.Second, time.Minute))
+		for _, check := range []string{"access", "access --refuses-cert c.pem", "doctor --timeout 5s"} {
+			said, err := c.command(0, check).CombinedOutput()
+			if err == nil || !regexp.MustCompile(`(?m)^FAIL .*(is missing at|admitted by) .*`+netns.Host(1).String()).Match(said) {
+				c.t.Errorf("%s does not name the member without the list: %v: %s", check, err, said)
+			}
+		}
 		c.mount(1, "trust.pem")
 		c.names(1, time.Now(), `"CN=2" with the serial number \w+ is revoked`, "stop that member")
 		assert.Must(c.t, c.client(2).Write(c.t.Context(), "load", client.Entry{Key: "revoked", Value: []byte("too late")}))
@@ -114,9 +120,16 @@ func (c *tlsCluster) testRevocation() {
 	})
 	for i := range 2 {
 		assert.Must(c.t, c.sees(i, 2, "alive"))
+		assert.Equal(c.t, "the revoked certificates", c.self(i).RevocationLists[0].Revoked, 1)
 		downs := regexp.MustCompile(`(?m)^selkie_member_transitions_total\{.*to="down"\} ([1-9]\d*)$`).FindAllStringSubmatch(c.get(i, "/metrics"), -1)
 		if len(downs) != 1 || downs[0][1] != "1" {
 			c.t.Errorf("agent %d has %v, want only the revoked member down", i, downs)
+		}
+	}
+	for _, line := range []string{"forget " + netns.Host(2).String(), "access --members 2 --refuses-cert c.pem"} {
+		said, err := c.command(0, line).CombinedOutput()
+		if err != nil {
+			c.t.Errorf("%s: %v: %s", line, err, said)
 		}
 	}
 }

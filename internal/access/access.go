@@ -39,6 +39,8 @@ type Evidence struct {
 	Members []Member // the one that has asked comes first
 	// Incomplete says why there may be further members.
 	Incomplete string
+	// Expected is how many members the operator says that there are at least, or 0.
+	Expected int
 
 	Key            string // the ID of a key that all members must refuse, or empty
 	HasCertificate bool   // the question had a certificate that all members must refuse
@@ -97,6 +99,12 @@ func Judge(e Evidence) Report {
 	}
 	if e.Incomplete != "" {
 		add(CheckMembers, []Finding{{Level: Warning, Text: "this member may not know all others: " + e.Incomplete, Remedy: "run the check on a member that is ready"}})
+	}
+	if len(e.Members) < e.Expected {
+		add(CheckMembers, []Finding{{
+			Level: Failure, Text: fmt.Sprintf("this member knows only %d of the %d members", len(e.Members), e.Expected),
+			Remedy: "look for members that are cut off because they have missed a step",
+		}})
 	}
 	self, isComparison := e.Members[0], e.Key == "" && !e.HasCertificate
 	if e.Key != "" {

@@ -107,6 +107,7 @@ type NewKeyRequest struct {
 type AccessRequest struct {
 	RefusesKey         string  `json:"refuses_key,omitempty"`         // an ID
 	RefusesCertificate string  `json:"refuses_certificate,omitempty"` // in PEM format, with the CAs above it
+	Members            int     `json:"members,omitempty"`             // how many there are at least
 	IgnoreLeft         bool    `json:"ignore_left,omitempty"`
 	TimeoutSeconds     float64 `json:"timeout_seconds,omitempty"`
 }

@@ -145,6 +145,9 @@ func (r *AccessRequest) check(f *fields) error {
 	if f.unknown != "" {
 		return fmt.Errorf("%s is not known: the fields are %s", f.unknown, strings.Join(f.names, ", "))
 	}
+	if r.Members < 0 {
+		return errors.New("members is negative")
+	}
 	if f.given["refuses_certificate"] != nil && r.RefusesCertificate == "" {
 		return errors.New("refuses_certificate is empty")
 	}

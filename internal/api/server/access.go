@@ -36,7 +36,7 @@ func (s *Server) getAccess(w http.ResponseWriter, r *http.Request) {
 
 // postAccess asks all members whom they admit, and compares the answers.
 func (s *Server) postAccess(ctx context.Context, req api.AccessRequest) (any, error) {
-	evidence := access.Evidence{HasCertificate: req.RefusesCertificate != ""}
+	evidence := access.Evidence{Expected: req.Members, HasCertificate: req.RefusesCertificate != ""}
 	if req.RefusesKey != "" {
 		id, err := sealed.ParseKeyID(req.RefusesKey)
 		if err != nil {

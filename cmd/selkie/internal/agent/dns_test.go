@@ -51,7 +51,7 @@ func TestDNSHasItsPortBeforeTheNodeStarts(t *testing.T) {
 		}
 	}
 	w := httptest.NewRecorder()
-	metricsHandler(node, nil, new(agent).problems, dnsCollector(s.Stats)).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	metricsHandler(node, nil, (&agent{keys: &keyring{}}).problems, dnsCollector(s.Stats)).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	text := w.Body.String()
 	if !strings.Contains(text, "\nselkie_dns_malformed_total 0\n") || !strings.Contains(text, `{code="REFUSED"} 0`) || strings.Contains(text, `{code="SERVFAIL"} 0`) {
 		t.Error(text)

@@ -10,12 +10,15 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/leader"
 	"github.com/selkie-go/selkie/transport/mem"
+	"github.com/selkie-go/selkie/transport/tcp"
 )
 
 // Dashboards rely on the names.
@@ -54,13 +57,21 @@ func TestMetricsKeepTheirNames(t *testing.T) {
 }
 
 func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
-	node := tlsNode(t)
+	ca, dir := certtest.NewCA("ca"), t.TempDir()
+	cert, key, cas := ca.Issue(certtest.Member()).Write(dir)
+	assert.Must(t, os.WriteFile(cas, append(ca.PEM(), ca.Revoke()...), 0o600))
+	files, err := tcp.Files(cert, key, cas, certtest.Peer)
+	assert.Must(t, err)
+	node := nodetest.Start(t, mem.NewNetwork(), "10.0.0.1:1", nodetest.OverTCP(t, tcp.Config{TLS: files}))
+	old := selkie.NewKey()
+	keys, _ := ringFor(t, selkie.NewKey(), old)
+	assert.Must(t, keys.retire(old.ID(), false, 0))
 	assert.Must(t, node.Offer(nodetest.Web))
 	w := httptest.NewRecorder()
 	var leases leaseService
 	assert.Must(t, leases.start(node, leader.Config{Voters: []string{"a"}}, slog.New(slog.DiscardHandler)))
 	defer leases.close(time.Second)
-	metricsHandler(node, nil, new(agent).problems, leaseCollector{&leases}, newRefusalLog(nil).counts).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	metricsHandler(node, nil, (&agent{keys: keys}).problems, keyCollector{keys}, leaseCollector{&leases}, newRefusalLog(nil).counts).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, file := range []string{"prometheus/alerts.yml", "grafana.json"} {
 		text, err := os.ReadFile("../../../../deploy/" + file)
 		if err != nil {
