@@ -66,7 +66,8 @@ func (a *authorities) keepLostCRLs(earlier authorities) {
 	for _, l := range earlier.crls {
 		isRetiredWithCA := hasLostCA && !slices.ContainsFunc(a.cas, func(ca *x509.Certificate) bool { return concerns(l, ca, known) })
 		isImpostor := l.signer == nil && slices.ContainsFunc(known, func(ca *x509.Certificate) bool { return nameIn(ca.RawSubject) == l.issuer })
-		if !isRetiredWithCA && !isImpostor && len(a.kept) < maxKeptCRLs && !l.isCoveredBy(a.crls) {
+		isOfRevokedCA := l.signer != nil && known.revocationOf(l.signer, a.crls) != nil
+		if !isRetiredWithCA && !isImpostor && !isOfRevokedCA && len(a.kept) < maxKeptCRLs && !l.isCoveredBy(a.crls) {
 			a.crls, a.kept = append(a.crls, l), append(a.kept, l)
 		}
 	}

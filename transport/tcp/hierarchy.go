@@ -62,8 +62,8 @@ func (h hierarchy) revocationOf(ca *x509.Certificate, lists []*crl) (err error) 
 
 // checkLists returns an error if one of some lists revokes a certificate, whose issuer may be nil.
 func checkLists(lists []*crl, c, issuer *x509.Certificate) error {
-	if slices.ContainsFunc(lists, func(l *crl) bool { return l.revokes(c, issuer) }) {
-		return revokedError{c}
+	if i := slices.IndexFunc(lists, func(l *crl) bool { return l.revokes(c, issuer) }); i >= 0 {
+		return revokedError{c, lists[i]}
 	}
 	return nil
 }

@@ -67,5 +67,5 @@ func (s nodeSide) Examine(chain []byte) tcplink.Verdict {
 	if s.t.certs == nil {
 		return tcplink.Verdict{Reason: "it does not use TLS"}
 	}
-	return s.t.certs.refresh().examine(chain)
+	return s.t.certs.refresh().examine(chain, presentedCAs(s.t.peers.all())...)
 }

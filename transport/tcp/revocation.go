@@ -164,7 +164,10 @@ func (l *crl) lacksBase(lists []*crl) bool {
 }
 
 // A revokedError is about a certificate that a CRL lists.
-type revokedError struct{ cert *x509.Certificate }
+type revokedError struct {
+	cert *x509.Certificate
+	list *crl
+}
 
 func (e revokedError) Error() string {
 	return fmt.Sprintf("%.80q with the serial number %s is revoked", e.cert.Subject.String(), serialOf(e.cert))

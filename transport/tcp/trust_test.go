@@ -1,12 +1,16 @@
 package tcp
 
 import (
+	"crypto/rand"
+	"crypto/x509"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/tcplink"
+	"github.com/selkie-go/selkie/transport/mem"
 )
 
 func TestListsWithTheSameRevocationsHaveTheSameDigest(t *testing.T) {
@@ -28,7 +32,7 @@ func TestCertificateCountsAsRefusedOnlyIfItWillStaySo(t *testing.T) {
 	expired, future := certtest.Member(), certtest.Member()
 	expired.NotAfter, future.NotBefore = time.Now().Add(-time.Minute), time.Now().Add(time.Hour)
 	own, stolen := root.Issue(certtest.Member()), root.Issue(certtest.Member())
-	s := must(load(t, own.PEM(), own.KeyPEM(), append(bare(root, leftBehind), root.Revoke(stolen, revokedCA)...), certtest.Peer))
+	s := must(load(t, bare(own, halfRemoved), own.KeyPEM(), append(bare(root, leftBehind), root.Revoke(stolen, revokedCA)...), certtest.Peer))
 	admitted, refused := tcplink.Verdict{IsAdmitted: true}, func(why cause) tcplink.Verdict {
 		return tcplink.Verdict{IsRefused: true, Reason: refusalReasons[why]}
 	}
@@ -53,4 +57,46 @@ func TestCertificateCountsAsRefusedOnlyIfItWillStaySo(t *testing.T) {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
 	}
+}
+
+func TestCAThatIsTrustedByAnotherPathIsNotCalledRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, next, network := certtest.NewCA("old"), certtest.NewCA("next"), mem.NewNetwork()
+		policy := old.Issue(certtest.CA("policy"))
+		a := withFiles(t, network, 1, next.Issue(certtest.Member()), next)
+		a.trust(bare(next, policy.Issue(certtest.CA("issuer"))))
+		for _, chain := range [][]byte{raw(old), raw(policy, old)} {
+			if verdict := a.Examine(chain); verdict.IsRefused {
+				t.Errorf("a CA below it is still trusted, but the verdict is %+v", verdict)
+			}
+		}
+
+		a.trust(bare(next))
+		if verdict := a.Examine(raw(old)); !verdict.IsRefused {
+			t.Errorf("before any member shows a cross-certificate, the verdict is %+v", verdict)
+		}
+		template := certtest.CA("old")
+		cross := &certtest.Cert{Key: old.Key, Issuer: next}
+		cross.Certificate = must(x509.ParseCertificate(must(x509.CreateCertificate(rand.Reader, &template, next.Certificate, old.Key.Public(), next.Key))))
+		inMemory(t, network, 2, lenient(cross.Issue(certtest.Member()))).reaches(t, a.end, []byte{1})
+		for _, chain := range [][]byte{raw(old), raw(old.Issue(certtest.Member()), old)} {
+			if verdict := a.Examine(chain); !verdict.IsAdmitted {
+				t.Errorf("with a cross-certificate, the verdict is %+v", verdict)
+			}
+		}
+	})
+}
+
+func TestLostListCastsDoubtOnlyOnWhatItRevokes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		root, other := certtest.NewCA("root"), certtest.NewCA("other")
+		middle, stolen := root.Issue(certtest.CA("middle")), other.Issue(certtest.Member())
+		a := withFiles(t, mem.NewNetwork(), 1, root.Issue(certtest.Member()), root)
+		a.trust(bare(root, middle, other), root.Revoke(middle), middle.Revoke(middle.Issue(certtest.Member())), other.Revoke(stolen))
+		a.trust(bare(root, other), root.Revoke(middle))
+		a.wantProblem(t, `^[^;]*has lost the CRL that "CN=other"[^;]*$`) // that of a revoked CA is not needed
+		if ofCA, ofStolen := a.Examine(raw(middle)), a.Examine(raw(stolen)); !ofCA.IsRefused || ofStolen.IsRefused || ofStolen.IsAdmitted {
+			t.Errorf("the verdicts are %+v and %+v", ofCA, ofStolen)
+		}
+	})
 }
