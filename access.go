@@ -1,6 +1,7 @@
 package selkie
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/inspect"
@@ -33,9 +34,13 @@ func (n *Node) RevocationLists() []RevocationList {
 // access says whom the node admits, and what it would do with a chain of certificates unless that is empty. It must
 // not be called on the loop.
 func (n *Node) access(chain []byte) (a inspect.Access, err error) {
-	err = n.loop.Do(func() { a.Keys = n.credentials.KeyNames() })
-	if retired := n.retiredKeys.Load(); retired != nil {
-		a.Retired = *retired
+	err = n.loop.Do(func() { a.Keys, a.Retired = n.credentials.KeyNames(), n.credentials.Retired() })
+	for _, state := range []State{Down, Left} {
+		for m := range n.Members() {
+			if m.State == state && len(a.Absent) < inspect.MaxAbsent {
+				a.Absent = append(a.Absent, inspect.Absent{Name: fmt.Sprintf("%.256s", m.Name()), Addr: m.Addr(), HasLeft: state == Left})
+			}
+		}
 	}
 	a.IsTLS, a.Trust = n.connections.status().Kind == tcplink.TLS, n.connections.trust()
 	if len(a.Keys) == 0 && !a.IsTLS {

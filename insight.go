@@ -3,6 +3,7 @@ package selkie
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/insight"
@@ -18,7 +19,22 @@ func init() {
 		n.loop.DoIfOpen(func() { text = n.discovery.ExplainFruitless() })
 		return text
 	}
-	insight.SetRetiredKeys = func(node any, ends map[string]time.Time) { node.(*Node).retiredKeys.Store(&ends) }
+	insight.SetRetiredKeys = func(node any, ends map[string]time.Time) {
+		n := node.(*Node)
+		n.loop.DoIfOpen(func() {
+			n.credentials.SetRetired(ends)
+			n.storage.Touch()
+		})
+	}
+	insight.Forgotten = func(node any) map[netip.AddrPort]bool {
+		n, forgotten := node.(*Node), make(map[netip.AddrPort]bool)
+		n.loop.DoIfOpen(func() {
+			for at := range n.publisher.forgotten {
+				forgotten[at.AddrPort()] = true
+			}
+		})
+		return forgotten
+	}
 	insight.AnswersAccess = func(ctx context.Context, node any, member ID) (bool, error) {
 		n := node.(*Node)
 		if member == n.Self().ID {

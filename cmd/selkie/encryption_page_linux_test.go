@@ -1,17 +1,24 @@
 package main
 
 import (
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
 	"fmt"
+	"math/big"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/certtest"
 )
 
 // blocksAfter returns the shell blocks that follow a heading of docs/agent/encryption.md.
@@ -86,5 +93,37 @@ func TestClusterSwitchesFromAKeyToTLSAsTheManualSays(t *testing.T) {
 			}
 			return err
 		})
+	}
+}
+
+func TestDownloadJobOfTheManualInstallsOnlyAValidAndCurrentList(t *testing.T) {
+	programPath(t, "openssl")
+	programPath(t, "curl")
+	ca, dir := certtest.NewCA("ca"), t.TempDir()
+	list := func(by *certtest.Cert, age time.Duration) []byte {
+		template := &x509.RevocationList{Number: big.NewInt(1), ThisUpdate: time.Now().Add(-age), NextUpdate: time.Now().Add(time.Hour)}
+		der, err := x509.CreateRevocationList(rand.Reader, template, by.Certificate, by.Key)
+		assert.Must(t, err)
+		return der
+	}
+	assert.Must(t, os.WriteFile(filepath.Join(dir, "ca.pem"), ca.PEM(), 0o600))
+	var installed []byte
+	for i, download := range []struct {
+		content []byte
+		isGood  bool
+	}{
+		{list(ca, time.Hour), true}, {nil, false}, {[]byte("<html>"), false}, {list(ca, 2*time.Hour), false},
+		{list(certtest.NewCA("ca"), 0), false}, {list(ca, 0), true},
+	} {
+		assert.Must(t, os.WriteFile(filepath.Join(dir, "served"), download.content, 0o600))
+		sh := exec.CommandContext(t.Context(), "sh", "-c", blocksAfter(t, "### Keep revocation lists current")[0])
+		sh.Dir, sh.Env = dir, append(os.Environ(), "CRL_URL=file://"+filepath.Join(dir, "served"))
+		said, err := sh.CombinedOutput()
+		if download.isGood {
+			installed = append(ca.PEM(), pem.EncodeToMemory(&pem.Block{Type: "X509 CRL", Bytes: download.content})...)
+		}
+		if (err == nil) != download.isGood || clitest.MustRead(t, filepath.Join(dir, "trust.pem")) != string(installed) {
+			t.Errorf("download %d: %v: %s", i, err, said)
+		}
 	}
 }

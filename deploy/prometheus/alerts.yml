@@ -86,7 +86,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: '{{ $labels.instance }} lacks a revocation list that other members have, or is too old to say'
-      description: "A revoked certificate may still be admitted there. 'selkie access' names the list."
+      description: "A revocation or a change of CA is unfinished. 'selkie access' says which member to correct."
   - alert: SelkieCertificateExpires
     # A certificate is overdue in the last twentieth of its lifetime, so a short-lived one raises no alert while it is
     # renewed in time. The last line is for members that do not have that metric yet.

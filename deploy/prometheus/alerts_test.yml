@@ -240,8 +240,8 @@ tests:
     - exp_labels: {job: selkie, instance: c, severity: warning}
       exp_annotations:
         summary: c lacks a revocation list that other members have, or is too old to say
-        description: "A revoked certificate may still be admitted there. 'selkie access' names the list."
+        description: "A revocation or a change of CA is unfinished. 'selkie access' says which member to correct."
     - exp_labels: {job: selkie, instance: d, severity: warning}
       exp_annotations:
         summary: d lacks a revocation list that other members have, or is too old to say
-        description: "A revoked certificate may still be admitted there. 'selkie access' names the list."
+        description: "A revocation or a change of CA is unfinished. 'selkie access' says which member to correct."

@@ -5,6 +5,7 @@
 package access
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -32,6 +33,8 @@ const (
 	Left   Reason = "left"
 	Silent Reason = "no answer"
 	TooOld Reason = "too old"
+	// Unlisted is a member that is down or has left, and that only other members remember.
+	Unlisted Reason = "unlisted"
 )
 
 // Evidence is what one member has learnt by asking the others.
@@ -134,6 +137,29 @@ var unknowns = []struct {
 	{Silent, Finding{Level: Warning, Text: "did not answer", Remedy: "try again, or run 'selkie doctor' there"}},
 	{TooOld, Finding{Level: Warning, Text: "are too old to say", Remedy: "upgrade them"}},
 	{Left, Finding{Level: Skipped, Text: "have left", Remedy: "repeat the steps there before they return; 'selkie access --ignore-left' leaves them out"}},
+	{Unlisted, Finding{Level: Skipped, Text: "are gone, and that only other members list", Remedy: "run the check on a member that has been running for longer"}},
+}
+
+// WithUnlisted adds the members that are missing from a list although their peers report them as absent. skip says
+// which of those the operator has ruled out.
+func WithUnlisted(members []Member, skip func(inspect.Absent) bool) []Member {
+	addrs, running := make(map[string]bool), make(map[string]bool)
+	for _, m := range members {
+		addrs[m.Addr] = true
+		running[m.Name] = running[m.Name] || m.Unknown != Down && m.Unknown != Left
+	}
+	all := slices.Clone(members)
+	for i, m := range members {
+		all[i].Absent = nil
+		for _, a := range m.Absent[:min(len(m.Absent), inspect.MaxAbsent)] {
+			hasMoved := a.Name != "" && running[a.Name]
+			if addr := a.Addr.String(); !addrs[addr] && !hasMoved && !skip(a) {
+				addrs[addr] = true
+				all = append(all, Member{Name: cmp.Or(a.Name, addr), Addr: addr, Unknown: Unlisted})
+			}
+		}
+	}
+	return all
 }
 
 // unknown returns findings that name the members that have not answered.

@@ -2,6 +2,7 @@ package access
 
 import (
 	"fmt"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -94,11 +95,25 @@ func TestEachDifferenceNamesItsMembers(t *testing.T) {
 			e.Members[2].Trust.CAs = append(e.Members[2].Trust.CAs, tcplink.CA{Subject: "CN=old", Fingerprint: "02"})
 		})},
 
+		{`warn CAs: the CA "CN=old" .* is trusted by ` + m2 + `, but not .*`, changes(func(e *Evidence) { // the others have removed it with its list
+			trust := &e.Members[2].Trust
+			trust.CAs = append(trust.CAs, tcplink.CA{Subject: "CN=old", Fingerprint: "02"})
+			trust.Lists = append(trust.Lists, tcplink.RevocationList{Issuer: "CN=old", Revoked: 1, Digest: "one"})
+		})},
+		{`warn keys: no member has a record of key odl, .*: new, old`, changes(withOldKey("kkk"), func(e *Evidence) { e.Key = "odl" })},
+		{`skip keys: .* only other members list: m9 \(10.0.0.9:1\)`, changes(askKey, func(e *Evidence) {
+			absent := func(name, addr string) inspect.Absent {
+				return inspect.Absent{Name: name, Addr: netip.MustParseAddrPort(addr)}
+			}
+			e.Members[1].Absent = []inspect.Absent{absent("m9", "10.0.0.9:1"), absent("m2", "10.0.0.8:1"), absent("forgotten", "10.0.0.7:1")}
+			e.Members[2].Absent = []inspect.Absent{absent("m9", "10.0.0.9:1"), absent("", "10.0.0.1:1")}
+			e.Members = WithUnlisted(e.Members, func(a inspect.Absent) bool { return a.Name == "forgotten" })
+		})},
+
 		{``, changes(askCertificate)},
 		{`fail certificate: .* still admitted by ` + m2, changes(func(e *Evidence) { e.Members[2].Verdict = tcplink.Verdict{IsAdmitted: true} }, askCertificate)},
 		{`warn certificate: unknown for ` + m2 + `: why`, changes(func(e *Evidence) { e.Members[2].Verdict = tcplink.Verdict{Reason: "why"} }, askCertificate)},
 		{`warn certificate: .* do not use TLS`, changes(withOldKey("---"), askCertificate)},
-		{`warn certificate: .* after a restart.* at ` + m2, changes(func(e *Evidence) { list(e).IsKept = true }, askCertificate)},
 	} {
 		e := agreeing()
 		for _, change := range c.changes {

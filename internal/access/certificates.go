@@ -13,6 +13,10 @@ import (
 
 func hasKnownTrust(m Member) bool { return hasAnswered(m) && m.Trust.IsKnown }
 
+func (m Member) trustsAllOf(other Member) bool {
+	return !slices.ContainsFunc(other.Trust.CAs, func(ca tcplink.CA) bool { return !slices.Contains(m.Trust.CAs, ca) })
+}
+
 // compareCAs reports each CA that only some members trust. compareRevocations names the unknown members.
 func compareCAs(members []Member) (found []Finding) {
 	members = where(members, hasKnownTrust)
@@ -32,7 +36,7 @@ func compareCAs(members []Member) (found []Finding) {
 			Level: Warning,
 			Text: fmt.Sprintf("the CA %.128q with the fingerprint %s is trusted by %s, but not by %s",
 				cas[fingerprint].Subject, escape.Short(fingerprint), names(where(members, trusts)), names(others)),
-			Remedy: "give all members the same CA file",
+			Remedy: "if it is an old CA, remove it where it is trusted; if it is a new one, add it where it is missing",
 		})
 	}
 	return found
@@ -70,10 +74,12 @@ func latestLists(members []Member) []tcplink.RevocationList {
 
 func compareList(members []Member, latest tcplink.RevocationList) (found []Finding) {
 	var behind, forgetful []Member
+	holders := where(members, func(m Member) bool { return slices.Contains(m.Trust.Lists, latest) })
 	for _, m := range members {
 		i := slices.IndexFunc(m.Trust.Lists, func(l tcplink.RevocationList) bool { return l.Issuer == latest.Issuer })
 		switch {
 		case i < 0 && latest.Revoked == 0:
+		case i < 0 && !slices.ContainsFunc(holders, m.trustsAllOf): // it may have removed the list with its CA, which compareCAs reports
 		case i < 0, m.Trust.Lists[i].Digest != latest.Digest:
 			behind = append(behind, m)
 		case m.Trust.Lists[i].IsKept:
@@ -94,7 +100,7 @@ func compareList(members []Member, latest tcplink.RevocationList) (found []Findi
 // refusalOfCertificate reports the members that admit the holder of the certificate in the question, or may do so.
 func refusalOfCertificate(members []Member) []Finding {
 	found := unknown(members)
-	var admitting, forgetful []Member
+	var admitting []Member
 	undecided, reasons := make(map[string][]Member), make(map[string]bool)
 	for _, m := range where(members, hasAnswered) {
 		reason := escape.Line(m.Verdict.Reason)
@@ -105,18 +111,15 @@ func refusalOfCertificate(members []Member) []Finding {
 			admitting = append(admitting, m)
 		case !m.Verdict.IsRefused:
 			undecided[reason] = append(undecided[reason], m)
-		case slices.ContainsFunc(m.Trust.Lists, func(l tcplink.RevocationList) bool { return l.IsKept }):
-			forgetful = append(forgetful, m)
 		default:
 			reasons[reason] = true
 		}
 	}
-	const remedy = "replace the CA file there"
 	if len(admitting) > 0 {
-		found = append(found, Finding{Level: Failure, Text: "the certificate is still admitted by " + names(admitting), Remedy: remedy})
-	}
-	if len(forgetful) > 0 {
-		found = append(found, Finding{Level: Warning, Text: "the certificate may be admitted again after a restart, because the CA file has lost a revocation list at " + names(forgetful), Remedy: remedy})
+		found = append(found, Finding{
+			Level: Failure, Text: "the certificate is still admitted by " + names(admitting),
+			Remedy: "put a list that revokes it into the CA file there; or, for a CA, remove it and all CAs below it from that file",
+		})
 	}
 	for _, reason := range slices.Sorted(maps.Keys(undecided)) {
 		found = append(found, Finding{Level: Warning, Text: fmt.Sprintf("unknown for %s: %s", names(undecided[reason]), reason)})

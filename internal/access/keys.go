@@ -1,8 +1,10 @@
 package access
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/escape"
@@ -105,7 +107,7 @@ func refusalOfKey(members []Member, key string) []Finding {
 	if len(h.keeping) > 0 {
 		found = append(found, Finding{
 			Level: Failure, Text: fmt.Sprintf("key %s is still accepted by %s", key, names(h.keeping)),
-			Remedy: "finish the steps of 'selkie help keys' there",
+			Remedy: fmt.Sprintf("once all members use another key, run 'selkie keys retire %s --grace 0s' there", key),
 		})
 	}
 	if len(h.retiring) > 0 {
@@ -118,5 +120,18 @@ func refusalOfKey(members []Member, key string) []Finding {
 	if key != nokey.Name && len(open) > 0 {
 		found = append(found, keyless(open))
 	}
-	return orFine(found, "%s refuses key %s", everybody(members), key)
+	var accepted []string
+	for _, m := range members {
+		for _, other := range m.Keys {
+			accepted = append(accepted, escape.Short(other))
+		}
+	}
+	accepted = slices.Compact(slices.Sorted(slices.Values(accepted)))
+	if len(found) == 0 && len(h.ended) == 0 && len(accepted) > 1 {
+		found = append(found, Finding{
+			Level: Warning, Text: fmt.Sprintf("no member has a record of key %s, and the members accept several others: %.200s", key, strings.Join(accepted, ", ")),
+			Remedy: "compare the ID with those in 'selkie keys list', and finish any other rotation",
+		})
+	}
+	return orFine(found, "%s refuses key %s; accepted: %.200s", everybody(members), key, cmp.Or(strings.Join(accepted, ", "), "no key"))
 }

@@ -46,8 +46,11 @@ var IsTooOldForFirstKey func(ctx context.Context, node any, member swim.ID) bool
 var AnswersAccess func(ctx context.Context, node any, member swim.ID) (bool, error)
 
 // SetRetiredKeys gives a *selkie.Node the ends of the grace periods of retired keys by ID, for its answers to that
-// question. The map must not change afterwards. Package selkie sets it.
+// question and for its saved state. The map must not change afterwards. Package selkie sets it.
 var SetRetiredKeys func(node any, ends map[string]time.Time)
+
+// Forgotten returns the addresses of the members that a *selkie.Node was told to forget. Package selkie sets it.
+var Forgotten func(node any) map[netip.AddrPort]bool
 
 // FruitlessSeeds names the seed sources of a *selkie.Node that give no address, with the reasons. Package selkie sets it.
 var FruitlessSeeds func(node any) string

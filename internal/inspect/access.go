@@ -3,6 +3,7 @@ package inspect
 import (
 	"encoding/json"
 	"fmt"
+	"net/netip"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/tcplink"
@@ -14,6 +15,8 @@ const (
 	AccessQuestion = "\x00selkie access "
 	// MaxChain is the most bytes of those certificates.
 	MaxChain = 32 << 10
+	// MaxAbsent is the most members in [Access.Absent].
+	MaxAbsent = 64
 )
 
 // Access is the answer to [AccessQuestion], in JSON.
@@ -27,6 +30,16 @@ type Access struct {
 	IsTLS   bool            `json:"tls,omitempty"`
 	Trust   tcplink.Trust   `json:"trust,omitzero"`
 	Verdict tcplink.Verdict `json:"certificate,omitzero"` // on the certificate in the question
+
+	// Absent has members that it lists as down or as having left, the former first. Whoever asks may not know them.
+	Absent []Absent `json:"absent,omitempty"`
+}
+
+// An Absent is a member that does not run, but may return.
+type Absent struct {
+	Name    string         `json:"name,omitempty"`
+	Addr    netip.AddrPort `json:"addr"`
+	HasLeft bool           `json:"left,omitempty"`
 }
 
 func (n Node) answerAccess(chain []byte) ([]byte, error) {

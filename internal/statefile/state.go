@@ -5,6 +5,7 @@ import (
 	"iter"
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/selkie-go/selkie/swim"
 )
@@ -18,6 +19,9 @@ type State struct {
 	Keys       []string       `json:"keys,omitempty"` // IDs; the first one sealed
 	Members    []member       `json:"members"`
 	Maps       []byte         `json:"maps,omitempty"` // names and tags; release 0.2 also kept the maps here
+
+	// DroppedKeys has the IDs of retired keys whose grace periods have ended, with those ends.
+	DroppedKeys map[string]time.Time `json:"dropped_keys,omitempty"`
 
 	// Left says whether the node had left its cluster. It is nil in the files of 0.3.0 and earlier releases.
 	Left *bool `json:"left,omitempty"`

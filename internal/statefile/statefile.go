@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/selkie-go/selkie/internal/durable"
 )
@@ -71,15 +72,14 @@ func Check(dir, cluster string, keys []string) error {
 	return new(State).read(content, cluster, keys)
 }
 
-// KeysIn returns the IDs of the keys with which the state in a directory was saved. It returns nil if there is no
-// readable state, or if its node did not require a key.
-func KeysIn(dir string) []string {
+// DroppedKeysIn returns [State.DroppedKeys] of a directory, or nil if that has no readable state.
+func DroppedKeysIn(dir string) map[string]time.Time {
 	var saved State
 	content, err := durable.Load(filepath.Join(dir, Name))
 	if err != nil || json.Unmarshal(content, &saved) != nil {
 		return nil
 	}
-	return saved.Keys
+	return saved.DroppedKeys
 }
 
 // read parses a state. It returns an error if the node cannot use it.

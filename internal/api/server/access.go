@@ -67,6 +67,8 @@ func (s *Server) postAccess(ctx context.Context, req api.AccessRequest) (any, er
 	if evidence.Members[0].Unknown != "" {
 		return nil, WithStatus(http.StatusServiceUnavailable, "this member has not answered itself: it is leaving, or too busy")
 	}
+	forgotten := insight.Forgotten(s.node)
+	evidence.Members = access.WithUnlisted(evidence.Members, func(a inspect.Absent) bool { return forgotten[a.Addr] || a.HasLeft && req.IgnoreLeft })
 	return access.Judge(evidence), nil
 }
 

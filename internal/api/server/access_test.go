@@ -67,3 +67,21 @@ func TestDoubtfulQuestionAboutAccessIsRefused(t *testing.T) {
 		}
 	})
 }
+
+func TestNewMemberAsksAboutMembersThatWentDownBeforeItJoined(t *testing.T) {
+	key := nodetest.WithKeys(selkie.NewKey())
+	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+		gone := nodes[2].Self().ID
+		assert.Must(t, nodes[2].Close())
+		<-time.After(10 * time.Minute)
+		late := nodetest.Start(t, network, "10.0.9.9:7946", key, nodetest.Seeds(nodes[0].Self().Addr().String()))
+		<-time.After(time.Minute)
+		if answer := postAccess(New(late, Config{}), "{}").Body.String(); !strings.Contains(answer, `"finished":false`) || !strings.Contains(answer, gone.Addr().String()) {
+			t.Errorf("the new member answers %s", answer)
+		}
+		assert.Must(t, nodes[0].Forget(gone))
+		if answer := postAccess(New(nodes[0], Config{}), "{}").Body.String(); !strings.Contains(answer, `"finished":true`) {
+			t.Errorf("a member that has forgotten it answers %s", answer)
+		}
+	}, key)
+}

@@ -3,7 +3,9 @@ package identity
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/selkie-go/selkie/internal/nokey"
 	"github.com/selkie-go/selkie/internal/tcplink"
@@ -16,6 +18,9 @@ type Credentials struct {
 	cluster string
 	hash    [4]byte        // of the name, as packets have it
 	keys    []sealed.KeyID // the first one seals, and all are accepted
+
+	// retired has the ends of the grace periods of the keys that an agent has retired, by ID. The map never changes.
+	retired map[string]time.Time
 
 	transport tcplink.Kind
 
@@ -99,6 +104,21 @@ func (c *Credentials) RequiresKey() bool {
 
 // SetKeys replaces our keys.
 func (c *Credentials) SetKeys(keys []sealed.Key) { c.keys = idsOf(keys) }
+
+// Retired returns the ends of the grace periods of retired keys by ID. The caller must not change the map.
+func (c *Credentials) Retired() map[string]time.Time { return c.retired }
+
+// SetRetired replaces those. The map must not change afterwards.
+func (c *Credentials) SetRetired(ends map[string]time.Time) { c.retired = ends }
+
+// Dropped returns the part of Retired whose keys we no longer accept.
+func (c *Credentials) Dropped() map[string]time.Time {
+	dropped := maps.Clone(c.retired)
+	for _, name := range c.KeyNames() {
+		delete(dropped, name)
+	}
+	return dropped
+}
 
 // KeyNames returns the IDs of our keys as text.
 func (c *Credentials) KeyNames() (names []string) {

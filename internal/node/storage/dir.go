@@ -84,6 +84,9 @@ func Open(cfg Config) (*Dir, *statefile.State, error) {
 		s.Close()
 		return nil, nil, fmt.Errorf("selkie: Config.DataDir: %w", err)
 	}
+	if saved != nil {
+		ours.SetRetired(saved.DroppedKeys) // so that they are saved again even if the agent stops before it has set them
+	}
 	return s, saved, nil
 }
 
@@ -198,7 +201,7 @@ func (s *Dir) end(err error) {
 func (s *Dir) snapshot() (write func() error) {
 	s.count++
 	state, number := statefile.New(s.core.Self().ID, s.ours.Cluster(), s.ours.KeyNames(), s.core.State()), s.count
-	state.Maps = s.names()
+	state.Maps, state.DroppedKeys = s.names(), s.ours.Dropped()
 	if !s.ours.RequiresKey() { // so that a node can also start without a key again
 		state.Keys = nil
 	}

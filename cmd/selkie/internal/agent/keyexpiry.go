@@ -15,6 +15,8 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/internal/statefile"
+	"github.com/selkie-go/selkie/transport/sealed"
 )
 
 // This file ends the grace periods of retired keys, and sees to it that those keys stay dropped. Unless a method says
@@ -23,24 +25,14 @@ import (
 // lookAgain is how often the keyring reads the wall clock, which may be stepped, and a key file that it cannot write.
 const lookAgain = time.Minute
 
-// errKeyDropped means that a change would bring back a key whose grace period has ended.
-var errKeyDropped = errors.New("its grace period has ended")
-
 // settle returns a file in which all keys are accepted, because those that have ended have become records. A grace
 // period ends at its time on the wall clock, but no later than it would have if nobody had set the clock or edited the
-// time. It is an error if the file would bring back a dropped key.
+// time. A key that was dropped before stays so, whatever its line says.
 func (k *keyring) settle(f *keyFile) (*keyFile, error) {
 	ended, deadlines := k.file.dropped(), make(map[selkie.KeyID]time.Time)
-	for i, l := range f.lines {
-		if !l.isKey {
-			continue
-		}
+	for _, l := range f.lines {
 		id := l.key.ID()
-		_, hasEnded := ended[id]
-		if hasEnded && l.retired.IsZero() {
-			return nil, fmt.Errorf("%s:%d: key %v was retired, and %w: delete that line, or restart the agent to accept the key again", f.path, i+1, id, errKeyDropped)
-		}
-		if hasEnded || l.retired.IsZero() {
+		if _, hasEnded := ended[id]; hasEnded || l.retired.IsZero() {
 			continue
 		}
 		now := time.Now()
@@ -53,8 +45,15 @@ func (k *keyring) settle(f *keyFile) (*keyFile, error) {
 			delete(deadlines, id)
 		}
 	}
+	next, err := f.drop(ended)
+	if err != nil {
+		return nil, err
+	}
+	for _, warning := range f.revivals(next) {
+		k.log.Warn(warning)
+	}
 	k.deadlines = deadlines
-	return f.drop(ended), nil
+	return next, nil
 }
 
 func earliest(times ...time.Time) time.Time { return slices.MinFunc(times, time.Time.Compare) }
@@ -134,16 +133,20 @@ func (k *keyring) removeDroppedKeys() string {
 	}
 	var lines []string
 	for i, l := range saved.lines {
-		if _, hasEnded := ended[l.key.ID()]; hasEnded && !l.retired.IsZero() {
+		if _, hasEnded := ended[l.key.ID()]; hasEnded && l.isKey {
 			lines = append(lines, fmt.Sprintf("line %d (key %v)", i+1, l.key.ID()))
 		}
 	}
 	if len(lines) == 0 {
 		return ""
 	}
+	next, err := saved.drop(ended)
+	if err != nil {
+		return err.Error()
+	}
 	err = checkWritable(saved.path)
 	if err == nil {
-		err = saved.drop(ended).replace()
+		err = next.replace()
 	}
 	if err == nil {
 		return ""
@@ -172,14 +175,23 @@ func (k *keyring) problems() []client.Problem {
 	return nil
 }
 
-// withoutEarlierDrops returns the file without the retired keys that an earlier run has dropped, given the IDs of the
-// keys that it had at its end. The file cannot tell if it is read-only and the clock was set back.
-func (f *keyFile) withoutEarlierDrops(lastKeys []string, now time.Time) *keyFile {
+// withoutEarlierDrops returns the file without the keys that its own records or the state in a data directory, which
+// may be empty, name as dropped. The file alone cannot tell if it is read-only, or was replaced by an earlier copy.
+func (f *keyFile) withoutEarlierDrops(dataDir string, warn func(string, ...any)) (*keyFile, error) {
 	ended := make(map[selkie.KeyID]time.Time)
-	for _, l := range f.lines {
-		if len(lastKeys) > 0 && !l.retired.IsZero() && !slices.Contains(lastKeys, l.key.ID().String()) {
-			ended[l.key.ID()] = earliest(l.retired, now)
+	if dataDir != "" {
+		for name, end := range statefile.DroppedKeysIn(dataDir) {
+			if id, err := sealed.ParseKeyID(name); err == nil {
+				ended[id] = end
+			}
 		}
 	}
-	return f.drop(ended)
+	next, err := f.drop(ended)
+	if err != nil {
+		return nil, fmt.Errorf("%w, or delete the record of that key from this file, and the file %s from --data-dir", err, statefile.Name)
+	}
+	for _, warning := range f.revivals(next) {
+		warn(warning)
+	}
+	return next, nil
 }

@@ -56,11 +56,13 @@ func TestDroppedKeyDoesNotComeBack(t *testing.T) {
 		"retiring it again": func(t *testing.T, k *keyring) { assert.Must(t, k.retire(old.ID(), false, 24*time.Hour)) },
 		"adding it again":   func(t *testing.T, k *keyring) { clitest.WantError(t, "add", k.add(old, false), "only with --force") },
 		"using it":          func(t *testing.T, k *keyring) { clitest.WantError(t, "use", k.use(old.ID(), true), "is retired") },
-		"an earlier file": func(t *testing.T, k *keyring) {
-			writeKeys(t, k.file.path, 0o600, primary.Reveal(), old.Reveal())
+		"an earlier file":   func(t *testing.T, k *keyring) { writeKeys(t, k.file.path, 0o600, old.Reveal(), primary.Reveal()) },
+		"a file with nothing else": func(t *testing.T, k *keyring) {
+			writeKeys(t, k.file.path, 0o600, old.Reveal())
 			_, err := readAgain(k)
-			clitest.WantError(t, "reload", err, "key:2: key "+old.ID().String()+" was retired")
-			assert.Must(t, k.retire(old.ID(), false, 24*time.Hour))
+			clitest.WantError(t, "reload", err, "has no other key than "+old.ID().String())
+			assert.Equal(t, "the problems", len(k.problems()), 1)
+			writeKeys(t, k.file.path, 0o600, primary.Reveal(), old.Reveal())
 		},
 		"a later time in the file": func(t *testing.T, k *keyring) {
 			writeKeys(t, k.file.path, 0o600, primary.Reveal(), retiredLine(old, time.Hour))
@@ -122,7 +124,7 @@ func TestEndedKeyInAReadOnlyFileIsAProblemUntilItsLineIsDeleted(t *testing.T) {
 	})
 }
 
-func TestRestartWithAnEarlierClockDoesNotReviveAKeyInAReadOnlyFile(t *testing.T) {
+func TestRestartWithAnEarlierClockOrFileRevivesNoKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		primary, old := selkie.NewKey(), selkie.NewKey()
 		h := &host{t: t, network: mem.NewNetwork(), addr: procedureAddrs[0], dir: t.TempDir(), hasState: true}
@@ -131,8 +133,8 @@ func TestRestartWithAnEarlierClockDoesNotReviveAKeyInAReadOnlyFile(t *testing.T)
 		h.restart()
 		assert.Equal(t, "the keys in the grace period", len(h.node.Keys()), 2)
 		time.Sleep(2 * time.Minute)
-		writeKeys(t, h.path("key"), 0o400, primary.Reveal(), retiredLine(old, time.Hour)) // as the same time looks to an earlier clock
-		for range 2 {
+		for _, line := range []string{retiredLine(old, time.Hour), old.Reveal()} { // the first is how the same time looks to an earlier clock
+			writeKeys(t, h.path("key"), 0o400, line, primary.Reveal())
 			h.restart()
 			assert.Equal(t, "the keys", len(h.node.Keys()), 1)
 			assert.Equal(t, "the problems", len(h.keys.problems()), 1)
@@ -152,11 +154,27 @@ func TestKeyFileKeepsItsLatestRecords(t *testing.T) {
 	var last selkie.Key
 	for i := range maxKeyRecords + 5 {
 		last = selkie.NewKey()
-		f = f.drop(map[selkie.KeyID]time.Time{last.ID(): noon.Add(time.Duration(i) * time.Hour)})
+		f, err = f.drop(map[selkie.KeyID]time.Time{last.ID(): noon.Add(time.Duration(i) * time.Hour)})
+		assert.Must(t, err)
 	}
 	if _, hasLast := f.dropped()[last.ID()]; len(f.lines) != maxKeyRecords+1 || !hasLast {
 		t.Errorf("the file is\n%s", f.text())
 	}
-	_, err = parseKeyFile("f", append(f.text(), last.Reveal()...))
-	clitest.WantError(t, "a key beside its record", err, fmt.Sprintf("f:34: key %v was retired, as line 33 says", last.ID()))
+	f, err = parseKeyFile("f", append(f.text(), last.Reveal()...))
+	assert.Must(t, err)
+	var warnings []string
+	f, err = f.withoutEarlierDrops("", func(text string, _ ...any) { warnings = append(warnings, text) })
+	if err != nil || len(f.keys()) != 1 || len(warnings) != 1 || !strings.HasPrefix(warnings[0], fmt.Sprintf("f:34: key %v is ignored", last.ID())) {
+		t.Errorf("with a key beside its record: %v, %q", err, warnings)
+	}
+}
+
+func TestHeadingOfAKeyStaysAboveIt(t *testing.T) {
+	old, next := selkie.NewKey(), selkie.NewKey()
+	k, _ := ringFor(t, old, next)
+	assert.Must(t, k.use(next.ID(), true))
+	lines := strings.Split(clitest.MustRead(t, k.file.path), "\n")
+	if lines[0] != next.Reveal() || !strings.HasPrefix(lines[1], "# Key "+old.ID().String()) || lines[2] != old.Reveal() {
+		t.Errorf("the file has the lines %q", lines)
+	}
 }

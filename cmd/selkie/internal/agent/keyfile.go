@@ -89,7 +89,7 @@ func parseKeyFile(path string, saved []byte) (*keyFile, error) {
 	if f.primary() < 0 {
 		return nil, fmt.Errorf("all keys in %s are retired: at least one must have no retired=TIME", path)
 	}
-	return f, f.checkRecords()
+	return f, nil
 }
 
 func parseKeyLine(text string) (l keyLine, err error) {
@@ -236,10 +236,20 @@ func (f *keyFile) use(id selkie.KeyID) (*keyFile, error) {
 	if !line.retired.IsZero() {
 		return nil, fmt.Errorf("key %v is retired: add it again first", id)
 	}
-	primary := f.primary()
-	next := &keyFile{path: f.path, readable: f.readable, lines: slices.Delete(slices.Clone(f.lines), i, i+1)}
-	next.lines = slices.Insert(next.lines, primary, line)
-	return next, nil
+	if i == f.primary() {
+		return f, nil
+	}
+	from, to := f.heading(i), f.heading(f.primary())
+	return f.with(slices.Concat(f.lines[:to], f.lines[from:i+1], f.lines[to:from], f.lines[i+1:])), nil
+}
+
+// heading returns the index of the comment that [CreateKeyFile] has put above the key in a line, or else that of the
+// line itself.
+func (f *keyFile) heading(i int) int {
+	if i > 0 && !f.lines[i-1].isKey && strings.HasPrefix(f.lines[i-1].text, fmt.Sprintf("# Key %v ", f.lines[i].key.ID())) {
+		return i - 1
+	}
+	return i
 }
 
 // endsBy reports whether the file lacks a key, or accepts it no longer than until a time.

@@ -46,22 +46,29 @@ func (f *keyFile) dropped() map[selkie.KeyID]time.Time {
 	return ends
 }
 
-// drop returns the file with a record of each of some keys, instead of its line if the file has that as a retired key.
-func (f *keyFile) drop(ends map[selkie.KeyID]time.Time) *keyFile {
-	next, recorded := f.with(slices.Clone(f.lines)), f.dropped()
+// drop returns the file with a record in place of each of some keys, and without the keys of its own records. It is an
+// error if no key remains to encrypt with.
+func (f *keyFile) drop(some map[selkie.KeyID]time.Time) (*keyFile, error) {
+	next, recorded, ends := f.with(slices.Clone(f.lines)), f.dropped(), f.dropped()
+	maps.Copy(ends, some)
 	for _, id := range slices.SortedFunc(maps.Keys(ends), func(a, b selkie.KeyID) int { return ends[a].Compare(ends[b]) }) {
 		text := fmt.Sprintf("# Key %v was retired, and dropped at %s.", id, ends[id].UTC().Format(time.RFC3339))
 		_, isRecorded := recorded[id]
 		switch i, err := next.find(id); {
-		case err == nil && !next.lines[i].retired.IsZero():
+		case err == nil && isRecorded:
+			next.lines = slices.Delete(next.lines, i, i+1)
+		case err == nil:
 			next.lines[i] = keyLine{text: strings.TrimSpace(text + " " + next.lines[i].text)}
-		case err != nil && !isRecorded:
+		case !isRecorded:
 			next.lines = append(next.lines, keyLine{text: text})
 		}
 	}
+	if next.primary() < 0 {
+		return nil, fmt.Errorf("%s has no other key than %v, which was retired and dropped: give the agent the cluster's current key", f.path, f.keys()[0].ID())
+	}
 	recorded = next.dropped()
 	oldestFirst := slices.SortedFunc(maps.Keys(recorded), func(a, b selkie.KeyID) int { return recorded[a].Compare(recorded[b]) })
-	return next.forget(oldestFirst[:max(0, len(oldestFirst)-maxKeyRecords)]...)
+	return next.forget(oldestFirst[:max(0, len(oldestFirst)-maxKeyRecords)]...), nil
 }
 
 // forget returns the file without the records of some keys.
@@ -72,15 +79,14 @@ func (f *keyFile) forget(ids ...selkie.KeyID) *keyFile {
 	}))
 }
 
-// checkRecords returns an error if the file has a key together with the record that it was dropped.
-func (f *keyFile) checkRecords() error {
-	for number, l := range f.lines {
-		id, _, ok := l.record()
-		if i, err := f.find(id); ok && err == nil {
-			return fmt.Errorf("%s:%d: key %v was retired, as line %d says: delete the key, or that line to accept the key again", f.path, i+1, id, number+1)
+// revivals returns a warning about each key of the file that is not marked as retired, although next has dropped it.
+func (f *keyFile) revivals(next *keyFile) (warnings []string) {
+	for i, l := range f.lines {
+		if _, err := next.find(l.key.ID()); l.isKey && l.retired.IsZero() && err != nil {
+			warnings = append(warnings, fmt.Sprintf("%s:%d: key %v is ignored, because it was retired and dropped: 'selkie keys add --force' accepts it again", f.path, i+1, l.key.ID()))
 		}
 	}
-	return nil
+	return warnings
 }
 
 // with returns the file with other lines.

@@ -30,7 +30,7 @@ type keyring struct {
 	// isTooOld reports whether the release of a member lacks the key none.
 	isTooOld func(context.Context, selkie.ID) bool
 
-	// announce, unless it is nil, is given the ends of the grace periods by key ID whenever they may have changed.
+	// announce is given the ends of the grace periods by key ID whenever they may have changed.
 	announce func(map[string]time.Time)
 
 	now func() time.Time // the wall clock
@@ -78,6 +78,7 @@ func (k *keyring) attach(node keyNode, held []selkie.Key) {
 	defer k.mu.Unlock()
 	k.node, k.held = node, held
 	if k.file == nil {
+		k.announce(nil)
 		return
 	}
 	k.expire()
@@ -123,9 +124,7 @@ func (k *keyring) install(f *keyFile) error {
 		}
 	}
 	k.retired.Store(&retired)
-	if k.announce != nil {
-		k.announce(retired)
-	}
+	k.announce(retired)
 	return nil
 }
 
@@ -136,6 +135,7 @@ func (k *keyring) reload(saved *keyFile) (changed bool, err error) {
 	defer k.arm()
 	next, err := k.settle(saved)
 	if err != nil {
+		k.cleanFile() // it reports the problem
 		return false, err
 	}
 	changed = k.isChange(next)
@@ -204,9 +204,10 @@ func (k *keyring) add(key selkie.Key, force bool) error {
 	k.expire()
 	current := k.file
 	err := k.change(func(f *keyFile) (*keyFile, error) {
-		_, isDropped := f.drop(current.dropped()).dropped()[key.ID()]
-		if isDropped && !force {
-			return nil, fmt.Errorf("key %v was retired, and %w: it is added again only with --force", key.ID(), errKeyDropped)
+		_, isDropped := current.dropped()[key.ID()]
+		_, isRecorded := f.dropped()[key.ID()]
+		if (isDropped || isRecorded) && !force {
+			return nil, fmt.Errorf("key %v was retired, and its grace period has ended: it is added again only with --force", key.ID())
 		}
 		if force {
 			k.file = current.forget(key.ID())
@@ -285,14 +286,16 @@ func (k *keyring) retire(id selkie.KeyID, force bool, grace time.Duration) error
 // retireUnheld retires a key that the node does not accept. If the file on the disk has it all the same, it gets no
 // grace period. The mutex is held.
 func (k *keyring) retireUnheld(id selkie.KeyID) error {
+	if _, isDropped := k.file.dropped()[id]; isDropped {
+		k.cleanFile()
+		k.arm()
+		return nil
+	}
 	saved, err := readKeyFile(k.file.path, k.file.readable)
 	if err != nil {
 		return err
 	}
-	i, err := saved.find(id)
-	isInFile := err == nil
-	_, isDropped := k.file.dropped()[id]
-	if !isInFile || isDropped && !saved.lines[i].retired.IsZero() {
+	if _, err := saved.find(id); errors.Is(err, errUnknownKey) {
 		return nil
 	}
 	return k.change(func(f *keyFile) (*keyFile, error) { return f.retire(id, k.now().Truncate(time.Second)) })

@@ -63,7 +63,7 @@ func ringFor(t *testing.T, keys ...selkie.Key) (*keyring, *lockNode) {
 		t.Fatal(err)
 	}
 	node := &lockNode{status: make(map[selkie.KeyID]selkie.KeyStatus)}
-	k := &keyring{log: slog.New(slog.DiscardHandler), file: file, now: time.Now, quiet: 10 * time.Minute}
+	k := &keyring{log: slog.New(slog.DiscardHandler), file: file, now: time.Now, quiet: 10 * time.Minute, announce: func(map[string]time.Time) {}}
 	node.keys, _ = file.accepted(time.Now())
 	k.attach(node, node.keys)
 	t.Cleanup(k.close)

@@ -64,7 +64,7 @@ func (h *host) start() {
 	if h.hasState {
 		set.dataDir = h.path("data")
 	}
-	assert.Must(h.t, (&validator{set: set}).keys(h.t.Context(), p))
+	assert.Must(h.t, newValidator(set, slog.New(slog.DiscardHandler)).keys(h.t.Context(), p))
 	options := []func(*selkie.Config){nodetest.Seeds(procedureAddrs...), func(c *selkie.Config) { c.Keys, c.DataDir = p.node.Keys, set.dataDir }}
 	if h.has("ca.crt") {
 		files, err := tcp.Files(h.path("tls.crt"), h.path("tls.key"), h.path("ca.crt"), certtest.Peer)

@@ -2,10 +2,8 @@ package agent
 
 import (
 	"bytes"
-	"crypto/tls"
 	"errors"
 	"log/slog"
-	"net/netip"
 	"os"
 	"regexp"
 	"runtime"
@@ -14,30 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
-	"github.com/selkie-go/selkie/transport/mem"
-	"github.com/selkie-go/selkie/transport/tcp"
 )
-
-// tlsNode returns a node with a certificate, in memory.
-func tlsNode(t *testing.T) *selkie.Node {
-	t.Helper()
-	ca := certtest.NewCA("ca")
-	cfg := ca.Issue(certtest.Member()).Config(ca)
-	conn, err := mem.NewNetwork().Listen(netip.MustParseAddrPort("10.0.0.1:1"))
-	clitest.WantError(t, "listen", err, "")
-	transport, err := tcp.New(conn, tcp.Config{TLS: func() *tls.Config { return cfg }})
-	clitest.WantError(t, "transport", err, "")
-	node, err := selkie.Start(t.Context(), selkie.Config{Transport: transport})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { node.Close() })
-	return node
-}
 
 // writeCertificates writes the files of a member into the working directory, and others into directories below it.
 func writeCertificates(t *testing.T) {

@@ -17,7 +17,6 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/internal/localaddr"
-	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/leader"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -214,8 +213,11 @@ func (v *validator) keys(_ context.Context, p *plan) (err error) {
 	if err != nil {
 		return err
 	}
-	if v.running == nil && v.set.dataDir != "" {
-		p.keys = p.keys.withoutEarlierDrops(statefile.KeysIn(v.set.dataDir), time.Now())
+	if v.running == nil {
+		p.keys, err = p.keys.withoutEarlierDrops(v.set.dataDir, v.warn)
+	}
+	if err != nil {
+		return exit.Errorf(exit.Usage, "--key-file: %w", err)
 	}
 	p.node.Keys, _ = p.keys.accepted(time.Now())
 	return nil
