@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -24,6 +25,9 @@ import (
 func Decode(body []byte, parameters []string, req any) error {
 	object, err := objectIn(body)
 	if err != nil {
+		return err
+	}
+	if err := checkFieldCount(object); err != nil {
 		return err
 	}
 	f := fieldsOf(req)
@@ -70,6 +74,13 @@ func objectIn(body []byte) (json.RawMessage, error) {
 		return nil, fmt.Errorf("the body goes on after its JSON object, in line %d: send one object in each request", lineAt(text, end))
 	}
 	return object, nil
+}
+
+func checkFieldCount(object json.RawMessage) error {
+	if countElements(object) > maxFields {
+		return fmt.Errorf("the body has more than %d fields", maxFields)
+	}
+	return nil
 }
 
 func lineAt(text []byte, offset int) int {
@@ -134,6 +145,8 @@ func (f *fields) take(name string, value json.RawMessage) error {
 		return nil
 	case before != nil && !bytes.Equal(before, value):
 		return fmt.Errorf("%s is given twice, with different values", field)
+	case before != nil:
+		return nil
 	case !isUnicode(value):
 		return fmt.Errorf("%s is not UTF-8, which JSON cannot carry", field)
 	}
@@ -143,10 +156,26 @@ func (f *fields) take(name string, value json.RawMessage) error {
 
 // store decodes the value of a field. A null leaves the place as it is.
 func store(field string, value json.RawMessage, place any) error {
+	if err := checkElements(field, value, place); err != nil {
+		return err
+	}
 	err := json.Unmarshal(value, place)
 	if _, ok := errors.AsType[base64.CorruptInputError](err); ok {
 		return fmt.Errorf("%s is not base64: plain text belongs in %[1]s_text", field)
 	}
+	if err != nil {
+		return wrongKind(field, value, place)
+	}
+	return nil
+}
+
+func wrongKind(field string, value json.RawMessage, place any) error {
+	return fmt.Errorf("%s must be %s, not %s", field, kindFor(place), shown(value))
+}
+
+// checkElements checks a list or an object before it is decoded. Package json would allocate memory for every element,
+// and an error for each one that does not fit.
+func checkElements(field string, value json.RawMessage, place any) error {
 	switch place.(type) {
 	case *[]string:
 		if value[0] == '[' {
@@ -156,29 +185,54 @@ func store(field string, value json.RawMessage, place any) error {
 		if value[0] == '{' {
 			return checkObject(field, value)
 		}
-	}
-	if err != nil {
-		return fmt.Errorf("%s must be %s, not %s", field, kindFor(place), shown(value))
+	case *[]byte:
+		if value[0] == '[' && !isListOfBytes(value) {
+			return wrongKind(field, value, place)
+		}
 	}
 	return nil
 }
 
+func checkLength(field string, container json.RawMessage) error {
+	if countElements(container) > maxElements {
+		return fmt.Errorf("%s has more than %d elements", field, maxElements)
+	}
+	return nil
+}
+
+// isListOfBytes reports whether package json can read a list as bytes, which it accepts besides base64.
+func isListOfBytes(list json.RawMessage) bool {
+	for value := range elements(list) {
+		if string(value) == "null" {
+			continue
+		}
+		if _, err := strconv.ParseUint(string(value), 10, 8); err != nil {
+			return false
+		}
+	}
+	return true
+}
+
 // checkList refuses a list with other values than strings. Package json would read null as "".
 func checkList(field string, list json.RawMessage) error {
-	var elements []json.RawMessage
-	if err := json.Unmarshal(list, &elements); err != nil {
+	if err := checkLength(field, list); err != nil {
 		return err
 	}
-	for i, value := range elements {
+	i := 0
+	for value := range elements(list) {
 		if value[0] != '"' {
 			return fmt.Errorf("%s[%d] must be a string, not %s", field, i, shown(value))
 		}
+		i++
 	}
 	return nil
 }
 
 // checkObject refuses an object with other values than strings, or with two values for one key.
 func checkObject(field string, object json.RawMessage) error {
+	if err := checkLength(field, object); err != nil {
+		return err
+	}
 	seen := make(map[string]json.RawMessage)
 	for key, value := range members(object) {
 		if value[0] != '"' {

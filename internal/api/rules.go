@@ -168,10 +168,14 @@ func (f *fields) refuseUnknown() error {
 	return fmt.Errorf("%s is not known: the request is for the member that gets it, with all its services", f.unknown)
 }
 
-// CheckLeave returns an error if a request to leave names a member. Any other body is ignored.
+// CheckLeave returns an error if a request to leave names a member, or has too many fields to tell. Any other
+// body is ignored.
 func CheckLeave(body []byte, parameters []string) error {
 	names := slices.Clone(parameters)
 	if object, err := objectIn(body); err == nil {
+		if err := checkFieldCount(object); err != nil {
+			return err
+		}
 		for name := range members(object) {
 			names = append(names, name)
 		}
