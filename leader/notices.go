@@ -1,13 +1,17 @@
 package leader
 
 import (
-	"encoding/json"
 	"slices"
 	"sync"
+	"sync/atomic"
+
+	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
 // notices wakes the contenders of this member when the leader says that their leases are free.
 type notices struct {
+	dropped atomic.Uint64 // the malformed notices
+
 	mu        sync.Mutex
 	listeners map[string][]chan struct{} // by lease
 }
@@ -32,8 +36,11 @@ func (n *notices) listen(lease string) (free <-chan struct{}, stop func()) {
 }
 
 func (n *notices) deliver(notice []byte) {
-	var leases []string
-	_ = json.Unmarshal(notice, &leases) // a notice only saves time, so nothing depends on it
+	leases, err := wire.DecodeNotice(notice)
+	if err != nil { // a notice only saves time, so nothing depends on it
+		n.dropped.Add(1)
+		return
+	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, lease := range leases {

@@ -112,7 +112,7 @@ type Stats struct {
 	Voter     bool // it is a voter
 	Leader    bool // it is Raft's leader
 
-	// The other fields are zero on a member without a directory.
+	// The other fields are zero on a member without a directory, except that Dropped also counts its malformed notices.
 	Term    uint64 // Raft's term, which grows with each election
 	Leases  int    // the leases in this member's copy of the log
 	Syncs   uint64 // writes to the directory
@@ -130,6 +130,6 @@ func (g *Group) Stats() Stats {
 		Term:      report.Term,
 		Leases:    report.Leases,
 		Syncs:     report.Syncs,
-		Dropped:   report.Dropped,
+		Dropped:   report.Dropped + g.client.notices.dropped.Load(),
 	}
 }

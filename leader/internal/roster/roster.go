@@ -2,7 +2,6 @@
 package roster
 
 import (
-	"encoding/json"
 	"net/netip"
 	"sync"
 
@@ -86,8 +85,13 @@ func (r *Roster) Update(e selkie.Event) {
 func (r *Roster) put(m selkie.Member, previous Peer) {
 	var tag wire.Tag
 	value, ok := m.Tag(wire.TagKey)
+	if ok {
+		var err error
+		tag, err = wire.DecodeTag(value)
+		ok = err == nil
+	}
 	switch {
-	case ok && json.Unmarshal([]byte(value), &tag) == nil:
+	case ok:
 		r.peers[m.Addr()] = Peer{m, tag}
 	case previous.Member.ID == m.ID:
 		r.peers[m.Addr()] = Peer{m, previous.Tag}

@@ -2,7 +2,7 @@ package voter
 
 import (
 	"context"
-	"encoding/json"
+	"fmt"
 	"slices"
 	"time"
 
@@ -56,22 +56,31 @@ func (v *Voter) receiveBatches(ctx context.Context) {
 // receiveRequests waits while the voter is busy, which makes the node slow the senders down.
 func (v *Voter) receiveRequests(ctx context.Context) {
 	for m := range v.cfg.Node.Topic(wire.RequestTopic).Receive(ctx) {
-		var decoded []wire.Request
-		if err := json.Unmarshal(m.Payload, &decoded); err != nil || len(decoded) == 0 || len(decoded) > wire.MaxBatch {
+		requests, err := requestsIn(m)
+		if err != nil {
 			v.dropped.Add(1)
-			_ = m.Refuse("malformed requests")
+			_ = m.Refuse(fmt.Sprintf("malformed requests: %.200v", err))
 			continue
-		}
-		e := &envelope{message: m, replies: make([]wire.Reply, len(decoded)), missing: len(decoded)}
-		requests := make([]request, len(decoded))
-		for i, r := range decoded {
-			requests[i] = request{Request: r, envelope: e, position: i}
 		}
 		select {
 		case v.requests <- requests:
 		case <-ctx.Done():
 		}
 	}
+}
+
+// requestsIn returns the requests of a message, which share one envelope.
+func requestsIn(m selkie.Message) ([]request, error) {
+	decoded, err := wire.DecodeRequests(m.Payload)
+	if err != nil {
+		return nil, err
+	}
+	e := &envelope{message: m, replies: make([]wire.Reply, len(decoded)), missing: len(decoded)}
+	requests := make([]request, len(decoded))
+	for i, r := range decoded {
+		requests[i] = request{Request: r, envelope: e, position: i}
+	}
+	return requests, nil
 }
 
 // step passes a batch to Raft. A member without a group joins the first one that addresses it by its identity.

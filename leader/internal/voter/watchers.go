@@ -8,8 +8,7 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// maxWatchers limits the pairs of a lease and a member that waits for it.
-const maxWatchers = 16 * wire.MaxLeases
+const maxWatchers = wire.MaxWatchers
 
 // watchers remembers which members wait for which leases, so that they need not ask often. They get a notice and not the
 // lease itself: a contender may have died meanwhile, and counts the TTL from when it asks.

@@ -2,8 +2,6 @@ package wire
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 
 	"github.com/selkie-go/selkie"
 )
@@ -12,18 +10,12 @@ import (
 const MaxBatch = 256
 
 // Exchange sends requests to a member as one JSON array, and returns a reply for each.
-func Exchange(ctx context.Context, topic *selkie.Topic, to selkie.ID, requests []Request) (replies []Reply, err error) {
+func Exchange(ctx context.Context, topic *selkie.Topic, to selkie.ID, requests []Request) ([]Reply, error) {
 	payload, err := topic.Request(ctx, to, Encode(requests))
 	if err != nil {
 		return nil, err
 	}
-	if err := json.Unmarshal(payload, &replies); err != nil {
-		return nil, err
-	}
-	if len(replies) != len(requests) {
-		return nil, fmt.Errorf("%d requests got %d replies", len(requests), len(replies))
-	}
-	return replies, nil
+	return decodeReplies(payload, len(requests))
 }
 
 // Ask is Exchange for one request.
