@@ -1,7 +1,6 @@
 package store
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +13,9 @@ import (
 	bolterrors "go.etcd.io/bbolt/errors"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/selkie-go/selkie/leader/internal/raftwire"
+	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
 func (s *Store) open(dir string) error {
@@ -106,13 +108,13 @@ func (s *Store) loadState(state, log *bbolt.Bucket) error {
 		case err != nil:
 			return err
 		case string(key) == string(keyIdentity):
-			return json.Unmarshal(value, &s.identity)
+			return wire.Decode(value, &identityOutline{}, &s.identity)
 		case string(key) == string(keyHard):
 			return proto.Unmarshal(value, hard)
 		case string(key) == string(keySnapshot):
-			return proto.Unmarshal(value, snapshot)
+			snapshot, err = raftwire.DecodeSnapshot(value)
 		}
-		return nil
+		return err
 	})
 	if err != nil {
 		return err

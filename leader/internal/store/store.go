@@ -43,6 +43,12 @@ type Identity struct {
 	Replaces []wire.GroupID `json:"replaces,omitzero"`
 }
 
+type identityOutline struct {
+	Replaces wire.Length `json:"replaces"`
+}
+
+func (o identityOutline) Check() error { return o.Replaces.AtMost(wire.MaxReplaces, "replaced groups") }
+
 // A Disk lets the caller observe and disturb the writes.
 type Disk struct {
 	// BeforeWrite is called before each write, which fails with its error.

@@ -5,7 +5,6 @@
 package table
 
 import (
-	"encoding/json"
 	"iter"
 	"maps"
 	"slices"
@@ -73,7 +72,7 @@ func New(seats []wire.Seat) *Table {
 // Restore returns the table in a snapshot. Each lease gets a full TTL from now, because its age is unknown.
 func Restore(snapshot []byte, now time.Time) (*Table, error) {
 	var stored state
-	if err := json.Unmarshal(snapshot, &stored); err != nil {
+	if err := wire.Decode(snapshot, &stateOutline{}, &stored); err != nil {
 		return nil, err
 	}
 	t := New(stored.Seats)

@@ -13,6 +13,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/leader/internal/raftwire"
+	"github.com/selkie-go/selkie/leader/internal/table"
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
@@ -42,8 +44,11 @@ func decodeBatch(payload []byte) (batch, error) {
 	b := batch{group: wire.GroupID(binary.BigEndian.Uint64(payload))}
 	for rest := payload[8:]; len(rest) > 0; {
 		encoded, size := protowire.ConsumeBytes(rest)
-		m := &pb.Message{}
-		if size < 0 || proto.Unmarshal(encoded, m) != nil || !isExchanged(m) {
+		if size < 0 || len(payload)-len(rest) >= batchBytes {
+			return batch{}, errMalformed
+		}
+		m, err := raftwire.DecodeMessage(encoded)
+		if err != nil || !isExchanged(m) || !isReadable(m) {
 			return batch{}, errMalformed
 		}
 		b.messages, rest = append(b.messages, m), rest[size:]
@@ -62,6 +67,24 @@ func isExchanged(m *pb.Message) bool {
 		return m.GetFrom() != 0 && m.GetFrom() != m.GetTo()
 	}
 	return false
+}
+
+// isReadable reports whether the snapshot and the changes of the voters in a message can be decoded. Raft stores them
+// before the replica reads them, and by then a failure would stop the voter.
+func isReadable(m *pb.Message) bool {
+	for _, entry := range m.GetEntries() {
+		if entry.GetType() != pb.EntryConfChangeV2 {
+			continue
+		}
+		if _, err := raftwire.DecodeConfChange(entry.GetData()); err != nil {
+			return false
+		}
+	}
+	if m.GetType() != pb.MsgSnap {
+		return true
+	}
+	_, err := table.Restore(m.GetSnapshot().GetData(), time.Time{})
+	return err == nil
 }
 
 // An outbox sends Raft's messages in order, with one batch on its way to each member. The slower a path is, the more

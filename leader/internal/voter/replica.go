@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/leader/internal/raftwire"
 	"github.com/selkie-go/selkie/leader/internal/roster"
 	"github.com/selkie-go/selkie/leader/internal/store"
 	"github.com/selkie-go/selkie/leader/internal/table"
@@ -76,7 +77,7 @@ func newReplica(cfg Config, s *store.Store, out *outbox) (*replica, error) {
 		Applied:                   r.applied,
 		HeartbeatTick:             heartbeatTicks,
 		ElectionTick:              electionTicks,
-		MaxSizePerMsg:             batchBytes,
+		MaxSizePerMsg:             raftwire.MaxEntryBytes,
 		MaxInflightMsgs:           maxPending,
 		MaxInflightBytes:          4 * batchBytes,
 		MaxUncommittedEntriesSize: 16 * batchBytes,
@@ -225,8 +226,7 @@ func (r *replica) apply(entry *pb.Entry) error {
 	if entry.GetType() == pb.EntryConfChangeV2 {
 		return r.reconfigure(entry)
 	}
-	var command table.Command
-	if json.Unmarshal(entry.GetData(), &command) == nil { // the first entry of a term is empty
+	if command, err := table.DecodeCommand(entry.GetData()); err == nil { // the first entry of a term is empty
 		reply := r.table.Apply(command, r.applied, r.cfg.Now())
 		if r.leads() {
 			r.service.applied(command, reply)
@@ -239,8 +239,8 @@ func (r *replica) apply(entry *pb.Entry) error {
 }
 
 func (r *replica) reconfigure(entry *pb.Entry) error {
-	change := &pb.ConfChangeV2{}
-	if err := proto.Unmarshal(entry.GetData(), change); err != nil {
+	change, err := raftwire.DecodeConfChange(entry.GetData())
+	if err != nil {
 		return err
 	}
 	var added wire.Seat
