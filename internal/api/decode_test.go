@@ -16,7 +16,8 @@ var requests = map[string]reflect.Type{
 	"join": reflect.TypeFor[JoinRequest](), "tags": reflect.TypeFor[TagsRequest](), "send": reflect.TypeFor[SendRequest](),
 	"broadcast": reflect.TypeFor[BroadcastRequest](), "query": reflect.TypeFor[QueryRequest](), "ping": reflect.TypeFor[PingRequest](),
 	"forget": reflect.TypeFor[ForgetRequest](), "write": reflect.TypeFor[WriteRequest](), "use": reflect.TypeFor[KeyRequest](),
-	"add": reflect.TypeFor[NewKeyRequest](), "drain": reflect.TypeFor[DrainRequest](), "resume": reflect.TypeFor[ResumeRequest](),
+	"access": reflect.TypeFor[AccessRequest](),
+	"add":    reflect.TypeFor[NewKeyRequest](), "drain": reflect.TypeFor[DrainRequest](), "resume": reflect.TypeFor[ResumeRequest](),
 	"register": reflect.TypeFor[RegisterRequest](), "deregister": reflect.TypeFor[DeregisterRequest](),
 	"drain/service": reflect.TypeFor[DrainServiceRequest](), "resume/service": reflect.TypeFor[ResumeServiceRequest](),
 	"found": reflect.TypeFor[FoundRequest](), "acquire": reflect.TypeFor[AcquireRequest](), "release": reflect.TypeFor[ReleaseRequest](),
@@ -104,6 +105,7 @@ func TestRequestThatIsNotClearIsRefusedWithItsField(t *testing.T) {
 
 // clearRequests have a route, a body, and a part of the result.
 var clearRequests = [][3]string{
+	{"access", `{"Refuses_Key":" none ","refuses_certificate":"PEM","members":3}`, `{"refuses_key":"none","refuses_certificate":"PEM","members":3}`},
 	// The commands of release 0.2 send these.
 	{"write", `{"key":"a"}`, `{"key":"a"}`},
 	{"write", `{"key":"","value":"MQ=="}`, `{"key":"","value":"MQ=="}`},

@@ -52,3 +52,11 @@ func (n Node) answerAccess(chain []byte) ([]byte, error) {
 	}
 	return json.Marshal(answer)
 }
+
+// maxListed bounds each list of an answer, because comparing members takes time in the square of their lengths.
+const maxListed = 1024
+
+// IsPlausible reports whether an answer says how its member admits others, and is small enough to be compared.
+func (a Access) IsPlausible() bool {
+	return (len(a.Keys) > 0 || a.IsTLS) && max(len(a.Keys), len(a.Trust.CAs), len(a.Trust.Lists)) <= maxListed
+}

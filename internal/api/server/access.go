@@ -139,7 +139,7 @@ func (s *Server) askMemberForAccess(ctx context.Context, m selkie.Member, questi
 	if err == nil {
 		err = json.Unmarshal(text, &answer)
 	}
-	if err != nil || len(answer.Keys) == 0 && !answer.IsTLS {
+	if err != nil || !answer.IsPlausible() {
 		return inspect.Access{}, access.Silent
 	}
 	return answer, ""
