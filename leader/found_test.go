@@ -282,7 +282,9 @@ func TestStartChecksItsSettings(t *testing.T) {
 		_, err = Start(node, Config{})
 		assert.WantError(t, "a closed node", err, selkie.ErrClosed)
 
-		_, err = Start(nodetest.Start(t, mem.NewNetwork(), "10.0.0.1:1", func(c *selkie.Config) { c.Wire = selkie.WireFoca }), Config{})
-		assert.WantError(t, "foca's format", err, errors.ErrUnsupported)
+		for _, format := range []selkie.Wire{selkie.WireFoca, selkie.WireFocaPostcard} {
+			_, err = Start(nodetest.Start(t, mem.NewNetwork(), "10.0.0.1:1", func(c *selkie.Config) { c.Wire = format }), Config{})
+			assert.WantError(t, "the format "+format.String(), err, errors.ErrUnsupported)
+		}
 	}, func(c *selkie.Config) { c.Name = "a" })
 }

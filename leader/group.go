@@ -56,7 +56,7 @@ func start(node *selkie.Node, cfg Config, m machine) (*Group, error) {
 	if err := cfg.check(node.Self().Name()); err != nil {
 		return nil, invalid(err)
 	}
-	if node.Wire() == selkie.WireFoca {
+	if node.Wire().Foreign() {
 		return nil, fmt.Errorf("leader: foca's wire format has no topics or tags: %w", errors.ErrUnsupported)
 	}
 	if err := node.Ready(); errors.Is(err, selkie.ErrClosed) {
