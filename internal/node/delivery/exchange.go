@@ -73,15 +73,12 @@ func (d *Service) exchange(ctx context.Context, kind link.Kind, topic string, to
 		streamTime: firstStreamTime, answers: make(chan peer.Reply, 3),
 	}
 	x.deadline, _ = ctx.Deadline()
-	if err := x.checkTopics(ctx); err != nil {
+	err = x.chooseKind(ctx)
+	if err != nil {
 		return nil, err
 	}
-	if kind == link.KindQuestion && (topic != "" || x.takesDeadlines(ctx)) {
-		x.kind = link.KindTimed
+	if x.kind == link.KindTimed {
 		defer x.end()
-	}
-	if kind == link.KindQuestion && ctx.Err() != nil { // without its deadline the member would serve it
-		return nil, x.noAnswer(ctx)
 	}
 	x.isAcknowledged = kind == link.KindPayload || d.cfg.Features.Has(to, feature.Acknowledgements)
 	x.number = d.requests.Expect(to, x.answers)
@@ -94,38 +91,40 @@ func (d *Service) exchange(ctx context.Context, kind link.Kind, topic string, to
 	return answer, err
 }
 
-// theirs returns the features of the member, after asking it if need be.
-func (x *exchange) theirs(ctx context.Context) (feature.Set, error) {
-	theirs, err := x.cfg.Features.Of(ctx, x.to)
-	if err != nil {
-		_ = x.env.Do(func() { x.isOurs = x.to == x.core.Self().ID }) // send reports a closed node
+// chooseKind makes a question a timed one, unless the member is too old for that. It returns an error if the member
+// cannot have the topic, or does not say in time what it can do: without its deadline, it would serve a question late.
+func (x *exchange) chooseKind(ctx context.Context) error {
+	if x.kind == link.KindPayload && x.topic == "" {
+		return nil // every release takes that
 	}
-	if x.isOurs {
-		return feature.Ours, nil
-	}
-	return theirs, err
-}
-
-// takesDeadlines reports whether the member is known to take timed questions.
-func (x *exchange) takesDeadlines(ctx context.Context) bool {
-	theirs, _ := x.theirs(ctx)
-	return theirs.Has(feature.Deadlines)
-}
-
-// checkTopics returns an error if the message has a topic, and the member cannot have any.
-func (x *exchange) checkTopics(ctx context.Context) error {
-	for x.topic != "" {
-		switch theirs, err := x.theirs(ctx); {
-		case errors.Is(err, errAgain):
-		case err != nil && ctx.Err() != nil:
-			return x.noAnswer(ctx)
-		case err == nil && !theirs.Has(feature.Topics):
-			return fmt.Errorf("%w: %v is of an older version", ErrNoTopic, x.to.Addr())
-		default:
-			return err
-		}
+	theirs, err := x.awaitFeatures(ctx)
+	switch {
+	case ctx.Err() != nil:
+		return x.noAnswer(ctx)
+	case err != nil:
+		return err
+	case x.topic != "" && !theirs.Has(feature.Topics):
+		return fmt.Errorf("%w: %v is of an older version", ErrNoTopic, x.to.Addr())
+	case x.kind == link.KindQuestion && theirs.Has(feature.Deadlines):
+		x.kind = link.KindTimed
 	}
 	return nil
+}
+
+// awaitFeatures returns the features of the member. If they are unknown, it asks for them until the context ends.
+func (x *exchange) awaitFeatures(ctx context.Context) (feature.Set, error) {
+	for {
+		theirs, err := x.cfg.Features.Of(ctx, x.to)
+		if err != nil {
+			_ = x.env.Do(func() { x.isOurs = x.to == x.core.Self().ID }) // err also says if the node is closed
+		}
+		if x.isOurs {
+			return feature.Ours, nil
+		}
+		if !errors.Is(err, errAgain) {
+			return theirs, err
+		}
+	}
 }
 
 // end tells the member that we no longer wait.

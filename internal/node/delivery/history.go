@@ -40,6 +40,7 @@ type pastMessage struct {
 	heard   swim.Instant
 	place   *list.Element
 	request *Request // while it waits
+	isTimed bool     // the caller sends a receipt when it has the answer
 
 	downloads atomic.Int32 // running ones
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/inspect"
-	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
@@ -177,13 +176,11 @@ func (d *Service) accept(kind link.Kind, from swim.ID, number uint64, rest []byt
 			return nil, nil
 		}
 	}
-	if result == outcomeAnswered && by.room == anyRoom && !d.sendsReceipts(from) {
+	if result == outcomeAnswered && by.room == anyRoom && !d.history.past[id].isTimed {
 		d.history.release(id)
 	}
 	return appendOutcome(number, result, answer, by.room), nil
 }
-
-func (d *Service) sendsReceipts(id swim.ID) bool { return d.cfg.Features.Has(id, feature.Deadlines) }
 
 // take queues a new message or request for the owner.
 func (d *Service) take(l userMessage, from swim.ID, number uint64, by path) outcome {
@@ -214,8 +211,10 @@ func (d *Service) take(l userMessage, from swim.ID, number uint64, by path) outc
 	} else if refused := waiting.add(m); refused != outcomeTaken {
 		return refused
 	}
-	d.history.add(messageNumber{from.Addr(), number}, result, nil)
-	d.history.past[messageNumber{from.Addr(), number}].request = m.Request
+	id := messageNumber{from.Addr(), number}
+	d.history.add(id, result, nil)
+	past := d.history.past[id]
+	past.request, past.isTimed = m.Request, l.kind == link.KindTimed
 	return result
 }
 
