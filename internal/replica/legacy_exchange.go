@@ -9,29 +9,6 @@ import (
 	"github.com/selkie-go/selkie/internal/sketch"
 )
 
-// The kinds of items, which their first byte says:
-//
-//	entry, change  see [Entry]; an entry is for one member that lacks it, a change for all
-//	sketch         since u64 | bits u8 | first u16 | key 2 u64 | cells: of the sums that begin with these bits
-//	want           sum u64 …: asks for these entries, or for all if there is no sum
-//	large          a want: its entries are larger than an item may be, and have to be asked for otherwise
-//	metadata       and the want for it, see [Metadata]
-const (
-	itemEntry byte = iota + 16
-	itemChange
-	itemSketch
-	itemWant
-	itemLarge
-	itemMetadata
-	itemWantMetadata
-)
-
-// IsItem reports whether bytes can be an item of a store. The first byte of an item is from 16 to 31.
-func IsItem(b []byte) bool { return len(b) > 0 && b[0]>>4 == 1 }
-
-// IsEntry reports whether an item is an entry of a map or of the metadata, which asks for nothing.
-func IsEntry(b []byte) bool { return len(b) > 0 && (b[0] == itemEntry || b[0] == itemMetadata) }
-
 const (
 	sketchHead = 1 + 8 + 1 + 2 + 16
 	firstCells = 32
@@ -39,23 +16,12 @@ const (
 	// maxAnswer is how many items of the largest size an item is answered with. The next exchange finds
 	// what is left.
 	maxAnswer = 8
-	// A store that has not changed for settled waits for no gossip. If some store always changes, an
-	// exchange begins after unsettled.
-	settled   = time.Second
-	unsettled = 4 * time.Second
-	// maxVain is how often in a row an exchange that brought us nothing doubles the time to the next.
-	maxVain = 5
 	// sketchRate is how many entries are put into sketches in a second.
 	sketchRate = 1_000_000
 )
 
-// exchange is the state of the comparison with other stores.
+// exchange is the state of the gossip and the sketches for members of release 0.2.
 type exchange struct {
-	changed time.Time // when an entry last changed
-	equal   time.Time // when another store last had the same digest
-	began   time.Time // the last exchange that we began
-	vain    int       // how many of them in a row brought us nothing
-
 	received  uint64              // changes by gossip
 	gossiped  map[uint64]struct{} // the sums of the latest ones
 	latestOwn uint64              // the highest time of a stamp of ours
@@ -63,63 +29,6 @@ type exchange struct {
 	work   rate
 	sketch sketch.Sketch
 	peeler sketch.Peeler
-}
-
-// isSettled is the bit of a digest that says that the entries have not changed lately.
-const isSettled = 1
-
-// IsSettled reports whether a digest says that its entries have not changed lately.
-func IsSettled(digest uint64) bool { return digest&isSettled != 0 }
-
-// A Summary is enough of a store to compute its digest later.
-type Summary struct {
-	digest  uint64
-	changed time.Time
-}
-
-// Summary returns the summary of this moment.
-func (s *Store) Summary() Summary {
-	if s.index.count == 0 {
-		return Summary{}
-	}
-	return Summary{max(1, s.index.sum>>17) << 1, s.exchange.changed}
-}
-
-// Digest sums up the entries in 48 bits. It is 0 if there is none.
-func (s Summary) Digest(now time.Time) uint64 {
-	if s.digest != 0 && now.Sub(s.changed).Abs() >= settled {
-		return s.digest | isSettled
-	}
-	return s.digest
-}
-
-// Matches reports whether a digest is of the same entries.
-func (s Summary) Matches(digest uint64) bool { return s.digest == digest&^isSettled }
-
-// Digest is that of the [Summary].
-func (s *Store) Digest(now time.Time) uint64 { return s.Summary().Digest(now) }
-
-// Differs is given the digest of another member, and reports whether it is time to look for the
-// difference.
-func (s *Store) Differs(now time.Time, theirs uint64) bool {
-	x, ours := &s.exchange, s.Digest(now)
-	s.noteMeeting(now)
-	if ours>>1 == theirs>>1 {
-		x.equal, x.vain = now, 0
-		return false
-	}
-	wait := unsettled
-	if ours == 0 || ours&theirs&isSettled != 0 {
-		wait = 0
-	}
-	if theirs == 0 { // it will ask us
-		return false
-	}
-	if now.Sub(x.equal).Abs() < wait || now.Sub(x.began).Abs() < settled<<x.vain {
-		return false
-	}
-	x.began, x.vain = now, min(x.vain+1, maxVain)
-	return true
 }
 
 // Compare returns the item of [Store.Begin] if a digest differs, see [Store.Differs].
@@ -195,7 +104,7 @@ func (s *Store) Exchange(now time.Time, item []byte, room int) (answers [][]byte
 	isValue := e.Value != nil
 	changed, err := s.takeOlder(now, e)
 	if changed {
-		s.exchange.vain = 0
+		s.comparison.vain = 0
 	}
 	if ours := s.Get(e.Map, e.Key); isValue && ours != nil && ours.isExpired() { // no sketch has it
 		answers = list(ours.Append(nil))

@@ -119,7 +119,7 @@ func (r *Repair) finish(now time.Time) {
 		s.SaveHistory(now)
 	}
 	if r.Disputed == nil {
-		s.exchange.vain = min(s.exchange.vain, 1)
+		s.comparison.vain = min(s.comparison.vain, 1)
 	}
 }
 

@@ -44,16 +44,17 @@ type Store struct {
 	// Stats counts what went wrong.
 	Stats Stats
 
-	entries  map[string]map[string]*Entry // by map and key
-	tree     tree                         // all entries
-	index    index                        // those that have not expired
-	clock    uint64                       // the latest time of a stamp
-	unmerged map[string]unmergedMap       // by name
-	accounts accounts
-	writes   uint64 // ours
-	pace     rate   // of our writes
-	past     past
-	exchange exchange
+	entries    map[string]map[string]*Entry // by map and key
+	tree       tree                         // all entries
+	index      index                        // those that have not expired
+	clock      uint64                       // the latest time of a stamp
+	unmerged   map[string]unmergedMap       // by name
+	accounts   accounts
+	writes     uint64 // ours
+	pace       rate   // of our writes
+	past       past
+	exchange   exchange
+	comparison comparison
 }
 
 // Stats counts the received entries that a store could not use.
@@ -197,7 +198,7 @@ func (s *Store) take(now time.Time, e *Entry) (changed bool, err error) {
 // put makes an entry the one of its key, and reports that.
 func (s *Store) put(now time.Time, e *Entry) {
 	s.insert(now, e)
-	s.exchange.changed = now
+	s.comparison.changed = now
 	s.save(now, e)
 	if s.Changed != nil {
 		s.Changed(e)

@@ -167,7 +167,7 @@ func (m *Maps) RefusedByOthers() uint64 { return m.refused.Load() }
 
 // Write writes to the store as [replica.Store.Write] does, and sends the entry to all members.
 func (m *Maps) Write(name, k string, value []byte) (err error) {
-	hasOlder := m.older.anyActive(m.cluster.Members())
+	hasOlder := m.older.anyActive(m.cluster.Members)
 	m.With(func(s *replica.Store) {
 		if err = m.cluster.Refusal(); err != nil { // with the store, so that a handover misses no write
 			return

@@ -39,8 +39,19 @@ func (t *memberTable[V]) has(id swim.ID) bool {
 	return isKnown
 }
 
-// anyActive reports whether the table has an active member, and drops the others that it comes across.
-func (t *memberTable[V]) anyActive(members Members) bool {
+func (t *memberTable[V]) isEmpty() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.known) == 0
+}
+
+// anyActive reports whether the table has an active member, and drops the others that it comes across. It gets
+// the members only if the table is not empty, because that may wait for the loop.
+func (t *memberTable[V]) anyActive(getMembers func() Members) bool {
+	if t.isEmpty() {
+		return false
+	}
+	members := getMembers()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id := range t.known {
