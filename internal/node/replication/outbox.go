@@ -11,8 +11,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// An outbox sends a sequence of items to every active member, to each at its own pace. Items are numbered
-// from 1. It has goroutines only while it has items.
+// An outbox sends a sequence of items to every active member, to each at its own pace. Items are numbered from 1, and
+// a watermark is the number of the last item of which something holds. The outbox has goroutines only while it has
+// items. docs/internals/replication.md has its rules, and check verifies what the comments here state.
 type outbox[T any] struct {
 	cluster Cluster
 	period  time.Duration // of the protocol
@@ -28,49 +29,51 @@ type outbox[T any] struct {
 	// mayRewind says that a parcel suits members that started after its items were added.
 	mayRewind bool
 
-	work     loop.Notifier // there are new items, or a member is free for them
-	urgent   loop.Notifier // somebody waits for them to arrive
-	progress loop.Notifier // a member has taken some
+	work     loop.Notifier // notifies when there are new items, or a member is free for them
+	urgent   loop.Notifier // notifies when somebody begins to wait for them to arrive
+	progress loop.Notifier // notifies when a member has taken some
 
-	mu        sync.Mutex
-	items     []item[T] // never changed, so batches share them
-	bytes     uint64    // the size of all items that were ever added
-	dropped   uint64    // the number before the first item
-	droppedAt time.Time // when that item was added
-	cursors   map[swim.Addr]*cursor
-	slowest   uint64  // all active members have taken the items up to this one
-	awaited   uint64  // the same of those that answer
-	safe      uint64  // the items up to this one are at another member
-	hurried   uint64  // somebody waits for the items up to this one
-	abandoned uint64  // how many items were dropped while an active member lacked them
-	leader    *cursor // its running batch is the first copy of some items; nil if there is none
-	relayed   relayed
+	mu sync.Mutex
+	// items has the items after dropped. They never change, so batches share them.
+	items []item[T]
+	// bytes is the size of all items that were ever added.
+	bytes uint64
+	// cursors has the progress of each known member, whether or not it is active.
+	cursors map[swim.Addr]*cursor
+	// relayed is the progress of the relays in a large cluster.
+	relayed relayed
+	// isRunning says that a goroutine makes rounds. That is so whenever there are items.
 	isRunning bool
+
+	// None of the following watermarks exceeds the last item.
+
+	// dropped is the watermark of the items that the outbox no longer has, and droppedAt is when the last of them was
+	// added. It never decreases.
+	dropped   uint64
+	droppedAt time.Time
+	// slowest is the watermark of the items that all active members have taken, as of the latest round. It decreases
+	// when a member that lacks items becomes active.
+	slowest uint64
+	// awaited is like slowest, but leaves out the members that have been silent for too long. Only items up to it may be
+	// dropped. Until the node has joined, it does not exceed safe.
+	awaited uint64
+	// safe is the watermark of the items that another member keeps, so that they would survive our crash. It never
+	// decreases.
+	safe uint64
+	// hurried is the watermark of the items for which somebody waits. They are urgent while it exceeds safe.
+	hurried uint64
+
+	// abandoned counts the items that were dropped while an active member lacked them.
+	abandoned uint64
+	// pioneer is the member whose running batch is the first copy of some items, and which therefore has priority on a
+	// slow link. It is nil if there is none.
+	pioneer *cursor
 }
 
 type item[T any] struct {
 	value  T
 	added  time.Time
 	offset uint64 // the size of all earlier items
-}
-
-// A cursor is how far the member at an address has come. The next process there goes on from it.
-type cursor struct {
-	member swim.Member[swim.ID]
-	from   uint64    // this identity keeps the items after this one,
-	taken  uint64    // up to this one
-	silent time.Time // since when it has not answered; zero if it does
-	// sending has the goroutines that send to the member. It is nil if there is none.
-	sending *sending
-
-	unrelayed uint64 // the items up to this one went to the relays before we knew the member
-	isOlder   bool   // the relays do not serve it
-}
-
-func (c *cursor) noteSilence() {
-	if c.silent.IsZero() {
-		c.silent = time.Now()
-	}
 }
 
 // A batch is all the items that a member lacks.
@@ -154,7 +157,8 @@ func (o *outbox[T]) remind() {
 }
 
 func (o *outbox[T]) wake() {
-	if o.work.Notify(); !o.isRunning {
+	o.work.Notify()
+	if !o.isRunning {
 		o.isRunning = true
 		o.cluster.Go(o.run)
 	}
@@ -199,7 +203,8 @@ func (o *outbox[T]) round(members Members, view *tree.View) (pause time.Duration
 	defer o.mu.Unlock()
 	isIdle := view != nil && view == o.relayed.view && min(o.slowest, o.awaited) == o.last()
 	o.useView(view)
-	if o.collect(); !isIdle {
+	o.collect()
+	if !isIdle {
 		o.follow(members)
 	}
 	for len(o.items) > 0 && o.awaited > o.dropped && time.Since(o.items[0].added) > o.keep {
@@ -264,21 +269,16 @@ func (o *outbox[T]) follow(members Members) {
 	}
 	for at, m := range members {
 		c := o.cursors[at]
-		switch {
-		case c == nil:
-			c = &cursor{from: o.dropped, taken: o.dropped, unrelayed: o.relayed.sent}
+		if c == nil {
+			c = newCursor(o.dropped, o.relayed.sent)
 			o.cursors[at] = c
-		case c.member.State == swim.Left: // it has missed nothing
-			c.taken = max(c.taken, o.dropped)
-			fallthrough
-		case c.member.ID != m.ID || !c.member.Active():
-			c.from, c.silent, c.unrelayed, c.isOlder = c.taken, time.Time{}, o.relayed.sent, false
 		}
-		if c.member = m; !m.Active() {
+		c.observe(m, o.dropped, o.relayed.sent)
+		if !m.Active() {
 			continue
 		}
 		o.slowest = min(o.slowest, c.taken)
-		if c.silent.IsZero() || time.Since(c.silent) < silenceTimeout(o.period) {
+		if c.isAwaited(silenceTimeout(o.period)) {
 			o.awaited = min(o.awaited, c.taken)
 		}
 	}
@@ -299,7 +299,7 @@ func (o *outbox[T]) isBehind(id swim.ID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	c := o.cursors[id.Addr()]
-	return c != nil && c.member.ID == id && c.sending != nil && c.silent.IsZero() && o.dropped <= c.taken && c.taken < o.last() &&
+	return c != nil && c.member.ID == id && c.sending != nil && !c.isSilent() && o.dropped <= c.taken && c.taken < o.last() &&
 		time.Since(o.items[c.taken-o.dropped].added) > 2*o.cluster.RetryAfter(id)
 }
 

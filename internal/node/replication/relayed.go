@@ -2,7 +2,6 @@ package replication
 
 import (
 	"slices"
-	"time"
 
 	"github.com/selkie-go/selkie/internal/node/replication/tree"
 	"github.com/selkie-go/selkie/swim"
@@ -11,7 +10,8 @@ import (
 // This file lets an outbox hand its items to the relays of a large cluster. It then sends directly only to the members
 // that these have not confirmed.
 
-// relayed is how far the relays have got with the items of an outbox. The mutex of the outbox guards it.
+// relayed is how far the relays have got with the items of an outbox. The mutex of the outbox guards it. Its
+// watermarks do not exceed the last item, and judged <= sent.
 type relayed struct {
 	view    *tree.View // of the latest round; nil if the cluster was small
 	sent    uint64     // the items up to this one are not to be handed to the relays
@@ -82,7 +82,7 @@ func (o *outbox[T]) collect() {
 		r.parcels, r.judged, r.bytes = slices.Delete(r.parcels, 0, 1), p.last, r.bytes-p.size
 		for _, c := range o.cursors {
 			if p.after <= c.taken && c.taken < p.last && c.member.Active() && p.HasReached(c.member.ID) {
-				c.taken, c.silent = p.last, time.Time{}
+				c.confirm(p.last)
 				o.noteKept(c, p.isPartial)
 			}
 		}
@@ -128,7 +128,7 @@ func (o *outbox[T]) rewind() {
 
 // isDirect reports whether a member that lacks items is to get them from us.
 func (o *outbox[T]) isDirect(c *cursor) bool {
-	if o.relayed.view == nil || c.isOlder {
+	if o.relayed.view == nil || c.cannotRelay {
 		return true
 	}
 	return c.taken < max(o.relayed.judged, c.unrelayed, o.dropped)
@@ -137,7 +137,7 @@ func (o *outbox[T]) isDirect(c *cursor) bool {
 // mustRefuteFirst reports whether a member is a suspect in a large cluster. It counts as silent without being called, or
 // all writers would call each member that dies.
 func (o *outbox[T]) mustRefuteFirst(c *cursor) bool {
-	return o.relayed.view != nil && !c.isOlder && c.member.State == swim.Suspect
+	return o.relayed.view != nil && !c.cannotRelay && c.member.State == swim.Suspect
 }
 
 // sendFirstCopies sends directly to some members nearby while somebody waits for the items to be safe.
@@ -148,7 +148,7 @@ func (o *outbox[T]) sendFirstCopies() {
 	var chosen []*cursor
 	for id := range o.relayed.view.Nearby() {
 		c := o.cursors[id.Addr()]
-		if c == nil || slices.Contains(chosen, c) || !c.member.Active() || !c.silent.IsZero() {
+		if c == nil || slices.Contains(chosen, c) || !c.member.Active() || c.isSilent() {
 			continue
 		}
 		if c.taken < o.hurried && c.sending == nil {

@@ -31,7 +31,7 @@ func (o *outbox[T]) start(c *cursor) {
 // more work. The mutex is held.
 func (o *outbox[T]) maySendAhead(c *cursor) bool {
 	isForRelays := o.relayed.view != nil && o.relayed.judged < o.last()
-	if isForRelays || !o.isSmallAfter(c.sending.goal) || c.taken < o.dropped || !c.silent.IsZero() {
+	if isForRelays || !o.isSmallAfter(c.sending.goal) || c.taken < o.dropped || c.isSilent() {
 		return false
 	}
 	return time.Since(o.items[c.taken-o.dropped].added) < o.cluster.RetryAfter(c.member.ID)
@@ -102,10 +102,10 @@ func (o *outbox[T]) stop(c *cursor, done chan struct{}) {
 	}
 }
 
-// resign lets another cursor become the leader, if this one is. The mutex is held.
+// resign lets another cursor become the pioneer, if this one is. The mutex is held.
 func (o *outbox[T]) resign(c *cursor) {
-	if o.leader == c {
-		o.leader = nil
+	if o.pioneer == c {
+		o.pioneer = nil
 	}
 }
 
@@ -114,10 +114,10 @@ func (o *outbox[T]) batchFor(c *cursor) batch[T] {
 	defer o.mu.Unlock()
 	after := max(c.taken, o.dropped)
 	size := min(max(min(bytesInRound/(1+len(o.cursors)), o.cluster.Window()), minBatch), replica.BatchSize)
-	if (o.leader == nil || o.leader.taken < o.safe) && c.taken >= o.safe && c.taken < o.last() && c.silent.IsZero() {
-		o.leader = c
+	if (o.pioneer == nil || o.pioneer.taken < o.safe) && c.taken >= o.safe && c.taken < o.last() && !c.isSilent() {
+		o.pioneer = c
 	}
-	return batch[T]{o.items[after-o.dropped:], after, after - c.taken, o.droppedAt, size, o.leader == c, false}
+	return batch[T]{o.items[after-o.dropped:], after, after - c.taken, o.droppedAt, size, o.pioneer == c, false}
 }
 
 // note moves a cursor by the result of a batch.
@@ -132,7 +132,8 @@ func (o *outbox[T]) note(c *cursor, to swim.ID, b batch[T], r receipt, err error
 	if b.isAhead && c.taken < b.after {
 		return // The earlier items were given up, so this batch confirms nothing.
 	}
-	c.taken, c.silent, c.isOlder = max(c.taken, b.after+uint64(r.taken)), time.Time{}, o.cluster.CannotRelay(c.member.ID)
+	c.confirm(b.after + uint64(r.taken))
+	c.cannotRelay = o.cluster.CannotRelay(c.member.ID)
 	switch {
 	case r.unsafe || c.member.ID != to:
 		c.from = c.taken

@@ -1,0 +1,72 @@
+package replication
+
+import (
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A cursor is the progress of the member at one address through the items of an outbox. When the member restarts, the
+// new process continues where the old one stopped. The mutex of the outbox guards it.
+//
+// Its numbers are those of items, and 0 <= from <= taken <= the last item.
+type cursor struct {
+	// member is the record that the outbox saw in its latest round.
+	member swim.Member[swim.ID]
+
+	// taken is the last item that need not be sent to this address again. It never decreases. It is less than the
+	// number before the outbox's first item if the member has missed items that were dropped.
+	taken uint64
+	// from is the item after which the present process is known to keep everything up to taken. Earlier items went to
+	// a former process, were dropped before they arrived, or were taken by a member that may not keep them.
+	from uint64
+	// unrelayed is the last item that the relays were given before we knew the member. They do not bring it those.
+	unrelayed uint64
+
+	// silentSince is when the member began to leave calls unanswered. It is zero while the member answers.
+	silentSince time.Time
+	// cannotRelay says that the member is of a release that the relays do not serve.
+	cannotRelay bool
+	// sending has the goroutines that send to the member. It is nil if there is none.
+	sending *sending
+}
+
+// newCursor returns the cursor of a member that is to get the items after start. The relays already have those up to
+// relayed.
+func newCursor(start, relayed uint64) *cursor {
+	return &cursor{from: start, taken: start, unrelayed: relayed}
+}
+
+// observe updates the record of the member. A member that is back after an interruption starts afresh. If it had left,
+// it has not missed the items that were dropped since, because they were not meant for it.
+func (c *cursor) observe(m swim.Member[swim.ID], dropped, relayed uint64) {
+	if c.member.State == swim.Left {
+		c.taken = max(c.taken, dropped)
+	}
+	if c.member.ID != m.ID || !c.member.Active() {
+		c.from, c.unrelayed = c.taken, relayed
+		c.silentSince, c.cannotRelay = time.Time{}, false
+	}
+	c.member = m
+}
+
+// confirm notes that the member has answered for the items up to a number.
+func (c *cursor) confirm(last uint64) {
+	c.taken = max(c.taken, last)
+	c.silentSince = time.Time{}
+}
+
+// noteSilence notes that the member has not answered a call.
+func (c *cursor) noteSilence() {
+	if !c.isSilent() {
+		c.silentSince = time.Now()
+	}
+}
+
+func (c *cursor) isSilent() bool { return !c.silentSince.IsZero() }
+
+// isAwaited reports whether the outbox keeps items for the member, which it does until that has been silent for a
+// timeout.
+func (c *cursor) isAwaited(timeout time.Duration) bool {
+	return !c.isSilent() || time.Since(c.silentSince) < timeout
+}
