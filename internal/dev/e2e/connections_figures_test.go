@@ -86,7 +86,7 @@ func (c *tlsCrowd) join(t *testing.T, size int) {
 		}()
 		c.nodes = append(c.nodes, nodetest.Receive(n, nodetest.Echo))
 	}
-	nodetest.Settle(c.nodes, func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Alive) == size && n.Ready() == nil })
+	nodetest.Settle(t, c.nodes, func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Alive) == size && n.Ready() == nil })
 }
 
 // write lets each member write 100 bytes every five seconds, and checks that the last writes arrive everywhere.

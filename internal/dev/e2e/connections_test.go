@@ -181,7 +181,7 @@ func TestAccessEndsWithTheCertificateAndReturnsWithTheNext(t *testing.T) {
 		assert.Equal(t, "datagrams that it has received", nodes[2].Stats().PacketsReceived, before)
 
 		ca.Issue(certtest.Member()).Write(dir, ca)
-		nodetest.Settle(nodes, func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Alive) == 3 && len(n.Problems()) == 0 })
+		nodetest.Settle(t, nodes, func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Alive) == 3 && len(n.Problems()) == 0 })
 		for _, n := range nodes {
 			nodetest.WantStates(t, n, selkie.Alive, 3)
 			assert.Equal(t, "problems", n.Problems(), nil)

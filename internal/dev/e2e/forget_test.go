@@ -22,7 +22,7 @@ func TestForgottenMemberIsNotListedUntilItReturns(t *testing.T) {
 			}
 		}
 		nodes[3].Close()
-		nodetest.Settle(nodes[:3], func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Down) == 1 })
+		nodetest.Settle(t, nodes[:3], func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Down) == 1 })
 		r := nodetest.Record(t, n)
 		if err := n.Forget(gone); err != nil {
 			t.Fatal(err)
@@ -35,7 +35,7 @@ func TestForgottenMemberIsNotListedUntilItReturns(t *testing.T) {
 		nodetest.WantStates(t, nodes[1], selkie.Down, 1)
 
 		back := nodetest.Start(t, network, parttest.Addr(3), nodetest.Seeds(parttest.Addr(1)))
-		nodetest.Settle(nodes[:3], func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Alive) == 4 })
+		nodetest.Settle(t, nodes[:3], func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Alive) == 4 })
 		nodetest.WantState(t, n, parttest.Addr(3), selkie.Alive)
 		back.Close()
 		time.Sleep(3 * viewRefresh)

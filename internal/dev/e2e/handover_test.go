@@ -295,7 +295,7 @@ func TestJoinerThatIsCutOffBeforeItHasTheMapsIsNotReady(t *testing.T) {
 		assert.WantError(t, "Sync", n.Sync(ctx), selkie.ErrUnconfirmed)
 		assert.Equal(t, "ready", n.Ready() == nil, false)
 		cutWhere(network, nil)
-		nodetest.Settle([]*selkie.Node{n}, func(n *selkie.Node) bool { return n.Ready() == nil })
+		nodetest.Settle(t, []*selkie.Node{n}, func(n *selkie.Node) bool { return n.Ready() == nil })
 		assert.Equal(t, "entries", n.Stats().MapEntries, 2)
 	})
 }

@@ -267,7 +267,7 @@ func TestSnapshotsFollowAMassJoin(t *testing.T) {
 			nodes = append(nodes, nodetest.Start(t, network, parttest.Addr(i), nodetest.Seeds(parttest.Addr(0))))
 			seen = append(seen, recordSnapshots(nodes[i].WatchOwners(t.Context())))
 		}
-		nodetest.Settle(nodes, func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Alive) == size && n.Ready() == nil })
+		nodetest.Settle(t, nodes, func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Alive) == size && n.Ready() == nil })
 		for _, s := range seen {
 			wantSameOwners(t, "after the join", s.latest(), nodes[0].Owners)
 			if count := s.countNew(); count > size {

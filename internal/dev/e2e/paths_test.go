@@ -241,7 +241,7 @@ func TestLossRestartsAndDeathsAreNoBrokenPaths(t *testing.T) {
 				other := nodes[(i+1)%size]
 				stayWell(t, time.Duration(round)*time.Second, other)
 				nodes[i] = nodetest.Start(t, network, parttest.Addr(i), nodetest.Seeds(parttest.Addr((i+1)%size)))
-				nodetest.Settle(nodes, isReady)
+				nodetest.Settle(t, nodes, isReady)
 				stayWell(t, 5*time.Second, nodes...)
 			}
 			for _, n := range nodes[1:] {
@@ -350,7 +350,7 @@ func TestAWrongKeyGetsNoAdviceAboutClusterNames(t *testing.T) {
 		network := mem.NewNetwork()
 		seed := nodetest.Start(t, network, parttest.Addr(0), nodetest.WithKeys(selkie.NewKey()))
 		n := nodetest.Start(t, network, parttest.Addr(1), nodetest.WithKeys(selkie.NewKey()), nodetest.Seeds(parttest.Addr(0)))
-		nodetest.Settle([]*selkie.Node{seed, n}, func(n *selkie.Node) bool { return len(n.Problems()) > 0 })
+		nodetest.Settle(t, []*selkie.Node{seed, n}, func(n *selkie.Node) bool { return len(n.Problems()) > 0 })
 		if got := nodetest.ProblemOf(n, selkie.ProblemNoSeed); !strings.HasSuffix(got, "the log of the seed says what differs") {
 			t.Errorf("the joining node reports %q", got)
 		}

@@ -30,7 +30,7 @@ func TestReadyNodeKnowsTheOwners(t *testing.T) {
 			}
 			nodetest.OnSimulatedLAN(t, c.members, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 				set(t, nodes[0].Map("m"), "k", "v")
-				nodetest.Settle(nodes, func(n *selkie.Node) bool { return numNamed(n) == c.members })
+				nodetest.Settle(t, nodes, func(n *selkie.Node) bool { return numNamed(n) == c.members })
 				n := nodetest.Start(t, network, parttest.Addr(c.members), nodetest.Seeds(parttest.Addr(0)))
 				nodetest.WantInformed(t, n, nodes)
 				assert.Equal(t, "owners", len(n.Owners("job", c.members+1)), c.members+1)
@@ -84,7 +84,7 @@ func TestReadyNodeKnowsTheMembersInSpiteOfLoss(t *testing.T) {
 
 func TestNodeThatCallsJoinIsReadyWithTheMembers(t *testing.T) {
 	nodetest.OnSimulatedLAN(t, 5, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
-		nodetest.Settle(nodes, func(n *selkie.Node) bool { return numNamed(n) == 5 })
+		nodetest.Settle(t, nodes, func(n *selkie.Node) bool { return numNamed(n) == 5 })
 		n := nodetest.Start(t, network, parttest.Addr(5))
 		synctest.Wait()
 		assert.Must(t, n.Ready())
@@ -164,7 +164,7 @@ func TestNodeWithoutIncomingDatagramsIsReadySoon(t *testing.T) {
 					skipUnlessLong(t)
 				}
 				nodetest.OnLAN(t, size, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
-					nodetest.Settle(nodes, func(n *selkie.Node) bool { return numNamed(n) == size })
+					nodetest.Settle(t, nodes, func(n *selkie.Node) bool { return numNamed(n) == size })
 					network.Change(func(n *mem.Network) { n.Lost, n.Latency = nodetest.Into(parttest.Addr(size)), latency })
 					began := time.Now()
 					n := nodetest.Start(t, network, parttest.Addr(size), nodetest.Seeds(parttest.Addr(0), parttest.Addr(1)))

@@ -46,7 +46,7 @@ func TestJoinersWaitForASeedThatCrashesDuringTheCopy(t *testing.T) {
 		time.Sleep(time.Minute)
 		assert.Equal(t, "ready", []bool{isReady(joiners[0]), isReady(joiners[1])}, []bool{false, false})
 		nodetest.Start(t, network, parttest.Addr(0), nodetest.Seeds(parttest.Addr(1))) // it has lost its maps, so nobody has more
-		nodetest.Settle(joiners, isReady)
+		nodetest.Settle(t, joiners, isReady)
 		assert.Must(t, joiners[0].Ready())
 	}, nodetest.WithUpload(100<<10))
 }
@@ -64,7 +64,7 @@ func TestJoinerWarnsIfItsOnlySourceLeavesDuringTheCopy(t *testing.T) {
 			t.Fatal("the handover has succeeded")
 		}
 		assert.Must(t, nodes[0].Close())
-		nodetest.Settle([]*selkie.Node{n}, isReady)
+		nodetest.Settle(t, []*selkie.Node{n}, isReady)
 		synctest.Wait()
 		log.Want(t, "the maps may be incomplete")
 	}, nodetest.WithUpload(100<<10))
@@ -80,7 +80,7 @@ func TestSurvivorIsReadyIfNoLostMemberHadMore(t *testing.T) {
 		second := nodetest.Start(t, network, parttest.Addr(1), silent)
 		time.Sleep(3 * time.Second)
 		assert.Must(t, first.Close())
-		nodetest.Settle([]*selkie.Node{second}, isReady)
+		nodetest.Settle(t, []*selkie.Node{second}, isReady)
 		assert.Must(t, second.Ready())
 	})
 }

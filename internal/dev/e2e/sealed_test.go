@@ -68,7 +68,7 @@ func TestTagsArriveAndAreReplaced(t *testing.T) {
 			if err := nodes[3].SetTags(map[string]string{"zone": "b", "what": value}); err != nil {
 				t.Fatal(err)
 			}
-			nodetest.Settle(nodes, func(n *selkie.Node) bool {
+			nodetest.Settle(t, nodes, func(n *selkie.Node) bool {
 				m, _ := n.Member(at)
 				got, _ := m.Tag("what")
 				return got == value

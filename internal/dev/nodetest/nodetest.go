@@ -72,7 +72,7 @@ func Cluster(t *testing.T, network *mem.Network, size int) []*selkie.Node {
 	for i := range nodes {
 		nodes[i] = Start(t, network, parttest.Addr(i), Seeds(parttest.Addr(0)))
 	}
-	Settle(nodes, func(n *selkie.Node) bool { return Count(n, selkie.Alive) == size })
+	Settle(t, nodes, func(n *selkie.Node) bool { return Count(n, selkie.Alive) == size })
 	for _, n := range nodes {
 		WantStates(t, n, selkie.Alive, size)
 	}
@@ -82,15 +82,17 @@ func Cluster(t *testing.T, network *mem.Network, size int) []*selkie.Node {
 	return nodes
 }
 
-// Settle waits until something holds for all nodes, at most two minutes. Gossip may miss a node,
+// Settle fails the test unless something holds for all nodes within two minutes. Gossip may miss a node,
 // and what it missed is found when members compare their lists.
-func Settle(nodes []*selkie.Node, holds func(*selkie.Node) bool) {
+func Settle(t testing.TB, nodes []*selkie.Node, holds func(*selkie.Node) bool) {
+	t.Helper()
 	for range 120 {
 		time.Sleep(time.Second)
 		if !slices.ContainsFunc(nodes, func(n *selkie.Node) bool { return !holds(n) }) {
 			return
 		}
 	}
+	t.Fatal("the nodes have not settled within two minutes")
 }
 
 func AskWithin(most time.Duration, from, to *selkie.Node, question []byte) error {
@@ -107,7 +109,7 @@ func ClusterOver(t *testing.T, network *mem.Network, size int, option func(i int
 	for i := range nodes {
 		nodes[i] = Start(t, network, parttest.Addr(i), Seeds(parttest.Addr(0)), option(i))
 	}
-	Settle(nodes, func(n *selkie.Node) bool { return Count(n, selkie.Alive) == size && n.Ready() == nil })
+	Settle(t, nodes, func(n *selkie.Node) bool { return Count(n, selkie.Alive) == size && n.Ready() == nil })
 	for _, n := range nodes {
 		WantStates(t, n, selkie.Alive, size)
 		assert.Must(t, n.Ready())
@@ -167,7 +169,7 @@ func startInTurn[N Network](t *testing.T, network N, size int, configure []func(
 		nodes[i] = Start(t, network, parttest.Addr(i), all...)
 		time.Sleep(37 * time.Millisecond)
 	}
-	Settle(nodes, func(n *selkie.Node) bool { return Count(n, selkie.Alive) == size })
+	Settle(t, nodes, func(n *selkie.Node) bool { return Count(n, selkie.Alive) == size })
 	time.Sleep(10 * time.Second)
 	return nodes
 }
@@ -210,7 +212,7 @@ func SealedCluster(t *testing.T, network *mem.Network, size int, configure ...fu
 		nodes = append(nodes, Start(t, network, parttest.Addr(i), append([]func(*selkie.Config){named, Seeds(parttest.Addr(0))}, configure...)...))
 	}
 	time.Sleep(4 * time.Second) // so that most have answered each other
-	Settle(nodes, func(n *selkie.Node) bool {
+	Settle(t, nodes, func(n *selkie.Node) bool {
 		known := 0
 		for m := range n.Members() {
 			if m.State == selkie.Alive && m.Name() != "" {

@@ -80,7 +80,7 @@ func InRack(t *testing.T, size int, test func(*testing.T, *Rack), options ...fun
 		for i := range size {
 			r.Start(i)
 		}
-		Settle(r.Nodes, func(n *selkie.Node) bool { return Count(n, selkie.Alive) == size })
+		Settle(t, r.Nodes, func(n *selkie.Node) bool { return Count(n, selkie.Alive) == size })
 		time.Sleep(5 * time.Second)
 		for i, n := range r.Nodes {
 			r.Seen[i] = Record(t, n)

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
@@ -125,11 +126,27 @@ func TestHookThatFailsOrTakesTooLongIsLogged(t *testing.T) {
 }
 
 func TestHookEndsWithTheAgent(t *testing.T) {
-	h := newHook("true", slog.New(slog.DiscardHandler), noEnv)
-	ctx, cancel := context.WithCancel(t.Context())
-	go h.run(ctx)
-	cancel()
-	<-h.done
+	synctest.Test(t, func(t *testing.T) {
+		h := newHook("true", slog.New(slog.DiscardHandler), noEnv)
+		ctx, cancel := context.WithCancel(t.Context())
+		go h.run(ctx)
+		hasEnded := func() bool {
+			synctest.Wait()
+			select {
+			case <-h.done:
+				return true
+			default:
+				return false
+			}
+		}
+		if hasEnded() {
+			t.Error("the handler has ended by itself")
+		}
+		cancel()
+		if !hasEnded() {
+			t.Error("the handler outlives the agent")
+		}
+	})
 }
 
 func TestNamesBreakNoHook(t *testing.T) {
