@@ -31,10 +31,12 @@ const MaxOverhead = peer.MaxRequestHead + maxTopicHead + 2*maxAge
 
 // head returns the kind of the request for a userMessage, and its rest up to the payload.
 func (l userMessage) head() (kind link.Kind, b []byte) {
-	if kind = l.kind; l.topic != "" {
+	kind = l.kind
+	if l.topic != "" {
 		kind, b = link.KindTopic, append(append([]byte{byte(len(l.topic))}, l.topic...), byte(l.kind))
 	}
-	if b = appendAge(b, l.age); l.kind == link.KindTimed {
+	b = appendAge(b, l.age)
+	if l.kind == link.KindTimed {
 		b = appendAge(b, l.left)
 	}
 	return kind, b
@@ -42,14 +44,16 @@ func (l userMessage) head() (kind link.Kind, b []byte) {
 
 // readUserMessage reads the rest of a request. The payload points into it.
 func readUserMessage(kind link.Kind, rest []byte) (l userMessage, ok bool) {
-	if l.kind = kind; kind == link.KindTopic {
+	l.kind = kind
+	if kind == link.KindTopic {
 		name, inner, _ := link.CutShort(rest)
 		if len(name) == 0 || len(inner) == 0 || link.Kind(inner[0]) != link.KindPayload && link.Kind(inner[0]) != link.KindTimed {
 			return l, false
 		}
 		l.topic, l.kind, rest = string(name), link.Kind(inner[0]), inner[1:]
 	}
-	if l.age, l.payload, ok = readAge(rest); ok && l.kind == link.KindTimed {
+	l.age, l.payload, ok = readAge(rest)
+	if ok && l.kind == link.KindTimed {
 		l.left, l.payload, ok = readAge(l.payload)
 	}
 	return l, ok

@@ -320,7 +320,8 @@ func (r *Request) offer(outcome []byte) error {
 		case !r.history.makeRoom(len(body)):
 			return &noRoomError{r.history.wakeUpAt(max(r.history.dueOf(outcomeOwed, askTime), r.env.Clock().Add(time.Millisecond)))}
 		}
-		if r.isAnswered = true; r.isAwaited {
+		r.isAnswered = true
+		if r.isAwaited {
 			r.history.add(messageNumber{r.from.Addr(), r.number}, outcomeOwed, body)
 			r.toStream <- outcome
 			return r.checkPresence()

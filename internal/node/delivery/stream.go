@@ -48,7 +48,8 @@ func (w *Download) AwaitAnswer() (outcome []byte) {
 	case outcome = <-r.toStream:
 	case <-late.C:
 		w.env.DoIfOpen(func() {
-			if r.isAwaited = false; len(r.toStream) > 0 {
+			r.isAwaited = false
+			if len(r.toStream) > 0 {
 				outcome = <-r.toStream
 			}
 		})

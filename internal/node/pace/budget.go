@@ -72,7 +72,8 @@ func (b *Budget) enqueue(t Transmission) *Flight {
 	f := &Flight{budget: b, what: t}
 	b.waiting[t.Class].add(f)
 	b.waiters++
-	if b.admitWaiters(now); f.stage != flying {
+	b.admitWaiters(now)
+	if f.stage != flying {
 		f.admitted = make(chan struct{})
 	}
 	return f
@@ -202,7 +203,8 @@ func (b *Budget) admit(f *Flight, now time.Time) {
 // land gives back the room of a flight, unless that has happened before.
 func (b *Budget) land(f *Flight, now time.Time) {
 	class := f.what.Class
-	switch f.leaveQueue(); f.stage {
+	f.leaveQueue()
+	switch f.stage {
 	case waiting:
 		b.waiters--
 	case flying:

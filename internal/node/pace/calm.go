@@ -74,7 +74,8 @@ func (d *Deferral) Wait() time.Duration {
 	if d.since.IsZero() {
 		d.since = time.Now()
 	}
-	if wait = min(wait, longestDeferral-time.Since(d.since)); wait <= 0 {
+	wait = min(wait, longestDeferral-time.Since(d.since))
+	if wait <= 0 {
 		d.since = time.Time{}
 	}
 	return max(wait, 0)

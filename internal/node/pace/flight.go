@@ -123,7 +123,8 @@ func (f *Flight) Answered() {
 	f.end(func(b *Budget, now time.Time) {
 		base := b.trips.base(f.what.To)
 		delay := now.Sub(f.departed) - base
-		switch f.noteAnswer(now); {
+		f.noteAnswer(now)
+		switch {
 		case f.what.IsRepeat && !f.what.IsStream: // the answer may be that to an earlier copy
 		case delay > b.trips.target+f.slowStart():
 			b.noteLate(f, now)

@@ -154,7 +154,8 @@ func (b *Broadcasts) takeParcel(self swim.ID, parcel []byte) bool {
 func (b *Broadcasts) take(o offer, deliver func([]byte) bool) (taken uint32, isAll bool) {
 	latest, isAll := b.senders[o.sender].number, true
 	for item := range replica.Items(o.items) {
-		if isAll = o.after+uint64(taken) < latest || deliver == nil || deliver(item); !isAll {
+		isAll = o.after+uint64(taken) < latest || deliver == nil || deliver(item)
+		if !isAll {
 			break
 		}
 		taken++

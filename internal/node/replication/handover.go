@@ -236,7 +236,8 @@ func (m *Maps) drain(ctx context.Context) {
 	defer cancel()
 	for {
 		progress := m.out.progress.Next()
-		if m.out.update(); m.Pending() == 0 || sleep(ctx, m.cfg.RoundTrip, progress) != nil {
+		m.out.update()
+		if m.Pending() == 0 || sleep(ctx, m.cfg.RoundTrip, progress) != nil {
 			return
 		}
 	}
@@ -266,7 +267,8 @@ func (m *Maps) handToAny(ctx context.Context, members []swim.ID, last uint64) (f
 		due = 1
 		select {
 		case err := <-results:
-			switch running--; {
+			running--
+			switch {
 			case err == nil:
 				return nil
 			case ctx.Err() != nil:

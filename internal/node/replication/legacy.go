@@ -64,7 +64,8 @@ func (m *Maps) gossip(next batch[key]) int {
 // sketch begins an exchange of sketches with an older member.
 func (m *Maps) sketch(with swim.ID) {
 	var item []byte
-	if m.With(func(s *replica.Store) { item = s.Begin(m.cfg.Now(), m.cfg.MaxItem) }); item != nil {
+	m.With(func(s *replica.Store) { item = s.Begin(m.cfg.Now(), m.cfg.MaxItem) })
+	if item != nil {
 		m.cluster.SendItem(with, item)
 	}
 }
@@ -88,11 +89,13 @@ func (m *Maps) handToOlder(ctx context.Context, to swim.ID) error {
 	if err := m.converse(ctx, to, items, 0); err != nil {
 		return err
 	}
-	if m.out.markSafe(at.last); m.cluster.Refusal() == nil {
+	m.out.markSafe(at.last)
+	if m.cluster.Refusal() == nil {
 		return nil
 	}
 	var first []byte
-	if m.With(func(s *replica.Store) { first = s.Begin(m.cfg.Now(), replica.MaxValue) }); first == nil {
+	m.With(func(s *replica.Store) { first = s.Begin(m.cfg.Now(), replica.MaxValue) })
+	if first == nil {
 		return replica.ErrRate
 	}
 	return m.converse(ctx, to, [][]byte{first}, 0)

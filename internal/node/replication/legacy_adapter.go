@@ -43,7 +43,8 @@ func (c *Adapter) Exchange(ctx context.Context, to swim.ID, items ...[]byte) err
 func (c *Adapter) Ask(ctx context.Context, to swim.ID, items ...[]byte) (answers [][]byte, err error) {
 	size := 0
 	err = metadata.AskForItems(ctx, c.requests.Streams(), c.current().self.ID, to, items, func(part []byte) error {
-		if size += len(part); size > replica.MaxBytes {
+		size += len(part)
+		if size > replica.MaxBytes {
 			return link.ErrMessage
 		}
 		answers = slices.AppendSeq(answers, replica.Items(slices.Clone(part)))

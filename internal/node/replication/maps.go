@@ -123,7 +123,8 @@ func NewMaps(cluster Cluster, store *replica.Store, cfg MapsConfig) *Maps {
 		cluster: cluster, period: cfg.Period, limit: maxWrites, keep: 2 * cfg.Period, send: m.send, hasJoined: m.IsComplete,
 		pack: m.pack, mayRewind: true,
 	}
-	if m.ourFunctions = flagNoFunctions; len(store.Functions()) > 0 {
+	m.ourFunctions = flagNoFunctions
+	if len(store.Functions()) > 0 {
 		m.ourFunctions = flagFunctions
 	}
 	changed := store.Changed
@@ -238,7 +239,8 @@ func (m *Maps) put(next batch[key]) (question []byte, count int, merged []*repli
 			default:
 				continue
 			}
-			if question = s.AppendRecord(question, e); e.IsMerged() {
+			question = s.AppendRecord(question, e)
+			if e.IsMerged() {
 				merged = append(merged, e)
 			}
 		}

@@ -29,7 +29,8 @@ func (m *Maps) functionsOf(ctx context.Context, id swim.ID, flags byte) (functio
 	if isKnown {
 		return l, nil
 	}
-	if l.isOlder = flags&(flagFunctions|flagNoFunctions) == 0; flags&flagFunctions != 0 {
+	l.isOlder = flags&(flagFunctions|flagNoFunctions) == 0
+	if flags&flagFunctions != 0 {
 		answer, _, err := m.call(ctx, id, replica.AskFunctions())
 		if err != nil {
 			return l, err

@@ -43,7 +43,8 @@ func timeToRepair(t *testing.T, m, other *Maps, id swim.ID) time.Duration {
 	t.Helper()
 	for began := time.Now(); time.Since(began) < time.Hour; time.Sleep(time.Second) {
 		sum := other.Status().Digest(time.Now())
-		if m.compare(t.Context(), digest{id, sum}); m.Status().Matches(sum) {
+		m.compare(t.Context(), digest{id, sum})
+		if m.Status().Matches(sum) {
 			return time.Since(began)
 		}
 	}

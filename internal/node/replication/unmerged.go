@@ -110,7 +110,8 @@ func (m *Maps) checkUnmerged(ctx context.Context) (harm string) {
 		return ""
 	}
 	isCertain := m.reviewDispute(ctx, members, d)
-	if _, d = m.unmerged.current(); m.isLasting(d) && (isCertain || before != "") {
+	_, d = m.unmerged.current()
+	if m.isLasting(d) && (isCertain || before != "") {
 		return fmt.Sprintf("this member lacks the merge function of the map %q, and its value of %q differs from that at %v: "+
 			"upgrade the members of older releases, or write the key again", d.value.Map, d.value.Key, d.with.Addr())
 	}

@@ -115,7 +115,8 @@ func (c *Endpoint) HandleDatagram(ctx context.Context, from swim.ID, body []byte
 		t.bytes -= s.size
 		s.add(p.offset, p.data)
 		t.bytes += s.size
-		if s.isRunning = len(s.data) == p.total; s.isRunning {
+		s.isRunning = len(s.data) == p.total
+		if s.isRunning {
 			c.cfg.Go(func() { c.serve(ctx, from, s, p, room) })
 			return nil, nil
 		}
@@ -148,7 +149,8 @@ func (t *pieces) find(id callID, p piece) (*served, error) {
 		return p.kind == pieceCall && t.bytes+len(p.data) > maxServedBytes || t.served[id] == nil && len(t.served) >= maxServed
 	}
 	if isFull() {
-		if t.removeOld(time.Now()); isFull() {
+		t.removeOld(time.Now())
+		if isFull() {
 			return nil, errBusy
 		}
 	}

@@ -55,7 +55,8 @@ func readResult(result []byte) ([]byte, error) {
 func (c *Endpoint) relay(ctx context.Context, via, to swim.ID, body []byte, answerSize int) (answer []byte, used swim.ID, err error) {
 	if via == (swim.ID{}) {
 		var ok bool
-		if via, ok = c.cfg.Relay(to); !ok {
+		via, ok = c.cfg.Relay(to)
+		if !ok {
 			return nil, via, errSilent
 		}
 	}

@@ -185,7 +185,8 @@ func (c *Endpoint) tryWays(ctx context.Context, a attempt, ways []way, via swim.
 		if stalled, ok := ctx.Value(stalledKey{}).(func()); ok && !errors.Is(o.err, errors.ErrUnsupported) {
 			stalled()
 		}
-		if a.isRepeat = true; failed == nil || errors.Is(o.err, errUnknown) {
+		a.isRepeat = true
+		if failed == nil || errors.Is(o.err, errUnknown) {
 			failed = o.err
 		}
 	}
@@ -201,7 +202,8 @@ func (c *Endpoint) hedge(ctx context.Context, a attempt, direct []way, via swim.
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if relayed = c.tryWays(ctx, a, []way{byRelay}, via); relayed.isAnswer() {
+		relayed = c.tryWays(ctx, a, []way{byRelay}, via)
+		if relayed.isAnswer() {
 			cancel()
 		}
 	}()
@@ -218,7 +220,8 @@ func (c *Endpoint) hedge(ctx context.Context, a attempt, direct []way, via swim.
 	if !o.isExhausted {
 		cancel()
 	}
-	if <-done; relayed.isAnswer() || o.isExhausted {
+	<-done
+	if relayed.isAnswer() || o.isExhausted {
 		return relayed
 	}
 	return o

@@ -118,7 +118,8 @@ func TestCallTakesAnyWayThatWorks(t *testing.T) {
 			}
 			time.Sleep(2 * detourTime * roundTrip)
 			for _, c := range n.couriers {
-				if c.Expire(); len(c.detours)+len(c.pieces.served)+len(c.pieces.ours)+c.pieces.bytes != 0 {
+				c.Expire()
+				if len(c.detours)+len(c.pieces.served)+len(c.pieces.ours)+c.pieces.bytes != 0 {
 					t.Errorf("%s: left behind %v and %v", name, c.detours, c.pieces.served)
 				}
 			}
@@ -200,7 +201,8 @@ func TestUnfinishedCallsAreLimitedAndExpire(t *testing.T) {
 				t.Fatalf("call %d: %v", number, err)
 			}
 		}
-		if time.Sleep(3 * roundTrip); begin(maxServed) != nil {
+		time.Sleep(3 * roundTrip)
+		if begin(maxServed) != nil {
 			t.Error("old calls keep their room")
 		}
 	})

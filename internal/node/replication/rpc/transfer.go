@@ -139,7 +139,8 @@ func (c *Endpoint) sendBurst(ctx context.Context, t *transfer, window int, repli
 			if !t.isHeard {
 				c.cfg.RoundTrips.Note(t.to, time.Since(began), copies)
 			}
-			if t.take(reply); t.position() > before {
+			t.take(reply)
+			if t.position() > before {
 				flight.Progressed()
 				again.Reset(pause)
 			}

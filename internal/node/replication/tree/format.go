@@ -115,7 +115,8 @@ func readReport(b []byte) (r report, ok bool) {
 	if len(b) == 0 || state(b[0]) > unknown {
 		return r, false
 	}
-	if r.state, b = state(b[0]), b[1:]; len(b) < 4 {
+	r.state, b = state(b[0]), b[1:]
+	if len(b) < 4 {
 		return r, len(b) == 0
 	}
 	count := binary.BigEndian.Uint32(b)

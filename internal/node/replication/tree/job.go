@@ -48,7 +48,8 @@ func (j *job) addGap(member position, parcel uint16) {
 
 // release ends one task, and the job with its last.
 func (j *job) release() {
-	if j.open--; j.open == 0 {
+	j.open--
+	if j.open == 0 {
 		j.finish(j.gaps)
 	}
 }

@@ -84,7 +84,8 @@ func (r *Relay) next(l *link) (q question, wait time.Duration) {
 	case hasBatch:
 		due = l.nextBatch
 	case len(l.open) == 0:
-		if wait = l.nextBatch.Add(2 * r.interval).Sub(now); wait <= 0 {
+		wait = l.nextBatch.Add(2 * r.interval).Sub(now)
+		if wait <= 0 {
 			delete(r.links, l.to)
 		}
 		return q, wait
@@ -93,7 +94,8 @@ func (r *Relay) next(l *link) (q question, wait time.Duration) {
 		return q, due.Sub(now)
 	}
 	if hasBatch {
-		if l.cutBatch(r.cfg.BatchSize()); len(l.queue) == 0 { // a full batch has nothing to wait for
+		l.cutBatch(r.cfg.BatchSize())
+		if len(l.queue) == 0 { // a full batch has nothing to wait for
 			l.nextBatch = now.Add(r.interval)
 		}
 	}
@@ -111,7 +113,8 @@ const fullBatch = 16 << 10
 func (l *link) hasFullBatch() bool {
 	size := 0
 	for _, t := range l.queue {
-		if size += t.job.size; size >= fullBatch {
+		size += t.job.size
+		if size >= fullBatch {
 			return true
 		}
 	}
@@ -173,7 +176,8 @@ func (r *Relay) call(ctx context.Context, l *link, q question) {
 		r.relieve(l, func(t task) bool { return t.arc().isInZone })
 		return
 	}
-	if l.isSilent = err != nil || malformed != nil; l.isSilent {
+	l.isSilent = err != nil || malformed != nil
+	if l.isSilent {
 		l.nextPoll = time.Now().Add(longestPoll * r.interval)
 		if r.cfg.IsOlder(l.to) {
 			r.dissolve(l)
@@ -196,7 +200,8 @@ const longestPoll = 3
 func (l *link) takeReports(numbers []uint64, reports []report) {
 	l.open = slices.DeleteFunc(l.open, func(b *batch) bool {
 		r := reports[slices.Index(numbers, b.number)]
-		switch b.isTaken = true; r.state {
+		b.isTaken = true
+		switch r.state {
 		case done:
 			b.settle(r)
 		case unknown:

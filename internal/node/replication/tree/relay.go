@@ -112,7 +112,8 @@ func (r *Relay) Answer(body []byte, isInZone bool) ([]byte, error) {
 	for _, number := range q.numbers {
 		result := []byte{byte(unknown)}
 		if known := r.records[number]; known != nil {
-			if result[0], known.asked = byte(pending), now; known.report != nil && len(answer) < replica.BatchSize {
+			result[0], known.asked = byte(pending), now
+			if known.report != nil && len(answer) < replica.BatchSize {
 				result = known.report
 			}
 		}
@@ -141,7 +142,8 @@ func (r *Relay) accept(q question) error {
 	if j.isBulky { // the next question may be just as large
 		result.kept = longestTask * r.patience
 	}
-	switch r.sweep(result.asked); {
+	r.sweep(result.asked)
+	switch {
 	case r.records[number] != nil:
 		return nil
 	case r.bytes+j.size > maxBytes:

@@ -25,7 +25,8 @@ func (r *Relay) supervise(ctx context.Context) {
 		view := r.cfg.View()
 		r.mu.Lock()
 		r.reviewAll(view)
-		if goesOn = len(r.links) > 0; !goesOn {
+		goesOn = len(r.links) > 0
+		if !goesOn {
 			r.links, r.reviewed, r.isSupervising = nil, nil, false
 		}
 		r.mu.Unlock()
