@@ -116,3 +116,9 @@ func TestBugThatDoesNotFitIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryBugOfReplicationFitsTheCode(t *testing.T) {
+	if _, err := OverlayOf("replicationbugs.txt", filepath.Join("..", "..", ".."), t.TempDir()); err != nil {
+		t.Error(err)
+	}
+}

@@ -77,7 +77,7 @@ func (p *pair) startOther(delays []time.Duration) {
 	p.members, p.other, p.delays = Members{id.Addr(): {ID: id}}, p.newBroadcasts(), delays
 }
 
-// A call is slow if the usual way is blocked.
+// Rule W8. A call is slow if the usual way is blocked.
 func TestSlowCallsBringANewProcessOnlyLaterBroadcasts(t *testing.T) {
 	const slow = 5 * time.Second
 	for _, delays := range [][]time.Duration{nil, {slow}, {slow, slow}, {time.Millisecond, slow}} {

@@ -64,7 +64,7 @@ func (c *channel) send(ctx context.Context, to swim.ID, next batch[[]byte]) (rec
 	return receipt{taken: taken}, nil
 }
 
-// call returns how many items of a batch the member has taken, or need not take.
+// call returns how many items of a batch the member has taken, or need not take (rule W8).
 func (c *channel) call(ctx context.Context, to swim.ID, next batch[[]byte]) (int, error) {
 	started, err := c.startOf(ctx, to, next)
 	if err != nil {

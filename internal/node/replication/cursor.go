@@ -38,7 +38,7 @@ func newCursor(start, relayed uint64) *cursor {
 }
 
 // observe updates the record of the member. A member that is back after an interruption starts afresh. If it had left,
-// it has not missed the items that were dropped since, because they were not meant for it.
+// it has not missed the items that were dropped since, because they were not meant for it (rule W4).
 func (c *cursor) observe(m swim.Member[swim.ID], dropped, relayed uint64) {
 	if c.member.State == swim.Left {
 		c.taken = max(c.taken, dropped)

@@ -52,7 +52,7 @@ func (m *Maps) Hurry() uint64 { return m.out.hurry() }
 // active member stays.
 //
 // The outbox usually gets the confirmation. Meanwhile Sync repairs only with the members that the outbox has no more
-// to offer to, so a late answer causes no work.
+// to offer to, so a late answer causes no work (rule H1).
 func (m *Maps) Sync(ctx context.Context, last uint64) (isConfirmed bool, err error) {
 	var repairs sync.WaitGroup
 	defer repairs.Wait()
@@ -107,7 +107,7 @@ func (m *Maps) longerPause(pause time.Duration) time.Duration {
 	return min(max(2*pause, m.cfg.RoundTrip/8), 2*m.cfg.Period)
 }
 
-// isConfirmed reports whether our writes up to a number are safe at other members.
+// isConfirmed reports whether our writes up to a number are safe at other members (rule H3).
 func (m *Maps) isConfirmed(last uint64) bool {
 	return m.out.status().safe >= last && len(m.unconfirmed.byMap(last)) == 0
 }
@@ -248,7 +248,7 @@ const maxHanding = 8
 
 // handToAny hands our entries to some members, until one that stays has them, and the merged values up to the write
 // with a number are safe. It tries a further member when one has failed, or none has answered for a round trip, so
-// a member that has just died delays the next only for a moment.
+// a member that has just died delays the next only for a moment (rule H2).
 func (m *Maps) handToAny(ctx context.Context, members []swim.ID, last uint64) (failed error) {
 	members = m.bestFirst(members, last)
 	var all sync.WaitGroup

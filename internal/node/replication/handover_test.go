@@ -98,6 +98,7 @@ func syncAll(t *testing.T, m *Maps) error {
 	return err
 }
 
+// Rule H1.
 func TestLateConfirmationCausesNoFurtherCall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStar(t, nil, nil, nil)
@@ -110,6 +111,7 @@ func TestLateConfirmationCausesNoFurtherCall(t *testing.T) {
 	})
 }
 
+// Rule H2.
 func TestHandoverStaysWithAMemberThatAnswers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStar(t, nil, nil, nil)
@@ -122,6 +124,7 @@ func TestHandoverStaysWithAMemberThatAnswers(t *testing.T) {
 	})
 }
 
+// Rule H3.
 func TestSyncWaitsQuietlyForAMemberWithTheFunction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStar(t, nil, nil, nil)

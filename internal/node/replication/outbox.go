@@ -110,11 +110,11 @@ const (
 	bytesInRound, minBatch = 16 << 20, 16 << 10
 )
 
-// silenceTimeout returns for how long a member may not answer before items are dropped without it.
+// silenceTimeout returns for how long a member may not answer before items are dropped without it (rule W3).
 func silenceTimeout(period time.Duration) time.Duration { return 30 * max(period, time.Second) }
 
 // offer appends an item of some bytes, unless the node refuses it, or there is no room without dropping one that a member
-// still needs.
+// still needs (rule W7).
 func (o *outbox[T]) offer(value T, size int) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -197,7 +197,7 @@ func (o *outbox[T]) run(ctx context.Context) {
 	}
 }
 
-// round starts a goroutine for each member that lacks items, and drops the old ones.
+// round starts a goroutine for each member that lacks items, and drops the old ones (rule W2).
 func (o *outbox[T]) round(members Members, view *tree.View) (pause time.Duration, more bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -251,7 +251,7 @@ func (o *outbox[T]) startAll() (count int) {
 	return count
 }
 
-// follow adjusts the cursors to the members. The mutex is held.
+// follow adjusts the cursors to the members, and decides which items may be dropped (rule W6). The mutex is held.
 func (o *outbox[T]) follow(members Members) {
 	if o.cursors == nil {
 		o.cursors = make(map[swim.Addr]*cursor)

@@ -205,6 +205,7 @@ func (m *Maps) postponeRepair() bool {
 	return time.Now().Before(m.nextRepair)
 }
 
+// compare repairs the copy with a member whose digest calls for that (rule W9).
 func (m *Maps) compare(ctx context.Context, d digest) {
 	if m.isInFlux(d) {
 		m.With(func(s *replica.Store) { s.NoteMeeting(m.cfg.Now()) })

@@ -9,6 +9,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
+// Rule W9.
 func TestBacklogPostponesARepairOnlyForAWhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStar(t, nil)

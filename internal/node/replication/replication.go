@@ -5,7 +5,7 @@
 // the writer sends to each member itself, in batches, and repeats a batch until it is confirmed. Gossip
 // could not do that: it carries a few packets a second, and nobody learns what it has lost. It is used
 // only for members of release 0.2. [Maps] and [Broadcasts] have an outbox each, and run beside the goroutine
-// of the protocol, so that none of the three waits for another.
+// of the protocol, so that none of the three waits for another. docs/internals/replication.md has the rules.
 package replication
 
 import (

@@ -66,7 +66,7 @@ func (o *outbox[T]) launch(c *cursor, first func(context.Context, swim.ID)) {
 	})
 }
 
-// sendUpTo sends batches to a member until it has confirmed an item, or the context ends.
+// sendUpTo sends batches to a member until it has confirmed an item, or the context ends (rule W1).
 func (o *outbox[T]) sendUpTo(ctx context.Context, c *cursor, to swim.ID, goal uint64) {
 	for delay := time.Duration(0); sleep(ctx, delay, nil) == nil; {
 		b := o.batchFor(c)
@@ -144,7 +144,7 @@ func (o *outbox[T]) note(c *cursor, to swim.ID, b batch[T], r receipt, err error
 	o.progress.Notify()
 }
 
-// noteKept makes the items safe that a member has taken, if it has all that were not. The mutex is held.
+// noteKept makes the items safe that a member has taken, if it has all that were not (rule W5). The mutex is held.
 func (o *outbox[T]) noteKept(c *cursor, isPartial bool) {
 	if c.from <= o.safe && !isPartial {
 		o.safe = max(o.safe, c.taken)
