@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/delivery"
 	"github.com/selkie-go/selkie/internal/node/identity"
+	"github.com/selkie-go/selkie/internal/node/joining"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/internal/node/replication"
@@ -345,7 +346,7 @@ func (n *Node) waitForCopy(ctx context.Context) {
 		}
 	}
 	// The feed that ended the wait for the seed's list may have been another member's answer to an introduction.
-	_ = n.loop.Await(ctx, func() bool { return n.readiness.HasMembers() || !n.maps.replicated.IsComplete() }) // or it arrives later
+	_ = n.loop.Await(ctx, func() bool { return n.readiness.Standing().Stage != joining.AwaitingList }) // or it arrives later
 }
 
 // ErrUnconfirmed means that other members have not confirmed some data of this node. It may still

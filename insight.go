@@ -52,7 +52,7 @@ func init() {
 func (n *Node) insight() (r insight.Report) {
 	err := n.loop.Do(func() {
 		if r.Uninformed = n.readiness.WhyUninformed(); r.Uninformed != nil {
-			r.LacksMaps = !n.maps.replicated.IsComplete()
+			r.LacksMaps = !n.readiness.Standing().HasMaps()
 			return
 		}
 		r.IsCutOff, r.Senders, r.Period = !n.readiness.IsReady(), n.diagnosis.Senders(), n.core.Config().Period

@@ -93,7 +93,7 @@ func TestProblemWarnsBeforeTombstonesFillTheirRoom(t *testing.T) {
 	now, name := time.Now(), strings.Repeat("m", replica.MaxName)
 	isProblemAfter := func(change func(*replica.Store)) bool {
 		n.maps.replicated.With(change)
-		n.maps.diagnose(now, func(ID) bool { return false })
+		n.maps.diagnose(now, "")
 		return n.maps.problems.Has(now, problem.Maps)
 	}
 	deleteUpTo := func(size int) func(*replica.Store) {

@@ -117,8 +117,11 @@ func TestBugThatDoesNotFitIsNamed(t *testing.T) {
 	}
 }
 
-func TestEveryBugOfReplicationFitsTheCode(t *testing.T) {
-	if _, err := OverlayOf("replicationbugs.txt", filepath.Join("..", "..", ".."), t.TempDir()); err != nil {
-		t.Error(err)
+func TestEveryBugOfReplicationAndJoiningFitsTheCode(t *testing.T) {
+	for _, list := range []string{"replicationbugs.txt", "joiningbugs.txt"} {
+		_, err := OverlayOf(list, filepath.Join("..", "..", ".."), t.TempDir())
+		if err != nil {
+			t.Error(err)
+		}
 	}
 }

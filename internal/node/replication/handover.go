@@ -29,7 +29,7 @@ var (
 // broadcasts. Before that, a node that is joining cannot tell to whom it has to hand them over.
 func AwaitJoinedOrSent(ctx context.Context, m *Maps, b *Broadcasts) error {
 	for {
-		completed, progress := m.completed.Next(), m.out.progressIfUnsent()
+		changed, progress := m.cfg.Joining.Changed(), m.out.progressIfUnsent()
 		for _, c := range b.channels() {
 			progress = cmp.Or(progress, c.out.progressIfUnsent())
 		}
@@ -37,7 +37,7 @@ func AwaitJoinedOrSent(ctx context.Context, m *Maps, b *Broadcasts) error {
 			return nil
 		}
 		select {
-		case <-completed:
+		case <-changed:
 		case <-progress:
 		case <-ctx.Done():
 			return context.Cause(ctx)
@@ -193,7 +193,7 @@ func (m *Maps) HandOver(ctx context.Context) error {
 	}
 	m.awaitFirstCopy(ctx)
 	for pause := m.cfg.RoundTrip / 8; ; {
-		knowsAll := m.IsComplete() && m.cfg.HasMembers()
+		knowsAll := m.cfg.Joining.Standing().HasMembers()
 		members := m.cluster.Members()
 		err := m.handToAny(ctx, members.Active(), everything)
 		switch s := m.out.status(); {

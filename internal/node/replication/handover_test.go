@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/joining"
 	"github.com/selkie-go/selkie/internal/node/replication/tree"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
@@ -53,15 +54,23 @@ func (s *star) Call(ctx context.Context, to swim.ID, question []byte, _ int) ([]
 	return answer, err
 }
 
+// A standing is a node whose joining never advances, and that waits while it lacks the maps.
+type standing joining.Standing
+
+func (s standing) Standing() joining.Standing                { return joining.Standing(s) }
+func (standing) Changed() <-chan struct{}                    { return nil }
+func (standing) IsWaiting() bool                             { return true }
+func (standing) NoteCopy(joining.Copy)                       {}
+func (standing) BeginSearch() joining.Step                   { return joining.Step{} }
+func (standing) ContinueSearch(joining.Outcome) joining.Step { return joining.Step{} }
+
 // newMaps returns complete maps that have the function for the map "m", which may be nil.
 func (s *star) newMaps(f replica.MergeFunc) *Maps {
 	store := &replica.Store{Writer: uint64(1 + len(s.others)), Merge: map[string]replica.MergeFunc{"m": f}}
-	m := NewMaps(s, store, MapsConfig{
-		Period: time.Second, RoundTrip: time.Second / 2, Now: time.Now, HasMembers: func() bool { return true },
+	return NewMaps(s, store, MapsConfig{
+		Period: time.Second, RoundTrip: time.Second / 2, Now: time.Now, Joining: standing{Stage: joining.Joined},
 		WriterOf: swim.ID.Generation,
 	})
-	m.setComplete(swim.ID{})
-	return m
 }
 
 // newStar returns a cluster with another member for each function.

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/joining"
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
 	"github.com/selkie-go/selkie/internal/node/replication/tree"
 	"github.com/selkie-go/selkie/internal/replica"
@@ -29,17 +29,12 @@ type Maps struct {
 	store *replica.Store
 	ran   time.Time // until when the store knows that it has run
 
-	digests    chan digest
-	seeds      chan seed
-	heard      chan swim.ID // a member to catch up with
-	catchUps   atomic.Int32 // how many more attempts are made to get the writes that we missed while we were down
-	handing    chanMutex    // one Sync at a time compares whole copies
-	isComplete atomic.Bool
-	completed  loop.Notifier // when isComplete becomes true
-	wasAlone   atomic.Bool   // the copy is complete only because we found nobody
-	sources    sources
-	awaited    atomic.Pointer[swim.ID] // during a long wait for the maps: the member that waits too, or zero
-	refused    atomic.Uint64           // batches, by other members
+	digests  chan digest
+	seeds    chan seed
+	heard    chan swim.ID  // a member to catch up with
+	catchUps atomic.Int32  // how many more attempts are made to get the writes that we missed while we were down
+	handing  chanMutex     // one Sync at a time compares whole copies
+	refused  atomic.Uint64 // batches, by other members
 
 	ourFunctions byte // the flag that says whether we have merge functions
 	functions    memberTable[functionList]
@@ -64,19 +59,22 @@ type MapsConfig struct {
 	Now               func() time.Time
 	// WriterOf returns the number that stands for a member in the stamps of its writes.
 	WriterOf func(swim.ID) uint64
-	// IsSearching reports whether a seed that has not let us in yet may still do so. It may wait.
-	IsSearching func() bool
-	// WithoutAbsent removes those from a list of active members whose entries need not be waited for. It may wait.
-	WithoutAbsent func([]swim.ID) []swim.ID
-	// HasMembers reports whether we have the member list of our cluster. Until then we do not tell other
-	// members that our copy is complete, because they would rely on our list too. It must not wait.
-	HasMembers func() bool
-	// Copied is called, while HasMembers is false, after we have copied the entries of a member.
-	// isComplete says whether that member had those of the cluster. If the copy is complete because no
-	// member has more, the member is zero. Copied may wait.
-	Copied func(from swim.ID, isComplete bool)
+	// Joining decides whether our copy is that of the cluster.
+	Joining Joining
 	// WrongClock is told if the clock of another member is more than a day ahead of ours, or behind.
 	WrongClock func(ahead time.Duration)
+}
+
+// Joining leads to the node's [joining.Machine]. Only Standing and Changed do not wait for the loop.
+type Joining interface {
+	Standing() joining.Standing
+	// Changed returns a channel that is closed when the standing changes next.
+	Changed() <-chan struct{}
+	// IsWaiting reports whether we lack the maps, and know of a seed or a member that may have them.
+	IsWaiting() bool
+	NoteCopy(joining.Copy)
+	BeginSearch() joining.Step
+	ContinueSearch(joining.Outcome) joining.Step
 }
 
 // A Status is the state of the store after its latest use.
@@ -273,24 +271,32 @@ func (m *Maps) answer(from swim.ID, question []byte) (answer []byte, err error) 
 		return nil, errMalformed
 	}
 	m.checkClock(question)
-	flags, isWaiting := m.ourFunctions, !m.IsComplete() && m.isWaiting()
-	isComplete := m.IsComplete() // after the wait may have ended, and before the store answers
-	if isComplete && m.cfg.HasMembers() {
-		flags |= flagComplete
-	} else if isComplete || isWaiting {
-		flags |= flagWaiting
-	}
+	flags := m.ourFunctions | m.joiningFlags() // before the store answers, which may be filled meanwhile
 	if m.out.isBehind(from) {
 		flags |= flagSending
-	}
-	if m.wasAlone.Load() {
-		flags |= flagWasAlone
 	}
 	m.With(func(s *replica.Store) { answer, err = s.Answer(m.cfg.Now(), question[8:]) })
 	if m.cluster.Refusal() != nil { // after it: otherwise our own handover has these entries
 		flags |= flagLeaving
 	}
 	return append(append(m.appendClock(nil), flags), answer...), err
+}
+
+// joiningFlags says how far we have joined. Until we have the member list, we do not tell other members that our copy
+// is complete, because they would rely on our list too.
+func (m *Maps) joiningFlags() (flags byte) {
+	isWaiting := !m.IsComplete() && m.cfg.Joining.IsWaiting()
+	standing := m.cfg.Joining.Standing() // the wait may have ended meanwhile
+	switch {
+	case standing.HasMembers():
+		flags = flagComplete
+	case standing.HasMaps() || isWaiting:
+		flags = flagWaiting
+	}
+	if standing.WasAlone {
+		flags |= flagWasAlone
+	}
+	return flags
 }
 
 func (m *Maps) appendClock(b []byte) []byte {

@@ -1,13 +1,12 @@
 package replication
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
-	"slices"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/joining"
 	"github.com/selkie-go/selkie/internal/node/replication/rpc"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
@@ -49,41 +48,18 @@ func (m *Maps) Copy(from swim.ID) <-chan struct{} {
 	return s.copied
 }
 
-// IsComplete reports whether we have the entries that the cluster had when we joined.
-func (m *Maps) IsComplete() bool { return m.isComplete.Load() }
+// IsComplete reports whether we have the entries that the cluster had when we joined. It does not wait.
+func (m *Maps) IsComplete() bool { return m.cfg.Joining.Standing().HasMaps() }
 
-// SetIncomplete says that there is a new cluster to copy from.
-func (m *Maps) SetIncomplete() {
-	m.isComplete.Store(false)
-	m.wasAlone.Store(false)
-	m.awaited.Store(nil)
-}
-
-// setComplete says that we have the entries of the cluster, from a member that had all of them. The member
-// is zero if none had.
-func (m *Maps) setComplete(from swim.ID) {
-	m.isComplete.Store(true)
-	m.wasAlone.Store(false)
-	m.completed.Notify()
-	m.sources.clear()
-	if !m.cfg.HasMembers() {
-		m.cfg.Copied(from, true)
+// noteCopy reports a copy, unless that can change nothing and would only wait for the loop.
+func (m *Maps) noteCopy(c joining.Copy) {
+	if s := m.cfg.Joining.Standing(); !s.HasMembers() || s.WasAlone {
+		m.cfg.Joining.NoteCopy(c)
 	}
-}
-
-// Awaited returns a member whose search for a cluster keeps our copy incomplete, or zero. It does not wait.
-func (m *Maps) Awaited() swim.ID {
-	if id := m.awaited.Load(); id != nil && !m.IsComplete() {
-		return *id
-	}
-	return swim.ID{}
 }
 
 // Heard notes that a packet of a member has come. It does not wait.
 func (m *Maps) Heard(from swim.ID) {
-	if !m.IsComplete() || m.wasAlone.Load() {
-		m.sources.note(from, false)
-	}
 	if m.catchUps.Load() > 0 {
 		m.offerCatchUp(from)
 	}
@@ -120,34 +96,6 @@ func (m *Maps) catchUp(ctx context.Context, with swim.ID) {
 	}
 	m.catchUps.CompareAndSwap(left, 0) // unless it has happened again meanwhile
 }
-
-// LostSource returns a member that may have the entries of the cluster and was lost before we had them, or
-// zero. It does not wait.
-func (m *Maps) LostSource(isLost func(swim.ID) bool) swim.ID { return m.sources.lacking(isLost) }
-
-// isWaiting reports whether we know of a member or a seed that may have more than those that we have
-// copied.
-func (m *Maps) isWaiting() bool {
-	return m.cfg.IsSearching() || m.sources.lacking(m.cluster.Members().hasNotLeft) != swim.ID{}
-}
-
-// SetAlone says that there is no cluster to copy from.
-func (m *Maps) SetAlone() {
-	m.wasAlone.Store(true)
-	if !m.isComplete.Swap(true) {
-		m.completed.Notify()
-	}
-}
-
-// isCompleteAt reports whether a member that answers with some flags has the entries of the cluster. One
-// that was alone has either founded the cluster, or has been restarted without seeds beside it.
-func (m *Maps) isCompleteAt(id swim.ID, flags byte) bool {
-	startedBefore := func(other swim.ID) bool { return other.Generation() < id.Generation() }
-	return flags&flagComplete != 0 && (flags&flagWasAlone == 0 || !slices.ContainsFunc(m.possibleSources(), startedBefore))
-}
-
-// possibleSources returns the members that may have the entries of the cluster.
-func (m *Maps) possibleSources() []swim.ID { return m.cfg.WithoutAbsent(m.cluster.Members().Active()) }
 
 // Run repairs the copy, with one member at a time, until the context ends.
 func (m *Maps) Run(ctx context.Context) {
@@ -240,79 +188,25 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 		if d.sum == 0 { // or the packet had no room for the digest
 			_, _ = m.copyFrom(ctx, d.from)
 		}
-		m.setComplete(d.from)
+		m.noteCopy(joining.Copy{From: d.from, HasJoined: true})
 	}
 }
 
-const (
-	// maxSources is how many members are asked for a complete copy.
-	maxSources = 8
-	// maxPasses is how often in a row they are asked.
-	maxPasses = 8
-)
-
-// complete completes our copy, if it can. When all members start together none has a complete one. Then it
-// is that of the oldest members together, once none of us waits for another one.
+// complete carries out the steps of a search for the maps of the cluster, if we lack them.
 func (m *Maps) complete(ctx context.Context) {
-	if m.IsComplete() || m.isStillWaiting(ctx) {
+	if m.IsComplete() {
 		return
 	}
-	copied := make(map[swim.ID]bool)
-	// A wait often ends because a member has appeared, which we may not know of yet. So two passes in a row
-	// have to find that nobody waits.
-	wasWaiting := true
-	for pass := 0; !m.IsComplete(); pass++ {
-		var awaited swim.ID
-		isWaiting := m.isWaiting() // before, or a seed could answer between the two
-		sources := m.possibleSources()
-		slices.SortFunc(sources, func(a, b swim.ID) int { return cmp.Compare(a.Generation(), b.Generation()) })
-		hasAll := len(sources) > 0
-		for _, id := range sources[:min(len(sources), maxSources)] {
-			if copied[id] {
-				continue
-			}
-			flags, err := m.copyFrom(ctx, id)
-			if m.IsComplete() {
-				return
-			}
-			copied[id] = err == nil && flags&flagWaiting == 0
-			hasAll = hasAll && err == nil
-			if flags&flagWaiting != 0 {
-				isWaiting, awaited = true, id
-			}
+	for step := m.cfg.Joining.BeginSearch(); step.Action != joining.Stop && ctx.Err() == nil; {
+		var outcome joining.Outcome
+		if step.Action == joining.Pause {
+			_ = sleep(ctx, m.cfg.RoundTrip/2, nil) // the loop notices the end of the context
+		} else {
+			flags, err := m.copyFrom(ctx, step.From)
+			outcome = joining.Outcome{HasFailed: err != nil, IsWaiting: flags&flagWaiting != 0}
 		}
-		switch {
-		case !hasAll:
-			return
-		case !wasWaiting && !isWaiting:
-			m.setComplete(swim.ID{})
-		case pass == maxPasses: // the next digest leads here again
-			m.awaited.Store(&awaited)
-			return
-		case sleep(ctx, m.cfg.RoundTrip/2, nil) != nil: // more members may be about to appear
-			return
-		}
-		wasWaiting = isWaiting
+		step = m.cfg.Joining.ContinueSearch(outcome)
 	}
-}
-
-// isStillWaiting reports whether the reason for a long wait still holds. Such a wait may last for hours, so
-// this asks at most one member, where the passes of complete ask many.
-func (m *Maps) isStillWaiting(ctx context.Context) bool {
-	awaited := m.awaited.Load()
-	if awaited == nil {
-		return false
-	}
-	if m.isWaiting() {
-		return true
-	}
-	if m.cluster.Members().IsActive(*awaited) {
-		if flags, _ := m.copyFrom(ctx, *awaited); flags&flagWaiting != 0 {
-			return true
-		}
-	}
-	m.awaited.Store(nil)
-	return false
 }
 
 // copyFrom gets all entries of a member of any version, and returns its flags.
@@ -323,7 +217,7 @@ func (m *Maps) copyFrom(ctx context.Context, id swim.ID) (flags byte, err error)
 		return flags, nil
 	case errors.Is(err, rpc.ErrOlder):
 		if err = m.cluster.Exchange(ctx, id, replica.WantAll()); err == nil {
-			m.setComplete(id)
+			m.noteCopy(joining.Copy{From: id, HasJoined: true})
 		}
 	}
 	return flags, err
@@ -340,14 +234,14 @@ func (m *Maps) runRepair(ctx context.Context, r *replica.Repair, with swim.ID, g
 	ctx, cancel := context.WithTimeout(ctx, longestRepair*max(m.cfg.RoundTrip, time.Second/2))
 	defer cancel()
 	var question []byte
-	writes, isComplete := m.Status().writes, true
+	writes, hasJoined := m.Status().writes, true
 	m.With(func(*replica.Store) { question = r.Next(m.cfg.Now()) })
 	for question != nil {
 		answer, flags, err := m.call(ctx, with, question)
 		if err != nil || !goesOn(flags) {
 			return 0, err
 		}
-		isComplete, all = isComplete && m.isCompleteAt(with, flags), all|flags
+		hasJoined, all = hasJoined && flags&flagComplete != 0, all|flags
 		m.With(func(*replica.Store) {
 			if err = r.Handle(m.cfg.Now(), answer); err == nil {
 				question = r.Next(m.cfg.Now())
@@ -358,14 +252,7 @@ func (m *Maps) runRepair(ctx context.Context, r *replica.Repair, with swim.ID, g
 		}
 	}
 	m.unmerged.noteRepair(with, r.Disputed)
-	if isComplete {
-		m.setComplete(with)
-	} else if !m.IsComplete() {
-		m.sources.note(with, true)
-		if !m.cfg.HasMembers() {
-			m.cfg.Copied(with, false)
-		}
-	}
+	m.noteCopy(joining.Copy{From: with, HasJoined: hasJoined, WasAlone: all&flagWasAlone != 0})
 	if r.Refused {
 		return all, errRefused
 	}

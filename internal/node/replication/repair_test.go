@@ -27,8 +27,7 @@ func TestRepairThatIsDeclinedStaysDue(t *testing.T) {
 		s := newStar(t, nil)
 		m, other := s.newMaps(nil), s.members.Active()[0]
 		s.others[other].With(func(store *replica.Store) { _, _ = store.Set(time.Now(), "plain", "missed", nil) })
-		s.others[other].SetIncomplete()
-		s.others[other].cfg.IsSearching = func() bool { return true }
+		s.others[other].cfg.Joining = standing{}
 		time.Sleep(time.Minute)
 		due := time.Now()
 		m.nextRepair = due

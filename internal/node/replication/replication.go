@@ -84,12 +84,6 @@ func (all Members) Active() []swim.ID {
 	return ids
 }
 
-// hasNotLeft reports whether an identity is that of a member that is active or down.
-func (all Members) hasNotLeft(id swim.ID) bool {
-	m := all[id.Addr()]
-	return m.ID == id && m.State != swim.Left
-}
-
 // anyDown reports whether a member is down. It may only be out of our reach.
 func (all Members) anyDown() bool {
 	for _, m := range all {

@@ -71,7 +71,7 @@ func (u *unmerged) refer(to swim.ID) {
 // differing. It does not wait: it begins the next check, and returns the result of the last one.
 func (m *Maps) Unmerged() string {
 	u := &m.unmerged
-	isNeeded := m.Status().hasUnmerged && m.IsComplete() && m.cfg.HasMembers() && m.cluster.Refusal() == nil
+	isNeeded := m.Status().hasUnmerged && m.cfg.Joining.Standing().HasMembers() && m.cluster.Refusal() == nil
 	if isNeeded && !u.isChecking.Swap(true) {
 		m.cluster.Go(func(ctx context.Context) {
 			defer u.isChecking.Store(false)

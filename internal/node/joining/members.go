@@ -1,11 +1,7 @@
-package readiness
+package joining
 
 import (
-	"errors"
-	"fmt"
-	"iter"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
@@ -13,37 +9,20 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// activeRecords is the core for a part that also follows the active members.
-type activeRecords interface {
-	loop.Records
-	Active() iter.Seq[swim.Member[swim.ID]]
-	Known() iter.Seq[swim.Member[swim.ID]]
-	NumActive() int
-	Reading() bool
-}
-
-// A metadataStore has the names and tags of the members.
-type metadataStore interface {
-	Lacks(swim.Member[swim.ID]) bool
-	CopyOnce(from swim.ID)
-}
-
-// A memberSync finds out when a joining node knows the members of its cluster. The loop owns it.
+// A memberSync finds out when a joining node knows the members of its cluster (rules J5 and J6).
 //
 // Any member's list will not do: a seed may be joining itself. A member that has the complete maps also has
 // the complete list, so the list has to come from such a member. Usually that is the seed, and nothing more is
 // sent. After the list, the node waits for the names and tags of the members that it knows at that moment, so
 // members that join later do not delay it.
 type memberSync struct {
-	core       activeRecords
-	metadata   metadataStore
+	core       Records
+	metadata   Metadata
 	askForList func(to swim.ID, byStream bool)
 
-	stage    syncStage
-	hasList  atomic.Bool  // the stage is past awaitingList; any goroutine may read it
 	deadline swim.Instant // when the stage ends if it makes no progress
 
-	// read has the members whose whole list was read since the last call of expectLists, and since they last
+	// read has the members whose whole list was read since the last call of ExpectLists, and since they last
 	// lacked the maps.
 	read        map[swim.ID]bool
 	expectsList bool
@@ -56,15 +35,6 @@ type memberSync struct {
 	missing []swim.Member[swim.ID] // members whose metadata is awaited
 }
 
-type syncStage uint8
-
-const (
-	awaitingMaps syncStage = iota
-	awaitingList
-	awaitingMetadata
-	synced
-)
-
 const (
 	// syncPatience is how long a stage may be without progress. A node that gets no large packets or no
 	// streams can do most of its work, so it has to become ready in the end.
@@ -73,29 +43,21 @@ const (
 	maxLists = 64
 )
 
-func newMemberSync(core activeRecords, metadata metadataStore, askForList func(to swim.ID, byStream bool)) *memberSync {
-	s := &memberSync{core: core, metadata: metadata, askForList: askForList}
-	s.expectLists()
-	return s
-}
+// ExpectLists begins to note whose lists are read. It must precede the first question to a seed.
+func (m *Machine) ExpectLists() { m.members.read, m.members.expectsList = make(map[swim.ID]bool), true }
 
-// expectLists begins to note whose lists are read. It must precede the first question to a seed.
-func (s *memberSync) expectLists() { s.read, s.expectsList = make(map[swim.ID]bool), true }
-
-// restart begins the wait for the members of another cluster. Its list may have been read already.
-func (s *memberSync) restart() {
-	s.stage, s.missing, s.expectsList = awaitingMaps, nil, true
-	s.hasList.Store(false)
-}
-
-// skip ends the wait of a node that starts a cluster alone. Lists are still noted, because a call of Join may
-// have asked for one.
-func (s *memberSync) skip() {
-	if s.stage == awaitingMaps {
-		s.stage = synced
-		s.hasList.Store(true)
+// HandlePacket hands a packet to the core by calling handle, and notes if it ends a member list.
+func (m *Machine) HandlePacket(packet link.Packet, handle func() error) error {
+	page, isPage := m.members.pageOf(packet)
+	err := handle()
+	if isPage && err == nil {
+		m.members.notePage(page)
 	}
+	return err
 }
+
+// AwaitedMetadata returns a member whose name and tags are missing. The stage must be AwaitingMetadata.
+func (m *Machine) AwaitedMetadata() swim.ID { return m.members.missing[len(m.members.missing)-1].ID }
 
 // A listPage is a feed that may be the end of a member's list.
 type listPage struct {
@@ -129,37 +91,23 @@ func (s *memberSync) notePage(page listPage) {
 	}
 }
 
-// noteCopy notes that the maps of a member were copied, and whether it had those of the cluster.
-func (s *memberSync) noteCopy(from swim.ID, isComplete bool, now swim.Instant) {
-	switch {
-	case !isComplete:
-		delete(s.read, from)
-	case s.stage == awaitingMaps:
-		s.stage, s.source, s.mostActive, s.deadline = awaitingList, from, 0, now.Add(syncPatience)
-		s.asked = 0
-		s.postpone(now) // its list may be on its way, or that of the seed
-	case s.read[from]:
-		s.source = from
-	}
+// awaitList begins the wait for the list of the member from which the maps have come, which may be zero.
+func (s *memberSync) awaitList(source swim.ID, now swim.Instant) {
+	s.source, s.mostActive, s.asked, s.deadline = source, 0, 0, now.Add(syncPatience)
+	s.postpone(now) // its list may be on its way, or that of the seed
 }
 
-// run moves on as far as possible. The view of the members has to be up to date.
-func (s *memberSync) run(now swim.Instant) {
-	if s.stage == awaitingList && s.followList(now) {
-		s.stage, s.expectsList, s.deadline = awaitingMetadata, false, now.Add(syncPatience)
-		s.hasList.Store(true)
-		s.missing = make([]swim.Member[swim.ID], 0, s.core.NumActive())
-		for m := range s.core.Known() {
-			if s.metadata.Lacks(m) {
-				s.missing = append(s.missing, m)
-			}
-		}
-		if len(s.missing) > 0 {
-			s.metadata.CopyOnce(s.source)
+// awaitMetadata begins the wait for the names and tags of the members that are known now.
+func (s *memberSync) awaitMetadata(now swim.Instant) {
+	s.expectsList, s.deadline = false, now.Add(syncPatience)
+	s.missing = make([]swim.Member[swim.ID], 0, s.core.NumActive())
+	for m := range s.core.Known() {
+		if s.metadata.Lacks(m) {
+			s.missing = append(s.missing, m)
 		}
 	}
-	if s.stage == awaitingMetadata && s.followMetadata(now) {
-		s.stage, s.missing = synced, nil
+	if len(s.missing) > 0 {
+		s.metadata.CopyOnce(s.source)
 	}
 }
 
@@ -217,26 +165,4 @@ func (s *memberSync) followMetadata(now swim.Instant) (isOver bool) {
 		s.deadline = now.Add(syncPatience)
 	}
 	return len(s.missing) == 0 || now >= s.deadline
-}
-
-// due returns when run has work without new input.
-func (s *memberSync) due() swim.Instant {
-	switch s.stage {
-	case awaitingList:
-		return min(s.askAt, s.deadline)
-	case awaitingMetadata:
-		return s.deadline
-	}
-	return loop.Never
-}
-
-// obstacle returns what the node still waits for, or nil.
-func (s *memberSync) obstacle() error {
-	switch s.stage {
-	case synced:
-		return nil
-	case awaitingMetadata:
-		return fmt.Errorf("the name and tags of the member at %v have not arrived yet", s.missing[len(s.missing)-1].ID.Addr())
-	}
-	return errors.New("the member list of the cluster has not arrived yet")
 }

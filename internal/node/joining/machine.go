@@ -1,0 +1,238 @@
+// Package joining decides whether a node has joined a cluster, may start one, or has to wait. A node has joined when it
+// has the maps of its cluster, the member list, and the names and tags of those members, in that order.
+//
+// A [Machine] is a plain value without a lock, a clock or a goroutine, and the loop owns it. Package readiness feeds it,
+// and package replication makes the copies that it asks for. docs/internals/joining.md has its rules.
+package joining
+
+import (
+	"iter"
+
+	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A Stage is how far a node has joined. Only [Machine.Restart] leads back to an earlier one.
+type Stage uint8
+
+// The stages, in their order. A node that starts a cluster alone goes from the first straight to the last.
+const (
+	AwaitingMaps Stage = iota
+	AwaitingList
+	AwaitingMetadata
+	Joined
+)
+
+// A Standing is what a node tells the members that copy its maps.
+type Standing struct {
+	Stage Stage
+	// WasAlone says that the node has found no cluster, and has not copied the maps of one since.
+	WasAlone bool
+}
+
+// HasMaps reports whether the node has the entries that its cluster had when it joined.
+func (s Standing) HasMaps() bool { return s.Stage > AwaitingMaps }
+
+// HasMembers reports whether the node also has the member list of its cluster.
+func (s Standing) HasMembers() bool { return s.Stage > AwaitingList }
+
+// Records is the part of the core that a machine reads.
+type Records interface {
+	loop.Records
+	Active() iter.Seq[swim.Member[swim.ID]]
+	NumActive() int
+	Reading() bool
+}
+
+// Seeds says what is known about the node's seeds.
+type Seeds interface {
+	// HasHeard reports whether any member has answered.
+	HasHeard() bool
+	// IsSearching reports whether a seed that has not let the node in yet may still do so.
+	IsSearching() bool
+	// HaveSeedsHadTime reports whether all seeds have failed or been silent for long enough, and otherwise when that
+	// may be so.
+	HaveSeedsHadTime() (bool, swim.Instant)
+	// HasDoubts reports whether the seeds of a strict bootstrap leave it open whether a cluster exists.
+	HasDoubts() bool
+}
+
+// Metadata has the names and tags of the members.
+type Metadata interface {
+	Lacks(swim.Member[swim.ID]) bool
+	CopyOnce(from swim.ID)
+}
+
+// A Config has what a machine reads, and takes what it asks for.
+type Config struct {
+	Core     Records
+	Seeds    Seeds
+	Metadata Metadata
+
+	IsStrict  bool // the node starts a cluster only if its seeds prove that there is none
+	IsForeign bool // the members speak foca's wire format, and have no maps
+	// FirstWaitEnds is the time until which the members of a saved state may answer.
+	FirstWaitEnds swim.Instant
+
+	// IsAbsent reports whether a member is known only from a saved state, and is active because it may be restarting.
+	IsAbsent func(swim.ID) bool
+	// AskForList asks a member for its member list, in a datagram or over a stream.
+	AskForList func(to swim.ID, byStream bool)
+	// GaveUp is told of the only other member if that has left before its maps were copied.
+	GaveUp func(source swim.ID)
+}
+
+// A Machine is the state of one node's joining.
+type Machine struct {
+	cfg      Config
+	standing Standing
+
+	// seedsHadTime says that a member was heard, or that the seeds had their time to answer. It stays true.
+	seedsHadTime bool
+	seedsDue     swim.Instant // when that time is over
+
+	sources sources
+	search  search     // for the maps
+	members memberSync // the wait for the list and the metadata
+}
+
+// New returns the machine of a node that has just started.
+func New(cfg Config) *Machine {
+	m := &Machine{cfg: cfg, members: memberSync{core: cfg.Core, metadata: cfg.Metadata, askForList: cfg.AskForList}}
+	m.ExpectLists()
+	return m
+}
+
+// Standing returns how far the node has joined.
+func (m *Machine) Standing() Standing { return m.standing }
+
+// HaveSeedsHadTime reports whether a member was heard, or the seeds have had their time to answer.
+func (m *Machine) HaveSeedsHadTime() bool { return m.seedsHadTime }
+
+// Heard notes a packet of a member.
+func (m *Machine) Heard(from swim.ID) {
+	if !m.standing.HasMaps() || m.standing.WasAlone {
+		m.sources.note(from, false)
+	}
+}
+
+// Restart begins the wait for the maps and the members of another cluster. Its list may have been read already
+// (rule J7).
+func (m *Machine) Restart() {
+	m.standing = Standing{Stage: AwaitingMaps}
+	m.search.isLong = false
+	m.members.missing, m.members.expectsList = nil, true
+}
+
+// A Copy is a comparison with another member that has ended, after which the node has all entries of that member.
+type Copy struct {
+	From swim.ID
+	// HasJoined says that the member had the maps and the member list of its cluster throughout.
+	HasJoined bool
+	// WasAlone is that of the member's [Standing].
+	WasAlone bool
+}
+
+// NoteCopy takes the maps of a member for those of the cluster if that member has joined (rule J1). One that was alone
+// has either founded the cluster or been restarted without seeds beside it, so it counts only if no member is older.
+func (m *Machine) NoteCopy(c Copy, now swim.Instant) {
+	switch {
+	case c.HasJoined && (!c.WasAlone || !m.knowsOlderThan(c.From, now)):
+		m.takeMaps(c.From, now)
+	case !m.standing.HasMaps():
+		m.sources.note(c.From, true)
+		delete(m.members.read, c.From) // its list was not that of the cluster either
+	}
+}
+
+func (m *Machine) knowsOlderThan(id swim.ID, now swim.Instant) bool {
+	oldest := m.oldestMembers(now)
+	return len(oldest) > 0 && oldest[0].Generation() < id.Generation()
+}
+
+// takeMaps notes that the node has the maps of its cluster, from a member that had all of them. The member is zero if
+// none had.
+func (m *Machine) takeMaps(from swim.ID, now swim.Instant) {
+	m.standing.WasAlone = false
+	m.sources = nil
+	switch {
+	case m.standing.Stage == AwaitingMaps:
+		m.standing.Stage = AwaitingList
+		m.members.awaitList(from, now)
+	case m.standing.Stage == AwaitingList && m.members.read[from]:
+		m.members.source = from
+	}
+}
+
+// Advance moves on as far as possible. The view of the members has to be up to date.
+func (m *Machine) Advance(now swim.Instant) {
+	m.followSeeds()
+	if m.isAlone(now) && m.mayStartCluster() {
+		m.startCluster()
+	}
+	if m.standing.Stage == AwaitingList && m.members.followList(now) {
+		m.standing.Stage = AwaitingMetadata
+		m.members.awaitMetadata(now)
+	}
+	if m.standing.Stage == AwaitingMetadata && m.members.followMetadata(now) {
+		m.standing.Stage, m.members.missing = Joined, nil
+	}
+}
+
+// Due returns when time alone may change the result of Advance, apart from [Config.FirstWaitEnds].
+func (m *Machine) Due() swim.Instant {
+	switch m.standing.Stage {
+	case AwaitingList:
+		return min(m.seedsDue, m.members.askAt, m.members.deadline)
+	case AwaitingMetadata:
+		return min(m.seedsDue, m.members.deadline)
+	}
+	return m.seedsDue
+}
+
+// followSeeds notes when the seeds have had their time.
+func (m *Machine) followSeeds() {
+	m.seedsDue = loop.Never
+	m.seedsHadTime = m.seedsHadTime || m.cfg.Seeds.HasHeard()
+	if !m.seedsHadTime && !m.cfg.IsStrict {
+		m.seedsHadTime, m.seedsDue = m.cfg.Seeds.HaveSeedsHadTime()
+	}
+}
+
+// isAlone reports whether there is no member to copy the maps from. The members of a saved state have as long to answer
+// as seeds. A member that went down before its maps were copied is awaited (rule J4).
+func (m *Machine) isAlone(now swim.Instant) bool {
+	isAlone, hasWaited := m.cfg.Core.NumActive() == 0, now >= m.cfg.FirstWaitEnds
+	switch {
+	case m.cfg.IsForeign:
+		return true
+	case !m.cfg.Seeds.HasHeard():
+		return isAlone || hasWaited
+	}
+	// A member that rejects our generation is heard before it is active.
+	return isAlone && hasWaited && m.LostSource(func(id swim.ID) bool { return loop.IsDown(m.cfg.Core, id) }) == swim.ID{}
+}
+
+// mayStartCluster reports whether the seeds allow a node that is alone to conclude that there is no cluster (rule J2).
+func (m *Machine) mayStartCluster() bool {
+	if m.cfg.IsStrict {
+		return m.standing.HasMaps() || m.cfg.Seeds.HasHeard() && m.cfg.IsForeign || !m.cfg.Seeds.HasDoubts()
+	}
+	return m.seedsHadTime
+}
+
+// startCluster ends the wait of a node that is alone. Lists are still noted, because a call of Join may have asked for
+// one.
+func (m *Machine) startCluster() {
+	m.standing.WasAlone = true
+	if m.standing.HasMaps() {
+		return
+	}
+	if source := m.LostSource(func(id swim.ID) bool { return !loop.IsActive(m.cfg.Core, id) }); source != (swim.ID{}) {
+		m.cfg.GaveUp(source)
+	}
+	m.standing.Stage = Joined
+}
+
+// LostSource returns a member that may have the maps of the cluster and was lost before they were copied, or zero.
+func (m *Machine) LostSource(isLost func(swim.ID) bool) swim.ID { return m.sources.lacking(isLost) }

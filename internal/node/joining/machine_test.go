@@ -1,0 +1,218 @@
+package joining
+
+import (
+	"flag"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/mutate"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A transition says what an input does to a machine that other inputs have brought into a state.
+type transition struct {
+	name    string // begins with the rule of docs/internals/joining.md
+	cfg     Config
+	given   []input
+	from    string
+	input   []input
+	to      string
+	outputs []string
+}
+
+func all(inputs ...input) []input { return inputs }
+
+var (
+	mapsOfAnn = copied(Copy{From: ann, HasJoined: true})
+	annWaits  = map[swim.ID]Outcome{ann: {IsWaiting: true}}
+	strict    = Config{IsStrict: true}
+)
+
+var transitions = []transition{
+	{
+		name:  "J1 the maps of a member that has joined count",
+		given: all(hear(ann)), from: "maps", input: all(mapsOfAnn), to: "list",
+	},
+	{
+		name:  "J1 the maps of a member that is joining do not count",
+		given: all(hear(ann)), from: "maps", input: all(copied(Copy{From: ann})), to: "maps",
+	},
+	{
+		name:  "J1 the maps of a founder count",
+		given: all(hear(ann), hear(ben)), from: "maps", input: all(copied(Copy{From: ann, HasJoined: true, WasAlone: true})), to: "list",
+	},
+	{
+		name:  "J1 the maps of a member that restarted alone beside an older one do not count",
+		given: all(hear(ann), hear(ben)), from: "maps", input: all(copied(Copy{From: ben, HasJoined: true, WasAlone: true})), to: "maps",
+	},
+	{
+		name:  "J1 a node that was alone stops saying so when it has copied a cluster",
+		given: all(after(seedTime), hear(ann)), from: "joined, alone", input: all(mapsOfAnn), to: "joined",
+	},
+	{
+		name: "J2 seeds have time to answer",
+		from: "maps", input: all(after(seedTime - time.Millisecond)), to: "maps",
+	},
+	{
+		name: "J2 a node starts a cluster when its seeds have had their time",
+		from: "maps", input: all(after(seedTime)), to: "joined, alone",
+	},
+	{
+		name:  "J2 a node that knows a member starts no cluster",
+		given: all(hear(ann)), from: "maps", input: all(after(time.Hour)), to: "maps",
+	},
+	{
+		name:  "J2 a node starts a cluster when no saved member has answered in time",
+		given: all(saved(ann)), from: "maps", input: all(after(seedTime)), to: "joined, alone",
+	},
+	{
+		name: "J2 time does not end the doubts of a strict bootstrap",
+		cfg:  strict, given: all(doubts(true)), from: "maps", input: all(after(time.Hour)), to: "maps",
+	},
+	{
+		name: "J2 a strict bootstrap starts a cluster as soon as it has no doubts",
+		cfg:  strict, given: all(doubts(true)), from: "maps", input: all(doubts(false)), to: "joined, alone",
+	},
+	{
+		name: "J2 a cluster of foca has no maps to wait for",
+		cfg:  Config{IsForeign: true}, from: "maps", input: all(hear(ann)), to: "joined, alone",
+	},
+	{
+		name:  "J3 members that start together take the maps of the oldest after two quiet passes",
+		given: all(hear(ben), hear(ann)), from: "maps", input: all(searchFinds(nil)), to: "joined",
+		outputs: []string{"search [ann ben pause pause]"},
+	},
+	{
+		name:  "J3 a member that does not answer ends the search",
+		given: all(hear(ann), hear(ben)), from: "maps", input: all(searchFinds(map[swim.ID]Outcome{ann: {HasFailed: true}})), to: "maps",
+		outputs: []string{"search [ann ben]"},
+	},
+	{
+		name:  "J3 a saved member that has had its time is not asked",
+		given: all(saved(ann), hear(ben), after(seedTime)), from: "maps", input: all(searchFinds(nil)), to: "joined",
+		outputs: []string{"search [ben pause pause]"},
+	},
+	{
+		name:  "J3 a member that waits is asked in each pass",
+		given: all(hear(ann), hear(ben)), from: "maps", input: all(searchFinds(annWaits)), to: "maps",
+		outputs: []string{"search [ann ben" + strings.Repeat(" pause ann", maxPasses) + "]"},
+	},
+	{
+		name:  "J3 during a long wait only the member that waits is asked",
+		given: all(hear(ann), hear(ben), searchFinds(annWaits)), from: "maps", input: all(searchFinds(annWaits)), to: "maps",
+		outputs: []string{"search [ann]"},
+	},
+	{
+		name:  "J3 the passes begin again when a long wait has ended",
+		given: all(hear(ann), hear(ben), searchFinds(annWaits)), from: "maps", input: all(searchFinds(nil)), to: "joined",
+		outputs: []string{"search [ann ann ben pause]"},
+	},
+	{
+		name:  "J3 nobody is asked while the node itself has long been waiting for a seed",
+		given: all(hear(ann), searching(true), searchFinds(nil)), from: "maps", input: all(searchFinds(nil)), to: "maps",
+		outputs: []string{"search []"},
+	},
+	{
+		name:  "J4 a node waits for its only source if that goes down",
+		given: all(hear(ann)), from: "maps", input: all(becomes(ann, swim.Down), after(time.Hour)), to: "maps",
+	},
+	{
+		name:  "J4 a node gives up its only source if that leaves",
+		given: all(hear(ann)), from: "maps", input: all(becomes(ann, swim.Left), after(seedTime)), to: "joined, alone",
+		outputs: []string{"give up ann"},
+	},
+	{
+		name:  "J4 a source that was copied is not awaited",
+		given: all(hear(ann), copied(Copy{From: ann})), from: "maps", input: all(becomes(ann, swim.Down), after(seedTime)), to: "joined, alone",
+	},
+	{
+		name:  "J4 the maps of a younger member do not replace those of an older one that is down",
+		given: all(hear(ann), hear(ben), becomes(ann, swim.Down)), from: "maps", input: all(searchFinds(nil)), to: "maps",
+		outputs: []string{"search [ben" + strings.Repeat(" pause", maxPasses) + "]"},
+	},
+	{
+		name:  "J5 the list of the source ends the wait",
+		given: all(hear(ann), mapsOfAnn), from: "list", input: all(listOf(ann)), to: "joined",
+	},
+	{
+		name:  "J5 a list that came before the maps counts",
+		given: all(hear(ann), listOf(ann)), from: "maps", input: all(mapsOfAnn), to: "joined",
+	},
+	{
+		name:  "J5 the list of another member does not count",
+		given: all(hear(ann), hear(ben), mapsOfAnn), from: "list", input: all(listOf(ben)), to: "list",
+	},
+	{
+		name:  "J5 the list of another member counts once that proves to have joined",
+		given: all(hear(ann), hear(ben), mapsOfAnn, listOf(ben)), from: "list", input: all(copied(Copy{From: ben, HasJoined: true})), to: "joined",
+	},
+	{
+		name:  "J5 a list from the time when the source was joining does not count",
+		given: all(hear(ann), listOf(ann), copied(Copy{From: ann})), from: "maps", input: all(mapsOfAnn), to: "list",
+	},
+	{
+		name:  "J5 a silent source is asked ever more rarely",
+		given: all(hear(ann), mapsOfAnn), from: "list", input: all(after(syncPatience - time.Millisecond)), to: "list",
+		outputs: []string{"ask ann by datagram at 500ms", "ask ann by stream at 1.5s", "ask ann by datagram at 3.5s", "ask ann by stream at 7.5s"},
+	},
+	{
+		name:  "J5 a silent source is given up",
+		given: all(hear(ann), mapsOfAnn, after(syncPatience-time.Millisecond)), from: "list", input: all(after(time.Millisecond)), to: "joined",
+	},
+	{
+		name:  "J5 another member takes the place of a source that is gone",
+		given: all(hear(ann), hear(ben), mapsOfAnn), from: "list", input: all(becomes(ann, swim.Down), after(time.Second)), to: "list",
+		outputs: []string{"ask ben by datagram at 500ms"},
+	},
+	{
+		name:  "J6 missing tags are fetched from the source",
+		given: all(hear(ann), lacksTags(ann, true), mapsOfAnn), from: "list", input: all(listOf(ann)), to: "metadata",
+		outputs: []string{"fetch tags from ann"},
+	},
+	{
+		name:  "J6 the last tags end the wait",
+		given: all(hear(ann), lacksTags(ann, true), mapsOfAnn, listOf(ann)), from: "metadata", input: all(lacksTags(ann, false)), to: "joined",
+	},
+	{
+		name:  "J6 a member that appears after the list is not awaited",
+		given: all(hear(ann), lacksTags(ann, true), mapsOfAnn, listOf(ann), lacksTags(ben, true), hear(ben)),
+		from:  "metadata", input: all(lacksTags(ann, false)), to: "joined",
+	},
+	{
+		name:  "J6 tags that do not come are given up",
+		given: all(hear(ann), lacksTags(ann, true), mapsOfAnn, listOf(ann), after(syncPatience-time.Millisecond)),
+		from:  "metadata", input: all(after(time.Millisecond)), to: "joined",
+	},
+	{
+		name:  "J7 a node that joins another cluster begins again",
+		given: all(after(seedTime), hear(ann)), from: "joined, alone", input: all(restart), to: "maps",
+	},
+	{
+		// Join restarts the machine when it sees the seed's answer. By then the list may have arrived.
+		name:  "J7 a list that was read since the seed was asked still counts",
+		given: all(hear(ann), listOf(ann), mapsOfAnn, restart), from: "maps", input: all(mapsOfAnn), to: "joined",
+	},
+	{
+		name:  "J7 a list from before the seed was asked does not count",
+		given: all(hear(ann), listOf(ann), mapsOfAnn, askSeeds, restart), from: "maps", input: all(mapsOfAnn), to: "list",
+	},
+}
+
+var plant = flag.Int("plant", 0, "the number of a bug in joiningbugs.txt, if the test is built with these (see .ci/sim)")
+
+func TestTransitions(t *testing.T) {
+	mutate.Plant(*plant)
+	for _, tr := range transitions {
+		t.Run(tr.name, func(t *testing.T) {
+			r := newRig(t, tr.cfg)
+			r.apply(tr.given...)
+			assert.Equal(t, "the state before", r.state(), tr.from)
+			r.outputs = nil
+			r.apply(tr.input...)
+			assert.Equal(t, "the state after", r.state(), tr.to)
+			assert.Equal(t, "the outputs", r.outputs, tr.outputs)
+		})
+	}
+}

@@ -1,0 +1,185 @@
+package joining
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// Two members. Ann has started before Ben.
+var ann, ben = parttest.WithGeneration(parttest.Ann, 10), parttest.WithGeneration(parttest.Ben, 20)
+
+const (
+	start = swim.Instant(time.Second)
+	// seedTime is how long the seeds, and the members of a saved state, may take to answer.
+	seedTime = 5 * time.Second
+)
+
+// records stands for the core. The embedded interface has the methods that a machine does not call.
+type records struct {
+	loop.Records
+	members []swim.Member[swim.ID]
+}
+
+func (c *records) set(m swim.Member[swim.ID]) {
+	c.members = append(slices.DeleteFunc(c.members, func(old swim.Member[swim.ID]) bool { return old.ID == m.ID }), m)
+}
+
+func (c *records) Member(addr swim.Addr) (swim.Member[swim.ID], bool) {
+	for _, m := range c.members {
+		if m.ID.Addr() == addr {
+			return m, true
+		}
+	}
+	return swim.Member[swim.ID]{}, false
+}
+
+func (c *records) Active() iter.Seq[swim.Member[swim.ID]] {
+	return slices.Values(slices.DeleteFunc(slices.Clone(c.members), func(m swim.Member[swim.ID]) bool { return !m.Active() }))
+}
+
+func (c *records) Known() iter.Seq[swim.Member[swim.ID]] { return slices.Values(c.members) }
+func (c *records) NumActive() int                        { return len(slices.Collect(c.Active())) }
+func (c *records) Reached(swim.ID) bool                  { return true }
+func (c *records) Reading() bool                         { return false }
+func (c *records) Config() swim.Config                   { return swim.LAN(100) }
+
+// A rig takes the roles of everything around a machine, and records what the machine asks for.
+type rig struct {
+	*Machine
+	t    *testing.T
+	core *records
+	now  swim.Instant
+
+	hasHeard, isSearching, hasDoubts bool
+	lacksTags, isAbsent              map[swim.ID]bool
+
+	outputs []string
+}
+
+func newRig(t *testing.T, cfg Config) *rig {
+	r := &rig{t: t, core: &records{}, now: start, lacksTags: make(map[swim.ID]bool), isAbsent: make(map[swim.ID]bool)}
+	cfg.Core, cfg.Seeds, cfg.Metadata, cfg.FirstWaitEnds = r.core, r, r, start.Add(seedTime)
+	cfg.IsAbsent = func(id swim.ID) bool { return r.isAbsent[id] }
+	cfg.GaveUp = func(id swim.ID) { r.record("give up %s", nameOf(id)) }
+	cfg.AskForList = func(to swim.ID, byStream bool) {
+		r.record("ask %s by %s at %v", nameOf(to), map[bool]string{false: "datagram", true: "stream"}[byStream], r.now.Sub(start))
+	}
+	r.Machine = New(cfg)
+	return r
+}
+
+func nameOf(id swim.ID) string { return map[swim.ID]string{ann: "ann", ben: "ben"}[id] }
+
+func (r *rig) record(format string, args ...any) {
+	r.outputs = append(r.outputs, fmt.Sprintf(format, args...))
+}
+
+func (r *rig) HasHeard() bool                    { return r.hasHeard }
+func (r *rig) IsSearching() bool                 { return r.isSearching }
+func (r *rig) HasDoubts() bool                   { return r.hasDoubts }
+func (r *rig) Lacks(m swim.Member[swim.ID]) bool { return r.lacksTags[m.ID] }
+func (r *rig) CopyOnce(from swim.ID)             { r.record("fetch tags from %s", nameOf(from)) }
+
+func (r *rig) HaveSeedsHadTime() (bool, swim.Instant) {
+	if end := start.Add(seedTime); r.now < end {
+		return false, end
+	}
+	return true, loop.Never
+}
+
+// state names the standing of the machine.
+func (r *rig) state() string {
+	s := r.Standing()
+	name := [...]string{AwaitingMaps: "maps", AwaitingList: "list", AwaitingMetadata: "metadata", Joined: "joined"}[s.Stage]
+	if s.WasAlone {
+		return name + ", alone"
+	}
+	return name
+}
+
+// An input is something that happens to a node. The machine advances after each.
+type input func(*rig)
+
+func (r *rig) apply(inputs ...input) {
+	for _, in := range inputs {
+		in(r)
+		r.Advance(r.now)
+	}
+}
+
+// after lets time pass, and advances the machine whenever it is due.
+func after(d time.Duration) input {
+	return func(r *rig) {
+		end := r.now.Add(d)
+		for r.Advance(r.now); r.Due() <= end; r.Advance(r.now) {
+			if r.Due() <= r.now {
+				r.t.Fatalf("the machine stays due at %v", r.now.Sub(start))
+			}
+			r.now = r.Due()
+		}
+		r.now = end
+	}
+}
+
+func hear(id swim.ID) input {
+	return func(r *rig) {
+		r.hasHeard = true
+		r.core.set(parttest.Alive(id))
+		r.Heard(id)
+	}
+}
+
+// saved adds a member of a saved state, which has not answered.
+func saved(id swim.ID) input {
+	return func(r *rig) {
+		r.isAbsent[id] = true
+		r.core.set(parttest.Alive(id))
+	}
+}
+
+func becomes(id swim.ID, state swim.State) input {
+	return func(r *rig) { r.core.set(swim.Member[swim.ID]{ID: id, State: state}) }
+}
+
+func copied(c Copy) input { return func(r *rig) { r.NoteCopy(c, r.now) } }
+
+func listOf(id swim.ID) input {
+	return func(r *rig) { r.members.notePage(listPage{from: id, isWhole: true}) }
+}
+
+func lacksTags(id swim.ID, lacks bool) input { return func(r *rig) { r.lacksTags[id] = lacks } }
+
+func doubts(has bool) input { return func(r *rig) { r.hasDoubts = has } }
+
+func searching(is bool) input { return func(r *rig) { r.isSearching = is } }
+
+func restart(r *rig) { r.Restart() }
+
+func askSeeds(r *rig) { r.ExpectLists() }
+
+// searchFinds runs one search among members that have not joined, and records its steps as one output. A member without
+// an outcome answers, and waits for nobody.
+func searchFinds(outcomes map[swim.ID]Outcome) input {
+	return func(r *rig) {
+		var steps []string
+		for step := r.BeginSearch(r.now); step.Action != Stop; step = r.ContinueSearch(outcomes[step.From], r.now) {
+			if step.Action == Pause {
+				steps = append(steps, "pause")
+				continue
+			}
+			steps = append(steps, nameOf(step.From))
+			if !outcomes[step.From].HasFailed {
+				r.NoteCopy(Copy{From: step.From}, r.now)
+			}
+		}
+		r.record("search [%s]", strings.Join(steps, " "))
+	}
+}

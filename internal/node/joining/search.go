@@ -1,0 +1,171 @@
+package joining
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file looks for the maps of the cluster. When all members start together, none has them. They are then those of
+// the oldest members together, once none of these waits for another (rule J3).
+
+const (
+	// maxSources is how many members a pass asks for their maps.
+	maxSources = 8
+	// maxPasses is how many passes follow the first before the wait counts as a long one.
+	maxPasses = 8
+)
+
+// A Step is what the search asks for next. The caller carries it out, and then calls [Machine.ContinueSearch], unless
+// the action is Stop.
+type Step struct {
+	Action Action
+	From   swim.ID // for CopyMaps
+}
+
+// An Action is the kind of a [Step].
+type Action uint8
+
+// The actions.
+const (
+	// Stop ends the search. If the node still lacks the maps, the next digest of a member begins another.
+	Stop Action = iota
+	// CopyMaps copies the maps of a member, and reports that with [Machine.NoteCopy] if it succeeds.
+	CopyMaps
+	// Pause waits for half a round trip, because more members may be about to appear.
+	Pause
+)
+
+// An Outcome is the result of a [Step]. It is zero for a pause.
+type Outcome struct {
+	HasFailed bool
+	// IsWaiting says that the member knows of a seed or of another member that may have more.
+	IsWaiting bool
+}
+
+// A search makes passes over the oldest members.
+type search struct {
+	phase   phase
+	current swim.ID          // the member whose maps are being copied
+	copied  map[swim.ID]bool // the members that need not be asked again in this search
+	passes  int              // that have ended
+	// wasWaiting says that somebody waited in the previous pass, or that there was none. A wait often ends because a
+	// member has appeared that we do not know yet, so two passes in a row have to find that nobody waits.
+	wasWaiting bool
+
+	// These describe the present pass.
+	remaining []swim.ID
+	hasFailed bool
+	isWaiting bool
+	awaited   swim.ID // the last member that has said that it waits; zero if none has
+
+	// isLong says that all passes of an earlier search have found somebody waiting. That may last for hours, so a
+	// search then begins by asking only the awaited member.
+	isLong bool
+}
+
+// A phase says which step a search waits for.
+type phase uint8
+
+const (
+	rechecking phase = iota // the copy from the awaited member of a long wait
+	passing                 // a copy within a pass
+	pausing                 // the pause between two passes
+)
+
+// IsWaiting reports whether the node knows of a seed or a member that may have more than those that it has copied.
+func (m *Machine) IsWaiting() bool {
+	hasNotLeft := func(id swim.ID) bool {
+		member, _ := m.cfg.Core.Member(id.Addr())
+		return member.ID == id && member.State != swim.Left
+	}
+	return m.cfg.Seeds.IsSearching() || m.LostSource(hasNotLeft) != swim.ID{}
+}
+
+// Awaited returns a member whose own search has long kept the node from starting a cluster, or zero.
+func (m *Machine) Awaited() swim.ID {
+	if m.search.isLong && !m.standing.HasMaps() {
+		return m.search.awaited
+	}
+	return swim.ID{}
+}
+
+// BeginSearch returns the first step of a search. Only one search may run at a time.
+func (m *Machine) BeginSearch(now swim.Instant) Step {
+	s := &m.search
+	switch {
+	case m.standing.HasMaps(), s.isLong && m.IsWaiting():
+		return Step{Action: Stop}
+	case s.isLong && loop.IsActive(m.cfg.Core, s.awaited):
+		s.phase = rechecking
+		return Step{CopyMaps, s.awaited}
+	}
+	return m.firstPass(now)
+}
+
+// ContinueSearch takes the outcome of the previous step, and returns the next.
+func (m *Machine) ContinueSearch(o Outcome, now swim.Instant) Step {
+	s := &m.search
+	switch {
+	case m.standing.HasMaps():
+		*s = search{}
+		return Step{Action: Stop}
+	case s.phase == rechecking && o.IsWaiting:
+		return Step{Action: Stop}
+	case s.phase == rechecking:
+		return m.firstPass(now)
+	case s.phase == pausing:
+		return m.beginPass(now)
+	}
+	s.copied[s.current] = !o.HasFailed && !o.IsWaiting
+	s.hasFailed = s.hasFailed || o.HasFailed
+	if o.IsWaiting {
+		s.isWaiting, s.awaited = true, s.current
+	}
+	return m.continuePass(now)
+}
+
+func (m *Machine) firstPass(now swim.Instant) Step {
+	m.search = search{copied: make(map[swim.ID]bool), wasWaiting: true}
+	return m.beginPass(now)
+}
+
+func (m *Machine) beginPass(now swim.Instant) Step {
+	s, oldest := &m.search, m.oldestMembers(now)
+	s.phase, s.isWaiting, s.awaited, s.hasFailed = passing, m.IsWaiting(), swim.ID{}, len(oldest) == 0
+	s.remaining = slices.DeleteFunc(slices.Clone(oldest[:min(len(oldest), maxSources)]), func(id swim.ID) bool { return s.copied[id] })
+	return m.continuePass(now)
+}
+
+func (m *Machine) continuePass(now swim.Instant) Step {
+	s := &m.search
+	switch {
+	case len(s.remaining) > 0:
+		s.current, s.remaining = s.remaining[0], s.remaining[1:]
+		return Step{CopyMaps, s.current}
+	case s.hasFailed:
+	case !s.wasWaiting && !s.isWaiting:
+		m.takeMaps(swim.ID{}, now)
+	case s.passes == maxPasses:
+		s.isLong = true
+	default:
+		s.phase, s.passes, s.wasWaiting = pausing, s.passes+1, s.isWaiting
+		return Step{Action: Pause}
+	}
+	return Step{Action: Stop}
+}
+
+// oldestMembers returns the members that may have the maps, the oldest first. It leaves out the saved members that have
+// had their time to answer. These stay active while the node waits for their restart, which may in turn wait for this
+// node to be ready.
+func (m *Machine) oldestMembers(now swim.Instant) (ids []swim.ID) {
+	for member := range m.cfg.Core.Known() {
+		if member.Active() && (now < m.cfg.FirstWaitEnds || !m.cfg.IsAbsent(member.ID)) {
+			ids = append(ids, member.ID)
+		}
+	}
+	slices.SortFunc(ids, func(a, b swim.ID) int { return cmp.Compare(a.Generation(), b.Generation()) })
+	return ids
+}

@@ -1,0 +1,35 @@
+package joining
+
+import "github.com/selkie-go/selkie/swim"
+
+// sources are the members that the node has heard while its maps were not those of a cluster, each with whether its
+// entries have been copied. The zero value is empty.
+type sources map[swim.ID]bool
+
+// maxNoted is how many sources are noted before they have been copied. The first ones are those that let the node in.
+const maxNoted = 64
+
+func (s *sources) note(id swim.ID, isCopied bool) {
+	if *s == nil {
+		*s = make(sources)
+	}
+	was, isKnown := (*s)[id]
+	if isKnown || len(*s) < maxNoted || isCopied && len(*s) < 2*maxNoted {
+		(*s)[id] = was || isCopied
+	}
+}
+
+// lacking returns a source that matters if its entries have not been copied, nor those of an older one, which would
+// have had them too. Otherwise it returns zero.
+func (s sources) lacking(matters func(swim.ID) bool) swim.ID {
+	var oldest swim.ID
+	for id, isCopied := range s {
+		if (isCopied || matters(id)) && (oldest == swim.ID{} || id.Generation() < oldest.Generation()) {
+			oldest = id
+		}
+	}
+	if s[oldest] {
+		return swim.ID{}
+	}
+	return oldest
+}

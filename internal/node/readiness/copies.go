@@ -1,0 +1,52 @@
+package readiness
+
+import "github.com/selkie-go/selkie/internal/node/joining"
+
+// This file lets the goroutines that copy the maps use the machine. Its exported methods implement the interface Joining
+// of package replication. Those that wait for the loop return zero values once the node is closed.
+
+// publish shows the standing of the machine to other goroutines. The loop calls it after each input.
+func (r *Tracker) publish() {
+	if standing := r.machine.Standing(); standing != r.Standing() {
+		r.standing.Store(new(standing))
+		r.changed.Notify()
+	}
+}
+
+// Standing returns how far the node has joined. It does not wait.
+func (r *Tracker) Standing() joining.Standing { return *r.standing.Load() }
+
+// Changed returns a channel that is closed when the standing changes next. It does not wait.
+func (r *Tracker) Changed() <-chan struct{} { return r.changed.Next() }
+
+// IsWaiting reports whether the node lacks the maps, and knows of a seed or a member that may have them.
+func (r *Tracker) IsWaiting() (isWaiting bool) {
+	r.env.DoIfOpen(func() { isWaiting = !r.machine.Standing().HasMaps() && r.machine.IsWaiting() })
+	return isWaiting
+}
+
+// NoteCopy is [joining.Machine.NoteCopy].
+func (r *Tracker) NoteCopy(c joining.Copy) {
+	r.env.DoIfOpen(func() {
+		r.machine.NoteCopy(c, r.env.Clock())
+		r.publish()
+	})
+}
+
+// BeginSearch is [joining.Machine.BeginSearch].
+func (r *Tracker) BeginSearch() (next joining.Step) {
+	r.env.DoIfOpen(func() {
+		next = r.machine.BeginSearch(r.env.Clock())
+		r.publish()
+	})
+	return next
+}
+
+// ContinueSearch is [joining.Machine.ContinueSearch].
+func (r *Tracker) ContinueSearch(o joining.Outcome) (next joining.Step) {
+	r.env.DoIfOpen(func() {
+		next = r.machine.ContinueSearch(o, r.env.Clock())
+		r.publish()
+	})
+	return next
+}
