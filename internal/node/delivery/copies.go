@@ -17,7 +17,7 @@ import (
 
 // unsent returns the payload, unless the member has it.
 func (x *exchange) unsent() []byte {
-	if x.isHeld {
+	if x.stage != delivering {
 		return nil
 	}
 	return x.payload
@@ -32,7 +32,8 @@ func (x *exchange) send(ctx context.Context) error {
 	turn, isStreamLost := x.turns.take(x.to.Addr(), x.deadline), false
 	defer func() { x.turns.end(turn, isStreamLost) }()
 	if turn.granted != nil {
-		if err := x.await(ctx, turn); err != nil {
+		err = x.await(ctx, turn)
+		if err != nil {
 			return err
 		}
 		request, err = x.sendIfSmall(ctx) // The times in the request have changed.
@@ -55,7 +56,7 @@ func (x *exchange) send(ctx context.Context) error {
 func (x *exchange) sendIfSmall(ctx context.Context) (request []byte, err error) {
 	err = x.env.DoQuietly(func() (err error) {
 		request, err = x.open()
-		if request != nil && !x.isLarge && len(request)+len(x.unsent()) <= x.core.Config().MaxPacket {
+		if request != nil && x.stage != fetching && len(request)+len(x.unsent()) <= x.core.Config().MaxPacket {
 			x.sendSmall(ctx, request)
 			request = nil
 		}
@@ -81,8 +82,8 @@ func (x *exchange) await(ctx context.Context, t *turn) error {
 		}
 		err := x.env.DoQuietly(func() error {
 			request, err := x.open()
-			if request != nil && x.isLarge {
-				x.requests.Datagrams().Send(x.to, link.ChannelMessages, request)
+			if request != nil && x.stage == fetching {
+				x.client.Datagrams().Send(x.to, link.ChannelMessages, request)
 			}
 			return err
 		})
@@ -96,13 +97,13 @@ func (x *exchange) await(ctx context.Context, t *turn) error {
 // path it can take longer than many datagrams. The loop calls it.
 func (x *exchange) sendSmall(ctx context.Context, request []byte) {
 	message, triesStream := slices.Concat(request, x.unsent()), x.mayBeBlocked() && !x.isStreaming.Load()
-	x.count()
+	x.countCopy()
 	x.sent = time.Now()
-	x.requests.Datagrams().Send(x.to, link.ChannelMessages, message)
+	x.client.Datagrams().Send(x.to, link.ChannelMessages, message)
 	if !triesStream {
 		return
 	}
-	question := x.question(message, nil, max(x.resendAfter, x.requests.RoundTrips().StreamTime(x.to)))
+	question := x.question(message, nil, max(x.resendAfter, x.client.RoundTrips().StreamTime(x.to)))
 	x.isStreaming.Store(true)
 	x.env.Go(func() {
 		defer x.isStreaming.Store(false)
@@ -113,19 +114,19 @@ func (x *exchange) sendSmall(ctx context.Context, request []byte) {
 // mayBeBlocked reports whether so many datagrams were not answered that a stream has the better chance. If others are
 // answered, a full queue is the likelier cause, to which a stream would only add.
 func (x *exchange) mayBeBlocked() bool {
-	return x.requests.HasSecondWay() && x.silent >= 2 && (x.unanswered >= 4 || !x.requests.Repeats().AnswersDatagrams(x.to))
+	return x.client.HasSecondWay() && x.silentPauses >= 2 && (x.unanswered >= 4 || !x.client.Repeats().AnswersDatagrams(x.to))
 }
 
-// count notes that a copy leaves. The first copy of a request that is not acknowledged expects no reply.
-func (x *exchange) count() {
-	x.isSilent = x.isAcknowledged || x.copies > 0
+// countCopy notes that a copy leaves. The first copy of a request that is not acknowledged expects no reply.
+func (x *exchange) countCopy() {
+	x.expectsReply = x.isAcknowledged || x.copies > 0
 	x.copies, x.unanswered = x.copies+1, x.unanswered+1
 }
 
 // question returns a copy for a stream, which may fail to open or stall for the timeout.
 func (x *exchange) question(head, payload []byte, timeout time.Duration) link.Question {
-	x.count()
-	return link.Question{Head: head, Payload: payload, Opening: timeout, Silence: timeout, HasData: !x.isLarge}
+	x.countCopy()
+	return link.Question{Head: head, Payload: payload, Opening: timeout, Silence: timeout, HasData: x.stage != fetching}
 }
 
 // ask sends a copy over a stream. Any goroutine but the loop may call it.
@@ -133,7 +134,7 @@ func (x *exchange) ask(ctx context.Context, question link.Question) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer x.endIfDown(ctx, cancel).Stop()
-	return x.requests.Streams().Ask(ctx, x.to, question, func(m link.Message) error {
+	return x.client.Streams().Ask(ctx, x.to, question, func(m link.Message) error {
 		if m.Kind != link.KindDone || len(m.Body) < outcomeSize {
 			return link.ErrMessage
 		}
@@ -168,7 +169,7 @@ func (x *exchange) endIfDown(ctx context.Context, cancel func()) *time.Timer {
 
 // checkMember returns an error if the member can no longer answer. The loop calls it.
 func (x *exchange) checkMember() error {
-	err := x.requests.MayAsk(x.to)
+	err := x.client.MayAsk(x.to)
 	if err != nil && x.copies > 0 {
 		return fmt.Errorf("%w (%w: the message may have arrived)", err, ErrUnconfirmed)
 	}
@@ -178,7 +179,7 @@ func (x *exchange) checkMember() error {
 // open returns the next copy up to its payload. It delivers a message to ourselves at once, and returns
 // nil. The loop calls it.
 func (x *exchange) open() (request []byte, err error) {
-	r := x.requests
+	r := x.client
 	self := x.core.Self().ID
 	isOurs := x.to == self && !x.cfg.Loop.Wire().Foreign()
 	if err := x.checkMember(); err != nil && !isOurs {
@@ -190,12 +191,12 @@ func (x *exchange) open() (request []byte, err error) {
 		x.resendAfter = x.firstPause
 	}
 	kind, rest := link.KindAgain, []byte(nil)
-	if !x.isHeld {
+	if x.stage == delivering {
 		kind, rest = userMessage{kind: x.kind, topic: x.topic, age: time.Since(x.began), left: x.timeLeft()}.head()
 	}
 	if isOurs {
-		x.count()
-		answer, err := x.accept(kind, self, x.number, append(rest, x.unsent()...), path{room: anyRoom})
+		x.countCopy()
+		answer, err := x.accept(kind, self, x.number, append(rest, x.unsent()...), arrival{room: anyRoom})
 		x.reply(self, answer)
 		return nil, err
 	}

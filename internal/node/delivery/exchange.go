@@ -26,30 +26,49 @@ type exchange struct {
 	payload []byte
 	// isAcknowledged says that the member replies to the first copy without waiting for its handler.
 	isAcknowledged bool
+	// isOurs says that the member is this node.
+	isOurs   bool
+	deadline time.Time // of the caller, or zero
 
-	number      uint64
+	number  uint64
+	answers chan peer.Reply
+	stage   stage
+	// refusal is the member's reason for refusing one copy. It becomes the result unless another copy, which is still on
+	// its way, was accepted.
+	refusal error
+
+	copies       int         // how many were sent
+	unanswered   int         // how many of them have had no reply
+	hasReply     bool        // some copy has had a reply
+	expectsReply bool        // the latest copy should get a reply, and has had none
+	silentPauses int         // how many pauses in a row have passed without a datagram
+	isStreaming  atomic.Bool // a small copy is on its way over a stream
+
 	began       time.Time
 	sent        time.Time     // when the latest datagram left; zero if there was none
-	resendAfter time.Duration // until it is sent again
+	resendAfter time.Duration // the pause until the next copy
 	// firstPause is the member's estimate when the exchange began. Under packet loss, the late answers to other
 	// exchanges raise that estimate, which must not stretch the pauses of this one.
 	firstPause time.Duration
 	// streamTime is for how long the stream of a message that does not fit into a datagram may stall.
-	streamTime  time.Duration
-	answers     chan peer.Reply
-	silent      int         // how many pauses in a row have passed without a datagram
-	isHeld      bool        // the member has the question
-	isLarge     bool        // the answer, which comes over a stream
-	isOurs      bool        // the member is this node
-	unanswered  int         // copies
-	refusal     error       // of one copy, while others may still arrive
-	copies      int         // that were sent
-	isStreaming atomic.Bool // a small copy is on its way over a stream
-	isSilent    bool        // the latest copy was not answered
-	isHeard     bool        // some copy was answered
-	roundTrip   time.Duration
-	deadline    time.Time
+	streamTime time.Duration
+	roundTrip  time.Duration // the protocol's setting
 }
+
+// A stage says what the copies of an exchange are for. An exchange never returns to an earlier one.
+type stage uint8
+
+const (
+	// delivering copies carry the payload.
+	delivering stage = iota
+	// polling copies have only the number, and ask what has become of the payload.
+	polling
+	// fetching copies have only the number too, and travel over a stream because the answer is large.
+	fetching
+)
+
+// advance moves on to a stage, unless the exchange is past it.
+func (x *exchange) advance(to stage) { x.stage = max(x.stage, to) }
 
 // startTime is how long we wait for the owner of another node to call [Service.Receive], as its program
 // may have just started.
@@ -81,10 +100,11 @@ func (d *Service) exchange(ctx context.Context, kind link.Kind, topic string, to
 		defer x.end()
 	}
 	x.isAcknowledged = kind == link.KindPayload || d.cfg.Features.Has(to, feature.Acknowledgements)
-	x.number = d.requests.Expect(to, x.answers)
-	defer d.requests.Forget(x.number)
+	x.number = d.client.Expect(to, x.answers)
+	defer d.client.Forget(x.number)
 	for err = errAgain; errors.Is(err, errAgain); {
-		if err = x.send(ctx); err == nil {
+		err = x.send(ctx)
+		if err == nil {
 			answer, err = x.wait(ctx)
 		}
 	}
@@ -151,7 +171,8 @@ func (x *exchange) wait(ctx context.Context) ([]byte, error) {
 	for {
 		select {
 		case r := <-x.answers:
-			if answer, isOver, err := x.take(r, again); isOver {
+			answer, isOver, err := x.take(r, again)
+			if isOver {
 				return answer, err
 			}
 		case <-again.C:
@@ -174,9 +195,11 @@ func (x *exchange) take(r peer.Reply, again *time.Timer) (answer []byte, isOver 
 	x.noteReply(r, result)
 	switch {
 	case result == outcomeWaits:
-		x.isHeld, x.refusal = true, nil
-	case result == outcomeLarge && !x.isLarge:
-		x.isHeld, x.isLarge, x.refusal = true, true, nil
+		x.advance(polling)
+		x.refusal = nil
+	case result == outcomeLarge && x.stage != fetching:
+		x.advance(fetching)
+		x.refusal = nil
 		return nil, true, errAgain
 	case result == outcomeForgotten && x.refusal != nil:
 		return nil, true, x.refusal
@@ -184,7 +207,7 @@ func (x *exchange) take(r peer.Reply, again *time.Timer) (answer []byte, isOver 
 		return nil, true, fmt.Errorf("%w (%w: an earlier copy may have arrived)", result.err(x.to), ErrUnconfirmed)
 	case result == outcomeLarge, result == outcomeLater:
 	case result == outcomeUnwanted && time.Since(x.began) < startTime:
-	case result.isRefusal() && x.isHeld: // of an earlier copy
+	case result.isRefusal() && x.stage != delivering: // of an earlier copy
 	case result.isRefusal() && x.unanswered > 0:
 		x.refusal = result.err(x.to)
 		again.Reset(max(x.roundTrip, x.resendAfter))
@@ -200,32 +223,35 @@ func (x *exchange) take(r peer.Reply, again *time.Timer) (answer []byte, isOver 
 // noteReply passes the time of a reply to the estimates and to the limit on repeats.
 func (x *exchange) noteReply(r peer.Reply, result outcome) {
 	if !r.ByStream {
-		switch took, trips := r.At.Sub(x.began), x.requests.RoundTrips(); {
-		case x.isHeard || x.sent.IsZero():
+		switch took, trips := r.At.Sub(x.began), x.client.RoundTrips(); {
+		case x.hasReply || x.sent.IsZero():
 		case x.isAcknowledged:
 			trips.Note(x.to, took, x.copies)
 		case result != outcomeWaits:
 			trips.NoteBound(x.to, took, x.copies)
 		}
-		x.silent = 0
+		x.silentPauses = 0
 	}
-	x.requests.Repeats().Answered(x.to, r.At.Sub(x.sent), r.ByStream)
-	x.isHeard, x.isSilent, x.unanswered = true, false, x.unanswered-1
+	x.client.Repeats().Answered(x.to, r.At.Sub(x.sent), r.ByStream)
+	x.hasReply, x.expectsReply = true, false
+	x.unanswered--
 }
 
 // timeOut handles the end of a pause. It returns errAgain, or how much longer to wait.
 func (x *exchange) timeOut() (more time.Duration, err error) {
-	if more := x.roundTrip - time.Since(x.sent); more > 0 && x.isSilent && x.requests.OnlyTCP() {
+	if more := x.roundTrip - time.Since(x.sent); more > 0 && x.expectsReply && x.client.OnlyTCP() {
 		return more, nil // Over a connection, a repeat would only wait behind the first copy.
 	}
-	x.silent++
-	mayRepeat := !x.isSilent || x.requests.Repeats().Allow(x.to)
+	x.silentPauses++
+	mayRepeat := !x.expectsReply || x.client.Repeats().Allow(x.to)
 	if !mayRepeat {
 		// Thousands of exchanges may be waiting, so each soon asks less often, and at a random time.
 		pause := max(x.firstPause, min(time.Since(x.began)/2, maxResendAfter))
 		return pause/2 + rand.N(pause), x.env.DoQuietly(x.checkMember)
 	}
-	x.isHeld = x.isHeld || x.refusal != nil // no copy is on its way now, so ask whether one was taken
+	if x.refusal != nil {
+		x.advance(polling) // No copy is on its way now, so ask whether one was accepted.
+	}
 	x.resendAfter = min(2*x.resendAfter, x.longestPause())
 	return 0, errAgain
 }
@@ -233,7 +259,7 @@ func (x *exchange) timeOut() (more time.Duration, err error) {
 // longestPause returns the most time between two copies. A member that has the question must hear from us well within
 // its quietTime.
 func (x *exchange) longestPause() time.Duration {
-	if x.isHeld {
+	if x.stage != delivering {
 		return min(max(x.firstPause, maxResendAfter, time.Since(x.began)/8), quietTime/2)
 	}
 	return max(3*x.firstPause, maxResendAfter)

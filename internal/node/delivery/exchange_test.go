@@ -25,7 +25,7 @@ func TestMessageTakesAStreamIfItIsLargeOrUnanswered(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			x, p := idleExchange(t)
 			empty, _ := x.open()
-			x.payload, x.silent = make([]byte, x.core.Config().MaxPacket-len(empty)+c.excess), c.silent
+			x.payload, x.silentPauses = make([]byte, x.core.Config().MaxPacket-len(empty)+c.excess), c.silent
 			go x.send(t.Context())
 			parttest.RunCalls(p.Loop, 0)
 			assert.Equal(t, fmt.Sprintf("%+v", c), []int{len(p.Sent), int(p.Dials.Load())}, []int{c.datagrams, c.streams})
@@ -36,7 +36,7 @@ func TestMessageTakesAStreamIfItIsLargeOrUnanswered(t *testing.T) {
 func TestOnlyAnOutcomeAnswersAMessageOnAStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		x, p := idleExchange(t)
-		x.isLarge = true
+		x.stage = fetching
 		taken := outcomeOf(0, outcomeTaken)
 		p.Serve = parttest.Answering(func(link.Message) []link.Message {
 			all := []link.Message{{Kind: link.KindPong, From: parttest.Ann, To: parttest.Me, Body: taken}, {Kind: link.KindDone, From: parttest.Ann, To: parttest.Me, Body: taken[1:]}, {Kind: link.KindDone, From: parttest.Ann, To: parttest.Me, Body: taken}}

@@ -17,10 +17,10 @@ import (
 // receipts tell members which of our requests have ended, with or without an answer. They are sent
 // once: a member that misses one notices that we no longer ask.
 type receipts struct {
-	env      *loop.Env
-	requests *peer.Client
-	mu       sync.Mutex
-	unsent   map[swim.ID][]byte
+	env    *loop.Env
+	client *peer.Client
+	mu     sync.Mutex
+	unsent map[swim.ID][]byte
 }
 
 // receiptDelay is how long receipts are collected for one datagram.
@@ -40,8 +40,8 @@ func (r *receipts) send() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for to, numbers := range r.unsent {
-		for some := range slices.Chunk(numbers, max(r.requests.MaxBody()/8, 1)*8) {
-			r.requests.Send(link.KindReceipt, to, some)
+		for some := range slices.Chunk(numbers, max(r.client.MaxBody()/8, 1)*8) {
+			r.client.Send(link.KindReceipt, to, some)
 		}
 	}
 	r.unsent = nil
@@ -72,7 +72,7 @@ func (d *Service) HandOver(ctx context.Context) error {
 			return err
 		}
 		if err := again.wait(ctx); err != nil {
-			return fmt.Errorf("answers to requests: %w", err)
+			return fmt.Errorf("answers to client: %w", err)
 		}
 	}
 }

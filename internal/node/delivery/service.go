@@ -21,7 +21,7 @@ import (
 type Service struct {
 	env        *loop.Env
 	core       loop.Records
-	requests   *peer.Client
+	client     *peer.Client
 	cfg        Config
 	maxMessage int // bytes
 	queues     *queues
@@ -63,12 +63,12 @@ func NewService(cfg Config) *Service {
 	d := &Service{
 		env:        l.Env,
 		core:       l.Core(),
-		requests:   cfg.Client,
+		client:     cfg.Client,
 		cfg:        cfg,
 		maxMessage: cfg.MaxMessage,
 		queues:     newQueues(cfg.InboxSize),
 		history:    newHistory(l.Clock),
-		receipts:   receipts{env: l.Env, requests: cfg.Client},
+		receipts:   receipts{env: l.Env, client: cfg.Client},
 	}
 	d.broadcasts = broadcasts{queues: d.queues, wire: l.Wire(), add: cfg.AddBroadcast, maxItem: l.Core().MaxPayload()}
 	d.queues.plain.callbacks = newCallbacks(cfg)
@@ -106,9 +106,9 @@ func (d *Service) Request(ctx context.Context, topic string, to swim.ID, questio
 
 // HandleDatagram handles a message or request that came in a datagram, and sends its outcome if there is one yet.
 func (d *Service) HandleDatagram(m link.Message) error {
-	outcome, err := d.deliver(m, path{room: d.requests.MaxBody()})
+	outcome, err := d.deliver(m, arrival{room: d.client.MaxBody()})
 	if outcome != nil {
-		d.requests.Send(link.KindDone, m.From, outcome)
+		d.client.Send(link.KindDone, m.From, outcome)
 	}
 	return err
 }
@@ -116,7 +116,7 @@ func (d *Service) HandleDatagram(m link.Message) error {
 // HandleStream handles a message or request that came over a stream, and returns its outcome. transit is how long the
 // message took to arrive.
 func (d *Service) HandleStream(m link.Message, transit time.Duration) ([]byte, error) {
-	return d.deliver(m, path{anyRoom, transit})
+	return d.deliver(m, arrival{anyRoom, transit})
 }
 
 // Due returns when to call Expire.
@@ -152,15 +152,15 @@ const (
 	KindRequest
 )
 
-// A path is how a message came.
-type path struct {
+// An arrival describes how a message came.
+type arrival struct {
 	room    int           // for the answer, in bytes
 	transit time.Duration // from its first byte to its last
 }
 
 // accept handles a direct message, a request, or a query for the outcome of a request. It returns the
 // body of the answer. The first datagram of a request gets no answer yet.
-func (d *Service) accept(kind link.Kind, from swim.ID, number uint64, rest []byte, by path) ([]byte, error) {
+func (d *Service) accept(kind link.Kind, from swim.ID, number uint64, rest []byte, by arrival) ([]byte, error) {
 	id := messageNumber{from.Addr(), number}
 	result, answer, known := d.history.find(id)
 	if !known && kind != link.KindAgain {
@@ -183,7 +183,7 @@ func (d *Service) accept(kind link.Kind, from swim.ID, number uint64, rest []byt
 }
 
 // take queues a new message or request for the owner.
-func (d *Service) take(l userMessage, from swim.ID, number uint64, by path) outcome {
+func (d *Service) take(l userMessage, from swim.ID, number uint64, by arrival) outcome {
 	m, result, waiting := Message{Kind: KindDirect, From: from}, outcomeTaken, d.queues.find(l.topic)
 	if l.kind != link.KindPayload {
 		m.Kind, result = KindRequest, outcomeWaits
@@ -221,16 +221,16 @@ func (d *Service) take(l userMessage, from swim.ID, number uint64, by path) outc
 // answer remembers and sends the answer to a request.
 func (d *Service) answer(to swim.ID, number uint64, answer []byte) {
 	d.history.add(messageNumber{to.Addr(), number}, outcomeOwed, answer)
-	d.reply(to, appendOutcome(number, outcomeAnswered, answer, d.requests.MaxBody()))
+	d.reply(to, appendOutcome(number, outcomeAnswered, answer, d.client.MaxBody()))
 }
 
 // reply sends the answer to a message, which may be our own.
 func (d *Service) reply(to swim.ID, body []byte) {
 	if self := d.core.Self().ID; to == self {
-		d.requests.HandleReply(link.Message{Kind: link.KindDone, From: self, To: to, Body: body})
+		d.client.HandleReply(link.Message{Kind: link.KindDone, From: self, To: to, Body: body})
 		return
 	}
-	d.requests.Send(link.KindDone, to, body)
+	d.client.Send(link.KindDone, to, body)
 }
 
 // A Request is the return address of a question.
@@ -304,8 +304,8 @@ func (r *Request) offer(outcome []byte) error {
 	body := outcome[outcomeSize:] // begins with the kind of the answer
 	return r.env.DoQuietly(func() error {
 		most := r.maxMessage
-		if r.requests.Streams() == nil {
-			most = min(most, r.requests.MaxBody()-outcomeSize-1)
+		if r.client.Streams() == nil {
+			most = min(most, r.client.MaxBody()-outcomeSize-1)
 		}
 		switch {
 		case r.isAnswered:
@@ -327,7 +327,7 @@ func (r *Request) offer(outcome []byte) error {
 			return r.checkPresence()
 		}
 		r.answer(r.from, r.number, body)
-		if !r.isTimed && outcomeSize+len(body) <= r.requests.MaxBody() {
+		if !r.isTimed && outcomeSize+len(body) <= r.client.MaxBody() {
 			r.history.release(messageNumber{r.from.Addr(), r.number})
 		}
 		return r.checkPresence()
@@ -367,8 +367,8 @@ var (
 )
 
 // deliver hands a message to the owner, and returns the body of the answer, or nil if there is none yet.
-func (d *Service) deliver(m link.Message, by path) (answer []byte, err error) {
-	number, rest, err := d.requests.Open(m, d.cfg.IsHeldBack(m.From.Addr()))
+func (d *Service) deliver(m link.Message, by arrival) (answer []byte, err error) {
+	number, rest, err := d.client.Open(m, d.cfg.IsHeldBack(m.From.Addr()))
 	if self := d.core.Self().ID; errors.Is(err, peer.ErrNotMember) && m.To != self && m.To.Addr() == self.Addr() {
 		return appendOutcome(number, outcomeGone, nil, by.room), nil
 	}

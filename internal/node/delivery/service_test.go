@@ -45,7 +45,7 @@ func TestEachCopyOfAMessageGetsItsOutcome(t *testing.T) {
 		{"question on a stream", link.KindQuestion, 3, anyRoom, outcomeOf(3, outcomeWaits)},
 		{"query for an unknown question", link.KindAgain, 4, 100, outcomeOf(4, outcomeForgotten)},
 	} {
-		got, err := d.accept(step.kind, parttest.Ann, step.number, appendAge(nil, 0), path{room: step.room})
+		got, err := d.accept(step.kind, parttest.Ann, step.number, appendAge(nil, 0), arrival{room: step.room})
 		assert.Must(t, errors.Join(err, d.history.check(), d.queues.plain.check()))
 		assert.Equal(t, step.name, got, step.want)
 	}
@@ -59,8 +59,8 @@ func TestOpenQuestionsDoNotBlockMessages(t *testing.T) {
 		for i := range uint64(maxPast) {
 			d.history.add(messageNumber{number: i}, outcomeWaits, nil)
 		}
-		assert.Equal(t, "question", d.take(userMessage{kind: link.KindQuestion}, parttest.Ann, 1, path{}), outcomeFull)
-		assert.Equal(t, "message", d.take(userMessage{kind: link.KindPayload}, parttest.Ann, 2, path{}), outcomeTaken)
+		assert.Equal(t, "question", d.take(userMessage{kind: link.KindQuestion}, parttest.Ann, 1, arrival{}), outcomeFull)
+		assert.Equal(t, "message", d.take(userMessage{kind: link.KindPayload}, parttest.Ann, 2, arrival{}), outcomeTaken)
 	})
 }
 

@@ -23,7 +23,7 @@ import (
 type Adapter struct {
 	endpoint *rpc.Endpoint
 	loop     *loop.Loop
-	requests *peer.Client
+	client   *peer.Client
 	features *peer.Features
 	spreader *tree.Relay
 	shape    tree.Shape
@@ -82,7 +82,7 @@ func NewAdapter(cfg AdapterConfig) *Adapter {
 	// The size of pieces never changes, so it allows for a key that the node may get later.
 	keySpace := cfg.Client.Datagrams().MaxOverhead() - cfg.Client.Datagrams().Overhead()
 	protocol := cfg.Loop.Core().Config()
-	c := &Adapter{loop: cfg.Loop, requests: cfg.Client, refusal: cfg.Refusal, shared: cfg.Metadata, period: protocol.Period}
+	c := &Adapter{loop: cfg.Loop, client: cfg.Client, refusal: cfg.Refusal, shared: cfg.Metadata, period: protocol.Period}
 	c.features, c.shape, c.zoneOf = cfg.Features, cfg.Shape, cfg.ZoneOf
 	c.spreader = c.newRelay(cfg.Take)
 	c.expiry = time.AfterFunc(rosterLife, c.MembersChanged)
@@ -117,10 +117,10 @@ func (c *Adapter) Call(ctx context.Context, to swim.ID, question []byte, answerS
 }
 
 // Window implements [Cluster].
-func (c *Adapter) Window() int { return c.requests.Budget().Window() }
+func (c *Adapter) Window() int { return c.client.Budget().Window() }
 
 // RetryAfter implements [Cluster].
-func (c *Adapter) RetryAfter(id swim.ID) time.Duration { return c.requests.RoundTrips().RetryAfter(id) }
+func (c *Adapter) RetryAfter(id swim.ID) time.Duration { return c.client.RoundTrips().RetryAfter(id) }
 
 // LastArrival implements [Cluster].
 func (c *Adapter) LastArrival() time.Time {
@@ -206,9 +206,9 @@ func (c *Adapter) End() {
 
 func (c *Adapter) datagram(to swim.ID, body []byte) error {
 	return c.loop.DoQuietly(func() error {
-		err := c.requests.MayAsk(to)
+		err := c.client.MayAsk(to)
 		if err == nil {
-			c.requests.Send(link.KindCall, to, body)
+			c.client.Send(link.KindCall, to, body)
 		}
 		return err
 	})
@@ -223,7 +223,7 @@ func (c *Adapter) stream(ctx context.Context, to swim.ID, call rpc.StreamCall) (
 		Head: link.AppendMessage(nil, link.KindCall, r.self.ID, to), Payload: call.Body,
 		Opening: call.Timeout, Silence: call.Timeout, AnswerSize: call.AnswerSize, Flight: call.Flight, HasData: true,
 	}
-	err = c.requests.Streams().Ask(ctx, to, question, func(m link.Message) error {
+	err = c.client.Streams().Ask(ctx, to, question, func(m link.Message) error {
 		result = m.Body
 		return nil
 	})
@@ -240,7 +240,7 @@ func (c *Adapter) relay(target swim.ID) (swim.ID, bool) {
 
 // HandleDatagram handles a piece of a call. The loop calls it.
 func (c *Adapter) HandleDatagram(m link.Message) error {
-	r := c.requests
+	r := c.client
 	if !r.IsBetweenMembers(m) || !c.loop.Core().Self().Active() {
 		return peer.ErrNotMember
 	}

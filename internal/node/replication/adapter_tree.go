@@ -16,7 +16,7 @@ func (c *Adapter) newRelay(take func(self swim.ID, parcel []byte) bool) *tree.Re
 		View: func() *tree.View { return c.current().view() }, Call: c.callRelay, Take: take, IsOlder: c.CannotRelay,
 		IgnoresZones: func(id swim.ID) bool { return c.features.Lacks(id, feature.Zones) },
 		BatchSize:    func() int { return min(max(c.Window(), minBatch), 4*minBatch) },
-		HasBacklog:   c.requests.Budget().HasBacklog, Go: c.Go, Period: c.period,
+		HasBacklog:   c.client.Budget().HasBacklog, Go: c.Go, Period: c.period,
 	})
 }
 
@@ -37,7 +37,7 @@ func (c *Adapter) newView(r *roster) *tree.View {
 // ChooseDirect implements [Cluster]. Over connections each direct call could cost a handshake, and a full link needs the
 // help of the relays under any load.
 func (c *Adapter) ChooseDirect(view *tree.View) bool {
-	if view.Others() > c.shape.MaxLight || c.requests.OnlyTCP() || c.requests.Budget().IsLinkFull() || !c.spreader.IsLight() {
+	if view.Others() > c.shape.MaxLight || c.client.OnlyTCP() || c.client.Budget().IsLinkFull() || !c.spreader.IsLight() {
 		return false
 	}
 	c.spreader.NoteDirect()

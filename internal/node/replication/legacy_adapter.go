@@ -36,13 +36,13 @@ func (c *Adapter) SendItem(to swim.ID, item []byte) {
 
 // Exchange implements [Cluster].
 func (c *Adapter) Exchange(ctx context.Context, to swim.ID, items ...[]byte) error {
-	return metadata.AskForItems(ctx, c.requests.Streams(), c.current().self.ID, to, items, c.shared.TakeItems)
+	return metadata.AskForItems(ctx, c.client.Streams(), c.current().self.ID, to, items, c.shared.TakeItems)
 }
 
 // Ask implements [Cluster].
 func (c *Adapter) Ask(ctx context.Context, to swim.ID, items ...[]byte) (answers [][]byte, err error) {
 	size := 0
-	err = metadata.AskForItems(ctx, c.requests.Streams(), c.current().self.ID, to, items, func(part []byte) error {
+	err = metadata.AskForItems(ctx, c.client.Streams(), c.current().self.ID, to, items, func(part []byte) error {
 		size += len(part)
 		if size > replica.MaxBytes {
 			return link.ErrMessage

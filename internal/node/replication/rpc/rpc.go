@@ -71,11 +71,11 @@ type Endpoint struct {
 	pieces pieces
 
 	mu      sync.Mutex
-	detours map[path]detour
+	detours map[callClass]detour
 }
 
-// A path is a member, and whether the calls to it are larger than a datagram.
-type path struct {
+// A callClass has the calls that share a detour: those to one member that fit into a datagram, or those that do not.
+type callClass struct {
 	to      swim.ID
 	isLarge bool
 }
@@ -100,7 +100,7 @@ const detourTime = 120
 
 // New returns an endpoint.
 func New(cfg Config) *Endpoint {
-	return &Endpoint{cfg: cfg, detours: make(map[path]detour)}
+	return &Endpoint{cfg: cfg, detours: make(map[callClass]detour)}
 }
 
 // bulkKey is the key of the argument of AsBulk in a context.
@@ -128,7 +128,7 @@ func (c *Endpoint) Call(ctx context.Context, to swim.ID, question []byte, answer
 }
 
 func (c *Endpoint) call(ctx context.Context, to swim.ID, body []byte, answerSize int, mayRelay bool) ([]byte, error) {
-	p := path{to, max(len(body), answerSize) > c.cfg.Room-pieceHead}
+	p := callClass{to, max(len(body), answerSize) > c.cfg.Room-pieceHead}
 	ways, known := c.ways(p)
 	a := attempt{to: to, body: body, answerSize: answerSize}
 	a.isFirstCopy, a.isBulk = ctx.Value(bulkKey{}).(bool)
@@ -228,7 +228,7 @@ func (c *Endpoint) hedge(ctx context.Context, a attempt, direct []way, via swim.
 }
 
 // ways returns the ways in the order in which to try them.
-func (c *Endpoint) ways(p path) ([]way, detour) {
+func (c *Endpoint) ways(p callClass) ([]way, detour) {
 	ways := []way{byDatagrams, byStream, byRelay}
 	if p.isLarge {
 		ways[0], ways[1] = byStream, byDatagrams
@@ -242,7 +242,7 @@ func (c *Endpoint) ways(p path) ([]way, detour) {
 	return append([]way{d.way}, slices.DeleteFunc(ways, func(w way) bool { return w == d.way })...), d
 }
 
-func (c *Endpoint) setDetour(p path, d detour) {
+func (c *Endpoint) setDetour(p callClass, d detour) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.detours[p] = d
@@ -254,7 +254,7 @@ func (c *Endpoint) Expire() {
 	c.pieces.expire(now)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.detours, func(_ path, d detour) bool { return now.After(d.until) })
+	maps.DeleteFunc(c.detours, func(_ callClass, d detour) bool { return now.After(d.until) })
 }
 
 // An attempt is a call that is about to take one of the ways.

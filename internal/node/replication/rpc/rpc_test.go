@@ -168,7 +168,7 @@ func TestSlowThirdMemberIsKeptWhileNoOtherWayWorks(t *testing.T) {
 		if _, err := c.Call(WhenStalled(t.Context(), func() { t.Error("the call has stalled") }), member(1), nil, 0); err != nil {
 			t.Fatal(err)
 		}
-		if ways, _ := c.ways(path{to: member(1)}); ways[0] != byRelay {
+		if ways, _ := c.ways(callClass{to: member(1)}); ways[0] != byRelay {
 			t.Errorf("the ways are %v", ways)
 		}
 	})
