@@ -17,9 +17,9 @@ type broadcasts struct {
 	add     func(topic string, item []byte) error
 	queues  *queues
 	wire    loop.Wire
-	maxItem int // bytes
+	maxItem int // the largest item of gossip, in bytes
 	count   atomic.Uint32
-	seen    foca.Seen // in gossip; the loop uses it
+	seen    foca.Seen // the items that gossip has brought; only the loop uses it
 }
 
 // The item of a broadcast is
@@ -85,7 +85,7 @@ func (b *broadcasts) receive(item []byte, sender, self swim.ID, now swim.Instant
 	}
 	isConfirmed := !b.wire.Foreign() && bytes.HasPrefix(item[1:], []byte(confirmedTag))
 	if isConfirmed && sender == self {
-		b.seen.Forget(item) // it may have found no room before
+		b.seen.Forget(item) // An earlier copy may have found no room.
 	}
 	key, isNew := b.seen.Add(item, now)
 	if isNew && !isConfirmed && origin.Addr() != self.Addr() {
@@ -105,7 +105,7 @@ func (d *Service) Broadcast(self swim.ID, topic string, payload []byte) error {
 			return err
 		}
 		if _, err := l.Core().AddBroadcast(payload, l.Outbox()); err != nil {
-			d.broadcasts.seen.Forget(payload) // it may be tried again
+			d.broadcasts.seen.Forget(payload) // The caller may try again.
 			return fmt.Errorf("selkie: %w", err)
 		}
 		return nil

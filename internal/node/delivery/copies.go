@@ -49,7 +49,7 @@ func (x *exchange) send(ctx context.Context) error {
 	if err != nil {
 		x.streamTime = min(2*x.streamTime, time.Minute)
 	}
-	return nil // after any other error the message is sent again
+	return nil // After any other error, the message is sent again.
 }
 
 // sendIfSmall sends the next copy if it fits into a datagram. Otherwise it returns that copy up to its payload.
@@ -107,7 +107,7 @@ func (x *exchange) sendSmall(ctx context.Context, request []byte) {
 	x.isStreaming.Store(true)
 	x.env.Go(func() {
 		defer x.isStreaming.Store(false)
-		_ = x.ask(ctx, question) // after an error the message is sent again
+		_ = x.ask(ctx, question) // After an error, the message is sent again.
 	})
 }
 
@@ -145,7 +145,7 @@ func (x *exchange) ask(ctx context.Context, question link.Question) error {
 			default:
 			}
 			select {
-			case <-x.answers: // datagrams brought replies meanwhile, which are cheaper to ask for again
+			case <-x.answers: // Datagrams have brought replies meanwhile, which are cheaper to ask for again.
 			default:
 			}
 		}

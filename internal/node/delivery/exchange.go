@@ -28,7 +28,7 @@ type exchange struct {
 	isAcknowledged bool
 	// isOurs says that the member is this node.
 	isOurs   bool
-	deadline time.Time // of the caller, or zero
+	deadline time.Time // the caller's deadline, or zero
 
 	number  uint64
 	answers chan peer.Reply
@@ -75,7 +75,7 @@ func (x *exchange) advance(to stage) { x.stage = max(x.stage, to) }
 const startTime = 2 * time.Second
 
 const (
-	maxResendAfter  = time.Second / 5 // between two copies of a message, on a short path
+	maxResendAfter  = time.Second / 5 // the longest pause between two copies on a short path
 	firstStreamTime = 10 * time.Second
 )
 
@@ -115,7 +115,7 @@ func (d *Service) exchange(ctx context.Context, kind link.Kind, topic string, to
 // cannot have the topic, or does not say in time what it can do: without its deadline, it would serve a question late.
 func (x *exchange) chooseKind(ctx context.Context) error {
 	if x.kind == link.KindPayload && x.topic == "" {
-		return nil // every release takes that
+		return nil // Every release accepts a message without a topic.
 	}
 	theirs, err := x.awaitFeatures(ctx)
 	switch {
@@ -136,7 +136,7 @@ func (x *exchange) awaitFeatures(ctx context.Context) (feature.Set, error) {
 	for {
 		theirs, err := x.cfg.Features.Of(ctx, x.to)
 		if err != nil {
-			_ = x.env.Do(func() { x.isOurs = x.to == x.core.Self().ID }) // err also says if the node is closed
+			_ = x.env.Do(func() { x.isOurs = x.to == x.core.Self().ID }) // If the node is closed, err says so already.
 		}
 		if x.isOurs {
 			return feature.Ours, nil
@@ -207,7 +207,7 @@ func (x *exchange) take(r peer.Reply, again *time.Timer) (answer []byte, isOver 
 		return nil, true, fmt.Errorf("%w (%w: an earlier copy may have arrived)", result.err(x.to), ErrUnconfirmed)
 	case result == outcomeLarge, result == outcomeLater:
 	case result == outcomeUnwanted && time.Since(x.began) < startTime:
-	case result.isRefusal() && x.stage != delivering: // of an earlier copy
+	case result.isRefusal() && x.stage != delivering: // The member has accepted another copy.
 	case result.isRefusal() && x.unanswered > 0:
 		x.refusal = result.err(x.to)
 		again.Reset(max(x.roundTrip, x.resendAfter))

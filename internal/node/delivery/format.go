@@ -18,7 +18,7 @@ import (
 //	timed              age | time left | payload
 //	topic              length u8, name | kind u8 | as a payload, or as timed
 type userMessage struct {
-	kind      link.Kind // not link.KindTopic
+	kind      link.Kind // never link.KindTopic
 	topic     string
 	age, left time.Duration
 	payload   []byte

@@ -20,7 +20,7 @@ type history struct {
 	answerBytes int
 	owedBytes   int          // the part of answerBytes that must not be dropped
 	forgotten   swim.Instant // messages that came until then may be missing
-	downloads   atomic.Int32 // running ones
+	downloads   atomic.Int32 // how many downloads of answers are running
 	// settled notifies when an answer is no longer owed or wanted, and when a download ends.
 	settled loop.Notifier
 }
@@ -39,10 +39,10 @@ type pastMessage struct {
 	answer  []byte
 	heard   swim.Instant
 	place   *list.Element
-	request *Request // while it waits
+	request *Request // nil once the request no longer waits for its answer
 	isTimed bool     // the caller sends a receipt when it has the answer
 
-	downloads atomic.Int32 // running ones
+	downloads atomic.Int32 // how many downloads of answers are running
 }
 
 // Limits of the history.
@@ -50,7 +50,7 @@ const (
 	maxPast        = 1 << 14  // of each outcome
 	maxAnswerBytes = 16 << 20 // or the latest answer alone
 	answerTime     = time.Minute
-	maxOwedBytes   = 64 << 20 // or one answer alone
+	maxOwedBytes   = 64 << 20 // A single answer may be larger.
 	// Leave does not wait for a caller that has not asked for so long.
 	quietTime = 5 * maxResendAfter
 	// A request whose sender has not asked for its answer for so long may be forgotten.

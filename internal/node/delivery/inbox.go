@@ -25,7 +25,7 @@ type Inbox struct {
 	all                 share // of direct
 	shares              map[swim.Addr]share
 	receivers           int
-	gap                 *time.Timer // since a receiver ended
+	gap                 *time.Timer // runs from the end of the latest receiver
 	lastTaken, lastLate time.Time
 	// Messages that found no place.
 	lostDirect, lostBroadcasts uint64
@@ -126,7 +126,7 @@ func (w *Inbox) next(done, closed <-chan struct{}) (m Message, ok bool) {
 	for {
 		select {
 		case <-done:
-			loop.Signal(w.more) // we may have been woken instead of another receiver
+			loop.Signal(w.more) // We may have been woken instead of another receiver.
 			return m, false
 		case <-closed:
 			return m, false

@@ -31,7 +31,7 @@ func (r *receipts) add(to swim.ID, number uint64) {
 	defer r.mu.Unlock()
 	if r.unsent == nil {
 		r.unsent = make(map[swim.ID][]byte)
-		time.AfterFunc(receiptDelay, func() { _ = r.env.Do(r.send) }) // fails only after Close
+		time.AfterFunc(receiptDelay, func() { _ = r.env.Do(r.send) }) // Do fails only after Close.
 	}
 	r.unsent[to] = binary.BigEndian.AppendUint64(r.unsent[to], number)
 }
@@ -64,7 +64,7 @@ func (d *Service) HandOver(ctx context.Context) error {
 		var owes bool
 		var again wakeUp
 		err := d.env.Do(func() {
-			again = d.history.wakeUpAt(d.history.quietAt()) // first, because a download ends beside the loop
+			again = d.history.wakeUpAt(d.history.quietAt()) // This comes first, because a download may end on another goroutine.
 			owes = d.history.owes()
 			d.hasHandedOver = !owes
 		})

@@ -62,7 +62,7 @@ func (w *Inbox) refuseUnwanted() {
 	}
 	w.mu.Unlock()
 	for _, m := range refused {
-		_ = m.Request.Refuse("it no longer takes messages") // fails only after Close
+		_ = m.Request.Refuse("it no longer takes messages") // This fails only after Close.
 	}
 }
 
@@ -91,11 +91,11 @@ func (w *Inbox) isLate(r *Request) bool {
 // admit reports whether the owner is to get a request, and ends it if not.
 func (r *Request) admit() bool {
 	if r.waiting.isLate(r) {
-		_ = r.respond(answerBusy, nil) // fails only after Close
+		_ = r.respond(answerBusy, nil) // This fails only after Close.
 		return false
 	}
 	isWanted := !r.isAbandoned.Load()
-	if isWanted && time.Since(r.arrived) > maxDelay { // the caller was active when it arrived
+	if isWanted && time.Since(r.arrived) > maxDelay { // The caller was active when the request arrived.
 		_ = r.env.Do(func() { isWanted = r.from == r.core.Self().ID || loop.IsActive(r.core, r.from) })
 	}
 	if !isWanted {

@@ -40,7 +40,7 @@ type Config struct {
 	Client     *peer.Client
 	Features   *peer.Features
 	Self       *identity.Self
-	MaxMessage int // bytes of a payload
+	MaxMessage int // the largest payload, in bytes
 	InboxSize  int // how many broadcasts may wait in an inbox, and how many other messages
 
 	// AddBroadcast queues an item for all other members. Any goroutine calls it.
@@ -154,8 +154,8 @@ const (
 
 // An arrival describes how a message came.
 type arrival struct {
-	room    int           // for the answer, in bytes
-	transit time.Duration // from its first byte to its last
+	room    int           // how many bytes the answer may have
+	transit time.Duration // the time from the message's first byte to its last
 }
 
 // accept handles a direct message, a request, or a query for the outcome of a request. It returns the
@@ -242,8 +242,8 @@ type Request struct {
 
 	// The loop uses these.
 	isAnswered bool
-	isAwaited  bool        // by the stream of the question
-	toStream   chan []byte // takes the outcome then
+	isAwaited  bool        // the stream that brought the question waits for the answer
+	toStream   chan []byte // passes the outcome to that stream
 
 	arrived, deadline time.Time
 	isTimed           bool // a receipt will follow
@@ -254,7 +254,7 @@ type Request struct {
 const (
 	answerGiven = iota
 	answerRefused
-	answerBusy = 0xff // only to a question with a deadline
+	answerBusy = 0xff // Only a question with a deadline gets this answer.
 )
 
 // secondTry is how long a handler has to replace an answer that was too large.
@@ -301,7 +301,7 @@ func (*noRoomError) Error() string { return "selkie: no room for the answer yet"
 
 // offer sends the outcome with an answer, or returns a noRoomError.
 func (r *Request) offer(outcome []byte) error {
-	body := outcome[outcomeSize:] // begins with the kind of the answer
+	body := outcome[outcomeSize:] // The body begins with the kind of the answer.
 	return r.env.DoQuietly(func() error {
 		most := r.maxMessage
 		if r.client.Streams() == nil {
@@ -379,8 +379,8 @@ func (d *Service) deliver(m link.Message, by arrival) (answer []byte, err error)
 		return appendOutcome(number, outcomeLater, nil, by.room), nil
 	}
 	if d.cfg.Self.IsLeaving() && !d.history.has(messageNumber{m.From.Addr(), number}) {
-		return appendOutcome(number, outcomeGone, nil, by.room), nil // or the handover would never end
+		return appendOutcome(number, outcomeGone, nil, by.room), nil // Otherwise the handover would never end.
 	}
-	d.cfg.Publish() // the application is about to get a message, perhaps from a new member
+	d.cfg.Publish() // The application is about to get a message, perhaps from a new member.
 	return d.accept(m.Kind, m.From, number, rest, by)
 }

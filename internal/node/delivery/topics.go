@@ -19,7 +19,7 @@ const (
 
 // queues has the waiting messages of each topic. Any goroutine may call it.
 type queues struct {
-	plain *Inbox // of the topic without a name
+	plain *Inbox // the inbox of the topic without a name
 
 	mu    sync.Mutex
 	named map[string]*Inbox

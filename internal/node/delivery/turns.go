@@ -13,7 +13,7 @@ import (
 // an outage. Its methods may be called concurrently.
 type turns struct {
 	mu      sync.Mutex
-	lines   map[swim.Addr]*line // of the members with running streams
+	lines   map[swim.Addr]*line // one for each member with running streams
 	running int
 }
 
@@ -38,7 +38,7 @@ type turn struct {
 	granted chan struct{} // is closed when the wait is over; nil if there was none
 	lateAt  time.Time     // zero without a deadline
 
-	list  *list.List // in which it waits; nil once it is granted
+	list  *list.List // the list in which the turn waits; nil once it is granted
 	place *list.Element
 }
 

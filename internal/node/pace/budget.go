@@ -26,16 +26,16 @@ type Budget struct {
 	waiting  [numClasses]waitingRoom
 	waiters  int
 	flying   queue
-	used     [numClasses]load // by the flights
+	used     [numClasses]load // the load of the flights in each class
 	last     uint64           // the number of the latest flight
-	idle     time.Time        // since when there is no flight
+	idle     time.Time        // when the last flight ended
 	expiry   time.Time        // no flight is overdue before then
 	alarm    *time.Timer      // admits waiters at that time; nil until it is needed
 	doubt    swim.Addr        // the member of a late flight that is not settled; zero if there is none
 	fullTill time.Time        // see IsLinkFull
 
 	busyTill       time.Time
-	probesUsedTill time.Time // each port test of a busy node moves it on
+	probesUsedTill time.Time // Each port test of a busy node moves this time forward.
 }
 
 // A waitingRoom has the flights of one class that wait for room.

@@ -18,7 +18,7 @@ type Flight struct {
 	number   uint64
 	company  int // the bytes that were on their way when it was admitted, with its own
 	departed time.Time
-	allowed  time.Duration // until it stops taking room, so that a dead member does not block the others
+	allowed  time.Duration // how long the flight takes room, so that a dead member does not block the others
 	hasEnded bool
 }
 
@@ -125,10 +125,10 @@ func (f *Flight) Answered() {
 		delay := now.Sub(f.departed) - base
 		f.noteAnswer(now)
 		switch {
-		case f.what.IsRepeat && !f.what.IsStream: // the answer may be that to an earlier copy
+		case f.what.IsRepeat && !f.what.IsStream: // The answer may belong to an earlier copy.
 		case delay > b.trips.target+f.slowStart():
 			b.noteLate(f, now)
-			if b.window.isCautious(now) { // the bytes do arrive, so the link is full and not broken
+			if b.window.isCautious(now) { // The bytes do arrive, so the link is full and not broken.
 				b.fullTill = now.Add(settleTime + delay)
 			}
 		default:

@@ -17,11 +17,11 @@ type Repeats struct {
 	trips *RoundTrips
 
 	mu       sync.Mutex
-	accounts map[swim.Addr]account // of the members that have needed a repeat lately
+	accounts map[swim.Addr]account // one for each member that has needed a repeat lately
 }
 
 type account struct {
-	debt     float64   // in repeats
+	debt     float64   // measured in repeats
 	repeated time.Time // when the latest repeat was allowed
 	heard    time.Time // when the member last answered in a datagram
 }

@@ -18,8 +18,8 @@ type RoundTrips struct {
 
 	mu         sync.Mutex
 	members    map[swim.Addr]estimate
-	overall    estimate  // of all samples; it stands in for a member that has none
-	slowMember swim.Addr // of the latest sample if that was slow, and otherwise zero
+	overall    estimate  // the estimate from all samples, which stands in for a member that has none
+	slowMember swim.Addr // the member of the latest sample if that was slow, and otherwise zero
 	lastSlow   time.Time
 
 	// Of a nearby member that was not asked lately, only the shortest round trip is kept, under a hash of its address.
@@ -114,7 +114,7 @@ func (r *RoundTrips) compact(before time.Duration) {
 		}
 	}
 	if len(r.members) < count*3/4 {
-		r.members = maps.Collect(maps.All(r.members)) // a map does not shrink
+		r.members = maps.Collect(maps.All(r.members)) // A Go map never shrinks.
 	}
 }
 
@@ -144,7 +144,7 @@ func (r *RoundTrips) NoteBound(member swim.ID, took time.Duration, copies int) {
 	defer r.mu.Unlock()
 	e := r.of(member.Addr())
 	if e.asked > max(time.Since(r.started)-took, 0) {
-		return // a later question was answered sooner, so a copy of this one was lost
+		return // A later question was answered sooner, so a copy of this one was lost.
 	}
 	most := e.backoff.duration()
 	if copies > 1 {
@@ -215,7 +215,7 @@ func (r *RoundTrips) Prune(active int, isActive func(swim.Addr) bool) {
 	if len(r.members) > 2*active {
 		maps.DeleteFunc(r.members, func(at swim.Addr, _ estimate) bool { return !isActive(at) })
 	}
-	if len(r.resting) > 2*active { // hashes do not tell which members are active, so all are measured again
+	if len(r.resting) > 2*active { // Hashes do not tell which members are active, so all are measured again.
 		r.resting = make(map[uint32]micros)
 	}
 }

@@ -20,7 +20,7 @@ const (
 // renews the wait. The zero value does not wait. The loop owns it.
 type restartWaiter struct {
 	clock func() swim.Instant
-	await func(time.Duration) // passes the time from now on to the core
+	await func(time.Duration) // tells the core how much longer to wait
 
 	absent          map[swim.ID]bool // the saved members that were not heard yet; nil when the wait is over
 	until           swim.Instant
@@ -36,7 +36,7 @@ func (w *restartWaiter) begin(saved iter.Seq[swim.Member[swim.ID]], isStrict boo
 		w.absent[m.ID] = true
 	}
 	w.renewals, w.isBootstrapping = len(w.absent), isStrict
-	w.hasArrival = false // the saved members have come up without a packet
+	w.hasArrival = false // The saved members have come up without sending a packet.
 	if isStrict {
 		w.waitFor(bootstrapWait)
 	} else {

@@ -40,7 +40,7 @@ type Tracker struct {
 	isDecided, hasWaited bool
 
 	// Any goroutine may use these.
-	standing atomic.Pointer[joining.Standing] // that of the machine
+	standing atomic.Pointer[joining.Standing] // a copy of the machine's standing
 	changed  loop.Notifier                    // notifies when the standing has changed
 }
 

@@ -29,7 +29,7 @@ type Adapter struct {
 	shape    tree.Shape
 	zoneOf   tree.ZoneFunc
 	refusal  func() error
-	shared   *metadata.Store // for members of release 0.2
+	shared   *metadata.Store // carries the map items of members of release 0.2
 
 	roster atomic.Pointer[roster] // nil if it has to be made again
 	expiry *time.Timer            // drops the roster
@@ -37,7 +37,7 @@ type Adapter struct {
 
 	mu        sync.Mutex
 	hasEnded  bool
-	newcomers []newcomer // the latest last
+	newcomers []newcomer // in the order of their arrival
 }
 
 // A newcomer is a member that has just become active.
@@ -52,7 +52,7 @@ const maxNewcomers = 4
 type roster struct {
 	self   swim.Member[swim.ID]
 	others Members
-	active int // of the others
+	active int // how many other members are active
 	view   func() *tree.View
 }
 
@@ -88,7 +88,7 @@ func NewAdapter(cfg AdapterConfig) *Adapter {
 	c.expiry = time.AfterFunc(rosterLife, c.MembersChanged)
 	c.endpoint = rpc.New(rpc.Config{
 		Features: cfg.Features.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: c.countingLoad(cfg.Handle),
-		Go:   cfg.Loop.Go, // the loop calls it
+		Go:   cfg.Loop.Go, // Only the loop calls it.
 		Room: max(protocol.MaxPacket-keySpace-link.MaxHeader, rpc.MinRoom), RoundTrip: protocol.RoundTrip,
 		RoundTrips: cfg.Client.RoundTrips(), Budget: cfg.Client.Budget(),
 	})

@@ -34,12 +34,12 @@ type Broadcasts struct {
 	mu      sync.Mutex // guards senders, and is held while items are delivered
 	senders map[uint64]position
 
-	ours sync.Map // of *channel by their topics
+	ours sync.Map // maps each topic to its *channel
 }
 
 // A BroadcastsConfig configures [Broadcasts].
 type BroadcastsConfig struct {
-	Period time.Duration // of the protocol
+	Period time.Duration // the protocol's period
 	// Limit is how many items of one of our topics may be on their way.
 	Limit int
 	// HasJoined reports whether the search for the cluster is over. Until then no item is dropped.
@@ -90,7 +90,7 @@ func (b *Broadcasts) channels() (all []*channel) {
 // An offer is a question or a parcel with broadcasts.
 type offer struct {
 	sender, after uint64
-	detail        uint64 // missed in a question, and the newest generation in a parcel
+	detail        uint64 // the count of missed items in a question, or the newest generation in a parcel
 	topic         string
 	items         []byte
 }
@@ -121,7 +121,7 @@ func (b *Broadcasts) answer(question []byte, isAhead bool) ([]byte, error) {
 	if isAhead && (!isKnown || o.after > at.number) {
 		return nil, errOvertaken
 	}
-	if o.after > at.number && deliver != nil { // without the topic, nothing is lost
+	if o.after > at.number && deliver != nil { // A node that lacks the topic has lost nothing.
 		b.missed.Add(min(o.detail, o.after-at.number))
 	}
 	taken, _ := b.take(o, deliver)
@@ -136,7 +136,7 @@ func (b *Broadcasts) takeParcel(self swim.ID, parcel []byte) bool {
 		return false
 	}
 	if c, isUsed := b.ours.Load(o.topic); isUsed && c.(*channel).sender == o.sender {
-		return true // we have sent it under an earlier identity
+		return true // We have sent it ourselves, under an earlier identity.
 	}
 	deliver := b.cfg.Receiver(o.topic)
 	b.mu.Lock()
@@ -185,7 +185,7 @@ func (b *Broadcasts) HandOver(ctx context.Context) error {
 			}
 		}
 		b.older.linger(ctx, b.cfg.Period)
-		if !slices.ContainsFunc(b.channels(), (*channel).isPending) { // a member may have come back meanwhile
+		if !slices.ContainsFunc(b.channels(), (*channel).isPending) { // A member may have come back meanwhile.
 			return nil
 		}
 	}
@@ -193,9 +193,9 @@ func (b *Broadcasts) HandOver(ctx context.Context) error {
 
 // BroadcastStats are the counters of [Broadcasts].
 type BroadcastStats struct {
-	Pending   int    // ours that an active member lacks
-	Abandoned uint64 // ours that an active member never confirmed
-	Missed    uint64 // of others, which gave up on us
+	Pending   int    // our broadcasts that an active member lacks
+	Abandoned uint64 // our broadcasts that an active member never confirmed
+	Missed    uint64 // the broadcasts that other members have given up sending to us
 }
 
 // Stats returns the counters.

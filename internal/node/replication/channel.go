@@ -23,7 +23,7 @@ type channel struct {
 	older  *gossiper
 	starts *starts
 
-	relayedAt atomic.Pointer[time.Time] // of the latest parcel; nil if there was none
+	relayedAt atomic.Pointer[time.Time] // when the latest parcel was relayed; nil if there was none
 }
 
 func (b *Broadcasts) newChannel(topic string) *channel {
@@ -104,7 +104,7 @@ func (c *channel) startOf(ctx context.Context, id swim.ID, next batch[[]byte]) (
 // pack returns a parcel. It has the form of a question, with the newest generation that we know in place of missed.
 func (c *channel) pack(next batch[[]byte], view *tree.View) (parcel []byte, count int) {
 	newest := view.Newest()
-	if time.Since(next.items[0].added) > time.Second/2 { // some members may have started since
+	if time.Since(next.items[0].added) > time.Second/2 { // Some members may have started since the item was added.
 		newest = 0
 	}
 	c.relayedAt.Store(new(time.Now()))
@@ -141,8 +141,8 @@ func (c *channel) isPending() bool {
 }
 
 func (c *channel) handOver(ctx context.Context) error {
-	if at := c.relayedAt.Load(); at != nil { // relays name no newcomers, so gossip gets the time to do that
-		_ = sleep(ctx, time.Until(at.Add(min(c.out.period, time.Second)/2)), nil) // the loop reports the end of the context
+	if at := c.relayedAt.Load(); at != nil { // Relays name no newcomers, so gossip needs time to do that.
+		_ = sleep(ctx, time.Until(at.Add(min(c.out.period, time.Second)/2)), nil) // The next iteration reports the end of the context.
 	}
 	for c.out.hurry() > 0 {
 		progress, members := c.out.progress.Next(), c.out.update()

@@ -61,7 +61,7 @@ func (m *Maps) Sync(ctx context.Context, last uint64) (isConfirmed bool, err err
 	var (
 		failed  error
 		results chan error // nil unless a repair runs
-		tried   []swim.ID  // by the latest repair
+		tried   []swim.ID  // the members that the latest repair has tried
 		pause   time.Duration
 		resume  time.Time
 	)
@@ -149,7 +149,7 @@ func (m *Maps) mayKeepAny(id swim.ID, firsts map[string]uint64, number uint64) b
 
 // whyUnconfirmed returns the error of a Sync whose context has ended.
 func (m *Maps) whyUnconfirmed(ctx context.Context, active []swim.ID, last uint64, failed error) error {
-	if errors.Is(failed, errNobodyStays) || errors.Is(failed, errNoFunction) { // that is so of some members only
+	if errors.Is(failed, errNobodyStays) || errors.Is(failed, errNoFunction) { // These errors apply to some members only.
 		failed = nil
 	}
 	if safe := m.out.status().safe; safe < last {
@@ -182,7 +182,7 @@ func cause(ctx context.Context, last error) error {
 // handed them to us. Merged values need a member with their function, if we have it. There is nothing to do if all
 // others leave, too.
 func (m *Maps) HandOver(ctx context.Context) error {
-	m.With(func(s *replica.Store) { // after the entries that are arriving
+	m.With(func(s *replica.Store) { // Taking the store waits for the entries that are arriving.
 		for _, e := range s.MergedValues() {
 			m.unconfirmed.add(keyOf(e), everything)
 		}
@@ -273,7 +273,7 @@ func (m *Maps) handToAny(ctx context.Context, members []swim.ID, last uint64) (f
 				return nil
 			case ctx.Err() != nil:
 				return cause(ctx, failed)
-			case errors.Is(err, errNoFunction): // only merged values are left, and the right member may be one of many
+			case errors.Is(err, errNoFunction): // Only merged values are left, and the right member may be one of many.
 				noFunction, members, due = err, m.mayKeepMerged(members, last), maxHanding
 			case !errors.Is(err, errNobodyStays):
 				failed = err

@@ -74,7 +74,7 @@ func (m *Maps) sketch(with swim.ID) {
 // gets all else that it lacks: the members that have those entries may be gone.
 func (m *Maps) handToOlder(ctx context.Context, to swim.ID) error {
 	if m.isMatchedBy(to) {
-		return nil // also where no stream works
+		return nil // This succeeds even where no stream works.
 	}
 	at := m.out.status()
 	var entries []*replica.Entry
@@ -155,7 +155,7 @@ func (m *Maps) converse(ctx context.Context, with swim.ID, items [][]byte, depth
 		for _, answer := range answers {
 			var replies [][]byte
 			m.With(func(s *replica.Store) { replies, err = s.Exchange(m.cfg.Now(), answer, replica.MaxBytes) })
-			if err != nil && !replica.IsEntry(answer) { // we do not need its entries
+			if err != nil && !replica.IsEntry(answer) { // We do not need the member's entries.
 				return err
 			}
 			if err := m.converse(ctx, with, replies, depth+1); err != nil {

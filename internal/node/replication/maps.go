@@ -25,7 +25,7 @@ type Maps struct {
 	cluster Cluster
 	out     outbox[key]
 
-	turn  chanMutex // guards the next two
+	turn  chanMutex // guards store and ran
 	store *replica.Store
 	ran   time.Time // until when the store knows that it has run
 
@@ -33,8 +33,8 @@ type Maps struct {
 	seeds    chan seed
 	heard    chan swim.ID  // a member to catch up with
 	catchUps atomic.Int32  // how many more attempts are made to get the writes that we missed while we were down
-	handing  chanMutex     // one Sync at a time compares whole copies
-	refused  atomic.Uint64 // batches, by other members
+	handing  chanMutex     // lets one Sync at a time compare whole copies
+	refused  atomic.Uint64 // how many of our batches other members have refused
 
 	ourFunctions byte // the flag that says whether we have merge functions
 	functions    memberTable[functionList]
@@ -42,11 +42,11 @@ type Maps struct {
 	unmerged     unmerged
 
 	nextRepair time.Time                 // zero unless a repair has been postponed; Run owns it
-	crashedAt  atomic.Pointer[time.Time] // of another member, the latest time
+	crashedAt  atomic.Pointer[time.Time] // when another member last crashed
 
 	gossiper gossiper
 	older    memberTable[struct{}]  // the members that have turned out to be of release 0.2
-	matched  atomic.Pointer[digest] // the latest one that was equal to ours
+	matched  atomic.Pointer[digest] // the latest digest that was equal to ours
 
 	mu     sync.Mutex
 	status Status
@@ -54,8 +54,8 @@ type Maps struct {
 
 // A MapsConfig configures [Maps].
 type MapsConfig struct {
-	Period, RoundTrip time.Duration // of the protocol
-	MaxItem           int           // bytes in a packet of the protocol
+	Period, RoundTrip time.Duration // the protocol's settings
+	MaxItem           int           // the largest item that fits into a packet of the protocol, in bytes
 	Now               func() time.Time
 	// WriterOf returns the number that stands for a member in the stamps of its writes.
 	WriterOf func(swim.ID) uint64
@@ -128,7 +128,7 @@ func NewMaps(cluster Cluster, store *replica.Store, cfg MapsConfig) *Maps {
 	changed := store.Changed
 	store.Changed = func(e *replica.Entry) {
 		if !e.IsMerged() && store.Merge[e.Map] != nil {
-			m.unconfirmed.remove(keyOf(e)) // any member can keep what has replaced the merged value
+			m.unconfirmed.remove(keyOf(e)) // Any member can keep the entry that has replaced the merged value.
 		}
 		if changed != nil {
 			changed(e)
@@ -168,7 +168,8 @@ func (m *Maps) RefusedByOthers() uint64 { return m.refused.Load() }
 func (m *Maps) Write(name, k string, value []byte) (err error) {
 	hasOlder := m.older.anyActive(m.cluster.Members)
 	m.With(func(s *replica.Store) {
-		if err = m.cluster.Refusal(); err != nil { // with the store, so that a handover misses no write
+		err = m.cluster.Refusal() // This is asked while the store is held, so that a handover misses no write.
+		if err != nil {
 			return
 		}
 		s.HasOlder = hasOlder
@@ -179,7 +180,7 @@ func (m *Maps) Write(name, k string, value []byte) (err error) {
 		if e.IsMerged() {
 			m.unconfirmed.add(keyOf(e), e.Own())
 		}
-		m.out.add(keyOf(e), len(e.Map)+len(e.Key)+len(e.Value)+recordOverhead) // under the number of the write
+		m.out.add(keyOf(e), len(e.Map)+len(e.Key)+len(e.Value)+recordOverhead) // The item gets the number of the write.
 	})
 	return err
 }
@@ -225,7 +226,7 @@ func (m *Maps) takeParcel(parcel []byte) bool {
 func (m *Maps) put(next batch[key]) (question []byte, count int, merged []*replica.Entry) {
 	question, last := replica.Put(), next.after+uint64(len(next.items))
 	m.With(func(s *replica.Store) {
-		sent := make(map[*replica.Entry]bool) // of those that were written again since the batch was taken
+		sent := make(map[*replica.Entry]bool) // the entries that were written again since the batch was taken
 		for ; count < len(next.items) && len(question) < next.size; count++ {
 			e := next.items[count].value.in(s)
 			switch {
@@ -271,12 +272,12 @@ func (m *Maps) answer(from swim.ID, question []byte) (answer []byte, err error) 
 		return nil, errMalformed
 	}
 	m.checkClock(question)
-	flags := m.ourFunctions | m.joiningFlags() // before the store answers, which may be filled meanwhile
+	flags := m.ourFunctions | m.joiningFlags() // The store may be filled meanwhile, so these come before its answer.
 	if m.out.isBehind(from) {
 		flags |= flagSending
 	}
 	m.With(func(s *replica.Store) { answer, err = s.Answer(m.cfg.Now(), question[8:]) })
-	if m.cluster.Refusal() != nil { // after it: otherwise our own handover has these entries
+	if m.cluster.Refusal() != nil { // If the refusal begins later, our own handover includes these entries.
 		flags |= flagLeaving
 	}
 	return append(append(m.appendClock(nil), flags), answer...), err
@@ -286,7 +287,7 @@ func (m *Maps) answer(from swim.ID, question []byte) (answer []byte, err error) 
 // is complete, because they would rely on our list too.
 func (m *Maps) joiningFlags() (flags byte) {
 	isWaiting := !m.IsComplete() && m.cfg.Joining.IsWaiting()
-	standing := m.cfg.Joining.Standing() // the wait may have ended meanwhile
+	standing := m.cfg.Joining.Standing() // The wait may have ended meanwhile.
 	switch {
 	case standing.HasMembers():
 		flags = flagComplete

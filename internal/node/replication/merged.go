@@ -16,7 +16,7 @@ import (
 
 // A functionList is what a member says about its merge functions.
 type functionList struct {
-	isOlder bool // it says nothing
+	isOlder bool // the member's release does not say which functions it has
 	names   []string
 }
 
@@ -45,7 +45,7 @@ func (m *Maps) functionsOf(ctx context.Context, id swim.ID, flags byte) (functio
 
 // confirmMerged notes that a member that stays has taken some merged values.
 func (m *Maps) confirmMerged(ctx context.Context, at swim.ID, flags byte, values []*replica.Entry) {
-	if len(values) == 0 || flags&flagFunctions != 0 && m.unconfirmed.isEmpty() { // of the others we learn without asking
+	if len(values) == 0 || flags&flagFunctions != 0 && m.unconfirmed.isEmpty() { // The flags tell us about the other members without a question.
 		return
 	}
 	l, err := m.functionsOf(ctx, at, flags)
@@ -110,7 +110,7 @@ func (u *unconfirmed) advance(k key, number uint64) {
 	case r.last > number:
 		u.writes[k] = writeRange{max(r.first, number+1), r.last}
 	case len(u.writes) == 1:
-		u.writes = nil // a Go map never shrinks
+		u.writes = nil // A Go map never shrinks.
 	default:
 		delete(u.writes, k)
 	}

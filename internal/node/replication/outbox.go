@@ -16,8 +16,8 @@ import (
 // items. docs/internals/replication.md has its rules, and check verifies what the comments here state.
 type outbox[T any] struct {
 	cluster Cluster
-	period  time.Duration // of the protocol
-	limit   int           // of items
+	period  time.Duration // the protocol's period
+	limit   int           // the most items that the outbox holds
 	// keep is how long an item stays for members that we do not know yet, or hold down by mistake.
 	keep time.Duration
 	// hasJoined reports whether the search for the cluster is over. Until then items wait for it.
@@ -79,10 +79,10 @@ type item[T any] struct {
 // A batch is all the items that a member lacks.
 type batch[T any] struct {
 	items       []item[T]
-	after       uint64    // the number before the first
+	after       uint64    // the number of the item before the first
 	missed      uint64    // how many were dropped before the member had them
 	missedAt    time.Time // when the latest of these was added
-	size        int       // bytes at which to add no further item
+	size        int       // the size in bytes at which no further item is added
 	isFirstCopy bool      // no member has its last items yet, and this one is to get them first
 	// isAhead says that the member has not confirmed the items before these, which it may therefore get later or never.
 	isAhead bool
@@ -118,7 +118,8 @@ func silenceTimeout(period time.Duration) time.Duration { return 30 * max(period
 func (o *outbox[T]) offer(value T, size int) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if err := o.cluster.Refusal(); err != nil { // with the mutex, so that a handover misses no item
+	err := o.cluster.Refusal() // This is asked while the mutex is held, so that a handover misses no item.
+	if err != nil {
 		return err
 	}
 	for len(o.items) >= o.limit && o.awaited > o.dropped {
@@ -193,7 +194,7 @@ func (o *outbox[T]) run(ctx context.Context) {
 		if !more || sleep(ctx, owed-freePauses, urgent) != nil {
 			return
 		}
-		_ = sleep(ctx, o.period/5, work) // without work, a round looks for new members
+		_ = sleep(ctx, o.period/5, work) // Even without work, a round looks for new members.
 	}
 }
 

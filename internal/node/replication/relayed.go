@@ -13,11 +13,11 @@ import (
 // relayed is how far the relays have got with the items of an outbox. The mutex of the outbox guards it. Its
 // watermarks do not exceed the last item, and judged <= sent.
 type relayed struct {
-	view    *tree.View // of the latest round; nil if the cluster was small
+	view    *tree.View // the view of the latest round; nil if the cluster was small
 	sent    uint64     // the items up to this one are not to be handed to the relays
 	judged  uint64     // the relays will do no more for the items up to this one
-	parcels []parcel   // of the items between these two, in order
-	bytes   int        // of the parcels
+	parcels []parcel   // the parcels of the items after judged and up to sent, in order
+	bytes   int        // the size of the parcels
 	wanted  uint64     // a round has chosen the relays for the items up to this one
 }
 
@@ -26,7 +26,7 @@ type parcel struct {
 	*tree.Delivery
 	after, last uint64
 	size        int
-	isPartial   bool // as in a receipt
+	isPartial   bool // see the field partial of a receipt
 }
 
 const (

@@ -32,7 +32,7 @@ var errRefused = errors.New("some entries found no room")
 func (m *Maps) Compare(from swim.ID, sum uint64) {
 	select {
 	case m.digests <- digest{from, sum}:
-	default: // a repair runs, and more digests will come
+	default: // A repair is running, and more digests will come.
 	}
 }
 
@@ -42,7 +42,7 @@ func (m *Maps) Copy(from swim.ID) <-chan struct{} {
 	s := seed{from, make(chan struct{})}
 	select {
 	case m.seeds <- s:
-	default: // its digest leads to the same
+	default: // The member's next digest has the same effect.
 		close(s.copied)
 	}
 	return s.copied
@@ -94,7 +94,7 @@ func (m *Maps) catchUp(ctx context.Context, with swim.ID) {
 	case flags&flagComplete == 0:
 		return
 	}
-	m.catchUps.CompareAndSwap(left, 0) // unless it has happened again meanwhile
+	m.catchUps.CompareAndSwap(left, 0) // A new count stays, because we were down again meanwhile.
 }
 
 // Run repairs the copy, with one member at a time, until the context ends.
@@ -102,7 +102,7 @@ func (m *Maps) Run(ctx context.Context) {
 	for {
 		select {
 		case s := <-m.seeds:
-			_, _ = m.copyFrom(ctx, s.id) // complete tries others
+			_, _ = m.copyFrom(ctx, s.id) // After an error, the search tries other members.
 			m.complete(ctx)
 			close(s.copied)
 		case id := <-m.heard:
@@ -184,8 +184,8 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 	case !errors.Is(err, rpc.ErrOlder):
 	case differs:
 		m.sketch(d.from)
-	case isEqual: // this is enough where no stream works
-		if d.sum == 0 { // or the packet had no room for the digest
+	case isEqual: // Equal digests are enough where no stream works.
+		if d.sum == 0 { // The packet may have had no room for the digest.
 			_, _ = m.copyFrom(ctx, d.from)
 		}
 		m.noteCopy(joining.Copy{From: d.from, HasJoined: true})
@@ -200,7 +200,7 @@ func (m *Maps) complete(ctx context.Context) {
 	for step := m.cfg.Joining.BeginSearch(); step.Action != joining.Stop && ctx.Err() == nil; {
 		var outcome joining.Outcome
 		if step.Action == joining.Pause {
-			_ = sleep(ctx, m.cfg.RoundTrip/2, nil) // the loop notices the end of the context
+			_ = sleep(ctx, m.cfg.RoundTrip/2, nil) // The next iteration notices the end of the context.
 		} else {
 			flags, err := m.copyFrom(ctx, step.From)
 			outcome = joining.Outcome{HasFailed: err != nil, IsWaiting: flags&flagWaiting != 0}

@@ -71,7 +71,7 @@ func (s *starts) expire() {
 	s.mu.Lock()
 	isEmpty := len(s.known) == 0
 	s.mu.Unlock()
-	if isEmpty { // a node that sends nothing needs no list of members
+	if isEmpty { // A node that sends nothing needs no list of members.
 		return
 	}
 	members := s.cluster.Members()

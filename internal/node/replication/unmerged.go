@@ -23,7 +23,7 @@ type unmerged struct {
 	isChecking atomic.Bool
 
 	mu      sync.Mutex
-	harm    string // as of the last check
+	harm    string // the result of the last check
 	dispute dispute
 }
 
@@ -31,7 +31,7 @@ type unmerged struct {
 type dispute struct {
 	value       *replica.Entry // nil if there is no dispute
 	with        swim.ID
-	first, last time.Time // of those repairs
+	first, last time.Time // when the first and the last of those repairs ended
 }
 
 const (
@@ -183,7 +183,7 @@ func (m *Maps) findFunction(ctx context.Context, members Members, writer uint64,
 
 // askFunctions returns the functions of a member of any release.
 func (m *Maps) askFunctions(ctx context.Context, id swim.ID) (functionList, error) {
-	_, flags, err := m.call(ctx, id, replica.Put()) // it changes nothing, and has a short answer
+	_, flags, err := m.call(ctx, id, replica.Put()) // An empty Put changes nothing, and has a short answer.
 	if err != nil && !errors.Is(err, rpc.ErrOlder) {
 		return functionList{}, err
 	}

@@ -2,9 +2,9 @@ package rpc
 
 // An assembly puts the pieces of a call or a result together, in whatever order they arrive.
 type assembly struct {
-	data  []byte         // from the beginning, without a gap
-	ahead map[int][]byte // by their offsets
-	size  int            // of both
+	data  []byte         // the bytes from the beginning up to the first gap
+	ahead map[int][]byte // the pieces after that gap, by their offsets
+	size  int            // the size of data and ahead together
 }
 
 // add keeps a copy of some bytes, unless they are known or too many pieces wait.

@@ -68,7 +68,7 @@ type pieces struct {
 	mu     sync.Mutex
 	ours   map[callID]chan *piece
 	served map[callID]*served
-	bytes  int // of served
+	bytes  int // the size of the calls in served
 }
 
 type callID struct {
@@ -78,7 +78,7 @@ type callID struct {
 
 // A served is a call of another member.
 type served struct {
-	assembly   // of the call so far, and then its result
+	assembly   // has the call so far, and later its result
 	isRunning  bool
 	isAnswered bool
 	until      time.Time
@@ -97,7 +97,7 @@ func (c *Endpoint) HandleDatagram(ctx context.Context, from swim.ID, body []byte
 	if p.kind == pieceGot || p.kind == pieceResult {
 		select {
 		case t.ours[id] <- &piece{p.kind, p.number, p.offset, p.total, bytes.Clone(p.data)}:
-		default: // the call has ended, or repeats its piece
+		default: // The call has ended, or will repeat its piece.
 		}
 		return nil, nil
 	}
@@ -136,11 +136,11 @@ func (c *Endpoint) serve(ctx context.Context, from swim.ID, s *served, last piec
 	t.mu.Lock()
 	t.bytes += len(result) - s.size
 	*s = served{assembly: assembly{data: result, size: len(result)}, isAnswered: true, until: c.keptUntil(from)}
-	if len(last.data) == last.total && len(first.data) == len(result) || t.bytes > maxServedBytes { // a repetition is served again
+	if len(last.data) == last.total && len(first.data) == len(result) || t.bytes > maxServedBytes { // A repetition of the call will be served again.
 		t.remove(callID{from.Addr(), last.number})
 	}
 	t.mu.Unlock()
-	_ = c.cfg.Datagram(from, first.bytes()) // as if it got lost
+	_ = c.cfg.Datagram(from, first.bytes()) // An error has the effect of a lost datagram.
 }
 
 // find returns the call of a piece, which may begin one. The mutex is held.

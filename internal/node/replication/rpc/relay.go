@@ -60,12 +60,12 @@ func (c *Endpoint) relay(ctx context.Context, via, to swim.ID, body []byte, answ
 			return nil, via, errSilent
 		}
 	}
-	at, _ := to.Addr().AddrPort().MarshalBinary() // it never fails
+	at, _ := to.Addr().AddrPort().MarshalBinary() // This never fails.
 	head := binary.BigEndian.AppendUint32([]byte{callRelayed}, uint32(answerSize))
 	head = append(append(binary.BigEndian.AppendUint64(head, to.Generation()), byte(len(at))), at...)
 	result, err := c.call(ctx, via, append(head, body...), answerSize, false)
 	if err != nil {
-		return nil, via, errSilent // the error is about the relay, not about the target
+		return nil, via, errSilent // The error is about the relay, not about the target.
 	}
 	answer, err = readResult(result)
 	return answer, via, err

@@ -53,13 +53,13 @@ type Config struct {
 	RoundTrips *pace.RoundTrips
 	Budget     *pace.Budget
 	Room       int
-	RoundTrip  time.Duration // of the protocol
+	RoundTrip  time.Duration // the protocol's setting
 }
 
 // A StreamCall is a call that travels over a stream.
 type StreamCall struct {
 	Body       []byte
-	AnswerSize int // about
+	AnswerSize int // an estimate, in bytes
 	// Timeout is for how long the stream may fail to open, or make no progress.
 	Timeout time.Duration
 	Flight  *pace.Flight
@@ -154,7 +154,7 @@ func (c *Endpoint) call(ctx context.Context, to swim.ID, body []byte, answerSize
 type outcome struct {
 	answer      []byte
 	err         error
-	way         way // that has brought the answer
+	way         way // the way that has brought the answer
 	via         swim.ID
 	isExhausted bool // all ways have failed
 }
@@ -179,7 +179,7 @@ func (c *Endpoint) tryWays(ctx context.Context, a attempt, ways []way, via swim.
 			return o
 		case ctx.Err() != nil:
 			return outcome{err: context.Cause(ctx)}
-		case errors.Is(o.err, errFailed) && w != byRelay: // it arrived, so another way has the same result
+		case errors.Is(o.err, errFailed) && w != byRelay: // The call arrived, so another way would have the same result.
 			return o
 		}
 		if stalled, ok := ctx.Value(stalledKey{}).(func()); ok && !errors.Is(o.err, errors.ErrUnsupported) {
@@ -216,7 +216,7 @@ func (c *Endpoint) hedge(ctx context.Context, a attempt, direct []way, via swim.
 	}
 	second := a
 	second.isRepeat = true
-	o := c.tryWays(WhenStalled(ctx, func() {}), second, direct, swim.ID{}) // these are expected to fail
+	o := c.tryWays(WhenStalled(ctx, func() {}), second, direct, swim.ID{}) // These ways are expected to fail.
 	if !o.isExhausted {
 		cancel()
 	}

@@ -18,8 +18,8 @@ type transfer struct {
 	isHeard bool // the member has replied to some piece
 
 	isAnswered bool
-	total      int // bytes of the result
-	stride     int // bytes of it in the reply to a fetch
+	total      int // the size of the result
+	stride     int // how many bytes of the result the reply to a fetch has
 	result     assembly
 }
 
@@ -46,7 +46,7 @@ func (c *Endpoint) datagrams(ctx context.Context, a attempt) ([]byte, error) {
 		}
 		arrived := (t.position() - before + t.stride - 1) / t.stride
 		window = min(max(c.cfg.Budget.NextBurst(t.to, arrived, time.Since(began)), minWindow), maxWindow)
-		t.isRepeat = false // this way works
+		t.isRepeat = false // This way works.
 	}
 	return t.result.data, nil
 }
