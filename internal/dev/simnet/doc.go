@@ -9,6 +9,8 @@
 // things are kinder than in a real network: acknowledgements take no room in an upload, and connections fill an upload's
 // queue only up to [Resources.Backlog], so they lose nothing there.
 //
+// A [Trace] has a hash of all packets, which shows whether two runs were the same.
+//
 // The network starts no goroutine that outlives an event, so a test need not wait for it at the end. The package imports
 // only the standard library, because benchmarks copy it into the trees of earlier releases.
 package simnet

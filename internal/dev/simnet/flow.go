@@ -129,6 +129,7 @@ func (f *flow) takeTurn() {
 func (f *flow) transmit(s *segment) {
 	from, to := f.hosts()
 	f.lastSent = time.Now()
+	from.network.tracer.add(segmentPacket, from, to, s.data)
 	delay := from.send(to, max((len(s.data)+SegmentSize-1)/SegmentSize, 1), len(s.data))
 	if !from.network.losesSegment(from, to) {
 		f.after(delay, func() { f.arrive(s) })

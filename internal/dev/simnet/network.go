@@ -51,6 +51,7 @@ type Network struct {
 	random     *rand.Rand
 	hosts      map[netip.AddrPort]*Host
 	events     eventQueue
+	tracer     tracer
 }
 
 // New returns a network without hosts. The seed decides which packets are lost.

@@ -94,6 +94,7 @@ func (s *Socket) WriteTo(b []byte, to netip.AddrPort) error {
 
 // deliver sends a datagram to the process that listens at a host when it arrives.
 func (h *Host) deliver(to *Host, b []byte) {
+	h.network.tracer.add(datagramPacket, h, to, b)
 	delay, arrives := h.sendDatagram(to, len(b))
 	if !arrives {
 		return
@@ -165,6 +166,7 @@ func (s *Socket) shakeHands(to *Host) (roundTrip time.Duration, isAnswered bool)
 	from, n := s.host, s.host.network
 	n.mu.Lock()
 	defer n.unlock()
+	n.tracer.add(handshakePacket, from, to, nil)
 	roundTrip = from.send(to, 1, 0)
 	if n.rejection(from, to) != nil {
 		return roundTrip + n.latency(to, from), true
