@@ -3,8 +3,12 @@ package leader
 import (
 	"flag"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/repeat/replay"
 )
 
 var (
@@ -12,23 +16,35 @@ var (
 	seedCount = flag.Uint64("seeds", 4, "how many seeds TestLeasesNeverOverlap runs")
 )
 
-// A seed chooses the settings and the faults. It does not fix the scheduler or Raft's timeouts, so repeat a failure with
-// -first N -seeds 1 -count 50.
+var replayable = replay.Test{
+	Package: "./leader",
+	Args:    []string{"-test.run", "NeverOverlap", "-first", "{}", "-seeds", "1"},
+	Bugs:    "leasebugs.txt",
+}
+
+// A seed chooses the settings and the faults. Under internal/dev/repeat, it also fixes the scheduler and Raft's timeouts.
 func TestLeasesNeverOverlapUnderRandomFaults(t *testing.T) {
 	grants := 0
 	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			inWorld(t, 5, [][]string{abc, nil, abc, nil, {"a", "b", "c", "d", "e"}}[seed%5], func(t *testing.T, w *world) {
-				w.seed(seed)
-				disturb(w)
-				grants += w.judge.grants("job") + w.judge.grants("remote")
-			})
+			replayable.Run(t, seed, func() { runSeed(t, seed, &grants) })
 		})
 	}
 	t.Logf("%d seeds had %d grants", *seedCount, grants)
 }
 
-func disturb(w *world) {
+// runSeed adds to grants how often a lease was granted, even if the seed then fails.
+func runSeed(t *testing.T, seed uint64, grants *int) {
+	inWorld(t, 5, [][]string{abc, nil, abc, nil, {"a", "b", "c", "d", "e"}}[seed%5], func(t *testing.T, w *world) {
+		w.seed(seed)
+		w.network.StartTrace()
+		t.Cleanup(func() { t.Log(w.network.Trace()) })
+		disturb(w, seed)
+		*grants += w.judge.grants("job") + w.judge.grants("remote")
+	})
+}
+
+func disturb(w *world, seed uint64) {
 	for _, m := range w.members {
 		m.rate = []float64{0.905, 0.95, 1, 1.05, 1.095}[w.random.IntN(5)]
 		m.cfg.TTL = []time.Duration{3, 5, 5, 8}[w.random.IntN(4)] * time.Second
@@ -43,12 +59,17 @@ func disturb(w *world) {
 	for _, m := range w.members {
 		w.onStart(m)
 	}
-	mayWipe := true
-	for range 16 {
-		time.Sleep(w.between(0, 8*time.Second))
-		injectFault(w, &mayWipe)
+	plan := rand.New(rand.NewPCG(seed, 2))
+	pause := func() { time.Sleep(time.Duration(plan.Int64N(int64(8 * time.Second)))) }
+	for i, f := range drawFaults(plan, 16) {
+		pause()
+		// Each fault has its own random numbers, so leaving it out does not change the others.
+		w.random = rand.New(rand.NewPCG(seed, plan.Uint64()))
+		if replay.Take(w.t, i, string(f)) {
+			injectFault(w, f)
+		}
 	}
-	time.Sleep(w.between(0, 8*time.Second))
+	pause()
 
 	w.heal()
 	w.lose(0)
@@ -61,7 +82,42 @@ func disturb(w *world) {
 	})
 }
 
-func injectFault(w *world, mayWipe *bool) {
+// A fault is a kind of step in a plan.
+type fault string
+
+const (
+	splitAll      fault = "partition"
+	isolateOne    fault = "isolate a member"
+	rejectOne     fault = "isolate a member and refuse its connections"
+	healAll       fault = "heal"
+	wipeOne       fault = "restart a member without its disk"
+	stopOne       fault = "stop and restart a member"
+	killOne       fault = "kill and restart a member"
+	stallDisk     fault = "stall a write"
+	slowDisk      fault = "slow down a disk"
+	fillDisk      fault = "fill a disk"
+	losePackets   fault = "lose and delay packets"
+	cutFromLeader fault = "cut a member off from the leader"
+	resignLease   fault = "resign"
+)
+
+// drawFaults returns the faults of a plan. At most one of them wipes a disk.
+func drawFaults(plan *rand.Rand, count int) (faults []fault) {
+	for range count {
+		restart := []fault{wipeOne, stopOne, killOne}[plan.IntN(3)]
+		if restart == wipeOne && slices.Contains(faults, wipeOne) {
+			restart = killOne
+		}
+		choices := []fault{
+			splitAll, isolateOne, rejectOne, healAll, healAll, healAll, restart, restart,
+			stallDisk, slowDisk, fillDisk, losePackets, cutFromLeader, resignLease, resignLease,
+		}
+		faults = append(faults, choices[plan.IntN(len(choices))])
+	}
+	return faults
+}
+
+func injectFault(w *world, f fault) {
 	m := w.members[w.random.IntN(len(w.members))]
 	holder := w.judge.holder([]string{"job", "remote"}[w.random.IntN(2)])
 	switch target := w.random.IntN(3); {
@@ -70,50 +126,46 @@ func injectFault(w *world, mayWipe *bool) {
 	case target == 1 && w.leader() != nil:
 		m = w.leader()
 	}
-	switch fault := w.random.IntN(15); fault {
-	case 0:
+	switch f {
+	case splitAll:
 		for _, m := range w.members {
 			m.side.Store(w.random.Int32N(2))
 		}
-	case 1, 2:
-		w.rejects.Store(fault == 2)
+	case isolateOne, rejectOne:
+		w.rejects.Store(f == rejectOne)
 		m.side.Store(2)
-	case 3, 4, 5:
+	case healAll:
 		w.heal()
 		for _, m := range w.members {
 			m.full.Store(false)
 		}
-	case 6, 7:
-		restart(w, m, mayWipe)
-	case 8:
+	case wipeOne:
+		restart(w, m, m.wipe)
+	case stopOne:
+		restart(w, m, m.stop)
+	case killOne:
+		restart(w, m, m.kill)
+	case stallDisk:
 		m.stall.Store(int64(w.between(0, 12*time.Second)))
-	case 9:
+	case slowDisk:
 		m.slow.Store(int64(w.between(0, 300*time.Millisecond)))
-	case 10:
+	case fillDisk:
 		m.full.Store(true)
-	case 11:
+	case losePackets:
 		w.lose(w.random.Int32N(30))
 		w.setLatency(w.between(time.Millisecond, 100*time.Millisecond))
-	case 12:
+	case cutFromLeader:
 		m.cutFrom.Store(w.leader())
-	default:
+	case resignLease:
 		if holder != nil {
 			holder.resign()
 		}
 	}
 }
 
-// restart ends a member in one of three ways, and starts it again, perhaps at another address.
-func restart(w *world, m *member, mayWipe *bool) {
-	switch how := w.random.IntN(3); {
-	case how == 0 && *mayWipe:
-		*mayWipe = false
-		m.wipe()
-	case how == 1:
-		m.stop()
-	default:
-		m.kill()
-	}
+// restart ends a member with the given function, and starts it again, perhaps at another address.
+func restart(w *world, m *member, end func()) {
+	end()
 	time.Sleep(w.between(0, 3*time.Second))
 	if w.random.IntN(3) == 0 {
 		m.move()

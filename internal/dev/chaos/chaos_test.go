@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/mutate"
+	"github.com/selkie-go/selkie/internal/dev/repeat/replay"
 )
 
 var (
@@ -21,6 +22,13 @@ var (
 	with      = flag.String("with", "", "begin each run with the step of this name")
 	plant     = flag.Int("plant", 0, "the number of a bug in relaybugs.txt, if the test is built with these (see .ci/sim)")
 )
+
+var replayable = replay.Test{
+	Package: "./internal/dev/chaos",
+	Args:    []string{"-test.run", "KeepTheir", "-seed", "{}"},
+	Flags:   []string{"with", "without", "relayed", "transport"},
+	Bugs:    "relaybugs.txt",
+}
 
 // A step is a workload or a fault. Costly ones have low weights.
 type step struct {
@@ -89,7 +97,9 @@ func TestNodesKeepTheirPromises(t *testing.T) {
 	}
 	for seed := first; seed < first+count; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { run(t, seed, skipped) })
+			replayable.Run(t, seed, func() {
+				synctest.Test(t, func(t *testing.T) { run(t, seed, skipped) })
+			})
 		})
 	}
 }
@@ -97,6 +107,7 @@ func TestNodesKeepTheirPromises(t *testing.T) {
 func run(t *testing.T, seed uint64, skipped *regexp.Regexp) {
 	plan := rand.New(rand.NewPCG(seed, 0))
 	c := newCluster(t, seed, plan)
+	defer func() { t.Log(c.network.Trace()) }()
 	defer c.close()
 	defer c.report(t, seed, *oneSeed != 0)
 	c.settle()
@@ -114,10 +125,14 @@ func run(t *testing.T, seed uint64, skipped *regexp.Regexp) {
 		if skipped.MatchString(s.name) && s.name != *with {
 			continue
 		}
+		if !replay.Take(t, i, s.name) {
+			continue
+		}
 		c.note("", "-- %s", s.name)
 		s.do(c)
 		c.wait(pick(c.rand, 0, 0, 0, 5*time.Millisecond, 100*time.Millisecond, 1100*time.Millisecond, 4*c.period))
 	}
+	c.rand = rand.New(rand.NewPCG(seed, plan.Uint64()))
 	c.settle()
 }
 

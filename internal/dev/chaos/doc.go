@@ -11,8 +11,9 @@
 //	go test ./internal/dev/chaos -transport tls -seeds 500
 //	go test ./internal/dev/chaos -with "scarce workload" -without . -seeds 500
 //	go test ./internal/dev/chaos -relayed -with "failing relay" -seeds 500
-//	go test ./internal/dev/chaos -seed 1234 -v -count 20
 //
-// A seed fixes the steps, but neither the scheduler nor the random choices of the nodes, so a failure may
-// take several runs to repeat.
+// Under "go test", a seed fixes only the steps. Under internal/dev/repeat it also fixes the scheduler and the random
+// choices of the nodes, so a run repeats exactly, and a failure is shrunk to the steps that it needs:
+//
+//	go run ./internal/dev/repeat -first 1000 -seeds 500 ./internal/dev/chaos -test.run KeepTheir -seed {}
 package chaos

@@ -27,6 +27,7 @@ func newNetwork(latency time.Duration, seed uint64) *network {
 		Latency: latency,
 		Cut:     func(from, to netip.AddrPort) simnet.Protocols { return n.cuts[path{from, to}] },
 	})
+	n.StartTrace()
 	return n
 }
 
