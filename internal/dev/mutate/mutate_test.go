@@ -35,6 +35,13 @@ func TestEveryBugOfLeasesFitsTheCode(t *testing.T) {
 	}
 }
 
+func TestEveryBugOfTheNodeFitsTheCode(t *testing.T) {
+	_, err := OverlayOf("nodebugs.txt", filepath.Join("..", "..", ".."), t.TempDir())
+	if err != nil {
+		t.Error(err)
+	}
+}
+
 func TestEveryPartFitsTheCode(t *testing.T) {
 	if _, err := SwitchOverlay(filepath.Join("..", "..", ".."), t.TempDir()); err != nil {
 		t.Error(err)
