@@ -54,6 +54,12 @@ soak: ## Simulate fresh seeds for an hour, or HOURS, and enter that into the led
 	go build -o bin/lab ./lab
 	bin/lab swarm --for $(or $(HOURS),1)h --full-coverage --ledger sim/ledger.jsonl
 
+.PHONY: seeds
+seeds: first = $(or $(SEED),$(shell date +%s))
+seeds: ## Run 1,000 fresh, repeatable seeds of whole nodes, or SEEDS from SEED on, and shrink a failure
+	go run ./internal/dev/repeat -first $(first) -seeds $(or $(SEEDS),1000) -times $(or $(TIMES),1) ./internal/dev/chaos -test.run KeepTheir -seed {}
+	go run ./internal/dev/repeat -first $(first) -seeds $$((($(or $(SEEDS),1000) + 4) / 5)) -times $(or $(TIMES),1) ./leader -test.run NeverOverlap -first {} -seeds 1
+
 .PHONY: headline
 headline: ## Compare the headline benchmarks with the latest release, on a quiet machine; takes about 10 minutes
 	go run ./internal/dev/headline

@@ -13,3 +13,12 @@ jobs:
     - uses: actions/setup-go@v6
       with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
     - run: make sim SEED="${GITHUB_RUN_NUMBER}000"
+  seeds:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+    - uses: actions/checkout@v5
+      with: {persist-credentials: false}
+    - uses: actions/setup-go@v6
+      with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
+    - run: make seeds SEED="${GITHUB_RUN_NUMBER}0000" SEEDS=5000 TIMES=2
