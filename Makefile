@@ -5,6 +5,10 @@
 
 all: test check ## Run the tests and the checks (the default)
 
+.PHONY: quick
+quick: ## Check your change in a few minutes: everything since origin/main, or since the commit BASE
+	.ci/quick $(BASE)
+
 test: ## Run the tests of the workspace, without long simulations
 	go test work
 
