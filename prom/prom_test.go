@@ -84,7 +84,7 @@ func TestClosedNodeHasMetrics(t *testing.T) {
 
 func TestAlertsAndDashboardWorkWithoutAnAgent(t *testing.T) {
 	r := prometheus.NewRegistry()
-	node := startTLS(t, mem.NewNetwork(), "10.0.0.1:1")
+	node := startWithRevocation(t)
 	if err := node.Offer(selkie.Service{Name: "web", Addr: netip.MustParseAddrPort("10.0.0.1:80")}); err != nil {
 		t.Fatal(err)
 	}
@@ -99,6 +99,9 @@ func TestAlertsAndDashboardWorkWithoutAnAgent(t *testing.T) {
 		rules := strings.ReplaceAll(string(text), " or rate(selkie_hook_events_dropped_total[10m]) > 0", "")
 		// The same holds for leases. Without them the alert's first condition is never met.
 		rules = strings.ReplaceAll(rules, " unless max by (job) (selkie_leader_is_raft_leader) > 0", "")
+		// Only agents retire keys with a grace period. Without that metric, the alert compares the numbers of keys.
+		rules = strings.ReplaceAll(rules, "count without (key) (selkie_key_retired_seconds > time()) or ", "")
+		rules = strings.ReplaceAll(rules, "or count without (key) (selkie_key_retired_seconds > time() and on (job, key) selkie_key_retired_seconds <= time())", "")
 		names := regexp.MustCompile(`\bselkie_[a-z_]+`).FindAllString(rules, -1)
 		if len(names) == 0 {
 			t.Errorf("%s has no metric", file)

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"net/netip"
+	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,6 +14,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/transport/mem"
 	"github.com/selkie-go/selkie/transport/tcp"
 )
@@ -62,4 +65,31 @@ func TestOnlyANodeWithTLSHasAnExpiry(t *testing.T) {
 			}
 		}
 	})
+}
+
+// startWithRevocation returns a node whose CA, named "example", has revoked one certificate.
+func startWithRevocation(t *testing.T) *selkie.Node {
+	t.Helper()
+	ca := certtest.NewCA("example")
+	certFile, keyFile, caFile := ca.Issue(certtest.Member()).Write(t.TempDir(), ca)
+	assert.Must(t, os.WriteFile(caFile, append(ca.PEM(), ca.Revoke(ca.Issue(certtest.Member()))...), 0o600))
+	files, err := tcp.Files(certFile, keyFile, caFile, certtest.Peer)
+	assert.Must(t, err)
+	conn, err := mem.NewNetwork().Listen(netip.MustParseAddrPort("10.0.0.1:1"))
+	assert.Must(t, err)
+	transport, err := tcp.New(conn, tcp.Config{TLS: files})
+	assert.Must(t, err)
+	node, err := selkie.Start(t.Context(), selkie.Config{Transport: transport})
+	assert.Must(t, err)
+	t.Cleanup(func() { assert.Must(t, node.Close()) })
+	return node
+}
+
+func TestRevocationListsAreCounted(t *testing.T) {
+	node, r := startWithRevocation(t), prometheus.NewPedanticRegistry()
+	r.MustRegister(NewCollector(node))
+	want := "\nselkie_revoked_certificates{digest=\"" + node.RevocationLists()[0].Digest + "\",issuer=\"CN=example\"} 1\n"
+	if text := scrape(t, r); !strings.Contains(text, want) {
+		t.Errorf("the metrics lack %q:\n%s", want, text)
+	}
 }
