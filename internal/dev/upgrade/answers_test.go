@@ -94,6 +94,8 @@ func (r *tour) look(other *Agent) {
 	r.call("GET /api/v1/maps/{map}", "?watch=true", nil)
 	r.call("GET /api/v1/why", "?member="+other.Addr, nil)
 	r.call("POST /api/v1/survey", "", nil)
+	r.call("GET /api/v1/access", "", nil)
+	r.call("POST /api/v1/access", "", Object{"members": 2, "timeout_seconds": 30})
 	r.call("POST /api/v1/disk", "", nil)
 	r.call("POST /-/reload", "", nil)
 	// These have no fixed JSON, and only have to answer.
