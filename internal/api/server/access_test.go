@@ -38,6 +38,7 @@ func TestMembersThatCannotSayWhomTheyAdmitAreUnknown(t *testing.T) {
 		nodetest.AnnounceFeatures(t, nodes[1], feature.Ours&^feature.Access)
 		nodetest.ForgetFeatures(nodes[0])
 		assert.Must(t, nodes[2].Leave(t.Context()))
+		<-time.After(time.Second) // Leave returns before every member has heard of it.
 		r, reasons := report(`{"ignore_left":true}`)
 		assert.Equal(t, "the reasons", reasons, []access.Reason{"", access.TooOld, "", ""})
 		assert.Equal(t, "the keys of the old member", r.Members[1].Keys, []string{key.ID().String()})

@@ -74,6 +74,7 @@ func TestDroppedKeyDoesNotComeBack(t *testing.T) {
 				k, node := ringFor(t, primary, old)
 				assert.Must(t, k.retire(old.ID(), false, time.Minute))
 				time.Sleep(2 * time.Minute)
+				synctest.Wait() // The attempts read the keyring without its mutex.
 				attempt(t, k)
 				_, err := readAgain(k)
 				assert.Must(t, err)
