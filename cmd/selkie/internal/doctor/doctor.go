@@ -47,23 +47,18 @@ type Answer struct {
 }
 
 // A Level says how bad a finding is.
-type Level string
+type Level = access.Level
 
 // The levels.
 const (
-	OK      Level = "ok"
-	Skipped Level = "skip"
-	Warning Level = "warn"
-	Failure Level = "fail"
+	OK      = access.OK
+	Skipped = access.Skipped
+	Warning = access.Warning
+	Failure = access.Failure
 )
 
 // A Finding is one result of a check.
-type Finding struct {
-	Check  string `json:"check"`
-	Level  Level  `json:"level"`
-	Text   string `json:"text"`
-	Remedy string `json:"remedy,omitempty"`
-}
+type Finding = access.Finding
 
 // Examine returns at least one finding for each check. Those of certificates and revocations are made only with TLS,
 // and those of services, drains, leases, differing CAs and warnings only if there are any.
