@@ -151,7 +151,7 @@ func (c *cluster) mixedLoad() {
 	}
 	isFast := c.isFast() && c.broadcasts.settled == len(c.broadcasts.all)
 	for range 40 {
-		for _, p := range c.running() {
+		for _, p := range c.busyProcesses() {
 			c.setMany(p, 10, 100)
 			for range 5 {
 				if err := c.broadcast(p, c.anyTopic(), 200); err != nil && isFast {

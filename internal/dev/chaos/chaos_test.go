@@ -26,7 +26,7 @@ var (
 var replayable = replay.Test{
 	Package: "./internal/dev/chaos",
 	Args:    []string{"-test.run", "KeepTheir", "-seed", "{}"},
-	Flags:   []string{"with", "without", "relayed", "transport"},
+	Flags:   []string{"with", "without", "relayed", "transport", "leases", "size"},
 	Bugs:    "relaybugs.txt",
 }
 
@@ -50,6 +50,9 @@ var steps = []step{
 	{"sync", 40, 10, (*cluster).syncAndCrash},
 	{"tags", 40, 10, (*cluster).changeTags},
 	{"services", 60, 10, (*cluster).changeServices},
+	{"weights", 30, 10, (*cluster).changeWeights},
+	{"resign a lease", 30, 0, (*cluster).resignLease},
+	{"replace a holder", 30, 0, (*cluster).replaceHolder},
 	{"broadcasts", 100, 0, (*cluster).someBroadcasts},
 	{"mixed load", 8, 0, (*cluster).mixedLoad},
 	{"requests", 60, 0, (*cluster).someRequests},

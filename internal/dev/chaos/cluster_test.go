@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
@@ -24,7 +25,7 @@ type cluster struct {
 	network   *network
 	transport *transport
 	period    time.Duration
-	isRelayed bool // the members relay, however few they are
+	isRelayed bool // the members relay; a small cluster then has a narrow tree
 	keys      []selkie.Key
 	// hosts[0] never loses its copy of the maps, so what has settled once must stay.
 	hosts []*host
@@ -32,6 +33,7 @@ type cluster struct {
 	maps       *mapModel
 	broadcasts *broadcastModel
 	requests   *requestModel
+	leases     *leaseModel // nil in a run without leases
 	callers    sync.WaitGroup
 	lastWrite  time.Time
 
@@ -57,6 +59,10 @@ func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
 	if r.IntN(32) == 0 {
 		c.period, size = 10*time.Minute, min(size, 3)
 	}
+	extras := rand.New(rand.NewPCG(seed, 1))
+	if drawIsLarge(extras) {
+		c.period, c.isRelayed, size = time.Second, true, largeSize
+	}
 	if r.IntN(2) == 0 {
 		c.keys = []selkie.Key{selkie.NewKey()}
 	}
@@ -64,7 +70,7 @@ func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
 	var noStreams, older []string
 	for i := range size {
 		at := netip.AddrPortFrom(netip.AddrFrom4([4]byte{192, 0, 2, byte(1 + i)}), 7946)
-		m := &host{name: string(rune('a' + i)), addr: at, hasStreams: !isMixed || r.IntN(2) == 0}
+		m := &host{name: hostName(i), addr: at, hasStreams: !isMixed || r.IntN(2) == 0}
 		if c.isRelayed {
 			m.lacks, m.zone = drawLacks(seed, r), zoneOf(seed, i)
 		}
@@ -81,12 +87,15 @@ func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
 	}
 	c.note("", "%d members over %s, period %v, latency %v, %d keys, disks %v, without streams %v, relayed %v, older %v",
 		size, c.transport.name, c.period, latency, len(c.keys), hasDisks, noStreams, c.isRelayed, older)
+	c.leases = c.drawLeases(extras)
 	return c
 }
 
 func (c *cluster) close() {
+	c.isCalm.Store(false)
 	for _, p := range c.running() {
 		p.Close()
+		c.closeGroup(p)
 	}
 	c.callers.Wait()
 	c.liftLimits()
@@ -160,6 +169,7 @@ func (c *cluster) settle() {
 	c.startAll()
 	c.callers.Wait()
 	c.converge()
+	c.settleLeases()
 	c.eventually(60, func() *violation { return c.broadcasts.check(c.running(), c.wasCut) })
 	c.eventually(30, c.requests.checkArrivals)
 	c.broadcasts.settle(c.running())
@@ -201,7 +211,7 @@ func (c *cluster) checkMembers() *violation {
 			}
 		}
 	}
-	return c.checkServices()
+	return cmp.Or(c.checkServices(), c.checkOwners())
 }
 
 // checkMaps checks that all copies are equal and allowed, and that watchers and Stats agree with them.

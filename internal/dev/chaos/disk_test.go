@@ -89,6 +89,7 @@ func (c *cluster) replaceDisk(h *host, dir string) {
 	c.note("", "%s gets another disk, empty: %v", h.name, dir == "")
 	if dir == "" {
 		dir = c.t.TempDir()
+		c.wipeVote(h)
 	}
 	h.dir = dir
 	c.maps.loseDisk(h)

@@ -14,6 +14,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/testhook"
+	"github.com/selkie-go/selkie/leader"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -22,6 +23,7 @@ type host struct {
 	name       string
 	addr       netip.AddrPort
 	dir        string // empty without a disk
+	leaseDir   string // empty in a run without leases
 	hasStreams bool
 	lacks      feature.Set  // the features that it does not announce, to imitate an earlier release
 	zone       string       // its tag; empty if it has none
@@ -41,13 +43,16 @@ type process struct {
 	socket  *simnet.Socket
 	disk    disk
 	watcher watcher
+	keepers map[string]*shardKeeper // by service
+	group   *leader.Group           // nil in a run without leases
 	loop    *loop.Loop
 	started time.Time
 
-	tag      string
-	offering offering
-	reported map[selkie.ProblemKind]bool
-	settled  int // it has seen so many of the run's writes, or what superseded them
+	tag          string
+	offering     offering
+	isWeightless bool
+	reported     map[selkie.ProblemKind]bool
+	settled      int // it has seen so many of the run's writes, or what superseded them
 
 	delay         atomic.Int64 // for each message, in nanoseconds
 	stopReceiving func()       // nil while it does not receive
@@ -83,7 +88,7 @@ func (c *cluster) config(h *host, s *simnet.Socket) selkie.Config {
 			Announce: swim.Task{Every: 30 * c.period}, AnnounceDown: swim.Task{Every: 65 * c.period},
 		}
 	}
-	for _, other := range c.hosts {
+	for _, other := range c.hosts[:min(len(c.hosts), mostBusy)] {
 		if other != h {
 			cfg.Seeds = append(cfg.Seeds, other.addr.String())
 		}
@@ -100,7 +105,8 @@ func (c *cluster) start(h *host) *process {
 		name: fmt.Sprint(h.name, h.starts), host: h, socket: s, started: time.Now(),
 		reported: map[selkie.ProblemKind]bool{},
 	}
-	ctx := testhook.With(c.t.Context(), testhook.Hooks{Now: h.now, Write: p.disk.write, NarrowTree: c.isRelayed, Built: p.takeParts})
+	hooks := testhook.Hooks{Now: h.now, Write: p.disk.write, NarrowTree: c.isRelayed && !c.isLarge(), Built: p.takeParts}
+	ctx := testhook.With(c.t.Context(), hooks)
 	var err error
 	p.Node, err = selkie.Start(ctx, c.config(h, s))
 	c.note("", "%v Start: %v", p, err)
@@ -108,6 +114,8 @@ func (c *cluster) start(h *host) *process {
 	h.process = p
 	c.receive(p)
 	p.watcher.start(ctx, p, c.history)
+	c.followOwners(ctx, p)
+	c.startGroup(p)
 	go func() {
 		for e := range p.Watch(ctx) {
 			if e.Kind == selkie.EventDown && c.isCalm.Load() {
@@ -172,6 +180,7 @@ func (c *cluster) hasPeer(p *process) bool {
 
 func (c *cluster) leave(p *process) {
 	wasCalm, hadPeer := c.isCalm.Swap(false), c.hasPeer(p)
+	c.closeGroup(p)
 	err := p.Leave(c.t.Context())
 	c.note("", "%v Leave: %v", p, err)
 	p.hasHandedOver = err == nil
@@ -219,6 +228,7 @@ func (c *cluster) crash(p *process) {
 }
 
 func (c *cluster) remove(p *process) {
+	c.closeGroup(p)
 	p.hasStopped, p.host.process = true, nil
 	c.maps.stop(p, p.hasHandedOver && !c.wasCut && c.hasPeer(p))
 }

@@ -199,7 +199,7 @@ func (c *cluster) writeSteadily(p *process, count, size int, pause time.Duration
 
 func (c *cluster) writeEverywhere(*process) demand {
 	d := demand{mayBeFetched: true}
-	for _, p := range c.running() {
+	for _, p := range c.busyProcesses() {
 		d.bytes += c.writeSteadily(p, 1, 20_000, 0).bytes
 	}
 	return d

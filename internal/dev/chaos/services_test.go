@@ -79,17 +79,15 @@ func withFailure(instances []selkie.Service, failure string) (all []selkie.Servi
 	return all
 }
 
-// checkServices checks that all processes have the endpoints and owners that follow from the announcements.
+// checkServices checks that all processes have the endpoints that follow from the announcements.
 func (c *cluster) checkServices() *violation {
 	for _, name := range serviceNames {
 		var usable []netip.AddrPort
-		var owning []string
 		for _, q := range c.running() {
 			instances := q.offering.services[name]
 			if len(instances) == 0 || q.offering.isDrained {
 				continue
 			}
-			owning = append(owning, q.host.name)
 			for _, s := range instances {
 				if s.Failure == "" {
 					usable = append(usable, s.Addr)
@@ -97,23 +95,11 @@ func (c *cluster) checkServices() *violation {
 			}
 		}
 		slices.SortFunc(usable, netip.AddrPort.Compare)
-		slices.Sort(owning)
-		first := ownersAt(c.running()[0], name)
 		for _, p := range c.running() {
 			if got := p.Endpoints(name); !slices.EqualFunc(got, usable, func(e selkie.Endpoint, at netip.AddrPort) bool { return e.Addr == at }) {
 				return violated("services", "%v has the endpoints %v of %s, want %v", p, got, name, usable)
 			}
-			if got := ownersAt(p, name); !slices.Equal(got, first) || !slices.Equal(slices.Sorted(slices.Values(got)), owning) {
-				return violated("services", "%v has the owners %v of %s, another one %v, want %v in one order", p, got, name, first, owning)
-			}
 		}
 	}
 	return nil
-}
-
-func ownersAt(p *process, service string) (names []string) {
-	for _, m := range p.OwnersOf(service, "key", 100) {
-		names = append(names, m.Name())
-	}
-	return names
 }

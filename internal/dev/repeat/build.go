@@ -21,16 +21,15 @@ type overlay map[string]string
 type overlayFile struct{ Replace map[string]string }
 
 // optimized are the packages in which runs spend most of their time. An edit of the runtime makes Go compile every
-// package again, so the others are compiled without optimisation, which is faster.
+// package again, so by default the others are compiled without optimisation, which is faster.
 var optimized = []string{
 	"runtime", "internal/runtime/...", "internal/abi", "internal/byteorder", "internal/sync", "sync/...", "time", "bytes",
 	"container/...", "context", "hash/...", "math/bits", "net/netip", "encoding/binary", "crypto/internal/...",
 }
 
-// build compiles the tests of a package into the directory dir, and returns the name of the binary. If bugs is not
-// empty, it names a list of package mutate.
-func build(ctx context.Context, pkg, bugs, dir string) (string, error) {
-	files, err := newOverlay(ctx, bugs, dir)
+// build compiles the tests of the chosen package into the directory dir, and returns the name of the binary.
+func build(ctx context.Context, o options, dir string) (string, error) {
+	files, err := newOverlay(ctx, o.bugs, dir)
 	if err != nil {
 		return "", err
 	}
@@ -41,15 +40,19 @@ func build(ctx context.Context, pkg, bugs, dir string) (string, error) {
 	// With -trimpath, all checkouts share the build cache. The suffix is for Windows, and harmless elsewhere.
 	binary := filepath.Join(dir, "test.exe")
 	args := []string{"test", "-c", "-o", binary, "-overlay", list, "-vet=off", "-trimpath", "-ldflags=-w", "-gcflags=all=-N -l -dwarf=false"}
-	for _, pattern := range optimized {
+	patterns := optimized
+	if o.optimizes {
+		patterns = []string{"all"}
+	}
+	for _, pattern := range patterns {
 		args = append(args, "-gcflags="+pattern+"=-dwarf=false")
 	}
 	// One compiler for each core, with one thread and little garbage collection, needs the least CPU time.
-	compile := exec.CommandContext(ctx, "go", append(args, fmt.Sprint("-p=", runtime.GOMAXPROCS(0)), pkg)...)
+	compile := exec.CommandContext(ctx, "go", append(args, fmt.Sprint("-p=", runtime.GOMAXPROCS(0)), o.pkg)...)
 	compile.Env = append(os.Environ(), "CGO_ENABLED=0", "GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=1GiB")
 	output, err := compile.CombinedOutput()
 	if err != nil {
-		return "", fmt.Errorf("cannot build the tests of %s: %w\n%s", pkg, err, output)
+		return "", fmt.Errorf("cannot build the tests of %s: %w\n%s", o.pkg, err, output)
 	}
 	return binary, nil
 }

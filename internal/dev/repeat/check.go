@@ -173,6 +173,9 @@ func (c *checker) command(t trial, flags ...string) string {
 	if t.steps != "" {
 		args = append(args, "-steps", t.steps)
 	}
+	if c.optimizes {
+		args = append(args, "-optimize")
+	}
 	if c.bugs != "" {
 		args = append(args, "-bugs", c.bugs)
 	}

@@ -37,6 +37,7 @@ type options struct {
 	steps, bugs         string
 	times, jobs         int
 	timeout             time.Duration
+	optimizes           bool
 	shrinks             bool
 	failsFast           bool
 	isVerbose           bool
@@ -80,6 +81,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	flags.IntVar(&o.times, "times", 1, "run each seed this many times, and fail unless its output is always the same")
 	flags.IntVar(&o.jobs, "jobs", runtime.GOMAXPROCS(0), "how many seeds run at once")
 	flags.DurationVar(&o.timeout, "timeout", 10*time.Minute, "the real time after which a run fails")
+	flags.BoolVar(&o.optimizes, "optimize", false, "optimise all packages, which pays for hundreds of seeds; a seed then has another history")
 	flags.BoolVar(&o.shrinks, "shrink", true, "shrink the first failure to the steps that it needs")
 	flags.BoolVar(&o.failsFast, "failfast", false, "start no further seeds after a failure")
 	flags.BoolVar(&o.isVerbose, "v", false, "also print the output of seeds that pass")
@@ -105,7 +107,7 @@ func buildAndCheck(ctx context.Context, o options) (failures int, err error) {
 		return 0, err
 	}
 	defer os.RemoveAll(dir)
-	binary, err := build(ctx, o.pkg, o.bugs, dir)
+	binary, err := build(ctx, o, dir)
 	if err != nil {
 		return 0, err
 	}
