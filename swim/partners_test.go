@@ -170,3 +170,18 @@ func TestConnectedSuspectGetsItsFinalNotice(t *testing.T) {
 	g.notices.sendFinalNotice(g.slot("n"))
 	equal(t, "sent with one", g.sent(), "n gossip [n suspect 0]")
 }
+
+// Rule 12.6. Without that room, a member whose partners had not verified it never saw that its maps differed.
+func TestPingToAPartnerMakesRoomForTheDigestsOfItsAck(t *testing.T) {
+	for size, want := range map[int]int{maxFullMesh: 0, maxFullMesh + 1: 1} {
+		g := newConnectedRig(t, size)
+		ping := Header[who]{Dst: g.record("maa").id, Message: MessagePing}
+		err := g.sender.send(g.slot("maa"), ping, g.cfg.MaxPacket, headerOnly)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var sent Packet[who]
+		equal(t, "error", names.Parse(g.out.Packets[0].Data, &sent), nil)
+		equal(t, fmt.Sprint("records in a ping among ", size), len(sent.Updates), want)
+	}
+}

@@ -92,6 +92,8 @@ func (s *sender[ID, Addr]) firstRecord(to uint32, h *Header[ID], with content) (
 		// The record would say that the member is down, and foca answers that with a new identity. Rule 7.4.
 	case to != none && isNeededBy(s.members.at(to), h, s.self.inc):
 		first = to
+	case to != none && h.Message == MessagePing && s.members.at(to).state == Alive && s.members.savesConnections():
+		first = to // A partner may never verify us, so its ack needs this room for the digests. Rule 12.6.
 	case h.Message.isRelayResult():
 		first = s.members.refuted(h.About)
 	}
