@@ -45,31 +45,63 @@ func (o *owner) changed(e *replica.Entry) {
 	o.last[[2]string{e.Map, e.Key}] = e
 }
 
-// Receive implements [swim.BroadcastHandler].
-func (o *owner) Receive(item []byte, from ID) (swim.Key, bool, error) {
-	if !replica.IsItem(item) {
-		return o.payloadVersions.Receive(item, from)
-	}
-	name, version, spread, err := o.store.Receive(o.now(), item, from.Node == o.n.number)
-	return swim.Key{Name: name, Version: version}, spread, err
-}
-
 // Digest implements [swim.StateHandler].
 func (o *owner) Digest() uint64 { return o.store.Digest(o.now()) }
 
+// The first bytes of the items of maps. They differ from those of metadata.
+const (
+	itemRecords byte = iota + 1 // entries that their writer sends to each member
+	itemHello                   // asks for a repair
+	itemWelcome                 // answers that
+)
+
 // Compare implements [swim.StateHandler].
-func (o *owner) Compare(digest uint64, room int) []byte {
-	return o.store.Compare(o.now(), digest, room)
+func (o *owner) Compare(digest uint64, _ int) []byte {
+	if !o.store.Differs(o.now(), digest) {
+		return nil
+	}
+	return []byte{itemHello}
 }
 
 // Exchange implements [swim.StateHandler].
-func (o *owner) Exchange(item []byte, _ ID, room int) ([][]byte, error) {
+func (o *owner) Exchange(item []byte, from ID, room int) ([][]byte, error) {
 	self := o.n.core.Self()
 	o.names.SetOwn(ownerName(self.ID), self.Metadata, metadataOf(self))
-	if replica.IsMetadata(item) {
+	switch {
+	case replica.IsItem(item):
 		return o.names.Exchange(o.now(), item, room)
+	case bytes.HasPrefix(item, []byte{itemRecords}):
+		return nil, o.store.TakeRecords(o.now(), item[1:])
+	case bytes.Equal(item, []byte{itemHello}):
+		return [][]byte{{itemWelcome}}, nil
+	case bytes.Equal(item, []byte{itemWelcome}):
+		return nil, o.repair(from)
 	}
-	return o.store.Exchange(o.now(), item, room)
+	return nil, replica.ErrMalformed
+}
+
+// repair runs the repair of a real node with a member. Only its first round trip crosses the simulated network. The
+// others would use a stream, and take no time here.
+func (o *owner) repair(with ID) error {
+	if int(with.Node) >= len(o.n.world.nodes) { // The packet was damaged or forged.
+		return nil
+	}
+	other := o.n.world.nodes[with.Node]
+	if !other.running || other.owner == nil {
+		return nil
+	}
+	r := o.store.NewRepair()
+	for question := r.Next(o.now()); question != nil; question = r.Next(o.now()) {
+		answer, err := other.owner.store.Answer(other.owner.now(), question)
+		if err != nil {
+			return err
+		}
+		err = r.Handle(o.now(), answer)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // write writes entries of the shared map, or deletes some.
@@ -78,33 +110,51 @@ func (p nodeFault) write(*PlanRun) func() {
 	if o == nil || !p.n.running {
 		return nil
 	}
+	var written []*replica.Entry
 	for range max(1, min(p.f.Amount, 100)) {
 		key := fmt.Sprint("key ", p.rng.below(50))
-		write := func() ([]byte, error) {
-			return o.store.Set(o.now(), "map", key, fmt.Append(nil, p.rng.below(1000)))
+		var value []byte // nil deletes the key
+		if p.rng.below(4) != 0 {
+			value = fmt.Append(nil, p.rng.below(1000))
 		}
-		if p.rng.below(4) == 0 {
-			write = func() ([]byte, error) { return o.store.Delete(o.now(), "map", key) }
-		}
-		if change, err := write(); err == nil && change != nil {
-			p.n.Do(func(c *Core, rt swim.Runtime[ID]) error {
-				_, err := c.AddBroadcast(change, rt)
-				return err
-			})
+		e, err := o.store.Write(o.now(), "map", key, value)
+		if err == nil {
+			written = append(written, e)
 		}
 	}
+	p.n.Do(func(c *Core, rt swim.Runtime[ID]) error {
+		o.send(written, c, rt)
+		return nil
+	})
 	return nil
 }
 
-// entries returns the entries of an owner as items.
-func (o *owner) entries() (items [][]byte) {
+// send hands entries to each active member once. A real node would repeat what gets lost, but here a repair has to find it.
+func (o *owner) send(entries []*replica.Entry, c *Core, rt swim.Runtime[ID]) {
+	var items [][]byte
+	for _, e := range entries {
+		record := o.store.AppendRecord(nil, e)
+		if len(items) == 0 || len(items[len(items)-1])+len(record) > c.MaxPayload() {
+			items = append(items, []byte{itemRecords})
+		}
+		items[len(items)-1] = append(items[len(items)-1], record...)
+	}
+	for _, m := range slices.Collect(c.Active()) {
+		for _, item := range items {
+			_ = c.SendState(m.ID, item, rt)
+		}
+	}
+}
+
+// entries returns the entries of an owner as records.
+func (o *owner) entries() (records [][]byte) {
 	if o == nil {
 		return nil
 	}
 	for e := range o.store.Entries() {
-		items = append(items, e.Append(nil))
+		records = append(records, o.store.AppendRecord(nil, e))
 	}
-	return items
+	return records
 }
 
 // restore gives an owner entries that it saved before.
@@ -112,8 +162,8 @@ func (o *owner) restore(entries [][]byte) {
 	if o == nil {
 		return
 	}
-	for _, item := range entries {
-		o.store.Exchange(o.now(), item, 0)
+	for _, record := range entries {
+		_ = o.store.TakeRecords(o.now(), record) // An entry that is refused shows as a loss in L14.
 	}
 }
 
