@@ -184,9 +184,14 @@ func (c *cluster) changeTags() {
 	p, size := c.anyProcess(), pick(c.rand, 5, 200, selkie.MaxMetadata-100, selkie.MaxMetadata+1)
 	if !c.hasStreams() && size <= selkie.MaxMetadata {
 		// Only a name and tags that fit into a datagram reach a member without streams. Such a member refuses more of its
-		// own, but another one has to leave room for its services.
-		if size = min(size, 1000); p.host.hasStreams {
+		// own, but another one has to leave room for its services, and so must all for the tag of their leases.
+		switch {
+		case c.leases != nil:
+			size = min(size, 400)
+		case p.host.hasStreams:
 			size = min(size, 700)
+		default:
+			size = min(size, 1000)
 		}
 	}
 	tag := string(payload(c.rand.IntN(1000), size))

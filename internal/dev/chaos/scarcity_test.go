@@ -98,7 +98,9 @@ func (c *cluster) scarceWorkload() {
 		known = append(known, selkie.ProblemStreams)
 	}
 	r, p := c.drawResources()
-	c.wait(40 * c.period) // until probes have measured the new paths
+	// A path counts as longer after two samples, and most members are probed only every other period, in turn.
+	c.wait(time.Duration(max(30, 3*len(c.hosts))) * c.period)
+	idleRate := c.measureIdleRate()
 	load := pick(c.rand, scarceLoads...)
 	c.note("", "workload: %s", load.name)
 	c.maySuspect.Store(c.mayDelayProbes(r, load))
@@ -117,7 +119,7 @@ func (c *cluster) scarceWorkload() {
 		needed += floodCopies * d.bytes
 		mostDials += d.messages / 2
 	}
-	most := needed + len(c.hosts)*idleBytes*int(time.Since(began)/time.Second)
+	most := needed + idleRate*int(time.Since(began)/time.Second)
 	if c.transport.ca != nil {
 		most += dials * bytesForPair / 2
 	}
@@ -147,6 +149,21 @@ func (c *cluster) scarceWorkload() {
 		}
 	}
 	c.settle()
+}
+
+// measureIdleRate returns how many bytes the cluster may send in a second without a workload. Leases are renewed all the
+// time, at a cost that depends on the transport and on who holds them.
+func (c *cluster) measureIdleRate() int {
+	const seconds = 10
+	before := c.network.Sent()
+	c.wait(seconds * time.Second)
+	rate := len(c.hosts) * idleBytes
+	if c.leases != nil {
+		measured := c.network.Sent().Since(before).Bytes() / seconds
+		c.note("", "the idle members send %d bytes a second", measured)
+		rate += measured
+	}
+	return rate
 }
 
 // mayDelayProbes reports whether the start of a workload may cause a suspicion, which then has to be refuted. These are
