@@ -145,12 +145,13 @@ func TestRefusedEntriesAndBadMergesAreCounted(t *testing.T) {
 		a, b := nodetest.Pair(t, mem.NewNetwork(), func(c *selkie.Config) {
 			c.Merge = map[string]selkie.MergeFunc{"merged": func(string, []byte, []byte) []byte { panic("a bug") }}
 		})
-		ahead, err := new(replica.Store).Set(time.Now().AddDate(1, 0, 0), "m", "k", nil)
+		var store replica.Store
+		ahead, err := store.Write(time.Now().AddDate(1, 0, 0), "m", "k", []byte{})
 		if err := errors.Join(err, a.Map("merged").Set("k", []byte("a")), b.Map("merged").Set("k", []byte("b"))); err != nil {
 			t.Fatal(err)
 		}
 		nodetest.OnLoop(t, b, func() {
-			_, err = nodetest.Part[*loop.Loop](b).Core().AddBroadcast(ahead, nodetest.Part[*loop.Loop](b).Outbox())
+			_, err = nodetest.Part[*loop.Loop](b).Core().AddBroadcast(store.Gossip(ahead), nodetest.Part[*loop.Loop](b).Outbox())
 		})
 		time.Sleep(time.Second)
 		if s := a.Stats(); err != nil || s.EntriesRefused == 0 || s.BadMerges == 0 {

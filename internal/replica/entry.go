@@ -57,9 +57,6 @@ func (e *Entry) version() uint64 {
 // Own returns the number of our latest write to the key, or 0. See [Store.Writes].
 func (e *Entry) Own() uint64 { return e.own }
 
-// Change returns the entry as an item that [Store.Receive] takes.
-func (e *Entry) Change() []byte { return e.append(nil, itemChange) }
-
 // A Stamp orders the writes of a key. It is a hybrid logical clock: each member writes with a time
 // above all that it has seen, so that a write after a read supersedes what was read, whatever the
 // wall clocks say.

@@ -28,7 +28,7 @@ func TestMalformedItemsChangeNothing(t *testing.T) {
 	}
 	for _, item := range bad {
 		_, exchanged := s.Exchange(start, item, 1000)
-		_, _, _, received := s.Receive(start, item, false)
+		_, received := s.Receive(start, item)
 		_, named := new(Metadata).Exchange(start, item, 1000)
 		for _, err := range []error{exchanged, received, named, s.TakeRecords(start, AppendItem(nil, item))} {
 			if !errors.Is(err, ErrMalformed) || s.index.count > 0 {
@@ -62,7 +62,8 @@ func TestSnapshotIsRestoredUnlessItIsCut(t *testing.T) {
 
 func TestEntryLargerThanAnItemIsAskedForByItsSum(t *testing.T) {
 	s := newCluster(t, 1).newStore(1)
-	change, _ := s.Set(start, "m", "k", make([]byte, 100))
+	written, _ := s.Set(start, "m", "k", make([]byte, 100))
+	change := s.Gossip(written)
 	answers, _ := s.Exchange(start, WantAll(), len(change)-1)
 	want, large := WantLarge(answers[0])
 	if answers, _ = s.Exchange(start, want, len(change)); !large || !bytes.Equal(answers[0][1:], change[1:]) {
@@ -79,10 +80,10 @@ func TestExchangeWaitsForGossipAndBacksOff(t *testing.T) {
 	for theirs, want := range map[uint64][]int{2 | isSettled: {1, 3, 7}, 2: {4, 6, 10}} {
 		s := newCluster(t, 1).newStore(1)
 		s.Set(start, "m", "k", nil)
-		s.Compare(start, s.Digest(start), 1000)
+		s.Differs(start, s.Digest(start))
 		var began []int
 		for second := range 11 {
-			if s.Compare(start.Add(time.Duration(second)*time.Second), theirs, 1000) != nil {
+			if s.Differs(start.Add(time.Duration(second)*time.Second), theirs) {
 				began = append(began, second)
 			}
 		}

@@ -22,3 +22,8 @@ func IsItem(b []byte) bool { return len(b) > 0 && b[0]>>4 == 1 }
 
 // IsEntry reports whether an item is an entry of a map or of the metadata, which asks for nothing.
 func IsEntry(b []byte) bool { return len(b) > 0 && (b[0] == itemEntry || b[0] == itemMetadata) }
+
+// IsForStore reports whether an item is one for [Store.Exchange].
+func IsForStore(b []byte) bool {
+	return len(b) > 0 && (b[0] == itemEntry || b[0] == itemSketch || b[0] == itemWant)
+}

@@ -8,32 +8,52 @@ import "time"
 // maxGossiped is how many changes are remembered as passed on.
 const maxGossiped = 1 << 12
 
-// Receive handles a change that travels by gossip, also one of our own. If it is new, others are to get
-// it, too: a later change of the same key has the same name and a higher version.
-func (s *Store) Receive(now time.Time, item []byte, ours bool) (name string, version uint64, spread bool, err error) {
-	if len(item) == 0 || item[0] != itemChange {
-		return "", 0, false, ErrMalformed
-	}
-	e, err := readEntry(item, MaxValue)
+// NameOfChange returns a name that the changes of one key share, so that a later one replaces an earlier one in gossip.
+func NameOfChange(item []byte) (string, error) {
+	e, err := readChange(item)
 	if err != nil {
-		return "", 0, false, err
+		return "", err
+	}
+	return e.Map + "\x00" + e.Key, nil
+}
+
+func readChange(item []byte) (*Entry, error) {
+	if len(item) == 0 || item[0] != itemChange {
+		return nil, ErrMalformed
+	}
+	return readEntry(item, MaxValue)
+}
+
+// Gossip returns the change that brings an entry of ours to others, see [Store.Receive].
+func (s *Store) Gossip(e *Entry) []byte {
+	s.noteGossiped(e.sum)
+	return e.append(nil, itemChange)
+}
+
+// Receive handles a change that has come by gossip, and reports whether others are to get it too.
+func (s *Store) Receive(now time.Time, item []byte) (spread bool, err error) {
+	e, err := readChange(item)
+	if err != nil {
+		return false, err
 	}
 	sum := e.sum
-	if !ours {
-		if spread, err = s.takeOlder(now, e); !spread && !s.isAheadOfGossip(sum) {
-			return "", 0, false, err
-		}
-		if !s.accounts.mayGossip(now, s.Get(e.Map, e.Key).latest().Writer) {
-			return "", 0, false, ErrRate // an exchange brings it to the others
-		}
+	spread, err = s.takeOlder(now, e)
+	if !spread && !s.isAheadOfGossip(sum) {
+		return false, err
 	}
+	if !s.accounts.mayGossip(now, s.Get(e.Map, e.Key).latest().Writer) {
+		return false, ErrRate // an exchange brings it to the others
+	}
+	s.noteGossiped(sum)
+	return true, nil
+}
+
+func (s *Store) noteGossiped(sum uint64) {
 	x := &s.exchange
 	if x.gossiped == nil || len(x.gossiped) >= maxGossiped {
 		x.gossiped = make(map[uint64]struct{})
 	}
 	x.gossiped[sum] = struct{}{}
-	x.received++
-	return e.Map + "\x00" + e.Key, x.received, true, nil
 }
 
 // isAheadOfGossip reports whether an entry came as a record first. Older members still need us to pass it on.

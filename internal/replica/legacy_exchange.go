@@ -22,21 +22,12 @@ const (
 
 // exchange is the state of the gossip and the sketches for members of release 0.2.
 type exchange struct {
-	received  uint64              // changes by gossip
-	gossiped  map[uint64]struct{} // the sums of the latest ones
+	gossiped  map[uint64]struct{} // the sums of the latest changes by gossip
 	latestOwn uint64              // the highest time of a stamp of ours
 
 	work   rate
 	sketch sketch.Sketch
 	peeler sketch.Peeler
-}
-
-// Compare returns the item of [Store.Begin] if a digest differs, see [Store.Differs].
-func (s *Store) Compare(now time.Time, theirs uint64, room int) []byte {
-	if !s.Differs(now, theirs) {
-		return nil
-	}
-	return s.Begin(now, room)
 }
 
 // Begin returns the item that begins an exchange with a member of release 0.2, or nil if there were too many.

@@ -110,7 +110,7 @@ func TestRepairReportsValuesThatNoRevisionOrders(t *testing.T) {
 }
 
 func TestStoreWithoutTheFunctionTakesAGrownValueFromRelease02(t *testing.T) {
-	c := newCluster(t, 2).withFunction(1, union)
+	c := newOlderCluster(t, 2).withFunction(1, union)
 	earlier := c.set(0, "k", "z")
 	c.push(0, 1, "k")
 	c.spread(0, c.set(0, "k", "a"))

@@ -27,11 +27,13 @@ func (c *cluster) repair(a, b int, between ...func()) *Repair {
 	return r
 }
 
-func (c *cluster) delete(i int, key string) {
+func (c *cluster) delete(i int, key string) *Entry {
 	c.t.Helper()
-	if _, err := c.stores[i].Delete(c.clock(i), "m", key); err != nil {
+	e, err := c.stores[i].Delete(c.clock(i), "m", key)
+	if err != nil {
 		c.t.Fatal(err)
 	}
+	return e
 }
 
 // pass lets time pass, in which only some stores run.

@@ -63,23 +63,6 @@ type Stats struct {
 	BadMerges uint64 // values for which a merge function panicked or broke its laws
 }
 
-// Set writes a value, and returns the change for [Store.Receive].
-func (s *Store) Set(now time.Time, name, key string, value []byte) (change []byte, err error) {
-	return changeOf(s.Write(now, name, key, append([]byte{}, value...)))
-}
-
-// Delete deletes a key, and returns the change as Set does.
-func (s *Store) Delete(now time.Time, name, key string) (change []byte, err error) {
-	return changeOf(s.Write(now, name, key, nil))
-}
-
-func changeOf(e *Entry, err error) ([]byte, error) {
-	if err != nil {
-		return nil, err
-	}
-	return e.Change(), nil
-}
-
 // Write writes a value, which the store keeps, or deletes the key if the value is nil. A write that
 // changes nothing here counts, too: it supersedes earlier ones that have not arrived yet.
 func (s *Store) Write(now time.Time, name, key string, value []byte) (*Entry, error) {

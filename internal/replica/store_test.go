@@ -18,109 +18,76 @@ func (c *cluster) want(i int, key, value string) {
 
 // The clock of the second writer is half a day behind.
 func TestWriteAfterReadWins(t *testing.T) {
-	c := newCluster(t, 2)
-	c.skew[1] = -12 * time.Hour
-	c.spread(0, c.set(0, "a", "first"))
-	c.spread(1, c.set(1, "a", "second"))
-	c.want(0, "a", "second")
-	change, err := c.stores[1].Delete(c.clock(1), "m", "a")
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.spread(1, change)
-	c.want(0, "a", "")
-	c.spread(0, c.set(0, "a", "third"))
-	c.want(1, "a", "third")
+	inBothProtocols(t, 2, func(t *testing.T, c *cluster) {
+		c.skew[1] = -12 * time.Hour
+		c.spread(0, c.set(0, "a", "first"))
+		c.spread(1, c.set(1, "a", "second"))
+		c.want(0, "a", "second")
+		c.spread(1, c.delete(1, "a"))
+		c.want(0, "a", "")
+		c.spread(0, c.set(0, "a", "third"))
+		c.want(1, "a", "third")
+	})
 }
 
 // Members that write at the same moment agree, whatever arrives first.
 func TestSimultaneousWritesEndEqual(t *testing.T) {
-	c := newCluster(t, 3)
-	var changes [][]byte
-	for i := range c.stores {
-		changes = append(changes, c.set(i, "a", fmt.Sprint("of ", i)))
-	}
-	for i := range changes {
-		c.spread(i, changes[i])
-	}
-	for i := range c.stores {
-		c.want(i, "a", "of 2")
-	}
-}
-
-// What was written while the clock was in 2036 is refused by all others, until the clock is right.
-func TestClockOnceInTheFuture(t *testing.T) {
-	c := newCluster(t, 2)
-	c.skew[0] = 10 * 365 * 24 * time.Hour
-	change := c.set(0, "a", "early")
-	if _, _, _, err := c.stores[1].Receive(c.now, change, false); !errors.Is(err, ErrAhead) {
-		t.Errorf("error %v, want %v", err, ErrAhead)
-	}
-	c.skew[0] = 0
-	c.settle(10)
-	c.want(1, "a", "early")
-	c.spread(1, c.set(1, "a", "late"))
-	c.want(0, "a", "late")
+	inBothProtocols(t, 3, func(t *testing.T, c *cluster) {
+		var changes []*Entry
+		for i := range c.stores {
+			changes = append(changes, c.set(i, "a", fmt.Sprint("of ", i)))
+		}
+		for i := range changes {
+			c.spread(i, changes[i])
+		}
+		for i := range c.stores {
+			c.want(i, "a", "of 2")
+		}
+	})
 }
 
 func TestMemberThatWasAloneTakesTheOthersWord(t *testing.T) {
-	c := newCluster(t, 3)
-	c.spread(0, c.set(0, "deleted", "x"))
-	c.spread(0, c.set(0, "kept", "x"))
-	c.settle(1)
-	for i := range c.stores {
-		c.compare(i, (i+1)%3) // they have met
-	}
-	change, err := c.stores[0].Delete(c.now, "m", "deleted")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, _, _, err := c.stores[1].Receive(c.now, change, false); err != nil {
-		t.Fatal(err)
-	}
-	for range 100 { // the third one is alone, and writes
-		c.pass(time.Hour, 0, 1, 2)
-		c.compare(0, 1)
-		c.compare(1, 0)
-	}
-	c.set(2, "new", "x")
-	c.settle(20)
-	for i := range c.stores {
-		c.want(i, "deleted", "")
-		c.want(i, "kept", "x")
-		c.want(i, "new", "x")
-	}
-	if n := c.stores[0].index.count; n != 2 {
-		t.Errorf("%d entries: the deletion is not forgotten", n)
-	}
-}
-
-// A member that was alone gives nothing to others before it knows what was deleted.
-func TestMemberThatWasAloneRevivesNothing(t *testing.T) {
-	c := newCluster(t, 2)
-	c.spread(0, c.set(0, "a", "x"))
-	c.compare(0, 1)
-	c.now = c.now.Add(100 * time.Hour)
-	answers, err := c.stores[0].Exchange(c.now, WantAll(), packet)
-	if err != nil || len(answers) != 1 || answers[0][0] != itemSketch {
-		t.Errorf("it answers with %x, %v", answers, err)
-	}
+	inBothProtocols(t, 3, func(t *testing.T, c *cluster) {
+		c.spread(0, c.set(0, "deleted", "x"))
+		c.spread(0, c.set(0, "kept", "x"))
+		c.settle(1)
+		for i := range c.stores {
+			c.compare(i, (i+1)%3) // they have met
+		}
+		c.hand(0, 1, c.delete(0, "deleted"))
+		for range 100 { // the third one is alone, and writes
+			c.pass(time.Hour, 0, 1, 2)
+			c.compare(0, 1)
+			c.compare(1, 0)
+		}
+		c.set(2, "new", "x")
+		c.settle(20)
+		for i := range c.stores {
+			c.want(i, "deleted", "")
+			c.want(i, "kept", "x")
+			c.want(i, "new", "x")
+		}
+		if n := c.stores[0].index.count; n != 2 {
+			t.Errorf("%d entries: the deletion is not forgotten", n)
+		}
+	})
 }
 
 // A newcomer does not know what was deleted before it came, so nobody takes its word.
 func TestNewcomerMakesNobodyForget(t *testing.T) {
-	c := newCluster(t, 2)
-	c.spread(0, c.set(0, "a", "x"))
-	c.settle(1)
-	c.compare(0, 1)
-	c.now = c.now.Add(200 * time.Hour)
-	c.stores[1] = c.newStore(1)
-	c.set(1, "b", "x")
-	c.settle(10)
-	for i := range c.stores {
-		c.want(i, "a", "x")
-		c.want(i, "b", "x")
-	}
+	inBothProtocols(t, 2, func(t *testing.T, c *cluster) {
+		c.spread(0, c.set(0, "a", "x"))
+		c.settle(1)
+		c.compare(0, 1)
+		c.now = c.now.Add(200 * time.Hour)
+		c.stores[1] = c.newStore(1)
+		c.set(1, "b", "x")
+		c.settle(10)
+		for i := range c.stores {
+			c.want(i, "a", "x")
+			c.want(i, "b", "x")
+		}
+	})
 }
 
 // union merges sets of letters.
@@ -135,23 +102,20 @@ func union(_ string, a, b []byte) []byte {
 }
 
 func TestMergeFunctionKeepsBothWrites(t *testing.T) {
-	c := newCluster(t, 8)
-	for _, s := range c.stores {
-		s.Merge = map[string]MergeFunc{"m": union}
-	}
-	for i := range c.stores {
-		c.set(i, "a", string(rune('a'+i)))
-	}
-	c.settle(20)
-	c.want(0, "a", "abcdefgh")
-	change, err := c.stores[0].Delete(c.now, "m", "a")
-	if err != nil {
-		t.Fatal(err)
-	}
-	c.spread(0, change)
-	c.spread(1, c.set(1, "a", "z"))
-	c.settle(20)
-	c.want(0, "a", "z")
+	inBothProtocols(t, 8, func(t *testing.T, c *cluster) {
+		for _, s := range c.stores {
+			s.Merge = map[string]MergeFunc{"m": union}
+		}
+		for i := range c.stores {
+			c.set(i, "a", string(rune('a'+i)))
+		}
+		c.settle(20)
+		c.want(0, "a", "abcdefgh")
+		c.spread(0, c.delete(0, "a"))
+		c.spread(1, c.set(1, "a", "z"))
+		c.settle(20)
+		c.want(0, "a", "z")
+	})
 }
 
 // Of the values of a function that is of no use, the greater one counts.
@@ -162,15 +126,16 @@ func TestBadMergeFunctionIsContained(t *testing.T) {
 		"grows":           func(_ string, a, b []byte) []byte { return bytes.Join([][]byte{a, b}, nil) },
 		"returns nothing": func(string, []byte, []byte) []byte { return nil },
 	} {
-		c := newCluster(t, 2)
-		c.stores[0].Merge, c.stores[1].Merge = map[string]MergeFunc{"m": f}, map[string]MergeFunc{"m": f}
-		c.set(0, "a", "1")
-		c.set(1, "a", "2")
-		c.settle(10)
-		c.want(0, "a", "2")
-		if c.stores[0].Stats.BadMerges+c.stores[1].Stats.BadMerges == 0 {
-			t.Errorf("a function that %s is not counted", name)
-		}
+		inBothProtocols(t, 2, func(t *testing.T, c *cluster) {
+			c.merging(f)
+			c.set(0, "a", "1")
+			c.set(1, "a", "2")
+			c.settle(10)
+			c.want(0, "a", "2")
+			if c.stores[0].Stats.BadMerges+c.stores[1].Stats.BadMerges == 0 {
+				t.Errorf("a function that %s is not counted", name)
+			}
+		})
 	}
 }
 
@@ -224,61 +189,5 @@ func TestFloodEndsAtTheCeiling(t *testing.T) {
 	}
 	if _, err := s.Delete(start, "m", "flood 0"); err != nil {
 		t.Errorf("the flood cannot be deleted: %v", err)
-	}
-}
-
-func FuzzItems(f *testing.F) {
-	s := &Store{Writer: 1, Random: func() uint64 { return 7 }}
-	change, err := s.Set(start, "m", "key", []byte("value"))
-	if err != nil {
-		f.Fatal(err)
-	}
-	for e := range s.Entries() {
-		f.Add(e.Append(nil))
-		f.Add(appendWant(nil, []uint64{e.sum}))
-	}
-	f.Add(change)
-	f.Add(ownItem("other", 1, "name"))
-	f.Add([]byte{itemWantMetadata, 0, 0, 0, 0, 0xff})
-	f.Add(appendWant(nil, nil))
-	f.Add(s.sketchOf(start, span{}, 4, packet))
-	f.Add(s.sketchOf(start, span{2, 3}, 0, packet))
-	f.Fuzz(func(t *testing.T, item []byte) {
-		s := &Store{Writer: 1, Random: func() uint64 { return 7 }}
-		for i := range 10 {
-			if _, err := s.Set(start, "m", fmt.Sprint(i), []byte("value")); err != nil {
-				t.Fatal(err)
-			}
-		}
-		var names Metadata
-		names.SetOwn("self", 1, "name")
-		names.Expect("other", 1)
-		defer s.Import(start, AppendItem(make([]byte, snapshotHead), item))
-		before := s.index.sum
-		_, _, _, err := s.Receive(start, item, false)
-		answers, also := s.Exchange(start, item, packet)
-		if err != nil && also != nil && s.index.sum != before {
-			t.Errorf("refused, and changed something: %v, %v", err, also)
-		}
-		more, _ := names.Exchange(start, item, packet)
-		for _, a := range append(answers, more...) {
-			if len(a) > packet {
-				t.Errorf("an answer of %d bytes", len(a))
-			}
-		}
-	})
-}
-
-func TestFloodOfWantsIsLimited(t *testing.T) {
-	c := newCluster(t, 1)
-	for i := range MaxBurst {
-		c.set(0, fmt.Sprint(i), "")
-	}
-	var err error
-	for range sketchRate/MaxBurst + 1 {
-		_, err = c.stores[0].Exchange(start, WantAll(), packet)
-	}
-	if all, also := c.stores[0].Exchange(start, WantAll(), MaxBytes); err != ErrRate || also != nil || len(all) != MaxBurst {
-		t.Errorf("a datagram: %v; a stream: %d entries, %v", err, len(all), also)
 	}
 }

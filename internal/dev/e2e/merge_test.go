@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -167,4 +168,34 @@ func TestMemberOfRelease02CountsIfItHasKeptTheValue(t *testing.T) {
 			assert.WantError(t, "Leave", nodes[0].Leave(t.Context()), c.want)
 		}, mergingWords)
 	}
+}
+
+func TestSlowMergeOfAnEntryInTheFormatOfRelease02DoesNotStopTheProtocol(t *testing.T) {
+	var isSlow atomic.Bool
+	slow := func(c *selkie.Config) {
+		mergingWords(c)
+		merge := c.Merge["m"]
+		c.Merge = map[string]selkie.MergeFunc{"m": func(key string, a, b []byte) []byte {
+			if isSlow.Swap(false) {
+				time.Sleep(20 * time.Second)
+			}
+			return merge(key, a, b)
+		}}
+	}
+	nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
+		receiver := nodetest.Start(t, network, parttest.Addr(1), slow)
+		nodetest.AnnounceFeatures(t, receiver, 0)
+		assert.Must(t, receiver.Join(t.Context(), parttest.Addr(0)))
+		set(t, nodes[0].Map("m"), "k", "z")
+		time.Sleep(5 * time.Second)
+		isSlow.Store(true)
+		set(t, nodes[0].Map("m"), "k", "a")
+		for range 30 {
+			time.Sleep(time.Second)
+			m, _ := nodes[0].Member(receiver.Self().ID.Addr().AddrPort())
+			assert.Equal(t, "state of the receiver", m.State, selkie.Alive)
+		}
+		assert.Equal(t, "the slow merge is still to come", isSlow.Load(), false)
+		wantEntries(t, receiver, "m", "k=a z")
+	}, mergingWords)
 }

@@ -5,6 +5,7 @@ import (
 	crand "crypto/rand"
 	"testing"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
@@ -51,7 +52,33 @@ func TestBroadcastsBeyondTheQueueAreCounted(t *testing.T) {
 }
 
 // A broadcast in the name of a member, true or not, blocks no other one.
+// Beside a member of release 0.2, a broadcast arrives in a call and also by gossip, in either order.
 func TestEachBroadcastIsDeliveredOnce(t *testing.T) {
+	var item []byte
+	sender := broadcasts{maxItem: 100, add: func(_ string, added []byte) error {
+		item = added
+		return nil
+	}}
+	assert.Must(t, sender.send(parttest.ScatteredID(1), "", []byte("once")))
+	for _, isGossipFirst := range []bool{false, true} {
+		d := receiverOn(t, 2, loop.Compact)
+		for _, isGossip := range []bool{isGossipFirst, !isGossipFirst} {
+			if !isGossip {
+				assert.Equal(t, "the call is taken", d.BroadcastReceiver("")(item), true)
+				continue
+			}
+			_, spread, err := d.HandleGossip(item, parttest.ScatteredID(3))
+			assert.Must(t, err)
+			assert.Equal(t, "the gossip is passed on", spread, true)
+		}
+		assert.Equal(t, "broadcasts that wait", len(d.queues.plain.broadcasts), 1)
+		got, _ := d.queues.plain.first()
+		assert.Equal(t, "payload", string(got.Payload), "once")
+		assert.Equal(t, "sender", got.From, parttest.ScatteredID(1))
+	}
+}
+
+func TestBroadcastOfRelease02IsDeliveredOnce(t *testing.T) {
 	d := receiverOn(t, 2, loop.Compact)
 	first, second := newBroadcast(parttest.ScatteredID(1), []byte("same")), newBroadcast(parttest.ScatteredID(1), []byte("same"))
 	for _, step := range []struct {

@@ -2,5 +2,5 @@
 // fetches missing ones. Offers of services and the drain are tags too.
 //
 // The methods of a [Store] run on the loop, with these exceptions, which wait for it and so run on other goroutines:
-// SetTags, SetTag, Offer, Withdraw, Drain, Resume and TakeItems. An [Encoded] value never changes.
+// SetTags, SetTag, Offer, Withdraw, Drain, Resume, TakeItems and Answer. An [Encoded] value never changes.
 package metadata

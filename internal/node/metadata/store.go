@@ -19,7 +19,7 @@ import (
 )
 
 // A Store has the names and tags of all members, and fetches missing ones. Small items travel in packets of the core,
-// and many or large ones over a stream. The items of the maps of release 0.2 take the same ways, and are passed on.
+// and many or large ones over a stream. The maps of release 0.2 share these streams, and their items are passed on.
 type Store struct {
 	loop    *loop.Loop
 	core    *swim.Core[swim.ID, swim.Addr]
@@ -43,7 +43,7 @@ type Store struct {
 	copied    chan struct{} // closed when we have the metadata from before we joined
 }
 
-// A Config configures a store. Its functions are called on the loop.
+// A Config configures a store. Its functions are called on the loop, except for ExchangeMapItem.
 type Config struct {
 	Loop    *loop.Loop    // must have its core
 	Streams *link.Streams // nil if the transport has none
@@ -108,30 +108,45 @@ func (s *Store) Exchange(item []byte, from swim.ID, room int) (answers [][]byte,
 		}
 		return nil, nil
 	}
-	return s.handleItem(time.Now(), item, room)
+	return s.names.Exchange(time.Now(), item, room)
 }
 
-func (s *Store) handleItem(now time.Time, item []byte, room int) (answers [][]byte, err error) {
-	if replica.IsMetadata(item) {
-		return s.names.Exchange(now, item, room)
+// handleItems returns the answers to the items of a stream. It takes all metadata in one turn of the loop, and the items
+// of maps beside it, because those may run a merge function.
+func (s *Store) handleItems(items []byte, room int) (answers [][]byte, err error) {
+	collect := func(more [][]byte, err error) {
+		s.loop.LogDropped(err)
+		answers = append(answers, more...)
 	}
-	return s.cfg.ExchangeMapItem(item, room)
+	err = s.loop.Do(func() {
+		s.updated = slices.Grow(s.updated, s.names.NumMissing())
+		now := time.Now()
+		for item := range replica.Items(items) {
+			if replica.IsMetadata(item) {
+				collect(s.names.Exchange(now, item, room))
+			}
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	for item := range replica.Items(items) {
+		if !replica.IsMetadata(item) {
+			collect(s.cfg.ExchangeMapItem(item, room))
+		}
+	}
+	return answers, nil
 }
 
 // TakeItems handles the items that answer a stream. Any goroutine but the loop may call it.
 func (s *Store) TakeItems(items []byte) error {
-	return s.loop.DoErr(func() error {
-		s.updated = slices.Grow(s.updated, s.names.NumMissing())
-		now := time.Now()
-		for item := range replica.Items(items) {
-			if !replica.IsEntry(item) {
-				return errNoEntries
-			}
-			_, err := s.handleItem(now, item, 0)
-			s.loop.LogDropped(err)
+	for item := range replica.Items(items) {
+		if !replica.IsEntry(item) {
+			return errNoEntries
 		}
-		return nil
-	})
+	}
+	_, err := s.handleItems(items, 0)
+	return err
 }
 
 // A member that was away for days answers with a question about deletions.
@@ -232,19 +247,18 @@ func AskForItems(ctx context.Context, s *link.Streams, from, to swim.ID, items [
 
 const itemsTime = 10 * time.Second
 
-// Answer handles the items of a stream, and returns the answers in parts that fit into a message.
+// Answer handles the items of a stream, and returns the answers in parts that fit into a message. Any goroutine but the
+// loop may call it.
 func (s *Store) Answer(question []byte) (parts [][]byte, err error) {
-	var entries [][]byte
 	count := 0
-	for item := range replica.Items(question) {
-		if count++; count > maxQuestions {
-			return nil, link.ErrMessage
-		}
-		more, err := s.handleItem(time.Now(), item, replica.MaxBytes)
-		s.loop.LogDropped(err)
-		entries = append(entries, more...)
+	for range replica.Items(question) {
+		count++
 	}
-	return pack(entries), nil
+	if count > maxQuestions {
+		return nil, link.ErrMessage
+	}
+	entries, err := s.handleItems(question, replica.MaxBytes)
+	return pack(entries), err
 }
 
 // pack joins items into parts that fit into a message.

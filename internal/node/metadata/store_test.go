@@ -59,13 +59,17 @@ func TestEntriesAreFetchedFromOneReachedMemberAtATime(t *testing.T) {
 	assert.Equal(t, "without streams", s.mayFetch(parttest.Ann), false)
 }
 
-func TestEntriesArePackedIntoFewMessages(t *testing.T) {
+func TestEntriesArePackedIntoFewMessages(t *testing.T) { synctest.Test(t, testPacking) }
+
+func testPacking(t *testing.T) {
+	defer time.Sleep(2 * time.Second)
 	var entries []replica.Entry
 	for _, key := range []string{"a", "b", "c"} {
 		entries = append(entries, replica.Entry{Map: "m", Key: key, Value: make([]byte, replica.MaxValue/3)})
 	}
 	s, _ := idleShared(t, entries...)
 	log := assert.BookOf(s.loop.Log(), slog.LevelDebug)
+	go parttest.RunCalls(s.loop, time.Second)
 	parts, err := s.Answer(replica.AppendItem(replica.AppendItem(nil, []byte("junk")), replica.WantAll()))
 	assert.Must(t, err)
 	assert.Equal(t, "messages", len(parts), 2)
@@ -103,7 +107,7 @@ func idleShared(t *testing.T, entries ...replica.Entry) (*Store, *parttest.Tap) 
 	l, p, maps := parttest.IdleLoop(t), &parttest.Tap{}, &replica.Store{}
 	parttest.StopAtEnd(t, l)
 	for _, e := range entries {
-		_, err := maps.Set(time.Now(), e.Map, e.Key, e.Value)
+		_, err := maps.Write(time.Now(), e.Map, e.Key, e.Value)
 		assert.Must(t, err)
 	}
 	trips := pace.NewRoundTrips(time.Second / 2)

@@ -126,7 +126,7 @@ func TestHandoverStaysWithAMemberThatAnswers(t *testing.T) {
 		s := newStar(t, nil, nil, nil)
 		m := s.newMaps(nil)
 		s.delay = 300 * time.Millisecond
-		m.With(func(store *replica.Store) { _, _ = store.Set(time.Now(), "plain", "k", nil) })
+		m.With(func(store *replica.Store) { _, _ = store.Write(time.Now(), "plain", "k", []byte{}) })
 		if err := m.HandOver(t.Context()); err != nil || s.calls.Load() != 3 {
 			t.Errorf("%d calls for a repair of three steps: %v", s.calls.Load(), err)
 		}
@@ -149,7 +149,7 @@ func TestHandoverFindsTheOneMemberWithTheFunction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStar(t, append(make([]replica.MergeFunc, 100), letters)...)
 		m := s.newMaps(letters)
-		m.With(func(store *replica.Store) { _, _ = store.Set(time.Now(), "m", "k", nil) })
+		m.With(func(store *replica.Store) { _, _ = store.Write(time.Now(), "m", "k", []byte{}) })
 		began := time.Now()
 		if err := m.HandOver(t.Context()); err != nil || time.Since(began) > 50*s.delay {
 			t.Errorf("after %v: %v", time.Since(began), err)
@@ -197,7 +197,7 @@ func TestValueThatKeepsDifferingIsReportedUntilItIsReplaced(t *testing.T) {
 			return m.Unmerged()
 		}
 		copyWrite := func(value string) (e *replica.Entry) {
-			s.others[other].With(func(store *replica.Store) { _, _ = store.Set(time.Now(), "m", "k", []byte(value)) })
+			s.others[other].With(func(store *replica.Store) { _, _ = store.Write(time.Now(), "m", "k", []byte(value)) })
 			if _, err := m.repair(t.Context(), other, false); err != nil {
 				t.Fatal(err)
 			}

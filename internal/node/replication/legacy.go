@@ -54,7 +54,7 @@ func (m *Maps) gossip(next batch[key]) int {
 	return m.gossiper.gossip(next.after, len(next.items), func(i int) (change []byte) {
 		m.With(func(s *replica.Store) {
 			if e := next.items[i].value.in(s); e != nil && len(e.Value) < m.cfg.MaxItem {
-				change = e.Change()
+				change = s.Gossip(e)
 			}
 		})
 		return change

@@ -45,6 +45,7 @@ type Maps struct {
 	crashedAt  atomic.Pointer[time.Time] // when another member last crashed
 
 	gossiper gossiper
+	inbox    olderInbox
 	older    memberTable[struct{}]  // the members that have turned out to be of release 0.2
 	matched  atomic.Pointer[digest] // the latest digest that was equal to ours
 
@@ -142,6 +143,11 @@ func NewMaps(cluster Cluster, store *replica.Store, cfg MapsConfig) *Maps {
 func (m *Maps) With(f func(*replica.Store)) {
 	m.turn.lock()
 	defer m.turn.unlock()
+	m.useStore(f)
+}
+
+// useStore is With for a caller that has the turn.
+func (m *Maps) useStore(f func(*replica.Store)) {
 	s, now := m.store, time.Now()
 	s.Run(now.Sub(m.ran))
 	m.ran = now

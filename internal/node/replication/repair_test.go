@@ -14,7 +14,7 @@ func TestBacklogPostponesARepairOnlyForAWhile(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStar(t, nil)
 		m, other := s.newMaps(nil), s.members.Active()[0]
-		s.others[other].With(func(store *replica.Store) { _, _ = store.Set(time.Now(), "plain", "missed", nil) })
+		s.others[other].With(func(store *replica.Store) { _, _ = store.Write(time.Now(), "plain", "missed", []byte{}) })
 		s.isSending = true
 		if took := timeToRepair(t, m, s.others[other], other); took < fluxPeriods*time.Second || took > 3*fluxPeriods*time.Second {
 			t.Errorf("the repair came after %v", took)
@@ -26,7 +26,7 @@ func TestRepairThatIsDeclinedStaysDue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newStar(t, nil)
 		m, other := s.newMaps(nil), s.members.Active()[0]
-		s.others[other].With(func(store *replica.Store) { _, _ = store.Set(time.Now(), "plain", "missed", nil) })
+		s.others[other].With(func(store *replica.Store) { _, _ = store.Write(time.Now(), "plain", "missed", []byte{}) })
 		s.others[other].cfg.Joining = standing{}
 		time.Sleep(time.Minute)
 		due := time.Now()

@@ -158,3 +158,12 @@ func newChanMutex() chanMutex { return make(chanMutex, 1) }
 
 func (t chanMutex) lock()   { t <- struct{}{} }
 func (t chanMutex) unlock() { <-t }
+
+func (t chanMutex) tryLock() bool {
+	select {
+	case t <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}

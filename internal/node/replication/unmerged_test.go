@@ -52,7 +52,7 @@ func (s *mixedStar) Call(ctx context.Context, to swim.ID, question []byte, size 
 // write lets a write of the program arrive at both agents.
 func (s *mixedStar) write(value string) {
 	for _, m := range s.others {
-		m.With(func(store *replica.Store) { _, _ = store.Set(time.Now(), "m", "k", []byte(value)) })
+		m.With(func(store *replica.Store) { _, _ = store.Write(time.Now(), "m", "k", []byte(value)) })
 	}
 	_, _ = s.ours.repair(s.t.Context(), s.program, false)
 }
