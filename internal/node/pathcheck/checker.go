@@ -227,7 +227,7 @@ func (p *Checker) Run() {
 	}
 	r := round{self: self.ID, isForced: wait == 0 && !p.budget.IsCalm(), expected: p.block}
 	p.hasSymptom, p.block = false, noBlock
-	witnesses := p.monitor.Begin(p.candidates())
+	witnesses := p.monitor.Begin(p.env.Clock(), p.candidates())
 	if !self.Active() {
 		witnesses = nil
 	}

@@ -33,6 +33,7 @@ type Monitor struct {
 	isDown bool          // members have agreed that we are, and none has answered since
 
 	due, ended swim.Instant // of the next round, and of the last one
+	began      swim.Instant // of the latest round
 	isRunning  bool
 	isOpen     bool          // the last round has left something to find out, or a path is broken
 	pause      time.Duration // after a round that brought no news
@@ -79,11 +80,20 @@ func (m *Monitor) Suspect(at swim.Instant, with swim.ID) {
 		m.hint = with
 	}
 	if m.ended != 0 {
-		at = max(at, m.ended.Add(Pause))
+		at = max(at, m.pausedUntil())
 	}
 	if !m.isBroken() {
 		m.due = min(m.due, at)
 	}
+}
+
+// pausedUntil returns when a symptom may cause the next round. After a round that found nothing, the pause counts from its
+// beginning, because a fault may have begun since then. On a full link, that round takes several seconds.
+func (m *Monitor) pausedUntil() swim.Instant {
+	if m.isOpen {
+		return m.ended.Add(Pause)
+	}
+	return m.began.Add(Pause)
 }
 
 // Heard notes a packet of a member.
@@ -107,7 +117,7 @@ func (m *Monitor) DeclaredDown(now swim.Instant) {
 
 // Begin begins a round, and returns its witnesses. The candidates come in the order of preference, and may repeat.
 // [Monitor.Finish] must follow, even if there is none.
-func (m *Monitor) Begin(candidates []Witness) []Witness {
+func (m *Monitor) Begin(now swim.Instant, candidates []Witness) []Witness {
 	var all []Witness
 	add := func(w Witness) {
 		if w.ID != (swim.ID{}) && !slices.ContainsFunc(all, func(o Witness) bool { return o.ID.Addr() == w.ID.Addr() }) {
@@ -130,6 +140,7 @@ func (m *Monitor) Begin(candidates []Witness) []Witness {
 		add(w)
 	}
 	m.isRunning, m.due, m.hint = true, never, swim.ID{}
+	m.began = now
 	return all
 }
 
@@ -157,9 +168,10 @@ func (m *Monitor) Finish(now swim.Instant, trials []Trial) {
 	switch {
 	case !m.isOpen:
 		m.pause, m.retained, m.rounds = Pause, nil, strikes
-		if wait = Pause; m.due == never {
-			return
+		if m.due != never { // There were symptoms meanwhile.
+			m.due = m.pausedUntil()
 		}
+		return
 	case hasNews:
 		m.pause = Pause
 	case m.IsUnreachable():

@@ -47,7 +47,7 @@ func (r *rig) pass(d time.Duration) Report {
 	for r.Due() < end {
 		r.now = max(r.now, r.Due())
 		var trials []Trial
-		for _, w := range r.Begin(all) {
+		for _, w := range r.Begin(r.now, all) {
 			trial := r.results[w.ID.Addr().AddrPort().Addr().As4()[3]]
 			trial.Witness = w
 			trials = append(trials, trial)
@@ -152,4 +152,14 @@ func FuzzFormat(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestPauseAfterACleanRoundCountsFromItsBeginning(t *testing.T) {
+	r := newRig(well, well, well)
+	began := r.now
+	r.pass(time.Second)
+	r.Suspect(r.now, swim.ID{})
+	if got := r.Due().Sub(began); got != Pause {
+		t.Errorf("the next round is due %v after the first began, want %v", got, Pause)
+	}
 }
