@@ -122,26 +122,23 @@ func (p nodeFault) write(*PlanRun) func() {
 			written = append(written, e)
 		}
 	}
-	p.n.Do(func(c *Core, rt swim.Runtime[ID]) error {
-		o.send(written, c, rt)
-		return nil
-	})
+	o.send(written)
 	return nil
 }
 
 // send hands entries to each active member once. A real node would repeat what gets lost, but here a repair has to find it.
-func (o *owner) send(entries []*replica.Entry, c *Core, rt swim.Runtime[ID]) {
+func (o *owner) send(entries []*replica.Entry) {
 	var items [][]byte
 	for _, e := range entries {
 		record := o.store.AppendRecord(nil, e)
-		if len(items) == 0 || len(items[len(items)-1])+len(record) > c.MaxPayload() {
+		if len(items) == 0 || len(items[len(items)-1])+len(record) > o.n.core.MaxPayload() {
 			items = append(items, []byte{itemRecords})
 		}
 		items[len(items)-1] = append(items[len(items)-1], record...)
 	}
-	for _, m := range slices.Collect(c.Active()) {
+	for _, m := range slices.Collect(o.n.core.Active()) {
 		for _, item := range items {
-			_ = c.SendState(m.ID, item, rt)
+			_ = o.n.Do(func(c *Core, rt swim.Runtime[ID]) error { return c.SendState(m.ID, item, rt) })
 		}
 	}
 }

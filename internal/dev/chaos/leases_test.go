@@ -50,10 +50,14 @@ func (c *cluster) drawLeases(r *rand.Rand) *leaseModel {
 		return nil
 	}
 	m := &leaseModel{voters: 3, isFounded: isListed, latest: map[string]*tenure{}}
-	if len(c.hosts) < m.voters {
+	candidates := c.hosts
+	if !c.hasStreams() { // A voter that has fallen behind needs a stream to catch up.
+		candidates = c.hosts[:1]
+	}
+	if len(candidates) < m.voters {
 		m.voters = 1
 	}
-	for i, h := range c.hosts {
+	for i, h := range candidates {
 		h.leaseDir = c.t.TempDir()
 		if isListed && i < m.voters {
 			m.listed = append(m.listed, h.name)

@@ -23,7 +23,7 @@ type host struct {
 	name       string
 	addr       netip.AddrPort
 	dir        string // empty without a disk
-	leaseDir   string // empty in a run without leases
+	leaseDir   string // empty if it never votes
 	hasStreams bool
 	lacks      feature.Set  // the features that it does not announce, to imitate an earlier release
 	zone       string       // its tag; empty if it has none
