@@ -8,10 +8,8 @@ import (
 	"maps"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -20,14 +18,12 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/mutate"
+	"github.com/selkie-go/selkie/internal/dev/transcript"
 	"github.com/selkie-go/selkie/internal/node/replication/tree"
 	"github.com/selkie-go/selkie/swim"
 )
 
-var (
-	rewrite = flag.Bool("rewrite", false, "write the results into the transcripts in testdata")
-	plant   = flag.Int("plant", 0, "the number of a bug in replicationbugs.txt, if the test is built with these (see .ci/sim)")
-)
+var plant = flag.Int("plant", 0, "the number of a bug in replicationbugs.txt, if the test is built with these (see .ci/sim)")
 
 func TestMain(m *testing.M) {
 	flag.Parse()
@@ -35,8 +31,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestTranscripts runs the files in testdata on an outbox with room for four items, which keeps each for two seconds.
-// A line that begins with # is a comment, an indented one is a result, and any other is one of these commands:
+// TestOutboxTranscripts runs the files in testdata/outbox on an outbox with room for four items, which keeps each for two
+// seconds. The commands are:
 //
 //	a alive|down|left   set the state of the member with that letter
 //	a restarts          give it a new identity
@@ -44,24 +40,15 @@ func TestMain(m *testing.M) {
 //	joining, joined     say whether the node has joined; it has at first
 //	add N, offer N      add items as a map does, or as a topic does
 //	wait DURATION       print each member's calls in that time, and then the state of the outbox
-func TestTranscripts(t *testing.T) {
-	paths, err := filepath.Glob("testdata/*.txt")
-	if err != nil || len(paths) == 0 {
-		t.Fatalf("there is no transcript: %v", err)
-	}
-	for _, path := range paths {
-		t.Run(filepath.Base(path), func(t *testing.T) {
-			want, err := os.ReadFile(path)
-			assert.Must(t, err)
-			var got string
-			synctest.Test(t, func(t *testing.T) { got = newScript(t).run(string(want)) })
-			if *rewrite {
-				assert.Must(t, os.WriteFile(path, []byte(got), 0o644))
-			} else if got != string(want) {
-				t.Errorf("the transcript has changed; -rewrite shows the diff. It is now:\n%s", got)
-			}
-		})
-	}
+func TestOutboxTranscripts(t *testing.T) {
+	transcript.Run(t, "testdata/outbox", func(t *testing.T) transcript.Interpreter {
+		s := newScript(t)
+		return func(words []string) []string {
+			results := s.do(words[0], words[len(words)-1])
+			assert.Must(t, s.out.check())
+			return results
+		}
+	})
 }
 
 // A script is the cluster of an outbox in a transcript. Each call takes 10 ms.
@@ -122,24 +109,6 @@ func (s *script) send(ctx context.Context, to swim.ID, b batch[int]) (receipt, e
 	}
 	s.calls[letter] = append(s.calls[letter], call+": confirmed")
 	return receipt{taken: len(b.items), unsafe: s.behaviour[letter] == "is-leaving"}, nil
-}
-
-// run returns a transcript with the present results in place of its own.
-func (s *script) run(transcript string) string {
-	var result strings.Builder
-	for line := range strings.Lines(transcript) {
-		if strings.HasPrefix(line, " ") {
-			continue
-		}
-		result.WriteString(line)
-		if words := strings.Fields(line); len(words) > 0 && !strings.HasPrefix(line, "#") {
-			for _, said := range s.do(words[0], words[len(words)-1]) {
-				result.WriteString("    " + said + "\n")
-			}
-			assert.Must(s.t, s.out.check())
-		}
-	}
-	return result.String()
 }
 
 func (s *script) do(command, argument string) (results []string) {
