@@ -61,8 +61,8 @@ soak: ## Simulate fresh seeds for an hour, or HOURS, and enter that into the led
 .PHONY: seeds
 seeds: first = $(or $(SEED),$(shell date +%s))
 seeds: ## Run 1,000 fresh, repeatable seeds of whole nodes, or SEEDS from SEED on, and shrink a failure
-	go run ./internal/dev/repeat -first $(first) -seeds $(or $(SEEDS),1000) -times $(or $(TIMES),1) ./internal/dev/chaos -test.run KeepTheir -seed {}
-	go run ./internal/dev/repeat -first $(first) -seeds $$((($(or $(SEEDS),1000) + 4) / 5)) -times $(or $(TIMES),1) ./leader -test.run NeverOverlap -first {} -seeds 1
+	go run ./internal/dev/repeat -first $(first) -seeds $(or $(SEEDS),1000) -times $(or $(TIMES),1) -optimize ./internal/dev/chaos -test.run KeepTheir -seed {}
+	go run ./internal/dev/repeat -first $(first) -seeds $$((($(or $(SEEDS),1000) + 4) / 5)) -times $(or $(TIMES),1) -optimize ./leader -test.run NeverOverlap -first {} -seeds 1
 
 .PHONY: headline
 headline: ## Compare the headline benchmarks with the latest release, on a quiet machine; takes about 10 minutes
