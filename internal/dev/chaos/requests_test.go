@@ -20,6 +20,9 @@ const (
 
 // transit returns ample time for a message while the network has no fault.
 func (c *cluster) transit() time.Duration {
+	if c.maySuspect.Load() && c.isLarge() { // The whole flood fits into 49 sockets, and takes 7.5 s at 256 kbit/s.
+		return 32 * transit
+	}
 	if c.maySuspect.Load() { // Over TCP, a flood of requests waits in the transport's queue and in the socket's buffer.
 		return 24 * transit
 	}
