@@ -162,7 +162,7 @@ func (c *cluster) mixedLoad() {
 		c.wait(50 * time.Millisecond)
 	}
 	if isFast {
-		c.wait(time.Second)
+		c.wait(c.deliveryTime())
 		c.require(c.broadcasts.check(slices.DeleteFunc(c.running(), func(p *process) bool { return p.wasSlow }), false))
 		c.require(c.checkMaps())
 	}

@@ -111,12 +111,12 @@ func (c *cluster) writeRace() {
 func (c *cluster) writeBurst() {
 	c.setMany(c.anyProcess(), pick(c.rand, 30, 100, 500), pick(c.rand, 10, 100, 2000))
 	if c.isFast() && c.rand.IntN(2) == 0 {
-		c.wait(time.Second)
+		c.wait(c.deliveryTime())
 		c.require(c.checkMaps())
 	}
 }
 
-// isFast reports whether everything has to arrive within a second.
+// isFast reports whether everything has to arrive within the delivery time.
 func (c *cluster) isFast() bool {
 	return c.isCalm.Load() && c.hasStreams() && c.network.latency <= time.Millisecond
 }

@@ -49,6 +49,23 @@ func zoneOf(seed uint64, member int) string {
 	return [...]string{"", "east", "west"}[member%zones]
 }
 
+// deliveryTime returns how long a write or a broadcast may take in a fast cluster. That is a second, unless the rules of
+// relaying allow more.
+func (c *cluster) deliveryTime() time.Duration {
+	if !c.isRelayed {
+		return time.Second
+	}
+	hops := 6
+	if !c.isLarge() {
+		hops = len(c.hosts) - 1 // The narrow tree may be a chain.
+	}
+	forHop := 150 * time.Millisecond // rule R2
+	if slices.ContainsFunc(c.hosts, func(h *host) bool { return h.lacks.Has(feature.Relays) }) {
+		forHop += 450 * time.Millisecond // Such a member may have to wait for the reports (rules R3 and R8).
+	}
+	return max(time.Second, time.Duration(hops)*forHop)
+}
+
 // changeZone makes the members disagree about the zones, until all have heard of it.
 func (c *cluster) changeZone(p *process) {
 	zone := pick(c.rand, "east", "west", "north")
