@@ -144,6 +144,22 @@ func TestAGrantIsTrustedFromWhenItWasRequested(t *testing.T) {
 	})
 }
 
+func TestARenewalIsTrustedFromWhenItWasRequested(t *testing.T) {
+	inGroup(t, 4, abc, func(t *testing.T, w *world) {
+		assert.Must(t, w.named("d").group.Lead(t.Context(), "job", func(_ context.Context, lease *Lease) error {
+			w.setLatency(100 * time.Millisecond) // A renewal then takes at least two round trips of 200 ms.
+			time.Sleep(5 * time.Second)
+			var most time.Duration
+			for range 200 {
+				most = max(most, lease.remaining())
+				time.Sleep(10 * time.Millisecond)
+			}
+			assert.AtMost(t, "the remaining time", most, 3600*time.Millisecond)
+			return nil
+		}))
+	})
+}
+
 func TestARenewalThatIsInTheLogCancelsTheExpiry(t *testing.T) {
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		d, e := w.named("d").group, w.named("e").group
