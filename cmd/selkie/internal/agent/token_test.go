@@ -78,8 +78,7 @@ func (r *tokenRig) configure(tokenPath string) {
 
 // change writes the token file, and gives the agent the two seconds that it may take to notice.
 func (r *tokenRig) change(text string) {
-	r.write(r.tokenPath, text)
-	time.Sleep(2 * time.Second)
+	r.changeFile(r.tokenPath, text)
 }
 
 func (r *tokenRig) request(method, path, token string) *httptest.ResponseRecorder {
