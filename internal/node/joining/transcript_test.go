@@ -1,7 +1,6 @@
 package joining
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -53,10 +52,14 @@ func inputOf(t *testing.T, words []string) []input {
 			id, words = member, slices.Delete(words, i, i+1)
 		}
 	}
-	if words[0] == "wait" {
+	if len(words) == 2 && words[0] == "wait" {
 		d, err := time.ParseDuration(words[1])
 		assert.Must(t, err)
 		return all(after(d))
+	}
+	command := strings.Join(words, " ")
+	if id == (swim.ID{}) && command != "search" && command != "join" {
+		t.Fatalf("the command %q is unknown, or lacks its member", command)
 	}
 	inputs, ok := map[string][]input{
 		"is heard":       all(hear(id)),
@@ -70,9 +73,9 @@ func inputOf(t *testing.T, words []string) []input {
 		"copy alone":     all(copied(Copy{From: id, HasJoined: true, WasAlone: true})),
 		"search":         all(searchFinds(map[swim.ID]Outcome{id: {IsWaiting: true}})),
 		"join":           all(askSeeds, restart),
-	}[strings.Join(words, " ")]
+	}[command]
 	if !ok {
-		t.Fatal("there is no such command:", fmt.Sprint(words))
+		t.Fatalf("there is no command %q", command)
 	}
 	return inputs
 }

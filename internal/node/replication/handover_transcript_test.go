@@ -98,10 +98,12 @@ func (s *handoverScript) do(words []string) []string {
 		s.add(command, nil)
 	case argument == "joins-with-function":
 		s.add(command, letters)
-	default:
+	case slices.Contains([]string{"answers", "is-slow", "is-silent", "is-leaving"}, argument):
 		s.mu.Lock()
 		s.behaviour[command] = argument
 		s.mu.Unlock()
+	default:
+		s.t.Fatalf("there is no command %q", words)
 	}
 	return nil
 }

@@ -160,7 +160,9 @@ func (s *script) changeMember(letter, change string) {
 	}
 	state, isState := map[string]swim.State{"alive": swim.Alive, "down": swim.Down, "left": swim.Left}[change]
 	if !isState {
-		assert.Equal(s.t, "the command for "+letter, change, "restarts")
+		if change != "restarts" {
+			s.t.Fatalf("there is no command %q", letter+" "+change)
+		}
 		id, err = swim.NewID(at, id.Generation()+1)
 		assert.Must(s.t, err)
 	}
