@@ -93,6 +93,7 @@ func TestNodesKeepTheirPromises(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	checkFlags(t)
 	mutate.Plant(*plant)
 	first, count := *firstSeed, *seedCount
 	if *oneSeed != 0 {
@@ -105,6 +106,21 @@ func TestNodesKeepTheirPromises(t *testing.T) {
 			})
 		})
 	}
+}
+
+// checkFlags refuses the values with which a run would pass without doing what was meant.
+func checkFlags(t *testing.T) {
+	if !slices.Contains([]string{"", "udp", "tcp", "tls"}, *onlyTransport) {
+		t.Fatalf("there is no transport %q", *onlyTransport)
+	}
+	if !slices.Contains([]string{"", "small", "large"}, *fixedSize) {
+		t.Fatalf("there is no size %q", *fixedSize)
+	}
+	flag.Visit(func(f *flag.Flag) {
+		if *oneSeed != 0 && (f.Name == "first" || f.Name == "seeds") {
+			t.Fatalf("-%s has no effect beside -seed; for internal/dev/repeat, put it before the package", f.Name)
+		}
+	})
 }
 
 func run(t *testing.T, seed uint64, skipped *regexp.Regexp) {

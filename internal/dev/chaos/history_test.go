@@ -77,6 +77,7 @@ func (h *history) report(t *testing.T, seed uint64, isVerbose bool) {
 	}
 	if h.violation != nil {
 		t.Errorf("-seed %d: %v", seed, h.violation)
+		shown = append(shown, fmt.Sprint("broken: ", h.violation))
 	}
 	if len(shown) > 0 {
 		t.Log(strings.Join(shown, "\n"))

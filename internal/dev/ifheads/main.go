@@ -2,8 +2,9 @@
 //
 //	if c.advance(); c.isDone() {
 //
-// A head may declare variables, and it may assign an error that its condition compares with nil. Any other statement
-// belongs on a line of its own. The script .ci/lint runs this program, and keeps the findings in new lines.
+// A head may declare variables, and it may assign the variable err if its condition compares that with nil. Any other
+// statement belongs on a line of its own. Findings do not change the exit code: the script .ci/lint runs this program,
+// and fails for the findings in new lines.
 package main
 
 import (

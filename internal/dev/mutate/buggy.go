@@ -6,3 +6,6 @@ const (
 	Buggy    = false
 	Switches = false
 )
+
+// numBugs is how many bugs this program was built with.
+const numBugs = 0

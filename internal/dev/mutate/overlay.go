@@ -19,12 +19,12 @@ func Overlay(root, dir string) (overlay string, err error) { return OverlayOf("b
 
 // OverlayOf is [Overlay] for the bugs in any file of this package.
 func OverlayOf(list, root, dir string) (overlay string, err error) {
-	files := map[string]string{"internal/dev/mutate/buggy.go": "package mutate\n\nconst Buggy, Switches = true, false\n"}
 	text, err := os.ReadFile(filepath.Join(root, "internal/dev/mutate", list)) // the embedded file may be older
 	if err != nil {
 		return "", err
 	}
 	all := read(string(text))
+	files := map[string]string{"internal/dev/mutate/buggy.go": fmt.Sprintln("package mutate\n\nconst Buggy, Switches, numBugs = true, false,", len(all))}
 	for _, b := range all {
 		for _, h := range b.hunks {
 			if files[h.file] != "" {
@@ -45,7 +45,7 @@ func OverlayOf(list, root, dir string) (overlay string, err error) {
 // SwitchOverlay is [Overlay] for a program without bugs, in which [LeaveOut] switches
 // parts of the protocol off.
 func SwitchOverlay(root, dir string) (overlay string, err error) {
-	files := map[string]string{"internal/dev/mutate/buggy.go": "package mutate\n\nconst Buggy, Switches = false, true\n"}
+	files := map[string]string{"internal/dev/mutate/buggy.go": "package mutate\n\nconst Buggy, Switches, numBugs = false, true, 0\n"}
 	text, err := os.ReadFile(filepath.Join(root, "internal/dev/mutate/parts.txt"))
 	if err != nil {
 		return "", err

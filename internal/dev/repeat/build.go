@@ -49,8 +49,11 @@ func build(ctx context.Context, o options, dir string) (string, error) {
 	}
 	// One compiler for each core, with one thread and little garbage collection, needs the least CPU time.
 	compile := exec.CommandContext(ctx, "go", append(args, fmt.Sprint("-p=", runtime.GOMAXPROCS(0)), o.pkg)...)
-	compile.Env = append(os.Environ(), "CGO_ENABLED=0", "GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=1GiB")
+	compile.Env = append(os.Environ(), "CGO_ENABLED=0", "GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=1GiB", "GOTMPDIR="+dir)
 	output, err := compile.CombinedOutput()
+	if ctx.Err() != nil {
+		return "", context.Cause(ctx)
+	}
 	if err != nil {
 		return "", fmt.Errorf("cannot build the tests of %s: %w\n%s", o.pkg, err, output)
 	}

@@ -60,6 +60,9 @@ func (c *checker) work(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if r.failure == "" && r.steps != "" && replay.Select(replay.StepsIn(r.output)) != r.steps {
+			return fmt.Errorf("seed %d has taken the steps %s, and not %s", seed, replay.Select(replay.StepsIn(r.output)), r.steps)
+		}
 		difference, err := c.runAgain(ctx, r)
 		if err != nil {
 			return err
@@ -144,8 +147,9 @@ func (c *checker) record(r result, difference string) {
 }
 
 // shrinkFirstFailure prints a smaller form of the first failure that has steps, unless the steps were chosen already.
+// A timeout is not shrunk, because any plan ends in time once it is short enough.
 func (c *checker) shrinkFirstFailure(ctx context.Context) error {
-	i := slices.IndexFunc(c.failures, func(r result) bool { return len(replay.StepsIn(r.output)) > 0 })
+	i := slices.IndexFunc(c.failures, func(r result) bool { return len(replay.StepsIn(r.output)) > 0 && !r.isLate })
 	if i < 0 || !c.shrinks || c.steps != "" {
 		return nil
 	}
@@ -172,6 +176,9 @@ func (c *checker) command(t trial, flags ...string) string {
 	}
 	if t.steps != "" {
 		args = append(args, "-steps", t.steps)
+	}
+	if c.timeout != defaultTimeout {
+		args = append(args, "-timeout", c.timeout.String())
 	}
 	if c.optimizes {
 		args = append(args, "-optimize")

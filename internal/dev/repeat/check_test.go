@@ -86,8 +86,19 @@ func TestErrorOfARunIsNotCountedAsAFailedSeed(t *testing.T) {
 	assert.Equal(t, "failures", failures, 0)
 }
 
+func TestStepThatThePlanLacksIsAnErrorAndNoSuccess(t *testing.T) {
+	o, err := parseOptions(strings.Fields("-steps 3,99 ./p"), io.Discard)
+	assert.Must(t, err)
+	c := checker{options: o, run: planOfTen(func(trial, func(int) bool) bool { return false }), out: io.Discard}
+	_, err = c.checkSeeds(t.Context())
+	wantParts(t, fmt.Sprint(err), "the steps 3, and not 3,99")
+}
+
 func TestCommandLineThatWouldRunNothingIsRefused(t *testing.T) {
-	for _, line := range []string{"", "-seeds 0 ./p", "-schedules 0 ./p", "-times 0 ./p", "-jobs 0 ./p"} {
+	for _, line := range []string{
+		"", "-seeds 0 ./p", "-schedules 0 ./p", "-times 0 ./p", "-jobs 0 ./p",
+		"-first 0 ./p", "example.com/p", "-steps 1-3 ./p", "./p -plant 7",
+	} {
 		_, err := parseOptions(strings.Fields(line), io.Discard)
 		if err == nil {
 			t.Errorf("%q is accepted", line)

@@ -34,6 +34,8 @@ var edits = []edit{
 	{"runtime/alg.go", "func alginit() {", "$0 if true { for i := range hashkey { hashkey[i] = uintptr(bootstrapRand()) }; return }"},
 	{"runtime/hash64.go", "func memhashFallback(p unsafe.Pointer, seed, s uintptr) uintptr {", "$0 var key [16]uintptr; p = repeatKey(p, s, &key)"},
 	{"runtime/hash64.go", "func memhash64Fallback(p unsafe.Pointer, seed uintptr) uintptr {", "$0 var key [16]uintptr; p = repeatKey(p, 8, &key)"},
+	// TLS chooses the same cipher on every processor.
+	{"crypto/tls/cipher_suites.go", "hasAESGCMHardwareSupport = hasGCMAsmAMD64", "$0 || true"},
 	// This edit only saves time. Without garbage collection all memory is fresh, and huge pages need far fewer faults.
 	{"runtime/mem_linux.go", "if debug.disablethp != 0 {", "sysHugePageOS(v, n); $0"},
 }

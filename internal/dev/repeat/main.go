@@ -25,7 +25,10 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"regexp"
 	"runtime"
+	"slices"
+	"strings"
 	"syscall"
 	"time"
 )
@@ -45,6 +48,8 @@ type options struct {
 	pkg      string
 	testArgs []string
 }
+
+const defaultTimeout = 10 * time.Minute
 
 func main() {
 	o, err := parseOptions(os.Args[1:], os.Stderr)
@@ -80,7 +85,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	flags.StringVar(&o.bugs, "bugs", "", "build with this list of bugs from internal/dev/mutate; the test's flag -plant chooses one")
 	flags.IntVar(&o.times, "times", 1, "run each seed this many times, and fail unless its output is always the same")
 	flags.IntVar(&o.jobs, "jobs", runtime.GOMAXPROCS(0), "how many seeds run at once")
-	flags.DurationVar(&o.timeout, "timeout", 10*time.Minute, "the real time after which a run fails")
+	flags.DurationVar(&o.timeout, "timeout", defaultTimeout, "the real time after which a run fails")
 	flags.BoolVar(&o.optimizes, "optimize", false, "optimise all packages, which pays for hundreds of seeds; a seed then has another history")
 	flags.BoolVar(&o.shrinks, "shrink", true, "shrink the first failure to the steps that it needs")
 	flags.BoolVar(&o.failsFast, "failfast", false, "start no further seeds after a failure")
@@ -89,14 +94,32 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	if err != nil {
 		return o, err
 	}
-	if flags.NArg() == 0 || o.seeds == 0 || o.schedules == 0 || o.times < 1 || o.jobs < 1 {
-		err = errors.New("a package is required, and -seeds, -schedules, -times and -jobs must be at least 1")
+	if flags.NArg() > 0 {
+		o.pkg, o.testArgs = flags.Arg(0), flags.Args()[1:]
+	}
+	err = o.check()
+	if err != nil {
 		fmt.Fprintln(stderr, err)
 		flags.Usage()
-		return o, err
 	}
-	o.pkg, o.testArgs = flags.Arg(0), flags.Args()[1:]
-	return o, nil
+	return o, err
+}
+
+var stepList = regexp.MustCompile(`^(|none|\d+(,\d+)*)$`)
+
+func (o options) check() error {
+	plants := slices.ContainsFunc(o.testArgs, func(arg string) bool { return strings.HasPrefix(arg, "-plant") })
+	switch {
+	case !strings.HasPrefix(o.pkg, "."):
+		return errors.New("the directory of a package is required, such as ./leader")
+	case o.first == 0 || o.seeds == 0 || o.schedules == 0 || o.times < 1 || o.jobs < 1:
+		return errors.New("-first, -seeds, -schedules, -times and -jobs must be at least 1")
+	case !stepList.MatchString(o.steps):
+		return fmt.Errorf("-steps must be none, or numbers with commas between them, unlike %q", o.steps)
+	case plants && o.bugs == "":
+		return errors.New("the test's flag -plant needs -bugs")
+	}
+	return nil
 }
 
 // buildAndCheck returns the number of seeds that have failed. The overlay and the binary are in a directory of their

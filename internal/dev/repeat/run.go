@@ -29,6 +29,7 @@ type result struct {
 	trial
 	output  string
 	failure string // empty if the test has passed
+	isLate  bool   // the failure is the timeout
 }
 
 // A runner runs a trial. It returns an error only if the test could not be run.
@@ -72,10 +73,10 @@ func (b testBinary) run(ctx context.Context, t trial) (result, error) {
 	case ctx.Err() != nil:
 		return r, context.Cause(ctx)
 	case err != nil && limited.Err() != nil:
-		r.failure = fmt.Sprintf("it did not end within %v", b.timeout)
+		r.failure, r.isLate = fmt.Sprintf("it did not end within %v", b.timeout), true
 	case err != nil && !errors.As(err, &exit):
 		return r, err
-	case !strings.Contains(r.output, "=== RUN"):
+	case !strings.Contains(r.output, "=== RUN") || strings.Contains(r.output, "warning: no tests to run"):
 		return r, fmt.Errorf("no test has run:\n%s", r.output)
 	case err != nil:
 		r.failure = err.Error()
