@@ -20,9 +20,6 @@ const (
 
 // transit returns ample time for a message while the network has no fault.
 func (c *cluster) transit() time.Duration {
-	if c.maySuspect.Load() && c.isLarge() { // The whole flood fits into 49 sockets, and takes 7.5 s at 256 kbit/s.
-		return 32 * transit
-	}
 	if c.maySuspect.Load() { // Over TCP, a flood of requests waits in the transport's queue and in the socket's buffer.
 		return 24 * transit
 	}
@@ -126,7 +123,11 @@ func (c *cluster) serve(p *process, topic string, m selkie.Message) {
 	if late := time.Since(r.deadline); late > transit && c.isCalm.Load() {
 		c.fail(r.String(), "is served %v after its caller gave up", late)
 	}
-	if seen, ok := m.Deadline(); c.isCalm.Load() && (!ok || seen.Sub(r.deadline).Abs() > c.transit()) {
+	mostError := c.transit()
+	if c.maySuspect.Load() && c.isLarge() { // The flood waits in the buffers of 49 sockets, for a time that nobody can see.
+		mostError = max(mostError, r.timeout-time.Until(r.deadline))
+	}
+	if seen, ok := m.Deadline(); c.isCalm.Load() && (!ok || seen.Sub(r.deadline).Abs() > mostError) {
 		c.fail(r.String(), "has a deadline that is off by %v for its handler", seen.Sub(r.deadline))
 	}
 	sleep(r.work)
