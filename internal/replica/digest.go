@@ -5,9 +5,9 @@ import "time"
 // This file sums up a store in a digest, and decides when a digest of another member calls for a repair.
 
 const (
-	// A store that has not changed for settled waits for no gossip. If some store always changes, an
+	// Settled is for how long a store must be unchanged until it waits for no write. If some store always changes, an
 	// exchange begins after unsettled.
-	settled   = time.Second
+	Settled   = time.Second
 	unsettled = 4 * time.Second
 	// maxVain is how often in a row an exchange that brought us nothing doubles the time to the next.
 	maxVain = 5
@@ -43,7 +43,7 @@ func (s *Store) Summary() Summary {
 
 // Digest sums up the entries in 48 bits. It is 0 if there is none.
 func (s Summary) Digest(now time.Time) uint64 {
-	if s.digest != 0 && now.Sub(s.changed).Abs() >= settled {
+	if s.digest != 0 && now.Sub(s.changed).Abs() >= Settled {
 		return s.digest | isSettled
 	}
 	return s.digest
@@ -71,7 +71,7 @@ func (s *Store) Differs(now time.Time, theirs uint64) bool {
 	if theirs == 0 { // it will ask us
 		return false
 	}
-	if now.Sub(x.equal).Abs() < wait || now.Sub(x.began).Abs() < settled<<x.vain {
+	if now.Sub(x.equal).Abs() < wait || now.Sub(x.began).Abs() < Settled<<x.vain {
 		return false
 	}
 	x.began, x.vain = now, min(x.vain+1, maxVain)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/replication/tree"
+	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -295,13 +296,14 @@ func (o *outbox[T]) progressIfUnsent() <-chan struct{} {
 	return nil
 }
 
-// isBehind reports whether a member that answers has been waiting for an item for longer than its path explains.
+// isBehind reports whether a member that answers has been waiting for an item for longer than its path explains, or
+// for so long that digests show the difference. On a full link, the estimate of the path includes the queue.
 func (o *outbox[T]) isBehind(id swim.ID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	c := o.cursors[id.Addr()]
 	return c != nil && c.member.ID == id && c.sending != nil && !c.isSilent() && o.dropped <= c.taken && c.taken < o.last() &&
-		time.Since(o.items[c.taken-o.dropped].added) > 2*o.cluster.RetryAfter(id)
+		time.Since(o.items[c.taken-o.dropped].added) > min(2*o.cluster.RetryAfter(id), replica.Settled)
 }
 
 // hurry sends the items without the pause between rounds, and returns the number of the last one.

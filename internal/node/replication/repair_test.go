@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/replica"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -19,6 +20,20 @@ func TestBacklogPostponesARepairOnlyForAWhile(t *testing.T) {
 		if took := timeToRepair(t, m, s.others[other], other); took < fluxPeriods*time.Second || took > 3*fluxPeriods*time.Second {
 			t.Errorf("the repair came after %v", took)
 		}
+	})
+}
+
+// Rule W9. A full link lengthens the estimate of the round trip, which must not make a late write look punctual.
+func TestWriteOnAFullLinkIsNotSentAgainByARepair(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStar(t, nil)
+		s.delay = 3 * time.Second
+		m, other := s.newMaps(nil), s.members.Active()[0]
+		write(t, m, "plain", "v")
+		time.Sleep(2 * time.Second)
+		answer, err := m.answer(other, append(m.appendClock(nil), new(replica.Store).NewRepair().Next(time.Now())...))
+		assert.Must(t, err)
+		assert.Equal(t, "the member is told that a write is on its way", answer[8]&flagSending != 0, true)
 	})
 }
 
