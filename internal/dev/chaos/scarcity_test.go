@@ -98,6 +98,7 @@ func (c *cluster) scarceWorkload() {
 		known = append(known, selkie.ProblemStreams)
 	}
 	r, p := c.drawResources()
+	c.maySuspect.Store(c.isOverwhelming(r))
 	// A path counts as longer after two samples, and most members are probed only every other period, in turn.
 	c.wait(time.Duration(max(30, 3*len(c.hosts))) * c.period)
 	idleRate := c.measureIdleRate()
@@ -170,7 +171,15 @@ func (c *cluster) measureIdleRate() int {
 // the cases that docs/internals/pacing.md lists.
 func (c *cluster) mayDelayProbes(r simnet.Resources, load scarceLoad) bool {
 	isAwkward := r.Latency > 100*time.Millisecond || !c.transport.hasUDP() || !c.hasStreams()
+	if c.isOverwhelming(r) {
+		return true
+	}
 	return r.Rate == 256*simnet.Kilobit && isAwkward || load.isUnpaced && (r.Rate != 0 || r.Handling > time.Millisecond || !c.transport.hasUDP())
+}
+
+// isOverwhelming reports whether a machine needs a quarter of a probe period to handle one packet of each member.
+func (c *cluster) isOverwhelming(r simnet.Resources) bool {
+	return r.Handling*time.Duration(len(c.hosts)) >= c.period/4
 }
 
 // timeFor returns how long one machine takes to send some bytes, and another to handle them.
