@@ -27,6 +27,7 @@ func all(inputs ...input) []input { return inputs }
 var (
 	mapsOfAnn = copied(Copy{From: ann, HasJoined: true})
 	annWaits  = map[swim.ID]Outcome{ann: {IsWaiting: true}}
+	benWaits  = map[swim.ID]Outcome{ben: {IsWaiting: true}}
 	strict    = Config{IsStrict: true}
 )
 
@@ -113,6 +114,11 @@ var transitions = []transition{
 		name:  "J3 nobody is asked while the node itself has long been waiting for a seed",
 		given: all(hear(ann), searching(true), searchFinds(nil)), from: "maps", input: all(searchFinds(nil)), to: "maps",
 		outputs: []string{"search []"},
+	},
+	{
+		name:  "J3 an older member that is heard during a long wait is copied",
+		given: all(hear(ben), searchFinds(benWaits), hear(ann)), from: "maps", input: all(searchFinds(nil)), to: "joined",
+		outputs: []string{"search [ann ben pause pause]"},
 	},
 	{
 		name:  "J4 a node waits for its only source if that goes down",

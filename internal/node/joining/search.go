@@ -77,11 +77,15 @@ const (
 
 // IsWaiting reports whether the node knows of a seed or a member that may have more than those that it has copied.
 func (m *Machine) IsWaiting() bool {
-	hasNotLeft := func(id swim.ID) bool {
+	return m.cfg.Seeds.IsSearching() || m.uncopiedSource() != swim.ID{}
+}
+
+// uncopiedSource returns a member that has not left and may have more than those that were copied, or zero.
+func (m *Machine) uncopiedSource() swim.ID {
+	return m.LostSource(func(id swim.ID) bool {
 		member, _ := m.cfg.Core.Member(id.Addr())
 		return member.ID == id && member.State != swim.Left
-	}
-	return m.cfg.Seeds.IsSearching() || m.LostSource(hasNotLeft) != swim.ID{}
+	})
 }
 
 // Awaited returns a member whose own search has long kept the node from starting a cluster, or zero.
@@ -96,7 +100,10 @@ func (m *Machine) Awaited() swim.ID {
 func (m *Machine) BeginSearch(now swim.Instant) Step {
 	s := &m.search
 	switch {
-	case m.standing.HasMaps(), s.isLong && m.IsWaiting():
+	case m.standing.HasMaps():
+		return Step{Action: Stop}
+	case loop.IsActive(m.cfg.Core, m.uncopiedSource()): // Only a copy ends this wait, however long the others are.
+	case s.isLong && m.IsWaiting():
 		return Step{Action: Stop}
 	case s.isLong && loop.IsActive(m.cfg.Core, s.awaited):
 		s.phase = rechecking
