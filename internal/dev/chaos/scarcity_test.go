@@ -99,8 +99,7 @@ func (c *cluster) scarceWorkload() {
 	}
 	r, p := c.drawResources()
 	c.maySuspect.Store(c.isOverwhelming(r))
-	// A path counts as longer after two samples, and most members are probed only every other period, in turn.
-	c.wait(time.Duration(max(30, 3*len(c.hosts))) * c.period)
+	c.wait(30 * c.period) // until probes have measured the new paths
 	idleRate := c.measureIdleRate()
 	load := pick(c.rand, scarceLoads...)
 	c.note("", "workload: %s", load.name)

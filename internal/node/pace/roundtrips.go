@@ -19,6 +19,7 @@ type RoundTrips struct {
 	mu         sync.Mutex
 	members    map[swim.Addr]estimate
 	overall    estimate  // the estimate from all samples, which stands in for a member that has none
+	quickest   minimum   // of all samples; an estimate below it is from before our own route became longer
 	slowMember swim.Addr // the member of the latest sample if that was slow, and otherwise zero
 	lastSlow   time.Time
 
@@ -34,11 +35,28 @@ type estimate struct {
 	mean, deviation micros
 	// backoff is the least time to wait for the next answer, after one that came only when its question was repeated.
 	backoff micros
-	// least and leastBefore are the shortest samples of the epoch of the latest one, and of the last epoch before it
-	// that had any. Thus a path that has become longer is not taken for a congested one for good.
+	minimum
+	asked time.Duration // when the question of the latest sample was sent, in time since the start
+}
+
+// A minimum has the shortest samples of the epoch of the latest one, and of the last epoch before it that had any. Thus a
+// path that has become longer is not taken for a congested one for good.
+type minimum struct {
 	least, leastBefore micros
 	epoch              uint32
-	asked              time.Duration // when the question of the latest sample was sent, in time since the start
+}
+
+func (m *minimum) note(sample micros, epoch uint32) {
+	if epoch != m.epoch {
+		*m = minimum{sample, m.least, epoch}
+	}
+	m.least = min(m.least, sample)
+}
+
+func (m *minimum) recent() micros { return min(m.least, m.leastBefore) }
+
+func epochOf(sample micros, asked time.Duration) uint32 {
+	return uint32((asked + sample.duration()) / epochLength)
 }
 
 // micros is a duration in microseconds. It halves the memory of an estimate.
@@ -85,6 +103,7 @@ func (r *RoundTrips) Note(member swim.ID, took time.Duration, copies int) {
 	e, asked := r.of(member.Addr()), time.Since(r.started)-took
 	e.add(microsOf(took), asked)
 	r.overall.add(microsOf(took), asked)
+	r.quickest.note(microsOf(took), epochOf(microsOf(took), asked))
 	r.members[member.Addr()] = e
 	r.noteSpeed(member.Addr(), took)
 	if asked-r.compacted >= restTime && len(r.members) > fewEstimates {
@@ -99,7 +118,7 @@ func (r *RoundTrips) of(at swim.Addr) estimate {
 		return e
 	}
 	least := r.resting[r.hash(at)]
-	return estimate{mean: least, least: least, leastBefore: least}
+	return estimate{mean: least, minimum: minimum{least: least, leastBefore: least}}
 }
 
 func (r *RoundTrips) hash(at swim.Addr) uint32 { return uint32(maphash.Comparable(r.seed, at)) }
@@ -109,7 +128,7 @@ func (r *RoundTrips) compact(before time.Duration) {
 	count := len(r.members)
 	for at, e := range r.members {
 		if e.mean > 0 && e.asked < before && r.retryAfter(e) == r.shortest {
-			r.resting[r.hash(at)] = min(e.least, e.leastBefore)
+			r.resting[r.hash(at)] = e.recent()
 			delete(r.members, at)
 		}
 	}
@@ -157,18 +176,16 @@ func (r *RoundTrips) NoteBound(member swim.ID, took time.Duration, copies int) {
 }
 
 func (e *estimate) add(sample micros, asked time.Duration) {
-	epoch := uint32((asked + sample.duration()) / epochLength)
+	epoch := epochOf(sample, asked)
 	// A deviation of this size comes from a pause of one side, and would take dozens of samples to fade.
 	if isAfterPause := e.deviation > microsOf(time.Second/2) && sample < e.mean/4; e.mean == 0 || isAfterPause {
-		*e = estimate{mean: sample, deviation: sample / 2, least: sample, leastBefore: sample, epoch: epoch, asked: asked}
+		*e = estimate{mean: sample, deviation: sample / 2, minimum: minimum{sample, sample, epoch}, asked: asked}
 		return
 	}
 	e.deviation += (max(sample-e.mean, e.mean-sample) - e.deviation) / 4
 	e.mean += (sample - e.mean) / 8
-	if epoch != e.epoch {
-		e.least, e.leastBefore, e.epoch = sample, e.least, epoch
-	}
-	e.least, e.backoff, e.asked = min(e.least, sample), 0, max(e.asked, asked)
+	e.note(sample, epoch)
+	e.backoff, e.asked = 0, max(e.asked, asked)
 }
 
 // RetryAfter returns how long to wait for an answer of a member before the question is repeated.
@@ -184,7 +201,8 @@ func (r *RoundTrips) retryAfter(e estimate) time.Duration {
 		e = r.overall
 	}
 	// On a steady path the deviation tends to zero, and the first delay would cause a repeat.
-	usual := e.mean.duration() + max(4*e.deviation.duration(), e.mean.duration()/4)
+	mean := max(e.mean, r.quickest.recent()).duration()
+	usual := mean + max(4*e.deviation.duration(), mean/4)
 	return min(max(usual, backoff, r.shortest), r.longest)
 }
 
@@ -205,7 +223,7 @@ func (r *RoundTrips) base(member swim.ID) time.Duration {
 	if e.mean == 0 {
 		return r.retryAfter(e)
 	}
-	return min(e.least, e.leastBefore).duration()
+	return max(e.recent(), r.quickest.recent()).duration()
 }
 
 // Prune forgets the addresses without an active member, once they outnumber the active members.

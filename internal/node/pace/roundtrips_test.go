@@ -127,3 +127,20 @@ func TestIdleEstimatesOfNearbyMembersShrinkAndGiveTheSameAnswers(t *testing.T) {
 		assert.Equal(t, "estimates of former members", len(r.members)+len(r.resting), 0)
 	})
 }
+
+// In a large cluster, minutes can pass until a member has a new sample, and every answer would count as late meanwhile.
+func TestLongerRouteOfOursAlsoCountsForMembersWithoutANewSample(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := NewRoundTrips(roundTrip)
+		noteOften(r, 0, 40*ms)
+		for range 2 * epochLength / time.Second {
+			time.Sleep(time.Second)
+			r.Note(member(1), 300*ms, 1)
+		}
+		assert.Equal(t, "the base", r.base(member(0)), 300*ms)
+		assert.Equal(t, "the time until a repeat", r.RetryAfter(member(0)), 375*ms)
+
+		r.Note(member(2), 40*ms, 1)
+		assert.Equal(t, "the base once any member has been quick", r.base(member(0)), 40*ms)
+	})
+}
