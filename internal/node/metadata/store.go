@@ -112,14 +112,14 @@ func (s *Store) Exchange(item []byte, from swim.ID, room int) (answers [][]byte,
 }
 
 // handleItems returns the answers to the items of a stream. It takes all metadata in one turn of the loop, and the items
-// of maps beside it, because those may run a merge function.
-func (s *Store) handleItems(items []byte, room int) (answers [][]byte, err error) {
+// of maps beside it, because those may run a merge function. It makes room for an expected number of updates.
+func (s *Store) handleItems(items []byte, expected, room int) (answers [][]byte, err error) {
 	collect := func(more [][]byte, err error) {
 		s.loop.LogDropped(err)
 		answers = append(answers, more...)
 	}
 	err = s.loop.Do(func() {
-		s.updated = slices.Grow(s.updated, s.names.NumMissing())
+		s.updated = slices.Grow(s.updated, min(expected, s.names.NumMissing()))
 		now := time.Now()
 		for item := range replica.Items(items) {
 			if replica.IsMetadata(item) {
@@ -140,12 +140,14 @@ func (s *Store) handleItems(items []byte, room int) (answers [][]byte, err error
 
 // TakeItems handles the items that answer a stream. Any goroutine but the loop may call it.
 func (s *Store) TakeItems(items []byte) error {
+	count := 0
 	for item := range replica.Items(items) {
 		if !replica.IsEntry(item) {
 			return errNoEntries
 		}
+		count++
 	}
-	_, err := s.handleItems(items, 0)
+	_, err := s.handleItems(items, count, 0)
 	return err
 }
 
@@ -257,7 +259,7 @@ func (s *Store) Answer(question []byte) (parts [][]byte, err error) {
 	if count > maxQuestions {
 		return nil, link.ErrMessage
 	}
-	entries, err := s.handleItems(question, replica.MaxBytes)
+	entries, err := s.handleItems(question, 0, replica.MaxBytes)
 	return pack(entries), err
 }
 

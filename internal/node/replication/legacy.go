@@ -153,8 +153,7 @@ func (m *Maps) converse(ctx context.Context, with swim.ID, items [][]byte, depth
 		}
 		items = items[count:]
 		for _, answer := range answers {
-			var replies [][]byte
-			m.With(func(s *replica.Store) { replies, err = s.Exchange(m.cfg.Now(), answer, replica.MaxBytes) })
+			replies, err := m.Exchange(answer, replica.MaxBytes)
 			if err != nil && !replica.IsEntry(answer) { // We do not need the member's entries.
 				return err
 			}
