@@ -13,6 +13,9 @@ import (
 // shards are the keys whose owners are checked.
 var shards = []string{"s0", "s1", "s2", "s3", "s4", "s5", "s6", "s7"}
 
+// ownerGroups are the services whose owners are checked. The empty name stands for all members.
+var ownerGroups = append([]string{""}, serviceNames...)
+
 // everyOwner is a count of owners that no cluster reaches.
 const everyOwner = 2 * largeSize
 
@@ -26,7 +29,7 @@ type shardKeeper struct {
 // followOwners starts the keepers of a process: one for all members, under the empty name, and one for each service.
 func (c *cluster) followOwners(ctx context.Context, p *process) {
 	p.keepers = map[string]*shardKeeper{}
-	for _, service := range append([]string{""}, serviceNames...) {
+	for _, service := range ownerGroups {
 		keeper := &shardKeeper{loaded: map[string]bool{}}
 		p.keepers[service] = keeper
 		snapshots := p.WatchOwners(ctx)
@@ -111,7 +114,7 @@ func (p *process) ownersOf(service, shard string, count int) []selkie.Member {
 // checkOwners checks that all processes and their keepers have the same owners, which follow from the announcements.
 func (c *cluster) checkOwners() *violation {
 	running := c.running()
-	for _, service := range append([]string{""}, serviceNames...) {
+	for _, service := range ownerGroups {
 		v := checkCandidates(running, service)
 		if v != nil {
 			return v
@@ -130,7 +133,8 @@ func (c *cluster) checkOwners() *violation {
 	return nil
 }
 
-// checkCandidates checks who owns keys at all, and that no zone has two owners of a key before each has one.
+// checkCandidates checks who owns keys at all, that all processes have them in one order, and that no zone has two
+// owners of a key before each has one.
 func checkCandidates(running []*process, service string) *violation {
 	var want []selkie.ID
 	zones := map[string]bool{}
@@ -139,8 +143,12 @@ func checkCandidates(running []*process, service string) *violation {
 			want, zones[zoneOfOwner(p.Self())] = append(want, p.Self().ID), true
 		}
 	}
+	order := idsOf(running[0].ownersOf(service, shards[0], everyOwner))
 	for _, p := range running {
 		got := idsOf(p.ownersOf(service, shards[0], everyOwner))
+		if !slices.Equal(got, order) {
+			return violated("owners", "%v has the owners %v in %q, and %v has %v", p, got, service, running[0], order)
+		}
 		slices.SortFunc(got, func(a, b selkie.ID) int { return a.Addr().Compare(b.Addr()) })
 		if !slices.Equal(got, want) {
 			return violated("owners", "%v has the owners %v in %q, want %v", p, got, service, want)
