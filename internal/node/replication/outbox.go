@@ -297,13 +297,17 @@ func (o *outbox[T]) progressIfUnsent() <-chan struct{} {
 }
 
 // isBehind reports whether a member that answers has been waiting for an item for longer than its path explains, or
-// for so long that digests show the difference. On a full link, the estimate of the path includes the queue.
+// for so long that digests show the difference. On a full link, the estimate of the path includes the queue. Items that
+// are with the relays count only if they fill a batch, because a few always are.
 func (o *outbox[T]) isBehind(id swim.ID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	c := o.cursors[id.Addr()]
-	return c != nil && c.member.ID == id && c.sending != nil && !c.isSilent() && o.dropped <= c.taken && c.taken < o.last() &&
-		time.Since(o.items[c.taken-o.dropped].added) > min(2*o.cluster.RetryAfter(id), replica.Settled)
+	if c == nil || c.member.ID != id || c.isSilent() || c.taken < o.dropped || c.taken >= o.last() {
+		return false
+	}
+	isOnItsWay := c.sending != nil || o.relayed.bytes >= minBatch
+	return isOnItsWay && time.Since(o.items[c.taken-o.dropped].added) > min(2*o.cluster.RetryAfter(id), replica.Settled)
 }
 
 // hurry sends the items without the pause between rounds, and returns the number of the last one.

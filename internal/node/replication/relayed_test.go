@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/node/replication/tree"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -74,4 +75,17 @@ func TestSuspectHoldsTheOutboxNoLongerThanASilentMember(t *testing.T) {
 			t.Errorf("after refuting, it gets %d broadcasts and misses %d", len(p.got), missed)
 		}
 	})
+}
+
+// Rule W9. Among many writers, a few small items are always with the relays, so those postpone no repair.
+func TestFullBatchWithTheRelaysIsABacklog(t *testing.T) {
+	for size, want := range map[int]bool{100: false, minBatch: true} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newRelayedPair(t)
+			b := NewBroadcasts(p, BroadcastsConfig{Period: time.Second, Limit: 1, HasJoined: func() bool { return true }})
+			assert.Must(t, b.Add("", make([]byte, size)))
+			time.Sleep(2 * time.Second)
+			assert.Equal(t, "a backlog", b.channels()[0].out.isBehind(p.Members().Active()[0]), want)
+		})
+	}
 }

@@ -209,9 +209,10 @@ func (m *Maps) complete(ctx context.Context) {
 	}
 }
 
-// copyFrom gets all entries of a member of any version, and returns its flags.
+// copyFrom gets all entries of a member of any version, and returns its flags. Once we have the maps, it leaves the
+// exchange to a member that is still copying (rule W9).
 func (m *Maps) copyFrom(ctx context.Context, id swim.ID) (flags byte, err error) {
-	flags, err = m.repair(ctx, id, false)
+	flags, err = m.repair(ctx, id, m.IsComplete())
 	switch {
 	case errors.Is(err, errRefused):
 		return flags, nil

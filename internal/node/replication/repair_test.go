@@ -66,3 +66,16 @@ func timeToRepair(t *testing.T, m, other *Maps, id swim.ID) time.Duration {
 	t.Fatal("no repair within an hour")
 	return 0
 }
+
+// Rule W9. A node that was alone finds its seed at the moment when that starts, and copies from it.
+func TestSeedThatIsStillCopyingIsNotHandedTheEntries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newStar(t, nil)
+		m, other := s.newMaps(nil), s.members.Active()[0]
+		m.With(func(store *replica.Store) { _, _ = store.Write(time.Now(), "plain", "k", []byte{}) })
+		s.others[other].cfg.Joining = standing{}
+		go m.Run(t.Context())
+		<-m.Copy(other)
+		assert.Equal(t, "calls", s.calls.Load(), 1)
+	})
+}
