@@ -8,6 +8,7 @@ package durable
 import (
 	"crypto/rand"
 	"fmt"
+	"io"
 	"io/fs"
 	"path/filepath"
 	"strings"
@@ -52,14 +53,18 @@ func Rename(from, to string) error {
 }
 
 func (d disk) write(path string, mode fs.FileMode, content []byte) error {
-	if err := d.replace(path, mode.Perm(), content); err != nil {
+	write := func(out io.Writer) error {
+		_, err := out.Write(content)
+		return err
+	}
+	if err := d.replace(path, mode.Perm(), write); err != nil {
 		return fmt.Errorf("durable: write %s: %w", path, err)
 	}
 	return nil
 }
 
 // replace writes a temporary file beside path, and renames it when all of it is on the disk.
-func (d disk) replace(path string, mode fs.FileMode, content []byte) error {
+func (d disk) replace(path string, mode fs.FileMode, write func(io.Writer) error) error {
 	dir, base := filepath.Dir(path), filepath.Base(path)
 	d.sweep(dir, base)
 	// Open the directory first: after the rename, an error could not restore the old file.
@@ -73,7 +78,7 @@ func (d disk) replace(path string, mode fs.FileMode, content []byte) error {
 	if err != nil {
 		return err
 	}
-	if err = fill(f, mode, content); err == nil {
+	if err = fill(f, mode, write); err == nil {
 		err = d.rename(temp, path)
 	}
 	if err != nil {
@@ -85,10 +90,10 @@ func (d disk) replace(path string, mode fs.FileMode, content []byte) error {
 
 // fill writes, flushes and closes a file. It sets the mode first, so that other users can never read
 // the content.
-func fill(f file, mode fs.FileMode, content []byte) error {
+func fill(f file, mode fs.FileMode, write func(io.Writer) error) error {
 	err := f.Chmod(mode)
 	if err == nil {
-		_, err = f.Write(content)
+		err = write(f)
 	}
 	if err == nil {
 		err = f.Sync()

@@ -2,6 +2,7 @@ package durable
 
 import (
 	"fmt"
+	"io"
 	"io/fs"
 	"path/filepath"
 	"slices"
@@ -41,11 +42,11 @@ func SetAside(path string) (string, error) {
 	return host.setAside(path)
 }
 
-// WriteAside writes content under a name that [SetAside] would give to path, which stays as it is.
-func WriteAside(path string, content []byte) (string, error) {
+// WriteAside lets a function write a file under a name that [SetAside] would give to path, which stays as it is.
+func WriteAside(path string, write func(io.Writer) error) (string, error) {
 	one.Lock()
 	defer one.Unlock()
-	return host.makeAside(path, func(name string) error { return host.replace(name, 0o600, content) })
+	return host.makeAside(path, func(name string) error { return host.replace(name, 0o600, write) })
 }
 
 func (d disk) setAside(path string) (string, error) {

@@ -2,6 +2,7 @@ package journal
 
 import (
 	"errors"
+	"io"
 	"io/fs"
 	"iter"
 	"os"
@@ -19,7 +20,7 @@ type file struct {
 }
 
 // chunk is how many bytes are written at once.
-const chunk = 1 << 20
+const chunk = 256 << 10
 
 // create writes a new file.
 func (f *file) create(label string, records iter.Seq[[]byte]) error {
@@ -40,23 +41,32 @@ func (f *file) write(flag int, b []byte, records iter.Seq[[]byte]) (err error) {
 	if err := f.cutOff(out); err != nil {
 		return err
 	}
-	offset := f.size
-	for record := range records {
-		if b = appendFrame(b, offset, record); len(b) >= chunk {
-			if err := f.writeAt(out, b, offset); err != nil {
-				return err
-			}
-			offset, b = offset+int64(len(b)), b[:0]
-		}
-	}
-	if err := f.writeAt(out, b, offset); err != nil {
+	end, err := writeFrames(admitted{io.NewOffsetWriter(out, f.size), f.admit}, b, f.size, records)
+	if err != nil {
 		return err
 	}
 	if err := out.Sync(); err != nil {
 		return err
 	}
-	f.size = offset + int64(len(b))
+	f.size = end
 	return nil
+}
+
+// writeFrames writes some bytes and then records, which begin at an offset of their file. It returns the offset of their
+// end.
+func writeFrames(out io.Writer, b []byte, offset int64, records iter.Seq[[]byte]) (end int64, err error) {
+	for record := range records {
+		b = appendFrame(b, offset, record)
+		if len(b) < chunk {
+			continue
+		}
+		if _, err := out.Write(b); err != nil {
+			return 0, err
+		}
+		offset, b = offset+int64(len(b)), b[:0]
+	}
+	_, err = out.Write(b)
+	return offset + int64(len(b)), err
 }
 
 // cutOff removes what a crash or a failed write has left.
@@ -72,10 +82,16 @@ func (f *file) cutOff(out *os.File) error {
 	return nil
 }
 
-func (f *file) writeAt(out *os.File, b []byte, offset int64) error {
-	n, refused := f.admit(len(b))
-	_, err := out.WriteAt(b[:n], offset)
-	return errors.Join(refused, err)
+// An admitted writer writes as much as [Config.Admit] allows.
+type admitted struct {
+	out   io.Writer
+	admit func(size int) (int, error)
+}
+
+func (w admitted) Write(b []byte) (int, error) {
+	n, refused := w.admit(len(b))
+	n, err := w.out.Write(b[:n])
+	return n, errors.Join(refused, err)
 }
 
 // A compaction writes a snapshot to a new file, while changes still go to the old one.

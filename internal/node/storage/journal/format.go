@@ -1,11 +1,16 @@
 package journal
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
+	"math"
 	"regexp"
+	"slices"
 
 	"github.com/selkie-go/selkie/internal/durable"
 )
@@ -38,41 +43,93 @@ func appendFrame(b []byte, offset int64, record []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(b, headSum(b[at:], offset+int64(at))), record...)
 }
 
-// A content is what could be read of a file.
+// A content is what is known of a file after it has been read.
 type content struct {
 	label     []byte // nil if it is damaged
-	records   [][]byte
-	size      int64 // up to the end of the last frame
-	isDamaged bool  // by something other than a crash during a write
+	size      int64  // up to the end of the last frame
+	isDamaged bool   // by something other than a crash during a write
 }
 
-func parse(file []byte) (c content, err error) {
-	if found := anyHeader.Find(file); found != nil && string(found) != header {
-		return c, fmt.Errorf("%w: found %.40q, expected %q", durable.ErrVersion, found[:len(found)-1], header[:len(header)-1])
+// readBuffer is how many bytes are read at once.
+const readBuffer = 32 << 10
+
+// parse reads a file of some size as a stream, so it needs memory for only one record. It passes each record to load,
+// which must not keep it. It stops after the first frame if that has another label.
+func parse(file io.ReaderAt, size int64, label string, load func(record []byte)) (c content, err error) {
+	written, err := sizeWithoutZeros(file, size) // a crash may leave zeros in place of the last write
+	if err != nil {
+		return c, err
 	}
-	written := len(bytes.TrimRight(file, "\x00")) // a crash may leave zeros in place of the last write
-	for at := len(header); at < written && len(file)-at >= frameHead; {
-		head, rest := file[at:at+frameHead], file[at+frameHead:]
-		if binary.BigEndian.Uint32(head[8:]) != headSum(head, int64(at)) {
-			c.isDamaged = true
-			at++
+	in := bufio.NewReaderSize(io.NewSectionReader(file, 0, size), readBuffer)
+	hasHeader, err := readHeader(in)
+	if err != nil {
+		return c, err
+	}
+	var record []byte
+	for at := int64(len(header)); at < written && size-at >= frameHead; {
+		head, err := in.Peek(frameHead)
+		if err != nil {
+			return c, err
+		}
+		if binary.BigEndian.Uint32(head[8:]) != headSum(head, at) {
+			c.isDamaged, at = true, at+1
+			_, _ = in.Discard(1) // It is in the buffer, as is the head below.
 			continue
 		}
-		length := binary.BigEndian.Uint32(head)
-		if uint64(length) > uint64(len(rest)) {
+		length, sum := int64(binary.BigEndian.Uint32(head)), binary.BigEndian.Uint32(head[4:])
+		if length > min(size-at-frameHead, math.MaxInt32) {
 			break
 		}
-		switch record := rest[:length]; {
-		case binary.BigEndian.Uint32(head[4:]) != crc32.Checksum(record, castagnoli):
+		_, _ = in.Discard(frameHead)
+		record = slices.Grow(record[:0], int(length))[:length]
+		_, err = io.ReadFull(in, record)
+		switch {
+		case err != nil:
+			return c, err
+		case sum != crc32.Checksum(record, castagnoli):
 			c.isDamaged = true
-		case at == len(header):
-			c.label = record
+		case at > int64(len(header)):
+			load(record)
 		default:
-			c.records = append(c.records, record)
+			c.label = append([]byte{}, record...)
+			if string(c.label) != label {
+				return c, nil
+			}
 		}
-		at += frameHead + int(length)
-		c.size = int64(at)
+		at += frameHead + length
+		c.size = at
 	}
-	c.isDamaged = c.isDamaged || c.label == nil || !bytes.HasPrefix(file, []byte(header))
+	c.isDamaged = c.isDamaged || c.label == nil || !hasHeader
 	return c, nil
+}
+
+// readHeader skips the line with the version, and reports whether it is intact. Another version is an error.
+func readHeader(in *bufio.Reader) (isIntact bool, err error) {
+	start, err := in.Peek(readBuffer)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return false, err
+	}
+	found := anyHeader.Find(start)
+	if found != nil && string(found) != header {
+		return false, fmt.Errorf("%w: found %.40q, expected %q", durable.ErrVersion, found[:len(found)-1], header[:len(header)-1])
+	}
+	_, err = in.Discard(min(len(header), len(start)))
+	return found != nil, err
+}
+
+// sizeWithoutZeros returns the size of a file up to its last byte that is not zero.
+func sizeWithoutZeros(file io.ReaderAt, size int64) (int64, error) {
+	buffer := make([]byte, 4<<10)
+	for size > 0 {
+		block := buffer[:min(int64(len(buffer)), size)]
+		size -= int64(len(block))
+		n, err := file.ReadAt(block, size)
+		if n < len(block) {
+			return 0, err
+		}
+		if used := len(bytes.TrimRight(block, "\x00")); used > 0 {
+			return size + int64(used), nil
+		}
+	}
+	return 0, nil
 }

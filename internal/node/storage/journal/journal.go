@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"iter"
 	"os"
@@ -22,7 +23,7 @@ type Config struct {
 	Path string
 	// Label is the name of the cluster. A file with another one is set aside.
 	Label string
-	// Load is given each saved record in order.
+	// Load is given each saved record in order. It must not keep the bytes.
 	Load func(record []byte) error
 	// Admit is asked before each write, see package testhook.
 	Admit func(size int) (int, error)
@@ -54,8 +55,8 @@ const (
 	pause, retry = 100 * time.Millisecond, time.Second
 	// slow is after how long a record that is not saved is an error.
 	slow = 5 * time.Second
-	// maxWaiting is how many bytes of records wait for the disk.
-	maxWaiting = 64 << 20
+	// maxWaiting is how many bytes of records wait for a disk that works, and maxWaitingInVain for one that fails.
+	maxWaiting, maxWaitingInVain = 64 << 20, 1 << 20
 	// slack is by how much a file may outgrow twice its snapshot.
 	slack = 1 << 20
 )
@@ -73,32 +74,54 @@ func Open(cfg Config) (*Journal, *Aside, error) {
 		label: cfg.Label, file: file{path: cfg.Path, admit: cfg.Admit},
 		wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1), attempt: make(chan struct{}),
 	}
-	data, err := os.ReadFile(cfg.Path)
+	isRefused := false
+	c, err := read(cfg.Path, cfg.Label, func(record []byte) { isRefused = cfg.Load(record) != nil || isRefused })
 	if errors.Is(err, fs.ErrNotExist) {
 		return j, nil, nil
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	c, err := parse(data)
-	if err != nil {
-		return nil, nil, fmt.Errorf("%s: %w", cfg.Path, err)
-	}
 	if reason := c.whyForeign(cfg.Label); reason != "" {
 		name, err := durable.SetAside(cfg.Path)
 		return j, &Aside{name, reason}, err
 	}
-	for _, record := range c.records {
-		c.isDamaged = cfg.Load(record) != nil || c.isDamaged
-	}
-	if c.isDamaged {
+	if c.isDamaged || isRefused {
 		j.appended, j.since = 1, time.Now()
 		signal(j.wake)
-		name, err := durable.WriteAside(cfg.Path, data)
+		name, err := durable.WriteAside(cfg.Path, func(out io.Writer) error { return copyFile(out, cfg.Path) })
 		return j, &Aside{name, "the file is damaged, and only its intact entries were loaded"}, err
 	}
 	j.file.size, j.appended, j.saved = c.size, 1, 1 // the loaded records count as one
 	return j, nil, nil
+}
+
+// read is parse for the file at a path.
+func read(path, label string, load func(record []byte)) (content, error) {
+	in, err := os.Open(path)
+	if err != nil {
+		return content{}, err
+	}
+	defer in.Close()
+	info, err := in.Stat()
+	if err != nil {
+		return content{}, err
+	}
+	c, err := parse(in, info.Size(), label, load)
+	if errors.Is(err, durable.ErrVersion) {
+		err = fmt.Errorf("%s: %w", path, err)
+	}
+	return c, err
+}
+
+func copyFile(out io.Writer, path string) error {
+	in, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	_, err = io.Copy(out, in)
+	return err
 }
 
 // whyForeign returns why a file does not belong to the cluster of a label, or nothing if it does.
@@ -111,16 +134,12 @@ func (c content) whyForeign(label string) string {
 
 // Inspect returns why [Open] would set a file aside, or the error with which it would fail. It changes nothing.
 func Inspect(path, label string) (reason string, err error) {
-	data, err := os.ReadFile(path)
+	c, err := read(path, label, func([]byte) {})
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}
 	if err != nil {
 		return "", err
-	}
-	c, err := parse(data)
-	if err != nil {
-		return "", fmt.Errorf("%s: %w", path, err)
 	}
 	if c.isDamaged {
 		reason = "the file is damaged"
@@ -130,11 +149,10 @@ func Inspect(path, label string) (reason string, err error) {
 
 // SetAside writes records to a file beside the journal that can take its place, and returns the name.
 func (j *Journal) SetAside(records iter.Seq[[]byte]) (string, error) {
-	b := appendFrame([]byte(header), 0, []byte(j.label))
-	for record := range records {
-		b = appendFrame(b, 0, record)
-	}
-	return durable.WriteAside(j.file.path, b)
+	return durable.WriteAside(j.file.path, func(out io.Writer) error {
+		_, err := writeFrames(out, appendFrame([]byte(header), 0, []byte(j.label)), 0, records)
+		return err
+	})
 }
 
 // Append saves a record soon, and keeps it. It does not wait.
@@ -145,10 +163,18 @@ func (j *Journal) Append(record []byte) {
 		j.since = time.Now()
 	}
 	j.appended++
-	if j.waiting, j.bytes = append(j.waiting, record), j.bytes+len(record); j.bytes > maxWaiting {
-		j.waiting, j.bytes, j.overflow = nil, 0, true
-	}
+	j.queue(append(j.waiting, record), j.bytes+len(record))
 	signal(j.wake)
+}
+
+// queue replaces the records that wait. It drops them if a snapshot is due anyway, or if they take too much memory, and
+// then a snapshot becomes due. The mutex is held.
+func (j *Journal) queue(records [][]byte, size int) {
+	isTooMuch := size > maxWaiting || size > maxWaitingInVain && j.err() != nil
+	if j.overflow || isTooMuch {
+		records, size, j.overflow = nil, 0, true
+	}
+	j.waiting, j.bytes = records, size
 }
 
 // Sync waits until the records so far are on the disk, or an attempt to write them has failed.
@@ -184,6 +210,10 @@ func (j *Journal) Progress() (saved, appended uint64) {
 func (j *Journal) Err() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	return j.err()
+}
+
+func (j *Journal) err() error {
 	if j.failure == nil && j.saved < j.appended && time.Since(j.since) > slow {
 		return ErrSlow
 	}
@@ -252,9 +282,9 @@ func (j *Journal) flush(snapshot func() iter.Seq[[]byte]) (err error) {
 	case err == nil:
 		j.saved, j.since = last, began
 	case anew:
-		j.overflow = true
+		j.waiting, j.bytes, j.overflow = nil, 0, true
 	default:
-		j.waiting, j.bytes = append(records, j.waiting...), j.bytes+size
+		j.queue(append(records, j.waiting...), j.bytes+size)
 	}
 	close(j.attempt)
 	j.attempt = make(chan struct{})

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -47,7 +48,7 @@ func open(t *testing.T, path string) *table {
 func (x *table) load(record []byte) error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.records[record[0]] = record
+	x.records[record[0]] = bytes.Clone(record)
 	return nil
 }
 
@@ -208,16 +209,56 @@ func TestDiskThatHangsIsAnError(t *testing.T) {
 	})
 }
 
+func TestRecordsDoNotPileUpWhileTheDiskFails(t *testing.T) {
+	for name, disk := range map[string]func(int) (int, error){
+		"it is full": func(int) (int, error) { return 0, syscall.ENOSPC },
+		"it hangs":   func(size int) (int, error) { time.Sleep(time.Minute); return size, nil },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				path, _ := sample(t)
+				x := open(t, path)
+				x.setDisk(disk)
+				x.put("b2")
+				time.Sleep(2 * slow)
+				for range 100 {
+					x.put("a2" + strings.Repeat("x", 60_000))
+					time.Sleep(pause)
+					x.Journal.mu.Lock()
+					assert.AtMost(t, "bytes that wait", x.bytes, maxWaitingInVain)
+					x.Journal.mu.Unlock()
+				}
+				x.put("c2").setDisk(nil)
+				time.Sleep(time.Minute)
+				assert.Must(t, x.Err())
+				wantSaved(t, path, "[a2 b2 c2]")
+			})
+		})
+	}
+}
+
+func TestOpeningNeedsMemoryForOnlyOneRecord(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "maps")
+	records := slices.Repeat([][]byte{bytes.Repeat([]byte("x"), 60_000)}, 200)
+	f := file{path: path, admit: func(size int) (int, error) { return size, nil }}
+	assert.Must(t, f.create("shop", slices.Values(records)))
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	count := 0
+	_, _, err := Open(Config{Path: path, Label: "shop", Load: func([]byte) error { count++; return nil }})
+	runtime.ReadMemStats(&after)
+	assert.Must(t, err)
+	assert.Equal(t, "records", count, len(records))
+	assert.AtMost(t, "allocated bytes", int(after.TotalAlloc-before.TotalAlloc), 1<<20)
+}
+
 func FuzzParse(f *testing.F) {
 	f.Add(appendFrame(appendFrame([]byte(header), 0, nil), 0, []byte("record")))
 	f.Fuzz(func(t *testing.T, file []byte) {
-		c, err := parse(file)
-		if err != nil || c.isDamaged {
+		again := appendFrame([]byte(header), 0, nil)
+		c, err := parse(bytes.NewReader(file), int64(len(file)), "", func(record []byte) { again = appendFrame(again, 0, record) })
+		if err != nil || c.isDamaged || len(c.label) > 0 {
 			return
-		}
-		again := appendFrame([]byte(header), 0, c.label)
-		for _, record := range c.records {
-			again = appendFrame(again, 0, record)
 		}
 		if !bytes.Equal(again, file[:c.size]) {
 			t.Errorf("%q is written as %q", file, again)
