@@ -66,6 +66,18 @@ type past struct {
 	saved       time.Time
 	unasked     bool // we are back, and have not compared entries with anybody yet
 	hasRecords  bool // we have met a member that takes records
+
+	// agreed is when our copy was last equal to another one. Unlike met, it is no earlier than the deletions that we had
+	// then, and it advances while we run, so it holds even if our wall clock is behind.
+	agreed struct {
+		time   uint64
+		ran    time.Duration
+		writes uint64 // the number of our latest write then
+	}
+	latestDeletion uint64 // the time of its stamp
+	// keptAfter is the number of our last write before an absence that the wall clock did not show. Later writes are new,
+	// whatever their stamps say. It is nil if there was no such absence.
+	keptAfter *uint64
 }
 
 // inherit takes over the history of a copy whose entries we have.
@@ -89,7 +101,7 @@ func (s *Store) noteMeeting(now time.Time) {
 	case p.met != 0 && t > p.met+ticks(Remembered):
 		p.away, p.returned, p.back, p.unasked = cmp.Or(p.away, p.met), t, p.ran, true
 	case p.ran > p.back+backTime:
-		p.away, p.unasked = 0, false
+		p.away, p.unasked, p.keptAfter = 0, false, nil
 	}
 	p.since, p.met = cmp.Or(p.since, t), t
 	if !p.hasRecords && now.Sub(p.saved) > Remembered/3 { // or after a crash we would tell older members that we were away
@@ -97,11 +109,33 @@ func (s *Store) noteMeeting(now time.Time) {
 	}
 }
 
+// noteAgreement notes that we have all that another copy has.
+func (s *Store) noteAgreement(now time.Time) {
+	p := &s.past
+	elapsed := ticks(p.ran - p.agreed.ran)
+	p.agreed.ran += time.Duration(elapsed>>counterBits) * time.Millisecond
+	p.agreed.time, p.agreed.writes = max(s.time(now), p.latestDeletion, p.agreed.time+elapsed), s.writes
+}
+
+// noteLoaded notes that all saved records so far are from before the present process.
+func (p *past) noteLoaded() {
+	if p.met != 0 {
+		p.agreed.time, p.agreed.ran = max(p.met, p.latestDeletion), p.ran
+	}
+}
+
+// isNew reports whether an entry was written after we had returned from an absence that the wall clock did not show.
+func (p *past) isNew(e *Entry) bool { return p.keptAfter != nil && e.own > *p.keptAfter }
+
 // meet notes the history of a member with which we are about to exchange records.
 func (s *Store) meet(now time.Time, theirs history) {
 	s.noteMeeting(now)
 	p := &s.past
 	p.hasRecords = true
+	// The cluster forgets a deletion only after it has run for Remembered, so we were away if we cannot have had it.
+	if p.away == 0 && p.agreed.time != 0 && theirs.forgotten > p.agreed.time {
+		p.away, p.back, p.keptAfter = p.agreed.time, p.ran, new(p.agreed.writes)
+	}
 	if theirs.away != 0 && p.away == 0 && !p.witnessed(theirs) { // we cannot tell which of its values are outdated
 		p.away, p.back = theirs.away, p.ran
 	}

@@ -120,3 +120,72 @@ func TestSavedDeletionKeepsTheTimeThatItHasLeft(t *testing.T) {
 		}
 	}
 }
+
+// Store 2 is away for four days, and its clock does not show that.
+func TestDeletedKeyStaysDeletedWhateverTheClockSays(t *testing.T) {
+	for name, test := range map[string]struct {
+		skew      time.Duration
+		isResumed bool // its process continues, instead of loading its records
+	}{
+		"it boots in the last century": {skew: -30 * 365 * 24 * time.Hour},
+		"it boots at its old time":     {skew: -4 * 24 * time.Hour},
+		"its clock stood still":        {skew: -4 * 24 * time.Hour, isResumed: true},
+	} {
+		for _, firstPair := range [][2]int{{2, 0}, {0, 2}} {
+			t.Run(fmt.Sprint(name, firstPair), func(t *testing.T) {
+				c := newCluster(t, 3)
+				c.set(2, "deleted", "x")
+				c.set(0, "kept", "x")
+				c.repair(2, 0)
+				c.repair(1, 0)
+				c.pass(time.Hour)
+				c.delete(0, "deleted")
+				c.churn(0)
+				c.days(0, 1)
+
+				c.skew[2] = test.skew - time.Hour
+				if !test.isResumed {
+					c.reload(2)
+				}
+				c.set(2, "new", "x")
+				c.hand(0, 2, c.delete(0, "recent"))
+				for _, pair := range [][2]int{firstPair, {2, 1}, {0, 2}, {1, 2}} {
+					c.compare(pair[0], pair[1])
+					c.repair(pair[0], pair[1])
+				}
+				for i := range c.stores {
+					c.want(i, "deleted", "")
+					c.want(i, "kept", "x")
+					c.want(i, "new", "x")
+				}
+			})
+		}
+	}
+}
+
+// reload replaces a store by one that has loaded its records.
+func (c *cluster) reload(i int) {
+	next := c.newStore(i)
+	for record := range c.stores[i].Records() {
+		if err := next.Load(c.clock(i), record); err != nil {
+			c.t.Fatal(err)
+		}
+	}
+	c.stores[i] = next
+}
+
+func TestMemberWhoseClockIsAlwaysBehindIsNotAway(t *testing.T) {
+	c := newCluster(t, 2)
+	c.skew[1] = -365 * 24 * time.Hour
+	c.stores[1].Outdated = func(e *Entry) { t.Errorf("%v is outdated", e) }
+	c.repair(1, 0)
+	c.churn(0)
+	c.repair(1, 0)
+	c.days(1, 0)
+	c.set(1, "new", "x")
+	c.repair(1, 0)
+	c.want(0, "new", "x")
+	if away := c.stores[1].past.away; away != 0 {
+		t.Errorf("it has been away since %x", away)
+	}
+}

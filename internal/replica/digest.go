@@ -62,6 +62,7 @@ func (s *Store) Differs(now time.Time, theirs uint64) bool {
 	s.noteMeeting(now)
 	if ours>>1 == theirs>>1 {
 		x.equal, x.vain = now, 0
+		s.noteAgreement(now)
 		return false
 	}
 	wait := unsettled

@@ -164,6 +164,7 @@ func (s *Store) Load(now time.Time, record []byte) error {
 		p, rest := &s.past, record[1+historySize:]
 		p.history, p.met, p.ran = readHistory(record[1:]), binary.BigEndian.Uint64(rest), time.Duration(binary.BigEndian.Uint64(rest[8:]))
 		p.back = p.ran
+		p.noteLoaded()
 		return nil
 	case len(record) > 0 && record[0] == recordRemoval:
 		e, err := readEntry(record[1:], 0)
@@ -175,6 +176,7 @@ func (s *Store) Load(now time.Time, record []byte) error {
 	e, err := readRecord(record)
 	if err == nil {
 		s.insert(now, e)
+		s.past.noteLoaded()
 	}
 	return err
 }

@@ -107,13 +107,14 @@ func (r *Repair) Next(now time.Time) (question []byte) {
 }
 
 func (r *Repair) finish(now time.Time) {
+	s := r.store
+	s.noteAgreement(now)
 	if r.Refused {
 		return
 	}
-	s := r.store
 	p, before := &s.past, s.past.history
 	if r.theirs.witnessed(before) && (r.theirs.away == 0 || r.theirs.forgotten > p.away) {
-		p.away, p.unasked = 0, false
+		p.away, p.unasked, p.keptAfter = 0, false, nil
 	}
 	if p.inherit(r.theirs); p.history != before {
 		s.SaveHistory(now)
@@ -190,7 +191,7 @@ func (r *Repair) compareLeaf(b branch, numbers []uint64) {
 	for _, e := range ours.collect(nil) {
 		switch _, isListed := theirs[e.place]; {
 		case isListed:
-		case r.theirs.outdates(s.past.history, e):
+		case r.theirs.outdates(s.past.history, e) && !s.past.isNew(e):
 			s.drop(e)
 		case !e.isExpired() || e.Stamp.Time > r.theirs.forgotten:
 			r.offered = append(r.offered, e.place)

@@ -32,6 +32,7 @@ func (s *Store) Import(now time.Time, snapshot []byte) (count int, first error) 
 		met := binary.BigEndian.Uint64(snapshot) << counterBits
 		s.past.met = max(s.past.met, met)
 		s.past.inherit(history{since: met})
+		s.past.noteLoaded()
 	}
 	return count, first
 }

@@ -205,6 +205,9 @@ func (s *Store) insert(now time.Time, e *Entry) {
 	if !e.isExpired() {
 		s.index.add(e)
 	}
+	if e.Value == nil {
+		s.past.latestDeletion = max(s.past.latestDeletion, e.Stamp.Time)
+	}
 	if t := e.latest().Time; t <= timeOf(now.Add(MaxAhead)) {
 		s.clock = max(s.clock, t)
 	}
