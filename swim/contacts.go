@@ -240,6 +240,9 @@ func (c *contacts[ID, Addr]) noteAnswer(id ID) bool {
 	return wasOpen
 }
 
+// forgetRequests lets the next request to an address leave at once.
+func (c *contacts[ID, Addr]) forgetRequests(id ID) { c.requests.answer(id.Addr()) }
+
 // maxInVain bounds contacts.inVain. If so many suspects do not answer, somebody may have made them up.
 const maxInVain = 3
 

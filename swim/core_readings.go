@@ -90,13 +90,16 @@ func (c *Core[ID, Addr]) Known() iter.Seq[Member[ID]] {
 
 // State yields all records as others get them, and our own record first. [Core.Apply]
 // of another core takes them. The By of an update is valid until the next one. The core
-// must not be changed meanwhile.
+// must not be changed meanwhile. Doubted members are included, and dismissed ones are not.
 func (c *Core[ID, Addr]) State() iter.Seq[Update[ID]] {
 	return func(yield func(Update[ID]) bool) {
 		if !yield(Update[ID]{Member: c.Self()}) {
 			return
 		}
 		for slot, r := range c.members.each {
+			if r.isDismissed() {
+				continue
+			}
 			var u Update[ID]
 			c.suspicions.fillUpdate(&u, r)
 			if !r.state.Active() {

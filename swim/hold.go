@@ -198,7 +198,7 @@ func (h *holds[ID, Addr]) noteGone(r *record[ID]) {
 func (h *holds[ID, Addr]) repeatNews(next *record[ID]) {
 	var dead []uint32
 	for _, t := range h.tests {
-		if slot, active := h.members.activeSlot(t.id); active && h.suspicions.proofOf(h.members.at(slot)) == ProofRefused {
+		if slot, active := h.members.activeSlot(t.id); active && h.suspicions.proofOf(h.members.at(slot)) == ProofRefused && !h.members.at(slot).isDoubted() {
 			dead = append(dead, slot)
 		}
 	}

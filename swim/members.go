@@ -54,7 +54,7 @@ func (m *members[ID, Addr]) replace(slot uint32, member Member[ID]) {
 	m.times(slot).heard = 0
 	r := m.at(slot)
 	r.inc, r.meta = member.Incarnation, member.Metadata
-	r.flags &^= wasDialled
+	r.flags &^= wasDialled | isDoubted
 	if r.isReached() {
 		r.flags = r.flags&^isVerified | wasReached
 	}
@@ -191,11 +191,31 @@ func (m *members[ID, Addr]) pickLost(k int, reject func(slot uint32) bool) []uin
 	return m.picked
 }
 
-// page returns up to k active members in the order of our probes, from an index on.
-func (m *members[ID, Addr]) page(from, k int) []uint32 {
-	rest := m.active.slots[min(from, m.numActive()):]
-	m.picked = append(m.picked[:0], rest[:min(k, len(rest))]...)
-	return m.picked
+// page returns up to k active members in the order of our probes, from an index on. It leaves out the doubted ones, and
+// returns their number.
+func (m *members[ID, Addr]) page(from, k int) (slots []uint32, doubted int) {
+	m.picked = m.picked[:0]
+	for _, slot := range m.active.slots[min(from, m.numActive()):] {
+		switch {
+		case len(m.picked) == k:
+			return m.picked, doubted
+		case m.at(slot).isDoubted():
+			doubted++
+		default:
+			m.picked = append(m.picked, slot)
+		}
+	}
+	return m.picked, doubted
+}
+
+// placesOf returns how many places of the order the first count members of a page take.
+func (m *members[ID, Addr]) placesOf(from, count int) (places int) {
+	for ; count > 0 && from+places < m.numActive(); places++ {
+		if !m.at(m.active.slots[from+places]).isDoubted() {
+			count--
+		}
+	}
+	return places + count
 }
 
 // scaled holds the values that depend on the number of members. They are computed once

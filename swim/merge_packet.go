@@ -24,7 +24,8 @@ func (m *merger[ID, Addr]) handleHeader(h *Header[ID], size int) (sender uint32,
 // repeatsRecord reports whether a header says only what the record of an alive member
 // does.
 func repeatsRecord[ID comparable](r *record[ID], h *Header[ID]) bool {
-	return r.id == h.Src && r.inc == h.SrcIncarnation && r.meta == h.SrcMetadata && r.state == Alive && h.SrcState == Alive
+	return r.id == h.Src && r.inc == h.SrcIncarnation && r.meta == h.SrcMetadata && r.state == Alive && h.SrcState == Alive &&
+		!r.isDoubted()
 }
 
 // mergeHeader is handleHeader for a header that differs from our record. Rules 2.8 and 9.5.
@@ -47,7 +48,7 @@ func (m *merger[ID, Addr]) mergeHeader(h *Header[ID], size int) (sender uint32, 
 	if r.inc > h.SrcIncarnation || r.meta > h.SrcMetadata {
 		r.flags |= isBehind
 	}
-	if was.state == Down && was.id == h.Src && !m.limits.Unsynced { // in such a format every turn-undead makes the receiver renew
+	if was.state == Down && !was.isDoubted() && was.id == h.Src && !m.limits.Unsynced { // in such a format every turn-undead makes the receiver renew
 		m.notices.addDead(deadMember[ID]{id: h.Src, refuted: true, verdict: was.inc})
 	}
 	return sender, nil
@@ -100,7 +101,7 @@ func (m *merger[ID, Addr]) applyPacket(p *Packet[ID], sender uint32) uint32 {
 // originOf returns the origin of the updates of a packet. Rules 5.7 and 8.5.
 func (m *merger[ID, Addr]) originOf(h *Header[ID], sender uint32) origin {
 	if !h.Message.isReconciled() {
-		return origin{spread: true}
+		return origin{spread: true, accuses: h.Message == MessageNack}
 	}
 	compares := !m.limits.Unsynced
 	trusted := h.Message != MessageRecords || m.sync.expectsRecords(m.members.at(sender))

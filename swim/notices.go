@@ -197,6 +197,19 @@ func (n *notices[ID, Addr]) alertSuspect(to uint32) {
 	}
 }
 
+// noteListedAsAlive takes a member that a list has as alive. If we suspect it without ever having reached it, our
+// requests were probably lost while we were cut off, so the next alert does not wait for their backoff. Rule 4.9.
+func (n *notices[ID, Addr]) noteListedAsAlive(r *record[ID]) {
+	if r.state != Suspect || r.takesNotices() || !n.suspicions.weAccuse(r) {
+		return
+	}
+	n.contacts.forgetRequests(r.id)
+	n.alert(r.id)
+	if r.isUnconfirmed() {
+		n.health.noteBadNetwork()
+	}
+}
+
 // unconfirmedPerRound is how many unconfirmed members are alerted in one round of
 // gossip.
 const unconfirmedPerRound = 8

@@ -39,8 +39,12 @@ func (q *queue[ID, Addr]) isEmpty() bool {
 // anyUrgent reports whether anything was never sent and should be soon.
 func (q *queue[ID, Addr]) anyUrgent() bool { return q.updates.anyUrgent() || q.payloads.anyNew() }
 
-// push queues the record of a member.
-func (q *queue[ID, Addr]) push(slot uint32, p priority) { q.updates.push(&q.members.roster, slot, p) }
+// push queues the record of a member, unless that is doubted.
+func (q *queue[ID, Addr]) push(slot uint32, p priority) {
+	if !q.members.at(slot).isDoubted() {
+		q.updates.push(&q.members.roster, slot, p)
+	}
+}
 
 // add queues a record that was merged, if its origin asks for that.
 func (q *queue[ID, Addr]) add(slot uint32, r *record[ID], o origin, p priority) {

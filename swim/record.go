@@ -37,6 +37,7 @@ const (
 	wasDialled                            // we tested its port
 	wasListed                             // it was alive at a census (rule 12.5)
 	isEstablished                         // and at a later one, or it has taken our connection
+	isDoubted                             // we only remember it from before an absence (rule 13.1)
 
 	inOrder = inActive | inLost
 )

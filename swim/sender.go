@@ -98,7 +98,7 @@ func (s *sender[ID, Addr]) firstRecord(to uint32, h *Header[ID], with content) (
 		first = s.members.refuted(h.About)
 	}
 	switch {
-	case first != none:
+	case first != none && (first == to || s.members.at(first).mayBeSent(with&withTarget != 0)):
 		return first, first
 	case h.Message == MessageNack:
 		return none, s.members.slotOf(h.About) // a nack that begins with the target's record accuses it
@@ -138,7 +138,7 @@ func (s *sender[ID, Addr]) gossipWith(to uint32, with content) {
 
 // gossipAbout sends our record of one member to another, if that was reached. It does not count as a transmission.
 func (s *sender[ID, Addr]) gossipAbout(to, about uint32) {
-	if r := s.members.at(to); r.isReached() {
+	if r := s.members.at(to); r.isReached() && !s.members.at(about).isDoubted() {
 		p := s.newPacket(&Header[ID]{Dst: r.id, Message: MessageGossip})
 		s.appendRecords(p, []uint32{about})
 		_ = s.transmit(p, s.cfg.MaxPacket) // it is counted, and regular gossip follows

@@ -279,7 +279,7 @@ func (s *syncer[ID, Addr]) slotsOf(some []uint64, slots []uint32) []uint32 {
 // correct notes that a member sent us an old record and should get ours. It only
 // matters if the member counts as active there and not here, or has other metadata. Rule 8.5.
 func (s *syncer[ID, Addr]) correct(slot uint32, u *Update[ID], o origin) {
-	if o.wantsCorrections && u.State.Active() {
+	if o.wantsCorrections && u.State.Active() && !s.members.at(slot).isDoubted() {
 		s.corrections = append(s.corrections, slot)
 	}
 }
