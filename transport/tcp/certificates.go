@@ -62,7 +62,7 @@ func (c *certificates) refresh() *settings {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s := c.latest; s.now().After(s.review) {
+	if s := c.latest; s.needsReview() {
 		c.latest, _ = newSettings(s.cfg, &s.given.certificate, s) // it was possible before
 	}
 	return c.latest

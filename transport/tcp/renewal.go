@@ -13,6 +13,7 @@ const maxPrevious = 3
 // which may be nil, that still work. One of those stays in use if the new one does not work.
 func newSettings(cfg *tls.Config, own *tls.Certificate, old *settings) (s *settings, err error) {
 	s = &settings{cfg: cfg}
+	s.judged = s.now()
 	var inherited []*credential
 	if old != nil {
 		inherited = slices.DeleteFunc(old.credentials(), func(c *credential) bool { return c.unusable != nil })
@@ -44,6 +45,13 @@ func newSettings(cfg *tls.Config, own *tls.Certificate, old *settings) (s *setti
 		}
 	}
 	return s, nil
+}
+
+// needsReview reports whether the verdict on one of our certificates may have changed, because its time has come or the
+// wall clock was set back.
+func (s *settings) needsReview() bool {
+	now := s.now()
+	return now.After(s.review) || now.Before(s.judged)
 }
 
 // dropOne removes the oldest certificate whose successor has the same CA, or else the oldest of all.

@@ -22,6 +22,7 @@ type settings struct {
 	cfg         *tls.Config
 	given       *credential   // by cfg; it is in use unless only an earlier one works
 	previous    []*credential // earlier ones that still work, the newest first
+	judged      time.Time     // when they were checked
 	review      time.Time     // when the verdict on one of them may change
 }
 

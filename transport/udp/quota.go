@@ -117,9 +117,14 @@ func (r *recent) place(ip netip.Addr) (_ *atomic.Uint64, mark uint64) {
 	return &r[hash%uint64(len(r))], hash >> 32
 }
 
+// recentStart is the origin of the times in a recent. Differences from it follow the monotonic clock.
+var recentStart = time.Now()
+
+func millisecondsAt(now time.Time) uint32 { return uint32(now.Sub(recentStart).Milliseconds()) }
+
 func (r *recent) add(ip netip.Addr, now time.Time) {
 	place, mark := r.place(ip)
-	place.Store(mark<<32 | uint64(uint32(now.UnixMilli())))
+	place.Store(mark<<32 | uint64(millisecondsAt(now)))
 }
 
 // has reports whether a host was heard within holdTime.
@@ -127,6 +132,6 @@ func (r *recent) has(ip netip.Addr, now time.Time) bool {
 	place, mark := r.place(ip)
 	held := place.Load()
 	// The age is negative if the host was added after now.
-	age := time.Duration(int32(uint32(now.UnixMilli())-uint32(held))) * time.Millisecond
+	age := time.Duration(int32(millisecondsAt(now)-uint32(held))) * time.Millisecond
 	return held>>32 == mark && age.Abs() < holdTime
 }
