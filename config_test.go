@@ -93,7 +93,7 @@ func TestConstantsEqualThoseOfTheParts(t *testing.T) {
 	assert.Equal(t, "MaxMetadata", MaxMetadata, metadata.MaxSize)
 	var kinds []ProblemKind
 	for _, kind := range []problem.Kind{
-		problem.Certificate, problem.Clock, problem.Connections, problem.Datagrams, problem.Isolated, problem.Keyless, problem.Lost, problem.Maps,
+		problem.Address, problem.Latency, problem.Certificate, problem.Clock, problem.Connections, problem.Datagrams, problem.Isolated, problem.Keyless, problem.Lost, problem.Maps,
 		problem.NoSeed, problem.Refused, problem.SetAside, problem.Storage, problem.Streams, problem.Unmerged, problem.Unreachable,
 	} {
 		kinds = append(kinds, ProblemKind(kind))

@@ -387,11 +387,11 @@ func TestMemberThatLeftStaysAwayWhenItsNameMoves(t *testing.T) {
 		left := make(chan error, 1)
 		go func() { left <- a.Leave(t.Context()) }()
 		synctest.Wait()
-		nodetest.Part[*identity.Self](a).CheckName("127.0.0.1:7946", bound) // in the middle of it
+		nodetest.Part[*identity.Self](a).CheckName(identity.ThisMachine(), "127.0.0.1:7946", bound) // in the middle of it
 		if err := <-left; err != nil {
 			t.Error(err)
 		}
-		nodetest.Part[*identity.Self](a).CheckName("127.0.0.1:7946", bound)
+		nodetest.Part[*identity.Self](a).CheckName(identity.ThisMachine(), "127.0.0.1:7946", bound)
 		time.Sleep(3 * time.Second)
 		nodetest.WantState(t, b, parttest.Addr(0), selkie.Left)
 		if self := a.Self(); self.State != selkie.Left || self.Addr().String() != parttest.Addr(0) {
@@ -408,7 +408,7 @@ func TestNodeCanTakeOverTheAddressOfAMember(t *testing.T) {
 		nodetest.Start(t, network, "127.0.0.1:7946", nodetest.Seeds(parttest.Addr(0)))
 		time.Sleep(3 * time.Second)
 		nodetest.WantStates(t, a, selkie.Alive, 2)
-		nodetest.Part[*identity.Self](a).CheckName("127.0.0.1:7946", netip.MustParseAddrPort(parttest.Addr(0)))
+		nodetest.Part[*identity.Self](a).CheckName(identity.ThisMachine(), "127.0.0.1:7946", netip.MustParseAddrPort(parttest.Addr(0)))
 		selves := 0
 		for m := range a.Members() {
 			if m.Self {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/node/liveness"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/metadata"
@@ -20,7 +21,7 @@ import (
 // owns it.
 type publisher struct {
 	loop *loop.Loop
-	core *swim.Core[ID, swim.Addr]
+	core loop.Core
 
 	members     *members
 	metadata    *metadata.Store
@@ -257,6 +258,9 @@ func kindOf(note swim.Notification[swim.ID]) EventKind {
 	if note.Kind == swim.NotifyDown && note.Member.State == Left {
 		return EventLeft
 	}
+	if note.Kind == swim.NotifyRename && explain.IsSameProcess(note.Old.Generation(), note.Member.ID.Generation()) {
+		return EventUpdated
+	}
 	return eventKinds[note.Kind]
 }
 
@@ -343,13 +347,21 @@ func (p *publisher) forget(id ID) error {
 	case m.State.Active():
 		return fmt.Errorf("selkie: %v is %v: only a member that is down or has left can be forgotten", id.Addr(), m.State)
 	}
-	p.forgotten[id.Addr()] = id
+	p.unlist([]ID{id})
+	return nil
+}
+
+// unlist removes members that are down or have left from the view, although the core still has their records.
+func (p *publisher) unlist(ids []ID) {
+	before := p.members.view()
 	d := before.edit()
-	d.remove(id.Addr())
+	for _, id := range ids {
+		p.forgotten[id.Addr()] = id
+		d.remove(id.Addr())
+		p.loop.Log().Info("forgotten", "member", id.Addr())
+	}
 	events := d.complete(before, nil, time.Now())
 	p.members.publish(d.done(), events)
-	p.loop.Log().Info("forgotten", "member", id.Addr())
-	return nil
 }
 
 // isHidden reports whether the record at an address is kept out of the view. The loop calls it.

@@ -2,6 +2,7 @@ package selkie
 
 import (
 	"cmp"
+	"fmt"
 	"iter"
 	"math/rand/v2"
 	"net/netip"
@@ -59,6 +60,14 @@ func (v *view) zoneOf(record swim.Member[ID]) (zone string, isKnown bool) {
 	}
 	zone, _ = m.Tag("zone")
 	return zone, true
+}
+
+// describe returns a phrase for a member, with its name if it has one.
+func (v *view) describe(id ID) string {
+	if m, _ := v.find(id.Addr()); m.Name() != "" {
+		return fmt.Sprintf("the member %.80q at %v", m.Name(), id.Addr())
+	}
+	return fmt.Sprint("the member at ", id.Addr())
 }
 
 // search returns the place of the member at an address, or the place where it belongs.

@@ -6,4 +6,6 @@ const (
 	ProblemToken = "token"
 	// ProblemKeyFile means that the key file has a key whose grace period has ended, and the agent cannot remove it.
 	ProblemKeyFile = "key-file"
+	// ProblemFiles means that the agent has run out of file descriptors.
+	ProblemFiles = "files"
 )

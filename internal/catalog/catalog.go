@@ -52,7 +52,7 @@ func SilentOf(members []selkie.Member) Silent {
 			if !m.Self && time.Since(m.Since) < returnTime {
 				s.recent = append(s.recent, m)
 			}
-		case m.State != selkie.Left && m.Cause != nil && !m.Gone():
+		case m.State != selkie.Left && m.Cause != nil && !m.Gone() && !isHearsay(m):
 			s.members = append(s.members, m)
 		case describe.HasLeftForRestart(m):
 			s.restarting = append(s.restarting, m)
@@ -65,6 +65,11 @@ func SilentOf(members []selkie.Member) Silent {
 		slices.SortFunc(s.members, func(a, b selkie.Member) int { return b.Since.Compare(a.Since) })
 	}
 	return s
+}
+
+// isHearsay reports whether the node has only been told, after an absence, that a member went down meanwhile.
+func isHearsay(m selkie.Member) bool {
+	return m.State == selkie.Down && m.Cause.Gossiped && m.Cause.Accuser == (selkie.ID{})
 }
 
 // heard returns the senders that the node has heard since about the time at which the latest silent member went down.

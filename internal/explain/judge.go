@@ -27,9 +27,12 @@ const (
 	minMillis   = 1e11 // smaller generations are not milliseconds; those of foca are seconds
 )
 
-func (e Episode) sameProcess() bool {
-	return e.Next == e.Generation || e.Generation >= minMillis && e.Next-e.Generation <= maxRenewals
+// IsSameProcess reports whether a generation is that of the same process as an earlier one at its address.
+func IsSameProcess(earlier, later uint64) bool {
+	return later == earlier || earlier >= minMillis && later-earlier <= maxRenewals
 }
+
+func (e Episode) sameProcess() bool { return IsSameProcess(e.Generation, e.Next) }
 
 func (e Episode) newProcess() bool {
 	return e.Generation >= minMillis && e.Next-e.Generation >= minRestart

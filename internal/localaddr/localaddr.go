@@ -138,6 +138,12 @@ func (m Machine) Has(ip netip.Addr) bool {
 	return err != nil || ip.IsUnspecified() || ip.IsLoopback() || has(all, ip)
 }
 
+// Addresses names the addresses of the machine, apart from loopback and link-local ones.
+func (m Machine) Addresses() string {
+	all, _ := m.Interfaces() // without them it has no address to name
+	return list(slices.DeleteFunc(addressesOf(all), func(a address) bool { return a.ip.IsLoopback() || a.ip.IsLinkLocalUnicast() }))
+}
+
 // OtherSource returns the address from which a socket on all addresses sends to another machine, if this machine
 // has the advertised address and that is not the one. It sends nothing.
 func (m Machine) OtherSource(ctx context.Context, advertised netip.Addr, to netip.AddrPort) netip.Addr {

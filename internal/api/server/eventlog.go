@@ -147,7 +147,7 @@ func changeFrom(before, now selkie.Member) selkie.EventKind {
 	switch {
 	case now.State.Active() && !(known && before.State.Active()):
 		return selkie.EventUp
-	case now.State.Active() && before.ID != now.ID:
+	case now.State.Active() && !explain.IsSameProcess(before.ID.Generation(), now.ID.Generation()):
 		return selkie.EventRestarted
 	case now.State == selkie.Down && before.State != selkie.Down:
 		return selkie.EventDown
@@ -265,7 +265,7 @@ func record(h *explain.History, e selkie.Event) {
 	switch e.Kind {
 	case selkie.EventForgotten:
 		h.Forget(e.Member.Addr().String())
-	case selkie.EventRestarted:
+	case selkie.EventRestarted, selkie.EventUpdated:
 		h.Note(e.Time, describe.Explained(e.Member), e.Old.Generation())
 	default:
 		h.Note(e.Time, describe.Explained(e.Member), 0)

@@ -66,7 +66,7 @@ var rooms = []room{
 // parts are the packages of internal/node. Each may import only those before it.
 var parts = []string{
 	"pace", "link", "feature", "testhook", "rendezvous", "problem", "loop", "identity", "peer", "metadata", "pathcheck",
-	"liveness", "joining", "replication", "delivery", "discovery", "storage", "diagnosis", "readiness",
+	"liveness", "joining", "replication", "absence", "delivery", "discovery", "storage", "diagnosis", "readiness",
 }
 
 // partOf returns the index in parts of the package that a directory belongs to, or -1.

@@ -187,7 +187,7 @@ func NewLoop(t testing.TB, wire loop.Wire, self swim.ID, members ...swim.Member[
 	t.Helper()
 	cfg := swim.LAN(100)
 	cfg.Notify.Suspect, cfg.Notify.Updated = true, true
-	core, err := swim.NewWithHandler(self, cfg, swim.Compact(), rand.New(rand.NewPCG(1, 2)), noPayloads{})
+	core, err := loop.NewCore(self, cfg, swim.Compact(), rand.New(rand.NewPCG(1, 2)), noPayloads{})
 	assert.Must(t, err)
 	var l *loop.Loop
 	l = loop.New(loop.Config{Log: assert.NewLogger(), Wire: wire, Receive: func(packet link.Packet) {

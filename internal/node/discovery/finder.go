@@ -30,7 +30,7 @@ var ErrNoSeed = errors.New("selkie: no seed answered")
 // wait for an answer.
 type Finder struct {
 	loop     *loop.Loop
-	core     *swim.Core[swim.ID, swim.Addr]
+	core     loop.Core
 	out      *swim.Outbox[swim.ID]
 	requests *peer.Client
 	problems *problem.List

@@ -46,11 +46,13 @@ const (
 	Pipelining Set = 1 << 11
 	// Access says that it answers inspect.AccessQuestion itself.
 	Access Set = 1 << 12
+	// Fates says that it tells a member that has returned what has become of other members, see package absence.
+	Fates Set = 1 << 13
 )
 
 // Ours are the features of this version.
 const Ours = Announces | Calls | KeptStreams | Deadlines | Topics | Trials | HeldStreams | KeyAdoption | Acknowledgements | Relays |
-	Zones | Pipelining | Access
+	Zones | Pipelining | Access | Fates
 
 // Has reports whether s has all features of another set.
 func (s Set) Has(all Set) bool { return s&all == all }

@@ -29,13 +29,17 @@ func isLiteral(hostport string) bool {
 // ThisMachine returns the addresses and the resolver of this machine.
 func ThisMachine() localaddr.Machine {
 	m := localaddr.This()
-	m.Lookup = testhook.Resolve
+	m.Lookup = func(ctx context.Context, host string) ([]netip.Addr, error) { return testhook.Resolve(ctx, host) }
 	return m
 }
 
-// LookupAdvertised returns the addresses that the advertised address stands for.
-func LookupAdvertised(ctx context.Context, advertise string, bound netip.AddrPort) ([]netip.AddrPort, error) {
-	return ThisMachine().Advertise(ctx, advertise, bound)
+// MachineOf returns this machine, with the interfaces of a test if it has any.
+func MachineOf(hooks testhook.Hooks) localaddr.Machine {
+	m := ThisMachine()
+	if hooks.Interfaces != nil {
+		m.Interfaces = hooks.Interfaces
+	}
+	return m
 }
 
 // At returns the identity of a generation at an address. The zone of an IPv6 address may be

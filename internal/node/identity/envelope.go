@@ -38,5 +38,6 @@ func (p *Self) NewEnvelope(cfg EnvelopeConfig) (link.Envelope, error) {
 	if err != nil {
 		return nil, fmt.Errorf("selkie: Config.Keys: %w", err)
 	}
+	p.keyring = e
 	return e, nil
 }

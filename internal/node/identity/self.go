@@ -2,13 +2,13 @@ package identity
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/swim"
@@ -17,7 +17,8 @@ import (
 
 // Self decides whether we take part, and under which identity. The loop owns it.
 type Self struct {
-	loop *loop.Loop
+	loop    *loop.Loop
+	keyring *link.Keyring // nil on the wire of foca
 
 	lookups     problem.ErrorLog  // of our own name
 	left        bool              // and have not come back
@@ -86,9 +87,6 @@ func (p *Self) Refusal() error {
 // Close records our last generation, so that a node that starts at once at the same address gets a later one.
 func (p *Self) Close() { endedNodes.add(p.loop.Core().Self().ID) }
 
-// lookupEvery is about how often an advertised name is looked up.
-const lookupEvery = time.Minute
-
 // maxPrevious is how many of our previous generations may still be addressed by packets.
 const maxPrevious = 16
 
@@ -148,49 +146,12 @@ func (p *Self) renew(at netip.AddrPort) error {
 	if err != nil {
 		return err
 	}
-	return p.loop.Core().ChangeIdentity(next, p.loop.Outbox())
-}
-
-// FollowName looks up the advertised address from time to time, on a goroutine of its own, if it is a name.
-func (p *Self) FollowName(advertise string, bound netip.AddrPort) {
-	name := withPort(advertise, bound.Port())
-	if advertise == "" || isLiteral(name) {
-		return
+	hasMoved := next.Addr() != p.loop.Core().Self().ID.Addr()
+	err = p.loop.Core().ChangeIdentity(next, p.loop.Outbox())
+	if err == nil && hasMoved && p.keyring != nil {
+		p.keyring.NoteMove()
 	}
-	p.loop.Go(func() {
-		for {
-			select {
-			case <-time.After(lookupEvery + rand.N(lookupEvery/4)):
-				p.CheckName(name, bound)
-			case <-p.loop.Context().Done():
-				return
-			}
-		}
-	})
-}
-
-// CheckName takes a new identity if our own name has other addresses than ours.
-func (p *Self) CheckName(name string, bound netip.AddrPort) {
-	found, err := LookupAdvertised(p.loop.Context(), name, bound)
-	p.loop.DoIfOpen(func() {
-		if p.lookups.Report(p.loop.Log(), p.loop.Clock(), "our own name not found", name, err); err != nil {
-			return // we stay where we are
-		}
-		self := p.loop.Core().Self()
-		if !self.State.Active() {
-			return // a new identity would bring us back
-		}
-		for _, at := range found {
-			if id, _ := At(at, 0); id.Addr() == self.ID.Addr() {
-				return // still one of them
-			}
-		}
-		if err := p.renew(found[0]); err != nil {
-			p.loop.Log().Warn("our own name has another address, and we cannot change to it", "error", err)
-			return
-		}
-		p.loop.Log().Info("our address has changed", "from", self.ID.Addr(), "to", p.loop.Core().Self().ID.Addr())
-	})
+	return err
 }
 
 // FirstID returns the identity of a node that starts. Its generation is the time, or the one after

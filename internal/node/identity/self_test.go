@@ -98,7 +98,7 @@ func TestIdentityFollowsOurName(t *testing.T) {
 		log := assert.BookOf(l.Log(), slog.LevelInfo)
 		for _, name := range []string{"same:1", "unknown:1", "invalid:1", "moved:1"} {
 			assert.Equal(t, "identity before "+name, l.Core().Self().ID, parttest.Me)
-			go p.CheckName(name, parttest.AddrOf(parttest.Me))
+			go p.CheckName(ThisMachine(), name, parttest.AddrOf(parttest.Me))
 			parttest.RunCalls(l, 0)
 		}
 		log.Want(t, "not found", "cannot change", "to=10.9.9.9:1")

@@ -60,6 +60,13 @@ func (r *Keyring) SetKeys(all []sealed.Key) (err error) {
 	return nil
 }
 
+// NoteMove begins the session for a new address of the node.
+func (r *Keyring) NoteMove() {
+	if r.sealed != nil {
+		r.sealed.box.Rekey(int64(r.clock()))
+	}
+}
+
 // AcceptsClear reports whether senders need no key.
 func (r *Keyring) AcceptsClear() bool { return !r.hasKeys || r.hasNoKeyEntry }
 

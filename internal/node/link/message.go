@@ -40,6 +40,7 @@ const (
 	KindTopic                    // a payload or a timed question for a topic
 	KindTrial                    // asks a member to try the paths to the sender
 	KindHold                     // keeps a stream open, and may name a member of release 0.2
+	KindAway                     // tells a process that the sender has not had it as a member for a long time
 	numKinds
 )
 

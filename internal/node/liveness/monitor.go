@@ -2,6 +2,7 @@ package liveness
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -28,6 +29,7 @@ type Monitor struct {
 	prober     streamProber
 	introducer introducer
 	stopwatch  stopwatch
+	late       lateProbes
 	ports      portChecker
 	suspects   portQueue
 	watcher    streamWatcher
@@ -63,6 +65,13 @@ func NewMonitor(cfg Config) *Monitor {
 // reaches its indirect stage, its ping is also sent over a stream.
 func (m *Monitor) FollowProbe(timer swim.TimerKind, sent []swim.Datagram[swim.ID]) {
 	target, isOpen := m.loop.Core().Probing()
+	if timer == swim.TimerProbe {
+		stats := m.loop.Core().Stats()
+		m.late.follow(stats.Probes, stats.ProbesAnswered)
+	}
+	if timer == swim.TimerIndirect && isOpen {
+		m.late.isLate = true
+	}
 	switch {
 	case !isOpen || !m.client.HasSecondWay():
 	case timer == swim.TimerProbe:
@@ -71,6 +80,15 @@ func (m *Monitor) FollowProbe(timer swim.TimerKind, sent []swim.Datagram[swim.ID
 		m.prober.tryStream(target)
 		m.stopwatch.cancel(target)
 	}
+}
+
+// WhyProbesAreLate returns the text of a problem if nearly all probes are answered late, and otherwise nothing.
+func (m *Monitor) WhyProbesAreLate() string {
+	if !m.late.areUsual || m.loop.Core().NumActive() == 0 {
+		return ""
+	}
+	return fmt.Sprintf("nearly all probes are answered later than the expected round trip of %v, which multiplies the traffic: "+
+		"unless the network is overloaded, choose a slower profile or a longer round trip on all members", m.loop.Core().Config().RoundTrip)
 }
 
 // NoteFailedProbe records the paths that a failed probe has tried.

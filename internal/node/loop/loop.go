@@ -13,7 +13,7 @@ import (
 // ways have it. The others get its [Records], or single functions.
 type Loop struct {
 	*Env
-	core    *swim.Core[swim.ID, swim.Addr]
+	core    Core
 	out     *swim.Outbox[swim.ID]
 	wire    Wire
 	receive func(link.Packet)
@@ -36,10 +36,10 @@ func New(cfg Config) *Loop {
 
 // SetCore gives the loop its core, before the node starts. The core cannot be made earlier, because its packet
 // size depends on parts that need the loop.
-func (l *Loop) SetCore(core *swim.Core[swim.ID, swim.Addr]) { l.core = core }
+func (l *Loop) SetCore(core Core) { l.core = core }
 
 // Core returns the protocol's state machine.
-func (l *Loop) Core() *swim.Core[swim.ID, swim.Addr] { return l.core }
+func (l *Loop) Core() Core { return l.core }
 
 // Outbox returns the runtime for all inputs of the core.
 func (l *Loop) Outbox() *swim.Outbox[swim.ID] { return l.out }

@@ -22,7 +22,7 @@ import (
 // and many or large ones over a stream. The maps of release 0.2 share these streams, and their items are passed on.
 type Store struct {
 	loop    *loop.Loop
-	core    *swim.Core[swim.ID, swim.Addr]
+	core    loop.Core
 	out     *swim.Outbox[swim.ID]
 	streams *link.Streams // nil if the transport has none
 	cfg     Config

@@ -15,6 +15,7 @@ import (
 	"github.com/selkie-go/selkie/internal/node/pathcheck/reach"
 	"github.com/selkie-go/selkie/internal/node/peer"
 	"github.com/selkie-go/selkie/internal/node/problem"
+	"github.com/selkie-go/selkie/internal/openfiles"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -360,6 +361,12 @@ func (p *Checker) finish(results []reach.Trial) {
 		p.monitor.Postpone()
 	}
 	r := p.monitor.Report(reach.Self{Advertised: p.self.ID.Addr().AddrPort(), Bound: p.bound, OnlyTCP: p.onlyTCP})
+	if r.Streams != "" && openfiles.AreExhausted() {
+		r.Streams = "connections fail, because " + openfiles.Advice
+	}
+	if r.Unreachable != "" && p.onlyTCP && openfiles.AreExhausted() {
+		r.Unreachable = "connections fail, because " + openfiles.Advice
+	}
 	now := time.Now()
 	p.problems.Set(now, problem.Unreachable, r.Unreachable)
 	p.problems.Set(now, problem.Datagrams, r.Datagrams)

@@ -28,6 +28,8 @@ const (
 	Certificate Kind = "certificate"
 	Connections Kind = "connections"
 	Keyless     Kind = "keyless"
+	Address     Kind = "address"
+	Latency     Kind = "latency"
 )
 
 // A Problem is something that is wrong with a node at the moment.

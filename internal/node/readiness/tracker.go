@@ -20,15 +20,16 @@ import (
 // Tracker decides whether the node is ready. It owns the node's [joining.Machine], and adds what makes a member that has
 // joined unready.
 type Tracker struct {
-	env       *loop.Env
-	core      joining.Records
-	isStrict  bool
-	problems  *problem.List
-	unusable  func() string
-	paths     *pathcheck.Checker
-	discovery *discovery.Finder
-	machine   *joining.Machine
-	restarts  restartWaiter
+	env         *loop.Env
+	core        joining.Records
+	isStrict    bool
+	problems    *problem.List
+	unusable    func() string
+	isReturning func() bool
+	paths       *pathcheck.Checker
+	discovery   *discovery.Finder
+	machine     *joining.Machine
+	restarts    restartWaiter
 
 	askForList func(to swim.ID, byStream bool)
 
@@ -55,6 +56,8 @@ type Config struct {
 
 	// Unusable returns why the transport cannot be used, or nothing.
 	Unusable func() string
+	// IsReturning reports whether the node is finding out which of the members that it remembers still exist.
+	IsReturning func() bool
 	// AskForList asks a member for its member list, in a datagram or over a stream.
 	AskForList func(to swim.ID, byStream bool)
 }
@@ -64,8 +67,8 @@ func NewTracker(cfg Config) *Tracker {
 	l := cfg.Loop
 	r := &Tracker{
 		env: l.Env, core: l.Core(), isStrict: cfg.IsStrict, problems: cfg.Problems, unusable: cfg.Unusable, paths: cfg.Paths, discovery: cfg.Discovery,
-		askForList: cfg.AskForList,
-		restarts:   restartWaiter{clock: l.Clock, await: func(d time.Duration) { l.Core().AwaitRestarts(d, l.Outbox()) }},
+		askForList: cfg.AskForList, isReturning: cfg.IsReturning,
+		restarts: restartWaiter{clock: l.Clock, await: func(d time.Duration) { l.Core().AwaitRestarts(d, l.Outbox()) }},
 	}
 	r.machine = joining.New(joining.Config{
 		Core: l.Core(), Seeds: cfg.Discovery, Metadata: cfg.Metadata,
@@ -146,6 +149,9 @@ func (r *Tracker) whyNotJoined() error {
 		return errors.New("the member list of the cluster has not arrived yet")
 	case joining.AwaitingMetadata:
 		return fmt.Errorf("the name and tags of the member at %v have not arrived yet", r.machine.AwaitedMetadata().Addr())
+	}
+	if r.isReturning() {
+		return errors.New("this member was away, and is finding out which of the members that it remembers still exist")
 	}
 	if !r.isReachable {
 		return fmt.Errorf("no member has reached the advertised address %v yet", self.ID.Addr())

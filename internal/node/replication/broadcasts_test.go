@@ -136,7 +136,7 @@ func FuzzAnswer(f *testing.F) {
 		}
 		p := &pair{t: t}
 		b := p.newBroadcasts()
-		m := NewMaps(p, &replica.Store{}, MapsConfig{Period: time.Second, Now: time.Now, WrongClock: func(time.Duration) {}, Joining: standing{}})
+		m := NewMaps(p, &replica.Store{}, MapsConfig{Period: time.Second, Now: time.Now, WrongClock: func(swim.ID, time.Duration) {}, Joining: standing{}})
 		_, err := Answer(m, b, swim.ID{}, question)
 		count := len(p.got)
 		if _, again := Answer(m, b, swim.ID{}, question); (again == nil) != (err == nil) || len(p.got) != count || err != nil && count > 0 {

@@ -62,8 +62,9 @@ type MapsConfig struct {
 	WriterOf func(swim.ID) uint64
 	// Joining decides whether our copy is that of the cluster.
 	Joining Joining
-	// WrongClock is told if the clock of another member is more than a day ahead of ours, or behind.
-	WrongClock func(ahead time.Duration)
+	// WrongClock is told if the clock of another member is more than a day ahead of ours, or behind. The member is zero
+	// if its write was relayed.
+	WrongClock func(member swim.ID, ahead time.Duration)
 }
 
 // Joining leads to the node's [joining.Machine]. Only Standing and Changed do not wait for the loop.
@@ -222,7 +223,7 @@ func (m *Maps) takeParcel(parcel []byte) bool {
 	if !ok {
 		return false
 	}
-	m.checkClock(parcel)
+	m.checkClock(swim.ID{}, parcel)
 	var err error
 	m.With(func(s *replica.Store) { err = s.TakeRecords(m.cfg.Now(), records) })
 	return err == nil && m.cluster.Refusal() == nil
@@ -269,7 +270,7 @@ func (m *Maps) call(ctx context.Context, to swim.ID, question []byte) (answer []
 	if len(answer) < 8+1 {
 		return nil, 0, errMalformed
 	}
-	m.checkClock(answer)
+	m.checkClock(to, answer)
 	return answer[8+1:], answer[8], nil
 }
 
@@ -277,7 +278,7 @@ func (m *Maps) answer(from swim.ID, question []byte) (answer []byte, err error) 
 	if len(question) < 8 {
 		return nil, errMalformed
 	}
-	m.checkClock(question)
+	m.checkClock(from, question)
 	flags := m.ourFunctions | m.joiningFlags() // The store may be filled meanwhile, so these come before its answer.
 	if m.out.isBehind(from) {
 		flags |= flagSending
@@ -310,8 +311,8 @@ func (m *Maps) appendClock(b []byte) []byte {
 	return binary.BigEndian.AppendUint64(b, uint64(m.cfg.Now().UnixMilli()))
 }
 
-func (m *Maps) checkClock(b []byte) {
+func (m *Maps) checkClock(of swim.ID, b []byte) {
 	if ahead := time.UnixMilli(int64(binary.BigEndian.Uint64(b))).Sub(m.cfg.Now()); ahead.Abs() > replica.MaxAhead {
-		m.cfg.WrongClock(ahead)
+		m.cfg.WrongClock(of, ahead)
 	}
 }

@@ -94,7 +94,7 @@ func (all Members) anyDown() bool {
 	return false
 }
 
-// The first byte of a question says which part it is for.
+// The first byte of a question says which part it is for. Package absence has the next number.
 const (
 	forMaps byte = iota + 1
 	forBroadcasts

@@ -12,8 +12,7 @@ import (
 func Restore(l *loop.Loop, saved *statefile.State) {
 	core, out := l.Core(), l.Outbox()
 	self := core.Self().ID.Addr()
-	records := saved.Records(self)
-	if err := core.Apply(slices.Values(records), false, out); err != nil {
+	if err := core.Apply(slices.Values(saved.Records(self)), false, out); err != nil {
 		l.Log().Warn("some saved members were not restored", "error", err)
 	}
 	if saved.HasLeft() && !l.Wire().Foreign() {
@@ -21,11 +20,6 @@ func Restore(l *loop.Loop, saved *statefile.State) {
 		if departure, ok := saved.Departure(self); ok {
 			l.LogDropped(core.Apply(slices.Values([]swim.Update[swim.ID]{departure}), true, out))
 		}
-	}
-	// Contact a few members at once, before others suspect us.
-	active := slices.DeleteFunc(records, func(u swim.Update[swim.ID]) bool { return !u.Active() || u.ID.Addr() == self })
-	for _, u := range active[:min(len(active), 3)] {
-		l.LogDropped(core.Announce(u.ID, out))
 	}
 	l.Log().Info("restored", "members", len(saved.Members))
 }

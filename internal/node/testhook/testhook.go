@@ -16,6 +16,8 @@ type Hooks struct {
 	// Write is asked before size bytes are written to the data directory. It returns how many are, and
 	// an error if the write fails after these. It may block.
 	Write func(size int) (int, error)
+	// Interfaces returns the network interfaces of the machine. If it is nil, the real ones are used.
+	Interfaces func() ([]localaddr.Interface, error)
 
 	// NarrowTree makes three members enough to relay, and their tree a binary one.
 	NarrowTree bool

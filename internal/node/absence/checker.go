@@ -1,0 +1,203 @@
+package absence
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/peer"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A Checker notices that the node was away, and finds out which of its members still exist.
+type Checker struct {
+	cfg               Config
+	loop              *loop.Loop
+	core              loop.Core
+	period, roundTrip time.Duration
+
+	// wallAhead is how far the wall clock has moved beyond the node's clock since the start, as of the latest turn.
+	wallAhead time.Duration
+	wallStart time.Time
+	// deafUntil is the time until which packets are dropped, because they have waited since before a suspension.
+	deafUntil swim.Instant
+	// listSince is when the node last lacked the member list, and companySince when it last lacked that or any member.
+	listSince, companySince swim.Instant
+	// returnedAt is when the latest inquiry began.
+	returnedAt swim.Instant
+
+	inquiry   *inquiry // nil unless some members may be doubted
+	strangers map[swim.ID]*stranger
+}
+
+// A Config configures a checker. Its functions are called on the loop, apart from Call.
+type Config struct {
+	Loop     *loop.Loop // must have its core
+	Client   *peer.Client
+	Features *peer.Features
+	// Now returns the wall clock.
+	Now func() time.Time
+	// Call returns the result of [Checker.Answer] at a member.
+	Call func(ctx context.Context, to swim.ID, question []byte, answerSize int) ([]byte, error)
+	// HasList reports whether the node has the member list of its cluster.
+	HasList func() bool
+	// Since returns when the member at an address got its state, or false if the node does not list it.
+	Since func(swim.Addr) (time.Time, bool)
+	// Unlist removes members that are no longer active from the node's list.
+	Unlist func([]swim.ID)
+	// AskSeeds looks the seeds up again.
+	AskSeeds func()
+}
+
+// NewChecker returns the checker of a node that has just started.
+func NewChecker(cfg Config) *Checker {
+	protocol := cfg.Loop.Core().Config()
+	return &Checker{
+		cfg: cfg, loop: cfg.Loop, core: cfg.Loop.Core(), period: protocol.Period, roundTrip: protocol.RoundTrip,
+		wallStart: cfg.Now().Round(0), strangers: make(map[swim.ID]*stranger),
+	}
+}
+
+// An inquiry is the search for what has become of the doubted members.
+type inquiry struct {
+	cancel context.CancelFunc
+	// witnesses are the latest members that were heard.
+	witnesses []swim.ID
+	// isPending says that the node is not ready yet. That ends with the first answer, or else at the deadline.
+	isPending bool
+	deadline  swim.Instant
+}
+
+const (
+	// suspensionPeriods is from how many periods on a pause or a step of the wall clock counts as an absence.
+	suspensionPeriods = 60
+	// patiencePeriods is for how many periods a node looks for a witness, and then waits for its answer.
+	patiencePeriods = 5
+	// maxWitnesses is how many members are called at a time, and how many are asked.
+	maxWitnesses = 3
+)
+
+// Restored begins an inquiry about the members of a saved state (rule A1).
+func (c *Checker) Restored() { c.begin() }
+
+// Wake is called whenever the loop wakes, before it does anything else, with the time at which it was due. It notices a
+// suspension by either clock, because the monotonic one stands still while a machine sleeps (rule A1).
+func (c *Checker) Wake(due swim.Instant) {
+	now := c.loop.Clock()
+	wallAhead := c.cfg.Now().Round(0).Sub(c.wallStart) - now.Sub(loop.ClockStart)
+	missed := max(now.Sub(due), wallAhead-c.wallAhead)
+	c.wallAhead = wallAhead
+	if !c.cfg.HasList() {
+		c.listSince, c.companySince = now, now
+	} else if c.core.NumActive() == 0 {
+		c.companySince = now
+	}
+	if missed > suspensionPeriods*max(c.period, time.Second) && c.core.NumActive() > 0 {
+		c.loop.Log().Info("checking the members, because this process was suspended or the clock was stepped", "by", missed.Round(time.Second))
+		c.deafUntil = now.Add(c.roundTrip / 2)
+		c.begin()
+	}
+}
+
+// Admit reports whether a packet may go to the core now (rules A2 and A6).
+func (c *Checker) Admit(p link.Packet) bool {
+	if c.inquiry != nil && c.loop.Clock() < c.deafUntil {
+		return false
+	}
+	return p.From == swim.ID{} || c.admitStranger(p)
+}
+
+// Heard notes the sender of a packet that the core has handled.
+func (c *Checker) Heard(from swim.ID) {
+	q := c.inquiry
+	if q == nil || slices.Contains(q.witnesses, from) || !c.loop.IsActive(from) {
+		return
+	}
+	if len(q.witnesses) == 0 {
+		q.deadline = c.loop.Clock().Add(patiencePeriods * c.period)
+	}
+	q.witnesses = append(q.witnesses[max(0, len(q.witnesses)-maxWitnesses+1):], from)
+}
+
+// IsPending reports whether the node is about to learn which of its members still exist, and so should not rely on its
+// list yet (rule A5).
+func (c *Checker) IsPending() bool {
+	q := c.inquiry
+	if q == nil {
+		return false
+	}
+	if c.cfg.HasList() && (c.core.NumActive() == 0 || c.loop.Clock() >= q.deadline) {
+		q.isPending = false
+	}
+	return q.isPending
+}
+
+// begin doubts all members, and starts a new inquiry.
+func (c *Checker) begin() {
+	if c.inquiry != nil {
+		c.inquiry.cancel()
+	}
+	c.core.Doubt(c.loop.Outbox())
+	c.cfg.AskSeeds()
+	c.returnedAt = c.loop.Clock()
+	ctx, cancel := context.WithCancel(c.loop.Context())
+	q := &inquiry{cancel: cancel, isPending: !c.loop.Wire().Foreign(), deadline: c.returnedAt.Add(patiencePeriods * c.period)}
+	c.inquiry = q
+	deaf := c.deafUntil.Sub(c.returnedAt)
+	c.loop.Go(func() {
+		defer cancel()
+		c.inquire(ctx, q, deaf)
+		c.loop.DoIfOpen(func() {
+			if c.inquiry == q {
+				c.inquiry = nil
+			}
+		})
+	})
+}
+
+// inquire runs an inquiry on a goroutine of its own, once the node is no longer deaf.
+func (c *Checker) inquire(ctx context.Context, q *inquiry, deaf time.Duration) {
+	if deaf > 0 {
+		c.awaitFor(ctx, deaf, func() bool { return false })
+	}
+	called := time.Now()
+	hasWitness := func() bool { return len(q.witnesses) > 0 }
+	for isFound := false; !isFound && time.Since(called) < patiencePeriods*c.period && ctx.Err() == nil; {
+		c.loop.DoIfOpen(c.callSome)
+		isFound = c.awaitFor(ctx, c.roundTrip, hasWitness)
+	}
+	if c.loop.Wire().Foreign() {
+		return // Its members cannot be asked, so only probes find the dead.
+	}
+	for pause := c.roundTrip; ; pause = min(2*pause, suspensionPeriods*c.period) {
+		var witnesses []swim.ID
+		var hadList bool
+		err := c.loop.Await(ctx, func() bool {
+			witnesses, hadList = slices.Clone(q.witnesses), c.cfg.HasList()
+			return hasWitness() && !c.core.Reading()
+		})
+		if err != nil || c.askAll(ctx, q, witnesses, called) {
+			return
+		}
+		// Members that start together get the list at about the same time, and only then can they answer.
+		c.awaitFor(ctx, pause, func() bool { return !hadList && c.cfg.HasList() })
+	}
+}
+
+// awaitFor waits for a condition on the loop for at most some time, and reports whether it holds.
+func (c *Checker) awaitFor(ctx context.Context, most time.Duration, holds func() bool) bool {
+	ctx, cancel := context.WithTimeout(ctx, most)
+	defer cancel()
+	return c.loop.Await(ctx, holds) == nil
+}
+
+// callSome asks a few active members at random for their lists (rule A3).
+func (c *Checker) callSome() {
+	active := slices.Collect(c.core.Active())
+	for _, i := range rand.Perm(len(active))[:min(len(active), maxWitnesses)] {
+		c.loop.LogDropped(c.core.Announce(active[i].ID, c.loop.Outbox()))
+	}
+}

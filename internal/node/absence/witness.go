@@ -1,0 +1,268 @@
+package absence
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/feature"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file has both sides of the question of what has become of some members (rule A4).
+//
+//	question  forFates u8 | milliseconds since the return u64 | identity…
+//	answer    (fate u8 | version of the metadata uvarint)…
+
+// forFates is the first byte of the call. Package replication has the lower numbers.
+const forFates = 7
+
+// maxAsked is how many members one question names.
+const maxAsked = 2048
+
+// A fate is what a witness knows of the member at an address.
+type fate uint8
+
+const (
+	fateUnknown fate = iota // it does not list the member
+	fateActive
+	fateDown
+	fateLeft
+	fateDoubted // it cannot tell, because it only remembers the member too, or may have its list from the caller
+	numFates
+)
+
+// A report is the answer about one member.
+type report struct {
+	fate     fate
+	metadata uint64 // zero unless the witness knows the same identity
+}
+
+var (
+	errMalformed = errors.New("malformed question or answer about members")
+	errNoList    = errors.New("the member does not have the member list yet")
+)
+
+// IsQuestion reports whether a call is for [Checker.Answer].
+func IsQuestion(call []byte) bool { return len(call) > 0 && call[0] == forFates }
+
+// A question asks about some members.
+type question struct {
+	returned time.Duration // how long ago the caller began to doubt them
+	ids      []swim.ID
+}
+
+func (q question) append(b []byte) []byte {
+	b = binary.BigEndian.AppendUint64(append(b, forFates), uint64(q.returned.Milliseconds()))
+	for _, id := range q.ids {
+		b = link.AppendID(b, id)
+	}
+	return b
+}
+
+func readQuestion(call []byte) (q question, err error) {
+	if len(call) < 1+8 || binary.BigEndian.Uint64(call[1:]) > uint64(loop.Century.Milliseconds()) {
+		return q, errMalformed
+	}
+	q.returned = time.Duration(binary.BigEndian.Uint64(call[1:])) * time.Millisecond
+	for rest := call[1+8:]; len(rest) > 0; {
+		id, after, ok := link.ReadID(rest)
+		if !ok || len(q.ids) == maxAsked {
+			return question{}, errMalformed
+		}
+		q.ids, rest = append(q.ids, id), after
+	}
+	return q, nil
+}
+
+func (r report) append(b []byte) []byte {
+	return binary.AppendUvarint(append(b, byte(r.fate)), r.metadata)
+}
+
+func readAnswer(answer []byte, count int) ([]report, error) {
+	reports := make([]report, 0, count)
+	for len(answer) > 0 && len(reports) < count {
+		metadata, size := binary.Uvarint(answer[1:])
+		if size <= 0 || fate(answer[0]) >= numFates {
+			return nil, errMalformed
+		}
+		reports, answer = append(reports, report{fate(answer[0]), metadata}), answer[1+size:]
+	}
+	if len(reports) < count || len(answer) > 0 {
+		return nil, errMalformed
+	}
+	return reports, nil
+}
+
+// Answer answers the question of a member that has returned. Any goroutine but the loop may call it.
+func (c *Checker) Answer(call []byte) (answer []byte, err error) {
+	q, err := readQuestion(call)
+	if err != nil {
+		return nil, err
+	}
+	err = c.loop.DoErr(func() error {
+		if !c.cfg.HasList() {
+			return errNoList
+		}
+		doubted := make(map[swim.Addr]bool)
+		for m := range c.core.Doubted() {
+			doubted[m.ID.Addr()] = true
+		}
+		isLate := c.loop.Clock().Sub(c.listSince) < q.returned
+		for _, id := range q.ids {
+			r := c.reportOn(id, doubted[id.Addr()])
+			if r.fate == fateUnknown && isLate {
+				r.fate = fateDoubted
+			}
+			answer = r.append(answer)
+		}
+		return nil
+	})
+	return answer, err
+}
+
+// reportOn returns what we know of an identity, or of its successor.
+func (c *Checker) reportOn(id swim.ID, isDoubted bool) (r report) {
+	m, isKnown := c.core.Member(id.Addr())
+	_, isListed := c.cfg.Since(id.Addr())
+	if m.ID == id {
+		r.metadata = m.Metadata
+	}
+	switch {
+	case id.Addr() == c.core.Self().ID.Addr():
+		r.fate = fateActive
+	case !isKnown:
+		r.fate = fateUnknown
+	case isDoubted:
+		r.fate = fateDoubted
+	case m.Active():
+		r.fate = fateActive
+	case !isListed || id.Supersedes(m.ID):
+		r.fate = fateUnknown
+	case m.State == swim.Left:
+		r.fate = fateLeft
+	default:
+		r.fate = fateDown
+	}
+	return r
+}
+
+// askAll asks one witness after another about the members that are still doubted, and reports whether the inquiry is
+// over. called is when the first members were asked for their lists.
+func (c *Checker) askAll(ctx context.Context, q *inquiry, witnesses []swim.ID, called time.Time) (isOver bool) {
+	var unknown []swim.ID
+	isAnswered := false
+	for _, witness := range witnesses {
+		var doubted []swim.Member[swim.ID]
+		c.loop.DoIfOpen(func() { doubted = slices.Collect(c.core.Doubted()) })
+		if len(doubted) == 0 {
+			return true
+		}
+		reports, err := c.ask(ctx, witness, doubted, called)
+		if err != nil {
+			c.loop.LogDropped(err)
+			continue
+		}
+		isAnswered = true
+		c.loop.DoIfOpen(func() { unknown = c.apply(doubted, reports) })
+		if len(unknown) > 0 {
+			// The witness may have started a cluster of its own, so the members that we have called get time to answer.
+			c.awaitFor(ctx, c.roundTrip-time.Since(called), func() bool { return false })
+			break
+		}
+	}
+	if !isAnswered {
+		return false
+	}
+	_ = c.loop.Await(ctx, func() bool { return !c.core.Reading() }) // The next step notices the end of the context.
+	c.loop.DoIfOpen(func() {
+		if ctx.Err() != nil {
+			return
+		}
+		c.dismissUnknown(unknown)
+		q.isPending = false
+		isOver = !slices.ContainsFunc(slices.Collect(c.core.Doubted()), swim.Member[swim.ID].Active)
+	})
+	return isOver
+}
+
+// ask returns the reports of a witness on some members.
+func (c *Checker) ask(ctx context.Context, witness swim.ID, members []swim.Member[swim.ID], called time.Time) (all []report, err error) {
+	ctx, cancel := context.WithTimeout(ctx, patiencePeriods*c.period)
+	defer cancel()
+	theirs, err := c.cfg.Features.Of(ctx, witness)
+	if err != nil {
+		return nil, err
+	}
+	if !theirs.Has(feature.Fates) {
+		return slices.Repeat([]report{{fate: c.askOlder(ctx, witness, called)}}, len(members)), nil
+	}
+	for some := range slices.Chunk(members, maxAsked) {
+		q := question{returned: time.Since(called)}
+		for _, m := range some {
+			q.ids = append(q.ids, m.ID)
+		}
+		answer, err := c.cfg.Call(ctx, witness, q.append(nil), 2*len(some))
+		if err != nil {
+			return nil, err
+		}
+		reports, err := readAnswer(answer, len(some))
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, reports...)
+	}
+	return all, nil
+}
+
+// askOlder asks a member of an older release for its list, and returns the fate of the members that are still doubted
+// afterwards. That list has all members that it knows or remembers.
+func (c *Checker) askOlder(ctx context.Context, witness swim.ID, called time.Time) fate {
+	if witness.Generation() > c.loop.Wire().Generation(c.cfg.Now().Add(-time.Since(called))) {
+		return fateDoubted // It has started since, and may have its list from us.
+	}
+	c.loop.DoIfOpen(func() { c.loop.LogDropped(c.core.Announce(witness, c.loop.Outbox())) })
+	c.awaitFor(ctx, c.roundTrip, func() bool { return false })
+	return fateUnknown
+}
+
+// apply takes the reports of a witness, and returns the members that it does not know.
+func (c *Checker) apply(members []swim.Member[swim.ID], reports []report) (unknown []swim.ID) {
+	var records []swim.Update[swim.ID]
+	for i, m := range members {
+		m.Metadata = max(m.Metadata, reports[i].metadata)
+		switch reports[i].fate {
+		case fateActive:
+			m.State = swim.Alive
+			records = append(records, swim.Update[swim.ID]{Member: m})
+		case fateLeft:
+			m.State = swim.Left
+			records = append(records, swim.Update[swim.ID]{Member: m})
+		case fateDown:
+			c.core.Dismiss(m.ID, false, c.loop.Outbox())
+		case fateUnknown:
+			unknown = append(unknown, m.ID)
+		default: // The witness cannot tell.
+		}
+	}
+	c.loop.LogDropped(c.core.Apply(slices.Values(records), false, c.loop.Outbox()))
+	return unknown
+}
+
+// dismissUnknown removes the members that the cluster does not know, unless they were confirmed meanwhile.
+func (c *Checker) dismissUnknown(unknown []swim.ID) {
+	var dismissed []swim.ID
+	for _, id := range unknown {
+		wasDoubted := c.core.Dismiss(id, true, c.loop.Outbox())
+		if wasDoubted {
+			dismissed = append(dismissed, id)
+		}
+	}
+	if len(dismissed) > 0 {
+		c.cfg.Unlist(dismissed)
+	}
+}

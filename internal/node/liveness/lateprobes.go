@@ -1,0 +1,29 @@
+package liveness
+
+// lateProbes finds out whether the paths are longer than the protocol expects. Each late probe asks other members for
+// help and opens connections, which multiplies the traffic. The loop owns it.
+type lateProbes struct {
+	begun, answered uint64 // the counters of the core, as of its latest timer event
+	isLate          bool   // the running probe has reached its indirect stage
+
+	// score rises with each probe that is answered late, and falls three times as fast with each punctual one, so it
+	// grows only while more than three in four are late. Lost packets alone rarely cause that.
+	score    int
+	areUsual bool // the score has reached maxLateScore, and not been zero since
+}
+
+const maxLateScore = 30
+
+// follow takes the numbers of probes that the core has begun, and that were answered.
+func (l *lateProbes) follow(begun, answered uint64) {
+	switch {
+	case answered == l.answered:
+	case l.isLate:
+		l.score = min(l.score+1, maxLateScore)
+	default:
+		l.score = max(l.score-3, 0)
+	}
+	l.areUsual = l.score == maxLateScore || l.areUsual && l.score > 0
+	l.isLate = l.isLate && begun == l.begun
+	l.begun, l.answered = begun, answered
+}
