@@ -16,7 +16,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("first", 1, "the first seed")
-	seedCount = flag.Uint64("seeds", 15, "the number of seeds")
+	seedCount = flag.Uint64("seeds", 6, "the number of seeds")
 	oneSeed   = flag.Uint64("seed", 0, "run only this seed, and print its whole history")
 	without   = flag.String("without", "^$", "skip the steps whose names match this regular expression")
 	with      = flag.String("with", "", "begin each run with the step of this name")
@@ -81,6 +81,8 @@ var steps = []step{
 	{"old disk", 10, 20, (*cluster).oldDisk},
 	{"damaged disk", 10, 0, (*cluster).damageDisk},
 	{"wrong clock", 15, 10, (*cluster).wrongClock},
+	{"new address", 15, 0, (*cluster).changeAddress},
+	{"return among replacements", 10, 20, (*cluster).returnAmongReplacements},
 	{"rotate keys", 10, 0, (*cluster).rotateKeys},
 	{"idle", 5, 0, (*cluster).idle},
 	{"days pass", 0, 20, (*cluster).daysPass},

@@ -27,6 +27,10 @@ type cluster struct {
 	period    time.Duration
 	isRelayed bool // the members relay; a small cluster then has a narrow tree
 	keys      []selkie.Key
+	// forgetAfter replaces the default of the protocol unless it is zero.
+	forgetAfter time.Duration
+	addresses   byte     // how many new ones hosts have got
+	buried      sync.Map // the addresses of members that have long been dead
 	// hosts[0] never loses its copy of the maps, so what has settled once must stay.
 	hosts []*host
 
@@ -88,6 +92,10 @@ func newCluster(t *testing.T, seed uint64, r *rand.Rand) *cluster {
 	c.note("", "%d members over %s, period %v, latency %v, %d keys, disks %v, without streams %v, relayed %v, older %v",
 		size, c.transport.name, c.period, latency, len(c.keys), hasDisks, noStreams, c.isRelayed, older)
 	c.leases = c.drawLeases(extras)
+	if !c.isSlow() && extras.IntN(2) == 0 {
+		c.forgetAfter = shortMemory
+		c.note("", "members are forgotten after %v", c.forgetAfter)
+	}
 	return c
 }
 

@@ -143,6 +143,7 @@ func checkCandidates(running []*process, service string) *violation {
 			want, zones[zoneOfOwner(p.Self())] = append(want, p.Self().ID), true
 		}
 	}
+	slices.SortFunc(want, func(a, b selkie.ID) int { return a.Addr().Compare(b.Addr()) })
 	order := idsOf(running[0].ownersOf(service, shards[0], everyOwner))
 	for _, p := range running {
 		got := idsOf(p.ownersOf(service, shards[0], everyOwner))

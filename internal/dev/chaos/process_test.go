@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/loop"
@@ -25,12 +26,14 @@ type host struct {
 	dir        string // empty without a disk
 	leaseDir   string // empty if it never votes
 	hasStreams bool
-	lacks      feature.Set  // the features that it does not announce, to imitate an earlier release
-	zone       string       // its tag; empty if it has none
-	skew       atomic.Int64 // of the clock, in nanoseconds
-	resources  simnet.Resources
-	starts     int
-	process    *process // nil while none runs
+	// followsAddress says that its processes bind to all addresses, and advertise a subnet.
+	followsAddress bool
+	lacks          feature.Set  // the features that it does not announce, to imitate an earlier release
+	zone           string       // its tag; empty if it has none
+	skew           atomic.Int64 // of the clock, in nanoseconds
+	resources      simnet.Resources
+	starts         int
+	process        *process // nil while none runs
 }
 
 func (h *host) now() time.Time { return time.Now().Add(time.Duration(h.skew.Load())) }
@@ -41,6 +44,7 @@ type process struct {
 	name    string
 	host    *host
 	socket  *simnet.Socket
+	machine *nodetest.Machine // nil unless it follows its address
 	disk    disk
 	watcher watcher
 	keepers map[string]*shardKeeper // by service
@@ -69,7 +73,7 @@ func (p *process) sees(q *process) bool {
 	return ok && m.ID == q.Self().ID && m.State.Active()
 }
 
-func (c *cluster) config(h *host, s *simnet.Socket) selkie.Config {
+func (c *cluster) config(h *host, s socket) selkie.Config {
 	transport, err := c.transport.over(s)
 	c.must(err)
 	cfg := selkie.Config{
@@ -88,6 +92,10 @@ func (c *cluster) config(h *host, s *simnet.Socket) selkie.Config {
 			Announce: swim.Task{Every: 30 * c.period}, AnnounceDown: swim.Task{Every: 65 * c.period},
 		}
 	}
+	cfg.Protocol.ForgetAfter = c.forgetAfter
+	if h.followsAddress {
+		cfg.Advertise = nodetest.AnySubnet
+	}
 	for _, other := range c.hosts[:min(len(c.hosts), mostBusy)] {
 		if other != h {
 			cfg.Seeds = append(cfg.Seeds, other.addr.String())
@@ -100,12 +108,17 @@ func (c *cluster) start(h *host) *process {
 	c.isCalm.Store(false)
 	sleep(2 * time.Millisecond)
 	h.starts++
-	s := c.network.Host(h.addr).Listen()
-	p := &process{
-		name: fmt.Sprint(h.name, h.starts), host: h, socket: s, started: time.Now(),
-		reported: map[selkie.ProblemKind]bool{},
+	p := &process{name: fmt.Sprint(h.name, h.starts), host: h, started: time.Now(), reported: map[selkie.ProblemKind]bool{}}
+	hooks := testhook.Hooks{Now: h.now, Write: p.disk.write, Interfaces: noInterfaces, NarrowTree: c.isRelayed && !c.isLarge(), Built: p.takeParts}
+	var s socket
+	if h.followsAddress {
+		p.machine = nodetest.NewMachine(c.network.Network, h.addr)
+		s, hooks.Interfaces = p.machine.ListenOnAll(), p.machine.Interfaces
+		p.socket = p.machine.Socket()
+	} else {
+		p.socket = c.network.Host(h.addr).Listen()
+		s = p.socket
 	}
-	hooks := testhook.Hooks{Now: h.now, Write: p.disk.write, NarrowTree: c.isRelayed && !c.isLarge(), Built: p.takeParts}
 	ctx := testhook.With(c.t.Context(), hooks)
 	var err error
 	p.Node, err = selkie.Start(ctx, c.config(h, s))
@@ -118,6 +131,7 @@ func (c *cluster) start(h *host) *process {
 	c.startGroup(p)
 	go func() {
 		for e := range p.Watch(ctx) {
+			c.checkEvent(p, e)
 			if e.Kind == selkie.EventDown && c.isCalm.Load() {
 				c.fail("", "%v declares %v down without a fault", p, e.Member)
 			}

@@ -28,7 +28,7 @@ func (p *process) takeParts(parts ...any) {
 
 // The features that earlier releases lack.
 const (
-	since04 = feature.Zones | feature.Pipelining
+	since04 = feature.Zones | feature.Pipelining | feature.Fates
 	since03 = since04 | feature.Relays | feature.Acknowledgements
 )
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
-	"github.com/selkie-go/selkie/internal/dev/simnet"
 	connected "github.com/selkie-go/selkie/transport/tcp"
 )
 
@@ -42,7 +41,10 @@ func (t *transport) renew() {
 	t.tls.Store(t.ca.Issue(template).Config(t.ca))
 }
 
-func (t *transport) over(s *simnet.Socket) (selkie.Transport, error) {
+// A socket is bound to one address of a machine, or to all.
+type socket = selkie.StreamTransport
+
+func (t *transport) over(s socket) (selkie.Transport, error) {
 	switch t.name {
 	case "tcp":
 		return connected.New(s, connected.Config{})
