@@ -30,7 +30,7 @@ import (
 	"github.com/selkie-go/selkie/transport/tcp"
 )
 
-var procedureSeeds = flag.Uint64("procedure-seeds", 12, "how many seeds of each procedure that ends access are run")
+var procedureSeeds = flag.Uint64("procedure-seeds", 12, "how many seeds of each procedure that ends access are run with SELKIE_LONG=1")
 
 var procedureAddrs = []string{"10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946"}
 
@@ -295,13 +295,31 @@ func runProcedure(t *testing.T, seed uint64, create func(*testing.T, *rand.Rand)
 	return isFinished
 }
 
-func TestOutsiderIsRefusedOrTheCheckFails(t *testing.T) {
+func TestOutsiderIsRefusedOrTheCheckFails(t *testing.T) { runProcedures(t, 0, quickProcedureSeeds) }
+
+func TestOutsiderIsRefusedOrTheCheckFailsWithMoreSeeds(t *testing.T) {
+	skipUnlessLong(t)
+	runProcedures(t, quickProcedureSeeds, *procedureSeeds)
+}
+
+const quickProcedureSeeds = 2
+
+// skipUnlessLong leaves a test to .ci/sim, which finds it by this call.
+func skipUnlessLong(t *testing.T) {
+	t.Helper()
+	if os.Getenv("SELKIE_LONG") == "" {
+		t.Skip("a long simulation: run make sim, or set SELKIE_LONG=1")
+	}
+}
+
+// runProcedures runs each procedure with the seeds from first up to end.
+func runProcedures(t *testing.T, first, end uint64) {
 	for name, create := range map[string]func(*testing.T, *rand.Rand) procedure{
 		"first key": firstKeyProcedure, "rotation": rotationProcedure, "revocation": revocationProcedure, "change of CA": changeOfCAProcedure,
 	} {
 		t.Run(name, func(t *testing.T) {
 			finished := 0
-			for seed := range *procedureSeeds {
+			for seed := first; seed < end; seed++ {
 				t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) {
 						if runProcedure(t, seed, create) {
@@ -310,7 +328,7 @@ func TestOutsiderIsRefusedOrTheCheckFails(t *testing.T) {
 					})
 				})
 			}
-			t.Logf("%d of %d runs were finished", finished, *procedureSeeds)
+			t.Logf("%d of %d runs were finished", finished, end-first)
 		})
 	}
 }

@@ -82,12 +82,15 @@ func TestEverydayConditions(t *testing.T) {
 }
 
 // isInSample chooses conditions that have bounds and take little real time.
-func isInSample(n network, size int) bool {
-	return size == 5 && !n.isTLS || size == 50 && n.isPlain() && (n.roundTrip == ms || n.roundTrip == 150*ms)
-}
+func isInSample(n network, size int) bool { return size == 5 && !n.isTLS }
 
-func TestEverydayConditionsOfALargeCluster(t *testing.T) {
+func TestEverydayConditionsOfLargeClusters(t *testing.T) {
 	skipUnlessLong(t)
+	for _, n := range networks {
+		if n.isPlain() && (n.roundTrip == ms || n.roundTrip == 150*ms) {
+			measure(t, n, 50)
+		}
+	}
 	measure(t, network{zones: 3, roundTrip: 100 * ms}, 200)
 }
 
