@@ -54,6 +54,8 @@ spec:
         readinessProbe:
           httpGet: {path: /readyz, port: admin}
           periodSeconds: 2
+        resources: # docs/sizing.md says how much more large maps need
+          requests: {memory: 64Mi}
         livenessProbe:
           httpGet: {path: /livez, port: admin}
           timeoutSeconds: 3

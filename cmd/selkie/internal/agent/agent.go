@@ -53,6 +53,7 @@ type agent struct {
 	left   chan struct{} // gets a value after 'selkie leave'
 
 	signals        *signals
+	host           *hostWatcher
 	announcer      *announcer
 	services       *serviceSet
 	registry       *registry
@@ -107,6 +108,7 @@ func (g *agent) run(ctx context.Context) error {
 		return err
 	}
 	defer g.admin.close()
+	g.host = newHostWatcher(g.started, g.log, func(ctx context.Context) { g.admin.renew(ctx, g.log) })
 	if err := g.prepareServices(&cfg); err != nil {
 		return errors.Join(err, cfg.Transport.Close())
 	}

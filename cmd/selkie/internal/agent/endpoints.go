@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"path/filepath"
 	"sync"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
@@ -42,7 +43,12 @@ func openAdmin(ctx context.Context, p *plan, port uint16, log *slog.Logger) (e a
 		}
 	}
 	e.named = e.socket
-	if e.unix, err = e.socket.Listen(ctx); err != nil {
+	open := e.socket.Listen
+	if p.admin == (socket.Endpoint{}) {
+		open = inOwnDirectory(e.socket, open)
+	}
+	e.unix, err = e.socket.ListenLasting(ctx, open)
+	if err != nil {
 		return e, fmt.Errorf("admin endpoint: %w", err)
 	}
 	return e, nil
@@ -54,12 +60,41 @@ func openHTTP(ctx context.Context, at socket.Endpoint, port uint16, log *slog.Lo
 	}
 	e.named = socket.Endpoint{Network: at.Network, Addr: e.http.Addr().String()}
 	if e.socket, err = socket.Own(socket.Name(port)); err == nil {
-		e.unix, err = e.socket.ListenSpare(ctx)
+		e.unix, err = e.socket.ListenLasting(ctx, inOwnDirectory(e.socket, e.socket.ListenSpare))
 	}
 	if err != nil {
 		log.Warn(noSocketWarning, "error", err)
 	}
 	return e, nil
+}
+
+// inOwnDirectory returns a function that opens a socket in the default directory. It first makes that directory again
+// if it is gone, and checks that it belongs to this user.
+func inOwnDirectory(at socket.Endpoint, open func(context.Context) (net.Listener, error)) func(context.Context) (net.Listener, error) {
+	return func(ctx context.Context) (net.Listener, error) {
+		own, err := socket.Own(filepath.Base(at.Addr))
+		if err != nil {
+			return nil, err
+		}
+		if own != at {
+			return nil, fmt.Errorf("the default socket is now %v", own)
+		}
+		return open(ctx)
+	}
+}
+
+// renew opens the Unix socket again if its file is gone.
+func (e adminEndpoints) renew(ctx context.Context, log *slog.Logger) {
+	lasting, ok := e.unix.(*socket.Lasting)
+	if !ok {
+		return
+	}
+	isRenewed, err := lasting.Renew(ctx)
+	if isRenewed {
+		log.Warn("the admin socket was deleted, and has been made again", "admin", e.socket.String())
+	} else if err != nil {
+		log.Debug("the admin socket was deleted, and cannot be made again", "admin", e.socket.String(), "error", err)
+	}
 }
 
 // serve answers requests until stop is called. Only those over HTTP need a token.

@@ -17,6 +17,7 @@ import (
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/input"
+	"github.com/selkie-go/selkie/internal/openfiles"
 )
 
 // A healthCheck is a target of --check.
@@ -76,7 +77,12 @@ type checkResult struct {
 	failure string
 	// detail goes to the local log only.
 	detail string
+	// isVoid says that the agent could not run the check, so the result says nothing about the service.
+	isVoid bool
 }
+
+// voidResult returns the result of a check that has failed for lack of file descriptors.
+func voidResult(err error) checkResult { return checkResult{detail: err.Error(), isVoid: true} }
 
 // run checks once. It fails when ctx ends.
 func (c healthCheck) run(ctx context.Context) checkResult {
@@ -127,7 +133,7 @@ func checkHTTP(ctx context.Context, c healthCheck) checkResult {
 	}
 	body := &tail{limit: hookOutput}
 	_, _ = io.CopyN(body, resp.Body, hookOutput) // the status is the result
-	return checkResult{fmt.Sprint("status ", resp.StatusCode), body.String()}
+	return checkResult{failure: fmt.Sprint("status ", resp.StatusCode), detail: body.String()}
 }
 
 func checkTCP(ctx context.Context, target string) checkResult {
@@ -146,8 +152,10 @@ const windowsRefused = syscall.Errno(10061)
 func unanswered(ctx context.Context, err error) checkResult {
 	_, isName := errors.AsType[*net.DNSError](err)
 	_, isCertificate := errors.AsType[*tls.CertificateVerificationError](err)
-	r := checkResult{"no valid answer", fmt.Sprint(err)}
+	r := checkResult{failure: "no valid answer", detail: fmt.Sprint(err)}
 	switch {
+	case openfiles.IsExhaustion(err), isName && openfiles.AreExhausted(): // a lookup does not wrap its cause
+		return voidResult(err)
 	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded):
 		r.failure = "timeout"
 	case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, windowsRefused):
@@ -174,15 +182,17 @@ func checkCommand(ctx context.Context, command string) checkResult {
 	ended, hasEnded := errors.AsType[*exec.ExitError](err)
 	switch {
 	case said.left < 0:
-		return checkResult{"too much output", said.String()}
+		return checkResult{failure: "too much output", detail: said.String()}
 	case err == nil:
 		return checkResult{}
+	case openfiles.IsExhaustion(err):
+		return voidResult(err)
 	case hasEnded:
-		return checkResult{ended.ProcessState.String(), said.String()}
+		return checkResult{failure: ended.ProcessState.String(), detail: said.String()}
 	case ctx.Err() != nil:
-		return checkResult{"timeout", said.String()}
+		return checkResult{failure: "timeout", detail: said.String()}
 	}
-	return checkResult{"command not started", err.Error()}
+	return checkResult{failure: "command not started", detail: err.Error()}
 }
 
 // isSecretVariable reports whether NAME=VALUE has a secret of the agent, or says where one is. The URL of a check may

@@ -20,7 +20,7 @@ func wantResult(t *testing.T, ctx context.Context, target, failure, detail strin
 		t.Fatal(err)
 	}
 	if r := c.run(ctx); r.failure != failure || !strings.Contains(r.detail, detail) || len(r.detail) > hookOutput {
-		t.Errorf("%s: got %.200q, want %q with %q", target, r, failure, detail)
+		t.Errorf("%s: got %q with %.200q, want %q with %q", target, r.failure, r.detail, failure, detail)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"log/slog"
 	"net"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 // The socket takes fewer datagrams than these until they are read.
@@ -55,5 +57,35 @@ func TestCommandsDoNotGetTheSocketOfTheServiceManager(t *testing.T) {
 	c.Stdout = &said
 	if err := c.run(t.Context()); err != nil || said.String() != "none kept\n" {
 		t.Errorf("got %q, %v", said.String(), err)
+	}
+}
+
+func TestWatchdogIsFedOnlyWhileTheProtocolAnswers(t *testing.T) {
+	name := "@selkie-" + rand.Text()
+	manager, err := net.ListenPacket("unixgram", name)
+	assert.Must(t, err)
+	defer manager.Close()
+	answers := make(chan struct{})
+	defer close(answers)
+	n := &notifier{socket: name, log: slog.New(slog.DiscardHandler)}
+	go n.feedWatchdog(t.Context(), 4*time.Millisecond, func() { <-answers })
+	read := func(limit time.Duration) string {
+		b := make([]byte, 100)
+		assert.Must(t, manager.SetDeadline(time.Now().Add(limit)))
+		size, _, _ := manager.ReadFrom(b)
+		return string(b[:size])
+	}
+	for range 3 {
+		assert.Equal(t, "the notice of a stuck process", read(20*time.Millisecond), "")
+		answers <- struct{}{}
+		assert.Equal(t, "the notice", read(clitest.WaitLimit), "WATCHDOG=1")
+	}
+}
+
+func TestWatchdogOfAnotherProcessIsIgnored(t *testing.T) {
+	t.Setenv(watchdogTimeVariable, "30000000")
+	for pid, want := range map[string]time.Duration{"": 30 * time.Second, strconv.Itoa(os.Getpid()): 30 * time.Second, "0": 0} {
+		t.Setenv(watchdogProcessVariable, pid)
+		assert.Equal(t, "the time for process "+pid, watchdogTime(), want)
 	}
 }

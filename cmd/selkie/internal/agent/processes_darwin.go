@@ -12,3 +12,6 @@ func processes() (pids []int) {
 	}
 	return pids
 }
+
+// processesSince returns IDs that include those of all processes that are no older than the given one.
+func processesSince(int) []int { return processes() }

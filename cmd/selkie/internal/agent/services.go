@@ -158,6 +158,10 @@ func (s *serviceSet) report(ctx context.Context, name string, r checkResult) (ha
 		return false
 	}
 	service := s.services[name]
+	if r.isVoid {
+		s.logVoid(name, service, r)
+		return service.state.hasPassed
+	}
 	before := service.announced(name)
 	service.state.take(r.failure)
 	if r.failure != "" {
@@ -178,6 +182,13 @@ func (s *serviceSet) report(ctx context.Context, name string, r checkResult) (ha
 		s.publish()
 	}
 	return service.state.hasPassed
+}
+
+func (s *serviceSet) logVoid(name string, service *service, r checkResult) {
+	if time.Since(service.failureLogged) >= failureLogInterval {
+		service.failureLogged = time.Now()
+		s.log.Warn("a health check could not run, so the service keeps its state", "service", name, "error", r.detail)
+	}
 }
 
 // publish announces the states of the services.

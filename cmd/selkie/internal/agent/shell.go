@@ -51,7 +51,10 @@ func (c child) run(ctx context.Context) error {
 
 func (c child) start() error {
 	// A command that speaks to systemd would speak for the agent.
-	c.Env = slices.DeleteFunc(c.Environ(), func(v string) bool { return strings.HasPrefix(v, notifyVariable+"=") })
+	c.Env = slices.DeleteFunc(c.Environ(), func(v string) bool {
+		name, _, _ := strings.Cut(v, "=")
+		return name == notifyVariable || name == watchdogTimeVariable || name == watchdogProcessVariable
+	})
 	children.Lock()
 	defer children.Unlock()
 	if children.running == nil {

@@ -21,7 +21,7 @@ func (c child) kill() error {
 	killed := make(map[int]bool)
 	for range rounds {
 		before := len(killed)
-		for _, pid := range processes() {
+		for _, pid := range processesSince(c.Process.Pid) {
 			if session, err := unix.Getsid(pid); err == nil && session == c.Process.Pid && !killed[pid] {
 				killed[pid] = true
 				_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"sync"
@@ -18,6 +19,10 @@ func (g *agent) wait() error {
 	manager := &notifier{socket: os.Getenv(notifyVariable), log: g.log}
 	defer manager.flush()
 	manager.tell("READY=1")
+	running, stop := context.WithCancel(context.Background())
+	defer stop()
+	go manager.feedWatchdog(running, watchdogTime(), func() { _ = g.node.Ready() }) // any answer will do
+	go g.host.run(running)
 	input := make(chan struct{})
 	if g.set.whileInput {
 		go func() {
@@ -36,11 +41,14 @@ func (g *agent) wait() error {
 		}
 	}()
 	stopping := sync.OnceFunc(func() { manager.tell("STOPPING=1") })
-	left := g.awaitEnd(input, stopping)
+	left, moved := g.awaitEnd(input, stopping)
 	stopping()
 	signals.mustEnd()
 	var err error
-	if !left {
+	switch {
+	case moved != nil:
+		err = g.leaveForMove(moved)
+	case !left:
 		err = g.leave(context.Background(), signals.isRestart.Load())
 	}
 	if err = errors.Join(err, g.node.Close()); err != nil {
@@ -50,17 +58,20 @@ func (g *agent) wait() error {
 	return nil
 }
 
-// awaitEnd returns when it is time to leave, or the agent has left. It calls stopping if a drain comes first.
-func (g *agent) awaitEnd(input <-chan struct{}, stopping func()) (left bool) {
+// awaitEnd returns when it is time to leave, the agent has left, or it has to start again at a new address. It calls
+// stopping if a drain comes first.
+func (g *agent) awaitEnd(input <-chan struct{}, stopping func()) (left bool, moved *move) {
 	for {
 		select {
 		case <-g.left:
-			return true
+			return true, nil
+		case m := <-g.host.moved:
+			return false, &m
 		case <-input:
-			return false
+			return false, nil
 		case <-g.signals.end:
 			g.log.Info("leaving")
-			return false
+			return false, nil
 		case wait := <-g.signals.drain:
 			stopping()
 			if err := g.drainer.drainToEnd(); err != nil {
@@ -89,6 +100,18 @@ func (g *agent) leave(ctx context.Context, isRestart bool) error {
 		err = errors.Join(err, g.saveHandover())
 	}
 	return err
+}
+
+// leaveForMove prepares a restart at a new address, and returns the error with which the agent exits. The next process
+// tells the other members that this one has left, in case they cannot hear it any more.
+func (g *agent) leaveForMove(m *move) error {
+	const patience = time.Second
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	g.leases.close(patience / 2)
+	_ = g.node.Leave(ctx) // It fails if the address of the member is the one that is gone.
+	reason := fmt.Errorf("%s: the address has changed from %v to %v, so the agent exits to be started again", m.setting, m.from, m.to)
+	return errors.Join(reason, g.saveHandover())
 }
 
 // leaveCluster tells the other members that this one leaves.

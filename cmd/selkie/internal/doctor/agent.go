@@ -28,6 +28,7 @@ var advice = map[selkie.ProblemKind]Finding{
 	selkie.ProblemUnmerged: {Level: Warning},
 	selkie.ProblemKeyless:  {Level: Warning},
 	selkie.ProblemClock:    {Level: Warning},
+	selkie.ProblemLatency:  {Level: Warning},
 
 	selkie.ProblemCertificate: {Level: Warning},
 	selkie.ProblemConnections: {Level: Warning, Remedy: "stop callers that are no members; a member that talks to so many others within a minute needs the default transport, or a higher tcp.Config.MaxConns"},

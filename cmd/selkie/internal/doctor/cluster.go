@@ -8,6 +8,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/replica"
 )
@@ -16,8 +17,11 @@ import (
 
 func members(e *Evidence) (found []Finding) {
 	byState := make(map[selkie.State][]string)
+	moves := describe.Moves(e.Members)
 	for _, m := range e.Members {
-		byState[m.State] = append(byState[m.State], m.Addr().String())
+		if at := m.Addr().String(); moves[at] == "" {
+			byState[m.State] = append(byState[m.State], at)
+		}
 	}
 	add := func(level Level, what string, addrs []string, remedy string) {
 		if len(addrs) > 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/inspect"
 )
 
@@ -137,5 +138,15 @@ func TestTCPOfMembersWithoutStreamsIsNotCalledFine(t *testing.T) {
 	}
 	if tcp, big := streams(e)[0], large(e)[0]; tcp.Level != Skipped || big.Level != OK {
 		t.Errorf("tcp: %v; large packets: %v", tcp, big)
+	}
+}
+
+func TestOldAddressOfAMemberThatHasMovedIsNoFinding(t *testing.T) {
+	e := healthy(t)
+	var old selkie.Member
+	assert.Must(t, json.Unmarshal(fmt.Appendf(nil, `{"name":"m1","addr":%q,"generation":0,"state":"down"}`, at(9)), &old))
+	e.Members = append(e.Members, old)
+	for _, f := range Examine(e) {
+		assert.Equal(t, f.Text, f.Level, OK)
 	}
 }

@@ -12,12 +12,11 @@ import (
 	"time"
 
 	"github.com/miekg/dns"
+	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"golang.org/x/net/netutil"
 )
 
 const (
-	// maxConnections bounds the TCP connections. Others wait in the backlog of the system.
-	maxConnections = 256
 	// maxAnswering bounds the questions that are being answered. Others are dropped.
 	maxAnswering = 1024
 	// patience is how long a TCP client may take to ask, and to take an answer.
@@ -79,8 +78,8 @@ func Listen(at netip.AddrPort, domain string, node Node, log *slog.Logger) (*Ser
 		known.awaitCluster(starting)
 	})
 	s.udp = &dns.Server{PacketConn: packets, UDPSize: maxDatagram}
-	s.tcp = &dns.Server{
-		Listener: impatientListener{netutil.LimitListener(streams, maxConnections)}, ReadTimeout: patience,
+	s.tcp = &dns.Server{ // Connections beyond the limit wait in the backlog of the system.
+		Listener: impatientListener{netutil.LimitListener(streams, socket.MaxConnections())}, ReadTimeout: patience,
 		MaxTCPQueries: -1, // closing a connection loses the queries that the client has already sent (RFC 7766)
 	}
 	s.serve(s.udp)

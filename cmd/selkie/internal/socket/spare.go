@@ -47,6 +47,9 @@ type spareListener struct {
 
 // HoldsSpare reports whether a listener is a spare socket that no other agent has taken over.
 func HoldsSpare(l net.Listener) bool {
+	if lasting, ok := l.(*Lasting); ok {
+		l = lasting.listener()
+	}
 	spare, ok := l.(*spareListener)
 	if !ok {
 		return false

@@ -1,0 +1,83 @@
+package socket
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"net"
+	"os"
+	"sync"
+
+	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+)
+
+// A Lasting listener is a Unix socket that can be opened again after its file was deleted, as cleaners of temporary
+// directories do.
+type Lasting struct {
+	path string
+	open func(context.Context) (net.Listener, error)
+
+	mu      sync.Mutex
+	current net.Listener
+	isOver  bool // it was closed, or another agent has taken the path over
+}
+
+// ListenLasting calls open for a listener at the endpoint, now and whenever [Lasting.Renew] needs one.
+func (e Endpoint) ListenLasting(ctx context.Context, open func(context.Context) (net.Listener, error)) (net.Listener, error) {
+	first, err := open(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return &Lasting{path: e.Addr, open: open, current: first}, nil
+}
+
+// Renew opens the socket again if its file is gone, and reports whether it has.
+func (l *Lasting) Renew(ctx context.Context) (isRenewed bool, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, err = os.Lstat(l.path)
+	if spare, isSpare := l.current.(*spareListener); err == nil && isSpare && !safefile.Exists(spare.marker) {
+		l.isOver = true
+	}
+	if l.isOver || !errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	next, err := l.open(ctx)
+	if err != nil {
+		return false, err
+	}
+	old := l.current
+	l.current = next
+	if unix, ok := old.(*net.UnixListener); ok {
+		unix.SetUnlinkOnClose(false) // the path is that of the next one
+	}
+	return true, old.Close()
+}
+
+func (l *Lasting) listener() net.Listener {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.current
+}
+
+// Accept implements [net.Listener].
+func (l *Lasting) Accept() (net.Conn, error) {
+	for {
+		used := l.listener()
+		conn, err := used.Accept()
+		if err == nil || used == l.listener() {
+			return conn, err
+		}
+	}
+}
+
+// Addr implements [net.Listener].
+func (l *Lasting) Addr() net.Addr { return l.listener().Addr() }
+
+// Close implements [net.Listener].
+func (l *Lasting) Close() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.isOver = true
+	return l.current.Close()
+}
