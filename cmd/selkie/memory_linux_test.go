@@ -165,9 +165,8 @@ func (r *memoryRig) driveToTheLimits(round int) {
 	assert.Must(r.b, r.driver.Sync(r.b.Context()))
 }
 
-// report records the agent's live heap, and the peak of its resident memory.
-func (r *memoryRig) report(when string) {
-	time.Sleep(10 * time.Second) // until the core has freed the memory of its last burst
+// liveHeap returns the bytes of the agent's heap after a collection.
+func (r *memoryRig) liveHeap() float64 {
 	body, err := r.socket.Open(r.b.Context(), "GET", "/debug/pprof/heap?gc=1&debug=1", nil)
 	assert.Must(r.b, err)
 	defer body.Close()
@@ -175,6 +174,16 @@ func (r *memoryRig) report(when string) {
 	assert.Must(r.b, err)
 	heap, err := strconv.ParseFloat(part(r.b, string(profile), `^# HeapAlloc = (\d+)`), 64)
 	assert.Must(r.b, err)
+	return heap
+}
+
+// report records the agent's live heap, and the peak of its resident memory. The heap is the least of some readings,
+// because the agent may just be saving its history.
+func (r *memoryRig) report(when string) {
+	heap := r.liveHeap()
+	for range 20 {
+		heap = min(heap, r.liveHeap())
+	}
 	peak, err := strconv.ParseFloat(part(r.b, clitest.MustRead(r.b, fmt.Sprintf("/proc/%d/status", r.agent.Cmd.Process.Pid)), `^VmHWM:\s+(\d+)`), 64)
 	assert.Must(r.b, err)
 	r.b.ReportMetric(heap/(1<<20), "MiB-heap-"+when)

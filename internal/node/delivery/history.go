@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"container/list"
+	"maps"
 	"context"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,8 @@ type history struct {
 	downloads   atomic.Int32 // how many downloads of answers are running
 	// settled notifies when an answer is no longer owed or wanted, and when a download ends.
 	settled loop.Notifier
+	// deleted counts the deletions from past since it was made.
+	deleted int
 }
 
 // A messageNumber identifies a message, to recognise its repetitions.
@@ -95,6 +98,19 @@ func (h *history) add(id messageNumber, result outcome, answer []byte) {
 	p.answer = answer
 	h.set(p, result)
 	h.trim()
+}
+
+// forget removes a message from the map. A Go map whose keys keep changing grows although their number does not, so it
+// is made anew now and then.
+func (h *history) forget(id messageNumber) {
+	delete(h.past, id)
+	h.deleted++
+	if h.deleted < 4*maxPast {
+		return
+	}
+	fresh := make(map[messageNumber]*pastMessage, len(h.past))
+	maps.Copy(fresh, h.past)
+	h.past, h.deleted = fresh, 0
 }
 
 // release lets an answer be dropped for room.
@@ -217,7 +233,7 @@ func (h *history) drop(all *list.List) {
 		h.set(p, outcomeForgotten)
 	default:
 		all.Remove(p.place)
-		delete(h.past, p.messageNumber)
+		h.forget(p.messageNumber)
 		h.forgotten = max(h.forgotten, p.heard)
 	}
 }
