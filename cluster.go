@@ -40,6 +40,8 @@ func (n *Node) SetSeeds(seeds []string, sources ...SeedSource) error {
 // Once ready, the node stays so until it leaves, has a [ProblemIsolated] or [ProblemUnreachable], has a
 // certificate that it would refuse itself, or shares the port of a server that does not serve. A node that was
 // alone and calls [Node.Join] is not ready from the seed's answer until it has the members and the maps.
+// After a suspension of more than a minute, a node is not ready until it has asked the cluster which of its members
+// still exist, or for five seconds if nobody answers.
 func (n *Node) Ready() error { return n.loop.DoErr(n.readiness.Err) }
 
 // WaitReady waits until [Node.Ready] returns nil, and returns at once if it does so already, even if the

@@ -190,7 +190,7 @@ func (r *memoryRig) report(when string) {
 	r.b.ReportMetric(peak/(1<<10), "MiB-peak-"+when)
 }
 
-// BenchmarkAgentMemory drives an agent to the limits of its logs, histories and caches, and then ten times as far.
+// BenchmarkAgentMemory drives an agent to the limits of its logs, histories and caches, in eleven rounds.
 func BenchmarkAgentMemory(b *testing.B) {
 	for b.Loop() {
 		r := newMemoryRig(b)

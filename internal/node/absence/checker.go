@@ -19,9 +19,9 @@ type Checker struct {
 	core              loop.Core
 	period, roundTrip time.Duration
 
-	// wallAhead is how far the wall clock has moved beyond the node's clock since the start, as of the latest turn.
-	wallAhead time.Duration
-	wallStart time.Time
+	// woke and wokeByWall are when the loop last woke, by the node's clock and by the wall clock.
+	woke       swim.Instant
+	wokeByWall time.Time
 	// deafUntil is the time until which packets are dropped, because they have waited since before a suspension.
 	deafUntil swim.Instant
 	// listSince is when the node last lacked the member list, and companySince when it last lacked that or any member.
@@ -57,7 +57,7 @@ func NewChecker(cfg Config) *Checker {
 	protocol := cfg.Loop.Core().Config()
 	return &Checker{
 		cfg: cfg, loop: cfg.Loop, core: cfg.Loop.Core(), period: protocol.Period, roundTrip: protocol.RoundTrip,
-		wallStart: cfg.Now().Round(0), strangers: make(map[swim.ID]*stranger),
+		woke: cfg.Loop.Clock(), wokeByWall: cfg.Now().Round(0), strangers: make(map[swim.ID]*stranger),
 	}
 }
 
@@ -83,21 +83,24 @@ const (
 // Restored begins an inquiry about the members of a saved state (rule A1).
 func (c *Checker) Restored() { c.begin() }
 
-// Wake is called whenever the loop wakes, before it does anything else, with the time at which it was due. It notices a
-// suspension by either clock, because the monotonic one stands still while a machine sleeps (rule A1).
-func (c *Checker) Wake(due swim.Instant) {
-	now := c.loop.Clock()
-	wallAhead := c.cfg.Now().Round(0).Sub(c.wallStart) - now.Sub(loop.ClockStart)
-	missed := max(now.Sub(due), wallAhead-c.wallAhead)
-	c.wallAhead = wallAhead
+// Wake is called whenever the loop wakes, which it does at least once in a period, before it does anything else. It
+// notices a suspension by either clock, because the monotonic one stands still while a machine sleeps (rule A1).
+func (c *Checker) Wake() {
+	now, wall := c.loop.Clock(), c.cfg.Now().Round(0)
+	paused := now.Sub(c.woke)
+	missed := max(paused, wall.Sub(c.wokeByWall))
+	c.woke, c.wokeByWall = now, wall
 	if !c.cfg.HasList() {
 		c.listSince, c.companySince = now, now
 	} else if c.core.NumActive() == 0 {
 		c.companySince = now
 	}
-	if missed > suspensionPeriods*max(c.period, time.Second) && c.core.NumActive() > 0 {
-		c.loop.Log().Info("checking the members, because this process was suspended or the clock was stepped", "by", missed.Round(time.Second))
+	limit := suspensionPeriods * max(c.period, time.Second)
+	if paused > limit {
 		c.deafUntil = now.Add(c.roundTrip / 2)
+	}
+	if missed > limit {
+		c.loop.Log().Info("checking the members, because this process was suspended or the clock was stepped", "by", missed.Round(time.Second))
 		c.begin()
 	}
 }

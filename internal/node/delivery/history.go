@@ -2,8 +2,8 @@ package delivery
 
 import (
 	"container/list"
-	"maps"
 	"context"
+	"maps"
 	"sync/atomic"
 	"time"
 
