@@ -30,6 +30,8 @@ type publisher struct {
 	arrivals  arrivals
 	forgotten map[swim.Addr]ID // by [Node.Forget]
 	compared  swim.Instant     // when the view was last compared with the core
+	// isRestoring says that the members come from a saved state, so the log must not claim that they are up.
+	isRestoring bool
 }
 
 func newPublisher(l *loop.Loop, m *members, s *metadata.Store, probes func(ID, uint64) liveness.FailedProbe) *publisher {
@@ -94,8 +96,10 @@ func (p *publisher) publish() bool {
 // finish logs the events of a draft, and makes it the current view.
 func (p *publisher) finish(d *draft, before *view, events []Event, now time.Time) {
 	log, after, logged := p.loop.Log(), d.done(), len(events)
-	for i := range events {
-		logEvent(log, events[i])
+	for _, e := range events {
+		if !p.isRestoring {
+			logEvent(log, e)
+		}
 	}
 	// Only watchers and the debug log need the remaining events.
 	if log.Enabled(context.Background(), slog.LevelDebug) || !p.members.publishIfUnwatched(after) {
@@ -353,6 +357,9 @@ func (p *publisher) forget(id ID) error {
 
 // unlist removes members that are down or have left from the view, although the core still has their records.
 func (p *publisher) unlist(ids []ID) {
+	if len(ids) == 0 {
+		return
+	}
 	before := p.members.view()
 	d := before.edit()
 	for _, id := range ids {

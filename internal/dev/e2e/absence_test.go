@@ -218,6 +218,24 @@ func TestMemberThatDiedDuringAnAbsenceIsReportedDownAndNotServed(t *testing.T) {
 	})
 }
 
+func TestMemberThatReturnsBeforeItsNetworkDropsTheDeadOnceItIsBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWeekend(t, 2, func(c *selkie.Config) { c.Protocol.ForgetAfter = 0 })
+		assert.Must(t, w.away.Close())
+		for _, n := range w.ghosts {
+			assert.Must(t, n.Close())
+			time.Sleep(10 * time.Second)
+		}
+		nodetest.Cut(w.network, simnet.UDP|simnet.TCP, nodetest.Around(parttest.Addr(0)))
+		w.boot()
+		time.Sleep(4 * time.Minute)
+		nodetest.WantStates(t, w.away, selkie.Alive, 1)
+		w.network.Change(func(c *simnet.Conditions) { c.Cut = nil })
+		nodetest.Settle(t, []*selkie.Node{w.away}, func(n *selkie.Node) bool { return nodetest.Count(n, selkie.Alive) == 3 })
+		w.wantAgreement(3 * time.Second)
+	})
+}
+
 // A seed that restarts without its data founds a cluster that knows nobody, but that does not make the old one dead.
 func TestDismissedMembersAreFoundAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"crypto/tls"
 	"net/netip"
 	"strings"
@@ -147,6 +148,34 @@ func TestProblemOfTheClockNamesTheMember(t *testing.T) {
 		want := `the member "hasty" at ` + parttest.Addr(1) + " is 50 hours ahead"
 		if text := nodetest.ProblemOf(right, selkie.ProblemClock); !strings.Contains(text, want) {
 			t.Errorf("the problem is %q, want %q", text, want)
+		}
+	})
+}
+
+func TestClusterThatIsRenumberedAsAWholeMeetsAtItsNewSeeds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size, offset = 3, 10
+		network := nodetest.NewSimulatedLAN()
+		var seed atomic.Int64
+		source := selkie.SeedSource{Name: "file", Find: func(context.Context) ([]string, error) {
+			return []string{parttest.Addr(int(seed.Load())), parttest.Addr(int(seed.Load()) + 1), parttest.Addr(int(seed.Load()) + 2)}, nil
+		}}
+		var machines []*nodetest.Machine
+		var nodes []*selkie.Node
+		for i := range size {
+			machines = append(machines, nodetest.NewMachine(network, hostAt(i)))
+			cfg := selkie.Config{Transport: machines[i].ListenOnAll(), Advertise: nodetest.AnySubnet, Sources: []selkie.SeedSource{source}}
+			nodes = append(nodes, startOnMachine(t, machines[i], cfg))
+		}
+		seed.Store(offset)
+		for i, m := range machines {
+			m.MoveTo(hostAt(offset + i))
+		}
+		time.Sleep(10 * time.Second)
+		for _, n := range nodes {
+			for i := range size {
+				nodetest.WantState(t, n, parttest.Addr(offset+i), selkie.Alive)
+			}
 		}
 	})
 }

@@ -56,8 +56,8 @@ type question struct {
 	ids      []swim.ID
 }
 
-func (q question) append(b []byte) []byte {
-	b = binary.BigEndian.AppendUint64(append(b, forFates), uint64(q.returned.Milliseconds()))
+func (q question) encode() []byte {
+	b := binary.BigEndian.AppendUint64([]byte{forFates}, uint64(q.returned.Milliseconds()))
 	for _, id := range q.ids {
 		b = link.AppendID(b, id)
 	}
@@ -206,7 +206,7 @@ func (c *Checker) ask(ctx context.Context, witness swim.ID, members []swim.Membe
 		for _, m := range some {
 			q.ids = append(q.ids, m.ID)
 		}
-		answer, err := c.cfg.Call(ctx, witness, q.append(nil), 2*len(some))
+		answer, err := c.cfg.Call(ctx, witness, q.encode(), 2*len(some))
 		if err != nil {
 			return nil, err
 		}
@@ -233,6 +233,7 @@ func (c *Checker) askOlder(ctx context.Context, witness swim.ID, called time.Tim
 // apply takes the reports of a witness, and returns the members that it does not know.
 func (c *Checker) apply(members []swim.Member[swim.ID], reports []report) (unknown []swim.ID) {
 	var records []swim.Update[swim.ID]
+	var misjudged []swim.ID
 	for i, m := range members {
 		m.Metadata = max(m.Metadata, reports[i].metadata)
 		switch reports[i].fate {
@@ -243,13 +244,17 @@ func (c *Checker) apply(members []swim.Member[swim.ID], reports []report) (unkno
 			m.State = swim.Left
 			records = append(records, swim.Update[swim.ID]{Member: m})
 		case fateDown:
-			c.core.Dismiss(m.ID, false, c.loop.Outbox())
+			wasDoubted := c.core.Dismiss(m.ID, false, c.loop.Outbox())
+			if wasDoubted && !m.Active() { // We list it with a verdict of our own, as if it had fallen silent with the others.
+				misjudged = append(misjudged, m.ID)
+			}
 		case fateUnknown:
 			unknown = append(unknown, m.ID)
 		default: // The witness cannot tell.
 		}
 	}
 	c.loop.LogDropped(c.core.Apply(slices.Values(records), false, c.loop.Outbox()))
+	c.cfg.Unlist(misjudged)
 	return unknown
 }
 
@@ -262,7 +267,5 @@ func (c *Checker) dismissUnknown(unknown []swim.ID) {
 			dismissed = append(dismissed, id)
 		}
 	}
-	if len(dismissed) > 0 {
-		c.cfg.Unlist(dismissed)
-	}
+	c.cfg.Unlist(dismissed)
 }

@@ -11,13 +11,13 @@ import (
 )
 
 func FuzzQuestion(f *testing.F) {
-	f.Add(question{time.Second, []swim.ID{parttest.Ann, parttest.Ben}}.append(nil))
+	f.Add(question{time.Second, []swim.ID{parttest.Ann, parttest.Ben}}.encode())
 	f.Fuzz(func(t *testing.T, call []byte) {
 		q, err := readQuestion(call)
 		if err != nil {
 			return
 		}
-		again, err := readQuestion(q.append(nil))
+		again, err := readQuestion(q.encode())
 		assert.Must(t, err)
 		assert.Equal(t, "the question", again, q)
 	})
@@ -42,7 +42,7 @@ func FuzzAnswer(f *testing.F) {
 
 func TestQuestionNamesALimitedNumberOfMembers(t *testing.T) {
 	for count, want := range map[int]error{maxAsked: nil, maxAsked + 1: errMalformed} {
-		_, err := readQuestion(question{ids: slices.Repeat([]swim.ID{parttest.Ann}, count)}.append(nil))
+		_, err := readQuestion(question{ids: slices.Repeat([]swim.ID{parttest.Ann}, count)}.encode())
 		assert.Equal(t, "the error", err, want)
 	}
 }

@@ -28,6 +28,8 @@ type FollowConfig struct {
 	// Current returns the advertised address. Any goroutine calls it.
 	Current  func() netip.AddrPort
 	Problems *problem.List
+	// Moved is called on the loop after the node has taken another address.
+	Moved func()
 }
 
 // A follower watches the addresses of a node, on a goroutine of its own.
@@ -102,6 +104,7 @@ func (f *follower) check(mustLookUp bool) string {
 		f.self.CheckName(f.Machine, f.name, f.Bound)
 		if after := f.Current(); after != before {
 			f.watched.advertised, isLost = f.ifLocal(after.Addr()), false
+			f.self.loop.DoIfOpen(f.Moved)
 		}
 	}
 	if !isLost {
@@ -132,6 +135,10 @@ func (p *Self) CheckName(m localaddr.Machine, name string, bound netip.AddrPort)
 			if id, _ := At(at, 0); id.Addr() == self.ID.Addr() {
 				return // still one of them
 			}
+		}
+		isOtherFamily := found[0].Addr().Is4() != self.ID.Addr().AddrPort().Addr().Is4()
+		if isOtherFamily && m.Has(found[0].Addr()) {
+			return // Our interface has lost its address of the family that the cluster uses.
 		}
 		if err := p.renew(found[0]); err != nil {
 			p.loop.Log().Warn("our own name has another address, and we cannot change to it", "error", err)

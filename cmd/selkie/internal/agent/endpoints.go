@@ -93,7 +93,7 @@ func (e adminEndpoints) renew(ctx context.Context, log *slog.Logger) {
 	if isRenewed {
 		log.Warn("the admin socket was deleted, and has been made again", "admin", e.socket.String())
 	} else if err != nil {
-		log.Debug("the admin socket was deleted, and cannot be made again", "admin", e.socket.String(), "error", err)
+		log.Warn("the admin socket was deleted, and cannot be made again: restart the agent", "admin", e.socket.String(), "error", err)
 	}
 }
 

@@ -67,7 +67,7 @@ func (w *hostWatcher) findMove(ctx context.Context) (m move, isDue bool) {
 	if !hasLostBind && !hasLostDNS {
 		return m, false
 	}
-	bind, isFound := w.resolve(ctx, s.bind)
+	bind, isFound := w.resolve(ctx, s.bind, p.bind.Addr())
 	if !isFound {
 		return m, false
 	}
@@ -79,7 +79,7 @@ func (w *hostWatcher) findMove(ctx context.Context) (m move, isDue bool) {
 		}
 	}
 	if p.dns.IsValid() {
-		dns, isFound := w.resolve(ctx, s.dns.addr)
+		dns, isFound := w.resolve(ctx, s.dns.addr, p.dns.Addr())
 		if !isFound {
 			return m, false
 		}
@@ -90,10 +90,11 @@ func (w *hostWatcher) findMove(ctx context.Context) (m move, isDue bool) {
 	return m, m.to != m.from
 }
 
-// resolve returns the address that a setting stands for now, if the machine has it.
-func (w *hostWatcher) resolve(ctx context.Context, setting string) (at netip.AddrPort, isFound bool) {
+// resolve returns the address that a setting stands for now, if the machine has it. It must be of the family of the
+// former one, because an interface keeps its IPv6 address while it waits for DHCP.
+func (w *hostWatcher) resolve(ctx context.Context, setting string, former netip.Addr) (at netip.AddrPort, isFound bool) {
 	at, err := w.machine.Bind(ctx, setting)
-	return at, err == nil && w.machine.Has(at.Addr())
+	return at, err == nil && at.Addr().Is4() == former.Is4() && w.machine.Has(at.Addr())
 }
 
 func (w *hostWatcher) noteFiles(areExhausted bool) {

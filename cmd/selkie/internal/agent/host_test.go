@@ -37,6 +37,7 @@ func TestAgentStartsAgainOnlyForExactlyOneNewAddress(t *testing.T) {
 		{bind: "0.0.0.0", advertise: "eth0", dns: "eth0:53", addrs: "10.0.0.8", want: "10.0.0.8"},
 		{bind: "0.0.0.0", advertise: "eth0", addrs: "10.0.0.8"}, // the node follows
 		{bind: "10.0.0.0/24", addrs: ""},
+		{bind: "eth0", addrs: "fd00::7"},
 		{bind: "10.0.0.0/24", addrs: "10.0.0.7 10.0.0.8"},
 		{bind: "10.0.0.0/24", addrs: "10.0.0.8 10.0.0.9"},
 		{bind: "10.0.0.0/24", addrs: "10.0.1.8"},

@@ -17,9 +17,10 @@ type Lasting struct {
 	path string
 	open func(context.Context) (net.Listener, error)
 
-	mu      sync.Mutex
-	current net.Listener
-	isOver  bool // it was closed, or another agent has taken the path over
+	mu        sync.Mutex
+	current   net.Listener
+	isOver    bool // it was closed, or another agent has taken the path over
+	hasFailed bool // the latest attempt to open it again has failed
 }
 
 // ListenLasting calls open for a listener at the endpoint, now and whenever [Lasting.Renew] needs one.
@@ -31,7 +32,8 @@ func (e Endpoint) ListenLasting(ctx context.Context, open func(context.Context) 
 	return &Lasting{path: e.Addr, open: open, current: first}, nil
 }
 
-// Renew opens the socket again if its file is gone, and reports whether it has.
+// Renew opens the socket again if its file is gone, and reports whether it has. Of several failures in a row, it
+// returns only the first.
 func (l *Lasting) Renew(ctx context.Context) (isRenewed bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -43,7 +45,12 @@ func (l *Lasting) Renew(ctx context.Context) (isRenewed bool, err error) {
 		return false, nil
 	}
 	next, err := l.open(ctx)
-	if err != nil {
+	hadFailed := l.hasFailed
+	l.hasFailed = err != nil
+	switch {
+	case err != nil && hadFailed:
+		return false, nil
+	case err != nil:
 		return false, err
 	}
 	old := l.current
