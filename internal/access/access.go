@@ -7,6 +7,7 @@ package access
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -148,12 +149,19 @@ func WithUnlisted(members []Member, skip func(inspect.Absent) bool) []Member {
 		addrs[m.Addr] = true
 		running[m.Name] = running[m.Name] || m.Unknown != Down && m.Unknown != Left
 	}
+	// A member that has moved lists its own old address without a name, which the others know.
+	hasMoved := make(map[netip.AddrPort]bool)
+	for _, m := range members {
+		for _, a := range m.Absent[:min(len(m.Absent), inspect.MaxAbsent)] {
+			hasMoved[a.Addr] = hasMoved[a.Addr] || a.Name != "" && running[a.Name]
+		}
+	}
 	all := slices.Clone(members)
 	for i, m := range members {
 		all[i].Absent = nil
 		for _, a := range m.Absent[:min(len(m.Absent), inspect.MaxAbsent)] {
-			hasMoved := a.Name != "" && running[a.Name]
-			if addr := a.Addr.String(); !addrs[addr] && !hasMoved && !skip(a) {
+			isRunning := running[a.Name] && a.Name != "" || a.Name == "" && hasMoved[a.Addr]
+			if addr := a.Addr.String(); !addrs[addr] && !isRunning && !skip(a) {
 				addrs[addr] = true
 				all = append(all, Member{Name: cmp.Or(a.Name, addr), Addr: addr, Unknown: Unlisted})
 			}

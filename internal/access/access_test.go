@@ -106,7 +106,7 @@ func TestEachDifferenceNamesItsMembers(t *testing.T) {
 				return inspect.Absent{Name: name, Addr: netip.MustParseAddrPort(addr)}
 			}
 			e.Members[1].Absent = []inspect.Absent{absent("m9", "10.0.0.9:1"), absent("m2", "10.0.0.8:1"), absent("forgotten", "10.0.0.7:1")}
-			e.Members[2].Absent = []inspect.Absent{absent("m9", "10.0.0.9:1"), absent("", "10.0.0.1:1")}
+			e.Members[2].Absent = []inspect.Absent{absent("m9", "10.0.0.9:1"), absent("", "10.0.0.1:1"), absent("", "10.0.0.8:1")}
 			e.Members = WithUnlisted(e.Members, func(a inspect.Absent) bool { return a.Name == "forgotten" })
 		})},
 
