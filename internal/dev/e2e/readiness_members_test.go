@@ -30,6 +30,9 @@ func TestReadyNodeKnowsTheOwners(t *testing.T) {
 			}
 			nodetest.OnSimulatedLAN(t, c.members, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 				set(t, nodes[0].Map("m"), "k", "v")
+				// The members have joined at once, so the seed's link may have to carry the tags of every pair.
+				pairs := c.members * (c.members - 1) / 2
+				time.Sleep(time.Duration(pairs*c.padding/c.rate) * time.Second)
 				nodetest.Settle(t, nodes, func(n *selkie.Node) bool { return numNamed(n) == c.members })
 				n := nodetest.Start(t, network, parttest.Addr(c.members), nodetest.Seeds(parttest.Addr(0)))
 				nodetest.WantInformed(t, n, nodes)
