@@ -37,10 +37,11 @@ func TestServiceOfTheUnitIsRestartedAtItsNewAddress(t *testing.T) {
 	moves.start()
 	wantOneCluster(t, all)
 	eventually(t, func() error {
-		if said := stays.run("selkie", "services", "web"); !strings.Contains(said, "10.0.0.77:8080") {
+		said, err := stays.try("selkie", "services", "web")
+		if err == nil && !strings.Contains(said, "10.0.0.77:8080") {
 			return fmt.Errorf("the endpoints are:\n%s", said)
 		}
-		return nil
+		return err
 	})
 }
 
