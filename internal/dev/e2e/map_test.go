@@ -105,6 +105,7 @@ func TestWatchHasEveryEntryAndThenEveryChange(t *testing.T) {
 		m := nodes[0].Map("m")
 		set(t, m, "a", "1")
 		set(t, m, "b", "1")
+		time.Sleep(time.Second) // Otherwise the writes may count as changes, which have no order among keys.
 		seen := make(chan string, 100)
 		ctx, end := context.WithCancel(t.Context())
 		go func() {
