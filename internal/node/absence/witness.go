@@ -232,7 +232,7 @@ func (c *Checker) askOlder(ctx context.Context, witness swim.ID, called time.Tim
 
 // apply takes the reports of a witness, and returns the members that it does not know.
 func (c *Checker) apply(members []swim.Member[swim.ID], reports []report) (unknown []swim.ID) {
-	var records []swim.Update[swim.ID]
+	var records, departures []swim.Update[swim.ID]
 	var misjudged []swim.ID
 	for i, m := range members {
 		m.Metadata = max(m.Metadata, reports[i].metadata)
@@ -242,7 +242,7 @@ func (c *Checker) apply(members []swim.Member[swim.ID], reports []report) (unkno
 			records = append(records, swim.Update[swim.ID]{Member: m})
 		case fateLeft:
 			m.State = swim.Left
-			records = append(records, swim.Update[swim.ID]{Member: m})
+			departures = append(departures, swim.Update[swim.ID]{Member: m})
 		case fateDown:
 			wasDoubted := c.core.Dismiss(m.ID, false, c.loop.Outbox())
 			if wasDoubted && !m.Active() { // We list it with a verdict of our own, as if it had fallen silent with the others.
@@ -254,6 +254,8 @@ func (c *Checker) apply(members []swim.Member[swim.ID], reports []report) (unkno
 		}
 	}
 	c.loop.LogDropped(c.core.Apply(slices.Values(records), false, c.loop.Outbox()))
+	// Others may have missed these departures too. Nobody corrects them, because they do not speak of doubted members.
+	c.loop.LogDropped(c.core.Apply(slices.Values(departures), true, c.loop.Outbox()))
 	c.cfg.Unlist(misjudged)
 	return unknown
 }
