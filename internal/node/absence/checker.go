@@ -175,12 +175,14 @@ func (c *Checker) inquire(ctx context.Context, q *inquiry, deaf time.Duration) {
 	if c.loop.Wire().Foreign() {
 		return // Its members cannot be asked, so only probes find the dead.
 	}
-	for pause := c.roundTrip; ; pause = min(2*pause, suspensionPeriods*c.period) {
+	for pause := c.roundTrip; ; pause = min(2*pause, c.period) {
+		// A list usually confirms all members. But while a whole cluster starts, none may be complete for a long time.
+		c.awaitFor(ctx, c.period, func() bool { return hasWitness() && !c.core.Reading() })
 		var witnesses []swim.ID
 		var hadList bool
 		err := c.loop.Await(ctx, func() bool {
 			witnesses, hadList = slices.Clone(q.witnesses), c.cfg.HasList()
-			return hasWitness() && !c.core.Reading()
+			return hasWitness()
 		})
 		if err != nil || c.askAll(ctx, q, witnesses, called) {
 			return

@@ -105,7 +105,9 @@ func (c *Checker) Answer(call []byte) (answer []byte, err error) {
 		return nil, err
 	}
 	err = c.loop.DoErr(func() error {
-		if !c.cfg.HasList() {
+		// Without the list, we can only vouch for departures.
+		hasList := c.cfg.HasList()
+		if !hasList && !slices.ContainsFunc(q.ids, func(id swim.ID) bool { return c.reportOn(id, false).fate == fateLeft }) {
 			return errNoList
 		}
 		doubted := make(map[swim.Addr]bool)
@@ -115,7 +117,7 @@ func (c *Checker) Answer(call []byte) (answer []byte, err error) {
 		isLate := c.loop.Clock().Sub(c.listSince) < q.returned
 		for _, id := range q.ids {
 			r := c.reportOn(id, doubted[id.Addr()])
-			if r.fate == fateUnknown && isLate {
+			if r.fate == fateUnknown && isLate || r.fate != fateLeft && !hasList {
 				r.fate = fateDoubted
 			}
 			answer = r.append(answer)
@@ -178,13 +180,15 @@ func (c *Checker) askAll(ctx context.Context, q *inquiry, witnesses []swim.ID, c
 	if !isAnswered {
 		return false
 	}
-	_ = c.loop.Await(ctx, func() bool { return !c.core.Reading() }) // The next step notices the end of the context.
+	if len(unknown) > 0 {
+		_ = c.loop.Await(ctx, func() bool { return !c.core.Reading() }) // The next step notices the end of the context.
+	}
 	c.loop.DoIfOpen(func() {
 		if ctx.Err() != nil {
 			return
 		}
 		c.dismissUnknown(unknown)
-		q.isPending = false
+		q.isPending = q.isPending && !c.cfg.HasList()
 		isOver = !slices.ContainsFunc(slices.Collect(c.core.Doubted()), swim.Member[swim.ID].Active)
 	})
 	return isOver
