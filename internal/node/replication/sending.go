@@ -114,7 +114,9 @@ func (o *outbox[T]) batchFor(c *cursor) batch[T] {
 	defer o.mu.Unlock()
 	after := max(c.taken, o.dropped)
 	size := min(max(min(bytesInRound/(1+len(o.cursors)), o.cluster.Window()), minBatch), replica.BatchSize)
-	if (o.pioneer == nil || o.pioneer.taken < o.safe) && c.taken >= o.safe && c.taken < o.last() && !c.isSilent() {
+	// A pioneer that is merely overtaken keeps its priority. Otherwise two members would take turns, and starve the others.
+	isVacant := o.pioneer == nil || o.pioneer.sending.goal <= o.safe
+	if isVacant && c.taken >= o.safe && c.taken < o.last() && !c.isSilent() {
 		o.pioneer = c
 	}
 	return batch[T]{o.items[after-o.dropped:], after, after - c.taken, o.droppedAt, size, o.pioneer == c, false}
