@@ -46,9 +46,6 @@ func source(t *testing.T, v *Version) []*packages.Package {
 		}
 	}
 	all = append(all, loadPackages(t, v, dir, "GOWORK=auto", patterns...)...)
-	if packages.PrintErrors(all) > 0 {
-		t.Fatalf("cannot load the packages of %s", v.Name)
-	}
 	loaded[v] = slices.DeleteFunc(all, func(p *packages.Package) bool {
 		return strings.HasPrefix(p.PkgPath, module+"/examples/")
 	})
@@ -56,9 +53,16 @@ func source(t *testing.T, v *Version) []*packages.Package {
 }
 
 func loadPackages(t *testing.T, v *Version, dir, workspace string, patterns ...string) []*packages.Package {
-	config := packages.Config{Mode: packages.LoadSyntax, Dir: dir, Env: append(environment(), workspace), BuildFlags: v.buildFlags()}
+	config := packages.Config{
+		Mode: packages.LoadAllSyntax, Dir: dir, Env: append(environment(), workspace), BuildFlags: v.buildFlags(), ParseFile: ParserFor(dir),
+	}
 	all, err := packages.Load(&config, patterns...)
 	assert.Must(t, err)
+	for _, p := range all {
+		if len(p.Errors) > 0 {
+			t.Fatalf("cannot load the package %s of %s: %v", p.PkgPath, v.Name, p.Errors)
+		}
+	}
 	return all
 }
 

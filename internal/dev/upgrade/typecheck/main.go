@@ -7,15 +7,13 @@ package main
 import (
 	"errors"
 	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"log"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"golang.org/x/tools/go/packages"
+
+	"github.com/selkie-go/selkie/internal/dev/upgrade"
 )
 
 func main() {
@@ -35,16 +33,10 @@ func check(platform string, patterns []string) error {
 	}
 	system, architecture, _ := strings.Cut(platform, "/")
 	loaded, err := packages.Load(&packages.Config{
-		Mode:  packages.NeedName | packages.NeedImports | packages.NeedDeps | packages.NeedTypes | packages.NeedTypesSizes | packages.NeedSyntax,
-		Env:   append(os.Environ(), "GOOS="+system, "GOARCH="+architecture, "CGO_ENABLED=0"),
-		Tests: true,
-		ParseFile: func(files *token.FileSet, name string, source []byte) (*ast.File, error) {
-			file, err := parser.ParseFile(files, name, source, parser.SkipObjectResolution)
-			if err == nil && !strings.HasPrefix(name, root+string(filepath.Separator)) {
-				dropBodies(file)
-			}
-			return file, err
-		},
+		Mode:      packages.NeedName | packages.NeedImports | packages.NeedDeps | packages.NeedTypes | packages.NeedTypesSizes | packages.NeedSyntax,
+		Env:       append(os.Environ(), "GOOS="+system, "GOARCH="+architecture, "CGO_ENABLED=0"),
+		Tests:     true,
+		ParseFile: upgrade.ParserFor(root),
 	}, patterns...)
 	if err != nil {
 		return err
@@ -61,13 +53,4 @@ func check(platform string, patterns []string) error {
 		}
 	}
 	return errors.Join(found...)
-}
-
-// dropBodies saves the time for checking a dependency's functions. The errors that this causes there are not reported.
-func dropBodies(file *ast.File) {
-	for _, declaration := range file.Decls {
-		if function, ok := declaration.(*ast.FuncDecl); ok {
-			function.Body = nil
-		}
-	}
 }
