@@ -34,7 +34,7 @@ race: ## Look for data races only
 fuzz: ## Fuzz every target for ten minutes, or FUZZTIME
 	.ci/fuzz $(or $(FUZZTIME),10m)
 
-sim: ## Simulate what must pass before a change is taken: long tests, seeds, planted bugs, 32 bits, experiments
+sim: ## Run all simulations: long tests, seeds, planted bugs, 32 bits, experiments
 	.ci/sim all
 
 mutants: ## Change the code in thousands of small ways, and print which changes no test notices; takes hours
