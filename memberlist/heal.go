@@ -178,9 +178,11 @@ func (b *bridge) remembers(m mlwire.Member) bool {
 
 func (m *Memberlist) rejoin(to target) { m.repairs.try(func() { m.heal(to.Address, true) }) }
 
+// repair reads the list of a member that has answered, unless its refutation arrives by itself. The core gives its
+// verdict a quarter of a round trip after the last notice, so the wait leaves half of that time for the push/pull.
 func (m *Memberlist) repair(to target) {
 	m.repairs.try(func() {
-		m.pause(m.config.ProbeTimeout / 4)
+		m.pause(m.config.protocol().RoundTrip / 8)
 		state := swim.Alive
 		m.step(func() { _, state = m.bridge.find(to.Name) })
 		if state == swim.Suspect || state == swim.Down {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/mlwire"
+	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/stream"
 )
 
@@ -202,4 +203,35 @@ func TestRefusalOnAnOpenStreamKillsNobody(t *testing.T) {
 			t.Error(all[0].leaves.Load(), "deaths")
 		}
 	})
+}
+
+// An original refutes a suspicion only once. If that was lost, its answer to the last notice has no refutation,
+// and only its list can save it. The verdict follows that notice by a quarter of a round trip.
+func TestLostRefutationIsFetchedBeforeTheVerdict(t *testing.T) {
+	for name, option := range map[string]func(*machine){"LAN": func(*machine) {}, "TCP": overTCP} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(t *testing.T, w *world) {
+				all := w.cluster(2, option)
+				judge, suspect := all[0], all[1]
+				suspect.link.noUDP.Store(true)
+				suspect.step(func() {
+					suspect.bridge.self.Incarnation++
+					suspect.bridge.self.redescribe()
+				})
+				judge.step(func() {
+					p, _ := judge.bridge.find(suspect.conf.Name)
+					judge.bridge.apply(p.record(swim.Suspect), false)
+					judge.repair(p.target)
+				})
+
+				time.Sleep(judge.conf.protocol().RoundTrip/4 - time.Millisecond)
+
+				var state swim.State
+				judge.step(func() { _, state = judge.bridge.find(suspect.conf.Name) })
+				if state != swim.Alive {
+					t.Errorf("The member is %v when the verdict is due, want alive.", state)
+				}
+			})
+		})
+	}
 }
