@@ -139,6 +139,14 @@ func TestAFileThatIsDamagedWhileItIsOpenRetiresItsVoter(t *testing.T) {
 
 var sample = flag.String("sample", "", "the name of a directory in testdata/releases that the test writes first")
 
+// lateHolder returns the holder of the lease in the log of a sample. From release 0.5 on, it has a secret.
+func lateHolder(dir string) string {
+	if name := filepath.Base(dir); name == "version-1" || name == "0f4ac4ff" {
+		return "two"
+	}
+	return WithSecret("two", "password")
+}
+
 // Each sample is the directory of a single voter, with one lease in its snapshot and another in its log.
 func TestDirectoriesOfEveryReleaseOpenWhole(t *testing.T) {
 	if *sample != "" {
@@ -163,6 +171,9 @@ func TestDirectoriesOfEveryReleaseOpenWhole(t *testing.T) {
 				assert.Equal(t, "the next token is greater", next.Token > h.Token, true)
 			}
 			assert.Equal(t, "the holders in "+dir, holders, []string{"early one a", "late two a"})
+			renewed, err := a.group.TryAcquire(t.Context(), "late", lateHolder(dir))
+			assert.Must(t, err)
+			assert.Equal(t, "the renewal keeps an earlier token", renewed.Token < next.Token, true)
 			assert.Equal(t, "the problems", len(a.group.Problems()), 0)
 		})
 	}
@@ -175,7 +186,7 @@ func writeSample(t *testing.T, dir string) {
 			_, err := a.group.TryAcquire(t.Context(), "early", "one")
 			assert.Must(t, err)
 		}
-		_, err := a.group.TryAcquire(t.Context(), "late", "two")
+		_, err := a.group.TryAcquire(t.Context(), "late", lateHolder(dir))
 		assert.Must(t, err)
 		a.kill()
 		copyDir(t, dir, a.cfg.Dir)

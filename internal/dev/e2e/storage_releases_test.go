@@ -17,12 +17,14 @@ import (
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
 // The releases that have states in testdata/releases.
 var (
-	releasesWithLeft     = []string{"0f4ac4ff"} // their states say whether the member has left
+	releasesWithDrops    = []string{"78efd21d"}                               // their states name the keys that were dropped
+	releasesWithLeft     = append([]string{"0f4ac4ff"}, releasesWithDrops...) // their states say whether the member has left
 	releasesWithServices = append([]string{"8c47db0"}, releasesWithLeft...)
 	releasesWithMaps     = append([]string{"dc9418c"}, releasesWithServices...)
 	allReleases          = append([]string{"b2bd704"}, releasesWithMaps...)
@@ -160,6 +162,27 @@ func TestReleasedEntriesAndDeletionsWinOverEarlierWrites(t *testing.T) {
 		wantReleasedMaps(t, n, 1|2|4)
 		wantReleasedMaps(t, other, 1|2|4)
 	})
+}
+
+func TestReleasedStatesKeepTheirDroppedKeys(t *testing.T) {
+	for _, after := range []time.Duration{2 * time.Minute, 10_000 * time.Hour} {
+		eachReleasedState(t, releasesWithDrops, after, func(t *testing.T, s releasedState) {
+			var want map[string]time.Time
+			if s.keys != nil {
+				want = map[string]time.Time{
+					"300feb7e": time.Date(2026, 5, 1, 8, 0, 0, 0, time.UTC),
+					"b6c2957f": time.Date(2026, 5, 31, 9, 30, 15, 0, time.UTC),
+				}
+			}
+			assert.Equal(t, "dropped keys of the release", statefile.DroppedKeysIn(s.dir), want)
+			n := s.open(t)
+			assert.Must(t, n.Close())
+			saved, err := os.ReadFile(filepath.Join(s.dir, statefile.Name))
+			assert.Must(t, err)
+			assert.Equal(t, "the state has the new generation", strings.Contains(string(saved), fmt.Sprint(n.Self().ID.Generation())), true)
+			assert.Equal(t, "dropped keys that this version wrote", statefile.DroppedKeysIn(s.dir), want)
+		})
+	}
 }
 
 func TestStateOfALaterFormatStopsTheStartAndStaysUntouched(t *testing.T) {

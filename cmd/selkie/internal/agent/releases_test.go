@@ -18,7 +18,7 @@ import (
 )
 
 // releasesWithServices are the releases whose samples have services, TLS and a drain.
-var releasesWithServices = []string{"8c47db0", "0f4ac4ff"}
+var releasesWithServices = []string{"8c47db0", "0f4ac4ff", "78efd21d"}
 
 func releasedFile(t *testing.T, release, name string) []byte {
 	t.Helper()
@@ -29,38 +29,84 @@ func releasedFile(t *testing.T, release, name string) []byte {
 	return text
 }
 
+// parseTime returns the time of a text such as "2026-12-31 00:00:18" in UTC.
+func parseTime(t *testing.T, text string) time.Time {
+	t.Helper()
+	parsed, err := time.Parse(time.DateTime, text)
+	assert.Must(t, err)
+	return parsed
+}
+
 func TestReleasedKeyFilesOpen(t *testing.T) {
 	for _, sample := range []struct {
 		release, name string
-		early, late   string // the keys that are accepted before and after the end of a retired one
-		days          [2]int // such days in December 2026
+		early, late   string    // the keys that are accepted before and after the end of a retired one
+		days          [2]string // such days
 	}{
-		{"b2bd704", "keys", "66cc55a9 57ce3552 cf8058a5", "66cc55a9 57ce3552", [2]int{26, 28}},
-		{"dc9418c", "keys", "7b154a1d 22918213 ae1f4088", "7b154a1d 22918213", [2]int{26, 28}},
-		{"8c47db0", "keys", "727a8d09 61b545c3 a2de6bce", "727a8d09 61b545c3", [2]int{26, 28}},
-		{"0f4ac4ff", "keys", "b6c2957f 31144c0f 300feb7e", "b6c2957f 31144c0f", [2]int{30, 31}},
-		{"0f4ac4ff", "keys-none", "none 31144c0f", "none 31144c0f", [2]int{30, 31}},
-		{"0f4ac4ff", "keys-none-retired", "31144c0f none", "31144c0f", [2]int{30, 31}},
+		{"b2bd704", "keys", "66cc55a9 57ce3552 cf8058a5", "66cc55a9 57ce3552", [2]string{"2026-12-26", "2026-12-28"}},
+		{"dc9418c", "keys", "7b154a1d 22918213 ae1f4088", "7b154a1d 22918213", [2]string{"2026-12-26", "2026-12-28"}},
+		{"8c47db0", "keys", "727a8d09 61b545c3 a2de6bce", "727a8d09 61b545c3", [2]string{"2026-12-26", "2026-12-28"}},
+		{"0f4ac4ff", "keys", "b6c2957f 31144c0f 300feb7e", "b6c2957f 31144c0f", [2]string{"2026-12-30", "2026-12-31"}},
+		{"0f4ac4ff", "keys-none", "none 31144c0f", "none 31144c0f", [2]string{"2026-12-30", "2026-12-31"}},
+		{"0f4ac4ff", "keys-none-retired", "31144c0f none", "31144c0f", [2]string{"2026-12-30", "2026-12-31"}},
+		{"78efd21d", "keys", "803882f4 3ec7fb3a 9302bc32", "803882f4 3ec7fb3a", [2]string{"2027-01-01", "2027-01-02"}},
+		{"78efd21d", "keys-dropped", "803882f4 3ec7fb3a", "803882f4 3ec7fb3a", [2]string{"2026-12-31", "2027-01-01"}},
+		{"78efd21d", "keys-none", "none 3ec7fb3a", "none 3ec7fb3a", [2]string{"2027-01-01", "2027-01-02"}},
+		{"78efd21d", "keys-none-retired", "3ec7fb3a none", "3ec7fb3a", [2]string{"2027-01-01", "2027-01-02"}},
 	} {
 		text := releasedFile(t, sample.release, sample.name)
 		f, err := readKeyFile(clitest.PrivateFile(t, "keys", text), false)
 		if err != nil {
 			t.Fatal(err)
 		}
-		for day, want := range map[int]string{sample.days[0]: sample.early, sample.days[1]: sample.late} {
-			keys, _ := f.accepted(time.Date(2026, 12, day, 0, 0, 0, 0, time.UTC))
+		for day, want := range map[string]string{sample.days[0]: sample.early, sample.days[1]: sample.late} {
+			keys, _ := f.accepted(parseTime(t, day+" 00:00:00"))
 			var got []string
 			for _, key := range keys {
 				got = append(got, key.ID().String())
 			}
 			if strings.Join(got, " ") != want {
-				t.Errorf("%s of %s, day %d: keys %v, want %s", sample.name, sample.release, day, got, want)
+				t.Errorf("%s of %s, day %s: keys %v, want %s", sample.name, sample.release, day, got, want)
 			}
 		}
 		if !bytes.Equal(f.text(), text) {
 			t.Errorf("%s of %s: written back as %s", sample.name, sample.release, f.text())
 		}
 	}
+}
+
+// wantReleasedDrops checks that a key file has lost the two keys that the agent of release 0.5 dropped, and has their records.
+func wantReleasedDrops(t *testing.T, f *keyFile) {
+	t.Helper()
+	var ids []string
+	for _, key := range f.keys() {
+		ids = append(ids, key.ID().String())
+	}
+	assert.Equal(t, "keys", ids, []string{"803882f4", "3ec7fb3a"})
+	ends := make(map[string]time.Time)
+	for id, end := range f.dropped() {
+		ends[id.String()] = end
+	}
+	assert.Equal(t, "dropped keys", ends, map[string]time.Time{
+		"9302bc32": parseTime(t, "2026-12-31 00:00:18"),
+		"f7da50e0": parseTime(t, "2026-12-31 00:00:16"),
+	})
+}
+
+func TestReleasedRecordsOfDroppedKeysOpen(t *testing.T) {
+	f, err := parseKeyFile("keys", releasedFile(t, "78efd21d", "keys-dropped"))
+	assert.Must(t, err)
+	wantReleasedDrops(t, f)
+}
+
+// The sample keys is an earlier copy of keys-dropped, so only the state knows of the drops.
+func TestReleasedStateDropsKeysFromAnEarlierKeyFile(t *testing.T) {
+	dir := filepath.Dir(clitest.PrivateFile(t, "state", releasedFile(t, "78efd21d", "state")))
+	earlier, err := parseKeyFile("keys", releasedFile(t, "78efd21d", "keys"))
+	assert.Must(t, err)
+	f, err := earlier.withoutEarlierDrops(dir, t.Errorf)
+	assert.Must(t, err)
+	wantReleasedDrops(t, f)
 }
 
 func TestReleasedConfigFilesOpen(t *testing.T) {
@@ -77,12 +123,14 @@ func TestReleasedConfigFilesOpen(t *testing.T) {
 	// The sample of 0.4 also uses the new forms of two older settings.
 	const since04 = `strict-bootstrap=true check-option=[web.interval=5s,db.timeout=1s] metrics-token-file=metrics-token
 		voters=[ann,bob,cat] may-vote=false lease-ttl=8s
-		on-event=[true,"up,down:true"] tls-peer=members.example.com,dns-suffix:shop.example.com`
+		on-event=[true,"up,down:true"] tls-peer=members.example.com,dns-suffix:shop.example.com `
+	const since05 = `use-hostname=true`
 	for release, all := range map[string]string{
 		"b2bd704":  both,
 		"dc9418c":  both + since02,
 		"8c47db0":  both + since02 + since03,
 		"0f4ac4ff": both + since02 + since03 + since04,
+		"78efd21d": both + since02 + since03 + since04 + since05,
 	} {
 		s, err := load(t, nil, nil, string(releasedFile(t, release, "agent.toml")))
 		if err != nil {
@@ -147,16 +195,24 @@ func TestReleasedDrainOpens(t *testing.T) {
 }
 
 func TestReleasedDrainOfAServiceOpens(t *testing.T) {
-	dir := filepath.Dir(clitest.PrivateFile(t, "drain-web", releasedFile(t, "0f4ac4ff", "drain-web")))
-	var p plan
-	assert.Must(t, newValidator(&settings{dataDir: dir}, slog.New(slog.DiscardHandler)).savedServiceDrains(t.Context(), &p))
-	assert.Equal(t, "drained services", p.drainedServices, map[string]string{"web": "new version"})
+	for _, release := range []string{"0f4ac4ff", "78efd21d"} {
+		dir := filepath.Dir(clitest.PrivateFile(t, "drain-web", releasedFile(t, release, "drain-web")))
+		var p plan
+		assert.Must(t, newValidator(&settings{dataDir: dir}, slog.New(slog.DiscardHandler)).savedServiceDrains(t.Context(), &p))
+		assert.Equal(t, "drained services of "+release, p.drainedServices, map[string]string{"web": "new version"})
+	}
 }
 
 func TestReleasedRestartFileOpens(t *testing.T) {
-	dir := filepath.Dir(clitest.PrivateFile(t, "restart", releasedFile(t, "0f4ac4ff", "restart")))
+	for release, soonAfter := range map[string]string{"0f4ac4ff": "2026-12-29 12:24:50", "78efd21d": "2026-12-31 00:00:22"} {
+		t.Run(release, func(t *testing.T) { wantWholeHandover(t, releasedFile(t, release, "restart"), parseTime(t, soonAfter)) })
+	}
+}
+
+func wantWholeHandover(t *testing.T, file []byte, now time.Time) {
+	dir := filepath.Dir(clitest.PrivateFile(t, "restart", file))
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(time.Until(time.Date(2026, 12, 29, 12, 24, 50, 0, time.UTC))) // just after the agent left
+		time.Sleep(time.Until(now))
 		h, err := loadHandover(dir)
 		assert.Must(t, err)
 		assert.Equal(t, "configured services", h.Configured, []savedService{
@@ -175,8 +231,8 @@ func TestReleasedRestartFileOpens(t *testing.T) {
 }
 
 func TestReleasedHistoryOpens(t *testing.T) {
-	for release, day := range map[string]int{"dc9418c": 27, "8c47db0": 27, "0f4ac4ff": 30} {
-		soonAfter := time.Date(2026, 12, day, 0, 0, 0, 0, time.UTC)
+	for release, day := range map[string]string{"dc9418c": "2026-12-27", "8c47db0": "2026-12-27", "0f4ac4ff": "2026-12-30", "78efd21d": "2027-01-01"} {
+		soonAfter := parseTime(t, day+" 00:00:00")
 		t.Run(release, func(t *testing.T) { wantWholeHistory(t, releasedFile(t, release, "history"), soonAfter) })
 	}
 }
