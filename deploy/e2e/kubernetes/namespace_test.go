@@ -15,7 +15,7 @@ import (
 // The nodes of .ci/kubernetes have these images.
 const (
 	image        = "example.test/selkie:dev"
-	release      = "0f4ac4ff" // 0.4
+	release      = "78efd21d" // 0.5
 	releaseImage = "example.test/selkie:" + release
 )
 

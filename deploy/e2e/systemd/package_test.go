@@ -13,8 +13,8 @@ var (
 	startCommands = recipe.Section{Page: "docs/agent/install.md", Heading: "systemd"}.Block(2)
 )
 
-// installPackage installs old.deb or new.deb, and keeps an edited configuration file. The container has useradd, but no
-// record of its package.
+// installPackage installs 0.4.deb, old.deb or new.deb, and keeps an edited configuration file. The container has useradd,
+// but no record of its package.
 func (c container) installPackage(name string) {
 	c.t.Helper()
 	c.shell.Run(`cp "$SANDBOX"/packages/` + name + `.deb "$SANDBOX"/root/var/tmp/selkie.deb`)
@@ -61,23 +61,26 @@ func (c container) wantKeyAndData() {
 		systemctl stop selkie-peer`)
 }
 
+// The package "old" is the latest release. Only the unit of 0.4 overrides key-file and data-dir, so the cases in which
+// those were never in use begin with that release.
 func TestUpgradeAndRollbackKeepTheKeyAndTheData(t *testing.T) {
 	const ignored = "key-file = '/etc/selkie/unused.key'\ndata-dir = '/var/lib/selkie/unused'"
 	for _, v := range []struct {
-		name, settings, change string
-		warnings               []string
+		name, from, settings, change string
+		warnings                     []string
 	}{
-		{name: "sample", settings: "key-file = '/etc/selkie/key'"},
-		{name: "ignored settings", settings: ignored, warnings: []string{
+		{name: "sample", from: "old", settings: "key-file = '/etc/selkie/key'"},
+		{name: "sample of 0.4", from: "0.4", settings: "key-file = '/etc/selkie/key'"},
+		{name: "ignored settings", from: "0.4", settings: ignored, warnings: []string{
 			"key-file has no effect, because the service uses /etc/selkie/key", "data-dir has no effect, because the service uses /var/lib/selkie",
 		}},
-		{name: "copy of the old unit", settings: ignored, change: "cp /usr/lib/systemd/system/selkie.service /etc/systemd/system", warnings: []string{
+		{name: "copy of the old unit", from: "0.4", settings: ignored, change: "cp /usr/lib/systemd/system/selkie.service /etc/systemd/system", warnings: []string{
 			"key-file has no effect, because it is overridden by --key-file", "data-dir has no effect, because it is overridden by --data-dir",
 		}},
 	} {
 		t.Run(v.name, func(t *testing.T) {
 			c := newContainer(t)
-			c.installPackage("old")
+			c.installPackage(v.from)
 			c.configure(v.settings + "\n" + c.run(voterOfHost))
 			c.write("/etc/systemd/system/selkie.service.d/override.conf", "0644", "[Service]\nEnvironment=SELKIE_NAME=%H")
 			c.run(v.change + `
@@ -101,7 +104,7 @@ func TestUpgradeAndRollbackKeepTheKeyAndTheData(t *testing.T) {
 				c.wantMatch(c.run(report), v.warnings...)
 			}
 
-			c.installPackage("old")
+			c.installPackage(v.from)
 			c.wantKeyAndData()
 		})
 	}
