@@ -151,8 +151,16 @@ func (c *cluster) scarceWorkload() {
 	c.settle()
 }
 
+// The traffic that an idle lease may cause.
+const (
+	renewalsPerSecond = 2
+	bytesForRenewal   = 1500 // between the holder and Raft's leader
+	bytesForFollower  = 3000 // for each renewal, including the heartbeats until the next one
+)
+
 // measureIdleRate returns how many bytes the cluster may send in a second without a workload. Leases are renewed all the
-// time, at a cost that depends on the transport and on who holds them.
+// time, at a cost that depends on the transport and on who holds them. That cost is measured, so that it cannot hide the
+// traffic of a workload, and has a fixed limit of its own.
 func (c *cluster) measureIdleRate() int {
 	const seconds = 10
 	before := c.network.Sent()
@@ -161,6 +169,11 @@ func (c *cluster) measureIdleRate() int {
 	if c.leases != nil {
 		measured := c.network.Sent().Since(before).Bytes() / seconds
 		c.note("", "the idle members send %d bytes a second", measured)
+		renewals := len(leaseNames) * renewalsPerSecond
+		most := rate + renewals*(bytesForRenewal+(c.leases.voters-1)*bytesForFollower)
+		if measured > most {
+			c.fail("", "the idle members send %d bytes a second, want at most %d", measured, most)
+		}
 		rate += measured
 	}
 	return rate
