@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // A shownExample is an example as pkg.go.dev shows it.
@@ -68,6 +69,7 @@ func runGo(t *testing.T, args ...string) string {
 
 func TestEveryExampleCompilesWhenPasted(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	compiled := make(map[string]string) // files, by import path
 	for line := range strings.Lines(runGo(t, "list", "-deps", "-export", "-f", "{{.ImportPath}} {{.Export}}", ".", "./transport/mem")) {
 		path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
@@ -95,6 +97,7 @@ func TestEveryExampleCompilesWhenPasted(t *testing.T) {
 
 func TestAnExampleRunsWhenPasted(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	e, path := shownExamples(t)["ExampleNode_WatchEndpoints"], filepath.Join(t.TempDir(), "main.go")
 	assert.Must(t, os.WriteFile(path, e.program, 0o644))
 	assert.Equal(t, "the output", runGo(t, "run", path), e.output)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/problem"
 	"github.com/selkie-go/selkie/internal/replica"
@@ -89,6 +90,7 @@ func TestEmptyMapsStayOnlyWhileTheyAreUsed(t *testing.T) {
 }
 
 func TestProblemWarnsBeforeTombstonesFillTheirRoom(t *testing.T) {
+	long.Only(t)
 	n, _ := idleNode(t, Config{})
 	now, name := time.Now(), strings.Repeat("m", replica.MaxName)
 	isProblemAfter := func(change func(*replica.Store)) bool {

@@ -17,6 +17,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/inspect"
@@ -424,6 +425,7 @@ func TestNodeCanTakeOverTheAddressOfAMember(t *testing.T) {
 // TestMadeUpMembersAreNotFlooded: one packet names many members at addresses that
 // never answer. With a key and without they get few small packets, and none after a minute.
 func TestMadeUpMembersAreNotFlooded(t *testing.T) {
+	long.Only(t)
 	// 8 times the bytes of the packet are usual, and 14 where all is sealed.
 	for times, with := range map[int]func(*selkie.Config){12: func(*selkie.Config) {}, 20: nodetest.WithKeys(parttest.KeyA)} {
 		synctest.Test(t, func(t *testing.T) {

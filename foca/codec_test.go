@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -181,6 +182,7 @@ func difference[ID comparable](got, want *swim.Packet[ID]) string {
 type law[ID comparable] func(t *testing.T, c swim.Codec[ID], p *swim.Packet[ID], data []byte)
 
 func TestPacketsKeepTheLaws(t *testing.T) {
+	long.Only(t)
 	t.Run("bincode", func(t *testing.T) { keepsTheLaws(t, Bincode(), strangeIDs()) })
 	t.Run("names", func(t *testing.T) { keepsTheLaws(t, nameCodec(), names()) })
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/swim/swimtest"
 )
@@ -18,6 +19,7 @@ func checkedIDs() []swim.ID {
 }
 
 func TestCodecsPassTheCheckOfSwimtest(t *testing.T) {
+	long.Only(t)
 	t.Run("bincode", func(t *testing.T) { swimtest.Codec(t, Bincode(), checkedIDs()...) })
 	t.Run("postcard", func(t *testing.T) { swimtest.Codec(t, Postcard(), checkedIDs()...) })
 	t.Run("names", func(t *testing.T) { swimtest.Codec(t, nameCodec(), names()...) })

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -157,6 +158,7 @@ func TestPacketsOfFocaMeanWhatItMeant(t *testing.T) {
 }
 
 func TestDamagedVectorsAreRefusedOrMeanWhatTheySay(t *testing.T) {
+	long.Only(t)
 	c := Bincode()
 	for _, v := range vectors(t) {
 		data := v.packet()

@@ -8,13 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/repeat/replay"
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
 var (
 	firstSeed = flag.Uint64("first", 1, "the first seed of TestLeasesNeverOverlap")
-	seedCount = flag.Uint64("seeds", 4, "how many seeds TestLeasesNeverOverlap runs")
+	seedCount = flag.Uint64("seeds", long.Pick[uint64](1, 4), "how many seeds TestLeasesNeverOverlap runs")
 )
 
 var replayable = replay.Test{
@@ -25,6 +26,7 @@ var replayable = replay.Test{
 
 // A seed chooses the settings and the faults. Under internal/dev/repeat, it also fixes the scheduler and Raft's timeouts.
 func TestLeasesNeverOverlapUnderRandomFaults(t *testing.T) {
+	t.Parallel()
 	grants := 0
 	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -225,6 +227,8 @@ func restart(w *world, isMixed bool, end func(), members ...*member) {
 
 // This shows that the judge finds an overlap when the assumption about clocks does not hold.
 func TestClocksThatAreFortyPercentOffBreakThePromise(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for rate, overlaps := range map[float64]bool{0.9: false, 0.6: true} {
 		inWorld(t, 4, abc, func(t *testing.T, w *world) {
 			for _, m := range w.members {

@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
 func TestALeaderWithoutAMajorityConfirmsNoRelease(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 3, abc, func(t *testing.T, w *world) {
 		leader := w.leader()
 		leader.side.Store(1) // from now on it cannot know which leases the others grant
@@ -21,6 +23,7 @@ func TestALeaderWithoutAMajorityConfirmsNoRelease(t *testing.T) {
 }
 
 func TestAWaitThatEndsDoesNotRepeatAnOutdatedRefusal(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, []string{"a"}, func(t *testing.T, w *world) {
 		leader, d := w.leader(), w.named("d")
 		_, err := leader.group.TryAcquire(t.Context(), "job", "one")
@@ -36,6 +39,7 @@ func TestAWaitThatEndsDoesNotRepeatAnOutdatedRefusal(t *testing.T) {
 }
 
 func TestALostLeaseIsReleasedWhenTheMajorityReturns(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 3, abc, func(t *testing.T, w *world) {
 		for _, m := range w.members {
 			m.cfg.TTL = 30 * time.Second
@@ -54,6 +58,7 @@ func TestALostLeaseIsReleasedWhenTheMajorityReturns(t *testing.T) {
 }
 
 func TestAPingThatIsCutShortDoesNotMakeAVoterUnreachable(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		w.named("b").kill()
 		w.named("c").kill()
@@ -70,6 +75,8 @@ func TestAPingThatIsCutShortDoesNotMakeAVoterUnreachable(t *testing.T) {
 }
 
 func TestAHolderReachesTheLeaderThroughAnotherVoter(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for name, choose := range map[string]func(*world) *member{
 		"a voter":        (*world).follower,
 		"another member": func(w *world) *member { return w.named("d") },
@@ -98,6 +105,7 @@ func TestAHolderReachesTheLeaderThroughAnotherVoter(t *testing.T) {
 }
 
 func TestForceIsRefusedOnAMemberThatReachesAllVotersButTheLeader(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 5, nil, func(t *testing.T, w *world) {
 		w.named("e").contend("job")
 		w.wantTakeover(time.Second, nil)
@@ -110,6 +118,7 @@ func TestForceIsRefusedOnAMemberThatReachesAllVotersButTheLeader(t *testing.T) {
 }
 
 func TestAContenderHearsOfAReleaseThroughAnotherVoter(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		w.named("e").contend("job")
 		w.wantTakeover(time.Second, nil)
@@ -123,6 +132,7 @@ func TestAContenderHearsOfAReleaseThroughAnotherVoter(t *testing.T) {
 }
 
 func TestAVoterForwardsOnlySoManyRequestsAtATime(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		voter, topic := w.follower(), w.named("d").node.Topic(wire.ForwardTopic)
 		ask := func() error {

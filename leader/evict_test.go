@@ -8,9 +8,12 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 func TestAnEvictedHolderStopsBeforeTheNextBegins(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for name, evict := range map[string]func(context.Context, *Group, Holder) error{
 		"Evict": func(ctx context.Context, g *Group, shown Holder) error {
 			evicted, err := g.Evict(ctx, "job")
@@ -37,6 +40,7 @@ func TestAnEvictedHolderStopsBeforeTheNextBegins(t *testing.T) {
 }
 
 func TestLeadReportsAnEvictionAndLetsAnotherMemberGoFirst(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		d := w.named("d")
 		err := w.leader().group.Lead(t.Context(), "job", func(ctx context.Context, _ *Lease) error {
@@ -54,6 +58,8 @@ func TestLeadReportsAnEvictionAndLetsAnotherMemberGoFirst(t *testing.T) {
 
 // The holder goes on for as long as its last grant allows, and the election makes the voters forget the eviction.
 func TestAnEvictionWaitsForAHolderThatIgnoresIt(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for _, hasElection := range []bool{false, true} {
 		inGroup(t, 5, abc, func(t *testing.T, w *world) {
 			w.named("e").contendRemotely("job")
@@ -75,6 +81,7 @@ func TestAnEvictionWaitsForAHolderThatIgnoresIt(t *testing.T) {
 }
 
 func TestOnlyTheSecretRenewsOrReleasesALease(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		d, holder := w.named("d").group, WithSecret("web-1", "right")
 		grant, err := d.TryAcquire(t.Context(), "job", holder)
@@ -106,6 +113,7 @@ func TestOnlyTheSecretRenewsOrReleasesALease(t *testing.T) {
 }
 
 func TestEvictTellsAFreeLeaseFromAnUnknownOne(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		d := w.named("d")
 		evicted, err := d.group.Evict(t.Context(), "job")

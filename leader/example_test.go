@@ -83,6 +83,7 @@ func askPrimary(ctx context.Context, node *selkie.Node, group *leader.Group, que
 
 // A test with one voter, in virtual time. It takes a fraction of a second, although a new group waits for 30.
 func TestThePrimaryAnswers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		transport, err := mem.NewNetwork().Listen(netip.MustParseAddrPort("10.0.0.1:7946"))
 		must(t, err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -24,6 +25,7 @@ func (w *world) wantNoGroup() {
 }
 
 func TestListedVotersFoundTheGroupWhenAllArePresent(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 4, abc, func(t *testing.T, w *world) {
 		w.onStart = func(m *member) { m.contend("job") }
 		d := w.named("d")
@@ -51,6 +53,7 @@ func TestListedVotersFoundTheGroupWhenAllArePresent(t *testing.T) {
 }
 
 func TestASingleVoterIsAGroup(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 2, []string{"a"}, func(t *testing.T, w *world) {
 		tenure := w.hold(w.named("b"))
 		w.named("a").stop()
@@ -61,6 +64,7 @@ func TestASingleVoterIsAGroup(t *testing.T) {
 }
 
 func TestEmptyMembersInTwoPartitionsFoundNothing(t *testing.T) {
+	t.Parallel()
 	for _, voters := range [][]string{nil, {"a", "b", "c", "d", "e"}} {
 		inWorld(t, 6, voters, func(t *testing.T, w *world) {
 			for _, m := range w.members[:3] {
@@ -74,6 +78,8 @@ func TestEmptyMembersInTwoPartitionsFoundNothing(t *testing.T) {
 }
 
 func TestListedVotersThatReturnEmptyAndCutOffFindNoSecondGroup(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	inWorld(t, 6, abc, func(t *testing.T, w *world) {
 		w.open()
 		for _, m := range w.members[3:] { // these would take any vote that they are offered
@@ -96,6 +102,8 @@ func TestListedVotersThatReturnEmptyAndCutOffFindNoSecondGroup(t *testing.T) {
 }
 
 func TestANewGroupOutwaitsTheLeasesOfWipedVoters(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	inWorld(t, 4, abc, func(t *testing.T, w *world) {
 		w.named("d").cfg.TTL = 30 * time.Second
 		w.open()
@@ -112,6 +120,7 @@ func TestANewGroupOutwaitsTheLeasesOfWipedVoters(t *testing.T) {
 }
 
 func TestDifferentListsBlockTheFounding(t *testing.T) {
+	t.Parallel()
 	for _, other := range [][]string{{"a", "c", "d"}, nil} {
 		inWorld(t, 3, abc, func(t *testing.T, w *world) {
 			c := w.named("c")
@@ -130,6 +139,7 @@ func TestDifferentListsBlockTheFounding(t *testing.T) {
 }
 
 func TestDuplicateNamesBlockTheFounding(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 4, abc, func(t *testing.T, w *world) {
 		twin := w.members[3]
 		twin.name = "b"
@@ -146,6 +156,7 @@ func TestDuplicateNamesBlockTheFounding(t *testing.T) {
 }
 
 func TestFoundChecksItsVoters(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 5, nil, func(t *testing.T, w *world) {
 		e := w.named("e")
 		e.cfg.Dir = ""
@@ -173,6 +184,8 @@ func TestFoundChecksItsVoters(t *testing.T) {
 }
 
 func TestAfterLosingAMajorityOnlyForceStartsANewGroup(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for _, voters := range [][]string{abc, nil} {
 		inGroup(t, 4, voters, func(t *testing.T, w *world) {
 			d := w.named("d")
@@ -201,6 +214,8 @@ func TestAfterLosingAMajorityOnlyForceStartsANewGroup(t *testing.T) {
 }
 
 func TestForceEndsAGroupThatWasOnlyCutOff(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	inWorld(t, 5, nil, func(t *testing.T, w *world) {
 		w.named("e").cfg.TTL = 30 * time.Second
 		w.open()
@@ -222,6 +237,7 @@ func TestForceEndsAGroupThatWasOnlyCutOff(t *testing.T) {
 }
 
 func TestUnrelatedGroupsBothStopWhenTheyMeet(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 4, nil, func(t *testing.T, w *world) {
 		a, d := w.named("a"), w.named("d")
 		d.side.Store(1)
@@ -257,6 +273,7 @@ func TestUnrelatedGroupsBothStopWhenTheyMeet(t *testing.T) {
 }
 
 func TestStartChecksItsSettings(t *testing.T) {
+	t.Parallel()
 	nodetest.WithNode(t, func(t *testing.T, node *selkie.Node) {
 		for text, cfg := range map[string]Config{
 			"from 3s to 30s, not 2s":   {TTL: 2 * time.Second},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // stopTogether ends some processes in the recommended order, each a moment after the previous one has begun to stop.
@@ -31,6 +32,8 @@ func (w *world) stopTogether(members []*member, stagger time.Duration) time.Dura
 
 // A seed chooses the number of voters, the latency and the moments.
 func TestVotersThatStopTogetherHandOverToSpares(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { stopAllVoters(t, seed) })
 	}
@@ -59,6 +62,8 @@ func stopAllVoters(t *testing.T, seed uint64) {
 }
 
 func TestAWholeClusterStopsSoonAndResumes(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for _, stagger := range []time.Duration{0, 30 * time.Millisecond, 150 * time.Millisecond} {
 		inGroup(t, 6, nil, func(t *testing.T, w *world) {
 			assert.AtMost(t, "the time that Close takes", w.stopTogether(w.members, stagger), 2*time.Second)
@@ -70,6 +75,7 @@ func TestAWholeClusterStopsSoonAndResumes(t *testing.T) {
 }
 
 func TestCloseGivesUpAHandoverThatStalls(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, nil, func(t *testing.T, w *world) {
 		closing := w.follower()
 		w.named("d").stall.Store(int64(time.Minute)) // The only spare never catches up.
@@ -80,6 +86,7 @@ func TestCloseGivesUpAHandoverThatStalls(t *testing.T) {
 }
 
 func TestCloseDoesNotWaitForAMajorityThatIsDown(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, nil, func(t *testing.T, w *world) {
 		w.named("b").kill()
 		w.named("c").kill()
@@ -92,6 +99,8 @@ func TestCloseDoesNotWaitForAMajorityThatIsDown(t *testing.T) {
 
 // The guide gives this order: the voters that stay restart first, and the old voter stops last.
 func TestARenameKeepsTheLease(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		tenure := w.hold(w.named("e"))
 		for _, name := range []string{"a", "b", "d"} {
@@ -121,7 +130,8 @@ func (w *world) timeWithoutAHolder(during time.Duration) (total time.Duration) {
 }
 
 func TestOneSlowDiskDoesNotStopTheJobs(t *testing.T) {
-	for _, write := range []time.Duration{500, 900, 1400, 2000, 5000} {
+	t.Parallel()
+	for _, write := range long.Pick([]time.Duration{2000}, []time.Duration{500, 900, 1400, 2000, 5000}) {
 		for role, choose := range map[string]func(*world) *member{"the leader": (*world).leader, "a follower": (*world).follower} {
 			t.Run(fmt.Sprintf("%s needs %d ms", role, write), func(t *testing.T) {
 				inGroup(t, 4, abc, func(t *testing.T, w *world) {
@@ -139,6 +149,7 @@ func TestOneSlowDiskDoesNotStopTheJobs(t *testing.T) {
 }
 
 func TestVotersThatAreAllSlowKeepTheirLeader(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		tenure, term := w.hold(w.named("d")), w.leader().group.Stats().Term
 		for _, name := range abc {
@@ -151,6 +162,7 @@ func TestVotersThatAreAllSlowKeepTheirLeader(t *testing.T) {
 }
 
 func TestAGrantWaitsForOneWriteOfAMajority(t *testing.T) {
+	t.Parallel()
 	const write = 300 * time.Millisecond
 	for name, isLeaderSlow := range map[string]bool{"all disks are slow": true, "only those of the followers are": false} {
 		t.Run(name, func(t *testing.T) {

@@ -12,11 +12,13 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
 func TestAnotherMemberTakesOver(t *testing.T) {
+	t.Parallel()
 	const expiry = 5200 * time.Millisecond
 	for name, c := range map[string]struct {
 		most  time.Duration
@@ -43,6 +45,7 @@ func TestAnotherMemberTakesOver(t *testing.T) {
 }
 
 func TestAContenderThatHearsNoAnswersDoesNotBlockTheLease(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		deaf, other := w.named("d").at, w.named("e").at
 		assert.Must(t, w.named("d").group.Release(t.Context(), "job", "nobody")) // the two nodes have talked before
@@ -57,6 +60,7 @@ func TestAContenderThatHearsNoAnswersDoesNotBlockTheLease(t *testing.T) {
 }
 
 func TestAnElectionDoesNotDelayATakeover(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		tenure := w.hold(w.leader())
 		tenure.member.kill()
@@ -65,6 +69,8 @@ func TestAnElectionDoesNotDelayATakeover(t *testing.T) {
 }
 
 func TestAHolderKeepsItsLeaseWhileVotersFailOneByOne(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		tenure := w.hold(w.named("e"))
 		for _, end := range []func(*member){(*member).kill, (*member).stop} {
@@ -81,6 +87,7 @@ func TestAHolderKeepsItsLeaseWhileVotersFailOneByOne(t *testing.T) {
 }
 
 func TestRestartedVotersWaitAFullTTL(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 5, abc, func(t *testing.T, w *world) {
 		w.named("e").cfg.TTL = 30 * time.Second
 		w.open()
@@ -102,6 +109,7 @@ func TestRestartedVotersWaitAFullTTL(t *testing.T) {
 }
 
 func TestALostLeaseEndsTheWorkAndNeverReturns(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		d := w.named("d")
 		err := d.group.Lead(t.Context(), "job", func(ctx context.Context, lease *Lease) error {
@@ -122,6 +130,7 @@ func TestALostLeaseEndsTheWorkAndNeverReturns(t *testing.T) {
 }
 
 func TestALeaseEndsDuringASuspend(t *testing.T) {
+	t.Parallel()
 	var monotonic, wall time.Time
 	m := machine{now: func() time.Time { return monotonic }, wall: func() time.Time { return wall }}
 	lease := &Lease{machine: m, timing: timing{5 * time.Second}, renewed: m.instant(), ended: make(chan struct{})}
@@ -135,6 +144,7 @@ func TestALeaseEndsDuringASuspend(t *testing.T) {
 }
 
 func TestAGrantIsTrustedFromWhenItWasRequested(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		w.leader().stall.Store(int64(500 * time.Millisecond))
 		assert.Must(t, w.named("d").group.Lead(t.Context(), "job", func(_ context.Context, lease *Lease) error {
@@ -145,6 +155,7 @@ func TestAGrantIsTrustedFromWhenItWasRequested(t *testing.T) {
 }
 
 func TestARenewalIsTrustedFromWhenItWasRequested(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		assert.Must(t, w.named("d").group.Lead(t.Context(), "job", func(_ context.Context, lease *Lease) error {
 			w.setLatency(100 * time.Millisecond) // A renewal then takes at least two round trips of 200 ms.
@@ -161,6 +172,7 @@ func TestARenewalIsTrustedFromWhenItWasRequested(t *testing.T) {
 }
 
 func TestARenewalThatIsInTheLogCancelsTheExpiry(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		d, e := w.named("d").group, w.named("e").group
 		first, err := d.TryAcquire(t.Context(), "job", "one")
@@ -181,6 +193,7 @@ func TestARenewalThatIsInTheLogCancelsTheExpiry(t *testing.T) {
 }
 
 func TestTheLeaseIsKeptUntilCancelledWorkReturns(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		d, closed := w.named("d").group, make(chan error)
 		var kept *Lease
@@ -203,6 +216,7 @@ func TestTheLeaseIsKeptUntilCancelledWorkReturns(t *testing.T) {
 }
 
 func TestCloseDoesNotReleaseTheLeaseOfWorkThatIsStuck(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		d := w.named("d").group
 		err := d.Lead(t.Context(), "job", func(context.Context, *Lease) error {
@@ -219,6 +233,7 @@ func TestCloseDoesNotReleaseTheLeaseOfWorkThatIsStuck(t *testing.T) {
 }
 
 func TestWorkThatPanicsReleasesItsLease(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 3, abc, func(t *testing.T, w *world) {
 		group := w.named("a").group
 		defer func() {
@@ -231,6 +246,7 @@ func TestWorkThatPanicsReleasesItsLease(t *testing.T) {
 }
 
 func TestAHolderInAnotherProcessRenewsThroughAnyMember(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		first, err := w.named("d").group.TryAcquire(t.Context(), "jobs/backup", "<one>")
 		assert.Must(t, err)
@@ -261,6 +277,7 @@ func TestAHolderInAnotherProcessRenewsThroughAnyMember(t *testing.T) {
 }
 
 func TestWrongNamesAreRefused(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 1, abc, func(t *testing.T, w *world) {
 		w.startAll()
 		group := w.members[0].group
@@ -276,6 +293,8 @@ func TestWrongNamesAreRefused(t *testing.T) {
 }
 
 func TestAllLeasesOfAMemberShareOneRenewal(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		d := w.named("d")
 		var held atomic.Int32
@@ -312,6 +331,8 @@ func cost(w *world) (bytes, syncs int) {
 }
 
 func TestSlownessCausesNoMoreWork(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		w.named("e").contend("job")
 		time.Sleep(time.Second)
@@ -342,6 +363,7 @@ func TestSlownessCausesNoMoreWork(t *testing.T) {
 }
 
 func TestWithoutAMajorityTheHoldersAreUnknown(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		w.hold(w.named("e"))
 		survivor, d := w.leader(), w.named("d")
@@ -377,6 +399,7 @@ func TestWithoutAMajorityTheHoldersAreUnknown(t *testing.T) {
 }
 
 func TestAProgramMayReplaceItsTags(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		tenure := w.hold(w.named("d"))
 		for i := range 100 {
@@ -393,6 +416,7 @@ func TestAProgramMayReplaceItsTags(t *testing.T) {
 }
 
 func TestMalformedMessagesAreCounted(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		tenure, leader, from := w.hold(w.named("d")), w.leader(), w.named("d").node
 		before := leader.group.Stats().Dropped

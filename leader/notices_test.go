@@ -9,6 +9,7 @@ import (
 )
 
 func TestAMalformedNoticeIsCountedAndWakesNobody(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 2, []string{"a"}, func(t *testing.T, w *world) {
 		w.startAll()
 		time.Sleep(2 * time.Second)

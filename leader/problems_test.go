@@ -11,6 +11,7 @@ import (
 )
 
 func TestAContenderWithoutVotersIsToldWhyItWaits(t *testing.T) {
+	t.Parallel()
 	var log bytes.Buffer
 	inWorld(t, 2, nil, func(t *testing.T, w *world) {
 		a := w.named("a")
@@ -25,6 +26,7 @@ func TestAContenderWithoutVotersIsToldWhyItWaits(t *testing.T) {
 }
 
 func TestEveryMemberKnowsThatANewGroupWaits(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 4, abc, func(t *testing.T, w *world) {
 		w.startAll()
 		time.Sleep(5 * time.Second)
@@ -37,6 +39,7 @@ func TestEveryMemberKnowsThatANewGroupWaits(t *testing.T) {
 }
 
 func TestStoppedVotersAreToBeStartedAndNotReplacedByForce(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 3, abc, func(t *testing.T, w *world) {
 		w.named("b").stop()
 		w.named("c").stop()

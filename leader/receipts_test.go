@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // renewEvery renews a lease as the reference says, and counts how often its validity runs out.
@@ -29,6 +30,8 @@ func (m *member) renewEvery(lease string, lost *atomic.Int32) {
 }
 
 func TestHoldersInOtherProcessesShareTheirRenewals(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		var lost atomic.Int32
 		for i := range 200 {
@@ -49,6 +52,8 @@ func TestHoldersInOtherProcessesShareTheirRenewals(t *testing.T) {
 }
 
 func TestRenewalsInALoopDoNotWaitForEachOther(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		for range 10 {
 			began := time.Now()
@@ -63,6 +68,7 @@ func TestRenewalsInALoopDoNotWaitForEachOther(t *testing.T) {
 }
 
 func TestManyQuestionsShareOneStatus(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		w.hold(w.named("a"))
 		d, began := w.named("d"), time.Now()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
@@ -17,6 +18,7 @@ func (m *member) tenures() []Tenure {
 }
 
 func TestStatusHasTheAgesAndTheFormerHolders(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		t.Helper()
 		d, e := w.named("d"), w.named("e")
@@ -50,6 +52,8 @@ func TestStatusHasTheAgesAndTheFormerHolders(t *testing.T) {
 }
 
 func TestFormerHoldersAreLimited(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	inGroup(t, 3, abc, func(t *testing.T, w *world) {
 		t.Helper()
 		a := w.named("a")

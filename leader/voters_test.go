@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 func (w *world) wantVoters(most time.Duration, names string) {
@@ -13,6 +14,7 @@ func (w *world) wantVoters(most time.Duration, names string) {
 }
 
 func TestWipedVotersAreReplacedOneByOne(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		tenure := w.hold(w.named("d"))
 		for _, m := range []*member{w.follower(), w.named("a"), w.named("b"), w.named("c")} {
@@ -27,6 +29,7 @@ func TestWipedVotersAreReplacedOneByOne(t *testing.T) {
 }
 
 func TestASpareFromAnUnusedZoneReplacesASilentVoter(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 6, nil, func(t *testing.T, w *world) {
 		for i, zone := range []string{"1", "2", "3", "1", "3", "2"} {
 			w.members[i].tags = map[string]string{"zone": zone}
@@ -46,6 +49,7 @@ func TestASpareFromAnUnusedZoneReplacesASilentVoter(t *testing.T) {
 }
 
 func TestCloseHandsOverTheLeadershipAndTheVote(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 6, nil, func(t *testing.T, w *world) {
 		w.named("f").kill()
 		w.named("f").cfg.Dir = ""
@@ -67,6 +71,8 @@ func TestCloseHandsOverTheLeadershipAndTheVote(t *testing.T) {
 }
 
 func TestTheListOfVotersCanBeChangedOneNameAtATime(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	inGroup(t, 6, abc, func(t *testing.T, w *world) {
 		tenure := w.hold(w.named("f"))
 		for _, c := range []struct {
@@ -86,6 +92,7 @@ func TestTheListOfVotersCanBeChangedOneNameAtATime(t *testing.T) {
 }
 
 func TestAStalledLeaderIsDeposedWithoutLosingALease(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		tenure := w.hold(w.named("d"))
 		stalled := w.leader()
@@ -99,6 +106,7 @@ func TestAStalledLeaderIsDeposedWithoutLosingALease(t *testing.T) {
 }
 
 func TestATotalPartitionHeals(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		tenure := w.hold(w.named("e"))
 		for i, m := range w.members {
@@ -111,6 +119,7 @@ func TestATotalPartitionHeals(t *testing.T) {
 }
 
 func TestAGroupThatHasNotGrownToItsListIsAProblem(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 3, abc, func(t *testing.T, w *world) {
 		a := w.named("a")
 		a.cfg.Voters = []string{"a"}
@@ -129,6 +138,8 @@ func TestAGroupThatHasNotGrownToItsListIsAProblem(t *testing.T) {
 
 // Voters that start together tick together, so about one election in ten begins with a split vote.
 func TestASplitVoteDoesNotTakeASecondElectionTimeout(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	inWorld(t, 3, abc, func(t *testing.T, w *world) {
 		for _, m := range w.members {
 			m.start()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
@@ -58,6 +59,7 @@ func (m *member) resolve(service string) string {
 }
 
 func TestAWatcherFollowsTheHolder(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		d, e := w.named("d"), w.named("e")
 		d.watch("job")
@@ -80,6 +82,7 @@ func TestAWatcherFollowsTheHolder(t *testing.T) {
 }
 
 func TestAWatcherHearsNothingOfAnElectionButKnowsOfALostMajority(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		tenure, d := w.hold(w.named("e")), w.named("d")
 		d.watch()
@@ -104,6 +107,8 @@ func TestAWatcherHearsNothingOfAnElectionButKnowsOfALostMajority(t *testing.T) {
 }
 
 func TestAWatcherThatWasCutOffCatchesUp(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for _, away := range []time.Duration{time.Second, 8 * time.Second, time.Minute} {
 		inGroup(t, 5, abc, func(t *testing.T, w *world) {
 			tenure, d := w.hold(w.named("e")), w.named("d")
@@ -124,6 +129,8 @@ func TestAWatcherThatWasCutOffCatchesUp(t *testing.T) {
 }
 
 func TestWatchersAskNothingWhileLeasesChangeHands(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	inGroup(t, 8, abc, func(t *testing.T, w *world) {
 		w.hold(w.named("a"))
 		watchers := w.members[3:]
@@ -152,6 +159,7 @@ func TestWatchersAskNothingWhileLeasesChangeHands(t *testing.T) {
 }
 
 func TestALeaderWithFullTagsIsStillFoundAndWatched(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		d, leader := w.named("d"), w.leader()
 		tag, _ := leader.node.Self().Tag(wire.TagKey)
@@ -165,6 +173,7 @@ func TestALeaderWithFullTagsIsStillFoundAndWatched(t *testing.T) {
 }
 
 func TestAWatchEndsWithTheGroupOrAWrongName(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 3, abc, func(t *testing.T, w *world) {
 		group := w.named("a").group
 		for _, err := range group.WatchHolders(t.Context(), "job", "a b") {
@@ -180,6 +189,8 @@ func TestAWatchEndsWithTheGroupOrAWrongName(t *testing.T) {
 }
 
 func TestAServiceFollowsTheLease(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for name, fault := range map[string]func(*tenure){
 		"a release": func(t *tenure) { t.resign() },
 		"a kill":    func(t *tenure) { t.member.kill() },
@@ -204,6 +215,7 @@ func TestAServiceFollowsTheLease(t *testing.T) {
 }
 
 func TestALeaseThatHasEndedOffersNothing(t *testing.T) {
+	t.Parallel()
 	inGroup(t, 3, abc, func(t *testing.T, w *world) {
 		var kept *Lease
 		assert.Must(t, w.named("a").group.Lead(t.Context(), "job", func(_ context.Context, lease *Lease) error {

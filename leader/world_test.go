@@ -21,6 +21,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/mutate"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/leader/internal/store"
 	"github.com/selkie-go/selkie/leader/internal/voter"
@@ -31,6 +32,7 @@ var plant = flag.Int("plant", 0, "the number of a bug in leasebugs.txt, if the t
 func TestMain(m *testing.M) {
 	flag.Parse()
 	mutate.Plant(*plant)
+	nodetest.CollectRarely()
 	m.Run()
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/mlwire"
 )
 
@@ -66,6 +67,7 @@ func TestHealingFindsAMemberThatWasCutOffOrRestarted(t *testing.T) {
 }
 
 func TestViewsAreRightSoonAfterAllHaveRestarted(t *testing.T) {
+	long.Only(t)
 	const size = 20
 	for range 3 {
 		inWorld(t, func(t *testing.T, w *world) {
@@ -209,6 +211,7 @@ func TestCatchingUpExchangesMembersOnly(t *testing.T) {
 func withoutHealing(m *machine) { m.conf.DisableHealing = true }
 
 func TestProcessThatIsRestartedAloneStaysAloneIfEitherSideDisablesHealing(t *testing.T) {
+	long.Only(t)
 	off := []func(*machine){withoutHealing}
 	for name, options := range map[string]struct{ cluster, process []func(*machine) }{
 		"both": {off, off}, "cluster": {cluster: off}, "process": {process: off},

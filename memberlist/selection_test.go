@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/mlwire"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -125,6 +126,7 @@ func TestEmptyOrBlockedSelectionStopsNeitherJoinNorProbes(t *testing.T) {
 }
 
 func TestPushPullNodesIsTheNumberOfPartners(t *testing.T) {
+	long.Only(t)
 	for nodes, want := range map[int]int{-1: 1, 0: 1, 3: 3, 100: 7} {
 		counts, total := busyMinutes(t, func(m *machine) { m.conf.PushPullNodes = nodes })["push/pull"], 0
 		for _, n := range counts {

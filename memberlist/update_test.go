@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // failing is the option of a transport whose writes fail while a flag is set.
@@ -20,6 +22,7 @@ func failing(fails *atomic.Bool) func(*machine) {
 }
 
 func TestUpdateReturnsNilOnlyIfItWasWritten(t *testing.T) {
+	long.Only(t)
 	for _, c := range []struct {
 		name                   string
 		cost, failing, timeout time.Duration

@@ -6,6 +6,8 @@ import (
 	"io"
 	"runtime"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 func TestCompoundTakesWhatItsFieldsCanCount(t *testing.T) {
@@ -21,6 +23,7 @@ func TestCompoundTakesWhatItsFieldsCanCount(t *testing.T) {
 }
 
 func TestDecompressionHasALimit(t *testing.T) {
+	long.Only(t)
 	half := compress(bytes.Repeat([]byte{byte(User)}, maxInflated/2+1))
 	twice := Compound{Room: 1 << 20}
 	twice.Add(half)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/repeat/replay"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
@@ -20,7 +21,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("first", 1, "the first seed of TestTablesAgreeAfterRandomFaults")
-	seedCount = flag.Uint64("seeds", 20, "how many seeds TestTablesAgreeAfterRandomFaults runs")
+	seedCount = flag.Uint64("seeds", long.Pick[uint64](3, 20), "how many seeds TestTablesAgreeAfterRandomFaults runs")
 )
 
 var replayable = replay.Test{Package: "./presence", Args: []string{"-test.run", "RandomFaults", "-first", "{}", "-seeds", "1"}}
@@ -32,6 +33,7 @@ const (
 )
 
 func TestTablesAgreeAfterRandomFaults(t *testing.T) {
+	t.Parallel()
 	slowest, seeds := make(map[time.Duration]time.Duration), make(map[time.Duration]int)
 	for seed := *firstSeed; seed < *firstSeed+*seedCount; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {

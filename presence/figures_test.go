@@ -1,9 +1,9 @@
 package presence
 
 import (
+	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"runtime"
 	"slices"
 	"sync"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
@@ -22,14 +23,17 @@ import (
 // These tests give the figures of docs/sizing.md. Packets are encrypted, and bytes include the headers of IP, UDP and TCP.
 var encrypted = nodetest.WithKeys(parttest.KeyA)
 
+var fullFigures = flag.Bool("full", false, "measure the figures of docs/sizing.md, which takes several minutes")
+
 // skipUnlessFigures skips a test that takes about a minute.
 func skipUnlessFigures(t *testing.T) {
-	if os.Getenv("SELKIE_FIGURES") == "" {
-		t.Skip("set SELKIE_FIGURES=1 to run it")
+	if !*fullFigures {
+		t.Skip("pass -full to measure this figure")
 	}
 }
 
 func TestFigureLatencyAmongTen(t *testing.T) {
+	long.Only(t)
 	inWorld(t, 10, func(t *testing.T, w *world) {
 		assert.AtMost(t, "the median at 20 changes a second", measureLatency(t, w, 20), 20*time.Millisecond)
 	}, encrypted)

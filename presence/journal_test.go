@@ -6,10 +6,13 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // A reader takes small pages while the writer goes on, and often falls behind the journal's oldest deletion.
 func TestPagesLeadToTheWritersEntries(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	restarts := 0
 	for seed := range uint64(10) {
 		random := rand.New(rand.NewPCG(seed, 1))
@@ -50,6 +53,7 @@ func TestPagesLeadToTheWritersEntries(t *testing.T) {
 
 // A copy omits the deletions from before its start, so nothing would remove an entry that an earlier broadcast brings.
 func TestALateBroadcastLeavesNoEntryInACopy(t *testing.T) {
+	t.Parallel()
 	writer := &Table{own: &share{}, journal: newJournal()}
 	for _, key := range []string{"a", "b", "c"} {
 		writer.write(&record{key: key, value: []byte(device)})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
@@ -29,6 +30,7 @@ func describe(entries []Entry) (lines []string) {
 }
 
 func TestOneKeyCanBeOnSeveralMembers(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 3, func(t *testing.T, w *world) {
 		a, b, c := w.members[0], w.members[1], w.members[2]
 		b.set(t, "ada", "laptop")
@@ -48,6 +50,7 @@ func TestOneKeyCanBeOnSeveralMembers(t *testing.T) {
 }
 
 func TestSetCopiesTheValue(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 1, func(t *testing.T, w *world) {
 		value := []byte("phone")
 		assert.Must(t, w.members[0].Set("ada", value))
@@ -57,6 +60,7 @@ func TestSetCopiesTheValue(t *testing.T) {
 }
 
 func TestOpenReturnsOneTableForEachName(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 2, func(t *testing.T, w *world) {
 		a, b := w.members[0], w.members[1]
 		again, err := Open(a.node, "online")
@@ -75,6 +79,7 @@ func TestOpenReturnsOneTableForEachName(t *testing.T) {
 }
 
 func TestClosingTheNodeEndsTheTable(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 2, func(t *testing.T, w *world) {
 		a := w.members[0]
 		time.AfterFunc(time.Second, a.kill)
@@ -89,6 +94,7 @@ func TestClosingTheNodeEndsTheTable(t *testing.T) {
 }
 
 func TestEntriesVanishWithTheDownEventInOneBatch(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 3, func(t *testing.T, w *world) {
 		reader, victim := w.members[0], w.members[2]
 		victim.logIn(t, 0, 3000)
@@ -111,6 +117,7 @@ func TestEntriesVanishWithTheDownEventInOneBatch(t *testing.T) {
 }
 
 func TestEntriesReturnAfterAPartitionWithoutANewCopy(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 4, func(t *testing.T, w *world) {
 		for i, m := range w.members {
 			m.logIn(t, 1000*i, 1000*(i+1))
@@ -137,6 +144,7 @@ func TestEntriesReturnAfterAPartitionWithoutANewCopy(t *testing.T) {
 }
 
 func TestARestartedMemberHasNoneOfItsOldEntries(t *testing.T) {
+	t.Parallel()
 	for _, pause := range []time.Duration{2 * time.Millisecond, time.Minute} {
 		inWorld(t, 3, func(t *testing.T, w *world) {
 			w.members[2].set(t, "old", "")
@@ -158,6 +166,7 @@ func TestARestartedMemberHasNoneOfItsOldEntries(t *testing.T) {
 }
 
 func TestEntriesEndWithLeaveAndReturnWithJoin(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 3, func(t *testing.T, w *world) {
 		reader, leaver := w.members[0], w.members[2]
 		leaver.set(t, "ada", "phone")
@@ -177,6 +186,7 @@ func TestEntriesEndWithLeaveAndReturnWithJoin(t *testing.T) {
 }
 
 func TestEntriesFollowAMemberToANewAddress(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 2, func(t *testing.T, w *world) {
 		machine, node := startOnMachine(t, w, 2)
 		mover := w.open(node, nil)
@@ -193,6 +203,8 @@ func TestEntriesFollowAMemberToANewAddress(t *testing.T) {
 }
 
 func TestReadyTellsUnknownFromEmpty(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	inWorld(t, 30, func(t *testing.T, w *world) {
 		for i, m := range w.members {
 			m.logIn(t, 100*i, 100*(i+1))
@@ -223,6 +235,7 @@ func TestReadyTellsUnknownFromEmpty(t *testing.T) {
 }
 
 func TestAReaderThatKnowsOfAGapIsNotReady(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 3, func(t *testing.T, w *world) {
 		writer, reader := w.members[1], w.members[2]
 		w.cut(func(from, to netip.AddrPort) bool { return from != addrOf(0) && to != addrOf(0) })
@@ -235,6 +248,7 @@ func TestAReaderThatKnowsOfAGapIsNotReady(t *testing.T) {
 }
 
 func TestAMemberWhoseSeedsAreSilentIsNotReady(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		alone := w.start(5)
@@ -249,12 +263,14 @@ func TestAMemberWhoseSeedsAreSilentIsNotReady(t *testing.T) {
 }
 
 func TestAClusterOfOneIsReady(t *testing.T) {
+	t.Parallel()
 	for _, seeds := range [][]string{nil, {parttest.Addr(0)}} {
 		inWorld(t, 1, func(t *testing.T, w *world) { assert.Must(t, w.members[0].Ready()) }, nodetest.Seeds(seeds...))
 	}
 }
 
 func TestWaitReadyMeansThatAllEntriesAreThere(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 5, func(t *testing.T, w *world) {
 		for i, m := range w.members {
 			m.logIn(t, 500*i, 500*(i+1))
@@ -266,6 +282,7 @@ func TestWaitReadyMeansThatAllEntriesAreThere(t *testing.T) {
 }
 
 func TestMembersWithoutTheTableAreAskedOnce(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 2, func(t *testing.T, w *world) {
 		node, socket := w.startNode(2)
 		time.Sleep(10 * time.Second)
@@ -289,6 +306,7 @@ func TestMembersWithoutTheTableAreAskedOnce(t *testing.T) {
 }
 
 func TestALostLastChangeIsFound(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 5, func(t *testing.T, w *world) {
 		writer, reader := w.members[1], w.members[0]
 		stop := reader.loseBroadcasts()
@@ -305,6 +323,7 @@ func TestALostLastChangeIsFound(t *testing.T) {
 }
 
 func TestLargeValuesAndSmallLimitsOfTheNode(t *testing.T) {
+	t.Parallel()
 	for name, configure := range map[string]func(*selkie.Config){
 		"defaults":       func(*selkie.Config) {},
 		"small packets":  func(c *selkie.Config) { c.Protocol = c.Protocol.WithDefaults(); c.Protocol.MaxPacket = 512 },
@@ -324,6 +343,7 @@ func TestLargeValuesAndSmallLimitsOfTheNode(t *testing.T) {
 }
 
 func TestAnEntryThatCannotBeSentIsReported(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 2, func(t *testing.T, w *world) {
 		w.members[0].set(t, "large", strings.Repeat("v", 5000))
 		time.Sleep(time.Second)
@@ -336,6 +356,7 @@ func TestAnEntryThatCannotBeSentIsReported(t *testing.T) {
 }
 
 func TestCopiesWorkWithoutTCP(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 2, func(t *testing.T, w *world) {
 		w.members[0].logIn(t, 0, 1000)
 		w.network.Change(func(c *simnet.Conditions) {
@@ -348,6 +369,7 @@ func TestCopiesWorkWithoutTCP(t *testing.T) {
 }
 
 func TestLimitsChangeNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const entry = 16 + len(device) + entryOverhead
 		w := newWorld(t)
@@ -373,6 +395,7 @@ func TestLimitsChangeNothing(t *testing.T) {
 }
 
 func TestAReaderAtItsCeilingSaysSoAndRecovers(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 1, func(t *testing.T, w *world) {
 		w.limits.ceiling = 10_000
 		w.grow(1)
@@ -389,6 +412,7 @@ func TestAReaderAtItsCeilingSaysSoAndRecovers(t *testing.T) {
 }
 
 func TestMalformedMessagesAreCountedAndDropped(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 2, func(t *testing.T, w *world) {
 		a, b := w.members[0], w.members[1]
 		valid := delta{process: 1, through: 1, latest: 1, changes: []record{{key: "ada", value: []byte("phone")}}}.encode()
@@ -406,6 +430,7 @@ func TestMalformedMessagesAreCountedAndDropped(t *testing.T) {
 }
 
 func TestASlowWatcherGetsOnlyWhatDiffers(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 1, func(t *testing.T, w *world) {
 		m := w.members[0]
 		m.set(t, "ada", "phone")
@@ -431,6 +456,7 @@ func TestASlowWatcherGetsOnlyWhatDiffers(t *testing.T) {
 
 // A reader that has missed more deletions than the journal keeps copies everything again.
 func TestANewCopyReportsOnlyWhatHasChanged(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 2, func(t *testing.T, w *world) {
 		writer, reader := w.members[0], w.members[1]
 		writer.logIn(t, 0, 5000)
@@ -452,6 +478,7 @@ func TestANewCopyReportsOnlyWhatHasChanged(t *testing.T) {
 }
 
 func TestASlowLinkCausesNoFurtherCopies(t *testing.T) {
+	t.Parallel()
 	inWorld(t, 5, func(t *testing.T, w *world) {
 		writer := w.members[0]
 		writer.set(t, "first", "")

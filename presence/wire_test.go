@@ -19,6 +19,7 @@ var samples = map[string][]byte{
 }
 
 func TestTheFormatIsStable(t *testing.T) {
+	t.Parallel()
 	for want, message := range samples {
 		assert.Equal(t, "the bytes", hex.EncodeToString(message), want)
 	}

@@ -3,6 +3,8 @@ package sim
 import (
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // falseDowns runs a cluster under a condition. It returns the number of false downs per
@@ -21,6 +23,7 @@ func falseDowns(seed uint64, nodes int, d time.Duration, link Link, slow time.Du
 
 // L11 limits the rate of false downs.
 func TestFalseDownsAreRareUnderLoss(t *testing.T) {
+	long.Only(t)
 	for _, condition := range []struct {
 		name string
 		link Link

@@ -6,13 +6,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // This measures the c of the dissemination bound: the number of gossip rounds until all
 // members know of new metadata, divided by log2(N+1).
 func TestUpdatesReachAllMembersInTime(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	for _, n := range []int{2, 3, 5, 8, 16, 32, 64} {
 		b := boundsOf(WirePlain, n, 3, LAN.Config)
 		var all []time.Duration

@@ -8,10 +8,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 )
 
 func TestEveryDrawnPlanIsValidAndEveryKindIsDrawn(t *testing.T) {
+	long.Only(t)
 	drawn, lifeguards := map[FaultKind]int{}, map[[3]bool]int{}
 	quiet, cored, faults := 0, 0, 0
 	const plans = 10_000

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -82,7 +83,7 @@ func TestLateDriversFindADeathInTime(t *testing.T) {
 		{Steady: 260 * time.Millisecond}, {Steady: time.Second}, {Steady: 5 * time.Second}, {Jitter: time.Second}, {Jitter: 5 * time.Second},
 		{Tick: time.Second}, {Nodes: Nodes(0), Steady: 5 * time.Second},
 	}
-	for _, d := range []death{{nodes: 2}, {nodes: 5}, {nodes: 5, wire: WireFoca}, {nodes: 40}} {
+	for _, d := range long.Pick([]death{{nodes: 5}}, []death{{nodes: 2}, {nodes: 5}, {nodes: 5, wire: WireFoca}, {nodes: 40}}) {
 		runs := 15
 		if d.nodes > 10 {
 			runs = 5
@@ -117,6 +118,7 @@ func TestDriversThatReadPacketsOncePerPeriodFindADeathInTime(t *testing.T) {
 
 // Rule 3.12.
 func TestFrozenProcessIsDownAlmostAsSoonAsASilentMachine(t *testing.T) {
+	long.Only(t)
 	for nodes := 2; nodes <= 10; nodes++ {
 		for seed := range uint64(20) {
 			config := swim.Config{HoldStreams: seed%2 == 0}
@@ -141,6 +143,7 @@ func TestShorterLongestPauseDoesNotDelayTheVerdictOnAFrozenProcess(t *testing.T)
 
 // Rules 3.12 and 4.3.
 func TestPausesAreSurvivedAsConfigured(t *testing.T) {
+	long.Only(t)
 	for _, c := range []struct {
 		nodes  []int
 		config swim.Config

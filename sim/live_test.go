@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -64,11 +65,8 @@ func drawTrouble(seed uint64) Plan {
 }
 
 func TestTroubledClustersHeal(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	seeds := uint64(60)
-	if testing.Short() {
-		seeds = 10
-	}
 	held, took := map[string]int{}, time.Duration(0)
 	for seed := range seeds {
 		r := drawTrouble(seed).Run(nil)

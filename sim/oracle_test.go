@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -83,10 +84,7 @@ func (w *World) except(n *Node) Set {
 
 // No promise breaks in eventful runs.
 func TestPromisesHoldInEventfulRuns(t *testing.T) {
-	seeds := uint64(12)
-	if testing.Short() {
-		seeds = 3
-	}
+	seeds := long.Pick[uint64](3, 12)
 	for _, p := range Profiles() {
 		for seed := range seeds {
 			w := eventful(seed, p, 2+int(seed)%9, nil)

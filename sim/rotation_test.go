@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 func rotate(lasts, grace time.Duration) Fault {
@@ -23,6 +25,7 @@ func (w *World) have(keys ...int) bool {
 
 // The key is replaced twice during other faults. No packet is lost because of its key.
 func TestKeyIsReplacedWhileThingsGoWrong(t *testing.T) {
+	long.Only(t)
 	r := settledSealedRun(t, 8)
 	w := r.World
 	r.begin(Fault{Name: "link", Kind: FaultLink, Link: &Link{Loss: 0.1, Duplicate: 0.1, Copies: 2, Spread: 5 * time.Second, Replay: 0.2}})

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -14,7 +15,7 @@ var scenarioSize = flag.Int("scenario-size", 1, "how many times as large as usua
 
 // All scenarios pass. The flag -scenario-size makes them larger.
 func TestScenarios(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	for _, s := range scripts() {
 		t.Run(s.name, func(t *testing.T) {
 			s.size = *scenarioSize
@@ -32,7 +33,7 @@ func TestScenarios(t *testing.T) {
 // Each scenario fails under a condition that the protocol cannot handle. So its checks
 // are effective.
 func TestScenariosCanFail(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	for _, c := range []struct {
 		scenario  script
 		condition string
@@ -139,6 +140,7 @@ func gossipALot(w *scenarioWorld) {
 
 // The hash of a scenario depends only on its seed.
 func TestScenariosAreDeterministic(t *testing.T) {
+	long.Only(t)
 	for _, s := range []script{massRestart, isolatedObserver} {
 		if a, b := s.run(3, nil), s.run(3, nil); a.Hash != b.Hash {
 			t.Errorf("%s: %x, then %x", s.name, a.Hash, b.Hash)

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/sealed"
 )
@@ -37,7 +38,7 @@ func (r *PlanRun) broke(invariant string) bool {
 
 // No promise breaks in sealed clusters.
 func TestSealedClustersKeepTheirPromises(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	wire := WireSealed
 	for seed := range uint64(100) {
 		p := Draw(seed, Mix{MaxNodes: 16, Least: time.Minute, Most: 3 * time.Minute, Wire: &wire})
@@ -49,7 +50,7 @@ func TestSealedClustersKeepTheirPromises(t *testing.T) {
 
 // The random numbers of sealing follow from the seed too.
 func TestSameSeedSameSealedRun(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	wire := WireSealed
 	for seed := range uint64(20) {
 		p := Draw(seed, Mix{MaxNodes: 8, Least: time.Minute, Most: time.Minute, Wire: &wire})

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -63,7 +64,7 @@ func crashWhilePaused(p Plan) Result {
 }
 
 func TestShrinkingLeavesWhatMatters(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	for seed := range uint64(2) {
 		s := &shrinker{run: crashWhilePaused}
 		p, result := s.shrink(crowded(seed), "T1")
@@ -86,6 +87,7 @@ func TestShrinkingLeavesWhatMatters(t *testing.T) {
 
 // A shrunk plan can be saved and run again.
 func TestShrunkPlanIsReplayable(t *testing.T) {
+	long.Only(t)
 	p, result := (&shrinker{run: crashWhilePaused}).shrink(crowded(1), "T1")
 	text, err := json.Marshal(p)
 	if err != nil {

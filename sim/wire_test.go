@@ -6,12 +6,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // No promise that foca can keep breaks in mixed clusters.
 func TestMixedClustersKeepTheirPromises(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	wire := WireFoca
 	for seed := range uint64(150) {
 		p := Draw(seed, Mix{MaxNodes: 16, Least: time.Minute, Most: 3 * time.Minute, Wire: &wire})

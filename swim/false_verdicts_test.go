@@ -5,11 +5,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // Rules 4.9 and 6.6: one that was cut off thinks that everybody else is down, and takes it
 // back soon after it is connected again.
 func TestWrongVerdictsEndWithTheBadNetwork(t *testing.T) {
+	long.Only(t)
 	const size = 40
 	var members []string
 	for i := range size {

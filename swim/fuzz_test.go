@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/sketch"
 )
 
@@ -18,7 +19,7 @@ import (
 // each it checks the invariants; a packet that is dropped as a whole must
 // leave the state as it was, and a clone must do what the original does.
 func FuzzCoreInputs(f *testing.F) {
-	for seed := range uint64(60) {
+	for seed := range long.Pick[uint64](12, 60) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
 		program := make([]byte, 500+rnd.IntN(3500))
 		for i := range program {

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // A lateRuntime delays each timer event by what a function says.
@@ -39,6 +41,7 @@ func steadily(late time.Duration) func(TimerKind, Instant) time.Duration {
 
 // Rules 3.9 and 4.15.
 func TestDeathIsFoundWhicheverEventsAreLate(t *testing.T) {
+	long.Only(t)
 	drivers := map[string]func(TimerKind, Instant) time.Duration{
 		"all by a little": steadily(260 * time.Millisecond),
 		"all by a lot":    steadily(20 * time.Second),

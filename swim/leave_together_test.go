@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // leavers returns a cluster whose first members stay while the others leave, one after
@@ -47,7 +49,7 @@ func (c *cluster) passUntilGone(d time.Duration) {
 // Rule 7.1: however many members leave at the same time, the others learn of each that
 // it left.
 func TestManyLeaveTogether(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	for _, latency := range []time.Duration{time.Millisecond, 10 * time.Millisecond, 50 * time.Millisecond} {
 		for _, apart := range []time.Duration{0, 3 * time.Millisecond, 70 * time.Millisecond} {
 			for _, size := range [][2]int{{3, 1}, {10, 2}, {30, 2}, {30, 25}} {

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // Rule 2.5, and the order of truth: it is total, and an incarnation has no end
@@ -101,6 +103,7 @@ func smallRecords() (all []Update[who]) {
 // Rules 1.2, 1.3, 1.4, 2.5 and 7.2: merging is idempotent, commutative and associative over
 // all triples of whole records.
 func TestMergingIsALattice(t *testing.T) {
+	long.Only(t)
 	l := newLattice(t)
 	records := smallRecords()
 	n := len(records)

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // halves returns a cluster whose two halves hold each other down, with the network
@@ -35,6 +37,7 @@ func halves(t *testing.T, n int, every time.Duration) (c *cluster, left []string
 // Rules 6.6 and 8.6: a partition heals as soon as two members of its sides meet. All are
 // back, nobody goes down on its own side, and among many most did not even renew.
 func TestPartitionHeals(t *testing.T) {
+	long.Only(t)
 	for _, n := range []int{6, 40} {
 		const every = 20 * time.Second
 		c, left := halves(t, n, every)

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // warm returns a cluster whose members know each other, and one that is about to join.
@@ -66,6 +68,7 @@ func TestJoinerReadsAListOfSeveralPacketsAtOnce(t *testing.T) {
 // Rule 6.2: a page that gets lost is asked for again, and one that never comes is
 // not waited for for ever.
 func TestLostPageIsAskedForAgain(t *testing.T) {
+	long.Only(t)
 	for _, forEver := range []bool{false, true} {
 		c, members := warm(t, 160, Config{Announce: Task{Every: time.Hour, Num: 1}})
 		announces := 0

@@ -6,10 +6,13 @@ import (
 	"go/types"
 	"slices"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // A part calls only parts that stand above it in Core, and only its own methods assign to its fields.
 func TestPartsOwnTheirState(t *testing.T) {
+	long.Only(t)
 	fset, files := parseDir(t, ".")
 	info := &types.Info{Uses: map[*ast.Ident]types.Object{}, Defs: map[*ast.Ident]types.Object{}}
 	pkg, err := (&types.Config{Importer: standard()}).Check("swim", fset, files, info)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 var (
@@ -23,7 +25,7 @@ var (
 //
 // To repeat a failure: SELKIE_LONG=1 go test -run TestSwarm -swarm.runs 1 -swarm.seed N.
 func TestSwarm(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	for i := range uint64(*swarmRuns) {
 		seed := *swarmSeed + i
 		if !t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { newSwarm(t, seed).live() }) {

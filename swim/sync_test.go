@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/sketch"
 )
 
@@ -170,7 +171,7 @@ func TestOneSyncRepairsAllDifferences(t *testing.T) {
 	}
 	for _, d := range []int{0, 1, 2, 20, 60, 200, 1000} {
 		for _, common := range []int{0, 10, 300, 3000 - d} {
-			if testing.Short() && d > 200 {
+			if !long.Enabled() && (d > 60 || common > 300) {
 				continue
 			}
 			for name, kinds := range kinds {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // Rules 4.9 and 6.6. One that is cut off right after it joined was never probed by
@@ -11,6 +13,7 @@ import (
 // with the suspicion in it. It must come back all the same, not when its turn
 // comes among the lost.
 func TestUnconfirmedMembersThatNeverAnsweredComeBackSoon(t *testing.T) {
+	long.Only(t)
 	var members []string
 	for i := range 30 {
 		members = append(members, fmt.Sprintf("m%d", i))

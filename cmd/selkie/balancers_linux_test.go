@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
-	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -15,6 +14,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // These tests put real agents behind HAProxy and nginx. 'make balancers' runs their long forms.
@@ -25,13 +25,6 @@ const (
 	// webFlags are the flags with which the guide configures its service.
 	webFlags = "--service web=8080 --check web=http://127.0.0.1:8080/healthz"
 )
-
-func shortOrLong[T any](short, long T) T {
-	if os.Getenv("SELKIE_LONG") == "" {
-		return short
-	}
-	return long
-}
 
 // replaceUnderLoad replaces six servers one after another.
 func replaceUnderLoad(t *testing.T, drainTime string) *traffic {
@@ -136,7 +129,7 @@ func TestBalancersFailNoRequestWhileInstancesChange(t *testing.T) {
 			t.Parallel()
 			s, hosts := newInstanceSite(t, instances)
 			tr := s.startTraffic(s.balancer)
-			for round := range shortOrLong(1, 6) {
+			for round := range long.Pick(1, 6) {
 				from, to := hosts[round%len(hosts)], hosts[(round+1)%len(hosts)]
 				moved := to.add()
 				from.removeOldest()
@@ -232,7 +225,7 @@ func TestBalancersFailNoRequestWithoutGossip(t *testing.T) {
 			tr := s.startTraffic(balancers...)
 			dropGossip(balancers, servers)
 			dropGossip(servers, balancers)
-			<-time.After(shortOrLong(20*time.Second, 5*time.Minute))
+			<-time.After(long.Pick(20*time.Second, 5*time.Minute))
 			awaitStale(balancers, true)
 			tr.awaitServers(backends[0].server, backends[1].server, backends[2].server)
 
@@ -247,7 +240,7 @@ func TestBalancersFailNoRequestWithoutGossip(t *testing.T) {
 // With a single endpoint, every moment in which DNS lacks it can fail a request.
 func TestBalancersFailNoRequestWhileAgentsRestartOrReload(t *testing.T) {
 	t.Parallel()
-	for _, servers := range shortOrLong([]int{1}, []int{1, 3}) {
+	for _, servers := range long.Pick([]int{1}, []int{1, 3}) {
 		t.Run(fmt.Sprint(servers), func(t *testing.T) {
 			t.Parallel()
 			s := newSite(t, servers, webFlags, "--service web=8080 --config "+settingsPath)
@@ -264,7 +257,7 @@ func TestBalancersFailNoRequestWhileAgentsRestartOrReload(t *testing.T) {
 			}
 			backends := s.startBackends(s.machines)
 			tr := s.startTraffic(s.balancer)
-			for round := range shortOrLong(1, 5) {
+			for round := range long.Pick(1, 5) {
 				for i, m := range s.machines {
 					backends[i].agent = restart(m, backends[i].agent)
 					setCheck(m, 1+round)
@@ -307,7 +300,7 @@ func TestBalancersGetHalfOfTheEndpointsDespitePacketLoss(t *testing.T) {
 		m.network.Filter(t, "ip", "input", "iifname eth0 numgen random mod 100 < 10 counter name one drop")
 	}
 	answers := make([]int, len(s.machines)+1) // by their number of endpoints
-	end := time.Now().Add(shortOrLong(15*time.Second, 10*time.Minute))
+	end := time.Now().Add(long.Pick(15*time.Second, 10*time.Minute))
 	for pace := time.Tick(50 * time.Millisecond); time.Now().Before(end); <-pace {
 		answers[s.countEndpoints()]++
 	}

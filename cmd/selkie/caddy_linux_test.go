@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // caddyPath returns where Caddy is. The test is skipped if that is missing, or too old for the guide.
@@ -34,7 +35,7 @@ func (s *site) startCaddy(m *machine) *proxy {
 // Retries are off, because they would hide a drain that does not work.
 func TestBalancersCaddyFailsNoRequestInARollingRestart(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, shortOrLong(2, 6), "lb_try_duration", "# lb_try_duration")
+	s := newSite(t, long.Pick(2, 6), "lb_try_duration", "# lb_try_duration")
 	backends := s.startBackends(s.machines)
 	tr := s.sendThrough(s.startCaddy(s.balancer))
 	for i, b := range backends {
@@ -53,7 +54,7 @@ func TestBalancersCaddyFailsNoRequestWhileItsAgentRestarts(t *testing.T) {
 	web.server.SetKeepAlivesEnabled(false) // so that each request needs DNS
 	tr := s.sendThrough(s.startCaddy(s.balancer))
 	assert.Equal(t, "exit status", s.dnsAgent.end(syscall.SIGUSR2), 0)
-	<-time.After(shortOrLong(2*time.Second, 7*time.Second)) // longer than refresh, and then than grace_period
+	<-time.After(long.Pick(2*time.Second, 7*time.Second)) // longer than refresh, and then than grace_period
 	s.dnsAgent = s.startDNSAgent(s.balancer)
 	tr.awaitServers(web.server)
 	tr.wantNoFailure()

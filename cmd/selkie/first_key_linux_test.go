@@ -7,6 +7,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
@@ -28,7 +29,7 @@ func TestClusterGetsItsFirstKeyUnderLoad(t *testing.T) {
 				if said, err := c.command(i, step).CombinedOutput(); err != nil {
 					t.Fatalf("%s: %v: %s", step, err, said)
 				}
-				<-time.After(shortOrLong(time.Second, 10*time.Second))
+				<-time.After(long.Pick(time.Second, 10*time.Second))
 			}
 		}
 	})

@@ -23,6 +23,7 @@ import (
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/leader"
@@ -93,6 +94,7 @@ func problemFaults(t *testing.T) (all []fault) {
 }
 
 func TestHeadlineTopDoctorAndAlertsAgree(t *testing.T) {
+	long.Only(t)
 	var mu sync.Mutex
 	var ruleTests []ruleTest
 	t.Run("commands", func(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/netns"
 )
 
@@ -51,7 +52,7 @@ func (c *tlsCluster) testStaggeredRenewal(ca string) {
 	c.underLoad(3, func() {
 		for step, i := range order {
 			if step > 0 {
-				<-time.After(shortOrLong(8*time.Second, time.Minute))
+				<-time.After(long.Pick(8*time.Second, time.Minute))
 			}
 			c.issue(i, ca, certtest.Peer, 2*quarter)
 			c.mount(i, "old.pem "+ca+".pem")
@@ -90,7 +91,7 @@ func (c *tlsCluster) testBadRenewals() {
 		c.issue(1, "sub", certtest.Peer, quarter)
 		c.shell("cat sub.pem >>1.pem; cp new.key 2.key")
 		c.mountAll("old.pem")
-		<-time.After(shortOrLong(12*time.Second, time.Minute))
+		<-time.After(long.Pick(12*time.Second, time.Minute))
 		for i, why := range []string{"unsupported", "serverAuth", "does not match"} {
 			c.names(i, time.Now(), "stay in use.*"+why, "repair the files")
 			c.issue(i, "old", certtest.Peer, quarter)
@@ -106,7 +107,7 @@ func (c *tlsCluster) testRevocation() {
 	c.shell("cp old.pem ca.pem; cp old.key ca.key; cp 2.pem c.pem\n%s", part(c.t, shipped(c.t, "docs/agent/encryption.md"), "^(touch revoked[^`]*)"))
 	c.underLoad(2, func() {
 		c.mount(0, "trust.pem")
-		<-time.After(shortOrLong(4*time.Second, time.Minute))
+		<-time.After(long.Pick(4*time.Second, time.Minute))
 		for _, check := range []string{"access", "access --refuses-cert c.pem", "doctor --timeout 5s"} {
 			said, err := c.command(0, check).CombinedOutput()
 			if err == nil || !regexp.MustCompile(`(?m)^FAIL .*(is missing at|admitted by) .*`+netns.Host(1).String()).Match(said) {

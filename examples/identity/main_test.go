@@ -3,12 +3,14 @@ package main
 import (
 	"testing"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/swim/swimtest"
 )
 
 // Check identities and codecs of your own like this.
 func TestServersAreValidIdentities(t *testing.T) {
+	long.Only(t)
 	old := server{[4]byte{10, 0, 0, 1}, 1, 1, 'r'}
 	moved, writer, last, other := old, old, old, old
 	moved.zone, writer.role, last.generation, other.ip[3] = 2, 'w', 1<<16-1, 2

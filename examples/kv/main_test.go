@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -206,6 +207,9 @@ func (f *fleet) keepReading(s *store, reads *atomic.Int64) (stop func()) {
 func TestNoReadMissesDuringARollingRestart(t *testing.T) {
 	for name, c := range map[string]struct{ isKilled, moves bool }{"stopped": {}, "moved": {moves: true}, "killed": {isKilled: true}} {
 		t.Run(name, func(t *testing.T) {
+			if name != "stopped" {
+				long.Only(t)
+			}
 			synctest.Test(t, func(t *testing.T) {
 				addrs := []string{"10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1", "10.0.0.4:1", "10.0.0.5:1"}
 				f := newFleet(t, addrs...)

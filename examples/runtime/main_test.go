@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/udp"
 )
@@ -76,6 +77,7 @@ func TestMembersJoinLeaveAndReturnFromRun(t *testing.T) {
 }
 
 func TestCrashIsDetected(t *testing.T) {
+	long.Only(t)
 	t.Parallel()
 	a := start(t)
 	b := start(t, a.conn.LocalAddr().String())

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/leader"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -114,7 +115,7 @@ func (s scenario) check(t testing.TB, c cluster) tally {
 }
 
 func TestNoJobRunsTwiceAndOnlyATakeoverMissesOne(t *testing.T) {
-	for _, s := range scenarios {
+	for _, s := range long.Pick(scenarios[:1], scenarios) {
 		t.Run(s.name, func(t *testing.T) {
 			t.Parallel()
 			synctest.Test(t, func(t *testing.T) {

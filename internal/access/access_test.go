@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
@@ -134,6 +135,7 @@ func TestEachDifferenceNamesItsMembers(t *testing.T) {
 func changes(all ...func(*Evidence)) []func(*Evidence) { return all }
 
 func TestReportOfALargeClusterStaysShort(t *testing.T) {
+	long.Only(t)
 	e := agreeing()
 	for i := range 1000 {
 		e.Members = append(e.Members, Member{Name: "\x1b[2J", Addr: fmt.Sprint(i), Access: inspect.Access{Keys: []string{"new", fmt.Sprint(i)}}})

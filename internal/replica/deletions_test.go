@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // days lets two stores run together for four days.
@@ -123,6 +125,7 @@ func TestSavedDeletionKeepsTheTimeThatItHasLeft(t *testing.T) {
 
 // Store 2 is away for four days, and its clock does not show that.
 func TestDeletedKeyStaysDeletedWhateverTheClockSays(t *testing.T) {
+	long.Only(t)
 	for name, test := range map[string]struct {
 		skew      time.Duration
 		isResumed bool // its process continues, instead of loading its records

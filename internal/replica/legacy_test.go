@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // This file tests what only the gossip and the sketches of release 0.2 do.
@@ -42,6 +44,9 @@ func (c *cluster) sketch(a, b int) {
 // Ten of many entries are found for two kilobytes, and a thousand for little more than what they take.
 func TestCostOfSketchesFollowsFromTheDifference(t *testing.T) {
 	for _, test := range []struct{ all, differ, most int }{{1000, 10, 2000}, {100_000, 10, 2000}, {100_000, 1000, 250_000}} {
+		if test.all > 1000 && !long.Enabled() {
+			continue
+		}
 		c := newOlderCluster(t, 2)
 		for i := range test.all {
 			e := &Entry{Map: "m", Key: fmt.Sprint(i), Value: []byte("some value"), Stamp: Stamp{timeOf(start), 9}}
@@ -131,6 +136,7 @@ func FuzzItems(f *testing.F) {
 }
 
 func TestFloodOfWantsIsLimited(t *testing.T) {
+	long.Only(t)
 	c := newOlderCluster(t, 1)
 	for i := range MaxBurst {
 		c.set(0, fmt.Sprint(i), "")

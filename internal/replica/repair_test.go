@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // repair runs a repair of a with b, and calls between after each answer.
@@ -53,6 +55,7 @@ func (c *cluster) merging(f MergeFunc) *cluster {
 }
 
 func TestOneRepairMakesTwoCopiesEqual(t *testing.T) {
+	long.Only(t)
 	for _, merge := range []MergeFunc{nil, union} {
 		c := newCluster(t, 4).merging(merge)
 		c.skew = []time.Duration{0, time.Second, -100 * time.Hour, 100 * time.Hour}

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"testing"
 	"unsafe"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // testKey is the key of the vectors of SipHash: the bytes 0 to 15.
@@ -290,7 +292,7 @@ func TestFewCellsSuffice(t *testing.T) {
 		{1, 100, 1}, {2, 4000, 3.2}, {5, 3000, 8.8}, {10, 2000, 17.4}, {20, 800, 33}, {50, 300, 76}, {100, 150, 146},
 		{300, 100, 423}, {1000, 50, 1378},
 	} {
-		if test.d > 100 && testing.Short() {
+		if test.d > 100 && !long.Enabled() {
 			break
 		}
 		t.Run(fmt.Sprintf("d=%d", test.d), func(t *testing.T) {

@@ -3,10 +3,12 @@ package experiment
 import (
 	"testing"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 )
 
 func TestCrashesAreNoticedByAll(t *testing.T) {
+	long.Only(t)
 	o := twice(t, crashRun{variant{name: "default", config: holding(swim.LAN(agents))}, 0, 4}.observe)
 	first, everywhere := o["default first"], o["default everywhere"]
 	if len(first) != 4 || len(everywhere) != 4 {

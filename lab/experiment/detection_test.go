@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -27,6 +28,7 @@ func TestDetectionTakesAsLongAsAPauseIsTolerated(t *testing.T) {
 
 // An outage beyond LongestPause causes a down.
 func TestOutagesAreNoticed(t *testing.T) {
+	long.Only(t)
 	g := absence{lasts: 8 * time.Second, at: 2}
 	if downs := sum(g.observe()[g.name()]); downs < agents {
 		t.Errorf("%v downs", downs)

@@ -1,8 +1,13 @@
 package experiment
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
+)
 
 func TestEarlyGossipIsFast(t *testing.T) {
+	long.Only(t)
 	g := gossipSetups(false)[0]
 	g.rumours = 500
 	if wrong(t, gossipLayer.judged(g.observe(2, eager))) > 0 {

@@ -3,6 +3,8 @@ package experiment
 import (
 	"math/rand/v2"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 func TestUpdatesSpreadWithProbesAsInTheModel(t *testing.T) {
@@ -36,6 +38,7 @@ func TestUpdatesThatSpreadTooSlowlyAreFound(t *testing.T) {
 
 // An exact simulation of the model gives about the published values.
 func TestTheModelOfTheSpreadIsWithinTheBounds(t *testing.T) {
+	long.Only(t)
 	rnd := rand.New(rand.NewPCG(1, 2))
 	const runs = 1500
 	for _, in := range infections(false)[:2] {

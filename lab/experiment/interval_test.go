@@ -3,11 +3,12 @@ package experiment
 import (
 	"testing"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/mutate"
 )
 
 func TestMembersThatBlockDeclareHealthyOnesDead(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	at := func(on, off int) float64 {
 		return interval{paperSWIM(alpha), 4, on, off, 0}.observe()["SWIM everywhere"][0]
 	}
@@ -27,7 +28,7 @@ func TestMembersThatBlockDeclareHealthyOnesDead(t *testing.T) {
 }
 
 func TestIntervalRunsAreTheSameTwice(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	twice(t, interval{paperVariants()[5], 4, 32768, 1024, 1}.observe)
 }
 

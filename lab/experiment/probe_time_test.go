@@ -3,10 +3,12 @@ package experiment
 import (
 	"math"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 func TestACrashIsNoticedAsSoonInClustersOfAnySize(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	for _, s := range []probeSetup{{nodes: 10, moving: 1}, {nodes: 60, moving: 1}, {nodes: 61, gone: 14, moving: 2}} {
 		expected, _ := firstProbe(s.nodes, 1-float64(s.gone+s.moving-1)/float64(s.nodes-1))
 		about(t, s.name(), expected, 8, mean(s.observe(3, 1500)["waits, "+s.name()]))

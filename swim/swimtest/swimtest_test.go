@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -51,6 +52,7 @@ func TestReadyMadeIdentityKeepsTheLaws(t *testing.T) {
 }
 
 func TestCompactCodecKeepsTheLaws(t *testing.T) {
+	long.Only(t)
 	Codec(t, swim.Compact(), ids(t)...)
 }
 
@@ -74,6 +76,7 @@ func names() []name {
 }
 
 func TestPlainCodecKeepsTheLaws(t *testing.T) {
+	long.Only(t)
 	Codec(t, swim.Plain(appendName, parseName, 41), names()...)
 }
 
@@ -234,6 +237,7 @@ func (c broken) MaxUpdate() int {
 }
 
 func TestBrokenCodecsAreReported(t *testing.T) {
+	long.Only(t)
 	good := swim.Compact()
 	type packet = swim.Packet[swim.ID]
 	for _, test := range []struct {
@@ -377,6 +381,7 @@ func losing(lose func(p *swim.Packet[swim.ID])) swim.Codec[swim.ID] {
 
 // A codec may keep more than its limits promise.
 func TestCodecThatDeclaresNeedlessLimitsKeepsTheLaws(t *testing.T) {
+	long.Only(t)
 	limits := swim.Limits{Incarnation: 3, Number: 1, Unpadded: true, Unsynced: true, Terse: true, Anonymous: true}
 	Codec(t, narrow{swim.Compact(), limits}, ids(t)[:5]...)
 }

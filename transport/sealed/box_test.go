@@ -8,6 +8,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // pair returns two peers, alice and bob. Only bob knows the other one.
@@ -105,6 +107,7 @@ func eachSample(t *testing.T, check func(t *testing.T, s sample, p *peer, good [
 
 // S23: a changed packet is refused and changes nothing. The original is accepted afterwards, once.
 func TestEveryChangeOfAPacketIsRefused(t *testing.T) {
+	long.Only(t)
 	eachSample(t, func(t *testing.T, s sample, p *peer, good []byte) {
 		now := start
 		refuse := func(what string, bad []byte) {

@@ -5,12 +5,15 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // TestRecentGivesBackWhatWasAdded holds the ring to a model that keeps all, with
 // packets of all sizes, empty ones too: what it gives back is what was added under
 // that counter, and the last ones are there.
 func TestRecentGivesBackWhatWasAdded(t *testing.T) {
+	long.Only(t)
 	random := rand.New(rand.NewPCG(3, 4))
 	for round := range 200 {
 		var r recent[byte]

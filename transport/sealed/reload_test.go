@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 func reload(t testing.TB, p *peer, keys ...Key) {
@@ -133,6 +135,7 @@ type flying struct {
 }
 
 func TestNobodyIsCutOffWhileKeysAreReplaced(t *testing.T) {
+	long.Only(t)
 	for seed := range uint64(20) {
 		r := &rotation{random: rand.New(rand.NewPCG(seed, 12)), next: 10}
 		for i := range 5 {

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -122,6 +123,7 @@ func TestBlocksThatAreNotHonouredAreReported(t *testing.T) {
 }
 
 func TestRevocationClosesOpenConnectionsOfThatMemberOnly(t *testing.T) {
+	long.Only(t)
 	for name, lists := range map[string]func(root, middle, leaf *certtest.Cert) []byte{
 		"leaf":                 func(_, middle, leaf *certtest.Cert) []byte { return middle.Revoke(leaf) },
 		"two lists":            func(_, middle, leaf *certtest.Cert) []byte { return append(middle.Revoke(), middle.Revoke(leaf)...) },

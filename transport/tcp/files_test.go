@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 func block(kind string, der []byte) []byte {
@@ -37,6 +38,7 @@ func load(t *testing.T, cert, key, ca []byte, peer string) (*settings, error) {
 }
 
 func TestFilesWorkAsPeopleHaveThem(t *testing.T) {
+	long.Only(t)
 	root, other := certtest.NewCA("root"), certtest.NewCA("other")
 	middle, template := root.Issue(certtest.CA("middle")), certtest.Member()
 	own, rsaKey := middle.Issue(template), must(rsa.GenerateKey(rand.Reader, 2048))

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -69,6 +70,7 @@ func TestBadRenewalLeavesTheWorkingCertificateInUse(t *testing.T) {
 }
 
 func TestRenewalThatIsNotTrustedYetLosesNothing(t *testing.T) {
+	long.Only(t)
 	for _, n := range []int{1, 3} { // the lower address wins a tie between connections
 		for _, hasNAT := range []bool{false, true} {
 			inBubble(t, fmt.Sprint(n, hasNAT), func(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
@@ -129,6 +130,7 @@ func TestListLeavesWithItsCAOnly(t *testing.T) {
 }
 
 func TestRevokedCAIsRefusedInEveryLayout(t *testing.T) {
+	long.Only(t)
 	root, other := certtest.NewCA("root"), certtest.NewCA("other")
 	policy := root.Issue(certtest.CA("policy"))
 	issuer := policy.Issue(certtest.CA("issuer"))

@@ -18,6 +18,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -32,6 +33,7 @@ func eventAt(kind selkie.EventKind, at string, state selkie.State) selkie.Event 
 }
 
 func TestEventLogIsBounded(t *testing.T) {
+	long.Only(t)
 	l := NewEventLog()
 	l.begin(nil)
 	start := l.next

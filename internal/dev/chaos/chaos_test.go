@@ -10,13 +10,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/mutate"
 	"github.com/selkie-go/selkie/internal/dev/repeat/replay"
 )
 
 var (
 	firstSeed = flag.Uint64("first", 1, "the first seed")
-	seedCount = flag.Uint64("seeds", 6, "the number of seeds")
+	seedCount = flag.Uint64("seeds", long.Pick[uint64](2, 6), "the number of seeds")
 	oneSeed   = flag.Uint64("seed", 0, "run only this seed, and print its whole history")
 	without   = flag.String("without", "^$", "skip the steps whose names match this regular expression")
 	with      = flag.String("with", "", "begin each run with the step of this name")
@@ -186,6 +187,7 @@ func sleep(d time.Duration) { time.Sleep(d) }
 
 // The first answer that such a member gets only tells it to take a higher generation.
 func TestMemberThatRestartsWithASlowClockIsNotReadyWithoutTheMaps(t *testing.T) {
+	long.Only(t)
 	for seed := range uint64(4) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t, seed, rand.New(rand.NewPCG(seed, 0)))

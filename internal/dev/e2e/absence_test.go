@@ -13,6 +13,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
@@ -136,6 +137,8 @@ func (w *weekend) wantAgreement(within time.Duration) {
 }
 
 func TestOldDirectoryBringsNoMemberBack(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for name, test := range map[string]struct {
 		survivors         int
 		hasLeft, areOlder bool
@@ -173,6 +176,8 @@ func TestOldDirectoryBringsNoMemberBack(t *testing.T) {
 }
 
 func TestSuspendedMemberBringsNoMemberBack(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	// A pause below a minute does not count as a suspension, so it stands for one during which the clocks stand still.
 	const unnoticed = 50 * time.Second
 	for name, test := range map[string]struct {
@@ -202,6 +207,7 @@ func TestSuspendedMemberBringsNoMemberBack(t *testing.T) {
 }
 
 func TestMemberThatDiedDuringAnAbsenceIsReportedDownAndNotServed(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWeekend(t, 2, func(c *selkie.Config) { c.Protocol.ForgetAfter = 0 })
 		assert.Must(t, w.away.Close())
@@ -219,6 +225,7 @@ func TestMemberThatDiedDuringAnAbsenceIsReportedDownAndNotServed(t *testing.T) {
 }
 
 func TestMemberThatReturnsBeforeItsNetworkDropsTheDeadOnceItIsBack(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWeekend(t, 2, func(c *selkie.Config) { c.Protocol.ForgetAfter = 0 })
 		assert.Must(t, w.away.Close())
@@ -238,6 +245,7 @@ func TestMemberThatReturnsBeforeItsNetworkDropsTheDeadOnceItIsBack(t *testing.T)
 
 // A seed that restarts without its data founds a cluster that knows nobody, but that does not make the old one dead.
 func TestDismissedMembersAreFoundAgain(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWeekend(t, 0, func(c *selkie.Config) { c.Seeds, c.Protocol.ForgetAfter = []string{parttest.Addr(10)}, 0 })
 		assert.Must(t, w.away.Leave(t.Context()))
@@ -270,6 +278,7 @@ func TestDismissedMembersAreFoundAgain(t *testing.T) {
 }
 
 func TestStepOfTheWallClockCausesNoEvents(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		w := newWeekend(t, 1)
 		own, other := nodetest.Record(t, w.away), nodetest.Record(t, w.present[0])
@@ -282,6 +291,7 @@ func TestStepOfTheWallClockCausesNoEvents(t *testing.T) {
 
 // The outage begins soon after the start, when the member has not exchanged packets with all others yet.
 func TestMemberThatIsBackListsTheOthers(t *testing.T) {
+	t.Parallel()
 	const size = 20
 	nodetest.OnSimulatedLAN(t, size, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		away := nodetest.Start(t, network, parttest.Addr(size), nodetest.Seeds(parttest.Addr(0)))
@@ -296,6 +306,7 @@ func TestMemberThatIsBackListsTheOthers(t *testing.T) {
 }
 
 func TestPartitionRestartsNobody(t *testing.T) {
+	t.Parallel()
 	const size = 6
 	nodetest.OnSimulatedLAN(t, size, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		var recorders []*nodetest.Recorder

@@ -30,6 +30,7 @@ func TestNodeBindsAndAdvertisesByInterfaceOrSubnet(t *testing.T) {
 }
 
 func TestJoinLogsABadSeedAndUsesTheOthers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodetest.Start(t, network, parttest.Addr(0))

@@ -18,6 +18,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
@@ -45,6 +46,7 @@ const serviceName = "selkie:7946"
 
 // withService runs a test in virtual time, with a service whose answers are cached for some time.
 func withService(t *testing.T, ttl time.Duration, test func(*testing.T, *headlessService)) {
+	parttest.ForbidParallel(t)
 	before := testhook.Resolve
 	defer func() { testhook.Resolve = before }()
 	synctest.Test(t, func(t *testing.T) {
@@ -234,6 +236,7 @@ func TestStrictBootstrapWaitsUntilTheCauseIsGone(t *testing.T) {
 }
 
 func TestFirstMemberIsReadyAtOnceWhenTheSeedsProveIt(t *testing.T) {
+	long.Only(t)
 	for name, with := range map[string]func(*selkie.Config){
 		"a name":    nodetest.Seeds(serviceName),
 		"addresses": nodetest.Seeds(parttest.Addr(0), parttest.Addr(1), parttest.Addr(2)),
@@ -300,6 +303,7 @@ func TestMembersThatMeetWhileInDoubtWaitTogether(t *testing.T) {
 
 // The member with the maps ends the doubts of the others by connecting to them, but they cannot copy from it.
 func TestWaitingMembersDoNotStartAClusterWhenAnOldMemberAppears(t *testing.T) {
+	long.Only(t)
 	for range 30 {
 		withService(t, 0, func(t *testing.T, s *headlessService) {
 			readyWithin(t, time.Second, s.add(t, 0))
@@ -342,6 +346,7 @@ func TestSavedStateIsNoProofOfBeingFirst(t *testing.T) {
 
 // A wait may last for hours. It must cost neither the name server nor the oldest members much.
 func TestLongWaitIsCheap(t *testing.T) {
+	long.Only(t)
 	withService(t, 0, func(t *testing.T, s *headlessService) {
 		const size, seconds = 20, 120
 		s.list(99)
@@ -365,7 +370,7 @@ func TestLongWaitIsCheap(t *testing.T) {
 }
 
 func TestMoreMembersThanAreAskedStartOneCluster(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	const size = seedset.MaxAddresses + 16
 	for name, with := range map[string]func(*selkie.Config){
 		"a name": nodetest.Seeds(serviceName),
@@ -394,6 +399,7 @@ func TestMoreMembersThanAreAskedStartOneCluster(t *testing.T) {
 }
 
 func TestStrictBootstrapRefusesMoreSeedsThanItCanAsk(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		tooMany := addresses(seedset.MaxSeeds + 1)
 		if _, err := selkie.Start(t.Context(), selkie.Config{StrictBootstrap: true, Seeds: tooMany}); err == nil {
@@ -408,6 +414,7 @@ func TestStrictBootstrapRefusesMoreSeedsThanItCanAsk(t *testing.T) {
 // Pods are started and replaced at random times, while the name server caches for 30 s and fails now and then.
 // The address of a deleted pod is silent.
 func TestRolloutsNeverSplitTheClusterNorLoseTheMaps(t *testing.T) {
+	long.Only(t)
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			withService(t, 30*time.Second, func(t *testing.T, s *headlessService) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
@@ -17,6 +18,8 @@ import (
 )
 
 func TestManyBroadcastsAtOnceReachEverybody(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for size, bytes := range map[int]int{2: 60, 3: 60, 6: 1000, 12: 60, 30: 60} {
 		synctest.Test(t, func(t *testing.T) {
 			network := mem.NewNetwork()
@@ -45,6 +48,7 @@ func TestManyBroadcastsAtOnceReachEverybody(t *testing.T) {
 }
 
 func TestOverloadRefusesBroadcastsAndLosesOnlyThoseOfIdleReaders(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 4, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		var next atomic.Uint32
 		nodetest.Receive(nodes[1], func(m selkie.Message) {
@@ -75,6 +79,7 @@ func TestOverloadRefusesBroadcastsAndLosesOnlyThoseOfIdleReaders(t *testing.T) {
 }
 
 func TestMemberThatWasCutOffGetsOrCountsEachBroadcast(t *testing.T) {
+	t.Parallel()
 	for _, seconds := range []int{3, 100} {
 		nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 			got := countMessages(nodes[2])
@@ -95,6 +100,7 @@ func TestMemberThatWasCutOffGetsOrCountsEachBroadcast(t *testing.T) {
 }
 
 func TestBroadcastIsNotForLaterProcesses(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		assert.Must(t, nodes[0].Broadcast([]byte("restart")))
 		time.Sleep(time.Second / 10)
@@ -107,6 +113,7 @@ func TestBroadcastIsNotForLaterProcesses(t *testing.T) {
 }
 
 func TestBroadcastsReachAMemberThatOnlyOthersKnowYet(t *testing.T) {
+	t.Parallel()
 	for _, all := range []int64{1, 3000} {
 		nodetest.OnLAN(t, 6, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 			sender, end := nodes[3], time.Now().Add(100*time.Millisecond)
@@ -136,6 +143,7 @@ func TestBroadcastsReachAMemberThatOnlyOthersKnowYet(t *testing.T) {
 }
 
 func TestBroadcastOnFocasWireIsDeliveredOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		got := make(chan string, 100)

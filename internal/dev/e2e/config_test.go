@@ -15,6 +15,7 @@ import (
 // TestMembersSendPacketsOfDifferentSizes, as during a roll-out. How much one accepts does not
 // depend on how much it sends.
 func TestMembersSendPacketsOfDifferentSizes(t *testing.T) {
+	t.Parallel()
 	for name, speak := range map[string]func(*selkie.Config){
 		"framed": func(*selkie.Config) {},
 		"sealed": keys(selkie.NewKey()),

@@ -14,6 +14,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/inspect"
@@ -124,7 +125,8 @@ func (c *tlsCrowd) report(t *testing.T, when string) (handshakes float64, mostCo
 
 // Rules 12.1, 12.2 and 12.4.
 func TestFigureOfHandshakes(t *testing.T) {
-	skipUnlessLong(t)
+	t.Parallel()
+	long.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c, began := &tlsCrowd{}, time.Now()
 		c.join(t, *tlsMembers)
@@ -151,6 +153,8 @@ func TestFigureOfHandshakes(t *testing.T) {
 }
 
 func TestSurveyOfALargeClusterTakesFewHandshakes(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	const size = 45
 	synctest.Test(t, func(t *testing.T) {
 		c := &tlsCrowd{}

@@ -23,6 +23,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
@@ -75,6 +76,7 @@ func wantDataToTravel(t *testing.T, from, to *selkie.Node) {
 }
 
 func TestEverythingWorksOverConnections(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ isTLS, hasKey bool }{{false, false}, {false, true}, {true, false}, {true, true}} {
 		synctest.Test(t, func(t *testing.T) {
 			const size = 6
@@ -110,6 +112,8 @@ func TestEverythingWorksOverConnections(t *testing.T) {
 }
 
 func TestEachFaultOfACertificateIsNamedOnBothSides(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for name, c := range map[string]struct {
 		change       func(*x509.Certificate)
 		isOfOtherCA  bool
@@ -153,6 +157,8 @@ func TestEachFaultOfACertificateIsNamedOnBothSides(t *testing.T) {
 }
 
 func TestAccessEndsWithTheCertificateAndReturnsWithTheNext(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		ca, dir, short := certtest.NewCA("ca"), t.TempDir(), certtest.Member()
 		short.NotAfter = time.Now().Add(time.Minute)
@@ -197,6 +203,8 @@ func stopClock(cfg *tls.Config, at time.Time) *tls.Config {
 }
 
 func TestCertificatesAndTheCAAreReplacedWithoutASuspicion(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		old, next, network := certtest.NewCA("old"), certtest.NewCA("next"), mem.NewNetwork()
 		var dirs []string
@@ -230,6 +238,7 @@ func TestCertificatesAndTheCAAreReplacedWithoutASuspicion(t *testing.T) {
 }
 
 func TestFilesThatDoNotParseLeaveTheOldOnesInUse(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ca, network, dir := certtest.NewCA("ca"), mem.NewNetwork(), t.TempDir()
 		own := ca.Issue(certtest.Member())
@@ -245,6 +254,7 @@ func TestFilesThatDoNotParseLeaveTheOldOnesInUse(t *testing.T) {
 }
 
 func TestCertificateThatWouldBeRefusedReplacesNoneThatWorks(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		ca, next, dirs := certtest.NewCA("ca"), certtest.NewCA("next"), []string{t.TempDir(), t.TempDir()}
 		nodes := nodetest.ClusterOver(t, mem.NewNetwork(), 2, func(i int) func(*selkie.Config) {
@@ -267,6 +277,7 @@ func TestCertificateThatWouldBeRefusedReplacesNoneThatWorks(t *testing.T) {
 }
 
 func TestClusterAndKeyAreComparedOverTLS(t *testing.T) {
+	t.Parallel()
 	for want, other := range map[string]func(*selkie.Config){
 		"another cluster": func(c *selkie.Config) { c.Cluster = "other" },
 		"uses key":        nodetest.WithKeys(parttest.KeyA),
@@ -287,6 +298,8 @@ func TestClusterAndKeyAreComparedOverTLS(t *testing.T) {
 }
 
 func TestMemberWithAWrongAddressIsNotReadyOverTLS(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for _, wrong := range []string{"10.0.0.99:7946", "10.0.0.4:7947", parttest.Addr(1)} {
 		synctest.Test(t, func(t *testing.T) {
 			ca, network := certtest.NewCA("ca"), mem.NewNetwork()
@@ -303,6 +316,7 @@ func TestMemberWithAWrongAddressIsNotReadyOverTLS(t *testing.T) {
 
 // Each would be one more handshake for members that are overloaded by those of a mass join.
 func TestNoStreamRepeatsADatagramOverConnections(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodes := nodetest.ClusterOver(t, network, 3, func(int) func(*selkie.Config) { return nodetest.OverTCP(t, tcp.Config{}) })
@@ -318,6 +332,7 @@ func TestNoStreamRepeatsADatagramOverConnections(t *testing.T) {
 }
 
 func TestLimitOfConnectionsIsAProblem(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.ClusterOver(t, mem.NewNetwork(), 6, func(int) func(*selkie.Config) { return nodetest.OverTCP(t, tcp.Config{MaxConns: 3}) })
 		time.Sleep(time.Minute)
@@ -355,6 +370,7 @@ func awaitText(t *testing.T, text func() string, part string) {
 }
 
 func TestFirstMemberOnASharedPortIsReadyOnlyWhileItsServerServesMembers(t *testing.T) {
+	long.Only(t)
 	ca := certtest.NewCA("ca")
 	web := &tls.Config{Certificates: ca.Issue(certtest.Member()).Config().Certificates}
 	serveTLS := func(s *http.Server, l net.Listener) { s.ServeTLS(l, "", "") }
@@ -412,6 +428,7 @@ func onLoopback(t *testing.T, transport string, ca *certtest.Cert, cfg selkie.Co
 }
 
 func TestAnotherTransportIsNamedOnBothSides(t *testing.T) {
+	long.Only(t)
 	ca, all, want := certtest.NewCA("ca"), []string{"UDP", "plain TCP", "TLS", sharedTLS}, make(map[*selkie.Node]string)
 	kind := strings.NewReplacer(sharedTLS, "TLS").Replace
 	for _, ours := range all {

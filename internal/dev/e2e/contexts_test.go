@@ -34,6 +34,7 @@ func wantCalledOff(t *testing.T, what string, err error) {
 }
 
 func TestNothingIsSentWithAContextThatHasEnded(t *testing.T) {
+	t.Parallel()
 	nodetest.WithPair(t, func(t *testing.T, a, b *selkie.Node) {
 		var received atomic.Int32
 		for _, topic := range []*selkie.Topic{a.Topic(""), a.Topic("jobs"), b.Topic(""), b.Topic("jobs")} {
@@ -67,6 +68,7 @@ func TestNothingIsSentWithAContextThatHasEnded(t *testing.T) {
 }
 
 func TestPingWithAContextThatHasEndedSendsNoPacket(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		a, b := nodetest.Pair(t, network)
@@ -80,6 +82,7 @@ func TestPingWithAContextThatHasEndedSendsNoPacket(t *testing.T) {
 }
 
 func TestJoinWithAContextThatHasEndedChangesNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		seed := nodetest.Start(t, network, parttest.Addr(0))
@@ -98,6 +101,7 @@ func TestJoinWithAContextThatHasEndedChangesNothing(t *testing.T) {
 }
 
 func TestSyncWithAContextThatHasEndedConfirmsNothing(t *testing.T) {
+	t.Parallel()
 	nodetest.WithPair(t, func(t *testing.T, a, _ *selkie.Node) {
 		assert.Must(t, a.Map("m").Set("k", nil))
 		for range 2 { // before and after the write has arrived
@@ -110,6 +114,7 @@ func TestSyncWithAContextThatHasEndedConfirmsNothing(t *testing.T) {
 }
 
 func TestSequencesWithAContextThatHasEndedAreEmpty(t *testing.T) {
+	t.Parallel()
 	nodetest.WithPair(t, func(t *testing.T, _, b *selkie.Node) {
 		assert.Must(t, b.Map("m").Set("k", nil))
 		assert.Equal(t, "events", len(slices.Collect(b.Watch(calledOff()))), 0)
@@ -119,6 +124,7 @@ func TestSequencesWithAContextThatHasEndedAreEmpty(t *testing.T) {
 }
 
 func TestLeaveWithAContextThatHasEndedStillLeaves(t *testing.T) {
+	t.Parallel()
 	nodetest.WithPair(t, func(t *testing.T, a, b *selkie.Node) {
 		wantCalledOff(t, "Leave", b.Leave(calledOff()))
 		time.Sleep(time.Second)
@@ -127,6 +133,7 @@ func TestLeaveWithAContextThatHasEndedStillLeaves(t *testing.T) {
 }
 
 func TestStartWithAContextThatHasEndedClosesItsTransport(t *testing.T) {
+	t.Parallel()
 	network, at := mem.NewNetwork(), netip.MustParseAddrPort(parttest.Addr(0))
 	conn, err := network.Listen(at)
 	assert.Must(t, err)

@@ -16,6 +16,7 @@ import (
 // A crash is known as soon as the machine says so, and otherwise when it was silent for
 // longer than machines may be.
 func TestHowSoonACrashIsKnown(t *testing.T) {
+	t.Parallel()
 	pause := swim.LAN(1).LongestPause
 	for _, test := range []struct {
 		name        string

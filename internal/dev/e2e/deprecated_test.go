@@ -25,6 +25,7 @@ func senderAndReceiver(t *testing.T, configure func(*selkie.Config)) (sender, re
 }
 
 func TestCallbacksGetEachMessageOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var got []string
 		a, b := senderAndReceiver(t, func(c *selkie.Config) {
@@ -44,6 +45,7 @@ func TestCallbacksGetEachMessageOnce(t *testing.T) {
 }
 
 func TestMessageWithoutACallbackIsRefusedOrReceived(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a, b := senderAndReceiver(t, func(c *selkie.Config) { c.OnBroadcast = func(selkie.ID, string, []byte) {} })
 		assert.WantError(t, "send", a.Send(t.Context(), b.Self().ID, nil), errors.ErrUnsupported)
@@ -62,6 +64,7 @@ func TestMessageWithoutACallbackIsRefusedOrReceived(t *testing.T) {
 }
 
 func TestSlowCallbackCausesCountedDropsAndDelaysClose(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		finished := 0
 		a, b := senderAndReceiver(t, func(c *selkie.Config) {
@@ -83,6 +86,7 @@ func TestSlowCallbackCausesCountedDropsAndDelaysClose(t *testing.T) {
 }
 
 func TestEventsHaveTheirEarlierNameAndCause(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		n := nodetest.Start(t, network, parttest.Addr(0))
@@ -110,6 +114,7 @@ func TestEventsHaveTheirEarlierNameAndCause(t *testing.T) {
 }
 
 func TestOnlyAMemberWithMetadataIsDescribed(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a, b := senderAndReceiver(t, func(c *selkie.Config) { c.Name = "b" })
 		for _, n := range []*selkie.Node{a, b} {
@@ -122,6 +127,7 @@ func TestOnlyAMemberWithMetadataIsDescribed(t *testing.T) {
 }
 
 func TestKeyOfABroadcastFitsIntoAMap(t *testing.T) {
+	t.Parallel()
 	m := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0)).Map("m")
 	assert.Must(t, m.Set(strings.Repeat("k", selkie.MaxKey), nil))
 	assert.WantError(t, "a longer key", m.Set(strings.Repeat("k", selkie.MaxKey+1), nil), swim.ErrTooBig)

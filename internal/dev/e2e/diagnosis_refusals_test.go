@@ -18,6 +18,7 @@ import (
 
 // TestRefusedMemberIsNamedWithTheReason within ten seconds, for as long as it tries.
 func TestRefusedMemberIsNamedWithTheReason(t *testing.T) {
+	t.Parallel()
 	idA, idB := parttest.KeyA.ID().String(), parttest.KeyB.ID().String()
 	of := func(cluster string, keys ...selkie.Key) func(*selkie.Config) {
 		return func(c *selkie.Config) { c.Cluster, c.Keys = cluster, keys }
@@ -59,6 +60,7 @@ func TestRefusedMemberIsNamedWithTheReason(t *testing.T) {
 // TestOrdinaryErrorsAreNoRefusals: strangers that are challenged, repetitions, forged and
 // damaged packets say nothing about the configuration of a member.
 func TestOrdinaryErrorsAreNoRefusals(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		var node *selkie.Node
@@ -90,6 +92,7 @@ func TestOrdinaryErrorsAreNoRefusals(t *testing.T) {
 }
 
 func TestRefusalEndsWhenTheMemberIsRepaired(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		node := nodetest.Start(t, network, parttest.Addr(0), nodetest.WithKeys(parttest.KeyA))
@@ -109,6 +112,7 @@ func TestRefusalEndsWhenTheMemberIsRepaired(t *testing.T) {
 
 // TestThoseRefusedTogetherAreNamedInOneLine of the log, where the next comes a minute later.
 func TestThoseRefusedTogetherAreNamedInOneLine(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		var said bytes.Buffer

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -17,6 +18,7 @@ import (
 // TestSlowOwnerLearnsWhatWasLost, and a message that was sent to it alone is not
 // lost because of broadcasts.
 func TestSlowOwnerLearnsWhatWasLost(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		slow := make(chan struct{})
@@ -64,10 +66,11 @@ func cut(network *mem.Network, at netip.AddrPort) {
 // TestNodeThatIsCutOffSaysSo also after it has declared the others down, in clusters
 // of the smallest size for which it can be known, and larger ones.
 func TestNodeThatIsCutOffSaysSo(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{4, 31} {
 		t.Run(fmt.Sprint(size, " members"), func(t *testing.T) {
 			if size > 10 {
-				skipUnlessLong(t)
+				long.Only(t)
 			}
 			synctest.Test(t, func(t *testing.T) {
 				network := mem.NewNetwork()

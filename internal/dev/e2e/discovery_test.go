@@ -14,6 +14,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
@@ -41,6 +42,7 @@ func sources(all ...selkie.SeedSource) func(*selkie.Config) {
 
 // deafResolver replaces the resolver by one whose servers never answer.
 func deafResolver(t *testing.T) {
+	parttest.ForbidParallel(t)
 	before := testhook.Resolve
 	t.Cleanup(func() { testhook.Resolve = before })
 	testhook.Resolve = func(ctx context.Context, host string) ([]netip.Addr, error) {
@@ -70,6 +72,7 @@ func TestSilentSourcesDelayNobody(t *testing.T) {
 }
 
 func TestSourceThatLeadsToNoMemberIsAskedAgainSoon(t *testing.T) {
+	long.Only(t)
 	parttest.SetHosts(t, nil)
 	for name, first := range map[string]func() ([]string, error){
 		"empty":          func() ([]string, error) { return nil, nil },
@@ -98,6 +101,7 @@ func TestSourceThatLeadsToNoMemberIsAskedAgainSoon(t *testing.T) {
 }
 
 func TestSourcesAreAskedEverMoreRarelyAndAtOnceWhenAlone(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		var asked atomic.Int64
@@ -125,6 +129,7 @@ func TestSourcesAreAskedEverMoreRarelyAndAtOnceWhenAlone(t *testing.T) {
 
 // TestReady goes through what may be at the address of a seed.
 func TestReady(t *testing.T) {
+	t.Parallel()
 	key, other := selkie.NewKey(), selkie.NewKey()
 	nothing := func(*testing.T, *mem.Network) {}
 	for name, c := range map[string]struct {
@@ -192,6 +197,7 @@ func TestReady(t *testing.T) {
 }
 
 func TestNoSeedEndsWithTheFirstMember(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		key := selkie.NewKey()
@@ -217,6 +223,7 @@ func TestNoSeedEndsWithTheFirstMember(t *testing.T) {
 // TestNodeStaysReadyWhenAStrangerTakesTheAddressOfASeed: a stranger at the address of a seed comes too late to
 // matter.
 func TestNodeStaysReadyWhenAStrangerTakesTheAddressOfASeed(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		n := nodetest.Start(t, network, parttest.Addr(1), nodetest.WithKeys(parttest.KeyA), nodetest.Seeds(parttest.Addr(0)))
@@ -231,6 +238,7 @@ func TestNodeStaysReadyWhenAStrangerTakesTheAddressOfASeed(t *testing.T) {
 
 // TestSavedMembersAreNoAnswer: they may be gone, or have other keys by now.
 func TestSavedMembersAreNoAnswer(t *testing.T) {
+	t.Parallel()
 	key, dir := selkie.NewKey(), t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
@@ -251,6 +259,7 @@ func TestSavedMembersAreNoAnswer(t *testing.T) {
 }
 
 func TestJoinSaysWhatMayBeWrong(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		key := selkie.NewKey()
@@ -271,6 +280,7 @@ func TestJoinSaysWhatMayBeWrong(t *testing.T) {
 }
 
 func TestJoiningWorksOverStreamsAlone(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		network.Lost = func(_, _ netip.AddrPort) bool { return true }
@@ -287,6 +297,7 @@ func TestJoiningWorksOverStreamsAlone(t *testing.T) {
 
 // TestFailedJoinLeavesNoProblem: its error says all, and there are no seeds.
 func TestFailedJoinLeavesNoProblem(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0))
 		ctx, cancel := context.WithTimeout(t.Context(), 2*seedset.Timeout)
@@ -301,6 +312,7 @@ func TestFailedJoinLeavesNoProblem(t *testing.T) {
 }
 
 func TestSeedsAreReplaced(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		ended := make(chan struct{})
@@ -341,7 +353,8 @@ func TestSeedsAreReplaced(t *testing.T) {
 
 // TestNumberOfSeedsIsBounded by an answer without end.
 func TestNumberOfSeedsIsBounded(t *testing.T) {
-	skipUnlessLong(t)
+	t.Parallel()
+	long.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		asked := make(map[netip.AddrPort]bool)
@@ -380,7 +393,8 @@ func TestNumberOfSeedsIsBounded(t *testing.T) {
 // TestFailuresThatRepeatAreLoggedRarely, whether they last or come and go, and however
 // their text changes.
 func TestFailuresThatRepeatAreLoggedRarely(t *testing.T) {
-	skipUnlessLong(t)
+	t.Parallel()
+	long.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		var lines atomic.Int64
 		log := slog.New(slog.NewTextHandler(counter{&lines}, nil))
@@ -425,6 +439,7 @@ func (c counter) Write(b []byte) (int, error) {
 }
 
 func TestRemovedSeedIsNoProblem(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0), nodetest.Seeds(parttest.Addr(1)))
 		time.Sleep(seedset.Timeout + time.Second)

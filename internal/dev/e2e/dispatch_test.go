@@ -13,6 +13,7 @@ import (
 )
 
 func TestStreamsAreTriedOnlyForUnansweredProbes(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		network.Latency = time.Millisecond

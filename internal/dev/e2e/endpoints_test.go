@@ -20,6 +20,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/servicetag"
@@ -123,6 +124,7 @@ func recordSets(sequence iter.Seq[selkie.EndpointSet]) (take func() []string) {
 }
 
 func TestCallerThatLosesGossipKeepsItsEndpoints(t *testing.T) {
+	t.Parallel()
 	onFarm(t, 4, func(f *farm) {
 		api, take := server.New(f.caller, server.Config{}), recordSets(f.caller.WatchEndpoints(f.t.Context(), "web"))
 		f.cutOff(f.caller)
@@ -141,6 +143,7 @@ func TestCallerThatLosesGossipKeepsItsEndpoints(t *testing.T) {
 }
 
 func TestEndpointOfARestartingAgentStaysForHalfAMinute(t *testing.T) {
+	t.Parallel()
 	onFarm(t, 1, func(f *farm) {
 		take, agent := recordSets(f.caller.WatchEndpoints(f.t.Context(), "web")), f.servers[0]
 		assert.Must(f.t, agent.SetTag(servicetag.Restarting, time.Now().UTC().Format(time.RFC3339)))
@@ -154,6 +157,7 @@ func TestEndpointOfARestartingAgentStaysForHalfAMinute(t *testing.T) {
 }
 
 func TestWatchOfEndpointsYieldsOnlyChanges(t *testing.T) {
+	t.Parallel()
 	onFarm(t, 3, func(f *farm) {
 		take, first := recordSets(f.caller.WatchEndpoints(f.t.Context(), "web")), f.servers[0]
 		assert.Equal(f.t, "first set", take(), []string{"2 3 4"})
@@ -181,6 +185,7 @@ func TestWatchOfEndpointsYieldsOnlyChanges(t *testing.T) {
 }
 
 func TestFrozenServerIsAvoidedBeforeItsVerdict(t *testing.T) {
+	t.Parallel()
 	onFarm(t, 4, func(f *farm) {
 		api := server.New(f.caller, server.Config{})
 		f.cutOff(f.servers[3])
@@ -193,6 +198,7 @@ func TestFrozenServerIsAvoidedBeforeItsVerdict(t *testing.T) {
 }
 
 func TestNodeThatCannotKnowHasNoEmptySet(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := &farm{t: t, network: mem.NewNetwork()}
 		f.network.Latency = time.Millisecond
@@ -220,6 +226,8 @@ func TestNodeThatCannotKnowHasNoEmptySet(t *testing.T) {
 }
 
 func TestKeyGoesToItsOwnerOrToTheNextThatCanServe(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	onFarm(t, 40, func(f *farm) {
 		for i, n := range f.servers {
 			assert.Must(f.t, n.SetTags(map[string]string{"weight": fmt.Sprint(i % 4), "zone": fmt.Sprint(i % 3)}))
@@ -246,6 +254,7 @@ func TestKeyGoesToItsOwnerOrToTheNextThatCanServe(t *testing.T) {
 }
 
 func TestInstancesOfAMemberDivideItsKeysAndCalls(t *testing.T) {
+	t.Parallel()
 	onFarm(t, 1, func(f *farm) {
 		f.serve(2, "large", 80, 81, 82)
 		time.Sleep(time.Second)
@@ -273,6 +282,7 @@ func TestInstancesOfAMemberDivideItsKeysAndCalls(t *testing.T) {
 }
 
 func TestServicesOfTheConfigKeepTheirKeysInARestart(t *testing.T) {
+	t.Parallel()
 	onFarm(t, 3, func(f *farm) {
 		seen := recordSnapshots(f.caller.WatchOwnersOf(f.t.Context(), "web"))
 		before := seen.latest()
@@ -291,6 +301,7 @@ func TestServicesOfTheConfigKeepTheirKeysInARestart(t *testing.T) {
 }
 
 func TestNameStandsForTheSuccessorOfAMemberThatHasMoved(t *testing.T) {
+	t.Parallel()
 	onFarm(t, 4, func(f *farm) {
 		old, events := f.servers[1].Self().Addr(), nodetest.Record(f.t, f.caller)
 		f.cutOff(f.servers[1])
@@ -319,6 +330,7 @@ func TestNameStandsForTheSuccessorOfAMemberThatHasMoved(t *testing.T) {
 
 // Such a seed was alone at first, so its maps count for nothing until it has compared them with an older member.
 func TestCallerJoinsAtOnceThroughASeedThatStartedLast(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := &farm{t: t, network: mem.NewNetwork()}
 		f.network.Latency = time.Millisecond

@@ -12,6 +12,7 @@ import (
 )
 
 func TestRefusalHasTheMemberAndItsReason(t *testing.T) {
+	t.Parallel()
 	nodetest.WithPair(t, func(t *testing.T, a, b *selkie.Node) {
 		_, err := a.Request(t.Context(), b.Self().ID, nil)
 		assert.WantError(t, "before Receive", err, errors.ErrUnsupported)
@@ -32,6 +33,7 @@ func TestRefusalHasTheMemberAndItsReason(t *testing.T) {
 }
 
 func TestErrorsOfLimitsAreThoseOfPackageSwim(t *testing.T) {
+	t.Parallel()
 	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
 		want := func(err, ours, theirs error) {
 			t.Helper()

@@ -9,6 +9,7 @@ import (
 )
 
 func TestACauseSaysHowItIsKnown(t *testing.T) {
+	t.Parallel()
 	accuser := parttest.ScatteredID(0)
 	for _, test := range []struct {
 		cause selkie.Cause

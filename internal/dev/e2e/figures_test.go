@@ -18,6 +18,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/node/testhook"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -47,6 +48,7 @@ func fill(t testing.TB, m *selkie.Map, count, size int) {
 }
 
 func TestFigureOfOneValue(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 30, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		for i, size := range []int{1, 2000, 64 << 10} {
 			assert.Must(t, nodes[i+1].Map("m").Set(strconv.Itoa(size), make([]byte, size)))
@@ -56,6 +58,8 @@ func TestFigureOfOneValue(t *testing.T) {
 }
 
 func TestFigureOfABurst(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	nodetest.OnLAN(t, 20, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		fill(t, nodes[1].Map("m"), 1000, 1000)
 		assert.AtMost(t, "1,000 writes", timeUntil(nodes, 0, hasEntries(1000)), time.Second)
@@ -99,6 +103,8 @@ func (d *delays) load(t *testing.T, nodes []*selkie.Node, rate, size, receivers 
 }
 
 func TestFigureOfSteadyWrites(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	nodetest.OnLAN(t, 10, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		var d delays
 		for _, n := range nodes {
@@ -115,6 +121,8 @@ func TestFigureOfSteadyWrites(t *testing.T) {
 }
 
 func TestFigureOfSteadyBroadcasts(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for _, rate := range []int{20, 200} {
 		nodetest.OnLAN(t, 10, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 			var d delays
@@ -127,6 +135,8 @@ func TestFigureOfSteadyBroadcasts(t *testing.T) {
 }
 
 func TestFigureOfChangedTags(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	nodetest.OnLAN(t, 100, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return rand.IntN(10) == 0 } })
 		var times []time.Duration
@@ -144,6 +154,7 @@ func TestFigureOfChangedTags(t *testing.T) {
 }
 
 func TestFigureOfBytesWritten(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var written atomic.Int64
 		dir := t.TempDir()

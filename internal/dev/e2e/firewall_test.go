@@ -11,6 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
@@ -70,6 +71,7 @@ func (l fullLink) timeToNameFirewall(t *testing.T, after time.Duration) (took ti
 const busyRoundTrip = 450 * time.Millisecond
 
 func TestFirewallRaisedOnAFullLinkIsNamedInTime(t *testing.T) {
+	t.Parallel()
 	for l, most := range map[fullLink]time.Duration{
 		{4, 256, 60_000, 20 * time.Millisecond}:  noticeTime,
 		{4, 256, 60_000, 300 * time.Millisecond}: noticeTime + 5*300*time.Millisecond, // connections take their round trips
@@ -82,6 +84,8 @@ func TestFirewallRaisedOnAFullLinkIsNamedInTime(t *testing.T) {
 }
 
 func TestFullLinkIsNotTakenForAFirewall(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for _, l := range []fullLink{{4, 256, 60_000, 20 * time.Millisecond}, {4, 256, 60_000, busyRoundTrip}, {8, 256, 1000, busyRoundTrip}} {
 		t.Run(l.String(), func(t *testing.T) {
 			l.run(t, func(t *testing.T, writer *selkie.Node, _ func()) { stayWell(t, 90*time.Second, writer) })
@@ -91,6 +95,7 @@ func TestFullLinkIsNotTakenForAFirewall(t *testing.T) {
 
 // Many running transfers may fill a link, but not if none of them ever ends.
 func TestConnectionsThatStallAreNamedWhileManyRequestsWaitForThem(t *testing.T) {
+	t.Parallel()
 	nodetest.OnSimulatedLAN(t, 4, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		caller := nodes[3]
 		network.Host(caller.Self().Addr()).Pause(time.Hour) // Connections still open, and datagrams still arrive.

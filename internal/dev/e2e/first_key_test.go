@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
@@ -32,6 +33,7 @@ func (c sizeChecker) WriteTo(b []byte, to netip.AddrPort) error {
 }
 
 func TestRunningClusterGetsItsFirstKeyAndGivesItUp(t *testing.T) {
+	t.Parallel()
 	for name, transport := range map[string]func(*testing.T) func(*selkie.Config){
 		"udp": func(t *testing.T) func(*selkie.Config) {
 			return func(c *selkie.Config) { c.Transport = sizeChecker{c.Transport.(*mem.Conn), t} }
@@ -43,6 +45,9 @@ func TestRunningClusterGetsItsFirstKeyAndGivesItUp(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "udp" {
+				long.Only(t)
+			}
 			synctest.Test(t, func(t *testing.T) {
 				option := transport(t)
 				nodes := nodetest.ClusterOver(t, mem.NewNetwork(), 3, func(int) func(*selkie.Config) { return option })
@@ -83,6 +88,7 @@ func exchangeAllSizes(t *testing.T, nodes []*selkie.Node) {
 }
 
 func TestMemberWithoutAKeyIsLockedOutWhenNoKeyIsRetired(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.Cluster(t, mem.NewNetwork(), 2)
 		n, stranger, large := nodetest.Receive(nodes[0], nodetest.Echo), nodes[1], make([]byte, 5000)
@@ -107,6 +113,7 @@ func TestMemberWithoutAKeyIsLockedOutWhenNoKeyIsRetired(t *testing.T) {
 }
 
 func TestUnusableFirstKeysChangeNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		none, key, network := selkie.NoKey(), parttest.KeyA, mem.NewNetwork()
 		n := nodetest.Start(t, network, parttest.Addr(0))
@@ -124,6 +131,7 @@ func TestUnusableFirstKeysChangeNothing(t *testing.T) {
 }
 
 func TestSavedMembersSurviveRestartsWhileAKeyIsAdded(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	synctest.Test(t, func(t *testing.T) {
 		none, key, network := selkie.NoKey(), parttest.KeyA, mem.NewNetwork()

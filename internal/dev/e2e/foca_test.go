@@ -149,6 +149,7 @@ func joined(t *testing.T, network *mem.Network, configure ...func(*selkie.Config
 }
 
 func TestFocaMemberIsProbedAndProbes(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n, r := joined(t, mem.NewNetwork())
 		if pings := r.after(nothing, 10*time.Second, is(swim.MessagePing)); len(pings) < 8 || len(pings) > 12 {
@@ -168,6 +169,7 @@ func TestFocaMemberIsProbedAndProbes(t *testing.T) {
 }
 
 func TestFocaMemberIsSuspectedAndRefutes(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n, r := joined(t, mem.NewNetwork())
 		mute := func() { r.become(func() { r.mute = true }) }
@@ -184,6 +186,7 @@ func TestFocaMemberIsSuspectedAndRefutes(t *testing.T) {
 }
 
 func TestNodeRefutesWhatFocaSuspects(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n, r := joined(t, mem.NewNetwork())
 		self := n.Self()
@@ -204,6 +207,7 @@ func TestNodeRefutesWhatFocaSuspects(t *testing.T) {
 }
 
 func TestFocaMemberGoesDownAndRenews(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n, r := joined(t, mem.NewNetwork())
 		events := nodetest.Record(t, n)
@@ -235,6 +239,7 @@ func TestFocaMemberGoesDownAndRenews(t *testing.T) {
 }
 
 func TestNodeObeysTurnUndead(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n, r := joined(t, mem.NewNetwork())
 		self := n.Self()
@@ -250,6 +255,7 @@ func TestNodeObeysTurnUndead(t *testing.T) {
 
 // Rule 7.4: the pings of a leave go to all, and others hear of it a little later.
 func TestLeavingWorksWithFoca(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		n, r := joined(t, network)
@@ -277,6 +283,7 @@ func TestLeavingWorksWithFoca(t *testing.T) {
 }
 
 func TestBroadcastsWorkWithFoca(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		got := make(chan string, 10)
@@ -315,6 +322,7 @@ func TestBroadcastsWorkWithFoca(t *testing.T) {
 // On this wire, gossip can only say that a member is down. So each member has to hear from the
 // leaving one itself that it leaves.
 func TestFocaMemberThatLeavesIsNotDown(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		network.Lost = func(_, _ netip.AddrPort) bool { // no, but each takes another time
@@ -349,6 +357,7 @@ func TestFocaMemberThatLeavesIsNotDown(t *testing.T) {
 
 // foca does not ack when its only other member leaves.
 func TestLeavingTheOnlyFocaMemberIsQuick(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n, r := joined(t, mem.NewNetwork())
 		r.become(func() { r.mute = true })

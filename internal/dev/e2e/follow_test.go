@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/loop"
@@ -80,7 +81,11 @@ func (f *follower) check(t *testing.T) {
 
 // Members come, change, crash and leave on a network that loses packets. A quick watcher and a slow one
 // follow the events of one of them.
-func TestEventsAddUpToTheMembers(t *testing.T) { synctest.Test(t, followChurn) }
+func TestEventsAddUpToTheMembers(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
+	synctest.Test(t, followChurn)
+}
 
 func followChurn(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 1))
@@ -144,6 +149,7 @@ func followChurn(t *testing.T) {
 }
 
 func TestOurOwnTagsReachOurWatchers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0), func(c *selkie.Config) { c.Tags = map[string]string{"zone": "north", "state": "loading"} })
 		r := nodetest.Record(t, n)

@@ -21,6 +21,7 @@ import (
 // call back into the node, or panic. While they do, the cluster finds a crash as
 // quickly as ever, and the node that they belong to stays alive to all.
 func TestOwnersThatMisbehaveDelayNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		block := make(chan struct{})

@@ -12,6 +12,7 @@ import (
 )
 
 func TestForgottenMemberIsNotListedUntilItReturns(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodes := nodetest.Cluster(t, network, 4)

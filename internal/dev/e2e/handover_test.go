@@ -38,6 +38,7 @@ func countMessages(nodes ...*selkie.Node) *atomic.Int64 {
 }
 
 func TestLeaveHandsOverWritesAndBroadcasts(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ noStreams, isCut bool }{"healthy": {}, "no streams": {noStreams: true}, "one path is cut": {isCut: true}} {
 		t.Run(name, func(t *testing.T) {
 			nodetest.OnLAN(t, 4, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
@@ -69,6 +70,7 @@ func TestLeaveHandsOverWritesAndBroadcasts(t *testing.T) {
 
 // The broadcasts are confirmed at once, but the write has to wait for the member that returns, which reads slowly.
 func TestLeaveHandsOverBroadcastsToAMemberThatReturnsMeanwhile(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		silent, leaver, absent := nodes[0], nodes[1], nodes[2]
 		cutOff := func(n *selkie.Node) {
@@ -100,6 +102,7 @@ func TestLeaveHandsOverBroadcastsToAMemberThatReturnsMeanwhile(t *testing.T) {
 }
 
 func TestMemberThatIsCutOffConfirmsNothing(t *testing.T) {
+	t.Parallel()
 	for _, since := range []time.Duration{0, 2 * time.Minute} {
 		nodetest.OnLAN(t, 5, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 			cutWhere(network, everyPath)
@@ -119,6 +122,7 @@ func TestMemberThatIsCutOffConfirmsNothing(t *testing.T) {
 }
 
 func TestShortJobHandsOverBeforeItHasJoined(t *testing.T) {
+	t.Parallel()
 	for _, end := range []func(*selkie.Node, context.Context) error{(*selkie.Node).Leave, (*selkie.Node).Sync} {
 		nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 			job := nodetest.Start(t, network, parttest.Addr(2), nodetest.Seeds(parttest.Addr(0)))
@@ -130,6 +134,7 @@ func TestShortJobHandsOverBeforeItHasJoined(t *testing.T) {
 }
 
 func TestMembersThatLeaveTogetherHandOverToOneThatStays(t *testing.T) {
+	t.Parallel()
 	for staying := range 2 {
 		nodetest.OnLAN(t, 6, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 			var all sync.WaitGroup
@@ -146,6 +151,7 @@ func TestMembersThatLeaveTogetherHandOverToOneThatStays(t *testing.T) {
 }
 
 func TestSyncBringsWritesFromBeforeThereWasAPeer(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		cutWhere(network, everyPath)
 		set(t, nodes[0].Map("m"), "early", "1")
@@ -162,6 +168,7 @@ func TestSyncBringsWritesFromBeforeThereWasAPeer(t *testing.T) {
 
 // Each newcomer has the one before as its seed, which is still copying itself.
 func TestReadyIncludesTheMaps(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		fill(t, nodes[0].Map("m"), 500, 1000)
 		time.Sleep(time.Minute)
@@ -180,6 +187,7 @@ func TestReadyIncludesTheMaps(t *testing.T) {
 
 // The first member of a cluster often has no seeds. After a restart it is ready, alone and empty.
 func TestReadyDoesNotTrustASeedThatRestartedAlone(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		fill(t, nodes[1].Map("m"), 500, 2000)
 		time.Sleep(time.Second)
@@ -191,6 +199,7 @@ func TestReadyDoesNotTrustASeedThatRestartedAlone(t *testing.T) {
 }
 
 func TestMemberThatComesBackIsReadyWithTheMaps(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		assert.Must(t, nodes[0].Leave(t.Context()))
 		fill(t, nodes[1].Map("m"), 500, 2000)
@@ -214,6 +223,7 @@ func entriesWhenReady(t *testing.T, n *selkie.Node) int {
 
 // The agent calls Leave in this way.
 func TestLeaveTimeoutIsEnoughBesideASilentMember(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		cutWhere(network, func(from, to netip.AddrPort) bool {
 			return from.String() == parttest.Addr(2) || to.String() == parttest.Addr(2)
@@ -228,6 +238,7 @@ func TestLeaveTimeoutIsEnoughBesideASilentMember(t *testing.T) {
 }
 
 func TestLastUpgradedMemberHandsAllEntriesToAnOlderOne(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		older := nodetest.Start(t, network, parttest.Addr(2))
 		nodetest.AnnounceFeatures(t, older, 0)
@@ -242,6 +253,7 @@ func TestLastUpgradedMemberHandsAllEntriesToAnOlderOne(t *testing.T) {
 }
 
 func TestLeaveNeedsNoStreamIfAnOlderMemberHasAllEntries(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		older := nodetest.Start(t, network, parttest.Addr(1), withoutStreams)
 		nodetest.AnnounceFeatures(t, older, 0)
@@ -253,6 +265,7 @@ func TestLeaveNeedsNoStreamIfAnOlderMemberHasAllEntries(t *testing.T) {
 }
 
 func TestNewMembersDoNotMakeEachOtherReadyWhileASeedMayAnswer(t *testing.T) {
+	t.Parallel()
 	for _, outage := range []time.Duration{5 * time.Millisecond, 3 * time.Second} {
 		nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 			set(t, nodes[0].Map("m"), "k", "v")
@@ -269,6 +282,7 @@ func TestNewMembersDoNotMakeEachOtherReadyWhileASeedMayAnswer(t *testing.T) {
 }
 
 func TestNewClusterIsReadySoonIfItsOtherSeedsDoNotRun(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network, all := mem.NewNetwork(), nodetest.Seeds(parttest.Addr(0), parttest.Addr(1), parttest.Addr(2))
 		network.Latency = time.Millisecond
@@ -278,6 +292,7 @@ func TestNewClusterIsReadySoonIfItsOtherSeedsDoNotRun(t *testing.T) {
 }
 
 func TestJoinerThatIsCutOffBeforeItHasTheMapsIsNotReady(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		set(t, nodes[0].Map("m"), "k", "v")
 		time.Sleep(5 * time.Second)
@@ -302,6 +317,7 @@ func TestJoinerThatIsCutOffBeforeItHasTheMapsIsNotReady(t *testing.T) {
 
 // The joiner waits two round trips for a stream before it tries datagrams.
 func TestMapsAreCopiedWithoutStreamsHoweverLongARoundTripMayBe(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network, slow := mem.NewNetwork(), func(c *selkie.Config) { c.Protocol = swim.Config{Period: 2 * time.Minute} }
 		network.CutStream = everyPath
@@ -315,6 +331,7 @@ func TestMapsAreCopiedWithoutStreamsHoweverLongARoundTripMayBe(t *testing.T) {
 }
 
 func TestCloseEndsAWaitForTheClusterWithItsReason(t *testing.T) {
+	t.Parallel()
 	for name, wait := range map[string]func(*selkie.Node, context.Context) error{"Sync": (*selkie.Node).Sync, "Leave": (*selkie.Node).Leave} {
 		t.Run(name, func(t *testing.T) {
 			nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
@@ -332,6 +349,7 @@ func TestCloseEndsAWaitForTheClusterWithItsReason(t *testing.T) {
 }
 
 func TestErrClosedAsTheCauseOfAContextIsNotTakenForOurOwn(t *testing.T) {
+	t.Parallel()
 	for name, wait := range map[string]func(*selkie.Node, context.Context) error{"Sync": (*selkie.Node).Sync, "WaitReady": (*selkie.Node).WaitReady} {
 		t.Run(name, func(t *testing.T) {
 			nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
@@ -347,6 +365,7 @@ func TestErrClosedAsTheCauseOfAContextIsNotTakenForOurOwn(t *testing.T) {
 }
 
 func TestSyncTakesOneRoundTripOnALongPath(t *testing.T) {
+	t.Parallel()
 	const roundTrip = 300 * time.Millisecond
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		fill(t, nodes[0].Map("load"), 500, 10)

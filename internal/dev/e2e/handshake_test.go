@@ -19,6 +19,7 @@ import (
 )
 
 func TestFailedHandshakeWithASeedIsNotBlamedOnTheClusterName(t *testing.T) {
+	t.Parallel()
 	for want, serve := range map[string]func(net.Conn, *tls.Config){
 		"MTU":                   func(c net.Conn, _ *tls.Config) { io.Copy(io.Discard, c) },
 		"closes the connection": func(c net.Conn, _ *tls.Config) { c.Read(make([]byte, 4096)) },

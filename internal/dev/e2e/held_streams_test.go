@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
@@ -18,6 +19,7 @@ import (
 
 // Rule 11.3.
 func TestKilledProcessIsDownAtOnceWithoutAGrace(t *testing.T) {
+	t.Parallel()
 	nodetest.InRack(t, 6, func(t *testing.T, r *nodetest.Rack) {
 		assert.Must(t, r.Nodes[5].Close())
 		assert.AtMost(t, "until it is down", r.Until(5, []int{5}, nodetest.IsDownMember), 50*time.Millisecond)
@@ -26,6 +28,7 @@ func TestKilledProcessIsDownAtOnceWithoutAGrace(t *testing.T) {
 
 // Rule 11.5.
 func TestHalfOfTheMembersAreKilledTogether(t *testing.T) {
+	t.Parallel()
 	nodetest.InRack(t, 24, func(t *testing.T, r *nodetest.Rack) {
 		var victims []int
 		for i := 12; i < 24; i++ {
@@ -38,6 +41,7 @@ func TestHalfOfTheMembersAreKilledTogether(t *testing.T) {
 
 // Rules 11.4 and 11.8.
 func TestQuickRestartIsNoDeath(t *testing.T) {
+	t.Parallel()
 	nodetest.InRack(t, 6, func(t *testing.T, r *nodetest.Rack) {
 		for round := range 12 {
 			i := round % 3 // the first has no seed
@@ -53,6 +57,8 @@ func TestQuickRestartIsNoDeath(t *testing.T) {
 
 // Rule 11.8.
 func TestOnlySeedRestartsTogetherWithAnotherMember(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	nodetest.InRack(t, 6, func(t *testing.T, r *nodetest.Rack) {
 		for round := range 25 {
 			pair := []int{0, 1 + round%5}
@@ -80,6 +86,7 @@ func TestOnlySeedRestartsTogetherWithAnotherMember(t *testing.T) {
 
 // Rule 11.8.
 func TestFirstMemberRestartsWithinAnyGrace(t *testing.T) {
+	t.Parallel()
 	for away, option := range map[time.Duration]func(*selkie.Config){
 		300 * time.Millisecond:  func(*selkie.Config) {},
 		500 * time.Millisecond:  func(c *selkie.Config) { c.Protocol = swim.WAN(8) },
@@ -101,6 +108,7 @@ func TestFirstMemberRestartsWithinAnyGrace(t *testing.T) {
 
 // Rule 11.1.
 func TestLeaveIsNoDeathEvenWithoutAGrace(t *testing.T) {
+	t.Parallel()
 	nodetest.InRack(t, 6, func(t *testing.T, r *nodetest.Rack) {
 		for round := range 10 {
 			i := 1 + round%5
@@ -117,6 +125,7 @@ func TestLeaveIsNoDeathEvenWithoutAGrace(t *testing.T) {
 
 // Rule 3.7.
 func TestFirewallThatRejectsForAWhileKillsNobody(t *testing.T) {
+	t.Parallel()
 	byICMP := fmt.Errorf("%w: %w", tcp.ErrRejected, syscall.ECONNREFUSED)
 	for _, c := range []struct {
 		err       error
@@ -132,6 +141,7 @@ func TestFirewallThatRejectsForAWhileKillsNobody(t *testing.T) {
 }
 
 func TestTCPThatIsClosedOnAnIdleClusterIsAProblem(t *testing.T) {
+	t.Parallel()
 	nodetest.InRack(t, 4, func(t *testing.T, r *nodetest.Rack) {
 		nodetest.Cut(r.Network, simnet.TCP, nodetest.Into(parttest.Addr(3)))
 		r.Network.ResetConnections()

@@ -25,6 +25,7 @@ import (
 
 // TestAnswersAreNoLargerThanRequestsWithoutAKey: the sender may be made up.
 func TestAnswersAreNoLargerThanRequestsWithoutAKey(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		a := nodetest.Start(t, network, parttest.Addr(0), func(c *selkie.Config) { c.Tags = map[string]string{"k": strings.Repeat("x", 900)} })
@@ -70,6 +71,7 @@ func TestAnswersAreNoLargerThanRequestsWithoutAKey(t *testing.T) {
 }
 
 func TestCloseEndsWhatTheOwnerSends(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		sent := make(chan error, 1)
@@ -90,6 +92,7 @@ func TestCloseEndsWhatTheOwnerSends(t *testing.T) {
 
 // TestStrangersOnAStreamHaveTenSeconds where the transport sets no bounds.
 func TestStrangersOnAStreamHaveTenSeconds(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodetest.Start(t, network, parttest.Addr(0))
@@ -120,6 +123,7 @@ func TestStrangersOnAStreamHaveTenSeconds(t *testing.T) {
 }
 
 func TestStatsAfterCloseAreNotShared(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0))
 		a.Close()

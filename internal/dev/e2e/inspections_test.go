@@ -16,6 +16,7 @@ import (
 )
 
 func TestNodeAnswersInspectionsItself(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		got := countMessages(nodes[1]) // the others never call Receive
 		for r := range nodes[0].RequestAll(t.Context(), []byte(inspect.VersionQuestion), nodes[0].Members()) {
@@ -41,6 +42,7 @@ func TestNodeAnswersInspectionsItself(t *testing.T) {
 }
 
 func TestSurveyOfANodeWithoutStreamsDoesNotSayThatTheyWork(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		answer, err := nodes[0].Request(t.Context(), nodes[1].Self().ID, []byte(inspect.SurveyQuestion))
 		assert.Must(t, err)

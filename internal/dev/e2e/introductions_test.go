@@ -14,6 +14,7 @@ import (
 
 // Rule 3.11.
 func TestJoiningOverStreamsAloneMakesNoSuspect(t *testing.T) {
+	t.Parallel()
 	late := netip.MustParseAddrPort(parttest.Addr(50))
 	for name, lost := range map[string]func(from, to netip.AddrPort) bool{
 		"all datagrams":     func(_, _ netip.AddrPort) bool { return true },

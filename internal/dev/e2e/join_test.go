@@ -13,6 +13,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
@@ -50,6 +51,7 @@ func through(to func() string) func(*selkie.Config) {
 func always(at string) func() string { return func() string { return at } }
 
 func TestJoinThroughAService(t *testing.T) {
+	t.Parallel()
 	key := selkie.NewKey()
 	for name, c := range map[string]struct {
 		configure func(*selkie.Config)
@@ -83,6 +85,7 @@ func TestJoinThroughAService(t *testing.T) {
 
 // TestAServiceIsASeedForEver: it leads to other members by and by.
 func TestAServiceIsASeedForEver(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		var at atomic.Value
@@ -102,6 +105,7 @@ func TestAServiceIsASeedForEver(t *testing.T) {
 }
 
 func TestServiceThatLeadsToThisNodeIsNoSeed(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0), through(always(parttest.Addr(0))))
 		if err := n.Join(t.Context(), serviceAddr); !errors.Is(err, selkie.ErrNoSeed) {
@@ -112,6 +116,7 @@ func TestServiceThatLeadsToThisNodeIsNoSeed(t *testing.T) {
 
 // TestJoinWantsAnAnswer of an address that this call was given. Other members do not count.
 func TestJoinWantsAnAnswer(t *testing.T) {
+	t.Parallel()
 	for _, wire := range []selkie.Wire{selkie.WireCompact, selkie.WireFoca} {
 		synctest.Test(t, func(t *testing.T) {
 			speak := func(c *selkie.Config) { c.Wire = wire }
@@ -144,6 +149,7 @@ func TestJoinWantsAnAnswer(t *testing.T) {
 }
 
 func TestJoinWhileLeaving(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		network.Latency = 50 * time.Millisecond
@@ -167,6 +173,8 @@ func TestJoinWhileLeaving(t *testing.T) {
 
 // A hash ring may be made of the members as soon as Join has returned. Their list takes several packets.
 func TestMembersAreKnownWhenJoinReturns(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		network.Latency = time.Millisecond
@@ -186,6 +194,7 @@ func TestMembersAreKnownWhenJoinReturns(t *testing.T) {
 }
 
 func TestJoinFailsAtOnceIfTheWireCannotEncodeTheSeed(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0), likeFoca)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)

@@ -18,6 +18,7 @@ import (
 )
 
 func TestStreamsUseReloadedKeys(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		var log *assert.LogBook
@@ -34,6 +35,7 @@ func TestStreamsUseReloadedKeys(t *testing.T) {
 }
 
 func TestKeysThatDoNotFitIntoADatagramAreLogged(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var log *assert.LogBook
 		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0), withoutStreams, nodetest.WithKeys(parttest.KeyA), func(c *selkie.Config) { log = assert.LogOf(&c.Log, slog.LevelError) })

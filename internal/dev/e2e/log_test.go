@@ -30,6 +30,7 @@ func (c caller) Handle(context.Context, slog.Record) error {
 
 // TestLogMayCallTheNode: it is not the goroutine of the protocol that calls it.
 func TestLogMayCallTheNode(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		log := caller{slog.DiscardHandler, make(chan *selkie.Node, 1)}

@@ -38,6 +38,7 @@ func startOnMachine(t *testing.T, machine *nodetest.Machine, cfg selkie.Config, 
 }
 
 func TestMemberFollowsItsSubnetToANewAddress(t *testing.T) {
+	t.Parallel()
 	for name, protect := range map[string]func(*testing.T) func(*selkie.Config){
 		"without a key": func(*testing.T) func(*selkie.Config) { return func(*selkie.Config) {} },
 		"with a key":    func(*testing.T) func(*selkie.Config) { return nodetest.WithKeys(selkie.NewKey()) },
@@ -74,6 +75,7 @@ func TestMemberFollowsItsSubnetToANewAddress(t *testing.T) {
 }
 
 func TestLostAddressIsAProblemUntilItReturns(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := nodetest.NewSimulatedLAN()
 		nodetest.Start(t, network, parttest.Addr(0))
@@ -96,6 +98,7 @@ func TestLostAddressIsAProblemUntilItReturns(t *testing.T) {
 
 // The machine boots with a clock that is ahead, as if it kept local time, so its certificate looks expired.
 func TestCertificateIsValidAgainWhenTheClockIsCorrected(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network, ca, template := mem.NewNetwork(), certtest.NewCA("ca"), certtest.Member()
 		template.NotAfter = time.Now().Add(time.Hour)
@@ -116,6 +119,7 @@ func TestCertificateIsValidAgainWhenTheClockIsCorrected(t *testing.T) {
 }
 
 func TestPathsThatAreLongerThanTheSettingAreAProblem(t *testing.T) {
+	t.Parallel()
 	nodetest.OnSimulatedLAN(t, 4, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		for _, step := range []struct {
 			conditions simnet.Conditions
@@ -137,6 +141,7 @@ func TestPathsThatAreLongerThanTheSettingAreAProblem(t *testing.T) {
 }
 
 func TestProblemOfTheClockNamesTheMember(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		right := nodetest.StartOn(t, testhook.Hooks{}, network, 0)
@@ -153,6 +158,7 @@ func TestProblemOfTheClockNamesTheMember(t *testing.T) {
 }
 
 func TestClusterThatIsRenumberedAsAWholeMeetsAtItsNewSeeds(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const size, offset = 3, 10
 		network := nodetest.NewSimulatedLAN()

@@ -16,6 +16,7 @@ import (
 )
 
 func TestFirstBatchHasTheWholeMapOfTheCluster(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		var want []selkie.Entry
 		for i := range 500 {
@@ -32,6 +33,7 @@ func TestFirstBatchHasTheWholeMapOfTheCluster(t *testing.T) {
 }
 
 func TestLaterBatchesHaveEachChangedKeyOnce(t *testing.T) {
+	t.Parallel()
 	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
 		m := n.Map("settings")
 		next, stop := iter.Pull(m.WatchBatches(t.Context()))

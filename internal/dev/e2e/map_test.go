@@ -38,6 +38,7 @@ func wantEntries(t *testing.T, n *selkie.Node, name, want string) {
 }
 
 func TestMapIsTheSameEverywhere(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.Cluster(t, mem.NewNetwork(), 5)
 		set(t, nodes[0].Map("m"), "b", "1")
@@ -63,6 +64,7 @@ func TestMapIsTheSameEverywhere(t *testing.T) {
 
 // A newcomer has everything when Join returns, a thousand entries as well as large ones.
 func TestJoinBringsAllEntries(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		network.Latency = 500 * time.Microsecond
@@ -88,6 +90,7 @@ func TestJoinBringsAllEntries(t *testing.T) {
 }
 
 func TestLargeValueReachesOthers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.Cluster(t, mem.NewNetwork(), 3)
 		large := strings.Repeat("x", 64<<10)
@@ -100,6 +103,7 @@ func TestLargeValueReachesOthers(t *testing.T) {
 }
 
 func TestWatchHasEveryEntryAndThenEveryChange(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.Cluster(t, mem.NewNetwork(), 2)
 		m := nodes[0].Map("m")
@@ -133,6 +137,7 @@ func TestWatchHasEveryEntryAndThenEveryChange(t *testing.T) {
 }
 
 func TestMapsSurviveARestartOfAll(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network, dirs := mem.NewNetwork(), []string{t.TempDir(), t.TempDir()}
 		begin := func(i int) *selkie.Node {
@@ -160,6 +165,7 @@ func TestMapsSurviveARestartOfAll(t *testing.T) {
 }
 
 func TestMergedMapsKeepBothWrites(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		sum := func(c *selkie.Config) {
 			c.Merge = map[string]selkie.MergeFunc{"longest": func(_ string, a, b []byte) []byte {
@@ -180,6 +186,7 @@ func TestMergedMapsKeepBothWrites(t *testing.T) {
 }
 
 func TestRefusedWritesSayWhy(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0)).Map("m")
 		if err := m.Set("a", make([]byte, 64<<10+1)); !errors.Is(err, swim.ErrTooBig) {
@@ -204,6 +211,7 @@ func TestRefusedWritesSayWhy(t *testing.T) {
 }
 
 func TestMapsWithKeysAreListedAtEveryMember(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.Cluster(t, mem.NewNetwork(), 2)
 		set(t, nodes[0].Map("a"), "1", "")

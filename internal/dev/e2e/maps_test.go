@@ -16,6 +16,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
@@ -30,6 +31,7 @@ func mergingWords(c *selkie.Config) {
 }
 
 func TestDeleteWinsOverAnEarlierWriteOnItsWay(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		network.Change(func(n *mem.Network) { n.Latency = 20 * time.Millisecond })
 		set(t, nodes[0].Map("m"), "k", "v")
@@ -43,6 +45,7 @@ func TestDeleteWinsOverAnEarlierWriteOnItsWay(t *testing.T) {
 }
 
 func TestMergedValueThatOutgrowsItsLimitIsKept(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		word := func(letter string) string { return strings.Repeat(letter, 40_000) }
 		set(t, nodes[0].Map("m"), "k", word("a"))
@@ -61,6 +64,8 @@ func TestMergedValueThatOutgrowsItsLimitIsKept(t *testing.T) {
 }
 
 func TestJoinerGetsMoreThanTheShareOfOneWriter(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		fill(t, nodes[0].Map("a"), 150, 60_000)
 		fill(t, nodes[1].Map("b"), 150, 60_000)
@@ -77,6 +82,7 @@ func TestJoinerGetsMoreThanTheShareOfOneWriter(t *testing.T) {
 }
 
 func TestWrongClockIsAProblemAndLosesNoWrite(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		nodes = append(nodes, nodetest.StartOn(t, clockOff(2*day), network, 1, nodetest.Seeds(parttest.Addr(0))))
 		for i := range 4 {
@@ -89,6 +95,7 @@ func TestWrongClockIsAProblemAndLosesNoWrite(t *testing.T) {
 }
 
 func TestSlowMergeDelaysNeitherProbesNorBroadcasts(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		got := countMessages(nodes[1])
 		set(t, nodes[0].Map("m"), "k", "a")
@@ -105,6 +112,7 @@ func TestSlowMergeDelaysNeitherProbesNorBroadcasts(t *testing.T) {
 }
 
 func TestWatcherGetsNoEventWithoutAChange(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 1, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		m := nodes[0].Map("m")
 		set(t, m, "a", "1")
@@ -121,6 +129,7 @@ func TestWatcherGetsNoEventWithoutAChange(t *testing.T) {
 }
 
 func TestIdleClusterSendsNothingForItsData(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 5, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		n := nodes[1]
 		fill(t, n.Map("m"), 100, 1000)
@@ -141,6 +150,7 @@ func TestIdleClusterSendsNothingForItsData(t *testing.T) {
 
 // The member's own probes are rare after a cut, and the others do not compare while their maps keep changing.
 func TestMemberThatWasDeclaredDownCatchesUpAtOnce(t *testing.T) {
+	t.Parallel()
 	for _, length := range []time.Duration{20 * time.Second, 23 * time.Second} {
 		nodetest.OnLAN(t, 5, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 			keepWriting(t, nodes[1], time.Second/2)
@@ -170,6 +180,7 @@ func keepWriting(t *testing.T, n *selkie.Node, every time.Duration) {
 }
 
 func TestReadersMayAppendToAValue(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		set(t, nodes[0].Map("m"), "merged", "a")
 		set(t, nodes[1].Map("m"), "merged", "b")

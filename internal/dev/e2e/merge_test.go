@@ -44,6 +44,7 @@ func wantNoFunction(t *testing.T, what, name string, err error) {
 func isUnmerged(n *selkie.Node) bool { return nodetest.ProblemOf(n, selkie.ProblemUnmerged) != "" }
 
 func TestAgentKeepsMergedWritesButConfirmsNone(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		agent, program := nodes[0], startReady(t, network, 1, mergingWords)
 		set(t, program.Map("plain"), "k", "v")
@@ -69,6 +70,7 @@ func TestAgentKeepsMergedWritesButConfirmsNone(t *testing.T) {
 }
 
 func TestSyncReturnsWhenAMemberWithTheFunctionJoins(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, _ []*selkie.Node) {
 		program, synced := startReady(t, network, 2, mergingWords), make(chan error, 1)
 		set(t, program.Map("m"), "k", "a")
@@ -83,6 +85,7 @@ func TestSyncReturnsWhenAMemberWithTheFunctionJoins(t *testing.T) {
 }
 
 func TestEachMergedMapNeedsAMemberWithItsOwnFunction(t *testing.T) {
+	t.Parallel()
 	merging := func(names ...string) func(*selkie.Config) {
 		return func(c *selkie.Config) {
 			mergingWords(c)
@@ -105,6 +108,7 @@ func TestEachMergedMapNeedsAMemberWithItsOwnFunction(t *testing.T) {
 }
 
 func TestAgentsGetConcurrentWritesMergedAndThenRest(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		nodes = append(nodes, startReady(t, network, 3, mergingWords), startReady(t, network, 4, mergingWords))
 		set(t, nodes[3].Map("m"), "k", "a")
@@ -134,6 +138,7 @@ func TestAgentsGetConcurrentWritesMergedAndThenRest(t *testing.T) {
 }
 
 func TestAgentKeepsMergedValuesOverARestart(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		program := startReady(t, network, 1, mergingWords)
@@ -150,6 +155,7 @@ func TestAgentKeepsMergedValuesOverARestart(t *testing.T) {
 }
 
 func TestMemberOfRelease02CountsIfItHasKeptTheValue(t *testing.T) {
+	t.Parallel()
 	greater := func(c *selkie.Config) { // what that release does in place of a function
 		c.Merge = map[string]selkie.MergeFunc{"m": func(_ string, a, b []byte) []byte { return []byte(max(string(a), string(b))) }}
 	}
@@ -171,6 +177,7 @@ func TestMemberOfRelease02CountsIfItHasKeptTheValue(t *testing.T) {
 }
 
 func TestSlowMergeOfAnEntryInTheFormatOfRelease02DoesNotStopTheProtocol(t *testing.T) {
+	t.Parallel()
 	var isSlow atomic.Bool
 	slow := func(c *selkie.Config) {
 		mergingWords(c)

@@ -25,6 +25,7 @@ import (
 
 // TestRequestsAreAnsweredWhateverGetsLost within two seconds, and each is received once.
 func TestRequestsAreAnsweredWhateverGetsLost(t *testing.T) {
+	t.Parallel()
 	for name, configure := range map[string]func(*selkie.Config){"framed": func(*selkie.Config) {}, "sealed": keys(selkie.NewKey()), "datagrams": withoutStreams} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -59,6 +60,7 @@ func TestRequestsAreAnsweredWhateverGetsLost(t *testing.T) {
 }
 
 func TestRequestsAndAnswersOfAnySize(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		a, b := nodetest.Pair(t, network)
@@ -81,6 +83,7 @@ func TestRequestsAndAnswersOfAnySize(t *testing.T) {
 // TestAnAnswerMayTakeLong: meanwhile no stream is open, and the question is not sent again. It arrives
 // even if all datagrams get lost from then on.
 func TestAnAnswerMayTakeLong(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{10, 100_000} {
 		synctest.Test(t, func(t *testing.T) {
 			network := mem.NewNetwork()
@@ -113,6 +116,7 @@ func TestAnAnswerMayTakeLong(t *testing.T) {
 
 // TestWhoNeverReceives is told apart from who has just started.
 func TestWhoNeverReceives(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a, b := nodetest.Pair(t, mem.NewNetwork())
 		for _, size := range []int{10, 100_000} {
@@ -144,6 +148,7 @@ func TestWhoNeverReceives(t *testing.T) {
 
 // TestAFloodTakesNobodysPlace: who sends more than is received is refused, and others are not.
 func TestAFloodTakesNobodysPlace(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		n := nodetest.Start(t, network, parttest.Addr(0), func(c *selkie.Config) { c.EventBuffer = 100 })
@@ -184,6 +189,7 @@ func TestAFloodTakesNobodysPlace(t *testing.T) {
 
 // TestReceiversShareMessages, and end with their context or the node.
 func TestReceiversShareMessages(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a, b := nodetest.Pair(t, mem.NewNetwork())
 		ctx, cancel := context.WithCancel(t.Context())
@@ -233,6 +239,7 @@ func TestReceiversShareMessages(t *testing.T) {
 }
 
 func TestARequestIsAnsweredOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a, b := nodetest.Pair(t, mem.NewNetwork())
 		messages := make(chan selkie.Message, 10)
@@ -287,6 +294,7 @@ func TestARequestIsAnsweredOnce(t *testing.T) {
 }
 
 func TestRequestAllReturnsWhatEachAnswers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodes := nodetest.Cluster(t, network, 8)
@@ -324,6 +332,7 @@ func TestRequestAllReturnsWhatEachAnswers(t *testing.T) {
 }
 
 func TestRequestsNeedOurWire(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		a, b := nodetest.Pair(t, mem.NewNetwork(), likeFoca)
 		for _, to := range []*selkie.Node{a, b} {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
@@ -49,6 +50,8 @@ func numNamed(n *selkie.Node) (count int) {
 
 // The times are those of a simulated LAN. With -v it prints the figures of docs/internals/experiments.md.
 func TestLargeCluster(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		network.Latency = time.Millisecond / 2
@@ -112,6 +115,7 @@ func TestLargeCluster(t *testing.T) {
 // A member is up or restarted, and its first message is delivered, when its name is known: also if its
 // tags need a stream, and if there are no streams.
 func TestMembersArriveWithTheirNames(t *testing.T) {
+	t.Parallel()
 	for name, configure := range map[string]func(*selkie.Config){
 		"small":      func(*selkie.Config) {},
 		"large":      func(c *selkie.Config) { c.Tags["large"] = strings.Repeat("x", 5000) },
@@ -163,6 +167,7 @@ func arriveWithNames(t *testing.T, configure func(*selkie.Config)) {
 }
 
 func TestNamesSurviveARestart(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network, dir := mem.NewNetwork(), t.TempDir()
 		keep := func(c *selkie.Config) { c.DataDir = dir }
@@ -177,6 +182,7 @@ func TestNamesSurviveARestart(t *testing.T) {
 }
 
 func TestJoinBringsTheEntriesOfAnotherCluster(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		network.Latency = time.Millisecond

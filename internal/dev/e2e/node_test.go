@@ -23,6 +23,7 @@ import (
 // fake time.
 
 func TestNodesFindEachOther(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var network = mem.NewNetwork()
 		a := nodetest.Start(t, network, parttest.Addr(0))
@@ -49,12 +50,14 @@ func TestNodesFindEachOther(t *testing.T) {
 }
 
 func TestFiftyNodesConverge(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodetest.Cluster(t, mem.NewNetwork(), 50)
 	})
 }
 
 func TestCrashIsReportedWithItsCause(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.Cluster(t, mem.NewNetwork(), 5)
 		r := nodetest.Record(t, nodes[0])
@@ -85,6 +88,7 @@ func TestCrashIsReportedWithItsCause(t *testing.T) {
 }
 
 func TestMemberThatLeavesIsNotDown(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.Cluster(t, mem.NewNetwork(), 3)
 		r := nodetest.Record(t, nodes[0])
@@ -106,6 +110,7 @@ func TestMemberThatLeavesIsNotDown(t *testing.T) {
 }
 
 func TestLeavingAloneIsQuick(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0))
 		before := time.Now()
@@ -119,6 +124,7 @@ func TestLeavingAloneIsQuick(t *testing.T) {
 }
 
 func TestNodeCanJoinAfterLeaving(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.Cluster(t, mem.NewNetwork(), 3)
 		before := nodes[2].Self().ID
@@ -140,6 +146,7 @@ func TestNodeCanJoinAfterLeaving(t *testing.T) {
 }
 
 func TestRestartAtTheSameAddressIsANewGeneration(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodes := nodetest.Cluster(t, network, 3)
@@ -161,6 +168,7 @@ func TestRestartAtTheSameAddressIsANewGeneration(t *testing.T) {
 }
 
 func TestRestartAfterDownIsANewGeneration(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodes := nodetest.Cluster(t, network, 3)
@@ -177,6 +185,7 @@ func TestRestartAfterDownIsANewGeneration(t *testing.T) {
 }
 
 func TestSeedsAreContactedForAsLongAsItTakes(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		a := nodetest.Start(t, network, parttest.Addr(0), nodetest.Seeds(parttest.Addr(0), parttest.Addr(1)))
@@ -189,6 +198,7 @@ func TestSeedsAreContactedForAsLongAsItTakes(t *testing.T) {
 }
 
 func TestSeedsAreContactedAtOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodetest.Start(t, network, parttest.Addr(0))
@@ -199,6 +209,7 @@ func TestSeedsAreContactedAtOnce(t *testing.T) {
 }
 
 func TestJoinReturnsWithTheFirstAnswer(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodetest.Start(t, network, parttest.Addr(0))
@@ -214,6 +225,7 @@ func TestJoinReturnsWithTheFirstAnswer(t *testing.T) {
 }
 
 func TestJoinWithoutAnAnswerSaysSo(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		n := nodetest.Start(t, network, parttest.Addr(0))
@@ -230,6 +242,7 @@ func TestJoinWithoutAnAnswerSaysSo(t *testing.T) {
 }
 
 func TestJoinWithNobodyToAskFailsAtOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0))
 		for _, asked := range [][]string{nil, {parttest.Addr(0)}, {"10.0.0.1"}, {"10.0.0.1:port"}, {"224.0.0.1:7946"}} {
@@ -241,6 +254,7 @@ func TestJoinWithNobodyToAskFailsAtOnce(t *testing.T) {
 }
 
 func TestBlockedWatcherDelaysNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		n := nodetest.Start(t, network, parttest.Addr(0), func(c *selkie.Config) { c.EventBuffer = 4 })
@@ -274,6 +288,7 @@ func TestBlockedWatcherDelaysNothing(t *testing.T) {
 }
 
 func TestForgottenMembersDisappear(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		var nodes []*selkie.Node
@@ -296,6 +311,7 @@ func TestForgottenMembersDisappear(t *testing.T) {
 }
 
 func TestWatchEndsWithItsContextAndWithTheNode(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0))
 		ctx, cancel := context.WithCancel(t.Context())
@@ -321,6 +337,7 @@ func TestWatchEndsWithItsContextAndWithTheNode(t *testing.T) {
 }
 
 func TestBroadcastReachesEverybodyOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const size = 10
 		network := mem.NewNetwork()
@@ -347,6 +364,7 @@ func TestBroadcastReachesEverybodyOnce(t *testing.T) {
 }
 
 func TestBroadcastThatDoesNotFitIsRefused(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0))
 		if err := n.Broadcast(make([]byte, 1400)); !errors.Is(err, swim.ErrTooBig) {
@@ -356,6 +374,7 @@ func TestBroadcastThatDoesNotFitIsRefused(t *testing.T) {
 }
 
 func TestClosedNodeSaysSo(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.Cluster(t, mem.NewNetwork(), 2)
 		n := nodes[1]
@@ -378,6 +397,7 @@ func TestClosedNodeSaysSo(t *testing.T) {
 }
 
 func TestBadConfigurationIsNamed(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		for _, bad := range []struct {
@@ -410,6 +430,7 @@ func TestBadConfigurationIsNamed(t *testing.T) {
 }
 
 func TestAdvertiseNamesWhereOthersReachUs(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for advertise, want := range map[string]string{"": parttest.Addr(0), "10.9.9.9": "10.9.9.9:7946", "10.9.9.9:1": "10.9.9.9:1"} {
 			n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0), func(c *selkie.Config) { c.Advertise = advertise })

@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
@@ -17,6 +18,8 @@ import (
 // These tests check that a short outage causes little further work, although first copies never wait.
 
 func TestRequestsThatWaitThroughAnOutageCauseFewRepeatsAndThenAllSucceed(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	const requests = 3000
 	nodetest.OnSimulatedLAN(t, 3, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		nodetest.Receive(nodes[1], nodetest.Echo)
@@ -43,6 +46,7 @@ func TestRequestsThatWaitThroughAnOutageCauseFewRepeatsAndThenAllSucceed(t *test
 
 // Rule R13.
 func TestSteadyWriterSendsLittleToASilentMember(t *testing.T) {
+	t.Parallel()
 	const writes = 60
 	nodetest.OnSimulatedLAN(t, 2, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		writer := network.Host(nodes[0].Self().Addr())
@@ -62,6 +66,8 @@ func TestSteadyWriterSendsLittleToASilentMember(t *testing.T) {
 }
 
 func TestBurstOfLargeRequestsOrAnswersSharesItsConnections(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	const requests, size = 2000, 2000
 	for _, sizes := range [][2]int{{size, 0}, {0, size}} { // of the question and the answer
 		nodetest.OnSimulatedLAN(t, 2, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
@@ -75,6 +81,8 @@ func TestBurstOfLargeRequestsOrAnswersSharesItsConnections(t *testing.T) {
 
 // These requests need most connections that a node allows, and have hardly the time to open one.
 func TestSteadyLargeRequestsSucceedAgainAfterAnOutage(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	const perSecond, timeout = 600, 500 * time.Millisecond
 	withMeteredLinks(t, 2, 150*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
 		nodetest.Receive(nodes[1], func(m selkie.Message) { m.Respond(nil) })

@@ -14,6 +14,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -84,6 +85,7 @@ func wantSameOwners(t *testing.T, when string, o selkie.Ownership, owners func(s
 }
 
 func TestSnapshotComesOnlyWhenKeysCanHaveMoved(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		n, other := nodes[0], nodes[1]
 		all, web := recordSnapshots(n.WatchOwners(t.Context())), recordSnapshots(n.WatchOwnersOf(t.Context(), "web"))
@@ -139,6 +141,7 @@ func suspectOnce(network *mem.Network, n, silent *selkie.Node) error {
 }
 
 func TestFirstSnapshotWaitsUntilTheNodeIsReady(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		at := netip.MustParseAddrPort(parttest.Addr(3))
 		cutWhere(network, func(from, to netip.AddrPort) bool { return from == at || to == at })
@@ -154,6 +157,7 @@ func TestFirstSnapshotWaitsUntilTheNodeIsReady(t *testing.T) {
 }
 
 func TestNodeThatStartsDrainedLearnsFromWhomItGainsKeys(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		theirs := recordSnapshots(nodes[0].WatchOwners(t.Context())).latest()
 		n := nodetest.Start(t, network, parttest.Addr(3), nodetest.Seeds(parttest.Addr(0)), func(c *selkie.Config) { c.Drained = "starting" })
@@ -175,6 +179,7 @@ func TestNodeThatStartsDrainedLearnsFromWhomItGainsKeys(t *testing.T) {
 }
 
 func TestMemberThatRestartsGainsItsKeysAgain(t *testing.T) {
+	t.Parallel()
 	nodetest.InRack(t, 3, func(t *testing.T, r *nodetest.Rack) {
 		seen, old := recordSnapshots(r.Nodes[0].WatchOwners(t.Context())), r.Nodes[1].Self().ID
 		before := seen.latest()
@@ -194,6 +199,7 @@ func TestMemberThatRestartsGainsItsKeysAgain(t *testing.T) {
 }
 
 func TestNodeThatWasCutOffGainsItsKeysAgain(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 4, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		n := nodes[3]
 		at, seen := n.Self().Addr(), recordSnapshots(n.WatchOwners(t.Context()))
@@ -217,6 +223,7 @@ func TestNodeThatWasCutOffGainsItsKeysAgain(t *testing.T) {
 }
 
 func TestSlowWatcherSkipsToTheLatestSnapshot(t *testing.T) {
+	t.Parallel()
 	nodetest.WithPair(t, func(t *testing.T, a, b *selkie.Node) {
 		next, stop := iter.Pull(a.WatchOwners(t.Context()))
 		defer stop()
@@ -240,6 +247,7 @@ func TestSlowWatcherSkipsToTheLatestSnapshot(t *testing.T) {
 }
 
 func TestWatchOfOwnersEnds(t *testing.T) {
+	t.Parallel()
 	var book *assert.LogBook
 	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
 		count := func(s iter.Seq[selkie.Ownership]) int { return len(slices.Collect(s)) }
@@ -257,6 +265,7 @@ func TestWatchOfOwnersEnds(t *testing.T) {
 }
 
 func TestSnapshotsFollowAMassJoin(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const size = 40 // more than a page of the view
 		network := mem.NewNetwork()
@@ -291,6 +300,8 @@ func (s *snapshots) lastSource(since int, key string) (source netip.AddrPort) {
 }
 
 func TestReturnFromAPartitionIsAMoveFromTheOwnerOnTheOtherSide(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for _, c := range []struct{ size, away int }{{4, 1}, {6, 3}, {9, 3}} {
 		nodetest.OnLAN(t, c.size, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 			away, stayer := nodes[c.size-c.away:], nodes[0]
@@ -323,6 +334,7 @@ func TestReturnFromAPartitionIsAMoveFromTheOwnerOnTheOtherSide(t *testing.T) {
 
 // Otherwise one member with a bad network would make the whole cluster load all its keys again.
 func TestReturnOfOneMemberMovesOnlyItsOwnKeysAtTheOthers(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 5, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		at, seen := nodes[4].Self().Addr(), recordSnapshots(nodes[0].WatchOwners(t.Context()))
 		cutWhere(network, func(from, to netip.AddrPort) bool { return from == at || to == at })

@@ -5,6 +5,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -12,6 +13,8 @@ import (
 
 // In a large cluster, ordinary traffic can replace the check after joining. That must not hide a firewall.
 func TestBrokenPathOfANewcomerToALargeClusterIsNamed(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	const size = 70
 	key := nodetest.WithKeys(selkie.NewKey())
 	nodetest.OnLAN(t, size, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {

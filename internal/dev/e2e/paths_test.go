@@ -14,6 +14,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/testhook"
@@ -62,6 +63,8 @@ func stayWell(t *testing.T, d time.Duration, nodes ...*selkie.Node) {
 }
 
 func TestBrokenPathIsNamedWhereItIsBroken(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	faulty, key := parttest.Addr(3), selkie.NewKey()
 	for name, c := range map[string]struct {
 		lost, cut nodetest.Rule
@@ -123,6 +126,8 @@ func sendLarge(t *testing.T, from, to *selkie.Node) {
 }
 
 func TestMemberWithAWrongAddressIsNeverReady(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for advertised, want := range map[string]string{
 		"10.9.9.9:7946":  "10.9.9.9:7946*come from 10.0.0.3*--advertise",
 		"10.0.0.3:1":     "10.0.0.3:1*listens at port 7946",
@@ -147,6 +152,7 @@ func TestMemberWithAWrongAddressIsNeverReady(t *testing.T) {
 }
 
 func TestFirstMemberLearnsFromAJoinerThatItsAddressIsWrong(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		first := nodetest.Start(t, network, parttest.Addr(0), advertising("10.9.9.9"))
@@ -163,6 +169,7 @@ func TestFirstMemberLearnsFromAJoinerThatItsAddressIsWrong(t *testing.T) {
 
 // A host name that stands for 127.0.1.1 on each machine does this.
 func TestMembersThatAdvertiseTheSameLoopbackAddressDoNotTakeEachOtherForThemselves(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodetest.Start(t, network, parttest.Addr(0), advertising("127.0.1.1"))
@@ -175,6 +182,7 @@ func TestMembersThatAdvertiseTheSameLoopbackAddressDoNotTakeEachOtherForThemselv
 }
 
 func TestMemberOnLoopbackWithASeedElsewhereIsNotReady(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		cutWhere(network, nodetest.Into(parttest.Addr(0)))
@@ -202,6 +210,7 @@ func (p proxied) Accept() (net.Conn, error) {
 }
 
 func TestProxyThatAcceptsForNobodyIsNamedOnBothSides(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		n := nodetest.Start(t, network, parttest.Addr(1), nodetest.Seeds(parttest.Addr(0)), func(c *selkie.Config) { c.Transport = proxied{c.Transport.(selkie.StreamTransport)} })
 		time.Sleep(noticeTime)
@@ -211,6 +220,7 @@ func TestProxyThatAcceptsForNobodyIsNamedOnBothSides(t *testing.T) {
 }
 
 func TestOlderMembersShowBrokenPathsWithoutTheirDirection(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		nodetest.AnnounceFeatures(t, nodes[0], 0)
 		well := nodetest.Start(t, network, parttest.Addr(1), nodetest.Seeds(parttest.Addr(0)))
@@ -224,6 +234,8 @@ func TestOlderMembersShowBrokenPathsWithoutTheirDirection(t *testing.T) {
 }
 
 func TestLossRestartsAndDeathsAreNoBrokenPaths(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for _, size := range []int{2, 5} {
 		nodetest.OnLAN(t, size, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 			random := rand.New(rand.NewPCG(1, uint64(size)))
@@ -254,6 +266,7 @@ func TestLossRestartsAndDeathsAreNoBrokenPaths(t *testing.T) {
 }
 
 func TestWrongClockIsAProblemSoonAfterJoining(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, _ []*selkie.Node) {
 		conn, err := network.Listen(netip.MustParseAddrPort(parttest.Addr(2)))
 		assert.Must(t, err)
@@ -269,6 +282,7 @@ func TestWrongClockIsAProblemSoonAfterJoining(t *testing.T) {
 }
 
 func TestBothSidesNameTheTwoDefaultClusters(t *testing.T) {
+	t.Parallel()
 	for _, names := range [][2]string{{"", "default"}, {"default", ""}} {
 		synctest.Test(t, func(t *testing.T) {
 			network := mem.NewNetwork()
@@ -285,6 +299,7 @@ func TestBothSidesNameTheTwoDefaultClusters(t *testing.T) {
 }
 
 func TestMemberThatAdvertisesTheAddressOfItsSeedIsNotReady(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		copied := nodetest.Start(t, network, parttest.Addr(1), nodetest.Seeds(parttest.Addr(0)), advertising(parttest.Addr(0)))
 		stayWell(t, noticeTime, nodes...)
@@ -293,6 +308,7 @@ func TestMemberThatAdvertisesTheAddressOfItsSeedIsNotReady(t *testing.T) {
 }
 
 func TestMemberWhosePeersAreAllDeafStaysReady(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		cutWhere(network, func(_, to netip.AddrPort) bool { return to.String() != parttest.Addr(0) })
 		for range 60 {
@@ -306,6 +322,7 @@ func TestMemberWhosePeersAreAllDeafStaysReady(t *testing.T) {
 }
 
 func TestMemberWithAKeyThatOthersLackIsToldToCompareKeys(t *testing.T) {
+	t.Parallel()
 	key := selkie.NewKey()
 	nodetest.OnLAN(t, 3, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		assert.Must(t, nodes[2].ReloadKeys(selkie.NewKey(), key))
@@ -315,6 +332,7 @@ func TestMemberWithAKeyThatOthersLackIsToldToCompareKeys(t *testing.T) {
 }
 
 func TestJoinersNameTheSeedWhoseMapsTheyCannotGet(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodetest.Start(t, network, parttest.Addr(0), advertising("10.9.9.9"))
@@ -332,6 +350,8 @@ func TestJoinersNameTheSeedWhoseMapsTheyCannotGet(t *testing.T) {
 // The first member asks the second as a seed before that runs, so its introduction comes late. Until then its only
 // witness is the third. In about one start of ten that lasts for three rounds of trials.
 func TestLoneWitnessWithAFaultIsOutweighedByAMemberThatIsIntroducedLate(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for range 50 {
 		nodetest.OnLAN(t, 0, func(t *testing.T, network *mem.Network, _ []*selkie.Node) {
 			network.Change(func(n *mem.Network) { n.CutStream = nodetest.OutOf(parttest.Addr(2)) })
@@ -346,6 +366,7 @@ func TestLoneWitnessWithAFaultIsOutweighedByAMemberThatIsIntroducedLate(t *testi
 }
 
 func TestAWrongKeyGetsNoAdviceAboutClusterNames(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		seed := nodetest.Start(t, network, parttest.Addr(0), nodetest.WithKeys(selkie.NewKey()))

@@ -14,6 +14,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/testhook"
@@ -22,6 +23,7 @@ import (
 
 // TestRestartWithinOneMomentIsANewGeneration, however often, and after leaving, too.
 func TestRestartWithinOneMomentIsANewGeneration(t *testing.T) {
+	t.Parallel()
 	for _, wire := range []selkie.Wire{selkie.WireCompact, selkie.WireFoca} {
 		synctest.Test(t, func(t *testing.T) {
 			network := mem.NewNetwork()
@@ -55,6 +57,7 @@ func TestRestartWithinOneMomentIsANewGeneration(t *testing.T) {
 
 // TestMemberThatWasDeclaredDownIsTold by an event and a warning, though nobody asked it.
 func TestMemberThatWasDeclaredDownIsTold(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		for i := range 3 {
@@ -81,6 +84,8 @@ func TestMemberThatWasDeclaredDownIsTold(t *testing.T) {
 
 // The other members see that a member has left, and not that it is down, however soon it leaves.
 func TestMembersThatLeaveSoonAreNotDown(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	key := selkie.NewKey()
 	for i, latency := range []time.Duration{time.Millisecond, 20 * time.Millisecond, 50 * time.Millisecond, 50 * time.Millisecond} {
 		secret := func(c *selkie.Config) {
@@ -92,7 +97,7 @@ func TestMembersThatLeaveSoonAreNotDown(t *testing.T) {
 			stay := quarters * latency / 4
 			t.Run(fmt.Sprintf("%v over %v, sealed %v", stay, latency, i == 3), func(t *testing.T) {
 				if quarters%3 != 0 {
-					skipUnlessLong(t)
+					long.Only(t)
 				}
 				synctest.Test(t, func(t *testing.T) {
 					network := mem.NewNetwork()
@@ -124,6 +129,8 @@ func TestMembersThatLeaveSoonAreNotDown(t *testing.T) {
 // TestReusedAddressDoesNotConnectClusters, whether the new process there is alone or has
 // joined another cluster, and however long the old one has been down.
 func TestReusedAddressDoesNotConnectClusters(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for _, rest := range []time.Duration{0, 2 * time.Second, time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
 			network := mem.NewNetwork()
@@ -168,6 +175,7 @@ func TestOnlyAnAdvertisedNameIsLookedUpAgain(t *testing.T) {
 }
 
 func TestSecondLeaveWaitsForTheFirst(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		a, _ := nodetest.Pair(t, network)

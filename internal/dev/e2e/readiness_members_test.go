@@ -11,6 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
@@ -18,6 +19,8 @@ import (
 )
 
 func TestReadyNodeKnowsTheOwners(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for name, c := range map[string]struct{ members, padding, rate int }{
 		"tags arrive a little after the maps":     {5, 2000, 128 << 10},
 		"tags take longer than a member is held":  {5, 30_000, 32 << 10},
@@ -26,7 +29,7 @@ func TestReadyNodeKnowsTheOwners(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if c.members > 100 {
-				skipUnlessLong(t)
+				long.Only(t)
 			}
 			nodetest.OnSimulatedLAN(t, c.members, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 				set(t, nodes[0].Map("m"), "k", "v")
@@ -44,6 +47,8 @@ func TestReadyNodeKnowsTheOwners(t *testing.T) {
 
 // The node has asked nobody for a list. It knows only the member that has found it.
 func TestNodeThatAMemberFindsIsNotReadyBeforeItKnowsTheOthers(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	nodetest.OnLAN(t, 40, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		for i := range 5 {
 			n := nodetest.Start(t, network, parttest.Addr(40+i), sources(silent))
@@ -56,6 +61,8 @@ func TestNodeThatAMemberFindsIsNotReadyBeforeItKnowsTheOthers(t *testing.T) {
 }
 
 func TestNodeDoesNotRelyOnTheListOfASeedThatIsJoiningItself(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	nodetest.OnLAN(t, 40, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		for i := range 5 {
 			at := 40 + 2*i
@@ -71,6 +78,8 @@ func TestNodeDoesNotRelyOnTheListOfASeedThatIsJoiningItself(t *testing.T) {
 }
 
 func TestReadyNodeKnowsTheMembersInSpiteOfLoss(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	nodetest.OnLAN(t, 30, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		draw := rand.New(rand.NewPCG(1, 2))
 		for i := range 15 {
@@ -86,6 +95,7 @@ func TestReadyNodeKnowsTheMembersInSpiteOfLoss(t *testing.T) {
 }
 
 func TestNodeThatCallsJoinIsReadyWithTheMembers(t *testing.T) {
+	t.Parallel()
 	nodetest.OnSimulatedLAN(t, 5, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		nodetest.Settle(t, nodes, func(n *selkie.Node) bool { return numNamed(n) == 5 })
 		n := nodetest.Start(t, network, parttest.Addr(5))
@@ -97,6 +107,7 @@ func TestNodeThatCallsJoinIsReadyWithTheMembers(t *testing.T) {
 }
 
 func TestNodeWithoutIncomingDatagramsLearnsTheTags(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		network.Change(func(n *mem.Network) { n.Lost = nodetest.Into(parttest.Addr(3)) })
 		nodetest.WantInformed(t, nodetest.Start(t, network, parttest.Addr(3), nodetest.Seeds(parttest.Addr(0))), nodes)
@@ -104,6 +115,7 @@ func TestNodeWithoutIncomingDatagramsLearnsTheTags(t *testing.T) {
 }
 
 func TestNodeBecomesReadyWithoutTagsThatCannotArrive(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, _ []*selkie.Node) {
 		network.Change(func(n *mem.Network) { n.CutStream = everyPath })
 		began := time.Now()
@@ -119,6 +131,7 @@ func TestNodeBecomesReadyWithoutTagsThatCannotArrive(t *testing.T) {
 }
 
 func TestLaterMembersDoNotDelayReadiness(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		n := nodetest.Start(t, network, parttest.Addr(3), nodetest.Seeds(parttest.Addr(0)))
 		nodetest.WantInformed(t, n, nodes)
@@ -134,10 +147,11 @@ func TestLaterMembersDoNotDelayReadiness(t *testing.T) {
 // Programs call Join, and then serve. The list that the seed sends must count even if the node has only just
 // concluded that it is alone.
 func TestNodeIsReadyWhenJoinReturns(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{1, 5, 130} {
 		t.Run(fmt.Sprint(size, " members"), func(t *testing.T) {
 			if size > 100 {
-				skipUnlessLong(t)
+				long.Only(t)
 			}
 			nodetest.OnLAN(t, size, func(t *testing.T, network *mem.Network, _ []*selkie.Node) {
 				for i := range 20 {
@@ -160,11 +174,12 @@ func TestNodeIsReadyWhenJoinReturns(t *testing.T) {
 // Lost answers count against the seed's rate limit, the tags may be copied before the list has arrived, and a seed
 // that does not answer pings is asked for a random sample of its list.
 func TestNodeWithoutIncomingDatagramsIsReadySoon(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{2, 5, 130} {
 		for _, latency := range []time.Duration{time.Millisecond, 40 * time.Millisecond} {
 			t.Run(fmt.Sprint(size, " members, ", latency), func(t *testing.T) {
 				if size > 100 {
-					skipUnlessLong(t)
+					long.Only(t)
 				}
 				nodetest.OnLAN(t, size, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 					nodetest.Settle(t, nodes, func(n *selkie.Node) bool { return numNamed(n) == size })
@@ -180,6 +195,7 @@ func TestNodeWithoutIncomingDatagramsIsReadySoon(t *testing.T) {
 }
 
 func TestNodeWithoutIncomingDatagramsLearnsChangedTags(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		network.Change(func(n *mem.Network) { n.Lost = nodetest.Into(parttest.Addr(3)) })
 		n := nodetest.Start(t, network, parttest.Addr(3), nodetest.Seeds(parttest.Addr(0)))

@@ -21,6 +21,7 @@ import (
 func isReady(n *selkie.Node) bool { return n.Ready() == nil }
 
 func TestMemberThatJoinsAWaitingOneWaitsWithIt(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 1, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		set(t, nodes[0].Map("m"), "k", "v")
 		cutWhere(network, func(_, to netip.AddrPort) bool { return to.String() == parttest.Addr(0) })
@@ -37,6 +38,7 @@ func TestMemberThatJoinsAWaitingOneWaitsWithIt(t *testing.T) {
 }
 
 func TestJoinersWaitForASeedThatCrashesDuringTheCopy(t *testing.T) {
+	t.Parallel()
 	nodetest.OnSimulatedLAN(t, 1, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		fill(t, nodes[0].Map("m"), 50, 10_000)
 		time.Sleep(5 * time.Second)
@@ -52,6 +54,7 @@ func TestJoinersWaitForASeedThatCrashesDuringTheCopy(t *testing.T) {
 }
 
 func TestJoinerWarnsIfItsOnlySourceLeavesDuringTheCopy(t *testing.T) {
+	t.Parallel()
 	nodetest.OnSimulatedLAN(t, 1, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		fill(t, nodes[0].Map("m"), 50, 10_000)
 		time.Sleep(5 * time.Second)
@@ -71,6 +74,7 @@ func TestJoinerWarnsIfItsOnlySourceLeavesDuringTheCopy(t *testing.T) {
 }
 
 func TestSurvivorIsReadyIfNoLostMemberHadMore(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network, silent := mem.NewNetwork(), nodetest.Seeds(parttest.Addr(0), parttest.Addr(1), parttest.Addr(2))
 		network.Latency = time.Millisecond
@@ -86,6 +90,7 @@ func TestSurvivorIsReadyIfNoLostMemberHadMore(t *testing.T) {
 }
 
 func TestWaitReadyReturnsAtTheMomentOfReadiness(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		cutWhere(network, everyPath)
@@ -108,6 +113,7 @@ func TestWaitReadyReturnsAtTheMomentOfReadiness(t *testing.T) {
 }
 
 func TestWaitReadyReturnsWithTheMapsAndTheMembers(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		set(t, nodes[0].Map("m"), "k", "v")
 		began := time.Now()
@@ -120,6 +126,7 @@ func TestWaitReadyReturnsWithTheMapsAndTheMembers(t *testing.T) {
 }
 
 func TestWaitReadySaysWhyItGaveUp(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodetest.Start(t, network, parttest.Addr(0), nodetest.WithKeys(selkie.NewKey()))
@@ -136,6 +143,7 @@ func TestWaitReadySaysWhyItGaveUp(t *testing.T) {
 }
 
 func TestWaitReadyWaitsForANodeThatLeftToJoinAgain(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		assert.Must(t, nodes[1].Leave(t.Context()))
 		set(t, nodes[0].Map("m"), "k", "v")

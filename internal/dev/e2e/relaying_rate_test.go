@@ -6,11 +6,14 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
 func TestRelaysCarryTenThousandBroadcastsASecondOfOneSender(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	nodetest.OnLAN(t, 42, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		const count = 10_000
 		got, refused := countMessages(nodes[1], nodes[21], nodes[41]), 0

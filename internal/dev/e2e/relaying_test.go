@@ -14,6 +14,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
@@ -173,6 +174,8 @@ func (c *countedCluster) beat(t *testing.T, name string, by medium) time.Duratio
 }
 
 func TestFigureOfManyWriters(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		const size = 60_000
 		before := liveHeap()
@@ -191,6 +194,7 @@ func TestFigureOfManyWriters(t *testing.T) {
 }
 
 func TestLargeClusterKeepsThePromisesOfASmallOne(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startCounted(t, 44, 4)
 		assert.AtMost(t, "first write beside older members", c.timeToAll(t, "first", 100), time.Second)
@@ -214,6 +218,7 @@ func TestLargeClusterKeepsThePromisesOfASmallOne(t *testing.T) {
 }
 
 func TestLateConfirmationsOfRelaysDoNotLimitBroadcasts(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 42, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		const count = 2500
 		got := countMessages(nodes[1])
@@ -229,6 +234,8 @@ func TestLateConfirmationsOfRelaysDoNotLimitBroadcasts(t *testing.T) {
 }
 
 func TestSyncedWriteOfACrashedMemberSpreadsWhileOthersKeepWriting(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	nodetest.OnLAN(t, 44, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		for _, key := range []string{"first", "last"} { // the second parcel has to wait for its batch
 			assert.Must(t, nodes[0].Map("m").Set(key, []byte{1}))
@@ -248,6 +255,8 @@ func TestSyncedWriteOfACrashedMemberSpreadsWhileOthersKeepWriting(t *testing.T) 
 }
 
 func TestWriteOfAJoiningMemberIsRelayed(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	nodetest.OnSimulatedLAN(t, 70, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		const size = 60_000
 		joiner := nodetest.Start(t, network, parttest.Addr(len(nodes)), nodetest.Seeds(parttest.Addr(0)))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -26,6 +27,8 @@ func atOnce(count int, call func() error) error {
 }
 
 func TestAcceptedAnswersArriveBeforeLeaveReturns(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	nodetest.WithPair(t, func(t *testing.T, a, b *selkie.Node) {
 		left, answered := make(chan error, 1), 0
 		nodetest.Receive(b, func(m selkie.Message) {
@@ -40,6 +43,7 @@ func TestAcceptedAnswersArriveBeforeLeaveReturns(t *testing.T) {
 }
 
 func TestAbandonedRequestsAreSkipped(t *testing.T) {
+	t.Parallel()
 	nodetest.WithPair(t, func(t *testing.T, a, b *selkie.Node) {
 		var served atomic.Int32
 		nodetest.Receive(b, func(m selkie.Message) {
@@ -59,6 +63,7 @@ func TestAbandonedRequestsAreSkipped(t *testing.T) {
 }
 
 func TestCallersLearnOfAHandlerThatGaveUp(t *testing.T) {
+	t.Parallel()
 	nodetest.WithPair(t, func(t *testing.T, a, b *selkie.Node) {
 		go b.Receive(t.Context())(func(m selkie.Message) bool { return m.Respond(make([]byte, 2<<20)) == nil })
 		for _, why := range []string{"too large", "Receive ended"} {
@@ -70,6 +75,7 @@ func TestCallersLearnOfAHandlerThatGaveUp(t *testing.T) {
 }
 
 func TestLargeRequestsShareAStream(t *testing.T) {
+	t.Parallel()
 	nodetest.WithPair(t, func(t *testing.T, a, b *selkie.Node) {
 		nodetest.Receive(b, nodetest.Echo)
 		before := a.Stats().Streams
@@ -81,6 +87,7 @@ func TestLargeRequestsShareAStream(t *testing.T) {
 }
 
 func TestFigureOverloadedHandler(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		network.Latency = time.Millisecond
@@ -107,6 +114,7 @@ func TestFigureOverloadedHandler(t *testing.T) {
 }
 
 func TestRequestThatExpiresBeforeTheFeaturesAreKnownIsNotSent(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 4, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		got := countMessages(nodes[2])
 		nodetest.ForgetFeatures(nodes[1])

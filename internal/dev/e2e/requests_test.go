@@ -33,6 +33,7 @@ func lossy(network *mem.Network) {
 
 // TestMessagesArriveOnce from a member that has just joined, whatever gets lost.
 func TestMessagesArriveOnce(t *testing.T) {
+	t.Parallel()
 	key := selkie.NewKey()
 	for name, c := range map[string]struct {
 		configure func(*selkie.Config)
@@ -127,6 +128,7 @@ func join(t *testing.T, n *selkie.Node, at string) {
 
 // TestSendSaysWhatBecameOfAMessage if it does not arrive.
 func TestSendSaysWhatBecameOfAMessage(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		block := make(chan struct{})
@@ -172,6 +174,7 @@ func TestSendSaysWhatBecameOfAMessage(t *testing.T) {
 }
 
 func TestMessagesAreReadAsTheyWereWritten(t *testing.T) {
+	t.Parallel()
 	for _, from := range parttest.IDsOfEachFamily(t) {
 		for _, to := range parttest.IDsOfEachFamily(t) {
 			b := link.AppendMessage(nil, link.KindEntries, from, to)
@@ -192,6 +195,7 @@ func TestMessagesAreReadAsTheyWereWritten(t *testing.T) {
 }
 
 func TestMessagesOfUnknownKindsAreRefused(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []link.Kind{0, link.KindAway + 1} {
 		_, ok := link.ReadMessage(parttest.Encode(link.Message{Kind: kind, From: parttest.Ann, To: parttest.Me}))
 		assert.Equal(t, fmt.Sprint("kind ", kind), ok, false)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
@@ -42,6 +43,8 @@ func withMeteredLinks(t *testing.T, size int, roundTrip time.Duration, test func
 func kilobits(rate int) simnet.Resources { return simnet.Resources{Rate: rate * simnet.Kilobit} }
 
 func TestFigureOfANarrowUpload(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	size := scaled(12, 30)
 	for _, c := range []struct {
 		name          string
@@ -83,6 +86,7 @@ func TestFigureOfANarrowUpload(t *testing.T) {
 }
 
 func TestLargeRequestsThroughANarrowUploadAreSentOnce(t *testing.T) {
+	t.Parallel()
 	const callers, size = 20, 50_000
 	withMeteredLinks(t, 5, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
 		for _, n := range nodes[1:] {
@@ -100,6 +104,8 @@ func TestLargeRequestsThroughANarrowUploadAreSentOnce(t *testing.T) {
 
 // Together these take much longer than a connection is given at first.
 func TestTransfersThatShareANarrowUploadForMinutesAreSentOnce(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	const callers, size = 12, 500_000
 	for sender, sizes := range [][2]int{{size, 0}, {0, size}} { // of the question and the answer
 		withMeteredLinks(t, 3, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
@@ -113,6 +119,7 @@ func TestTransfersThatShareANarrowUploadForMinutesAreSentOnce(t *testing.T) {
 }
 
 func TestSyncDoesNotWaitForAllCopiesOfAnEarlierWrite(t *testing.T) {
+	t.Parallel()
 	withMeteredLinks(t, 12, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
 		hosts[1].Limit(kilobits(512))
 		for i, size := range []int{60_000, 1, 60_000} {
@@ -126,6 +133,7 @@ func TestSyncDoesNotWaitForAllCopiesOfAnEarlierWrite(t *testing.T) {
 }
 
 func TestLeaveThroughANarrowUploadSendsItsWritesOnce(t *testing.T) {
+	t.Parallel()
 	withMeteredLinks(t, 2, 40*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
 		hosts[1].Limit(kilobits(512))
 		before := hosts[1].Sent()
@@ -140,6 +148,7 @@ func TestLeaveThroughANarrowUploadSendsItsWritesOnce(t *testing.T) {
 }
 
 func TestSlowHandlersNeitherCauseRepeatsNorHoldUpOtherRequests(t *testing.T) {
+	t.Parallel()
 	const callers, size, work = 200, 1000, 100 * time.Millisecond
 	withMeteredLinks(t, 2, 2*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
 		nodetest.Receive(nodes[1], func(m selkie.Message) { time.AfterFunc(work, func() { m.Respond(nil) }) })
@@ -151,6 +160,7 @@ func TestSlowHandlersNeitherCauseRepeatsNorHoldUpOtherRequests(t *testing.T) {
 }
 
 func TestFirewallIsNamedWhileWritesFillTheLink(t *testing.T) {
+	t.Parallel()
 	for kind, blocked := range map[selkie.ProblemKind]simnet.Protocols{selkie.ProblemDatagrams: simnet.UDP, selkie.ProblemStreams: simnet.TCP} {
 		nodetest.OnSimulatedLAN(t, 3, func(t *testing.T, network *simnet.Network, _ []*selkie.Node) {
 			nodetest.Cut(network, blocked, nodetest.Into(parttest.Addr(3)))
@@ -168,6 +178,7 @@ func TestFirewallIsNamedWhileWritesFillTheLink(t *testing.T) {
 }
 
 func TestLostMessageIsRepeatedWhileLargeOnesWait(t *testing.T) {
+	t.Parallel()
 	nodetest.OnSimulatedLAN(t, 3, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		countMessages(nodes[1])
 		countMessages(nodes[2])
@@ -185,6 +196,7 @@ func TestLostMessageIsRepeatedWhileLargeOnesWait(t *testing.T) {
 }
 
 func TestManyRequestsGetThroughWithoutDatagrams(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		nodetest.Receive(nodes[1], nodetest.Echo)
 		network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return true } })
@@ -195,6 +207,7 @@ func TestManyRequestsGetThroughWithoutDatagrams(t *testing.T) {
 }
 
 func TestMemberWithANarrowUploadDoesNotDelayWritesToOthers(t *testing.T) {
+	t.Parallel()
 	withMeteredLinks(t, 8, 2*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
 		hosts[7].Limit(kilobits(256))
 		fill(t, nodes[7].Map("slow"), 4, 50_000)
@@ -208,6 +221,7 @@ func TestMemberWithANarrowUploadDoesNotDelayWritesToOthers(t *testing.T) {
 }
 
 func TestFigureOfALongPath(t *testing.T) {
+	t.Parallel()
 	payload := make([]byte, 1000)
 	for name, send := range map[string]func(from, to *selkie.Node, i int) error{
 		"write":     func(from, _ *selkie.Node, i int) error { return from.Map("m").Set(strconv.Itoa(i), payload) },

@@ -21,6 +21,7 @@ import (
 )
 
 func TestSealedNodesFindEachOtherWithMetadata(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.SealedCluster(t, mem.NewNetwork(), 30)
 		for _, n := range nodes {
@@ -37,6 +38,7 @@ func TestSealedNodesFindEachOtherWithMetadata(t *testing.T) {
 // TestPacketsWithoutTheKeyAreRefused: neither without a key, nor with another one, nor
 // in another cluster.
 func TestPacketsWithoutTheKeyAreRefused(t *testing.T) {
+	t.Parallel()
 	for reason, stranger := range map[string]func(*selkie.Config){
 		"version": func(*selkie.Config) {},
 		"key":     nodetest.WithKeys(parttest.KeyB),
@@ -59,6 +61,7 @@ func TestPacketsWithoutTheKeyAreRefused(t *testing.T) {
 }
 
 func TestTagsArriveAndAreReplaced(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.SealedCluster(t, mem.NewNetwork(), 12, func(c *selkie.Config) { c.Tags = map[string]string{"zone": "a", "role": "db"} })
 		at := netip.MustParseAddrPort(parttest.Addr(3))
@@ -104,6 +107,7 @@ func TestTagsArriveAndAreReplaced(t *testing.T) {
 }
 
 func TestSendAndPing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		type got struct {
@@ -159,6 +163,7 @@ func TestSendAndPing(t *testing.T) {
 // TestStreamsKeepMembersAliveWhenDatagramsAreLost: between two members all datagrams are
 // lost, and no third member can relay probes.
 func TestStreamsKeepMembersAliveWhenDatagramsAreLost(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodes := nodetest.SealedCluster(t, network, 2)
@@ -180,6 +185,7 @@ func TestStreamsKeepMembersAliveWhenDatagramsAreLost(t *testing.T) {
 
 // TestKeysAreRotatedWithoutLosingAPacket follows docs/agent/encryption.md.
 func TestKeysAreRotatedWithoutLosingAPacket(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		nodes := nodetest.SealedCluster(t, mem.NewNetwork(), 8)
 		status := func(n *selkie.Node, id selkie.KeyID) selkie.KeyStatus {
@@ -229,6 +235,7 @@ func TestKeysAreRotatedWithoutLosingAPacket(t *testing.T) {
 // TestRestartFromDisk: a member that is killed and started again without a seed
 // within half a second finds the cluster again, and no member sees it down.
 func TestRestartFromDisk(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodes := nodetest.SealedCluster(t, network, 5)

@@ -42,6 +42,7 @@ func tagging(tags map[string]string) func(*selkie.Config) {
 }
 
 func TestEndpointsFollowOffersFailuresAndDrains(t *testing.T) {
+	t.Parallel()
 	nodetest.InRack(t, 3, func(t *testing.T, r *nodetest.Rack) {
 		a, b := r.Nodes[0], r.Nodes[1]
 		for _, step := range []struct {
@@ -70,6 +71,7 @@ func TestEndpointsFollowOffersFailuresAndDrains(t *testing.T) {
 }
 
 func TestKilledMemberIsNoEndpointBeforeItsVerdict(t *testing.T) {
+	t.Parallel()
 	nodetest.InRack(t, 6, func(t *testing.T, r *nodetest.Rack) {
 		assert.Must(t, r.Nodes[5].Offer(nodetest.Web))
 		time.Sleep(time.Second)
@@ -84,6 +86,7 @@ func TestKilledMemberIsNoEndpointBeforeItsVerdict(t *testing.T) {
 }
 
 func TestBadOffersChangeNothing(t *testing.T) {
+	t.Parallel()
 	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
 		for want, s := range map[string]selkie.Service{
 			`"Web" is not a valid service name`: {Name: "Web", Addr: nodetest.Web.Addr},
@@ -112,6 +115,7 @@ func TestBadOffersChangeNothing(t *testing.T) {
 }
 
 func TestReasonsAreCut(t *testing.T) {
+	t.Parallel()
 	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
 		long := strings.Repeat("€", 100)
 		assert.Must(t, errors.Join(n.Offer(selkie.Service{Name: "web", Addr: nodetest.Web.Addr, Failure: long}), n.Drain(long)))
@@ -122,6 +126,7 @@ func TestReasonsAreCut(t *testing.T) {
 }
 
 func TestTagsOfTheProgramAndOfDrainsDoNotUndoEachOther(t *testing.T) {
+	t.Parallel()
 	const offer = "selkie.service.web:0.0.0.0:8080"
 	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
 		wantTags(t, n, "selkie.drained:warming up weight:0")
@@ -148,6 +153,7 @@ func TestTagsOfTheProgramAndOfDrainsDoNotUndoEachOther(t *testing.T) {
 }
 
 func TestResumeAndWithdrawEndWhatWasSetByHand(t *testing.T) {
+	t.Parallel()
 	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
 		assert.Must(t, n.SetTag("selkie.service.db", "0.0.0.0:1"))
 		wantTags(t, n, "selkie.drained:old selkie.service.db:0.0.0.0:1")
@@ -159,6 +165,7 @@ func TestResumeAndWithdrawEndWhatWasSetByHand(t *testing.T) {
 }
 
 func TestDrainDoesNotChangeWhatSetTagsDoesWithServices(t *testing.T) {
+	t.Parallel()
 	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
 		assert.Must(t, errors.Join(n.Drain("deploy"), n.SetTags(map[string]string{"selkie.service.web": "0.0.0.0:2"})))
 		wantTags(t, n, "selkie.drained:deploy selkie.service.web:0.0.0.0:2 weight:0")
@@ -170,6 +177,7 @@ func TestDrainDoesNotChangeWhatSetTagsDoesWithServices(t *testing.T) {
 }
 
 func TestSetTagsDropsNothingSilently(t *testing.T) {
+	t.Parallel()
 	var log *assert.LogBook
 	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
 		assert.Must(t, errors.Join(n.Offer(nodetest.Web), n.Drain("deploy"), n.Resume()))
@@ -188,6 +196,7 @@ func TestSetTagsDropsNothingSilently(t *testing.T) {
 }
 
 func TestNodeThatHasLeftAnnouncesNothingUntilItJoins(t *testing.T) {
+	t.Parallel()
 	nodetest.InRack(t, 2, func(t *testing.T, r *nodetest.Rack) {
 		n := r.Nodes[1]
 		assert.Must(t, errors.Join(n.Offer(nodetest.Web), n.Leave(t.Context())))
@@ -202,6 +211,7 @@ func TestNodeThatHasLeftAnnouncesNothingUntilItJoins(t *testing.T) {
 }
 
 func TestMalformedServicesOfOthersAreSkippedAndCounted(t *testing.T) {
+	t.Parallel()
 	nodetest.InRack(t, 2, func(t *testing.T, r *nodetest.Rack) {
 		assert.Must(t, r.Nodes[1].SetTags(map[string]string{
 			"selkie.service.": "0.0.0.0:1", "selkie.service.DB": "0.0.0.0:1", "selkie.service.db": "port 1", "selkie.service.web": "[::]:8080",
@@ -214,6 +224,7 @@ func TestMalformedServicesOfOthersAreSkippedAndCounted(t *testing.T) {
 }
 
 func TestWeightThatIsNoWholeNumberIsWarnedOfOnce(t *testing.T) {
+	t.Parallel()
 	var log *assert.LogBook
 	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
 		for _, tag := range [][2]string{{"role", "db"}, {"weight", "2"}, {"weight", "-1"}, {"weight", ""}} {
@@ -225,6 +236,7 @@ func TestWeightThatIsNoWholeNumberIsWarnedOfOnce(t *testing.T) {
 }
 
 func TestDrainedMemberOwnsNoKeys(t *testing.T) {
+	t.Parallel()
 	nodetest.InRack(t, 2, func(t *testing.T, r *nodetest.Rack) {
 		assert.Must(t, errors.Join(r.Nodes[0].Offer(nodetest.Web), r.Nodes[1].Offer(nodetest.Web), r.Nodes[1].Drain("")))
 		time.Sleep(time.Second)
@@ -238,6 +250,7 @@ func TestDrainedMemberOwnsNoKeys(t *testing.T) {
 }
 
 func TestFigureOfADrain(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, scaled(30, 100), func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		for percent, limit := range map[int]time.Duration{0: time.Second / 2, 10: 2 * time.Second} {
 			network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return rand.IntN(100) < percent } })
@@ -264,6 +277,7 @@ func instance(name string, port uint16, failure string) selkie.Service {
 }
 
 func TestEveryInstanceIsAnEndpointAndItsMemberOwnsKeysOnce(t *testing.T) {
+	t.Parallel()
 	nodetest.InRack(t, 2, func(t *testing.T, r *nodetest.Rack) {
 		n, other := r.Nodes[0], r.Nodes[1]
 		assert.Must(t, n.Offer(instance("old", 9, "")))
@@ -288,6 +302,7 @@ func TestEveryInstanceIsAnEndpointAndItsMemberOwnsKeysOnce(t *testing.T) {
 }
 
 func TestASecondAccusationIsAnEventOnlyForAMemberWithServices(t *testing.T) {
+	t.Parallel()
 	for _, hasService := range []bool{false, true} {
 		nodetest.InRack(t, 5, func(t *testing.T, r *nodetest.Rack) {
 			frozen := r.Nodes[4].Self().Addr()

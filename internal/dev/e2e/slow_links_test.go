@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
@@ -17,6 +18,8 @@ import (
 )
 
 func TestLeaveWaitsForAnswersThatAreBeingDownloaded(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for callers, rate := range map[int]int{1: 700 << 10, 20: 12 << 20} {
 		nodetest.OnSimulatedLAN(t, 2, func(t *testing.T, _ *simnet.Network, nodes []*selkie.Node) {
 			left, answered := make(chan error, 1), 0
@@ -33,6 +36,8 @@ func TestLeaveWaitsForAnswersThatAreBeingDownloaded(t *testing.T) {
 }
 
 func TestAnswersAreKeptWhileTheyAreDownloaded(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	nodetest.OnSimulatedLAN(t, 2, func(t *testing.T, _ *simnet.Network, nodes []*selkie.Node) {
 		answer := make([]byte, 1<<20)
 		nodetest.Receive(nodes[1], func(m selkie.Message) { assert.Must(t, m.Respond(answer)) })
@@ -41,6 +46,7 @@ func TestAnswersAreKeptWhileTheyAreDownloaded(t *testing.T) {
 }
 
 func TestLeaveUnderRequestsLosesNoAcceptedAnswer(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		var accepted, arrived atomic.Int64
 		nodetest.Receive(nodes[1], func(m selkie.Message) {
@@ -65,6 +71,7 @@ func TestLeaveUnderRequestsLosesNoAcceptedAnswer(t *testing.T) {
 }
 
 func TestRespondFailsAfterLeave(t *testing.T) {
+	t.Parallel()
 	nodetest.WithPair(t, func(t *testing.T, a, b *selkie.Node) {
 		responded := make(chan error, 1)
 		nodetest.Receive(b, func(m selkie.Message) { responded <- errors.Join(b.Leave(t.Context()), m.Respond(nil)) })
@@ -74,6 +81,7 @@ func TestRespondFailsAfterLeave(t *testing.T) {
 }
 
 func TestDeadlineAllowsForTheUploadOfTheQuestion(t *testing.T) {
+	t.Parallel()
 	nodetest.OnSimulatedLAN(t, 2, func(t *testing.T, _ *simnet.Network, nodes []*selkie.Node) {
 		want := time.Now().Add(3 * time.Second)
 		nodetest.Receive(nodes[1], func(m selkie.Message) {
@@ -86,6 +94,7 @@ func TestDeadlineAllowsForTheUploadOfTheQuestion(t *testing.T) {
 }
 
 func TestSlowStreamsCarryEverythingWithoutDatagrams(t *testing.T) {
+	t.Parallel()
 	nodetest.OnSimulatedLAN(t, 2, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		got := countMessages(nodes[1])
 		nodetest.Cut(network, simnet.UDP, everyPath)
@@ -99,6 +108,7 @@ func TestSlowStreamsCarryEverythingWithoutDatagrams(t *testing.T) {
 }
 
 func TestMapsAreCopiedAtTheSpeedOfALongPath(t *testing.T) {
+	t.Parallel()
 	for _, hasStreams := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			network := simnet.New(1, simnet.Conditions{Latency: 50 * time.Millisecond})
@@ -121,6 +131,7 @@ func TestMapsAreCopiedAtTheSpeedOfALongPath(t *testing.T) {
 }
 
 func TestPayloadThatWasRefusedForCertainDoesNotArrive(t *testing.T) {
+	t.Parallel()
 	for wait := receiveGrace - 300*time.Millisecond; wait < receiveGrace+300*time.Millisecond; wait += 100 * time.Millisecond {
 		nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 			network.Change(func(n *mem.Network) { n.Latency = 150 * time.Millisecond })
@@ -135,6 +146,7 @@ func TestPayloadThatWasRefusedForCertainDoesNotArrive(t *testing.T) {
 }
 
 func TestLargeSendEndsWhenItsMemberIsDown(t *testing.T) {
+	t.Parallel()
 	nodetest.OnSimulatedLAN(t, 2, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		countMessages(nodes[1])
 		time.AfterFunc(time.Second, func() { nodetest.Cut(network, simnet.UDP|simnet.TCP, everyPath) })

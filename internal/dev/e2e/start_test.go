@@ -28,6 +28,7 @@ func (s slowly) Write(b []byte) (int, error) {
 }
 
 func TestLogIsWrittenBeforeCloseOrAFailedStartReturns(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var log assert.LogBook
 		logger, network := slog.New(slog.NewTextHandler(slowly{&log}, nil)), mem.NewNetwork()
@@ -44,6 +45,7 @@ func TestLogIsWrittenBeforeCloseOrAFailedStartReturns(t *testing.T) {
 }
 
 func TestTransportPrefersTheHostsOfMembers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var c nodetest.Choosy
 		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0), c.Wrap)

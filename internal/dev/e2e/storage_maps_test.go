@@ -16,6 +16,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/durable"
@@ -41,6 +42,7 @@ func afterCrash(t *testing.T, dir string) *selkie.Node {
 }
 
 func TestWriteIsSavedAfterASecondOrSync(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0), keeping(dir))
@@ -57,6 +59,7 @@ func TestWriteIsSavedAfterASecondOrSync(t *testing.T) {
 }
 
 func TestSavedMapsDependOnNeitherClockNorKeys(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		dir, want := t.TempDir(), ""
 		for _, off := range []time.Duration{0, -10 * day, 1000 * day, 0, 0} {
@@ -70,6 +73,7 @@ func TestSavedMapsDependOnNeitherClockNorKeys(t *testing.T) {
 }
 
 func TestFullDiskFailsSyncAndClose(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var isFull atomic.Bool
 		n := nodetest.StartOn(t, testhook.Hooks{Write: func(size int) (int, error) {
@@ -90,6 +94,7 @@ func TestFullDiskFailsSyncAndClose(t *testing.T) {
 }
 
 func TestCloseNeedsNoRoomIfAllIsSaved(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0), keeping(dir))
@@ -102,6 +107,7 @@ func TestCloseNeedsNoRoomIfAllIsSaved(t *testing.T) {
 
 // The file has a value that was replaced, an empty one, a deletion and a merged value.
 func TestMapsOfTheFirstFormatOpenWhole(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := afterCrash(t, "testdata/maps-1")
 		wantEntries(t, n, "settings", "empty= rate=200")
@@ -112,6 +118,7 @@ func TestMapsOfTheFirstFormatOpenWhole(t *testing.T) {
 }
 
 func TestMapsStayInAnOldStateUntilTheyHaveMoved(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		dir, e := t.TempDir(), replica.Entry{Map: "m", Key: "k", Value: []byte("v")}
 		content, err := json.Marshal(statefile.State{Keys: []string{"gone"}, Maps: replica.AppendItem(make([]byte, 8), e.Append(nil))})
@@ -132,10 +139,11 @@ func TestMapsStayInAnOldStateUntilTheyHaveMoved(t *testing.T) {
 
 // Member 2 misses a deletion, and comes back after four days.
 func TestDeletedKeyStaysDeleted(t *testing.T) {
+	t.Parallel()
 	for name, othersRun := range map[string]bool{"all are stopped": false, "the others run": true} {
 		t.Run(name, func(t *testing.T) {
 			if othersRun {
-				skipUnlessLong(t)
+				long.Only(t)
 			}
 			synctest.Test(t, func(t *testing.T) {
 				network, dirs := mem.NewNetwork(), []string{t.TempDir(), t.TempDir(), t.TempDir()}
@@ -184,6 +192,7 @@ func TestDeletedKeyStaysDeleted(t *testing.T) {
 }
 
 func TestCloseFailsIfTheSavedMapsAreGone(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		n := nodetest.StartOn(t, testhook.Hooks{}, mem.NewNetwork(), 0, keeping(dir))

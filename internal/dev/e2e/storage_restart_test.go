@@ -14,6 +14,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/durable"
@@ -137,6 +138,7 @@ func (r fullRestart) run(t *testing.T) {
 }
 
 func TestStopAndStartOfAllMembersReportsNobodyDown(t *testing.T) {
+	t.Parallel()
 	for name, hosts := range map[string][3]int{"same": {0, 1, 2}, "new": {3, 4, 5}, "swapped": {1, 0, 2}, "shifted": {1, 2, 3}} {
 		for _, stopGap := range []time.Duration{0, 2 * time.Second} {
 			for i, r := range []fullRestart{
@@ -147,8 +149,8 @@ func TestStopAndStartOfAllMembersReportsNobodyDown(t *testing.T) {
 			} {
 				r.hosts, r.stopGap = hosts, stopGap
 				t.Run(fmt.Sprint(name, "/", stopGap, "/", i), func(t *testing.T) {
-					if stopGap > 0 && name != "swapped" {
-						skipUnlessLong(t)
+					if stopGap > 0 || name != "swapped" {
+						long.Only(t)
 					}
 					synctest.Test(t, r.run)
 				})
@@ -158,6 +160,8 @@ func TestStopAndStartOfAllMembersReportsNobodyDown(t *testing.T) {
 }
 
 func TestStopAndStartOfManyMembersReportsNobodyDown(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		const size = 12
 		f := newFleet(t, size, anonymous)
@@ -177,6 +181,7 @@ func TestStopAndStartOfManyMembersReportsNobodyDown(t *testing.T) {
 }
 
 func TestMemberThatCrashedWhileTheOthersWereAwayIsReportedDown(t *testing.T) {
+	t.Parallel()
 	for name, returnsElsewhere := range map[string]bool{"it stays away": false, "it returns elsewhere": true} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -197,6 +202,8 @@ func TestMemberThatCrashedWhileTheOthersWereAwayIsReportedDown(t *testing.T) {
 }
 
 func TestMemberThatHasJustRestartedReportsACrashWithoutDelay(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for _, size := range []int{2, 20} {
 		synctest.Test(t, func(t *testing.T) {
 			f := newFleet(t, size, anonymous)
@@ -211,6 +218,7 @@ func TestMemberThatHasJustRestartedReportsACrashWithoutDelay(t *testing.T) {
 }
 
 func TestMemberThatCrashedItselfDoesNotWaitForTheOthers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, 2, anonymous)
 		assert.Must(t, f.nodes[0].Close())
@@ -222,6 +230,7 @@ func TestMemberThatCrashedItselfDoesNotWaitForTheOthers(t *testing.T) {
 }
 
 func TestRestartedMemberDoesNotReportDownOneThatLeftAfterIt(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, 5, anonymous)
 		f.stop(time.Second, 0, 1)
@@ -234,6 +243,7 @@ func TestRestartedMemberDoesNotReportDownOneThatLeftAfterIt(t *testing.T) {
 
 // The member of each sample stopped without leaving, but only the states of later releases say so.
 func TestMemberOfAReleasedStateHasLeftItsFormerAddressUnlessTheStateDeniesIt(t *testing.T) {
+	t.Parallel()
 	eachReleasedState(t, allReleases, 2*time.Minute, func(t *testing.T, s releasedState) {
 		n := nodetest.Start(t, s.network, parttest.Addr(9), s.configure, keeping(s.dir))
 		time.Sleep(2 * time.Second)
@@ -248,6 +258,7 @@ func TestMemberOfAReleasedStateHasLeftItsFormerAddressUnlessTheStateDeniesIt(t *
 
 // A StatefulSet starts each pod when the one before it is ready, and the first one waits for the DNS cache.
 func TestPodsThatReturnInOrderReportNobodyDown(t *testing.T) {
+	long.Only(t)
 	withService(t, 30*time.Second, func(t *testing.T, s *headlessService) {
 		const size = 7
 		f := newFleet(t, size, anonymous)
@@ -271,6 +282,7 @@ func TestPodsThatReturnInOrderReportNobodyDown(t *testing.T) {
 }
 
 func TestNewcomersDoNotPostponeTheVerdictOnASavedMemberForEver(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		f := newFleet(t, 2, anonymous)
 		f.stop(0, 0)

@@ -30,6 +30,7 @@ func keeping(dir string) func(*selkie.Config) { return func(c *selkie.Config) { 
 // TestUselessStateIsSetAside: it stays to be looked at, the log says why, and the
 // member begins anew.
 func TestUselessStateIsSetAside(t *testing.T) {
+	t.Parallel()
 	same := func(*selkie.Config) {}
 	for name, test := range map[string]struct {
 		damage func([]byte) []byte
@@ -86,6 +87,7 @@ func TestUselessStateIsSetAside(t *testing.T) {
 
 // TestStateIsWrittenWhenTheDiskAllowsItAgain, though nothing changes any more.
 func TestStateIsWrittenWhenTheDiskAllowsItAgain(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		dir := t.TempDir()
@@ -137,6 +139,7 @@ func hangingDisk() (disk testhook.Hooks, hang func(), results chan error) {
 }
 
 func TestDiskThatDoesNotAnswerIsAProblem(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		disk, hang, results := hangingDisk()
 		n := nodetest.StartOn(t, disk, mem.NewNetwork(), 0, keeping(t.TempDir()))
@@ -159,6 +162,7 @@ func TestDiskThatDoesNotAnswerIsAProblem(t *testing.T) {
 // TestCloseDoesNotWaitForADiskThatHangs for more than diskTimeout. Until the disk answers, nobody else
 // may use the directory.
 func TestCloseDoesNotWaitForADiskThatHangs(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		dir := t.TempDir()
@@ -210,6 +214,7 @@ func (u unused) WriteTo([]byte, netip.AddrPort) error {
 
 // TestStartThatFailsSendsNothing, and leaves nothing locked.
 func TestStartThatFailsSendsNothing(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		dir := t.TempDir()

@@ -28,6 +28,7 @@ func wantResolved(t *testing.T, n *selkie.Node, want string) {
 }
 
 func TestOnlyTheOfferWithTheHighestTokenIsAnEndpoint(t *testing.T) {
+	t.Parallel()
 	nodetest.InRack(t, 4, func(t *testing.T, r *nodetest.Rack) {
 		caller, old, next, plain := r.Nodes[0], r.Nodes[1], r.Nodes[2], r.Nodes[3]
 		assert.Must(t, old.Offer(webWithToken(7)))
@@ -54,6 +55,7 @@ func TestOnlyTheOfferWithTheHighestTokenIsAnEndpoint(t *testing.T) {
 
 // Nobody resolves the service while the later holder offers it.
 func TestAnEarlierHolderIsNotKeptAsAStaleEndpoint(t *testing.T) {
+	t.Parallel()
 	nodetest.InRack(t, 3, func(t *testing.T, r *nodetest.Rack) {
 		caller, old, next := r.Nodes[0], r.Nodes[1], r.Nodes[2]
 		assert.Must(t, old.Offer(webWithToken(7)))

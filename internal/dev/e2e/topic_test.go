@@ -38,6 +38,7 @@ func serveTopic(t *testing.T, n *selkie.Node, name string) *atomic.Int64 {
 }
 
 func TestTopicsKeepTheirMessagesApart(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		names := []string{"", "cache", strings.Repeat("x", topicNameLimit)}
 		var counts [][]*atomic.Int64
@@ -70,6 +71,7 @@ func TestTopicsKeepTheirMessagesApart(t *testing.T) {
 }
 
 func TestMemberWithoutTheTopicRefusesAtOnceAndLosesNothing(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 3, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		nodetest.AnnounceFeatures(t, nodes[2], 0)
 		nodetest.ForgetFeatures(nodes[0])
@@ -97,6 +99,7 @@ func TestMemberWithoutTheTopicRefusesAtOnceAndLosesNothing(t *testing.T) {
 }
 
 func TestStuckTopicDelaysNoOther(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		go nodes[1].Topic("stuck").Receive(t.Context())(func(selkie.Message) bool { <-t.Context().Done(); return false })
 		got, stuck, other, to := serveTopic(t, nodes[1], "other"), nodes[0].Topic("stuck"), nodes[0].Topic("other"), nodes[1].Self().ID
@@ -118,6 +121,7 @@ func TestStuckTopicDelaysNoOther(t *testing.T) {
 }
 
 func TestTopicsHaveLimits(t *testing.T) {
+	t.Parallel()
 	nodetest.WithPair(t, func(t *testing.T, a, b *selkie.Node) {
 		for i := range topicLimit {
 			assert.Must(t, a.Topic(strconv.Itoa(i)).Broadcast(nil))
@@ -136,6 +140,7 @@ func TestTopicsHaveLimits(t *testing.T) {
 }
 
 func TestSendToATopicEndsBesideASilentMember(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		cutWhere(network, everyPath)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
@@ -146,6 +151,7 @@ func TestSendToATopicEndsBesideASilentMember(t *testing.T) {
 }
 
 func TestFocasWireHasNoTopics(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := nodetest.Start(t, mem.NewNetwork(), parttest.Addr(0), func(c *selkie.Config) { c.Wire = selkie.WireFoca })
 		assert.WantError(t, "Broadcast", n.Topic("t").Broadcast([]byte("b")), errors.ErrUnsupported)
@@ -153,6 +159,7 @@ func TestFocasWireHasNoTopics(t *testing.T) {
 }
 
 func TestTopicOfTheConfigExistsBeforeTheProgramOpensIt(t *testing.T) {
+	t.Parallel()
 	nodetest.OnLAN(t, 2, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		cache, to, began := nodes[0].Topic("cache"), nodes[1].Self().ID, time.Now()
 		assert.WantError(t, "a topic that is not listed", nodes[0].Topic("other").Send(t.Context(), to, nil), selkie.ErrNoTopic)
@@ -173,6 +180,7 @@ func TestTopicOfTheConfigExistsBeforeTheProgramOpensIt(t *testing.T) {
 }
 
 func TestTopicsOfTheConfigHaveLimits(t *testing.T) {
+	t.Parallel()
 	var many []string
 	for i := range topicLimit + 1 {
 		many = append(many, strconv.Itoa(i))

@@ -14,6 +14,7 @@ import (
 // The tests of this file use real sockets and real time.
 
 func TestNodesOverUDPFindEachOtherAndLeave(t *testing.T) {
+	t.Parallel()
 	// Nobody is probed, and so missed, while the test runs, however slow that is.
 	cfg := selkie.Config{Protocol: swim.Config{Period: time.Hour}}
 	var nodes [2]*selkie.Node
@@ -45,6 +46,7 @@ func TestNodesOverUDPFindEachOtherAndLeave(t *testing.T) {
 }
 
 func TestUnspecifiedAddressMustBeAdvertised(t *testing.T) {
+	t.Parallel()
 	cfg := selkie.Config{Bind: "0.0.0.0:0"}
 	if n, err := selkie.Start(t.Context(), cfg); err == nil {
 		t.Errorf("started as %v", n.Self())
@@ -63,6 +65,7 @@ func TestUnspecifiedAddressMustBeAdvertised(t *testing.T) {
 // TestStrangersDoNotBlockMembers: more of them than there are places hold a stream open,
 // from many addresses, while members behind one address send what only fits in one.
 func TestStrangersDoNotBlockMembers(t *testing.T) {
+	t.Parallel()
 	arrived := make(chan struct{}, 100)
 	cfg := selkie.Config{Protocol: swim.Config{Period: time.Hour}, Keys: []selkie.Key{selkie.NewKey()}}
 	to, err := selkie.Start(t.Context(), cfg)

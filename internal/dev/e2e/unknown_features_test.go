@@ -15,6 +15,7 @@ import (
 // A member whose features are unknown must not be taken for one of release 0.2.
 
 func TestFirstRequestKeepsItsDeadlineAfterAShortOutage(t *testing.T) {
+	t.Parallel()
 	nodetest.OnSimulatedLAN(t, 10, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		server, callers := nodes[9], nodes[:9]
 		var withDeadline atomic.Int32

@@ -34,6 +34,7 @@ func focaCluster(t *testing.T, network *mem.Network, size int) []*selkie.Node {
 }
 
 func TestNodesOnFocasWireNoticeCrashesAndLeaves(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodes := focaCluster(t, network, 6)
@@ -71,6 +72,7 @@ func TestNodesOnFocasWireNoticeCrashesAndLeaves(t *testing.T) {
 // TestPartitionOnFocasWireHeals: on this wire down is final, and members that were cut off come
 // back under a new identity.
 func TestPartitionOnFocasWireHeals(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodes := focaCluster(t, network, 6)
@@ -91,6 +93,7 @@ func TestPartitionOnFocasWireHeals(t *testing.T) {
 }
 
 func TestBroadcastThatFoundNoRoomOnFocasWireMayBeTriedAgain(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		got := make(chan string, 10)
@@ -120,6 +123,7 @@ func TestBroadcastThatFoundNoRoomOnFocasWireMayBeTriedAgain(t *testing.T) {
 // TestNodeAnswersBytesThatFocaWrote: the announce of the test vectors is answered
 // by a feed that names the members, though it is longer than the announce.
 func TestNodeAnswersBytesThatFocaWrote(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		nodetest.Start(t, network, "10.1.2.3:65535", likeFoca)

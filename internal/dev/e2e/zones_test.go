@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
@@ -62,6 +63,8 @@ func (c *zonedCluster) crossings(writer *selkie.Node) int {
 
 // Rule R12.
 func TestNewWritersRespectZonesDuringARollingUpgrade(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	for _, upgraded := range []int{3, 24, 45} {
 		withZones(t, func(i int) bool { return i >= upgraded }, func(t *testing.T, c *zonedCluster) {
 			for range 3 { // The writer finds out which members are older.
@@ -76,6 +79,8 @@ func TestNewWritersRespectZonesDuringARollingUpgrade(t *testing.T) {
 
 // Rule R11.
 func TestNewMembersAndChangedTagsSoonRespectZones(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	withZones(t, func(int) bool { return false }, func(t *testing.T, c *zonedCluster) {
 		joiner := c.add()
 		assert.Must(t, joiner.WaitReady(t.Context()))
@@ -93,6 +98,8 @@ func TestNewMembersAndChangedTagsSoonRespectZones(t *testing.T) {
 
 // Rule R10.
 func TestWriterWithANarrowUploadFallsBackOnTheRelays(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	withZones(t, func(int) bool { return false }, func(t *testing.T, c *zonedCluster) {
 		const writes, size = 40, 1000
 		writer := c.network.Host(c.nodes[5].Self().Addr())

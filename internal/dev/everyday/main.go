@@ -31,7 +31,7 @@ import (
 const probeDir = "internal/dev/everyday/probe"
 
 // copied are the packages of the working tree that the probe needs in the tree of a release.
-var copied = []string{probeDir, "internal/dev/simnet", "internal/dev/assert", "internal/dev/certtest"}
+var copied = []string{probeDir, "internal/dev/simnet", "internal/dev/assert", "internal/dev/certtest", "internal/dev/long"}
 
 func main() {
 	release := flag.String("release", "", "the release (0.3.0 or later) or git `revision` to compare with (default: the latest release)")

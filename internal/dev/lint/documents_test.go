@@ -69,15 +69,20 @@ func TestTestsInDocumentsExist(t *testing.T) {
 }
 
 // go test passes if a pattern matches nothing, so a command goes stale unnoticed when its test moves.
+var longTest = regexp.MustCompile(`(?m)^func (Test\w+)\(.*\n(?:\tt\.Parallel\(\)\n)?\tlong\.Only`)
+
 func TestCommandsInDocumentsSelectSomething(t *testing.T) {
 	command := regexp.MustCompile("(?:cd (\\S+) && )?(?:\\w+=\\S+ )*go test ([^`\n]*)")
 	pattern := regexp.MustCompile(`-(?:run|bench) '?([^' /]+)`)
 	directory := regexp.MustCompile(` (\./\S+)`)
 	function := regexp.MustCompile(`(?m)^func ((?:Test|Benchmark)\w+)\(`)
-	names := make(map[string][]string)
+	names, longNames := make(map[string][]string), make(map[string][]string)
 	for _, s := range sources(t, "_test.go") {
 		for _, match := range function.FindAllSubmatch(s.text, -1) {
 			names[path.Dir(s.path)] = append(names[path.Dir(s.path)], string(match[1]))
+		}
+		for _, match := range longTest.FindAllSubmatch(s.text, -1) {
+			longNames[path.Dir(s.path)] = append(longNames[path.Dir(s.path)], string(match[1]))
 		}
 	}
 	for _, s := range sources(t, ".md") {
@@ -92,6 +97,10 @@ func TestCommandsInDocumentsSelectSomething(t *testing.T) {
 			for _, p := range pattern.FindAllStringSubmatch(match[2], -1) {
 				if p[1] != "^$" && !slices.ContainsFunc(names[dir], regexp.MustCompile(p[1]).MatchString) {
 					t.Errorf("%s: %s matches nothing in %s: %s", s.path, p[1], dir, match[0])
+				}
+				skipsLongTests := strings.HasPrefix(p[0], "-run") && !strings.Contains(match[0], "SELKIE_LONG=1")
+				if skipsLongTests && slices.ContainsFunc(longNames[dir], regexp.MustCompile(p[1]).MatchString) {
+					t.Errorf("%s: %s selects a long test, which needs SELKIE_LONG=1: %s", s.path, p[1], match[0])
 				}
 			}
 		}

@@ -53,6 +53,9 @@ func parse(t *testing.T, path, text string) source {
 // that belong to tools.
 func sources(t *testing.T, ending string) []source {
 	t.Helper()
+	if found, ok := parsed[ending]; ok {
+		return slices.Clone(found)
+	}
 	var found []source
 	err := filepath.WalkDir(root, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {
@@ -82,8 +85,12 @@ func sources(t *testing.T, ending string) []source {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return found
+	parsed[ending] = found
+	return slices.Clone(found)
 }
+
+// parsed has the results of sources by their endings, because parsing takes most of the time of these tests.
+var parsed = make(map[string][]source)
 
 // Without this, checks of files that are not found would pass.
 func TestFilesOfEveryModuleAreChecked(t *testing.T) {

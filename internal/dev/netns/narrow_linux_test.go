@@ -11,6 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // With SELKIE_LONG=1 and -v this prints the figures of docs/internals/experiments.md.
@@ -20,7 +21,7 @@ func TestWriterOnANarrowLinkSendsOneCopyToEachMember(t *testing.T) {
 	}
 	const valueSize = 60_000
 	members, queues := 6, []string{"2s"}
-	if os.Getenv("SELKIE_LONG") != "" {
+	if long.Enabled() {
 		members, queues = 30, []string{"50ms", "400ms", "2s"}
 	}
 	for _, queue := range queues {
@@ -61,7 +62,7 @@ func TestRequestsThroughANarrowLinkAllArrive(t *testing.T) {
 		t.Skip("a busy machine can fail it: run make real")
 	}
 	loads, queues := []requestLoad{{4, 1, 50_000}}, []string{"400ms"}
-	if os.Getenv("SELKIE_LONG") != "" {
+	if long.Enabled() {
 		loads, queues = []requestLoad{{4, 5, 50_000}, {20, 1, 50_000}, {8, 100, 1000}, {64, 12, 1000}}, []string{"50ms", "400ms", "2s"}
 	}
 	for _, load := range loads {

@@ -1,9 +1,11 @@
 package nodetest
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +13,7 @@ import (
 
 // Main runs the tests of a package and exits. They fail if one of them leaves a goroutine behind.
 func Main(m *testing.M) {
+	CollectRarely()
 	before := goroutines()
 	code := m.Run()
 	if left := leftBehind(before); left != "" && code == 0 {
@@ -18,6 +21,15 @@ func Main(m *testing.M) {
 		code = 1
 	}
 	os.Exit(code)
+}
+
+// CollectRarely trades memory for a fifth of the CPU time of tests with whole clusters, unless GOGC is set. It leaves
+// benchmarks alone, because they measure what users get.
+func CollectRarely() {
+	flag.Parse()
+	if os.Getenv("GOGC") == "" && flag.Lookup("test.bench").Value.String() == "" {
+		debug.SetGCPercent(400)
+	}
 }
 
 // leftBehind returns the stacks of goroutines that were not there before. One

@@ -159,6 +159,7 @@ func NewStreams(l *loop.Loop, transport link.Listener) *link.Streams {
 
 // SetHosts replaces the resolver by a table.
 func SetHosts(t *testing.T, table map[string][]string) {
+	ForbidParallel(t)
 	before := testhook.Resolve
 	t.Cleanup(func() { testhook.Resolve = before })
 	testhook.Resolve = func(_ context.Context, host string) (ips []netip.Addr, err error) {
@@ -261,4 +262,9 @@ func IDsOfEachFamily(t testing.TB) []swim.ID {
 		ids = append(ids, id)
 	}
 	return ids
+}
+
+// ForbidParallel panics in a parallel test. A fixture calls it before it changes a global variable.
+func ForbidParallel(t testing.TB) {
+	t.Setenv("TEST_IS_SERIAL", "1") // Package testing offers its check only in this way.
 }

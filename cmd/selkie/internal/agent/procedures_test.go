@@ -23,6 +23,7 @@ import (
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/node/feature"
@@ -30,7 +31,7 @@ import (
 	"github.com/selkie-go/selkie/transport/tcp"
 )
 
-var procedureSeeds = flag.Uint64("procedure-seeds", 12, "how many seeds of each procedure that ends access are run with SELKIE_LONG=1")
+var procedureSeeds = flag.Uint64("procedure-seeds", long.Pick[uint64](1, 12), "how many seeds of each procedure that ends access are run")
 
 var procedureAddrs = []string{"10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946"}
 
@@ -295,22 +296,7 @@ func runProcedure(t *testing.T, seed uint64, create func(*testing.T, *rand.Rand)
 	return isFinished
 }
 
-func TestOutsiderIsRefusedOrTheCheckFails(t *testing.T) { runProcedures(t, 0, quickProcedureSeeds) }
-
-func TestOutsiderIsRefusedOrTheCheckFailsWithMoreSeeds(t *testing.T) {
-	skipUnlessLong(t)
-	runProcedures(t, quickProcedureSeeds, *procedureSeeds)
-}
-
-const quickProcedureSeeds = 2
-
-// skipUnlessLong leaves a test to .ci/sim, which finds it by this call.
-func skipUnlessLong(t *testing.T) {
-	t.Helper()
-	if os.Getenv("SELKIE_LONG") == "" {
-		t.Skip("a long simulation: run make sim, or set SELKIE_LONG=1")
-	}
-}
+func TestOutsiderIsRefusedOrTheCheckFails(t *testing.T) { runProcedures(t, 0, *procedureSeeds) }
 
 // runProcedures runs each procedure with the seeds from first up to end.
 func runProcedures(t *testing.T, first, end uint64) {

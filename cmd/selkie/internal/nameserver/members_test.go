@@ -46,6 +46,7 @@ func (s *site) wantAnswers(answers map[string]string) {
 }
 
 func TestMembersAreResolvedByName(t *testing.T) {
+	t.Parallel()
 	atNamedSite(t, func(s *site) {
 		for at, name := range map[string]string{
 			"10.0.0.2:7946": "Web", "10.0.0.2:7947": "web", "10.0.0.3:7946": "WEB", "[fd00::3]:7946": "web",
@@ -71,6 +72,7 @@ func TestMembersAreResolvedByName(t *testing.T) {
 }
 
 func TestAServiceMayBeCalledMember(t *testing.T) {
+	t.Parallel()
 	atNamedSite(t, func(s *site) {
 		assert.Must(s.t, offer(s.nodes[0], "member", "10.0.0.9:80", ""))
 		wait(time.Second)
@@ -83,6 +85,7 @@ func TestAServiceMayBeCalledMember(t *testing.T) {
 }
 
 func TestAMemberKeepsItsAddressUntilItMovesOrLeavesForGood(t *testing.T) {
+	t.Parallel()
 	atNamedSite(t, func(s *site) {
 		s.start("other", "10.0.0.9:7946")
 		first := s.start("web", "10.0.0.2:7946").Self().Addr()
@@ -109,6 +112,7 @@ func TestAMemberKeepsItsAddressUntilItMovesOrLeavesForGood(t *testing.T) {
 }
 
 func TestAnAgentOutsideItsClusterNeverDeniesAMember(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := &site{t: t, network: mem.NewNetwork()}
 		s.answerAt(s.start("dns", "10.0.0.2:7946")) // its seed does not run yet

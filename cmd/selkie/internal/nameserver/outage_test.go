@@ -16,6 +16,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/insight"
@@ -96,10 +97,11 @@ func (s *site) wantHalf(d time.Duration, servers int) {
 }
 
 func TestBalancersThatLoseGossipKeepEveryEndpoint(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct{ balancers, servers int }{{1, 1}, {1, 2}, {1, 4}, {2, 2}, {2, 4}, {3, 8}, {1, 30}, {2, 30}} {
 		t.Run(fmt.Sprint(c.balancers, "+", c.servers), func(t *testing.T) {
-			if c.servers > 10 {
-				skipUnlessLong(t)
+			if c.servers > 2 {
+				long.Only(t)
 			}
 			atSite(t, c.balancers+c.servers, c.balancers, func(s *site) {
 				all := fmt.Sprintf("NOERROR %d, NOERROR 1", c.servers)
@@ -142,6 +144,7 @@ func (s *site) unaccused(service string) int {
 }
 
 func TestMachinesThatLosePowerLeaveTheAnswersWhenTheyAreDown(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		size, survivors int
 		want            string
@@ -165,6 +168,8 @@ func TestMachinesThatLosePowerLeaveTheAnswersWhenTheyAreDown(t *testing.T) {
 }
 
 func TestOnlyEndpointsThatWereUsableBecomeStale(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	atSite(t, 9, 1, func(s *site) {
 		old := s.nodes[1].Self().Addr()
 		isOld := func(from, to netip.AddrPort) bool { return from == old || to == old }
@@ -185,6 +190,8 @@ func TestOnlyEndpointsThatWereUsableBecomeStale(t *testing.T) {
 }
 
 func TestStaleEndpointsStayWhenTheOtherBalancerFailsLater(t *testing.T) {
+	t.Parallel()
+	long.Only(t)
 	atSite(t, 6, 2, func(s *site) {
 		s.split(2)
 		wait(20 * time.Minute)
@@ -194,6 +201,7 @@ func TestStaleEndpointsStayWhenTheOtherBalancerFailsLater(t *testing.T) {
 }
 
 func TestAgentThatHasReachedNoSeedKnowsOnlyItsOwnServices(t *testing.T) {
+	t.Parallel()
 	for seed, unknown := range map[string]string{"": "NXDOMAIN 0", parttest.Addr(0): "NXDOMAIN 0", parttest.Addr(1): "SERVFAIL 0"} {
 		synctest.Test(t, func(t *testing.T) {
 			s := &site{t: t, network: mem.NewNetwork()}
@@ -211,6 +219,7 @@ func TestAgentThatHasReachedNoSeedKnowsOnlyItsOwnServices(t *testing.T) {
 }
 
 func TestASilentMemberLeavesTheAnswersWhileItIsASuspect(t *testing.T) {
+	t.Parallel()
 	atSite(t, 5, 1, func(s *site) {
 		s.split(4)
 		for s.ask("web") == "NOERROR 4" {
@@ -224,6 +233,7 @@ func TestASilentMemberLeavesTheAnswersWhileItIsASuspect(t *testing.T) {
 }
 
 func TestEachAnswerKeepsHalfOfItsRecords(t *testing.T) {
+	t.Parallel()
 	var suspects []suspectOffer
 	for i, text := range strings.Fields("10.0.0.1:1 [fd00::1]:1 10.0.0.2:1 10.0.0.2:2 10.0.0.3:1 10.0.0.4:1 10.0.0.4:2") {
 		suspects = append(suspects, suspectOffer{netip.MustParseAddrPort(text), time.Unix(int64(i), 0)})
@@ -235,6 +245,7 @@ func TestEachAnswerKeepsHalfOfItsRecords(t *testing.T) {
 }
 
 func TestEndpointsOfARestartingAgentStayForALimitedTime(t *testing.T) {
+	t.Parallel()
 	for name, end := range map[string]func(*selkie.Node) error{
 		"left":   func(n *selkie.Node) error { return errors.Join(n.Leave(context.Background()), n.Close()) },
 		"killed": (*selkie.Node).Close,
@@ -266,6 +277,7 @@ func (s *site) startWithState(dir string) *selkie.Node {
 }
 
 func TestRestartedAgentKeepsTheEndpointsOfOneThatStillRestarts(t *testing.T) {
+	t.Parallel()
 	for _, serverIsFirst := range []bool{true, false} {
 		dir := t.TempDir()
 		atSite(t, 3, 2, func(s *site) {
@@ -296,6 +308,7 @@ func TestRestartedAgentKeepsTheEndpointsOfOneThatStillRestarts(t *testing.T) {
 }
 
 func TestCutOffAgentKeepsTheEndpointsOfOneWhoseReturnItCannotHear(t *testing.T) {
+	t.Parallel()
 	atSite(t, 4, 1, func(s *site) {
 		s.leaveForRestart(s.nodes[3])
 		wait(time.Second)
@@ -305,6 +318,7 @@ func TestCutOffAgentKeepsTheEndpointsOfOneWhoseReturnItCannotHear(t *testing.T) 
 }
 
 func TestAgentThatHasMetNoSavedMemberDoesNotDenyTheirServices(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	atSite(t, 1, 0, func(s *site) {
 		assert.Must(s.t, s.nodes[0].Drain("")) // otherwise its endpoint would stay as a stale one

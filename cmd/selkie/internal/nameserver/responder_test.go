@@ -86,6 +86,7 @@ func offer(n *selkie.Node, name, at, failure string) error {
 }
 
 func TestAnswers(t *testing.T) {
+	t.Parallel()
 	inCluster(t, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node, r *responder) {
 		const v6, nothing, never = "fd000000000000000000000000000007.addr.selkie.internal.", "NOERROR[SOA]", "NXDOMAIN[SOA]"
 		assert.Must(t, errors.Join(
@@ -129,6 +130,7 @@ func TestAnswers(t *testing.T) {
 }
 
 func TestAnswersFollowTheCluster(t *testing.T) {
+	t.Parallel()
 	inCluster(t, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node, r *responder) {
 		for i, step := range []struct {
 			do   func() error
@@ -150,6 +152,7 @@ func TestAnswersFollowTheCluster(t *testing.T) {
 }
 
 func TestMemberThatIsCutOffNeverSaysThatAServiceIsGone(t *testing.T) {
+	t.Parallel()
 	inCluster(t, func(t *testing.T, network *mem.Network, nodes []*selkie.Node, r *responder) {
 		assert.Must(t, errors.Join(offer(nodes[1], "web", "0.0.0.0:80", ""), offer(nodes[2], "web", "0.0.0.0:80", "")))
 		wait(time.Second)
@@ -168,6 +171,7 @@ func TestMemberThatIsCutOffNeverSaysThatAServiceIsGone(t *testing.T) {
 }
 
 func TestLargeAnswersFillTheirRoom(t *testing.T) {
+	t.Parallel()
 	r := newResponder("selkie.internal", &directory{node: newCrowd(t, 500)})
 	for name, kind := range map[string]uint16{"web.selkie.internal.": dns.TypeA, "_web._tcp.selkie.internal.": dns.TypeSRV} {
 		for offered, room := range map[uint16]int{0: 512, 100: 512, 1000: 1000, 4096: 1232} {
@@ -192,6 +196,7 @@ func TestLargeAnswersFillTheirRoom(t *testing.T) {
 }
 
 func TestAddressesOfTargetsThatDoNotFitAreLeftOut(t *testing.T) {
+	t.Parallel()
 	r := newResponder("selkie.internal", &directory{node: newCrowd(t, 9)})
 	if m := r.answer(question("_web._tcp.selkie.internal.", dns.TypeSRV), false); m.Truncated || len(m.Answer) != 9 || len(m.Extra) == 9 {
 		t.Error(m)
@@ -200,6 +205,7 @@ func TestAddressesOfTargetsThatDoNotFitAreLeftOut(t *testing.T) {
 
 // HAProxy ignores the addresses that follow the OPT record, and fails requests while it looks up missing ones.
 func TestEachSRVRecordHasItsAddressBeforeTheOPTRecord(t *testing.T) {
+	t.Parallel()
 	for _, size := range []int{1, 3, 15, 30, 200} {
 		r := newResponder("selkie.internal", &directory{node: newCrowd(t, size)})
 		for _, isStream := range []bool{false, true} {
@@ -212,6 +218,7 @@ func TestEachSRVRecordHasItsAddressBeforeTheOPTRecord(t *testing.T) {
 }
 
 func TestDomains(t *testing.T) {
+	t.Parallel()
 	long := strings.Repeat("a.", 91) + "ab"
 	for domain, want := range map[string]bool{
 		"selkie.internal": true, "Prod-1.example.": true, "x": true, long: true,

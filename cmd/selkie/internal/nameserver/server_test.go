@@ -39,6 +39,7 @@ func exchange(tb testing.TB, conn *dns.Conn, q *dns.Msg) *dns.Msg {
 }
 
 func TestOnePortServesUDPAndTCP(t *testing.T) {
+	t.Parallel()
 	s := listen(t, newCrowd(t, 500))
 	for network, want := range map[string]int{"udp": 29, "tcp": 500} {
 		if m := exchange(t, dial(t, network, s.Addr().String()), question("web.selkie.internal.", dns.TypeA)); len(m.Answer) != want {
@@ -51,6 +52,7 @@ func TestOnePortServesUDPAndTCP(t *testing.T) {
 }
 
 func TestAConnectionAnswersAnyNumberOfQueries(t *testing.T) {
+	t.Parallel()
 	conn := dial(t, "tcp", listen(t, newCrowd(t, 1)).Addr().String())
 	const queries = 300
 	for range queries { // without waiting for the responses
@@ -64,6 +66,7 @@ func TestAConnectionAnswersAnyNumberOfQueries(t *testing.T) {
 }
 
 func TestTruncationIsCountedAndLoggedOnce(t *testing.T) {
+	t.Parallel()
 	s := listen(t, newCrowd(t, 100))
 	log := assert.BookOf(s.log, slog.LevelWarn)
 	for _, network := range []string{"udp", "tcp", "udp"} {
@@ -74,12 +77,14 @@ func TestTruncationIsCountedAndLoggedOnce(t *testing.T) {
 }
 
 func TestTheNameServerOfTheDomainHasTheAddressOfTheSocket(t *testing.T) {
+	t.Parallel()
 	conn := dial(t, "udp", listen(t, newCrowd(t, 1)).Addr().String())
 	assert.Equal(t, "NS", summary(t, exchange(t, conn, question("selkie.internal.", dns.TypeNS))), "NOERROR[ns.addr.selkie.internal.]")
 	assert.Equal(t, "A", summary(t, exchange(t, conn, question("ns.addr.selkie.internal.", dns.TypeA))), "NOERROR[127.0.0.1]")
 }
 
 func TestMalformedQuestionsAreCounted(t *testing.T) {
+	t.Parallel()
 	s := listen(t, newCrowd(t, 0))
 	conn := dial(t, "tcp", s.Addr().String()) // which keeps the order
 	const header = "\x00\x01\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00"

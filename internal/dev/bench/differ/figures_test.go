@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 var runs = flag.Int("runs", 3, "how often the tests of figures run their plan")
@@ -26,6 +28,7 @@ func measured(t *testing.T, members int, settings []setting, s step, k kind, m m
 }
 
 func TestFigureOfClustersThatMergeThroughAReusedAddress(t *testing.T) {
+	long.Only(t)
 	for _, after := range []time.Duration{0, 10 * time.Second} {
 		merged := map[kind]int64{}
 		for _, k := range []kind{selkie, original} {

@@ -4,6 +4,8 @@ import (
 	"flag"
 	"fmt"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 var (
@@ -33,6 +35,9 @@ func chosenSeeds() (all []uint64) {
 }
 
 func TestSeedsShowNothingWorseThanTheOriginal(t *testing.T) {
+	if *oneSeed == 0 && *seeds == 0 {
+		long.Only(t)
+	}
 	for _, seed := range chosenSeeds() {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			p := draw(seed)

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	theirs "github.com/hashicorp/memberlist"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	ours "github.com/selkie-go/selkie/memberlist"
 )
 
@@ -30,6 +31,7 @@ var ofTheFork = []string{
 var ofOurOwn = []string{"Config DisableHealing"}
 
 func TestNamesAndSignaturesAreThoseOfTheOriginal(t *testing.T) {
+	long.Only(t)
 	got, want := apiOf(t, "github.com/selkie-go/selkie/memberlist"), apiOf(t, "github.com/hashicorp/memberlist")
 	for name, signature := range want {
 		if got[name] != signature {

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // eachKind runs a test in a mixed cluster with a key, for a member of each kind.
@@ -22,6 +24,7 @@ func eachKind(t *testing.T, test func(c *cluster, i int, k kind)) {
 }
 
 func TestMembersGoAndReturn(t *testing.T) {
+	long.Only(t)
 	eachKind(t, func(c *cluster, i int, k kind) {
 		for round, away := range []time.Duration{0, 0, 2 * time.Minute, 2 * time.Minute} {
 			if round%2 == 0 {
@@ -80,6 +83,7 @@ func TestKeysAreRotated(t *testing.T) {
 }
 
 func TestBrokenLinkAndShortOutageKillNobody(t *testing.T) {
+	long.Only(t)
 	eachKind(t, func(c *cluster, i int, _ kind) {
 		c.cut(func(a, b int) bool { return min(a, b) == i && max(a, b) > 3 })
 		c.pass(2 * time.Minute)
@@ -97,6 +101,7 @@ func TestBrokenLinkAndShortOutageKillNobody(t *testing.T) {
 
 // The others refute at once, but have forgotten the member. It must not wait for a periodic push/pull.
 func TestMemberThatWasCutOffRejoins(t *testing.T) {
+	long.Only(t)
 	took := make([]time.Duration, 9)
 	for i := range took {
 		run(t, func(c *cluster) {

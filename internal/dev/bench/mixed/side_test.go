@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/mlwire"
 )
 
@@ -47,7 +48,7 @@ func median[T cmp.Ordered](all []T) T {
 }
 
 func TestSideBySidePartition(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	compare(t, "one cluster after a partition of 60 s, one member of 6", ifFull(151, 3), 30*time.Second, func(c *cluster, k kind) time.Duration {
 		c.grow(6, k, original, original, original, original, original)
 		c.cut(func(a, b int) bool { return a/3 != b/3 })
@@ -58,6 +59,7 @@ func TestSideBySidePartition(t *testing.T) {
 }
 
 func TestSideBySideWrongAccuser(t *testing.T) {
+	long.Only(t)
 	compare(t, "deaths reported when one of 10 accuses wrongly", 1, 0, func(c *cluster, k kind) int {
 		c.grow(10, k)
 		lie := mlwire.Message{Kind: mlwire.Dead, Member: mlwire.Member{Name: "1", Incarnation: 1}, From: "0"}
@@ -70,7 +72,7 @@ func TestSideBySideWrongAccuser(t *testing.T) {
 }
 
 func TestSideBySideLoss(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	compare(t, "deaths reported among 10 at 30 % loss", 3, 0, func(c *cluster, k kind) int {
 		c.grow(10, k)
 		locked(&c.mu, func() { c.loss = 0.3 })
@@ -118,7 +120,7 @@ func TestSideBySideCrash(t *testing.T) {
 }
 
 func TestSideBySideRollingReplacement(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	compare(t, "10 originals are replaced under load: each is known after", ifFull(9, 1), never, func(c *cluster, k kind) time.Duration {
 		c.grow(10, original)
 		var took []time.Duration

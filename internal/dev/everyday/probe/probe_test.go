@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 var isPrinting = flag.Bool("print", false, "measure all conditions, and print each figure as a line of JSON instead of checking it")
@@ -82,22 +84,18 @@ func TestEverydayConditions(t *testing.T) {
 }
 
 // isInSample chooses conditions that have bounds and take little real time.
-func isInSample(n network, size int) bool { return size == 5 && !n.isTLS }
+func isInSample(n network, size int) bool {
+	return size == 5 && !n.isTLS && (long.Enabled() || n == networks[0])
+}
 
 func TestEverydayConditionsOfLargeClusters(t *testing.T) {
-	skipUnlessLong(t)
+	long.Only(t)
 	for _, n := range networks {
 		if n.isPlain() && (n.roundTrip == ms || n.roundTrip == 150*ms) {
 			measure(t, n, 50)
 		}
 	}
 	measure(t, network{zones: 3, roundTrip: 100 * ms}, 200)
-}
-
-func skipUnlessLong(t *testing.T) {
-	if os.Getenv("SELKIE_LONG") == "" {
-		t.Skip("set SELKIE_LONG=1 to run it")
-	}
 }
 
 // sleep passes virtual time.

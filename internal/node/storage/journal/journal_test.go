@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/durable"
 )
 
@@ -115,6 +116,7 @@ func TestCrashAtAnyByteKeepsTheEarlierRecords(t *testing.T) {
 }
 
 func TestDamageAtAnyByteCostsOneRecordAndIsKept(t *testing.T) {
+	long.Only(t)
 	path, file := sample(t)
 	for i := range file {
 		damaged := bytes.Clone(file)
@@ -147,6 +149,7 @@ func TestForeignFilesAreNotOverwritten(t *testing.T) {
 }
 
 func TestRecordsAreSavedWhenTheDiskWorksAgain(t *testing.T) {
+	long.Only(t)
 	for name, meanwhile := range map[string]func(x *table, path string){
 		"nothing else":         func(*table, string) {},
 		"the file was removed": func(_ *table, path string) { os.Remove(path) },
