@@ -3,14 +3,24 @@
 
 .PHONY: all test real check race fuzz sim mutants compat soak bench lint help
 
-all: test check ## Run the tests and the checks (the default)
+all: test check race ## Run the tests and the checks (the default)
 
 .PHONY: quick
 quick: ## Check your change in a few minutes: everything since origin/main, or since the commit BASE
 	.ci/quick $(BASE)
 
-test: ## Run the tests of the workspace, without long simulations
+test: ## Run the short tests
 	go test work
+
+.PHONY: long slowest release-check
+long: ## Run the short and the long tests
+	SELKIE_LONG=1 go test -timeout 30m work
+
+slowest: ## List the short tests that take the most time
+	.ci/slowest
+
+release-check: ## Run every check that .ci/run leaves out, or only PARTS; takes hours
+	.ci/release-check $(PARTS)
 
 real: ## Test clusters of real processes, which a busy machine can fail: run nothing else meanwhile
 	.ci/real
@@ -25,16 +35,16 @@ verdicts: ## Kill and pause real agents 50 times each, and check what 'selkie wh
 screenshots: ## Start nine real agents, and take the manual's picture of the web UI in chromium
 	cd internal/dev/browser && WEB_UI_PNG="$(CURDIR)/docs/figures/web-ui.png" GOWORK=off go test -count=1 -timeout 5m -v -run Screenshot
 
-check: ## Run the checks: format, vet, other platforms, races, each module alone, a fresh clone
+check: ## Run the checks: format, vet, other platforms, each module alone, a fresh clone
 	.ci/check all
 
-race: ## Look for data races only
-	.ci/check race
+race: ## Run the short tests under the race detector
+	.ci/race
 
 fuzz: ## Fuzz every target for ten minutes, or FUZZTIME
 	.ci/fuzz $(or $(FUZZTIME),10m)
 
-sim: ## Run all simulations: long tests, seeds, planted bugs, 32 bits, experiments
+sim: ## Run all simulations: seeds, planted bugs, 32 bits, experiments
 	.ci/sim all
 
 mutants: ## Change the code in thousands of small ways, and print which changes no test notices; takes hours
@@ -105,4 +115,4 @@ picture: ## Run the demo, and draw it for the README
 	mv bin/demo.svg docs/figures/demo.svg
 
 help: ## List the targets
-	@sed -nE 's/^([a-z0-9]+):.*## (.*)/\1	\2/p' $(MAKEFILE_LIST) | expand -t 8
+	@sed -nE 's/^([a-z0-9-]+):.*## (.*)/\1	\2/p' $(MAKEFILE_LIST) | expand -t 16

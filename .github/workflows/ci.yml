@@ -4,18 +4,43 @@ on:
   pull_request:
 permissions: {contents: read}
 jobs:
-  test:
+  list:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    outputs: {parts: "${{ steps.list.outputs.parts }}"}
+    steps:
+    - uses: actions/checkout@v5
+      with: {persist-credentials: false}
+    - id: list
+      run: echo "parts=$(.ci/run --list | jq -cnR '[inputs]')" >>"$GITHUB_OUTPUT"
+  run:
+    name: ${{ matrix.part }}
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix: {part: "${{ fromJSON(needs.list.outputs.parts) }}"}
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    env: {PART: "${{ matrix.part }}"}
     steps:
     - uses: actions/checkout@v5
       with: {fetch-depth: 0, persist-credentials: false}
     - uses: actions/setup-go@v6
-      with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
-    # Network namespaces and chroot need root.
+      with: {go-version: "1.26", check-latest: true, cache: false}
+    # The parts compile with different flags, so each has a cache of its own.
+    - uses: actions/cache@v4
+      with:
+        path: |
+          ~/.cache
+          ~/go/pkg/mod
+        key: ${{ matrix.part }}-${{ hashFiles('**/go.sum') }}-${{ github.sha }}
+        restore-keys: ${{ matrix.part }}-${{ hashFiles('**/go.sum') }}-
+    # Network namespaces and chroot need root. With the user's home directory, root uses the restored cache.
     - run: sudo git config --system --add safe.directory '*'
-    - run: sudo env "PATH=$PATH" .ci/run
-    - run: sudo env "PATH=$PATH" .ci/deploy manifests image
+    - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run "$PART"
+    - if: matrix.part == 'checks'
+      run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/deploy manifests image
+    - name: Let the user save the cache
+      run: sudo chown -R "$USER" ~/.cache ~/go
   # The two commands of the README.
   readme:
     strategy:

@@ -3,7 +3,7 @@ name: release
 on:
   workflow_dispatch:
     inputs:
-      version: {description: "such as v0.5.0", required: true}
+      version: {description: "such as v0.6.0", required: true}
       maintainer: {description: "of the packages, as Name <address>", required: true}
 permissions: {contents: read}
 jobs:
@@ -15,8 +15,7 @@ jobs:
       with: {fetch-depth: 0, persist-credentials: false}
     - uses: actions/setup-go@v6
       with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
-    - run: go install github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
-    - run: go install github.com/anchore/syft/cmd/syft@v1.44.0
+    - run: .ci/tools nfpm syft
     - run: .ci/release "$VERSION" bin/release
       env: {VERSION: "${{ inputs.version }}", MAINTAINER: "${{ inputs.maintainer }}"}
     - uses: actions/upload-artifact@v4

@@ -12,7 +12,7 @@ jobs:
       with: {fetch-depth: 0, persist-credentials: false}
     - uses: actions/setup-go@v6
       with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
-    - run: make sim SEED="${GITHUB_RUN_NUMBER}000"
+    - run: SEED="${GITHUB_RUN_NUMBER}000" .ci/release-check sim
   seeds:
     runs-on: ubuntu-latest
     timeout-minutes: 90
