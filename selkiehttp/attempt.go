@@ -2,6 +2,8 @@ package selkiehttp
 
 import (
 	"cmp"
+	"context"
+	"crypto/tls"
 	"io"
 	"net/http"
 	"net/http/httptrace"
@@ -10,17 +12,26 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// send tries one endpoint after another, until the request may have reached one.
-func send(base http.RoundTripper, r *http.Request, endpoints []selkie.Endpoint) (response *http.Response, err error) {
+// send tries one endpoint after another, until the request may have had an effect at one.
+func (t *Transport) send(base http.RoundTripper, r *http.Request, endpoints []selkie.Endpoint) (response *http.Response, err error) {
+	// Another kind of transport may send the requests for many endpoints through one connection to a proxy.
+	_, isDirect := base.(*http.Transport)
 	var a *attempt
 	for i, e := range endpoints {
-		a = &attempt{original: r}
-		out, badBody := a.request(e, i == 0)
+		a = &attempt{original: r, call: t.watcher.begin(r.Context(), t.Node, e), isDirect: isDirect}
+		out, badBody := a.request(i == 0)
 		if badBody != nil {
+			a.call.finish()
 			return nil, badBody
 		}
-		response, err = base.RoundTrip(out)
-		if err == nil || !a.isUnsent() || r.Context().Err() != nil {
+		response, err = t.sendCounted(base, out, e)
+		if err == nil {
+			t.watchBody(response, a, e)
+			break
+		}
+		err = a.call.explain(err)
+		a.call.finish()
+		if !a.isUnsent() || r.Context().Err() != nil {
 			break
 		}
 	}
@@ -30,38 +41,97 @@ func send(base http.RoundTripper, r *http.Request, endpoints []selkie.Endpoint) 
 	return response, err
 }
 
-// An attempt follows one request through its transport, to learn whether it was sent.
+// sendCounted sends a request, and counts it towards the load of its endpoint meanwhile.
+func (t *Transport) sendCounted(base http.RoundTripper, r *http.Request, to selkie.Endpoint) (response *http.Response, err error) {
+	t.load.begin(to.Addr)
+	defer func() { t.load.end(to.Addr, response == nil || response.StatusCode >= http.StatusBadRequest) }()
+	return base.RoundTrip(r)
+}
+
+// watchBody makes the call of an attempt last as long as the body of its response.
+func (t *Transport) watchBody(response *http.Response, a *attempt, from selkie.Endpoint) {
+	if response.Request != nil {
+		// The context of the call ends with the body, but the program may go on using that of the request.
+		response.Request = response.Request.WithContext(a.original.Context())
+	}
+	conn, isWritable := response.Body.(io.ReadWriteCloser)
+	switch {
+	case isWritable && response.StatusCode == http.StatusSwitchingProtocols:
+		// An upgraded connection outlives the context of its request, so it becomes a call of its own.
+		a.call.finish()
+		upgraded := t.watcher.begin(context.Background(), t.Node, from)
+		upgraded.setConn(conn)
+		response.Body = &upgradedBody{conn, upgraded}
+	case response.Body == nil || response.Body == http.NoBody || a.original.Method == http.MethodHead:
+		a.call.finish()
+	default:
+		response.Body = &watchedBody{response.Body, a.call}
+	}
+}
+
+// An attempt follows one request through its transport, to learn whether another endpoint may get it.
 type attempt struct {
 	original *http.Request
+	call     *call
+	isDirect bool // the transport's connections lead to the endpoint itself
 
 	isConnecting atomic.Bool
-	// hasBegun says that the transport has begun to write the request or to read its body. It may still connect again
-	// afterwards, because it repeats some requests itself.
+	// hasBegun says that the transport has begun to write a request that must not be repeated, or to read a body that
+	// cannot be read again. The transport may still connect again afterwards.
 	hasBegun atomic.Bool
 	keptBody atomic.Bool // the transport has tried to close the body while nothing was sent
 }
 
-// isUnsent reports whether the transport is still waiting for a connection. It is false for one that has no tracing.
+// isUnsent reports whether the transport is waiting for a connection, and has sent nothing that must not be repeated. It is
+// false for a transport that has no tracing.
 func (a *attempt) isUnsent() bool { return a.isConnecting.Load() && !a.hasBegun.Load() }
 
-// request returns the request for an endpoint.
-func (a *attempt) request(to selkie.Endpoint, isFirst bool) (out *http.Request, err error) {
+// request returns the request for the endpoint.
+func (a *attempt) request(isFirst bool) (out *http.Request, err error) {
 	r := a.original
-	out = r.WithContext(httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{
-		GetConn:          func(string) { a.isConnecting.Store(true) },
-		GotConn:          func(httptrace.GotConnInfo) { a.isConnecting.Store(false) },
-		WroteHeaderField: func(string, []string) { a.hasBegun.Store(true) },
-	}))
-	out.URL, out.Host = new(*r.URL), cmp.Or(r.Host, r.URL.Host)
-	out.URL.Host = to.Addr.String()
-	switch {
-	case r.Body == nil || r.Body == http.NoBody:
-	case r.GetBody == nil:
+	trace := &httptrace.ClientTrace{GetConn: func(string) { a.isConnecting.Store(true) }, GotConn: a.gotConn}
+	if !isRepeatable(r) {
+		trace.WroteHeaderField = func(string, []string) { a.hasBegun.Store(true) }
+	}
+	out = r.WithContext(httptrace.WithClientTrace(a.call.ctx, trace))
+	out.Host = cmp.Or(r.Host, r.URL.Host)
+	out.URL = new(*r.URL)
+	out.URL.Host = a.call.addr.String()
+	if r.Body == nil || r.Body == http.NoBody {
+		return out, nil
+	}
+	if r.GetBody == nil {
 		out.Body = singleBody{a}
-	case !isFirst:
+	} else if !isFirst {
 		out.Body, err = r.GetBody()
 	}
 	return out, err
+}
+
+func (a *attempt) gotConn(info httptrace.GotConnInfo) {
+	a.isConnecting.Store(false)
+	if !a.isDirect {
+		return
+	}
+	conn := info.Conn
+	if secure, ok := conn.(*tls.Conn); ok {
+		conn = secure.NetConn() // Closing TLS itself can wait for the dead machine.
+	}
+	a.call.setConn(conn)
+}
+
+// isRepeatable reports whether a request may be sent twice, by the rule that [http.Transport] documents.
+func isRepeatable(r *http.Request) bool {
+	if r.Body != nil && r.Body != http.NoBody && r.GetBody == nil {
+		return false
+	}
+	switch r.Method {
+	case "", http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace:
+		return true
+	}
+	_, hasKey := r.Header["Idempotency-Key"]
+	_, hasOldKey := r.Header["X-Idempotency-Key"]
+	return hasKey || hasOldKey
 }
 
 // A singleBody is a body that can be read only once, such as that of a proxy's client. A transport closes it when it

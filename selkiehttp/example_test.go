@@ -2,6 +2,8 @@ package selkiehttp_test
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"io"
 	"log"
@@ -10,6 +12,7 @@ import (
 	"net/http/httputil"
 	"net/netip"
 	"net/url"
+	"time"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/selkiehttp"
@@ -26,7 +29,7 @@ func Example() {
 	}
 	defer node.Close()
 
-	client := &http.Client{Transport: &selkiehttp.Transport{Node: node}}
+	client := &http.Client{Transport: &selkiehttp.Transport{Node: node}, Timeout: 5 * time.Second}
 	response, err := client.Get("http://web/")
 	if err != nil {
 		log.Fatal(err)
@@ -35,6 +38,34 @@ func Example() {
 	text, err := io.ReadAll(response.Body)
 	fmt.Println(string(text), err)
 	// Output: hello <nil>
+}
+
+// This client trusts a private CA, and gives one request a deadline.
+func ExampleTransport_tls() {
+	node, err := selkie.Start(context.Background(), selkie.Config{Bind: "127.0.0.1:0"})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer node.Close()
+	roots := x509.NewCertPool() // Add the CA with AppendCertsFromPEM.
+
+	client := &http.Client{Transport: &selkiehttp.Transport{
+		Node: node,
+		Base: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}, ForceAttemptHTTP2: true},
+	}}
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://web/", nil)
+	if err != nil {
+		log.Fatal(err)
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer response.Body.Close()
+	// Output: Get "https://web/": selkiehttp: web: the service has no endpoint
 }
 
 // This proxy sends all requests for a path to the same server, which can then cache it.

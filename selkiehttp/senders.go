@@ -16,7 +16,7 @@ const maxSecure = 1024
 // senders has the transports that a [Transport] has made itself. The zero value is ready.
 type senders struct {
 	mu     sync.Mutex
-	plain  *http.Transport            // stands in for a base that is missing or would use a proxy
+	plain  *http.Transport            // the base with our defaults
 	secure map[string]*http.Transport // by service
 }
 
@@ -25,40 +25,41 @@ func (s *senders) of(base http.RoundTripper, scheme, service string) http.RoundT
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	standard, isStandard := base.(*http.Transport)
-	switch {
-	case base != nil && !isStandard:
+	if base != nil && !isStandard {
 		return base
-	case s.plain != nil:
-	case base == nil:
-		s.plain = newDefault()
-	case standard.Proxy != nil: // A proxy would get the name of the service, and not the endpoint.
-		s.plain = clone(standard)
-		s.plain.Proxy = nil
 	}
-	standard = cmp.Or(s.plain, standard)
+	if s.plain == nil {
+		s.plain = withDefaults(standard)
+	}
 	if scheme != "https" {
-		return standard
+		return s.plain
 	}
 	if s.secure[service] == nil {
 		if s.secure == nil || len(s.secure) == maxSecure {
 			s.closeIdleLocked()
 			s.secure = make(map[string]*http.Transport)
 		}
-		s.secure[service] = expecting(standard, service)
+		s.secure[service] = expecting(s.plain, service)
 	}
 	return s.secure[service]
 }
 
-func newDefault() *http.Transport {
-	return &http.Transport{
-		// That allows for one lost packet, and leaves time to try another endpoint if a machine is off.
-		DialContext:           (&net.Dialer{Timeout: 2 * time.Second}).DialContext,
-		ForceAttemptHTTP2:     true,
-		MaxIdleConnsPerHost:   100,
-		IdleConnTimeout:       90 * time.Second,
-		TLSHandshakeTimeout:   10 * time.Second,
-		ExpectContinueTimeout: time.Second,
+// withDefaults returns a copy of a transport, which may be nil, with our values in the fields that it leaves empty.
+func withDefaults(base *http.Transport) *http.Transport {
+	own := &http.Transport{ForceAttemptHTTP2: true, ExpectContinueTimeout: time.Second}
+	if base != nil {
+		own = clone(base)
 	}
+	own.Proxy = nil // A proxy would get the name of the service, and not the endpoint.
+
+	if own.DialContext == nil && own.Dial == nil { //nolint:staticcheck // DialContext would override a program's deprecated Dial.
+		// That allows for one lost packet, and leaves time to try another endpoint if a machine is off.
+		own.DialContext = (&net.Dialer{Timeout: 2 * time.Second}).DialContext
+	}
+	own.MaxIdleConnsPerHost = cmp.Or(own.MaxIdleConnsPerHost, 100)
+	own.IdleConnTimeout = cmp.Or(own.IdleConnTimeout, 90*time.Second)
+	own.TLSHandshakeTimeout = cmp.Or(own.TLSHandshakeTimeout, 10*time.Second)
+	return own
 }
 
 // expecting returns a copy of a transport that expects the certificate of a service, and not that of an IP address.
@@ -76,7 +77,9 @@ func expecting(base *http.Transport, service string) *http.Transport {
 func clone(base *http.Transport) *http.Transport {
 	own := base.Clone()
 	// A base without special settings has switched HTTP/2 on by itself, and the copy still offers it to servers.
-	own.ForceAttemptHTTP2 = own.ForceAttemptHTTP2 || own.TLSClientConfig != nil && slices.Contains(own.TLSClientConfig.NextProtos, "h2")
+	if own.TLSClientConfig != nil && slices.Contains(own.TLSClientConfig.NextProtos, "h2") {
+		own.ForceAttemptHTTP2 = true
+	}
 	return own
 }
 

@@ -25,9 +25,16 @@ const maxTries = 3
 
 // A Transport is an [http.RoundTripper] that chooses an endpoint of [selkie.Node.Resolve] for each request.
 //
-// If it cannot connect, it tries up to two other endpoints. It does not repeat a request that may have been sent,
-// although net/http repeats an idempotent one at the same endpoint if an idle connection breaks. Nor does it judge
-// responses: a server that cannot work should say so with [selkie.Service.Failure].
+// A request without a key goes to the endpoint with the fewest unanswered requests, of up to eight that are drawn at
+// random. An endpoint whose latest request failed, with an error or a status from 400, gets at most an even share.
+// A server that cannot work should say so with [selkie.Service.Failure].
+//
+// If the Transport cannot connect, it tries up to two other endpoints. That includes an idempotent request which
+// net/http repeats because a kept connection broke. No other request is sent twice.
+//
+// A request, and the body of its response, end with an error within a second after the endpoint's member is declared
+// down. They go on if the endpoint is [selkie.Endpoint.Stale] or was so in the last 30 seconds, and if the member is
+// [selkie.Member.Gone], because a server can outlive its agent.
 //
 // A host that is no valid service name, such as one with a dot or a port, is requested as usual, and so is localhost.
 // Redirects to other sites therefore work.
@@ -37,16 +44,21 @@ type Transport struct {
 	// Node knows the endpoints. While it joins its cluster, requests wait.
 	Node *selkie.Node
 	// Key returns the key of a request, which then goes to the endpoints of [selkie.EndpointSet.ForKey]. If Key is nil
-	// or returns "", the request goes to an endpoint at random.
+	// or returns "", the request has no key.
 	Key func(*http.Request) string
-	// Base sends the requests, with the endpoint's address in the URL and the Host header unchanged. The default gives up
-	// a connection attempt after two seconds, and keeps 100 idle connections for each endpoint.
+	// Base sends the requests, with the endpoint's address in the URL and the Host header unchanged. It may be nil.
+	//
+	// An [*http.Transport] is copied, and the copy gets defaults for what it leaves empty: it gives up a connection attempt
+	// after two seconds and a TLS handshake after ten, and keeps 100 idle connections to each endpoint for 90 seconds.
+	// A dialer of your own needs its own timeout.
 	//
 	// Endpoints are dialled without a proxy. With https, a certificate must be valid for the service's name, unless Base
 	// sets another ServerName. A Base of another type than [*http.Transport] has to arrange both itself.
 	Base http.RoundTripper
 
 	senders senders
+	load    load
+	watcher watcher
 }
 
 // RoundTrip implements [http.RoundTripper]. The Request of the response has the address of the endpoint in its URL.
@@ -60,7 +72,7 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		closeBody(r)
 		return nil, fmt.Errorf("selkiehttp: %s: %w", service, err)
 	}
-	return send(t.senders.of(t.Base, r.URL.Scheme, service), r, endpoints)
+	return t.send(t.senders.of(t.Base, r.URL.Scheme, service), r, endpoints)
 }
 
 // choose returns the endpoints to try, of which there is at least one.
@@ -76,16 +88,16 @@ func (t *Transport) choose(r *http.Request, service string) ([]selkie.Endpoint, 
 	if t.Key != nil {
 		key = t.Key(r)
 	}
-	var endpoints []selkie.Endpoint
-	if key == "" {
-		endpoints = set.Pick(maxTries)
-	} else {
-		endpoints = set.ForKey(key, maxTries)
-	}
-	switch {
-	case set.Len() == 0:
+	if set.Len() == 0 {
 		return nil, ErrNoEndpoint
-	case len(endpoints) == 0:
+	}
+	if key == "" {
+		endpoints := set.Pick(maxChoices)
+		t.load.preferIdle(endpoints)
+		return endpoints[:min(len(endpoints), maxTries)], nil
+	}
+	endpoints := set.ForKey(key, maxTries)
+	if len(endpoints) == 0 {
 		return nil, fmt.Errorf("%w for keys, because all have the weight 0", ErrNoEndpoint)
 	}
 	return endpoints, nil

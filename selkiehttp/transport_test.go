@@ -157,31 +157,71 @@ func TestBodyIsClosedIfNoEndpointIsReached(t *testing.T) {
 	}
 }
 
-func TestRequestThatMayHaveBeenSentIsNotRepeated(t *testing.T) {
-	for _, method := range []string{http.MethodGet, http.MethodPost} {
+// The server is killed just as a request arrives on a kept connection.
+func TestOnlyAnIdempotentRequestIsRepeatedElsewhere(t *testing.T) {
+	for _, c := range []struct {
+		method, header string
+		body           io.Reader
+		isRepeated     bool
+	}{
+		{http.MethodGet, "Accept", nil, true},
+		{http.MethodPost, "Idempotency-Key", strings.NewReader("hello"), true},
+		{http.MethodPost, "Idempotency-Key", &stream{Reader: strings.NewReader("hello")}, false},
+		{http.MethodPost, "Accept", strings.NewReader("hello"), false},
+		{http.MethodPost, "Accept", nil, false},
+		{http.MethodDelete, "Accept", nil, false},
+	} {
 		var served atomic.Int32
-		var addrs []netip.AddrPort
-		for range 3 {
-			s := httptest.NewUnstartedServer(nil)
-			s.Config.Handler = http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-				if r.URL.Path == "/crash" {
-					served.Add(1)
-					_ = s.Listener.Close() // so that net/http's own second try of a GET fails to connect
-					panic(http.ErrAbortHandler)
-				}
-			})
-			s.Start()
-			t.Cleanup(s.Close)
-			addrs = append(addrs, addrOf(s))
-		}
-		transport := transportTo(t, addrs...)
+		transport := transportTo(t, crashOnce(t, &served), crashOnce(t, &served), crashOnce(t, &served))
 		transport.Key = func(*http.Request) string { return "key" }
-		_, err := call(t.Context(), transport, method, "http://web/", nil)
+		_, err := call(t.Context(), transport, http.MethodGet, "http://web/", nil)
 		assert.Must(t, err)
-		_, err = call(t.Context(), transport, method, "http://web/crash", nil)
-		if err == nil || served.Load() != 1 {
-			t.Errorf("%s was served %d times, and the error is %v", method, served.Load(), err)
+		request, err := http.NewRequestWithContext(t.Context(), c.method, "http://web/crash", c.body)
+		assert.Must(t, err)
+		request.Header.Set(c.header, "1")
+		response, err := transport.RoundTrip(request)
+		if err == nil {
+			response.Body.Close()
 		}
+		if (err == nil) != c.isRepeated || (served.Load() > 1) != c.isRepeated {
+			t.Errorf("%+v was served %d times, and the error is %v", c, served.Load(), err)
+		}
+	}
+}
+
+// crashOnce starts a server that counts the requests for /crash, and dies if it gets the first of them.
+func crashOnce(t *testing.T, served *atomic.Int32) netip.AddrPort {
+	t.Helper()
+	s := httptest.NewUnstartedServer(nil)
+	s.Config.Handler = http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/crash" && served.Add(1) == 1 {
+			_ = s.Listener.Close() // so that a second try fails to connect
+			panic(http.ErrAbortHandler)
+		}
+	})
+	s.Start()
+	t.Cleanup(s.Close)
+	return addrOf(s)
+}
+
+// A retrier is a base that sends each request a second time if it fails.
+type retrier struct{ http.Transport }
+
+func (r *retrier) RoundTrip(request *http.Request) (*http.Response, error) {
+	response, err := r.Transport.RoundTrip(request)
+	if err != nil {
+		return r.Transport.RoundTrip(request)
+	}
+	return response, nil
+}
+
+func TestRetriesOfTheBaseDoNotSpreadAPost(t *testing.T) {
+	var served atomic.Int32
+	transport := transportTo(t, crashOnce(t, &served), crashOnce(t, &served))
+	transport.Base = new(retrier)
+	_, err := call(t.Context(), transport, http.MethodPost, "http://web/crash", nil)
+	if err == nil || served.Load() != 1 {
+		t.Errorf("the request was served %d times, and the error is %v", served.Load(), err)
 	}
 }
 

@@ -1,0 +1,59 @@
+package farm
+
+import (
+	"flag"
+	"slices"
+	"testing"
+	"time"
+)
+
+var seeds = flag.Int("seeds", 1, "how many seeds each fault of the table of failed calls gets")
+
+// A fault befalls a farm of eight servers.
+type fault struct {
+	name  string
+	begin func(*Farm)
+}
+
+var faults = []fault{
+	{"one server freezes", func(f *Farm) { f.Servers[0].Freeze(40 * time.Second) }},
+	{"one loses power", func(f *Farm) { f.Servers[0].PowerOff() }},
+	{"six lose power", func(f *Farm) {
+		for _, m := range f.Servers[:6] {
+			m.PowerOff()
+		}
+	}},
+	{"one link", func(f *Farm) { f.Cut([]*Machine{f.Caller}, f.Servers[:1]) }},
+	{"a link between zones", func(f *Farm) { f.Cut([]*Machine{f.Caller, f.Servers[3], f.Servers[4]}, f.Servers[:3]) }},
+	{"one server hangs", func(f *Farm) { f.Servers[0].Hangs.Store(true) }},
+}
+
+// Calls is how many calls follow each fault in [MeasureFaults].
+const Calls = 3000
+
+// MeasureFaults logs how many calls with a deadline of a second fail in the 30 seconds after each kind of fault, and fails
+// the test if that is more than most with any seed. connect starts the servers and the client.
+func MeasureFaults(t *testing.T, most int, connect func(*testing.T, *Farm) Call) {
+	t.Helper()
+	for _, fault := range faults {
+		t.Run(fault.name, func(t *testing.T) {
+			failed := make([]int, *seeds)
+			for seed := range failed {
+				Run(t, 8, uint64(seed), func(t *testing.T, f *Farm) {
+					call := connect(t, f)
+					if early := Load(200, time.Second, call); early > 0 {
+						t.Fatalf("%d calls fail without a fault", early)
+					}
+					fault.begin(f)
+					failed[seed] = Load(Calls, time.Second, call)
+				})
+			}
+			slices.Sort(failed)
+			worst := failed[len(failed)-1]
+			t.Logf("failed calls of %d: median %d, worst %d", Calls, failed[len(failed)/2], worst)
+			if worst > most {
+				t.Errorf("at most %d may fail", most)
+			}
+		})
+	}
+}

@@ -1,0 +1,126 @@
+package selkiehttp
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/selkie-go/selkie"
+)
+
+const (
+	// reviewInterval is how often the members of open calls are looked up. Events would not do, because an endpoint can
+	// stop being stale without one.
+	reviewInterval = time.Second
+	// staleGrace is how long calls go on after their endpoint was last stale. When a node that was cut off is back,
+	// the first member that it hears makes all others look dead until they have returned too.
+	staleGrace = 30 * time.Second
+)
+
+// A watcher ends the calls whose member is down. It has no goroutine, and its timer runs only while calls are open, so a
+// Transport needs no closing. The zero value is ready.
+type watcher struct {
+	mu    sync.Mutex
+	calls map[*call]bool // nil while the timer is not running
+}
+
+// begin returns a call to an endpoint, which is watched until it is finished or ctx ends.
+func (w *watcher) begin(ctx context.Context, node *selkie.Node, to selkie.Endpoint) *call {
+	c := &call{watcher: w, addr: to.Addr, member: to.Member()}
+	c.ctx, c.cancel = context.WithCancelCause(ctx)
+	if to.Stale {
+		c.sparedUntil = time.Now().Add(staleGrace)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.calls == nil {
+		w.calls = make(map[*call]bool)
+		time.AfterFunc(reviewInterval, func() { w.review(node) })
+	}
+	w.calls[c] = true
+	return c
+}
+
+func (w *watcher) forget(c *call) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.calls, c)
+}
+
+// review ends the calls that are lost, and schedules the next review if any call remains.
+func (w *watcher) review(node *selkie.Node) {
+	w.mu.Lock()
+	calls := slices.Collect(maps.Keys(w.calls))
+	w.mu.Unlock()
+
+	lost := findLost(node, calls)
+	// Calls can share a connection, so all of them get the reason before any connection is closed.
+	for _, c := range lost {
+		c.cancel(fmt.Errorf("selkiehttp: %v: %w", c.addr, errDown))
+	}
+	for _, c := range lost {
+		c.disconnect()
+	}
+
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	maps.DeleteFunc(w.calls, func(c *call, _ bool) bool { return c.ctx.Err() != nil })
+	if len(w.calls) == 0 {
+		w.calls = nil
+		return
+	}
+	time.AfterFunc(reviewInterval, func() { w.review(node) })
+}
+
+// findLost updates what some calls know of their members, and returns those that will never be answered.
+func findLost(node *selkie.Node, calls []*call) (lost []*call) {
+	now := time.Now()
+	doubted := make(map[netip.AddrPort]bool)
+	for _, c := range calls {
+		// A member that was forgotten keeps its last state.
+		if latest, ok := node.Member(c.member.Addr()); ok {
+			c.member = latest
+		}
+		if !isSilentAndDown(c.member) {
+			c.sparedUntil = time.Time{}
+			continue
+		}
+		if _, ok := doubted[c.addr]; !ok {
+			doubted[c.addr] = mayStillServe(node, c.member, c.addr)
+		}
+		if doubted[c.addr] {
+			c.sparedUntil = now.Add(staleGrace)
+		}
+		if now.After(c.sparedUntil) {
+			lost = append(lost, c)
+		}
+	}
+	return lost
+}
+
+// isSilentAndDown reports whether a member is down without a word from its machine. If only its process is gone, the
+// machine has closed the connections of that process, and those that remain lead to a server beside a killed agent.
+func isSilentAndDown(m selkie.Member) bool { return m.State == selkie.Down && !m.Gone() }
+
+// mayStillServe reports whether the node has reason to doubt that an address of a member which is down is dead. That is
+// so if the address is still an endpoint. It is also so if the node keeps other such members as stale endpoints of the
+// service, because it would keep this one too unless it were drained or failing.
+func mayStillServe(node *selkie.Node, m selkie.Member, at netip.AddrPort) bool {
+	ended, cancel := context.WithCancel(context.Background())
+	cancel() // Resolve then never waits.
+	isReason := func(e selkie.Endpoint) bool { return e.Addr == at || isSilentAndDown(e.Member()) }
+	for service := range m.Services() {
+		if service.Addr != at {
+			continue
+		}
+		set, err := node.Resolve(ended, service.Name)
+		if err != nil || slices.ContainsFunc(set.All(), isReason) {
+			return true
+		}
+	}
+	return false
+}
