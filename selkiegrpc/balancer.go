@@ -3,6 +3,7 @@ package selkiegrpc
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"sync/atomic"
 
 	"google.golang.org/grpc/balancer"
@@ -29,7 +30,7 @@ const maxTries = 3
 // gRPC finds a policy only by its name, and allows its registration only here.
 func init() { balancer.Register(policy{}) }
 
-// policy is gRPC's round robin, with an exception for calls that have a key.
+// policy sends a call to the owner of its key, or else to an endpoint with few open calls.
 type policy struct{}
 
 // Name implements [balancer.Builder].
@@ -45,6 +46,7 @@ func (policy) Build(conn balancer.ClientConn, options balancer.BuildOptions) bal
 type routes struct {
 	service string
 	set     selkie.EndpointSet
+	arrived *atomic.Bool // tells the resolver that gRPC uses our policy
 }
 
 // A router keeps a connection to each endpoint.
@@ -56,6 +58,7 @@ type router struct {
 // UpdateClientConnState implements [balancer.Balancer].
 func (r router) UpdateClientConnState(state balancer.ClientConnState) error {
 	if latest, ok := state.ResolverState.Attributes.Value(routesKey{}).(routes); ok {
+		latest.arrived.Store(true)
 		r.parent.routes.Store(&latest)
 		// With HTTPS_PROXY, gRPC has given all endpoints the address of the proxy, which makes them one.
 		state.ResolverState.Endpoints = endpointsOf(latest.set)
@@ -64,10 +67,11 @@ func (r router) UpdateClientConnState(state balancer.ClientConnState) error {
 	return r.Balancer.UpdateClientConnState(balancer.ClientConnState{ResolverState: pickfirst.EnableHealthListener(state.ResolverState)})
 }
 
-// A routingConn adds the routing by keys to each picker on its way to gRPC.
+// A routingConn replaces each picker on its way to gRPC with ours.
 type routingConn struct {
 	balancer.ClientConn
 	routes atomic.Pointer[routes] // nil with another resolver than ours
+	load   load
 }
 
 // UpdateState implements [balancer.ClientConn].
@@ -78,27 +82,36 @@ func (c *routingConn) UpdateState(state balancer.State) {
 	case len(children) == 0:
 		state.Picker = base.NewErrPicker(fmt.Errorf("selkiegrpc: %s: the service has no endpoint", latest.service))
 	default:
-		p := &picker{routes: *latest, roundRobin: state.Picker, connections: make(map[string]balancer.State, len(children))}
+		p := &picker{routes: *latest, load: &c.load, fallback: state.Picker, connections: make(map[string]balancer.State, len(children))}
 		for _, child := range children {
-			p.connections[child.Endpoint.Addresses[0].Addr] = child.State
+			addr := child.Endpoint.Addresses[0].Addr
+			p.connections[addr] = child.State
+			if child.State.ConnectivityState == connectivity.Ready {
+				p.ready = append(p.ready, addr)
+			}
 		}
+		// Clients that start together must not all begin with the same endpoint.
+		p.turn.Store(rand.Uint32())
 		state.Picker = p
 	}
 	c.ClientConn.UpdateState(state)
 }
 
-// A picker chooses the connection for each call. It never changes.
+// A picker chooses the connection for each call. Only its turn changes.
 type picker struct {
 	routes
-	roundRobin  balancer.Picker
+	load        *load
 	connections map[string]balancer.State // by address
+	ready       []string                  // the addresses whose connections are ready
+	turn        atomic.Uint32
+	fallback    balancer.Picker // waits or fails while no connection is ready
 }
 
 // Pick implements [balancer.Picker].
 func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 	key, _ := info.Ctx.Value(contextKey{}).(string)
 	if key == "" {
-		return p.roundRobin.Pick(info)
+		return p.pickIdle(info)
 	}
 	endpoints := p.set.ForKey(key, maxTries)
 	for i, e := range endpoints {
@@ -107,8 +120,35 @@ func (p *picker) Pick(info balancer.PickInfo) (balancer.PickResult, error) {
 		case !isKnown: // The picker for the new endpoints is about to follow.
 			return balancer.PickResult{}, balancer.ErrNoSubConnAvailable
 		case connection.ConnectivityState != connectivity.TransientFailure || i == len(endpoints)-1:
-			return connection.Picker.Pick(info) // This waits while the connection is being made.
+			return p.pickAt(e.Addr.String(), info) // This waits while the connection is being made.
 		}
 	}
 	return balancer.PickResult{}, fmt.Errorf("selkiegrpc: %s: no endpoint takes keys, because all have the weight 0", p.service)
+}
+
+// pickIdle chooses the connection for a call without a key.
+func (p *picker) pickIdle(info balancer.PickInfo) (balancer.PickResult, error) {
+	if len(p.ready) == 0 {
+		return p.fallback.Pick(info)
+	}
+	first := p.turn.Add(1) % uint32(len(p.ready))
+	return p.pickAt(p.load.choose(p.ready, int(first), info.FullMethodName), info)
+}
+
+// pickAt picks the connection to an address, and counts the call until it is done.
+func (p *picker) pickAt(addr string, info balancer.PickInfo) (balancer.PickResult, error) {
+	result, err := p.connections[addr].Picker.Pick(info)
+	if err != nil {
+		return result, err
+	}
+	to := target{addr, info.FullMethodName}
+	p.load.begin(to)
+	childDone := result.Done
+	result.Done = func(outcome balancer.DoneInfo) {
+		p.load.end(to, outcome.Err != nil)
+		if childDone != nil {
+			childDone(outcome)
+		}
+	}
+	return result, nil
 }

@@ -4,8 +4,12 @@
 //		grpc.WithResolvers(selkiegrpc.Builder{Node: node}),
 //		grpc.WithTransportCredentials(insecure.NewCredentials()))
 //
-// Calls take turns among the endpoints of [selkie.Node.WatchEndpoints]. A call whose context comes from [WithKey] goes
-// to the owner of its key instead. docs/library/services.md in the repository is the guide.
+// Calls take turns among the endpoints of [selkie.Node.WatchEndpoints], but skip one that has more open calls of their
+// method than others. An endpoint whose latest call of the method failed gets no more than its turn. A call whose context
+// comes from [WithKey] goes to the owner of its key instead.
+//
+// Only gRPC's keepalive ends the calls to a machine that has died. docs/library/services.md in the repository has the
+// settings, and is the guide.
 package selkiegrpc
 
 import (
@@ -15,8 +19,10 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"sync/atomic"
 
 	"google.golang.org/grpc/attributes"
+	"google.golang.org/grpc/grpclog"
 	"google.golang.org/grpc/resolver"
 	"google.golang.org/grpc/serviceconfig"
 
@@ -26,6 +32,9 @@ import (
 // name is that of the scheme and of the balancing policy.
 const name = "selkie"
 
+// ourPolicy is the value of loadBalancingConfig in a service config that selects the policy.
+const ourPolicy = `[{"` + name + `":{}}]`
+
 // A Builder resolves targets of the form selkie:///SERVICE. Pass it to grpc.WithResolvers.
 //
 // While the node joins its cluster, calls wait. If it finds no cluster, or the service has no endpoint, they fail with
@@ -33,6 +42,10 @@ const name = "selkie"
 //
 // Endpoints are dialled directly, whatever HTTPS_PROXY says. With TLS, a certificate must be valid for the service's name,
 // unless the client sets another authority.
+//
+// With grpc.WithDisableServiceConfig, gRPC ignores the resolver's config and its balancing policy. Pass
+// {"loadBalancingConfig":[{"selkie":{}}]} to grpc.WithDefaultServiceConfig then. Otherwise [WithKey] has no effect, and the
+// resolver writes an error to gRPC's log.
 type Builder struct {
 	// Node knows the endpoints.
 	Node *selkie.Node
@@ -46,7 +59,7 @@ type Builder struct {
 func (Builder) Scheme() string { return name }
 
 // Build implements [resolver.Builder].
-func (b Builder) Build(target resolver.Target, conn resolver.ClientConn, _ resolver.BuildOptions) (resolver.Resolver, error) {
+func (b Builder) Build(target resolver.Target, conn resolver.ClientConn, options resolver.BuildOptions) (resolver.Resolver, error) {
 	if b.Node == nil {
 		return nil, errors.New("selkiegrpc: the Builder has no Node")
 	}
@@ -59,7 +72,7 @@ func (b Builder) Build(target resolver.Target, conn resolver.ClientConn, _ resol
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	f := &follower{node: b.Node, service: target.Endpoint(), conn: conn, config: config, cancel: cancel, done: make(chan struct{})}
-	go f.run(ctx)
+	go f.run(ctx, options.DisableServiceConfig)
 	return f, nil
 }
 
@@ -72,7 +85,7 @@ func parseConfig(conn resolver.ClientConn, text string) (*serviceconfig.ParseRes
 			return nil, err
 		}
 	}
-	all := map[string]json.RawMessage{"loadBalancingConfig": json.RawMessage(`[{"` + name + `":{}}]`)}
+	all := map[string]json.RawMessage{"loadBalancingConfig": json.RawMessage(ourPolicy)}
 	for field := range fields {
 		if strings.EqualFold(field, "loadBalancingConfig") || strings.EqualFold(field, "loadBalancingPolicy") {
 			clear(all)
@@ -95,9 +108,10 @@ type follower struct {
 	config  *serviceconfig.ParseResult
 	cancel  context.CancelFunc
 	done    chan struct{}
+	arrived atomic.Bool // our policy has received a state
 }
 
-func (f *follower) run(ctx context.Context) {
+func (f *follower) run(ctx context.Context, checkPolicy bool) {
 	defer close(f.done)
 	// The watch says nothing while the node cannot know the endpoints, so calls would wait without learning why.
 	_, err := f.node.Resolve(ctx, f.service)
@@ -107,6 +121,12 @@ func (f *follower) run(ctx context.Context) {
 	for set := range f.node.WatchEndpoints(ctx, f.service) {
 		// An error only repeats that the set is empty, and the watch has the next one without being asked.
 		_ = f.conn.UpdateState(f.stateOf(set))
+		// UpdateState has waited for the policy. Another policy cannot be made to refuse only the calls that have a key.
+		if checkPolicy && !f.arrived.Load() && ctx.Err() == nil {
+			grpclog.Errorf("selkiegrpc: %s: calls ignore their keys because of grpc.WithDisableServiceConfig: "+
+				"add grpc.WithDefaultServiceConfig(`{\"loadBalancingConfig\":%s}`)", f.service, ourPolicy)
+		}
+		checkPolicy = false
 	}
 }
 
@@ -117,7 +137,8 @@ type (
 )
 
 func (f *follower) stateOf(set selkie.EndpointSet) resolver.State {
-	return resolver.State{Endpoints: endpointsOf(set), ServiceConfig: f.config, Attributes: attributes.New(routesKey{}, routes{f.service, set})}
+	latest := routes{service: f.service, set: set, arrived: &f.arrived}
+	return resolver.State{Endpoints: endpointsOf(set), ServiceConfig: f.config, Attributes: attributes.New(routesKey{}, latest)}
 }
 
 func endpointsOf(set selkie.EndpointSet) (endpoints []resolver.Endpoint) {

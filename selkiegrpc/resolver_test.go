@@ -259,7 +259,13 @@ func TestMistakesAreNamed(t *testing.T) {
 		{"selkie:///greeter", "{", "Builder.ServiceConfig"},
 		{"selkie:///greeter", `{"loadBalancingConfig":[{"none":{}}]}`, "Builder.ServiceConfig"},
 	} {
-		atSite(t, func(s *site) { s.wantFailure(s.dial(c.target, c.config), c.want) })
+		atSite(t, func(s *site) {
+			// The code of a resolver that cannot be built depends on the version of gRPC.
+			_, err := s.call(s.dial(c.target, c.config), "")
+			if err == nil || !strings.Contains(err.Error(), c.want) {
+				t.Errorf("got %v, want %q", err, c.want)
+			}
+		})
 	}
 }
 
