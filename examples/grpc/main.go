@@ -26,17 +26,27 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/health"
 	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/peer"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/selkiegrpc"
 )
 
-// dial returns a connection that takes turns with the endpoints of the service.
+// Only pings end the calls and streams of a machine that has died. A server closes the connection of a client that pings
+// more often than it allows.
+var (
+	clientKeepalive = grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 5 * time.Second})
+	serverKeepalive = grpc.KeepaliveParams(keepalive.ServerParameters{Time: 30 * time.Second, Timeout: 5 * time.Second})
+	allowKeepalive  = grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: 5 * time.Second})
+)
+
+// dial returns a connection that spreads calls over the endpoints of the service.
 func dial(node *selkie.Node) (*grpc.ClientConn, error) {
 	conn, err := grpc.NewClient("selkie:///greeter",
 		grpc.WithResolvers(selkiegrpc.Builder{Node: node}),
-		grpc.WithTransportCredentials(insecure.NewCredentials()))
+		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		clientKeepalive)
 	return conn, err
 }
 
@@ -81,7 +91,7 @@ func runServer(ctx context.Context, cfg selkie.Config) error {
 	if err != nil {
 		return err
 	}
-	server := grpc.NewServer()
+	server := grpc.NewServer(serverKeepalive, allowKeepalive)
 	defer server.Stop()
 	grpc_health_v1.RegisterHealthServer(server, health.NewServer())
 	failed := make(chan error, 1)

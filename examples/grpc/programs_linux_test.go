@@ -58,7 +58,7 @@ type servers struct {
 
 func listen(ctx context.Context, ip string) (*servers, error) {
 	s := new(servers)
-	s.rpc = grpc.NewServer(grpc.UnaryInterceptor(func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, h grpc.UnaryHandler) (any, error) {
+	s.rpc = grpc.NewServer(serverKeepalive, allowKeepalive, grpc.UnaryInterceptor(func(ctx context.Context, request any, _ *grpc.UnaryServerInfo, h grpc.UnaryHandler) (any, error) {
 		if s.isFailing.Load() {
 			return nil, status.Error(codes.Internal, "no database")
 		}
