@@ -186,6 +186,34 @@ func TestBalancersStopUsingTheLastEndpoint(t *testing.T) {
 	}
 }
 
+// Gossip still passes, so DNS keeps the server, and only HAProxy's retries can save the requests.
+func TestBalancersRetryElsewhereIfAServerCannotBeReached(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 4)
+	backends := s.startBackends(s.machines)
+	// Kept connections would hide the retries, and their requests cannot be saved.
+	for _, b := range backends {
+		b.server.SetKeepAlivesEnabled(false)
+	}
+	tr := s.sendThrough(s.startHAProxyWith(s.balancer, ""))
+	tr.awaitServers(backends[0].server, backends[1].server, backends[2].server, backends[3].server)
+	s.machines[0].network.Filter(t, "ip", "input", fmt.Sprintf("ip saddr %v tcp dport 8080 tcp flags syn drop", s.balancer.ip))
+	<-time.After(5 * time.Second)
+	tr.wantNoFailure()
+}
+
+func TestBalancersStopUsingAServerBehindADeadLink(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 4)
+	s.startBackends(s.machines)
+	s.machines[0].network.Filter(t, "ip", "input", fmt.Sprintf("ip saddr %v drop", s.balancer.ip))
+	s.balancer.network.Filter(t, "ip", "input", fmt.Sprintf("ip saddr %v drop", s.machines[0].ip))
+	s.awaitEndpoints(3)
+	tr := s.sendThrough(s.startHAProxy(s.balancer))
+	<-time.After(guideWait)
+	tr.wantNoFailure()
+}
+
 // dropGossip makes machines drop the gossip that comes from some others, but no other traffic.
 func dropGossip(at, from []*machine) {
 	var rules []string

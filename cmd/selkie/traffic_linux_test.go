@@ -25,7 +25,13 @@ type proxy struct {
 // startHAProxy uses the configuration of the guide, but without retries.
 func (s *site) startHAProxy(m *machine) *proxy {
 	s.t.Helper()
-	m.write("/haproxy.cfg", s.recipe("resolvers selkie")+"    retries 0\n", 0o644)
+	return s.startHAProxyWith(m, "    retries 0\n")
+}
+
+// startHAProxyWith adds some lines to the configuration of the guide.
+func (s *site) startHAProxyWith(m *machine, lines string) *proxy {
+	s.t.Helper()
+	m.write("/haproxy.cfg", s.recipe("resolvers selkie")+lines, 0o644)
 	process := m.startProgram("haproxy", "-db", "-n", "100", "-f", "haproxy.cfg")
 	return &proxy{name: "HAProxy", url: "http://127.0.0.1:8000/", machine: m, process: process, answered: make(map[string]bool)}
 }
