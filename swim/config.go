@@ -159,6 +159,8 @@ type Config struct {
 	// them, at least 8.
 	MaxRelays int
 	// MaxBroadcasts bounds the queued payloads. If zero, 1,024; at most 2^20.
+	// With 1,024, a node of package selkie also queues up to 16 MiB of each topic for members
+	// that have stopped answering. Any other value is a strict limit.
 	MaxBroadcasts int
 
 	// Notify requests more notifications.

@@ -40,7 +40,8 @@ type Broadcasts struct {
 // A BroadcastsConfig configures [Broadcasts].
 type BroadcastsConfig struct {
 	Period time.Duration // the protocol's period
-	// Limit is how many items of one of our topics may be on their way.
+	// Limit is how many items of one of our topics may be on their way. The default of
+	// [swim.Config.MaxBroadcasts] also allows a backlog for members that do not answer.
 	Limit int
 	// HasJoined reports whether the search for the cluster is over. Until then no item is dropped.
 	HasJoined func() bool

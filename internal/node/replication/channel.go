@@ -32,6 +32,9 @@ func (b *Broadcasts) newChannel(topic string) *channel {
 		cluster: b.cluster, period: b.cfg.Period, limit: b.cfg.Limit, keep: silenceTimeout(b.cfg.Period),
 		send: c.send, pack: c.pack, hasJoined: b.cfg.HasJoined,
 	}
+	if b.cfg.Limit == swim.LAN(0).MaxBroadcasts { // Every profile has this value, so it is not the program's own limit.
+		c.out.maxBytes = maxBacklog
+	}
 	return c
 }
 
@@ -42,7 +45,7 @@ func (c *channel) add(item []byte) error {
 		err = c.out.offer(item, len(item))
 	}
 	if errors.Is(err, swim.ErrFull) {
-		return fmt.Errorf("%w: %d broadcasts have not reached every member yet", err, c.out.limit)
+		return fmt.Errorf("%w: %d broadcasts have not reached every member yet", err, max(c.out.status().pending, c.out.limit))
 	}
 	return err
 }

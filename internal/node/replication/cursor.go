@@ -25,6 +25,9 @@ type cursor struct {
 
 	// silentSince is when the member began to leave calls unanswered. It is zero while the member answers.
 	silentSince time.Time
+	// confirmedAt is when the member last answered a batch, and ping is the one sent since then, or nil.
+	confirmedAt time.Time
+	ping        *ping
 	// cannotRelay says that the member is of a release that the relays do not serve.
 	cannotRelay bool
 	// sending has the goroutines that send to the member. It is nil if there is none.
@@ -46,6 +49,7 @@ func (c *cursor) observe(m swim.Member[swim.ID], dropped, relayed uint64) {
 	if c.member.ID != m.ID || !c.member.Active() {
 		c.from, c.unrelayed = c.taken, relayed
 		c.silentSince, c.cannotRelay = time.Time{}, false
+		c.ping = nil
 	}
 	c.member = m
 }
@@ -54,6 +58,8 @@ func (c *cursor) observe(m swim.Member[swim.ID], dropped, relayed uint64) {
 func (c *cursor) confirm(last uint64) {
 	c.taken = max(c.taken, last)
 	c.silentSince = time.Time{}
+	c.confirmedAt = time.Now()
+	c.ping = nil
 }
 
 // noteSilence notes that the member has not answered a call.

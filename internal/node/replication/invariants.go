@@ -24,8 +24,8 @@ func (o *outbox[T]) check() error {
 	defer o.mu.Unlock()
 	last := o.last()
 	switch {
-	case max(o.slowest, o.awaited, o.safe, o.hurried) > last:
-		return loop.Violation("an outbox ends at item %d, but slowest is %d, awaited %d, safe %d and hurried %d", last, o.slowest, o.awaited, o.safe, o.hurried)
+	case max(o.slowest, o.awaited, o.paced, o.safe, o.hurried) > last:
+		return loop.Violation("an outbox ends at item %d, but slowest is %d, awaited %d, paced %d, safe %d and hurried %d", last, o.slowest, o.awaited, o.paced, o.safe, o.hurried)
 	case o.abandoned > o.dropped:
 		return loop.Violation("an outbox has abandoned %d items, but dropped only %d", o.abandoned, o.dropped)
 	case len(o.items) > 0 && !o.isRunning:

@@ -3,6 +3,7 @@ package replication
 import (
 	"context"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,7 +19,9 @@ import (
 type outbox[T any] struct {
 	cluster Cluster
 	period  time.Duration // the protocol's period
-	limit   int           // the most items that the outbox holds
+	limit   int           // the most items that the outbox holds for a member that answers
+	// maxBytes is up to which size it holds more items for members that do not. If zero, limit applies to all members.
+	maxBytes int
 	// keep is how long an item stays for members that we do not know yet, or hold down by mistake.
 	keep time.Duration
 	// hasJoined reports whether the search for the cluster is over. Until then items wait for it.
@@ -58,6 +61,9 @@ type outbox[T any] struct {
 	// awaited is like slowest, but leaves out the members that have been silent for too long. Only items up to it may be
 	// dropped. Until the node has joined, it does not exceed safe.
 	awaited uint64
+	// paced is like awaited, but leaves out all members that do not answer. The limit counts from here. It never
+	// decreases, so a member that is back has the time of that many new items to take its backlog.
+	paced uint64
 	// safe is the watermark of the items that another member keeps, so that they would survive our crash. It never
 	// decreases.
 	safe uint64
@@ -126,7 +132,7 @@ func (o *outbox[T]) offer(value T, size int) error {
 	for len(o.items) >= o.limit && o.awaited > o.dropped {
 		o.drop()
 	}
-	if len(o.items)-o.withRelays() >= o.limit {
+	if len(o.items)-o.withRelays() >= o.limit && !o.fitsBacklog(size) {
 		return swim.ErrFull
 	}
 	o.append(value, size)
@@ -177,6 +183,9 @@ func (o *outbox[T]) drop() {
 	o.dropped, o.droppedAt, o.items = o.dropped+1, o.items[0].added, o.items[1:]
 	if o.slowest < o.dropped {
 		o.abandoned++
+	}
+	if o.maxBytes > 0 && len(o.items) == 2*o.limit { // The array would keep the dropped part of a backlog alive.
+		o.items = slices.Clone(o.items)
 	}
 }
 
@@ -269,6 +278,7 @@ func (o *outbox[T]) follow(members Members) {
 	if !o.hasJoined() {
 		o.awaited = o.safe
 	}
+	paced := o.awaited
 	for at, m := range members {
 		c := o.cursors[at]
 		if c == nil {
@@ -282,8 +292,10 @@ func (o *outbox[T]) follow(members Members) {
 		o.slowest = min(o.slowest, c.taken)
 		if c.isAwaited(silenceTimeout(o.period)) {
 			o.awaited = min(o.awaited, c.taken)
+			paced = min(paced, o.paceOf(c))
 		}
 	}
+	o.paced = max(o.paced, paced)
 }
 
 // progressIfUnsent returns nil if all items have reached another member, and otherwise a channel that is closed when that

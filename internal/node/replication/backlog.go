@@ -1,0 +1,68 @@
+package replication
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/replication/rpc"
+)
+
+// This file lets an outbox go on beside a member that does not answer (rule W10). A member that is merely slow must
+// still slow the sender down, or a flood would queue more than Leave can hand over.
+
+const (
+	maxBacklog = 16 << 20 // the bytes of one topic
+	itemMemory = 64       // the bytes that an item takes beside its content
+)
+
+// A ping is a small call. A long or narrow path makes a batch late, but hardly delays a ping.
+type ping struct {
+	sent       time.Time
+	isAnswered atomic.Bool
+}
+
+// fitsBacklog reports whether an outbox at its limit has room for an item of some bytes. The mutex is held.
+func (o *outbox[T]) fitsBacklog(size int) bool {
+	bytes := int(o.bytes-o.items[0].offset) + size + (len(o.items)+1)*itemMemory
+	return bytes <= o.maxBytes && int(o.last()-o.paced)-o.withRelays() < o.limit
+}
+
+// paceOf returns the item from which the limit counts for a member, and pings one that falls behind. The mutex is held.
+func (o *outbox[T]) paceOf(c *cursor) uint64 {
+	lacking := o.items[max(c.taken, o.dropped)-o.dropped:]
+	if o.maxBytes == 0 || len(lacking) <= o.limit/4 {
+		return c.taken
+	}
+	patience := o.cluster.RetryAfter(c.member.ID)
+	if c.ping == nil && c.sending != nil && time.Since(c.confirmedAt) > patience {
+		o.startPing(c)
+	}
+	if !c.isUnresponsive(patience) {
+		return c.taken
+	}
+	// Our own link may be at fault, so another member has to keep up, unless there was no sign of overload.
+	wasKeepingUp := lacking[o.limit/4].added.After(c.confirmedAt) && int(o.last()-o.paced) < o.limit
+	if wasKeepingUp && c.isUnresponsive(8*patience) {
+		return o.last()
+	}
+	return max(c.taken, o.safe)
+}
+
+// isUnresponsive reports whether a call to the member has failed, or its ping has been unanswered for some time.
+func (c *cursor) isUnresponsive(d time.Duration) bool {
+	return c.isSilent() || (c.ping != nil && !c.ping.isAnswered.Load() && time.Since(c.ping.sent) > d)
+}
+
+// startPing asks for the uptime, because that is a small call which every release with calls answers. The mutex is held.
+func (o *outbox[T]) startPing(c *cursor) {
+	p := &ping{sent: time.Now()}
+	c.ping = p
+	ctx := c.sending.ctx
+	to := c.member.ID
+	o.cluster.Go(func(context.Context) {
+		_, err := o.cluster.Call(ctx, to, []byte{forUptime}, 8)
+		p.isAnswered.Store(err == nil || errors.Is(err, rpc.ErrOlder))
+	})
+}
