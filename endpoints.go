@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"iter"
 	"math/rand/v2"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/catalog"
 	"github.com/selkie-go/selkie/internal/node/rendezvous"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
@@ -18,9 +20,11 @@ import (
 //
 //   - A failing service, a drained member, and a process that is proven gone are left out.
 //   - So is an offer that a later holder of its lease has superseded; see [Service.Token].
+//   - So is a member that does not answer this node's pings, as long as another endpoint of the service does.
 //   - So is a suspect that two members accuse, as long as half of the endpoints remain.
 //   - A server whose agent restarts stays for 30 seconds, as a stale endpoint.
-//   - If this node may be cut off and hears no endpoint of the service, the last known ones stay as stale endpoints.
+//   - If half of the members and all endpoints of the service are silent, this node may be cut off. The last known
+//     endpoints then stay, and become stale once their members are down.
 //
 // Resolve reads from memory, so call it for each request. It waits only while the node joins, and returns at once
 // otherwise, even if the context has ended. A node that has left answers with what it last knew.
@@ -53,6 +57,7 @@ func (n *Node) WatchEndpoints(ctx context.Context, name string) iter.Seq[Endpoin
 		var last EndpointSet
 		for isFirst := true; ctx.Err() == nil; {
 			replaced := n.members.replaced.Next()
+			pinged := n.members.resolved.changed.Next()
 			r, err := n.awaitResolution(ctx)
 			if err != nil {
 				return
@@ -66,11 +71,12 @@ func (n *Node) WatchEndpoints(ctx context.Context, name string) iter.Seq[Endpoin
 				last, isFirst = current, false
 			}
 			var due <-chan time.Time
-			if unknown != nil || r.census.DependsOnTime() {
+			if unknown != nil || r.index.census().DependsOnTime() {
 				due = time.After(reviewInterval)
 			}
 			select {
 			case <-replaced:
+			case <-pinged:
 			case <-due:
 			case <-ctx.Done():
 			case <-n.loop.Stopped():
@@ -90,17 +96,19 @@ type EndpointSet struct {
 
 type endpointList struct {
 	endpoints []Endpoint
-	members   func() int // counts the different ones
+	avoided   map[netip.AddrPort]catalog.Status // by the addresses of the members
+	members   func() int                        // counts the different ones
 	owners    func() *endpointOwners
 }
 
 // newEndpointSet takes endpoints that are sorted by address. offering are the active members that offer the service.
-func newEndpointSet(endpoints []Endpoint, offering func() []*Member) EndpointSet {
+func newEndpointSet(endpoints []Endpoint, avoided map[netip.AddrPort]catalog.Status, offering func() []*Member) EndpointSet {
 	if len(endpoints) == 0 {
 		return EndpointSet{}
 	}
 	return EndpointSet{&endpointList{
 		endpoints: endpoints,
+		avoided:   avoided,
 		members:   sync.OnceValue(func() int { return countMembers(endpoints) }),
 		owners:    sync.OnceValue(func() *endpointOwners { return newEndpointOwners(endpoints, offering()) }),
 	}}

@@ -15,6 +15,8 @@ import (
 
 func init() {
 	insight.Of = func(node any) insight.Report { return node.(*Node).insight() }
+	insight.WhyAvoided = func(set any, member netip.AddrPort) string { return set.(EndpointSet).whyAvoided(member) }
+	insight.NextEndpoints = func(node any) <-chan struct{} { return node.(*Node).members.resolved.changed.Next() }
 	insight.InspectMaps = storage.InspectMaps
 	insight.FruitlessSeeds = func(node any) (text string) {
 		n := node.(*Node)
@@ -66,7 +68,9 @@ func (n *Node) report() (r insight.Report) {
 		r.LacksMaps = !n.readiness.Standing().HasMaps()
 		return r
 	}
-	r.IsCutOff, r.Senders, r.Period = !n.readiness.IsReady(), n.diagnosis.Senders(), n.core.Config().Period
+	r.IsCutOff = !n.readiness.IsReady()
+	r.Heard = n.diagnosis.LastHeard()
+	r.Period = n.core.Config().Period
 	r.Unjoined = n.whyUnjoined()
 	return r
 }

@@ -3,7 +3,7 @@ package selkie
 import (
 	"context"
 	"fmt"
-	"iter"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,12 +11,13 @@ import (
 	"github.com/selkie-go/selkie/internal/catalog"
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/node/joining"
+	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file applies the rules of package catalog to the views of a node. The callers do the work, so a node whose
-// services nobody resolves has none.
+// This file applies the rules of package catalog to the views of a node and to the evidence of its pings. The callers do
+// that work, and not the loop.
 
 // reportTime is how long a report of the loop is used while the view stays the same.
 const reportTime = 100 * time.Millisecond
@@ -25,19 +26,28 @@ const reportTime = 100 * time.Millisecond
 type resolutionCache struct {
 	latest   atomic.Pointer[resolution]
 	renewing sync.Mutex
+	// version counts the changes of the evidence, and changed wakes those who wait for one.
+	version atomic.Uint64
+	changed loop.Notifier
+}
+
+// invalidate notes that the evidence of the pings has changed.
+func (c *resolutionCache) invalidate() {
+	c.version.Add(1)
+	c.changed.Notify()
 }
 
 // A resolution has the endpoints of all services at one moment. It never changes.
 type resolution struct {
-	asked  time.Time
-	report insight.Report
+	asked   time.Time
+	report  insight.Report
+	version uint64 // of the evidence
 	*listing
 }
 
 // A listing has the endpoints of all services for one view and one judgement of it.
 type listing struct {
 	index     *serviceIndex
-	census    catalog.Census
 	judgement catalog.Judgement
 	sets      sync.Map // of func() EndpointSet, by the names in the index
 }
@@ -63,7 +73,7 @@ func (n *Node) awaitResolution(ctx context.Context) (*resolution, error) {
 func (n *Node) resolution() (*resolution, error) {
 	cache := &n.members.resolved
 	isCurrent := func(r *resolution) bool {
-		return r != nil && r.index.view == n.members.view() && time.Since(r.asked) < reportTime
+		return r != nil && r.index.view == n.members.view() && r.version == cache.version.Load() && time.Since(r.asked) < reportTime
 	}
 	if r := cache.latest.Load(); isCurrent(r) {
 		return r, nil
@@ -76,7 +86,14 @@ func (n *Node) resolution() (*resolution, error) {
 	}
 	r := &resolution{report: insight.Report{Uninformed: ErrClosed}}
 	var v *view
-	n.loop.DoIfOpen(func() { r.report, v = n.reportForCallers(), n.members.view() })
+	var evidence *catalog.Evidence
+	n.loop.DoIfOpen(func() {
+		n.pinger.Run() // The view may have changed since the latest turn.
+		r.report = n.reportForCallers()
+		r.version = cache.version.Load()
+		v = n.members.view()
+		evidence = n.pinger.Evidence()
+	})
 	if r.report.Uninformed != nil {
 		return nil, r.report.Uninformed
 	}
@@ -84,7 +101,7 @@ func (n *Node) resolution() (*resolution, error) {
 		r.listing = before.listing
 	}
 	r.asked = time.Now()
-	r.listing = renewListing(r.listing, n.members.services.of(v), r.report, r.asked)
+	r.listing = renewListing(r.listing, n.members.services.of(v), evidence, r.asked)
 	cache.latest.Store(r)
 	return r, nil
 }
@@ -93,22 +110,18 @@ func (n *Node) resolution() (*resolution, error) {
 // still have calls to finish. The loop calls it.
 func (n *Node) reportForCallers() insight.Report {
 	if !n.core.Self().State.Active() && n.readiness.Standing().Stage == joining.Joined {
-		return insight.Report{Senders: n.diagnosis.Senders(), Period: n.core.Config().Period, Unjoined: n.whyUnjoined()}
+		return insight.Report{Unjoined: n.whyUnjoined()}
 	}
 	return n.report()
 }
 
 // renewListing returns the listing of an index. That is the previous one, which may be nil, if nothing has changed.
-func renewListing(previous *listing, index *serviceIndex, report insight.Report, now time.Time) *listing {
-	if previous == nil || previous.index.view != index.view {
-		census := catalog.NewCensus(index.view.facts(), now)
-		return &listing{index: index, census: census, judgement: census.Judge(report, now)}
-	}
-	judgement := previous.census.Judge(report, now)
-	if judgement.Equal(previous.judgement) {
+func renewListing(previous *listing, index *serviceIndex, evidence *catalog.Evidence, now time.Time) *listing {
+	judgement := index.census().Judge(evidence, now)
+	if previous != nil && previous.index.view == index.view && judgement.Equal(previous.judgement) {
 		return previous
 	}
-	return &listing{index: index, census: previous.census, judgement: judgement}
+	return &listing{index: index, judgement: judgement}
 }
 
 // resolve returns the endpoints of a service, or an error if the node cannot tell that there are none.
@@ -145,53 +158,65 @@ func (l *listing) choose(offers *offers) EndpointSet {
 		members[i] = e.member.facts()
 	}
 	endpoints := make([]Endpoint, 0, len(healthy))
+	avoided := make(map[netip.AddrPort]catalog.Status)
 	for i, status := range l.judgement.Choose(members) {
-		if status != catalog.Omitted {
+		if status.IsEndpoint() {
 			endpoints = append(endpoints, Endpoint{Addr: healthy[i].Addr, Stale: status == catalog.Stale, member: healthy[i].member})
+		} else if status != catalog.Absent {
+			avoided[members[i].Addr] = status
 		}
 	}
-	return newEndpointSet(endpoints, offers.members)
+	return newEndpointSet(endpoints, avoided, offers.members)
 }
 
-// facts returns all members in the form that the rules need.
-func (v *view) facts() iter.Seq[catalog.Member] {
+// whyAvoided says why a set lacks the usable offers of a member, or nothing if the member is neither silent nor accused.
+func (s EndpointSet) whyAvoided(member netip.AddrPort) string {
+	if s.shared == nil {
+		return ""
+	}
+	switch s.shared.avoided[member] {
+	case catalog.Silent:
+		return "its member does not answer this member's pings"
+	case catalog.Accused:
+		return "several members suspect its member"
+	}
+	return ""
+}
+
+// census returns the absent members whose servers may still run.
+func (v *view) census() catalog.Census {
 	var absent []Member
 	for m := range v.all() {
-		if !m.State.Active() && (m.isSilent() || !m.leftForRestart().IsZero()) {
+		if m.fellSilent() || !m.leftForRestart().IsZero() {
 			absent = append(absent, m)
 		}
 	}
 	successors := v.moves(absent)
-	return func(yield func(catalog.Member) bool) {
-		for m := range v.all() {
-			facts := m.facts()
-			if !m.State.Active() {
-				_, facts.HasMoved = successors[facts.Addr]
-			}
-			wantsMore := yield(facts)
-			if !wantsMore {
-				return
-			}
+	census := make(catalog.Census, len(absent))
+	for _, m := range absent {
+		if _, hasMoved := successors[m.Addr()]; !hasMoved {
+			census[m.Addr()] = m.facts()
 		}
 	}
+	return census
 }
 
-// facts returns a member in the form that the rules need, without looking for a successor.
+// facts returns a member in the form that the rules need.
 func (m Member) facts() catalog.Member {
 	return catalog.Member{
-		Addr: m.Addr(), State: m.State, Since: m.Since, Self: m.Self, Started: time.UnixMilli(int64(m.ID.Generation())),
-		IsGone: m.Gone(), IsSilent: m.isSilent(), IsAccused: m.State == Suspect && m.Cause != nil && m.Cause.Confirmed > 0,
+		Addr: m.Addr(), State: m.State, Since: m.Since, Self: m.Self, IsGone: m.Gone(),
+		IsAccused:      m.State == Suspect && m.Cause != nil && m.Cause.Confirmed > 0,
 		LeftForRestart: m.leftForRestart(),
 	}
 }
 
-// isSilent reports whether this node has seen a member become suspect or down, without proof that its process is gone.
-func (m Member) isSilent() bool {
-	if m.State == Alive || m.State == Left || m.Cause == nil || m.Gone() {
+// fellSilent reports whether this node has seen a member go down, without proof that its process is gone.
+func (m Member) fellSilent() bool {
+	if m.State != Down || m.Cause == nil || m.Gone() {
 		return false
 	}
 	// After an absence, the node may only have been told that the member went down meanwhile.
-	isHearsay := m.State == Down && m.Cause.Gossiped && m.Cause.Accuser == (swim.ID{})
+	isHearsay := m.Cause.Gossiped && m.Cause.Accuser == (swim.ID{})
 	return !isHearsay
 }
 

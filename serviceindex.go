@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/selkie-go/selkie/internal/catalog"
 	"github.com/selkie-go/selkie/internal/node/rendezvous"
 )
 
@@ -29,6 +30,7 @@ type serviceIndex struct {
 	view   *view
 	pages  [][]pageOffers // one for each of the view
 	byName map[string]*offers
+	census func() catalog.Census
 }
 
 // pageOffers are the offers of one service in one page.
@@ -76,7 +78,7 @@ func offersOfPage(page []Member) (all []pageOffers) {
 }
 
 func newServiceIndex(v *view, pages [][]pageOffers) *serviceIndex {
-	x := &serviceIndex{view: v, pages: pages, byName: make(map[string]*offers)}
+	x := &serviceIndex{view: v, pages: pages, byName: make(map[string]*offers), census: sync.OnceValue(v.census)}
 	for at, page := range pages {
 		for i := range page {
 			o := x.byName[page[i].name]

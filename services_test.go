@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/catalog"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
-	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/internal/node/rendezvous"
 	"github.com/selkie-go/selkie/swim"
@@ -199,12 +199,12 @@ func BenchmarkResolve(b *testing.B) {
 		pods = append(pods, pod(b, fmt.Sprint("pod-", i), i, 1, "zone", "a"))
 	}
 	pods[7].State, pods[7].Cause = Down, &Cause{State: Down}
-	index, report := new(serviceCache).of(viewOfPods(pods...)), insight.Report{Period: time.Second}
-	steady := renewListing(nil, index, report, time.Now())
+	index := new(serviceCache).of(viewOfPods(pods...))
+	steady := renewListing(nil, index, catalog.NoEvidence, time.Now())
 	for name, call := range map[string]func(){
 		"at random":      func() { steady.endpointsOf("web").Pick(3) },
 		"by key":         func() { steady.endpointsOf("web").ForKey("key", 3) },
-		"after a change": func() { renewListing(nil, index, report, time.Now()).endpointsOf("web").ForKey("key", 3) },
+		"after a change": func() { renewListing(nil, index, catalog.NoEvidence, time.Now()).endpointsOf("web").ForKey("key", 3) },
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {

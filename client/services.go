@@ -27,8 +27,8 @@ type Service struct {
 	// Stale says that the member is absent, but that the offer is listed with the usable ones because it probably works.
 	// Either its agent is restarting, or the answering member may be cut off and knows no other endpoint of the service.
 	Stale bool `json:"stale,omitempty"`
-	// Avoided says that the offer is usable but no endpoint, because several members suspect its member, or because its
-	// lease has had a later holder. Only a list of all offers has such.
+	// Avoided says that the offer is usable but no endpoint, because its member does not answer the pings of the answering
+	// member, several members suspect it, or its lease has had a later holder. Only a list of all offers has such.
 	Avoided bool `json:"avoided,omitempty"`
 	// Token is the fencing token of the lease that the service follows, or zero.
 	Token uint64 `json:"token,omitempty"`

@@ -107,6 +107,10 @@ func gatherEvidence(ctx context.Context, c *client.Client, timeout time.Duration
 	if e.IsFoca = ofFoca(e.Self.Wire); e.IsFoca {
 		return nil
 	}
+	e.Offers, err = c.Services(ctx, "", true)
+	if _, err := answered(err); err != nil {
+		return err
+	}
 	keys, err := c.Keys(ctx)
 	if ok, err := answered(err); ok {
 		e.Keys = &keys

@@ -21,8 +21,9 @@ func (a *app) servicesCommand() *cobra.Command {
 		SuggestFor: []string{"endpoints", "catalog"},
 		Short:      "List the usable endpoints of services",
 		Long: `List the usable endpoints of one service, or of all services. An endpoint is usable if its
-member is alive or suspect, is not drained, and reports no failure. One whose member is
-suspected by several others is avoided, as long as half of the endpoints remain.
+member is alive or suspect, is not drained, and reports no failure. It is avoided if its
+member does not answer this agent's pings while another endpoint does, or if several
+members suspect it.
 
 Stale endpoints are listed too: those of a restarting agent, and the last known ones of a
 service if this agent may be cut off. The exit code is 3 if there are neither, even with
@@ -39,7 +40,7 @@ service if this agent may be cut off. The exit code is 3 if there are neither, e
 			return a.listServices(c.Context(), args[0], all)
 		},
 	}
-	c.Flags().BoolVar(&all, "all", false, "also list failing, drained and down endpoints, with the reason")
+	c.Flags().BoolVar(&all, "all", false, "also list failing, drained, avoided and down endpoints, with the reason")
 	return a.prints(a.talks(c), "text", "json", "jsonl")
 }
 

@@ -1,23 +1,22 @@
 // Package catalog has the rules that decide to which endpoints of a service callers are sent. The library applies them,
-// and DNS and the HTTP API read its answer. The package has no state, and takes the time as an argument.
+// and DNS and the HTTP API read its answer. The package has no state. Its inputs are the member list, the time, and the
+// evidence of the node's own pings. docs/internals/endpoints.md gives the reasons.
 //
-//  1. A healthy offer of an active member is an endpoint, unless its process is proven gone.
-//  2. A suspect that two members accuse is rarely healthy, so it is left out before its verdict. But a bad network can get
-//     many healthy members accused at once, and the others must not get all their load. So half of the endpoints stay.
-//  3. The offers of an agent that has left for a restart stay for [servicetag.RestartTime], because its servers still run.
-//  4. A member that is cut off declares all others down, although their servers may be healthy and reachable. Answering
-//     that a service has no endpoint would then cause the outage that it reports. So the node fails open: for each service
-//     of which it hears no usable endpoint, it keeps the endpoints of the members that fell silent, and ignores rule 2.
+//   - E1. A healthy offer of an active member is an endpoint, unless its process is proven gone.
+//   - E2. A silent member is avoided once another endpoint of the service has answered a later ping.
+//   - E3. If others still reach a silent member, perhaps only gossip is blocked. Then E2 applies only if half of the
+//     endpoints remain.
+//   - E4. A suspect with two accusers is avoided without pings, if half remain and the node is not cut off.
+//   - E5. The offers of an agent that has left for a restart stay for [servicetag.RestartTime], because its servers still run.
+//   - E6. While the node is cut off, members that are down stay as stale endpoints of each service of which nobody answers.
 package catalog
 
 import (
-	"iter"
 	"maps"
 	"net/netip"
 	"slices"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -28,18 +27,12 @@ type Member struct {
 	State swim.State
 	Since time.Time // when it got that state
 	Self  bool
-	// Started is when its process started, by its own clock.
-	Started time.Time
 	// IsGone says that its process is proven gone.
 	IsGone bool
-	// IsSilent says that the node has seen it become suspect or down, without such a proof.
-	IsSilent bool
 	// IsAccused says that it is a suspect with more than one accuser.
 	IsAccused bool
 	// LeftForRestart is when its agent ended with the intention to come back, or zero.
 	LeftForRestart time.Time
-	// HasMoved says that it is not active, and is back under its name at another address.
-	HasMoved bool
 }
 
 func (m Member) isUsable() bool { return m.State.Active() && !m.IsGone }
@@ -48,49 +41,57 @@ func (m Member) isRestarting(now time.Time) bool {
 	return !m.LeftForRestart.IsZero() && now.Sub(m.LeftForRestart).Abs() < servicetag.RestartTime
 }
 
-// A Census has what the rules need of one member list. It never changes.
-type Census struct {
-	present    silence
-	foreseen   silence // after the verdicts on the accused members
-	restarting []Member
+// Evidence is the result of a node's own pings. It never changes.
+type Evidence struct {
+	Findings map[netip.AddrPort]Finding
+	// Answered is the latest such time of all members that are not silent.
+	Answered swim.Instant
+	// CutOff is since when half of the members are silent, or zero.
+	CutOff time.Time
 }
 
-// NewCensus reads a list of all members.
-func NewCensus(members iter.Seq[Member], now time.Time) Census {
-	var c Census
-	for m := range members {
-		if m.HasMoved {
-			continue
-		}
+// NoEvidence is the evidence of a node at which no member is silent.
+var NoEvidence = new(Evidence)
+
+// A Finding is the evidence about one member. The zero value has none.
+type Finding struct {
+	// Silent is when the member was found not to answer, or zero.
+	Silent swim.Instant
+	// Answered is when the latest ping was sent that the member has answered, or zero.
+	Answered swim.Instant
+	// IsAnswering says that the member has answered since the latest sign of trouble, such as its suspicion.
+	IsAnswering bool
+	// IsReachedByOthers says that another member has reached it while this node could not.
+	IsReachedByOthers bool
+}
+
+// A Census has the absent members whose servers may still run: those that were declared down for their silence, and those
+// that have left for a restart. It lacks members that are back at another address. It never changes.
+type Census map[netip.AddrPort]Member
+
+// DependsOnTime reports whether the result of [Census.Judge] can change while the members and the evidence do not.
+func (c Census) DependsOnTime() bool {
+	for _, m := range c {
 		if !m.LeftForRestart.IsZero() {
-			c.restarting = append(c.restarting, m)
+			return true
 		}
-		c.present.add(m, now)
-		if m.IsAccused {
-			m.State = swim.Down
-		}
-		c.foreseen.add(m, now)
 	}
-	c.present.sort()
-	c.foreseen.sort()
-	return c
+	return false
 }
 
-// DependsOnTime reports whether the result of [Census.Judge] can change while the member list does not.
-func (c Census) DependsOnTime() bool { return len(c.present.members)+len(c.restarting) > 0 }
-
-// A Judgement says which of the absent members probably still serve. It never changes.
+// A Judgement says which members probably serve. It never changes.
 type Judgement struct {
-	present, foreseen doubts
-	restarting        map[netip.AddrPort]bool
+	census     Census
+	evidence   *Evidence
+	restarting map[netip.AddrPort]bool
 }
 
 // Judge returns the judgement of a node at one moment.
-func (c Census) Judge(r insight.Report, now time.Time) Judgement {
-	j := Judgement{present: c.present.judge(r, now), foreseen: c.foreseen.judge(r, now), restarting: make(map[netip.AddrPort]bool)}
-	for _, m := range c.restarting {
+func (c Census) Judge(e *Evidence, now time.Time) Judgement {
+	j := Judgement{census: c, evidence: e, restarting: make(map[netip.AddrPort]bool)}
+	for at, m := range c {
 		if m.isRestarting(now) {
-			j.restarting[m.Addr] = true
+			j.restarting[at] = true
 		}
 	}
 	return j
@@ -98,7 +99,7 @@ func (c Census) Judge(r insight.Report, now time.Time) Judgement {
 
 // Equal reports whether two judgements of one census choose the same endpoints.
 func (j Judgement) Equal(other Judgement) bool {
-	return j.present.equal(other.present) && j.foreseen.equal(other.foreseen) && maps.Equal(j.restarting, other.restarting)
+	return j.evidence == other.evidence && maps.Equal(j.restarting, other.restarting)
 }
 
 // A Status says what becomes of an offer.
@@ -106,39 +107,103 @@ type Status uint8
 
 // The statuses.
 const (
-	Omitted Status = iota
-	Usable
-	Stale // its member is absent, but it probably works
+	Absent  Status = iota // Its member is down, has left, or is proven gone.
+	Usable                // It is an endpoint.
+	Stale                 // It is an endpoint although its member is absent, because it probably works.
+	Silent                // It is avoided by rule E2.
+	Accused               // It is avoided by rule E4.
 )
+
+// IsEndpoint reports whether callers are sent to an offer.
+func (s Status) IsEndpoint() bool { return s == Usable || s == Stale }
+
+// A tally sums up the evidence about the usable offers of one service.
+type tally struct {
+	usable, silent int
+	// answered is when the latest ping was sent that an endpoint has answered which is not silent.
+	answered          swim.Instant
+	isReachedByOthers bool // It is true of at least one silent member.
+	hasSelf           bool
+}
+
+func (j Judgement) tally(offers []Member) tally {
+	var t tally
+	for _, m := range offers {
+		if !m.isUsable() {
+			continue
+		}
+		t.usable++
+		switch f := j.evidence.Findings[m.Addr]; {
+		case m.Self:
+			// A node that gets no answer at all may be overloaded, and must not send all calls to itself.
+			t.answered = max(t.answered, j.evidence.Answered)
+			t.hasSelf = true
+		case f.Silent != 0:
+			t.silent++
+			t.isReachedByOthers = t.isReachedByOthers || f.IsReachedByOthers
+		default:
+			t.answered = max(t.answered, f.Answered)
+		}
+	}
+	return t
+}
 
 // Choose returns the status of each offer of one service. The offers are given by their members, and are neither
 // failing nor drained.
 func (j Judgement) Choose(offers []Member) []Status {
-	keepsSilent, statuses := !j.present.hearsAny(offers), make([]Status, len(offers))
-	var accused []int
-	endpoints := 0
+	t := j.tally(offers)
+	ignoresPings := t.isReachedByOthers && 2*t.silent > t.usable // Rule E3.
+	statuses := make([]Status, len(offers))
 	for i, m := range offers {
+		silentSince := j.evidence.Findings[m.Addr].Silent
+		hasWitness := t.answered != 0 && t.answered >= silentSince
 		switch {
-		case m.isUsable():
+		case m.isUsable() && silentSince != 0 && hasWitness && !ignoresPings: // Rule E2.
+			statuses[i] = Silent
+		case m.isUsable(): // Rule E1.
 			statuses[i] = Usable
-			if m.IsAccused {
-				accused = append(accused, i)
-			}
-		case j.restarting[m.Addr] || keepsSilent && j.present.members[m.Addr]:
+		case j.restarting[m.Addr]: // Rule E5.
 			statuses[i] = Stale
-		default:
+		case j.mayOnlySeemAbsent(m.Addr) && !hasWitness && !t.hasSelf: // Rule E6.
+			statuses[i] = Stale
+		}
+	}
+	if j.evidence.CutOff.IsZero() {
+		j.avoidAccused(offers, statuses)
+	}
+	return statuses
+}
+
+// mayOnlySeemAbsent reports whether the node is cut off, and has lost a member or missed its return for that reason.
+func (j Judgement) mayOnlySeemAbsent(at netip.AddrPort) bool {
+	m, isListed := j.census[at]
+	if !isListed || j.evidence.CutOff.IsZero() {
+		return false
+	}
+	return j.evidence.Findings[at].Silent != 0 || m.isRestarting(j.evidence.CutOff)
+}
+
+// avoidAccused applies rule E4. Silent members do not count among the half that remains. If a link between zones fails,
+// each side accuses healthy members of the other, so a suspect stays that has answered this node meanwhile.
+func (j Judgement) avoidAccused(offers []Member, statuses []Status) {
+	var accused []int
+	listed, silent := 0, 0
+	for i, m := range offers {
+		if statuses[i] == Absent {
 			continue
 		}
-		endpoints++
-	}
-	wouldKeep := func(m Member) bool { return j.foreseen.members[m.Addr] }
-	if slices.ContainsFunc(offers, wouldKeep) && !j.foreseen.hearsAny(offers) {
-		return statuses // A node that would doubt its own verdicts also doubts its suspicions.
+		listed++
+		f := j.evidence.Findings[m.Addr]
+		if statuses[i] == Usable && m.IsAccused && !f.IsAnswering {
+			accused = append(accused, i)
+		} else if f.Silent != 0 {
+			silent++
+		}
 	}
 	// The latest suspects are the most likely to refute.
 	slices.SortStableFunc(accused, func(a, b int) int { return offers[a].Since.Compare(offers[b].Since) })
-	for _, i := range accused[:min(len(accused), endpoints/2)] {
-		statuses[i] = Omitted
+	room := max(listed/2-silent, 0)
+	for _, i := range accused[:min(len(accused), room)] {
+		statuses[i] = Accused
 	}
-	return statuses
 }

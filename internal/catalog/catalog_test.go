@@ -1,97 +1,92 @@
 package catalog
 
 import (
-	"fmt"
 	"net/netip"
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
-	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/swim"
 )
 
 var now = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// A moment is what the first of two callers knows about itself and some servers.
-type moment struct {
-	members []Member
-	report  insight.Report
+// A server is a member with the evidence about it.
+type server struct {
+	Member
+	Finding
 }
 
-const callers = 2
-
-// newMoment returns a moment 40 seconds after an outage began. The caller has just heard the members in heard, and the
-// last members a second before the outage.
-func newMoment(size int, heard ...int) moment {
-	m := moment{members: make([]Member, size), report: insight.Report{Period: time.Second}}
-	for i := range m.members {
-		m.members[i] = Member{Addr: netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(1 + i)}), 7946), Self: i == 0}
-	}
-	for i := range min(insight.MaxSenders, size-1) {
-		sender := insight.Sender{Addr: m.members[size-1-i].Addr, Heard: now.Add(-41 * time.Second)}
-		if i < len(heard) {
-			sender = insight.Sender{Addr: m.members[heard[i]].Addr, Heard: now}
+func TestRules(t *testing.T) {
+	var (
+		unasked    = server{}
+		self       = server{Member: Member{Self: true}}
+		early      = server{Finding: Finding{Answered: 4}}
+		late       = server{Finding: Finding{Answered: 6}}
+		silent     = server{Finding: Finding{Silent: 5}}
+		reached    = server{Finding: Finding{Silent: 5, IsReachedByOthers: true}}
+		down       = server{Member{State: swim.Down}, Finding{Silent: 5}}
+		longDown   = server{Member: Member{State: swim.Down}}
+		killed     = server{Member{State: swim.Suspect, IsGone: true}, Finding{Answered: 6}}
+		answering  = server{Member{State: swim.Suspect, IsAccused: true}, Finding{Answered: 6, IsAnswering: true}}
+		accusedAgo = func(seconds time.Duration) server {
+			return server{Member: Member{State: swim.Suspect, IsAccused: true, Since: now.Add(-seconds * time.Second)}}
 		}
-		m.report.Senders = append(m.report.Senders, sender)
-	}
-	return m
-}
-
-// choose returns the statuses of the servers' offers.
-func (m moment) choose() []Status {
-	return NewCensus(slices.Values(m.members), now).Judge(m.report, now).Choose(m.members[callers:])
-}
-
-func (m *Member) silence(state swim.State, ago time.Duration, isAccused bool) {
-	m.State, m.Since, m.IsSilent, m.IsAccused = state, now.Add(-ago), true, isAccused
-}
-
-func TestNodeThatHearsNoServerKeepsTheSilentOnesFromTheStart(t *testing.T) {
-	type silent struct {
-		state     swim.State
-		ago       time.Duration
-		isAccused bool
-	}
-	accused, suspect := silent{swim.Suspect, 35 * time.Second, true}, silent{swim.Suspect, time.Second, false}
+		leftAgo = func(seconds time.Duration) server {
+			return server{Member: Member{State: swim.Left, LeftForRestart: now.Add(-seconds * time.Second)}}
+		}
+		cutOff = Evidence{CutOff: now.Add(-time.Minute)}
+	)
 	for name, c := range map[string]struct {
-		silent []silent
-		heard  []int
-		want   string
+		evidence Evidence
+		servers  []server
+		want     []Status
 	}{
-		"nobody is down yet":           {[]silent{accused}, []int{1}, "30 endpoints, 0 stale"},
-		"one went down very soon":      {[]silent{{swim.Down, 33 * time.Second, false}}, []int{1}, "30 endpoints, 1 stale"},
-		"one went down an hour before": {[]silent{{swim.Down, time.Hour, false}, accused, suspect}, []int{1}, "29 endpoints, 0 stale"},
-		"a server is heard":            {[]silent{accused, suspect}, []int{1, 10}, "29 endpoints, 0 stale"},
-		"many are heard":               {[]silent{accused, suspect}, []int{1, 10, 11, 12, 13, 14, 15, 16}, "29 endpoints, 0 stale"},
+		"E1 a killed process":                 {Evidence{}, []server{killed, unasked}, []Status{Absent, Usable}},
+		"E2 nobody else was asked":            {Evidence{}, []server{silent, unasked}, []Status{Usable, Usable}},
+		"E2 an earlier answer":                {Evidence{}, []server{silent, early}, []Status{Usable, Usable}},
+		"E2 the witness was killed":           {Evidence{}, []server{silent, killed}, []Status{Usable, Absent}},
+		"E2 most are silent":                  {cutOff, []server{silent, silent, late}, []Status{Silent, Silent, Usable}},
+		"E2 the caller gets no answer at all": {Evidence{}, []server{silent, self}, []Status{Usable, Usable}},
+		"E2 the caller reaches somebody":      {Evidence{Answered: 6}, []server{silent, self}, []Status{Silent, Usable}},
+		"E3 others reach most":                {Evidence{}, []server{silent, reached, late}, []Status{Usable, Usable, Usable}},
+		"E3 half remain":                      {Evidence{}, []server{reached, late}, []Status{Silent, Usable}},
+		"E4 the only endpoint":                {Evidence{}, []server{accusedAgo(1)}, []Status{Usable}},
+		"E4 the latest suspects stay": {
+			Evidence{}, []server{accusedAgo(4), accusedAgo(1), accusedAgo(3), accusedAgo(2), unasked}, []Status{Accused, Usable, Accused, Usable, Usable},
+		},
+		"E4 silent members are no reserve": {Evidence{}, []server{accusedAgo(1), silent, unasked}, []Status{Usable, Usable, Usable}},
+		"E4 the suspect answers":           {Evidence{}, []server{answering, unasked}, []Status{Usable, Usable}},
+		"E4 the caller is cut off":         {cutOff, []server{accusedAgo(1), unasked}, []Status{Usable, Usable}},
+		"E5 an agent restarts":             {Evidence{}, []server{leftAgo(29), leftAgo(30), late}, []Status{Stale, Absent, Usable}},
+		"E6 the caller is not cut off":     {Evidence{}, []server{down}, []Status{Absent}},
+		"E6 nobody answers":                {cutOff, []server{down, longDown, silent, early}, []Status{Stale, Absent, Usable, Usable}},
+		"E6 somebody answers":              {cutOff, []server{down, late}, []Status{Absent, Usable}},
+		"E6 the caller serves":             {cutOff, []server{down, self}, []Status{Absent, Usable}},
+		"E6 a return may have been missed": {cutOff, []server{leftAgo(70), leftAgo(100)}, []Status{Stale, Absent}},
 	} {
-		m := newMoment(32, c.heard...)
-		for i, s := range c.silent {
-			m.members[3+i].silence(s.state, s.ago, s.isAccused)
-		}
-		counts := make(map[Status]int)
-		for _, status := range m.choose() {
-			counts[status]++
-		}
-		assert.Equal(t, name, fmt.Sprintf("%d endpoints, %d stale", counts[Usable]+counts[Stale], counts[Stale]), c.want)
+		offers, census := list(c.servers, &c.evidence)
+		assert.Equal(t, name, census.Judge(&c.evidence, now).Choose(offers), c.want)
 	}
 }
 
-func TestHalfOfTheEndpointsStayAndTheLatestSuspectsAreAmongThem(t *testing.T) {
-	m := newMoment(callers+5, 1, 2, 3, 4, 5, 6)
-	for i, ago := range []time.Duration{4, 1, 3, 2} {
-		m.members[callers+i].silence(swim.Suspect, ago*time.Second, true)
+// list gives some servers their addresses, and enters them into the evidence.
+func list(servers []server, e *Evidence) (offers []Member, census Census) {
+	census = make(Census)
+	e.Findings = make(map[netip.AddrPort]Finding)
+	for i, s := range servers {
+		s.Addr = netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, 0, byte(1 + i)}), 7946)
+		offers = append(offers, s.Member)
+		e.Findings[s.Addr] = s.Finding
+		if !s.State.Active() {
+			census[s.Addr] = s.Member
+		}
 	}
-	assert.Equal(t, "statuses", m.choose(), []Status{Omitted, Usable, Omitted, Usable, Usable})
+	return offers, census
 }
 
-func TestOffersOfARestartingAgentStayUntilItIsLateOrHasMoved(t *testing.T) {
-	m := newMoment(callers+4, 1, 5)
-	for i, ago := range []time.Duration{29, 30, 1} {
-		agent := &m.members[callers+i]
-		agent.State, agent.LeftForRestart = swim.Left, now.Add(-ago*time.Second)
-	}
-	m.members[callers+2].HasMoved = true
-	assert.Equal(t, "statuses", m.choose(), []Status{Stale, Omitted, Omitted, Usable})
+func TestMemberThatHasMovedIsNeverStale(t *testing.T) {
+	e := &Evidence{CutOff: now}
+	offers, _ := list([]server{{Member{State: swim.Down}, Finding{Silent: 5}}, {Member: Member{State: swim.Left, LeftForRestart: now}}}, e)
+	assert.Equal(t, "statuses", Census{}.Judge(e, now).Choose(offers), []Status{Absent, Absent})
 }

@@ -20,23 +20,22 @@ type Report struct {
 	Unjoined error
 	// IsCutOff says that the node has a member list, but is not ready because it cannot talk to the others.
 	IsCutOff bool
-	// Senders has the last [MaxSenders] members from which a packet came.
-	Senders []Sender
+	// Heard is when the latest packet of a member came, or zero. It is exact to one period.
+	Heard time.Time
 	// Period is the time between two probes.
 	Period time.Duration
 }
 
-// MaxSenders is the number of senders that a node remembers.
-const MaxSenders = 8
-
-// A Sender is a member with the time of its latest packet, which is exact to one probe period.
-type Sender struct {
-	Addr  netip.AddrPort
-	Heard time.Time
-}
-
 // Of returns the report of a *selkie.Node. Package selkie sets it.
 var Of func(node any) Report
+
+// WhyAvoided says why a selkie.EndpointSet lacks the usable offers of the member at an address. It is empty unless the
+// member is silent or accused. Package selkie sets it.
+var WhyAvoided func(set any, member netip.AddrPort) string
+
+// NextEndpoints returns a channel that is closed when the pings of a *selkie.Node may have changed its endpoints, which
+// causes no event. Package selkie sets it.
+var NextEndpoints func(node any) <-chan struct{}
 
 // IsTooOldForFirstKey asks a member of a *selkie.Node whether its release lacks selkie.NoKey. It returns false if the
 // member does not answer. Package selkie sets it.

@@ -3,6 +3,7 @@ package describe
 import (
 	"cmp"
 	"iter"
+	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
@@ -64,6 +66,49 @@ func Endpoint(service string, e selkie.Endpoint) client.Service {
 		Name: service, Addr: e.Addr, Member: Ref(m).Name, MemberAddr: m.Addr(),
 		Usable: !e.Stale, Stale: e.Stale, Reason: Unusable(m, selkie.Service{}), Token: token,
 	}
+}
+
+// Resolved makes a list of all offers agree with the endpoints of their services, which may be a moment newer. It leaves
+// the offers of a service alone that has no set.
+func Resolved(offers []client.Service, sets map[string]selkie.EndpointSet) []client.Service {
+	type place struct {
+		service      string
+		addr, member netip.AddrPort
+	}
+	chosen := make(map[place]selkie.Endpoint)
+	for name, set := range sets {
+		for _, e := range set.All() {
+			chosen[place{name, e.Addr, e.Member().Addr()}] = e
+		}
+	}
+	for i, o := range offers {
+		set, isResolved := sets[o.Name]
+		if !isResolved {
+			continue
+		}
+		if e, isChosen := chosen[place{o.Name, o.Addr, o.MemberAddr}]; isChosen {
+			offers[i] = Endpoint(o.Name, e)
+			continue
+		}
+		offers[i].Stale = false
+		if why := whyAvoided(o, set); why != "" {
+			offers[i].Avoided = true
+			offers[i].Reason = why
+		}
+	}
+	return offers
+}
+
+// whyAvoided says why a usable offer is missing from a set. It is empty if the offer has only changed meanwhile.
+func whyAvoided(o client.Service, set selkie.EndpointSet) string {
+	if !o.Usable {
+		return ""
+	}
+	why := insight.WhyAvoided(set, o.MemberAddr)
+	if why == "" && o.Token != 0 {
+		return "its lease has had a later holder"
+	}
+	return why
 }
 
 // unannounced returns those of some services that a member has no tag for, each with a failure that says so.

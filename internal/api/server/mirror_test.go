@@ -216,15 +216,6 @@ func TestKeyOrdersEndpointsAndOwnersAsInTheLibrary(t *testing.T) {
 	})
 }
 
-func TestUsableOfferThatIsNoEndpointIsMarkedAsAvoided(t *testing.T) {
-	at := func(port uint16) netip.AddrPort { return netip.AddrPortFrom(netip.MustParseAddr("10.0.0.1"), port) }
-	offers := []client.Service{{Addr: at(1), Usable: true}, {Addr: at(2), Usable: true}, {Addr: at(3), Reason: "down"}, {Addr: at(4), Stale: true}}
-	endpoints := []client.Service{{Addr: at(1), Usable: true}, {Addr: at(3), Stale: true}}
-	assert.Equal(t, "offers", withEndpoints(offers, endpoints), []client.Service{
-		endpoints[0], {Addr: at(2), Usable: true, Avoided: true, Reason: "several members suspect its member"}, endpoints[1], {Addr: at(4)},
-	})
-}
-
 func TestBadParametersOfMirrorsAndOwnersAreRefused(t *testing.T) {
 	nodetest.WithNode(t, func(t *testing.T, n *selkie.Node) {
 		wantAnswers(t, New(n, Config{}), [][2]string{

@@ -41,7 +41,7 @@ func (s *Server) fullScene(quote quoter) *explain.Scene {
 
 func (s *Server) sceneOf(listed []selkie.Member, quote quoter, isFull bool) *explain.Scene {
 	offers := make(map[netip.AddrPort][]client.Service)
-	for _, o := range s.withLastKnown(describe.Services(slices.Values(listed), s.meantServices())) {
+	for _, o := range s.resolved(describe.Services(slices.Values(listed), s.meantServices())) {
 		offers[o.MemberAddr] = append(offers[o.MemberAddr], o)
 	}
 	members := make([]explain.Member, len(listed))
@@ -62,29 +62,15 @@ func (s *Server) sceneOf(listed []selkie.Member, quote quoter, isFull bool) *exp
 	return scene
 }
 
-// withLastKnown marks the offers as stale with which the node still answers because it may be cut off. The offers are
-// sorted by service.
-func (s *Server) withLastKnown(offers []client.Service) []client.Service {
-	for rest := offers; len(rest) > 0; {
-		end := slices.IndexFunc(rest, func(o client.Service) bool { return o.Name != rest[0].Name })
-		if end < 0 {
-			end = len(rest)
-		}
-		var service []client.Service
-		service, rest = rest[:end], rest[end:]
-		if slices.ContainsFunc(service, func(o client.Service) bool { return o.Usable }) {
-			continue
-		}
-		set, _ := describe.ResolveNow(s.node, service[0].Name) // A node that knows no endpoints has no stale ones.
-		kept := make(map[netip.AddrPort]bool)
-		for _, e := range set.All() {
-			kept[e.Addr] = true
-		}
-		for i, o := range service {
-			service[i].Stale = kept[o.Addr]
+// resolved marks the offers that are stale or avoided. The offers are sorted by service.
+func (s *Server) resolved(offers []client.Service) []client.Service {
+	sets := make(map[string]selkie.EndpointSet)
+	for _, name := range namesOf(offers) {
+		if set, err := describe.ResolveNow(s.node, name); err == nil {
+			sets[name] = set
 		}
 	}
-	return offers
+	return describe.Resolved(offers, sets)
 }
 
 // withOffers returns a member with its drain and its offers.
@@ -94,7 +80,7 @@ func withOffers(m selkie.Member, offers []client.Service) explain.Member {
 		shown.Drained = escape.Line(describe.Drain(m))
 	}
 	for _, o := range offers {
-		offer := explain.Offer{Name: o.Name, Addr: o.Addr.String(), Unusable: escape.Line(o.Reason), Kept: o.Stale}
+		offer := explain.Offer{Name: o.Name, Addr: o.Addr.String(), Unusable: escape.Line(o.Reason), Kept: o.Stale, Avoided: o.Avoided}
 		offer.Drained = isRunning && servicetag.IsDrain(o.Reason)
 		offer.Fails = isRunning && !o.Usable && !offer.Drained && !strings.HasPrefix(o.Reason, servicetag.NotChecked)
 		if m.State == selkie.Down && !describe.HasLeftForRestart(m) {

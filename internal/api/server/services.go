@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"net/netip"
 	"slices"
 	"strings"
 	"sync"
@@ -88,22 +87,26 @@ func (s *Server) listServices(q serviceQuery) ([]client.Service, error) {
 	if q.name == "" {
 		names = namesOf(offers)
 	}
-	endpoints := []client.Service{}
+	sets := make(map[string]selkie.EndpointSet, len(names))
 	for _, name := range names {
 		set, err := describe.ResolveNow(s.node, name)
 		if err != nil && !s.meansToOffer(name) {
 			return nil, cmp.Or(report.Unjoined, err)
 		}
-		chosen := set.All()
+		sets[name] = set
+	}
+	if q.all {
+		return describe.Resolved(offers, sets), nil
+	}
+	endpoints := []client.Service{}
+	for _, name := range names {
+		chosen := sets[name].All()
 		if q.key != nil {
-			chosen = set.ForKey(*q.key, math.MaxInt)
+			chosen = sets[name].ForKey(*q.key, math.MaxInt)
 		}
 		for _, e := range chosen {
 			endpoints = append(endpoints, describe.Endpoint(name, e))
 		}
-	}
-	if q.all {
-		return withEndpoints(offers, endpoints), nil
 	}
 	return endpoints, nil
 }
@@ -134,32 +137,6 @@ func namesOf(offers []client.Service) (names []string) {
 	return slices.Compact(names)
 }
 
-// withEndpoints makes a list of all offers agree with the endpoints, which may be a moment newer.
-func withEndpoints(offers, endpoints []client.Service) []client.Service {
-	type place struct {
-		service      string
-		addr, member netip.AddrPort
-	}
-	chosen := make(map[place]client.Service, len(endpoints))
-	for _, e := range endpoints {
-		chosen[place{e.Name, e.Addr, e.MemberAddr}] = e
-	}
-	for i, o := range offers {
-		e, isChosen := chosen[place{o.Name, o.Addr, o.MemberAddr}]
-		switch {
-		case isChosen:
-			offers[i] = e
-		case o.Usable && o.Token != 0:
-			offers[i].Avoided, offers[i].Reason = true, "its lease has had a later holder"
-		case o.Usable:
-			offers[i].Avoided, offers[i].Reason = true, "several members suspect its member"
-		default:
-			offers[i].Stale = false
-		}
-	}
-	return offers
-}
-
 const (
 	// reviewInterval is how often a stream of services looks for changes that only the passing of time causes.
 	reviewInterval = time.Second
@@ -188,10 +165,14 @@ func (s *Server) watchServices(ctx context.Context, out stream, q serviceQuery) 
 	defer review.Stop()
 	defer keep.Stop()
 	var last []byte
+	pinged := insight.NextEndpoints(s.node)
 	for {
 		var line []byte // An empty one shows that the stream is alive.
 		select {
 		case <-changed:
+			line = s.servicesLine(q, last)
+		case <-pinged:
+			pinged = insight.NextEndpoints(s.node)
 			line = s.servicesLine(q, last)
 		case <-review.C:
 			line = s.servicesLine(q, last)

@@ -67,6 +67,7 @@ var steps = []step{
 	{"loss", 40, 0, (*cluster).losePackets},
 	{"slow uploads", 20, 0, (*cluster).slowUploads},
 	{"one-way cut", 30, 0, (*cluster).cutOneWay},
+	{"silent server", 25, 0, (*cluster).silentServer},
 	{"partition", 40, 20, (*cluster).partition},
 	{"block UDP or TCP", 30, 0, (*cluster).blockProtocol},
 	{"reset streams", 20, 0, (*cluster).resetStreams},

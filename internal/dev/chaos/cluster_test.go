@@ -144,7 +144,7 @@ func (c *cluster) anyProcess() *process { return pick(c.rand, c.running()...) }
 // spareHost returns a host that may lose its data.
 func (c *cluster) spareHost() *host { return pick(c.rand, c.hosts[1:]...) }
 
-// wait lets time pass, collects the problems of the members, and ends a run that has failed.
+// wait lets time pass, collects the problems of the members, checks their endpoints, and ends a run that has failed.
 func (c *cluster) wait(d time.Duration) {
 	for ; d > 0; d -= c.period {
 		sleep(min(d, c.period))
@@ -153,6 +153,7 @@ func (c *cluster) wait(d time.Duration) {
 			for _, problem := range p.Problems() {
 				p.reported[problem.Kind] = true
 			}
+			c.require(c.checkAvoidance(p))
 		}
 	}
 	if c.hasFailed() {

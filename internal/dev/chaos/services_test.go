@@ -99,6 +99,9 @@ func (c *cluster) checkServices() *violation {
 			if got := p.Endpoints(name); !slices.EqualFunc(got, usable, func(e selkie.Endpoint, at netip.AddrPort) bool { return e.Addr == at }) {
 				return violated("services", "%v has the endpoints %v of %s, want %v", p, got, name, usable)
 			}
+			if v := c.checkResolved(p, name, usable); v != nil {
+				return v
+			}
 		}
 	}
 	return nil

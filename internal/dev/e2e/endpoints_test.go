@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api/server"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/long"
@@ -347,5 +348,85 @@ func TestCallerJoinsAtOnceThroughASeedThatStartedLast(t *testing.T) {
 				t.Errorf("caller %d waited for %v", host, waited)
 			}
 		}
+	})
+}
+
+// getJSON decodes an answer of the HTTP API.
+func getJSON[T any](t *testing.T, api http.Handler, path string) (answer T) {
+	t.Helper()
+	recorder := httptest.NewRecorder()
+	api.ServeHTTP(recorder, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "http://localhost/api/v1/"+path, nil))
+	assert.Must(t, json.Unmarshal(recorder.Body.Bytes(), &answer))
+	return answer
+}
+
+func TestEverySurfaceSaysWhyAnEndpointIsAvoided(t *testing.T) {
+	t.Parallel()
+	onFarm(t, 4, func(f *farm) {
+		const why = "its member does not answer this member's pings"
+		api := server.New(f.caller, server.Config{})
+		ends := []netip.AddrPort{f.caller.Self().Addr(), f.servers[1].Self().Addr()}
+		cutWhere(f.network, func(from, to netip.AddrPort) bool { return slices.Contains(ends, from) && slices.Contains(ends, to) })
+		time.Sleep(time.Minute)
+		assert.Equal(f.t, "endpoints", []string{hostsOf(f.resolve().All()), listedBy(f.t, api)}, []string{"2 4 5", "2 4 5"})
+
+		offer := getJSON[[]client.Service](f.t, api, "services/web?all=true")[1]
+		assert.Equal(f.t, "the offer", fmt.Sprint(offer.Usable, offer.Avoided, " ", offer.Reason), "true true "+why)
+		for _, path := range []string{"overview", "overview/service?name=web"} {
+			page := string(getJSON[json.RawMessage](f.t, api, path))
+			assert.Equal(f.t, path+" has the reason", strings.Contains(page, "does not answer this member"), true)
+		}
+		health := string(getJSON[json.RawMessage](f.t, api, "health"))
+		if !strings.Contains(health, "Calls of web avoid web-2") || !strings.Contains(health, `"warning"`) {
+			f.t.Errorf("the health is %s", health)
+		}
+
+		cutWhere(f.network, nil)
+		time.Sleep(2 * time.Second)
+		assert.Equal(f.t, "the offer after the repair", getJSON[[]client.Service](f.t, api, "services/web?all=true")[1].Avoided, false)
+	})
+}
+
+func TestSilentServerStaysAvoidedWhenItsWitnessDrains(t *testing.T) {
+	t.Parallel()
+	onFarm(t, 8, func(f *farm) {
+		ends := []netip.AddrPort{f.caller.Self().Addr(), f.servers[0].Self().Addr()}
+		cutWhere(f.network, func(from, to netip.AddrPort) bool { return slices.Contains(ends, from) && slices.Contains(ends, to) })
+		time.Sleep(time.Minute)
+		for _, n := range f.servers[1:7] {
+			assert.Must(f.t, n.Drain(""))
+			time.Sleep(2 * time.Second)
+			assert.Equal(f.t, "the silent server is listed", strings.HasPrefix(hostsOf(f.resolve().All()), "2"), false)
+		}
+		assert.Must(f.t, f.servers[7].Drain(""))
+		time.Sleep(2 * time.Second)
+		assert.Equal(f.t, "the last endpoint", hostsOf(f.resolve().All()), "2")
+	})
+}
+
+func TestMembersThatHaveMovedDoNotMakeTheCallerCutOff(t *testing.T) {
+	t.Parallel()
+	onFarm(t, 4, func(f *farm) {
+		var off []netip.AddrPort
+		switchOff := func(n *selkie.Node) {
+			off = append(slices.Clone(off), n.Self().Addr())
+			isOff := off
+			cutWhere(f.network, func(from, to netip.AddrPort) bool { return slices.Contains(isOff, from) || slices.Contains(isOff, to) })
+		}
+		for _, n := range f.servers {
+			switchOff(n)
+		}
+		time.Sleep(time.Second)
+		var successors []*selkie.Node
+		for i := range f.servers {
+			successors = append(successors, f.serve(10+i, fmt.Sprint("web-", 1+i), 80))
+		}
+		assert.Must(f.t, successors[0].Offer(selkie.Service{Name: "db", Addr: nodetest.Web.Addr}))
+		time.Sleep(3 * time.Minute)
+		switchOff(successors[0])
+		time.Sleep(time.Minute)
+		db, err := f.caller.Resolve(f.t.Context(), "db")
+		assert.Must(f.t, err)
+		assert.Equal(f.t, "the endpoints of web and db", []string{hostsOf(f.resolve().All()), hostsOf(db.All())}, []string{"12 13 14", ""})
 	})
 }

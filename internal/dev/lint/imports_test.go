@@ -42,9 +42,9 @@ var rooms = []room{
 	{path: "internal/statefile", ours: []string{"swim", "internal/durable"}},
 	{path: "internal/inspect", ours: []string{"swim", "internal/tcplink"}, noWorld: true},
 	{path: "internal/access", ours: []string{"internal/escape", "internal/input", "internal/inspect", "internal/nokey", "internal/tcplink"}, noWorld: true},
-	{path: "internal/api/describe", ours: []string{".", "swim", "client", "internal/escape", "internal/explain", "internal/servicetag"}},
+	{path: "internal/api/describe", ours: []string{".", "swim", "client", "internal/escape", "internal/explain", "internal/insight", "internal/servicetag"}},
 	{path: "internal/insight", ours: []string{"swim"}},
-	{path: "internal/catalog", ours: []string{"swim", "internal/insight", "internal/servicetag"}, noWorld: true},
+	{path: "internal/catalog", ours: []string{"swim", "internal/servicetag"}, noWorld: true},
 	{path: "internal/api/server", ours: []string{".", "swim", "transport/mem", "transport/sealed", "client", "internal"}},
 	{path: "admin", ours: []string{".", "client", "transport/mem", "transport/tcp", "internal/api/server", "internal/inspect"}},
 	{path: "client", ours: []string{".", "internal/api", "internal/escape", "internal/servicetag"}},
@@ -70,7 +70,7 @@ var rooms = []room{
 // parts are the packages of internal/node. Each may import only those before it.
 var parts = []string{
 	"pace", "link", "feature", "testhook", "rendezvous", "problem", "loop", "identity", "peer", "metadata", "pathcheck",
-	"liveness", "joining", "replication", "absence", "delivery", "discovery", "storage", "diagnosis", "readiness",
+	"liveness", "pinger", "joining", "replication", "absence", "delivery", "discovery", "storage", "diagnosis", "readiness",
 }
 
 // partOf returns the index in parts of the package that a directory belongs to, or -1.

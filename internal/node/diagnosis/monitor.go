@@ -28,8 +28,8 @@ type Monitor struct {
 
 	due       swim.Instant // when to look next
 	isolation isolation
-	senders   senders
 	ran       time.Time // when the present round began
+	heard     time.Time // when the round of the latest packet began
 	refusals  refusals
 	steps     clockSteps
 	lost      string // the losses that were reported
@@ -59,8 +59,11 @@ func NewMonitor(cfg Config) *Monitor {
 // Heard notes a packet of the member at an address.
 func (d *Monitor) Heard(from swim.Addr) {
 	d.isolation.received(from)
-	noteSender(d.senders[:], from, d.isolation.round+1)
+	d.heard = d.ran
 }
+
+// LastHeard returns about when the latest packet of a member came, or zero.
+func (d *Monitor) LastHeard() time.Time { return d.heard }
 
 // MalformedPacket records a sender whose datagram had our credentials and a packet that we cannot read.
 func (d *Monitor) MalformedPacket(from netip.AddrPort) {
@@ -197,7 +200,17 @@ const (
 // received notes that a packet of another member came.
 func (i *isolation) received(at swim.Addr) {
 	i.isolated = false
-	noteSender(i.heard[:], at, i.round+1)
+	oldest := &i.heard[0] // A new sender replaces the one that was heard longest ago.
+	for k := range i.heard {
+		if i.heard[k].at == at {
+			oldest = &i.heard[k]
+			break
+		}
+		if i.heard[k].round < oldest.round {
+			oldest = &i.heard[k]
+		}
+	}
+	*oldest = heardMember{at, i.round + 1}
 }
 
 // next begins a round, and reports whether the node is cut off. Members that left did not fall

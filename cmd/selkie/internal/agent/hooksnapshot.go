@@ -20,7 +20,7 @@ type snapshotSource func() (_ server.Event, ok bool)
 
 // knowsMembers reports whether the member list of a node can be trusted.
 func knowsMembers(r insight.Report, started time.Time) bool {
-	awaitsContact := len(r.Senders) == 0 && time.Since(started) < max(aloneTime, 3*r.Period)
+	awaitsContact := r.Heard.IsZero() && time.Since(started) < max(aloneTime, 3*r.Period)
 	return r.Uninformed == nil && r.Unjoined == nil && !r.IsCutOff && !awaitsContact
 }
 
@@ -34,9 +34,8 @@ func snapshotsOf(node *selkie.Node) snapshotSource {
 		}
 		members := describe.SelfFirst(node.Members())
 		isAlone := !slices.ContainsFunc(members[1:], func(m selkie.Member) bool { return m.State.Active() })
-		isRecent := func(t time.Time) bool { return time.Since(t) < max(aloneTime, 3*report.Period) }
 		// A member that was just heard is not listed until its name and tags have arrived.
-		if isAlone && slices.ContainsFunc(report.Senders, func(s insight.Sender) bool { return isRecent(s.Heard) }) {
+		if isAlone && time.Since(report.Heard) < max(aloneTime, 3*report.Period) {
 			return server.Event{}, false
 		}
 		data, err := escape.Marshal(selkie.Event{Time: time.Now(), Kind: selkie.EventSnapshot, Member: members[0], Members: members})

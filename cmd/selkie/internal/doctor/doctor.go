@@ -25,6 +25,7 @@ type Evidence struct {
 	NotReady string // why the agent is not ready, if it says so
 	IsFoca   bool   // members cannot be asked
 	Members  []selkie.Member
+	Offers   []client.Service  // nil if the agent does not list them
 	Answers  []Answer          // of the active members, the agent included
 	Versions map[string]string // by address
 	Keys     *client.Keys      // nil if the agent does not list them

@@ -15,7 +15,10 @@ const maxServiceFindings = 10
 
 // services names the services that have endpoints which are not usable. It finds nothing if there are no services.
 func services(e *Evidence) []Finding {
-	offers := describe.Services(slices.Values(e.Members), nil)
+	offers := e.Offers
+	if offers == nil {
+		offers = describe.Services(slices.Values(e.Members), nil)
+	}
 	if len(offers) == 0 {
 		return nil
 	}
@@ -27,7 +30,7 @@ func services(e *Evidence) []Finding {
 		for count < len(rest) && rest[count].Name == name {
 			count++
 		}
-		unusable := slices.DeleteFunc(slices.Clone(rest[:count]), func(s client.Service) bool { return s.Usable })
+		unusable := slices.DeleteFunc(slices.Clone(rest[:count]), func(s client.Service) bool { return s.Usable && !s.Avoided })
 		if rest = rest[count:]; len(unusable) == 0 {
 			continue
 		}
@@ -36,6 +39,9 @@ func services(e *Evidence) []Finding {
 			Text: fmt.Sprintf("%s has %d of %d endpoints usable: %s", name, count-len(unusable), count,
 				cli.ListSome(unusable, func(s client.Service) string { return s.Member + " (" + s.Reason + ")" })),
 			Remedy: "repair, resume or deregister the service on those members; their logs have the output of failed health checks",
+		}
+		if !slices.ContainsFunc(unusable, func(s client.Service) bool { return !s.Avoided || s.Token != 0 }) {
+			f.Remedy = "check those machines and the network between them and this one; calls return as soon as they answer"
 		}
 		if len(unusable) == count && isInformed && !slices.ContainsFunc(unusable, func(s client.Service) bool { return s.Stale }) {
 			f.Level = Failure

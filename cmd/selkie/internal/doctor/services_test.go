@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
@@ -31,4 +32,15 @@ func TestServicesThatAreNotUsableAreNamed(t *testing.T) {
 		}
 		assert.Equal(t, "findings", fmt.Sprint(got), want)
 	}
+}
+
+func TestAvoidedEndpointIsNamedWithItsReason(t *testing.T) {
+	e := Evidence{IsReady: true, Offers: []client.Service{
+		{Name: "web", Member: "m0", Usable: true},
+		{Name: "web", Member: "m1", Usable: true, Avoided: true, Reason: "no answer"},
+	}}
+	assert.Equal(t, "findings", services(&e), []Finding{{
+		Level: Warning, Text: "web has 1 of 2 endpoints usable: m1 (no answer)",
+		Remedy: "check those machines and the network between them and this one; calls return as soon as they answer",
+	}})
 }

@@ -36,7 +36,7 @@ func (n reportingNode) Report() insight.Report { return insight.Of(n.Node) }
 const reportFor = 100 * time.Millisecond
 
 // A directory has the services and members of a node in the form that answers need. It reads them again for the first question
-// after an event, and when the node's doubts may have changed them.
+// after an event, and when the node's pings may have changed them.
 type directory struct {
 	node    Node
 	isFresh atomic.Bool
@@ -164,7 +164,6 @@ func (d *directory) resolveAll() (sets map[string]selkie.EndpointSet, areAllKnow
 func (d *directory) list(isPartial bool) *listing {
 	l := &listing{services: make(map[string]usable), hosts: make(map[netip.Addr]bool), ports: make(portHistory), isPartial: isPartial}
 	l.members = memberRecords(d.members)
-	suspects := make(map[string][]suspectOffer)
 	for _, m := range d.members {
 		if m.Self {
 			l.self = m.Addr().Addr()
@@ -173,9 +172,6 @@ func (d *directory) list(isPartial bool) *listing {
 			l.ports.add(s.Name, s.Addr, d.ports)
 			if m.State.Active() {
 				l.hosts[s.Addr.Addr()] = true
-			}
-			if m.State == selkie.Suspect && m.Usable(s) {
-				suspects[s.Name] = append(suspects[s.Name], suspectOffer{s.Addr, m.Since})
 			}
 		}
 	}
@@ -186,7 +182,7 @@ func (d *directory) list(isPartial bool) *listing {
 			l.ports.add(name, e.Addr, d.ports)
 			l.hosts[e.Addr.Addr()] = true
 		}
-		l.services[name] = recordsOf(endpoints, suspects[name])
+		l.services[name] = recordsOf(endpoints)
 		if l.services[name].isStale {
 			stale = append(stale, name)
 		}

@@ -106,12 +106,8 @@ func TestBalancersThatLoseGossipKeepEveryEndpoint(t *testing.T) {
 			atSite(t, c.balancers+c.servers, c.balancers, func(s *site) {
 				all := fmt.Sprintf("NOERROR %d, NOERROR 1", c.servers)
 				s.split(c.balancers)
-				// Several balancers confirm each other's suspicions before they notice that they hear nobody else.
-				switch {
-				case c.balancers > 2:
-					wait(21 * time.Second)
-				case c.balancers == 2:
-					s.wantHalf(21*time.Second, c.servers)
+				if c.balancers > 1 { // They confirm each other's suspicions before they notice that they hear nobody else.
+					s.wantHalf(5*time.Second, c.servers)
 				}
 				assert.Equal(s.t, "answers", s.watch(10*time.Minute), []string{all})
 				for _, n := range s.nodes[:c.balancers] {
@@ -134,16 +130,7 @@ func TestBalancersThatLoseGossipKeepEveryEndpoint(t *testing.T) {
 	}
 }
 
-// unaccused returns how many endpoints of a service have fewer than two accusers, or half of all if that is more.
-func (s *site) unaccused(service string) int {
-	all := s.nodes[0].Endpoints(service)
-	half := (len(all) + 1) / 2
-	return max(half, len(slices.DeleteFunc(all, func(e selkie.Endpoint) bool {
-		return e.Member().State == selkie.Suspect && e.Member().Cause.Confirmed > 0
-	})))
-}
-
-func TestMachinesThatLosePowerLeaveTheAnswersWhenTheyAreDown(t *testing.T) {
+func TestMachinesThatLosePowerLeaveTheAnswers(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		size, survivors int
@@ -155,12 +142,10 @@ func TestMachinesThatLosePowerLeaveTheAnswersWhenTheyAreDown(t *testing.T) {
 	} {
 		atSite(t, c.size, 1, func(s *site) {
 			s.split(c.survivors)
-			for range 4 * 120 {
-				wait(250 * time.Millisecond)
-				synctest.Wait()
-				if got, want := s.ask("web"), fmt.Sprint("NOERROR ", s.unaccused("web")); got != want {
-					s.t.Fatalf("%d of %d survive: got %s, want %s: %s", c.survivors, c.size, got, want, s)
-				}
+			wait(5 * time.Second)
+			for _, answers := range s.watch(2 * time.Minute) {
+				web, _, _ := strings.Cut(answers, ",")
+				assert.Equal(s.t, "web before and after the verdicts", web, fmt.Sprint("NOERROR ", c.survivors-1))
 			}
 			assert.Equal(s.t, "answers", s.watch(10*time.Minute), []string{c.want})
 		})
@@ -230,18 +215,6 @@ func TestASilentMemberLeavesTheAnswersWhileItIsASuspect(t *testing.T) {
 		assert.Equal(s.t, "db, which has no other endpoint", s.ask("db"), "NOERROR 1")
 		assert.Equal(s.t, "endpoints of the node", len(s.nodes[0].Endpoints("web")), 4)
 	})
-}
-
-func TestEachAnswerKeepsHalfOfItsRecords(t *testing.T) {
-	t.Parallel()
-	var suspects []suspectOffer
-	for i, text := range strings.Fields("10.0.0.1:1 [fd00::1]:1 10.0.0.2:1 10.0.0.2:2 10.0.0.3:1 10.0.0.4:1 10.0.0.4:2") {
-		suspects = append(suspects, suspectOffer{netip.MustParseAddrPort(text), time.Unix(int64(i), 0)})
-	}
-	u := recordsOf([]selkie.Endpoint{{Addr: netip.MustParseAddrPort("10.0.0.1:1")}}, suspects)
-	slices.SortFunc(u.endpoints, netip.AddrPort.Compare)
-	slices.SortFunc(u.v4, netip.Addr.Compare)
-	assert.Equal(t, "SRV, A and AAAA", fmt.Sprint(u.endpoints, u.v4, u.v6), "[10.0.0.1:1 10.0.0.3:1 10.0.0.4:1 10.0.0.4:2] [10.0.0.1 10.0.0.4] [fd00::1]")
 }
 
 func TestEndpointsOfARestartingAgentStayForALimitedTime(t *testing.T) {

@@ -1,0 +1,272 @@
+package outages
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
+	"github.com/selkie-go/selkie/internal/dev/nodetest"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
+)
+
+const everything = simnet.UDP | simnet.TCP
+
+// A fault makes some servers unreachable, and returns the members that have to notice.
+type fault func(s *site, failed, others []int) (callers []int)
+
+func powerCut(s *site, failed, others []int) []int {
+	s.powerOff(failed)
+	return others
+}
+
+func freeze(s *site, failed, others []int) []int {
+	s.network.Host(addrOf(failed[0])).Pause(time.Minute)
+	go nodetest.Stall(s.nodes[failed[0]], time.Minute)
+	return others
+}
+
+// cutLink separates the servers from as many other members. The rest reach both sides.
+func cutLink(s *site, failed, others []int) []int {
+	callers := others[:len(failed)]
+	s.cut(everything, callers, failed)
+	return callers
+}
+
+func TestCallersLeaveSilentServers(t *testing.T) {
+	for _, c := range []struct {
+		name         string
+		fault        fault
+		failed, size int
+		limit        time.Duration
+	}{
+		{"power", powerCut, 1, 9, 3500 * time.Millisecond},
+		{"freeze", freeze, 1, 9, 3500 * time.Millisecond},
+		{"power", powerCut, 10, 30, 4 * time.Second},
+		{"power", powerCut, 30, 90, 4 * time.Second},
+		{"power", powerCut, 67, 200, 4 * time.Second},
+		{"power", powerCut, 6, 9, 4 * time.Second},
+		{"power", powerCut, 20, 30, 4 * time.Second},
+		{"zones", cutLink, 3, 9, 5 * time.Second},
+		{"zones", cutLink, 10, 30, 5 * time.Second},
+		{"link", cutLink, 1, 9, 30 * time.Second}, // One side has to probe the other.
+	} {
+		t.Run(fmt.Sprintf("%s/%d of %d", c.name, c.failed, c.size), func(t *testing.T) {
+			t.Parallel()
+			var listed, missing []time.Duration
+			var busiest []float64
+			layout{size: c.size, callers: 1}.eachSeed(t, func(s *site) {
+				failed, others := s.drawServers(c.failed)
+				o := s.observe(c.limit+20*time.Second, c.fault(s, failed, others), failed)
+				listed = append(listed, o.listed)
+				missing = append(missing, o.missing)
+				busiest = append(busiest, float64(o.busiest/len(others)))
+			})
+			report(t, "the time for which they are listed", listed, c.limit)
+			mayBeMissing := time.Duration(0)
+			if c.name == "zones" { // The other zone accuses healthy members, which are avoided until they answer.
+				mayBeMissing = time.Second
+			}
+			report(t, "the time for which healthy ones are missing", missing, mayBeMissing)
+			report(t, "the packets of a member in the busiest second", busiest, 700)
+		})
+	}
+}
+
+func TestAThirdOfAHugeCluster(t *testing.T) {
+	if *hugeSize == 0 {
+		t.Skip("pass -large and -huge to run this cluster")
+	}
+	layout{size: *hugeSize, callers: 1}.eachSeed(t, func(s *site) {
+		failed, others := s.drawServers(s.size / 3)
+		o := s.observe(20*time.Second, powerCut(s, failed, others), failed)
+		s.t.Logf("listed for %v; %d packets of a member in the busiest second, and %d in all", o.listed, o.busiest/len(others), o.packets/len(others))
+		assert.Equal(s.t, "the time for which healthy ones are missing", o.missing, 0)
+		for _, i := range others {
+			assert.Equal(s.t, "the refutations of a survivor", s.nodes[i].Self().Incarnation, 0)
+		}
+	})
+}
+
+func TestOneFailureCostsFewPacketsAndEndsItsService(t *testing.T) {
+	t.Parallel()
+	var gone []time.Duration
+	var rates []float64
+	layout{size: 9, callers: 1}.eachSeed(t, func(s *site) {
+		began, before := time.Now(), s.network.Sent()
+		s.powerOff([]int{8})
+		for len(s.resolve(0, "db")) > 0 && time.Since(began) < time.Minute {
+			time.Sleep(10 * time.Millisecond)
+		}
+		gone = append(gone, time.Since(began))
+		time.Sleep(time.Until(began.Add(20 * time.Second)))
+		rates = append(rates, float64(s.network.Sent().Since(before).Packets/8)/20)
+	})
+	report(t, "the time for which the only server is listed", gone, 7*time.Second)
+	report(t, "the packets of a member in a second", rates, 6)
+}
+
+func TestIdleMembersSendNoPings(t *testing.T) {
+	t.Parallel()
+	packets := make(map[bool]int)
+	for _, hasNoServices := range []bool{false, true} {
+		layout{size: 5, callers: 1, hasNoServices: hasNoServices}.eachSeed(t, func(s *site) {
+			time.Sleep(time.Minute)
+			before := s.network.Sent()
+			time.Sleep(time.Minute)
+			packets[hasNoServices] += s.network.Sent().Since(before).Packets
+		})
+	}
+	t.Logf("%d packets with services, and %d without", packets[false], packets[true])
+	assert.AtMost(t, "the packets with services", packets[false], packets[true]*103/100)
+}
+
+func TestLossOmitsNoHealthyServer(t *testing.T) {
+	for _, size := range []int{9, 30} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			t.Parallel()
+			var missing []time.Duration
+			var rates []float64
+			d := long.Pick(30*time.Second, 2*time.Minute)
+			layout{size: size, callers: 1}.eachSeed(t, func(s *site) {
+				_, all := s.drawServers(0)
+				s.lose(0.1)
+				o := s.observe(d, all, nil)
+				missing = append(missing, o.missing)
+				rates = append(rates, float64(o.packets/size/int(d.Seconds())))
+			})
+			report(t, "the time for which healthy ones are missing", missing, 0)
+			report(t, "the packets of a member in a second", rates, 20)
+		})
+	}
+}
+
+func TestPausedCallerOmitsNoHealthyServer(t *testing.T) {
+	t.Parallel()
+	var missing []time.Duration
+	layout{size: 9, callers: 1}.eachSeed(t, func(s *site) {
+		_, all := s.drawServers(0)
+		for _, losesPackets := range []bool{false, true} { // A virtual machine may lose what arrives during its pause.
+			go func() {
+				if losesPackets {
+					s.cut(everything, all[:1], all[1:])
+					defer s.cut(0, nil, nil)
+				}
+				nodetest.Stall(s.nodes[0], 2*time.Second)
+			}()
+			missing = append(missing, s.observe(12300*time.Millisecond, all[:1], nil).missing)
+		}
+	})
+	report(t, "the time for which healthy ones are missing", missing, 0)
+}
+
+func TestCallersThatLoseGossipKeepTheirEndpoints(t *testing.T) {
+	for _, l := range []layout{{size: 9, callers: 1}, {size: 9, callers: 2}, {size: 30, callers: 1}, {size: 30, callers: 2}, {size: 90, callers: 2}} {
+		t.Run(fmt.Sprintf("%d of %d", l.callers, l.size), func(t *testing.T) {
+			t.Parallel()
+			var during, after []time.Duration
+			l.eachSeed(t, func(s *site) {
+				servers, callers := s.drawServers(s.size - s.callers)
+				s.cut(everything, callers, servers)
+				during = append(during, s.observe(90*time.Second, callers, nil).missing)
+				s.cut(0, nil, nil)
+				after = append(after, s.observe(45*time.Second, callers, nil).missing)
+				set, err := s.nodes[0].Resolve(s.t.Context(), "web")
+				assert.Must(s.t, err)
+				assert.Equal(s.t, "a stale endpoint remains", slices.ContainsFunc(set.All(), func(e selkie.Endpoint) bool { return e.Stale }), false)
+			})
+			report(t, "the time for which endpoints are missing meanwhile", during, time.Second)
+			report(t, "the time for which they are missing afterwards", after, time.Second)
+		})
+	}
+}
+
+func TestServerReturnsWhenItsLinkIsRepaired(t *testing.T) {
+	t.Parallel()
+	var missing []time.Duration
+	layout{size: 5, callers: 1}.eachSeed(t, func(s *site) {
+		failed, others := s.drawServers(1)
+		callers := cutLink(s, failed, others)
+		time.Sleep(30 * time.Second)
+		assert.Equal(s.t, "the endpoints of the caller", len(s.resolve(0, "web")), 3)
+		assert.Equal(s.t, "the endpoints of another member", len(s.resolve(others[1], "web")), 4)
+		assert.Equal(s.t, "the owners of a key", len(s.nodes[0].OwnersOf("web", "key", 9)), 4)
+		nodetest.WantStates(s.t, s.nodes[0], selkie.Alive, 5)
+		s.cut(0, nil, nil)
+		missing = append(missing, s.observe(10*time.Second, callers, nil).missing)
+	})
+	report(t, "the time for which it is still missing", missing, 1100*time.Millisecond)
+}
+
+// Until a relay has reached one of the servers, the caller cannot tell such a firewall from a power cut.
+func TestFirewallThatBlocksOnlyGossipOmitsNoMajority(t *testing.T) {
+	t.Parallel()
+	var times []time.Duration
+	layout{size: 9, callers: 1}.eachSeed(t, func(s *site) {
+		blocked, _ := s.drawServers(6)
+		s.cut(everything, []int{0}, blocked)
+		var omitted time.Duration
+		for range 1200 {
+			time.Sleep(50 * time.Millisecond)
+			if len(s.resolve(0, "web")) < 4 {
+				omitted += 50 * time.Millisecond
+			}
+		}
+		times = append(times, omitted)
+	})
+	report(t, "the time for which most are omitted", times, 3*time.Second)
+}
+
+func TestServerThatOnlyStreamsReachStays(t *testing.T) {
+	t.Parallel()
+	layout{size: 5, callers: 1}.eachSeed(t, func(s *site) {
+		blocked, others := s.drawServers(1)
+		s.cut(simnet.UDP, blocked, others)
+		assert.Equal(s.t, "the time for which endpoints are missing", s.observe(time.Minute, append(blocked, others...), nil).missing, 0)
+	})
+}
+
+// In a large cluster over connections only the members that probe a suspect ping it, so these figures have no tight limit.
+func TestLargeClusterOverConnections(t *testing.T) {
+	l := layout{size: 90, callers: 1, overTCP: true}
+	t.Run("loss", func(t *testing.T) {
+		t.Parallel()
+		l.eachSeed(t, func(s *site) {
+			_, all := s.drawServers(0)
+			s.lose(0.1)
+			before := s.network.Sent()
+			o := s.observe(2*time.Minute, all, nil)
+			connections := 0
+			for _, n := range s.nodes {
+				connections += n.Stats().Connections
+			}
+			s.t.Logf("%.1f connections and %d dials of a member; missing for %v", float64(connections)/90, s.network.Sent().Since(before).Dials/90, o.missing)
+		})
+	})
+	t.Run("power", func(t *testing.T) {
+		t.Parallel()
+		var listed []time.Duration
+		l.eachSeed(t, func(s *site) {
+			failed, others := s.drawServers(30)
+			listed = append(listed, s.observe(40*time.Second, powerCut(s, failed, others), failed).listed)
+		})
+		report(t, "the time for which they are listed", listed, 20*time.Second)
+	})
+	t.Run("partition", func(t *testing.T) {
+		t.Parallel()
+		layout{size: 60, callers: 10, overTCP: true}.eachSeed(t, func(s *site) {
+			servers, callers := s.drawServers(50)
+			s.cut(everything, callers, servers)
+			fewest := 50
+			for range 300 {
+				time.Sleep(time.Second)
+				fewest = min(fewest, len(s.resolve(0, "web")))
+			}
+			s.t.Logf("a caller in the minority had at least %d endpoints", fewest)
+			assert.Equal(s.t, "its endpoints in the end", len(s.resolve(0, "web")), 50)
+		})
+	})
+}

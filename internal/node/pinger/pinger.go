@@ -1,0 +1,144 @@
+package pinger
+
+import (
+	"encoding/binary"
+
+	"github.com/selkie-go/selkie/internal/catalog"
+	"github.com/selkie-go/selkie/internal/node/link"
+	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/internal/node/peer"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// A Config configures a pinger. The loop calls all its functions.
+type Config struct {
+	Loop      *loop.Loop // must have its core
+	Client    *peer.Client
+	Features  *peer.Features
+	Directory Directory
+	// HasServices reports whether any member offers a service.
+	HasServices func() bool
+	// AreConnectionsScarce reports whether the node connects to only a few of the members.
+	AreConnectionsScarce func() bool
+	// Changed is called when the result of [Pinger.Evidence] may have changed.
+	Changed func()
+}
+
+// A Pinger passes the hints and answers of a node to its table.
+type Pinger struct {
+	loop        *loop.Loop
+	network     *network
+	hasServices func() bool
+	table       *Table
+}
+
+// New returns a pinger that has no evidence yet.
+func New(cfg Config) *Pinger {
+	n := &network{loop: cfg.Loop, client: cfg.Client, features: cfg.Features, areScarce: cfg.AreConnectionsScarce}
+	table := NewTable(cfg.Directory, n, cfg.Loop.Core().Config().Period, cfg.Changed)
+	n.answered = table.Answered
+	return &Pinger{loop: cfg.Loop, network: n, hasServices: cfg.HasServices, table: table}
+}
+
+// hint has a member pinged, unless nobody could use the result (rule P9).
+func (p *Pinger) hint(id swim.ID) {
+	if p.loop.Wire().Foreign() || id.Addr() == p.loop.Core().Self().ID.Addr() {
+		return
+	}
+	if p.table.Has(id.Addr()) || p.hasServices() {
+		p.table.Hint(id.Addr(), p.loop.Clock())
+	}
+}
+
+// NoteLateProbe takes a probe of this node that was not answered in time (rule P1).
+func (p *Pinger) NoteLateProbe(target swim.ID) { p.hint(target) }
+
+// NoteChange takes a notification of the core (rule P1).
+func (p *Pinger) NoteChange(note swim.Notification[swim.ID]) {
+	id := note.Member.ID
+	switch note.Kind {
+	case swim.NotifySuspect:
+		p.table.SetReachedByOthers(id.Addr(), false)
+		if !p.network.areScarce() || p.table.Has(id.Addr()) { // Otherwise every member would connect to each suspect.
+			p.hint(id)
+		}
+	case swim.NotifyDown:
+		p.hint(id)
+	case swim.NotifyUp, swim.NotifyRename, swim.NotifyRefuted:
+		if p.table.Has(id.Addr()) {
+			p.hint(id)
+			p.table.SetReachedByOthers(id.Addr(), true)
+		}
+	case swim.NotifyGone:
+		p.table.MembersChanged(p.loop.Clock())
+	}
+}
+
+// NotePacket takes a packet that the core has accepted (rule P1). A request to relay a probe shows that its sender has not
+// reached the target. A relayed packet shows that the direct path from or to its origin has failed, although the relay
+// reaches both ends.
+func (p *Pinger) NotePacket(packet link.Packet) {
+	wasRelayed := packet.Is(swim.MessageIndirectPing) || packet.Is(swim.MessageForwardedAck)
+	if !wasRelayed && !packet.Is(swim.MessagePingReq) {
+		return
+	}
+	var parsed swim.Packet[swim.ID]
+	err := p.loop.Wire().Codec().Parse(packet.Data, &parsed)
+	about := parsed.Header.About
+	if err != nil || !p.loop.IsActive(about) {
+		return
+	}
+	p.hint(about)
+	if wasRelayed {
+		p.table.SetReachedByOthers(about.Addr(), true)
+	}
+}
+
+// NotePing takes what follows the head of a member's ping. That may name a member which the sender cannot reach (rule P1).
+func (p *Pinger) NotePing(rest []byte) {
+	_, size := binary.Uvarint(rest) // The features come first.
+	silent, _, ok := link.ReadID(rest[max(size, 0):])
+	if ok && p.loop.IsActive(silent) && !p.table.Knows(silent.Addr(), p.loop.Clock()) {
+		p.hint(silent)
+	}
+}
+
+// HandlePong takes the answer to any ping of the node. The pings of the table have their time as their number.
+func (p *Pinger) HandlePong(m link.Message) {
+	if len(m.Body) < 8 {
+		return
+	}
+	sent := swim.Instant(binary.BigEndian.Uint64(m.Body))
+	now := p.loop.Clock()
+	if !p.table.Answered(m.From.Addr(), sent, now, false) {
+		return
+	}
+	// A late answer may come from a process that was paused, so it changes only how long that member is waited for.
+	trips := p.network.client.RoundTrips()
+	if took := now.Sub(sent); took <= trips.RetryAfter(m.From) {
+		trips.Note(m.From, took, 1)
+	} else {
+		trips.NoteBound(m.From, took, 2)
+	}
+}
+
+// Due returns when to call Run.
+func (p *Pinger) Due() swim.Instant {
+	if !p.loop.Core().Self().State.Active() {
+		return loop.Never
+	}
+	return p.table.Due()
+}
+
+// Run sends the pings that are due. A node that has left sends none, and keeps its evidence (rule P9).
+func (p *Pinger) Run() {
+	if p.table.Due() != loop.Never && p.loop.Core().Self().State.Active() {
+		p.table.Run(p.loop.Clock())
+	}
+}
+
+// Evidence returns the findings about the current member list. The result is the same pointer until they change.
+func (p *Pinger) Evidence() *catalog.Evidence { return p.table.Evidence() }
+
+// Check verifies the invariants of the pinger.
+func (p *Pinger) Check() error { return p.table.Check() }

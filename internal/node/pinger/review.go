@@ -1,0 +1,185 @@
+package pinger
+
+import (
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file decides whom a table pings beside the members that it has hints about, and whether the node is cut off.
+
+const (
+	// fanout is how many further members are pinged for each silent one (rule P4).
+	fanout = 4
+	// memory is how long a member that is down still counts as silent, and how long the node still counts as cut off after
+	// most members are back (rule P8). Verdicts and returns come one after another.
+	memory = time.Minute
+)
+
+// A sample is the random members that are pinged to find the extent of a failure.
+type sample struct {
+	wanted int         // how many more
+	rest   []swim.Addr // the members to choose from, in random order
+}
+
+// A cutOff says whether half of the members are silent.
+type cutOff struct {
+	since time.Time    // zero if the node is not cut off
+	until swim.Instant // when that ends, unless half are still silent
+}
+
+// review compares the table with the member list. It runs after each change, and at least once in a period.
+func (t *Table) review(now swim.Instant) {
+	t.reviewDue = now.Add(t.period)
+	down := 0
+	t.targets = slices.DeleteFunc(t.targets, func(c *target) bool {
+		if t.follow(c, now) {
+			if c.down != 0 {
+				down++
+			}
+			return false
+		}
+		t.invalidate()
+		if c.phase == silent {
+			t.silent--
+		}
+		delete(t.byAddr, c.addr)
+		return true
+	})
+	t.judgeCutOff(down, now)
+	t.callWitnesses(now)
+}
+
+// follow gives a target the status of its member, and reports whether it stays in the table.
+func (t *Table) follow(c *target, now swim.Instant) bool {
+	switch status := t.directory.Status(c.addr); {
+	case status == Absent:
+		return false
+	case status == Active && c.down != 0:
+		c.down = 0
+		c.wasDown = true
+		c.misses = 0
+		c.due = now
+	case status == Down && c.down == 0:
+		c.down = now
+		if c.phase != silent {
+			t.markSilent(c, now)
+		}
+		t.invalidate() // The node has fewer peers now.
+	}
+	return c.down == 0 || now < c.down.Add(memory) || !t.cutOff.since.IsZero()
+}
+
+// judgeCutOff applies rule P8, given the number of targets that are down.
+func (t *Table) judgeCutOff(down int, now swim.Instant) {
+	wasCutOff := !t.cutOff.since.IsZero()
+	members := 1 + t.network.NumPeers() + down
+	switch {
+	case 2*t.silent >= members:
+		t.cutOff.until = now.Add(memory)
+		if !wasCutOff {
+			t.cutOff.since = time.Now()
+			t.invalidate()
+		}
+	case wasCutOff && (down == 0 || now >= t.cutOff.until):
+		t.cutOff = cutOff{}
+		t.invalidate()
+	}
+}
+
+// callWitnesses has an endpoint of each service pinged that has a silent member and no later answer (rule P3).
+func (t *Table) callWitnesses(now swim.Instant) {
+	var services []string
+	latest := make(map[string]swim.Instant)
+	for _, c := range t.targets {
+		// A member that is down is no endpoint anyway, unless the node is cut off.
+		if c.phase != silent || (c.down != 0 && t.cutOff.since.IsZero()) {
+			continue
+		}
+		for service := range t.directory.Services(c.addr) {
+			if latest[service] == 0 {
+				services = append(services, service)
+			}
+			latest[service] = max(latest[service], c.Silent)
+		}
+	}
+	for _, service := range services {
+		at, answered, ok := t.bestWitness(service)
+		if ok && answered < latest[service] {
+			t.want(t.add(at), now)
+		}
+	}
+}
+
+// bestWitness returns the witness of a service that has answered last, because it probably answers again and needs no
+// new connection. If none has answered, it prefers one that is being pinged, and otherwise draws one.
+func (t *Table) bestWitness(service string) (best swim.Addr, answered swim.Instant, ok bool) {
+	var drawn swim.Addr
+	unasked := 0
+	for at := range t.directory.Witnesses(service) {
+		switch c := t.byAddr[at]; {
+		case c == nil:
+			unasked++
+			if rand.IntN(unasked) == 0 {
+				drawn = at
+			}
+		case c.phase != silent && (!ok || c.Answered > answered):
+			best = at
+			answered = c.Answered
+			ok = true
+		}
+	}
+	if ok {
+		return best, answered, true
+	}
+	return drawn, 0, unasked > 0
+}
+
+// nextOfSample returns a further member to ping, if one is wanted (rule P4).
+func (t *Table) nextOfSample(now swim.Instant) (swim.Addr, bool) {
+	s := &t.sample
+	if s.wanted == 0 {
+		return swim.Addr{}, false
+	}
+	if t.network.AreConnectionsScarce() && t.countAnswers(now.Add(-memory)) >= fanout {
+		*s = sample{}
+		return swim.Addr{}, false
+	}
+	if at, ok := t.takeFromSample(now); ok {
+		return at, true
+	}
+	s.rest = slices.Collect(t.network.Peers())
+	rand.Shuffle(len(s.rest), func(i, j int) { s.rest[i], s.rest[j] = s.rest[j], s.rest[i] })
+	at, ok := t.takeFromSample(now)
+	if !ok {
+		*s = sample{}
+	}
+	return at, ok
+}
+
+// takeFromSample returns the next member of the sample that is worth a ping.
+func (t *Table) takeFromSample(now swim.Instant) (swim.Addr, bool) {
+	s := &t.sample
+	for len(s.rest) > 0 {
+		at := s.rest[0]
+		s.rest = s.rest[1:]
+		if !t.Knows(at, now) && t.directory.Status(at) == Active {
+			s.wanted--
+			return at, true
+		}
+	}
+	return swim.Addr{}, false
+}
+
+// countAnswers returns how many members have answered since some time, and are not being pinged again.
+func (t *Table) countAnswers(since swim.Instant) int {
+	count := 0
+	for _, c := range t.targets {
+		if c.phase == idle && c.Answered >= since {
+			count++
+		}
+	}
+	return count
+}
