@@ -107,16 +107,18 @@ func findLost(node *selkie.Node, calls []*call) (lost []*call) {
 func isSilentAndDown(m selkie.Member) bool { return m.State == selkie.Down && !m.Gone() }
 
 // mayStillServe reports whether the node has reason to doubt that an address of a member which is down is dead. That is
-// so if the address is still an endpoint. It is also so if the node keeps other such members as stale endpoints of the
-// service, because it would keep this one too unless it were drained or failing.
+// so if the address is still an endpoint. A drained or failing offer never is one, so the other endpoints of its service
+// show whether the node may be cut off: it then keeps them although their members are not alive.
 func mayStillServe(node *selkie.Node, m selkie.Member, at netip.AddrPort) bool {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel() // Resolve then never waits.
-	isReason := func(e selkie.Endpoint) bool { return e.Addr == at || isSilentAndDown(e.Member()) }
+	_, isDrained := m.Drained()
 	for service := range m.Services() {
 		if service.Addr != at {
 			continue
 		}
+		isExcluded := isDrained || service.Failure != ""
+		isReason := func(e selkie.Endpoint) bool { return e.Addr == at || (isExcluded && e.Member().State != selkie.Alive) }
 		set, err := node.Resolve(ended, service.Name)
 		if err != nil || slices.ContainsFunc(set.All(), isReason) {
 			return true
