@@ -69,7 +69,7 @@ const (
 	// silentRate is how many pings in a period go to silent members, at most (rule P6).
 	silentRate = 8
 	// At most maxOpen members are pinged at a time, apart from the silent ones (rule P5).
-	maxOpen, maxOpenWhileBusy = 16, 4
+	maxOpen, maxOpenWhileBusy = 12, 4
 )
 
 // A phase says what a table does about a member.
