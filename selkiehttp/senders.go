@@ -25,7 +25,9 @@ func (s *senders) of(base http.RoundTripper, scheme, service string) http.RoundT
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	standard, isStandard := base.(*http.Transport)
-	if base != nil && !isStandard {
+	// Another scheme can only come from RegisterProtocol, which a copy of the base would not have.
+	isRegistered := scheme != "http" && scheme != "https"
+	if base != nil && (!isStandard || isRegistered) {
 		return base
 	}
 	if s.plain == nil {
