@@ -26,8 +26,10 @@ func (d pingDirectory) Status(at swim.Addr) pinger.Status {
 		return pinger.Absent
 	case m.metadata == "" && m.State.Active() && !d.core.Reached(m.ID): // Another member may have made the address up.
 		return pinger.Absent
-	case m.State.Active():
-		return pinger.Active
+	case m.State == Alive:
+		return pinger.Alive
+	case m.State == Suspect:
+		return pinger.Suspect
 	}
 	if _, mayServe := d.index().census()[m.Addr()]; mayServe && m.fellSilent() {
 		return pinger.Down
@@ -67,7 +69,7 @@ func (d pingDirectory) Witnesses(service string) iter.Seq[swim.Addr] {
 			return
 		}
 		for m := range index.view.all() {
-			if m.State == Alive && d.Status(m.ID.Addr()) == pinger.Active && !yield(m.ID.Addr()) {
+			if d.Status(m.ID.Addr()) == pinger.Alive && !yield(m.ID.Addr()) {
 				return
 			}
 		}

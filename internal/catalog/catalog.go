@@ -6,7 +6,7 @@
 //   - E2. A silent member is avoided once another endpoint of the service has answered a later ping.
 //   - E3. If others still reach a silent member, perhaps only gossip is blocked. Then E2 applies only if half of the
 //     endpoints remain.
-//   - E4. A suspect with two accusers is avoided without pings, if half remain and the node is not cut off.
+//   - E4. A suspect with two accusers is avoided before it is silent, if half remain and the node is not cut off.
 //   - E5. The offers of an agent that has left for a restart stay for [servicetag.RestartTime], because its servers still run.
 //   - E6. While the node is cut off, members that are down stay as stale endpoints of each service of which nobody answers.
 package catalog
@@ -50,7 +50,7 @@ type Evidence struct {
 	CutOff time.Time
 }
 
-// NoEvidence is the evidence of a node at which no member is silent.
+// NoEvidence is the evidence of a node that pings no silent or suspect member.
 var NoEvidence = new(Evidence)
 
 // A Finding is the evidence about one member. The zero value has none.
@@ -59,8 +59,8 @@ type Finding struct {
 	Silent swim.Instant
 	// Answered is when the latest ping was sent that the member has answered, or zero.
 	Answered swim.Instant
-	// IsAnswering says that the member has answered since the latest sign of trouble, such as its suspicion.
-	IsAnswering bool
+	// SeemsReachable says that the node pings the member, and has not missed two answers in a row.
+	SeemsReachable bool
 	// IsReachedByOthers says that another member has reached it while this node could not.
 	IsReachedByOthers bool
 }
@@ -183,8 +183,8 @@ func (j Judgement) mayOnlySeemAbsent(at netip.AddrPort) bool {
 	return j.evidence.Findings[at].Silent != 0 || m.isRestarting(j.evidence.CutOff)
 }
 
-// avoidAccused applies rule E4. Silent members do not count among the half that remains. If a link between zones fails,
-// each side accuses healthy members of the other, so a suspect stays that has answered this node meanwhile.
+// avoidAccused applies rule E4. Silent members do not count among the half that remains. Lost packets and
+// broken links get healthy members accused, so a suspect stays while it answers this node.
 func (j Judgement) avoidAccused(offers []Member, statuses []Status) {
 	var accused []int
 	listed, silent := 0, 0
@@ -194,7 +194,7 @@ func (j Judgement) avoidAccused(offers []Member, statuses []Status) {
 		}
 		listed++
 		f := j.evidence.Findings[m.Addr]
-		if statuses[i] == Usable && m.IsAccused && !f.IsAnswering {
+		if statuses[i] == Usable && m.IsAccused && !f.SeemsReachable {
 			accused = append(accused, i)
 		} else if f.Silent != 0 {
 			silent++

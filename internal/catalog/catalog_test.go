@@ -28,7 +28,7 @@ func TestRules(t *testing.T) {
 		down       = server{Member{State: swim.Down}, Finding{Silent: 5}}
 		longDown   = server{Member: Member{State: swim.Down}}
 		killed     = server{Member{State: swim.Suspect, IsGone: true}, Finding{Answered: 6}}
-		answering  = server{Member{State: swim.Suspect, IsAccused: true}, Finding{Answered: 6, IsAnswering: true}}
+		answering  = server{Member{State: swim.Suspect, IsAccused: true}, Finding{Answered: 6, SeemsReachable: true}}
 		accusedAgo = func(seconds time.Duration) server {
 			return server{Member: Member{State: swim.Suspect, IsAccused: true, Since: now.Add(-seconds * time.Second)}}
 		}

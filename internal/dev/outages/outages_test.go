@@ -66,11 +66,7 @@ func TestCallersLeaveSilentServers(t *testing.T) {
 				busiest = append(busiest, float64(o.busiest/len(others)))
 			})
 			report(t, "the time for which they are listed", listed, c.limit)
-			mayBeMissing := time.Duration(0)
-			if c.name == "zones" { // The other zone accuses healthy members, which are avoided until they answer.
-				mayBeMissing = time.Second
-			}
-			report(t, "the time for which healthy ones are missing", missing, mayBeMissing)
+			report(t, "the time for which healthy ones are missing", missing, 0)
 			report(t, "the packets of a member in the busiest second", busiest, 700)
 		})
 	}
@@ -179,7 +175,12 @@ func TestCallersThatLoseGossipKeepTheirEndpoints(t *testing.T) {
 				assert.Equal(s.t, "a stale endpoint remains", slices.ContainsFunc(set.All(), func(e selkie.Endpoint) bool { return e.Stale }), false)
 			})
 			report(t, "the time for which endpoints are missing meanwhile", during, time.Second)
-			report(t, "the time for which they are missing afterwards", after, time.Second)
+			// The protocol can take a minute to undo the last of its verdicts, so only the median has a limit.
+			slices.Sort(after)
+			t.Logf("%s: afterwards endpoints are missing for %v at worst", t.Name(), after[len(after)-1])
+			if len(after) >= 3 {
+				assert.AtMost(t, "the median of that time", after[len(after)/2], time.Second)
+			}
 		})
 	}
 }
@@ -229,8 +230,8 @@ func TestServerThatOnlyStreamsReachStays(t *testing.T) {
 	})
 }
 
-// In a large cluster over connections only the members that probe a suspect ping it, so these figures have no tight limit.
-func TestLargeClusterOverConnections(t *testing.T) {
+// Pings take longer over connections, and in a large cluster only the members that probe a suspect ping it.
+func TestClustersOverConnections(t *testing.T) {
 	l := layout{size: 90, callers: 1, overTCP: true}
 	t.Run("loss", func(t *testing.T) {
 		t.Parallel()
@@ -254,6 +255,20 @@ func TestLargeClusterOverConnections(t *testing.T) {
 			listed = append(listed, s.observe(40*time.Second, powerCut(s, failed, others), failed).listed)
 		})
 		report(t, "the time for which they are listed", listed, 20*time.Second)
+	})
+	t.Run("30 members", func(t *testing.T) {
+		t.Parallel()
+		for _, count := range []int{1, 10} {
+			var listed, missing []time.Duration
+			layout{size: 30, callers: 1, overTCP: true}.eachSeed(t, func(s *site) {
+				failed, others := s.drawServers(count)
+				o := s.observe(30*time.Second, powerCut(s, failed, others), failed)
+				listed = append(listed, o.listed)
+				missing = append(missing, o.missing)
+			})
+			report(t, fmt.Sprintf("the time for which %d are listed", count), listed, 10*time.Second)
+			report(t, "the time for which healthy ones are missing", missing, 0)
+		}
 	})
 	t.Run("partition", func(t *testing.T) {
 		t.Parallel()

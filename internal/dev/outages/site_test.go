@@ -237,6 +237,9 @@ func report[T time.Duration | float64](t *testing.T, what string, figures []T, l
 	slices.Sort(figures)
 	worst, median := figures[len(figures)-1], figures[len(figures)/2]
 	t.Logf("%s, %s: %v at worst, %v in the median", t.Name(), what, worst, median)
+	if *period != 0 { // The limits are those of the default settings.
+		return
+	}
 	if worst > limit+limit/2 || (len(figures) >= 3 && median > limit) {
 		t.Errorf("%s: want at most %v", what, limit)
 	}

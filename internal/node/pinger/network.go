@@ -43,14 +43,19 @@ func (n *network) Send(p Ping) time.Duration {
 			rest = link.AppendID(n.features.AppendOurs(nil), silent.ID)
 		}
 		n.client.Send(link.KindPing, m.ID, n.client.AppendRequest(nil, m.ID, uint64(p.Time), rest))
-		if p.AlsoByStream && n.client.HasSecondWay() {
+		if p.UsesStream() && n.client.HasSecondWay() {
 			n.pingByStream(m.ID, p.Time)
 		}
 	}
-	if n.client.OnlyTCP() {
-		return n.client.RoundTrips().StreamTime(m.ID) // The ping may need a handshake.
+	if !n.client.OnlyTCP() {
+		return n.client.RoundTrips().RetryAfter(m.ID)
 	}
-	return n.client.RoundTrips().RetryAfter(m.ID)
+	// A connection may need a handshake. One lost segment holds up all pings, and TCP repeats it at growing intervals.
+	wait := n.client.RoundTrips().StreamTime(m.ID)
+	if p.Try >= streamTry {
+		wait = max(wait, n.loop.Core().Config().RoundTrip)
+	}
+	return wait
 }
 
 // pingByStream sends an empty packet of the protocol over a new stream. Members of every release confirm that from their

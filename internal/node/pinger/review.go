@@ -54,10 +54,12 @@ func (t *Table) review(now swim.Instant) {
 
 // follow gives a target the status of its member, and reports whether it stays in the table.
 func (t *Table) follow(c *target, now swim.Instant) bool {
-	switch status := t.directory.Status(c.addr); {
+	status := t.directory.Status(c.addr)
+	t.setSuspect(c, status == Suspect)
+	switch {
 	case status == Absent:
 		return false
-	case status == Active && c.down != 0:
+	case status != Down && c.down != 0:
 		c.down = 0
 		c.wasDown = true
 		c.misses = 0
@@ -70,6 +72,18 @@ func (t *Table) follow(c *target, now swim.Instant) bool {
 		t.invalidate() // The node has fewer peers now.
 	}
 	return c.down == 0 || now < c.down.Add(memory) || !t.cutOff.since.IsZero()
+}
+
+func (t *Table) setSuspect(c *target, isSuspect bool) {
+	switch {
+	case isSuspect && !c.isSuspect:
+		t.suspects++
+		t.invalidate()
+	case !isSuspect && c.isSuspect:
+		t.invalidate()
+		t.suspects--
+	}
+	c.isSuspect = isSuspect
 }
 
 // judgeCutOff applies rule P8, given the number of targets that are down.
@@ -165,7 +179,8 @@ func (t *Table) takeFromSample(now swim.Instant) (swim.Addr, bool) {
 	for len(s.rest) > 0 {
 		at := s.rest[0]
 		s.rest = s.rest[1:]
-		if !t.Knows(at, now) && t.directory.Status(at) == Active {
+		status := t.directory.Status(at)
+		if !t.Knows(at, now) && (status == Alive || status == Suspect) {
 			s.wanted--
 			return at, true
 		}

@@ -19,8 +19,9 @@ const (
 	// Absent means that nobody is worth a ping there. The member has left, moved or been forgotten, or its process is
 	// proven gone.
 	Absent Status = iota
-	// Active means that the member is alive or suspect.
-	Active
+	// Alive and Suspect are the states of an active member.
+	Alive
+	Suspect
 	// Down means that the member was declared down for its silence, of which this node may be the cause.
 	Down
 )
@@ -51,11 +52,15 @@ type Network interface {
 type Ping struct {
 	To swim.Addr
 	// Time is when it is sent. The answer repeats it.
-	Time         swim.Instant
-	AlsoByStream bool
+	Time swim.Instant
+	// Try is 1 for the first ping since the latest answer.
+	Try int
 	// Silent is a member that the sender cannot reach, or zero. It is a hint for the receiver (rule P1).
 	Silent swim.Addr
 }
+
+// UsesStream reports whether the ping also goes over a stream, in case only datagrams are blocked.
+func (p Ping) UsesStream() bool { return p.Try%streamInterval == streamTry }
 
 const (
 	// A member is silent after so many pings in a row without an answer (rule P2).
@@ -95,6 +100,8 @@ type target struct {
 	trusted swim.Instant
 	// down is when the member was found to be down, or zero while it is active.
 	down swim.Instant
+	// isSuspect says that the member list has it as a suspect.
+	isSuspect bool
 	// wasDown says that the member is active again, but still silent.
 	wasDown bool
 	// misses counts the pings since the latest answer, and answers the answers in a row of a silent member.
@@ -109,11 +116,12 @@ type Table struct {
 	period    time.Duration
 	changed   func()
 
-	targets []*target // the oldest first
-	byAddr  map[swim.Addr]*target
-	silent  int // the number of silent targets
-	sample  sample
-	cutOff  cutOff
+	targets  []*target // the oldest first
+	byAddr   map[swim.Addr]*target
+	silent   int // the number of silent targets
+	suspects int // the number of targets that are suspects
+	sample   sample
+	cutOff   cutOff
 
 	due       swim.Instant
 	reviewDue swim.Instant
@@ -183,7 +191,6 @@ func (t *Table) want(c *target, now swim.Instant) {
 	if c.phase == idle {
 		c.phase = waiting
 		c.due = now
-		t.invalidate()
 	}
 }
 
@@ -207,7 +214,7 @@ func (t *Table) Run(now swim.Instant) {
 	t.due = t.reviewDue
 	isIdle := true
 	for _, c := range t.targets {
-		isIdle = isIdle && c.phase == idle
+		isIdle = isIdle && c.phase == idle && !c.isSuspect
 		// A waiting target that is due has no room. It gets some when an open one answers or expires.
 		if c.phase != idle && c.down == 0 && c.due > now {
 			t.due = min(t.due, c.due)
@@ -293,7 +300,10 @@ func (t *Table) ping(c *target, now swim.Instant) {
 	}
 	c.misses++
 	c.sent = now
-	p := Ping{To: c.addr, Time: now, AlsoByStream: c.misses%streamInterval == streamTry}
+	if c.isSuspect && c.misses == streamTry {
+		t.invalidate() // It no longer seems reachable.
+	}
+	p := Ping{To: c.addr, Time: now, Try: c.misses}
 	if c.phase == open && c.misses == 1 {
 		p.Silent = t.drawSilent()
 	}
@@ -330,6 +340,7 @@ func (t *Table) Answered(at swim.Addr, sent, now swim.Instant, byStream bool) bo
 	c.misses = 0
 	c.answers++
 	t.due = now
+	t.invalidate()
 	switch {
 	case c.phase == silent && c.answers < returnAnswers && !byStream:
 		c.due = now
@@ -344,7 +355,6 @@ func (t *Table) Answered(at swim.Addr, sent, now swim.Instant, byStream bool) bo
 			c.phase = idle
 			c.IsReachedByOthers = false
 		}
-		t.invalidate()
 	}
 	return true
 }
@@ -352,7 +362,6 @@ func (t *Table) Answered(at swim.Addr, sent, now swim.Instant, byStream bool) bo
 // noteReturn handles a member that answers again (rule P7). Members that were lost together return together, so for a
 // while the first is no witness against the others, which are pinged again meanwhile.
 func (t *Table) noteReturn(c *target, now swim.Instant) {
-	t.invalidate()
 	c.trusted = now.Add(t.period)
 	if c.wasDown {
 		c.trusted = now.Add(rejoinPeriods * t.period)
@@ -372,9 +381,9 @@ func (t *Table) noteReturn(c *target, now swim.Instant) {
 	}
 }
 
-// invalidate notes a change of the findings. They matter only while a member is silent.
+// invalidate notes a change of the findings. They matter only while a member is silent or suspect.
 func (t *Table) invalidate() {
-	if t.silent > 0 {
+	if t.silent+t.suspects > 0 {
 		t.evidence = nil
 		t.changed()
 	}
@@ -382,7 +391,7 @@ func (t *Table) invalidate() {
 
 // Evidence returns the findings. The result is the same pointer until they change.
 func (t *Table) Evidence() *catalog.Evidence {
-	if t.silent == 0 {
+	if t.silent+t.suspects == 0 {
 		t.evidence = catalog.NoEvidence
 	}
 	if t.evidence != nil {
@@ -391,7 +400,7 @@ func (t *Table) Evidence() *catalog.Evidence {
 	t.evidence = &catalog.Evidence{Findings: make(map[netip.AddrPort]catalog.Finding, len(t.targets)), CutOff: t.cutOff.since}
 	for _, c := range t.targets {
 		finding := c.Finding
-		finding.IsAnswering = c.phase == idle
+		finding.SeemsReachable = c.phase != silent && c.misses < streamTry
 		t.evidence.Findings[c.addr.AddrPort()] = finding
 		if c.phase != silent {
 			t.evidence.Answered = max(t.evidence.Answered, c.Answered)

@@ -39,7 +39,7 @@ func newRig(t *testing.T, size int) *rig {
 		id, err := swim.NewID(netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}), 7946), 1)
 		assert.Must(t, err)
 		r.members = append(r.members, id.Addr())
-		r.statuses[id.Addr()] = Active
+		r.statuses[id.Addr()] = Alive
 	}
 	r.table = NewTable(r, r, time.Second, func() { r.hasChanged = true })
 	r.evidence = r.table.Evidence()
@@ -54,7 +54,7 @@ func (r *rig) IsBusy() bool                         { return r.isBusy }
 func (r *rig) AreConnectionsScarce() bool           { return r.isScarce }
 
 func (r *rig) Peers() iter.Seq[swim.Addr] {
-	return slices.Values(slices.DeleteFunc(slices.Clone(r.members), func(at swim.Addr) bool { return r.statuses[at] != Active }))
+	return slices.Values(slices.DeleteFunc(slices.Clone(r.members), func(at swim.Addr) bool { return r.statuses[at] == Absent || r.statuses[at] == Down }))
 }
 
 func (r *rig) Send(p Ping) time.Duration {
@@ -85,7 +85,7 @@ func (r *rig) pass(d time.Duration) {
 		for _, p := range r.inFlight {
 			if !r.ignoresPackets[p.To] {
 				r.table.Answered(p.To, p.Time, r.now, false)
-			} else if p.AlsoByStream && !r.ignoresStreams[p.To] {
+			} else if p.UsesStream() && !r.ignoresStreams[p.To] {
 				r.table.Answered(p.To, p.Time, r.now, true)
 			}
 		}
@@ -133,7 +133,7 @@ func TestP1HintsAboutAHealthyMemberCostOnePing(t *testing.T) {
 	r.table.Hint(r.members[0], r.now)
 	r.table.Hint(r.members[0], r.now)
 	r.pass(time.Minute)
-	assert.Equal(t, "pings", r.sent, []Ping{{To: r.members[0], Time: loop.ClockStart}})
+	assert.Equal(t, "pings", r.sent, []Ping{{To: r.members[0], Time: loop.ClockStart, Try: 1}})
 	r.wantIdle()
 }
 
@@ -143,7 +143,7 @@ func TestP2FirstMemberIsSilentAfterEightMissesAndOthersAfterFive(t *testing.T) {
 	r.pass(time.Second)
 	assert.Equal(t, "the time until the first is silent", r.finding(0).Silent.Sub(loop.ClockStart), 8*timeout)
 	for i, p := range r.pingsTo(0) {
-		assert.Equal(t, "the ping uses a stream", p.AlsoByStream, i == 2)
+		assert.Equal(t, "the ping uses a stream", p.UsesStream(), i == 2)
 	}
 	began := r.now
 	r.setSilent(true, r.members[1])
@@ -177,6 +177,19 @@ func TestP2AnswerToAPingThatWasNotSentIsIgnored(t *testing.T) {
 	for _, sent := range []swim.Instant{0, -1, r.now.Add(time.Second)} {
 		assert.Equal(t, "the answer counts", r.table.Answered(r.members[0], sent, r.now, true), false)
 	}
+}
+
+func TestE4SuspectSeemsReachableUntilItMissesTwoPings(t *testing.T) {
+	r := newRig(t, 9)
+	r.setStatus(Suspect, r.members[0])
+	r.table.Hint(r.members[0], r.now)
+	r.pass(time.Minute)
+	assert.Equal(t, "the pings of a suspect that answers", len(r.sent), 1)
+	r.fail(1)
+	r.pass(2 * timeout)
+	assert.Equal(t, "it seems reachable after one miss", r.finding(0).SeemsReachable, true)
+	r.pass(time.Millisecond)
+	assert.Equal(t, "it seems reachable after two", r.finding(0).SeemsReachable, false)
 }
 
 func TestP3AndP4OneSilentMemberHasAWitnessAndFourOthersPinged(t *testing.T) {
@@ -249,14 +262,14 @@ func TestP6SilenceEndsWithThreeAnswersInARow(t *testing.T) {
 }
 
 func TestP7FirstMemberThatReturnsIsNoWitnessAtOnce(t *testing.T) {
-	for status, delay := range map[Status]time.Duration{Active: time.Second, Down: rejoinPeriods * time.Second} {
+	for status, delay := range map[Status]time.Duration{Alive: time.Second, Down: rejoinPeriods * time.Second} {
 		r := newRig(t, 4)
 		r.fail(4)
 		r.pass(5 * time.Second)
 		r.setStatus(status, r.members...)
 		r.pass(5 * time.Second)
 		r.setSilent(false, r.members[0])
-		r.setStatus(Active, r.members[0], r.members[1], r.members[2])
+		r.setStatus(Alive, r.members[0], r.members[1], r.members[2])
 		for r.finding(0).Silent != 0 {
 			r.pass(time.Millisecond)
 		}
@@ -278,7 +291,7 @@ func TestP8NodeIsCutOffWhileHalfAreSilent(t *testing.T) {
 	}
 	r.pass(time.Hour)
 	assert.Equal(t, "it is cut off an hour later", isCutOff(), true)
-	r.setStatus(Active, r.members[0])
+	r.setStatus(Alive, r.members[0])
 	r.pass(memory - 2*time.Second)
 	assert.Equal(t, "it is cut off while the others may return", isCutOff(), true)
 	r.pass(5 * time.Second)
@@ -304,7 +317,7 @@ func TestTableRecoversFromRandomFaults(t *testing.T) {
 			at := r.members[random.IntN(len(r.members))]
 			switch random.IntN(6) {
 			case 0:
-				r.setStatus(Status(random.IntN(3)), at)
+				r.setStatus(Status(random.IntN(4)), at)
 			case 1:
 				r.setSilent(random.IntN(3) > 0, at)
 			case 2:
@@ -318,7 +331,7 @@ func TestTableRecoversFromRandomFaults(t *testing.T) {
 			r.pass(time.Duration(1+random.IntN(300)) * time.Millisecond)
 		}
 		r.setSilent(false, r.members...)
-		r.setStatus(Active, r.members...)
+		r.setStatus(Alive, r.members...)
 		r.pass(20 * time.Second)
 		r.wantIdle()
 	}
