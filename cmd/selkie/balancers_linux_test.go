@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -210,6 +211,32 @@ func TestBalancersStopUsingAServerBehindADeadLink(t *testing.T) {
 	s.balancer.network.Filter(t, "ip", "input", fmt.Sprintf("ip saddr %v drop", s.machines[0].ip))
 	s.awaitEndpoints(3)
 	tr := s.sendThrough(s.startHAProxy(s.balancer))
+	<-time.After(guideWait)
+	tr.wantNoFailure()
+}
+
+// If SELKIE_BASELINE names the binary of an earlier release, the servers run that.
+func TestBalancersLeaveSixOfEightServersThatLosePower(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 8)
+	if baseline := os.Getenv("SELKIE_BASELINE"); baseline != "" {
+		for _, m := range s.machines {
+			assert.Must(t, os.Remove(m.outside("/usr/bin/selkie")))
+			m.install(baseline, "/usr/bin/selkie")
+		}
+	}
+	backends := s.startBackends(s.machines)
+	proxy := s.startHAProxy(s.balancer)
+	began := time.Now()
+	for _, m := range s.machines[2:] {
+		m.network.Run(t, "", "ip", "link", "set", "eth0", "down")
+	}
+	s.awaitEndpoints(2)
+	// The verdicts would take more than half a minute.
+	assert.AtMost(t, "the time until DNS omits them", time.Since(began), 15*time.Second)
+	<-time.After(2 * guideWait)
+	tr := s.sendThrough(proxy)
+	tr.awaitServers(backends[0].server, backends[1].server)
 	<-time.After(guideWait)
 	tr.wantNoFailure()
 }
