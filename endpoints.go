@@ -96,19 +96,19 @@ type EndpointSet struct {
 
 type endpointList struct {
 	endpoints []Endpoint
-	avoided   map[netip.AddrPort]catalog.Status // by the addresses of the members
+	troubled  map[netip.AddrPort]catalog.Status // by the addresses of the members
 	members   func() int                        // counts the different ones
 	owners    func() *endpointOwners
 }
 
 // newEndpointSet takes endpoints that are sorted by address. offering are the active members that offer the service.
-func newEndpointSet(endpoints []Endpoint, avoided map[netip.AddrPort]catalog.Status, offering func() []*Member) EndpointSet {
+func newEndpointSet(endpoints []Endpoint, troubled map[netip.AddrPort]catalog.Status, offering func() []*Member) EndpointSet {
 	if len(endpoints) == 0 {
 		return EndpointSet{}
 	}
 	return EndpointSet{&endpointList{
 		endpoints: endpoints,
-		avoided:   avoided,
+		troubled:  troubled,
 		members:   sync.OnceValue(func() int { return countMembers(endpoints) }),
 		owners:    sync.OnceValue(func() *endpointOwners { return newEndpointOwners(endpoints, offering()) }),
 	}}

@@ -15,7 +15,7 @@ import (
 
 func init() {
 	insight.Of = func(node any) insight.Report { return node.(*Node).insight() }
-	insight.WhyAvoided = func(set any, member netip.AddrPort) string { return set.(EndpointSet).whyAvoided(member) }
+	insight.TroubleOf = func(set any, member netip.AddrPort) string { return set.(EndpointSet).troubleOf(member) }
 	insight.NextEndpoints = func(node any) <-chan struct{} { return node.(*Node).members.resolved.changed.Next() }
 	insight.InspectMaps = storage.InspectMaps
 	insight.FruitlessSeeds = func(node any) (text string) {

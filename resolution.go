@@ -158,29 +158,24 @@ func (l *listing) choose(offers *offers) EndpointSet {
 		members[i] = e.member.facts()
 	}
 	endpoints := make([]Endpoint, 0, len(healthy))
-	avoided := make(map[netip.AddrPort]catalog.Status)
+	troubled := make(map[netip.AddrPort]catalog.Status)
 	for i, status := range l.judgement.Choose(members) {
 		if status.IsEndpoint() {
 			endpoints = append(endpoints, Endpoint{Addr: healthy[i].Addr, Stale: status == catalog.Stale, member: healthy[i].member})
-		} else if status != catalog.Absent {
-			avoided[members[i].Addr] = status
+		}
+		if status.Trouble() != "" {
+			troubled[members[i].Addr] = status
 		}
 	}
-	return newEndpointSet(endpoints, avoided, offers.members)
+	return newEndpointSet(endpoints, troubled, offers.members)
 }
 
-// whyAvoided says why a set lacks the usable offers of a member, or nothing if the member is neither silent nor accused.
-func (s EndpointSet) whyAvoided(member netip.AddrPort) string {
+// troubleOf says why a set avoids the usable offers of a member, or why it should but cannot. It is empty otherwise.
+func (s EndpointSet) troubleOf(member netip.AddrPort) string {
 	if s.shared == nil {
 		return ""
 	}
-	switch s.shared.avoided[member] {
-	case catalog.Silent:
-		return "its member does not answer this member's pings"
-	case catalog.Accused:
-		return "several members suspect its member"
-	}
-	return ""
+	return s.shared.troubled[member].Trouble()
 }
 
 // census returns the absent members whose servers may still run.

@@ -23,13 +23,16 @@ type Service struct {
 	Member     string         `json:"member"` // its name, or its address if it has none
 	MemberAddr netip.AddrPort `json:"member_addr"`
 	Usable     bool           `json:"usable"` // whether [selkie.Node.Endpoints] has it
-	Reason     string         `json:"reason"` // why it is not usable or is avoided, for people
+	Reason     string         `json:"reason"` // why it is not usable, avoided or silent, for people
 	// Stale says that the member is absent, but that the offer is listed with the usable ones because it probably works.
 	// Either its agent is restarting, or the answering member may be cut off and knows no other endpoint of the service.
 	Stale bool `json:"stale,omitempty"`
 	// Avoided says that the offer is usable but no endpoint, because its member does not answer the pings of the answering
 	// member, several members suspect it, or its lease has had a later holder. Only a list of all offers has such.
 	Avoided bool `json:"avoided,omitempty"`
+	// Silent says that the offer is an endpoint although its member does not answer pings, because too few others do. Only
+	// a list of all offers says so.
+	Silent bool `json:"silent,omitempty"`
 	// Token is the fencing token of the lease that the service follows, or zero.
 	Token uint64 `json:"token,omitempty"`
 }

@@ -94,6 +94,8 @@ func (a *app) printServices(offers []client.Service, withStatus bool) error {
 			status = "stale: " + s.Reason
 		case s.Avoided:
 			status = "avoided: " + s.Reason
+		case s.Silent:
+			status = "kept: " + s.Reason
 		case !s.Usable:
 			status = "not usable: " + s.Reason
 		}

@@ -110,12 +110,26 @@ const (
 	Absent  Status = iota // Its member is down, has left, or is proven gone.
 	Usable                // It is an endpoint.
 	Stale                 // It is an endpoint although its member is absent, because it probably works.
+	Kept                  // It is an endpoint although its member is silent, because too few others answer.
 	Silent                // It is avoided by rule E2.
 	Accused               // It is avoided by rule E4.
 )
 
 // IsEndpoint reports whether callers are sent to an offer.
-func (s Status) IsEndpoint() bool { return s == Usable || s == Stale }
+func (s Status) IsEndpoint() bool { return s == Usable || s == Stale || s == Kept }
+
+// Trouble says what is wrong with the member of a usable offer, for people. It is empty if nothing is.
+func (s Status) Trouble() string {
+	switch s {
+	case Kept:
+		return "its member does not answer pings, but too few others do"
+	case Silent:
+		return "its member does not answer pings"
+	case Accused:
+		return "several members suspect its member"
+	}
+	return ""
+}
 
 // A tally sums up the evidence about the usable offers of one service.
 type tally struct {
@@ -160,6 +174,8 @@ func (j Judgement) Choose(offers []Member) []Status {
 		switch {
 		case m.isUsable() && silentSince != 0 && hasWitness && !ignoresPings: // Rule E2.
 			statuses[i] = Silent
+		case m.isUsable() && silentSince != 0:
+			statuses[i] = Kept
 		case m.isUsable(): // Rule E1.
 			statuses[i] = Usable
 		case j.restarting[m.Addr]: // Rule E5.
@@ -194,7 +210,7 @@ func (j Judgement) avoidAccused(offers []Member, statuses []Status) {
 		}
 		listed++
 		f := j.evidence.Findings[m.Addr]
-		if statuses[i] == Usable && m.IsAccused && !f.SeemsReachable {
+		if (statuses[i] == Usable || statuses[i] == Kept) && m.IsAccused && !f.SeemsReachable {
 			accused = append(accused, i)
 		} else if f.Silent != 0 {
 			silent++

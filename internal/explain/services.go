@@ -14,8 +14,9 @@ type Offer struct {
 	Addr     string `json:"addr"`
 	Fails    bool   `json:"fails,omitempty"`    // by its own report
 	Drained  bool   `json:"drained,omitempty"`  // by itself or with its member
-	Kept     bool   `json:"kept,omitempty"`     // it stays in answers, because its agent restarts or this one may be cut off
+	Kept     bool   `json:"kept,omitempty"`     // it stays in answers, because its agent restarts, this one may be cut off, or it is silent
 	Avoided  bool   `json:"avoided,omitempty"`  // it is healthy, but this agent sends no calls to it
+	Silent   bool   `json:"silent,omitempty"`   // it gets calls although its member does not answer pings
 	Unusable string `json:"unusable,omitempty"` // why it takes no work, also if it does not fail
 }
 
@@ -26,8 +27,8 @@ type Service struct {
 	Share
 	Kept int `json:"kept,omitempty"` // endpoints that are not usable, but stay in answers
 
-	failing []string // the members that are not drained, and whose endpoints fail
-	avoided []string // the members whose endpoints are avoided
+	failing     []string // the members that are not drained, and whose endpoints fail
+	unreachable []string // the members whose endpoints are avoided or silent
 }
 
 // Limits of an overview.
@@ -43,7 +44,7 @@ const (
 func (s *Scene) services() []Service {
 	offered, drained, reasons := make(map[string]int), make(map[string]int), make(map[string]map[string][]string)
 	kept, failing := make(map[string]int), make(map[string][]string)
-	avoided := make(map[string][]string)
+	unreachable := make(map[string][]string)
 	for _, m := range s.members {
 		if m.MovedTo != "" {
 			continue // it is counted at its new address
@@ -58,8 +59,8 @@ func (s *Scene) services() []Service {
 			if o.Fails && m.Drained == "" {
 				failing[o.Name] = append(failing[o.Name], m.Name)
 			}
-			if o.Avoided {
-				avoided[o.Name] = append(avoided[o.Name], m.Name)
+			if o.Avoided || o.Silent {
+				unreachable[o.Name] = append(unreachable[o.Name], m.Name)
 			}
 			reason := o.Unusable
 			if m.Drained != "" { // the list of drains has the member and its reason
@@ -79,7 +80,7 @@ func (s *Scene) services() []Service {
 		if drained[name] > 0 {
 			text = strings.TrimPrefix(text+" · "+number(drained[name])+" drained", " · ")
 		}
-		all = append(all, Service{Share{name, usable, count, text}, kept[name], failing[name], avoided[name]})
+		all = append(all, Service{Share{name, usable, count, text}, kept[name], failing[name], unreachable[name]})
 	}
 	slices.SortFunc(all, func(a, b Service) int { return cmp.Or(a.Have*b.Of-b.Have*a.Of, strings.Compare(a.Name, b.Name)) })
 	return all
@@ -100,7 +101,7 @@ func listReasons(names map[string][]string) string {
 }
 
 // serviceConcerns returns an outage for the services whose callers get no endpoint, and a warning for those that have
-// failing or avoided ones. An agent that has not joined knows too little to declare an outage.
+// failing or unreachable ones. An agent that has not joined knows too little to declare an outage.
 func serviceConcerns(services []Service, isUninformed bool) (concerns []Concern) {
 	var out, weakened []string
 	var lastOut, lastWeakened Service
@@ -123,23 +124,23 @@ func serviceConcerns(services []Service, isUninformed bool) (concerns []Concern)
 	} else if len(weakened) > 1 {
 		concerns = append(concerns, brief(AreaServices, Warning, list(weakened)+" have failing endpoints"))
 	}
-	return append(concerns, avoidanceConcerns(services)...)
+	return append(concerns, reachConcerns(services)...)
 }
 
-// avoidanceConcerns returns one warning for all endpoints that this agent avoids.
-func avoidanceConcerns(services []Service) []Concern {
+// reachConcerns returns one warning for all endpoints that this agent avoids or cannot reach.
+func reachConcerns(services []Service) []Concern {
 	var names, members []string
 	for _, service := range services {
-		if len(service.avoided) > 0 && service.Have > 0 {
+		if len(service.unreachable) > 0 && service.Have+service.Kept > 0 {
 			names = append(names, service.Name)
-			members = append(members, service.avoided...)
+			members = append(members, service.unreachable...)
 		}
 	}
 	if len(names) == 0 {
 		return nil
 	}
 	slices.Sort(members)
-	return []Concern{brief(AreaServices, Warning, "Calls of "+list(names)+" avoid "+list(slices.Compact(members)))}
+	return []Concern{brief(AreaServices, Warning, "This agent cannot reach "+list(names)+" on "+list(slices.Compact(members)))}
 }
 
 func (s *Scene) drained() []Member {

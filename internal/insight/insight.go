@@ -29,9 +29,9 @@ type Report struct {
 // Of returns the report of a *selkie.Node. Package selkie sets it.
 var Of func(node any) Report
 
-// WhyAvoided says why a selkie.EndpointSet lacks the usable offers of the member at an address. It is empty unless the
-// member is silent or accused. Package selkie sets it.
-var WhyAvoided func(set any, member netip.AddrPort) string
+// TroubleOf says why a selkie.EndpointSet avoids the usable offers of the member at an address, or keeps them although the
+// member is silent. It is empty otherwise. Package selkie sets it.
+var TroubleOf func(set any, member netip.AddrPort) string
 
 // NextEndpoints returns a channel that is closed when the pings of a *selkie.Node may have changed its endpoints, which
 // causes no event. Package selkie sets it.

@@ -88,6 +88,10 @@ func Resolved(offers []client.Service, sets map[string]selkie.EndpointSet) []cli
 		}
 		if e, isChosen := chosen[place{o.Name, o.Addr, o.MemberAddr}]; isChosen {
 			offers[i] = Endpoint(o.Name, e)
+			if trouble := insight.TroubleOf(set, o.MemberAddr); trouble != "" {
+				offers[i].Silent = true
+				offers[i].Reason = trouble
+			}
 			continue
 		}
 		offers[i].Stale = false
@@ -104,7 +108,7 @@ func whyAvoided(o client.Service, set selkie.EndpointSet) string {
 	if !o.Usable {
 		return ""
 	}
-	why := insight.WhyAvoided(set, o.MemberAddr)
+	why := insight.TroubleOf(set, o.MemberAddr)
 	if why == "" && o.Token != 0 {
 		return "its lease has had a later holder"
 	}

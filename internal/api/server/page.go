@@ -125,7 +125,7 @@ func (s *Server) getServiceOverview(w http.ResponseWriter, r *http.Request) {
 	for _, o := range offers {
 		e := shownEndpoint{Addr: o.Addr.String(), Member: escape.Plain(o.Member), MemberAddr: o.MemberAddr.String(), Reason: escape.Visible(o.Reason)}
 		switch {
-		case o.Stale:
+		case o.Stale, o.Silent:
 			e.State = "kept"
 		case o.Avoided:
 			e.State = "avoided"

@@ -80,7 +80,9 @@ func withOffers(m selkie.Member, offers []client.Service) explain.Member {
 		shown.Drained = escape.Line(describe.Drain(m))
 	}
 	for _, o := range offers {
-		offer := explain.Offer{Name: o.Name, Addr: o.Addr.String(), Unusable: escape.Line(o.Reason), Kept: o.Stale, Avoided: o.Avoided}
+		offer := explain.Offer{Name: o.Name, Addr: o.Addr.String(), Unusable: escape.Line(o.Reason), Avoided: o.Avoided}
+		offer.Kept = o.Stale || o.Silent
+		offer.Silent = o.Silent
 		offer.Drained = isRunning && servicetag.IsDrain(o.Reason)
 		offer.Fails = isRunning && !o.Usable && !offer.Drained && !strings.HasPrefix(o.Reason, servicetag.NotChecked)
 		if m.State == selkie.Down && !describe.HasLeftForRestart(m) {

@@ -72,7 +72,7 @@ function drawChosen() {
   if (!why) return;
   if (why.error) return put("story", h("h3", {}, chosen("members")), quiet(why.error));
   const m = overview.members.find((m) => m.addr === why.addr) ?? {};
-  const offers = offersOf(m).map((o) => [["service ", link("services", o.name)], `${o.addr}, ${o.unusable ? `${o.avoided ? "avoided" : "not usable"}: ${o.unusable}` : "usable"}`]);
+  const offers = offersOf(m).map((o) => [["service ", link("services", o.name)], `${o.addr}, ${o.unusable ? `${o.avoided ? "avoided" : o.silent ? "kept" : "not usable"}: ${o.unusable}` : "usable"}`]);
   const leases = (overview.leases?.holders ?? []).filter((x) => x.member_addr === m.addr).map((x) => [`lease ${x.lease}`, x.held ? `held for ${x.held}` : "held"]);
   put("story", h("h3", {}, why.text), m.drained && h("p", {}, `It is ${m.drained}`), facts([...(m.version ? [["selkie", m.version]] : []), ...offers, ...leases, ...tagsOf(m)]),
     why.episodes.map((e) => h("div", { class: "why" }, h("b", { class: tones[e.word] ?? "" }, e.text), facts(e.steps.map((x) => [x.clock, x.text])))));

@@ -363,7 +363,7 @@ func getJSON[T any](t *testing.T, api http.Handler, path string) (answer T) {
 func TestEverySurfaceSaysWhyAnEndpointIsAvoided(t *testing.T) {
 	t.Parallel()
 	onFarm(t, 4, func(f *farm) {
-		const why = "its member does not answer this member's pings"
+		const why = "its member does not answer pings"
 		api := server.New(f.caller, server.Config{})
 		ends := []netip.AddrPort{f.caller.Self().Addr(), f.servers[1].Self().Addr()}
 		cutWhere(f.network, func(from, to netip.AddrPort) bool { return slices.Contains(ends, from) && slices.Contains(ends, to) })
@@ -374,10 +374,10 @@ func TestEverySurfaceSaysWhyAnEndpointIsAvoided(t *testing.T) {
 		assert.Equal(f.t, "the offer", fmt.Sprint(offer.Usable, offer.Avoided, " ", offer.Reason), "true true "+why)
 		for _, path := range []string{"overview", "overview/service?name=web"} {
 			page := string(getJSON[json.RawMessage](f.t, api, path))
-			assert.Equal(f.t, path+" has the reason", strings.Contains(page, "does not answer this member"), true)
+			assert.Equal(f.t, path+" has the reason", strings.Contains(page, why), true)
 		}
 		health := string(getJSON[json.RawMessage](f.t, api, "health"))
-		if !strings.Contains(health, "Calls of web avoid web-2") || !strings.Contains(health, `"warning"`) {
+		if !strings.Contains(health, "This agent cannot reach web on web-2") || !strings.Contains(health, `"warning"`) {
 			f.t.Errorf("the health is %s", health)
 		}
 
@@ -401,6 +401,15 @@ func TestSilentServerStaysAvoidedWhenItsWitnessDrains(t *testing.T) {
 		assert.Must(f.t, f.servers[7].Drain(""))
 		time.Sleep(2 * time.Second)
 		assert.Equal(f.t, "the last endpoint", hostsOf(f.resolve().All()), "2")
+
+		api := server.New(f.caller, server.Config{})
+		offer := getJSON[[]client.Service](f.t, api, "services/web?all=true")[0]
+		assert.Equal(f.t, "its offer", fmt.Sprint(offer.Usable, offer.Avoided, offer.Silent, " ", offer.Reason),
+			"true false true its member does not answer pings, but too few others do")
+		health := string(getJSON[json.RawMessage](f.t, api, "health"))
+		if !strings.Contains(health, "This agent cannot reach web on web-1") || strings.Contains(health, `"outage"`) {
+			f.t.Errorf("the health is %s", health)
+		}
 	})
 }
 

@@ -34,6 +34,14 @@ func (n *network) Peers() iter.Seq[swim.Addr] {
 	}
 }
 
+func (n *network) Log(at swim.Addr, isSilent bool) {
+	if isSilent {
+		n.loop.Log().Info("a member does not answer pings", "member", at)
+	} else {
+		n.loop.Log().Info("a member answers pings again", "member", at)
+	}
+}
+
 func (n *network) Send(p Ping) time.Duration {
 	m, _ := n.loop.Core().Member(p.To)
 	if n.client.MayAsk(m.ID) == nil {

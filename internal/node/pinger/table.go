@@ -42,6 +42,8 @@ type Network interface {
 	NumPeers() int
 	// Send sends a ping, and returns how long its answer may take.
 	Send(Ping) time.Duration
+	// Log reports that a member has become silent, or answers again.
+	Log(at swim.Addr, isSilent bool)
 	// IsBusy reports whether the node has no time for work that can be put off.
 	IsBusy() bool
 	// AreConnectionsScarce reports whether a ping usually costs a handshake.
@@ -244,6 +246,7 @@ func (t *Table) expire(now swim.Instant) {
 		}
 		if c.phase == open && now >= c.due && c.misses >= allowed {
 			t.markSilent(c, now)
+			t.network.Log(c.addr, true)
 			t.sample.wanted += fanout
 			t.reviewDue = now
 		}
@@ -368,6 +371,7 @@ func (t *Table) noteReturn(c *target, now swim.Instant) {
 	}
 	if c.phase == silent {
 		t.silent--
+		t.network.Log(c.addr, false)
 	}
 	c.Finding = catalog.Finding{}
 	c.wasDown = false

@@ -50,6 +50,7 @@ func (r *rig) Status(at swim.Addr) Status           { return r.statuses[at] }
 func (r *rig) Services(swim.Addr) iter.Seq[string]  { return slices.Values([]string{"web"}) }
 func (r *rig) Witnesses(string) iter.Seq[swim.Addr] { return r.Peers() }
 func (r *rig) NumPeers() int                        { return len(slices.Collect(r.Peers())) }
+func (r *rig) Log(swim.Addr, bool)                  {}
 func (r *rig) IsBusy() bool                         { return r.isBusy }
 func (r *rig) AreConnectionsScarce() bool           { return r.isScarce }
 

@@ -30,7 +30,7 @@ func services(e *Evidence) []Finding {
 		for count < len(rest) && rest[count].Name == name {
 			count++
 		}
-		unusable := slices.DeleteFunc(slices.Clone(rest[:count]), func(s client.Service) bool { return s.Usable && !s.Avoided })
+		unusable := slices.DeleteFunc(slices.Clone(rest[:count]), func(s client.Service) bool { return s.Usable && !s.Avoided && !s.Silent })
 		if rest = rest[count:]; len(unusable) == 0 {
 			continue
 		}
@@ -40,10 +40,10 @@ func services(e *Evidence) []Finding {
 				cli.ListSome(unusable, func(s client.Service) string { return s.Member + " (" + s.Reason + ")" })),
 			Remedy: "repair, resume or deregister the service on those members; their logs have the output of failed health checks",
 		}
-		if !slices.ContainsFunc(unusable, func(s client.Service) bool { return !s.Avoided || s.Token != 0 }) {
-			f.Remedy = "check those machines and the network between them and this one; calls return as soon as they answer"
+		if slices.ContainsFunc(unusable, func(s client.Service) bool { return s.Silent || (s.Avoided && s.Token == 0) }) {
+			f.Remedy = "check those machines and the network between them and this one; 'selkie reachability' shows the broken paths"
 		}
-		if len(unusable) == count && isInformed && !slices.ContainsFunc(unusable, func(s client.Service) bool { return s.Stale }) {
+		if len(unusable) == count && isInformed && !slices.ContainsFunc(unusable, func(s client.Service) bool { return s.Stale || s.Silent }) {
 			f.Level = Failure
 			outages = append(outages, f)
 		} else {

@@ -41,6 +41,6 @@ func TestAvoidedEndpointIsNamedWithItsReason(t *testing.T) {
 	}}
 	assert.Equal(t, "findings", services(&e), []Finding{{
 		Level: Warning, Text: "web has 1 of 2 endpoints usable: m1 (no answer)",
-		Remedy: "check those machines and the network between them and this one; calls return as soon as they answer",
+		Remedy: "check those machines and the network between them and this one; 'selkie reachability' shows the broken paths",
 	}})
 }
