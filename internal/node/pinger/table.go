@@ -110,6 +110,11 @@ type target struct {
 	misses, answers int
 }
 
+// seemsReachable reports whether a target has been pinged, and has not missed two answers in a row (rule E4).
+func (c *target) seemsReachable() bool {
+	return c.sent != 0 && c.phase != silent && c.misses < streamTry
+}
+
 // A Table has the members that were pinged since the trouble began. It has at most one target for each listed member, and
 // is empty in a healthy cluster.
 type Table struct {
@@ -301,10 +306,11 @@ func (t *Table) ping(c *target, now swim.Instant) {
 	if c.misses > 0 {
 		c.answers = 0
 	}
+	seemedReachable := c.seemsReachable()
 	c.misses++
 	c.sent = now
-	if c.isSuspect && c.misses == streamTry {
-		t.invalidate() // It no longer seems reachable.
+	if c.isSuspect && c.seemsReachable() != seemedReachable {
+		t.invalidate()
 	}
 	p := Ping{To: c.addr, Time: now, Try: c.misses}
 	if c.phase == open && c.misses == 1 {
@@ -404,7 +410,7 @@ func (t *Table) Evidence() *catalog.Evidence {
 	t.evidence = &catalog.Evidence{Findings: make(map[netip.AddrPort]catalog.Finding, len(t.targets)), CutOff: t.cutOff.since}
 	for _, c := range t.targets {
 		finding := c.Finding
-		finding.SeemsReachable = c.phase != silent && c.misses < streamTry
+		finding.SeemsReachable = c.seemsReachable()
 		t.evidence.Findings[c.addr.AddrPort()] = finding
 		if c.phase != silent {
 			t.evidence.Answered = max(t.evidence.Answered, c.Answered)
