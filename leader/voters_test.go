@@ -30,6 +30,7 @@ func TestWipedVotersAreReplacedOneByOne(t *testing.T) {
 
 func TestASpareFromAnUnusedZoneReplacesASilentVoter(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	inWorld(t, 6, nil, func(t *testing.T, w *world) {
 		for i, zone := range []string{"1", "2", "3", "1", "3", "2"} {
 			w.members[i].tags = map[string]string{"zone": zone}
@@ -107,6 +108,7 @@ func TestAStalledLeaderIsDeposedWithoutLosingALease(t *testing.T) {
 
 func TestATotalPartitionHeals(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		tenure := w.hold(w.named("e"))
 		for i, m := range w.members {

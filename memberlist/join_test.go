@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // Gossip names no receiver, so all that is needless may reach a stranger at the address of a crashed member.
@@ -26,6 +28,7 @@ func (slowMerge) NotifyMerge([]*Node) error { time.Sleep(2 * time.Second); retur
 
 // Each member first knows only the seed, and the seed spends its gossip about the first before it knows the last.
 func TestMembersThatJoinTogetherMeetBeforeThePeriodicPushPull(t *testing.T) {
+	long.Only(t)
 	incomplete := 0
 	for range 10 {
 		inWorld(t, func(t *testing.T, w *world) {

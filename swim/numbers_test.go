@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // lastCredible is the highest life that the members of these tests believe at first. A
@@ -96,6 +98,7 @@ func TestMemberThatDidNotLeaveIsBackAtOnce(t *testing.T) {
 // Rule 7.3: a member that left gets only a few packets, however many members learn of
 // it.
 func TestFewMembersAlertOneThatLeft(t *testing.T) {
+	long.Only(t)
 	var members []string
 	for a := 'a'; a <= 'z'; a++ {
 		for b := 'a'; b <= 'd'; b++ {

@@ -15,12 +15,15 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // TestProtocolIsAFunctionOfItsInputs keeps clocks, sockets, goroutines and
 // chance out of the package. One forgotten call is enough to make a simulation
 // that cannot be repeated, and nobody would notice by reading.
 func TestProtocolIsAFunctionOfItsInputs(t *testing.T) {
+	long.Only(t)
 	for _, dir := range []string{".", "../internal/heap", "internal/index", "internal/ring", "../internal/sketch", "../internal/siphash"} {
 		for _, complaint := range impuritiesIn(t, dir) {
 			t.Error(complaint)

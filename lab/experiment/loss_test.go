@@ -4,10 +4,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 )
 
 func TestLossIsSeen(t *testing.T) {
+	long.Only(t)
 	cfg := swim.LAN(lossMembers)
 	mild := twice(t, lossRun{variant{name: "default", config: cfg}, 20, 0, 20 * time.Second}.observe)
 	if downs, suspicions := mild["default, 20 % loss, downs"][0], mild["default, 20 % loss, suspicions"][0]; downs > 0 || suspicions == 0 {

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // failed returns the metrics that are out of range.
@@ -29,6 +31,7 @@ func twice(t *testing.T, trial Trial) Observations {
 }
 
 func TestMembersThatBlockAreNoticedAsInTheory(t *testing.T) {
+	long.Only(t)
 	o := twice(t, threshold{paperSWIM(alpha), 8, 16384, 0}.observe)
 	first, full := o["SWIM first"], o["SWIM full"]
 	if len(first) < 7 || len(full) < 7 {

@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 func TestFloodOfForgedPacketsLeavesNothingBehind(t *testing.T) {
@@ -42,6 +44,7 @@ func memoryInUse() int64 {
 }
 
 func TestFloodOfRecordingsDerivesFewKeys(t *testing.T) {
+	long.Only(t)
 	a, b := pair(t)
 	recorded := make([][]byte, 100_000)
 	session := a.session

@@ -6,10 +6,12 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/transport/mem"
 )
 
 func TestSurplusIdleConnectionsEndWithoutBreaking(t *testing.T) {
+	long.Only(t)
 	plainAndTLS(t, func(t *testing.T, network *mem.Network, ca *certtest.Cert) {
 		const size = maxKept + 5
 		seed := inMemory(t, network, 1, member(ca))

@@ -292,6 +292,7 @@ func TestStepOfTheWallClockCausesNoEvents(t *testing.T) {
 // The outage begins soon after the start, when the member has not exchanged packets with all others yet.
 func TestMemberThatIsBackListsTheOthers(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	const size = 20
 	nodetest.OnSimulatedLAN(t, size, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		away := nodetest.Start(t, network, parttest.Addr(size), nodetest.Seeds(parttest.Addr(0)))

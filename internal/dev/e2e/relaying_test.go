@@ -195,6 +195,7 @@ func TestFigureOfManyWriters(t *testing.T) {
 
 func TestLargeClusterKeepsThePromisesOfASmallOne(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := startCounted(t, 44, 4)
 		assert.AtMost(t, "first write beside older members", c.timeToAll(t, "first", 100), time.Second)
@@ -219,6 +220,7 @@ func TestLargeClusterKeepsThePromisesOfASmallOne(t *testing.T) {
 
 func TestLateConfirmationsOfRelaysDoNotLimitBroadcasts(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	nodetest.OnLAN(t, 42, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		const count = 2500
 		got := countMessages(nodes[1])
