@@ -124,7 +124,7 @@ func (p *Pinger) HandlePong(m link.Message) {
 
 // Due returns when to call Run.
 func (p *Pinger) Due() swim.Instant {
-	if !p.loop.Core().Self().State.Active() {
+	if p.table.Due() == loop.Never || !p.loop.Core().Self().State.Active() {
 		return loop.Never
 	}
 	return p.table.Due()
@@ -132,7 +132,7 @@ func (p *Pinger) Due() swim.Instant {
 
 // Run sends the pings that are due. A node that has left sends none, and keeps its evidence (rule P9).
 func (p *Pinger) Run() {
-	if p.table.Due() != loop.Never && p.loop.Core().Self().State.Active() {
+	if p.Due() != loop.Never {
 		p.table.Run(p.loop.Clock())
 	}
 }
