@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/node/metadata"
 	"github.com/selkie-go/selkie/internal/node/rendezvous"
@@ -73,6 +74,7 @@ func TestOwnersHaveTheirShares(t *testing.T) {
 }
 
 func TestOnlyTheKeysOfAMemberMove(t *testing.T) {
+	long.Only(t)
 	for name, tags := range map[string]func(int) map[string]string{
 		"no zones": untagged, "2 zones": zoned(2), "3 zones": zoned(3), "10 zones": zoned(10),
 	} {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -178,6 +179,7 @@ func TestSmallestUpdateFillsTheLastBytes(t *testing.T) {
 }
 
 func TestNoMoreUpdatesAreSentThanCanBeCounted(t *testing.T) {
+	long.Only(t)
 	for state, want := range map[swim.State]int{swim.Alive: 65535, swim.Left: 65534} {
 		p := testGossip()
 		p.Header.SrcState = state

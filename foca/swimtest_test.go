@@ -42,6 +42,7 @@ type reports struct {
 func (r *reports) Errorf(format string, args ...any) { fmt.Fprintf(r, format+"\n", args...) }
 
 func TestCheckOfSwimtestFindsEachLimitThatIsNotDeclared(t *testing.T) {
+	long.Only(t)
 	for want, widen := range map[string]func(*swim.Limits){
 		"SrcIncarnation is 65535, want 65536": func(l *swim.Limits) { l.Incarnation++ },
 		"Number is 255, want 511":             func(l *swim.Limits) { l.Number = 511 },

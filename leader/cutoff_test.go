@@ -119,6 +119,7 @@ func TestForceIsRefusedOnAMemberThatReachesAllVotersButTheLeader(t *testing.T) {
 
 func TestAContenderHearsOfAReleaseThroughAnotherVoter(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		w.named("e").contend("job")
 		w.wantTakeover(time.Second, nil)
@@ -133,6 +134,7 @@ func TestAContenderHearsOfAReleaseThroughAnotherVoter(t *testing.T) {
 
 func TestAVoterForwardsOnlySoManyRequestsAtATime(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		voter, topic := w.follower(), w.named("d").node.Topic(wire.ForwardTopic)
 		ask := func() error {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/leader/internal/store"
 )
 
@@ -19,6 +20,7 @@ func copyDir(t *testing.T, to, from string) {
 }
 
 func TestVotersWithFullDisksStopAndReturn(t *testing.T) {
+	long.Only(t)
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		tenure, first := w.hold(w.named("d")), w.leader()
 		first.full.Store(true)
@@ -121,6 +123,7 @@ func TestBothCopiesOfADirectoryRetire(t *testing.T) {
 }
 
 func TestAFileThatIsDamagedWhileItIsOpenRetiresItsVoter(t *testing.T) {
+	long.Only(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("Windows does not truncate or delete a file that is mapped")
 	}

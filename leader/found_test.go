@@ -65,6 +65,7 @@ func TestASingleVoterIsAGroup(t *testing.T) {
 
 func TestEmptyMembersInTwoPartitionsFoundNothing(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	for _, voters := range [][]string{nil, {"a", "b", "c", "d", "e"}} {
 		inWorld(t, 6, voters, func(t *testing.T, w *world) {
 			for _, m := range w.members[:3] {
@@ -238,6 +239,7 @@ func TestForceEndsAGroupThatWasOnlyCutOff(t *testing.T) {
 
 func TestUnrelatedGroupsBothStopWhenTheyMeet(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	inWorld(t, 4, nil, func(t *testing.T, w *world) {
 		a, d := w.named("a"), w.named("d")
 		d.side.Store(1)

@@ -88,6 +88,7 @@ func TestAHolderKeepsItsLeaseWhileVotersFailOneByOne(t *testing.T) {
 
 func TestRestartedVotersWaitAFullTTL(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	inWorld(t, 5, abc, func(t *testing.T, w *world) {
 		w.named("e").cfg.TTL = 30 * time.Second
 		w.open()
@@ -110,6 +111,7 @@ func TestRestartedVotersWaitAFullTTL(t *testing.T) {
 
 func TestALostLeaseEndsTheWorkAndNeverReturns(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		d := w.named("d")
 		err := d.group.Lead(t.Context(), "job", func(ctx context.Context, lease *Lease) error {
@@ -400,6 +402,7 @@ func TestWithoutAMajorityTheHoldersAreUnknown(t *testing.T) {
 
 func TestAProgramMayReplaceItsTags(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		tenure := w.hold(w.named("d"))
 		for i := range 100 {

@@ -69,6 +69,7 @@ func TestRenewalsInALoopDoNotWaitForEachOther(t *testing.T) {
 
 func TestManyQuestionsShareOneStatus(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		w.hold(w.named("a"))
 		d, began := w.named("d"), time.Now()

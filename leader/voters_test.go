@@ -15,6 +15,7 @@ func (w *world) wantVoters(most time.Duration, names string) {
 
 func TestWipedVotersAreReplacedOneByOne(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		tenure := w.hold(w.named("d"))
 		for _, m := range []*member{w.follower(), w.named("a"), w.named("b"), w.named("c")} {
@@ -51,6 +52,7 @@ func TestASpareFromAnUnusedZoneReplacesASilentVoter(t *testing.T) {
 
 func TestCloseHandsOverTheLeadershipAndTheVote(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	inGroup(t, 6, nil, func(t *testing.T, w *world) {
 		w.named("f").kill()
 		w.named("f").cfg.Dir = ""

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/mlwire"
 )
 
@@ -190,6 +191,7 @@ func TestMemberThatTakesAMovedOneTellsTheOthers(t *testing.T) {
 
 // Each look makes the program give all its state.
 func TestFewMembersReadTheListOfAMovedOne(t *testing.T) {
+	long.Only(t)
 	inWorld(t, func(t *testing.T, w *world) {
 		all := w.cluster(40, func(m *machine) { m.conf.PushPullInterval = 0 })
 		all[39].link.silent.Store(true)

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 func TestLeaveReturnsNilOnlyIfAGoodbyeWasWritten(t *testing.T) {
@@ -41,6 +43,7 @@ func TestLeaveReturnsNilOnlyIfAGoodbyeWasWritten(t *testing.T) {
 
 // The first goodbyes go to members that leave too, and no ack is back before the core gives up.
 func TestGoodbyesOfManyGetThroughSlowTransports(t *testing.T) {
+	long.Only(t)
 	lost := 0
 	for range 5 {
 		inWorld(t, func(t *testing.T, w *world) {

@@ -118,6 +118,7 @@ func TestEntriesVanishWithTheDownEventInOneBatch(t *testing.T) {
 
 func TestEntriesReturnAfterAPartitionWithoutANewCopy(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	inWorld(t, 4, func(t *testing.T, w *world) {
 		for i, m := range w.members {
 			m.logIn(t, 1000*i, 1000*(i+1))

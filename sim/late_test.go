@@ -106,6 +106,7 @@ func TestLateDriversFindADeathInTime(t *testing.T) {
 }
 
 func TestDriversThatReadPacketsOncePerPeriodFindADeathInTime(t *testing.T) {
+	long.Only(t)
 	for _, wire := range []Wire{WirePlain, WireFoca} {
 		for _, nodes := range []int{2, 5, 20} {
 			_, longest := death{nodes: nodes, wire: wire, sleep: time.Second, warmUp: 2 * time.Minute}.times(t, 5)

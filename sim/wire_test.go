@@ -69,6 +69,7 @@ func TestMixedClusterSurvivesTheLastIncarnation(t *testing.T) {
 }
 
 func TestWireIsDrawnUnlessGiven(t *testing.T) {
+	long.Only(t)
 	drawn := map[Wire]int{}
 	for seed := range uint64(800) {
 		drawn[Draw(seed, Mix{}).Wire]++

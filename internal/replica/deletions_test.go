@@ -28,6 +28,7 @@ func (c *cluster) churn(i int) {
 
 // Stores 2 and 3 are away, come back together, and meet the new store 4 first.
 func TestDeletedKeyStaysDeletedAfterAnAbsence(t *testing.T) {
+	long.Only(t)
 	for _, isForgotten := range []bool{false, true} {
 		c := newCluster(t, 5)
 		c.set(0, "deleted", "x")
@@ -178,6 +179,7 @@ func (c *cluster) reload(i int) {
 }
 
 func TestMemberWhoseClockIsAlwaysBehindIsNotAway(t *testing.T) {
+	long.Only(t)
 	c := newCluster(t, 2)
 	c.skew[1] = -365 * 24 * time.Hour
 	c.stores[1].Outdated = func(e *Entry) { t.Errorf("%v is outdated", e) }

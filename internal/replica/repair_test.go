@@ -125,6 +125,7 @@ func TestLaterOfAMergedWriteAndADeletionWins(t *testing.T) {
 }
 
 func TestMergedValueIsKeptUpToItsCeiling(t *testing.T) {
+	long.Only(t)
 	const word = 60_000
 	c := newCluster(t, MaxMerged/word+1).merging(func(_ string, a, b []byte) []byte {
 		words := slices.SortedFunc(slices.Chunk(slices.Concat(a, b), word), bytes.Compare)

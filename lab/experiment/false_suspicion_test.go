@@ -1,8 +1,13 @@
 package experiment
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
+)
 
 func TestProbesFailAsOftenAsPacketsGetLost(t *testing.T) {
+	long.Only(t)
 	l := lossySetup{loss: 0.1, helpers: 1}
 	o := l.observe(1, 20, 40_000)
 	about(t, l.name(), l.theory(), 8, o["failed, "+l.name()][0]/o["probes, "+l.name()][0])

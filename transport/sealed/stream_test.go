@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // dialled returns the ends of a stream, with their greeting and reply.
@@ -126,6 +128,7 @@ func TestRecordsOutOfOrderAreRefused(t *testing.T) {
 
 // S23: what is changed on its way is refused.
 func TestEveryChangeOfARecordIsRefused(t *testing.T) {
+	long.Only(t)
 	for _, size := range []int{0, 1, 40, 1350} {
 		d, _ := ends(t)
 		good := d.Seal(nil, bytes.Repeat([]byte{'x'}, size), size == 1)

@@ -41,6 +41,7 @@ func wantContact(t *testing.T, a, b *end, seconds int) {
 }
 
 func TestBadRenewalLeavesTheWorkingCertificateInUse(t *testing.T) {
+	long.Only(t)
 	below := func(change func(*x509.Certificate)) func(*certtest.Cert) *certtest.Cert {
 		return func(ca *certtest.Cert) *certtest.Cert {
 			middle := certtest.CA("middle")

@@ -226,6 +226,7 @@ func TestMemberThatDiedDuringAnAbsenceIsReportedDownAndNotServed(t *testing.T) {
 
 func TestMemberThatReturnsBeforeItsNetworkDropsTheDeadOnceItIsBack(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := newWeekend(t, 2, func(c *selkie.Config) { c.Protocol.ForgetAfter = 0 })
 		assert.Must(t, w.away.Close())

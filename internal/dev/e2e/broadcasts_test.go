@@ -49,6 +49,7 @@ func TestManyBroadcastsAtOnceReachEverybody(t *testing.T) {
 
 func TestOverloadRefusesBroadcastsAndLosesOnlyThoseOfIdleReaders(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	nodetest.OnLAN(t, 4, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		var next atomic.Uint32
 		nodetest.Receive(nodes[1], func(m selkie.Message) {

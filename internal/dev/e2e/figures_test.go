@@ -49,6 +49,7 @@ func fill(t testing.TB, m *selkie.Map, count, size int) {
 
 func TestFigureOfOneValue(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	nodetest.OnLAN(t, 30, func(t *testing.T, _ *mem.Network, nodes []*selkie.Node) {
 		for i, size := range []int{1, 2000, 64 << 10} {
 			assert.Must(t, nodes[i+1].Map("m").Set(strconv.Itoa(size), make([]byte, size)))
@@ -155,6 +156,7 @@ func TestFigureOfChangedTags(t *testing.T) {
 
 func TestFigureOfBytesWritten(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		var written atomic.Int64
 		dir := t.TempDir()

@@ -96,6 +96,7 @@ func TestFullLinkIsNotTakenForAFirewall(t *testing.T) {
 // Many running transfers may fill a link, but not if none of them ever ends.
 func TestConnectionsThatStallAreNamedWhileManyRequestsWaitForThem(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	nodetest.OnSimulatedLAN(t, 4, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		caller := nodes[3]
 		network.Host(caller.Self().Addr()).Pause(time.Hour) // Connections still open, and datagrams still arrive.

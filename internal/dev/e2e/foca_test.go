@@ -13,6 +13,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/foca"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/swim"
@@ -323,6 +324,7 @@ func TestBroadcastsWorkWithFoca(t *testing.T) {
 // leaving one itself that it leaves.
 func TestFocaMemberThatLeavesIsNotDown(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		network.Lost = func(_, _ netip.AddrPort) bool { // no, but each takes another time

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -15,6 +16,7 @@ import (
 // Rule 3.11.
 func TestJoiningOverStreamsAloneMakesNoSuspect(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	late := netip.MustParseAddrPort(parttest.Addr(50))
 	for name, lost := range map[string]func(from, to netip.AddrPort) bool{
 		"all datagrams":     func(_, _ netip.AddrPort) bool { return true },

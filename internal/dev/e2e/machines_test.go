@@ -13,6 +13,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
@@ -120,6 +121,7 @@ func TestCertificateIsValidAgainWhenTheClockIsCorrected(t *testing.T) {
 
 func TestPathsThatAreLongerThanTheSettingAreAProblem(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	nodetest.OnSimulatedLAN(t, 4, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
 		for _, step := range []struct {
 			conditions simnet.Conditions

@@ -88,6 +88,7 @@ func TestLargeRequestsShareAStream(t *testing.T) {
 
 func TestFigureOverloadedHandler(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	synctest.Test(t, func(t *testing.T) {
 		network := mem.NewNetwork()
 		network.Latency = time.Millisecond

@@ -208,6 +208,7 @@ func TestManyRequestsGetThroughWithoutDatagrams(t *testing.T) {
 
 func TestMemberWithANarrowUploadDoesNotDelayWritesToOthers(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	withMeteredLinks(t, 8, 2*time.Millisecond, func(t *testing.T, nodes []*selkie.Node, hosts []*simnet.Host) {
 		hosts[7].Limit(kilobits(256))
 		fill(t, nodes[7].Map("slow"), 4, 50_000)
@@ -222,6 +223,7 @@ func TestMemberWithANarrowUploadDoesNotDelayWritesToOthers(t *testing.T) {
 
 func TestFigureOfALongPath(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	payload := make([]byte, 1000)
 	for name, send := range map[string]func(from, to *selkie.Node, i int) error{
 		"write":     func(from, _ *selkie.Node, i int) error { return from.Map("m").Set(strconv.Itoa(i), payload) },

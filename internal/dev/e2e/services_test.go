@@ -14,6 +14,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
@@ -251,6 +252,7 @@ func TestDrainedMemberOwnsNoKeys(t *testing.T) {
 
 func TestFigureOfADrain(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	nodetest.OnLAN(t, scaled(30, 100), func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
 		for percent, limit := range map[int]time.Duration{0: time.Second / 2, 10: 2 * time.Second} {
 			network.Change(func(n *mem.Network) { n.Lost = func(_, _ netip.AddrPort) bool { return rand.IntN(100) < percent } })

@@ -1,5 +1,5 @@
 // Package long tells short tests from long ones. "go test work" runs only the short ones, and with SELKIE_LONG=1 it runs
-// both. A test or subtest is long if it takes more than a third of a second.
+// both. A test or subtest is long if it takes more than a fifth of a second.
 package long
 
 import (

@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/foca"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/internal/dev/nodetest"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
 	"github.com/selkie-go/selkie/internal/dev/simnet"
@@ -171,6 +172,7 @@ func TestMembersOfFocaAreDialledByDatagram(t *testing.T) {
 
 // Rules 11.1, 11.2 and 11.4.
 func TestKilledProcessIsGoneAtOnceAndDownAfterTheGrace(t *testing.T) {
+	long.Only(t)
 	for _, size := range []int{2, 6, 24} {
 		nodetest.InRack(t, size, func(t *testing.T, r *nodetest.Rack) {
 			last := size - 1
@@ -208,6 +210,7 @@ func TestResetsOfHeldStreamsCauseNoEvent(t *testing.T) {
 
 // Rule 3.7. The member still holds streams, so the others know of a death at once.
 func TestOneMemberIgnoresRefusals(t *testing.T) {
+	long.Only(t)
 	const last = 5
 	for _, ignoring := range []int{last, 1, 2, 3, 4} {
 		nodetest.InRack(t, last+1, func(t *testing.T, r *nodetest.Rack) {

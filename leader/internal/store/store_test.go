@@ -15,6 +15,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 var quickDisk = Disk{BeforeWrite: func() error { return nil }, NoSync: true}
@@ -94,6 +95,7 @@ func TestALaterVersionIsRefused(t *testing.T) {
 
 // A damaged file may also open as it was, or as it was before the last write, to which bbolt falls back.
 func TestDamageIsFoundAndNeverPanics(t *testing.T) {
+	long.Only(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("a file that bbolt has panicked on stays mapped, so the test could not remove it")
 	}

@@ -59,6 +59,7 @@ func TestMetadataMessagesAndLargeStateReachAll(t *testing.T) {
 }
 
 func TestKeysAreRotated(t *testing.T) {
+	long.Only(t)
 	eachKind(t, func(c *cluster, i int, _ kind) {
 		next := bytes.Repeat([]byte{1}, 32)
 		for _, step := range []func(*member) error{
