@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/node/delivery"
 	"github.com/selkie-go/selkie/internal/node/identity"
 	"github.com/selkie-go/selkie/internal/node/replication"
@@ -43,6 +44,21 @@ func (n *Node) SetSeeds(seeds []string, sources ...SeedSource) error {
 // After a suspension of more than a minute, a node is not ready until it has asked the cluster which of its members
 // still exist, or for five seconds if nobody answers.
 func (n *Node) Ready() error { return n.loop.DoErr(n.readiness.Err) }
+
+// KnowsCluster returns nil if the node may conclude that a member, a service or a key which it lacks does not exist.
+// Otherwise it returns an error with the reason. It does not wait.
+//
+// A node knows its cluster once it has joined it, or has proof that it is the first member. That is so if it has neither
+// other seeds nor saved members, or if it is one of its seeds and all others refuse it. Without [Config.StrictBootstrap],
+// it then waits ten seconds for a call from any other member. A node that has merely given up on its seeds is
+// [Node.Ready], but does not know its cluster. A node that is cut off later still knows it, and one that has left does not.
+func (n *Node) KnowsCluster() error {
+	report := n.insight()
+	if report.Knowledge == insight.Partial {
+		return fmt.Errorf("selkie: this member has not found its cluster: %w", report.Why)
+	}
+	return report.Why
+}
 
 // WaitReady waits until [Node.Ready] returns nil, and returns at once if it does so already, even if the
 // context has ended. Call it before you serve requests that depend on the members, the owners of keys, or

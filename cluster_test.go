@@ -1,9 +1,6 @@
 package selkie
 
 import (
-	"io"
-	"net"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,13 +14,11 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-func TestFirstMemberIsAskedForEntriesAndMembers(t *testing.T) {
+func TestFirstMemberIsAskedForItsMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := idleNode(t, Config{})
-		before := n.metadata.Copied()
 		parttest.Learn(t, n.loop, parttest.Alive(parttest.Ann))
 		turns(t, n, catchUpFirst+time.Millisecond)
-		assert.Equal(t, "a copy has begun", n.metadata.Copied() != before, true)
 		assert.Equal(t, "comparisons to come", n.catchUp.left, catchUpTimes-1)
 	})
 }
@@ -46,43 +41,6 @@ func TestCatchUpComparesAFewTimes(t *testing.T) {
 	}
 }
 
-func TestJoinWaitsForTheListTheNamesAndTheCopy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		for name, c := range map[string]struct {
-			waited                     time.Duration
-			wire                       Wire
-			list, held, fetching, done bool
-			announces                  int
-		}{
-			"complete":            {list: true, done: true},
-			"a name is missing":   {list: true, held: true},
-			"no stream is free":   {list: true, fetching: true},
-			"no list yet":         {waited: swim.LAN(1).Period / 2},
-			"the list is overdue": {waited: listTime, announces: 1},
-			"too late":            {waited: listTime + 1, done: true},
-			"foca":                {wire: WireFoca, done: true},
-		} {
-			n, p := idleNode(t, Config{Wire: c.wire})
-			s := n.metadata
-			if c.fetching {
-				p.Serve = func(conn net.Conn) { io.Copy(io.Discard, conn) }
-				parttest.Learn(t, n.loop, parttest.Alive(parttest.Ben))
-				s.CopyOnce(parttest.Ben)
-				n.out.Reset()
-			}
-			since := time.Now().Add(-c.waited)
-			w := listWait{loop: n.loop, metadata: s, arrivals: &arrivals{}, copied: s.Copied(), since: since, asked: since}
-			w.arrivals.add(swim.Notification[ID]{Kind: swim.NotifyUp}, c.held, 0)
-			if c.list {
-				w.feeds--
-			}
-			assert.Equal(t, name, w.isDone(parttest.Ann), c.done)
-			parttest.RunCalls(n.loop, 0)
-			assert.Equal(t, name+": announces", len(parttest.TakeReceivers(n.loop)), c.announces)
-		}
-	})
-}
-
 func TestCatchUpNeedsOurWire(t *testing.T) {
 	for wire, want := range map[Wire][]ID{WireCompact: {parttest.Ann}, WireFoca: nil} {
 		client, p := parttest.IdleClient(t)
@@ -91,16 +49,6 @@ func TestCatchUpNeedsOurWire(t *testing.T) {
 		(&Node{loop: p.Loop, core: p.Loop.Core(), out: p.Loop.Outbox(), wire: wire, client: client, members: newMembers(1, d.done()), catchUp: catchUp{left: 1}}).compareMembers()
 		assert.Equal(t, wire.String(), parttest.TakeReceivers(p.Loop), want)
 	}
-}
-
-func TestJoinDoesNotWaitWithoutACopy(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n, _ := idleNode(t, Config{})
-		var done atomic.Bool
-		go func() { n.waitForCopy(t.Context()); done.Store(true) }()
-		parttest.RunCalls(n.loop, 0)
-		assert.Equal(t, "done", done.Load(), true)
-	})
 }
 
 func TestNodeThatLeftRepeatsNoEarlierPacket(t *testing.T) {

@@ -29,9 +29,9 @@ import (
 // Resolve reads from memory, so call it for each request. It waits only while the node joins, and returns at once
 // otherwise, even if the context has ended. A node that has left answers with what it last knew.
 //
-// An empty set means that no member that this node knows has an endpoint. If the node cannot know that, because the context ends before it
-// has joined or because none of its seeds has answered, Resolve returns an error that says why. The other errors are a
-// bad name and [ErrClosed].
+// An empty set means that the service has no endpoint. If the node cannot know that, because the context ends before it has
+// joined or because it does not know its cluster (see [Node.KnowsCluster]), Resolve returns an error that says why. The
+// other errors are a bad name and [ErrClosed].
 func (n *Node) Resolve(ctx context.Context, name string) (EndpointSet, error) {
 	if err := servicetag.CheckName(name); err != nil {
 		return EndpointSet{}, fmt.Errorf("selkie: %w", err)

@@ -2,15 +2,12 @@ package selkie
 
 import (
 	"context"
-	"errors"
 	"net/netip"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/node/feature"
-	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/storage"
-	"github.com/selkie-go/selkie/swim"
 )
 
 func init() {
@@ -56,84 +53,21 @@ func init() {
 func (n *Node) insight() (r insight.Report) {
 	err := n.loop.Do(func() { r = n.report() })
 	if err != nil {
-		r.Uninformed = err
+		return insight.Report{Knowledge: insight.None, Why: err}
 	}
 	return r
 }
 
 // report is called on the loop.
-func (n *Node) report() (r insight.Report) {
-	r.Uninformed = n.readiness.WhyUninformed()
-	if r.Uninformed != nil {
-		r.LacksMaps = !n.readiness.Standing().HasMaps()
-		return r
+func (n *Node) report() insight.Report {
+	r := insight.Report{Heard: n.diagnosis.LastHeard(), Period: n.core.Config().Period}
+	if r.Why = n.readiness.WhyUninformed(); r.Why != nil {
+		r.Knowledge = insight.None
+	} else if r.Why = n.readiness.WhyUnjoined(); r.Why != nil {
+		r.Knowledge = insight.Partial
+	} else if !n.readiness.IsReady() {
+		r.Knowledge = insight.CutOff
 	}
-	r.IsCutOff = !n.readiness.IsReady()
-	r.Heard = n.diagnosis.LastHeard()
-	r.Period = n.core.Config().Period
-	r.Unjoined = n.whyUnjoined()
+	r.LacksMaps = n.readiness.LacksMaps()
 	return r
-}
-
-// whyUnjoined returns why a ready node has not found the cluster that it looks for, or nil. The loop calls it.
-func (n *Node) whyUnjoined() error {
-	if n.discovery.HasHeard() {
-		if n.lateJoin.isPending {
-			return errors.New("a seed has just answered, and its members and maps have not arrived yet")
-		}
-		return nil
-	}
-	if n.discovery.HasSeeds() {
-		return errors.New("no seed has answered: " + n.discovery.ExplainSilence())
-	}
-	if why := n.discovery.ExplainFruitless(); why != "" {
-		return errors.New("there is no seed to ask: " + why)
-	}
-	for m := range n.Members() {
-		if !m.Self && m.State != Left {
-			return errors.New("no member of the saved state has answered")
-		}
-	}
-	return nil
-}
-
-// A lateJoin is that of a node which had given up on its seeds when one answered after all. Such a node stays ready, but
-// lacks the state of its cluster for a moment.
-type lateJoin struct {
-	isPending bool
-	deadline  swim.Instant
-}
-
-// followLateJoin is called by the loop after it has published the members.
-func (n *Node) followLateJoin() {
-	j := &n.lateJoin
-	switch {
-	case !n.discovery.HasHeard():
-		j.isPending, j.deadline = n.readiness.Standing().HasMaps(), loop.Never
-	case j.isPending:
-		j.deadline = min(j.deadline, n.loop.Clock().Add(copyTime))
-		j.isPending = n.loop.Clock() < j.deadline && n.discovery.HasSeeds() && n.isCopying()
-	}
-}
-
-// isCopying reports whether a member list, maps, or the names and tags of members are on their way.
-func (n *Node) isCopying() bool {
-	if n.core.Reading() || !isDone(n.mapsCopied) {
-		return true
-	}
-	for m := range n.core.Active() {
-		if n.metadata.Lacks(m) || n.metadata.Of(m.ID) == "" { // A short answer does not say whether its sender has any.
-			return true
-		}
-	}
-	return false
-}
-
-func isDone(done <-chan struct{}) bool {
-	select {
-	case <-done:
-		return true
-	default:
-		return false
-	}
 }

@@ -375,6 +375,24 @@ func (p *publisher) unlist(ids []ID) {
 	p.members.publish(d.done(), events)
 }
 
+// disown turns our own verdicts on some members into hearsay. The members went down while this node was away, so their
+// silence does not mean that it is cut off, and their endpoints are not kept as stale ones.
+func (p *publisher) disown(ids []ID) {
+	if len(ids) == 0 {
+		return
+	}
+	before := p.members.view()
+	d := before.edit()
+	for _, id := range ids {
+		if m, _ := d.find(id.Addr()); m.ID == id && m.fellSilent() {
+			m.Cause = &Cause{State: Down, Gossiped: true}
+			d.set(m)
+		}
+	}
+	events := d.complete(before, nil, time.Now())
+	p.members.publish(d.done(), events)
+}
+
 // isHidden reports whether the record at an address is kept out of the view. The loop calls it.
 func (p *publisher) isHidden(at swim.Addr) bool {
 	_, forgotten := p.forgotten[at]

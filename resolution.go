@@ -65,7 +65,7 @@ func (n *Node) awaitResolution(ctx context.Context) (*resolution, error) {
 			return nil, fmt.Errorf("%w: %w", uninformed, context.Cause(ctx))
 		}
 		// The next round notices that the context has ended or the node is closed.
-		_ = n.loop.Await(ctx, func() bool { return n.reportForCallers().Uninformed == nil })
+		_ = n.loop.Await(ctx, func() bool { return n.reportForCallers().Knowledge != insight.None })
 	}
 }
 
@@ -84,7 +84,7 @@ func (n *Node) resolution() (*resolution, error) {
 	if isCurrent(before) {
 		return before, nil
 	}
-	r := &resolution{report: insight.Report{Uninformed: ErrClosed}}
+	r := &resolution{report: insight.Report{Knowledge: insight.None, Why: ErrClosed}}
 	var v *view
 	var evidence *catalog.Evidence
 	n.loop.DoIfOpen(func() {
@@ -94,8 +94,8 @@ func (n *Node) resolution() (*resolution, error) {
 		v = n.members.view()
 		evidence = n.pinger.Evidence()
 	})
-	if r.report.Uninformed != nil {
-		return nil, r.report.Uninformed
+	if r.report.Knowledge == insight.None {
+		return nil, r.report.Why
 	}
 	if before != nil {
 		r.listing = before.listing
@@ -110,7 +110,7 @@ func (n *Node) resolution() (*resolution, error) {
 // still have calls to finish. The loop calls it.
 func (n *Node) reportForCallers() insight.Report {
 	if !n.core.Self().State.Active() && n.readiness.Standing().Stage == joining.Joined {
-		return insight.Report{Unjoined: n.whyUnjoined()}
+		return insight.Report{Why: n.readiness.WhyUnjoined()}
 	}
 	return n.report()
 }
@@ -127,7 +127,7 @@ func renewListing(previous *listing, index *serviceIndex, evidence *catalog.Evid
 // resolve returns the endpoints of a service, or an error if the node cannot tell that there are none.
 func (r *resolution) resolve(name string) (EndpointSet, error) {
 	set := r.endpointsOf(name)
-	if r.report.Unjoined == nil || set != (EndpointSet{}) {
+	if r.report.Why == nil || set != (EndpointSet{}) {
 		return set, nil
 	}
 	for s := range r.index.view.self.Services() {
@@ -135,7 +135,7 @@ func (r *resolution) resolve(name string) (EndpointSet, error) {
 			return set, nil
 		}
 	}
-	return set, fmt.Errorf("selkie: this member does not know the services of the cluster: %w", r.report.Unjoined)
+	return set, fmt.Errorf("selkie: this member does not know the services of the cluster: %w", r.report.Why)
 }
 
 // endpointsOf returns the endpoints of a service. They are chosen once, however many callers ask at the same time.

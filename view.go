@@ -234,3 +234,13 @@ func (d *draft) remove(at swim.Addr) {
 		d.copied = slices.Delete(d.copied, p, p+1)
 	}
 }
+
+// listsOthers reports whether the view has another member that has not left.
+func (v *view) listsOthers() bool {
+	for m := range v.all() {
+		if !m.Self && m.State != Left {
+			return true
+		}
+	}
+	return false
+}

@@ -22,6 +22,9 @@ type Self struct {
 	Uptime    time.Duration  `json:"-"`         // since it began to serve the API
 	Members   map[string]int `json:"members"`   // the number of members in each state
 	Problems  []Problem      `json:"problems"`
+	// Incomplete says why the member does not know its cluster, so that its lists may lack members, services and keys. It is
+	// empty if it does, and for an older agent.
+	Incomplete string `json:"incomplete,omitempty"`
 	// Transport is "udp" or "tcp". It is empty for an older agent, and for another program unless that has
 	// connections or a certificate of package tcp.
 	Transport string `json:"transport,omitempty"`

@@ -1,6 +1,7 @@
 package presence
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,16 +15,16 @@ const readyInterval = 20 * time.Millisecond
 
 var errNotCopied = errors.New("they have not arrived yet")
 
-// Ready returns nil if the node has found its cluster, and the table has the entries of all members that the node holds to
+// Ready returns nil if the node is ready and knows its cluster, and the table has the entries of all members that the node holds to
 // be active. Otherwise the error says what is missing. The entries that have arrived can be read meanwhile. Members that have
 // not opened the table, such as agents, count as having no entries.
 //
-// A node with seeds has found its cluster once it has met another member, and one without seeds takes itself for a new
-// cluster. In a partition, Ready returns nil again when the other side has been declared down.
+// [selkie.Node.KnowsCluster] says when a node knows its cluster. In a partition, Ready returns nil again when the other side
+// has been declared down.
 //
 // Ready fails briefly whenever a member joins or a change has to be fetched, so do not use it as a health check.
 func (t *Table) Ready() error {
-	err := t.checkJoined()
+	err := cmp.Or(t.node.Ready(), t.node.KnowsCluster())
 	if err != nil {
 		return err
 	}
@@ -80,17 +81,4 @@ func (t *Table) WaitReady(ctx context.Context) error {
 		}
 		sleep(ctx, readyInterval)
 	}
-}
-
-// checkJoined returns an error unless the node knows its cluster. A node whose seeds are silent is ready, because it may be
-// the first member. Only Resolve says at once that it cannot know, and does so for any service that has no endpoint.
-func (t *Table) checkJoined() error {
-	err := t.node.Ready()
-	if err != nil {
-		return err
-	}
-	ended, cancel := context.WithCancel(t.ctx)
-	cancel()
-	_, err = t.node.Resolve(ended, "selkie-presence")
-	return err
 }

@@ -23,6 +23,7 @@ type logEntry struct {
 	identity   uint64 // hash of the identity that was told that it is down, or 0
 	count      uint8  // of requests without an answer
 	unanswered bool
+	isExcused  bool // one request has left early, and no other may until one is answered
 
 	page     uint32 // the last one that was sent there
 	from, to int32  // where in the list that page lies
@@ -86,7 +87,7 @@ func (l *addressLog[Addr]) request(at Addr, now Instant) uint8 {
 	if !e.unanswered {
 		e.count = 0
 	}
-	l.set(at, logEntry{at: now, count: e.count + 1, unanswered: true})
+	l.set(at, logEntry{at: now, count: e.count + 1, unanswered: true, isExcused: e.isExcused})
 	return e.count
 }
 

@@ -21,6 +21,7 @@ type contacts[ID Identity[ID, Addr], Addr comparable] struct {
 
 	requests addressLog[Addr] // addresses that we asked, and whether they answered
 	inVain   int              // calls of tryLastRequest since any address answered, or the core was quiet
+	returned Instant          // when an unconfirmed member was last found to be alive
 }
 
 type contact[ID any] struct {
@@ -228,6 +229,22 @@ func (c *contacts[ID, Addr]) tryRequest(id ID, every time.Duration) bool {
 		return false
 	}
 	c.noteRequest(id)
+	return true
+}
+
+// noteReturn notes that an unconfirmed member is back, so our own network has probably been repaired.
+func (c *contacts[ID, Addr]) noteReturn() { c.returned = c.now }
+
+// tryAlert is tryRequest for a notice to a suspect. If its requests were sent before another member returned, they may
+// have been lost on our side, so one notice need not wait. Rule 4.9.
+func (c *contacts[ID, Addr]) tryAlert(id ID, every time.Duration) bool {
+	e := c.requests.entries[id.Addr()]
+	if !e.unanswered || e.isExcused || e.at >= c.returned {
+		return c.tryRequest(id, every)
+	}
+	e.at = c.now
+	e.isExcused = true
+	c.requests.set(id.Addr(), e)
 	return true
 }
 

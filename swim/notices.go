@@ -192,7 +192,7 @@ func (n *notices[ID, Addr]) nextAlert() (slot uint32, any bool) {
 // of it ever more rarely, as long as it does not answer.
 func (n *notices[ID, Addr]) alertSuspect(to uint32) {
 	r := n.members.at(to)
-	if r.takesNotices() || !n.suspicions.hasEnoughAccusers(r) && n.contacts.tryRequest(r.id, alertPeriods*n.cfg.Period) {
+	if r.takesNotices() || !n.suspicions.hasEnoughAccusers(r) && n.contacts.tryAlert(r.id, alertPeriods*n.cfg.Period) {
 		n.sender.send(to, Header[ID]{Dst: r.id, Message: MessageGossip}, n.cfg.MaxPacket, headerOnly)
 	}
 }

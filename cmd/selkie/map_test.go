@@ -40,7 +40,7 @@ func TestMapCommandsCarryANameOrSayWhyNot(t *testing.T) {
 	}
 }
 
-func TestEmptyAnswersOfAnAgentWithoutItsClusterHaveAWarning(t *testing.T) {
+func TestAgentWithoutItsClusterListsWhatItHasAndDeniesNothing(t *testing.T) {
 	conn, err := mem.NewNetwork().Listen(netip.MustParseAddrPort("10.0.0.1:1"))
 	assert.Must(t, err)
 	node, err := selkie.Start(t.Context(), selkie.Config{Transport: conn, Seeds: []string{"10.0.0.2:1"}})
@@ -48,9 +48,11 @@ func TestEmptyAnswersOfAnAgentWithoutItsClusterHaveAWarning(t *testing.T) {
 	defer node.Close()
 	assert.Must(t, node.WaitReady(t.Context()))
 	alone, joined := commandsFor(t, admin.New(node, admin.Options{})), commandsFor(t, servedCluster(t))
-	for line, want := range map[string]int{"map list": exit.Done, "map list m": exit.Done, "map get m k": exit.Nothing} {
+	assert.Must(t, node.Map("own").Set("k", nil))
+	for line, want := range map[string]int{"map list": exit.Done, "map list own": exit.Done, "map list m": exit.Failed, "map get m k": exit.Failed} {
 		code, _, said := alone(strings.Fields(line)...)
-		if code != want || !strings.Contains(said, "has not found its cluster") {
+		reason := map[int]string{exit.Done: "has not found its cluster", exit.Failed: "does not know the maps"}[want]
+		if code != want || !strings.Contains(said, reason) {
 			t.Errorf("%s: exit code %d: %s", line, code, said)
 		}
 		if _, _, said := joined(strings.Fields(line)...); strings.Contains(said, "warning") {

@@ -23,6 +23,8 @@ const (
 type MapList struct {
 	Maps []Map `json:"maps"`
 	More int   `json:"more"` // left out
+	// Incomplete says why the cluster may have further maps and keys.
+	Incomplete string `json:"incomplete,omitempty"`
 }
 
 // A Map describes one map.

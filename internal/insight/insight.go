@@ -10,16 +10,24 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
+// A Knowledge says how far the member list of a node can be trusted.
+type Knowledge uint8
+
+// A node knows its cluster in the first two cases.
+const (
+	Full    Knowledge = iota
+	CutOff            // the node is not ready, because it cannot talk to the others
+	Partial           // the node is ready, but has not found its cluster, and can answer only for what it has
+	None              // the node is still joining, has left or is closed
+)
+
 // A Report says what a node knows about its own view at one moment.
 type Report struct {
-	// Uninformed says why the node has no member list to answer from: it is still joining, has left or is closed.
-	Uninformed error
-	// LacksMaps says that the node has neither copied the maps of a cluster nor started a new one. Uninformed says why.
+	Knowledge Knowledge
+	// Why says why the node does not know its cluster. It is nil if it does.
+	Why error
+	// LacksMaps says that the node is waiting for the maps of its cluster, or has copied only a part of them.
 	LacksMaps bool
-	// Unjoined says why a node that has seeds or saved members has met none of them. It knows only itself.
-	Unjoined error
-	// IsCutOff says that the node has a member list, but is not ready because it cannot talk to the others.
-	IsCutOff bool
 	// Heard is when the latest packet of a member came, or zero. It is exact to one period.
 	Heard time.Time
 	// Period is the time between two probes.

@@ -62,7 +62,11 @@ func (s *Server) postAccess(ctx context.Context, req api.AccessRequest) (any, er
 		return nil, err
 	}
 	defer cancel()
-	evidence.Incomplete = whyIncomplete(insight.Of(s.node))
+	report := insight.Of(s.node)
+	evidence.Incomplete = whyIncomplete(report.Why)
+	if report.Knowledge == insight.CutOff {
+		evidence.Incomplete = "it is cut off"
+	}
 	evidence.Members = s.askForAccess(ctx, s.possibleMembers(req.IgnoreLeft), question)
 	if evidence.Members[0].Unknown != "" {
 		return nil, WithStatus(http.StatusServiceUnavailable, "this member has not answered itself: it is leaving, or too busy")
@@ -70,17 +74,6 @@ func (s *Server) postAccess(ctx context.Context, req api.AccessRequest) (any, er
 	forgotten := insight.Forgotten(s.node)
 	evidence.Members = access.WithUnlisted(evidence.Members, func(a inspect.Absent) bool { return forgotten[a.Addr] || a.HasLeft && req.IgnoreLeft })
 	return access.Judge(evidence), nil
-}
-
-// whyIncomplete says why a node may not know all members, or returns "".
-func whyIncomplete(r insight.Report) string {
-	if why := cmp.Or(r.Uninformed, r.Unjoined); why != nil {
-		return why.Error()
-	}
-	if r.IsCutOff {
-		return "it is cut off"
-	}
-	return ""
 }
 
 // possibleMembers returns the members that run or may run again, this one first.

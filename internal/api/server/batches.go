@@ -17,7 +17,7 @@ import (
 // serveBatches answers with a stream that a client can mirror: a snapshot of a map, and then its changes. Only a member
 // that is ready and has found its cluster can vouch for a snapshot.
 func (s *Server) serveBatches(w http.ResponseWriter, r *http.Request, m *selkie.Map, wanted func(key string) bool) {
-	if unknown := cmp.Or(s.node.Ready(), insight.Of(s.node).Unjoined); unknown != nil {
+	if unknown := cmp.Or(s.node.Ready(), insight.Of(s.node).Why); unknown != nil {
 		refuseUnknown(w, "maps", unknown)
 		return
 	}

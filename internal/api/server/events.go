@@ -9,7 +9,6 @@ import (
 
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/escape"
-	"github.com/selkie-go/selkie/internal/insight"
 )
 
 // keepAlive is how often a stream without events sends a comment.
@@ -56,7 +55,7 @@ func (s *Server) sendEvents(w stream, r *http.Request) {
 			}
 			keep.Reset(keepAlive)
 		}
-		if !complete || at.isIncomplete && s.listsCluster() {
+		if !complete || at.isIncomplete && s.isLogComplete() {
 			var err error
 			at, err = s.sendSnapshot(w)
 			if err != nil {
@@ -89,7 +88,7 @@ func (s *Server) sendEvents(w stream, r *http.Request) {
 
 // sendSnapshot writes an event with all members, and returns what the client then has.
 func (s *Server) sendSnapshot(w io.Writer) (eventCursor, error) {
-	isComplete := s.listsCluster() // first, so that the snapshot is at least as recent
+	isComplete := s.isLogComplete() // first, so that the snapshot is at least as recent
 	snapshot, next := s.events.snapshot(s.node)
 	event, err := api.Merge(snapshot, struct {
 		Complete bool `json:"complete"`
@@ -105,18 +104,13 @@ func (s *Server) sendSnapshot(w io.Writer) (eventCursor, error) {
 	return at, s.sendEvent(w, at, snapshot.Kind.String(), data)
 }
 
-// listsCluster reports whether the node has joined its cluster, and the event log has caught up with that. It stays true,
-// because later changes have events.
-func (s *Server) listsCluster() bool {
-	if s.hasListedCluster.Load() {
-		return true
+// isLogComplete reports whether the event log has caught up with a node that knows its cluster. It stays true, because
+// later changes have events.
+func (s *Server) isLogComplete() bool {
+	if !s.hasCompleteLog.Load() && s.node.KnowsCluster() == nil && s.events.hasAll(s.node.Members()) {
+		s.hasCompleteLog.Store(true)
 	}
-	report := insight.Of(s.node)
-	if report.Uninformed != nil || report.Unjoined != nil || !s.events.hasAll(s.node.Members()) {
-		return false
-	}
-	s.hasListedCluster.Store(true)
-	return true
+	return s.hasCompleteLog.Load()
 }
 
 // sendEvent writes one event. Its id makes a client continue from a cursor.

@@ -43,30 +43,44 @@ func withMapNames(h http.Handler) http.Handler {
 	})
 }
 
-// readMaps calls read, which reports whether it has found anything. If it has not, and the maps of the cluster have not
-// arrived, readMaps refuses the request and returns false. Only such a miss has to wait for the node's loop.
-func (s *Server) readMaps(w http.ResponseWriter, read func() (isFound bool)) bool {
-	if read() {
-		return true
+// incompleteHeader marks a listing of a member that does not know its cluster.
+const incompleteHeader = "Selkie-Incomplete"
+
+// listMaps answers with the result of list, which also reports whether it has found anything. The member refuses while it
+// copies the maps. If it has not found its cluster, it lists what it has and says so, but never says that there is nothing.
+func (s *Server) listMaps(w http.ResponseWriter, list func(incomplete string) (answer any, isFound bool)) {
+	report := insight.Of(s.node) // first, so that the maps are at least as recent
+	if report.LacksMaps {
+		refuseUnknown(w, "maps", report.Why)
+		return
 	}
-	if report := insight.Of(s.node); report.LacksMaps {
-		refuseUnknown(w, "maps", report.Uninformed)
-		return false
+	if report.Knowledge != insight.Partial {
+		answer, _ := list("")
+		Answer(w, answer)
+		return
 	}
-	read() // the maps may have arrived meanwhile
-	return true
+	answer, isFound := list(whyIncomplete(report.Why))
+	if !isFound {
+		refuseUnknown(w, "maps", report.Why)
+		return
+	}
+	w.Header().Set(incompleteHeader, "true")
+	Answer(w, answer)
 }
 
 func (s *Server) getMaps(w http.ResponseWriter, _ *http.Request) {
-	var keys map[string]int
-	if !s.readMaps(w, func() bool { keys = s.node.Maps(); return len(keys) > 0 }) {
-		return
-	}
+	s.listMaps(w, func(string) (any, bool) {
+		all := describeMaps(s.node.Maps())
+		return all, len(all) > 0
+	})
+}
+
+func describeMaps(keys map[string]int) []client.Map {
 	all := []client.Map{}
 	for _, name := range slices.Sorted(maps.Keys(keys)) {
 		all = append(all, client.Map{Name: name, Keys: keys[name]})
 	}
-	Answer(w, all)
+	return all
 }
 
 // getMap answers with one entry of a map or with all, or with a stream of these and their changes.
@@ -89,10 +103,13 @@ func (s *Server) getMap(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) answerEntry(w http.ResponseWriter, m *selkie.Map, key string) {
-	var value []byte
-	var isFound bool
-	if !s.readMaps(w, func() bool { value, isFound = m.Get(key); return isFound }) {
-		return
+	value, isFound := m.Get(key)
+	if !isFound { // Only a miss has to wait for the node's loop.
+		if report := insight.Of(s.node); report.LacksMaps || report.Knowledge == insight.Partial {
+			refuseUnknown(w, "maps", report.Why)
+			return
+		}
+		value, isFound = m.Get(key) // The maps may have arrived meanwhile.
 	}
 	if !isFound {
 		Refuse(w, http.StatusNotFound, fmt.Sprintf("there is no key %s", escape.Quote(key)))
@@ -102,16 +119,13 @@ func (s *Server) answerEntry(w http.ResponseWriter, m *selkie.Map, key string) {
 }
 
 func (s *Server) answerEntries(w http.ResponseWriter, m *selkie.Map) {
-	entries := []client.Entry{}
-	read := func() bool {
+	s.listMaps(w, func(string) (any, bool) {
+		entries := []client.Entry{}
 		for key, value := range m.All() {
 			entries = append(entries, describe.Entry(selkie.Entry{Key: key, Value: value}))
 		}
-		return len(entries) > 0
-	}
-	if s.readMaps(w, read) {
-		Answer(w, entries)
-	}
+		return entries, len(entries) > 0
+	})
 }
 
 func watchMap(ctx context.Context, out stream, m *selkie.Map, wanted func(key string) bool) {

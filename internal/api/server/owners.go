@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -35,8 +34,7 @@ func (s *Server) getOwners(w http.ResponseWriter, r *http.Request) {
 		refuseInvalid(w, err)
 		return
 	}
-	report := insight.Of(s.node)
-	if unknown := cmp.Or(report.Uninformed, report.Unjoined); unknown != nil {
+	if unknown := insight.Of(s.node).Why; unknown != nil {
 		refuseUnknown(w, "members", unknown)
 		return
 	}

@@ -151,19 +151,14 @@ func (s *Server) getMapsOverview(w http.ResponseWriter, r *http.Request) {
 		refuseInvalid(w, errors.New("offset must be a number that is not negative"))
 		return
 	}
-	var answer any
-	isKnown := s.readMaps(w, func() (isFound bool) {
+	s.listMaps(w, func(incomplete string) (any, bool) {
 		if !query.Has("name") {
 			list := explain.ListMaps(s.node.Maps())
-			answer = list
-			return len(list.Maps) > 0
+			list.Incomplete = incomplete
+			return list, len(list.Maps) > 0
 		}
 		name := query.Get("name")
 		page := explain.PageOfMap(name, s.node.Map(name).All(), query.Get("find"), int(offset))
-		answer = page
-		return page.Matches > 0
+		return page, page.Matches > 0
 	})
-	if isKnown {
-		Answer(w, answer)
-	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/explain"
-	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
@@ -113,9 +112,9 @@ func shortTags(m selkie.Member, quote quoter) map[string]string {
 
 // agent returns the status of the node and of its program, without the leases.
 func (s *Server) agent(quote quoter) explain.Agent {
-	p, report := s.node.Stats().Protocol, insight.Of(s.node)
+	p := s.node.Stats().Protocol
 	a := explain.Agent{
-		Cluster: s.node.Cluster(), Started: s.started, Health: p.Health, IsUninformed: report.Uninformed != nil || report.Unjoined != nil,
+		Cluster: s.node.Cluster(), Started: s.started, Health: p.Health, IsUninformed: s.node.KnowsCluster() != nil,
 		Probes: p.Probes, ProbesFailed: p.ProbesFailed, Pauses: p.Pauses, Refutations: p.Refutations, Renewals: p.Renewals,
 	}
 	if err := s.node.Ready(); err != nil {

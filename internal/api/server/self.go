@@ -5,12 +5,14 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/tcplink"
@@ -19,21 +21,30 @@ import (
 func (s *Server) getSelf(w http.ResponseWriter, _ *http.Request) {
 	stats := s.node.Stats()
 	Answer(w, client.Self{
-		Member:    s.node.Self(),
-		Wire:      s.node.Wire().String(),
-		Cluster:   s.node.Cluster(),
-		Profile:   s.cfg.Profile,
-		Encrypted: requiresKey(s.keys()) || !stats.CertificateExpiry.IsZero(),
-		Version:   selkie.Version(),
-		Uptime:    time.Since(s.started),
-		Members:   describe.States(s.node.Members()),
-		Problems:  s.problems(),
+		Member:     s.node.Self(),
+		Wire:       s.node.Wire().String(),
+		Cluster:    s.node.Cluster(),
+		Profile:    s.cfg.Profile,
+		Encrypted:  requiresKey(s.keys()) || !stats.CertificateExpiry.IsZero(),
+		Version:    selkie.Version(),
+		Uptime:     time.Since(s.started),
+		Members:    describe.States(s.node.Members()),
+		Problems:   s.problems(),
+		Incomplete: whyIncomplete(s.node.KnowsCluster()),
 
 		Transport:         cmp.Or(s.cfg.Transport, transportOf(stats)),
 		CertificateExpiry: stats.CertificateExpiry.UTC(),
 		PeerCertificates:  s.peerCertificates(stats),
 		RevocationLists:   s.revocationLists(stats),
 	})
+}
+
+// whyIncomplete returns the text of an error of [selkie.Node.KnowsCluster], or "" for nil.
+func whyIncomplete(err error) string {
+	if err == nil {
+		return ""
+	}
+	return escape.Line(strings.TrimPrefix(err.Error(), "selkie: "))
 }
 
 func (s *Server) revocationLists(stats selkie.Stats) []client.RevocationList {
@@ -86,8 +97,8 @@ func (s *Server) warnings() []api.Warning {
 	all := []api.Warning{}
 	if text := insight.FruitlessSeeds(s.node); text != "" {
 		all = append(all, api.Warning{Kind: api.WarningSeeds, Text: text})
-	} else if why := insight.Of(s.node).Unjoined; why != nil && len(s.node.Problems()) == 0 { // a problem follows after some seconds
-		all = append(all, api.Warning{Kind: api.WarningJoin, Text: "this member has not found its cluster yet: " + why.Error()})
+	} else if r := insight.Of(s.node); r.Knowledge == insight.Partial && len(s.node.Problems()) == 0 { // a problem follows after some seconds
+		all = append(all, api.Warning{Kind: api.WarningJoin, Text: "this member has not found its cluster yet: " + r.Why.Error()})
 	}
 	if s.cfg.Warnings != nil {
 		all = append(all, s.cfg.Warnings()...)

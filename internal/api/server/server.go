@@ -75,7 +75,7 @@ type Server struct {
 	surveying sync.Mutex
 	beat      heartbeat
 
-	hasListedCluster atomic.Bool // see listsCluster
+	hasCompleteLog atomic.Bool // see isLogComplete
 }
 
 // New returns the server of a node.

@@ -72,12 +72,10 @@ func refuseUnknown(w http.ResponseWriter, part string, why error) {
 
 // listServices returns the answer to a query, or why the member does not know it.
 func (s *Server) listServices(q serviceQuery) ([]client.Service, error) {
-	report := insight.Of(s.node) // first, so that the endpoints are at least as recent
-	switch {
-	case report.Uninformed != nil:
-		return nil, report.Uninformed
-	case report.Unjoined != nil && (q.name == "" || q.watch): // A mirror would take our own offers for all.
-		return nil, report.Unjoined
+	report := insight.Of(s.node)        // first, so that the endpoints are at least as recent
+	needsAll := q.name == "" || q.watch // A mirror would take our own offers for all.
+	if report.Knowledge == insight.None || (report.Why != nil && needsAll) {
+		return nil, report.Why
 	}
 	var offers []client.Service
 	names := []string{q.name}
@@ -91,7 +89,7 @@ func (s *Server) listServices(q serviceQuery) ([]client.Service, error) {
 	for _, name := range names {
 		set, err := describe.ResolveNow(s.node, name)
 		if err != nil && !s.meansToOffer(name) {
-			return nil, cmp.Or(report.Unjoined, err)
+			return nil, cmp.Or(report.Why, err)
 		}
 		sets[name] = set
 	}

@@ -26,7 +26,8 @@ export function drawMaps() {
   const [some, more] = firstOf("maps", list.maps ?? [], 24, list.more);
   const item = (m) => h("li", {}, link("maps", m.name, [h("b", {}, m.shown), ` ${count(m.keys, "key")}`], m.name === name ? { "aria-current": "true" } : {}));
   put("maps", some.map(item));
-  put("moremaps", list.error ? quiet(`The maps are unknown: ${list.error}`) : more);
+  const caveat = list.incomplete && quiet(`The cluster may have more maps and keys: ${list.incomplete}`);
+  put("moremaps", list.error ? quiet(`The maps are unknown: ${list.error}`) : more, caveat);
   $("map").hidden = !page;
   if (page) drawEntries(page);
 }

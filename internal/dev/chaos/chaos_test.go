@@ -77,6 +77,7 @@ var steps = []step{
 	{"stop", 70, 20, (*cluster).stopOne},
 	{"restart", 40, 20, (*cluster).startAll},
 	{"stop all", 25, 30, (*cluster).stopAll},
+	{"power cut", 25, 0, (*cluster).powerCut},
 	{"late joiner", 20, 0, (*cluster).lateJoiner},
 	{"two joiners", 10, 0, (*cluster).twoJoiners},
 	{"full disk", 20, 0, (*cluster).fillDisk},

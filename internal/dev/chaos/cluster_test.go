@@ -31,6 +31,7 @@ type cluster struct {
 	forgetAfter time.Duration
 	addresses   byte     // how many new ones hosts have got
 	buried      sync.Map // the addresses of members that have long been dead
+	unpowered   sync.Map // the addresses of the machines that stay off after a power cut
 	// hosts[0] never loses its copy of the maps, so what has settled once must stay.
 	hosts []*host
 

@@ -132,6 +132,7 @@ func (c *cluster) start(h *host) *process {
 	go func() {
 		for e := range p.Watch(ctx) {
 			c.checkEvent(p, e)
+			c.checkUnpowered(p, e)
 			if e.Kind == selkie.EventDown && c.isCalm.Load() {
 				c.fail("", "%v declares %v down without a fault", p, e.Member)
 			}

@@ -175,12 +175,7 @@ func TestCallersThatLoseGossipKeepTheirEndpoints(t *testing.T) {
 				assert.Equal(s.t, "a stale endpoint remains", slices.ContainsFunc(set.All(), func(e selkie.Endpoint) bool { return e.Stale }), false)
 			})
 			report(t, "the time for which endpoints are missing meanwhile", during, time.Second)
-			// The protocol can take a minute to undo the last of its verdicts, so only the median has a limit.
-			slices.Sort(after)
-			t.Logf("%s: afterwards endpoints are missing for %v at worst", t.Name(), after[len(after)-1])
-			if len(after) >= 3 {
-				assert.AtMost(t, "the median of that time", after[len(after)/2], time.Second)
-			}
+			report(t, "the same time afterwards", after, time.Second)
 		})
 	}
 }

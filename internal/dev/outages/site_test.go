@@ -21,8 +21,8 @@ import (
 )
 
 var (
-	seedCount = flag.Int("seeds", long.Pick(1, 3), "how many seeds each test runs; clusters above 30 members run at most 3")
-	runsLarge = flag.Bool("large", false, "also run the clusters above 30 members")
+	seedCount = flag.Int("seeds", long.Pick(1, 3), "how many seeds each test runs; clusters above 50 members run at most 3")
+	runsLarge = flag.Bool("large", false, "also run the clusters above 50 members")
 	hugeSize  = flag.Int("huge", 0, "the size of the cluster in TestAThirdOfAHugeCluster, such as 1000")
 	period    = flag.Duration("period", 0, "the probe period, if it is not the default; the longest pause is then 5 s")
 )
@@ -35,6 +35,7 @@ type layout struct {
 	size, callers int
 	overTCP       bool
 	hasNoServices bool
+	isYoung       bool // the test begins 15 seconds after the last start
 }
 
 // A site is a running cluster whose round trips take a millisecond.
@@ -62,7 +63,7 @@ func (l layout) eachSeed(t *testing.T, test func(*site)) {
 	if l.size > 10 {
 		long.Only(t)
 	}
-	if l.size > 30 {
+	if l.size > 50 {
 		if !*runsLarge {
 			t.Skip("pass -large to run this cluster")
 		}
@@ -88,7 +89,10 @@ func (s *site) start() {
 		s.nodes = append(s.nodes, nodetest.Start(s.t, s.network, addrOf(i).String(), options...))
 		time.Sleep(time.Duration(20+s.rand.IntN(60)) * time.Millisecond)
 	}
-	time.Sleep(time.Duration(15+min(s.size, 60))*time.Second + time.Duration(s.rand.IntN(2000))*time.Millisecond)
+	time.Sleep(15*time.Second + time.Duration(s.rand.IntN(2000))*time.Millisecond)
+	if !s.isYoung {
+		time.Sleep(time.Duration(min(s.size, 60)) * time.Second)
+	}
 	nodetest.Settle(s.t, s.nodes, func(n *selkie.Node) bool {
 		return n.Ready() == nil && (s.hasNoServices || len(n.Endpoints("web")) == s.size-s.callers)
 	})

@@ -2,6 +2,7 @@ package absence
 
 import (
 	"context"
+	"iter"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -18,6 +19,7 @@ type Checker struct {
 	loop              *loop.Loop
 	core              loop.Core
 	period, roundTrip time.Duration
+	forgetAfter       time.Duration
 
 	// woke and wokeByWall are when the loop last woke, by the node's clock and by the wall clock.
 	woke       swim.Instant
@@ -28,6 +30,8 @@ type Checker struct {
 	listSince, companySince swim.Instant
 	// returnedAt is when the latest inquiry began.
 	returnedAt swim.Instant
+	// rejoinedAt is when the node last learned that it had been declared down, or zero.
+	rejoinedAt swim.Instant
 
 	inquiry   *inquiry // nil unless some members may be doubted
 	strangers map[swim.ID]*stranger
@@ -48,6 +52,8 @@ type Config struct {
 	Since func(swim.Addr) (time.Time, bool)
 	// Unlist removes members that are no longer active from the node's list.
 	Unlist func([]swim.ID)
+	// Disown makes the node's own verdicts on some members count as hearsay.
+	Disown func([]swim.ID)
 	// AskSeeds looks the seeds up again.
 	AskSeeds func()
 }
@@ -57,7 +63,8 @@ func NewChecker(cfg Config) *Checker {
 	protocol := cfg.Loop.Core().Config()
 	return &Checker{
 		cfg: cfg, loop: cfg.Loop, core: cfg.Loop.Core(), period: protocol.Period, roundTrip: protocol.RoundTrip,
-		woke: cfg.Loop.Clock(), wokeByWall: cfg.Now().Round(0), strangers: make(map[swim.ID]*stranger),
+		forgetAfter: protocol.ForgetAfter,
+		woke:        cfg.Loop.Clock(), wokeByWall: cfg.Now().Round(0), strangers: make(map[swim.ID]*stranger),
 	}
 }
 
@@ -69,6 +76,8 @@ type inquiry struct {
 	// isPending says that the node is not ready yet. That ends with the first answer, or else at the deadline.
 	isPending bool
 	deadline  swim.Instant
+	// crashedAmong has the active members of a saved state if the node did not leave. It is nil otherwise.
+	crashedAmong map[swim.ID]bool
 }
 
 const (
@@ -81,7 +90,43 @@ const (
 )
 
 // Restored begins an inquiry about the members of a saved state (rule A1).
-func (c *Checker) Restored() { c.begin() }
+func (c *Checker) Restored(hasLeft bool) {
+	c.begin()
+	if hasLeft {
+		return
+	}
+	c.inquiry.crashedAmong = make(map[swim.ID]bool)
+	for m := range c.core.Active() {
+		c.inquiry.crashedAmong[m.ID] = true
+	}
+}
+
+// Self returns the node's own record.
+func (c *Checker) Self() swim.Member[swim.ID] { return c.core.Self() }
+
+// State yields the records to save. The core leaves out the dismissed members, but those that the node lists as down
+// have to stay listed after another restart.
+func (c *Checker) State() iter.Seq[swim.Update[swim.ID]] {
+	return func(yield func(swim.Update[swim.ID]) bool) {
+		saved := make(map[swim.ID]bool)
+		for u := range c.core.State() {
+			if u.State != swim.Alive {
+				saved[u.ID] = true
+			}
+			if !yield(u) {
+				return
+			}
+		}
+		for m := range c.core.Known() {
+			if m.State != swim.Down || saved[m.ID] {
+				continue
+			}
+			if _, isListed := c.cfg.Since(m.ID.Addr()); isListed && !yield(swim.Update[swim.ID]{Member: m}) {
+				return
+			}
+		}
+	}
+}
 
 // Wake is called whenever the loop wakes, which it does at least once in a period, before it does anything else. It
 // notices a suspension by either clock, because the monotonic one stands still while a machine sleeps (rule A1).
@@ -132,6 +177,9 @@ func (c *Checker) IsPending() bool {
 	if q == nil {
 		return false
 	}
+	if q.crashedAmong != nil && len(q.witnesses) > 0 {
+		q.deadline = max(q.deadline, c.listSince.Add(c.period)) // The dead are dismissed only once the list is there.
+	}
 	if c.cfg.HasList() && (c.core.NumActive() == 0 || c.loop.Clock() >= q.deadline) {
 		q.isPending = false
 	}
@@ -181,7 +229,8 @@ func (c *Checker) inquire(ctx context.Context, q *inquiry, deaf time.Duration) {
 		var witnesses []swim.ID
 		var hadList bool
 		err := c.loop.Await(ctx, func() bool {
-			witnesses, hadList = slices.Clone(q.witnesses), c.cfg.HasList()
+			witnesses = slices.Clone(q.witnesses)
+			hadList = c.cfg.HasList()
 			return hasWitness()
 		})
 		if err != nil || c.askAll(ctx, q, witnesses, called) {

@@ -70,8 +70,14 @@ func (c *Checker) admitStranger(p link.Packet) bool {
 	return false
 }
 
+// NoteDeclaredDown notes that the other members had declared this node down.
+func (c *Checker) NoteDeclaredDown() { c.rejoinedAt = c.loop.Clock() }
+
 // hasMissedItsVerdict reports whether the sender of a packet still acts as a member, although it has long been down.
 func (c *Checker) hasMissedItsVerdict(p link.Packet) bool {
+	if c.rejoinedAt != 0 && c.loop.Clock().Sub(c.rejoinedAt) < suspensionPeriods*c.period {
+		return false // This node was cut off, so its own verdicts are wrong.
+	}
 	if !p.Is(swim.MessagePing) && !p.Is(swim.MessagePingReq) && !p.Is(swim.MessageFeed) {
 		return false
 	}

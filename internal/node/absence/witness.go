@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -156,8 +157,18 @@ func (c *Checker) reportOn(id swim.ID, isDoubted bool) (r report) {
 // askAll asks one witness after another about the members that are still doubted, and reports whether the inquiry is
 // over. called is when the first members were asked for their lists.
 func (c *Checker) askAll(ctx context.Context, q *inquiry, witnesses []swim.ID, called time.Time) (isOver bool) {
+	var elder swim.ID
+	var isLastCall bool // The node has crashed, and its new list shows who runs.
+	c.loop.DoIfOpen(func() {
+		elder = c.elder(q)
+		isLastCall = q.crashedAmong != nil && c.cfg.HasList()
+	})
+	if elder != (swim.ID{}) {
+		witnesses = slices.Insert(slices.DeleteFunc(witnesses, func(id swim.ID) bool { return id == elder }), 0, elder)
+	}
 	var unknown []swim.ID
 	isAnswered := false
+	haveLeft := false
 	for _, witness := range witnesses {
 		var doubted []swim.Member[swim.ID]
 		c.loop.DoIfOpen(func() { doubted = slices.Collect(c.core.Doubted()) })
@@ -172,23 +183,27 @@ func (c *Checker) askAll(ctx context.Context, q *inquiry, witnesses []swim.ID, c
 		isAnswered = true
 		c.loop.DoIfOpen(func() { unknown = c.apply(doubted, reports) })
 		if len(unknown) > 0 {
+			haveLeft = q.crashedAmong == nil || witness == elder
 			// The witness may have started a cluster of its own, so the members that we have called get time to answer.
 			c.awaitFor(ctx, c.roundTrip-time.Since(called), func() bool { return false })
 			break
 		}
 	}
-	if !isAnswered {
+	if !isAnswered && !isLastCall {
 		return false
 	}
-	if len(unknown) > 0 {
+	if len(unknown) > 0 || isLastCall {
 		_ = c.loop.Await(ctx, func() bool { return !c.core.Reading() }) // The next step notices the end of the context.
 	}
 	c.loop.DoIfOpen(func() {
 		if ctx.Err() != nil {
 			return
 		}
-		c.dismissUnknown(unknown)
-		q.isPending = q.isPending && !c.cfg.HasList()
+		c.dismissUnknown(unknown, haveLeft)
+		if isLastCall {
+			c.dismissUnknown(slices.Collect(maps.Keys(q.crashedAmong)), false)
+		}
+		q.isPending = q.isPending && (!c.cfg.HasList() || (q.crashedAmong != nil && !isLastCall))
 		isOver = !slices.ContainsFunc(slices.Collect(c.core.Doubted()), swim.Member[swim.ID].Active)
 	})
 	return isOver
@@ -260,18 +275,47 @@ func (c *Checker) apply(members []swim.Member[swim.ID], reports []report) (unkno
 	c.loop.LogDropped(c.core.Apply(slices.Values(records), false, c.loop.Outbox()))
 	// Others may have missed these departures too. Nobody corrects them, because they do not speak of doubted members.
 	c.loop.LogDropped(c.core.Apply(slices.Values(departures), true, c.loop.Outbox()))
-	c.cfg.Unlist(misjudged)
+	c.cfg.Disown(misjudged)
 	return unknown
 }
 
-// dismissUnknown removes the members that the cluster does not know, unless they were confirmed meanwhile.
-func (c *Checker) dismissUnknown(unknown []swim.ID) {
+// elder returns a member that would know if another one had failed since this node crashed, or zero. It has run since
+// before the crash, or for as long as members are remembered. After a power cut there is none.
+func (c *Checker) elder(q *inquiry) swim.ID {
+	if q.crashedAmong == nil {
+		return swim.ID{}
+	}
+	doubted := make(map[swim.ID]bool)
+	for m := range c.core.Doubted() {
+		doubted[m.ID] = true
+	}
+	longAgo := c.loop.Wire().Generation(c.cfg.Now().Add(-c.forgetAfter))
+	var elder swim.ID
+	for m := range c.core.Active() {
+		if doubted[m.ID] || (!q.crashedAmong[m.ID] && m.ID.Generation() >= longAgo) {
+			continue
+		}
+		if slices.Contains(q.witnesses, m.ID) {
+			return m.ID // It is known to answer.
+		}
+		elder = m.ID
+	}
+	return elder
+}
+
+// dismissUnknown ends the members that the cluster does not know, unless they were confirmed meanwhile. If they may not
+// have left, they stay listed as down.
+func (c *Checker) dismissUnknown(unknown []swim.ID, haveLeft bool) {
 	var dismissed []swim.ID
 	for _, id := range unknown {
-		wasDoubted := c.core.Dismiss(id, true, c.loop.Outbox())
+		wasDoubted := c.core.Dismiss(id, haveLeft, c.loop.Outbox())
 		if wasDoubted {
 			dismissed = append(dismissed, id)
 		}
 	}
-	c.cfg.Unlist(dismissed)
+	if haveLeft {
+		c.cfg.Unlist(dismissed)
+	} else {
+		c.cfg.Disown(dismissed)
+	}
 }

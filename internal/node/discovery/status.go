@@ -26,8 +26,8 @@ func (d *Finder) IsSearching() bool {
 // HasHeard reports whether the core has accepted a packet of any member.
 func (d *Finder) HasHeard() bool { return d.heard }
 
-// HasSeeds reports whether the node has a seed other than itself, or a source of seeds that has failed or not answered.
-func (d *Finder) HasSeeds() bool { return !d.status().IsEmpty() }
+// IsLooking reports whether the node has a seed other than itself, or a source of seeds that has given none.
+func (d *Finder) IsLooking() bool { return !d.status().IsEmpty() || d.ExplainFruitless() != "" }
 
 // HaveSeedsHadTime reports whether every seed has refused, was not found, or was silent for long enough. If time alone
 // may change that, until says when, and is otherwise never.
@@ -37,6 +37,14 @@ func (d *Finder) HaveSeedsHadTime() (hadTime bool, until swim.Instant) {
 		return false, status.Until
 	}
 	return !status.IsRunning && !status.IsOutOfReach, loop.Never
+}
+
+// ExplainSearch says why a node that is looking for a cluster has found none.
+func (d *Finder) ExplainSearch() string {
+	if status := d.status(); !status.IsEmpty() {
+		return "no seed has answered: " + d.explain(status)
+	}
+	return "there is no seed to ask: " + d.ExplainFruitless()
 }
 
 // ExplainSilence returns the likely reason for each seed that has not answered.
@@ -95,6 +103,7 @@ func (d *Finder) CheckSeeds() {
 			text = d.explainDoubts(t)
 		}
 	case d.heard:
+	case len(d.lasting()) == len(d.sources) && !d.HasDoubts(): // The node is the first member, and no call of Join waits.
 	case slices.ContainsFunc(d.sources, late):
 		if t := setOf(d.sources).Status(now); !t.IsEmpty() {
 			text = "no seed answered in " + seconds(seedset.Timeout) + ": " + d.explain(t)

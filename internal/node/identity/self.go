@@ -20,10 +20,11 @@ type Self struct {
 	loop    *loop.Loop
 	keyring *link.Keyring // nil on the wire of foca
 
-	lookups     problem.ErrorLog  // of our own name
-	left        bool              // and have not come back
-	leaving     []chan<- struct{} // closed when other members have acked that we leave, or when we come back
-	generations []uint64          // the latest ones of this process, the current one last
+	lookups      problem.ErrorLog  // of our own name
+	left         bool              // and have not come back
+	leaving      []chan<- struct{} // closed when other members have acked that we leave, or when we come back
+	generations  []uint64          // the latest ones of this process, the current one last
+	hasOvertaken bool              // the latest renewal has gone past the generation of another process
 
 	departure *Departure  // since the first call of Leave, until we come back
 	isLeaving atomic.Bool // writes and broadcasts are refused; any goroutine reads it
@@ -102,10 +103,22 @@ func (p *Self) EndLeave(left bool) {
 	p.leaving = nil
 }
 
-// Rejoined notes that we go on after we were declared down.
-func (p *Self) Rejoined() {
+// Rejoined notes that we go on with a new identity after the old one was declared down or replaced.
+func (p *Self) Rejoined(old swim.ID) {
 	p.left = false
 	p.isLeaving.Store(p.departure != nil)
+	p.hasOvertaken = p.loop.Core().Self().ID.Generation() > old.Generation()+1 && !p.loop.Wire().Foreign()
+}
+
+// Run takes a further step if the core has had to overtake an earlier process whose clock was ahead. The core exceeds that
+// generation by one, so the other members would not report a restart.
+func (p *Self) Run() {
+	self := p.loop.Core().Self()
+	if p.hasOvertaken && self.Active() {
+		next, _ := swim.NewID(self.ID.Addr().AddrPort(), self.ID.Generation()+restartStep)
+		p.loop.LogDropped(p.loop.Core().ChangeIdentity(next, p.loop.Outbox()))
+	}
+	p.hasOvertaken = false
 }
 
 // FollowSelf records each generation that the core takes.
@@ -154,15 +167,27 @@ func (p *Self) renew(at netip.AddrPort) error {
 	return err
 }
 
-// FirstID returns the identity of a node that starts. Its generation is the time, or the one after
-// that of the previous node at the same address, if that is later.
+// restartStep is the least difference between the generations of two processes that other members take for a restart.
+const restartStep = 100
+
+// FirstID returns the identity of a node that starts. Its generation is the time, unless the previous node at the same
+// address had a later one, as after a correction of the clock.
 func FirstID(at netip.AddrPort, wire loop.Wire, now time.Time, savedGeneration uint64) (swim.ID, error) {
 	id, err := At(at, wire.Generation(now))
 	if err != nil {
 		return id, err
 	}
-	for _, generation := range []uint64{endedNodes.latest(id.Addr()), savedGeneration} {
-		if next, _ := swim.NewID(id.Addr().AddrPort(), max(id.Generation(), generation+1)); wire.Credible(next) {
+	step := uint64(restartStep)
+	if wire.Foreign() { // Its generations count seconds.
+		step = 1
+	}
+	clock := id.Generation()
+	for _, previous := range []uint64{endedNodes.latest(id.Addr()), savedGeneration} {
+		least := previous + 1
+		if previous > clock {
+			least = previous + step
+		}
+		if next, _ := swim.NewID(id.Addr().AddrPort(), max(id.Generation(), least)); wire.Credible(next) {
 			id = next
 		}
 	}

@@ -71,8 +71,8 @@ func TestFirstGenerationFollowsTheNodeBefore(t *testing.T) {
 		}{
 			{loop.Compact, 0, 0, clock},
 			{loop.Compact, clock, 0, clock + 1},
-			{loop.Compact, clock + 5, clock + 3, clock + 6},
-			{loop.Compact, clock, clock + 3, clock + 4},
+			{loop.Compact, clock + 5, clock + 3, clock + 5 + restartStep},
+			{loop.Compact, clock, clock + 3, clock + 3 + restartStep},
 			{loop.Compact, clock, math.MaxUint64, clock + 1},
 			{loop.Foca, clock, 0, loop.Foca.Generation(now)},
 		} {

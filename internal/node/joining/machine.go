@@ -12,7 +12,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Stage is how far a node has joined. Only [Machine.Restart] leads back to an earlier one.
+// A Stage is how far a node has joined. Only [Machine.Restart] and [Machine.Refresh] lead back to an earlier one.
 type Stage uint8
 
 // The stages, in their order. A node that starts a cluster alone goes from the first straight to the last.
@@ -28,6 +28,8 @@ type Standing struct {
 	Stage Stage
 	// WasAlone says that the node has found no cluster, and has not copied the maps of one since.
 	WasAlone bool
+	// IsRefreshing says that the node goes through the stages again, and counts as joined meanwhile (rule J9).
+	IsRefreshing bool
 }
 
 // HasMaps reports whether the node has the entries that its cluster had when it joined.
@@ -40,6 +42,7 @@ func (s Standing) HasMembers() bool { return s.Stage > AwaitingList }
 type Records interface {
 	loop.Records
 	Active() iter.Seq[swim.Member[swim.ID]]
+	Doubted() iter.Seq[swim.Member[swim.ID]]
 	NumActive() int
 	Reading() bool
 }
@@ -48,12 +51,14 @@ type Records interface {
 type Seeds interface {
 	// HasHeard reports whether any member has answered.
 	HasHeard() bool
+	// IsLooking reports whether the node has a seed other than itself, or a source that has given none.
+	IsLooking() bool
 	// IsSearching reports whether a seed that has not let the node in yet may still do so.
 	IsSearching() bool
 	// HaveSeedsHadTime reports whether all seeds have failed or been silent for long enough, and otherwise when that
 	// may be so.
 	HaveSeedsHadTime() (bool, swim.Instant)
-	// HasDoubts reports whether the seeds of a strict bootstrap leave it open whether a cluster exists.
+	// HasDoubts reports whether the seeds leave it open whether a cluster exists.
 	HasDoubts() bool
 }
 
@@ -76,9 +81,11 @@ type Config struct {
 
 	// IsAbsent reports whether a member is known only from a saved state, and is active because it may be restarting.
 	IsAbsent func(swim.ID) bool
+	// ListsOthers reports whether the node lists another member that has not left.
+	ListsOthers func() bool
 	// AskForList asks a member for its member list, in a datagram or over a stream.
 	AskForList func(to swim.ID, byStream bool)
-	// CopyMaps begins to copy the maps of a member, outside of a search.
+	// CopyMaps begins to copy the maps of a member, outside of a search, unless a copy is running.
 	CopyMaps func(from swim.ID)
 	// GaveUp is told of the only other member if that has left before its maps were copied.
 	GaveUp func(source swim.ID)
@@ -97,20 +104,34 @@ type Machine struct {
 	hasHeardOlder bool
 	rejoinAt      swim.Instant
 
-	sources sources
-	search  search     // for the maps
-	members memberSync // the wait for the list and the metadata
+	// recallEnds is when the members of a saved state have had time for a first answer. It is never before the first call
+	// of Advance, and zero once that time is over.
+	recallEnds swim.Instant
+
+	founding founding
+	refresh  refresh
+	sources  sources
+	copies   copySchedule
+	search   search     // for the maps
+	members  memberSync // the wait for the list and the metadata
 }
 
 // New returns the machine of a node that has just started.
 func New(cfg Config) *Machine {
 	m := &Machine{cfg: cfg, members: memberSync{core: cfg.Core, metadata: cfg.Metadata, askForList: cfg.AskForList}}
+	m.recallEnds = loop.Never
 	m.ExpectLists()
 	return m
 }
 
 // Standing returns how far the node has joined.
-func (m *Machine) Standing() Standing { return m.standing }
+func (m *Machine) Standing() Standing {
+	standing := m.standing
+	if standing.IsRefreshing {
+		standing.Stage = Joined
+	}
+	return standing
+}
 
 // HaveSeedsHadTime reports whether a member was heard, or the seeds have had their time to answer.
 func (m *Machine) HaveSeedsHadTime() bool { return m.seedsHadTime }
@@ -129,8 +150,10 @@ func (m *Machine) Heard(from swim.ID) {
 // (rule J7).
 func (m *Machine) Restart() {
 	m.standing = Standing{Stage: AwaitingMaps}
+	m.founding = founding{}
+	m.refresh = refresh{}
 	m.search.isLong = false
-	m.members.missing, m.members.expectsList = nil, true
+	m.members.begin()
 }
 
 // A Copy is a comparison with another member that has ended, after which the node has all entries of that member.
@@ -145,8 +168,14 @@ type Copy struct {
 // NoteCopy takes the maps of a member for those of the cluster if that member has joined (rule J1). One that was alone
 // has either founded the cluster or been restarted without seeds beside it, so it counts only if no member is older.
 func (m *Machine) NoteCopy(c Copy, now swim.Instant) {
+	mayKnowOlder := func() bool {
+		return m.knowsOlderThan(c.From, now) || (now < m.recallEnds && len(m.remembered()) > 0)
+	}
 	switch {
-	case c.HasJoined && (!c.WasAlone || !m.knowsOlderThan(c.From, now)):
+	case c.From == m.refresh.seed && !m.standing.WasAlone:
+		m.takeMaps(c.From, now) // The node has the maps of its own cluster already.
+	case c.From != m.refresh.seed && loop.IsActive(m.cfg.Core, m.refresh.seed):
+	case c.HasJoined && (!c.WasAlone || !mayKnowOlder()):
 		m.takeMaps(c.From, now)
 	case !m.standing.HasMaps():
 		m.sources.note(c.From, true)
@@ -163,6 +192,7 @@ func (m *Machine) knowsOlderThan(id swim.ID, now swim.Instant) bool {
 // none had.
 func (m *Machine) takeMaps(from swim.ID, now swim.Instant) {
 	m.standing.WasAlone = false
+	m.founding = founding{}
 	m.sources = nil
 	switch {
 	case m.standing.Stage == AwaitingMaps:
@@ -176,8 +206,8 @@ func (m *Machine) takeMaps(from swim.ID, now swim.Instant) {
 // Advance moves on as far as possible. The view of the members has to be up to date.
 func (m *Machine) Advance(now swim.Instant) {
 	m.followSeeds()
-	if m.isAlone(now) && m.mayStartCluster() {
-		m.startCluster()
+	if !m.standing.IsRefreshing && m.isAlone(now) && m.mayStartCluster() {
+		m.startCluster(now)
 	}
 	if m.standing.Stage == AwaitingList && m.members.followList(now) {
 		m.standing.Stage = AwaitingMetadata
@@ -186,30 +216,33 @@ func (m *Machine) Advance(now swim.Instant) {
 	if m.standing.Stage == AwaitingMetadata && m.members.followMetadata(now) {
 		m.standing.Stage, m.members.missing = Joined, nil
 	}
+	m.followRefresh(now)
+	m.followFounding(now)
+	m.followRecall(now)
+	m.askForMaps(now)
 	m.copyFromOlder(now)
-}
-
-// copyFromOlder lets a node that was alone copy the maps of the oldest member, even if its own are equal. Until then
-// they do not count, and each member that joins through it has to look for another source (rule J1).
-func (m *Machine) copyFromOlder(now swim.Instant) {
-	if !m.hasHeardOlder || now < m.rejoinAt {
-		return
-	}
-	m.hasHeardOlder, m.rejoinAt = false, now.Add(syncPatience)
-	if m.standing.WasAlone && m.knowsOlderThan(m.cfg.Core.Self().ID, now) {
-		m.cfg.CopyMaps(m.oldestMembers(now)[0])
-	}
 }
 
 // Due returns when time alone may change the result of Advance, apart from [Config.FirstWaitEnds].
 func (m *Machine) Due() swim.Instant {
-	switch m.standing.Stage {
-	case AwaitingList:
-		return min(m.seedsDue, m.members.askAt, m.members.deadline)
-	case AwaitingMetadata:
-		return min(m.seedsDue, m.members.deadline)
+	due := m.seedsDue
+	if m.copies.isOn {
+		due = min(due, m.copies.due)
 	}
-	return m.seedsDue
+	if m.standing.IsRefreshing {
+		due = min(due, m.refresh.deadline)
+	} else if m.founding.isLone && !m.founding.hasProof {
+		due = min(due, m.founding.proofAt)
+	}
+	switch {
+	case m.standing.Stage == AwaitingMaps && m.recallEnds != 0:
+		return min(due, m.recallEnds)
+	case m.standing.Stage == AwaitingList:
+		return min(due, m.members.askAt, m.members.deadline)
+	case m.standing.Stage == AwaitingMetadata:
+		return min(due, m.members.deadline)
+	}
+	return due
 }
 
 // followSeeds notes when the seeds have had their time.
@@ -245,7 +278,7 @@ func (m *Machine) mayStartCluster() bool {
 
 // startCluster ends the wait of a node that is alone. Lists are still noted, because a call of Join may have asked for
 // one.
-func (m *Machine) startCluster() {
+func (m *Machine) startCluster(now swim.Instant) {
 	m.standing.WasAlone = true
 	if m.standing.HasMaps() {
 		return
@@ -254,6 +287,7 @@ func (m *Machine) startCluster() {
 		m.cfg.GaveUp(source)
 	}
 	m.standing.Stage = Joined
+	m.found(now)
 }
 
 // LostSource returns a member that may have the maps of the cluster and was lost before they were copied, or zero.

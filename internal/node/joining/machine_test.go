@@ -2,6 +2,7 @@ package joining
 
 import (
 	"flag"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -25,10 +26,12 @@ type transition struct {
 func all(inputs ...input) []input { return inputs }
 
 var (
-	mapsOfAnn = copied(Copy{From: ann, HasJoined: true})
-	annWaits  = map[swim.ID]Outcome{ann: {IsWaiting: true}}
-	benWaits  = map[swim.ID]Outcome{ben: {IsWaiting: true}}
-	strict    = Config{IsStrict: true}
+	mapsOfAnn     = copied(Copy{From: ann, HasJoined: true})
+	mapsOfBen     = copied(Copy{From: ben, HasJoined: true})
+	mapsOfLoneBen = copied(Copy{From: ben, HasJoined: true, WasAlone: true})
+	annWaits      = map[swim.ID]Outcome{ann: {IsWaiting: true}}
+	benWaits      = map[swim.ID]Outcome{ben: {IsWaiting: true}}
+	strict        = Config{IsStrict: true}
 )
 
 var transitions = []transition{
@@ -50,7 +53,7 @@ var transitions = []transition{
 	},
 	{
 		name:  "J1 a node that was alone stops saying so when it has copied a cluster",
-		given: all(after(seedTime), hear(ann)), from: "joined, alone", input: all(mapsOfAnn), to: "joined",
+		given: all(after(seedTime), hear(ann)), from: "joined, alone, catching up", input: all(mapsOfAnn, listOf(ann)), to: "joined",
 	},
 	{
 		name: "J2 seeds have time to answer",
@@ -66,7 +69,7 @@ var transitions = []transition{
 	},
 	{
 		name:  "J2 a node starts a cluster when no saved member has answered in time",
-		given: all(saved(ann)), from: "maps", input: all(after(seedTime)), to: "joined, alone",
+		given: all(saved(ann)), from: "maps", input: all(after(seedTime)), to: "joined, alone, silent members",
 	},
 	{
 		name: "J2 time does not end the doubts of a strict bootstrap",
@@ -193,7 +196,7 @@ var transitions = []transition{
 	},
 	{
 		name:  "J7 a node that joins another cluster begins again",
-		given: all(after(seedTime), hear(ann)), from: "joined, alone", input: all(restart), to: "maps",
+		given: all(after(seedTime), hear(ben)), from: "joined, alone", input: all(restart), to: "maps",
 	},
 	{
 		// Join restarts the machine when it sees the seed's answer. By then the list may have arrived.
@@ -203,6 +206,81 @@ var transitions = []transition{
 	{
 		name:  "J7 a list from before the seed was asked does not count",
 		given: all(hear(ann), listOf(ann), mapsOfAnn, askSeeds, restart), from: "maps", input: all(mapsOfAnn), to: "list",
+	},
+	{
+		name: "J8 a strict proof counts at once",
+		cfg:  strict, given: all(silentSeeds), from: "maps", input: all(refusingSeeds), to: "joined, alone",
+	},
+	{
+		name:  "J8 a seed whose fellows refuse waits for a call",
+		given: all(refusingSeeds, after(seedTime-time.Millisecond)), from: "joined, alone, awaits a call",
+		input: all(after(time.Millisecond)), to: "joined, alone",
+	},
+	{
+		name:  "J8 time proves nothing beside a silent seed",
+		given: all(silentSeeds), from: "maps", input: all(after(time.Hour)), to: "joined, alone, silent seeds",
+	},
+	{
+		name:  "J8 the wait for a call begins when the network works",
+		given: all(silentSeeds, after(time.Hour), refusingSeeds, after(callTime-time.Millisecond)), from: "joined, alone, awaits a call",
+		input: all(after(time.Millisecond)), to: "joined, alone",
+	},
+	{
+		name:  "J8 a founder need not catch up with a younger member",
+		given: all(refusingSeeds, after(seedTime)), from: "joined, alone", input: all(hear(ben)), to: "joined, alone",
+	},
+	{
+		name:  "J8 a founder catches up with an older member",
+		given: all(refusingSeeds, after(seedTime)), from: "joined, alone", input: all(hear(ann)), to: "joined, alone, catching up",
+	},
+	{
+		name:  "J8 a node without proof catches up with any member",
+		given: all(refusingSeeds), from: "joined, alone, awaits a call", input: all(hear(ben)), to: "joined, alone, catching up",
+	},
+	{
+		name:  "J8 a node that is cut off later still knows its cluster",
+		given: all(silentSeeds, hear(ann), listOf(ann), mapsOfAnn), from: "joined",
+		input: all(becomes(ann, swim.Down), after(time.Hour), hear(ann)), to: "joined, alone",
+		outputs: []string{"copy ann again"},
+	},
+	{
+		name:  "J9 catching up needs the list and the tags too",
+		given: all(refusingSeeds, hear(ben), lacksTags(ben, true), mapsOfBen, listOf(ben)), from: "joined, catching up",
+		input: all(lacksTags(ben, false)), to: "joined",
+	},
+	{
+		name:  "J9 a node asks for the maps ever more rarely",
+		given: all(refusingSeeds, hear(ben)), from: "joined, alone, catching up", input: all(after(2 * time.Second)), to: "joined, alone, catching up",
+		outputs: slices.Repeat([]string{"copy ben again"}, 6),
+	},
+	{
+		name:  "J9 a node that loses its only source is back in doubt",
+		given: all(silentSeeds, after(seedTime), hear(ben)), from: "joined, alone, catching up",
+		input: all(becomes(ben, swim.Down)), to: "joined, alone, silent seeds",
+	},
+	{
+		name:  "J9 Join waits for its own seed",
+		given: all(hear(ann), listOf(ann), mapsOfAnn, hear(ben), joins(ben), mapsOfAnn, listOf(ann)), from: "joined, refreshing",
+		input: all(mapsOfBen, listOf(ben)), to: "joined",
+	},
+	{
+		name:  "J9 Join gives up on a seed that sends nothing",
+		given: all(hear(ann), listOf(ann), mapsOfAnn, hear(ben), joins(ben), after(syncPatience-time.Millisecond)), from: "joined, refreshing",
+		input: all(after(time.Millisecond)), to: "joined",
+	},
+	{
+		name:  "J10 a member that is only remembered has a round trip to answer",
+		given: all(remembered(ann), hear(ben)), from: "maps", input: all(mapsOfLoneBen), to: "maps",
+	},
+	{
+		name:  "J10 a member that is only remembered is not asked, and delays nobody",
+		given: all(remembered(ann), hear(ben)), from: "maps", input: all(after(time.Second), mapsOfLoneBen), to: "list",
+		outputs: []string{"copy ben again"},
+	},
+	{
+		name:  "J10 members that start together wait for a remembered one as for a seed",
+		given: all(remembered(ann), hear(ben), searchFinds(nil), after(seedTime)), from: "maps", input: all(searchFinds(nil)), to: "joined",
+		outputs: []string{"search [ben pause]"},
 	},
 }
 

@@ -46,6 +46,12 @@ const (
 // ExpectLists begins to note whose lists are read. It must precede the first question to a seed.
 func (m *Machine) ExpectLists() { m.members.read, m.members.expectsList = make(map[swim.ID]bool), true }
 
+// begin prepares for another wait. The lists that were read since the latest call of ExpectLists still count.
+func (s *memberSync) begin() {
+	s.missing = nil
+	s.expectsList = true
+}
+
 // HandlePacket hands a packet to the core by calling handle, and notes if it ends a member list.
 func (m *Machine) HandlePacket(packet link.Packet, handle func() error) error {
 	page, isPage := m.members.pageOf(packet)

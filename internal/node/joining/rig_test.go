@@ -26,6 +26,7 @@ const (
 type records struct {
 	loop.Records
 	members []swim.Member[swim.ID]
+	doubted []swim.Member[swim.ID]
 }
 
 func (c *records) set(m swim.Member[swim.ID]) {
@@ -50,11 +51,12 @@ func (c *records) Self() swim.Member[swim.ID] {
 	return swim.Member[swim.ID]{ID: parttest.WithGeneration(parttest.Ann, 15)}
 }
 
-func (c *records) Known() iter.Seq[swim.Member[swim.ID]] { return slices.Values(c.members) }
-func (c *records) NumActive() int                        { return len(slices.Collect(c.Active())) }
-func (c *records) Reached(swim.ID) bool                  { return true }
-func (c *records) Reading() bool                         { return false }
-func (c *records) Config() swim.Config                   { return swim.LAN(100) }
+func (c *records) Doubted() iter.Seq[swim.Member[swim.ID]] { return slices.Values(c.doubted) }
+func (c *records) Known() iter.Seq[swim.Member[swim.ID]]   { return slices.Values(c.members) }
+func (c *records) NumActive() int                          { return len(slices.Collect(c.Active())) }
+func (c *records) Reached(swim.ID) bool                    { return true }
+func (c *records) Reading() bool                           { return false }
+func (c *records) Config() swim.Config                     { return swim.LAN(100) }
 
 // A rig takes the roles of everything around a machine, and records what the machine asks for.
 type rig struct {
@@ -64,6 +66,7 @@ type rig struct {
 	now  swim.Instant
 
 	hasHeard, isSearching, hasDoubts bool
+	isLooking, haveRefused           bool
 	lacksTags, isAbsent              map[swim.ID]bool
 
 	outputs []string
@@ -73,6 +76,7 @@ func newRig(t *testing.T, cfg Config) *rig {
 	r := &rig{t: t, core: &records{}, now: start, lacksTags: make(map[swim.ID]bool), isAbsent: make(map[swim.ID]bool)}
 	cfg.Core, cfg.Seeds, cfg.Metadata, cfg.FirstWaitEnds = r.core, r, r, start.Add(seedTime)
 	cfg.IsAbsent = func(id swim.ID) bool { return r.isAbsent[id] }
+	cfg.ListsOthers = func() bool { return len(r.core.members) > 0 }
 	cfg.CopyMaps = func(id swim.ID) { r.record("copy %s again", nameOf(id)) }
 	cfg.GaveUp = func(id swim.ID) { r.record("give up %s", nameOf(id)) }
 	cfg.AskForList = func(to swim.ID, byStream bool) {
@@ -90,12 +94,13 @@ func (r *rig) record(format string, args ...any) {
 
 func (r *rig) HasHeard() bool                    { return r.hasHeard }
 func (r *rig) IsSearching() bool                 { return r.isSearching }
+func (r *rig) IsLooking() bool                   { return r.isLooking }
 func (r *rig) HasDoubts() bool                   { return r.hasDoubts }
 func (r *rig) Lacks(m swim.Member[swim.ID]) bool { return r.lacksTags[m.ID] }
 func (r *rig) CopyOnce(from swim.ID)             { r.record("fetch tags from %s", nameOf(from)) }
 
 func (r *rig) HaveSeedsHadTime() (bool, swim.Instant) {
-	if end := start.Add(seedTime); r.now < end {
+	if end := start.Add(seedTime); r.now < end && !r.haveRefused {
 		return false, end
 	}
 	return true, loop.Never
@@ -106,9 +111,13 @@ func (r *rig) state() string {
 	s := r.Standing()
 	name := [...]string{AwaitingMaps: "maps", AwaitingList: "list", AwaitingMetadata: "metadata", Joined: "joined"}[s.Stage]
 	if s.WasAlone {
-		return name + ", alone"
+		name += ", alone"
 	}
-	return name
+	if s.IsRefreshing && r.Knowledge() == Knows {
+		name += ", refreshing"
+	}
+	doubts := map[Knowledge]string{AwaitingCall: ", awaits a call", SeedsAreSilent: ", silent seeds", MembersAreSilent: ", silent members", CatchingUp: ", catching up"}
+	return name + doubts[r.Knowledge()]
 }
 
 // An input is something that happens to a node. The machine advances after each.
@@ -139,6 +148,7 @@ func hear(id swim.ID) input {
 	return func(r *rig) {
 		r.hasHeard = true
 		r.core.set(parttest.Alive(id))
+		r.core.doubted = slices.DeleteFunc(r.core.doubted, func(m swim.Member[swim.ID]) bool { return m.ID == id })
 		r.Heard(id)
 	}
 }
@@ -148,6 +158,33 @@ func saved(id swim.ID) input {
 	return func(r *rig) {
 		r.isAbsent[id] = true
 		r.core.set(parttest.Alive(id))
+	}
+}
+
+// remembered adds a member that the node had when it crashed.
+func remembered(id swim.ID) input {
+	return func(r *rig) {
+		r.core.set(parttest.Alive(id))
+		r.core.doubted = append(r.core.doubted, parttest.Alive(id))
+	}
+}
+
+// refusingSeeds makes the node one of several seeds, of which all others refuse it.
+func refusingSeeds(r *rig) {
+	r.isLooking = true
+	r.haveRefused = true
+	r.hasDoubts = false
+}
+
+func silentSeeds(r *rig) {
+	r.isLooking = true
+	r.hasDoubts = true
+}
+
+func joins(seed swim.ID) input {
+	return func(r *rig) {
+		r.ExpectLists()
+		r.Refresh(seed, r.now)
 	}
 }
 

@@ -76,8 +76,23 @@ const (
 )
 
 // IsWaiting reports whether the node knows of a seed or a member that may have more than those that it has copied.
-func (m *Machine) IsWaiting() bool {
-	return m.cfg.Seeds.IsSearching() || m.uncopiedSource() != swim.ID{}
+func (m *Machine) IsWaiting(now swim.Instant) bool {
+	isCutShort := now < m.cfg.FirstWaitEnds && !m.isInFirstWait(now) && !m.cfg.IsStrict
+	return (m.cfg.Seeds.IsSearching() && !isCutShort) || m.uncopiedSource() != swim.ID{}
+}
+
+// isInFirstWait reports whether the first seeds and the members of a saved state still have time to answer. That time
+// counts from the start of the oldest member, or each machine that boots would prolong the wait of the others (rule J3).
+func (m *Machine) isInFirstWait(now swim.Instant) bool {
+	if now >= m.cfg.FirstWaitEnds {
+		return false
+	}
+	oldest := m.oldestMembers(now)
+	own := m.cfg.Core.Self().ID.Generation()
+	if len(oldest) == 0 || oldest[0].Generation() >= own {
+		return true
+	}
+	return own-oldest[0].Generation() < uint64(m.cfg.FirstWaitEnds.Sub(now).Milliseconds())
 }
 
 // uncopiedSource returns a member that has not left and may have more than those that were copied, or zero.
@@ -103,7 +118,7 @@ func (m *Machine) BeginSearch(now swim.Instant) Step {
 	case m.standing.HasMaps():
 		return Step{Action: Stop}
 	case loop.IsActive(m.cfg.Core, m.uncopiedSource()): // Only a copy ends this wait, however long the others are.
-	case s.isLong && m.IsWaiting():
+	case s.isLong && m.IsWaiting(now):
 		return Step{Action: Stop}
 	case s.isLong && loop.IsActive(m.cfg.Core, s.awaited):
 		s.phase = rechecking
@@ -141,7 +156,10 @@ func (m *Machine) firstPass(now swim.Instant) Step {
 
 func (m *Machine) beginPass(now swim.Instant) Step {
 	s, oldest := &m.search, m.oldestMembers(now)
-	s.phase, s.isWaiting, s.awaited, s.hasFailed = passing, m.IsWaiting(), swim.ID{}, len(oldest) == 0
+	s.phase, s.isWaiting, s.awaited, s.hasFailed = passing, m.IsWaiting(now), swim.ID{}, len(oldest) == 0
+	if m.isInFirstWait(now) && len(m.remembered()) > 0 {
+		s.hasFailed = true // The members of a saved state have as long to answer as seeds.
+	}
 	s.remaining = slices.DeleteFunc(slices.Clone(oldest[:min(len(oldest), maxSources)]), func(id swim.ID) bool { return s.copied[id] })
 	return m.continuePass(now)
 }
@@ -164,12 +182,13 @@ func (m *Machine) continuePass(now swim.Instant) Step {
 	return Step{Action: Stop}
 }
 
-// oldestMembers returns the members that may have the maps, the oldest first. It leaves out the saved members that have
-// had their time to answer. These stay active while the node waits for their restart, which may in turn wait for this
-// node to be ready.
+// oldestMembers returns the members that may have the maps, the oldest first. It leaves out those that the node only
+// remembers (rule J10), and the saved members that have had their time to answer. These stay active while the node waits
+// for their restart, which may in turn wait for this node to be ready.
 func (m *Machine) oldestMembers(now swim.Instant) (ids []swim.ID) {
+	remembered := m.remembered()
 	for member := range m.cfg.Core.Known() {
-		if member.Active() && (now < m.cfg.FirstWaitEnds || !m.cfg.IsAbsent(member.ID)) {
+		if member.Active() && !remembered[member.ID] && (now < m.cfg.FirstWaitEnds || !m.cfg.IsAbsent(member.ID)) {
 			ids = append(ids, member.ID)
 		}
 	}

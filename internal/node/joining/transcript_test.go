@@ -37,6 +37,9 @@ func TestTranscripts(t *testing.T) {
 }
 
 func describe(s Standing) string {
+	if s.IsRefreshing {
+		return "catches up"
+	}
 	if s.WasAlone {
 		return "has started a cluster"
 	}

@@ -37,10 +37,9 @@ type Store struct {
 
 	badServices uint64 // malformed tags of services that came from others
 
-	seed      swim.ID       // through which we joined, until we ask it for its entries
-	fetching  bool          // over a stream
-	hasCopied bool          // a copy of the metadata has begun
-	copied    chan struct{} // closed when we have the metadata from before we joined
+	seed      swim.ID // through which we joined, until we ask it for its entries
+	fetching  bool    // over a stream
+	hasCopied bool    // a copy of the metadata has begun
 }
 
 // A Config configures a store. Its functions are called on the loop, except for ExchangeMapItem.
@@ -61,8 +60,7 @@ type Config struct {
 // NewStore returns a store that knows no metadata, not even our own.
 func NewStore(cfg Config) *Store {
 	l := cfg.Loop
-	s := &Store{loop: l, core: l.Core(), out: l.Outbox(), streams: cfg.Streams, cfg: cfg, copied: make(chan struct{})}
-	close(s.copied)
+	s := &Store{loop: l, core: l.Core(), out: l.Outbox(), streams: cfg.Streams, cfg: cfg}
 	s.names.Valid, s.names.MustSave = isMetadata, isRestarting
 	s.names.Changed = func(owner string) {
 		s.updated = append(s.updated, idOf(owner))
@@ -90,9 +88,6 @@ func (s *Store) Snapshot() []byte { return s.names.Snapshot() }
 
 // Counts returns how many entries found no room, and how many malformed service tags have arrived.
 func (s *Store) Counts() (refused, badServices uint64) { return s.names.Refused, s.badServices }
-
-// Copied returns a channel that is closed when the latest copy of another member's metadata has ended.
-func (s *Store) Copied() <-chan struct{} { return s.copied }
 
 // Run begins the copies and requests that are due.
 func (s *Store) Run() {
@@ -187,7 +182,8 @@ func (s *Store) copyMetadata(from swim.ID) {
 	if own := s.names.Own(); own != nil {
 		items = append(items, own)
 	}
-	s.copied, s.hasCopied = s.fetch(from, items...), true
+	s.hasCopied = true
+	s.fetch(from, items...)
 }
 
 // CopyOnce fetches all missing metadata, unless a copy has begun before. It is for a node that no seed has let in, because a member has found it first.
@@ -197,15 +193,8 @@ func (s *Store) CopyOnce(from swim.ID) {
 	}
 }
 
-// CopyAgain asks a member for its entries, unless a copy has begun since the one that is given. It
-// reports whether the request is on its way.
-func (s *Store) CopyAgain(seed swim.ID, since <-chan struct{}) bool {
-	if s.copied == since {
-		s.seed = seed
-		s.copy()
-	}
-	return s.seed == (swim.ID{})
-}
+// AllowCopy lets the next call of CopyOnce fetch again, because the node joins another cluster.
+func (s *Store) AllowCopy() { s.hasCopied = false }
 
 const (
 	// A question over a stream has at most maxQuestions items, and a message at most MaxMessage bytes.
@@ -218,19 +207,16 @@ func (s *Store) mayFetch(from swim.ID) bool {
 	return s.streams != nil && !s.fetching && s.loop.IsActive(from) && s.core.Reached(from)
 }
 
-// fetch sends items to a member over a stream, and takes the entries that answer them. The channel is closed
-// at the end.
-func (s *Store) fetch(from swim.ID, items ...[]byte) (done chan struct{}) {
-	s.fetching, done = true, make(chan struct{})
+// fetch sends items to a member over a stream, and takes the entries that answer them.
+func (s *Store) fetch(from swim.ID, items ...[]byte) {
+	s.fetching = true
 	self := s.core.Self().ID
 	s.loop.Go(func() {
-		defer close(done)
 		if err := AskForItems(s.loop.Context(), s.streams, self, from, items, s.TakeItems); err != nil {
 			s.loop.Log().Debug("entries not fetched: they are found later", "member", from.Addr(), "error", err)
 		}
 		s.loop.DoIfOpen(func() { s.fetching = false })
 	})
-	return done
 }
 
 // AskForItems sends items to a member over a stream, and passes those that answer them to take. It gives up

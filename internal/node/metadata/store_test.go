@@ -34,14 +34,14 @@ func TestJoiningMemberGivesItsMetadataAndCopiesOnce(t *testing.T) {
 			assert.Equal(t, "the stream has our metadata", bytes.HasSuffix(m.Body, own), true)
 			return nil
 		})
-		before := s.copied
-		s.fetching = true
-		assert.Equal(t, "asked beside another stream", s.CopyAgain(parttest.Ann, before), false)
-		s.fetching = false
 		for range 2 {
-			assert.Equal(t, "asked", s.CopyAgain(parttest.Ann, before), true)
+			s.CopyOnce(parttest.Ann)
 			parttest.RunCalls(s.loop, 0)
 		}
+		log.Want(t, "entries not fetched")
+		s.AllowCopy()
+		s.CopyOnce(parttest.Ann)
+		parttest.RunCalls(s.loop, 0)
 		log.Want(t, "entries not fetched")
 	})
 }

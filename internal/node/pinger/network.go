@@ -3,6 +3,7 @@ package pinger
 import (
 	"context"
 	"iter"
+	"log/slog"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/node/link"
@@ -34,12 +35,19 @@ func (n *network) Peers() iter.Seq[swim.Addr] {
 	}
 }
 
+// quietStart is for how long after the start of a node its log leaves out silent members.
+const quietStart = 10 * time.Second
+
 func (n *network) Log(at swim.Addr, isSilent bool) {
-	if isSilent {
-		n.loop.Log().Info("a member does not answer pings", "member", at)
-	} else {
-		n.loop.Log().Info("a member answers pings again", "member", at)
+	level := slog.LevelInfo
+	if n.loop.Clock().Sub(loop.ClockStart) < quietStart { // The saved members may not have started yet.
+		level = slog.LevelDebug
 	}
+	message := "a member answers pings again"
+	if isSilent {
+		message = "a member does not answer pings"
+	}
+	n.loop.Log().Log(n.loop.Context(), level, message, "member", at)
 }
 
 func (n *network) Send(p Ping) time.Duration {

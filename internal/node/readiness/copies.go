@@ -21,7 +21,7 @@ func (r *Tracker) Changed() <-chan struct{} { return r.changed.Next() }
 
 // IsWaiting reports whether the node lacks the maps, and knows of a seed or a member that may have them.
 func (r *Tracker) IsWaiting() (isWaiting bool) {
-	r.env.DoIfOpen(func() { isWaiting = !r.machine.Standing().HasMaps() && r.machine.IsWaiting() })
+	r.env.DoIfOpen(func() { isWaiting = !r.machine.Standing().HasMaps() && r.machine.IsWaiting(r.env.Clock()) })
 	return isWaiting
 }
 

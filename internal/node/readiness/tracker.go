@@ -58,9 +58,11 @@ type Config struct {
 	Unusable func() string
 	// IsReturning reports whether the node is finding out which of the members that it remembers still exist.
 	IsReturning func() bool
+	// ListsOthers reports whether the node lists another member that has not left.
+	ListsOthers func() bool
 	// AskForList asks a member for its member list, in a datagram or over a stream.
 	AskForList func(to swim.ID, byStream bool)
-	// CopyMaps begins to copy the maps of a member.
+	// CopyMaps begins to copy the maps of a member, unless a copy is running.
 	CopyMaps func(from swim.ID)
 }
 
@@ -75,9 +77,10 @@ func NewTracker(cfg Config) *Tracker {
 	r.machine = joining.New(joining.Config{
 		Core: l.Core(), Seeds: cfg.Discovery, Metadata: cfg.Metadata,
 		IsStrict: cfg.IsStrict, IsForeign: l.Wire().Foreign(), FirstWaitEnds: firstWaitEnds,
-		IsAbsent:   r.restarts.isAbsent,
-		CopyMaps:   cfg.CopyMaps,
-		AskForList: func(to swim.ID, byStream bool) { r.askForList(to, byStream) },
+		IsAbsent:    r.restarts.isAbsent,
+		ListsOthers: cfg.ListsOthers,
+		CopyMaps:    cfg.CopyMaps,
+		AskForList:  func(to swim.ID, byStream bool) { r.askForList(to, byStream) },
 		GaveUp: func(source swim.ID) {
 			l.Log().Warn("the maps may be incomplete, because the only other member left while they were copied", "member", source.Addr())
 		},
@@ -121,6 +124,26 @@ func (r *Tracker) WhyUninformed() error {
 		return err
 	}
 	return nil
+}
+
+// LacksMaps is [joining.Machine.LacksMaps].
+func (r *Tracker) LacksMaps() bool { return r.machine.LacksMaps() }
+
+// WhyUnjoined puts [joining.Machine.Knowledge] into words for a node that has joined or started a cluster. It returns nil
+// if the node knows its cluster.
+func (r *Tracker) WhyUnjoined() error {
+	switch r.machine.Knowledge() {
+	case joining.AwaitingCall:
+		return errors.New("the other seeds are not running, and this member waits ten seconds for a call from any other member")
+	case joining.SeedsAreSilent:
+		return errors.New(r.discovery.ExplainSearch() + "; to run alone, start this member without seeds")
+	case joining.MembersAreSilent:
+		return errors.New("no member of the saved state has answered; to run alone, forget the members that are down")
+	case joining.CatchingUp:
+		return errors.New("a member has just answered, and its members and maps have not arrived yet")
+	default:
+		return nil
+	}
 }
 
 // obstacle returns the first condition of readiness that does not hold.
@@ -218,6 +241,12 @@ func (r *Tracker) Restart() {
 	r.machine.Restart()
 	r.publish()
 	r.isReachable = false
+}
+
+// Refresh is [joining.Machine.Refresh].
+func (r *Tracker) Refresh(seed swim.ID) {
+	r.machine.Refresh(seed, r.env.Clock())
+	r.publish()
 }
 
 // WhyMapsAreLate returns the text of a problem if the node has been waiting for its maps for a reason that may last, or "".

@@ -30,7 +30,8 @@ type Maps struct {
 	ran   time.Time // until when the store knows that it has run
 
 	digests  chan digest
-	seeds    chan seed
+	seeds    chan swim.ID
+	copies   atomic.Int32  // the seeds that wait or are being copied
 	heard    chan swim.ID  // a member to catch up with
 	catchUps atomic.Int32  // how many more attempts are made to get the writes that we missed while we were down
 	handing  chanMutex     // lets one Sync at a time compare whole copies
@@ -116,7 +117,7 @@ const recordOverhead = 32
 func NewMaps(cluster Cluster, store *replica.Store, cfg MapsConfig) *Maps {
 	m := &Maps{
 		cfg: cfg, cluster: cluster, turn: newChanMutex(), store: store, ran: time.Now(),
-		digests: make(chan digest, 1), seeds: make(chan seed, 16), heard: make(chan swim.ID, 1),
+		digests: make(chan digest, 1), seeds: make(chan swim.ID, 16), heard: make(chan swim.ID, 1),
 		handing: newChanMutex(), gossiper: newGossiper(cluster),
 	}
 	m.out = outbox[key]{

@@ -20,12 +20,6 @@ type digest struct {
 	sum  uint64
 }
 
-// A seed is a member through which we have joined.
-type seed struct {
-	id     swim.ID
-	copied chan struct{}
-}
-
 var errRefused = errors.New("some entries found no room")
 
 // Compare takes the digest of another member. It does not wait.
@@ -36,16 +30,21 @@ func (m *Maps) Compare(from swim.ID, sum uint64) {
 	}
 }
 
-// Copy exchanges entries with a member through which we have joined. It does not wait. The channel is
-// closed after that, and after an attempt to complete the copy.
-func (m *Maps) Copy(from swim.ID) <-chan struct{} {
-	s := seed{from, make(chan struct{})}
+// Copy exchanges entries with a member through which we have joined. It does not wait.
+func (m *Maps) Copy(from swim.ID) {
+	m.copies.Add(1)
 	select {
-	case m.seeds <- s:
+	case m.seeds <- from:
 	default: // The member's next digest has the same effect.
-		close(s.copied)
+		m.copies.Add(-1)
 	}
-	return s.copied
+}
+
+// CopyIfIdle is like Copy, but does nothing until the earlier copies have ended.
+func (m *Maps) CopyIfIdle(from swim.ID) {
+	if m.copies.Load() == 0 {
+		m.Copy(from)
+	}
 }
 
 // IsComplete reports whether we have the entries that the cluster had when we joined. It does not wait.
@@ -53,7 +52,7 @@ func (m *Maps) IsComplete() bool { return m.cfg.Joining.Standing().HasMaps() }
 
 // noteCopy reports a copy, unless that can change nothing and would only wait for the loop.
 func (m *Maps) noteCopy(c joining.Copy) {
-	if s := m.cfg.Joining.Standing(); !s.HasMembers() || s.WasAlone {
+	if s := m.cfg.Joining.Standing(); !s.HasMembers() || s.WasAlone || s.IsRefreshing {
 		m.cfg.Joining.NoteCopy(c)
 	}
 }
@@ -101,10 +100,10 @@ func (m *Maps) catchUp(ctx context.Context, with swim.ID) {
 func (m *Maps) Run(ctx context.Context) {
 	for {
 		select {
-		case s := <-m.seeds:
-			_, _ = m.copyFrom(ctx, s.id) // After an error, the search tries other members.
+		case seed := <-m.seeds:
+			_, _ = m.copyFrom(ctx, seed) // After an error, the search tries other members.
 			m.complete(ctx)
-			close(s.copied)
+			m.copies.Add(-1)
 		case id := <-m.heard:
 			m.catchUp(ctx, id)
 		case d := <-m.digests:
@@ -167,7 +166,7 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 		m.unmerged.noteRepair(d.from, nil)
 	}
 	isComplete := m.IsComplete()
-	if isComplete && !differs {
+	if isComplete && !differs && !m.cfg.Joining.Standing().IsRefreshing {
 		return
 	}
 	// Entries would travel twice while the member is still copying, or while writes between us are on their way.

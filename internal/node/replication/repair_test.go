@@ -74,8 +74,10 @@ func TestSeedThatIsStillCopyingIsNotHandedTheEntries(t *testing.T) {
 		m, other := s.newMaps(nil), s.members.Active()[0]
 		m.With(func(store *replica.Store) { _, _ = store.Write(time.Now(), "plain", "k", []byte{}) })
 		s.others[other].cfg.Joining = standing{}
+		m.Copy(other)
+		m.CopyIfIdle(other)
 		go m.Run(t.Context())
-		<-m.Copy(other)
+		time.Sleep(time.Second)
 		assert.Equal(t, "calls", s.calls.Load(), 1)
 	})
 }

@@ -32,7 +32,7 @@ const storeEvery = 10 * time.Second
 // A Dir is a locked data directory. It is nil if the node has none.
 type Dir struct {
 	env      *loop.Env
-	core     loop.Records
+	core     Records
 	ours     *identity.Credentials
 	path     string
 	lock     io.Closer // nil if there are no locks
@@ -90,8 +90,14 @@ func Open(cfg Config) (*Dir, *statefile.State, error) {
 	return s, saved, nil
 }
 
-// Connect loads the maps into a store, and saves it and the metadata from now on.
-func (s *Dir) Connect(core loop.Records, store *replica.Store, names func() []byte) (err error) {
+// Records is the source of the records in the saved state.
+type Records interface {
+	Self() swim.Member[swim.ID]
+	State() iter.Seq[swim.Update[swim.ID]]
+}
+
+// Connect loads the maps into a store, and saves it, the records and the metadata from now on.
+func (s *Dir) Connect(core Records, store *replica.Store, names func() []byte) (err error) {
 	if s == nil {
 		return nil
 	}

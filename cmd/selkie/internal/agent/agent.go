@@ -177,7 +177,7 @@ func (g *agent) startHelpers(cfg selkie.Config) (end func()) {
 	started := time.Now()
 	for _, command := range g.set.onEvent {
 		h := newHook(command, g.log, g.handlerEnv)
-		h.isInformed = func() bool { return knowsMembers(insight.Of(g.node), started) }
+		h.isInformed = func() bool { return mayActOn(insight.Of(g.node), started) }
 		h.useSnapshots(snapshotsOf(g.node))
 		g.hooks = append(g.hooks, h)
 		g.events.Listen(h.push)

@@ -116,7 +116,7 @@ func (a *awaitedNode) hasStarted() bool {
 // Report implements [nameserver.Node].
 func (a *awaitedNode) Report() insight.Report {
 	if !a.hasStarted() {
-		return insight.Report{Uninformed: errNotStarted}
+		return insight.Report{Knowledge: insight.None, Why: errNotStarted}
 	}
 	return a.node.Report()
 }

@@ -18,10 +18,11 @@ const aloneTime = 5 * time.Second
 // A snapshotSource returns an event that lists all members. It is not ok while they are unknown.
 type snapshotSource func() (_ server.Event, ok bool)
 
-// knowsMembers reports whether the member list of a node can be trusted.
-func knowsMembers(r insight.Report, started time.Time) bool {
+// mayActOn reports whether a handler may act on the member list of a node: the node knows its cluster and is not cut off,
+// and the other members have had time to contact it.
+func mayActOn(r insight.Report, started time.Time) bool {
 	awaitsContact := r.Heard.IsZero() && time.Since(started) < max(aloneTime, 3*r.Period)
-	return r.Uninformed == nil && r.Unjoined == nil && !r.IsCutOff && !awaitsContact
+	return r.Knowledge == insight.Full && !awaitsContact
 }
 
 // snapshotsOf returns the source for a node that has just started.
@@ -29,7 +30,7 @@ func snapshotsOf(node *selkie.Node) snapshotSource {
 	started := time.Now()
 	return func() (server.Event, bool) {
 		report := insight.Of(node) // first, so that the members are at least as recent
-		if !knowsMembers(report, started) {
+		if !mayActOn(report, started) {
 			return server.Event{}, false
 		}
 		members := describe.SelfFirst(node.Members())

@@ -118,12 +118,13 @@ func (d *directory) current() *listing {
 		return d.listing
 	}
 	report := d.node.Report() // first, so that the members are at least as recent
-	if d.asked = time.Now(); report.Uninformed != nil {
+	if d.asked = time.Now(); report.Knowledge == insight.None {
 		d.listing = nil
 		return nil
 	}
-	isPartial := report.Unjoined != nil
-	hasChanged = hasChanged || d.listing == nil || d.listing.isPartial != isPartial || d.listing.isCutOff != report.IsCutOff
+	isPartial := report.Knowledge == insight.Partial
+	isCutOff := report.Knowledge == insight.CutOff
+	hasChanged = hasChanged || d.listing == nil || d.listing.isPartial != isPartial || d.listing.isCutOff != isCutOff
 	if hasChanged {
 		d.members = slices.Collect(d.node.Members())
 		d.names = serviceNames(d.members)
@@ -132,7 +133,7 @@ func (d *directory) current() *listing {
 	if hasChanged || !maps.Equal(sets, d.sets) {
 		d.sets = sets
 		d.listing = d.list(isPartial || !areAllKnown)
-		d.listing.isCutOff = report.IsCutOff
+		d.listing.isCutOff = isCutOff
 		d.ports = d.listing.ports
 	}
 	return d.listing

@@ -1,0 +1,148 @@
+package joining
+
+import (
+	"time"
+
+	"github.com/selkie-go/selkie/internal/node/loop"
+	"github.com/selkie-go/selkie/swim"
+)
+
+// This file decides whether a node knows its cluster, and so may say that something does not exist (rules J8 and J9).
+
+// A Knowledge says whether a node knows its cluster, or why it does not.
+type Knowledge uint8
+
+// The answers of [Machine.Knowledge]. The node has joined or started a cluster in all but the first.
+const (
+	StillJoining     Knowledge = iota
+	AwaitingCall               // its seeds have refused it, but other members may be about to call
+	SeedsAreSilent             // its seeds do not rule out a cluster that it has not met
+	MembersAreSilent           // it has no seeds, and the members that it lists have not answered
+	CatchingUp                 // it had started a cluster, and is copying another one that has turned up
+	Knows
+)
+
+// callTime is how long the members of a cluster may take to call a seed that they have lost.
+const callTime = 10 * time.Second
+
+// A founding is what a node has learned since it started a cluster. It is zero once the node has copied another member.
+type founding struct {
+	hasFounded bool
+	isLone     bool         // it has met no member yet
+	hasProof   bool         // its seeds have shown that there was no cluster
+	proofAt    swim.Instant // when they will have shown that, or never while they leave doubts
+	// isAwaitingOthers says that the node did not know its cluster before the latest packet, whose sender it lists by now.
+	isAwaitingOthers bool
+}
+
+// A refresh takes a node that has joined through the stages again.
+type refresh struct {
+	// seed is the member whose state a call of Join waits for. It is zero if the node does not know its cluster until the
+	// refresh has ended.
+	seed     swim.ID
+	deadline swim.Instant // never without a seed
+}
+
+// Knowledge returns whether the node knows its cluster, as of the latest call of [Machine.Advance] (rule J8).
+func (m *Machine) Knowledge() Knowledge {
+	f := &m.founding
+	switch {
+	case m.Standing().Stage != Joined:
+		return StillJoining
+	case m.isCatchingUp():
+		return CatchingUp
+	case !f.isLone || f.hasProof:
+		return Knows
+	case f.proofAt != loop.Never:
+		return AwaitingCall
+	case m.cfg.Seeds.IsLooking():
+		return SeedsAreSilent
+	case m.cfg.ListsOthers():
+		return MembersAreSilent
+	}
+	return Knows
+}
+
+// LacksMaps reports whether the node is about to copy the maps of its cluster, or has only a part of them.
+func (m *Machine) LacksMaps() bool {
+	return !m.standing.HasMaps() && (!m.standing.IsRefreshing || m.isCatchingUp())
+}
+
+func (m *Machine) isCatchingUp() bool { return m.standing.IsRefreshing && m.refresh.seed == swim.ID{} }
+
+// found notes that the node starts a cluster.
+func (m *Machine) found(now swim.Instant) {
+	m.founding = founding{hasFounded: true, isLone: !m.cfg.Seeds.HasHeard(), hasProof: m.cfg.IsStrict, proofAt: loop.Never}
+	if m.areSeedsAbsent() {
+		m.founding.proofAt = max(now, m.cfg.FirstWaitEnds)
+	}
+}
+
+// areSeedsAbsent reports whether the node is one of several seeds, and all others refuse it.
+func (m *Machine) areSeedsAbsent() bool { return m.cfg.Seeds.IsLooking() && !m.cfg.Seeds.HasDoubts() }
+
+// followFounding waits for the proof of a node that has started a cluster, and begins to catch up if a member turns up
+// that may have more.
+func (m *Machine) followFounding(now swim.Instant) {
+	f := &m.founding
+	if !f.hasFounded || m.standing.IsRefreshing {
+		return
+	}
+	if m.cfg.Seeds.HasHeard() && m.cfg.Core.NumActive() > 0 {
+		mayLackState := m.hasHeardOlder || (f.isLone && f.isAwaitingOthers)
+		f.isLone = false
+		m.hasHeardOlder = false
+		if mayLackState && !m.cfg.IsForeign {
+			f.hasProof = false
+			m.Refresh(swim.ID{}, now)
+		}
+		return
+	}
+	if !f.isLone || f.hasProof {
+		return
+	}
+	if m.areSeedsAbsent() {
+		f.proofAt = min(f.proofAt, now.Add(callTime))
+	} else {
+		f.proofAt = loop.Never
+	}
+	f.hasProof = now >= f.proofAt
+	f.isAwaitingOthers = m.Knowledge() != Knows
+}
+
+// Refresh makes a node that has joined copy the maps, the list and the tags of a seed, or of any member that has joined
+// if seed is zero. The node stays joined for its program and for other members, or a newcomer could not join through it
+// (rule J9).
+func (m *Machine) Refresh(seed swim.ID, now swim.Instant) {
+	if m.Standing().Stage != Joined || m.isCatchingUp() {
+		return
+	}
+	m.refresh = refresh{seed: seed, deadline: loop.Never}
+	if seed != (swim.ID{}) {
+		m.refresh.deadline = now.Add(syncPatience)
+	}
+	m.standing.Stage = AwaitingMaps
+	m.standing.IsRefreshing = true
+	m.members.begin()
+	m.copies.begin(now.Add(firstCopyPause), firstCopyPause)
+}
+
+// firstCopyPause is how long a refresh leaves to the copy that usually begins when a member is met.
+const firstCopyPause = 25 * time.Millisecond
+
+// followRefresh ends a refresh that is complete, has run out of time, or has no member left to copy.
+func (m *Machine) followRefresh(now swim.Instant) {
+	if !m.standing.IsRefreshing {
+		return
+	}
+	isAlone := m.cfg.Core.NumActive() == 0
+	if isAlone && m.isCatchingUp() && m.founding.hasFounded {
+		m.founding.isLone = true
+		m.founding.isAwaitingOthers = true
+	}
+	if m.standing.Stage == Joined || isAlone || now >= m.refresh.deadline {
+		m.standing.Stage = Joined
+		m.standing.IsRefreshing = false
+		m.refresh = refresh{}
+	}
+}
