@@ -101,6 +101,20 @@ func TestRequestsBackOff(t *testing.T) {
 	equal(t, "entries", len(c.requests.entries), 1)
 }
 
+// Rule 4.9.
+func TestOneNoticeLeavesEarlyAfterAnotherMemberHasReturned(t *testing.T) {
+	g := newRig(t)
+	c, x := g.contacts, who{"x", 1}
+	c.noteRequest(x)
+	g.wait(time.Second)
+	equal(t, "before the return", c.tryAlert(x, time.Hour), false)
+	c.noteReturn()
+	equal(t, "after it", c.tryAlert(x, time.Hour), true)
+	g.wait(time.Second)
+	c.noteReturn()
+	equal(t, "after another", c.tryAlert(x, time.Hour), false)
+}
+
 func TestContactEndsWhenAnyIdentityThereIsActive(t *testing.T) {
 	g := newRig(t, "b", "c")
 	g.lose("c")

@@ -54,7 +54,7 @@ func (s *subject) run(args ...string) (code int, stderr string) {
 	root := a.root()
 	root.SetArgs(args)
 	if err := root.ExecuteContext(s.t.Context()); err != nil {
-		return a.code(err, false), err.Error()
+		return a.code(err, false), said.String() + err.Error()
 	}
 	return exit.Done, said.String()
 }
@@ -83,6 +83,8 @@ func (s *subject) answers() map[string]bool {
 	answers["selkie map get"] = code == exit.Nothing
 	code, said := s.run("map", "list", "m")
 	answers["selkie map list"] = code == exit.Done && said == ""
+	_, said = s.run("members", "--name", "absent")
+	answers["selkie members"] = !strings.Contains(said, "has not found its cluster")
 	return answers
 }
 

@@ -94,6 +94,9 @@ func (s *Server) getMap(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		refuseInvalid(w, fmt.Errorf("%w; it may also be batches", err))
 	case watch:
+		if s.node.KnowsCluster() != nil {
+			w.Header().Set(incompleteHeader, "true")
+		}
 		s.serveStream(w, "application/jsonl", func(out stream) { watchMap(r.Context(), out, m, wanted) })
 	case query.Has("key"):
 		s.answerEntry(w, m, key)

@@ -25,6 +25,8 @@ type room struct {
 	dirs  []string // empty for a machine without a data directory
 	seeds []string
 	lines lineCounter
+	// hasMajority says that more than half of the machines have been running for three seconds.
+	hasMajority atomic.Bool
 }
 
 // A lineCounter counts the lines that all members log.
@@ -99,8 +101,8 @@ func (r *room) serves(n *selkie.Node, i int) bool {
 	return false
 }
 
-// followBoot returns how long a node takes to be ready, and for how long it then serves a dead machine although it has met
-// another member.
+// followBoot returns how long a node takes to be ready, and for how long it then serves a dead machine although most members
+// have been back for three seconds.
 func (r *room) followBoot(n *selkie.Node, dead int) (untilReady, served time.Duration) {
 	go func() {
 		for e := range n.Watch(r.t.Context()) {
@@ -113,7 +115,7 @@ func (r *room) followBoot(n *selkie.Node, dead int) (untilReady, served time.Dur
 	untilReady = r.awaitReady(n)
 	const step = 100 * time.Millisecond
 	for range 90 * time.Second / step {
-		if knowsCluster(n) && r.serves(n, dead) {
+		if knowsCluster(n) && r.hasMajority.Load() && r.serves(n, dead) {
 			served += step
 		}
 		time.Sleep(step)
@@ -154,6 +156,9 @@ func TestOneMachineStaysOffAfterAPowerCut(t *testing.T) {
 							return r.nodes[j].Ready() == nil && (j < len(r.seeds) || r.dirs[i] != "")
 						})
 						n := r.boot(i)
+						if k == size/2 {
+							time.AfterFunc(3*time.Second, func() { r.hasMajority.Store(true) })
+						}
 						booted.Go(func() {
 							untilReady, servedFor := r.followBoot(n, dead)
 							mu.Lock()
@@ -193,6 +198,22 @@ func (r *room) wantListedAsDown(living []int, dead int) {
 			nodetest.WantState(r.t, r.nodes[i], addrOf(dead).String(), selkie.Down)
 		}
 	}
+}
+
+// To a node that has crashed, a partition looks like a power cut. The servers behind it may well be healthy.
+func TestMemberThatRestartsBehindAPartitionKeepsItsEndpoints(t *testing.T) {
+	t.Parallel()
+	inRoom(t, 4, func(r *room) {
+		r.bootAll()
+		r.cut(everything, []int{0, 1}, []int{2, 3})
+		r.powerOff([]int{2, 3})
+		r.boot(2)
+		r.boot(3)
+		time.Sleep(time.Minute)
+		for i := range 2 {
+			assert.Equal(r.t, "the servers of "+ownService(i), r.resolve(3, ownService(i)), []int{i})
+		}
+	})
 }
 
 func TestSeedThatRestartsWithoutDataNeverDeniesAService(t *testing.T) {
@@ -279,7 +300,7 @@ func TestEverydayStarts(t *testing.T) {
 			report(t, "the time until a member is ready", ready, 3*time.Second)
 			report(t, "the time until it knows its cluster", knows, 4*time.Second)
 			report(t, "the lines in all logs", lines, 70)
-			report(t, "the packets", packets, 1500)
+			report(t, "the packets", packets, 1600)
 		})
 	}
 }

@@ -238,6 +238,20 @@ func (c *Checker) inquire(ctx context.Context, q *inquiry, deaf time.Duration) {
 		}
 		// Members that start together get the list at about the same time, and only then can they answer.
 		c.awaitFor(ctx, pause, func() bool { return !hadList && c.cfg.HasList() })
+		c.awaitMajority(ctx, q)
+	}
+}
+
+// awaitMajority waits while the node has declared all doubted members down and may be cut off. No witness could change
+// anything meanwhile.
+func (c *Checker) awaitMajority(ctx context.Context, q *inquiry) {
+	for ctx.Err() == nil {
+		isStranded := false
+		c.loop.DoIfOpen(func() { isStranded = !c.hasActiveDoubts() && c.mayBeCutOff(q) })
+		if !isStranded {
+			return
+		}
+		c.awaitFor(ctx, c.period, func() bool { return false })
 	}
 }
 

@@ -158,11 +158,13 @@ func (c *Checker) reportOn(id swim.ID, isDoubted bool) (r report) {
 // over. called is when the first members were asked for their lists.
 func (c *Checker) askAll(ctx context.Context, q *inquiry, witnesses []swim.ID, called time.Time) (isOver bool) {
 	var elder swim.ID
-	var isLastCall bool // The node has crashed, and its new list shows who runs.
+	var hadList, isCutOff bool
 	c.loop.DoIfOpen(func() {
 		elder = c.elder(q)
-		isLastCall = q.crashedAmong != nil && c.cfg.HasList()
+		hadList = c.cfg.HasList()
+		isCutOff = c.mayBeCutOff(q)
 	})
+	isLastCall := q.crashedAmong != nil && hadList && !isCutOff // The new list shows who runs.
 	if elder != (swim.ID{}) {
 		witnesses = slices.Insert(slices.DeleteFunc(witnesses, func(id swim.ID) bool { return id == elder }), 0, elder)
 	}
@@ -172,7 +174,8 @@ func (c *Checker) askAll(ctx context.Context, q *inquiry, witnesses []swim.ID, c
 	for _, witness := range witnesses {
 		var doubted []swim.Member[swim.ID]
 		c.loop.DoIfOpen(func() { doubted = slices.Collect(c.core.Doubted()) })
-		if len(doubted) == 0 {
+		if len(doubted) == 0 && (q.crashedAmong == nil || !isCutOff) {
+			c.loop.DoIfOpen(func() { c.dismissMissing(q) })
 			return true
 		}
 		reports, err := c.ask(ctx, witness, doubted, called)
@@ -181,7 +184,7 @@ func (c *Checker) askAll(ctx context.Context, q *inquiry, witnesses []swim.ID, c
 			continue
 		}
 		isAnswered = true
-		c.loop.DoIfOpen(func() { unknown = c.apply(doubted, reports) })
+		c.loop.DoIfOpen(func() { unknown = c.apply(doubted, reports, witness == elder || !isCutOff) })
 		if len(unknown) > 0 {
 			haveLeft = q.crashedAmong == nil || witness == elder
 			// The witness may have started a cluster of its own, so the members that we have called get time to answer.
@@ -201,10 +204,10 @@ func (c *Checker) askAll(ctx context.Context, q *inquiry, witnesses []swim.ID, c
 		}
 		c.dismissUnknown(unknown, haveLeft)
 		if isLastCall {
-			c.dismissUnknown(slices.Collect(maps.Keys(q.crashedAmong)), false)
+			c.dismissMissing(q)
 		}
-		q.isPending = q.isPending && (!c.cfg.HasList() || (q.crashedAmong != nil && !isLastCall))
-		isOver = !slices.ContainsFunc(slices.Collect(c.core.Doubted()), swim.Member[swim.ID].Active)
+		q.isPending = q.isPending && (!c.cfg.HasList() || (q.crashedAmong != nil && !hadList))
+		isOver = isLastCall || (q.crashedAmong == nil && !c.hasActiveDoubts())
 	})
 	return isOver
 }
@@ -249,8 +252,9 @@ func (c *Checker) askOlder(ctx context.Context, witness swim.ID, called time.Tim
 	return fateUnknown
 }
 
-// apply takes the reports of a witness, and returns the members that it does not know.
-func (c *Checker) apply(members []swim.Member[swim.ID], reports []report) (unknown []swim.ID) {
+// apply takes the reports of a witness, and returns the members that it does not know. Its verdicts are ignored unless
+// trustsVerdicts is set, because it may be cut off together with this node.
+func (c *Checker) apply(members []swim.Member[swim.ID], reports []report, trustsVerdicts bool) (unknown []swim.ID) {
 	var records, departures []swim.Update[swim.ID]
 	var misjudged []swim.ID
 	for i, m := range members {
@@ -263,7 +267,7 @@ func (c *Checker) apply(members []swim.Member[swim.ID], reports []report) (unkno
 			m.State = swim.Left
 			departures = append(departures, swim.Update[swim.ID]{Member: m})
 		case fateDown:
-			wasDoubted := c.core.Dismiss(m.ID, false, c.loop.Outbox())
+			wasDoubted := trustsVerdicts && c.core.Dismiss(m.ID, false, c.loop.Outbox())
 			if wasDoubted && !m.Active() { // We list it with a verdict of our own, as if it had fallen silent with the others.
 				misjudged = append(misjudged, m.ID)
 			}
@@ -277,6 +281,29 @@ func (c *Checker) apply(members []swim.Member[swim.ID], reports []report) (unkno
 	c.loop.LogDropped(c.core.Apply(slices.Values(departures), true, c.loop.Outbox()))
 	c.cfg.Disown(misjudged)
 	return unknown
+}
+
+// hasActiveDoubts reports whether the node still holds a doubted member to be active.
+func (c *Checker) hasActiveDoubts() bool {
+	return slices.ContainsFunc(slices.Collect(c.core.Doubted()), swim.Member[swim.ID].Active)
+}
+
+// mayBeCutOff reports whether at least half of the members are still missing since the node crashed. It cannot tell a
+// power cut from a partition then, so it has to keep their endpoints.
+func (c *Checker) mayBeCutOff(q *inquiry) bool {
+	doubted := 0
+	for m := range c.core.Doubted() {
+		if m.Active() {
+			doubted++
+		}
+	}
+	missing := doubted
+	for id := range q.crashedAmong {
+		if m, _ := c.core.Member(id.Addr()); m.ID == id && m.State == swim.Down {
+			missing++
+		}
+	}
+	return q.crashedAmong != nil && missing >= 1+c.core.NumActive()-doubted
 }
 
 // elder returns a member that would know if another one had failed since this node crashed, or zero. It has run since
@@ -301,6 +328,15 @@ func (c *Checker) elder(q *inquiry) swim.ID {
 		elder = m.ID
 	}
 	return elder
+}
+
+// dismissMissing ends the members that have not returned since the node crashed. They stay listed as down.
+func (c *Checker) dismissMissing(q *inquiry) {
+	saved := slices.Collect(maps.Keys(q.crashedAmong))
+	for _, id := range saved {
+		c.core.Dismiss(id, false, c.loop.Outbox())
+	}
+	c.cfg.Disown(saved)
 }
 
 // dismissUnknown ends the members that the cluster does not know, unless they were confirmed meanwhile. If they may not
