@@ -119,12 +119,12 @@ func (c *Client) WriteSync(ctx context.Context, name string, e Entry, timeout ti
 
 func writeOf(e Entry) api.WriteRequest {
 	if e.Deleted {
-		return api.WriteRequest{Key: e.Key, Deleted: true}
+		return api.WriteRequest{Key: e.Key, KeyBytes: e.KeyBytes, Deleted: true}
 	}
 	if e.Value == nil && e.ValueText != nil {
 		e.Value = []byte(*e.ValueText) // an agent of release 0.2 would ignore the text
 	}
-	return api.WriteRequest{Key: e.Key, Value: e.Value}
+	return api.WriteRequest{Key: e.Key, KeyBytes: e.KeyBytes, Value: e.Value}
 }
 
 func (c *Client) write(ctx context.Context, name string, req api.WriteRequest, result any) error {

@@ -39,6 +39,7 @@ type Stats struct {
 	Broadcasts       int               `json:"broadcasts"`
 	Relays           int               `json:"relays"`
 	Connections      int               `json:"connections"`
+	MapBytes         int               `json:"map_bytes"` // as the limit of the maps counts them; zero for an older agent
 	Drops            map[string]uint64 `json:"drops"`
 	Refused          map[string]uint64 `json:"refused"`
 	MessagesSent     map[string]uint64 `json:"messages_sent"`

@@ -168,6 +168,8 @@ type Entry struct {
 	Value     []byte  `json:"value,omitempty"`
 	ValueText *string `json:"value_text,omitempty"` // the value, if it is valid UTF-8; written only if Value is nil
 	Deleted   bool    `json:"deleted,omitempty"`
+	// KeyBytes is the key if that is not valid UTF-8. Key then has U+FFFD in place of each invalid byte.
+	KeyBytes []byte `json:"key_bytes,omitempty"`
 }
 
 // Reloaded has the settings that a reload changed, and those that need a restart.

@@ -13,17 +13,26 @@ const (
 	longestPause  = 500 * time.Millisecond
 )
 
-// broadcastRate is how many broadcasts a second all members of a table may send together before they pause for longer.
-// Each costs two packets for every member, however little it carries.
-const broadcastRate = 24
+// A broadcast costs two packets for every member, however little it carries. So the smaller the cluster is, the more
+// broadcasts all members of a table may send together before they pause for longer.
+const (
+	deliveryRate = 4800 // broadcasts times members, in a second
+	// Above maxDirect other members, a node relays more than about relayRate broadcasts a second, which takes longer than a pause.
+	maxDirect = 40
+	relayRate = 24
+)
 
-// A pacer measures how far the broadcasts of all members are ahead of broadcastRate. It allows a burst of one second.
+// A pacer measures how far the broadcasts of all members are ahead of their rate. It allows a burst of one second.
 type pacer struct{ due time.Time }
 
-// count notes a broadcast that was sent or received.
-func (p *pacer) count() {
+// count notes a broadcast that was sent or received in a cluster with some other members.
+func (p *pacer) count(others int) {
+	rate := relayRate
+	if others <= maxDirect {
+		rate = deliveryRate / (others + 1)
+	}
 	now := time.Now()
-	ahead := max(p.due.Sub(now), -time.Second) + time.Second/broadcastRate
+	ahead := max(p.due.Sub(now), -time.Second) + time.Second/time.Duration(rate)
 	p.due = now.Add(min(ahead, longestPause))
 }
 
@@ -46,7 +55,7 @@ func (t *Table) announce() {
 		}
 		err := t.announceAll(&a)
 		t.mu.Lock()
-		t.pacer.count()
+		t.pacer.count(len(t.replicas))
 		pause := t.pacer.pause()
 		t.mu.Unlock()
 		if err != nil {

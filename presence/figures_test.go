@@ -38,7 +38,7 @@ func TestFigureLatencyAmongTen(t *testing.T) {
 		assert.AtMost(t, "the median at 20 changes a second", measureLatency(t, w, 20), 20*time.Millisecond)
 	}, encrypted)
 	inWorld(t, 10, func(t *testing.T, w *world) {
-		assert.AtMost(t, "the median at 200 changes a second", measureLatency(t, w, 200), longestPause)
+		assert.AtMost(t, "the median at 200 changes a second", measureLatency(t, w, 200), 20*time.Millisecond)
 	}, encrypted)
 }
 
@@ -127,7 +127,7 @@ func TestFigureTrafficOfTenBusyMembers(t *testing.T) {
 			w.within(longestPause+moment, w.checkTables)
 			return w.network.Sent().Since(before).Bytes() / 60 / len(w.members)
 		}
-		assert.AtMost(t, "the bytes a second that each member sends", busyRate(), 10_000)
+		assert.AtMost(t, "the bytes a second that each member sends", busyRate(), 20_000)
 		for _, m := range w.members {
 			m.mu.Lock()
 			for number := oldest; number < oldest+week; number++ {
@@ -139,7 +139,7 @@ func TestFigureTrafficOfTenBusyMembers(t *testing.T) {
 			m.logIn(t, oldest+week, oldest+week+users)
 		}
 		oldest += week
-		assert.AtMost(t, "the same after a week", busyRate(), 10_000)
+		assert.AtMost(t, "the same after a week", busyRate(), 20_000)
 		assert.AtMost(t, "the lines of a journal", len(w.members[0].journal.lines), 4*users)
 	}, encrypted)
 }

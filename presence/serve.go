@@ -26,7 +26,7 @@ func (t *Table) receive() {
 		}
 		d, err := decodeDelta(m.Payload)
 		t.mu.Lock()
-		t.pacer.count()
+		t.pacer.count(len(t.replicas))
 		if err != nil || m.Kind != selkie.KindBroadcast {
 			t.counters.Malformed++
 		} else if r := t.replicas[m.From.Addr().AddrPort()]; r != nil { // Otherwise the event about this member starts a fetch.

@@ -54,6 +54,7 @@ type Table struct {
 	unannounced   chan struct{} // wakes the goroutine that broadcasts our changes
 	smallRequests slots
 	largeRequests slots
+	indexing      sync.Once
 
 	mu       sync.RWMutex
 	view     view
@@ -151,7 +152,7 @@ func open(node *selkie.Node, name string, sizes limits) (*Table, error) {
 // [selkie.ErrClosed]. After an error nothing has changed.
 func (t *Table) Set(key string, value []byte) error {
 	switch {
-	case t.ctx.Err() != nil:
+	case isDone(t.node.Done()):
 		return selkie.ErrClosed
 	case t.node.Self().State == selkie.Left:
 		return fmt.Errorf("presence: %w", selkie.ErrLeft)
@@ -218,6 +219,46 @@ func (t *Table) All() iter.Seq[Entry] {
 	return func(yield func(Entry) bool) { slices.Values(sortEntries(t.snapshot()))(yield) }
 }
 
+// WithPrefix is like [Table.All] for the entries whose keys begin with a prefix, such as "lobby/" for the users of one room.
+// Its time grows with the number of members and of results, and hardly with the size of the table. The first call builds
+// an index, which takes about 25 bytes for each entry from then on.
+func (t *Table) WithPrefix(prefix string) iter.Seq[Entry] {
+	return func(yield func(Entry) bool) {
+		t.indexing.Do(t.buildIndex)
+		slices.Values(sortEntries(t.findPrefix(prefix)))(yield)
+	}
+}
+
+func (t *Table) buildIndex() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.view.isIndexed = true
+	shares := []*share{t.own}
+	for _, r := range t.replicas {
+		shares = append(shares, &r.share)
+	}
+	for _, s := range shares {
+		for key := range s.entries {
+			s.index.add(key)
+		}
+	}
+}
+
+func (t *Table) findPrefix(prefix string) (found []Entry) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for s := range t.shares {
+		member, isActive := t.ownerOf(s)
+		for key := range s.index.from(prefix) {
+			if !isActive || !strings.HasPrefix(key, prefix) {
+				break
+			}
+			found = append(found, Entry{member, key, s.entries[key].value})
+		}
+	}
+	return found
+}
+
 func (t *Table) snapshot() []Entry {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -275,5 +316,14 @@ func signal(wake chan<- struct{}) {
 	select {
 	case wake <- struct{}{}:
 	default:
+	}
+}
+
+func isDone(done <-chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	default:
+		return false
 	}
 }

@@ -41,14 +41,16 @@ func (r *record) size() int {
 type share struct {
 	member  selkie.Member
 	entries map[string]*record
+	index   keyIndex // empty unless the view is indexed
 	size    int
 	isShown bool
 }
 
 // A view changes shares, adds up their sizes, and tells the watchers what readers now see.
 type view struct {
-	size     int
-	watchers []*watcher
+	size      int
+	watchers  []*watcher
+	isIndexed bool // the program has asked for a prefix
 }
 
 // put stores or deletes an entry, and returns the one that it replaces.
@@ -61,6 +63,12 @@ func (v *view) put(s *share, next *record) (old *record) {
 		delete(s.entries, next.key)
 	} else {
 		s.entries[next.key] = next
+	}
+	switch {
+	case v.isIndexed && old == nil && next.value != nil:
+		s.index.add(next.key)
+	case v.isIndexed && old != nil && next.value == nil:
+		s.index.remove(next.key)
 	}
 	growth := next.size() - old.size()
 	s.size += growth
@@ -88,7 +96,9 @@ func (v *view) show(s *share, isShown bool) {
 func (v *view) clear(s *share) {
 	v.show(s, false)
 	v.size -= s.size
-	s.entries, s.size = nil, 0
+	s.entries = nil
+	s.index = keyIndex{}
+	s.size = 0
 }
 
 // A place identifies an entry.

@@ -42,7 +42,7 @@ var (
 	metricPending        = desc("pending", "Writes and broadcasts of this member that are on their way to an active member.", "kind")
 	metricMapEntries     = desc("map_entries", "Keys in all shared maps.")
 	metricMapBytes       = desc("map_bytes", "Space that the shared maps take, out of 64 MiB.")
-	metricMapOwn         = desc("map_own_bytes", "Space that the entries last written by this member take, out of 16 MiB.")
+	metricMapOwn         = desc("map_own_bytes", "Space that the entries last written by this member take.")
 	metricMapDeleted     = desc("map_deleted_bytes", "Space that the tombstones of the last three days take, out of 64 MiB.")
 	metricLogLost        = desc("log_lines_lost_total", "Log lines that were dropped because their reader was too slow.")
 	metricKeys           = desc("keys", "Keys that this member accepts.")

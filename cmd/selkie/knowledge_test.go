@@ -29,12 +29,10 @@ type subject struct {
 	api      http.Handler
 }
 
-// RoundTrip answers from memory, and ends a stream after a moment.
+// RoundTrip answers from memory.
 func (s *subject) RoundTrip(r *http.Request) (*http.Response, error) {
-	ctx, cancel := context.WithTimeout(r.Context(), time.Millisecond)
-	defer cancel()
 	w := httptest.NewRecorder()
-	s.api.ServeHTTP(w, r.WithContext(ctx))
+	s.api.ServeHTTP(w, r)
 	return w.Result(), nil
 }
 
@@ -47,16 +45,21 @@ func (s *subject) get(route string) (status int, body string) {
 }
 
 func (s *subject) run(args ...string) (code int, stderr string) {
+	code, _, stderr = s.runWith("", args...)
+	return code, stderr
+}
+
+func (s *subject) runWith(input string, args ...string) (code int, stdout, stderr string) {
 	c, err := client.New("http://localhost", client.Options{HTTPClient: &http.Client{Transport: s}})
 	assert.Must(s.t, err)
 	var out, said bytes.Buffer
-	a := &app{in: strings.NewReader(""), out: &out, err: &said, remote: &remote{Client: c, name: "http://localhost"}}
+	a := &app{in: strings.NewReader(input), out: &out, err: &said, remote: &remote{Client: c, name: "http://localhost"}}
 	root := a.root()
 	root.SetArgs(args)
 	if err := root.ExecuteContext(s.t.Context()); err != nil {
-		return a.code(err, false), said.String() + err.Error()
+		return a.code(err, false), out.String(), said.String() + err.Error()
 	}
-	return exit.Done, said.String()
+	return exit.Done, out.String(), said.String()
 }
 
 // answers returns for each surface whether it treats the node as one that knows its cluster.

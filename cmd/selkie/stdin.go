@@ -18,13 +18,15 @@ import (
 type inputKind struct {
 	noun  string
 	limit string // completes "the value is too large: "
+	most  int    // how many bytes are read at most
 }
 
 var (
-	valueInput     = inputKind{"value", fmt.Sprintf("at most %d bytes are allowed", replica.MaxValue)}
-	messageInput   = inputKind{"payload", fmt.Sprintf("at most %d bytes are allowed", api.MaxPayload)}
-	broadcastInput = inputKind{"payload", "a broadcast must fit into one packet, about 1.2 kB"}
-	packetInput    = inputKind{"packet", "pass a single UDP payload, not a whole capture"}
+	valueInput     = inputKind{"value", fmt.Sprintf("at most %d bytes are allowed", replica.MaxValue), api.MaxPayload}
+	messageInput   = inputKind{"payload", fmt.Sprintf("at most %d bytes are allowed", api.MaxPayload), api.MaxPayload}
+	broadcastInput = inputKind{"payload", "a broadcast must fit into one packet, about 1.2 kB", api.MaxPayload}
+	packetInput    = inputKind{"packet", "pass a single UDP payload, not a whole capture", api.MaxPayload}
+	exportInput    = inputKind{"export", "pass the name of a file", 1 << 30}
 )
 
 // inputPatience is how long a command waits in silence for standard input that the user has not asked for.
@@ -42,8 +44,7 @@ func (a *app) argumentOrInput(ctx context.Context, args []string, kind inputKind
 	return data, err
 }
 
-// readInput reads standard input until it ends or the command is interrupted. No kind of input is larger than a
-// message, and the agent enforces the lower limits.
+// readInput reads standard input until it ends or the command is interrupted. The agent enforces the exact limits.
 func (a *app) readInput(ctx context.Context, kind inputKind, isRequested bool) ([]byte, error) {
 	var overdue <-chan time.Time
 	if f, ok := a.in.(*os.File); ok && cli.IsInteractive(f) {
@@ -55,7 +56,7 @@ func (a *app) readInput(ctx context.Context, kind inputKind, isRequested bool) (
 	done := make(chan error, 1)
 	go func() { // a signal does not interrupt the read
 		var err error
-		data, err = io.ReadAll(io.LimitReader(a.in, api.MaxPayload+1))
+		data, err = io.ReadAll(io.LimitReader(a.in, int64(kind.most)+1))
 		done <- err
 	}()
 	for {
@@ -65,7 +66,7 @@ func (a *app) readInput(ctx context.Context, kind inputKind, isRequested bool) (
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		case err := <-done:
-			if err == nil && len(data) > api.MaxPayload {
+			if err == nil && len(data) > kind.most {
 				return nil, exit.Errorf(exit.Usage, "the %s is too large: %s", kind.noun, kind.limit)
 			}
 			return data, err

@@ -12,28 +12,29 @@ import (
 //go:embed index.html page.js
 var page embed.FS
 
-func (r *room) handler() http.Handler {
+func (c *chat) handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /", http.FileServerFS(page))
-	mux.HandleFunc("GET /events", r.serveEvents)
-	mux.HandleFunc("POST /say", r.serveSay)
+	mux.HandleFunc("GET /events", c.serveEvents)
+	mux.HandleFunc("POST /say", c.serveSay)
 	return http.NewCrossOriginProtection().Handler(http.MaxBytesHandler(mux, 16<<10))
 }
 
 // serveEvents sends the state as server-sent events. Its user is online for as long as the request lasts.
-func (r *room) serveEvents(w http.ResponseWriter, req *http.Request) {
+func (c *chat) serveEvents(w http.ResponseWriter, req *http.Request) {
+	room := req.FormValue("room")
 	if name := req.FormValue("name"); name != "" {
-		err := r.enter(name)
+		err := c.enter(prefixOf(room) + name)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		defer r.exit(name)
+		defer c.exit(prefixOf(room) + name)
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
 	var sent []byte
 	for {
-		now, changed := r.read()
+		now, changed := c.read(room)
 		event, _ := json.Marshal(now) // Texts can always be encoded.
 		if !bytes.Equal(event, sent) {
 			fmt.Fprintf(w, "data: %s\n\n", event)
@@ -49,13 +50,13 @@ func (r *room) serveEvents(w http.ResponseWriter, req *http.Request) {
 	}
 }
 
-func (r *room) serveSay(w http.ResponseWriter, req *http.Request) {
-	m := message{Name: req.FormValue("name"), Text: req.FormValue("text")}
+func (c *chat) serveSay(w http.ResponseWriter, req *http.Request) {
+	m := message{Room: req.FormValue("room"), Name: req.FormValue("name"), Text: req.FormValue("text")}
 	if m.Name == "" || m.Text == "" {
 		http.Error(w, "a message needs a name and a text", http.StatusBadRequest)
 		return
 	}
-	err := r.say(m)
+	err := c.say(m)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 	}

@@ -1,4 +1,4 @@
-// Presence is a chat whose page lists who is online on any of its processes. The list is a table of package presence, and
+// Presence is a chat whose page lists who is in a room, on any of its processes. The list is a table of package presence, and
 // the messages are broadcasts. Run it in two terminals, open both pages, and then kill one process:
 //
 //	go run ./examples/presence localhost:8080 :7946 localhost:7947
@@ -45,11 +45,11 @@ func run(httpAddr string, cfg selkie.Config) error {
 		return err
 	}
 	defer node.Close()
-	chat, err := openRoom(ctx, node)
+	rooms, err := openChat(ctx, node)
 	if err != nil {
 		return err
 	}
-	server := &http.Server{Handler: chat.handler(), ReadHeaderTimeout: 10 * time.Second}
+	server := &http.Server{Handler: rooms.handler(), ReadHeaderTimeout: 10 * time.Second}
 	defer server.Close()
 	failed := make(chan error, 1)
 	go func() { failed <- server.Serve(listener) }()

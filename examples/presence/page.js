@@ -1,5 +1,7 @@
 const element = (id) => document.getElementById(id);
 const name = new URLSearchParams(location.search).get("name") ?? "";
+const room = new URLSearchParams(location.search).get("room") ?? "lobby";
+element("enter").room.value = room;
 element("enter").hidden = name !== "";
 element("say").hidden = name === "";
 
@@ -10,7 +12,7 @@ function row(strong, rest) {
   return item;
 }
 
-const events = new EventSource(`events?${new URLSearchParams({ name })}`);
+const events = new EventSource(`events?${new URLSearchParams({ room, name })}`);
 events.onmessage = (event) => {
   const { users, incomplete, messages } = JSON.parse(event.data);
   element("status").textContent = incomplete ? `At least ${users.length} online (${incomplete})` : `${users.length} online`;
@@ -24,7 +26,7 @@ events.onerror = () => {
 
 element("say").onsubmit = async (event) => {
   event.preventDefault();
-  const body = new URLSearchParams({ name, text: event.target.text.value });
+  const body = new URLSearchParams({ room, name, text: event.target.text.value });
   const failure = await fetch("say", { method: "POST", body }).then((response) => (response.ok ? "" : response.text()), String);
   element("error").textContent = failure;
   if (!failure) event.target.reset();

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"encoding/json"
+	"net/url"
+	"strings"
 	"sync"
 
 	"github.com/selkie-go/selkie"
@@ -11,8 +13,8 @@ import (
 
 const keptMessages = 50
 
-// A room is the chat as one process sees it.
-type room struct {
+// A chat has all rooms as one process sees them. The key of a user is "ROOM/NAME".
+type chat struct {
 	online *presence.Table
 	topic  *selkie.Topic
 
@@ -23,6 +25,7 @@ type room struct {
 }
 
 type message struct {
+	Room string `json:"room"`
 	Name string `json:"name"`
 	Text string `json:"text"`
 }
@@ -40,90 +43,101 @@ type state struct {
 	Messages   []message `json:"messages"`
 }
 
-func openRoom(ctx context.Context, node *selkie.Node) (*room, error) {
+func openChat(ctx context.Context, node *selkie.Node) (*chat, error) {
 	online, err := presence.Open(node, "online")
 	if err != nil {
 		return nil, err
 	}
-	r := &room{online: online, topic: node.Topic("chat"), connections: make(map[string]int), changed: make(chan struct{})}
+	c := &chat{online: online, topic: node.Topic("chat"), connections: make(map[string]int), changed: make(chan struct{})}
 	go func() {
 		for range online.Watch(ctx) {
-			r.notify()
+			c.notify()
 		}
 	}()
 	go func() {
-		for received := range r.topic.Receive(ctx) {
+		for received := range c.topic.Receive(ctx) {
 			var m message
 			if json.Unmarshal(received.Payload, &m) == nil {
-				r.show(m)
+				c.show(m)
 			}
 		}
 	}()
-	return r, nil
+	return c, nil
 }
 
 // enter counts a new page of a user, who stays online until the last one has called exit.
-func (r *room) enter(name string) error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	err := r.online.Set(name, nil)
+func (c *chat) enter(key string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	err := c.online.Set(key, nil)
 	if err != nil {
 		return err
 	}
-	r.connections[name]++
+	c.connections[key]++
 	return nil
 }
 
-func (r *room) exit(name string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.connections[name]--
-	if r.connections[name] == 0 {
-		delete(r.connections, name)
-		r.online.Delete(name)
+func (c *chat) exit(key string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.connections[key]--
+	if c.connections[key] == 0 {
+		delete(c.connections, key)
+		c.online.Delete(key)
 	}
 }
 
 // say sends a message to the pages of all processes.
-func (r *room) say(m message) error {
+func (c *chat) say(m message) error {
 	payload, err := json.Marshal(m)
 	if err != nil {
 		return err
 	}
-	err = r.topic.Broadcast(payload)
+	err = c.topic.Broadcast(payload)
 	if err != nil {
 		return err
 	}
-	r.show(m) // A broadcast goes only to the other members.
+	c.show(m) // A broadcast goes only to the other members.
 	return nil
 }
 
-func (r *room) show(m message) {
-	r.mu.Lock()
-	r.messages = append(r.messages[max(0, len(r.messages)+1-keptMessages):], m)
-	r.mu.Unlock()
-	r.notify()
+func (c *chat) show(m message) {
+	c.mu.Lock()
+	c.messages = append(c.messages[max(0, len(c.messages)+1-keptMessages):], m)
+	c.mu.Unlock()
+	c.notify()
 }
 
-func (r *room) notify() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	close(r.changed)
-	r.changed = make(chan struct{})
+func (c *chat) notify() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	close(c.changed)
+	c.changed = make(chan struct{})
 }
 
-// read returns the state, and a channel that is closed when it has changed.
-func (r *room) read() (state, <-chan struct{}) {
-	r.mu.Lock()
-	s, changed := state{Users: []user{}, Messages: append([]message{}, r.messages...)}, r.changed
-	r.mu.Unlock()
-	err := r.online.Ready()
+// prefixOf returns how the keys of a room begin. The room's name may itself contain a slash.
+func prefixOf(room string) string { return url.PathEscape(room) + "/" }
+
+// read returns the state of a room, and a channel that is closed when it may have changed.
+func (c *chat) read(room string) (state, <-chan struct{}) {
+	s := state{Users: []user{}, Messages: []message{}}
+	c.mu.Lock()
+	changed := c.changed
+	for _, m := range c.messages {
+		if m.Room == room {
+			s.Messages = append(s.Messages, m)
+		}
+	}
+	c.mu.Unlock()
+	err := c.online.Ready()
 	if err != nil {
 		s.Incomplete = err.Error()
 	}
-	for entry := range r.online.All() { // The entries of one user come together, because they are sorted by key.
-		if len(s.Users) == 0 || s.Users[len(s.Users)-1].Name != entry.Key {
-			s.Users = append(s.Users, user{Name: entry.Key})
+	prefix := prefixOf(room)
+	for entry := range c.online.WithPrefix(prefix) { // The entries of one user come together, because they are sorted by key.
+		name := strings.TrimPrefix(entry.Key, prefix)
+		if len(s.Users) == 0 || s.Users[len(s.Users)-1].Name != name {
+			s.Users = append(s.Users, user{Name: name})
 		}
 		last := &s.Users[len(s.Users)-1]
 		last.Servers = append(last.Servers, entry.Member.Name())

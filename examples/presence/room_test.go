@@ -15,23 +15,23 @@ import (
 
 func TestUsersAndMessagesReachTheOtherProcess(t *testing.T) {
 	nodetest.WithPair(t, func(t *testing.T, a, b *selkie.Node) {
-		here, err := openRoom(t.Context(), a)
+		here, err := openChat(t.Context(), a)
 		assert.Must(t, err)
-		there, err := openRoom(t.Context(), b)
+		there, err := openChat(t.Context(), b)
 		assert.Must(t, err)
-		openPage := func(r *room, name string) (closePage func()) {
+		openPage := func(r *chat, name string) (closePage func()) {
 			ctx, cancel := context.WithCancel(t.Context())
-			go r.handler().ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, "/events?name="+name, nil))
+			go r.handler().ServeHTTP(httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, http.MethodGet, "/events?room=a&name="+name, nil))
 			return cancel
 		}
 		say := func(text string) int {
 			w := httptest.NewRecorder()
-			here.handler().ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/say?name=ada&text="+text, nil))
+			here.handler().ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/say?room=a&name=ada&text="+text, nil))
 			return w.Code
 		}
 		seen := func() state {
 			time.Sleep(time.Second)
-			s, _ := there.read()
+			s, _ := there.read("a")
 			return s
 		}
 
@@ -39,7 +39,9 @@ func TestUsersAndMessagesReachTheOtherProcess(t *testing.T) {
 		openPage(there, "ada")
 		assert.Equal(t, "the status of a message", say("hello"), http.StatusOK)
 		assert.Equal(t, "the status of a long message", say(strings.Repeat("x", 2000)), http.StatusBadRequest)
-		assert.Equal(t, "the state", seen(), state{Users: []user{{"ada", []string{"", ""}}}, Messages: []message{{"ada", "hello"}}})
+		assert.Equal(t, "the state", seen(), state{Users: []user{{"ada", []string{"", ""}}}, Messages: []message{{"a", "ada", "hello"}}})
+		other, _ := there.read("ab")
+		assert.Equal(t, "the state of another room", other, state{Users: []user{}, Messages: []message{}})
 		closeFirst()
 		assert.Equal(t, "the servers of a user with another page there", len(seen().Users[0].Servers), 2)
 		closeSecond()

@@ -80,11 +80,13 @@ type WriteRequest struct {
 	Deleted        bool    `json:"deleted,omitempty"`
 	Sync           bool    `json:"sync,omitempty"`
 	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"` // of Sync
+	KeyBytes       []byte  `json:"key_bytes,omitempty"`
 }
 
 // A Written answers a WriteRequest. An agent of release 0.2 ignores Sync, and does not set Synced.
 type Written struct {
-	Synced bool `json:"synced,omitempty"`
+	Synced  bool   `json:"synced,omitempty"`
+	Warning string `json:"warning,omitempty"`
 }
 
 // SyncTime is how long a write waits for the disk and another member by default.

@@ -39,6 +39,7 @@ func Decode(body []byte, parameters []string, req any) error {
 	for _, name := range parameters {
 		if field, ok := f.find(name); !ok {
 			f.noteUnknown("parameter", name)
+			f.others = append(f.others, name)
 		} else if f.given[field] == nil {
 			return fmt.Errorf("%s belongs in the body, not in the URL", field)
 		}
@@ -110,6 +111,7 @@ type fields struct {
 	places  map[string]any             // pointers into the struct
 	given   map[string]json.RawMessage // as they were written
 	unknown string                     // describes the first unknown field or parameter
+	others  []string                   // the names of the unknown parameters, and of the unknown fields that are not null
 }
 
 func fieldsOf(req any) *fields {
@@ -142,6 +144,9 @@ func (f *fields) take(name string, value json.RawMessage) error {
 	switch before := f.given[field]; {
 	case !ok:
 		f.noteUnknown("field", name)
+		if string(value) != "null" {
+			f.others = append(f.others, name)
+		}
 		return nil
 	case before != nil && !bytes.Equal(before, value):
 		return fmt.Errorf("%s is given twice, with different values", field)

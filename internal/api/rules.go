@@ -123,20 +123,6 @@ func (r *PingRequest) check(f *fields) error {
 func (r *ForgetRequest) check(f *fields) error { return f.requireWord("addr", &r.Addr) }
 
 // The commands of release 0.2 write an empty value as a key alone, so the value is not required.
-func (r *WriteRequest) check(f *fields) error {
-	if err := f.require("key"); err != nil {
-		return err
-	}
-	if r.Deleted {
-		// An entry that a client has read and now deletes has its value. A text alone was written by hand.
-		if len(r.Value) == 0 && r.ValueText != nil && *r.ValueText != "" {
-			return errors.New("deleted is true, and there is a value: give one of them")
-		}
-		return nil
-	}
-	return f.takeText("value", &r.Value, r.ValueText)
-}
-
 func (r *KeyRequest) check(f *fields) error    { return f.requireWord("id", &r.ID) }
 func (r *NewKeyRequest) check(f *fields) error { return f.requireWord("key", &r.Key) }
 

@@ -100,7 +100,7 @@ func TestRoomEndsAtTheLimits(t *testing.T) {
 		next       *Entry
 		fits       bool
 	}{
-		{MaxBytes - 1, MaxShare - 1, large, true}, {MaxBytes, 0, large, false}, {0, MaxShare, large, false}, {MaxBytes + 1, 0, small, true},
+		{MaxBytes - 1, MaxShare - 1, large, true}, {MaxBytes, 0, large, false}, {0, MaxShare, large, true}, {MaxBytes + 1, 0, small, true},
 	} {
 		a := accounts{room: room{values: c.all}, byWriter: map[uint64]account{0: {room: room{values: c.share}}}}
 		if (a.checkWrite(c.next, small, false) == nil) != c.fits {

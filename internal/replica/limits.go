@@ -19,7 +19,7 @@ const (
 	MaxBytes = 64 << 20
 	// Overhead is how many bytes an entry counts as more than its map, key and value have.
 	Overhead = 64
-	// MaxShare is the most of MaxBytes that one member may write.
+	// MaxShare is the most of MaxBytes that one member may write beside members of release 0.2, which refuse more.
 	MaxShare = MaxBytes / 4
 	// MaxRate is how often a member may write in a second.
 	MaxRate = 2000
@@ -138,7 +138,7 @@ func (a *accounts) checkWrite(e, before *Entry, hasOlder bool) error {
 		return beyond(ErrTooBig, "the merged value would have", len(e.Value), MaxValue)
 	case grows && all.values > MaxBytes:
 		return beyond(ErrFull, "the maps would take", all.values, MaxBytes)
-	case grows && own.values > MaxShare:
+	case hasOlder && own.values > MaxShare:
 		return beyond(ErrFull, "the share of this member would take", own.values, MaxShare)
 	case all.deletions > MaxBytes:
 		return beyond(ErrFull, "the deletions of the last three days would take", all.deletions, MaxBytes)

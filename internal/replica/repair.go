@@ -17,6 +17,7 @@ import (
 //	list  | (depth u8 | first u64)…  an item for each branch: 0 and the sums of its children, or
 //	                                 1 and (place u64 | version u64)…
 //	get   | place u64…               how many places are answered u64 | records
+//	large | place u64…               the same for a larger answer
 //	put   | records                  0, or 1 if some were refused
 //	functions                        an item for each map whose merge function the member has: its name
 type Repair struct {
@@ -27,6 +28,9 @@ type Repair struct {
 	branches []branch // that differ; the deepest last
 	wanted   []listed
 	offered  []uint64 // places
+
+	// WantsMore makes the next questions ask for four times as many bytes. Release 0.5 refuses them.
+	WantsMore bool
 
 	// Refused says that one side had no room for some entries, so that the copies still differ.
 	Refused bool
@@ -46,11 +50,14 @@ const (
 	askGet
 	askPut
 	askFunctions
+	askLarge
 )
 
 const (
 	// BatchSize is the size at which no further record is added to a question or an answer.
 	BatchSize = 256 << 10
+	// largeBatchSize takes its place in the answer to askLarge. With one more value of MaxMerged, that fits into a call.
+	largeBatchSize = 1000 << 10
 	// A question has at most so many branches or places.
 	maxBranches, maxPlaces = 256, 2048
 	branchSize             = 1 + 8
@@ -68,9 +75,15 @@ func AskFunctions() []byte { return []byte{askFunctions} }
 // IsTaken reports whether the answer to [Put] says that no entry was refused.
 func IsTaken(answer []byte) bool { return len(answer) == 1 && answer[0] == 0 }
 
-// HasLargeAnswer reports whether the answer to a question may well be larger than a datagram.
-func HasLargeAnswer(question []byte) bool {
-	return question[0] == askGet || question[0] == askList && len(question) > 1+2*branchSize
+// AnswerSize returns about how many bytes the answer to a question may have, or zero if it fits into a datagram.
+func AnswerSize(question []byte) int {
+	switch {
+	case question[0] == askLarge:
+		return largeBatchSize
+	case question[0] == askGet || (question[0] == askList && len(question) > 1+2*branchSize):
+		return BatchSize
+	}
+	return 0
 }
 
 // Next returns the next question for [Store.Answer] of the other member, or nil at the end.
@@ -82,6 +95,9 @@ func (r *Repair) Next(now time.Time) (question []byte) {
 		question = s.past.history.append([]byte{askHello})
 	case len(r.wanted) > 0:
 		question = []byte{askGet}
+		if r.WantsMore {
+			question[0] = askLarge
+		}
 		for _, w := range r.wanted[:min(len(r.wanted), maxPlaces)] {
 			question = appendNumbers(question, w.place)
 		}
@@ -136,7 +152,7 @@ func (r *Repair) Handle(now time.Time, answer []byte) error {
 		r.compareSum(branch{}, binary.BigEndian.Uint64(answer[historySize:]))
 	case askList:
 		return r.handleLists(answer)
-	case askGet:
+	case askGet, askLarge:
 		return r.handleRecords(now, answer)
 	case askPut:
 		r.Refused = r.Refused || !IsTaken(answer)
@@ -255,9 +271,9 @@ func (s *Store) Answer(now time.Time, question []byte) ([]byte, error) {
 		return appendNumbers(s.past.history.append(nil), s.tree.sum), nil
 	case kind == askList && len(rest)%branchSize == 0 && len(rest) <= maxBranches*branchSize:
 		return s.answerList(rest), nil
-	case kind == askGet && len(rest)%8 == 0 && len(rest) <= maxPlaces*8:
+	case (kind == askGet || kind == askLarge) && len(rest)%8 == 0 && len(rest) <= maxPlaces*8:
 		answer, count := make([]byte, 8), 0
-		for ; 8*count < len(rest) && len(answer) < BatchSize; count++ {
+		for ; 8*count < len(rest) && len(answer) < AnswerSize(question); count++ {
 			answer = s.appendRecordsAt(answer, binary.BigEndian.Uint64(rest[8*count:]))
 		}
 		binary.BigEndian.PutUint64(answer, uint64(count))

@@ -154,8 +154,8 @@ func TestLimits(t *testing.T) {
 	for i := 0; err == nil; i++ {
 		_, err = s.Set(start, "m", fmt.Sprint(i), large[:MaxValue])
 	}
-	if !errors.Is(err, ErrFull) || s.Usage().Bytes > MaxShare || s.Usage().Bytes < MaxShare-2*MaxValue {
-		t.Errorf("error %v at %d bytes, want %v at %d", err, s.Usage().Bytes, ErrFull, MaxShare)
+	if !errors.Is(err, ErrFull) || s.Usage().Bytes > MaxBytes || s.Usage().Bytes < MaxBytes-2*MaxValue {
+		t.Errorf("error %v at %d bytes, want %v at %d", err, s.Usage().Bytes, ErrFull, MaxBytes)
 	}
 	if _, err := s.Set(start, "m", "0", []byte("less")); err != nil {
 		t.Errorf("a smaller value finds no room: %v", err)

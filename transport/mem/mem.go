@@ -234,6 +234,9 @@ func (c *Conn) WriteTo(b []byte, to netip.AddrPort) error {
 	return nil
 }
 
+// Addr returns the address as a *net.TCPAddr. It makes the Conn a [net.Listener], on which a test can run a server.
+func (c *Conn) Addr() net.Addr { return net.TCPAddrFromAddrPort(c.LocalAddr()) }
+
 // LocalAddr returns the address.
 func (c *Conn) LocalAddr() netip.AddrPort { return c.local }
 

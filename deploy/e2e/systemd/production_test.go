@@ -25,6 +25,7 @@ var (
 	killStep      = productionStep("7. Kill a machine")
 	replaceStep   = productionStep("8. Replace it")
 	upgradeStep   = productionStep("9. Upgrade")
+	backupStep    = productionStep("10. Back up the maps")
 )
 
 var webMachines = []string{"web-1", "web-2", "web-3"}
@@ -138,6 +139,13 @@ func TestProductionPage(t *testing.T) {
 	s.follow("web-1", monitorStep.Block(0), monitorStep.Block(1))
 	s.awaitText(query(`count(selkie_members{state="alive"} == 3)`), "3")
 	s.run("web-1", "curl -fsS "+regexp.MustCompile(`http://\S+:9090[\w/]*`).FindString(monitorStep.Text(t))+" | grep -c SelkieAgentGone")
+
+	t.Log("a backup undoes a mistake")
+	s.run("web-2", "selkie map set settings rate 100")
+	s.follow("web-2", backupStep.Block(0))
+	s.run("web-2", "selkie map set settings rate 0; selkie map set settings mistake 1")
+	s.follow("web-2", backupStep.Block(1))
+	s.awaitText("selkie map list settings", "rate=100")
 
 	t.Log("the machine with the job loses power")
 	s.run("web-1", "systemctl stop report")

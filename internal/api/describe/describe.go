@@ -70,10 +70,15 @@ func Response(r selkie.Response) client.Response {
 }
 
 func Entry(e selkie.Entry) client.Entry {
-	if e.Value == nil {
-		return client.Entry{Key: e.Key, Deleted: true}
+	entry := client.Entry{Key: e.Key, Value: e.Value, Deleted: e.Value == nil}
+	if !entry.Deleted {
+		entry.ValueText = Text(e.Value)
 	}
-	return client.Entry{Key: e.Key, Value: e.Value, ValueText: Text(e.Value)}
+	if !utf8.ValidString(e.Key) {
+		entry.Key = string([]rune(e.Key))
+		entry.KeyBytes = []byte(e.Key)
+	}
+	return entry
 }
 
 // Text returns a payload as a text, or nil if it is not valid UTF-8.

@@ -23,6 +23,7 @@ func Stats(s selkie.Stats) client.Stats {
 		UnconfirmedDowns: p.UnconfirmedVerdicts,
 		Pauses:           p.Pauses, Deaf: p.Deaf, Health: p.Health,
 		Backlog: p.Backlog, Broadcasts: p.Broadcasts, Relays: p.Relays, Connections: s.Connections,
+		MapBytes:         s.MapBytes,
 		Drops:            make(map[string]uint64),
 		MessagesSent:     make(map[string]uint64),
 		MessagesReceived: make(map[string]uint64),

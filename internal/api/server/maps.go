@@ -140,10 +140,22 @@ func watchMap(ctx context.Context, out stream, m *selkie.Map, wanted func(key st
 }
 
 func (s *Server) postMap(w http.ResponseWriter, r *http.Request) {
-	var req api.WriteRequest
-	if ReadBody(w, r, maxSend, &req) {
-		Reply(w, api.Written{Synced: req.Sync}, s.write(r.Context(), s.node.Map(r.PathValue("map")), req))
+	for _, header := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since"} {
+		if r.Header.Get(header) != "" {
+			refuseInvalid(w, api.CheckWriteOption(header))
+			return
+		}
 	}
+	var req api.WriteRequest
+	if !ReadBody(w, r, maxSend, &req) {
+		return
+	}
+	m := s.node.Map(r.PathValue("map"))
+	written := api.Written{Synced: req.Sync}
+	if _, exists := m.Get(req.Key); req.Deleted && !exists {
+		written.Warning = api.NoSuchKey(req.Key)
+	}
+	Reply(w, written, s.write(r.Context(), m, req))
 }
 
 func (s *Server) write(ctx context.Context, m *selkie.Map, req api.WriteRequest) error {

@@ -2,20 +2,23 @@ package chaos
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/dev/simnet"
 	"github.com/selkie-go/selkie/swim"
 )
 
 // The documented limits of a writer.
 const (
 	maxValue = 64 << 10
-	maxShare = 16 << 20
+	maxBytes = 64 << 20
 	maxBurst = 10_000
 )
 
@@ -75,7 +78,7 @@ func (c *cluster) mayRefuse(p *process, size int, err error) bool {
 	if errors.Is(err, swim.ErrTooBig) {
 		return size > maxValue
 	}
-	return errors.Is(err, swim.ErrFull) && (len(c.maps.writes) >= maxBurst || p.Stats().MapOwnBytes+size+100 > maxShare)
+	return errors.Is(err, swim.ErrFull) && (len(c.maps.writes) >= maxBurst || p.Stats().MapBytes+size+100 > maxBytes)
 }
 
 func (c *cluster) setMany(p *process, count, size int) {
@@ -144,32 +147,68 @@ func (c *cluster) outgrowValue() {
 	}
 }
 
-// outgrowShare lets one member overwrite more than its share, and then frees the room.
-func (c *cluster) outgrowShare() {
-	if !c.hasStreams() || len(c.hosts) > 3 {
+// fillMaps lets one member write until the maps are full, and then frees the room.
+func (c *cluster) fillMaps() {
+	if !c.hasStreams() || len(c.hosts) > 2 {
 		return
 	}
-	const count = maxShare/maxValue + 10
 	c.settle()
-	a, b := c.hosts[0].process, c.hosts[1].process
+	p := c.hosts[0].process
 	nth := func(i int) key { return key{plainMap, fmt.Sprint("many", i)} }
-	for i := range count {
-		if c.set(a, nth(i), maxValue) != nil {
-			c.set(b, nth(i), maxValue)
-		} else if i == count-1 {
-			c.fail("", "%v has written more than its share", a)
+	count := 0
+	for c.set(p, nth(count), maxValue) == nil {
+		count++
+		if count > maxBytes/maxValue {
+			c.must(fmt.Errorf("%v has written more than the maps hold", p))
 		}
 	}
 	c.settle()
-	for i := count - 20; i < count; i++ {
-		c.set(a, nth(i), maxValue)
-	}
-	c.lateJoiner()
+	c.must(c.set(p, nth(0), maxValue))
 	for i := range count {
-		c.delete(a, nth(i))
+		c.delete(p, nth(i))
 	}
-	c.must(c.set(a, nth(0), maxValue))
+	c.must(c.set(p, nth(0), maxValue))
 	c.settle()
+}
+
+// orderedWrites checks that no member has a write before an earlier one of the same member, with mixed sizes and loss.
+// Among relays, that is promised only without loss.
+func (c *cluster) orderedWrites() {
+	if !c.hasStreams() {
+		return
+	}
+	c.settle()
+	if loss := pick(c.rand, 0, 0.02, 0.05); loss > 0 && !c.isRelayed {
+		c.disturb(true, "loss of %v", loss)
+		c.network.Change(func(n *simnet.Conditions) {
+			n.DatagramLoss = loss
+			n.SegmentLoss = loss
+		})
+	}
+	series := fmt.Sprint("ordered", len(c.maps.writes), "-")
+	ctx, cancel := context.WithCancel(c.t.Context())
+	defer cancel()
+	for _, reader := range c.running() {
+		go c.checkOrder(ctx, reader, series)
+	}
+	writer := c.anyProcess()
+	for i := range 20 {
+		c.must(c.set(writer, key{plainMap, fmt.Sprint(series, i)}, pick(c.rand, 20, 100, 100, 900, 4000, 60_000)))
+		c.wait(pick(c.rand, 0, time.Millisecond, 5*time.Millisecond, 50*time.Millisecond))
+	}
+	c.eventually(60, c.checkMaps)
+}
+
+// checkOrder fails the run if a reader has a key of a numbered series without the one before it.
+func (c *cluster) checkOrder(ctx context.Context, reader *process, series string) {
+	m := reader.Map(plainMap)
+	for e := range m.Watch(ctx) {
+		digits, isInSeries := strings.CutPrefix(e.Key, series)
+		number, _ := strconv.Atoi(digits)
+		if _, exists := m.Get(fmt.Sprint(series, number-1)); isInSeries && number > 0 && !exists {
+			c.fail("", "%v has %s before the write that precedes it", reader, e.Key)
+		}
+	}
 }
 
 func (c *cluster) outrunRate() {

@@ -60,7 +60,7 @@ var rooms = []room{
 	{path: "examples/raft", ours: []string{".", "transport/mem"}, others: true},
 	{path: "examples/scheduler", ours: []string{".", "leader", "transport/mem"}},
 	{path: "internal/dev/bench", ours: []string{".", "swim", "transport", "sim", "internal/dev", "memberlist", "mlwire"}, others: true},
-	{path: "cmd/selkie", ours: []string{".", "swim", "foca", "mlwire", "transport", "internal", "admin", "client", "prom", "leader"}, others: true},
+	{path: "cmd/selkie", ours: []string{".", "swim", "foca", "mlwire", "transport", "internal", "admin", "client", "prom", "leader", "presence"}, others: true},
 	{path: "lab", ours: []string{"swim", "sim", "internal/dev/mutate", "internal/explain", "internal/api/webui"}, others: true},
 	{path: "internal/dev/chaos", ours: []string{".", "swim", "transport", "internal", "leader"}},
 	{path: "internal/dev/browser", ours: []string{"internal/dev"}, others: true},

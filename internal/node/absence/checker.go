@@ -247,7 +247,7 @@ func (c *Checker) inquire(ctx context.Context, q *inquiry, deaf time.Duration) {
 func (c *Checker) awaitMajority(ctx context.Context, q *inquiry) {
 	for ctx.Err() == nil {
 		isStranded := false
-		c.loop.DoIfOpen(func() { isStranded = !c.hasActiveDoubts() && c.mayBeCutOff(q) })
+		c.loop.DoIfOpen(func() { isStranded = !q.isPending && !c.hasActiveDoubts() && c.mayBeCutOff(q) })
 		if !isStranded {
 			return
 		}

@@ -12,8 +12,18 @@ const (
 	// maxKept is how many streams each side keeps open between messages: half of a listener's places.
 	maxKept = 128
 	// keptTime is how long the dialler keeps an idle stream. The other side waits twice as long.
-	keptTime = time.Second
+	keptTime = 20 * time.Second
+	// keptBriefly takes its place after a question for metadata. Each new member asks its seed one, and then no other.
+	keptBriefly = time.Second
 )
+
+// keptTime returns for how long the stream of a question is kept after the answer.
+func (q Question) keptTime() time.Duration {
+	if Kind(q.Head[0]) == KindEntries {
+		return keptBriefly
+	}
+	return keptTime
+}
 
 // keptStreams are streams that we dialled, and that wait for their next message.
 type keptStreams struct {
@@ -27,15 +37,15 @@ type keptStream struct {
 	expiry *time.Timer
 }
 
-// put keeps a stream, or closes it if there is no room or the node is closed.
-func (k *keptStreams) put(to swim.ID, s *Stream, closed func() error) {
+// put keeps a stream for some time, or closes it if there is no room or the node is closed.
+func (k *keptStreams) put(to swim.ID, s *Stream, d time.Duration, closed func() error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if len(k.idle) == maxKept || closed() != nil {
 		_ = s.conn.Close()
 		return
 	}
-	k.idle = append(k.idle, keptStream{s, to, time.AfterFunc(keptTime, func() {
+	k.idle = append(k.idle, keptStream{s, to, time.AfterFunc(d, func() {
 		if k.take(func(o keptStream) bool { return o.Stream == s }) != nil {
 			_ = s.conn.Close()
 		}

@@ -262,7 +262,7 @@ func (s *Streams) talk(ctx context.Context, opened *Stream, keepFor swim.ID, que
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer func() {
 		if stop() && err == nil && !last && !opened.ended {
-			s.kept.put(keepFor, opened, s.cfg.Context.Err)
+			s.kept.put(keepFor, opened, question.keptTime(), s.cfg.Context.Err)
 		} else {
 			_ = conn.Close()
 		}

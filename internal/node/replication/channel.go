@@ -105,7 +105,7 @@ func (c *channel) startOf(ctx context.Context, id swim.ID, next batch[[]byte]) (
 }
 
 // pack returns a parcel. It has the form of a question, with the newest generation that we know in place of missed.
-func (c *channel) pack(next batch[[]byte], view *tree.View) (parcel []byte, count int) {
+func (c *channel) pack(next *batch[[]byte], view *tree.View) (parcel []byte, count int) {
 	newest := view.Newest()
 	if time.Since(next.items[0].added) > time.Second/2 { // Some members may have started since the item was added.
 		newest = 0

@@ -100,11 +100,12 @@ func (k key) in(s *replica.Store) *replica.Entry { return s.Get(k.name, k.key) }
 const (
 	flagComplete = 1 << iota // the member has the maps of its cluster
 	flagLeaving
-	flagWasAlone    // with flagComplete: it found no cluster, and has not copied the maps of one since
-	flagWaiting     // without flagComplete: it knows of a seed or a member that may have the maps, or awaits the member list
-	flagNoFunctions // it has no merge function; release 0.3 sets neither this flag nor the next
-	flagFunctions   // it has some, and names them if it is asked
-	flagSending     // its writes are slow to reach the caller, but on their way
+	flagWasAlone     // with flagComplete: it found no cluster, and has not copied the maps of one since
+	flagWaiting      // without flagComplete: it knows of a seed or a member that may have the maps, or awaits the member list
+	flagNoFunctions  // it has no merge function; release 0.3 sets neither this flag nor the next
+	flagFunctions    // it has some, and names them if it is asked
+	flagSending      // its writes are slow to reach the caller, but on their way
+	flagLargeAnswers // it answers the questions of [replica.Repair.WantsMore]
 )
 
 // maxWrites is how many writes wait for a slow member. Beyond that it catches up by a repair.
@@ -122,7 +123,7 @@ func NewMaps(cluster Cluster, store *replica.Store, cfg MapsConfig) *Maps {
 	}
 	m.out = outbox[key]{
 		cluster: cluster, period: cfg.Period, limit: maxWrites, keep: 2 * cfg.Period, send: m.send, hasJoined: m.IsComplete,
-		pack: m.pack, mayRewind: true,
+		pack: m.pack, isTakenAnyTime: true,
 	}
 	m.ourFunctions = flagNoFunctions
 	if len(store.Functions()) > 0 {
@@ -194,7 +195,7 @@ func (m *Maps) Write(name, k string, value []byte) (err error) {
 }
 
 func (m *Maps) send(ctx context.Context, to swim.ID, next batch[key]) (receipt, error) {
-	question, count, merged := m.put(next)
+	question, count, merged := m.put(&next)
 	answer, flags, err := m.call(rpc.AsBulk(ctx, next.isFirstCopy), to, question)
 	if errors.Is(err, rpc.ErrOlder) && !next.isAhead {
 		return receipt{taken: m.gossip(next), unsafe: true}, nil
@@ -213,7 +214,7 @@ func (m *Maps) send(ctx context.Context, to swim.ID, next batch[key]) (receipt, 
 }
 
 // pack returns a parcel, which has the form of a call that hands over entries.
-func (m *Maps) pack(next batch[key], _ *tree.View) (parcel []byte, count int) {
+func (m *Maps) pack(next *batch[key], _ *tree.View) (parcel []byte, count int) {
 	question, count, _ := m.put(next)
 	return append(m.appendClock([]byte{forMaps}), question...), count
 }
@@ -230,20 +231,18 @@ func (m *Maps) takeParcel(parcel []byte) bool {
 	return err == nil && m.cluster.Refusal() == nil
 }
 
-// put returns the question for the first count items of a batch, and the merged values in it.
-func (m *Maps) put(next batch[key]) (question []byte, count int, merged []*replica.Entry) {
-	question, last := replica.Put(), next.after+uint64(len(next.items))
+// put returns the question for the first count items of a batch, and the merged values in it. The store has only the latest
+// value of a key, which has to travel in the place of its own write (rule W11). So if a key was written again since the
+// batch was taken, the batch is extended.
+func (m *Maps) put(next *batch[key]) (question []byte, count int, merged []*replica.Entry) {
+	question = replica.Put()
 	m.With(func(s *replica.Store) {
-		sent := make(map[*replica.Entry]bool) // the entries that were written again since the batch was taken
 		for ; count < len(next.items) && len(question) < next.size; count++ {
 			e := next.items[count].value.in(s)
-			switch {
-			case e == nil:
-				continue
-			case e.Own() == next.after+uint64(count)+1:
-			case e.Own() > last && !sent[e]:
-				sent[e] = true
-			default:
+			if e != nil && e.Own() > next.after+uint64(len(next.items)) {
+				m.out.extend(next)
+			}
+			if e == nil || e.Own() != next.after+uint64(count)+1 {
 				continue
 			}
 			question = s.AppendRecord(question, e)
@@ -257,11 +256,7 @@ func (m *Maps) put(next batch[key]) (question []byte, count int, merged []*repli
 
 // call returns the answer of the store of another member.
 func (m *Maps) call(ctx context.Context, to swim.ID, question []byte) (answer []byte, flags byte, err error) {
-	size := 0
-	if replica.HasLargeAnswer(question) {
-		size = replica.BatchSize
-	}
-	answer, err = m.cluster.Call(ctx, to, append(m.appendClock([]byte{forMaps}), question...), size)
+	answer, err = m.cluster.Call(ctx, to, append(m.appendClock([]byte{forMaps}), question...), replica.AnswerSize(question))
 	if errors.Is(err, rpc.ErrOlder) {
 		m.older.note(to, struct{}{}, m.cluster.Members())
 	}
@@ -280,7 +275,7 @@ func (m *Maps) answer(from swim.ID, question []byte) (answer []byte, err error) 
 		return nil, errMalformed
 	}
 	m.checkClock(from, question)
-	flags := m.ourFunctions | m.joiningFlags() // The store may be filled meanwhile, so these come before its answer.
+	flags := flagLargeAnswers | m.ourFunctions | m.joiningFlags() // The store may be filled meanwhile, so these come before its answer.
 	if m.out.isBehind(from) {
 		flags |= flagSending
 	}

@@ -28,10 +28,11 @@ type outbox[T any] struct {
 	hasJoined func() bool
 	// send sends the first items of a batch.
 	send func(context.Context, swim.ID, batch[T]) (receipt, error)
-	// pack returns a parcel for the relays with the first count items of a batch.
-	pack func(batch[T], *tree.View) (parcel []byte, count int)
-	// mayRewind says that a parcel suits members that started after its items were added.
-	mayRewind bool
+	// pack returns a parcel for the relays with the first count items of a batch. It may extend the batch.
+	pack func(*batch[T], *tree.View) (parcel []byte, count int)
+	// isTakenAnyTime says that members take an item whenever it comes: twice, before earlier ones, or although they have
+	// started since. Such items may be relayed again, and only the sender can keep them in order.
+	isTakenAnyTime bool
 
 	work     loop.Notifier // notifies when there are new items, or a member is free for them
 	urgent   loop.Notifier // notifies when somebody begins to wait for them to arrive
@@ -174,6 +175,15 @@ func (o *outbox[T]) wake() {
 
 func (o *outbox[T]) last() uint64 { return o.dropped + uint64(len(o.items)) }
 
+// extend adds the items to a batch that have come since it was taken.
+func (o *outbox[T]) extend(b *batch[T]) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if b.after >= o.dropped {
+		b.items = o.items[b.after-o.dropped:]
+	}
+}
+
 // isSmallAfter reports whether there are items after a number, and together they make a small batch.
 func (o *outbox[T]) isSmallAfter(number uint64) bool {
 	return o.dropped <= number && number < o.last() && o.bytes-o.items[number-o.dropped].offset <= smallBatch
@@ -240,7 +250,7 @@ func (o *outbox[T]) shortestPause() time.Duration { return min(o.period/roundsIn
 
 // startAll begins to send to the members that need items from us, and returns their number. The mutex is held.
 func (o *outbox[T]) startAll() (count int) {
-	if o.mayRewind && o.relayed.view != nil {
+	if o.isTakenAnyTime && o.relayed.view != nil {
 		o.rewind()
 	}
 	for _, c := range o.cursors {

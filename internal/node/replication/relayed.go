@@ -19,6 +19,8 @@ type relayed struct {
 	parcels []parcel   // the parcels of the items after judged and up to sent, in order
 	bytes   int        // the size of the parcels
 	wanted  uint64     // a round has chosen the relays for the items up to this one
+	// isDirect says that the latest items were sent directly, because the load was light.
+	isDirect bool
 }
 
 // A parcel is a batch that the relays have.
@@ -41,10 +43,25 @@ const (
 // only in order. The mutex is held.
 func (o *outbox[T]) chooseWay() {
 	r := &o.relayed
-	if r.view != nil && r.sent < o.last() && o.isSmallAfter(max(r.judged, o.dropped)) && o.cluster.ChooseDirect(r.view) {
-		*r = relayed{view: r.view, sent: o.last(), judged: o.last()}
+	switch {
+	case r.view == nil || r.sent == o.last():
+	case o.isSmallAfter(max(r.judged, o.dropped)) && o.cluster.ChooseDirect(r.view):
+		*r = relayed{view: r.view, sent: o.last(), judged: o.last(), isDirect: true}
+	case r.isDirect && o.isTakenAnyTime:
+		o.relayUnconfirmed()
 	}
 	r.wanted = o.last()
+}
+
+// relayUnconfirmed lets the next parcel begin with the latest items that we have sent directly and that a member may
+// still lack, so that it does not overtake them (rule W11). The mutex is held.
+func (o *outbox[T]) relayUnconfirmed() {
+	first, size := o.relayed.sent, uint64(0)
+	for first > max(o.slowest, o.dropped) && size <= smallBatch {
+		size += o.items[first-o.dropped].offset - o.items[first-o.dropped-1].offset
+		first--
+	}
+	o.relayed = relayed{view: o.relayed.view, sent: first, judged: first}
 }
 
 // spread hands the new items to the relays, as far as these have room, and reports whether there were any.
@@ -54,7 +71,7 @@ func (o *outbox[T]) spread(view *tree.View) (hasSent bool) {
 		if len(b.items) == 0 {
 			break
 		}
-		content, count := o.pack(b, view)
+		content, count := o.pack(&b, view)
 		p := parcel{o.cluster.Relay().Spread(view, content, o.work.Notify), b.after, b.after + uint64(count), len(content), count < len(b.items)}
 		o.mu.Lock()
 		r := &o.relayed

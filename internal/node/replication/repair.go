@@ -237,10 +237,13 @@ func (m *Maps) runRepair(ctx context.Context, r *replica.Repair, with swim.ID, g
 	writes, hasJoined := m.Status().writes, true
 	m.With(func(*replica.Store) { question = r.Next(m.cfg.Now()) })
 	for question != nil {
+		asked := time.Now()
 		answer, flags, err := m.call(ctx, with, question)
 		if err != nil || !goesOn(flags) {
 			return 0, err
 		}
+		isFast := float64(len(answer)) > fastRate*time.Since(asked).Seconds()
+		r.WantsMore = flags&flagLargeAnswers != 0 && len(answer) >= replica.BatchSize && isFast
 		hasJoined, all = hasJoined && flags&flagComplete != 0, all|flags
 		m.With(func(*replica.Store) {
 			if err = r.Handle(m.cfg.Now(), answer); err == nil {
@@ -261,6 +264,10 @@ func (m *Maps) runRepair(ctx context.Context, r *replica.Repair, with swim.ID, g
 	}
 	return all, nil
 }
+
+// fastRate is from how many bytes a second on a repair asks for large answers. On a slower link these would take too long to
+// arrive, and the round trips hardly matter.
+const fastRate = 200 << 10
 
 // longestRepair is after how many round trips a slow member makes way for another. What has arrived until
 // then stays.

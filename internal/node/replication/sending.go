@@ -31,16 +31,25 @@ func (o *outbox[T]) start(c *cursor) {
 // more work. The mutex is held.
 func (o *outbox[T]) maySendAhead(c *cursor) bool {
 	isForRelays := o.relayed.view != nil && o.relayed.judged < o.last()
-	if isForRelays || !o.isSmallAfter(c.sending.goal) || c.taken < o.dropped || c.isSilent() {
+	if isForRelays || c.sending.goal == o.last() || !o.isSmallAfter(o.aheadStart(c)) || c.taken < o.dropped || c.isSilent() {
 		return false
 	}
 	return time.Since(o.items[c.taken-o.dropped].added) < o.cluster.RetryAfter(c.member.ID)
 }
 
+// aheadStart returns the item after which a batch begins that is sent ahead (rule W11). The mutex is held.
+func (o *outbox[T]) aheadStart(c *cursor) uint64 {
+	if o.isTakenAnyTime {
+		return c.taken
+	}
+	return c.sending.goal
+}
+
 // startAhead is like start for a member whose earlier items are still on their way. It tries the new items once without
 // waiting for these, but takes the confirmations in order. The mutex is held.
 func (o *outbox[T]) startAhead(c *cursor) {
-	b := batch[T]{items: o.items[c.sending.goal-o.dropped:], after: c.sending.goal, size: minBatch, isAhead: true}
+	after := o.aheadStart(c)
+	b := batch[T]{items: o.items[after-o.dropped:], after: after, size: minBatch, isAhead: true}
 	earlier := c.sending.done
 	o.launch(c, func(ctx context.Context, to swim.ID) {
 		ctx, cancel := context.WithTimeout(ctx, o.cluster.RetryAfter(to))

@@ -25,6 +25,8 @@ type cluster struct {
 	members  []*selkie.Node
 	arrivals *arrivals
 	figures  []figure
+	key      selkie.Key
+	ca       *certtest.Cert
 }
 
 func addrOf(member int) netip.AddrPort {
@@ -35,9 +37,10 @@ func addrOf(member int) netip.AddrPort {
 func startCluster(t *testing.T, n network, size int) *cluster {
 	c := &cluster{network: n, t: t, random: rand.New(rand.NewPCG(1, 0)), arrivals: &arrivals{size: size, zones: n.zones}}
 	c.paths = simnet.New(1, simnet.Conditions{Latency: n.localRoundTrip() / 2, ZoneLatency: n.roundTrip / 2})
-	key, ca := selkie.NewKey(), certtest.NewCA("ca")
+	c.key = selkie.NewKey()
+	c.ca = certtest.NewCA("ca")
 	for i := range size {
-		c.start(i, key, ca)
+		c.start(i, c.key, c.ca)
 		sleep(20*ms + time.Duration(c.random.Int64N(int64(10*ms))))
 	}
 	for began := time.Now(); slices.ContainsFunc(c.members, c.isJoining); sleep(time.Second) {
@@ -52,7 +55,7 @@ func startCluster(t *testing.T, n network, size int) *cluster {
 	return c
 }
 
-// start starts a member, which notes what reaches it and answers each request with 100 bytes.
+// start starts a member, which notes what reaches it and answers each request with 100 bytes, or an empty one with 4 kB.
 func (c *cluster) start(i int, key selkie.Key, ca *certtest.Cert) {
 	host, zone := c.paths.Host(addrOf(i)), fmt.Sprint("zone-", i%c.zones)
 	host.SetZone(zone)
@@ -81,6 +84,8 @@ func (c *cluster) start(i int, key selkie.Key, ca *certtest.Cert) {
 		for m := range node.Receive(c.t.Context()) {
 			if m.Kind == selkie.KindBroadcast {
 				c.arrivals.note(i, m.Payload)
+			} else if len(m.Payload) == 0 {
+				_ = m.Respond(make([]byte, largeAnswer))
 			} else {
 				m.Respond(make([]byte, smallSize))
 			}

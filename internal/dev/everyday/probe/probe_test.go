@@ -60,7 +60,12 @@ func measure(t *testing.T, n network, size int) {
 		synctest.Test(t, func(t *testing.T) {
 			c := startCluster(t, n, size)
 			c.measureWrites()
+			c.measureOrder()
+			c.measureOccasionalUse()
 			c.measureRequests()
+			if size == sizes[0] {
+				c.figures = append(c.figures, measureCopy(t, n, size))
+			}
 			for _, f := range c.figures {
 				if *isPrinting {
 					json.NewEncoder(os.Stdout).Encode(f)
