@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -228,7 +227,13 @@ func (a *app) writeChanges(ctx context.Context, name string, changes []mapChange
 			shown = time.Now()
 		}
 		e := describe.Entry(selkie.Entry{Key: change.Key, Value: change.Value})
-		if err := a.writePatiently(ctx, name, e, syncFlags{sync: i == len(changes)-1, timeout: timeout}); err != nil {
+		err := a.tell(ctx, timeout+answerTime, func(c *client.Client, ctx context.Context) error {
+			if i < len(changes)-1 {
+				return writePatiently(func() error { return c.Write(ctx, name, e) })
+			}
+			return writePatiently(func() error { return c.WriteSync(ctx, name, e, timeout) })
+		})
+		if err != nil {
 			return fmt.Errorf("write %d of %d, of the key %s: %w", i+1, len(changes), escape.Short(change.Key), err)
 		}
 	}
@@ -237,12 +242,10 @@ func (a *app) writeChanges(ctx context.Context, name string, changes []mapChange
 
 // writePatiently repeats a write while the agent refuses it as one too many. The limit on the rate passes within a moment,
 // so a refusal that lasts for seconds means that the maps are full.
-func (a *app) writePatiently(ctx context.Context, name string, e client.Entry, wait syncFlags) error {
+func writePatiently(write func() error) error {
 	const pause, patience = 50 * time.Millisecond, 3 * time.Second
 	for began := time.Now(); ; time.Sleep(pause) {
-		err := a.writeMap(ctx, name, e, wait)
-		refusal, isRefused := errors.AsType[*client.Error](err)
-		if !isRefused || refusal.Status != http.StatusTooManyRequests || time.Since(began) > patience {
+		if err := write(); statusOfRefusal(err) != http.StatusTooManyRequests || time.Since(began) > patience {
 			return err
 		}
 	}
