@@ -35,7 +35,8 @@ func (a *app) importCommand() *cobra.Command {
 		Short:      "Write the entries of a file into a map",
 		Long: `Write the entries of FILE or standard input into a map. The input is what "selkie map list"
 prints with -o json or -o jsonl. The command checks all of it first, writes only the entries
-that differ, and returns when the agent has saved them and another member has them.
+that differ, and returns when the agent has saved them and, unless it is alone,
+another member has them.
 
 Keys that the input lacks stay, unless you add --replace. An import is not atomic: readers
 see one write after another, and if it is interrupted, you can run it again.`,
@@ -159,12 +160,8 @@ func fitImport(changes []mapChange, used int) error {
 }
 
 func (a *app) importMap(ctx context.Context, name string, wanted []api.ExportedEntry, flags importFlags) error {
-	self, err := ask(ctx, a, answerTime, (*client.Client).Self)
-	if err != nil {
+	if err := a.awaitWholeMaps(ctx); err != nil {
 		return err
-	}
-	if self.Incomplete != "" {
-		return fmt.Errorf("the agent cannot tell what the map has now: %s", self.Incomplete)
 	}
 	present, err := ask(ctx, a, listingTime, func(c *client.Client, ctx context.Context) ([]client.Entry, error) { return c.Entries(ctx, name) })
 	if err != nil {
@@ -186,6 +183,7 @@ func (a *app) importMap(ctx context.Context, name string, wanted []api.ExportedE
 	if flags.dryRun {
 		summary = "entries read: %d, to add: %d, to change: %d, to delete: %d; nothing was written"
 	} else if err := a.writeChanges(ctx, name, changes, flags.timeout); err != nil {
+		a.say("selkie: the import is not complete: run it again to write the rest")
 		return err
 	}
 	if flags.dryRun || a.wantsJSON() {
@@ -195,6 +193,19 @@ func (a *app) importMap(ctx context.Context, name string, wanted []api.ExportedE
 	}
 	a.say(summary, len(wanted), counts["add"], counts["change"], counts["delete"])
 	return nil
+}
+
+// awaitWholeMaps gives an agent that has just started a few seconds to read the maps of its cluster.
+func (a *app) awaitWholeMaps(ctx context.Context) error {
+	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
+		self, err := ask(ctx, a, answerTime, (*client.Client).Self)
+		switch {
+		case err != nil || self.Incomplete == "":
+			return err
+		case time.Since(began) > answerTime:
+			return fmt.Errorf("the agent cannot tell yet what the map has: %s", self.Incomplete)
+		}
+	}
 }
 
 func (a *app) printChanges(changes []mapChange) error {
@@ -216,6 +227,15 @@ func (a *app) printChanges(changes []mapChange) error {
 
 // writeChanges writes one change after another, and waits with the last one until all are safe.
 func (a *app) writeChanges(ctx context.Context, name string, changes []mapChange, timeout time.Duration) error {
+	if len(changes) == 0 { // An earlier import may have ended before its writes were safe.
+		return a.tell(ctx, timeout+answerTime, func(c *client.Client, ctx context.Context) error {
+			err := c.Call(ctx, http.MethodPost, "/api/v1/sync", api.SyncRequest{TimeoutSeconds: timeout.Seconds()}, nil)
+			if statusOfRefusal(err) == http.StatusNotFound { // An older agent can wait only with a write.
+				return nil
+			}
+			return err
+		})
+	}
 	showsProgress := cli.IsInteractive(a.err)
 	if showsProgress {
 		defer fmt.Fprint(a.err, "\r\x1b[K")

@@ -147,3 +147,15 @@ func TestWritesThatAskForMoreAreRefused(t *testing.T) {
 		assert.Equal(t, "the warning for a key that exists", said, "")
 	})
 }
+
+func TestRepeatedImportStillWaitsUntilTheWritesAreSafe(t *testing.T) {
+	withTwoAgents(t, func(t *testing.T, s *subject, other *selkie.Node) {
+		other.Close()
+		for range 2 {
+			code, _, said := s.runWith(`{"key":"a","value_text":"1"}`, "map", "import", "m", "--timeout", "100ms")
+			if code != exit.Failed || !strings.Contains(said, "not safe yet") || !strings.Contains(said, "run it again") {
+				t.Errorf("exit code %d: %s", code, said)
+			}
+		}
+	})
+}

@@ -83,6 +83,11 @@ type WriteRequest struct {
 	KeyBytes       []byte  `json:"key_bytes,omitempty"`
 }
 
+// A SyncRequest waits for earlier writes to the maps.
+type SyncRequest struct {
+	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"`
+}
+
 // A Written answers a WriteRequest. An agent of release 0.2 ignores Sync, and does not set Synced.
 type Written struct {
 	Synced  bool   `json:"synced,omitempty"`

@@ -16,9 +16,9 @@ import (
 
 // These are the names under which other stores offer an expiry or a condition, in lower case and without separators.
 var (
-	expiryNames    = strings.Fields("ttl ttlseconds ttlms ex px expire expires expiry expiration expiresin expiresat expireat maxage lease leaseid")
+	expiryNames    = strings.Fields("ttl ttlseconds ttlms ex px expire expires expiry expiration expirationttl expiresin expiresat expireat maxage lease leaseid")
 	conditionNames = strings.Fields("cas nx xx prevvalue prevexist previndex ifabsent ifexists ifnotexists ifmatch ifnonematch " +
-		"ifunmodifiedsince expected expectedvalue expectedrevision oldvalue compare acquire release")
+		"ifunmodifiedsince expected expectedvalue expectedrevision oldvalue compare acquire release version revision options")
 )
 
 // CheckWriteOption returns an error if a field, parameter or header asks for something that maps cannot do.
@@ -59,6 +59,8 @@ func (r *WriteRequest) check(f *fields) error {
 	}
 	return f.takeText("value", &r.Value, r.ValueText)
 }
+
+func (*SyncRequest) check(f *fields) error { return f.onlyKnown() }
 
 // NoSuchKey returns the warning for the deletion of a key that does not exist.
 func NoSuchKey(key string) string {

@@ -140,7 +140,7 @@ func watchMap(ctx context.Context, out stream, m *selkie.Map, wanted func(key st
 }
 
 func (s *Server) postMap(w http.ResponseWriter, r *http.Request) {
-	for _, header := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since"} {
+	for _, header := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since", "TTL"} {
 		if r.Header.Get(header) != "" {
 			refuseInvalid(w, api.CheckWriteOption(header))
 			return
@@ -172,7 +172,22 @@ func (s *Server) write(ctx context.Context, m *selkie.Map, req api.WriteRequest)
 	if err != nil || !req.Sync {
 		return err
 	}
-	if err = s.node.Sync(ctx); err == nil {
+	return s.sync(ctx)
+}
+
+// postSync waits until the writes that the node has made so far are safe.
+func (s *Server) postSync(ctx context.Context, req api.SyncRequest) (any, error) {
+	ctx, cancel, err := limited(ctx, cmp.Or(req.TimeoutSeconds, api.SyncTime.Seconds()))
+	if err != nil {
+		return nil, err
+	}
+	defer cancel()
+	return api.Written{Synced: true}, s.sync(ctx)
+}
+
+func (s *Server) sync(ctx context.Context) error {
+	err := s.node.Sync(ctx)
+	if err == nil {
 		return nil
 	}
 	status := http.StatusBadGateway

@@ -152,6 +152,7 @@ func (s *Server) guardedRoutes() Routes {
 		"POST /api/v1/send":           s.changing(WithBody(maxSend, s.postSend)),
 		"POST /api/v1/broadcast":      s.changing(WithBody(maxSend, s.postBroadcast)),
 		"POST /api/v1/maps/{map}":     s.changing(s.postMap),
+		"POST /api/v1/sync":           s.changing(WithBody(maxSend, s.postSync)),
 	}
 	maps.Copy(routes, s.pageRoutes())
 	maps.Copy(routes, agentRoutes)
