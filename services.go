@@ -144,11 +144,15 @@ func (m Member) Services() iter.Seq[Service] {
 				tokens[name] = token
 				continue
 			}
+			token := tokens[name]
+			if token != 0 && servicetag.IsPlain(key) {
+				token = 0
+			}
 			switch at, failure, ok := servicetag.Parse(name, value, m.Addr().Addr()); {
 			case !ok:
 			case len(unsorted) > 0 || !strings.HasPrefix(key, servicetag.Prefix):
-				unsorted = append(unsorted, Service{name, at, failure, tokens[name]})
-			case !yield(Service{name, at, failure, tokens[name]}):
+				unsorted = append(unsorted, Service{name, at, failure, token})
+			case !yield(Service{name, at, failure, token}):
 				return
 			}
 		}

@@ -81,7 +81,7 @@ type Holder struct {
 	Lease  string `json:"lease"`
 	Name   string `json:"holder"`
 	Member string `json:"member"` // the name or address of the member through which it asked
-	// MemberAddr is the IP:port of that member. It is empty if the agent knows no active member of that name.
+	// MemberAddr is the IP:port of that member. It is empty unless the agent knows exactly one such member, and that is active.
 	MemberAddr string `json:"member_addr,omitempty"`
 	Token      uint64 `json:"token"`
 }
@@ -102,7 +102,11 @@ type Claim struct {
 	// release. Without a secret, anybody who has seen the holder's name can release the lease while the holder is working.
 	Secret string
 	// Services are offered by the agent for as long as the lease is renewed through it. Only their names and addresses count.
+	// While the agent or one of them is drained, the claim is not granted, and a holder gives way to a waiting contender.
 	Services []selkie.Service
+	// TTL is how long the lease outlives its holder, from 3 to 30 s. If zero, the agent's setting applies. Agents of 0.5 and
+	// earlier refuse a TTL with the status 400.
+	TTL time.Duration
 }
 
 // A Grant is the answer to [Client.AcquireLease].
@@ -155,6 +159,7 @@ func (c *Client) AcquireClaim(ctx context.Context, claim Claim, wait time.Durati
 		return Grant{}, err
 	}
 	req := api.AcquireRequest{Holder: claim.Holder, Secret: claim.Secret, Wait: wait != 0, TimeoutSeconds: wait.Seconds()}
+	req.TTLSeconds = claim.TTL.Seconds()
 	req.Services = make(map[string]string, len(claim.Services))
 	for _, s := range claim.Services {
 		if _, isTaken := req.Services[s.Name]; isTaken {

@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -39,13 +40,19 @@ func WithoutSecret(holder string) string { return wire.WithoutSecret(holder) }
 // of printable text. It must be unique, and a holder that has called [Group.Release] needs a new one, because a delayed
 // release would end its next lease. Give it a secret with [WithSecret].
 //
-// A renewal that comes on schedule waits up to a 25th of the TTL, so that all holders of a member share a few writes.
+// A renewal that comes on schedule waits up to a 25th of the TTL, so that all holders of a member share a few requests.
 //
 // The error is [ErrHeld] if the lease has another holder, and wraps [ErrEvicted] too if this holder was evicted. It wraps
 // [ErrUnavailable] if the group is new or has met another, or if ctx ends before a majority has decided; the lease may then
 // have been granted. The other errors are those of Lead.
 func (g *Group) TryAcquire(ctx context.Context, name, holder string) (Grant, error) {
-	return g.grant(ctx, name, holder, func(ctx context.Context, r wire.Request) (answer, error) {
+	return g.TryAcquireFor(ctx, name, holder, 0)
+}
+
+// TryAcquireFor is [Group.TryAcquire] with a TTL of its own, from 3 to 30 s. Zero stands for [Config.TTL]. A lease that
+// is renewed with different TTLs outlives its holder by the longest of them.
+func (g *Group) TryAcquireFor(ctx context.Context, name, holder string, ttl time.Duration) (Grant, error) {
+	return g.grant(ctx, name, holder, ttl, func(ctx context.Context, r wire.Request) (answer, error) {
 		if view := g.roster.View(); len(view.Groups) > 1 { // waiting would not help, and would hide the reason
 			return answer{}, unavailable(g.diagnosis.whyLeaderless(view))
 		}
@@ -57,18 +64,29 @@ func (g *Group) TryAcquire(ctx context.Context, name, holder string) (Grant, err
 // [Grant.ValidFor], so renew the lease before using it. If ctx ends, the error wraps [ErrHeld] only if the group has
 // reported another holder within the last six seconds, and otherwise [ErrUnavailable].
 func (g *Group) Acquire(ctx context.Context, name, holder string) (Grant, error) {
+	return g.AcquireFor(ctx, name, holder, 0)
+}
+
+// AcquireFor is [Group.Acquire] with a TTL of its own, as in [Group.TryAcquireFor].
+func (g *Group) AcquireFor(ctx context.Context, name, holder string, ttl time.Duration) (Grant, error) {
 	defer g.diagnosis.noteContender()()
-	return g.grant(ctx, name, holder, func(ctx context.Context, r wire.Request) (answer, error) {
+	return g.grant(ctx, name, holder, ttl, func(ctx context.Context, r wire.Request) (answer, error) {
 		return g.client.acquire(ctx, r, func(answer) {})
 	})
 }
 
-func (g *Group) grant(ctx context.Context, name, holder string, acquire func(context.Context, wire.Request) (answer, error)) (Grant, error) {
+func (g *Group) grant(
+	ctx context.Context, name, holder string, ttl time.Duration, acquire func(context.Context, wire.Request) (answer, error),
+) (Grant, error) {
 	r, ctx, exit, err := g.begin(ctx, wire.OpAcquire, name, holder)
 	if err != nil {
 		return Grant{}, err
 	}
 	defer exit()
+	r.TTL = cmp.Or(ttl, r.TTL)
+	if err := wire.CheckTTL(r.TTL); err != nil {
+		return Grant{}, invalid(err)
+	}
 	a, err := acquire(ctx, r)
 	if errors.Is(err, ErrHeld) {
 		return Grant{HeldBy: Holder(a.Holder)}, err
@@ -77,15 +95,15 @@ func (g *Group) grant(ctx context.Context, name, holder string, acquire func(con
 		return Grant{}, err
 	}
 	g.receipts.add(r, a)
-	return Grant{Token: a.Token, ValidFor: g.client.timing.validity()}, nil
+	return Grant{Token: a.Token, ValidFor: timing{r.TTL}.validity()}, nil
 }
 
 // Release ends a lease of [Group.TryAcquire] or [Group.Acquire], so that the next holder need not wait for it to expire.
 // The holder must have stopped its work. Release also returns nil if the holder does not have the lease.
 //
 // Given only the name of a holder that has a secret, as that of [Group.Lead] does, Release counts as [Group.Evict]. It then
-// returns nil when the lease has ended, or when ctx ends after the eviction has begun. A holder without a secret is released
-// at once, whoever asks, so two holders may then be working.
+// returns nil when the lease has ended, or when ctx ends while the eviction is under way. A holder without a secret is
+// released at once, whoever asks, so two holders may then be working.
 func (g *Group) Release(ctx context.Context, name, holder string) error {
 	r, ctx, exit, err := g.begin(ctx, wire.OpRelease, name, holder)
 	if err != nil {
@@ -99,7 +117,11 @@ func (g *Group) Release(ctx context.Context, name, holder string) error {
 	case err != nil:
 		return err
 	case a.Holder.Token != 0:
-		_ = g.client.evict(ctx, a.Holder) // The eviction has begun, and this only carries it across an election.
+		err := g.client.evict(ctx, a.Holder)
+		if errors.Is(err, ErrUnavailable) && ctx.Err() != nil && isSameTerm(g.roster.View().Leader, a.leader) {
+			return nil // The leader that has begun the eviction goes on with it.
+		}
+		return err
 	case a.leader.Tag.Level < wire.LevelEviction && !isOurs && wire.WithoutSecret(holder) == holder:
 		return g.checkReleased(ctx, r, a.leader)
 	}

@@ -51,9 +51,12 @@ func disturb(w *world, seed uint64) {
 	for _, m := range w.members {
 		m.rate = []float64{0.905, 0.95, 1, 1.05, 1.095}[w.random.IntN(5)]
 		m.cfg.TTL = []time.Duration{3, 5, 5, 8}[w.random.IntN(4)] * time.Second
-		m.isOld = w.random.IntN(2) == 0 && isMixed(seed)
+		m.release = drawRelease(w, isMixed(seed))
 	}
 	w.offers = true
+	if isMixed(seed) || seed%4 == 1 { // An old leader waits for the horizon before a takeover.
+		w.horizon = 40 * time.Second
+	}
 	w.open()
 	w.onStart = func(m *member) {
 		m.contend("job")
@@ -91,7 +94,16 @@ func disturb(w *world, seed uint64) {
 	w.within(time.Minute, "the watchers and the service name the holder", w.allKnowTheHolder)
 }
 
-// isMixed reports whether some voters of a seed are of release 0.4.
+// drawRelease returns the release of a voter, or the empty string for the present one.
+func drawRelease(w *world, isMixed bool) string {
+	release := []string{"", "", "", "", "", "", "0.4", "0.5", "0.5"}[w.random.IntN(9)]
+	if !isMixed {
+		return ""
+	}
+	return release
+}
+
+// isMixed reports whether some voters of a seed are of earlier releases.
 func isMixed(seed uint64) bool { return seed%3 == 0 }
 
 // allKnowTheHolder reports whether each member is led to the holder of the lease "job".
@@ -220,7 +232,7 @@ func restart(w *world, isMixed bool, end func(), members ...*member) {
 		if w.random.IntN(3) == 0 {
 			m.move()
 		}
-		m.isOld = w.random.IntN(2) == 0 && isMixed
+		m.release = drawRelease(w, isMixed)
 		m.start()
 	}
 }

@@ -47,8 +47,7 @@ func newClient(ctx context.Context, router *router, r *roster.Roster, m machine,
 	return c
 }
 
-// sendRenewals merges the renewals of single leases into one request, and so into one entry of the log. Each caller looks
-// for its own token in the reply.
+// sendRenewals merges the renewals of single leases into one request. Each caller looks for its own token in the reply.
 func (c *client) sendRenewals(leader roster.Peer, requests []wire.Request) ([]wire.Reply, error) {
 	merged := wire.Request{Op: wire.OpRenew, Group: leader.Tag.Group}
 	for _, r := range requests {
@@ -119,6 +118,9 @@ func (c *client) askThrough(ctx context.Context, b *batcher, r wire.Request, u u
 		}
 		if r.Op == wire.OpEvict && view.Leader.Tag.Level < wire.LevelEviction {
 			return answer{}, tooOld(view.Leader, "evict a holder")
+		}
+		if r.Op == wire.OpYield && view.Leader.Tag.Level < wire.LevelMemory {
+			return answer{}, fmt.Errorf("leader: Raft's leader, %s, is too old to let a holder give way: %w", view.Leader.Name(), errors.ErrUnsupported)
 		}
 		a, err := c.attempt(ctx, view, b, r, u)
 		u = urgent

@@ -71,10 +71,11 @@ func (c Config) mayVote(self string) bool {
 	return c.Dir != "" && (len(c.Voters) == 0 || slices.Contains(c.Voters, self))
 }
 
-// A machine has the clocks, the disk and the release of the voter, which tests replace.
+// A machine has the clocks, the disk, the horizon and the release of the voter, which tests replace.
 type machine struct {
 	now, wall func() time.Time
 	disk      store.Disk
+	horizon   time.Duration
 	newVoter  func(voter.Config) (participant, error)
 }
 
@@ -91,6 +92,7 @@ var realMachine = machine{
 	now:      time.Now,
 	wall:     func() time.Time { return time.Now().Round(0) },
 	disk:     store.Disk{BeforeWrite: func() error { return nil }},
+	horizon:  10 * time.Minute,
 	newVoter: newVoter,
 }
 
@@ -117,7 +119,7 @@ func (t timing) validity() time.Duration { return t.ttl * 8 / 10 }
 
 func (t timing) renewal() time.Duration { return t.ttl / 10 }
 
-// spacing is how long a punctual renewal of TryAcquire may wait for others that can share its entry in the log.
+// spacing is how long a punctual renewal of TryAcquire may wait for others that can share its request.
 func (t timing) spacing() time.Duration { return t.ttl / 25 }
 
 // patience is how long one request may take. With slower answers a lease could not be kept anyway.

@@ -23,6 +23,7 @@ func TestVotersWithFullDisksStopAndReturn(t *testing.T) {
 	long.Only(t)
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		tenure, first := w.hold(w.named("d")), w.leader()
+		w.keepWriting()
 		first.full.Store(true)
 		first.wantProblem(ProblemDirectory, "does not vote")
 		time.Sleep(10 * time.Second)
@@ -49,6 +50,7 @@ func TestVotersWithFullDisksStopAndReturn(t *testing.T) {
 func TestSlowDisksAreNamed(t *testing.T) {
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		w.hold(w.named("d"))
+		w.keepWriting()
 		for _, name := range abc {
 			w.named(name).slow.Store(int64(1400 * time.Millisecond))
 		}
@@ -61,6 +63,7 @@ func TestSlowDisksAreNamed(t *testing.T) {
 func TestARestoredDirectoryRetiresItsVoter(t *testing.T) {
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		tenure, m, backup := w.hold(w.named("d")), w.follower(), filepath.Join(t.TempDir(), "backup")
+		w.keepWriting()
 		m.kill()
 		copyDir(t, backup, m.cfg.Dir)
 		m.start()
@@ -131,6 +134,7 @@ func TestAFileThatIsDamagedWhileItIsOpenRetiresItsVoter(t *testing.T) {
 	for _, damage := range []func(string) error{truncate, os.RemoveAll} {
 		inGroup(t, 4, abc, func(t *testing.T, w *world) {
 			tenure, m := w.hold(w.named("d")), w.follower()
+			w.keepWriting()
 			assert.Must(t, damage(m.cfg.Dir))
 			m.wantProblem(ProblemDirectory, "the directory is damaged")
 			time.Sleep(time.Second)

@@ -38,6 +38,19 @@ func (g *Group) Evict(ctx context.Context, name string) (Holder, error) {
 	return holder, nil
 }
 
+// Yield begins to evict the holder with a token if a contender is waiting for its lease, and does nothing otherwise. It
+// suits a holder that should stop, but is better than none. Repeat it with each renewal, because a contender may come
+// later. The errors are those of [Group.Evict], and errors.ErrUnsupported also applies to a leader of release 0.5.
+func (g *Group) Yield(ctx context.Context, name string, token uint64) error {
+	ctx, exit, err := g.enter(ctx)
+	if err != nil {
+		return err
+	}
+	defer exit()
+	_, err = g.client.ask(ctx, wire.Request{Op: wire.OpYield, Lease: name, Token: token})
+	return err
+}
+
 // evict asks each leader to refuse the renewals of a holder, until its lease has ended. The request names the token, so a
 // repetition cannot evict the next holder.
 func (c *client) evict(ctx context.Context, holder wire.Holder) error {

@@ -74,8 +74,8 @@ func askPrimary(ctx context.Context, node *selkie.Node, group *leader.Group, que
 	if err != nil {
 		return nil, err // Nobody can say who holds it.
 	}
-	member, isKnown := node.MemberNamed(holder.Member)
-	if holder.Token == 0 || !isKnown {
+	member, isKnown := group.MemberOf(holder)
+	if !isKnown {
 		return nil, errors.New("there is no primary at the moment")
 	}
 	return node.Request(ctx, member.ID, question)

@@ -79,6 +79,7 @@ func newGroup(node *selkie.Node, cfg Config, m machine) (g *Group, err error) {
 	if cfg.mayVote(node.Self().Name()) {
 		g.voter, err = m.newVoter(voter.Config{
 			Node: node, Roster: g.roster, Dir: cfg.Dir, List: list, Logger: cfg.Logger, Now: m.now, Wall: m.wall, Disk: m.disk,
+			Horizon: m.horizon,
 		})
 		if err != nil {
 			return nil, err

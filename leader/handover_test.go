@@ -136,6 +136,7 @@ func TestOneSlowDiskDoesNotStopTheJobs(t *testing.T) {
 			t.Run(fmt.Sprintf("%s needs %d ms", role, write), func(t *testing.T) {
 				inGroup(t, 4, abc, func(t *testing.T, w *world) {
 					tenure, slow := w.hold(w.named("d")), choose(w)
+					w.keepWriting()
 					slow.slow.Store(int64(write * time.Millisecond))
 					assert.AtMost(t, "the time without a holder", w.timeWithoutAHolder(30*time.Second), 7*time.Second)
 					assert.Equal(t, "the slow voter leads", w.leader() == slow, false)

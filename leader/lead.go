@@ -30,7 +30,7 @@ func (g *Group) Lead(ctx context.Context, name string, work func(context.Context
 	lease, err := g.obtain(ctx, r)
 	if err != nil {
 		if g.roster.View().HasLeader() { // its answer to a grant may have been on its way
-			g.calls.Go(func() { g.giveUp(r) })
+			g.calls.Go(func() { _ = g.giveUp(r) })
 		}
 		return err
 	}
@@ -63,18 +63,21 @@ func (g *Group) finish(ctx context.Context, r wire.Request, lease *Lease) (loss 
 	lease.withdraw()
 	switch {
 	case wasValid:
-		g.giveUp(r)
+		if err := g.giveUp(r); err != nil {
+			g.log.Warn("the release of a lease is not confirmed, so it may have to expire", "lease", r.Lease, "token", lease.token, "error", err)
+			return nil
+		}
 		g.log.Info("a lease was released", "lease", r.Lease, "token", lease.token)
 		return nil
 	case lease.isEvicted.Load():
 		g.log.Warn("a lease was lost, because its holder was evicted", "lease", r.Lease, "token", lease.token)
-		g.giveUp(r)
+		_ = g.giveUp(r)                            // The lease expires otherwise.
 		sleep(ctx, g.client.timing.renewal(), nil) // The other contenders get a head start on our next call.
 		return errEvictedLost
 	}
 	g.log.Warn("a lease was lost", "lease", r.Lease, "token", lease.token)
 	// This waits for a majority, which may commit a leftover renewal and would then keep the lease for another TTL.
-	g.calls.Go(func() { g.release(g.open, r) })
+	g.calls.Go(func() { _ = g.release(g.open, r) })
 	return ErrLost
 }
 
@@ -106,12 +109,13 @@ func (g *Group) obtain(ctx context.Context, r wire.Request) (*Lease, error) {
 const releaseTime = 2 * time.Second
 
 // giveUp releases the lease of a request. If no majority answers in time, the lease expires instead.
-func (g *Group) giveUp(r wire.Request) {
+func (g *Group) giveUp(r wire.Request) error {
 	ctx, cancel := context.WithTimeout(g.running, min(g.client.timing.patience(), releaseTime))
 	defer cancel()
-	g.release(ctx, r)
+	return g.release(ctx, r)
 }
 
-func (g *Group) release(ctx context.Context, r wire.Request) {
-	_, _ = g.client.ask(ctx, wire.Request{Op: wire.OpRelease, Lease: r.Lease, Holder: r.Holder})
+func (g *Group) release(ctx context.Context, r wire.Request) error {
+	_, err := g.client.ask(ctx, wire.Request{Op: wire.OpRelease, Lease: r.Lease, Holder: r.Holder})
+	return err
 }

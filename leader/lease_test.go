@@ -59,12 +59,12 @@ func TestAContenderThatHearsNoAnswersDoesNotBlockTheLease(t *testing.T) {
 	})
 }
 
-func TestAnElectionDoesNotDelayATakeover(t *testing.T) {
+func TestATakeoverFromRaftsLeaderNeedsAnElectionAndATTL(t *testing.T) {
 	t.Parallel()
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		tenure := w.hold(w.leader())
 		tenure.member.kill()
-		w.wantTakeover(5200*time.Millisecond, tenure)
+		w.wantTakeover(7200*time.Millisecond, tenure)
 	})
 }
 
@@ -105,7 +105,7 @@ func TestRestartedVotersWaitAFullTTL(t *testing.T) {
 		for _, name := range abc {
 			w.named(name).start()
 		}
-		w.wantTakeover(31*time.Second, tenure)
+		w.wantTakeover(32200*time.Millisecond, tenure) // An election comes first.
 	})
 }
 
@@ -177,7 +177,7 @@ func TestARenewalThatIsInTheLogCancelsTheExpiry(t *testing.T) {
 	t.Parallel()
 	inGroup(t, 5, abc, func(t *testing.T, w *world) {
 		d, e := w.named("d").group, w.named("e").group
-		first, err := d.TryAcquire(t.Context(), "job", "one")
+		first, err := w.named("a").group.TryAcquire(t.Context(), "job", "one") // A renewal through another member is logged.
 		assert.Must(t, err)
 		time.Sleep(4800 * time.Millisecond)
 		for _, name := range abc {
@@ -316,7 +316,7 @@ func TestAllLeasesOfAMemberShareOneRenewal(t *testing.T) {
 		time.Sleep(time.Second) // The statistics count the writes of the grants only at the next tick.
 		replaced, syncs := w.follower(), w.leader().group.Stats().Syncs
 		time.Sleep(9 * time.Second)
-		assert.AtMost(t, "the leader's writes", int(w.leader().group.Stats().Syncs-syncs), 20)
+		assert.AtMost(t, "the leader's writes", int(w.leader().group.Stats().Syncs-syncs), 0)
 		replaced.wipe()
 		replaced.start()
 		w.within(3*time.Second, "the new voter has all leases", func() bool { return replaced.group.Stats().Leases == wire.MaxLeases })
@@ -341,7 +341,7 @@ func TestSlownessCausesNoMoreWork(t *testing.T) {
 		tenure := w.judge.holder("job")
 		calmBytes, calmSyncs := cost(w)
 		assert.AtMost(t, "the bytes per second of an idle leader", calmBytes, 3700)
-		assert.AtMost(t, "the writes per second of an idle leader", calmSyncs, 2)
+		assert.AtMost(t, "the writes per second of an idle leader", calmSyncs, 0)
 
 		for range 25 {
 			for _, m := range w.members[:4] {

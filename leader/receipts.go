@@ -10,7 +10,7 @@ import (
 )
 
 // receipts remember the latest grant of each lease to a holder in another process. The holder's next request is then known
-// to be a renewal, which needs only the token and can share an entry of the log with others.
+// to be a renewal, which needs only the token and can share a request with others.
 type receipts struct {
 	machine machine
 	timing  timing
@@ -24,6 +24,7 @@ type receipt struct {
 	token  uint64
 	group  wire.GroupID
 	sent   instant
+	timing timing
 }
 
 func newReceipts(m machine, t timing) *receipts {
@@ -35,19 +36,21 @@ func (r *receipts) find(request wire.Request) (receipt, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	found := r.byLease[request.Lease]
-	return found, found.holder == request.Holder && r.machine.since(found.sent) < r.timing.validity()
+	return found, found.holder == request.Holder && r.machine.since(found.sent) < found.timing.validity()
 }
 
 func (r *receipts) add(request wire.Request, a answer) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if _, isKnown := r.byLease[request.Lease]; !isKnown && len(r.byLease) >= wire.MaxLeases {
-		maps.DeleteFunc(r.byLease, func(_ string, old receipt) bool { return r.machine.since(old.sent) >= r.timing.validity() })
+		maps.DeleteFunc(r.byLease, func(_ string, old receipt) bool { return r.machine.since(old.sent) >= old.timing.validity() })
 		if len(r.byLease) >= wire.MaxLeases {
 			return
 		}
 	}
-	r.byLease[request.Lease] = receipt{holder: request.Holder, token: a.Token, group: a.leader.Tag.Group, sent: a.sent}
+	r.byLease[request.Lease] = receipt{
+		holder: request.Holder, token: a.Token, group: a.leader.Tag.Group, sent: a.sent, timing: timing{request.TTL},
+	}
 }
 
 func (r *receipts) remove(request wire.Request) {
@@ -59,10 +62,10 @@ func (r *receipts) remove(request wire.Request) {
 }
 
 // urgency lets only a punctual renewal wait for others. An early one may precede the start of the work, and a late one has
-// no time to spare.
+// no time to spare. Nor has a lease whose TTL is shorter than the one from which the wait is derived.
 func (r *receipts) urgency(previous receipt) urgency {
-	age, interval := r.machine.since(previous.sent), r.timing.renewal()
-	if age >= interval/2 && age <= interval*5/4 {
+	age, interval := r.machine.since(previous.sent), previous.timing.renewal()
+	if age >= interval/2 && age <= interval*5/4 && previous.timing.ttl >= r.timing.ttl {
 		return patient
 	}
 	return urgent
@@ -71,10 +74,10 @@ func (r *receipts) urgency(previous receipt) urgency {
 // renewOrAcquire is tryAcquire, but renews the lease by its token while the holder's receipt is valid.
 func (g *Group) renewOrAcquire(ctx context.Context, r wire.Request) (answer, error) {
 	previous, isRenewal := g.receipts.find(r)
-	if !isRenewal || previous.group != g.roster.View().Group {
+	if !isRenewal || previous.timing.ttl != r.TTL || previous.group != g.roster.View().Group {
 		return g.client.tryAcquire(ctx, r)
 	}
-	valid, cancel := context.WithTimeout(ctx, g.client.timing.validity()-g.client.machine.since(previous.sent))
+	valid, cancel := context.WithTimeout(ctx, previous.timing.validity()-g.client.machine.since(previous.sent))
 	defer cancel()
 	renewal := wire.Request{Op: wire.OpRenew, Group: previous.group, Tokens: []uint64{previous.token}}
 	a, err := g.client.askThrough(valid, g.client.renewals, renewal, g.receipts.urgency(previous))

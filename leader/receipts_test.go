@@ -39,9 +39,10 @@ func TestHoldersInOtherProcessesShareTheirRenewals(t *testing.T) {
 			time.Sleep(7 * time.Millisecond)
 		}
 		time.Sleep(2 * time.Second)
-		before := w.leader().group.Stats().Syncs
+		before, sent := w.leader().group.Stats().Syncs, w.leader().node.Stats().BytesSent
 		time.Sleep(5 * time.Second)
-		assert.AtMost(t, "the writes in five seconds", int(w.leader().group.Stats().Syncs-before), 27)
+		assert.AtMost(t, "the writes in five seconds", int(w.leader().group.Stats().Syncs-before), 0)
+		assert.AtMost(t, "the bytes that the leader sends meanwhile", int(w.leader().node.Stats().BytesSent-sent), 40_000)
 		for _, name := range abc {
 			w.named(name).slow.Store(int64(300 * time.Millisecond))
 		}

@@ -44,6 +44,25 @@ type Holder struct {
 	Token  uint64
 }
 
+// MemberOf returns the active member through which a holder has asked. It returns false if there is none, or if the holder
+// may belong to another member with the same name.
+func (g *Group) MemberOf(h Holder) (selkie.Member, bool) {
+	var candidates []selkie.Member
+	for m := range g.node.Members() {
+		// The lease of a member that has stopped lasts for another TTL.
+		if roster.NameOf(m) != h.Member || (!m.State.Active() && time.Since(m.Since) > wire.MaxTTL) {
+			continue
+		}
+		if _, hasMoved := g.node.MovedTo(m); !hasMoved {
+			candidates = append(candidates, m)
+		}
+	}
+	if len(candidates) != 1 || !candidates[0].State.Active() {
+		return selkie.Member{}, false
+	}
+	return candidates[0], true
+}
+
 // Status asks the voters who holds which lease. It is meant for display: only a [Lease] says whether work may be done. Calls
 // that overlap share a request. To find one holder often, use [Group.HolderOf].
 //

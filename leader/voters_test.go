@@ -99,6 +99,7 @@ func TestAStalledLeaderIsDeposedWithoutLosingALease(t *testing.T) {
 	inGroup(t, 4, abc, func(t *testing.T, w *world) {
 		tenure := w.hold(w.named("d"))
 		stalled := w.leader()
+		w.keepWriting()
 		stalled.stall.Store(int64(15 * time.Second))
 		stalled.wantProblem(ProblemDirectory, "has not finished")
 		time.Sleep(16 * time.Second)

@@ -36,8 +36,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// newOldVoter returns a voter of release 0.4. It is nil unless ".ci/sim upgrades" has added the source of that release.
-var newOldVoter func(voter.Config) (participant, error)
+// oldVoters start the voters of earlier releases. The map is empty unless ".ci/sim upgrades" has added their sources.
+var oldVoters = map[string]func(voter.Config) (participant, error){}
 
 var abc = []string{"a", "b", "c"}
 
@@ -47,10 +47,11 @@ type world struct {
 	network *simnet.Network
 	members []*member
 	judge   *judge
-	hosts   atomic.Int32    // the addresses that have been given out
-	owners  [256]*member    // by the last byte of the address
-	rejects atomic.Bool     // a partition refuses connections, and does not only drop packets
-	random  *rand.Rand      // for the test's own goroutine
+	hosts   atomic.Int32 // the addresses that have been given out
+	owners  [256]*member // by the last byte of the address
+	rejects atomic.Bool  // a partition refuses connections, and does not only drop packets
+	random  *rand.Rand   // for the test's own goroutine
+	horizon time.Duration
 	offers  bool            // the holders of Lead offer a service with the name of their lease
 	strict  bool            // whether end reports the judge's findings
 	onStart func(m *member) // called whenever a member has started
@@ -58,17 +59,18 @@ type world struct {
 
 // A member keeps its settings and its directory when its process restarts.
 type member struct {
-	world *world
-	name  string
-	tags  map[string]string
-	cfg   Config
-	at    netip.AddrPort
-	rate  float64 // of its clocks
-	isOld bool    // its voter is that of release 0.4, if the test is built with that
-	side  atomic.Int32
-	stall atomic.Int64 // how long the next write takes
-	slow  atomic.Int64 // how long every write takes
-	full  atomic.Bool  // writes fail
+	world     *world
+	name      string
+	tags      map[string]string
+	cfg       Config
+	at        netip.AddrPort
+	rate      float64 // of its clocks
+	release   string  // of its voter, if the test is built with that
+	side      atomic.Int32
+	stall     atomic.Int64 // how long the next write takes
+	slow      atomic.Int64 // how long every write takes
+	suspended atomic.Int64 // how far its wall clock is ahead of its monotonic one
+	full      atomic.Bool  // writes fail
 
 	seen    atomic.Pointer[sighting] // the latest value of its watcher, if it has one
 	cutFrom atomic.Pointer[member]   // the path to that member is cut in both directions
@@ -84,7 +86,7 @@ type member struct {
 func inWorld(t *testing.T, size int, voters []string, test func(*testing.T, *world)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{t: t, judge: newJudge(), strict: true, onStart: func(*member) {}}
+		w := &world{t: t, judge: newJudge(), strict: true, horizon: realMachine.horizon, onStart: func(*member) {}}
 		w.seed(1)
 		dir := t.TempDir()
 		for i := range size {
@@ -258,6 +260,17 @@ func (w *world) hold(first *member) *tenure {
 	return w.judge.holder("job")
 }
 
+// keepWriting makes the voters write twice a second, because leases that are only renewed never touch a disk.
+func (w *world) keepWriting() {
+	m := w.named("d")
+	ctx, group := m.ctx, m.group
+	m.tasks.Go(func() {
+		for sleep(ctx, 500*time.Millisecond, nil) {
+			_ = group.Release(ctx, "nothing", "nobody")
+		}
+	})
+}
+
 // wantTakeover fails the test unless the lease "job" gets another holder in time.
 func (w *world) wantTakeover(most time.Duration, from *tenure) {
 	w.t.Helper()
@@ -307,7 +320,8 @@ func (m *member) tryStart() (err error) {
 
 func (m *member) machine() machine {
 	began, ctx := time.Now(), m.ctx
-	wall := func() time.Time { return began.Add(time.Duration(float64(time.Since(began)) * m.rate)) }
+	now := func() time.Time { return began.Add(time.Duration(float64(time.Since(began)) * m.rate)) }
+	wall := func() time.Time { return now().Add(time.Duration(m.suspended.Load())) }
 	beforeWrite := func() error {
 		if d := m.stall.Swap(0) + m.slow.Load(); d > 0 && !sleep(ctx, time.Duration(d), nil) {
 			return errors.New("the process was killed")
@@ -318,10 +332,10 @@ func (m *member) machine() machine {
 		return nil
 	}
 	release := newVoter
-	if m.isOld && newOldVoter != nil {
-		release = newOldVoter
+	if old, ok := oldVoters[m.release]; ok {
+		release = old
 	}
-	return machine{now: wall, wall: wall, disk: store.Disk{BeforeWrite: beforeWrite, NoSync: true}, newVoter: release}
+	return machine{now: now, wall: wall, disk: store.Disk{BeforeWrite: beforeWrite, NoSync: true}, horizon: m.world.horizon, newVoter: release}
 }
 
 // kill ends the process without a word. Its leases count until their deadlines, as if it were frozen.

@@ -16,6 +16,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/lead"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/selkie-go/selkie/leader"
@@ -25,6 +26,7 @@ import (
 func (a *app) leadCommand() *cobra.Command {
 	var options lead.Options
 	var services []string
+	var ttl time.Duration
 	c := &cobra.Command{
 		Use:        "lead NAME -- COMMAND [ARG...]",
 		SuggestFor: []string{"lock", "flock", "lease"},
@@ -32,11 +34,12 @@ func (a *app) leadCommand() *cobra.Command {
 		Long: `Wait for the lease NAME, run a command once, and release the lease when the command has
 ended. The cluster needs voters: see --voters of 'selkie agent'. The command finds its
 fencing token in SELKIE_LEASE_TOKEN. It inherits the standard streams, and signals are
-forwarded to it. Processes that it leaves behind get SIGTERM, and SIGKILL after 5 seconds.
+forwarded to it. Processes that it leaves behind have 5 seconds to finish. They then get
+SIGTERM with a warning, and SIGKILL after another 5 seconds.
 
-If the lease cannot be renewed, the command's process group gets SIGTERM, and SIGKILL half
-a second later, before anybody else can get the lease. The command is also killed if this
-process is killed or stays suspended.
+If the lease cannot be renewed, the command's process group gets SIGTERM, and SIGKILL a
+tenth of the TTL later, before anybody else can get the lease. The command is also killed if
+this process is killed or stays suspended.
 
 To run a cron job on one of several machines, give each the same line with --try, and a --hold
 that is longer than their clocks differ and shorter than the job's interval.
@@ -58,6 +61,8 @@ It is 75 if the lease was lost, and 126 or 127 if the command cannot be run or f
 				return exit.Errorf(exit.Usage, "--try does not wait, so it cannot be combined with --timeout")
 			case hasTimeout && options.Timeout <= 0:
 				return exit.Errorf(exit.Usage, "--timeout must be more than 0; to ask only once, use --try")
+			case c.Flags().Changed("ttl") && (ttl < api.MinLeaseTTL || ttl > api.MaxLeaseTTL):
+				return exit.Errorf(exit.Usage, "--ttl must be from %v to %v", api.MinLeaseTTL, api.MaxLeaseTTL)
 			case options.Hold < 0:
 				return exit.Errorf(exit.Usage, "--hold must not be negative")
 			case options.Hold > 0 && len(services) > 0:
@@ -68,13 +73,14 @@ It is 75 if the lease was lost, and 126 or 127 if the command cannot be run or f
 				return exit.Errorf(exit.Usage, "--service %w", err)
 			}
 			// The secret is part of the holder, and not a field of its own, so that an agent of release 0.4 passes it on.
-			claim := client.Claim{Lease: args[0], Holder: leader.WithSecret(newHolder(), rand.Text()), Services: offered}
+			claim := client.Claim{Lease: args[0], Holder: leader.WithSecret(newHolder(), rand.Text()), Services: offered, TTL: ttl}
 			return lead.Run(c.Context(), &agentLease{app: a, claim: claim}, args[1:], options, a.say)
 		},
 	}
 	c.Flags().BoolVar(&options.Try, "try", false, "do not wait if the lease is not free")
 	c.Flags().DurationVar(&options.Timeout, "timeout", 0, "wait at most this long for the lease")
 	c.Flags().DurationVar(&options.Hold, "hold", 0, "keep the lease at least this long, even if the command ends earlier")
+	c.Flags().DurationVar(&ttl, "ttl", 0, "how long the lease outlives this process, from 3s to 30s (default: the agent's --lease-ttl)")
 	c.Flags().BoolVar(&options.Quiet, "quiet", false, "do not say that another holder has the lease")
 	c.Flags().StringArrayVar(&services, "service", nil, "offer NAME=PORT or NAME=IP:PORT while the lease is held (repeatable)")
 	return a.talks(c)
@@ -183,6 +189,8 @@ func (l *agentLease) explain(ctx context.Context, r *remote, err error) error {
 		}
 	case status == http.StatusBadRequest && strings.Contains(err.Error(), "services is not known"):
 		return exit.Errorf(exit.Failed, "the agent is too old for --service: upgrade it")
+	case status == http.StatusBadRequest && strings.Contains(err.Error(), "ttl_seconds is not known"):
+		return exit.Errorf(exit.Failed, "the agent is too old for --ttl: upgrade it")
 	case status == http.StatusBadRequest:
 		return exit.Errorf(exit.Usage, "%w", explained)
 	case status == http.StatusNotFound:

@@ -33,7 +33,7 @@ func TestOneCommandRunsAtATimeUnderRealFaults(t *testing.T) {
 	c := newLeaseCluster(t)
 	c.mountSmallDisk()
 	steady := c.start()
-	for _, step := range []func(*testing.T, *leaseCluster){evictAndFollow, runOnce, killProcesses, freezeAndDrop, rejectAndWipe, restartUnderHolders, fillDisk} {
+	for _, step := range []func(*testing.T, *leaseCluster){evictAndFollow, runOnce, moveFloatingIP, killProcesses, freezeAndDrop, rejectAndWipe, restartUnderHolders, fillDisk} {
 		began := time.Now()
 		step(t, c)
 		t.Logf("a step took %v", time.Since(began).Round(time.Second/10))

@@ -50,7 +50,7 @@ func BenchmarkLeaseAfterARelease(b *testing.B) {
 // BenchmarkLeaseAfterAKill compares with the lock of three etcd servers, if etcd and etcdctl are installed.
 func BenchmarkLeaseAfterAKill(b *testing.B) {
 	c := newLeaseCluster(b)
-	hasEtcd := c.startEtcd()
+	hasEtcd := c.startEtcd() != nil
 	measureLeases(b, c, func(measured samples) {
 		type victim struct {
 			*ledger
@@ -81,20 +81,22 @@ func BenchmarkLeaseAfterAKill(b *testing.B) {
 // etcdEndpoints are on the loopback interface of the calm agent's network namespace.
 const etcdEndpoints = "http://127.0.0.1:2370,http://127.0.0.1:2371,http://127.0.0.1:2372"
 
-func (c *leaseCluster) startEtcd() bool {
+// startEtcd returns three servers, or nil if etcd is not installed.
+func (c *leaseCluster) startEtcd() (servers []*daemon) {
 	for _, program := range []string{"etcd", "etcdctl"} {
 		if _, err := exec.LookPath(program); err != nil {
 			c.t.Log("there is no comparison with etcd: ", err)
-			return false
+			return nil
 		}
 	}
 	for i, endpoint := range strings.Split(etcdEndpoints, ",") {
 		peer := fmt.Sprint("http://127.0.0.1:238", i)
-		c.run(calmAgent, exec.Command("etcd", "--name", fmt.Sprint("etcd", i), "--listen-client-urls", endpoint, "--advertise-client-urls", endpoint,
+		server := c.run(calmAgent, exec.Command("etcd", "--name", fmt.Sprint("etcd", i), "--listen-client-urls", endpoint, "--advertise-client-urls", endpoint,
 			"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
 			"--initial-cluster", "etcd0=http://127.0.0.1:2380,etcd1=http://127.0.0.1:2381,etcd2=http://127.0.0.1:2382"))
+		servers = append(servers, server)
 	}
-	return true
+	return servers
 }
 
 // contestEtcd is like contest, with a lock of etcd.

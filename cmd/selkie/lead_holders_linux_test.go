@@ -118,3 +118,45 @@ func TestLeadReapsOrphansAsProcessOne(t *testing.T) {
 	r.Signal(syscall.SIGTERM)
 	r.wantEnd("exit status 143", 1)
 }
+
+// The guide's recipe for a floating IP leaves the address on one machine, also after "selkie lead" is killed or frozen.
+func moveFloatingIP(t *testing.T, c *leaseCluster) {
+	guide := clitest.MustRead(t, "../../docs/agent/leases.md")
+	recipe := strings.Replace(part(t, guide, `^selkie (lead vip -- .*)$`), "dev eth0", "dev lo", 1)
+	ip := programPath(t, "ip")
+	start := func(agent int) *daemon {
+		cmd := c.selkie()
+		shell := exec.Command("bash", "-c", `exec -a selkie "$0" `+recipe, cmd.Path)
+		shell.Env = append(os.Environ(), "SELKIE_ADMIN="+c.admin(agent))
+		return c.run(agent, shell)
+	}
+	awaitOwner := func(want int) {
+		t.Helper()
+		eventually(t, func() error {
+			var owners []int
+			for _, agent := range []int{calmAgent, victimAgent} {
+				var shown []byte
+				c.network.Ports[agent].Do(func() { shown, _ = exec.Command(ip, "addr", "show", "dev", "lo").Output() })
+				if strings.Contains(string(shown), "10.0.0.100/") {
+					owners = append(owners, agent)
+				}
+			}
+			if !slices.Equal(owners, []int{want}) {
+				return fmt.Errorf("the machines %v have the address, want %d", owners, want)
+			}
+			return nil
+		})
+	}
+	first := start(victimAgent)
+	awaitOwner(victimAgent)
+	second := start(calmAgent)
+	second.await("waiting for the lease vip")
+	first.Kill()
+	awaitOwner(calmAgent)
+	third := start(victimAgent)
+	third.await("waiting for the lease vip")
+	second.Signal(syscall.SIGSTOP)
+	awaitOwner(victimAgent)
+	second.Kill()
+	third.end(syscall.SIGTERM)
+}

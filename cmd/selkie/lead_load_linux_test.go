@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -85,6 +87,7 @@ func BenchmarkLeaseWith200HoldersAnd200Waiters(b *testing.B) {
 }
 
 // BenchmarkVoterWithASlowDisk reports for how long a lease has no holder in the two minutes after a disk has become slow.
+// Another lease is granted twice a second meanwhile, so that the voters write.
 func BenchmarkVoterWithASlowDisk(b *testing.B) {
 	for offset, role := range []string{"leader", "follower"} {
 		for _, write := range []time.Duration{500 * time.Millisecond, 1500 * time.Millisecond, 5 * time.Second} {
@@ -92,6 +95,7 @@ func BenchmarkVoterWithASlowDisk(b *testing.B) {
 				c := newLeaseCluster(b)
 				c.start().holder.end(syscall.SIGUSR1)
 				l := c.contest(victimAgent)
+				c.run(calmAgent, exec.Command("bash", "-c", `while sleep 0.5; do (exec -a selkie "$0" lead writer --try --admin "$1" -- true); done`, c.selkie().Path, c.admin(calmAgent)))
 				defer c.slowDown((c.awaitVoters()+offset)%leaseVoters, write/2)()
 				<-time.After(2 * time.Minute)
 				entries := l.entries()
@@ -106,28 +110,93 @@ func BenchmarkVoterWithASlowDisk(b *testing.B) {
 	}
 }
 
-// BenchmarkVoterWrites reports what the busiest voter writes for some "selkie lead" through all agents.
+// BenchmarkVoterWrites reports what the busiest voter writes for 100 idle leases through all agents, and what a server of
+// etcd writes for as many locks, if that is installed. The period includes one entry that renews all leases.
 func BenchmarkVoterWrites(b *testing.B) {
+	const holders, period = 100, 305 * time.Second
 	c := newLeaseCluster(b)
+	etcd := c.startEtcd()
 	c.start().holder.end(syscall.SIGUSR1)
-	written := func(agent int) int {
-		text := clitest.MustRead(b, fmt.Sprint("/proc/", c.agents[agent].Cmd.Process.Pid, "/io"))
-		n, err := strconv.Atoi(part(b, text, `^write_bytes: (\d+)`))
+	job := []string{"--", "sh", "-c", "echo running; exec sleep 400"}
+	for i := range holders {
+		name, agent := fmt.Sprint("job-", i), i%leaseAgents
+		c.run(agent, c.selkie(append([]string{"lead", name, "--admin", c.admin(agent)}, job...)...)).await("running")
+		if etcd != nil {
+			c.run(calmAgent, exec.Command("etcdctl", append([]string{"--endpoints", etcdEndpoints, "lock", "--ttl", "5", name}, job...)...)).await("running")
+		}
+	}
+	<-time.After(5 * time.Second)
+	written := func(d *daemon) int {
+		n, err := strconv.Atoi(part(b, clitest.MustRead(b, fmt.Sprint("/proc/", d.Cmd.Process.Pid, "/io")), `^write_bytes: (\d+)`))
 		assert.Must(b, err)
 		return n
 	}
-	running := 0
-	for _, holders := range []int{1, 10, 100} {
-		for ; running < holders; running++ {
-			agent := running % leaseAgents
-			c.run(agent, c.selkie("lead", fmt.Sprint("job-", running), "--admin", c.admin(agent), "--", "sh", "-c", "echo running; exec sleep 600")).await("running")
-		}
-		const period = 20 * time.Second
-		before := []int{written(0), written(1), written(2)}
-		<-time.After(period)
-		most := max(written(0)-before[0], written(1)-before[1], written(2)-before[2])
-		b.ReportMetric(float64(most)/period.Seconds()*86400/1e9, fmt.Sprint("GB/day-for-", holders))
+	groups := map[string][]*daemon{"MB/day": c.agents[:leaseVoters], "etcd-MB/day": etcd}
+	before := make(map[*daemon]int)
+	for _, d := range slices.Concat(c.agents[:leaseVoters], etcd) {
+		before[d] = written(d)
 	}
+	<-time.After(period)
+	for unit, servers := range groups {
+		most := 0
+		for _, d := range servers {
+			most = max(most, written(d)-before[d])
+		}
+		if len(servers) > 0 {
+			b.ReportMetric(float64(most)/period.Seconds()*86400/1e6, unit)
+		}
+	}
+}
+
+// BenchmarkLeaseBesideStalledDisks reports how many of ten jobs are killed in a minute in which each sync of each voter
+// takes 5 s. It then reports in how many of 20 rounds the guide's crontab line does not run exactly once on three
+// machines, while all voters pause for up to 2 s.
+func BenchmarkLeaseBesideStalledDisks(b *testing.B) {
+	c := newLeaseCluster(b)
+	c.start().holder.end(syscall.SIGUSR1)
+	var jobs []*daemon
+	for i := range 10 {
+		jobs = append(jobs, c.run(calmAgent, c.selkie("lead", fmt.Sprint("job-", i), "--admin", c.admin(calmAgent), "--", "sh", "-c", "echo running; exec sleep 100")))
+		jobs[i].await("running")
+	}
+	<-time.After(time.Second)
+	var stops []func()
+	for i := range leaseVoters {
+		stops = append(stops, c.slowDown(i, 5*time.Second))
+	}
+	<-time.After(time.Minute)
+	b.ReportMetric(float64(len(slices.DeleteFunc(jobs, (*daemon).Running))), "killed")
+	for _, stop := range stops {
+		stop()
+	}
+	wrong := 0
+	for round := range 20 {
+		c.awaitVoters()
+		if c.runCrontabLine(fmt.Sprint("cron-", round), time.Duration(round+1)*100*time.Millisecond) != 1 {
+			wrong++
+		}
+	}
+	b.ReportMetric(float64(wrong), "wrong-rounds")
+}
+
+// runCrontabLine starts a cron job on three machines while the voters pause, and returns how often it has run.
+func (c *leaseCluster) runCrontabLine(lease string, pause time.Duration) (runs int) {
+	for _, voter := range c.agents[:leaseVoters] {
+		voter.Signal(syscall.SIGSTOP)
+	}
+	var lines []*daemon
+	for _, agent := range []int{calmAgent, victimAgent, victimAgent} {
+		lines = append(lines, c.run(agent, c.selkie("lead", lease, "--try", "--hold", "3s", "--quiet", "--admin", c.admin(agent), "--", "echo", "done")))
+	}
+	<-time.After(pause)
+	for _, voter := range c.agents[:leaseVoters] {
+		voter.Signal(syscall.SIGCONT)
+	}
+	for _, line := range lines {
+		line.Wait()
+		runs += strings.Count(line.Output(), "done")
+	}
+	return runs
 }
 
 // BenchmarkLeaseIsSeen reports the time from when a holder is told to end until a watcher and DNS at a third agent name the next.

@@ -19,6 +19,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
+	"github.com/selkie-go/selkie/internal/dev/long"
 )
 
 // A leadRun is 'selkie lead' with a shell script. Its output is a pipe, which ends when all its processes have.
@@ -125,6 +126,7 @@ func TestCommandAndItsChildrenDieWithTheWatchdog(t *testing.T) {
 
 func TestLeadEndsWhatItsCommandLeavesBehind(t *testing.T) {
 	t.Parallel()
+	long.Only(t)
 	input, feed, err := os.Pipe()
 	assert.Must(t, err)
 	defer input.Close()

@@ -21,7 +21,7 @@ var requests = map[string]reflect.Type{
 	"register": reflect.TypeFor[RegisterRequest](), "deregister": reflect.TypeFor[DeregisterRequest](),
 	"drain/service": reflect.TypeFor[DrainServiceRequest](), "resume/service": reflect.TypeFor[ResumeServiceRequest](),
 	"found": reflect.TypeFor[FoundRequest](), "acquire": reflect.TypeFor[AcquireRequest](), "release": reflect.TypeFor[ReleaseRequest](),
-	"evict": reflect.TypeFor[EvictRequest](),
+	"evict": reflect.TypeFor[EvictRequest](), "sync": reflect.TypeFor[SyncRequest](),
 }
 
 // decoded returns what Decode makes of a body, in JSON. A route may be followed by ? and a parameter.
@@ -143,6 +143,7 @@ var clearRequests = [][3]string{
 	{"add", `{"key":" secret "}`, `{"key":"secret"}`},
 	{"drain", `{"reason":"repair"}`, `{"reason":"repair"}`},
 	{"resume", `{}`, `{}`},
+	{"sync", `{"timeout_seconds":2}`, `{"timeout_seconds":2}`},
 	{"register", `{"service":" web ","addr":"80","ttl_seconds":10,"failure":"slow"}`, `{"service":"web","addr":"80","ttl_seconds":10,`},
 	{"deregister", `{"service":"web","addr":"[fd00::1]:80"}`, `{"service":"web","addr":"[fd00::1]:80"`},
 	{"drain/service", `{"service":"web","reason":"repair"}`, `{"service":"web","reason":"repair"}`},

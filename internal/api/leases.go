@@ -34,7 +34,14 @@ type AcquireRequest struct {
 	Services       map[string]string `json:"services,omitempty"` // PORT or IP:PORT, by name
 	Wait           bool              `json:"wait,omitempty"`
 	TimeoutSeconds float64           `json:"timeout_seconds,omitempty"` // of Wait
+	TTLSeconds     float64           `json:"ttl_seconds,omitempty"`     // zero stands for the agent's TTL
 }
+
+// The limits of the TTL of a lease.
+const (
+	MinLeaseTTL = 3 * time.Second
+	MaxLeaseTTL = 30 * time.Second
+)
 
 // A Granted answers an AcquireRequest.
 type Granted struct {
@@ -64,10 +71,11 @@ func (r *FoundRequest) check(f *fields) error {
 
 // The holder is not trimmed, because two holders must never become one.
 func (r *AcquireRequest) check(f *fields) error {
-	// Somebody who sends a TTL, as other lock services allow, must learn that it would not apply.
 	switch err := cmp.Or(f.onlyKnown(), f.require("holder"), checkSecret(f, r.Secret), checkServices(r.Services)); {
 	case err != nil:
 		return err
+	case f.has("ttl_seconds") && (r.TTLSeconds < MinLeaseTTL.Seconds() || r.TTLSeconds > MaxLeaseTTL.Seconds()):
+		return fmt.Errorf("ttl_seconds must be from %v to %v", MinLeaseTTL.Seconds(), MaxLeaseTTL.Seconds())
 	case !f.has("timeout_seconds"):
 		r.TimeoutSeconds = DefaultLeaseWait.Seconds()
 	case !r.Wait:

@@ -20,6 +20,8 @@ const (
 	// instancePrefix, the name of a service, a dot and a number are the key of each further instance. Release 0.3
 	// takes these for ordinary tags.
 	instancePrefix = "selkie.instance."
+	// plainMark precedes the number of an instance that has no token, although its service has one on the same member.
+	plainMark = ".plain"
 	// TokenPrefix and the name of a service are the key of the tag with its fencing token. It sorts before the other two
 	// prefixes. Release 0.4 takes it for an ordinary tag.
 	TokenPrefix = "selkie.fence."
@@ -72,6 +74,12 @@ func ParseToken(key, value string) (name string, token uint64) {
 	return name, token
 }
 
+// IsPlain reports whether the key of an instance says that the token of its service does not apply to it.
+func IsPlain(key string) bool {
+	rest, isInstance := strings.CutPrefix(key, instancePrefix)
+	return isInstance && strings.Contains(rest, plainMark)
+}
+
 // An Offer is one instance of a service. It has the fields of selkie.Service.
 type Offer struct {
 	Name    string
@@ -95,6 +103,11 @@ func Tags(offers []Offer) map[string]string {
 	}
 	for _, o := range sorted {
 		if o.Token != 0 && o.Token < tokens[o.Name] {
+			continue
+		}
+		if o.Token == 0 && tokens[o.Name] != 0 {
+			counts[o.Name+plainMark]++
+			tags[fmt.Sprint(instancePrefix, o.Name, plainMark, counts[o.Name+plainMark])] = Format(o.Addr, o.Failure)
 			continue
 		}
 		key := Prefix + o.Name

@@ -59,9 +59,14 @@ func withoutEarlierHolders(offers []client.Service) []client.Service {
 // Endpoint returns an endpoint of a service as an offer.
 func Endpoint(service string, e selkie.Endpoint) client.Service {
 	m := e.Member()
-	key := servicetag.TokenPrefix + service
-	value, _ := m.Tag(key)
-	_, token := servicetag.ParseToken(key, value)
+	var token uint64
+	if _, hasToken := m.Tag(servicetag.TokenPrefix + service); hasToken {
+		for s := range m.Services() {
+			if s.Name == service && s.Addr == e.Addr {
+				token = s.Token
+			}
+		}
+	}
 	return client.Service{
 		Name: service, Addr: e.Addr, Member: Ref(m).Name, MemberAddr: m.Addr(),
 		Usable: !e.Stale, Stale: e.Stale, Reason: Unusable(m, selkie.Service{}), Token: token,

@@ -132,3 +132,13 @@ func (v *View) InGroup(group wire.GroupID) []Peer {
 func (v *View) IsSeated(id wire.VoterID) bool {
 	return slices.ContainsFunc(v.Seats, func(s wire.Seat) bool { return s.ID == id })
 }
+
+// HaveAllLevel reports whether all voters, and all peers that could become one, are known to have a level.
+func (v *View) HaveAllLevel(level wire.Level) bool {
+	for _, seat := range v.Seats {
+		if !slices.ContainsFunc(v.Peers, func(p Peer) bool { return p.Tag.ID == seat.ID && p.Tag.Level >= level }) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(v.Peers, func(p Peer) bool { return p.TakesPart() && p.Tag.Level < level })
+}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/leader/internal/wire"
@@ -101,7 +102,7 @@ func checkReplay(t *testing.T, running *Table, commands []Command) {
 			assert.Equal(t, "the next table after a restart", restarted.state, running.state)
 		}
 	}
-	for _, expiry := range slices.Collect(running.Expiries(start.Add(1<<63 - 1))) {
+	for _, expiry := range slices.Collect(running.Expiries(start.Add(1<<63-1), func(uint64) time.Time { return start })) {
 		running.Apply(expiry, 0, start)
 	}
 	assert.Equal(t, "the holders after all leases have expired", running.Holders(), nil)

@@ -4,10 +4,11 @@
 // exception is the time at which a voter saw each renewal. It decides only when the leader proposes an expiry.
 //
 // The commands, their fields and their results are those of release 0.4. Its voters ignore what they do not know, so
-// anything new would make their tables differ.
+// no result may depend on a later field.
 package table
 
 import (
+	"cmp"
 	"iter"
 	"maps"
 	"slices"
@@ -34,22 +35,25 @@ type Command struct {
 	Op     Op     `json:"op"`
 	Serial uint64 `json:"serial,omitzero"` // lets the leader find the request that waits for the result
 
-	Lease   string        `json:"lease,omitzero"`
-	Holder  string        `json:"holder,omitzero"`
-	Member  string        `json:"member,omitzero"`
-	TTL     time.Duration `json:"ttl,omitzero"`
-	Tokens  []uint64      `json:"tokens,omitzero"`
-	Version uint64        `json:"version,omitzero"`
-	Base    uint64        `json:"base,omitzero"`
+	Lease     string        `json:"lease,omitzero"`
+	Holder    string        `json:"holder,omitzero"`
+	Member    string        `json:"member,omitzero"`
+	TTL       time.Duration `json:"ttl,omitzero"`
+	HolderTTL time.Duration `json:"holder_ttl,omitzero"` // see Timing; zero if it equals TTL
+	Tokens    []uint64      `json:"tokens,omitzero"`
+	Version   uint64        `json:"version,omitzero"`
+	Base      uint64        `json:"base,omitzero"`
 }
 
 type lease struct {
-	Holder  string        `json:"holder"`
-	Member  string        `json:"member"`
-	Token   uint64        `json:"token"`
-	TTL     time.Duration `json:"ttl"`
-	Version uint64        `json:"version"` // the log index of the latest grant or renewal
+	Holder    string        `json:"holder"`
+	Member    string        `json:"member"`
+	Token     uint64        `json:"token"`
+	TTL       time.Duration `json:"ttl"`
+	HolderTTL time.Duration `json:"holder_ttl,omitzero"`
+	Version   uint64        `json:"version"` // the log index of the latest grant or renewal
 
+	name string
 	seen time.Time // when this voter applied Version, or loaded the table
 }
 
@@ -82,6 +86,8 @@ func Restore(snapshot []byte, now time.Time) (*Table, error) {
 	t.state.Base, t.state.Epoch = stored.Base, stored.Epoch
 	for name, l := range stored.Leases {
 		if l != nil {
+			l.name = name
+			l.HolderTTL = cmp.Or(l.HolderTTL, min(l.TTL, wire.MaxTTL)) // Voters of 0.4 and 0.5 drop this field.
 			l.seen = now
 			t.state.Leases[name], t.byToken[l.Token] = l, l
 		}
@@ -123,10 +129,11 @@ func (t *Table) acquire(c Command, index uint64, now time.Time) wire.Reply {
 	}
 	l := t.state.Leases[c.Lease]
 	if l == nil {
-		l = &lease{Holder: c.Holder, Token: t.state.Base + index}
+		l = &lease{name: c.Lease, Holder: c.Holder, Token: t.state.Base + index}
 		t.state.Leases[c.Lease], t.byToken[l.Token] = l, l
 	}
 	l.TTL = max(l.TTL, c.TTL) // the holder may still rely on an earlier, longer TTL
+	l.HolderTTL = max(l.HolderTTL, cmp.Or(c.HolderTTL, c.TTL))
 	l.Member, l.Version, l.seen = c.Member, index, now
 	return wire.Reply{Outcome: wire.OK, Token: l.Token}
 }
@@ -175,11 +182,29 @@ func (t *Table) IsOpen() bool { return t.state.Base != 0 }
 // Len returns the number of leases.
 func (t *Table) Len() int { return len(t.state.Leases) }
 
-// Expiries returns a command for each lease that this voter has not seen renewed for its TTL.
-func (t *Table) Expiries(now time.Time) iter.Seq[Command] {
+// A Timing says for how long a lease lasts after a renewal.
+type Timing struct {
+	Lease string
+	// Holder is the TTL that the holder relies on, and Logged is the one for which voters of every release wait. If Logged
+	// is longer, the leader may renew the lease in its memory meanwhile.
+	Holder, Logged time.Duration
+}
+
+// Timing returns the timing of the lease with a token, and whether there is one.
+func (t *Table) Timing(token uint64) (Timing, bool) {
+	l := t.byToken[token]
+	if l == nil {
+		return Timing{}, false
+	}
+	return Timing{Lease: l.name, Holder: l.HolderTTL, Logged: l.TTL}, true
+}
+
+// Expiries returns a command for each lease that has run out by the log, or by the time of its latest renewal in memory.
+func (t *Table) Expiries(now time.Time, renewedAt func(token uint64) time.Time) iter.Seq[Command] {
 	return func(yield func(Command) bool) {
 		for name, l := range t.state.Leases {
-			if now.Sub(l.seen) >= l.TTL && !yield(Command{Op: OpExpire, Lease: name, Version: l.Version}) {
+			isOver := now.Sub(l.seen) >= l.TTL || (l.HolderTTL < l.TTL && now.Sub(renewedAt(l.Token)) >= l.HolderTTL)
+			if isOver && !yield(Command{Op: OpExpire, Lease: name, Version: l.Version}) {
 				return
 			}
 		}

@@ -51,8 +51,8 @@ func TestALeaseExpiresAfterTheLongestTTLThatItsHolderWasGiven(t *testing.T) {
 	table.Apply(Command{Op: OpOpen, Base: 1}, 1, start)
 	table.Apply(acquire("a", 30*time.Second), 2, start)
 	table.Apply(acquire("a", 3*time.Second), 3, start)
-	assert.Equal(t, "the expiries before", slices.Collect(table.Expiries(start.Add(30*time.Second-1))), nil)
-	assert.Equal(t, "the expiries", slices.Collect(table.Expiries(start.Add(30*time.Second))), []Command{{Op: OpExpire, Lease: "job", Version: 3}})
+	assert.Equal(t, "the expiries before", slices.Collect(table.Expiries(start.Add(30*time.Second-1), nil)), nil)
+	assert.Equal(t, "the expiries", slices.Collect(table.Expiries(start.Add(30*time.Second), nil)), []Command{{Op: OpExpire, Lease: "job", Version: 3}})
 }
 
 func TestTheLargestSnapshotFitsIntoAMessage(t *testing.T) {
@@ -67,6 +67,7 @@ func TestTheLargestSnapshotFitsIntoAMessage(t *testing.T) {
 }
 
 // A voter of release 0.4 ignores fields that it does not know, so with a new one its table would differ from the others.
+// The exception is holder_ttl, on which no result depends.
 func TestCommandsAndSnapshotsHaveOnlyTheFieldsOfRelease04(t *testing.T) {
 	for typ, want := range map[reflect.Type]string{
 		reflect.TypeFor[Command](): "op serial lease holder member ttl tokens version base",
@@ -75,10 +76,17 @@ func TestCommandsAndSnapshotsHaveOnlyTheFieldsOfRelease04(t *testing.T) {
 	} {
 		var names []string
 		for field := range typ.Fields() {
-			if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); field.IsExported() {
+			if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); field.IsExported() && name != "holder_ttl" {
 				names = append(names, name)
 			}
 		}
 		assert.Equal(t, "the fields of "+typ.Name(), strings.Join(names, " "), want)
 	}
+}
+
+func TestASnapshotWithoutTheHoldersTTLAssumesTheLongest(t *testing.T) {
+	restored, err := Restore([]byte(`{"base":1,"leases":{"job":{"holder":"a","token":7,"ttl":600000000000}}}`), start)
+	assert.Must(t, err)
+	timing, _ := restored.Timing(7)
+	assert.Equal(t, "the timing", timing, Timing{Lease: "job", Holder: wire.MaxTTL, Logged: 10 * time.Minute})
 }

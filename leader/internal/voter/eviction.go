@@ -1,8 +1,6 @@
 package voter
 
 import (
-	"slices"
-
 	"github.com/selkie-go/selkie/leader/internal/table"
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
@@ -49,13 +47,7 @@ func (s *service) release(r request) {
 		return
 	}
 	// This needs the log even if the table lacks the holder, because a later leader may have granted the lease.
-	s.submit(r, table.Command{Op: table.OpRelease, Lease: r.Lease, Holder: r.Holder})
-}
-
-// renew renews the leases of a request, except those that are evicted.
-func (s *service) renew(r request) {
-	isEvicted := func(token uint64) bool { return s.evicted[token] }
-	renewed := slices.DeleteFunc(slices.Clone(r.Tokens), isEvicted)
-	r.evicted = slices.DeleteFunc(r.Tokens, func(token uint64) bool { return !isEvicted(token) })
-	s.submit(r, table.Command{Op: table.OpRenew, Tokens: renewed})
+	if s.submit(r, table.Command{Op: table.OpRelease, Lease: r.Lease, Holder: r.Holder}) {
+		s.releasing[claim{r.Lease, r.Holder}]++
+	}
 }

@@ -16,6 +16,8 @@ type request struct {
 	*envelope
 	position int
 	evicted  []uint64 // the tokens of a renewal that the leader has refused
+	token    uint64   // of the lease that an OpAcquire renews in memory
+	proposed instant  // when its command was proposed
 }
 
 // An envelope collects the replies to the requests of one message.

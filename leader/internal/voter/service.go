@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"go.etcd.io/raft/v3"
@@ -32,17 +33,23 @@ type service struct {
 	feed     feed
 	history  *history
 	evicted  map[uint64]bool // the tokens in the table that are no longer renewed
+	memory   *memory
 
 	// These record what is in the log but not yet applied, so that a slow majority does not cause further entries.
 	granting  map[string]table.Command // by lease
 	expiring  map[string]bool
+	releasing map[claim]int
 	isOpening bool
 }
+
+// A claim is a holder's interest in a lease.
+type claim struct{ lease, holder string }
 
 func newService(node *raft.RawNode, t *table.Table, g *gate, w *watchers, cfg Config) *service {
 	return &service{
 		raft: node, table: t, gate: g, wall: cfg.Wall, log: cfg.Logger, watchers: w, history: newHistory(g.now()),
 		pending: map[uint64]request{}, granting: map[string]table.Command{}, expiring: map[string]bool{}, evicted: map[uint64]bool{},
+		releasing: map[claim]int{}, memory: newMemory(t, cfg),
 	}
 }
 
@@ -55,6 +62,11 @@ func (s *service) handle(r request) {
 	case r.Op == wire.OpEvict:
 		s.evict(r.Lease, r.Token)
 		s.read(r)
+	case r.Op == wire.OpYield:
+		if s.watchers.isWanted(r.Lease) {
+			s.evict(r.Lease, r.Token)
+		}
+		r.reply(wire.Reply{Outcome: wire.OK})
 	case r.Op == wire.OpRelease:
 		s.release(r)
 	case pause != "":
@@ -97,7 +109,14 @@ func (s *service) acquire(r request) {
 		s.turnAway(r, refusal)
 		return
 	}
-	grant := table.Command{Op: table.OpAcquire, Lease: r.Lease, Holder: r.Holder, Member: r.Member, TTL: r.TTL}
+	present := s.table.Describe(r.Lease)
+	timing, _ := s.table.Timing(present.Token)
+	if present.Member == r.Member && r.TTL <= timing.Holder && s.renewInMemory(present.Token) {
+		r.token = present.Token
+		s.read(r)
+		return
+	}
+	grant := s.memory.grant(r.Lease, r.Holder, r.Member, r.TTL)
 	if s.submit(r, grant) {
 		s.granting[r.Lease] = grant
 	}
@@ -118,6 +137,7 @@ func (s *service) submit(r request, c table.Command) bool {
 		r.decline(wire.Retry, "Raft's leader is changing or overloaded")
 		return false
 	}
+	r.proposed = s.memory.now()
 	s.pending[c.Serial] = r
 	return true
 }
@@ -126,7 +146,9 @@ func (s *service) propose(c table.Command) bool { return s.raft.Propose(wire.Enc
 
 // applied passes on the result of the command at a log index, given who had its lease before.
 func (s *service) applied(c table.Command, index uint64, before wire.Holder, reply wire.Reply) {
-	if r, ok := s.pending[c.Serial]; ok {
+	r, isPending := s.pending[c.Serial]
+	s.memory.applied(c, reply.Token, r.proposed)
+	if isPending {
 		delete(s.pending, c.Serial)
 		reply.Lost, reply.Evicted = append(reply.Lost, r.evicted...), r.evicted
 		r.reply(reply)
@@ -137,6 +159,7 @@ func (s *service) applied(c table.Command, index uint64, before wire.Holder, rep
 	}
 	if after.Token != before.Token {
 		delete(s.evicted, before.Token)
+		s.memory.forget(before.Token)
 		s.history.record(before, after, c.Op == table.OpExpire, s.gate.now())
 	}
 	switch c.Op {
@@ -144,6 +167,12 @@ func (s *service) applied(c table.Command, index uint64, before wire.Holder, rep
 		delete(s.granting, c.Lease)
 	case table.OpExpire:
 		delete(s.expiring, c.Lease)
+	case table.OpRelease:
+		released := claim{c.Lease, c.Holder}
+		s.releasing[released]--
+		if s.releasing[released] <= 0 {
+			delete(s.releasing, released)
+		}
 	}
 	s.wake(c.Lease)
 }
@@ -154,19 +183,24 @@ func (s *service) answerReads(reads []raft.ReadState, status func() wire.Status)
 	if len(reads) == 0 {
 		return
 	}
-	reply := wire.Reply{Outcome: wire.OK, Status: status()}
-	reply.Status.History = s.history.describe(reply.Status.Holders, s.gate.now())
+	describe := sync.OnceValue(func() wire.Status {
+		described := status()
+		described.History = s.history.describe(described.Holders, s.gate.now())
+		return described
+	})
 	for _, read := range reads {
 		serial := binary.BigEndian.Uint64(read.RequestCtx)
 		r, isPending := s.pending[serial]
 		delete(s.pending, serial)
 		switch {
 		case !isPending:
+		case r.Op == wire.OpRenew, r.Op == wire.OpAcquire:
+			s.confirmRenewal(r)
 		case r.Op == wire.OpStatus:
 			if r.Watch {
-				s.feed.start(reply.Status.Index)
+				s.feed.start(describe().Index)
 			}
-			r.reply(reply)
+			r.reply(wire.Reply{Outcome: wire.OK, Status: describe()})
 		default:
 			s.confirmEviction(r)
 		}
@@ -175,7 +209,7 @@ func (s *service) answerReads(reads []raft.ReadState, status func() wire.Status)
 
 // describe adds what only a leader knows to its tag.
 func (s *service) describe(tag *wire.Tag) {
-	tag.Level, tag.Changes = wire.LevelEviction, s.feed.changes()
+	tag.Changes = s.feed.changes()
 	_, tag.Pause = s.gate.wait(s.table.IsOpen())
 }
 
@@ -195,11 +229,12 @@ func (s *service) tick() {
 		s.isOpening = s.propose(table.Command{Op: table.OpOpen, Base: uint64(base)})
 	}
 	// Only time ends a lease. A holder that gossip reports down may be running behind a firewall.
-	for expiry := range s.table.Expiries(s.gate.now()) {
+	for expiry := range s.table.Expiries(s.gate.now(), s.memory.renewedAt) {
 		if !s.expiring[expiry.Lease] && s.propose(expiry) {
 			s.expiring[expiry.Lease] = true
 		}
 	}
+	s.memory.checkpoint(s.propose)
 	s.watchers.prune()
 	for lease := range s.watchers.byLease { // a pause may have ended
 		s.wake(lease)

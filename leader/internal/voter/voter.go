@@ -36,6 +36,8 @@ type Config struct {
 	// Now and Wall read the monotonic clock and the wall clock.
 	Now, Wall func() time.Time
 	Disk      store.Disk
+	// Horizon is the TTL with which a grant enters the log, so that it can be renewed in memory (rule G16).
+	Horizon time.Duration
 }
 
 // A Report describes a Voter at one moment.
@@ -259,6 +261,7 @@ func (v *Voter) tag() wire.Tag {
 	self := v.directory.identity
 	tag := wire.Tag{ID: self.ID, State: v.state, List: v.cfg.List.ID, Group: self.Group, Replaces: self.Replaces}
 	tag.Slow = v.directory.wasSlow
+	tag.Level = wire.LevelMemory
 	if v.directory.store == nil {
 		tag.State = wire.Stopped
 	}

@@ -89,6 +89,10 @@ type Level uint8
 // release 0.4 have the level 0.
 const LevelEviction Level = 1
 
+// LevelMemory is the level of a voter that, as a leader, renews leases in its memory and knows OpYield. From this level
+// on, voters publish their level also while they do not lead.
+const LevelMemory Level = 2
+
 // A Pause says why a group grants and renews nothing. It is empty if the group does.
 type Pause string
 

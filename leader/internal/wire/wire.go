@@ -43,6 +43,7 @@ const (
 	OpRelease Op = "release" // ends Lease if Holder has it
 	OpStatus  Op = "status"
 	OpEvict   Op = "evict" // refuses all further renewals of Lease with Token; it needs LevelEviction
+	OpYield   Op = "yield" // is OpEvict if a contender waits for Lease; it needs LevelMemory
 )
 
 // The requests for any member with a directory.
@@ -85,7 +86,7 @@ func (r Request) Check() error {
 			return err
 		}
 		return CheckLease(r.Lease)
-	case OpEvict:
+	case OpEvict, OpYield:
 		return CheckLease(r.Lease)
 	case OpRenew:
 		if len(r.Tokens) > MaxLeases {

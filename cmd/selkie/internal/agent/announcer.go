@@ -28,12 +28,13 @@ type announcer struct {
 	mu        sync.Mutex
 	node      offerer // nil before the node has started, and after detach
 	sources   [numSources][]selkie.Service
-	drains    map[string]string // the reasons, by service
+	drains    map[string]string    // the reasons, by service
+	followers map[instanceKey]bool // the configured and registered instances that are offered only with a lease
 	announced []selkie.Service
 	isPartial bool // some services did not fit into the tags
 }
 
-// A source is where services come from. If two have the same instance, the first one counts.
+// A source is where services come from. If two have the same instance, the first one counts, with the token of its lease.
 type source int
 
 const (
@@ -114,8 +115,39 @@ func (a *announcer) isDrained(name string) (bool, error) {
 	return false, a.checkOffered(name)
 }
 
+// hasDrain reports whether one of some services is drained.
+func (a *announcer) hasDrain(services []selkie.Service) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.ContainsFunc(services, func(s selkie.Service) bool {
+		_, isDrained := a.drains[s.Name]
+		return isDrained
+	})
+}
+
+// follow records the services of a claim. Those that are also configured or registered keep their checks, and from now on
+// are offered only while a lease has them.
+func (a *announcer) follow(claimed []selkie.Service) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	followers := make(map[instanceKey]bool)
+	for _, s := range slices.Concat(a.sources[configured], a.sources[registered]) {
+		key := keyOf(s)
+		if a.followers[key] || slices.ContainsFunc(claimed, func(c selkie.Service) bool { return keyOf(c) == key }) {
+			followers[key] = true
+			if !a.followers[key] {
+				a.log.Info("a service now follows a lease, and is offered only while that is held here", "service", s.Name, "port", s.Addr.Port())
+			}
+		}
+	}
+	if !maps.Equal(followers, a.followers) {
+		a.followers = followers
+		a.publishWhatFits()
+	}
+}
+
 func (a *announcer) checkOffered(name string) error {
-	if !slices.ContainsFunc(a.merged(), func(s selkie.Service) bool { return s.Name == name }) {
+	if !slices.ContainsFunc(slices.Concat(a.sources[:]...), func(s selkie.Service) bool { return s.Name == name }) {
 		return server.Conflict(fmt.Errorf("this agent has no configured or registered service %s", name))
 	}
 	return nil
@@ -174,7 +206,15 @@ func keyOf(s selkie.Service) instanceKey {
 
 func (a *announcer) merged() (all []selkie.Service) {
 	seen := make(map[instanceKey]bool)
+	tokens := make(map[instanceKey]uint64)
+	for _, s := range a.sources[leased] {
+		tokens[keyOf(s)] = max(tokens[keyOf(s)], s.Token)
+	}
 	for _, s := range slices.Concat(a.sources[:]...) {
+		s.Token = tokens[keyOf(s)]
+		if s.Token == 0 && a.followers[keyOf(s)] {
+			continue
+		}
 		if reason, isDrained := a.drains[s.Name]; isDrained {
 			s.Failure = servicetag.DrainFailure(reason)
 		}

@@ -28,9 +28,10 @@ type drainer struct {
 	stopOffers func()
 	log        *slog.Logger
 
-	requests sync.Mutex // one at a time; held while the disk works
-	mu       sync.Mutex // never held for the disk, which must not delay the end
-	isEnding bool
+	requests     sync.Mutex // one at a time; held while the disk works
+	mu           sync.Mutex // never held for the disk, which must not delay the end
+	isEnding     bool
+	isFinalDrain bool // only the end of the process has drained the node
 }
 
 // Drain implements [server.Drainer]. It drains even if the disk fails.
@@ -84,6 +85,15 @@ func (d *drainer) unlessEnding(f func() error) error {
 	return f()
 }
 
+// isDrained reports whether the agent was drained on request. The drain before its end does not count, because a
+// job keeps its lease through a restart of the agent.
+func (d *drainer) isDrained() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_, isDrained := d.node.Self().Drained()
+	return isDrained && !d.isFinalDrain
+}
+
 // drainToEnd drains until the process ends, without saving that. An earlier drain keeps its reason. If the tags have
 // no room for a drain, it withdraws the services instead.
 func (d *drainer) drainToEnd() error {
@@ -93,6 +103,7 @@ func (d *drainer) drainToEnd() error {
 	if _, isDrained := d.node.Self().Drained(); isDrained {
 		return nil
 	}
+	d.isFinalDrain = true
 	err := d.node.Drain("shutting down")
 	if errors.Is(err, swim.ErrTooBig) {
 		d.stopOffers() // or a check or a program would offer the services again

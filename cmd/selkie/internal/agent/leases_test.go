@@ -86,6 +86,7 @@ func (r *leaseRig) start(t *testing.T, network *mem.Network, i int, args ...stri
 	assert.Must(t, g.leases.start(g.node, g.started.group, g.announcer, slog.New(slog.NewTextHandler(&r.logged, nil))))
 	t.Cleanup(func() { g.leases.close(time.Second) })
 	g.tags, g.services = newTagStore(nil, g.node), newServiceSet(g.announcer, g.log)
+	g.drainer = &drainer{node: g.node, recheck: g.services.recheck, log: g.log}
 	g.startAPI(false)
 	r.agent = g
 	r.api, err = client.New("http://localhost", client.Options{HTTPClient: &http.Client{Transport: r}})

@@ -83,7 +83,7 @@ func (g *agent) handler(profiling bool) *server.Server {
 		}
 	}
 	maxLeaseRequests, maxRequests := socket.MaxRequests()
-	maps.Copy(routes, g.leases.routes(g.node, maxLeaseRequests, func() *server.Server { return g.server }))
+	maps.Copy(routes, g.leases.routes(g.node, g.announcer, g.drainer, maxLeaseRequests, func() *server.Server { return g.server }))
 	return server.New(g.node, server.Config{
 		MaxRequests:      maxRequests,
 		MaxLeaseRequests: maxLeaseRequests,

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"iter"
 	"net/http"
-	"net/netip"
 	"slices"
 
 	"github.com/selkie-go/selkie"
@@ -82,21 +81,17 @@ func (l *leaseRoutes) describeAll(holders []leader.Holder) []client.Holder {
 	addrs := make(map[string]string)
 	for _, h := range holders {
 		if _, isKnown := addrs[h.Member]; !isKnown {
-			addrs[h.Member] = l.addrOf(h.Member)
+			addrs[h.Member] = l.addrOf(h)
 		}
 		described = append(described, client.Holder{Lease: h.Lease, Name: h.Name, Member: h.Member, MemberAddr: addrs[h.Member], Token: h.Token})
 	}
 	return described
 }
 
-// addrOf returns the address of an active member, given its name or, if it has none, its address.
-func (l *leaseRoutes) addrOf(member string) string {
-	m, isKnown := l.node.MemberNamed(member)
-	if at, err := netip.ParseAddrPort(member); !isKnown && err == nil {
-		m, isKnown = l.node.Member(at)
+// addrOf returns the address of a holder's member, or the empty string if that is not certain.
+func (l *leaseRoutes) addrOf(h leader.Holder) string {
+	if m, isKnown := l.group.MemberOf(h); isKnown {
+		return m.Addr().String()
 	}
-	if !isKnown || !m.State.Active() {
-		return ""
-	}
-	return m.Addr().String()
+	return ""
 }

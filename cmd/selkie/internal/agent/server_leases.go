@@ -31,6 +31,7 @@ const maxLeaseRequest = 8 << 10
 
 var (
 	errBusy     = errors.New("the agent is busy")
+	errDrained  = errors.New("this agent or the service is drained, until 'selkie resume'")
 	errTimeIsUp = errors.New("the time is up")
 )
 
@@ -40,17 +41,21 @@ func within(ctx context.Context, limit time.Duration) (context.Context, context.
 
 // leaseRoutes serve the leases of a group. The group merges their requests, so the voters need no protection from them.
 type leaseRoutes struct {
-	node    *selkie.Node
-	group   *leader.Group
-	tenures *tenures
-	server  func() *server.Server
-	waits   chan struct{} // has a value for each request that waits for a lease
+	node      *selkie.Node
+	group     *leader.Group
+	tenures   *tenures
+	announcer *announcer
+	drainer   *drainer
+	server    func() *server.Server
+	waits     chan struct{} // has a value for each request that waits for a lease
 }
 
 // routes returns the routes for a server that serves so many requests about leases at a time. Contenders get three quarters
 // of them, so that they cannot hold up renewals.
-func (s *leaseService) routes(node *selkie.Node, maxRequests int, serving func() *server.Server) server.Routes {
-	l := &leaseRoutes{node: node, group: s.group, tenures: s.tenures, server: serving, waits: make(chan struct{}, maxRequests*3/4)}
+func (s *leaseService) routes(node *selkie.Node, a *announcer, d *drainer, maxRequests int, serving func() *server.Server) server.Routes {
+	l := &leaseRoutes{
+		node: node, group: s.group, tenures: s.tenures, announcer: a, drainer: d, server: serving, waits: make(chan struct{}, maxRequests*3/4),
+	}
 	routes := server.Routes{
 		"GET /api/v1/leader":              l.getLeader,
 		"POST /api/v1/leader/found":       server.WithBody(maxLeaseRequest, l.postFound),
@@ -86,51 +91,70 @@ func withSecret(holder, secret string) string {
 	return leader.WithSecret(holder, secret)
 }
 
+// A leaseClaim is a checked request for a lease.
+type leaseClaim struct {
+	lease, holder string // The holder includes its secret.
+	ttl           time.Duration
+	services      []selkie.Service
+}
+
 func (l *leaseRoutes) postLease(ctx context.Context, name string, req api.AcquireRequest) (any, error) {
-	holder := withSecret(req.Holder, req.Secret)
+	c := leaseClaim{name, withSecret(req.Holder, req.Secret), time.Duration(req.TTLSeconds * float64(time.Second)), servicesOf(req)}
+	if len(c.services) > 0 {
+		l.announcer.follow(c.services)
+	}
 	var grant leader.Grant
 	var err error
 	if req.Wait {
-		grant, err = l.wait(ctx, name, holder, time.Duration(req.TimeoutSeconds*float64(time.Second)))
+		grant, err = l.wait(ctx, c, time.Duration(req.TimeoutSeconds*float64(time.Second)))
 	} else {
-		grant, err = l.try(ctx, name, holder)
+		grant, err = l.try(ctx, c)
 	}
 	switch {
 	case err == nil:
-		l.tenures.grant(name, holder, grant, servicesOf(req))
+		l.tenures.grant(name, c.holder, grant, c.services)
+		if l.isDrained(c) {
+			l.giveWay(ctx, name, grant)
+		}
 	case errors.Is(err, leader.ErrEvicted):
-		l.tenures.end(name, holder, evicted)
+		l.tenures.end(name, c.holder, evicted)
 	case errors.Is(err, leader.ErrHeld):
-		l.tenures.end(name, holder, regranted)
+		l.tenures.end(name, c.holder, regranted)
 		err = heldBy(grant.HeldBy)
 	}
 	return api.Granted{Token: grant.Token, ValidSeconds: grant.ValidFor.Seconds()}, leaseError(err)
 }
 
-func (l *leaseRoutes) try(ctx context.Context, name, holder string) (leader.Grant, error) {
+func (l *leaseRoutes) try(ctx context.Context, c leaseClaim) (leader.Grant, error) {
 	ctx, cancel := within(ctx, answerTime)
 	defer cancel()
-	return l.group.TryAcquire(ctx, name, holder)
+	if l.mustStandBack(ctx, c) {
+		return leader.Grant{}, errDrained
+	}
+	return l.group.TryAcquireFor(ctx, c.lease, c.holder, c.ttl)
 }
 
 // wait waits for a lease. If too many requests do so already, it still takes a lease that is free.
-func (l *leaseRoutes) wait(ctx context.Context, name, holder string, limit time.Duration) (leader.Grant, error) {
+func (l *leaseRoutes) wait(ctx context.Context, c leaseClaim, limit time.Duration) (leader.Grant, error) {
 	ctx, cancel := within(ctx, limit)
 	defer cancel()
 	select {
 	case l.waits <- struct{}{}:
 		defer func() { <-l.waits }()
 	default:
-		grant, err := l.try(ctx, name, holder)
+		grant, err := l.try(ctx, c)
 		if errors.Is(err, leader.ErrHeld) {
 			err = fmt.Errorf("%w: it serves no more than %d requests that wait for a lease at a time", errBusy, cap(l.waits))
 		}
 		return grant, err
 	}
-	if utf8.ValidString(name) { // The group refuses other names, and they cannot be the label of a metric.
-		defer l.tenures.wait(name)()
+	if utf8.ValidString(c.lease) { // The group refuses other names, and they cannot be the label of a metric.
+		defer l.tenures.wait(c.lease)()
 	}
-	return l.group.Acquire(ctx, name, holder)
+	if len(c.services) > 0 {
+		return l.acquireUnlessDrained(ctx, c)
+	}
+	return l.group.AcquireFor(ctx, c.lease, c.holder, c.ttl)
 }
 
 // servicesOf returns the services of a request that was checked, sorted by name.
@@ -176,7 +200,7 @@ func leaseError(err error) error {
 		status = http.StatusNotImplemented
 	case errors.Is(err, leader.ErrHeld):
 		status = http.StatusConflict
-	case errors.Is(err, leader.ErrUnavailable):
+	case errors.Is(err, leader.ErrUnavailable), errors.Is(err, errDrained):
 		status = http.StatusServiceUnavailable
 	case errors.Is(err, selkie.ErrFull), errors.Is(err, errBusy):
 		status = http.StatusTooManyRequests

@@ -91,6 +91,14 @@ func (t *tenures) grant(lease, holder string, g leader.Grant, services []selkie.
 	}
 }
 
+// isHeldBy reports whether a holder has a lease through this agent.
+func (t *tenures) isHeldBy(lease, holder string) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	current := t.held[lease]
+	return current != nil && current.holder == holder
+}
+
 // end records that a holder's lease is over, if it was held through this agent.
 func (t *tenures) end(lease, holder string, why ending) {
 	t.mu.Lock()

@@ -17,6 +17,8 @@ const (
 	lastWordTime = 500 * time.Millisecond
 	// tryTime is how long the agent looks for a majority if a request does not wait.
 	tryTime = 3 * time.Second
+	// lateGrants is how many grants in a row may arrive too late before an attempt fails.
+	lateGrants = 3
 )
 
 // acquire waits until the lease is held with enough time left to start the command, or until the options say to give up.
@@ -73,14 +75,17 @@ func (t *tenure) giveUp(last *Refusal) error {
 	return exit.Errorf(exit.LeaseUnknown, "did not get the lease %s, and cannot tell who holds it: %w", t.lease.Name(), last)
 }
 
-// try makes one attempt to get a grant.
+// try makes one attempt to get a grant. A grant that arrives late is renewed and not given back, because the other
+// contenders have been told that this one has the lease.
 func (t *tenure) try(ctx context.Context) (err error) {
-	t.sent = time.Now()
-	t.grant, err = t.request(ctx)
-	if err == nil && t.grant.left() < 4*t.grant.Step {
-		return &Refusal{Reason: "the grant took too long to arrive"}
+	for range lateGrants {
+		t.sent = time.Now()
+		t.grant, err = t.request(ctx)
+		if err != nil || t.grant.left() >= 4*t.grant.Step {
+			return err
+		}
 	}
-	return err
+	return &Refusal{Reason: "the grant took too long to arrive"}
 }
 
 // wait makes one waiting request. Its grant counts from before the wait, so a renewal follows at once. If the agent lets no

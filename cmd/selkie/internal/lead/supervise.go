@@ -24,6 +24,7 @@ type outcome struct {
 	Interrupted bool   // it was killed by SIGINT
 	HadTerminal bool   // it was in the foreground, so only it has seen Ctrl-C
 	Stopped     bool   // the lease ended before the command did
+	CutShort    bool   // processes that it left behind were ended before they had finished
 	Failure     string // why it could not be run or watched
 	Survivors   string // why processes may be left
 }
@@ -43,7 +44,7 @@ type family interface {
 }
 
 const (
-	// leftoverTime is how long the processes that a command leaves behind have between SIGTERM and SIGKILL.
+	// leftoverTime is how long the processes that a command leaves behind have until SIGTERM, and from then until SIGKILL.
 	leftoverTime = 5 * time.Second
 	// killTime is how long the watchdog tries to kill processes. It may lack the permission.
 	killTime = 5 * time.Second
@@ -64,7 +65,11 @@ func supervise(name string, start func(env []string) (family, error), orders <-c
 		return outcome{Status: failure.Code, Failure: failure.Error()}
 	}
 	s := supervisor{family: f, grant: *first.Grant}
-	if !s.watch(orders) && !killAll(f, orders) {
+	if s.watch(orders) {
+		return s.end
+	}
+	s.end.CutShort = s.isCuttingShort()
+	if !killAll(f, orders) {
 		s.end.Survivors = "they could not be killed"
 	}
 	return s.end
@@ -73,10 +78,11 @@ func supervise(name string, start func(env []string) (family, error), orders <-c
 // A supervisor decides when the processes of a command have to end.
 type supervisor struct {
 	family
-	grant    grant
-	expired  bool      // the processes were told to stop, so no renewal counts any more
-	exitedAt time.Time // of the command itself
-	end      outcome
+	grant      grant
+	expired    bool      // the processes were told to stop, so no renewal counts any more
+	isStopping bool      // a signal has asked the command to end, so what it leaves behind need not finish
+	exitedAt   time.Time // of the command itself
+	end        outcome
 }
 
 // watch returns true when all processes have ended, and false when they must be killed.
@@ -93,20 +99,38 @@ func (s *supervisor) watch(orders <-chan order) bool {
 		case end := <-s.exited():
 			s.checkTime()
 			end.Stopped = s.expired
+			s.isStopping = s.isStopping || end.Interrupted
 			s.end, s.exitedAt, gone = end, time.Now(), s.gone()
 		case <-gone:
 			return true
 		case <-time.After(s.pause()):
 		}
 		s.checkTime()
-		hasExited := !s.exitedAt.IsZero()
+		overdue := s.overdue()
 		switch {
-		case s.grant.Deadline.left() <= 0, hasExited && time.Since(s.exitedAt) >= leftoverTime:
+		case s.grant.Deadline.left() <= 0, overdue >= leftoverTime:
 			return false
-		case s.expired || hasExited:
+		case s.expired || overdue >= 0:
 			s.terminate()
+			s.end.CutShort = s.isCuttingShort()
 		}
 	}
+}
+
+// isCuttingShort reports whether the command has ended by itself, so nobody expects that its processes are ended now.
+func (s *supervisor) isCuttingShort() bool {
+	return !s.exitedAt.IsZero() && !s.end.Stopped && !s.isStopping
+}
+
+// overdue returns how long ago the processes that the command has left behind should have ended. It is negative before.
+func (s *supervisor) overdue() time.Duration {
+	switch {
+	case s.exitedAt.IsZero():
+		return -1
+	case s.isStopping:
+		return time.Since(s.exitedAt)
+	}
+	return time.Since(s.exitedAt) - leftoverTime
 }
 
 func (s *supervisor) obey(o order) {
@@ -117,6 +141,7 @@ func (s *supervisor) obey(o order) {
 	case o.Grant != nil && !s.expired:
 		s.grant = *o.Grant
 	case o.Signal != 0 && s.grant.Deadline.left() > 0:
+		s.isStopping = s.isStopping || o.Signal == syscall.SIGTERM || o.Signal == syscall.SIGQUIT
 		s.signal(o.Signal)
 	}
 }

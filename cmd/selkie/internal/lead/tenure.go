@@ -119,6 +119,9 @@ func asksToEnd(s os.Signal) bool {
 
 // finish releases the lease, and returns the error for the way in which the command has ended.
 func (t *tenure) finish(end outcome, loss error) error {
+	if end.CutShort {
+		t.say("selkie: warning: the command has left processes behind, which were ended: let it wait for them, or run them in the foreground")
+	}
 	if end.Survivors == "" {
 		if err := t.release(); err != nil && loss == nil {
 			t.say("selkie: warning: the lease %s was not released, and will expire: %v", t.lease.Name(), err)

@@ -226,17 +226,24 @@ func TestCommandRunsExactlyAsLongAsItsLeaseAllows(t *testing.T) {
 			scene: &scene{options: Options{Try: true}, agent: between(0, time.Hour, client.Grant{}, errHeld)},
 			code:  exit.LeaseHeld, err: "b holds it", requests: 1,
 		},
+		"a try renews a grant that is late": {
+			scene: &scene{runs: 200 * ms, options: Options{Try: true}, agent: func(_ context.Context, at, _ time.Duration) (client.Grant, error) {
+				time.Sleep(2*time.Second - at)
+				return granted, nil
+			}},
+			events: "2s start 7, 2.2s release", requests: 2,
+		},
 		"a try finds no majority": {
 			scene:  &scene{options: Options{Try: true}, agent: between(0, time.Hour, client.Grant{}, errMajority)},
 			events: "0s release", code: exit.LeaseUnknown, err: "no majority", requests: 1,
 		},
 		"the lease covers what the command leaves behind": {
 			scene:  &scene{runs: 200 * ms, leftover: true},
-			events: "0s start 7, 200ms term, 5.2s kill, 5.2s release", requests: 11,
+			events: "0s start 7, 5.2s term, 10.2s kill, 10.2s release", requests: 21,
 		},
 		"a process that survives prevents the release": {
 			scene:  &scene{runs: 200 * ms, leftover: true, immortal: true},
-			events: "0s start 7, 200ms term, 5.2s kill", requests: 21,
+			events: "0s start 7, 5.2s term, 10.2s kill", requests: 31,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -348,7 +355,7 @@ func TestGrantThatArrivesLateStartsNothing(t *testing.T) {
 		}}
 		_, err := s.play(t.Context())
 		assert.Must(t, err)
-		assert.Equal(t, "requests", fmt.Sprint(s.requests), "[0s 3s 3s]")
+		assert.Equal(t, "requests", fmt.Sprint(s.requests), "[0s 3s]")
 	})
 }
 
@@ -399,5 +406,32 @@ func TestDeadlinePassesByEitherClock(t *testing.T) {
 		if d.left() > 0 {
 			t.Errorf("%s, %v are left", name, d.left())
 		}
+	}
+}
+
+func TestProcessesThatAreLeftBehindMayFinishOrAreReported(t *testing.T) {
+	for name, c := range map[string]struct {
+		finish   time.Duration
+		signal   os.Signal
+		events   string
+		warnings int
+	}{
+		"they finish":                  {4 * time.Second, nil, "0s start 7, 4s release", 0},
+		"they are ended":               {6 * time.Second, nil, "0s start 7, 5.2s term, 6s release", 1},
+		"the command was told to stop": {time.Second, syscall.SIGTERM, "0s start 7, 0s signal 15, 200ms term, 1s release", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := &scene{runs: 200 * time.Millisecond, leftover: true, signals: make(chan os.Signal, 1)}
+				if c.signal != nil {
+					s.signals <- c.signal
+				}
+				time.AfterFunc(c.finish, func() { s.die(0, true) })
+				_, err := s.play(t.Context())
+				assert.Must(t, err)
+				assert.Equal(t, "events", strings.Join(s.events, ", "), c.events)
+				assert.Equal(t, "warnings", len(s.said), c.warnings)
+			})
+		})
 	}
 }

@@ -1,0 +1,69 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/selkie-go/selkie/leader"
+)
+
+// This file keeps a lease with services away from a drained agent, where those services would have no endpoint.
+
+// drainPoll is how often a waiting claim looks whether a drain has begun or ended.
+const drainPoll = 200 * time.Millisecond
+
+// isDrained reports whether the services of a claim would not be used.
+func (l *leaseRoutes) isDrained(c leaseClaim) bool {
+	return len(c.services) > 0 && (l.drainer.isDrained() || l.announcer.hasDrain(c.services))
+}
+
+// mustStandBack reports whether a claim is drained, and does not renew a lease.
+func (l *leaseRoutes) mustStandBack(ctx context.Context, c leaseClaim) bool {
+	if !l.isDrained(c) || l.tenures.isHeldBy(c.lease, c.holder) {
+		return false
+	}
+	holder, err := l.group.HolderOf(ctx, c.lease) // The agent may have restarted under its holder.
+	return !errors.Is(err, errors.ErrUnsupported) && holder.Name != leader.WithoutSecret(c.holder)
+}
+
+// acquireUnlessDrained waits for a lease, and does not contend for it during a drain.
+func (l *leaseRoutes) acquireUnlessDrained(ctx context.Context, c leaseClaim) (leader.Grant, error) {
+	for {
+		if l.mustStandBack(ctx, c) && !l.awaitDrained(ctx, c, false) {
+			return leader.Grant{}, errDrained
+		}
+		contending, cancel := context.WithCancelCause(ctx)
+		if !l.isDrained(c) {
+			go func() {
+				if l.awaitDrained(contending, c, true) {
+					cancel(errDrained)
+				}
+			}()
+		}
+		grant, err := l.group.AcquireFor(contending, c.lease, c.holder, c.ttl)
+		cancel(nil)
+		if !errors.Is(err, errDrained) {
+			return grant, err
+		}
+	}
+}
+
+// awaitDrained waits until a claim is drained, or until it is not. It returns false if ctx ends first.
+func (l *leaseRoutes) awaitDrained(ctx context.Context, c leaseClaim, want bool) bool {
+	for l.isDrained(c) != want {
+		select {
+		case <-time.After(drainPoll):
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
+}
+
+// giveWay has a drained holder evicted if a standby is waiting. After an error, the next renewal tries again.
+func (l *leaseRoutes) giveWay(ctx context.Context, lease string, grant leader.Grant) {
+	ctx, cancel := within(ctx, grant.ValidFor/8)
+	defer cancel()
+	_ = l.group.Yield(ctx, lease, grant.Token)
+}

@@ -1,0 +1,157 @@
+package agent
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/dev/assert"
+)
+
+var primary = selkie.Service{Name: "db", Addr: netip.AddrPortFrom(netip.Addr{}, 5432)}
+
+// A contender stands for the lease "db" again and again, as "selkie lead --service" does under a service manager.
+type contender struct{ holds atomic.Bool }
+
+func contend(t *testing.T, r *leaseRig, services ...selkie.Service) *contender {
+	c := &contender{}
+	go func() {
+		for turn := 0; t.Context().Err() == nil; turn++ {
+			c.takeTurn(t.Context(), r.api, client.Claim{Lease: "db", Holder: fmt.Sprint(r.set.name, turn), Services: services})
+		}
+	}()
+	time.Sleep(time.Second)
+	return c
+}
+
+func (c *contender) takeTurn(ctx context.Context, api *client.Client, claim client.Claim) {
+	_, err := api.AcquireClaim(ctx, claim, time.Minute)
+	for err == nil {
+		c.holds.Store(true)
+		select {
+		case <-time.After(500 * time.Millisecond):
+		case <-ctx.Done():
+		}
+		_, err = api.AcquireClaim(ctx, claim, 0)
+	}
+	c.holds.Store(false)
+	_ = api.ReleaseClaim(ctx, claim)
+}
+
+// offersOfDB lists the members that offer the service without a failure, and marks the offers that have a token.
+func offersOfDB(r *leaseRig) (offers string) {
+	for m := range r.node.Members() {
+		for s := range m.Services() {
+			if s.Name == primary.Name && s.Failure == "" {
+				offers += fmt.Sprintf("%s:%d leased=%v ", m.Name(), s.Addr.Port(), s.Token != 0)
+			}
+		}
+	}
+	return offers
+}
+
+func TestDrainMovesALeaseWithAServiceToAStandby(t *testing.T) {
+	type way struct{ drain, resume func(*leaseRig) error }
+	for name, w := range map[string]way{
+		"agent": {
+			func(r *leaseRig) error { _, err := r.drainer.Drain("kernel"); return err },
+			func(r *leaseRig) error { return r.drainer.Resume() },
+		},
+		"service": {
+			func(r *leaseRig) error { return r.announcer.drain("db", "kernel") },
+			func(r *leaseRig) error { r.announcer.resume("db"); return nil },
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withLeaseRigs(t, "abc", threeVoters, func(t *testing.T, rigs []*leaseRig) {
+				a, b := rigs[0], rigs[1]
+				awaitGrants(t, a)
+				first := contend(t, a, primary)
+				assert.Must(t, w.drain(a))
+				time.Sleep(10 * time.Second)
+				a.leases.tenures.end("db", "a0", notRenewed) // This is what a restart of the agent does.
+				time.Sleep(10 * time.Second)
+				assert.Equal(t, "the drained holder goes on without a standby", first.holds.Load(), true)
+
+				second := contend(t, b, primary)
+				time.Sleep(time.Second)
+				assert.Equal(t, "the offers", offersOfDB(rigs[2]), "b:5432 leased=true ")
+
+				assert.Must(t, w.drain(b))
+				time.Sleep(10 * time.Second)
+				assert.Equal(t, "the holder goes on beside a drained standby", second.holds.Load(), true)
+				_, err := a.api.AcquireClaim(t.Context(), client.Claim{Lease: "free", Holder: "x", Services: []selkie.Service{primary}}, 0)
+				wantStatus(t, err, http.StatusServiceUnavailable, "drained")
+
+				assert.Must(t, w.resume(a))
+				time.Sleep(2 * time.Second)
+				assert.Equal(t, "the offers after the resume", offersOfDB(rigs[2]), "a:5432 leased=true ")
+			})
+		})
+	}
+}
+
+func TestStandbyThatIsDrainedWhileItWaitsStandsBack(t *testing.T) {
+	withLeaseRigs(t, "abc", threeVoters, func(t *testing.T, rigs []*leaseRig) {
+		awaitGrants(t, rigs[0])
+		assert.Must(t, acquire(t, rigs[0], "db", "crashed", 0))
+		standby := contend(t, rigs[1], primary)
+		_, err := rigs[1].drainer.Drain("")
+		assert.Must(t, err)
+		time.Sleep(10 * time.Second)
+		assert.Equal(t, "the standby holds the lease", standby.holds.Load(), false)
+	})
+}
+
+func TestOtherDrainsMoveNoLease(t *testing.T) {
+	withLeaseRigs(t, "abc", threeVoters, func(t *testing.T, rigs []*leaseRig) {
+		awaitGrants(t, rigs[0])
+		holder := contend(t, rigs[0], primary)
+		contend(t, rigs[1], primary)
+		assert.Must(t, rigs[0].drainer.drainToEnd())
+		_, err := rigs[2].drainer.Drain("")
+		assert.Must(t, err)
+		time.Sleep(10 * time.Second)
+		assert.Equal(t, "a holder goes on while its agent is about to stop", holder.holds.Load(), true)
+		assert.WantError(t, "a lease without a service on a drained agent", acquire(t, rigs[2], "backup", "x", 0), nil)
+	})
+}
+
+func TestConfiguredServiceFollowsItsLeaseAndItsCheck(t *testing.T) {
+	withLeaseRigs(t, "abc", threeVoters, func(t *testing.T, rigs []*leaseRig) {
+		awaitGrants(t, rigs[0])
+		replica := selkie.Service{Name: "db", Addr: netip.AddrPortFrom(netip.Addr{}, 5433)}
+		rigs[0].announcer.update(configured, []selkie.Service{primary, replica})
+		rigs[1].announcer.update(configured, []selkie.Service{primary})
+		contend(t, rigs[0], primary)
+		contend(t, rigs[1], primary)
+		assert.Equal(t, "the offers", offersOfDB(rigs[2]), "a:5432 leased=true a:5433 leased=false ")
+
+		failing := primary
+		failing.Failure = "exit status 1"
+		rigs[0].announcer.update(configured, []selkie.Service{failing})
+		time.Sleep(time.Second)
+		assert.Equal(t, "the offers while the check fails", offersOfDB(rigs[2]), "")
+	})
+}
+
+func TestClaimHasItsOwnTTL(t *testing.T) {
+	withLeaseRigs(t, "abc", threeVoters, func(t *testing.T, rigs []*leaseRig) {
+		awaitGrants(t, rigs[0])
+		grant, err := rigs[0].api.AcquireClaim(t.Context(), client.Claim{Lease: "backup", Holder: "a", TTL: 30 * time.Second}, 0)
+		assert.Must(t, err)
+		assert.Equal(t, "the validity", grant.ValidFor, 24*time.Second)
+		time.Sleep(29 * time.Second)
+		wantStatus(t, acquire(t, rigs[1], "backup", "b", 0), http.StatusConflict, "another holder")
+		assert.Must(t, acquire(t, rigs[1], "backup", "b", 2*time.Second))
+		for _, ttl := range []string{"0", "2.9", "31", "-5", "1e300"} {
+			wantTexts(t, rigs[0].request("POST", "/api/v1/leases/x", `{"holder":"a","ttl_seconds":`+ttl+`}`), "400", "from 3 to 30")
+		}
+	})
+}

@@ -1,0 +1,154 @@
+package voter
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/selkie-go/selkie/leader/internal/table"
+	"github.com/selkie-go/selkie/leader/internal/wire"
+)
+
+// This file renews leases, if possible without a write (rules G14 to G16).
+
+// renew renews the leases of a request, except those that are evicted.
+func (s *service) renew(r request) {
+	var renewed []uint64
+	needsLog := false
+	for _, token := range r.Tokens {
+		if s.evicted[token] {
+			r.evicted = append(r.evicted, token)
+			continue
+		}
+		renewed = append(renewed, token)
+		if !s.renewInMemory(token) {
+			needsLog = true
+			s.lengthen(token)
+		}
+	}
+	if needsLog {
+		s.submit(r, table.Command{Op: table.OpRenew, Tokens: renewed})
+		return
+	}
+	s.read(r)
+}
+
+// confirmRenewal answers a renewal in memory, once a majority has confirmed the leader.
+func (s *service) confirmRenewal(r request) {
+	r.reply(wire.Reply{Outcome: wire.OK, Token: r.token, Lost: r.evicted, Evicted: r.evicted})
+}
+
+// renewInMemory notes a renewal, and reports whether it needs no entry in the log.
+func (s *service) renewInMemory(token uint64) bool {
+	timing, exists := s.table.Timing(token)
+	if !exists {
+		return false
+	}
+	s.memory.noteRenewal(token)
+	return !s.isEnding(timing.Lease) && s.memory.isCovered(token, timing)
+}
+
+// isEnding reports whether the log has an entry that may end a lease, and that is not yet applied.
+func (s *service) isEnding(lease string) bool {
+	return s.expiring[lease] || s.releasing[claim{lease, s.table.HolderOf(lease)}] > 0
+}
+
+// lengthen gives the horizon to a lease that was granted beside an older voter, once all are upgraded.
+func (s *service) lengthen(token uint64) {
+	timing, exists := s.table.Timing(token)
+	_, isGranting := s.granting[timing.Lease]
+	if !exists || isGranting || s.isEnding(timing.Lease) {
+		return
+	}
+	grant := s.memory.grant(timing.Lease, s.table.HolderOf(timing.Lease), s.table.Describe(timing.Lease).Member, timing.Holder)
+	if grant.TTL > timing.Logged && s.propose(grant) {
+		s.granting[timing.Lease] = grant
+	}
+}
+
+// An instant is a reading of both clocks, because the monotonic one may stop while the machine is suspended.
+type instant struct{ monotonic, wall time.Time }
+
+// A memory is what a leader knows about renewals beyond the log.
+type memory struct {
+	table *table.Table
+	cfg   Config
+	began time.Time // when the leader began to serve
+
+	renewed map[uint64]time.Time // when the latest renewal of each token arrived
+	logged  map[uint64]instant   // when its latest entry was proposed, so no voter has applied that earlier
+
+	areAllAble   bool    // Every possible leader knows G14. That keeps takeovers fast, and safety does not depend on it.
+	checkpointAt instant // when the checkpoint was proposed that is not yet applied, or zero
+}
+
+func newMemory(t *table.Table, cfg Config) *memory {
+	return &memory{table: t, cfg: cfg, began: cfg.Now(), renewed: map[uint64]time.Time{}, logged: map[uint64]instant{}}
+}
+
+func (m *memory) now() instant { return instant{m.cfg.Now(), m.cfg.Wall()} }
+
+func (m *memory) since(i instant) time.Duration {
+	return max(m.cfg.Now().Sub(i.monotonic), m.cfg.Wall().Sub(i.wall))
+}
+
+// grant returns the command that grants a lease.
+func (m *memory) grant(lease, holder, member string, ttl time.Duration) table.Command {
+	c := table.Command{Op: table.OpAcquire, Lease: lease, Holder: holder, Member: member, TTL: ttl}
+	if m.areAllAble && m.cfg.Horizon > ttl {
+		c.TTL = m.cfg.Horizon
+		c.HolderTTL = ttl
+	}
+	return c
+}
+
+func (m *memory) noteRenewal(token uint64) { m.renewed[token] = m.cfg.Now() }
+
+// renewedAt returns the latest time from which the holder of a token may be counting.
+func (m *memory) renewedAt(token uint64) time.Time {
+	if at, ok := m.renewed[token]; ok {
+		return at
+	}
+	return m.began
+}
+
+// isCovered reports whether the log keeps a lease for its holder's TTL from now, whichever voter leads next.
+func (m *memory) isCovered(token uint64, timing table.Timing) bool {
+	logged, ok := m.logged[token]
+	return ok && m.since(logged)+timing.Holder < timing.Logged/4*3
+}
+
+// applied records an entry, the token that it has granted, and when it was proposed for a request. Each may be zero.
+func (m *memory) applied(c table.Command, granted uint64, proposed instant) {
+	tokens := c.Tokens
+	switch {
+	case granted != 0:
+		m.noteRenewal(granted)
+		tokens = []uint64{granted}
+	case c.Op == table.OpRenew && c.Serial == 0:
+		proposed = m.checkpointAt
+		m.checkpointAt = instant{}
+	}
+	for _, token := range tokens {
+		if timing, _ := m.table.Timing(token); timing.Holder < timing.Logged && proposed != (instant{}) {
+			m.logged[token] = proposed
+		}
+	}
+}
+
+func (m *memory) forget(token uint64) {
+	delete(m.renewed, token)
+	delete(m.logged, token)
+}
+
+// checkpoint renews all leases in one entry when one of them is halfway through its horizon.
+func (m *memory) checkpoint(propose func(table.Command) bool) {
+	for token, logged := range m.logged {
+		if timing, _ := m.table.Timing(token); m.checkpointAt == (instant{}) && m.since(logged) > timing.Logged/2 {
+			if propose(table.Command{Op: table.OpRenew, Tokens: slices.Sorted(maps.Keys(m.logged))}) {
+				m.checkpointAt = m.now()
+			}
+			return
+		}
+	}
+}
