@@ -122,8 +122,18 @@ func TestLeadReapsOrphansAsProcessOne(t *testing.T) {
 // The guide's recipe for a floating IP leaves the address on one machine, also after "selkie lead" is killed or frozen.
 func moveFloatingIP(t *testing.T, c *leaseCluster) {
 	guide := clitest.MustRead(t, "../../docs/agent/leases.md")
-	recipe := strings.Replace(part(t, guide, `^selkie (lead vip -- .*)$`), "dev eth0", "dev lo", 1)
+	const address = "10.77.0.100"
+	recipe := strings.ReplaceAll(part(t, guide, `^selkie (lead vip -- .*)$`), "10.0.0.100", address)
 	ip := programPath(t, "ip")
+	programPath(t, "arping")
+	show := func(agent int, args ...string) (shown string) {
+		c.network.Ports[agent].Do(func() {
+			text, _ := exec.Command(ip, args...).Output()
+			shown = string(text)
+		})
+		return shown
+	}
+	show(0, "neigh", "replace", address, "dev", "eth0", "lladdr", "02:00:00:00:ff:ff", "nud", "stale")
 	start := func(agent int) *daemon {
 		cmd := c.selkie()
 		shell := exec.Command("bash", "-c", `exec -a selkie "$0" `+recipe, cmd.Path)
@@ -135,14 +145,15 @@ func moveFloatingIP(t *testing.T, c *leaseCluster) {
 		eventually(t, func() error {
 			var owners []int
 			for _, agent := range []int{calmAgent, victimAgent} {
-				var shown []byte
-				c.network.Ports[agent].Do(func() { shown, _ = exec.Command(ip, "addr", "show", "dev", "lo").Output() })
-				if strings.Contains(string(shown), "10.0.0.100/") {
+				if strings.Contains(show(agent, "addr", "show", "dev", "eth0"), address+"/") {
 					owners = append(owners, agent)
 				}
 			}
 			if !slices.Equal(owners, []int{want}) {
 				return fmt.Errorf("the machines %v have the address, want %d", owners, want)
+			}
+			if known := show(0, "neigh", "show", address); !strings.Contains(known, part(t, show(want, "link", "show", "eth0"), `ether (\S+)`)) {
+				return fmt.Errorf("a neighbour has the entry %s", known)
 			}
 			return nil
 		})

@@ -1,6 +1,8 @@
 package voter
 
 import (
+	"time"
+
 	"github.com/selkie-go/selkie/leader/internal/table"
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
@@ -16,6 +18,18 @@ func (s *service) evict(lease string, token uint64) {
 	}
 	s.evicted[token] = true
 	s.log.Info("a holder is evicted", "lease", lease, "holder", holder.Name, "member", holder.Member, "token", token)
+}
+
+// yieldTime is how long a holder's offer to give way stands.
+const yieldTime = time.Second
+
+// yield lets the next contender that waits evict a holder. The known ones are told to ask again, because they may be gone.
+func (s *service) yield(r request) {
+	if r.Token != 0 && s.table.Describe(r.Lease).Token == r.Token && !s.evicted[r.Token] {
+		s.yielded[r.Token] = time.Now()
+		s.watchers.wake(r.Lease)
+	}
+	r.reply(wire.Reply{Outcome: wire.OK})
 }
 
 // evictedHolder returns the holder of a lease if it is being evicted, and otherwise zero.

@@ -32,7 +32,8 @@ type service struct {
 	watchers *watchers
 	feed     feed
 	history  *history
-	evicted  map[uint64]bool // the tokens in the table that are no longer renewed
+	evicted  map[uint64]bool      // the tokens in the table that are no longer renewed
+	yielded  map[uint64]time.Time // when the holders of tokens last offered to give way
 	memory   *memory
 
 	// These record what is in the log but not yet applied, so that a slow majority does not cause further entries.
@@ -49,7 +50,7 @@ func newService(node *raft.RawNode, t *table.Table, g *gate, w *watchers, cfg Co
 	return &service{
 		raft: node, table: t, gate: g, wall: cfg.Wall, log: cfg.Logger, watchers: w, history: newHistory(g.now()),
 		pending: map[uint64]request{}, granting: map[string]table.Command{}, expiring: map[string]bool{}, evicted: map[uint64]bool{},
-		releasing: map[claim]int{}, memory: newMemory(t, cfg),
+		releasing: map[claim]int{}, yielded: map[uint64]time.Time{}, memory: newMemory(t, cfg),
 	}
 }
 
@@ -63,10 +64,7 @@ func (s *service) handle(r request) {
 		s.evict(r.Lease, r.Token)
 		s.read(r)
 	case r.Op == wire.OpYield:
-		if s.watchers.isWanted(r.Lease) {
-			s.evict(r.Lease, r.Token)
-		}
-		r.reply(wire.Reply{Outcome: wire.OK})
+		s.yield(r)
 	case r.Op == wire.OpRelease:
 		s.release(r)
 	case pause != "":
@@ -100,6 +98,9 @@ func (s *service) acquire(r request) {
 	switch evicted := s.evictedHolder(r.Lease); {
 	case refusal.Outcome == wire.Held:
 		refusal.Holder = s.table.Describe(r.Lease)
+		if r.Watch && time.Since(s.yielded[refusal.Holder.Token]) < yieldTime {
+			s.evict(r.Lease, refusal.Holder.Token)
+		}
 	case isGranting && granted.Holder != r.Holder:
 		refusal.Outcome, refusal.Holder = wire.Held, wire.Holder{Lease: r.Lease, Name: wire.WithoutSecret(granted.Holder), Member: granted.Member}
 	case evicted.Token != 0:
@@ -159,6 +160,7 @@ func (s *service) applied(c table.Command, index uint64, before wire.Holder, rep
 	}
 	if after.Token != before.Token {
 		delete(s.evicted, before.Token)
+		delete(s.yielded, before.Token)
 		s.memory.forget(before.Token)
 		s.history.record(before, after, c.Op == table.OpExpire, s.gate.now())
 	}

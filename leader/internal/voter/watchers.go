@@ -38,16 +38,6 @@ func (w *watchers) add(lease string, member selkie.ID) {
 	w.byLease[lease][member] = time.Now()
 }
 
-// isWanted reports whether a member waits for a lease, and has asked as recently as a running contender does.
-func (w *watchers) isWanted(lease string) bool {
-	for _, asked := range w.byLease[lease] {
-		if time.Since(asked) < wire.WatchInterval+time.Second {
-			return true
-		}
-	}
-	return false
-}
-
 // wake prepares a notice for the members that wait for a lease, and forgets them.
 func (w *watchers) wake(lease string) {
 	for member := range w.byLease[lease] {

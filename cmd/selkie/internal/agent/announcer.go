@@ -30,6 +30,7 @@ type announcer struct {
 	sources   [numSources][]selkie.Service
 	drains    map[string]string    // the reasons, by service
 	followers map[instanceKey]bool // the configured and registered instances that are offered only with a lease
+	claimed   []string             // the latest names of services in claims, which may be drained before they are offered
 	announced []selkie.Service
 	isPartial bool // some services did not fit into the tags
 }
@@ -130,6 +131,11 @@ func (a *announcer) hasDrain(services []selkie.Service) bool {
 func (a *announcer) follow(claimed []selkie.Service) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	for _, s := range claimed {
+		if !slices.Contains(a.claimed, s.Name) {
+			a.claimed = append(a.claimed[max(0, len(a.claimed)-maxServices):], s.Name)
+		}
+	}
 	followers := make(map[instanceKey]bool)
 	for _, s := range slices.Concat(a.sources[configured], a.sources[registered]) {
 		key := keyOf(s)
@@ -147,7 +153,7 @@ func (a *announcer) follow(claimed []selkie.Service) {
 }
 
 func (a *announcer) checkOffered(name string) error {
-	if !slices.ContainsFunc(slices.Concat(a.sources[:]...), func(s selkie.Service) bool { return s.Name == name }) {
+	if !slices.Contains(a.claimed, name) && !slices.ContainsFunc(slices.Concat(a.sources[:]...), func(s selkie.Service) bool { return s.Name == name }) {
 		return server.Conflict(fmt.Errorf("this agent has no configured or registered service %s", name))
 	}
 	return nil

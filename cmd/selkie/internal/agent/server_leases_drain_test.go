@@ -102,10 +102,24 @@ func TestStandbyThatIsDrainedWhileItWaitsStandsBack(t *testing.T) {
 		awaitGrants(t, rigs[0])
 		assert.Must(t, acquire(t, rigs[0], "db", "crashed", 0))
 		standby := contend(t, rigs[1], primary)
-		_, err := rigs[1].drainer.Drain("")
-		assert.Must(t, err)
+		assert.Must(t, rigs[1].announcer.drain("db", ""))
 		time.Sleep(10 * time.Second)
 		assert.Equal(t, "the standby holds the lease", standby.holds.Load(), false)
+	})
+}
+
+func TestHolderDoesNotGiveWayToAStandbyThatHasJustBeenDrained(t *testing.T) {
+	withLeaseRigs(t, "abc", threeVoters, func(t *testing.T, rigs []*leaseRig) {
+		awaitGrants(t, rigs[0])
+		holder := contend(t, rigs[0], primary)
+		contend(t, rigs[1], primary)
+		for _, r := range []*leaseRig{rigs[1], rigs[0]} {
+			_, err := r.drainer.Drain("")
+			assert.Must(t, err)
+			time.Sleep(time.Second / 2)
+		}
+		time.Sleep(10 * time.Second)
+		assert.Equal(t, "the holder goes on", holder.holds.Load(), true)
 	})
 }
 

@@ -68,7 +68,7 @@ func supervise(name string, start func(env []string) (family, error), orders <-c
 	if s.watch(orders) {
 		return s.end
 	}
-	s.end.CutShort = s.isCuttingShort()
+	s.end.CutShort = !s.exitedAt.IsZero() && !s.end.Stopped
 	if !killAll(f, orders) {
 		s.end.Survivors = "they could not be killed"
 	}
@@ -112,14 +112,9 @@ func (s *supervisor) watch(orders <-chan order) bool {
 			return false
 		case s.expired || overdue >= 0:
 			s.terminate()
-			s.end.CutShort = s.isCuttingShort()
+			s.end.CutShort = !s.exitedAt.IsZero() && !s.end.Stopped && !s.isStopping
 		}
 	}
-}
-
-// isCuttingShort reports whether the command has ended by itself, so nobody expects that its processes are ended now.
-func (s *supervisor) isCuttingShort() bool {
-	return !s.exitedAt.IsZero() && !s.end.Stopped && !s.isStopping
 }
 
 // overdue returns how long ago the processes that the command has left behind should have ended. It is negative before.

@@ -418,6 +418,7 @@ func TestProcessesThatAreLeftBehindMayFinishOrAreReported(t *testing.T) {
 	}{
 		"they finish":                  {4 * time.Second, nil, "0s start 7, 4s release", 0},
 		"they are ended":               {6 * time.Second, nil, "0s start 7, 5.2s term, 6s release", 1},
+		"they outlast a stop":          {6 * time.Second, syscall.SIGTERM, "0s start 7, 0s signal 15, 200ms term, 5.2s kill, 5.2s release", 1},
 		"the command was told to stop": {time.Second, syscall.SIGTERM, "0s start 7, 0s signal 15, 200ms term, 1s release", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
