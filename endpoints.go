@@ -26,6 +26,9 @@ import (
 //   - If half of the members and all endpoints of the service are silent, this node may be cut off. The last known
 //     endpoints then stay, and become stale once their members are down.
 //
+// The name LABEL.NAME selects the instances that have a label, or whose member has it as its tag zone. The rules then
+// apply to those alone.
+//
 // Resolve reads from memory, so call it for each request. It waits only while the node joins, and returns at once
 // otherwise, even if the context has ended. A node that has left answers with what it last knew.
 //
@@ -33,7 +36,7 @@ import (
 // joined or because it does not know its cluster (see [Node.KnowsCluster]), Resolve returns an error that says why. The
 // other errors are a bad name and [ErrClosed].
 func (n *Node) Resolve(ctx context.Context, name string) (EndpointSet, error) {
-	if err := servicetag.CheckName(name); err != nil {
+	if err := servicetag.CheckSelector(name); err != nil {
 		return EndpointSet{}, fmt.Errorf("selkie: %w", err)
 	}
 	r, err := n.awaitResolution(ctx)
@@ -44,13 +47,14 @@ func (n *Node) Resolve(ctx context.Context, name string) (EndpointSet, error) {
 }
 
 // WatchEndpoints returns the results of [Node.Resolve]: the first as soon as there is one without an error, and another
-// whenever an endpoint comes, goes, becomes stale or fresh, or its member gets a new [ID], name, weight or zone.
+// whenever an endpoint comes, goes, becomes stale or fresh, gets other labels, or its member gets a new [ID], name,
+// weight or zone.
 //
 // WatchEndpoints never delays the node. A slow loop skips to the latest set. The sequence ends with ctx, and when the
-// node is closed. If name is not a valid [Service.Name], WatchEndpoints logs an error and ends at once.
+// node is closed. If name is not valid for Resolve, WatchEndpoints logs an error and ends at once.
 func (n *Node) WatchEndpoints(ctx context.Context, name string) iter.Seq[EndpointSet] {
 	return func(yield func(EndpointSet) bool) {
-		if err := servicetag.CheckName(name); err != nil {
+		if err := servicetag.CheckSelector(name); err != nil {
 			n.log.Error("the endpoints of a service cannot be watched", "error", err)
 			return
 		}
@@ -242,7 +246,9 @@ func (s EndpointSet) equal(other EndpointSet) bool {
 	if s.shared == nil || other.shared == nil || s == other {
 		return s == other
 	}
-	isSame := func(a, b Endpoint) bool { return a.Addr == b.Addr && a.Stale == b.Stale && a.member.ID == b.member.ID }
+	isSame := func(a, b Endpoint) bool {
+		return a.Addr == b.Addr && a.Stale == b.Stale && a.Labels == b.Labels && a.member.ID == b.member.ID
+	}
 	return slices.EqualFunc(s.shared.endpoints, other.shared.endpoints, isSame) &&
 		slices.EqualFunc(s.shared.owners().claims, other.shared.owners().claims, func(a, b claim) bool {
 			return a.number == b.number && a.zone == b.zone && a.weight == b.weight

@@ -102,7 +102,7 @@ func (n *Node) WatchOwners(ctx context.Context) iter.Seq[Ownership] {
 //
 // If name is not a valid [Service.Name], WatchOwnersOf logs an error and ends at once.
 func (n *Node) WatchOwnersOf(ctx context.Context, name string) iter.Seq[Ownership] {
-	if err := servicetag.CheckName(name); err != nil {
+	if err := servicetag.CheckSelector(name); err != nil {
 		return func(func(Ownership) bool) { n.log.Error("the owners of a service cannot be watched", "error", err) }
 	}
 	return n.watchOwnership(ctx, func(v *view) *ownerIndex { return n.members.services.of(v).ownerIndex(name) })

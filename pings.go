@@ -41,8 +41,8 @@ func (d pingDirectory) Status(at swim.Addr) pinger.Status {
 func (d pingDirectory) Services(at swim.Addr) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		m, _ := d.members.view().find(at)
-		for s := range m.Services() {
-			if !yield(s.Name) {
+		for name := range m.selectable() {
+			if !yield(name) {
 				return
 			}
 		}

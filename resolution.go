@@ -130,8 +130,8 @@ func (r *resolution) resolve(name string) (EndpointSet, error) {
 	if r.report.Why == nil || set != (EndpointSet{}) {
 		return set, nil
 	}
-	for s := range r.index.view.self.Services() {
-		if s.Name == name {
+	for own := range r.index.view.self.selectable() {
+		if own == name {
 			return set, nil
 		}
 	}
@@ -161,7 +161,9 @@ func (l *listing) choose(offers *offers) EndpointSet {
 	troubled := make(map[netip.AddrPort]catalog.Status)
 	for i, status := range l.judgement.Choose(members) {
 		if status.IsEndpoint() {
-			endpoints = append(endpoints, Endpoint{Addr: healthy[i].Addr, Stale: status == catalog.Stale, member: healthy[i].member})
+			e := healthy[i]
+			e.Stale = status == catalog.Stale
+			endpoints = append(endpoints, e)
 		}
 		if status.Trouble() != "" {
 			troubled[members[i].Addr] = status

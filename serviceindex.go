@@ -7,6 +7,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/catalog"
 	"github.com/selkie-go/selkie/internal/node/rendezvous"
+	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
 // A serviceCache has the index of the view that was last asked for. Any goroutine may call it.
@@ -28,8 +29,8 @@ func (c *serviceCache) of(v *view) *serviceIndex {
 // A serviceIndex has the offers of the members of a view that are not drained. It never changes.
 type serviceIndex struct {
 	view   *view
-	pages  [][]pageOffers // one for each of the view
-	byName map[string]*offers
+	pages  [][]pageOffers     // one for each of the view
+	byName map[string]*offers // by NAME, and by each LABEL.NAME
 	census func() catalog.Census
 }
 
@@ -60,17 +61,17 @@ func offersOfPage(page []Member) (all []pageOffers) {
 		if _, isDrained := m.Drained(); isDrained {
 			continue
 		}
-		for s := range m.Services() {
-			at, ok := places[s.Name]
+		for name, s := range m.selectable() {
+			at, ok := places[name]
 			if !ok {
-				at, places[s.Name], all = len(all), len(all), append(all, pageOffers{name: s.Name})
+				at, places[name], all = len(all), len(all), append(all, pageOffers{name: name})
 			}
 			o := &all[at]
 			if m.State.Active() && (len(o.members) == 0 || o.members[len(o.members)-1] != m) { // once for all its instances
 				o.members = append(o.members, m)
 			}
 			if s.Failure == "" {
-				o.healthy, o.tokens = append(o.healthy, Endpoint{Addr: s.Addr, member: m}), append(o.tokens, s.Token)
+				o.healthy, o.tokens = append(o.healthy, Endpoint{Addr: s.Addr, Labels: s.Labels, member: m}), append(o.tokens, s.Token)
 			}
 		}
 	}
@@ -140,7 +141,7 @@ func (o *offers) sortHealthy(tokens serviceTokens) []Endpoint {
 	all := make([]Endpoint, 0, count)
 	for _, part := range o.parts {
 		for i, e := range part.healthy {
-			if !tokens.supersedes(part.name, part.tokens[i]) {
+			if !tokens.supersedes(servicetag.ServiceOf(part.name), part.tokens[i]) {
 				all = append(all, e)
 			}
 		}

@@ -23,6 +23,9 @@ type Service struct {
 	// Token is zero, or the fencing token of a lease that the service follows. An offer with a token is no endpoint once the
 	// caller has seen a higher token for that service, whatever has become of the newer offer. The module leader sets it.
 	Token uint64
+	// Labels are up to eight words that are separated by commas, such as "blue,v2". Each has the form of a Name. Callers
+	// select the instances with a label as LABEL.NAME.
+	Labels string
 }
 
 // An Endpoint is where one member offers a service.
@@ -31,6 +34,8 @@ type Endpoint struct {
 	// Stale says that the member is absent, although the service probably works: either its agent is restarting, or this
 	// node may be cut off. Only an [EndpointSet] has such endpoints.
 	Stale bool
+	// Labels are the [Service.Labels] of the instance.
+	Labels string
 
 	member *Member // in a view, so that a list of endpoints is cheap to copy
 }
@@ -45,7 +50,7 @@ func (e Endpoint) Member() Member {
 
 // Offer announces a service, or replaces the one with its name. Call it again whenever the failure changes: a call
 // that changes nothing sends nothing. When it returns nil, this node lists the service, and the others do within a
-// second. The errors are a bad name or address, those of [Node.SetTags], and [ErrLeft] once the node has left.
+// second. The errors are a bad name, address or label, those of [Node.SetTags], and [ErrLeft] once the node has left.
 // After an error nothing has changed. A node that joins again has the offers and the drain with which it left.
 func (n *Node) Offer(s Service) error {
 	if err := s.check(); err != nil {
@@ -80,7 +85,7 @@ func (s Service) check() error {
 	if err := servicetag.CheckName(s.Name); err != nil {
 		return fmt.Errorf("selkie: %w", err)
 	}
-	if err := servicetag.CheckAddr(s.Addr); err != nil {
+	if err := cmp.Or(servicetag.CheckAddr(s.Addr), servicetag.CheckLabels(s.Name, s.Labels)); err != nil {
 		return fmt.Errorf("selkie: service %s: %w", s.Name, err)
 	}
 	return nil
@@ -132,6 +137,7 @@ func (m Member) Services() iter.Seq[Service] {
 	return func(yield func(Service) bool) {
 		var unsorted []Service       // stays empty without further instances, whose tags come first
 		var tokens map[string]uint64 // Their tags come before all others.
+		var labels map[string]string // by the keys of their tags, which come next
 		for key, value := range m.Tags() {
 			name, isService := servicetag.NameOf(key)
 			if !isService {
@@ -144,21 +150,48 @@ func (m Member) Services() iter.Seq[Service] {
 				tokens[name] = token
 				continue
 			}
-			token := tokens[name]
-			if token != 0 && servicetag.IsPlain(key) {
-				token = 0
+			if found := servicetag.ParseLabels(key, value); found != "" {
+				if labels == nil {
+					labels = make(map[string]string)
+				}
+				labels[key] = found
+				continue
 			}
-			switch at, failure, ok := servicetag.Parse(name, value, m.Addr().Addr()); {
+			at, failure, ok := servicetag.Parse(name, value, m.Addr().Addr())
+			s := Service{Name: name, Addr: at, Failure: failure}
+			if tokens != nil && !servicetag.IsPlain(key) {
+				s.Token = tokens[name]
+			}
+			if labels != nil {
+				s.Labels = labels[servicetag.LabelsKey(name, value)]
+			}
+			switch {
 			case !ok:
 			case len(unsorted) > 0 || !strings.HasPrefix(key, servicetag.Prefix):
-				unsorted = append(unsorted, Service{name, at, failure, token})
-			case !yield(Service{name, at, failure, token}):
+				unsorted = append(unsorted, s)
+			case !yield(s):
 				return
 			}
 		}
 		for _, s := range distinctServices(unsorted) {
 			if !yield(s) {
 				return
+			}
+		}
+	}
+}
+
+// selectable ranges over the services of the member, once with each name under which callers find them.
+func (m Member) selectable() iter.Seq2[string, Service] {
+	return func(yield func(string, Service) bool) {
+		zone, _ := m.Tag("zone")
+		var names []string
+		for s := range m.Services() {
+			names = servicetag.Selectors(names[:0], s.Name, s.Labels, zone)
+			for _, name := range names {
+				if !yield(name, s) {
+					return
+				}
 			}
 		}
 	}

@@ -35,6 +35,8 @@ type Service struct {
 	Silent bool `json:"silent,omitempty"`
 	// Token is the fencing token of the lease that the service follows, or zero.
 	Token uint64 `json:"token,omitempty"`
+	// Labels are the [selkie.Service.Labels] of the instance.
+	Labels string `json:"labels,omitempty"`
 }
 
 // Services returns the endpoints of a service as [selkie.Node.Resolve] does, or those of every service if name is empty.
@@ -99,12 +101,13 @@ func (c *Client) Resume(ctx context.Context) (selkie.Member, error) {
 
 // Register registers an instance of a service at an agent. Its name and its address identify it. Call Register again
 // within the TTL, which is from a second to 24 hours, or the instance stops being usable. Each call replaces the
-// failure. The status is 409 if the agent has too many instances, and 501 for other programs than agents.
+// failure and the labels. The status is 409 if the agent has too many instances, and 501 for other programs than agents.
 func (c *Client) Register(ctx context.Context, s selkie.Service, ttl time.Duration) error {
 	if err := checkText(s.Failure); err != nil {
 		return err
 	}
 	req := api.RegisterRequest{Service: s.Name, Addr: servicetag.Format(s.Addr, ""), TTLSeconds: ttl.Seconds(), Failure: s.Failure}
+	req.Labels = s.Labels
 	_, err := post[api.Registered](ctx, c, "/api/v1/register", req)
 	return err
 }

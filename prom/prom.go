@@ -134,13 +134,16 @@ func collectServices(self selkie.Member, gauge gauging) {
 	_, isDrained := self.Drained()
 	gauge(metricDrained, oneIf(isDrained))
 	usable, undrained := make(map[string]bool), make(map[string]bool) // by service: whether any instance is so
+	standby := make(map[string]bool)
 	for s := range self.Services() {
+		standby[s.Name] = standby[s.Name] || strings.HasPrefix(s.Failure, "standby: ")
 		usable[s.Name] = usable[s.Name] || self.Usable(s)
 		undrained[s.Name] = undrained[s.Name] || s.Failure != "drained" && !strings.HasPrefix(s.Failure, "drained: ")
 	}
 	for name, isUsable := range usable {
 		gauge(metricServiceUsable, oneIf(isUsable), name)
 		gauge(metricServiceDrained, oneIf(!undrained[name]), name)
+		gauge(metricServiceStandby, oneIf(standby[name]), name)
 	}
 }
 

@@ -36,8 +36,8 @@ const maxTries = 3
 // down. They go on if the endpoint is [selkie.Endpoint.Stale] or was so in the last 30 seconds, and if the member is
 // [selkie.Member.Gone], because a server can outlive its agent.
 //
-// A host that is no valid service name, such as one with a dot or a port, is requested as usual, and so is localhost.
-// Redirects to other sites therefore work.
+// The host LABEL.NAME.selkie.internal selects the instances with a label. Any other host that is no valid service name,
+// such as one with a dot or a port, is requested as usual, and so is localhost. Redirects to other sites therefore work.
 //
 // A Transport may be used by any goroutine, and must not be changed or copied after its first use.
 type Transport struct {
@@ -63,8 +63,8 @@ type Transport struct {
 
 // RoundTrip implements [http.RoundTripper]. The Request of the response has the address of the endpoint in its URL.
 func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
-	service := strings.ToLower(r.URL.Host)
-	if service == "localhost" || servicetag.CheckName(service) != nil {
+	service, isService := selectorOf(strings.ToLower(r.URL.Host))
+	if !isService {
 		return cmp.Or(t.Base, http.DefaultTransport).RoundTrip(r)
 	}
 	endpoints, err := t.choose(r, service)
@@ -72,7 +72,15 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 		closeBody(r)
 		return nil, fmt.Errorf("selkiehttp: %s: %w", service, err)
 	}
-	return t.send(t.senders.of(t.Base, r.URL.Scheme, service), r, endpoints)
+	return t.send(t.senders.of(t.Base, r.URL.Scheme, servicetag.ServiceOf(service)), r, endpoints)
+}
+
+// selectorOf returns the NAME or LABEL.NAME that a host stands for, and false for an ordinary host.
+func selectorOf(host string) (string, bool) {
+	if selector, ok := strings.CutSuffix(host, ".selkie.internal"); ok && strings.Contains(selector, ".") {
+		return selector, servicetag.CheckSelector(selector) == nil
+	}
+	return host, host != "localhost" && servicetag.CheckName(host) == nil
 }
 
 // choose returns the endpoints to try, of which there is at least one.

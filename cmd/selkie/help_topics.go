@@ -50,8 +50,9 @@ until one answers, and every few minutes after that. --join can be repeated, and
   exec=COMMAND    a command that prints such lines`
 
 const healthChecksTopic = `--service web=8080 announces a service at that port of this member, and
---service web=IP:PORT one at another address. With --check web=TARGET, the service is
-usable only while TARGET is healthy:
+--service web=IP:PORT one at another address. Labels precede the name, as in
+blue.web=8080. With --check web=TARGET, the service is usable only while TARGET is healthy.
+If it has several instances, name one by its address, as in --check web:8080=TARGET:
 
   http://URL        answers with a 2xx status; also https://; no redirects or proxies
   tcp://HOST:PORT   accepts a connection
@@ -59,15 +60,19 @@ usable only while TARGET is healthy:
 
 A health check runs every --check-interval, which is also its timeout. A service is
 unhealthy until its first success. After that, two failures in a row mark it unhealthy,
-and two successes healthy. Other members see only a short reason for a failure; output
-and response bodies go to the log.
+and two successes healthy. A result that contradicts its state is checked again within two
+seconds. Other members see only a short reason for a failure; output and response bodies go
+to the log.
 
---check-option web.KEY=VALUE changes one health check:
+--check-option web.KEY=VALUE changes the checks of a service, or with web:8080.KEY one:
 
   interval      how often it runs (default --check-interval)
   timeout       how long it may take (default its interval)
   server-name   the name in the Host header and in the server's certificate
-  ca-file       a PEM file with the CAs to trust in place of the system's`
+  ca-file       a PEM file with the CAs to trust in place of the system's
+  skip-verify   true accepts any certificate
+  failures      how many failures in a row mark it unhealthy (default 2)
+  standby       true says that failing is a normal state, which causes no warning`
 
 const eventHandlersTopic = `--on-event runs a shell command for each event that 'selkie watch --all' prints. To limit
 it to some kinds, list them before a colon: --on-event snapshot,up,down:./handler.sh. The

@@ -20,13 +20,14 @@ func (a *app) registerCommand() *cobra.Command {
 	var ttl time.Duration
 	var failure string
 	c := &cobra.Command{
-		Use:        "register NAME=[IP:]PORT",
+		Use:        "register [LABEL.]NAME=[IP:]PORT",
 		SuggestFor: []string{"renew", "heartbeat"},
 		Short:      "Register or renew an instance of a service",
 		Long: `Register an instance of a service at an agent, or renew it. A service can have several
 instances on one machine, each with its own address. Run the command again within the TTL,
-or the instance stops being usable. It prints nothing if it succeeds.`,
-		Example: "  selkie register web=8081 --ttl 30s\n  selkie register web=8081 --failure 'warming up'",
+or the instance stops being usable. Labels precede the name, each with a dot, and replace
+those of the previous call. It prints nothing if it succeeds.`,
+		Example: "  selkie register blue.v2.web=8081 --ttl 30s\n  selkie register web=8081 --failure 'warming up'",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			s, err := parseInstance(args[0])
@@ -78,7 +79,7 @@ func parseInstance(text string) (s selkie.Service, err error) {
 	if !ok {
 		return s, exit.Errorf(exit.Usage, "%.80q is not NAME=PORT or NAME=IP:PORT", text)
 	}
-	if s.Name, err = name, servicetag.CheckName(name); err == nil {
+	if s.Name, s.Labels, err = servicetag.SplitLabelled(name); err == nil {
 		s.Addr, err = servicetag.ParseAddr(addr)
 	}
 	if err != nil {

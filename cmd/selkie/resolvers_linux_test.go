@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/miekg/dns"
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/cmd/selkie/internal/clitest"
 	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"golang.org/x/sys/unix"
@@ -85,31 +86,48 @@ func TestUnboundForwardsToTheAgent(t *testing.T) {
 	s.checkResolver("127.0.0.1", s.restartDNSAgent)
 }
 
-func TestSystemdResolvedForwardsToPort53OfTheUnit(t *testing.T) {
+// addLink creates a link for systemd-resolved, with the file in which systemd-networkd would publish its settings.
+func (m *machine) addLink(name, addr, settings string) {
+	m.t.Helper()
+	m.network.Run(m.t, "", "ip", "link", "add", name, "up", "type", "veth", "peer", "name", name+"-peer")
+	m.network.Run(m.t, "", "ip", "link", "set", name+"-peer", "up")
+	m.network.Run(m.t, "", "ip", "addr", "add", addr, "dev", name)
+	var link *net.Interface
+	var err error
+	m.network.Do(func() { link, err = net.InterfaceByName(name) })
+	assert.Must(m.t, err)
+	m.write(fmt.Sprint("/run/systemd/netif/links/", link.Index), "ADMIN_STATE=configured\nOPER_STATE=routable\nLLMNR=no\n"+settings, 0o644)
+}
+
+func TestSystemdResolvedSendsOnlyTheDomainToTheAgent(t *testing.T) {
 	t.Parallel()
-	s := newIdleSite(t, 0)
-	m, unit := s.balancer, newService(s.balancer, selkie.NewKey())
-	m.env = append(m.env, "SELKIE_JOIN="+m.ip.String())
-	unit.add(s.recipe("dns = "))
-	_, err := m.try(unit.words("ExecStart")...)
-	for _, setting := range []string{"CapabilityBoundingSet", "AmbientCapabilities"} {
-		clitest.WantError(t, "start without the drop-in file", err, "the capability "+unitLine(t, s.recipe("[Service]"), setting)+";")
-	}
-	unit.capabilities = []uintptr{unix.CAP_NET_BIND_SERVICE}
-	unit.start()
+	s := newSite(t, 0)
+	m, recipe := s.balancer, s.recipe("[Match]")
+	m.addLink("selkie", unitLine(t, recipe, "Address"), fmt.Sprintf("DNS=%s\nROUTE_DOMAINS=%s\nDNS_DEFAULT_ROUTE=%s\n",
+		unitLine(t, recipe, "DNS"), strings.TrimPrefix(unitLine(t, recipe, "Domains"), "~"), unitLine(t, recipe, "DNSDefaultRoute")))
+	m.addLink("uplink", "198.51.100.1/24", "DNS=127.0.0.1:5353\n")
+	m.startProgram("dnsmasq", "--keep-in-foreground", "--user=root", "--pid-file", "--conf-file=/dev/null", "--no-resolv", "--port=5353",
+		"--listen-address=127.0.0.1", "--local=/example/", "--host-record=www.example,198.51.100.7")
 
 	m.install(programPath(t, "systemd-resolved"), "/usr/bin/systemd-resolved")
-	m.write("/etc/systemd/resolved.conf.d/selkie.conf", s.recipe("[Resolve]"), 0o644)
 	m.write("/proc/sys/kernel/hostname", m.name, 0o644) // a plain file, because the machine has no procfs
 	m.mkdir("/run/systemd/resolve")
-	m.give("/run/systemd/resolve", 0o755)
+	assert.Must(t, os.Chown(m.outside("/run/systemd/resolve"), 990, 990))
 	resolved := m.command("systemd-resolved")
+	resolved.SysProcAttr.Credential = &syscall.Credential{Uid: 990, Gid: 990}
 	resolved.Env = []string{"SYSTEMD_LOG_TARGET=console"}
 	resolved.SysProcAttr.AmbientCaps = []uintptr{unix.CAP_NET_BIND_SERVICE, unix.CAP_NET_RAW, unix.CAP_SETPCAP}
 	m.start(resolved)
-	s.checkResolver("127.0.0.53", func() {
-		unit.main.end(unix.SignalNum(unit.line("RestartKillSignal")))
-		unit.wantNotice("STOPPING=1")
-		unit.start()
-	})
+	s.checkResolver("127.0.0.53", s.restartDNSAgent)
+
+	// The agent would delay a negative answer, because systemd-resolved waits for every server that it has asked.
+	s.dnsAgent.Signal(syscall.SIGSTOP)
+	defer s.dnsAgent.Signal(syscall.SIGCONT)
+	for name, code := range map[string]int{"www.example.": dns.RcodeSuccess, "missing.example.": dns.RcodeNameError} {
+		conn, err := m.dial(t.Context(), "udp", "127.0.0.53:53")
+		assert.Must(t, err)
+		answer, _, err := (&dns.Client{Timeout: 4 * time.Second}).ExchangeWithConn(new(dns.Msg).SetQuestion(name, dns.TypeA), &dns.Conn{Conn: conn})
+		assert.Must(t, errors.Join(err, conn.Close()))
+		assert.Equal(t, "the code for "+name, answer.Rcode, code)
+	}
 }

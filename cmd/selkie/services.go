@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
@@ -15,32 +16,40 @@ import (
 )
 
 func (a *app) servicesCommand() *cobra.Command {
-	var all bool
+	var all, watch bool
 	c := &cobra.Command{
-		Use:        "services [NAME]",
+		Use:        "services [[LABEL.]NAME]",
 		SuggestFor: []string{"endpoints", "catalog"},
 		Short:      "List the usable endpoints of services",
 		Long: `List the usable endpoints of one service, or of all services. An endpoint is usable if its
 member is alive or suspect, is not drained, and reports no failure. It is avoided if its
 member does not answer this agent's pings while another endpoint does, or if several
-members suspect it.
+members suspect it. LABEL.NAME lists only the instances with a label, or in that zone.
 
 Stale endpoints are listed too: those of a restarting agent, and the last known ones of a
 service if this agent may be cut off. The exit code is 3 if there are neither, even with
---all, and 1 if the agent has not joined its cluster and cannot know.`,
+--all, and 1 if the agent has not joined its cluster and cannot know.
+
+--watch prints the whole list again whenever it changes: as one line of JSON, or as a table
+that ends with an empty line. It outlasts a restart of the agent, and prints nothing while
+the endpoints are unknown.`,
 		Example: "  selkie services web -o json\n  selkie services --all",
 		Args:    cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return a.listServices(c.Context(), "", all)
-			}
-			if err := servicetag.CheckName(args[0]); err != nil {
+			name := strings.Join(args, "")
+			switch err := servicetag.CheckSelector(name); {
+			case err != nil && len(args) > 0:
 				return exit.Errorf(exit.Usage, "%w", err)
+			case watch && all:
+				return exit.Errorf(exit.Usage, "--watch cannot be combined with --all")
+			case watch:
+				return a.watchServices(c.Context(), name)
 			}
-			return a.listServices(c.Context(), args[0], all)
+			return a.listServices(c.Context(), name, all)
 		},
 	}
 	c.Flags().BoolVar(&all, "all", false, "also list failing, drained, avoided and down endpoints, with the reason")
+	c.Flags().BoolVar(&watch, "watch", false, "print the list again whenever it changes")
 	return a.prints(a.talks(c), "text", "json", "jsonl")
 }
 
@@ -79,6 +88,29 @@ func (a *app) listServices(ctx context.Context, name string, all bool) error {
 	return exit.Errorf(exit.Nothing, "%s not usable: --all says why", cli.CountOf(len(offers), "endpoint is", "endpoints are"))
 }
 
+func (a *app) watchServices(ctx context.Context, name string) error {
+	agent, err := a.dial()
+	if err != nil {
+		return err
+	}
+	var printed []client.Service
+	for offers, err := range follow(ctx, a, agent, agent.WatchServices(ctx, name), true, func() {}) {
+		switch {
+		case err != nil:
+		case printed != nil && slices.Equal(offers, printed): // The stream has begun again.
+		case a.wantsJSON():
+			err = printLine(a.out, offers)
+		default:
+			err = cmp.Or(a.printServices(offers, false), printText(a.out, ""))
+		}
+		if err != nil {
+			return err
+		}
+		printed = offers
+	}
+	return nil
+}
+
 func (a *app) printServices(offers []client.Service, withStatus bool) error {
 	switch {
 	case a.wantsJSON():
@@ -86,7 +118,7 @@ func (a *app) printServices(offers []client.Service, withStatus bool) error {
 	case len(offers) == 0:
 		return nil
 	}
-	rows := [][]string{{"SERVICE", "ADDRESS", "MEMBER", "STATUS"}}
+	rows := [][]string{{"SERVICE", "ADDRESS", "MEMBER", "LABELS", "STATUS"}}
 	for _, s := range offers {
 		status := "usable"
 		switch {
@@ -99,11 +131,15 @@ func (a *app) printServices(offers []client.Service, withStatus bool) error {
 		case !s.Usable:
 			status = "not usable: " + s.Reason
 		}
-		rows = append(rows, []string{escape.Quote(s.Name), s.Addr.String(), escape.Quote(s.Member), status})
+		rows = append(rows, []string{escape.Quote(s.Name), s.Addr.String(), escape.Quote(s.Member), cmp.Or(escape.Line(s.Labels), "-"), status})
 	}
-	if !withStatus {
-		for i := range rows {
-			rows[i] = rows[i][:3]
+	hasLabels := slices.ContainsFunc(offers, func(s client.Service) bool { return s.Labels != "" })
+	for i := range rows {
+		if !withStatus {
+			rows[i] = rows[i][:4]
+		}
+		if !hasLabels {
+			rows[i] = slices.Delete(rows[i], 3, 4)
 		}
 	}
 	return printTable(a.out, rows)

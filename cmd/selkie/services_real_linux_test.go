@@ -21,13 +21,14 @@ import (
 
 func TestPrometheusScrapesEveryEndpoint(t *testing.T) {
 	t.Parallel()
-	s := newSite(t, 3, "127.0.0.1:8653", "127.0.0.1:53", "refresh_interval: 5s", "refresh_interval: 1s")
+	s := newSite(t, 3, "127.0.0.1:8653", "127.0.0.1:53")
 	for _, m := range s.machines {
 		s.startBackend(m)
 	}
 	s.balancer.install(programPath(t, "prometheus"), "/usr/bin/prometheus")
 	s.balancer.write("/etc/resolv.conf", "nameserver 127.0.0.1\n", 0o644)
-	s.balancer.write("/etc/prometheus.yml", "global: {scrape_interval: 1s}\n"+part(t, s.guide, "(?s)^```yaml\n(.*?)^```"), 0o644)
+	s.balancer.write("/etc/prometheus.yml", `global: {scrape_interval: 1s}
+scrape_configs: [{job_name: web, dns_sd_configs: [{names: [_web._tcp.selkie.internal], refresh_interval: 1s}]}]`, 0o644)
 	s.balancer.start(s.balancer.command("prometheus", "--config.file=/etc/prometheus.yml", "--storage.tsdb.path=/data", "--web.listen-address=127.0.0.1:9090"))
 	c := s.balancer.client()
 	eventually(t, func() error {

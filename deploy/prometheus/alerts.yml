@@ -132,7 +132,7 @@ groups:
     annotations:
       summary: 'No endpoint of the service {{ $labels.service }} is usable'
   - alert: SelkieEndpointFailing
-    expr: selkie_service_usable == 0 unless selkie_service_drained == 1 unless ignoring (service) selkie_drained == 1
+    expr: selkie_service_usable == 0 unless selkie_service_drained == 1 unless selkie_service_standby == 1 unless ignoring (service) selkie_drained == 1
     for: 5m
     labels: {severity: warning}
     annotations:

@@ -22,6 +22,7 @@ type RegisterRequest struct {
 	Addr       string  `json:"addr"` // PORT or IP:PORT
 	TTLSeconds float64 `json:"ttl_seconds"`
 	Failure    string  `json:"failure,omitempty"`
+	Labels     string  `json:"labels,omitempty"` // separated by commas
 }
 
 // A Registered answers a RegisterRequest with the address that other members see.
@@ -56,7 +57,7 @@ func (r *RegisterRequest) check(f *fields) error {
 	if r.TTLSeconds < MinTTL.Seconds() || r.TTLSeconds > MaxTTL.Seconds() {
 		return fmt.Errorf("ttl_seconds must be from %v to %v", MinTTL.Seconds(), MaxTTL.Seconds())
 	}
-	return nil
+	return servicetag.CheckLabels(r.Service, r.Labels)
 }
 
 func (r *DeregisterRequest) check(f *fields) error {

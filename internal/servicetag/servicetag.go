@@ -51,9 +51,11 @@ func IsReserved(key string) bool {
 
 // NameOf returns the service that a tag is about. The name may be malformed.
 func NameOf(key string) (name string, isService bool) {
-	if rest, isInstance := strings.CutPrefix(key, instancePrefix); isInstance {
-		name, _, _ = strings.Cut(rest, ".")
-		return name, true
+	for _, prefix := range [...]string{instancePrefix, labelsPrefix} {
+		if rest, ok := strings.CutPrefix(key, prefix); ok {
+			name, _, _ = strings.Cut(rest, ".")
+			return name, true
+		}
 	}
 	if name, isToken := strings.CutPrefix(key, TokenPrefix); isToken {
 		return name, true
@@ -86,6 +88,7 @@ type Offer struct {
 	Addr    netip.AddrPort
 	Failure string
 	Token   uint64
+	Labels  string
 }
 
 // Tags returns the tags for some offers, whatever their order. Release 0.3 sees only one instance of each service, so
@@ -104,6 +107,9 @@ func Tags(offers []Offer) map[string]string {
 	for _, o := range sorted {
 		if o.Token != 0 && o.Token < tokens[o.Name] {
 			continue
+		}
+		if o.Labels != "" {
+			tags[LabelsKey(o.Name, Format(o.Addr, ""))] = o.Labels
 		}
 		if o.Token == 0 && tokens[o.Name] != 0 {
 			counts[o.Name+plainMark]++
@@ -134,6 +140,12 @@ func DrainFailure(reason string) string {
 func IsDrain(failure string) bool {
 	return failure == "drained" || strings.HasPrefix(failure, "drained: ")
 }
+
+// StandbyPrefix precedes the failure of a service for which failing is a normal state.
+const StandbyPrefix = "standby: "
+
+// IsStandby reports whether a failure is a normal state of its service.
+func IsStandby(failure string) bool { return strings.HasPrefix(failure, StandbyPrefix) }
 
 // CheckName returns an error unless a name is one DNS label in lower case.
 func CheckName(name string) error {

@@ -23,7 +23,7 @@ func Services(members iter.Seq[selkie.Member], meant []selkie.Service) []client.
 	add := func(m selkie.Member, s selkie.Service) {
 		all = append(all, client.Service{
 			Name: s.Name, Addr: s.Addr, Member: Ref(m).Name, MemberAddr: m.Addr(), Usable: m.Usable(s), Reason: Unusable(m, s), Stale: IsKept(m, s),
-			Token: s.Token,
+			Token: s.Token, Labels: s.Labels,
 		})
 	}
 	listed := slices.Collect(members)
@@ -69,7 +69,7 @@ func Endpoint(service string, e selkie.Endpoint) client.Service {
 	}
 	return client.Service{
 		Name: service, Addr: e.Addr, Member: Ref(m).Name, MemberAddr: m.Addr(),
-		Usable: !e.Stale, Stale: e.Stale, Reason: Unusable(m, selkie.Service{}), Token: token,
+		Usable: !e.Stale, Stale: e.Stale, Reason: Unusable(m, selkie.Service{}), Token: token, Labels: e.Labels,
 	}
 }
 
@@ -131,6 +131,12 @@ func unannounced(m selkie.Member, meant []selkie.Service) (missing []selkie.Serv
 		}
 	}
 	return missing
+}
+
+// Selectors returns the names under which callers find an offer of a member.
+func Selectors(m selkie.Member, service, labels string) []string {
+	zone, _ := m.Tag("zone")
+	return servicetag.Selectors(nil, service, labels, zone)
 }
 
 // Unusable returns why a service of a member that has not left is not [selkie.Member.Usable], or nothing if it is. It is not

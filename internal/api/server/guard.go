@@ -62,7 +62,7 @@ func (s *Server) SetReloadTokens(accepted ...string) {
 	s.guard.endRevoked()
 }
 
-// SetMetricsTokens sets the tokens that are accepted for GET /metrics and for nothing else. Empty ones match no
+// SetMetricsTokens sets the tokens that are accepted only for GET /metrics and /discovery. Empty ones match no
 // request. Any goroutine may call it.
 func (s *Server) SetMetricsTokens(accepted ...string) {
 	accepted = slices.Clone(accepted)
@@ -183,7 +183,8 @@ func isAboutLeases(r *http.Request) bool {
 // accepts reports whether the token of a request is good for its route.
 func (g *guard) accepts(r *http.Request) bool {
 	isReload := r.Method == http.MethodPost && r.URL.EscapedPath() == "/-/reload"
-	isScrape := (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.URL.EscapedPath() == "/metrics"
+	isScrape := (r.Method == http.MethodGet || r.Method == http.MethodHead) &&
+		slices.Contains([]string{"/metrics", prometheusPath, traefikPath}, r.URL.EscapedPath())
 	return g.hasToken(r) ||
 		isReload && hasAnyToken(r, *g.reloadTokens.Load()) ||
 		isScrape && hasAnyToken(r, *g.metricsTokens.Load())

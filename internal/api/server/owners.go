@@ -28,7 +28,7 @@ func (s *Server) getOwners(w http.ResponseWriter, r *http.Request) {
 	case err != nil || count < 1 || count > maxOwners:
 		err = fmt.Errorf("count must be from 1 to %d, not %s", maxOwners, escape.Short(query.Get("count")))
 	case query.Has("service"):
-		err = servicetag.CheckName(query.Get("service"))
+		err = servicetag.CheckSelector(query.Get("service"))
 	}
 	if err != nil {
 		refuseInvalid(w, err)

@@ -105,6 +105,7 @@ type shownEndpoint struct {
 	Addr       string `json:"addr"`
 	Member     string `json:"member"`
 	MemberAddr string `json:"member_addr"`
+	Labels     string `json:"labels,omitempty"`
 	State      string `json:"state"` // usable, not usable, avoided or kept
 	Reason     string `json:"reason,omitempty"`
 	Output     string `json:"output,omitempty"` // of the failing check, which only the endpoint's own agent has
@@ -112,7 +113,7 @@ type shownEndpoint struct {
 
 func (s *Server) getServiceOverview(w http.ResponseWriter, r *http.Request) {
 	name := r.URL.Query().Get("name")
-	if err := servicetag.CheckName(name); err != nil {
+	if err := servicetag.CheckSelector(name); err != nil {
 		refuseInvalid(w, err)
 		return
 	}
@@ -124,6 +125,7 @@ func (s *Server) getServiceOverview(w http.ResponseWriter, r *http.Request) {
 	self, all := s.node.Self().Addr(), []shownEndpoint{}
 	for _, o := range offers {
 		e := shownEndpoint{Addr: o.Addr.String(), Member: escape.Plain(o.Member), MemberAddr: o.MemberAddr.String(), Reason: escape.Visible(o.Reason)}
+		e.Labels = o.Labels
 		switch {
 		case o.Stale, o.Silent:
 			e.State = "kept"
@@ -135,7 +137,7 @@ func (s *Server) getServiceOverview(w http.ResponseWriter, r *http.Request) {
 			e.State = "not usable"
 		}
 		if o.MemberAddr == self && !o.Usable && s.cfg.CheckOutput != nil {
-			e.Output = explain.Lines(s.cfg.CheckOutput(name))
+			e.Output = explain.Lines(s.cfg.CheckOutput(o.Name, o.Addr.Port()))
 		}
 		all = append(all, e)
 	}

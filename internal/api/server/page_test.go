@@ -36,7 +36,7 @@ func wantInAnswer(t *testing.T, s *Server, path string, wants ...string) {
 func TestPageGetsEndpointsEntriesAndPlainNames(t *testing.T) {
 	nodetest.WithPair(t, func(t *testing.T, a, b *selkie.Node) {
 		t.Helper()
-		s := New(a, Config{CheckOutput: func(string) string { return "no\x1b[0m\ndatabase" }})
+		s := New(a, Config{CheckOutput: func(string, uint16) string { return "no\x1b[0m\ndatabase" }})
 		failing := selkie.Service{Name: "web", Addr: netip.MustParseAddrPort("0.0.0.0:80"), Failure: "status 500"}
 		assert.Must(t, a.Offer(failing))
 		assert.Must(t, b.Offer(nodetest.Web))

@@ -79,8 +79,8 @@ func parametersOf(r *http.Request) iter.Seq2[string, string] {
 // inputChecks wrap the routes whose input is not a body for [ReadBody], also those of an agent.
 var inputChecks = map[string]func(http.HandlerFunc) http.HandlerFunc{
 	"GET /api/v1/maps/{map}":       withParameters("key", "watch"),
-	"GET /api/v1/services":         withParameters("all", "watch", "key"),
-	"GET /api/v1/services/{name}":  withParameters("all", "watch", "key"),
+	"GET /api/v1/services":         withServiceParameters,
+	"GET /api/v1/services/{name}":  withServiceParameters,
 	"GET /api/v1/owners":           withParameters("service", "key", "count"),
 	"GET /api/v1/leases":           withParameters("watch"),
 	"GET /api/v1/leases/{name...}": withParameters("watch"),
@@ -88,6 +88,20 @@ var inputChecks = map[string]func(http.HandlerFunc) http.HandlerFunc{
 	"GET /api/v1/log":              withParameters("level"),
 	"POST /api/v1/leave":           withoutMember,
 	"POST /api/v1/leave/restart":   withoutMember,
+}
+
+// withServiceParameters refuses the filters of other registries, because the caller would take all endpoints for matches.
+func withServiceParameters(h http.HandlerFunc) http.HandlerFunc {
+	h = withParameters("all", "watch", "key")(h)
+	return func(w http.ResponseWriter, r *http.Request) {
+		for name := range parametersOf(r) {
+			if slices.Contains([]string{"tag", "tags", "label", "labels", "zone", "filter", "node-meta", "dc"}, strings.ToLower(name)) {
+				refuseInvalid(w, fmt.Errorf("the parameter %s selects nothing: ask for /api/v1/services/LABEL.NAME", name))
+				return
+			}
+		}
+		h(w, r)
+	}
 }
 
 // withParameters lets a handler see only the known parameters, once each and in lower case. The first one

@@ -83,7 +83,8 @@ func withOffers(m selkie.Member, offers []client.Service) explain.Member {
 		offer.Kept = o.Stale || o.Silent
 		offer.Silent = o.Silent
 		offer.Drained = isRunning && servicetag.IsDrain(o.Reason)
-		offer.Fails = isRunning && !o.Usable && !offer.Drained && !strings.HasPrefix(o.Reason, servicetag.NotChecked)
+		offer.Fails = isRunning && !o.Usable && !offer.Drained && !servicetag.IsStandby(o.Reason) &&
+			!strings.HasPrefix(o.Reason, servicetag.NotChecked)
 		if m.State == selkie.Down && !describe.HasLeftForRestart(m) {
 			offer.Unusable = "down"
 		}

@@ -45,7 +45,7 @@ type Config struct {
 	Leases func(context.Context) client.Leader
 
 	// CheckOutput returns what the failing health check of one of the program's services has said.
-	CheckOutput func(service string) string
+	CheckOutput func(service string, port uint16) string
 
 	// RefreshTokens is called before a request with an unknown token is refused. It may call [Server.SetTokens], and
 	// must return soon.
@@ -142,6 +142,8 @@ func (s *Server) guardedRoutes() Routes {
 		"GET /api/v1/services":        s.getServices,
 		"GET /api/v1/services/{name}": s.getServices,
 		"GET /api/v1/owners":          s.getOwners,
+		"GET " + prometheusPath:       s.getPrometheusTargets,
+		"GET " + traefikPath:          s.getTraefikServices,
 		"POST /api/v1/ping":           WithBody(1<<10, s.postPing),
 		"POST /api/v1/access":         WithBody(maxAccessRequest, s.postAccess),
 		"POST /api/v1/query":          s.postQuery,

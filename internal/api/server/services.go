@@ -23,7 +23,7 @@ import (
 
 // A serviceQuery is a request for offers.
 type serviceQuery struct {
-	name       string // empty for all services
+	name       string // NAME or LABEL.NAME; empty for all services
 	all, watch bool
 	key        *string // nil unless the endpoints are to be in the order of a key
 }
@@ -35,7 +35,7 @@ func readServiceQuery(r *http.Request) (q serviceQuery, err error) {
 	q.all, badAll = isOn(query, "all")
 	q.watch, badWatch = isOn(query, "watch")
 	if q.name != "" {
-		badName = servicetag.CheckName(q.name)
+		badName = servicetag.CheckSelector(q.name)
 	}
 	if query.Has("key") {
 		q.key = new(query.Get("key"))
@@ -91,13 +91,14 @@ func (s *Server) listServices(q serviceQuery) ([]client.Service, error) {
 		if err != nil && !s.meansToOffer(name) {
 			return nil, cmp.Or(report.Why, err)
 		}
-		sets[name] = set
+		sets[servicetag.ServiceOf(name)] = set
 	}
 	if q.all {
 		return describe.Resolved(offers, sets), nil
 	}
 	endpoints := []client.Service{}
 	for _, name := range names {
+		name = servicetag.ServiceOf(name)
 		chosen := sets[name].All()
 		if q.key != nil {
 			chosen = sets[name].ForKey(*q.key, math.MaxInt)
@@ -112,7 +113,12 @@ func (s *Server) listServices(q serviceQuery) ([]client.Service, error) {
 // listOffers returns the offers of one service or of all, whether they are endpoints or not.
 func (s *Server) listOffers(name string) []client.Service {
 	offers := describe.Services(s.node.Members(), s.meantServices())
-	return slices.DeleteFunc(offers, func(o client.Service) bool { return name != "" && o.Name != name })
+	return slices.DeleteFunc(offers, func(o client.Service) bool { return name != "" && !slices.Contains(s.selectorsOf(o), name) })
+}
+
+func (s *Server) selectorsOf(o client.Service) []string {
+	m, _ := s.node.Member(o.MemberAddr)
+	return describe.Selectors(m, o.Name, o.Labels)
 }
 
 func (s *Server) meantServices() []selkie.Service {

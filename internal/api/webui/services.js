@@ -29,9 +29,10 @@ function endpointsOf({ endpoints, more: omitted, error }) {
   if (error) return quiet(`They are unknown: ${error}`);
   if (!endpoints.length) return quiet("No member offers this service.");
   const [some, more] = firstOf("endpoints", endpoints, 20, omitted);
+  const address = (e) => e.labels ? `${e.addr} (${e.labels.replaceAll(",", ", ")})` : e.addr;
   const status = (e) => [h("b", { class: tones[e.state] ?? "" }, e.state), e.reason && `: ${e.reason}`, e.output && h("pre", {}, e.output)];
   return [
-    table(["member", "address", "status"], some.map((e) => [link("members", e.member_addr, e.member), e.addr, status(e)])), more,
+    table(["member", "address", "status"], some.map((e) => [link("members", e.member_addr, e.member), address(e), status(e)])), more,
     some.some((e) => e.state === "not usable" && !e.output) && quiet("What a failing check has printed stays on its machine. The web UI and the log of that agent show it."),
   ];
 }

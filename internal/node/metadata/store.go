@@ -73,7 +73,7 @@ func (s *Store) countBadServices(m Encoded) {
 	for key, value := range m.Tags() {
 		if name, isService := servicetag.NameOf(key); isService {
 			_, token := servicetag.ParseToken(key, value)
-			if _, _, ok := servicetag.Parse(name, value, netip.Addr{}); !ok && token == 0 {
+			if _, _, ok := servicetag.Parse(name, value, netip.Addr{}); !ok && token == 0 && servicetag.ParseLabels(key, value) == "" {
 				s.badServices++
 			}
 		}

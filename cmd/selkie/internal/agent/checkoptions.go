@@ -5,6 +5,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -14,13 +16,17 @@ import (
 
 // This file reads the values of --check-option.
 
-// A checkTiming says how often a check runs, and for how long. A zero field stands for its default.
-type checkTiming struct{ interval, timeout time.Duration }
+// A checkTiming says how often a check runs, for how long, and how many failures in a row count. A zero field stands for its
+// default.
+type checkTiming struct {
+	interval, timeout time.Duration
+	failures          int
+}
 
 // withDefaults takes the interval of the agent. The default timeout is the interval of the check.
 func (t checkTiming) withDefaults(interval time.Duration) checkTiming {
 	interval = cmp.Or(t.interval, interval)
-	return checkTiming{interval, cmp.Or(t.timeout, interval)}
+	return checkTiming{interval, cmp.Or(t.timeout, interval), cmp.Or(t.failures, 2)}
 }
 
 func isCheckTime(d time.Duration) bool { return d >= 10*time.Millisecond && d <= 24*time.Hour }
@@ -31,20 +37,26 @@ func addCheckOptions(offers map[string]offer, values []string) error {
 	for _, value := range values {
 		key, text, hasValue := strings.Cut(value, "=")
 		key = input.Trim(key)
-		name, option, hasOption := strings.Cut(key, ".")
-		o := offers[name]
-		switch {
-		case !hasValue || !hasOption:
+		dot := strings.LastIndexByte(key, '.')
+		if !hasValue || dot < 0 {
 			return fmt.Errorf("%.80q is not NAME.KEY=VALUE, such as web.timeout=5s", value)
-		case o.check == healthCheck{}:
+		}
+		name, option := key[:dot], key[dot+1:]
+		checked := slices.DeleteFunc(instancesOf(offers, name), func(k string) bool { return offers[k].check == healthCheck{} })
+		if len(checked) == 0 {
 			return fmt.Errorf("is for %.80q, and no such service has a health check: add one with --check", name)
-		case given[key]:
-			return fmt.Errorf("has %s twice", key)
 		}
-		if err := o.setOption(option, input.Trim(text)); err != nil {
-			return fmt.Errorf("%.80q: %w", key, err)
+		for _, k := range checked {
+			o := offers[k]
+			if given[k+" "+option] {
+				return fmt.Errorf("has %s twice", key)
+			}
+			if err := o.setOption(option, input.Trim(text)); err != nil {
+				return fmt.Errorf("%.80q: %w", key, err)
+			}
+			offers[k] = o
+			given[k+" "+option] = true
 		}
-		offers[name], given[key] = o, true
 	}
 	return nil
 }
@@ -68,10 +80,28 @@ func (o *offer) setOption(option, value string) (err error) {
 			return errors.New("only an https:// check has a CA")
 		}
 		o.check.roots, err = readRoots(safefile.Expand(value))
+	case "skip-verify":
+		if o.check.kind != httpCheck || !strings.HasPrefix(o.check.target, "https:") {
+			return errors.New("only an https:// check has a certificate")
+		}
+		o.check.skipsVerify, err = parseSwitch(value)
+	case "standby":
+		o.isStandby, err = parseSwitch(value)
+	case "failures":
+		if o.timing.failures, err = strconv.Atoi(value); err != nil || o.timing.failures < 1 || o.timing.failures > 1000 {
+			return errors.New("the value must be a number from 1 to 1000")
+		}
 	default:
-		return errors.New("the options are interval, timeout, server-name and ca-file")
+		return errors.New("the options are interval, timeout, server-name, ca-file, skip-verify, failures and standby")
 	}
 	return err
+}
+
+func parseSwitch(text string) (bool, error) {
+	if text != "true" && text != "false" {
+		return false, errors.New("the value must be true or false")
+	}
+	return text == "true", nil
 }
 
 func parseCheckTime(text string) (time.Duration, error) {

@@ -85,7 +85,7 @@ func TestACheckHasItsOwnIntervalAndTimeout(t *testing.T) {
 		configure("web.interval=1m", "web.timeout=1s")
 		b.after(90*time.Second, "db:2, web:1")
 		assert.Equal(t, "runs", b.failWith("timeout"), 2)
-		b.after(90*time.Second+time.Second/2, "db:2, web:1")
+		b.after(32*time.Second+time.Second/2, "db:2, web:1")
 		b.after(time.Second, "db:2, web:1 timeout")
 
 		configure("web.timeout=10s") // which is longer than the interval

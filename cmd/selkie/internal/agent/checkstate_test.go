@@ -18,7 +18,7 @@ func TestStandingChangesAfterTwoResultsInARow(t *testing.T) {
 	} {
 		s, got := checkState{failure: notChecked}, ""
 		for _, result := range results {
-			s.take(strings.Trim(string(result), "."))
+			s.take(strings.Trim(string(result), "."), 2)
 			got += (s.failure + ".")[:1]
 		}
 		if got != want {

@@ -25,13 +25,15 @@ type healthCheck struct {
 	kind   checkKind
 	target string // a URL, host:port or a command
 
-	serverName string         // replaces the host of the URL in the request and for TLS
-	roots      *x509.CertPool // nil for those of the system
+	serverName  string         // replaces the host of the URL in the request and for TLS
+	roots       *x509.CertPool // nil for those of the system
+	skipsVerify bool
 }
 
 // equal reports whether two checks test the same thing.
 func (c healthCheck) equal(other healthCheck) bool {
-	return c.kind == other.kind && c.target == other.target && c.serverName == other.serverName && c.roots.Equal(other.roots)
+	return c.kind == other.kind && c.target == other.target && c.serverName == other.serverName && c.roots.Equal(other.roots) &&
+		c.skipsVerify == other.skipsVerify
 }
 
 type checkKind int
@@ -101,7 +103,8 @@ func (c healthCheck) client() *http.Client {
 	return &http.Client{
 		Transport: &http.Transport{
 			DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: 64 << 10,
-			TLSClientConfig: &tls.Config{ServerName: c.serverName, RootCAs: c.roots}, ForceAttemptHTTP2: true,
+			TLSClientConfig:   &tls.Config{ServerName: c.serverName, RootCAs: c.roots, InsecureSkipVerify: c.skipsVerify},
+			ForceAttemptHTTP2: true,
 		},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}

@@ -26,7 +26,7 @@ func TestMetricsTokenReachesNoOtherRoute(t *testing.T) {
 			method, path, _ := strings.Cut(strings.NewReplacer("{", "", "}", "").Replace(route), " ")
 			want := http.StatusForbidden
 			switch route {
-			case "GET /metrics":
+			case "GET /metrics", "GET /discovery/prometheus", "GET /discovery/traefik":
 				want = http.StatusOK
 			case "GET /livez", "GET /readyz":
 				want = r.request(method, path, "").Code

@@ -21,16 +21,18 @@ import (
 // maxServices is how many services an agent offers. Each may have a command running.
 const maxServices = 256
 
-// An offer is a service as the settings describe it.
+// An offer is an instance of a service as the settings describe it.
 type offer struct {
-	addr   netip.AddrPort
-	check  healthCheck // zero without --check
-	timing checkTiming
+	name, labels string
+	isStandby    bool // Failing its check is a normal state.
+	addr         netip.AddrPort
+	check        healthCheck // zero without --check
+	timing       checkTiming
 }
 
 // first returns what is announced before any result of the check.
-func (o offer) first(name string) selkie.Service {
-	s := selkie.Service{Name: name, Addr: o.addr}
+func (o offer) first() selkie.Service {
+	s := selkie.Service{Name: o.name, Addr: o.addr, Labels: o.labels}
 	if o.check != (healthCheck{}) {
 		s.Failure = notChecked
 	}
@@ -62,14 +64,14 @@ const loopbackWarning = "other machines cannot reach a service at a loopback add
 func (v *validator) doubtServices(p *plan) {
 	for _, name := range slices.Sorted(maps.Keys(p.offers)) {
 		if at := p.offers[name].addr; at.Addr().Unmap().IsLoopback() && !p.advertised.Addr().IsLoopback() {
-			v.warn(loopbackWarning, "service", name, "addr", at.String())
+			v.warn(loopbackWarning, "service", p.offers[name].name, "addr", at.String())
 		}
 	}
 	for _, value := range v.set.checks {
 		first, _, _ := strings.Cut(value, "=")
 		for _, part := range splitChecks(value)[1:] {
 			name, _, _ := strings.Cut(part, "=")
-			if _, isOffered := p.offers[name]; isOffered {
+			if len(instancesOf(p.offers, name)) > 0 {
 				v.warn("a comma does not separate two health checks, so both are read as one: repeat --check, or use a list in the file",
 					"service", input.Trim(first), "unchecked", name)
 			}
@@ -96,7 +98,8 @@ func (s *settings) checkServiceSettings() error {
 	return nil
 }
 
-// parseOffers reads the values of --service. An error continues the name of the setting.
+// parseOffers reads the values of --service. The first instance of a service has its name as the key. An error continues
+// the name of the setting.
 func parseOffers(values []string) (map[string]offer, error) {
 	if len(values) > maxServices {
 		return nil, fmt.Errorf("has more than %d services", maxServices)
@@ -107,19 +110,36 @@ func parseOffers(values []string) (map[string]offer, error) {
 		if name = input.Trim(name); !ok || len(value) > 1<<10 {
 			return nil, fmt.Errorf("%.80q is not NAME=PORT or NAME=IP:PORT", value)
 		}
-		if err := servicetag.CheckName(name); err != nil {
+		name, labels, err := servicetag.SplitLabelled(name)
+		if err != nil {
 			return nil, err
-		}
-		if _, isTaken := offers[name]; isTaken {
-			return nil, fmt.Errorf("has %s twice", name)
 		}
 		addr, err := servicetag.ParseAddr(input.Trim(text))
 		if err != nil {
 			return nil, fmt.Errorf("%.80q: %w", value, err)
 		}
-		offers[name] = offer{addr: addr}
+		key := name
+		if _, isTaken := offers[name]; isTaken {
+			key += ":" + input.Trim(text)
+			if len(instancesOf(offers, key)) > 0 {
+				return nil, fmt.Errorf("has %s twice", key)
+			}
+		}
+		offers[key] = offer{name: name, labels: labels, addr: addr}
 	}
 	return offers, nil
+}
+
+// instancesOf returns the keys of the offers that NAME, NAME:PORT or NAME:IP:PORT stands for.
+func instancesOf(offers map[string]offer, target string) (keys []string) {
+	name, text, hasAddr := strings.Cut(target, ":")
+	addr, _ := servicetag.ParseAddr(text) // A wrong address matches no offer.
+	for key, o := range offers {
+		if o.name == name && (!hasAddr || keyOf(o.first()) == keyOf(selkie.Service{Name: name, Addr: addr})) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
 }
 
 // addChecks gives offers the values of --check. An error continues the name of the setting. It never has the
@@ -127,13 +147,19 @@ func parseOffers(values []string) (map[string]offer, error) {
 func addChecks(offers map[string]offer, values []string) error {
 	for _, value := range values {
 		name, target, ok := strings.Cut(value, "=")
-		if name = input.Trim(name); !ok || servicetag.CheckName(name) != nil {
-			return errors.New("must be NAME=TARGET, such as web=http://127.0.0.1:8080/healthz")
+		name = input.Trim(name)
+		service, addr, hasAddr := strings.Cut(name, ":")
+		if _, badAddr := servicetag.ParseAddr(addr); !ok || servicetag.CheckName(service) != nil || (hasAddr && badAddr != nil) {
+			return errors.New("must be NAME=TARGET or NAME:PORT=TARGET, such as web=http://127.0.0.1:8080/healthz")
 		}
-		o, isOffered := offers[name]
-		if !isOffered {
+		keys := instancesOf(offers, name)
+		if len(keys) == 0 {
 			return fmt.Errorf("is for %.80q, and there is no such service: add it with --service", name)
 		}
+		if len(keys) > 1 {
+			return fmt.Errorf("is for %s, which has several instances: give each its own, as %[1]s:PORT=TARGET", name)
+		}
+		o := offers[keys[0]]
 		if o.check != (healthCheck{}) {
 			return fmt.Errorf("has %s twice: a service has one check", name)
 		}
@@ -141,7 +167,7 @@ func addChecks(offers map[string]offer, values []string) error {
 		if o.check, err = parseHealthCheck(input.Trim(target)); err != nil {
 			return fmt.Errorf("of %s: %w", name, err)
 		}
-		offers[name] = o
+		offers[keys[0]] = o
 	}
 	return nil
 }

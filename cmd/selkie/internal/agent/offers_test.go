@@ -26,9 +26,9 @@ func planOf(t *testing.T, args string, env map[string]string, file string) (*pla
 
 func TestServicesAreTheSameFromEverySource(t *testing.T) {
 	want := map[string]offer{
-		"web":   {addr: netip.AddrPortFrom(netip.Addr{}, 80), check: healthCheck{kind: httpCheck, target: "http://127.0.0.1/?a=1,b=2"}},
-		"db":    {addr: netip.MustParseAddrPort("[::1]:5432"), check: healthCheck{kind: tcpCheck, target: "[::1]:5432"}},
-		"cache": {addr: netip.AddrPortFrom(netip.Addr{}, 1), check: healthCheck{kind: execCheck, target: "a,b=c"}},
+		"web":   {name: "web", addr: netip.AddrPortFrom(netip.Addr{}, 80), check: healthCheck{kind: httpCheck, target: "http://127.0.0.1/?a=1,b=2"}},
+		"db":    {name: "db", addr: netip.MustParseAddrPort("[::1]:5432"), check: healthCheck{kind: tcpCheck, target: "[::1]:5432"}},
+		"cache": {name: "cache", addr: netip.AddrPortFrom(netip.Addr{}, 1), check: healthCheck{kind: execCheck, target: "a,b=c"}},
 	}
 	for source, c := range map[string]struct {
 		args, file string
@@ -65,7 +65,7 @@ func TestWrongServiceOrCheckIsRefusedWithItsSetting(t *testing.T) {
 		"--service web=localhost:80":               `--service "web=localhost:80": the address must be`,
 		"--service web=224.0.0.1:80":               "multicast",
 		"--service web=80,db=81":                   `--service "web=80,db=81"`,
-		web + "--service web=81":                   "--service has web twice",
+		web + web:                                  "--service has web:80 twice",
 		web + "--wire foca":                        "--service: packets of foca",
 		web + "--tag selkie.drained=x":             `--tag: the tag "selkie.drained" belongs to`,
 		"--check web=exec=true":                    `--check is for "web", and there is no such service`,

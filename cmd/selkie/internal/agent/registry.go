@@ -33,6 +33,7 @@ type registry struct {
 
 type instance struct {
 	failure string
+	labels  string
 	ttl     time.Duration
 	expires time.Time
 	timer   *time.Timer // for its expiry, and then for its removal
@@ -66,7 +67,7 @@ func (r *registry) register(s selkie.Service, ttl time.Duration) error {
 	if err := r.checkNotConfigured(key); err != nil {
 		return err
 	}
-	old, next := r.instances[key], &instance{failure: s.Failure, ttl: ttl, expires: time.Now().Add(ttl)}
+	old, next := r.instances[key], &instance{failure: s.Failure, labels: s.Labels, ttl: ttl, expires: time.Now().Add(ttl)}
 	if old == nil {
 		if err := r.add(key, next); err != nil {
 			return err
@@ -77,7 +78,7 @@ func (r *registry) register(s selkie.Service, ttl time.Duration) error {
 		}
 	} else {
 		old.timer.Stop()
-		if r.instances[key] = next; old.failure != next.failure {
+		if r.instances[key] = next; old.failure != next.failure || old.labels != next.labels {
 			r.announcer.update(registered, r.services())
 		}
 	}
@@ -148,7 +149,7 @@ func (r *registry) deregister(s selkie.Service) (wasRegistered bool, err error) 
 
 func (r *registry) services() (all []selkie.Service) {
 	for key, i := range r.instances {
-		all = append(all, selkie.Service{Name: key.name, Addr: key.addr, Failure: i.failure})
+		all = append(all, selkie.Service{Name: key.name, Addr: key.addr, Failure: i.failure, Labels: i.labels})
 	}
 	return all
 }
@@ -158,7 +159,7 @@ func (r *registry) saved() (all []savedService) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for key, i := range r.instances {
-		all = append(all, savedServiceOf(selkie.Service{Name: key.name, Addr: key.addr, Failure: i.failure}, i.ttl))
+		all = append(all, savedServiceOf(selkie.Service{Name: key.name, Addr: key.addr, Failure: i.failure, Labels: i.labels}, i.ttl))
 	}
 	return all
 }

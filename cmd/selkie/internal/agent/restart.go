@@ -39,15 +39,16 @@ type savedService struct {
 	Addr       string  `json:"addr"`
 	Failure    string  `json:"failure,omitempty"`
 	TTLSeconds float64 `json:"ttl_seconds,omitempty"`
+	Labels     string  `json:"labels,omitempty"`
 }
 
 func savedServiceOf(s selkie.Service, ttl time.Duration) savedService {
-	return savedService{s.Name, servicetag.Format(s.Addr, ""), s.Failure, ttl.Seconds()}
+	return savedService{s.Name, servicetag.Format(s.Addr, ""), s.Failure, ttl.Seconds(), s.Labels}
 }
 
 func (s savedService) service() (selkie.Service, bool) {
 	addr, _, ok := servicetag.Parse(s.Name, s.Addr, netip.Addr{})
-	return selkie.Service{Name: s.Name, Addr: addr, Failure: s.Failure}, ok
+	return selkie.Service{Name: s.Name, Addr: addr, Failure: s.Failure, Labels: s.Labels}, ok
 }
 
 // loadHandover returns nothing unless the agent has just left for a restart.

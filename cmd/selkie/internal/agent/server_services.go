@@ -29,7 +29,7 @@ func (g *agent) postRegister(_ context.Context, req api.RegisterRequest) (any, e
 	}
 	addr, err := servicetag.ParseAddr(req.Addr)
 	if err == nil {
-		s := selkie.Service{Name: req.Service, Addr: addr, Failure: servicetag.Cut(req.Failure)}
+		s := selkie.Service{Name: req.Service, Addr: addr, Failure: servicetag.Cut(req.Failure), Labels: req.Labels}
 		err = g.registry.register(s, time.Duration(req.TTLSeconds*float64(time.Second)))
 	}
 	if !addr.Addr().IsValid() || addr.Addr().IsUnspecified() {

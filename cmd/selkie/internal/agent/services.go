@@ -4,16 +4,21 @@ import (
 	"context"
 	"log/slog"
 	"net/netip"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/selkie-go/selkie"
+	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
 const (
 	// Until its first success, a check is repeated after retryPause if its interval is longer, so that a server that
 	// is starting gets work soon. That ends after retryTime, because the server may never start.
 	retryPause, retryTime = time.Second, 10 * time.Minute
+	// confirmPause is how soon a check is repeated if its result contradicts the state of the service.
+	confirmPause = 2 * time.Second
 	// failureLogInterval is the least time between two log lines about failures that do not change a service's state.
 	failureLogInterval = time.Minute
 )
@@ -26,8 +31,9 @@ type serviceSet struct {
 
 	checking  sync.WaitGroup
 	mu        sync.Mutex
-	services  map[string]*service
-	isPartial bool // the node has refused some states
+	services  map[string]*service // by keys that stay the same through a reload
+	keys      int                 // how many have been made
+	isPartial bool                // the node has refused some states
 	isClosed  bool
 }
 
@@ -46,11 +52,16 @@ type service struct {
 	stopped <-chan struct{}    // closed when the check has ended
 }
 
-func (s *service) announced(name string) selkie.Service {
+func (s *service) announced() selkie.Service {
+	announced := s.first()
+	announced.Failure = s.state.failure
 	if s.state.isInherited {
-		return selkie.Service{Name: name, Addr: s.formerAddr, Failure: s.state.failure}
+		announced.Addr = s.formerAddr
 	}
-	return selkie.Service{Name: name, Addr: s.addr, Failure: s.state.failure}
+	if s.isStandby && announced.Failure != "" && announced.Failure != notChecked {
+		announced.Failure = servicetag.StandbyPrefix + announced.Failure
+	}
+	return announced
 }
 
 func newServiceSet(a *announcer, log *slog.Logger) *serviceSet {
@@ -61,7 +72,27 @@ func newServiceSet(a *announcer, log *slog.Logger) *serviceSet {
 func (s *serviceSet) inherit(former selkie.Service) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.services[former.Name] = &service{offer: offer{addr: former.Addr, check: healthCheck{kind: formerCheck}}, state: checkState{failure: former.Failure}}
+	o := offer{name: former.Name, addr: former.Addr, check: healthCheck{kind: formerCheck}}
+	s.services[s.keyFor(o, false)] = &service{offer: o, state: checkState{failure: strings.TrimPrefix(former.Failure, servicetag.StandbyPrefix)}}
+}
+
+// keyFor returns the key of the present service that an offer continues, or a new key. The only instance of a service
+// may change its address.
+func (s *serviceSet) keyFor(o offer, isOnly bool) string {
+	var namesakes []string
+	for key, old := range s.services {
+		if keyOf(old.first()) == keyOf(o.first()) {
+			return key
+		}
+		if old.name == o.name {
+			namesakes = append(namesakes, key)
+		}
+	}
+	if isOnly && len(namesakes) == 1 {
+		return namesakes[0]
+	}
+	s.keys++
+	return strconv.Itoa(s.keys)
 }
 
 // configure replaces the services. One whose check is the same keeps its state, and one with another check does so
@@ -73,9 +104,10 @@ func (s *serviceSet) configure(offers map[string]offer, interval time.Duration) 
 		return selkie.ErrClosed
 	}
 	next := make(map[string]*service)
-	for name, o := range offers {
+	for _, o := range offers {
+		name := s.keyFor(o, len(instancesOf(offers, o.name)) == 1)
 		o.timing = o.timing.withDefaults(interval)
-		next[name] = &service{offer: o, state: checkState{failure: o.first(name).Failure}}
+		next[name] = &service{offer: o, state: checkState{failure: o.first().Failure}}
 		switch old := s.services[name]; {
 		case old == nil:
 		case old.check.equal(o.check):
@@ -83,7 +115,7 @@ func (s *serviceSet) configure(offers map[string]offer, interval time.Duration) 
 			next[name].offer = o
 		case o.check != (healthCheck{}):
 			next[name].state = checkState{failure: old.state.failure, isInherited: true}
-			next[name].formerAddr, next[name].failures = old.announced(name).Addr, old.failures
+			next[name].formerAddr, next[name].failures = old.announced().Addr, old.failures
 		}
 	}
 	if err := s.announcer.replace(configured, announcements(next)); err != nil {
@@ -95,8 +127,8 @@ func (s *serviceSet) configure(offers map[string]offer, interval time.Duration) 
 }
 
 func announcements(services map[string]*service) (all []selkie.Service) {
-	for name, service := range services {
-		all = append(all, service.announced(name))
+	for _, service := range services {
+		all = append(all, service.announced())
 	}
 	return all
 }
@@ -136,12 +168,16 @@ func (s *serviceSet) startCheck(name string, service *service) {
 func (s *serviceSet) repeat(ctx context.Context, name string, check healthCheck, timing checkTiming) {
 	for began := time.Now(); ctx.Err() == nil; {
 		next := time.After(timing.interval)
+		confirm := time.After(confirmPause)
 		run, cancel := context.WithTimeout(ctx, timing.timeout)
 		result := s.run(check, run)
 		cancel()
 		var retry <-chan time.Time
-		if hasPassed := s.report(ctx, name, result); !hasPassed && time.Since(began) < retryTime {
+		switch state := s.report(ctx, name, result); {
+		case !state.hasPassed && time.Since(began) < retryTime:
 			retry = time.After(retryPause)
+		case state.isUnconfirmed() && !result.isVoid:
+			retry = confirm
 		}
 		select {
 		case <-ctx.Done():
@@ -151,30 +187,33 @@ func (s *serviceSet) repeat(ctx context.Context, name string, check healthCheck,
 	}
 }
 
-// report takes the result of a check, unless that was stopped. It returns whether the check has ever passed.
-func (s *serviceSet) report(ctx context.Context, name string, r checkResult) (hasPassed bool) {
+// report takes the result of a check, unless that was stopped, and returns the new state.
+func (s *serviceSet) report(ctx context.Context, key string, r checkResult) checkState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() != nil {
-		return false
+		return checkState{}
 	}
-	service := s.services[name]
+	service := s.services[key]
+	name := service.name
 	if r.isVoid {
 		s.logVoid(name, service, r)
-		return service.state.hasPassed
+		return service.state
 	}
-	before := service.announced(name)
-	service.state.take(r.failure)
+	before := service.announced()
+	service.state.take(r.failure, service.timing.failures)
 	if r.failure != "" {
 		service.failures++
 		service.output = r.detail
 	}
-	now := service.announced(name)
-	switch {
+	now := service.announced()
+	switch port := service.addr.Port(); {
 	case now.Failure != before.Failure && now.Failure == "":
-		s.log.Info("service passes its check", "service", name)
+		s.log.Info("service passes its check", "service", name, "port", port)
+	case now.Failure != before.Failure && service.isStandby:
+		s.log.Info("service is on standby", "service", name, "reason", service.state.failure, "said", r.detail, "port", port)
 	case now.Failure != before.Failure:
-		s.log.Warn("service fails its check", "service", name, "reason", now.Failure, "said", r.detail)
+		s.log.Warn("service fails its check", "service", name, "reason", now.Failure, "said", r.detail, "port", port)
 	case now.Failure == "" && r.failure != "" && time.Since(service.failureLogged) >= failureLogInterval:
 		service.failureLogged = time.Now()
 		s.log.Warn("a health check failed once, and the service stays usable",
@@ -183,7 +222,7 @@ func (s *serviceSet) report(ctx context.Context, name string, r checkResult) (ha
 	if now != before || s.isPartial {
 		s.publish()
 	}
-	return service.state.hasPassed
+	return service.state
 }
 
 func (s *serviceSet) logVoid(name string, service *service, r checkResult) {
@@ -213,7 +252,7 @@ func (s *serviceSet) recheckIf(isMeant func(name string) bool) {
 		return
 	}
 	for name, service := range s.services {
-		if service.stop != nil && isMeant(name) {
+		if service.stop != nil && isMeant(service.name) {
 			service.stop()
 			service.state = checkState{failure: notChecked}
 			s.startCheck(name, service)
@@ -227,20 +266,22 @@ func (s *serviceSet) failures() map[string]uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	counts := make(map[string]uint64)
-	for name, service := range s.services {
+	for _, service := range s.services {
 		if service.check != (healthCheck{}) {
-			counts[name] = service.failures
+			counts[service.name] += service.failures
 		}
 	}
 	return counts
 }
 
-// output returns what the check of a service has said, if that is why the service is not usable.
-func (s *serviceSet) output(name string) string {
+// output returns what the check of an instance has said, if that is why the instance is not usable.
+func (s *serviceSet) output(name string, port uint16) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if service := s.services[name]; service != nil && service.state.failure != "" && service.state.failure != notChecked {
-		return service.output
+	for _, service := range s.services {
+		if service.name == name && service.addr.Port() == port && service.state.failure != "" && service.state.failure != notChecked {
+			return service.output
+		}
 	}
 	return ""
 }

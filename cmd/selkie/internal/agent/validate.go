@@ -33,7 +33,7 @@ type plan struct {
 	tcp              tcp.Config    // for --transport tcp
 	bind, advertised netip.AddrPort
 	dns              netip.AddrPort    // zero without --dns
-	offers           map[string]offer  // by the name of the service
+	offers           map[string]offer  // see parseOffers
 	drainedServices  map[string]string // the reasons of the saved drains; nil at a reload
 	group            leader.Config     // without logger
 
@@ -276,8 +276,8 @@ func (v *validator) rehearse(ctx context.Context, p *plan) error {
 // rehearseOffers fails if the services do not fit beside the tags.
 func (v *validator) rehearseOffers(node offerer, p *plan) error {
 	var services []selkie.Service
-	for name, o := range p.offers {
-		services = append(services, o.first(name))
+	for _, o := range p.offers {
+		services = append(services, o.first())
 	}
 	if len(services) == 0 {
 		return nil

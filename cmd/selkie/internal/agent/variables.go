@@ -135,7 +135,7 @@ func splitServices(value string) (services []string) {
 }
 
 // nextCheck matches the beginning of a check after another one. Other commas are part of a URL or a command.
-var nextCheck = regexp.MustCompile(`(?i)[,\n]\s*["']?[\w.-]+=(\w+://|exec=)`)
+var nextCheck = regexp.MustCompile(`(?i)[,\n]\s*["']?[\w.:\[\]-]+=(\w+://|exec=)`)
 
 func splitChecks(value string) (checks []string) {
 	for value != "" {

@@ -8,6 +8,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
 // maxServiceFindings is how many services get a finding of their own.
@@ -31,7 +32,8 @@ func services(e *Evidence) []Finding {
 			count++
 		}
 		unusable := slices.DeleteFunc(slices.Clone(rest[:count]), func(s client.Service) bool { return s.Usable && !s.Avoided && !s.Silent })
-		if rest = rest[count:]; len(unusable) == 0 {
+		isFault := func(s client.Service) bool { return !servicetag.IsStandby(s.Reason) }
+		if rest = rest[count:]; len(unusable) < count && !slices.ContainsFunc(unusable, isFault) {
 			continue
 		}
 		f := Finding{
@@ -57,5 +59,6 @@ func services(e *Evidence) []Finding {
 			Remedy: "run 'selkie services --all'",
 		})
 	}
-	return orFine(found, "%s usable", cli.CountOf(len(offers), "endpoint is", "endpoints are"))
+	usable := slices.DeleteFunc(slices.Clone(offers), func(s client.Service) bool { return !s.Usable })
+	return orFine(found, "%s usable", cli.CountOf(len(usable), "endpoint is", "endpoints are"))
 }

@@ -1,9 +1,9 @@
 package nameserver
 
 import (
+	"cmp"
 	"context"
 	"iter"
-	"maps"
 	"math/rand/v2"
 	"net/netip"
 	"slices"
@@ -14,6 +14,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/insight"
+	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
 // A Node is what a server needs of a [selkie.Node].
@@ -35,53 +36,91 @@ func (n reportingNode) Report() insight.Report { return insight.Of(n.Node) }
 // reportFor is how long the result of [Node.Report] is used. Asking takes the time of the protocol.
 const reportFor = 100 * time.Millisecond
 
-// A directory has the services and members of a node in the form that answers need. It reads them again for the first question
-// after an event, and when the node's pings may have changed them.
+// A directory has the services and members of a node in the form that answers need. It reads the members again for the first
+// question after an event, and makes the records of a service only when it is asked for.
 type directory struct {
 	node    Node
 	isFresh atomic.Bool
 
 	mu      sync.Mutex
-	members []selkie.Member
-	sets    map[string]selkie.EndpointSet // of the services of these members that the node can answer for
-	names   []string                      // of all their services
-	ports   portHistory                   // of the latest listing
-	listing *listing                      // nil while the node has no member list
-	asked   time.Time                     // for a report
+	ports   portHistory // of the latest listing
+	listing *listing    // nil while the node has no member list
+	asked   time.Time   // for a report
 }
 
-// A listing has the services and members at one moment. It never changes.
+// A listing has the members and their offers at one moment. Only its cache changes.
 type listing struct {
-	services map[string]usable   // has every service that a listed member offers, even one that is gone
-	members  map[string]usable   // by name
-	hosts    map[netip.Addr]bool // where an active member offers a service, usable or not, or a stale endpoint is
-	ports    portHistory
-	self     netip.Addr // the address of this member
-	// isPartial says that the node has not found its cluster, so that it knows only its own services.
-	isPartial bool
-	// isCutOff says that the node cannot talk to the others, so that it would not learn of a new member.
-	isCutOff bool
-	// whyStale explains the stale endpoints, if there are any.
-	whyStale string
+	offered map[string]bool         // each NAME and LABEL.NAME that a listed member offers, even one that is gone
+	members map[string]usable       // by name
+	hosts   map[netip.Addr]bool     // where an active member offers a service, usable or not
+	absent  map[netip.Addr][]string // the services of other members, which may be stale endpoints
+	ports   portHistory
+	self    netip.Addr // the address of this member
+	// knowledge says whether the node has found its cluster, and whether it would learn of a new member.
+	knowledge insight.Knowledge
+	cache     sync.Map // of the records of offered services, by name
 }
 
-// lookup returns the records of a name, and false if it is that of a service or a member that is not listed.
-func (l *listing) lookup(n name) (u usable, isListed bool) {
-	if n.form == formMember {
-		u, isListed = l.members[n.member]
-		return u, isListed
-	}
-	u, isListed = l.services[n.service]
-	return u, isListed || n.service == ""
+// serviceRecords are the records of one set of endpoints.
+type serviceRecords struct {
+	set selkie.EndpointSet
+	usable
 }
 
-// mayLack reports whether a name has no records only because the node does not know its cluster.
-func (l *listing) mayLack(n name) bool {
-	u, isListed := l.lookup(n)
-	if n.form == formMember {
-		return (l.isPartial || l.isCutOff) && len(u.v4)+len(u.v6) == 0
+// A finding is what is known about a name.
+type finding struct {
+	usable
+	*listing
+	isListed bool // It is false for a service or a member that does not exist.
+}
+
+// find returns the records of a name, or false if the node cannot know them.
+func (d *directory) find(n name) (_ finding, isKnown bool) {
+	l := d.current()
+	if l == nil {
+		return finding{}, false
 	}
-	return l.isPartial && (!isListed || n.form == formHost && !l.hosts[n.host])
+	f := finding{listing: l, isListed: true}
+	switch {
+	case n.form == formMember:
+		f.usable, f.isListed = l.members[n.member]
+		return f, len(f.v4)+len(f.v6) > 0 || (l.knowledge != insight.Partial && l.knowledge != insight.CutOff)
+	case n.form == formHost && d.isHost(l, n.host):
+		f.usable = recordsOfHost(n.host)
+	case n.form == formHost:
+		return f, l.knowledge != insight.Partial
+	case n.service != "":
+		return d.findService(l, n.service)
+	}
+	return f, true
+}
+
+func (d *directory) findService(l *listing, name string) (_ finding, isKnown bool) {
+	set, err := describe.ResolveNow(d.node, name)
+	if err != nil {
+		return finding{}, false
+	}
+	if cached, ok := l.cache.Load(name); ok && cached.(serviceRecords).set == set {
+		return finding{cached.(serviceRecords).usable, l, true}, true
+	}
+	endpoints := set.All()
+	if slices.ContainsFunc(endpoints, func(e selkie.Endpoint) bool { return !l.ports.has(servicetag.ServiceOf(name), e.Addr) }) {
+		d.isFresh.Store(false) // The endpoints are newer than the listing, which needs them for the targets of SRV records.
+		l = cmp.Or(d.current(), l)
+	}
+	f := finding{recordsOf(endpoints), l, l.offered[name] || len(endpoints) > 0}
+	if f.isListed {
+		l.cache.Store(name, serviceRecords{set, f.usable})
+	}
+	return f, true
+}
+
+// isHost reports whether an active member offers a service at an IP, or a stale endpoint is there.
+func (d *directory) isHost(l *listing, ip netip.Addr) bool {
+	return l.hosts[ip] || slices.ContainsFunc(l.absent[ip], func(service string) bool {
+		f, _ := d.findService(l, service)
+		return slices.Contains(f.v4, ip) || slices.Contains(f.v6, ip)
+	})
 }
 
 // usable has the distinct endpoints of a service and their IPs, or the IPs of a member's name, in random order.
@@ -100,7 +139,7 @@ func (d *directory) follow(ctx context.Context) {
 
 // awaitCluster returns when the node knows the members of its cluster, or when the context ends.
 func (d *directory) awaitCluster(ctx context.Context) {
-	for l := d.current(); l == nil || l.isPartial; l = d.current() {
+	for l := d.current(); l == nil || l.knowledge == insight.Partial; l = d.current() {
 		select {
 		case <-time.After(reportFor):
 		case <-ctx.Done():
@@ -122,74 +161,36 @@ func (d *directory) current() *listing {
 		d.listing = nil
 		return nil
 	}
-	isPartial := report.Knowledge == insight.Partial
-	isCutOff := report.Knowledge == insight.CutOff
-	hasChanged = hasChanged || d.listing == nil || d.listing.isPartial != isPartial || d.listing.isCutOff != isCutOff
-	if hasChanged {
-		d.members = slices.Collect(d.node.Members())
-		d.names = serviceNames(d.members)
-	}
-	sets, areAllKnown := d.resolveAll()
-	if hasChanged || !maps.Equal(sets, d.sets) {
-		d.sets = sets
-		d.listing = d.list(isPartial || !areAllKnown)
-		d.listing.isCutOff = isCutOff
+	if hasChanged || d.listing == nil || d.listing.knowledge != report.Knowledge {
+		d.listing = newListing(slices.Collect(d.node.Members()), d.ports, report.Knowledge)
 		d.ports = d.listing.ports
 	}
 	return d.listing
 }
 
-func serviceNames(members []selkie.Member) []string {
-	names := make(map[string]bool)
+func newListing(members []selkie.Member, before portHistory, knowledge insight.Knowledge) *listing {
+	l := &listing{
+		offered: make(map[string]bool), members: memberRecords(members), hosts: make(map[netip.Addr]bool),
+		absent: make(map[netip.Addr][]string), ports: make(portHistory, len(before)), knowledge: knowledge,
+	}
+	var names []string
 	for _, m := range members {
-		for s := range m.Services() {
-			names[s.Name] = true
-		}
-	}
-	return slices.Collect(maps.Keys(names))
-}
-
-// resolveAll returns the endpoints of the services that the node can answer for.
-func (d *directory) resolveAll() (sets map[string]selkie.EndpointSet, areAllKnown bool) {
-	sets = make(map[string]selkie.EndpointSet, len(d.names))
-	for _, name := range d.names {
-		set, err := describe.ResolveNow(d.node, name)
-		if err == nil {
-			sets[name] = set
-		}
-	}
-	return sets, len(sets) == len(d.names)
-}
-
-// list turns the members and the endpoints into records.
-func (d *directory) list(isPartial bool) *listing {
-	l := &listing{services: make(map[string]usable), hosts: make(map[netip.Addr]bool), ports: make(portHistory), isPartial: isPartial}
-	l.members = memberRecords(d.members)
-	for _, m := range d.members {
 		if m.Self {
 			l.self = m.Addr().Addr()
 		}
+		zone, _ := m.Tag("zone")
 		for s := range m.Services() {
-			l.ports.add(s.Name, s.Addr, d.ports)
-			if m.State.Active() {
-				l.hosts[s.Addr.Addr()] = true
+			names = servicetag.Selectors(names[:0], s.Name, s.Labels, zone)
+			for _, name := range names {
+				l.offered[name] = true
+			}
+			l.ports.add(s.Name, s.Addr, before)
+			if ip := s.Addr.Addr(); m.State.Active() {
+				l.hosts[ip] = true
+			} else {
+				l.absent[ip] = append(l.absent[ip], s.Name)
 			}
 		}
-	}
-	var stale []string
-	for name, set := range d.sets {
-		endpoints := set.All()
-		for _, e := range endpoints { // They may be newer than the members.
-			l.ports.add(name, e.Addr, d.ports)
-			l.hosts[e.Addr.Addr()] = true
-		}
-		l.services[name] = recordsOf(endpoints)
-		if l.services[name].isStale {
-			stale = append(stale, name)
-		}
-	}
-	if len(stale) > 0 {
-		l.whyStale = describe.ExplainStale(stale)
 	}
 	return l
 }

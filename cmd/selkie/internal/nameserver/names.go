@@ -34,7 +34,7 @@ const (
 	formNone    form = iota // there can be no such name
 	formApex                // the domain itself
 	formEmpty               // _tcp, which only has names below it
-	formService             // web
+	formService             // web, or blue.web
 	formPorts               // _web._tcp
 	formHost                // 10-0-0-7.addr, or 10-0-0-7-p8081.addr
 	formServer              // the target of the NS record
@@ -44,7 +44,7 @@ const (
 // A name is a question's name within the domain.
 type name struct {
 	form    form
-	service string
+	service string // NAME or LABEL.NAME
 	member  string
 	host    netip.Addr
 }
@@ -58,8 +58,8 @@ func parseName(labels string) name {
 		return name{form: formServer}
 	case labels == "_tcp":
 		return name{form: formEmpty}
-	case rest == "" && servicetag.CheckName(first) == nil:
-		return name{form: formService, service: first}
+	case servicetag.CheckSelector(labels) == nil:
+		return name{form: formService, service: labels}
 	case rest == "_tcp" && strings.HasPrefix(first, "_") && servicetag.CheckName(first[1:]) == nil:
 		return name{form: formPorts, service: first[1:]}
 	case strings.HasSuffix(labels, "."+memberLabel):

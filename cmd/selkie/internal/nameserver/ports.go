@@ -33,6 +33,12 @@ func (h portHistory) add(service string, at netip.AddrPort, before portHistory) 
 	}
 }
 
+// has reports whether the history accounts for an endpoint.
+func (h portHistory) has(service string, at netip.AddrPort) bool {
+	port, ok := h[serviceHost{service, at.Addr()}]
+	return ok && (port == at.Port() || port == severalPorts)
+}
+
 // label returns the first label of an endpoint's target.
 func (h portHistory) label(service string, at netip.AddrPort) string {
 	if h[serviceHost{service, at.Addr()}] == severalPorts {

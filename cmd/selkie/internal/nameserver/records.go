@@ -18,6 +18,13 @@ func recordsOf(endpoints []selkie.Endpoint) usable {
 	}
 }
 
+func recordsOfHost(ip netip.Addr) usable {
+	if ip.Is4() {
+		return usable{v4: []netip.Addr{ip}}
+	}
+	return usable{v6: []netip.Addr{ip}}
+}
+
 // records returns the distinct records of some endpoints, in random order. Endpoints share a record if two members offer
 // the same one, or if they have the same IP.
 func records[T comparable](endpoints []selkie.Endpoint, recordOf func(netip.AddrPort) (T, bool)) []T {

@@ -5,6 +5,9 @@ import (
 	"strings"
 
 	"github.com/miekg/dns"
+
+	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
 const (
@@ -64,20 +67,16 @@ func (r *responder) fill(m *dns.Msg, q dns.Question, room int) (code int) {
 	if !isOurs || q.Qclass != dns.ClassINET || q.Qtype == dns.TypeAXFR || q.Qtype == dns.TypeIXFR {
 		return dns.RcodeRefused
 	}
-	l := r.known.current()
-	if l == nil {
+	n := parseName(labels)
+	found, isKnown := r.known.find(n)
+	if !isKnown {
 		return dns.RcodeServerFailure // "I do not know" must not read as "there is nothing"
 	}
-	n := parseName(labels)
-	if l.mayLack(n) {
-		return dns.RcodeServerFailure
-	}
-	u, isListed := l.lookup(n)
-	if u.isStale && r.onStale != nil {
-		r.onStale(l.whyStale)
+	if found.isStale && r.onStale != nil {
+		r.onStale(describe.ExplainStale([]string{n.service}))
 	}
 	m.Authoritative = true
-	total := r.addRecords(m, q, n, l, room-m.Len())
+	total := r.addRecords(m, q, n, found, room-m.Len())
 	if total == 0 {
 		m.Ns = []dns.RR{r.soa()}
 	}
@@ -87,7 +86,7 @@ func (r *responder) fill(m *dns.Msg, q dns.Question, room int) (code int) {
 	m.Truncate(room)
 	m.Truncated = len(m.Answer) < total // a client can ask for the addresses of SRV records (RFC 2181, section 9)
 	// musl ends its search list at an empty answer. The parents of targets and members exist even without such a service.
-	if n.form == formNone || !isListed && labels != "addr" && labels != memberLabel {
+	if n.form == formNone || !found.isListed && labels != "addr" && labels != memberLabel {
 		return dns.RcodeNameError
 	}
 	return dns.RcodeSuccess
@@ -105,18 +104,13 @@ func (r *responder) labelsOf(name string) (labels string, isOurs bool) {
 }
 
 // addRecords adds no fewer records than fit, and returns how many there are.
-func (r *responder) addRecords(m *dns.Msg, q dns.Question, n name, l *listing, room int) (total int) {
-	u, _ := l.lookup(n)
+func (r *responder) addRecords(m *dns.Msg, q dns.Question, n name, u finding, room int) (total int) {
 	if n.form == formServer {
 		if n.host = r.ip; !r.ip.IsValid() || r.ip.IsUnspecified() {
-			n.host = l.self
+			n.host = u.self
 		}
-	}
-	if n.form == formHost && l.hosts[n.host] || n.form == formServer && n.host.IsValid() {
-		if n.host.Is4() {
-			u.v4 = []netip.Addr{n.host}
-		} else {
-			u.v6 = []netip.Addr{n.host}
+		if n.host.IsValid() {
+			u.usable = recordsOfHost(n.host)
 		}
 	}
 	asks := func(kind uint16) bool { return q.Qtype == kind || q.Qtype == dns.TypeANY } // gets one type (RFC 8482)
@@ -127,8 +121,10 @@ func (r *responder) addRecords(m *dns.Msg, q dns.Question, n name, l *listing, r
 	case n.form == formApex && asks(dns.TypeNS):
 		m.Answer = []dns.RR{&dns.NS{Hdr: header(r.domain, dns.TypeNS), Ns: r.serverName()}}
 		return 1
-	case n.form == formPorts && asks(dns.TypeSRV):
-		target := func(at netip.AddrPort) string { return l.ports.label(n.service, at) + ".addr." + r.domain }
+	case n.form == formPorts && asks(dns.TypeSRV), n.form == formService && q.Qtype == dns.TypeSRV:
+		target := func(at netip.AddrPort) string {
+			return u.ports.label(servicetag.ServiceOf(n.service), at) + ".addr." + r.domain
+		}
 		addPorts(m, q.Name, r.endpointsFor(u.endpoints, target, room), target)
 		return len(u.endpoints)
 	case n.form == formPorts:

@@ -110,7 +110,8 @@ func TestAnswers(t *testing.T) {
 			"SOA selkie.internal.":                 "NOERROR[SOA]",
 
 			"A " + v6: nothing, "A 10-0-0-2.addr.selkie.internal.": nothing, "AAAA db.selkie.internal.": nothing,
-			"A mail.selkie.internal.": never, "TXT web.selkie.internal.": nothing, "SRV web.selkie.internal.": nothing,
+			"A mail.selkie.internal.": never, "TXT web.selkie.internal.": nothing,
+			"SRV db.selkie.internal.":      "NOERROR[1 1 1 10-0-0-9.addr.selkie.internal. 10.0.0.9]",
 			"A _web._tcp.selkie.internal.": nothing, "SRV _mail._tcp.selkie.internal.": never,
 			"A _tcp.selkie.internal.": nothing, "A addr.selkie.internal.": nothing, "A selkie.internal.": nothing,
 

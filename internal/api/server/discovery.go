@@ -1,0 +1,90 @@
+package server
+
+import (
+	"net/http"
+	"regexp"
+	"strconv"
+
+	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/servicetag"
+)
+
+// This file lists the services in the formats of other programs. After an error, both keep the list that they have.
+
+// The paths of these lists, which the metrics token may read.
+const (
+	prometheusPath = "/discovery/prometheus"
+	traefikPath    = "/discovery/traefik"
+)
+
+// A targetGroup is an element of Prometheus's http_sd.
+type targetGroup struct {
+	Targets []string          `json:"targets"`
+	Labels  map[string]string `json:"labels"`
+}
+
+var notInLabelName = regexp.MustCompile(`\W`)
+
+// getPrometheusTargets lists the instances that are not usable too, so that an alert on up == 0 can fire.
+func (s *Server) getPrometheusTargets(w http.ResponseWriter, _ *http.Request) {
+	offers, err := s.listServices(serviceQuery{all: true})
+	if err != nil {
+		refuseUnknown(w, "services", err)
+		return
+	}
+	groups := []targetGroup{}
+	for _, o := range offers {
+		labels := map[string]string{
+			"__meta_selkie_service": o.Name,
+			"__meta_selkie_member":  o.Member,
+			"__meta_selkie_labels":  "," + o.Labels + ",",
+			"__meta_selkie_usable":  strconv.FormatBool((o.Usable && !o.Avoided) || o.Stale),
+		}
+		m, _ := s.node.Member(o.MemberAddr)
+		for key, value := range m.Tags() {
+			if !servicetag.IsReserved(key) {
+				labels["__meta_selkie_tag_"+notInLabelName.ReplaceAllString(key, "_")] = value
+			}
+		}
+		groups = append(groups, targetGroup{Targets: []string{o.Addr.String()}, Labels: labels})
+	}
+	Answer(w, groups)
+}
+
+// A traefikService is a service of Traefik's HTTP provider. Traefik rejects empty lists and objects, and would then keep
+// its previous servers.
+type traefikService struct {
+	LoadBalancer struct {
+		PassHostHeader bool                `json:"passHostHeader"`
+		Servers        []map[string]string `json:"servers,omitempty"`
+	} `json:"loadBalancer"`
+}
+
+// getTraefikServices lists each NAME and LABEL.NAME that is offered, with its endpoints.
+func (s *Server) getTraefikServices(w http.ResponseWriter, _ *http.Request) {
+	offers, err := s.listServices(serviceQuery{all: true})
+	services := make(map[string]*traefikService)
+	for _, o := range offers {
+		for _, name := range s.selectorsOf(o) {
+			services[name] = new(traefikService)
+		}
+	}
+	for name, service := range services {
+		set, unknown := describe.ResolveNow(s.node, name)
+		if unknown != nil {
+			err = unknown
+		}
+		service.LoadBalancer.PassHostHeader = true
+		for _, e := range set.All() {
+			service.LoadBalancer.Servers = append(service.LoadBalancer.Servers, map[string]string{"url": "http://" + e.Addr.String()})
+		}
+	}
+	switch {
+	case err != nil:
+		refuseUnknown(w, "services", err)
+	case len(services) == 0:
+		Answer(w, struct{}{})
+	default:
+		Answer(w, map[string]map[string]map[string]*traefikService{"http": {"services": services}})
+	}
+}
