@@ -30,6 +30,9 @@ type publisher struct {
 	arrivals  arrivals
 	forgotten map[swim.Addr]ID // by [Node.Forget]
 	compared  swim.Instant     // when the view was last compared with the core
+	// down is how many members the core had as down at the latest turn. It has no notification for one that was removed.
+	down         int
+	hasFewerDown bool // than at some time since the latest comparison
 	// isRestoring says that the members come from a saved state, so the log must not claim that they are up.
 	isRestoring bool
 }
@@ -60,6 +63,11 @@ func (p *publisher) publish() bool {
 	hasNews := len(updated) > 0 || !before.self.same(self)
 	clock := p.loop.Clock()
 	notes := p.arrivals.take(clock)
+	stats := p.core.Stats()
+	if stats.Down+stats.Unconfirmed < p.down {
+		p.hasFewerDown = true
+	}
+	p.down = stats.Down + stats.Unconfirmed
 	compare := len(notes) == 0 && p.compareDue() <= clock // the sizes differ until notes are applied
 	if len(notes) == 0 && !hasNews && !compare {
 		return false
@@ -75,6 +83,7 @@ func (p *publisher) publish() bool {
 	spareNotes.put(notes)
 	if compare {
 		p.compared = clock
+		p.hasFewerDown = false
 		p.pruneForgotten()
 		d.compare(p.core.Known(), p.loop.IsKnown, p.isHidden, now)
 		d.tokens = d.tokens.among(d.all())
@@ -323,7 +332,7 @@ const (
 
 // compareDue returns when to compare the view with the core.
 func (p *publisher) compareDue() swim.Instant {
-	if s := p.core.Stats(); s.Alive+s.Suspect+s.Unconfirmed+s.Down+s.Left+1 != p.members.view().size+len(p.arrivals.held)+len(p.forgotten) {
+	if s := p.core.Stats(); p.hasFewerDown || s.Alive+s.Suspect+s.Unconfirmed+s.Down+s.Left+1 != p.members.view().size+len(p.arrivals.held)+len(p.forgotten) {
 		return p.compared.Add(compareSoon)
 	}
 	return p.compared.Add(compareRest)
@@ -348,14 +357,21 @@ func (d *draft) compare(known iter.Seq[swim.Member[ID]], isKnown, isHidden func(
 }
 
 func (p *publisher) forget(id ID) error {
-	before := p.members.view()
-	switch m, ok := before.find(id.Addr()); {
+	err := p.checkGone(id, "forgotten")
+	if err == nil {
+		p.unlist([]ID{id})
+	}
+	return err
+}
+
+// checkGone returns an error unless a listed member is down or has left.
+func (p *publisher) checkGone(id ID, verb string) error {
+	switch m, ok := p.members.view().find(id.Addr()); {
 	case !ok || m.ID != id || m.Self:
 		return fmt.Errorf("selkie: %v is not another member of the cluster", id.Addr())
 	case m.State.Active():
-		return fmt.Errorf("selkie: %v is %v: only a member that is down or has left can be forgotten", id.Addr(), m.State)
+		return fmt.Errorf("selkie: %v is %v: only a member that is down or has left can be %s", id.Addr(), m.State, verb)
 	}
-	p.unlist([]ID{id})
 	return nil
 }
 

@@ -59,6 +59,11 @@ func (c *Client) Join(ctx context.Context, seeds []string, timeout time.Duration
 	return post[[]selkie.Member](ctx, c, "/api/v1/join", api.JoinRequest{Seeds: seeds, TimeoutSeconds: timeout.Seconds()})
 }
 
+// Remove is [selkie.Node.Remove] for the member at addr. The status is 404 for an agent that is too old.
+func (c *Client) Remove(ctx context.Context, addr string) error {
+	return c.Call(ctx, http.MethodPost, "/api/v1/remove", api.ForgetRequest{Addr: addr}, nil)
+}
+
 // Forget removes the member at addr from the list. It must be down or have left.
 func (c *Client) Forget(ctx context.Context, addr string) error {
 	return c.Call(ctx, http.MethodPost, "/api/v1/forget", api.ForgetRequest{Addr: addr}, nil)

@@ -66,6 +66,16 @@ func (c Config) check(self string) error {
 	return wire.CheckSize(len(c.Voters))
 }
 
+// CheckDir returns the error with which [Start] would refuse the directory because it belongs to another listed voter. It
+// reads a copy, so it works while the voter runs, and before the node has joined.
+func (c Config) CheckDir(name string) error {
+	id := store.Peek(c.Dir)
+	if len(c.Voters) > 0 && id.Group != 0 && id.Name != wire.Shorten(name) {
+		return fmt.Errorf("%s: %w", c.Dir, voter.ForeignError(id.Name))
+	}
+	return nil
+}
+
 // mayVote reports whether the member with a name uses its directory.
 func (c Config) mayVote(self string) bool {
 	return c.Dir != "" && (len(c.Voters) == 0 || slices.Contains(c.Voters, self))

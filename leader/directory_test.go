@@ -105,6 +105,9 @@ func TestAListedVoterRefusesTheDirectoryOfAnother(t *testing.T) {
 		copyDir(t, own, a.cfg.Dir)
 		b.cfg.Dir = own
 		wantText(t, b.tryStart(), nil, `belongs to another member, "a"`)
+		running := w.named("c").cfg
+		wantText(t, running.CheckDir("renamed"), nil, `belongs to another member, "c"`)
+		assert.Must(t, running.CheckDir("c"))
 		b.cfg.Dir = filepath.Join(own, store.File)
 		wantText(t, b.tryStart(), nil, store.File)
 	})

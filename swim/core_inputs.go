@@ -36,6 +36,16 @@ func (c *Core[ID, Addr]) Announce(to ID, rt Runtime[ID]) error {
 	return nil
 }
 
+// AnnounceOnce is [Core.Announce] that is not repeated, for an address at which probably nobody runs.
+func (c *Core[ID, Addr]) AnnounceOnce(to ID, rt Runtime[ID]) error {
+	wasNamed := c.contacts.has(to)
+	err := c.Announce(to, rt)
+	if !wasNamed {
+		c.contacts.remove(to)
+	}
+	return err
+}
+
 // SetSeeds replaces the addresses that are contacted for as long as they are not those of
 // active members. Our own address among them is skipped. More than 1,024, together with
 // those of [Core.Announce] that have not answered, are [ErrFull]. One that the codec

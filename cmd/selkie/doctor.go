@@ -131,6 +131,10 @@ func gatherEvidence(ctx context.Context, c *client.Client, timeout time.Duration
 	e.Answers, err = surveyAll(ctx, c, timeout)
 	asking.Wait()
 	e.Access, e.IsAccessUnknown = report.Findings, !hasReport
+	if !slices.ContainsFunc(report.Members, func(m access.Member) bool { return len(m.Retired)+len(m.Trust.Lists) > 0 }) {
+		// Nobody was shut out, so the members that are gone have missed no step.
+		e.Access = slices.DeleteFunc(e.Access, func(f access.Finding) bool { return f.Level == access.Skipped })
+	}
 	return cmp.Or(err, accessErr)
 }
 

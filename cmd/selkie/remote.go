@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"net"
 	"net/http"
 	"net/url"
@@ -203,6 +204,9 @@ func (a *app) search(name string) (socket.Endpoint, error) {
 func (a *app) noAgent(name string, dirs []string) error {
 	looked := "looked for " + name + " in " + strings.Join(dirs, ", ")
 	port := strings.TrimSuffix(name, ".sock")
+	if _, err := os.Stat("/run/selkie/7946.sock"); errors.Is(err, fs.ErrPermission) {
+		return exit.Errorf(exit.Unreachable, "no agent of yours is running, but the system's service seems to be: repeat the command with sudo")
+	}
 	if port == "*" {
 		return exit.Errorf(exit.Unreachable, "no agent of yours is running: %s: start one with 'selkie agent', or name one with --admin", looked)
 	}

@@ -126,7 +126,8 @@ groups:
       summary: 'The voters of {{ $labels.job }} have no majority, so nobody can hold a lease'
       description: "'selkie leader status' says which voters are missing."
   - alert: SelkieServiceUnavailable
-    expr: max by (job, service) (selkie_service_usable) == 0
+    # A service that is drained everywhere is planned work.
+    expr: max by (job, service) (selkie_service_usable unless selkie_service_drained == 1 unless ignoring (service) selkie_drained == 1) == 0
     for: 1m
     labels: {severity: critical}
     annotations:

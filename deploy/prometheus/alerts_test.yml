@@ -143,6 +143,9 @@ tests:
   interval: 1m
   input_series:
   - {series: 'selkie_service_usable{job="selkie", instance="a", service="db"}', values: 0x30}
+  - {series: 'selkie_service_usable{job="selkie", instance="c", service="db"}', values: 0x30}
+  - {series: 'selkie_service_standby{job="selkie", instance="c", service="db"}', values: 1x30}
+  - {series: 'selkie_service_usable{job="selkie", instance="a", service="wiki"}', values: 0x30}
   - {series: 'selkie_service_usable{job="selkie", instance="a", service="web"}', values: 0x30}
   - {series: 'selkie_service_usable{job="selkie", instance="b", service="web"}', values: 0x30}
   - {series: 'selkie_service_usable{job="selkie", instance="c", service="web"}', values: 1x30}

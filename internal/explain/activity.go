@@ -19,7 +19,9 @@ type Activity struct {
 }
 
 // A tally counts the endpoints of a service.
-type tally struct{ offered, usable int }
+type tally struct{ offered, usable, drained int }
+
+func (t tally) isOut() bool { return t.usable == 0 && t.offered > t.drained }
 
 // A subject is what a period is about: a member, a service, or an endpoint of a service on a member.
 type subject struct{ member, service, endpoint string }
@@ -91,7 +93,7 @@ func troublesOf(m Member) (all []period) {
 }
 
 // recount replaces the offers of a member in the tallies. An outage begins when a service loses its last usable endpoint,
-// so a service that is only starting has none.
+// so a service that is only starting has none. Nor has one that is drained everywhere.
 func (a *Activity) recount(old, current []Offer, now time.Time) {
 	before := make(map[string]tally)
 	add := func(offers []Offer, n int) {
@@ -104,6 +106,9 @@ func (a *Activity) recount(old, current []Offer, now time.Time) {
 			if o.isServing() {
 				t.usable += n
 			}
+			if o.Drained {
+				t.drained += n
+			}
 			a.services[o.Name] = t
 		}
 	}
@@ -111,9 +116,9 @@ func (a *Activity) recount(old, current []Offer, now time.Time) {
 	add(current, 1)
 	for name, was := range before {
 		switch is := a.services[name]; {
-		case is.offered > 0 && is.usable == 0 && was.usable > 0:
+		case is.isOut() && was.usable > 0:
 			a.begin(period{subject: subject{service: name}, word: outage}, now)
-		case was.offered > 0 && was.usable == 0 && (is.usable > 0 || is.offered == 0):
+		case was.isOut() && !is.isOut():
 			a.end(subject{service: name}, now)
 		}
 		if a.services[name].offered == 0 {

@@ -51,9 +51,14 @@ func (s *Scene) health(a Agent, services []Service) Health {
 	for _, text := range s.falseAccuser() {
 		h.Concerns = append(h.Concerns, Concern{Area: AreaMembers, Level: OK, Text: text})
 	}
-	areas := Areas()
+	place := func(c Concern) int {
+		if c.Area == AreaLeases && c.Level == Warning {
+			return -1 // A missing voter matters more than other members that are down.
+		}
+		return slices.Index(Areas(), c.Area)
+	}
 	slices.SortStableFunc(h.Concerns, func(a, b Concern) int {
-		return cmp.Or(b.Level.Rank()-a.Level.Rank(), slices.Index(areas, a.Area)-slices.Index(areas, b.Area))
+		return cmp.Or(b.Level.Rank()-a.Level.Rank(), place(a)-place(b))
 	})
 	if len(h.Concerns) > 0 && h.Concerns[0].Level != OK {
 		h.Level, h.Headline = h.Concerns[0].Level, h.Concerns[0].Headline

@@ -27,6 +27,7 @@ type Service struct {
 	Share
 	Kept int `json:"kept,omitempty"` // endpoints that are not usable, but stay in answers
 
+	planned     int      // endpoints that are drained
 	failing     []string // the members that are not drained, and whose endpoints fail
 	unreachable []string // the members whose endpoints are avoided or silent
 }
@@ -44,7 +45,7 @@ const (
 func (s *Scene) services() []Service {
 	offered, drained, reasons := make(map[string]int), make(map[string]int), make(map[string]map[string][]string)
 	kept, failing := make(map[string]int), make(map[string][]string)
-	unreachable := make(map[string][]string)
+	unreachable, planned := make(map[string][]string), make(map[string]int)
 	for _, m := range s.members {
 		if m.MovedTo != "" {
 			continue // it is counted at its new address
@@ -52,6 +53,9 @@ func (s *Scene) services() []Service {
 		for _, o := range m.Services {
 			if offered[o.Name]++; reasons[o.Name] == nil {
 				reasons[o.Name] = make(map[string][]string)
+			}
+			if o.Drained {
+				planned[o.Name]++
 			}
 			if o.Kept {
 				kept[o.Name]++
@@ -80,7 +84,7 @@ func (s *Scene) services() []Service {
 		if drained[name] > 0 {
 			text = strings.TrimPrefix(text+" · "+number(drained[name])+" drained", " · ")
 		}
-		all = append(all, Service{Share{name, usable, count, text}, kept[name], failing[name], unreachable[name]})
+		all = append(all, Service{Share{name, usable, count, text}, kept[name], planned[name], failing[name], unreachable[name]})
 	}
 	slices.SortFunc(all, func(a, b Service) int { return cmp.Or(a.Have*b.Of-b.Have*a.Of, strings.Compare(a.Name, b.Name)) })
 	return all
@@ -100,13 +104,15 @@ func listReasons(names map[string][]string) string {
 	return strings.Join(parts, " · ")
 }
 
-// serviceConcerns returns an outage for the services whose callers get no endpoint, and a warning for those that have
-// failing or unreachable ones. An agent that has not joined knows too little to declare an outage.
+// serviceConcerns returns an outage for the services whose callers get no endpoint, and a warning for those that are
+// drained or have failing or unreachable ones. An agent that has not joined knows too little to declare an outage.
 func serviceConcerns(services []Service, isUninformed bool) (concerns []Concern) {
-	var out, weakened []string
+	var out, weakened, drained []string
 	var lastOut, lastWeakened Service
 	for _, service := range services {
 		switch {
+		case service.planned == service.Of:
+			drained = append(drained, service.Name)
 		case service.Have+service.Kept == 0 && !isUninformed:
 			out, lastOut = append(out, service.Name), service
 		case len(service.failing) > 0:
@@ -118,6 +124,9 @@ func serviceConcerns(services []Service, isUninformed bool) (concerns []Concern)
 		concerns = append(concerns, Concern{AreaServices, Outage, lastOut.Name + " has no usable endpoint", text})
 	} else if len(out) > 1 {
 		concerns = append(concerns, brief(AreaServices, Outage, list(out)+" have no usable endpoint"))
+	}
+	if len(drained) > 0 {
+		concerns = append(concerns, brief(AreaServices, Warning, are(drained, "drained everywhere")))
 	}
 	if len(weakened) == 1 {
 		concerns = append(concerns, brief(AreaServices, Warning, lastWeakened.Name+" is failing on "+list(lastWeakened.failing)))

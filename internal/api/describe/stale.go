@@ -67,5 +67,5 @@ func ExplainStale(services []string) string {
 		names = append(names[:most], fmt.Sprintf("and %d more", len(names)-most))
 	}
 	return "this member cannot tell whether it is cut off or the others have failed, so it keeps answering with the last known endpoints of " +
-		strings.Join(names, ", ") + ": check its network and firewall, or run 'selkie forget' for members that are really gone"
+		strings.Join(names, ", ") + ": check its network and firewall, or run 'selkie remove' for members that are really gone"
 }

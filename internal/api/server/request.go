@@ -81,6 +81,8 @@ var inputChecks = map[string]func(http.HandlerFunc) http.HandlerFunc{
 	"GET /api/v1/maps/{map}":       withParameters("key", "watch"),
 	"GET /api/v1/services":         withServiceParameters,
 	"GET /api/v1/services/{name}":  withServiceParameters,
+	"GET " + prometheusPath:        withServiceParameters,
+	"GET " + traefikPath:           withServiceParameters,
 	"GET /api/v1/owners":           withParameters("service", "key", "count"),
 	"GET /api/v1/leases":           withParameters("watch"),
 	"GET /api/v1/leases/{name...}": withParameters("watch"),

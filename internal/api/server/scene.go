@@ -82,8 +82,8 @@ func withOffers(m selkie.Member, offers []client.Service) explain.Member {
 		offer := explain.Offer{Name: o.Name, Addr: o.Addr.String(), Unusable: escape.Line(o.Reason), Avoided: o.Avoided}
 		offer.Kept = o.Stale || o.Silent
 		offer.Silent = o.Silent
-		offer.Drained = isRunning && servicetag.IsDrain(o.Reason)
-		offer.Fails = isRunning && !o.Usable && !offer.Drained && !servicetag.IsStandby(o.Reason) &&
+		offer.Drained = servicetag.IsDrain(o.Reason) || describe.Drain(m) != ""
+		offer.Fails = isRunning && !o.Usable && !servicetag.IsDrain(o.Reason) && !servicetag.IsStandby(o.Reason) &&
 			!strings.HasPrefix(o.Reason, servicetag.NotChecked)
 		if m.State == selkie.Down && !describe.HasLeftForRestart(m) {
 			offer.Unusable = "down"

@@ -159,15 +159,18 @@ func (s *Server) postPing(ctx context.Context, req api.PingRequest) (any, error)
 	return api.Pong{RTT: rtt.Round(time.Microsecond).String(), RTTSeconds: rtt.Seconds()}, err
 }
 
-func (s *Server) postForget(_ context.Context, req api.ForgetRequest) (any, error) {
-	m, err := memberIn(s.node, "addr", req.Addr)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.node.Forget(m.ID); err != nil {
-		return nil, statusError{err, http.StatusConflict}
-	}
-	return struct{}{}, nil
+// withGoneMember returns the route that forgets or removes a member.
+func (s *Server) withGoneMember(end func(selkie.ID) error) http.HandlerFunc {
+	return WithBody(1<<10, func(_ context.Context, req api.ForgetRequest) (any, error) {
+		m, err := memberIn(s.node, "addr", req.Addr)
+		if err != nil {
+			return nil, err
+		}
+		if err := end(m.ID); err != nil {
+			return nil, statusError{err, http.StatusConflict}
+		}
+		return struct{}{}, nil
+	})
 }
 
 func (s *Server) postJoin(ctx context.Context, req api.JoinRequest) (any, error) {

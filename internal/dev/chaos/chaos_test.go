@@ -79,6 +79,7 @@ var steps = []step{
 	{"restart", 40, 20, (*cluster).startAll},
 	{"stop all", 25, 30, (*cluster).stopAll},
 	{"power cut", 25, 0, (*cluster).powerCut},
+	{"remove members", 20, 0, (*cluster).removeMembers},
 	{"late joiner", 20, 0, (*cluster).lateJoiner},
 	{"two joiners", 10, 0, (*cluster).twoJoiners},
 	{"full disk", 20, 0, (*cluster).fillDisk},

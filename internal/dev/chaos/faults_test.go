@@ -253,3 +253,17 @@ func (c *cluster) awayForDays() {
 		c.fail(k.String(), "%v was away for %v, and does not report that it set its copy aside", h.process, away)
 	}
 }
+
+// removeMembers lets members on both sides of a partition remove those that they list as down, dead or not.
+func (c *cluster) removeMembers() {
+	c.partition()
+	c.wait(30 * c.period)
+	for _, p := range c.running() {
+		for m := range p.Members() {
+			_, isOff := c.unpowered.Load(m.Addr())
+			if m.State == selkie.Down && !isOff && c.rand.IntN(2) == 0 {
+				c.note("", "%v removes %v: %v", p, m, p.Remove(m.ID))
+			}
+		}
+	}
+}

@@ -33,6 +33,7 @@ type Checker struct {
 	// rejoinedAt is when the node last learned that it had been declared down, or zero.
 	rejoinedAt swim.Instant
 
+	review    review
 	inquiry   *inquiry // nil unless some members may be doubted
 	strangers map[swim.ID]*stranger
 }

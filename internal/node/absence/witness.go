@@ -144,7 +144,7 @@ func (c *Checker) reportOn(id swim.ID, isDoubted bool) (r report) {
 		r.fate = fateDoubted
 	case m.Active():
 		r.fate = fateActive
-	case !isListed || id.Supersedes(m.ID):
+	case (!isListed && m.State != swim.Left) || id.Supersedes(m.ID):
 		r.fate = fateUnknown
 	case m.State == swim.Left:
 		r.fate = fateLeft

@@ -19,6 +19,7 @@ type Core interface {
 	Active() iter.Seq[swim.Member[swim.ID]]
 	AddBroadcast(item []byte, rt swim.Runtime[swim.ID]) (accepted bool, err error)
 	Announce(to swim.ID, rt swim.Runtime[swim.ID]) error
+	AnnounceOnce(to swim.ID, rt swim.Runtime[swim.ID]) error
 	Apply(known iter.Seq[swim.Update[swim.ID]], tell bool, rt swim.Runtime[swim.ID]) error
 	AwaitRestarts(d time.Duration, rt swim.Runtime[swim.ID])
 	Believe(credible func(swim.ID) bool)

@@ -81,6 +81,22 @@ func Open(dir string, disk Disk) (*Store, error) {
 	return s, nil
 }
 
+// Peek returns the identity in a copy of a directory, or zero if that cannot be read.
+func Peek(dir string) Identity {
+	temp, err := os.MkdirTemp("", "selkie-voter")
+	if err != nil {
+		return Identity{}
+	}
+	defer os.RemoveAll(temp)
+	if content, err := os.ReadFile(filepath.Join(dir, File)); err == nil && os.WriteFile(filepath.Join(temp, File), content, 0o600) == nil {
+		if s, err := Open(temp, Disk{NoSync: true}); err == nil {
+			defer s.Close()
+			return s.identity
+		}
+	}
+	return Identity{}
+}
+
 // Retire sets the file of a closed directory aside, so that the next Open finds a new one.
 func Retire(dir string) error {
 	if err := os.Rename(filepath.Join(dir, File), filepath.Join(dir, RetiredFile)); err != nil {

@@ -28,6 +28,11 @@ var (
 	errForeign = errors.New("the directory belongs to another member")
 )
 
+// ForeignError returns the error for a directory that has another owner.
+func ForeignError(owner string) error {
+	return fmt.Errorf("%w, %q: if it is a copy or this member was renamed, delete it, and the member becomes a new voter", errForeign, owner)
+}
+
 // isMisconfigured reports whether an error from opening a directory needs the operator, and will not pass by itself.
 func isMisconfigured(err error) bool {
 	for _, kind := range []error{store.ErrLocked, store.ErrVersion, errForeign, fs.ErrPermission, syscall.ENOTDIR, syscall.EROFS} {
@@ -72,7 +77,7 @@ func (d *directory) open() error {
 	switch isRenamed := id.Name != wire.Shorten(d.name); {
 	case isRenamed && id.Group != 0 && d.isNameFixed:
 		s.Close()
-		return fmt.Errorf("%w, %q: if it is a copy or this member was renamed, delete it, and the member becomes a new voter", errForeign, id.Name)
+		return ForeignError(id.Name)
 	case id.ID == 0 || isRenamed && id.Group == 0:
 		id.ID = wire.NewVoterID()
 	}

@@ -49,7 +49,7 @@ func addCheckOptions(offers map[string]offer, values []string) error {
 		for _, k := range checked {
 			o := offers[k]
 			if given[k+" "+option] {
-				return fmt.Errorf("has %s twice", key)
+				return fmt.Errorf("has %s twice for one instance: an option for a service applies to all of its instances", key)
 			}
 			if err := o.setOption(option, input.Trim(text)); err != nil {
 				return fmt.Errorf("%.80q: %w", key, err)

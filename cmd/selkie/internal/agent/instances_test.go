@@ -94,3 +94,15 @@ func TestCheckCanSkipTheVerificationOfACertificate(t *testing.T) {
 		assert.Equal(t, options, offers["web"].check.run(t.Context()).failure, want)
 	}
 }
+
+func TestLabelsMoveToANewAddressOnlyWithIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newCheckBench(t)
+		assert.Must(t, b.set(time.Minute, "blue.web=1", "web=exec=a"))
+		b.after(time.Second, "web:1")
+		b.failWith("timeout")
+		assert.Must(t, b.set(time.Minute, "green.web=2", "web=exec=b"))
+		b.after(time.Second, "web:1")
+		assert.Equal(t, "the green endpoints", len(b.node.Endpoints("green.web")), 0)
+	})
+}

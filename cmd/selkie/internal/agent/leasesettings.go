@@ -65,6 +65,9 @@ func (v *validator) leases(_ context.Context, p *plan) error {
 	switch dir := filepath.Join(s.dataDir, voterDirName); {
 	case isListed || s.leases.mayVote:
 		p.group.Dir = dir
+		if err := p.group.CheckDir(s.name); err != nil {
+			return exit.Errorf(exit.Usage, "%w", err)
+		}
 	case s.dataDir != "" && safefile.Exists(dir):
 		v.warn("this agent no longer votes on leases, because it has no --may-vote and --voters does not list its --name: if that is intended, remove its directory", "dir", dir)
 	}

@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"log/slog"
-	"net/netip"
 	"strconv"
 	"strings"
 	"sync"
@@ -41,8 +40,8 @@ type serviceSet struct {
 type service struct {
 	offer
 	state checkState
-	// formerAddr is announced in place of addr while the state is inherited, because that state is about it.
-	formerAddr netip.AddrPort
+	// former has the address and the labels that are announced while the state is inherited, because that is about them.
+	former selkie.Service
 
 	failures      uint64 // of its checks
 	failureLogged time.Time
@@ -56,7 +55,8 @@ func (s *service) announced() selkie.Service {
 	announced := s.first()
 	announced.Failure = s.state.failure
 	if s.state.isInherited {
-		announced.Addr = s.formerAddr
+		announced.Addr = s.former.Addr
+		announced.Labels = s.former.Labels
 	}
 	if s.isStandby && announced.Failure != "" && announced.Failure != notChecked {
 		announced.Failure = servicetag.StandbyPrefix + announced.Failure
@@ -72,7 +72,7 @@ func newServiceSet(a *announcer, log *slog.Logger) *serviceSet {
 func (s *serviceSet) inherit(former selkie.Service) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	o := offer{name: former.Name, addr: former.Addr, check: healthCheck{kind: formerCheck}}
+	o := offer{name: former.Name, labels: former.Labels, addr: former.Addr, check: healthCheck{kind: formerCheck}}
 	s.services[s.keyFor(o, false)] = &service{offer: o, state: checkState{failure: strings.TrimPrefix(former.Failure, servicetag.StandbyPrefix)}}
 }
 
@@ -115,7 +115,7 @@ func (s *serviceSet) configure(offers map[string]offer, interval time.Duration) 
 			next[name].offer = o
 		case o.check != (healthCheck{}):
 			next[name].state = checkState{failure: old.state.failure, isInherited: true}
-			next[name].formerAddr, next[name].failures = old.announced().Addr, old.failures
+			next[name].former, next[name].failures = old.announced(), old.failures
 		}
 	}
 	if err := s.announcer.replace(configured, announcements(next)); err != nil {

@@ -139,12 +139,12 @@ func (v *validator) addresses(ctx context.Context, p *plan) (err error) {
 }
 
 // addressError gives an error its exit code. If the address may still come, a restart can help. That includes
-// an advertised name, which is often registered while the agent starts.
+// an unknown name, because interfaces and hosts are often created while the agent starts.
 func (s *settings) addressError(flag string, err error) error {
 	_, isAbsent := errors.AsType[localaddr.Absent](err)
 	_, isUnknown := errors.AsType[*localaddr.Unknown](err)
 	code := exit.Usage
-	if isAbsent || isUnknown && flag == "advertise" {
+	if isAbsent || isUnknown {
 		code = exit.Failed
 	}
 	return exit.Errorf(code, "%s %w", s.called(flag), err)

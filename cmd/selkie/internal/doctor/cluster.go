@@ -28,7 +28,7 @@ func members(e *Evidence) (found []Finding) {
 			found = append(found, Finding{Level: level, Text: what + ": " + e.list(addrs), Remedy: remedy})
 		}
 	}
-	add(Warning, "down", byState[selkie.Down], "'selkie why MEMBER' has the cause; 'selkie forget MEMBER' removes one that is gone for good")
+	add(Warning, "down", byState[selkie.Down], "'selkie why MEMBER' has the cause; 'selkie remove MEMBER' removes one that is gone for good")
 	add(Warning, "suspect", byState[selkie.Suspect], "'selkie why MEMBER' has the cause")
 	var silent, others []string
 	byProblem := make(map[string][]string)

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 
 	"github.com/selkie-go/selkie"
@@ -45,7 +46,9 @@ func services(e *Evidence) []Finding {
 		if slices.ContainsFunc(unusable, func(s client.Service) bool { return s.Silent || (s.Avoided && s.Token == 0) }) {
 			f.Remedy = "check those machines and the network between them and this one; 'selkie reachability' shows the broken paths"
 		}
-		if len(unusable) == count && isInformed && !slices.ContainsFunc(unusable, func(s client.Service) bool { return s.Stale || s.Silent }) {
+		isUnplanned := func(s client.Service) bool { return !servicetag.IsDrain(s.Reason) && !e.isDrained(s.MemberAddr) }
+		if len(unusable) == count && isInformed && slices.ContainsFunc(unusable, isUnplanned) &&
+			!slices.ContainsFunc(unusable, func(s client.Service) bool { return s.Stale || s.Silent }) {
 			f.Level = Failure
 			outages = append(outages, f)
 		} else {
@@ -61,4 +64,8 @@ func services(e *Evidence) []Finding {
 	}
 	usable := slices.DeleteFunc(slices.Clone(offers), func(s client.Service) bool { return !s.Usable })
 	return orFine(found, "%s usable", cli.CountOf(len(usable), "endpoint is", "endpoints are"))
+}
+
+func (e *Evidence) isDrained(at netip.AddrPort) bool {
+	return slices.ContainsFunc(e.Members, func(m selkie.Member) bool { return m.Addr() == at && describe.Drain(m) != "" })
 }

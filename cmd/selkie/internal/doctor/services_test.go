@@ -18,7 +18,7 @@ func TestServicesThatAreNotUsableAreNamed(t *testing.T) {
 		"[ok: 2 endpoints are usable]": {{"alive", healthy}, {"suspect", healthy}},
 		"[warn: web has 1 of 2 endpoints usable: m1 (timeout)]":            {{"alive", healthy}, {"alive", failing}},
 		"[fail: web has 0 of 1 endpoints usable: m0 (timeout)]":            {{"alive", failing}},
-		"[fail: web has 0 of 1 endpoints usable: m0 (timeout; drained)]":   {{"alive", failing + `,"selkie.drained":""`}},
+		"[warn: web has 0 of 1 endpoints usable: m0 (timeout; drained)]":   {{"alive", failing + `,"selkie.drained":""`}},
 		"[fail: web has 0 of 1 endpoints usable: m0 (its member is down)]": {{"down", healthy}},
 	} {
 		e := Evidence{IsReady: true, Members: make([]selkie.Member, len(offers))}

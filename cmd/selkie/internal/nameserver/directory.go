@@ -1,7 +1,6 @@
 package nameserver
 
 import (
-	"cmp"
 	"context"
 	"iter"
 	"math/rand/v2"
@@ -41,6 +40,7 @@ const reportFor = 100 * time.Millisecond
 type directory struct {
 	node    Node
 	isFresh atomic.Bool
+	records sync.Map // of the serviceRecords that were asked for since the latest event, by name
 
 	mu      sync.Mutex
 	ports   portHistory // of the latest listing
@@ -48,7 +48,7 @@ type directory struct {
 	asked   time.Time   // for a report
 }
 
-// A listing has the members and their offers at one moment. Only its cache changes.
+// A listing has the members and their offers at one moment. It never changes.
 type listing struct {
 	offered map[string]bool         // each NAME and LABEL.NAME that a listed member offers, even one that is gone
 	members map[string]usable       // by name
@@ -58,7 +58,6 @@ type listing struct {
 	self    netip.Addr // the address of this member
 	// knowledge says whether the node has found its cluster, and whether it would learn of a new member.
 	knowledge insight.Knowledge
-	cache     sync.Map // of the records of offered services, by name
 }
 
 // serviceRecords are the records of one set of endpoints.
@@ -74,13 +73,26 @@ type finding struct {
 	isListed bool // It is false for a service or a member that does not exist.
 }
 
-// find returns the records of a name, or false if the node cannot know them.
-func (d *directory) find(n name) (_ finding, isKnown bool) {
+// find returns the records of a name, or false if the node cannot know them. The usual question, for the addresses of a
+// service that has some, needs no listing, and so does not wait for one after an event.
+func (d *directory) find(n name, wantsPorts bool) (_ finding, isKnown bool) {
+	var u usable
+	var err error
+	if n.service != "" {
+		u, err = d.recordsOf(n.service)
+	}
+	if len(u.endpoints) > 0 && !wantsPorts {
+		return finding{usable: u, isListed: true}, true
+	}
 	l := d.current()
-	if l == nil {
+	if l != nil && slices.ContainsFunc(u.endpoints, func(at netip.AddrPort) bool { return !l.ports.has(servicetag.ServiceOf(n.service), at) }) {
+		d.isFresh.Store(false) // The endpoints are newer than the listing, which needs them for the targets of SRV records.
+		l = d.current()
+	}
+	if l == nil || err != nil {
 		return finding{}, false
 	}
-	f := finding{listing: l, isListed: true}
+	f := finding{usable: u, listing: l, isListed: n.service == "" || len(u.endpoints) > 0 || l.offered[n.service]}
 	switch {
 	case n.form == formMember:
 		f.usable, f.isListed = l.members[n.member]
@@ -89,37 +101,28 @@ func (d *directory) find(n name) (_ finding, isKnown bool) {
 		f.usable = recordsOfHost(n.host)
 	case n.form == formHost:
 		return f, l.knowledge != insight.Partial
-	case n.service != "":
-		return d.findService(l, n.service)
 	}
 	return f, true
 }
 
-func (d *directory) findService(l *listing, name string) (_ finding, isKnown bool) {
-	set, err := describe.ResolveNow(d.node, name)
-	if err != nil {
-		return finding{}, false
+func (d *directory) recordsOf(service string) (usable, error) {
+	set, err := describe.ResolveNow(d.node, service)
+	if set.Len() == 0 {
+		return usable{}, err
 	}
-	if cached, ok := l.cache.Load(name); ok && cached.(serviceRecords).set == set {
-		return finding{cached.(serviceRecords).usable, l, true}, true
+	cached, ok := d.records.Load(service)
+	if !ok || cached.(serviceRecords).set != set {
+		cached = serviceRecords{set, recordsOf(set.All())}
+		d.records.Store(service, cached)
 	}
-	endpoints := set.All()
-	if slices.ContainsFunc(endpoints, func(e selkie.Endpoint) bool { return !l.ports.has(servicetag.ServiceOf(name), e.Addr) }) {
-		d.isFresh.Store(false) // The endpoints are newer than the listing, which needs them for the targets of SRV records.
-		l = cmp.Or(d.current(), l)
-	}
-	f := finding{recordsOf(endpoints), l, l.offered[name] || len(endpoints) > 0}
-	if f.isListed {
-		l.cache.Store(name, serviceRecords{set, f.usable})
-	}
-	return f, true
+	return cached.(serviceRecords).usable, nil
 }
 
 // isHost reports whether an active member offers a service at an IP, or a stale endpoint is there.
 func (d *directory) isHost(l *listing, ip netip.Addr) bool {
 	return l.hosts[ip] || slices.ContainsFunc(l.absent[ip], func(service string) bool {
-		f, _ := d.findService(l, service)
-		return slices.Contains(f.v4, ip) || slices.Contains(f.v6, ip)
+		u, _ := d.recordsOf(service)
+		return slices.Contains(u.v4, ip) || slices.Contains(u.v6, ip)
 	})
 }
 
@@ -134,6 +137,7 @@ type usable struct {
 func (d *directory) follow(ctx context.Context) {
 	for range d.node.Watch(ctx) {
 		d.isFresh.Store(false)
+		d.records.Clear()
 	}
 }
 

@@ -68,7 +68,7 @@ func (r *responder) fill(m *dns.Msg, q dns.Question, room int) (code int) {
 		return dns.RcodeRefused
 	}
 	n := parseName(labels)
-	found, isKnown := r.known.find(n)
+	found, isKnown := r.known.find(n, n.form == formPorts || q.Qtype == dns.TypeSRV)
 	if !isKnown {
 		return dns.RcodeServerFailure // "I do not know" must not read as "there is nothing"
 	}
