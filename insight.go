@@ -1,6 +1,7 @@
 package selkie
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 	"time"
@@ -61,11 +62,14 @@ func (n *Node) insight() (r insight.Report) {
 // report is called on the loop.
 func (n *Node) report() insight.Report {
 	r := insight.Report{Heard: n.diagnosis.LastHeard(), Period: n.core.Config().Period}
-	if r.Why = n.readiness.WhyUninformed(); r.Why != nil {
+	uninformed := n.readiness.WhyUninformed()
+	r.Why = cmp.Or(uninformed, n.readiness.WhyUnjoined())
+	switch {
+	case uninformed != nil:
 		r.Knowledge = insight.None
-	} else if r.Why = n.readiness.WhyUnjoined(); r.Why != nil {
+	case r.Why != nil:
 		r.Knowledge = insight.Partial
-	} else if !n.readiness.IsReady() {
+	case !n.readiness.IsReady():
 		r.Knowledge = insight.CutOff
 	}
 	r.LacksMaps = n.readiness.LacksMaps()

@@ -62,7 +62,7 @@ var clusterFaults = []fault{
 		t.Helper()
 		assert.Must(t, cmp.Or(a.Offer(shop("timeout")), c.Close()))
 	}},
-	{name: "a drained service", level: explain.Outage, headline: "shop has no usable", cause: func(t *testing.T, a, _, _ *selkie.Node) {
+	{name: "a drained service", level: explain.Warning, headline: "shop is drained everywhere", cause: func(t *testing.T, a, _, _ *selkie.Node) {
 		t.Helper()
 		assert.Must(t, cmp.Or(a.Offer(shop("")), a.Drain("")))
 	}},

@@ -132,6 +132,12 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: 'No endpoint of the service {{ $labels.service }} is usable'
+  - alert: SelkieServiceDrained
+    expr: max by (job, service) (selkie_service_usable) == 0 unless on (job, service) (selkie_service_usable unless selkie_service_drained == 1 unless ignoring (service) selkie_drained == 1)
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: 'The service {{ $labels.service }} is drained everywhere'
   - alert: SelkieEndpointFailing
     expr: selkie_service_usable == 0 unless selkie_service_drained == 1 unless selkie_service_standby == 1 unless ignoring (service) selkie_drained == 1
     for: 5m

@@ -162,6 +162,11 @@ tests:
     - exp_labels: {job: selkie, service: db, severity: critical}
       exp_annotations: {summary: No endpoint of the service db is usable}
   - eval_time: 10m
+    alertname: SelkieServiceDrained
+    exp_alerts:
+    - exp_labels: {job: selkie, service: wiki, severity: warning}
+      exp_annotations: {summary: The service wiki is drained everywhere}
+  - eval_time: 10m
     alertname: SelkieEndpointFailing
     exp_alerts:
     - exp_labels: {job: selkie, instance: b, service: web, severity: warning}

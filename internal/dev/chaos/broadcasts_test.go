@@ -35,6 +35,8 @@ type broadcastModel struct {
 	settled int          // so many are accounted for
 	next    map[pair]int // the lowest number that may still arrive
 	counted map[*process]selkie.Stats
+	// hasRemoved says that a living member was removed. Like one that has left, it misses broadcasts without counting them.
+	hasRemoved bool
 }
 
 func newBroadcastModel() *broadcastModel {
@@ -88,7 +90,7 @@ func (m *broadcastModel) check(running []*process, wasCut bool) *violation {
 		for sender, count := range missing {
 			uncounted += max(0, count-int(sender.Stats().BroadcastsUndelivered-m.counted[sender].BroadcastsUndelivered))
 		}
-		if uncounted > lost {
+		if uncounted > lost && !m.hasRemoved {
 			return violated("", "%v counts %d lost broadcasts, and lacks %v", p, lost, missing)
 		}
 		if v := p.checkReported(selkie.ProblemLost); lost > 0 && v != nil {
@@ -113,6 +115,7 @@ func (m *broadcastModel) missing(p *process, wasCut bool) map[*process]int {
 
 func (m *broadcastModel) settle(running []*process) {
 	m.settled = len(m.all)
+	m.hasRemoved = false
 	for _, p := range running {
 		m.counted[p], p.wasSlow = p.Stats(), false
 	}

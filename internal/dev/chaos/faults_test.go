@@ -262,6 +262,7 @@ func (c *cluster) removeMembers() {
 		for m := range p.Members() {
 			_, isOff := c.unpowered.Load(m.Addr())
 			if m.State == selkie.Down && !isOff && c.rand.IntN(2) == 0 {
+				c.broadcasts.hasRemoved = true
 				c.note("", "%v removes %v: %v", p, m, p.Remove(m.ID))
 			}
 		}

@@ -88,7 +88,8 @@ func (o *offer) setOption(option, value string) (err error) {
 	case "standby":
 		o.isStandby, err = parseSwitch(value)
 	case "failures":
-		if o.timing.failures, err = strconv.Atoi(value); err != nil || o.timing.failures < 1 || o.timing.failures > 1000 {
+		o.timing.failures, err = strconv.Atoi(value)
+		if err != nil || o.timing.failures < 1 || o.timing.failures > 1000 {
 			return errors.New("the value must be a number from 1 to 1000")
 		}
 	default:

@@ -78,7 +78,8 @@ func (r *registry) register(s selkie.Service, ttl time.Duration) error {
 		}
 	} else {
 		old.timer.Stop()
-		if r.instances[key] = next; old.failure != next.failure || old.labels != next.labels {
+		r.instances[key] = next
+		if old.failure != next.failure || old.labels != next.labels {
 			r.announcer.update(registered, r.services())
 		}
 	}

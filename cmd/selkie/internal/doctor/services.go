@@ -34,7 +34,8 @@ func services(e *Evidence) []Finding {
 		}
 		unusable := slices.DeleteFunc(slices.Clone(rest[:count]), func(s client.Service) bool { return s.Usable && !s.Avoided && !s.Silent })
 		isFault := func(s client.Service) bool { return !servicetag.IsStandby(s.Reason) }
-		if rest = rest[count:]; len(unusable) < count && !slices.ContainsFunc(unusable, isFault) {
+		rest = rest[count:]
+		if len(unusable) < count && !slices.ContainsFunc(unusable, isFault) {
 			continue
 		}
 		f := Finding{

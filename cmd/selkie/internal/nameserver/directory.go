@@ -161,7 +161,8 @@ func (d *directory) current() *listing {
 		return d.listing
 	}
 	report := d.node.Report() // first, so that the members are at least as recent
-	if d.asked = time.Now(); report.Knowledge == insight.None {
+	d.asked = time.Now()
+	if report.Knowledge == insight.None {
 		d.listing = nil
 		return nil
 	}
