@@ -180,6 +180,9 @@ func (c *cluster) settle() {
 	c.callers.Wait()
 	c.converge()
 	c.settleLeases()
+	if c.broadcasts.hasRemoved { // Its losses are excused, but those that are counted late must not appear in a later step.
+		c.wait(150 * c.period)
+	}
 	c.eventually(60, func() *violation { return c.broadcasts.check(c.running(), c.wasCut) })
 	c.eventually(30, c.requests.checkArrivals)
 	c.broadcasts.settle(c.running())

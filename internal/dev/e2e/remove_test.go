@@ -2,8 +2,11 @@ package e2e
 
 import (
 	"net/netip"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/selkie-go/selkie"
@@ -84,5 +87,27 @@ func TestRemovalEndsTheWaitForAnAgentThatLeftForARestart(t *testing.T) {
 			_, isRestarting := nodetest.WantState(t, n, gone.Addr().String(), selkie.Left).Tag(servicetag.Restarting)
 			assert.Equal(t, "it is still expected back", isRestarting, false)
 		}
+	})
+}
+
+func TestRemovalIsSavedAtOnce(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		network := nodetest.NewSimulatedLAN()
+		a := nodetest.Start(t, network, "10.0.0.1:1", func(c *selkie.Config) { c.DataDir = dir })
+		b := nodetest.Start(t, network, "10.0.0.2:1", nodetest.Seeds("10.0.0.1:1"))
+		time.Sleep(time.Minute)
+		gone := b.Self()
+		assert.Must(t, b.Close())
+		for nodetest.Count(a, selkie.Down) == 0 {
+			time.Sleep(100 * time.Millisecond)
+		}
+		assert.Must(t, a.Remove(gone.ID))
+		time.Sleep(10 * time.Millisecond)
+		copied := filepath.Join(dir, "..", "copy")
+		assert.Must(t, os.CopyFS(copied, os.DirFS(dir))) // This is what a crash would leave.
+		assert.Must(t, a.Close())
+		wantRemoved(t, gone, nodetest.Start(t, network, "10.0.0.1:1", func(c *selkie.Config) { c.DataDir = copied }))
 	})
 }

@@ -161,6 +161,14 @@ func (s *Dir) Touch() {
 	}
 }
 
+// Hurry notes a change of the state that an operator has asked for, and that must not wait for the next regular write.
+func (s *Dir) Hurry() {
+	if s != nil {
+		s.changed = true
+		s.next = min(s.next, s.env.Clock())
+	}
+}
+
 // Due returns when to write the state.
 func (s *Dir) Due() swim.Instant {
 	if s == nil || !s.changed || s.writing {

@@ -48,6 +48,9 @@ func services(e *Evidence) []Finding {
 			f.Remedy = "check those machines and the network between them and this one; 'selkie reachability' shows the broken paths"
 		}
 		isUnplanned := func(s client.Service) bool { return !servicetag.IsDrain(s.Reason) && !e.isDrained(s.MemberAddr) }
+		if !slices.ContainsFunc(unusable, isUnplanned) {
+			f.Remedy = "run 'selkie resume' there when the work is done"
+		}
 		if len(unusable) == count && isInformed && slices.ContainsFunc(unusable, isUnplanned) &&
 			!slices.ContainsFunc(unusable, func(s client.Service) bool { return s.Stale || s.Silent }) {
 			f.Level = Failure
