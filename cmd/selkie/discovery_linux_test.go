@@ -106,18 +106,24 @@ func TestBalancersNginxFollowsARenderedUpstream(t *testing.T) {
 			client_body_temp_path temp; proxy_temp_path temp; fastcgi_temp_path temp; uwsgi_temp_path temp; scgi_temp_path temp;
 			include upstream.conf; server { listen 8001; location / { proxy_pass http://web; } }
 		}`, 0o644)
-	m.write("/upstream.conf", "upstream web { server 127.0.0.1:1 down; }", 0o644)
-	nginx := m.startProgram("nginx", "-e", "stderr", "-p", m.root, "-c", "nginx.conf")
-	t.Cleanup(func() { nginx.end(syscall.SIGTERM) }) // Its worker would survive SIGKILL.
 	self, err := os.Executable()
 	assert.Must(t, err)
 	script := exec.Command("bash", "-c", `selkie() { (exec -a selkie "$0" "$@" --admin http://127.0.0.1:7947 --admin-token-file admin-token); }
 		nginx() { command nginx -e stderr -p "$PWD" -c nginx.conf "$@"; }
-		until [ -s nginx.pid ]; do sleep 0.1; done
 		`+strings.ReplaceAll(s.recipe("selkie services web --watch"), "/etc/nginx/conf.d/", ""), self)
 	script.Dir, script.SysProcAttr = m.root, &syscall.SysProcAttr{Setpgid: true}
 	m.start(script)
 	t.Cleanup(func() { assert.Must(t, syscall.Kill(-script.Process.Pid, syscall.SIGKILL)) })
+	eventually(t, func() error {
+		_, err := os.Stat(m.outside("/upstream.conf"))
+		return err
+	})
+	nginx := m.startProgram("nginx", "-e", "stderr", "-p", m.root, "-c", "nginx.conf")
+	t.Cleanup(func() { nginx.end(syscall.SIGTERM) }) // Its worker would survive SIGKILL.
+	eventually(t, func() error {
+		_, err := os.Stat(m.outside("/nginx.pid"))
+		return err
+	})
 	s.checkFollows(&proxy{name: "nginx", url: "http://127.0.0.1:8001/", machine: m, process: nginx, answered: make(map[string]bool)}, backends)
 }
 
