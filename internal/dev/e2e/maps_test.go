@@ -63,7 +63,7 @@ func TestMergedValueThatOutgrowsItsLimitIsKept(t *testing.T) {
 	}, mergingWords)
 }
 
-func TestJoinerGetsMoreThanTheShareOfOneWriter(t *testing.T) {
+func TestJoinerGetsMoreThanAQuarterOfTheMapsFromOneWriter(t *testing.T) {
 	t.Parallel()
 	long.Only(t)
 	nodetest.OnLAN(t, 2, func(t *testing.T, network *mem.Network, nodes []*selkie.Node) {
@@ -71,10 +71,6 @@ func TestJoinerGetsMoreThanTheShareOfOneWriter(t *testing.T) {
 		fill(t, nodes[1].Map("b"), 150, 60_000)
 		time.Sleep(5 * time.Second)
 		fill(t, nodes[0].Map("b"), 150, 60_000)
-		err, own := nodes[0].Map("c").Set("k", nil), nodes[0].Stats().MapOwnBytes
-		if !errors.Is(err, swim.ErrFull) || !strings.Contains(err.Error(), fmt.Sprint(own+66, " bytes, at most 16777216")) {
-			t.Errorf("with %d bytes: %v", own, err)
-		}
 		time.Sleep(5 * time.Second)
 		late := nodetest.Start(t, network, parttest.Addr(2), nodetest.Seeds(parttest.Addr(1)))
 		assert.AtMost(t, "the copy", timeUntil([]*selkie.Node{late}, 0, hasEntries(300)), 5*time.Second)

@@ -57,6 +57,7 @@ func answers(t *testing.T, v *Version) names {
 	for _, kind := range []string{"snapshot", "left"} {
 		r.noteJSON("event "+kind, awaitEvent(t, a, kind).JSON)
 	}
+	r.call("POST /api/v1/remove", "", Object{"addr": b.Addr})
 	r.call("POST /api/v1/forget", "", Object{"addr": b.Addr})
 	r.changeKey()
 	r.call("POST /api/v1/leave", "", nil)
@@ -78,6 +79,7 @@ func (r *tour) talk(to *Agent) {
 	payload := []byte("hello")
 	r.call("POST /api/v1/tags", "", Object{"set": Object{"zone": "b"}, "unset": []string{"draining"}})
 	r.call("POST /api/v1/maps/{map}", "", Object{"key": "k", "value": payload})
+	r.call("POST /api/v1/sync", "", Object{"timeout_seconds": 30})
 	r.call("POST /api/v1/ping", "", Object{"to": to.Addr, "timeout_seconds": 30})
 	r.call("POST /api/v1/query", "", Object{"to": to.Addr, "payload": payload, "timeout_seconds": 30})
 	r.call("POST /api/v1/send", "", Object{"to": to.Addr, "payload": payload})
