@@ -222,12 +222,16 @@ func TestP3WitnessThatLeavesIsReplaced(t *testing.T) {
 func TestP4ScarceConnectionsEndTheSampleOnceFourHaveAnswered(t *testing.T) {
 	r := newRig(t, 200)
 	r.isScarce = true
-	for i := range 10 {
+	for failed, i := 0, 0; failed < 10; i++ {
+		if r.table.Has(r.members[i]) {
+			continue // If one of the four that have answered failed, the sample would rightly go on.
+		}
 		r.setSilent(true, r.members[i])
 		r.table.Hint(r.members[i], r.now)
 		r.pass(2 * time.Second)
+		failed++
 	}
-	assert.Equal(t, "members that were pinged", len(r.table.targets) <= 10+1+fanout, true)
+	assert.AtMost(t, "members that were pinged", len(r.table.targets), 10+1+fanout)
 }
 
 func TestP5BurstIsLimitedAndABusyNodeSendsLess(t *testing.T) {

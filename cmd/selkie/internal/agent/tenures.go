@@ -82,6 +82,7 @@ func (t *tenures) grant(lease, holder string, g leader.Grant, services []selkie.
 	}
 	current.expires = time.Now().Add(g.ValidFor)
 	current.timer.Reset(g.ValidFor)
+	services = slices.Clone(services)
 	for i := range services {
 		services[i].Token = g.Token
 	}
