@@ -178,7 +178,11 @@ func (c *Checker) askAll(ctx context.Context, q *inquiry, witnesses []swim.ID, c
 			c.loop.DoIfOpen(func() { c.dismissMissing(q) })
 			return true
 		}
-		reports, err := c.ask(ctx, witness, doubted, called)
+		since := called
+		if witness == elder && !q.crashedAmong[elder] {
+			since = called.Add(-c.forgetAfter) // Its age may come from a wrong clock, so it has to vouch for that time itself.
+		}
+		reports, err := c.ask(ctx, witness, doubted, since)
 		if err != nil {
 			c.loop.LogDropped(err)
 			continue
@@ -244,6 +248,9 @@ func (c *Checker) ask(ctx context.Context, witness swim.ID, members []swim.Membe
 // askOlder asks a member of an older release for its list, and returns the fate of the members that are still doubted
 // afterwards. That list has all members that it knows or remembers.
 func (c *Checker) askOlder(ctx context.Context, witness swim.ID, called time.Time) fate {
+	if time.Since(called) >= c.forgetAfter {
+		return fateDoubted // It cannot say for how long it has run, and our clock may be wrong.
+	}
 	if witness.Generation() > c.loop.Wire().Generation(c.cfg.Now().Add(-time.Since(called))) {
 		return fateDoubted // It has started since, and may have its list from us.
 	}
