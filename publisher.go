@@ -27,12 +27,10 @@ type publisher struct {
 	metadata    *metadata.Store
 	failedProbe func(id ID, incarnation uint64) liveness.FailedProbe // our latest one that the member has not refuted
 
-	arrivals  arrivals
-	forgotten map[swim.Addr]ID // by [Node.Forget]
-	compared  swim.Instant     // when the view was last compared with the core
-	// down is how many members the core had as down at the latest turn. It has no notification for one that was removed.
-	down         int
-	hasFewerDown bool // than at some time since the latest comparison
+	arrivals   arrivals
+	forgotten  map[swim.Addr]ID // by [Node.Forget]
+	compared   swim.Instant     // when the view was last compared with the core
+	departures uint64           // The core's count of late departures, such as removals, at that time.
 	// isRestoring says that the members come from a saved state, so the log must not claim that they are up.
 	isRestoring bool
 }
@@ -63,11 +61,6 @@ func (p *publisher) publish() bool {
 	hasNews := len(updated) > 0 || !before.self.same(self)
 	clock := p.loop.Clock()
 	notes := p.arrivals.take(clock)
-	stats := p.core.Stats()
-	if stats.Down+stats.Unconfirmed < p.down {
-		p.hasFewerDown = true
-	}
-	p.down = stats.Down + stats.Unconfirmed
 	compare := len(notes) == 0 && p.compareDue() <= clock // the sizes differ until notes are applied
 	if len(notes) == 0 && !hasNews && !compare {
 		return false
@@ -83,7 +76,7 @@ func (p *publisher) publish() bool {
 	spareNotes.put(notes)
 	if compare {
 		p.compared = clock
-		p.hasFewerDown = false
+		p.departures = p.core.Stats().LateDepartures
 		p.pruneForgotten()
 		d.compare(p.core.Known(), p.loop.IsKnown, p.isHidden, now)
 		d.tokens = d.tokens.among(d.all())
@@ -332,7 +325,7 @@ const (
 
 // compareDue returns when to compare the view with the core.
 func (p *publisher) compareDue() swim.Instant {
-	if s := p.core.Stats(); p.hasFewerDown || s.Alive+s.Suspect+s.Unconfirmed+s.Down+s.Left+1 != p.members.view().size+len(p.arrivals.held)+len(p.forgotten) {
+	if s := p.core.Stats(); s.LateDepartures != p.departures || s.Alive+s.Suspect+s.Unconfirmed+s.Down+s.Left+1 != p.members.view().size+len(p.arrivals.held)+len(p.forgotten) {
 		return p.compared.Add(compareSoon)
 	}
 	return p.compared.Add(compareRest)

@@ -61,6 +61,8 @@ func (e Episode) cause() string {
 
 func (e Episode) judge() Judgement {
 	switch {
+	case e.Left && e.open() && e.declared():
+		return Judgement{left, "Declared down. Then it was removed, or its departure became known."}
 	case e.Left && e.open():
 		return Judgement{left, "It left the cluster."}
 	case e.Left:

@@ -82,7 +82,7 @@ func TestRemovalEndsTheWaitForAnAgentThatLeftForARestart(t *testing.T) {
 		assert.Must(t, nodes[2].Leave(t.Context()))
 		time.Sleep(time.Minute)
 		assert.Must(t, nodes[0].Remove(gone.ID))
-		time.Sleep(time.Minute + time.Second) // The core has no notification for it, so it shows at the next comparison.
+		time.Sleep(time.Second)
 		for _, n := range nodes[:2] {
 			_, isRestarting := nodetest.WantState(t, n, gone.Addr().String(), selkie.Left).Tag(servicetag.Restarting)
 			assert.Equal(t, "it is still expected back", isRestarting, false)
