@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/catalog"
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/storage"
@@ -13,6 +15,8 @@ import (
 
 func init() {
 	insight.Of = func(node any) insight.Report { return node.(*Node).insight() }
+	insight.Problems = func(node any) []concern.Problem { return node.(*Node).problems.Current(time.Now()) }
+	insight.FactsOf = func(member any) catalog.Member { return member.(Member).facts() }
 	insight.TroubleOf = func(set any, member netip.AddrPort) string { return set.(EndpointSet).troubleOf(member) }
 	insight.NextEndpoints = func(node any) <-chan struct{} { return node.(*Node).members.resolved.changed.Next() }
 	insight.InspectMaps = storage.InspectMaps
@@ -61,7 +65,7 @@ func (n *Node) insight() (r insight.Report) {
 
 // report is called on the loop.
 func (n *Node) report() insight.Report {
-	r := insight.Report{Heard: n.diagnosis.LastHeard(), Period: n.core.Config().Period}
+	r := insight.Report{Heard: n.diagnosis.LastHeard(), Period: n.core.Config().Period, Refused: n.diagnosis.RefusedSenders()}
 	uninformed := n.readiness.WhyUninformed()
 	r.Why = cmp.Or(uninformed, n.readiness.WhyUnjoined())
 	switch {

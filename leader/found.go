@@ -190,7 +190,7 @@ func (f *founder) choose(view *roster.View, ids []selkie.ID) (members []selkie.M
 		case slices.Contains(ids[:i], id):
 			return nil, invalid(fmt.Errorf("%s is named twice", roster.NameOf(m)))
 		case !hasTag:
-			return nil, invalid(fmt.Errorf("%s is not set up to vote", roster.NameOf(m)))
+			return nil, invalid(fmt.Errorf("%s is not set up to vote"+howToVote, roster.NameOf(m)))
 		}
 		members = append(members, m)
 	}

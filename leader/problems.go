@@ -179,7 +179,7 @@ func (d *diagnosis) whyLeaderless(view *roster.View) string {
 	case len(view.Peers) > 0:
 		return "the group has not been founded"
 	}
-	return "this member knows of no member that may vote"
+	return "this member knows of no member that may vote" + howToVote
 }
 
 // describeStopped continues a sentence with the members of the group that run but do not vote, if there are any.
@@ -212,3 +212,5 @@ func missingVoters(view *roster.View) (names []string) {
 	}
 	return names
 }
+
+const howToVote = "; see --voters and --may-vote of 'selkie agent', or leader.Config"

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -118,8 +119,11 @@ func (a *app) access(ctx context.Context, request api.AccessRequest, timeout tim
 
 // compareAccess asks the agent to compare all members. It returns false if the agent cannot do that.
 func compareAccess(ctx context.Context, c *client.Client, timeout time.Duration) (report access.Report, ok bool, err error) {
-	ok, err = answered(c.Call(ctx, http.MethodPost, "/api/v1/access", api.AccessRequest{TimeoutSeconds: timeout.Seconds()}, &report))
-	return report, ok, err
+	err = c.Call(ctx, http.MethodPost, "/api/v1/access", api.AccessRequest{TimeoutSeconds: timeout.Seconds()}, &report)
+	if errors.As(err, new(*client.Error)) {
+		return report, false, nil
+	}
+	return report, err == nil, err
 }
 
 // findingRows returns a row for each finding, and another for its remedy.

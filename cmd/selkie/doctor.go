@@ -15,8 +15,6 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/doctor"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/access"
-	"github.com/selkie-go/selkie/internal/api"
-	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/spf13/cobra"
 )
@@ -78,49 +76,30 @@ func gatherEvidence(ctx context.Context, c *client.Client, timeout time.Duration
 	if e.Members, err = c.Members(ctx); err != nil {
 		return err
 	}
-	var health explain.Health
-	isJudged, err := answered(c.Call(ctx, http.MethodGet, "/api/v1/health", nil, &health))
-	if err != nil {
-		return err
+	var failure error
+	// answered is false after any error, and records those that are no refusal of the API.
+	answered := func(err error) bool {
+		if !errors.As(err, new(*client.Error)) {
+			failure = cmp.Or(failure, err)
+		}
+		return err == nil
 	}
-	if isJudged {
-		e.Health = &health
-	}
+	answered(c.Call(ctx, http.MethodGet, "/api/v1/health", nil, &e.Health))
+	answered(c.Call(ctx, http.MethodPost, "/api/v1/disk", nil, &e.Disk))
+	e.AreWarningsUnknown = !answered(c.Call(ctx, http.MethodGet, "/api/v1/warnings", nil, &e.Warnings))
 	readiness := c.Call(ctx, http.MethodGet, "/readyz", nil, nil)
-	if e.IsReady, err = answered(readiness); err != nil {
-		return err
-	}
+	e.IsReady = answered(readiness)
 	if refusal, ok := errors.AsType[*client.Error](readiness); ok {
 		e.NotReady = strings.TrimPrefix(strings.TrimPrefix(refusal.Reason, "not ready"), ": ")
 	}
-	hasWarnings, err := answered(c.Call(ctx, http.MethodGet, "/api/v1/warnings", nil, &e.Warnings))
-	if err != nil {
+	e.IsFoca = ofFoca(e.Self.Wire)
+	if err := cmp.Or(failure, c.Call(ctx, http.MethodGet, "/api/v1/problems", nil, &e.Problems)); err != nil || e.IsFoca {
 		return err
 	}
-	e.AreWarningsUnknown = !hasWarnings
-	var disk api.Disk
-	if ok, err := answered(c.Call(ctx, http.MethodPost, "/api/v1/disk", nil, &disk)); ok {
-		e.Disk = &disk
-	} else if err != nil {
-		return err
-	}
-	if e.IsFoca = ofFoca(e.Self.Wire); e.IsFoca {
-		return nil
-	}
-	e.Offers, err = c.Services(ctx, "", true)
-	if _, err := answered(err); err != nil {
-		return err
-	}
-	keys, err := c.Keys(ctx)
-	if ok, err := answered(err); ok {
-		e.Keys = &keys
-	} else if err != nil {
-		return err
-	}
-	if err := gatherLeases(ctx, c, e); err != nil {
-		return err
-	}
-	if e.Versions, err = c.Versions(ctx); err != nil {
+	answered(c.Call(ctx, http.MethodGet, "/api/v1/services?all=true", nil, &e.Offers))
+	answered(c.Call(ctx, http.MethodGet, "/api/v1/keys", nil, &e.Keys))
+	e.Versions, err = c.Versions(ctx)
+	if err := cmp.Or(failure, err, gatherLeases(ctx, c, e)); err != nil {
 		return err
 	}
 	var report access.Report
@@ -150,14 +129,6 @@ func gatherLeases(ctx context.Context, c *client.Client, e *doctor.Evidence) err
 		e.LeaderError = cmp.Or(refusal.Reason, http.StatusText(refusal.Status))
 	}
 	return nil
-}
-
-// answered separates a refusal of the API from a failure to get an answer.
-func answered(err error) (ok bool, failed error) {
-	if errors.As(err, new(*client.Error)) {
-		return false, nil
-	}
-	return err == nil, err
 }
 
 // surveyAll makes all active members try the others, and returns their answers by address.

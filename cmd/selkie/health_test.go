@@ -21,6 +21,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/server"
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/dev/agenttest"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/long"
@@ -36,7 +37,7 @@ type fault struct {
 	name     string
 	problem  selkie.ProblemKind // that a reports
 	cause    func(t *testing.T, a, b, c *selkie.Node)
-	level    explain.Level
+	level    concern.Level
 	headline string // a part of it
 }
 
@@ -45,34 +46,34 @@ func shop(failure string) selkie.Service {
 }
 
 var clusterFaults = []fault{
-	{name: "none", level: explain.OK, headline: "All 3 members are alive"},
-	{name: "a drained spare", level: explain.OK, headline: "All 3 members are alive", cause: func(t *testing.T, a, b, _ *selkie.Node) {
+	{name: "none", level: concern.OK, headline: "All 3 members are alive"},
+	{name: "a drained spare", level: concern.OK, headline: "All 3 members are alive", cause: func(t *testing.T, a, b, _ *selkie.Node) {
 		t.Helper()
 		assert.Must(t, cmp.Or(a.Offer(shop("")), b.Offer(shop("")), b.Drain("")))
 	}},
-	{name: "a dead spare", level: explain.Warning, headline: "c is down", cause: func(t *testing.T, _, _, c *selkie.Node) {
+	{name: "a dead spare", level: concern.Warning, headline: "c is down", cause: func(t *testing.T, _, _, c *selkie.Node) {
 		t.Helper()
 		assert.Must(t, c.Close())
 	}},
-	{name: "one failing endpoint", level: explain.Warning, headline: "shop is failing on a", cause: func(t *testing.T, a, b, _ *selkie.Node) {
+	{name: "one failing endpoint", level: concern.Warning, headline: "shop is failing on a", cause: func(t *testing.T, a, b, _ *selkie.Node) {
 		t.Helper()
 		assert.Must(t, cmp.Or(a.Offer(shop("timeout")), b.Offer(shop(""))))
 	}},
-	{name: "a failing service beside a dead spare", level: explain.Outage, headline: "shop has no usable", cause: func(t *testing.T, a, _, c *selkie.Node) {
+	{name: "a failing service beside a dead spare", level: concern.Outage, headline: "shop has no usable", cause: func(t *testing.T, a, _, c *selkie.Node) {
 		t.Helper()
 		assert.Must(t, cmp.Or(a.Offer(shop("timeout")), c.Close()))
 	}},
-	{name: "a drained service", level: explain.Warning, headline: "shop is drained everywhere", cause: func(t *testing.T, a, _, _ *selkie.Node) {
+	{name: "a drained service", level: concern.Warning, headline: "shop is drained everywhere", cause: func(t *testing.T, a, _, _ *selkie.Node) {
 		t.Helper()
 		assert.Must(t, cmp.Or(a.Offer(shop("")), a.Drain("")))
 	}},
-	{name: "a service on a dead member", level: explain.Outage, headline: "shop has no usable", cause: func(t *testing.T, a, _, c *selkie.Node) {
+	{name: "a service on a dead member", level: concern.Outage, headline: "shop has no usable", cause: func(t *testing.T, a, _, c *selkie.Node) {
 		t.Helper()
 		assert.Must(t, c.Offer(shop("")))
 		nodetest.Settle(t, []*selkie.Node{a}, func(n *selkie.Node) bool { return len(n.Endpoints("shop")) == 1 })
 		assert.Must(t, c.Close())
 	}},
-	{name: "all others dead", level: explain.Outage, headline: "a reaches no other member", cause: func(t *testing.T, _, b, c *selkie.Node) {
+	{name: "all others dead", level: concern.Outage, headline: "a reaches no other member", cause: func(t *testing.T, _, b, c *selkie.Node) {
 		t.Helper()
 		assert.Must(t, cmp.Or(b.Close(), c.Close()))
 	}},
@@ -84,8 +85,8 @@ func problemFaults(t *testing.T) (all []fault) {
 	for _, kind := range append(selkie.ProblemKinds(),
 		api.ProblemFiles, api.ProblemKeyFile, api.ProblemToken, leader.ProblemNoMajority, leader.ProblemVoterMissing, leader.ProblemNotFounded,
 		leader.ProblemVoters, leader.ProblemConflict, leader.ProblemDirectory, leader.ProblemWaiting) {
-		c := explain.ConcernOf(explain.Problem{Kind: string(kind)})
-		if c.Headline == explain.ConcernOf(explain.Problem{}).Headline {
+		c := concern.OfProblem(string(kind))
+		if c.Headline == concern.OfProblem("").Headline {
 			t.Errorf("the problem %s has no headline of its own", kind)
 		}
 		all = append(all, fault{name: string(kind), problem: kind, level: c.Level, headline: c.Headline})
@@ -141,7 +142,7 @@ func (f fault) wantCommandsToAgree(t *testing.T) []series {
 		}
 		return nil
 	})
-	assert.Equal(t, "well", o.Well, f.level == explain.OK)
+	assert.Equal(t, "well", o.Well, f.level == concern.OK)
 	_, screen, _ := run("top")
 	assert.Equal(t, "the headline of top", strings.Split(screen, "\n")[1], strings.TrimPrefix(strings.ToUpper(string(f.level))+": "+o.Headline, "OK: "))
 	f.wantDoctorToAgree(t, run, o.Headline)
@@ -153,7 +154,7 @@ func (f fault) wantDoctorToAgree(t *testing.T, run func(...string) (int, string,
 	code, out, _ := run("doctor", "-o", "json")
 	var findings []doctor.Finding
 	assert.Must(t, json.Unmarshal([]byte(out), &findings))
-	want := map[explain.Level]doctor.Level{explain.OK: doctor.OK, explain.Warning: doctor.Warning, explain.Failure: doctor.Failure, explain.Outage: doctor.Failure}[f.level]
+	want := map[concern.Level]doctor.Level{concern.OK: doctor.OK, concern.Warning: doctor.Warning, concern.Failure: doctor.Failure, concern.Outage: doctor.Failure}[f.level]
 	assert.Equal(t, "the first finding", findings[0], doctor.Finding{Check: doctor.CheckHealth, Level: want, Text: headline})
 	assert.Equal(t, "doctor fails with "+out, code == exit.Some, want == doctor.Failure)
 }
@@ -170,7 +171,7 @@ func (f fault) scrape(t *testing.T, health explain.Health, nodes []*selkie.Node)
 	add := func(node *selkie.Node, name, labels string, value float64) {
 		all = append(all, series{fmt.Sprintf("%s{job='selkie',instance='%s'%s}", name, node.Self().Name(), labels), fmt.Sprint(value, "x10")})
 	}
-	for _, area := range explain.Areas() {
+	for _, area := range concern.Areas() {
 		add(nodes[0], "selkie_health_level", fmt.Sprintf(",area='%s'", area), float64(health.LevelOf(area).Rank()))
 	}
 	if f.problem != "" {
@@ -229,8 +230,8 @@ func (f fault) ruleTest(input []series) ruleTest {
 		return exprTest{expr + " or vector(0)", "8m", []sample{want}}
 	}
 	return ruleTest{f.name, "1m", input, []exprTest{
-		expect(`max(ALERTS{alertstate="firing",severity="critical"})`, f.level == explain.Outage),
-		expect(`max(ALERTS{alertstate="firing"})`, f.level != explain.OK),
+		expect(`max(ALERTS{alertstate="firing",severity="critical"})`, f.level == concern.Outage),
+		expect(`max(ALERTS{alertstate="firing"})`, f.level != concern.OK),
 	}}
 }
 

@@ -69,7 +69,7 @@ func (a *app) listServices(ctx context.Context, name string, all bool) error {
 	if err != nil {
 		return err
 	}
-	usable := slices.DeleteFunc(slices.Clone(offers), func(s client.Service) bool { return !s.Usable && !s.Stale || s.Avoided })
+	usable := slices.DeleteFunc(slices.Clone(offers), func(s client.Service) bool { return !describe.IsEndpoint(s) })
 	if slices.ContainsFunc(offers, func(s client.Service) bool { return s.Stale && s.Reason != describe.Restarts }) {
 		a.say("warning: this agent may be cut off, so it lists the last known endpoints of members that are down")
 	}

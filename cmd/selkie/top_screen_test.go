@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/explain"
 )
 
 func TestEverySectionOfTopKeepsRowsOnASmallScreen(t *testing.T) {
 	o := explain.Overview{
-		Title: "shop", Health: explain.Health{Level: explain.Outage, Headline: "s0 has no usable endpoint"}, Summary: "6 alive",
+		Title: "shop", Health: explain.Health{Level: concern.Outage, Headline: "s0 has no usable endpoint"}, Summary: "6 alive",
 		Findings: []string{"No endpoint of s0 is usable."}, Members: []explain.Member{{State: "alive"}}, Leases: &explain.Leases{},
 	}
 	for i := range 100 {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/inspect"
 )
@@ -64,6 +65,15 @@ type Finding struct {
 	Level  Level  `json:"level"`
 	Text   string `json:"text"`
 	Remedy string `json:"remedy,omitempty"`
+}
+
+// FindingsOf turns concerns into findings, which have no level of their own for an outage.
+func FindingsOf(concerns ...concern.Concern) (found []Finding) {
+	for _, c := range concerns {
+		level := map[concern.Level]Level{concern.OK: OK, concern.Warning: Warning}[c.Level]
+		found = append(found, Finding{Level: cmp.Or(level, Failure), Text: c.Text, Remedy: c.Remedy})
+	}
+	return found
 }
 
 // The names of the checks.
@@ -181,8 +191,8 @@ func unknown(members []Member) (found []Finding) {
 	return found
 }
 
-// orFine returns the findings, or says that all is well if there are none.
-func orFine(found []Finding, format string, args ...any) []Finding {
+// OrFine returns the findings, or says that all is well if there are none.
+func OrFine(found []Finding, format string, args ...any) []Finding {
 	if len(found) > 0 {
 		return found
 	}

@@ -56,7 +56,7 @@ func compareRevocations(members []Member) []Finding {
 		lists = append(lists, fmt.Sprintf("%d by %.128q", latest.Revoked, latest.Issuer))
 		found = append(found, compareList(where(members, hasKnownTrust), latest)...)
 	}
-	return orFine(found, "%s has the same revocations: %s", everybody(members), cmp.Or(strings.Join(lists, ", "), "none"))
+	return OrFine(found, "%s has the same revocations: %s", everybody(members), cmp.Or(strings.Join(lists, ", "), "none"))
 }
 
 // latestLists returns the latest list of each issuer that any member has. Of two from the same second, the longer one
@@ -124,5 +124,5 @@ func refusalOfCertificate(members []Member) []Finding {
 	for _, reason := range slices.Sorted(maps.Keys(undecided)) {
 		found = append(found, Finding{Level: Warning, Text: fmt.Sprintf("unknown for %s: %s", names(undecided[reason]), reason)})
 	}
-	return orFine(found, "%s refuses the certificate: %s", everybody(members), strings.Join(slices.Sorted(maps.Keys(reasons)), ", or "))
+	return OrFine(found, "%s refuses the certificate: %s", everybody(members), strings.Join(slices.Sorted(maps.Keys(reasons)), ", or "))
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/nokey"
 )
@@ -60,7 +61,7 @@ func compareKeys(members []Member) []Finding {
 	for _, key := range slices.Compact(slices.Sorted(slices.Values(keys))) {
 		found = append(found, compareKey(holdersOf(members, key), escape.Short(key), key == primary)...)
 	}
-	return orFine(found, "%s accepts only key %s", everybody(members), primary)
+	return OrFine(found, "%s accepts only key %s", everybody(members), primary)
 }
 
 func compareKey(h holders, key string, isPrimary bool) []Finding {
@@ -69,6 +70,8 @@ func compareKey(h holders, key string, isPrimary bool) []Finding {
 	if len(h.ended) > 0 {
 		command += " --grace 0s"
 	}
+	using := where(h.keeping, func(m Member) bool { return hasAnswered(m) && m.Keys[0] == key })
+	disagreement := concern.KeyUse{ID: key, Using: names(using), Accepting: names(h.keeping), Refusing: names(h.lacking), IsPrimary: isPrimary}.Concerns()
 	f := Finding{Level: Warning, Remedy: fmt.Sprintf("run '%s' there, or delete that key from a read-only key file", command)}
 	switch {
 	case len(h.keeping) > 0 && len(h.ended) == 0 && len(h.retiring) > 0 && !slices.ContainsFunc(h.keeping, hasAnswered):
@@ -78,9 +81,8 @@ func compareKey(h holders, key string, isPrimary bool) []Finding {
 		f.Level, f.Text = Failure, fmt.Sprintf("key %s, which other members have retired, is still accepted by %s", key, names(h.keeping))
 	case len(h.keeping) > 0 && key == nokey.Name:
 		return []Finding{keyless(h.keeping)}
-	case len(h.keeping) > 0 && len(h.lacking) > 0:
-		f.Text = fmt.Sprintf("key %s is accepted by %s, but not by %s", key, names(h.keeping), names(h.lacking))
-		f.Remedy = "if it is the old key, retire it where it is accepted; if it is the new one, add it where it is missing"
+	case len(h.keeping) > 0 && len(disagreement) > 0:
+		return FindingsOf(disagreement...)
 	case len(h.keeping) > 0 && !isPrimary:
 		f.Text = fmt.Sprintf("key %s is accepted beside the primary key, and no member has retired it", key)
 		f.Remedy = "finish the steps of 'selkie help keys' on every member"
@@ -133,5 +135,5 @@ func refusalOfKey(members []Member, key string) []Finding {
 			Remedy: "compare the ID with those in 'selkie keys list', and finish any other rotation",
 		})
 	}
-	return orFine(found, "%s refuses key %s; accepted: %.200s", everybody(members), key, cmp.Or(strings.Join(accepted, ", "), "no key"))
+	return OrFine(found, "%s refuses key %s; accepted: %.200s", everybody(members), key, cmp.Or(strings.Join(accepted, ", "), "no key"))
 }

@@ -37,7 +37,8 @@ type Member struct {
 
 func (m Member) isUsable() bool { return m.State.Active() && !m.IsGone }
 
-func (m Member) isRestarting(now time.Time) bool {
+// IsRestarting reports whether the agent has left for a restart, and still has time to come back.
+func (m Member) IsRestarting(now time.Time) bool {
 	return !m.LeftForRestart.IsZero() && now.Sub(m.LeftForRestart).Abs() < servicetag.RestartTime
 }
 
@@ -90,7 +91,7 @@ type Judgement struct {
 func (c Census) Judge(e *Evidence, now time.Time) Judgement {
 	j := Judgement{census: c, evidence: e, restarting: make(map[netip.AddrPort]bool)}
 	for at, m := range c {
-		if m.isRestarting(now) {
+		if m.IsRestarting(now) {
 			j.restarting[at] = true
 		}
 	}
@@ -196,7 +197,7 @@ func (j Judgement) mayOnlySeemAbsent(at netip.AddrPort) bool {
 	if !isListed || j.evidence.CutOff.IsZero() {
 		return false
 	}
-	return j.evidence.Findings[at].Silent != 0 || m.isRestarting(j.evidence.CutOff)
+	return j.evidence.Findings[at].Silent != 0 || m.IsRestarting(j.evidence.CutOff)
 }
 
 // avoidAccused applies rule E4. Silent members do not count among the half that remains. Lost packets and

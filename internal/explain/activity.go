@@ -14,14 +14,9 @@ const maxPeriods = 1024
 type Activity struct {
 	mu       sync.Mutex
 	members  map[string]Member // by address; only those that are drained or have offers
-	services map[string]tally  // by name
+	services map[string]Tally  // by name
 	periods  []period          // oldest first
 }
-
-// A tally counts the endpoints of a service.
-type tally struct{ offered, usable, drained int }
-
-func (t tally) isOut() bool { return t.usable == 0 && t.offered > t.drained }
 
 // A subject is what a period is about: a member, a service, or an endpoint of a service on a member.
 type subject struct{ member, service, endpoint string }
@@ -51,7 +46,7 @@ func (a *Activity) Note(now time.Time, m Member) {
 		return
 	}
 	if a.members == nil {
-		a.members, a.services = make(map[string]Member), make(map[string]tally)
+		a.members, a.services = make(map[string]Member), make(map[string]Tally)
 	}
 	a.members[m.Addr] = m
 	if m.Drained == "" && len(m.Services) == 0 {
@@ -95,20 +90,14 @@ func troublesOf(m Member) (all []period) {
 // recount replaces the offers of a member in the tallies. An outage begins when a service loses its last usable endpoint,
 // so a service that is only starting has none. Nor has one that is drained everywhere.
 func (a *Activity) recount(old, current []Offer, now time.Time) {
-	before := make(map[string]tally)
+	before := make(map[string]Tally)
 	add := func(offers []Offer, n int) {
 		for _, o := range offers {
 			t := a.services[o.Name]
 			if _, isSeen := before[o.Name]; !isSeen {
 				before[o.Name] = t
 			}
-			t.offered += n
-			if o.isServing() {
-				t.usable += n
-			}
-			if o.Drained {
-				t.drained += n
-			}
+			t.Add(o, n)
 			a.services[o.Name] = t
 		}
 	}
@@ -116,7 +105,7 @@ func (a *Activity) recount(old, current []Offer, now time.Time) {
 	add(current, 1)
 	for name, was := range before {
 		switch is := a.services[name]; {
-		case is.isOut() && was.usable > 0:
+		case is.isOut() && was.serving > 0:
 			a.begin(period{subject: subject{service: name}, word: outage}, now)
 		case was.isOut() && !is.isOut():
 			a.end(subject{service: name}, now)

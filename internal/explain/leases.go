@@ -79,7 +79,7 @@ func (l *Leases) lanes(now time.Time) (lanes []Lane) {
 	if l == nil {
 		return nil
 	}
-	for _, tenures := range groupBy(l.Tenures, func(t Tenure) string { return t.Lease }) {
+	for _, tenures := range GroupBy(l.Tenures, func(t Tenure) string { return t.Lease }) {
 		if last := tenures[len(tenures)-1]; !last.BeganEarlier || !last.Until.IsZero() {
 			lanes = append(lanes, leaseLane(tenures, now))
 		}
@@ -118,8 +118,8 @@ func leaseLane(tenures []Tenure, now time.Time) Lane {
 	return l
 }
 
-// groupBy returns the elements that share a key, in their order. The groups are in the order of their first elements.
-func groupBy[T any](all []T, key func(T) string) (groups [][]T) {
+// GroupBy returns the elements that share a key, in their order. The groups are in the order of their first elements.
+func GroupBy[T any](all []T, key func(T) string) (groups [][]T) {
 	places := make(map[string]int)
 	for _, element := range all {
 		place, isKnown := places[key(element)]

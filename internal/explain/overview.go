@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/concern"
 )
 
 // An Agent has the status of the agent itself.
@@ -14,8 +16,8 @@ type Agent struct {
 	Cluster  string
 	Started  time.Time
 	NotReady string // why the agent is not ready
-	Problems []Problem
-	Warnings []Problem
+	Problems []concern.Problem
+	Warnings []concern.Problem
 	Leases   *Leases // nil if the cluster does not use them
 	Keys     []Key
 	Health   int // the score of local health
@@ -33,8 +35,9 @@ type Key struct {
 	Accepting []string
 	Using     int
 
-	Refusing []string // those of Missing that have announced other keys
-	IsInUse  bool     // a member has announced that it encrypts with the key
+	Refusing   []string // those of Missing that have announced other keys
+	Encrypting []string // the other members that have announced that they encrypt with the key
+	IsPrimary  bool     // this agent encrypts with the key
 }
 
 // An Overview is the content of the page and of 'selkie top'.
@@ -85,7 +88,7 @@ func (s *Scene) Overview(a Agent) Overview {
 		HasLeases:    a.Leases != nil,
 		Leases:       a.Leases.shown(s.now),
 	}
-	o.Well = o.Level == OK
+	o.Well = o.Level == concern.OK
 	o.Lanes, o.MoreLanes = s.timeline(verdicts, a.Leases)
 	for _, c := range o.Details() {
 		o.Findings = append(o.Findings, c.Text)

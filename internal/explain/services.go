@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/selkie-go/selkie/internal/concern"
 )
 
 // An Offer is a service of a member that is active or down.
@@ -18,18 +20,89 @@ type Offer struct {
 	Avoided  bool   `json:"avoided,omitempty"`  // it is healthy, but this agent sends no calls to it
 	Silent   bool   `json:"silent,omitempty"`   // it gets calls although its member does not answer pings
 	Unusable string `json:"unusable,omitempty"` // why it takes no work, also if it does not fail
+
+	Down    bool `json:"-"` // its member is down
+	Expired bool `json:"-"` // it was registered, and its TTL has ended
 }
 
-func (o Offer) isServing() bool { return o.Unusable == "" || o.Kept }
+// A Tally counts the offers of one service. The health, the timeline and 'selkie doctor' all judge a service by it.
+type Tally struct{ offered, serving, drained, failing, unreachable, down, expired int }
+
+// Add counts an offer n times. A negative n takes it back.
+func (t *Tally) Add(o Offer, n int) {
+	t.offered += n
+	if o.Unusable == "" || o.Kept {
+		t.serving += n
+	}
+	switch {
+	case o.Drained:
+		t.drained += n
+	case o.Expired:
+		t.expired += n
+	case o.Fails:
+		t.failing += n
+	case o.Avoided || o.Silent:
+		t.unreachable += n
+	case o.Down:
+		t.down += n
+	}
+}
+
+// isOut reports whether callers get no endpoint, although nobody has planned that.
+func (t *Tally) isOut() bool { return t.serving == 0 && t.offered > t.drained }
+
+// Kind returns what is wrong with the service, or zero. An agent that does not know its cluster declares no outage.
+func (t *Tally) Kind(knowsCluster bool) concern.Kind {
+	switch isOut := t.isOut() && knowsCluster; {
+	case isOut && t.expired+t.drained == t.offered:
+		return concern.ServiceExpired
+	case isOut && t.down+t.drained == t.offered:
+		return concern.ServiceDown
+	case isOut:
+		return concern.ServiceOut
+	case t.drained == t.offered:
+		return concern.ServiceDrained
+	case t.failing+t.expired > 0:
+		return concern.ServiceFailing
+	case t.unreachable > 0:
+		return concern.ServiceUnreachable
+	}
+	return concern.Kind{}
+}
 
 // A Service says how many endpoints of a service are usable, and why the others are not.
 type Service struct {
 	Share
 	Kept int `json:"kept,omitempty"` // endpoints that are not usable, but stay in answers
 
-	planned     int      // endpoints that are drained
-	failing     []string // the members that are not drained, and whose endpoints fail
-	unreachable []string // the members whose endpoints are avoided or silent
+	tally       Tally
+	reasons     map[string][]string // the names of members, by the reason for which their endpoints are not usable
+	onDrained   int                 // healthy endpoints of drained members, whose names and reasons are in the list of drains
+	failing     []string            // the members that are not drained, and whose endpoints fail
+	unreachable []string            // the members whose endpoints are avoided or silent
+}
+
+func (s *Service) add(m Member, o Offer) {
+	s.Of++
+	s.tally.Add(o, 1)
+	if o.Kept {
+		s.Kept++
+	}
+	if o.Fails && !o.Drained {
+		s.failing = append(s.failing, m.Name)
+	}
+	if o.Avoided || o.Silent {
+		s.unreachable = append(s.unreachable, m.Name)
+	}
+	switch o.Unusable {
+	case "":
+		s.Have++
+	case m.Drained:
+		s.onDrained++
+	default:
+		reason := strings.TrimSuffix(o.Unusable, "; "+m.Drained)
+		s.reasons[reason] = append(s.reasons[reason], m.Name)
+	}
 }
 
 // Limits of an overview.
@@ -43,55 +116,29 @@ const (
 // services returns how many offers of each service are usable, and why the others are not. The services that lack
 // the greatest part are first.
 func (s *Scene) services() []Service {
-	offered, drained, reasons := make(map[string]int), make(map[string]int), make(map[string]map[string][]string)
-	kept, failing := make(map[string]int), make(map[string][]string)
-	unreachable, planned := make(map[string][]string), make(map[string]int)
+	byName := make(map[string]*Service)
 	for _, m := range s.members {
 		if m.MovedTo != "" {
 			continue // it is counted at its new address
 		}
 		for _, o := range m.Services {
-			if offered[o.Name]++; reasons[o.Name] == nil {
-				reasons[o.Name] = make(map[string][]string)
+			if byName[o.Name] == nil {
+				byName[o.Name] = &Service{Share: Share{Name: o.Name}, reasons: make(map[string][]string)}
 			}
-			if o.Drained {
-				planned[o.Name]++
-			}
-			if o.Kept {
-				kept[o.Name]++
-			}
-			if o.Fails && m.Drained == "" {
-				failing[o.Name] = append(failing[o.Name], m.Name)
-			}
-			if o.Avoided || o.Silent {
-				unreachable[o.Name] = append(unreachable[o.Name], m.Name)
-			}
-			reason := o.Unusable
-			if m.Drained != "" { // the list of drains has the member and its reason
-				if reason = strings.TrimSuffix(strings.TrimSuffix(reason, m.Drained), "; "); reason == "" {
-					drained[o.Name]++
-					continue
-				}
-			}
-			reasons[o.Name][reason] = append(reasons[o.Name][reason], m.Name)
+			byName[o.Name].add(m, o)
 		}
 	}
 	all := []Service{}
-	for name, count := range offered {
-		usable := len(reasons[name][""])
-		delete(reasons[name], "")
-		text := listReasons(reasons[name])
-		if drained[name] > 0 {
-			text = strings.TrimPrefix(text+" · "+number(drained[name])+" drained", " · ")
-		}
-		all = append(all, Service{Share{name, usable, count, text}, kept[name], planned[name], failing[name], unreachable[name]})
+	for _, service := range byName {
+		service.Text = listReasons(service.reasons, service.onDrained)
+		all = append(all, *service)
 	}
 	slices.SortFunc(all, func(a, b Service) int { return cmp.Or(a.Have*b.Of-b.Have*a.Of, strings.Compare(a.Name, b.Name)) })
 	return all
 }
 
 // listReasons returns the most common reasons, with the names of the members that have them.
-func listReasons(names map[string][]string) string {
+func listReasons(names map[string][]string, onDrained int) string {
 	reasons := slices.Sorted(maps.Keys(names))
 	slices.SortStableFunc(reasons, func(a, b string) int { return len(names[b]) - len(names[a]) })
 	var parts []string
@@ -101,55 +148,54 @@ func listReasons(names map[string][]string) string {
 	if more := len(reasons) - maxReasons; more > 0 {
 		parts = append(parts, count(more, "other reason"))
 	}
+	if onDrained > 0 {
+		parts = append(parts, number(onDrained)+" drained")
+	}
 	return strings.Join(parts, " · ")
 }
 
 // serviceConcerns returns an outage for the services whose callers get no endpoint, and a warning for those that are
 // drained or have failing or unreachable ones. An agent that has not joined knows too little to declare an outage.
-func serviceConcerns(services []Service, isUninformed bool) (concerns []Concern) {
-	var out, weakened, drained []string
-	var lastOut, lastWeakened Service
-	for _, service := range services {
-		switch {
-		case service.planned == service.Of:
-			drained = append(drained, service.Name)
-		case service.Have+service.Kept == 0 && !isUninformed:
-			out, lastOut = append(out, service.Name), service
-		case len(service.failing) > 0:
-			weakened, lastWeakened = append(weakened, service.Name), service
+func serviceConcerns(services []Service, isUninformed bool) (concerns []concern.Concern) {
+	var out, weakened, drained, unreachable, unreachableOn []string
+	var outage, weakness concern.Concern
+	for _, s := range services {
+		switch kind := s.tally.Kind(!isUninformed); {
+		case kind.Level == concern.Outage:
+			out = append(out, s.Name)
+			outage = brief(kind, s.Name+" has no usable endpoint").With(fmt.Sprintf("No endpoint of %s is usable: %s.", s.Name, s.Text))
+			if kind == concern.ServiceExpired {
+				outage.Text += " " + sentence(kind.Remedy)
+			}
+		case kind == concern.ServiceDrained:
+			drained = append(drained, s.Name)
+		case kind == concern.ServiceFailing:
+			weakened = append(weakened, s.Name)
+			weakness = brief(kind, s.Name+" is failing on "+list(s.failing))
+		}
+		if len(s.unreachable) > 0 && s.tally.serving > 0 {
+			unreachable = append(unreachable, s.Name)
+			unreachableOn = append(unreachableOn, s.unreachable...)
 		}
 	}
 	if len(out) == 1 {
-		text := fmt.Sprintf("No endpoint of %s is usable: %s.", lastOut.Name, lastOut.Text)
-		concerns = append(concerns, Concern{AreaServices, Outage, lastOut.Name + " has no usable endpoint", text})
+		concerns = append(concerns, outage)
 	} else if len(out) > 1 {
-		concerns = append(concerns, brief(AreaServices, Outage, list(out)+" have no usable endpoint"))
+		concerns = append(concerns, brief(concern.ServiceOut, list(out)+" have no usable endpoint"))
 	}
 	if len(drained) > 0 {
-		concerns = append(concerns, brief(AreaServices, Warning, are(drained, "drained everywhere")))
+		concerns = append(concerns, brief(concern.ServiceDrained, are(drained, "drained everywhere")))
 	}
 	if len(weakened) == 1 {
-		concerns = append(concerns, brief(AreaServices, Warning, lastWeakened.Name+" is failing on "+list(lastWeakened.failing)))
+		concerns = append(concerns, weakness)
 	} else if len(weakened) > 1 {
-		concerns = append(concerns, brief(AreaServices, Warning, list(weakened)+" have failing endpoints"))
+		concerns = append(concerns, brief(concern.ServiceFailing, list(weakened)+" have failing endpoints"))
 	}
-	return append(concerns, reachConcerns(services)...)
-}
-
-// reachConcerns returns one warning for all endpoints that this agent avoids or cannot reach.
-func reachConcerns(services []Service) []Concern {
-	var names, members []string
-	for _, service := range services {
-		if len(service.unreachable) > 0 && service.Have+service.Kept > 0 {
-			names = append(names, service.Name)
-			members = append(members, service.unreachable...)
-		}
+	if len(unreachable) > 0 {
+		slices.Sort(unreachableOn)
+		concerns = append(concerns, brief(concern.ServiceUnreachable, "This agent cannot reach "+list(unreachable)+" on "+list(slices.Compact(unreachableOn))))
 	}
-	if len(names) == 0 {
-		return nil
-	}
-	slices.Sort(members)
-	return []Concern{brief(AreaServices, Warning, "This agent cannot reach "+list(names)+" on "+list(slices.Compact(members)))}
+	return concerns
 }
 
 func (s *Scene) drained() []Member {

@@ -29,7 +29,7 @@ func (s *Scene) timeline(verdicts []verdict, leases *Leases) (lanes []Lane, more
 	members := s.lanes(verdicts)
 	lanes, more = members[:min(len(members), maxLanes)], max(0, len(members)-maxLanes)
 	var services, drains []Lane
-	for _, periods := range groupBy(s.Activity.all(), func(p period) string { return cmp.Or(p.service, " "+p.member) }) {
+	for _, periods := range GroupBy(s.Activity.all(), func(p period) string { return cmp.Or(p.service, " "+p.member) }) {
 		if periods[0].service == "" {
 			drains = append(drains, s.drainLane(periods))
 		} else {

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
 // A Scene is a cluster and its history at one moment.
 type Scene struct {
-	// Refused is the text of the agent's problem with refused packets, if it has one.
-	Refused string
+	// Refused has the addresses whose packets the agent refuses.
+	Refused []string
 	// Activity has the past of services and drains. It may be nil.
 	Activity *Activity
 
@@ -60,7 +59,7 @@ func (s *Scene) accusers(e Episode) (names []string) {
 
 // refusal returns a further sentence about a member that is down, if its packets were refused.
 func (s *Scene) refusal(addr string) string {
-	if s.byAddr[addr].State != down || !strings.Contains(s.Refused, " "+addr+" ") {
+	if s.byAddr[addr].State != down || !slices.Contains(s.Refused, addr) {
 		return ""
 	}
 	return " Packets from its address were refused: check its key, cluster and version."
@@ -97,7 +96,9 @@ func (s *Scene) Why(member string) (_ Why, ok bool) {
 	}
 	if m, listed := s.byAddr[addr]; listed {
 		since := span(s.now.Sub(m.Since))
-		if m.State == left {
+		if all := s.episodes[addr]; m.State == left && all != nil && latest(all).declared() {
+			w.Text += fmt.Sprintf(" was down, and has been listed as left for %s.", since)
+		} else if m.State == left {
 			w.Text += fmt.Sprintf(" left %s ago.", since)
 		} else {
 			w.Text += fmt.Sprintf(" is %s, for %s.", m.State, since) + s.refusal(addr)
@@ -155,7 +156,7 @@ func (s *Scene) steps(e Episode, j Judgement) []Step {
 	add(e.LastHeard, "its last packet reached this agent")
 	add(e.Probe.Time, "this agent probed it "+e.Probe.paths())
 	verdict := "declared down"
-	if !strings.Contains(j.Text, e.cause()) {
+	if j.Word != down || e.Proof != "refused" {
 		verdict += ": " + e.cause()
 	}
 	if names := s.accusers(e); len(names) > 0 {

@@ -80,3 +80,6 @@ func list(names []string) string {
 func are(names []string, what string) string {
 	return list(names) + plural(len(names), " is ", " are ") + what
 }
+
+// sentence adds a capital letter and a full stop to a text that begins with a word of ours.
+func sentence(text string) string { return strings.ToUpper(text[:1]) + text[1:] + "." }

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/catalog"
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -32,10 +34,18 @@ type Report struct {
 	Heard time.Time
 	// Period is the time between two probes.
 	Period time.Duration
+	// Refused has the addresses whose packets the node refuses because of their configuration.
+	Refused []netip.AddrPort
 }
 
 // Of returns the report of a *selkie.Node. Package selkie sets it.
 var Of func(node any) Report
+
+// Problems returns the problems of a *selkie.Node with their causes. Package selkie sets it.
+var Problems func(node any) []concern.Problem
+
+// FactsOf returns a selkie.Member as the rules for endpoints see it. Package selkie sets it.
+var FactsOf func(member any) catalog.Member
 
 // TroubleOf says why a selkie.EndpointSet avoids the usable offers of the member at an address, or keeps them although the
 // member is silent. It is empty otherwise. Package selkie sets it.

@@ -1,6 +1,10 @@
 package tcplink
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/selkie-go/selkie/internal/concern"
+)
 
 // A Kind is one of the transports. Members of different ones cannot talk.
 type Kind uint8
@@ -18,7 +22,9 @@ func (k Kind) String() string {
 }
 
 // Refusal returns the error for a node of this kind, if ours is another.
-func (k Kind) Refusal() Refusal { return Refusal("uses another transport: " + k.String()) }
+func (k Kind) Refusal() Refusal {
+	return Refusal(concern.OtherTransport.With("uses another transport: " + k.String()))
+}
 
 // The first bytes of connections.
 const (

@@ -5,6 +5,8 @@ package tcplink
 import (
 	"net/netip"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/concern"
 )
 
 // A Transport carries datagrams over connections.
@@ -66,9 +68,9 @@ type Status struct {
 	Expiry    time.Time // of our certificate, or of one above it
 	IsOverdue bool      // that certificate should have been renewed by now
 
-	Certificate string // what is wrong with any certificate
-	Unusable    string // why members with our settings cannot connect to us
-	Connections string // that some were closed to make room, or that none are accepted
+	Certificate []concern.Concern // what is wrong with any certificate
+	Unusable    string            // why members with our settings cannot connect to us
+	Connections concern.Concern   // that some were closed to make room, or that none are accepted
 
 	Conns   int    // that carry datagrams
 	Dropped uint64 // datagrams that were taken, and not written
@@ -76,11 +78,11 @@ type Status struct {
 }
 
 // A Refusal is the reason why we and a running node cannot talk. Its subject is that node: "uses TLS".
-type Refusal string
+type Refusal concern.Concern
 
-func (r Refusal) Error() string { return "the other side " + string(r) }
+func (r Refusal) Error() string { return "the other side " + r.Text }
 
 // ErrStalled is the refusal of a node that does not complete a handshake. The first message of TLS has more than
 // 1,400 bytes, so it is the first to be lost on a path with a wrong MTU.
-const ErrStalled Refusal = "accepts TCP and then the handshake stalls: the path may drop large packets (check its MTU), " +
-	"a proxy may be in the way, or the process is paused or overloaded"
+var ErrStalled = Refusal(concern.FailedHandshake.With("accepts TCP and then the handshake stalls: the path may drop large packets (check its MTU), " +
+	"a proxy may be in the way, or the process is paused or overloaded"))

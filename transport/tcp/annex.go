@@ -7,12 +7,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"weak"
+
+	"github.com/selkie-go/selkie/internal/concern"
 )
 
 // An annex holds what [Files] knows and a [tls.Config] has no field for.
 type annex struct {
 	authorities authorities
-	problems    *atomic.Pointer[[]string]
+	problems    *atomic.Pointer[[]concern.Concern]
 }
 
 // annexes leads from the CAs of a configuration to its annex, so that a program may clone the configuration to add a
@@ -35,8 +37,8 @@ func annexOf(cfg *tls.Config) annex {
 	return annex{}
 }
 
-// texts returns what is wrong with the files at present.
-func (a annex) texts() []string {
+// concerns returns what is wrong with the files at present.
+func (a annex) concerns() []concern.Concern {
 	if a.problems == nil {
 		return nil
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
@@ -22,8 +23,8 @@ type authorities struct {
 	revokedCAs map[string]error // for each of cas, by its DER: nil unless it is revoked or lies below a revoked CA
 
 	summary  tcplink.Trust
-	warnings []string // about blocks of the file
-	gaps     []string // about revocations that may be missed
+	warnings []string          // about blocks of the file
+	gaps     []concern.Concern // about revocations that may be missed
 }
 
 // maxKeptCRLs bounds authorities.kept. A list is kept only if it has an entry that all newer ones lack.
@@ -90,8 +91,8 @@ func (a *authorities) findRevokedCAs() {
 		err := a.known.revocationOf(ca, a.crls)
 		a.revokedCAs[string(ca.Raw)] = err
 		if top := a.known.missingLink(ca, a.crls); err == nil && top != nil {
-			a.gaps = append(a.gaps, fmt.Sprintf("%s: a CRL cannot revoke %.80q, which has issued the CA %.80q, because its certificate is missing",
-				a.from.path, top.Issuer.String(), top.Subject.String()))
+			a.gaps = append(a.gaps, concern.MissingIssuer.With(fmt.Sprintf("%s: a CRL cannot revoke %.80q, which has issued the CA %.80q, because its certificate is missing",
+				a.from.path, top.Issuer.String(), top.Subject.String())))
 		}
 	}
 }
@@ -113,26 +114,26 @@ func (a authorities) check(chain []*x509.Certificate) error {
 }
 
 // lostCRLs returns a warning about each list that applies although the file no longer has it.
-func (a authorities) lostCRLs() (warnings []string) {
+func (a authorities) lostCRLs() (warnings []concern.Concern) {
 	for _, l := range a.kept {
-		warnings = append(warnings, fmt.Sprintf("%s has lost the CRL that %.80q issued at %s, and has no later one: its revocations stay in force only until this member restarts",
-			a.from.path, l.issuer, stamp(l.thisUpdate)))
+		warnings = append(warnings, concern.LostCRL.With(fmt.Sprintf("%s has lost the CRL that %.80q issued at %s, and has no later one: its revocations stay in force only until this member restarts",
+			a.from.path, l.issuer, stamp(l.thisUpdate))))
 	}
 	return warnings
 }
 
 // doubtfulCRLs returns warnings about the lists of the file that are stale or incomplete, or whose CA is unknown.
-func (a authorities) doubtfulCRLs() []string {
+func (a authorities) doubtfulCRLs() []concern.Concern {
 	warnings := slices.Clone(a.gaps)
 	for _, l := range a.crls[:len(a.crls)-len(a.kept)] {
 		name := fmt.Sprintf("%s: the CRL of %.80q", a.from.path, l.issuer)
 		switch {
 		case l.signer == nil:
-			warnings = append(warnings, name+" is not signed by a CA in that file, so it may have no effect")
+			warnings = append(warnings, concern.UnsignedCRL.With(name+" is not signed by a CA in that file, so it may have no effect"))
 		case l.lacksBase(a.crls):
-			warnings = append(warnings, fmt.Sprintf("%s is a delta CRL, and the complete list number %.40v that it adds to is missing", name, l.base.String()))
+			warnings = append(warnings, concern.DeltaCRL.With(fmt.Sprintf("%s is a delta CRL, and the complete list number %.40v that it adds to is missing", name, l.base.String())))
 		case !l.nextUpdate.IsZero() && time.Now().After(l.nextUpdate):
-			warnings = append(warnings, name+" still applies, but was due for an update at "+stamp(l.nextUpdate))
+			warnings = append(warnings, concern.StaleCRL.With(name+" still applies, but was due for an update at "+stamp(l.nextUpdate)))
 		}
 	}
 	return warnings

@@ -18,6 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -44,8 +45,11 @@ func (e fileEnd) overwrite(name string, parts ...[]byte) {
 
 func (e *end) wantProblem(t *testing.T, pattern string) {
 	t.Helper()
-	if text := e.Status().Certificate; !regexp.MustCompile(pattern).MatchString(text) {
+	if text := concern.Join(e.Status().Certificate); !regexp.MustCompile(pattern).MatchString(text) {
 		t.Errorf("%v has the problem %q, want %s", e.LocalAddr(), text, pattern)
+	}
+	for _, cause := range e.Status().Certificate {
+		wantKindOfRelease05(t, cause)
 	}
 }
 
@@ -180,7 +184,7 @@ func TestUnsupportedAlgorithmsAreNamed(t *testing.T) {
 	template.SignatureAlgorithm = x509.ECDSAWithSHA1
 	own := ca.Issue(template)
 	s := must(load(t, own.PEM(), own.KeyPEM(), ca.PEM(), certtest.Peer))
-	if text := describe(s.unusable, time.Now()); !strings.Contains(text, "SHA1") || strings.Contains(text, "unknown CA") {
+	if text := describe(s.unusable, time.Now()).Text; !strings.Contains(text, "SHA1") || strings.Contains(text, "unknown CA") {
 		t.Errorf("the certificate is described as %q", text)
 	}
 	rsaPSS := must(asn1.Marshal(struct {

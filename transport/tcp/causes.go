@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/concern"
 )
 
 // A cause is why a certificate is refused. The numbers are on the wire.
@@ -24,15 +26,15 @@ const (
 	numCauses
 )
 
-// String returns the cause for the member whose certificate it is.
-func (c cause) String() string {
-	return [...]string{
-		unknownCA:  "it is of an unknown CA there",
-		wrongName:  "it has the wrong name for that member's peer setting",
-		outOfDate:  "it is expired by that member's clock, or not valid yet",
-		wrongUsage: "it must allow both serverAuth and clientAuth",
-		otherCause: "that member's problems say why, such as an unknown CA, a wrong name or a revocation",
-		revoked:    "it is revoked by a CRL there",
+// concern describes the cause to the member whose certificate it is.
+func (c cause) concern() concern.Concern {
+	return [...]concern.Concern{
+		unknownCA:  concern.UnknownCA.With("it is of an unknown CA there"),
+		wrongName:  concern.WrongName.With("it has the wrong name for that member's peer setting"),
+		outOfDate:  concern.Expired.With("it is expired by that member's clock, or not valid yet"),
+		wrongUsage: concern.WrongUsage.With("it must allow both serverAuth and clientAuth"),
+		otherCause: concern.UnexplainedRefusal.With("that member's problems say why, such as an unknown CA, a wrong name or a revocation"),
+		revoked:    concern.Revoked.With("it is revoked by a CRL there"),
 	}[c]
 }
 
@@ -83,44 +85,44 @@ func alertOf(err error) string {
 }
 
 // describe continues "has a certificate". It quotes what the certificate says, which anybody may have written.
-func describe(err error, now time.Time) string {
+func describe(err error, now time.Time) concern.Concern {
 	if e, ok := errors.AsType[x509.UnknownAuthorityError](err); ok && e.Cert != nil {
 		return describeAuthority(e)
 	}
 	if e, ok := errors.AsType[revokedError](err); ok {
-		return "that a CRL rules out: " + e.Error()
+		return concern.Revoked.With("that a CRL rules out: " + e.Error())
 	}
 	if e, ok := errors.AsType[nameError](err); ok {
-		return fmt.Sprintf("with a wrong name: it lacks %q", e.want)
+		return concern.WrongName.With(fmt.Sprintf("with a wrong name: it lacks %q", e.want))
 	}
 	if e, ok := errors.AsType[x509.HostnameError](err); ok {
-		return fmt.Sprintf("with a wrong name: it lacks %q", e.Host)
+		return concern.WrongName.With(fmt.Sprintf("with a wrong name: it lacks %q", e.Host))
 	}
 	switch e, _ := errors.AsType[x509.CertificateInvalidError](err); {
 	case causeOf(err) == wrongUsage:
-		return "that does not allow both serverAuth and clientAuth"
+		return concern.WrongUsage.With("that does not allow both serverAuth and clientAuth")
 	case causeOf(err) != outOfDate || e.Cert == nil:
-		return fmt.Sprintf("that is refused: %.200q", err)
+		return concern.Certificate.With(fmt.Sprintf("that is refused: %.200q", err))
 	case now.Before(e.Cert.NotBefore):
-		return "that is not valid before " + stamp(e.Cert.NotBefore) + ": compare the clocks"
+		return concern.NotYetValid.With("that is not valid before " + stamp(e.Cert.NotBefore) + ": compare the clocks")
 	case e.Cert.IsCA:
-		return "whose CA expired at " + stamp(e.Cert.NotAfter)
+		return concern.ExpiringCA.With("whose CA expired at " + stamp(e.Cert.NotAfter))
 	default:
-		return "that expired at " + stamp(e.Cert.NotAfter)
+		return concern.Expired.With("that expired at " + stamp(e.Cert.NotAfter))
 	}
 }
 
 // describeAuthority passes on why a CA with the right name did not count. Package x509 exports that only as text.
-func describeAuthority(e x509.UnknownAuthorityError) string {
+func describeAuthority(e x509.UnknownAuthorityError) concern.Concern {
 	_, rest, _ := strings.Cut(e.Error(), "possibly because of ")
 	quoted, _ := strconv.QuotedPrefix(rest)
 	switch hint, _ := strconv.Unquote(quoted); {
 	case hint == "":
-		return fmt.Sprintf("of an unknown CA, %.80q", e.Cert.Issuer.String())
+		return concern.UnknownCA.With(fmt.Sprintf("of an unknown CA, %.80q", e.Cert.Issuer.String()))
 	case strings.Contains(hint, "insecure"), strings.Contains(hint, "unimplemented"):
-		return fmt.Sprintf("that is signed with an unsupported algorithm: %.200q", hint)
+		return concern.UnsupportedAlgorithm.With(fmt.Sprintf("that is signed with an unsupported algorithm: %.200q", hint))
 	default:
-		return fmt.Sprintf("of an unknown CA, %.80q (a CA of that name was tried: %.200q)", e.Cert.Issuer.String(), hint)
+		return concern.UnknownCA.With(fmt.Sprintf("of an unknown CA, %.80q (a CA of that name was tried: %.200q)", e.Cert.Issuer.String(), hint))
 	}
 }
 
@@ -131,11 +133,14 @@ func isExpiring(c *x509.Certificate, now time.Time) bool {
 }
 
 // expiring continues "has a certificate".
-func expiring(limit *x509.Certificate) string {
+func expiring(limit *x509.Certificate) concern.Concern {
 	if limit.IsCA {
-		return "whose CA is about to expire, at " + stamp(limit.NotAfter)
+		return concern.ExpiringCA.With("whose CA is about to expire, at " + stamp(limit.NotAfter))
 	}
-	return "that is about to expire, at " + stamp(limit.NotAfter)
+	return concern.Expiring.With("that is about to expire, at " + stamp(limit.NotAfter))
 }
 
 func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// prefixed returns a concern whose text continues a prefix.
+func prefixed(prefix string, c concern.Concern) concern.Concern { return c.With(prefix + c.Text) }

@@ -6,10 +6,10 @@ import (
 	"io"
 	"net"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
@@ -29,7 +29,7 @@ type certificates struct {
 // sourceTime is how long anybody waits for [Config.TLS]. Its disk may hang.
 const sourceTime = 250 * time.Millisecond
 
-const errWebServer tcplink.Refusal = "is a TLS server without a member, such as a web server or a proxy that ends TLS"
+var errWebServer = tcplink.Refusal(concern.FailedHandshake.With("is a TLS server without a member, such as a web server or a proxy that ends TLS"))
 
 var errProtocol = errors.New("tcp: the other side does not speak our protocol")
 
@@ -190,8 +190,8 @@ func (c *certificates) noteRefusal(by *conn, why cause) error {
 	if mayBeRevoked && !by.isRenewal || p.own != p.by.credential || len(p.by.previous) == 0 {
 		return c.faults.addOurs(by.remote, why)
 	}
-	return c.faults.add(by.remote, tcplink.Refusal("does not accept our new certificate, and is offered the previous one until "+
-		stamp(p.by.previous[0].limit.NotAfter)+": "+why.String()))
+	return c.faults.add(by.remote, tcplink.Refusal(concern.RefusedRenewal.With("does not accept our new certificate, and is offered the previous one until "+
+		stamp(p.by.previous[0].limit.NotAfter)+": "+why.concern().Text)))
 }
 
 // noteSuccess records that both sides have accepted a connection.
@@ -208,23 +208,23 @@ func (c *certificates) report(to *tcplink.Status) {
 	s, invalid := c.latest, c.invalid
 	c.mu.Unlock()
 	to.Expiry, to.IsOverdue = s.limit.NotAfter, isExpiring(s.limit, s.now())
-	var texts []string
+	var concerns []concern.Concern
 	switch {
 	case s.unusable != nil:
-		to.Unusable = "this member has a certificate " + describe(s.unusable, s.now())
-		texts = append(texts, to.Unusable)
+		why := describe(s.unusable, s.now())
+		to.Unusable = "this member has a certificate " + why.Text
+		concerns = append(concerns, concern.OwnCertificate(why.Kind).With(to.Unusable))
 	case to.IsOverdue:
-		texts = append(texts, "this member has a certificate "+expiring(s.limit))
+		concerns = append(concerns, prefixed("this member has a certificate ", expiring(s.limit)))
 	}
 	if text := irregularity(s.leaf, s.cfg.ServerName); text != "" && s.unusable == nil {
-		texts = append(texts, "this member has a certificate "+text)
+		concerns = append(concerns, concern.IrregularCertificate.With("this member has a certificate "+text))
 	}
 	if s.given != s.credential {
-		texts = append(texts, "the previous certificate stays in use, because Config.TLS returns one "+describe(s.given.unusable, s.now()))
+		concerns = append(concerns, concern.InvalidRenewal.With("the previous certificate stays in use, because Config.TLS returns one "+describe(s.given.unusable, s.now()).Text))
 	}
 	if invalid != nil {
-		texts = append(texts, olderFiles+invalid.Error())
+		concerns = append(concerns, concern.InvalidFiles.With(olderFiles+invalid.Error()))
 	}
-	texts = append(texts, annexOf(s.cfg).texts()...)
-	to.Certificate = strings.Join(append(texts, c.faults.texts()...), "; ")
+	to.Certificate = slices.Concat(concerns, annexOf(s.cfg).concerns(), c.faults.concerns())
 }

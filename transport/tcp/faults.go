@@ -3,9 +3,11 @@ package tcp
 import (
 	"net/netip"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
@@ -14,7 +16,7 @@ import (
 type faults struct {
 	mu       sync.Mutex
 	known    []fault // the oldest first
-	doubtful []string
+	doubtful []concern.Concern
 }
 
 type fault struct {
@@ -37,12 +39,13 @@ const (
 
 // addTheirs records that we have refused a certificate, and returns the error for that.
 func (f *faults) addTheirs(with netip.AddrPort, err error, now time.Time) error {
-	return f.add(with, tcplink.Refusal("has a certificate "+describe(err, now)))
+	return f.add(with, tcplink.Refusal(prefixed("has a certificate ", describe(err, now))))
 }
 
 // addOurs records that our certificate was refused, and returns the error for that.
 func (f *faults) addOurs(with netip.AddrPort, why cause) error {
-	return f.add(with, tcplink.Refusal("refuses our certificate: "+why.String()))
+	c := why.concern()
+	return f.add(with, tcplink.Refusal(concern.OwnCertificate(c.Kind).With("refuses our certificate: "+c.Text)))
 }
 
 func (f *faults) add(with netip.AddrPort, why tcplink.Refusal) error {
@@ -69,22 +72,22 @@ func (f *faults) noteSuccess(host netip.Addr) {
 
 // noteDoubtful looks at the certificates of open connections.
 func (f *faults) noteDoubtful(conns []*packets) {
-	var texts, irregular []string
+	var concerns, irregular []concern.Concern
 	for _, p := range conns {
 		pass := p.pass.Load()
 		if c, now := pass.limit, pass.by.now(); p.peer != p.self && now.Before(c.NotAfter) && isExpiring(c, now) {
-			texts = append(texts, p.peer.String()+" has a certificate "+expiring(c))
+			concerns = append(concerns, prefixed(p.peer.String()+" has a certificate ", expiring(c)))
 		}
 		if text := irregularity(pass.theirs, pass.by.cfg.ServerName); text != "" && p.peer != p.self {
-			irregular = append(irregular, p.peer.String()+" has a certificate "+text)
+			irregular = append(irregular, concern.IrregularCertificate.With(p.peer.String()+" has a certificate "+text))
 		}
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.doubtful = append(first(texts), first(irregular)...)
+	f.doubtful = append(first(concerns), first(irregular)...)
 }
 
-func (f *faults) texts() (texts []string) {
+func (f *faults) concerns() (concerns []concern.Concern) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.known = slices.DeleteFunc(f.known, func(o fault) bool {
@@ -95,16 +98,17 @@ func (f *faults) texts() (texts []string) {
 		if o.with.Port() == 0 {
 			who = o.with.Addr().String()
 		}
-		texts = append(texts, who+" "+string(o.why))
+		concerns = append(concerns, o.why.With(who+" "+o.why.Text))
 	}
-	return append(first(texts), f.doubtful...)
+	return append(first(concerns), f.doubtful...)
 }
 
-// first returns a few texts, in an order that does not change.
-func first(texts []string) []string {
-	slices.Sort(texts)
-	if texts = slices.Compact(texts); len(texts) > maxNamed {
-		return append(texts[:maxNamed], "and others")
+// first returns a few concerns, in an order that does not change.
+func first(concerns []concern.Concern) []concern.Concern {
+	slices.SortFunc(concerns, func(a, b concern.Concern) int { return strings.Compare(a.Text, b.Text) })
+	concerns = slices.Compact(concerns)
+	if len(concerns) > maxNamed {
+		return append(concerns[:maxNamed], concern.Certificate.With("and others"))
 	}
-	return texts
+	return concerns
 }

@@ -12,6 +12,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/concern"
 )
 
 // Files returns a [Config.TLS] from PEM files: our certificate with its chain, its key, and the CAs of all members.
@@ -60,7 +62,7 @@ func FilesForPeers(cert, key, ca string, peers []string) (func() *tls.Config, er
 type files struct {
 	paths    [3]string // of the certificate, the key and the CAs
 	peer     string
-	problems *atomic.Pointer[[]string]
+	problems *atomic.Pointer[[]concern.Concern]
 
 	mu           sync.Mutex
 	current      *tls.Config
@@ -98,7 +100,7 @@ func (f *files) config() *tls.Config {
 // read brings the configuration and its problems up to date. It returns why a file is not in use.
 func (f *files) read() error {
 	if f.problems == nil {
-		f.problems = new(atomic.Pointer[[]string])
+		f.problems = new(atomic.Pointer[[]concern.Concern])
 	}
 	pairErr, caErr := f.readPair(), f.readCAs()
 	if err := cmp.Or(pairErr, caErr); err != nil && f.current == nil {
@@ -154,7 +156,7 @@ func (f *files) use() (err error) {
 	pair, cas, old := f.pair, f.pool, f.current
 	if old != nil && !isSameChain(pair, old.Certificates[0]) {
 		if refusal := refusalOf(f.with(pair, cas)); refusal != nil && refusalOf(f.with(old.Certificates[0], cas)) == nil {
-			pair, err = old.Certificates[0], fmt.Errorf("%s has a certificate %s", f.paths[0], describe(refusal, time.Now()))
+			pair, err = old.Certificates[0], fmt.Errorf("%s has a certificate %s", f.paths[0], describe(refusal, time.Now()).Text)
 		}
 	}
 	if old == nil || old.ClientCAs != cas || !isSameChain(pair, old.Certificates[0]) {
@@ -174,14 +176,17 @@ func (f *files) report(failures ...error) {
 	} else if f.failingSince.IsZero() {
 		f.failingSince = time.Now()
 	}
-	var texts []string
+	var concerns, ignored []concern.Concern
 	for _, err := range failures {
 		if err != nil && time.Since(f.failingSince) >= replacing {
-			texts = append(texts, olderFiles+err.Error())
+			concerns = append(concerns, concern.InvalidFiles.With(olderFiles+err.Error()))
 		}
 	}
-	texts = slices.Concat(first(texts), first(f.trusted.lostCRLs()), first(f.trusted.doubtfulCRLs()), first(slices.Concat(f.pairWarnings, f.trusted.warnings)))
-	f.problems.Store(&texts)
+	for _, text := range slices.Concat(f.pairWarnings, f.trusted.warnings) {
+		ignored = append(ignored, concern.IgnoredBlock.With(text))
+	}
+	concerns = slices.Concat(first(concerns), first(f.trusted.lostCRLs()), first(f.trusted.doubtfulCRLs()), first(ignored))
+	f.problems.Store(&concerns)
 }
 
 const olderFiles = "older files stay in use, because the new ones are not valid: "

@@ -7,10 +7,11 @@ import (
 	"net"
 	"os"
 
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
-const errCutOff tcplink.Refusal = "accepts TCP and then closes the connection during the TLS handshake, as a proxy without a backend does"
+var errCutOff = tcplink.Refusal(concern.FailedHandshake.With("accepts TCP and then closes the connection during the TLS handshake, as a proxy without a backend does"))
 
 // A handshakeError explains a handshake that has failed for another reason than a certificate.
 type handshakeError struct {
@@ -34,5 +35,5 @@ func explainHandshake(err error) error {
 	case is[*os.SyscallError](err):
 		return handshakeError{errCutOff, err}
 	}
-	return handshakeError{tcplink.Refusal(fmt.Sprintf("accepts TCP and then fails the TLS handshake: %.200q", err)), err}
+	return handshakeError{tcplink.Refusal(concern.FailedHandshake.With(fmt.Sprintf("accepts TCP and then fails the TLS handshake: %.200q", err))), err}
 }

@@ -29,7 +29,7 @@ func TestSurplusIdleConnectionsEndWithoutBreaking(t *testing.T) {
 		}
 		time.Sleep(idleTime)
 		synctest.Wait()
-		if s := seed.Status(); s.Conns != each*maxKept || s.Connections != "" || all[0].Status().Conns > 0 {
+		if s := seed.Status(); s.Conns != each*maxKept || s.Connections.Text != "" || all[0].Status().Conns > 0 {
 			t.Errorf("the seed has %+v, and its first caller %+v", s, all[0].Status())
 		}
 		if len(seed.broken)+len(all[0].broken) > 0 {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/tcplink"
 )
 
@@ -30,14 +31,16 @@ func (s nodeSide) AreHandshakesSlow() bool {
 func (s nodeSide) Status() tcplink.Status {
 	t := s.t
 	status := tcplink.Status{Kind: t.kind(), Dropped: t.dropped.Load(), Refused: t.refused.Load()}
-	status.Conns, status.Connections = t.peers.status()
+	conns, shortage := t.peers.status()
+	status.Conns = conns
+	status.Connections = concern.Connections.With(shortage)
 	if t.certs != nil {
 		t.certs.report(&status)
 	}
 	if t.server != nil {
 		why, isFault := t.server.whyNotServing()
 		if status.Unusable = cmp.Or(status.Unusable, why); isFault {
-			status.Connections = why
+			status.Connections = concern.SharedServer.With(why)
 		}
 	}
 	return status

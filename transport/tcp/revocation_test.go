@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/dev/long"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -90,7 +91,7 @@ func TestRevocationOutlastsABadDownload(t *testing.T) {
 				t.Errorf("the lists in force are %+v", lists)
 			}
 			a.trust(ca.PEM(), edition{number: 7, revoked: certs(stolen)}.of(ca))
-			if text := a.Status().Certificate; strings.Contains(text, "has lost") || a.Trust().Lists[0].IsKept {
+			if text := concern.Join(a.Status().Certificate); strings.Contains(text, "has lost") || a.Trust().Lists[0].IsKept {
 				t.Errorf("a later list has not ended the problem %q", text)
 			}
 			a.trust(ca.PEM(), edition{number: 8}.of(ca))
@@ -153,11 +154,11 @@ func TestRevokedCAIsRefusedInEveryLayout(t *testing.T) {
 			s := must(load(t, bare(append(certs(own), inOwnChain...)...), own.KeyPEM(), slices.Concat(bare(other), bare(inFile...), list), certtest.Peer))
 			// Only one layout hides the revoked CA: the file trusts its child, and the member has never seen its certificate.
 			isHidden := revoked == policy && slices.Contains(inFile, issuer) && !slices.Contains(slices.Concat(inFile, inOwnChain), policy)
-			hasWarning := strings.Contains(strings.Join(annexOf(s.cfg).texts(), "; "), `a CRL cannot revoke "CN=policy"`)
+			hasWarning := strings.Contains(concern.Join(annexOf(s.cfg).concerns()), `a CRL cannot revoke "CN=policy"`)
 			verdict := s.examine(raw(stolen, issuer, policy, root))
 			if verdict.IsAdmitted != (revoked == nil || isHidden) || hasWarning != isHidden {
 				t.Errorf("CAs %03b in the file and %03b in the member's chain, policy revoked %v: %+v, and the problems are %q",
-					layout>>3, layout&7, revoked == policy, verdict, annexOf(s.cfg).texts())
+					layout>>3, layout&7, revoked == policy, verdict, annexOf(s.cfg).concerns())
 			}
 		}
 	}
@@ -184,7 +185,7 @@ func TestDeltaCRLAddsToItsBase(t *testing.T) {
 		if s.unusable != nil || !s.examine(raw(early)).IsRefused || !s.examine(raw(late)).IsRefused {
 			t.Errorf("base %d: our certificate: %v; the others: %+v, %+v", number, s.unusable, s.examine(raw(early)), s.examine(raw(late)))
 		}
-		problems := strings.Join(annexOf(s.cfg).texts(), "; ")
+		problems := concern.Join(annexOf(s.cfg).concerns())
 		if strings.Contains(problems, "the complete list number 5 that it adds to is missing") != wantWarning {
 			t.Errorf("base %d: the problems are %q", number, problems)
 		}

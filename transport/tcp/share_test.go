@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 )
 
@@ -83,7 +84,7 @@ func TestSharedPortNamesAnUnknownCAOnBothSides(t *testing.T) {
 		t.Error("the stream is open")
 	}
 	for _, e := range []*end{a, b} {
-		if text := e.Status().Certificate; !strings.Contains(text, "unknown CA") {
+		if text := concern.Join(e.Status().Certificate); !strings.Contains(text, "unknown CA") {
 			t.Errorf("the problem is %q", text)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -194,7 +195,7 @@ func TestPlainCallersNeitherGetDatagramsNorKeepMembersOut(t *testing.T) {
 			}
 		}
 		synctest.Wait()
-		if s := a.Status(); s.Conns != 4 || len(a.open.all()) != 4 || s.Connections == "" || len(a.broken)+len(b.broken) > 0 {
+		if s := a.Status(); s.Conns != 4 || len(a.open.all()) != 4 || s.Connections.Text == "" || len(a.broken)+len(b.broken) > 0 {
 			t.Errorf("%+v, with %d open connections", s, len(a.open.all()))
 		}
 	})
@@ -220,7 +221,7 @@ func TestSlowAndSilentCallersAreClosedAndCounted(t *testing.T) {
 			t.Error("a member had to wait")
 		}
 		time.Sleep(openingTime + time.Millisecond)
-		if s := a.Status(); s.Refused != uint64(len(texts)) || len(a.open.all()) != 1 || s.Certificate != "" {
+		if s := a.Status(); s.Refused != uint64(len(texts)) || len(a.open.all()) != 1 || len(s.Certificate) > 0 {
 			t.Errorf("%+v, with %d open connections", s, len(a.open.all()))
 		}
 		time.Sleep(time.Minute)
@@ -396,7 +397,7 @@ func TestCallbackEndsOpenConnectionsWhenTheConfigurationChanges(t *testing.T) {
 		synctest.Wait()
 		b.WriteTo([]byte{1}, addr(1))
 		time.Sleep(time.Second)
-		if got, want := a.Status().Certificate, fmt.Sprint(addr(2).Addr(), ` has a certificate that is refused: "revoked\n"`); got != want || len(a.got) > 0 {
+		if got, want := concern.Join(a.Status().Certificate), fmt.Sprint(addr(2).Addr(), ` has a certificate that is refused: "revoked\n"`); got != want || len(a.got) > 0 {
 			t.Errorf("%q, want %q", got, want)
 		}
 	})

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/dev/certtest"
 	"github.com/selkie-go/selkie/transport/mem"
 )
@@ -27,7 +28,7 @@ func wantApart(t *testing.T, a, b *end, why string) {
 	for _, pair := range [][2]*end{{b, a}, {a, b}} {
 		must(0, pair[0].WriteTo([]byte{1}, pair[1].LocalAddr()))
 		time.Sleep(5 * time.Second)
-		if text := a.Status().Certificate; len(pair[1].got) > 0 || !strings.Contains(text, why) {
+		if text := concern.Join(a.Status().Certificate); len(pair[1].got) > 0 || !strings.Contains(text, why) {
 			t.Errorf("%d datagrams have reached %v; the problem is %q", len(pair[1].got), pair[1].LocalAddr(), text)
 		}
 	}
@@ -66,8 +67,8 @@ func TestAccessEndsWithTheCAOfTheOtherSide(t *testing.T) {
 		a := inMemory(t, network, 1, fixed(filesOf(t, next.Issue(certtest.Member()), old, next)))
 		b := inMemory(t, network, 2, lenient(old.Issue(certtest.Member())))
 		b.reaches(t, a, []byte{1})
-		if time.Sleep(time.Hour - time.Minute); !strings.Contains(a.Status().Certificate, "whose CA is about to expire") {
-			t.Errorf("the problem is %q", a.Status().Certificate)
+		if time.Sleep(time.Hour - time.Minute); !strings.Contains(concern.Join(a.Status().Certificate), "whose CA is about to expire") {
+			t.Errorf("the problem is %q", concern.Join(a.Status().Certificate))
 		}
 		time.Sleep(time.Minute + 2*time.Second)
 		wantApart(t, a, b, "CA expired")

@@ -11,6 +11,8 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/escape"
+	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
@@ -22,8 +24,8 @@ func Services(members iter.Seq[selkie.Member], meant []selkie.Service) []client.
 	all := []client.Service{}
 	add := func(m selkie.Member, s selkie.Service) {
 		all = append(all, client.Service{
-			Name: s.Name, Addr: s.Addr, Member: Ref(m).Name, MemberAddr: m.Addr(), Usable: m.Usable(s), Reason: Unusable(m, s), Stale: IsKept(m, s),
-			Token: s.Token, Labels: s.Labels,
+			Name: s.Name, Addr: s.Addr, Member: Ref(m).Name, MemberAddr: m.Addr(), Usable: m.Usable(s), Reason: Unusable(m, s),
+			Stale: IsRestarting(m) && s.Failure == "" && Drain(m) == "", Token: s.Token, Labels: s.Labels,
 		})
 	}
 	listed := slices.Collect(members)
@@ -162,29 +164,27 @@ func Unusable(m selkie.Member, s selkie.Service) string {
 const Restarts = "its agent is restarting"
 
 // HasLeftForRestart reports whether an agent has ended with the intention to come back.
-func HasLeftForRestart(m selkie.Member) bool {
-	if m.State.Active() && !m.Gone() {
-		return false
-	}
-	_, ok := m.Tag(servicetag.Restarting)
-	return ok
-}
+func HasLeftForRestart(m selkie.Member) bool { return !insight.FactsOf(m).LeftForRestart.IsZero() }
 
 // IsRestarting reports whether an agent has left for a restart, and still has time to come back.
-func IsRestarting(m selkie.Member) bool {
-	return HasLeftForRestart(m) && time.Since(RestartedAt(m)).Abs() < servicetag.RestartTime
-}
+func IsRestarting(m selkie.Member) bool { return insight.FactsOf(m).IsRestarting(time.Now()) }
 
-// RestartedAt returns when an agent left for a restart. It relies on the agent's clock only if this member did not see
-// it leave.
-func RestartedAt(m selkie.Member) time.Time {
-	value, _ := m.Tag(servicetag.Restarting)
-	return servicetag.RestartedAt(value, m.Since, m.Cause != nil)
-}
+// IsEndpoint reports whether callers are sent to an offer that an agent has listed.
+func IsEndpoint(o client.Service) bool { return (o.Usable && !o.Avoided) || o.Stale }
 
-// IsKept reports whether a service stays in answers while its agent restarts.
-func IsKept(m selkie.Member, s selkie.Service) bool {
-	return IsRestarting(m) && s.Failure == "" && Drain(m) == ""
+// Offer classifies an offer of a member. A reason begins with the failure that the member has announced, whose markers
+// package servicetag defines.
+func Offer(m selkie.Member, o client.Service) explain.Offer {
+	isDrained := servicetag.IsDrain(o.Reason)
+	isExpected := isDrained || servicetag.IsStandby(o.Reason) || strings.HasPrefix(o.Reason, servicetag.NotChecked)
+	return explain.Offer{
+		Name: o.Name, Addr: o.Addr.String(), Unusable: escape.Line(o.Reason), Avoided: o.Avoided, Silent: o.Silent,
+		Kept:    o.Stale || o.Silent,
+		Drained: isDrained || Drain(m) != "",
+		Fails:   m.State.Active() && !m.Gone() && !o.Usable && !isExpected,
+		Down:    m.State == selkie.Down && !HasLeftForRestart(m),
+		Expired: m.State.Active() && o.Reason == servicetag.NotRenewed,
+	}
 }
 
 // Drain returns "drained" and the reason, or nothing if a member is not drained. It is not escaped.

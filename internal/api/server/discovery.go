@@ -38,7 +38,7 @@ func (s *Server) getPrometheusTargets(w http.ResponseWriter, _ *http.Request) {
 			"__meta_selkie_service": o.Name,
 			"__meta_selkie_member":  o.Member,
 			"__meta_selkie_labels":  "," + o.Labels + ",",
-			"__meta_selkie_usable":  strconv.FormatBool((o.Usable && !o.Avoided) || o.Stale),
+			"__meta_selkie_usable":  strconv.FormatBool(describe.IsEndpoint(o)),
 		}
 		m, _ := s.node.Member(o.MemberAddr)
 		for key, value := range m.Tags() {

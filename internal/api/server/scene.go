@@ -10,8 +10,10 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
@@ -53,10 +55,8 @@ func (s *Server) sceneOf(listed []selkie.Member, quote quoter, isFull bool) *exp
 	}
 	scene := s.events.History.Scene(time.Now(), members)
 	scene.Activity = &s.events.activity
-	for _, p := range s.node.Problems() {
-		if p.Kind == selkie.ProblemRefused {
-			scene.Refused = p.Text
-		}
+	for _, at := range insight.Of(s.node).Refused {
+		scene.Refused = append(scene.Refused, at.String())
 	}
 	return scene
 }
@@ -74,18 +74,13 @@ func (s *Server) resolved(offers []client.Service) []client.Service {
 
 // withOffers returns a member with its drain and its offers.
 func withOffers(m selkie.Member, offers []client.Service) explain.Member {
-	shown, isRunning := describe.Explained(m), m.State.Active() && !m.Gone()
+	shown := describe.Explained(m)
 	if m.State.Active() {
 		shown.Drained = escape.Line(describe.Drain(m))
 	}
 	for _, o := range offers {
-		offer := explain.Offer{Name: o.Name, Addr: o.Addr.String(), Unusable: escape.Line(o.Reason), Avoided: o.Avoided}
-		offer.Kept = o.Stale || o.Silent
-		offer.Silent = o.Silent
-		offer.Drained = servicetag.IsDrain(o.Reason) || describe.Drain(m) != ""
-		offer.Fails = isRunning && !o.Usable && !servicetag.IsDrain(o.Reason) && !servicetag.IsStandby(o.Reason) &&
-			!strings.HasPrefix(o.Reason, servicetag.NotChecked)
-		if m.State == selkie.Down && !describe.HasLeftForRestart(m) {
+		offer := describe.Offer(m, o)
+		if offer.Down {
 			offer.Unusable = "down"
 		}
 		shown.Services = append(shown.Services, offer)
@@ -122,10 +117,11 @@ func (s *Server) agent(quote quoter) explain.Agent {
 		a.NotReady = escape.Line(strings.TrimPrefix(strings.TrimPrefix(err.Error(), "selkie: "), "not ready: "))
 	}
 	for _, problem := range s.problems() {
-		a.Problems = append(a.Problems, explain.Problem{Kind: problem.Kind, Text: escape.Line(problem.Text)})
+		problem.Text = escape.Line(problem.Text)
+		a.Problems = append(a.Problems, problem)
 	}
 	for _, w := range s.warnings() {
-		a.Warnings = append(a.Warnings, explain.Problem{Kind: w.Kind, Text: escape.Line(w.Text)})
+		a.Warnings = append(a.Warnings, concern.Problem{Kind: w.Kind, Text: escape.Line(w.Text)})
 	}
 	keys := s.keys()
 	announcing := make(map[selkie.ID]bool)
@@ -142,8 +138,12 @@ func (s *Server) agent(quote quoter) explain.Agent {
 
 // explainedKey describes a key, given the members that have announced any keys. Those of a new member are still unknown.
 func explainedKey(k selkie.KeyStatus, announcing map[selkie.ID]bool, quote quoter) explain.Key {
-	key := explain.Key{ID: k.ID.String(), Using: len(k.Using)}
-	key.IsInUse = k.Primary || slices.ContainsFunc(k.Using, func(m selkie.Member) bool { return announcing[m.ID] })
+	key := explain.Key{ID: k.ID.String(), Using: len(k.Using), IsPrimary: k.Primary}
+	for _, m := range k.Using {
+		if announcing[m.ID] {
+			key.Encrypting = append(key.Encrypting, quote(describe.Ref(m).Name))
+		}
+	}
 	if k.Primary {
 		key.Using++
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/insight"
@@ -20,6 +21,10 @@ import (
 
 func (s *Server) getSelf(w http.ResponseWriter, _ *http.Request) {
 	stats := s.node.Stats()
+	problems := []client.Problem{}
+	for _, p := range s.problems() {
+		problems = append(problems, client.Problem{Kind: p.Kind, Since: p.Since, Text: p.Text})
+	}
 	Answer(w, client.Self{
 		Member:     s.node.Self(),
 		Wire:       s.node.Wire().String(),
@@ -29,7 +34,7 @@ func (s *Server) getSelf(w http.ResponseWriter, _ *http.Request) {
 		Version:    selkie.Version(),
 		Uptime:     time.Since(s.started),
 		Members:    describe.States(s.node.Members()),
-		Problems:   s.problems(),
+		Problems:   problems,
 		Incomplete: whyIncomplete(s.node.KnowsCluster()),
 
 		Transport:         cmp.Or(s.cfg.Transport, transportOf(stats)),
@@ -107,14 +112,18 @@ func (s *Server) warnings() []api.Warning {
 }
 
 // problems returns the current problems of the node and of its program.
-func (s *Server) problems() []client.Problem {
-	all := []client.Problem{}
-	for _, p := range s.node.Problems() {
-		all = append(all, client.Problem{Kind: string(p.Kind), Since: explain.WallClock(p.Since), Text: p.Text})
+func (s *Server) problems() []concern.Problem {
+	all := []concern.Problem{}
+	for _, p := range insight.Problems(s.node) {
+		p.Since = explain.WallClock(p.Since)
+		all = append(all, p)
 	}
-	all = append(all, describe.StaleProblems(s.node)...)
+	others := describe.StaleProblems(s.node)
 	if s.cfg.Problems != nil {
-		all = append(all, s.cfg.Problems()...)
+		others = append(others, s.cfg.Problems()...)
+	}
+	for _, p := range others {
+		all = append(all, concern.Problem{Kind: p.Kind, Since: p.Since, Text: p.Text})
 	}
 	return all
 }

@@ -164,3 +164,19 @@ func TestDocumentationCheckFindsEveryMissingComment(t *testing.T) {
 	wantFound(t, "a command", undocumented(parse(t, "a.go", "package main; func F() {}")), "")
 	wantFound(t, "an internal package", undocumented(parse(t, "internal/a/a.go", "package a; func F() {}")), "")
 }
+
+// A sentence may be reworded, and may quote what a stranger has written. Package concern has kinds instead.
+func TestNoCodeSearchesOurOwnSentences(t *testing.T) {
+	search := regexp.MustCompile(`strings\.(Contains|HasSuffix)\([\w.()]+, "[^"]*[a-z] [a-z][^"]*"\)`)
+	for _, s := range sources(t, ".go") {
+		if s.isTest() || inside(s.room(), "internal/dev") || inside(s.room(), "deploy") {
+			continue
+		}
+		for _, call := range search.FindAllString(string(s.text), -1) {
+			// Released agents have no other way to say that they lack a field, and their words can no longer change.
+			if !strings.HasSuffix(call, ` is not known")`) {
+				t.Errorf("%s decides by a sentence: %s", s.path, call)
+			}
+		}
+	}
+}

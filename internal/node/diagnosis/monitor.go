@@ -97,7 +97,7 @@ func (d *Monitor) Run(left bool) {
 	} else {
 		d.problems.End(now, problem.Isolated)
 	}
-	d.problems.Set(now, problem.Refused, d.refusals.next(clock, d.ours, d.isMember))
+	d.problems.SetCauses(now, problem.Refused, d.refusals.next(clock, d.ours, d.isMember))
 	if step := d.steps.next(now.Round(0).Sub(d.env.Started().Round(0)), now.Sub(d.env.Started())); step != 0 {
 		d.problems.Incident(now, problem.Clock, stepText(step))
 	}
@@ -232,3 +232,6 @@ func (i *isolation) next(left func(swim.Addr) bool) bool {
 	i.isolated = true
 	return true
 }
+
+// RefusedSenders returns the addresses whose packets were lately refused because of their configuration.
+func (d *Monitor) RefusedSenders() []netip.AddrPort { return d.refusals.senders }

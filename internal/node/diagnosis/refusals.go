@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/node/identity"
+	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/sealed"
 )
@@ -19,7 +21,8 @@ type refusals struct {
 	now        swim.Instant // of the last round
 	first      swim.Instant // when the list was last empty; 0 if it is
 	known      [maxRefusals]refusal
-	overflowed swim.Instant // when there was last no place; 0 if never
+	overflowed swim.Instant     // when there was last no place; 0 if never
+	senders    []netip.AddrPort // The addresses of known, as of the last round.
 }
 
 // A refusal is an address with the reason for refusing its packets.
@@ -94,10 +97,12 @@ func (r *refusal) isTrialOf(o *refusal) bool {
 	return r.from.Port() >= firstEphemeral && o.from.Port() < firstEphemeral && r.from.Addr() == o.from.Addr() && r.why == identity.OtherKey && r.key == o.key
 }
 
-// next begins a round, and returns a text about the refused addresses. It is empty if there are
+// next begins a round, and returns a concern about the refused addresses. It is zero if there are
 // none.
-func (r *refusals) next(now swim.Instant, ours *identity.Credentials, isMember func(netip.AddrPort) bool) string {
+func (r *refusals) next(now swim.Instant, ours *identity.Credentials, isMember func(netip.AddrPort) bool) concern.Concern {
 	r.now = now
+	r.senders = nil
+	kind := concern.Refused
 	var named []string
 	for i := range r.known {
 		switch k, silent := &r.known[i], now.Sub(r.known[i].last); {
@@ -106,20 +111,24 @@ func (r *refusals) next(now swim.Instant, ours *identity.Credentials, isMember f
 			*k = refusal{}
 		default:
 			named = append(named, k.text(ours))
+			r.senders = append(r.senders, k.from)
+			if k.why >= identity.MismatchOf(tcplink.Unknown) {
+				kind = concern.OtherTransport
+			}
 		}
 	}
 	if len(named) == 0 {
 		r.first = 0
-		return ""
+		return concern.Concern{}
 	}
 	if now.Sub(r.first) < gatherTime {
-		return ""
+		return concern.Concern{}
 	}
 	slices.Sort(named)
 	if len(named) > maxNamed || r.overflowed != 0 && now.Sub(r.overflowed) <= refusalMemory {
 		named = append(named[:min(len(named), maxNamed)], "and others")
 	}
-	return "packets are refused: " + strings.Join(named, "; ")
+	return kind.With("packets are refused: " + strings.Join(named, "; "))
 }
 
 // text returns why an address is refused, and our own configuration.

@@ -26,21 +26,21 @@ func TestFloodOfStrangersFillsNothing(t *testing.T) {
 	for i := range 100_000 {
 		r.add(netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), 1), identity.OtherKey, sealed.KeyID{byte(i)})
 	}
-	if text := r.next(now, ours, nobody); text != "" {
+	if text := r.next(now, ours, nobody).Text; text != "" {
 		t.Errorf("it says at once %q", text)
 	}
-	text := r.next(now.Add(gatherTime), ours, nobody)
+	text := r.next(now.Add(gatherTime), ours, nobody).Text
 	if strings.Count(text, "uses key") != maxNamed || !strings.HasSuffix(text, "; and others") {
 		t.Errorf("it says %q", text)
 	}
-	if text := r.next(now.Add(refusalMemory+1), ours, nobody); text != "" {
+	if text := r.next(now.Add(refusalMemory+1), ours, nobody).Text; text != "" {
 		t.Errorf("it is over, and it says %q", text)
 	}
 	from := netip.MustParseAddrPort(parttest.Addr(1))
 	for _, port := range []uint16{0, from.Port(), 0} { // a stream is of the member with that address
 		r.add(netip.AddrPortFrom(from.Addr(), port), identity.OtherCluster, sealed.KeyID{})
 	}
-	if text := r.next(now.Add(refusalMemory+1+gatherTime), ours, nobody); text != "packets are refused: "+parttest.Addr(1)+` is of another cluster, but this member uses "blue"` {
+	if text := r.next(now.Add(refusalMemory+1+gatherTime), ours, nobody).Text; text != "packets are refused: "+parttest.Addr(1)+` is of another cluster, but this member uses "blue"` {
 		t.Errorf("it says %q", text)
 	}
 }
@@ -70,7 +70,7 @@ func TestRefusalIsNamedForALimitedTime(t *testing.T) {
 	} {
 		r := refusals{now: began}
 		r.add(parttest.AddrOf(parttest.Ann), identity.OtherVersion, sealed.KeyID{})
-		text := r.next(began.Add(c.after), identity.NewCredentials("", nil, tcplink.UDP), func(netip.AddrPort) bool { return c.isMember })
+		text := r.next(began.Add(c.after), identity.NewCredentials("", nil, tcplink.UDP), func(netip.AddrPort) bool { return c.isMember }).Text
 		assert.Equal(t, fmt.Sprintf("%+v", c), text != "", c.named)
 	}
 }
@@ -84,7 +84,7 @@ func TestRefusalsSayIfSomeAreNotNamed(t *testing.T) {
 		for i := range c.refused {
 			r.add(netip.MustParseAddrPort(parttest.Addr(i)), identity.OtherVersion, sealed.KeyID{})
 		}
-		text := r.next(r.now.Add(refusalMemory), identity.NewCredentials("", nil, tcplink.UDP), func(at netip.AddrPort) bool { return at.String() < parttest.Addr(c.repaired) })
+		text := r.next(r.now.Add(refusalMemory), identity.NewCredentials("", nil, tcplink.UDP), func(at netip.AddrPort) bool { return at.String() < parttest.Addr(c.repaired) }).Text
 		if !strings.HasPrefix(text, "packets are refused: "+parttest.Addr(c.repaired)) || strings.HasSuffix(text, "and others") != c.others {
 			t.Errorf("%+v: %s", c, text)
 		}

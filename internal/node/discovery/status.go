@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/internal/node/discovery/seedset"
 	"github.com/selkie-go/selkie/internal/node/identity"
@@ -95,23 +96,39 @@ func (d *Finder) awaitSeed(s *source) {
 
 // CheckSeeds reports or ends the problem that the seeds have led to no cluster.
 func (d *Finder) CheckSeeds() {
-	now, text := d.loop.Clock(), ""
+	now := d.loop.Clock()
+	var cause concern.Concern
 	late := func(s *source) bool { return now.Sub(s.Since) >= seedset.Timeout }
 	switch {
 	case d.isBootstrapping() && time.Since(d.loop.Started()) >= seedset.Timeout:
 		if t := d.doubts(); !t.IsEmpty() {
-			text = d.explainDoubts(t)
+			cause = d.kindOf(t).With(d.explainDoubts(t))
 		}
 	case d.heard:
 	case len(d.lasting()) == len(d.sources) && !d.HasDoubts(): // The node is the first member, and no call of Join waits.
 	case slices.ContainsFunc(d.sources, late):
 		if t := setOf(d.sources).Status(now); !t.IsEmpty() {
-			text = "no seed answered in " + seconds(seedset.Timeout) + ": " + d.explain(t)
+			cause = d.kindOf(t).With("no seed answered in " + seconds(seedset.Timeout) + ": " + d.explain(t))
 		}
 	case len(d.sources) > 0 && !d.isStrict:
 		return // a problem with earlier seeds stays until the new ones have had their time
 	}
-	d.problems.Set(time.Now(), problem.NoSeed, text)
+	d.problems.SetCauses(time.Now(), problem.NoSeed, cause)
+}
+
+// kindOf returns the most likely cause for which the seeds have led to no cluster.
+func (d *Finder) kindOf(t *seedset.Status) concern.Kind {
+	switch {
+	case t.IsOutOfReach:
+		return concern.BoundToLoopback
+	case t.Refusal.Remedy != "":
+		return concern.NoSeed.WithRemedy(t.Refusal.Remedy)
+	case d.isBootstrapping() && !t.IsRunning:
+		return concern.UnprovenBootstrap
+	case !d.ours.UsesUDP():
+		return concern.NoSeedOverTCP
+	}
+	return concern.NoSeed
 }
 
 // explainDoubts says why a strict bootstrap waits.

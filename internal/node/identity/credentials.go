@@ -149,6 +149,9 @@ func otherDefault(cluster string) (other string, isDefault bool) {
 	return "", cluster == "default"
 }
 
+// UsesUDP reports whether the node sends its packets as UDP datagrams.
+func (c *Credentials) UsesUDP() bool { return c.transport == tcplink.UDP }
+
 // A Mismatch is how the credentials of another node differ from ours.
 type Mismatch uint8
 

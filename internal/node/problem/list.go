@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/concern"
 )
 
 // A Kind names one kind of problem. It has the values of the public type ProblemKind.
@@ -32,13 +34,6 @@ const (
 	Latency     Kind = "latency"
 )
 
-// A Problem is something that is wrong with a node at the moment.
-type Problem struct {
-	Kind  Kind
-	Since time.Time
-	Text  string
-}
-
 const (
 	// IncidentDuration is how long an incident counts as a problem.
 	IncidentDuration = 10 * time.Minute
@@ -61,11 +56,17 @@ func (p *List) Begin(now time.Time, kind Kind, text string) {
 
 // Set begins a problem, or ends it if the text is empty.
 func (p *List) Set(now time.Time, kind Kind, text string) {
+	p.SetCauses(now, kind, concern.OfProblem(string(kind)).With(text))
+}
+
+// SetCauses is Set for a problem whose level or remedy depends on its causes.
+func (p *List) SetCauses(now time.Time, kind Kind, causes ...concern.Concern) {
+	text := concern.Join(causes)
 	if text == "" {
 		p.End(now, kind)
 		return
 	}
-	p.Begin(now, kind, text)
+	p.report(now, kind, text, time.Time{}, causes...)
 }
 
 // Incident reports a problem that happened once. It ends if it does not happen again within
@@ -74,7 +75,7 @@ func (p *List) Incident(now time.Time, kind Kind, text string) {
 	p.report(now, kind, text, now.Add(IncidentDuration))
 }
 
-func (p *List) report(now time.Time, kind Kind, text string, until time.Time) {
+func (p *List) report(now time.Time, kind Kind, text string, until time.Time, causes ...concern.Concern) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.expire(now)
@@ -84,10 +85,11 @@ func (p *List) report(now time.Time, kind Kind, text string, until time.Time) {
 		p.byKind[kind] = r
 	}
 	if !r.current {
-		r.Problem, r.current, r.unlogged = Problem{Kind: kind, Since: now}, true, true
+		r.Problem, r.current, r.unlogged = concern.Problem{Kind: string(kind), Since: now}, true, true
 	}
 	r.unlogged = r.unlogged || r.Text != text
 	r.Text, r.until = text, until
+	r.Causes = slices.Clone(causes)
 	p.logNew(now, r)
 }
 
@@ -96,7 +98,7 @@ func (p *List) report(now time.Time, kind Kind, text string, until time.Time) {
 func (p *List) logNew(now time.Time, r *reported) {
 	if r.current && r.unlogged && now.Sub(r.logged) >= problemLogEvery {
 		r.logged, r.unlogged = now, false
-		p.log.Warn(r.Text, "problem", string(r.Kind))
+		p.log.Warn(r.Text, "problem", r.Kind)
 	}
 }
 
@@ -133,28 +135,28 @@ func (p *List) expire(now time.Time) {
 
 // Has reports whether there is a problem of a kind.
 func (p *List) Has(now time.Time, kind Kind) bool {
-	return slices.ContainsFunc(p.Current(now), func(found Problem) bool { return found.Kind == kind })
+	return slices.ContainsFunc(p.Current(now), func(found concern.Problem) bool { return found.Kind == string(kind) })
 }
 
 // Current returns the current problems, sorted by kind.
-func (p *List) Current(now time.Time) []Problem {
+func (p *List) Current(now time.Time) []concern.Problem {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.expire(now)
-	var all []Problem
+	var all []concern.Problem
 	for _, r := range p.byKind {
 		if r.current {
 			all = append(all, r.Problem)
 		}
 	}
-	slices.SortFunc(all, func(a, b Problem) int { return cmp.Compare(a.Kind, b.Kind) })
+	slices.SortFunc(all, func(a, b concern.Problem) int { return cmp.Compare(a.Kind, b.Kind) })
 	return all
 }
 
 // A reported is a problem and its state in the log. It is kept when the problem is over, so that a
 // problem that comes and goes does not fill the log.
 type reported struct {
-	Problem
+	concern.Problem
 	current  bool
 	until    time.Time // when it ends without a call of end; zero means never
 	logged   time.Time // time of the latest log line

@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -17,8 +19,8 @@ func TestProblemIsListedUntilItEnds(t *testing.T) {
 	start := time.Now()
 	p.Begin(start, Storage, "no space left")
 	p.Begin(start.Add(time.Hour), Storage, "read-only file system")
-	want := Problem{Storage, start, "read-only file system"}
-	if all := p.Current(start.Add(time.Hour)); len(all) != 1 || all[0] != want {
+	want := concern.Problem{Kind: "storage", Since: start, Text: "read-only file system"}
+	if all := p.Current(start.Add(time.Hour)); len(all) != 1 || !reflect.DeepEqual(all[0], want) {
 		t.Errorf("problems are %v, want %v", all, want)
 	}
 	p.End(start.Add(2*time.Hour), Storage)
@@ -97,7 +99,7 @@ func TestIncidentAfterAPauseIsANewProblem(t *testing.T) {
 	p, now := NewList(slog.New(slog.DiscardHandler)), time.Now()
 	p.Incident(now.Add(-time.Hour), Lost, "lost")
 	p.Incident(now, Lost, "lost")
-	assert.Equal(t, "problems", p.Current(now), []Problem{{Lost, now, "lost"}})
+	assert.Equal(t, "problems", p.Current(now), []concern.Problem{{Kind: "lost", Since: now, Text: "lost"}})
 }
 
 func TestPausesBetweenRepeatedErrorsGrowAndAreForgotten(t *testing.T) {

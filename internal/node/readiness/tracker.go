@@ -155,7 +155,7 @@ func (r *Tracker) obstacle() error {
 		return errors.New(why)
 	}
 	for _, p := range r.problems.Current(time.Now()) {
-		if p.Kind == problem.Isolated || p.Kind == problem.Unreachable {
+		if kind := problem.Kind(p.Kind); kind == problem.Isolated || kind == problem.Unreachable {
 			return errors.New(p.Text)
 		}
 	}

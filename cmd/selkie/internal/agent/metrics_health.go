@@ -2,6 +2,7 @@ package agent
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/explain"
 )
 
@@ -17,7 +18,7 @@ func (healthCollector) Describe(to chan<- *prometheus.Desc) { to <- metricHealth
 // Collect implements [prometheus.Collector].
 func (judge healthCollector) Collect(to chan<- prometheus.Metric) {
 	health := judge()
-	for _, area := range explain.Areas() {
+	for _, area := range concern.Areas() {
 		to <- prometheus.MustNewConstMetric(metricHealthLevel, prometheus.GaugeValue, float64(health.LevelOf(area).Rank()), string(area))
 	}
 }

@@ -212,9 +212,5 @@ func leaseError(err error) error {
 // out the end of the request's time, so that a client that asks again is given the same reason.
 func reasonOf(err error) string {
 	reason := strings.TrimPrefix(strings.TrimPrefix(err.Error(), leader.ErrInvalid.Error()+": "), "leader: ")
-	reason = strings.TrimSuffix(reason, ": "+errTimeIsUp.Error())
-	if strings.HasSuffix(reason, " may vote") || strings.HasSuffix(reason, " set up to vote") {
-		reason += "; see --voters and --may-vote of 'selkie agent'"
-	}
-	return reason
+	return strings.TrimSuffix(reason, ": "+errTimeIsUp.Error())
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/transport/mem"
@@ -133,7 +134,7 @@ func (v *validator) rehearseTransport(conn *mem.Conn, p *plan) (selkie.Transport
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	if problem := tcplink.Of(t).Status().Certificate; problem != "" && v.isAhead { // at a start the node says so
+	if problem := concern.Join(tcplink.Of(t).Status().Certificate); problem != "" && v.isAhead { // at a start the node says so
 		v.warn(problem)
 	}
 	return t, nil

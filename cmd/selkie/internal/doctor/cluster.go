@@ -8,7 +8,9 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/internal/access"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/replica"
 )
@@ -23,13 +25,13 @@ func members(e *Evidence) (found []Finding) {
 			byState[m.State] = append(byState[m.State], at)
 		}
 	}
-	add := func(level Level, what string, addrs []string, remedy string) {
+	add := func(kind concern.Kind, what string, addrs []string) {
 		if len(addrs) > 0 {
-			found = append(found, Finding{Level: level, Text: what + ": " + e.list(addrs), Remedy: remedy})
+			found = append(found, access.FindingsOf(kind.With(what+": "+e.list(addrs)))...)
 		}
 	}
-	add(Warning, "down", byState[selkie.Down], "'selkie why MEMBER' has the cause; 'selkie remove MEMBER' removes one that is gone for good")
-	add(Warning, "suspect", byState[selkie.Suspect], "'selkie why MEMBER' has the cause")
+	add(concern.MembersDown, "down", byState[selkie.Down])
+	add(concern.MembersSuspected, "suspect", byState[selkie.Suspect])
 	var silent, others []string
 	byProblem := make(map[string][]string)
 	own, _ := e.own()
@@ -46,12 +48,12 @@ func members(e *Evidence) (found []Finding) {
 			}
 		}
 	}
-	add(Failure, "no answer to the survey", silent, "run 'selkie doctor' there, or raise --timeout; a program on an older selkie never answers")
-	add(Warning, "a different list of active members", others, "try again in a minute; if it stays, compare 'selkie members' on both")
+	add(concern.NoSurvey, "no answer to the survey", silent)
+	add(concern.ListsDiffer, "a different list of active members", others)
 	for _, kind := range slices.Sorted(maps.Keys(byProblem)) {
-		add(levelOfProblem(selkie.ProblemKind(kind), ""), fmt.Sprintf("the problem %q", kind), byProblem[kind], "run 'selkie doctor' or 'selkie info' there for the cause")
+		add(concern.OfProblem(kind).WithRemedy("run 'selkie doctor' or 'selkie info' there for the cause"), fmt.Sprintf("the problem %q", kind), byProblem[kind])
 	}
-	return orFine(found, "%s alive", cli.CountOf(len(byState[selkie.Alive]), "member is", "members are"))
+	return access.OrFine(found, "%s alive", cli.CountOf(len(byState[selkie.Alive]), "member is", "members are"))
 }
 
 // own returns the answer of the agent itself.

@@ -3,7 +3,6 @@
 package doctor
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/internal/access"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/inspect"
 )
@@ -21,6 +21,7 @@ import (
 type Evidence struct {
 	Health   *explain.Health // nil if the agent does not judge it
 	Self     client.Self
+	Problems []concern.Problem
 	IsReady  bool
 	NotReady string // why the agent is not ready, if it says so
 	IsFoca   bool   // members cannot be asked
@@ -89,32 +90,27 @@ func Examine(e *Evidence) []Finding {
 	return append(all, warnings(e)...)
 }
 
-func fine(format string, args ...any) []Finding {
-	return []Finding{{Level: OK, Text: fmt.Sprintf(format, args...)}}
-}
+func fine(format string, args ...any) []Finding { return access.OrFine(nil, format, args...) }
 
 func skipped(why string) []Finding { return []Finding{{Level: Skipped, Text: why}} }
-
-// orFine returns the findings, or says that all is well if there are none.
-func orFine(found []Finding, format string, args ...any) []Finding {
-	if len(found) > 0 {
-		return found
-	}
-	return fine(format, args...)
-}
 
 // surveys returns the answers that have one.
 func (e *Evidence) surveys() []Answer {
 	return slices.DeleteFunc(slices.Clone(e.Answers), func(a Answer) bool { return a.Error != "" })
 }
 
-// answering returns those of some members that have answered the survey.
-func (e *Evidence) answering(refs []client.MemberRef) []client.MemberRef {
+// answering names those of some members that have answered the survey. The keys of the others may just be unknown.
+func (e *Evidence) answering(refs []client.MemberRef) string {
 	answers := e.surveys()
-	return slices.DeleteFunc(slices.Clone(refs), func(m client.MemberRef) bool {
+	refs = slices.DeleteFunc(slices.Clone(refs), func(m client.MemberRef) bool {
 		return !slices.ContainsFunc(answers, func(a Answer) bool { return a.Addr == m.Addr })
 	})
+	return cli.ListSome(refs, describe.Called)
 }
+
+func (e *Evidence) isTCP() bool { return e.Self.Transport == "tcp" }
+
+func (e *Evidence) isTLS() bool { return !e.Self.CertificateExpiry.IsZero() }
 
 func (e *Evidence) isSelf(at string) bool { return at == e.Self.Member.Addr().String() }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/inspect"
 )
@@ -53,8 +54,8 @@ func TestEachFaultIsOneFindingWithARemedy(t *testing.T) {
 		`^$`:                                   func(*Evidence) {},
 		`fail agent: it is not ready`:          func(e *Evidence) { e.IsReady = false },
 		`fail agent: it is not ready: copying`: func(e *Evidence) { e.IsReady, e.NotReady = false, "copying the maps" },
-		`warn agent: strangers`:                func(e *Evidence) { e.Self.Problems = []client.Problem{{Kind: "refused", Text: "strangers"}} },
-		`warn agent: unusable`:                 func(e *Evidence) { e.Self.Problems = []client.Problem{{Kind: "token", Text: "unusable"}} },
+		`warn agent: strangers`:                func(e *Evidence) { e.Problems = []concern.Problem{{Kind: "refused", Text: "strangers"}} },
+		`warn agent: unusable`:                 func(e *Evidence) { e.Problems = []concern.Problem{{Kind: "token", Text: "unusable"}} },
 
 		`warn members: down: m9 `: func(e *Evidence) { e.Members = append(e.Members, member(t, 9, "down")) },
 		`fail members: no answer .*: m3 `: func(e *Evidence) {
@@ -83,13 +84,13 @@ func TestEachFaultIsOneFindingWithARemedy(t *testing.T) {
 		},
 		`fail clocks: .*all differ`: func(e *Evidence) { e.Answers[0].Clock = e.Answers[0].Clock.Add(25 * time.Hour) },
 
-		`warn keys: packets are not encrypted`: func(e *Evidence) { e.Self.Encrypted = false },
-		`fail keys: .*k1.*missing at m2 `:      func(e *Evidence) { e.Keys.Keys[0].Missing = others },
-		`fail keys: this agent lacks key k2`:   func(e *Evidence) { e.Keys.Keys = append(e.Keys.Keys, client.Key{ID: "k2", Using: others}) },
-		`fail keys: .*no encryption yet`:       func(e *Evidence) { e.Keys.Keys = append(e.Keys.Keys, client.Key{ID: "none", Using: others}) },
-		`warn keys: .*its first key`:           func(e *Evidence) { e.Keys.Keys = append(e.Keys.Keys, client.Key{ID: "none", Held: true}) },
-		`warn keys: a rotation`:                func(e *Evidence) { e.Keys.Keys = append(e.Keys.Keys, client.Key{ID: "k2", Held: true, Using: others}) },
-		`warn versions: v1 at m0 .*; v2 at m1`: func(e *Evidence) { e.Versions[at(1)] = "v2" },
+		`warn keys: packets are not encrypted`:      func(e *Evidence) { e.Self.Encrypted = false },
+		`fail keys: .*k1.*missing at m2 `:           func(e *Evidence) { e.Keys.Keys[0].Missing = others },
+		`fail keys: key k2 .*missing at this agent`: func(e *Evidence) { e.Keys.Keys = append(e.Keys.Keys, client.Key{ID: "k2", Using: others}) },
+		`fail keys: .*no encryption yet`:            func(e *Evidence) { e.Keys.Keys = append(e.Keys.Keys, client.Key{ID: "none", Using: others}) },
+		`warn keys: .*its first key`:                func(e *Evidence) { e.Keys.Keys = append(e.Keys.Keys, client.Key{ID: "none", Held: true}) },
+		`warn keys: a rotation`:                     func(e *Evidence) { e.Keys.Keys = append(e.Keys.Keys, client.Key{ID: "k2", Held: true, Using: others}) },
+		`warn versions: v1 at m0 .*; v2 at m1`:      func(e *Evidence) { e.Versions[at(1)] = "v2" },
 
 		`warn seeds: empty`:     func(e *Evidence) { e.Warnings = []api.Warning{{Kind: api.WarningSeeds, Text: "empty"}} },
 		`warn handlers: failed`: func(e *Evidence) { e.Warnings = []api.Warning{{Kind: api.WarningHandlers, Text: "failed"}} },

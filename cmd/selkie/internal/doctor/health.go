@@ -2,26 +2,27 @@ package doctor
 
 import (
 	"github.com/selkie-go/selkie"
-	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/internal/access"
+	"github.com/selkie-go/selkie/internal/concern"
 )
 
 // CheckHealth is the name of the check that repeats the agent's headline. The other checks have its details.
 const CheckHealth = "health"
 
-// levelOf returns the level of a finding for a level of health.
-func levelOf(level explain.Level) Level {
-	switch level {
-	case explain.OK:
-		return OK
-	case explain.Warning:
-		return Warning
-	default:
-		return Failure
+// problemsOf returns a finding for each cause of the agent's problems that belong to a check.
+func (e *Evidence) problemsOf(check string) (found []Finding) {
+	for _, p := range e.Problems {
+		owner := "agent"
+		if p.Kind == string(selkie.ProblemCertificate) {
+			owner = "certificate"
+		} else if concern.OfProblem(p.Kind).Area == concern.AreaLeases {
+			owner = "leases"
+		}
+		if owner == check {
+			found = append(found, access.FindingsOf(p.Concerns()...)...)
+		}
 	}
-}
-
-func levelOfProblem(kind selkie.ProblemKind, text string) Level {
-	return levelOf(explain.ConcernOf(explain.Problem{Kind: string(kind), Text: text}).Level)
+	return found
 }
 
 // health finds nothing if the agent is too old to judge.
@@ -29,7 +30,7 @@ func health(e *Evidence) []Finding {
 	if e.Health == nil {
 		return nil
 	}
-	return []Finding{{Level: levelOf(e.Health.Level), Text: e.Health.Headline}}
+	return access.FindingsOf(concern.Kind{Level: e.Health.Level}.With(e.Health.Headline))
 }
 
 // Failures counts the findings that have failed. The headline counts only if no other check has found its cause.

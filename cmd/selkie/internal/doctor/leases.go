@@ -8,32 +8,15 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/internal/access"
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/leader"
 )
 
-// leaseRemedies has the remedy for each kind of problem of the group that grants leases.
-var leaseRemedies = map[selkie.ProblemKind]string{
-	leader.ProblemNoMajority:   "start the missing voters, and test the network with 'selkie reachability'; only if a majority has lost its directories for good, see 'selkie help leader found' for --force",
-	leader.ProblemVoterMissing: "start that voter, or run 'selkie doctor' on it if it is running; in a group without --voters, another agent with --may-vote can replace it",
-	leader.ProblemNotFounded:   "start every member of --voters, each with that --name and the same list; with --may-vote, run 'selkie leader found' once",
-	leader.ProblemVoters:       "give all agents the same --voters, and each voter its own --name",
-	leader.ProblemConflict:     "stop the agents of one group, and remove the directory leader from their --data-dir",
-	leader.ProblemWaiting:      "wait; 'selkie leader status' shows how long it still takes",
-	leader.ProblemDirectory:    "check the disk of --data-dir, and never copy or restore its directory leader",
-}
-
-func leaseFinding(kind selkie.ProblemKind, text string) Finding {
-	return Finding{Level: levelOfProblem(kind, text), Text: text, Remedy: leaseRemedies[kind]}
-}
-
 // leases reports the voters, the holders and the problems of the group. It finds nothing in a cluster without one.
 func leases(e *Evidence) (found []Finding) {
-	for _, p := range e.Self.Problems {
-		if kind := selkie.ProblemKind(p.Kind); leaseRemedies[kind] != "" {
-			found = append(found, leaseFinding(kind, p.Text))
-		}
-	}
+	found = e.problemsOf("leases")
 	switch l := e.Leader; {
 	case e.LeaderError != "":
 		return append(found, Finding{Level: Skipped, Text: "the voters and holders are unknown: " + e.LeaderError})
@@ -42,18 +25,18 @@ func leases(e *Evidence) (found []Finding) {
 	case l.Holders == nil && e.hasProblem(leader.ProblemNoMajority, leader.ProblemConflict):
 		return append(found, Finding{Level: Skipped, Text: "the holders are unknown; " + describeVoters(l.Voters)})
 	case l.Holders == nil:
-		return append(found, leaseFinding(leader.ProblemNoMajority, "the holders are unknown: "+l.Unavailable))
+		return append(found, access.FindingsOf(concern.SilentVoters.With("the holders are unknown: "+l.Unavailable))...)
 	default:
 		f := Finding{Level: OK, Text: describeVoters(l.Voters)}
 		if slices.ContainsFunc(l.Voters, func(v client.Voter) bool { return !v.Reachable }) && !e.hasProblem(leader.ProblemVoterMissing) {
-			f = leaseFinding(leader.ProblemVoterMissing, f.Text)
+			f = access.FindingsOf(concern.OfProblem(string(leader.ProblemVoterMissing)).With(f.Text))[0]
 		}
 		return append(found, f, Finding{Level: OK, Text: describeHolders(l)})
 	}
 }
 
 func (e *Evidence) hasProblem(kinds ...selkie.ProblemKind) bool {
-	return slices.ContainsFunc(e.Self.Problems, func(p client.Problem) bool { return slices.Contains(kinds, selkie.ProblemKind(p.Kind)) })
+	return slices.ContainsFunc(e.Problems, func(p concern.Problem) bool { return slices.Contains(kinds, selkie.ProblemKind(p.Kind)) })
 }
 
 func describeVoters(voters []client.Voter) string {

@@ -6,18 +6,19 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
 func TestLeasesAreDescribedAndUnknownHoldersAreNotNone(t *testing.T) {
 	voters := []client.Voter{{Name: "a", Leader: true, Reachable: true}, {Name: "b", Reachable: true}, {Name: "c"}}
 	none, held := []client.Holder{}, []client.Holder{{Lease: "job", Name: "me", Member: "b"}}
-	with := func(kind string) client.Self {
-		return client.Self{Problems: []client.Problem{{Kind: kind, Text: "a problem"}}}
+	with := func(kind string) []concern.Problem {
+		return []concern.Problem{{Kind: kind, Text: "a problem"}}
 	}
 	for want, e := range map[string]Evidence{
-		"[]":                {Leader: &client.Leader{Unavailable: "no group"}, Self: with("clock")},
-		"[fail: a problem]": {Leader: &client.Leader{Unavailable: "no group"}, Self: with("leader-unfounded")},
+		"[]":                {Leader: &client.Leader{Unavailable: "no group"}, Problems: with("clock")},
+		"[fail: a problem]": {Leader: &client.Leader{Unavailable: "no group"}, Problems: with("leader-unfounded")},
 		"[skip: the voters and holders are unknown: busy]": {LeaderError: "busy"},
 		"[ok: the voters are a (Raft leader) ok: no lease is held]": {
 			Leader: &client.Leader{Founded: true, Voters: voters[:1], Holders: none},
@@ -32,7 +33,7 @@ func TestLeasesAreDescribedAndUnknownHoldersAreNotNone(t *testing.T) {
 			Leader: &client.Leader{Founded: true, Voters: voters[2:], Unavailable: "c is missing"},
 		},
 		"[fail: a problem skip: the holders are unknown; the voters are c (unreachable)]": {
-			Leader: &client.Leader{Founded: true, Voters: voters[2:], Unavailable: "c is missing"}, Self: with("leader-majority"),
+			Leader: &client.Leader{Founded: true, Voters: voters[2:], Unavailable: "c is missing"}, Problems: with("leader-majority"),
 		},
 	} {
 		var got []string

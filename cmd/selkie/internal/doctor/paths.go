@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/internal/access"
 )
 
 // A path is one that a member has tried to another one. Both have answered the survey, so both are alive.
@@ -106,7 +107,7 @@ func (c pathCheck) run(e *Evidence) (found []Finding) {
 		})
 		found = append(found, Finding{Level: Failure, Text: "it fails " + text, Remedy: c.between})
 	}
-	return orFine(found, "all %s", cli.CountOf(count, "path works", "paths work"))
+	return access.OrFine(found, "all %s", cli.CountOf(count, "path works", "paths work"))
 }
 
 // paths returns those that were tried, in order.

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -8,7 +9,10 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/internal/access"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/concern"
+	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
@@ -24,42 +28,27 @@ func services(e *Evidence) []Finding {
 	if len(offers) == 0 {
 		return nil
 	}
-	// An agent that may be cut off, or has not joined, cannot know that a service has no endpoint.
-	isInformed := e.IsReady && !e.hasProblem(selkie.ProblemStale)
-	var outages, others []Finding
-	for rest := offers; len(rest) > 0; {
-		name, count := rest[0].Name, 1
-		for count < len(rest) && rest[count].Name == name {
-			count++
+	members := make(map[netip.AddrPort]selkie.Member)
+	for _, m := range e.Members {
+		members[m.Addr()] = m
+	}
+	var concerns []concern.Concern
+	for _, same := range explain.GroupBy(offers, func(o client.Service) string { return o.Name }) {
+		var tally explain.Tally
+		for _, o := range same {
+			tally.Add(describe.Offer(members[o.MemberAddr], o), 1)
 		}
-		unusable := slices.DeleteFunc(slices.Clone(rest[:count]), func(s client.Service) bool { return s.Usable && !s.Avoided && !s.Silent })
-		isFault := func(s client.Service) bool { return !servicetag.IsStandby(s.Reason) }
-		rest = rest[count:]
-		if len(unusable) < count && !slices.ContainsFunc(unusable, isFault) {
-			continue
-		}
-		f := Finding{
-			Level: Warning,
-			Text: fmt.Sprintf("%s has %d of %d endpoints usable: %s", name, count-len(unusable), count,
-				cli.ListSome(unusable, func(s client.Service) string { return s.Member + " (" + s.Reason + ")" })),
-			Remedy: "repair, resume or deregister the service on those members; their logs have the output of failed health checks",
-		}
-		if slices.ContainsFunc(unusable, func(s client.Service) bool { return s.Silent || (s.Avoided && s.Token == 0) }) {
-			f.Remedy = "check those machines and the network between them and this one; 'selkie reachability' shows the broken paths"
-		}
-		isUnplanned := func(s client.Service) bool { return !servicetag.IsDrain(s.Reason) && !e.isDrained(s.MemberAddr) }
-		if !slices.ContainsFunc(unusable, isUnplanned) {
-			f.Remedy = "run 'selkie resume' there when the work is done"
-		}
-		if len(unusable) == count && isInformed && slices.ContainsFunc(unusable, isUnplanned) &&
-			!slices.ContainsFunc(unusable, func(s client.Service) bool { return s.Stale || s.Silent }) {
-			f.Level = Failure
-			outages = append(outages, f)
-		} else {
-			others = append(others, f)
+		kind := tally.Kind(e.IsReady && e.Self.Incomplete == "")
+		unusable := slices.DeleteFunc(slices.Clone(same), func(o client.Service) bool { return o.Reason == "" })
+		// An endpoint that is drained, down or starting deserves a line even if the service is healthy.
+		if len(unusable) == len(same) || slices.ContainsFunc(unusable, func(o client.Service) bool { return !servicetag.IsStandby(o.Reason) }) {
+			reasons := cli.ListSome(unusable, func(o client.Service) string { return o.Member + " (" + o.Reason + ")" })
+			text := fmt.Sprintf("%s has %d of %d endpoints usable: %s", same[0].Name, len(same)-len(unusable), len(same), reasons)
+			concerns = append(concerns, cmp.Or(kind, concern.ServiceFailing).With(text))
 		}
 	}
-	found := slices.Concat(outages, others)
+	slices.SortStableFunc(concerns, func(a, b concern.Concern) int { return b.Level.Rank() - a.Level.Rank() })
+	found := access.FindingsOf(concerns...)
 	if more := len(found) - maxServiceFindings; more > 0 {
 		found = append(found[:maxServiceFindings], Finding{
 			Level: found[maxServiceFindings].Level, Text: cli.CountOf(more, "more service has", "more services have") + " endpoints that are not usable",
@@ -67,9 +56,5 @@ func services(e *Evidence) []Finding {
 		})
 	}
 	usable := slices.DeleteFunc(slices.Clone(offers), func(s client.Service) bool { return !s.Usable })
-	return orFine(found, "%s usable", cli.CountOf(len(usable), "endpoint is", "endpoints are"))
-}
-
-func (e *Evidence) isDrained(at netip.AddrPort) bool {
-	return slices.ContainsFunc(e.Members, func(m selkie.Member) bool { return m.Addr() == at && describe.Drain(m) != "" })
+	return access.OrFine(found, "%s usable", cli.CountOf(len(usable), "endpoint is", "endpoints are"))
 }

@@ -5,9 +5,10 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
+	"github.com/selkie-go/selkie/internal/access"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
-	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/internal/concern"
 )
 
 // drains names the running members that are drained. Even without services, such a member owns no keys.
@@ -20,15 +21,6 @@ func drains(e *Evidence) []Finding {
 	return []Finding{{Level: Warning, Text: text, Remedy: "if the maintenance is over, run 'selkie resume' there"}}
 }
 
-var warningRemedies = map[string]string{
-	api.WarningSeeds:    "correct that source or remove it from --join, because the agent cannot find its cluster through it",
-	api.WarningJoin:     "unless it is the first member, start a seed and open UDP and TCP to it",
-	api.WarningSettings: "correct the setting, then reload or restart the agent",
-	api.WarningDrains:   "run 'selkie resume --service NAME', or the next instance will not be usable",
-	api.WarningServices: "remove some tags or services",
-	api.WarningHandlers: "look for 'event command failed' in the log, which has the handler's output",
-}
-
 // warnings turns the warnings of the agent into findings. Missing seeds are a failure if they leave it alone.
 func warnings(e *Evidence) (found []Finding) {
 	if e.AreWarningsUnknown {
@@ -36,9 +28,10 @@ func warnings(e *Evidence) (found []Finding) {
 	}
 	isAlone := !slices.ContainsFunc(e.Members, func(m selkie.Member) bool { return m.State.Active() && !e.isSelf(m.Addr().String()) })
 	for _, w := range e.Warnings {
-		f := Finding{Check: w.Kind, Level: Warning, Text: w.Text, Remedy: warningRemedies[w.Kind]}
-		if level := levelOf(explain.ConcernOfWarning(explain.Problem(w), isAlone).Level); level != OK {
-			f.Level = level
+		f := access.FindingsOf(concern.OfWarning(w.Kind, isAlone).With(w.Text))[0]
+		f.Check = w.Kind
+		if f.Level == OK {
+			f.Level = Warning
 		}
 		found = append(found, f)
 	}

@@ -80,7 +80,7 @@ func (c *Contact) isStranger() bool {
 // refusal returns why the transport cannot talk to the node at the address, if it knows.
 func (c *Contact) refusal() string {
 	why, _ := errors.AsType[tcplink.Refusal](c.Err)
-	return string(why)
+	return why.Text
 }
 
 // isOutOfReach reports whether the address is of another machine, which cannot answer to a loopback address.

@@ -1,6 +1,7 @@
 package seedset
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -9,6 +10,7 @@ import (
 	"syscall"
 	"unicode"
 
+	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/stream"
 )
@@ -21,7 +23,9 @@ type Status struct {
 	// IsOutOfReach says that a seed is on another machine, and this node on loopback.
 	IsOutOfReach bool
 	IsStranger   bool // a node is there that has other credentials
-	reasons      []reason
+	// Refusal is the first reason that the transport has given for a seed, or zero.
+	Refusal tcplink.Refusal
+	reasons []reason
 }
 
 // A reason is why some seeds did not answer.
@@ -99,6 +103,8 @@ func (all Set) Status(now swim.Instant) *Status {
 				t.IsRunning = t.IsRunning || c.isRunning()
 				t.IsOutOfReach = t.IsOutOfReach || c.isOutOfReach()
 				t.IsStranger = t.IsStranger || c.isStranger()
+				refusal, _ := errors.AsType[tcplink.Refusal](c.Err)
+				t.Refusal = cmp.Or(t.Refusal, refusal)
 				t.add(c.ID.Addr().String(), c.reason())
 			}
 		}
