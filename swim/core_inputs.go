@@ -36,14 +36,15 @@ func (c *Core[ID, Addr]) Announce(to ID, rt Runtime[ID]) error {
 	return nil
 }
 
-// AnnounceOnce is [Core.Announce] that is not repeated, for an address at which probably nobody runs.
+// AnnounceOnce asks one process to let us join, and does not repeat that. Unlike [Core.Announce], it is not answered by
+// another process that has taken the address, which may belong to another cluster.
 func (c *Core[ID, Addr]) AnnounceOnce(to ID, rt Runtime[ID]) error {
-	wasNamed := c.contacts.has(to)
-	err := c.Announce(to, rt)
-	if !wasNamed {
-		c.contacts.remove(to)
+	c.begin(rt)
+	defer c.end()
+	if !c.self.running() {
+		return ErrLeft
 	}
-	return err
+	return c.join.announceTo(to, firstPage)
 }
 
 // SetSeeds replaces the addresses that are contacted for as long as they are not those of

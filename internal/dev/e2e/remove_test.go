@@ -111,3 +111,18 @@ func TestRemovalIsSavedAtOnce(t *testing.T) {
 		wantRemoved(t, gone, nodetest.Start(t, network, "10.0.0.1:1", func(c *selkie.Config) { c.DataDir = copied }))
 	})
 }
+
+// A cloud soon gives the address of a removed machine to somebody else.
+func TestAnotherClusterMayTakeTheAddressOfARemovedMember(t *testing.T) {
+	t.Parallel()
+	nodetest.OnSimulatedLAN(t, 3, func(t *testing.T, network *simnet.Network, nodes []*selkie.Node) {
+		gone := nodes[2].Self()
+		assert.Must(t, nodes[2].Close())
+		time.Sleep(time.Minute)
+		assert.Must(t, nodes[0].Remove(gone.ID))
+		stranger := nodetest.Start(t, network, gone.Addr().String())
+		time.Sleep(5 * time.Minute)
+		wantRemoved(t, gone, nodes[:2]...)
+		nodetest.WantStates(t, stranger, selkie.Alive, 1)
+	})
+}
