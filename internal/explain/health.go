@@ -46,7 +46,7 @@ func (s *Scene) health(a Agent, services []Service) Health {
 		h.Concerns = append(h.Concerns, concern.MembersWell.With(text))
 	}
 	place := func(c concern.Concern) int {
-		if c.Area == concern.AreaLeases && c.Level == concern.Warning {
+		if c.Kind == concern.OfProblem("leader-voter") {
 			return -1 // A missing voter matters more than other members that are down.
 		}
 		return slices.Index(concern.Areas(), c.Area)

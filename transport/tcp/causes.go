@@ -38,6 +38,8 @@ func (c cause) concern() concern.Concern {
 	}[c]
 }
 
+var errUnsupportedKey = errors.New("unsupported")
+
 func causeOf(err error) cause {
 	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
 	switch {
@@ -101,6 +103,8 @@ func describe(err error, now time.Time) concern.Concern {
 	switch e, _ := errors.AsType[x509.CertificateInvalidError](err); {
 	case causeOf(err) == wrongUsage:
 		return concern.WrongUsage.With("that does not allow both serverAuth and clientAuth")
+	case errors.Is(err, errUnsupportedKey):
+		return concern.UnsupportedAlgorithm.With(fmt.Sprintf("that is refused: %.200q", err))
 	case causeOf(err) != outOfDate || e.Cert == nil:
 		return concern.Certificate.With(fmt.Sprintf("that is refused: %.200q", err))
 	case now.Before(e.Cert.NotBefore):

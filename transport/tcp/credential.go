@@ -79,7 +79,7 @@ func rehearse(own tls.Certificate) error {
 	all.Go(func() { defer server.Close(); asServer = tls.Server(server, cfg).Handshake() })
 	all.Wait()
 	if err := cmp.Or(asServer, asClient); err != nil {
-		return fmt.Errorf("its key is unsupported in TLS 1.3, or cannot sign: %w", err)
+		return fmt.Errorf("its key is %w in TLS 1.3, or cannot sign: %w", errUnsupportedKey, err)
 	}
 	return nil
 }

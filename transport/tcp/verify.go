@@ -138,7 +138,7 @@ func (s *settings) checkChains(chains [][]*x509.Certificate) (err error) {
 // checkFIPS applies the rule that package tls has in FIPS 140 mode for the chains that it builds itself.
 func checkFIPS(chain []*x509.Certificate) error {
 	if fips140.Enabled() && slices.ContainsFunc(chain, func(c *x509.Certificate) bool { return !isFIPSKey(c.PublicKey) }) {
-		return errors.New("its chain has a key that is unsupported in FIPS 140 mode")
+		return fmt.Errorf("its chain has a key that is %w in FIPS 140 mode", errUnsupportedKey)
 	}
 	return nil
 }
