@@ -20,6 +20,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/spf13/cobra"
 )
@@ -266,12 +267,7 @@ func withTimeout(ctx context.Context, enough time.Duration) (context.Context, co
 func (r *remote) whileAnswering(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(answerTime):
-			}
+		for chans.Sleep(ctx, answerTime) == nil {
 			if r.isSilent(ctx) {
 				cancel(errSilent)
 			}

@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/servicetag"
 	"github.com/spf13/cobra"
@@ -99,10 +100,8 @@ func (a *app) awaitUsable(ctx context.Context, service string, began time.Time, 
 		case time.Now().After(end):
 			return exit.Errorf(exit.Nothing, "after %v, %s", wait, unusable)
 		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(retry):
+		if err := chans.Sleep(ctx, retry); err != nil {
+			return err
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/spf13/cobra"
 )
 
@@ -81,10 +82,7 @@ func (a *app) wait(ctx context.Context, w *waiter) error {
 			return err
 		}
 		failed = err
-		select {
-		case <-limited.Done():
-		case <-time.After(retry):
-		}
+		_ = chans.Sleep(limited, retry) // The next iteration notices the end of the context.
 	}
 }
 
@@ -127,10 +125,8 @@ func (w *waiter) awaitReady(ctx context.Context, agent *remote) error {
 		if why := strings.TrimPrefix(strings.TrimPrefix(refused.Reason, "not ready"), ": "); why != "" {
 			w.unmet = fmt.Errorf("%w: %s", w.unmet, why)
 		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(retry):
+		if err := chans.Sleep(ctx, retry); err != nil {
+			return err
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/explain"
 )
@@ -101,14 +102,7 @@ func (l *EventLog) Await() {
 // Ended returns a channel that is closed after the last event.
 func (l *EventLog) Ended() <-chan struct{} { return l.ended }
 
-func (l *EventLog) hasEnded() bool {
-	select {
-	case <-l.ended:
-		return true
-	default:
-		return false
-	}
-}
+func (l *EventLog) hasEnded() bool { return chans.IsClosed(l.ended) }
 
 // begin sets the members of the first snapshot.
 func (l *EventLog) begin(members []selkie.Member) {

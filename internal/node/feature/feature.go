@@ -12,6 +12,7 @@ import (
 	"maps"
 	"sync"
 
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -149,10 +150,8 @@ func (t *Table) Of(ctx context.Context, id swim.ID) (Set, error) {
 		if isKnown {
 			return s, nil
 		}
-		select {
-		case <-q.done:
-		case <-ctx.Done():
-			return 0, context.Cause(ctx)
+		if err := chans.Await(ctx, q.done); err != nil {
+			return 0, err
 		}
 	}
 }

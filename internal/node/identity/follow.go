@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/localaddr"
 	"github.com/selkie-go/selkie/internal/node/problem"
 )
@@ -77,9 +78,7 @@ func (f *follower) run() {
 		if f.isWatching() {
 			wait = min(wait, watchEvery)
 		}
-		select {
-		case <-time.After(wait):
-		case <-f.self.loop.Context().Done():
+		if chans.Sleep(f.self.loop.Context(), wait) != nil {
 			return
 		}
 		isDue := !time.Now().Before(due)

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/swim"
 	"github.com/selkie-go/selkie/transport/sealed"
 )
@@ -217,7 +218,7 @@ func (i *inbox) put(p received, done <-chan struct{}) bool {
 		}
 		i.mu.Unlock()
 		if !full {
-			signal(i.wake)
+			chans.Signal(i.wake)
 			return true
 		}
 		select {
@@ -237,13 +238,6 @@ func (i *inbox) take() []received {
 	i.mu.Lock()
 	i.taken, i.waiting = i.waiting, i.taken[:0]
 	i.mu.Unlock()
-	signal(i.room)
+	chans.Signal(i.room)
 	return i.taken
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default: // there is a signal already
-	}
 }

@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/node/pace"
 	"github.com/selkie-go/selkie/internal/tcplink"
 	"github.com/selkie-go/selkie/swim"
@@ -149,10 +150,8 @@ func (s *Streams) Ask(ctx context.Context, to swim.ID, question Question, handle
 		if err = s.askKept(ctx, to, question, handle); !errors.Is(err, errUnhandled) && !isReset(err) {
 			break
 		}
-		select {
-		case <-time.After(rand.N(streamRest << min(try, 4))):
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if err := chans.Sleep(ctx, rand.N(streamRest<<min(try, 4))); err != nil {
+			return err
 		}
 	}
 	if err == nil && question.watchdog != nil && s.asking.Load() > 1 {

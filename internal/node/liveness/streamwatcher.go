@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/loop"
@@ -243,7 +244,7 @@ func (h *streamWatcher) release(s *heldStream) {
 		packet, _ = h.requests.AppendIntroduction(nil, s.peer) // it fits
 	}
 	h.write(s, link.KindDone, packet)
-	h.goodbyes = append(slices.DeleteFunc(h.goodbyes, isClosed), s.written)
+	h.goodbyes = append(slices.DeleteFunc(h.goodbyes, chans.IsClosed), s.written)
 	h.remove(s)
 }
 
@@ -272,14 +273,5 @@ func (h *streamWatcher) awaitGoodbyes(ctx context.Context) {
 		case <-written:
 		case <-ctx.Done():
 		}
-	}
-}
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -128,13 +129,8 @@ func (e *Env) LogDropped(err error) {
 	}
 }
 
-// Signal wakes the reader of a channel with room for one signal, now or when it reads next.
-func Signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default: // there is a signal already
-	}
-}
+// Signal is [chans.Signal].
+func Signal(c chan struct{}) { chans.Signal(c) }
 
 // Violation returns the error of a check method for a broken invariant.
 func Violation(format string, args ...any) error {

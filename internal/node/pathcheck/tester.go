@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/inspect"
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/identity"
@@ -213,10 +214,7 @@ func (t *tester) dial(self swim.ID, at netip.AddrPort, want swim.ID) contact {
 		if i == t.streamTries-1 {
 			break
 		}
-		select {
-		case <-time.After(pause):
-		case <-connecting.Done():
-		}
+		_ = chans.Sleep(connecting, pause) // The loop ends with the context.
 	}
 	all.Wait()
 	best := contact{path: reach.Dial}

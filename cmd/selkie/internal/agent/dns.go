@@ -12,6 +12,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/nameserver"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/input"
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/spf13/pflag"
@@ -104,14 +105,7 @@ func (a *awaitedNode) set(node *selkie.Node) {
 	close(a.started)
 }
 
-func (a *awaitedNode) hasStarted() bool {
-	select {
-	case <-a.started:
-		return true
-	default:
-		return false
-	}
-}
+func (a *awaitedNode) hasStarted() bool { return chans.IsClosed(a.started) }
 
 // Report implements [nameserver.Node].
 func (a *awaitedNode) Report() insight.Report {
@@ -142,10 +136,8 @@ func (a *awaitedNode) Members() iter.Seq[selkie.Member] {
 // Watch implements [nameserver.Node].
 func (a *awaitedNode) Watch(ctx context.Context) iter.Seq[selkie.Event] {
 	return func(yield func(selkie.Event) bool) {
-		select {
-		case <-a.started:
+		if chans.Await(ctx, a.started) == nil {
 			a.node.Watch(ctx)(yield)
-		case <-ctx.Done():
 		}
 	}
 }

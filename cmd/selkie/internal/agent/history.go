@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/durable"
 	"github.com/selkie-go/selkie/internal/explain"
 )
@@ -62,13 +63,8 @@ func keepHistory(h *explain.History, dir string, log *slog.Logger) (end func()) 
 
 func (s *historyStore) run(ctx context.Context) {
 	defer s.save()
-	for {
-		select {
-		case <-time.After(historyEvery):
-			s.save()
-		case <-ctx.Done():
-			return
-		}
+	for chans.Sleep(ctx, historyEvery) == nil {
+		s.save()
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/server"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/escape"
 )
 
@@ -119,10 +120,7 @@ func (h *hook) problem(now time.Time) (p client.Problem, ok bool) {
 }
 
 func (h *hook) nudge() {
-	select {
-	case h.wake <- struct{}{}:
-	default: // run has not seen the previous one yet
-	}
+	chans.Signal(h.wake)
 }
 
 // run handles events until the hook is closed and none waits, or ctx ends.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/localaddr"
 	"github.com/selkie-go/selkie/internal/openfiles"
@@ -43,12 +44,7 @@ func newHostWatcher(started *plan, log *slog.Logger, renewSocket func(context.Co
 func (w *hostWatcher) run(ctx context.Context) {
 	ticks := time.NewTicker(hostInterval)
 	defer ticks.Stop()
-	for {
-		select {
-		case <-ticks.C:
-		case <-ctx.Done():
-			return
-		}
+	for chans.Await(ctx, ticks.C) == nil {
 		w.noteFiles(openfiles.AreExhausted())
 		w.renewSocket(ctx)
 		if m, isDue := w.findMove(ctx); isDue {

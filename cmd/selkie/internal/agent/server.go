@@ -14,6 +14,7 @@ import (
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/api/server"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/explain"
 )
 
@@ -112,10 +113,7 @@ func (g *agent) postLeave(isRestart bool) http.HandlerFunc {
 		}
 		// Leaving continues if the client disconnects.
 		err := g.leave(context.WithoutCancel(r.Context()), isRestart)
-		select {
-		case g.left <- struct{}{}:
-		default: // called before
-		}
+		chans.Signal(g.left)
 		if err != nil {
 			server.Refuse(w, http.StatusInternalServerError, err.Error())
 			return

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/leader"
 )
 
@@ -52,9 +53,7 @@ func (l *leaseRoutes) acquireUnlessDrained(ctx context.Context, c leaseClaim) (l
 // awaitDrained waits until a claim is drained, or until it is not. It returns false if ctx ends first.
 func (l *leaseRoutes) awaitDrained(ctx context.Context, c leaseClaim, want bool) bool {
 	for l.isDrained(c) != want {
-		select {
-		case <-time.After(drainPoll):
-		case <-ctx.Done():
+		if chans.Sleep(ctx, drainPoll) != nil {
 			return false
 		}
 	}

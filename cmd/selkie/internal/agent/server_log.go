@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/selkie-go/selkie/internal/api/server"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/logqueue"
 )
@@ -78,10 +79,7 @@ func (r *logReader) push(line []byte) {
 	} else {
 		r.pending = append(r.pending, line...)
 	}
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	chans.Signal(r.wake)
 }
 
 // subscribe returns a new reader, or nil if there are too many.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/socket"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/input"
 )
 
@@ -130,10 +131,7 @@ func (w *tokenWatcher) refresh(ctx context.Context) {
 	w.mu.Lock()
 	checked := w.checked
 	w.mu.Unlock()
-	select {
-	case w.wake <- struct{}{}:
-	default: // another request has asked already
-	}
+	chans.Signal(w.wake)
 	select {
 	case <-checked:
 	case <-time.After(tokenRefreshTimeout):

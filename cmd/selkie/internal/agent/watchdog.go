@@ -5,6 +5,8 @@ import (
 	"os"
 	"strconv"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/chans"
 )
 
 // These variables ask a service to tell systemd regularly that it works, as sd_watchdog_enabled(3) describes.
@@ -34,9 +36,7 @@ func (n *notifier) feedWatchdog(ctx context.Context, limit time.Duration, awaitP
 	for {
 		awaitProtocol()
 		n.tell("WATCHDOG=1")
-		select {
-		case <-ticks.C:
-		case <-ctx.Done():
+		if chans.Await(ctx, ticks.C) != nil {
 			return
 		}
 	}

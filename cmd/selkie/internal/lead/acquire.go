@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/chans"
 )
 
 const (
@@ -97,10 +98,7 @@ func (t *tenure) wait(ctx context.Context, most time.Duration) error {
 		err = t.try(ctx)
 	}
 	if _, isRefusal := errors.AsType[*Refusal](err); isRefusal {
-		select {
-		case <-pause:
-		case <-ctx.Done():
-		}
+		_ = chans.Await(ctx, pause) // The refusal is the result in either case.
 	}
 	return err
 }

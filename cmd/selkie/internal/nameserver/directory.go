@@ -12,6 +12,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
@@ -144,9 +145,7 @@ func (d *directory) follow(ctx context.Context) {
 // awaitCluster returns when the node knows the members of its cluster, or when the context ends.
 func (d *directory) awaitCluster(ctx context.Context) {
 	for l := d.current(); l == nil || l.knowledge == insight.Partial; l = d.current() {
-		select {
-		case <-time.After(reportFor):
-		case <-ctx.Done():
+		if chans.Sleep(ctx, reportFor) != nil {
 			return
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/chans"
 )
 
 // This file takes tasks away from heads that are gone, silent or slow. The mutex is held in all of it but supervise.
@@ -17,9 +19,7 @@ func (r *Relay) supervise(ctx context.Context) {
 	ticker := time.NewTicker(r.interval)
 	defer ticker.Stop()
 	for goesOn := true; goesOn; {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
+		if chans.Await(ctx, ticker.C) != nil {
 			return
 		}
 		view := r.cfg.View()

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/durable"
 )
 
@@ -88,7 +89,7 @@ func Open(cfg Config) (*Journal, *Aside, error) {
 	}
 	if c.isDamaged || isRefused {
 		j.appended, j.since = 1, time.Now()
-		signal(j.wake)
+		chans.Signal(j.wake)
 		name, err := durable.WriteAside(cfg.Path, func(out io.Writer) error { return copyFile(out, cfg.Path) })
 		return j, &Aside{name, "the file is damaged, and only its intact entries were loaded"}, err
 	}
@@ -164,7 +165,7 @@ func (j *Journal) Append(record []byte) {
 	}
 	j.appended++
 	j.queue(append(j.waiting, record), j.bytes+len(record))
-	signal(j.wake)
+	chans.Signal(j.wake)
 }
 
 // queue replaces the records that wait. It drops them if a snapshot is due anyway, or if they take too much memory, and
@@ -184,7 +185,7 @@ func (j *Journal) Sync(ctx context.Context) error {
 	for goal := j.appended; j.saved < goal; {
 		attempt := j.attempt
 		j.mu.Unlock()
-		signal(j.urgent)
+		chans.Signal(j.urgent)
 		select {
 		case <-attempt:
 			j.mu.Lock()
@@ -242,7 +243,7 @@ func (j *Journal) Run(stop <-chan struct{}, size int, snapshot func() iter.Seq[[
 		rest := pause
 		if j.flush(snapshot) != nil {
 			rest = retry
-			signal(j.wake)
+			chans.Signal(j.wake)
 		} else if j.compaction == nil && j.file.size > j.compactAt {
 			j.compact(snapshot)
 		}
@@ -326,12 +327,5 @@ func (j *Journal) endCompaction(failed error) error {
 func (j *Journal) awaitCompaction() {
 	if j.compaction != nil {
 		_ = j.endCompaction(<-j.compaction.done) // the old file has everything
-	}
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }
