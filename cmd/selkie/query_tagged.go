@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"net/http"
 	"slices"
@@ -20,7 +19,7 @@ import (
 func queryTagged(ctx context.Context, agent *client.Client, q query) iter.Seq2[client.Response, error] {
 	return func(yield func(client.Response, error) bool) {
 		for r, err := range agent.QueryTagged(ctx, q.tags, q.payload, q.timeout) {
-			if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status == http.StatusBadRequest {
+			if statusOfRefusal(err) == http.StatusBadRequest {
 				queryEach(ctx, agent, q)(yield)
 				return
 			}

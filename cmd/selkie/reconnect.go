@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"iter"
 	"maps"
 	"net/http"
@@ -75,7 +74,7 @@ func (a *app) mirrorMap(ctx context.Context, name string) error {
 func needingBatches(stream iter.Seq2[client.Batch, error]) iter.Seq2[client.Batch, error] {
 	return func(yield func(client.Batch, error) bool) {
 		stream(func(batch client.Batch, err error) bool {
-			if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status == http.StatusBadRequest {
+			if statusOfRefusal(err) == http.StatusBadRequest {
 				err = exit.Errorf(exit.Failed, "the agent is too old for --reconnect: upgrade it")
 			}
 			return yield(batch, err)

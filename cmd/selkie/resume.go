@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -113,7 +112,7 @@ func (a *app) unusableServices(ctx context.Context, service string) (why string,
 	isOutside := false // of its cluster, so that it lists no services
 	err = a.tell(ctx, answerTime, func(c *client.Client, ctx context.Context) (err error) {
 		offers, err = c.Services(ctx, "", true)
-		if refused, ok := errors.AsType[*client.Error](err); ok && refused.Status == http.StatusServiceUnavailable {
+		if statusOfRefusal(err) == http.StatusServiceUnavailable {
 			isOutside = true
 			return nil
 		}

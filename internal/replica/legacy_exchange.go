@@ -207,11 +207,7 @@ func appendEntries(answers [][]byte, entries iter.Seq[*Entry], room int) [][]byt
 }
 
 func appendWant(item []byte, sums []uint64) []byte {
-	item = append(item, itemWant)
-	for _, sum := range sums {
-		item = binary.BigEndian.AppendUint64(item, sum)
-	}
-	return item
+	return appendNumbers(append(item, itemWant), sums...)
 }
 
 // readSums reads what appendWant wrote.
