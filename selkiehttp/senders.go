@@ -70,9 +70,7 @@ func expecting(base *http.Transport, service string) *http.Transport {
 	if own.TLSClientConfig == nil {
 		own.TLSClientConfig = new(tls.Config)
 	}
-	if own.TLSClientConfig.ServerName == "" {
-		own.TLSClientConfig.ServerName = service
-	}
+	own.TLSClientConfig.ServerName = cmp.Or(own.TLSClientConfig.ServerName, service)
 	return own
 }
 

@@ -1,6 +1,9 @@
 package sim
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // A Mix sets the limits within which [Draw] draws plans.
 type Mix struct {
@@ -21,9 +24,7 @@ type Mix struct {
 // nodes or more, every fourth seed with faults has a deployment instead. One plan in eight has
 // [LateDrivers]. The same seed and mix give the same plan.
 func Draw(seed uint64, m Mix) Plan {
-	if m.MaxNodes == 0 {
-		m.MaxNodes = 64
-	}
+	m.MaxNodes = cmp.Or(m.MaxNodes, 64)
 	if m.Least == 0 && m.Most == 0 {
 		m.Least, m.Most = 5*time.Minute, time.Hour
 	}

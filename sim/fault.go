@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -229,10 +230,7 @@ func (r *PlanRun) repeat(f *Fault, round int) {
 	if left <= 0 || r.healed {
 		return
 	}
-	each := f.Each
-	if each == 0 {
-		each = f.Every / 2
-	}
+	each := cmp.Or(f.Each, f.Every/2)
 	r.start(f, round, max(1, min(each, left)))
 	r.World.After(f.Every, func() { r.repeat(f, round+1) })
 }

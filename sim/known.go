@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -125,10 +126,5 @@ func (s *nullRuntime) Notify(swim.Notification[ID]) {}
 
 // AllSee reports whether each running node knows this number of active members.
 func (w *World) AllSee(others int) bool {
-	for _, n := range w.nodes {
-		if n.running && n.core.NumActive() != others {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(w.nodes, func(n *Node) bool { return n.running && n.core.NumActive() != others })
 }

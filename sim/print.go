@@ -211,8 +211,7 @@ func jsonOf(e *Event, p *swim.Packet[ID]) jsonEvent {
 	case e.Kind == EventNotify:
 		j.About = &e.Note.Member.ID.Node
 	case e.Kind == EventChange:
-		about := e.Change.About()
-		j.About = &about
+		j.About = new(e.Change.About())
 		if e.Change.Knew {
 			j.Before = recordText(e.Change.Before, e.Change.UnconfirmedBefore)
 		}

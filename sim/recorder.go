@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/selkie-go/selkie/swim"
@@ -50,10 +51,7 @@ type recorded struct {
 func (r *Recorder) Trace(e Event) {
 	if n := len(r.chunks); n == 0 || len(r.chunks[n-1].lines) == chunkSize {
 		r.chunks = append(r.chunks, &chunk{packets: map[uint64]span{}})
-		most := r.Most
-		if most == 0 {
-			most = 4_000_000
-		}
+		most := cmp.Or(r.Most, 4_000_000)
 		if len(r.chunks) > max(most/chunkSize, 1)+1 {
 			r.left += len(r.chunks[0].lines)
 			r.chunks = slices.Delete(r.chunks, 0, 1)

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -196,10 +197,7 @@ func (w *World) dispatch(ev *queuedEvent) {
 
 // socketSize returns how many packets a socket holds.
 func (w *World) socketSize() int {
-	if w.Backlog == 0 {
-		return 256
-	}
-	return w.Backlog
+	return cmp.Or(w.Backlog, 256)
 }
 
 // send sends a packet to an address.

@@ -109,12 +109,10 @@ func (d *decoded) fill(p *swim.Packet[swim.ID]) {
 		d.Number = &h.Number
 	}
 	if h.Message.HasAbout() {
-		about := decodeID(h.About)
-		d.About = &about
+		d.About = new(decodeID(h.About))
 	}
 	if h.Message == swim.MessageTurnUndead {
-		incarnation := uint64(h.AboutIncarnation)
-		d.AtMost = &incarnation
+		d.AtMost = new(uint64(h.AboutIncarnation))
 	}
 	d.Nack = float64(h.NackAfter) / 1000
 	d.Page = h.Page

@@ -3,6 +3,7 @@
 package chart
 
 import (
+	"cmp"
 	"fmt"
 	"html"
 	"math"
@@ -103,9 +104,7 @@ func (d *drawing) lay() {
 	d.roomForLabels()
 	d.x.from, d.x.to = d.left, d.right
 	d.y.from, d.y.to = d.bottom, d.top
-	if gap == 0 {
-		gap = 1
-	}
+	gap = cmp.Or(gap, 1)
 	d.slot = gap / (d.x.most - d.x.least) * (d.right - d.left)
 }
 

@@ -6,6 +6,7 @@ package mem
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -101,10 +102,7 @@ func (n *Network) Listen(at netip.AddrPort) (*Conn, error) {
 	if n.conns[at] != nil {
 		return nil, fmt.Errorf("%w: %v", ErrInUse, at)
 	}
-	length := n.Queue
-	if length == 0 {
-		length = DefaultQueue
-	}
+	length := cmp.Or(n.Queue, DefaultQueue)
 	c := &Conn{
 		network: n,
 		local:   at,

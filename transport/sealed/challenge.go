@@ -27,8 +27,7 @@ func newCookies(now int64, random func([]byte)) *cookies {
 func (c *cookies) draw() *siphash.Key {
 	var b [16]byte
 	c.random(b[:])
-	k := siphash.NewKey(b)
-	return &k
+	return new(siphash.NewKey(b))
 }
 
 // turn replaces secrets that are too old.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
+	"slices"
 	"syscall"
 	"time"
 
@@ -35,12 +36,8 @@ func ForeignError(owner string) error {
 
 // isMisconfigured reports whether an error from opening a directory needs the operator, and will not pass by itself.
 func isMisconfigured(err error) bool {
-	for _, kind := range []error{store.ErrLocked, store.ErrVersion, errForeign, fs.ErrPermission, syscall.ENOTDIR, syscall.EROFS} {
-		if errors.Is(err, kind) {
-			return true
-		}
-	}
-	return false
+	kinds := []error{store.ErrLocked, store.ErrVersion, errForeign, fs.ErrPermission, syscall.ENOTDIR, syscall.EROFS}
+	return slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
 }
 
 // A directory opens the store, and decides what follows when it fails.

@@ -327,8 +327,7 @@ func (k *keyring) describe() client.Keys {
 	for _, s := range k.node.Keys() {
 		key := client.Key{ID: s.ID.String(), Held: s.Held, Primary: s.Primary, Missing: describe.Refs(s.Missing), Using: describe.Refs(s.Using), Accepting: describe.Refs(s.Accepting)}
 		if !s.Heard.IsZero() {
-			heard := explain.WallClock(s.Heard)
-			key.Heard = &heard
+			key.Heard = new(explain.WallClock(s.Heard))
 		}
 		if i, err := file.find(s.ID); err == nil && s.Held && !file.lines[i].retired.IsZero() {
 			key.Retired = &file.lines[i].retired

@@ -7,6 +7,7 @@ package reach
 
 import (
 	"net/netip"
+	"slices"
 
 	"github.com/selkie-go/selkie/swim"
 )
@@ -78,12 +79,7 @@ func (t *Trial) IsAstray() bool {
 }
 
 func (t *Trial) fails() bool {
-	for _, o := range t.Outcomes {
-		if o.Fails() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t.Outcomes[:], Outcome.Fails)
 }
 
 // isComplete reports whether the witness has done all that it can.
