@@ -154,7 +154,7 @@ func (w *scenarioWorld) disagreement() string {
 
 // A notificationCount counts notifications to owners.
 type notificationCount struct {
-	ups, renames, left int
+	ups, renames int
 	// downs counts all members declared down, shared only those with a confirmation.
 	downs, shared int
 	last          string // the latest down, as text
@@ -186,7 +186,6 @@ func (t *notificationCount) add(n *Node, note *swim.Notification[ID]) {
 		t.renames++
 	case swim.NotifyDown:
 		if note.Member.State == swim.Left {
-			t.left++
 			return
 		}
 		t.downs++
