@@ -157,6 +157,7 @@ func (s *settings) checkNetwork(bind netip.AddrPort) error {
 	}
 	foca := s.wire.Wire().Foreign()
 	isExposed := !bind.Addr().IsLoopback() && !s.insecure && s.keyFile == "" && !s.transport.isTLS()
+	nearbyKey := filepath.Join(filepath.Dir(s.config), filepath.Base(unitKeyFile))
 	switch {
 	case s.insecure && s.isPackaged && isUnitCredential(s.keyFile):
 		return exit.Errorf(exit.Usage, "%s contradicts the key in %s: remove one of them", s.called("insecure"), unitKeyFile)
@@ -168,6 +169,8 @@ func (s *settings) checkNetwork(bind netip.AddrPort) error {
 		return exit.Errorf(exit.Usage, "--bind %v is not a loopback address, and packets of foca cannot be encrypted: add --insecure if you trust every machine on that network", bind)
 	case isExposed && s.isPackaged:
 		return exit.Errorf(exit.Usage, "there is no key in %s: copy that of your cluster there, create the first one with 'selkie keygen %[1]s', or set key-file or the TLS settings", unitKeyFile)
+	case isExposed && s.config != "" && safefile.Exists(nearbyKey):
+		return exit.Errorf(exit.Usage, "--bind %v needs a key, and an agent that is run by hand does not read %s by itself: start the service with 'systemctl start selkie', or add --key-file %[2]s", bind, nearbyKey)
 	case isExposed:
 		return exit.Errorf(exit.Usage, "--bind %v is not a loopback address, and packets are not encrypted without a key: make one with 'selkie keygen FILE', give it to every member, and name it with --key-file, or add --insecure if you trust every machine on that network", bind)
 	case bind.Addr().IsUnspecified() && input.Trim(s.advertise) == "":
