@@ -55,7 +55,7 @@ func (s *settings) doubtVariables() {
 	}
 }
 
-// doubtIdleSettings warns of settings that have no effect without another one.
+// doubtIdleSettings warns of settings that have no effect without another one, or because they are zero.
 func (v *validator) doubtIdleSettings(context.Context, *plan) error {
 	s := v.set
 	hasDNS, isFoca := input.Trim(s.dns.addr) != "", s.wire.Wire().Foreign()
@@ -75,6 +75,11 @@ func (v *validator) doubtIdleSettings(context.Context, *plan) error {
 	} {
 		if c.isIdle && s.given[c.flag] != "" {
 			v.warn(s.called(c.flag) + " has no effect " + c.when)
+		}
+	}
+	for _, name := range []string{"probe-period", "probe-rtt", "longest-pause", "suspicion", "max-packet"} {
+		if f := s.flags.Lookup(name); s.given[name] != "" && f.Value.String() == f.DefValue {
+			v.warn(s.called(name) + " has no effect, because zero stands for the default: remove it, or set a positive value")
 		}
 	}
 	return nil

@@ -61,6 +61,13 @@ func TestSettingsWithoutEffectGetAWarning(t *testing.T) {
 		{variable: "SELKIE_ADMIN_TOKEN_FILE=token"},
 		{args: "--allow-readable-secrets", want: "without a key file"},
 		{args: "--restart-grace 1s --ignore-refusals", want: "with --ignore-refusals"},
+
+		{args: "--suspicion 0", want: "--suspicion has no effect, because zero stands for the default"},
+		{args: "--probe-period 0s", want: "--probe-period has no effect"},
+		{args: "--max-packet 0", want: "--max-packet has no effect"},
+		{variable: "SELKIE_PROBE_RTT=0ms", want: "SELKIE_PROBE_RTT has no effect"},
+		{file: "longest-pause = '0s'", want: "agent.toml:1: longest-pause has no effect"},
+		{args: "--suspicion 4 --probe-period 1s --restart-grace 0s"},
 	} {
 		if said := warningsOf(t, c.args, c.variable, c.file); !strings.Contains(said, c.want) || c.want == "" && said != "" {
 			t.Errorf("%q: the warnings are %q", c, said)
