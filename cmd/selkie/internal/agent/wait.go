@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
@@ -52,7 +53,7 @@ func (g *agent) wait() error {
 		err = g.leave(context.Background(), signals.isRestart.Load())
 	}
 	if err = errors.Join(err, g.node.Close()); err != nil {
-		g.log.Error(err.Error())
+		g.log.Error(strings.ReplaceAll(err.Error(), "\n", "; ")) // The log would escape the line breaks of joined errors.
 		return exit.Errorf(exit.Failed, "%w", exit.ErrSaid)
 	}
 	return nil
