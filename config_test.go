@@ -2,8 +2,10 @@ package selkie
 
 import (
 	"context"
+	"os"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
@@ -71,8 +73,20 @@ func TestVersionIsThatOfSelkieNotOfTheProgram(t *testing.T) {
 		"v0.2.0 abc": {Main: debug.Module{Path: ours + "/cmd/selkie", Version: "v0.2.0"}, Settings: revision},
 		"unknown":    {Main: program},
 	} {
-		assert.Equal(t, "version", versionIn(&info), want)
+		assert.Equal(t, "version", versionIn(&info, ""), want)
 	}
+}
+
+func TestPackagedCommandHasTheVersionOfItsPackage(t *testing.T) {
+	for _, built := range []string{"(devel)", "v0.0.0-20260101000000-abc"} {
+		info := debug.BuildInfo{Main: debug.Module{Path: "github.com/selkie-go/selkie/cmd/selkie", Version: built}}
+		assert.Equal(t, "version", versionIn(&info, "v0.5.0+1.gabc"), "v0.5.0+1.gabc")
+	}
+	// The linker silently ignores a name that does not exist.
+	script, err := os.ReadFile("deploy/package/build")
+	assert.Must(t, err)
+	assert.Equal(t, "the script sets it", strings.Contains(string(script), "-X github.com/selkie-go/selkie.packageVersion=v$VERSION"), true)
+	assert.Equal(t, "the version without a package", packageVersion, "")
 }
 
 func TestStatusHasEachKeyOfAnyMemberOnce(t *testing.T) {
