@@ -59,6 +59,7 @@ func (a *app) top(ctx context.Context, once bool) error {
 var topColours = strings.NewReplacer(
 	"●", "\x1b[32m●\x1b[m", "?", "\x1b[33m?\x1b[m", "✗", "\x1b[31m✗\x1b[m",
 	"\nWARNING:", "\n\x1b[1;33mWARNING:\x1b[m", "\nFAILURE:", "\n\x1b[1;31mFAILURE:\x1b[m", "\nOUTAGE:", "\n\x1b[1;31mOUTAGE:\x1b[m",
+	"\nSERVICE ", "\n\x1b[1mSERVICE\x1b[m ", "\nLEASE ", "\n\x1b[1mLEASE\x1b[m ", "\nWHEN ", "\n\x1b[1mWHEN\x1b[m ",
 )
 
 // runTop draws until a key, a signal or an error ends that, and leaves the terminal as it was.

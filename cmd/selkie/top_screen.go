@@ -18,13 +18,14 @@ type topSection struct {
 	head    [][]string // always shown
 	rows    [][]string
 	omitted int
+	across  int // This many rows share a line, if it is above 1.
 }
 
 // lines returns the section, wrapped to a width unless that is 0.
 func (s topSection) lines(width int) []string {
 	var rows [][]string
-	for _, row := range slices.Concat(s.head, s.rows) {
-		rows = append(rows, slices.Clone(row))
+	for neighbours := range slices.Chunk(slices.Concat(s.head, s.rows), max(1, s.across)) {
+		rows = append(rows, slices.Concat(neighbours...))
 	}
 	var b strings.Builder
 	_ = printTable(&b, rows) // a Builder does not fail
@@ -38,18 +39,21 @@ func (s topSection) lines(width int) []string {
 	return lines
 }
 
-// topLines returns the screen for a terminal. A width or height of 0 is no limit. If the sections do not fit, the longest
-// gives up rows, so that each keeps its first ones.
+// topLines returns the screen for a terminal. A width or height of 0 is no limit. If the sections do not fit, the empty
+// lines between them go first. Then the longest gives up rows, so that each keeps its first ones.
 func topLines(o explain.Overview, width, height int) []string {
-	sections := slices.DeleteFunc(topSections(o), func(s topSection) bool { return len(s.head)+len(s.rows) == 0 })
+	sections := slices.DeleteFunc(topSections(o, width), func(s topSection) bool { return len(s.head)+len(s.rows) == 0 })
 	parts := make([][]string, len(sections))
 	cut := func(i, rows int) {
 		s := &sections[i]
 		s.rows, s.omitted = s.rows[:rows], s.omitted+len(s.rows)-rows
-		parts[i] = s.lines(width)
+		// The note on omitted rows takes a line too, so a cut is shown only once it saves room.
+		if lines := s.lines(width); parts[i] == nil || len(lines) < len(parts[i]) {
+			parts[i] = lines
+		}
 	}
 	for i, s := range sections {
-		cut(i, min(len(s.rows), cmp.Or(height, len(s.rows))))
+		cut(i, min(len(s.rows), cmp.Or(height*max(1, s.across), len(s.rows))))
 	}
 	for height > 0 && len(slices.Concat(parts...))+len(parts)-1 > height {
 		longest := -1
@@ -58,7 +62,7 @@ func topLines(o explain.Overview, width, height int) []string {
 				longest = i
 			}
 		}
-		if longest < 0 {
+		if longest < 0 || len(slices.Concat(parts...)) <= height {
 			return fitScreen(slices.Concat(parts...), width, height) // without the empty lines between the sections
 		}
 		cut(longest, len(sections[longest].rows)-1)
@@ -91,18 +95,13 @@ func wrapRows(lines []string, width int) (wrapped []string) {
 	return wrapped
 }
 
-func topSections(o explain.Overview) []topSection {
+func topSections(o explain.Overview, width int) []topSection {
 	return []topSection{
-		healthSection(o), {rows: groupRows(o)}, serviceSection(o), {rows: oneColumn(o.Drains)}, leaseSection(o.Leases), timelineSection(o),
+		healthSection(o), zoneSection(o, width), serviceSection(o), {rows: oneColumn(o.Drains)}, leaseSection(o.Leases), timelineSection(o),
 	}
 }
 
-func oneColumn(texts []string) (rows [][]string) {
-	for _, text := range texts {
-		rows = append(rows, []string{text})
-	}
-	return rows
-}
+func oneColumn(texts []string) [][]string { return slices.Collect(slices.Chunk(texts, 1)) }
 
 func healthSection(o explain.Overview) topSection {
 	headline := o.Headline
@@ -115,7 +114,18 @@ func healthSection(o explain.Overview) topSection {
 	return topSection{head: [][]string{{o.Title}, {headline}, {o.Summary}}, rows: oneColumn(o.Findings)}
 }
 
-// groupRows returns a row for each zone. In a large zone a sign stands for several members.
+// zoneSection puts as many zones side by side as fit in a width.
+func zoneSection(o explain.Overview, width int) topSection {
+	s := topSection{rows: groupRows(o)}
+	widest := 0
+	for _, line := range s.lines(0) {
+		widest = max(widest, cli.Width(line))
+	}
+	s.across = width / (widest + len("    "))
+	return s
+}
+
+// groupRows returns a row for each zone, with an empty cell as its margin. In a large zone a sign stands for several members.
 func groupRows(o explain.Overview) (rows [][]string) {
 	const width = 50
 	counts, sizes := make(map[[2]string]int), make(map[string]int)
@@ -136,7 +146,7 @@ func groupRows(o explain.Overview) (rows [][]string) {
 		for i, sign := range []string{"●", "?", "✗", "○"} {
 			signs.WriteString(strings.Repeat(sign, (counts[[2]string{group, states[i]}]+each-1)/each))
 		}
-		rows = append(rows, []string{group, signs.String(), fmt.Sprintf("%d/%d", counts[[2]string{group, "alive"}], sizes[group])})
+		rows = append(rows, []string{group, signs.String(), fmt.Sprintf("%d/%d", counts[[2]string{group, "alive"}], sizes[group]), ""})
 	}
 	return rows
 }

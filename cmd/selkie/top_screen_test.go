@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -24,7 +25,7 @@ func TestEverySectionOfTopKeepsRowsOnASmallScreen(t *testing.T) {
 	lines := topLines(o, 80, 24)
 	screen := strings.Join(lines, "\n")
 	assert.AtMost(t, "the height", len(lines), 24)
-	for _, want := range []string{"OUTAGE: s0 has", "No endpoint of s0", "\ns1 ", "\njob1 ", "12:00:00  web-1 ", "… and 97 more"} {
+	for _, want := range []string{"OUTAGE: s0 has", "No endpoint of s0", "\ns3 ", "\njob3 ", "12:00:00  web-3 ", "… and 96 more"} {
 		if !strings.Contains(screen, want) {
 			t.Errorf("%q is not on the screen:\n%s", want, screen)
 		}
@@ -42,4 +43,29 @@ func TestEverySectionOfTopKeepsRowsOnASmallScreen(t *testing.T) {
 func TestTopSaysThatAnOldAgentJudgesOnlyMembers(t *testing.T) {
 	o := explain.Overview{Health: explain.Health{Headline: "All 3 members are alive"}}
 	assert.Equal(t, "the headline", topLines(o, 0, 0)[1], "All 3 members are alive (this agent is too old to judge services, leases and maps)")
+}
+
+func TestTopShowsAllOfASmallClusterOnAStandardTerminal(t *testing.T) {
+	o := explain.Overview{
+		Title: "shop", Health: explain.Health{Level: explain.Warning, Headline: "web-3 is down"}, Summary: "8 alive", GroupBy: "zone",
+		Findings: []string{"web-3 is down.", "api has failing endpoints."}, Drains: []string{"api-2 is drained"},
+		Leases:   &explain.Leases{Holders: []explain.Holder{{Lease: "job", Member: "web-1"}}},
+		Services: make([]explain.Service, 5), Lanes: slices.Repeat([]explain.Lane{{Clock: "12:00:00"}}, 6),
+	}
+	for i := range 9 {
+		o.Members = append(o.Members, explain.Member{State: "alive", Tags: map[string]string{"zone": fmt.Sprint("eu-west-", i%3)}})
+	}
+	for height := 18; height <= 30; height++ {
+		lines := topLines(o, 80, height)
+		screen := strings.Join(lines, "\n")
+		assert.AtMost(t, "the height", len(lines), height)
+		assert.Equal(t, "all zones in "+screen, slices.Contains(lines, "eu-west-0  ●●●  3/3    eu-west-1  ●●●  3/3    eu-west-2  ●●●  3/3"), true)
+		assert.Equal(t, "omitted rows in "+screen, strings.Contains(screen, "more"), height < 22)
+		assert.Equal(t, "a cut that saves nothing in "+screen, strings.Contains(screen, "and 1 more"), false)
+		assert.Equal(t, "empty lines in "+screen, slices.Contains(lines, ""), height >= 27)
+	}
+	for width := 20; width <= 80; width++ {
+		screen := strings.Join(topLines(o, width, 0), "\n")
+		assert.Equal(t, "unbroken zones in "+screen, strings.Count(screen, "  ●●●  3/3"), 3)
+	}
 }
