@@ -135,6 +135,16 @@ func (a *Activity) end(s subject, now time.Time) {
 	}
 }
 
+// outcome returns the word for a service whose periods have all ended. They also end when its endpoints are taken away.
+func (a *Activity) outcome(service string) string {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.services[service].usable == 0 {
+		return "not served"
+	}
+	return "recovered"
+}
+
 func (a *Activity) all() []period {
 	if a == nil {
 		return nil

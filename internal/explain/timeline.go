@@ -94,7 +94,7 @@ func (s *Scene) serviceLane(periods []period) Lane {
 			*last = p
 		}
 	}
-	l.Word = "ended"
+	l.Word = s.Activity.outcome(l.Name)
 	if p := lastEndpoint; p.word != "" {
 		l.Cause = fmt.Sprintf("%s: %s", s.memberOf(p), p.reason)
 		l.Text = fmt.Sprintf("Its endpoint on %s was not usable %s (%s).", s.memberOf(p), p.when(), p.reason)

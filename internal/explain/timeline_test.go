@@ -54,9 +54,10 @@ func TestOneTimelineHasMembersServicesDrainsAndLeases(t *testing.T) {
 	a.Note(second(20), offering(2, ""))
 	a.Note(second(21), Member{Addr: "a1"})
 	assert.Equal(t, "afterwards", timelineOf(new(History), &a, nil), []string{
-		"service shop: ended (m1: timeout), 2 marks", "drain m2: was drained (new kernel), 1 marks",
+		"service shop: recovered (m1: timeout), 2 marks", "drain m2: was drained (new kernel), 1 marks",
 	})
 	a.Note(second(22), Member{Addr: "a2"})
+	assert.Equal(t, "a service that is gone", timelineOf(new(History), &a, nil)[0], "service shop: not served (m1: timeout), 2 marks")
 	assert.Equal(t, "what is kept of forgotten members", len(a.members)+len(a.services), 0)
 }
 
@@ -68,6 +69,6 @@ func TestAFlappingEndpointDoesNotDisplaceALastingDrain(t *testing.T) {
 	}
 	assert.Equal(t, "periods", len(a.periods), maxPeriods)
 	assert.Equal(t, "lanes", timelineOf(new(History), &a, nil), []string{
-		"service shop: ended (m1: timeout), 64 marks", "drain m3: drained (no reason was given), 1 marks",
+		"service shop: recovered (m1: timeout), 64 marks", "drain m3: drained (no reason was given), 1 marks",
 	})
 }
