@@ -36,6 +36,7 @@ func TestCommandsWorkWithAProgramThatEmbedsANode(t *testing.T) {
 		{"members", exit.Done, "2 alive"},
 		{"members -o wide", exit.Done, selkie.Version()},
 		{"why 10.0.0.2:1", exit.Done, "10.0.0.2:1 is alive"},
+		{"owners user-17", exit.Done, "\n" + node.Owners("user-17", 1)[0].Addr().String()},
 		{"top", exit.Done, "2/2"},
 		{"reachability", exit.Done, "2 members: each reaches all others"},
 		{"info", exit.Done, "(set by its program)"},

@@ -14,7 +14,7 @@ import (
 // reference page always have everything.
 
 var (
-	rareCommands   = []string{"forget", "access", "ping", "reachability", "decode"}
+	rareCommands   = []string{"owners", "forget", "access", "ping", "reachability", "decode"}
 	rareAgentFlags = []string{
 		"strict-bootstrap", "transport", "max-packet", "wire",
 		"tls-cert", "tls-key", "tls-ca", "tls-peer", agent.ReadableFlag,
@@ -31,7 +31,7 @@ func helpSections(c *cobra.Command, all bool) (commands []section[*cobra.Command
 	case all:
 	case !c.HasParent():
 		commands = without(commands, func(c *cobra.Command) bool { return slices.Contains(rareCommands, c.Name()) })
-		note = []string{"Run 'selkie help --all' to see the remaining commands: " + strings.Join(rareCommands, ", ") + "."}
+		note = []string{"Run 'selkie help --all' for the other commands: " + strings.Join(rareCommands, ", ") + "."}
 	case c.Name() == "agent":
 		flags = without(flags, func(f *pflag.Flag) bool { return slices.Contains(rareAgentFlags, f.Name) })
 		note = []string{fmt.Sprintf("Run 'selkie help --all agent' to see %d more flags, such as those for TLS and the protocol's timing.", len(rareAgentFlags))}
