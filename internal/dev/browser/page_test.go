@@ -95,6 +95,7 @@ func TestPageShowsAMemberThatMoved(t *testing.T) {
 	b.says("headline", "All 5 members are alive; "+name+" has moved")
 	b.has(`document.querySelector("#grid .moved").title`, "moved to "+c.agents["successor"].addr)
 	b.says("versions", "no tag version")
+	b.has(`getComputedStyle(document.querySelector("#versions .part")).fill === getComputedStyle(document.querySelector("#legend .suspect")).backgroundColor`, "false")
 	b.tabTo("#find")
 	b.do(chromedp.KeyEvent(name + kb.Enter))
 	b.says("who", "It moved here from "+old.addr)

@@ -31,6 +31,7 @@ func TestPageShowsServicesAndDrains(t *testing.T) {
 	b.says("lanes", "It has been drained since")
 	b.has(`document.querySelector("#grid .drained").title`, "resting: alive, drained")
 	b.has(`document.querySelector("#grid .failing").ariaLabel`, "broken: alive, failing")
+	b.has(`getComputedStyle(document.querySelector("#grid .failing")).backgroundColor.match(/[\d.]+/g).slice(0, 2).reduce((red, green) => red - green > 0)`, "true")
 	b.tabTo("#find")
 	b.do(chromedp.KeyEvent("drained" + kb.Enter))
 	b.says("who", ":5432, not usable: "+reason)
