@@ -254,15 +254,10 @@ func (c *reporter) heard(about *Node, s *pendingNews, o *Node) {
 	if news.First < 0 {
 		news.First = after
 	}
-	s.waits[o.number] = false
-	s.waiting--
-	if s.waiting == 0 {
-		news.Everywhere = after
-		c.close(about, s)
-	}
+	c.removeObserver(about, s, o)
 }
 
-// removeObserver removes an observer whose process ended.
+// removeObserver removes an observer that has learnt the News, or whose process ended.
 func (c *reporter) removeObserver(about *Node, s *pendingNews, o *Node) {
 	if !s.waitsFor(o) {
 		return
