@@ -24,10 +24,7 @@ func TestPageShowsServicesAndDrains(t *testing.T) {
 	b.says("drains", "resting is "+reason)
 	b.says("services", "1 of 3")
 	b.says("services", "broken (exit status 3) · 1 drained")
-	b.says("findings", "No endpoint of db is usable")
-	b.has("document.title", "Outage: db has no usable endpoint")
-	b.has(`document.getElementById("icon").href`, "icon-failure.svg")
-	b.says("lanes", "This agent has known no usable endpoint since")
+	b.has("document.title", "Warning: db is drained everywhere")
 	b.says("lanes", "It has been drained since")
 	b.has(`document.querySelector("#grid .drained").title`, "resting: alive, drained")
 	b.has(`document.querySelector("#grid .failing").ariaLabel`, "broken: alive, failing")
@@ -41,6 +38,11 @@ func TestPageShowsServicesAndDrains(t *testing.T) {
 	c.prints("has resumed", "resume", "--admin", "unix://"+c.path("resting.sock"))
 	b.says("services", "2 of 3")
 	b.says("legend", "this agent")
+	c.agents["resting"].Kill()
+	b.says("findings", "No endpoint of db is usable")
+	b.has("document.title", "Outage: db has no usable endpoint")
+	b.has(`document.getElementById("icon").href`, "icon-failure.svg")
+	b.says("lanes", "This agent has known no usable endpoint since")
 }
 
 func TestPageShowsEndpointsAndTheOutputOfACheck(t *testing.T) {
