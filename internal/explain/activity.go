@@ -139,7 +139,7 @@ func (a *Activity) end(s subject, now time.Time) {
 func (a *Activity) outcome(service string) string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.services[service].usable == 0 {
+	if a.services[service].serving == 0 {
 		return "not served"
 	}
 	return "recovered"
