@@ -34,7 +34,8 @@ the same single key, trust the same CAs, and have the same revocations. With --r
 --refuses-cert, it checks that every member refuses whoever has that key or certificate.
 
 The exit code is 5 if that is not so, or if it is unknown for a member that is down, has left,
-does not answer or is too old. 'selkie forget' removes a member that is gone for good.`,
+does not answer or is too old. For one that is gone for good, use 'selkie remove' and then
+--ignore-left.`,
 		Example: `  selkie access --members 3 --refuses-key 119bec56
   selkie access --refuses-cert stolen.pem
   selkie access --refuses-cert old-ca.pem`,

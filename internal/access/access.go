@@ -144,7 +144,7 @@ var unknowns = []struct {
 	reason Reason
 	Finding
 }{
-	{Down, Finding{Level: Warning, Text: "are down", Remedy: "repeat the steps there before they return, or run 'selkie remove MEMBER' for those that are gone for good"}},
+	{Down, Finding{Level: Warning, Text: "are down", Remedy: "repeat the steps there before they return, or run 'selkie remove MEMBER' for those that are gone for good, and check with --ignore-left"}},
 	{Silent, Finding{Level: Warning, Text: "did not answer", Remedy: "try again, or run 'selkie doctor' there"}},
 	{TooOld, Finding{Level: Warning, Text: "are too old to say", Remedy: "upgrade them"}},
 	{Left, Finding{Level: Skipped, Text: "have left", Remedy: "repeat the steps there before they return; 'selkie access --ignore-left' leaves them out"}},

@@ -123,7 +123,7 @@ func (s Status) IsEndpoint() bool { return s == Usable || s == Stale || s == Kep
 func (s Status) Trouble() string {
 	switch s {
 	case Kept:
-		return "its member does not answer pings, but too few others do"
+		return "its member does not answer pings, but gets calls because too few others answer"
 	case Silent:
 		return "its member does not answer pings"
 	case Accused:

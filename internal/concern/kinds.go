@@ -77,9 +77,9 @@ var (
 	WrongName            = Certificate.WithRemedy("give all members the same --tls-peer, and certificates that have it as an alternative name")
 	WrongUsage           = Certificate.WithRemedy("issue the certificate with both extended key usages")
 	ExpiringCA           = Certificate.WithRemedy("put a new CA into --tls-ca on all members, and renew the certificates")
-	Expiring             = Certificate.WithRemedy("renew it in time: replace the files of --tls-cert and --tls-key there, which needs no restart")
+	Expiring             = Certificate.WithRemedy("renew it in time: replace the files of --tls-cert and --tls-key on its member, which needs no restart")
 	NotYetValid          = Certificate.WithRemedy("synchronise the clocks of the members and the CA")
-	Expired              = Certificate.WithRemedy("renew it: replace the files of --tls-cert and --tls-key there, which needs no restart; or correct the clock")
+	Expired              = Certificate.WithRemedy("renew it: replace the files of --tls-cert and --tls-key on its member, which needs no restart; or correct the clock")
 )
 
 // OwnCertificate returns the kind for a cause that gets this member's own certificate refused.
@@ -92,7 +92,7 @@ func OwnCertificate(cause Kind) Kind {
 var (
 	MembersDown      = Kind{AreaMembers, Warning, "", "'selkie why MEMBER' has the cause; 'selkie remove MEMBER' removes one that is gone for good"}
 	MembersSuspected = Kind{AreaMembers, Warning, "", "'selkie why MEMBER' has the cause"}
-	NobodyReached    = Kind{AreaMembers, Outage, "", MembersDown.Remedy}
+	NobodyReached    = Kind{AreaMembers, Outage, "", "check this machine's network and key; if the others are gone for good, run 'selkie remove MEMBER'"}
 	MembersWell      = Kind{AreaMembers, OK, "", ""}
 	NoSurvey         = Kind{AreaMembers, Failure, "", "run 'selkie doctor' there, or raise --timeout; a program on an older selkie never answers"}
 	ListsDiffer      = Kind{AreaMembers, Warning, "", "try again in a minute; if it stays, compare 'selkie members' on both"}

@@ -167,7 +167,7 @@ func (s *Scene) rollout(keys []Key) []Share {
 		text := fmt.Sprintf("It is the primary key of %s.", count(k.Using, "member"))
 		switch {
 		case len(k.Missing) > 0 && len(k.Accepting) > 0 && k.Using == 0: // it may be the old key
-			text += " " + are(k.Missing, "without it.") + " " + list(k.Accepting) + plural(len(k.Accepting), " accepts it.", " accept it.")
+			text += " " + are(k.Missing, "without it.") + " It is accepted by " + list(k.Accepting) + "."
 		case len(k.Missing) > 0:
 			text += " " + are(k.Missing, "without it.")
 		}

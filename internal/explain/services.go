@@ -60,12 +60,14 @@ func (t *Tally) Kind(knowsCluster bool) concern.Kind {
 		return concern.ServiceDown
 	case isOut:
 		return concern.ServiceOut
-	case t.drained == t.offered:
-		return concern.ServiceDrained
 	case t.failing+t.expired > 0:
 		return concern.ServiceFailing
 	case t.unreachable > 0:
 		return concern.ServiceUnreachable
+	case t.down > 0:
+		return concern.MembersDown
+	case t.drained > 0:
+		return concern.ServiceDrained
 	}
 	return concern.Kind{}
 }
@@ -167,7 +169,7 @@ func serviceConcerns(services []Service, isUninformed bool) (concerns []concern.
 			if kind == concern.ServiceExpired {
 				outage.Text += " " + sentence(kind.Remedy)
 			}
-		case kind == concern.ServiceDrained:
+		case s.tally.drained == s.Of:
 			drained = append(drained, s.Name)
 		case kind == concern.ServiceFailing:
 			weakened = append(weakened, s.Name)

@@ -148,7 +148,7 @@ func explainedKey(k selkie.KeyStatus, announcing map[selkie.ID]bool, quote quote
 		key.Using++
 	}
 	if k.Held {
-		key.Accepting = []string{"This agent"}
+		key.Accepting = []string{"this agent"}
 	} else {
 		key.Missing, key.Refusing = []string{"This agent"}, []string{"this agent"}
 	}

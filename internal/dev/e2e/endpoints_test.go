@@ -405,7 +405,7 @@ func TestSilentServerStaysAvoidedWhenItsWitnessDrains(t *testing.T) {
 		api := server.New(f.caller, server.Config{})
 		offer := getJSON[[]client.Service](f.t, api, "services/web?all=true")[0]
 		assert.Equal(f.t, "its offer", fmt.Sprint(offer.Usable, offer.Avoided, offer.Silent, " ", offer.Reason),
-			"true false true its member does not answer pings, but too few others do")
+			"true false true its member does not answer pings, but gets calls because too few others answer")
 		health := string(getJSON[json.RawMessage](f.t, api, "health"))
 		if !strings.Contains(health, "This agent cannot reach web on web-1") || strings.Contains(health, `"outage"`) {
 			f.t.Errorf("the health is %s", health)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
+	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/dev/assert"
 )
 
@@ -43,4 +44,22 @@ func TestAvoidedEndpointIsNamedWithItsReason(t *testing.T) {
 		Level: Warning, Text: "web has 1 of 2 endpoints usable: m1 (no answer)",
 		Remedy: "check those machines and the network between them and this one; 'selkie reachability' shows the broken paths",
 	}})
+}
+
+func TestRemedyForAReducedServiceFitsItsCause(t *testing.T) {
+	for reason, test := range map[string]struct {
+		state string
+		want  concern.Kind
+	}{
+		"its member is down": {"down", concern.MembersDown},
+		"drained":            {"alive", concern.ServiceDrained},
+		"timeout":            {"alive", concern.ServiceFailing},
+	} {
+		m := member(t, 1, test.state)
+		e := Evidence{IsReady: true, Members: []selkie.Member{m}, Offers: []client.Service{
+			{Name: "web", Usable: true},
+			{Name: "web", MemberAddr: m.Addr(), Reason: reason},
+		}}
+		assert.Equal(t, reason, services(&e)[0].Remedy, test.want.Remedy)
+	}
 }
