@@ -47,7 +47,7 @@ func TestTopSaysThatAnOldAgentJudgesOnlyMembers(t *testing.T) {
 
 func TestTopShowsAllOfASmallClusterOnAStandardTerminal(t *testing.T) {
 	o := explain.Overview{
-		Title: "shop", Health: explain.Health{Level: explain.Warning, Headline: "web-3 is down"}, Summary: "8 alive", GroupBy: "zone",
+		Title: "shop", Health: explain.Health{Level: concern.Warning, Headline: "web-3 is down"}, Summary: "8 alive", GroupBy: "zone",
 		Findings: []string{"web-3 is down.", "api has failing endpoints."}, Drains: []string{"api-2 is drained"},
 		Leases:   &explain.Leases{Holders: []explain.Holder{{Lease: "job", Member: "web-1"}}},
 		Services: make([]explain.Service, 5), Lanes: slices.Repeat([]explain.Lane{{Clock: "12:00:00"}}, 6),
