@@ -103,7 +103,7 @@ func requestDrain(ctx context.Context, c *client.Client, service, reason string)
 		return service + " is " + servicetag.DrainFailure(reason), isSaved, tooOld(ctx, c, err, forServiceDrains)
 	}
 	self, isSaved, err := c.Drain(ctx, reason)
-	return nameAndAddress(describe.Ref(self)) + " is " + describe.Drain(self), isSaved, tooOld(ctx, c, err, forServices)
+	return describe.Called(describe.Ref(self)) + " is " + describe.Drain(self), isSaved, tooOld(ctx, c, err, forServices)
 }
 
 // checkReason refuses a reason that was probably meant as what to drain, which is how other tools take the argument.

@@ -60,7 +60,7 @@ func requestResume(ctx context.Context, c *client.Client, service string) (strin
 	before, err := c.Self(ctx)
 	wasDrained := err != nil || describe.Drain(before.Member) != ""
 	self, err := c.Resume(ctx)
-	return nameAndAddress(describe.Ref(self)) + outcomes[wasDrained], tooOld(ctx, c, err, forServices)
+	return describe.Called(describe.Ref(self)) + outcomes[wasDrained], tooOld(ctx, c, err, forServices)
 }
 
 func (a *app) resume(ctx context.Context, targets []string, wait time.Duration) error {
