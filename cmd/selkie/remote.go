@@ -193,10 +193,7 @@ func (a *app) search(name string) (socket.Endpoint, error) {
 		}
 		return s.Agents[0], nil
 	default:
-		var names []string
-		for _, e := range s.Agents {
-			names = append(names, e.String())
-		}
+		names := cli.Names(s.Agents, socket.Endpoint.String)
 		return socket.Endpoint{}, exit.Errorf(exit.Usage, "several agents run on this machine: name one with --admin: %s", strings.Join(names, " "))
 	}
 }
@@ -289,11 +286,6 @@ func (a *app) talks(c *cobra.Command) *cobra.Command {
 	c.Flags().StringVar(&a.admin, "admin", os.Getenv("SELKIE_ADMIN"), "agent to talk to; see 'selkie help admin'")
 	c.Flags().Lookup("admin").DefValue = "" // the help must not depend on the environment
 	c.Flags().StringVar(&a.tokenFile, "admin-token-file", "", "file with the token for an HTTP endpoint")
-	complete(c, "admin", func() (found []string) {
-		for _, e := range socket.Search("*.sock").Agents {
-			found = append(found, e.String())
-		}
-		return found
-	})
+	complete(c, "admin", func() []string { return cli.Names(socket.Search("*.sock").Agents, socket.Endpoint.String) })
 	return c
 }

@@ -28,14 +28,19 @@ func IsInteractive(w io.Writer) bool {
 // ListSome returns the names of at most ten elements, and the number of the others.
 func ListSome[T any](all []T, name func(T) string) string {
 	const most = 10
-	var names []string
-	for _, element := range all[:min(len(all), most)] {
-		names = append(names, name(element))
-	}
+	names := Names(all[:min(len(all), most)], name)
 	if more := len(all) - most; more > 0 {
 		names = append(names, fmt.Sprintf("and %d more", more))
 	}
 	return strings.Join(names, ", ")
+}
+
+// Names returns the name of each element.
+func Names[T any](all []T, name func(T) string) (names []string) {
+	for _, element := range all {
+		names = append(names, name(element))
+	}
+	return names
 }
 
 // CountOf returns a number with the singular or plural of a noun.

@@ -48,11 +48,7 @@ func (t *TagsFlag) Replace(tags []string) error {
 
 // GetSlice returns the tags as key=value, sorted.
 func (t *TagsFlag) GetSlice() []string {
-	tags := make([]string, 0, len(*t))
-	for _, key := range slices.Sorted(maps.Keys(*t)) {
-		tags = append(tags, key+"="+(*t)[key])
-	}
-	return tags
+	return Names(slices.Sorted(maps.Keys(*t)), func(key string) string { return key + "=" + (*t)[key] })
 }
 
 func (t *TagsFlag) String() string { return strings.Join(t.GetSlice(), " ") }
