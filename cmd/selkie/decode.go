@@ -106,11 +106,8 @@ func parseHex(text []byte) ([]byte, bool) {
 		return r
 	}, text)
 	digits = bytes.TrimPrefix(digits, []byte("0x"))
-	data := make([]byte, hex.DecodedLen(len(digits)))
-	if _, err := hex.Decode(data, digits); err != nil {
-		return nil, false
-	}
-	return data, true
+	data, err := hex.AppendDecode(nil, digits)
+	return data, err == nil
 }
 
 func isFramed(data []byte) bool { return len(data) > 0 && data[0]&^frame.MaxChannel == frame.Version }

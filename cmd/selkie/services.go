@@ -53,19 +53,14 @@ the endpoints are unknown.`,
 	return a.prints(a.talks(c), "text", "json", "jsonl")
 }
 
-// allOffers returns the offers of one service or of all, usable or not.
-func (a *app) allOffers(ctx context.Context, name string) ([]client.Service, error) {
-	return ask(ctx, a, answerTime, func(c *client.Client, ctx context.Context) ([]client.Service, error) {
-		offers, err := c.Services(ctx, name, true)
-		return offers, tooOld(ctx, c, err, forServices)
-	})
-}
-
 // forServices is what an agent without their routes is too old for.
 const forServices = "for services and drains: upgrade it"
 
 func (a *app) listServices(ctx context.Context, name string, all bool) error {
-	offers, err := a.allOffers(ctx, name)
+	offers, err := ask(ctx, a, answerTime, func(c *client.Client, ctx context.Context) ([]client.Service, error) {
+		offers, err := c.Services(ctx, name, true) // usable or not
+		return offers, tooOld(ctx, c, err, forServices)
+	})
 	if err != nil {
 		return err
 	}

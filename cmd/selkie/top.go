@@ -10,6 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/exit"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -94,10 +95,8 @@ func (a *app) redrawTop(ctx context.Context, screen *os.File) error {
 			text = topColours.Replace(text)
 		}
 		fmt.Fprint(screen, "\x1b[H", text, "\x1b[J")
-		select {
-		case <-time.After(time.Second):
-		case <-ctx.Done():
-			return context.Cause(ctx)
+		if err := chans.Sleep(ctx, time.Second); err != nil {
+			return err
 		}
 	}
 }
