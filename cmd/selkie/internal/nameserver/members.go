@@ -1,9 +1,7 @@
 package nameserver
 
 import (
-	"net/netip"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/selkie-go/selkie"
@@ -41,28 +39,21 @@ func memberRecords(members []selkie.Member) map[string]usable {
 // addressesOf returns the addresses for the members that have one name: those of the active ones, or else that of the
 // one that started last, unless it has left for good. A name says where a machine is, and not whether it is healthy.
 // Operators look it up to repair a member that is down, and it may be this agent that is cut off.
-func addressesOf(namesakes []selkie.Member) (u usable) {
-	var ips []netip.Addr
+func addressesOf(namesakes []selkie.Member) usable {
+	var at []selkie.Endpoint
 	latest := namesakes[0]
 	for _, m := range namesakes {
 		if m.State.Active() {
-			ips = append(ips, m.Addr().Addr())
+			at = append(at, selkie.Endpoint{Addr: m.Addr()})
 		}
 		if m.ID.Generation() > latest.ID.Generation() {
 			latest = m
 		}
 	}
 	_, isRestarting := latest.Tag(servicetag.Restarting)
-	if len(ips) == 0 && (latest.State != selkie.Left || isRestarting) {
-		ips = append(ips, latest.Addr().Addr())
+	if len(at) == 0 && (latest.State != selkie.Left || isRestarting) {
+		at = append(at, selkie.Endpoint{Addr: latest.Addr()})
 	}
-	slices.SortFunc(ips, netip.Addr.Compare)
-	for _, ip := range shuffled(slices.Compact(ips)) {
-		if ip.Is4() {
-			u.v4 = append(u.v4, ip)
-		} else {
-			u.v6 = append(u.v6, ip)
-		}
-	}
-	return u
+	all := recordsOf(at)
+	return usable{v4: all.v4, v6: all.v6}
 }
