@@ -15,11 +15,7 @@ import (
 func Load(path string) ([]byte, error) {
 	one.Lock()
 	defer one.Unlock()
-	return host.load(path)
-}
-
-func (d disk) load(path string) ([]byte, error) {
-	sealed, err := d.readFile(path)
+	sealed, err := host.readFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("durable: load: %w", err)
 	}

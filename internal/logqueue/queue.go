@@ -133,12 +133,10 @@ func (q *Queue) Flush(limit time.Duration) {
 	if done == nil {
 		return
 	}
-	timer := time.NewTimer(limit)
-	defer timer.Stop()
 	select {
 	case <-done:
 		return
-	case <-timer.C:
+	case <-time.After(limit):
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
