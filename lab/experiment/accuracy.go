@@ -68,13 +68,9 @@ func accuracyVariants() []variant {
 }
 
 func accuracyTrials(full bool) (all []Trial) {
-	repeats := 4
-	if full {
-		repeats = 20
-	}
 	for _, v := range accuracyVariants() {
 		for _, c := range conditions {
-			for repeat := range repeats {
+			for repeat := range sized(full, 4, 20) {
 				all = append(all, v.trial(func() Observations { return c.observe(v, seedOf("accuracy", repeat)) }))
 			}
 		}

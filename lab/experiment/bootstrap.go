@@ -28,10 +28,7 @@ var (
 
 func bootstrapTrials(full bool) []Trial {
 	var trials longestFirst
-	repeats := 1
-	if full {
-		repeats = 5
-	}
+	repeats := sized(full, 1, 5)
 	for i, n := range bootstrapSizes {
 		for repeat := range repeats {
 			trials.add(n*n, func() Observations { return observeBootstrap(seedOf("E12", i, repeat), n) })

@@ -31,12 +31,8 @@ type crashRun struct {
 
 func crashTrials(full bool) []Trial {
 	var all []Trial
-	repeats := 20
-	if full {
-		repeats = 100
-	}
 	for _, v := range parts(holding(swim.LAN(agents))) {
-		for repeat := range repeats {
+		for repeat := range sized(full, 20, 100) {
 			all = append(all, v.trial(crashRun{v, repeat, 10}.observe))
 		}
 	}

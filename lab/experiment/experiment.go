@@ -72,6 +72,14 @@ func (o Observations) add(name string, values ...float64) { o[name] = append(o[n
 // full, which has the sizes of the publications.
 func (e *Experiment) Trials(full bool) []Trial { return e.trials(full) }
 
+// sized returns the usual value of a parameter, or that of a full run.
+func sized[T any](full bool, usually, inFull T) T {
+	if full {
+		return inFull
+	}
+	return usually
+}
+
 // Conclude compares the observations of the trials, in their order, with the expected values.
 func (e *Experiment) Conclude(trials []Observations) Outcome {
 	all := Observations{}

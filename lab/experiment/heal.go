@@ -26,28 +26,14 @@ type split struct {
 	forget bool // the tombstones expire meanwhile, so only the seeds are contacted
 }
 
-// profile is that of a LAN with a shorter time until members are forgotten.
-func (s split) profile() sim.Profile {
-	if !s.forget {
-		return sim.LAN
-	}
-	p := sim.LAN
-	p.Config.ForgetAfter = s.apart / 3
-	return p
-}
-
 func splits(full bool) []split {
-	list := []split{
+	return []split{
 		{nodes: 100, apart: 10 * time.Minute, most: 5, repeat: 3},
-		{nodes: 1000, apart: 10 * time.Minute, most: 5, repeat: 1},
+		{nodes: 1000, apart: 10 * time.Minute, most: 5, repeat: sized(full, 1, 5)},
 		{nodes: 4, apart: 10 * time.Minute, most: 164.6, repeat: 10, forget: true},
 		{nodes: 6, apart: 10 * time.Minute, most: 168.6, repeat: 10, forget: true},
 		{nodes: 200, apart: 10 * time.Minute, most: 558.6, repeat: 2, forget: true},
 	}
-	if full {
-		list[1].repeat = 5
-	}
-	return list
 }
 
 func (s split) name(what string) string {
@@ -69,7 +55,11 @@ func healTrials(full bool) []Trial {
 
 func (s split) observe(seed uint64) Observations {
 	o := Observations{}
-	w := sim.NewKnown(seed, s.profile(), s.nodes)
+	p := sim.LAN
+	if s.forget {
+		p.Config.ForgetAfter = s.apart / 3
+	}
+	w := sim.NewKnown(seed, p, s.nodes)
 	w.ReachOnFirstSend()
 	if s.forget { // each half has a seed
 		for _, n := range w.Nodes() {

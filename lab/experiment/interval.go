@@ -53,15 +53,11 @@ type interval struct {
 // paper.
 func intervalTrials(full bool) []Trial {
 	var all []Trial
-	repeats := 1
-	if full {
-		repeats = 10
-	}
 	for _, v := range paperVariants() {
 		for _, count := range thresholdCounts {
 			for _, on := range thresholdTimes {
 				for _, off := range intervalTimes {
-					for repeat := range repeats {
+					for repeat := range sized(full, 1, 10) {
 						all = append(all, v.trial(interval{v, count, on, off, repeat}.observe))
 					}
 				}

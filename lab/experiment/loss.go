@@ -38,10 +38,7 @@ type lossRun struct {
 func lossTrials(full bool) []Trial {
 	var all []Trial
 	for _, v := range parts(swim.LAN(lossMembers)) {
-		repeats := 10
-		if !full && v.name != "default" {
-			repeats = 2
-		}
+		repeats := sized(full || v.name == "default", 2, 10)
 		for _, rate := range lossRates {
 			for repeat := range repeats {
 				all = append(all, v.trial(lossRun{v, rate, repeat, lossLasts}.observe))

@@ -30,18 +30,18 @@ var quickTrials = map[string]func() []Trial{
 	thresholdExperiment.ID: quickThreshold,
 	intervalExperiment.ID:  quickInterval,
 	probeTime.ID:           quickProbeTime,
-	infection.ID:           quickInfection,
-	gossipLayer.ID:         quickGossip,
 	lossExperiment.ID:      quickLoss,
 	detectionExperiment.ID: quickDetection,
 	crashExperiment.ID:     func() []Trial { return ofDefault(crashTrials(false), parts(holding(swim.LAN(agents)))) },
 	accuracyExperiment.ID:  func() []Trial { return ofDefault(accuracyTrials(false), accuracyVariants()) },
 	// The trials of these are sorted, with the largest clusters first.
-	bootstrap.ID: func() []Trial { return bootstrapTrials(false)[2:] },
-	bandwidth.ID: func() []Trial { return bandwidthTrials(false)[1:4] },
-	syncCost.ID:  func() []Trial { return syncTrials(false)[1:] },
-	healing.ID:   func() []Trial { return healTrials(false)[1:] },
-	churn.ID:     func() []Trial { return churnTrials(false)[1:] },
+	infection.ID:   func() []Trial { return infectionTrials(false)[2:] },
+	gossipLayer.ID: func() []Trial { return gossipTrials(false)[3:] },
+	bootstrap.ID:   func() []Trial { return bootstrapTrials(false)[2:] },
+	bandwidth.ID:   func() []Trial { return bandwidthTrials(false)[1:4] },
+	syncCost.ID:    func() []Trial { return syncTrials(false)[1:] },
+	healing.ID:     func() []Trial { return healTrials(false)[1:] },
+	churn.ID:       func() []Trial { return churnTrials(false)[1:] },
 }
 
 // ofDefault returns the trials of the first variant, if all variants have equally many.
@@ -49,18 +49,12 @@ func ofDefault(trials []Trial, variants []variant) []Trial {
 	return trials[:len(trials)/len(variants)]
 }
 
-func quickThreshold() (all []Trial) {
-	add := func(v variant, repeats int) {
-		for _, count := range thresholdCounts {
-			for repeat := range repeats {
-				all = append(all, v.trial(threshold{v, count, slices.Max(thresholdTimes), repeat}.observe))
-			}
-		}
-	}
-	add(paperSWIM(alpha), 8)
-	add(paperLifeguard(alpha, beta), 8)
+func quickThreshold() []Trial {
+	longest := []int{slices.Max(thresholdTimes)}
+	all := thresholdRuns(paperSWIM(alpha), longest, 8)
+	all = append(all, thresholdRuns(paperLifeguard(alpha, beta), longest, 8)...)
 	for _, cell := range tableVII {
-		add(paperLifeguard(cell.alpha, cell.beta).named(cell.name()), 1)
+		all = append(all, thresholdRuns(paperLifeguard(cell.alpha, cell.beta).named(cell.name()), longest, 1)...)
 	}
 	return all
 }
@@ -70,23 +64,6 @@ func quickProbeTime() (all []Trial) {
 		if s.nodes <= 100 {
 			all = append(all, func() Observations { return s.observe(seedOf("E1", i, 0), s.samples) })
 		}
-	}
-	return all
-}
-
-func quickInfection() (all []Trial) {
-	for i, in := range infections(false) {
-		if in.nodes <= 100 {
-			all = append(all, func() Observations { return in.observe(seedOf("E5", i, 0)) })
-		}
-	}
-	return all
-}
-
-func quickGossip() (all []Trial) {
-	smallest := gossipSetups(false)[0]
-	for i, m := range []gossipMode{busy, rested, eager} {
-		all = append(all, m.variant().trial(func() Observations { return smallest.observe(seedOf("E7", 0, i), m) }))
 	}
 	return all
 }

@@ -35,10 +35,7 @@ func syncName(what string, nodes, d int) string {
 func syncTrials(full bool) []Trial {
 	var trials longestFirst
 	for i, n := range syncSizes {
-		draws := max(10, 200_000/n)
-		if full {
-			draws *= 10
-		}
+		draws := max(10, 200_000/n) * sized(full, 1, 10)
 		trials.add(n*draws, func() Observations { return observeSync(seedOf("E18", i, 0), n, draws) })
 	}
 	return trials.list()

@@ -65,36 +65,30 @@ type threshold struct {
 	count, lasts, repeat int
 }
 
-func thresholdTrials(full bool) []Trial {
-	var all []Trial
-	times := thresholdTimes[4:]
-	if full {
-		times = thresholdTimes
-	}
-	add := func(v variant, times []int, repeats int) {
-		for _, count := range thresholdCounts {
-			for _, lasts := range times {
-				for repeat := range repeats {
-					all = append(all, v.trial(threshold{v, count, lasts, repeat}.observe))
-				}
+// thresholdRuns returns the trials of a variant for all numbers of blocked members.
+func thresholdRuns(v variant, times []int, repeats int) (all []Trial) {
+	for _, count := range thresholdCounts {
+		for _, lasts := range times {
+			for repeat := range repeats {
+				all = append(all, v.trial(threshold{v, count, lasts, repeat}.observe))
 			}
 		}
 	}
+	return all
+}
+
+func thresholdTrials(full bool) (all []Trial) {
+	times := sized(full, thresholdTimes[4:], thresholdTimes)
 	for _, v := range paperVariants() {
-		repeats := 10
-		if !full && v.name != "SWIM" && v.name != "Lifeguard" {
+		repeats := 8
+		if v.name != "SWIM" && v.name != "Lifeguard" {
 			repeats = 2 // these are shown only
-		} else if !full {
-			repeats = 8
 		}
-		add(v, times, repeats)
+		all = append(all, thresholdRuns(v, times, sized(full, repeats, 10))...)
 	}
 	for _, cell := range tableVII {
-		repeats := 10
-		if !full {
-			repeats = 2 // enough for a median
-		}
-		add(paperLifeguard(cell.alpha, cell.beta).named(cell.name()), thresholdTimes[4:], repeats)
+		v := paperLifeguard(cell.alpha, cell.beta).named(cell.name())
+		all = append(all, thresholdRuns(v, thresholdTimes[4:], sized(full, 2, 10))...) // two are enough for a median
 	}
 	return all
 }
