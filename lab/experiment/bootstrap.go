@@ -153,12 +153,9 @@ func concludeBootstrap(o Observations, out *Outcome) {
 	for _, n := range bootstrapSizes {
 		x, y := o[bootstrapName("seconds", n)], o[bootstrapName("sizes", n)]
 		if len(x) > 0 {
-			cut := len(x)
-			for i := 1; i < len(x); i++ {
-				if x[i] < x[i-1] {
-					cut = i // the next trial begins
-					break
-				}
+			cut := 1
+			for cut < len(x) && x[cut] >= x[cut-1] { // until the next trial begins
+				cut++
 			}
 			f.Series = append(f.Series, Series{Name: fmt.Sprintf("N = %d", n), Mark: MarkLine, X: x[:cut], Y: y[:cut]})
 		}

@@ -168,14 +168,8 @@ func concludeCompleteness(o Observations, out *Outcome) {
 		// The gaps between two probes have a triangular distribution. A random moment is in a gap of 7/6
 		// of the average on average.
 		out.near(metric+", mean", 7*float64(n-1)/12, 3, mean(rounds), len(rounds))
-		over := 0
-		for _, wait := range drawn {
-			if wait > bound {
-				over++
-			}
-		}
 		expected := math.Pow(1-1/float64(n-1), bound)
-		out.near(fmt.Sprintf("part of the waits beyond 2N-1 if targets were drawn at random, N = %d", n), expected, 10, float64(over)/float64(len(drawn)), len(drawn))
+		out.near(fmt.Sprintf("part of the waits beyond 2N-1 if targets were drawn at random, N = %d", n), expected, 10, above(drawn, bound)/float64(len(drawn)), len(drawn))
 		out.Figures = append(out.Figures, completenessFigure(n, rounds, drawn))
 	}
 }

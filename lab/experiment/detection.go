@@ -257,7 +257,6 @@ func concludeDetection(o Observations, out *Outcome) {
 		Text:  "The median over the size of the cluster, by the kind of failure and by LongestPause.",
 		X:     Axis{Label: "members", Log: true}, Y: Axis{Label: "seconds"},
 	}
-	lines := map[string]int{}
 	for _, v := range failureRuns() {
 		name := v.name()
 		took, ends := o[name], len(o[name+" ends"])
@@ -286,13 +285,7 @@ func concludeDetection(o Observations, out *Outcome) {
 		if v.pause == swim.Off {
 			line = fmt.Sprintf("%s, %s", v.how, lifeguards)
 		}
-		at, drawn := lines[line]
-		if !drawn {
-			at = len(fig.Series)
-			lines[line] = at
-			fig.Series = append(fig.Series, Series{Name: line, Mark: MarkLine})
-		}
-		fig.Series[at].add(float64(v.nodes), p50)
+		fig.series(line, MarkLine).add(float64(v.nodes), p50)
 	}
 	compareStreams(o, out)
 	out.atMost("running members that were reported down", 0, 0, sum(o["wrong downs"]), len(o))
@@ -322,14 +315,11 @@ func toleranceFigure(o Observations) Figure {
 		Text:  fmt.Sprintf("When everybody knows, in the median of %d members.", sizes[1]),
 		X:     Axis{Label: "LongestPause, seconds"}, Y: Axis{Label: "seconds"},
 	}
-	for _, how := range []failureKind{processGone, machineGone} {
-		line := Series{Name: string(how) + " gone", Mark: MarkLine}
-		for _, v := range tolerances() {
-			if took := o[v.name()]; v.how == how && len(took) > 0 {
-				line.add(v.pause.Seconds(), quantile(took, 0.5))
-			}
+	for _, v := range tolerances() {
+		line := fig.series(string(v.how)+" gone", MarkLine)
+		if took := o[v.name()]; len(took) > 0 {
+			line.add(v.pause.Seconds(), quantile(took, 0.5))
 		}
-		fig.Series = append(fig.Series, line)
 	}
 	return fig
 }

@@ -165,6 +165,15 @@ type Figure struct {
 	Series []Series `json:"series"`
 }
 
+// series returns the series with a name, and adds it if it is new. The pointer is valid until the next one is added.
+func (f *Figure) series(name string, mark SeriesMark) *Series {
+	if i := slices.IndexFunc(f.Series, func(s Series) bool { return s.Name == name }); i >= 0 {
+		return &f.Series[i]
+	}
+	f.Series = append(f.Series, Series{Name: name, Mark: mark})
+	return &f.Series[len(f.Series)-1]
+}
+
 // An Axis is the x or y axis of a figure.
 type Axis struct {
 	Label string   `json:"label"`
@@ -194,15 +203,6 @@ const (
 	MarkBars   SeriesMark = "bars"
 )
 
-// series returns a series of the values that f has at some points.
-func series(name string, mark SeriesMark, points int, f func(i int) (x, y float64)) Series {
-	s := Series{Name: name, Mark: mark}
-	for i := range points {
-		s.add(f(i))
-	}
-	return s
-}
-
 // distribution returns the cumulative distribution of values, as a series of at most points points.
 func distribution(name string, values []float64, points int) Series {
 	s := Series{Name: name, Mark: MarkLine}
@@ -212,8 +212,7 @@ func distribution(name string, values []float64, points int) Series {
 			break
 		}
 		at := (len(sorted) - 1) * i / max(points-1, 1)
-		s.X = append(s.X, sorted[at])
-		s.Y = append(s.Y, float64(at+1)/float64(len(sorted)))
+		s.add(sorted[at], float64(at+1)/float64(len(sorted)))
 	}
 	return s
 }

@@ -104,24 +104,14 @@ func concludeSuspicion(o Observations, out *Outcome) {
 		} else {
 			out.near("failed probes by all probes, "+l.name(), expected, 10, failed/probes, int(probes))
 		}
-		f.plot(l, failed/probes)
+		name := fmt.Sprintf("loss %g %%", 100*l.loss)
+		points := f.series(name, MarkPoints)
+		if failed > 0 { // zero has no place on a logarithmic axis
+			points.add(float64(l.helpers), failed/probes)
+		}
+		f.series(name+", theory", MarkTheory).add(float64(l.helpers), expected)
 	}
 	out.Figures = append(out.Figures, f)
-}
-
-// plot enters a point and its theory into the series of its loss.
-func (f *Figure) plot(l lossySetup, measured float64) {
-	name := fmt.Sprintf("loss %g %%", 100*l.loss)
-	last := len(f.Series) - 2
-	if last < 0 || f.Series[last].Name != name {
-		f.Series = append(f.Series, Series{Name: name, Mark: MarkPoints}, Series{Name: name + ", theory", Mark: MarkTheory})
-		last = len(f.Series) - 2
-	}
-	points, theory := &f.Series[last], &f.Series[last+1]
-	theory.add(float64(l.helpers), l.theory())
-	if measured > 0 { // zero has no place on a logarithmic axis
-		points.add(float64(l.helpers), measured)
-	}
 }
 
 // poissonQuantile returns a quantile of the Poisson distribution with a mean.

@@ -45,25 +45,17 @@ func gossipSetups(full bool) []gossipSetup {
 
 // A gossipMode is the state of the cluster when a rumour begins.
 type gossipMode struct {
-	name  string
-	apart time.Duration // mean time between two rumours
-	part  int           // divides the number of rumours
-	eager bool          // members pass on new updates at once
+	name    string
+	apart   time.Duration // mean time between two rumours
+	part    int           // divides the number of rumours
+	variant variant
 }
 
 var (
-	busy   = gossipMode{name: "constant updates", apart: 100 * time.Millisecond, part: 1}
-	rested = gossipMode{name: "at rest before", apart: 5 * time.Second, part: 5}
-	eager  = gossipMode{name: "eager", apart: 5 * time.Second, part: 5, eager: true}
+	busy   = gossipMode{name: "constant updates", apart: 100 * time.Millisecond, part: 1, variant: variant{without: mutate.EarlyGossip}}
+	rested = gossipMode{name: "at rest before", apart: 5 * time.Second, part: 5, variant: variant{without: mutate.EarlyGossip}}
+	eager  = gossipMode{name: "eager", apart: 5 * time.Second, part: 5} // members pass on new updates at once
 )
-
-// variant returns the protocol for the mode.
-func (m gossipMode) variant() variant {
-	if m.eager {
-		return variant{}
-	}
-	return variant{without: mutate.EarlyGossip}
-}
 
 var gossipLosses = []float64{0, 0.25}
 
@@ -75,7 +67,7 @@ func gossipTrials(full bool) []Trial {
 	var trials longestFirst
 	for i, g := range gossipSetups(full) {
 		for j, m := range []gossipMode{busy, rested, eager} {
-			trials.add(g.nodes*g.rumours, alone(g.nodes, m.variant().trial(func() Observations { return g.observe(seedOf("E7", i, j), m) })))
+			trials.add(g.nodes*g.rumours, alone(g.nodes, m.variant.trial(func() Observations { return g.observe(seedOf("E7", i, j), m) })))
 		}
 	}
 	return trials.list()
@@ -130,7 +122,7 @@ func (g gossipSetup) conclude(o Observations, out *Outcome, loss float64, m goss
 	switch {
 	case count == 0:
 		return
-	case m.eager && loss == 0:
+	case m == eager && loss == 0:
 		out.atMost(metric("seconds until fewer than 1 % do not know"), 0.25, 0.25, mean(of("t99")), count)
 		out.shown(metric("seconds until all know"), all, count)
 	case m != busy:

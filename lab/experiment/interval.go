@@ -138,11 +138,10 @@ func percent(a, b float64) float64 {
 	return 100 * a / b
 }
 
-// positive counts the values above zero.
-func positive(values []float64) int {
-	count := 0
+// above counts the values above a bound.
+func above(values []float64, bound float64) (count float64) {
 	for _, v := range values {
-		if v > 0 {
+		if v > bound {
 			count++
 		}
 	}
@@ -155,7 +154,7 @@ func (f falseDownRow) judge(o Observations, out *Outcome) {
 	runs := len(all)
 	out.beside(f.name+", failures of healthy members per run", f.perRun, mean(all), runs)
 	out.beside(f.name+", of these at healthy ones", f.perRunHealth, mean(healthy), runs)
-	out.shown(f.name+", runs with any at healthy ones, %", percent(float64(positive(healthy)), float64(runs)), runs)
+	out.shown(f.name+", runs with any at healthy ones, %", percent(above(healthy, 0), float64(runs)), runs)
 	if f.name == "SWIM" {
 		return
 	}
@@ -188,17 +187,10 @@ func falseFailures(o Observations) Figure {
 			"at all members, and at the healthy ones.", agents),
 		Y: Axis{Label: "failures per run", Log: true},
 	}
-	var all, healthy []float64
-	for _, v := range paperVariants() {
+	for i, v := range paperVariants() {
 		fig.X.Names = append(fig.X.Names, v.name)
-		all = append(all, mean(o[v.name+" everywhere"]))
-		healthy = append(healthy, mean(o[v.name+" healthy"]))
-	}
-	for _, s := range []struct {
-		name   string
-		values []float64
-	}{{"at all members", all}, {"at healthy members", healthy}} {
-		fig.Series = append(fig.Series, series(s.name, MarkBars, len(s.values), func(i int) (x, y float64) { return float64(i), s.values[i] }))
+		fig.series("at all members", MarkBars).add(float64(i), mean(o[v.name+" everywhere"]))
+		fig.series("at healthy members", MarkBars).add(float64(i), mean(o[v.name+" healthy"]))
 	}
 	return fig
 }
@@ -212,9 +204,10 @@ func failuresOver(o Observations, of, label string, values []int, log bool) Figu
 		Y:     Axis{Label: "failures per run", Log: true},
 	}
 	for _, v := range paperVariants() {
-		fig.Series = append(fig.Series, series(v.name, MarkLine, len(values), func(i int) (x, y float64) {
-			return float64(values[i]), mean(o[fmt.Sprint(v.name, " ", of, " ", values[i])])
-		}))
+		line := fig.series(v.name, MarkLine)
+		for _, value := range values {
+			line.add(float64(value), mean(o[fmt.Sprint(v.name, " ", of, " ", value)]))
+		}
 	}
 	return fig
 }

@@ -83,7 +83,7 @@ func concludeLoss(o Observations, out *Outcome) {
 		X: Axis{Label: "packets lost, %"}, Y: Axis{Label: "downs, at all members together", Log: true},
 	}
 	for _, v := range parts(swim.LAN(lossMembers)) {
-		line := Series{Name: v.name, Mark: MarkLine}
+		line := fig.series(v.name, MarkLine)
 		for _, rate := range lossRates {
 			name := fmt.Sprintf("%s, %d %% loss", v.name, rate)
 			downs := o[name+", downs"]
@@ -97,7 +97,6 @@ func concludeLoss(o Observations, out *Outcome) {
 			out.shown(name+", bytes per member and second", mean(o[name+", bytes"]), len(downs))
 			line.add(float64(rate), mean(downs))
 		}
-		fig.Series = append(fig.Series, line)
 	}
 	out.Figures = append(out.Figures, fig)
 }

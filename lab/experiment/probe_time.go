@@ -336,18 +336,19 @@ func probeTimeFigures(o Observations) []Figure {
 		}
 	}
 	f.Series = append(f.Series, exponential("1 - exp(-t)", 1), exponential("1 - exp(-0.75 t)", 0.75))
-	geometric := Series{Name: "theory", Mark: MarkTheory}
+	geometric := steps.series("theory", MarkTheory)
 	for i := range 8 {
 		geometric.add(float64(i+1), math.Exp(-float64(i))*(1-math.Exp(-1)))
 	}
-	steps.Series = append(steps.Series, geometric)
 	return []Figure{f, steps}
 }
 
 // exponential returns the cumulative exponential distribution.
 func exponential(name string, rate float64) Series {
-	return series(name, MarkTheory, 80, func(i int) (x, y float64) {
+	s := Series{Name: name, Mark: MarkTheory}
+	for i := range 80 {
 		t := float64(i) / 10
-		return t, 1 - math.Exp(-rate*t)
-	})
+		s.add(t, 1-math.Exp(-rate*t))
+	}
+	return s
 }

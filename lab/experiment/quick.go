@@ -86,7 +86,7 @@ func quickInterval() (all []Trial) {
 // hundreds of combinations, and cannot be compared with a few.
 func concludeQuickInterval(o Observations, out *Outcome) {
 	plain, ours := o["SWIM everywhere"], o["selkie everywhere"]
-	out.within("SWIM, runs with failures of healthy members", float64(len(plain)), 1, float64(len(plain)), float64(positive(plain)), len(plain))
+	out.within("SWIM, runs with failures of healthy members", float64(len(plain)), 1, float64(len(plain)), above(plain, 0), len(plain))
 	for _, row := range tableIV {
 		if row.name == "Lifeguard" {
 			row.judge(o, out)

@@ -37,10 +37,7 @@ func listen(w *sim.World, seed uint64) *rumours {
 func (r *rumours) begin() {
 	n := r.w.Nodes()[r.rng.IntN(len(r.w.Nodes()))]
 	about := sim.ID{Node: uint32(len(r.w.Nodes()) + len(r.list)), Life: 1}
-	news := rumour{began: r.w.Now(), heard: make([]swim.Instant, len(r.w.Nodes())), sent: make([]int, len(r.w.Nodes()))}
-	for i := range news.heard {
-		news.heard[i] = unheardOf
-	}
+	news := rumour{began: r.w.Now(), heard: slices.Repeat([]swim.Instant{unheardOf}, len(r.w.Nodes())), sent: make([]int, len(r.w.Nodes()))}
 	news.heard[n.Number()] = r.w.Now()
 	r.list = append(r.list, news)
 	n.Apply([]swim.Update[sim.ID]{{Member: swim.Member[sim.ID]{ID: about, State: swim.Left}}}, true)

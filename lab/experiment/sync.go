@@ -119,7 +119,7 @@ func concludeSync(o Observations, out *Outcome) {
 	}
 	smallest := map[int]float64{} // by differences: the mean bytes at the smallest size
 	for _, n := range syncSizes {
-		line := Series{Name: fmt.Sprintf("N = %d", n), Mark: MarkLine}
+		line := f.series(fmt.Sprintf("N = %d", n), MarkLine)
 		for _, d := range syncDifferences {
 			bytes := o[syncName("bytes", n, d)]
 			if len(bytes) == 0 {
@@ -137,12 +137,10 @@ func concludeSync(o Observations, out *Outcome) {
 				line.add(float64(d), mean(bytes))
 			}
 		}
-		f.Series = append(f.Series, line)
 	}
-	theory := Series{Name: "cells alone", Mark: MarkTheory}
+	theory := f.series("cells alone", MarkTheory)
 	for _, d := range syncDifferences[1:] {
 		theory.add(float64(d), 13*theoryCells[d])
 	}
-	f.Series = append(f.Series, theory)
 	out.Figures = append(out.Figures, f)
 }
