@@ -38,6 +38,7 @@ type drawing struct {
 	x, y                     *scale
 	width, height            float64
 	left, right, top, bottom float64
+	hasBars, isEmpty         bool
 	tilted                   bool    // the names on the x axis are drawn at an angle
 	slot                     float64 // width of one bar, or of one group of bars
 }
@@ -76,19 +77,19 @@ func File(f experiment.Figure, width, height int) string {
 // lay chooses the ranges of the axes and the position of the plot.
 func (d *drawing) lay() {
 	var xs, ys []float64
-	bars := false
 	for _, s := range d.figure.Series {
-		for p := range d.points(s) {
+		for _, p := range d.points(s) {
 			xs, ys = append(xs, p.x), append(ys, p.y)
 		}
-		bars = bars || s.Mark == experiment.MarkBars
+		d.hasBars = d.hasBars || s.Mark == experiment.MarkBars
 	}
+	d.isEmpty = len(xs) == 0
 	d.x, d.y = span(d.figure.X, xs), span(d.figure.Y, ys)
-	if d.y.begin(0.5); bars {
+	if d.y.begin(0.5); d.hasBars {
 		d.y.begin(1) // the length of a bar must be proportional to its value
 	}
 	d.y.pad(0.05)
-	if bars && d.y.Log {
+	if d.hasBars && d.y.Log {
 		d.y.least = math.Floor(d.y.least) // the smallest bar must be visible
 	}
 	gap := d.barGap()
@@ -147,7 +148,7 @@ func (d *drawing) barGap() float64 {
 			continue
 		}
 		before := math.Inf(-1)
-		for p := range d.points(s) {
+		for _, p := range d.points(s) {
 			found = true
 			if at := d.x.steps(p.x); at > before {
 				gap = min(gap, at-before)
@@ -187,7 +188,7 @@ func (d *drawing) grid() {
 		}
 	}
 	fmt.Fprintf(d, `<path d="M%.1f %.1fV%.1fH%.1f" fill="none" stroke="#555"/>`, d.left, d.top, d.bottom, d.right)
-	if len(d.looks) == 0 || d.empty() {
+	if d.isEmpty {
 		d.label((d.left+d.right)/2, (d.top+d.bottom)/2, "middle", "", "nothing was observed")
 	}
 }
@@ -205,26 +206,13 @@ func (d *drawing) label(x, y float64, anchor, more, text string) {
 	fmt.Fprintf(d, `<text x="%.1f" y="%.1f" text-anchor="%s" fill="#333"%s>%s</text>`, x, y, anchor, more, html.EscapeString(text))
 }
 
-// empty reports whether there is no value to draw.
-func (d *drawing) empty() bool {
-	for _, s := range d.figure.Series {
-		for range d.points(s) {
-			return false
-		}
-	}
-	return true
-}
-
 // Omitted returns which series have values that the picture does not show, and how many. They are not
 // finite, or not above zero on a logarithmic axis.
 func Omitted(f experiment.Figure) string {
 	d := drawing{figure: f}
 	var parts []string
 	for _, s := range f.Series {
-		n := max(len(s.X), len(s.Y))
-		for range d.points(s) {
-			n--
-		}
+		n := max(len(s.X), len(s.Y)) - len(d.points(s))
 		if n > 0 {
 			parts = append(parts, fmt.Sprintf("%d of %s", n, s.Name))
 		}

@@ -2,7 +2,6 @@ package chart
 
 import (
 	"fmt"
-	"iter"
 	"strings"
 
 	"github.com/selkie-go/selkie/lab/experiment"
@@ -11,15 +10,14 @@ import (
 // A point is a value of a series that can be drawn.
 type point struct{ x, y float64 }
 
-// points yields the values of a series that can be drawn.
-func (d *drawing) points(s experiment.Series) iter.Seq[point] {
-	return func(yield func(point) bool) {
-		for i := range min(len(s.X), len(s.Y)) {
-			if shows(d.figure.X, s.X[i]) && shows(d.figure.Y, s.Y[i]) && !yield(point{s.X[i], s.Y[i]}) {
-				return
-			}
+// points returns the values of a series that can be drawn.
+func (d *drawing) points(s experiment.Series) (all []point) {
+	for i := range min(len(s.X), len(s.Y)) {
+		if shows(d.figure.X, s.X[i]) && shows(d.figure.Y, s.Y[i]) {
+			all = append(all, point{s.X[i], s.Y[i]})
 		}
 	}
+	return all
 }
 
 // marks draws the series. Expected values are above lines and bars, and below large dots.
@@ -53,25 +51,15 @@ func (d *drawing) marks() {
 }
 
 // grouped reports whether the x axis has separate groups: names or bars.
-func (d *drawing) grouped() bool {
-	for _, s := range d.figure.Series {
-		if s.Mark == experiment.MarkBars {
-			return true
-		}
-	}
-	return len(d.x.Names) > 0
-}
+func (d *drawing) grouped() bool { return d.hasBars || len(d.x.Names) > 0 }
 
 // place returns the position of a value and the width of its mark. Marks with the same name are drawn
 // side by side.
 func (d *drawing) place(series int, p point) (x, y, width float64) {
 	x, y = d.x.at(p.x), d.y.at(p.y)
 	group := d.slot * 0.84
-	if !d.grouped() || d.figure.Series[series].Mark == experiment.MarkLine {
-		return x, y, group
-	}
 	beside := d.looks[series].beside
-	if beside < 0 {
+	if beside < 0 || !d.grouped() || d.figure.Series[series].Mark == experiment.MarkLine {
 		return x, y, group
 	}
 	places := 0
@@ -94,7 +82,7 @@ func (d *drawing) base() float64 {
 
 // bars draws a bar for each value.
 func (d *drawing) bars(i int, s experiment.Series) {
-	for p := range d.points(s) {
+	for _, p := range d.points(s) {
 		x, y, width := d.place(i, p)
 		upper, lower := min(y, d.base()), max(y, d.base())
 		fmt.Fprintf(d, `<rect x="%.1f" y="%.1f" width="%.1f" height="%.1f" fill="%s"/>`, x-width*0.46, upper, width*0.92, max(lower-upper, 1), d.looks[i].colour)
@@ -104,7 +92,7 @@ func (d *drawing) bars(i int, s experiment.Series) {
 // dashes draws a short line for each expected value, as wide as the measured mark.
 func (d *drawing) dashes(i int, s experiment.Series) {
 	var path strings.Builder
-	for p := range d.points(s) {
+	for _, p := range d.points(s) {
 		x, y, width := d.place(i, p)
 		fmt.Fprintf(&path, "M%.1f %.1fh%.1f", x-width*0.46, y, width*0.92)
 	}
@@ -152,7 +140,7 @@ func (d *drawing) dotSize(s experiment.Series) float64 {
 func (d *drawing) dots(i int, s experiment.Series, size float64) {
 	var path strings.Builder
 	last := ""
-	for p := range d.points(s) {
+	for _, p := range d.points(s) {
 		x, y, _ := d.place(i, p)
 		if at := fmt.Sprintf("M%.1f %.1fh0", x, y); at != last {
 			path.WriteString(at)

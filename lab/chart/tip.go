@@ -29,7 +29,7 @@ func (d *drawing) tips() {
 	var all []*tip
 	near := map[[2]int][]*tip{} // by cell of a grid of size tipReach
 	for i, s := range d.figure.Series {
-		for p := range d.points(s) {
+		for _, p := range d.points(s) {
 			x, y, width := d.place(i, p)
 			t := nearest(near, x, y)
 			if t == nil {
