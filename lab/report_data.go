@@ -23,11 +23,8 @@ type outcomeInfo struct {
 
 // A figureInfo is the data of a figure.
 type figureInfo struct {
-	Title  string          `json:"title"`
-	Text   string          `json:"text"`
-	X      experiment.Axis `json:"x"`
-	Y      experiment.Axis `json:"y"`
-	Series []seriesInfo    `json:"series"`
+	experiment.Figure
+	Series []seriesInfo `json:"series"`
 }
 
 // A seriesInfo is the data of a series.
@@ -44,7 +41,7 @@ func newOutcomeInfo(r *experimentResult) outcomeInfo {
 		info.Error = r.err.Error()
 	}
 	for _, f := range r.Figures {
-		figure := figureInfo{f.Title, f.Text, f.X, f.Y, []seriesInfo{}}
+		figure := figureInfo{f, []seriesInfo{}}
 		for _, s := range f.Series {
 			figure.Series = append(figure.Series, seriesInfo{s.Name, s.Mark, finite(s.X), finite(s.Y)})
 		}

@@ -14,7 +14,16 @@ import (
 //go:embed report.html
 var pageText string
 
-var pageTemplate = template.Must(template.New("page").Parse(pageText))
+// Package chart escapes all texts, so its pictures are safe as HTML.
+var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{
+	"together": together.Replace,
+	"cells":    findingCells,
+	"legend":   chart.Legend,
+	"omitted":  chart.Omitted,
+	"swatch":   func(e chart.Entry) template.HTML { return template.HTML(e.Swatch) },
+	"wide":     func(f experiment.Figure) template.HTML { return template.HTML(chart.SVG(f, wideWidth, wideHeight)) },
+	"narrow":   func(f experiment.Figure) template.HTML { return template.HTML(chart.SVG(f, narrowWidth, narrowHeight)) },
+}).Parse(pageText))
 
 // A pageInfo is the data of the page.
 type pageInfo struct {
@@ -29,33 +38,11 @@ type pageInfo struct {
 
 // A pageExperiment is a section of the page.
 type pageExperiment struct {
-	ID, Title, Source string
-	Trials, Took      string
-	Failure           string
-	Rows              []pageRow
-	Judged, Wrong     int
-	Figures           []pageFigure
-}
-
-// A pageRow is a line of a table of findings.
-type pageRow struct {
-	Metric string
-	Cells  []string
-	OK     bool
-}
-
-// A pageFigure is a figure in two sizes.
-type pageFigure struct {
-	experiment.Figure
-	Wide, Narrow template.HTML
-	Legend       []pageEntry
-	Omitted      string // values that the pictures do not show
-}
-
-// A pageEntry is a line of a legend.
-type pageEntry struct {
-	Swatch template.HTML
-	Name   string
+	experiment.Experiment
+	experiment.Outcome
+	Trials, Took  string
+	Failure       string
+	Judged, Wrong int
 }
 
 // Sizes of the figures for a screen and for a phone.
@@ -92,32 +79,12 @@ var together = strings.NewReplacer(" = ", "\u00a0=\u00a0", " %", "\u00a0%")
 
 func newPageExperiment(r *experimentResult) pageExperiment {
 	e := pageExperiment{
-		ID: r.ID, Title: r.Title, Source: r.Source,
+		Experiment: r.Experiment, Outcome: r.Outcome,
 		Trials: chart.Count(r.trials), Took: brief(r.took).String(),
 	}
 	e.Judged, e.Wrong = r.count()
 	if r.err != nil {
 		e.Failure = r.err.Error()
 	}
-	for _, f := range r.Findings {
-		e.Rows = append(e.Rows, pageRow{together.Replace(f.Metric), findingCells(f), f.OK})
-	}
-	for _, f := range r.Figures {
-		e.Figures = append(e.Figures, newPageFigure(f))
-	}
 	return e
-}
-
-// newPageFigure draws a figure. Package chart escapes all texts, so the pictures are safe as HTML.
-func newPageFigure(f experiment.Figure) pageFigure {
-	p := pageFigure{
-		Figure:  f,
-		Wide:    template.HTML(chart.SVG(f, wideWidth, wideHeight)),
-		Narrow:  template.HTML(chart.SVG(f, narrowWidth, narrowHeight)),
-		Omitted: chart.Omitted(f),
-	}
-	for _, entry := range chart.Legend(f) {
-		p.Legend = append(p.Legend, pageEntry{template.HTML(entry.Swatch), entry.Name})
-	}
-	return p
 }
