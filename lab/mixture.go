@@ -38,17 +38,13 @@ func (m *mixture) add(c *cobra.Command) {
 
 // drawing returns the function that draws the plan of a seed.
 func (m *mixture) drawing() (func(seed uint64) sim.Plan, error) {
-	most := defaultNodes
-	if m.large {
-		most = largeNodes
-	}
 	switch {
 	case m.nodes < 0 || m.nodes == 1:
 		return nil, fail(exitUsage, "--nodes %d must be at least 2", m.nodes)
 	case m.nodes > defaultNodes && !m.large:
 		return nil, fail(exitUsage, "--nodes %d is more than %d: add --large", m.nodes, defaultNodes)
-	case m.nodes > most:
-		return nil, fail(exitUsage, "--nodes %d is more than %d", m.nodes, most)
+	case m.nodes > largeNodes:
+		return nil, fail(exitUsage, "--nodes %d is more than %d", m.nodes, largeNodes)
 	case m.least < time.Second:
 		return nil, fail(exitUsage, "--least %v must be at least 1s", m.least)
 	case m.least > m.most:
@@ -81,33 +77,23 @@ func (m *mixture) String() string {
 
 // replay returns the command line that shows a seed again.
 func (m *mixture) replay(seed uint64) string {
-	line := fmt.Sprintf("go run ./lab seed %d --explain", seed)
-	if flags := m.String(); flags != "" {
-		line += " " + flags
-	}
-	return line
+	return strings.TrimSpace(fmt.Sprintf("go run ./lab seed %d --explain %v", seed, m))
 }
 
 // A seedValue is the value of a flag that takes a seed, in any base.
-type seedValue struct {
-	seed *uint64
-	set  bool
-}
+type seedValue uint64
 
 func (s *seedValue) String() string {
-	if s.seed == nil || *s.seed == 0 {
+	if *s == 0 {
 		return ""
 	}
-	return strconv.FormatUint(*s.seed, 10)
+	return strconv.FormatUint(uint64(*s), 10)
 }
 
 func (s *seedValue) Set(text string) error {
 	seed, err := parseSeed(text)
-	if err != nil {
-		return err
-	}
-	*s.seed, s.set = seed, true
-	return nil
+	*s = seedValue(seed)
+	return err
 }
 
 func (s *seedValue) Type() string { return "seed" }

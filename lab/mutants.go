@@ -16,7 +16,6 @@ import (
 
 func (a *app) mutantsCommand() *cobra.Command {
 	var h hunt
-	first := seedValue{seed: &h.first}
 	c := &cobra.Command{
 		Use:   "mutants",
 		Short: "Plant known bugs, and measure how soon a swarm finds them",
@@ -39,7 +38,7 @@ source and Go.`,
 	f := c.Flags()
 	f.IntVar(&h.seeds, "seeds", 1000, "give up on a bug after this many seeds")
 	f.IntVar(&h.repeat, "repeat", 5, "number of searches for each bug")
-	f.Var(&first, "first", "the first seed")
+	f.Var((*seedValue)(&h.first), "first", "the first seed")
 	f.IntVar(&h.jobs, "jobs", runtime.NumCPU(), "number of concurrent runs")
 	f.StringSliceVar(&h.only, "only", nil, "names or numbers of the bugs to plant (default all)")
 	h.mixture.add(c)
@@ -56,7 +55,6 @@ type hunt struct {
 	only   []string
 
 	plan     func(seed uint64) sim.Plan
-	unplant  func() // removes the planted bug
 	scenario string // replaces the plans for the current bug, unless it is empty
 }
 
@@ -122,7 +120,7 @@ func (s *search) seed() uint64 { return s.first + uint64(s.tried) - 1 }
 
 // find runs all searches for a bug. If a seed breaks a promise without the bug too,
 // the search continues after it, and the seed is returned as unrelated.
-func (h *hunt) find(ctx context.Context, plant func()) (searches []search, unrelated []uint64) {
+func (h *hunt) find(ctx context.Context, plant func(int), bug int) (searches []search, unrelated []uint64) {
 	searches = make([]search, h.repeat)
 	open := make([]*search, h.repeat)
 	for i := range searches {
@@ -130,10 +128,10 @@ func (h *hunt) find(ctx context.Context, plant func()) (searches []search, unrel
 		open[i] = &searches[i]
 	}
 	for len(open) > 0 && ctx.Err() == nil {
-		plant()
-		h.each(open, func(s *search) { h.goOn(ctx, s) })
-		h.unplant()
-		h.each(open, func(s *search) { s.caught = s.caught && h.try(ctx, s.seed()) == "" })
+		plant(bug)
+		each(open, h.jobs, func(_ int, s *search) { h.goOn(ctx, s) })
+		plant(0)
+		each(open, h.jobs, func(_ int, s *search) { s.caught = s.caught && h.try(ctx, s.seed()) == "" })
 		open = slices.DeleteFunc(open, func(s *search) bool { return s.caught || s.tried == h.seeds && s.invariant == "" })
 		for _, s := range open {
 			unrelated = append(unrelated, s.seed())
@@ -174,11 +172,6 @@ func (h *hunt) run(ctx context.Context, seed uint64) sim.Result {
 	return r
 }
 
-// each calls do for every search, for h.jobs at once.
-func (h *hunt) each(searches []*search, do func(*search)) {
-	each(len(searches), h.jobs, func(i int) { do(searches[i]) })
-}
-
 // sumUp sums up the searches for a bug.
 func sumUp(b mutate.Bug, searches []search, unrelated []uint64) mutantInfo {
 	info := mutantInfo{Name: b.Name, Does: b.Does, Breaks: b.Breaks, CaughtBy: map[string]int{}, Repeat: len(searches), Unrelated: unrelated}
@@ -211,13 +204,12 @@ func (a *app) hunt(ctx context.Context, h *hunt, all []mutate.Bug, plant func(in
 	if a.output == "text" {
 		fmt.Fprintf(a.out, "%-*s  %-10s  %6s  %6s  %s\n", width, "BUG", "FOUND BY", "MEDIAN", "MAX", "WHAT IT DOES")
 	}
-	h.unplant = func() { plant(0) }
 	for _, b := range some {
 		h.scenario = ""
 		for _, promise := range b.Breaks {
 			h.scenario = cmp.Or(h.scenario, scenarioOf[promise])
 		}
-		searches, unrelated := h.find(ctx, func() { plant(b.Number) })
+		searches, unrelated := h.find(ctx, plant, b.Number)
 		info := sumUp(b, searches, unrelated)
 		if ctx.Err() != nil {
 			break

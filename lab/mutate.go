@@ -26,7 +26,6 @@ func (a *app) mutateCommand() *cobra.Command {
 	var m mutation
 	var again string
 	packages := strings.Join(slices.Sorted(maps.Keys(mutated)), ", ")
-	first := seedValue{seed: &m.first}
 	c := &cobra.Command{
 		Use:   "mutate",
 		Short: "Make many small changes of the code, and list those that no test notices",
@@ -67,7 +66,7 @@ All mutants are built into one program, so this command needs the source and Go.
 	f := c.Flags()
 	f.StringVar(&m.pkg, "package", "swim", "directory of the package: "+packages)
 	f.IntVar(&m.sample, "sample", 0, "number of random mutants; 0 for all")
-	f.Var(&first, "first", "first seed, also for the sample")
+	f.Var((*seedValue)(&m.first), "first", "first seed, also for the sample")
 	f.IntVar(&m.seeds, "seeds", 500, "seeds to choose from for a mutant that survives the tests")
 	f.DurationVar(&m.budget, "budget", time.Second, "processor time of the tests for one mutant, and of its seeds")
 	f.StringVar(&m.only, "only", "", "only mutants with this text in their name")
@@ -146,7 +145,7 @@ func (a *app) mutate(ctx context.Context, m *mutation) error {
 	chosen := m.choose(all)
 	caught := make([]string, len(chosen))
 	m.processors = make(chan struct{}, m.jobs)
-	each(len(chosen), mutantsPerJob*m.jobs, func(i int) { caught[i] = m.run(ctx, chosen[i].Number) })
+	each(chosen, mutantsPerJob*m.jobs, func(i int, x mutate.Mutant) { caught[i] = m.run(ctx, x.Number) })
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

@@ -36,14 +36,14 @@ const (
 	mostMemory    = 4_000_000 // of a mutant, in kilobytes
 )
 
-// each calls do for the numbers below n, some at a time.
-func each(n, jobs int, do func(i int)) {
+// each calls do for all items, some at a time.
+func each[T any](items []T, jobs int, do func(i int, item T)) {
 	var workers sync.WaitGroup
 	room := make(chan struct{}, jobs)
-	for i := range n {
+	for i, item := range items {
 		room <- struct{}{}
 		workers.Go(func() {
-			do(i)
+			do(i, item)
 			<-room
 		})
 	}
@@ -65,7 +65,9 @@ func (m *mutation) record(ctx context.Context, work string) error {
 		m.trials = append(m.trials, trial{first: m.first + uint64(i)})
 	}
 	errs := make([]error, len(m.trials))
-	each(len(m.trials), m.jobs, func(i int) { errs[i] = m.recordTrial(ctx, &m.trials[i], filepath.Join(work, fmt.Sprint("reached", i))) })
+	each(m.trials, m.jobs, func(i int, _ trial) {
+		errs[i] = m.recordTrial(ctx, &m.trials[i], filepath.Join(work, fmt.Sprint("reached", i)))
+	})
 	slices.SortFunc(m.trials, func(a, b trial) int { return cmp.Compare(a.cost, b.cost) })
 	return cmp.Or(errs...)
 }

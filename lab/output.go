@@ -19,12 +19,7 @@ type choice struct {
 	words []string
 }
 
-func (c *choice) String() string {
-	if c.value == nil {
-		return ""
-	}
-	return *c.value
-}
+func (c *choice) String() string { return *c.value }
 
 func (c *choice) Set(s string) error {
 	if !slices.Contains(c.words, s) {

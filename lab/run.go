@@ -33,9 +33,6 @@ Flags for faults can be repeated.`,
 			if err != nil {
 				return err
 			}
-			if err := v.check(a.output); err != nil {
-				return err
-			}
 			return a.plantAndShow(c.Context(), &v, plan)
 		},
 	}
@@ -66,7 +63,7 @@ func (s *script) add(c *cobra.Command) {
 	f.IntVar(&s.nodes, "nodes", 16, "number of nodes")
 	f.DurationVar(&s.span, "for", 5*time.Minute, "virtual time after --form")
 	f.DurationVar(&s.form, "form", 30*time.Second, "virtual time for the nodes to find each other")
-	f.Var(&seedValue{seed: &s.seed}, "seed", "seed of all random numbers")
+	f.Var((*seedValue)(&s.seed), "seed", "seed of all random numbers")
 	var names []string
 	for _, p := range sim.Profiles() {
 		names = append(names, p.Name)

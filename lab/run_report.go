@@ -102,24 +102,22 @@ func newReportInfo(r *sim.Report) reportInfo {
 
 // printReport prints a report as text.
 func printReport(w io.Writer, r *sim.Report) {
+	spread := newReportInfo(r).Spread
 	rows := [][]string{{"CHANGE", "", "MEDIAN", "P90", "P99", "MAX", "KNOWN"}}
 	for _, kind := range sim.NewsKinds() {
-		count := len(r.Of(kind))
-		if count == 0 {
-			continue
+		if s, ok := spread[kind]; ok {
+			rows = append(rows, quantilesRow(string(kind), "known to one", s.Detection, s.Count), quantilesRow("", "known to all", s.Dissemination, s.Count))
 		}
-		first, everywhere := r.Spread(kind)
-		rows = append(rows, quantilesRow(string(kind), "known to one", first, count), quantilesRow("", "known to all", everywhere, count))
 	}
 	_ = printTable(w, rows)
 	fmt.Fprintf(w, "\nfalse positives   %d of %d downs, %d of %d suspicions; %d refuted\n", r.FalseDowns, r.Downs, r.FalseSuspicions, r.Suspicions, r.Refutations)
 	fmt.Fprintf(w, "each member sent  %.2f packets, %.0f bytes a second\n", r.PacketsPerMemberSecond, r.BytesPerMemberSecond)
 }
 
-func quantilesRow(kind, until string, q sim.Quantiles, of int) []string {
+func quantilesRow(kind, until string, q quantilesInfo, of int) []string {
 	row := []string{kind, until, "-", "-", "-", "-"}
 	if q.Count > 0 {
-		row = []string{kind, until, short(q.Median), short(q.P90), short(q.P99), short(q.Most)}
+		row = []string{kind, until, q.Median, q.P90, q.P99, q.Max}
 	}
 	return append(row, fmt.Sprintf("%d of %d", q.Count, of))
 }

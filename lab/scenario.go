@@ -35,7 +35,7 @@ the same faults with every seed, but other random numbers.`,
 			return fail(exitUsage, "there is no scenario %q: see lab scenario list", args[0])
 		},
 	}
-	c.Flags().Var(&seedValue{seed: &seed}, "seed", "seed of all random numbers")
+	c.Flags().Var((*seedValue)(&seed), "seed", "seed of all random numbers")
 	return a.prints(c, "text", "json")
 }
 
@@ -60,15 +60,13 @@ type scenarioInfo struct {
 
 func (a *app) listScenarios() error {
 	infos := []scenarioInfo{}
+	var rows [][]string
 	for _, s := range sim.Scenarios() {
 		infos = append(infos, scenarioInfo{Name: s.Name, Text: s.Text})
+		rows = append(rows, []string{s.Name, s.Text})
 	}
 	if a.output == "json" {
 		return printJSON(a.out, infos)
-	}
-	var rows [][]string
-	for _, s := range infos {
-		rows = append(rows, []string{s.Name, s.Text})
 	}
 	return printTable(a.out, rows)
 }

@@ -24,9 +24,6 @@ swarm, because they change the plan of a seed.`,
 			if err != nil {
 				return err
 			}
-			if err := v.check(a.output); err != nil {
-				return err
-			}
 			return a.plantAndShow(c.Context(), &v, draw(seed))
 		},
 	}

@@ -72,8 +72,11 @@ func (v *outputFlags) check(output string) error {
 	return nil
 }
 
-// plantAndShow calls show, with the bug of --plant if there is one.
+// plantAndShow checks the flags and calls show, with the bug of --plant if there is one.
 func (a *app) plantAndShow(ctx context.Context, v *outputFlags, plan sim.Plan) error {
+	if err := v.check(a.output); err != nil {
+		return err
+	}
 	if v.plant == "" {
 		return a.show(ctx, v, plan)
 	}
@@ -101,8 +104,7 @@ func (a *app) show(ctx context.Context, v *outputFlags, plan sim.Plan) error {
 	case a.output == "json":
 		people = bufio.NewWriter(io.Discard)
 	}
-	fmt.Fprint(people, plan)
-	fmt.Fprintln(people)
+	fmt.Fprintln(people, plan)
 	if v.shrink {
 		smaller, err := a.shrink(ctx, plan)
 		if err != nil {
@@ -111,8 +113,7 @@ func (a *app) show(ctx context.Context, v *outputFlags, plan sim.Plan) error {
 		if smaller != nil {
 			plan = *smaller
 			fmt.Fprintln(people, "the smallest plan found:")
-			fmt.Fprint(people, plan)
-			fmt.Fprintln(people)
+			fmt.Fprintln(people, plan)
 		}
 	}
 	var trace func(sim.Event)

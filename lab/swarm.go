@@ -17,7 +17,6 @@ import (
 
 func (a *app) swarmCommand() *cobra.Command {
 	s := swarm{}
-	first := seedValue{seed: &s.first}
 	var ledger string
 	c := &cobra.Command{
 		Use:   "swarm",
@@ -32,7 +31,7 @@ tested nothing counts as invalid.`,
   lab swarm --for 1h -o json --ledger sim/ledger.jsonl`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
-			if !first.set {
+			if !c.Flags().Changed("first") {
 				s.first = freshSeed(time.Now())
 			}
 			if err := s.check(c.Flags().Changed("seeds"), c.Flags().Changed("for")); err != nil {
@@ -44,7 +43,7 @@ tested nothing counts as invalid.`,
 	f := c.Flags()
 	f.IntVar(&s.seeds, "seeds", 100, "number of seeds")
 	f.DurationVar(&s.span, "for", 0, "real time to run, instead of --seeds")
-	f.Var(&first, "first", "first seed")
+	f.Var((*seedValue)(&s.first), "first", "first seed")
 	f.IntVar(&s.jobs, "jobs", runtime.NumCPU(), "number of concurrent runs")
 	f.BoolVar(&s.fullCoverage, "full-coverage", false, "fail if a coverage point was never reached")
 	f.StringVar(&ledger, "ledger", "", "file to append a summary to")
