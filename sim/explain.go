@@ -2,7 +2,6 @@ package sim
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,7 +17,7 @@ import (
 // of that packet knew, and so on, back to the first cause. The recorder must have
 // recorded the run.
 func (r *Recorder) Explain(v Violation) string {
-	s := &explanation{r: r, done: map[int]bool{}, nodes: map[uint32]bool{v.Node: true}, impairments: map[string]bool{}}
+	s := &explanation{r: r, lines: map[int]string{}, nodes: map[uint32]bool{v.Node: true}, impairments: map[string]bool{}}
 	end := r.whenBroken(v)
 	root := r.lastChange(v.Node, v.About, end)
 	if root >= 0 {
@@ -35,18 +34,11 @@ func (r *Recorder) Explain(v Violation) string {
 // An explanation collects the events that belong to a violation.
 type explanation struct {
 	r           *Recorder
-	done        map[int]bool // events that have a line
-	lines       []explainedEvent
+	lines       map[int]string  // by event
 	nodes       map[uint32]bool // nodes whose starts and pauses are included
 	impairments map[string]bool // impairments that lost packets
 	chain       int             // changes followed so far
 	p           swim.Packet[ID]
-}
-
-// An explainedEvent is one line of an explanation.
-type explainedEvent struct {
-	event int
-	text  string
 }
 
 // Limits that keep an explanation readable.
@@ -57,29 +49,27 @@ const (
 
 // add adds a line about an event, unless it has one.
 func (s *explanation) add(event int, format string, args ...any) {
-	if !s.done[event] {
-		s.done[event] = true
-		s.lines = append(s.lines, explainedEvent{event, fmt.Sprintf(format, args...)})
+	if s.lines[event] == "" {
+		s.lines[event] = fmt.Sprintf(format, args...)
 	}
 }
 
 func (s *explanation) text(v Violation) string {
-	slices.SortFunc(s.lines, func(a, b explainedEvent) int { return cmp.Compare(a.event, b.event) })
 	var b strings.Builder
 	fmt.Fprintf(&b, "%v\n", v)
 	if s.r.left > 0 {
 		fmt.Fprintf(&b, "(%d earlier events were left out)\n", s.r.left)
 	}
-	for _, l := range s.lines {
-		at := s.r.line(l.event)
-		fmt.Fprintf(&b, "%11.6fs %7d  %s\n", time.Duration(at.at).Seconds(), at.step, l.text)
+	for _, event := range slices.Sorted(maps.Keys(s.lines)) {
+		at := s.r.line(event)
+		fmt.Fprintf(&b, "%11.6fs %7d  %s\n", time.Duration(at.at).Seconds(), at.step, s.lines[event])
 	}
 	return b.String()
 }
 
 // change adds a change and its cause.
 func (s *explanation) change(number int) {
-	if number < 0 || s.done[number] || s.chain == maxChain {
+	if number < 0 || s.lines[number] != "" || s.chain == maxChain {
 		return
 	}
 	s.chain++
@@ -175,11 +165,11 @@ func (s *explanation) heard(at int, in *Event, about uint32, corroborated bool) 
 	case h.Message == swim.MessageTurnUndead && h.About.Node == about:
 		what = h.String()
 	}
-	sent := s.r.sent(at, in)
+	sent, isIntact := s.r.sent(at, in)
 	if sent < 0 {
 		return fmt.Sprintf("from a %v that %d never sent", h.Message, in.Peer)
 	}
-	if was := s.r.Event(sent); !in.sameFlight(&was) {
+	if was := s.r.Event(sent); !isIntact {
 		return fmt.Sprintf("from what %d sent as: %s, and was damaged on its way", in.Peer, message(&was, &s.p))
 	}
 	if what == "" {
@@ -219,7 +209,7 @@ func (s *explanation) probe(judged int, prober, target uint32) string {
 			continue
 		}
 		if e := s.r.Event(i); read(e.Data, &s.p) == nil && ofProbe(&s.p.Header, &e, n, prober, target) {
-			if e.Kind == EventLost && s.r.sentBefore(i, &e) {
+			if _, wasSent := s.r.sent(i, &e); e.Kind == EventLost && wasSent {
 				continue // its loss was added with the event of sending it
 			}
 			s.packet(i, &e, &asked)
@@ -305,8 +295,8 @@ func (e *Event) sameFlight(sent *Event) bool {
 // lost their packets.
 func (s *explanation) context(end int) {
 	first := end
-	for _, l := range s.lines {
-		first = min(first, l.event)
+	for event := range s.lines {
+		first = min(first, event)
 	}
 	stopped := map[uint32]int{}
 	for i := range end + 1 {
@@ -384,18 +374,14 @@ func (r *Recorder) lastChange(node, about uint32, most int) int {
 // origin returns the change that gave a record its current state, apart from its
 // accusers, or -1.
 func (r *Recorder) origin(node, about uint32, most int) int {
-	i := r.lastChange(node, about, most)
-	for i >= 0 {
+	earliest := -1
+	for i := r.lastChange(node, about, most); i >= 0; i = r.lastChange(node, about, i-1) {
 		if c := r.Event(i).Change; !c.corroborates() {
 			return i
 		}
-		before := r.lastChange(node, about, i-1)
-		if before < 0 {
-			return i
-		}
-		i = before
+		earliest = i
 	}
-	return i
+	return earliest
 }
 
 // accusation returns the change by which a member's own probe accused another member, or
@@ -435,31 +421,20 @@ func (r *Recorder) inputEnd(number int) int {
 	return i - 1
 }
 
-// sent returns the event in which a received packet was sent, or -1. For a damaged packet
-// it returns a packet of the same step between the same nodes.
-func (r *Recorder) sent(number int, in *Event) int {
+// sent returns the event in which a received or lost packet was sent, or -1. For a damaged
+// packet it returns a packet of the same step between the same nodes.
+func (r *Recorder) sent(number int, in *Event) (event int, isIntact bool) {
+	from, to := in.ends()
 	damaged := -1
 	for i := r.first(in.Cause); i < number && r.line(i).step == in.Cause; i++ {
-		if l := r.line(i); l.kind == EventSend && l.node == in.Peer && l.peer == in.Node {
+		if l := r.line(i); l.kind == EventSend && l.node == from && l.peer == to {
 			if e := r.Event(i); in.sameFlight(&e) {
-				return i
+				return i, true
 			}
 			damaged = i
 		}
 	}
-	return damaged
-}
-
-// sentBefore reports whether the sending of a lost packet was recorded.
-func (r *Recorder) sentBefore(number int, lost *Event) bool {
-	for i := r.first(lost.Cause); i < number && r.line(i).step == lost.Cause; i++ {
-		if r.line(i).kind == EventSend {
-			if e := r.Event(i); lost.sameFlight(&e) {
-				return true
-			}
-		}
-	}
-	return false
+	return damaged, false
 }
 
 // dropped returns why the core dropped a received packet. It is empty if the core did

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -35,10 +36,7 @@ const maxColumns = 64
 // It ignores write errors. Use a [bufio.Writer], whose Flush returns them.
 func TextTrace(w io.Writer, nodes int, f Filter) func(Event) {
 	io.WriteString(w, legend)
-	columns := make([]byte, min(nodes, maxColumns))
-	for i := range columns {
-		columns[i] = '_'
-	}
+	columns := bytes.Repeat([]byte{'_'}, min(nodes, maxColumns))
 	var p swim.Packet[ID]
 	return func(e Event) {
 		rest := '.'
@@ -67,9 +65,7 @@ func columnsWith(columns []byte, e *Event) string {
 	}
 	switch {
 	case e.Kind == EventFault:
-		for i := range b {
-			b[i] = sign
-		}
+		b = bytes.Repeat([]byte{sign}, len(b))
 	case e.Node < uint32(len(b)):
 		b[e.Node] = sign
 	}
