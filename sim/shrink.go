@@ -109,11 +109,7 @@ func (s *shrinker) try(p Plan) bool {
 // attempt runs a plan. It returns false if the plan panics, because no fault can be run
 // as described.
 func (s *shrinker) attempt(p Plan) (result Result, ok bool) {
-	defer func() {
-		if recover() != nil {
-			ok = false
-		}
-	}()
+	defer func() { _ = recover() }()
 	return s.run(p), true
 }
 
@@ -333,18 +329,13 @@ func (s *shrinker) fields(of func(p *Plan) reflect.Value) {
 	for i := 0; i < len(list(&s.best)); i++ {
 		// The number of fields changes only when a struct becomes zero. Its fields come
 		// next in the list.
-		for {
-			smaller := false
-			for _, value := range simpler(list(&s.best)[i]) {
-				p := s.best.clone()
-				list(&p)[i].value.Set(value)
-				if smaller = s.try(p); smaller {
-					break
-				}
-			}
-			if !smaller || i >= len(list(&s.best)) {
-				break
-			}
+		try := func(value reflect.Value) bool {
+			p := s.best.clone()
+			list(&p)[i].value.Set(value)
+			return s.try(p)
+		}
+		for smaller := true; smaller && i < len(list(&s.best)); {
+			smaller = slices.ContainsFunc(simpler(list(&s.best)[i]), try)
 		}
 	}
 }
