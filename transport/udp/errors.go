@@ -36,10 +36,7 @@ func (k ErrorKind) String() string {
 
 // kindOf returns the kind of an error.
 func kindOf(err error) ErrorKind {
-	errno, ok := errors.AsType[syscall.Errno](err)
-	if !ok {
-		return ErrorOther
-	}
+	errno, _ := errors.AsType[syscall.Errno](err) // 0 has no kind
 	if kind, ok := errnoKinds[errno]; ok {
 		return kind
 	}
