@@ -224,20 +224,11 @@ func readable(tolerance string) string {
 
 // judgeExperiments returns an error if a value is not as expected.
 func judgeExperiments(results []*experimentResult) error {
-	failed, wrong, findings := 0, 0, 0
-	for _, r := range results {
-		compared, off := r.count()
-		findings += compared
-		wrong += off
-		if r.err != nil {
-			failed++
-		}
-	}
-	switch {
-	case failed > 0:
-		return fail(exitFailed, "%d of %d experiments failed, and %d of %d findings are not as expected", failed, len(results), wrong, findings)
-	case wrong > 0:
-		return fail(exitFailed, "%d of %d findings are not as expected", wrong, findings)
+	switch t := tallyOf(results...); {
+	case t.Failed > 0:
+		return fail(exitFailed, "%d of %d experiments failed, and %d of %d findings are not as expected", t.Failed, len(results), t.Wrong, t.Judged)
+	case t.Wrong > 0:
+		return fail(exitFailed, "%d of %d findings are not as expected", t.Wrong, t.Judged)
 	}
 	return nil
 }

@@ -22,17 +22,24 @@ type experimentResult struct {
 	err    error
 }
 
-// count returns how many findings are compared with an expected value, and how many are wrong.
-func (r *experimentResult) count() (compared, wrong int) {
-	for _, f := range r.Findings {
-		if judged(f) {
-			compared++
+// A tally counts the findings that are compared with an expected value, the wrong ones, and the experiments that failed.
+type tally struct{ Judged, Wrong, Failed int }
+
+func tallyOf(results ...*experimentResult) (t tally) {
+	for _, r := range results {
+		if r.err != nil {
+			t.Failed++
 		}
-		if !f.OK {
-			wrong++
+		for _, f := range r.Findings {
+			if judged(f) {
+				t.Judged++
+			}
+			if !f.OK {
+				t.Wrong++
+			}
 		}
 	}
-	return compared, wrong
+	return t
 }
 
 // runExperiments runs experiments one after the other, and calls seen after each.

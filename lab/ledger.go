@@ -52,24 +52,13 @@ type entry struct {
 	CPUSeconds float64 `json:"cpu_seconds"`
 }
 
-// A record appends an entry to a ledger.
-type record struct {
-	file   string
-	commit string
-}
-
-// newRecord returns a record for the present code.
-func newRecord(ctx context.Context, file string) (*record, error) {
-	commit, err := codeCommit(ctx)
+// prepareLedger returns the commit of the present code. It checks before the swarm that the file can be written.
+func prepareLedger(ctx context.Context, file string) (commit string, err error) {
+	commit, err = codeCommit(ctx)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	// Check before the swarm that the file can be written.
-	f, err := os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
-	if err != nil {
-		return nil, err
-	}
-	return &record{file: file, commit: commit}, f.Close()
+	return commit, appendTo(file, nil)
 }
 
 // codeCommit returns the last commit that changed Go code, with "+changes" if the code has changed
@@ -102,21 +91,25 @@ func git(ctx context.Context, args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), nil
 }
 
-// append writes the entry.
-func (r *record) append(t *swarmReport) error {
+// recordSwarm appends the entry of a swarm to a ledger.
+func recordSwarm(file, commit string, t *swarmReport) error {
 	line, err := json.Marshal(entry{
-		Date: time.Now().UTC().Format(time.RFC3339), Commit: r.commit, Mix: t.Mix,
+		Date: time.Now().UTC().Format(time.RFC3339), Commit: commit, Mix: t.Mix,
 		FirstSeed: t.FirstSeed, LastSeed: t.LastSeed, Seeds: t.Seeds, NodeHours: tenths(t.NodeHours),
 		Invalid: t.Invalid, Violations: len(t.Violations), Seconds: tenths(t.Seconds), CPUSeconds: tenths(t.CPUSeconds),
 	})
 	if err != nil || t.Seeds == 0 {
 		return err
 	}
-	f, err := os.OpenFile(r.file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
+	return appendTo(file, append(line, '\n'))
+}
+
+func appendTo(file string, text []byte) error {
+	f, err := os.OpenFile(file, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
-	_, err = f.Write(append(line, '\n'))
+	_, err = f.Write(text)
 	return errors.Join(err, f.Close())
 }
 

@@ -31,18 +31,16 @@ type pageInfo struct {
 	Version     string
 	Full        bool
 	Experiments []pageExperiment
-	Judged      int
-	Wrong       int
-	Failed      int
+	tally
 }
 
 // A pageExperiment is a section of the page.
 type pageExperiment struct {
 	experiment.Experiment
 	experiment.Outcome
-	Trials, Took  string
-	Failure       string
-	Judged, Wrong int
+	Trials, Took string
+	Failure      string
+	tally
 }
 
 // Sizes of the figures for a screen and for a phone.
@@ -53,15 +51,9 @@ const (
 
 // writePage writes the page. It loads nothing from a network.
 func writePage(w io.Writer, results []*experimentResult, full bool) error {
-	page := pageInfo{Style: template.CSS(chart.Style), Version: version(), Full: full}
+	page := pageInfo{Style: template.CSS(chart.Style), Version: version(), Full: full, tally: tallyOf(results...)}
 	for _, r := range results {
-		e := newPageExperiment(r)
-		page.Experiments = append(page.Experiments, e)
-		page.Judged += e.Judged
-		page.Wrong += e.Wrong
-		if r.err != nil {
-			page.Failed++
-		}
+		page.Experiments = append(page.Experiments, newPageExperiment(r))
 	}
 	return pageTemplate.Execute(w, page)
 }
@@ -79,10 +71,9 @@ var together = strings.NewReplacer(" = ", "\u00a0=\u00a0", " %", "\u00a0%")
 
 func newPageExperiment(r *experimentResult) pageExperiment {
 	e := pageExperiment{
-		Experiment: r.Experiment, Outcome: r.Outcome,
+		Experiment: r.Experiment, Outcome: r.Outcome, tally: tallyOf(r),
 		Trials: chart.Count(r.trials), Took: brief(r.took).String(),
 	}
-	e.Judged, e.Wrong = r.count()
 	if r.err != nil {
 		e.Failure = r.err.Error()
 	}

@@ -106,16 +106,16 @@ func (s *swarm) check(seedsSet, forSet bool) (err error) {
 
 // swarm runs a swarm, and prints and records its result.
 func (a *app) swarm(ctx context.Context, s *swarm, ledger string) error {
-	var record *record
+	var commit string
 	if ledger != "" {
 		var err error
-		if record, err = newRecord(ctx, ledger); err != nil {
+		if commit, err = prepareLedger(ctx, ledger); err != nil {
 			return err
 		}
 	}
 	s.run(ctx, a.progress())
-	if record != nil {
-		if err := record.append(&s.report); err != nil {
+	if ledger != "" {
+		if err := recordSwarm(ledger, commit, &s.report); err != nil {
 			return err
 		}
 	}
