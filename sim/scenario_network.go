@@ -145,8 +145,7 @@ var deadTalk = script{
 		separate(Nodes(0), Nodes(1))
 		w.mustAgree("L6", 3*time.Minute)
 
-		w.Grow(2)
-		w.mustAgree("L5", time.Minute)
+		w.form(2)
 		separate(Nodes(0, 2), Nodes(1, 3))
 		w.mustAgree("L6", 3*time.Minute)
 

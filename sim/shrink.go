@@ -199,14 +199,13 @@ func (p Plan) without(from, to int) Plan {
 		}
 		return before > 0 && len(*s) == 0
 	}
-	for i := 0; i < len(p.Faults); i++ {
+	for i := range slices.Backward(p.Faults) {
 		emptied := false
 		for _, set := range p.Faults[i].sets() {
 			emptied = move(set) || emptied
 		}
 		if emptied {
 			p.Faults = slices.Delete(p.Faults, i, i+1)
-			i--
 		}
 	}
 	move(&p.Healed)

@@ -193,14 +193,12 @@ var silentWithoutStreams = failureRun{how: machineGone, pause: pauses[0], nodes:
 
 // failureRuns returns one run for each setup.
 func failureRuns() (all []failureRun) {
-	for _, how := range []failureKind{processGone, machineGone} {
-		for _, pause := range pauses {
-			if how == processGone && pause != pauses[0] {
-				continue // the value does not matter, and with Off the time is that of a dead machine
-			}
-			for _, nodes := range sizes {
-				all = append(all, failureRun{how: how, pause: pause, nodes: nodes, at: 1})
-			}
+	for _, nodes := range sizes { // the pause does not matter, and with Off the time is that of a dead machine
+		all = append(all, failureRun{how: processGone, pause: pauses[0], nodes: nodes, at: 1})
+	}
+	for _, pause := range pauses {
+		for _, nodes := range sizes {
+			all = append(all, failureRun{how: machineGone, pause: pause, nodes: nodes, at: 1})
 		}
 	}
 	return append(all,

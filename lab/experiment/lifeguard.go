@@ -119,34 +119,31 @@ func parts(cfg swim.Config) []variant {
 // protocol has the parts that are left out at the moment, and the number of running
 // trials.
 var protocol = struct {
-	sync.Mutex
-	free    sync.Cond
-	without mutate.Parts
-	trials  int
-}{}
-
-func init() { protocol.free.L = &protocol }
+	*sync.Cond // signals that no trial runs
+	without    mutate.Parts
+	trials     int
+}{Cond: sync.NewCond(new(sync.Mutex))}
 
 // trial returns a trial that runs with the protocol of the variant. The switches are
 // global, so it waits until trials of other variants have ended.
 func (v variant) trial(run Trial) Trial {
 	return func() Observations {
 		p := &protocol
-		p.Lock()
+		p.L.Lock()
 		for p.trials > 0 && p.without != v.without {
-			p.free.Wait()
+			p.Wait()
 		}
 		p.without = v.without
 		p.trials++
 		mutate.LeaveOut(v.without)
-		p.Unlock()
+		p.L.Unlock()
 		defer func() {
-			p.Lock()
+			p.L.Lock()
 			if p.trials--; p.trials == 0 {
 				mutate.LeaveOut(0)
-				p.free.Broadcast()
+				p.Broadcast()
 			}
-			p.Unlock()
+			p.L.Unlock()
 		}()
 		return run()
 	}
