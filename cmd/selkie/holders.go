@@ -81,10 +81,6 @@ const (
 
 // watchLeases prints the holder of a lease, or those of all if the name is empty, and then each change.
 func (a *app) watchLeases(ctx context.Context, name string, reconnect bool, count int) error {
-	agent, err := a.dial()
-	if err != nil {
-		return err
-	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	shown, printed := holderPrinter{lease: name}, 0
@@ -108,7 +104,8 @@ func (a *app) watchLeases(ctx context.Context, name string, reconnect bool, coun
 			cancel()
 		}
 	}
-	for list, err := range follow(ctx, a, agent, explainingHolders(agent.WatchHolders(ctx, name)), reconnect, interrupted) {
+	open := func(r *remote) iter.Seq2[client.Holders, error] { return explainingHolders(r.WatchHolders(ctx, name)) }
+	for list, err := range follow(ctx, a, open, reconnect, interrupted) {
 		if err != nil && !isDone {
 			return err
 		}

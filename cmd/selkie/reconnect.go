@@ -14,13 +14,20 @@ import (
 
 const reconnectHelp = "keep trying if the agent is gone, instead of exiting"
 
-// follow returns the values of a stream, and at its end an error for people. If it reconnects, it says each new reason
-// for an interruption on standard error, and calls interrupted.
-func follow[T any](ctx context.Context, a *app, from *remote, stream iter.Seq2[T, error], reconnects bool, interrupted func()) iter.Seq2[T, error] {
-	if reconnects {
-		stream = client.Reconnect(ctx, stream)
-	}
+// follow returns the values of a stream of the agent, and at its end an error for people. If it reconnects, it says each
+// new reason for an interruption on standard error, and calls interrupted.
+func follow[T any](ctx context.Context, a *app, open func(*remote) iter.Seq2[T, error], reconnects bool, interrupted func()) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
+		var none T
+		from, err := a.dial()
+		if err != nil {
+			yield(none, err)
+			return
+		}
+		stream := open(from)
+		if reconnects {
+			stream = client.Reconnect(ctx, stream)
+		}
 		var failure error
 		var said string
 		for value, err := range stream {
@@ -45,19 +52,15 @@ func follow[T any](ctx context.Context, a *app, from *remote, stream iter.Seq2[T
 		if failure == nil || ctx.Err() != nil {
 			failure = from.gone(ctx)
 		}
-		var none T
 		yield(none, failure)
 	}
 }
 
 // mirrorMap is watchMap that outlasts the agent. What it prints always adds up to the map.
 func (a *app) mirrorMap(ctx context.Context, name string) error {
-	agent, err := a.dial()
-	if err != nil {
-		return err
-	}
 	printed := make(mapDigest)
-	for batch, err := range follow(ctx, a, agent, needingBatches(agent.WatchMapBatches(ctx, name)), true, func() {}) {
+	open := func(r *remote) iter.Seq2[client.Batch, error] { return needingBatches(r.WatchMapBatches(ctx, name)) }
+	for batch, err := range follow(ctx, a, open, true, func() {}) {
 		if err != nil {
 			return err
 		}

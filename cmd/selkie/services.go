@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"iter"
 	"slices"
 	"strings"
 
@@ -84,12 +85,9 @@ func (a *app) listServices(ctx context.Context, name string, all bool) error {
 }
 
 func (a *app) watchServices(ctx context.Context, name string) error {
-	agent, err := a.dial()
-	if err != nil {
-		return err
-	}
 	var printed []client.Service
-	for offers, err := range follow(ctx, a, agent, agent.WatchServices(ctx, name), true, func() {}) {
+	open := func(r *remote) iter.Seq2[[]client.Service, error] { return r.WatchServices(ctx, name) }
+	for offers, err := range follow(ctx, a, open, true, func() {}) {
 		switch {
 		case err != nil:
 		case printed != nil && slices.Equal(offers, printed): // The stream has begun again.
