@@ -39,6 +39,7 @@ type drawing struct {
 	width, height            float64
 	left, right, top, bottom float64
 	hasBars, isEmpty         bool
+	places                   int     // how many marks may stand side by side
 	tilted                   bool    // the names on the x axis are drawn at an angle
 	slot                     float64 // width of one bar, or of one group of bars
 }
@@ -77,10 +78,11 @@ func File(f experiment.Figure, width, height int) string {
 // lay chooses the ranges of the axes and the position of the plot.
 func (d *drawing) lay() {
 	var xs, ys []float64
-	for _, s := range d.figure.Series {
+	for i, s := range d.figure.Series {
 		for _, p := range d.points(s) {
 			xs, ys = append(xs, p.x), append(ys, p.y)
 		}
+		d.places = max(d.places, d.looks[i].beside+1)
 		d.hasBars = d.hasBars || s.Mark == experiment.MarkBars
 	}
 	d.isEmpty = len(xs) == 0

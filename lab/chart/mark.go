@@ -62,13 +62,7 @@ func (d *drawing) place(series int, p point) (x, y, width float64) {
 	if beside < 0 || !d.grouped() || d.figure.Series[series].Mark == experiment.MarkLine {
 		return x, y, group
 	}
-	places := 0
-	for _, s := range d.figure.Series {
-		if s.Mark != experiment.MarkTheory {
-			places++
-		}
-	}
-	width = group / float64(max(places, 1))
+	width = group / float64(d.places)
 	return x - group/2 + width*(float64(beside)+0.5), y, width
 }
 

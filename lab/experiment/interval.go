@@ -168,11 +168,9 @@ func (f falseDownRow) judge(o Observations, out *Outcome) {
 	metric = f.name + ", failures at healthy members, % of SWIM"
 	was := sum(o["SWIM healthy"])
 	switch {
-	case runs < enoughRuns:
-		out.beside(metric, f.healthy, percent(sum(healthy), was), runs)
-	case f.leastHere > 0:
+	case runs >= enoughRuns && f.leastHere > 0:
 		out.within(metric, f.healthy, f.leastHere, f.mostHere, percent(sum(healthy), was), runs)
-	case f.mostHere > 0:
+	case runs >= enoughRuns && f.mostHere > 0:
 		out.atMost(metric+", upper bound", f.healthy, f.mostHere, percent(poissonUpper(int(sum(healthy))), was), runs)
 	default:
 		out.beside(metric, f.healthy, percent(sum(healthy), was), runs)

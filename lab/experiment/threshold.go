@@ -2,6 +2,7 @@ package experiment
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -98,22 +99,18 @@ func thresholdTrials(full bool) (all []Trial) {
 func (t threshold) observe() Observations {
 	seed := seedOf("threshold", t.count, t.lasts, t.repeat)
 	w := newBlockingCluster(seed, t.variant, t.count)
-	var noticed [agents]struct {
-		by    [agents]bool
-		count int
-	}
+	var noticed [agents][]uint32 // by whom
 	o, began := Observations{}, w.Now()
 	onDown(w.World, func(n, about uint32) {
-		it := &noticed[about]
-		if !w.anomalous[about] || w.anomalous[n] || it.by[n] {
+		if !w.anomalous[about] || w.anomalous[n] || slices.Contains(noticed[about], n) {
 			return
 		}
-		it.by[n] = true
+		noticed[about] = append(noticed[about], n)
 		after := w.Now().Sub(began).Seconds()
-		if it.count++; it.count == 1 {
+		if len(noticed[about]) == 1 {
 			o.add(t.name+" first", after)
 		}
-		if it.count == agents-t.count {
+		if len(noticed[about]) == agents-t.count {
 			o.add(t.name+" full", after)
 		}
 	})
