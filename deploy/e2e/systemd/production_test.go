@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -54,7 +55,7 @@ func newSite(t *testing.T) site {
 		XDG_CACHE_HOME=${XDG_CACHE_HOME:-$HOME/.cache} HOME='%s'
 		%s`, repository, t.TempDir(), fakeScp))
 	t.Cleanup(func() {
-		for _, name := range webMachines {
+		for _, name := range slices.Concat(webMachines, []string{"web-4", "web-5"}) {
 			if t.Failed() {
 				t.Log(s.try(name, "journalctl -n 30 -u selkie -u report -u haproxy -u prometheus; systemctl --failed"))
 			}
@@ -116,7 +117,8 @@ func query(expression string) string {
 	return `curl -fsS localhost:9090/api/v1/query --data-urlencode 'query=` + expression + `' | grep -o '"[0-9]*"]' | tr -d '"]'`
 }
 
-func TestProductionPage(t *testing.T) {
+// newProductionSite follows the page until three machines run the service and the job, and Prometheus watches them.
+func newProductionSite(t *testing.T) site {
 	s := newSite(t)
 	for i, name := range webMachines {
 		s.workstation.Run(fmt.Sprintf("machine start %s 10.0.0.%d", name, 5+i))
@@ -126,6 +128,8 @@ func TestProductionPage(t *testing.T) {
 		s.follow(name, startStep.Block(0))
 	}
 	s.awaitOutput(startStep.Block(1))
+	// The first agent stays ready while it copies the members of a newcomer, but cannot vouch for the cluster then.
+	s.awaitText(`selkie info -o json | sed -n '/"incomplete"/p'`, "")
 	s.run("web-1", "selkie access --members 3 --refuses-key none")
 
 	t.Log("the service and the job")
@@ -139,6 +143,11 @@ func TestProductionPage(t *testing.T) {
 	s.follow("web-1", monitorStep.Block(0), monitorStep.Block(1))
 	s.awaitText(query(`count(selkie_members{state="alive"} == 3)`), "3")
 	s.run("web-1", "curl -fsS "+regexp.MustCompile(`http://\S+:9090[\w/]*`).FindString(monitorStep.Text(t))+" | grep -c SelkieAgentGone")
+	return s
+}
+
+func TestProductionPage(t *testing.T) {
+	s := newProductionSite(t)
 
 	t.Log("a backup undoes a mistake")
 	s.run("web-2", "selkie map set settings rate 100")
