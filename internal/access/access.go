@@ -112,7 +112,7 @@ func Judge(e Evidence) Report {
 		}
 	}
 	if e.Incomplete != "" {
-		add(CheckMembers, []Finding{{Level: Warning, Text: "this member may not know all others: " + e.Incomplete, Remedy: "run the check on a member that is ready"}})
+		add(CheckMembers, []Finding{{Level: Warning, Text: "this member may not know all others: " + e.Incomplete, Remedy: "run the check again later, or on another member"}})
 	}
 	if len(e.Members) < e.Expected {
 		add(CheckMembers, []Finding{{

@@ -71,6 +71,8 @@ func (e *Evidence) lonely() []Finding {
 	switch {
 	case e.IsFoca:
 		return skipped("members of foca cannot be asked")
+	case len(e.Members) > 1 && !slices.ContainsFunc(e.Members, func(m selkie.Member) bool { return !m.Self && m.State != selkie.Left }):
+		return fine("all other members have left")
 	case len(e.surveys()) < 2:
 		return skipped("no other member has answered")
 	}
