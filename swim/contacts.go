@@ -8,7 +8,8 @@ import (
 
 // contacts decides which addresses are asked for members, and when: lost members, and the addresses
 // that our owner named. These are seeds, and the arguments of [Core.Announce]. A seed stays in the
-// list; another address leaves it as soon as the member there is found.
+// list; another address is asked only until the member there is found. If the owner never sets seeds, the list then
+// remembers the address for as long as it has a record, because the founder of the cluster may restart there (rule 6.9).
 type contacts[ID Identity[ID, Addr], Addr comparable] struct {
 	*env[ID]
 	members *members[ID, Addr]
@@ -19,14 +20,17 @@ type contacts[ID Identity[ID, Addr], Addr comparable] struct {
 	left int           // how many lost members are still to come in this round
 	wait time.Duration // until the next contact, while no member is active; it grows
 
+	usesSeeds bool // The owner has called [Core.SetSeeds].
+
 	requests addressLog[Addr] // addresses that we asked, and whether they answered
 	inVain   int              // calls of tryLastRequest since any address answered, or the core was quiet
 	returned Instant          // when an unconfirmed member was last found to be alive
 }
 
 type contact[ID any] struct {
-	id   ID
-	seed bool
+	id       ID
+	seed     bool
+	wasFound bool // It is only remembered.
 }
 
 // maxContacts bounds the list.
@@ -37,17 +41,28 @@ func (c *contacts[ID, Addr]) find(id ID) int {
 	return slices.IndexFunc(c.list, func(known contact[ID]) bool { return known.id.Addr() == id.Addr() })
 }
 
-// has reports whether our owner named the address of an identity.
-func (c *contacts[ID, Addr]) has(id ID) bool { return c.find(id) >= 0 }
+// has reports whether our owner named the address of an identity, and wants any process there.
+func (c *contacts[ID, Addr]) has(id ID) bool {
+	i := c.find(id)
+	return i >= 0 && !c.list[i].wasFound
+}
+
+// forgetFound drops the remembered addresses, or only those that have no record any more.
+func (c *contacts[ID, Addr]) forgetFound(all bool) {
+	c.list = slices.DeleteFunc(c.list, func(known contact[ID]) bool { return known.wasFound && (all || c.members.slotOf(known.id) == none) })
+}
 
 // add adds the address of a member that is not active, or returns an error of [Core.Announce].
 func (c *contacts[ID, Addr]) add(id ID) error {
+	c.forgetFound(len(c.list) >= maxContacts)
 	switch _, active := c.members.activeSlot(id); {
 	case id.Addr() == c.self.addr:
 		return c.drop(DropEcho)
 	case !c.ids.encodable(id):
 		return ErrEncode
 	case active || c.has(id):
+	case c.find(id) >= 0:
+		c.list[c.find(id)] = contact[ID]{id: id}
 	case len(c.list) >= maxContacts:
 		return ErrFull
 	default:
@@ -66,6 +81,15 @@ func (c *contacts[ID, Addr]) remove(id ID) {
 	}
 }
 
+// noteFound notes that the member at an address has been found.
+func (c *contacts[ID, Addr]) noteFound(id ID) {
+	if c.usesSeeds {
+		c.remove(id)
+	} else if i := c.find(id); i >= 0 {
+		c.list[i].wasFound = true
+	}
+}
+
 // setSeeds replaces the seeds, and leaves out our own address. It changes nothing if it
 // returns an error of [Core.SetSeeds]. Rule 6.8.
 func (c *contacts[ID, Addr]) setSeeds(seeds []ID) error {
@@ -74,20 +98,22 @@ func (c *contacts[ID, Addr]) setSeeds(seeds []ID) error {
 	}
 	others := 0
 	for _, known := range c.list {
-		if !known.seed {
+		if !known.seed && !known.wasFound {
 			others++
 		}
 	}
 	if len(seeds)+others > maxContacts {
 		return ErrFull
 	}
-	c.list = slices.DeleteFunc(c.list, func(known contact[ID]) bool { return known.seed })
+	c.list = slices.DeleteFunc(c.list, func(known contact[ID]) bool { return known.seed || known.wasFound })
+	c.usesSeeds = true
 	c.next = 0
 	for _, id := range seeds {
 		if i := c.find(id); i >= 0 {
 			c.list[i].seed = true
 		} else if id.Addr() != c.self.addr {
 			c.list = append(c.list, contact[ID]{id: id, seed: true})
+			c.self.hasCluster = true
 		}
 	}
 	c.rearm()
@@ -96,13 +122,14 @@ func (c *contacts[ID, Addr]) setSeeds(seeds []ID) error {
 
 // noteActive notes that a member is active from now on.
 func (c *contacts[ID, Addr]) noteActive(id ID) {
-	c.remove(id)
+	c.noteFound(id)
 	c.requests.endBackoff(id.Addr())
 }
 
 // nextLost returns the next address to ask: first members that went down lately, then the other
 // lost members in random order, then seeds and other contacts that are not active. Rule 6.6.
 func (c *contacts[ID, Addr]) nextLost() (next ID, any bool) {
+	c.forgetFound(false)
 	c.left = min(c.left, c.members.numLost())
 	if next, any = c.nextInRound(); any {
 		return next, true
@@ -130,7 +157,7 @@ func (c *contacts[ID, Addr]) nextInRound() (next ID, any bool) {
 			return id, true
 		}
 		if slot, known := c.members.find(id.Addr()); known && c.members.at(slot).isActive() {
-			c.remove(id)
+			c.noteFound(id)
 		}
 	}
 	return next, false

@@ -118,6 +118,7 @@ func TestOneNoticeLeavesEarlyAfterAnotherMemberHasReturned(t *testing.T) {
 func TestContactEndsWhenAnyIdentityThereIsActive(t *testing.T) {
 	g := newRig(t, "b", "c")
 	g.lose("c")
+	g.contacts.usesSeeds = true // Otherwise rule 6.9 remembers the addresses.
 	g.contacts.list = []contact[who]{{id: who{"a", 0}}, {id: who{"b", 0}}, {id: who{"c", 0}}}
 	for range 2 {
 		equal(t, "next", must(g.contacts.nextLost()), who{"c", 1}) // as a lost member, not as a contact

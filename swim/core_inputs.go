@@ -11,7 +11,8 @@ import (
 
 // Announce asks an address to let us join. The member there may have any identity.
 // Nothing changes until it answers. The question is repeated, as Config.AnnounceDown
-// says, until the member there is active, or is known as a lost one.
+// says, until the member there is active, or is known as a lost one. Unless you use [Core.SetSeeds],
+// the core also finds a later process there that has announced itself to nobody, such as a restarted seed.
 //
 // It returns [ErrLeft] after [Core.Leave] or when we are down for good, [DropEcho] for
 // our own address, [ErrFull] if too many addresses have not answered, and [ErrEncode]
@@ -32,6 +33,7 @@ func (c *Core[ID, Addr]) Announce(to ID, rt Runtime[ID]) error {
 		}
 		return fmt.Errorf("%w: the announce to %v: %w", ErrEncode, to, err)
 	}
+	c.self.hasCluster = true
 	c.contacts.arm()
 	return nil
 }
@@ -227,7 +229,7 @@ func (c *Core[ID, Addr]) GossipTo(receivers []ID, rt Runtime[ID]) error {
 }
 
 // AddBroadcast queues a payload for all members. It is copied. It reports false if the
-// handler refuses the payload, or a newer one of the same name is queued.
+// handler refuses the payload, or if the same payload or a higher version of its name is queued.
 //
 // Errors: [ErrNoHandler], [ErrEmpty], [ErrTooBig] if no packet has room for it,
 // [ErrFull] at Config.MaxBroadcasts, or the handler's own, wrapped.

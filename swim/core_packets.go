@@ -152,8 +152,8 @@ func (c *Core[ID, Addr]) answer(sender uint32, h *Header[ID], size int, gossipWa
 	case MessageIndirectAck:
 		return c.relays.handleIndirectAck(h, r)
 	case MessageAnnounce:
-		if h.SrcState == Left {
-			return nil // it takes back that it wanted to join
+		if h.SrcState == Left || h.Page == founderPage {
+			return nil // It takes back that it wanted to join, or asks for no list.
 		}
 		if err := c.join.sendFeed(sender, h.Page, size); err != nil {
 			return err

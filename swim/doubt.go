@@ -9,7 +9,7 @@ import "iter"
 // the process was suspended for a long time.
 //
 // A doubted member stays as it is for the owner, and is probed as before. But no other member is told about it until it
-// sends a packet, or a record of it arrives from another member or through [Core.Apply].
+// sends a packet, or a record other than a verdict arrives from another member or through [Core.Apply].
 func (c *Core[ID, Addr]) Doubt(rt Runtime[ID]) {
 	c.begin(rt)
 	defer c.end()
@@ -93,6 +93,9 @@ func (m *merger[ID, Addr]) dismiss(slot uint32, r *record[ID], hasLeft bool) {
 func (m *merger[ID, Addr]) confirm(slot uint32, r *record[ID], u *Update[ID], o origin) {
 	if o.accuses && u.State == Suspect {
 		return // The witness may only remember it too.
+	}
+	if u.State == Down && r.state.Active() {
+		return // A verdict becomes a suspicion here, which others would take for news of a member.
 	}
 	if !r.isDismissed() || !u.State.Active() {
 		m.members.setDoubted(slot, false)

@@ -115,8 +115,8 @@ func (g *Guard[ID, Addr]) checkPassedOn(slot uint32, before, after *shadow[ID]) 
 	if !g.input.packet || g.input.packets > 0 || c.in.Header.Message.isReconciled() && !c.limits.Unsynced || before.known() && !g.worthTelling(&before.is, &after.is) {
 		return
 	}
-	if c.limits.Terse && after.is.state == Left {
-		return // it is told later
+	if (c.limits.Terse && after.is.state == Left) || c.members.at(slot).isDoubted() {
+		return // It is told later, or must not be told (rule 13.1).
 	}
 	if ring, _ := c.queue.updates.locate(&c.members.roster, slot); ring == nil {
 		g.violated("S15", "we heard that %v is %v %d, and do not tell", after.is.id, after.is.state, after.is.inc)

@@ -29,7 +29,7 @@ type StateHandler[ID any] interface {
 }
 
 // A Key says which payloads replace each other: of two with the same Name
-// only the one with the higher Version is still sent.
+// only the one with the higher Version is still sent, or the later one if the versions are equal.
 type Key struct {
 	Name    string
 	Version uint64

@@ -13,9 +13,9 @@ import (
 // An Identity identifies one life of a member. Two lives of one process share an
 // address and differ in identity. The later one supersedes the earlier.
 //
-// Among the identities of one address Supersedes is a strict total order: of two
-// different ones exactly one supersedes the other, and none supersedes itself. Renew
-// keeps the address, and what it returns supersedes the receiver. Methods must be pure:
+// Among the identities of one address Supersedes is a strict weak order, such as the comparison
+// of a counter with >. If two tie, the one that comes later has to renew. Renew keeps the address,
+// and what it returns supersedes the receiver and all that tie with it. Methods must be pure:
 // the same value gives the same answer. Package swimtest checks these laws.
 type Identity[Self any, Addr comparable] interface {
 	comparable

@@ -24,6 +24,7 @@ func (c *testCore) announced() (to []string) {
 // feed comes; rule 9.2: a feed that nobody asked for does not count.
 func TestAnnounceIsRepeatedUntilAFeedComes(t *testing.T) {
 	c := newTestCore(t, Config{}, "a")
+	c.contacts.usesSeeds = true // Otherwise rule 6.9 remembers the address.
 	feed := Header[who]{Message: MessageFeed}
 	c.wantDrop("not asked for", DropUnasked, func() error { return c.hear("b", feed, claim("x", 1, Alive, 0)) })
 	if err := c.Announce(who{"b", 0}, c.out); err != nil {
@@ -218,6 +219,7 @@ func TestFeedWithNewMembersIsFollowedByAnotherWithoutDigests(t *testing.T) {
 
 func TestContactIsKeptOnceAndUntilItIsActive(t *testing.T) {
 	c := newStill(t, calm())
+	c.contacts.usesSeeds = true // Otherwise rule 6.9 remembers the address.
 	c.Announce(who{"n", 1}, c.out)
 	c.Announce(who{"n", 1}, c.out)
 	c.wantThat("it is there once", len(c.contacts.list) == 1)
@@ -307,4 +309,15 @@ func TestSuccessorOfASuspectIsGossipedEvenFromAList(t *testing.T) {
 		equal(t, "error", g.apply(&successor, origin{reconciled: true, trusted: true}), nil)
 		equal(t, "the successor of a member that was "+state+" is queued", g.queue.hasUpdates(), want)
 	}
+}
+
+// Rule 6.9.
+func TestRememberedAddressesMakeRoomForNewOnes(t *testing.T) {
+	c := newStill(t, calm())
+	for i := range maxContacts + 1 {
+		name := fmt.Sprint("n", i)
+		equal(t, "the error", c.Announce(who{name, 1}, c.out), nil)
+		c.know(claim(name, 1, Alive, 0))
+	}
+	c.wantThat("the list is bounded", len(c.contacts.list) <= maxContacts)
 }

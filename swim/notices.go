@@ -46,7 +46,7 @@ func (n *notices[ID, Addr]) refuseSender(r *record[ID], h *Header[ID], size int)
 	case h.Message.kind().answer && h.Message != MessageFeed:
 	case r.id == h.Src:
 		n.sendTurnUndead(h.Src, max(h.SrcIncarnation, r.inc), r.id, n.answerRoom(r, size))
-	case r.id.Supersedes(h.Src) && !h.Src.Supersedes(r.id):
+	case !h.Src.Supersedes(r.id): // If the two tie, the sender's next identity supersedes both (rule 1.9).
 		n.sendTurnUndead(h.Src, h.SrcIncarnation, r.id, n.answerRoom(r, size))
 	}
 }

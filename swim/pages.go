@@ -7,8 +7,9 @@ import "time"
 // by one place in a period. Gossip tells of members that are missed by that, or join
 // meanwhile.
 const (
-	randomPage = 0 // a random sample
-	firstPage  = 1
+	randomPage  = 0 // a random sample
+	firstPage   = 1
+	founderPage = 4095 // No list has it. It marks an announce for a founder (rule 6.9).
 )
 
 const (

@@ -43,7 +43,7 @@ const extraTransmissions = 16
 // of them.
 const smallCluster = 16
 
-// add queues a payload, unless one with its name and the same or a higher version is
+// add queues a payload, unless the same one or a higher version of its name is
 // queued already. If there is no room, it replaces one that was sent often enough. One
 // of ours also replaces one from another member.
 func (q *payloads) add(data []byte, key Key, ours bool, most, enough int) (bool, error) {
@@ -51,7 +51,7 @@ func (q *payloads) add(data []byte, key Key, ours bool, most, enough int) (bool,
 		if item.key.Name != key.Name {
 			continue
 		}
-		if item.key.Version >= key.Version {
+		if item.key.Version > key.Version || (item.key == key && slices.Equal(item.data, data)) {
 			return false, nil
 		}
 		q.items = slices.Delete(q.items, i, i+1)

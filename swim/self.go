@@ -28,8 +28,9 @@ type self[ID Identity[ID, Addr], Addr comparable] struct {
 
 	renewal renewal[ID]
 
-	first       ID // our first identity at this address
-	predecessor ID // of a process that we follow, if our owner applied its state; else first
+	first       ID   // our first identity at this address
+	predecessor ID   // of a process that we follow, if our owner applied its state; else first
+	hasCluster  bool // The owner has named another address or applied a record. Otherwise we are a founder.
 
 	pendingHeaders int         // how many more packets to send because our header has changed
 	claimed        int         // how often another process spoke for us
@@ -135,7 +136,7 @@ func (s *self[ID, Addr]) retire(last phase) {
 // isOurs reports whether an identity of our address is or was that of this process, or
 // of its predecessor. Another one may belong to another cluster.
 func (s *self[ID, Addr]) isOurs(id ID) bool {
-	return id == s.predecessor || !s.first.Supersedes(id) && !id.Supersedes(s.id)
+	return id == s.predecessor || id == s.first || id == s.id || (id.Supersedes(s.first) && s.id.Supersedes(id))
 }
 
 // isForUs reports whether a packet for another identity of our address is for this
@@ -146,7 +147,7 @@ func (s *self[ID, Addr]) isForUs(h *Header[ID]) bool {
 		return true
 	}
 	_, known := s.members.findID(h.Src)
-	return known
+	return known || (h.Message == MessageAnnounce && h.Page == founderPage && !s.hasCluster)
 }
 
 // maxJump is how far an incarnation or metadata version about us may lie above our own.

@@ -75,7 +75,7 @@ func checkRenew[ID swim.Identity[ID, Addr], Addr comparable](t testing.TB, id ID
 	}
 }
 
-// checkOrder checks that Supersedes is a strict total order among identities
+// checkOrder checks that Supersedes is a strict weak order among identities
 // of one address.
 func checkOrder[ID swim.Identity[ID, Addr], Addr comparable](t testing.TB, a, b ID, ids []ID) {
 	t.Helper()
@@ -84,12 +84,12 @@ func checkOrder[ID swim.Identity[ID, Addr], Addr comparable](t testing.TB, a, b 
 		t.Errorf("%v supersedes itself", a)
 	case a != b && ab && ba:
 		t.Errorf("%v and %v supersede each other", a, b)
-	case a != b && !ab && !ba:
-		t.Errorf("neither of %v and %v supersedes the other", a, b)
 	case ab:
 		for _, c := range ids {
 			if c.Addr() == a.Addr() && b.Supersedes(c) && !a.Supersedes(c) {
 				t.Errorf("%v supersedes %v, that supersedes %v, but the first not the last", a, b, c)
+			} else if c.Addr() == a.Addr() && !a.Supersedes(c) && !c.Supersedes(b) {
+				t.Errorf("%v supersedes %v, so %v must be older than the first or newer than the second, but is neither of these", a, b, c)
 			}
 		}
 	}
