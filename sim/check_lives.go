@@ -105,7 +105,7 @@ func (o *oracle) noteIdentity(n *Node, id ID) {
 			o.broken("S24", n, id.Node, "%v left or is down for good, but renews as %v", s.id, id)
 		case id.Node != s.id.Node || id.Life <= s.id.Life:
 			o.broken("S4", n, id.Node, "%v renews as %v", s.id, id)
-		case o.life(ID{id.Node, id.Life - 1}) == nil && o.w.profile.Wire != WireFoca: // foca does not tell the latest identity
+		case o.life(ID{id.Node, id.Life - 1}) == nil && (!o.w.ported || o.life(ID{id.Node, id.Life - 2}) == nil) && o.w.profile.Wire != WireFoca: // foca does not tell the latest identity
 			o.broken("S4", n, id.Node, "%v renews above %v, which never existed", id, ID{id.Node, id.Life - 1})
 		}
 	}

@@ -18,10 +18,10 @@ type refutation struct {
 func (d *refutation) note(s *observed, u *swim.Update[ID]) {
 	d.mentioned = true
 	switch {
-	case u.ID.Life > s.id.Life:
+	case u.ID.Supersedes(s.id):
 		d.newest = max(d.newest, u.ID.Life)
 		d.down = true
-	case u.ID.Life < s.id.Life:
+	case u.ID != s.id:
 	case u.Incarnation > d.inc && u.Incarnation-d.inc > 1<<16, u.Metadata > s.life.meta && u.Metadata-s.life.meta > 1<<16:
 		d.down = true // too far ahead to refute (rule 2.5)
 	case u.State == swim.Left || u.State == swim.Down && (u.Incarnation >= d.inc || d.final):
@@ -47,7 +47,7 @@ func (d *refutation) noteTurnUndead(h *swim.Header[ID]) {
 	switch {
 	case h.About.Node != h.Dst.Node || h.AboutIncarnation < d.inc:
 		return
-	case h.About.Life > h.Dst.Life:
+	case h.About.Supersedes(h.Dst):
 		d.newest = h.About.Life
 	}
 	d.mentioned, d.down = true, true

@@ -48,7 +48,7 @@ func (o *oracle) checkRenewal(n *Node, note swim.Notification[ID]) {
 	}
 	r.last, r.rest = now, rest
 	r.count++
-	if !foca && note.Member.ID.Life <= note.Old.Life+1 {
+	if !foca && note.Member.ID.Life <= note.Old.rank()+1 {
 		return
 	}
 	if r.period != period || now.Sub(r.conflicts.last) > 32*8*period {

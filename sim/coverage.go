@@ -122,22 +122,13 @@ type CoveragePoint struct {
 // CoveragePoints returns all coverage points in a fixed order. A long swarm should
 // reach each of them.
 func CoveragePoints() []CoveragePoint {
-	return slices.DeleteFunc(allPoints(), func(m CoveragePoint) bool { return m.Name == "" })
-}
-
-// allPoints returns all points by their numbers. Points that cannot be reached have no
-// name.
-func allPoints() []CoveragePoint {
 	all := slices.Clone(pointInfo)
 	for _, why := range lossReasons {
 		all = append(all, CoveragePoint{"lost " + why, "A packet did not arrive: " + why + "."})
 	}
 	for d := range swim.NumDrops {
-		if d := swim.Drop(d); d == swim.DropUnordered {
-			all = append(all, CoveragePoint{}) // the identities of a World are ordered
-		} else {
-			all = append(all, CoveragePoint{"drop " + d.String(), "A core dropped something: " + d.String() + "."})
-		}
+		name := swim.Drop(d).String()
+		all = append(all, CoveragePoint{"drop " + name, "A core dropped something: " + name + "."})
 	}
 	for _, c := range counters {
 		all = append(all, CoveragePoint{c.name, c.text})
@@ -184,7 +175,7 @@ func (o *oracle) reached() map[string]int {
 		}
 	}
 	names := map[string]int{}
-	for i, info := range allPoints() {
+	for i, info := range CoveragePoints() {
 		if all[i] > 0 {
 			names[info.Name] = int(all[i])
 		}

@@ -22,7 +22,7 @@ type Mix struct {
 // Draw returns the plan of a seed: a cluster, its configuration and its faults. Of 100
 // plans, 15 have no faults, 15 have one severe fault, and 70 have many. With held streams and four
 // nodes or more, every fourth seed with faults has a deployment instead. One plan in eight has
-// [LateDrivers]. The same seed and mix give the same plan.
+// [LateDrivers], and a third of those without keys and streams are [Plan.Ported]. The same seed and mix give the same plan.
 func Draw(seed uint64, m Mix) Plan {
 	m.MaxNodes = cmp.Or(m.MaxNodes, 64)
 	if m.Least == 0 && m.Most == 0 {
@@ -46,6 +46,7 @@ func Draw(seed uint64, m Mix) Plan {
 	}
 	drawConfig(newRNG(seed, "config"), &p)
 	drawStreams(newRNG(seed, "streams"), &p.Config)
+	p.Ported = p.Wire != WireSealed && !p.Config.HoldStreams && newRNG(seed, "ported").below(3) == 0
 	period := p.Config.Period
 	p.For = lasts / time.Second * period
 	p.Form = 60 * period

@@ -344,6 +344,10 @@ func (r *PlanRun) grow(count int) {
 func (r *PlanRun) add() *Node {
 	n := r.World.Add()
 	r.plan.Late.install(n)
+	if r.plan.Ported {
+		n.lives = tiedLives - 1
+		n.Seeds = Nodes(0)
+	}
 	if n.number%8 != 7 { // one in eight owners has no handler
 		n.Handler = func() swim.BroadcastHandler[ID] { return newOwner(n) }
 	}

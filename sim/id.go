@@ -20,14 +20,25 @@ type ID struct {
 func (id ID) Addr() uint32 { return id.Node }
 
 // Supersedes reports whether id is a later identity than older.
-func (id ID) Supersedes(older ID) bool { return id.Life > older.Life }
+func (id ID) Supersedes(older ID) bool { return id.rank() > older.rank() }
+
+// The lives from tiedLives to tiedLives+numTied tie in pairs, like two names with one counter. See [Plan.Ported].
+const tiedLives, numTied = 500_000_000, 100_000
+
+// rank returns the highest life that ties with that of id.
+func (id ID) rank() uint32 {
+	if id.Life-tiedLives < numTied {
+		return id.Life | 1
+	}
+	return id.Life
+}
 
 // Renew returns the next identity. It returns false after the last one.
 func (id ID) Renew() (ID, bool) {
 	if id.Life+1 == 0 {
 		return id, false
 	}
-	return ID{id.Node, id.Life + 1}, true
+	return ID{id.Node, id.rank() + 1}, true
 }
 
 // credible reports whether an identity is possible. Real nodes have few lives. The limit

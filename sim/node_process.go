@@ -52,9 +52,10 @@ func (n *Node) Start(b Boot) {
 	n.owner.restore(b.entries)
 	if len(b.Known) > 0 {
 		n.Apply(b.Known, false)
+		n.doubtIfPorted()
 	}
 	seeds := n.setSeeds()
-	if core.Config().AnnounceDown.Every != swim.Off {
+	if core.Config().AnnounceDown.Every != swim.Off && !w.ported {
 		return
 	}
 	for _, seed := range seeds { // the core does not contact them by itself
@@ -69,7 +70,9 @@ func (n *Node) setSeeds() (seeds []ID) {
 			seeds = append(seeds, ID{Node: s})
 		}
 	}
-	n.Do(func(c *Core, rt swim.Runtime[ID]) error { return c.SetSeeds(seeds, rt) })
+	if !n.world.ported {
+		_ = n.Do(func(c *Core, rt swim.Runtime[ID]) error { return c.SetSeeds(seeds, rt) })
+	}
 	return seeds
 }
 

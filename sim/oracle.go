@@ -64,6 +64,7 @@ type observed struct {
 	relays        []relayedProbe
 	corrections   []correction
 	renewal       renewalState
+	doubted       map[ID]bool // The members that it only remembers; nil unless it has called Doubt.
 
 	suspicions     map[uint32]suspicion // by address; those that began under the current configuration
 	asked          map[uint32]bool      // the addresses that got its announce, or its record of them
@@ -241,6 +242,7 @@ func (o *oracle) wrote(n *Node, p *swim.Packet[ID]) {
 		o.checkCorrected(n, p)
 	}
 	o.checkPacket(n, p)
+	o.checkDoubted(n, p)
 	o.coverPacket(p)
 }
 
@@ -248,7 +250,8 @@ func (o *oracle) wrote(n *Node, p *swim.Packet[ID]) {
 func (o *oracle) read(n *Node, p *swim.Packet[ID]) {
 	h := &p.Header
 	o.in.read, o.in.header = true, *h
-	if h.Dst.Node == n.seen.id.Node && h.Dst.Life > n.seen.id.Life && h.Message != swim.MessageAnnounce && !answers(h.Message) && n.seen.state == swim.Alive {
+	n.seen.endDoubts(p)
+	if h.Dst.Node == n.seen.id.Node && h.Dst.Supersedes(n.seen.id) && h.Message != swim.MessageAnnounce && !answers(h.Message) && n.seen.state == swim.Alive {
 		o.in.noteLaterLife(h.Dst)
 		return
 	}

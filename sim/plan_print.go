@@ -15,6 +15,9 @@ func (p Plan) String() string {
 	if p.Wire != WirePlain {
 		fmt.Fprintf(&b, "  wire %v", p.Wire)
 	}
+	if p.Ported {
+		b.WriteString("  ported")
+	}
 	if p.Healed != nil {
 		fmt.Fprintf(&b, "  healed %v", p.Healed)
 	}

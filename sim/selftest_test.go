@@ -107,8 +107,8 @@ func TestCoveragePointsHaveUniqueNames(t *testing.T) {
 		}
 		seen[m.Name] = true
 	}
-	if len(seen) < 50 || numPoints > maxPoints || len(allPoints()) != numPoints {
-		t.Errorf("%d points with a name, %d in all, counted %d", len(seen), len(allPoints()), numPoints)
+	if len(seen) < 50 || numPoints > maxPoints || len(CoveragePoints()) != numPoints {
+		t.Errorf("%d points with a name, %d in all, counted %d", len(seen), len(CoveragePoints()), numPoints)
 	}
 }
 

@@ -197,7 +197,7 @@ func (r *PlanRun) unconnected(live []*Node) string {
 	}
 	for i, n := range live {
 		for j, m := range live {
-			if n.Seeds.Has(m.number) || finds(n, m, forgets) {
+			if r.asksSeed(n, m) || finds(n, m, forgets) {
 				from, to := group[j], group[i]
 				for k := range group {
 					if group[k] == from {

@@ -48,7 +48,10 @@ func (p nodeFault) broadcast(r *PlanRun) func() {
 		item = append(item, '.')
 	}
 	p.n.Do(func(c *Core, rt swim.Runtime[ID]) error {
-		_, err := c.AddBroadcast(item, rt)
+		isQueued, err := c.AddBroadcast(item, rt)
+		if err == nil && !isQueued && r.World.ported && r.plan.honest() {
+			r.World.oracle.broken("S45", p.n, p.n.number, "drops the new payload %.20q", item)
+		}
 		return err
 	})
 	return nil
@@ -124,7 +127,7 @@ func (p nodeFault) rejoin(*PlanRun) func() {
 
 // renew gives a process a later identity.
 func (n *Node) renew(by uint32) {
-	next := ID{n.number, n.latestLife() + by}
+	next := ID{n.number, ID{Life: n.latestLife()}.rank() + by}
 	n.Do(func(c *Core, rt swim.Runtime[ID]) error { return c.ChangeIdentity(next, rt) })
 }
 

@@ -54,6 +54,7 @@ type World struct {
 	hash        uint64
 	halted      bool
 	misused     bool              // an owner called random inputs, or took the identity of a member of another cluster
+	ported      bool              // see Plan.Ported
 	keyring     keyring           // the keys, if packets are sealed
 	keepGoing   func(*World) bool // called now and then; false halts the world
 }
