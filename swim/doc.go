@@ -37,7 +37,19 @@
 //
 // The other names are for special needs: [Identity], [Codec] and [Plain] for identities and
 // formats of your own, [BroadcastHandler] for payloads that travel with the gossip, and
-// [Guard] for tests and simulations.
+// [Guard] for tests and simulations. examples/identity has an identity, a codec, a runtime and a handler.
+//
+// # Further methods by task
+//
+//   - List the members: [Core.Self], [Core.Active], [Core.NumActive], [Core.Member] and [Core.Known].
+//   - Spread data: [Core.AddBroadcast], [Core.MaxPayload], [Core.Broadcast], [Core.Gossip] and [Core.SetMetadata].
+//   - Save and restore: [Core.State] and [Core.Apply], then [Core.Doubt], [Core.Doubted] and [Core.Dismiss].
+//   - Come back: [Core.ChangeIdentity] and [Core.ReuseIdentity].
+//   - Tune and observe: [Core.Config], [Core.Configure], [Core.Stats], [Core.HandleDial] and [Core.AwaitRestarts].
+//
+// You can ignore the rest, which serves selkie's own node, memberlist module and simulator: Age, AnnounceOnce, Believe,
+// Clone, GossipTo, HandleStream, HandleUpdate, Hash, Held, NoteOlder, Older, Probing, Reached, Reading, SendState, Steer,
+// Sync, Unanswered and UseConnections.
 //
 // # Departures from the paper
 //

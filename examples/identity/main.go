@@ -1,4 +1,4 @@
-// Identity shows how members of package swim get identities of your own:
+// Identity drives package swim with its own identity, codec, runtime and broadcast handler, as a program does with foca:
 //
 //	go run ./examples/identity
 //
@@ -11,8 +11,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"log"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/selkie-go/selkie/swim"
@@ -29,15 +31,8 @@ type server struct {
 // Addr returns the address to which packets are sent.
 func (s server) Addr() [4]byte { return s.ip }
 
-// Supersedes reports whether s is newer than another identity at the same address. Of two different
-// ones exactly one must supersede the other, so all fields are compared.
-func (s server) Supersedes(older server) bool {
-	return cmp.Or(
-		cmp.Compare(s.generation, older.generation),
-		cmp.Compare(s.zone, older.zone),
-		cmp.Compare(s.role, older.role),
-	) > 0
-}
+// Supersedes reports whether s is newer than another identity at the same address. If two tie, the later one renews.
+func (s server) Supersedes(older server) bool { return s.generation > older.generation }
 
 // Renew returns the identity with which a member continues after it was declared down by mistake. It
 // fails after the last generation.
@@ -53,6 +48,9 @@ func (s server) String() string {
 // size is how many bytes an identity has in a packet.
 const size = 8
 
+// codec is the packet format. For that of foca, pass the same arguments to foca.Codec.
+var codec = swim.Plain(appendServer, parseServer, size)
+
 func appendServer(b []byte, s server) []byte {
 	b = binary.BigEndian.AppendUint16(append(b, s.ip[:]...), s.generation)
 	return append(b, s.zone, s.role)
@@ -65,70 +63,110 @@ func parseServer(data []byte) (s server, n int, err error) {
 	return server{[4]byte(data), binary.BigEndian.Uint16(data[4:]), data[6], data[7]}, size, nil
 }
 
+// A member is the runtime and the broadcast handler of one core. These methods must not call the core.
+type member struct {
+	*network
+	core   *swim.Core[server, [4]byte]
+	name   netip.Addr
+	schema byte // The highest version of the schema that any member has announced.
+}
+
+func (m *member) Now() swim.Instant { return m.now }
+func (m *member) Dial(server)       {} // Testing a port only makes detection faster.
+
+func (m *member) SendTo(to server, packet []byte) {
+	packet = slices.Clone(packet) // The core reuses the buffer.
+	if receiver := m.members[to.ip]; receiver != nil {
+		m.after(time.Millisecond, func() error { return receiver.core.HandleData(packet, receiver) })
+	}
+}
+
+func (m *member) SubmitAfter(event swim.Timer[server], delay time.Duration) {
+	m.after(delay, func() error { return m.core.HandleTimer(event, m) })
+}
+
+func (m *member) Notify(note swim.Notification[server]) {
+	if note.Kind == swim.NotifyUp || note.Kind == swim.NotifyRename {
+		fmt.Println(m.name, "knows", note.Member.ID)
+	}
+}
+
+func (m *member) Wants(swim.Member[server]) bool { return true }
+
+// Receive passes a payload on only if it is new. Otherwise it would circulate for ever.
+func (m *member) Receive(item []byte, _ server) (swim.Key, bool, error) {
+	isNew := len(item) == 1 && item[0] > m.schema
+	if isNew {
+		m.schema = item[0]
+		fmt.Println(m.name, "uses schema", m.schema)
+	}
+	return swim.Key{Name: "schema"}, isNew, nil
+}
+
+// isFault tells real faults from the packets and timers that every healthy cluster ignores.
+func isFault(err error) bool {
+	var drop swim.Drop
+	if errors.As(err, &drop) {
+		return drop == swim.DropMalformed || drop == swim.DropTooBig || drop == swim.DropFull || drop == swim.DropNoHandler
+	}
+	return err != nil
+}
+
+func check(err error) {
+	if isFault(err) {
+		log.Fatal(err)
+	}
+}
+
 func main() {
-	n := network{now: swim.Instant(time.Second)}
-	first := server{[4]byte{10, 0, 0, 1}, 1, 1, 'w'}
-	reader := server{[4]byte{10, 0, 0, 2}, 1, 2, 'r'}
-	n.start(first, first)
-	n.start(reader, first)
+	n := &network{members: make(map[[4]byte]*member)}
+	seed := n.start(server{[4]byte{10, 0, 0, 1}, 1, 1, 'w'})
+	m := n.start(server{[4]byte{10, 0, 0, 2}, 1, 2, 'r'})
+	check(m.core.Announce(seed.core.Self().ID, m))
 	n.run(time.Second)
 
 	// A change of the role is a new generation. The others get a NotifyRename.
-	writer := reader
-	writer.generation++
+	writer, _ := m.core.Self().ID.Renew()
 	writer.role = 'w'
-	m := n.members[1]
-	if err := m.core.ChangeIdentity(writer, m.out); err != nil {
-		panic(err) // writer supersedes reader
-	}
+	check(m.core.ChangeIdentity(writer, m))
+	n.run(time.Second)
+
+	_, err := m.core.AddBroadcast([]byte{7}, m)
+	check(err)
 	n.run(time.Second)
 }
 
-// A network has some members and a clock. It delivers every packet at once.
+// A network stands in for the sockets and the scheduler of a real program. Its time is virtual.
 type network struct {
 	now     swim.Instant
-	members []member
+	members map[[4]byte]*member
+	tasks   []task // The earliest comes first.
 }
 
-type member struct {
-	core *swim.Core[server, [4]byte]
-	out  *swim.Outbox[server]
+type task struct {
+	due swim.Instant
+	run func() error
 }
 
-// start adds a member that joins through a seed.
-func (n *network) start(self, seed server) {
-	random := rand.New(rand.NewPCG(uint64(len(n.members)), 1))
-	core, err := swim.New(self, swim.LAN(2), swim.Plain(appendServer, parseServer, size), random)
-	if err != nil {
-		panic(err) // the configuration is valid
-	}
-	m := member{core, swim.NewOutbox[server](func() swim.Instant { return n.now })}
-	n.members = append(n.members, m)
-	if self != seed {
-		core.Announce(seed, m.out)
-	}
+func (n *network) start(self server) *member {
+	m := &member{network: n, name: netip.AddrFrom4(self.ip)}
+	core, err := swim.NewWithHandler(self, swim.LAN(2), codec, rand.New(rand.NewPCG(uint64(len(n.members)), 1)), m)
+	check(err)
+	m.core = core
+	n.members[self.ip] = m
+	return m
 }
 
-// run lets time pass.
+func (n *network) after(delay time.Duration, run func() error) {
+	n.tasks = append(n.tasks, task{n.now.Add(delay), run})
+	slices.SortStableFunc(n.tasks, func(a, b task) int { return cmp.Compare(a.due, b.due) })
+}
+
 func (n *network) run(d time.Duration) {
-	for end := n.now.Add(d); n.now < end; n.now = n.now.Add(time.Millisecond) {
-		for _, m := range n.members {
-			for event := range m.out.Due() {
-				m.core.HandleTimer(event, m.out)
-			}
-			for _, note := range m.out.Notifications {
-				if note.Kind == swim.NotifyUp || note.Kind == swim.NotifyRename {
-					fmt.Printf("%v knows %v\n", netip.AddrFrom4(m.core.Self().ID.ip), note.Member.ID)
-				}
-			}
-			for _, p := range m.out.Packets {
-				for _, to := range n.members {
-					if to.core.Self().ID.ip == p.To.ip {
-						to.core.HandleData(p.Data, to.out)
-					}
-				}
-			}
-			m.out.Reset()
-		}
+	for end := n.now.Add(d); len(n.tasks) > 0 && n.tasks[0].due <= end; {
+		next := n.tasks[0]
+		n.tasks = n.tasks[1:]
+		n.now = next.due
+		check(next.run())
 	}
 }

@@ -20,7 +20,7 @@ func TestServersAreValidIdentities(t *testing.T) {
 	for i := range byte(swim.MaxAccusers + 1) {
 		ids = append(ids, server{[4]byte{10, 0, 0, i}, uint16(i) * 9000, i, 'a' + i})
 	}
-	swimtest.Codec(t, swim.Plain(appendServer, parseServer, size), ids...)
+	swimtest.Codec(t, codec, ids...)
 }
 
 func Example() {
@@ -29,4 +29,6 @@ func Example() {
 	// 10.0.0.1 knows 10.0.0.2#1 (zone 2, r)
 	// 10.0.0.2 knows 10.0.0.1#1 (zone 1, w)
 	// 10.0.0.1 knows 10.0.0.2#2 (zone 2, w)
+	// 10.0.0.2 uses schema 7
+	// 10.0.0.1 uses schema 7
 }
