@@ -63,6 +63,20 @@ func TestIdentityThatTiesAndCannotRenewLearnsWhy(t *testing.T) {
 	assert.Equal(t, "the second", m.told[1].Kind, swim.NotifyDefunct)
 }
 
+// Rule 2.4.
+func TestEachReplacementKeepsItsOwnName(t *testing.T) {
+	inBothFormats(t, func(w *world) {
+		w.cluster(3, 0)
+		for _, name := range []byte("bcd") {
+			w.start(peer{3, name, 0}, 1)
+			w.run(time.Minute)
+			known, _ := w.members[2].Member(3)
+			assert.Equal(w.t, "the name", known.ID.name, name)
+			w.wantActive(2, 2, 3)
+		}
+	})
+}
+
 // Rule 6.9.
 func TestRestartedSeedIsFoundAfterAnnounce(t *testing.T) {
 	for _, test := range []struct {

@@ -64,6 +64,9 @@ func Draw(seed uint64, m Mix) Plan {
 		s.ownerActions()
 		s.subset()
 	}
+	if p.Ported && p.harmAt() < p.For && seed%2 == 0 { // No later joiner can then find the seed by chance.
+		p.Faults = append(p.Faults, Fault{Name: "seed", Kind: FaultRestart, At: p.For - 1, Nodes: Nodes(0)})
+	}
 	s.drawHealed(rng)
 	if s.rng = newRNG(seed, "writes"); s.rng.below(2) == 0 {
 		s.writes()

@@ -109,7 +109,7 @@ func isFault(err error) bool {
 	if errors.As(err, &drop) {
 		return drop == swim.DropMalformed || drop == swim.DropTooBig || drop == swim.DropFull || drop == swim.DropNoHandler
 	}
-	return err != nil
+	return err != nil && !errors.Is(err, swim.ErrNotConnected) // That only says that the member is alone.
 }
 
 func check(err error) {
