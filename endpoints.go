@@ -72,7 +72,8 @@ func (n *Node) WatchEndpoints(ctx context.Context, name string) iter.Seq[Endpoin
 				if !wantsMore {
 					return
 				}
-				last, isFirst = current, false
+				last = current
+				isFirst = false
 			}
 			var due <-chan time.Time
 			if unknown != nil || r.index.census().DependsOnTime() {

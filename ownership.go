@@ -43,7 +43,8 @@ func (o Ownership) Owns(key string, count int) bool {
 func (o Ownership) Moved(before Ownership, key string, count int) (from, to []Member) {
 	old := before.index.search(make([]rendezvous.Candidate, 0, rendezvous.FewOwners), key, count)
 	current := o.index.search(make([]rendezvous.Candidate, 0, rendezvous.FewOwners), key, count)
-	from, to = before.without(old, o, current), o.without(current, before, old)
+	from = before.without(old, o, current)
+	to = o.without(current, before, old)
 	if o.standIns == before.standIns || !before.includesSelf(old) || !o.includesSelf(current) {
 		return from, to
 	}
@@ -127,7 +128,8 @@ func (n *Node) watchOwnership(ctx context.Context, indexOf func(*view) *ownerInd
 			if !wantsMore || !isOpen {
 				return
 			}
-			last, seen = current, v
+			last = current
+			seen = v
 			select {
 			case <-replaced:
 			case <-ctx.Done():

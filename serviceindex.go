@@ -64,14 +64,17 @@ func offersOfPage(page []Member) (all []pageOffers) {
 		for name, s := range m.selectable() {
 			at, ok := places[name]
 			if !ok {
-				at, places[name], all = len(all), len(all), append(all, pageOffers{name: name})
+				at = len(all)
+				places[name] = len(all)
+				all = append(all, pageOffers{name: name})
 			}
 			o := &all[at]
 			if m.State.Active() && (len(o.members) == 0 || o.members[len(o.members)-1] != m) { // once for all its instances
 				o.members = append(o.members, m)
 			}
 			if s.Failure == "" {
-				o.healthy, o.tokens = append(o.healthy, Endpoint{Addr: s.Addr, Labels: s.Labels, member: m}), append(o.tokens, s.Token)
+				o.healthy = append(o.healthy, Endpoint{Addr: s.Addr, Labels: s.Labels, member: m})
+				o.tokens = append(o.tokens, s.Token)
 			}
 		}
 	}
@@ -90,7 +93,8 @@ func newServiceIndex(v *view, pages [][]pageOffers) *serviceIndex {
 				o.owners = sync.OnceValue(func() *ownerIndex { return o.indexByName(v) })
 				x.byName[page[i].name] = o
 			}
-			o.parts, o.places = append(o.parts, &page[i]), append(o.places, at)
+			o.parts = append(o.parts, &page[i])
+			o.places = append(o.places, at)
 		}
 	}
 	return x

@@ -54,7 +54,8 @@ func (t *standInTracker) follow(before, after *view, index *ownerIndex, now time
 	hasReturns := t.noteReturns(before, after, now)
 	wasAbsent := after.rejoins != before.rejoins || !isReunion && t.countAccusers() > 1
 	if wasAbsent {
-		t.absences, t.noticed = t.absences+1, now
+		t.absences++
+		t.noticed = now
 	}
 	if index != nil && (wasAbsent || isReunion && hasReturns) {
 		t.current = &standIns{absence: t.absences, index: t.choose(index)}
@@ -72,7 +73,8 @@ func (t *standInTracker) noteReturns(before, after *view, now time.Time) (hasRet
 			}
 			m, isListed := after.find(lost.ID.Addr())
 			if isListed && isPeer(m) && explain.IsSameProcess(lost.ID.Generation(), m.ID.Generation()) {
-				t.returned[m.ID.Addr()], hasReturns = outage{lost.Since, now}, true
+				t.returned[m.ID.Addr()] = outage{lost.Since, now}
+				hasReturns = true
 			}
 		}
 	}

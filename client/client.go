@@ -58,7 +58,8 @@ func New(endpoint string, opts Options) (*Client, error) {
 		c.http = &http.Client{Transport: transport}
 	}
 	if socket, ok := strings.CutPrefix(endpoint, "unix://"); ok && socket != "" {
-		c.base, c.socket = "http://agent", true
+		c.base = "http://agent"
+		c.socket = true
 		transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "unix", socket)
 		}

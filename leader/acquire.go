@@ -174,7 +174,9 @@ func (c *client) acquire(ctx context.Context, r wire.Request, refused func(answe
 			}
 			return a, err
 		}
-		latest, refusal, outdated = a, err, time.Now().Add(refusalLifetime)
+		latest = a
+		refusal = err
+		outdated = time.Now().Add(refusalLifetime)
 		refused(a)
 		c.awaitNotice(ctx, free, a.leader)
 	}

@@ -147,7 +147,8 @@ func (f *founder) found(ctx context.Context, force bool, ids []selkie.ID) error 
 		case peer.Tag.List != replies[0].Tag.List || peer.Tag.List != 0 && peer.Tag.List != listOf(members):
 			return invalid(fmt.Errorf("%s has a list of voters that differs from these", peer.Name()))
 		}
-		charter.Seats, known = append(charter.Seats, wire.Seat{ID: peer.Tag.ID, Name: peer.Name()}), append(known, peer)
+		charter.Seats = append(charter.Seats, wire.Seat{ID: peer.Tag.ID, Name: peer.Name()})
+		known = append(known, peer)
 	}
 	if force || replies[0].Tag.List == 0 {
 		known = append(known, view.Peers...)

@@ -29,7 +29,8 @@ func tenuresOf(status wire.Status, now time.Time) (tenures []Tenure) {
 	}
 	for _, ended := range history.Ended {
 		t := begin(ended.Holder, ended.Began)
-		t.Until, t.Expired = now.Add(-ended.Ended), ended.Expired
+		t.Until = now.Add(-ended.Ended)
+		t.Expired = ended.Expired
 		tenures = append(tenures, t)
 	}
 	for i, h := range status.Holders {

@@ -61,7 +61,8 @@ func (g *Group) WatchHolders(ctx context.Context, names ...string) iter.Seq2[[]H
 					return
 				}
 			}
-			last, lastErr = holders, err
+			last = holders
+			lastErr = err
 			if err != nil {
 				sleep(ctx, time.Second, changed)
 				continue

@@ -216,7 +216,8 @@ func (b *bridge) catchUpSoon() {
 	if b.isCatchUpDue || !b.hasJustJoined() || b.config.PushPullInterval <= 0 {
 		return
 	}
-	b.isCatchUpDue, b.hasCaughtUp = true, true
+	b.isCatchUpDue = true
+	b.hasCaughtUp = true
 	b.after(b.config.catchUpTime(), func() {
 		if b.isCatchUpDue = false; b.self.isActive() {
 			b.host.catchUp()

@@ -34,7 +34,8 @@ func (l *localNode) load() (meta []byte, isNew bool) {
 func (l *localNode) store(meta []byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.seen, l.isDue = bytes.Clone(meta), true
+	l.seen = bytes.Clone(meta)
+	l.isDue = true
 	l.settle()
 }
 

@@ -52,7 +52,8 @@ func (b *bridge) observeProbe(probes uint64, health int) {
 		last.probeBegan = time.Time{}
 	}
 	if probes != last.probes {
-		last.probes, last.probeBegan = probes, time.Now()
+		last.probes = probes
+		last.probeBegan = time.Now()
 		if health > 0 {
 			count(b.config.MetricLabels, 1, "degraded", "probe")
 		}

@@ -81,12 +81,14 @@ func (b *bridge) judge(p *peer) {
 	current, state := b.find(p.Name)
 	switch {
 	case current != p || state != swim.Suspect || p.deadSince == 0 || !b.self.isActive():
-		p.isJudged, p.deadSince = false, 0
+		p.isJudged = false
+		p.deadSince = 0
 	case b.out.Now().Sub(p.deadSince) < deadSteps*deadStep:
 		b.challenge(p)
 		b.after(deadStep, func() { b.judge(p) })
 	default:
-		p.isJudged, p.deadSince = false, 0
+		p.isJudged = false
+		p.deadSince = 0
 		b.condemn(p)
 	}
 }

@@ -23,7 +23,8 @@ func (t *throttle) allows(subject string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if time.Since(t.since) >= time.Minute {
-		t.since, t.passed = time.Now(), nil
+		t.since = time.Now()
+		t.passed = nil
 	}
 	if len(t.passed) == maxSubjects || slices.Contains(t.passed, subject) {
 		return false

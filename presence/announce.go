@@ -80,7 +80,8 @@ func (t *Table) announceAll(a *announcer) error {
 		}
 		if errors.Is(err, selkie.ErrTooBig) {
 			// The readers see a gap, and ask for the entry.
-			d.after, d.changes = d.through, nil
+			d.after = d.through
+			d.changes = nil
 			err = t.topic.Broadcast(d.encode())
 		}
 		if err != nil {

@@ -30,7 +30,8 @@ func (t *Table) startFetch(r *replica) {
 		return
 	}
 	ctx, stop := context.WithCancel(t.ctx)
-	r.stopFetch, r.incomplete = stop, errNotCopied
+	r.stopFetch = stop
+	r.incomplete = errNotCopied
 	go t.fetch(ctx, r, r.member.ID)
 }
 
@@ -40,14 +41,16 @@ func (t *Table) fetch(ctx context.Context, r *replica, member selkie.ID) {
 	for ctx.Err() == nil {
 		err := t.fetchPage(ctx, r, member, size)
 		if err == nil {
-			size, pause = nextSize, firstRetry
+			size = nextSize
+			pause = firstRetry
 			continue
 		}
 		if size == largePage {
 			nextSize = smallPage // The link is very slow, or carries only datagrams.
 		}
 		sleep(ctx, pause)
-		size, pause = smallPage, min(2*pause, lastRetry)
+		size = smallPage
+		pause = min(2*pause, lastRetry)
 	}
 }
 

@@ -55,7 +55,9 @@ func (t *Table) updateMember(member selkie.Member, isSameProcess bool) {
 	case r == nil:
 	case !member.State.Active():
 		r.endFetch()
-		r.member, r.incomplete, r.downSince = member, errNotCopied, time.Now()
+		r.member = member
+		r.incomplete = errNotCopied
+		r.downSince = time.Now()
 		t.view.show(&r.share, false)
 	case member.ID != r.member.ID || !r.member.State.Active():
 		// Only the member's answer shows whether the entries are those of its present process.

@@ -70,7 +70,9 @@ func (r *replica) finish(v *view) {
 			}
 		}
 	}
-	r.isCopying, r.incomplete, r.behindSince = false, nil, time.Time{}
+	r.isCopying = false
+	r.incomplete = nil
+	r.behindSince = time.Time{}
 	v.show(&r.share, true)
 }
 
@@ -96,6 +98,7 @@ func (r *replica) endFetch() []delta {
 		r.stopFetch()
 	}
 	early := r.early
-	r.stopFetch, r.early = nil, nil
+	r.stopFetch = nil
+	r.early = nil
 	return early
 }

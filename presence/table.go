@@ -278,7 +278,9 @@ func (t *Table) Stats() Stats {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	stats := t.counters
-	stats.Entries, stats.Bytes, stats.OwnBytes = t.count(), t.view.size, t.own.size
+	stats.Entries = t.count()
+	stats.Bytes = t.view.size
+	stats.OwnBytes = t.own.size
 	return stats
 }
 

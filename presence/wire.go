@@ -159,7 +159,8 @@ func newReader(b []byte, kind byte) *reader {
 
 func (r *reader) require(holds bool) {
 	if !holds {
-		r.rest, r.hasFailed = nil, true
+		r.rest = nil
+		r.hasFailed = true
 	}
 }
 

@@ -24,7 +24,8 @@ func (o *oracle) followSuspicion(n *Node, c *swim.Change[ID]) {
 	if c.Knows && now.State == swim.Suspect && !c.UnconfirmedNow {
 		known, ok := s.suspicions[now.ID.Node]
 		if isNew := !c.Knew || was.State != swim.Suspect || c.UnconfirmedBefore || was.ID != now.ID || was.Incarnation != now.Incarnation; isNew {
-			known, ok = suspicion{id: now.ID, inc: now.Incarnation, since: s.now, gone: s.now, answered: s.numAnswered(n.core)}, true
+			known = suspicion{id: now.ID, inc: now.Incarnation, since: s.now, gone: s.now, answered: s.numAnswered(n.core)}
+			ok = true
 		}
 		if was.Proof != swim.ProofRefused && now.Proof == swim.ProofRefused {
 			known.gone = s.now
@@ -108,7 +109,8 @@ func (o *oracle) dialled(n *Node, to ID) {
 	}
 	o.coverage.hit(coverStrangerDialled)
 	if s.strangerDials == 0 || s.now.Sub(s.strangersSince) >= time.Second {
-		s.strangerDials, s.strangersSince = 0, s.now
+		s.strangerDials = 0
+		s.strangersSince = s.now
 	}
 	if s.strangerDials++; s.strangerDials > maxStrangerDials || !s.cfg.HoldStreams {
 		o.broken("S42", n, to.Node, "%v dials %v, which it never reached, as number %d in a second; it holds streams: %v", s.id, to, s.strangerDials, s.cfg.HoldStreams)

@@ -108,7 +108,9 @@ func (s *connections) open(c *connection, from, to *Node) {
 		return
 	}
 	s.handshakes++
-	c.isOpen, c.opened, c.used = true, w.now, w.now
+	c.isOpen = true
+	c.opened = w.now
+	c.used = w.now
 	for _, p := range c.waiting {
 		if w.now.Sub(p.since) <= maxPacketAge {
 			w.send(p.dst, p.flight)

@@ -34,7 +34,8 @@ func (n *Node) Meddle(with func(c *Core)) { n.Modify(with) }
 // upgraded returns the plan with today's names for those of release 0.1.
 func (p Plan) upgraded() Plan {
 	if p.Core != nil {
-		p.Healed, p.Core = p.Core, nil
+		p.Healed = p.Core
+		p.Core = nil
 	}
 	p.Faults = slices.Clone(p.Faults)
 	for i := range p.Faults {

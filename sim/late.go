@@ -40,7 +40,9 @@ func (d *LateDrivers) has(node uint32) bool { return d.most() > 0 && d.Nodes.Has
 // install makes a node late, if it is one of these.
 func (d *LateDrivers) install(n *Node) {
 	if d.has(n.number) {
-		n.late, n.Lag, n.Grain = d.Steady, d.Jitter, d.Tick
+		n.late = d.Steady
+		n.Lag = d.Jitter
+		n.Grain = d.Tick
 	}
 }
 

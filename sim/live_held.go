@@ -116,7 +116,8 @@ func (c *reporter) noteRestart(n *Node) {
 	if c.restarted = nil; quick {
 		p.checked("L18")
 		c.restarted = c.episode
-		c.episode.killed, c.episode.down = last.killed, last.down
+		c.episode.killed = last.killed
+		c.episode.down = last.down
 		c.checkRestarted()
 	}
 }

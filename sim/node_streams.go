@@ -80,7 +80,8 @@ func (n *Node) takeStream(e *streamEnd) {
 			caller.n.streamEnded(caller, false)
 		})
 	default:
-		e.open, s.all = true, append(s.all, e)
+		e.open = true
+		s.all = append(s.all, e)
 		e.send(func() {
 			caller.open = true
 			caller.n.handleStream(caller.with, swim.StreamOpened)

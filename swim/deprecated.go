@@ -49,7 +49,8 @@ func (d Digest) isStable() bool { return d.Stable || d.Settled }
 // Deprecated: Give a new core the same inputs and seed, or pass [Core.State] to its [Core.Apply].
 func (c *Core[ID, Addr]) Clone(rnd *rand.Rand) *Core[ID, Addr] {
 	d := *c
-	d.rnd, d.rt = rnd, nil
+	d.rnd = rnd
+	d.rt = nil
 	d.reconnect()
 	d.unshare()
 	return &d
@@ -58,45 +59,121 @@ func (c *Core[ID, Addr]) Clone(rnd *rand.Rand) *Core[ID, Addr] {
 // reconnect points the parts of a copied core at each other, as connect does for a new one.
 func (c *Core[ID, Addr]) reconnect() {
 	c.members.env = &c.env
-	c.health.env, c.health.members = &c.env, &c.members
-	c.self.env, c.self.members, c.self.health = &c.env, &c.members, &c.health
-	c.suspicions.env, c.suspicions.members, c.suspicions.health, c.suspicions.self = &c.env, &c.members, &c.health, &c.self
-	c.queue.env, c.queue.members, c.queue.self = &c.env, &c.members, &c.self
-	c.contacts.env, c.contacts.members, c.contacts.self = &c.env, &c.members, &c.self
-	c.partners.env, c.partners.members, c.partners.health, c.partners.suspicions = &c.env, &c.members, &c.health, &c.suspicions
+	c.health.env = &c.env
+	c.health.members = &c.members
+	c.self.env = &c.env
+	c.self.members = &c.members
+	c.self.health = &c.health
+	c.suspicions.env = &c.env
+	c.suspicions.members = &c.members
+	c.suspicions.health = &c.health
+	c.suspicions.self = &c.self
+	c.queue.env = &c.env
+	c.queue.members = &c.members
+	c.queue.self = &c.self
+	c.contacts.env = &c.env
+	c.contacts.members = &c.members
+	c.contacts.self = &c.self
+	c.partners.env = &c.env
+	c.partners.members = &c.members
+	c.partners.health = &c.health
+	c.partners.suspicions = &c.suspicions
 	c.introductions.partners, c.detector.partners, c.gossip.partners, c.leaver.partners = &c.partners, &c.partners, &c.partners, &c.partners
-	c.sender.env, c.sender.members, c.sender.self, c.sender.suspicions = &c.env, &c.members, &c.self, &c.suspicions
-	c.sender.queue, c.sender.contacts = &c.queue, &c.contacts
-	c.notices.env, c.notices.members, c.notices.health, c.notices.self = &c.env, &c.members, &c.health, &c.self
-	c.notices.suspicions, c.notices.contacts, c.notices.sender = &c.suspicions, &c.contacts, &c.sender
-	c.join.env, c.join.members, c.join.self, c.join.contacts = &c.env, &c.members, &c.self, &c.contacts
-	c.join.sender, c.join.health = &c.sender, &c.health
-	c.sync.env, c.sync.members, c.sync.self, c.sync.sender = &c.env, &c.members, &c.self, &c.sender
+	c.sender.env = &c.env
+	c.sender.members = &c.members
+	c.sender.self = &c.self
+	c.sender.suspicions = &c.suspicions
+	c.sender.queue = &c.queue
+	c.sender.contacts = &c.contacts
+	c.notices.env = &c.env
+	c.notices.members = &c.members
+	c.notices.health = &c.health
+	c.notices.self = &c.self
+	c.notices.suspicions = &c.suspicions
+	c.notices.contacts = &c.contacts
+	c.notices.sender = &c.sender
+	c.join.env = &c.env
+	c.join.members = &c.members
+	c.join.self = &c.self
+	c.join.contacts = &c.contacts
+	c.join.sender = &c.sender
+	c.join.health = &c.health
+	c.sync.env = &c.env
+	c.sync.members = &c.members
+	c.sync.self = &c.self
+	c.sync.sender = &c.sender
 	c.sync.join = &c.join
-	c.merger.env, c.merger.members, c.merger.health, c.merger.self = &c.env, &c.members, &c.health, &c.self
-	c.merger.suspicions, c.merger.queue, c.merger.contacts, c.merger.sender = &c.suspicions, &c.queue, &c.contacts, &c.sender
-	c.merger.notices, c.merger.join, c.merger.sync = &c.notices, &c.join, &c.sync
-	c.introductions.env, c.introductions.members, c.introductions.health, c.introductions.self = &c.env, &c.members, &c.health, &c.self
-	c.introductions.suspicions, c.introductions.contacts, c.introductions.sender, c.introductions.merger = &c.suspicions, &c.contacts, &c.sender, &c.merger
+	c.merger.env = &c.env
+	c.merger.members = &c.members
+	c.merger.health = &c.health
+	c.merger.self = &c.self
+	c.merger.suspicions = &c.suspicions
+	c.merger.queue = &c.queue
+	c.merger.contacts = &c.contacts
+	c.merger.sender = &c.sender
+	c.merger.notices = &c.notices
+	c.merger.join = &c.join
+	c.merger.sync = &c.sync
+	c.introductions.env = &c.env
+	c.introductions.members = &c.members
+	c.introductions.health = &c.health
+	c.introductions.self = &c.self
+	c.introductions.suspicions = &c.suspicions
+	c.introductions.contacts = &c.contacts
+	c.introductions.sender = &c.sender
+	c.introductions.merger = &c.merger
 	c.introductions.join = &c.join
-	c.detector.env, c.detector.members, c.detector.health, c.detector.self = &c.env, &c.members, &c.health, &c.self
-	c.detector.suspicions, c.detector.sender, c.detector.join, c.detector.merger = &c.suspicions, &c.sender, &c.join, &c.merger
+	c.detector.env = &c.env
+	c.detector.members = &c.members
+	c.detector.health = &c.health
+	c.detector.self = &c.self
+	c.detector.suspicions = &c.suspicions
+	c.detector.sender = &c.sender
+	c.detector.join = &c.join
+	c.detector.merger = &c.merger
 	c.detector.introductions = &c.introductions
-	c.relays.env, c.relays.members, c.relays.health, c.relays.self = &c.env, &c.members, &c.health, &c.self
-	c.relays.sender, c.relays.merger, c.relays.introductions = &c.sender, &c.merger, &c.introductions
-	c.gossip.env, c.gossip.members, c.gossip.self, c.gossip.queue = &c.env, &c.members, &c.self, &c.queue
-	c.gossip.sender, c.gossip.notices, c.gossip.introductions, c.gossip.health = &c.sender, &c.notices, &c.introductions, &c.health
-	c.holds.env, c.holds.members, c.holds.self, c.holds.suspicions = &c.env, &c.members, &c.self, &c.suspicions
-	c.holds.contacts, c.holds.sender, c.holds.join, c.holds.introductions = &c.contacts, &c.sender, &c.join, &c.introductions
-	c.state.env, c.state.members, c.state.self, c.state.sender = &c.env, &c.members, &c.self, &c.sender
+	c.relays.env = &c.env
+	c.relays.members = &c.members
+	c.relays.health = &c.health
+	c.relays.self = &c.self
+	c.relays.sender = &c.sender
+	c.relays.merger = &c.merger
+	c.relays.introductions = &c.introductions
+	c.gossip.env = &c.env
+	c.gossip.members = &c.members
+	c.gossip.self = &c.self
+	c.gossip.queue = &c.queue
+	c.gossip.sender = &c.sender
+	c.gossip.notices = &c.notices
+	c.gossip.introductions = &c.introductions
+	c.gossip.health = &c.health
+	c.holds.env = &c.env
+	c.holds.members = &c.members
+	c.holds.self = &c.self
+	c.holds.suspicions = &c.suspicions
+	c.holds.contacts = &c.contacts
+	c.holds.sender = &c.sender
+	c.holds.join = &c.join
+	c.holds.introductions = &c.introductions
+	c.state.env = &c.env
+	c.state.members = &c.members
+	c.state.self = &c.self
+	c.state.sender = &c.sender
 	c.state.introductions = &c.introductions
-	c.leaver.env, c.leaver.members, c.leaver.self, c.leaver.contacts = &c.env, &c.members, &c.self, &c.contacts
-	c.leaver.queue, c.leaver.sender, c.leaver.introductions, c.leaver.detector = &c.queue, &c.sender, &c.introductions, &c.detector
+	c.leaver.env = &c.env
+	c.leaver.members = &c.members
+	c.leaver.self = &c.self
+	c.leaver.contacts = &c.contacts
+	c.leaver.queue = &c.queue
+	c.leaver.sender = &c.sender
+	c.leaver.introductions = &c.introductions
+	c.leaver.detector = &c.detector
 }
 
 // unshare gives a copied core memory of its own. TestCloneSharesNoMemory names a field that is missing.
 func (c *Core[ID, Addr]) unshare() {
-	c.in, c.ids.buf = Packet[ID]{}, nil
+	c.in = Packet[ID]{}
+	c.ids.buf = nil
 	c.sender.unshare()
 	c.members.unshare()
 	c.queue.unshare()

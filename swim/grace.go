@@ -7,7 +7,8 @@ import "time"
 // noteOlder remembers an active member that gives no grace, unless one is known.
 func (t *suspicions[ID, Addr]) noteOlder(id ID) {
 	if _, active := t.members.activeSlot(id); active && !t.hasOlder() {
-		t.older, t.knowsOlder = id, true
+		t.older = id
+		t.knowsOlder = true
 	}
 }
 

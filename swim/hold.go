@@ -122,7 +122,9 @@ func (t *portTest[ID]) dueOf(step int, roundTrip time.Duration) Instant {
 // it, and nobody else watches the next one. Rules 11.1 and 11.5.
 func (h *holds[ID, Addr]) follow() {
 	if !h.holdsStreams() || !h.self.isActive() {
-		h.target, h.tests, h.calls = holdTarget[ID]{}, h.tests[:0], h.calls[:0]
+		h.target = holdTarget[ID]{}
+		h.tests = h.tests[:0]
+		h.calls = h.calls[:0]
 		h.timers.disarm(TimerHold)
 		return
 	}
@@ -171,7 +173,8 @@ func (h *holds[ID, Addr]) handle(r *record[ID], event StreamEvent) {
 		h.planCalls(r) // it may be back before our dial
 	case !t.isDue || t.id != r.id:
 	case event == StreamOpened:
-		t.isOpen, t.opened = true, h.now
+		t.isOpen = true
+		t.opened = h.now
 		r.flags |= isOpen
 		h.repeatNews(r)
 	case event == StreamEnded:

@@ -69,7 +69,8 @@ func (l *lateness) notePause(began, ended Instant, period time.Duration) {
 // limit, because the same load may have raised it. period is [Config.Period].
 func (l *lateness) notePacket(now Instant, period time.Duration) {
 	if now.Sub(l.countedSince) > period {
-		l.countedSince, l.packets = now, 0
+		l.countedSince = now
+		l.packets = 0
 	}
 	l.packets++
 	if l.packets < busyPackets {
@@ -92,5 +93,6 @@ func (l *lateness) notePeriod(stallLimit time.Duration) {
 	if l.worst <= stallLimit {
 		l.excused = 0
 	}
-	l.worst, l.periods = 0, 0
+	l.worst = 0
+	l.periods = 0
 }

@@ -92,7 +92,8 @@ func decodedOf(p *swim.Packet[swim.ID], datagram []byte, size int, wire selkie.W
 	case wire.Foreign():
 		d.Message = foca.MessageName(p.Header.Message)  //nolint:staticcheck // scripts expect foca's names
 		if p.Header.Message == swim.MessageTurnUndead { // foca's names no member
-			d.About, d.AtMost = nil, nil
+			d.About = nil
+			d.AtMost = nil
 		}
 	case isFramed(datagram):
 		d.Bytes = len(datagram)
@@ -116,7 +117,8 @@ func (d *decoded) fill(p *swim.Packet[swim.ID]) {
 	}
 	d.Nack = float64(h.NackAfter) / 1000
 	d.Page = h.Page
-	d.Updates, d.Payloads = []decodedMember{}, []decodedPayload{}
+	d.Updates = []decodedMember{}
+	d.Payloads = []decodedPayload{}
 	for _, u := range p.Updates {
 		m := decodeMember(u.Member)
 		for _, by := range u.By {

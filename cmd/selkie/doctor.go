@@ -109,7 +109,8 @@ func gatherEvidence(ctx context.Context, c *client.Client, timeout time.Duration
 	asking.Go(func() { report, hasReport, accessErr = compareAccess(ctx, c, timeout) }) // so that a silent member costs one timeout
 	e.Answers, err = surveyAll(ctx, c, timeout)
 	asking.Wait()
-	e.Access, e.IsAccessUnknown = report.Findings, !hasReport
+	e.Access = report.Findings
+	e.IsAccessUnknown = !hasReport
 	if !slices.ContainsFunc(report.Members, func(m access.Member) bool { return len(m.Retired)+len(m.Trust.Lists) > 0 }) {
 		// Nobody was shut out, so the members that are gone have missed no step.
 		e.Access = slices.DeleteFunc(e.Access, func(f access.Finding) bool { return f.Level == access.Skipped })

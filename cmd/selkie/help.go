@@ -168,7 +168,8 @@ func usage(c *cobra.Command, all bool) string {
 func columns(term, description string, column int) []string {
 	var lines []string
 	if term = "  " + term; len(term)+2 > column {
-		lines, term = []string{term}, ""
+		lines = []string{term}
+		term = ""
 	}
 	return append(lines, cli.Wrap(fmt.Sprintf("%-*s%s", column, term, description), helpWidth, column)...)
 }

@@ -144,7 +144,8 @@ func (p *holderPrinter) update(list client.Holders) (events []leaseEvent) {
 		if p.isKnown || p.reason != list.Unavailable {
 			events = append(events, leaseEvent{Time: now, Kind: leaseUnknown, Lease: p.lease, Reason: list.Unavailable})
 		}
-		p.isKnown, p.reason = false, list.Unavailable
+		p.isKnown = false
+		p.reason = list.Unavailable
 		return events
 	}
 	next := make(map[string]client.Holder, len(list.Holders))
@@ -164,7 +165,8 @@ func (p *holderPrinter) update(list client.Holders) (events []leaseEvent) {
 	if !p.isKnown && len(events) == 0 {
 		events = append(events, leaseEvent{Time: now, Kind: leaseFree, Lease: p.lease})
 	}
-	p.holders, p.isKnown = next, true
+	p.holders = next
+	p.isKnown = true
 	return events
 }
 

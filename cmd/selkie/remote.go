@@ -45,7 +45,8 @@ func remoteWith(name, token string) *remote {
 	transport := &http.Transport{DisableCompression: true}
 	opts := client.Options{HTTPClient: &http.Client{Transport: transport}}
 	if path, ok := strings.CutPrefix(name, "unix://"); ok {
-		r.path, transport.DialContext = path, r.connect
+		r.path = path
+		transport.DialContext = r.connect
 	} else {
 		opts.Token = token // not needed for a socket
 		r.hasToken = token != ""

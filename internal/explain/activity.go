@@ -46,7 +46,8 @@ func (a *Activity) Note(now time.Time, m Member) {
 		return
 	}
 	if a.members == nil {
-		a.members, a.services = make(map[string]Member), make(map[string]Tally)
+		a.members = make(map[string]Member)
+		a.services = make(map[string]Tally)
 	}
 	a.members[m.Addr] = m
 	if m.Drained == "" && len(m.Services) == 0 {

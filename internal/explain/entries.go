@@ -77,7 +77,8 @@ func PageOfMap(name string, entries iter.Seq2[string, []byte], find string, offs
 			continue
 		}
 		if page.Matches%entriesPerPage == 0 && page.Matches <= offset {
-			page.Offset, chosen = page.Matches, chosen[:0]
+			page.Offset = page.Matches
+			chosen = chosen[:0]
 		}
 		if len(chosen) < entriesPerPage {
 			chosen = append(chosen, entry{key, value})
@@ -93,7 +94,8 @@ func PageOfMap(name string, entries iter.Seq2[string, []byte], find string, offs
 func describeEntry(key string, value []byte) Entry {
 	e := Entry{Key: cmp.Or(escape.Visible(key), `""`), Bytes: len(value), Binary: isBinary(value)}
 	if e.Binary {
-		e.Value, e.Cut = fmt.Sprintf("% x", value[:min(len(value), maxShownBinary)]), len(value) > maxShownBinary
+		e.Value = fmt.Sprintf("% x", value[:min(len(value), maxShownBinary)])
+		e.Cut = len(value) > maxShownBinary
 		return e
 	}
 	e.Cut = len(value) > maxShownText

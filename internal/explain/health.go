@@ -55,7 +55,8 @@ func (s *Scene) health(a Agent, services []Service) Health {
 		return cmp.Or(b.Level.Rank()-a.Level.Rank(), place(a)-place(b))
 	})
 	if len(h.Concerns) > 0 && h.Concerns[0].Level != concern.OK {
-		h.Level, h.Headline = h.Concerns[0].Level, h.Concerns[0].Headline
+		h.Level = h.Concerns[0].Level
+		h.Headline = h.Concerns[0].Headline
 	}
 	return h
 }

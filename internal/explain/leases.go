@@ -95,13 +95,17 @@ func leaseLane(tenures []Tenure, now time.Time) Lane {
 	}
 	switch {
 	case last.Expired:
-		l.at, l.Word, l.Cause = last.Until, "expired", last.Member+" stopped renewing it"
+		l.at = last.Until
+		l.Word = "expired"
+		l.Cause = last.Member + " stopped renewing it"
 		l.Text = fmt.Sprintf("It expired at %s, after %s had held it for %s.", clock(l.at), last.Member, last.Length(now))
 	case !last.Until.IsZero():
 		l.at, l.Word, l.Cause = last.Until, "released", fmt.Sprintf("%s held it for %s", last.Member, last.Length(now))
 		l.Text = fmt.Sprintf("%s released it at %s, after %s.", last.Member, clock(l.at), last.Length(now))
 	default:
-		l.at, l.Word, l.Cause = last.From, "granted", "to "+last.Member
+		l.at = last.From
+		l.Word = "granted"
+		l.Cause = "to " + last.Member
 		l.Text = fmt.Sprintf("%s has held it since %s.", last.Member, clock(l.at))
 	}
 	if len(tenures) == 1 {
@@ -113,7 +117,8 @@ func leaseLane(tenures []Tenure, now time.Time) Lane {
 	}
 	l.Evidence = fmt.Sprintf("Before that, %s held it for %s, and %s at %s.", before.Member, before.Length(now), ending, clock(before.Until))
 	if last.Until.IsZero() && before.Member != last.Member {
-		l.Word, l.Cause = "taken over", fmt.Sprintf("by %s, after %s %s", last.Member, before.Member, ending)
+		l.Word = "taken over"
+		l.Cause = fmt.Sprintf("by %s, after %s %s", last.Member, before.Member, ending)
 	}
 	return l
 }
@@ -125,7 +130,8 @@ func GroupBy[T any](all []T, key func(T) string) (groups [][]T) {
 		place, isKnown := places[key(element)]
 		if !isKnown {
 			place = len(groups)
-			places[key(element)], groups = place, append(groups, nil)
+			places[key(element)] = place
+			groups = append(groups, nil)
 		}
 		groups[place] = append(groups[place], element)
 	}

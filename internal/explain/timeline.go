@@ -27,7 +27,8 @@ const (
 // kind has a limit of its own, so that none displaces another.
 func (s *Scene) timeline(verdicts []verdict, leases *Leases) (lanes []Lane, more int) {
 	members := s.lanes(verdicts)
-	lanes, more = members[:min(len(members), maxLanes)], max(0, len(members)-maxLanes)
+	lanes = members[:min(len(members), maxLanes)]
+	more = max(0, len(members)-maxLanes)
 	var services, drains []Lane
 	for _, periods := range GroupBy(s.Activity.all(), func(p period) string { return cmp.Or(p.service, " "+p.member) }) {
 		if periods[0].service == "" {
@@ -39,7 +40,8 @@ func (s *Scene) timeline(verdicts []verdict, leases *Leases) (lanes []Lane, more
 	latestFirst := func(a, b Lane) int { return b.at.Compare(a.at) }
 	for _, some := range [][]Lane{services, drains, leases.lanes(s.now)} {
 		slices.SortStableFunc(some, latestFirst)
-		lanes, more = append(lanes, some[:min(len(some), maxOtherLanes)]...), more+max(0, len(some)-maxOtherLanes)
+		lanes = append(lanes, some[:min(len(some), maxOtherLanes)]...)
+		more += max(0, len(some)-maxOtherLanes)
 	}
 	slices.SortStableFunc(lanes, latestFirst)
 	for i, l := range lanes {
@@ -105,7 +107,8 @@ func (s *Scene) serviceLane(periods []period) Lane {
 	switch p := lastOutage; {
 	case p.word == "":
 	case p.end.IsZero():
-		l.Word, l.Cause = outage, "no usable endpoint"
+		l.Word = outage
+		l.Cause = "no usable endpoint"
 		l.Text, l.Evidence = fmt.Sprintf("This agent has known no usable endpoint %s.", p.when()), l.Text
 	default:
 		l.Cause = cmp.Or(l.Cause, "no usable endpoint for "+span(p.end.Sub(p.from)))

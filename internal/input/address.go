@@ -54,7 +54,8 @@ func Split(s string, port uint16) (Address, error) {
 	case colon < 0 || isIP(s) && !strings.Contains(s, "/"):
 	case s[0] != '[' && strings.Contains(s, "/"): // the port of a subnet follows its length
 		if hasPort = colon > strings.IndexByte(s, '/'); hasPort {
-			host, service = s[:colon], s[colon+1:]
+			host = s[:colon]
+			service = s[colon+1:]
 		}
 	default:
 		var err error

@@ -99,11 +99,17 @@ func (s *Store) noteMeeting(now time.Time) {
 	p, t := &s.past, s.time(now)
 	switch {
 	case p.met != 0 && t > p.met+ticks(Remembered):
-		p.away, p.returned, p.back, p.unasked = cmp.Or(p.away, p.met), t, p.ran, true
+		p.away = cmp.Or(p.away, p.met)
+		p.returned = t
+		p.back = p.ran
+		p.unasked = true
 	case p.ran > p.back+backTime:
-		p.away, p.unasked, p.keptAfter = 0, false, nil
+		p.away = 0
+		p.unasked = false
+		p.keptAfter = nil
 	}
-	p.since, p.met = cmp.Or(p.since, t), t
+	p.since = cmp.Or(p.since, t)
+	p.met = t
 	if !p.hasRecords && now.Sub(p.saved) > Remembered/3 { // or after a crash we would tell older members that we were away
 		s.SaveHistory(now)
 	}
@@ -114,13 +120,15 @@ func (s *Store) noteAgreement(now time.Time) {
 	p := &s.past
 	elapsed := ticks(p.ran - p.agreed.ran)
 	p.agreed.ran += time.Duration(elapsed>>counterBits) * time.Millisecond
-	p.agreed.time, p.agreed.writes = max(s.time(now), p.latestDeletion, p.agreed.time+elapsed), s.writes
+	p.agreed.time = max(s.time(now), p.latestDeletion, p.agreed.time+elapsed)
+	p.agreed.writes = s.writes
 }
 
 // noteLoaded notes that all saved records so far are from before the present process.
 func (p *past) noteLoaded() {
 	if p.met != 0 {
-		p.agreed.time, p.agreed.ran = max(p.met, p.latestDeletion), p.ran
+		p.agreed.time = max(p.met, p.latestDeletion)
+		p.agreed.ran = p.ran
 	}
 }
 
@@ -134,10 +142,13 @@ func (s *Store) meet(now time.Time, theirs history) {
 	p.hasRecords = true
 	// The cluster forgets a deletion only after it has run for Remembered, so we were away if we cannot have had it.
 	if p.away == 0 && p.agreed.time != 0 && theirs.forgotten > p.agreed.time {
-		p.away, p.back, p.keptAfter = p.agreed.time, p.ran, new(p.agreed.writes)
+		p.away = p.agreed.time
+		p.back = p.ran
+		p.keptAfter = new(p.agreed.writes)
 	}
 	if theirs.away != 0 && p.away == 0 && !p.witnessed(theirs) { // we cannot tell which of its values are outdated
-		p.away, p.back = theirs.away, p.ran
+		p.away = theirs.away
+		p.back = p.ran
 	}
 }
 

@@ -64,9 +64,11 @@ func readRecord(record []byte) (*Entry, error) {
 	switch kind {
 	case recordValue:
 	case recordMerged:
-		written, rest = Stamp{binary.BigEndian.Uint64(rest), binary.BigEndian.Uint64(rest[8:])}, rest[16:]
+		written = Stamp{binary.BigEndian.Uint64(rest), binary.BigEndian.Uint64(rest[8:])}
+		rest = rest[16:]
 	case recordDeletion:
-		expires, rest = time.Duration(binary.BigEndian.Uint64(rest)), rest[8:]
+		expires = time.Duration(binary.BigEndian.Uint64(rest))
+		rest = rest[8:]
 	default:
 		return nil, ErrMalformed
 	}

@@ -130,7 +130,9 @@ func (r *Repair) finish(now time.Time) {
 	}
 	p, before := &s.past, s.past.history
 	if r.theirs.witnessed(before) && (r.theirs.away == 0 || r.theirs.forgotten > p.away) {
-		p.away, p.unasked, p.keptAfter = 0, false, nil
+		p.away = 0
+		p.unasked = false
+		p.keptAfter = nil
 	}
 	if p.inherit(r.theirs); p.history != before {
 		s.SaveHistory(now)

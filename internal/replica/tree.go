@@ -61,7 +61,8 @@ func (t *tree) remove(e *Entry, depth uint8) {
 	t.children[digit(e.place, depth)].remove(e, depth+1)
 	if t.count <= leafSize/2 {
 		entries := t.collect(nil)
-		t.entries, t.children = entries, nil
+		t.entries = entries
+		t.children = nil
 	}
 }
 

@@ -29,7 +29,8 @@ func confine[ID comparable](p *swim.Packet[ID], limits swim.Limits) {
 		p.Updates[i].Incarnation = min(p.Updates[i].Incarnation, limits.Incarnation)
 	}
 	if limits.Unsynced {
-		h.Digest, h.StateDigest = swim.Digest{}, 0
+		h.Digest = swim.Digest{}
+		h.StateDigest = 0
 	}
 	if limits.Anonymous {
 		h.NackAfter = 0

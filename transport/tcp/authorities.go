@@ -69,7 +69,8 @@ func (a *authorities) keepLostCRLs(earlier authorities) {
 		isImpostor := l.signer == nil && slices.ContainsFunc(known, func(ca *x509.Certificate) bool { return nameIn(ca.RawSubject) == l.issuer })
 		isOfRevokedCA := l.signer != nil && known.revocationOf(l.signer, a.crls) != nil
 		if !isRetiredWithCA && !isImpostor && !isOfRevokedCA && len(a.kept) < maxKeptCRLs && !l.isCoveredBy(a.crls) {
-			a.crls, a.kept = append(a.crls, l), append(a.kept, l)
+			a.crls = append(a.crls, l)
+			a.kept = append(a.kept, l)
 		}
 	}
 }

@@ -103,7 +103,9 @@ func (c *certificates) call(to *conn, protocol string) error {
 		own = c.offers.choose(s, to.remote.Addr(), protocol == streamProtocol)
 	}
 	cfg := s.forHandshake(own, protocol)
-	cfg.InsecureSkipVerify, cfg.VerifyConnection, cfg.VerifyPeerCertificate = true, nil, nil
+	cfg.InsecureSkipVerify = true
+	cfg.VerifyConnection = nil
+	cfg.VerifyPeerCertificate = nil
 	secure := tls.Client(to.Conn, cfg)
 	switch err := secure.Handshake(); {
 	case alertOf(err) == "tls: no application protocol":

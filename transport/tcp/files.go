@@ -127,7 +127,8 @@ func (f *files) readPair() error {
 func (f *files) readCAs() error {
 	ca := readPEM(f.paths[2], f.ca)
 	if ca != f.ca {
-		f.ca, f.caChanged = ca, time.Now()
+		f.ca = ca
+		f.caChanged = time.Now()
 	}
 	switch {
 	case ca == f.trusted.from && isSameChain(f.pair, f.trusted.own):
@@ -146,7 +147,8 @@ func (f *files) readCAs() error {
 	}
 	next.warnings = append(next.warnings, ca.strayBlocks(ca.path == f.paths[1], true)...)
 	annex{next, f.problems}.attachTo(pool)
-	f.trusted, f.pool = next, pool
+	f.trusted = next
+	f.pool = pool
 	return nil
 }
 

@@ -122,7 +122,8 @@ func (p *packets) take() (frames []byte, n int, isLast bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if frames, n = p.queue.take(); p.owesPong {
-		frames, p.owesPong = appendSignal(frames, pong), false
+		frames = appendSignal(frames, pong)
+		p.owesPong = false
 	}
 	switch {
 	case p.isRetired:
@@ -130,7 +131,8 @@ func (p *packets) take() (frames []byte, n int, isLast bool) {
 		frames = appendSignal(frames, bye)
 	case n > 0 && p.needsPings && !p.awaitsPong:
 		_ = p.socket.SetReadDeadline(time.Now().Add(patience))
-		frames, p.awaitsPong = appendSignal(frames, ping), true
+		frames = appendSignal(frames, ping)
+		p.awaitsPong = true
 	}
 	p.isWriting = len(frames) > 0
 	return frames, n, p.isRetired

@@ -127,7 +127,8 @@ func (s *peers) makeRoom() {
 	for p := range s.inUse {
 		isMember := (p.isRoute() || p.remote.Addr() == p.peer.Addr()) && s.node.Load().IsMember(p.peer)
 		if least == nil || isLeastMember && !isMember || isLeastMember == isMember && p.lastUsed().Before(least.lastUsed()) {
-			least, isLeastMember = p, isMember
+			least = p
+			isLeastMember = isMember
 		}
 	}
 	if s.retire(least); !least.isRoute() && !isLeastMember {
@@ -187,7 +188,8 @@ func (s *peers) renewSome(isOutdated func(*packets) bool) (retired []*packets) {
 			retired = append(retired, p)
 		case s.dialling[p.peer] == nil && len(s.dialling) < s.most && time.Now().After(p.renewAfter):
 			most--
-			p.renewAfter, s.dialling[p.peer] = time.Now().Add(renewalRetry), &queue{dropped: s.dropped}
+			p.renewAfter = time.Now().Add(renewalRetry)
+			s.dialling[p.peer] = &queue{dropped: s.dropped}
 			s.connect(p.peer, true)
 		}
 	}

@@ -72,7 +72,8 @@ func parsePEM(path string, text []byte) *pemFile {
 		f.hasDER = f.hasDER || base64DER.MatchString(after)
 		block, _ := pem.Decode([]byte(begin + strings.Replace(part, end, "\n"+end, 1)))
 		if block == nil {
-			block, f.err = new(pem.Block), cmp.Or(f.err, fmt.Errorf("%s: block %d is damaged or cut off", path, i+1))
+			block = new(pem.Block)
+			f.err = cmp.Or(f.err, fmt.Errorf("%s: block %d is damaged or cut off", path, i+1))
 		}
 		f.blocks = append(f.blocks, block)
 	}

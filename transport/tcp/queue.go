@@ -35,7 +35,8 @@ func (q *queue) add(datagram []byte) error {
 	if q.size+size > maxQueued {
 		return errQueueFull
 	}
-	q.waiting, q.size = append(q.waiting, queued{bytes.Clone(datagram), now}), q.size+size
+	q.waiting = append(q.waiting, queued{bytes.Clone(datagram), now})
+	q.size += size
 	return nil
 }
 
@@ -54,12 +55,15 @@ func (q *queue) take() (frames []byte, n int) {
 	for _, d := range q.waiting {
 		frames = appendFrame(frames, d.data)
 	}
-	n, q.waiting, q.size = len(q.waiting), nil, 0
+	n = len(q.waiting)
+	q.waiting = nil
+	q.size = 0
 	return frames, n
 }
 
 // drop empties the queue, and counts that.
 func (q *queue) drop() {
 	q.dropped.Add(uint64(len(q.waiting)))
-	q.waiting, q.size = nil, 0
+	q.waiting = nil
+	q.size = 0
 }

@@ -31,7 +31,8 @@ func newSettings(cfg *tls.Config, own *tls.Certificate, old *settings) (s *setti
 		}
 	}
 	if s.credential = s.given; s.unusable != nil && len(s.previous) > 0 {
-		s.credential, s.previous = s.previous[0], s.previous[1:]
+		s.credential = s.previous[0]
+		s.previous = s.previous[1:]
 	}
 	if len(s.previous) > maxPrevious {
 		s.previous = dropOne(s.previous)

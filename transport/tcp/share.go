@@ -103,7 +103,8 @@ func (t *Transport) forSharedHandshake(hello *tls.ClientHelloInfo) (*tls.Config,
 	s, from := t.certs.refresh(), hostOf(hello.Conn)
 	own := t.certs.offers.choose(s, from.Addr(), slices.Contains(hello.SupportedProtos, streamProtocol))
 	cfg := s.forHandshake(own, packetsProtocol, streamProtocol)
-	cfg.ClientAuth, cfg.VerifyPeerCertificate = tls.RequireAnyClientCert, nil
+	cfg.ClientAuth = tls.RequireAnyClientCert
+	cfg.VerifyPeerCertificate = nil
 	cfg.VerifyConnection = func(state tls.ConnectionState) error {
 		if err := s.verify(&state, from); err != nil {
 			t.refused.Add(1)

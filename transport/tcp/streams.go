@@ -64,7 +64,8 @@ func (s *acceptedStream) Close() error {
 	if s.isCounted {
 		s.served.Add(-1)
 	}
-	s.isCounted, s.isClosed = false, true
+	s.isCounted = false
+	s.isClosed = true
 	return nil
 }
 

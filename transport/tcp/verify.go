@@ -87,12 +87,16 @@ func (s *settings) now() time.Time {
 // forHandshake returns the configuration for one side of a handshake.
 func (s *settings) forHandshake(own *credential, protocols ...string) *tls.Config {
 	cfg := s.cfg.Clone()
-	cfg.MinVersion, cfg.MaxVersion, cfg.NextProtos = tls.VersionTLS13, 0, protocols
-	cfg.SessionTicketsDisabled, cfg.ClientSessionCache = true, nil
+	cfg.MinVersion = tls.VersionTLS13
+	cfg.MaxVersion = 0
+	cfg.NextProtos = protocols
+	cfg.SessionTicketsDisabled = true
+	cfg.ClientSessionCache = nil
 	if strings.ContainsAny(cfg.ServerName, ":*"+peerSeparator) {
 		cfg.ServerName = "" // a handshake can only name a host
 	}
-	cfg.Certificates, cfg.GetCertificate = []tls.Certificate{own.certificate}, nil
+	cfg.Certificates = []tls.Certificate{own.certificate}
+	cfg.GetCertificate = nil
 	// Package tls would send none if the other side names other CAs, and that side could not say what is wrong.
 	cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &own.certificate, nil }
 	return cfg
@@ -114,7 +118,8 @@ func (s *settings) verify(state *tls.ConnectionState, remote netip.AddrPort) (er
 			options.DNSName = remote.Addr().WithZone("").String()
 		}
 	case !isDialled && cfg.ClientAuth == tls.RequireAndVerifyClientCert:
-		options.Roots, options.KeyUsages = cfg.ClientCAs, []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
+		options.Roots = cfg.ClientCAs
+		options.KeyUsages = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
 	}
 	if state.VerifiedChains = nil; options.Roots != nil {
 		if state.VerifiedChains, err = chain[0].Verify(options); err != nil {

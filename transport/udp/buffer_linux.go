@@ -16,11 +16,13 @@ func sendBuffer(raw syscall.RawConn) func() (used, size int) {
 			return
 		}
 		if granted, err := syscall.GetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_SNDBUF); err == nil {
-			used, size = int(queued), granted
+			used = int(queued)
+			size = granted
 		}
 	}
 	return func() (int, int) {
-		used, size = 0, 0
+		used = 0
+		size = 0
 		_ = raw.Control(ask) // fails only if the socket is closed
 		return used, size
 	}

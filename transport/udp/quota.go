@@ -75,7 +75,8 @@ func (r *sendQuota) allows(to netip.Addr, bytes int) bool {
 		return true
 	}
 	if now.Sub(h.round) >= holdTime {
-		h.round, h.sent = now, 0
+		h.round = now
+		h.sent = 0
 	}
 	allowed := h.sent < allowance(used, size)
 	if allowed {

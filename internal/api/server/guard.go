@@ -161,7 +161,9 @@ func (g *guard) admit(h http.Handler) http.Handler {
 		}
 		running, most, kind := &g.running, g.most, "requests"
 		if g.mostForLeases > 0 && isAboutLeases(r) {
-			running, most, kind = &g.runningForLeases, g.mostForLeases, "requests about leases"
+			running = &g.runningForLeases
+			most = g.mostForLeases
+			kind = "requests about leases"
 		}
 		defer running.Add(-1)
 		if running.Add(1) > most {

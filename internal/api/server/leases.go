@@ -46,7 +46,9 @@ func (v *leaseView) refresh(ctx context.Context, ask func(context.Context) clien
 			v.mu.Lock()
 			defer v.mu.Unlock()
 			close(v.pending)
-			v.pending, v.latest, v.answered = nil, answer, time.Now()
+			v.pending = nil
+			v.latest = answer
+			v.answered = time.Now()
 		}()
 	}
 	return v.pending

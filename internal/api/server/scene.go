@@ -150,7 +150,8 @@ func explainedKey(k selkie.KeyStatus, announcing map[selkie.ID]bool, quote quote
 	if k.Held {
 		key.Accepting = []string{"this agent"}
 	} else {
-		key.Missing, key.Refusing = []string{"This agent"}, []string{"this agent"}
+		key.Missing = []string{"This agent"}
+		key.Refusing = []string{"this agent"}
 	}
 	for _, m := range k.Accepting {
 		key.Accepting = append(key.Accepting, quote(describe.Ref(m).Name))

@@ -135,9 +135,11 @@ func (c *Checker) Wake() {
 	now, wall := c.loop.Clock(), c.cfg.Now().Round(0)
 	paused := now.Sub(c.woke)
 	missed := max(paused, wall.Sub(c.wokeByWall))
-	c.woke, c.wokeByWall = now, wall
+	c.woke = now
+	c.wokeByWall = wall
 	if !c.cfg.HasList() {
-		c.listSince, c.companySince = now, now
+		c.listSince = now
+		c.companySince = now
 	} else if c.core.NumActive() == 0 {
 		c.companySince = now
 	}

@@ -75,7 +75,8 @@ func readQuestion(call []byte) (q question, err error) {
 		if !ok || len(q.ids) == maxAsked {
 			return question{}, errMalformed
 		}
-		q.ids, rest = append(q.ids, id), after
+		q.ids = append(q.ids, id)
+		rest = after
 	}
 	return q, nil
 }
@@ -91,7 +92,8 @@ func readAnswer(answer []byte, count int) ([]report, error) {
 		if size <= 0 || fate(answer[0]) >= numFates {
 			return nil, errMalformed
 		}
-		reports, answer = append(reports, report{fate(answer[0]), metadata}), answer[1+size:]
+		reports = append(reports, report{fate(answer[0]), metadata})
+		answer = answer[1+size:]
 	}
 	if len(reports) < count || len(answer) > 0 {
 		return nil, errMalformed

@@ -120,7 +120,8 @@ func (x *exchange) mayBeBlocked() bool {
 // countCopy notes that a copy leaves. The first copy of a request that is not acknowledged expects no reply.
 func (x *exchange) countCopy() {
 	x.expectsReply = x.isAcknowledged || x.copies > 0
-	x.copies, x.unanswered = x.copies+1, x.unanswered+1
+	x.copies++
+	x.unanswered++
 }
 
 // question returns a copy for a stream, which may fail to open or stall for the timeout.

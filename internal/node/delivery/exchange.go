@@ -233,7 +233,8 @@ func (x *exchange) noteReply(r peer.Reply, result outcome) {
 		x.silentPauses = 0
 	}
 	x.client.Repeats().Answered(x.to, r.At.Sub(x.sent), r.ByStream)
-	x.hasReply, x.expectsReply = true, false
+	x.hasReply = true
+	x.expectsReply = false
 	x.unanswered--
 }
 

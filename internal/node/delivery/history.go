@@ -110,7 +110,8 @@ func (h *history) forget(id messageNumber) {
 	}
 	fresh := make(map[messageNumber]*pastMessage, len(h.past))
 	maps.Copy(fresh, h.past)
-	h.past, h.deleted = fresh, 0
+	h.past = fresh
+	h.deleted = 0
 }
 
 // release lets an answer be dropped for room.

@@ -186,7 +186,8 @@ func (d *Service) accept(kind link.Kind, from swim.ID, number uint64, rest []byt
 func (d *Service) take(l userMessage, from swim.ID, number uint64, by arrival) outcome {
 	m, result, waiting := Message{Kind: KindDirect, From: from}, outcomeTaken, d.queues.find(l.topic)
 	if l.kind != link.KindPayload {
-		m.Kind, result = KindRequest, outcomeWaits
+		m.Kind = KindRequest
+		result = outcomeWaits
 		m.Request = &Request{Service: d, waiting: waiting, from: from, number: number, arrived: time.Now(), isTimed: l.kind == link.KindTimed}
 		if l.left > 0 {
 			m.Request.deadline = m.Request.arrived.Add(l.left - by.transit)
@@ -214,7 +215,8 @@ func (d *Service) take(l userMessage, from swim.ID, number uint64, by arrival) o
 	id := messageNumber{from.Addr(), number}
 	d.history.add(id, result, nil)
 	past := d.history.past[id]
-	past.request, past.isTimed = m.Request, l.kind == link.KindTimed
+	past.request = m.Request
+	past.isTimed = l.kind == link.KindTimed
 	return result
 }
 

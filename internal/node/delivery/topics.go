@@ -65,7 +65,8 @@ func (q *queues) all() []*Inbox {
 func (q *queues) lost() (direct, broadcasts uint64) {
 	for _, w := range q.all() {
 		d, b := w.lost()
-		direct, broadcasts = direct+d, broadcasts+b
+		direct += d
+		broadcasts += b
 	}
 	return direct, broadcasts
 }

@@ -102,7 +102,8 @@ func (f *follower) check(mustLookUp bool) string {
 		before := f.Current()
 		f.self.CheckName(f.Machine, f.name, f.Bound)
 		if after := f.Current(); after != before {
-			f.watched.advertised, isLost = f.ifLocal(after.Addr()), false
+			f.watched.advertised = f.ifLocal(after.Addr())
+			isLost = false
 			f.self.loop.DoIfOpen(f.Moved)
 		}
 	}

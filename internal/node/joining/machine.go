@@ -214,7 +214,8 @@ func (m *Machine) Advance(now swim.Instant) {
 		m.members.awaitMetadata(now)
 	}
 	if m.standing.Stage == AwaitingMetadata && m.members.followMetadata(now) {
-		m.standing.Stage, m.members.missing = Joined, nil
+		m.standing.Stage = Joined
+		m.members.missing = nil
 	}
 	m.followRefresh(now)
 	m.followFounding(now)

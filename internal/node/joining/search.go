@@ -144,7 +144,8 @@ func (m *Machine) ContinueSearch(o Outcome, now swim.Instant) Step {
 	s.copied[s.current] = !o.HasFailed && !o.IsWaiting
 	s.hasFailed = s.hasFailed || o.HasFailed
 	if o.IsWaiting {
-		s.isWaiting, s.awaited = true, s.current
+		s.isWaiting = true
+		s.awaited = s.current
 	}
 	return m.continuePass(now)
 }
@@ -168,7 +169,8 @@ func (m *Machine) continuePass(now swim.Instant) Step {
 	s := &m.search
 	switch {
 	case len(s.remaining) > 0:
-		s.current, s.remaining = s.remaining[0], s.remaining[1:]
+		s.current = s.remaining[0]
+		s.remaining = s.remaining[1:]
 		return Step{CopyMaps, s.current}
 	case s.hasFailed:
 	case !s.wasWaiting && !s.isWaiting:

@@ -84,7 +84,8 @@ func (f *framedEnvelope) refused(counts map[string]uint64) {
 // and Parties of the configuration.
 func newSealedEnvelope(cfg sealed.Config[swim.Addr], clock func() swim.Instant) (*sealedEnvelope, error) {
 	e := &sealedEnvelope{clock: clock}
-	cfg.Random, cfg.Parties = random, e.parties
+	cfg.Random = random
+	cfg.Parties = e.parties
 	box, err := sealed.New(int64(clock()), cfg)
 	if err != nil {
 		return nil, err

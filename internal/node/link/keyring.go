@@ -51,7 +51,8 @@ func (r *Keyring) SetKeys(all []sealed.Key) (err error) {
 	if err != nil {
 		return err
 	}
-	r.hasKeys, r.hasNoKeyEntry = len(cfg.Keys) > 0, len(cfg.Keys) < len(all)
+	r.hasKeys = len(cfg.Keys) > 0
+	r.hasNoKeyEntry = len(cfg.Keys) < len(all)
 	r.sendsClear = !r.hasKeys || all[0] == nokey.Key
 	r.wasClear = r.wasClear || r.AcceptsClear()
 	if len(all) > 0 {

@@ -72,11 +72,13 @@ func (s *Stream) write(head, body []byte, last bool) error {
 	}
 	size := min(len(body), firstRecord)
 	m.first = binary.BigEndian.AppendUint32(m.first[:0], uint32(len(head)+len(body)))
-	m.first, body = append(append(m.first, head...), body[:size]...), body[size:]
+	m.first = append(append(m.first, head...), body[:size]...)
+	body = body[size:]
 	for m.out = s.records.Seal(m.out[:0], m.first, last && len(body) == 0); ; m.out = m.out[:0] {
 		for len(body) > 0 && len(m.out) < writeSize {
 			size = min(len(body), sealed.MaxRecord)
-			m.out, body = s.records.Seal(m.out, body[:size], last && size == len(body)), body[size:]
+			m.out = s.records.Seal(m.out, body[:size], last && size == len(body))
+			body = body[size:]
 		}
 		_, err := s.conn.Write(m.out)
 		if s.watchdog.feed(); err != nil || len(body) == 0 {

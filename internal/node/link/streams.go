@@ -348,7 +348,8 @@ func (s *Streams) receive(conn net.Conn) (*Stream, Message, error) {
 
 // next reads a message from a stream that was accepted.
 func (s *Streams) next(opened *Stream) (Message, error) {
-	opened.began, opened.allowance = time.Now(), s.cfg.MaxMessage
+	opened.began = time.Now()
+	opened.allowance = s.cfg.MaxMessage
 	if !opened.renewDeadline() {
 		return Message{}, errTooMany
 	}

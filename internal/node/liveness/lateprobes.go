@@ -25,5 +25,6 @@ func (l *lateProbes) follow(begun, answered uint64) {
 	}
 	l.areUsual = l.score == maxLateScore || l.areUsual && l.score > 0
 	l.isLate = l.isLate && begun == l.begun
-	l.begun, l.answered = begun, answered
+	l.begun = begun
+	l.answered = answered
 }

@@ -31,7 +31,8 @@ type streamProber struct {
 func (p *streamProber) started(packets []swim.Datagram[swim.ID]) {
 	for _, packet := range packets {
 		if link.ReadPacket(packet.Data).Is(swim.MessagePing) {
-			p.to, p.ping = packet.To, append(p.ping[:0], packet.Data...)
+			p.to = packet.To
+			p.ping = append(p.ping[:0], packet.Data...)
 		}
 	}
 }

@@ -251,7 +251,8 @@ func (h *streamWatcher) release(s *heldStream) {
 // write sends a message after the earlier ones. The last one closes the stream, and so does an error.
 func (h *streamWatcher) write(s *heldStream, kind link.Kind, body []byte) {
 	earlier, done := s.written, make(chan struct{})
-	s.written, s.isAnswered = done, true
+	s.written = done
+	s.isAnswered = true
 	h.env.Go(func() {
 		defer close(done)
 		if earlier != nil {

@@ -61,7 +61,8 @@ type Config struct {
 func NewStore(cfg Config) *Store {
 	l := cfg.Loop
 	s := &Store{loop: l, core: l.Core(), out: l.Outbox(), streams: cfg.Streams, cfg: cfg}
-	s.names.Valid, s.names.MustSave = isMetadata, isRestarting
+	s.names.Valid = isMetadata
+	s.names.MustSave = isRestarting
 	s.names.Changed = func(owner string) {
 		s.updated = append(s.updated, idOf(owner))
 		s.countBadServices(Encoded(s.names.Get(owner)))

@@ -186,7 +186,8 @@ func (b *Budget) wake() {
 
 func (b *Budget) admit(f *Flight, now time.Time) {
 	t := f.what
-	b.last, b.waiters = b.last+1, b.waiters-1
+	b.last++
+	b.waiters--
 	b.used[t.Class] = b.used[t.Class].plus(t.load())
 	f.stage, f.number, f.company = flying, b.last, b.usedUpTo(numClasses-1).bytes
 	b.flying.add(f)
@@ -210,7 +211,8 @@ func (b *Budget) land(f *Flight, now time.Time) {
 	case flying:
 		b.used[class] = b.used[class].minus(f.what.load())
 	}
-	f.stage, b.idle = landed, now
+	f.stage = landed
+	b.idle = now
 }
 
 // expire gives back the room of the flights that are overdue.
@@ -241,7 +243,8 @@ func (b *Budget) expireBy(overdue time.Time) {
 func (b *Budget) notePrompt(f *Flight, g growth, now time.Time) {
 	delete(b.slow, f.what.To.Addr())
 	if f.number > b.window.settled {
-		b.window.settled, b.doubt = f.number, swim.Addr{}
+		b.window.settled = f.number
+		b.doubt = swim.Addr{}
 	}
 	if b.waiting != [numClasses]waitingRoom{} || 2*f.company > b.window.size {
 		b.window.grow(f.what.load().bytes, g, now)

@@ -72,7 +72,8 @@ func (f *Flight) slowStart() time.Duration {
 }
 
 func (f *Flight) allow(d time.Duration, now time.Time) {
-	f.departed, f.allowed = now, d
+	f.departed = now
+	f.allowed = d
 	f.budget.expireBy(now.Add(d))
 }
 

@@ -47,7 +47,8 @@ func (r *Repeats) Allow(to swim.ID) bool {
 	if a.debt+1 > maxDebt && time.Since(a.repeated) < max(r.trips.RetryAfter(to), trickle) {
 		return false
 	}
-	a.debt, a.repeated = min(a.debt+1, maxDebt), time.Now()
+	a.debt = min(a.debt+1, maxDebt)
+	a.repeated = time.Now()
 	r.accounts[to.Addr()] = a
 	return true
 }

@@ -185,7 +185,8 @@ func (e *estimate) add(sample micros, asked time.Duration) {
 	e.deviation += (max(sample-e.mean, e.mean-sample) - e.deviation) / 4
 	e.mean += (sample - e.mean) / 8
 	e.note(sample, epoch)
-	e.backoff, e.asked = 0, max(e.asked, asked)
+	e.backoff = 0
+	e.asked = max(e.asked, asked)
 }
 
 // RetryAfter returns how long to wait for an answer of a member before the question is repeated.

@@ -70,7 +70,8 @@ func (w *window) grow(bytes int, g growth, now time.Time) {
 // cut halves the window, or the part of it that was in use when the link fell behind. last is the latest flight.
 func (w *window) cut(used, least int, last uint64, now time.Time) {
 	w.size = max(min(w.size, max(used, initialWindow))/2, least)
-	w.cautiousUntil, w.settled = now.Add(memory), last
+	w.cautiousUntil = now.Add(memory)
+	w.settled = last
 }
 
 // restart takes back the growth of a window that has not been used for a while, and forgets its cuts.
@@ -78,7 +79,8 @@ func (w *window) restart() { w.size = initialWindow }
 
 func (w *window) noteAnswer(flight uint64, now time.Time) {
 	if flight >= w.answered {
-		w.answered, w.answeredAt = flight, now
+		w.answered = flight
+		w.answeredAt = now
 	}
 }
 

@@ -80,7 +80,8 @@ func NewChecker(cfg Config) *Checker {
 		timeout: max(trialTime, protocol.RoundTrip), streamTries: streamTries, suspect: p.SuspectWith,
 	}
 	if p.onlyTCP {
-		p.trials.streamTries, p.trials.timeout = 1, max(handshakeTrialTime, p.trials.timeout)
+		p.trials.streamTries = 1
+		p.trials.timeout = max(handshakeTrialTime, p.trials.timeout)
 	}
 	return p
 }
@@ -122,7 +123,8 @@ func (p *Checker) SuspectWith(id swim.ID) {
 func (p *Checker) StreamFailed(to swim.ID, isBlocked bool) {
 	p.SuspectWith(to)
 	if isBlocked {
-		p.block, p.resumes = outgoingBlock, 0
+		p.block = outgoingBlock
+		p.resumes = 0
 	}
 }
 
@@ -130,7 +132,8 @@ func (p *Checker) StreamFailed(to swim.ID, isBlocked bool) {
 // be down.
 func (p *Checker) FollowProbe(timer swim.TimerKind, isUnanswered bool) {
 	if timer == swim.TimerProbe {
-		p.wasLate, p.isLate = p.isLate, false
+		p.wasLate = p.isLate
+		p.isLate = false
 	}
 	if timer == swim.TimerIndirect && isUnanswered && !p.isLate {
 		if p.isLate = true; p.wasLate {
@@ -227,7 +230,8 @@ func (p *Checker) Run() {
 		return
 	}
 	r := round{self: self.ID, isForced: wait == 0 && !p.budget.IsCalm(), expected: p.block}
-	p.hasSymptom, p.block = false, noBlock
+	p.hasSymptom = false
+	p.block = noBlock
 	witnesses := p.monitor.Begin(p.env.Clock(), p.candidates())
 	if !self.Active() {
 		witnesses = nil

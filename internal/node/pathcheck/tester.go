@@ -104,7 +104,8 @@ func (t *tester) run(self swim.ID, w reach.Witness, expected block) (trial reach
 		})
 		for range cap(contacts) { // the first way that works carries the question, and the second if need be
 			c := <-contacts
-			trial.Outcomes[c.path], isPrompt = c.outcome, isPrompt || c.isPrompt
+			trial.Outcomes[c.path] = c.outcome
+			isPrompt = isPrompt || c.isPrompt
 			t.askBack(self, c, &trial)
 		}
 	}
@@ -254,7 +255,8 @@ func (t *tester) askBack(self swim.ID, c contact, trial *reach.Trial) {
 		return
 	}
 	r := t.requests
-	trial.ID, trial.HasAnswered = c.member, true
+	trial.ID = c.member
+	trial.HasAnswered = true
 	timeout := t.timeoutFor(c.member)
 	ctx, cancel := context.WithTimeout(t.env.Context(), 2*timeout)
 	defer cancel()

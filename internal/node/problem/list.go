@@ -85,7 +85,9 @@ func (p *List) report(now time.Time, kind Kind, text string, until time.Time, ca
 		p.byKind[kind] = r
 	}
 	if !r.current {
-		r.Problem, r.current, r.unlogged = concern.Problem{Kind: string(kind), Since: now}, true, true
+		r.Problem = concern.Problem{Kind: string(kind), Since: now}
+		r.current = true
+		r.unlogged = true
 	}
 	r.unlogged = r.unlogged || r.Text != text
 	r.Text, r.until = text, until

@@ -35,7 +35,8 @@ func (w *restartWaiter) begin(saved iter.Seq[swim.Member[swim.ID]], isStrict boo
 	for m := range saved {
 		w.absent[m.ID] = true
 	}
-	w.renewals, w.isBootstrapping = len(w.absent), isStrict
+	w.renewals = len(w.absent)
+	w.isBootstrapping = isStrict
 	w.hasArrival = false // The saved members have come up without sending a packet.
 	if isStrict {
 		w.waitFor(bootstrapWait)
@@ -66,7 +67,8 @@ func (w *restartWaiter) run(isDecided bool) {
 	if w.hasArrival {
 		w.renewals--
 	}
-	w.hasArrival, w.isBootstrapping = false, false
+	w.hasArrival = false
+	w.isBootstrapping = false
 	w.waitFor(restartWait)
 }
 

@@ -209,7 +209,8 @@ func (r *Tracker) advance() {
 	r.publish()
 	isDecided, hasWaited := r.machine.Standing().HasMaps(), now >= firstWaitEnds
 	if isDecided != r.isDecided || hasWaited != r.hasWaited {
-		r.isDecided, r.hasWaited = isDecided, hasWaited
+		r.isDecided = isDecided
+		r.hasWaited = hasWaited
 		d.CheckSeeds()
 	}
 	r.isReachable = r.isReachable || r.isDecided && (!d.HasHeard() || r.paths.IsKnown())

@@ -18,7 +18,8 @@ func (p *Page) Add(index int, number uint64, zone string, weight int) {
 	key := classKey{zone: zone, weight: float64(weight)}
 	at := slices.IndexFunc(p.classes, func(c class) bool { return c.classKey == key })
 	if at < 0 {
-		at, p.classes = len(p.classes), append(p.classes, class{classKey: key})
+		at = len(p.classes)
+		p.classes = append(p.classes, class{classKey: key})
 	}
 	c := &p.classes[at]
 	c.hashes, c.seats = append(c.hashes, beginMix(mix(number))), append(c.seats, seat(index))
@@ -30,7 +31,8 @@ func (p *Page) Only(includes func(index int) bool) (some Page) {
 		kept := class{classKey: c.classKey}
 		for i, s := range c.seats {
 			if includes(int(s)) {
-				kept.hashes, kept.seats = append(kept.hashes, c.hashes[i]), append(kept.seats, s)
+				kept.hashes = append(kept.hashes, c.hashes[i])
+				kept.seats = append(kept.seats, s)
 			}
 		}
 		if len(kept.seats) > 0 {
@@ -69,7 +71,9 @@ func NewTable(pages []Page, pageSize int) Table {
 		}
 		at, ok := places[c.zone]
 		if !ok {
-			at, places[c.zone], x.zones = len(x.zones), len(x.zones), append(x.zones, nil)
+			at = len(x.zones)
+			places[c.zone] = len(x.zones)
+			x.zones = append(x.zones, nil)
 		}
 		x.zones[at] = append(x.zones[at], c)
 	}
@@ -100,15 +104,18 @@ func joinClasses(pages []Page, pageSize int) (joined []class) {
 		for _, c := range page.classes {
 			at, ok := places[c.classKey]
 			if !ok {
-				at, places[c.classKey] = len(joined), len(joined)
-				joined, sizes = append(joined, class{classKey: c.classKey}), append(sizes, 0)
+				at = len(joined)
+				places[c.classKey] = len(joined)
+				joined = append(joined, class{classKey: c.classKey})
+				sizes = append(sizes, 0)
 			}
 			sizes[at] += len(c.seats)
 			targets = append(targets, at)
 		}
 	}
 	for i, size := range sizes {
-		joined[i].hashes, joined[i].seats = make([]uint64, 0, size), make([]seat, 0, size)
+		joined[i].hashes = make([]uint64, 0, size)
+		joined[i].seats = make([]seat, 0, size)
 	}
 	for p, page := range pages {
 		for i, c := range page.classes {

@@ -83,7 +83,9 @@ func NewAdapter(cfg AdapterConfig) *Adapter {
 	keySpace := cfg.Client.Datagrams().MaxOverhead() - cfg.Client.Datagrams().Overhead()
 	protocol := cfg.Loop.Core().Config()
 	c := &Adapter{loop: cfg.Loop, client: cfg.Client, refusal: cfg.Refusal, shared: cfg.Metadata, period: protocol.Period}
-	c.features, c.shape, c.zoneOf = cfg.Features, cfg.Shape, cfg.ZoneOf
+	c.features = cfg.Features
+	c.shape = cfg.Shape
+	c.zoneOf = cfg.ZoneOf
 	c.spreader = c.newRelay(cfg.Take)
 	c.expiry = time.AfterFunc(rosterLife, c.MembersChanged)
 	c.endpoint = rpc.New(rpc.Config{

@@ -71,7 +71,8 @@ func (c *Adapter) CannotRelay(id swim.ID) bool { return c.features.Lacks(id, fea
 func (c *Adapter) callRelay(ctx context.Context, to swim.ID, question []byte, isInZone bool, stalled func()) ([]byte, error) {
 	kind, needed := forRelay, feature.Relays
 	if isInZone {
-		kind, needed = forRelayInZone, feature.Relays|feature.Zones
+		kind = forRelayInZone
+		needed = feature.Relays | feature.Zones
 	}
 	// If the member does not say what it can do, a third one may still reach it. An older one refuses the call.
 	if theirs, err := c.features.Of(ctx, to); err != nil {

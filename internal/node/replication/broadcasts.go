@@ -204,7 +204,8 @@ func (b *Broadcasts) Stats() BroadcastStats {
 	all := BroadcastStats{Missed: b.missed.Load()}
 	for _, c := range b.channels() {
 		s := c.out.status()
-		all.Pending, all.Abandoned = all.Pending+s.pending, all.Abandoned+s.abandoned
+		all.Pending += s.pending
+		all.Abandoned += s.abandoned
 	}
 	return all
 }

@@ -47,8 +47,10 @@ func (c *cursor) observe(m swim.Member[swim.ID], dropped, relayed uint64) {
 		c.taken = max(c.taken, dropped)
 	}
 	if c.member.ID != m.ID || !c.member.Active() {
-		c.from, c.unrelayed = c.taken, relayed
-		c.silentSince, c.cannotRelay = time.Time{}, false
+		c.from = c.taken
+		c.unrelayed = relayed
+		c.silentSince = time.Time{}
+		c.cannotRelay = false
 		c.ping = nil
 	}
 	c.member = m

@@ -83,14 +83,17 @@ func (m *Maps) Sync(ctx context.Context, last uint64) (isConfirmed bool, err err
 		select {
 		case handing <- struct{}{}:
 			result := make(chan error, 1)
-			results, tried, failed = result, candidates, nil
+			results = result
+			tried = candidates
+			failed = nil
 			repairs.Go(func() {
 				defer m.handing.unlock()
 				result <- m.handToAny(ctx, candidates, last)
 			})
 		case failed = <-results:
 			pause = m.longerPause(pause)
-			results, resume = nil, time.Now().Add(pause)
+			results = nil
+			resume = time.Now().Add(pause)
 		case <-progress:
 		case <-time.After(m.cfg.RoundTrip / 8):
 		case <-ctx.Done():
@@ -261,7 +264,9 @@ func (m *Maps) handToAny(ctx context.Context, members []swim.ID, last uint64) (f
 	for running, due := 0, 1; running+len(members) > 0; {
 		for ; due > 0 && len(members) > 0 && running < maxHanding; due-- {
 			to := members[0]
-			members, running, patience = members[1:], running+1, m.cluster.RetryAfter(to)
+			members = members[1:]
+			running++
+			patience = m.cluster.RetryAfter(to)
 			all.Go(func() { results <- m.handTo(ctx, to, last, answers) })
 		}
 		due = 1
@@ -274,7 +279,9 @@ func (m *Maps) handToAny(ctx context.Context, members []swim.ID, last uint64) (f
 			case ctx.Err() != nil:
 				return cause(ctx, failed)
 			case errors.Is(err, errNoFunction): // Only merged values are left, and the right member may be one of many.
-				noFunction, members, due = err, m.mayKeepMerged(members, last), maxHanding
+				noFunction = err
+				members = m.mayKeepMerged(members, last)
+				due = maxHanding
 			case !errors.Is(err, errNobodyStays):
 				failed = err
 			}

@@ -50,7 +50,8 @@ func (r *relayed) check(last uint64) error {
 		if p.after < previous || p.last < p.after || p.last > r.sent {
 			return loop.Violation("the parcel of the items after %d up to %d follows item %d, and sent is %d", p.after, p.last, previous, r.sent)
 		}
-		size, previous = size+p.size, p.last
+		size += p.size
+		previous = p.last
 	}
 	if size != r.bytes {
 		return loop.Violation("the parcels of an outbox have %d bytes, and are counted as %d", size, r.bytes)

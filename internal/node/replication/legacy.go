@@ -35,7 +35,8 @@ func (g *gossiper) gossip(after uint64, count int, item func(i int) []byte) int 
 		items = append(items, item(i))
 	}
 	if len(items) > 0 {
-		g.last, g.at = g.last+uint64(g.cluster.Gossip(items)), time.Now()
+		g.last += uint64(g.cluster.Gossip(items))
+		g.at = time.Now()
 	}
 	return min(count, int(g.last-after))
 }

@@ -82,7 +82,8 @@ func (m *Maps) queueOlder(from swim.ID, item []byte) error {
 func (in *olderInbox) next() (items []olderItem) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	items, in.waiting = in.waiting, nil
+	items = in.waiting
+	in.waiting = nil
 	in.isDraining = len(items) > 0
 	return items
 }

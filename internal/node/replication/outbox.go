@@ -190,7 +190,9 @@ func (o *outbox[T]) isSmallAfter(number uint64) bool {
 }
 
 func (o *outbox[T]) drop() {
-	o.dropped, o.droppedAt, o.items = o.dropped+1, o.items[0].added, o.items[1:]
+	o.dropped++
+	o.droppedAt = o.items[0].added
+	o.items = o.items[1:]
 	if o.slowest < o.dropped {
 		o.abandoned++
 	}
@@ -237,7 +239,8 @@ func (o *outbox[T]) round(members Members, view *tree.View) (pause time.Duration
 	}
 	if len(o.items) == 0 {
 		o.useView(nil)
-		o.items, o.isRunning = nil, false
+		o.items = nil
+		o.isRunning = false
 		return 0, false
 	}
 	if pause == 0 || o.hurried > o.safe {

@@ -96,7 +96,9 @@ func (o *outbox[T]) collect() {
 	r := &o.relayed
 	for len(r.parcels) > 0 && r.parcels[0].IsDone() {
 		p := r.parcels[0]
-		r.parcels, r.judged, r.bytes = slices.Delete(r.parcels, 0, 1), p.last, r.bytes-p.size
+		r.parcels = slices.Delete(r.parcels, 0, 1)
+		r.judged = p.last
+		r.bytes -= p.size
 		for _, c := range o.cursors {
 			if p.after <= c.taken && c.taken < p.last && c.member.Active() && p.HasReached(c.member.ID) {
 				c.confirm(p.last)
@@ -129,7 +131,8 @@ func (o *outbox[T]) rewind() {
 	count, first := 0, o.last()
 	for _, c := range o.cursors {
 		if after := max(c.taken, o.dropped); c.member.Active() && c.sending == nil && after < c.unrelayed {
-			count, first = count+1, min(first, after)
+			count++
+			first = min(first, after)
 		}
 	}
 	if count < manyNewcomers {

@@ -244,7 +244,8 @@ func (m *Maps) runRepair(ctx context.Context, r *replica.Repair, with swim.ID, g
 		}
 		isFast := float64(len(answer)) > fastRate*time.Since(asked).Seconds()
 		r.WantsMore = flags&flagLargeAnswers != 0 && len(answer) >= replica.BatchSize && isFast
-		hasJoined, all = hasJoined && flags&flagComplete != 0, all|flags
+		hasJoined = hasJoined && flags&flagComplete != 0
+		all |= flags
 		m.With(func(*replica.Store) {
 			if err = r.Handle(m.cfg.Now(), answer); err == nil {
 				question = r.Next(m.cfg.Now())

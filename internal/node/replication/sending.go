@@ -66,7 +66,8 @@ func (o *outbox[T]) startAhead(c *cursor) {
 // is held.
 func (o *outbox[T]) launch(c *cursor, first func(context.Context, swim.ID)) {
 	s, to, goal, done := c.sending, c.member.ID, o.last(), make(chan struct{})
-	s.goal, s.done = goal, done
+	s.goal = goal
+	s.done = done
 	o.cluster.Go(func(node context.Context) {
 		defer context.AfterFunc(node, s.cancel)()
 		defer o.stop(c, done)

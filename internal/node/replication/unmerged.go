@@ -47,7 +47,8 @@ func (u *unmerged) noteRepair(with swim.ID, value *replica.Entry) {
 	defer u.mu.Unlock()
 	switch d := &u.dispute; {
 	case value != nil && d.value != nil && (value == d.value || with == d.with):
-		d.value, d.last = value, time.Now()
+		d.value = value
+		d.last = time.Now()
 	case d.value == nil || d.with == with:
 		*d = dispute{value, with, time.Now(), time.Now()}
 	}
@@ -84,7 +85,8 @@ func (m *Maps) Unmerged() string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	if !isNeeded {
-		u.harm, u.dispute = "", dispute{}
+		u.harm = ""
+		u.dispute = dispute{}
 	}
 	return u.harm
 }

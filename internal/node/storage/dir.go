@@ -108,7 +108,9 @@ func (s *Dir) Connect(core Records, store *replica.Store, names func() []byte) (
 		return durable.Store(path, mode, content)
 	}
 	s.maps, err = openMaps(s.cfg, store, s.loaded)
-	s.core, s.names, s.loaded = core, names, nil
+	s.core = core
+	s.names = names
+	s.loaded = nil
 	return err
 }
 

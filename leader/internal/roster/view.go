@@ -51,7 +51,8 @@ func newView(peers map[netip.AddrPort]Peer, changed <-chan struct{}) *View {
 			continue
 		}
 		if len(p.Tag.Seats) > 0 && p.Tag.Epoch >= epoch {
-			v.Seats, epoch = p.Tag.Seats, p.Tag.Epoch
+			v.Seats = p.Tag.Seats
+			epoch = p.Tag.Epoch
 		}
 		if p.TakesPart() && p.Tag.Term > v.Leader.Tag.Term && len(v.Groups) == 1 {
 			v.Leader = p

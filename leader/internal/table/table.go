@@ -83,13 +83,15 @@ func Restore(snapshot []byte, now time.Time) (*Table, error) {
 		return nil, err
 	}
 	t := New(stored.Seats)
-	t.state.Base, t.state.Epoch = stored.Base, stored.Epoch
+	t.state.Base = stored.Base
+	t.state.Epoch = stored.Epoch
 	for name, l := range stored.Leases {
 		if l != nil {
 			l.name = name
 			l.HolderTTL = cmp.Or(l.HolderTTL, min(l.TTL, wire.MaxTTL)) // Voters of 0.4 and 0.5 drop this field.
 			l.seen = now
-			t.state.Leases[name], t.byToken[l.Token] = l, l
+			t.state.Leases[name] = l
+			t.byToken[l.Token] = l
 		}
 	}
 	return t, nil
@@ -130,11 +132,14 @@ func (t *Table) acquire(c Command, index uint64, now time.Time) wire.Reply {
 	l := t.state.Leases[c.Lease]
 	if l == nil {
 		l = &lease{name: c.Lease, Holder: c.Holder, Token: t.state.Base + index}
-		t.state.Leases[c.Lease], t.byToken[l.Token] = l, l
+		t.state.Leases[c.Lease] = l
+		t.byToken[l.Token] = l
 	}
 	l.TTL = max(l.TTL, c.TTL) // the holder may still rely on an earlier, longer TTL
 	l.HolderTTL = max(l.HolderTTL, cmp.Or(c.HolderTTL, c.TTL))
-	l.Member, l.Version, l.seen = c.Member, index, now
+	l.Member = c.Member
+	l.Version = index
+	l.seen = now
 	return wire.Reply{Outcome: wire.OK, Token: l.Token}
 }
 
@@ -142,7 +147,8 @@ func (t *Table) renew(tokens []uint64, index uint64, now time.Time) wire.Reply {
 	reply := wire.Reply{Outcome: wire.OK}
 	for _, token := range tokens {
 		if l := t.byToken[token]; l != nil {
-			l.Version, l.seen = index, now
+			l.Version = index
+			l.seen = now
 		} else {
 			reply.Lost = append(reply.Lost, token)
 		}
@@ -248,5 +254,6 @@ func (t *Table) Epoch() uint64 { return t.state.Epoch }
 // or zero.
 func (t *Table) Reseat(ids []uint64, added wire.Seat, index uint64) {
 	t.state.Seats = append(t.state.Seats, added)
-	t.state.Seats, t.state.Epoch = t.Seats(ids), index
+	t.state.Seats = t.Seats(ids)
+	t.state.Epoch = index
 }

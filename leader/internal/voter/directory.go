@@ -83,14 +83,16 @@ func (d *directory) open() error {
 		s.Close()
 		return err
 	}
-	d.store, d.identity = s, id
+	d.store = s
+	d.identity = id
 	return nil
 }
 
 // join empties the log for another group. The voter keeps its identity, which is new to that group.
 func (d *directory) join(group wire.GroupID, replaces []wire.GroupID, first *pb.Snapshot) error {
 	id := d.identity
-	id.Group, id.Replaces = group, replaces
+	id.Group = group
+	id.Replaces = replaces
 	if err := d.store.Reset(id, first); err != nil {
 		return err
 	}

@@ -40,7 +40,8 @@ func (f *feed) record(holder wire.Holder, index uint64) {
 	f.recent = slices.DeleteFunc(f.recent, func(e feedEntry) bool { return e.holder.Lease == holder.Lease })
 	f.recent = append(f.recent, feedEntry{holder, index, time.Now()})
 	for len(f.recent) > wire.MaxChanges || time.Since(f.recent[0].at) > feedTime {
-		f.since, f.recent = f.recent[0].index, f.recent[1:]
+		f.since = f.recent[0].index
+		f.recent = f.recent[1:]
 	}
 }
 

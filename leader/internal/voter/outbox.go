@@ -51,7 +51,8 @@ func decodeBatch(payload []byte) (batch, error) {
 		if err != nil || !isExchanged(m) || !isReadable(m) {
 			return batch{}, errMalformed
 		}
-		b.messages, rest = append(b.messages, m), rest[size:]
+		b.messages = append(b.messages, m)
+		rest = rest[size:]
 		if b.group == 0 || wire.VoterID(m.GetTo()) != b.to() {
 			return batch{}, errMalformed
 		}

@@ -108,7 +108,9 @@ func (r *replica) epoch() uint64 {
 func (r *replica) abandon() {
 	if r.leads() {
 		r.service.abandon()
-		r.service, r.succession, r.servedTerm = nil, nil, 0
+		r.service = nil
+		r.succession = nil
+		r.servedTerm = 0
 		r.cfg.Logger.Info("this member is no longer Raft's leader")
 	}
 }
@@ -276,7 +278,8 @@ func (r *replica) reconfigure(entry *pb.Entry) error {
 
 func (r *replica) compact() error {
 	snapshot := r.table.Snapshot()
-	r.logBytes, r.snapshotBytes = 0, len(snapshot)
+	r.logBytes = 0
+	r.snapshotBytes = len(snapshot)
 	return r.store.Compact(r.applied, r.conf, snapshot)
 }
 

@@ -104,7 +104,8 @@ func (s *service) acquire(r request) {
 	case isGranting && granted.Holder != r.Holder:
 		refusal.Outcome, refusal.Holder = wire.Held, wire.Holder{Lease: r.Lease, Name: wire.WithoutSecret(granted.Holder), Member: granted.Member}
 	case evicted.Token != 0:
-		refusal.Outcome, refusal.Evicted = wire.Held, []uint64{evicted.Token}
+		refusal.Outcome = wire.Held
+		refusal.Evicted = []uint64{evicted.Token}
 	}
 	if refusal.Outcome != wire.OK {
 		s.turnAway(r, refusal)
@@ -151,7 +152,8 @@ func (s *service) applied(c table.Command, index uint64, before wire.Holder, rep
 	s.memory.applied(c, reply.Token, r.proposed)
 	if isPending {
 		delete(s.pending, c.Serial)
-		reply.Lost, reply.Evicted = append(reply.Lost, r.evicted...), r.evicted
+		reply.Lost = append(reply.Lost, r.evicted...)
+		reply.Evicted = r.evicted
 		r.reply(reply)
 	}
 	after := s.table.Describe(c.Lease)

@@ -39,7 +39,8 @@ func (s spares) choose(avoid wire.VoterID) (best roster.Peer, ok bool) {
 			rank = 3
 		}
 		if rank > bestRank {
-			best, bestRank = peer, rank
+			best = peer
+			bestRank = rank
 		}
 	}
 	return best, bestRank > 0

@@ -107,7 +107,8 @@ func (s *succession) heir(view *roster.View, isWanted func(wire.Tag) bool) (heir
 		peer, isPresent := view.Voter(id)
 		isFit := isPresent && peer.Tag.State == wire.Running && isWanted(peer.Tag) && !s.isSilent(id)
 		if isFit && id != s.self.ID && !progress.IsLearner && progress.Match > best {
-			heir, best = id, progress.Match
+			heir = id
+			best = progress.Match
 		}
 	})
 	return heir

@@ -60,7 +60,8 @@ func (w *watchers) prune() {
 	if time.Since(w.prunedAt) < wire.WatchInterval {
 		return
 	}
-	w.prunedAt, w.count = time.Now(), 0
+	w.prunedAt = time.Now()
+	w.count = 0
 	for lease, members := range w.byLease {
 		maps.DeleteFunc(members, func(_ selkie.ID, asked time.Time) bool { return time.Since(asked) > 2*wire.WatchInterval })
 		w.count += len(members)

@@ -225,7 +225,8 @@ func (a *announcer) merged() (all []selkie.Service) {
 			s.Failure = servicetag.DrainFailure(reason)
 		}
 		if !seen[keyOf(s)] {
-			seen[keyOf(s)], all = true, append(all, s)
+			seen[keyOf(s)] = true
+			all = append(all, s)
 		}
 	}
 	return all

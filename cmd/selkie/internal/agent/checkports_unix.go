@@ -14,7 +14,8 @@ func tryBind(at netip.AddrPort) error {
 	family, port := syscall.AF_INET6, int(at.Port())
 	var addr syscall.Sockaddr = &syscall.SockaddrInet6{Port: port, Addr: at.Addr().As16()}
 	if ip := at.Addr().Unmap(); ip.Is4() {
-		family, addr = syscall.AF_INET, &syscall.SockaddrInet4{Port: port, Addr: ip.As4()}
+		family = syscall.AF_INET
+		addr = &syscall.SockaddrInet4{Port: port, Addr: ip.As4()}
 	}
 	syscall.ForkLock.RLock() // so that no command inherits the socket
 	defer syscall.ForkLock.RUnlock()

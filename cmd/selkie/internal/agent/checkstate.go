@@ -28,5 +28,7 @@ func (s *checkState) take(failure string, failures int) {
 	if isFirst || (s.failure == "" && s.streak >= failures) || (s.failure != "" && failure == s.last) {
 		s.failure = failure
 	}
-	s.last, s.hasPassed, s.isInherited = failure, s.hasPassed || failure == "", false
+	s.last = failure
+	s.hasPassed = s.hasPassed || failure == ""
+	s.isInherited = false
 }

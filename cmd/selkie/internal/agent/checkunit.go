@@ -104,7 +104,8 @@ func checkingUnit(unit, output string) (string, error) {
 	unit = unitComment.ReplaceAllString(strings.ReplaceAll(unit, "\r\n", "\n"), "")
 	for line := range strings.Lines(ownName.Replace(strings.ReplaceAll(unit, "\\\n", " "))) {
 		key, value, isSetting := strings.Cut(line, "=")
-		key, value = strings.TrimSpace(key), strings.TrimSpace(value)
+		key = strings.TrimSpace(key)
+		value = strings.TrimSpace(value)
 		switch {
 		case strings.HasPrefix(key, "["):
 			section = key
@@ -112,7 +113,8 @@ func checkingUnit(unit, output string) (string, error) {
 		case key == "ExecStart":
 			start = value
 		case !lifecycle.MatchString(key):
-			isDynamic, hasUser = isDynamic || key == "DynamicUser", hasUser || key == "User"
+			isDynamic = isDynamic || key == "DynamicUser"
+			hasUser = hasUser || key == "User"
 			lines = append(lines, key+"="+value)
 		}
 	}

@@ -28,28 +28,34 @@ func howToWrite(setting, written string) string {
 			example = quoted("HOST:" + written)
 		}
 	case "stringArray":
-		what, example = "a list of strings", "["+example+"]"
+		what = "a list of strings"
+		example = "[" + example + "]"
 	case "key=value":
-		what, example = "a table of strings", `{KEY = "VALUE"}`
+		what = "a table of strings"
+		example = `{KEY = "VALUE"}`
 	case "bool":
-		what, example = "true or false", ""
+		what = "true or false"
+		example = ""
 		if value, ok := cli.Truth(written); ok {
 			example = strconv.FormatBool(value)
 		}
 	case "int":
-		what, example = "a whole number without quotes", ""
+		what = "a whole number without quotes"
+		example = ""
 		if number, err := strconv.Atoi(written); err == nil {
 			example = strconv.Itoa(number)
 		}
 	case "duration":
-		what, example = "a duration in quotes, with a unit such as ms or s", ""
+		what = "a duration in quotes, with a unit such as ms or s"
+		example = ""
 		text := strings.ReplaceAll(written, " ", "")
 		if _, err := time.ParseDuration(text); err == nil {
 			example = quoted(text)
 		}
 	default: // the type of a choice lists its words
 		if words := strings.Split(kind, "|"); !slices.Contains(words, strings.ToLower(written)) {
-			what, example = `one of "`+strings.Join(words, `", "`)+`"`, ""
+			what = `one of "` + strings.Join(words, `", "`) + `"`
+			example = ""
 		}
 	}
 	if example == "" {

@@ -95,7 +95,8 @@ func (r *configReader) expression(e *unstable.Node) error {
 	}
 	isTags, first := flag.Name == "tag", r.lines[flag.Name]
 	if first == 0 {
-		r.lines[flag.Name], r.values[flag.Name] = r.line, nil
+		r.lines[flag.Name] = r.line
+		r.values[flag.Name] = nil
 	}
 	switch {
 	case isTags && len(key) > 1 && e.Kind == unstable.KeyValue:

@@ -110,7 +110,8 @@ func looksLikeAddress(name string) bool {
 
 // isSameHost reports whether two names differ at most in their letter case, or in a domain that one of them lacks.
 func isSameHost(a, b string) bool {
-	a, b = strings.ToLower(a)+".", strings.ToLower(b)+"."
+	a = strings.ToLower(a) + "."
+	b = strings.ToLower(b) + "."
 	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
 }
 
@@ -123,7 +124,8 @@ func (v *validator) doubtLoopback(ctx context.Context, p *plan) error {
 	flag, ip := "bind", p.bind.Addr()
 	switch {
 	case p.node.Advertise != "" && p.advertised.Addr().IsLoopback():
-		flag, ip = "advertise", p.advertised.Addr()
+		flag = "advertise"
+		ip = p.advertised.Addr()
 	case !ip.IsLoopback():
 		return nil
 	case p.node.Advertise != "" && s.transport.isTCP():

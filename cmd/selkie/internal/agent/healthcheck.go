@@ -179,7 +179,8 @@ func checkCommand(ctx context.Context, command string) checkResult {
 	defer stop()
 	said := &meteredTail{tail: tail{limit: hookOutput}, left: maxCheckOutput, onFull: stop}
 	c := shell(running, command)
-	c.Stdout, c.Stderr = said, said
+	c.Stdout = said
+	c.Stderr = said
 	c.Env = slices.DeleteFunc(c.Environ(), isSecretVariable)
 	err := c.run(running)
 	ended, hasEnded := errors.AsType[*exec.ExitError](err)

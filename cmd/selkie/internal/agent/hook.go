@@ -70,7 +70,8 @@ func newHook(value string, log *slog.Logger, env func() []string) *hook {
 // useSnapshots makes the command get snapshots, unless its filter excludes them. It must be called before push and run.
 func (h *hook) useSnapshots(source snapshotSource) {
 	if h.wants(selkie.EventSnapshot.String()) {
-		h.snapshot, h.isOwed = source, true
+		h.snapshot = source
+		h.isOwed = true
 	}
 }
 
@@ -101,7 +102,8 @@ func (h *hook) drops(now time.Time) {
 	if now.Sub(h.lost) > lossMemory {
 		h.slow = now
 	}
-	h.lost, h.isOwed = now, true
+	h.lost = now
+	h.isOwed = true
 	if now.Sub(h.said) >= hookLogRest {
 		h.said = now
 		h.log.Warn("event command too slow: events dropped", "command", h.command, "dropped", h.waiting.Dropped())

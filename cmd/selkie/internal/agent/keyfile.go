@@ -102,7 +102,8 @@ func parseKeyLine(text string) (l keyLine, err error) {
 	if len(fields) == 0 {
 		return keyLine{text: text}, nil
 	}
-	l.isKey, l.text = true, text[len(before):]
+	l.isKey = true
+	l.text = text[len(before):]
 	if strings.EqualFold(input.Bare(fields[0]), nokey.Name) {
 		l.key = selkie.NoKey()
 	} else if l.key, err = selkie.ParseKey(input.Bare(fields[0])); err != nil {

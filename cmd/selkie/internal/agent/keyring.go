@@ -76,7 +76,8 @@ func longestSuspicion(c swim.Config, members int) time.Duration {
 func (k *keyring) attach(node keyNode, held []selkie.Key) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.node, k.held = node, held
+	k.node = node
+	k.held = held
 	if k.file == nil {
 		k.announce(nil)
 		return
@@ -113,7 +114,8 @@ func (k *keyring) install(f *keyFile) error {
 	if k.isChange(f) {
 		k.log.Info("keys changed", f.summary(k.now())...)
 	}
-	k.file, k.held = f, keys
+	k.file = f
+	k.held = keys
 	retired := make(map[string]time.Time)
 	for id, end := range f.dropped() {
 		retired[id.String()] = end

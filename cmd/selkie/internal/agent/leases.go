@@ -30,7 +30,8 @@ func (s *leaseService) start(node *selkie.Node, cfg leader.Config, a *announcer,
 	}
 	cfg.Logger = log
 	s.tenures = newTenures(func(services []selkie.Service) { a.update(leased, services) }, log)
-	s.log, s.isConfigured = log, cfg.Dir != "" || len(cfg.Voters) > 0
+	s.log = log
+	s.isConfigured = cfg.Dir != "" || len(cfg.Voters) > 0
 	if s.group, err = leader.Start(node, cfg); err != nil {
 		return fmt.Errorf("this agent cannot take part in leases: %w", err)
 	}

@@ -48,7 +48,8 @@ func (l *refusalLog) add(reason server.Refusal, from string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.unlogged++
-	l.lastReason, l.lastFrom = reason, from
+	l.lastReason = reason
+	l.lastFrom = from
 	if l.pause == nil {
 		l.flush()
 		l.pause = time.AfterFunc(refusalLogInterval, l.endPause)

@@ -94,7 +94,8 @@ func (r *registry) add(key instanceKey, next *instance) error {
 	if len(r.instances) >= maxInstances {
 		for k, i := range r.instances {
 			if oldest == nil || i.expires.Before(oldest.expires) {
-				oldestKey, oldest = k, i
+				oldestKey = k
+				oldest = i
 			}
 		}
 		if oldest.expires.After(time.Now()) {

@@ -57,7 +57,8 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 	v := newValidator(set, g.log)
 	began, running := time.Now(), *g.now
 	running.token, running.metricsToken = g.tokens.get() // the files may have changed since the last reload
-	v.started, v.running = g.started, &running
+	v.started = g.started
+	v.running = &running
 	next, err := v.validateAhead(ctx)
 	if err != nil {
 		return client.Reloaded{}, err

@@ -32,7 +32,8 @@ func (g *agent) serve() (stop func()) {
 // startAPI makes the handler of the admin API, and protects it with the token.
 func (g *agent) startAPI(profiling bool) {
 	g.server = g.handler(profiling)
-	g.tokens.guard, g.tokens.log = g.server, g.log
+	g.tokens.guard = g.server
+	g.tokens.log = g.log
 	g.loadTokens(g.now, time.Now())
 }
 

@@ -115,7 +115,8 @@ func (s *serviceSet) configure(offers map[string]offer, interval time.Duration) 
 			next[name].offer = o
 		case o.check != (healthCheck{}):
 			next[name].state = checkState{failure: old.state.failure, isInherited: true}
-			next[name].former, next[name].failures = old.announced(), old.failures
+			next[name].former = old.announced()
+			next[name].failures = old.failures
 		}
 	}
 	if err := s.announcer.replace(configured, announcements(next)); err != nil {
@@ -154,7 +155,8 @@ func (s *serviceSet) switchChecks(next map[string]*service) {
 func (s *serviceSet) startCheck(name string, service *service) {
 	ctx, stop := context.WithCancel(context.Background())
 	check, timing, previous, stopped := service.check, service.timing, service.stopped, make(chan struct{})
-	service.stop, service.stopped = stop, stopped
+	service.stop = stop
+	service.stopped = stopped
 	s.checking.Go(func() {
 		defer close(stopped)
 		if previous != nil {

@@ -66,7 +66,8 @@ func (t *tokenSet) load(admin, metrics tokenSource, began time.Time) {
 	t.admin.follow(admin, began)
 	t.metrics.follow(metrics, began)
 	t.decide()
-	t.reloaded, t.previous = admin.token, input.Token{}
+	t.reloaded = admin.token
+	t.previous = input.Token{}
 	t.enforce()
 	t.watch(&t.admin, admin.file)
 	t.watch(&t.metrics, metrics.file)

@@ -20,7 +20,8 @@ func tidyTOML(text string) []byte {
 		token := text[:size]
 		switch {
 		case r == '#':
-			size, token = strings.IndexByte(text, '\n'), ""
+			size = strings.IndexByte(text, '\n')
+			token = ""
 			if size < 0 {
 				size = len(text)
 			}
@@ -32,12 +33,14 @@ func tidyTOML(text string) []byte {
 		case isValue:
 			for _, word := range []string{"true", "false"} {
 				if _, ok := input.CutKeyword(text, word); ok {
-					size, token = len(word), word
+					size = len(word)
+					token = word
 				}
 			}
 		}
 		isValue = token == "=" || isValue && token == " "
-		tidy, text = append(tidy, token...), text[size:]
+		tidy = append(tidy, token...)
+		text = text[size:]
 	}
 	return tidy
 }

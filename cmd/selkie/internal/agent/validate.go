@@ -121,7 +121,8 @@ func (v *validator) addresses(ctx context.Context, p *plan) (err error) {
 	if err := s.checkNetwork(p.bind); err != nil {
 		return err
 	}
-	p.node.Bind, p.advertised = p.bind.String(), p.bind
+	p.node.Bind = p.bind.String()
+	p.advertised = p.bind
 	if p.bind.Port() == 0 {
 		p.advertised = netip.AddrPortFrom(p.bind.Addr(), DefaultPort) // for the port that the system will choose
 	}
@@ -199,7 +200,9 @@ func (v *validator) seeds(ctx context.Context, p *plan) error {
 	if err := j.impossible.Err(); err != nil {
 		v.warn("a seed of --join will not be found", "error", err)
 	}
-	p.node.Seeds, p.node.Sources, p.listed = j.seeds, j.sources, make(map[string][]string)
+	p.node.Seeds = j.seeds
+	p.node.Sources = j.sources
+	p.listed = make(map[string][]string)
 	p.node.StrictBootstrap = v.set.strictBootstrap
 	if v.set.strictBootstrap && len(v.set.join) == 0 {
 		v.warn("with --strict-bootstrap and without --join, the agent is not ready until a running cluster contacts it")
@@ -264,7 +267,10 @@ func (v *validator) rehearse(ctx context.Context, p *plan) error {
 	if cfg.Transport, err = v.rehearseTransport(conn, p); err != nil {
 		return err
 	}
-	cfg.Advertise, cfg.DataDir, cfg.Seeds, cfg.Sources = "", "", nil, nil
+	cfg.Advertise = ""
+	cfg.DataDir = ""
+	cfg.Seeds = nil
+	cfg.Sources = nil
 	cfg.Log = v.rehearsalLog
 	node, err := selkie.Start(ctx, cfg)
 	if err == nil {

@@ -141,7 +141,8 @@ func splitChecks(value string) (checks []string) {
 	for value != "" {
 		part, rest := value, ""
 		if at := nextCheck.FindStringIndex(value); at != nil {
-			part, rest = value[:at[0]], value[at[0]+1:]
+			part = value[:at[0]]
+			rest = value[at[0]+1:]
 		}
 		if check, _ := input.Unquote(input.Trim(part)); check != "" {
 			checks = append(checks, check)

@@ -130,7 +130,8 @@ func failAlways(paths []path, end func(path) string) (blamed []string, fault str
 	}
 	for _, at := range slices.Sorted(maps.Keys(byMember)) {
 		if own := byMember[at]; len(own) > 1 && !slices.ContainsFunc(own, func(p path) bool { return p.fault == "" }) {
-			blamed, fault = append(blamed, at), own[0].fault
+			blamed = append(blamed, at)
+			fault = own[0].fault
 		}
 	}
 	return blamed, fault

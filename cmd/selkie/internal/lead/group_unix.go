@@ -26,10 +26,14 @@ type group struct {
 // startGroup starts a command as the leader of a new process group.
 func startGroup(command, env []string, t *terminal) (*group, error) {
 	c := exec.Command(command[0], command[1:]...)
-	c.Env, c.Stdin, c.Stdout, c.Stderr = env, os.Stdin, os.Stdout, os.Stderr
+	c.Env = env
+	c.Stdin = os.Stdin
+	c.Stdout = os.Stdout
+	c.Stderr = os.Stderr
 	c.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if t.isWanted() {
-		c.SysProcAttr.Foreground, c.SysProcAttr.Ctty = true, t.fd
+		c.SysProcAttr.Foreground = true
+		c.SysProcAttr.Ctty = t.fd
 	}
 	bindToWatchdog(c.SysProcAttr)
 	err := c.Start()

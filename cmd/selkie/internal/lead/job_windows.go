@@ -32,7 +32,10 @@ func startJob(command, env []string) (*job, error) {
 		return nil, err
 	}
 	c := exec.Command(command[0], command[1:]...)
-	c.Env, c.Stdin, c.Stdout, c.Stderr = env, os.Stdin, os.Stdout, os.Stderr
+	c.Env = env
+	c.Stdin = os.Stdin
+	c.Stdout = os.Stdout
+	c.Stderr = os.Stderr
 	c.SysProcAttr = &syscall.SysProcAttr{CreationFlags: windows.CREATE_SUSPENDED} // so that it starts nothing outside of the job
 	if err := c.Start(); err != nil {
 		return nil, err

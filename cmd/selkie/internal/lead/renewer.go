@@ -44,7 +44,8 @@ func (r *renewer) advance(ctx context.Context) {
 		r.kill() // in case that the watchdog was frozen
 	case r.lost == nil && r.pending == nil && time.Since(r.sent) >= r.grant.Step:
 		pending := make(chan renewal, 1)
-		r.pending, r.sent = pending, time.Now()
+		r.pending = pending
+		r.sent = time.Now()
 		go func() {
 			g, err := r.request(ctx)
 			pending <- renewal{g, err}
@@ -62,7 +63,8 @@ func (r *renewer) checkTime() {
 // accept handles the answer to a renewal. A failure says nothing about the lease, unless another holder has it.
 func (r *renewer) accept(answer renewal) {
 	r.checkTime()
-	r.pending, r.failure = nil, answer.err
+	r.pending = nil
+	r.failure = answer.err
 	refusal, refused := errors.AsType[*Refusal](answer.err)
 	switch {
 	case r.lost != nil:
@@ -70,11 +72,13 @@ func (r *renewer) accept(answer renewal) {
 		r.lost = refusal
 		r.dog.send(order{Stop: true})
 	case refused && refusal.Held:
-		r.lost, r.taken = refusal, true
+		r.lost = refusal
+		r.taken = true
 		r.kill()
 	case answer.err != nil:
 	case answer.grant.Token != r.grant.Token:
-		r.lost, r.taken = fmt.Errorf("its token has changed from %d to %d", r.grant.Token, answer.grant.Token), true
+		r.lost = fmt.Errorf("its token has changed from %d to %d", r.grant.Token, answer.grant.Token)
+		r.taken = true
 		r.kill()
 	default:
 		r.grant = answer.grant

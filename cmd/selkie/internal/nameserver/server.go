@@ -69,7 +69,8 @@ func Listen(at netip.AddrPort, domain string, node Node, log *slog.Logger) (*Ser
 	ctx, stop := context.WithCancel(context.Background())
 	known := &directory{node: node}
 	s := &Server{addr: packets.LocalAddr().(*net.UDPAddr).AddrPort(), responder: newResponder(domain, known), stop: stop, log: log}
-	s.responder.ip, s.responder.onStale = at.Addr(), s.noteStale
+	s.responder.ip = at.Addr()
+	s.responder.onStale = s.noteStale
 	s.workers.Go(func() { known.follow(ctx) })
 	starting, endStart := context.WithTimeout(ctx, startWait)
 	s.started = starting.Done()

@@ -139,7 +139,9 @@ func (m *Monitor) Begin(now swim.Instant, candidates []Witness) []Witness {
 		}
 		add(w)
 	}
-	m.isRunning, m.due, m.hint = true, never, swim.ID{}
+	m.isRunning = true
+	m.due = never
+	m.hint = swim.ID{}
 	m.began = now
 	return all
 }
@@ -160,14 +162,18 @@ func (m *Monitor) Finish(now swim.Instant, trials []Trial) {
 		hasNews = m.paths[path].take(path, living) || hasNews
 	}
 	m.retain(trials)
-	m.isRunning, m.ended, m.rounds = false, now, min(m.rounds+1, strikes)
+	m.isRunning = false
+	m.ended = now
+	m.rounds = min(m.rounds+1, strikes)
 	m.isOpen = !slices.ContainsFunc(living, func(t Trial) bool { return t.isComplete() }) ||
 		slices.ContainsFunc(m.paths[:], func(f finding) bool { return f.strikes > 0 })
 
 	var wait time.Duration
 	switch {
 	case !m.isOpen:
-		m.pause, m.retained, m.rounds = Pause, nil, strikes
+		m.pause = Pause
+		m.retained = nil
+		m.rounds = strikes
 		if m.due != never { // There were symptoms meanwhile.
 			m.due = m.pausedUntil()
 		}
@@ -177,9 +183,11 @@ func (m *Monitor) Finish(now swim.Instant, trials []Trial) {
 	case m.IsUnreachable():
 		wait = Pause
 	case m.isBroken():
-		wait, m.pause = m.pause, min(2*m.pause, longestPause)
+		wait = m.pause
+		m.pause = min(2*m.pause, longestPause)
 	default:
-		wait, m.pause = m.pause, min(2*m.pause, longestSearch)
+		wait = m.pause
+		m.pause = min(2*m.pause, longestSearch)
 	}
 	if m.due != never { // there were symptoms meanwhile
 		wait = min(wait, Pause)
@@ -209,7 +217,8 @@ func (f *finding) take(path Path, living []Trial) bool {
 	case slices.ContainsFunc(living, func(t Trial) bool { return t.Outcomes[path] == Works }):
 		*f = finding{}
 	case len(failed) > 0:
-		f.strikes, f.trials = min(f.strikes+1, strikes), failed
+		f.strikes = min(f.strikes+1, strikes)
+		f.trials = failed
 		return !f.isBroken()
 	case !slices.ContainsFunc(living, func(t Trial) bool { return t.HasAnswered && !t.isComplete() }):
 		*f = finding{} // nobody is left who could show it

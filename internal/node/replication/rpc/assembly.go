@@ -14,12 +14,14 @@ func (a *assembly) add(offset int, b []byte) {
 			if a.ahead == nil {
 				a.ahead = make(map[int][]byte)
 			}
-			a.ahead[offset], a.size = append([]byte(nil), b...), a.size+len(b)
+			a.ahead[offset] = append([]byte(nil), b...)
+			a.size += len(b)
 		}
 		return
 	}
 	fresh := b[min(len(b), len(a.data)-offset):]
-	a.data, a.size = append(a.data, fresh...), a.size+len(fresh)
+	a.data = append(a.data, fresh...)
+	a.size += len(fresh)
 	for offset, b := range a.ahead {
 		if offset <= len(a.data) {
 			delete(a.ahead, offset)

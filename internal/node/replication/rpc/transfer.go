@@ -65,7 +65,8 @@ func (t *transfer) burst(window int) (pieces []piece, end int) {
 		switch offset := end - len(t.body); {
 		case !t.isAnswered && offset < 0:
 			p := cut(pieceCall, t.number, t.body, end, t.room)
-			pieces, end = append(pieces, p), end+len(p.data)
+			pieces = append(pieces, p)
+			end += len(p.data)
 		case t.isAnswered && offset < t.total:
 			pieces = append(pieces, piece{pieceFetch, t.number, offset, t.total, make([]byte, t.room/amplification)})
 			end += min(t.stride, t.total-offset)
@@ -85,7 +86,8 @@ func (t *transfer) take(reply *piece) {
 			t.got = max(t.got, reply.offset)
 		}
 	case !t.isAnswered || reply.total == t.total:
-		t.isAnswered, t.total = true, reply.total
+		t.isAnswered = true
+		t.total = reply.total
 		t.result.add(reply.offset, reply.data)
 		if size := len(reply.data); reply.offset > 0 && size > 0 && reply.offset+size < t.total {
 			t.stride = size
@@ -162,7 +164,8 @@ func (c *Endpoint) sendBurst(ctx context.Context, t *transfer, window int, repli
 			repeat := t.attempt
 			repeat.isRepeat = true
 			flight, err = c.send(ctx, repeat, burst[:1], replies)
-			copies, silent = copies+1, silent+1
+			copies++
+			silent++
 			again.Reset(pause * pauseAfter(copies))
 		case <-ctx.Done():
 			err = context.Cause(ctx)

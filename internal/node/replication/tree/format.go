@@ -54,9 +54,11 @@ func readQuestion(b []byte) (q question, err error) {
 	if len(b) == 0 || b[0] == 0 || len(b) < 1+8*int(b[0]) {
 		return q, errMalformed
 	}
-	q.numbers, b = make([]uint64, b[0]), b[1:]
+	q.numbers = make([]uint64, b[0])
+	b = b[1:]
 	for i := range q.numbers {
-		q.numbers[i], b = binary.BigEndian.Uint64(b), b[8:]
+		q.numbers[i] = binary.BigEndian.Uint64(b)
+		b = b[8:]
 	}
 	if len(b) == 0 {
 		return q, nil
@@ -115,7 +117,8 @@ func readReport(b []byte) (r report, ok bool) {
 	if len(b) == 0 || state(b[0]) > unknown {
 		return r, false
 	}
-	r.state, b = state(b[0]), b[1:]
+	r.state = state(b[0])
+	b = b[1:]
 	if len(b) < 4 {
 		return r, len(b) == 0
 	}

@@ -133,7 +133,8 @@ func (l *link) untaken() *batch {
 func (l *link) cutBatch(room int) {
 	count, parcels, first := 0, 0, l.queue[0].arc()
 	for _, t := range l.queue {
-		room, parcels = room-t.job.size, parcels+len(t.job.parcels)
+		room -= t.job.size
+		parcels += len(t.job.parcels)
 		if count > 0 && (room < 0 || parcels > maxParcels || t.arc() != first) {
 			break
 		}

@@ -112,7 +112,8 @@ func (r *Relay) Answer(body []byte, isInZone bool) ([]byte, error) {
 	for _, number := range q.numbers {
 		result := []byte{byte(unknown)}
 		if known := r.records[number]; known != nil {
-			result[0], known.asked = byte(pending), now
+			result[0] = byte(pending)
+			known.asked = now
 			if known.report != nil && len(answer) < replica.BatchSize {
 				result = known.report
 			}
@@ -151,7 +152,8 @@ func (r *Relay) accept(q question) error {
 	case r.records == nil:
 		r.records = make(map[uint64]*record)
 	}
-	r.records[number], r.bytes = result, r.bytes+recordCost+j.size
+	r.records[number] = result
+	r.bytes = r.bytes + recordCost + j.size
 	j.finish = func(gaps map[gap]struct{}) {
 		result.report = reportOn(ring, q.arc, gaps)
 		r.bytes += len(result.report) - j.size

@@ -27,7 +27,9 @@ func (r *Relay) supervise(ctx context.Context) {
 		r.reviewAll(view)
 		goesOn = len(r.links) > 0
 		if !goesOn {
-			r.links, r.reviewed, r.isSupervising = nil, nil, false
+			r.links = nil
+			r.reviewed = nil
+			r.isSupervising = false
 		}
 		r.mu.Unlock()
 	}

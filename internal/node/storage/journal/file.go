@@ -63,7 +63,8 @@ func writeFrames(out io.Writer, b []byte, offset int64, records iter.Seq[[]byte]
 		if _, err := out.Write(b); err != nil {
 			return 0, err
 		}
-		offset, b = offset+int64(len(b)), b[:0]
+		offset += int64(len(b))
+		b = b[:0]
 	}
 	_, err = out.Write(b)
 	return offset + int64(len(b)), err

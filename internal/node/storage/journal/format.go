@@ -72,7 +72,8 @@ func parse(file io.ReaderAt, size int64, label string, load func(record []byte))
 			return c, err
 		}
 		if binary.BigEndian.Uint32(head[8:]) != headSum(head, at) {
-			c.isDamaged, at = true, at+1
+			c.isDamaged = true
+			at++
 			_, _ = in.Discard(1) // It is in the buffer, as is the head below.
 			continue
 		}

@@ -88,7 +88,8 @@ func Open(cfg Config) (*Journal, *Aside, error) {
 		return j, &Aside{name, reason}, err
 	}
 	if c.isDamaged || isRefused {
-		j.appended, j.since = 1, time.Now()
+		j.appended = 1
+		j.since = time.Now()
 		chans.Signal(j.wake)
 		name, err := durable.WriteAside(cfg.Path, func(out io.Writer) error { return copyFile(out, cfg.Path) })
 		return j, &Aside{name, "the file is damaged, and only its intact entries were loaded"}, err
@@ -173,9 +174,12 @@ func (j *Journal) Append(record []byte) {
 func (j *Journal) queue(records [][]byte, size int) {
 	isTooMuch := size > maxWaiting || size > maxWaitingInVain && j.err() != nil
 	if j.overflow || isTooMuch {
-		records, size, j.overflow = nil, 0, true
+		records = nil
+		size = 0
+		j.overflow = true
 	}
-	j.waiting, j.bytes = records, size
+	j.waiting = records
+	j.bytes = size
 }
 
 // Sync waits until the records so far are on the disk, or an attempt to write them has failed.
@@ -259,7 +263,9 @@ func (j *Journal) Run(stop <-chan struct{}, size int, snapshot func() iter.Seq[[
 func (j *Journal) flush(snapshot func() iter.Seq[[]byte]) (err error) {
 	j.mu.Lock()
 	records, size, overflow, last, began := j.waiting, j.bytes, j.overflow, j.appended, time.Now()
-	j.waiting, j.bytes, j.overflow = nil, 0, false
+	j.waiting = nil
+	j.bytes = 0
+	j.overflow = false
 	isSaved := j.saved == last
 	j.mu.Unlock()
 	if isSaved {
@@ -281,9 +287,12 @@ func (j *Journal) flush(snapshot func() iter.Seq[[]byte]) (err error) {
 	defer j.mu.Unlock()
 	switch j.failure = err; {
 	case err == nil:
-		j.saved, j.since = last, began
+		j.saved = last
+		j.since = began
 	case anew:
-		j.waiting, j.bytes, j.overflow = nil, 0, true
+		j.waiting = nil
+		j.bytes = 0
+		j.overflow = true
 	default:
 		j.queue(append(records, j.waiting...), j.bytes+size)
 	}
@@ -320,7 +329,8 @@ func (j *Journal) compact(snapshot func() iter.Seq[[]byte]) {
 
 func (j *Journal) endCompaction(failed error) error {
 	err := j.compaction.install(&j.file, failed)
-	j.compaction, j.compactAt = nil, 2*j.file.size+slack
+	j.compaction = nil
+	j.compactAt = 2*j.file.size + slack
 	return err
 }
 

@@ -14,7 +14,8 @@ func main() {
 	_, err := metrics.NewGlobal(&metrics.Config{FilterDefault: true}, sink)
 	check(err)
 	c := memberlist.DefaultLocalConfig()
-	c.Transport, c.MetricLabels = new(memberlist.MockNetwork).NewTransport(c.Name), []metrics.Label{{Name: "zone", Value: "a"}}
+	c.Transport = new(memberlist.MockNetwork).NewTransport(c.Name)
+	c.MetricLabels = []metrics.Label{{Name: "zone", Value: "a"}}
 	m, err := memberlist.Create(c)
 	check(err)
 	check(m.SendBestEffort(m.LocalNode(), []byte{1}))

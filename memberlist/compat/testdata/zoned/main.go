@@ -27,10 +27,16 @@ func main() {
 	check(err)
 	events := make(chan memberlist.NodeEvent, 1024)
 	c := memberlist.DefaultLocalConfig()
-	c.Name, c.BindAddr, c.Delegate, c.Events = os.Args[1], "127.0.0.1", &p, &memberlist.ChannelEventDelegate{Ch: events}
+	c.Name = os.Args[1]
+	c.BindAddr = "127.0.0.1"
+	c.Delegate = &p
+	c.Events = &memberlist.ChannelEventDelegate{Ch: events}
 	c.BindPort, _ = strconv.Atoi(os.Args[2])
-	c.Label, c.SkipInboundLabelCheck, c.CompressionAlgorithm = os.Args[3], true, memberlist.CompressionAlgorithmSnappy
-	c.NodeSelection, c.PushPullNodes = &p, 2
+	c.Label = os.Args[3]
+	c.SkipInboundLabelCheck = true
+	c.CompressionAlgorithm = memberlist.CompressionAlgorithmSnappy
+	c.NodeSelection = &p
+	c.PushPullNodes = 2
 	m, err := memberlist.Create(c)
 	check(err)
 	_, err = m.Join(os.Args[4:])
