@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/node/metadata"
+	"github.com/selkie-go/selkie/internal/wallclock"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -34,7 +34,7 @@ func (m Member) json() memberJSON {
 		State:       m.State,
 		Generation:  m.ID.Generation(),
 		Incarnation: m.Incarnation,
-		Since:       explain.WallClock(m.Since),
+		Since:       wallclock.Of(m.Since),
 		Self:        m.Self,
 		Tags:        maps.Collect(m.Tags()),
 		Cause:       m.Cause,
@@ -101,7 +101,7 @@ func (c Cause) MarshalJSON() ([]byte, error) {
 		fields
 		Text string `json:"text"`
 	}{State: c.State, fields: fields(c), Text: c.String()}
-	j.LastHeard = explain.WallClock(c.LastHeard)
+	j.LastHeard = wallclock.Of(c.LastHeard)
 	if c.State != Left {
 		j.Proof = c.Proof.String()
 	}

@@ -10,7 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/internal/lineage"
+	"github.com/selkie-go/selkie/internal/node/arrival"
 	"github.com/selkie-go/selkie/internal/node/liveness"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/internal/node/metadata"
@@ -27,7 +28,7 @@ type publisher struct {
 	metadata    *metadata.Store
 	failedProbe func(id ID, incarnation uint64) liveness.FailedProbe // our latest one that the member has not refuted
 
-	arrivals   arrivals
+	arrivals   arrival.Queue
 	forgotten  map[swim.Addr]ID // by [Node.Forget]
 	compared   swim.Instant     // when the view was last compared with the core
 	departures uint64           // The core's count of late departures, such as removals, at that time.
@@ -35,24 +36,26 @@ type publisher struct {
 	isRestoring bool
 }
 
+var spareEvents arrival.Pool[Event]
+
 func newPublisher(l *loop.Loop, m *members, s *metadata.Store, probes func(ID, uint64) liveness.FailedProbe) *publisher {
 	return &publisher{loop: l, core: l.Core(), members: m, metadata: s, failedProbe: probes, forgotten: make(map[swim.Addr]ID)}
 }
 
 // add queues a notification for publish.
 func (p *publisher) add(note swim.Notification[ID]) {
-	p.arrivals.add(note, note.Member.Metadata > 0 && p.metadata.Of(note.Member.ID) == "", p.loop.Clock())
+	p.arrivals.Add(note, note.Member.Metadata > 0 && p.metadata.Of(note.Member.ID) == "", p.loop.Clock())
 }
 
 // due returns when publish has work without a new notification.
-func (p *publisher) due() swim.Instant { return min(p.arrivals.due, p.compareDue()) }
+func (p *publisher) due() swim.Instant { return min(p.arrivals.Due(), p.compareDue()) }
 
 // publish replaces the view and sends events to the watchers. It reports whether there was work.
 func (p *publisher) publish() bool {
 	updated := p.metadata.TakeUpdated()
 	for _, id := range updated {
 		if p.loop.IsActive(id) {
-			p.arrivals.release(id.Addr())
+			p.arrivals.Release(id.Addr())
 		}
 	}
 	self := memberOf(p.core.Self(), time.Time{})
@@ -60,7 +63,7 @@ func (p *publisher) publish() bool {
 	before := p.members.view()
 	hasNews := len(updated) > 0 || !before.self.same(self)
 	clock := p.loop.Clock()
-	notes := p.arrivals.take(clock)
+	notes := p.arrivals.Take(clock)
 	compare := len(notes) == 0 && p.compareDue() <= clock // the sizes differ until notes are applied
 	if len(notes) == 0 && !hasNews && !compare {
 		return false
@@ -73,7 +76,7 @@ func (p *publisher) publish() bool {
 	}
 	d.set(self)
 	events := p.applyAll(d, notes, now, clock)
-	spareNotes.put(notes)
+	arrival.Notifications.Put(notes)
 	if compare {
 		p.compared = clock
 		p.departures = p.core.Stats().LateDepartures
@@ -112,12 +115,12 @@ func (p *publisher) finish(d *draft, before *view, events []Event, now time.Time
 		}
 		p.members.publish(after, events)
 	}
-	spareEvents.put(events)
+	spareEvents.Put(events)
 }
 
 // applyAll applies notifications to a draft, and returns their events.
 func (p *publisher) applyAll(d *draft, notes []swim.Notification[ID], now time.Time, clock swim.Instant) []Event {
-	events := slices.Grow(spareEvents.get(), len(notes))
+	events := slices.Grow(spareEvents.Get(), len(notes))
 	d.changed = slices.Grow(d.changed, len(notes))
 	for _, note := range notes {
 		if note.Kind == swim.NotifyConfirmed {
@@ -153,8 +156,8 @@ func (p *publisher) peers() (peers []Member) {
 			peers = append(peers, m)
 		}
 	}
-	for _, a := range p.arrivals.held {
-		peers = append(peers, memberOf(a.member, time.Now()))
+	for _, m := range p.arrivals.Held() {
+		peers = append(peers, memberOf(m, time.Now()))
 	}
 	return peers
 }
@@ -166,11 +169,11 @@ func (p *publisher) check() error {
 		return loop.Violation("we are %v, and %v in the view", self.ID, v.self.ID)
 	}
 	for m := range p.core.Active() {
-		if shown, _ := v.find(m.ID.Addr()); !p.arrivals.holds(m.ID.Addr()) && (shown.ID != m.ID || shown.State != m.State) {
+		if shown, _ := v.find(m.ID.Addr()); !p.arrivals.Holds(m.ID.Addr()) && (shown.ID != m.ID || shown.State != m.State) {
 			return loop.Violation("the core has %v, and the view %v", m, shown)
 		}
 	}
-	return errors.Join(v.check(), p.arrivals.check())
+	return errors.Join(v.check(), p.arrivals.Check())
 }
 
 func memberOf(m swim.Member[ID], since time.Time) Member {
@@ -268,7 +271,7 @@ func kindOf(note swim.Notification[swim.ID]) EventKind {
 	if note.Kind == swim.NotifyDown && note.Member.State == Left {
 		return EventLeft
 	}
-	if note.Kind == swim.NotifyRename && explain.IsSameProcess(note.Old.Generation(), note.Member.ID.Generation()) {
+	if note.Kind == swim.NotifyRename && lineage.IsSameProcess(note.Old.Generation(), note.Member.ID.Generation()) {
 		return EventUpdated
 	}
 	return eventKinds[note.Kind]
@@ -325,7 +328,7 @@ const (
 
 // compareDue returns when to compare the view with the core.
 func (p *publisher) compareDue() swim.Instant {
-	if s := p.core.Stats(); s.LateDepartures != p.departures || s.Alive+s.Suspect+s.Unconfirmed+s.Down+s.Left+1 != p.members.view().size+len(p.arrivals.held)+len(p.forgotten) {
+	if s := p.core.Stats(); s.LateDepartures != p.departures || s.Alive+s.Suspect+s.Unconfirmed+s.Down+s.Left+1 != p.members.view().size+p.arrivals.Len()+len(p.forgotten) {
 		return p.compared.Add(compareSoon)
 	}
 	return p.compared.Add(compareRest)
@@ -405,7 +408,7 @@ func (p *publisher) disown(ids []ID) {
 // isHidden reports whether the record at an address is kept out of the view. The loop calls it.
 func (p *publisher) isHidden(at swim.Addr) bool {
 	_, forgotten := p.forgotten[at]
-	return forgotten || p.arrivals.holds(at)
+	return forgotten || p.arrivals.Holds(at)
 }
 
 // pruneForgotten keeps only the identities that the core has records of, which bounds their number.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/selkie-go/selkie/internal/dev/assert"
 	"github.com/selkie-go/selkie/internal/dev/parttest"
+	"github.com/selkie-go/selkie/internal/node/arrival"
 	"github.com/selkie-go/selkie/internal/node/link"
 	"github.com/selkie-go/selkie/internal/node/liveness"
 	"github.com/selkie-go/selkie/internal/node/loop"
@@ -65,7 +66,7 @@ func TestComparedViewHasTheKnownMembers(t *testing.T) {
 	if due := p.compareDue(); due != p.compared.Add(compareRest) {
 		t.Errorf("the sizes agree, and the view is compared at %v", due)
 	}
-	d.compare(l.Core().Known(), l.IsKnown, new(arrivals).holds, time.Now())
+	d.compare(l.Core().Known(), l.IsKnown, new(arrival.Queue).Holds, time.Now())
 	var got []ID
 	for m := range d.all() {
 		got = append(got, m.ID)
@@ -234,14 +235,14 @@ func giveName(t *testing.T, s *metadata.Store, id ID) {
 }
 
 func TestArrivalsWaitForASecondAndStayInOrder(t *testing.T) {
-	var a arrivals
+	var a arrival.Queue
 	now := swim.Instant(1)
 	add := func(kind swim.NotificationKind, member int) {
-		a.add(swim.Notification[ID]{Kind: kind, Member: swim.Member[ID]{ID: parttest.ScatteredID(member)}}, true, now)
+		a.Add(swim.Notification[ID]{Kind: kind, Member: swim.Member[ID]{ID: parttest.ScatteredID(member)}}, true, now)
 	}
 	want := func(when string, kinds ...swim.NotificationKind) {
 		t.Helper()
-		if got := a.take(now); !slices.EqualFunc(got, kinds, func(n swim.Notification[ID], k swim.NotificationKind) bool { return n.Kind == k }) {
+		if got := a.Take(now); !slices.EqualFunc(got, kinds, func(n swim.Notification[ID], k swim.NotificationKind) bool { return n.Kind == k }) {
 			t.Errorf("%s: %v, want %v", when, got, kinds)
 		}
 	}
@@ -249,29 +250,29 @@ func TestArrivalsWaitForASecondAndStayInOrder(t *testing.T) {
 	add(swim.NotifyUp, 2)
 	add(swim.NotifyRename, 3)
 	add(swim.NotifyUpdated, 1)
-	a.add(swim.Notification[ID]{Kind: swim.NotifyActive}, false, now)
+	a.Add(swim.Notification[ID]{Kind: swim.NotifyActive}, false, now)
 	want("without names")
-	a.release(parttest.ScatteredID(1).Addr())
+	a.Release(parttest.ScatteredID(1).Addr())
 	want("with a name", swim.NotifyUp, swim.NotifyActive)
 	add(swim.NotifyDown, 2)
 	want("after a short visit", swim.NotifyUp, swim.NotifyDown)
-	now = now.Add(longestArrival - 1)
+	now = now.Add(time.Second - 1)
 	add(swim.NotifyUp, 4)
 	want("in time")
 	now++
 	want("after a second", swim.NotifyRename)
-	now = a.due
-	if want("after another one", swim.NotifyUp); a.due != loop.Never {
-		t.Errorf("nothing is held, and %v is due", a.due)
+	now = a.Due()
+	if want("after another one", swim.NotifyUp); a.Due() != loop.Never {
+		t.Errorf("nothing is held, and %v is due", a.Due())
 	}
 }
 
 func TestNotificationsPassIfNoMemberIsHeldBack(t *testing.T) {
-	var a arrivals
+	var a arrival.Queue
 	for _, kind := range []swim.NotificationKind{swim.NotifyUpdated, swim.NotifyActive} {
-		assert.Equal(t, "ready before", a.hasReady(), false)
-		a.add(swim.Notification[ID]{Kind: kind, Member: parttest.Alive(parttest.Ann)}, true, 1)
-		assert.Must(t, a.check())
-		assert.Equal(t, kind.String(), len(a.take(1)), 1)
+		assert.Equal(t, "ready before", a.HasReady(), false)
+		a.Add(swim.Notification[ID]{Kind: kind, Member: parttest.Alive(parttest.Ann)}, true, 1)
+		assert.Must(t, a.Check())
+		assert.Equal(t, kind.String(), len(a.Take(1)), 1)
 	}
 }

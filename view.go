@@ -8,7 +8,9 @@ import (
 	"net/netip"
 	"slices"
 	"sort"
+	"sync"
 
+	"github.com/selkie-go/selkie/internal/lineage"
 	"github.com/selkie-go/selkie/internal/node/loop"
 	"github.com/selkie-go/selkie/swim"
 )
@@ -160,6 +162,8 @@ func (d *draft) done() *view {
 	return &v
 }
 
+var sparePages = sync.Pool{New: func() any { return new([pageSize + 1]Member) }}
+
 // sparePage returns a spare page with a copy of some members.
 func sparePage(members ...Member) []Member {
 	return append(sparePages.Get().(*[pageSize + 1]Member)[:0], members...)
@@ -243,4 +247,44 @@ func (v *view) listsOthers() bool {
 		}
 	}
 	return false
+}
+
+// moves returns the successors of those of some members that have moved, by their old addresses. These members take the
+// place of the records that the view has at their addresses.
+func (v *view) moves(former []Member) map[netip.AddrPort]Member {
+	names, given := make(map[string]bool), make(map[netip.AddrPort]bool)
+	var namesakes []Member
+	for _, m := range former {
+		if m.Name() != "" && !m.State.Active() {
+			names[m.Name()], given[m.Addr()] = true, true
+			namesakes = append(namesakes, m)
+		}
+	}
+	if len(namesakes) == 0 {
+		return nil
+	}
+	for m := range v.all() {
+		if names[m.Name()] && !given[m.Addr()] {
+			namesakes = append(namesakes, m)
+		}
+	}
+	if len(namesakes) == len(names) {
+		return nil
+	}
+	byName := make(map[string][]lineage.Process)
+	for i, m := range namesakes {
+		p := lineage.Process{Index: i, Generation: m.ID.Generation(), IsActive: m.State.Active(), Went: m.Since}
+		if m.Cause != nil {
+			p.LastHeard = m.Cause.LastHeard
+		}
+		byName[m.Name()] = append(byName[m.Name()], p)
+	}
+	successors := make(map[netip.AddrPort]Member)
+	for _, processes := range byName {
+		moved, successor := lineage.Moved(processes)
+		for _, p := range moved {
+			successors[namesakes[p.Index].Addr()] = namesakes[successor.Index]
+		}
+	}
+	return successors
 }

@@ -3,6 +3,8 @@ package explain
 import (
 	"fmt"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/lineage"
 )
 
 // A Judgement says how an episode ended.
@@ -20,23 +22,9 @@ const (
 	refuted = "refuted"
 )
 
-// A generation is the start of a process in milliseconds. A member that rejoins adds one.
-const (
-	maxRenewals = 16   // a larger step may be a restart
-	minRestart  = 100  // a smaller step may be many renewals
-	minMillis   = 1e11 // smaller generations are not milliseconds; those of foca are seconds
-)
+func (e Episode) sameProcess() bool { return lineage.IsSameProcess(e.Generation, e.Next) }
 
-// IsSameProcess reports whether a generation is that of the same process as an earlier one at its address.
-func IsSameProcess(earlier, later uint64) bool {
-	return later == earlier || earlier >= minMillis && later-earlier <= maxRenewals
-}
-
-func (e Episode) sameProcess() bool { return IsSameProcess(e.Generation, e.Next) }
-
-func (e Episode) newProcess() bool {
-	return e.Generation >= minMillis && e.Next-e.Generation >= minRestart
-}
+func (e Episode) newProcess() bool { return lineage.IsNewProcess(e.Generation, e.Next) }
 
 // stillSent reports whether packets of the member arrived long after the suspicion.
 func (e Episode) stillSent() bool { return e.LastHeard.After(e.From.Add(time.Second)) }

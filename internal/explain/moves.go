@@ -5,49 +5,38 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/selkie-go/selkie/internal/lineage"
 )
 
 // moved is the word for a member that is gone, and back under its name at another address.
 const moved = "moved"
 
-// moveOverlap is how long before we saw a member go its successor may have started. A verdict takes time.
-const moveOverlap = time.Minute
-
-// MarkMoves sets MovedTo of the members that have moved. A member has moved if it is gone, and the next
-// process with its name began after it was last heard of. Members that ran at the same time only share a
-// name, and so do all with a name that several active members have.
+// MarkMoves sets MovedTo of the members that have moved.
 func MarkMoves(members []Member) { markMoves(members, nil) }
 
 // markMoves also uses the history, which knows better when a member went if this agent has restarted.
 func markMoves(members []Member, episodes map[string][]Episode) {
-	byName := make(map[string][]*Member)
+	byName := make(map[string][]lineage.Process)
 	for i, m := range members {
+		p := lineage.Process{Index: i, Generation: m.Generation, IsActive: m.active(), Went: m.Since}
+		if m.Cause != nil {
+			p.LastHeard = m.Cause.LastHeard
+		}
+		if all := episodes[m.Addr]; len(all) > 0 && latest(all).open() {
+			p.Went = latest(all).From
+			p.LastHeard = cmp.Or(p.LastHeard, latest(all).LastHeard)
+		}
 		if m.Name != m.Addr {
-			byName[m.Name] = append(byName[m.Name], &members[i])
+			byName[m.Name] = append(byName[m.Name], p)
 		}
 	}
-	for _, all := range byName {
-		slices.SortFunc(all, func(a, b *Member) int { return cmp.Compare(b.Generation, a.Generation) })
-		if slices.ContainsFunc(all[1:], (*Member).active) {
-			continue
-		}
-		for i := 1; i < len(all) && all[i].endedBefore(all[i-1].Generation, episodes[all[i].Addr]); i++ {
-			all[i].MovedTo = all[0].Addr
+	for _, namesakes := range byName {
+		origins, successor := lineage.Moved(namesakes)
+		for _, p := range origins {
+			members[p.Index].MovedTo = members[successor.Index].Addr
 		}
 	}
-}
-
-// endedBefore reports whether a member that is gone may have ended before a generation began.
-func (m Member) endedBefore(generation uint64, episodes []Episode) bool {
-	went, heard := m.Since, time.Time{}
-	if m.Cause != nil {
-		heard = m.Cause.LastHeard
-	}
-	if len(episodes) > 0 && latest(episodes).open() {
-		went, heard = latest(episodes).From, cmp.Or(heard, latest(episodes).LastHeard)
-	}
-	began := time.UnixMilli(int64(generation) + 1) // at the latest, because a generation is rounded down
-	return generation > m.Generation && began.After(heard) && began.After(went.Add(-moveOverlap))
 }
 
 // shownState returns the state of a member, or moved.

@@ -7,23 +7,6 @@ import (
 	"time"
 )
 
-// Reason describes the evidence that a member does not answer. accuser may be empty.
-func Reason(proof, accuser string, confirmed int) string {
-	switch {
-	case proof == "refused":
-		return "its process is gone: its machine refuses connections"
-	case proof == "witnessed":
-		return "several members tried to reach it at the same time, and none could"
-	case accuser == "":
-		return "it did not answer"
-	case confirmed == 0:
-		return "it did not answer " + accuser
-	case confirmed == 1:
-		return "it did not answer " + accuser + " and another member"
-	}
-	return fmt.Sprintf("it did not answer %s and %d other members", accuser, confirmed)
-}
-
 // clock returns a local time. It has the date if it is long ago.
 func clock(t time.Time) string {
 	if time.Since(t) > 12*time.Hour {

@@ -13,6 +13,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/internal/wallclock"
 )
 
 // SelfFirst returns this member first, and the others sorted by address.
@@ -95,7 +96,7 @@ func Explained(m selkie.Member) explain.Member {
 	ref := Ref(m)
 	return explain.Member{
 		Name: strings.Clone(escape.Short(ref.Name)), // the history must not keep the tags in memory
-		Addr: ref.Addr, State: m.State.String(), Self: m.Self, Since: explain.WallClock(m.Since),
+		Addr: ref.Addr, State: m.State.String(), Self: m.Self, Since: wallclock.Of(m.Since),
 		Generation: m.ID.Generation(), Incarnation: m.Incarnation, Cause: explainedCause(m.Cause),
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
-	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/internal/wallclock"
 )
 
 // A Resolver is the part of a [selkie.Node] that knows the endpoints of services.
@@ -56,7 +56,7 @@ func StaleProblems(node *selkie.Node) []client.Problem {
 	if len(names) == 0 {
 		return nil
 	}
-	return []client.Problem{{Kind: string(selkie.ProblemStale), Since: explain.WallClock(since), Text: ExplainStale(names)}}
+	return []client.Problem{{Kind: string(selkie.ProblemStale), Since: wallclock.Of(since), Text: ExplainStale(names)}}
 }
 
 // ExplainStale says why the answers for some services have last known endpoints.

@@ -20,6 +20,7 @@ import (
 	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/internal/lineage"
 )
 
 // Limits of the events that are kept for clients that reconnect. They apply to changes and to
@@ -152,7 +153,7 @@ func changeFrom(before, now selkie.Member) selkie.EventKind {
 	switch {
 	case now.State.Active() && !(known && before.State.Active()):
 		return selkie.EventUp
-	case now.State.Active() && !explain.IsSameProcess(before.ID.Generation(), now.ID.Generation()):
+	case now.State.Active() && !lineage.IsSameProcess(before.ID.Generation(), now.ID.Generation()):
 		return selkie.EventRestarted
 	case now.State == selkie.Down && before.State != selkie.Down:
 		return selkie.EventDown

@@ -14,9 +14,9 @@ import (
 	"github.com/selkie-go/selkie/internal/api/describe"
 	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/escape"
-	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/tcplink"
+	"github.com/selkie-go/selkie/internal/wallclock"
 )
 
 func (s *Server) getSelf(w http.ResponseWriter, _ *http.Request) {
@@ -115,7 +115,7 @@ func (s *Server) warnings() []api.Warning {
 func (s *Server) problems() []concern.Problem {
 	all := []concern.Problem{}
 	for _, p := range insight.Problems(s.node) {
-		p.Since = explain.WallClock(p.Since)
+		p.Since = wallclock.Of(p.Since)
 		all = append(all, p)
 	}
 	others := describe.StaleProblems(s.node)

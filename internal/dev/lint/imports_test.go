@@ -42,7 +42,7 @@ var rooms = []room{
 	{path: "internal/statefile", ours: []string{"swim", "internal/durable"}},
 	{path: "internal/inspect", ours: []string{"swim", "internal/tcplink"}, noWorld: true},
 	{path: "internal/access", ours: []string{"internal/concern", "internal/escape", "internal/input", "internal/inspect", "internal/nokey", "internal/tcplink"}, noWorld: true},
-	{path: "internal/api/describe", ours: []string{".", "swim", "client", "internal/escape", "internal/explain", "internal/insight", "internal/servicetag"}},
+	{path: "internal/api/describe", ours: []string{".", "swim", "client", "internal/escape", "internal/explain", "internal/insight", "internal/wallclock", "internal/servicetag"}},
 	{path: "internal/insight", ours: []string{"swim", "internal/catalog", "internal/concern"}},
 	{path: "internal/concern", ours: []string{"internal/nokey"}, noWorld: true},
 	{path: "internal/catalog", ours: []string{"swim", "internal/servicetag"}, noWorld: true},
@@ -70,7 +70,7 @@ var rooms = []room{
 
 // parts are the packages of internal/node. Each may import only those before it.
 var parts = []string{
-	"pace", "link", "feature", "testhook", "rendezvous", "problem", "loop", "identity", "peer", "metadata", "pathcheck",
+	"pace", "link", "feature", "testhook", "rendezvous", "problem", "loop", "arrival", "identity", "peer", "metadata", "pathcheck",
 	"liveness", "pinger", "joining", "replication", "absence", "delivery", "discovery", "storage", "diagnosis", "readiness",
 }
 
@@ -85,6 +85,8 @@ func wrongDirection(from, to string) string {
 	case inside(from, "internal/dev"):
 	case inside(to, "internal/dev") && !inside(from, "lab"):
 		return "only tests and lab may import development code"
+	case to == "internal/explain" && (from == "." || inside(from, "internal/node")):
+		return "a node does not depend on the sentences about it"
 	case !inside(to, "internal/node"):
 	case partOf(to) < 0:
 		return "the part is not in the list of parts"

@@ -32,7 +32,7 @@ var ErrNoReply = errors.New("selkie: no answer yet")
 // The introduction is an empty gossip, a packet of the protocol. Its header introduces us to a
 // receiver that does not know us, or only an earlier generation.
 type Client struct {
-	env       *loop.Env
+	loop      *loop.Loop
 	core      loop.Records
 	wire      loop.Wire
 	receive   func(link.Packet) // handles the introduction of another member
@@ -65,9 +65,16 @@ func NewClient(cfg Config) *Client {
 	}
 	return &Client{
 		trips: trips, budget: budget, repeats: pace.NewRepeats(trips),
-		env: l.Env, core: l.Core(), wire: l.Wire(), receive: l.Receive,
+		loop: l, core: l.Core(), wire: l.Wire(), receive: l.Receive,
 		datagrams: cfg.Datagrams, streams: cfg.Streams, onlyTCP: cfg.OnlyTCP, pending: newPending(),
 	}
+}
+
+// Upkeep forgets the estimates and limits that are no longer needed. The loop calls it now and then.
+func (r *Client) Upkeep(time.Time) {
+	r.trips.Prune(r.loop.Core().NumActive(), r.loop.IsActiveAt)
+	r.budget.Prune()
+	r.repeats.Prune()
 }
 
 // Datagrams returns the node's datagram socket, which only the loop may use.
@@ -274,7 +281,7 @@ func (r *Client) Repeat(ctx context.Context, to swim.ID, schedule Schedule, send
 		if copies == 0 {
 			began, isPatient = time.Now(), wait > r.trips.RetryAfter(to) // a schedule may wait before its first entry
 		}
-		if err := r.env.DoErr(func() error { return send(number) }); err != nil {
+		if err := r.loop.DoErr(func() error { return send(number) }); err != nil {
 			return Reply{}, err
 		}
 		copies++
@@ -287,7 +294,7 @@ func (r *Client) Repeat(ctx context.Context, to swim.ID, schedule Schedule, send
 		case <-time.After(wait):
 		case <-ctx.Done():
 			return Reply{}, context.Cause(ctx)
-		case <-r.env.Context().Done():
+		case <-r.loop.Context().Done():
 			return Reply{}, loop.ErrClosed
 		}
 	}

@@ -39,6 +39,11 @@ func (f *Features) Of(ctx context.Context, id swim.ID) (feature.Set, error) {
 // Prune forgets members that are no longer active, if the table has grown beyond the active ones.
 func (f *Features) Prune(active int, isActive func(swim.ID) bool) { f.table.Prune(active, isActive) }
 
+// Upkeep forgets the features of members that are no longer active. The loop calls it now and then.
+func (f *Features) Upkeep(time.Time) {
+	f.table.Prune(f.requests.loop.Core().NumActive(), f.requests.loop.IsActive)
+}
+
 // NoteDeclaredDown asks the open questions again under our new identity, because members do not answer one that is
 // down. It does not wait.
 func (f *Features) NoteDeclaredDown() { f.table.AskAgain() }
@@ -80,7 +85,7 @@ func (f *Features) ask(ctx context.Context, to swim.ID) (feature.Set, error) {
 		sent++
 		if sent == 3 && r.HasSecondWay() { // two datagrams were not answered
 			question := f.Ours().Append(link.AppendMessage(nil, link.KindWho, r.core.Self().ID, to))
-			r.env.Go(func() { f.askByStream(ctx, to, question, number) })
+			r.loop.Go(func() { f.askByStream(ctx, to, question, number) })
 		}
 		return nil
 	})
@@ -106,7 +111,7 @@ func (f *Features) askByStream(ctx context.Context, to swim.ID, question []byte,
 		r.HandleReply(m)
 		return nil
 	})
-	r.env.LogDropped(err)
+	r.loop.LogDropped(err)
 }
 
 // AppendAnswer appends our announcement if the question had one. The loop calls it.

@@ -10,7 +10,6 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
 	"github.com/selkie-go/selkie/internal/chans"
-	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/localaddr"
 	"github.com/selkie-go/selkie/internal/openfiles"
 )
@@ -99,7 +98,7 @@ func (w *hostWatcher) noteFiles(areExhausted bool) {
 		w.files.Store(nil)
 	case w.files.Load() == nil:
 		w.log.Warn(openfiles.Advice, "problem", api.ProblemFiles)
-		w.files.Store(&client.Problem{Kind: api.ProblemFiles, Since: explain.WallClock(time.Now()), Text: openfiles.Advice})
+		w.files.Store(&client.Problem{Kind: api.ProblemFiles, Since: time.Now(), Text: openfiles.Advice})
 	}
 }
 

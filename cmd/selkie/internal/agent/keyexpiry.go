@@ -14,7 +14,6 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/safefile"
 	"github.com/selkie-go/selkie/internal/api"
-	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/statefile"
 	"github.com/selkie-go/selkie/transport/sealed"
 )
@@ -108,7 +107,7 @@ func (k *keyring) cleanFile() {
 		k.leftover.Store(nil)
 		return
 	}
-	problem := client.Problem{Kind: api.ProblemKeyFile, Since: explain.WallClock(time.Now()), Text: text}
+	problem := client.Problem{Kind: api.ProblemKeyFile, Since: time.Now(), Text: text}
 	if before != nil {
 		problem.Since = before.Since
 	}

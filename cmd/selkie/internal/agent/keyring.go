@@ -15,7 +15,7 @@ import (
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/cmd/selkie/internal/cli"
 	"github.com/selkie-go/selkie/internal/api/describe"
-	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/internal/wallclock"
 	"github.com/selkie-go/selkie/swim"
 )
 
@@ -329,7 +329,7 @@ func (k *keyring) describe() client.Keys {
 	for _, s := range k.node.Keys() {
 		key := client.Key{ID: s.ID.String(), Held: s.Held, Primary: s.Primary, Missing: describe.Refs(s.Missing), Using: describe.Refs(s.Using), Accepting: describe.Refs(s.Accepting)}
 		if !s.Heard.IsZero() {
-			key.Heard = new(explain.WallClock(s.Heard))
+			key.Heard = new(wallclock.Of(s.Heard))
 		}
 		if i, err := file.find(s.ID); err == nil && s.Held && !file.lines[i].retired.IsZero() {
 			key.Retired = &file.lines[i].retired

@@ -9,7 +9,7 @@ import (
 
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
-	"github.com/selkie-go/selkie/internal/explain"
+	"github.com/selkie-go/selkie/internal/wallclock"
 	"github.com/selkie-go/selkie/leader"
 )
 
@@ -64,7 +64,7 @@ func (s *leaseService) problems() (all []client.Problem) {
 		return nil
 	}
 	for _, p := range s.group.Problems() {
-		all = append(all, client.Problem{Kind: string(p.Kind), Since: explain.WallClock(p.Since), Text: p.Text})
+		all = append(all, client.Problem{Kind: string(p.Kind), Since: wallclock.Of(p.Since), Text: p.Text})
 	}
 	return all
 }

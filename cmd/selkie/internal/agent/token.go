@@ -9,8 +9,8 @@ import (
 
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api"
-	"github.com/selkie-go/selkie/internal/explain"
 	"github.com/selkie-go/selkie/internal/input"
+	"github.com/selkie-go/selkie/internal/wallclock"
 )
 
 // A tokenGuard enforces tokens. It is the server of the admin API.
@@ -185,7 +185,7 @@ func (t *tokenSet) problems() (all []client.Problem) {
 		if s == &t.metrics && tokensOverlap(s.latest.token, t.admin.current) {
 			text += "; replace the admin token, because whoever can read this file knows it"
 		}
-		all = append(all, client.Problem{Kind: api.ProblemToken, Since: explain.WallClock(s.since), Text: text})
+		all = append(all, client.Problem{Kind: api.ProblemToken, Since: wallclock.Of(s.since), Text: text})
 	}
 	return all
 }

@@ -1,4 +1,4 @@
-package explain
+package wallclock
 
 import (
 	"testing"
@@ -30,13 +30,13 @@ func whenClockWas(t *testing.T, ago, step time.Duration) time.Time {
 func TestTimesAreThoseOfTheClockAsItIsNow(t *testing.T) {
 	for _, step := range []time.Duration{0, time.Hour, -time.Hour} {
 		// In JSON there is only the wall clock.
-		said := WallClock(whenClockWas(t, 10*time.Minute, step)).Round(0)
+		said := Of(whenClockWas(t, 10*time.Minute, step)).Round(0)
 		if ago := time.Now().Round(0).Sub(said); (ago - 10*time.Minute).Abs() > 10*time.Second {
 			t.Errorf("clock set by %v: it says %v ago", step, ago)
 		}
 	}
 	at := time.Now()
-	if WallClock(at) != at {
+	if Of(at) != at {
 		t.Error("a time changes though the clock was not set")
 	}
 }

@@ -1,10 +1,11 @@
-package explain
+// Package wallclock converts the times that leave a process.
+package wallclock
 
 import "time"
 
-// WallClock returns a time that this process took as the wall clock has it now. If the clock was set
+// Of returns a time that this process took as the wall clock has it now. If the clock was set
 // meanwhile, whoever reads the time can still tell how long ago it was.
-func WallClock(taken time.Time) time.Time {
+func Of(taken time.Time) time.Time {
 	now := time.Now()
 	if taken.IsZero() {
 		return taken

@@ -3,15 +3,23 @@ package selkie
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/netip"
 	"time"
 
 	"github.com/selkie-go/selkie/internal/catalog"
 	"github.com/selkie-go/selkie/internal/concern"
 	"github.com/selkie-go/selkie/internal/insight"
+	"github.com/selkie-go/selkie/internal/inspect"
+	"github.com/selkie-go/selkie/internal/node/delivery"
 	"github.com/selkie-go/selkie/internal/node/feature"
 	"github.com/selkie-go/selkie/internal/node/storage"
+	"github.com/selkie-go/selkie/internal/nokey"
+	"github.com/selkie-go/selkie/internal/tcplink"
+	"github.com/selkie-go/selkie/swim"
 )
+
+// This file answers what the API's server and other members ask about a node, without adding to its public methods.
 
 func init() {
 	insight.Of = func(node any) insight.Report { return node.(*Node).insight() }
@@ -78,4 +86,61 @@ func (n *Node) report() insight.Report {
 	}
 	r.LacksMaps = n.readiness.LacksMaps()
 	return r
+}
+
+// maxInspections is how many requests of package inspect are answered at the same time.
+const maxInspections = 16
+
+// inspect answers a request of package inspect in the background. It returns false if too many are running.
+// The loop calls it.
+func (n *Node) inspect(m delivery.Message) bool {
+	select {
+	case n.inspections <- struct{}{}:
+	default:
+		return false
+	}
+	n.loop.Go(func() {
+		defer func() { <-n.inspections }()
+		about := inspect.Node{Version: Version(), Self: n.Self().ID, Ping: n.Ping, Try: n.paths.Survey, Access: n.access}
+		for _, p := range n.Problems() {
+			about.Problems = append(about.Problems, string(p.Kind))
+		}
+		peers := 0
+		for member := range n.Members() {
+			about.Members = append(about.Members, swim.Member[ID]{ID: member.ID, State: member.State})
+			if isPeer(member) {
+				peers++
+			}
+		}
+		about.SavesConnections = n.connections.areScarce(peers)
+		answer, err := about.Answer(n.loop.Context(), m.Payload)
+		if err == nil {
+			err = m.Request.Respond(answer)
+		}
+		if err != nil {
+			n.loop.LogDropped(m.Request.Refuse(err.Error()))
+		}
+	})
+	return true
+}
+
+// access says whom the node admits, and what it would do with a chain of certificates unless that is empty. It must
+// not be called on the loop.
+func (n *Node) access(chain []byte) (a inspect.Access, err error) {
+	err = n.loop.Do(func() { a.Keys, a.Retired = n.credentials.KeyNames(), n.credentials.Retired() })
+	for _, state := range []State{Down, Left} {
+		for m := range n.Members() {
+			if m.State == state && len(a.Absent) < inspect.MaxAbsent {
+				a.Absent = append(a.Absent, inspect.Absent{Name: fmt.Sprintf("%.256s", m.Name()), Addr: m.Addr(), HasLeft: state == Left})
+			}
+		}
+	}
+	a.IsTLS, a.Trust = n.connections.status().Kind == tcplink.TLS, n.connections.trust()
+	if len(a.Keys) == 0 && !a.IsTLS {
+		a.Keys = []string{nokey.Name}
+	}
+	if len(chain) > 0 && a.IsTLS {
+		a.Verdict = n.connections.transport.Examine(chain)
+	}
+	return a, err
 }
