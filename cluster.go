@@ -84,7 +84,7 @@ func (n *Node) WaitReady(ctx context.Context) error {
 // ErrClosed of another node.
 func (n *Node) isClosed() bool { return n.loop.Context().Err() != nil }
 
-// whyNotReady is Ready for the end of a wait. A closed node no longer knows the reason, so it returns the one from
+// whyNotReady says why the node is not ready after a wait. A closed node no longer knows, so it returns the reason from
 // before the wait.
 func (n *Node) whyNotReady(before error) error {
 	if err := n.Ready(); !errors.Is(err, ErrClosed) {
@@ -143,7 +143,7 @@ func (n *Node) Leave(ctx context.Context) error {
 }
 
 // announceLeave returns when other members have heard that we leave, unless we have come back meanwhile.
-// After the time limit the end of the context is no error: a silent member is none either.
+// If the context ends after the time limit, that is no error, because the leave has had its full time.
 func (n *Node) announceLeave(ctx context.Context, d *identity.Departure, limit time.Time) error {
 	done := make(chan struct{})
 	err := n.loop.DoErr(func() error {
@@ -167,7 +167,7 @@ func (n *Node) announceLeave(ctx context.Context, d *identity.Departure, limit t
 	n.liveness.AwaitGoodbyes(ctx)
 	select {
 	case <-done:
-		n.loop.DoIfOpen(func() {}) // waits until the view has our new state
+		n.loop.DoIfOpen(func() {}) // An empty call waits until the loop has published our new state.
 		return nil
 	case <-ctx.Done():
 		if time.Now().After(limit) {
@@ -202,14 +202,14 @@ func (n *Node) Sync(ctx context.Context) error {
 		return err
 	}
 	for {
-		notReady := n.Ready() // before, or the first member could come between the two
+		notReady := n.Ready() // Ready goes first, or a join after Sync would make the node seem ready and alone.
 		isConfirmed, err := n.maps.replicated.Sync(ctx, last)
 		switch {
 		case n.isClosed():
 			return ErrClosed
 		case err != nil:
 			return fmt.Errorf("%w: %w", ErrUnconfirmed, err)
-		case isConfirmed || notReady == nil && n.Ready() == nil:
+		case isConfirmed || (notReady == nil && n.Ready() == nil):
 			return nil
 		case !n.Self().State.Active():
 			return errors.Join(ErrUnconfirmed, notReady)
@@ -244,9 +244,9 @@ func (n *Node) handOver(ctx context.Context, most time.Duration) error {
 	all.Go(func() { mapsErr = n.maps.replicated.HandOver(ctx) })
 	all.Go(func() { broadcastsErr = n.broadcasts.HandOver(ctx) })
 	all.Wait()
-	deliveriesErr := n.deliveries.HandOver(ctx) // after these, because handlers go on answering
+	deliveriesErr := n.deliveries.HandOver(ctx) // Answers go last, because handlers keep producing them.
 	if broadcastsErr == nil {
-		broadcastsErr = n.broadcasts.HandOver(ctx) // for the members that have come back meanwhile
+		broadcastsErr = n.broadcasts.HandOver(ctx) // Members that have come back meanwhile need the broadcasts too.
 	}
 	if err := errors.Join(mapsErr, broadcastsErr, deliveriesErr); err != nil {
 		return fmt.Errorf("%w: %w", ErrUnconfirmed, err)

@@ -68,8 +68,7 @@ func (n *Node) WatchEndpoints(ctx context.Context, name string) iter.Seq[Endpoin
 			}
 			current, unknown := r.resolve(name)
 			if unknown == nil && (isFirst || !current.equal(last)) {
-				wantsMore := yield(current)
-				if !wantsMore {
+				if !yield(current) {
 					return
 				}
 				last = current
@@ -96,13 +95,13 @@ const reviewInterval = time.Second
 // An EndpointSet has the endpoints of a service at one moment, from [Node.Resolve] or [Node.WatchEndpoints]. It never
 // changes, is cheap to copy, and may be used by any goroutine. The zero value is empty.
 type EndpointSet struct {
-	shared *endpointList // nil if there are none
+	shared *endpointList // The list is nil in an empty set.
 }
 
 type endpointList struct {
 	endpoints []Endpoint
-	troubled  map[netip.AddrPort]catalog.Status // by the addresses of the members
-	members   func() int                        // counts the different ones
+	troubled  map[netip.AddrPort]catalog.Status // The members that are silent or accused, by address.
+	members   func() int                        // It counts the distinct members of the endpoints.
 	owners    func() *endpointOwners
 }
 
@@ -176,8 +175,7 @@ func shuffled(all []Endpoint) iter.Seq[Endpoint] {
 		}
 		for i := range all {
 			drawn := i + rand.IntN(len(all)-i)
-			wantsMore := yield(all[at(drawn)])
-			if !wantsMore {
+			if !yield(all[at(drawn)]) {
 				return
 			}
 			swapped[drawn] = at(i)
@@ -258,11 +256,11 @@ func (s EndpointSet) equal(other EndpointSet) bool {
 
 // endpointOwners has the members of some endpoints, indexed for keys.
 type endpointOwners struct {
-	claims []claim // by the addresses of the members; the positions of the table refer to them
+	claims []claim // The claims are sorted by address, and the table refers to their positions.
 	table  rendezvous.Table
 }
 
-// A claim is what decides on the keys of a member.
+// A claim has the inputs of the hash that decides which keys a member owns.
 type claim struct {
 	member    *Member
 	instances []Endpoint

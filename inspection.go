@@ -71,7 +71,7 @@ func (n *Node) insight() (r insight.Report) {
 	return r
 }
 
-// report is called on the loop.
+// report says how far the member list can be trusted. Only the loop may call it.
 func (n *Node) report() insight.Report {
 	r := insight.Report{Heard: n.diagnosis.LastHeard(), Period: n.core.Config().Period, Refused: n.diagnosis.RefusedSenders()}
 	uninformed := n.readiness.WhyUninformed()
@@ -135,7 +135,8 @@ func (n *Node) access(chain []byte) (a inspect.Access, err error) {
 			}
 		}
 	}
-	a.IsTLS, a.Trust = n.connections.status().Kind == tcplink.TLS, n.connections.trust()
+	a.IsTLS = n.connections.status().Kind == tcplink.TLS
+	a.Trust = n.connections.trust()
 	if len(a.Keys) == 0 && !a.IsTLS {
 		a.Keys = []string{nokey.Name}
 	}

@@ -22,19 +22,19 @@ type sharedMaps struct {
 	replicated *replication.Maps
 	cluster    replication.Cluster
 	wire       Wire
-	stopped    <-chan struct{} // closed with the node
+	stopped    <-chan struct{} // The channel is closed when the node stops.
 	waitReady  func(context.Context) error
 	now        func() time.Time
-	describe   func(ID) string // returns the name and the address of a member
+	describe   func(ID) string // It returns the name and the address of a member.
 	storage    *storage.Dir    // nil without Config.DataDir
 	problems   *problem.List
 
-	// Used with the store.
+	// The lock of the store guards these fields.
 	open    map[string]openMap
-	pruneAt int       // size of open
-	aside   time.Time // when the copy was last set aside
+	pruneAt int       // Unused maps are pruned when open reaches this size.
+	aside   time.Time // When an outdated copy of the maps was last set aside.
 
-	// Used by diagnose.
+	// diagnose remembers how many entries were refused, and when that number last grew.
 	refused   uint64
 	refusedAt time.Time
 }
@@ -57,7 +57,7 @@ func writerOf(id ID) uint64 {
 	return h.Sum64()
 }
 
-// connect takes over a store.
+// connect starts to replicate a store, and passes its changes to the open maps.
 func (s *sharedMaps) connect(store *replica.Store, protocol swim.Config, maxItem int, j replication.Joining) {
 	s.open = make(map[string]openMap)
 	store.Changed = func(e *replica.Entry) {
@@ -72,7 +72,6 @@ func (s *sharedMaps) connect(store *replica.Store, protocol swim.Config, maxItem
 	})
 }
 
-// find returns the map with a name.
 func (s *sharedMaps) find(name string) (found *Map) {
 	s.replicated.With(func(store *replica.Store) {
 		if found = s.open[name].Value(); found != nil {
@@ -83,7 +82,7 @@ func (s *sharedMaps) find(name string) (found *Map) {
 			maps.DeleteFunc(s.open, func(_ string, o openMap) bool { return o.Value() == nil })
 			s.pruneAt = 2*len(s.open) + 64
 		}
-		if len(name) <= replica.MaxName { // or it never has an entry
+		if len(name) <= replica.MaxName { // A map with a longer name can never have an entry.
 			s.open[strings.Clone(name)] = openMap{Pointer: weak.Make(found)}
 		}
 		for e := range store.Map(name) {
@@ -105,7 +104,7 @@ func (s *sharedMaps) change(m *Map, e *replica.Entry) {
 
 func (s *sharedMaps) sweep() { s.replicated.With(func(store *replica.Store) { store.Sweep(s.now()) }) }
 
-// setAside keeps the copy as it is before the first of its outdated values is dropped.
+// setAside saves the maps before a long absence makes the store drop entries, so that an operator can recover them.
 func (s *sharedMaps) setAside(store *replica.Store) {
 	if time.Since(s.aside) < problem.IncidentDuration {
 		return
@@ -132,7 +131,7 @@ func (s *sharedMaps) wrongClock(of ID, ahead time.Duration) {
 	if of != (ID{}) {
 		who = s.describe(of)
 	} else if s.problems.Has(time.Now(), problem.Clock) {
-		return // the present text may name the member
+		return // The current problem may name the member, which is more useful.
 	}
 	direction := "ahead of"
 	if ahead < 0 {
@@ -146,8 +145,8 @@ func (s *sharedMaps) wrongClock(of ID, ahead time.Duration) {
 // it leaves 18 hours to react.
 const manyDeleted = replica.MaxBytes / 4 * 3
 
-// diagnose reports maps that have outgrown a limit or are about to, or do not arrive, for which whyLate may
-// have a reason. The loop calls it now and then.
+// diagnose reports maps that have outgrown a limit or are about to, or whose first copy is late
+// for the reason in whyLate. The loop calls it now and then.
 func (s *sharedMaps) diagnose(now time.Time, whyLate string) {
 	status := s.replicated.Status()
 	if refused := status.Refused + s.replicated.RefusedByOthers(); refused != s.refused {

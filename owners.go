@@ -48,14 +48,14 @@ func (c *ownerCache) of(v *view) *ownerIndex {
 	return x
 }
 
-// mapPages returns what f makes of each page of a view. known has that for another view, whose pages it may share.
+// mapPages applies f to each page of v. For a page that v shares with another view, it reuses that view's result in known.
 func mapPages[T any](v, other *view, known []T, f func(page []Member) T) []T {
 	results, at := make([]T, len(v.pages)), 0
 	for i, page := range v.pages {
 		for at < len(known) && &other.pages[at][0] != &page[0] && other.pages[at][0].ID.Addr().Compare(page[0].ID.Addr()) <= 0 {
 			at++
 		}
-		if at < len(known) && &other.pages[at][0] == &page[0] { // a page that changes is copied
+		if at < len(known) && &other.pages[at][0] == &page[0] { // Pages never change, so the same memory means the same members.
 			results[i] = known[at]
 			at++
 		} else {
@@ -68,7 +68,7 @@ func mapPages[T any](v, other *view, known []T, f func(page []Member) T) []T {
 // An ownerIndex has some members of a view by zone and weight, so that a search reads no tag. It never changes.
 type ownerIndex struct {
 	view  *view
-	pages []rendezvous.Page // one for each of the view
+	pages []rendezvous.Page // There is one element for each page of the view.
 	table rendezvous.Table
 }
 
@@ -89,7 +89,7 @@ func (x *ownerIndex) owners(key string, count int) []Member {
 	return owners
 }
 
-// search is owners without copies of the members. It uses the memory of best, which must be empty.
+// search returns the positions of a key's owners, which avoids copying members. It appends to best, which must be empty.
 func (x *ownerIndex) search(best []rendezvous.Candidate, key string, count int) []rendezvous.Candidate {
 	if x == nil || count < 1 {
 		return nil
@@ -104,7 +104,7 @@ func (x *ownerIndex) at(position int) *Member {
 
 func addressNumber(m *Member) uint64 { return m.ID.Addr().Number() }
 
-// indexPage returns the members of a page that may own keys. Keys follow the number of a member.
+// indexPage returns the members of a page that may own keys. numberOf gives the value that is hashed with a key.
 func indexPage(page []Member, includes func(*Member) bool, numberOf func(*Member) uint64) (indexed rendezvous.Page) {
 	for i := range page {
 		m := &page[i]

@@ -19,8 +19,8 @@ import (
 // It is the view of one node. While news of a change spreads, and during a partition, two members can both
 // believe that they own a key. Use it for work that may be done twice, such as caching and sharding.
 type Ownership struct {
-	index    *ownerIndex // nil if there are no owners
-	standIns *standIns   // nil unless others have held the node down during the watch
+	index    *ownerIndex // The index is nil if there are no owners.
+	standIns *standIns   // This is nil unless the node was declared down during the watch.
 }
 
 // Owners returns what [Node.Owners] or [Node.OwnersOf] returned at the time of the snapshot, at the same cost. The
@@ -64,7 +64,7 @@ func (o Ownership) includesSelf(owners []rendezvous.Candidate) bool {
 	return slices.ContainsFunc(owners, func(c rendezvous.Candidate) bool { return o.index.at(c.Position()).Self })
 }
 
-// without returns those of some owners that are not among the owners in another snapshot.
+// without returns the members in owners that are missing from others, which belongs to another snapshot.
 func (o Ownership) without(owners []rendezvous.Candidate, other Ownership, others []rendezvous.Candidate) (rest []Member) {
 	for _, c := range owners {
 		m := o.index.at(c.Position())
@@ -126,8 +126,7 @@ func (n *Node) watchOwnership(ctx context.Context, indexOf func(*view) *ownerInd
 			current := Ownership{index: indexOf(v)}
 			current.standIns = tracker.follow(seen, v, current.index, time.Now())
 			hasChanged := isFirst || current.standIns != last.standIns || !current.equal(last)
-			wantsMore := !hasChanged || yield(current)
-			if !wantsMore || !isOpen {
+			if (hasChanged && !yield(current)) || !isOpen {
 				return
 			}
 			last = current
@@ -136,7 +135,7 @@ func (n *Node) watchOwnership(ctx context.Context, indexOf func(*view) *ownerInd
 			case <-replaced:
 			case <-ctx.Done():
 			case <-n.loop.Stopped():
-				isOpen = false // look at the last view
+				isOpen = false // One more round yields the final view.
 			}
 		}
 	}
@@ -155,7 +154,7 @@ const reunionTime = time.Minute
 
 // standIns are the members that have owned the keys of this node during one absence. They never change.
 type standIns struct {
-	absence uint64 // counts the absences of one watch
+	absence uint64 // The absences during one watch are numbered from 1.
 	index   *ownerIndex
 }
 
@@ -163,15 +162,15 @@ type standIns struct {
 type standInTracker struct {
 	current  *standIns // nil until the node has been absent
 	absences uint64
-	noticed  time.Time // when the node learnt of the latest one
-	refuted  time.Time // when it last refuted an accusation
+	noticed  time.Time // When the node learnt of its latest absence.
+	refuted  time.Time // When the node last refuted an accusation.
 	returned map[swim.Addr]outage
 }
 
 // An outage is the time in which this node held a member down.
 type outage struct{ began, ended time.Time }
 
-// follow takes the step from one view to the next, which has an index, and returns the stand-ins.
+// follow compares two successive views, and returns the current stand-ins. index has the owners of the later view.
 func (t *standInTracker) follow(before, after *view, index *ownerIndex, now time.Time) *standIns {
 	reunionEnds := t.noticed.Add(reunionTime)
 	isReunion := now.Before(reunionEnds)
@@ -184,12 +183,12 @@ func (t *standInTracker) follow(before, after *view, index *ownerIndex, now time
 		t.refuted = now
 	}
 	hasReturns := t.noteReturns(before, after, now)
-	wasAbsent := after.rejoins != before.rejoins || !isReunion && t.countAccusers() > 1
+	wasAbsent := after.rejoins != before.rejoins || (!isReunion && t.countAccusers() > 1)
 	if wasAbsent {
 		t.absences++
 		t.noticed = now
 	}
-	if index != nil && (wasAbsent || isReunion && hasReturns) {
+	if index != nil && (wasAbsent || (isReunion && hasReturns)) {
 		t.current = &standIns{absence: t.absences, index: t.choose(index)}
 	}
 	return t.current
@@ -232,7 +231,7 @@ func (t *standInTracker) choose(index *ownerIndex) *ownerIndex {
 	return returned
 }
 
-// only returns an index of some of the owners, in which each has the same claim.
+// only returns an index of the included owners, which keep their weights and their order for each key.
 func (x *ownerIndex) only(includes func(*Member) bool) *ownerIndex {
 	pages := make([]rendezvous.Page, len(x.pages))
 	for p, page := range x.pages {

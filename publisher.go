@@ -26,12 +26,12 @@ type publisher struct {
 
 	members     *members
 	metadata    *metadata.Store
-	failedProbe func(id ID, incarnation uint64) liveness.FailedProbe // our latest one that the member has not refuted
+	failedProbe func(id ID, incarnation uint64) liveness.FailedProbe // It returns our latest unrefuted probe.
 
 	arrivals   arrival.Queue
 	forgotten  map[swim.Addr]ID // by [Node.Forget]
 	compared   swim.Instant     // when the view was last compared with the core
-	departures uint64           // The core's count of late departures, such as removals, at that time.
+	departures uint64           // The core's count of late departures, such as removals, at the latest comparison.
 	// isRestoring says that the members come from a saved state, so the log must not claim that they are up.
 	isRestoring bool
 }
@@ -88,7 +88,7 @@ func (p *publisher) publish() bool {
 	for _, id := range updated {
 		m, isListed := d.find(id.Addr())
 		if known, ok := p.core.Member(id.Addr()); !isListed && ok && !known.Active() && !p.isHidden(id.Addr()) {
-			m = memberOf(known, now) // from the saved state, for which the core has no notification
+			m = memberOf(known, now) // The core has no notification for a gone member of the saved state.
 		}
 		if m.ID == id {
 			m.metadata = p.metadata.Of(id)
@@ -130,11 +130,11 @@ func (p *publisher) applyAll(d *draft, notes []swim.Notification[ID], now time.T
 		delete(p.forgotten, note.Member.ID.Addr())
 		e := d.apply(note, p.metadata.Of(note.Member.ID), now, clock)
 		if hasCause(note) {
-			e.Member.Cause.Probe = FailedProbe(p.failedProbe(e.Member.ID, e.Member.Incarnation)) // the cause is not yet published
+			e.Member.Cause.Probe = FailedProbe(p.failedProbe(e.Member.ID, e.Member.Incarnation)) // The cause is not shared yet.
 			e.Cause = e.Member.Cause
 		}
 		switch last := len(events) - 1; {
-		case note.Kind == swim.NotifyUpdated: // its event comes with the metadata
+		case note.Kind == swim.NotifyUpdated: // The event follows when the new metadata has arrived.
 		case note.Kind == swim.NotifyGone && last >= 0 && events[last].Kind == EventSuspect && events[last].Member.ID == e.Member.ID:
 			events[last] = e
 		default:
@@ -292,7 +292,7 @@ func causeOf(note swim.Notification[ID], now time.Time, clock swim.Instant) *Cau
 // logEvent logs an event. Events about this node are rarer and more important.
 func logEvent(log *slog.Logger, e Event) {
 	if e.Kind != EventConflict && e.Kind != EventRejoined && !log.Enabled(context.Background(), slog.LevelInfo) {
-		return // a mass join has many events, and their attributes are not free
+		return // Building the attributes would slow down a mass join.
 	}
 	switch e.Kind {
 	case EventSuspect, EventRefuted, EventUpdated, EventForgotten:
@@ -308,8 +308,7 @@ func logEvent(log *slog.Logger, e Event) {
 	}
 }
 
-// logAttrs returns the attributes of a line about a member, followed by more. Of a long name it has the
-// beginning.
+// logAttrs returns the attributes of a line about a member, followed by more. It shortens a long name.
 func logAttrs(m Member, more ...any) []any {
 	attrs := []any{"member", m.Addr()}
 	if name := m.Name(); name != "" {

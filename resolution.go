@@ -43,7 +43,7 @@ func (c *resolutionCache) invalidate() {
 type resolution struct {
 	asked   time.Time
 	report  insight.Report
-	version uint64 // of the evidence
+	version uint64 // The version of the pinger's evidence that was used.
 	*listing
 }
 
@@ -51,7 +51,7 @@ type resolution struct {
 type listing struct {
 	index     *serviceIndex
 	judgement catalog.Judgement
-	sets      sync.Map // of func() EndpointSet, by the names in the index
+	sets      sync.Map // It maps the name of a service to a func() EndpointSet.
 }
 
 // awaitResolution returns the current resolution, once the node has the member list of its cluster.

@@ -32,26 +32,26 @@ func (c *serviceCache) of(v *view) *serviceIndex {
 // A serviceIndex has the offers of the members of a view that are not drained. It never changes.
 type serviceIndex struct {
 	view   *view
-	pages  [][]pageOffers     // one for each of the view
-	byName map[string]*offers // by NAME, and by each LABEL.NAME
+	pages  [][]pageOffers     // There is one element for each page of the view.
+	byName map[string]*offers // The keys are NAME and each LABEL.NAME.
 	census func() catalog.Census
 }
 
 // pageOffers are the offers of one service in one page.
 type pageOffers struct {
 	name    string
-	members []*Member  // the active ones in the page
-	healthy []Endpoint // also of members that are not active
-	tokens  []uint64   // one for each healthy endpoint
+	members []*Member  // The active members that offer the service.
+	healthy []Endpoint // The endpoints without a failure, whether or not their members are active.
+	tokens  []uint64   // The fencing token of each healthy endpoint.
 
 	indexOnce sync.Once
-	index     rendezvous.Page // of the members, if none has a namesake
+	index     rendezvous.Page // The cached index is valid only if no member shares its name.
 }
 
-// offers are those of one service.
+// offers combines the offers of one service from all pages. Its functions compute their results once.
 type offers struct {
 	parts   []*pageOffers
-	places  []int // of their pages in the view
+	places  []int // The number of each part's page in the view.
 	healthy func() []Endpoint
 	usable  func() []Endpoint
 	owners  func() *ownerIndex
@@ -72,7 +72,7 @@ func offersOfPage(page []Member) (all []pageOffers) {
 				all = append(all, pageOffers{name: name})
 			}
 			o := &all[at]
-			if m.State.Active() && (len(o.members) == 0 || o.members[len(o.members)-1] != m) { // once for all its instances
+			if m.State.Active() && (len(o.members) == 0 || o.members[len(o.members)-1] != m) { // A member may have several instances.
 				o.members = append(o.members, m)
 			}
 			if s.Failure == "" {
@@ -138,8 +138,7 @@ func (o *offers) findUsable() (usable []Endpoint) {
 	return usable
 }
 
-// sortHealthy returns the endpoints by address, and equal ones by that of their members. It leaves out those that are
-// superseded.
+// sortHealthy returns the endpoints sorted by their own and then their members' addresses, without those of earlier lease holders.
 func (o *offers) sortHealthy(tokens serviceTokens) []Endpoint {
 	count := 0
 	for _, part := range o.parts {
@@ -183,7 +182,7 @@ func (p *pageOffers) indexByName(page []Member, namesakes map[*Member]namesakeRo
 	return indexPage(page, includes, func(m *Member) uint64 { return serviceNumber(m, namesakes[m]) })
 }
 
-// serviceNumber returns the number that the keys of a service follow.
+// serviceNumber returns the value that is hashed with a key: a unique name, or else the address.
 func serviceNumber(m *Member, role namesakeRole) uint64 {
 	if name := m.Name(); name != "" && role == ownsByName {
 		return rendezvous.HashKey(name)
@@ -195,9 +194,9 @@ func serviceNumber(m *Member, role namesakeRole) uint64 {
 type namesakeRole uint8
 
 const (
-	ownsByName    namesakeRole = iota // as if it had no namesake
-	ownsByAddress                     // another owner has its name
-	ownsNothing                       // it has been replaced
+	ownsByName    namesakeRole = iota // The member owns keys as if its name were unique.
+	ownsByAddress                     // Another owner has the same name, so the address counts.
+	ownsNothing                       // A younger member with the same name has replaced this one.
 )
 
 // findNamesakes returns the roles of the members that cannot own keys by their names because others have the same.
@@ -257,8 +256,7 @@ func (m Member) tokens() iter.Seq2[string, uint64] {
 			if token == 0 {
 				continue
 			}
-			wantsMore := yield(name, token)
-			if !wantsMore {
+			if !yield(name, token) {
 				return
 			}
 		}

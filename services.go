@@ -37,7 +37,7 @@ type Endpoint struct {
 	// Labels are the [Service.Labels] of the instance.
 	Labels string
 
-	member *Member // in a view, so that a list of endpoints is cheap to copy
+	member *Member // The pointer into a view keeps a list of endpoints cheap to copy.
 }
 
 // Member returns the member that offers the service, as it was when the endpoint was listed.
@@ -60,7 +60,7 @@ func (n *Node) Offer(s Service) error {
 }
 
 // SetServices replaces all offers of this node in one step. Several instances of a service may have the same name
-// and different addresses; members of release 0.3 see only one of them. [Node.Offer] and [Node.Withdraw] replace
+// and different addresses. [Node.Offer] and [Node.Withdraw] replace
 // all instances with a name. The errors are those of [Node.Offer].
 func (n *Node) SetServices(services []Service) error {
 	offers, err := offersOf(services)
@@ -135,9 +135,9 @@ func (n *Node) OwnersOf(name, key string, count int) []Member {
 // are sorted by address. Each address has an IP. Malformed tags are skipped.
 func (m Member) Services() iter.Seq[Service] {
 	return func(yield func(Service) bool) {
-		var unsorted []Service       // stays empty without further instances, whose tags come first
-		var tokens map[string]uint64 // Their tags come before all others.
-		var labels map[string]string // by the keys of their tags, which come next
+		var unsorted []Service       // Only a service with several instances needs sorting.
+		var tokens map[string]uint64 // The tags of tokens come first.
+		var labels map[string]string // The tags of labels come next, before the services.
 		for key, value := range m.Tags() {
 			name, isService := servicetag.NameOf(key)
 			if !isService {
@@ -197,7 +197,7 @@ func (m Member) selectable() iter.Seq2[string, Service] {
 	}
 }
 
-// distinctServices sorts instances. Of two at the same address, it keeps the one that has no failure.
+// distinctServices sorts instances. If two have the same address, it prefers the healthy one.
 func distinctServices(all []Service) []Service {
 	slices.SortFunc(all, func(a, b Service) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), a.Addr.Compare(b.Addr), strings.Compare(a.Failure, b.Failure))

@@ -84,7 +84,7 @@ func (v *view) search(at swim.Addr) (page, index int, found bool) {
 	if page < 0 {
 		return 0, 0, false
 	}
-	members := v.pages[page] // slices.BinarySearchFunc would copy each member that it looks at
+	members := v.pages[page] // slices.BinarySearchFunc would copy each member that it compares.
 	index = sort.Search(len(members), func(i int) bool { return members[i].ID.Addr().Compare(at) >= 0 })
 	return page, index, index < len(members) && members[index].ID.Addr() == at
 }
@@ -139,7 +139,7 @@ func (v *view) check() error {
 	return nil
 }
 
-// A draft is a view that is being made. Before the first change of a page, it copies that into a spare one, which
+// A draft is a view that is being made. Before the first change of a page, it copies the page into a pooled array, which
 // has room to grow.
 type draft struct {
 	view
@@ -249,14 +249,15 @@ func (v *view) listsOthers() bool {
 	return false
 }
 
-// moves returns the successors of those of some members that have moved, by their old addresses. These members take the
-// place of the records that the view has at their addresses.
+// moves finds out which former members are back under their names at other addresses, and returns their successors by
+// the old addresses. The given records count instead of those that the view has there.
 func (v *view) moves(former []Member) map[netip.AddrPort]Member {
 	names, given := make(map[string]bool), make(map[netip.AddrPort]bool)
 	var namesakes []Member
 	for _, m := range former {
 		if m.Name() != "" && !m.State.Active() {
-			names[m.Name()], given[m.Addr()] = true, true
+			names[m.Name()] = true
+			given[m.Addr()] = true
 			namesakes = append(namesakes, m)
 		}
 	}

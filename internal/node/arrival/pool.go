@@ -12,14 +12,15 @@ var Notifications Pool[swim.Notification[swim.ID]]
 // A Pool lends slices while a change is published. Allocating them each time would dominate a mass join, and keeping
 // them would leave the peak of that join behind.
 type Pool[T any] struct {
-	full  sync.Pool // of *[]T
-	empty sync.Pool // of pointers whose slices are in use, so that Put need not allocate one
+	full  sync.Pool // It holds a *[]T for each free slice.
+	empty sync.Pool // It holds the pointers of lent slices, so that Put need not allocate.
 }
 
 // Get returns an empty slice, which may have capacity.
 func (p *Pool[T]) Get() (s []T) {
 	if box, ok := p.full.Get().(*[]T); ok {
-		s, *box = *box, nil
+		s = *box
+		*box = nil
 		p.empty.Put(box)
 	}
 	return s

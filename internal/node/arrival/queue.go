@@ -50,7 +50,6 @@ func (a *Queue) Add(note swim.Notification[swim.ID], incomplete bool, now swim.I
 	}
 }
 
-// pass makes a notification ready.
 func (a *Queue) pass(note swim.Notification[swim.ID]) {
 	if a.ready == nil {
 		a.ready = Notifications.Get()

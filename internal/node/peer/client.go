@@ -48,7 +48,7 @@ type Client struct {
 
 // A Config configures a client.
 type Config struct {
-	Loop      *loop.Loop // must have its core
+	Loop      *loop.Loop // The loop must already have its core.
 	Datagrams *link.Datagrams
 	Streams   *link.Streams // nil if the transport has none
 	OnlyTCP   bool          // datagrams travel over connections
@@ -137,7 +137,7 @@ type Reply struct {
 	At       time.Time
 	ByStream bool
 
-	isPong bool // it was sent at once, so its time is a round trip
+	isPong bool // A pong is sent at once, so it measures the round trip.
 }
 
 func newPending() *pending {
@@ -170,7 +170,7 @@ func (p *pending) answered(m link.Message) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w, ok := p.waiting[binary.BigEndian.Uint64(m.Body)]
-	if !ok || w.to.Generation() != 0 && w.to.Addr() != m.From.Addr() {
+	if !ok || (w.to.Generation() != 0 && w.to.Addr() != m.From.Addr()) {
 		return
 	}
 	select {
@@ -204,7 +204,7 @@ const MaxRequestHead = 8 + 1 + 128
 func (r *Client) AppendRequest(b []byte, to swim.ID, number uint64, rest []byte) []byte {
 	b = append(binary.BigEndian.AppendUint64(b, number), 0)
 	length := len(b)
-	b, _ = r.AppendIntroduction(b, to) // it fits
+	b, _ = r.AppendIntroduction(b, to) // MaxRequestHead leaves enough room.
 	b[length-1] = byte(len(b) - length)
 	return append(b, rest...)
 }
@@ -279,7 +279,8 @@ func (r *Client) Repeat(ctx context.Context, to swim.ID, schedule Schedule, send
 	copies, isPatient := 0, false
 	for wait := range schedule {
 		if copies == 0 {
-			began, isPatient = time.Now(), wait > r.trips.RetryAfter(to) // a schedule may wait before its first entry
+			began = time.Now() // A schedule may wait before its first entry.
+			isPatient = wait > r.trips.RetryAfter(to)
 		}
 		if err := r.loop.DoErr(func() error { return send(number) }); err != nil {
 			return Reply{}, err

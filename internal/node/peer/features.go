@@ -14,8 +14,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Features exchanges announcements with other members. An announcement follows a ping or, over a
-// stream, a who, and the answer has that of the other side. A member of release 0.2 ignores the extra bytes
+// Features finds out what the releases of other members can do. Our features follow a ping, or a link.KindWho over a
+// stream, and the answer has the other side's. A member of release 0.2 ignores the extra bytes
 // and answers without any. So it is known to be old after one round trip, and counts no drop.
 type Features struct {
 	table    *feature.Table
