@@ -94,6 +94,10 @@ linters:
       - path: e2e/deprecated_test\.go
         linters: [staticcheck]
         text: SA1019
+      # Tests look at the offers before the rules of Resolve apply.
+      - path: _test\.go|^internal/dev/
+        linters: [staticcheck]
+        text: 'SA1019: .*Endpoints is deprecated'
       # These errors begin with the name of a field of Config.
       - path: ^internal/node/discovery/finder\.go
         linters: [staticcheck]

@@ -45,8 +45,13 @@
 // those that join later. Package presence has a table whose entries vanish with their member, such as the
 // users that are connected to it.
 //
-// [Node.Owners] divides keys among the members, and [Node.WatchOwners] reports when keys move, so that a
-// program can hand their data over.
+// Members can divide keys, such as the IDs of users, among themselves. The way to a key's owner depends on who asks:
+//
+//	A caller of a service                 EndpointSet.ForKey, which skips the owners that cannot serve
+//	A caller over HTTP or gRPC            WithKey of selkiehttp or selkiegrpc, which uses ForKey
+//	A member, if all share the work       Node.Owners
+//	A server, among those of its service  Node.OwnersOf, whose keys stay in place while an owner fails
+//	An owner that hands data over         Node.WatchOwners or WatchOwnersOf, and Ownership.Moved
 //
 // Package admin serves a web UI and an HTTP API for a node, and module prom has its metrics.
 //

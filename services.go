@@ -115,7 +115,7 @@ func (n *Node) Resume() error { return n.metadata.Resume() }
 // Endpoints returns the offers of a service that are [Member.Usable], sorted by address, in a new slice. It takes no
 // lock. [Node.Watch] has an event for each change.
 //
-// To call the service, use [Node.Resolve] instead. Endpoints is empty while this node joins or is cut off, and lacks
+// Deprecated: Use [Node.Resolve]. Endpoints is empty while this node joins or is cut off, and lacks
 // servers whose agent restarts.
 func (n *Node) Endpoints(name string) []Endpoint {
 	return n.members.services.of(n.members.view()).endpoints(name)
