@@ -48,7 +48,7 @@
 // Members can divide keys, such as the IDs of users, among themselves. The way to a key's owner depends on who asks:
 //
 //	A caller of a service                 EndpointSet.ForKey, which skips the owners that cannot serve
-//	A caller over HTTP or gRPC            WithKey of selkiehttp or selkiegrpc, which uses ForKey
+//	A caller over HTTP or gRPC            selkiehttp.Transport.Key or selkiegrpc.WithKey, which use ForKey
 //	A member, if all share the work       Node.Owners
 //	A server, among those of its service  Node.OwnersOf, whose keys stay in place while an owner fails
 //	An owner that hands data over         Node.WatchOwners or WatchOwnersOf, and Ownership.Moved

@@ -22,7 +22,7 @@ type Mix struct {
 // Draw returns the plan of a seed: a cluster, its configuration and its faults. Of 100
 // plans, 15 have no faults, 15 have one severe fault, and 70 have many. With held streams and four
 // nodes or more, every fourth seed with faults has a deployment instead. One plan in eight has
-// [LateDrivers], and a third of those without keys and streams are [Plan.Ported]. The same seed and mix give the same plan.
+// [LateDrivers], and every eighth seed is [Plan.Ported]. The same seed and mix give the same plan.
 func Draw(seed uint64, m Mix) Plan {
 	m.MaxNodes = cmp.Or(m.MaxNodes, 64)
 	if m.Least == 0 && m.Most == 0 {
@@ -46,7 +46,8 @@ func Draw(seed uint64, m Mix) Plan {
 	}
 	drawConfig(newRNG(seed, "config"), &p)
 	drawStreams(newRNG(seed, "streams"), &p.Config)
-	p.Ported = p.Wire != WireSealed && !p.Config.HoldStreams && newRNG(seed, "ported").below(3) == 0
+	p.Ported = seed%8 == 2
+	p.Config.HoldStreams = p.Config.HoldStreams && !p.Ported
 	period := p.Config.Period
 	p.For = lasts / time.Second * period
 	p.Form = 60 * period
@@ -64,8 +65,11 @@ func Draw(seed uint64, m Mix) Plan {
 		s.ownerActions()
 		s.subset()
 	}
-	if p.Ported && p.harmAt() < p.For && seed%2 == 0 { // No later joiner can then find the seed by chance.
+	if seed%16 == 2 { // No later joiner can then find the seed by chance.
 		p.Faults = append(p.Faults, Fault{Name: "seed", Kind: FaultRestart, At: p.For - 1, Nodes: Nodes(0)})
+	} else if p.Ported && nodes > 3 { // A member returns with the record of one that has died meanwhile.
+		p.Faults = append(p.Faults, Fault{Name: "away", Kind: FaultRestartKnown, For: p.For / 2, Nodes: Nodes(1)},
+			Fault{Name: "dies", Kind: FaultCrash, At: period, For: p.For - period, Nodes: Nodes(2)})
 	}
 	s.drawHealed(rng)
 	if s.rng = newRNG(seed, "writes"); s.rng.below(2) == 0 {

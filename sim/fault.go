@@ -344,7 +344,7 @@ func (r *PlanRun) grow(count int) {
 func (r *PlanRun) add() *Node {
 	n := r.World.Add()
 	r.plan.Late.install(n)
-	if r.plan.Ported {
+	if r.World.ported {
 		n.lives = tiedLives - 1
 		n.Seeds = Nodes(0)
 	}

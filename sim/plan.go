@@ -27,7 +27,7 @@ type Plan struct {
 	// Late, if not nil, has the nodes whose timer events are always late.
 	Late *LateDrivers `json:",omitempty"`
 	// Ported makes the owners behave like programs that were ported from foca. They join by Announce alone, every other
-	// restart ties with the previous identity, payloads have equal keys, and a saved state is doubted.
+	// restart ties with the previous identity, payloads have equal keys, and a saved state is doubted. [WireSealed] ignores it.
 	Ported bool `json:",omitempty"`
 	// Healed are the nodes that are healed after the faults. They must agree with each
 	// other in the end. The other nodes are cut off. If nil, the run ends with the
@@ -110,7 +110,7 @@ func (p Plan) Begin(trace func(Event)) *PlanRun {
 	profile := p.profile().watched()
 	w := New(p.Seed, profile)
 	w.Trace = trace
-	w.ported = p.Ported
+	w.ported = p.Ported && p.Wire != WireSealed
 	r := &PlanRun{World: w, plan: p, promises: promise(p, profile)}
 	w.reporter.promises = &r.promises
 	r.grow(p.Nodes)

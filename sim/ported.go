@@ -16,7 +16,7 @@ func (o *owner) Receive(item []byte, from ID) (swim.Key, bool, error) {
 func (r *PlanRun) asksSeed(n, seed *Node) bool {
 	isRemembered := swim.Instant(r.promises.bounds.slow.ForgetAfter) > r.World.now.Add(r.promises.about["L3"].Bound) && n.core.Stats().Evicted == 0
 	isFounder := seed.number == 0 && seed.seen.doubted == nil
-	return n.Seeds.Has(seed.number) && (!r.plan.Ported || (isRemembered && isFounder && r.plan.honest()))
+	return n.Seeds.Has(seed.number) && (!r.World.ported || (isRemembered && isFounder && r.plan.honest()))
 }
 
 func (n *Node) doubtIfPorted() {

@@ -118,7 +118,7 @@ func TestPartitionIsOneLane(t *testing.T) {
 	o = h.Scene(noon, cluster(1000)).Overview(Agent{Keys: []Key{{ID: "k", Missing: []string{"m3"}, Using: 1}, {ID: "old", Missing: []string{"m1"}, Accepting: []string{"m2"}}}})
 	contains(t, o.Lanes, "200 of the processes came back")
 	contains(t, o.Findings, "m9 suspected 200 members that were alive")
-	contains(t, o.Rollout, "key k 999 1000", "m3 is without it", "m2 accepts it")
+	contains(t, o.Rollout, "key k 999 1000", "m3 is without it", "It is accepted by m2")
 }
 
 func TestSurveyNamesWhatDiffers(t *testing.T) {
