@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
 	"time"
@@ -55,11 +56,9 @@ func (g *Group) WatchHolders(ctx context.Context, names ...string) iter.Seq2[[]H
 			if ctx.Err() != nil || errors.Is(err, selkie.ErrClosed) {
 				return
 			}
-			if isFirst || !slices.Equal(holders, last) || !isSameError(err, lastErr) {
-				wantsMore := yield(slices.Clone(holders), err)
-				if !wantsMore {
-					return
-				}
+			isNews := isFirst || !slices.Equal(holders, last) || fmt.Sprint(err) != fmt.Sprint(lastErr)
+			if isNews && !yield(slices.Clone(holders), err) {
+				return
 			}
 			last = holders
 			lastErr = err
@@ -74,13 +73,6 @@ func (g *Group) WatchHolders(ctx context.Context, names ...string) iter.Seq2[[]H
 			}
 		}
 	}
-}
-
-func isSameError(a, b error) bool {
-	if a == nil || b == nil {
-		return a == nil && b == nil
-	}
-	return a.Error() == b.Error()
 }
 
 // watchedHolders returns the holders of some leases, or of all. It never polls a leader that publishes no changes.
@@ -111,7 +103,7 @@ func (g *Group) holders(ctx context.Context, u urgency) ([]Holder, error) {
 		return nil, err
 	}
 	g.mirror.load(a)
-	holders, isCurrent = g.mirror.advance(g.roster.View()) // Another caller may have seen newer ones.
+	holders, isCurrent = g.mirror.advance(g.roster.View()) // Another caller may have loaded a newer status.
 	if isCurrent {
 		return holders, nil
 	}

@@ -83,19 +83,15 @@ func (r *Roster) Update(e selkie.Event) {
 // put stores a member if it has a tag. A program that replaces all its tags removes ours for a moment, so a member
 // without one keeps its previous tag.
 func (r *Roster) put(m selkie.Member, previous Peer) {
-	var tag wire.Tag
-	value, ok := m.Tag(wire.TagKey)
-	if ok {
-		var err error
-		tag, err = wire.DecodeTag(value)
-		ok = err == nil
+	if value, hasTag := m.Tag(wire.TagKey); hasTag {
+		if tag, err := wire.DecodeTag(value); err == nil {
+			r.peers[m.Addr()] = Peer{m, tag}
+			return
+		}
 	}
-	switch {
-	case ok:
-		r.peers[m.Addr()] = Peer{m, tag}
-	case previous.Member.ID == m.ID:
+	if previous.Member.ID == m.ID {
 		r.peers[m.Addr()] = Peer{m, previous.Tag}
-	default:
+	} else {
 		delete(r.peers, m.Addr())
 	}
 }

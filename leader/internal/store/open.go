@@ -60,13 +60,7 @@ func create(path string) error {
 	if err != nil {
 		return err
 	}
-	err = db.Update(func(tx *bbolt.Tx) error {
-		w, err := newWriter(tx)
-		if err != nil {
-			return err
-		}
-		return putValue(w.state, keyVersion, []byte(version))
-	})
+	err = update(db, func(w writer) error { return putValue(w.state, keyVersion, []byte(version)) })
 	if err := errors.Join(err, db.Close()); err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -63,13 +64,16 @@ type writer struct {
 	state, log *bbolt.Bucket
 }
 
-func newWriter(tx *bbolt.Tx) (w writer, err error) {
-	w.state, err = tx.CreateBucketIfNotExists(bucketState)
-	if err != nil {
-		return w, err
-	}
-	w.log, err = tx.CreateBucketIfNotExists(bucketLog)
-	return w, err
+// update runs change in one transaction, and creates the buckets if the file is new.
+func update(db *bbolt.DB, change func(writer) error) error {
+	return db.Update(func(tx *bbolt.Tx) error {
+		state, stateErr := tx.CreateBucketIfNotExists(bucketState)
+		log, logErr := tx.CreateBucketIfNotExists(bucketLog)
+		if err := cmp.Or(stateErr, logErr); err != nil {
+			return err
+		}
+		return change(writer{state, log})
+	})
 }
 
 func (w writer) putIdentity(id Identity) error {

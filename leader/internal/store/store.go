@@ -217,15 +217,7 @@ func (s *Store) write(change func(writer) error) error {
 	if err := s.disk.BeforeWrite(); err != nil {
 		return err
 	}
-	return s.guard(func() error {
-		return s.db.Update(func(tx *bbolt.Tx) error {
-			w, err := newWriter(tx)
-			if err != nil {
-				return err
-			}
-			return change(w)
-		})
-	})
+	return s.guard(func() error { return update(s.db, change) })
 }
 
 // guard turns the panics and memory faults with which bbolt meets a damaged file into an error.

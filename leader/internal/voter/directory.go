@@ -135,8 +135,6 @@ func (d *directory) noteWrite(took time.Duration) {
 	d.wasSlow = took > slowWrite
 }
 
-func (d *directory) isDue() bool { return !time.Now().Before(d.reopenAt) }
-
 // trouble returns the text of the problem, or the empty string.
 func (d *directory) trouble() string {
 	if time.Now().After(d.shownUntil) {

@@ -195,7 +195,7 @@ func (r *replica) flush() error {
 			}
 		}
 		r.checkLeadership()
-		if r.leads() {
+		if r.leads() && len(rd.ReadStates) > 0 {
 			r.service.answerReads(rd.ReadStates, r.status)
 		}
 	}

@@ -184,9 +184,6 @@ func (s *service) applied(c table.Command, index uint64, before wire.Holder, rep
 // answerReads answers the requests without a write that a majority has confirmed. The leader applies entries as soon as
 // they are committed, so its table has everything that any holder has been told.
 func (s *service) answerReads(reads []raft.ReadState, status func() wire.Status) {
-	if len(reads) == 0 {
-		return
-	}
 	describe := sync.OnceValue(func() wire.Status {
 		described := status()
 		described.History = s.history.describe(described.Holders, s.gate.now())

@@ -200,10 +200,10 @@ func spare(f func() error) (err error) {
 
 func (v *Voter) tick(ctx context.Context) error {
 	if v.directory.store == nil {
-		if v.directory.isDue() {
-			return v.open()
+		if time.Now().Before(v.directory.reopenAt) {
+			return nil
 		}
-		return nil
+		return v.open()
 	}
 	if err := v.directory.store.Check(); err != nil {
 		return err

@@ -8,8 +8,6 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-const maxWatchers = wire.MaxWatchers
-
 // watchers remembers which members wait for which leases, so that they need not ask often. They get a notice and not the
 // lease itself: a contender may have died meanwhile, and counts the TTL from when it asks.
 type watchers struct {
@@ -27,7 +25,7 @@ func newWatchers(notify func(selkie.ID, []string)) *watchers {
 
 func (w *watchers) add(lease string, member selkie.ID) {
 	if _, ok := w.byLease[lease][member]; !ok {
-		if w.count >= maxWatchers {
+		if w.count >= wire.MaxWatchers {
 			return
 		}
 		w.count++

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,10 +46,7 @@ func (v *validator) validateAhead(ctx context.Context) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	open := v.started
-	if open == nil {
-		open = &plan{}
-	}
+	open := cmp.Or(v.started, &plan{})
 	if p.bind != open.bind && !v.canBind(p.bind.Addr()) {
 		return nil, fmt.Errorf("%s %v: no interface of this machine has the address", v.set.called("bind"), p.bind)
 	}

@@ -136,14 +136,12 @@ func (h *hook) deliver(ctx context.Context, serve func(context.Context, server.E
 	for ctx.Err() == nil {
 		var retry <-chan time.Time
 		if h.claimSnapshot() {
-			e, isKnown := h.snapshot()
-			if isKnown {
+			if e, isKnown := h.snapshot(); isKnown {
 				serve(ctx, e)
-			}
-			h.settleSnapshot(isKnown)
-			if isKnown {
+				h.settleSnapshot(true)
 				continue
 			}
+			h.settleSnapshot(false)
 			retry = time.After(snapshotRetry)
 		}
 		h.mu.Lock()

@@ -40,7 +40,7 @@ func (k *keyring) settle(f *keyFile) (*keyFile, error) {
 			deadlines[id] = earlier
 		}
 		if time.Until(deadlines[id]) <= 0 {
-			ended[id] = earliest(l.retired, k.now())
+			ended[id] = slices.MinFunc([]time.Time{l.retired, k.now()}, time.Time.Compare)
 			delete(deadlines, id)
 		}
 	}
@@ -54,8 +54,6 @@ func (k *keyring) settle(f *keyFile) (*keyFile, error) {
 	k.deadlines = deadlines
 	return next, nil
 }
-
-func earliest(times ...time.Time) time.Time { return slices.MinFunc(times, time.Time.Compare) }
 
 // arm sets the alarm for the end of the next key, or for another look at the key file.
 func (k *keyring) arm() {

@@ -20,24 +20,10 @@ var metricProblems = prometheus.NewDesc("selkie_problems", "1 if this member has
 
 // metricsHandler serves the metrics of an agent to Prometheus.
 func metricsHandler(node *selkie.Node, hooks []*hook, problems func() []client.Problem, more ...prometheus.Collector) http.Handler {
-	m := newMetrics(node, hooks, problems)
-	m.registry.MustRegister(more...)
-	return promhttp.HandlerFor(m, promhttp.HandlerOpts{})
-}
-
-// metrics are those of a node, of its hooks and of the process.
-type metrics struct {
-	registry *prometheus.Registry
-	node     *selkie.Node
-	hooks    []*hook
-	problems func() []client.Problem // of the agent around the node
-}
-
-func newMetrics(node *selkie.Node, hooks []*hook, problems func() []client.Problem) *metrics {
 	m := &metrics{prometheus.NewRegistry(), node, hooks, problems}
 	m.registry.MustRegister(
 		prom.NewCollector(node),
-		agentProblemCollector{},
+		uncheckedCollector(collectProblemKinds),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{
 			Name: "selkie_hook_events_dropped_total",
 			Help: "Events that were dropped because an event handler was too slow.",
@@ -49,7 +35,16 @@ func newMetrics(node *selkie.Node, hooks []*hook, problems func() []client.Probl
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 	)
-	return m
+	m.registry.MustRegister(more...)
+	return promhttp.HandlerFor(m, promhttp.HandlerOpts{})
+}
+
+// metrics are those of a node, of its hooks and of the process.
+type metrics struct {
+	registry *prometheus.Registry
+	node     *selkie.Node
+	hooks    []*hook
+	problems func() []client.Problem // of the agent around the node
 }
 
 func (m *metrics) hookCounts() (dropped, failed float64) {
@@ -77,14 +72,18 @@ func (m *metrics) Gather() ([]*dto.MetricFamily, error) {
 	return families, err
 }
 
-// An agentProblemCollector reports 0 for each of the agent's own kinds of problems. [metrics.Gather] sets those that are present.
-type agentProblemCollector struct{}
+// An uncheckedCollector declares no metrics in advance, so it may add to selkie_problems, which the node has registered.
+// Unlike a [prometheus.CollectorFunc], it is not called at its registration, when the agent is not complete yet.
+type uncheckedCollector func(chan<- prometheus.Metric)
 
-// Describe implements [prometheus.Collector]. It describes nothing, because the node has registered selkie_problems.
-func (agentProblemCollector) Describe(chan<- *prometheus.Desc) {}
+// Describe implements [prometheus.Collector].
+func (uncheckedCollector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements [prometheus.Collector].
-func (agentProblemCollector) Collect(to chan<- prometheus.Metric) {
+func (collect uncheckedCollector) Collect(to chan<- prometheus.Metric) { collect(to) }
+
+// collectProblemKinds reports 0 for each kind of problem that only an agent has. [metrics.Gather] sets present problems to 1.
+func collectProblemKinds(to chan<- prometheus.Metric) {
 	for _, kind := range agentProblemKinds {
 		to <- prometheus.MustNewConstMetric(metricProblems, prometheus.GaugeValue, 0, kind)
 	}

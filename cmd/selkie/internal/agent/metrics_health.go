@@ -9,16 +9,11 @@ import (
 var metricHealthLevel = prometheus.NewDesc("selkie_health_level",
 	"Health of the cluster as this agent's headline shows it: 0 for ok, 1 for a warning, 2 for a failure, and 3 for an outage.", []string{"area"}, nil)
 
-// A healthCollector collects the judgement of the cluster's health.
-type healthCollector func() explain.Health
-
-// Describe implements [prometheus.Collector].
-func (healthCollector) Describe(to chan<- *prometheus.Desc) { to <- metricHealthLevel }
-
-// Collect implements [prometheus.Collector].
-func (judge healthCollector) Collect(to chan<- prometheus.Metric) {
-	health := judge()
-	for _, area := range concern.Areas() {
-		to <- prometheus.MustNewConstMetric(metricHealthLevel, prometheus.GaugeValue, float64(health.LevelOf(area).Rank()), string(area))
+func healthCollector(judge func() explain.Health) uncheckedCollector {
+	return func(to chan<- prometheus.Metric) {
+		health := judge()
+		for _, area := range concern.Areas() {
+			to <- prometheus.MustNewConstMetric(metricHealthLevel, prometheus.GaugeValue, float64(health.LevelOf(area).Rank()), string(area))
+		}
 	}
 }

@@ -25,15 +25,8 @@ var leaseProblemKinds = []selkie.ProblemKind{
 	leader.ProblemVoters, leader.ProblemConflict, leader.ProblemDirectory, leader.ProblemWaiting,
 }
 
-// A leaseCollector collects the metrics of the group, if the cluster uses leases.
-type leaseCollector struct{ *leaseService }
-
-// Describe implements [prometheus.Collector]. It describes nothing, because the node has registered selkie_problems.
-func (leaseCollector) Describe(chan<- *prometheus.Desc) {}
-
-// Collect implements [prometheus.Collector].
-func (c leaseCollector) Collect(to chan<- prometheus.Metric) {
-	if !c.isInUse() {
+func (s *leaseService) collectMetrics(to chan<- prometheus.Metric) {
+	if !s.isInUse() {
 		return
 	}
 	flag := func(d *prometheus.Desc, isSet bool, labels ...string) {
@@ -43,19 +36,19 @@ func (c leaseCollector) Collect(to chan<- prometheus.Metric) {
 		}
 		to <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
-	s, problems := c.group.Stats(), c.group.Problems()
-	flag(metricLeaderFounded, s.Founded)
-	flag(metricLeaderKnown, s.HasLeader)
-	flag(metricLeaderVoter, s.Voter)
-	flag(metricLeaderElected, s.Leader)
-	for lease, isHeld := range c.tenures.list() {
+	stats, problems := s.group.Stats(), s.group.Problems()
+	flag(metricLeaderFounded, stats.Founded)
+	flag(metricLeaderKnown, stats.HasLeader)
+	flag(metricLeaderVoter, stats.Voter)
+	flag(metricLeaderElected, stats.Leader)
+	for lease, isHeld := range s.tenures.list() {
 		flag(metricLeaseHeld, isHeld, lease)
 	}
 	for _, kind := range leaseProblemKinds {
 		flag(metricProblems, slices.ContainsFunc(problems, func(p selkie.Problem) bool { return p.Kind == kind }), string(kind))
 	}
-	to <- prometheus.MustNewConstMetric(metricLeaderLeases, prometheus.GaugeValue, float64(s.Leases))
-	to <- prometheus.MustNewConstMetric(metricLeaderTerm, prometheus.GaugeValue, float64(s.Term))
-	to <- prometheus.MustNewConstMetric(metricLeaderSyncs, prometheus.CounterValue, float64(s.Syncs))
-	to <- prometheus.MustNewConstMetric(metricLeaderDropped, prometheus.CounterValue, float64(s.Dropped))
+	to <- prometheus.MustNewConstMetric(metricLeaderLeases, prometheus.GaugeValue, float64(stats.Leases))
+	to <- prometheus.MustNewConstMetric(metricLeaderTerm, prometheus.GaugeValue, float64(stats.Term))
+	to <- prometheus.MustNewConstMetric(metricLeaderSyncs, prometheus.CounterValue, float64(stats.Syncs))
+	to <- prometheus.MustNewConstMetric(metricLeaderDropped, prometheus.CounterValue, float64(stats.Dropped))
 }

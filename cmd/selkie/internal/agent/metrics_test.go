@@ -72,7 +72,7 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 	var leases leaseService
 	assert.Must(t, leases.start(node, leader.Config{Voters: []string{"a"}}, nil, slog.New(slog.DiscardHandler)))
 	defer leases.close(time.Second)
-	metricsHandler(node, nil, (&agent{keys: keys}).problems, keyCollector{keys}, leaseCollector{&leases}, healthCollector(func() explain.Health { return explain.Health{} }), newRefusalLog(nil).counts).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	metricsHandler(node, nil, (&agent{keys: keys}).problems, uncheckedCollector(keys.collectMetrics), uncheckedCollector(leases.collectMetrics), healthCollector(func() explain.Health { return explain.Health{} }), newRefusalLog(nil).counts).ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/metrics", nil))
 	for _, file := range []string{"prometheus/alerts.yml", "grafana.json"} {
 		text, err := os.ReadFile("../../../../deploy/" + file)
 		if err != nil {

@@ -33,15 +33,6 @@ func newQueryRunner(command string, log *slog.Logger, env func() []string) *quer
 
 // handle starts the command for a query.
 func (r *queryRunner) handle(ctx context.Context, m selkie.Message, name string) {
-	answer := func() ([]byte, error) {
-		deadline, ok := m.Deadline()
-		if !ok {
-			return r.run(ctx, m, name)
-		}
-		limited, cancel := context.WithDeadline(ctx, deadline)
-		defer cancel()
-		return r.run(limited, m, name)
-	}
 	if r.command == "" {
 		_ = m.Refuse("it answers no queries: it was started without --on-query") // the sender repeats its query if this fails
 		return
@@ -54,7 +45,7 @@ func (r *queryRunner) handle(ctx context.Context, m selkie.Message, name string)
 	}
 	r.all.Go(func() {
 		defer func() { <-r.running }()
-		text, err := answer()
+		text, err := r.run(ctx, m, name)
 		if err == nil {
 			err = m.Respond(text)
 		}
@@ -70,6 +61,11 @@ func (r *queryRunner) handle(ctx context.Context, m selkie.Message, name string)
 
 // run returns the output of the command. An error has what it wrote to standard error.
 func (r *queryRunner) run(ctx context.Context, m selkie.Message, name string) ([]byte, error) {
+	if deadline, ok := m.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline)
+		defer cancel()
+	}
 	ctx, cancel := context.WithTimeoutCause(ctx, hookTime, fmt.Errorf("it took more than %v", hookTime))
 	defer cancel()
 	answer, said := &bounded{most: api.MaxPayload}, &tail{limit: hookOutput}

@@ -47,8 +47,13 @@ func (g *agent) loadTokens(p *plan, began time.Time) {
 // profiling says whether profiles are also served over HTTP.
 func (g *agent) handler(profiling bool) *server.Server {
 	g.refusals = newRefusalLog(g.log)
-	more := []prometheus.Collector{g.refusals.counts, checkCollector(g.services.failures), leaseCollector{&g.leases}, keyCollector{g.keys}}
-	more = append(more, healthCollector(func() explain.Health { return g.server.Health() }))
+	more := []prometheus.Collector{
+		g.refusals.counts,
+		uncheckedCollector(g.services.collectMetrics),
+		uncheckedCollector(g.leases.collectMetrics),
+		uncheckedCollector(g.keys.collectMetrics),
+		healthCollector(func() explain.Health { return g.server.Health() }),
+	}
 	if g.dns != nil {
 		more = append(more, dnsCollector(g.dns.Stats))
 	}
@@ -98,7 +103,7 @@ func (g *agent) handler(profiling bool) *server.Server {
 		Drainer:   g.drainer,
 		Services:  g.announcer.services,
 		HasLeases: g.leases.isInUse,
-		Leases:    g.leases.overviewOf(g.node),
+		Leases:    g.leases.overview,
 		Routes:    routes,
 
 		CheckOutput:   g.services.output,

@@ -81,17 +81,12 @@ func (l *leaseRoutes) describeAll(holders []leader.Holder) []client.Holder {
 	addrs := make(map[string]string)
 	for _, h := range holders {
 		if _, isKnown := addrs[h.Member]; !isKnown {
-			addrs[h.Member] = l.addrOf(h)
+			addrs[h.Member] = "" // The address stays empty if the member is gone, or shares its name with another.
+			if m, isCertain := l.group.MemberOf(h); isCertain {
+				addrs[h.Member] = m.Addr().String()
+			}
 		}
 		described = append(described, client.Holder{Lease: h.Lease, Name: h.Name, Member: h.Member, MemberAddr: addrs[h.Member], Token: h.Token})
 	}
 	return described
-}
-
-// addrOf returns the address of a holder's member, or the empty string if that is not certain.
-func (l *leaseRoutes) addrOf(h leader.Holder) string {
-	if m, isKnown := l.group.MemberOf(h); isKnown {
-		return m.Addr().String()
-	}
-	return ""
 }

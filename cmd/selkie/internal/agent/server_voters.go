@@ -38,12 +38,9 @@ func (l *leaseRoutes) askVoters(ctx context.Context) (client.Leader, error) {
 	return info, err
 }
 
-// overviewOf returns the function with which the overview of a node asks the voters.
-func (s *leaseService) overviewOf(node *selkie.Node) func(context.Context) client.Leader {
-	return func(ctx context.Context) client.Leader {
-		info, _ := (&leaseRoutes{node: node, group: s.group}).askVoters(ctx) // The answer has the reason.
-		return info
-	}
+func (s *leaseService) overview(ctx context.Context) client.Leader {
+	info, _ := (&leaseRoutes{group: s.group}).askVoters(ctx) // The text of an error is in info.Unavailable.
+	return info
 }
 
 func (l *leaseRoutes) describeGroup(status leader.Status) client.Leader {

@@ -199,7 +199,10 @@ func (s *serviceSet) report(ctx context.Context, key string, r checkResult) chec
 	service := s.services[key]
 	name := service.name
 	if r.isVoid {
-		s.logVoid(name, service, r)
+		if time.Since(service.failureLogged) >= failureLogInterval {
+			service.failureLogged = time.Now()
+			s.log.Warn("a health check could not run, so the service keeps its state", "service", name, "error", r.detail)
+		}
 		return service.state
 	}
 	before := service.announced()
@@ -227,37 +230,25 @@ func (s *serviceSet) report(ctx context.Context, key string, r checkResult) chec
 	return service.state
 }
 
-func (s *serviceSet) logVoid(name string, service *service, r checkResult) {
-	if time.Since(service.failureLogged) >= failureLogInterval {
-		service.failureLogged = time.Now()
-		s.log.Warn("a health check could not run, so the service keeps its state", "service", name, "error", r.detail)
-	}
-}
-
 // publish announces the states of the services.
 func (s *serviceSet) publish() {
 	s.isPartial = !s.announcer.update(configured, announcements(s.services))
 }
 
-// recheck forgets the results of all checks, and runs them at once.
-func (s *serviceSet) recheck() { s.recheckIf(func(string) bool { return true }) }
+func (s *serviceSet) recheck() { s.recheckOne("") }
 
-// recheckOne is recheck for one service.
+// recheckOne forgets the results of a service's checks, and runs the checks at once. The empty name means all services.
 func (s *serviceSet) recheckOne(name string) {
-	s.recheckIf(func(other string) bool { return other == name })
-}
-
-func (s *serviceSet) recheckIf(isMeant func(name string) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.isClosed {
 		return
 	}
-	for name, service := range s.services {
-		if service.stop != nil && isMeant(service.name) {
+	for key, service := range s.services {
+		if service.stop != nil && (name == "" || name == service.name) {
 			service.stop()
 			service.state = checkState{failure: notChecked}
-			s.startCheck(name, service)
+			s.startCheck(key, service)
 		}
 	}
 	s.publish()

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -170,7 +171,7 @@ func (t *tokenSet) enforce() {
 func (t *tokenSet) check(admin, metrics input.Token) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.exposed.checkTokens(admin, metrics)
+	return cmp.Or(t.exposed.checkAdminToken(admin), checkMetricsToken(metrics, admin))
 }
 
 // problems returns a problem for each token file that is unusable.

@@ -37,14 +37,6 @@ func (h *metricsHistory) contains(token input.Token) bool {
 	return slices.ContainsFunc(*h, func(known input.Token) bool { return tokensOverlap(known, token) })
 }
 
-// checkTokens returns an error if two tokens may not take effect together.
-func (h *metricsHistory) checkTokens(admin, metrics input.Token) error {
-	if err := h.checkAdminToken(admin); err != nil {
-		return err
-	}
-	return checkMetricsToken(metrics, admin)
-}
-
 func (h *metricsHistory) checkAdminToken(token input.Token) error {
 	if h.contains(token) {
 		return errExposedToken

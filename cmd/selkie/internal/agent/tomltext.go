@@ -20,11 +20,9 @@ func tidyTOML(text string) []byte {
 		token := text[:size]
 		switch {
 		case r == '#':
-			size = strings.IndexByte(text, '\n')
+			comment, _, _ := strings.Cut(text, "\n")
+			size = len(comment)
 			token = ""
-			if size < 0 {
-				size = len(text)
-			}
 		case r == '"' || r == '\'':
 			size = stringLength(text)
 			token = text[:size]

@@ -97,7 +97,13 @@ func (g *agent) leave(ctx context.Context, isRestart bool) error {
 	if g.dns != nil {
 		_ = g.dns.Close() // a client tries again after silence, but may give up after SERVFAIL
 	}
-	err := g.leaveCluster(ctx)
+	err := g.node.Leave(ctx)
+	switch {
+	case errors.Is(err, selkie.ErrUnconfirmed):
+		err = exit.Errorf(exit.Failed, "left without handing over all data: %w", err)
+	case err != nil:
+		err = exit.Errorf(exit.Failed, "some members may not know that this one left: %w", err)
+	}
 	if isRestart {
 		err = errors.Join(err, g.saveHandover())
 	}
@@ -114,15 +120,4 @@ func (g *agent) leaveForMove(m *move) error {
 	_ = g.node.Leave(ctx) // It fails if the address of the member is the one that is gone.
 	reason := fmt.Errorf("%s: the address has changed from %v to %v, so the agent exits to be started again", m.setting, m.from, m.to)
 	return errors.Join(reason, g.saveHandover())
-}
-
-// leaveCluster tells the other members that this one leaves.
-func (g *agent) leaveCluster(ctx context.Context) error {
-	switch err := g.node.Leave(ctx); {
-	case errors.Is(err, selkie.ErrUnconfirmed):
-		return exit.Errorf(exit.Failed, "left without handing over all data: %w", err)
-	case err != nil:
-		return exit.Errorf(exit.Failed, "some members may not know that this one left: %w", err)
-	}
-	return nil
 }
