@@ -108,11 +108,12 @@ func (b *batcher) take() (calls []*call) {
 	defer b.mu.Unlock()
 	var rest []*call
 	for _, c := range b.waiting {
-		switch {
-		case c.ctx.Err() != nil:
-		case len(calls) == 0 || len(calls) < b.size && isSameTerm(c.leader, calls[0].leader):
+		if c.ctx.Err() != nil {
+			continue
+		}
+		if len(calls) == 0 || (len(calls) < b.size && isSameTerm(c.leader, calls[0].leader)) {
 			calls = append(calls, c)
-		default:
+		} else {
 			rest = append(rest, c)
 		}
 	}

@@ -112,7 +112,7 @@ func (c *client) askThrough(ctx context.Context, b *batcher, r wire.Request, u u
 	reason, pause := "nothing was sent", firstPause
 	for ctx.Err() == nil {
 		view := c.roster.View()
-		if !view.HasLeader() || r.Group != 0 && r.Group != view.Group {
+		if !view.HasLeader() || (r.Group != 0 && r.Group != view.Group) {
 			_ = await(ctx, view.Changed)
 			continue
 		}

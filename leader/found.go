@@ -144,7 +144,7 @@ func (f *founder) found(ctx context.Context, force bool, ids []selkie.ID) error 
 		switch {
 		case peer.Tag.State != wire.Running:
 			return unavailable(peer.Name() + " is closing, or cannot use its directory")
-		case peer.Tag.List != replies[0].Tag.List || peer.Tag.List != 0 && peer.Tag.List != listOf(members):
+		case peer.Tag.List != replies[0].Tag.List || (peer.Tag.List != 0 && peer.Tag.List != listOf(members)):
 			return invalid(fmt.Errorf("%s has a list of voters that differs from these", peer.Name()))
 		}
 		charter.Seats = append(charter.Seats, wire.Seat{ID: peer.Tag.ID, Name: peer.Name()})

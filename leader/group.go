@@ -93,7 +93,8 @@ func newGroup(node *selkie.Node, cfg Config, m machine) (g *Group, err error) {
 	g.diagnosis = newDiagnosis(g.roster, g.founder, g.report, cfg.Logger)
 	routes := &router{ctx: g.running, direct: topic, forwarded: node.Topic(wire.ForwardTopic), roster: g.roster}
 	g.client = newClient(g.running, routes, g.roster, m, timing{cfg.TTL}, g.diagnosis.whyLeaderless)
-	g.renewer, g.receipts = newRenewer(g.client), newReceipts(m, g.client.timing)
+	g.renewer = newRenewer(g.client)
+	g.receipts = newReceipts(m, g.client.timing)
 	return g, nil
 }
 

@@ -47,6 +47,7 @@ func (g *Group) Lead(ctx context.Context, name string, work func(context.Context
 		loss := g.finish(ctx, r, lease)
 		switch {
 		case loss == nil:
+			return
 		case err == nil || errors.Is(err, context.Canceled) || err == ErrLost: //nolint:errorlint // An error that wraps it says more.
 			err = loss
 		case !errors.Is(err, loss):

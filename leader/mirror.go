@@ -46,7 +46,9 @@ func (m *mirror) load(a answer) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if a.Status.Index > m.index || !m.follows(a.leader) {
-		m.leader, m.index, m.holders = a.leader, a.Status.Index, holdersOf(a.Status)
+		m.leader = a.leader
+		m.index = a.Status.Index
+		m.holders = holdersOf(a.Status)
 	}
 }
 
@@ -64,7 +66,8 @@ func (m *mirror) advance(view *roster.View) (holders []Holder, isCurrent bool) {
 		return nil, false
 	}
 	if m.index < changes.Index {
-		m.index, m.holders = changes.Index, withChanges(m.holders, changes.Holders)
+		m.index = changes.Index
+		m.holders = withChanges(m.holders, changes.Holders)
 	}
 	return m.holders, len(m.holders) <= wire.MaxLeases
 }

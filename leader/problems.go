@@ -108,7 +108,8 @@ func (d *diagnosis) update() (problems, begun []selkie.Problem) {
 		}
 	}
 	slices.SortFunc(problems, func(a, b selkie.Problem) int { return cmp.Compare(a.Kind, b.Kind) })
-	d.since, d.shown = since, slices.Clone(problems)
+	d.since = since
+	d.shown = slices.Clone(problems)
 	return problems, begun
 }
 

@@ -37,7 +37,9 @@ func (r route) isDirect() bool { return r.via == r.leader.Member.ID }
 
 // exchange sends requests to a leader, and returns a reply for each.
 func (r *router) exchange(ctx context.Context, leader roster.Peer, requests ...wire.Request) ([]wire.Reply, error) {
-	taken, topic, began := r.choose(leader), r.forwarded, time.Now()
+	taken := r.choose(leader)
+	began := time.Now()
+	topic := r.forwarded
 	if taken.isDirect() {
 		topic = r.direct
 	}

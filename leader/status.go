@@ -85,7 +85,8 @@ func (g *Group) Status(ctx context.Context) (Status, error) {
 		status.Voters[i].Leader = seat.ID == a.Status.Leader
 		status.Voters[i].Reachable = !slices.Contains(a.Status.Silent, seat.ID)
 	}
-	status.Holders, status.Tenures = holdersOf(a.Status), tenuresOf(a.Status, time.Now())
+	status.Holders = holdersOf(a.Status)
+	status.Tenures = tenuresOf(a.Status, time.Now())
 	return status, nil
 }
 

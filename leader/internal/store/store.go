@@ -119,7 +119,7 @@ func (s *Store) Close() {
 func (s *Store) Check() error {
 	named, err := os.Stat(s.file.Name())
 	opened, errOpened := s.file.Stat()
-	if errors.Is(err, fs.ErrNotExist) || err == nil && errOpened == nil && !os.SameFile(named, opened) {
+	if errors.Is(err, fs.ErrNotExist) || (err == nil && errOpened == nil && !os.SameFile(named, opened)) {
 		return fmt.Errorf("%w: its file was deleted or replaced", ErrDamaged)
 	}
 	return nil
@@ -150,7 +150,9 @@ func (s *Store) Reset(id Identity, first *pb.Snapshot) error {
 	if err != nil {
 		return err
 	}
-	s.identity, s.log, s.previous = id, raft.NewMemoryStorage(), 0
+	s.identity = id
+	s.log = raft.NewMemoryStorage()
+	s.previous = 0
 	return s.remember(hard, first, nil)
 }
 
@@ -208,7 +210,8 @@ func (s *Store) remember(hard *pb.HardState, snapshot *pb.Snapshot, entries []*p
 			return err
 		}
 	}
-	s.hard, s.previous = hard, max(s.previous, snapshot.GetMetadata().GetIndex())
+	s.hard = hard
+	s.previous = max(s.previous, snapshot.GetMetadata().GetIndex())
 	return errors.Join(s.log.SetHardState(hard), s.log.Append(entries))
 }
 

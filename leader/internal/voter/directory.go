@@ -75,7 +75,7 @@ func (d *directory) open() error {
 	case isRenamed && id.Group != 0 && d.isNameFixed:
 		s.Close()
 		return ForeignError(id.Name)
-	case id.ID == 0 || isRenamed && id.Group == 0:
+	case id.ID == 0 || (isRenamed && id.Group == 0):
 		id.ID = wire.NewVoterID()
 	}
 	id.Name = wire.Shorten(d.name)
@@ -113,7 +113,9 @@ func (d *directory) fail(err error, isUntrusted bool) {
 	now := time.Now()
 	if isUntrusted {
 		d.log.Error("a voter retires", "dir", d.path, "error", err)
-		d.mustRetire, d.identity, d.reopenAt = true, store.Identity{}, now.Add(tickInterval)
+		d.mustRetire = true
+		d.identity = store.Identity{}
+		d.reopenAt = now.Add(tickInterval)
 		d.problem = fmt.Sprintf("The voter in %s has retired, because %v. This member is now a new voter, and the old file, if any, is kept as %s.",
 			d.path, err, store.RetiredFile)
 		d.shownUntil = now.Add(retirementShown)

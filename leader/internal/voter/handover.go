@@ -36,7 +36,8 @@ func (v *Voter) Leave(ctx context.Context) {
 
 // beginLeaving asks the leader for a replacement.
 func (v *Voter) beginLeaving() error {
-	v.state, v.hadVote = wire.Leaving, v.replica != nil && v.replica.hasVote()
+	v.state = wire.Leaving
+	v.hadVote = v.replica != nil && v.replica.hasVote()
 	v.haveLed = make(map[wire.VoterID]bool)
 	v.handOver()
 	return nil
@@ -48,7 +49,7 @@ func (v *Voter) handOver() {
 	if isLeaving && v.replica != nil {
 		v.haveLed[wire.VoterID(v.replica.raft.BasicStatus().Lead)] = true
 	}
-	if !v.replica.leads() || !isLeaving && !v.directory.staysSlow {
+	if !v.replica.leads() || (!isLeaving && !v.directory.staysSlow) {
 		return
 	}
 	r, view := v.replica, v.cfg.Roster.View()

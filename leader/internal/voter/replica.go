@@ -121,7 +121,8 @@ func (r *replica) describe(tag *wire.Tag) {
 		r.service.describe(tag)
 	}
 	if slices.Contains(r.conf.Voters, uint64(r.self.ID)) {
-		tag.Seats, tag.Epoch = r.table.Seats(r.conf.Voters), r.table.Epoch()
+		tag.Seats = r.table.Seats(r.conf.Voters)
+		tag.Epoch = r.table.Epoch()
 	}
 }
 
@@ -232,8 +233,11 @@ func (r *replica) restore(snapshot *pb.Snapshot) error {
 	if err != nil {
 		return fmt.Errorf("%w: its snapshot cannot be read: %w", store.ErrDamaged, err)
 	}
-	r.table, r.conf, r.applied = restored, snapshot.GetMetadata().GetConfState(), snapshot.GetMetadata().GetIndex()
-	r.logBytes, r.snapshotBytes = 0, len(snapshot.GetData())
+	r.table = restored
+	r.conf = snapshot.GetMetadata().GetConfState()
+	r.applied = snapshot.GetMetadata().GetIndex()
+	r.logBytes = 0
+	r.snapshotBytes = len(snapshot.GetData())
 	return nil
 }
 
@@ -242,7 +246,8 @@ func (r *replica) apply(entry *pb.Entry) error {
 	r.logBytes += proto.Size(entry)
 	if status := r.raft.BasicStatus(); !r.leads() && status.RaftState == raft.StateLeader && status.GetTerm() == entry.GetTerm() {
 		r.cfg.Logger.Info("this member is Raft's leader", "term", entry.GetTerm())
-		r.service, r.servedTerm = newService(r.raft, r.table, r.gate, newWatchers(r.notify), r.cfg), entry.GetTerm()
+		r.service = newService(r.raft, r.table, r.gate, newWatchers(r.notify), r.cfg)
+		r.servedTerm = entry.GetTerm()
 		r.succession = newSuccession(r.raft, r.self, r.cfg)
 	}
 	if entry.GetType() == pb.EntryConfChangeV2 {

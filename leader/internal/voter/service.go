@@ -102,7 +102,8 @@ func (s *service) acquire(r request) {
 			s.evict(r.Lease, refusal.Holder.Token)
 		}
 	case isGranting && granted.Holder != r.Holder:
-		refusal.Outcome, refusal.Holder = wire.Held, wire.Holder{Lease: r.Lease, Name: wire.WithoutSecret(granted.Holder), Member: granted.Member}
+		refusal.Outcome = wire.Held
+		refusal.Holder = wire.Holder{Lease: r.Lease, Name: wire.WithoutSecret(granted.Holder), Member: granted.Member}
 	case evicted.Token != 0:
 		refusal.Outcome = wire.Held
 		refusal.Evicted = []uint64{evicted.Token}
@@ -195,6 +196,7 @@ func (s *service) answerReads(reads []raft.ReadState, status func() wire.Status)
 		delete(s.pending, serial)
 		switch {
 		case !isPending:
+			continue
 		case r.Op == wire.OpRenew, r.Op == wire.OpAcquire:
 			s.confirmRenewal(r)
 		case r.Op == wire.OpStatus:

@@ -51,7 +51,7 @@ func (s spares) choose(avoid wire.VoterID) (best roster.Peer, ok bool) {
 func (s spares) seatFor(peer roster.Peer) (wire.Seat, bool) {
 	tag, name := peer.Tag, peer.Member.Name()
 	_, isSeated := s.find(func(seat wire.Seat) bool { return seat.ID == tag.ID })
-	if isSeated || tag.ID == 0 || tag.State != wire.Running || tag.Group != 0 && tag.Group != s.group || tag.List != s.list.ID {
+	if isSeated || tag.ID == 0 || tag.State != wire.Running || (tag.Group != 0 && tag.Group != s.group) || tag.List != s.list.ID {
 		return wire.Seat{}, false
 	}
 	if len(s.list.Names) == 0 {

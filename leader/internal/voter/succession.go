@@ -82,6 +82,7 @@ func (s *succession) promote(pool spares, learner wire.VoterID, epoch uint64) {
 		s.failed = learner
 		s.propose(nil, change(pb.ConfChangeRemoveNode, learner))
 	case progress.State != tracker.StateReplicate || progress.Match < epoch || s.isSilent(learner):
+		return // The learner has not caught up yet.
 	case seat.ID == 0:
 		s.log.Info("a member becomes an additional voter", "member", peer.Name())
 		s.propose(nil, change(pb.ConfChangeAddNode, learner))

@@ -124,7 +124,8 @@ func (v *Voter) Run(ctx context.Context) {
 	v.tasks.Go(func() { v.receiveRequests(ctx) })
 	ticker := time.NewTicker(tickInterval)
 	defer ticker.Stop()
-	leaving, relieve := v.leaving, sync.OnceFunc(func() { close(v.relieved) })
+	leaving := v.leaving
+	relieve := sync.OnceFunc(func() { close(v.relieved) })
 	for ctx.Err() == nil {
 		select {
 		case b := <-v.batches:
@@ -157,7 +158,8 @@ func (v *Voter) Run(ctx context.Context) {
 func (v *Voter) turn(first func() error) {
 	v.turnBegan.Store(new(time.Now()))
 	defer v.turnBegan.Store(nil)
-	led, epoch, wasSlow, syncs := v.replica.leads(), v.replica.epoch(), v.directory.wasSlow, v.syncs
+	led, epoch := v.replica.leads(), v.replica.epoch()
+	wasSlow, syncs := v.directory.wasSlow, v.syncs
 	err := spare(func() error {
 		v.handOver() // This comes first, because a leader that hands over accepts no further writes.
 		err := first()
@@ -275,7 +277,8 @@ func (v *Voter) tag() wire.Tag {
 func (v *Voter) publish() error {
 	report := &Report{Tag: v.tag(), Syncs: v.syncs, Trouble: v.directory.trouble()}
 	if v.replica != nil {
-		report.Term, report.Leases = v.replica.raft.BasicStatus().GetTerm(), v.replica.table.Len()
+		report.Term = v.replica.raft.BasicStatus().GetTerm()
+		report.Leases = v.replica.table.Len()
 	}
 	v.report.Store(report)
 	tag := report.Tag

@@ -27,7 +27,7 @@ func (n Length) AtMost(limit int, what string) error {
 // result has no meaning, but package json rejects such input before it decodes any of it.
 func lengthOf(data []byte) Length {
 	data = bytes.TrimSpace(data)
-	if len(data) < 2 || data[0] != '[' && data[0] != '{' {
+	if len(data) < 2 || (data[0] != '[' && data[0] != '{') {
 		return 0
 	}
 	inner := bytes.TrimSpace(data[1 : len(data)-1])
@@ -42,6 +42,7 @@ func lengthOf(data []byte) Length {
 		case c == '"':
 			inString = !inString
 		case inString:
+			continue
 		case c == '[' || c == '{':
 			depth++
 		case c == ']' || c == '}':

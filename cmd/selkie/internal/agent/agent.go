@@ -205,7 +205,8 @@ func (g *agent) startHelpers(cfg selkie.Config) (end func()) {
 // prepareServices starts the health checks, and makes the node start with its services.
 func (g *agent) prepareServices(cfg *selkie.Config) error {
 	g.announcer = newAnnouncer(g.started.drainedServices, g.log)
-	g.services, g.registry = newServiceSet(g.announcer, g.log), newRegistry(g.announcer, g.started.advertised.Addr(), g.log)
+	g.services = newServiceSet(g.announcer, g.log)
+	g.registry = newRegistry(g.announcer, g.started.advertised.Addr(), g.log)
 	instances := g.inheritServices()
 	if err := g.offer(g.started); err != nil {
 		return err

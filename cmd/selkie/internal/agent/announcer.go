@@ -279,7 +279,8 @@ func (a *announcer) addTo(tags map[string]string, name string) map[string]string
 	for _, s := range a.services() {
 		offers = append(offers, servicetag.Offer(s))
 	}
-	all, size := overlay(tags, servicetag.Tags(offers), nil), len(name)+drainSize
+	all := overlay(tags, servicetag.Tags(offers), nil)
+	size := len(name) + drainSize
 	for key, value := range all {
 		size += len(key) + len(value) + overhead
 	}

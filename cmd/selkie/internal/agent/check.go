@@ -115,7 +115,7 @@ func (v *validator) foreseeHTTP(ctx context.Context, p *plan) error {
 		ip = localaddr.OfFamily(ips, netip.Addr{})[0] // as net.Listen chooses
 	}
 	node := p.bind.Addr()
-	overlaps := ip == node || ip.IsUnspecified() || node.IsUnspecified() && node.Is4() == ip.Is4()
+	overlaps := ip == node || ip.IsUnspecified() || (node.IsUnspecified() && node.Is4() == ip.Is4())
 	switch {
 	case !v.canBind(ip):
 		return fmt.Errorf("no interface of this machine has the address %v", ip)

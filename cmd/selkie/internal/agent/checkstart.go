@@ -115,7 +115,7 @@ func (v *validator) foreseeSource(ctx context.Context, source selkie.SeedSource,
 	var found []string
 	var err error
 	switch {
-	case isCommand || isFile && safefile.IsStream(seedPath(path)):
+	case isCommand || (isFile && safefile.IsStream(seedPath(path))):
 		v.log.Warn("a seed source was not checked, because the check runs no command and reads no pipe", "name", source.Name)
 		return nil
 	case isFile:

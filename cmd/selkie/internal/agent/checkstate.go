@@ -24,7 +24,7 @@ func (s *checkState) take(failure string, failures int) {
 	if failure == "" {
 		s.streak = 0
 	}
-	isFirst := s.failure == notChecked || s.isInherited || failure == "" && !s.hasPassed
+	isFirst := s.failure == notChecked || s.isInherited || (failure == "" && !s.hasPassed)
 	if isFirst || (s.failure == "" && s.streak >= failures) || (s.failure != "" && failure == s.last) {
 		s.failure = failure
 	}

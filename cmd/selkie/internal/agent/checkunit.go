@@ -110,6 +110,7 @@ func checkingUnit(unit, output string) (string, error) {
 		case strings.HasPrefix(key, "["):
 			section = key
 		case section != "[Service]" || !isSetting:
+			continue
 		case key == "ExecStart":
 			start = value
 		case !lifecycle.MatchString(key):

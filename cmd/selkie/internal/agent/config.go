@@ -21,7 +21,8 @@ const DefaultPort = input.DefaultPort
 // config returns the configuration of the node, and makes the parts that go with it.
 func (g *agent) config() selkie.Config {
 	cfg := g.started.node
-	cfg.Log, g.events = g.log, server.NewEventLog()
+	cfg.Log = g.log
+	g.events = server.NewEventLog()
 	if t := g.set.transport; t.isTLS() {
 		g.log.Info("connections are encrypted with TLS", "certificate", t.cert, "peer", t.peer.String())
 	}

@@ -101,26 +101,22 @@ func (r *configReader) expression(e *unstable.Node) error {
 	switch {
 	case isTags && len(key) > 1 && e.Kind == unstable.KeyValue:
 		return r.tag(key[1:], e.Value())
-	case len(key) > 1:
-	case first != 0:
+	case len(key) == 1 && first != 0:
 		return fmt.Errorf("key %s is already defined in line %d", key[0], first)
-	case isTags && e.Kind == unstable.Table:
+	case len(key) == 1 && isTags && e.Kind == unstable.Table:
 		r.inTags = true
 		return nil
-	case e.Kind != unstable.KeyValue:
+	case len(key) > 1 || e.Kind != unstable.KeyValue:
+		return errors.New(howToWrite(key[0], ""))
 	case isTags && e.Value().Kind == unstable.InlineTable:
 		return r.inlineTags(e.Value())
-	default:
-		if values, ok := flagValues(flag, e.Value()); ok {
-			r.values[flag.Name] = values
-			return nil
-		}
 	}
-	written := ""
-	if e.Kind == unstable.KeyValue && len(key) == 1 {
-		written = scalarOf(e.Value())
+	values, ok := flagValues(flag, e.Value())
+	if !ok {
+		return errors.New(howToWrite(key[0], scalarOf(e.Value())))
 	}
-	return errors.New(howToWrite(key[0], written))
+	r.values[flag.Name] = values
+	return nil
 }
 
 func (r *configReader) inlineTags(table *unstable.Node) error {

@@ -67,7 +67,7 @@ func lacksPort(addr string) bool {
 }
 
 func overlap(a, b netip.Addr) bool {
-	return a == b || (a.IsUnspecified() || b.IsUnspecified()) && a.Is4() == b.Is4()
+	return a == b || ((a.IsUnspecified() || b.IsUnspecified()) && a.Is4() == b.Is4())
 }
 
 // A dnsService is the name server of an agent. Its port is open before the node starts, so that an agent that

@@ -91,10 +91,9 @@ func (v *validator) doubtVoters(voters []string) {
 	address := slices.IndexFunc(voters, looksLikeAddress)
 	similar := slices.IndexFunc(voters, func(voter string) bool { return isSameHost(voter, s.name) })
 	switch {
-	case len(voters) == 0:
 	case address >= 0 && !looksLikeAddress(s.name):
 		v.warn(fmt.Sprintf("%s lists the address %.80q, but voters are found by name: list the --name of each voter", s.called("voters"), voters[address]))
-	case s.name == "":
+	case len(voters) > 0 && s.name == "":
 		v.warn(s.called("voters") + " lists members by name, and this agent has no name, so it does not vote: set --name or --use-hostname")
 	case similar >= 0 && !slices.Contains(voters, s.name):
 		v.warn(fmt.Sprintf("%s lists %.80q, but this agent is named %.80q, so it does not vote: use the same name in both places", s.called("voters"), voters[similar], s.name))

@@ -169,7 +169,7 @@ func (h *hook) claimSnapshot() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	changes, details := h.waiting.Len()
-	if h.snapshot == nil || !h.isOwed || h.closed || changes > 0 || details > 0 && time.Now().Before(h.rested) {
+	if h.snapshot == nil || !h.isOwed || h.closed || changes > 0 || (details > 0 && time.Now().Before(h.rested)) {
 		return false
 	}
 	h.isOwed = h.waiting.HasDetail(isAboutMember) // these are older than the snapshot

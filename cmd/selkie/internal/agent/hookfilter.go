@@ -55,7 +55,8 @@ func parseHook(value string) (spec hookSpec, warning string) {
 			warning = "to limit a handler to some kinds of events, use a colon, as in up,down:COMMAND"
 		}
 		return hookSpec{command: value}, warning
-	case known == nil && separator != ":": // the colon begins an argument
+	case known == nil && separator != ":": // A colon after a blank begins an argument of the command.
+		return hookSpec{command: value}, ""
 	case unknown != nil:
 		warning = fmt.Sprintf("%.40q is not a kind of event: the kinds are %s", unknown[0], strings.Join(eventKinds(), ", "))
 	case command == "":

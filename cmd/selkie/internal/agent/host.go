@@ -58,7 +58,8 @@ func (w *hostWatcher) run(ctx context.Context) {
 // several exits with a code after which it is not restarted.
 func (w *hostWatcher) findMove(ctx context.Context) (m move, isDue bool) {
 	p, s := w.started, w.started.set
-	hasLostBind, hasLostDNS := !w.machine.Has(p.bind.Addr()), p.dns.IsValid() && !w.machine.Has(p.dns.Addr())
+	hasLostBind := !w.machine.Has(p.bind.Addr())
+	hasLostDNS := p.dns.IsValid() && !w.machine.Has(p.dns.Addr())
 	if !hasLostBind && !hasLostDNS {
 		return m, false
 	}

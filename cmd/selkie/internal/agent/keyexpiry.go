@@ -60,7 +60,7 @@ func (k *keyring) arm() {
 	if k.alarm != nil {
 		k.alarm.Stop()
 	}
-	if k.isClosed || len(k.deadlines) == 0 && k.leftover.Load() == nil {
+	if k.isClosed || (len(k.deadlines) == 0 && k.leftover.Load() == nil) {
 		return
 	}
 	wait := lookAgain
@@ -100,7 +100,8 @@ func (k *keyring) expire() {
 // cleanFile takes the dropped keys out of the file on the disk, where they could decrypt recorded traffic. It leaves
 // all other lines as they are, because those may be edits that await a reload.
 func (k *keyring) cleanFile() {
-	text, before := k.removeDroppedKeys(), k.leftover.Load()
+	text := k.removeDroppedKeys()
+	before := k.leftover.Load()
 	if text == "" {
 		k.leftover.Store(nil)
 		return

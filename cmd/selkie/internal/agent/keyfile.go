@@ -256,7 +256,7 @@ func (f *keyFile) heading(i int) int {
 // endsBy reports whether the file lacks a key, or accepts it no longer than until a time.
 func (f *keyFile) endsBy(id selkie.KeyID, until time.Time) bool {
 	i, err := f.find(id)
-	return err != nil || !f.lines[i].retired.IsZero() && !f.lines[i].retired.After(until)
+	return err != nil || (!f.lines[i].retired.IsZero() && !f.lines[i].retired.After(until))
 }
 
 // retire returns the file with a key that is accepted until a time at the latest. It never prolongs a grace period.

@@ -49,7 +49,8 @@ func (f *keyFile) dropped() map[selkie.KeyID]time.Time {
 // drop returns the file with a record in place of each of some keys, and without the keys of its own records. It is an
 // error if no key remains to encrypt with.
 func (f *keyFile) drop(some map[selkie.KeyID]time.Time) (*keyFile, error) {
-	next, recorded, ends := f.with(slices.Clone(f.lines)), f.dropped(), f.dropped()
+	next := f.with(slices.Clone(f.lines))
+	recorded, ends := f.dropped(), f.dropped()
 	maps.Copy(ends, some)
 	for _, id := range slices.SortedFunc(maps.Keys(ends), func(a, b selkie.KeyID) int { return ends[a].Compare(ends[b]) }) {
 		text := fmt.Sprintf("# Key %v was retired, and dropped at %s.", id, ends[id].UTC().Format(time.RFC3339))

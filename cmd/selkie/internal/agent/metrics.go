@@ -50,7 +50,8 @@ type metrics struct {
 func (m *metrics) hookCounts() (dropped, failed float64) {
 	for _, h := range m.hooks {
 		d, f := h.counts()
-		dropped, failed = dropped+float64(d), failed+float64(f)
+		dropped += float64(d)
+		failed += float64(f)
 	}
 	return dropped, failed
 }

@@ -12,12 +12,12 @@ const metricsTokenFlag = "metrics-token-file"
 
 // metricsToken reads --metrics-token-file. The plan must have its admin token.
 func (v *validator) metricsToken(_ context.Context, p *plan) (err error) {
-	path, called, running := v.set.metricsTokenFile, v.set.called(metricsTokenFlag), v.running
+	path, called := v.set.metricsTokenFile, v.set.called(metricsTokenFlag)
 	switch {
 	case path == "":
 		return nil
-	case running != nil && running.set.metricsTokenFile == path && safefile.IsStream(path):
-		p.metricsToken = running.metricsToken
+	case v.running != nil && v.running.set.metricsTokenFile == path && safefile.IsStream(path):
+		p.metricsToken = v.running.metricsToken
 	default:
 		if p.metricsToken, err = socket.ReadTokenFile(called, path, v.set.readable); err != nil {
 			return err

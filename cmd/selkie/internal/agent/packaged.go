@@ -33,6 +33,7 @@ func (s *settings) useUnitFiles(flags layer) {
 	}
 	switch dir := stateDirectory(); {
 	case flags.values["data-dir"] != nil:
+		return
 	case s.dataDir == "" || isSamePath(s.dataDir, dir):
 		s.dataDir = dir
 	case hasData(dir):
@@ -95,7 +96,7 @@ func (s *settings) keySource() keySource {
 // changes warns if the file is no longer what systemd has copied, because a reload cannot see its content.
 func (k keySource) changes() (w warnings) {
 	now, _ := os.Stat(k.path)
-	if now == nil && k.info == nil || os.SameFile(now, k.info) && now.ModTime().Equal(k.info.ModTime()) {
+	if (now == nil && k.info == nil) || (os.SameFile(now, k.info) && now.ModTime().Equal(k.info.ModTime())) {
 		return nil
 	}
 	w.warn("%s has changed, but systemd passes it to the agent only at the start: restart the agent", k.path)

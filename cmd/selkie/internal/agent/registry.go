@@ -67,7 +67,8 @@ func (r *registry) register(s selkie.Service, ttl time.Duration) error {
 	if err := r.checkNotConfigured(key); err != nil {
 		return err
 	}
-	old, next := r.instances[key], &instance{failure: s.Failure, labels: s.Labels, ttl: ttl, expires: time.Now().Add(ttl)}
+	old := r.instances[key]
+	next := &instance{failure: s.Failure, labels: s.Labels, ttl: ttl, expires: time.Now().Add(ttl)}
 	if old == nil {
 		if err := r.add(key, next); err != nil {
 			return err

@@ -75,7 +75,7 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 	}
 	g.loadTokens(next, began)
 	restart := slices.DeleteFunc(set.differs(g.set), func(name string) bool {
-		return slices.Contains(reloadable, name) || name == "bind" && next.bind == g.started.bind
+		return slices.Contains(reloadable, name) || (name == "bind" && next.bind == g.started.bind)
 	})
 	if g.started.keys == nil && next.keys != nil { // the first key file came by a reload
 		restart = slices.DeleteFunc(restart, func(name string) bool { return name == "insecure" || name == "key-file" })
@@ -113,10 +113,9 @@ func (v *validator) keepSecrets(next *plan) (err error) {
 	switch {
 	case v.running.token.Value == "":
 		next.token = input.Token{}
-	case next.token.Value != "":
-	case v.set.tokenFile == "":
+	case next.token.Value == "" && v.set.tokenFile == "":
 		next.token = v.running.token
-	default:
+	case next.token.Value == "":
 		next.token, err = v.token()
 	}
 	return err

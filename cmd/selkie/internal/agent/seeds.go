@@ -143,7 +143,7 @@ func seedServices(ctx context.Context, lookup func(ctx context.Context, service,
 // is tried. But with a dot, an IP address is none, and a single word is not found in the hosts file.
 func targetHost(ctx context.Context, target string) string {
 	host := strings.TrimSuffix(target, ".")
-	if _, err := netip.ParseAddr(host); err == nil || !strings.Contains(host, ".") && localaddr.This().IsListed(ctx, host) {
+	if _, err := netip.ParseAddr(host); err == nil || (!strings.Contains(host, ".") && localaddr.This().IsListed(ctx, host)) {
 		return host
 	}
 	return target

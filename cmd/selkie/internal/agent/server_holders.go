@@ -23,23 +23,29 @@ func (l *leaseRoutes) getHolder(w http.ResponseWriter, r *http.Request) {
 	if !isValid {
 		return
 	}
-	ctx, cancel := within(r.Context(), answerTime)
-	defer cancel()
-	if isWatch {
-		cancel() // The question then only checks the name.
-	}
-	holder, err := l.group.HolderOf(ctx, name)
-	if isWatch && (err == nil || errors.Is(err, leader.ErrUnavailable)) {
+	if isWatch && l.isWatchable(r.Context(), name) {
 		l.serveHolders(w, r, name)
 		return
 	}
+	ctx, cancel := within(r.Context(), answerTime)
+	defer cancel()
+	holder, err := l.group.HolderOf(ctx, name)
 	server.Reply(w, client.Holders{Holders: l.describeHolders(holder)}, leaseError(err))
+}
+
+// isWatchable reports whether the name of a lease is valid and the group is open.
+func (l *leaseRoutes) isWatchable(ctx context.Context, name string) bool {
+	ended, cancel := context.WithCancel(ctx)
+	cancel() // With a context that has ended, HolderOf does not ask the voters.
+	_, err := l.group.HolderOf(ended, name)
+	return err == nil || errors.Is(err, leader.ErrUnavailable)
 }
 
 // getHolders is getHolder for all leases.
 func (l *leaseRoutes) getHolders(w http.ResponseWriter, r *http.Request) {
 	switch isWatch, isValid := server.IsWatch(w, r); {
 	case !isValid:
+		return
 	case isWatch:
 		l.serveHolders(w, r)
 	default:

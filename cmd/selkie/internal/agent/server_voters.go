@@ -33,7 +33,8 @@ func (l *leaseRoutes) askVoters(ctx context.Context) (client.Leader, error) {
 	info := l.describeGroup(status)
 	info.Founded = err == nil || l.group.Stats().Founded
 	if err != nil {
-		info.Holders, info.Unavailable = nil, reasonOf(err)
+		info.Holders = nil
+		info.Unavailable = reasonOf(err)
 	}
 	return info, err
 }

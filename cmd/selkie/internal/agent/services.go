@@ -109,11 +109,10 @@ func (s *serviceSet) configure(offers map[string]offer, interval time.Duration) 
 		o.timing = o.timing.withDefaults(interval)
 		next[name] = &service{offer: o, state: checkState{failure: o.first().Failure}}
 		switch old := s.services[name]; {
-		case old == nil:
-		case old.check.equal(o.check):
+		case old != nil && old.check.equal(o.check):
 			*next[name] = *old
 			next[name].offer = o
-		case o.check != (healthCheck{}):
+		case old != nil && o.check != (healthCheck{}):
 			next[name].state = checkState{failure: old.state.failure, isInherited: true}
 			next[name].former = old.announced()
 			next[name].failures = old.failures
@@ -154,7 +153,8 @@ func (s *serviceSet) switchChecks(next map[string]*service) {
 
 func (s *serviceSet) startCheck(name string, service *service) {
 	ctx, stop := context.WithCancel(context.Background())
-	check, timing, previous, stopped := service.check, service.timing, service.stopped, make(chan struct{})
+	check, timing, previous := service.check, service.timing, service.stopped
+	stopped := make(chan struct{})
 	service.stop = stop
 	service.stopped = stopped
 	s.checking.Go(func() {

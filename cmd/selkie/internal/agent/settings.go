@@ -163,7 +163,7 @@ func isSameValue(flag, a, b string) bool {
 	if !slices.Contains(pathFlags, flag) {
 		return a == b
 	}
-	return isSamePath(a, b) || flag == "key-file" && isSamePath(a, unitKeyFile) && isUnitCredential(b)
+	return isSamePath(a, b) || (flag == "key-file" && isSamePath(a, unitKeyFile) && isUnitCredential(b))
 }
 
 // warnOfOverride says that one source of a setting replaces another. It shows only paths, because a command or the URL
@@ -227,7 +227,8 @@ func (s *settings) nameAfterHost() error {
 	case err != nil:
 		return fmt.Errorf("%s: %w", s.called("use-hostname"), err)
 	case s.name == "":
-		s.name, s.given["name"] = host, s.called("use-hostname")
+		s.name = host
+		s.given["name"] = s.called("use-hostname")
 	case s.name != host:
 		s.warnOfOverride("use-hostname", s.called("use-hostname"), s.called("name"))
 	}

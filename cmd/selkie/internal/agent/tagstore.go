@@ -99,7 +99,7 @@ func (s *tagStore) change(set map[string]string, unset []string) (map[string]str
 	tags := s.current()
 	for _, key := range slices.AppendSeq(slices.Clone(unset), maps.Keys(set)) {
 		_, isOurs := tags[key]
-		if _, isPublished := s.published(key); key == servicetag.Leader || servicetag.IsReserved(key) && isPublished && !isOurs {
+		if _, isPublished := s.published(key); key == servicetag.Leader || (servicetag.IsReserved(key) && isPublished && !isOurs) {
 			return nil, server.Conflict(reservedTag(key))
 		}
 	}

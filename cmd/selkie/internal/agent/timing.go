@@ -62,7 +62,8 @@ func (s *settings) protocol() (swim.Config, error) {
 	if t.restartGrace < 0 {
 		return cfg, exit.Errorf(exit.Usage, "%s must not be negative", s.called("restart-grace"))
 	}
-	cfg.IgnoreRefusals, cfg.RestartGrace = t.ignoreRefusals, swim.Config{Period: cfg.Period, RoundTrip: cfg.RoundTrip}.WithDefaults().RestartGrace
+	cfg.IgnoreRefusals = t.ignoreRefusals
+	cfg.RestartGrace = swim.Config{Period: cfg.Period, RoundTrip: cfg.RoundTrip}.WithDefaults().RestartGrace
 	if s.given["restart-grace"] != "" {
 		cfg.RestartGrace = cmp.Or(t.restartGrace, swim.Off)
 	}

@@ -63,7 +63,8 @@ type tokenSource struct {
 func (t *tokenSet) load(admin, metrics tokenSource, began time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.admin.name, t.metrics.name = "admin", "metrics"
+	t.admin.name = "admin"
+	t.metrics.name = "metrics"
 	t.admin.follow(admin, began)
 	t.metrics.follow(metrics, began)
 	t.decide()
@@ -140,11 +141,10 @@ func (s *tokenSlot) adopt(objection error, log *slog.Logger) {
 	if failure == "" {
 		s.current = s.latest.token
 	}
-	switch failure {
-	case s.failure: // it has been logged
-	case "":
+	switch isNew := failure != s.failure; {
+	case isNew && failure == "":
 		log.Info("the token file is usable again", "file", s.path)
-	default:
+	case isNew:
 		log.Warn("the token file is unusable, so the last valid token stays in force", "file", s.path, "error", failure)
 	}
 	if s.failure == "" {

@@ -36,7 +36,7 @@ func tidyTOML(text string) []byte {
 				}
 			}
 		}
-		isValue = token == "=" || isValue && token == " "
+		isValue = token == "=" || (isValue && token == " ")
 		tidy = append(tidy, token...)
 		text = text[size:]
 	}
@@ -52,13 +52,12 @@ func stringLength(text string) int {
 		end = long
 	}
 	for i := len(end); i < len(text); i++ {
-		switch {
+		switch isEnd := strings.HasPrefix(text[i:], end); {
 		case text[i] == '\\' && quote == `"`:
 			i++
-		case !strings.HasPrefix(text[i:], end):
-		case end == quote:
+		case isEnd && end == quote:
 			return i + 1
-		default: // a long string may have quotes just before its end
+		case isEnd: // A multi-line string may have further quotes just before its closing ones.
 			return len(text) - len(strings.TrimLeft(text[i:], quote))
 		}
 	}

@@ -67,8 +67,10 @@ func newValidator(set *settings, log *slog.Logger) *validator {
 // warn logs a warning with pairs of keys and values, and keeps it for the answer to a reload.
 func (v *validator) warn(message string, pairs ...any) {
 	v.log.Warn(message, pairs...)
-	for i, separator := 0, ": "; i+1 < len(pairs); i, separator = i+2, " " {
+	separator := ": "
+	for i := 0; i+1 < len(pairs); i += 2 {
 		message += fmt.Sprintf("%s%v=%v", separator, pairs[i], pairs[i+1])
+		separator = " "
 	}
 	v.warned.warn("%s", message)
 }

@@ -18,7 +18,7 @@ const (
 // watchdogTime returns after how long a silence the service manager kills this process, or zero if it does not.
 func watchdogTime() time.Duration {
 	microseconds, err := strconv.ParseUint(os.Getenv(watchdogTimeVariable), 10, 53)
-	if pid := os.Getenv(watchdogProcessVariable); err != nil || pid != "" && pid != strconv.Itoa(os.Getpid()) {
+	if pid := os.Getenv(watchdogProcessVariable); err != nil || (pid != "" && pid != strconv.Itoa(os.Getpid())) {
 		return 0
 	}
 	return time.Duration(microseconds) * time.Microsecond
