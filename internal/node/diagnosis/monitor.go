@@ -18,13 +18,7 @@ import (
 
 // Monitor finds problems that no other part notices.
 type Monitor struct {
-	env      *loop.Env
-	period   time.Duration
-	hasLeft  func(swim.Addr) bool
-	problems *problem.List
-	ours     *identity.Credentials
-	losses   func() []Loss
-	isMember func(netip.AddrPort) bool
+	cfg Config
 
 	due       swim.Instant // when to look next
 	isolation isolation
@@ -49,12 +43,7 @@ type Config struct {
 }
 
 // NewMonitor returns a monitor whose first round is due.
-func NewMonitor(cfg Config) *Monitor {
-	return &Monitor{
-		env: cfg.Env, period: cfg.Period, problems: cfg.Problems, ours: cfg.Credentials,
-		hasLeft: cfg.HasLeft, isMember: cfg.IsMember, losses: cfg.Losses,
-	}
-}
+func NewMonitor(cfg Config) *Monitor { return &Monitor{cfg: cfg} }
 
 // Heard notes a packet of the member at an address.
 func (d *Monitor) Heard(from swim.Addr) {
@@ -80,37 +69,37 @@ func (d *Monitor) Due() swim.Instant { return d.due }
 
 // IsDue reports whether Run has work. That may be half a period early, when the loop is awake for a
 // probe anyway: waking it costs more than the work.
-func (d *Monitor) IsDue() bool { return d.env.Clock().Add(d.period/2) >= d.due }
+func (d *Monitor) IsDue() bool { return d.cfg.Env.Clock().Add(d.cfg.Period/2) >= d.due }
 
 // Run looks for problems, on average once in a period of the protocol. The loop calls it.
 func (d *Monitor) Run(left bool) {
 	if !d.IsDue() {
 		return
 	}
-	clock := d.env.Clock()
-	d.due = max(d.due, clock).Add(d.period)
+	clock := d.cfg.Env.Clock()
+	d.due = max(d.due, clock).Add(d.cfg.Period)
 	now := time.Now()
 	d.ran = now
-	if !left && d.isolation.next(d.hasLeft) {
-		d.problems.Begin(now, problem.Isolated, "no other member is heard any more, and several fell silent together: "+
+	if !left && d.isolation.next(d.cfg.HasLeft) {
+		d.cfg.Problems.Begin(now, problem.Isolated, "no other member is heard any more, and several fell silent together: "+
 			"this one is probably cut off; look at its network and firewall")
 	} else {
-		d.problems.End(now, problem.Isolated)
+		d.cfg.Problems.End(now, problem.Isolated)
 	}
-	d.problems.SetCauses(now, problem.Refused, d.refusals.next(clock, d.ours, d.isMember))
-	if step := d.steps.next(now.Round(0).Sub(d.env.Started().Round(0)), now.Sub(d.env.Started())); step != 0 {
-		d.problems.Incident(now, problem.Clock, stepText(step))
+	d.cfg.Problems.SetCauses(now, problem.Refused, d.refusals.next(clock, d.cfg.Credentials, d.cfg.IsMember))
+	if step := d.steps.next(now.Round(0).Sub(d.cfg.Env.Started().Round(0)), now.Sub(d.cfg.Env.Started())); step != 0 {
+		d.cfg.Problems.Incident(now, problem.Clock, stepText(step))
 	}
-	if text := lossText(d.losses()); text != d.lost {
+	if text := lossText(d.cfg.Losses()); text != d.lost {
 		d.lost = text
-		d.problems.Incident(now, problem.Lost, "this program is too slow or was cut off, and lost since its start: "+text)
+		d.cfg.Problems.Incident(now, problem.Lost, "this program is too slow or was cut off, and lost since its start: "+text)
 	}
-	d.problems.LogDelayed(now)
+	d.cfg.Problems.LogDelayed(now)
 }
 
 // RefusedDatagram records the sender of a refused datagram, if its credentials are the reason.
 func (d *Monitor) RefusedDatagram(r link.Datagram) {
-	why, key := d.ours.Examine(r.Raw, r.Err)
+	why, key := d.cfg.Credentials.Examine(r.Raw, r.Err)
 	d.refusals.add(r.From, why, key)
 }
 
@@ -124,7 +113,7 @@ func (d *Monitor) RefusedStream(from net.Addr, e *link.StrangerError) {
 	if e.Transport != tcplink.Unknown {
 		why = identity.MismatchOf(e.Transport)
 	} else if !e.OtherVersion {
-		why = d.ours.Compare(e.Cluster, e.Key)
+		why = d.cfg.Credentials.Compare(e.Cluster, e.Key)
 	}
 	d.refusals.add(netip.AddrPortFrom(at.Addr().Unmap(), 0), why, e.Key)
 }

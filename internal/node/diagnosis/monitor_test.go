@@ -98,11 +98,11 @@ func TestIsolationBeginsAfterSilentRoundsAndLastsUntilAPacket(t *testing.T) {
 
 func TestDiagnosisRunsOnceInAPeriodWithoutWakingTheLoop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := Monitor{env: parttest.IdleLoop(t).Env, period: time.Second, problems: problem.NewList(nil), losses: func() []Loss { return nil }}
+		d := Monitor{cfg: Config{Env: parttest.IdleLoop(t).Env, Period: time.Second, Problems: problem.NewList(nil), Losses: func() []Loss { return nil }}}
 		const turn = 450 * time.Millisecond
 		for range 100 {
-			if d.Run(false); d.due <= d.env.Clock().Add(turn) {
-				t.Fatalf("at %v it is due at %v, before the next turn", d.env.Clock(), d.due)
+			if d.Run(false); d.due <= d.cfg.Env.Clock().Add(turn) {
+				t.Fatalf("at %v it is due at %v, before the next turn", d.cfg.Env.Clock(), d.due)
 			}
 			time.Sleep(turn)
 		}
@@ -113,10 +113,10 @@ func TestDiagnosisRunsOnceInAPeriodWithoutWakingTheLoop(t *testing.T) {
 func TestDiagnosisReportsAndEndsProblems(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		logger := assert.NewLogger()
-		d := Monitor{env: parttest.IdleLoop(t).Env, period: time.Second, hasLeft: func(swim.Addr) bool { return false }, problems: problem.NewList(logger), losses: func() []Loss { return nil }}
+		d := Monitor{cfg: Config{Env: parttest.IdleLoop(t).Env, Period: time.Second, HasLeft: func(swim.Addr) bool { return false }, Problems: problem.NewList(logger), Losses: func() []Loss { return nil }}}
 		log := assert.BookOf(logger, slog.LevelInfo)
 		run := func(left bool) {
-			time.Sleep(d.period)
+			time.Sleep(d.cfg.Period)
 			d.Run(left)
 		}
 		d.isolation.isolated = true

@@ -29,18 +29,11 @@ var ErrNoSeed = errors.New("selkie: no seed answered")
 // and asks which member is at each address. The loop owns the fields. It calls all methods that do not
 // wait for an answer.
 type Finder struct {
+	cfg      Config
 	loop     *loop.Loop
 	core     loop.Core
 	out      *swim.Outbox[swim.ID]
 	requests *peer.Client
-	problems *problem.List
-	ours     *identity.Credentials
-	hasMaps  func() bool // until then seeds are asked even after one has answered
-	wasOurs  func(generation uint64) bool
-	isOnAll  bool   // the transport is bound to all addresses of the machine
-	isStrict bool   // see [Config.IsStrict]
-	foundOwn func() // a seed has our own address
-	found    func(seed netip.AddrPort, member swim.ID)
 
 	sources   []*source
 	answered  chan struct{} // closed when the first member was heard
@@ -78,9 +71,8 @@ type Config struct {
 func NewFinder(cfg Config) *Finder {
 	l := cfg.Loop
 	return &Finder{
-		loop: l, core: l.Core(), out: l.Outbox(), requests: cfg.Client, problems: cfg.Problems, ours: cfg.Credentials,
-		hasMaps: cfg.HasMaps, wasOurs: cfg.WasOurs, found: cfg.Found, foundOwn: cfg.FoundOwn,
-		isOnAll: cfg.IsOnAll, isStrict: cfg.IsStrict, answered: make(chan struct{}), repeats: make(problem.ErrorLog),
+		cfg: cfg, loop: l, core: l.Core(), out: l.Outbox(), requests: cfg.Client,
+		answered: make(chan struct{}), repeats: make(problem.ErrorLog),
 	}
 }
 
@@ -93,13 +85,13 @@ func ValidateSeeds(seeds []string, sources []Source, isStrict bool) error {
 // Start begins to ask the first seeds and sources, which must be valid. It has to be called before the loop runs, or
 // the node would conclude that it has no seeds.
 func (d *Finder) Start(seeds []string, sources []Source) {
-	first, _ := sourcesOf(seeds, sources, d.isStrict)
+	first, _ := sourcesOf(seeds, sources, d.cfg.IsStrict)
 	d.useSources(first)
 }
 
 // SetSeeds replaces the seeds and sources, or changes nothing if one of them is invalid.
 func (d *Finder) SetSeeds(seeds []string, sources []Source) error {
-	next, err := sourcesOf(seeds, sources, d.isStrict)
+	next, err := sourcesOf(seeds, sources, d.cfg.IsStrict)
 	if err != nil {
 		return fmt.Errorf("selkie: %w", err)
 	}
@@ -231,10 +223,7 @@ func (d *Finder) isFound(c *seedset.Contact) bool {
 	return d.hasMemberAt(at)
 }
 
-func (d *Finder) hasMemberAt(at swim.Addr) bool {
-	m, ok := d.core.Member(at)
-	return ok && m.Active() && d.heard
-}
+func (d *Finder) hasMemberAt(at swim.Addr) bool { return d.loop.IsActiveAt(at) && d.heard }
 
 // lookUp finds the addresses of a host, and begins to ask each address that leads to no member yet. It
 // has a goroutine of its own.
@@ -250,7 +239,7 @@ func (d *Finder) lookUp(s *source, h *seedset.Host) {
 		setOf(d.sources).TakeAddresses(h, ids, err, d.loop.Clock(), d.isAccountedFor)
 		h.ListsSelf = listsSelf
 		if listsSelf && !d.heard {
-			d.foundOwn()
+			d.cfg.FoundOwn()
 		}
 		for _, c := range h.Contacts {
 			if !c.IsAsked && !c.IsSelf && (s.joining != nil || !d.isFound(c)) {
@@ -301,7 +290,7 @@ func (d *Finder) later(s *source, wait time.Duration) time.Duration {
 // wait waits for the end of a round, and reports whether to ask the address again.
 func (d *Finder) wait(s *source, c *seedset.Contact, round context.Context) (open bool) {
 	answered := d.answered
-	if s.joining != nil || !d.hasMaps() {
+	if s.joining != nil || !d.cfg.HasMaps() {
 		answered = nil // an answer of another member may be of no use
 	}
 	select {
@@ -309,7 +298,7 @@ func (d *Finder) wait(s *source, c *seedset.Contact, round context.Context) (ope
 	case <-answered:
 	}
 	d.during(s, func() {
-		open = !c.IsGone && !c.IsSelf && (s.joining != nil || !d.heard || !d.hasMaps()) && (c.Member == (swim.ID{}) || !d.isFound(c))
+		open = !c.IsGone && !c.IsSelf && (s.joining != nil || !d.heard || !d.cfg.HasMaps()) && (c.Member == (swim.ID{}) || !d.isFound(c))
 	})
 	return open
 }
@@ -358,10 +347,10 @@ func (d *Finder) schedule(s *source, c *seedset.Contact) peer.Schedule {
 func (d *Finder) handleAnswer(s *source, c *seedset.Contact, member swim.ID) {
 	self := d.core.Self().ID
 	// A seed whose member has our address in another generation is a second process that advertises it.
-	c.Member, c.IsSelf = member, member.Addr() == self.Addr() && d.wasOurs(member.Generation())
+	c.Member, c.IsSelf = member, member.Addr() == self.Addr() && d.cfg.WasOurs(member.Generation())
 	c.Answer(nil) // an earlier refusal no longer shows that nobody runs there
 	if !c.IsSelf {
-		d.found(c.ID.Addr().AddrPort(), member)
+		d.cfg.Found(c.ID.Addr().AddrPort(), member)
 	}
 	isLate := d.core.Reading() && d.loop.IsActive(member) // another announce would make it begin its list again
 	if member.Addr() != self.Addr() && !isLate {

@@ -124,12 +124,12 @@ func TestFailedLookupsAreLoggedAtOnceAndAProblemLater(t *testing.T) {
 		d.use(sourceFrom("registry", func() ([]string, error) { return nil, assert.ErrTest }))
 		d.use(fixedSource("unknown"))
 		log.Want(t, "seed source failed", "seed not found")
-		assert.Equal(t, "problems at first", len(d.problems.Current(time.Now())), 0)
+		assert.Equal(t, "problems at first", len(d.cfg.Problems.Current(time.Now())), 0)
 		parttest.RunCalls(d.loop, seedset.Timeout)
-		assert.Equal(t, "problems later", len(d.problems.Current(time.Now())), 1)
+		assert.Equal(t, "problems later", len(d.cfg.Problems.Current(time.Now())), 1)
 		d.HeardMember()
 		d.CheckSeeds()
-		assert.Equal(t, "problems with a member", len(d.problems.Current(time.Now())), 0)
+		assert.Equal(t, "problems with a member", len(d.cfg.Problems.Current(time.Now())), 0)
 	})
 }
 

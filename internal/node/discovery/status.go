@@ -21,7 +21,7 @@ func (d *Finder) status() *seedset.Status { return setOf(d.lasting()).Status(d.l
 // IsSearching reports whether the seeds may still lead to a cluster: an address still has time to answer, or a strict
 // bootstrap has doubts.
 func (d *Finder) IsSearching() bool {
-	return setOf(d.sources).IsSearching(d.loop.Clock(), d.isFound) || d.isStrict && !d.doubts().IsEmpty()
+	return setOf(d.sources).IsSearching(d.loop.Clock(), d.isFound) || d.cfg.IsStrict && !d.doubts().IsEmpty()
 }
 
 // HasHeard reports whether the core has accepted a packet of any member.
@@ -55,7 +55,14 @@ func (d *Finder) ExplainSilence() string { return d.explain(d.status()) }
 func (d *Finder) HasDoubts() bool { return !d.doubts().IsEmpty() }
 
 // ExplainDoubts says why a strict bootstrap waits.
-func (d *Finder) ExplainDoubts() string { return d.explainDoubts(d.doubts()) }
+func (d *Finder) ExplainDoubts() string {
+	const text = "this member has not joined a cluster, and its seeds do not prove that it is the first: "
+	t := d.doubts()
+	if t.IsStranger {
+		return text + d.explain(t)
+	}
+	return text + t.String()
+}
 
 // doubts returns why the seeds do not rule out a cluster that we have not met.
 func (d *Finder) doubts() *seedset.Status {
@@ -64,7 +71,7 @@ func (d *Finder) doubts() *seedset.Status {
 
 // isBootstrapping reports whether the node has a strict bootstrap, and has neither joined nor started a
 // cluster yet. Any goroutine may call it.
-func (d *Finder) isBootstrapping() bool { return d.isStrict && !d.hasMaps() }
+func (d *Finder) isBootstrapping() bool { return d.cfg.IsStrict && !d.cfg.HasMaps() }
 
 // isAccountedFor reports whether a strict bootstrap need not ask an address, because it is that of an active
 // member. This lets a long list be checked with a limited number of contacts.
@@ -102,7 +109,7 @@ func (d *Finder) CheckSeeds() {
 	switch {
 	case d.isBootstrapping() && time.Since(d.loop.Started()) >= seedset.Timeout:
 		if t := d.doubts(); !t.IsEmpty() {
-			cause = d.kindOf(t).With(d.explainDoubts(t))
+			cause = d.kindOf(t).With(d.ExplainDoubts())
 		}
 	case d.heard:
 	case len(d.lasting()) == len(d.sources) && !d.HasDoubts(): // The node is the first member, and no call of Join waits.
@@ -110,10 +117,10 @@ func (d *Finder) CheckSeeds() {
 		if t := setOf(d.sources).Status(now); !t.IsEmpty() {
 			cause = d.kindOf(t).With("no seed answered in " + seconds(seedset.Timeout) + ": " + d.explain(t))
 		}
-	case len(d.sources) > 0 && !d.isStrict:
+	case len(d.sources) > 0 && !d.cfg.IsStrict:
 		return // a problem with earlier seeds stays until the new ones have had their time
 	}
-	d.problems.SetCauses(time.Now(), problem.NoSeed, cause)
+	d.cfg.Problems.SetCauses(time.Now(), problem.NoSeed, cause)
 }
 
 // kindOf returns the most likely cause for which the seeds have led to no cluster.
@@ -125,19 +132,10 @@ func (d *Finder) kindOf(t *seedset.Status) concern.Kind {
 		return concern.NoSeed.WithRemedy(t.Refusal.Remedy)
 	case d.isBootstrapping() && !t.IsRunning:
 		return concern.UnprovenBootstrap
-	case !d.ours.UsesUDP():
+	case !d.cfg.Credentials.UsesUDP():
 		return concern.NoSeedOverTCP
 	}
 	return concern.NoSeed
-}
-
-// explainDoubts says why a strict bootstrap waits.
-func (d *Finder) explainDoubts(t *seedset.Status) string {
-	const text = "this member has not joined a cluster, and its seeds do not prove that it is the first: "
-	if t.IsStranger {
-		return text + d.explain(t)
-	}
-	return text + t.String()
 }
 
 // HeardMember notes that the core accepted a packet. The first one ends the search.
@@ -154,10 +152,10 @@ func (d *Finder) explain(t *seedset.Status) string {
 	if d.loop.Wire().Foreign() {
 		return t.String()
 	}
-	text := fmt.Sprintf("%v (this member uses %v)", t, d.ours)
+	text := fmt.Sprintf("%v (this member uses %v)", t, d.cfg.Credentials)
 	if t.IsStranger {
 		text += "; the log of the seed says what differs"
-		if hint := d.ours.DefaultClusterHint(); hint != "" && len(d.ours.Keys()) == 0 { // with a key, that is the likelier cause
+		if hint := d.cfg.Credentials.DefaultClusterHint(); hint != "" && len(d.cfg.Credentials.Keys()) == 0 { // with a key, that is the likelier cause
 			text += "; " + hint
 		}
 	}
@@ -168,7 +166,7 @@ func (d *Finder) explain(t *seedset.Status) string {
 // Any goroutine but the loop may call it.
 func (d *Finder) otherSource(s *source, c *seedset.Contact, failed error) netip.Addr {
 	var self swim.ID
-	if failed == nil || !d.isOnAll || d.loop.Do(func() { self = d.core.Self().ID }) != nil {
+	if failed == nil || !d.cfg.IsOnAll || d.loop.Do(func() { self = d.core.Self().ID }) != nil {
 		return netip.Addr{}
 	}
 	return identity.ThisMachine().OtherSource(s.ctx, self.Addr().AddrPort().Addr(), c.ID.Addr().AddrPort())

@@ -75,20 +75,13 @@ func (c *Credentials) Examine(datagram []byte, fault error) (Mismatch, sealed.Ke
 
 // NewCredentials returns the credentials of a node that uses a kind of transport.
 func NewCredentials(cluster string, keys []sealed.Key, transport tcplink.Kind) *Credentials {
-	c := &Credentials{cluster: cluster, hash: sealed.ClusterOf(cluster), keys: idsOf(keys), transport: transport}
+	c := &Credentials{cluster: cluster, hash: sealed.ClusterOf(cluster), transport: transport}
+	c.SetKeys(keys)
 	c.otherDefault = c.hash
 	if other, isDefault := otherDefault(cluster); isDefault {
 		c.otherDefault = sealed.ClusterOf(other)
 	}
 	return c
-}
-
-func idsOf(keys []sealed.Key) []sealed.KeyID {
-	ids := make([]sealed.KeyID, len(keys))
-	for i, k := range keys {
-		ids[i] = k.ID()
-	}
-	return ids
 }
 
 // Cluster returns the name of the cluster. Any goroutine may call it.
@@ -103,7 +96,12 @@ func (c *Credentials) RequiresKey() bool {
 }
 
 // SetKeys replaces our keys.
-func (c *Credentials) SetKeys(keys []sealed.Key) { c.keys = idsOf(keys) }
+func (c *Credentials) SetKeys(keys []sealed.Key) {
+	c.keys = make([]sealed.KeyID, len(keys))
+	for i, k := range keys {
+		c.keys[i] = k.ID()
+	}
+}
 
 // Retired returns the ends of the grace periods of retired keys by ID. The caller must not change the map.
 func (c *Credentials) Retired() map[string]time.Time { return c.retired }

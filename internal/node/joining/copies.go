@@ -18,10 +18,6 @@ type copySchedule struct {
 	pause time.Duration
 }
 
-func (s *copySchedule) begin(due swim.Instant, pause time.Duration) {
-	*s = copySchedule{isOn: true, due: due, pause: pause}
-}
-
 // remembered returns the active members of a saved state that have not answered, and for which nobody has vouched.
 func (m *Machine) remembered() map[swim.ID]bool {
 	ids := make(map[swim.ID]bool)
@@ -44,7 +40,7 @@ func (m *Machine) followRecall(now swim.Instant) {
 	}
 	m.recallEnds = 0
 	if !m.copies.isOn && len(m.remembered()) > 0 {
-		m.copies.begin(now, roundTrip)
+		m.copies = copySchedule{isOn: true, due: now, pause: roundTrip}
 	}
 }
 

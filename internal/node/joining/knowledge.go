@@ -124,7 +124,7 @@ func (m *Machine) Refresh(seed swim.ID, now swim.Instant) {
 	m.standing.Stage = AwaitingMaps
 	m.standing.IsRefreshing = true
 	m.members.begin()
-	m.copies.begin(now.Add(firstCopyPause), firstCopyPause)
+	m.copies = copySchedule{isOn: true, due: now.Add(firstCopyPause), pause: firstCopyPause}
 }
 
 // firstCopyPause is how long a refresh leaves to the copy that usually begins when a member is met.

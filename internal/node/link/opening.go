@@ -110,7 +110,8 @@ func (s *Streams) accept(conn net.Conn) (*Stream, error) {
 	if reader == nil {
 		reader = sealed.OpenStreams(s.cfg.Cluster)
 	}
-	return nil, stranger(reader, reply, err)
+	cluster, key, illegible := reader.ReadReply(reply)
+	return nil, &StrangerError{Cluster: cluster, Key: key, OtherVersion: illegible != nil, cause: err}
 }
 
 // A StrangerError is about a node that dialled us with other credentials.
@@ -120,11 +121,6 @@ type StrangerError struct {
 	OtherVersion bool         // Cluster and Key are not known
 	Transport    tcplink.Kind // if that is another one; nothing else is known then
 	cause        error
-}
-
-func stranger(reader *sealed.Streams, reply [sealed.DiallerSize]byte, cause error) *StrangerError {
-	cluster, key, illegible := reader.ReadReply(reply)
-	return &StrangerError{Cluster: cluster, Key: key, OtherVersion: illegible != nil, cause: cause}
 }
 
 func (e *StrangerError) Error() string { return e.cause.Error() }

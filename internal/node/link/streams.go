@@ -194,17 +194,12 @@ func (s *Streams) report(to swim.ID, hasData, isStuck bool) {
 	}
 }
 
-// mayKeep reports whether a message may use a kept stream. A probe has to test the port itself.
-func (s *Streams) mayKeep(to swim.ID, question []byte) bool {
-	return len(question) > 0 && !isPacket(question) && s.cfg.MayKeep(to)
-}
-
 func isPacket(message []byte) bool { return len(message) > 0 && Kind(message[0]) == KindPacket }
 
 // askKept is AskOnce on a kept stream, if the member allows that. It replaces a stale one at once.
 func (s *Streams) askKept(ctx context.Context, to swim.ID, question Question, handle func(Message) error) error {
 	handle = answersOf(to, handle)
-	if !s.mayKeep(to, question.Head) {
+	if len(question.Head) == 0 || isPacket(question.Head) || !s.cfg.MayKeep(to) { // A probe has to test the port itself.
 		return s.askAnew(ctx, to, swim.ID{}, question, handle)
 	}
 	if kept := s.kept.take(func(k keptStream) bool { return k.to == to && k.secrets == s.secrets.Load() }); kept != nil {
@@ -246,16 +241,11 @@ func (s *Streams) AskAddressWithin(ctx, connecting context.Context, at netip.Add
 	if err != nil {
 		return &DialError{err}
 	}
-	return s.converse(ctx, conn, question, handle)
-}
-
-// converse sends a message over a connection that we dialled, passes each answer to handle, and closes the
-// connection.
-func (s *Streams) converse(ctx context.Context, conn net.Conn, question []byte, handle func(Message) error) error {
 	return s.talk(ctx, &Stream{conn: conn}, swim.ID{}, Question{Head: question}, handle)
 }
 
-// talk is converse on a stream that may have begun. Unless keepFor is zero, it offers to keep the stream.
+// talk sends a question over a stream that we dialled, after the greetings if the stream is new, and passes each answer
+// to handle. It then keeps the stream for the member keepFor if possible, or closes it if keepFor is zero.
 func (s *Streams) talk(ctx context.Context, opened *Stream, keepFor swim.ID, question Question, handle func(Message) error) (err error) {
 	conn, last := opened.conn, keepFor == swim.ID{}
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })

@@ -99,7 +99,7 @@ func TestConfirmedStreamSucceedsEvenIfItsContextEnds(t *testing.T) {
 		defer cancel()
 		var conn trusted
 		conn.Conn, _ = p.Dial(ctx, addrOf(ann))
-		assert.Must(t, s.converse(ctx, &conn, done.bytes(), func(Message) error { cancel(); return nil }))
+		assert.Must(t, s.talk(ctx, &Stream{conn: &conn}, swim.ID{}, Question{Head: done.bytes()}, func(Message) error { cancel(); return nil }))
 		assert.Equal(t, "streams", s.count.Load(), 1)
 		assert.Equal(t, "bytes of the deadline", int(conn.size), len(done.bytes())+s.cfg.MaxMessage)
 	})

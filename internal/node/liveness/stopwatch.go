@@ -25,10 +25,6 @@ type timing struct {
 // maxTimings is more than the introductions and pings that a core leaves unanswered at a time.
 const maxTimings = 12
 
-func (s *stopwatch) find(member swim.ID, answer swim.Message) int {
-	return slices.IndexFunc(s.running, func(t timing) bool { return t.to == member && t.answer == answer })
-}
-
 // sent notes a question in a datagram. An earlier one to the same member was probably lost.
 func (s *stopwatch) sent(to swim.ID, answer swim.Message) {
 	s.cancel(to)
@@ -46,7 +42,7 @@ func (s *stopwatch) cancel(member swim.ID) {
 
 // received notes a packet that came in a datagram.
 func (s *stopwatch) received(from swim.ID, answer swim.Message) {
-	if i := s.find(from, answer); i >= 0 {
+	if i := slices.IndexFunc(s.running, func(t timing) bool { return t.to == from && t.answer == answer }); i >= 0 {
 		s.trips.Note(from, time.Since(s.running[i].began), 1)
 		s.running = slices.Delete(s.running, i, i+1)
 	}

@@ -76,8 +76,8 @@ func (h *streamWatcher) follow() {
 	if s := h.ours; s != nil && (!isWanted || s.peer != to || s.self != self.ID) {
 		h.ours = nil
 	}
-	for i := len(h.open) - 1; i >= 0; i-- {
-		if s := h.open[i]; s.isOurs && s != h.ours || !h.mayHold(s) {
+	for _, s := range slices.Backward(h.open) {
+		if (s.isOurs && s != h.ours) || !h.mayHold(s) {
 			h.release(s)
 		}
 	}

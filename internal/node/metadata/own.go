@@ -29,7 +29,7 @@ func (s *Store) setOwn(next Encoded) error {
 
 func (s *Store) checkSize(next Encoded) error {
 	size, most := next.size(), MaxSize
-	if s.streams == nil { // it has to fit into a datagram
+	if s.cfg.Streams == nil { // it has to fit into a datagram
 		most = size + s.core.MaxPayload() - replica.MetadataSize(ownerOf(s.core.Self().ID), string(next))
 	}
 	if size > most {

@@ -21,12 +21,11 @@ import (
 // A Store has the names and tags of all members, and fetches missing ones. Small items travel in packets of the core,
 // and many or large ones over a stream. The maps of release 0.2 share these streams, and their items are passed on.
 type Store struct {
-	loop    *loop.Loop
-	core    loop.Core
-	out     *swim.Outbox[swim.ID]
-	streams *link.Streams // nil if the transport has none
-	cfg     Config
-	names   replica.Metadata
+	loop  *loop.Loop
+	core  loop.Core
+	out   *swim.Outbox[swim.ID]
+	cfg   Config
+	names replica.Metadata
 
 	own     Encoded
 	tags    ownTags              // from which own is made
@@ -60,7 +59,7 @@ type Config struct {
 // NewStore returns a store that knows no metadata, not even our own.
 func NewStore(cfg Config) *Store {
 	l := cfg.Loop
-	s := &Store{loop: l, core: l.Core(), out: l.Outbox(), streams: cfg.Streams, cfg: cfg}
+	s := &Store{loop: l, core: l.Core(), out: l.Outbox(), cfg: cfg}
 	s.names.Valid = isMetadata
 	s.names.MustSave = isRestarting
 	s.names.Changed = func(owner string) {
@@ -205,7 +204,7 @@ const (
 
 // mayFetch reports whether a stream to a member may be opened now.
 func (s *Store) mayFetch(from swim.ID) bool {
-	return s.streams != nil && !s.fetching && s.loop.IsActive(from) && s.core.Reached(from)
+	return s.cfg.Streams != nil && !s.fetching && s.loop.IsActive(from) && s.core.Reached(from)
 }
 
 // fetch sends items to a member over a stream, and takes the entries that answer them.
@@ -213,7 +212,7 @@ func (s *Store) fetch(from swim.ID, items ...[]byte) {
 	s.fetching = true
 	self := s.core.Self().ID
 	s.loop.Go(func() {
-		if err := AskForItems(s.loop.Context(), s.streams, self, from, items, s.TakeItems); err != nil {
+		if err := AskForItems(s.loop.Context(), s.cfg.Streams, self, from, items, s.TakeItems); err != nil {
 			s.loop.Log().Debug("entries not fetched: they are found later", "member", from.Addr(), "error", err)
 		}
 		s.loop.DoIfOpen(func() { s.fetching = false })

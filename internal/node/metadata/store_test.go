@@ -55,7 +55,7 @@ func TestEntriesAreFetchedFromOneReachedMemberAtATime(t *testing.T) {
 	}
 	s.fetching = true
 	assert.Equal(t, "beside another stream", s.mayFetch(parttest.Ann), false)
-	s.fetching, s.streams = false, nil
+	s.fetching, s.cfg.Streams = false, nil
 	assert.Equal(t, "without streams", s.mayFetch(parttest.Ann), false)
 }
 

@@ -67,7 +67,7 @@ func (b *Budget) enqueue(t Transmission) *Flight {
 	defer b.mu.Unlock()
 	now := time.Now()
 	if b.flying.first == nil && now.Sub(b.idle) > memory {
-		b.window.restart()
+		b.window.size = initialWindow // After a long idle time, earlier growth and cuts say nothing about the link.
 	}
 	f := &Flight{budget: b, what: t}
 	b.waiting[t.Class].add(f)

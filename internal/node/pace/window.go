@@ -74,9 +74,6 @@ func (w *window) cut(used, least int, last uint64, now time.Time) {
 	w.settled = last
 }
 
-// restart takes back the growth of a window that has not been used for a while, and forgets its cuts.
-func (w *window) restart() { w.size = initialWindow }
-
 func (w *window) noteAnswer(flight uint64, now time.Time) {
 	if flight >= w.answered {
 		w.answered = flight

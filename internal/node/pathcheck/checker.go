@@ -22,16 +22,13 @@ import (
 // Checker finds out whether this node and the others can reach each other, see package reach. It checks after
 // joining and after symptoms, so a healthy cluster sends nothing for it. The loop calls it.
 type Checker struct {
+	cfg      Config
 	env      *loop.Env
 	core     loop.Records
 	trials   *tester // nil on a foreign wire
-	problems *problem.List
-	bound    netip.AddrPort
-	onlyTCP  bool
 	monitor  *reach.Monitor
 	evidence evidence
 	budget   *pace.Budget
-	streams  *link.Streams
 	turn     pace.Deferral // of the next round
 	resumes  swim.Instant  // when a round that was put off is considered again
 
@@ -68,9 +65,9 @@ func NewChecker(cfg Config) *Checker {
 	// A member that holds us to be down sends us one packet in AnnounceDown.Every.
 	memory := max(time.Minute, 2*protocol.AnnounceDown.Every)
 	p := &Checker{
-		env: env, core: core, problems: cfg.Problems, bound: cfg.Bound, onlyTCP: cfg.OnlyTCP,
+		cfg: cfg, env: env, core: core,
 		monitor: reach.NewMonitor(memory), self: core.Self(), budget: cfg.Client.Budget(), turn: cfg.Client.Budget().NewDeferral(),
-		evidence: evidence{core: core, holdsStreams: cfg.HoldsStreams}, streams: cfg.Client.Streams(),
+		evidence: evidence{core: core, holdsStreams: cfg.HoldsStreams},
 	}
 	if cfg.Loop.Wire().Foreign() {
 		return p
@@ -79,7 +76,7 @@ func NewChecker(cfg Config) *Checker {
 		env: env, core: core, requests: cfg.Client, features: cfg.Features, apart: cfg.Refuser, wasOurs: cfg.WasOurs,
 		timeout: max(trialTime, protocol.RoundTrip), streamTries: streamTries, suspect: p.SuspectWith,
 	}
-	if p.onlyTCP {
+	if p.cfg.OnlyTCP {
 		p.trials.streamTries = 1
 		p.trials.timeout = max(handshakeTrialTime, p.trials.timeout)
 	}
@@ -169,11 +166,11 @@ func (p *Checker) SeedAnswered(seed netip.AddrPort, member swim.ID) {
 func (p *Checker) OwnAddressIsSeed() {
 	self := p.self.ID
 	at := self.Addr().AddrPort()
-	if p.trials == nil || at == p.bound {
+	if p.trials == nil || at == p.cfg.Bound {
 		return
 	}
 	p.env.Go(func() {
-		if p.bound.Addr().IsUnspecified() && at.Port() == p.bound.Port() && identity.ThisMachine().Has(at.Addr()) {
+		if p.cfg.Bound.Addr().IsUnspecified() && at.Port() == p.cfg.Bound.Port() && identity.ThisMachine().Has(at.Addr()) {
 			return
 		}
 		c := p.trials.dial(self, at, swim.ID{})
@@ -286,7 +283,7 @@ func (p *Checker) runRound(r round, witnesses []reach.Witness) {
 // reliesOnEvidence cancels or delays the round that is due if ordinary traffic can replace it, and reports whether it has.
 func (p *Checker) reliesOnEvidence() bool {
 	switch {
-	case p.hasSymptom || p.onlyTCP || p.monitor.IsOpen():
+	case p.hasSymptom || p.cfg.OnlyTCP || p.monitor.IsOpen():
 		return false
 	case p.evidence.isComplete():
 		p.monitor.Skip()
@@ -305,7 +302,7 @@ func (p *Checker) mayBeOurDelay(results []reach.Trial, found block) bool {
 		return slices.ContainsFunc(results, func(t reach.Trial) bool { return slices.Contains(t.Outcomes[:], o) })
 	}
 	isBusy := !p.budget.IsCalm() && found == noBlock
-	isFull := p.budget.IsLinkFull() || p.streams.IsCrowded()
+	isFull := p.budget.IsLinkFull() || p.cfg.Client.Streams().IsCrowded()
 	return isBusy && has(reach.Silent) || (isBusy || isFull) && has(reach.Unanswered)
 }
 
@@ -364,15 +361,15 @@ func (p *Checker) finish(results []reach.Trial) {
 	if p.awaitsSecondWitness() {
 		p.monitor.Postpone()
 	}
-	r := p.monitor.Report(reach.Self{Advertised: p.self.ID.Addr().AddrPort(), Bound: p.bound, OnlyTCP: p.onlyTCP})
+	r := p.monitor.Report(reach.Self{Advertised: p.self.ID.Addr().AddrPort(), Bound: p.cfg.Bound, OnlyTCP: p.cfg.OnlyTCP})
 	r.Streams = blameFiles(r.Streams)
-	if p.onlyTCP {
+	if p.cfg.OnlyTCP {
 		r.Unreachable = blameFiles(r.Unreachable)
 	}
 	now := time.Now()
-	p.problems.Set(now, problem.Unreachable, r.Unreachable)
-	p.problems.Set(now, problem.Datagrams, r.Datagrams)
-	p.problems.Set(now, problem.Streams, r.Streams)
+	p.cfg.Problems.Set(now, problem.Unreachable, r.Unreachable)
+	p.cfg.Problems.Set(now, problem.Datagrams, r.Datagrams)
+	p.cfg.Problems.Set(now, problem.Streams, r.Streams)
 }
 
 // blameFiles replaces the description of a problem with connections if the process cannot open any file.

@@ -26,27 +26,25 @@ type Config struct {
 
 // A Pinger passes the hints and answers of a node to its table.
 type Pinger struct {
-	loop        *loop.Loop
-	network     *network
-	hasServices func() bool
-	table       *Table
+	cfg   Config
+	table *Table
 }
 
 // New returns a pinger that has no evidence yet.
 func New(cfg Config) *Pinger {
-	n := &network{loop: cfg.Loop, client: cfg.Client, features: cfg.Features, areScarce: cfg.AreConnectionsScarce}
+	n := &network{cfg: cfg}
 	table := NewTable(cfg.Directory, n, cfg.Loop.Core().Config().Period, cfg.Changed)
 	n.answered = table.Answered
-	return &Pinger{loop: cfg.Loop, network: n, hasServices: cfg.HasServices, table: table}
+	return &Pinger{cfg: cfg, table: table}
 }
 
 // hint has a member pinged, unless nobody could use the result (rule P9).
 func (p *Pinger) hint(id swim.ID) {
-	if p.loop.Wire().Foreign() || id.Addr() == p.loop.Core().Self().ID.Addr() {
+	if p.cfg.Loop.Wire().Foreign() || id.Addr() == p.cfg.Loop.Core().Self().ID.Addr() {
 		return
 	}
-	if p.table.Has(id.Addr()) || p.hasServices() {
-		p.table.Hint(id.Addr(), p.loop.Clock())
+	if p.table.Has(id.Addr()) || p.cfg.HasServices() {
+		p.table.Hint(id.Addr(), p.cfg.Loop.Clock())
 	}
 }
 
@@ -59,7 +57,7 @@ func (p *Pinger) NoteChange(note swim.Notification[swim.ID]) {
 	switch note.Kind {
 	case swim.NotifySuspect:
 		p.table.SetReachedByOthers(id.Addr(), false)
-		if !p.network.areScarce() || p.table.Has(id.Addr()) { // Otherwise every member would connect to each suspect.
+		if !p.cfg.AreConnectionsScarce() || p.table.Has(id.Addr()) { // Otherwise every member would connect to each suspect.
 			p.hint(id)
 		}
 	case swim.NotifyDown:
@@ -70,7 +68,7 @@ func (p *Pinger) NoteChange(note swim.Notification[swim.ID]) {
 			p.table.SetReachedByOthers(id.Addr(), true)
 		}
 	case swim.NotifyGone:
-		p.table.MembersChanged(p.loop.Clock())
+		p.table.MembersChanged(p.cfg.Loop.Clock())
 	}
 }
 
@@ -83,9 +81,9 @@ func (p *Pinger) NotePacket(packet link.Packet) {
 		return
 	}
 	var parsed swim.Packet[swim.ID]
-	err := p.loop.Wire().Codec().Parse(packet.Data, &parsed)
+	err := p.cfg.Loop.Wire().Codec().Parse(packet.Data, &parsed)
 	about := parsed.Header.About
-	if err != nil || !p.loop.IsActive(about) {
+	if err != nil || !p.cfg.Loop.IsActive(about) {
 		return
 	}
 	p.hint(about)
@@ -98,7 +96,7 @@ func (p *Pinger) NotePacket(packet link.Packet) {
 func (p *Pinger) NotePing(rest []byte) {
 	_, size := binary.Uvarint(rest) // The features come first.
 	silent, _, ok := link.ReadID(rest[max(size, 0):])
-	if ok && p.loop.IsActive(silent) && !p.table.Knows(silent.Addr(), p.loop.Clock()) {
+	if ok && p.cfg.Loop.IsActive(silent) && !p.table.Knows(silent.Addr(), p.cfg.Loop.Clock()) {
 		p.hint(silent)
 	}
 }
@@ -109,12 +107,12 @@ func (p *Pinger) HandlePong(m link.Message) {
 		return
 	}
 	sent := swim.Instant(binary.BigEndian.Uint64(m.Body))
-	now := p.loop.Clock()
+	now := p.cfg.Loop.Clock()
 	if !p.table.Answered(m.From.Addr(), sent, now, false) {
 		return
 	}
 	// A late answer may come from a process that was paused, so it changes only how long that member is waited for.
-	trips := p.network.client.RoundTrips()
+	trips := p.cfg.Client.RoundTrips()
 	if took := now.Sub(sent); took <= trips.RetryAfter(m.From) {
 		trips.Note(m.From, took, 1)
 	} else {
@@ -124,7 +122,7 @@ func (p *Pinger) HandlePong(m link.Message) {
 
 // Due returns when to call Run.
 func (p *Pinger) Due() swim.Instant {
-	if p.table.Due() == loop.Never || !p.loop.Core().Self().State.Active() {
+	if p.table.Due() == loop.Never || !p.cfg.Loop.Core().Self().State.Active() {
 		return loop.Never
 	}
 	return p.table.Due()
@@ -133,7 +131,7 @@ func (p *Pinger) Due() swim.Instant {
 // Run sends the pings that are due. A node that has left sends none, and keeps its evidence (rule P9).
 func (p *Pinger) Run() {
 	if p.Due() != loop.Never {
-		p.table.Run(p.loop.Clock())
+		p.table.Run(p.cfg.Loop.Clock())
 	}
 }
 

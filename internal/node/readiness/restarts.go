@@ -45,15 +45,6 @@ func (w *restartWaiter) begin(saved iter.Seq[swim.Member[swim.ID]], isStrict boo
 	}
 }
 
-// noteArrival notes that a member has come up or restarted.
-func (w *restartWaiter) noteArrival() { w.hasArrival = true }
-
-// noteHeard notes a packet of a member.
-func (w *restartWaiter) noteHeard(from swim.ID) { delete(w.absent, from) }
-
-// isAbsent reports whether a member is known only from the saved state, and is still waited for.
-func (w *restartWaiter) isAbsent(id swim.ID) bool { return w.absent[id] }
-
 // run renews the wait after progress. isDecided says that the node has joined or started a cluster.
 func (w *restartWaiter) run(isDecided bool) {
 	if w.absent == nil || w.clock() >= w.until {

@@ -20,18 +20,11 @@ import (
 // Tracker decides whether the node is ready. It owns the node's [joining.Machine], and adds what makes a member that has
 // joined unready.
 type Tracker struct {
-	env         *loop.Env
-	core        joining.Records
-	isStrict    bool
-	problems    *problem.List
-	unusable    func() string
-	isReturning func() bool
-	paths       *pathcheck.Checker
-	discovery   *discovery.Finder
-	machine     *joining.Machine
-	restarts    restartWaiter
-
-	askForList func(to swim.ID, byStream bool)
+	cfg      Config
+	env      *loop.Env
+	core     joining.Records
+	machine  *joining.Machine
+	restarts restartWaiter
 
 	// isReachable says that the node has passed the check of its advertised address, or had nobody to try it.
 	// It stays true until the node joins another cluster.
@@ -70,17 +63,16 @@ type Config struct {
 func NewTracker(cfg Config) *Tracker {
 	l := cfg.Loop
 	r := &Tracker{
-		env: l.Env, core: l.Core(), isStrict: cfg.IsStrict, problems: cfg.Problems, unusable: cfg.Unusable, paths: cfg.Paths, discovery: cfg.Discovery,
-		askForList: cfg.AskForList, isReturning: cfg.IsReturning,
+		cfg: cfg, env: l.Env, core: l.Core(),
 		restarts: restartWaiter{clock: l.Clock, await: func(d time.Duration) { l.Core().AwaitRestarts(d, l.Outbox()) }},
 	}
 	r.machine = joining.New(joining.Config{
 		Core: l.Core(), Seeds: cfg.Discovery, Metadata: cfg.Metadata,
 		IsStrict: cfg.IsStrict, IsForeign: l.Wire().Foreign(), FirstWaitEnds: firstWaitEnds,
-		IsAbsent:    r.restarts.isAbsent,
+		IsAbsent:    func(id swim.ID) bool { return r.restarts.absent[id] },
 		ListsOthers: cfg.ListsOthers,
 		CopyMaps:    cfg.CopyMaps,
-		AskForList:  func(to swim.ID, byStream bool) { r.askForList(to, byStream) },
+		AskForList:  func(to swim.ID, byStream bool) { r.cfg.AskForList(to, byStream) },
 		GaveUp: func(source swim.ID) {
 			l.Log().Warn("the maps may be incomplete, because the only other member left while they were copied", "member", source.Addr())
 		},
@@ -90,15 +82,15 @@ func NewTracker(cfg Config) *Tracker {
 }
 
 // AwaitRestarts gives the members of a state that was saved after a leave time to start again.
-func (r *Tracker) AwaitRestarts() { r.restarts.begin(r.core.Active(), r.isStrict) }
+func (r *Tracker) AwaitRestarts() { r.restarts.begin(r.core.Active(), r.cfg.IsStrict) }
 
 // NoteArrival notes that a member has come up or has restarted.
-func (r *Tracker) NoteArrival() { r.restarts.noteArrival() }
+func (r *Tracker) NoteArrival() { r.restarts.hasArrival = true }
 
 // Heard notes a packet of a member.
 func (r *Tracker) Heard(from swim.ID) {
 	r.machine.Heard(from)
-	r.restarts.noteHeard(from)
+	delete(r.restarts.absent, from)
 }
 
 // ExpectLists begins to note whose member lists are read. It must precede the first question to a seed.
@@ -136,7 +128,7 @@ func (r *Tracker) WhyUnjoined() error {
 	case joining.AwaitingCall:
 		return errors.New("the other seeds are not running, and this member waits ten seconds for a call from any other member")
 	case joining.SeedsAreSilent:
-		return errors.New(r.discovery.ExplainSearch() + "; to run alone, start this member without seeds")
+		return errors.New(r.cfg.Discovery.ExplainSearch() + "; to run alone, start this member without seeds")
 	case joining.MembersAreSilent:
 		return errors.New("no member of the saved state has answered; to run alone, forget the members that are down")
 	case joining.CatchingUp:
@@ -151,10 +143,10 @@ func (r *Tracker) obstacle() error {
 	if !r.core.Self().State.Active() {
 		return r.whyNotJoined()
 	}
-	if why := r.unusable(); why != "" {
+	if why := r.cfg.Unusable(); why != "" {
 		return errors.New(why)
 	}
-	for _, p := range r.problems.Current(time.Now()) {
+	for _, p := range r.cfg.Problems.Current(time.Now()) {
 		if kind := problem.Kind(p.Kind); kind == problem.Isolated || kind == problem.Unreachable {
 			return errors.New(p.Text)
 		}
@@ -176,7 +168,7 @@ func (r *Tracker) whyNotJoined() error {
 	case joining.AwaitingMetadata:
 		return fmt.Errorf("the name and tags of the member at %v have not arrived yet", r.machine.AwaitedMetadata().Addr())
 	}
-	if r.isReturning() {
+	if r.cfg.IsReturning() {
 		return errors.New("this member was away, and is finding out which of the members that it remembers still exist")
 	}
 	if !r.isReachable {
@@ -188,8 +180,8 @@ func (r *Tracker) whyNotJoined() error {
 // whyNoMaps returns why the node has neither copied the maps of a cluster nor started a new one.
 func (r *Tracker) whyNoMaps() error {
 	const text = "the maps of the cluster have not arrived yet"
-	d := r.discovery
-	if r.isStrict {
+	d := r.cfg.Discovery
+	if r.cfg.IsStrict {
 		if d.HasDoubts() {
 			return errors.New(d.ExplainDoubts())
 		}
@@ -204,7 +196,7 @@ func (r *Tracker) whyNoMaps() error {
 
 // advance draws the conclusions from what the other parts know by now.
 func (r *Tracker) advance() {
-	d, now := r.discovery, r.env.Clock()
+	d, now := r.cfg.Discovery, r.env.Clock()
 	r.machine.Advance(now)
 	r.publish()
 	isDecided, hasWaited := r.machine.Standing().HasMaps(), now >= firstWaitEnds
@@ -213,7 +205,7 @@ func (r *Tracker) advance() {
 		r.hasWaited = hasWaited
 		d.CheckSeeds()
 	}
-	r.isReachable = r.isReachable || r.isDecided && (!d.HasHeard() || r.paths.IsKnown())
+	r.isReachable = r.isReachable || r.isDecided && (!d.HasHeard() || r.cfg.Paths.IsKnown())
 }
 
 // firstWaitEnds is the time on the node's clock until which the members of a saved state may answer.
@@ -227,11 +219,10 @@ func (r *Tracker) Run() {
 
 // Due returns when time alone may change the result of Run.
 func (r *Tracker) Due() swim.Instant {
-	due := r.machine.Due()
 	if !r.isDecided && !r.hasWaited {
-		return min(due, firstWaitEnds)
+		return min(r.machine.Due(), firstWaitEnds)
 	}
-	return due
+	return r.machine.Due()
 }
 
 // IsReady reports whether the node is ready as of the last call of Run.
@@ -258,7 +249,7 @@ func (r *Tracker) WhyMapsAreLate(now time.Time, isSilent func(swim.ID) bool) str
 	case lost != swim.ID{} && !r.machine.Standing().HasMaps():
 		return fmt.Sprintf("this member waits for the maps of %v, which does not answer there: "+
 			"start it again, correct the address that it advertises, or restart this member without it", lost.Addr())
-	case awaited != swim.ID{} && !r.problems.Has(now, problem.NoSeed):
+	case awaited != swim.ID{} && !r.cfg.Problems.Has(now, problem.NoSeed):
 		return fmt.Sprintf("this member does not start a cluster while the member at %v is still looking for one: "+
 			"the problems of that member name the cause", awaited.Addr())
 	}

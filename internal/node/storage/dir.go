@@ -31,17 +31,14 @@ const storeEvery = 10 * time.Second
 
 // A Dir is a locked data directory. It is nil if the node has none.
 type Dir struct {
-	env      *loop.Env
-	core     Records
-	ours     *identity.Credentials
-	path     string
-	lock     io.Closer // nil if there are no locks
-	keep     func(path string, mode fs.FileMode, content []byte) error
-	problems *problem.List
-	names    func() []byte // returns the names and tags of the members
-	cfg      Config
-	maps     *mapsFile
-	loaded   []byte // the field Maps of the saved state, until connect
+	core   Records
+	path   string
+	lock   io.Closer // nil if there are no locks
+	keep   func(path string, mode fs.FileMode, content []byte) error
+	names  func() []byte // returns the names and tags of the members
+	cfg    Config
+	maps   *mapsFile
+	loaded []byte // the field Maps of the saved state, until connect
 
 	// Owned by the loop.
 	changed  bool // since it was written
@@ -78,7 +75,7 @@ func Open(cfg Config) (*Dir, *statefile.State, error) {
 	case err != nil:
 		return nil, nil, fmt.Errorf("selkie: Config.DataDir: %w", err)
 	}
-	s := &Dir{cfg: cfg, env: cfg.Env, ours: ours, path: filepath.Join(cfg.Path, statefile.Name), lock: lock, problems: cfg.Problems, changed: true, disk: make(chan struct{}, 1)}
+	s := &Dir{cfg: cfg, path: filepath.Join(cfg.Path, statefile.Name), lock: lock, changed: true, disk: make(chan struct{}, 1)}
 	saved, maps, err := statefile.Load(cfg.Path, ours.Cluster(), ours.KeyNames(), log)
 	if s.loaded = maps; err != nil {
 		s.Close()
@@ -149,9 +146,9 @@ func (s *Dir) Diagnose(now time.Time) {
 	}
 	err := s.maps.journal.Err()
 	if err != nil {
-		s.problems.Begin(now, problem.Storage, fmt.Sprintf("the maps cannot be written: %v", err))
+		s.cfg.Problems.Begin(now, problem.Storage, fmt.Sprintf("the maps cannot be written: %v", err))
 	} else if s.mapsFail {
-		s.changed, s.next = true, s.env.Clock() // the problem ends if the state can be written, too
+		s.changed, s.next = true, s.cfg.Env.Clock() // the problem ends if the state can be written, too
 	}
 	s.mapsFail = err != nil
 }
@@ -167,7 +164,7 @@ func (s *Dir) Touch() {
 func (s *Dir) Hurry() {
 	if s != nil {
 		s.changed = true
-		s.next = min(s.next, s.env.Clock())
+		s.next = min(s.next, s.cfg.Env.Clock())
 	}
 }
 
@@ -181,20 +178,20 @@ func (s *Dir) Due() swim.Instant {
 
 // Run writes the state beside the loop if it is due. The loop calls it.
 func (s *Dir) Run() {
-	if s == nil || !s.begin(s.env.Clock()) {
+	if s == nil || !s.begin(s.cfg.Env.Clock()) {
 		return
 	}
 	write := s.snapshot()
-	s.env.Go(func() {
+	s.cfg.Env.Go(func() {
 		err := s.await(write)
-		s.env.DoIfOpen(func() { s.end(err) })
+		s.cfg.Env.DoIfOpen(func() { s.end(err) })
 	})
 }
 
 // begin reports whether to write the state now. The caller does, and then calls end.
 func (s *Dir) begin(now swim.Instant) bool {
 	if s.writing && now > s.next.Add(storeEvery) {
-		s.problems.Begin(time.Now(), problem.Storage, slowDisk)
+		s.cfg.Problems.Begin(time.Now(), problem.Storage, slowDisk)
 	}
 	if s.Due() > now {
 		return false
@@ -216,9 +213,9 @@ func (s *Dir) end(err error) {
 // before. The function waits for the disk. Any goroutine may call it.
 func (s *Dir) snapshot() (write func() error) {
 	s.count++
-	state, number := statefile.New(s.core.Self().ID, s.ours.Cluster(), s.ours.KeyNames(), s.core.State()), s.count
-	state.Maps, state.DroppedKeys = s.names(), s.ours.Dropped()
-	if !s.ours.RequiresKey() { // so that a node can also start without a key again
+	state, number := statefile.New(s.core.Self().ID, s.cfg.Credentials.Cluster(), s.cfg.Credentials.KeyNames(), s.core.State()), s.count
+	state.Maps, state.DroppedKeys = s.names(), s.cfg.Credentials.Dropped()
+	if !s.cfg.Credentials.RequiresKey() { // so that a node can also start without a key again
 		state.Keys = nil
 	}
 	return func() error { return s.write(state, number) }
@@ -239,11 +236,11 @@ func (s *Dir) write(state *statefile.State, number uint64) error {
 		err = s.keep(s.path, 0o600, content)
 	}
 	if err != nil {
-		s.problems.Begin(time.Now(), problem.Storage, fmt.Sprintf("the state cannot be written: %v", err))
+		s.cfg.Problems.Begin(time.Now(), problem.Storage, fmt.Sprintf("the state cannot be written: %v", err))
 		return err
 	}
 	if s.maps.journal.Err() == nil {
-		s.problems.End(time.Now(), problem.Storage)
+		s.cfg.Problems.End(time.Now(), problem.Storage)
 	}
 	return nil
 }
@@ -263,7 +260,7 @@ func (s *Dir) await(write func() error) error {
 	select {
 	case err := <-written:
 		return err
-	case <-s.env.Context().Done():
+	case <-s.cfg.Env.Context().Done():
 	}
 	select {
 	case err := <-written:
@@ -291,7 +288,7 @@ func (s *Dir) Finish() {
 		s.unsaved = unsavedError(errSlowDisk)
 	}
 	if errors.Is(err, errSlowDisk) { // others were reported
-		s.problems.Begin(time.Now(), problem.Storage, slowDisk)
+		s.cfg.Problems.Begin(time.Now(), problem.Storage, slowDisk)
 	}
 }
 

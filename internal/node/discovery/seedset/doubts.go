@@ -21,10 +21,8 @@ func (all Set) Doubts(self swim.Addr, isFound func(*Contact) bool) *Status {
 		t.add("seeds", "none is configured")
 		return t
 	}
-	var names []string
 	listsSelf, isAnswered := false, true
 	for _, s := range all {
-		names = append(names, s.Name)
 		isAnswered = t.checkLookup(s.Name, s.Attempt, s.omitted) && isAnswered
 		for _, h := range s.Hosts {
 			isAnswered = t.checkLookup(h.Name, h.Attempt, h.omitted) && isAnswered
@@ -32,8 +30,8 @@ func (all Set) Doubts(self swim.Addr, isFound func(*Contact) bool) *Status {
 		}
 	}
 	if isAnswered && !listsSelf {
-		for _, name := range names {
-			t.add(name, fmt.Sprintf("this member's address %v is not listed, so the list is outdated or incomplete", self))
+		for _, s := range all {
+			t.add(s.Name, fmt.Sprintf("this member's address %v is not listed, so the list is outdated or incomplete", self))
 		}
 	}
 	for _, s := range all {

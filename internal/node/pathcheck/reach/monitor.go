@@ -235,7 +235,8 @@ func (m *Monitor) retain(trials []Trial) {
 			if t.isAlive() != isAlive || len(m.retained) == Witnesses {
 				continue
 			}
-			s := suspect{Witness: Witness{ID: t.ID, Seed: t.Seed, HasFailed: t.fails()}, isSilent: !t.HasAnswered}
+			s := suspect{Witness: t.Witness, isSilent: !t.HasAnswered}
+			s.HasFailed = slices.ContainsFunc(t.Outcomes[:], Outcome.Fails)
 			if i := slices.IndexFunc(before, func(o suspect) bool { return o.ID == t.ID }); i >= 0 && s.isSilent {
 				s.heard = before[i].heard
 			}

@@ -26,14 +26,6 @@ func (s Self) protocols(and string) string {
 	return "UDP " + and + " TCP"
 }
 
-// hasOtherSecrets is the remedy for connections that are accepted, and then refused.
-func (s Self) hasOtherSecrets() string {
-	if s.OnlyTCP {
-		return "connections are accepted there and then refused, so look at the problems of certificates, compare the keys, or look for a proxy"
-	}
-	return lacksKey
-}
-
 const advertise = "--advertise or Config.Advertise"
 
 // Report explains the broken paths.
@@ -60,7 +52,8 @@ func (m *Monitor) Report(self Self) Report {
 		streams = append(streams, self.undialled(in.trials))
 	}
 	if dial.isBroken() {
-		streams = append(streams, cannotDial(dial.trials))
+		const remedy = "let TCP out of this machine, and open the port there for incoming TCP"
+		streams = append(streams, "our TCP connections to "+names(dial.trials)+" "+dialFailure(dial.trials[0].Outcomes[Dial], remedy))
 	}
 	switch r.Streams = strings.Join(streams, "; also, "); {
 	case r.Datagrams == "":
@@ -97,10 +90,13 @@ func (s Self) deaf(trials []Trial) string {
 // mute explains why others have declared us down, although we hear them.
 func (s Self) mute(trials []Trial) string {
 	text := fmt.Sprintf("packets of %s arrive, but nothing gets back to them: ", names(trials))
-	if trials[0].Outcomes[Dial] == Unanswered {
-		return text + s.hasOtherSecrets()
+	switch {
+	case trials[0].Outcomes[Dial] != Unanswered:
+		return text + "let " + s.protocols("and") + " out of this machine, and look at its routes"
+	case s.OnlyTCP:
+		return text + "connections are accepted there and then refused, so look at the problems of certificates, compare the keys, or look for a proxy"
 	}
-	return text + "let " + s.protocols("and") + " out of this machine, and look at its routes"
+	return text + lacksKey
 }
 
 const lacksKey = "connections are accepted there and then refused, so compare the keys ('selkie keys list'), or look for a proxy"
@@ -135,31 +131,23 @@ func (s Self) unanswered(trials []Trial, noStreams bool) string {
 // undialled explains why streams of others fail.
 func (s Self) undialled(trials []Trial) string {
 	text := fmt.Sprintf("TCP connections of %s to %v ", names(trials), s.Advertised)
-	switch trials[0].Outcomes[DialIn] {
-	case Unanswered:
-		return text + "are accepted, but do not get to this member: take the port out of the proxy or service mesh, or forward it to " + s.Bound.String()
-	case Misled:
-		return text + "lead to another member: give each an address of its own (" + advertise + ")"
-	case Refused:
-		return text + "are refused: " + s.open("TCP", trials)
-	default:
-		return text + "time out: " + s.open("TCP", trials)
+	if outcome := trials[0].Outcomes[DialIn]; outcome != Unanswered {
+		return text + dialFailure(outcome, s.open("TCP", trials))
 	}
+	return text + "are accepted, but do not get to this member: take the port out of the proxy or service mesh, or forward it to " + s.Bound.String()
 }
 
-// cannotDial explains why our streams fail.
-func cannotDial(trials []Trial) string {
-	const open = ": let TCP out of this machine, and open the port there for incoming TCP"
-	text := fmt.Sprintf("our TCP connections to %s ", names(trials))
-	switch trials[0].Outcomes[Dial] {
+// dialFailure ends a sentence about TCP connections that have failed. ifBlocked is the remedy if they did not open.
+func dialFailure(outcome Outcome, ifBlocked string) string {
+	switch outcome {
 	case Unanswered:
-		return text + "are accepted, but no member answers: take the port out of the proxy or service mesh, or look for another key there"
+		return "are accepted, but no member answers: take the port out of the proxy or service mesh, or look for another key there"
 	case Misled:
-		return text + "lead to another member: give each an address of its own (" + advertise + ")"
+		return "lead to another member: give each an address of its own (" + advertise + ")"
 	case Refused:
-		return text + "are refused" + open
+		return "are refused: " + ifBlocked
 	default:
-		return text + "time out" + open
+		return "time out: " + ifBlocked
 	}
 }
 

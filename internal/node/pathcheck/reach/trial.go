@@ -7,7 +7,6 @@ package reach
 
 import (
 	"net/netip"
-	"slices"
 
 	"github.com/selkie-go/selkie/swim"
 )
@@ -76,10 +75,6 @@ func (t *Trial) isAlive() bool { return t.HasAnswered || t.isHeard }
 // IsAstray reports whether the witness has answered at the seed, and not at the address that it advertises.
 func (t *Trial) IsAstray() bool {
 	return t.HasAnswered && t.Outcomes[Echo].Fails() && t.Outcomes[Dial].Fails()
-}
-
-func (t *Trial) fails() bool {
-	return slices.ContainsFunc(t.Outcomes[:], Outcome.Fails)
 }
 
 // isComplete reports whether the witness has done all that it can.
