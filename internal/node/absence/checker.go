@@ -215,7 +215,7 @@ func (c *Checker) begin() {
 // inquire runs an inquiry on a goroutine of its own, once the node is no longer deaf.
 func (c *Checker) inquire(ctx context.Context, q *inquiry, deaf time.Duration) {
 	if deaf > 0 {
-		c.awaitFor(ctx, deaf, func() bool { return false })
+		c.sleep(ctx, deaf)
 	}
 	called := time.Now()
 	hasWitness := func() bool { return len(q.witnesses) > 0 }
@@ -254,7 +254,7 @@ func (c *Checker) awaitMajority(ctx context.Context, q *inquiry) {
 		if !isStranded {
 			return
 		}
-		c.awaitFor(ctx, c.period, func() bool { return false })
+		c.sleep(ctx, c.period)
 	}
 }
 
@@ -263,6 +263,10 @@ func (c *Checker) awaitFor(ctx context.Context, most time.Duration, holds func()
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()
 	return c.loop.Await(ctx, holds) == nil
+}
+
+func (c *Checker) sleep(ctx context.Context, d time.Duration) {
+	c.awaitFor(ctx, d, func() bool { return false })
 }
 
 // callSome asks a few active members at random for their lists (rule A3).

@@ -56,7 +56,7 @@ func (c *Checker) admitStranger(p link.Packet) bool {
 		return true
 	}
 	self := c.core.Self()
-	isForUs := p.To == self.ID || p.To.Addr() == self.ID.Addr() && p.Is(swim.MessageAnnounce)
+	isForUs := p.To == self.ID || (p.To.Addr() == self.ID.Addr() && p.Is(swim.MessageAnnounce))
 	if !isForUs || p.From.Addr() == self.ID.Addr() || !self.Active() || !c.hasHadList(joinedPeriods) || c.isYoung(p.From) {
 		return true
 	}
@@ -117,7 +117,9 @@ func (c *Checker) tell(to swim.ID, s *stranger) {
 	}
 	var held link.Packet
 	c.loop.DoIfOpen(func() {
-		held, s.held, s.isTold = s.held, link.Packet{}, true
+		held = s.held
+		s.held = link.Packet{}
+		s.isTold = true
 		if flags&flagUnknown != 0 && c.isSettled() { // Either of us may have been away.
 			c.beginUnlessRecent(to)
 		}
@@ -126,7 +128,7 @@ func (c *Checker) tell(to swim.ID, s *stranger) {
 		}
 	})
 	if flags&flagDoubts != 0 && held.Is(swim.MessageFeed) {
-		c.awaitFor(c.loop.Context(), c.period/2, func() bool { return false }) // Rule 9.4 allows no further feed before that.
+		c.sleep(c.loop.Context(), c.period/2) // Rule 9.4 allows no further feed within half a period.
 		c.loop.DoIfOpen(func() { c.loop.LogDropped(c.core.Announce(to, c.loop.Outbox())) })
 	}
 }

@@ -37,8 +37,8 @@ const (
 	numFates
 )
 
-// A report is the answer about one member.
-type report struct {
+// A fateReport is the answer about one member.
+type fateReport struct {
 	fate     fate
 	metadata uint64 // zero unless the witness knows the same identity
 }
@@ -81,18 +81,18 @@ func readQuestion(call []byte) (q question, err error) {
 	return q, nil
 }
 
-func (r report) append(b []byte) []byte {
+func (r fateReport) append(b []byte) []byte {
 	return binary.AppendUvarint(append(b, byte(r.fate)), r.metadata)
 }
 
-func readAnswer(answer []byte, count int) ([]report, error) {
-	reports := make([]report, 0, count)
+func readAnswer(answer []byte, count int) ([]fateReport, error) {
+	reports := make([]fateReport, 0, count)
 	for len(answer) > 0 && len(reports) < count {
 		metadata, size := binary.Uvarint(answer[1:])
 		if size <= 0 || fate(answer[0]) >= numFates {
 			return nil, errMalformed
 		}
-		reports = append(reports, report{fate(answer[0]), metadata})
+		reports = append(reports, fateReport{fate(answer[0]), metadata})
 		answer = answer[1+size:]
 	}
 	if len(reports) < count || len(answer) > 0 {
@@ -120,7 +120,7 @@ func (c *Checker) Answer(call []byte) (answer []byte, err error) {
 		isLate := c.loop.Clock().Sub(c.listSince) < q.returned
 		for _, id := range q.ids {
 			r := c.reportOn(id, doubted[id.Addr()])
-			if r.fate == fateUnknown && isLate || r.fate != fateLeft && !hasList {
+			if (r.fate == fateUnknown && isLate) || (r.fate != fateLeft && !hasList) {
 				r.fate = fateDoubted
 			}
 			answer = r.append(answer)
@@ -131,7 +131,7 @@ func (c *Checker) Answer(call []byte) (answer []byte, err error) {
 }
 
 // reportOn returns what we know of an identity, or of its successor.
-func (c *Checker) reportOn(id swim.ID, isDoubted bool) (r report) {
+func (c *Checker) reportOn(id swim.ID, isDoubted bool) (r fateReport) {
 	m, isKnown := c.core.Member(id.Addr())
 	_, isListed := c.cfg.Since(id.Addr())
 	if m.ID == id {
@@ -194,7 +194,7 @@ func (c *Checker) askAll(ctx context.Context, q *inquiry, witnesses []swim.ID, c
 		if len(unknown) > 0 {
 			haveLeft = q.crashedAmong == nil || witness == elder
 			// The witness may have started a cluster of its own, so the members that we have called get time to answer.
-			c.awaitFor(ctx, c.roundTrip-time.Since(called), func() bool { return false })
+			c.sleep(ctx, c.roundTrip-time.Since(called))
 			break
 		}
 	}
@@ -219,7 +219,7 @@ func (c *Checker) askAll(ctx context.Context, q *inquiry, witnesses []swim.ID, c
 }
 
 // ask returns the reports of a witness on some members.
-func (c *Checker) ask(ctx context.Context, witness swim.ID, members []swim.Member[swim.ID], called time.Time) (all []report, err error) {
+func (c *Checker) ask(ctx context.Context, witness swim.ID, members []swim.Member[swim.ID], called time.Time) (all []fateReport, err error) {
 	ctx, cancel := context.WithTimeout(ctx, patiencePeriods*c.period)
 	defer cancel()
 	theirs, err := c.cfg.Features.Of(ctx, witness)
@@ -227,7 +227,7 @@ func (c *Checker) ask(ctx context.Context, witness swim.ID, members []swim.Membe
 		return nil, err
 	}
 	if !theirs.Has(feature.Fates) {
-		return slices.Repeat([]report{{fate: c.askOlder(ctx, witness, called)}}, len(members)), nil
+		return slices.Repeat([]fateReport{{fate: c.askOlder(ctx, witness, called)}}, len(members)), nil
 	}
 	for some := range slices.Chunk(members, maxAsked) {
 		q := question{returned: time.Since(called)}
@@ -257,13 +257,13 @@ func (c *Checker) askOlder(ctx context.Context, witness swim.ID, called time.Tim
 		return fateDoubted // It has started since, and may have its list from us.
 	}
 	c.loop.DoIfOpen(func() { c.loop.LogDropped(c.core.Announce(witness, c.loop.Outbox())) })
-	c.awaitFor(ctx, c.roundTrip, func() bool { return false })
+	c.sleep(ctx, c.roundTrip)
 	return fateUnknown
 }
 
 // apply takes the reports of a witness, and returns the members that it does not know. Its verdicts are ignored unless
 // trustsVerdicts is set, because it may be cut off together with this node.
-func (c *Checker) apply(members []swim.Member[swim.ID], reports []report, trustsVerdicts bool) (unknown []swim.ID) {
+func (c *Checker) apply(members []swim.Member[swim.ID], reports []fateReport, trustsVerdicts bool) (unknown []swim.ID) {
 	var records, departures []swim.Update[swim.ID]
 	var misjudged []swim.ID
 	for i, m := range members {

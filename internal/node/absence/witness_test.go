@@ -24,7 +24,7 @@ func FuzzQuestion(f *testing.F) {
 }
 
 func FuzzAnswer(f *testing.F) {
-	f.Add(report{fateLeft, 300}.append(report{fateActive, 0}.append(nil)), uint8(2))
+	f.Add(fateReport{fateLeft, 300}.append(fateReport{fateActive, 0}.append(nil)), uint8(2))
 	f.Fuzz(func(t *testing.T, answer []byte, count uint8) {
 		reports, err := readAnswer(answer, int(count))
 		if err != nil {

@@ -74,7 +74,7 @@ func (r *refusals) add(from netip.AddrPort, why identity.Mismatch, key sealed.Ke
 		r.overflowed = r.now
 		return
 	}
-	if k := &r.known[place]; k.why != identity.Match && (from.Port() == 0 || k.from.Port() != 0 && next.isTrialOf(k)) {
+	if k := &r.known[place]; k.why != identity.Match && (from.Port() == 0 || (k.from.Port() != 0 && next.isTrialOf(k))) {
 		next.from = r.known[place].from // datagrams show the port
 	}
 	r.known[place] = next

@@ -347,7 +347,8 @@ func (d *Finder) schedule(s *source, c *seedset.Contact) peer.Schedule {
 func (d *Finder) handleAnswer(s *source, c *seedset.Contact, member swim.ID) {
 	self := d.core.Self().ID
 	// A seed whose member has our address in another generation is a second process that advertises it.
-	c.Member, c.IsSelf = member, member.Addr() == self.Addr() && d.cfg.WasOurs(member.Generation())
+	c.Member = member
+	c.IsSelf = member.Addr() == self.Addr() && d.cfg.WasOurs(member.Generation())
 	c.Answer(nil) // an earlier refusal no longer shows that nobody runs there
 	if !c.IsSelf {
 		d.cfg.Found(c.ID.Addr().AddrPort(), member)

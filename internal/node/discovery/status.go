@@ -21,7 +21,7 @@ func (d *Finder) status() *seedset.Status { return setOf(d.lasting()).Status(d.l
 // IsSearching reports whether the seeds may still lead to a cluster: an address still has time to answer, or a strict
 // bootstrap has doubts.
 func (d *Finder) IsSearching() bool {
-	return setOf(d.sources).IsSearching(d.loop.Clock(), d.isFound) || d.cfg.IsStrict && !d.doubts().IsEmpty()
+	return setOf(d.sources).IsSearching(d.loop.Clock(), d.isFound) || (d.cfg.IsStrict && !d.missingProof().IsEmpty())
 }
 
 // HasHeard reports whether the core has accepted a packet of any member.
@@ -51,22 +51,22 @@ func (d *Finder) ExplainSearch() string {
 // ExplainSilence returns the likely reason for each seed that has not answered.
 func (d *Finder) ExplainSilence() string { return d.explain(d.status()) }
 
-// HasDoubts reports whether the seeds fail to rule out a cluster that the node has not met.
-func (d *Finder) HasDoubts() bool { return !d.doubts().IsEmpty() }
+// MayHideCluster reports whether the seeds fail to rule out a cluster that the node has not met.
+func (d *Finder) MayHideCluster() bool { return !d.missingProof().IsEmpty() }
 
-// ExplainDoubts says why a strict bootstrap waits.
-func (d *Finder) ExplainDoubts() string {
+// ExplainMissingProof says why a strict bootstrap waits.
+func (d *Finder) ExplainMissingProof() string {
 	const text = "this member has not joined a cluster, and its seeds do not prove that it is the first: "
-	t := d.doubts()
+	t := d.missingProof()
 	if t.IsStranger {
 		return text + d.explain(t)
 	}
 	return text + t.String()
 }
 
-// doubts returns why the seeds do not rule out a cluster that we have not met.
-func (d *Finder) doubts() *seedset.Status {
-	return setOf(d.lasting()).Doubts(d.core.Self().ID.Addr(), d.isFound)
+// missingProof returns why the seeds do not rule out a cluster that we have not met.
+func (d *Finder) missingProof() *seedset.Status {
+	return setOf(d.lasting()).MissingProof(d.core.Self().ID.Addr(), d.isFound)
 }
 
 // isBootstrapping reports whether the node has a strict bootstrap, and has neither joined nor started a
@@ -108,11 +108,11 @@ func (d *Finder) CheckSeeds() {
 	late := func(s *source) bool { return now.Sub(s.Since) >= seedset.Timeout }
 	switch {
 	case d.isBootstrapping() && time.Since(d.loop.Started()) >= seedset.Timeout:
-		if t := d.doubts(); !t.IsEmpty() {
-			cause = d.kindOf(t).With(d.ExplainDoubts())
+		if t := d.missingProof(); !t.IsEmpty() {
+			cause = d.kindOf(t).With(d.ExplainMissingProof())
 		}
-	case d.heard:
-	case len(d.lasting()) == len(d.sources) && !d.HasDoubts(): // The node is the first member, and no call of Join waits.
+	case d.heard, len(d.lasting()) == len(d.sources) && !d.MayHideCluster():
+		// The problem ends, because the node has found a member, or is the first member while no call of Join waits.
 	case slices.ContainsFunc(d.sources, late):
 		if t := setOf(d.sources).Status(now); !t.IsEmpty() {
 			cause = d.kindOf(t).With("no seed answered in " + seconds(seedset.Timeout) + ": " + d.explain(t))

@@ -79,7 +79,9 @@ func (m *Machine) found(now swim.Instant) {
 }
 
 // areSeedsAbsent reports whether the node is one of several seeds, and all others refuse it.
-func (m *Machine) areSeedsAbsent() bool { return m.cfg.Seeds.IsLooking() && !m.cfg.Seeds.HasDoubts() }
+func (m *Machine) areSeedsAbsent() bool {
+	return m.cfg.Seeds.IsLooking() && !m.cfg.Seeds.MayHideCluster()
+}
 
 // followFounding waits for the proof of a node that has started a cluster, and begins to catch up if a member turns up
 // that may have more.

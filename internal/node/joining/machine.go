@@ -58,8 +58,8 @@ type Seeds interface {
 	// HaveSeedsHadTime reports whether all seeds have failed or been silent for long enough, and otherwise when that
 	// may be so.
 	HaveSeedsHadTime() (bool, swim.Instant)
-	// HasDoubts reports whether the seeds leave it open whether a cluster exists.
-	HasDoubts() bool
+	// MayHideCluster reports whether the seeds leave it open whether a cluster exists.
+	MayHideCluster() bool
 }
 
 // Metadata has the names and tags of the members.
@@ -175,6 +175,7 @@ func (m *Machine) NoteCopy(c Copy, now swim.Instant) {
 	case c.From == m.refresh.seed && !m.standing.WasAlone:
 		m.takeMaps(c.From, now) // The node has the maps of its own cluster already.
 	case c.From != m.refresh.seed && loop.IsActive(m.cfg.Core, m.refresh.seed):
+		return // A call of Join waits for the maps of its own seed.
 	case c.HasJoined && (!c.WasAlone || !mayKnowOlder()):
 		m.takeMaps(c.From, now)
 	case !m.standing.HasMaps():
@@ -258,7 +259,8 @@ func (m *Machine) followSeeds() {
 // isAlone reports whether there is no member to copy the maps from. The members of a saved state have as long to answer
 // as seeds. A member that went down before its maps were copied is awaited (rule J4).
 func (m *Machine) isAlone(now swim.Instant) bool {
-	isAlone, hasWaited := m.cfg.Core.NumActive() == 0, now >= m.cfg.FirstWaitEnds
+	isAlone := m.cfg.Core.NumActive() == 0
+	hasWaited := now >= m.cfg.FirstWaitEnds
 	switch {
 	case m.cfg.IsForeign:
 		return true
@@ -272,7 +274,7 @@ func (m *Machine) isAlone(now swim.Instant) bool {
 // mayStartCluster reports whether the seeds allow a node that is alone to conclude that there is no cluster (rule J2).
 func (m *Machine) mayStartCluster() bool {
 	if m.cfg.IsStrict {
-		return m.standing.HasMaps() || m.cfg.Seeds.HasHeard() && m.cfg.IsForeign || !m.cfg.Seeds.HasDoubts()
+		return m.standing.HasMaps() || (m.cfg.Seeds.HasHeard() && m.cfg.IsForeign) || !m.cfg.Seeds.MayHideCluster()
 	}
 	return m.seedsHadTime
 }

@@ -72,12 +72,12 @@ var transitions = []transition{
 		given: all(saved(ann)), from: "maps", input: all(after(seedTime)), to: "joined, alone, silent members",
 	},
 	{
-		name: "J2 time does not end the doubts of a strict bootstrap",
-		cfg:  strict, given: all(doubts(true)), from: "maps", input: all(after(time.Hour)), to: "maps",
+		name: "J2 time does not replace the proof for a strict bootstrap",
+		cfg:  strict, given: all(lacksProof(true)), from: "maps", input: all(after(time.Hour)), to: "maps",
 	},
 	{
-		name: "J2 a strict bootstrap starts a cluster as soon as it has no doubts",
-		cfg:  strict, given: all(doubts(true)), from: "maps", input: all(doubts(false)), to: "joined, alone",
+		name: "J2 a strict bootstrap starts a cluster as soon as it has proof",
+		cfg:  strict, given: all(lacksProof(true)), from: "maps", input: all(lacksProof(false)), to: "joined, alone",
 	},
 	{
 		name: "J2 a cluster of foca has no maps to wait for",
@@ -254,7 +254,7 @@ var transitions = []transition{
 		outputs: slices.Repeat([]string{"copy ben again"}, 6),
 	},
 	{
-		name:  "J9 a node that loses its only source is back in doubt",
+		name:  "J9 a node that loses its only source no longer knows its cluster",
 		given: all(silentSeeds, after(seedTime), hear(ben)), from: "joined, alone, catching up",
 		input: all(becomes(ben, swim.Down)), to: "joined, alone, silent seeds",
 	},

@@ -44,7 +44,10 @@ const (
 )
 
 // ExpectLists begins to note whose lists are read. It must precede the first question to a seed.
-func (m *Machine) ExpectLists() { m.members.read, m.members.expectsList = make(map[swim.ID]bool), true }
+func (m *Machine) ExpectLists() {
+	m.members.read = make(map[swim.ID]bool)
+	m.members.expectsList = true
+}
 
 // begin prepares for another wait. The lists that were read since the latest call of ExpectLists still count.
 func (s *memberSync) begin() {
@@ -75,7 +78,7 @@ type listPage struct {
 // pageOf returns the page in a packet that the core is about to handle. The answer to an introduction is a
 // feed too, but has no room for the list.
 func (s *memberSync) pageOf(packet link.Packet) (page listPage, ok bool) {
-	if !s.expectsList || !packet.Is(swim.MessageFeed) || loop.IsActive(s.core, packet.From) && !s.core.Reached(packet.From) {
+	if !s.expectsList || !packet.Is(swim.MessageFeed) || (loop.IsActive(s.core, packet.From) && !s.core.Reached(packet.From)) {
 		return listPage{}, false
 	}
 	if s.core.Reading() {
@@ -99,13 +102,17 @@ func (s *memberSync) notePage(page listPage) {
 
 // awaitList begins the wait for the list of the member from which the maps have come, which may be zero.
 func (s *memberSync) awaitList(source swim.ID, now swim.Instant) {
-	s.source, s.mostActive, s.asked, s.deadline = source, 0, 0, now.Add(syncPatience)
+	s.source = source
+	s.mostActive = 0
+	s.asked = 0
+	s.deadline = now.Add(syncPatience)
 	s.postpone(now) // its list may be on its way, or that of the seed
 }
 
 // awaitMetadata begins the wait for the names and tags of the members that are known now.
 func (s *memberSync) awaitMetadata(now swim.Instant) {
-	s.expectsList, s.deadline = false, now.Add(syncPatience)
+	s.expectsList = false
+	s.deadline = now.Add(syncPatience)
 	s.missing = make([]swim.Member[swim.ID], 0, s.core.NumActive())
 	for m := range s.core.Known() {
 		if s.metadata.Lacks(m) {
@@ -121,7 +128,8 @@ func (s *memberSync) awaitMetadata(now swim.Instant) {
 func (s *memberSync) followList(now swim.Instant) (isOver bool) {
 	active := s.core.NumActive()
 	if active > s.mostActive {
-		s.mostActive, s.deadline = active, now.Add(syncPatience)
+		s.mostActive = active
+		s.deadline = now.Add(syncPatience)
 	}
 	switch {
 	case s.read[s.source] || active == 0 || now >= s.deadline:

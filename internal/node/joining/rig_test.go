@@ -65,9 +65,9 @@ type rig struct {
 	core *records
 	now  swim.Instant
 
-	hasHeard, isSearching, hasDoubts bool
-	isLooking, haveRefused           bool
-	lacksTags, isAbsent              map[swim.ID]bool
+	hasHeard, isSearching, mayHideCluster bool
+	isLooking, haveRefused                bool
+	lacksTags, isAbsent                   map[swim.ID]bool
 
 	outputs []string
 }
@@ -95,7 +95,7 @@ func (r *rig) record(format string, args ...any) {
 func (r *rig) HasHeard() bool                    { return r.hasHeard }
 func (r *rig) IsSearching() bool                 { return r.isSearching }
 func (r *rig) IsLooking() bool                   { return r.isLooking }
-func (r *rig) HasDoubts() bool                   { return r.hasDoubts }
+func (r *rig) MayHideCluster() bool              { return r.mayHideCluster }
 func (r *rig) Lacks(m swim.Member[swim.ID]) bool { return r.lacksTags[m.ID] }
 func (r *rig) CopyOnce(from swim.ID)             { r.record("fetch tags from %s", nameOf(from)) }
 
@@ -116,8 +116,8 @@ func (r *rig) state() string {
 	if s.IsRefreshing && r.Knowledge() == Knows {
 		name += ", refreshing"
 	}
-	doubts := map[Knowledge]string{AwaitingCall: ", awaits a call", SeedsAreSilent: ", silent seeds", MembersAreSilent: ", silent members", CatchingUp: ", catching up"}
-	return name + doubts[r.Knowledge()]
+	reasons := map[Knowledge]string{AwaitingCall: ", awaits a call", SeedsAreSilent: ", silent seeds", MembersAreSilent: ", silent members", CatchingUp: ", catching up"}
+	return name + reasons[r.Knowledge()]
 }
 
 // An input is something that happens to a node. The machine advances after each.
@@ -173,12 +173,12 @@ func remembered(id swim.ID) input {
 func refusingSeeds(r *rig) {
 	r.isLooking = true
 	r.haveRefused = true
-	r.hasDoubts = false
+	r.mayHideCluster = false
 }
 
 func silentSeeds(r *rig) {
 	r.isLooking = true
-	r.hasDoubts = true
+	r.mayHideCluster = true
 }
 
 func joins(seed swim.ID) input {
@@ -200,7 +200,7 @@ func listOf(id swim.ID) input {
 
 func lacksTags(id swim.ID, lacks bool) input { return func(r *rig) { r.lacksTags[id] = lacks } }
 
-func doubts(has bool) input { return func(r *rig) { r.hasDoubts = has } }
+func lacksProof(has bool) input { return func(r *rig) { r.mayHideCluster = has } }
 
 func searching(is bool) input { return func(r *rig) { r.isSearching = is } }
 

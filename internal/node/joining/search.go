@@ -117,7 +117,8 @@ func (m *Machine) BeginSearch(now swim.Instant) Step {
 	switch {
 	case m.standing.HasMaps():
 		return Step{Action: Stop}
-	case loop.IsActive(m.cfg.Core, m.uncopiedSource()): // Only a copy ends this wait, however long the others are.
+	case loop.IsActive(m.cfg.Core, m.uncopiedSource()):
+		return m.firstPass(now) // Only a copy ends the wait for this source, so a long wait must not skip the pass.
 	case s.isLong && m.IsWaiting(now):
 		return Step{Action: Stop}
 	case s.isLong && loop.IsActive(m.cfg.Core, s.awaited):
@@ -157,7 +158,10 @@ func (m *Machine) firstPass(now swim.Instant) Step {
 
 func (m *Machine) beginPass(now swim.Instant) Step {
 	s, oldest := &m.search, m.oldestMembers(now)
-	s.phase, s.isWaiting, s.awaited, s.hasFailed = passing, m.IsWaiting(now), swim.ID{}, len(oldest) == 0
+	s.phase = passing
+	s.isWaiting = m.IsWaiting(now)
+	s.awaited = swim.ID{}
+	s.hasFailed = len(oldest) == 0
 	if m.isInFirstWait(now) && len(m.remembered()) > 0 {
 		s.hasFailed = true // The members of a saved state have as long to answer as seeds.
 	}
@@ -173,12 +177,15 @@ func (m *Machine) continuePass(now swim.Instant) Step {
 		s.remaining = s.remaining[1:]
 		return Step{CopyMaps, s.current}
 	case s.hasFailed:
+		return Step{Action: Stop}
 	case !s.wasWaiting && !s.isWaiting:
 		m.takeMaps(swim.ID{}, now)
 	case s.passes == maxPasses:
 		s.isLong = true
 	default:
-		s.phase, s.passes, s.wasWaiting = pausing, s.passes+1, s.isWaiting
+		s.phase = pausing
+		s.passes++
+		s.wasWaiting = s.isWaiting
 		return Step{Action: Pause}
 	}
 	return Step{Action: Stop}

@@ -14,7 +14,7 @@ func (s *sources) note(id swim.ID, isCopied bool) {
 		*s = make(sources)
 	}
 	was, isKnown := (*s)[id]
-	if isKnown || len(*s) < maxNoted || isCopied && len(*s) < 2*maxNoted {
+	if isKnown || len(*s) < maxNoted || (isCopied && len(*s) < 2*maxNoted) {
 		(*s)[id] = was || isCopied
 	}
 }

@@ -42,10 +42,9 @@ func (r *Keyring) SetKeys(all []sealed.Key) (err error) {
 	switch {
 	case len(all)-len(cfg.Keys) > 1:
 		err = fmt.Errorf("%w: %s is there twice", sealed.ErrKey, nokey.Name)
-	case len(cfg.Keys) == 0:
-	case r.sealed == nil:
+	case len(cfg.Keys) > 0 && r.sealed == nil:
 		r.sealed, err = newSealedEnvelope(cfg, r.clock)
-	default:
+	case len(cfg.Keys) > 0:
 		err = r.sealed.box.Reload(cfg.Keys)
 	}
 	if err != nil {

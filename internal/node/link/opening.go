@@ -79,7 +79,8 @@ func (s *Streams) Explain(ctx context.Context, to netip.AddrPort, failure error)
 
 // accept begins a stream on a connection that we accepted.
 func (s *Streams) accept(conn net.Conn) (*Stream, error) {
-	secrets, g := s.secrets.Load(), sealed.Greeting{tcplink.Greeting}
+	secrets := s.secrets.Load()
+	g := sealed.Greeting{tcplink.Greeting}
 	if i := slices.IndexFunc(*secrets, func(s *sealed.Streams) bool { return s != nil }); i >= 0 {
 		g = (*secrets)[i].Greet(random) // a greeting does not depend on the key
 	}
@@ -102,7 +103,7 @@ func (s *Streams) accept(conn net.Conn) (*Stream, error) {
 		if one != nil {
 			opened.records, err = one.Accept(g, reply)
 		}
-		if err == nil || one == nil && reply == clearReply(s.cfg.Cluster) {
+		if err == nil || (one == nil && reply == clearReply(s.cfg.Cluster)) {
 			return opened, nil
 		}
 	}

@@ -65,7 +65,7 @@ func (s *Stream) write(head, body []byte, last bool) error {
 	m := writeMemories.Get().(*writeMemory)
 	defer writeMemories.Put(m)
 	if len(body) == 0 {
-		head, body = nil, head
+		head, body = body, head
 	}
 	if len(body) > writeSize { // Growing step by step would copy the records several times.
 		m.out = slices.Grow(m.out[:0], writeSize+2*sealed.MaxRecord)

@@ -247,7 +247,8 @@ func (s *Streams) AskAddressWithin(ctx, connecting context.Context, at netip.Add
 // talk sends a question over a stream that we dialled, after the greetings if the stream is new, and passes each answer
 // to handle. It then keeps the stream for the member keepFor if possible, or closes it if keepFor is zero.
 func (s *Streams) talk(ctx context.Context, opened *Stream, keepFor swim.ID, question Question, handle func(Message) error) (err error) {
-	conn, last := opened.conn, keepFor == swim.ID{}
+	conn := opened.conn
+	last := keepFor == swim.ID{}
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer func() {
 		if stop() && err == nil && !last && !opened.ended {

@@ -92,7 +92,7 @@ func (w *watchdog) judge() (isQuiet, isStalled bool) {
 	left := w.allowed() - idle
 	isStalled = left <= 0
 	// A stream that is given up before quietTime is reported too, unless it had very little time.
-	isQuiet = !w.reported.Equal(w.progress) && (idle >= quietTime || isStalled && w.silence >= slowOpening)
+	isQuiet = !w.reported.Equal(w.progress) && (idle >= quietTime || (isStalled && w.silence >= slowOpening))
 	if isQuiet {
 		w.reported = w.progress
 	}

@@ -16,14 +16,12 @@ const maxLateScore = 30
 
 // follow takes the numbers of probes that the core has begun, and that were answered.
 func (l *lateProbes) follow(begun, answered uint64) {
-	switch {
-	case answered == l.answered:
-	case l.isLate:
+	if answered != l.answered && l.isLate {
 		l.score = min(l.score+1, maxLateScore)
-	default:
+	} else if answered != l.answered {
 		l.score = max(l.score-3, 0)
 	}
-	l.areUsual = l.score == maxLateScore || l.areUsual && l.score > 0
+	l.areUsual = l.score == maxLateScore || (l.areUsual && l.score > 0)
 	l.isLate = l.isLate && begun == l.begun
 	l.begun = begun
 	l.answered = answered

@@ -72,11 +72,13 @@ func (m *Monitor) FollowProbe(timer swim.TimerKind, sent []swim.Datagram[swim.ID
 	if timer == swim.TimerIndirect && isOpen {
 		m.late.isLate = true
 	}
-	switch {
-	case !isOpen || !m.client.HasSecondWay():
-	case timer == swim.TimerProbe:
+	if !isOpen || !m.client.HasSecondWay() {
+		return
+	}
+	switch timer {
+	case swim.TimerProbe:
 		m.prober.started(sent)
-	case timer == swim.TimerIndirect:
+	case swim.TimerIndirect:
 		m.prober.tryStream(target)
 		m.stopwatch.cancel(target)
 	}

@@ -41,6 +41,7 @@ const maxDials = 64
 func (d *portChecker) dial(to swim.ID) {
 	switch try := d.way(to); {
 	case try == nil:
+		return
 	case d.running >= maxDials || !d.budget.AllowProbe():
 		d.dropped++
 	default:

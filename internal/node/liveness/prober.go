@@ -42,7 +42,9 @@ func (p *streamProber) begin(unanswered swim.ID) (to swim.ID, ok bool) {
 	if p.to == (swim.ID{}) || p.to != unanswered || p.running {
 		return swim.ID{}, false
 	}
-	to, p.to, p.running = p.to, swim.ID{}, true
+	to = p.to
+	p.to = swim.ID{}
+	p.running = true
 	p.streamed = to
 	p.count++
 	return to, true
@@ -62,7 +64,8 @@ func (p *streamProber) tryStream(unanswered swim.ID) {
 		return
 	}
 	question := link.Question{Head: append(link.AppendMessage(nil, link.KindPacket, p.core.Self().ID, to), p.ping...)}
-	timeout, ask := p.core.Config().Period, p.streams.Ask
+	timeout := p.core.Config().Period
+	ask := p.streams.Ask
 	if !p.core.Reached(to) {
 		ask = p.streams.AskOnce // others may have made the address up
 	}

@@ -220,6 +220,7 @@ func (h *streamWatcher) read(s *heldStream, held *link.Held) {
 func (h *streamWatcher) take(s *heldStream, m link.Message) {
 	switch {
 	case m.From != s.peer:
+		return
 	case m.Kind == link.KindHold:
 		s.said, _, _ = link.ReadID(m.Body)
 	case m.Kind == link.KindDone && len(m.Body) > 0:

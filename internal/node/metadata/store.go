@@ -382,7 +382,8 @@ func (s *Store) askForMetadata() {
 		}
 		return
 	}
-	first, want := idOf(member), s.names.Want(now, s.core.MaxPayload())
+	first := idOf(member)
+	want := s.names.Want(now, s.core.MaxPayload())
 	s.loop.LogDropped(s.core.SendState(first, want, s.out))
 	s.names.AwaitAnswer(now.Add(s.cfg.RoundTrips.RetryAfter(first)))
 	if !s.names.IsWorthAskingTwo() {

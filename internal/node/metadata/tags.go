@@ -31,7 +31,8 @@ type ownTags struct {
 func (t ownTags) clone() ownTags {
 	program := make(map[string]string, len(t.program))
 	maps.Copy(program, t.program)
-	t.program, t.offers = program, maps.Clone(t.offers)
+	t.program = program
+	t.offers = maps.Clone(t.offers)
 	return t
 }
 
@@ -59,7 +60,9 @@ func (t *ownTags) withdraw(names map[string]bool) {
 }
 
 func (t *ownTags) drain(reason string) {
-	t.isDrained, t.wasDrained, t.reason = true, true, servicetag.Cut(reason)
+	t.isDrained = true
+	t.wasDrained = true
+	t.reason = servicetag.Cut(reason)
 }
 
 func (t *ownTags) resume() {
@@ -70,11 +73,11 @@ func (t *ownTags) resume() {
 // checkKey returns an error if a tag could be an old copy of an offer or a drain, and so undo a later change.
 func (t ownTags) checkKey(key string) error {
 	_, isService := servicetag.NameOf(key)
-	switch _, isByHand := t.program[key]; {
-	case isByHand:
-	case t.offers != nil && isService:
+	_, isByHand := t.program[key]
+	switch {
+	case !isByHand && t.offers != nil && isService:
 		return fmt.Errorf("selkie: the tag %.80q cannot be set: this member has used offers for its services", key)
-	case t.wasDrained && key == servicetag.Drained:
+	case !isByHand && t.wasDrained && key == servicetag.Drained:
 		return fmt.Errorf("selkie: the tag %q cannot be set: this member has been drained before", key)
 	}
 	return nil
@@ -127,7 +130,8 @@ func (t ownTags) published() map[string]string {
 	maps.Copy(all, t.program)
 	maps.Copy(all, t.offers)
 	if t.isDrained {
-		all[servicetag.Drained], all[weightTag] = t.reason, "0"
+		all[servicetag.Drained] = t.reason
+		all[weightTag] = "0"
 	}
 	return all
 }

@@ -20,19 +20,19 @@ type Budget struct {
 	// grace is the least time for the answer to a datagram. It is zero unless datagrams travel over connections.
 	grace time.Duration
 
-	mu       sync.Mutex
-	window   window
-	slow     map[swim.Addr]time.Time // when the latest flight to these members was late
-	waiting  [numClasses]waitingRoom
-	waiters  int
-	flying   queue
-	used     [numClasses]load // the load of the flights in each class
-	last     uint64           // the number of the latest flight
-	idle     time.Time        // when the last flight ended
-	expiry   time.Time        // no flight is overdue before then
-	alarm    *time.Timer      // admits waiters at that time; nil until it is needed
-	doubt    swim.Addr        // the member of a late flight that is not settled; zero if there is none
-	fullTill time.Time        // see IsLinkFull
+	mu         sync.Mutex
+	window     window
+	slow       map[swim.Addr]time.Time // when the latest flight to these members was late
+	waiting    [numClasses]waitingRoom
+	waiters    int
+	flying     queue
+	used       [numClasses]load // the load of the flights in each class
+	last       uint64           // the number of the latest flight
+	idle       time.Time        // when the last flight ended
+	expiry     time.Time        // no flight is overdue before then
+	alarm      *time.Timer      // admits waiters at that time; nil until it is needed
+	lateMember swim.Addr        // the member of a late flight that is not settled; zero if there is none
+	fullTill   time.Time        // see IsLinkFull
 
 	busyTill       time.Time
 	probesUsedTill time.Time // Each port test of a busy node moves this time forward.
@@ -142,7 +142,7 @@ func (b *Budget) hasRoom(f *Flight, now time.Time) bool {
 		size = max(size, streamWindow)
 	}
 	sum := b.usedUpTo(f.what.Class).plus(f.what.load())
-	return b.used[f.what.Class] == load{} || sum.bytes <= size && sum.streams <= maxStreams
+	return b.used[f.what.Class] == load{} || (sum.bytes <= size && sum.streams <= maxStreams)
 }
 
 // admitWaiters lets those go that have room, and sets the alarm for the others.
@@ -154,11 +154,9 @@ func (b *Budget) admitWaiters(now time.Time) {
 	for class := range numClasses {
 		b.admitClass(class, now)
 	}
-	switch {
-	case b.waiters == 0:
-	case b.alarm == nil:
+	if b.waiters > 0 && b.alarm == nil {
 		b.alarm = time.AfterFunc(b.expiry.Sub(now), b.wake)
-	default:
+	} else if b.waiters > 0 {
 		b.alarm.Reset(b.expiry.Sub(now))
 	}
 }
@@ -189,7 +187,9 @@ func (b *Budget) admit(f *Flight, now time.Time) {
 	b.last++
 	b.waiters--
 	b.used[t.Class] = b.used[t.Class].plus(t.load())
-	f.stage, f.number, f.company = flying, b.last, b.usedUpTo(numClasses-1).bytes
+	f.stage = flying
+	f.number = b.last
+	f.company = b.usedUpTo(numClasses - 1).bytes
 	b.flying.add(f)
 	if t.IsStream {
 		f.allow(b.trips.StreamTime(t.To), now)
@@ -244,7 +244,7 @@ func (b *Budget) notePrompt(f *Flight, g growth, now time.Time) {
 	delete(b.slow, f.what.To.Addr())
 	if f.number > b.window.settled {
 		b.window.settled = f.number
-		b.doubt = swim.Addr{}
+		b.lateMember = swim.Addr{}
 	}
 	if b.waiting != [numClasses]waitingRoom{} || 2*f.company > b.window.size {
 		b.window.grow(f.what.load().bytes, g, now)
@@ -260,10 +260,11 @@ func (b *Budget) noteLate(f *Flight, now time.Time) {
 	b.slow[member] = now
 	switch {
 	case f.number <= b.window.settled:
-	case b.doubt == swim.Addr{}:
-		b.doubt = member
-	case b.doubt != member:
+		return
+	case b.lateMember == swim.Addr{}:
+		b.lateMember = member
+	case b.lateMember != member:
 		b.window.cut(f.company, leastWindow(b.trips.base(f.what.To)), b.last, now)
-		b.doubt = swim.Addr{}
+		b.lateMember = swim.Addr{}
 	}
 }

@@ -52,11 +52,9 @@ func (f *Flight) Opened() {
 	defer b.mu.Unlock()
 	now := time.Now()
 	transfer := time.Duration(min(f.company, maxCompany*f.what.Bytes)) * time.Second / MinRate
-	switch {
-	case b.window.isCautious(now):
-	case f.what.Class >= Bulk:
+	if isCautious := b.window.isCautious(now); !isCautious && f.what.Class >= Bulk {
 		transfer = min(transfer, firstPatience)
-	default: // Exchanges with other members wait only until this one is late.
+	} else if !isCautious { // Exchanges with other members wait only until this flight is late.
 		transfer = f.slowStart()
 	}
 	f.allow(b.trips.RetryAfter(f.what.To)+b.trips.target+transfer, now)
@@ -126,7 +124,8 @@ func (f *Flight) Answered() {
 		delay := now.Sub(f.departed) - base
 		f.noteAnswer(now)
 		switch {
-		case f.what.IsRepeat && !f.what.IsStream: // The answer may belong to an earlier copy.
+		case f.what.IsRepeat && !f.what.IsStream:
+			return // The answer may belong to an earlier copy.
 		case delay > b.trips.target+f.slowStart():
 			b.noteLate(f, now)
 			if b.window.isCautious(now) { // The bytes do arrive, so the link is full and not broken.

@@ -100,7 +100,8 @@ func (r *RoundTrips) Note(member swim.ID, took time.Duration, copies int) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	e, asked := r.of(member.Addr()), time.Since(r.started)-took
+	e := r.of(member.Addr())
+	asked := time.Since(r.started) - took
 	e.add(microsOf(took), asked)
 	r.overall.add(microsOf(took), asked)
 	r.quickest.note(microsOf(took), epochOf(microsOf(took), asked))

@@ -303,7 +303,7 @@ func (p *Checker) mayBeOurDelay(results []reach.Trial, found block) bool {
 	}
 	isBusy := !p.budget.IsCalm() && found == noBlock
 	isFull := p.budget.IsLinkFull() || p.cfg.Client.Streams().IsCrowded()
-	return isBusy && has(reach.Silent) || (isBusy || isFull) && has(reach.Unanswered)
+	return (isBusy && has(reach.Silent)) || ((isBusy || isFull) && has(reach.Unanswered))
 }
 
 // candidates returns a few active members at random, and then those that may answer if none is active. All

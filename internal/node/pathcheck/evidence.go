@@ -41,10 +41,11 @@ const (
 func (e *evidence) note(packet link.Packet) {
 	switch from := packet.From; {
 	case e.hasDatagrams() || packet.To != e.core.Self().ID:
+		return
 	case packet.Is(swim.MessageAck) || packet.Is(swim.MessageFeed):
 		e.hasAnswer = true
-	case len(e.strangers) == minStrangers || !packet.Is(swim.MessageAnnounce):
-	case !e.core.Reached(from) && !e.core.Unanswered(from) && !slices.Contains(e.strangers, from):
+	case len(e.strangers) < minStrangers && packet.Is(swim.MessageAnnounce) &&
+		!e.core.Reached(from) && !e.core.Unanswered(from) && !slices.Contains(e.strangers, from):
 		e.strangers = append(e.strangers, from)
 	}
 }

@@ -87,7 +87,8 @@ func (t *tester) run(self swim.ID, w reach.Witness, expected block) (trial reach
 	trial.Witness = w
 	isPrompt := false
 	if w.ID.Addr() == self.Addr() { // both advertise it
-		trial.Outcomes[reach.Echo], trial.Outcomes[reach.Dial] = reach.Misled, reach.Misled
+		trial.Outcomes[reach.Echo] = reach.Misled
+		trial.Outcomes[reach.Dial] = reach.Misled
 	} else {
 		contacts := make(chan contact, 2)
 		dialled := make(chan struct{})
@@ -112,7 +113,8 @@ func (t *tester) run(self swim.ID, w reach.Witness, expected block) (trial reach
 	if !trial.HasAnswered && w.Seed.IsValid() {
 		t.askBack(self, t.dial(self, w.Seed, swim.ID{}), &trial)
 		if trial.ID.Addr() != w.ID.Addr() { // a load balancer has chosen another one
-			trial.Outcomes[reach.Echo], trial.Outcomes[reach.Dial] = reach.Untried, reach.Untried
+			trial.Outcomes[reach.Echo] = reach.Untried
+			trial.Outcomes[reach.Dial] = reach.Untried
 		}
 	}
 	if isPrompt {
@@ -135,7 +137,11 @@ func (t *tester) survey(to swim.ID) (p inspect.Paths) {
 	r := t.requests
 	var self swim.ID
 	var size int
-	if t.env.Do(func() { self, size = t.core.Self().ID, t.core.Config().MaxPacket }) != nil {
+	err := t.env.Do(func() {
+		self = t.core.Self().ID
+		size = t.core.Config().MaxPacket
+	})
+	if err != nil {
 		return p
 	}
 	var all sync.WaitGroup
@@ -234,8 +240,10 @@ func (t *tester) dialOnce(ctx, connecting context.Context, self swim.ID, at neti
 	to, _ := identity.At(at, 0)
 	question := t.features.AppendOurs(link.AppendMessage(nil, link.KindWho, self, to))
 	err := t.requests.Streams().AskAddressWithin(ctx, connecting, at, question, func(m link.Message) error {
-		c.outcome, c.member, c.features = reach.Works, m.From, feature.Read(m.Body)
-		if m.From == self || want != (swim.ID{}) && m.From.Addr() != want.Addr() {
+		c.outcome = reach.Works
+		c.member = m.From
+		c.features = feature.Read(m.Body)
+		if m.From == self || (want != (swim.ID{}) && m.From.Addr() != want.Addr()) {
 			c.outcome = reach.Misled
 		}
 		return nil
@@ -284,7 +292,9 @@ func (t *tester) askBack(self swim.ID, c contact, trial *reach.Trial) {
 			}
 		})
 	}
-	trial.Outcomes[reach.DatagramsIn], trial.Outcomes[reach.DialIn], trial.Seen = reach.Works, answer.Dial, answer.Seen
+	trial.Outcomes[reach.DatagramsIn] = reach.Works
+	trial.Outcomes[reach.DialIn] = answer.Dial
+	trial.Seen = answer.Seen
 	if len(arrived) > 0 {
 		return
 	}

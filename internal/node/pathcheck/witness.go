@@ -81,7 +81,8 @@ func (t *tester) admit(m link.Message) (try func(source netip.Addr) ([]byte, rea
 		answer := reach.Answer{Seen: source}
 		if q.Dial {
 			c := t.dial(self.ID, from.Addr().AddrPort(), from)
-			answer.Dial, answer.Generation = c.outcome, c.member.Generation()
+			answer.Dial = c.outcome
+			answer.Generation = c.member.Generation()
 		}
 		t.env.DoIfOpen(func() {
 			t.serving = slices.DeleteFunc(t.serving, func(id swim.ID) bool { return id == from })

@@ -51,7 +51,7 @@ func (w *restartWaiter) run(isDecided bool) {
 		w.absent = nil
 		return
 	}
-	hasProgress := w.hasArrival || w.isBootstrapping && isDecided
+	hasProgress := w.hasArrival || (w.isBootstrapping && isDecided)
 	if w.renewals == 0 || !hasProgress {
 		return
 	}

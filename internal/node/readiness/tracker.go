@@ -182,8 +182,8 @@ func (r *Tracker) whyNoMaps() error {
 	const text = "the maps of the cluster have not arrived yet"
 	d := r.cfg.Discovery
 	if r.cfg.IsStrict {
-		if d.HasDoubts() {
-			return errors.New(d.ExplainDoubts())
+		if d.MayHideCluster() {
+			return errors.New(d.ExplainMissingProof())
 		}
 	} else if !r.machine.HaveSeedsHadTime() {
 		return fmt.Errorf("no seed has answered yet: %s", d.ExplainSilence())
@@ -199,13 +199,14 @@ func (r *Tracker) advance() {
 	d, now := r.cfg.Discovery, r.env.Clock()
 	r.machine.Advance(now)
 	r.publish()
-	isDecided, hasWaited := r.machine.Standing().HasMaps(), now >= firstWaitEnds
+	isDecided := r.machine.Standing().HasMaps()
+	hasWaited := now >= firstWaitEnds
 	if isDecided != r.isDecided || hasWaited != r.hasWaited {
 		r.isDecided = isDecided
 		r.hasWaited = hasWaited
 		d.CheckSeeds()
 	}
-	r.isReachable = r.isReachable || r.isDecided && (!d.HasHeard() || r.cfg.Paths.IsKnown())
+	r.isReachable = r.isReachable || (r.isDecided && (!d.HasHeard() || r.cfg.Paths.IsKnown()))
 }
 
 // firstWaitEnds is the time on the node's clock until which the members of a saved state may answer.

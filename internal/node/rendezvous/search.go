@@ -78,7 +78,9 @@ func rankClaims(claims []Candidate) {
 	var last seat
 	for i := range claims {
 		c := &claims[i]
-		if c.rank, last = i, max(last, c.seat); last > c.seat {
+		c.rank = i
+		last = max(last, c.seat)
+		if last > c.seat {
 			c.turn = -last
 		}
 	}

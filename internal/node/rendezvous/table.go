@@ -22,7 +22,8 @@ func (p *Page) Add(index int, number uint64, zone string, weight int) {
 		p.classes = append(p.classes, class{classKey: key})
 	}
 	c := &p.classes[at]
-	c.hashes, c.seats = append(c.hashes, beginMix(mix(number))), append(c.seats, seat(index))
+	c.hashes = append(c.hashes, beginMix(mix(number)))
+	c.seats = append(c.seats, seat(index))
 }
 
 // Only returns a page with the members at some indexes.

@@ -148,7 +148,8 @@ func (s *Dir) Diagnose(now time.Time) {
 	if err != nil {
 		s.cfg.Problems.Begin(now, problem.Storage, fmt.Sprintf("the maps cannot be written: %v", err))
 	} else if s.mapsFail {
-		s.changed, s.next = true, s.cfg.Env.Clock() // the problem ends if the state can be written, too
+		s.changed = true // The problem ends once the state has been written too.
+		s.next = s.cfg.Env.Clock()
 	}
 	s.mapsFail = err != nil
 }
@@ -213,8 +214,10 @@ func (s *Dir) end(err error) {
 // before. The function waits for the disk. Any goroutine may call it.
 func (s *Dir) snapshot() (write func() error) {
 	s.count++
-	state, number := statefile.New(s.core.Self().ID, s.cfg.Credentials.Cluster(), s.cfg.Credentials.KeyNames(), s.core.State()), s.count
-	state.Maps, state.DroppedKeys = s.names(), s.cfg.Credentials.Dropped()
+	state := statefile.New(s.core.Self().ID, s.cfg.Credentials.Cluster(), s.cfg.Credentials.KeyNames(), s.core.State())
+	number := s.count
+	state.Maps = s.names()
+	state.DroppedKeys = s.cfg.Credentials.Dropped()
 	if !s.cfg.Credentials.RequiresKey() { // so that a node can also start without a key again
 		state.Keys = nil
 	}

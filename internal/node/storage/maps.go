@@ -61,7 +61,8 @@ func openMaps(cfg Config, store *replica.Store, ofState []byte) (*mapsFile, erro
 
 // start begins to write. Its goroutine is no worker, because Close does not wait for a disk that hangs.
 func (f *mapsFile) start(maps *replication.Maps, now func() time.Time) {
-	stop, done, used := make(chan struct{}), make(chan error, 1), maps.Status()
+	stop, done := make(chan struct{}), make(chan error, 1)
+	used := maps.Status()
 	go func() {
 		done <- f.journal.Run(stop, used.Bytes+used.Deleted, func() (records iter.Seq[[]byte]) {
 			maps.With(func(store *replica.Store) { records = store.Records() })

@@ -9,13 +9,13 @@ import (
 	"github.com/selkie-go/selkie/transport/stream"
 )
 
-// Doubts returns the reasons why the seeds do not rule out a cluster that the node at self has not met. It is
+// MissingProof returns the reasons why the seeds do not rule out a cluster that the node at self has not met. It is
 // empty if every lookup has succeeded, self is listed, and every other address has refused a connection or
 // leads to a member, which isFound tells. Unlike with [Set.Status], time settles nothing.
 //
 // The seeds are meant to list every member. So an answer that lacks self is older than this node, and may
 // lack others too.
-func (all Set) Doubts(self swim.Addr, isFound func(*Contact) bool) *Status {
+func (all Set) MissingProof(self swim.Addr, isFound func(*Contact) bool) *Status {
 	t := &Status{}
 	if len(all) == 0 {
 		t.add("seeds", "none is configured")
@@ -38,7 +38,7 @@ func (all Set) Doubts(self swim.Addr, isFound func(*Contact) bool) *Status {
 		for _, c := range s.Others() {
 			if !c.hasRefused() && !isFound(c) {
 				t.IsStranger = t.IsStranger || c.isStranger()
-				t.add(c.ID.Addr().String(), c.doubt())
+				t.add(c.ID.Addr().String(), c.whyInconclusive())
 			}
 		}
 	}
@@ -65,8 +65,8 @@ func (c *Contact) hasRefused() bool {
 	return errors.Is(c.Err, syscall.ECONNREFUSED) && !errors.Is(c.Err, stream.ErrRejected)
 }
 
-// doubt returns why an address that has not refused may hide a cluster.
-func (c *Contact) doubt() string {
+// whyInconclusive returns why an address that has not refused may hide a cluster.
+func (c *Contact) whyInconclusive() string {
 	switch {
 	case c.Member != (swim.ID{}) && c.Err != nil && c.refusal() == "":
 		return "it has answered before, but is silent now"

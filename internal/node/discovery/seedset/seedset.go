@@ -69,7 +69,7 @@ func (c *Contact) IsService() bool { return c.Member != (swim.ID{}) && c.Member.
 
 // isRunning reports whether a node is at the address.
 func (c *Contact) isRunning() bool {
-	return c.Member != (swim.ID{}) || c.Answered && c.Err == nil || c.refusal() != ""
+	return c.Member != (swim.ID{}) || (c.Answered && c.Err == nil) || c.refusal() != ""
 }
 
 // isStranger reports whether the node at the address has other credentials.
@@ -97,7 +97,10 @@ type Attempt struct {
 }
 
 // Answer notes a result.
-func (a *Attempt) Answer(err error) { a.Answered, a.Err = true, err }
+func (a *Attempt) Answer(err error) {
+	a.Answered = true
+	a.Err = err
+}
 
 // open reports whether the result may still change in time. A name server that fails, a missing
 // file or a network without a route do not prove that there is no member.
@@ -253,7 +256,7 @@ func (all Set) Seeds() (ids []swim.ID) {
 // IsSearching reports whether a seed that leads to no member yet may still do so in time.
 func (all Set) IsSearching(now swim.Instant, isFound func(*Contact) bool) bool {
 	mayLetUsIn := func(c *Contact) bool {
-		return !isFound(c) && (c.open(now) || c.isRunning() && now.Sub(c.Since) < Timeout)
+		return !isFound(c) && (c.open(now) || (c.isRunning() && now.Sub(c.Since) < Timeout))
 	}
 	return slices.ContainsFunc(all, func(s *Source) bool {
 		isLookedUp := slices.ContainsFunc(s.Hosts, func(h *Host) bool { return h.open(now) })

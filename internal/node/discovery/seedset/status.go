@@ -49,7 +49,8 @@ func (t *Status) add(seed, why string) {
 // waitFor notes an attempt whose result may still change in time.
 func (t *Status) waitFor(a *Attempt, now swim.Instant) {
 	if a.open(now) {
-		t.IsWaiting, t.Until = true, max(t.Until, a.Since.Add(Timeout))
+		t.IsWaiting = true
+		t.Until = max(t.Until, a.Since.Add(Timeout))
 	}
 }
 
@@ -118,15 +119,14 @@ var ErrEmpty = errors.New("it lists no members")
 // Fruitless returns why the latest answers of some sources have given no address, not even that of this node.
 func (all Set) Fruitless(now swim.Instant) *Status {
 	t := &Status{}
-	hasFailed := func(a Attempt) bool { return a.Err != nil || !a.Answered && !a.open(now) }
+	hasFailed := func(a Attempt) bool { return a.Err != nil || (!a.Answered && !a.open(now)) }
 	for _, s := range all {
 		switch {
 		case hasFailed(s.Attempt):
 			t.add(s.Name, notFound(s.Attempt))
-		case !s.Answered:
-		case len(s.Hosts) == 0:
+		case s.Answered && len(s.Hosts) == 0:
 			t.add(s.Name, ErrEmpty.Error())
-		case !slices.ContainsFunc(s.Hosts, func(h *Host) bool { return !hasFailed(h.Attempt) }):
+		case s.Answered && !slices.ContainsFunc(s.Hosts, func(h *Host) bool { return !hasFailed(h.Attempt) }):
 			t.add(s.Name, notFound(s.Hosts[0].Attempt))
 		}
 	}

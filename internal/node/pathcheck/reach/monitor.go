@@ -39,13 +39,13 @@ type Monitor struct {
 	pause      time.Duration // after a round that brought no news
 	rounds     int           // since the start, up to strikes
 
-	hint     swim.ID   // to be asked next; zero if any will do
-	retained []suspect // the witnesses of the last round
+	hint     swim.ID           // to be asked next; zero if any will do
+	retained []retainedWitness // the witnesses of the last round
 	paths    [numPaths]finding
 }
 
-// A suspect is a witness that is asked again.
-type suspect struct {
+// A retainedWitness is a witness that is asked again.
+type retainedWitness struct {
 	Witness
 	isSilent bool
 	heard    swim.Instant // its latest packet while it was silent; 0 if there was none
@@ -154,7 +154,7 @@ func (m *Monitor) Finish(now swim.Instant, trials []Trial) {
 		memory = m.memory
 	}
 	for i, t := range trials {
-		trials[i].isHeard = slices.ContainsFunc(m.retained, func(s suspect) bool { return s.ID == t.ID && s.heard != 0 && now.Sub(s.heard) < memory })
+		trials[i].isHeard = slices.ContainsFunc(m.retained, func(s retainedWitness) bool { return s.ID == t.ID && s.heard != 0 && now.Sub(s.heard) < memory })
 	}
 	living := slices.DeleteFunc(slices.Clone(trials), func(t Trial) bool { return !t.isAlive() })
 	hasNews := !m.isOpen // the first round has a single witness
@@ -196,13 +196,19 @@ func (m *Monitor) Finish(now swim.Instant, trials []Trial) {
 }
 
 // Abandon ends a round in place of [Monitor.Finish], without a result. The next one is due after a [Pause].
-func (m *Monitor) Abandon(now swim.Instant) { m.isRunning, m.due = false, now.Add(Pause) }
+func (m *Monitor) Abandon(now swim.Instant) {
+	m.isRunning = false
+	m.due = now.Add(Pause)
+}
 
 // IsOpen reports whether the last round has left something to find out, or a path is broken.
 func (m *Monitor) IsOpen() bool { return m.isOpen }
 
 // Skip cancels the check that is due, because all paths are known to work.
-func (m *Monitor) Skip() { m.due, m.rounds = never, strikes }
+func (m *Monitor) Skip() {
+	m.due = never
+	m.rounds = strikes
+}
 
 // Delay moves the round that is due to a later time. A call of [Monitor.Suspect] can bring it forward again.
 func (m *Monitor) Delay(until swim.Instant) { m.due = until }
@@ -235,9 +241,9 @@ func (m *Monitor) retain(trials []Trial) {
 			if t.isAlive() != isAlive || len(m.retained) == Witnesses {
 				continue
 			}
-			s := suspect{Witness: t.Witness, isSilent: !t.HasAnswered}
+			s := retainedWitness{Witness: t.Witness, isSilent: !t.HasAnswered}
 			s.HasFailed = slices.ContainsFunc(t.Outcomes[:], Outcome.Fails)
-			if i := slices.IndexFunc(before, func(o suspect) bool { return o.ID == t.ID }); i >= 0 && s.isSilent {
+			if i := slices.IndexFunc(before, func(o retainedWitness) bool { return o.ID == t.ID }); i >= 0 && s.isSilent {
 				s.heard = before[i].heard
 			}
 			m.retained = append(m.retained, s)

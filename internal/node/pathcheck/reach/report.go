@@ -57,6 +57,7 @@ func (m *Monitor) Report(self Self) Report {
 	}
 	switch r.Streams = strings.Join(streams, "; also, "); {
 	case r.Datagrams == "":
+		return r
 	case !self.OnlyTCP:
 		r.Datagrams += "; if the network has no UDP, run all members with --transport tcp or package transport/tcp"
 	case r.Streams != "":
@@ -104,7 +105,7 @@ const lacksKey = "connections are accepted there and then refused, so compare th
 // open is the remedy for a protocol that does not come in.
 func (s Self) open(protocol string, trials []Trial) string {
 	text := fmt.Sprintf("open port %d for incoming %s", s.Advertised.Port(), protocol)
-	if s.Advertised.Port() != s.Bound.Port() || s.Advertised.Addr() != s.Bound.Addr() && !s.Bound.Addr().IsUnspecified() {
+	if s.Advertised.Port() != s.Bound.Port() || (s.Advertised.Addr() != s.Bound.Addr() && !s.Bound.Addr().IsUnspecified()) {
 		text += fmt.Sprintf(" and forward it to %v", s.Bound)
 	}
 	if len(trials) == 1 {

@@ -94,7 +94,9 @@ func Open(cfg Config) (*Journal, *Aside, error) {
 		name, err := durable.WriteAside(cfg.Path, func(out io.Writer) error { return copyFile(out, cfg.Path) })
 		return j, &Aside{name, "the file is damaged, and only its intact entries were loaded"}, err
 	}
-	j.file.size, j.appended, j.saved = c.size, 1, 1 // the loaded records count as one
+	j.file.size = c.size
+	j.appended = 1 // The loaded records count as a single record.
+	j.saved = 1
 	return j, nil, nil
 }
 
@@ -172,7 +174,7 @@ func (j *Journal) Append(record []byte) {
 // queue replaces the records that wait. It drops them if a snapshot is due anyway, or if they take too much memory, and
 // then a snapshot becomes due. The mutex is held.
 func (j *Journal) queue(records [][]byte, size int) {
-	isTooMuch := size > maxWaiting || size > maxWaitingInVain && j.err() != nil
+	isTooMuch := size > maxWaiting || (size > maxWaitingInVain && j.err() != nil)
 	if j.overflow || isTooMuch {
 		records = nil
 		size = 0
@@ -262,7 +264,8 @@ func (j *Journal) Run(stop <-chan struct{}, size int, snapshot func() iter.Seq[[
 // flush writes the records that wait.
 func (j *Journal) flush(snapshot func() iter.Seq[[]byte]) (err error) {
 	j.mu.Lock()
-	records, size, overflow, last, began := j.waiting, j.bytes, j.overflow, j.appended, time.Now()
+	records, size, overflow, last := j.waiting, j.bytes, j.overflow, j.appended
+	began := time.Now()
 	j.waiting = nil
 	j.bytes = 0
 	j.overflow = false
@@ -313,7 +316,9 @@ func (j *Journal) append(records [][]byte, size int) error {
 		return err
 	}
 	c := j.compaction
-	if c.tail, c.size = append(c.tail, records...), c.size+size; c.size > maxWaiting {
+	c.tail = append(c.tail, records...)
+	c.size += size
+	if c.size > maxWaiting {
 		j.awaitCompaction()
 	}
 	return nil
@@ -322,7 +327,8 @@ func (j *Journal) append(records [][]byte, size int) error {
 // compact begins a compaction. Records that wait may be in the snapshot, too. They lead to the same state
 // again.
 func (j *Journal) compact(snapshot func() iter.Seq[[]byte]) {
-	c, records := &compaction{file: file{path: j.file.path + ".new", admit: j.file.admit}, done: make(chan error, 1)}, snapshot()
+	c := &compaction{file: file{path: j.file.path + ".new", admit: j.file.admit}, done: make(chan error, 1)}
+	records := snapshot()
 	j.compaction = c
 	go func() { c.done <- c.create(j.label, records) }()
 }
