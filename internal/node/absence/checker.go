@@ -26,7 +26,7 @@ type Checker struct {
 	wokeByWall time.Time
 	// deafUntil is the time until which packets are dropped, because they have waited since before a suspension.
 	deafUntil swim.Instant
-	// listSince is when the node last lacked the member list, and companySince when it last lacked that or any member.
+	// listSince is when the node last lacked the member list. companySince is when it last lacked the list or was alone.
 	listSince, companySince swim.Instant
 	// returnedAt is when the latest inquiry began.
 	returnedAt swim.Instant
@@ -34,13 +34,13 @@ type Checker struct {
 	rejoinedAt swim.Instant
 
 	review    review
-	inquiry   *inquiry // nil unless some members may be doubted
+	inquiry   *inquiry // inquiry is nil unless some members may be doubted.
 	strangers map[swim.ID]*stranger
 }
 
 // A Config configures a checker. Its functions are called on the loop, apart from Call.
 type Config struct {
-	Loop     *loop.Loop // must have its core
+	Loop     *loop.Loop // The loop must already have its core.
 	Client   *peer.Client
 	Features *peer.Features
 	// Now returns the wall clock.
@@ -53,7 +53,7 @@ type Config struct {
 	Since func(swim.Addr) (time.Time, bool)
 	// Unlist removes members that are no longer active from the node's list.
 	Unlist func([]swim.ID)
-	// Disown makes the node's own verdicts on some members count as hearsay.
+	// Disown makes the node treat its own verdicts on the given members as if other members had reached them.
 	Disown func([]swim.ID)
 	// AskSeeds looks the seeds up again.
 	AskSeeds func()
@@ -74,7 +74,7 @@ type inquiry struct {
 	cancel context.CancelFunc
 	// witnesses are the latest members that were heard.
 	witnesses []swim.ID
-	// isPending says that the node is not ready yet. That ends with the first answer, or else at the deadline.
+	// isPending keeps the node unready until the first witness answers or the deadline passes.
 	isPending bool
 	deadline  swim.Instant
 	// crashedAmong has the active members of a saved state if the node did not leave. It is nil otherwise.
@@ -82,11 +82,11 @@ type inquiry struct {
 }
 
 const (
-	// suspensionPeriods is from how many periods on a pause or a step of the wall clock counts as an absence.
+	// A pause or a step of the wall clock counts as an absence if it exceeds suspensionPeriods protocol periods.
 	suspensionPeriods = 60
 	// patiencePeriods is for how many periods a node looks for a witness, and then waits for its answer.
 	patiencePeriods = 5
-	// maxWitnesses is how many members are called at a time, and how many are asked.
+	// maxWitnesses limits how many members are asked for their lists at a time, and how many are asked about fates.
 	maxWitnesses = 3
 )
 
@@ -189,7 +189,6 @@ func (c *Checker) IsPending() bool {
 	return q.isPending
 }
 
-// begin doubts all members, and starts a new inquiry.
 func (c *Checker) begin() {
 	if c.inquiry != nil {
 		c.inquiry.cancel()
@@ -212,7 +211,7 @@ func (c *Checker) begin() {
 	})
 }
 
-// inquire runs an inquiry on a goroutine of its own, once the node is no longer deaf.
+// inquire waits while stale packets are dropped, finds witnesses and questions them. It must not run on the loop.
 func (c *Checker) inquire(ctx context.Context, q *inquiry, deaf time.Duration) {
 	if deaf > 0 {
 		c.sleep(ctx, deaf)
@@ -224,7 +223,7 @@ func (c *Checker) inquire(ctx context.Context, q *inquiry, deaf time.Duration) {
 		isFound = c.awaitFor(ctx, c.roundTrip, hasWitness)
 	}
 	if c.loop.Wire().Foreign() {
-		return // Its members cannot be asked, so only probes find the dead.
+		return // Members on foca's wire cannot be asked, so only probes find the dead.
 	}
 	for pause := c.roundTrip; ; pause = min(2*pause, c.period) {
 		// A list usually confirms all members. But while a whole cluster starts, none may be complete for a long time.
@@ -258,7 +257,6 @@ func (c *Checker) awaitMajority(ctx context.Context, q *inquiry) {
 	}
 }
 
-// awaitFor waits for a condition on the loop for at most some time, and reports whether it holds.
 func (c *Checker) awaitFor(ctx context.Context, most time.Duration, holds func() bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, most)
 	defer cancel()

@@ -9,14 +9,14 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A removal is gossiped as the member's departure. Members do not compare such records, so a node that lists members as
-// down asks whether it has missed one (rules A7 and A8).
+// A removal is gossiped as the member's departure. Members do not compare their records of departures, so a node that lists
+// members as down asks whether it has missed a removal (rules A7 and A8).
 
-// A review is the repeated question about the members that are down, and the call to those that were removed.
+// A review periodically asks whether the members that are down have left, and contacts removed members in case they still run.
 type review struct {
 	due     swim.Instant
 	pause   time.Duration
-	removed []swim.ID // as long as the core has their records
+	removed []swim.ID // A removed member stays here as long as the core has its record.
 }
 
 // Remove tells the cluster that a member which is not active has left.

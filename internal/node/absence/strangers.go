@@ -21,21 +21,21 @@ import (
 
 // The flags of the answer to a notice.
 const (
-	flagDoubts  = 1 << iota // the receiver may have been away, and doubts its members
-	flagUnknown             // with flagDoubts: it does not know the sender either
+	flagDoubts  = 1 << iota // The receiver of the notice may have been away, and doubts its members.
+	flagUnknown             // The receiver also does not know the sender. This flag comes only with flagDoubts.
 )
 
 // A stranger is a process that has run for a while, and that we have not had as a member for a long time.
 type stranger struct {
 	met    swim.Instant
-	isTold bool        // it has answered the notice, or had its time to
-	held   link.Packet // its latest announce, or else its latest packet, until it is told
+	isTold bool        // The stranger has answered the notice, or the notice has timed out.
+	held   link.Packet // Its latest announce, or else its latest packet, waits here until isTold is set.
 }
 
 const (
 	// joinedPeriods is for how many periods a node has to have the member list until it notices strangers.
 	joinedPeriods = 10
-	// maxStrangers bounds Checker.strangers. Further ones are admitted at once.
+	// maxStrangers bounds Checker.strangers. Further strangers are admitted without a notice.
 	maxStrangers = 16
 	noticeTries  = 3
 )
@@ -151,7 +151,6 @@ func (c *Checker) HandleNotice(m link.Message) error {
 	return nil
 }
 
-// beginUnlessRecent begins an inquiry because of a stranger, unless one has just begun.
 func (c *Checker) beginUnlessRecent(because swim.ID) {
 	if c.returnedAt != 0 && c.loop.Clock().Sub(c.returnedAt) < joinedPeriods*c.period {
 		return

@@ -29,18 +29,17 @@ const maxAsked = 2048
 type fate uint8
 
 const (
-	fateUnknown fate = iota // it does not list the member
+	fateUnknown fate = iota // The witness does not list the member.
 	fateActive
 	fateDown
 	fateLeft
-	fateDoubted // it cannot tell, because it only remembers the member too, or may have its list from the caller
+	fateDoubted // The witness cannot tell, because it doubts the member too, or may have its list from the caller.
 	numFates
 )
 
-// A fateReport is the answer about one member.
 type fateReport struct {
 	fate     fate
-	metadata uint64 // zero unless the witness knows the same identity
+	metadata uint64 // The version of the metadata is zero unless the witness knows the same identity.
 }
 
 var (
@@ -51,9 +50,8 @@ var (
 // IsQuestion reports whether a call is for [Checker.Answer].
 func IsQuestion(call []byte) bool { return len(call) > 0 && call[0] == forFates }
 
-// A question asks about some members.
 type question struct {
-	returned time.Duration // how long ago the caller began to doubt them
+	returned time.Duration // The caller began to doubt the members this long ago.
 	ids      []swim.ID
 }
 
@@ -182,7 +180,7 @@ func (c *Checker) askAll(ctx context.Context, q *inquiry, witnesses []swim.ID, c
 		}
 		since := called
 		if witness == elder && !q.crashedAmong[elder] {
-			since = called.Add(-c.forgetAfter) // Its age may come from a wrong clock, so it has to vouch for that time itself.
+			since = called.Add(-c.forgetAfter) // The elder's age may come from a wrong clock, so it must vouch for this time itself.
 		}
 		reports, err := c.ask(ctx, witness, doubted, since)
 		if err != nil {
@@ -218,7 +216,6 @@ func (c *Checker) askAll(ctx context.Context, q *inquiry, witnesses []swim.ID, c
 	return isOver
 }
 
-// ask returns the reports of a witness on some members.
 func (c *Checker) ask(ctx context.Context, witness swim.ID, members []swim.Member[swim.ID], called time.Time) (all []fateReport, err error) {
 	ctx, cancel := context.WithTimeout(ctx, patiencePeriods*c.period)
 	defer cancel()
@@ -251,10 +248,10 @@ func (c *Checker) ask(ctx context.Context, witness swim.ID, members []swim.Membe
 // afterwards. That list has all members that it knows or remembers.
 func (c *Checker) askOlder(ctx context.Context, witness swim.ID, called time.Time) fate {
 	if time.Since(called) >= c.forgetAfter {
-		return fateDoubted // It cannot say for how long it has run, and our clock may be wrong.
+		return fateDoubted // The witness cannot say how long it has run, and our clock may be wrong.
 	}
 	if witness.Generation() > c.loop.Wire().Generation(c.cfg.Now().Add(-time.Since(called))) {
-		return fateDoubted // It has started since, and may have its list from us.
+		return fateDoubted // The witness started after our return, and may have its list from us.
 	}
 	c.loop.DoIfOpen(func() { c.loop.LogDropped(c.core.Announce(witness, c.loop.Outbox())) })
 	c.sleep(ctx, c.roundTrip)
@@ -292,7 +289,6 @@ func (c *Checker) apply(members []swim.Member[swim.ID], reports []fateReport, tr
 	return unknown
 }
 
-// hasActiveDoubts reports whether the node still holds a doubted member to be active.
 func (c *Checker) hasActiveDoubts() bool {
 	return slices.ContainsFunc(slices.Collect(c.core.Doubted()), swim.Member[swim.ID].Active)
 }
@@ -348,8 +344,7 @@ func (c *Checker) dismissMissing(q *inquiry) {
 	c.cfg.Disown(saved)
 }
 
-// dismissUnknown ends the members that the cluster does not know, unless they were confirmed meanwhile. If they may not
-// have left, they stay listed as down.
+// dismissUnknown dismisses the members that no witness knows, if still doubted. Unless haveLeft is set, they stay listed as down.
 func (c *Checker) dismissUnknown(unknown []swim.ID, haveLeft bool) {
 	var dismissed []swim.ID
 	for _, id := range unknown {

@@ -22,8 +22,8 @@ type Monitor struct {
 
 	due       swim.Instant // when to look next
 	isolation isolation
-	ran       time.Time // when the present round began
-	heard     time.Time // when the round of the latest packet began
+	ran       time.Time // ran is when the current round began.
+	heard     time.Time // heard is when the latest round with a packet began.
 	refusals  refusals
 	steps     clockSteps
 	lost      string // the losses that were reported
@@ -34,7 +34,7 @@ type Config struct {
 	Env         *loop.Env
 	Problems    *problem.List
 	Credentials *identity.Credentials
-	Period      time.Duration // of the protocol
+	Period      time.Duration // Period is the protocol period.
 	// HasLeft reports whether the member at an address has left, and IsMember whether it is active.
 	HasLeft  func(swim.Addr) bool
 	IsMember func(netip.AddrPort) bool

@@ -22,14 +22,14 @@ type refusals struct {
 	first      swim.Instant // when the list was last empty; 0 if it is
 	known      [maxRefusals]refusal
 	overflowed swim.Instant     // when there was last no place; 0 if never
-	senders    []netip.AddrPort // The addresses of known, as of the last round.
+	senders    []netip.AddrPort // senders has the addresses in known as of the last round.
 }
 
 // A refusal is an address with the reason for refusing its packets.
 type refusal struct {
 	from netip.AddrPort    // without a port if it was a stream
-	why  identity.Mismatch // match if the place is free
-	key  sealed.KeyID      // that seals them, with identity.OtherKey
+	why  identity.Mismatch // why is identity.Match if the entry is unused.
+	key  sealed.KeyID      // key is the sender's key if why is identity.OtherKey.
 	last swim.Instant
 }
 
@@ -55,7 +55,7 @@ func (r *refusals) add(from netip.AddrPort, why identity.Mismatch, key sealed.Ke
 		return
 	case identity.OtherKey:
 	default:
-		key = sealed.KeyID{} // it is not the reason
+		key = sealed.KeyID{} // The key is not the reason for the refusal.
 	}
 	if r.first == 0 {
 		r.first = r.now
@@ -92,7 +92,7 @@ func (r *refusal) isFrom(o *refusal) bool {
 // firstEphemeral is the lowest port that systems give to a socket that asks for none.
 const firstEphemeral = 32768
 
-// isTrialOf reports whether a datagram is probably one that the node of another refusal sent from a second socket.
+// isTrialOf reports whether r is probably a path test that the sender of o has sent from a second socket.
 func (r *refusal) isTrialOf(o *refusal) bool {
 	return r.from.Port() >= firstEphemeral && o.from.Port() < firstEphemeral && r.from.Addr() == o.from.Addr() && r.why == identity.OtherKey && r.key == o.key
 }

@@ -38,7 +38,7 @@ type Finder struct {
 	sources   []*source
 	answered  chan struct{} // closed when the first member was heard
 	heard     bool          // a member was heard
-	coreSeeds []swim.ID     // the seeds that the core has
+	coreSeeds []swim.ID     // coreSeeds has the seeds that were last given to the core.
 	repeats   problem.ErrorLog
 }
 
@@ -50,16 +50,17 @@ type Source struct {
 
 // A Config configures a finder.
 type Config struct {
-	Loop        *loop.Loop // must have its core
+	Loop        *loop.Loop // The loop must already have its core.
 	Client      *peer.Client
 	Problems    *problem.List
 	Credentials *identity.Credentials
-	IsOnAll     bool // the transport is bound to all addresses of the machine
-	IsStrict    bool // the node starts a cluster only if its seeds prove that there is none
+	IsOnAll     bool // The transport is bound to all addresses of the machine.
+	IsStrict    bool // The node starts a cluster only if its seeds prove that none exists.
 
-	// HasMaps reports whether the node has copied or started the maps. Any goroutine calls it.
+	// HasMaps reports whether the node has copied or started the maps. Until then, seeds are asked even after a seed has
+	// answered. Any goroutine may call it.
 	HasMaps func() bool
-	// WasOurs reports whether this process has had a generation. It is called on the loop, as the next two are.
+	// WasOurs reports whether this process has had a generation. WasOurs, Found and FoundOwn are called on the loop.
 	WasOurs func(generation uint64) bool
 	// Found is told of each member that answers at the address of a seed.
 	Found func(seed netip.AddrPort, member swim.ID)
@@ -111,11 +112,10 @@ const (
 	lookupTimeout = time.Minute // for one answer
 )
 
-// An address that has not answered is asked again after firstSeedRetry, and after twice that over a
-// stream, too. The interval grows up to maxRetry, or to maxJoinRetry while a call of Join or a strict
-// bootstrap waits for it.
+// An address that has not answered is asked again after firstSeedRetry, and after twice that time also over a stream. The
+// interval grows up to maxRetry, or to maxJoinRetry while a call of Join or a strict bootstrap waits.
 const (
-	firstSeedRetry = 100 * time.Millisecond // a seed that restarts with us must be found within our grace
+	firstSeedRetry = 100 * time.Millisecond // A seed that restarts with us must be found within our grace period.
 	maxJoinRetry   = 4 * time.Second
 )
 
@@ -126,7 +126,7 @@ func sourcesOf(seeds []string, sources []Source, isStrict bool) ([]*source, erro
 	}
 	var all []*source
 	for _, seed := range seeds {
-		// An impossible name counts as one that is not found, so that it does not stop the others.
+		// An invalid host name is treated like a failed lookup, so that it does not stop the other seeds.
 		if _, err := input.ParseSeed(seed); err != nil && !errors.Is(err, input.ErrName) {
 			return nil, fmt.Errorf("Seeds: %w", err)
 		}
@@ -193,7 +193,7 @@ func (d *Finder) askSource(s *source) {
 				d.loop.Go(func() { d.lookUp(s, h) })
 			}
 			d.update(s)
-			if d.isBootstrapping() { // a cached answer may hide our own address, or list members that are gone
+			if d.isBootstrapping() { // A cached answer may hide our own address, or list members that are gone.
 				wait = min(wait, maxJoinRetry)
 			} else if d.isUseful(s) {
 				wait = refreshEvery
@@ -291,7 +291,7 @@ func (d *Finder) later(s *source, wait time.Duration) time.Duration {
 func (d *Finder) wait(s *source, c *seedset.Contact, round context.Context) (open bool) {
 	answered := d.answered
 	if s.joining != nil || !d.cfg.HasMaps() {
-		answered = nil // an answer of another member may be of no use
+		answered = nil // An answer from another member may be of no use, so it does not end the round.
 	}
 	select {
 	case <-round.Done():
@@ -323,7 +323,7 @@ func (d *Finder) askByDatagram(s *source, c *seedset.Contact) {
 // round in which the last one ended.
 func (d *Finder) schedule(s *source, c *seedset.Contact) peer.Schedule {
 	wait := firstSeedRetry
-	var end time.Time // of the running round; zero before the first
+	var end time.Time // end is when the current round ends. It is zero before the first round.
 	return func(yield func(time.Duration) bool) {
 		for {
 			if !end.IsZero() {
@@ -349,11 +349,11 @@ func (d *Finder) handleAnswer(s *source, c *seedset.Contact, member swim.ID) {
 	// A seed whose member has our address in another generation is a second process that advertises it.
 	c.Member = member
 	c.IsSelf = member.Addr() == self.Addr() && d.cfg.WasOurs(member.Generation())
-	c.Answer(nil) // an earlier refusal no longer shows that nobody runs there
+	c.Answer(nil) // An earlier refusal no longer shows that nobody runs at the address.
 	if !c.IsSelf {
 		d.cfg.Found(c.ID.Addr().AddrPort(), member)
 	}
-	isLate := d.core.Reading() && d.loop.IsActive(member) // another announce would make it begin its list again
+	isLate := d.core.Reading() && d.loop.IsActive(member) // Another announce would make the member begin its list again.
 	if member.Addr() != self.Addr() && !isLate {
 		d.loop.LogDropped(d.core.Announce(member, d.out))
 	}
@@ -405,7 +405,7 @@ func (d *Finder) askByStream(s *source, c *seedset.Contact) error {
 				question = link.AppendMessage(nil, link.KindWho, d.core.Self().ID, c.ID)
 			}
 		})
-		if question == nil { // the source is no longer in use
+		if question == nil { // The source is no longer in use.
 			return nil
 		}
 		err := d.requests.Streams().AskAddress(ctx, c.ID.Addr().AddrPort(), question, func(m link.Message) error {

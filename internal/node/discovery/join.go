@@ -18,8 +18,7 @@ type Join struct {
 	news    chan struct{}
 }
 
-// NewJoin returns a search through some seeds that has not begun. It logs those that are no address, and returns an
-// error if none is left.
+// NewJoin prepares a search through seeds. It logs the seeds that are malformed, and returns an error if all of them are.
 func (d *Finder) NewJoin(seeds []string) (*Join, error) {
 	if len(seeds) == 0 {
 		return nil, fmt.Errorf("%w: none was given", ErrNoSeed)
@@ -69,7 +68,7 @@ func (d *Finder) checkJoin(sources []*source, began time.Time) (seed swim.ID, er
 		}
 	})
 	if !asked {
-		return swim.ID{}, d.noSeed(sources, began, nil) // or loop.ErrClosed
+		return swim.ID{}, d.noSeed(sources, began, nil) // The error is loop.ErrClosed if the node is closed.
 	}
 	return seed, nil
 }

@@ -39,7 +39,6 @@ func setOf(sources []*source) seedset.Set {
 	return all
 }
 
-// seeds returns the members that the core contacts until they are active.
 func (d *Finder) seeds() []swim.ID { return setOf(d.lasting()).Seeds() }
 
 // ExplainFruitless names the sources that give no address, with the reasons. It is empty if there are none.
@@ -84,7 +83,7 @@ func lookupSeed(ctx context.Context, seed string, self netip.AddrPort) (found []
 		return nil, err
 	}
 	if at, ok := a.Literal(); ok {
-		return []netip.AddrPort{at}, nil // the resolver would drop its zone
+		return []netip.AddrPort{at}, nil // The resolver would drop the zone of an IPv6 address.
 	}
 	ips, err := testhook.Resolve(ctx, a.Host)
 	if err != nil {
@@ -96,8 +95,7 @@ func lookupSeed(ctx context.Context, seed string, self netip.AddrPort) (found []
 	return found, nil
 }
 
-// usableSeeds returns the seeds of a call of Join that are addresses, within the limit. It logs the others, or
-// returns an error if none is left.
+// usableSeeds returns at most MaxSeeds well-formed seeds. It logs the malformed seeds, or returns an error if all are malformed.
 func usableSeeds(seeds []string, log *slog.Logger) ([]string, error) {
 	var list input.SeedList
 	for _, seed := range seeds {

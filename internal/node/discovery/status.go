@@ -15,11 +15,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// status returns why no member has answered at the seeds.
 func (d *Finder) status() *seedset.Status { return setOf(d.lasting()).Status(d.loop.Clock()) }
 
-// IsSearching reports whether the seeds may still lead to a cluster: an address still has time to answer, or a strict
-// bootstrap has doubts.
+// IsSearching reports whether a seed still has time to answer, or a strict bootstrap still lacks proof that no cluster exists.
 func (d *Finder) IsSearching() bool {
 	return setOf(d.sources).IsSearching(d.loop.Clock(), d.isFound) || (d.cfg.IsStrict && !d.missingProof().IsEmpty())
 }
@@ -64,22 +62,20 @@ func (d *Finder) ExplainMissingProof() string {
 	return text + t.String()
 }
 
-// missingProof returns why the seeds do not rule out a cluster that we have not met.
 func (d *Finder) missingProof() *seedset.Status {
 	return setOf(d.lasting()).MissingProof(d.core.Self().ID.Addr(), d.isFound)
 }
 
-// isBootstrapping reports whether the node has a strict bootstrap, and has neither joined nor started a
-// cluster yet. Any goroutine may call it.
+// isBootstrapping reports whether a strict bootstrap has yet to join or start a cluster. Any goroutine may call it.
 func (d *Finder) isBootstrapping() bool { return d.cfg.IsStrict && !d.cfg.HasMaps() }
 
-// isAccountedFor reports whether a strict bootstrap need not ask an address, because it is that of an active
-// member. This lets a long list be checked with a limited number of contacts.
+// isAccountedFor reports whether a strict bootstrap can skip an address because an active member has it. This lets a long list be
+// checked with a limited number of contacts.
 func (d *Finder) isAccountedFor(at swim.ID) bool {
 	return d.isBootstrapping() && d.hasMemberAt(at.Addr())
 }
 
-// isNameAccountedFor is isAccountedFor for a seed that is an IP address. It is false for a host name.
+// isNameAccountedFor reports whether a strict bootstrap can skip a seed because it is the IP address of an active member.
 func (d *Finder) isNameAccountedFor(seed string) bool {
 	if !d.isBootstrapping() {
 		return false
@@ -118,7 +114,7 @@ func (d *Finder) CheckSeeds() {
 			cause = d.kindOf(t).With("no seed answered in " + seconds(seedset.Timeout) + ": " + d.explain(t))
 		}
 	case len(d.sources) > 0 && !d.cfg.IsStrict:
-		return // a problem with earlier seeds stays until the new ones have had their time
+		return // A problem with earlier seeds stays until the new seeds have had time to answer.
 	}
 	d.cfg.Problems.SetCauses(time.Now(), problem.NoSeed, cause)
 }
@@ -155,7 +151,7 @@ func (d *Finder) explain(t *seedset.Status) string {
 	text := fmt.Sprintf("%v (this member uses %v)", t, d.cfg.Credentials)
 	if t.IsStranger {
 		text += "; the log of the seed says what differs"
-		if hint := d.cfg.Credentials.DefaultClusterHint(); hint != "" && len(d.cfg.Credentials.Keys()) == 0 { // with a key, that is the likelier cause
+		if hint := d.cfg.Credentials.DefaultClusterHint(); hint != "" && len(d.cfg.Credentials.Keys()) == 0 { // A key is the likelier cause.
 			text += "; " + hint
 		}
 	}

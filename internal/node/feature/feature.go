@@ -1,8 +1,7 @@
 // Package feature keeps what other members have announced that they can do.
 //
-// A member is asked when its features are first needed, so an idle cluster sends nothing for them.
-// They belong to an identity: a process that is upgraded or downgraded has a new one, and is asked
-// again.
+// A member is asked when its features are first needed, so an idle cluster sends nothing for them. Features belong to an
+// identity: a process that is upgraded or downgraded has a new identity, and is asked again.
 package feature
 
 import (
@@ -21,33 +20,33 @@ type Set uint64
 
 // The features. docs/internals/wire.md lists them.
 const (
-	// Announces says that the member takes part in this mechanism.
+	// Announces says that the member announces its features.
 	Announces Set = 1 << 0
-	// Calls says that it takes entries and broadcasts in calls, see packages rpc and replication.
+	// Calls says that the member accepts entries and broadcasts in calls, see packages rpc and replication.
 	Calls Set = 1 << 1
-	// KeptStreams says that it reads further messages from a stream that the dialler has not ended.
+	// KeptStreams says that the member reads further messages from a stream that the dialler has not ended.
 	KeptStreams Set = 1 << 2
-	// Deadlines says that it takes questions with a deadline, and receipts.
+	// Deadlines says that the member accepts questions with a deadline, and receipts.
 	Deadlines Set = 1 << 3
-	// Topics says that it takes messages and questions for topics.
+	// Topics says that the member accepts messages and questions for topics.
 	Topics Set = 1 << 4
-	// Trials says that it tries the paths to a member that asks for it, see package reach.
+	// Trials says that the member tests the paths to another member on request, see package reach.
 	Trials Set = 1 << 5
-	// HeldStreams says that it takes held streams, and knows of the grace for a restart.
+	// HeldStreams says that the member accepts held streams, and knows of the grace period for a restart.
 	HeldStreams Set = 1 << 6
-	// KeyAdoption says that it can accept traffic with and without a key at the same time.
+	// KeyAdoption says that the member can accept traffic with and without a key at the same time.
 	KeyAdoption Set = 1 << 7
-	// Acknowledgements says that it acknowledges a request whose handler does not answer at once.
+	// Acknowledgements says that the member acknowledges a request whose handler does not answer at once.
 	Acknowledgements Set = 1 << 8
-	// Relays says that it passes on the writes and broadcasts of others, see package tree.
+	// Relays says that the member passes on the writes and broadcasts of others, see package tree.
 	Relays Set = 1 << 9
-	// Zones says that it takes batches that are to be relayed only within its zone.
+	// Zones says that the member accepts batches that are to be relayed only within its zone.
 	Zones Set = 1 << 10
-	// Pipelining says that it takes broadcasts that were sent before earlier ones were confirmed.
+	// Pipelining says that the member accepts broadcasts that were sent before earlier ones were confirmed.
 	Pipelining Set = 1 << 11
-	// Access says that it answers inspect.AccessQuestion itself.
+	// Access says that the member answers inspect.AccessQuestion itself.
 	Access Set = 1 << 12
-	// Fates says that it tells a member that has returned what has become of other members, see package absence.
+	// Fates says that the member tells a returning node what has become of other members, see package absence.
 	Fates Set = 1 << 13
 )
 
@@ -66,8 +65,7 @@ func (s Set) Append(b []byte) []byte {
 	return binary.AppendUvarint(b, uint64(s))
 }
 
-// Read reads an announcement, and ignores what later versions put after it. A malformed one announces
-// nothing.
+// Read reads an announcement, and ignores what later versions append. A malformed announcement gives the empty set.
 func Read(b []byte) Set {
 	bits, _ := binary.Uvarint(b)
 	return Set(bits)
@@ -82,9 +80,9 @@ type Table struct {
 	asking map[swim.ID]question
 }
 
-// A question is one that a member has not answered yet.
+// A question is a pending request for a member's features.
 type question struct {
-	done   chan struct{} // closed when the question has ended, or the features are known
+	done   chan struct{} // done is closed when the question has ended, or the features are known.
 	cancel context.CancelCauseFunc
 }
 
@@ -120,7 +118,7 @@ func (t *Table) AskAgain() {
 	}
 }
 
-// wake lets the callers go on that wait for the question to a member. The mutex is held.
+// wake releases the callers that wait for a member's features. The caller must hold the mutex.
 func (t *Table) wake(id swim.ID) {
 	if q, isAsked := t.asking[id]; isAsked {
 		close(q.done)

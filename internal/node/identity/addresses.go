@@ -12,7 +12,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// withPort returns "host:port" of an address that may lack the port. A wrong one is returned as it is.
+// withPort adds the port to an address that lacks it. A malformed address is returned unchanged.
 func withPort(at string, port uint16) string {
 	if a, err := input.Split(at, port); err == nil {
 		return a.String()

@@ -17,14 +17,14 @@ import (
 type Credentials struct {
 	cluster string
 	hash    [4]byte        // of the name, as packets have it
-	keys    []sealed.KeyID // the first one seals, and all are accepted
+	keys    []sealed.KeyID // The first key encrypts, and all keys are accepted.
 
 	// retired has the ends of the grace periods of the keys that an agent has retired, by ID. The map never changes.
 	retired map[string]time.Time
 
 	transport tcplink.Kind
 
-	otherDefault [4]byte // the hash of the other default name if ours is one, or else our own
+	otherDefault [4]byte // If our cluster has a default name, this is the hash of the other default. Otherwise it equals hash.
 }
 
 // String describes the credentials for the log.
@@ -54,13 +54,12 @@ func (c *Credentials) Compare(cluster [4]byte, key sealed.KeyID) Mismatch {
 	return OtherKey
 }
 
-// Examine finds out whether the credentials are the reason why a datagram was refused. They match
-// if it is damaged or forged.
+// Examine reports how the credentials of a refused datagram differ from ours. A damaged or forged datagram gives Match.
 func (c *Credentials) Examine(datagram []byte, fault error) (Mismatch, sealed.KeyID) {
 	if clear, err := sealed.ReadClear(datagram); err == nil {
 		why := c.Compare(clear.Cluster, clear.Key)
 		if why == Match && errors.Is(fault, sealed.FaultPayload) {
-			why = OtherVersion // it has the key, and we cannot read the rest
+			why = OtherVersion // The sender has our key, but we cannot read the payload.
 		}
 		return why, clear.Key
 	}
@@ -106,7 +105,7 @@ func (c *Credentials) SetKeys(keys []sealed.Key) {
 // Retired returns the ends of the grace periods of retired keys by ID. The caller must not change the map.
 func (c *Credentials) Retired() map[string]time.Time { return c.retired }
 
-// SetRetired replaces those. The map must not change afterwards.
+// SetRetired sets when the grace period of each retired key ends. The map must not change afterwards.
 func (c *Credentials) SetRetired(ends map[string]time.Time) { c.retired = ends }
 
 // Dropped returns the part of Retired whose keys we no longer accept.
@@ -126,8 +125,7 @@ func (c *Credentials) KeyNames() (names []string) {
 	return names
 }
 
-// DefaultClusterHint explains that agents and programs have different default names for the cluster, if ours is one of
-// them. Otherwise it is empty.
+// DefaultClusterHint explains that agents and programs have different default cluster names. It is empty if we use neither.
 func (c *Credentials) DefaultClusterHint() string {
 	if _, isDefault := otherDefault(c.cluster); isDefault {
 		return defaultClusters
@@ -135,7 +133,7 @@ func (c *Credentials) DefaultClusterHint() string {
 	return ""
 }
 
-// defaultClusters explains the commonest reason for another name. Running clusters depend on both.
+// defaultClusters explains the commonest cause of differing cluster names. Running clusters depend on both defaults.
 const defaultClusters = `by default an agent is in cluster "default" and a program in cluster "": ` +
 	"to mix them, set --cluster or Config.Cluster"
 
@@ -156,19 +154,18 @@ type Mismatch uint8
 // The ways in which credentials differ.
 const (
 	Match        Mismatch = iota
-	OtherVersion          // or another program
+	OtherVersion          // The sender may also be another program.
 	OtherCluster
-	otherDefaultCluster // one side has the default of the agent, and the other that of the library
+	otherDefaultCluster // One side has the agent's default cluster name, and the other side the library's.
 	OtherKey
-	NoKey          // we have one
-	otherTransport // plus its tcplink.Kind
+	NoKey          // We require a key, and the sender has none.
+	otherTransport // The sender's tcplink.Kind is added to this value.
 )
 
 // MismatchOf returns the mismatch with a node that uses another transport.
 func MismatchOf(theirs tcplink.Kind) Mismatch { return otherTransport + Mismatch(theirs) }
 
-// Describe says in a sentence how the credentials of the node at an address differ from ours. The key is the one that
-// it uses.
+// Describe says in a sentence how the credentials of the node at an address, which uses the given key, differ from ours.
 func (c *Credentials) Describe(from string, why Mismatch, key sealed.KeyID) string {
 	switch {
 	case why >= otherTransport:

@@ -14,8 +14,8 @@ import (
 type EnvelopeConfig struct {
 	Cluster    string
 	Keys       []sealed.Key
-	IsTLS      bool // the transport encrypts its connections
-	MaxMembers int  // 0 is the protocol's default
+	IsTLS      bool // The transport encrypts its connections.
+	MaxMembers int  // Zero selects the protocol's default.
 }
 
 // NewEnvelope returns the envelope for our datagrams: sealed with keys, framed without, and plain on foca's wire.
@@ -23,7 +23,7 @@ func (p *Self) NewEnvelope(cfg EnvelopeConfig) (link.Envelope, error) {
 	switch {
 	case p.loop.Wire().Foreign():
 		return link.Plain(), nil
-	case fips140.Enforced() && (!cfg.IsTLS || len(cfg.Keys) > 0): // without TLS, streams are always sealed
+	case fips140.Enforced() && (!cfg.IsTLS || len(cfg.Keys) > 0): // Without TLS, streams are always sealed.
 		return nil, fmt.Errorf("selkie: %w", sealed.ErrFIPSOnly)
 	}
 	e, err := link.NewKeyring(sealed.Config[swim.Addr]{

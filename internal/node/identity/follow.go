@@ -11,8 +11,6 @@ import (
 	"github.com/selkie-go/selkie/internal/node/problem"
 )
 
-// This file notices that the address of the node has changed.
-
 const (
 	// lookupEvery is about how often an advertised name is looked up.
 	lookupEvery = time.Minute
@@ -23,7 +21,7 @@ const (
 // A FollowConfig has the addresses of a node that starts.
 type FollowConfig struct {
 	Machine localaddr.Machine
-	// Advertise is the setting, which may be empty.
+	// Advertise is the configured address to advertise, which may be empty.
 	Advertise string
 	Bound     netip.AddrPort
 	// Current returns the advertised address. Any goroutine calls it.
@@ -37,7 +35,7 @@ type FollowConfig struct {
 type follower struct {
 	FollowConfig
 	self *Self
-	name string // what is looked up; empty if the advertised address is fixed
+	name string // name is looked up periodically. It is empty if the advertised address is fixed.
 	// watched has the addresses of the node that its machine had when they were last chosen.
 	watched struct{ bound, advertised netip.Addr }
 }

@@ -18,16 +18,16 @@ import (
 // Self decides whether we take part, and under which identity. The loop owns it.
 type Self struct {
 	loop    *loop.Loop
-	keyring *link.Keyring // nil on the wire of foca
+	keyring *link.Keyring // keyring is nil on foca's wire.
 
-	lookups      problem.ErrorLog  // of our own name
+	lookups      problem.ErrorLog  // lookups logs the failed lookups of our own name.
 	left         bool              // and have not come back
 	leaving      []chan<- struct{} // closed when other members have acked that we leave, or when we come back
 	generations  []uint64          // the latest ones of this process, the current one last
-	hasOvertaken bool              // the latest renewal has gone past the generation of another process
+	hasOvertaken bool              // The latest renewal has gone past the generation of another process.
 
-	departure *Departure  // since the first call of Leave, until we come back
-	isLeaving atomic.Bool // writes and broadcasts are refused; any goroutine reads it
+	departure *Departure  // departure is set from the first call of Leave until the node comes back.
+	isLeaving atomic.Bool // While isLeaving is set, writes and broadcasts are refused. Any goroutine may read it.
 }
 
 // NewSelf returns the identity of a loop's core, which may be set later.
@@ -36,7 +36,7 @@ func NewSelf(l *loop.Loop) *Self { return &Self{loop: l, lookups: make(problem.E
 // A Departure is the handover before we announce that we leave.
 type Departure struct {
 	done   chan struct{}
-	failed error // valid when done is closed
+	failed error // failed may be read once done is closed.
 }
 
 // Finish records the result of the handover. Only the caller that began the departure calls it.
@@ -51,8 +51,7 @@ func (d *Departure) Done() <-chan struct{} { return d.done }
 // Err returns the result of the handover after it has ended.
 func (d *Departure) Err() error { return d.failed }
 
-// BeginLeave makes the node refuse writes and new messages. It returns the node's departure, and whether this call
-// has begun it.
+// BeginLeave makes the node refuse writes and new messages. It returns the departure, and whether this call has begun it.
 func (p *Self) BeginLeave() (d *Departure, isFirst bool) {
 	isFirst = p.departure == nil
 	if isFirst {
@@ -178,7 +177,7 @@ func FirstID(at netip.AddrPort, wire loop.Wire, now time.Time, savedGeneration u
 		return id, err
 	}
 	step := uint64(restartStep)
-	if wire.Foreign() { // Its generations count seconds.
+	if wire.Foreign() { // The generations of foca count seconds.
 		step = 1
 	}
 	clock := id.Generation()
@@ -205,7 +204,7 @@ type endedGeneration struct {
 type endedGenerations struct {
 	mu    sync.Mutex
 	last  map[swim.Addr]endedGeneration
-	added time.Time // the latest of them
+	added time.Time // added is when the latest entry was added.
 }
 
 var endedNodes = endedGenerations{last: make(map[swim.Addr]endedGeneration)}
@@ -222,7 +221,7 @@ func (e *endedGenerations) add(id swim.ID) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if len(e.last) >= maxEnded || time.Since(e.added) > endedMemory {
-		e.last = make(map[swim.Addr]endedGeneration) // a map does not shrink
+		e.last = make(map[swim.Addr]endedGeneration) // A cleared map would keep its memory.
 	}
 	e.added = time.Now().Round(0)
 	e.last[id.Addr()] = endedGeneration{id.Generation(), time.Now().Round(0)}

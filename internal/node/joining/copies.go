@@ -11,7 +11,7 @@ import (
 // which are rare while many members are missing. This file has the copies that the node asks for by itself (rules J9
 // and J10).
 
-// A copySchedule says when the node next asks for the maps. The zero value never does.
+// A copySchedule says when the node next asks for the maps. The zero value schedules nothing.
 type copySchedule struct {
 	isOn  bool
 	due   swim.Instant
@@ -44,7 +44,7 @@ func (m *Machine) followRecall(now swim.Instant) {
 	}
 }
 
-// askForMaps copies the maps of the oldest member until they count, after pauses that grow to a period.
+// askForMaps keeps copying the maps of the seed or the oldest member until a copy is accepted. Its pauses grow to a period.
 func (m *Machine) askForMaps(now swim.Instant) {
 	s := &m.copies
 	s.isOn = s.isOn && !m.standing.HasMaps()

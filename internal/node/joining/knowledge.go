@@ -15,10 +15,10 @@ type Knowledge uint8
 // The answers of [Machine.Knowledge]. The node has joined or started a cluster in all but the first.
 const (
 	StillJoining     Knowledge = iota
-	AwaitingCall               // its seeds have refused it, but other members may be about to call
-	SeedsAreSilent             // its seeds do not rule out a cluster that it has not met
-	MembersAreSilent           // it has no seeds, and the members that it lists have not answered
-	CatchingUp                 // it had started a cluster, and is copying another one that has turned up
+	AwaitingCall               // The seeds have refused the connection, but other members may be about to call.
+	SeedsAreSilent             // The seeds do not rule out a cluster that the node has not met.
+	MembersAreSilent           // The node has no seeds, and the members that it lists have not answered.
+	CatchingUp                 // The node had started a cluster, and is copying another cluster that has turned up.
 	Knows
 )
 
@@ -28,9 +28,9 @@ const callTime = 10 * time.Second
 // A founding is what a node has learned since it started a cluster. It is zero once the node has copied another member.
 type founding struct {
 	hasFounded bool
-	isLone     bool         // it has met no member yet
-	hasProof   bool         // its seeds have shown that there was no cluster
-	proofAt    swim.Instant // when they will have shown that, or never while they leave doubts
+	isLone     bool         // The node has met no member yet.
+	hasProof   bool         // The seeds have shown that there was no cluster.
+	proofAt    swim.Instant // proofAt is when hasProof will be set. It is Never while the seeds may hide a cluster.
 	// isAwaitingOthers says that the node did not know its cluster before the latest packet, whose sender it lists by now.
 	isAwaitingOthers bool
 }
@@ -40,7 +40,7 @@ type refresh struct {
 	// seed is the member whose state a call of Join waits for. It is zero if the node does not know its cluster until the
 	// refresh has ended.
 	seed     swim.ID
-	deadline swim.Instant // never without a seed
+	deadline swim.Instant // deadline is Never if seed is zero.
 }
 
 // Knowledge returns whether the node knows its cluster, as of the latest call of [Machine.Advance] (rule J8).
@@ -70,7 +70,6 @@ func (m *Machine) LacksMaps() bool {
 
 func (m *Machine) isCatchingUp() bool { return m.standing.IsRefreshing && m.refresh.seed == swim.ID{} }
 
-// found notes that the node starts a cluster.
 func (m *Machine) found(now swim.Instant) {
 	m.founding = founding{hasFounded: true, isLone: !m.cfg.Seeds.HasHeard(), hasProof: m.cfg.IsStrict, proofAt: loop.Never}
 	if m.areSeedsAbsent() {
@@ -83,8 +82,7 @@ func (m *Machine) areSeedsAbsent() bool {
 	return m.cfg.Seeds.IsLooking() && !m.cfg.Seeds.MayHideCluster()
 }
 
-// followFounding waits for the proof of a node that has started a cluster, and begins to catch up if a member turns up
-// that may have more.
+// followFounding awaits the proof that a founder was first, and begins to catch up if a member turns up that may know more.
 func (m *Machine) followFounding(now swim.Instant) {
 	f := &m.founding
 	if !f.hasFounded || m.standing.IsRefreshing {

@@ -55,8 +55,7 @@ type Seeds interface {
 	IsLooking() bool
 	// IsSearching reports whether a seed that has not let the node in yet may still do so.
 	IsSearching() bool
-	// HaveSeedsHadTime reports whether all seeds have failed or been silent for long enough, and otherwise when that
-	// may be so.
+	// HaveSeedsHadTime reports whether all seeds have failed or timed out, and otherwise when they will time out.
 	HaveSeedsHadTime() (bool, swim.Instant)
 	// MayHideCluster reports whether the seeds leave it open whether a cluster exists.
 	MayHideCluster() bool
@@ -74,8 +73,8 @@ type Config struct {
 	Seeds    Seeds
 	Metadata Metadata
 
-	IsStrict  bool // the node starts a cluster only if its seeds prove that there is none
-	IsForeign bool // the members speak foca's wire format, and have no maps
+	IsStrict  bool // The node starts a cluster only if its seeds prove that none exists.
+	IsForeign bool // The members speak foca's wire format, and have no maps.
 	// FirstWaitEnds is the time until which the members of a saved state may answer.
 	FirstWaitEnds swim.Instant
 
@@ -98,22 +97,22 @@ type Machine struct {
 
 	// seedsHadTime says that a member was heard, or that the seeds had their time to answer. It stays true.
 	seedsHadTime bool
-	seedsDue     swim.Instant // when that time is over
+	seedsDue     swim.Instant // seedsDue is when the seeds time out.
 
 	// hasHeardOlder says that a node which was alone has heard an older member, whose maps it may copy at rejoinAt.
 	hasHeardOlder bool
 	rejoinAt      swim.Instant
 
-	// recallEnds is when the members of a saved state have had time for a first answer. It is never before the first call
-	// of Advance, and zero once that time is over.
+	// recallEnds is the deadline for a first answer from the members of a saved state. It is loop.Never until the first call of
+	// Advance, and zero once the deadline has passed.
 	recallEnds swim.Instant
 
 	founding founding
 	refresh  refresh
 	sources  sources
 	copies   copySchedule
-	search   search     // for the maps
-	members  memberSync // the wait for the list and the metadata
+	search   search     // search looks for the maps.
+	members  memberSync // members waits for the member list and the metadata.
 }
 
 // New returns the machine of a node that has just started.
@@ -146,8 +145,7 @@ func (m *Machine) Heard(from swim.ID) {
 	}
 }
 
-// Restart begins the wait for the maps and the members of another cluster. Its list may have been read already
-// (rule J7).
+// Restart begins the wait for the maps and members of another cluster, whose list may have been read already (rule J7).
 func (m *Machine) Restart() {
 	m.standing = Standing{Stage: AwaitingMaps}
 	m.founding = founding{}
@@ -161,12 +159,12 @@ type Copy struct {
 	From swim.ID
 	// HasJoined says that the member had the maps and the member list of its cluster throughout.
 	HasJoined bool
-	// WasAlone is that of the member's [Standing].
+	// WasAlone says that the member had found no cluster, and has not copied a cluster's maps since.
 	WasAlone bool
 }
 
-// NoteCopy takes the maps of a member for those of the cluster if that member has joined (rule J1). One that was alone
-// has either founded the cluster or been restarted without seeds beside it, so it counts only if no member is older.
+// NoteCopy accepts a member's maps as the cluster's if that member has joined (rule J1). A member that was alone has either
+// founded the cluster or been restarted beside it without seeds, so its maps count only if no member is older.
 func (m *Machine) NoteCopy(c Copy, now swim.Instant) {
 	mayKnowOlder := func() bool {
 		return m.knowsOlderThan(c.From, now) || (now < m.recallEnds && len(m.remembered()) > 0)
@@ -180,7 +178,7 @@ func (m *Machine) NoteCopy(c Copy, now swim.Instant) {
 		m.takeMaps(c.From, now)
 	case !m.standing.HasMaps():
 		m.sources.note(c.From, true)
-		delete(m.members.read, c.From) // its list was not that of the cluster either
+		delete(m.members.read, c.From) // The member's list may be incomplete too.
 	}
 }
 
@@ -189,8 +187,7 @@ func (m *Machine) knowsOlderThan(id swim.ID, now swim.Instant) bool {
 	return len(oldest) > 0 && oldest[0].Generation() < id.Generation()
 }
 
-// takeMaps notes that the node has the maps of its cluster, from a member that had all of them. The member is zero if
-// none had.
+// takeMaps notes that the node has the maps of its cluster. from is zero if no single member had all of them.
 func (m *Machine) takeMaps(from swim.ID, now swim.Instant) {
 	m.standing.WasAlone = false
 	m.founding = founding{}
@@ -247,7 +244,6 @@ func (m *Machine) Due() swim.Instant {
 	return due
 }
 
-// followSeeds notes when the seeds have had their time.
 func (m *Machine) followSeeds() {
 	m.seedsDue = loop.Never
 	m.seedsHadTime = m.seedsHadTime || m.cfg.Seeds.HasHeard()
@@ -279,8 +275,7 @@ func (m *Machine) mayStartCluster() bool {
 	return m.seedsHadTime
 }
 
-// startCluster ends the wait of a node that is alone. Lists are still noted, because a call of Join may have asked for
-// one.
+// startCluster ends the wait of a node that is alone. Member lists are still noted, because Join may have asked for a list.
 func (m *Machine) startCluster(now swim.Instant) {
 	m.standing.WasAlone = true
 	if m.standing.HasMaps() {

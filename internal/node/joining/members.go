@@ -20,19 +20,18 @@ type memberSync struct {
 	metadata   Metadata
 	askForList func(to swim.ID, byStream bool)
 
-	deadline swim.Instant // when the stage ends if it makes no progress
+	deadline swim.Instant // The stage ends at the deadline unless it makes progress.
 
-	// read has the members whose whole list was read since the last call of ExpectLists, and since they last
-	// lacked the maps.
+	// read has the members whose whole list was read since the last ExpectLists, and since they last lacked the maps.
 	read        map[swim.ID]bool
 	expectsList bool
 	// source is the member whose list is needed. It is zero in a new cluster, where no member knows more.
 	source     swim.ID
-	mostActive int          // the greatest number of active members so far
-	askAt      swim.Instant // when to ask the source for its list
-	asked      int          // how often it was asked
+	mostActive int          // mostActive is the greatest number of active members so far.
+	askAt      swim.Instant // askAt is when to ask the source for its list.
+	asked      int          // asked counts the requests for the list.
 
-	missing []swim.Member[swim.ID] // members whose metadata is awaited
+	missing []swim.Member[swim.ID] // missing has the members whose metadata is awaited.
 }
 
 const (
@@ -71,8 +70,8 @@ func (m *Machine) AwaitedMetadata() swim.ID { return m.members.missing[len(m.mem
 // A listPage is a feed that may be the end of a member's list.
 type listPage struct {
 	from       swim.ID
-	isWhole    bool // the feed has the whole list
-	wasReading bool // the core was reading a list before the feed
+	isWhole    bool // The feed has the whole list.
+	wasReading bool // The core was reading a list before the feed arrived.
 }
 
 // pageOf returns the page in a packet that the core is about to handle. The answer to an introduction is a
@@ -92,7 +91,6 @@ func (s *memberSync) pageOf(packet link.Packet) (page listPage, ok bool) {
 	return listPage{from: packet.From, isWhole: isWhole}, err == nil
 }
 
-// notePage notes a page that the core has accepted.
 func (s *memberSync) notePage(page listPage) {
 	isLast := !s.core.Reading() && (page.isWhole || page.wasReading)
 	if isLast && (len(s.read) < maxLists || page.from == s.source) {
@@ -106,7 +104,7 @@ func (s *memberSync) awaitList(source swim.ID, now swim.Instant) {
 	s.mostActive = 0
 	s.asked = 0
 	s.deadline = now.Add(syncPatience)
-	s.postpone(now) // its list may be on its way, or that of the seed
+	s.postpone(now) // The source's list or the seed's list may already be on its way.
 }
 
 // awaitMetadata begins the wait for the names and tags of the members that are known now.

@@ -8,8 +8,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file looks for the maps of the cluster. When all members start together, none has them. They are then those of
-// the oldest members together, once none of these waits for another (rule J3).
+// This file looks for the maps of the cluster. When all members start together, no member has them. The node then merges the maps
+// of the oldest members, once none of them waits for another member (rule J3).
 
 const (
 	// maxSources is how many members a pass asks for their maps.
@@ -18,11 +18,10 @@ const (
 	maxPasses = 8
 )
 
-// A Step is what the search asks for next. The caller carries it out, and then calls [Machine.ContinueSearch], unless
-// the action is Stop.
+// A Step is what the search asks for next. Unless it is Stop, the caller carries it out and calls [Machine.ContinueSearch].
 type Step struct {
 	Action Action
-	From   swim.ID // for CopyMaps
+	From   swim.ID // From is the member to copy if the action is CopyMaps.
 }
 
 // An Action is the kind of a [Step].
@@ -48,18 +47,18 @@ type Outcome struct {
 // A search makes passes over the oldest members.
 type search struct {
 	phase   phase
-	current swim.ID          // the member whose maps are being copied
-	copied  map[swim.ID]bool // the members that need not be asked again in this search
-	passes  int              // that have ended
+	current swim.ID          // current is the member whose maps are being copied.
+	copied  map[swim.ID]bool // copied has the members that need not be asked again in this search.
+	passes  int              // passes counts the completed passes.
 	// wasWaiting says that somebody waited in the previous pass, or that there was none. A wait often ends because a
 	// member has appeared that we do not know yet, so two passes in a row have to find that nobody waits.
 	wasWaiting bool
 
-	// These describe the present pass.
+	// The following fields describe the current pass.
 	remaining []swim.ID
 	hasFailed bool
 	isWaiting bool
-	awaited   swim.ID // the last member that has said that it waits; zero if none has
+	awaited   swim.ID // awaited is the last member that has said that it waits, or zero.
 
 	// isLong says that all passes of an earlier search have found somebody waiting. That may last for hours, so a
 	// search then begins by asking only the awaited member.
@@ -70,12 +69,12 @@ type search struct {
 type phase uint8
 
 const (
-	rechecking phase = iota // the copy from the awaited member of a long wait
-	passing                 // a copy within a pass
-	pausing                 // the pause between two passes
+	rechecking phase = iota // The search copies the awaited member after a long wait.
+	passing                 // The search copies a member within a pass.
+	pausing                 // The search pauses between two passes.
 )
 
-// IsWaiting reports whether the node knows of a seed or a member that may have more than those that it has copied.
+// IsWaiting reports whether the node knows of a seed or a member that may have entries which it has not copied yet.
 func (m *Machine) IsWaiting(now swim.Instant) bool {
 	isCutShort := now < m.cfg.FirstWaitEnds && !m.isInFirstWait(now) && !m.cfg.IsStrict
 	return (m.cfg.Seeds.IsSearching() && !isCutShort) || m.uncopiedSource() != swim.ID{}
@@ -95,7 +94,7 @@ func (m *Machine) isInFirstWait(now swim.Instant) bool {
 	return own-oldest[0].Generation() < uint64(m.cfg.FirstWaitEnds.Sub(now).Milliseconds())
 }
 
-// uncopiedSource returns a member that has not left and may have more than those that were copied, or zero.
+// uncopiedSource returns a member that has not left and may have entries which the node has not copied yet, or zero.
 func (m *Machine) uncopiedSource() swim.ID {
 	return m.LostSource(func(id swim.ID) bool {
 		member, _ := m.cfg.Core.Member(id.Addr())

@@ -19,8 +19,8 @@ func (s *sources) note(id swim.ID, isCopied bool) {
 	}
 }
 
-// lacking returns a source that matters if its entries have not been copied, nor those of an older one, which would
-// have had them too. Otherwise it returns zero.
+// lacking returns the oldest uncopied source for which matters is true. It returns zero if there is none, or if an older source
+// was copied, which would have had the same entries.
 func (s sources) lacking(matters func(swim.ID) bool) swim.ID {
 	var oldest swim.ID
 	for id, isCopied := range s {

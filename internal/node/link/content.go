@@ -5,7 +5,7 @@ import "github.com/selkie-go/selkie/swim"
 // A Packet is a packet of the protocol, with what the node needs of its header.
 type Packet struct {
 	Data     []byte
-	From, To swim.ID // zero if the header cannot be read, or is of another program's wire
+	From, To swim.ID // From and To are zero if the header is unreadable or in another program's format.
 	kind     swim.Message
 }
 
@@ -23,8 +23,8 @@ func ReadPacket(data []byte) Packet {
 
 // A Content is the payload of a datagram, read as its channel says.
 type Content struct {
-	Packet  Packet  // its Data is nil unless the channel is that of the protocol
-	Message Message // its Kind is 0 unless the channel is that of messages, and the message can be read
+	Packet  Packet  // Packet.Data is nil unless the channel is ChannelProtocol.
+	Message Message // Message.Kind is 0 unless the channel is ChannelMessages and the message is readable.
 }
 
 // readContent returns a payload with its sender and receiver, or false if these cannot be read.

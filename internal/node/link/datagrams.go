@@ -25,7 +25,7 @@ type Datagrams struct {
 	envelope  Envelope
 	log       *slog.Logger
 	inbox     *inbox
-	sealed    []byte // memory of Send
+	sealed    []byte // Send reuses this buffer.
 
 	received, receivedBytes  atomic.Uint64
 	sent, sentBytes, refused uint64 // refused: by the transport
@@ -87,7 +87,6 @@ type awaiter interface{ AwaitDatagram() }
 // buffers are for reading from an awaiter. All nodes of a process share them.
 var buffers = sync.Pool{New: func() any { return new([MaxDatagram + 1]byte) }}
 
-// read reads a datagram into b, and returns a copy.
 func (d *Datagrams) read(b []byte) (received, error) {
 	size, from, err := d.transport.ReadFrom(b)
 	if err != nil {
@@ -103,11 +102,11 @@ func (d *Datagrams) read(b []byte) (received, error) {
 // Arrived has a signal when datagrams wait for [Datagrams.Take].
 func (d *Datagrams) Arrived() <-chan struct{} { return d.inbox.wake }
 
-// A Datagram is one that was received.
+// A Datagram is a received datagram with its content, or with the reason why it was refused.
 type Datagram struct {
 	From netip.AddrPort
-	Raw  []byte // as it came, if it was refused
-	Err  error  // why it was refused
+	Raw  []byte // Raw has the bytes as they arrived, if the datagram was refused.
+	Err  error  // Err says why the datagram was refused.
 	Content
 }
 
@@ -132,7 +131,7 @@ func (d *Datagrams) Open(data []byte, from netip.AddrPort) Datagram {
 type DatagramStats struct {
 	Sent, SentBytes, SendErrors uint64
 	Received, ReceivedBytes     uint64
-	Refused                     map[string]uint64 // by reason
+	Refused                     map[string]uint64 // Refused counts the refused datagrams by reason.
 }
 
 // Stats returns the counters.

@@ -11,8 +11,8 @@ import (
 
 // The channels of an envelope.
 const (
-	ChannelProtocol uint8 = iota // packets of the protocol
-	ChannelMessages              // a [Message]
+	ChannelProtocol uint8 = iota // The payload is a [Packet] of the protocol.
+	ChannelMessages              // The payload is a [Message].
 )
 
 // An Envelope protects payloads on their way. Only one goroutine may use it.
@@ -64,7 +64,7 @@ func (f *framedEnvelope) wrap(dst []byte, _ swim.ID, channel uint8, payload []by
 func (f *framedEnvelope) unwrap(datagram []byte, _ netip.AddrPort) (unwrapped, error) {
 	payload, channel, err := frame.Open(datagram, f.cluster)
 	if err != nil {
-		f.faults[err.(frame.Fault)]++ //nolint:errorlint // it is always one, and a flood makes many
+		f.faults[err.(frame.Fault)]++ //nolint:errorlint // frame.Open returns only faults, and this path is hot in a flood.
 		return unwrapped{}, err
 	}
 	c, _, _, ok := readContent(channel, payload)
@@ -80,8 +80,7 @@ func (f *framedEnvelope) refused(counts map[string]uint64) {
 	}
 }
 
-// newSealedEnvelope returns an envelope that encrypts. It protects against attackers without the key. It sets Random
-// and Parties of the configuration.
+// newSealedEnvelope returns an envelope that encrypts, against attackers without the key. It sets cfg.Random and cfg.Parties.
 func newSealedEnvelope(cfg sealed.Config[swim.Addr], clock func() swim.Instant) (*sealedEnvelope, error) {
 	e := &sealedEnvelope{clock: clock}
 	cfg.Random = random
@@ -97,7 +96,7 @@ func newSealedEnvelope(cfg sealed.Config[swim.Addr], clock func() swim.Instant) 
 type sealedEnvelope struct {
 	clock  func() swim.Instant
 	box    *sealed.Box[swim.Addr]
-	latest Content // that the box has decrypted
+	latest Content // latest is the content that the box has decrypted last.
 }
 
 func party(id swim.ID) sealed.Party[swim.Addr] {

@@ -17,11 +17,11 @@ const (
 	maxHeldMessage = MaxHeader + 256
 	// heldWriteTime is how long a write may take. The other side always reads, and the system has room.
 	heldWriteTime = time.Second
-	// heldKeepAlive keeps a stream in the tables of firewalls, and finds one that they have dropped.
+	// heldKeepAlive is the TCP keep-alive interval. It stops firewalls from dropping an idle stream, or detects that they have.
 	heldKeepAlive = 25 * time.Second
 )
 
-// Hold opens a stream to a member, sends a message, and returns the answer. The context bounds only that.
+// Hold opens a stream to a member, sends a message, and returns the answer. The stream outlives the context.
 func (s *Streams) Hold(ctx context.Context, to swim.ID, question []byte) (*Held, Message, error) {
 	conn, err := s.Dial(ctx, to.Addr().AddrPort())
 	if err != nil {
@@ -55,9 +55,9 @@ func (s *Streams) beginHeld(conn net.Conn, question []byte) (*Stream, Message, e
 	return opened, answer, err
 }
 
-// Hold makes a held stream of one that we have accepted.
+// Hold turns an accepted stream into a held stream, which has no deadline.
 func (s *Stream) Hold() *Held {
-	_ = s.conn.SetDeadline(time.Time{}) // if it is closed, reading says so
+	_ = s.conn.SetDeadline(time.Time{}) // If the connection is closed, the next read reports it.
 	return &Held{s}
 }
 
@@ -67,9 +67,9 @@ func (s *Streams) HasKeysInUse(h *Held) bool { return h.stream.secrets == s.secr
 // Read waits for the next message.
 func (h *Held) Read() (Message, error) { return h.stream.read(maxHeldMessage) }
 
-// Write sends a message. One of [KindDone] is the last.
+// Write sends a message. A message of [KindDone] ends the stream.
 func (h *Held) Write(m Message) error {
-	_ = h.stream.conn.SetWriteDeadline(time.Now().Add(heldWriteTime)) // without deadlines, Close ends the write
+	_ = h.stream.conn.SetWriteDeadline(time.Now().Add(heldWriteTime)) // If the transport has no deadlines, Close ends the write.
 	return h.stream.write(AppendMessage(nil, m.Kind, m.From, m.To), m.Body, m.Kind == KindDone)
 }
 

@@ -13,11 +13,10 @@ const (
 	maxKept = 128
 	// keptTime is how long the dialler keeps an idle stream. The other side waits twice as long.
 	keptTime = 20 * time.Second
-	// keptBriefly takes its place after a question for metadata. Each new member asks its seed one, and then no other.
+	// keptBriefly replaces keptTime after a question for metadata, because a new member asks its seed only once.
 	keptBriefly = time.Second
 )
 
-// keptTime returns for how long the stream of a question is kept after the answer.
 func (q Question) keptTime() time.Duration {
 	if Kind(q.Head[0]) == KindEntries {
 		return keptBriefly
@@ -28,7 +27,7 @@ func (q Question) keptTime() time.Duration {
 // keptStreams are streams that we dialled, and that wait for their next message.
 type keptStreams struct {
 	mu   sync.Mutex
-	idle []keptStream // the latest last
+	idle []keptStream // The most recently used stream comes last.
 }
 
 type keptStream struct {

@@ -19,11 +19,11 @@ type Keyring struct {
 	cfg    sealed.Config[swim.Addr]
 	clock  func() swim.Instant
 	framed framedEnvelope
-	sealed *sealedEnvelope // nil until the first key; it stays afterwards, because it recognises replays
+	sealed *sealedEnvelope // sealed is nil until the first key. It stays when the keys go, because it recognises replays.
 
 	hasKeys, hasNoKeyEntry, sendsClear bool
-	wasClear                           bool         // it has accepted datagrams without a key at some time
-	clearHeard                         swim.Instant // when the latest of these came, while it had the entry
+	wasClear                           bool         // The ring has at some time accepted datagrams without a key.
+	clearHeard                         swim.Instant // The entry nokey.Key last let a datagram in at this time.
 	overhead                           atomic.Int64
 }
 

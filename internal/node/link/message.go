@@ -25,22 +25,22 @@ type Kind uint8
 
 // The kinds. docs/internals/wire.md has their bodies.
 const (
-	KindPing     Kind = iota + 1 // a request that is answered with a pong
-	KindPong                     // answers a ping or who with its number
-	KindPayload                  // a request with a payload for the owner
-	KindPacket                   // a packet of the protocol, over a stream
-	KindDone                     // ends a stream, or answers a payload or question with its outcome
-	KindWho                      // a number: asks which member is at an address
-	KindQuestion                 // a request that the owner answers
-	KindAgain                    // a request for the outcome of an earlier question with its number
-	KindEntries                  // items of the store, over a stream
-	KindCall                     // a call of package rpc, or a piece of one
-	KindTimed                    // a question with the time that its caller has left
-	KindReceipt                  // the numbers of timed questions that have ended
-	KindTopic                    // a payload or a timed question for a topic
-	KindTrial                    // asks a member to try the paths to the sender
-	KindHold                     // keeps a stream open, and may name a member of release 0.2
-	KindAway                     // tells a process that the sender has not had it as a member for a long time
+	KindPing     Kind = iota + 1 // A ping is answered with a pong.
+	KindPong                     // A pong answers KindPing or KindWho, and repeats its number.
+	KindPayload                  // The message has a payload for the application.
+	KindPacket                   // The message carries a packet of the protocol over a stream.
+	KindDone                     // The message ends a stream, or reports the outcome of a payload or question.
+	KindWho                      // The message asks which member is at an address. Its body is a number.
+	KindQuestion                 // The message is a request that the application answers.
+	KindAgain                    // The message asks for the outcome of the earlier question with its number.
+	KindEntries                  // The message carries items of the store over a stream.
+	KindCall                     // The message is all or part of a call of package rpc.
+	KindTimed                    // The message is a question with the time that its caller has left.
+	KindReceipt                  // The message lists the numbers of timed questions that have ended.
+	KindTopic                    // The message is a payload or a timed question for a topic.
+	KindTrial                    // The message asks a member to test the paths to the sender.
+	KindHold                     // The message keeps a stream open, and may name a member of release 0.2.
+	KindAway                     // The message says that the sender has not had the receiver as a member for a long time.
 	numKinds
 )
 
@@ -57,7 +57,7 @@ func AppendID(b []byte, id swim.ID) []byte {
 	start := len(b)
 	b, err := id.Addr().AddrPort().AppendBinary(append(b, 0))
 	if err != nil {
-		panic(err) // it never fails
+		panic(err) // AppendBinary never fails.
 	}
 	b[start] = byte(len(b) - start - 1)
 	return binary.BigEndian.AppendUint64(b, id.Generation())
@@ -65,7 +65,7 @@ func AppendID(b []byte, id swim.ID) []byte {
 
 // ReadID reads an identity from the start of b.
 func ReadID(b []byte) (id swim.ID, rest []byte, ok bool) {
-	addr, rest, _ := CutShort(b) // after a failure there is no rest
+	addr, rest, _ := CutShort(b) // After a failure, rest is empty and fails the next check.
 	var at netip.AddrPort
 	if len(rest) < 8 || at.UnmarshalBinary(addr) != nil {
 		return id, nil, false
@@ -87,8 +87,7 @@ func ReadMessage(b []byte) (m Message, ok bool) {
 	return m, ok
 }
 
-// MaxHeader is the most bytes of a message beside its body. It has two IPv6 addresses with
-// zones then.
+// MaxHeader is the largest size of a message without its body, which it reaches with two IPv6 addresses that have zones.
 const MaxHeader = 1 + 2*(1+18+16+8)
 
 // CutShort cuts off bytes that have their length in a byte before them.

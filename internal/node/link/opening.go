@@ -21,7 +21,6 @@ type records interface {
 	Open(head [sealed.RecordHeader]byte, body []byte) (payload []byte, final bool, err error)
 }
 
-// dial begins a stream on a connection that we dialled.
 func (s *Streams) dial(conn net.Conn) (*Stream, error) {
 	var g sealed.Greeting
 	if size, err := io.ReadFull(conn, g[:]); size == 0 {
@@ -37,7 +36,7 @@ func (s *Streams) dial(conn net.Conn) (*Stream, error) {
 			return nil, err
 		}
 	}
-	_, err = conn.Write(reply[:]) // it also tells a node on another transport what we are
+	_, err = conn.Write(reply[:]) // The reply also tells a node on another transport which transport we use.
 	if theirs := tcplink.OfAnswer(g[:]); theirs == tcplink.TCP || theirs == tcplink.TLS {
 		s.cfg.Stranger(conn.RemoteAddr(), theirs)
 		return nil, theirs.Refusal()
@@ -45,14 +44,13 @@ func (s *Streams) dial(conn net.Conn) (*Stream, error) {
 	return opened, err
 }
 
-// An ungreetedError is that of a stream on which the other side has said nothing.
+// An ungreetedError means that a stream failed before the other side had sent a single byte.
 type ungreetedError struct{ error }
 
 func (e ungreetedError) Unwrap() error { return e.error }
 
-// Explain returns the error of a stream to an address, or a [tcplink.Refusal] if the reason is a server of TLS, such as
-// one that shares its port with a member. It may take a second connection to find that out. A transport that has
-// only TCP also gets one for a connection that stalls.
+// Explain turns the failure of a stream into a [tcplink.Refusal] if a TLS server answers at the address, as on a shared port, or
+// if a TCP-only transport has stalled. It may open a second connection to find out. Other failures are returned unchanged.
 func (s *Streams) Explain(ctx context.Context, to netip.AddrPort, failure error) error {
 	if s.cfg.OnlyTCP && errors.Is(failure, context.DeadlineExceeded) {
 		return tcplink.ErrStalled
@@ -77,12 +75,11 @@ func (s *Streams) Explain(ctx context.Context, to netip.AddrPort, failure error)
 	return tcplink.TLS.Refusal()
 }
 
-// accept begins a stream on a connection that we accepted.
 func (s *Streams) accept(conn net.Conn) (*Stream, error) {
 	secrets := s.secrets.Load()
 	g := sealed.Greeting{tcplink.Greeting}
 	if i := slices.IndexFunc(*secrets, func(s *sealed.Streams) bool { return s != nil }); i >= 0 {
-		g = (*secrets)[i].Greet(random) // a greeting does not depend on the key
+		g = (*secrets)[i].Greet(random) // A greeting does not depend on the key.
 	}
 	if _, err := conn.Write(g[:]); err != nil {
 		return nil, orDialled(err)
@@ -119,8 +116,8 @@ func (s *Streams) accept(conn net.Conn) (*Stream, error) {
 type StrangerError struct {
 	Cluster      [4]byte
 	Key          sealed.KeyID
-	OtherVersion bool         // Cluster and Key are not known
-	Transport    tcplink.Kind // if that is another one; nothing else is known then
+	OtherVersion bool         // If OtherVersion is set, Cluster and Key are unknown.
+	Transport    tcplink.Kind // Transport is set if it differs from ours. Nothing else is known then.
 	cause        error
 }
 

@@ -16,22 +16,21 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// A Stream is a [net.Conn] that carries messages. Each has its length in 4 bytes before it, and
-// takes as many sealed records as needed.
+// A Stream carries messages over a [net.Conn]. Each message follows its 4-byte length, in as many sealed records as it needs.
 type Stream struct {
 	conn    net.Conn
 	records records
-	unread  []byte // opened records
-	sealed  []byte // the part of memory that is received, and not opened yet
+	unread  []byte // unread has the decrypted bytes that no message has consumed yet.
+	sealed  []byte // sealed is the part of memory that is received but not yet decrypted.
 	memory  []byte
-	length  int                // of the latest message
+	length  int                // length is the size of the latest message.
 	ended   bool               // the last record was read
-	isKept  bool               // our answers do not end it
-	secrets *[]*sealed.Streams // that were in use when it began
+	isKept  bool               // Our answers do not end the stream.
+	secrets *[]*sealed.Streams // These secrets were in use when the stream began.
 
-	watchdog  *watchdog // of the question that it carries; may be nil
-	began     time.Time // when the latest message to us began
-	allowance int       // the bytes for which its deadline allows if we have accepted it, and otherwise zero
+	watchdog  *watchdog // watchdog guards the current question, and may be nil.
+	began     time.Time // began is when the latest incoming message began.
+	allowance int       // The deadline of an accepted stream allows for this many bytes. A dialled stream has zero.
 }
 
 // IsKept reports whether a stream that we have accepted may carry further messages.
@@ -46,7 +45,7 @@ func (s *Stream) Source() netip.Addr {
 // Transit returns how long ago the latest message to us began.
 func (s *Stream) Transit() time.Duration { return time.Since(s.began) }
 
-func random(b []byte) { crand.Read(b) } // never fails
+func random(b []byte) { crand.Read(b) } // crypto/rand.Read never fails.
 
 // writeMemory is what one write needs: the content of its first record, and the sealed records.
 type writeMemory struct{ first, out []byte }
@@ -54,13 +53,13 @@ type writeMemory struct{ first, out []byte }
 var writeMemories = sync.Pool{New: func() any { return new(writeMemory) }}
 
 const (
-	firstRecord = 4 << 10   // bytes of the body that share a record with the header
-	writeSize   = 128 << 10 // bytes that are collected for one write
+	firstRecord = 4 << 10   // This many bytes of the body share a record with the header.
+	writeSize   = 128 << 10 // This many bytes are collected for one write.
 
-	minRead, maxRead = 512, 80 << 10 // bytes; a held stream keeps the first for good
+	minRead, maxRead = 512, 80 << 10 // These bound the read buffer. A held stream keeps minRead bytes for its lifetime.
 )
 
-// write sends a message that is in two parts. Nothing can be sent after the last one.
+// write sends head and body as one message. If last is set, nothing can be sent afterwards.
 func (s *Stream) write(head, body []byte, last bool) error {
 	m := writeMemories.Get().(*writeMemory)
 	defer writeMemories.Put(m)
@@ -126,7 +125,7 @@ func (s *Stream) read(most int) (Message, error) {
 	}
 	m, ok := ReadMessage(s.unread[4 : 4+length])
 	if s.unread = s.unread[4+length:]; len(s.unread) == 0 {
-		s.unread = nil // the memory belongs to the message
+		s.unread = nil // The buffer now belongs to the message.
 	}
 	if !ok {
 		return Message{}, ErrMessage

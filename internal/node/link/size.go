@@ -6,10 +6,9 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A SizeError says by how much something is too big. It wraps [swim.ErrTooBig], whose text is
-// about packets.
+// A SizeError says by how much something is too big. It wraps [swim.ErrTooBig], whose own text speaks only of packets.
 type SizeError struct {
-	What        string // with its verb
+	What        string // What is the subject and verb of the message, such as "name and tags take".
 	Size, Limit int
 }
 

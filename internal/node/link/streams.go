@@ -36,8 +36,8 @@ type Listener interface {
 type StreamsConfig struct {
 	Transport  Listener
 	Cluster    string
-	MaxMessage int  // bytes
-	OnlyTCP    bool // the transport opens connections in a way of its own
+	MaxMessage int  // MaxMessage is the size limit of a message in bytes.
+	OnlyTCP    bool // The transport has only TCP, and opens connections with a handshake of its own.
 	// MayKeep reports whether a member is known to read further messages from a stream. It does not wait.
 	MayKeep func(swim.ID) bool
 	// Failed, if set, is told of a member to which a stream did not open, or not soon, or has stalled. isBlocked says
@@ -46,9 +46,9 @@ type StreamsConfig struct {
 	// Stranger is told of a node that we have dialled, and that uses another transport. It may wait.
 	Stranger func(net.Addr, tcplink.Kind)
 
-	Context context.Context // ends with the node
-	Closed  error           // of the questions that are open then
-	Go      func(func())    // starts a goroutine
+	Context context.Context // Context ends when the node closes.
+	Closed  error           // Closed is the error of the questions that are open when Context ends.
+	Go      func(func())    // Go starts a goroutine for which the node waits.
 	Log     *slog.Logger
 }
 
@@ -56,17 +56,17 @@ type StreamsConfig struct {
 // side that accepted it, and the answers back. Its methods may be called concurrently.
 type Streams struct {
 	cfg     StreamsConfig
-	secrets atomic.Pointer[[]*sealed.Streams] // of the keys in use
+	secrets atomic.Pointer[[]*sealed.Streams] // secrets are derived from the keys in use.
 	kept    keptStreams
-	held    atomic.Int32 // accepted streams that may carry further messages
-	asking  atomic.Int32 // questions of ours with a watchdog, which share the link
-	// moved is when such a question last succeeded beside others, or began while no other was running.
+	held    atomic.Int32 // held counts the accepted streams that may carry further messages.
+	asking  atomic.Int32 // asking counts our running questions with a watchdog, which share the link.
+	// moved is when a question with a watchdog last succeeded beside others, or began while no other was running.
 	moved atomic.Pointer[time.Time]
 
 	count, refused atomic.Uint64
 }
 
-// NewStreams returns the streams of a transport. The secrets are those of [Streams.SetSecrets].
+// NewStreams returns the streams of a transport. [Streams.SetSecrets] explains the secrets.
 func NewStreams(cfg StreamsConfig, secrets ...*sealed.Streams) *Streams {
 	s := &Streams{cfg: cfg}
 	s.secrets.Store(&secrets)
@@ -96,8 +96,7 @@ const (
 	streamRest  = 20 * time.Millisecond // doubles a few times
 )
 
-// windowsReset is the ECONNRESET of Windows. Package syscall has another number for it, and no other
-// system uses this one.
+// windowsReset is ECONNRESET on Windows, where syscall.ECONNRESET has another value. No other system uses this number.
 const windowsReset = syscall.Errno(10054)
 
 func isReset(err error) bool {
@@ -114,11 +113,11 @@ type Question struct {
 	AnswerSize       int
 	// Flight, if set, is told when the stream is open and when the member has read the question.
 	Flight *pace.Flight
-	// HasData says that it carries the application's data, so that a stall may be a firewall.
+	// HasData says that the question carries application data, so that a stall may point to a firewall.
 	HasData bool
 
 	watchdog *watchdog
-	unopened *time.Timer // runs until a new stream is open
+	unopened *time.Timer // unopened reports the stream as slow unless it opens in time.
 }
 
 // slowOpening is after how long a stream that has not opened is reported, while it is still tried.
@@ -167,7 +166,7 @@ func (s *Streams) AskOnce(ctx context.Context, to swim.ID, question Question, ha
 
 func (s *Streams) askAnew(ctx context.Context, to, keepFor swim.ID, question Question, handle func(Message) error) error {
 	var isConnected atomic.Bool
-	if !isPacket(question.Head) { // a probe fails whenever a member is down
+	if !isPacket(question.Head) { // Probes are not reported, because they fail whenever a member is down.
 		hasData := question.HasData
 		// A busy member still accepts connections at once, and only its greeting is late.
 		report := func() { s.report(to, hasData, !isConnected.Load()) }
@@ -196,7 +195,7 @@ func (s *Streams) report(to swim.ID, hasData, isStuck bool) {
 
 func isPacket(message []byte) bool { return len(message) > 0 && Kind(message[0]) == KindPacket }
 
-// askKept is AskOnce on a kept stream, if the member allows that. It replaces a stale one at once.
+// askKept asks over a kept stream if the member allows that. If the stream is stale, it retries at once over a new stream.
 func (s *Streams) askKept(ctx context.Context, to swim.ID, question Question, handle func(Message) error) error {
 	handle = answersOf(to, handle)
 	if len(question.Head) == 0 || isPacket(question.Head) || !s.cfg.MayKeep(to) { // A probe has to test the port itself.
@@ -305,14 +304,14 @@ func (s *Streams) Accept(serve func(net.Conn) error) {
 		if err != nil {
 			return
 		}
-		s.cfg.Go(func() { // Accept is such a goroutine itself, so the node still waits for them
+		s.cfg.Go(func() { // Accept itself runs on a goroutine of the node, so the node is still waiting for its goroutines.
 			defer conn.Close()
 			stop := context.AfterFunc(s.cfg.Context, func() { conn.Close() })
 			defer stop()
 			switch err := serve(conn); {
 			case err == nil:
 				s.count.Add(1)
-			case errors.Is(err, errDialled), s.cfg.Context.Err() != nil: // nothing was refused
+			case errors.Is(err, errDialled), s.cfg.Context.Err() != nil: // Port tests and our shutdown are not refusals.
 			default:
 				s.refused.Add(1)
 				s.cfg.Log.Debug("stream broken off", "from", conn.RemoteAddr(), "error", err)
@@ -331,13 +330,12 @@ func (s *Streams) receive(conn net.Conn) (*Stream, Message, error) {
 		return nil, Message{}, err
 	}
 	m, err := s.next(opened)
-	if err == nil { // after an empty record, the message may have been handled
+	if err == nil { // The empty record tells the dialler that the message may have been handled.
 		_, err = conn.Write(opened.records.Seal(nil, nil, false))
 	}
 	return opened, m, err
 }
 
-// next reads a message from a stream that was accepted.
 func (s *Streams) next(opened *Stream) (Message, error) {
 	opened.began = time.Now()
 	opened.allowance = s.cfg.MaxMessage
@@ -387,7 +385,7 @@ func (s *Streams) Serve(conn net.Conn, answer func(*Stream, Message) error) erro
 
 // awaitNext reports whether another message begins in time, and with the keys in use.
 func (s *Streams) awaitNext(opened *Stream) bool {
-	_ = opened.conn.SetDeadline(time.Now().Add(2 * keptTime)) // without deadlines, the other side closes it
+	_ = opened.conn.SetDeadline(time.Now().Add(2 * keptTime)) // If the transport has no deadlines, the other side closes the stream.
 	err := opened.readRecord()
 	return err == nil && opened.secrets == s.secrets.Load()
 }

@@ -11,23 +11,23 @@ import (
 
 var errStalled = errors.New("selkie: the stream makes no progress")
 
-// A watchdog ends the context of a stream that makes no progress. A slow one may take any time.
+// A watchdog ends the context of a stream that makes no progress. A stream that is merely slow has no time limit.
 //
 // A large question on a shared link may take minutes, which is too long to wait for the diagnosis of a
 // firewall. The watchdog therefore reports an open stream as soon as it has been quiet for quietTime.
 type watchdog struct {
 	stalled, report func()
 	silence         time.Duration
-	transfer        time.Duration // of the bytes whose progress cannot be seen, if they have the link to themselves
+	transfer        time.Duration // transfer is how long the bytes whose progress cannot be seen take on an otherwise idle link.
 	asking          *atomic.Int32
-	// isPaced says that the question is one of replication, which has other ways to try if its stream has stalled.
+	// isPaced says that the question belongs to replication, which has other ways to try if its stream stalls.
 	isPaced bool
 
 	mu        sync.Mutex
 	timer     *time.Timer
-	progress  time.Time // when there was the latest; zero until the stream is open
-	reported  time.Time // the progress after which the stream was last reported
-	company   int32     // the most questions that were seen to run at the same time
+	progress  time.Time // progress is when bytes last moved. It is zero until the stream is open.
+	reported  time.Time // reported is the value of progress when the stream was last reported.
+	company   int32     // company is the most questions that were seen to run at the same time.
 	isStopped bool
 }
 
@@ -113,7 +113,6 @@ func (w *watchdog) allowed() time.Duration {
 	return w.silence + w.transfer*time.Duration(sharing)
 }
 
-// stop ends the watch.
 func (w *watchdog) stop() {
 	w.asking.Add(-1)
 	w.mu.Lock()

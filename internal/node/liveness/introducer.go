@@ -11,8 +11,8 @@ import (
 // An introducer decides which introductions (rule 3.11) are repeated over a stream. Without that, a
 // node whose datagrams are blocked would accuse every member that it has only heard of. The loop owns it.
 type introducer struct {
-	isUnreached func(swim.ID) bool    // an active member has never answered us
-	waiting     []waitingIntroduction // the oldest first
+	isUnreached func(swim.ID) bool    // isUnreached reports whether an active member has never answered us.
+	waiting     []waitingIntroduction // The oldest entry comes first.
 }
 
 type waitingIntroduction struct {
@@ -24,12 +24,10 @@ type waitingIntroduction struct {
 // maxWaitingIntroductions is more than a core leaves unanswered at a time.
 const maxWaitingIntroductions = 16
 
-// isIntroduction reports whether an outgoing packet is an introduction.
 func (i *introducer) isIntroduction(to swim.ID, packet link.Packet) bool {
 	return packet.Is(swim.MessageAnnounce) && i.isUnreached(to)
 }
 
-// sent remembers an introduction until it is due.
 func (i *introducer) sent(to swim.ID, packet []byte, due swim.Instant) {
 	i.waiting = slices.DeleteFunc(i.waiting, func(w waitingIntroduction) bool { return !i.isUnreached(w.to) })
 	if len(i.waiting) < maxWaitingIntroductions {

@@ -14,10 +14,10 @@ import (
 
 // A Config configures a monitor.
 type Config struct {
-	Loop     *loop.Loop // must have its core
+	Loop     *loop.Loop // The loop must already have its core.
 	Client   *peer.Client
 	Features *peer.Features
-	Refuser  link.Refuser // nil if the transport cannot tell whether a datagram is refused
+	Refuser  link.Refuser // Refuser is nil if the transport cannot tell whether a datagram is refused.
 	// StreamFailed is called on the loop with an alive member to which no stream opens.
 	StreamFailed func(swim.ID)
 }
@@ -34,7 +34,7 @@ type Monitor struct {
 	suspects   portQueue
 	watcher    streamWatcher
 
-	hasDatagram, hasStreamPacket bool // whether anything has arrived in these ways since the start
+	hasDatagram, hasStreamPacket bool // These say whether a datagram, or a packet over a stream, has ever arrived.
 }
 
 // NewMonitor returns a monitor that holds no stream yet.
@@ -101,8 +101,7 @@ func (m *Monitor) FailedProbe(id swim.ID, incarnation uint64) FailedProbe {
 	return m.prober.failed.of(id, incarnation)
 }
 
-// CheckPort finds out whether the process of a member is gone, and passes the result to the core. The test of a
-// suspect may have to wait for its turn.
+// CheckPort tests whether a member's process is gone, and tells the core. The test of a suspect may have to wait for its turn.
 func (m *Monitor) CheckPort(to swim.ID) {
 	switch {
 	case !m.isSuspect(to):
@@ -114,7 +113,6 @@ func (m *Monitor) CheckPort(to swim.ID) {
 	}
 }
 
-// checkSuspects begins the port tests whose turn has come.
 func (m *Monitor) checkSuspects(now swim.Instant) {
 	for _, id := range m.suspects.take(now, m.loop.Core().NumActive(), m.isSuspect) {
 		m.ports.dial(id)
@@ -208,8 +206,7 @@ func (m *Monitor) sendPacket(to swim.ID, packet []byte, logged string) {
 	m.SendByStream(to, link.Question{Head: head, Payload: packet}, logged)
 }
 
-// SendByStream sends a packet of the protocol over a single connection, hands the answers to the core, and
-// logs the outcome.
+// SendByStream sends a packet of the protocol over a single connection, hands the answers to the core, and logs the outcome.
 func (m *Monitor) SendByStream(to swim.ID, question link.Question, logged string) {
 	timeout := max(m.loop.Core().Config().Period, m.client.RoundTrips().StreamTime(to))
 	m.stopwatch.cancel(to)

@@ -20,10 +20,10 @@ import (
 type portChecker struct {
 	env               *loop.Env
 	period, roundTrip time.Duration
-	handle            func(swim.ID, swim.Dialled)   // takes a result
-	datagram          func(swim.ID) ([]byte, error) // returns our introduction as it is sent
+	handle            func(swim.ID, swim.Dialled)   // handle passes a result to the core.
+	datagram          func(swim.ID) ([]byte, error) // datagram returns our introduction in its envelope.
 	isReached         func(swim.ID) bool
-	refuser           link.Refuser // nil if the transport is none
+	refuser           link.Refuser // refuser is nil if the transport cannot detect refused datagrams.
 	streams           *link.Streams
 	isForeign         bool
 	budget            *pace.Budget
@@ -88,7 +88,7 @@ func (d *portChecker) take(to swim.ID, result swim.Dialled) {
 	}
 	// A dying process may lose this socket last, which then swallows a datagram. Rule 11.3.
 	waits := []time.Duration{d.roundTrip / 64, d.roundTrip / 16, d.roundTrip / 4}
-	if !d.isReached(to) { // others may have made the address up
+	if !d.isReached(to) { // Other members may have made the address up, so it gets only one datagram.
 		waits = waits[2:]
 	}
 	if try := d.byDatagram(to, swim.DialClosed, waits...); try != nil {
@@ -96,8 +96,7 @@ func (d *portChecker) take(to swim.ID, result swim.Dialled) {
 	}
 }
 
-// byDatagram returns a check that sends a datagram for each of some waits, until the machine refuses one. It
-// returns nil if the transport cannot do that.
+// byDatagram returns a check that sends one datagram per wait until the machine refuses, or nil if the transport cannot tell.
 func (d *portChecker) byDatagram(to swim.ID, ifRefused swim.Dialled, waits ...time.Duration) portCheck {
 	if d.refuser == nil {
 		return nil

@@ -12,14 +12,14 @@ import (
 // so when many stop together, the work of the cluster is their number times its size. The larger the cluster, the
 // fewer tests a node therefore makes at once. The loop owns the queue.
 type portQueue struct {
-	waiting  []swim.ID    // the oldest first
-	usedTill swim.Instant // when the tests so far would have ended without a head start
+	waiting  []swim.ID    // The oldest entry comes first.
+	usedTill swim.Instant // usedTill is when the tests so far would have ended without a head start.
 }
 
 const (
 	// Tests are gapPerMember apart for each active member, and at most longestGap.
 	gapPerMember, longestGap = 250 * time.Microsecond, 100 * time.Millisecond
-	// headStart is how much earlier than that a test may begin, so that the first few do not wait.
+	// headStart is how long before its turn a test may begin, so that the first few tests do not wait.
 	headStart = 500 * time.Millisecond
 	// maxWaitingPorts is more than can be tested before a suspicion times out.
 	maxWaitingPorts = 256

@@ -15,13 +15,13 @@ type streamProber struct {
 	env     *loop.Env
 	core    loop.Records
 	receive func(link.Packet)
-	streams *link.Streams // nil if the transport has none
+	streams *link.Streams // Streams is nil if the transport has no streams.
 
-	to      swim.ID // zero if it was sent over a stream
+	to      swim.ID // to is the target of the ping, or zero once the ping was sent over a stream.
 	ping    []byte
 	running bool // over a stream
 
-	streamed swim.ID // the target of the running probe, if it was tried over a stream
+	streamed swim.ID // streamed is the target of the running probe, if it was tried over a stream.
 	failed   failedProbes
 
 	count, acks uint64
@@ -67,7 +67,7 @@ func (p *streamProber) tryStream(unanswered swim.ID) {
 	timeout := p.core.Config().Period
 	ask := p.streams.Ask
 	if !p.core.Reached(to) {
-		ask = p.streams.AskOnce // others may have made the address up
+		ask = p.streams.AskOnce // Other members may have made the address up, so it gets only one connection.
 	}
 	p.env.Go(func() {
 		err := exchangePacket(p.env, ask, to, question, timeout, func(packet link.Packet) {

@@ -12,7 +12,7 @@ import (
 // takes answers that come too late for the core. The loop owns it.
 type stopwatch struct {
 	trips   *pace.RoundTrips
-	running []timing // the oldest first
+	running []timing // The oldest entry comes first.
 }
 
 // A timing is a question whose answer has not come.
@@ -40,7 +40,6 @@ func (s *stopwatch) cancel(member swim.ID) {
 	s.running = slices.DeleteFunc(s.running, func(t timing) bool { return t.to == member })
 }
 
-// received notes a packet that came in a datagram.
 func (s *stopwatch) received(from swim.ID, answer swim.Message) {
 	if i := slices.IndexFunc(s.running, func(t timing) bool { return t.to == from && t.answer == answer }); i >= 0 {
 		s.trips.Note(from, time.Since(s.running[i].began), 1)

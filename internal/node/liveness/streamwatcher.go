@@ -15,8 +15,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A streamWatcher holds an idle stream to the member that the core names, and takes those of others (rule 11.1). The loop
-// owns it.
+// A streamWatcher keeps an idle stream to the next member on the ring, so that a crash shows at once, and accepts such streams
+// from other members (rule 11.1). The loop owns it.
 type streamWatcher struct {
 	env      *loop.Env
 	core     holdRecords
@@ -24,19 +24,18 @@ type streamWatcher struct {
 	receive  func(link.Packet)
 	features *peer.Features
 	handle   func(swim.ID, swim.StreamEvent)
-	failed   func(swim.ID) // is told of a member to which no stream opens
+	failed   func(swim.ID) // failed is called with a member to which no stream opens.
 
-	ours    *heldStream // to the member of the core; nil if there is none
+	ours    *heldStream // ours is the stream to the member that the core has chosen, or nil.
 	open    []*heldStream
-	opening int           // streams of ours, also those that are no longer wanted
-	turn    pace.Deferral // of the next stream of ours
-	due     swim.Instant  // when that may come
-	older   swim.ID       // the latest member of the core that cannot hold a stream
+	opening int           // opening counts our streams that are being dialled, even if no longer wanted.
+	turn    pace.Deferral // turn puts off our next stream while the node is busy.
+	due     swim.Instant  // due is when to try the deferred stream again.
+	older   swim.ID       // older is the latest chosen member whose release cannot hold a stream.
 
-	goodbyes []<-chan struct{} // closed when the last ones are written
+	goodbyes []<-chan struct{} // Each channel is closed when the last message of a stream is written.
 }
 
-// holdRecords is the core for a streamWatcher.
 type holdRecords interface {
 	loop.Records
 	Held() (swim.ID, bool)
@@ -49,15 +48,14 @@ type heldStream struct {
 	*link.Held
 	self, peer swim.ID
 	isOurs     bool
-	isAnswered bool            // we have sent the first message
-	told, said swim.ID         // the older member of which we have told the other side, and it us
-	written    <-chan struct{} // closed when all messages so far are; nil if there was none
+	isAnswered bool            // We have sent our first message.
+	told, said swim.ID         // We have told the peer, and the peer has said to us, that this member runs an older release.
+	written    <-chan struct{} // written is closed when all messages so far are written. It is nil before the first.
 }
 
 const (
 	// maxTaken bounds the streams of others. In a mass join, the seed is next on the ring for all at first.
-	maxTaken = 8
-	// maxOpening bounds streamWatcher.opening.
+	maxTaken   = 8
 	maxOpening = 4
 	// minOpenTimeout is the least time that a stream has to open. It lets TCP repeat a lost segment.
 	minOpenTimeout = 2 * time.Second
@@ -68,8 +66,7 @@ var (
 	errDeclined = errors.New("selkie: the member does not want the stream")
 )
 
-// follow ends the streams that are no longer needed, opens the one that is, and passes on what is known of older
-// members (rule 11.6).
+// follow ends unneeded streams, opens the stream that the core wants, and spreads which members run older releases (rule 11.6).
 func (h *streamWatcher) follow() {
 	self := h.core.Self()
 	to, isWanted := h.core.Held()
@@ -124,7 +121,6 @@ func (h *streamWatcher) mayHold(s *heldStream) bool {
 	return self.Active() && self.ID == s.self && loop.IsActive(h.core, s.peer) && h.requests.Streams().HasKeysInUse(s.Held)
 }
 
-// begin opens our stream, and holds it.
 func (h *streamWatcher) begin(s *heldStream) {
 	h.ours = s
 	h.opening++
@@ -162,7 +158,6 @@ func (h *streamWatcher) dial(ctx context.Context, s *heldStream) (*link.Held, li
 	return held, answer, err
 }
 
-// opened takes the result of dial.
 func (h *streamWatcher) opened(s *heldStream, held *link.Held, answer link.Message, err error) {
 	h.take(s, answer)
 	if err == nil {
@@ -190,7 +185,7 @@ func (h *streamWatcher) serve(stream *link.Stream, m link.Message) {
 		taken := slices.DeleteFunc(slices.Clone(h.open), func(o *heldStream) bool { return o.isOurs })
 		h.open = append(h.open, s)
 		if i := slices.IndexFunc(taken, func(o *heldStream) bool { return o.peer == s.peer }); i >= 0 {
-			h.release(taken[i]) // a firewall has dropped it
+			h.release(taken[i]) // The member dials again because a firewall has dropped its earlier stream.
 		} else if len(taken) == maxTaken {
 			h.release(s)
 		}
@@ -230,7 +225,6 @@ func (h *streamWatcher) take(s *heldStream, m link.Message) {
 	}
 }
 
-// remove forgets a stream that has ended.
 func (h *streamWatcher) remove(s *heldStream) {
 	if h.open = slices.DeleteFunc(h.open, func(o *heldStream) bool { return o == s }); s == h.ours {
 		h.ours = nil
@@ -242,14 +236,14 @@ func (h *streamWatcher) remove(s *heldStream) {
 func (h *streamWatcher) release(s *heldStream) {
 	var packet []byte
 	if h.core.Self().State == swim.Left {
-		packet, _ = h.requests.AppendIntroduction(nil, s.peer) // it fits
+		packet, _ = h.requests.AppendIntroduction(nil, s.peer) // An introduction always fits into a packet.
 	}
 	h.write(s, link.KindDone, packet)
 	h.goodbyes = append(slices.DeleteFunc(h.goodbyes, chans.IsClosed), s.written)
 	h.remove(s)
 }
 
-// write sends a message after the earlier ones. The last one closes the stream, and so does an error.
+// write sends a message in the background, after all earlier messages. KindDone or an error closes the stream.
 func (h *streamWatcher) write(s *heldStream, kind link.Kind, body []byte) {
 	earlier, done := s.written, make(chan struct{})
 	s.written = done
@@ -265,8 +259,7 @@ func (h *streamWatcher) write(s *heldStream, kind link.Kind, body []byte) {
 	})
 }
 
-// awaitGoodbyes returns when the ends that were announced so far are written, or the context ends. Any goroutine but
-// the loop may call it.
+// awaitGoodbyes waits for the last messages of the released streams, or for the context. It must not run on the loop.
 func (h *streamWatcher) awaitGoodbyes(ctx context.Context) {
 	var all []<-chan struct{}
 	h.env.DoIfOpen(func() { all = slices.Clone(h.goodbyes) })

@@ -51,7 +51,7 @@ type Core interface {
 	UseConnections(hadHandshake func(with swim.ID, within time.Duration) bool)
 }
 
-// NewCore is [swim.NewWithHandler]. If it were inlined, its callers would see the type.
+// NewCore calls [swim.NewWithHandler]. It must not be inlined, or its callers would compile the generic core again.
 //
 //go:noinline
 func NewCore(self swim.ID, cfg swim.Config, codec swim.Codec[swim.ID], random *rand.Rand, handler swim.BroadcastHandler[swim.ID]) (Core, error) {

@@ -20,10 +20,10 @@ var ErrClosed = errors.New("selkie: node is closed")
 // the loop. It has nothing of the protocol. Parts wait for answers, lookups and the disk on goroutines of
 // their own, and hand the results to the loop.
 type Env struct {
-	log     *slog.Logger // never waits
+	log     *slog.Logger
 	started time.Time
 	calls   chan Call
-	waiters []*waiter // the loop owns them
+	waiters []*waiter // Only the loop may use waiters.
 
 	ctx     context.Context // until the node is closed
 	end     context.CancelFunc
@@ -104,14 +104,13 @@ func (e *Env) do(f func(), isQuiet bool) error {
 	}
 }
 
-// DoIfOpen is Do for the result of a worker. A closed node does not need the result.
+// DoIfOpen runs f on the loop like Do, and does nothing if the node is closed.
 func (e *Env) DoIfOpen(f func()) { _ = e.Do(f) }
 
-// DoErr is Do for a function that may fail.
+// DoErr runs f on the loop, and returns the error of f or [ErrClosed].
 func (e *Env) DoErr(f func() error) error { return e.doErr(f, false) }
 
-// DoQuietly is DoErr for a function that sends a message, and changes neither the core nor anything that is due soon. That
-// saves the loop a turn.
+// DoQuietly is like DoErr, but saves the loop a turn. f may send a message, but must not change the core or what is due soon.
 func (e *Env) DoQuietly(f func() error) error { return e.doErr(f, true) }
 
 func (e *Env) doErr(f func() error, isQuiet bool) error {
@@ -129,7 +128,7 @@ func (e *Env) LogDropped(err error) {
 	}
 }
 
-// Signal is [chans.Signal].
+// Signal wakes the reader of a channel that has room for one signal. It never blocks.
 func Signal(c chan struct{}) { chans.Signal(c) }
 
 // Violation returns the error of a check method for a broken invariant.

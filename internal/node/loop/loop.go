@@ -21,7 +21,7 @@ type Loop struct {
 
 // A Config configures a loop.
 type Config struct {
-	Log  *slog.Logger // must never block
+	Log  *slog.Logger // Log must never block.
 	Wire Wire
 	// Receive handles a packet of the protocol that came inside a message. It is called on the loop.
 	Receive func(link.Packet)
@@ -50,7 +50,7 @@ func (l *Loop) Wire() Wire { return l.wire }
 // Receive handles a packet of the protocol that came inside a message.
 func (l *Loop) Receive(packet link.Packet) { l.receive(packet) }
 
-// Records is the core for a part that only reads it. The loop calls it.
+// Records gives read-only access to the core. Its methods may be called only on the loop.
 type Records interface {
 	Self() swim.Member[swim.ID]
 	Member(swim.Addr) (swim.Member[swim.ID], bool)
@@ -60,29 +60,28 @@ type Records interface {
 	Config() swim.Config
 }
 
-// IsActive reports whether an identity is that of an active member.
+// IsActive reports whether the core lists exactly this identity as active.
 func IsActive(core Records, id swim.ID) bool {
 	m, ok := core.Member(id.Addr())
 	return ok && m.ID == id && m.Active()
 }
 
-// IsDown reports whether an identity is that of a member that is down.
+// IsDown reports whether the core lists exactly this identity as down.
 func IsDown(core Records, id swim.ID) bool {
 	m, _ := core.Member(id.Addr())
 	return m.ID == id && m.State == swim.Down
 }
 
-// IsActive reports whether an identity is that of an active member.
+// IsActive reports whether the core lists exactly this identity as active.
 func (l *Loop) IsActive(id swim.ID) bool { return IsActive(l.core, id) }
 
-// IsActiveAt reports whether an address is that of an active member.
+// IsActiveAt reports whether the core lists an active member at an address.
 func (l *Loop) IsActiveAt(at swim.Addr) bool {
 	m, ok := l.core.Member(at)
 	return ok && m.Active()
 }
 
-// AnswerPacket handles a packet of the protocol from a stream. It returns the packets that the core
-// sends back. The loop calls it.
+// AnswerPacket handles a packet of the protocol from a stream, and returns the core's replies. The loop calls it.
 func (l *Loop) AnswerPacket(m link.Message) (answers [][]byte, err error) {
 	packet := link.ReadPacket(m.Body)
 	if packet.From != m.From {

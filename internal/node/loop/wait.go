@@ -10,7 +10,7 @@ import (
 // neither polls nor misses a change. The zero value is ready for use, and any goroutine may call it.
 type Notifier struct {
 	mu   sync.Mutex
-	next chan struct{} // nil if nobody has called Next since the last Notify
+	next chan struct{} // next is nil if nobody has called Next since the last Notify.
 }
 
 // Next returns a channel that the next call of Notify closes.
@@ -33,7 +33,6 @@ func (n *Notifier) Notify() {
 	}
 }
 
-// A waiter is a call of Await.
 type waiter struct {
 	holds func() bool
 	done  chan struct{}

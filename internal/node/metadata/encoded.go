@@ -94,7 +94,7 @@ func (m Encoded) Weight() int {
 	if !ok {
 		return 1
 	}
-	weight, _ := parseWeight(tag) // the member itself logs an invalid one
+	weight, _ := parseWeight(tag) // The member itself logs an invalid weight.
 	return weight
 }
 

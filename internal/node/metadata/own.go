@@ -13,8 +13,6 @@ import (
 	"github.com/selkie-go/selkie/transport/sealed"
 )
 
-// This file changes our own metadata.
-
 // setOwn replaces our own metadata, and announces its version.
 func (s *Store) setOwn(next Encoded) error {
 	if err := s.checkSize(next); err != nil {
@@ -29,7 +27,7 @@ func (s *Store) setOwn(next Encoded) error {
 
 func (s *Store) checkSize(next Encoded) error {
 	size, most := next.size(), MaxSize
-	if s.cfg.Streams == nil { // it has to fit into a datagram
+	if s.cfg.Streams == nil { // Without streams, the metadata has to fit into a datagram.
 		most = size + s.core.MaxPayload() - replica.MetadataSize(ownerOf(s.core.Self().ID), string(next))
 	}
 	if size > most {
@@ -40,7 +38,7 @@ func (s *Store) checkSize(next Encoded) error {
 
 // setTags publishes our name, keys and tags, unless that changes nothing.
 func (s *Store) setTags(name string, keys []sealed.KeyID, tags ownTags) error {
-	if tags.isDrained { // the tags must also fit without the drain, or that could not end
+	if tags.isDrained { // The tags must also fit without the drain, or the drain could never end.
 		resumed := tags.clone()
 		resumed.resume()
 		if err := s.checkSize(Encode(name, keys, resumed.published())); err != nil {
@@ -75,7 +73,7 @@ func (s *Store) changeTags(f func(*ownTags) error) error {
 	})
 }
 
-// announce is changeTags for offers and drains, which promise that the others learn of them.
+// announce changes our offers or drain. It fails after the node has left, because no member would learn of the change.
 func (s *Store) announce(f func(*ownTags)) error {
 	return s.changeTags(func(t *ownTags) error {
 		if !s.core.Self().Active() {

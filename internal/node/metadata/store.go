@@ -28,23 +28,23 @@ type Store struct {
 	names replica.Metadata
 
 	own     Encoded
-	tags    ownTags              // from which own is made
-	self    swim.Member[swim.ID] // as names has it
-	updated []swim.ID            // members with new metadata that is not published yet
+	tags    ownTags              // own is encoded from these tags.
+	self    swim.Member[swim.ID] // self is our record as it was last given to names.
+	updated []swim.ID            // updated has the members whose new metadata is not published yet.
 
-	departures []departure // oldest first
+	departures []departure // The oldest departure comes first.
 
-	badServices uint64 // malformed tags of services that came from others
+	badServices uint64 // badServices counts the malformed service tags of other members.
 
-	seed      swim.ID // through which we joined, until we ask it for its entries
+	seed      swim.ID // seed is the member that has let us in, until we ask it for its entries.
 	fetching  bool    // over a stream
-	hasCopied bool    // a copy of the metadata has begun
+	hasCopied bool    // A copy of the metadata has begun.
 }
 
 // A Config configures a store. Its functions are called on the loop, except for ExchangeMapItem.
 type Config struct {
-	Loop    *loop.Loop    // must have its core
-	Streams *link.Streams // nil if the transport has none
+	Loop    *loop.Loop    // The loop must already have its core.
+	Streams *link.Streams // Streams is nil if the transport has no streams.
 	// ExchangeMapItem handles an item of the maps of release 0.2, and returns answers of at most maxBytes.
 	ExchangeMapItem func(item []byte, maxBytes int) ([][]byte, error)
 	// CopyMaps is called with the member that has let us in, as soon as we have its member list.
@@ -186,7 +186,7 @@ func (s *Store) copyMetadata(from swim.ID) {
 	s.fetch(from, items...)
 }
 
-// CopyOnce fetches all missing metadata, unless a copy has begun before. It is for a node that no seed has let in, because a member has found it first.
+// CopyOnce fetches all missing metadata, unless a copy has begun. A node needs it if a member found it before any seed did.
 func (s *Store) CopyOnce(from swim.ID) {
 	if !s.hasCopied && s.mayFetch(from) {
 		s.copyMetadata(from)
@@ -219,8 +219,7 @@ func (s *Store) fetch(from swim.ID, items ...[]byte) {
 	})
 }
 
-// AskForItems sends items to a member over a stream, and passes those that answer them to take. It gives up
-// when nothing comes for itemsTime.
+// AskForItems sends items to a member over a stream, and passes the answers to take. It gives up after itemsTime of silence.
 func AskForItems(ctx context.Context, s *link.Streams, from, to swim.ID, items [][]byte, take func(items []byte) error) error {
 	question := link.AppendMessage(nil, link.KindEntries, from, to)
 	for _, item := range items {
@@ -236,8 +235,7 @@ func AskForItems(ctx context.Context, s *link.Streams, from, to swim.ID, items [
 
 const itemsTime = 10 * time.Second
 
-// Answer handles the items of a stream, and returns the answers in parts that fit into a message. Any goroutine but the
-// loop may call it.
+// Answer handles the items of a stream, and returns answers that each fit into a message. It must not run on the loop.
 func (s *Store) Answer(question []byte) (parts [][]byte, err error) {
 	count := 0
 	for range replica.Items(question) {
@@ -389,7 +387,7 @@ func (s *Store) askForMetadata() {
 	if !s.names.IsWorthAskingTwo() {
 		return
 	}
-	// The first may need an introduction, and so twice the packets that can get lost.
+	// The first member may need an introduction, which doubles the packets that can get lost.
 	if second := s.reachedMember(first); second != (swim.ID{}) {
 		s.loop.LogDropped(s.core.SendState(second, want, s.out))
 	}

@@ -11,7 +11,7 @@ import (
 // weightTag has the share of keys that a member owns. Members of every version give none to a weight of 0.
 const weightTag = "weight"
 
-// parseWeight reads the value of a weightTag. One that is no whole number counts as 1.
+// parseWeight reads the value of a weightTag. A value that is not a whole number of 0 or more counts as 1.
 func parseWeight(value string) (weight int, ok bool) {
 	if w, err := strconv.Atoi(value); err == nil && w >= 0 {
 		return w, true
@@ -21,11 +21,11 @@ func parseWeight(value string) (weight int, ok bool) {
 
 // ownTags keeps our offers and our drain apart from the tags of the program, so that neither undoes the other.
 type ownTags struct {
-	program map[string]string // they may have services and a drain that were set by hand
-	offers  map[string]string // nil until the first offer
+	program map[string]string // The program's tags may include services and a drain that were set by hand.
+	offers  map[string]string // offers is nil until the first offer.
 
 	isDrained, wasDrained bool
-	reason                string // of the latest drain
+	reason                string // reason belongs to the latest drain, even after it has ended.
 }
 
 func (t ownTags) clone() ownTags {
@@ -115,7 +115,6 @@ func (t *ownTags) replace(tags map[string]string) error {
 	return nil
 }
 
-// set sets one tag of the program.
 func (t *ownTags) set(key, value string) error {
 	if err := t.checkKey(key); err != nil {
 		return err

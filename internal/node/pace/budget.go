@@ -22,17 +22,17 @@ type Budget struct {
 
 	mu         sync.Mutex
 	window     window
-	slow       map[swim.Addr]time.Time // when the latest flight to these members was late
+	slow       map[swim.Addr]time.Time // slow has the time of the latest late flight to each slow member.
 	waiting    [numClasses]waitingRoom
 	waiters    int
 	flying     queue
-	used       [numClasses]load // the load of the flights in each class
-	last       uint64           // the number of the latest flight
-	idle       time.Time        // when the last flight ended
-	expiry     time.Time        // no flight is overdue before then
-	alarm      *time.Timer      // admits waiters at that time; nil until it is needed
-	lateMember swim.Addr        // the member of a late flight that is not settled; zero if there is none
-	fullTill   time.Time        // see IsLinkFull
+	used       [numClasses]load // used is the load of the flights in each class.
+	last       uint64           // last is the number of the latest flight.
+	idle       time.Time        // idle is when the last flight ended.
+	expiry     time.Time        // No flight is overdue before expiry.
+	alarm      *time.Timer      // alarm admits waiters at expiry. It is nil until it is needed.
+	lateMember swim.Addr        // A flight to this member was late, so a late flight to another member cuts the window.
+	fullTill   time.Time        // Until fullTill, the link counts as filled by our own data.
 
 	busyTill       time.Time
 	probesUsedTill time.Time // Each port test of a busy node moves this time forward.
@@ -61,7 +61,7 @@ func NewBudget(trips *RoundTrips) *Budget {
 // and a repeat would only wait behind the first copy.
 func (b *Budget) OverConnections() { b.grace = 5 * b.trips.target }
 
-// enqueue returns a flight that may leave at once unless it has the channel admitted.
+// enqueue returns a new flight. If its channel admitted is nil, the flight may leave at once.
 func (b *Budget) enqueue(t Transmission) *Flight {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -101,8 +101,8 @@ func (b *Budget) Window() int {
 	return b.window.size
 }
 
-// NextBurst returns how many datagrams can be sent to a member at once without making an answer late, if the latest burst
-// of some datagrams took a time. That is at most eight times as many. Soon after a cut it allows for half of the delay.
+// NextBurst returns how many datagrams a member can be sent at once without making an answer late, given the size and duration of
+// the latest burst. The result is at most 8*count. Soon after the window was cut, only half the delay is allowed.
 func (b *Budget) NextBurst(member swim.ID, count int, took time.Duration) int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -145,7 +145,7 @@ func (b *Budget) hasRoom(f *Flight, now time.Time) bool {
 	return b.used[f.what.Class] == load{} || (sum.bytes <= size && sum.streams <= maxStreams)
 }
 
-// admitWaiters lets those go that have room, and sets the alarm for the others.
+// admitWaiters admits the waiting flights that have room, and sets the alarm for the rest.
 func (b *Budget) admitWaiters(now time.Time) {
 	if b.waiters == 0 {
 		return
@@ -239,7 +239,6 @@ func (b *Budget) expireBy(overdue time.Time) {
 	}
 }
 
-// notePrompt takes a flight that was answered in time.
 func (b *Budget) notePrompt(f *Flight, g growth, now time.Time) {
 	delete(b.slow, f.what.To.Addr())
 	if f.number > b.window.settled {
@@ -251,7 +250,7 @@ func (b *Budget) notePrompt(f *Flight, g growth, now time.Time) {
 	}
 }
 
-// noteLate takes a flight whose answer is late or missing.
+// noteLate cuts the window once the answers of two different members are late or missing.
 func (b *Budget) noteLate(f *Flight, now time.Time) {
 	if f.what.IsRepeat {
 		return

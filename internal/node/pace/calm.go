@@ -59,7 +59,7 @@ func (b *Budget) AllowProbe() bool {
 // A Deferral puts off a recurring task while the node is busy, but not for good. One goroutine owns it.
 type Deferral struct {
 	budget *Budget
-	since  time.Time // when the task was first put off; zero if it is not
+	since  time.Time // since is when the task was first put off, or zero if it is not waiting.
 }
 
 // longestDeferral is after how long a task runs although the node is still busy.

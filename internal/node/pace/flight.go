@@ -5,20 +5,19 @@ import (
 	"time"
 )
 
-// A Flight is a transmission that waits for the [Budget], or that it has admitted. The methods that report on a flight
-// do nothing on a nil one.
+// A Flight is a transmission that waits for the [Budget] or was admitted. Reporting on a nil Flight does nothing.
 type Flight struct {
 	budget   *Budget
 	what     Transmission
-	admitted chan struct{} // is closed when it may leave; nil if it did not have to wait
+	admitted chan struct{} // admitted is closed when the flight may leave. It is nil if the flight did not have to wait.
 
 	// The mutex of the budget guards the rest.
 	place
 	stage    stage
 	number   uint64
-	company  int // the bytes that were on their way when it was admitted, with its own
+	company  int // company is the bytes in flight at admission, including this flight.
 	departed time.Time
-	allowed  time.Duration // how long the flight takes room, so that a dead member does not block the others
+	allowed  time.Duration // The flight takes room for at most this long, so that a dead member does not block the others.
 	hasEnded bool
 }
 
@@ -27,7 +26,7 @@ type stage uint8
 const (
 	waiting stage = iota
 	flying
-	landed // it has ended or is overdue
+	landed // The flight has ended or is overdue.
 )
 
 const (

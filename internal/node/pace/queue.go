@@ -1,6 +1,6 @@
 package pace
 
-// A queue is a list of flights, each of which is in at most one. The zero value is empty.
+// A queue is a linked list of flights. A flight is in at most one queue. The zero value is empty.
 type queue struct{ first, last *Flight }
 
 // A place is the position of a flight in its queue.

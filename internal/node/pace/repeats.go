@@ -17,13 +17,13 @@ type Repeats struct {
 	trips *RoundTrips
 
 	mu       sync.Mutex
-	accounts map[swim.Addr]account // one for each member that has needed a repeat lately
+	accounts map[swim.Addr]account // Only members that have needed a repeat lately have an account.
 }
 
 type account struct {
-	debt     float64   // measured in repeats
-	repeated time.Time // when the latest repeat was allowed
-	heard    time.Time // when the member last answered in a datagram
+	debt     float64   // debt is measured in repeats.
+	repeated time.Time // repeated is when the latest repeat was allowed.
+	heard    time.Time // heard is when the member last answered in a datagram.
 }
 
 const (

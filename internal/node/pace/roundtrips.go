@@ -11,23 +11,23 @@ import (
 
 // RoundTrips has an estimate of the round trip to each member, computed as in RFC 6298.
 type RoundTrips struct {
-	shortest, longest time.Duration // bounds of RetryAfter
-	slow              time.Duration // no path is that long
-	target            time.Duration // the delay that a queue may add before an answer is late
+	shortest, longest time.Duration // These bound the result of RetryAfter.
+	slow              time.Duration // An answer that takes this long points to overload, because no path is so long.
+	target            time.Duration // target is the delay that a queue may add before an answer is late.
 	started           time.Time
 
 	mu         sync.Mutex
 	members    map[swim.Addr]estimate
-	overall    estimate  // the estimate from all samples, which stands in for a member that has none
-	quickest   minimum   // of all samples; an estimate below it is from before our own route became longer
-	slowMember swim.Addr // the member of the latest sample if that was slow, and otherwise zero
+	overall    estimate  // overall is estimated from all samples, and stands in for a member without samples.
+	quickest   minimum   // quickest covers all samples. A lower estimate dates from before our own route became longer.
+	slowMember swim.Addr // slowMember is the member of the latest sample if that sample was slow, and otherwise zero.
 	lastSlow   time.Time
 
 	// Of a nearby member that was not asked lately, only the shortest round trip is kept, under a hash of its address.
 	// At worst, a collision causes early repeats to a distant member until that has answered.
 	resting   map[uint32]micros
 	seed      maphash.Seed
-	compacted time.Duration // when the latest compaction was, in time since the start
+	compacted time.Duration // compacted is the time of the latest compaction, counted from started.
 }
 
 // An estimate summarises the samples of one member. The zero value has none.
@@ -36,11 +36,11 @@ type estimate struct {
 	// backoff is the least time to wait for the next answer, after one that came only when its question was repeated.
 	backoff micros
 	minimum
-	asked time.Duration // when the question of the latest sample was sent, in time since the start
+	asked time.Duration // asked is when the latest sample's question was sent, counted from RoundTrips.started.
 }
 
-// A minimum has the shortest samples of the epoch of the latest one, and of the last epoch before it that had any. Thus a
-// path that has become longer is not taken for a congested one for good.
+// A minimum has the shortest sample in each of the last two epochs that had samples. Older samples are forgotten, so that a path
+// that has become longer does not look congested forever.
 type minimum struct {
 	least, leastBefore micros
 	epoch              uint32
@@ -80,8 +80,7 @@ const (
 	restTime = 2 * time.Second
 )
 
-// NewRoundTrips returns estimates without samples. roundTrip is the time after which the protocol asks other members
-// to help with a probe.
+// NewRoundTrips returns estimates without samples. roundTrip is how long the protocol waits before it probes indirectly.
 func NewRoundTrips(roundTrip time.Duration) *RoundTrips {
 	return &RoundTrips{
 		shortest: max(roundTrip/8, time.Millisecond), longest: 8 * max(roundTrip, time.Millisecond),
@@ -113,7 +112,6 @@ func (r *RoundTrips) Note(member swim.ID, took time.Duration, copies int) {
 	}
 }
 
-// of returns the estimate of a member.
 func (r *RoundTrips) of(at swim.Addr) estimate {
 	if e, ok := r.members[at]; ok {
 		return e
@@ -150,15 +148,14 @@ func (r *RoundTrips) noteSpeed(from swim.Addr, took time.Duration) {
 	r.slowMember = from
 }
 
-// slowAt returns when answers were last slow.
 func (r *RoundTrips) slowAt() time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.lastSlow
 }
 
-// NoteBound is Note for a time that may be longer than the round trip, such as that of a request with its handler. It
-// is no sample. But until there is one, an answer that is just as late does not cause a repeat.
+// NoteBound records an upper bound of the round trip, such as the duration of a request including its handler. The bound is not a
+// sample, but until the next sample, an answer that is equally late does not cause a repeat.
 func (r *RoundTrips) NoteBound(member swim.ID, took time.Duration, copies int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

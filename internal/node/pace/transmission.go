@@ -13,7 +13,7 @@ const (
 	Bulk
 	// bulkToSlow takes the place of Bulk for a member whose latest flight was late, so that it does not hold up the others.
 	bulkToSlow
-	// BulkRepeat is for further copies of these. Members that have died must not hold up the others.
+	// BulkRepeat is for repeated map writes and broadcasts, so that dead members do not hold up the others.
 	BulkRepeat
 	numClasses
 )
@@ -24,9 +24,9 @@ type Transmission struct {
 	Class    Class
 	Bytes    int
 	IsStream bool
-	// IsRepeat says that an earlier copy was not answered. If this one is late too, that is no news.
+	// IsRepeat says that an earlier copy was not answered, so a late answer says nothing new about the link.
 	IsRepeat bool
-	// IsUrgent puts it ahead of the others that wait in its class.
+	// IsUrgent puts the transmission ahead of the others that wait in its class.
 	IsUrgent bool
 }
 

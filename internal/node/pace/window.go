@@ -6,8 +6,7 @@ import "time"
 // loss: a queue in front of a narrow link delays the node's probes long before it overflows.
 type window struct {
 	size int
-	// cautiousUntil is when the latest cut is forgotten. Until then the window is close to what the link carries, and
-	// grows slowly.
+	// Until cautiousUntil the window grows slowly, because a recent cut has shown that it is near the link's capacity.
 	cautiousUntil time.Time
 	// Flights up to settled say nothing new if they are late. They left before the latest cut, or before a flight that
 	// was prompt and so found no queue.
@@ -20,7 +19,7 @@ type window struct {
 const (
 	// narrowRate is the rate of a link of 256 kbit/s in bytes a second. Windows begin with what such a link can take.
 	narrowRate = 32 << 10
-	// initialWindow is that of all members together. It holds a small write for forty of them.
+	// initialWindow is shared by all members. It holds a small write to forty members.
 	initialWindow = narrowRate / 8 * 3
 	minWindow     = narrowRate / 8
 	maxWindow     = 16 << 20

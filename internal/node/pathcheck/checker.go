@@ -25,22 +25,22 @@ type Checker struct {
 	cfg      Config
 	env      *loop.Env
 	core     loop.Records
-	trials   *tester // nil on a foreign wire
+	trials   *tester // trials is nil on foca's wire.
 	monitor  *reach.Monitor
 	evidence evidence
 	budget   *pace.Budget
-	turn     pace.Deferral // of the next round
-	resumes  swim.Instant  // when a round that was put off is considered again
+	turn     pace.Deferral // turn puts off the next round while the node is busy.
+	resumes  swim.Instant  // resumes is when a deferred round is considered again.
 
-	seeds        []reach.Witness      // the latest that have answered
-	senders      []swim.ID            // the latest members that were heard, which may be down by now
-	self         swim.Member[swim.ID] // at the last turn
-	misaddressed swim.Addr            // of a member that answers as a seed, but not there
-	isLate       bool                 // the ack of the running probe
-	wasLate      bool                 // that of the one before
-	hasSymptom   bool                 // the next round has another reason than a join
-	block        block                // unless there is none, the next round does not wait until the node is calm
-	isReached    bool                 // a datagram or stream of a member has arrived
+	seeds        []reach.Witness      // seeds has the seeds that have answered most recently.
+	senders      []swim.ID            // senders has the members that were heard last, which may be down by now.
+	self         swim.Member[swim.ID] // self is our record as of the loop's last turn.
+	misaddressed swim.Addr            // A member advertises this address, but answers only at a seed's address.
+	isLate       bool                 // The ack of the running probe is late.
+	wasLate      bool                 // The ack of the previous probe was late.
+	hasSymptom   bool                 // The next round has a reason other than a join.
+	block        block                // After a sign of a firewall, the next round does not wait until the node is calm.
+	isReached    bool                 // A datagram or stream from a member has arrived.
 }
 
 // A Config configures a checker.
@@ -49,9 +49,9 @@ type Config struct {
 	Client   *peer.Client
 	Features *peer.Features
 	Problems *problem.List
-	Bound    netip.AddrPort // the address of the transport
-	Refuser  link.Refuser   // sends from another port; nil if the transport cannot
-	OnlyTCP  bool           // datagrams travel over connections
+	Bound    netip.AddrPort // Bound is the address on which the transport listens.
+	Refuser  link.Refuser   // Refuser sends from another port. It is nil if the transport cannot.
+	OnlyTCP  bool           // Datagrams travel over TCP connections.
 	// WasOurs reports whether this process has had a generation. It is called on the loop.
 	WasOurs func(generation uint64) bool
 	// HoldsStreams reports whether a stream of ours and a stream of another member are open. It is called on the loop.
@@ -125,8 +125,7 @@ func (p *Checker) StreamFailed(to swim.ID, isBlocked bool) {
 	}
 }
 
-// FollowProbe asks for a check if the acks of two probes in a row are late. One is no symptom: its target may
-// be down.
+// FollowProbe asks for a check if two acks in a row are late. A single late ack may only mean that its sender is down.
 func (p *Checker) FollowProbe(timer swim.TimerKind, isUnanswered bool) {
 	if timer == swim.TimerProbe {
 		p.wasLate = p.isLate
@@ -156,7 +155,7 @@ func (p *Checker) SeedAnswered(seed netip.AddrPort, member swim.ID) {
 	}
 	if !slices.Contains(p.seeds, w) {
 		p.seeds = append(p.seeds[max(0, len(p.seeds)-reach.Witnesses+1):], w)
-		p.hasSymptom = p.hasSymptom || w.Seed.IsValid() // only a check shows whether the seed's own address works
+		p.hasSymptom = p.hasSymptom || w.Seed.IsValid() // Only a check shows whether the seed's advertised address works.
 		p.Joined()
 	}
 }
@@ -213,7 +212,7 @@ func (p *Checker) Due() swim.Instant {
 func (p *Checker) Run() {
 	self := p.core.Self()
 	if self.ID != p.self.ID || self.Incarnation != p.self.Incarnation {
-		p.Suspect() // others have suspected us
+		p.Suspect() // Our record has changed because other members have suspected us.
 	}
 	if p.self = self; p.Due() == loop.Never || p.env.Clock() < p.Due() {
 		return
@@ -254,7 +253,7 @@ func (p *Checker) Run() {
 // A round has what was known when some trials began.
 type round struct {
 	self     swim.ID
-	isForced bool // it has waited in vain for the node to be calm, so its results count in any case
+	isForced bool // The round has waited in vain for the node to be calm, so its results count in any case.
 	expected block
 }
 
@@ -327,7 +326,7 @@ func (p *Checker) candidates() []reach.Witness {
 	for _, id := range p.senders {
 		others = append(others, reach.Witness{ID: id})
 	}
-	if len(sample) == 0 { // all get their turn
+	if len(sample) == 0 { // The shuffle gives every fallback witness a turn.
 		rand.Shuffle(len(others), func(i, k int) { others[i], others[k] = others[k], others[i] })
 	}
 	return append(sample, others...)
@@ -347,7 +346,6 @@ func (p *Checker) awaitsSecondWitness() bool {
 	return reached == 1 && awaited
 }
 
-// finish ends a round, and reports what is broken.
 func (p *Checker) finish(results []reach.Trial) {
 	for _, t := range results {
 		if at := t.ID.Addr(); t.IsAstray() {
@@ -356,7 +354,7 @@ func (p *Checker) finish(results []reach.Trial) {
 			p.misaddressed = swim.Addr{}
 		}
 	}
-	p.turn = p.budget.NewDeferral() // this round may not have waited for its turn
+	p.turn = p.budget.NewDeferral() // This round may not have waited for its turn.
 	p.monitor.Finish(p.env.Clock(), results)
 	if p.awaitsSecondWitness() {
 		p.monitor.Postpone()

@@ -15,12 +15,11 @@ type evidence struct {
 	core         contactRecords
 	holdsStreams func() bool
 
-	hasAnswer bool      // one of our datagrams was answered
-	strangers []swim.ID // members that have introduced themselves although we had sent them nothing
-	isAwaited bool      // a check has waited for evidenceTime already
+	hasAnswer bool      // One of our datagrams was answered.
+	strangers []swim.ID // These members have introduced themselves although we had sent them nothing.
+	isAwaited bool      // A check has already waited for evidenceTime.
 }
 
-// contactRecords is the core for a part that also asks whom it has contacted.
 type contactRecords interface {
 	loop.Records
 	NumActive() int

@@ -27,32 +27,31 @@ type tester struct {
 	core        loop.Records
 	requests    *peer.Client
 	features    *peer.Features
-	apart       link.Refuser  // sends from another port; nil if the transport cannot
-	timeout     time.Duration // for one path test, on a short path
+	apart       link.Refuser  // apart sends from another port. It is nil if the transport cannot.
+	timeout     time.Duration // timeout limits one test of a short path.
 	streamTries int
-	wasOurs     func(generation uint64) bool // the loop calls it
-	suspect     func(swim.ID)                // asks for a check with a member, on the loop
+	wasOurs     func(generation uint64) bool // wasOurs may be called only on the loop.
+	suspect     func(swim.ID)                // suspect asks for a check with a member, and may be called only on the loop.
 
-	serving []swim.ID // the members that we are trying at their request; the loop owns it
+	serving []swim.ID // serving has the members that we are testing at their request. The loop owns it.
 }
 
 const (
 	// trialTime is the shortest timeout. It lets TCP repeat a lost segment.
 	trialTime = 2 * time.Second
-	// handshakeTrialTime is that over connections, where a stream is tried once: in a mass join, more would overload
-	// the members.
+	// handshakeTrialTime replaces trialTime on a TCP-only transport. A stream is tried only once there, because more handshakes
+	// would overload the members in a mass join.
 	handshakeTrialTime = 5 * time.Second
 	// A path is tried several times within the timeout, so that loss does not look like a firewall.
 	datagramTries, streamTries = 8, 5
 )
 
-// timeoutFor returns how long one path to a member is tried.
 func (t *tester) timeoutFor(member swim.ID) time.Duration {
 	return max(t.timeout, t.requests.RoundTrips().StreamTime(member)*3/2)
 }
 
-// connectTime returns how much of that time a connection has to open. It needs one of the three round trips of a stream,
-// unless it includes the handshake of the transport.
+// connectTime returns how long a connection may take to open. It needs one of the three round trips of a stream, unless it
+// includes the handshake of the transport.
 func (t *tester) connectTime(member swim.ID) time.Duration {
 	if !t.requests.HasSecondWay() {
 		return t.timeoutFor(member)
@@ -66,8 +65,8 @@ type block uint8
 
 const (
 	noBlock       block = iota
-	incomingBlock       // of the connections of others
-	outgoingBlock       // of ours, and perhaps of theirs too
+	incomingBlock       // Connections from other members are blocked.
+	outgoingBlock       // Our connections are blocked, and perhaps incoming connections too.
 )
 
 // blockOf returns the block that a trial shows, if its datagram was answered promptly.
@@ -86,7 +85,7 @@ func blockOf(t reach.Trial) block {
 func (t *tester) run(self swim.ID, w reach.Witness, expected block) (trial reach.Trial, found block) {
 	trial.Witness = w
 	isPrompt := false
-	if w.ID.Addr() == self.Addr() { // both advertise it
+	if w.ID.Addr() == self.Addr() { // The witness advertises the same address as we do.
 		trial.Outcomes[reach.Echo] = reach.Misled
 		trial.Outcomes[reach.Dial] = reach.Misled
 	} else {
@@ -103,7 +102,7 @@ func (t *tester) run(self swim.ID, w reach.Witness, expected block) (trial reach
 			contacts <- t.dial(self, w.ID.Addr().AddrPort(), w.ID)
 			close(dialled)
 		})
-		for range cap(contacts) { // the first way that works carries the question, and the second if need be
+		for range cap(contacts) { // The first path that works carries the question, and the second path is the fallback.
 			c := <-contacts
 			trial.Outcomes[c.path] = c.outcome
 			isPrompt = isPrompt || c.isPrompt
@@ -112,7 +111,7 @@ func (t *tester) run(self swim.ID, w reach.Witness, expected block) (trial reach
 	}
 	if !trial.HasAnswered && w.Seed.IsValid() {
 		t.askBack(self, t.dial(self, w.Seed, swim.ID{}), &trial)
-		if trial.ID.Addr() != w.ID.Addr() { // a load balancer has chosen another one
+		if trial.ID.Addr() != w.ID.Addr() { // A load balancer has chosen another member.
 			trial.Outcomes[reach.Echo] = reach.Untried
 			trial.Outcomes[reach.Dial] = reach.Untried
 		}
@@ -165,17 +164,17 @@ func (t *tester) survey(to swim.ID) (p inspect.Paths) {
 
 // A contact is the result of asking who is at an address.
 type contact struct {
-	path     reach.Path // Echo or Dial
+	path     reach.Path // path is Echo or Dial.
 	outcome  reach.Outcome
 	member   swim.ID
-	stream   netip.AddrPort // where it was dialled
-	features feature.Set    // known after a stream
-	isPrompt bool           // a datagram was answered in half of the least time that a connection has to open
+	stream   netip.AddrPort // stream is the address that was dialled.
+	features feature.Set    // The features are known only after a stream.
+	isPrompt bool           // A datagram was answered in half of the least time that a connection has to open.
 }
 
 // echo asks in datagrams who is at the address of a member.
 func (t *tester) echo(id swim.ID) contact {
-	to, _ := identity.At(id.Addr().AddrPort(), 0) // it may have started again
+	to, _ := identity.At(id.Addr().AddrPort(), 0) // Generation 0 also matches a member that has restarted.
 	began := time.Now()
 	answer, ok := t.repeat(link.KindWho, to, t.timeoutFor(to), func(number uint64) []byte { return binary.BigEndian.AppendUint64(nil, number) })
 	switch {
@@ -229,7 +228,7 @@ func (t *tester) dial(self swim.ID, at netip.AddrPort, want swim.ID) contact {
 		if c.outcome == reach.Works {
 			return c
 		}
-		best.outcome = max(best.outcome, c.outcome) // the one that got furthest
+		best.outcome = max(best.outcome, c.outcome) // The highest outcome belongs to the try that got furthest.
 	}
 	return best
 }
@@ -250,7 +249,7 @@ func (t *tester) dialOnce(ctx, connecting context.Context, self swim.ID, at neti
 	})
 	switch _, isUnconnected := errors.AsType[*link.DialError](err); {
 	case !isUnconnected:
-		return c // its outcome covers any other error
+		return c // The outcome in c covers any other error.
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return contact{outcome: reach.Refused}
 	}

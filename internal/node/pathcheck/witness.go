@@ -19,7 +19,7 @@ import (
 const (
 	// maxServing is how many members are tried at the same time.
 	maxServing = 16
-	// copies is how often a datagram is sent that nothing repeats.
+	// A datagram that is never retried is sent this many times, in case of loss.
 	copies = 3
 )
 
@@ -28,7 +28,7 @@ var errBusy = errors.New("selkie: too many members are being tried")
 // handleDatagram answers a question in the background. The loop calls it.
 func (t *tester) handleDatagram(m link.Message) error {
 	r := t.requests
-	if !t.core.Reached(m.From) { // the sender may be made up
+	if !t.core.Reached(m.From) { // The sender's address may be forged.
 		return peer.ErrNotMember
 	}
 	try, err := t.admit(m)
@@ -40,7 +40,7 @@ func (t *tester) handleDatagram(m link.Message) error {
 		answer, outcome := try(netip.Addr{})
 		t.env.DoIfOpen(func() {
 			r.Send(link.KindDone, from, answer)
-			for i := 1; i < copies && outcome.Fails(); i++ { // there is no time to ask again
+			for i := 1; i < copies && outcome.Fails(); i++ { // After a failed dial, the member has no time left to ask again.
 				r.Send(link.KindDone, from, answer)
 			}
 		})
@@ -63,8 +63,7 @@ func (t *tester) handleStream(m link.Message, source netip.Addr) (link.Message, 
 	return done, err
 }
 
-// admit returns a function that tries the sender of a question and returns the answer. It has to be called.
-// The loop calls admit.
+// admit runs on the loop. It returns a function that tests the sender and gives the answer, which the caller must call.
 func (t *tester) admit(m link.Message) (try func(source netip.Addr) ([]byte, reach.Outcome), err error) {
 	from := m.From
 	self := t.core.Self()

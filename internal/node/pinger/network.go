@@ -11,7 +11,6 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// network is the [Network] of a node.
 type network struct {
 	cfg      Config
 	answered func(at swim.Addr, sent, now swim.Instant, byStream bool) bool

@@ -12,7 +12,7 @@ import (
 
 // A Config configures a pinger. The loop calls all its functions.
 type Config struct {
-	Loop      *loop.Loop // must have its core
+	Loop      *loop.Loop // The loop must already have its core.
 	Client    *peer.Client
 	Features  *peer.Features
 	Directory Directory

@@ -20,14 +20,14 @@ const (
 
 // A sample is the random members that are pinged to find the extent of a failure.
 type sample struct {
-	wanted int         // how many more
-	rest   []swim.Addr // the members to choose from, in random order
+	wanted int         // wanted is how many more members to ping.
+	rest   []swim.Addr // rest has the members to choose from, in random order.
 }
 
 // A cutOff says whether half of the members are silent.
 type cutOff struct {
-	since time.Time    // zero if the node is not cut off
-	until swim.Instant // when that ends, unless half are still silent
+	since time.Time    // since is zero if the node is not cut off.
+	until swim.Instant // The cut-off ends at this time, unless half of the members are still silent.
 }
 
 // review compares the table with the member list. It runs after each change, and at least once in a period.
@@ -173,7 +173,6 @@ func (t *Table) nextOfSample(now swim.Instant) (swim.Addr, bool) {
 	return at, ok
 }
 
-// takeFromSample returns the next member of the sample that is worth a ping.
 func (t *Table) takeFromSample(now swim.Instant) (swim.Addr, bool) {
 	s := &t.sample
 	for len(s.rest) > 0 {

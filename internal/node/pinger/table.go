@@ -53,7 +53,7 @@ type Network interface {
 // A Ping is one try to reach a member.
 type Ping struct {
 	To swim.Addr
-	// Time is when it is sent. The answer repeats it.
+	// Time is when the ping is sent. The answer repeats it.
 	Time swim.Instant
 	// Try is 1 for the first ping since the latest answer.
 	Try int
@@ -67,7 +67,7 @@ func (p Ping) UsesStream() bool { return p.Try%streamInterval == streamTry }
 const (
 	// A member is silent after so many pings in a row without an answer (rule P2).
 	silentMisses, firstSilentMisses = 5, 8
-	// The third of these pings also goes over a stream, and so does every eighth from then on.
+	// The third unanswered ping in a row also goes over a stream, and so does every eighth from then on.
 	streamTry, streamInterval = 3, 8
 	// returnAnswers is how many answers in a row end the silence of a member (rule P6).
 	returnAnswers = 3
@@ -83,10 +83,10 @@ const (
 type phase uint8
 
 const (
-	idle    phase = iota // It has answered, and gets no further ping.
-	waiting              // It is to be pinged once it is due and there is room.
-	open                 // It is pinged until it answers or becomes silent.
-	silent               // It is pinged now and then, unless it is down.
+	idle    phase = iota // The member has answered, and gets no further ping.
+	waiting              // The member is pinged once it is due and there is room.
+	open                 // The member is pinged until it answers or becomes silent.
+	silent               // The member is pinged now and then, unless it is down.
 )
 
 // A target is a member that was pinged since the trouble began.
@@ -101,8 +101,7 @@ type target struct {
 	// trusted is the time from which a ping must have been sent for its answer to count as evidence (rule P7).
 	trusted swim.Instant
 	// down is when the member was found to be down, or zero while it is active.
-	down swim.Instant
-	// isSuspect says that the member list has it as a suspect.
+	down      swim.Instant
 	isSuspect bool
 	// wasDown says that the member is active again, but still silent.
 	wasDown bool
@@ -123,10 +122,10 @@ type Table struct {
 	period    time.Duration
 	changed   func()
 
-	targets  []*target // the oldest first
+	targets  []*target // The oldest entry comes first.
 	byAddr   map[swim.Addr]*target
-	silent   int // the number of silent targets
-	suspects int // the number of targets that are suspects
+	silent   int // silent counts the silent targets.
+	suspects int // suspects counts the targets that the member list has as suspects.
 	sample   sample
 	cutOff   cutOff
 
@@ -201,7 +200,7 @@ func (t *Table) want(c *target, now swim.Instant) {
 	}
 }
 
-// hasten shortens the rest of a silent target.
+// hasten brings the next ping to a silent target forward.
 func (t *Table) hasten(c *target) { c.due = min(c.due, c.sent.Add(t.period/4)) }
 
 // Due returns when to call Run.
@@ -232,7 +231,6 @@ func (t *Table) Run(now swim.Instant) {
 	}
 }
 
-// clear forgets all targets.
 func (t *Table) clear() {
 	hadEvidence := t.evidence != catalog.NoEvidence
 	*t = *NewTable(t.directory, t.network, t.period, t.changed)

@@ -25,7 +25,7 @@ func (r *Tracker) IsWaiting() (isWaiting bool) {
 	return isWaiting
 }
 
-// NoteCopy is [joining.Machine.NoteCopy].
+// NoteCopy tells the machine that the maps of a member have been copied.
 func (r *Tracker) NoteCopy(c joining.Copy) {
 	r.env.DoIfOpen(func() {
 		r.machine.NoteCopy(c, r.env.Clock())
@@ -33,7 +33,7 @@ func (r *Tracker) NoteCopy(c joining.Copy) {
 	})
 }
 
-// BeginSearch is [joining.Machine.BeginSearch].
+// BeginSearch returns the first step of a search for the cluster's maps.
 func (r *Tracker) BeginSearch() (next joining.Step) {
 	r.env.DoIfOpen(func() {
 		next = r.machine.BeginSearch(r.env.Clock())
@@ -42,7 +42,7 @@ func (r *Tracker) BeginSearch() (next joining.Step) {
 	return next
 }
 
-// ContinueSearch is [joining.Machine.ContinueSearch].
+// ContinueSearch takes the outcome of the previous step of the search, and returns the next step.
 func (r *Tracker) ContinueSearch(o joining.Outcome) (next joining.Step) {
 	r.env.DoIfOpen(func() {
 		next = r.machine.ContinueSearch(o, r.env.Clock())

@@ -20,11 +20,11 @@ const (
 // renews the wait. The zero value does not wait. The loop owns it.
 type restartWaiter struct {
 	clock func() swim.Instant
-	await func(time.Duration) // tells the core how much longer to wait
+	await func(time.Duration) // await tells the core how much longer to wait.
 
-	absent          map[swim.ID]bool // the saved members that were not heard yet; nil when the wait is over
+	absent          map[swim.ID]bool // absent has the saved members that were not heard yet. It is nil when the wait is over.
 	until           swim.Instant
-	renewals        int // how many more arrivals renew the wait
+	renewals        int // This many more arrivals may renew the wait.
 	hasArrival      bool
 	isBootstrapping bool
 }

@@ -17,8 +17,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Tracker decides whether the node is ready. It owns the node's [joining.Machine], and adds what makes a member that has
-// joined unready.
+// Tracker decides whether the node is ready: its [joining.Machine] must have joined, and nothing may keep it from working.
 type Tracker struct {
 	cfg      Config
 	env      *loop.Env
@@ -33,19 +32,19 @@ type Tracker struct {
 	// hasWaited that firstWaitEnds has passed.
 	isDecided, hasWaited bool
 
-	// Any goroutine may use these.
-	standing atomic.Pointer[joining.Standing] // a copy of the machine's standing
-	changed  loop.Notifier                    // notifies when the standing has changed
+	// Any goroutine may read this copy of the machine's standing, and wait for it to change.
+	standing atomic.Pointer[joining.Standing]
+	changed  loop.Notifier
 }
 
 // A Config configures a tracker. Its functions are called on the loop.
 type Config struct {
-	Loop      *loop.Loop // must have its core
+	Loop      *loop.Loop // The loop must already have its core.
 	Problems  *problem.List
 	Paths     *pathcheck.Checker
 	Discovery *discovery.Finder
 	Metadata  *metadata.Store
-	IsStrict  bool // the node starts a cluster only if its seeds prove that there is none
+	IsStrict  bool // The node starts a cluster only if its seeds prove that none exists.
 
 	// Unusable returns why the transport cannot be used, or nothing.
 	Unusable func() string
@@ -118,11 +117,10 @@ func (r *Tracker) WhyUninformed() error {
 	return nil
 }
 
-// LacksMaps is [joining.Machine.LacksMaps].
+// LacksMaps reports whether the node is about to copy the maps of its cluster, or has only a part of them.
 func (r *Tracker) LacksMaps() bool { return r.machine.LacksMaps() }
 
-// WhyUnjoined puts [joining.Machine.Knowledge] into words for a node that has joined or started a cluster. It returns nil
-// if the node knows its cluster.
+// WhyUnjoined explains why a node that has joined or started a cluster does not know that cluster yet, or returns nil.
 func (r *Tracker) WhyUnjoined() error {
 	switch r.machine.Knowledge() {
 	case joining.AwaitingCall:
@@ -194,7 +192,6 @@ func (r *Tracker) whyNoMaps() error {
 	return errors.New(text)
 }
 
-// advance draws the conclusions from what the other parts know by now.
 func (r *Tracker) advance() {
 	d, now := r.cfg.Discovery, r.env.Clock()
 	r.machine.Advance(now)
@@ -236,7 +233,7 @@ func (r *Tracker) Restart() {
 	r.isReachable = false
 }
 
-// Refresh is [joining.Machine.Refresh].
+// Refresh makes a node that has joined copy the maps, members and tags of a seed, see [joining.Machine.Refresh].
 func (r *Tracker) Refresh(seed swim.ID) {
 	r.machine.Refresh(seed, r.env.Clock())
 	r.publish()

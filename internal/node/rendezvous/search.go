@@ -10,7 +10,7 @@ type Candidate struct {
 	score float64
 	seat  seat
 	rank  int  // how many members of the zone have a higher score
-	turn  seat // decides between equal scores
+	turn  seat // turn breaks ties between equal scores.
 }
 
 // before orders claims: first the best ones of each zone, then the second ones, and so on. So a
@@ -25,7 +25,7 @@ func (c Candidate) before(o Candidate) bool {
 	return c.turn < o.turn
 }
 
-// addClaim inserts a claim into sorted ones, and keeps the first of them.
+// addClaim inserts a candidate into a sorted list, which it limits to keep entries.
 func addClaim(best []Candidate, c Candidate, keep int) []Candidate {
 	at := len(best)
 	for at > 0 && c.before(best[at-1]) {
@@ -37,7 +37,7 @@ func addClaim(best []Candidate, c Candidate, keep int) []Candidate {
 	return slices.Insert(best[:min(len(best), keep-1)], at, c)
 }
 
-// needed returns a score below which no claim is among the first of some.
+// needed returns the score below which a candidate cannot be among the first keep entries of best.
 func needed(best []Candidate, keep int) float64 {
 	if len(best) < keep || best[keep-1].rank > 0 {
 		return 0
@@ -95,7 +95,7 @@ func (z zone) best(claims []Candidate, key uint64, keep int, least float64) []Ca
 		for _, d := range draws {
 			random := (float64(d.hash>>11) + 0.5) / (1 << 53)
 			if c.weight < max(least, needed(claims, keep))*(1-random) {
-				break // the logarithm is further from 0 than that, and slower
+				break // |log(random)| is at least 1-random, so the score is too low, and the slow logarithm can be skipped.
 			}
 			at := c.seats[d.index]
 			claims = addClaim(claims, Candidate{score: -c.weight / math.Log(random), seat: at, turn: at}, keep)
@@ -132,7 +132,7 @@ func highestDraws(draws []draw, hashes []uint64, key uint64, keep int) []draw {
 			draws[at] = draws[at-1]
 		}
 		if draws[at] = d; len(draws) == keep {
-			least = draws[keep-1].hash >> 33 << 33 // endMix keeps these bits
+			least = draws[keep-1].hash >> 33 << 33 // endMix does not change these high bits.
 		}
 	}
 }
@@ -152,8 +152,7 @@ func highestDraw(hashes []uint64, key uint64) (d draw) {
 	return d
 }
 
-// skipLower returns the index of the first draw that is at least some value before endMix, or the
-// length. A search spends most of its time here.
+// skipLower returns the index of the first draw that reaches least before endMix, or len(hashes). It is the hot loop of a search.
 func skipLower(hashes []uint64, key, least uint64) int {
 	rest := hashes
 	for len(rest) >= 4 && stirMix(key^rest[0]) < least && stirMix(key^rest[1]) < least &&

@@ -5,7 +5,7 @@ import "slices"
 // A Table has members by zone and weight, ready for searches. It never changes.
 type Table struct {
 	zones    []zone
-	zoneless zone // each of its members is a zone of its own
+	zoneless zone // Each member without a zone counts as a zone of its own.
 }
 
 // A Page has some members whose positions are close together. A new table can reuse the pages that have not changed.
@@ -49,7 +49,7 @@ type zone []class
 // A class has the members of one zone and weight, in the order of their addresses.
 type class struct {
 	classKey
-	hashes []uint64 // of the members, after beginMix
+	hashes []uint64 // The members' hashes have already passed beginMix.
 	seats  []seat
 }
 
@@ -99,8 +99,8 @@ func (x *Table) Equal(other *Table, isSame func(ours, theirs int) bool) bool {
 // many short ones.
 func joinClasses(pages []Page, pageSize int) (joined []class) {
 	places := make(map[classKey]int)
-	var sizes []int                       // of the joined classes
-	targets := make([]int, 0, len(pages)) // the place of each class of each page
+	var sizes []int                       // sizes counts the members of each joined class.
+	targets := make([]int, 0, len(pages)) // targets has the index in joined for each class of each page.
 	for _, page := range pages {
 		for _, c := range page.classes {
 			at, ok := places[c.classKey]

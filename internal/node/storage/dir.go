@@ -35,34 +35,33 @@ type Dir struct {
 	path   string
 	lock   io.Closer // nil if there are no locks
 	keep   func(path string, mode fs.FileMode, content []byte) error
-	names  func() []byte // returns the names and tags of the members
+	names  func() []byte // names returns the encoded names and tags of the members.
 	cfg    Config
 	maps   *mapsFile
-	loaded []byte // the field Maps of the saved state, until connect
+	loaded []byte // loaded holds the field Maps of the saved state until Connect.
 
 	// Owned by the loop.
 	changed  bool // since it was written
 	writing  bool
 	next     swim.Instant // when it may be written again
 	count    uint64       // of snapshots
-	mapsFail bool         // the problem of storage is about the maps
-	unsaved  error        // of the maps, at the end
+	mapsFail bool         // The current storage problem is about the maps.
+	unsaved  error        // unsaved says why the maps were not saved when the loop ended.
 
-	disk    chan struct{} // has a token while the state is written
+	disk    chan struct{} // disk holds a token while the state is written.
 	written uint64        // number of the latest snapshot that was tried, guarded by disk
 }
 
 // A Config configures a data directory.
 type Config struct {
-	Path        string // empty if nothing is saved
+	Path        string // Path is empty if nothing is saved.
 	Env         *loop.Env
 	Credentials *identity.Credentials
 	Problems    *problem.List
-	Hooks       testhook.Hooks // has the clock and the disk
+	Hooks       testhook.Hooks // Hooks provides the clock and the disk.
 }
 
-// Open locks the directory, and returns the state in it, or nil if there is none. Without a path the directory is
-// nil too.
+// Open locks the directory, and returns its saved state or nil. Without a path, the directory is nil too.
 func Open(cfg Config) (*Dir, *statefile.State, error) {
 	ours, log := cfg.Credentials, cfg.Env.Log()
 	if cfg.Path == "" {
@@ -82,7 +81,7 @@ func Open(cfg Config) (*Dir, *statefile.State, error) {
 		return nil, nil, fmt.Errorf("selkie: Config.DataDir: %w", err)
 	}
 	if saved != nil {
-		ours.SetRetired(saved.DroppedKeys) // so that they are saved again even if the agent stops before it has set them
+		ours.SetRetired(saved.DroppedKeys) // The keys are then saved again even if the agent stops before it has set them.
 	}
 	return s, saved, nil
 }
@@ -218,7 +217,7 @@ func (s *Dir) snapshot() (write func() error) {
 	number := s.count
 	state.Maps = s.names()
 	state.DroppedKeys = s.cfg.Credentials.Dropped()
-	if !s.cfg.Credentials.RequiresKey() { // so that a node can also start without a key again
+	if !s.cfg.Credentials.RequiresKey() { // Without saved key IDs, the node can also start without a key again.
 		state.Keys = nil
 	}
 	return func() error { return s.write(state, number) }

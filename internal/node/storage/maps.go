@@ -18,7 +18,7 @@ const mapsFileName = "maps"
 // A mapsFile keeps the maps in the data directory. Unlike the state, it depends on no key.
 type mapsFile struct {
 	journal *journal.Journal
-	// release 0.2 kept the maps in the state. They stay there until the journal has that many records.
+	// Release 0.2 kept the maps in the state file. earlier stays there until the journal has saved the imported records.
 	earlier  []byte
 	imported uint64
 
@@ -59,7 +59,7 @@ func openMaps(cfg Config, store *replica.Store, ofState []byte) (*mapsFile, erro
 	return f, nil
 }
 
-// start begins to write. Its goroutine is no worker, because Close does not wait for a disk that hangs.
+// start begins to write. The node does not track the goroutine, because Close must not wait for a disk that hangs.
 func (f *mapsFile) start(maps *replication.Maps, now func() time.Time) {
 	stop, done := make(chan struct{}), make(chan error, 1)
 	used := maps.Status()
@@ -70,7 +70,7 @@ func (f *mapsFile) start(maps *replication.Maps, now func() time.Time) {
 		})
 	}()
 	f.finish = func() error {
-		var needed uint64 // the history only refines when deletions end
+		var needed uint64 // Losing the history is no error, because it only refines when deletions expire.
 		maps.With(func(store *replica.Store) {
 			_, needed = f.journal.Progress()
 			store.SaveHistory(now())
@@ -92,7 +92,6 @@ func (f *mapsFile) unmigrated() []byte {
 	return f.earlier
 }
 
-// unsavedError returns the error for maps that are not on the disk, or nil.
 func unsavedError(cause error) error {
 	if cause == nil {
 		return nil

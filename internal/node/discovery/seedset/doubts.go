@@ -13,8 +13,7 @@ import (
 // empty if every lookup has succeeded, self is listed, and every other address has refused a connection or
 // leads to a member, which isFound tells. Unlike with [Set.Status], time settles nothing.
 //
-// The seeds are meant to list every member. So an answer that lacks self is older than this node, and may
-// lack others too.
+// The seeds are meant to list every member, so an answer that lacks self is outdated and may lack other members too.
 func (all Set) MissingProof(self swim.Addr, isFound func(*Contact) bool) *Status {
 	t := &Status{}
 	if len(all) == 0 {
@@ -45,8 +44,7 @@ func (all Set) MissingProof(self swim.Addr, isFound func(*Contact) bool) *Status
 	return t
 }
 
-// checkLookup adds the doubts about the lookup of a source or a host, and reports whether its whole answer is
-// known.
+// checkLookup reports whether the lookup of a source or host has given a complete answer, and otherwise records why not.
 func (t *Status) checkLookup(name string, lookup Attempt, omitted int) bool {
 	switch {
 	case !lookup.Answered || lookup.Err != nil:

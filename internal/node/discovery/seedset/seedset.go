@@ -19,14 +19,14 @@ import (
 
 // Limits of the addresses that sources return.
 const (
-	MaxAddresses = 64  // of one source, and of one name
-	MaxSeeds     = 512 // of all sources together
+	MaxAddresses = 64  // MaxAddresses applies to each source, and to each host name.
+	MaxSeeds     = 512 // MaxSeeds applies to all sources together.
 )
 
 // Timeout is how long a seed has time to answer before it counts as silent.
 const Timeout = 10 * time.Second
 
-// A Set is some sources of seeds.
+// A Set is a list of seed sources that share the limit MaxSeeds.
 type Set []*Source
 
 // A Source names hosts.
@@ -34,7 +34,7 @@ type Source struct {
 	Attempt
 	Name    string
 	Hosts   []*Host
-	omitted int // hosts of the last answer that found no room, and are not known to be members
+	omitted int // omitted counts the hosts of the last answer that found no room and are not known to be members.
 }
 
 // A Host is a "host:port" that a source named.
@@ -42,32 +42,30 @@ type Host struct {
 	Attempt
 	Name     string
 	Contacts []*Contact
-	// ListsSelf says that the address of this node is among those of the host. It has no contact.
+	// ListsSelf says that the host resolves to this node's address, for which Contacts has no entry.
 	ListsSelf bool
-	omitted   int  // addresses that found no room, and are not known to be members
-	looking   bool // a lookup is on its way
+	omitted   int  // omitted counts the addresses that found no room and are not known to be members.
+	looking   bool // A lookup is in progress.
 }
 
-// A Contact is an address of a host. Its attempt is a stream to it. No error means that a node
-// accepted the stream, but does not let us join.
+// A Contact is an address of a host. Its Attempt is the latest stream to that address. An attempt without an error means that a
+// node accepted the stream, but does not let us join.
 type Contact struct {
 	Attempt
 	ID      swim.ID
-	Member  swim.ID // that answered with our credentials; its own address may be another one
-	IsSelf  bool    // it leads to ourselves
-	IsGone  bool    // the host has other addresses by now
+	Member  swim.ID // Member has answered here with our credentials. It may advertise another address.
+	IsSelf  bool    // The address leads to this node.
+	IsGone  bool    // The host no longer resolves to this address.
 	IsAsked bool
 	// IsBeyondLoopback says that our own address is a loopback address, and this one is not.
 	IsBeyondLoopback bool
-	// Source is where our packets to it come from, if that is another address of this machine than the advertised one.
+	// Source is the local address from which we send to the contact, if it differs from our advertised address.
 	Source netip.Addr
 }
 
-// IsService reports whether the address leads to a member with another address, as that of a load
-// balancer does.
+// IsService reports whether the address leads to a member that advertises another address, as a load balancer does.
 func (c *Contact) IsService() bool { return c.Member != (swim.ID{}) && c.Member.Addr() != c.ID.Addr() }
 
-// isRunning reports whether a node is at the address.
 func (c *Contact) isRunning() bool {
 	return c.Member != (swim.ID{}) || (c.Answered && c.Err == nil) || c.refusal() != ""
 }
@@ -83,15 +81,15 @@ func (c *Contact) refusal() string {
 	return why.Text
 }
 
-// isOutOfReach reports whether the address is of another machine, which cannot answer to a loopback address.
-// One of this machine answers or refuses.
+// isOutOfReach reports whether the contact is on another machine, which cannot answer our loopback address. A contact on this
+// machine would have answered or refused.
 func (c *Contact) isOutOfReach() bool {
 	return c.IsBeyondLoopback && !c.isRunning() && !errors.Is(c.Err, syscall.ECONNREFUSED)
 }
 
 // An Attempt is a lookup or a connection that is tried again, with the result of the last time.
 type Attempt struct {
-	Since    swim.Instant // the first time
+	Since    swim.Instant // Since is the time of the first try.
 	Answered bool
 	Err      error
 }
@@ -150,7 +148,7 @@ func (all Set) TakeAddresses(h *Host, ids []swim.ID, err error, now swim.Instant
 	h.looking = false
 	h.Answer(err)
 	if err != nil {
-		return // the contacts stay
+		return // A failed lookup keeps the earlier contacts.
 	}
 	ids, h.omitted = choose(ids, min(MaxAddresses, MaxSeeds-all.size()+len(h.Contacts)), isMember)
 	var next []*Contact
@@ -168,7 +166,6 @@ func (all Set) TakeAddresses(h *Host, ids []swim.ID, err error, now swim.Instant
 	h.move(next)
 }
 
-// move replaces the contacts of a host.
 func (h *Host) move(next []*Contact) {
 	for _, c := range h.Contacts {
 		c.IsGone = !slices.Contains(next, c)
@@ -201,8 +198,7 @@ func Sample[T comparable](all []T, most int) []T {
 	return all[:most]
 }
 
-// choose returns a sample that has members only if there is room beside all other elements. It also
-// returns how many of those others it lacks.
+// choose returns a sample of limited size that prefers non-members, and the number of non-members that it leaves out.
 func choose[T comparable](all []T, most int, isMember func(T) bool) (chosen []T, omitted int) {
 	if len(all) <= most {
 		return all, 0
@@ -222,7 +218,6 @@ func choose[T comparable](all []T, most int, isMember func(T) bool) (chosen []T,
 
 var sampleSeed = maphash.MakeSeed()
 
-// size returns the number of contacts.
 func (all Set) size() (size int) {
 	for _, s := range all {
 		for _, h := range s.Hosts {

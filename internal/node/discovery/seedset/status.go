@@ -17,12 +17,12 @@ import (
 
 // A Status has the reasons why no member has answered at the seeds of some sources.
 type Status struct {
-	IsWaiting bool         // an answer may still come in time
-	Until     swim.Instant // when that time is over, if IsWaiting
-	IsRunning bool         // a node is there that does not let us in
+	IsWaiting bool         // An answer may still come in time.
+	Until     swim.Instant // Until is when the wait ends, if IsWaiting is set.
+	IsRunning bool         // A node runs at a seed, but does not let us in.
 	// IsOutOfReach says that a seed is on another machine, and this node on loopback.
 	IsOutOfReach bool
-	IsStranger   bool // a node is there that has other credentials
+	IsStranger   bool // A node with other credentials runs at a seed.
 	// Refusal is the first reason that the transport has given for a seed, or zero.
 	Refusal tcplink.Refusal
 	reasons []reason

@@ -9,8 +9,8 @@ import (
 //
 //	number u64 | token u64 | flags u8
 type Question struct {
-	Number uint64 // of the answer
-	Token  uint64 // the body of the datagrams that the witness sends
+	Number uint64 // The answer repeats Number.
+	Token  uint64 // Token is the body of the datagrams that the witness sends.
 	// Dial asks for a stream as well.
 	Dial bool
 	// Complains says that a path to the witness has failed.
@@ -21,7 +21,7 @@ const (
 	flagDial      = 1 << 0
 	flagComplains = 1 << 1
 	questionSize  = 17
-	answerSize    = 10 // without the address
+	answerSize    = 10 // The address follows these bytes.
 )
 
 // Append appends the question.
@@ -50,8 +50,8 @@ func ReadQuestion(b []byte) (q Question, ok bool) {
 //	outcome u8 | generation u64 | length u8, address
 type Answer struct {
 	Dial       Outcome
-	Generation uint64     // of the member that answered the stream
-	Seen       netip.Addr // the source of the question, if that came over a stream
+	Generation uint64     // Generation identifies the process that answered the witness's stream.
+	Seen       netip.Addr // Seen is the source address of the question, if it came over a stream.
 }
 
 // Append appends the answer.

@@ -15,12 +15,12 @@ const (
 	longestPause  = 30 * time.Second
 	longestSearch = 10 * time.Minute
 
-	// Witnesses is how many are asked once a path has failed. Until then it is one.
+	// Witnesses is how many members are asked once a path has failed. Until then, a single member is asked.
 	Witnesses = 3
-	// strikes is in how many rounds in a row a path has to fail.
+	// A path counts as broken once it has failed in this many rounds in a row.
 	strikes = 3
 
-	// shortMemory is for how long a packet shows that a member is alive, which still counts us in.
+	// shortMemory is how long a packet proves that its sender is alive, as long as we have not been declared down.
 	shortMemory = 15 * time.Second
 
 	never = swim.Instant(math.MaxInt64)
@@ -29,32 +29,30 @@ const (
 // A Monitor decides when the paths are tried and with whom, and keeps what was found. A check is one round of
 // trials, or more until each path has worked or counts as broken.
 type Monitor struct {
-	memory time.Duration // for which a packet shows that its sender is alive, if that holds us to be down
-	isDown bool          // members have agreed that we are, and none has answered since
+	memory time.Duration // While we are declared down, a packet proves for this long that its sender is alive.
+	isDown bool          // Members have declared us down, and no witness has answered since.
 
-	due, ended swim.Instant // of the next round, and of the last one
-	began      swim.Instant // of the latest round
+	due, ended swim.Instant // due is when the next round begins, and ended is when the last round ended.
+	began      swim.Instant // began is when the latest round began.
 	isRunning  bool
-	isOpen     bool          // the last round has left something to find out, or a path is broken
-	pause      time.Duration // after a round that brought no news
-	rounds     int           // since the start, up to strikes
+	isOpen     bool          // The last round has left something to find out, or a path is broken.
+	pause      time.Duration // This pause follows a round that brought no news.
+	rounds     int           // rounds counts the rounds since the start, up to strikes.
 
-	hint     swim.ID           // to be asked next; zero if any will do
-	retained []retainedWitness // the witnesses of the last round
+	hint     swim.ID           // hint is the witness to ask next, or zero if any will do.
+	retained []retainedWitness // The witnesses of the last round are asked again.
 	paths    [numPaths]finding
 }
 
-// A retainedWitness is a witness that is asked again.
 type retainedWitness struct {
 	Witness
 	isSilent bool
-	heard    swim.Instant // its latest packet while it was silent; 0 if there was none
+	heard    swim.Instant // heard is when the witness last sent a packet while it did not answer us, or 0.
 }
 
-// A finding is the state of one path.
 type finding struct {
 	strikes int
-	trials  []Trial // in which it last failed
+	trials  []Trial // The path last failed in these trials.
 }
 
 func (f *finding) isBroken() bool { return f.strikes >= strikes }
@@ -73,8 +71,7 @@ func (m *Monitor) Due() swim.Instant {
 	return m.due
 }
 
-// Suspect asks for a check at a time, or a [Pause] after the last one. It begins with the witness, unless that
-// is zero.
+// Suspect asks for a check at a time, but at least a [Pause] after the last check. If with is not zero, it is the first witness.
 func (m *Monitor) Suspect(at swim.Instant, with swim.ID) {
 	if with != (swim.ID{}) {
 		m.hint = with
@@ -129,7 +126,7 @@ func (m *Monitor) Begin(now swim.Instant, candidates []Witness) []Witness {
 		for _, s := range m.retained {
 			add(s.Witness)
 		}
-		most = max(Witnesses, len(all)+1) // one is new, in case the fault is theirs
+		most = max(Witnesses, len(all)+1) // One witness is new, in case the earlier witnesses are at fault.
 	} else {
 		add(Witness{ID: m.hint})
 	}
@@ -157,7 +154,7 @@ func (m *Monitor) Finish(now swim.Instant, trials []Trial) {
 		trials[i].isHeard = slices.ContainsFunc(m.retained, func(s retainedWitness) bool { return s.ID == t.ID && s.heard != 0 && now.Sub(s.heard) < memory })
 	}
 	living := slices.DeleteFunc(slices.Clone(trials), func(t Trial) bool { return !t.isAlive() })
-	hasNews := !m.isOpen // the first round has a single witness
+	hasNews := !m.isOpen // The first round has a single witness, so the second follows at once.
 	for path := range numPaths {
 		hasNews = m.paths[path].take(path, living) || hasNews
 	}
@@ -189,7 +186,7 @@ func (m *Monitor) Finish(now swim.Instant, trials []Trial) {
 		wait = m.pause
 		m.pause = min(2*m.pause, longestSearch)
 	}
-	if m.due != never { // there were symptoms meanwhile
+	if m.due != never { // There were symptoms during the round.
 		wait = min(wait, Pause)
 	}
 	m.due = now.Add(wait)
@@ -227,7 +224,7 @@ func (f *finding) take(path Path, living []Trial) bool {
 		f.trials = failed
 		return !f.isBroken()
 	case !slices.ContainsFunc(living, func(t Trial) bool { return t.HasAnswered && !t.isComplete() }):
-		*f = finding{} // nobody is left who could show it
+		*f = finding{} // No witness is left that could show the fault.
 	}
 	return false
 }

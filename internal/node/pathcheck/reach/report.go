@@ -15,7 +15,7 @@ type Report struct {
 // A Self has our own addresses.
 type Self struct {
 	Advertised, Bound netip.AddrPort
-	OnlyTCP           bool // datagrams travel over connections
+	OnlyTCP           bool // Datagrams travel over TCP connections.
 }
 
 // protocols returns what the transport needs, with a word between them.
@@ -31,7 +31,7 @@ const advertise = "--advertise or Config.Advertise"
 // Report explains the broken paths.
 func (m *Monitor) Report(self Self) Report {
 	switch {
-	case m.isDeaf(), self.OnlyTCP && m.paths[DialIn].isBroken(): // datagrams may come back over our own connections
+	case m.isDeaf(), self.OnlyTCP && m.paths[DialIn].isBroken(): // Datagrams may come back over our own connections.
 		return Report{Unreachable: self.deaf(m.paths[DialIn].trials)}
 	case m.isMute():
 		return Report{Unreachable: self.mute(m.paths[Echo].trials)}
@@ -61,7 +61,7 @@ func (m *Monitor) Report(self Self) Report {
 	case !self.OnlyTCP:
 		r.Datagrams += "; if the network has no UDP, run all members with --transport tcp or package transport/tcp"
 	case r.Streams != "":
-		r.Datagrams = "" // it has the same cause
+		r.Datagrams = "" // The datagrams fail for the same reason as the streams.
 	default:
 		r.Datagrams = "short connections work, but those that carry datagrams do not: look for a proxy or a firewall that ends them"
 	}

@@ -14,10 +14,9 @@ import (
 // A Witness is a member with which the paths are tried.
 type Witness struct {
 	ID swim.ID
-	// Seed is another address at which it has answered, if any. It is a way to ask a member whose own
-	// address does not work.
+	// Seed is another address at which the witness has answered, if any. It is used if the advertised address fails.
 	Seed netip.AddrPort
-	// HasFailed says that a path failed with it the last time. It is told so, because the fault may be its own.
+	// HasFailed says that a path to the witness failed last time. The witness is told, because the fault may be its own.
 	HasFailed bool
 }
 
@@ -27,11 +26,11 @@ type Outcome uint8
 // The outcomes.
 const (
 	Untried    Outcome = iota
-	Works              // the member at the address has answered
-	Silent             // nothing came back
-	Refused            // the machine or a firewall refused the connection
-	Unanswered         // the connection was accepted, and no member answered
-	Misled             // another member answered
+	Works              // The member at the address has answered.
+	Silent             // Nothing came back.
+	Refused            // The machine or a firewall refused the connection.
+	Unanswered         // The connection was accepted, but no member answered.
+	Misled             // Another member answered.
 	numOutcomes
 )
 
@@ -48,10 +47,10 @@ type Path uint8
 
 // The paths.
 const (
-	Echo        Path = iota // our datagram, and its answer to our advertised address
-	Dial                    // our stream
-	DatagramsIn             // a datagram of the witness that is no answer, from another port
-	DialIn                  // a stream of the witness
+	Echo        Path = iota // We send a datagram, and the witness answers to our advertised address.
+	Dial                    // We open a stream to the witness.
+	DatagramsIn             // The witness sends us an unsolicited datagram from another port.
+	DialIn                  // The witness opens a stream to us.
 	numPaths
 )
 
@@ -61,15 +60,15 @@ type Trial struct {
 	Outcomes [numPaths]Outcome
 	// HasAnswered says that the witness answered, at its own address or at the seed.
 	HasAnswered bool
-	// IsOld says that it cannot try us in return.
+	// IsOld says that the witness runs a release that cannot test the paths back to us.
 	IsOld bool
-	// Seen is the address from which our stream came to it, if we asked over one.
+	// Seen is our source address as the witness saw it, if we asked over a stream.
 	Seen netip.Addr
 
-	isHeard bool // the witness has sent us a packet since the end of a round in which it was silent
+	isHeard bool // The witness has sent us a packet since the end of a round in which it was silent.
 }
 
-// isAlive reports whether the failures of a trial are more than the death of its witness.
+// isAlive reports whether the witness is known to run, so that its death cannot explain a failure.
 func (t *Trial) isAlive() bool { return t.HasAnswered || t.isHeard }
 
 // IsAstray reports whether the witness has answered at the seed, and not at the address that it advertises.

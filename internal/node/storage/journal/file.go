@@ -11,18 +11,16 @@ import (
 	"github.com/selkie-go/selkie/internal/durable"
 )
 
-// A file is a journal on the disk. It is opened for each write, so that a file that was removed or replaced
-// is noticed.
+// A file is a journal on the disk. It is opened for each write, so that its removal or replacement is noticed.
 type file struct {
 	path  string
-	size  int64 // of its whole frames
+	size  int64 // size counts the bytes up to the end of the last complete frame.
 	admit func(size int) (int, error)
 }
 
 // chunk is how many bytes are written at once.
 const chunk = 256 << 10
 
-// create writes a new file.
 func (f *file) create(label string, records iter.Seq[[]byte]) error {
 	f.size = 0
 	return f.write(os.O_CREATE, appendFrame([]byte(header), 0, []byte(label)), records)
@@ -52,8 +50,7 @@ func (f *file) write(flag int, b []byte, records iter.Seq[[]byte]) (err error) {
 	return nil
 }
 
-// writeFrames writes some bytes and then records, which begin at an offset of their file. It returns the offset of their
-// end.
+// writeFrames writes b and then the records, starting at an offset of their file. It returns the offset of their end.
 func writeFrames(out io.Writer, b []byte, offset int64, records iter.Seq[[]byte]) (end int64, err error) {
 	for record := range records {
 		b = appendFrame(b, offset, record)
@@ -98,8 +95,8 @@ func (w admitted) Write(b []byte) (int, error) {
 // A compaction writes a snapshot to a new file, while changes still go to the old one.
 type compaction struct {
 	file
-	tail [][]byte // the records since the snapshot
-	size int      // of the tail
+	tail [][]byte // tail has the records that were appended since the snapshot.
+	size int      // size counts the bytes in tail.
 	done chan error
 }
 
@@ -110,7 +107,7 @@ func (c *compaction) install(old *file, failed error) error {
 		failed = c.append(c.tail)
 	}
 	if failed != nil {
-		_ = os.Remove(c.path) // the next compaction overwrites it
+		_ = os.Remove(c.path) // If the file stays, the next compaction overwrites it.
 		return failed
 	}
 	if err := durable.Rename(c.path, old.path); err != nil {

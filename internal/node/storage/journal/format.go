@@ -19,8 +19,7 @@ import (
 //
 //	length u32 | checksum of the record u32 | checksum of these and the frame's offset u32 | record
 //
-// With the offset, a reader that looks for the next frame after some damage does not take the content of
-// a record for one.
+// The offset keeps a reader that searches for the next frame after damage from mistaking a record's content for a frame.
 const (
 	header    = "selkie maps 1\n"
 	frameHead = 12
@@ -45,9 +44,9 @@ func appendFrame(b []byte, offset int64, record []byte) []byte {
 
 // A content is what is known of a file after it has been read.
 type content struct {
-	label     []byte // nil if it is damaged
-	size      int64  // up to the end of the last frame
-	isDamaged bool   // by something other than a crash during a write
+	label     []byte // label is nil if the first frame is damaged.
+	size      int64  // size counts the bytes up to the end of the last frame.
+	isDamaged bool   // The file has damage that a crash during a write does not explain.
 }
 
 // readBuffer is how many bytes are read at once.
@@ -56,7 +55,7 @@ const readBuffer = 32 << 10
 // parse reads a file of some size as a stream, so it needs memory for only one record. It passes each record to load,
 // which must not keep it. It stops after the first frame if that has another label.
 func parse(file io.ReaderAt, size int64, label string, load func(record []byte)) (c content, err error) {
-	written, err := sizeWithoutZeros(file, size) // a crash may leave zeros in place of the last write
+	written, err := sizeWithoutZeros(file, size) // A crash may leave zeros in place of the last write.
 	if err != nil {
 		return c, err
 	}
@@ -74,7 +73,7 @@ func parse(file io.ReaderAt, size int64, label string, load func(record []byte))
 		if binary.BigEndian.Uint32(head[8:]) != headSum(head, at) {
 			c.isDamaged = true
 			at++
-			_, _ = in.Discard(1) // It is in the buffer, as is the head below.
+			_, _ = in.Discard(1) // Discard cannot fail here or below, because Peek has buffered the bytes.
 			continue
 		}
 		length, sum := int64(binary.BigEndian.Uint32(head)), binary.BigEndian.Uint32(head[4:])

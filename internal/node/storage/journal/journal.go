@@ -22,7 +22,7 @@ import (
 // A Config configures a [Journal].
 type Config struct {
 	Path string
-	// Label is the name of the cluster. A file with another one is set aside.
+	// Label is the name of the cluster. A file with another label is set aside.
 	Label string
 	// Load is given each saved record in order. It must not keep the bytes.
 	Load func(record []byte) error
@@ -35,24 +35,24 @@ type Journal struct {
 	label        string
 	wake, urgent chan struct{}
 
-	// Owned by Run.
-	file       file // of size 0 if it has to be written anew
+	// Only Run may use the following three fields.
+	file       file // The file's size is 0 if it has to be written anew.
 	compaction *compaction
 	compactAt  int64
 
 	mu       sync.Mutex
 	waiting  [][]byte
-	bytes    int       // of waiting
-	overflow bool      // some records found no room, so only a snapshot has them
-	since    time.Time // when the oldest record came that is not saved
-	appended uint64    // records
+	bytes    int       // bytes is the total size of the waiting records.
+	overflow bool      // Some records found no room, so only a snapshot can save them.
+	since    time.Time // since is when the oldest unsaved record came.
+	appended uint64    // appended and saved count records.
 	saved    uint64
-	failure  error         // of the latest attempt
-	attempt  chan struct{} // closed when the next one has ended
+	failure  error         // failure is the error of the latest attempt to write.
+	attempt  chan struct{} // attempt is closed when the next attempt to write has ended.
 }
 
 const (
-	// pause is the time between two writes, unless somebody waits, and retry that after a failure.
+	// Writes are a pause apart, unless a caller waits. A failed write is repeated after retry.
 	pause, retry = 100 * time.Millisecond, time.Second
 	// slow is after how long a record that is not saved is an error.
 	slow = 5 * time.Second
@@ -100,7 +100,6 @@ func Open(cfg Config) (*Journal, *Aside, error) {
 	return j, nil, nil
 }
 
-// read is parse for the file at a path.
 func read(path, label string, load func(record []byte)) (content, error) {
 	in, err := os.Open(path)
 	if err != nil {
@@ -159,7 +158,7 @@ func (j *Journal) SetAside(records iter.Seq[[]byte]) (string, error) {
 	})
 }
 
-// Append saves a record soon, and keeps it. It does not wait.
+// Append queues a record without waiting for the disk. The caller must not change the record afterwards.
 func (j *Journal) Append(record []byte) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -239,7 +238,7 @@ func (j *Journal) Run(stop <-chan struct{}, size int, snapshot func() iter.Seq[[
 		select {
 		case <-j.wake:
 		case err := <-compacted:
-			_ = j.endCompaction(err) // the old file has everything
+			_ = j.endCompaction(err) // After a failure, the old file still has every record.
 			continue
 		case <-stop:
 			err := j.flush(snapshot)
@@ -261,7 +260,6 @@ func (j *Journal) Run(stop <-chan struct{}, size int, snapshot func() iter.Seq[[
 	}
 }
 
-// flush writes the records that wait.
 func (j *Journal) flush(snapshot func() iter.Seq[[]byte]) (err error) {
 	j.mu.Lock()
 	records, size, overflow, last := j.waiting, j.bytes, j.overflow, j.appended
@@ -324,8 +322,7 @@ func (j *Journal) append(records [][]byte, size int) error {
 	return nil
 }
 
-// compact begins a compaction. Records that wait may be in the snapshot, too. They lead to the same state
-// again.
+// compact begins a compaction. Waiting records may be in the snapshot too, but loading them twice gives the same state.
 func (j *Journal) compact(snapshot func() iter.Seq[[]byte]) {
 	c := &compaction{file: file{path: j.file.path + ".new", admit: j.file.admit}, done: make(chan error, 1)}
 	records := snapshot()
@@ -342,6 +339,6 @@ func (j *Journal) endCompaction(failed error) error {
 
 func (j *Journal) awaitCompaction() {
 	if j.compaction != nil {
-		_ = j.endCompaction(<-j.compaction.done) // the old file has everything
+		_ = j.endCompaction(<-j.compaction.done) // After a failure, the old file still has every record.
 	}
 }
