@@ -19,8 +19,8 @@ type Grant struct {
 	Token uint64
 	// ValidFor is how long the holder may trust the lease, counted from before it asked. It is 0.8 TTL.
 	ValidFor time.Duration
-	// HeldBy is the only field that is set if the error wraps [ErrHeld]. It names the other holder, unless Raft's leader is
-	// of release 0.4. Its token is zero while the voters are still recording that grant.
+	// HeldBy is the only field that is set if the error wraps [ErrHeld]. It names the other holder, if Raft's leader reports that
+	// name. Its token is zero while the voters are still recording the other holder's grant.
 	HeldBy Holder
 }
 
@@ -53,7 +53,7 @@ func (g *Group) TryAcquire(ctx context.Context, name, holder string) (Grant, err
 // is renewed with different TTLs outlives its holder by the longest of them.
 func (g *Group) TryAcquireFor(ctx context.Context, name, holder string, ttl time.Duration) (Grant, error) {
 	return g.grant(ctx, name, holder, ttl, func(ctx context.Context, r wire.Request) (answer, error) {
-		if view := g.roster.View(); len(view.Groups) > 1 { // waiting would not help, and would hide the reason
+		if view := g.roster.View(); len(view.Groups) > 1 { // Waiting would not help, and would hide the reason.
 			return answer{}, unavailable(g.diagnosis.whyLeaderless(view))
 		}
 		return g.renewOrAcquire(ctx, r)
@@ -128,7 +128,7 @@ func (g *Group) Release(ctx context.Context, name, holder string) error {
 	return nil
 }
 
-// begin checks a request about a lease, and enters the call that makes it.
+// begin builds and checks a request about a lease. Like enter, it makes Close wait until exit is called.
 func (g *Group) begin(ctx context.Context, op wire.Op, name, holder string) (r wire.Request, call context.Context, exit func(), err error) {
 	r = wire.Request{Op: op, Lease: name, Holder: holder, Member: roster.NameOf(g.node.Self()), TTL: g.client.timing.ttl}
 	if err := r.Check(); err != nil {
@@ -169,7 +169,7 @@ func (c *client) acquire(ctx context.Context, r wire.Request, refused func(answe
 	for {
 		a, err := c.tryAcquire(ctx, r)
 		if a.Outcome != wire.Held && a.Outcome != wire.Paused {
-			if time.Now().Before(outdated) && errors.Is(err, ErrUnavailable) && c.explain(c.roster.View()) == "" { // only ctx has ended
+			if time.Now().Before(outdated) && errors.Is(err, ErrUnavailable) && c.explain(c.roster.View()) == "" { // Only ctx has ended.
 				return latest, fmt.Errorf("%w: %w", refusal, context.Cause(ctx))
 			}
 			return a, err

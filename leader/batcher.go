@@ -14,11 +14,11 @@ import (
 type batcher struct {
 	ctx  context.Context
 	send sendFunc
-	size int // of a batch, at most
+	size int // A batch has at most size requests.
 	// spacing is the least time from one batch to the next, unless an urgent call waits.
 	spacing time.Duration
-	hurry   chan struct{} // has a value while an urgent call waits
-	sentAt  time.Time     // of the latest batch; only drain uses it
+	hurry   chan struct{} // hurry has a value while an urgent call waits.
+	sentAt  time.Time     // Only drain uses sentAt, so it needs no lock.
 
 	mu        sync.Mutex
 	waiting   []*call
@@ -68,7 +68,6 @@ func (b *batcher) do(ctx context.Context, leader roster.Peer, r wire.Request, u 
 	return c.reply, c.err
 }
 
-// drain sends batches until no call waits.
 func (b *batcher) drain() {
 	for b.hasCalls() {
 		if rest := b.spacing - time.Since(b.sentAt); rest > 0 {
@@ -102,7 +101,7 @@ func (b *batcher) hasCalls() bool {
 	return b.isSending
 }
 
-// take returns the next calls for one leader, and forgets those whose callers no longer wait.
+// take returns the next batch of calls, which all go to one leader. It drops the calls whose context has ended.
 func (b *batcher) take() (calls []*call) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

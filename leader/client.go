@@ -25,20 +25,19 @@ const watchSpacing = 500 * time.Millisecond
 
 // A client sends requests to Raft's leader, whoever that is at the time.
 type client struct {
-	ctx     context.Context // nothing is sent after its end
+	ctx     context.Context // Nothing is sent after ctx has ended.
 	router  *router
 	roster  *roster.Roster
 	notices notices
-	silent  roster.Peer // the leader that has not answered the latest batch of changes; only that batcher uses it
+	silent  roster.Peer // silent is the leader that has left the latest batch unanswered. Only sendChanges uses it.
 	machine machine
 	timing  timing
-	explain func(*roster.View) string // says why no leader can answer, or returns the empty string
+	explain func(*roster.View) string // explain says why no leader can answer, or returns the empty string.
 
 	// Each kind of request has its own batches, so that a renewal waits neither for contenders nor for a large status.
 	changes, renewals, statuses *batcher
 }
 
-// newClient returns a client that sends nothing after ctx has ended.
 func newClient(ctx context.Context, router *router, r *roster.Roster, m machine, t timing, explain func(*roster.View) string) *client {
 	c := &client{ctx: ctx, router: router, roster: r, machine: m, timing: t, explain: explain}
 	c.changes = newBatcher(ctx, wire.MaxBatch, 0, c.sendChanges)
@@ -53,21 +52,21 @@ func (c *client) sendRenewals(leader roster.Peer, requests []wire.Request) ([]wi
 	for _, r := range requests {
 		merged.Tokens = append(merged.Tokens, r.Tokens...)
 	}
-	reply, err := c.sendAlone(c.ctx, leader, merged, c.timing.patience())
+	reply, err := c.sendAlone(c.ctx, leader, merged, c.timing.requestTimeout())
 	return slices.Repeat([]wire.Reply{reply}, len(requests)), err
 }
 
-// sendStatus asks once for all callers.
+// sendStatus asks once for all callers, because each reply would list the whole table.
 func (c *client) sendStatus(leader roster.Peer, requests []wire.Request) ([]wire.Reply, error) {
 	merged := wire.Request{Op: wire.OpStatus, Group: leader.Tag.Group}
 	merged.Watch = slices.ContainsFunc(requests, func(r wire.Request) bool { return r.Watch })
-	reply, err := c.sendAlone(c.ctx, leader, merged, min(c.timing.patience(), statusTime))
+	reply, err := c.sendAlone(c.ctx, leader, merged, min(c.timing.requestTimeout(), statusTime))
 	return slices.Repeat([]wire.Reply{reply}, len(requests)), err
 }
 
-// sendAlone sends one request. It gives up after some time, or as soon as there is a new leader.
-func (c *client) sendAlone(ctx context.Context, leader roster.Peer, r wire.Request, most time.Duration) (wire.Reply, error) {
-	ctx, cancel := c.duringTerm(ctx, leader, most)
+// sendAlone sends one request outside of a batch. It gives up after the timeout, or as soon as there is a new leader.
+func (c *client) sendAlone(ctx context.Context, leader roster.Peer, r wire.Request, timeout time.Duration) (wire.Reply, error) {
+	ctx, cancel := c.duringTerm(ctx, leader, timeout)
 	defer cancel()
 	replies, err := c.router.exchange(ctx, leader, r)
 	if err != nil {
@@ -79,7 +78,7 @@ func (c *client) sendAlone(ctx context.Context, leader roster.Peer, r wire.Reque
 // sendChanges sends a batch. If the leader has not answered the previous one, it must first answer a harmless request.
 // Otherwise a contender that can send but not receive would keep renewing a lease that it does not know about.
 func (c *client) sendChanges(leader roster.Peer, requests []wire.Request) ([]wire.Reply, error) {
-	ctx, cancel := c.duringTerm(c.ctx, leader, c.timing.patience())
+	ctx, cancel := c.duringTerm(c.ctx, leader, c.timing.requestTimeout())
 	defer cancel()
 	if isSameTerm(leader, c.silent) {
 		if _, err := c.router.exchange(ctx, leader, wire.Request{Op: wire.OpDescribe}); err != nil {
@@ -107,7 +106,7 @@ func (c *client) ask(ctx context.Context, r wire.Request) (answer, error) {
 	return c.askThrough(ctx, c.changes, r, urgent)
 }
 
-// askThrough is ask with the batches of another batcher, or without any if that is nil. A repeated attempt is urgent.
+// askThrough repeats a request as ask does, but in the batches of b, or alone if b is nil. A repeated attempt is urgent.
 func (c *client) askThrough(ctx context.Context, b *batcher, r wire.Request, u urgency) (answer, error) {
 	reason, pause := "nothing was sent", firstPause
 	for ctx.Err() == nil {
@@ -149,16 +148,16 @@ func (c *client) attempt(ctx context.Context, view *roster.View, b *batcher, r w
 	r.Group = view.Group
 	a = answer{leader: view.Leader, sent: c.machine.instant()}
 	if b == nil {
-		a.Reply, err = c.sendAlone(ctx, view.Leader, r, c.timing.patience())
+		a.Reply, err = c.sendAlone(ctx, view.Leader, r, c.timing.requestTimeout())
 		return a, err
 	}
 	a.Reply, err = b.do(ctx, view.Leader, r, u)
 	return a, err
 }
 
-// duringTerm returns a context that ends after some time, or when a leader has a successor.
-func (c *client) duringTerm(ctx context.Context, leader roster.Peer, most time.Duration) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithTimeout(ctx, most)
+// duringTerm returns a context that ends after the timeout, or as soon as there is a new leader.
+func (c *client) duringTerm(ctx context.Context, leader roster.Peer, timeout time.Duration) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	go func() {
 		defer cancel()
 		for ctx.Err() == nil {

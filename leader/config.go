@@ -43,7 +43,6 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// check validates the settings of the member with a name.
 func (c Config) check(self string) error {
 	if err := wire.CheckTTL(c.TTL); err != nil {
 		return err
@@ -75,12 +74,11 @@ func (c Config) CheckDir(name string) error {
 	return nil
 }
 
-// mayVote reports whether the member with a name uses its directory.
 func (c Config) mayVote(self string) bool {
 	return c.Dir != "" && (len(c.Voters) == 0 || slices.Contains(c.Voters, self))
 }
 
-// A machine has the clocks, the disk, the horizon and the release of the voter, which tests replace.
+// A machine has the dependencies that tests replace: the clocks, the disk, [voter.Config.Horizon] and the voter itself.
 type machine struct {
 	now, wall func() time.Time
 	disk      store.Disk
@@ -88,7 +86,7 @@ type machine struct {
 	newVoter  func(voter.Config) (participant, error)
 }
 
-// A participant is a [voter.Voter].
+// A participant is a [voter.Voter] or, in the tests of upgrades, the voter of an earlier release.
 type participant interface {
 	Run(ctx context.Context)
 	Report() voter.Report
@@ -131,5 +129,5 @@ func (t timing) renewal() time.Duration { return t.ttl / 10 }
 // spacing is how long a punctual renewal of TryAcquire may wait for others that can share its request.
 func (t timing) spacing() time.Duration { return t.ttl / 25 }
 
-// patience is how long one request may take. With slower answers a lease could not be kept anyway.
-func (t timing) patience() time.Duration { return t.validity() / 2 }
+// requestTimeout is how long one request may take. With slower answers a lease could not be kept anyway.
+func (t timing) requestTimeout() time.Duration { return t.validity() / 2 }

@@ -12,7 +12,7 @@ import (
 // holder may stand for the lease again.
 //
 // Evict returns the holder when its lease has ended, or the zero Holder if the lease was free. The error wraps
-// errors.ErrUnsupported while Raft's leader is of release 0.4. It wraps [ErrUnavailable] if there is no majority, or if ctx
+// errors.ErrUnsupported while Raft's leader needs an upgrade. It wraps [ErrUnavailable] if there is no majority, or if ctx
 // ends first; the holder may then have been evicted.
 func (g *Group) Evict(ctx context.Context, name string) (Holder, error) {
 	if err := wire.CheckLease(name); err != nil {
@@ -40,7 +40,7 @@ func (g *Group) Evict(ctx context.Context, name string) (Holder, error) {
 
 // Yield begins to evict the holder with a token if a contender is waiting for its lease, and does nothing otherwise. It
 // suits a holder that should stop, but is better than none. Repeat it with each renewal, because a contender may come
-// later. The errors are those of [Group.Evict], and errors.ErrUnsupported also applies to a leader of release 0.5.
+// later. The errors are the same as for [Group.Evict].
 func (g *Group) Yield(ctx context.Context, name string, token uint64) error {
 	ctx, exit, err := g.enter(ctx)
 	if err != nil {

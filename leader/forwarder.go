@@ -22,7 +22,7 @@ type forwarder struct {
 	slots                    chan struct{}
 
 	mu      sync.Mutex
-	senders map[selkie.ID]time.Time // when each last sent a request
+	senders map[selkie.ID]time.Time // senders has the time of each member's latest request.
 }
 
 func newForwarder(node *selkie.Node, r *roster.Roster) *forwarder {
@@ -52,7 +52,7 @@ func (f *forwarder) forwardRequest(ctx context.Context, m selkie.Message) {
 	_ = m.Refuse("this voter cannot reach Raft's leader either")
 }
 
-// forwardNotice passes a notice of the leader on to the recent senders, because the leader takes their requests for ours.
+// forwardNotice passes a notice of the leader on to the recent senders. The leader knows only this voter as their origin.
 func (f *forwarder) forwardNotice(ctx context.Context, m selkie.Message) {
 	if m.From != f.roster.View().Leader.Member.ID {
 		return

@@ -124,7 +124,7 @@ func (f *founder) obstacle(view *roster.View) string {
 
 func (f *founder) found(ctx context.Context, force bool, ids []selkie.ID) error {
 	view := f.roster.View()
-	if err := f.node.Ready(); err != nil && view.Group == 0 { // it may not have heard of the existing group yet
+	if err := f.node.Ready(); err != nil && view.Group == 0 { // The node may not have heard of the existing group yet.
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
 	members, err := f.choose(view, ids)
@@ -152,7 +152,7 @@ func (f *founder) found(ctx context.Context, force bool, ids []selkie.ID) error 
 	}
 	if force || replies[0].Tag.List == 0 {
 		known = append(known, view.Peers...)
-	} else { // the listed members have had all votes, so their predecessors at other addresses do not matter
+	} else { // Only the listed members have ever voted, so their former processes at other addresses do not matter.
 		known = append(known, view.Active(func(roster.Peer) bool { return true })...)
 	}
 	known = slices.DeleteFunc(known, func(p roster.Peer) bool { return p.Tag.Group == 0 })
@@ -167,7 +167,6 @@ func (f *founder) found(ctx context.Context, force bool, ids []selkie.ID) error 
 	return err
 }
 
-// choose returns the members that are to vote.
 func (f *founder) choose(view *roster.View, ids []selkie.ID) (members []selkie.Member, err error) {
 	if len(f.list.Names) > 0 {
 		if reason := f.obstacle(view); reason != "" {
@@ -227,7 +226,7 @@ func listOf(members []selkie.Member) wire.ListID {
 	return wire.NewList(names).ID
 }
 
-// groupsOf returns the groups of some peers and then those that these groups replaced, as many as a charter takes.
+// groupsOf returns the peers' present groups and then their replaced groups, up to the limit of a charter.
 func groupsOf(peers []roster.Peer) []wire.GroupID {
 	var all, groups []wire.GroupID
 	for _, p := range peers {
@@ -244,7 +243,6 @@ func groupsOf(peers []roster.Peer) []wire.GroupID {
 	return groups
 }
 
-// namesOf lists the first few of some peers.
 func namesOf(peers []roster.Peer) string {
 	var names []string
 	for _, p := range peers[:min(len(peers), wire.MaxVoters)] {

@@ -20,7 +20,7 @@ type Group struct {
 	node      *selkie.Node
 	log       *slog.Logger
 	roster    *roster.Roster
-	voter     participant // nil if this member never votes
+	voter     participant // voter is nil if this member never votes.
 	client    *client
 	renewer   *renewer
 	receipts  *receipts
@@ -32,10 +32,10 @@ type Group struct {
 	// open ends when Close is called, and running when Close has nothing more to hand over. Both end with the node.
 	open, running context.Context
 	shut, stop    context.CancelCauseFunc
-	stopped       chan struct{} // closed when all goroutines have ended
+	stopped       chan struct{} // stopped is closed when all goroutines have ended.
 
-	mu    sync.Mutex     // orders the start of a call and the end of open
-	calls sync.WaitGroup // calls of methods, and releases in the background
+	mu    sync.Mutex     // mu keeps a call from beginning while Close ends open.
+	calls sync.WaitGroup // calls counts the running methods and background releases, for which Close waits.
 	leave sync.Once
 }
 
@@ -88,7 +88,7 @@ func newGroup(node *selkie.Node, cfg Config, m machine) (g *Group, err error) {
 	g.running, g.stop = context.WithCancelCause(context.Background())
 	g.open, g.shut = context.WithCancelCause(g.running)
 	topic := node.Topic(wire.RequestTopic)
-	g.forwarder = newForwarder(node, g.roster) // this opens the topic of notices, which must exist before the first request
+	g.forwarder = newForwarder(node, g.roster) // This opens the topic of notices, which must precede the first request.
 	g.founder = &founder{node: node, topic: topic, roster: g.roster, list: list}
 	g.diagnosis = newDiagnosis(g.roster, g.founder, g.report, cfg.Logger)
 	routes := &router{ctx: g.running, direct: topic, forwarded: node.Topic(wire.ForwardTopic), roster: g.roster}
@@ -116,7 +116,7 @@ func (g *Group) run() {
 	for event := range g.node.Watch(g.running) {
 		g.roster.Update(event)
 		if event.Kind == selkie.EventSuspect && event.Member.Cause != nil && !event.Member.Cause.Gossiped { // Our own probe has failed.
-			g.mirror.doubt()
+			g.mirror.invalidate()
 		}
 		if g.mirror.isLoaded() { // The leader's tag keeps a change for a few seconds only.
 			g.mirror.advance(g.roster.View())
@@ -180,7 +180,7 @@ func (g *Group) Close(ctx context.Context) error {
 		})
 	}
 	g.stop(selkie.ErrClosed)
-	if err := errors.Join(err, await(ctx, g.stopped)); err != nil { // the voter may be stuck in a write
+	if err := errors.Join(err, await(ctx, g.stopped)); err != nil { // The voter may be stuck in a write.
 		return fmt.Errorf("leader: the group was closed without a complete handover: %w", context.Cause(ctx))
 	}
 	return nil
@@ -200,7 +200,7 @@ func await(ctx context.Context, done <-chan struct{}) error {
 	}
 }
 
-// signal leaves a value in a channel with room for one, unless it has one already.
+// signal wakes the reader of a channel with a capacity of one. It never blocks.
 func signal(c chan<- struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -208,7 +208,7 @@ func signal(c chan<- struct{}) {
 	}
 }
 
-// sleep waits for some time, or until a channel that may be nil is closed, and reports whether ctx is still open.
+// sleep waits for d, unless interrupt fires or ctx ends first. It reports whether ctx is still open. interrupt may be nil.
 func sleep(ctx context.Context, d time.Duration, interrupt <-chan struct{}) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -29,7 +29,7 @@ func (g *Group) Lead(ctx context.Context, name string, work func(context.Context
 	defer exit()
 	lease, err := g.obtain(ctx, r)
 	if err != nil {
-		if g.roster.View().HasLeader() { // its answer to a grant may have been on its way
+		if g.roster.View().HasLeader() { // The leader may have granted the lease, with its answer still on the way.
 			g.calls.Go(func() { _ = g.giveUp(r) })
 		}
 		return err
@@ -112,7 +112,7 @@ const releaseTime = 2 * time.Second
 
 // giveUp releases the lease of a request. If no majority answers in time, the lease expires instead.
 func (g *Group) giveUp(r wire.Request) error {
-	ctx, cancel := context.WithTimeout(g.running, min(g.client.timing.patience(), releaseTime))
+	ctx, cancel := context.WithTimeout(g.running, min(g.client.timing.requestTimeout(), releaseTime))
 	defer cancel()
 	return g.release(ctx, r)
 }

@@ -22,11 +22,11 @@ type Lease struct {
 	isEvicted atomic.Bool
 
 	offering sync.Mutex
-	services []string // the names of its offers
+	services []string // services has the names that Offer has announced.
 
 	mu      sync.Mutex
-	renewed instant       // when the latest request that succeeded was sent
-	ended   chan struct{} // closed when the lease is lost or given up
+	renewed instant       // renewed is when the latest successful request was sent.
+	ended   chan struct{} // ended is closed when the lease is lost or given up.
 }
 
 // Token returns the fencing token of the lease, which stays the same while it is held. It is below 2^53, and greater
@@ -88,8 +88,8 @@ func (l *Lease) awaitEnd() {
 // it lead to the holder. It is [selkie.Node.Offer] with the token of the lease. The service is withdrawn when the lease is
 // lost, and before it is released. Use the name of the service with one lease only.
 //
-// Callers that are cut off, or of release 0.4, may still reach an earlier holder. So check [Lease.Valid] for each request,
-// and fence the writes. The error is [ErrLost] if the lease has ended, or one of Node.Offer.
+// Callers that are cut off, or need an upgrade, may still reach an earlier holder. So check [Lease.Valid] for each request, and
+// fence the writes. The error is [ErrLost] if the lease has ended, and otherwise comes from Node.Offer.
 func (l *Lease) Offer(s selkie.Service) error {
 	l.offering.Lock()
 	defer l.offering.Unlock()
@@ -104,7 +104,6 @@ func (l *Lease) Offer(s selkie.Service) error {
 	return err
 }
 
-// withdraw ends the offers of a lease that has ended.
 func (l *Lease) withdraw() {
 	l.offering.Lock()
 	defer l.offering.Unlock()

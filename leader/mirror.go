@@ -12,36 +12,36 @@ import (
 // A mirror is a member's copy of the holders. It begins with a status, and then follows the changes in the leader's tag
 // for the rest of that leader's term. Any goroutine may call it.
 type mirror struct {
-	mu      sync.Mutex
-	leader  roster.Peer   // that has sent the status; zero before the first
-	index   uint64        // of the latest entry of the log that holders includes
-	holders []Holder      // sorted by lease; the slice is replaced and never changed
-	doubted chan struct{} // closed by the next call of doubt; nil while nobody waits for that
+	mu          sync.Mutex
+	leader      roster.Peer   // leader has sent the status. It is zero while the mirror needs a new status.
+	index       uint64        // holders includes the log up to index.
+	holders     []Holder      // holders is sorted by lease. Callers share the slice, so it is replaced and never changed.
+	invalidated chan struct{} // invalidate closes this channel, which is nil while nobody waits for it.
 }
 
-// doubt makes the next caller ask the leader again. A member that is cut off hears of no change, and would otherwise name the
-// old holders until it has declared the leader down.
-func (m *mirror) doubt() {
+// invalidate makes the next caller ask the leader again. A member that is cut off hears of no change, and would otherwise name
+// the old holders until it has declared the leader down.
+func (m *mirror) invalidate() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.leader = roster.Peer{}
-	if m.doubted != nil {
-		close(m.doubted)
-		m.doubted = nil
+	if m.invalidated != nil {
+		close(m.invalidated)
+		m.invalidated = nil
 	}
 }
 
-// nextDoubt returns a channel that the next call of doubt closes.
-func (m *mirror) nextDoubt() <-chan struct{} {
+// nextInvalidation returns a channel that the next call of invalidate closes.
+func (m *mirror) nextInvalidation() <-chan struct{} {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.doubted == nil {
-		m.doubted = make(chan struct{})
+	if m.invalidated == nil {
+		m.invalidated = make(chan struct{})
 	}
-	return m.doubted
+	return m.invalidated
 }
 
-// load takes in a status, unless the mirror is further.
+// load replaces the holders with those in a status, unless the mirror is more recent.
 func (m *mirror) load(a answer) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -10,10 +10,10 @@ import (
 
 // notices wakes the contenders of this member when the leader says that their leases are free.
 type notices struct {
-	dropped atomic.Uint64 // the malformed notices
+	dropped atomic.Uint64 // dropped counts the malformed notices.
 
 	mu        sync.Mutex
-	listeners map[string][]chan struct{} // by lease
+	listeners map[string][]chan struct{} // listeners is keyed by lease.
 }
 
 // listen returns a channel that gets a value after each notice about a lease, until stop is called.
@@ -37,7 +37,7 @@ func (n *notices) listen(lease string) (free <-chan struct{}, stop func()) {
 
 func (n *notices) deliver(notice []byte) {
 	leases, err := wire.DecodeNotice(notice)
-	if err != nil { // a notice only saves time, so nothing depends on it
+	if err != nil { // A notice only saves time, so it is safe to drop.
 		n.dropped.Add(1)
 		return
 	}

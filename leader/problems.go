@@ -19,13 +19,13 @@ import (
 
 // The kinds of [Group.Problems].
 const (
-	ProblemNoMajority   selkie.ProblemKind = "leader-majority"  // this member has known no leader of its group for 5 s
-	ProblemVoterMissing selkie.ProblemKind = "leader-voter"     // there is a majority, but a voter is missing and was not replaced
-	ProblemNotFounded   selkie.ProblemKind = "leader-unfounded" // there is no group, but voters are configured or a contender waits
-	ProblemVoters       selkie.ProblemKind = "leader-config"    // lists of voters differ, or two voters have the same name
-	ProblemConflict     selkie.ProblemKind = "leader-conflict"  // two unrelated groups have met, and both have stopped
-	ProblemDirectory    selkie.ProblemKind = "leader-directory" // Config.Dir is slow or full, or was damaged, deleted or copied
-	ProblemWaiting      selkie.ProblemKind = "leader-waiting"   // the group is new or has met another, and grants nothing for 30 s
+	ProblemNoMajority   selkie.ProblemKind = "leader-majority"  // This member has known no leader of its group for 5 s.
+	ProblemVoterMissing selkie.ProblemKind = "leader-voter"     // There is a majority, but a voter is missing and was not replaced.
+	ProblemNotFounded   selkie.ProblemKind = "leader-unfounded" // There is no group, but voters are configured or a contender waits.
+	ProblemVoters       selkie.ProblemKind = "leader-config"    // Lists of voters differ, or two voters have the same name.
+	ProblemConflict     selkie.ProblemKind = "leader-conflict"  // Two unrelated groups have met, and both have stopped.
+	ProblemDirectory    selkie.ProblemKind = "leader-directory" // Config.Dir is slow or full, or was damaged, deleted or copied.
+	ProblemWaiting      selkie.ProblemKind = "leader-waiting"   // The group is new or has met another, and grants nothing for 30 s.
 )
 
 // graceOf is how long a condition must last to be a problem. Elections, restarts and replacements cause shorter ones.
@@ -47,11 +47,11 @@ type diagnosis struct {
 	report  func() voter.Report
 	log     *slog.Logger
 
-	contenders atomic.Int64  // the calls that wait for a lease
-	contended  chan struct{} // gets a value when such a call begins
+	contenders atomic.Int64  // contenders counts the calls that wait for a lease.
+	contended  chan struct{} // contended gets a value when a call begins to wait for a lease.
 
 	mu    sync.Mutex
-	since map[selkie.ProblemKind]time.Time // of each present condition
+	since map[selkie.ProblemKind]time.Time // since has the start of each present condition.
 	shown []selkie.Problem
 }
 
@@ -91,7 +91,6 @@ func (d *diagnosis) problems() []selkie.Problem {
 	return problems
 }
 
-// update returns the present problems, and those of them that are new.
 func (d *diagnosis) update() (problems, begun []selkie.Problem) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

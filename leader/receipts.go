@@ -31,7 +31,7 @@ func newReceipts(m machine, t timing) *receipts {
 	return &receipts{machine: m, timing: t, byLease: map[string]receipt{}}
 }
 
-// find returns the receipt of a request's holder, if that may still trust its lease.
+// find returns the receipt of a request's holder, and whether the holder may still trust its lease.
 func (r *receipts) find(request wire.Request) (receipt, bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -71,7 +71,7 @@ func (r *receipts) urgency(previous receipt) urgency {
 	return urgent
 }
 
-// renewOrAcquire is tryAcquire, but renews the lease by its token while the holder's receipt is valid.
+// renewOrAcquire renews a lease by its token while the holder's receipt is valid, and otherwise tries to acquire it.
 func (g *Group) renewOrAcquire(ctx context.Context, r wire.Request) (answer, error) {
 	previous, isRenewal := g.receipts.find(r)
 	if !isRenewal || previous.timing.ttl != r.TTL || previous.group != g.roster.View().Group {

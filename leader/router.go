@@ -16,26 +16,25 @@ const minSilence = time.Second
 // A router carries requests to Raft's leader. After a failure it tries the other voters in turn, which forward them, so
 // that one broken path does not cut a member off from a majority. Each request takes only one route.
 type router struct {
-	ctx               context.Context // ends the probes
+	ctx               context.Context // The end of ctx stops the probes.
 	direct, forwarded *selkie.Topic
 	roster            *roster.Roster
 
 	mu       sync.Mutex
 	current  route
-	probedAt time.Time // when the direct path was last probed
+	probedAt time.Time // probedAt is when the direct path was last probed.
 }
 
 // A route leads to the leader of one term.
 type route struct {
 	leader roster.Peer
-	via    selkie.ID // the leader itself, or a voter that forwards
+	via    selkie.ID // via is the leader itself, or a voter that forwards.
 }
 
 func directRoute(leader roster.Peer) route { return route{leader, leader.Member.ID} }
 
 func (r route) isDirect() bool { return r.via == r.leader.Member.ID }
 
-// exchange sends requests to a leader, and returns a reply for each.
 func (r *router) exchange(ctx context.Context, leader roster.Peer, requests ...wire.Request) ([]wire.Reply, error) {
 	taken := r.choose(leader)
 	began := time.Now()

@@ -13,34 +13,34 @@ import (
 )
 
 const (
-	statusTime = 2 * time.Second        // how long Status waits for a majority, which covers an election
-	pingTime   = 800 * time.Millisecond // how long it then waits for each voter
+	statusTime = 2 * time.Second        // Status waits so long for a majority, which covers an election.
+	pingTime   = 800 * time.Millisecond // Without a majority, Status waits so long for each voter.
 )
 
 // A Status lists the voters and the holders of a group.
 type Status struct {
-	Voters  []Voter  // sorted by name
-	Holders []Holder // sorted by lease
+	Voters  []Voter  // Voters are sorted by name.
+	Holders []Holder // Holders are sorted by lease.
 	// GrantsIn is how long the group still waits before it grants a lease, because it is new or has met another group.
 	GrantsIn time.Duration
 	// Tenures has the present holders and up to 64 former ones, oldest first. Raft's leader keeps them in memory, so the
-	// former ones are lost in an election. It is empty if that leader is of release 0.4.
+	// former ones are lost in an election. Tenures is empty if the leader reports no history.
 	Tenures []Tenure
 }
 
 // A Voter is one of the members that decide about leases.
 type Voter struct {
-	Name      string    // that of its member, or the address of a member without a name
-	ID        selkie.ID // zero if no active member is this voter
-	Leader    bool      // it is Raft's leader, which has nothing to do with holding a lease
-	Reachable bool      // the leader has heard it within a second or, if there is no leader, it answers this member
+	Name      string    // Name is the name of the member, or its address if it has no name.
+	ID        selkie.ID // ID is zero if no active member is this voter.
+	Leader    bool      // The voter is Raft's leader, which has nothing to do with holding a lease.
+	Reachable bool      // The leader has heard the voter within a second or, without a leader, it answers this member.
 }
 
 // A Holder has a lease, or had it until less than a TTL ago.
 type Holder struct {
-	Lease  string // the name of the lease
-	Name   string // the name of the holder, without its secret; it is random with [Group.Lead]
-	Member string // the name or address of the member through which it asked
+	Lease  string // Lease is the name of the lease.
+	Name   string // Name is the holder's name without its secret. It is random with [Group.Lead].
+	Member string // Member is the name or address of the member through which the holder asked.
 	Token  uint64
 }
 
@@ -124,7 +124,7 @@ func (g *Group) ping(ctx context.Context, voters []Voter) []Voter {
 		if v.Reachable && v.ID != g.node.Self().ID {
 			pings.Go(func() {
 				_, err := g.node.Ping(limited, v.ID)
-				voters[i].Reachable = err == nil || ctx.Err() != nil // a ping that was cut short shows nothing
+				voters[i].Reachable = err == nil || ctx.Err() != nil // A ping that was cut short shows nothing.
 			})
 		}
 	}
@@ -142,16 +142,16 @@ func describeVoters(view *roster.View, seats []wire.Seat) (voters []Voter) {
 
 // Stats describes one member's part in its group.
 type Stats struct {
-	Founded   bool // the member knows of a group
-	HasLeader bool // it knows of a leader of that group
-	Voter     bool // it is a voter
-	Leader    bool // it is Raft's leader
+	Founded   bool // The member knows of a group.
+	HasLeader bool // The member knows of a leader of that group.
+	Voter     bool // The member is a voter.
+	Leader    bool // The member is Raft's leader.
 
 	// The other fields are zero on a member without a directory, except that Dropped also counts its malformed notices.
-	Term    uint64 // Raft's term, which grows with each election
-	Leases  int    // the leases in this member's copy of the log
-	Syncs   uint64 // writes to the directory
-	Dropped uint64 // messages that were malformed or too large, were meant for another voter or group, or found a queue full
+	Term    uint64 // Term is Raft's term, which grows with each election.
+	Leases  int    // Leases counts the leases in this member's copy of the log.
+	Syncs   uint64 // Syncs counts the writes to the directory.
+	Dropped uint64 // Dropped counts messages that were malformed, too large or misdirected, or found a queue full.
 }
 
 // Stats returns this member's figures. It does not wait.

@@ -11,7 +11,7 @@ import (
 type Tenure struct {
 	Holder Holder
 	From   time.Time
-	Until  time.Time // zero while the lease is held
+	Until  time.Time // Until is zero while the lease is held.
 	// BeganEarlier says that From is the election of Raft's leader, and that the lease was granted at some time before it.
 	BeganEarlier bool
 	// Expired says that the lease ended without a release, because its holder failed or was evicted.

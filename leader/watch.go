@@ -27,12 +27,12 @@ func (g *Group) HolderOf(ctx context.Context, name string) (Holder, error) {
 	return findHolder(holders, name), err
 }
 
-// WatchHolders returns the holders of some leases, or of all if no name is given: first the present ones, and then the whole
+// WatchHolders returns the holders of the named leases, or of all if no name is given: first the present ones, and then the whole
 // list again whenever it has changed. The list is sorted by lease and lacks the leases that are free. It is a hint, as the
 // answer of [Group.HolderOf] is. A slow loop skips to the latest list.
 //
 // While the holders are unknown, the sequence has an error instead, once for each reason, and then goes on. The error wraps
-// [ErrUnavailable] if there is no majority, and errors.ErrUnsupported while Raft's leader is of release 0.4. An election of
+// [ErrUnavailable] if there is no majority, and errors.ErrUnsupported while Raft's leader needs an upgrade. An election of
 // less than two seconds causes none. The sequence ends with ctx, when the group is closed, and after an [ErrInvalid] for a
 // wrong name.
 //
@@ -51,7 +51,7 @@ func (g *Group) WatchHolders(ctx context.Context, names ...string) iter.Seq2[[]H
 		var last []Holder
 		var lastErr error
 		for isFirst := true; ; isFirst = false {
-			changed, doubted := g.roster.View().Changed, g.mirror.nextDoubt()
+			changed, invalidated := g.roster.View().Changed, g.mirror.nextInvalidation()
 			holders, err := g.watchedHolders(ctx, names)
 			if ctx.Err() != nil || errors.Is(err, selkie.ErrClosed) {
 				return
@@ -68,14 +68,14 @@ func (g *Group) WatchHolders(ctx context.Context, names ...string) iter.Seq2[[]H
 			}
 			select {
 			case <-changed:
-			case <-doubted:
+			case <-invalidated:
 			case <-ctx.Done():
 			}
 		}
 	}
 }
 
-// watchedHolders returns the holders of some leases, or of all. It never polls a leader that publishes no changes.
+// watchedHolders returns the holders of the named leases, or of all. It never polls a leader that publishes no changes.
 func (g *Group) watchedHolders(ctx context.Context, names []string) ([]Holder, error) {
 	if view := g.roster.View(); view.HasLeader() && view.Leader.Tag.Level < wire.LevelEviction {
 		return nil, tooOld(view.Leader, "publish the holders")

@@ -1,7 +1,7 @@
 // Package raftwire decodes those of Raft's protocol buffers that have repeated fields.
 //
-// Package proto allocates about a hundred bytes for an element of two, and has no limit on their number. The functions
-// of this package therefore count the elements first.
+// Package proto allocates about a hundred bytes for an element that is encoded in two, and does not limit the number of elements.
+// The functions of this package therefore count the elements first.
 package raftwire
 
 import (
@@ -19,11 +19,11 @@ import (
 const (
 	// MaxEntryBytes is the size up to which Raft may fill a message with entries. A single entry may be larger.
 	MaxEntryBytes = 64 << 10
-	minEntrySize  = 4 // every entry has a term and an index
+	minEntrySize  = 4 // Every entry has a term and an index.
 	maxEntries    = MaxEntryBytes / minEntrySize
 )
 
-// The numbers of the fields in raft.proto.
+// These are the numbers of the fields in raft.proto.
 const (
 	messageEntries    protowire.Number = 7
 	messageSnapshot   protowire.Number = 9
@@ -77,7 +77,6 @@ func DecodeConfChange(data []byte) (*pb.ConfChangeV2, error) {
 	return change, proto.Unmarshal(data, change)
 }
 
-// checkConfState limits each list of the ConfState at a path.
 func checkConfState(data []byte, path ...protowire.Number) error {
 	for list := confStateVoters; list <= confStateLearnersNext; list++ {
 		ids := 0

@@ -33,11 +33,11 @@ func (p Peer) TakesPart() bool { return p.Member.State.Active() && p.Tag.State !
 type Roster struct {
 	mu      sync.Mutex
 	peers   map[netip.AddrPort]Peer
-	view    *View         // nil if it is outdated
-	changed chan struct{} // that of view
+	view    *View         // view is nil after a change, until View builds the next.
+	changed chan struct{} // changed is the sending side of view.Changed.
 }
 
-// New returns a roster that begins with some members.
+// New returns a roster that begins with the given members.
 func New(members []selkie.Member) *Roster {
 	r := &Roster{peers: map[netip.AddrPort]Peer{}}
 	r.Update(selkie.Event{Kind: selkie.EventSnapshot, Members: members})
@@ -80,8 +80,8 @@ func (r *Roster) Update(e selkie.Event) {
 	}
 }
 
-// put stores a member if it has a tag. A program that replaces all its tags removes ours for a moment, so a member
-// without one keeps its previous tag.
+// put stores a member that has the voter's tag. A program that replaces all its tags removes that tag for a moment, so a known
+// member without the tag keeps its previous value.
 func (r *Roster) put(m selkie.Member, previous Peer) {
 	if value, hasTag := m.Tag(wire.TagKey); hasTag {
 		if tag, err := wire.DecodeTag(value); err == nil {

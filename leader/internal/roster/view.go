@@ -14,7 +14,7 @@ import (
 type View struct {
 	// Peers are sorted by name, and include members that are down or have left.
 	Peers []Peer
-	// Groups are those in which a peer takes part, and which no other has replaced. More than one is a conflict.
+	// Groups lists each group in which a peer takes part, unless it was replaced. Two or more groups are a conflict.
 	Groups []wire.GroupID
 	// Group is this member's own group, or else the first of Groups, or else the group of the peer that changed last.
 	Group wire.GroupID
@@ -134,7 +134,7 @@ func (v *View) IsSeated(id wire.VoterID) bool {
 	return slices.ContainsFunc(v.Seats, func(s wire.Seat) bool { return s.ID == id })
 }
 
-// HaveAllLevel reports whether all voters, and all peers that could become one, are known to have a level.
+// HaveAllLevel reports whether all voters and spares are known to have at least the given level.
 func (v *View) HaveAllLevel(level wire.Level) bool {
 	for _, seat := range v.Seats {
 		if !slices.ContainsFunc(v.Peers, func(p Peer) bool { return p.Tag.ID == seat.ID && p.Tag.Level >= level }) {

@@ -68,11 +68,10 @@ func create(path string) error {
 		return err
 	}
 	dir := filepath.Dir(path)
-	_ = syncDir(filepath.Dir(dir)) // the parent need not be readable
+	_ = syncDir(filepath.Dir(dir)) // The parent directory need not be readable.
 	return syncDir(dir)
 }
 
-// load reads and checks the whole file.
 func (s *Store) load(tx *bbolt.Tx) error {
 	state, log := tx.Bucket(bucketState), tx.Bucket(bucketLog)
 	if state == nil {

@@ -59,7 +59,6 @@ func putMessage(b *bbolt.Bucket, key []byte, m proto.Message) error {
 
 func indexKey(index uint64) []byte { return binary.BigEndian.AppendUint64(nil, index) }
 
-// A writer changes the records in one transaction.
 type writer struct {
 	state, log *bbolt.Bucket
 }
@@ -100,7 +99,7 @@ func (w writer) putEntries(entries []*pb.Entry) error {
 
 // deleteEntries deletes the entries from one index to another, inclusive.
 func (w writer) deleteEntries(from, to uint64) error {
-	var keys [][]byte // a cursor skips keys if they are deleted under it
+	var keys [][]byte // A cursor skips keys if they are deleted while it iterates.
 	cursor, last := w.log.Cursor(), indexKey(to)
 	for key, _ := cursor.Seek(indexKey(from)); key != nil && bytes.Compare(key, last) <= 0; key, _ = cursor.Next() {
 		keys = append(keys, bytes.Clone(key))

@@ -26,7 +26,7 @@ import (
 // The files of a directory.
 const (
 	File        = "raft.db"
-	RetiredFile = "raft.db.retired" // the latest file that Retire has set aside
+	RetiredFile = "raft.db.retired" // RetiredFile is the latest file that Retire has set aside.
 )
 
 // The reasons why a directory cannot be opened, apart from errors of the operating system.
@@ -61,10 +61,10 @@ type Disk struct {
 // A Store is an open directory, with a copy in memory that Raft reads. After an error it must be closed.
 type Store struct {
 	db       *bbolt.DB
-	file     *os.File // of db, for closing it after a panic of bbolt
+	file     *os.File // file underlies db, and is kept so that it can be closed after a panic of bbolt.
 	identity Identity
 	log      *raft.MemoryStorage
-	hard     *pb.HardState // the latest, whose commit index may be ahead of the disk
+	hard     *pb.HardState // hard is the latest state, whose commit index may be ahead of the disk.
 	// previous is the index of the latest snapshot. The next one discards the entries up to it from memory, so a
 	// follower that is a little behind needs no snapshot.
 	previous uint64
@@ -203,7 +203,7 @@ func (s *Store) Compact(index uint64, conf *pb.ConfState, data []byte) error {
 	return nil
 }
 
-// remember updates the copy in memory.
+// remember updates the copy in memory that Raft reads.
 func (s *Store) remember(hard *pb.HardState, snapshot *pb.Snapshot, entries []*pb.Entry) error {
 	if !raft.IsEmptySnap(snapshot) {
 		if err := s.log.ApplySnapshot(snapshot); err != nil {
@@ -229,7 +229,7 @@ func (s *Store) guard(f func() error) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("%w: its file cannot be read (%v)", ErrDamaged, cause)
-			s.db = nil // it may still hold its locks, so closing it could block forever
+			s.db = nil // bbolt may still hold its locks, so closing it could block forever.
 		}
 	}()
 	return f()

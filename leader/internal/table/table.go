@@ -23,23 +23,23 @@ type Op string
 
 // The commands.
 const (
-	OpOpen    Op = "open" // ends the wait of a new group, and sets the base of its tokens
+	OpOpen    Op = "open" // OpOpen ends the wait of a new group, and sets the base of its tokens.
 	OpAcquire Op = "acquire"
 	OpRenew   Op = "renew"
 	OpRelease Op = "release"
-	OpExpire  Op = "expire" // ends Lease, unless it was renewed after Version
+	OpExpire  Op = "expire" // OpExpire ends Lease, unless it was renewed after Version.
 )
 
 // A Command is an entry of Raft's log.
 type Command struct {
 	Op     Op     `json:"op"`
-	Serial uint64 `json:"serial,omitzero"` // lets the leader find the request that waits for the result
+	Serial uint64 `json:"serial,omitzero"` // Serial lets the leader find the request that waits for the result.
 
 	Lease     string        `json:"lease,omitzero"`
 	Holder    string        `json:"holder,omitzero"`
 	Member    string        `json:"member,omitzero"`
 	TTL       time.Duration `json:"ttl,omitzero"`
-	HolderTTL time.Duration `json:"holder_ttl,omitzero"` // see Timing; zero if it equals TTL
+	HolderTTL time.Duration `json:"holder_ttl,omitzero"` // HolderTTL is the TTL that the holder relies on, or zero for TTL.
 	Tokens    []uint64      `json:"tokens,omitzero"`
 	Version   uint64        `json:"version,omitzero"`
 	Base      uint64        `json:"base,omitzero"`
@@ -51,18 +51,18 @@ type lease struct {
 	Token     uint64        `json:"token"`
 	TTL       time.Duration `json:"ttl"`
 	HolderTTL time.Duration `json:"holder_ttl,omitzero"`
-	Version   uint64        `json:"version"` // the log index of the latest grant or renewal
+	Version   uint64        `json:"version"` // Version is the log index of the latest grant or renewal.
 
 	name string
-	seen time.Time // when this voter applied Version, or loaded the table
+	seen time.Time // seen is when this voter applied Version, or loaded the table.
 }
 
 // state is the part of a Table that a snapshot contains.
 type state struct {
-	Base   uint64            `json:"base"` // added to the log index of a grant; zero until OpOpen
+	Base   uint64            `json:"base"` // A token is Base plus the log index of its grant. Base is zero until OpOpen.
 	Leases map[string]*lease `json:"leases"`
-	Seats  []wire.Seat       `json:"seats"` // the voters and the learner
-	Epoch  uint64            `json:"epoch"` // the log index of the latest change of Seats
+	Seats  []wire.Seat       `json:"seats"` // Seats includes the learner.
+	Epoch  uint64            `json:"epoch"` // Epoch is the log index of the latest change of Seats.
 }
 
 // A Table has the leases of a group.
@@ -135,7 +135,7 @@ func (t *Table) acquire(c Command, index uint64, now time.Time) wire.Reply {
 		t.state.Leases[c.Lease] = l
 		t.byToken[l.Token] = l
 	}
-	l.TTL = max(l.TTL, c.TTL) // the holder may still rely on an earlier, longer TTL
+	l.TTL = max(l.TTL, c.TTL) // The holder may still rely on an earlier, longer TTL.
 	l.HolderTTL = max(l.HolderTTL, cmp.Or(c.HolderTTL, c.TTL))
 	l.Member = c.Member
 	l.Version = index
@@ -235,7 +235,7 @@ func (t *Table) Describe(name string) wire.Holder {
 	return wire.Holder{Lease: name, Name: wire.WithoutSecret(l.Holder), Member: l.Member, Token: l.Token}
 }
 
-// Seats returns those of the voters and the learner that are among ids, sorted by name.
+// Seats returns the seats whose identity is in ids, sorted by name.
 func (t *Table) Seats(ids []uint64) []wire.Seat {
 	var seats []wire.Seat
 	for _, seat := range t.state.Seats {
@@ -250,8 +250,7 @@ func (t *Table) Seats(ids []uint64) []wire.Seat {
 // Epoch returns the log index of the latest call of Reseat.
 func (t *Table) Epoch() uint64 { return t.state.Epoch }
 
-// Reseat records a change of Raft's configuration, after which it consists of ids. The seat is that of a new learner,
-// or zero.
+// Reseat records that Raft's configuration now consists of ids. added is the seat of a new learner, or zero.
 func (t *Table) Reseat(ids []uint64, added wire.Seat, index uint64) {
 	t.state.Seats = append(t.state.Seats, added)
 	t.state.Seats = t.Seats(ids)

@@ -43,18 +43,18 @@ func isMisconfigured(err error) bool {
 // A directory opens the store, and decides what follows when it fails.
 type directory struct {
 	path        string
-	name        string // of this member
-	isNameFixed bool   // votes belong to names, so a directory must not change hands
+	name        string // name is the name of this member.
+	isNameFixed bool   // With a list of voters, votes belong to names, so a directory must not change hands.
 	disk        store.Disk
 	log         *slog.Logger
 
-	store    *store.Store   // nil while the directory cannot be used
-	identity store.Identity // the last one known
+	store    *store.Store   // store is nil while the directory cannot be used.
+	identity store.Identity // identity keeps its value while the store is closed.
 
-	mustRetire bool // the file must be set aside before it is opened again
+	mustRetire bool // The file must be set aside before the directory is opened again.
 	reopenAt   time.Time
-	wasSlow    bool // the latest write was slow
-	staysSlow  bool // so was the write before it
+	wasSlow    bool // The latest write was slow.
+	staysSlow  bool // The latest two writes were slow.
 	problem    string
 	shownUntil time.Time
 }
@@ -79,7 +79,7 @@ func (d *directory) open() error {
 		id.ID = wire.NewVoterID()
 	}
 	id.Name = wire.Shorten(d.name)
-	if err := s.SetIdentity(id); err != nil { // this also shows whether the disk has recovered
+	if err := s.SetIdentity(id); err != nil { // This write also shows whether the disk has recovered.
 		s.Close()
 		return err
 	}
@@ -123,7 +123,7 @@ func (d *directory) fail(err error, isUntrusted bool) {
 	}
 	d.problem = fmt.Sprintf("This member does not vote, because it cannot use %s: %v. It tries again every %v.", d.path, err, reopenAfter)
 	d.reopenAt = now.Add(reopenAfter)
-	d.shownUntil = now.Add(2 * reopenAfter) // a disk that is almost full works for a moment after each try
+	d.shownUntil = now.Add(2 * reopenAfter) // A disk that is almost full works for a moment after each try.
 }
 
 // noteWrite reports a disk that was slow twice in a row. A single slow write may have been a pause of the process.
@@ -137,7 +137,6 @@ func (d *directory) noteWrite(took time.Duration) {
 	d.wasSlow = took > slowWrite
 }
 
-// trouble returns the text of the problem, or the empty string.
 func (d *directory) trouble() string {
 	if time.Now().After(d.shownUntil) {
 		return ""

@@ -10,7 +10,7 @@ import (
 // This file evicts holders (rule G13). An eviction only refuses renewals, which is safe at any moment, so it needs no entry
 // in the log. It ends with the leader's term, and the member that wants it then asks the next leader.
 
-// evict refuses all further renewals of a lease, if it still has a token.
+// evict refuses all further renewals of a lease, unless the lease has a different token by now.
 func (s *service) evict(lease string, token uint64) {
 	holder := s.table.Describe(lease)
 	if token == 0 || holder.Token != token || s.evicted[token] {
@@ -23,7 +23,7 @@ func (s *service) evict(lease string, token uint64) {
 // yieldTime is how long a holder's offer to give way stands.
 const yieldTime = time.Second
 
-// yield lets the next contender that waits evict a holder. The known ones are told to ask again, because they may be gone.
+// yield lets the next waiting contender evict a holder. Known contenders must ask again, because they may have died.
 func (s *service) yield(r request) {
 	if r.Token != 0 && s.table.Describe(r.Lease).Token == r.Token && !s.evicted[r.Token] {
 		s.yielded[r.Token] = time.Now()

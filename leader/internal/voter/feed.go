@@ -14,7 +14,7 @@ const feedTime = 3 * time.Second
 // A feed has the latest changes of the holders, which the leader publishes in its tag. That reaches all members at once,
 // so a member that watches need not ask. The zero value records nothing, because nobody has asked for it.
 type feed struct {
-	since   uint64 // all changes after this log index are in recent
+	since   uint64 // recent has all changes after the log index since.
 	recent  []feedEntry
 	isAsked bool
 }
@@ -32,7 +32,6 @@ func (f *feed) start(index uint64) {
 	}
 }
 
-// record adds the new holder of a lease, or its end.
 func (f *feed) record(holder wire.Holder, index uint64) {
 	if !f.isAsked {
 		return

@@ -34,7 +34,6 @@ func (v *Voter) Leave(ctx context.Context) {
 	}
 }
 
-// beginLeaving asks the leader for a replacement.
 func (v *Voter) beginLeaving() error {
 	v.state = wire.Leaving
 	v.hadVote = v.replica != nil && v.replica.hasVote()
@@ -66,8 +65,8 @@ func (v *Voter) handOver() {
 	}
 }
 
-// mayInherit excludes the voters that have led since this one began to close. They are probably closing too, and tags that
-// lag would let the leadership go back and forth.
+// mayInherit reports whether a voter may become the next leader. A voter that has led since this member began to close is
+// probably closing too, and tags that lag would let the leadership go back and forth.
 func (v *Voter) mayInherit(t wire.Tag) bool { return !v.haveLed[t.ID] }
 
 // isRelieved reports whether the voter is closing, and has handed over all that it can.
@@ -81,7 +80,7 @@ func (v *Voter) isRelieved() bool {
 		return true
 	case len(r.conf.VotersOutgoing) > 0, r.leads() && r.succession.heir(view, v.mayInherit) != 0:
 		return false
-	case !r.hasVote(): // Its successor needs its vote until it knows that the change is committed.
+	case !r.hasVote(): // The new voter needs this member's vote until it knows that the change is committed.
 		return view.HasLeader() && !view.Leader.Member.Self
 	}
 	pool := spares{list: r.cfg.List, group: r.self.Group, seats: r.table.Seats(r.conf.Voters), view: view}
@@ -94,7 +93,7 @@ func (r *replica) hasVote() bool {
 	return slices.Contains(r.conf.Voters, uint64(r.self.ID)) || slices.Contains(r.conf.VotersOutgoing, uint64(r.self.ID))
 }
 
-// hasMajority reports whether most of some voters take part, as far as gossip knows.
+// hasMajority reports whether more than half of the given voters are running, as far as gossip knows.
 func hasMajority(view *roster.View, voters []uint64) bool {
 	present := 0
 	for _, id := range voters {

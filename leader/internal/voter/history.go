@@ -13,14 +13,14 @@ const maxEndedOfLease = 8
 // A history has the times of the grants during one term of Raft's leader. It is only for display, so it is neither
 // replicated nor saved.
 type history struct {
-	began   time.Time            // the term
-	granted map[uint64]time.Time // by token; it lacks the leases of earlier terms
-	ended   []endedTenure        // oldest first
+	began   time.Time            // began is the start of the term.
+	granted map[uint64]time.Time // granted is keyed by token, and lacks the leases of earlier terms.
+	ended   []endedTenure        // ended is sorted from oldest to newest.
 }
 
 type endedTenure struct {
 	holder      wire.Holder
-	from, until time.Time // from is zero if the lease is of an earlier term
+	from, until time.Time // from is zero if the lease was granted in an earlier term.
 	isExpired   bool
 }
 

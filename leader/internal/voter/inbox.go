@@ -10,14 +10,13 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// A request is a wire.Request that waits for its reply.
 type request struct {
 	wire.Request
 	*envelope
 	position int
-	evicted  []uint64 // the tokens of a renewal that the leader has refused
-	token    uint64   // of the lease that an OpAcquire renews in memory
-	proposed instant  // when its command was proposed
+	evicted  []uint64 // evicted has the tokens that the leader has refused to renew.
+	token    uint64   // token is set if an OpAcquire renews its lease in memory.
+	proposed instant  // proposed is when the request's command was proposed to Raft.
 }
 
 // An envelope collects the replies to the requests of one message.
@@ -141,7 +140,6 @@ func (v *Voter) handle(r request) error {
 	return nil
 }
 
-// found makes this member a voter of a new group.
 func (v *Voter) found(r request) error {
 	self, group := v.directory.identity, r.Charter.Group()
 	switch {
@@ -159,7 +157,7 @@ func (v *Voter) found(r request) error {
 			return err
 		}
 		v.cfg.Logger.Info("this member is a voter of a new group", "first_grant_in", newGroupWait)
-		_ = v.publish() // the founder may look at the tag next
+		_ = v.publish() // The founder may look at the tag next.
 		r.reply(wire.Reply{Outcome: wire.OK})
 	}
 	return nil

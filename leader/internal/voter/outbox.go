@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	batchBytes = 64 << 10 // a batch takes no further message once it has so many bytes
-	laneLength = 16       // the batches that may wait for one member
+	batchBytes = 64 << 10 // A batch takes no further message once it has so many bytes.
+	laneLength = 16       // So many batches may wait for one member.
 	// A batch is given up after sendTimeout, plus the time that it takes at slowestRate bytes per second.
 	sendTimeout = time.Second
 	slowestRate = 16 << 10
@@ -98,10 +98,9 @@ type outbox struct {
 	senders sync.WaitGroup
 
 	mu    sync.Mutex
-	lanes map[lane][][]byte // the waiting batches; a lane is present while its goroutine runs
+	lanes map[lane][][]byte // lanes has the waiting batches. A key is present while its goroutine runs.
 }
 
-// A sendFunc is the method Send of a topic.
 type sendFunc func(context.Context, selkie.ID, []byte) error
 
 type lane struct {
@@ -136,14 +135,14 @@ func (o *outbox) put(to selkie.ID, group wire.GroupID, m *pb.Message) {
 	}
 }
 
-// drain sends the batches of a lane until it is empty. Raft repeats what matters of a batch that fails.
+// drain sends the batches of a lane until it is empty. It retries nothing, because Raft repeats the messages that matter.
 func (o *outbox) drain(l lane) {
 	for payload := o.take(l); payload != nil; payload = o.take(l) {
 		o.attempt(o.send, l.member, payload)
 	}
 }
 
-// sendOnce sends a payload of another topic in the background.
+// sendOnce sends a payload in the background, outside the ordered lanes of Raft's messages.
 func (o *outbox) sendOnce(send sendFunc, to selkie.ID, payload []byte) {
 	o.senders.Go(func() { o.attempt(send, to, payload) })
 }

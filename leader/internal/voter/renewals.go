@@ -11,7 +11,6 @@ import (
 
 // This file renews leases, if possible without a write (rules G14 to G16).
 
-// renew renews the leases of a request, except those that are evicted.
 func (s *service) renew(r request) {
 	var renewed []uint64
 	needsLog := false
@@ -53,7 +52,7 @@ func (s *service) isEnding(lease string) bool {
 	return s.expiring[lease] || s.releasing[claim{lease, s.table.HolderOf(lease)}] > 0
 }
 
-// lengthen gives the horizon to a lease that was granted beside an older voter, once all are upgraded.
+// lengthen raises a lease's TTL in the log to the horizon, if an older voter prevented that at the time of the grant.
 func (s *service) lengthen(token uint64) {
 	timing, exists := s.table.Timing(token)
 	_, isGranting := s.granting[timing.Lease]
@@ -73,13 +72,13 @@ type instant struct{ monotonic, wall time.Time }
 type memory struct {
 	table *table.Table
 	cfg   Config
-	began time.Time // when the leader began to serve
+	began time.Time // began is when the leader began to serve.
 
-	renewed map[uint64]time.Time // when the latest renewal of each token arrived
-	logged  map[uint64]instant   // when its latest entry was proposed, so no voter has applied that earlier
+	renewed map[uint64]time.Time // renewed has the arrival of each token's latest renewal.
+	logged  map[uint64]instant   // logged is when each token's latest entry was proposed. No voter applied it earlier.
 
 	areAllAble   bool    // Every possible leader knows G14. That keeps takeovers fast, and safety does not depend on it.
-	checkpointAt instant // when the checkpoint was proposed that is not yet applied, or zero
+	checkpointAt instant // checkpointAt is when the pending checkpoint was proposed, or zero if none is pending.
 }
 
 func newMemory(t *table.Table, cfg Config) *memory {
@@ -92,7 +91,6 @@ func (m *memory) since(i instant) time.Duration {
 	return max(m.cfg.Now().Sub(i.monotonic), m.cfg.Wall().Sub(i.wall))
 }
 
-// grant returns the command that grants a lease.
 func (m *memory) grant(lease, holder, member string, ttl time.Duration) table.Command {
 	c := table.Command{Op: table.OpAcquire, Lease: lease, Holder: holder, Member: member, TTL: ttl}
 	if m.areAllAble && m.cfg.Horizon > ttl {
@@ -118,7 +116,7 @@ func (m *memory) isCovered(token uint64, timing table.Timing) bool {
 	return ok && m.since(logged)+timing.Holder < timing.Logged/4*3
 }
 
-// applied records an entry, the token that it has granted, and when it was proposed for a request. Each may be zero.
+// applied records a committed command. granted is zero unless it is a grant, and proposed is zero unless a request caused it.
 func (m *memory) applied(c table.Command, granted uint64, proposed instant) {
 	tokens := c.Tokens
 	switch {
@@ -141,7 +139,7 @@ func (m *memory) forget(token uint64) {
 	delete(m.logged, token)
 }
 
-// checkpoint renews all leases in one entry when one of them is halfway through its horizon.
+// checkpoint renews all leases in one entry as soon as any lease is halfway through its TTL in the log.
 func (m *memory) checkpoint(propose func(table.Command) bool) {
 	for token, logged := range m.logged {
 		if timing, _ := m.table.Timing(token); m.checkpointAt == (instant{}) && m.since(logged) > timing.Logged/2 {

@@ -21,8 +21,8 @@ import (
 
 const (
 	heartbeatTicks = 3
-	electionTicks  = 10 // Raft draws each timeout from one to two times this
-	// A snapshot is taken when the entries since the last one have minLogBytes, and four times its size.
+	electionTicks  = 10 // Raft draws each election timeout from between electionTicks and twice as many.
+	// A snapshot is taken when the log exceeds both minLogBytes and four times the size of the previous snapshot.
 	minLogBytes = 16 << 10
 )
 
@@ -42,7 +42,7 @@ type replica struct {
 
 	logBytes, snapshotBytes int
 
-	// These exist while the replica leads, from when it has applied all entries of earlier terms.
+	// These fields are set while the replica leads, from when it has applied all entries of earlier terms.
 	service    *service
 	succession *succession
 	servedTerm uint64
@@ -134,7 +134,7 @@ func (r *replica) tick(view *roster.View) {
 	}
 	r.raft.Tick()
 	if r.raft.BasicStatus().RaftState == raft.StateFollower && slices.Equal(r.conf.Voters, []uint64{uint64(r.self.ID)}) {
-		_ = r.raft.Campaign() // a single voter need not wait for others
+		_ = r.raft.Campaign() // A single voter need not wait for others.
 	}
 	if r.tie.tick(r.raft.BasicStatus()) {
 		_ = r.raft.Campaign()
@@ -154,7 +154,7 @@ func (r *replica) step(m *pb.Message) error {
 			return fmt.Errorf("%w: it has confirmed entry %d, but its log ends at %d", errCopied, m.GetCommit(), last)
 		}
 	}
-	_ = r.raft.Step(m) // it refuses replies from former voters
+	_ = r.raft.Step(m) // Raft refuses replies from former voters, which is harmless.
 	r.tie.observe(m)
 	r.checkLeadership()
 	if r.leads() && (m.GetType() == pb.MsgHeartbeatResp || m.GetType() == pb.MsgAppResp) {
@@ -253,7 +253,7 @@ func (r *replica) apply(entry *pb.Entry) error {
 	if entry.GetType() == pb.EntryConfChangeV2 {
 		return r.reconfigure(entry)
 	}
-	if command, err := table.DecodeCommand(entry.GetData()); err == nil { // the first entry of a term is empty
+	if command, err := table.DecodeCommand(entry.GetData()); err == nil { // The first entry of a term is empty.
 		before := r.table.Describe(command.Lease)
 		reply := r.table.Apply(command, r.applied, r.cfg.Now())
 		if r.leads() {
@@ -272,13 +272,13 @@ func (r *replica) reconfigure(entry *pb.Entry) error {
 		return err
 	}
 	var added wire.Seat
-	_ = json.Unmarshal(change.GetContext(), &added) // only the addition of a learner has a context
+	_ = json.Unmarshal(change.GetContext(), &added) // Only the addition of a learner has a context.
 	r.conf = r.raft.ApplyConfChange(change)
 	r.table.Reseat(slices.Concat(r.conf.Voters, r.conf.VotersOutgoing, r.conf.Learners), added, r.applied)
 	if r.leads() {
 		r.succession.applied()
 	}
-	return r.compact() // a learner ignores a snapshot that does not list it
+	return r.compact() // A new learner needs a new snapshot, because it ignores any that does not list it.
 }
 
 func (r *replica) compact() error {

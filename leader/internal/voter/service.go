@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	maxPending = 2 * wire.MaxLeases // requests that wait for a majority
-	// maxBase leaves room for 2^48 entries below 2^53, whatever the wall clock says.
+	maxPending = 2 * wire.MaxLeases // So many requests may wait for a majority.
+	// maxBase keeps the tokens of 2^48 log entries below 2^53, whatever the wall clock says.
 	maxBase = 1<<53 - 1<<48
 )
 
@@ -27,23 +27,22 @@ type service struct {
 	wall  func() time.Time
 	log   *slog.Logger
 
-	pending  map[uint64]request // by serial number
-	serial   uint64             // the latest; the entries of other terms were all applied before the service began
+	pending  map[uint64]request // pending is keyed by serial number.
+	serial   uint64             // serial restarts in each term, because all earlier entries have been applied by then.
 	watchers *watchers
 	feed     feed
 	history  *history
-	evicted  map[uint64]bool      // the tokens in the table that are no longer renewed
-	yielded  map[uint64]time.Time // when the holders of tokens last offered to give way
+	evicted  map[uint64]bool      // evicted has the tokens in the table that are no longer renewed.
+	yielded  map[uint64]time.Time // yielded is when the holder of each token last offered to give way.
 	memory   *memory
 
 	// These record what is in the log but not yet applied, so that a slow majority does not cause further entries.
-	granting  map[string]table.Command // by lease
+	granting  map[string]table.Command // granting is keyed by lease.
 	expiring  map[string]bool
 	releasing map[claim]int
 	isOpening bool
 }
 
-// A claim is a holder's interest in a lease.
 type claim struct{ lease, holder string }
 
 func newService(node *raft.RawNode, t *table.Table, g *gate, w *watchers, cfg Config) *service {
@@ -210,7 +209,6 @@ func (s *service) answerReads(reads []raft.ReadState, status func() wire.Status)
 	}
 }
 
-// describe adds what only a leader knows to its tag.
 func (s *service) describe(tag *wire.Tag) {
 	tag.Changes = s.feed.changes()
 	_, tag.Pause = s.gate.wait(s.table.IsOpen())
@@ -239,12 +237,12 @@ func (s *service) tick() {
 	}
 	s.memory.checkpoint(s.propose)
 	s.watchers.prune()
-	for lease := range s.watchers.byLease { // a pause may have ended
+	for lease := range s.watchers.byLease { // A pause of the group may have ended.
 		s.wake(lease)
 	}
 }
 
-// abandon tells all that wait to ask the next leader.
+// abandon tells the senders of all pending requests to ask the next leader.
 func (s *service) abandon() {
 	for _, r := range s.pending {
 		r.decline(wire.Retry, "Raft's leader has stepped down")

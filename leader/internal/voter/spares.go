@@ -14,7 +14,7 @@ type spares struct {
 	group    wire.GroupID
 	seats    []wire.Seat
 	view     *roster.View
-	isVacant func(wire.VoterID) bool // reports whether a voter should be replaced
+	isVacant func(wire.VoterID) bool // isVacant reports whether a voter should be replaced.
 }
 
 // choose returns the best spare for which there is a seat. It prefers a zone in which no remaining voter is, and takes

@@ -27,9 +27,9 @@ type succession struct {
 	list wire.List
 	log  *slog.Logger
 
-	silence    map[wire.VoterID]int // ticks since each voter and the learner was last heard
-	isChanging bool                 // a change is in the log, but not yet applied
-	failed     wire.VoterID         // the latest learner that was given up
+	silence    map[wire.VoterID]int // silence counts the ticks since each voter and the learner was last heard.
+	isChanging bool                 // A change of the voters is in the log, but not yet applied.
+	failed     wire.VoterID         // failed is the latest learner that was given up, so that other spares go first.
 }
 
 func newSuccession(node *raft.RawNode, self store.Identity, cfg Config) *succession {
@@ -100,7 +100,7 @@ func (s *succession) propose(context []byte, changes ...*pb.ConfChangeSingle) {
 	s.isChanging = s.raft.ProposeConfChange(&pb.ConfChangeV2{Changes: changes, Context: context}) == nil
 }
 
-// heir returns the running voter that can take over the leadership soonest among those that are wanted, or zero.
+// heir returns the running voter with the longest log for which isWanted is true, or zero. It can take over soonest.
 func (s *succession) heir(view *roster.View, isWanted func(wire.Tag) bool) (heir wire.VoterID) {
 	var best uint64
 	s.raft.WithProgress(func(raftID uint64, _ raft.ProgressType, progress tracker.Progress) {

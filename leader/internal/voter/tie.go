@@ -8,7 +8,7 @@ import (
 // A tieBreaker shortens the wait after a split vote. Raft would take a second election timeout, which holders may not
 // outlast. Only a refused vote starts the wait, so slow answers cause no further campaigns.
 type tieBreaker struct {
-	rivalTerm uint64 // the latest in which a voter with a higher identity was a candidate
+	rivalTerm uint64 // rivalTerm is the latest term in which a voter with a higher identity was a candidate.
 	rival     uint64
 	ticksLeft int
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/selkie-go/selkie/leader/internal/wire"
 )
 
-// A twin is another process that has said itself which voter it is.
+// A twin is another process that may run on a copy of our directory. id is the identity that the process itself reports.
 type twin struct {
 	id wire.VoterID
 	at selkie.ID
@@ -32,7 +32,7 @@ func (v *Voter) askTwin(ctx context.Context, view *roster.View) {
 		defer cancel()
 		reply, _ := wire.Ask(ctx, v.cfg.Node.Topic(wire.RequestTopic), asked, wire.Request{Op: wire.OpDescribe, Twin: id})
 		if reply.Tag.ID != id {
-			<-ctx.Done() // ask at most once a second
+			<-ctx.Done() // This limits the requests to one a second.
 		}
 		v.twins <- twin{id: reply.Tag.ID, at: asked}
 	})

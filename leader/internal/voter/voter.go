@@ -54,25 +54,25 @@ type Report struct {
 type Voter struct {
 	cfg       Config
 	directory directory
-	replica   *replica // nil without a group, or without a usable directory
+	replica   *replica // replica is nil without a group, or without a usable directory.
 	state     wire.State
-	hadVote   bool                  // when it began to leave
-	haveLed   map[wire.VoterID]bool // since it began to leave
+	hadVote   bool                  // The member had a vote when it began to leave.
+	haveLed   map[wire.VoterID]bool // haveLed has Raft's leaders since this member began to leave.
 	outbox    *outbox
 
 	batches  chan batch
 	requests chan []request
-	twins    chan twin     // the results of askTwin
-	leaving  chan struct{} // closed by Leave
-	reseated chan struct{} // gets a value after a change of the voters
-	relieved chan struct{} // closed by Run, when a leaving voter has nothing more to hand over
+	twins    chan twin     // twins carries the results of askTwin.
+	leaving  chan struct{} // Leave closes leaving.
+	reseated chan struct{} // reseated gets a value after each change of the voters.
+	relieved chan struct{} // Run closes relieved when a leaving voter has nothing more to hand over.
 
 	isAskingTwin bool
 	tasks        sync.WaitGroup
 	syncs        uint64
 	dropped      atomic.Uint64
 	report       atomic.Pointer[Report]
-	turnBegan    atomic.Pointer[time.Time] // nil between turns
+	turnBegan    atomic.Pointer[time.Time] // turnBegan is nil between turns. It lets Report notice a stuck write.
 }
 
 // New opens the directory, and sets the member's tag. It returns an error if the directory is not meant for this voter.
@@ -94,7 +94,7 @@ func New(cfg Config) (*Voter, error) {
 		return cfg.Disk.BeforeWrite()
 	}
 	v.outbox = newOutbox(cfg.Node.Topic(wire.RaftTopic).Send, &v.dropped)
-	err := spare(v.open)
+	err := catchPanic(v.open)
 	if isMisconfigured(err) {
 		return nil, fmt.Errorf("%s: %w", cfg.Dir, err)
 	}
@@ -136,7 +136,7 @@ func (v *Voter) Run(ctx context.Context) {
 			v.turn(func() error { return v.hearTwin(t) })
 		case <-ticker.C:
 			v.turn(func() error { return v.tick(ctx) })
-			_ = v.publish() // if the tags are full, the next tick tries again
+			_ = v.publish() // If the tags are full, the next tick tries again.
 		case <-leaving:
 			leaving = nil
 			v.turn(v.beginLeaving)
@@ -149,7 +149,7 @@ func (v *Voter) Run(ctx context.Context) {
 	}
 	v.stop()
 	v.state = wire.Stopped
-	_ = v.publish() // the node may be closed
+	_ = v.publish() // The node may be closed.
 	v.outbox.close()
 	v.tasks.Wait()
 }
@@ -160,7 +160,7 @@ func (v *Voter) turn(first func() error) {
 	defer v.turnBegan.Store(nil)
 	led, epoch := v.replica.leads(), v.replica.epoch()
 	wasSlow, syncs := v.directory.wasSlow, v.syncs
-	err := spare(func() error {
+	err := catchPanic(func() error {
 		v.handOver() // This comes first, because a leader that hands over accepts no further writes.
 		err := first()
 		for n := len(v.batches); n > 0 && err == nil; n-- {
@@ -180,7 +180,7 @@ func (v *Voter) turn(first func() error) {
 		v.directory.noteWrite(time.Since(*v.turnBegan.Load()))
 	}
 	if v.replica.leads() != led || v.directory.wasSlow != wasSlow {
-		_ = v.publish() // Other members act on these at once.
+		_ = v.publish() // Other members must learn of a new leader or a slow disk at once.
 	}
 	if v.replica.epoch() != epoch {
 		select {
@@ -190,8 +190,8 @@ func (v *Voter) turn(first func() error) {
 	}
 }
 
-// spare returns a panic of Raft as an error. The voter then starts again from its directory, and the program goes on.
-func spare(f func() error) (err error) {
+// catchPanic returns a panic of Raft as an error. The voter then starts again from its directory, and the program goes on.
+func catchPanic(f func() error) (err error) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("an assertion of Raft failed: %v", cause)
@@ -222,7 +222,6 @@ func (v *Voter) tick(ctx context.Context) error {
 	return nil
 }
 
-// open opens the directory, and resumes the group in it.
 func (v *Voter) open() error {
 	if err := v.directory.open(); err != nil {
 		return err

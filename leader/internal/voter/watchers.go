@@ -11,9 +11,9 @@ import (
 // watchers remembers which members wait for which leases, so that they need not ask often. They get a notice and not the
 // lease itself: a contender may have died meanwhile, and counts the TTL from when it asks.
 type watchers struct {
-	notify func(to selkie.ID, leases []string) // must not wait
+	notify func(to selkie.ID, leases []string) // notify must not block.
 
-	byLease  map[string]map[selkie.ID]time.Time // when each member last asked
+	byLease  map[string]map[selkie.ID]time.Time // byLease has the time at which each member last asked.
 	count    int
 	prunedAt time.Time
 	due      map[selkie.ID][]string
@@ -45,7 +45,6 @@ func (w *watchers) wake(lease string) {
 	delete(w.byLease, lease)
 }
 
-// flush sends one notice to each member that was woken.
 func (w *watchers) flush() {
 	for member, leases := range w.due {
 		w.notify(member, leases)

@@ -20,7 +20,7 @@ const (
 
 // An Outline has a Length for each array and map of a message, under the same JSON names.
 type Outline interface {
-	// Check returns an error if one of them is too long.
+	// Check returns an error if an array or map is too long.
 	Check() error
 }
 
@@ -69,13 +69,12 @@ func (o requestsOutline) Check() error {
 			statuses++
 		}
 	}
-	if statuses > 1 { // each of their replies would list the whole table
+	if statuses > 1 { // Each reply would list the whole table.
 		return errors.New("a message may ask for the status only once")
 	}
 	return tokens.AtMost(MaxLeases, "tokens")
 }
 
-// decodeReplies returns the replies to a number of requests.
 func decodeReplies(payload []byte, requests int) ([]Reply, error) {
 	if n := lengthOf(payload); int(n) != requests {
 		return nil, fmt.Errorf("%d requests got %d replies", requests, n)

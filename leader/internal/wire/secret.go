@@ -10,7 +10,7 @@ import (
 // they compare the name. Only the part before it is ever shown.
 const (
 	secretMark   = " secret="
-	secretLength = 20 // characters of base32, which are 100 bits
+	secretLength = 20 // So many characters of base32 hold 100 bits.
 
 	// MaxNameWithSecret is the most bytes in the name of a holder that has a secret.
 	MaxNameWithSecret = MaxName - len(secretMark) - secretLength

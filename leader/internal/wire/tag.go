@@ -33,7 +33,7 @@ type List struct {
 	ID    ListID
 }
 
-// NewList returns the list of some names, whatever their order.
+// NewList returns the same list for the same names, whatever their order.
 func NewList(names []string) List {
 	if len(names) == 0 {
 		return List{}
@@ -53,8 +53,8 @@ type State string
 // The states of a member.
 const (
 	Running State = ""
-	Leaving State = "leaving" // it still votes, and wants to be replaced
-	Stopped State = "stopped" // it was closed, or cannot use its directory
+	Leaving State = "leaving" // The member still votes, and wants to be replaced.
+	Stopped State = "stopped" // The voter was closed, or cannot use its directory.
 )
 
 // A Tag is what a member with a directory tells all others. Tags only help members to find each other, and no lease
@@ -64,7 +64,7 @@ type Tag struct {
 	State    State     `json:"state,omitzero"`
 	List     ListID    `json:"list,omitzero"`
 	Group    GroupID   `json:"group,omitzero"`
-	Replaces []GroupID `json:"replaces,omitzero"` // see Charter
+	Replaces []GroupID `json:"replaces,omitzero"` // Replaces is copied from the group's Charter.
 	// Slow says that the member's latest write to its directory was slow, so it should not lead.
 	Slow bool `json:"slow,omitzero"`
 
@@ -75,7 +75,7 @@ type Tag struct {
 	Seats []Seat `json:"seats,omitzero"`
 	Epoch uint64 `json:"epoch,omitzero"`
 
-	// Only a leader sets the remaining fields.
+	// Only a leader sets Pause and Changes.
 	Level   Level   `json:"level,omitzero"`
 	Pause   Pause   `json:"pause,omitzero"`
 	Changes Changes `json:"changes,omitzero"`
@@ -93,16 +93,16 @@ const LevelEviction Level = 1
 // on, voters publish their level also while they do not lead.
 const LevelMemory Level = 2
 
-// A Pause says why a group grants and renews nothing. It is empty if the group does.
+// A Pause says why a group grants and renews nothing. It is empty while the group works normally.
 type Pause string
 
-// The pauses.
+// A group pauses while it is new, and after it has met another group.
 const (
 	PauseNew Pause = "new"
 	PauseMet Pause = "met"
 )
 
-// Reason returns a clause for people.
+// Reason explains the pause in a clause that fits into an error message.
 func (p Pause) Reason() string {
 	if p == PauseMet {
 		return "the group has met another one, and waits until the leases of both have expired"
@@ -113,7 +113,7 @@ func (p Pause) Reason() string {
 // MaxChanges limits the holders in Changes.
 const MaxChanges = 32
 
-// Changes turn the holders at any log index from Since on into those at Index.
+// Changes bring a list of holders up to the log index Index, if the list is at least as recent as Since.
 type Changes struct {
 	Since uint64 `json:"since,omitzero"`
 	Index uint64 `json:"index,omitzero"`

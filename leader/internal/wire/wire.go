@@ -17,8 +17,8 @@ import (
 const (
 	RequestTopic = "selkie.leader"
 	RaftTopic    = "selkie.raft"
-	NoticeTopic  = "selkie.leases"  // carries the names of leases that have become free, as a JSON array
-	ForwardTopic = "selkie.forward" // carries requests that a voter passes on to Raft's leader
+	NoticeTopic  = "selkie.leases"  // A notice is a JSON array of the leases that have become free.
+	ForwardTopic = "selkie.forward" // A voter passes the requests in this topic on to Raft's leader.
 )
 
 // The limits that all members of a group must agree on.
@@ -26,7 +26,7 @@ const (
 	MinTTL    = 3 * time.Second
 	MaxTTL    = 30 * time.Second
 	MaxLeases = 1024
-	MaxName   = 128 // bytes in the name of a lease, a holder or a voter
+	MaxName   = 128 // MaxName limits the bytes in the name of a lease, a holder or a voter.
 	MaxVoters = 5
 )
 
@@ -38,35 +38,35 @@ type Op string
 
 // The requests for Raft's leader.
 const (
-	OpAcquire Op = "acquire" // grants Lease to Holder, or renews it if Holder has it
-	OpRenew   Op = "renew"   // renews the leases with Tokens
-	OpRelease Op = "release" // ends Lease if Holder has it
+	OpAcquire Op = "acquire" // OpAcquire grants Lease to Holder, or renews it if Holder has it.
+	OpRenew   Op = "renew"   // OpRenew renews the leases with Tokens.
+	OpRelease Op = "release" // OpRelease ends Lease if Holder has it.
 	OpStatus  Op = "status"
-	OpEvict   Op = "evict" // refuses all further renewals of Lease with Token; it needs LevelEviction
-	OpYield   Op = "yield" // is OpEvict if a contender waits for Lease; it needs LevelMemory
+	OpEvict   Op = "evict" // OpEvict refuses all further renewals of Lease with Token. It needs LevelEviction.
+	OpYield   Op = "yield" // OpYield evicts the holder only if a contender waits for Lease. It needs LevelMemory.
 )
 
 // The requests for any member with a directory.
 const (
-	OpDescribe Op = "describe" // asks for the current Tag, which gossip may not have spread yet
-	OpFound    Op = "found"    // makes the receiver a voter of the new group in Charter
+	OpDescribe Op = "describe" // OpDescribe asks for the current Tag, which gossip may not have spread yet.
+	OpFound    Op = "found"    // OpFound makes the receiver a voter of the new group in Charter.
 )
 
 // A Request asks a voter to do something.
 type Request struct {
 	Op    Op      `json:"op"`
-	Group GroupID `json:"group,omitzero"` // the group that the sender expects the leader to lead
+	Group GroupID `json:"group,omitzero"` // The leader of any other group declines the request.
 
 	Lease  string        `json:"lease,omitzero"`
 	Holder string        `json:"holder,omitzero"`
-	Member string        `json:"member,omitzero"` // the name of the sender, for display
+	Member string        `json:"member,omitzero"` // Member is the name of the sender, and is only displayed.
 	TTL    time.Duration `json:"ttl,omitzero"`
 	// Watch asks for a notice when the lease is free. With OpStatus, it asks the leader to publish Tag.Changes.
 	Watch  bool     `json:"watch,omitzero"`
 	Token  uint64   `json:"token,omitzero"`
 	Tokens []uint64 `json:"tokens,omitzero"`
 
-	Twin    VoterID `json:"twin,omitzero"` // the sender's identity, if the receiver seems to have it too
+	Twin    VoterID `json:"twin,omitzero"` // Twin is the sender's identity, if the receiver seems to have the same.
 	Charter Charter `json:"charter,omitzero"`
 }
 
@@ -101,7 +101,7 @@ func (r Request) Check() error {
 	return nil
 }
 
-// CheckTTL returns an error unless a lease may have a TTL.
+// CheckTTL returns an error if ttl is out of range.
 func CheckTTL(ttl time.Duration) error {
 	if ttl < MinTTL || ttl > MaxTTL {
 		return fmt.Errorf("the TTL must be from %v to %v, not %v", MinTTL, MaxTTL, ttl)
@@ -109,7 +109,7 @@ func CheckTTL(ttl time.Duration) error {
 	return nil
 }
 
-// CheckLease returns an error unless a lease may have a name.
+// CheckLease returns an error if name is not valid for a lease.
 func CheckLease(name string) error {
 	isLetterOrDigit := func(r rune) bool { return r < utf8.RuneSelf && (unicode.IsLetter(r) || unicode.IsDigit(r)) }
 	isForbidden := func(r rune) bool { return !isLetterOrDigit(r) && !strings.ContainsRune("-_.:/", r) }
@@ -145,11 +145,11 @@ type Outcome string
 // The outcomes. Paused, Retry and Refused come with a reason.
 const (
 	OK      Outcome = "ok"
-	Held    Outcome = "held"    // another holder has the lease
-	Full    Outcome = "full"    // the group has MaxLeases leases
-	Paused  Outcome = "paused"  // the group grants nothing at the moment
-	Retry   Outcome = "retry"   // the receiver does not lead, or is busy; the request may have taken effect
-	Refused Outcome = "refused" // the request is wrong, and repeating it does not help
+	Held    Outcome = "held"    // Another holder has the lease.
+	Full    Outcome = "full"    // The group has MaxLeases leases.
+	Paused  Outcome = "paused"  // The group grants nothing at the moment.
+	Retry   Outcome = "retry"   // The receiver does not lead, or is busy. The request may have taken effect.
+	Refused Outcome = "refused" // The request is wrong, and repeating it does not help.
 )
 
 // A Reply answers a Request.
@@ -157,9 +157,9 @@ type Reply struct {
 	Outcome Outcome `json:"outcome"`
 	Reason  string  `json:"reason,omitzero"`
 
-	Token  uint64   `json:"token,omitzero"` // with OpAcquire
-	Lost   []uint64 `json:"lost,omitzero"`  // with OpRenew: the tokens that were not renewed
-	Tag    Tag      `json:"tag,omitzero"`   // with OpDescribe
+	Token  uint64   `json:"token,omitzero"` // Token answers OpAcquire.
+	Lost   []uint64 `json:"lost,omitzero"`  // Lost has the tokens that OpRenew has not renewed.
+	Tag    Tag      `json:"tag,omitzero"`   // Tag answers OpDescribe.
 	Status Status   `json:"status,omitzero"`
 
 	// Holder has the lease. It comes with Held, and with an OpEvict or OpRelease whose eviction is under way.
@@ -172,21 +172,21 @@ type Reply struct {
 type Status struct {
 	Seats    []Seat        `json:"seats"`
 	Leader   VoterID       `json:"leader"`
-	Silent   []VoterID     `json:"silent,omitzero"` // the voters that the leader has not heard lately
+	Silent   []VoterID     `json:"silent,omitzero"` // Silent has the voters that the leader has not heard lately.
 	Holders  []Holder      `json:"holders,omitzero"`
 	GrantsIn time.Duration `json:"grants_in,omitzero"`
-	Index    uint64        `json:"index,omitzero"` // of the latest entry that Holders includes
+	Index    uint64        `json:"index,omitzero"` // Holders includes the log up to Index.
 	History  History       `json:"history,omitzero"`
 }
 
-// MaxEnded is how many tenures a History has that have ended.
+// MaxEnded limits the length of History.Ended.
 const MaxEnded = 64
 
 // A History says what the leader has seen since its election. A leader of release 0.4 sends none. All times count back
 // from the answer, and a grant before the election has the age Span.
 type History struct {
 	Span  time.Duration   `json:"span"`
-	Ages  []time.Duration `json:"ages,omitzero"` // of each holder in the status
+	Ages  []time.Duration `json:"ages,omitzero"` // Ages has an element for each holder in the status.
 	Ended []Tenure        `json:"ended,omitzero"`
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/selkie-go/selkie/internal/input"
 )
 
-// admin reads --admin, and the token if that needs one.
 func (v *validator) admin(_ context.Context, p *plan) error {
 	if err := v.adminEndpoint(p); err != nil {
 		return v.set.blameAdminVariable(err)
@@ -39,7 +38,7 @@ func (v *validator) adminEndpoint(p *plan) (err error) {
 	}
 	value, _ := input.Unquote(input.Trim(v.set.admin))
 	if at, err := netip.ParseAddrPort(value); err == nil {
-		p.socketName = socket.Name(at.Port()) // unlike a command, an agent accepts any IP address
+		p.socketName = socket.Name(at.Port()) // Unlike a command, an agent accepts any IP address.
 	} else if p.admin, err = socket.Parse(v.set.admin, func(name string) (socket.Endpoint, error) {
 		p.socketName = name
 		return socket.Endpoint{}, nil
@@ -59,7 +58,6 @@ func (v *validator) adminEndpoint(p *plan) (err error) {
 	return err
 }
 
-// token returns the token that clients need over HTTP.
 func (v *validator) token() (input.Token, error) {
 	path := v.set.tokenFile
 	if r := v.running; r != nil && r.token.Value != "" && r.set.tokenFile == path && safefile.IsStream(path) {

@@ -34,7 +34,7 @@ type agent struct {
 
 	flags   layer     // of the command line
 	set     *settings // at the start
-	started *plan     // of these
+	started *plan     // started is the plan that was made from set.
 
 	keySource keySource
 
@@ -61,14 +61,14 @@ type agent struct {
 	registry       *registry
 	drainer        *drainer
 	serviceDrainer *serviceDrainer
-	dns            *dnsService // nil without --dns
+	dns            *dnsService // dns is nil without --dns.
 	leases         leaseService
 
-	reloading sync.Mutex // also held for changes of the key file, which a reload must not undo
-	now       *plan      // what is in force
+	reloading sync.Mutex // reloading is also held for changes of the key file, which a reload must not undo.
+	now       *plan      // now is the plan in force.
 
-	warned    atomic.Pointer[warnings] // at the start or the latest reload
-	reloadErr atomic.Pointer[error]    // the result of the latest reload
+	warned    atomic.Pointer[warnings] // warned has the warnings of the start or the latest reload.
+	reloadErr atomic.Pointer[error]    // reloadErr is the result of the latest reload.
 }
 
 // Run runs an agent until ctx ends or it is told to leave. flags are those of [Flags], after parsing. It
@@ -127,7 +127,7 @@ func (g *agent) run(ctx context.Context) error {
 	defer keepHistory(&g.events.History, g.set.dataDir, g.log)()
 	defer g.startHelpers(cfg)()
 	g.startServices()
-	defer g.services.close() // first, so that no check outlives the node
+	defer g.services.close() // This runs before the earlier defers, so that no check outlives the agent's other parts.
 	defer g.serve()()
 	defer g.node.Close() // ends the event streams, for which stop would wait
 	var out logqueue.Queue
@@ -183,7 +183,7 @@ func (g *agent) startHelpers(cfg selkie.Config) (end func()) {
 		g.events.Listen(h.push)
 	}
 	go g.events.Follow(g.node, g.log)
-	g.events.Await() // so that no change is missed between a handler's snapshot and its first event
+	g.events.Await() // Otherwise a change between a handler's snapshot and its first event could be missed.
 	for _, h := range g.hooks {
 		go h.run(ctx)
 	}
@@ -224,7 +224,7 @@ func (g *agent) startServices() {
 	}
 	file := newDrainFile(g.set.dataDir)
 	g.drainer = &drainer{node: g.node, file: file, recheck: g.services.recheck, stopOffers: g.announcer.detach, log: g.log}
-	g.serviceDrainer = &serviceDrainer{announcer: g.announcer, file: file, recheck: g.services.recheckOne, log: g.log}
+	g.serviceDrainer = &serviceDrainer{announcer: g.announcer, file: file, recheck: g.services.recheckNamed, log: g.log}
 	g.signals.drainFor(g.set.drainTime)
 	if g.dns != nil {
 		g.dns.node.set(g.node)

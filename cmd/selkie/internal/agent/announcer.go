@@ -26,22 +26,22 @@ type announcer struct {
 	log *slog.Logger
 
 	mu        sync.Mutex
-	node      offerer // nil before the node has started, and after detach
+	node      offerer // node is nil before the node has started, and after detach.
 	sources   [numSources][]selkie.Service
-	drains    map[string]string    // the reasons, by service
-	followers map[instanceKey]bool // the configured and registered instances that are offered only with a lease
-	claimed   []string             // the latest names of services in claims, which may be drained before they are offered
+	drains    map[string]string    // drains has the reason for each drained service.
+	followers map[instanceKey]bool // These configured or registered instances are offered only with a lease.
+	claimed   []string             // Recent requests for leases named these services, so they can be drained in advance.
 	announced []selkie.Service
-	isPartial bool // some services did not fit into the tags
+	isPartial bool // Some services did not fit into the tags.
 }
 
-// A source is where services come from. If two have the same instance, the first one counts, with the token of its lease.
+// A source is where services come from. For an instance in several sources, the first source counts, plus any lease's token.
 type source int
 
 const (
 	configured source = iota
 	registered
-	leased // they follow a lease
+	leased // A leased service is offered while a lease is held.
 	numSources
 )
 
@@ -59,7 +59,6 @@ func (a *announcer) attach(node offerer) {
 	a.publishWhatFits()
 }
 
-// detach ends the announcements.
 func (a *announcer) detach() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -80,7 +79,7 @@ func (a *announcer) replace(from source, services []selkie.Service) error {
 	return nil
 }
 
-// update is replace for a change of health, which cannot be refused. It reports whether everything was announced.
+// update replaces the services of a source after a change of health, which cannot be refused. It reports whether all fit.
 func (a *announcer) update(from source, services []selkie.Service) (isWhole bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -116,7 +115,6 @@ func (a *announcer) isDrained(name string) (bool, error) {
 	return false, a.checkOffered(name)
 }
 
-// hasDrain reports whether one of some services is drained.
 func (a *announcer) hasDrain(services []selkie.Service) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -126,8 +124,8 @@ func (a *announcer) hasDrain(services []selkie.Service) bool {
 	})
 }
 
-// follow records the services of a claim. Those that are also configured or registered keep their checks, and from now on
-// are offered only while a lease has them.
+// follow records the services in a request for a lease. If such a service is also configured or registered, it keeps its check,
+// and from now on is offered only while the lease is held.
 func (a *announcer) follow(claimed []selkie.Service) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -233,7 +231,7 @@ func (a *announcer) merged() (all []selkie.Service) {
 }
 
 func (a *announcer) publish(services []selkie.Service) error {
-	if a.node == nil || len(services)+len(a.announced) == 0 { // a node on a foreign wire refuses even that
+	if a.node == nil || len(services)+len(a.announced) == 0 { // With foca's wire format, a node refuses even an empty list.
 		return nil
 	}
 	err := a.node.SetServices(services)
@@ -243,8 +241,8 @@ func (a *announcer) publish(services []selkie.Service) error {
 	return err
 }
 
-// publishWhatFits leaves out services if the tags are full, because the others must not go on using one that fails.
-// Other errors mean that the node has left, and then nobody needs the news.
+// publishWhatFits leaves out services if the tags are full, because other members must not go on using a failing service. It
+// ignores other errors, which mean that the node has left.
 func (a *announcer) publishWhatFits() {
 	err := a.publish(a.merged())
 	if errors.Is(err, swim.ErrTooBig) {
@@ -259,7 +257,7 @@ func (a *announcer) publishWhatFits() {
 	}
 	healthy := slices.DeleteFunc(a.merged(), func(s selkie.Service) bool { return s.Failure != "" })
 	if a.publish(healthy) != nil {
-		_ = a.publish(slices.DeleteFunc(healthy, func(s selkie.Service) bool { return !slices.Contains(a.announced, s) })) // these did fit
+		_ = a.publish(slices.DeleteFunc(healthy, func(s selkie.Service) bool { return !slices.Contains(a.announced, s) })) // These have fitted before.
 	}
 }
 
@@ -274,7 +272,7 @@ func withShortFailures(services []selkie.Service) []selkie.Service {
 // addTo returns the tags with which a node starts, so that no member sees it without its services. If these might not
 // fit beside its name, they are left to attach.
 func (a *announcer) addTo(tags map[string]string, name string) map[string]string {
-	const overhead, drainSize = 8, 2 * servicetag.MaxReason // of one tag, and of those of a drain
+	const overhead, drainSize = 8, 2 * servicetag.MaxReason // These are the extra bytes of each tag, and the room for a drain.
 	var offers []servicetag.Offer
 	for _, s := range a.services() {
 		offers = append(offers, servicetag.Offer(s))

@@ -38,8 +38,8 @@ func Check(ctx context.Context, flags *pflag.FlagSet, w io.Writer) error {
 	return v.foreseeStart(ctx, p)
 }
 
-// validateAhead is validate for a start that does not follow. It also foresees what that would learn by
-// opening its sockets and its directory. What a running agent has open already is not in doubt.
+// validateAhead validates the settings for a reload or for --check-config. It also predicts the errors that a start would get
+// from opening its sockets and its directory, unless the running agent has them open already.
 func (v *validator) validateAhead(ctx context.Context) (*plan, error) {
 	v.isAhead = true
 	p, err := v.validate(ctx)
@@ -80,7 +80,7 @@ func (v *validator) canBind(ip netip.Addr) bool {
 	if ip.Is4() {
 		family = "ipv4"
 	}
-	anywhere, _ := os.ReadFile("/proc/sys/net/" + family + "/ip_nonlocal_bind") // other systems lack it
+	anywhere, _ := os.ReadFile("/proc/sys/net/" + family + "/ip_nonlocal_bind") // Only Linux has this file.
 	return v.machine.Has(ip) || strings.HasPrefix(string(anywhere), "1")
 }
 
@@ -92,7 +92,7 @@ func (v *validator) foreseeAdmin(ctx context.Context, p *plan) error {
 		dir := filepath.Dir(p.admin.Addr)
 		switch _, err := os.Stat(dir); {
 		case err != nil && dir == socket.ServiceDir():
-			return nil // systemd makes it for the start
+			return nil // systemd creates this directory at the start.
 		case err != nil:
 			return err
 		}
@@ -112,7 +112,7 @@ func (v *validator) foreseeHTTP(ctx context.Context, p *plan) error {
 		if err != nil {
 			return err
 		}
-		ip = localaddr.OfFamily(ips, netip.Addr{})[0] // as net.Listen chooses
+		ip = localaddr.OfFamily(ips, netip.Addr{})[0] // net.Listen makes the same choice.
 	}
 	node := p.bind.Addr()
 	overlaps := ip == node || ip.IsUnspecified() || (node.IsUnspecified() && node.Is4() == ip.Is4())
@@ -131,7 +131,7 @@ func foreseeDataDir(dir string) error {
 	}
 	_, err := durable.Load(filepath.Join(dir, statefile.Name))
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, durable.ErrDamaged) {
-		return nil // the agent starts without a state
+		return nil // The agent starts without a state.
 	}
 	return err
 }

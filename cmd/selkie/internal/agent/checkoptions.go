@@ -14,8 +14,6 @@ import (
 	"github.com/selkie-go/selkie/internal/input"
 )
 
-// This file reads the values of --check-option.
-
 // A checkTiming says how often a check runs, for how long, and how many failures in a row count. A zero field stands for its
 // default.
 type checkTiming struct {
@@ -23,7 +21,7 @@ type checkTiming struct {
 	failures          int
 }
 
-// withDefaults takes the interval of the agent. The default timeout is the interval of the check.
+// withDefaults fills in the zero fields. interval is --check-interval, and the timeout defaults to the check's own interval.
 func (t checkTiming) withDefaults(interval time.Duration) checkTiming {
 	interval = cmp.Or(t.interval, interval)
 	return checkTiming{interval, cmp.Or(t.timeout, interval), cmp.Or(t.failures, 2)}
@@ -31,7 +29,7 @@ func (t checkTiming) withDefaults(interval time.Duration) checkTiming {
 
 func isCheckTime(d time.Duration) bool { return d >= 10*time.Millisecond && d <= 24*time.Hour }
 
-// addCheckOptions gives the checks of offers their options. An error continues the name of the setting.
+// addCheckOptions applies the values of --check-option. The caller puts the name of the setting before an error.
 func addCheckOptions(offers map[string]offer, values []string) error {
 	given := make(map[string]bool)
 	for _, value := range values {
@@ -113,7 +111,7 @@ func parseCheckTime(text string) (time.Duration, error) {
 	return d, nil
 }
 
-// maxRootsFile is the largest file of CAs. That of Debian has about 200 KiB.
+// maxRootsFile limits the size of a CA file. Debian's bundle has about 200 KiB.
 const maxRootsFile = 4 << 20
 
 func readRoots(path string) (*x509.CertPool, error) {

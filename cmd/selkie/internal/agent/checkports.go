@@ -26,7 +26,7 @@ func (v *validator) foreseePorts(p, open *plan) error {
 	return nil
 }
 
-// foreseePort fails if this user may not bind a port. One that is in use may be free again at the start.
+// foreseePort fails if this user may not bind a port. A port in use only causes a warning, because it may be free later.
 func (v *validator) foreseePort(p *plan, at netip.AddrPort) error {
 	if at.Port() == 0 {
 		return nil
@@ -41,7 +41,6 @@ func (v *validator) foreseePort(p *plan, at netip.AddrPort) error {
 	return nil
 }
 
-// hasRunningAgent reports whether an agent listens at the socket of a plan.
 func (p *plan) hasRunningAgent() bool {
 	if p.admin.Network == "unix" {
 		return p.admin.IsServed()

@@ -17,7 +17,7 @@ func tryBind(at netip.AddrPort) error {
 		family = syscall.AF_INET
 		addr = &syscall.SockaddrInet4{Port: port, Addr: ip.As4()}
 	}
-	syscall.ForkLock.RLock() // so that no command inherits the socket
+	syscall.ForkLock.RLock() // The lock keeps a command from inheriting the socket.
 	defer syscall.ForkLock.RUnlock()
 	fd, err := syscall.Socket(family, syscall.SOCK_STREAM, 0)
 	if err != nil {

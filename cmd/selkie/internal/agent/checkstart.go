@@ -20,9 +20,7 @@ import (
 	"github.com/selkie-go/selkie/internal/statefile"
 )
 
-// This file gives --check-config the warnings that a start logs after its settings have been validated.
-
-// foreseeStart logs those warnings, and returns an error if the start would fail.
+// foreseeStart gives --check-config the warnings and errors that a start would meet after validating its settings.
 func (v *validator) foreseeStart(ctx context.Context, p *plan) error {
 	p.logRisks(v.log)
 	if at, err := netip.ParseAddrPort(p.admin.Addr); err == nil && at.Port() != 0 && at.Port() == p.dns.Port() && overlap(at.Addr(), p.dns.Addr()) {
@@ -76,10 +74,9 @@ func (v *validator) foreseeSavedData(p *plan) error {
 	return err
 }
 
-// Limits of the lookups of seeds.
 const (
 	seedCheckTime  = 5 * time.Second
-	maxSeedLookups = 16 // at a time
+	maxSeedLookups = 16 // So many names are looked up at a time.
 )
 
 // foreseeSeeds asks the sources of seeds and looks up their names. It contacts no member.
@@ -96,7 +93,7 @@ func (v *validator) foreseeSeeds(ctx context.Context, p *plan) {
 	for _, seed := range slices.Compact(slices.Sorted(slices.Values(seeds))) {
 		a, err := input.ParseSeed(seed)
 		if _, isIP := a.Literal(); err != nil || isIP {
-			continue // a malformed seed has had its warning
+			continue // A malformed seed has had its warning.
 		}
 		slots <- struct{}{}
 		lookups.Go(func() {
@@ -108,7 +105,7 @@ func (v *validator) foreseeSeeds(ctx context.Context, p *plan) {
 	}
 }
 
-// foreseeSource returns the seeds of a source. listed has those of the files that the validator has read.
+// foreseeSource returns the seeds of a source. listed has the seeds of each file that the validator has read.
 func (v *validator) foreseeSource(ctx context.Context, source selkie.SeedSource, listed map[string][]string) []string {
 	_, isCommand := input.CutKeyword(source.Name, "exec=")
 	path, isFile := input.CutKeyword(source.Name, "file=")
@@ -131,7 +128,7 @@ func (v *validator) foreseeSource(ctx context.Context, source selkie.SeedSource,
 	return found
 }
 
-// A rehearsalHandler passes on the log of a rehearsed node, except what the validator says itself about certificates.
+// A rehearsalHandler passes on the log of the validator's trial node, except warnings of certificates, which would show twice.
 type rehearsalHandler struct{ slog.Handler }
 
 func (h rehearsalHandler) Handle(ctx context.Context, r slog.Record) error {

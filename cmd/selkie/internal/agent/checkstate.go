@@ -8,17 +8,17 @@ const notChecked = servicetag.NotChecked
 // A checkState says whether a checked service is usable. It changes only after several results in a row, so that a
 // check that flaps causes no traffic. Only the first result and the first success count at once.
 type checkState struct {
-	failure     string // empty if the service is usable
-	last        string // the failure of the latest result
-	streak      int    // of failures, for whatever reasons
+	failure     string // failure is empty if the service is usable.
+	last        string // last is the failure of the latest result.
+	streak      int    // streak counts the consecutive failures, whatever their reasons.
 	hasPassed   bool
-	isInherited bool // the failure is that of an earlier check, and this one has had no result
+	isInherited bool // failure comes from the check before a reload or restart, and the new check has no result yet.
 }
 
 // isUnconfirmed reports whether the latest result contradicts the state.
 func (s *checkState) isUnconfirmed() bool { return (s.failure == "") != (s.last == "") }
 
-// take notes the failure of a result, which is empty for a success. A usable service fails with a streak of some length.
+// take records a result, whose failure is empty for a success. A usable service fails after so many failures in a row.
 func (s *checkState) take(failure string, failures int) {
 	s.streak++
 	if failure == "" {

@@ -42,12 +42,12 @@ func CheckUnit(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	path := filepath.Join(runtimeUnits, name)
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil { // its variables may contain a token
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil { // The unit's variables may contain a token.
 		return err
 	}
 	defer os.RemoveAll(path)
 	code, err := runOnce(ctx, name)
-	said, _ := os.ReadFile(output) // it is missing if systemd failed before it ran the agent
+	said, _ := os.ReadFile(output) // The file is missing if systemd failed before it ran the agent.
 	if _, err := w.Write(bytes.ReplaceAll(said, []byte(name), []byte(unitName))); err != nil {
 		return err
 	}
@@ -124,13 +124,13 @@ func checkingUnit(unit, output string) (string, error) {
 		return "", fmt.Errorf("%s does not run 'selkie agent' directly: add --check-config to the agent's command, and run that as its user", unitName)
 	}
 	if isDynamic && !hasUser {
-		lines = append(lines, "User=selkie") // a user that is named after the copy would take over the state directory
+		lines = append(lines, "User=selkie") // A user that is named after the copy would take over the state directory.
 	}
 	return strings.Join(append(lines,
 		"ExecStart="+strings.TrimLeft(strings.TrimSpace(command), "-")+" --check-config "+start[len(command):],
 		"Type=oneshot",
 		"TimeoutStartSec=60",
-		"RuntimeDirectoryPreserve=yes", // the running agent has its socket there
+		"RuntimeDirectoryPreserve=yes", // The running agent has its socket in that directory.
 		"StandardOutput=file:"+output,
 		"StandardError=inherit\n",
 	), "\n"), nil

@@ -15,10 +15,9 @@ import (
 	"github.com/selkie-go/selkie/internal/insight"
 )
 
-// DefaultPort is the port of --bind if that has none.
+// DefaultPort is used if --bind names no port.
 const DefaultPort = input.DefaultPort
 
-// config returns the configuration of the node, and makes the parts that go with it.
 func (g *agent) config() selkie.Config {
 	cfg := g.started.node
 	cfg.Log = g.log

@@ -52,7 +52,7 @@ func howToWrite(setting, written string) string {
 		if _, err := time.ParseDuration(text); err == nil {
 			example = quoted(text)
 		}
-	default: // the type of a choice lists its words
+	default: // The type of a choice lists its words.
 		if words := strings.Split(kind, "|"); !slices.Contains(words, strings.ToLower(written)) {
 			what = `one of "` + strings.Join(words, `", "`) + `"`
 			example = ""

@@ -37,9 +37,9 @@ type configReader struct {
 	path   string
 	parser unstable.Parser
 
-	line, counted int            // the present line, and up to which byte that is counted
-	inTags        bool           // below [tags]
-	lines         map[string]int // of the settings, by flag
+	line, counted int            // line is the number of the line that contains the byte offset counted.
+	inTags        bool           // The reader is below the heading [tags].
+	lines         map[string]int // lines has the line number of each setting, by the name of its flag.
 	tagLines      map[string]int
 }
 
@@ -67,7 +67,6 @@ func parseConfig(path string, saved []byte) (layer, error) {
 	return r.layer, nil
 }
 
-// moveTo makes the line of a byte the present one.
 func (r *configReader) moveTo(at unstable.Range) {
 	end := max(int(at.Offset), r.counted)
 	r.line += bytes.Count(r.parser.Data()[r.counted:end], []byte("\n"))
@@ -75,6 +74,7 @@ func (r *configReader) moveTo(at unstable.Range) {
 }
 
 // key returns the parts of the dotted key of an expression, and moves to its line.
+// key returns the parts of an expression's dotted key, and moves the reader to its line.
 func (r *configReader) key(e *unstable.Node) (parts []string) {
 	for it := e.Key(); it.Next(); {
 		r.moveTo(it.Node().Raw)
@@ -83,7 +83,6 @@ func (r *configReader) key(e *unstable.Node) (parts []string) {
 	return parts
 }
 
-// expression reads the head of a table, or a key with its value.
 func (r *configReader) expression(e *unstable.Node) error {
 	key := r.key(e)
 	if r.inTags && e.Kind == unstable.KeyValue {
@@ -128,8 +127,8 @@ func (r *configReader) inlineTags(table *unstable.Node) error {
 	return nil
 }
 
-// tagOfTable reads a line below [tags]. People add settings at the end of a file, which is there. But a tag
-// may have the name of a setting, so a text gets only a warning.
+// tagOfTable reads a line below [tags]. A setting that is appended to the file ends up there by mistake. But a tag may have the
+// name of a setting, so a string value gets only a warning.
 func (r *configReader) tagOfTable(key []string, value *unstable.Node) error {
 	if name := strings.ReplaceAll(key[0], "_", "-"); len(key) == 1 && fileFlag(name) != nil && !isUsualTag(name, value) {
 		said := key[0] + " is below [tags], so it is a tag and not the setting: move it above [tags]"
@@ -185,10 +184,9 @@ func (r *configReader) explainSyntax(err error) error {
 	return err
 }
 
-// knownFlags returns flags that are only read.
+// knownFlags returns a shared set of the agent's flags, which callers must not change.
 var knownFlags = sync.OnceValue(Flags)
 
-// nameInFile returns the name of the setting for a flag.
 func nameInFile(flag string) string {
 	if flag == "tag" {
 		return "tags"
@@ -229,7 +227,7 @@ func flagValues(flag *pflag.Flag, value *unstable.Node) (values []string, ok boo
 		number, err := strconv.ParseInt(text, 0, 64)
 		return []string{strconv.FormatInt(number, 10)}, value.Kind == unstable.Integer && err == nil
 	case "stringArray":
-		if (flag.Name == "tls-peer" || flag.Name == "voters") && value.Kind == unstable.String { // one name, or names with commas
+		if (flag.Name == "tls-peer" || flag.Name == "voters") && value.Kind == unstable.String { // A string may list names with commas.
 			return []string{text}, true
 		}
 		for it := value.Children(); it.Next(); {

@@ -28,7 +28,7 @@ type diskTest struct {
 
 type diskRun struct {
 	done   chan struct{}
-	result api.Disk // valid when done is closed
+	result api.Disk // result may be read once done is closed.
 }
 
 func newDiskTest(dir string) *diskTest { return &diskTest{dir: dir, write: writeAndRemove} }
@@ -70,7 +70,7 @@ func (d *diskTest) start() *diskRun {
 }
 
 func writeAndRemove(path string) error {
-	_ = os.Remove(path) // of a process that was killed meanwhile
+	_ = os.Remove(path) // A process that was killed during a test may have left the file.
 	f, err := os.OpenFile(filepath.Clean(path), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err

@@ -18,7 +18,6 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// dnsSettings are those of the name server.
 type dnsSettings struct {
 	addr, domain string
 	isPublic     bool
@@ -30,7 +29,7 @@ func (d *dnsSettings) on(f *pflag.FlagSet) {
 	f.BoolVar(&d.isPublic, "dns-public", false, "allow a --dns address other than loopback; DNS clients need no key")
 }
 
-// dns finds the address of --dns. A reload keeps it, as it does that of --bind.
+// dns resolves --dns. A reload keeps the resolved address if the setting is unchanged.
 func (v *validator) dns(ctx context.Context, p *plan) (err error) {
 	s, d := v.set, v.set.dns
 	if err := nameserver.CheckDomain(d.domain); err != nil {
@@ -61,7 +60,7 @@ func (v *validator) dns(ctx context.Context, p *plan) (err error) {
 
 // lacksPort reports whether an address would get a default port.
 func lacksPort(addr string) bool {
-	one, _ := input.Split(addr, 1) // a wrong address is the same each time
+	one, _ := input.Split(addr, 1) // A malformed address gives the same result for both default ports.
 	other, _ := input.Split(addr, 2)
 	return one != other
 }
@@ -96,7 +95,7 @@ func openDNS(p *plan, log *slog.Logger) (*dnsService, error) {
 
 // An awaitedNode is a [nameserver.Node] that has no members and is not ready until it gets its node.
 type awaitedNode struct {
-	started chan struct{} // closed when node is set
+	started chan struct{} // started is closed when node is set.
 	node    nameserver.Node
 }
 

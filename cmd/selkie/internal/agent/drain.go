@@ -23,15 +23,15 @@ type drainable interface {
 // A drainer drains and resumes an agent, and keeps its file in step.
 type drainer struct {
 	node       drainable
-	file       *drainFile // nil without --data-dir
-	recheck    func()     // makes the services fail until they pass their checks again
+	file       *drainFile // file is nil without --data-dir.
+	recheck    func()     // recheck makes the services fail until they pass their checks again.
 	stopOffers func()
 	log        *slog.Logger
 
-	requests     sync.Mutex // one at a time; held while the disk works
-	mu           sync.Mutex // never held for the disk, which must not delay the end
+	requests     sync.Mutex // requests serialises Drain and Resume, and is held while they wait for the disk.
+	mu           sync.Mutex // mu is never held during a write, because the disk must not delay the shutdown.
 	isEnding     bool
-	isFinalDrain bool // only the end of the process has drained the node
+	isFinalDrain bool // Only the shutdown has drained the node, and no request.
 }
 
 // Drain implements [server.Drainer]. It drains even if the disk fails.
@@ -67,7 +67,7 @@ func (d *drainer) Resume() error {
 		}
 	}
 	if _, isDrained := d.node.Self().Drained(); isDrained {
-		d.recheck() // a server may have been restarted since its last success
+		d.recheck() // A server may have been restarted since its last success.
 	}
 	if err := d.unlessEnding(d.node.Resume); err != nil {
 		return err
@@ -106,7 +106,7 @@ func (d *drainer) drainToEnd() error {
 	d.isFinalDrain = true
 	err := d.node.Drain("shutting down")
 	if errors.Is(err, swim.ErrTooBig) {
-		d.stopOffers() // or a check or a program would offer the services again
+		d.stopOffers() // Otherwise a check or a program would offer the services again.
 		for s := range d.node.Self().Services() {
 			err = errors.Join(err, d.node.Withdraw(s.Name))
 		}

@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	drainFileName = "drain" // in --data-dir
+	drainFileName = "drain" // The file is in --data-dir.
 	drainDiskTime = 5 * time.Second
 )
 
-// A drainFile has the reason of a drain. It exists as long as that lasts.
+// A drainFile stores the reason of a drain, so that the drain survives a restart. It exists only during the drain.
 type drainFile struct {
 	path string
-	busy chan struct{} // has an element while the disk works, so that a late write cannot undo a newer one
+	busy chan struct{} // busy has an element while the disk works, so that a late write cannot undo a newer one.
 }
 
 // newDrainFile returns nil without a directory.
@@ -35,13 +35,12 @@ func newDrainFile(dir string) *drainFile {
 	return &drainFile{path: filepath.Join(dir, drainFileName), busy: make(chan struct{}, 1)}
 }
 
-// ofService returns the file for the drain of one service.
 func (f *drainFile) ofService(name string) *drainFile {
 	return &drainFile{path: filepath.Join(filepath.Dir(f.path), serviceDrainPrefix+name), busy: f.busy}
 }
 
 func (f *drainFile) load() (reason []byte, err error) {
-	if safefile.IsStream(f.path) { // reading it could take for ever
+	if safefile.IsStream(f.path) { // Reading a pipe could block forever.
 		return nil, fmt.Errorf("%s is a pipe or a device: %w", f.path, durable.ErrDamaged)
 	}
 	return durable.Load(f.path)
@@ -54,13 +53,13 @@ func (f *drainFile) save(reason string) error {
 func (f *drainFile) remove() error {
 	return f.change(func() error {
 		if _, err := os.Stat(filepath.Dir(f.path)); err != nil {
-			return err // the directory may come back, with the file
+			return err // The directory may come back, with the file.
 		}
 		ended := f.path + ".ended"
 		if err := durable.Rename(f.path, ended); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
-		_ = os.Remove(ended) // nobody reads it
+		_ = os.Remove(ended) // A leftover file is harmless, because nobody reads it.
 		return nil
 	})
 }
@@ -84,14 +83,14 @@ func (f *drainFile) change(write func() error) error {
 	return fmt.Errorf("the disk of %s did not answer within %v", f.path, drainDiskTime)
 }
 
-// savedDrain makes the node start drained if it was so before. A damaged file still says that it was.
+// savedDrain makes the node start drained if a drain was saved. A damaged file counts too, and loses only the reason.
 func (v *validator) savedDrain(_ context.Context, p *plan) error {
 	f := newDrainFile(v.set.dataDir)
 	if f == nil || v.started != nil {
 		return nil
 	}
 	if _, err := os.Lstat(f.path); errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.ENOTDIR) {
-		return nil // the node refuses a directory that it cannot use
+		return nil // The node refuses a directory that it cannot use.
 	}
 	reason, err := f.load()
 	switch {

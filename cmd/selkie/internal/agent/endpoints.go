@@ -22,12 +22,12 @@ const (
 // adminEndpoints are the listeners of the admin API. Either or both may be nil.
 type adminEndpoints struct {
 	http, unix net.Listener
-	named      socket.Endpoint // that of --admin, or else the default socket
+	named      socket.Endpoint // named is the endpoint of --admin, or else the default socket.
 	socket     socket.Endpoint
 }
 
-// openAdmin opens the endpoint of --admin, and the default socket unless --admin names another. port is that of the
-// node. An agent is a useful member even if no directory can hold that socket.
+// openAdmin opens the endpoint of --admin and, unless that is a Unix socket, the default socket for the node's port. It is no
+// error if no directory can hold the default socket, because the agent is a useful member without it.
 func openAdmin(ctx context.Context, p *plan, port uint16, log *slog.Logger) (e adminEndpoints, err error) {
 	if p.admin.Network == "tcp" {
 		return openHTTP(ctx, p.admin, port, log)
@@ -125,7 +125,7 @@ func (e adminEndpoints) serve(s *server.Server, log *slog.Logger) (stop func()) 
 func (e adminEndpoints) close() {
 	for _, l := range []net.Listener{e.http, e.unix} {
 		if l != nil {
-			_ = l.Close() // unless the start has failed, it is closed already
+			_ = l.Close() // The listener is closed already, unless the start has failed.
 		}
 	}
 }

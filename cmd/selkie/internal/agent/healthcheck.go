@@ -23,14 +23,13 @@ import (
 // A healthCheck is a target of --check.
 type healthCheck struct {
 	kind   checkKind
-	target string // a URL, host:port or a command
+	target string // target is a URL, host:port or a command.
 
-	serverName  string         // replaces the host of the URL in the request and for TLS
-	roots       *x509.CertPool // nil for those of the system
+	serverName  string         // serverName replaces the host of the URL in the request and for TLS.
+	roots       *x509.CertPool // If roots is nil, the system's CAs are trusted.
 	skipsVerify bool
 }
 
-// equal reports whether two checks test the same thing.
 func (c healthCheck) equal(other healthCheck) bool {
 	return c.kind == other.kind && c.target == other.target && c.serverName == other.serverName && c.roots.Equal(other.roots) &&
 		c.skipsVerify == other.skipsVerify
@@ -42,10 +41,10 @@ const (
 	httpCheck checkKind = iota + 1
 	tcpCheck
 	execCheck
-	formerCheck // the unknown check of the process before a restart; it never runs
+	formerCheck // formerCheck stands for the unknown check from before a restart, and never runs.
 )
 
-// parseHealthCheck reads a target. An error does not repeat it.
+// parseHealthCheck reads a target of --check. An error never quotes the target, which may contain a password.
 func parseHealthCheck(text string) (healthCheck, error) {
 	if command, ok := input.CutKeyword(text, "exec="); ok {
 		if command = input.Trim(command); command == "" || strings.ContainsRune(command, 0) {
@@ -83,7 +82,7 @@ type checkResult struct {
 	isVoid bool
 }
 
-// voidResult returns the result of a check that has failed for lack of file descriptors.
+// voidResult returns the result of a check that could not run for lack of file descriptors.
 func voidResult(err error) checkResult { return checkResult{detail: err.Error(), isVoid: true} }
 
 // run checks once. It fails when ctx ends.
@@ -124,7 +123,7 @@ func checkHTTP(ctx context.Context, c healthCheck) checkResult {
 	}
 	resp, err := c.client().Do(req)
 	if err != nil {
-		return unanswered(ctx, errors.Unwrap(err)) // without the URL
+		return unanswered(ctx, errors.Unwrap(err)) // Unwrapping drops the URL, which may contain a password.
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode/100 == 2 {
@@ -135,7 +134,7 @@ func checkHTTP(ctx context.Context, c healthCheck) checkResult {
 		return checkResult{}
 	}
 	body := &tail{limit: hookOutput}
-	_, _ = io.CopyN(body, resp.Body, hookOutput) // the status is the result
+	_, _ = io.CopyN(body, resp.Body, hookOutput) // The status decides, so an incomplete body does not matter.
 	return checkResult{failure: fmt.Sprint("status ", resp.StatusCode), detail: body.String()}
 }
 
@@ -157,7 +156,7 @@ func unanswered(ctx context.Context, err error) checkResult {
 	_, isCertificate := errors.AsType[*tls.CertificateVerificationError](err)
 	r := checkResult{failure: "no valid answer", detail: fmt.Sprint(err)}
 	switch {
-	case openfiles.IsExhaustion(err), isName && openfiles.AreExhausted(): // a lookup does not wrap its cause
+	case openfiles.IsExhaustion(err), isName && openfiles.AreExhausted(): // A lookup does not wrap its cause.
 		return voidResult(err)
 	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded):
 		r.failure = "timeout"

@@ -29,8 +29,8 @@ const (
 	hookEndTime = 2 * time.Second // for the waiting events when the agent ends
 	hookLogRest = time.Minute     // between two log lines about dropped events
 
-	snapshotRest  = time.Minute     // after a snapshot, before the next may overtake waiting events
-	snapshotRetry = time.Second / 2 // between two attempts while the members are unknown
+	snapshotRest  = time.Minute     // So long after a snapshot, the next snapshot may overtake waiting events.
+	snapshotRetry = time.Second / 2 // A snapshot is attempted this often while the members are unknown.
 )
 
 // A hook runs the command of --on-event for one event at a time. Events about members that come or go
@@ -40,7 +40,7 @@ const (
 // snapshot is made only when the command can take it, so any number of losses cost one run.
 type hook struct {
 	hookSpec
-	snapshot snapshotSource // nil if the command gets none
+	snapshot snapshotSource // snapshot is nil if the command gets no snapshots.
 	// isInformed reports whether the agent knows the members of its cluster at the moment.
 	isInformed func() bool
 	env        func() []string
@@ -50,9 +50,9 @@ type hook struct {
 	mu      sync.Mutex
 	waiting server.Queues
 	closed  bool
-	isOwed  bool      // a snapshot
-	rested  time.Time // when snapshotRest ends
-	failure string    // of the latest run
+	isOwed  bool      // The command is owed a snapshot.
+	rested  time.Time // rested is when snapshotRest ends.
+	failure string    // failure describes the latest run, and is empty after a success.
 	failed  uint64
 	slow    time.Time // first of the recently dropped events
 	lost    time.Time // latest dropped event
@@ -62,7 +62,7 @@ type hook struct {
 }
 
 func newHook(value string, log *slog.Logger, env func() []string) *hook {
-	spec, _ := parseHook(value) // the validator has logged the warning
+	spec, _ := parseHook(value) // The validator has logged the warning.
 	return &hook{hookSpec: spec, env: env, isInformed: func() bool { return true }, log: log, limit: hookTime, wake: make(chan struct{}, 1), done: make(chan struct{}),
 		waiting: server.NewQueues(hookChanges, hookDetails, hookBytes)}
 }
@@ -75,7 +75,6 @@ func (h *hook) useSnapshots(source snapshotSource) {
 	}
 }
 
-// isAboutMember reports whether an event changes the record of a member.
 func isAboutMember(e server.Event) bool {
 	return e.Kind != api.KindMessage && e.Kind != api.KindBroadcast
 }
@@ -88,7 +87,7 @@ func (h *hook) push(e server.Event) {
 		return
 	}
 	if !api.IsDetail(e.Kind) && h.waiting.HasDetail(func(older server.Event) bool { return older.Addr == e.Addr && isAboutMember(older) }) {
-		h.isOwed = true // the older event is overtaken, and would have the last word
+		h.isOwed = true // The older event is overtaken, and would have the last word.
 	}
 	dropped := h.waiting.Dropped()
 	if h.waiting.Add(e); h.waiting.Dropped() > dropped {
@@ -131,7 +130,6 @@ func (h *hook) run(ctx context.Context) {
 	h.deliver(ctx, h.serve)
 }
 
-// deliver passes events and snapshots to serve, one at a time.
 func (h *hook) deliver(ctx context.Context, serve func(context.Context, server.Event)) {
 	for ctx.Err() == nil {
 		var retry <-chan time.Time
@@ -163,8 +161,8 @@ func (h *hook) deliver(ctx context.Context, serve func(context.Context, server.E
 	}
 }
 
-// claimSnapshot reports whether it is the turn of a snapshot. That follows the waiting events, but a command that never
-// catches up with the details still gets one after each snapshotRest.
+// claimSnapshot reports whether a snapshot is to be delivered now. Waiting events go first, but a command that never catches up
+// with the low-priority events still gets a snapshot after each snapshotRest.
 func (h *hook) claimSnapshot() bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -172,7 +170,7 @@ func (h *hook) claimSnapshot() bool {
 	if h.snapshot == nil || !h.isOwed || h.closed || changes > 0 || (details > 0 && time.Now().Before(h.rested)) {
 		return false
 	}
-	h.isOwed = h.waiting.HasDetail(isAboutMember) // these are older than the snapshot
+	h.isOwed = h.waiting.HasDetail(isAboutMember) // These older events will follow the snapshot, so another must correct them.
 	return true
 }
 
@@ -186,7 +184,7 @@ func (h *hook) settleSnapshot(isDelivered bool) {
 	}
 }
 
-// latestFailure describes the latest run if it has failed, and is empty otherwise.
+// latestFailure is empty unless the latest run of the command has failed.
 func (h *hook) latestFailure() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -220,7 +218,7 @@ func (h *hook) serve(ctx context.Context, e server.Event) {
 	c.Env = append(c.Env, h.env()...)
 	isInformed := h.isInformed()
 	c.Env = append(c.Env, "SELKIE_INFORMED="+strconv.FormatBool(isInformed))
-	if !isInformed { // the command may ignore this event
+	if !isInformed { // The command may ignore this event.
 		h.settleSnapshot(false)
 	}
 	err := c.run(ctx)
@@ -255,7 +253,6 @@ func (t *tail) String() string { return strings.ToValidUTF8(strings.TrimSpace(st
 // lossMemory is how long dropped events count as a problem.
 const lossMemory = 10 * time.Minute
 
-// hookProblems returns the current problems of hooks.
 func hookProblems(hooks []*hook) (all []client.Problem) {
 	for _, h := range hooks {
 		if p, ok := h.problem(time.Now()); ok {

@@ -14,7 +14,6 @@ import (
 	"github.com/selkie-go/selkie/internal/api"
 )
 
-// eventKinds returns the kinds of events that a handler can receive.
 func eventKinds() (kinds []string) {
 	for kind := selkie.EventSnapshot; kind <= selkie.EventConflict; kind++ {
 		kinds = append(kinds, kind.String())
@@ -25,7 +24,7 @@ func eventKinds() (kinds []string) {
 // A hookSpec is a value of --on-event: COMMAND or KIND,KIND:COMMAND. The separator is not Serf's equals sign, because
 // "message=hello ./handler" is a valid shell command.
 type hookSpec struct {
-	kinds   []string // empty for all
+	kinds   []string // If kinds is empty, the command gets all events.
 	command string
 }
 
@@ -68,7 +67,6 @@ func parseHook(value string) (spec hookSpec, warning string) {
 	return hookSpec{known, command}, warning
 }
 
-// hooks warns of mistakes in --on-event.
 func (v *validator) hooks(context.Context, *plan) error {
 	for _, value := range v.set.onEvent {
 		spec, warning := parseHook(value)

@@ -25,11 +25,10 @@ func mayActOn(r insight.Report, started time.Time) bool {
 	return r.Knowledge == insight.Full && !awaitsContact
 }
 
-// snapshotsOf returns the source for a node that has just started.
 func snapshotsOf(node *selkie.Node) snapshotSource {
 	started := time.Now()
 	return func() (server.Event, bool) {
-		report := insight.Of(node) // first, so that the members are at least as recent
+		report := insight.Of(node) // The report is read first, so that the list of members is at least as recent.
 		if !mayActOn(report, started) {
 			return server.Event{}, false
 		}

@@ -14,7 +14,6 @@ import (
 	"github.com/selkie-go/selkie/internal/openfiles"
 )
 
-// hostInterval is how often the agent looks at its machine.
 const hostInterval = 5 * time.Second
 
 // A hostWatcher notices what changes under a running agent: its addresses, its socket file and its file descriptors.
@@ -25,7 +24,7 @@ type hostWatcher struct {
 	// renewSocket opens the admin socket again if its file is gone.
 	renewSocket func(context.Context)
 
-	moved chan move // gets one value if the agent has to start again
+	moved chan move // moved gets one value if the agent has to start again.
 	files atomic.Pointer[client.Problem]
 }
 

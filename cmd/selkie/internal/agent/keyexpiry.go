@@ -24,9 +24,9 @@ import (
 // lookAgain is how often the keyring reads the wall clock, which may be stepped, and a key file that it cannot write.
 const lookAgain = time.Minute
 
-// settle returns a file in which all keys are accepted, because those that have ended have become records. A grace
-// period ends at its time on the wall clock, but no later than it would have if nobody had set the clock or edited the
-// time. A key that was dropped before stays so, whatever its line says.
+// settle returns f with a record in place of each key whose grace period has ended. A grace period ends at its time on the wall
+// clock, but setting the clock back or editing the time cannot prolong it. A key that was dropped before stays dropped, whatever
+// its line says.
 func (k *keyring) settle(f *keyFile) (*keyFile, error) {
 	ended, deadlines := k.file.dropped(), make(map[selkie.KeyID]time.Time)
 	for _, l := range f.lines {

@@ -28,7 +28,7 @@ type keyFile struct {
 
 // A keyLine is a line with a key, a comment, or an empty line.
 type keyLine struct {
-	text    string // of a line without a key, or the comment after one
+	text    string // text is the whole line if it has no key, and otherwise the comment after the key.
 	isKey   bool
 	key     selkie.Key
 	retired time.Time // end of its acceptance; zero if it is not retired
@@ -97,7 +97,7 @@ func parseKeyLine(text string) (l keyLine, err error) {
 	if strings.Contains(before, "\x00") {
 		return l, errors.New("the line is not in UTF-8: save the file as UTF-8")
 	}
-	text = strings.ReplaceAll(text, "\x00", "") // written back, a comment must not look like UTF-16
+	text = strings.ReplaceAll(text, "\x00", "") // A comment must not look like UTF-16 when it is written back.
 	fields := input.Words(before)
 	if len(fields) == 0 {
 		return keyLine{text: text}, nil
@@ -175,7 +175,7 @@ func (f *keyFile) keys() []selkie.Key {
 	return keys
 }
 
-// retiring names the retired keys that are still accepted at a time, with their ends.
+// retiring names the retired keys that are still accepted, with the ends of their grace periods.
 func (f *keyFile) retiring(now time.Time) (names []string) {
 	for _, l := range f.lines {
 		if l.retired.After(now) {
@@ -185,7 +185,7 @@ func (f *keyFile) retiring(now time.Time) (names []string) {
 	return names
 }
 
-// summary returns the ids of the keys at a time, as attributes for the log.
+// summary returns the IDs of the accepted keys as attributes for the log.
 func (f *keyFile) summary(now time.Time) []any {
 	keys, _ := f.accepted(now)
 	var ids []string
@@ -244,8 +244,7 @@ func (f *keyFile) use(id selkie.KeyID) (*keyFile, error) {
 	return f.with(slices.Concat(f.lines[:to], f.lines[from:i+1], f.lines[to:from], f.lines[i+1:])), nil
 }
 
-// heading returns the index of the comment that [CreateKeyFile] has put above the key in a line, or else that of the
-// line itself.
+// heading returns the index of the comment that [CreateKeyFile] has put above the key in line i, or i if there is none.
 func (f *keyFile) heading(i int) int {
 	if i > 0 && !f.lines[i-1].isKey && strings.HasPrefix(f.lines[i-1].text, fmt.Sprintf("# Key %v ", f.lines[i].key.ID())) {
 		return i - 1
@@ -273,7 +272,7 @@ func (f *keyFile) retire(id selkie.KeyID, until time.Time) (*keyFile, error) {
 	return next, nil
 }
 
-// write is replace for a change that an operator has asked for.
+// write saves a change that an operator has asked for, and adds advice for the operator to an error.
 func (f *keyFile) write() error {
 	err := f.replace()
 	if err != nil && isCredential(f.path) {

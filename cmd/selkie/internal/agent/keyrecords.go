@@ -16,7 +16,6 @@ import (
 // is a comment to earlier releases. It keeps the key from being added again by mistake, and shows other members that
 // the key is an old one.
 
-// maxKeyRecords is how many records a key file keeps.
 const maxKeyRecords = 32
 
 var keyRecord = regexp.MustCompile(`^# Key (\w+) was retired, and dropped at (\S+)\.(\s|$)`)
@@ -46,8 +45,8 @@ func (f *keyFile) dropped() map[selkie.KeyID]time.Time {
 	return ends
 }
 
-// drop returns the file with a record in place of each of some keys, and without the keys of its own records. It is an
-// error if no key remains to encrypt with.
+// drop returns the file with a record in place of each given key, and without any key that already has a record. It is an error
+// if no key remains to encrypt with.
 func (f *keyFile) drop(some map[selkie.KeyID]time.Time) (*keyFile, error) {
 	next := f.with(slices.Clone(f.lines))
 	recorded, ends := f.dropped(), f.dropped()
@@ -72,7 +71,6 @@ func (f *keyFile) drop(some map[selkie.KeyID]time.Time) (*keyFile, error) {
 	return next.forget(oldestFirst[:max(0, len(oldestFirst)-maxKeyRecords)]...), nil
 }
 
-// forget returns the file without the records of some keys.
 func (f *keyFile) forget(ids ...selkie.KeyID) *keyFile {
 	return f.with(slices.DeleteFunc(slices.Clone(f.lines), func(l keyLine) bool {
 		id, _, ok := l.record()
@@ -90,7 +88,6 @@ func (f *keyFile) revivals(next *keyFile) (warnings []string) {
 	return warnings
 }
 
-// with returns the file with other lines.
 func (f *keyFile) with(lines []keyLine) *keyFile {
 	return &keyFile{path: f.path, readable: f.readable, lines: lines}
 }

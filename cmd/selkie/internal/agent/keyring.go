@@ -36,15 +36,15 @@ type keyring struct {
 	now func() time.Time // the wall clock
 
 	mu        sync.Mutex
-	file      *keyFile                   // in use; nil until an agent without --key-file gets one
-	held      []selkie.Key               // those of its keys that the node has
-	deadlines map[selkie.KeyID]time.Time // the ends of the running grace periods, on the monotonic clock
+	file      *keyFile                   // file is nil until an agent without --key-file gets a key file.
+	held      []selkie.Key               // held has the keys that the node was given.
+	deadlines map[selkie.KeyID]time.Time // Running grace periods end at these times, on the monotonic clock.
 	alarm     *time.Timer
 	isClosed  bool
 
-	// These can be read while the mutex waits for the disk.
-	retired  atomic.Pointer[map[string]time.Time] // what announce was given last
-	leftover atomic.Pointer[client.Problem]       // says that a dropped key is still in the file; nil if none is
+	// These fields can be read while the holder of the mutex waits for the disk.
+	retired  atomic.Pointer[map[string]time.Time] // retired is the latest argument of announce.
+	leftover atomic.Pointer[client.Problem]       // leftover is set while a dropped key is still in the file.
 }
 
 // A keyNode has the methods of a node that a keyring uses.
@@ -72,7 +72,7 @@ func longestSuspicion(c swim.Config, members int) time.Duration {
 	return probe + time.Duration(c.SuspicionFactor*c.MaxSuspicion*(digits+1))*c.Period
 }
 
-// attach sets the node, which has started with some keys of the file.
+// attach sets the node, which has started with the keys in held.
 func (k *keyring) attach(node keyNode, held []selkie.Key) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -83,11 +83,11 @@ func (k *keyring) attach(node keyNode, held []selkie.Key) {
 		return
 	}
 	k.expire()
-	k.cleanFile() // the start may have dropped keys already
+	k.cleanFile() // The start may have dropped keys already.
 	k.arm()
 }
 
-// hasFile reports whether the agent has a key file. Once it has, that stays so.
+// hasFile reports whether the agent has a key file. Once it has returned true, it always does.
 func (k *keyring) hasFile() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -137,7 +137,7 @@ func (k *keyring) reload(saved *keyFile) (changed bool, err error) {
 	defer k.arm()
 	next, err := k.settle(saved)
 	if err != nil {
-		k.cleanFile() // it reports the problem
+		k.cleanFile() // cleanFile reports the dropped key as a problem.
 		return false, err
 	}
 	changed = k.isChange(next)
@@ -148,7 +148,7 @@ func (k *keyring) reload(saved *keyFile) (changed bool, err error) {
 	return changed, err
 }
 
-// isChange reports whether a file has other keys than the node, or other ends of them. The mutex is held.
+// isChange reports whether a file's keys or grace periods differ from those in force. The mutex is held.
 func (k *keyring) isChange(f *keyFile) bool {
 	return !slices.Equal(f.keys(), k.held) || !slices.Equal(f.retiring(k.now()), k.file.retiring(k.now()))
 }
@@ -239,7 +239,7 @@ func (k *keyring) use(id selkie.KeyID, force bool) error {
 	return k.change(func(f *keyFile) (*keyFile, error) { return f.use(id) })
 }
 
-// upgradeAdvice continues a sentence with those of some members that cannot get a first key. The mutex is held.
+// upgradeAdvice returns the end of an error, which names the members that are too old to get a first key. The mutex is held.
 func (k *keyring) upgradeAdvice(members []selkie.Member) string {
 	const maxAsked, timeout = 64, 2 * time.Second
 	if k.held[0] != selkie.NoKey() {
@@ -269,13 +269,13 @@ func (k *keyring) upgradeAdvice(members []selkie.Member) string {
 func (k *keyring) retire(id selkie.KeyID, force bool, grace time.Duration) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	until := k.now().Add(grace).Truncate(time.Second) // the file has whole seconds
+	until := k.now().Add(grace).Truncate(time.Second) // The file has whole seconds.
 	i, err := k.file.find(id)
 	switch {
 	case err != nil:
 		return k.retireUnheld(id)
 	case k.file.endsBy(id, until):
-		until = k.file.lines[i].retired // the file on the disk may be an older copy without that time
+		until = k.file.lines[i].retired // The file on the disk may be an older copy without that time.
 	case !force:
 		err = k.inUse(k.status(id))
 		if err != nil {

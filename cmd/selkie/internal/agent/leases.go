@@ -17,9 +17,9 @@ import (
 // format has no leases. Any goroutine may call its methods.
 type leaseService struct {
 	group        *leader.Group
-	tenures      *tenures
+	local        *localLeases
 	log          *slog.Logger
-	isConfigured bool // the agent has --voters or --may-vote
+	isConfigured bool // The agent has --voters or --may-vote.
 	closing      sync.Once
 }
 
@@ -29,7 +29,7 @@ func (s *leaseService) start(node *selkie.Node, cfg leader.Config, a *announcer,
 		return nil
 	}
 	cfg.Logger = log
-	s.tenures = newTenures(func(services []selkie.Service) { a.update(leased, services) }, log)
+	s.local = newLocalLeases(func(services []selkie.Service) { a.update(leased, services) }, log)
 	s.log = log
 	s.isConfigured = cfg.Dir != "" || len(cfg.Voters) > 0
 	if s.group, err = leader.Start(node, cfg); err != nil {
@@ -46,7 +46,7 @@ func (s *leaseService) close(limit time.Duration) {
 	s.closing.Do(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), limit)
 		defer cancel()
-		s.tenures.close()
+		s.local.close()
 		if err := s.group.Close(ctx); err != nil {
 			s.log.Warn("the duties of this voter were not handed over: start it again, or raise --leave-timeout", "error", err)
 		}
@@ -56,7 +56,7 @@ func (s *leaseService) close(limit time.Duration) {
 // isInUse reports whether the cluster has a group, is meant to get one, or has a contender.
 // Otherwise the agent shows nothing about leases.
 func (s *leaseService) isInUse() bool {
-	return s.group != nil && (s.isConfigured || s.group.Stats().Founded || len(s.tenures.list()) > 0)
+	return s.group != nil && (s.isConfigured || s.group.Stats().Founded || len(s.local.list()) > 0)
 }
 
 func (s *leaseService) problems() (all []client.Problem) {

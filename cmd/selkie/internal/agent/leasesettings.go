@@ -19,13 +19,12 @@ import (
 )
 
 const (
-	voterDirName = "leader" // in --data-dir
-	maxVoterName = 128      // bytes
+	voterDirName = "leader" // The directory is in --data-dir.
+	maxVoterName = 128      // The limit counts bytes.
 )
 
-// leaseSettings are those of the group that grants leases.
 type leaseSettings struct {
-	voters  []string // each may be a list with commas
+	voters  []string // Each element may list several names with commas.
 	mayVote bool
 	ttl     time.Duration
 }
@@ -60,7 +59,7 @@ func (v *validator) leases(_ context.Context, p *plan) error {
 	if err := s.checkLeaseSettings(isListed); err != nil {
 		return exit.Errorf(exit.Usage, "%w", err)
 	}
-	v.doubtVoters(voters)
+	v.warnOfVoters(voters)
 	p.group = leader.Config{Voters: voters, TTL: s.leases.ttl}
 	switch dir := filepath.Join(s.dataDir, voterDirName); {
 	case isListed || s.leases.mayVote:
@@ -97,7 +96,7 @@ func (s *settings) checkLeaseSettings(isListed bool) error {
 	return nil
 }
 
-// parseVoters returns the names in the values of --voters. An error continues the name of the setting.
+// parseVoters returns the names in the values of --voters. The caller puts the name of the setting before an error.
 func parseVoters(values []string) (names []string, _ error) {
 	if len(values) == 0 {
 		return nil, nil

@@ -15,7 +15,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 )
 
-// metricProblems continues the metric of the node, so its help text has to be the same.
+// metricProblems adds to a metric that the node registers, so both must have the same help text.
 var metricProblems = prometheus.NewDesc("selkie_problems", "1 if this member has a problem of this kind, as 'selkie info' lists them.", []string{"kind"}, nil)
 
 // metricsHandler serves the metrics of an agent to Prometheus.
@@ -39,12 +39,11 @@ func metricsHandler(node *selkie.Node, hooks []*hook, problems func() []client.P
 	return promhttp.HandlerFor(m, promhttp.HandlerOpts{})
 }
 
-// metrics are those of a node, of its hooks and of the process.
 type metrics struct {
 	registry *prometheus.Registry
 	node     *selkie.Node
 	hooks    []*hook
-	problems func() []client.Problem // of the agent around the node
+	problems func() []client.Problem // problems returns the agent's own problems, without the node's.
 }
 
 func (m *metrics) hookCounts() (dropped, failed float64) {

@@ -13,7 +13,6 @@ var (
 	metricDNSStale     = prometheus.NewDesc("selkie_dns_stale_total", "DNS responses with the last known endpoints of down members, because this agent may be cut off.", nil, nil)
 )
 
-// dnsCollector returns a collector of the counters of a name server.
 func dnsCollector(stats func() nameserver.Stats) prometheus.Collector {
 	return prometheus.CollectorFunc(func(to chan<- prometheus.Metric) {
 		count := func(d *prometheus.Desc, n uint64, labels ...string) {

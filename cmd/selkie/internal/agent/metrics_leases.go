@@ -41,7 +41,7 @@ func (s *leaseService) collectMetrics(to chan<- prometheus.Metric) {
 	flag(metricLeaderKnown, stats.HasLeader)
 	flag(metricLeaderVoter, stats.Voter)
 	flag(metricLeaderElected, stats.Leader)
-	for lease, isHeld := range s.tenures.list() {
+	for lease, isHeld := range s.local.list() {
 		flag(metricLeaseHeld, isHeld, lease)
 	}
 	for _, kind := range leaseProblemKinds {

@@ -17,7 +17,7 @@ const notifyTime = 30 * time.Second
 
 // A notifier tells the service manager the state of the agent, as sd_notify(3) describes.
 type notifier struct {
-	socket  string // empty without a service manager
+	socket  string // socket is empty without a service manager.
 	log     *slog.Logger
 	notices logqueue.Queue
 }

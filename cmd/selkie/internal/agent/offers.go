@@ -16,8 +16,6 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// This file reads the settings about services.
-
 // maxServices is how many services an agent offers. Each may have a command running.
 const maxServices = 256
 
@@ -26,7 +24,7 @@ type offer struct {
 	name, labels string
 	isStandby    bool // Failing its check is a normal state.
 	addr         netip.AddrPort
-	check        healthCheck // zero without --check
+	check        healthCheck // check is zero without --check.
 	timing       checkTiming
 }
 
@@ -39,7 +37,6 @@ func (o offer) first() selkie.Service {
 	return s
 }
 
-// services reads --service and --check, and checks the settings that go with them.
 func (v *validator) services(_ context.Context, p *plan) (err error) {
 	s := v.set
 	if err := s.checkServiceSettings(); err != nil {
@@ -54,14 +51,14 @@ func (v *validator) services(_ context.Context, p *plan) (err error) {
 	if err := addCheckOptions(p.offers, s.checkOptions); err != nil {
 		return exit.Errorf(exit.Usage, "%s %w", s.called("check-option"), err)
 	}
-	v.doubtServices(p)
+	v.warnOfServices(p)
 	return nil
 }
 
 const loopbackWarning = "other machines cannot reach a service at a loopback address: give only its port, to use the address of this member"
 
-// doubtServices warns of services and checks that are valid, but probably not what was meant.
-func (v *validator) doubtServices(p *plan) {
+// warnOfServices warns of services and checks that are valid, but probably not what was meant.
+func (v *validator) warnOfServices(p *plan) {
 	for _, name := range slices.Sorted(maps.Keys(p.offers)) {
 		if at := p.offers[name].addr; at.Addr().Unmap().IsLoopback() && !p.advertised.Addr().IsLoopback() {
 			v.warn(loopbackWarning, "service", p.offers[name].name, "addr", at.String())
@@ -98,8 +95,8 @@ func (s *settings) checkServiceSettings() error {
 	return nil
 }
 
-// parseOffers reads the values of --service. The first instance of a service has its name as the key. An error continues
-// the name of the setting.
+// parseOffers reads the values of --service. The key of a service's first instance is NAME, and further instances have
+// NAME:ADDRESS. The caller puts the name of the setting before an error.
 func parseOffers(values []string) (map[string]offer, error) {
 	if len(values) > maxServices {
 		return nil, fmt.Errorf("has more than %d services", maxServices)
@@ -142,8 +139,8 @@ func instancesOf(offers map[string]offer, target string) (keys []string) {
 	return keys
 }
 
-// addChecks gives offers the values of --check. An error continues the name of the setting. It never has the
-// target, which may hold a password.
+// addChecks applies the values of --check to offers. The caller puts the name of the setting before an error. An error never
+// quotes the target, which may contain a password.
 func addChecks(offers map[string]offer, values []string) error {
 	for _, value := range values {
 		name, target, ok := strings.Cut(value, "=")

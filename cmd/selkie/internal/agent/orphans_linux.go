@@ -52,7 +52,7 @@ func isCommand(pid int) bool {
 func endedChild() int {
 	var info unix.Siginfo
 	if unix.Waitid(unix.P_ALL, 0, &info, unix.WEXITED|unix.WNOHANG|unix.WNOWAIT, nil) != nil {
-		return 0 // there are no children
+		return 0 // There are no children.
 	}
 	// Package unix does not name the fields of the union, which is aligned like a pointer.
 	type childInfo struct {

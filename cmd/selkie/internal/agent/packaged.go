@@ -14,9 +14,9 @@ import (
 // This file has what the agent knows of the supplied systemd unit, deploy/selkie.service.
 
 const (
-	unitKeyFile  = "/etc/selkie/key" // systemd copies it to a credential at each start
+	unitKeyFile  = "/etc/selkie/key" // systemd copies this file to a credential at each start.
 	unitStateDir = "/var/lib/selkie"
-	noCredential = "missing" // the content of the credential if there is no key file
+	noCredential = "missing" // The credential has this content if there is no key file.
 )
 
 // useUnitFiles makes the unit's key and state directory the defaults. While they exist, they also go before the file and
@@ -74,22 +74,22 @@ func hasData(dir string) bool {
 }
 
 func isSamePath(a, b string) bool {
-	one, _ := os.Stat(a) // nil is not the same as any file
+	one, _ := os.Stat(a) // After an error the result is nil, which SameFile matches with no file.
 	other, _ := os.Stat(b)
 	return filepath.Clean(a) == filepath.Clean(b) || os.SameFile(one, other)
 }
 
 // A keySource is the file from which systemd has copied the key, as it was when the agent started.
 type keySource struct {
-	path string      // empty if the agent does not depend on such a file
-	info os.FileInfo // nil if there was no file
+	path string      // path is empty if the agent does not depend on such a file.
+	info os.FileInfo // info is nil if there was no file.
 }
 
 func (s *settings) keySource() keySource {
 	if !s.isPackaged && !isUnitCredential(s.keyFile) {
 		return keySource{}
 	}
-	info, _ := os.Stat(unitKeyFile) // the agent may not read it
+	info, _ := os.Stat(unitKeyFile) // The agent has no permission to read the content.
 	return keySource{unitKeyFile, info}
 }
 

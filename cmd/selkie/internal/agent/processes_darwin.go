@@ -6,7 +6,7 @@ import "golang.org/x/sys/unix"
 func processesSince(int) (pids []int) {
 	all, _ := unix.SysctlKinfoProcSlice("kern.proc.all")
 	for i := range all {
-		if pid := int(all[i].Proc.P_pid); pid > 0 { // 0 is the kernel, and would mean this process to kill(2)
+		if pid := int(all[i].Proc.P_pid); pid > 0 { // 0 is the kernel, and would mean this process to kill(2).
 			pids = append(pids, pid)
 		}
 	}

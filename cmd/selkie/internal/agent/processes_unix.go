@@ -8,13 +8,13 @@ import (
 	"strings"
 )
 
-// fewProcesses is up to how many IDs it is cheaper to try each than to list the processes.
+// Below fewProcesses IDs, trying each ID is cheaper than listing the processes.
 const fewProcesses = 512
 
-// processesSince returns IDs that include those of all processes that are no older than the given one. Linux hands them
-// out in order, so usually these are just a few.
+// processesSince returns a superset of the processes that are no older than the process first. Linux assigns IDs in order, so the
+// list is usually short.
 func processesSince(first int) (pids []int) {
-	text, _ := os.ReadFile("/proc/sys/kernel/ns_last_pid") // without the file there is no number
+	text, _ := os.ReadFile("/proc/sys/kernel/ns_last_pid") // If the file is missing, Atoi fails.
 	last, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	if err != nil || last < first || last-first >= fewProcesses {
 		return processes()

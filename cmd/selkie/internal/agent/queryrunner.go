@@ -50,7 +50,7 @@ func (r *queryRunner) handle(ctx context.Context, m selkie.Message, name string)
 			err = m.Respond(text)
 		}
 		if err != nil {
-			// After its deadline the sender reports that, and a refusal would race with it.
+			// After the deadline the sender reports a timeout, and a refusal would race with that report.
 			if deadline, ok := m.Deadline(); !ok || time.Now().Before(deadline) {
 				_ = m.Refuse(err.Error())
 			}
@@ -89,7 +89,7 @@ type bounded struct {
 	most   int
 	bytes  []byte
 	isFull bool
-	onFull func() // may be nil
+	onFull func() // onFull may be nil.
 }
 
 func (b *bounded) Write(p []byte) (int, error) {

@@ -22,7 +22,7 @@ type refusalLog struct {
 	counts *prometheus.CounterVec
 
 	mu         sync.Mutex
-	pause      *time.Timer // runs after each line; nil if the next refusal is logged at once
+	pause      *time.Timer // pause runs after each log line, and is nil if the next refusal is logged at once.
 	unlogged   int
 	lastReason server.Refusal
 	lastFrom   string
@@ -34,16 +34,15 @@ func newRefusalLog(log *slog.Logger) *refusalLog {
 		Help: "HTTP requests that were refused because their token was missing, wrong, forbidden for the route, or revoked while they ran.",
 	}, []string{"reason"})
 	for _, reason := range []server.Refusal{server.RefusalMissing, server.RefusalWrong, server.RefusalForbidden, server.RefusalRevoked} {
-		counts.WithLabelValues(string(reason)) // so that an alert sees the first increase
+		counts.WithLabelValues(string(reason)) // The counter starts at 0, so that an alert sees the first increase.
 	}
 	return &refusalLog{log: log, counts: counts}
 }
 
-// add records the refusal of a request from a remote address.
 func (l *refusalLog) add(reason server.Refusal, from string) {
 	l.counts.WithLabelValues(string(reason)).Inc()
 	if reason == server.RefusalMissing {
-		return // the web UI polls without a token until its user has entered one
+		return // The web UI polls without a token until its user has entered one.
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

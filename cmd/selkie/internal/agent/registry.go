@@ -27,7 +27,7 @@ type registry struct {
 	log       *slog.Logger
 
 	mu        sync.Mutex
-	self      netip.Addr // of the member
+	self      netip.Addr // self is the IP address of this member.
 	instances map[instanceKey]*instance
 }
 
@@ -36,7 +36,7 @@ type instance struct {
 	labels  string
 	ttl     time.Duration
 	expires time.Time
-	timer   *time.Timer // for its expiry, and then for its removal
+	timer   *time.Timer // timer fires at the expiry, and again for the removal.
 }
 
 func newRegistry(a *announcer, self netip.Addr, log *slog.Logger) *registry {
@@ -122,7 +122,7 @@ func (r *registry) expire(key instanceKey, i *instance) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
-	case r.instances[key] != i: // it was renewed while the timer fired
+	case r.instances[key] != i: // The instance was renewed while the timer fired.
 		return
 	case time.Since(i.expires) >= expiredTime:
 		delete(r.instances, key)
@@ -157,7 +157,6 @@ func (r *registry) services() (all []selkie.Service) {
 	return all
 }
 
-// saved returns the instances in the form that a restart keeps.
 func (r *registry) saved() (all []savedService) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -167,7 +166,6 @@ func (r *registry) saved() (all []savedService) {
 	return all
 }
 
-// close stops the timers.
 func (r *registry) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -83,7 +83,7 @@ func TestRegistrationsChangeNeitherTheSettingsNorFullTags(t *testing.T) {
 func TestTheDrainOfAServiceCoversLaterInstancesAndSurvivesARestart(t *testing.T) {
 	dir := t.TempDir()
 	withRegistry(t, func(t *testing.T, b *checkBench, r *registry) {
-		d := &serviceDrainer{announcer: b.announcer, file: newDrainFile(dir), recheck: b.recheckOne, log: b.log}
+		d := &serviceDrainer{announcer: b.announcer, file: newDrainFile(dir), recheck: b.recheckNamed, log: b.log}
 		savedDrains := func() map[string]string {
 			set := newSettings()
 			set.dataDir = dir

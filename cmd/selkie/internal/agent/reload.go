@@ -56,7 +56,7 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 	}
 	v := newValidator(set, g.log)
 	began, running := time.Now(), *g.now
-	running.token, running.metricsToken = g.tokens.get() // the files may have changed since the last reload
+	running.token, running.metricsToken = g.tokens.get() // The files may have changed since the last reload.
 	v.started = g.started
 	v.running = &running
 	next, err := v.validateAhead(ctx)
@@ -77,7 +77,7 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 	restart := slices.DeleteFunc(set.differs(g.set), func(name string) bool {
 		return slices.Contains(reloadable, name) || (name == "bind" && next.bind == g.started.bind)
 	})
-	if g.started.keys == nil && next.keys != nil { // the first key file came by a reload
+	if g.started.keys == nil && next.keys != nil { // The first key file came by a reload.
 		restart = slices.DeleteFunc(restart, func(name string) bool { return name == "insecure" || name == "key-file" })
 		if path, _ := filepath.Abs(set.keyFile); path != next.keys.path {
 			restart = append(restart, "key-file")
@@ -99,7 +99,7 @@ func (g *agent) tryReload() (client.Reloaded, error) {
 func (v *validator) keepSecrets(next *plan) (err error) {
 	switch used := v.running.keys; {
 	case used == nil:
-		if !slices.Contains(next.node.Keys, selkie.NoKey()) { // otherwise the cluster is getting its first key
+		if !slices.Contains(next.node.Keys, selkie.NoKey()) { // Otherwise the cluster is getting its first key.
 			if next.keys != nil {
 				v.warn("the key file is not used yet, and a restart cuts this agent off from members without the key: to avoid that, begin the file with the line none")
 			}
@@ -143,7 +143,7 @@ func (g *agent) apply(next *plan) (changed []string, err error) {
 	}
 	if did["join"] = slices.Contains(differs, "join") || !maps.EqualFunc(next.listed, g.now.listed, slices.Equal); did["join"] {
 		if err := g.node.SetSeeds(next.node.Seeds, next.node.Sources...); err != nil {
-			return nil, err // the node is closed
+			return nil, err // The node is closed.
 		}
 	}
 	did["token"] = next.token != g.now.token
@@ -151,7 +151,7 @@ func (g *agent) apply(next *plan) (changed []string, err error) {
 	for _, name := range []string{"admin-token-file", ReadableFlag, "check", "check-interval", "check-option", "drain-time", "log-level", "service"} {
 		did[name] = slices.Contains(differs, name)
 	}
-	for name, o := range next.offers { // a CA file may have changed
+	for name, o := range next.offers { // A CA file may have changed.
 		did["check-option"] = did["check-option"] || !o.check.roots.Equal(g.now.offers[name].check.roots)
 	}
 	g.level.Set(next.set.slogLevel())
@@ -160,7 +160,6 @@ func (g *agent) apply(next *plan) (changed []string, err error) {
 	return slices.DeleteFunc(append([]string{"keys", "token"}, reloadable...), func(name string) bool { return !did[name] }), nil
 }
 
-// offer puts the services of a plan in force.
 func (g *agent) offer(p *plan) error {
 	if err := g.services.configure(p.offers, p.set.checkInterval); err != nil {
 		return fmt.Errorf("%s: %w", p.set.called("service"), p.set.rephrase(err))

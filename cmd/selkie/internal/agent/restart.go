@@ -20,14 +20,13 @@ import (
 // This file carries the state of the services from an agent that leaves for a restart to its successor.
 
 const (
-	handoverFileName = "restart" // in --data-dir
+	handoverFileName = "restart" // The file is in --data-dir.
 	// spreadTime is how long other members need to learn a tag. A member that has left cannot be asked for it.
 	spreadTime = time.Second
 )
 
 const handoverWarning = "the state of the services from before the restart is not used"
 
-// A handover is the content of the file.
 type handover struct {
 	Time       time.Time      `json:"time"`
 	Configured []savedService `json:"configured"`
@@ -120,7 +119,6 @@ func (g *agent) announceRestart() {
 	time.Sleep(spreadTime)
 }
 
-// saveHandover saves the state of the services for the next start.
 func (g *agent) saveHandover() error {
 	h := handover{Time: time.Now(), Registered: g.registry.saved()}
 	for _, s := range g.announcer.servicesOf(configured) {

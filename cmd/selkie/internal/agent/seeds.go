@@ -17,13 +17,12 @@ import (
 	"github.com/selkie-go/selkie/internal/localaddr"
 )
 
-// Limits of --join.
 const (
-	maxSeedText    = 64 << 10 // bytes of a file or an output with seeds
+	maxSeedText    = 64 << 10 // A file or a command may give so many bytes of seeds.
 	maxSeedSources = 512
 )
 
-// A finder returns the seeds of a source. If only some are wrong, it returns the others with the error.
+// A finder returns the seeds of a source. If some seeds are malformed, it returns the valid seeds together with the error.
 type finder func(ctx context.Context, rest string) ([]string, error)
 
 // joinSources are the forms of --join other than addresses.
@@ -38,13 +37,12 @@ var joinSources = []struct {
 	{"exec=", "COMMAND", seedCommand},
 }
 
-// joins are the values of --join.
 type joins struct {
 	seeds   []string
 	sources []selkie.SeedSource
-	files   []string // paths of the sources that are files
+	files   []string // files has the paths of the sources that are files.
 
-	impossible input.SeedList // seeds with a name that no host can have
+	impossible input.SeedList // impossible has the seeds with a name that no host can have.
 }
 
 // parseJoins reads the values of --join. The sources log the wrong seeds that they find.
@@ -82,7 +80,6 @@ func (j *joins) addSource(value string, log *slog.Logger) (isSource bool, err er
 	return false, nil
 }
 
-// seedPath returns the path that follows file=.
 func seedPath(text string) string {
 	path, _ := input.Unquote(input.Trim(text))
 	return safefile.Expand(path)
@@ -91,7 +88,7 @@ func seedPath(text string) string {
 func (j *joins) addSeeds(value string) error {
 	seeds := input.SplitSeeds(value)
 	if len(seeds) == 0 {
-		seeds = []string{value} // for the error
+		seeds = []string{value} // ParseSeed then returns the error for an empty seed.
 	}
 	for _, seed := range seeds {
 		switch a, err := input.ParseSeed(seed); {
@@ -126,8 +123,8 @@ func newSeedSource(name, rest string, find finder, log *slog.Logger) selkie.Seed
 
 // seedServices returns the members in the SRV records of a name.
 func seedServices(ctx context.Context, lookup func(ctx context.Context, service, proto, name string) (string, []*net.SRV, error), name string) ([]string, error) {
-	_, records, err := lookup(ctx, "", "", name)       // after an invalid name it returns the others
-	if len(records) == 1 && records[0].Target == "." { // see RFC 2782
+	_, records, err := lookup(ctx, "", "", name)       // LookupSRV returns the valid records even with an error.
+	if len(records) == 1 && records[0].Target == "." { // See RFC 2782.
 		return nil, errors.New(`the only target is ".": the name does not offer the service`)
 	}
 	var list input.SeedList
@@ -139,8 +136,8 @@ func seedServices(ctx context.Context, lookup func(ctx context.Context, service,
 	return list.Seeds, errors.Join(err, list.Err())
 }
 
-// targetHost returns the host for the target of an SRV record. It keeps the last dot, so that no search domain
-// is tried. But with a dot, an IP address is none, and a single word is not found in the hosts file.
+// targetHost returns the host for the target of an SRV record. It keeps the final dot, so that no search domain is tried, except
+// where the dot would break the lookup: after an IP address, and after a single word in the hosts file.
 func targetHost(ctx context.Context, target string) string {
 	host := strings.TrimSuffix(target, ".")
 	if _, err := netip.ParseAddr(host); err == nil || (!strings.Contains(host, ".") && localaddr.This().IsListed(ctx, host)) {

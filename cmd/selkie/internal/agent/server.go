@@ -18,7 +18,6 @@ import (
 	"github.com/selkie-go/selkie/internal/explain"
 )
 
-// serve serves the admin API.
 func (g *agent) serve() (stop func()) {
 	g.startAPI(g.admin.http != nil && isLoopback(g.admin.http.Addr()))
 	stopServing := g.admin.serve(g.server, g.log)
@@ -29,7 +28,6 @@ func (g *agent) serve() (stop func()) {
 	}
 }
 
-// startAPI makes the handler of the admin API, and protects it with the token.
 func (g *agent) startAPI(profiling bool) {
 	g.server = g.handler(profiling)
 	g.tokens.guard = g.server

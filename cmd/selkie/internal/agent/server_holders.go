@@ -14,8 +14,6 @@ import (
 	"github.com/selkie-go/selkie/leader"
 )
 
-// This file has the routes that show and evict holders.
-
 // getHolder answers with the holder of one lease, or with a stream of its holders.
 func (l *leaseRoutes) getHolder(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("name")
@@ -41,7 +39,6 @@ func (l *leaseRoutes) isWatchable(ctx context.Context, name string) bool {
 	return err == nil || errors.Is(err, leader.ErrUnavailable)
 }
 
-// getHolders is getHolder for all leases.
 func (l *leaseRoutes) getHolders(w http.ResponseWriter, r *http.Request) {
 	switch isWatch, isValid := server.IsWatch(w, r); {
 	case !isValid:

@@ -60,7 +60,7 @@ func (g *agent) postUse(w http.ResponseWriter, r *http.Request) {
 func (g *agent) postRetire(w http.ResponseWriter, r *http.Request) {
 	g.changeKeys(w, r, func(id selkie.KeyID, req api.KeyRequest) error {
 		grace := g.keys.grace
-		if id == selkie.NoKey().ID() { // nobody expects that strangers are admitted for another day
+		if id == selkie.NoKey().ID() { // Nobody expects unencrypted packets to be accepted for another day.
 			grace = 0
 		}
 		if req.GraceSeconds != nil {
@@ -91,7 +91,7 @@ func (g *agent) changeKeys(w http.ResponseWriter, r *http.Request, do func(selki
 	}
 	g.reloading.Lock()
 	defer g.reloading.Unlock()
-	if !server.Exempt(r) { // the token was revoked while the request waited
+	if !server.Exempt(r) { // The token was revoked while the request waited.
 		return
 	}
 	switch err := do(id, req); {

@@ -19,14 +19,13 @@ import (
 	"github.com/selkie-go/selkie/leader"
 )
 
-// How long a request waits for a majority. Each is enough for an election.
+// A request waits so long for a majority. Each limit is enough for an election.
 const (
 	answerTime = 3 * time.Second
 	foundTime  = 10 * time.Second
-	evictTime  = 40 * time.Second // It also waits for the longest TTL.
+	evictTime  = 40 * time.Second // An eviction may also have to wait for the longest TTL.
 )
 
-// maxLeaseRequest is the largest body of the routes for leases.
 const maxLeaseRequest = 8 << 10
 
 var (
@@ -43,18 +42,18 @@ func within(ctx context.Context, limit time.Duration) (context.Context, context.
 type leaseRoutes struct {
 	node      *selkie.Node
 	group     *leader.Group
-	tenures   *tenures
+	local     *localLeases
 	announcer *announcer
 	drainer   *drainer
 	server    func() *server.Server
-	waits     chan struct{} // has a value for each request that waits for a lease
+	waits     chan struct{} // waits has a value for each request that waits for a lease.
 }
 
 // routes returns the routes for a server that serves so many requests about leases at a time. Contenders get three quarters
 // of them, so that they cannot hold up renewals.
 func (s *leaseService) routes(node *selkie.Node, a *announcer, d *drainer, maxRequests int, serving func() *server.Server) server.Routes {
 	l := &leaseRoutes{
-		node: node, group: s.group, tenures: s.tenures, announcer: a, drainer: d, server: serving, waits: make(chan struct{}, maxRequests*3/4),
+		node: node, group: s.group, local: s.local, announcer: a, drainer: d, server: serving, waits: make(chan struct{}, maxRequests*3/4),
 	}
 	routes := server.Routes{
 		"GET /api/v1/leader":              l.getLeader,
@@ -112,14 +111,14 @@ func (l *leaseRoutes) postLease(ctx context.Context, name string, req api.Acquir
 	}
 	switch {
 	case err == nil:
-		l.tenures.grant(name, c.holder, grant, c.services)
+		l.local.grant(name, c.holder, grant, c.services)
 		if l.isDrained(c) {
 			l.giveWay(ctx, name, grant)
 		}
 	case errors.Is(err, leader.ErrEvicted):
-		l.tenures.end(name, c.holder, evicted)
+		l.local.end(name, c.holder, evicted)
 	case errors.Is(err, leader.ErrHeld):
-		l.tenures.end(name, c.holder, regranted)
+		l.local.end(name, c.holder, regranted)
 		err = heldBy(grant.HeldBy)
 	}
 	return api.Granted{Token: grant.Token, ValidSeconds: grant.ValidFor.Seconds()}, leaseError(err)
@@ -149,7 +148,7 @@ func (l *leaseRoutes) wait(ctx context.Context, c leaseClaim, limit time.Duratio
 		return grant, err
 	}
 	if utf8.ValidString(c.lease) { // The group refuses other names, and they cannot be the label of a metric.
-		defer l.tenures.wait(c.lease)()
+		defer l.local.wait(c.lease)()
 	}
 	if len(c.services) > 0 {
 		return l.acquireUnlessDrained(ctx, c)
@@ -178,13 +177,12 @@ func (l *leaseRoutes) deleteLease(ctx context.Context, name string, req api.Rele
 	ctx, cancel := within(ctx, answerTime)
 	defer cancel()
 	holder := withSecret(req.Holder, req.Secret)
-	done := l.tenures.release(name, holder)
+	done := l.local.release(name, holder)
 	err := l.group.Release(ctx, name, holder)
 	done(err)
 	return struct{}{}, leaseError(err)
 }
 
-// leaseError gives an error of the group its HTTP status.
 func leaseError(err error) error {
 	status := http.StatusBadGateway
 	switch {

@@ -19,9 +19,9 @@ func (l *leaseRoutes) isDrained(c leaseClaim) bool {
 	return len(c.services) > 0 && (l.drainer.isDrained() || l.announcer.hasDrain(c.services))
 }
 
-// mustStandBack reports whether a claim is drained, and does not renew a lease.
+// mustStandBack reports whether a drain keeps a request from acquiring its lease. The present holder may still renew.
 func (l *leaseRoutes) mustStandBack(ctx context.Context, c leaseClaim) bool {
-	if !l.isDrained(c) || l.tenures.isHeldBy(c.lease, c.holder) {
+	if !l.isDrained(c) || l.local.isHeldBy(c.lease, c.holder) {
 		return false
 	}
 	holder, err := l.group.HolderOf(ctx, c.lease) // The agent may have restarted under its holder.

@@ -75,7 +75,7 @@ func TestDrainMovesALeaseWithAServiceToAStandby(t *testing.T) {
 				first := contend(t, a, primary)
 				assert.Must(t, w.drain(a))
 				time.Sleep(10 * time.Second)
-				a.leases.tenures.end("db", "a0", notRenewed) // This is what a restart of the agent does.
+				a.leases.local.end("db", "a0", notRenewed) // This is what a restart of the agent does.
 				time.Sleep(10 * time.Second)
 				assert.Equal(t, "the drained holder goes on without a standby", first.holds.Load(), true)
 

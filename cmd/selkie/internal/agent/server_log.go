@@ -19,7 +19,7 @@ import (
 // Limits of a logTap.
 const (
 	maxLogReaders = 16
-	MaxLogPending = 1 << 20 // bytes for each reader
+	MaxLogPending = 1 << 20 // So many bytes may wait for each reader.
 )
 
 // A logTap copies the log to clients, as lines of JSON. It never waits for one.
@@ -131,9 +131,9 @@ func (g *agent) getLog(w http.ResponseWriter, r *http.Request) {
 	for control := http.NewResponseController(w); control.Flush() == nil; {
 		select {
 		case <-reader.wake:
-			_, _ = w.Write(g.tap.take(reader)) // Flush reports the error
+			_, _ = w.Write(g.tap.take(reader)) // Flush reports the error.
 		case <-g.events.Ended():
-			_, _ = w.Write(g.tap.take(reader)) // the client may be gone
+			_, _ = w.Write(g.tap.take(reader)) // The client may be gone.
 			return
 		case <-r.Context().Done():
 			return

@@ -12,7 +12,6 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// maxServiceRequest is the largest body of the routes in this file.
 const maxServiceRequest = 64 << 10
 
 // checkMember returns an error if a change of services would reach no other member.

@@ -15,8 +15,6 @@ import (
 	"github.com/selkie-go/selkie/leader"
 )
 
-// This file has the routes that show and found the group of voters.
-
 func (l *leaseRoutes) getLeader(w http.ResponseWriter, r *http.Request) {
 	info, err := l.askVoters(r.Context())
 	if errors.Is(err, leader.ErrUnavailable) {
@@ -75,7 +73,7 @@ func (l *leaseRoutes) postFound(ctx context.Context, req api.FoundRequest) (any,
 	ctx, cancel := within(ctx, foundTime)
 	defer cancel()
 	err := l.group.Found(ctx, req.Force, voters...)
-	if errors.Is(err, leader.ErrInvalid) && !req.Force && l.group.Stats().Founded { // no other list would help
+	if errors.Is(err, leader.ErrInvalid) && !req.Force && l.group.Stats().Founded { // No other list of voters would help.
 		return nil, server.WithStatus(http.StatusConflict, "%s", reasonOf(err))
 	}
 	return struct{}{}, leaseError(err)

@@ -19,11 +19,11 @@ const serviceDrainPrefix = drainFileName + "-"
 // A serviceDrainer drains and resumes single services, and keeps their files in step.
 type serviceDrainer struct {
 	announcer *announcer
-	file      *drainFile        // of the whole agent; nil without --data-dir
-	recheck   func(name string) // makes a service fail until it passes its check again
+	file      *drainFile        // file is the drain file of the whole agent, or nil without --data-dir.
+	recheck   func(name string) // recheck makes a service fail until it passes its check again.
 	log       *slog.Logger
 
-	requests sync.Mutex // one at a time; held while the disk works
+	requests sync.Mutex // requests serialises drain and resume, and is held while they wait for the disk.
 }
 
 // drain drains even if the disk fails. It reports whether the drain will survive a restart.
@@ -58,20 +58,20 @@ func (d *serviceDrainer) resume(name string) (wasDrained bool, err error) {
 			return true, fmt.Errorf("not resumed, because the saved drain cannot be removed: %w", err)
 		}
 	}
-	d.recheck(name) // its server may have been restarted since its last success
+	d.recheck(name) // The server may have been restarted since it last passed its check.
 	d.announcer.resume(name)
 	d.log.Info("service resumed", "service", name)
 	return true, nil
 }
 
-// savedServiceDrains finds the services that were drained before the start. A damaged file still says that one was.
+// savedServiceDrains finds the services that were drained before the start. A damaged file loses only the reason.
 func (v *validator) savedServiceDrains(_ context.Context, p *plan) error {
 	f := newDrainFile(v.set.dataDir)
 	if f == nil || v.started != nil {
 		return nil
 	}
 	p.drainedServices = make(map[string]string)
-	entries, _ := os.ReadDir(v.set.dataDir) // the node refuses a directory that it cannot use
+	entries, _ := os.ReadDir(v.set.dataDir) // The node refuses a directory that it cannot use.
 	for _, entry := range entries {
 		name, isDrain := strings.CutPrefix(entry.Name(), serviceDrainPrefix)
 		if !isDrain || servicetag.CheckName(name) != nil {

@@ -30,9 +30,9 @@ type serviceSet struct {
 
 	checking  sync.WaitGroup
 	mu        sync.Mutex
-	services  map[string]*service // by keys that stay the same through a reload
-	keys      int                 // how many have been made
-	isPartial bool                // the node has refused some states
+	services  map[string]*service // A service keeps its key through a reload.
+	keys      int                 // keys counts the keys made so far, so that each is unique.
+	isPartial bool                // Some services did not fit into the tags.
 	isClosed  bool
 }
 
@@ -40,15 +40,15 @@ type serviceSet struct {
 type service struct {
 	offer
 	state checkState
-	// former has the address and the labels that are announced while the state is inherited, because that is about them.
+	// While the state is inherited, the address and labels of former are announced, because only they have been checked.
 	former selkie.Service
 
-	failures      uint64 // of its checks
+	failures      uint64 // failures counts the failed runs of the check.
 	failureLogged time.Time
-	output        string // of the latest check that has failed
+	output        string // output is what the latest failed check has printed.
 
-	stop    context.CancelFunc // nil without a check
-	stopped <-chan struct{}    // closed when the check has ended
+	stop    context.CancelFunc // stop is nil without a check.
+	stopped <-chan struct{}    // stopped is closed when the check has ended.
 }
 
 func (s *service) announced() selkie.Service {
@@ -95,8 +95,8 @@ func (s *serviceSet) keyFor(o offer, isOnly bool) string {
 	return strconv.Itoa(s.keys)
 }
 
-// configure replaces the services. One whose check is the same keeps its state, and one with another check does so
-// until that has a result. After an error nothing has changed.
+// configure replaces the services. A service keeps its state if its check is unchanged, and otherwise until the new check has a
+// result. After an error nothing has changed.
 func (s *serviceSet) configure(offers map[string]offer, interval time.Duration) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -160,7 +160,7 @@ func (s *serviceSet) startCheck(name string, service *service) {
 	s.checking.Go(func() {
 		defer close(stopped)
 		if previous != nil {
-			<-previous // one run at a time
+			<-previous // Two checks of one service never run at the same time.
 		}
 		s.repeat(ctx, name, check, timing)
 	})
@@ -175,7 +175,7 @@ func (s *serviceSet) repeat(ctx context.Context, name string, check healthCheck,
 		result := s.run(check, run)
 		cancel()
 		var retry <-chan time.Time
-		switch state := s.report(ctx, name, result); {
+		switch state := s.recordResult(ctx, name, result); {
 		case !state.hasPassed && time.Since(began) < retryTime:
 			retry = time.After(retryPause)
 		case state.isUnconfirmed() && !result.isVoid:
@@ -189,8 +189,8 @@ func (s *serviceSet) repeat(ctx context.Context, name string, check healthCheck,
 	}
 }
 
-// report takes the result of a check, unless that was stopped, and returns the new state.
-func (s *serviceSet) report(ctx context.Context, key string, r checkResult) checkState {
+// recordResult returns the state after a result. It ignores the result of a check that was stopped meanwhile.
+func (s *serviceSet) recordResult(ctx context.Context, key string, r checkResult) checkState {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if ctx.Err() != nil {
@@ -230,15 +230,14 @@ func (s *serviceSet) report(ctx context.Context, key string, r checkResult) chec
 	return service.state
 }
 
-// publish announces the states of the services.
 func (s *serviceSet) publish() {
 	s.isPartial = !s.announcer.update(configured, announcements(s.services))
 }
 
-func (s *serviceSet) recheck() { s.recheckOne("") }
+func (s *serviceSet) recheck() { s.recheckNamed("") }
 
-// recheckOne forgets the results of a service's checks, and runs the checks at once. The empty name means all services.
-func (s *serviceSet) recheckOne(name string) {
+// recheckNamed forgets the results of a service's checks, and runs the checks at once. The empty name means all services.
+func (s *serviceSet) recheckNamed(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.isClosed {
@@ -254,7 +253,6 @@ func (s *serviceSet) recheckOne(name string) {
 	s.publish()
 }
 
-// failures returns how often the check of each service has failed.
 func (s *serviceSet) failures() map[string]uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

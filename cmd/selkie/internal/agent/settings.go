@@ -55,7 +55,7 @@ var profiles = map[string]swim.Config{"lan": swim.LAN(1), "wan": swim.WAN(1), "l
 // ReadableFlag is the flag that accepts secrets which every user may read.
 const ReadableFlag = "allow-readable-secrets"
 
-// DefaultLeaveTimeout is that of --leave-timeout.
+// DefaultLeaveTimeout is the default of --leave-timeout.
 const DefaultLeaveTimeout = 5 * time.Second
 
 // Values of flags.
@@ -111,7 +111,7 @@ func newSettings() *settings {
 	f.BoolVar(&s.whileInput, "while-input", false, "leave when standard input ends")
 	_ = f.MarkHidden("while-input") // for programs that start agents and may be killed
 	f.BoolVar(&s.isPackaged, "packaged", false, "use the key and the state directory that the supplied systemd unit provides")
-	_ = f.MarkHidden("packaged") // so it is neither a variable, which children would inherit, nor a line of the file
+	_ = f.MarkHidden("packaged") // A hidden flag has no line in the file, and no variable that children would inherit.
 	cli.Forgive(f)
 	s.flags = f
 	return s
@@ -124,7 +124,7 @@ type layer struct {
 	warnings
 }
 
-// warnings are sentences about settings that count, but probably mean something else than was intended.
+// warnings are sentences about settings that are valid, but probably not what the user intended.
 type warnings []string
 
 const maxWarnings = 32
@@ -158,7 +158,7 @@ func (s *settings) set(l layer) error {
 	return nil
 }
 
-// isSameValue reports whether two values of a flag have the same effect.
+// isSameValue compares two values of a flag by their effect, so two paths to the same file are equal.
 func isSameValue(flag, a, b string) bool {
 	if !slices.Contains(pathFlags, flag) {
 		return a == b
@@ -179,7 +179,6 @@ func (s *settings) warnOfOverride(flag, loser, winner string) {
 	s.warn("%s has no effect, because it is overridden by %s: %s", loser, winner, remedy)
 }
 
-// isFromEnvironment reports whether a setting has the value of its variable.
 func (s *settings) isFromEnvironment(flag string) bool { return s.given[flag] == variable(flag) }
 
 // called returns the name of a setting in the source that set it.
@@ -212,12 +211,11 @@ func loadSettings(flags, env layer) (*settings, error) {
 		return nil, err
 	}
 	s.implyTransport()
-	s.doubtTexts()
-	s.doubtVariables()
+	s.warnOfBlanks()
+	s.warnOfVariables()
 	return s, nil
 }
 
-// nameAfterHost applies --use-hostname.
 func (s *settings) nameAfterHost() error {
 	if !s.useHostname {
 		return nil
@@ -243,11 +241,10 @@ func (s *settings) expandPaths() {
 		if strings.HasPrefix(path, "~") {
 			s.warn("%s %.80q is below the working directory, not a home directory: write the whole path", s.called(name), path)
 		}
-		_ = flag.Value.Set(path) // it takes any text
+		_ = flag.Value.Set(path) // A path flag accepts any text.
 	}
 }
 
-// pathFlags are the flags that name a file.
 var pathFlags = []string{"admin-token-file", "config", "data-dir", "key-file", metricsTokenFlag, "tls-ca", "tls-cert", "tls-key"}
 
 // givenFlags returns the flags of a command line.
@@ -256,7 +253,7 @@ func givenFlags(f *pflag.FlagSet) layer {
 	ours := knownFlags()
 	f.Visit(func(flag *pflag.Flag) {
 		if ours.Lookup(flag.Name) == nil {
-			return // --help, --check-config
+			return // Flags such as --help and --check-config are not settings.
 		}
 		l.values[flag.Name] = valuesOf(flag)
 	})
@@ -271,7 +268,6 @@ func givenFlags(f *pflag.FlagSet) layer {
 	return l
 }
 
-// valuesOf returns the elements of a list, or the one value of another flag.
 func valuesOf(flag *pflag.Flag) []string {
 	if list, ok := flag.Value.(pflag.SliceValue); ok {
 		return list.GetSlice()

@@ -257,7 +257,7 @@ func TestVariablesAreTheSameHoweverTheyAreTyped(t *testing.T) {
 	}
 }
 
-func TestDoubtfulSettingsKeepTheirMeaningAndGetAWarning(t *testing.T) {
+func TestQuestionableSettingsKeepTheirMeaningAndGetAWarning(t *testing.T) {
 	for _, c := range []struct{ arg, variable, file, flag, value, warning string }{
 		{file: "[tags]\nzone = 'a'\ndata-dir = 'x'", flag: "tag", value: "data-dir=x zone=a", warning: "agent.toml:3: data-dir is below [tags]"},
 		{file: "tags = {cluster = 'x'}", flag: "tag", value: "cluster=x"},

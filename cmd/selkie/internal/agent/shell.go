@@ -19,7 +19,7 @@ func shell(ctx context.Context, text string) child {
 	c := child{exec.CommandContext(ctx, shellName, shellFlag, text)}
 	c.prepare(text)
 	c.Cancel = c.kill
-	c.WaitDelay = time.Second // for processes outside of its session that hold its output open
+	c.WaitDelay = time.Second // A process outside the command's session may hold the output open.
 	return c
 }
 

@@ -17,14 +17,14 @@ func (c child) prepare(string) { c.SysProcAttr = &syscall.SysProcAttr{Setsid: tr
 // kill kills the process group of the command, and the rest of its session where processes can be listed.
 func (c child) kill() error {
 	err := syscall.Kill(-c.Process.Pid, syscall.SIGKILL)
-	const rounds = 8 // a process may fork between the listing and the signal
+	const rounds = 8 // A process may fork between the listing and the signal.
 	killed := make(map[int]bool)
 	for range rounds {
 		before := len(killed)
 		for _, pid := range processesSince(c.Process.Pid) {
 			if session, err := unix.Getsid(pid); err == nil && session == c.Process.Pid && !killed[pid] {
 				killed[pid] = true
-				_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
+				_ = syscall.Kill(pid, syscall.SIGKILL) // The process may have ended.
 			}
 		}
 		if len(killed) == before {

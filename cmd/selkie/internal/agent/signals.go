@@ -17,13 +17,13 @@ import (
 // time, even if something hangs. After the second one it exits at once. With a drain time the limit begins
 // after that, and one more signal ends it early.
 type signals struct {
-	end       chan struct{}      // closed at the first signal to end, or after the drain that follows it
-	drain     chan time.Duration // gets the drain time at the first signal, unless that is zero
+	end       chan struct{}      // end is closed at the first signal to end, or after the drain that follows it.
+	drain     chan time.Duration // drain gets the drain time at the first signal, unless that is zero.
 	reload    chan os.Signal
 	dump      chan os.Signal
-	limit     atomic.Int64 // longest time between the close of end and the exit
+	limit     atomic.Int64 // limit is the longest time between the close of end and the exit.
 	drainTime atomic.Int64
-	isRestart atomic.Bool // the signal to end was that for a restart, which needs no drain
+	isRestart atomic.Bool // The signal asked for a restart, which needs no drain.
 }
 
 // EndTime is the longest time between leaving the cluster and the exit.

@@ -17,7 +17,7 @@ import (
 // replaces the former and keeps the latter.
 type tagStore struct {
 	set       func(map[string]string) error            // of the node
-	published func(key string) (value string, ok bool) // by the node
+	published func(key string) (value string, ok bool) // published reads a tag that the node announces.
 
 	mu         sync.Mutex
 	configured map[string]string
@@ -68,7 +68,7 @@ func (s *tagStore) publish(tags map[string]string) error {
 	}
 	for key, value := range tags {
 		if s.isOverruled(key, value) {
-			_ = s.set(s.withVoterTag(before)) // it had these a moment ago
+			_ = s.set(s.withVoterTag(before)) // The node accepted these tags a moment ago.
 			return server.Conflict(reservedTag(key))
 		}
 	}

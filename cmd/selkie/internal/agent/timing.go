@@ -17,7 +17,7 @@ type timing struct {
 	probePeriod, probeRTT, longestPause time.Duration
 	suspicion, maxPacket                int
 
-	restartGrace   time.Duration // zero means none if it is given
+	restartGrace   time.Duration // An explicit zero turns the grace period off.
 	ignoreRefusals bool
 }
 
@@ -75,6 +75,6 @@ func (s *settings) protocol() (swim.Config, error) {
 	if err := cfg.Validate(); err != nil {
 		return cfg, s.rephrase(err)
 	}
-	cfg.MaxPacket = cmp.Or(t.maxPacket, cfg.MaxPacket) // the node checks it, since its range depends on the encryption
+	cfg.MaxPacket = cmp.Or(t.maxPacket, cfg.MaxPacket) // The node checks MaxPacket, whose range depends on the encryption.
 	return cfg, nil
 }

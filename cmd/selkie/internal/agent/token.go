@@ -33,23 +33,23 @@ type tokenSet struct {
 
 	mu             sync.Mutex
 	admin, metrics tokenSlot
-	reloaded       input.Token    // the admin token of the start or of the latest reload
-	previous       input.Token    // the admin token that a watcher has replaced since then
-	exposed        metricsHistory // these never grant more than the metrics
+	reloaded       input.Token    // reloaded is the admin token of the start or of the latest reload.
+	previous       input.Token    // previous is the admin token that a watcher has replaced since then.
+	exposed        metricsHistory // The tokens in exposed never grant more than the metrics.
 	isClosed       bool
 }
 
 // A tokenSlot is the state of the admin token or of the metrics token.
 type tokenSlot struct {
-	name    string        // "admin" or "metrics"
-	path    string        // of the token file, if there is one
-	watcher *tokenWatcher // nil without a token file
+	name    string        // name is "admin" or "metrics".
+	path    string        // path is empty without a token file.
+	watcher *tokenWatcher // watcher is nil without a token file.
 
-	current  input.Token  // the token in force
-	latest   tokenReading // what the file holds
-	replaced time.Time    // when a watcher last replaced the token
-	failure  string       // why the latest reading is not in force, or empty
-	since    time.Time    // when the file became unusable
+	current  input.Token  // current is the token in force.
+	latest   tokenReading // latest is what the file holds.
+	replaced time.Time    // replaced is when a watcher last replaced the token.
+	failure  string       // failure says why the latest reading is not in force, or is empty.
+	since    time.Time    // since is when the file became unusable.
 }
 
 // A tokenSource is a token that the start or a reload has read, and the file in which its successors will appear.
@@ -75,7 +75,7 @@ func (t *tokenSet) load(admin, metrics tokenSource, began time.Time) {
 	t.watch(&t.metrics, metrics.file)
 }
 
-// follow records what a start or a reload has read after began.
+// follow records the token that a start or a reload has read after began.
 func (s *tokenSlot) follow(source tokenSource, began time.Time) {
 	// If the file changed during a slow reload, the token of that reload is outdated and must not come back.
 	if source.file.path != s.path || !s.replaced.After(began) {
@@ -84,7 +84,6 @@ func (s *tokenSlot) follow(source tokenSource, began time.Time) {
 	s.path = source.file.path
 }
 
-// watch replaces the watcher of a slot.
 func (t *tokenSet) watch(s *tokenSlot, file tokenFile) {
 	s.stopWatcher()
 	if s.current.Value == "" || file.path == "" || t.isClosed {
@@ -174,7 +173,6 @@ func (t *tokenSet) check(admin, metrics input.Token) error {
 	return cmp.Or(t.exposed.checkAdminToken(admin), checkMetricsToken(metrics, admin))
 }
 
-// problems returns a problem for each token file that is unusable.
 func (t *tokenSet) problems() (all []client.Problem) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -191,14 +189,12 @@ func (t *tokenSet) problems() (all []client.Problem) {
 	return all
 }
 
-// get returns the current tokens.
 func (t *tokenSet) get() (admin, metrics input.Token) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.admin.current, t.metrics.current
 }
 
-// filePath returns the path of the admin token's file, if there is one.
 func (t *tokenSet) filePath() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -15,7 +15,6 @@ var (
 	errExposedToken = errors.New("the admin token must differ from the current and earlier metrics tokens, or whoever reads the metrics would get full control")
 )
 
-// maxMetricsHistory is how many metrics tokens an agent remembers.
 const maxMetricsHistory = 64
 
 // A metricsHistory holds the latest metrics tokens that have been in force, oldest first. Prometheus still has a token

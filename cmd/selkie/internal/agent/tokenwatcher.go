@@ -22,10 +22,9 @@ const (
 	tokenRefreshTimeout = time.Second
 )
 
-// A tokenFile is the file of --admin-token-file or --metrics-token-file.
 type tokenFile struct {
-	path string                      // empty if the token comes from the environment
-	read func() (input.Token, error) // may block for as long as the disk does
+	path string                      // path is empty if the token comes from the environment.
+	read func() (input.Token, error) // read may block for as long as the disk does.
 }
 
 func newTokenFile(s *settings) tokenFile {
@@ -34,7 +33,7 @@ func newTokenFile(s *settings) tokenFile {
 
 func tokenFileAt(flag, path string, readable bool) tokenFile {
 	return tokenFile{path: path, read: func() (input.Token, error) {
-		if safefile.IsStream(path) { // a read would take data that is meant for somebody else
+		if safefile.IsStream(path) { // A read would take data that is meant for somebody else.
 			return input.Token{}, fmt.Errorf("%s is a pipe or a device", path)
 		}
 		return socket.ReadTokenFile(flag, path, readable)
@@ -54,10 +53,10 @@ type tokenWatcher struct {
 	changed func(*tokenWatcher, tokenReading)
 	stop    context.CancelFunc
 	stopped <-chan struct{}
-	wake    chan struct{} // has an element if a request waits for a check
+	wake    chan struct{} // wake has an element if a request waits for a check.
 
 	mu      sync.Mutex
-	checked chan struct{} // is closed when the next check that begins has ended
+	checked chan struct{} // checked is closed when the next check that begins has ended.
 }
 
 // watchToken calls changed whenever the reading of a file differs from the one before, beginning with known.
@@ -74,7 +73,7 @@ func watchToken(file tokenFile, known tokenReading, changed func(*tokenWatcher, 
 func (w *tokenWatcher) run(known tokenReading) {
 	defer w.stop()
 	if safefile.IsStream(w.file.path) {
-		return // it has given its token once, and has no other
+		return // A pipe gives its token only once.
 	}
 	for w.sleep(tokenPollInterval-tokenSettleTime, w.wake) {
 		checked := w.beginCheck()

@@ -21,7 +21,6 @@ import (
 // TransportWords are the values of --transport.
 var TransportWords = []string{"udp", "tcp"}
 
-// transportSettings say how members reach each other.
 type transportSettings struct {
 	name          string
 	cert, key, ca string
@@ -60,14 +59,12 @@ func (t *transportSettings) isTCP() bool { return t.name == "tcp" }
 
 func (t *transportSettings) isTLS() bool { return t.cert+t.key+t.ca != "" || len(t.peer) > 0 }
 
-// implyTransport chooses TCP for certificates, unless a transport is given.
 func (s *settings) implyTransport() {
 	if s.transport.isTLS() && s.given["transport"] == "" {
 		s.transport.name = "tcp"
 	}
 }
 
-// checkTransport checks that the settings of the transport fit each other, and the others.
 func (s *settings) checkTransport() error {
 	var given, missing []string
 	for _, name := range []string{"tls-cert", "tls-key", "tls-ca", "tls-peer"} {
@@ -102,7 +99,7 @@ func (v *validator) certificates(_ context.Context, p *plan) (err error) {
 	if _, err := safefile.ReadSecret(t.key, s.readable); err != nil {
 		return exit.Errorf(exit.Usage, "%s: %w", s.called("tls-key"), err)
 	}
-	// Each step adds a setting, so that an error has its name.
+	// Each step adds one setting, so that an error can name the setting that caused it.
 	anyPeer := []string{"localhost"}
 	for _, step := range []struct {
 		called, ca string
@@ -134,13 +131,12 @@ func (v *validator) rehearseTransport(conn *mem.Conn, p *plan) (selkie.Transport
 	if err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
-	if problem := concern.Join(tcplink.Of(t).Status().Certificate); problem != "" && v.isAhead { // at a start the node says so
+	if problem := concern.Join(tcplink.Of(t).Status().Certificate); problem != "" && v.isAhead { // At a start, the node warns.
 		v.warn(problem)
 	}
 	return t, nil
 }
 
-// listen opens the port for members.
 func (p *plan) listen() (selkie.Transport, error) {
 	if !p.set.transport.isTCP() {
 		return p.node.Wire.Listen(p.node.Bind)

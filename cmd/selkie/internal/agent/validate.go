@@ -29,21 +29,21 @@ import (
 // A plan is valid settings, with the content of their files and the addresses that they stand for.
 type plan struct {
 	set              *settings
-	node             selkie.Config // without log and transport
-	tcp              tcp.Config    // for --transport tcp
+	node             selkie.Config // node lacks its log and its transport.
+	tcp              tcp.Config    // tcp is used only with --transport tcp.
 	bind, advertised netip.AddrPort
-	dns              netip.AddrPort    // zero without --dns
-	offers           map[string]offer  // see parseOffers
-	drainedServices  map[string]string // the reasons of the saved drains; nil at a reload
-	group            leader.Config     // without logger
+	dns              netip.AddrPort    // dns is zero without --dns.
+	offers           map[string]offer  // offers is keyed by NAME, or by NAME:ADDRESS for further instances.
+	drainedServices  map[string]string // drainedServices has the reasons of the saved drains, and is nil at a reload.
+	group            leader.Config     // group lacks its logger.
 
-	admin        socket.Endpoint // zero for a socket in the default directory
-	socketName   string          // of that socket; empty if it is named after the port of the node
-	token        input.Token     // zero for a socket
-	metricsToken input.Token     // zero without --metrics-token-file
+	admin        socket.Endpoint // admin is zero for a socket in the default directory.
+	socketName   string          // socketName is empty if the default socket is named after the node's port.
+	token        input.Token     // token is zero for a Unix socket.
+	metricsToken input.Token     // metricsToken is zero without --metrics-token-file.
 
-	keys   *keyFile            // nil without --key-file
-	listed map[string][]string // the seeds in the files of --join, by path
+	keys   *keyFile            // keys is nil without --key-file.
+	listed map[string][]string // listed has the seeds in the files of --join, by path.
 }
 
 // A validator makes the plan for some settings. Start, reload and --check-config share it. It reads files and
@@ -52,12 +52,12 @@ type validator struct {
 	set     *settings
 	log     *slog.Logger
 	machine localaddr.Machine
-	isAhead bool     // no start follows
-	warned  warnings // what has gone to the log
+	isAhead bool     // No start follows, because this is a reload or --check-config.
+	warned  warnings // warned has the warnings that were logged.
 
-	rehearsalLog *slog.Logger // for the warnings of the node; nil if a real one logs them
+	rehearsalLog *slog.Logger // rehearsalLog gets the warnings of the trial node, and is nil if a real node logs them.
 
-	started, running *plan // at a reload: that of the start, and that in force; otherwise nil
+	started, running *plan // These are the plan of the start and the plan in force. They are set only at a reload.
 }
 
 func newValidator(set *settings, log *slog.Logger) *validator {
@@ -96,8 +96,8 @@ func (v *validator) validate(ctx context.Context) (*plan, error) {
 		p.node.Cluster = s.cluster
 	}
 	steps := []func(context.Context, *plan) error{
-		v.addresses, v.protocol, v.seeds, v.doubtLoopback, v.leases, v.services, v.dns, v.admin, v.metricsToken, v.hooks,
-		v.keys, v.certificates, v.savedDrain, v.savedServiceDrains, v.rehearse, v.doubtIdleSettings,
+		v.addresses, v.protocol, v.seeds, v.warnOfLoopback, v.leases, v.services, v.dns, v.admin, v.metricsToken, v.hooks,
+		v.keys, v.certificates, v.savedDrain, v.savedServiceDrains, v.rehearse, v.warnOfIdleSettings,
 	}
 	for _, step := range steps {
 		if err := step(ctx, p); err != nil {
@@ -110,8 +110,8 @@ func (v *validator) validate(ctx context.Context) (*plan, error) {
 	return p, nil
 }
 
-// addresses finds those of --bind and --advertise. At a reload it keeps those whose settings are the same, so
-// that a name server that fails cannot hold up a new key.
+// addresses resolves --bind and --advertise. A reload keeps an address whose setting is unchanged, so that a failing name server
+// cannot hold up a new key.
 func (v *validator) addresses(ctx context.Context, p *plan) (err error) {
 	s, before := v.set, v.started
 	sameBind := before != nil && before.set.bind == s.bind
@@ -126,7 +126,7 @@ func (v *validator) addresses(ctx context.Context, p *plan) (err error) {
 	p.node.Bind = p.bind.String()
 	p.advertised = p.bind
 	if p.bind.Port() == 0 {
-		p.advertised = netip.AddrPortFrom(p.bind.Addr(), DefaultPort) // for the port that the system will choose
+		p.advertised = netip.AddrPortFrom(p.bind.Addr(), DefaultPort) // The system will choose the real port.
 	}
 	switch {
 	case sameBind && before.set.advertise == s.advertise:
@@ -153,7 +153,6 @@ func (s *settings) addressError(flag string, err error) error {
 	return exit.Errorf(code, "%s %w", s.called(flag), err)
 }
 
-// checkNetwork checks the settings about the network.
 func (s *settings) checkNetwork(bind netip.AddrPort) error {
 	if err := s.checkTransport(); err != nil {
 		return err
@@ -214,11 +213,11 @@ func (v *validator) seeds(ctx context.Context, p *plan) error {
 			continue
 		}
 		found, err := seedFile(ctx, path)
-		if err != nil && v.isAhead { // at a start the source says so
+		if err != nil && v.isAhead { // At a start, the source itself logs the error.
 			v.warn("some seeds are skipped", "name", "file="+path, "error", err)
 		}
 		if err != nil && len(found) == 0 && v.running != nil {
-			found = v.running.listed[path] // the node keeps them, too
+			found = v.running.listed[path] // The node keeps the previous seeds too.
 		}
 		p.listed[path] = found
 	}
@@ -259,7 +258,7 @@ func openKeyFile(path string, readable bool) (*keyFile, error) {
 // rehearse starts a node alone on a network in memory. So the library itself says what it would refuse, and
 // none of its rules is repeated here.
 func (v *validator) rehearse(ctx context.Context, p *plan) error {
-	// Another port, because a node takes a later generation than the last one of its address and process.
+	// The trial node uses another port, or the real node would have to take a later generation than it.
 	at := netip.AddrPortFrom(p.advertised.Addr(), p.advertised.Port()%1000+1)
 	conn, err := mem.NewNetwork().Listen(at)
 	if err != nil {

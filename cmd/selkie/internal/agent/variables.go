@@ -31,16 +31,15 @@ func environment(getenv func(string) string) layer {
 	return l
 }
 
-// readVariable returns the values of the variable for a flag.
 func (l *layer) readVariable(flag, value string) []string {
 	name, trimmed := variable(flag), input.Trim(value)
 	unquoted, isQuoted := input.Unquote(trimmed)
 	switch {
 	case flag == "cluster":
-		l.doubt(name, value)
+		l.warnOfQuotes(name, value)
 		return []string{value}
 	case flag == "name":
-		l.doubt(name, trimmed)
+		l.warnOfQuotes(name, trimmed)
 		value = trimmed
 	case flag == "join":
 		return l.splitJoins(unquoted)
@@ -63,7 +62,7 @@ func (l *layer) readVariable(flag, value string) []string {
 		}
 	case slices.Contains(pathFlags, flag):
 		value = unquoted
-		l.doubt(name, value)
+		l.warnOfQuotes(name, value)
 	default:
 		value = input.Bare(value)
 	}
@@ -73,8 +72,8 @@ func (l *layer) readVariable(flag, value string) []string {
 	return []string{value}
 }
 
-// doubt warns of quotes or a comment in a text that is taken as it is.
-func (l *layer) doubt(name, text string) {
+// warnOfQuotes warns of quotes or a comment in a text that is taken as it is.
+func (l *layer) warnOfQuotes(name, text string) {
 	before, comment := input.CutComment(text)
 	if _, isQuoted := input.Unquote(before); isQuoted {
 		l.warn("%s: the quotes are part of the value %.80q", name, text)
@@ -87,7 +86,7 @@ func (l *layer) splitTags(value string) (tags []string) {
 	for part := range strings.SplitSeq(value, ",") {
 		if tag, _ := input.Unquote(input.Trim(part)); tag != "" {
 			_, text, _ := strings.Cut(tag, "=")
-			l.doubt(variable("tag"), text)
+			l.warnOfQuotes(variable("tag"), text)
 			if severalTags.MatchString(tag) {
 				l.warn("%s: %.80q is one tag: put commas between tags", variable("tag"), tag)
 			}
@@ -105,7 +104,7 @@ func (l *layer) splitJoins(value string) (joins []string) {
 	for _, line := range input.Lines(value) {
 		lines = append(lines, input.Bare(line))
 	}
-	if bare := strings.Join(lines, ","); !strings.Contains(bare, "=") { // no command and no path
+	if bare := strings.Join(lines, ","); !strings.Contains(bare, "=") { // The value has no command and no path.
 		value = bare
 	}
 	command := ""

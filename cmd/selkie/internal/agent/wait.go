@@ -22,7 +22,7 @@ func (g *agent) wait() error {
 	manager.tell("READY=1")
 	running, stop := context.WithCancel(context.Background())
 	defer stop()
-	go manager.feedWatchdog(running, watchdogTime(), func() { _ = g.node.Ready() }) // any answer will do
+	go manager.feedWatchdog(running, watchdogTime(), func() { _ = g.node.Ready() }) // Any answer shows that the node runs.
 	go g.host.run(running)
 	input := make(chan struct{})
 	if g.set.whileInput {
@@ -95,7 +95,7 @@ func (g *agent) leave(ctx context.Context, isRestart bool) error {
 	// A voter can hand over its duties only while it is a member. That may take most of the time, because the group depends on it.
 	g.leases.close(g.set.leaveLimit() * 4 / 5)
 	if g.dns != nil {
-		_ = g.dns.Close() // a client tries again after silence, but may give up after SERVFAIL
+		_ = g.dns.Close() // A client tries again after silence, but may give up after SERVFAIL.
 	}
 	err := g.node.Leave(ctx)
 	switch {

@@ -7,7 +7,6 @@ import (
 	"github.com/selkie-go/selkie/internal/api"
 )
 
-// logRisks warns that an agent starts without encryption, or drained.
 func (p *plan) logRisks(log *slog.Logger) {
 	if !p.set.transport.isTLS() && p.keys == nil {
 		log.Warn("packets are not encrypted: anybody who can send one to this address can take part in the cluster", "bind", p.bind)

@@ -10,30 +10,30 @@ import (
 	"github.com/selkie-go/selkie/leader"
 )
 
-// tenures records the leases that clients hold or wait for through this agent. It logs each grant and end, and offers the
+// localLeases records the leases that clients hold or wait for through this agent. It logs each grant and end, and offers the
 // services that follow a lease. The group's limit on leases and the API's limit on requests bound it. Any goroutine may call it.
-type tenures struct {
-	offer func([]selkie.Service) // replaces the services of all leases
+type localLeases struct {
+	offer func([]selkie.Service) // offer replaces the services of all leases.
 	log   *slog.Logger
 
 	mu       sync.Mutex
-	held     map[string]*tenure // by lease
-	waiting  map[string]int     // the number of requests, by lease
+	held     map[string]*heldLease // held is keyed by lease.
+	waiting  map[string]int        // waiting counts the requests for each lease.
 	isClosed bool
 }
 
-// A tenure is one grant of a lease, and its renewals.
-type tenure struct {
-	holder   string // with its secret
+// A heldLease is one grant of a lease, and its renewals.
+type heldLease struct {
+	holder   string // holder includes the secret.
 	token    uint64
 	services []selkie.Service
 	began    time.Time
-	lasted   time.Duration // zero until its end
+	lasted   time.Duration // lasted is zero while the lease is held.
 	expires  time.Time
 	timer    *time.Timer
 }
 
-// An ending is the reason why a tenure is over.
+// An ending is the reason why a lease is over.
 type ending string
 
 const (
@@ -44,12 +44,12 @@ const (
 	unconfirmed ending = "the voters have not confirmed its release"
 )
 
-func newTenures(offer func([]selkie.Service), log *slog.Logger) *tenures {
-	return &tenures{offer: offer, log: log, held: make(map[string]*tenure), waiting: make(map[string]int)}
+func newLocalLeases(offer func([]selkie.Service), log *slog.Logger) *localLeases {
+	return &localLeases{offer: offer, log: log, held: make(map[string]*heldLease), waiting: make(map[string]int)}
 }
 
 // wait records a request that waits for a lease, until done is called.
-func (t *tenures) wait(lease string) (done func()) {
+func (t *localLeases) wait(lease string) (done func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.waiting[lease]++
@@ -64,7 +64,7 @@ func (t *tenures) wait(lease string) (done func()) {
 }
 
 // grant records a grant or a renewal. The services replace those of the previous request.
-func (t *tenures) grant(lease, holder string, g leader.Grant, services []selkie.Service) {
+func (t *localLeases) grant(lease, holder string, g leader.Grant, services []selkie.Service) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.isClosed {
@@ -75,7 +75,7 @@ func (t *tenures) grant(lease, holder string, g leader.Grant, services []selkie.
 	}
 	current := t.held[lease]
 	if current == nil {
-		current = &tenure{holder: holder, token: g.Token, began: time.Now()}
+		current = &heldLease{holder: holder, token: g.Token, began: time.Now()}
 		current.timer = time.AfterFunc(g.ValidFor, func() { t.expire(lease) })
 		t.held[lease] = current
 		t.log.Info("lease granted", "lease", lease, "holder", leader.WithoutSecret(holder), "token", g.Token)
@@ -92,8 +92,7 @@ func (t *tenures) grant(lease, holder string, g leader.Grant, services []selkie.
 	}
 }
 
-// isHeldBy reports whether a holder has a lease through this agent.
-func (t *tenures) isHeldBy(lease, holder string) bool {
+func (t *localLeases) isHeldBy(lease, holder string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	current := t.held[lease]
@@ -101,7 +100,7 @@ func (t *tenures) isHeldBy(lease, holder string) bool {
 }
 
 // end records that a holder's lease is over, if it was held through this agent.
-func (t *tenures) end(lease, holder string, why ending) {
+func (t *localLeases) end(lease, holder string, why ending) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if current := t.held[lease]; current != nil && current.holder == holder {
@@ -109,7 +108,7 @@ func (t *tenures) end(lease, holder string, why ending) {
 	}
 }
 
-func (t *tenures) expire(lease string) {
+func (t *localLeases) expire(lease string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if current := t.held[lease]; current != nil && !time.Now().Before(current.expires) { // A renewal may have just come.
@@ -119,7 +118,7 @@ func (t *tenures) expire(lease string) {
 
 // release withdraws the services of a holder's lease at once, and returns a function that logs how the release has ended. A
 // holder that is cut off also releases the lease that it has lost.
-func (t *tenures) release(lease, holder string) (done func(error)) {
+func (t *localLeases) release(lease, holder string) (done func(error)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if current := t.held[lease]; current == nil || current.holder != holder {
@@ -135,9 +134,9 @@ func (t *tenures) release(lease, holder string) (done func(error)) {
 	}
 }
 
-func (t *tenures) endLocked(lease string, why ending) { t.logEnd(lease, t.remove(lease), why) }
+func (t *localLeases) endLocked(lease string, why ending) { t.logEnd(lease, t.remove(lease), why) }
 
-func (t *tenures) remove(lease string) *tenure {
+func (t *localLeases) remove(lease string) *heldLease {
 	ended := t.held[lease]
 	ended.timer.Stop()
 	ended.lasted = time.Since(ended.began)
@@ -148,7 +147,7 @@ func (t *tenures) remove(lease string) *tenure {
 	return ended
 }
 
-func (t *tenures) logEnd(lease string, ended *tenure, why ending) {
+func (t *localLeases) logEnd(lease string, ended *heldLease, why ending) {
 	attrs := []any{"lease", lease, "holder", leader.WithoutSecret(ended.holder), "token", ended.token, "held", ended.lasted.Round(time.Millisecond)}
 	if why == released {
 		t.log.Info("lease released", attrs...)
@@ -157,7 +156,7 @@ func (t *tenures) logEnd(lease string, ended *tenure, why ending) {
 	}
 }
 
-func (t *tenures) offerAll() {
+func (t *localLeases) offerAll() {
 	var all []selkie.Service
 	for _, current := range t.held {
 		all = append(all, current.services...)
@@ -166,7 +165,7 @@ func (t *tenures) offerAll() {
 }
 
 // list returns the leases that are held or waited for, and whether each is held.
-func (t *tenures) list() map[string]bool {
+func (t *localLeases) list() map[string]bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	leases := make(map[string]bool, len(t.held)+len(t.waiting))
@@ -180,7 +179,7 @@ func (t *tenures) list() map[string]bool {
 }
 
 // close stops the timers. The services stay, because their holders keep their leases if the agent is back in time.
-func (t *tenures) close() {
+func (t *localLeases) close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.isClosed = true

@@ -16,8 +16,8 @@ import (
 // This file warns of settings that are valid, but have no effect or cannot work. They are not errors, because
 // agents that run with them must keep starting.
 
-// doubtTexts warns of blanks that nobody sees. They stay, because a running cluster may depend on them.
-func (s *settings) doubtTexts() {
+// warnOfBlanks warns of invisible blanks around names. They stay, because a running cluster may depend on them.
+func (s *settings) warnOfBlanks() {
 	if s.cluster != input.Trim(s.cluster) {
 		s.warn("%s %.80q: the blanks are part of the name of the cluster", s.called("cluster"), s.cluster)
 	}
@@ -31,11 +31,11 @@ func (s *settings) doubtTexts() {
 // These match a variable that a shell, systemd or a template should have replaced.
 var (
 	anyVariable    = regexp.MustCompile(`\$\{[^}]+\}|\$\([^)]+\)|\$[A-Z_][A-Z0-9_]+|\{\{.+?\}\}|%[A-Z_]{3,}%|%H\b`)
-	bracedVariable = regexp.MustCompile(`\$\{\w+\}`) // for URLs, in which the other forms may be part of a password
+	bracedVariable = regexp.MustCompile(`\$\{\w+\}`) // In a URL, the other forms may be part of a password.
 )
 
-// doubtVariables warns of variables in the values of settings, except in commands, where the shell expands them.
-func (s *settings) doubtVariables() {
+// warnOfVariables warns of variables in the values of settings, except in commands, where the shell expands them.
+func (s *settings) warnOfVariables() {
 	for _, name := range slices.Sorted(maps.Keys(s.given)) {
 		pattern, remedy := anyVariable, "write the value itself"
 		switch name {
@@ -55,8 +55,8 @@ func (s *settings) doubtVariables() {
 	}
 }
 
-// doubtIdleSettings warns of settings that have no effect without another one, or because they are zero.
-func (v *validator) doubtIdleSettings(context.Context, *plan) error {
+// warnOfIdleSettings warns of settings that have no effect without another one, or because they are zero.
+func (v *validator) warnOfIdleSettings(context.Context, *plan) error {
 	s := v.set
 	hasDNS, isFoca := input.Trim(s.dns.addr) != "", s.wire.Wire().Foreign()
 	hasSecrets := s.keyFile+s.tokenFile+s.metricsTokenFile+s.transport.key != ""
@@ -85,8 +85,8 @@ func (v *validator) doubtIdleSettings(context.Context, *plan) error {
 	return nil
 }
 
-// doubtVoters warns of a list of voters that was probably meant to include this member, or cannot match any.
-func (v *validator) doubtVoters(voters []string) {
+// warnOfVoters warns of a list of voters that was probably meant to include this member, or cannot match any.
+func (v *validator) warnOfVoters(voters []string) {
 	s := v.set
 	address := slices.IndexFunc(voters, looksLikeAddress)
 	similar := slices.IndexFunc(voters, func(voter string) bool { return isSameHost(voter, s.name) })
@@ -117,8 +117,8 @@ func isSameHost(a, b string) bool {
 // remoteSeedTime is how long an agent on loopback waits for name servers to say where its seeds are.
 const remoteSeedTime = time.Second / 2
 
-// doubtLoopback warns of an agent on loopback that has a seed on another machine. The plan must have its seeds.
-func (v *validator) doubtLoopback(ctx context.Context, p *plan) error {
+// warnOfLoopback warns of an agent on loopback that has a seed on another machine. The plan must have its seeds.
+func (v *validator) warnOfLoopback(ctx context.Context, p *plan) error {
 	s := v.set
 	flag, ip := "bind", p.bind.Addr()
 	switch {
@@ -128,7 +128,7 @@ func (v *validator) doubtLoopback(ctx context.Context, p *plan) error {
 	case !ip.IsLoopback():
 		return nil
 	case p.node.Advertise != "" && s.transport.isTCP():
-		return nil // a proxy may forward the connections
+		return nil // A proxy may forward the connections.
 	}
 	if seed := v.remoteSeed(ctx, p); seed != "" {
 		v.warn(fmt.Sprintf("%s %.80q is the loopback address %v, so this agent can never join through the seed %s on another machine: "+
@@ -148,12 +148,12 @@ func (v *validator) remoteSeed(ctx context.Context, p *plan) string {
 	for _, seed := range seeds {
 		a, err := input.ParseSeed(seed)
 		if err != nil {
-			continue // it has had its warning
+			continue // A malformed seed has had its warning.
 		}
 		at, isIP := a.Literal()
 		ips := []netip.Addr{at.Addr()}
 		if !isIP {
-			ips, _ = v.machine.Lookup(ctx, a.Host) // the node reports a name that is not found
+			ips, _ = v.machine.Lookup(ctx, a.Host) // The node reports a name that is not found.
 		}
 		if len(ips) > 0 && !slices.ContainsFunc(ips, func(ip netip.Addr) bool { return v.machine.Has(ip.Unmap()) }) {
 			return seed
