@@ -36,16 +36,11 @@ func Reconnect[T any](ctx context.Context, stream iter.Seq2[T, error]) iter.Seq2
 					failure = err
 					break
 				}
-				wantsMore := yield(value, nil)
-				if !wantsMore {
+				if !yield(value, nil) {
 					return
 				}
 			}
-			if ctx.Err() != nil {
-				return
-			}
-			wantsMore := yield(none, failure)
-			if !wantsMore || !isTemporary(failure) {
+			if ctx.Err() != nil || !yield(none, failure) || !isTemporary(failure) {
 				return
 			}
 			if time.Since(began) > 2*longestPause {

@@ -42,8 +42,6 @@ func (e limitError) Error() string {
 
 func (e limitError) Unwrap() error { return e.kind }
 
-const topicPrefix = "presence:"
-
 // A Table has the entries of all active members that have opened it. Its methods may be called from any goroutine.
 type Table struct {
 	node   *selkie.Node
@@ -113,7 +111,7 @@ func open(node *selkie.Node, name string, sizes limits) (*Table, error) {
 	}
 	t := &Table{
 		node:          node,
-		topic:         node.Topic(topicPrefix + name),
+		topic:         node.Topic("presence:" + name),
 		limits:        sizes,
 		unannounced:   make(chan struct{}, 1),
 		smallRequests: make(slots, maxSmallRequests),

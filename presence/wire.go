@@ -63,14 +63,13 @@ func decodeDelta(b []byte) (delta, error) {
 	d.size = int(min(r.number(), 1<<30))
 	r.require(d.process != 0 && d.after <= d.through && d.through <= d.latest)
 	for r.hasMore() {
-		key, length := string(r.short()), r.number()
+		change := record{key: string(r.short())}
+		length := r.number()
 		r.require(length <= maxValue+1)
-		if length == 0 {
-			d.changes = append(d.changes, record{key: key})
-			continue
+		if length > 0 {
+			change.value = copyValue(r.take(length - 1))
 		}
-		value := r.take(length - 1)
-		d.changes = append(d.changes, record{key: key, value: copyValue(value)})
+		d.changes = append(d.changes, change)
 	}
 	return d, r.end()
 }

@@ -13,6 +13,7 @@
 package selkiegrpc
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -78,12 +79,10 @@ func (b Builder) Build(target resolver.Target, conn resolver.ClientConn, options
 
 // parseConfig returns a service config, with our balancing policy unless it has another.
 func parseConfig(conn resolver.ClientConn, text string) (*serviceconfig.ParseResult, error) {
-	fields := map[string]json.RawMessage{}
-	if text != "" {
-		err := json.Unmarshal([]byte(text), &fields)
-		if err != nil {
-			return nil, err
-		}
+	var fields map[string]json.RawMessage
+	err := json.Unmarshal([]byte(cmp.Or(text, "{}")), &fields)
+	if err != nil {
+		return nil, err
 	}
 	all := map[string]json.RawMessage{"loadBalancingConfig": json.RawMessage(ourPolicy)}
 	for field := range fields {
@@ -119,8 +118,9 @@ func (f *follower) run(ctx context.Context, checkPolicy bool) {
 		f.conn.ReportError(err)
 	}
 	for set := range f.node.WatchEndpoints(ctx, f.service) {
+		attached := attributes.New(routesKey{}, routes{service: f.service, set: set, arrived: &f.arrived})
 		// An error only repeats that the set is empty, and the watch has the next one without being asked.
-		_ = f.conn.UpdateState(f.stateOf(set))
+		_ = f.conn.UpdateState(resolver.State{Endpoints: endpointsOf(set), ServiceConfig: f.config, Attributes: attached})
 		// UpdateState has waited for the policy. Another policy cannot be made to refuse only the calls that have a key.
 		if checkPolicy && !f.arrived.Load() && ctx.Err() == nil {
 			grpclog.Errorf("selkiegrpc: %s: calls ignore their keys because of grpc.WithDisableServiceConfig: "+
@@ -135,11 +135,6 @@ type (
 	routesKey     struct{}
 	generationKey struct{}
 )
-
-func (f *follower) stateOf(set selkie.EndpointSet) resolver.State {
-	latest := routes{service: f.service, set: set, arrived: &f.arrived}
-	return resolver.State{Endpoints: endpointsOf(set), ServiceConfig: f.config, Attributes: attributes.New(routesKey{}, latest)}
-}
 
 func endpointsOf(set selkie.EndpointSet) (endpoints []resolver.Endpoint) {
 	for _, e := range set.All() {

@@ -138,8 +138,6 @@ func isRepeatable(r *http.Request) bool {
 // cannot connect, but the next attempt still needs it.
 type singleBody struct{ *attempt }
 
-var _ io.ReadCloser = singleBody{}
-
 // Read implements [io.Reader].
 func (b singleBody) Read(p []byte) (int, error) {
 	b.hasBegun.Store(true)

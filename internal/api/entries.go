@@ -94,10 +94,9 @@ func ReadExport(content []byte) iter.Seq2[ExportedEntry, error] {
 				return
 			}
 			if err != nil {
-				yield(entry, fmt.Errorf("line %d: %w", r.line, err))
-				return
+				err = fmt.Errorf("line %d: %w", r.line, err)
 			}
-			if !yield(entry, nil) {
+			if !yield(entry, err) || err != nil {
 				return
 			}
 		}
@@ -118,7 +117,9 @@ var errCutOff = errors.New("the input ends in the middle of its JSON")
 func (r *exportReader) next() (ExportedEntry, error) {
 	for {
 		rest := bytes.TrimLeft(r.text[r.decoder.InputOffset():], " \t\r\n,")
-		r.moveTo(len(r.text) - len(rest))
+		offset := len(r.text) - len(rest)
+		r.line += bytes.Count(r.text[r.offset:offset], []byte("\n"))
+		r.offset = offset
 		switch {
 		case len(rest) == 0 && r.isInList:
 			return ExportedEntry{}, errCutOff
@@ -134,11 +135,6 @@ func (r *exportReader) next() (ExportedEntry, error) {
 		}
 		r.isInList = !r.isInList
 	}
-}
-
-func (r *exportReader) moveTo(offset int) {
-	r.line += bytes.Count(r.text[r.offset:offset], []byte("\n"))
-	r.offset = offset
 }
 
 func (r *exportReader) object() (ExportedEntry, error) {

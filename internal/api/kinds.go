@@ -1,5 +1,7 @@
 package api
 
+import "slices"
+
 // The kinds of events that are not about members. Only agents have them.
 const (
 	KindMessage   = "message"
@@ -8,9 +10,5 @@ const (
 
 // IsDetail reports whether events of a kind are frequent, and say nothing about who comes or goes.
 func IsDetail(kind string) bool {
-	switch kind {
-	case "suspect", "refuted", "updated", "forgotten", KindMessage, KindBroadcast:
-		return true
-	}
-	return false
+	return slices.Contains([]string{"suspect", "refuted", "updated", "forgotten", KindMessage, KindBroadcast}, kind)
 }

@@ -128,8 +128,8 @@ func (r *NewKeyRequest) check(f *fields) error { return f.requireWord("key", &r.
 
 // The answer to a misspelt or empty question could be taken for the proof that access has ended.
 func (r *AccessRequest) check(f *fields) error {
-	if f.unknown != "" {
-		return fmt.Errorf("%s is not known: the fields are %s", f.unknown, strings.Join(f.names, ", "))
+	if err := f.onlyKnown(); err != nil {
+		return err
 	}
 	if r.Members < 0 {
 		return errors.New("members is negative")

@@ -51,9 +51,7 @@ func Services(members iter.Seq[selkie.Member], meant []selkie.Service) []client.
 func withoutEarlierHolders(offers []client.Service) []client.Service {
 	highest := make(map[string]uint64)
 	for _, o := range offers {
-		if o.Token > highest[o.Name] {
-			highest[o.Name] = o.Token
-		}
+		highest[o.Name] = max(highest[o.Name], o.Token)
 	}
 	return slices.DeleteFunc(offers, func(o client.Service) bool { return o.Token != 0 && o.Token < highest[o.Name] })
 }

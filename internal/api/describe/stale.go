@@ -3,7 +3,6 @@ package describe
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -41,7 +40,7 @@ func StaleProblems(node *selkie.Node) []client.Problem {
 	}
 	var names []string
 	since := time.Now()
-	for name := range maps.Keys(absent) {
+	for name := range absent {
 		set, _ := ResolveNow(node, name) // A node that knows no endpoints has no stale ones.
 		for _, e := range set.All() {
 			if !IsLastKnown(e) {

@@ -129,10 +129,7 @@ func (s *Server) askMemberForAccess(ctx context.Context, m selkie.Member, questi
 	}
 	var answer inspect.Access
 	text, err := s.node.Request(ctx, m.ID, question)
-	if err == nil {
-		err = json.Unmarshal(text, &answer)
-	}
-	if err != nil || !answer.IsPlausible() {
+	if err != nil || json.Unmarshal(text, &answer) != nil || !answer.IsPlausible() {
 		return inspect.Access{}, access.Silent
 	}
 	return answer, ""

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"net/http"
 	"regexp"
 	"strconv"
@@ -71,9 +72,7 @@ func (s *Server) getTraefikServices(w http.ResponseWriter, _ *http.Request) {
 	}
 	for name, service := range services {
 		set, unknown := describe.ResolveNow(s.node, name)
-		if unknown != nil {
-			err = unknown
-		}
+		err = cmp.Or(unknown, err)
 		service.LoadBalancer.PassHostHeader = true
 		for _, e := range set.All() {
 			service.LoadBalancer.Servers = append(service.LoadBalancer.Servers, map[string]string{"url": "http://" + e.Addr.String()})

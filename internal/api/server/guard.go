@@ -19,8 +19,8 @@ import (
 
 // A guard decides which requests are served.
 type guard struct {
-	tokens  atomic.Pointer[tokens]
-	refused func(Refusal, string) // may be nil
+	tokens  atomic.Pointer[[]string] // If the list is empty, no token is required.
+	refused func(Refusal, string)    // may be nil
 	hosts   []string
 	origins http.CrossOriginProtection
 	most    int64 // requests at a time
@@ -38,35 +38,28 @@ type guard struct {
 	admitted map[*admission]struct{} // the running requests, except for trusted ones; the two limits bound them
 }
 
-// tokens are those that a guard accepts. Without any it requires none.
-type tokens struct {
-	accepted []string
-}
-
-func newTokens(accepted ...string) *tokens {
-	return &tokens{accepted: slices.DeleteFunc(slices.Clone(accepted), func(token string) bool { return token == "" })}
+func withoutEmpty(tokens ...string) *[]string {
+	return new(slices.DeleteFunc(slices.Clone(tokens), func(token string) bool { return token == "" }))
 }
 
 // SetTokens replaces [Config.Token] by some tokens, of which a client needs one. Empty ones are left out. Like the other
 // two setters, it ends the running requests whose tokens are no longer accepted. Any goroutine may call it.
 func (s *Server) SetTokens(accepted ...string) {
-	s.guard.tokens.Store(newTokens(accepted...))
+	s.guard.tokens.Store(withoutEmpty(accepted...))
 	s.guard.endRevoked()
 }
 
 // SetReloadTokens sets the tokens that are accepted for POST /-/reload and for nothing else. Empty ones match no
 // request. Any goroutine may call it.
 func (s *Server) SetReloadTokens(accepted ...string) {
-	accepted = slices.Clone(accepted)
-	s.guard.reloadTokens.Store(&accepted)
+	s.guard.reloadTokens.Store(withoutEmpty(accepted...))
 	s.guard.endRevoked()
 }
 
 // SetMetricsTokens sets the tokens that are accepted only for GET /metrics and /discovery. Empty ones match no
 // request. Any goroutine may call it.
 func (s *Server) SetMetricsTokens(accepted ...string) {
-	accepted = slices.Clone(accepted)
-	s.guard.metricsTokens.Store(&accepted)
+	s.guard.metricsTokens.Store(withoutEmpty(accepted...))
 	s.guard.endRevoked()
 }
 
@@ -92,11 +85,6 @@ func RefuseToken(w http.ResponseWriter) {
 	Refuse(w, http.StatusUnauthorized, "the token is missing or wrong")
 }
 
-// admits reports whether a request has one of the tokens, or needs none.
-func (t *tokens) admits(r *http.Request) bool {
-	return len(t.accepted) == 0 || IsTrusted(r) || hasAnyToken(r, t.accepted)
-}
-
 // hasAnyToken reports whether a request has one of some tokens. The scheme may be in any letter case, see
 // RFC 9110, 11.1. A client may pass on the invisible characters of a token file.
 func hasAnyToken(r *http.Request, accepted []string) bool {
@@ -115,7 +103,7 @@ func newGuard(cfg Config) *guard {
 	g.mostForLeases = int64(cfg.MaxLeaseRequests)
 	g.reloadTokens.Store(new([]string))
 	g.metricsTokens.Store(new([]string))
-	g.tokens.Store(newTokens(cfg.Token))
+	g.tokens.Store(withoutEmpty(cfg.Token))
 	for _, host := range cfg.Hosts {
 		g.hosts = append(g.hosts, hostName(host))
 	}
@@ -205,7 +193,10 @@ func (g *guard) refresh(r *http.Request) {
 }
 
 // hasToken reports whether a request has the token, or needs none.
-func (g *guard) hasToken(r *http.Request) bool { return g.tokens.Load().admits(r) }
+func (g *guard) hasToken(r *http.Request) bool {
+	accepted := *g.tokens.Load()
+	return len(accepted) == 0 || IsTrusted(r) || hasAnyToken(r, accepted)
+}
 
 // mayRead reports whether admit would let a request pass.
 func (g *guard) mayRead(r *http.Request) bool { return g.hasToken(r) && g.checkSite(r) == nil }
@@ -214,7 +205,7 @@ func (g *guard) mayRead(r *http.Request) bool { return g.hasToken(r) && g.checkS
 // token, and cannot reach a unix socket.
 func (g *guard) isOpen(r *http.Request) bool {
 	_, isSocket := r.Context().Value(http.LocalAddrContextKey).(*net.UnixAddr)
-	return len(g.tokens.Load().accepted) == 0 && !isSocket
+	return len(*g.tokens.Load()) == 0 && !isSocket
 }
 
 // checkSite returns an error if a page of another site may have sent a request to an open server. That

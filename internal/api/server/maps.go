@@ -70,17 +70,13 @@ func (s *Server) listMaps(w http.ResponseWriter, list func(incomplete string) (a
 
 func (s *Server) getMaps(w http.ResponseWriter, _ *http.Request) {
 	s.listMaps(w, func(string) (any, bool) {
-		all := describeMaps(s.node.Maps())
+		keys := s.node.Maps()
+		all := []client.Map{}
+		for _, name := range slices.Sorted(maps.Keys(keys)) {
+			all = append(all, client.Map{Name: name, Keys: keys[name]})
+		}
 		return all, len(all) > 0
 	})
-}
-
-func describeMaps(keys map[string]int) []client.Map {
-	all := []client.Map{}
-	for _, name := range slices.Sorted(maps.Keys(keys)) {
-		all = append(all, client.Map{Name: name, Keys: keys[name]})
-	}
-	return all
 }
 
 // getMap answers with one entry of a map or with all, or with a stream of these and their changes.

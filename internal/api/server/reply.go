@@ -18,14 +18,14 @@ import (
 // Answer writes a value as JSON.
 func Answer(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(escape.JSON(w)).Encode(v) // the client may be gone
+	_ = writeLine(w, v) // the client may be gone
 }
 
 // Refuse answers with an error status and a reason.
 func Refuse(w http.ResponseWriter, status int, why string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(escape.JSON(w)).Encode(api.Failure{Error: why})
+	_ = writeLine(w, api.Failure{Error: why})
 }
 
 // A statusError is an error with the HTTP status of its answer.

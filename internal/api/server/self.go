@@ -25,7 +25,7 @@ func (s *Server) getSelf(w http.ResponseWriter, _ *http.Request) {
 	for _, p := range s.problems() {
 		problems = append(problems, client.Problem{Kind: p.Kind, Since: p.Since, Text: p.Text})
 	}
-	Answer(w, client.Self{
+	self := client.Self{
 		Member:     s.node.Self(),
 		Wire:       s.node.Wire().String(),
 		Cluster:    s.node.Cluster(),
@@ -39,9 +39,12 @@ func (s *Server) getSelf(w http.ResponseWriter, _ *http.Request) {
 
 		Transport:         cmp.Or(s.cfg.Transport, transportOf(stats)),
 		CertificateExpiry: stats.CertificateExpiry.UTC(),
-		PeerCertificates:  s.peerCertificates(stats),
-		RevocationLists:   s.revocationLists(stats),
-	})
+	}
+	if !stats.CertificateExpiry.IsZero() {
+		self.PeerCertificates = s.peerCertificates()
+		self.RevocationLists = s.revocationLists()
+	}
+	Answer(w, self)
 }
 
 // whyIncomplete returns the text of an error of [selkie.Node.KnowsCluster], or "" for nil.
@@ -52,10 +55,7 @@ func whyIncomplete(err error) string {
 	return escape.Line(strings.TrimPrefix(err.Error(), "selkie: "))
 }
 
-func (s *Server) revocationLists(stats selkie.Stats) []client.RevocationList {
-	if stats.CertificateExpiry.IsZero() {
-		return nil
-	}
+func (s *Server) revocationLists() []client.RevocationList {
 	all := []client.RevocationList{}
 	for _, list := range s.node.RevocationLists() {
 		all = append(all, client.RevocationList(list))
@@ -63,10 +63,7 @@ func (s *Server) revocationLists(stats selkie.Stats) []client.RevocationList {
 	return all
 }
 
-func (s *Server) peerCertificates(stats selkie.Stats) []client.PeerCertificate {
-	if stats.CertificateExpiry.IsZero() {
-		return nil
-	}
+func (s *Server) peerCertificates() []client.PeerCertificate {
 	all := []client.PeerCertificate{}
 	for _, p := range tcplink.PeersOf(s.node) {
 		all = append(all, client.PeerCertificate{Addr: p.Addr.String(), Subject: p.Subject, Issuer: p.Issuer, Serial: p.Serial, Expiry: p.Expiry})

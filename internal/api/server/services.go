@@ -16,6 +16,7 @@ import (
 	"github.com/selkie-go/selkie"
 	"github.com/selkie-go/selkie/client"
 	"github.com/selkie-go/selkie/internal/api/describe"
+	"github.com/selkie-go/selkie/internal/chans"
 	"github.com/selkie-go/selkie/internal/escape"
 	"github.com/selkie-go/selkie/internal/insight"
 	"github.com/selkie-go/selkie/internal/servicetag"
@@ -159,10 +160,7 @@ func (s *Server) watchServices(ctx context.Context, out stream, q serviceQuery) 
 	running.Go(func() {
 		defer cancel()
 		for range s.node.Watch(ctx) {
-			select {
-			case changed <- struct{}{}:
-			default:
-			}
+			chans.Signal(changed)
 		}
 	})
 	review, keep := time.NewTicker(reviewInterval), time.NewTicker(keepAlive)
@@ -191,10 +189,7 @@ func (s *Server) watchServices(ctx context.Context, out stream, q serviceQuery) 
 		if len(line) > 0 {
 			last = line
 		}
-		select {
-		case <-time.After(listPause):
-		case <-ctx.Done():
-		}
+		_ = chans.Sleep(ctx, listPause) // The next iteration notices the end of the context.
 	}
 }
 

@@ -11,10 +11,8 @@ import (
 // the caller could not tell a slow handler from a full link or a lost datagram.
 const acknowledgeAfter = 5 * time.Millisecond
 
-// acknowledgements has the requests that came in a datagram, and have had no reply. The loop owns it.
-type acknowledgements struct {
-	owed []acknowledgement // the oldest first
-}
+// acknowledgements lists the requests that came in a datagram and have had no reply, oldest first. The loop owns it.
+type acknowledgements []acknowledgement
 
 type acknowledgement struct {
 	to     swim.ID
@@ -22,18 +20,17 @@ type acknowledgement struct {
 	due    swim.Instant
 }
 
-func (a *acknowledgements) due() swim.Instant {
-	if len(a.owed) == 0 {
+func (a acknowledgements) due() swim.Instant {
+	if len(a) == 0 {
 		return loop.Never
 	}
-	return a.owed[0].due
+	return a[0].due
 }
 
 // acknowledge sends the acknowledgements that are due, and drops those that an answer has replaced.
 func (d *Service) acknowledge() {
-	a := &d.acknowledgements
-	for ; len(a.owed) > 0; a.owed = a.owed[1:] {
-		next := a.owed[0]
+	for ; len(d.acknowledgements) > 0; d.acknowledgements = d.acknowledgements[1:] {
+		next := d.acknowledgements[0]
 		if p := d.history.past[messageNumber{next.to.Addr(), next.number}]; p == nil || p.result != outcomeWaits {
 			continue
 		}
@@ -42,5 +39,5 @@ func (d *Service) acknowledge() {
 		}
 		d.reply(next.to, appendOutcome(next.number, outcomeWaits, nil, anyRoom))
 	}
-	a.owed = nil
+	d.acknowledgements = nil
 }

@@ -58,9 +58,10 @@ func readBroadcast(item []byte) (origin swim.ID, payload []byte, ok bool) {
 	return link.ReadID(item[broadcastHead:])
 }
 
-// receiver is [replication.BroadcastsConfig.Receiver].
-func (b *broadcasts) receiver(topic string) func(item []byte) bool {
-	waiting := b.queues.find(topic)
+// BroadcastReceiver returns a function that queues the broadcast items of a topic, and reports false if the sender has
+// to try again. It returns nil if the topic has no inbox.
+func (d *Service) BroadcastReceiver(topic string) func(item []byte) bool {
+	waiting := d.queues.find(topic)
 	if waiting == nil {
 		return nil
 	}
@@ -73,9 +74,11 @@ func (b *broadcasts) receiver(topic string) func(item []byte) bool {
 	}
 }
 
-// receive handles an item of gossip, as [swim.BroadcastHandler] does. On foca's wire it has no origin, so
-// its sender counts as the origin. The loop calls it.
-func (b *broadcasts) receive(item []byte, sender, self swim.ID, now swim.Instant) (swim.Key, bool, error) {
+// HandleGossip handles a broadcast that came by gossip, as [swim.BroadcastHandler] does. On foca's wire the item has no
+// origin, so its sender counts as the origin. The loop calls HandleGossip.
+func (d *Service) HandleGossip(item []byte, sender swim.ID) (swim.Key, bool, error) {
+	b := &d.broadcasts
+	self := d.core.Self().ID
 	origin, payload, ok := sender, item, true
 	if !b.wire.Foreign() {
 		origin, payload, ok = readBroadcast(item)
@@ -87,7 +90,7 @@ func (b *broadcasts) receive(item []byte, sender, self swim.ID, now swim.Instant
 	if isConfirmed && sender == self {
 		b.seen.Forget(item) // An earlier copy may have found no room.
 	}
-	key, isNew := b.seen.Add(item, now)
+	key, isNew := b.seen.Add(item, d.env.Clock())
 	if isNew && !isConfirmed && origin.Addr() != self.Addr() {
 		b.queues.plain.add(Message{Kind: KindBroadcast, From: origin, Payload: bytes.Clone(payload)})
 	}
@@ -110,15 +113,4 @@ func (d *Service) Broadcast(self swim.ID, topic string, payload []byte) error {
 		}
 		return nil
 	})
-}
-
-// BroadcastReceiver returns a function that queues the broadcast items of a topic, and reports false if the sender has
-// to try again. It returns nil if the topic has no inbox.
-func (d *Service) BroadcastReceiver(topic string) func(item []byte) bool {
-	return d.broadcasts.receiver(topic)
-}
-
-// HandleGossip handles a broadcast that came by gossip, as [swim.BroadcastHandler] does.
-func (d *Service) HandleGossip(item []byte, sender swim.ID) (swim.Key, bool, error) {
-	return d.broadcasts.receive(item, sender, d.core.Self().ID, d.env.Clock())
 }

@@ -29,14 +29,6 @@ func (c *callbacks) run(closed <-chan struct{}) {
 	}
 }
 
-// lost returns how many messages the callbacks were too slow for.
-func (c *callbacks) lost() (direct, broadcasts uint64) {
-	if c == nil {
-		return 0, 0
-	}
-	return c.waiting.lost()
-}
-
 // newCallbacks returns nil if the configuration has no callback.
 func newCallbacks(cfg Config) *callbacks {
 	if cfg.OnMessage == nil && cfg.OnBroadcast == nil {

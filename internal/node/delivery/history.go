@@ -69,8 +69,6 @@ func newHistory(clock func() swim.Instant) *history {
 	return &history{clock: clock, past: make(map[messageNumber]*pastMessage)}
 }
 
-func (h *history) has(id messageNumber) bool { return h.past[id] != nil }
-
 // find returns the outcome of a repeated message.
 func (h *history) find(id messageNumber) (result outcome, answer []byte, ok bool) {
 	p, ok := h.past[id]

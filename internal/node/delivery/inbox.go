@@ -169,7 +169,9 @@ func (w *Inbox) first() (m Message, ok bool) {
 
 // lost returns how many messages found no place.
 func (w *Inbox) lost() (direct, broadcasts uint64) {
-	direct, broadcasts = w.callbacks.lost()
+	if w.callbacks != nil {
+		direct, broadcasts = w.callbacks.waiting.lost()
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return direct + w.lostDirect, broadcasts + w.lostBroadcasts

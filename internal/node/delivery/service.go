@@ -172,7 +172,7 @@ func (d *Service) accept(kind link.Kind, from swim.ID, number uint64, rest []byt
 			result = d.take(l, from, number, by)
 		}
 		if result == outcomeWaits && by.room != anyRoom {
-			d.acknowledgements.owed = append(d.acknowledgements.owed, acknowledgement{from, number, d.env.Clock().Add(acknowledgeAfter)})
+			d.acknowledgements = append(d.acknowledgements, acknowledgement{from, number, d.env.Clock().Add(acknowledgeAfter)})
 			return nil, nil
 		}
 	}
@@ -283,28 +283,20 @@ func (r *Request) respond(kind byte, answer []byte) error {
 	// Unlike slices.Concat, append does not clear the memory of a large answer before it copies.
 	outcome := append(appendOutcome(r.number, outcomeAnswered, []byte{kind}, anyRoom), answer...)
 	for {
-		err := r.offer(outcome)
-		full, isFull := errors.AsType[*noRoomError](err)
-		if !isFull {
+		retry, err := r.offer(outcome)
+		if retry == nil {
 			return err
 		}
-		if full.again.wait(r.env.Context()) != nil {
+		if retry.wait(r.env.Context()) != nil {
 			return loop.ErrClosed
 		}
 	}
 }
 
-// A noRoomError means that an answer cannot be kept yet.
-type noRoomError struct {
-	again wakeUp // when there may be room
-}
-
-func (*noRoomError) Error() string { return "selkie: no room for the answer yet" }
-
-// offer sends the outcome with an answer, or returns a noRoomError.
-func (r *Request) offer(outcome []byte) error {
+// offer sends the outcome with an answer. If the history has no room for the answer yet, offer returns when to retry.
+func (r *Request) offer(outcome []byte) (retry *wakeUp, err error) {
 	body := outcome[outcomeSize:] // The body begins with the kind of the answer.
-	return r.env.DoQuietly(func() error {
+	err = r.env.DoQuietly(func() error {
 		most := r.maxMessage
 		if r.client.Streams() == nil {
 			most = min(most, r.client.MaxBody()-outcomeSize-1)
@@ -320,7 +312,8 @@ func (r *Request) offer(outcome []byte) error {
 			r.isAnswered = true
 			return nil
 		case !r.history.makeRoom(len(body)):
-			return &noRoomError{r.history.wakeUpAt(max(r.history.dueOf(outcomeOwed, askTime), r.env.Clock().Add(time.Millisecond)))}
+			retry = new(r.history.wakeUpAt(max(r.history.dueOf(outcomeOwed, askTime), r.env.Clock().Add(time.Millisecond))))
+			return nil
 		}
 		r.isAnswered = true
 		if r.isAwaited {
@@ -334,6 +327,7 @@ func (r *Request) offer(outcome []byte) error {
 		}
 		return r.checkPresence()
 	})
+	return retry, err
 }
 
 // checkPresence returns an error if Leave does not wait for an answer, so that the caller may give up.
@@ -380,7 +374,7 @@ func (d *Service) deliver(m link.Message, by arrival) (answer []byte, err error)
 	if d.cfg.IsHeldBack(m.From.Addr()) {
 		return appendOutcome(number, outcomeLater, nil, by.room), nil
 	}
-	if d.cfg.Self.IsLeaving() && !d.history.has(messageNumber{m.From.Addr(), number}) {
+	if d.cfg.Self.IsLeaving() && d.history.past[messageNumber{m.From.Addr(), number}] == nil {
 		return appendOutcome(number, outcomeGone, nil, by.room), nil // Otherwise the handover would never end.
 	}
 	d.cfg.Publish() // The application is about to get a message, perhaps from a new member.

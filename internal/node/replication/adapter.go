@@ -21,15 +21,11 @@ import (
 // An Adapter connects maps and broadcasts, which have goroutines of their own, to the loop and the network.
 // It is their [Cluster]. Any goroutine but the loop may call it, unless a method says otherwise.
 type Adapter struct {
+	cfg      AdapterConfig
 	endpoint *rpc.Endpoint
 	loop     *loop.Loop
 	client   *peer.Client
-	features *peer.Features
 	spreader *tree.Relay
-	shape    tree.Shape
-	zoneOf   tree.ZoneFunc
-	refusal  func() error
-	shared   *metadata.Store // carries the map items of members of release 0.2
 
 	roster atomic.Pointer[roster] // nil if it has to be made again
 	expiry *time.Timer            // drops the roster
@@ -82,14 +78,11 @@ func NewAdapter(cfg AdapterConfig) *Adapter {
 	// The size of pieces never changes, so it allows for a key that the node may get later.
 	keySpace := cfg.Client.Datagrams().MaxOverhead() - cfg.Client.Datagrams().Overhead()
 	protocol := cfg.Loop.Core().Config()
-	c := &Adapter{loop: cfg.Loop, client: cfg.Client, refusal: cfg.Refusal, shared: cfg.Metadata, period: protocol.Period}
-	c.features = cfg.Features
-	c.shape = cfg.Shape
-	c.zoneOf = cfg.ZoneOf
-	c.spreader = c.newRelay(cfg.Take)
+	c := &Adapter{cfg: cfg, loop: cfg.Loop, client: cfg.Client, period: protocol.Period}
+	c.spreader = c.newRelay()
 	c.expiry = time.AfterFunc(rosterLife, c.MembersChanged)
 	c.endpoint = rpc.New(rpc.Config{
-		Features: cfg.Features.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: c.countingLoad(cfg.Handle),
+		Features: cfg.Features.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: c.handle,
 		Go:   cfg.Loop.Go, // Only the loop calls it.
 		Room: max(protocol.MaxPacket-keySpace-link.MaxHeader, rpc.MinRoom), RoundTrip: protocol.RoundTrip,
 		RoundTrips: cfg.Client.RoundTrips(), Budget: cfg.Client.Budget(),
@@ -135,7 +128,7 @@ func (c *Adapter) LastArrival() time.Time {
 }
 
 // Pipelines implements [Cluster].
-func (c *Adapter) Pipelines(id swim.ID) bool { return c.features.Has(id, feature.Pipelining) }
+func (c *Adapter) Pipelines(id swim.ID) bool { return c.cfg.Features.Has(id, feature.Pipelining) }
 
 // AppendNewcomers implements [Cluster].
 func (c *Adapter) AppendNewcomers(b []byte) []byte {
@@ -187,7 +180,7 @@ func (c *Adapter) current() *roster {
 func (c *Adapter) Members() Members { return c.current().others }
 
 // Refusal implements [Cluster]. The loop may call it.
-func (c *Adapter) Refusal() error { return c.refusal() }
+func (c *Adapter) Refusal() error { return c.cfg.Refusal() }
 
 // Go implements [Cluster]. The loop may call it.
 func (c *Adapter) Go(f func(context.Context)) {
@@ -242,13 +235,12 @@ func (c *Adapter) relay(target swim.ID) (swim.ID, bool) {
 
 // HandleDatagram handles a piece of a call. The loop calls it.
 func (c *Adapter) HandleDatagram(m link.Message) error {
-	r := c.client
-	if !r.IsBetweenMembers(m) || !c.loop.Core().Self().Active() {
+	if !c.client.IsBetweenMembers(m) || !c.loop.Core().Self().Active() {
 		return peer.ErrNotMember
 	}
 	reply, err := c.endpoint.HandleDatagram(c.loop.Context(), m.From, m.Body)
 	if reply != nil {
-		r.Send(link.KindCall, m.From, reply)
+		c.client.Send(link.KindCall, m.From, reply)
 	}
 	return err
 }

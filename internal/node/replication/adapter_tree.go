@@ -11,10 +11,10 @@ import (
 
 // This file connects the relay of a node to the adapter.
 
-func (c *Adapter) newRelay(take func(self swim.ID, parcel []byte) bool) *tree.Relay {
+func (c *Adapter) newRelay() *tree.Relay {
 	return tree.New(tree.Config{
-		View: func() *tree.View { return c.current().view() }, Call: c.callRelay, Take: take, IsOlder: c.CannotRelay,
-		IgnoresZones: func(id swim.ID) bool { return c.features.Lacks(id, feature.Zones) },
+		View: func() *tree.View { return c.current().view() }, Call: c.callRelay, Take: c.cfg.Take, IsOlder: c.CannotRelay,
+		IgnoresZones: func(id swim.ID) bool { return c.cfg.Features.Lacks(id, feature.Zones) },
 		BatchSize:    func() int { return min(max(c.Window(), minBatch), 4*minBatch) },
 		HasBacklog:   c.client.Budget().HasBacklog, Go: c.Go, Period: c.period,
 	})
@@ -24,10 +24,10 @@ func (c *Adapter) newRelay(take func(self swim.ID, parcel []byte) bool) *tree.Re
 func (c *Adapter) newView(r *roster) *tree.View {
 	isComplete := true
 	view := tree.NewView(r.self, r.others, func(m swim.Member[swim.ID]) (string, bool) {
-		zone, isKnown := c.zoneOf(m)
+		zone, isKnown := c.cfg.ZoneOf(m)
 		isComplete = isComplete && isKnown
-		return zone, isKnown && c.features.Ours().Has(feature.Zones)
-	}, c.shape)
+		return zone, isKnown && c.cfg.Features.Ours().Has(feature.Zones)
+	}, c.cfg.Shape)
 	if !isComplete {
 		c.expiry.Reset(min(c.period/5, rosterLife))
 	}
@@ -37,26 +37,24 @@ func (c *Adapter) newView(r *roster) *tree.View {
 // ChooseDirect implements [Cluster]. Over connections each direct call could cost a handshake, and a full link needs the
 // help of the relays under any load.
 func (c *Adapter) ChooseDirect(view *tree.View) bool {
-	if view.Others() > c.shape.MaxLight || c.client.OnlyTCP() || c.client.Budget().IsLinkFull() || !c.spreader.IsLight() {
+	if view.Others() > c.cfg.Shape.MaxLight || c.client.OnlyTCP() || c.client.Budget().IsLinkFull() || !c.spreader.IsLight() {
 		return false
 	}
 	c.spreader.NoteDirect()
 	return true
 }
 
-// countingLoad returns a handler of calls that also tells the relay of the batches that other members send directly.
-func (c *Adapter) countingLoad(handle func(swim.ID, []byte) ([]byte, error)) func(swim.ID, []byte) ([]byte, error) {
-	return func(from swim.ID, question []byte) ([]byte, error) {
-		if hasItems(question) {
-			c.spreader.NoteDirect()
-		}
-		return handle(from, question)
+// handle answers a call. A batch that another member sends directly counts towards the load that the relay measures.
+func (c *Adapter) handle(from swim.ID, question []byte) ([]byte, error) {
+	if hasItems(question) {
+		c.spreader.NoteDirect()
 	}
+	return c.cfg.Handle(from, question)
 }
 
 // Tree implements [Cluster].
 func (c *Adapter) Tree() *tree.View {
-	if r := c.current(); r.active > c.shape.MaxDirect && c.features.Ours().Has(feature.Relays) {
+	if r := c.current(); r.active > c.cfg.Shape.MaxDirect && c.cfg.Features.Ours().Has(feature.Relays) {
 		return r.view()
 	}
 	return nil
@@ -66,7 +64,7 @@ func (c *Adapter) Tree() *tree.View {
 func (c *Adapter) Relay() *tree.Relay { return c.spreader }
 
 // CannotRelay implements [Cluster].
-func (c *Adapter) CannotRelay(id swim.ID) bool { return c.features.Lacks(id, feature.Relays) }
+func (c *Adapter) CannotRelay(id swim.ID) bool { return c.cfg.Features.Lacks(id, feature.Relays) }
 
 func (c *Adapter) callRelay(ctx context.Context, to swim.ID, question []byte, isInZone bool, stalled func()) ([]byte, error) {
 	kind, needed := forRelay, feature.Relays
@@ -75,7 +73,7 @@ func (c *Adapter) callRelay(ctx context.Context, to swim.ID, question []byte, is
 		needed = feature.Relays | feature.Zones
 	}
 	// If the member does not say what it can do, a third one may still reach it. An older one refuses the call.
-	if theirs, err := c.features.Of(ctx, to); err != nil {
+	if theirs, err := c.cfg.Features.Of(ctx, to); err != nil {
 		stalled()
 	} else if !theirs.Has(needed) {
 		return nil, rpc.ErrOlder

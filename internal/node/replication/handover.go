@@ -280,7 +280,8 @@ func (m *Maps) handToAny(ctx context.Context, members []swim.ID, last uint64) (f
 				return cause(ctx, failed)
 			case errors.Is(err, errNoFunction): // Only merged values are left, and the right member may be one of many.
 				noFunction = err
-				members = m.mayKeepMerged(members, last)
+				merged := m.unconfirmed.byMap(last)
+				members = slices.DeleteFunc(members, func(id swim.ID) bool { return !m.mayKeepAny(id, merged, last) })
 				due = maxHanding
 			case !errors.Is(err, errNobodyStays):
 				failed = err
@@ -291,12 +292,6 @@ func (m *Maps) handToAny(ctx context.Context, members []swim.ID, last uint64) (f
 		}
 	}
 	return cmp.Or(failed, noFunction, errNobodyStays)
-}
-
-// mayKeepMerged removes the members that lack the functions of all unconfirmed writes up to a number.
-func (m *Maps) mayKeepMerged(members []swim.ID, last uint64) []swim.ID {
-	merged := m.unconfirmed.byMap(last)
-	return slices.DeleteFunc(members, func(id swim.ID) bool { return !m.mayKeepAny(id, merged, last) })
 }
 
 // bestFirst returns some members in random order, but those first that are known to have a merge function

@@ -10,12 +10,11 @@ import (
 func (m *Maps) Check() error { return m.out.check() }
 
 // Check verifies the invariants of the outboxes of the broadcasts.
-func (b *Broadcasts) Check() error {
-	var errs []error
+func (b *Broadcasts) Check() (err error) {
 	for _, c := range b.channels() {
-		errs = append(errs, c.out.check())
+		err = errors.Join(err, c.out.check())
 	}
-	return errors.Join(errs...)
+	return err
 }
 
 // check verifies what the comments on [outbox], [cursor] and [relayed] state.

@@ -36,7 +36,7 @@ func (c *Adapter) SendItem(to swim.ID, item []byte) {
 
 // Exchange implements [Cluster].
 func (c *Adapter) Exchange(ctx context.Context, to swim.ID, items ...[]byte) error {
-	return metadata.AskForItems(ctx, c.client.Streams(), c.current().self.ID, to, items, c.shared.TakeItems)
+	return metadata.AskForItems(ctx, c.client.Streams(), c.current().self.ID, to, items, c.cfg.Metadata.TakeItems)
 }
 
 // Ask implements [Cluster].

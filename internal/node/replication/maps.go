@@ -132,7 +132,7 @@ func NewMaps(cluster Cluster, store *replica.Store, cfg MapsConfig) *Maps {
 	changed := store.Changed
 	store.Changed = func(e *replica.Entry) {
 		if !e.IsMerged() && store.Merge[e.Map] != nil {
-			m.unconfirmed.remove(keyOf(e)) // Any member can keep the entry that has replaced the merged value.
+			m.unconfirmed.confirm(keyOf(e), everything) // Any member can keep the entry that has replaced the merged value.
 		}
 		if changed != nil {
 			changed(e)

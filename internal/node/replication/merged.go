@@ -84,8 +84,6 @@ func (u *unconfirmed) add(k key, number uint64) {
 	u.writes[k] = writeRange{min(r.first, number), number}
 }
 
-func (u *unconfirmed) remove(k key) { u.confirm(k, everything) }
-
 // confirm notes that the writes to a key up to a number are safe.
 func (u *unconfirmed) confirm(k key, number uint64) {
 	u.mu.Lock()

@@ -206,9 +206,7 @@ func (l *link) takeReports(numbers []uint64, reports []report) {
 		case done:
 			b.settle(r)
 		case unknown:
-			for _, t := range b.tasks {
-				t.abandon()
-			}
+			abandonAll(b.tasks)
 		}
 		return r.state != pending
 	})

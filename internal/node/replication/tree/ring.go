@@ -74,18 +74,16 @@ func (v *ring) link(parent, head, end, shift int, shape Shape) {
 }
 
 // nearby yields the members that are not suspected among our neighbours in the tree, and then among theirs.
-func (v *ring) nearby() iter.Seq[swim.ID] {
-	return func(yield func(swim.ID) bool) {
-		for i := range v.branches(v.self) {
-			if !v.nodes[i].isSuspect && !yield(v.nodes[i].id) {
-				return
-			}
+func (v *ring) nearby(yield func(swim.ID) bool) {
+	for i := range v.branches(v.self) {
+		if !v.nodes[i].isSuspect && !yield(v.nodes[i].id) {
+			return
 		}
-		for neighbour := range v.branches(v.self) {
-			for i := range v.branches(neighbour) {
-				if i != v.self && !v.nodes[i].isSuspect && !yield(v.nodes[i].id) {
-					return
-				}
+	}
+	for neighbour := range v.branches(v.self) {
+		for i := range v.branches(neighbour) {
+			if i != v.self && !v.nodes[i].isSuspect && !yield(v.nodes[i].id) {
+				return
 			}
 		}
 	}

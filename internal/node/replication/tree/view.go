@@ -101,7 +101,7 @@ func (v *View) Newest() uint64 { return v.newest }
 func (v *View) Nearby() iter.Seq[swim.ID] {
 	return func(yield func(swim.ID) bool) {
 		for _, r := range [...]*ring{v.ownZone, v.ring} {
-			for id := range r.nearby() {
+			for id := range r.nearby {
 				if !yield(id) {
 					return
 				}
