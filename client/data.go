@@ -108,7 +108,8 @@ func (c *Client) Write(ctx context.Context, name string, e Entry) error {
 // old to wait. In both cases the write is not undone.
 func (c *Client) WriteSync(ctx context.Context, name string, e Entry, timeout time.Duration) error {
 	req := writeOf(e)
-	req.Sync, req.TimeoutSeconds = true, timeout.Seconds()
+	req.Sync = true
+	req.TimeoutSeconds = timeout.Seconds()
 	var written api.Written
 	err := c.write(ctx, name, req, &written)
 	if err == nil && !written.Synced {

@@ -78,7 +78,8 @@ func (s *Self) UnmarshalJSON(text []byte) error {
 		return err
 	}
 	*s = Self(j.selfFields)
-	s.Encrypted, s.Uptime = j.Encrypted || j.Sealed, duration(j.UptimeSeconds)
+	s.Encrypted = j.Encrypted || j.Sealed
+	s.Uptime = duration(j.UptimeSeconds)
 	return nil
 }
 

@@ -51,6 +51,7 @@ func (j *journal) compact(deletions int) {
 	for _, l := range slices.Backward(j.lines) {
 		switch {
 		case l.record.version == 0:
+			continue // A later record has replaced this record.
 		case l.record.value != nil:
 			kept = append(kept, l)
 		case deletions > 0:

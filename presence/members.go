@@ -53,6 +53,7 @@ func (t *Table) updateMember(member selkie.Member, isSameProcess bool) {
 		t.replicas[member.Addr()] = r
 		t.startFetch(r)
 	case r == nil:
+		return
 	case !member.State.Active():
 		r.endFetch()
 		r.member = member

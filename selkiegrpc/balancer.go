@@ -76,12 +76,12 @@ type routingConn struct {
 
 // UpdateState implements [balancer.ClientConn].
 func (c *routingConn) UpdateState(state balancer.State) {
-	latest, children := c.routes.Load(), endpointsharding.ChildStatesFromPicker(state.Picker)
+	latest := c.routes.Load()
+	children := endpointsharding.ChildStatesFromPicker(state.Picker)
 	switch {
-	case latest == nil:
-	case len(children) == 0:
+	case latest != nil && len(children) == 0:
 		state.Picker = base.NewErrPicker(fmt.Errorf("selkiegrpc: %s: the service has no endpoint", latest.service))
-	default:
+	case latest != nil:
 		p := &picker{routes: *latest, load: &c.load, fallback: state.Picker, connections: make(map[string]balancer.State, len(children))}
 		for _, child := range children {
 			addr := child.Endpoint.Addresses[0].Addr

@@ -118,7 +118,8 @@ func fieldsOf(req any) *fields {
 	f := &fields{places: make(map[string]any), given: make(map[string]json.RawMessage)}
 	for field, value := range reflect.ValueOf(req).Elem().Fields() {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		f.names, f.places[name] = append(f.names, name), value.Addr().Interface()
+		f.names = append(f.names, name)
+		f.places[name] = value.Addr().Interface()
 	}
 	return f
 }

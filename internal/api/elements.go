@@ -24,6 +24,7 @@ func elements(container []byte) iter.Seq[[]byte] {
 			case c == '"':
 				inString = !inString
 			case inString:
+				continue
 			case c == '[' || c == '{':
 				depth++
 			case c == ']' || c == '}':

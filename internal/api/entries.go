@@ -127,7 +127,7 @@ func (r *exportReader) next() (ExportedEntry, error) {
 			return ExportedEntry{}, io.EOF
 		case rest[0] == '{':
 			return r.object()
-		case rest[0] != map[bool]byte{false: '[', true: ']'}[r.isInList]:
+		case (r.isInList && rest[0] != ']') || (!r.isInList && rest[0] != '['):
 			return ExportedEntry{}, errors.New(`an entry must be a JSON object, such as {"key":"rate","value_text":"100"}`)
 		}
 		if _, err := r.decoder.Token(); err != nil {

@@ -111,7 +111,8 @@ func (r *QueryRequest) check(f *fields) error {
 	}
 	err := cmp.Or(f.expect("to", "tags"), f.takeText("payload", &r.Payload, r.PayloadText), f.require("timeout_seconds"))
 	if r.To == All { // it goes with tags, so it does not show that all are meant
-		r.To, err = "", cmp.Or(err, f.expect("tags"))
+		r.To = ""
+		err = cmp.Or(err, f.expect("tags"))
 	}
 	return err
 }

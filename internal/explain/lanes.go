@@ -128,7 +128,8 @@ func (s *Scene) incidentLane(group []verdict) Lane {
 	l.Text = fmt.Sprintf("%s were declared down within %s%s.", count(len(addrs), "member"), span(group[n-1].Down.Sub(mark.Down)), phrase)
 	switch {
 	case words[moved]*2 > n:
-		l.Word, l.Evidence = moved, fmt.Sprintf("They were replaced: %d came back under their names at other addresses.", words[moved])
+		l.Word = moved
+		l.Evidence = fmt.Sprintf("They were replaced: %d came back under their names at other addresses.", words[moved])
 	case ended*2 > n:
 		l.Word, l.Evidence = right, fmt.Sprintf("Crashes: %d of the processes had ended.", ended)
 	case words[wrong]*2 > n:

@@ -67,7 +67,8 @@ func (l *Leases) shown(now time.Time) *Leases {
 		byToken[t.Token] = t.Length(now)
 	}
 	shown := *l
-	shown.Holders, shown.MoreHolders = slices.Clone(l.Holders[:min(len(l.Holders), maxHolders)]), max(0, len(l.Holders)-maxHolders)
+	shown.Holders = slices.Clone(l.Holders[:min(len(l.Holders), maxHolders)])
+	shown.MoreHolders = len(l.Holders) - len(shown.Holders)
 	for i, h := range shown.Holders {
 		shown.Holders[i].Held = byToken[h.Token]
 	}
@@ -100,7 +101,9 @@ func leaseLane(tenures []Tenure, now time.Time) Lane {
 		l.Cause = last.Member + " stopped renewing it"
 		l.Text = fmt.Sprintf("It expired at %s, after %s had held it for %s.", clock(l.at), last.Member, last.Length(now))
 	case !last.Until.IsZero():
-		l.at, l.Word, l.Cause = last.Until, "released", fmt.Sprintf("%s held it for %s", last.Member, last.Length(now))
+		l.at = last.Until
+		l.Word = "released"
+		l.Cause = fmt.Sprintf("%s held it for %s", last.Member, last.Length(now))
 		l.Text = fmt.Sprintf("%s released it at %s, after %s.", last.Member, clock(l.at), last.Length(now))
 	default:
 		l.at = last.From

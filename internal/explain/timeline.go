@@ -71,13 +71,15 @@ func (s *Scene) marks(periods []period) []Mark {
 func (s *Scene) drainLane(periods []period) Lane {
 	last := periods[len(periods)-1]
 	l := Lane{Kind: LaneDrain, Name: s.memberOf(last), Addr: last.member, Marks: s.marks(periods), at: last.from}
-	l.Word, l.Text = drained, fmt.Sprintf("It has been drained since %s.", clock(last.from))
+	l.Word = drained
+	l.Text = fmt.Sprintf("It has been drained since %s.", clock(last.from))
 	l.Cause = cmp.Or(strings.TrimPrefix(strings.TrimPrefix(last.reason, drained), ": "), "no reason was given")
 	if last.reason != drained {
 		l.Evidence = "The reason: " + l.Cause
 	}
 	if !last.end.IsZero() {
-		l.Word, l.Text = "was drained", fmt.Sprintf("It was drained at %s, for %s.", clock(last.from), span(last.end.Sub(last.from)))
+		l.Word = "was drained"
+		l.Text = fmt.Sprintf("It was drained at %s, for %s.", clock(last.from), span(last.end.Sub(last.from)))
 	}
 	return l
 }
@@ -101,18 +103,20 @@ func (s *Scene) serviceLane(periods []period) Lane {
 		l.Cause = fmt.Sprintf("%s: %s", s.memberOf(p), p.reason)
 		l.Text = fmt.Sprintf("Its endpoint on %s was not usable %s (%s).", s.memberOf(p), p.when(), p.reason)
 		if p.end.IsZero() {
-			l.Word, l.Text = p.word, fmt.Sprintf("Its endpoint on %s has not been usable %s (%s).", s.memberOf(p), p.when(), p.reason)
+			l.Word = p.word
+			l.Text = fmt.Sprintf("Its endpoint on %s has not been usable %s (%s).", s.memberOf(p), p.when(), p.reason)
 		}
 	}
 	switch p := lastOutage; {
-	case p.word == "":
-	case p.end.IsZero():
+	case p.word == outage && p.end.IsZero():
 		l.Word = outage
 		l.Cause = "no usable endpoint"
-		l.Text, l.Evidence = fmt.Sprintf("This agent has known no usable endpoint %s.", p.when()), l.Text
-	default:
+		l.Evidence = l.Text
+		l.Text = fmt.Sprintf("This agent has known no usable endpoint %s.", p.when())
+	case p.word == outage:
 		l.Cause = cmp.Or(l.Cause, "no usable endpoint for "+span(p.end.Sub(p.from)))
-		l.Text, l.Evidence = fmt.Sprintf("This agent knew no usable endpoint %s.", p.when()), l.Text
+		l.Evidence = l.Text
+		l.Text = fmt.Sprintf("This agent knew no usable endpoint %s.", p.when())
 	}
 	return l
 }

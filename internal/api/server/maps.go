@@ -27,12 +27,11 @@ func withMapNames(h http.Handler) http.Handler {
 		switch {
 		case r.URL.Path == "/api/v1/maps" && r.Method == http.MethodPost:
 			err = api.CheckMapName("")
-		case !hasName:
-		case escaped == "." || escaped == "..":
+		case hasName && (escaped == "." || escaped == ".."):
 			err = errors.New("write the dots in this name of a map as %2E")
-		case strings.Contains(escaped, "/"):
+		case hasName && strings.Contains(escaped, "/"):
 			err = errors.New("the path goes on after the name of the map: write a slash in a name as %2F, and give a key as key")
-		default:
+		case hasName:
 			err = api.CheckMapName(strings.TrimPrefix(r.URL.Path, "/api/v1/maps/"))
 		}
 		if err != nil {

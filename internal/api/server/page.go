@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 
 	"github.com/selkie-go/selkie/internal/api"
@@ -31,7 +30,8 @@ func (s *Server) pageRoutes() Routes {
 
 // PageProxy serves the files of the page, and hands the requests of the page to pass if they have a token.
 func PageProxy(token string, pass http.HandlerFunc) http.Handler {
-	mux, g := http.NewServeMux(), newGuard(Config{Token: token, MaxRequests: defaultMaxRequests})
+	mux := http.NewServeMux()
+	g := newGuard(Config{Token: token, MaxRequests: defaultMaxRequests})
 	webui.Register(mux)
 	for pattern := range new(Server).pageRoutes() {
 		mux.Handle(pattern, g.admit(pass))
@@ -122,7 +122,9 @@ func (s *Server) getServiceOverview(w http.ResponseWriter, r *http.Request) {
 		refuseUnknown(w, "services", err)
 		return
 	}
-	self, all := s.node.Self().Addr(), []shownEndpoint{}
+	self := s.node.Self().Addr()
+	all := []shownEndpoint{} // The endpoints with a reason come first.
+	var healthy []shownEndpoint
 	for _, o := range offers {
 		e := shownEndpoint{Addr: o.Addr.String(), Member: escape.Plain(o.Member), MemberAddr: o.MemberAddr.String(), Reason: escape.Visible(o.Reason)}
 		e.Labels = o.Labels
@@ -139,9 +141,13 @@ func (s *Server) getServiceOverview(w http.ResponseWriter, r *http.Request) {
 		if o.MemberAddr == self && !o.Usable && s.cfg.CheckOutput != nil {
 			e.Output = explain.Lines(s.cfg.CheckOutput(o.Name, o.Addr.Port()))
 		}
-		all = append(all, e)
+		if e.Reason == "" {
+			healthy = append(healthy, e)
+		} else {
+			all = append(all, e)
+		}
 	}
-	slices.SortStableFunc(all, func(a, b shownEndpoint) int { return min(1, len(b.Reason)) - min(1, len(a.Reason)) })
+	all = append(all, healthy...)
 	Answer(w, serviceOverview{all[:min(len(all), maxShownEndpoints)], max(0, len(all)-maxShownEndpoints)})
 }
 

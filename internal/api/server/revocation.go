@@ -85,7 +85,8 @@ func (a *admission) revoke() {
 	a.isRevoked = true
 	a.cancel(errRevoked)
 	// Not every writer has deadlines.
-	control, past := http.NewResponseController(a.w), time.Now().Add(-time.Second)
+	control := http.NewResponseController(a.w)
+	past := time.Now().Add(-time.Second)
 	if a.hasBegun {
 		_ = control.SetWriteDeadline(past)
 	} else {

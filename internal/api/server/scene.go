@@ -50,7 +50,8 @@ func (s *Server) sceneOf(listed []selkie.Member, quote quoter, isFull bool) *exp
 		members[i] = withOffers(m, offers[m.Addr()])
 		members[i].Name = quote(describe.Ref(m).Name)
 		if isFull {
-			members[i].Tags, members[i].Version = shortTags(m, quote), s.versions.of(m)
+			members[i].Tags = shortTags(m, quote)
+			members[i].Version = s.versions.of(m)
 		}
 	}
 	scene := s.events.History.Scene(time.Now(), members)

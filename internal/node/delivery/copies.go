@@ -29,7 +29,8 @@ func (x *exchange) send(ctx context.Context) error {
 	if request == nil {
 		return err
 	}
-	turn, isStreamLost := x.turns.take(x.to.Addr(), x.deadline), false
+	turn := x.turns.take(x.to.Addr(), x.deadline)
+	isStreamLost := false
 	defer func() { x.turns.end(turn, isStreamLost) }()
 	if turn.granted != nil {
 		err = x.await(ctx, turn)
@@ -96,7 +97,8 @@ func (x *exchange) await(ctx context.Context, t *turn) error {
 // sendSmall sends a copy in a datagram, and perhaps another over a stream. That runs in the background, because on a lossy
 // path it can take longer than many datagrams. The loop calls it.
 func (x *exchange) sendSmall(ctx context.Context, request []byte) {
-	message, triesStream := slices.Concat(request, x.unsent()), x.mayBeBlocked() && !x.isStreaming.Load()
+	message := slices.Concat(request, x.unsent())
+	triesStream := x.mayBeBlocked() && !x.isStreaming.Load()
 	x.countCopy()
 	x.sent = time.Now()
 	x.client.Datagrams().Send(x.to, link.ChannelMessages, message)
@@ -188,7 +190,8 @@ func (x *exchange) open() (request []byte, err error) {
 	}
 	x.roundTrip = x.core.Config().RoundTrip
 	if x.copies == 0 {
-		x.began, x.firstPause = time.Now(), r.RoundTrips().RetryAfter(x.to)
+		x.began = time.Now()
+		x.firstPause = r.RoundTrips().RetryAfter(x.to)
 		x.resendAfter = x.firstPause
 	}
 	kind, rest := link.KindAgain, []byte(nil)

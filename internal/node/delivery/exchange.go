@@ -223,12 +223,12 @@ func (x *exchange) take(r peer.Reply, again *time.Timer) (answer []byte, isOver 
 // noteReply passes the time of a reply to the estimates and to the limit on repeats.
 func (x *exchange) noteReply(r peer.Reply, result outcome) {
 	if !r.ByStream {
-		switch took, trips := r.At.Sub(x.began), x.client.RoundTrips(); {
-		case x.hasReply || x.sent.IsZero():
-		case x.isAcknowledged:
-			trips.Note(x.to, took, x.copies)
-		case result != outcomeWaits:
-			trips.NoteBound(x.to, took, x.copies)
+		took := r.At.Sub(x.began)
+		switch isFirst := !x.hasReply && !x.sent.IsZero(); {
+		case isFirst && x.isAcknowledged:
+			x.client.RoundTrips().Note(x.to, took, x.copies)
+		case isFirst && result != outcomeWaits:
+			x.client.RoundTrips().NoteBound(x.to, took, x.copies)
 		}
 		x.silentPauses = 0
 	}

@@ -33,7 +33,8 @@ const MaxOverhead = peer.MaxRequestHead + maxTopicHead + 2*maxAge
 func (l userMessage) head() (kind link.Kind, b []byte) {
 	kind = l.kind
 	if l.topic != "" {
-		kind, b = link.KindTopic, append(append([]byte{byte(len(l.topic))}, l.topic...), byte(l.kind))
+		kind = link.KindTopic
+		b = append(append([]byte{byte(len(l.topic))}, l.topic...), byte(l.kind))
 	}
 	b = appendAge(b, l.age)
 	if l.kind == link.KindTimed {
@@ -50,7 +51,9 @@ func readUserMessage(kind link.Kind, rest []byte) (l userMessage, ok bool) {
 		if len(name) == 0 || len(inner) == 0 || link.Kind(inner[0]) != link.KindPayload && link.Kind(inner[0]) != link.KindTimed {
 			return l, false
 		}
-		l.topic, l.kind, rest = string(name), link.Kind(inner[0]), inner[1:]
+		l.topic = string(name)
+		l.kind = link.Kind(inner[0])
+		rest = inner[1:]
 	}
 	l.age, l.payload, ok = readAge(rest)
 	if ok && l.kind == link.KindTimed {

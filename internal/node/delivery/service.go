@@ -184,7 +184,8 @@ func (d *Service) accept(kind link.Kind, from swim.ID, number uint64, rest []byt
 
 // take queues a new message or request for the owner.
 func (d *Service) take(l userMessage, from swim.ID, number uint64, by arrival) outcome {
-	m, result, waiting := Message{Kind: KindDirect, From: from}, outcomeTaken, d.queues.find(l.topic)
+	m, result := Message{Kind: KindDirect, From: from}, outcomeTaken
+	waiting := d.queues.find(l.topic)
 	if l.kind != link.KindPayload {
 		m.Kind = KindRequest
 		result = outcomeWaits

@@ -32,7 +32,9 @@ func (d *Service) BeginDownload(m link.Message, mayWait bool) *Download {
 	d.history.downloads.Add(1)
 	w := &Download{Service: d, past: p, began: time.Now()}
 	if r := p.request; mayWait && m.Kind != link.KindAgain && r != nil && r.toStream == nil {
-		r.isAwaited, r.toStream, w.awaited = true, make(chan []byte, 1), r
+		r.isAwaited = true
+		r.toStream = make(chan []byte, 1)
+		w.awaited = r
 	}
 	return w
 }

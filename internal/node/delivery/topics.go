@@ -45,13 +45,13 @@ func (q *queues) open(topic string) (*Inbox, error) {
 	defer q.mu.Unlock()
 	switch {
 	case q.named[topic] != nil:
+		return q.named[topic], nil
 	case len(topic) > maxTopicName:
 		return nil, &link.SizeError{What: "the name of the topic has", Size: len(topic), Limit: maxTopicName}
 	case len(q.named) == maxTopics:
 		return nil, fmt.Errorf("selkie: topic %q: %w: a node has at most %d topics", topic, swim.ErrFull, maxTopics)
-	default:
-		q.named[topic] = newWaitingMessages(q.plain.most)
 	}
+	q.named[topic] = newWaitingMessages(q.plain.most)
 	return q.named[topic], nil
 }
 

@@ -55,7 +55,8 @@ func (ts *turns) take(to swim.Addr, deadline time.Time) *turn {
 		ts.lines[to] = l
 	}
 	if l.timely.Len() == 0 && ts.hasRoom(l) {
-		l.running, ts.running = l.running+1, ts.running+1
+		l.running++
+		ts.running++
 		return t
 	}
 	if !deadline.IsZero() {
@@ -79,12 +80,14 @@ func (ts *turns) end(t *turn, isStreamLost bool) {
 		return
 	}
 	l := ts.lines[t.to]
-	l.running, ts.running = l.running-1, ts.running-1
+	l.running--
+	ts.running--
 	for l.timely.Len()+l.late.Len() > 0 && ts.hasRoom(l) {
 		next := l.next(isStreamLost)
 		next.moveTo(nil)
 		close(next.granted)
-		l.running, ts.running = l.running+1, ts.running+1
+		l.running++
+		ts.running++
 	}
 	if l.running == 0 {
 		delete(ts.lines, t.to)

@@ -165,7 +165,8 @@ func (c *Adapter) current() *roster {
 			r = made
 			return
 		}
-		r.self, r.active = c.loop.Core().Self(), c.loop.Core().NumActive()
+		r.self = c.loop.Core().Self()
+		r.active = c.loop.Core().NumActive()
 		r.others = make(Members, r.active)
 		for m := range c.loop.Core().Known() {
 			r.others[m.ID.Addr()] = m

@@ -148,7 +148,8 @@ func (c *channel) handOver(ctx context.Context) error {
 		_ = sleep(ctx, time.Until(at.Add(min(c.out.period, time.Second)/2)), nil) // The next iteration reports the end of the context.
 	}
 	for c.out.hurry() > 0 {
-		progress, members := c.out.progress.Next(), c.out.update()
+		progress := c.out.progress.Next()
+		members := c.out.update()
 		switch s := c.out.status(); {
 		case s.lacked > 0:
 			c.out.remind()

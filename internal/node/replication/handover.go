@@ -29,7 +29,8 @@ var (
 // broadcasts. Before that, a node that is joining cannot tell to whom it has to hand them over.
 func AwaitJoinedOrSent(ctx context.Context, m *Maps, b *Broadcasts) error {
 	for {
-		changed, progress := m.cfg.Joining.Changed(), m.out.progressIfUnsent()
+		changed := m.cfg.Joining.Changed()
+		progress := m.out.progressIfUnsent()
 		for _, c := range b.channels() {
 			progress = cmp.Or(progress, c.out.progressIfUnsent())
 		}
@@ -66,7 +67,8 @@ func (m *Maps) Sync(ctx context.Context, last uint64) (isConfirmed bool, err err
 		resume  time.Time
 	)
 	for {
-		progress, active := m.out.progress.Next(), m.out.update().Active()
+		progress := m.out.progress.Next()
+		active := m.out.update().Active()
 		switch {
 		case m.isConfirmed(last):
 			return true, nil
@@ -117,7 +119,8 @@ func (m *Maps) isConfirmed(last uint64) bool {
 
 // beyondOutbox returns those of some members that could confirm our writes up to a number, but only by a repair.
 func (m *Maps) beyondOutbox(members []swim.ID, last uint64) (found []swim.ID) {
-	isSafe, merged := m.out.status().safe >= last, m.unconfirmed.byMap(last)
+	isSafe := m.out.status().safe >= last
+	merged := m.unconfirmed.byMap(last)
 	for _, id := range members {
 		passed, mayConfirm := m.out.prospect(id)
 		if !isSafe && (!mayConfirm || m.older.has(id)) || m.mayKeepAny(id, merged, passed) {
@@ -199,6 +202,7 @@ func (m *Maps) HandOver(ctx context.Context) error {
 		knowsAll := m.cfg.Joining.Standing().HasMembers()
 		members := m.cluster.Members()
 		err := m.handToAny(ctx, members.Active(), everything)
+		isAlone := errors.Is(err, errNobodyStays)
 		switch s := m.out.status(); {
 		case err == nil:
 			m.drain(ctx)
@@ -206,12 +210,11 @@ func (m *Maps) HandOver(ctx context.Context) error {
 		case errors.Is(err, errNoFunction) && knowsAll:
 			m.drain(ctx)
 			return unconfirmedValues(m.unconfirmed.byMap(everything), err)
-		case !errors.Is(err, errNobodyStays):
-		case s.safe < s.last && members.anyDown():
+		case isAlone && s.safe < s.last && members.anyDown():
 			return fmt.Errorf("%d writes have reached nobody who stays: the other members are down", s.last-s.safe)
-		case len(m.unconfirmed.keys(s.last)) > 0 && members.anyDown():
+		case isAlone && len(m.unconfirmed.keys(s.last)) > 0 && members.anyDown():
 			return errors.New("merged values have reached nobody who stays: the other members are down")
-		default:
+		case isAlone:
 			return nil
 		}
 		if sleep(ctx, pause, nil) != nil {
@@ -226,7 +229,8 @@ func (m *Maps) HandOver(ctx context.Context) error {
 // awaitFirstCopy waits while the outbox can bring our writes to any member. A repair would send them a second time.
 func (m *Maps) awaitFirstCopy(ctx context.Context) {
 	for {
-		progress, active := m.out.progressIfUnsent(), m.out.update().Active()
+		progress := m.out.progressIfUnsent()
+		active := m.out.update().Active()
 		if progress == nil || len(active) == 0 || len(m.beyondOutbox(active, m.out.status().last)) > 0 || sleep(ctx, m.cfg.RoundTrip/8, progress) != nil {
 			return
 		}
@@ -328,13 +332,13 @@ func (m *Maps) handTo(ctx context.Context, to swim.ID, last uint64, answers chan
 	var l functionList
 	switch {
 	case errors.Is(err, rpc.ErrOlder):
-		if l.isOlder, err = true, m.handToOlder(ctx, to); err == nil {
+		l.isOlder = true
+		if err = m.handToOlder(ctx, to); err == nil {
 			err = m.confirmAtOlder(ctx, to, last)
 		}
-	case err != nil:
-	case flags&flagLeaving != 0:
+	case err == nil && flags&flagLeaving != 0:
 		return errNobodyStays
-	case !m.unconfirmed.isEmpty():
+	case err == nil && !m.unconfirmed.isEmpty():
 		if l, err = m.functionsOf(ctx, to, flags); err == nil {
 			m.confirmRepaired(r, l, last)
 		}

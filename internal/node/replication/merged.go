@@ -104,12 +104,11 @@ func (u *unconfirmed) confirmAll(number uint64, isSafe func(key) bool) {
 
 func (u *unconfirmed) advance(k key, number uint64) {
 	switch r, ok := u.writes[k]; {
-	case !ok:
-	case r.last > number:
+	case ok && r.last > number:
 		u.writes[k] = writeRange{max(r.first, number+1), r.last}
-	case len(u.writes) == 1:
+	case ok && len(u.writes) == 1:
 		u.writes = nil // A Go map never shrinks.
-	default:
+	case ok:
 		delete(u.writes, k)
 	}
 }

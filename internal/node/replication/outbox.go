@@ -257,8 +257,10 @@ func (o *outbox[T]) startAll() (count int) {
 		o.rewind()
 	}
 	for _, c := range o.cursors {
+		if !c.member.Active() || c.taken >= o.last() || !o.isDirect(c) {
+			continue
+		}
 		switch {
-		case !c.member.Active() || c.taken >= o.last() || !o.isDirect(c):
 		case c.sending != nil:
 			if o.maySendAhead(c) {
 				o.startAhead(c)
@@ -287,7 +289,8 @@ func (o *outbox[T]) follow(members Members) {
 		_, isKnown := members[at]
 		return !isKnown
 	})
-	o.slowest, o.awaited = o.last(), o.last()
+	o.slowest = o.last()
+	o.awaited = o.last()
 	if !o.hasJoined() {
 		o.awaited = o.safe
 	}

@@ -43,11 +43,10 @@ const (
 // only in order. The mutex is held.
 func (o *outbox[T]) chooseWay() {
 	r := &o.relayed
-	switch {
-	case r.view == nil || r.sent == o.last():
-	case o.isSmallAfter(max(r.judged, o.dropped)) && o.cluster.ChooseDirect(r.view):
+	switch hasNew := r.view != nil && r.sent != o.last(); {
+	case hasNew && o.isSmallAfter(max(r.judged, o.dropped)) && o.cluster.ChooseDirect(r.view):
 		*r = relayed{view: r.view, sent: o.last(), judged: o.last(), isDirect: true}
-	case r.isDirect && o.isTakenAnyTime:
+	case hasNew && r.isDirect && o.isTakenAnyTime:
 		o.relayUnconfirmed()
 	}
 	r.wanted = o.last()
@@ -75,7 +74,9 @@ func (o *outbox[T]) spread(view *tree.View) (hasSent bool) {
 		p := parcel{o.cluster.Relay().Spread(view, content, o.work.Notify), b.after, b.after + uint64(count), len(content), count < len(b.items)}
 		o.mu.Lock()
 		r := &o.relayed
-		r.parcels, r.sent, r.bytes = append(r.parcels, p), p.last, r.bytes+p.size
+		r.parcels = append(r.parcels, p)
+		r.sent = p.last
+		r.bytes += p.size
 		o.mu.Unlock()
 	}
 	return hasSent

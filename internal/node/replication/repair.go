@@ -159,7 +159,10 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 		return
 	}
 	var differs, isEqual bool
-	m.With(func(s *replica.Store) { differs, isEqual = s.Differs(m.cfg.Now(), d.sum), s.Summary().Matches(d.sum) })
+	m.With(func(s *replica.Store) {
+		differs = s.Differs(m.cfg.Now(), d.sum)
+		isEqual = s.Summary().Matches(d.sum)
+	})
 	if s := m.Status(); s.Matches(d.sum) {
 		m.out.markSafe(s.writes)
 		m.matched.Store(&d)
@@ -179,11 +182,10 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 	if !isDeclined {
 		m.nextRepair = time.Time{}
 	}
-	switch {
-	case !errors.Is(err, rpc.ErrOlder):
-	case differs:
+	switch isOlder := errors.Is(err, rpc.ErrOlder); {
+	case isOlder && differs:
 		m.sketch(d.from)
-	case isEqual: // Equal digests are enough where no stream works.
+	case isOlder && isEqual: // Equal digests are enough where no stream works.
 		if d.sum == 0 { // The packet may have had no room for the digest.
 			_, _ = m.copyFrom(ctx, d.from)
 		}

@@ -108,15 +108,17 @@ var errMalformed = errors.New("malformed call")
 
 // Answer answers the call of another member.
 func Answer(m *Maps, b *Broadcasts, from swim.ID, question []byte) ([]byte, error) {
-	switch {
-	case len(question) == 0:
-	case question[0] == forMaps:
+	if len(question) == 0 {
+		return nil, errMalformed
+	}
+	switch question[0] {
+	case forMaps:
 		return m.answer(from, question[1:])
-	case question[0] == forBroadcasts || question[0] == forBroadcastsAhead:
+	case forBroadcasts, forBroadcastsAhead:
 		return b.answer(question[1:], question[0] == forBroadcastsAhead)
-	case question[0] == forUptime:
+	case forUptime:
 		return b.starts.answer(), nil
-	case question[0] == forRelay || question[0] == forRelayInZone:
+	case forRelay, forRelayInZone:
 		return b.cluster.Relay().Answer(question[1:], question[0] == forRelayInZone)
 	}
 	return nil, errMalformed

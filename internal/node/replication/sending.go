@@ -65,7 +65,9 @@ func (o *outbox[T]) startAhead(c *cursor) {
 // launch starts a goroutine that calls first, and then sends whatever the member lacks of the present items. The mutex
 // is held.
 func (o *outbox[T]) launch(c *cursor, first func(context.Context, swim.ID)) {
-	s, to, goal, done := c.sending, c.member.ID, o.last(), make(chan struct{})
+	s, to := c.sending, c.member.ID
+	goal := o.last()
+	done := make(chan struct{})
 	s.goal = goal
 	s.done = done
 	o.cluster.Go(func(node context.Context) {

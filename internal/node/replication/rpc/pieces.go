@@ -91,7 +91,9 @@ func (c *Endpoint) HandleDatagram(ctx context.Context, from swim.ID, body []byte
 	if !ok {
 		return nil, errMalformed
 	}
-	t, id, room := &c.pieces, callID{from.Addr(), p.number}, min(c.cfg.Room, amplification*len(body))
+	t := &c.pieces
+	id := callID{from.Addr(), p.number}
+	room := min(c.cfg.Room, amplification*len(body))
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if p.kind == pieceGot || p.kind == pieceResult {
@@ -131,7 +133,8 @@ func (c *Endpoint) keptUntil(caller swim.ID) time.Time {
 
 // serve answers a call whose last piece has arrived.
 func (c *Endpoint) serve(ctx context.Context, from swim.ID, s *served, last piece, room int) {
-	t, result := &c.pieces, c.Answer(ctx, from, s.data)
+	t := &c.pieces
+	result := c.Answer(ctx, from, s.data)
 	first := cut(pieceResult, last.number, result, 0, room)
 	t.mu.Lock()
 	t.bytes += len(result) - s.size

@@ -231,7 +231,7 @@ func (c *Endpoint) hedge(ctx context.Context, a attempt, direct []way, via swim.
 func (c *Endpoint) ways(p callClass) ([]way, detour) {
 	ways := []way{byDatagrams, byStream, byRelay}
 	if p.isLarge {
-		ways[0], ways[1] = byStream, byDatagrams
+		ways = []way{byStream, byDatagrams, byRelay}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

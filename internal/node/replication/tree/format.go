@@ -123,7 +123,8 @@ func readReport(b []byte) (r report, ok bool) {
 		return r, len(b) == 0
 	}
 	count := binary.BigEndian.Uint32(b)
-	for b = b[4:]; count > 0 && len(b) >= gapSize; count, b = count-1, b[gapSize:] {
+	for b = b[4:]; count > 0 && len(b) >= gapSize; b = b[gapSize:] {
+		count--
 		r.gaps = append(r.gaps, gap{readPosition(b), binary.BigEndian.Uint16(b[8:])})
 	}
 	for ; len(b) >= 8; b = b[8:] {

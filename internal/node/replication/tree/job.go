@@ -119,7 +119,8 @@ type record struct {
 
 // reportOn returns the report on a batch for an arc.
 func reportOn(view *ring, a arc, gaps map[gap]struct{}) []byte {
-	r, s := report{state: done, gaps: slices.Collect(maps.Keys(gaps))}, view.spanOf(a)
+	r := report{state: done, gaps: slices.Collect(maps.Keys(gaps))}
+	s := view.spanOf(a)
 	if view.arcOf(s).sum != a.sum {
 		r.members = slices.Collect(view.positions(s))
 	}

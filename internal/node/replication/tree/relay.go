@@ -128,7 +128,8 @@ func (r *Relay) Answer(body []byte, isInZone bool) ([]byte, error) {
 func (r *Relay) accept(q question) error {
 	view := r.cfg.View()
 	ring := view.ringOf(q.arc)
-	self, members, j := ring.nodes[ring.self], ring.spanOf(q.arc), newJob(q.parcels)
+	self, members := ring.nodes[ring.self], ring.spanOf(q.arc)
+	j := newJob(q.parcels)
 	if !ring.contains(members, ring.self) {
 		return errMisplaced
 	}
@@ -139,7 +140,8 @@ func (r *Relay) accept(q question) error {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	number, result := q.numbers[len(q.numbers)-1], &record{asked: time.Now(), kept: 10 * r.patience}
+	number := q.numbers[len(q.numbers)-1]
+	result := &record{asked: time.Now(), kept: 10 * r.patience}
 	if j.isBulky { // the next question may be just as large
 		result.kept = longestTask * r.patience
 	}
@@ -153,7 +155,7 @@ func (r *Relay) accept(q question) error {
 		r.records = make(map[uint64]*record)
 	}
 	r.records[number] = result
-	r.bytes = r.bytes + recordCost + j.size
+	r.bytes += recordCost + j.size
 	j.finish = func(gaps map[gap]struct{}) {
 		result.report = reportOn(ring, q.arc, gaps)
 		r.bytes += len(result.report) - j.size

@@ -63,9 +63,11 @@ func newRing(nodes []node, self position, shape Shape) *ring {
 
 // link makes a subtree of the nodes from head up to end. The bits from shift upwards tell its branches apart.
 func (v *ring) link(parent, head, end, shift int, shape Shape) {
-	v.nodes[head].parent, v.nodes[head].end = int32(parent), int32(end)
+	v.nodes[head].parent = int32(parent)
+	v.nodes[head].end = int32(end)
 	isDivided := end-head-1 > shape.MaxLeaves && shift >= 0
-	for child, next := head+1, head+2; child < end; child, next = next, next+1 {
+	for child := head + 1; child < end; child = int(v.nodes[child].end) {
+		next := child + 1
 		for isDivided && next < end && v.nodes[next].position>>shift == v.nodes[child].position>>shift {
 			next++
 		}
