@@ -15,8 +15,7 @@ import (
 	"github.com/selkie-go/selkie/internal/api"
 )
 
-// ChangeTags sets and removes tags of an agent until it restarts, and returns all of them. Other programs
-// answer 501.
+// ChangeTags sets and removes tags of an agent until it restarts, and returns all its tags. Other programs answer 501.
 func (c *Client) ChangeTags(ctx context.Context, set map[string]string, unset []string) (map[string]string, error) {
 	if err := checkText(slices.Concat(slices.Collect(maps.Keys(set)), slices.Collect(maps.Values(set)), unset)...); err != nil {
 		return nil, err
@@ -41,18 +40,16 @@ func (c *Client) Reload(ctx context.Context) (Reloaded, error) {
 	return post[Reloaded](ctx, c, "/-/reload", nil)
 }
 
-// Log returns the log of an agent from now on, as lines of JSON. The caller closes it. Other programs
-// answer 501.
+// Log returns the log of an agent from now on, as lines of JSON. The caller closes the reader. Other programs answer 501.
 func (c *Client) Log(ctx context.Context, level slog.Level) (io.ReadCloser, error) {
 	return c.open(ctx, http.MethodGet, "/api/v1/log?level="+url.QueryEscape(level.String()), nil)
 }
 
-// Keys returns the keys that an agent has or knows of. Other programs answer 501, also to the methods that
-// change keys.
+// Keys returns the keys that an agent has or knows of. Other programs answer 501 to all methods about keys.
 func (c *Client) Keys(ctx context.Context) (Keys, error) { return get[Keys](ctx, c, "/api/v1/keys") }
 
 // AddKey makes an agent accept another key. The key is a secret, so this fails without sending it unless
-// the endpoint is a unix socket. The caller has to make sure that no other user could have made that. The
+// the endpoint is a unix socket. The caller has to make sure that no other user could have created the socket. The
 // status is 409 for a retired key whose grace period has ended.
 func (c *Client) AddKey(ctx context.Context, key selkie.Key) (Keys, error) {
 	if !c.socket {
@@ -61,13 +58,12 @@ func (c *Client) AddKey(ctx context.Context, key selkie.Key) (Keys, error) {
 	return post[Keys](ctx, c, "/api/v1/keys/add", api.NewKeyRequest{Key: key.Reveal()})
 }
 
-// UseKey makes an agent encrypt with a key that it accepts. Unless force is set, the status is 409 if that
-// would cut members off.
+// UseKey makes an agent encrypt with a key that it accepts. Without force, the status is 409 if that would cut members off.
 func (c *Client) UseKey(ctx context.Context, id selkie.KeyID, force bool) (Keys, error) {
 	return post[Keys](ctx, c, "/api/v1/keys/use", api.KeyRequest{ID: id.String(), Force: force})
 }
 
-// RetireKey makes an agent drop a key after a grace period of at most 45 days. A negative one means the
+// RetireKey makes an agent drop a key after a grace period of at most 45 days. A negative period means the
 // default of the agent. Unless force is set, the status is 409 if members may still use the key. Another call
 // can only shorten the period, and succeeds if the key is gone.
 func (c *Client) RetireKey(ctx context.Context, id selkie.KeyID, grace time.Duration, force bool) (Keys, error) {

@@ -40,10 +40,10 @@ type Options struct {
 // [*url.Error]. If an answer breaks off, the error wraps [io.ErrUnexpectedEOF].
 type Client struct {
 	base      string
-	socket    bool // the endpoint is a unix socket
+	socket    bool // The endpoint is a unix socket.
 	token     string
 	http      *http.Client
-	maxAnswer int // largest size of an answer, or of a line of a stream
+	maxAnswer int // An answer, or a line of a stream, has at most this many bytes.
 }
 
 // maxAnswer limits one answer. All names and tags together have at most 128 MiB.
@@ -75,8 +75,8 @@ func New(endpoint string, opts Options) (*Client, error) {
 
 // An Error is the answer to a request that was refused. docs/reference/http-api.md lists the statuses.
 type Error struct {
-	Status int    // of HTTP
-	Reason string // a sentence for people; empty if the answer is not one of the API, as for an unknown route
+	Status int    // Status is the HTTP status code.
+	Reason string // Reason is a sentence for people. It is empty if the API itself did not answer, as for an unknown route.
 }
 
 // Error returns the status and the reason.
@@ -140,19 +140,18 @@ func (c *Client) open(ctx context.Context, method, path string, body any) (io.Re
 		return resp.Body, nil
 	}
 	defer resp.Body.Close()
-	if path == "/readyz" && resp.StatusCode == http.StatusServiceUnavailable { // it answers in plain text
+	if path == "/readyz" && resp.StatusCode == http.StatusServiceUnavailable { // This route answers in plain text.
 		line, _ := bufio.NewReader(io.LimitReader(resp.Body, 1<<20)).ReadString('\n')
 		if strings.HasPrefix(line, "not ready") {
 			return nil, &Error{Status: resp.StatusCode, Reason: strings.TrimSpace(line)}
 		}
 	}
 	var f api.Failure
-	_ = json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&f) // other answers have no reason
+	_ = json.NewDecoder(io.LimitReader(resp.Body, 1<<20)).Decode(&f) // An answer that is not JSON has no reason.
 	return nil, &Error{Status: resp.StatusCode, Reason: strings.TrimPrefix(f.Error, "selkie: ")}
 }
 
-// checkOrigin returns an error if a success is not that of our request: a redirect has turned it into a GET,
-// or something other than the API has answered.
+// checkOrigin rejects a success if a redirect has turned our request into a GET, or something other than the API has answered.
 func checkOrigin(resp *http.Response, method, path string) error {
 	if resp.Request != nil && resp.Request.Method != method {
 		return fmt.Errorf("client: invalid answer: the request was redirected to %s and not carried out", resp.Request.URL.Redacted())

@@ -34,9 +34,8 @@ func (c *Client) Query(ctx context.Context, addr string, question []byte, timeou
 	return stream[Response](ctx, c, http.MethodPost, "/api/v1/query", req, "")
 }
 
-// QueryTagged is [Client.Query] for the active members that have all of some tags. Each value is a regular
-// expression that must match the whole value of the tag. The status is 404 if no member matches. An agent of
-// release 0.2 asks nobody, and answers 400.
+// QueryTagged sends a question as [Client.Query] does, to the active members that have all the given tags. Each value is a
+// regular expression that must match the whole value of the tag. The status is 404 if no member matches.
 func (c *Client) QueryTagged(ctx context.Context, tags map[string]string, question []byte, timeout time.Duration) iter.Seq2[Response, error] {
 	if len(tags) == 0 {
 		return failed[Response](errors.New("client: no tags were given"))
@@ -48,7 +47,7 @@ func (c *Client) QueryTagged(ctx context.Context, tags map[string]string, questi
 	return stream[Response](ctx, c, http.MethodPost, "/api/v1/query", req, "")
 }
 
-// Maps returns the shared maps that have keys, sorted by name. An agent of release 0.2 answers 404.
+// Maps returns the shared maps that have keys, sorted by name.
 func (c *Client) Maps(ctx context.Context) ([]Map, error) { return get[[]Map](ctx, c, "/api/v1/maps") }
 
 // Entries returns all entries of the shared map with a name. The API cannot carry the names "" and "/": for
@@ -70,8 +69,8 @@ func (c *Client) Entry(ctx context.Context, name, key string) (Entry, error) {
 	return get[Entry](ctx, c, path+"?key="+url.QueryEscape(key))
 }
 
-// WatchMap returns all entries of a shared map, and then each change. The sequence ends as that of
-// [Client.Events] does. To keep a copy of the map, use [Client.WatchMapBatches].
+// WatchMap returns all entries of a shared map, and then each change. The sequence ends after an error, or when the member stops.
+// To keep a copy of the map, use [Client.WatchMapBatches].
 func (c *Client) WatchMap(ctx context.Context, name string) iter.Seq2[Entry, error] {
 	path, err := mapPath(name)
 	if err != nil {
@@ -87,9 +86,8 @@ type Batch struct {
 	Entries  []Entry `json:"entries"`
 }
 
-// WatchMapBatches returns a snapshot of a shared map, and then its changes, as [selkie.Map.WatchBatches] does. The
-// sequence ends as that of [Client.Events] does. The status is 503 if the member is not ready or has not found its cluster,
-// and 400 for an agent of release 0.4.
+// WatchMapBatches returns a snapshot of a shared map, and then its changes, as [selkie.Map.WatchBatches] does. The sequence ends
+// after an error, or when the member stops. The status is 503 if the member is not ready or has not found its cluster.
 func (c *Client) WatchMapBatches(ctx context.Context, name string) iter.Seq2[Batch, error] {
 	path, err := mapPath(name)
 	if err != nil {
@@ -123,7 +121,7 @@ func writeOf(e Entry) api.WriteRequest {
 		return api.WriteRequest{Key: e.Key, KeyBytes: e.KeyBytes, Deleted: true}
 	}
 	if e.Value == nil && e.ValueText != nil {
-		e.Value = []byte(*e.ValueText) // an agent of release 0.2 would ignore the text
+		e.Value = []byte(*e.ValueText) // An agent of release 0.2 would ignore the text.
 	}
 	return api.WriteRequest{Key: e.Key, KeyBytes: e.KeyBytes, Value: e.Value}
 }

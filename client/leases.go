@@ -28,8 +28,7 @@ type Leader struct {
 	Unavailable string `json:"unavailable,omitempty"`
 	// GrantsIn is how long the group still waits before it grants a lease, because it is new or has met another group.
 	GrantsIn time.Duration `json:"-"`
-	// Tenures has the present holders and up to 64 former ones, oldest first. The former ones are lost when the voters
-	// elect another leader. It is empty if the agent or that leader is of release 0.4.
+	// Tenures has the present holders and up to 64 former holders, oldest first. A new Raft leader knows no former holders.
 	Tenures []Tenure `json:"tenures,omitempty"`
 }
 
@@ -37,7 +36,7 @@ type Leader struct {
 type Tenure struct {
 	Holder
 	From  time.Time `json:"from"`
-	Until time.Time `json:"until,omitzero"` // zero while the lease is held
+	Until time.Time `json:"until,omitzero"` // Until is zero while the lease is held.
 	// BeganEarlier says that From is the election of Raft's leader, and that the lease was granted at some time before it.
 	BeganEarlier bool `json:"began_earlier,omitempty"`
 	// Expired says that the lease ended without a release, because its holder failed or was evicted.
@@ -71,8 +70,8 @@ func (l *Leader) UnmarshalJSON(text []byte) error {
 // A Voter is a member that votes on leases.
 type Voter struct {
 	Name      string `json:"name"`
-	Addr      string `json:"addr,omitempty"` // IP:port; empty if no active member is this voter
-	Leader    bool   `json:"leader"`         // whether it is Raft's leader, which need not hold any lease
+	Addr      string `json:"addr,omitempty"` // Addr is IP:port, or empty if no active member is this voter.
+	Leader    bool   `json:"leader"`         // The voter is Raft's leader, which need not hold any lease.
 	Reachable bool   `json:"reachable"`
 }
 
@@ -80,7 +79,7 @@ type Voter struct {
 type Holder struct {
 	Lease  string `json:"lease"`
 	Name   string `json:"holder"`
-	Member string `json:"member"` // the name or address of the member through which it asked
+	Member string `json:"member"` // The holder asked through the member with this name or address.
 	// MemberAddr is the IP:port of that member. It is empty unless the agent knows exactly one such member, and that is active.
 	MemberAddr string `json:"member_addr,omitempty"`
 	Token      uint64 `json:"token"`
@@ -97,15 +96,14 @@ type Holders struct {
 // A Claim is what a holder says with each request for a lease.
 type Claim struct {
 	Lease  string
-	Holder string // its name, of at most 100 bytes if it has a secret
+	Holder string // The holder's name may have at most 100 bytes if the claim has a secret.
 	// Secret is needed to renew and release the lease, and is never shown. Choose a random one, and a new one after each
 	// release. Without a secret, anybody who has seen the holder's name can release the lease while the holder is working.
 	Secret string
 	// Services are offered by the agent for as long as the lease is renewed through it. Only their names and addresses count.
 	// While the agent or one of them is drained, the claim is not granted, and a holder gives way to a waiting contender.
 	Services []selkie.Service
-	// TTL is how long the lease outlives its holder, from 3 to 30 s. If zero, the agent's setting applies. Agents of 0.5 and
-	// earlier refuse a TTL with the status 400.
+	// TTL is how long the lease outlives its holder, from 3 to 30 s. If zero, the agent's setting applies.
 	TTL time.Duration
 }
 
@@ -153,7 +151,7 @@ func (c *Client) AcquireLease(ctx context.Context, name, holder string, wait tim
 	return c.AcquireClaim(ctx, Claim{Lease: name, Holder: holder}, wait)
 }
 
-// AcquireClaim is [Client.AcquireLease] with a secret or services. An agent of release 0.4 refuses both with the status 400.
+// AcquireClaim acquires or renews a lease as [Client.AcquireLease] does, with the secret, services and TTL of a claim.
 func (c *Client) AcquireClaim(ctx context.Context, claim Claim, wait time.Duration) (Grant, error) {
 	if err := checkText(claim.Holder, claim.Secret); err != nil {
 		return Grant{}, err
@@ -184,7 +182,7 @@ func (c *Client) ReleaseLease(ctx context.Context, name, holder string) error {
 	return c.ReleaseClaim(ctx, Claim{Lease: name, Holder: holder})
 }
 
-// ReleaseClaim is [Client.ReleaseLease] for a lease of [Client.AcquireClaim].
+// ReleaseClaim releases a lease that [Client.AcquireClaim] has acquired. See [Client.ReleaseLease] for the errors.
 func (c *Client) ReleaseClaim(ctx context.Context, claim Claim) error {
 	if err := checkText(claim.Holder, claim.Secret); err != nil {
 		return err
@@ -193,8 +191,7 @@ func (c *Client) ReleaseClaim(ctx context.Context, claim Claim) error {
 }
 
 // Evict takes a lease from its holder, and never lets two holders work at once. It returns that holder when its lease has
-// ended, which can take a TTL, or the zero Holder if the lease was free. The status is 503 if there is no majority, and 501
-// while Raft's leader is of release 0.4.
+// ended, which can take a TTL, or the zero Holder if the lease was free. The status is 503 if there is no majority.
 func (c *Client) Evict(ctx context.Context, name string) (Holder, error) {
 	if err := checkText(name); err != nil {
 		return Holder{}, err
@@ -203,8 +200,7 @@ func (c *Client) Evict(ctx context.Context, name string) (Holder, error) {
 }
 
 // HolderOf returns the holder of a lease from the agent's memory, or the zero Holder if the lease is free. That is a hint for
-// where to send a request, and no permission to work. The status is 503 if the holder is unknown, and 405 for an agent of
-// release 0.4.
+// where to send a request, and no permission to work. The status is 503 if the holder is unknown.
 func (c *Client) HolderOf(ctx context.Context, name string) (Holder, error) {
 	return onlyHolder(get[Holders](ctx, c, leasePath(name)))
 }
@@ -221,8 +217,8 @@ func onlyHolder(answer Holders, err error) (Holder, error) {
 	return answer.Holders[0], nil
 }
 
-// WatchHolders returns the holder of a lease, or those of all leases if name is empty, and the whole list again whenever it
-// changes. While the holders are unknown, a value says why. The sequence ends as that of [Client.Events] does.
+// WatchHolders returns the holder of a lease, or of every lease if name is empty, and the whole list again whenever it changes.
+// While the holders are unknown, a value says why. The sequence ends after an error, or when the member stops.
 func (c *Client) WatchHolders(ctx context.Context, name string) iter.Seq2[Holders, error] {
 	path := "/api/v1/leases"
 	if name != "" {

@@ -13,7 +13,7 @@ import (
 // Self describes the member that serves the API.
 func (c *Client) Self(ctx context.Context) (Self, error) { return get[Self](ctx, c, "/api/v1/self") }
 
-// Members returns all members that it knows: itself first, and the others sorted by address.
+// Members returns all known members: the answering member first, and the others sorted by address.
 func (c *Client) Members(ctx context.Context) ([]selkie.Member, error) {
 	return get[[]selkie.Member](ctx, c, "/api/v1/members")
 }
@@ -59,7 +59,7 @@ func (c *Client) Join(ctx context.Context, seeds []string, timeout time.Duration
 	return post[[]selkie.Member](ctx, c, "/api/v1/join", api.JoinRequest{Seeds: seeds, TimeoutSeconds: timeout.Seconds()})
 }
 
-// Remove is [selkie.Node.Remove] for the member at addr. The status is 404 for an agent that is too old.
+// Remove removes the member at addr as [selkie.Node.Remove] does.
 func (c *Client) Remove(ctx context.Context, addr string) error {
 	return c.Call(ctx, http.MethodPost, "/api/v1/remove", api.ForgetRequest{Addr: addr}, nil)
 }

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// The pause before a reconnection doubles from the first of these to the second.
+// The pause before a reconnection doubles from firstPause up to longestPause.
 const (
 	firstPause   = 50 * time.Millisecond
 	longestPause = time.Second

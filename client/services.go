@@ -19,16 +19,16 @@ import (
 // A Service is the offer of a service by one member that is active, down or restarting. Each instance is one offer.
 type Service struct {
 	Name       string         `json:"service"`
-	Addr       netip.AddrPort `json:"addr"`   // where the service listens
-	Member     string         `json:"member"` // its name, or its address if it has none
+	Addr       netip.AddrPort `json:"addr"`   // The service listens at this address.
+	Member     string         `json:"member"` // A member without a name is given by its address.
 	MemberAddr netip.AddrPort `json:"member_addr"`
-	Usable     bool           `json:"usable"` // whether [selkie.Node.Endpoints] has it
-	Reason     string         `json:"reason"` // why it is not usable, avoided or silent, for people
+	Usable     bool           `json:"usable"` // Usable is the result of [selkie.Member.Usable].
+	Reason     string         `json:"reason"` // Reason tells people why the offer is unusable, avoided or silent.
 	// Stale says that the member is absent, but that the offer is listed with the usable ones because it probably works.
 	// Either its agent is restarting, or the answering member may be cut off and knows no other endpoint of the service.
 	Stale bool `json:"stale,omitempty"`
 	// Avoided says that the offer is usable but no endpoint, because its member does not answer the pings of the answering
-	// member, several members suspect it, or its lease has had a later holder. Only a list of all offers has such.
+	// member, several members suspect it, or its lease has had a later holder. Only a list of all offers includes it.
 	Avoided bool `json:"avoided,omitempty"`
 	// Silent says that the offer is an endpoint although its member does not answer pings, because too few others do. Only
 	// a list of all offers says so.
@@ -52,8 +52,7 @@ func (c *Client) Services(ctx context.Context, name string, all bool) ([]Service
 }
 
 // WatchServices returns the endpoints as [Client.Services] does, and the whole list again whenever it changes. The
-// sequence ends as that of [Client.Events] does. The status is 503 until the member has joined its cluster, even for a
-// service of its own. With an agent of release 0.4, the sequence ends after the first list.
+// sequence ends after an error, or when the member stops. Until the member has joined, the status is 503 for every service.
 func (c *Client) WatchServices(ctx context.Context, name string) iter.Seq2[[]Service, error] {
 	return stream[[]Service](ctx, c, http.MethodGet, servicePath(name)+"?watch=true", nil, "")
 }
@@ -62,12 +61,11 @@ func servicePath(name string) string {
 	if name == "" {
 		return "/api/v1/services"
 	}
-	return "/api/v1/services/" + strings.ReplaceAll(url.PathEscape(name), ".", "%2E") // dots alone would lead to another route
+	return "/api/v1/services/" + strings.ReplaceAll(url.PathEscape(name), ".", "%2E") // A name of dots would change the route.
 }
 
 // Owners returns up to count owners of a key as [selkie.Node.OwnersOf] does, or as [selkie.Node.Owners] does if service is
-// empty. count must be from 1 to 1,024. The status is 503 if the member has not joined its cluster and cannot know, and 404
-// for an agent of release 0.4.
+// empty. count must be from 1 to 1,024. The status is 503 if the member has not joined its cluster and cannot know.
 func (c *Client) Owners(ctx context.Context, service, key string, count int) ([]selkie.Member, error) {
 	query := url.Values{"key": {key}, "count": {strconv.Itoa(count)}}
 	if service != "" {
@@ -77,7 +75,7 @@ func (c *Client) Owners(ctx context.Context, service, key string, count int) ([]
 }
 
 // Drain drains the member as [selkie.Node.Drain] does, and returns it. saved says that the drain survives a restart,
-// as that of an agent with --data-dir does. If its disk fails, the agent is drained and the status is 502.
+// as it does for an agent with --data-dir. If its disk fails, the agent is drained and the status is 502.
 func (c *Client) Drain(ctx context.Context, reason string) (self selkie.Member, saved bool, err error) {
 	if err := checkText(reason); err != nil {
 		return self, false, err
@@ -118,7 +116,7 @@ func (c *Client) Deregister(ctx context.Context, s selkie.Service) (wasRegistere
 	return answer.Changed, err
 }
 
-// DrainService is [Client.Drain] for all instances of one service at an agent, including those that register later.
+// DrainService drains all instances of one service at an agent, including those that register later.
 // The status is 409 if the agent has no such service.
 func (c *Client) DrainService(ctx context.Context, name, reason string) (saved bool, err error) {
 	if err := checkText(reason); err != nil {

@@ -39,7 +39,7 @@ type Stats struct {
 	Broadcasts       int               `json:"broadcasts"`
 	Relays           int               `json:"relays"`
 	Connections      int               `json:"connections"`
-	MapBytes         int               `json:"map_bytes"` // as the limit of the maps counts them; zero for an older agent
+	MapBytes         int               `json:"map_bytes"` // The size is counted as for the limit of the maps.
 	Drops            map[string]uint64 `json:"drops"`
 	Refused          map[string]uint64 `json:"refused"`
 	MessagesSent     map[string]uint64 `json:"messages_sent"`
@@ -51,6 +51,6 @@ func (s Stats) MarshalJSON() ([]byte, error) {
 	type fields Stats
 	return json.Marshal(struct {
 		fields
-		LoneVerdicts uint64 `json:"lone_verdicts"` // deprecated name of unconfirmed_downs
+		LoneVerdicts uint64 `json:"lone_verdicts"` // This is the deprecated name of unconfirmed_downs.
 	}{fields(s), s.UnconfirmedDowns})
 }

@@ -45,7 +45,6 @@ func stream[T any](ctx context.Context, c *Client, method, path string, body any
 	}
 }
 
-// failed returns a sequence that has only an error.
 func failed[T any](err error) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
 		var none T

@@ -14,46 +14,43 @@ import (
 // A Self describes the member that serves the API. In JSON it is one object with the keys of the member.
 type Self struct {
 	Member    selkie.Member  `json:"-"`
-	Wire      string         `json:"wire"`      // as [selkie.Wire] prints it
-	Cluster   string         `json:"cluster"`   // the name of the cluster
-	Profile   string         `json:"profile"`   // the timing profile of an agent; empty for other programs
-	Encrypted bool           `json:"encrypted"` // whether its packets are, by a key or by TLS
-	Version   string         `json:"version"`   // of selkie
-	Uptime    time.Duration  `json:"-"`         // since it began to serve the API
-	Members   map[string]int `json:"members"`   // the number of members in each state
+	Wire      string         `json:"wire"` // Wire is the wire format, as [selkie.Wire] prints it.
+	Cluster   string         `json:"cluster"`
+	Profile   string         `json:"profile"`   // Profile is an agent's timing profile, and empty for other programs.
+	Encrypted bool           `json:"encrypted"` // A key or TLS encrypts the member's packets.
+	Version   string         `json:"version"`   // The member runs this version of selkie.
+	Uptime    time.Duration  `json:"-"`         // Uptime counts from when the member began to serve the API.
+	Members   map[string]int `json:"members"`   // Members counts the members in each state.
 	Problems  []Problem      `json:"problems"`
-	// Incomplete says why the member does not know its cluster, so that its lists may lack members, services and keys. It is
-	// empty if it does, and for an older agent.
+	// Incomplete, if set, says why the member does not know its cluster, so that it may lack members, services and keys.
 	Incomplete string `json:"incomplete,omitempty"`
-	// Transport is "udp" or "tcp". It is empty for an older agent, and for another program unless that has
-	// connections or a certificate of package tcp.
+	// Transport is "udp" or "tcp". For a program that is no agent, it is empty without connections or a certificate.
 	Transport string `json:"transport,omitempty"`
-	// CertificateExpiry is when its certificate or a CA above it expires. It is zero without TLS.
+	// CertificateExpiry is when the member's certificate or a CA above it expires. It is zero without TLS.
 	CertificateExpiry time.Time `json:"certificate_expiry,omitzero"`
-	// PeerCertificates are those of the members to which it has a connection at the moment, sorted by address. They
-	// are nil without TLS, and for an older agent.
+	// PeerCertificates has the certificates of the currently connected members, sorted by address. It is nil without TLS.
 	PeerCertificates []PeerCertificate `json:"peer_certificates,omitzero"`
-	// RevocationLists are those in force, sorted by issuer. They are nil without TLS, and for an older agent.
+	// RevocationLists has the lists in force, sorted by issuer. It is nil without TLS.
 	RevocationLists []RevocationList `json:"revocation_lists,omitzero"`
 }
 
-// A RevocationList is a [selkie.RevocationList].
+// A RevocationList is the JSON form of a [selkie.RevocationList].
 type RevocationList struct {
 	Issuer     string    `json:"issuer"`
 	Issued     time.Time `json:"issued"`
 	NextUpdate time.Time `json:"next_update,omitzero"`
-	Revoked    int       `json:"revoked"`        // the number of revoked certificates
-	Digest     string    `json:"digest"`         // of their serial numbers
-	IsKept     bool      `json:"kept,omitempty"` // the CA file has lost a list, which applies until the next restart
+	Revoked    int       `json:"revoked"`        // Revoked counts the revoked certificates.
+	Digest     string    `json:"digest"`         // Digest is a hash of the revoked serial numbers.
+	IsKept     bool      `json:"kept,omitempty"` // The CA file has lost this list, which applies until the next restart.
 }
 
 // A PeerCertificate describes the certificate that another member has presented.
 type PeerCertificate struct {
-	Addr    string    `json:"addr"`    // that was dialled, or that the member has named
-	Subject string    `json:"subject"` // cut to 256 characters
-	Issuer  string    `json:"issuer"`  // cut to 256 characters
-	Serial  string    `json:"serial"`  // in hexadecimal, as openssl prints it
-	Expiry  time.Time `json:"expiry"`  // of the certificate or a CA above it, whichever comes first
+	Addr    string    `json:"addr"`    // Addr was either dialled, or named by the member.
+	Subject string    `json:"subject"` // Subject is cut to 256 characters.
+	Issuer  string    `json:"issuer"`  // Issuer is cut to 256 characters.
+	Serial  string    `json:"serial"`  // Serial is in hexadecimal, as openssl prints it.
+	Expiry  time.Time `json:"expiry"`  // Expiry is when the certificate or a CA above it expires, whichever comes first.
 }
 
 // selfFields are the fields of a Self without its methods.
@@ -61,7 +58,7 @@ type selfFields Self
 
 type selfJSON struct {
 	selfFields
-	Sealed        bool    `json:"sealed"` // deprecated name of encrypted
+	Sealed        bool    `json:"sealed"` // This is the deprecated name of encrypted.
 	UptimeText    string  `json:"uptime"`
 	UptimeSeconds float64 `json:"uptime_seconds"`
 }
@@ -100,17 +97,17 @@ type Event struct {
 	// Kind is a word as [selkie.EventKind] prints it, or "message" or "broadcast". Later versions may add
 	// kinds.
 	Kind    string          `json:"kind"`
-	Member  selkie.Member   `json:"-"`       // the member that changed, or sent the payload
-	Members []selkie.Member `json:"members"` // all members, in a snapshot only
+	Member  selkie.Member   `json:"-"`       // This member changed, or sent the payload.
+	Members []selkie.Member `json:"members"` // Only a snapshot lists the members.
 	// Incomplete says that a snapshot may lack members, because the member has not joined its cluster yet. A complete
 	// one follows when it has.
 	Incomplete bool `json:"-"`
 
-	From        string  `json:"from"` // the address of the sender of a payload
+	From        string  `json:"from"` // From is the address of a payload's sender.
 	Payload     []byte  `json:"payload,omitempty"`
-	PayloadText *string `json:"payload_text,omitempty"` // the payload, if it is valid UTF-8
+	PayloadText *string `json:"payload_text,omitempty"` // PayloadText repeats a payload that is valid UTF-8.
 
-	Raw json.RawMessage `json:"-"` // the event as it was sent; use it to pass the event on
+	Raw json.RawMessage `json:"-"` // Raw is the event as it was sent. Use it to pass the event on.
 }
 
 // UnmarshalJSON reads an event of GET /api/v1/events, or the input of a command of --on-event.
@@ -120,7 +117,7 @@ func (e *Event) UnmarshalJSON(text []byte) error {
 	all := struct {
 		*fields
 		Complete bool `json:"complete"`
-	}{(*fields)(e), true} // Older members do not say.
+	}{(*fields)(e), true} // A member that omits "complete" counts as complete.
 	err := errors.Join(json.Unmarshal(text, &all), json.Unmarshal(text, &e.Member))
 	e.Incomplete = !all.Complete
 	return err
@@ -145,29 +142,29 @@ func (e Event) MarshalJSON() ([]byte, error) {
 
 // A MemberRef names a member.
 type MemberRef struct {
-	Name string `json:"name"` // the address if it has none
-	Addr string `json:"addr"` // IP:port
+	Name string `json:"name"` // A member without a name is given by its address.
+	Addr string `json:"addr"` // Addr is IP:port.
 }
 
 // A Response is the answer of one member to [Client.Query].
 type Response struct {
 	MemberRef
 	Payload     []byte  `json:"payload,omitempty"`
-	PayloadText *string `json:"payload_text,omitempty"` // the payload, if it is valid UTF-8
-	Error       string  `json:"error,omitempty"`        // why there is no answer
+	PayloadText *string `json:"payload_text,omitempty"` // PayloadText repeats a payload that is valid UTF-8.
+	Error       string  `json:"error,omitempty"`        // Error says why there is no answer.
 }
 
 // A Map is a shared map that has keys.
 type Map struct {
 	Name string `json:"name"`
-	Keys int    `json:"keys"` // how many have a value
+	Keys int    `json:"keys"` // Keys counts the keys that have a value.
 }
 
 // An Entry is a key of a shared map, and its value unless it was deleted.
 type Entry struct {
 	Key       string  `json:"key"`
 	Value     []byte  `json:"value,omitempty"`
-	ValueText *string `json:"value_text,omitempty"` // the value, if it is valid UTF-8; written only if Value is nil
+	ValueText *string `json:"value_text,omitempty"` // ValueText repeats a UTF-8 value. A write uses it only if Value is nil.
 	Deleted   bool    `json:"deleted,omitempty"`
 	// KeyBytes is the key if that is not valid UTF-8. Key then has U+FFFD in place of each invalid byte.
 	KeyBytes []byte `json:"key_bytes,omitempty"`
@@ -177,7 +174,7 @@ type Entry struct {
 type Reloaded struct {
 	Changed  []string `json:"changed"`
 	Restart  []string `json:"needs_restart"`
-	Warnings []string `json:"warnings,omitempty"` // for people: settings that may be mistakes, and seeds that are skipped
+	Warnings []string `json:"warnings,omitempty"` // Warnings tell people of likely mistakes in settings, and of skipped seeds.
 }
 
 // Keys has the known keys of the cluster, and the key file of the agent.
@@ -189,12 +186,12 @@ type Keys struct {
 // A Key is a [selkie.KeyStatus]. It has the ID of a key, never the key.
 type Key struct {
 	ID      string      `json:"id"`
-	Held    bool        `json:"held"`              // the agent accepts packets under this key
-	Primary bool        `json:"primary"`           // the agent encrypts with it
-	Retired *time.Time  `json:"retired,omitempty"` // the end of its acceptance
-	Heard   *time.Time  `json:"heard,omitempty"`   // when the latest packet under this key came
-	Missing []MemberRef `json:"missing"`           // active members that may not accept it
-	Using   []MemberRef `json:"using"`             // active members that may encrypt with it
-	// Accepting are the active members that have announced that they accept it. It is nil for an older agent.
+	Held    bool        `json:"held"`              // The agent accepts packets under this key.
+	Primary bool        `json:"primary"`           // The agent encrypts with this key.
+	Retired *time.Time  `json:"retired,omitempty"` // The key is accepted until this time.
+	Heard   *time.Time  `json:"heard,omitempty"`   // The latest packet under this key came at this time.
+	Missing []MemberRef `json:"missing"`           // These active members may not accept the key.
+	Using   []MemberRef `json:"using"`             // These active members may encrypt with the key.
+	// Accepting lists the active members that have announced that they accept the key. It is nil if the agent does not say.
 	Accepting []MemberRef `json:"accepting"`
 }

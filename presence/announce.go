@@ -7,7 +7,7 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// Pauses after a round of broadcasts. The changes wait in the journal meanwhile, and then share a broadcast.
+// A pause follows each round of broadcasts. The changes wait in the journal meanwhile, and then share a broadcast.
 const (
 	shortestPause = 10 * time.Millisecond
 	longestPause  = 500 * time.Millisecond
@@ -16,7 +16,7 @@ const (
 // A broadcast costs two packets for every member, however little it carries. So the smaller the cluster is, the more
 // broadcasts all members of a table may send together before they pause for longer.
 const (
-	deliveryRate = 4800 // broadcasts times members, in a second
+	deliveryRate = 4800 // This limits the broadcasts in a second, multiplied by the members.
 	// Above maxDirect other members, a node relays more than about relayRate broadcasts a second, which takes longer than a pause.
 	maxDirect = 40
 	relayRate = 24
@@ -25,7 +25,7 @@ const (
 // A pacer measures how far the broadcasts of all members are ahead of their rate. It allows a burst of one second.
 type pacer struct{ due time.Time }
 
-// count notes a broadcast that was sent or received in a cluster with some other members.
+// count notes a broadcast that was sent or received. others is the number of other members.
 func (p *pacer) count(others int) {
 	rate := relayRate
 	if others <= maxDirect {
@@ -41,7 +41,7 @@ func (p *pacer) pause() time.Duration { return max(time.Until(p.due), shortestPa
 // An announcer remembers how far our changes have been broadcast.
 type announcer struct {
 	version uint64
-	limit   int // the size of a broadcast; it shrinks if the node has small packets
+	limit   int // This limit on the bytes of a broadcast shrinks if the node has small packets.
 }
 
 // announce broadcasts our changes, until the node is closed.

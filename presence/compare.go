@@ -15,13 +15,13 @@ const (
 	keepHidden = 5 * time.Minute
 )
 
-// A sighting is the position that a member has for the process at an address.
+// A sighting says how many changes a member has seen from the process at an address.
 type sighting struct {
 	addr netip.AddrPort
 	position
 }
 
-// compareRegularly compares our versions with those of one random member at a time, until the node is closed.
+// compareRegularly compares our versions with the versions of one random member at a time, until the node is closed.
 func (t *Table) compareRegularly() {
 	sleep(t.ctx, rand.N(compareInterval))
 	ticker := time.NewTicker(compareInterval)
@@ -39,8 +39,7 @@ func (t *Table) compareRegularly() {
 	}
 }
 
-// review fetches from the members whose changes are overdue, and drops those that have been down for long. It returns the
-// living members that have the table.
+// review fetches overdue changes, and drops members that have long been down. It returns the alive members that have the table.
 func (t *Table) review() (partners []selkie.ID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -76,7 +75,7 @@ func (t *Table) compareWith(partner selkie.ID) {
 	t.hear(theirs...)
 }
 
-// sightings returns our own position, and then in random order those of the members whose entries we show.
+// sightings returns our own position, and then in random order the positions of the members whose entries we show.
 func (t *Table) sightings() []sighting {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -89,7 +88,7 @@ func (t *Table) sightings() []sighting {
 	return known
 }
 
-// hear notes what another member knows.
+// hear notes the positions that another member knows, so that review can fetch what we lack.
 func (t *Table) hear(theirs ...sighting) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 )
 
 // A fetch asks for a small page first, which fits into a datagram and closes most gaps. Only a member that has answered
-// is asked for large pages, so those that do not answer cannot hold up the copies of the others.
+// is asked for large pages, so silent members cannot hold up the copies of the others.
 const (
 	smallPage        = 1000
 	largePage        = 128 << 10
@@ -54,7 +54,6 @@ func (t *Table) fetch(ctx context.Context, r *replica, member selkie.ID) {
 	}
 }
 
-// fetchPage asks for one page and applies it.
 func (t *Table) fetchPage(ctx context.Context, r *replica, member selkie.ID, size int) error {
 	running := t.smallRequests
 	if size == largePage {
@@ -137,7 +136,7 @@ func (t *Table) takeBroadcast(r *replica, d delta) {
 }
 
 // hasRoom reports whether the table stays within its ceiling with the entries that the sender of a delta has. During a copy a
-// replica can also have as many outdated ones. The mutex is held.
+// replica can also have as many outdated entries. The mutex is held.
 func (t *Table) hasRoom(r *replica, d delta) bool {
 	return t.view.size-r.size+d.size <= t.limits.ceiling && r.size <= 2*t.limits.own
 }

@@ -8,7 +8,7 @@ import (
 
 // A keyIndex is a sorted set of keys. It is divided into blocks, so that a change moves only a few hundred of them.
 type keyIndex struct {
-	blocks [][]string // none is empty
+	blocks [][]string // No block is empty.
 }
 
 const maxBlock = 256

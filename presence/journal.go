@@ -8,8 +8,8 @@ import (
 
 // A position says how far the changes of one process go.
 type position struct {
-	process uint64 // a random number that is never zero; the member's ID can change while its process runs
-	version uint64 // the number of changes
+	process uint64 // The number is random and never zero. A member's ID would not do, as it can change while the process runs.
+	version uint64 // The version counts the changes.
 }
 
 // A journal has this member's entries and recent deletions in the order of their versions. Broadcasts, repairs and whole
@@ -17,7 +17,7 @@ type position struct {
 type journal struct {
 	position
 	lines   []line
-	horizon uint64 // the version of the latest deletion that was dropped
+	horizon uint64 // The latest deletion that was dropped had this version.
 }
 
 // A line keeps its version when its record is replaced, so that the lines stay sorted.
@@ -28,7 +28,7 @@ type line struct {
 
 func newJournal() journal { return journal{position: position{process: rand.Uint64() | 1}} }
 
-// deletionsToKeep returns how many deletions a member with some entries remembers. A reader that has missed more copies
+// deletionsToKeep returns how many deletions a member remembers. A reader that has missed more deletions copies
 // all entries again. The number grows with the entries, so that a long copy is not overtaken by the deletions.
 func deletionsToKeep(entries int) int { return 1024 + entries/8 }
 

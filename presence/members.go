@@ -38,8 +38,7 @@ func (t *Table) replaceMembers(members []selkie.Member) {
 	}
 }
 
-// updateMember handles the new state of a member. isSameProcess says that a new ID is not due to a restart. The mutex is
-// held.
+// updateMember applies a member's new state. isSameProcess says that a new ID is not due to a restart. The mutex is held.
 func (t *Table) updateMember(member selkie.Member, isSameProcess bool) {
 	r := t.replicas[member.Addr()]
 	switch {

@@ -10,7 +10,6 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// readyInterval is how often WaitReady looks again.
 const readyInterval = 20 * time.Millisecond
 
 var errNotCopied = errors.New("they have not arrived yet")

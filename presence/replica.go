@@ -20,12 +20,12 @@ type replica struct {
 	share
 	cursor
 	isCopying  bool  // Records that the current copy has not confirmed may be left.
-	incomplete error // why entries may be missing, or nil
+	incomplete error // The error says why entries may be missing, and is otherwise nil.
 
-	stopFetch context.CancelFunc // nil unless a fetch is running
-	early     []delta            // the broadcasts that came during the fetch, and did not follow the cursor
+	stopFetch context.CancelFunc // The function is nil unless a fetch is running.
+	early     []delta            // These broadcasts came during the fetch, and left a gap after the cursor.
 
-	behindSince time.Time // when another member first knew of later changes; zero after each progress
+	behindSince time.Time // Another member has known of later changes since then. Progress resets the time.
 	downSince   time.Time
 }
 
@@ -36,7 +36,7 @@ func (r *replica) canTake(d delta) bool {
 }
 
 // apply makes the changes of a delta that the replica can take. A delta has only records that were current at its end, so
-// one that overlaps earlier deltas undoes nothing.
+// a delta that overlaps earlier deltas undoes nothing.
 func (r *replica) apply(v *view, d delta) {
 	if d.through <= r.version {
 		return
@@ -61,7 +61,7 @@ func (r *replica) beginCopy(v *view, first delta) {
 	r.isCopying = true
 }
 
-// finish is called when the replica has caught up with its member.
+// finish shows a replica that has caught up with its member, without the entries that a new copy has not confirmed.
 func (r *replica) finish(v *view) {
 	if r.isCopying {
 		for key, old := range r.entries {

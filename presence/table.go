@@ -13,7 +13,7 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// Limits in bytes. An entry counts as its key, its value and entryOverhead.
+// These limits are in bytes. An entry counts as its key, its value and entryOverhead.
 const (
 	maxKey        = 255
 	maxValue      = 16 << 10
@@ -22,14 +22,13 @@ const (
 
 // limits are the sizes of a table, in bytes.
 type limits struct {
-	own     int // Set keeps this member's entries within it.
-	all     int // Set does not let the table grow beyond it.
-	ceiling int // Entries of other members are refused beyond it. It leaves room for the two sides of a partition.
+	own     int // Set keeps this member's entries within this size.
+	all     int // Set does not let the table grow beyond this size.
+	ceiling int // Entries of other members are refused beyond this size, which allows for both sides of a partition.
 }
 
 var defaultLimits = limits{own: 16 << 20, all: 256 << 20, ceiling: 512 << 20}
 
-// A limitError says which limit a call would exceed.
 type limitError struct {
 	kind    error
 	subject string
@@ -47,9 +46,9 @@ type Table struct {
 	node   *selkie.Node
 	topic  *selkie.Topic
 	limits limits
-	ctx    context.Context // ends when the node is closed
+	ctx    context.Context // The context ends when the node is closed.
 
-	unannounced   chan struct{} // wakes the goroutine that broadcasts our changes
+	unannounced   chan struct{} // A signal wakes the goroutine that broadcasts our changes.
 	smallRequests slots
 	largeRequests slots
 	indexing      sync.Once
@@ -217,7 +216,7 @@ func (t *Table) All() iter.Seq[Entry] {
 	return func(yield func(Entry) bool) { slices.Values(sortEntries(t.snapshot()))(yield) }
 }
 
-// WithPrefix is like [Table.All] for the entries whose keys begin with a prefix, such as "lobby/" for the users of one room.
+// WithPrefix returns the entries of [Table.All] whose keys begin with a prefix, such as "lobby/" for the users of one room.
 // Its time grows with the number of members and of results, and hardly with the size of the table. The first call builds
 // an index, which takes about 25 bytes for each entry from then on.
 func (t *Table) WithPrefix(prefix string) iter.Seq[Entry] {

@@ -41,7 +41,7 @@ func (r *record) size() int {
 type share struct {
 	member  selkie.Member
 	entries map[string]*record
-	index   keyIndex // empty unless the view is indexed
+	index   keyIndex // The index is empty unless the view is indexed.
 	size    int
 	isShown bool
 }
@@ -50,10 +50,10 @@ type share struct {
 type view struct {
 	size      int
 	watchers  []*watcher
-	isIndexed bool // the program has asked for a prefix
+	isIndexed bool // The program has called WithPrefix.
 }
 
-// put stores or deletes an entry, and returns the one that it replaces.
+// put stores or deletes an entry, and returns the record that it replaces.
 func (v *view) put(s *share, next *record) (old *record) {
 	if s.entries == nil {
 		s.entries = make(map[string]*record)
@@ -81,7 +81,6 @@ func (v *view) put(s *share, next *record) (old *record) {
 	return old
 }
 
-// show shows or hides all entries of a share.
 func (v *view) show(s *share, isShown bool) {
 	if s.isShown == isShown {
 		return

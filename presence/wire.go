@@ -14,7 +14,7 @@ const (
 	kindSightings  byte = 4
 )
 
-// Upper bounds on the bytes that the encoding adds.
+// The encoding adds at most this many bytes to a delta and to a change.
 const (
 	maxDeltaHead  = 1 + 8 + 4*binary.MaxVarintLen64
 	maxChangeHead = 1 + 3
@@ -26,8 +26,8 @@ var errMalformed = errors.New("the message is malformed, or of a later release")
 type delta struct {
 	process        uint64
 	after, through uint64
-	latest         uint64 // the version that the process has reached
-	size           int    // the bytes of all its entries, as the limits count them
+	latest         uint64 // The process has reached this version.
+	size           int    // All entries of the process have this many bytes, as the limits count them.
 	changes        []record
 }
 
@@ -78,7 +78,7 @@ func decodeDelta(b []byte) (delta, error) {
 type fetchRequest struct {
 	sender position
 	cursor cursor
-	limit  int // the size of the page in bytes
+	limit  int // The page should have at most this many bytes.
 }
 
 func (q fetchRequest) encode() []byte {
@@ -95,7 +95,7 @@ func decodeFetchRequest(b []byte) (fetchRequest, error) {
 	return q, r.end()
 }
 
-// A comparison asks for the sightings of a member if their digest is another one.
+// A comparison asks a member for the positions that it knows, unless their digest equals the sender's.
 type comparison struct {
 	sender position
 	digest uint64

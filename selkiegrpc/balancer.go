@@ -18,8 +18,8 @@ import (
 type contextKey struct{}
 
 // WithKey returns a context whose calls go to the first endpoint of [selkie.EndpointSet.ForKey]. If the connection to
-// that has failed, they go to the second or third. An attempt that gets no answer fails only after gRPC's connect timeout,
-// which grpc.WithConnectParams sets. An empty key stands for none.
+// that endpoint has failed, they go to the second or third. An attempt that gets no answer fails only after gRPC's connect
+// timeout, which grpc.WithConnectParams sets. An empty key stands for none.
 func WithKey(ctx context.Context, key string) context.Context {
 	return context.WithValue(ctx, contextKey{}, key)
 }
@@ -46,7 +46,7 @@ func (policy) Build(conn balancer.ClientConn, options balancer.BuildOptions) bal
 type routes struct {
 	service string
 	set     selkie.EndpointSet
-	arrived *atomic.Bool // tells the resolver that gRPC uses our policy
+	arrived *atomic.Bool // The balancer sets this to tell the resolver that gRPC uses our policy.
 }
 
 // A router keeps a connection to each endpoint.
@@ -70,7 +70,7 @@ func (r router) UpdateClientConnState(state balancer.ClientConnState) error {
 // A routingConn replaces each picker on its way to gRPC with ours.
 type routingConn struct {
 	balancer.ClientConn
-	routes atomic.Pointer[routes] // nil with another resolver than ours
+	routes atomic.Pointer[routes] // The routes are nil unless our resolver is in use.
 	load   load
 }
 
@@ -101,10 +101,10 @@ func (c *routingConn) UpdateState(state balancer.State) {
 type picker struct {
 	routes
 	load        *load
-	connections map[string]balancer.State // by address
-	ready       []string                  // the addresses whose connections are ready
+	connections map[string]balancer.State // The key is the endpoint's address.
+	ready       []string                  // The connections to these addresses are ready.
 	turn        atomic.Uint32
-	fallback    balancer.Picker // waits or fails while no connection is ready
+	fallback    balancer.Picker // The fallback waits or fails while no connection is ready.
 }
 
 // Pick implements [balancer.Picker].

@@ -17,13 +17,13 @@ type target struct{ addr, method string }
 // zero value is ready.
 type load struct {
 	mu     sync.Mutex
-	open   map[target]int  // has no zeros
-	failed map[target]bool // has the targets whose latest call failed
+	open   map[target]int  // Targets without open calls have no entry.
+	failed map[target]bool // The latest call to each of these targets failed.
 }
 
 // choose returns the address at the index first, or one of the next if that has fewer open calls of a method.
 //
-// An endpoint that fails at once always looks idle. So one whose latest call failed never takes the turn of another. Its
+// An endpoint that fails at once always looks idle. So an endpoint whose latest call failed never takes the turn of another. Its
 // own turns show when it has recovered.
 func (l *load) choose(addrs []string, first int, method string) string {
 	l.mu.Lock()

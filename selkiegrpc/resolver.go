@@ -30,7 +30,7 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// name is that of the scheme and of the balancing policy.
+// name identifies both the URL scheme and the balancing policy.
 const name = "selkie"
 
 // ourPolicy is the value of loadBalancingConfig in a service config that selects the policy.
@@ -107,7 +107,7 @@ type follower struct {
 	config  *serviceconfig.ParseResult
 	cancel  context.CancelFunc
 	done    chan struct{}
-	arrived atomic.Bool // our policy has received a state
+	arrived atomic.Bool // Our balancing policy has received a state.
 }
 
 func (f *follower) run(ctx context.Context, checkPolicy bool) {
@@ -119,7 +119,7 @@ func (f *follower) run(ctx context.Context, checkPolicy bool) {
 	}
 	for set := range f.node.WatchEndpoints(ctx, f.service) {
 		attached := attributes.New(routesKey{}, routes{service: f.service, set: set, arrived: &f.arrived})
-		// An error only repeats that the set is empty, and the watch has the next one without being asked.
+		// An error only repeats that the set is empty, and the watch has the next set without being asked.
 		_ = f.conn.UpdateState(resolver.State{Endpoints: endpointsOf(set), ServiceConfig: f.config, Attributes: attached})
 		// UpdateState has waited for the policy. Another policy cannot be made to refuse only the calls that have a key.
 		if checkPolicy && !f.arrived.Load() && ctx.Err() == nil {
@@ -130,7 +130,6 @@ func (f *follower) run(ctx context.Context, checkPolicy bool) {
 	}
 }
 
-// These are the keys of our attributes.
 type (
 	routesKey     struct{}
 	generationKey struct{}

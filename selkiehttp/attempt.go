@@ -12,7 +12,7 @@ import (
 	"github.com/selkie-go/selkie"
 )
 
-// send tries one endpoint after another, until the request may have had an effect at one.
+// send tries one endpoint after another, until the request may have had an effect at an endpoint.
 func (t *Transport) send(base http.RoundTripper, r *http.Request, endpoints []selkie.Endpoint) (response *http.Response, err error) {
 	// Another kind of transport may send the requests for many endpoints through one connection to a proxy.
 	_, isDirect := base.(*http.Transport)
@@ -51,7 +51,7 @@ func (t *Transport) sendCounted(base http.RoundTripper, r *http.Request, to selk
 // watchBody makes the call of an attempt last as long as the body of its response.
 func (t *Transport) watchBody(response *http.Response, a *attempt, from selkie.Endpoint) {
 	if response.Request != nil {
-		// The context of the call ends with the body, but the program may go on using that of the request.
+		// The context of the call ends with the body, but the program may go on using the request's context.
 		response.Request = response.Request.WithContext(a.original.Context())
 	}
 	conn, isWritable := response.Body.(io.ReadWriteCloser)
@@ -73,20 +73,19 @@ func (t *Transport) watchBody(response *http.Response, a *attempt, from selkie.E
 type attempt struct {
 	original *http.Request
 	call     *call
-	isDirect bool // the transport's connections lead to the endpoint itself
+	isDirect bool // The transport's connections lead to the endpoint itself.
 
 	isConnecting atomic.Bool
 	// hasBegun says that the transport has begun to write a request that must not be repeated, or to read a body that
 	// cannot be read again. The transport may still connect again afterwards.
 	hasBegun atomic.Bool
-	keptBody atomic.Bool // the transport has tried to close the body while nothing was sent
+	keptBody atomic.Bool // The transport has tried to close the body while nothing was sent.
 }
 
 // isUnsent reports whether the transport is waiting for a connection, and has sent nothing that must not be repeated. It is
 // false for a transport that has no tracing.
 func (a *attempt) isUnsent() bool { return a.isConnecting.Load() && !a.hasBegun.Load() }
 
-// request returns the request for the endpoint.
 func (a *attempt) request(isFirst bool) (out *http.Request, err error) {
 	r := a.original
 	trace := &httptrace.ClientTrace{GetConn: func(string) { a.isConnecting.Store(true) }, GotConn: a.gotConn}
@@ -134,7 +133,7 @@ func isRepeatable(r *http.Request) bool {
 	return hasKey || hasOldKey
 }
 
-// A singleBody is a body that can be read only once, such as that of a proxy's client. A transport closes it when it
+// A singleBody is a body that can be read only once, as in a reverse proxy. A transport closes it when it
 // cannot connect, but the next attempt still needs it.
 type singleBody struct{ *attempt }
 

@@ -20,7 +20,7 @@ type call struct {
 	addr    netip.AddrPort
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
-	conn    atomic.Pointer[io.Closer] // nil unless the connection is known to lead to this endpoint alone
+	conn    atomic.Pointer[io.Closer] // conn is nil unless the connection is known to lead to this endpoint alone.
 
 	// Once the call has begun, only the watcher's reviews use these fields.
 	member      selkie.Member

@@ -18,13 +18,13 @@ const (
 // out of reach, which then gets no more. The zero value is ready.
 type load struct {
 	mu         sync.Mutex
-	unanswered map[netip.AddrPort]int  // has no zeros
-	failed     map[netip.AddrPort]bool // has the endpoints whose latest request failed
+	unanswered map[netip.AddrPort]int  // Endpoints without such requests have no entry.
+	failed     map[netip.AddrPort]bool // The latest request to each of these endpoints failed.
 }
 
 // preferIdle takes endpoints in random order, and moves the one with the fewest unanswered requests to the front.
 //
-// An endpoint that fails at once always looks idle. So one whose latest request failed never moves forward: it gets at
+// An endpoint that fails at once always looks idle. So an endpoint whose latest request failed never moves forward: it gets at
 // most the share that chance gives it, and that share also shows when it has recovered.
 func (l *load) preferIdle(endpoints []selkie.Endpoint) {
 	l.mu.Lock()

@@ -16,11 +16,11 @@ const maxSecure = 1024
 // senders has the transports that a [Transport] has made itself. The zero value is ready.
 type senders struct {
 	mu     sync.Mutex
-	plain  *http.Transport            // the base with our defaults
-	secure map[string]*http.Transport // by service
+	plain  *http.Transport            // This is a copy of Transport.Base with our defaults.
+	secure map[string]*http.Transport // Each service has its own transport for https.
 }
 
-// of returns what sends the requests for a service.
+// of returns the transport that sends the requests for a service.
 func (s *senders) of(base http.RoundTripper, scheme, service string) http.RoundTripper {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -55,7 +55,7 @@ func withDefaults(base *http.Transport) *http.Transport {
 	own.Proxy = nil // A proxy would get the name of the service, and not the endpoint.
 
 	if own.DialContext == nil && own.Dial == nil { //nolint:staticcheck // DialContext would override a program's deprecated Dial.
-		// That allows for one lost packet, and leaves time to try another endpoint if a machine is off.
+		// The timeout allows for one lost packet, and leaves time to try another endpoint if a machine is off.
 		own.DialContext = (&net.Dialer{Timeout: 2 * time.Second}).DialContext
 	}
 	own.MaxIdleConnsPerHost = cmp.Or(own.MaxIdleConnsPerHost, 100)
@@ -64,7 +64,7 @@ func withDefaults(base *http.Transport) *http.Transport {
 	return own
 }
 
-// expecting returns a copy of a transport that expects the certificate of a service, and not that of an IP address.
+// expecting returns a copy of a transport that verifies certificates against the service's name, not the IP address.
 func expecting(base *http.Transport, service string) *http.Transport {
 	own := clone(base)
 	if own.TLSClientConfig == nil {

@@ -111,8 +111,7 @@ func (t *Transport) choose(r *http.Request, service string) ([]selkie.Endpoint, 
 	return endpoints, nil
 }
 
-// CloseIdleConnections closes the connections to endpoints that no request uses. [http.Client.CloseIdleConnections]
-// calls it.
+// CloseIdleConnections closes the unused connections to endpoints. [http.Client.CloseIdleConnections] calls it.
 func (t *Transport) CloseIdleConnections() {
 	t.senders.closeIdle()
 	if base, ok := t.Base.(interface{ CloseIdleConnections() }); ok {

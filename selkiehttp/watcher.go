@@ -13,8 +13,7 @@ import (
 )
 
 const (
-	// reviewInterval is how often the members of open calls are looked up. Events would not do, because an endpoint can
-	// stop being stale without one.
+	// reviewInterval is how often the members of open calls are polled. No event says when an endpoint stops being stale.
 	reviewInterval = time.Second
 	// staleGrace is how long calls go on after their endpoint was last stale. When a node that was cut off is back,
 	// the first member that it hears makes all others look dead until they have returned too.
@@ -25,7 +24,7 @@ const (
 // Transport needs no closing. The zero value is ready.
 type watcher struct {
 	mu    sync.Mutex
-	calls map[*call]bool // nil while the timer is not running
+	calls map[*call]bool // The map is nil while the timer is not running.
 }
 
 // begin returns a call to an endpoint, which is watched until it is finished or ctx ends.
@@ -76,10 +75,10 @@ func (w *watcher) review(node *selkie.Node) {
 	time.AfterFunc(reviewInterval, func() { w.review(node) })
 }
 
-// findLost updates what some calls know of their members, and returns those that will never be answered.
+// findLost refreshes the member of each call, and returns the calls that will never be answered.
 func findLost(node *selkie.Node, calls []*call) (lost []*call) {
 	now := time.Now()
-	doubted := make(map[netip.AddrPort]bool)
+	mayServe := make(map[netip.AddrPort]bool)
 	for _, c := range calls {
 		// A member that was forgotten keeps its last state.
 		if latest, ok := node.Member(c.member.Addr()); ok {
@@ -89,10 +88,10 @@ func findLost(node *selkie.Node, calls []*call) (lost []*call) {
 			c.sparedUntil = time.Time{}
 			continue
 		}
-		if _, ok := doubted[c.addr]; !ok {
-			doubted[c.addr] = mayStillServe(node, c.member, c.addr)
+		if _, ok := mayServe[c.addr]; !ok {
+			mayServe[c.addr] = mayStillServe(node, c.member, c.addr)
 		}
-		if doubted[c.addr] {
+		if mayServe[c.addr] {
 			c.sparedUntil = now.Add(staleGrace)
 		}
 		if now.After(c.sparedUntil) {
@@ -106,7 +105,7 @@ func findLost(node *selkie.Node, calls []*call) (lost []*call) {
 // machine has closed the connections of that process, and those that remain lead to a server beside a killed agent.
 func isSilentAndDown(m selkie.Member) bool { return m.State == selkie.Down && !m.Gone() }
 
-// mayStillServe reports whether the node has reason to doubt that an address of a member which is down is dead. That is
+// mayStillServe reports whether a server may still run at an address although its member is down. That is
 // so if the address is still an endpoint. A drained or failing offer never is one, so the other endpoints of its service
 // show whether the node may be cut off: it then keeps them although their members are not alive.
 func mayStillServe(node *selkie.Node, m selkie.Member, at netip.AddrPort) bool {

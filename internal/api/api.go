@@ -34,8 +34,8 @@ type BroadcastRequest struct {
 
 // A QueryRequest is answered with a line for each member.
 type QueryRequest struct {
-	To             string            `json:"to,omitempty"`   // empty for all
-	Tags           map[string]string `json:"tags,omitempty"` // for a [TagFilter]
+	To             string            `json:"to,omitempty"`   // An empty To stands for all members.
+	Tags           map[string]string `json:"tags,omitempty"` // The values are the patterns of a [TagFilter].
 	Payload        []byte            `json:"payload"`
 	PayloadText    *string           `json:"payload_text,omitempty"`
 	TimeoutSeconds float64           `json:"timeout_seconds"`
@@ -79,7 +79,7 @@ type WriteRequest struct {
 	ValueText      *string `json:"value_text,omitempty"`
 	Deleted        bool    `json:"deleted,omitempty"`
 	Sync           bool    `json:"sync,omitempty"`
-	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"` // of Sync
+	TimeoutSeconds float64 `json:"timeout_seconds,omitempty"` // The timeout limits the wait for Sync.
 	KeyBytes       []byte  `json:"key_bytes,omitempty"`
 }
 
@@ -107,14 +107,14 @@ type KeyRequest struct {
 // A NewKeyRequest has a secret key. It is sent through a unix socket only.
 type NewKeyRequest struct {
 	Key   string `json:"key"`
-	Force bool   `json:"force,omitempty"` // accept the key although it was retired
+	Force bool   `json:"force,omitempty"` // Force accepts the key although it was retired.
 }
 
 // An AccessRequest asks all members whom they admit. Without a key or a certificate, their answers are compared.
 type AccessRequest struct {
-	RefusesKey         string  `json:"refuses_key,omitempty"`         // an ID
-	RefusesCertificate string  `json:"refuses_certificate,omitempty"` // in PEM format, with the CAs above it
-	Members            int     `json:"members,omitempty"`             // how many there are at least
+	RefusesKey         string  `json:"refuses_key,omitempty"`         // The key is given by its ID.
+	RefusesCertificate string  `json:"refuses_certificate,omitempty"` // The certificate and its CAs are in PEM format.
+	Members            int     `json:"members,omitempty"`             // The cluster has at least this many members.
 	IgnoreLeft         bool    `json:"ignore_left,omitempty"`
 	TimeoutSeconds     float64 `json:"timeout_seconds,omitempty"`
 }
@@ -124,7 +124,7 @@ type Failure struct {
 	Error string `json:"error"`
 }
 
-// Merge returns one JSON object with the keys of several, of which none is empty.
+// Merge returns one JSON object with the keys of all the given objects, none of which may be empty.
 func Merge(objects ...any) (json.RawMessage, error) {
 	var all []byte
 	for _, o := range objects {

@@ -107,11 +107,11 @@ func members(object json.RawMessage) iter.Seq2[string, json.RawMessage] {
 
 // fields knows which fields a request may have, and which it has.
 type fields struct {
-	names   []string                   // in the order of the struct
-	places  map[string]any             // pointers into the struct
-	given   map[string]json.RawMessage // as they were written
-	unknown string                     // describes the first unknown field or parameter
-	others  []string                   // the names of the unknown parameters, and of the unknown fields that are not null
+	names   []string                   // The names are in the order of the struct.
+	places  map[string]any             // The values point into the struct.
+	given   map[string]json.RawMessage // The values are as the client wrote them.
+	unknown string                     // unknown describes the first unknown field or parameter.
+	others  []string                   // others names the unknown parameters, and the unknown fields that are not null.
 }
 
 func fieldsOf(req any) *fields {
@@ -139,7 +139,6 @@ func (f *fields) noteUnknown(kind, name string) {
 	}
 }
 
-// take stores a member of the object.
 func (f *fields) take(name string, value json.RawMessage) error {
 	field, ok := f.find(name)
 	switch before := f.given[field]; {
@@ -289,7 +288,6 @@ func kindFor(place any) string {
 	return "of another type"
 }
 
-// kindOf returns what JSON calls a value.
 func kindOf(value json.RawMessage) string {
 	switch value[0] {
 	case '{':
@@ -304,7 +302,7 @@ func kindOf(value json.RawMessage) string {
 	return "a number"
 }
 
-// shown is kindOf, but returns a number itself, which may be out of range.
+// shown describes a value for an error: by its kind, or literally if it is a number, which may be out of range.
 func shown(value json.RawMessage) string {
 	if kind := kindOf(value); kind != "a number" {
 		return kind

@@ -42,7 +42,6 @@ func elements(container []byte) iter.Seq[[]byte] {
 	}
 }
 
-// countElements returns the length of a valid JSON list or object.
 func countElements(container []byte) (n int) {
 	for range elements(container) {
 		n++

@@ -57,7 +57,7 @@ func (r *WriteRequest) check(f *fields) error {
 		}
 		return nil
 	}
-	return f.takeText("value", &r.Value, r.ValueText)
+	return f.takeText("value", &r.Value, r.ValueText) // The value is optional, because release 0.2 omits an empty value.
 }
 
 func (*SyncRequest) check(f *fields) error { return f.onlyKnown() }
@@ -75,11 +75,10 @@ func NoSuchKey(key string) string {
 type ExportedEntry struct {
 	Line  int
 	Key   string
-	Value []byte // nil for a deletion
+	Value []byte // Value is nil for a deletion.
 }
 
-// ReadExport yields the entries of a text that has JSON objects, or lists of them. An error names its line, and ends the
-// sequence.
+// ReadExport yields the entries of a text with JSON objects or lists of them. An error names its line and ends the sequence.
 func ReadExport(content []byte) iter.Seq2[ExportedEntry, error] {
 	return func(yield func(ExportedEntry, error) bool) {
 		text, err := input.Text(content)
@@ -107,8 +106,8 @@ type exportReader struct {
 	text     []byte
 	decoder  *json.Decoder
 	isInList bool
-	offset   int // of the latest token
-	line     int // of the same
+	offset   int // The latest token begins at this offset.
+	line     int // The latest token is on this line.
 }
 
 var errCutOff = errors.New("the input ends in the middle of its JSON")

@@ -12,7 +12,7 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// How long a request waits for a lease.
+// These constants say how long a request waits for a lease.
 const (
 	DefaultLeaseWait = 30 * time.Second
 	MaxLeaseWait     = time.Minute
@@ -23,7 +23,7 @@ const MaxLeaseServices = 16
 
 // A FoundRequest founds the group that grants leases.
 type FoundRequest struct {
-	Voters []string `json:"voters,omitempty"` // names of members
+	Voters []string `json:"voters,omitempty"` // The voters are given by their member names.
 	Force  bool     `json:"force,omitempty"`
 }
 
@@ -31,13 +31,13 @@ type FoundRequest struct {
 type AcquireRequest struct {
 	Holder         string            `json:"holder"`
 	Secret         string            `json:"secret,omitempty"`
-	Services       map[string]string `json:"services,omitempty"` // PORT or IP:PORT, by name
+	Services       map[string]string `json:"services,omitempty"` // Services maps names to PORT or IP:PORT.
 	Wait           bool              `json:"wait,omitempty"`
-	TimeoutSeconds float64           `json:"timeout_seconds,omitempty"` // of Wait
-	TTLSeconds     float64           `json:"ttl_seconds,omitempty"`     // zero stands for the agent's TTL
+	TimeoutSeconds float64           `json:"timeout_seconds,omitempty"` // The timeout limits the wait.
+	TTLSeconds     float64           `json:"ttl_seconds,omitempty"`     // Zero stands for the agent's TTL.
 }
 
-// The limits of the TTL of a lease.
+// The TTL of a lease must be within these limits.
 const (
 	MinLeaseTTL = 3 * time.Second
 	MaxLeaseTTL = 30 * time.Second
@@ -46,7 +46,7 @@ const (
 // A Granted answers an AcquireRequest.
 type Granted struct {
 	Token        uint64  `json:"token"`
-	ValidSeconds float64 `json:"valid_seconds"` // from when the client sent the request
+	ValidSeconds float64 `json:"valid_seconds"` // The time counts from when the client sent the request.
 }
 
 // A ReleaseRequest releases a lease.

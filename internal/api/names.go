@@ -21,7 +21,7 @@ func Addressed(text string, listed iter.Seq[netip.AddrPort]) []netip.AddrPort {
 		return nil
 	}
 	if withDefault, _ := input.ParseAddress(text, input.DefaultPort); withDefault == parsed {
-		return []netip.AddrPort{at} // the text has a port
+		return []netip.AddrPort{at} // The text has a port.
 	}
 	usual := []netip.AddrPort{netip.AddrPortFrom(at.Addr(), input.DefaultPort)}
 	var others []netip.AddrPort

@@ -38,7 +38,7 @@ func NewTagFilter(patterns map[string]string) (TagFilter, error) {
 	return filter, nil
 }
 
-// Matches reports whether a member has all tags of the filter. tag looks one up.
+// Matches reports whether a member has all tags of the filter. tag looks up a tag of the member.
 func (f TagFilter) Matches(tag func(key string) (string, bool)) bool {
 	for key, pattern := range f {
 		if value, ok := tag(key); !ok || !pattern.MatchString(value) {

@@ -29,8 +29,7 @@ func (f *fields) require(names ...string) error {
 	return nil
 }
 
-// expect is for a target or a value that has a default. If none of its fields is given, an unknown field
-// is likely to be meant for it, and is refused. Other unknown fields are ignored.
+// expect checks optional fields. If none of them is given, it refuses an unknown field, which is probably a misspelling.
 func (f *fields) expect(names ...string) error {
 	if f.unknown == "" || slices.ContainsFunc(names, f.has) {
 		return nil
@@ -73,7 +72,7 @@ func (r *JoinRequest) check(f *fields) error {
 	switch {
 	case len(r.Seeds) == 0:
 		return errors.New("seeds is empty")
-	case len(list.Seeds) == 0: // one good seed is enough to join
+	case len(list.Seeds) == 0: // One valid seed is enough to join.
 		return fmt.Errorf("seeds: %w", list.Err())
 	}
 	return nil
@@ -86,7 +85,7 @@ func (r *TagsRequest) check(f *fields) error {
 		}
 	}
 	if len(r.Set)+len(r.Unset) == 0 {
-		clear(f.given) // empty ones count as missing
+		clear(f.given) // Empty fields count as missing.
 	}
 	return f.expect("set", "unset")
 }
@@ -110,7 +109,7 @@ func (r *QueryRequest) check(f *fields) error {
 		return errors.New("to names one member, and tags chooses several: give one of them")
 	}
 	err := cmp.Or(f.expect("to", "tags"), f.takeText("payload", &r.Payload, r.PayloadText), f.require("timeout_seconds"))
-	if r.To == All { // it goes with tags, so it does not show that all are meant
+	if r.To == All { // "*" is also sent with tags, so a misspelt "tags" must still be refused.
 		r.To = ""
 		err = cmp.Or(err, f.expect("tags"))
 	}
@@ -123,7 +122,6 @@ func (r *PingRequest) check(f *fields) error {
 
 func (r *ForgetRequest) check(f *fields) error { return f.requireWord("addr", &r.Addr) }
 
-// The commands of release 0.2 write an empty value as a key alone, so the value is not required.
 func (r *KeyRequest) check(f *fields) error    { return f.requireWord("id", &r.ID) }
 func (r *NewKeyRequest) check(f *fields) error { return f.requireWord("key", &r.Key) }
 
@@ -147,7 +145,7 @@ func (r *AccessRequest) check(f *fields) error {
 func (*DrainRequest) check(f *fields) error  { return f.refuseUnknown() }
 func (*ResumeRequest) check(f *fields) error { return f.refuseUnknown() }
 
-// refuseUnknown is for a request without a target. An unknown field may be meant to name a member or a service.
+// refuseUnknown refuses any unknown field, because the client may have meant it to name another member or a service.
 func (f *fields) refuseUnknown() error {
 	if f.unknown == "" {
 		return nil
@@ -155,8 +153,7 @@ func (f *fields) refuseUnknown() error {
 	return fmt.Errorf("%s is not known: the request is for the member that gets it, with all its services", f.unknown)
 }
 
-// CheckLeave returns an error if a request to leave names a member, or has too many fields to tell. Any other
-// body is ignored.
+// CheckLeave refuses a request to leave that names a member, or has too many fields to tell. It ignores any other body.
 func CheckLeave(body []byte, parameters []string) error {
 	names := slices.Clone(parameters)
 	if object, err := objectIn(body); err == nil {

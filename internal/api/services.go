@@ -10,7 +10,7 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// The range of an instance's TTL.
+// The TTL of an instance must be within these limits.
 const (
 	MinTTL = time.Second
 	MaxTTL = 24 * time.Hour
@@ -19,10 +19,10 @@ const (
 // A RegisterRequest adds or renews an instance of a service.
 type RegisterRequest struct {
 	Service    string  `json:"service"`
-	Addr       string  `json:"addr"` // PORT or IP:PORT
+	Addr       string  `json:"addr"` // Addr is PORT or IP:PORT.
 	TTLSeconds float64 `json:"ttl_seconds"`
 	Failure    string  `json:"failure,omitempty"`
-	Labels     string  `json:"labels,omitempty"` // separated by commas
+	Labels     string  `json:"labels,omitempty"` // The labels are separated by commas.
 }
 
 // A Registered answers a RegisterRequest with the address that other members see.

@@ -25,13 +25,13 @@ import (
 type Member struct {
 	Addr  netip.AddrPort
 	State swim.State
-	Since time.Time // when it got that state
+	Since time.Time // The member has had its state since this time.
 	Self  bool
-	// IsGone says that its process is proven gone.
+	// IsGone says that the member's process is proven gone.
 	IsGone bool
-	// IsAccused says that it is a suspect with more than one accuser.
+	// IsAccused says that the member is a suspect with more than one accuser.
 	IsAccused bool
-	// LeftForRestart is when its agent ended with the intention to come back, or zero.
+	// LeftForRestart is when the member's agent ended with the intention to come back, or zero.
 	LeftForRestart time.Time
 }
 
@@ -45,9 +45,9 @@ func (m Member) IsRestarting(now time.Time) bool {
 // Evidence is the result of a node's own pings. It never changes.
 type Evidence struct {
 	Findings map[netip.AddrPort]Finding
-	// Answered is the latest such time of all members that are not silent.
+	// Answered is the latest [Finding].Answered among the members that are not silent.
 	Answered swim.Instant
-	// CutOff is since when half of the members are silent, or zero.
+	// CutOff is the time since which half of the members have been silent, or zero.
 	CutOff time.Time
 }
 
@@ -62,7 +62,7 @@ type Finding struct {
 	Answered swim.Instant
 	// SeemsReachable says that the node pings the member, and has not missed two answers in a row.
 	SeemsReachable bool
-	// IsReachedByOthers says that another member has reached it while this node could not.
+	// IsReachedByOthers says that another member has reached this member while this node could not.
 	IsReachedByOthers bool
 }
 
@@ -106,14 +106,14 @@ func (j Judgement) Equal(other Judgement) bool {
 // A Status says what becomes of an offer.
 type Status uint8
 
-// The statuses.
+// An offer has one of these statuses.
 const (
-	Absent  Status = iota // Its member is down, has left, or is proven gone.
-	Usable                // It is an endpoint.
-	Stale                 // It is an endpoint although its member is absent, because it probably works.
-	Kept                  // It is an endpoint although its member is silent, because too few others answer.
-	Silent                // It is avoided by rule E2.
-	Accused               // It is avoided by rule E4.
+	Absent  Status = iota // The offer's member is down, has left, or is proven gone.
+	Usable                // The offer is an endpoint.
+	Stale                 // The offer is an endpoint although its member is absent, because it probably works.
+	Kept                  // The offer is an endpoint although its member is silent, because too few others answer.
+	Silent                // The offer is avoided because its member does not answer pings (rule E2).
+	Accused               // The offer is avoided because several members suspect its member (rule E4).
 )
 
 // IsEndpoint reports whether callers are sent to an offer.
@@ -135,9 +135,9 @@ func (s Status) Trouble() string {
 // A tally sums up the evidence about the usable offers of one service.
 type tally struct {
 	usable, silent int
-	// answered is when the latest ping was sent that an endpoint has answered which is not silent.
+	// answered is the send time of the latest ping that a responsive endpoint has answered.
 	answered          swim.Instant
-	isReachedByOthers bool // It is true of at least one silent member.
+	isReachedByOthers bool // Other members reach at least one of the silent members.
 	hasSelf           bool
 }
 
@@ -163,8 +163,7 @@ func (j Judgement) tally(offers []Member) tally {
 	return t
 }
 
-// Choose returns the status of each offer of one service. The offers are given by their members, and are neither
-// failing nor drained.
+// Choose returns the status of each offer of one service. offers lists the members of its healthy, undrained offers.
 func (j Judgement) Choose(offers []Member) []Status {
 	t := j.tally(offers)
 	ignoresPings := t.isReachedByOthers && 2*t.silent > t.usable // Rule E3.

@@ -13,9 +13,9 @@ const maxPeriods = 1024
 // a [History], it is not saved. The zero value is empty. Any goroutine may use it.
 type Activity struct {
 	mu       sync.Mutex
-	members  map[string]Member // by address; only those that are drained or have offers
-	services map[string]Tally  // by name
-	periods  []period          // oldest first
+	members  map[string]Member // The key is the address. Only members that are drained or have offers are kept.
+	services map[string]Tally  // The key is the service's name.
+	periods  []period          // The oldest period comes first.
 }
 
 // A subject is what a period is about: a member, a service, or an endpoint of a service on a member.
@@ -24,13 +24,12 @@ type subject struct{ member, service, endpoint string }
 // A period is a time in which a subject was in trouble or was drained.
 type period struct {
 	subject
-	word      string // failing, drained or outage
-	name      string // of the member
+	word      string // The word is failing, drained or outage.
+	name      string // The member had this name.
 	reason    string
 	from, end time.Time
 }
 
-// The words for periods.
 const (
 	failing = "failing"
 	drained = "drained"
@@ -71,7 +70,7 @@ func (p period) continues(other period) bool {
 	return p.subject == other.subject && p.word == other.word
 }
 
-// troublesOf returns the periods that are open while a member has a record.
+// troublesOf returns a period for the drain of a member, or else for each of its failing or drained offers.
 func troublesOf(m Member) (all []period) {
 	if m.Drained != "" {
 		return []period{{subject: subject{member: m.Addr}, word: drained, name: m.Name, reason: m.Drained}}

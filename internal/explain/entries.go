@@ -15,22 +15,22 @@ import (
 const (
 	maxMaps        = 200
 	entriesPerPage = 50
-	maxShownText   = 1000 // bytes of a value
+	maxShownText   = 1000 // At most this many bytes of a value are shown.
 	maxShownBinary = 24
 )
 
 // A MapList has the first maps of a cluster, sorted by name.
 type MapList struct {
 	Maps []Map `json:"maps"`
-	More int   `json:"more"` // left out
+	More int   `json:"more"` // This many maps are left out.
 	// Incomplete says why the cluster may have further maps and keys.
 	Incomplete string `json:"incomplete,omitempty"`
 }
 
-// A Map describes one map.
+// A Map has the name of a map and its number of keys.
 type Map struct {
-	Name  string `json:"name"`  // as it is, for requests
-	Shown string `json:"shown"` // with escapes
+	Name  string `json:"name"`  // Name is unescaped, for use in requests.
+	Shown string `json:"shown"` // Shown is the name with escapes.
 	Keys  int    `json:"keys"`
 }
 
@@ -46,7 +46,7 @@ func ListMaps(keys map[string]int) MapList {
 
 // A MapPage has some of the entries of a map that match a search.
 type MapPage struct {
-	Shown   string  `json:"shown"` // the name of the map
+	Shown   string  `json:"shown"` // Shown is the map's name with escapes.
 	Entries []Entry `json:"entries"`
 	Offset  int     `json:"offset"`
 	PerPage int     `json:"per_page"`
@@ -56,14 +56,13 @@ type MapPage struct {
 // An Entry is a key with the beginning of its value. Both have escapes for what cannot be printed.
 type Entry struct {
 	Key    string `json:"key"`
-	Value  string `json:"value"` // hexadecimal if Binary
+	Value  string `json:"value"` // A binary value is in hexadecimal.
 	Bytes  int    `json:"bytes"`
 	Binary bool   `json:"binary,omitempty"`
 	Cut    bool   `json:"cut,omitempty"`
 }
 
-// PageOfMap returns the entries whose keys contain a text in any case, from an offset on. If the offset is beyond them, it
-// returns the last page.
+// PageOfMap returns the page at offset, or else the last page, of the entries whose keys contain find in any letter case.
 func PageOfMap(name string, entries iter.Seq2[string, []byte], find string, offset int) MapPage {
 	type entry struct {
 		key   string

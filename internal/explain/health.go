@@ -11,9 +11,9 @@ import (
 // A Health is the judgement of a cluster, as one agent sees it. The headline, 'selkie top', 'selkie doctor' and the metric
 // selkie_health_level all show it.
 type Health struct {
-	Level    concern.Level     `json:"health"` // that of the worst concern
+	Level    concern.Level     `json:"health"` // The worst concern sets the level.
 	Headline string            `json:"headline"`
-	Concerns []concern.Concern `json:"concerns"` // the worst first
+	Concerns []concern.Concern `json:"concerns"` // The worst concern comes first.
 }
 
 // LevelOf returns the level of the worst concern in an area.
@@ -99,7 +99,7 @@ func (s *Scene) memberConcern() concern.Concern {
 // maxHealthScore is the highest score of local health that is no concern. The alert SelkieUnhealthy has the same limit.
 const maxHealthScore = 2
 
-// concerns returns those that follow from the status of the agent itself.
+// concerns returns the concerns that follow from the status of the agent itself.
 func (a Agent) concerns(isAlone bool) (all []concern.Concern) {
 	for _, p := range a.Problems {
 		if p.Kind == "leader-unfounded" && a.NotReady != "" {

@@ -34,9 +34,9 @@ type Member struct {
 	Tags        map[string]string `json:"tags,omitempty"`
 	Version     string            `json:"version,omitempty"`
 	Self        bool              `json:"self,omitempty"`
-	MovedTo     string            `json:"moved_to,omitempty"` // an address, see [MarkMoves]
+	MovedTo     string            `json:"moved_to,omitempty"` // [MarkMoves] sets this to the member's new address.
 	Services    []Offer           `json:"services,omitempty"`
-	Drained     string            `json:"drained,omitempty"` // of an active member: "drained", and the reason
+	Drained     string            `json:"drained,omitempty"` // A drained active member has "drained" and the reason here.
 	Generation  uint64            `json:"-"`
 	Incarnation uint64            `json:"-"`
 	Since       time.Time         `json:"-"`

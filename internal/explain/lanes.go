@@ -22,11 +22,11 @@ type Lane struct {
 	Addr  string   `json:"addr,omitempty"`
 	Clock string   `json:"clock"`
 	Judgement
-	Cause    string `json:"cause,omitempty"` // in a few words; an incident has only its evidence
+	Cause    string `json:"cause,omitempty"` // The cause is a few words. An incident has only its evidence.
 	Evidence string `json:"evidence"`
 	Marks    []Mark `json:"marks"`
 
-	at time.Time // its place in the timeline
+	at time.Time // The timeline is sorted by this time.
 }
 
 // A Mark is an episode on a lane.

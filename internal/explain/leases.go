@@ -12,13 +12,13 @@ const maxHolders = 200
 // Leases describes the group that grants leases. Its JSON has the form of GET /api/v1/leader.
 type Leases struct {
 	Voters          []Voter  `json:"voters"`
-	Holders         []Holder `json:"holders"` // nil if they are unknown
+	Holders         []Holder `json:"holders"` // Holders is nil if they are unknown.
 	MoreHolders     int      `json:"more_holders,omitempty"`
-	Unavailable     string   `json:"unavailable,omitempty"` // why they are unknown
+	Unavailable     string   `json:"unavailable,omitempty"` // Unavailable says why the holders are unknown.
 	GrantsInSeconds float64  `json:"grants_in_seconds,omitempty"`
 
-	IsUnavailable bool     `json:"-"` // there is a group, and no majority of it has answered in time
-	Tenures       []Tenure `json:"-"` // oldest first
+	IsUnavailable bool     `json:"-"` // There is a group, but no majority of it has answered in time.
+	Tenures       []Tenure `json:"-"` // The oldest tenure comes first.
 }
 
 // A Voter is a member that votes on leases.
@@ -35,7 +35,7 @@ type Holder struct {
 	Member     string `json:"member"`
 	MemberAddr string `json:"member_addr,omitempty"`
 	Token      uint64 `json:"token"`
-	Held       string `json:"held,omitempty"` // for how long, if that is known
+	Held       string `json:"held,omitempty"` // Held says how long the lease has been held, if that is known.
 }
 
 // A Tenure is the time for which a member has held a lease.

@@ -15,29 +15,28 @@ import (
 type Agent struct {
 	Cluster  string
 	Started  time.Time
-	NotReady string // why the agent is not ready
+	NotReady string // NotReady says why the agent is not ready.
 	Problems []concern.Problem
 	Warnings []concern.Problem
-	Leases   *Leases // nil if the cluster does not use them
+	Leases   *Leases // Leases is nil if the cluster does not use leases.
 	Keys     []Key
-	Health   int // the score of local health
+	Health   int // Health is the local health score, where 0 is best.
 
-	IsUninformed bool // the agent has not joined its cluster, so it may not know all endpoints
+	IsUninformed bool // The agent has not joined its cluster, so it may not know all endpoints.
 
 	Probes, ProbesFailed, Pauses, Refutations, Renewals uint64
 }
 
-// A Key has the names of the active members that lack a key and of those that accept it, and the number that encrypt
-// with it.
+// A Key names the active members that lack or accept an encryption key, and counts the members that encrypt with it.
 type Key struct {
 	ID        string
 	Missing   []string
 	Accepting []string
 	Using     int
 
-	Refusing   []string // those of Missing that have announced other keys
-	Encrypting []string // the other members that have announced that they encrypt with the key
-	IsPrimary  bool     // this agent encrypts with the key
+	Refusing   []string // These members of Missing have announced other keys.
+	Encrypting []string // These other members have announced that they encrypt with the key.
+	IsPrimary  bool     // This agent encrypts with the key.
 }
 
 // An Overview is the content of the page and of 'selkie top'.
@@ -45,15 +44,15 @@ type Overview struct {
 	Time  time.Time `json:"time"`
 	Title string    `json:"title"`
 	Health
-	Well         bool        `json:"well"` // the level is OK
+	Well         bool        `json:"well"` // The level of health is OK.
 	Summary      string      `json:"summary"`
-	Findings     []string    `json:"findings"` // the texts of [Health.Details]
+	Findings     []string    `json:"findings"` // The findings are the texts of [Health.Details].
 	GroupBy      string      `json:"group_by"` // the key of a tag, or empty
 	Members      []Member    `json:"members"`
 	Lanes        []Lane      `json:"lanes"`
-	MoreLanes    int         `json:"more_lanes"`    // left out
-	Services     []Service   `json:"services"`      // usable offers of all
-	MoreServices int         `json:"more_services"` // left out
+	MoreLanes    int         `json:"more_lanes"` // left out
+	Services     []Service   `json:"services"`
+	MoreServices int         `json:"more_services"` // This many services are left out.
 	Drains       []string    `json:"drains"`
 	Rollout      []Share     `json:"rollout"`
 	Vitals       [][2]string `json:"vitals"`
@@ -166,7 +165,7 @@ func (s *Scene) rollout(keys []Key) []Share {
 	for _, k := range keys[:min(len(keys), maxShares)] {
 		text := fmt.Sprintf("It is the primary key of %s.", count(k.Using, "member"))
 		switch {
-		case len(k.Missing) > 0 && len(k.Accepting) > 0 && k.Using == 0: // it may be the old key
+		case len(k.Missing) > 0 && len(k.Accepting) > 0 && k.Using == 0: // This may be the old key of a rotation.
 			text += " " + are(k.Missing, "without it.") + " It is accepted by " + list(k.Accepting) + "."
 		case len(k.Missing) > 0:
 			text += " " + are(k.Missing, "without it.")
@@ -176,7 +175,7 @@ func (s *Scene) rollout(keys []Key) []Share {
 	return all
 }
 
-// describeTag says that a value is a tag. A bare "version" would be taken for that of selkie.
+// describeTag says that a value is a tag. A bare "version" would be taken for selkie's version.
 func (m Member) describeTag(key string) string {
 	if m.Tags[key] == "" {
 		return "no tag " + key

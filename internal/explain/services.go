@@ -14,15 +14,15 @@ import (
 type Offer struct {
 	Name     string `json:"name"`
 	Addr     string `json:"addr"`
-	Fails    bool   `json:"fails,omitempty"`    // by its own report
-	Drained  bool   `json:"drained,omitempty"`  // by itself or with its member
-	Kept     bool   `json:"kept,omitempty"`     // it stays in answers, because its agent restarts, this one may be cut off, or it is silent
-	Avoided  bool   `json:"avoided,omitempty"`  // it is healthy, but this agent sends no calls to it
-	Silent   bool   `json:"silent,omitempty"`   // it gets calls although its member does not answer pings
-	Unusable string `json:"unusable,omitempty"` // why it takes no work, also if it does not fail
+	Fails    bool   `json:"fails,omitempty"`    // The member itself reports a failure.
+	Drained  bool   `json:"drained,omitempty"`  // The service or its whole member is drained.
+	Kept     bool   `json:"kept,omitempty"`     // The offer stays in answers: its agent restarts or is silent, or we may be cut off.
+	Avoided  bool   `json:"avoided,omitempty"`  // The offer is healthy, but this agent sends no calls to it.
+	Silent   bool   `json:"silent,omitempty"`   // The offer gets calls although its member does not answer pings.
+	Unusable string `json:"unusable,omitempty"` // Unusable says why the offer takes no work, even if it does not fail.
 
-	Down    bool `json:"-"` // its member is down
-	Expired bool `json:"-"` // it was registered, and its TTL has ended
+	Down    bool `json:"-"` // The member is down.
+	Expired bool `json:"-"` // The offer was registered, and its TTL has ended.
 }
 
 // A Tally counts the offers of one service. The health, the timeline and 'selkie doctor' all judge a service by it.
@@ -75,13 +75,13 @@ func (t *Tally) Kind(knowsCluster bool) concern.Kind {
 // A Service says how many endpoints of a service are usable, and why the others are not.
 type Service struct {
 	Share
-	Kept int `json:"kept,omitempty"` // endpoints that are not usable, but stay in answers
+	Kept int `json:"kept,omitempty"` // This many endpoints are not usable, but stay in answers.
 
 	tally       Tally
-	reasons     map[string][]string // the names of members, by the reason for which their endpoints are not usable
-	onDrained   int                 // healthy endpoints of drained members, whose names and reasons are in the list of drains
-	failing     []string            // the members that are not drained, and whose endpoints fail
-	unreachable []string            // the members whose endpoints are avoided or silent
+	reasons     map[string][]string // reasons maps each reason for an unusable endpoint to the names of the members.
+	onDrained   int                 // This many healthy endpoints are on drained members, which the list of drains names.
+	failing     []string            // These members are not drained, and their endpoints fail.
+	unreachable []string            // The endpoints of these members are avoided or silent.
 }
 
 func (s *Service) add(m Member, o Offer) {
@@ -107,21 +107,20 @@ func (s *Service) add(m Member, o Offer) {
 	}
 }
 
-// Limits of an overview.
+// These constants limit the size of an overview.
 const (
 	maxServices = 200
-	maxOffers   = 32 // of one member
-	maxReasons  = 3  // of one service
+	maxOffers   = 32 // The limit applies to each member.
+	maxReasons  = 3  // The limit applies to each service.
 	maxDrains   = 10
 )
 
-// services returns how many offers of each service are usable, and why the others are not. The services that lack
-// the greatest part are first.
+// services counts the usable offers of each service, and says why the others are unusable. The worst hit services come first.
 func (s *Scene) services() []Service {
 	byName := make(map[string]*Service)
 	for _, m := range s.members {
 		if m.MovedTo != "" {
-			continue // it is counted at its new address
+			continue // The member is counted at its new address.
 		}
 		for _, o := range m.Services {
 			if byName[o.Name] == nil {

@@ -12,15 +12,15 @@ type LaneKind string
 
 // The kinds of lanes.
 const (
-	LaneMember  LaneKind = "member" // one member, or those of an incident
+	LaneMember  LaneKind = "member" // The lane shows one member, or all members of an incident.
 	LaneService LaneKind = "service"
 	LaneDrain   LaneKind = "drain"
 	LaneLease   LaneKind = "lease"
 )
 
 const (
-	maxOtherLanes = 12 // of each kind besides members
-	maxMarks      = 32 // of a service or a drain
+	maxOtherLanes = 12 // The limit applies to each kind of lane except members.
+	maxMarks      = 32 // The limit applies to the lane of a service or a drain.
 )
 
 // timeline returns the lanes of members, services, drains and leases, the latest first, and how many it leaves out. Each
@@ -50,10 +50,10 @@ func (s *Scene) timeline(verdicts []verdict, leases *Leases) (lanes []Lane, more
 	return lanes, more
 }
 
-// memberOf returns the present name of the member of a period, or the one that it had then.
+// memberOf returns the present name of the member of a period, or the name that it had then.
 func (s *Scene) memberOf(p period) string { return cmp.Or(s.byAddr[p.member].Name, p.name) }
 
-// marks returns those of the latest periods. Outages come last, so that they are drawn on top.
+// marks returns the marks of the latest periods. Outages come last, so that they are drawn on top.
 func (s *Scene) marks(periods []period) []Mark {
 	var outages, others []Mark
 	for _, p := range periods {
@@ -84,8 +84,7 @@ func (s *Scene) drainLane(periods []period) Lane {
 	return l
 }
 
-// serviceLane tells of the latest outage of a service, and of the latest endpoint that failed or was drained. What has not
-// ended counts as the latest.
+// serviceLane describes a service's latest outage and latest failed or drained endpoint. Ongoing periods take precedence.
 func (s *Scene) serviceLane(periods []period) Lane {
 	l := Lane{Kind: LaneService, Name: periods[0].service, Marks: s.marks(periods), at: periods[len(periods)-1].from}
 	var lastOutage, lastEndpoint period

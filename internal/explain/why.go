@@ -86,8 +86,7 @@ type Step struct {
 	Text  string    `json:"text"`
 }
 
-// Why returns the history of the member with an address or a name. It includes that of the addresses from
-// which the member has moved.
+// Why returns the history of the member with an address or a name, including its episodes at earlier addresses.
 func (s *Scene) Why(member string) (_ Why, ok bool) {
 	addr, ok := s.find(member)
 	w := Why{Addr: addr, Text: addr, Episodes: []Account{}}
@@ -127,7 +126,7 @@ func (s *Scene) accounts(addr string) (all []Account) {
 	return all
 }
 
-// find returns the address of a member. Of several with a name, an active one comes first.
+// find returns the address of a member. If several members share the name, it prefers an active member.
 func (s *Scene) find(member string) (addr string, ok bool) {
 	if _, listed := s.byAddr[member]; listed || s.episodes[member] != nil {
 		return member, true

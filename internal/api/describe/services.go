@@ -18,8 +18,7 @@ import (
 )
 
 // Services returns the offers of the members that are active, down or restarting, sorted by name and address. A member that has
-// moved counts at its new address. The usable offers are those of [selkie.Node.Endpoints].
-// meant are services that this member should offer. It adds those that are missing.
+// moved counts at its new address. meant are the services that this member should offer, which are listed even if unannounced.
 func Services(members iter.Seq[selkie.Member], meant []selkie.Service) []client.Service {
 	all := []client.Service{}
 	add := func(m selkie.Member, s selkie.Service) {
@@ -47,7 +46,7 @@ func Services(members iter.Seq[selkie.Member], meant []selkie.Service) []client.
 	return withoutEarlierHolders(all)
 }
 
-// withoutEarlierHolders removes the offers that another one with a higher token has superseded.
+// withoutEarlierHolders removes the offers that an offer with a higher token has superseded.
 func withoutEarlierHolders(offers []client.Service) []client.Service {
 	highest := make(map[string]uint64)
 	for _, o := range offers {
@@ -74,7 +73,7 @@ func Endpoint(service string, e selkie.Endpoint) client.Service {
 }
 
 // Resolved makes a list of all offers agree with the endpoints of their services, which may be a moment newer. It leaves
-// the offers of a service alone that has no set.
+// a service's offers unchanged if sets has no entry for that service.
 func Resolved(offers []client.Service, sets map[string]selkie.EndpointSet) []client.Service {
 	type place struct {
 		service      string
@@ -120,7 +119,7 @@ func whyAvoided(o client.Service, set selkie.EndpointSet) string {
 	return why
 }
 
-// unannounced returns those of some services that a member has no tag for, each with a failure that says so.
+// unannounced returns the services in meant that a member has no tag for, each with a failure that says so.
 func unannounced(m selkie.Member, meant []selkie.Service) (missing []selkie.Service) {
 	announced := slices.Collect(m.Services())
 	for _, s := range meant {
@@ -139,8 +138,7 @@ func Selectors(m selkie.Member, service, labels string) []string {
 	return servicetag.Selectors(nil, service, labels, zone)
 }
 
-// Unusable returns why a service of a member that has not left is not [selkie.Member.Usable], or nothing if it is. It is not
-// escaped.
+// Unusable returns the unescaped reason why a service of a member that has not left is not [selkie.Member.Usable], or "".
 func Unusable(m selkie.Member, s selkie.Service) string {
 	switch drain := Drain(m); {
 	case IsRestarting(m):

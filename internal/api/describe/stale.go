@@ -17,7 +17,7 @@ type Resolver interface {
 	Resolve(ctx context.Context, name string) (selkie.EndpointSet, error)
 }
 
-// ResolveNow is [selkie.Node.Resolve] that fails instead of waiting for the node to join.
+// ResolveNow calls [selkie.Node.Resolve], but fails instead of waiting for the node to join.
 func ResolveNow(node Resolver, name string) (selkie.EndpointSet, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()

@@ -21,10 +21,10 @@ import (
 const (
 	maxAccessRequest     = 4 * inspect.MaxChain
 	defaultAccessSeconds = 5
-	accessAtOnce         = 128 // members that are asked at the same time
+	accessAtOnce         = 128 // This many members are asked at the same time.
 )
 
-// getAccess is postAccess with an empty request.
+// getAccess compares whom the members admit, without asking about a particular key or certificate.
 func (s *Server) getAccess(w http.ResponseWriter, r *http.Request) {
 	for range parametersOf(r) {
 		refuseInvalid(w, errors.New("there are no parameters: send a question about a key or a certificate with POST"))

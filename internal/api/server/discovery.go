@@ -10,9 +10,9 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// This file lists the services in the formats of other programs. After an error, both keep the list that they have.
+// This file lists the services for Prometheus and Traefik. After an error, both programs keep the list that they have.
 
-// The paths of these lists, which the metrics token may read.
+// The metrics token may also read these paths.
 const (
 	prometheusPath = "/discovery/prometheus"
 	traefikPath    = "/discovery/traefik"

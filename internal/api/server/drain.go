@@ -51,7 +51,7 @@ func conflictIfLeft(err error) error {
 	return err
 }
 
-// readOptionalBody is [ReadBody] for a small request that is complete without any field.
+// readOptionalBody decodes a small request as [ReadBody] does, but accepts an empty body.
 func readOptionalBody(w http.ResponseWriter, r *http.Request, req any) bool {
 	return accept(w, r, 64<<10, func(body []byte, parameters []string) error {
 		if len(bytes.TrimSpace(body)) == 0 {

@@ -52,7 +52,7 @@ type EventLog struct {
 type Event struct {
 	number           uint64
 	Kind, Addr, Name string
-	Data             []byte // in JSON
+	Data             []byte // Data is the event in JSON.
 }
 
 // NewEventLog returns an empty log.
@@ -74,7 +74,7 @@ func (l *EventLog) Listen(f func(Event)) {
 	l.listeners = append(l.listeners, f)
 }
 
-// Follow logs the events of a node until that is closed.
+// Follow logs the events of a node until the node is closed.
 func (l *EventLog) Follow(node *selkie.Node, log *slog.Logger) {
 	defer close(l.ended)
 	first := true
@@ -116,7 +116,6 @@ func (l *EventLog) begin(members []selkie.Member) {
 	}
 }
 
-// noteActivity records the drain and the offers of a member.
 func (l *EventLog) noteActivity(now time.Time, m selkie.Member) {
 	l.activity.Note(now, withOffers(m, describe.Services(slices.Values([]selkie.Member{m}), nil)))
 }
@@ -258,7 +257,7 @@ func (l *EventLog) snapshot(node *selkie.Node) (selkie.Event, uint64) {
 	return selkie.Event{Time: time.Now(), Kind: selkie.EventSnapshot, Member: self, Members: members}, l.next
 }
 
-// hasAll reports whether the log lists every one of some members, and agrees on which of them are active.
+// hasAll reports whether the log lists all the given members, and agrees on which of them are active.
 func (l *EventLog) hasAll(members iter.Seq[selkie.Member]) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

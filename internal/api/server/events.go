@@ -23,13 +23,13 @@ func (s *Server) getEvents(w http.ResponseWriter, r *http.Request) {
 // joinPoll is how often a stream that began with an incomplete snapshot looks whether the member has joined.
 const joinPoll = 100 * time.Millisecond
 
-// incompleteSuffix ends the ids of a stream until its complete snapshot, so that a client that resumes still gets that.
+// incompleteSuffix marks the event ids before a complete snapshot, so that a client that resumes still gets the snapshot.
 const incompleteSuffix = "-incomplete"
 
 // An eventCursor says what a client has got.
 type eventCursor struct {
-	next         uint64 // the number of its next event
-	isIncomplete bool   // its latest snapshot was
+	next         uint64 // The client needs the event with this number next.
+	isIncomplete bool   // The client's latest snapshot may lack members.
 }
 
 func (s *Server) sendEvents(w stream, r *http.Request) {
@@ -41,7 +41,7 @@ func (s *Server) sendEvents(w stream, r *http.Request) {
 	keep := time.NewTimer(keepAlive)
 	defer keep.Stop()
 	for {
-		isLast := s.events.hasEnded() // before, or the last events could come between the two
+		isLast := s.events.hasEnded() // Check before reading the events, or the log could add its last events and end in between.
 		events, more, complete := s.events.after(at.next)
 		if !known {
 			events, complete = nil, false
@@ -88,7 +88,7 @@ func (s *Server) sendEvents(w stream, r *http.Request) {
 
 // sendSnapshot writes an event with all members, and returns what the client then has.
 func (s *Server) sendSnapshot(w io.Writer) (eventCursor, error) {
-	isComplete := s.isLogComplete() // first, so that the snapshot is at least as recent
+	isComplete := s.isLogComplete() // Check before taking the snapshot, so that the snapshot is at least as recent.
 	snapshot, next := s.events.snapshot(s.node)
 	event, err := api.Merge(snapshot, struct {
 		Complete bool `json:"complete"`

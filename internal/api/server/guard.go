@@ -20,22 +20,22 @@ import (
 // A guard decides which requests are served.
 type guard struct {
 	tokens  atomic.Pointer[[]string] // If the list is empty, no token is required.
-	refused func(Refusal, string)    // may be nil
+	refused func(Refusal, string)    // The callback may be nil.
 	hosts   []string
 	origins http.CrossOriginProtection
-	most    int64 // requests at a time
+	most    int64 // At most this many requests run at a time.
 	running atomic.Int64
 
-	mostForLeases    int64 // if it is not zero, their routes are counted apart
+	mostForLeases    int64 // Unless this limit is zero, requests about leases are counted separately.
 	runningForLeases atomic.Int64
 
-	reloadTokens  atomic.Pointer[[]string] // see Server.SetReloadTokens
-	metricsTokens atomic.Pointer[[]string] // see Server.SetMetricsTokens
-	refreshTokens func(context.Context)    // may be nil
-	refreshing    atomic.Int64             // requests that wait for refreshTokens
+	reloadTokens  atomic.Pointer[[]string] // These tokens are accepted only for a reload.
+	metricsTokens atomic.Pointer[[]string] // These tokens are accepted only for metrics and discovery.
+	refreshTokens func(context.Context)    // The callback may be nil.
+	refreshing    atomic.Int64             // This many requests wait for refreshTokens.
 
 	mu       sync.Mutex
-	admitted map[*admission]struct{} // the running requests, except for trusted ones; the two limits bound them
+	admitted map[*admission]struct{} // These untrusted requests are running. The two limits bound their number.
 }
 
 func withoutEmpty(tokens ...string) *[]string {
@@ -85,7 +85,7 @@ func RefuseToken(w http.ResponseWriter) {
 	Refuse(w, http.StatusUnauthorized, "the token is missing or wrong")
 }
 
-// hasAnyToken reports whether a request has one of some tokens. The scheme may be in any letter case, see
+// hasAnyToken reports whether a request has one of the accepted tokens. The scheme may be in any letter case, see
 // RFC 9110, 11.1. A client may pass on the invisible characters of a token file.
 func hasAnyToken(r *http.Request, accepted []string) bool {
 	shown, _ := input.CutKeyword(r.Header.Get("Authorization"), "Bearer ")
@@ -110,8 +110,7 @@ func newGuard(cfg Config) *guard {
 	return g
 }
 
-// protect keeps pages of other sites from sending requests that change something, and from framing or
-// loading answers.
+// protect keeps other sites' pages from sending requests that change something, and from framing or loading answers.
 func (g *guard) protect(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		header := w.Header()
@@ -121,7 +120,7 @@ func (g *guard) protect(h http.Handler) http.Handler {
 		header.Set("X-Frame-Options", "DENY")
 		err := g.origins.Check(r)
 		if err == nil && r.URL.Path == "/" {
-			err = g.checkHost(r) // the page would load, but could not say why it stays empty
+			err = g.checkHost(r) // Otherwise the web UI would load, but could not say why it stays empty.
 		}
 		if err != nil {
 			Refuse(w, http.StatusForbidden, err.Error())

@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	leasePatience = 300 * time.Millisecond // how long an overview waits for the voters
-	leaseMaxAge   = 5 * time.Second        // how long it may then show their previous answer
+	leasePatience = 300 * time.Millisecond // An overview waits this long for the voters.
+	leaseMaxAge   = 5 * time.Second        // After that, it may show an earlier answer of up to this age.
 )
 
-// A leaseView asks the voters for the overviews, so that these do not wait for a missing majority. All overviews share
-// one question at a time. The zero value is ready to use.
+// A leaseView caches the voters' answer, so that an overview does not wait for a missing majority. All overviews share one
+// request at a time. The zero value is ready to use.
 type leaseView struct {
 	mu       sync.Mutex
-	pending  chan struct{} // closed when the present question ends; nil without one
+	pending  chan struct{} // The channel is closed when the running request ends, and is nil between requests.
 	latest   client.Leader
 	answered time.Time
 }

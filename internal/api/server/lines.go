@@ -32,8 +32,8 @@ func ServeLines[T any](s *Server, w http.ResponseWriter, r *http.Request, watch 
 	})
 }
 
-// sendEach calls send with each value of a sequence, until that ends or a write fails. In between it sends empty lines, which
-// show that the stream is alive.
+// sendEach calls send with each value of a sequence, until the sequence ends or a write fails. In between it sends empty lines,
+// which show that the stream is alive.
 func sendEach[T any](ctx context.Context, out stream, watch func(context.Context) iter.Seq[T], send func(T) error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup

@@ -48,7 +48,7 @@ const incompleteHeader = "Selkie-Incomplete"
 // listMaps answers with the result of list, which also reports whether it has found anything. The member refuses while it
 // copies the maps. If it has not found its cluster, it lists what it has and says so, but never says that there is nothing.
 func (s *Server) listMaps(w http.ResponseWriter, list func(incomplete string) (answer any, isFound bool)) {
-	report := insight.Of(s.node) // first, so that the maps are at least as recent
+	report := insight.Of(s.node) // Ask before reading the maps, so that they are at least as recent.
 	if report.LacksMaps {
 		refuseUnknown(w, "maps", report.Why)
 		return

@@ -56,7 +56,7 @@ func (s *Server) getOverview(w http.ResponseWriter, r *http.Request) {
 // sceneAndAgent gathers what the health and the overview are made of, including the leases.
 func (s *Server) sceneAndAgent(r *http.Request) (*explain.Scene, explain.Agent) {
 	quote := quoterFor(r)
-	leases := s.leases(r.Context(), quote) // first, because it may wait
+	leases := s.leases(r.Context(), quote) // The leases come first, because waiting for them would make the rest outdated.
 	a := s.agent(quote)
 	a.Leases = leases
 	return s.fullScene(quote), a
@@ -95,10 +95,10 @@ func (s *Server) getWhy(w http.ResponseWriter, r *http.Request) {
 // maxShownEndpoints is how many endpoints of one service the page gets.
 const maxShownEndpoints = 200
 
-// A serviceOverview has the first endpoints of a service. Those that are not usable come first.
+// A serviceOverview has the first endpoints of a service. Endpoints in trouble come first.
 type serviceOverview struct {
 	Endpoints []shownEndpoint `json:"endpoints"`
-	More      int             `json:"more"` // left out
+	More      int             `json:"more"` // This many endpoints are left out.
 }
 
 type shownEndpoint struct {
@@ -106,9 +106,9 @@ type shownEndpoint struct {
 	Member     string `json:"member"`
 	MemberAddr string `json:"member_addr"`
 	Labels     string `json:"labels,omitempty"`
-	State      string `json:"state"` // usable, not usable, avoided or kept
+	State      string `json:"state"` // The state is "usable", "not usable", "avoided" or "kept".
 	Reason     string `json:"reason,omitempty"`
-	Output     string `json:"output,omitempty"` // of the failing check, which only the endpoint's own agent has
+	Output     string `json:"output,omitempty"` // Only the endpoint's own agent has the output of its failing health check.
 }
 
 func (s *Server) getServiceOverview(w http.ResponseWriter, r *http.Request) {

@@ -13,7 +13,7 @@ type Queues struct {
 	changes, details queue
 }
 
-// NewQueues returns queues for so many changes and details. Each has at most so many bytes.
+// NewQueues returns queues that hold the given numbers of changes and details. bytes limits the size of each queue.
 func NewQueues(changes, details, bytes int) Queues {
 	return Queues{queue{most: changes, mostBytes: bytes}, queue{most: details, mostBytes: bytes}}
 }

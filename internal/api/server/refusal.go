@@ -10,15 +10,14 @@ import (
 // A Refusal is the reason why a request was refused because of its token.
 type Refusal string
 
-// The reasons for [Config.Refused].
+// [Config.Refused] gets one of these reasons.
 const (
-	RefusalMissing   Refusal = "missing"   // the request has no token
-	RefusalWrong     Refusal = "wrong"     // the token is not accepted
-	RefusalForbidden Refusal = "forbidden" // the metrics token was sent to another route
-	RefusalRevoked   Refusal = "revoked"   // the token was revoked while the request was running
+	RefusalMissing   Refusal = "missing"   // The request has no token.
+	RefusalWrong     Refusal = "wrong"     // The token is not accepted.
+	RefusalForbidden Refusal = "forbidden" // The metrics token was sent to another route.
+	RefusalRevoked   Refusal = "revoked"   // The token was revoked while the request was running.
 )
 
-// refuse answers a request whose token is not good for its route.
 func (g *guard) refuse(w http.ResponseWriter, r *http.Request) {
 	header := input.Trim(r.Header.Get("Authorization"))
 	switch {

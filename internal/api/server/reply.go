@@ -18,7 +18,7 @@ import (
 // Answer writes a value as JSON.
 func Answer(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", "application/json")
-	_ = writeLine(w, v) // the client may be gone
+	_ = writeLine(w, v) // The client may be gone.
 }
 
 // Refuse answers with an error status and a reason.
@@ -80,5 +80,4 @@ func statusOf(err error) int {
 	}
 }
 
-// writeLine writes a value as one line of JSON.
 func writeLine(w io.Writer, v any) error { return json.NewEncoder(escape.JSON(w)).Encode(v) }

@@ -32,12 +32,11 @@ func ReadBody(w http.ResponseWriter, r *http.Request, most int64, req any) bool 
 	return accept(w, r, most, func(body []byte, parameters []string) error { return api.Decode(body, parameters, req) })
 }
 
-// accept hands the body of a request and the names of its parameters to check, and refuses the request
-// after an error.
+// accept passes a request's body and parameter names to check, and refuses the request if check fails.
 func accept(w http.ResponseWriter, r *http.Request, most int64, check func(body []byte, parameters []string) error) bool {
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, most))
-	if isRevoked(r) { // a client can hold back its body for a while
-		return false // the guard answers
+	if isRevoked(r) { // The token may have been revoked while the client held back its body.
+		return false // The guard sends the refusal.
 	}
 	if _, big := errors.AsType[*http.MaxBytesError](err); big {
 		Refuse(w, http.StatusRequestEntityTooLarge, fmt.Sprintf("the request has more than %d bytes", most))
@@ -76,7 +75,7 @@ func parametersOf(r *http.Request) iter.Seq2[string, string] {
 	}
 }
 
-// inputChecks wrap the routes whose input is not a body for [ReadBody], also those of an agent.
+// inputChecks validate the input of the routes that do not use [ReadBody], including the agent's routes.
 var inputChecks = map[string]func(http.HandlerFunc) http.HandlerFunc{
 	"GET /api/v1/maps/{map}":       withParameters("key", "watch"),
 	"GET /api/v1/services":         withServiceParameters,
@@ -137,7 +136,7 @@ func readParameters(r *http.Request, known []string) (url.Values, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%s has a %% without two hexadecimal digits: write the sign itself as %%25", name)
 		}
-		if name != "key" { // spaces are part of a key
+		if name != "key" { // Spaces are part of a key.
 			value = strings.TrimSpace(value)
 		}
 		if values.Has(name) && values.Get(name) != value {

@@ -20,7 +20,7 @@ type admission struct {
 	cancel  context.CancelCauseFunc
 
 	mu        sync.Mutex
-	hasBegun  bool // the handler has begun its answer
+	hasBegun  bool // The handler has begun its answer.
 	isExempt  bool
 	isRevoked bool
 }
@@ -39,14 +39,14 @@ func (g *guard) serveRevocably(h http.Handler, w http.ResponseWriter, r *http.Re
 	}
 	g.report(RefusalRevoked, r)
 	if !a.hasBegun {
-		clear(w.Header()) // the handler may have described an answer of its own, such as a compressed one
+		clear(w.Header()) // The handler may have set headers for its own answer, such as Content-Encoding.
 		maps.Copy(w.Header(), header)
-		w.Header().Set("Connection", "close") // revoke has ended the reads of this connection
+		w.Header().Set("Connection", "close") // The revocation has ended all reads on this connection.
 		RefuseToken(w)
 	}
 }
 
-// whileAdmitted calls serve, unless the token was revoked since the guard checked it. Afterwards a no longer changes.
+// whileAdmitted calls serve, unless the token was revoked since the guard checked it. Afterwards the admission is constant.
 func (g *guard) whileAdmitted(a *admission, serve func()) {
 	g.mu.Lock()
 	g.admitted[a] = struct{}{}
@@ -107,7 +107,6 @@ func Exempt(r *http.Request) bool {
 	return a.isExempt
 }
 
-// isRevoked reports whether a request has been ended because its token was revoked.
 func isRevoked(r *http.Request) bool { return errors.Is(context.Cause(r.Context()), errRevoked) }
 
 // beginWrite returns an error if the handler may no longer write.

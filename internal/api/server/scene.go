@@ -73,7 +73,6 @@ func (s *Server) resolved(offers []client.Service) []client.Service {
 	return describe.Resolved(offers, sets)
 }
 
-// withOffers returns a member with its drain and its offers.
 func withOffers(m selkie.Member, offers []client.Service) explain.Member {
 	shown := describe.Explained(m)
 	if m.State.Active() {
@@ -92,7 +91,7 @@ func withOffers(m selkie.Member, offers []client.Service) explain.Member {
 // maxShownTags is how many tags of a member the page gets.
 const maxShownTags = 32
 
-// shortTags leaves out those of services and drains, which the page shows by themselves.
+// shortTags returns a member's first tags, without the tags of services and drains, which the web UI shows separately.
 func shortTags(m selkie.Member, quote quoter) map[string]string {
 	tags := make(map[string]string)
 	for key, value := range m.Tags() {
@@ -137,7 +136,7 @@ func (s *Server) agent(quote quoter) explain.Agent {
 	return a
 }
 
-// explainedKey describes a key, given the members that have announced any keys. Those of a new member are still unknown.
+// explainedKey describes a key, given the members that have announced any keys. A new member's keys are still unknown.
 func explainedKey(k selkie.KeyStatus, announcing map[selkie.ID]bool, quote quoter) explain.Key {
 	key := explain.Key{ID: k.ID.String(), Using: len(k.Using), IsPrimary: k.Primary}
 	for _, m := range k.Using {

@@ -99,7 +99,7 @@ func (s *Server) warnings() []api.Warning {
 	all := []api.Warning{}
 	if text := insight.FruitlessSeeds(s.node); text != "" {
 		all = append(all, api.Warning{Kind: api.WarningSeeds, Text: text})
-	} else if r := insight.Of(s.node); r.Knowledge == insight.Partial && len(s.node.Problems()) == 0 { // a problem follows after some seconds
+	} else if r := insight.Of(s.node); r.Knowledge == insight.Partial && len(s.node.Problems()) == 0 { // A problem soon replaces this.
 		all = append(all, api.Warning{Kind: api.WarningJoin, Text: "this member has not found its cluster yet: " + r.Why.Error()})
 	}
 	if s.cfg.Warnings != nil {

@@ -23,23 +23,23 @@ import (
 
 // A Config has the settings of a Server. The zero value is valid.
 type Config struct {
-	Token       string   // required from clients, unless it is empty
-	Hosts       []string // names by which clients without a token may reach the server
-	ReadOnly    bool     // refuse requests that change something
-	MaxRequests int      // at a time, without probes and the files of the page; half of them may be streams
+	Token       string   // Clients must send this token, unless it is empty.
+	Hosts       []string // Clients without a token may reach the server by these names.
+	ReadOnly    bool     // Requests that change something are refused.
+	MaxRequests int      // This limits concurrent requests, except for probes and static files. Half may be streams.
 	// MaxLeaseRequests gives the routes for leases a limit of their own, because each holder and contender has a request
 	// running much of the time. If it is zero, they count against MaxRequests.
 	MaxLeaseRequests int
 
-	Events    *EventLog               // follows the node; without one the server makes its own
-	Profile   string                  // the name of the timing profile
-	Transport string                  // "udp" or "tcp"; without it the server names what the node shows of it
-	Problems  func() []client.Problem // those of the program around the node
-	Warnings  func() []api.Warning    // likewise
-	Drainer   Drainer                 // without one, drains go straight to the node
-	Services  func() []selkie.Service // those that the program means to offer, even if the node does not
-	HasLeases func() bool             // whether the overview shows the answer of Leases
-	Routes    Routes                  // more routes, which need the token; they replace ours
+	Events    *EventLog               // The log must follow the node. If it is nil, the server makes its own.
+	Profile   string                  // Profile names the timing profile.
+	Transport string                  // Transport is "udp" or "tcp". If empty, it is inferred from the node's counters.
+	Problems  func() []client.Problem // Problems returns the problems of the program around the node.
+	Warnings  func() []api.Warning    // Warnings returns the warnings of the program.
+	Drainer   Drainer                 // If Drainer is nil, drains go straight to the node.
+	Services  func() []selkie.Service // Services returns what the program means to offer, even if the node does not.
+	HasLeases func() bool             // HasLeases reports whether the overview is to call Leases.
+	Routes    Routes                  // These further routes need the token, and override the built-in routes.
 
 	// Leases asks the voters. It must return within some seconds, and is not called again before that.
 	Leases func(context.Context) client.Leader
@@ -69,13 +69,13 @@ type Server struct {
 	guard   *guard
 	handler http.Handler
 
-	streams   atomic.Int64 // running streams
+	streams   atomic.Int64 // This many streams are running.
 	versions  versions
 	leaseView leaseView
 	surveying sync.Mutex
 	beat      heartbeat
 
-	hasCompleteLog atomic.Bool // see isLogComplete
+	hasCompleteLog atomic.Bool // isLogComplete remembers its result here.
 }
 
 // New returns the server of a node.
@@ -122,7 +122,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.handler.ServeHTTP(w, r)
 }
 
-// Patterns returns those of all routes but the files of the page.
+// Patterns returns the patterns of all routes except the files of the web UI.
 func (s *Server) Patterns() []string {
 	return slices.AppendSeq(slices.Sorted(maps.Keys(s.guardedRoutes())), maps.Keys(s.probes()))
 }

@@ -22,11 +22,10 @@ import (
 	"github.com/selkie-go/selkie/internal/servicetag"
 )
 
-// A serviceQuery is a request for offers.
 type serviceQuery struct {
-	name       string // NAME or LABEL.NAME; empty for all services
+	name       string // The name is NAME or LABEL.NAME, or empty for all services.
 	all, watch bool
-	key        *string // nil unless the endpoints are to be in the order of a key
+	key        *string // If there is a key, the endpoints are listed in its order of preference.
 }
 
 func readServiceQuery(r *http.Request) (q serviceQuery, err error) {
@@ -66,15 +65,14 @@ func (s *Server) getServices(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// refuseUnknown answers that the member does not know a part of the cluster's state.
 func refuseUnknown(w http.ResponseWriter, part string, why error) {
 	Refuse(w, http.StatusServiceUnavailable, fmt.Sprintf("this member does not know the %s of the cluster: %s", part, strings.TrimPrefix(why.Error(), "selkie: ")))
 }
 
 // listServices returns the answer to a query, or why the member does not know it.
 func (s *Server) listServices(q serviceQuery) ([]client.Service, error) {
-	report := insight.Of(s.node)        // first, so that the endpoints are at least as recent
-	needsAll := q.name == "" || q.watch // A mirror would take our own offers for all.
+	report := insight.Of(s.node)        // Ask before reading the endpoints, so that they are at least as recent.
+	needsAll := q.name == "" || q.watch // A client that mirrors the list would mistake our own offers for all.
 	if report.Knowledge == insight.None || (report.Why != nil && needsAll) {
 		return nil, report.Why
 	}
@@ -149,8 +147,7 @@ const (
 	listPause = 20 * time.Millisecond
 )
 
-// watchServices writes the answer to a query whenever it differs from the previous one. It writes nothing while the
-// member does not know the answer.
+// watchServices writes the answer to a query whenever it changes, and nothing while the member does not know the answer.
 func (s *Server) watchServices(ctx context.Context, out stream, q serviceQuery) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
@@ -169,7 +166,7 @@ func (s *Server) watchServices(ctx context.Context, out stream, q serviceQuery) 
 	var last []byte
 	pinged := insight.NextEndpoints(s.node)
 	for {
-		var line []byte // An empty one shows that the stream is alive.
+		var line []byte // An empty line shows that the stream is alive.
 		select {
 		case <-changed:
 			line = s.servicesLine(q, last)

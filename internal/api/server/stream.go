@@ -13,7 +13,7 @@ import (
 // writeTime is the longest time that a client of a stream may take to read what was written at once.
 const writeTime = time.Minute
 
-// lastTime is how long it may take for the rest, once the node is closed.
+// lastTime is how long a client may take to read the rest of a stream once the node is closed.
 const lastTime = time.Second
 
 // A stream writes an answer that may last long. It replaces the WriteTimeout of the HTTP server, which
@@ -24,7 +24,7 @@ type stream struct {
 	last    *lastDeadline
 }
 
-// A lastDeadline takes the place of all others, unless it is zero.
+// A lastDeadline is set when the node is closed, and then overrides every other write deadline.
 type lastDeadline struct {
 	mu sync.Mutex
 	at time.Time
@@ -41,10 +41,10 @@ func newStream(w http.ResponseWriter, contentType string) stream {
 func (s stream) limit(end time.Time) {
 	s.last.mu.Lock()
 	defer s.last.mu.Unlock()
-	_ = s.control.SetWriteDeadline(cmp.Or(s.last.at, end)) // not every writer has a deadline
+	_ = s.control.SetWriteDeadline(cmp.Or(s.last.at, end)) // Not every writer supports deadlines.
 }
 
-// hurryAfter ends a write that is blocked soon after a channel is closed. The handler calls stop at its end.
+// hurryAfter makes blocked writes fail within lastTime after the channel is closed. The handler calls stop when it ends.
 func (s stream) hurryAfter(closed <-chan struct{}) (stop func()) {
 	done := make(chan struct{})
 	var waiting sync.WaitGroup

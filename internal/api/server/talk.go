@@ -22,7 +22,6 @@ import (
 // maxSend is the largest request with a payload of 1 MiB.
 const maxSend = 1<<20/3*4 + 1<<10
 
-// addresses returns those of all members.
 func addresses(node *selkie.Node) iter.Seq[netip.AddrPort] {
 	return func(yield func(netip.AddrPort) bool) {
 		for m := range node.Members() {
@@ -49,12 +48,11 @@ func memberAt(node *selkie.Node, addr string) (selkie.Member, error) {
 	return m, nil
 }
 
-// ambiguous returns the error for an IP address that several members have.
 func ambiguous(found []netip.AddrPort) error {
 	return WithStatus(http.StatusBadRequest, "%d members are at %v: add the port, as in %v", len(found), found[0].Addr(), found[0])
 }
 
-// memberIn is memberAt for a field of a request, which it names if its value is invalid.
+// memberIn returns the member at the address in a field of a request. If the address is invalid, the error names the field.
 func memberIn(node *selkie.Node, field, addr string) (selkie.Member, error) {
 	m, err := memberAt(node, addr)
 	if err != nil && statusOf(err) == http.StatusBadRequest {

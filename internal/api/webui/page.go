@@ -27,7 +27,7 @@ func Register(mux *http.ServeMux) {
 	mux.HandleFunc("GET /page/{file}", serveImport)
 }
 
-// serveImport serves the files that those above load. Their names may change with each release.
+// serveImport serves the files that page.js and page.css import. Their names may change with each release.
 func serveImport(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("file")
 	kind := kinds[path.Ext(name)]

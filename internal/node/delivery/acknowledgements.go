@@ -27,7 +27,7 @@ func (a acknowledgements) due() swim.Instant {
 	return a[0].due
 }
 
-// acknowledge sends the acknowledgements that are due, and drops those that an answer has replaced.
+// acknowledge sends the acknowledgements that are due, and drops any that an answer has replaced.
 func (d *Service) acknowledge() {
 	for ; len(d.acknowledgements) > 0; d.acknowledgements = d.acknowledgements[1:] {
 		next := d.acknowledgements[0]

@@ -12,14 +12,14 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// broadcasts turns the payloads of the owner into items, and those of other members into messages.
+// broadcasts turns the application's payloads into items, and the items of other members into messages.
 type broadcasts struct {
 	add     func(topic string, item []byte) error
 	queues  *queues
 	wire    loop.Wire
-	maxItem int // the largest item of gossip, in bytes
+	maxItem int // An item of gossip has at most this many bytes.
 	count   atomic.Uint32
-	seen    foca.Seen // the items that gossip has brought; only the loop uses it
+	seen    foca.Seen // seen has the items that gossip has brought. Only the loop uses it.
 }
 
 // The item of a broadcast is

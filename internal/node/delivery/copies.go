@@ -13,7 +13,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file sends the copies of an exchange.
+// This file sends and repeats the message of an exchange. Each transmission is called a copy.
 
 // unsent returns the payload, unless the member has it.
 func (x *exchange) unsent() []byte {
@@ -66,8 +66,7 @@ func (x *exchange) sendIfSmall(ctx context.Context) (request []byte, err error) 
 	return request, err
 }
 
-// await waits for a turn, unless the member is gone first. If that member has an answer for us, it must hear meanwhile that
-// we still want it.
+// await waits for a turn to use a stream, unless the member is gone first. Meanwhile it reminds the member to keep our answer.
 func (x *exchange) await(ctx context.Context, t *turn) error {
 	reminders := time.NewTicker(quietTime / 2)
 	defer reminders.Stop()
@@ -155,8 +154,7 @@ func (x *exchange) ask(ctx context.Context, question link.Question) error {
 	})
 }
 
-// endIfDown cancels a stream soon after its member is gone. The answer of one that has left may still be on
-// its way.
+// endIfDown cancels a stream soon after its member is down or replaced. A member that has left may still be answering.
 func (x *exchange) endIfDown(ctx context.Context, cancel func()) *time.Timer {
 	return time.AfterFunc(maxResendAfter, func() {
 		x.env.DoIfOpen(func() {

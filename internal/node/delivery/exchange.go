@@ -28,7 +28,7 @@ type exchange struct {
 	isAcknowledged bool
 	// isOurs says that the member is this node.
 	isOurs   bool
-	deadline time.Time // the caller's deadline, or zero
+	deadline time.Time // The deadline is zero if the caller has none.
 
 	number  uint64
 	answers chan peer.Reply
@@ -37,22 +37,22 @@ type exchange struct {
 	// its way, was accepted.
 	refusal error
 
-	copies       int         // how many were sent
-	unanswered   int         // how many of them have had no reply
-	hasReply     bool        // some copy has had a reply
-	expectsReply bool        // the latest copy should get a reply, and has had none
-	silentPauses int         // how many pauses in a row have passed without a datagram
-	isStreaming  atomic.Bool // a small copy is on its way over a stream
+	copies       int // This many copies were sent.
+	unanswered   int // This many copies have had no reply.
+	hasReply     bool
+	expectsReply bool        // The latest copy should get a reply, and has had none.
+	silentPauses int         // This many pauses in a row have passed without a datagram from the member.
+	isStreaming  atomic.Bool // A small copy is on its way over a stream.
 
 	began       time.Time
-	sent        time.Time     // when the latest datagram left; zero if there was none
-	resendAfter time.Duration // the pause until the next copy
-	// firstPause is the member's estimate when the exchange began. Under packet loss, the late answers to other
+	sent        time.Time     // The latest datagram left at this time, which is zero before the first.
+	resendAfter time.Duration // The next copy follows after this pause.
+	// firstPause is the member's estimated retry time when the exchange began. Under packet loss, the late answers to other
 	// exchanges raise that estimate, which must not stretch the pauses of this one.
 	firstPause time.Duration
 	// streamTime is for how long the stream of a message that does not fit into a datagram may stall.
 	streamTime time.Duration
-	roundTrip  time.Duration // the protocol's setting
+	roundTrip  time.Duration // This comes from the protocol's settings.
 }
 
 // A stage says what the copies of an exchange are for. An exchange never returns to an earlier one.
@@ -67,7 +67,6 @@ const (
 	fetching
 )
 
-// advance moves on to a stage, unless the exchange is past it.
 func (x *exchange) advance(to stage) { x.stage = max(x.stage, to) }
 
 // startTime is how long we wait for the owner of another node to call [Service.Receive], as its program
@@ -111,8 +110,8 @@ func (d *Service) exchange(ctx context.Context, kind link.Kind, topic string, to
 	return answer, err
 }
 
-// chooseKind makes a question a timed one, unless the member is too old for that. It returns an error if the member
-// cannot have the topic, or does not say in time what it can do: without its deadline, it would serve a question late.
+// chooseKind adds the deadline to a request, unless the member is too old for that. It returns an error if the member cannot have
+// the topic, or does not announce its features in time: without the deadline, it could serve the request late.
 func (x *exchange) chooseKind(ctx context.Context) error {
 	if x.kind == link.KindPayload && x.topic == "" {
 		return nil // Every release accepts a message without a topic.
@@ -257,8 +256,7 @@ func (x *exchange) timeOut() (more time.Duration, err error) {
 	return 0, errAgain
 }
 
-// longestPause returns the most time between two copies. A member that has the question must hear from us well within
-// its quietTime.
+// longestPause returns the most time between two copies. A member that has the request must hear from us well within quietTime.
 func (x *exchange) longestPause() time.Duration {
 	if x.stage != delivering {
 		return min(max(x.firstPause, maxResendAfter, time.Since(x.began)/8), quietTime/2)
@@ -266,7 +264,6 @@ func (x *exchange) longestPause() time.Duration {
 	return max(3*x.firstPause, maxResendAfter)
 }
 
-// noAnswer returns the error for a context that has ended.
 func (x *exchange) noAnswer(ctx context.Context) error {
 	return fmt.Errorf("selkie: no answer from %v: %w", x.to.Addr(), context.Cause(ctx))
 }

@@ -12,13 +12,13 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A userMessage is a message or request of the application. It is the rest of a request, see [peer.Client]:
+// A userMessage is a message or request of the application. It follows the header of [peer.Client]:
 //
 //	payload, question  age | payload
 //	timed              age | time left | payload
 //	topic              length u8, name | kind u8 | as a payload, or as timed
 type userMessage struct {
-	kind      link.Kind // never link.KindTopic
+	kind      link.Kind // The kind is never link.KindTopic, which only wraps another kind.
 	topic     string
 	age, left time.Duration
 	payload   []byte
@@ -29,7 +29,7 @@ const maxTopicHead = 1 + maxTopicName + 1
 // MaxOverhead is the most bytes that the body of a message has beside its payload.
 const MaxOverhead = peer.MaxRequestHead + maxTopicHead + 2*maxAge
 
-// head returns the kind of the request for a userMessage, and its rest up to the payload.
+// head returns the message's kind on the wire, and its encoding up to the payload.
 func (l userMessage) head() (kind link.Kind, b []byte) {
 	kind = l.kind
 	if l.topic != "" {
@@ -43,7 +43,7 @@ func (l userMessage) head() (kind link.Kind, b []byte) {
 	return kind, b
 }
 
-// readUserMessage reads the rest of a request. The payload points into it.
+// readUserMessage decodes what follows the header of a request. The payload points into rest.
 func readUserMessage(kind link.Kind, rest []byte) (l userMessage, ok bool) {
 	l.kind = kind
 	if kind == link.KindTopic {
@@ -92,11 +92,11 @@ const (
 	outcomeForgotten                // the request may have been answered, but the answer was forgotten
 	outcomeFull                     // too many wait for the owner
 	outcomeTooBig                   // for the receiver
-	outcomeUnwanted                 // the owner does not call Receive
+	outcomeUnwanted                 // The application does not call Receive.
 	outcomeGone                     // the receiver has another generation
 	outcomeLater                    // the receiver waits for the name and tags of the sender; try again
-	outcomeOwed                     // only in the history: the caller may still lack the answer
-	outcomeNoTopic                  // the receiver does not have the topic
+	outcomeOwed                     // The caller may still lack the answer. This outcome is never sent.
+	outcomeNoTopic
 	numOutcomes
 )
 
@@ -123,8 +123,7 @@ func readOutcome(b []byte) (result outcome, answer []byte) {
 	return outcome(b[0]), b[1:]
 }
 
-// isRefusal reports whether a copy was refused in a way that the receiver does not remember, so that it may
-// take another one.
+// isRefusal reports whether the receiver refused a copy without remembering it, and so may still accept another copy.
 func (o outcome) isRefusal() bool {
 	return o == outcomeFull || o == outcomeUnwanted || o == outcomeNoTopic
 }
@@ -160,8 +159,7 @@ func (e *RefusedError) Error() string {
 	return fmt.Sprintf("selkie: refused by %v: %s", e.By.Addr(), e.Reason)
 }
 
-// An outcomeError has the reason why a node did not take a message. The text of its cause is about
-// packets, so it has one of its own.
+// An outcomeError says why a node did not take a message. It hides the text of its cause, which speaks of packets.
 type outcomeError struct {
 	by    swim.ID
 	why   string

@@ -19,9 +19,9 @@ type history struct {
 	// byOutcome has the messages in the order of their latest copies.
 	byOutcome   [numOutcomes]list.List
 	answerBytes int
-	owedBytes   int          // the part of answerBytes that must not be dropped
+	owedBytes   int          // This part of answerBytes must not be dropped.
 	forgotten   swim.Instant // messages that came until then may be missing
-	downloads   atomic.Int32 // how many downloads of answers are running
+	downloads   atomic.Int32 // This many streams are carrying answers.
 	// settled notifies when an answer is no longer owed or wanted, and when a download ends.
 	settled loop.Notifier
 	// deleted counts the deletions from past since it was made.
@@ -42,10 +42,10 @@ type pastMessage struct {
 	answer  []byte
 	heard   swim.Instant
 	place   *list.Element
-	request *Request // nil once the request no longer waits for its answer
-	isTimed bool     // the caller sends a receipt when it has the answer
+	request *Request // The request is nil once it no longer waits for its answer.
+	isTimed bool     // The caller sends a receipt when it has the answer.
 
-	downloads atomic.Int32 // how many downloads of answers are running
+	downloads atomic.Int32 // This many streams are carrying the answer.
 }
 
 // Limits of the history.
@@ -130,8 +130,7 @@ func (h *history) end(id messageNumber) {
 	}
 }
 
-// makeRoom reports whether there is room to keep an answer for its caller. If need be it releases those
-// whose callers have stopped asking.
+// makeRoom reports whether an answer of size bytes can be kept. If need be, it releases answers that nobody asks for any more.
 func (h *history) makeRoom(size int) bool {
 	owed := &h.byOutcome[outcomeOwed]
 	for owed.Len() > 0 && (owed.Len() >= maxPast || h.owedBytes+size > maxOwedBytes) {
@@ -143,7 +142,7 @@ func (h *history) makeRoom(size int) bool {
 	return true
 }
 
-// releaseOldest releases the answer that was not asked for the longest. A download counts as asking.
+// releaseOldest releases the answer that was asked for least recently. A download counts as asking.
 func (h *history) releaseOldest() {
 	if p := h.byOutcome[outcomeOwed].Front().Value.(*pastMessage); p.downloads.Load() > 0 {
 		h.set(p, outcomeOwed)
@@ -161,7 +160,7 @@ func (h *history) owes() bool {
 // A wakeUp says when a goroutine that waits for the history should look again.
 type wakeUp struct {
 	settled <-chan struct{}
-	timeout <-chan time.Time // nil if time alone changes nothing
+	timeout <-chan time.Time // The channel is nil if time alone changes nothing.
 }
 
 // wakeUpAt returns a wake-up for the next settled answer, or for an instant if that is still to come.
@@ -261,8 +260,7 @@ func (h *history) dueOf(result outcome, after time.Duration) swim.Instant {
 	return loop.Never
 }
 
-// expire drops the answers that are due, and the messages that are older than pastTime. Those are small, so they
-// need no timer and wait for the next call.
+// expire drops the answers that are due, and the messages older than pastTime, which are too small to need a timer.
 func (h *history) expire() {
 	now := h.clock()
 	for h.dueOf(outcomeOwed, answerTime) <= now {

@@ -14,9 +14,9 @@ import (
 type Inbox struct {
 	most   int           // of each sort
 	more   chan struct{} // wakes one receiver
-	wanted atomic.Bool   // Receive is in use
+	wanted atomic.Bool   // The application is calling Receive.
 
-	callbacks *callbacks // take some kinds in place of Receive; nil if there are none
+	callbacks *callbacks // The callbacks, if any, take their kinds of messages in place of Receive.
 
 	mu                  sync.Mutex
 	arrived             uint64 // number of the latest message
@@ -25,7 +25,7 @@ type Inbox struct {
 	all                 share // of direct
 	shares              map[swim.Addr]share
 	receivers           int
-	gap                 *time.Timer // runs from the end of the latest receiver
+	gap                 *time.Timer // The timer starts when a call of Receive ends.
 	lastTaken, lastLate time.Time
 	// Messages that found no place.
 	lostDirect, lostBroadcasts uint64
@@ -76,8 +76,7 @@ func (w *Inbox) add(m Message) outcome {
 // longestLag is how far a receiver may be behind and still slow the senders of broadcasts down.
 const longestLag = time.Second
 
-// offer is add for a broadcast whose sender can wait. It returns false if the sender is to try again: the
-// queue is full, but only for a moment.
+// offer queues a broadcast whose sender can wait. It returns false if the queue is briefly full and the sender is to retry.
 func (w *Inbox) offer(m Message) bool {
 	if w.callbacks.takes(m.Kind) {
 		return w.callbacks.waiting.offer(m)

@@ -28,14 +28,13 @@ func (d *Service) Receive(ctx context.Context, inbox *Inbox, yield func(Message)
 	}
 }
 
-// enter counts a loop over Receive.
 func (w *Inbox) enter() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.receivers++
 }
 
-// exit ends a loop over Receive.
+// exit notes the end of a call of Receive. Unless another call follows within receiveGap, the inbox refuses messages.
 func (w *Inbox) exit() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -72,7 +71,7 @@ func (w *Inbox) isMoving() bool {
 }
 
 // isLate reports whether a request is past its deadline or, while requests expire in the queue, has
-// spent half of its time there. Otherwise an overloaded handler would get only those about to expire.
+// spent half of its time there. Otherwise an overloaded handler would get only requests about to expire.
 func (w *Inbox) isLate(r *Request) bool {
 	if r.deadline.IsZero() {
 		return false
@@ -88,7 +87,7 @@ func (w *Inbox) isLate(r *Request) bool {
 	return true
 }
 
-// admit reports whether the owner is to get a request, and ends it if not.
+// admit reports whether the application is to get a request, and ends it if not.
 func (r *Request) admit() bool {
 	if r.waiting.isLate(r) {
 		_ = r.respond(answerBusy, nil) // This fails only after Close.

@@ -31,17 +31,17 @@ type Service struct {
 	broadcasts broadcasts
 
 	acknowledgements acknowledgements
-	hasHandedOver    bool // Leave was called, and no longer waits for answers
+	hasHandedOver    bool // Leave was called, and no longer waits for answers.
 }
 
 // A Config configures a service.
 type Config struct {
-	Loop       *loop.Loop // must have its core
+	Loop       *loop.Loop // The loop must already have its core.
 	Client     *peer.Client
 	Features   *peer.Features
 	Self       *identity.Self
-	MaxMessage int // the largest payload, in bytes
-	InboxSize  int // how many broadcasts may wait in an inbox, and how many other messages
+	MaxMessage int // A payload has at most this many bytes.
+	InboxSize  int // An inbox holds this many broadcasts, and as many other messages.
 
 	// AddBroadcast queues an item for all other members. Any goroutine calls it.
 	AddBroadcast func(topic string, item []byte) error
@@ -93,7 +93,7 @@ func (d *Service) Inbox(topic string) (*Inbox, error) {
 	return d.queues.open(topic)
 }
 
-// Send sends a payload to a member, and returns when that has confirmed it.
+// Send sends a payload to a member, and returns when the member has confirmed it.
 func (d *Service) Send(ctx context.Context, topic string, to swim.ID, payload []byte) error {
 	_, err := d.exchange(ctx, link.KindPayload, topic, to, payload)
 	return err
@@ -113,8 +113,7 @@ func (d *Service) HandleDatagram(m link.Message) error {
 	return err
 }
 
-// HandleStream handles a message or request that came over a stream, and returns its outcome. transit is how long the
-// message took to arrive.
+// HandleStream returns the outcome of a message or request that came over a stream. transit is how long it took to arrive.
 func (d *Service) HandleStream(m link.Message, transit time.Duration) ([]byte, error) {
 	return d.deliver(m, arrival{anyRoom, transit})
 }
@@ -139,7 +138,7 @@ type Message struct {
 	Kind    Kind
 	From    swim.ID
 	Payload []byte
-	Request *Request // nil unless the sender waits for an answer
+	Request *Request // Request is nil unless the sender waits for an answer.
 }
 
 // A Kind is the way in which a message was sent. It has the values of the public type MessageKind.
@@ -152,10 +151,9 @@ const (
 	KindRequest
 )
 
-// An arrival describes how a message came.
 type arrival struct {
-	room    int           // how many bytes the answer may have
-	transit time.Duration // the time from the message's first byte to its last
+	room    int           // The answer may have this many bytes.
+	transit time.Duration // The message took this long from its first byte to its last.
 }
 
 // accept handles a direct message, a request, or a query for the outcome of a request. It returns the
@@ -203,7 +201,7 @@ func (d *Service) take(l userMessage, from swim.ID, number uint64, by arrival) o
 		return outcomeFull
 	}
 	m.Payload = slices.Clip(l.payload)
-	if by.room != anyRoom { // The memory of a datagram is used again, unlike that of a message from a stream.
+	if by.room != anyRoom { // The buffer of a datagram is reused, unlike the buffer of a stream.
 		m.Payload = bytes.Clone(l.payload)
 	}
 	if m.Request != nil && l.topic == "" && inspect.IsQuestion(l.payload) {
@@ -243,13 +241,13 @@ type Request struct {
 	from    swim.ID
 	number  uint64
 
-	// The loop uses these.
+	// Only the loop uses the next three fields.
 	isAnswered bool
-	isAwaited  bool        // the stream that brought the question waits for the answer
-	toStream   chan []byte // passes the outcome to that stream
+	isAwaited  bool        // The stream that brought the request waits for the answer.
+	toStream   chan []byte // The channel passes the outcome to the waiting stream.
 
 	arrived, deadline time.Time
-	isTimed           bool // a receipt will follow
+	isTimed           bool // The caller will send a receipt.
 	isAbandoned       atomic.Bool
 }
 
@@ -363,7 +361,7 @@ var (
 	errAnswered  = errors.New("selkie: the request was answered before")
 )
 
-// deliver hands a message to the owner, and returns the body of the answer, or nil if there is none yet.
+// deliver hands a message to the application, and returns the body of the answer, or nil if there is none yet.
 func (d *Service) deliver(m link.Message, by arrival) (answer []byte, err error) {
 	number, rest, err := d.client.Open(m, d.cfg.IsHeldBack(m.From.Addr()))
 	if self := d.core.Self().ID; errors.Is(err, peer.ErrNotMember) && m.To != self && m.To.Addr() == self.Addr() {

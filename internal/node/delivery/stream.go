@@ -14,7 +14,7 @@ type Download struct {
 	*Service
 	past    *pastMessage
 	began   time.Time
-	awaited *Request // nil unless the stream waits for the answer
+	awaited *Request // The request is nil unless the stream waits for its answer.
 }
 
 // quickAnswer is how long the stream of a question waits for its answer.
@@ -60,7 +60,7 @@ func (w *Download) AwaitAnswer() (outcome []byte) {
 	return outcome
 }
 
-// End ends a download, which may be nil. The end of a long one counts as a question of the caller.
+// End ends a download, which may be nil. After a long download, it notes that the caller still wants the answer.
 func (w *Download) End() {
 	if w == nil {
 		return

@@ -11,7 +11,6 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Limits of topics.
 const (
 	maxTopics    = 256
 	maxTopicName = 255
@@ -19,7 +18,7 @@ const (
 
 // queues has the waiting messages of each topic. Any goroutine may call it.
 type queues struct {
-	plain *Inbox // the inbox of the topic without a name
+	plain *Inbox // This inbox serves the topic without a name.
 
 	mu    sync.Mutex
 	named map[string]*Inbox
@@ -29,7 +28,7 @@ func newQueues(most int) *queues {
 	return &queues{plain: newWaitingMessages(most), named: make(map[string]*Inbox)}
 }
 
-// find returns the queue of a topic, or nil if the owner does not have it.
+// find returns the queue of a topic, or nil if the application has not opened it.
 func (q *queues) find(topic string) *Inbox {
 	if topic == "" {
 		return q.plain
@@ -61,7 +60,6 @@ func (q *queues) all() []*Inbox {
 	return slices.AppendSeq([]*Inbox{q.plain}, maps.Values(q.named))
 }
 
-// lost returns how many messages found no place.
 func (q *queues) lost() (direct, broadcasts uint64) {
 	for _, w := range q.all() {
 		d, b := w.lost()

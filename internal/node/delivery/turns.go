@@ -13,32 +13,31 @@ import (
 // an outage. Its methods may be called concurrently.
 type turns struct {
 	mu      sync.Mutex
-	lines   map[swim.Addr]*line // one for each member with running streams
+	lines   map[swim.Addr]*line // Only members with running streams have a line.
 	running int
 }
 
 const (
 	// maxRunning is how many streams may run for all members together. It is half of what one member accepts.
 	maxRunning = 128
-	// Beyond that, each member may still have an equal share of them, and at least leastShare, so that the streams of a
-	// silent member hold up no others.
+	// Beyond maxRunning, each member still gets an equal share and at least leastShare, so a silent member blocks no others.
 	leastShare = 8
 )
 
-// A line has the turns for one member.
+// A line queues the turns for streams to one member.
 type line struct {
 	running int
-	// These lists have the turns that wait, the oldest first. Those in late have used up half of their time.
+	// These lists have the turns that wait, the oldest first. The turns in late have used up half of their time.
 	timely, late list.List
 }
 
 // A turn is the right to one stream, or the wait for it.
 type turn struct {
 	to      swim.Addr
-	granted chan struct{} // is closed when the wait is over; nil if there was none
-	lateAt  time.Time     // zero without a deadline
+	granted chan struct{} // The channel is closed when the wait is over, and nil if there was no wait.
+	lateAt  time.Time     // The time is zero without a deadline.
 
-	list  *list.List // the list in which the turn waits; nil once it is granted
+	list  *list.List // The turn waits in this list, which is nil once the turn is granted.
 	place *list.Element
 }
 

@@ -27,13 +27,13 @@ type Adapter struct {
 	client   *peer.Client
 	spreader *tree.Relay
 
-	roster atomic.Pointer[roster] // nil if it has to be made again
-	expiry *time.Timer            // drops the roster
+	roster atomic.Pointer[roster] // The roster is nil when it has to be rebuilt.
+	expiry *time.Timer            // The timer drops the roster after rosterLife.
 	period time.Duration
 
 	mu        sync.Mutex
 	hasEnded  bool
-	newcomers []newcomer // in the order of their arrival
+	newcomers []newcomer // The latest arrival comes last.
 }
 
 // A newcomer is a member that has just become active.
@@ -44,29 +44,28 @@ type newcomer struct {
 
 const maxNewcomers = 4
 
-// A roster is the members of the core at one moment. Unlike the view, it does not wait for their names.
+// A roster is a snapshot of the core's members. Unlike the node's public view, it does not wait for their names.
 type roster struct {
 	self   swim.Member[swim.ID]
 	others Members
-	active int // how many other members are active
+	active int // The count excludes this member.
 	view   func() *tree.View
 }
 
-// rosterLife is how long a roster is kept. A node that needs none after joining gets its memory back, and the relays notice
-// a member whose zone has changed.
+// rosterLife is how long a roster is kept. Dropping it frees memory after joining, and lets the relays notice changed zones.
 const rosterLife = 5 * time.Second
 
 // An AdapterConfig configures an adapter.
 type AdapterConfig struct {
-	Loop     *loop.Loop // must have its core
+	Loop     *loop.Loop // The loop must already have its core.
 	Client   *peer.Client
 	Features *peer.Features
-	Metadata *metadata.Store // carries the map items of members of release 0.2
+	Metadata *metadata.Store // The store carries the map items of members of release 0.2.
 	// Refusal returns an error once the node leaves or is closed. Any goroutine calls it.
 	Refusal func() error
 	// Handle answers the call of another member. Any goroutine but the loop calls it.
 	Handle func(from swim.ID, question []byte) ([]byte, error)
-	// Take is like Handle for a parcel that was relayed. It reports whether to confirm it.
+	// Take applies a relayed parcel, and reports whether to confirm it. Any goroutine but the loop calls it.
 	Take  func(self swim.ID, parcel []byte) bool
 	Shape tree.Shape
 	// ZoneOf returns the zone of a member, which may be this one. It does not wait.
@@ -83,7 +82,7 @@ func NewAdapter(cfg AdapterConfig) *Adapter {
 	c.expiry = time.AfterFunc(rosterLife, c.MembersChanged)
 	c.endpoint = rpc.New(rpc.Config{
 		Features: cfg.Features.Of, Datagram: c.datagram, Stream: c.stream, Relay: c.relay, Handle: c.handle,
-		Go:   cfg.Loop.Go, // Only the loop calls it.
+		Go:   cfg.Loop.Go, // The endpoint starts goroutines only from the loop.
 		Room: max(protocol.MaxPacket-keySpace-link.MaxHeader, rpc.MinRoom), RoundTrip: protocol.RoundTrip,
 		RoundTrips: cfg.Client.RoundTrips(), Budget: cfg.Client.Budget(),
 	})
@@ -99,7 +98,7 @@ func (c *Adapter) Expire() {
 // MembersChanged drops the roster. The loop may call it.
 func (c *Adapter) MembersChanged() { c.roster.Store(nil) }
 
-// NoteNewcomer is called by the loop.
+// NoteNewcomer records that a member has just become active. The loop calls it.
 func (c *Adapter) NoteNewcomer(id swim.ID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -192,7 +191,7 @@ func (c *Adapter) Go(f func(context.Context)) {
 	}
 }
 
-// End is called by the loop at its end. After that Close may already have waited for all workers.
+// End makes Go start no more goroutines, because Close may no longer wait for them. The loop calls it when it ends.
 func (c *Adapter) End() {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,8 +9,6 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file connects the relay of a node to the adapter.
-
 func (c *Adapter) newRelay() *tree.Relay {
 	return tree.New(tree.Config{
 		View: func() *tree.View { return c.current().view() }, Call: c.callRelay, Take: c.cfg.Take, IsOlder: c.CannotRelay,
@@ -72,7 +70,7 @@ func (c *Adapter) callRelay(ctx context.Context, to swim.ID, question []byte, is
 		kind = forRelayInZone
 		needed = feature.Relays | feature.Zones
 	}
-	// If the member does not say what it can do, a third one may still reach it. An older one refuses the call.
+	// A member that does not announce its features may be reachable through a third member. An older release refuses the call.
 	if theirs, err := c.cfg.Features.Of(ctx, to); err != nil {
 		stalled()
 	} else if !theirs.Has(needed) {

@@ -13,8 +13,8 @@ import (
 // still slow the sender down, or a flood would queue more than Leave can hand over.
 
 const (
-	maxBacklog = 16 << 20 // the bytes of one topic
-	itemMemory = 64       // the bytes that an item takes beside its content
+	maxBacklog = 16 << 20 // The backlog of one topic may have this many bytes.
+	itemMemory = 64       // An item takes this many bytes of memory beside its content.
 )
 
 // A ping is a small call. A long or narrow path makes a batch late, but hardly delays a ping.
@@ -23,13 +23,13 @@ type ping struct {
 	isAnswered atomic.Bool
 }
 
-// fitsBacklog reports whether an outbox at its limit has room for an item of some bytes. The mutex is held.
+// fitsBacklog reports whether an outbox at its limit has room for another size bytes. The mutex is held.
 func (o *outbox[T]) fitsBacklog(size int) bool {
 	bytes := int(o.bytes-o.items[0].offset) + size + (len(o.items)+1)*itemMemory
 	return bytes <= o.maxBytes && int(o.last()-o.paced)-o.withRelays() < o.limit
 }
 
-// paceOf returns the item from which the limit counts for a member, and pings one that falls behind. The mutex is held.
+// paceOf returns the item from which the outbox's limit counts for a member, and pings a lagging member. The mutex is held.
 func (o *outbox[T]) paceOf(c *cursor) uint64 {
 	lacking := o.items[max(c.taken, o.dropped)-o.dropped:]
 	if o.maxBytes == 0 || len(lacking) <= o.limit/4 {
@@ -50,7 +50,7 @@ func (o *outbox[T]) paceOf(c *cursor) uint64 {
 	return max(c.taken, o.safe)
 }
 
-// isUnresponsive reports whether a call to the member has failed, or its ping has been unanswered for some time.
+// isUnresponsive reports whether a call to the member has failed, or its ping has been unanswered for longer than d.
 func (c *cursor) isUnresponsive(d time.Duration) bool {
 	return c.isSilent() || (c.ping != nil && !c.ping.isAnswered.Load() && time.Since(c.ping.sent) > d)
 }

@@ -22,8 +22,7 @@ import (
 //	question  sender u64 | after u64 | missed u64 | length u8, topic | items
 //	answer    how many items were taken u32 | newcomers
 //
-// The sender is a random number for a topic of a process. It leaves out the items from before the member
-// started.
+// The sender is a random number for a topic of a process. Items from before the receiver started are left out.
 type Broadcasts struct {
 	cfg     BroadcastsConfig
 	cluster Cluster
@@ -31,15 +30,15 @@ type Broadcasts struct {
 	starts  starts
 	missed  atomic.Uint64
 
-	mu      sync.Mutex // guards senders, and is held while items are delivered
+	mu      sync.Mutex // mu guards senders, and is held while items are delivered.
 	senders map[uint64]position
 
-	ours sync.Map // maps each topic to its *channel
+	ours sync.Map // ours maps each topic that we send on to its *channel.
 }
 
 // A BroadcastsConfig configures [Broadcasts].
 type BroadcastsConfig struct {
-	Period time.Duration // the protocol's period
+	Period time.Duration // Period is the protocol's probe period.
 	// Limit is how many items of one of our topics may be on their way. The default of
 	// [swim.Config.MaxBroadcasts] also allows a backlog for members that do not answer.
 	Limit int
@@ -63,7 +62,7 @@ const (
 
 var errOvertaken = errors.New("earlier broadcasts have not arrived yet")
 
-// NewBroadcasts returns the part.
+// NewBroadcasts returns the sender and receiver of a node's broadcasts.
 func NewBroadcasts(cluster Cluster, cfg BroadcastsConfig) *Broadcasts {
 	return &Broadcasts{
 		cfg: cfg, cluster: cluster, older: newGossiper(cluster), senders: make(map[uint64]position),
@@ -91,7 +90,7 @@ func (b *Broadcasts) channels() (all []*channel) {
 // An offer is a question or a parcel with broadcasts.
 type offer struct {
 	sender, after uint64
-	detail        uint64 // the count of missed items in a question, or the newest generation in a parcel
+	detail        uint64 // A question puts the count of missed items here, and a parcel the newest known generation.
 	topic         string
 	items         []byte
 }
@@ -106,7 +105,7 @@ func readOffer(b []byte) (o offer, ok bool) {
 	return o, o.after <= math.MaxInt64
 }
 
-// answer takes the items of a question. One that was sent ahead may have overtaken earlier items, and is then refused.
+// answer delivers the items of a call. It refuses a pipelined call (isAhead) that has overtaken earlier items.
 func (b *Broadcasts) answer(question []byte, isAhead bool) ([]byte, error) {
 	o, ok := readOffer(question)
 	if !ok {
@@ -165,8 +164,7 @@ func (b *Broadcasts) take(o offer, deliver func([]byte) bool) (taken uint32, isA
 	return taken, isAll
 }
 
-// Expire forgets the senders that have long stopped repeating anything, and tells members that are back
-// what they have missed. It is called now and then.
+// Expire forgets senders that have long been quiet, and tells returning members what they missed. Call it periodically.
 func (b *Broadcasts) Expire() {
 	for _, c := range b.channels() {
 		c.out.remind()
@@ -177,7 +175,7 @@ func (b *Broadcasts) Expire() {
 	maps.DeleteFunc(b.senders, func(_ uint64, at position) bool { return time.Since(at.heard) > 120*silenceTimeout(b.cfg.Period) })
 }
 
-// HandOver waits until every active member has all items, or has counted those that it missed.
+// HandOver waits until every active member has all items, or has counted the items that it missed.
 func (b *Broadcasts) HandOver(ctx context.Context) error {
 	for {
 		for _, c := range b.channels() {
@@ -194,9 +192,9 @@ func (b *Broadcasts) HandOver(ctx context.Context) error {
 
 // BroadcastStats are the counters of [Broadcasts].
 type BroadcastStats struct {
-	Pending   int    // our broadcasts that an active member lacks
-	Abandoned uint64 // our broadcasts that an active member never confirmed
-	Missed    uint64 // the broadcasts that other members have given up sending to us
+	Pending   int    // Pending counts our broadcasts that an active member lacks.
+	Abandoned uint64 // Abandoned counts our broadcasts that an active member never confirmed.
+	Missed    uint64 // Missed counts the broadcasts that other members have given up sending to us.
 }
 
 // Stats returns the counters.

@@ -23,7 +23,7 @@ type channel struct {
 	older  *gossiper
 	starts *starts
 
-	relayedAt atomic.Pointer[time.Time] // when the latest parcel was relayed; nil if there was none
+	relayedAt atomic.Pointer[time.Time] // The time is nil until the first parcel is relayed.
 }
 
 func (b *Broadcasts) newChannel(topic string) *channel {
@@ -96,7 +96,7 @@ func (c *channel) call(ctx context.Context, to swim.ID, next batch[[]byte]) (int
 }
 
 // startOf returns when a member started, or the zero time if that was before all items of a batch. The member need not be
-// asked if we knew it before these were added.
+// asked if we knew it before the items were added.
 func (c *channel) startOf(ctx context.Context, id swim.ID, next batch[[]byte]) (time.Time, error) {
 	if next.missed == 0 && len(next.items) > 0 && c.out.cluster.LastArrival().Before(next.items[0].added) {
 		return time.Time{}, nil
@@ -114,7 +114,7 @@ func (c *channel) pack(next *batch[[]byte], view *tree.View) (parcel []byte, cou
 	return c.encode(next.items, next.after, newest, next.size)
 }
 
-// encode returns a question with the first count items, to which it adds none beyond a size.
+// encode packs items into a question until it has reached size bytes, and returns how many it has packed.
 func (c *channel) encode(items []item[[]byte], after, detail uint64, size int) (question []byte, count int) {
 	question = []byte{forBroadcasts}
 	for _, number := range []uint64{c.sender, after, detail} {
@@ -127,8 +127,8 @@ func (c *channel) encode(items []item[[]byte], after, detail uint64, size int) (
 	return question, count
 }
 
-// awaitNewcomers waits until we know the members that another one has just let in, for at most a period.
-// Meanwhile the outbox keeps the items, which they need too.
+// awaitNewcomers waits for at most a period until we know the members that have just joined through the receiver of a batch.
+// Meanwhile the outbox keeps the items, which the newcomers need too.
 func (c *channel) awaitNewcomers(ctx context.Context, newcomers []byte) {
 	for waited := 0; waited < roundsInPeriod && !c.out.cluster.KnowsNewcomers(newcomers); waited++ {
 		if sleep(ctx, c.out.period/roundsInPeriod, nil) != nil {
@@ -144,7 +144,7 @@ func (c *channel) isPending() bool {
 }
 
 func (c *channel) handOver(ctx context.Context) error {
-	if at := c.relayedAt.Load(); at != nil { // Relays name no newcomers, so gossip needs time to do that.
+	if at := c.relayedAt.Load(); at != nil { // Relays report no newcomers, so wait for gossip about them.
 		_ = sleep(ctx, time.Until(at.Add(min(c.out.period, time.Second)/2)), nil) // The next iteration reports the end of the context.
 	}
 	for c.out.hurry() > 0 {

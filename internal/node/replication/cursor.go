@@ -20,7 +20,7 @@ type cursor struct {
 	// from is the item after which the present process is known to keep everything up to taken. Earlier items went to
 	// a former process, were dropped before they arrived, or were taken by a member that may not keep them.
 	from uint64
-	// unrelayed is the last item that the relays were given before we knew the member. They do not bring it those.
+	// unrelayed is the last item that the relays were given before we knew the member, so we must send up to it directly.
 	unrelayed uint64
 
 	// silentSince is when the member began to leave calls unanswered. It is zero while the member answers.
@@ -34,8 +34,7 @@ type cursor struct {
 	sending *sending
 }
 
-// newCursor returns the cursor of a member that is to get the items after start. The relays already have those up to
-// relayed.
+// newCursor returns the cursor of a member that is to get the items after start. The relays have the items up to relayed.
 func newCursor(start, relayed uint64) *cursor {
 	return &cursor{from: start, taken: start, unrelayed: relayed}
 }
@@ -56,7 +55,6 @@ func (c *cursor) observe(m swim.Member[swim.ID], dropped, relayed uint64) {
 	c.member = m
 }
 
-// confirm notes that the member has answered for the items up to a number.
 func (c *cursor) confirm(last uint64) {
 	c.taken = max(c.taken, last)
 	c.silentSince = time.Time{}
@@ -64,7 +62,6 @@ func (c *cursor) confirm(last uint64) {
 	c.ping = nil
 }
 
-// noteSilence notes that the member has not answered a call.
 func (c *cursor) noteSilence() {
 	if !c.isSilent() {
 		c.silentSince = time.Now()
@@ -73,8 +70,7 @@ func (c *cursor) noteSilence() {
 
 func (c *cursor) isSilent() bool { return !c.silentSince.IsZero() }
 
-// isAwaited reports whether the outbox keeps items for the member, which it does until that has been silent for a
-// timeout.
+// isAwaited reports whether the outbox still keeps items for the member. It stops once the member has been silent for timeout.
 func (c *cursor) isAwaited(timeout time.Duration) bool {
 	return !c.isSilent() || time.Since(c.silentSince) < timeout
 }

@@ -49,8 +49,7 @@ func AwaitJoinedOrSent(ctx context.Context, m *Maps, b *Broadcasts) error {
 // Hurry sends our writes without a pause, and returns the number of the last one.
 func (m *Maps) Hurry() uint64 { return m.out.hurry() }
 
-// Sync waits until our writes up to a number are at another member. It returns false and no error if no
-// active member stays.
+// Sync waits until our writes up to last are at another member. It returns false and no error if no active member stays.
 //
 // The outbox usually gets the confirmation. Meanwhile Sync repairs only with the members that the outbox has no more
 // to offer to, so a late answer causes no work (rule H1).
@@ -61,8 +60,8 @@ func (m *Maps) Sync(ctx context.Context, last uint64) (isConfirmed bool, err err
 	defer cancel()
 	var (
 		failed  error
-		results chan error // nil unless a repair runs
-		tried   []swim.ID  // the members that the latest repair has tried
+		results chan error // The channel is nil unless a repair is running.
+		tried   []swim.ID  // The latest repair has tried these members.
 		pause   time.Duration
 		resume  time.Time
 	)
@@ -107,17 +106,16 @@ func containsAll(all, some []swim.ID) bool {
 	return !slices.ContainsFunc(some, func(id swim.ID) bool { return !slices.Contains(all, id) })
 }
 
-// longerPause returns the pause after a failed attempt, from the pause before it.
 func (m *Maps) longerPause(pause time.Duration) time.Duration {
 	return min(max(2*pause, m.cfg.RoundTrip/8), 2*m.cfg.Period)
 }
 
-// isConfirmed reports whether our writes up to a number are safe at other members (rule H3).
+// isConfirmed reports whether our writes up to last are safe at other members (rule H3).
 func (m *Maps) isConfirmed(last uint64) bool {
 	return m.out.status().safe >= last && len(m.unconfirmed.byMap(last)) == 0
 }
 
-// beyondOutbox returns those of some members that could confirm our writes up to a number, but only by a repair.
+// beyondOutbox returns the members that could confirm our writes up to last, but only by a repair.
 func (m *Maps) beyondOutbox(members []swim.ID, last uint64) (found []swim.ID) {
 	isSafe := m.out.status().safe >= last
 	merged := m.unconfirmed.byMap(last)
@@ -130,8 +128,8 @@ func (m *Maps) beyondOutbox(members []swim.ID, last uint64) (found []swim.ID) {
 	return found
 }
 
-// prospect returns up to which number the outbox sends a member no item any more, and whether the member's receipts can
-// still make items safe. They cannot if an earlier item was dropped, or the member may not have kept it.
+// prospect returns the last item that the outbox will not send to a member again, and whether the member's receipts can still
+// make items safe. They cannot if an earlier item was dropped, or the member may not have kept it.
 func (o *outbox[T]) prospect(id swim.ID) (passed uint64, mayConfirm bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -142,7 +140,7 @@ func (o *outbox[T]) prospect(id swim.ID) (passed uint64, mayConfirm bool) {
 	return max(c.taken, o.dropped), max(c.from, o.dropped) <= o.safe && c.taken < o.last()
 }
 
-// mayKeepAny reports whether a member may have the function of a map whose first unconfirmed write is at most a number.
+// mayKeepAny reports whether a member may have the merge function of any map whose first unconfirmed write is at most number.
 func (m *Maps) mayKeepAny(id swim.ID, firsts map[string]uint64, number uint64) bool {
 	l, isKnown := m.functions.of(id)
 	for name, first := range firsts {
@@ -153,7 +151,6 @@ func (m *Maps) mayKeepAny(id swim.ID, firsts map[string]uint64, number uint64) b
 	return false
 }
 
-// whyUnconfirmed returns the error of a Sync whose context has ended.
 func (m *Maps) whyUnconfirmed(ctx context.Context, active []swim.ID, last uint64, failed error) error {
 	if errors.Is(failed, errNobodyStays) || errors.Is(failed, errNoFunction) { // These errors apply to some members only.
 		failed = nil
@@ -250,12 +247,11 @@ func (m *Maps) drain(ctx context.Context) {
 	}
 }
 
-// maxHanding is with how many members a handover runs at once.
+// maxHanding limits how many members a handover tries at once.
 const maxHanding = 8
 
-// handToAny hands our entries to some members, until one that stays has them, and the merged values up to the write
-// with a number are safe. It tries a further member when one has failed, or none has answered for a round trip, so
-// a member that has just died delays the next only for a moment (rule H2).
+// handToAny hands our entries to members until a member that stays has them, and the merged values up to write last are safe. It
+// tries a further member after a failure or a silent round trip, so a dead member causes only a short delay (rule H2).
 func (m *Maps) handToAny(ctx context.Context, members []swim.ID, last uint64) (failed error) {
 	members = m.bestFirst(members, last)
 	var all sync.WaitGroup
@@ -298,8 +294,8 @@ func (m *Maps) handToAny(ctx context.Context, members []swim.ID, last uint64) (f
 	return cmp.Or(failed, noFunction, errNobodyStays)
 }
 
-// bestFirst returns some members in random order, but those first that are known to have a merge function
-// that we need, and those last that are known to lack it. Among equals, those that have more of our writes go first.
+// bestFirst orders the candidates for a handover. Members known to have a needed merge function come first, and members known to
+// lack it come last. Ties go to the member that has more of our writes, and are otherwise random.
 func (m *Maps) bestFirst(members []swim.ID, last uint64) []swim.ID {
 	var having, unknown, lacking []swim.ID
 	merged := m.unconfirmed.byMap(last)
@@ -322,7 +318,7 @@ func (m *Maps) bestFirst(members []swim.ID, last uint64) []swim.ID {
 }
 
 // handTo hands our entries to a member, and signals each of its answers. It returns nil if the member stays, and the
-// merged values up to the write with a number are safe now.
+// merged values up to write last are safe now.
 func (m *Maps) handTo(ctx context.Context, to swim.ID, last uint64, answers chan struct{}) error {
 	r := m.store.NewRepair()
 	flags, err := m.runRepair(ctx, r, to, func(byte) bool {
@@ -353,8 +349,8 @@ func (m *Maps) handTo(ctx context.Context, to swim.ID, last uint64, answers chan
 	return errNoFunction
 }
 
-// confirmRepaired confirms the merged writes up to a number that a repair has made safe at a member with some functions.
-// An older member has the values that it did not have to be sent. The next repair shows whether it has kept the others.
+// confirmRepaired confirms the merged writes up to last that a repair has made safe at a member with the merge functions l. An
+// older release confirms only the values that it already had. The next repair shows whether it has kept the rest.
 func (m *Maps) confirmRepaired(r *replica.Repair, l functionList, last uint64) {
 	sent := make(map[key]bool, len(r.Sent))
 	for _, e := range r.Sent {

@@ -10,14 +10,14 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file has what members of release 0.2 need. They take no calls.
+// This file replicates to members of release 0.2, which answer no calls, by gossip and by sketches (summaries of a store).
 
 // A gossiper hands each item of an outbox to gossip once, however many older members there are.
 type gossiper struct {
 	cluster Cluster
 	turn    chanMutex
-	last    uint64    // the number of the latest item
-	at      time.Time // when it was queued
+	last    uint64    // This is the number of the latest item that was queued.
+	at      time.Time // The latest item was queued at this time.
 }
 
 func newGossiper(cluster Cluster) gossiper { return gossiper{cluster: cluster, turn: newChanMutex()} }
@@ -25,7 +25,7 @@ func newGossiper(cluster Cluster) gossiper { return gossiper{cluster: cluster, t
 // maxGossip is how many items are handed to the goroutine of the protocol at once.
 const maxGossip = 256
 
-// gossip queues the count items after a number, and returns how many of them are queued by now.
+// gossip queues the count items that follow item number after, and returns how many of them are queued by now.
 func (g *gossiper) gossip(after uint64, count int, item func(i int) []byte) int {
 	g.turn.lock()
 	defer g.turn.unlock()
@@ -41,7 +41,7 @@ func (g *gossiper) gossip(after uint64, count int, item func(i int) []byte) int 
 	return min(count, int(g.last-after))
 }
 
-// linger gives gossip some time for the latest item. Nothing confirms it.
+// linger waits until the latest item has been gossiped for d, because gossip has no confirmations.
 func (g *gossiper) linger(ctx context.Context, d time.Duration) {
 	g.turn.lock()
 	until := g.at.Add(d)
@@ -49,8 +49,7 @@ func (g *gossiper) linger(ctx context.Context, d time.Duration) {
 	_ = sleep(ctx, time.Until(until), nil)
 }
 
-// gossip hands the entries of a batch to gossip, and returns how many. Sketches find those that are too
-// large for it.
+// gossip queues a batch for gossip, and returns how many items it took. An exchange of sketches repairs oversized entries.
 func (m *Maps) gossip(next batch[key]) int {
 	return m.gossiper.gossip(next.after, len(next.items), func(i int) (change []byte) {
 		m.With(func(s *replica.Store) {
@@ -71,8 +70,8 @@ func (m *Maps) sketch(with swim.ID) {
 	}
 }
 
-// handToOlder sends an older member the writes of ours that no member has confirmed. If we leave it also
-// gets all else that it lacks: the members that have those entries may be gone.
+// handToOlder sends an older member our unconfirmed writes. If we are leaving, it also sends all other entries that the member
+// lacks, because their other holders may be gone.
 func (m *Maps) handToOlder(ctx context.Context, to swim.ID) error {
 	if m.isMatchedBy(to) {
 		return nil // This succeeds even where no stream works.
@@ -102,7 +101,7 @@ func (m *Maps) handToOlder(ctx context.Context, to swim.ID) error {
 	return m.converse(ctx, to, [][]byte{first}, 0)
 }
 
-// isMatchedBy reports whether the latest digest of a member is that of our present copy.
+// isMatchedBy reports whether the latest digest of a member matches our present copy.
 func (m *Maps) isMatchedBy(id swim.ID) bool {
 	d := m.matched.Load()
 	return d != nil && d.from == id && m.Status().Matches(d.sum)
@@ -111,7 +110,7 @@ func (m *Maps) isMatchedBy(id swim.ID) bool {
 // maxWanted is how many entries an older member is asked for at once. It answers with eight of the largest size.
 const maxWanted = 8
 
-// confirmAtOlder confirms the merged writes up to a number whose values an older member turns out to have.
+// confirmAtOlder confirms the merged writes up to last whose values an older member turns out to have.
 func (m *Maps) confirmAtOlder(ctx context.Context, at swim.ID, last uint64) error {
 	var values []*replica.Entry
 	m.With(func(s *replica.Store) {
@@ -138,7 +137,7 @@ func (m *Maps) confirmAtOlder(ctx context.Context, at swim.ID, last uint64) erro
 	return nil
 }
 
-// maxReplies is more than the times that sketches can be split.
+// maxReplies bounds the depth of a conversation. A valid exchange of sketches splits them fewer times than this.
 const maxReplies = 16
 
 // converse sends items to an older member, and then our replies to its answers, until there are none.
@@ -166,7 +165,7 @@ func (m *Maps) converse(ctx context.Context, with swim.ID, items [][]byte, depth
 	return nil
 }
 
-// questionLength returns how many of some items fit into one question, and at least 1.
+// questionLength returns how many items fit into one question, and at least 1.
 func questionLength(items [][]byte) int {
 	count, size := 1, len(items[0])
 	for ; count < min(len(items), 3) && size+len(items[count]) <= replica.MaxValue; count++ {

@@ -13,7 +13,7 @@ import (
 // This file takes the items of release 0.2 that arrive in packets. The loop must neither run a merge function nor wait
 // for one, so it leaves them to a goroutine that exists only while there are some.
 
-// maxOlderItems is how many items may wait for the store. Sketches find the entries of those that are dropped.
+// maxOlderItems is how many items may wait for the store. An exchange of sketches later repairs dropped entries.
 const maxOlderItems = 4096
 
 var errOlderItems = errors.New("too many items of release 0.2 wait for the maps")
@@ -29,11 +29,11 @@ type olderInbox struct {
 	waiting    []olderItem
 	isDraining bool
 
-	changes uint64 // how many we have handed to gossip; the loop owns it
+	changes uint64 // The loop numbers the changes that it hands to gossip with this counter.
 }
 
-// HandleGossip handles a change as [swim.BroadcastHandler] does. One of another member is never reported as new:
-// once the store has taken it, it returns as one of ours. The loop calls it.
+// HandleGossip handles a change as [swim.BroadcastHandler] does. Another member's change is never reported as new: once the store
+// has taken it, we gossip it as our own. The loop calls HandleGossip.
 func (m *Maps) HandleGossip(item []byte, isOurs bool) (key swim.Key, isNew bool, err error) {
 	name, err := replica.NameOfChange(item)
 	if err != nil {

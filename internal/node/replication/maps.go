@@ -16,7 +16,7 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// Maps keeps a store equal to those of the other members. Its methods may be called concurrently.
+// Maps keeps a store equal to the stores of the other members. Its methods may be called concurrently.
 //
 //	question  wall clock in milliseconds u64 | a question for [replica.Store.Answer]
 //	answer    wall clock in milliseconds u64 | flags u8 | its answer
@@ -25,30 +25,30 @@ type Maps struct {
 	cluster Cluster
 	out     outbox[key]
 
-	turn  chanMutex // guards store and ran
+	turn  chanMutex // turn guards store and ran.
 	store *replica.Store
-	ran   time.Time // until when the store knows that it has run
+	ran   time.Time // The store has been told of the time that passed until this moment.
 
 	digests  chan digest
 	seeds    chan swim.ID
-	copies   atomic.Int32  // the seeds that wait or are being copied
-	heard    chan swim.ID  // a member to catch up with
-	catchUps atomic.Int32  // how many more attempts are made to get the writes that we missed while we were down
-	handing  chanMutex     // lets one Sync at a time compare whole copies
-	refused  atomic.Uint64 // how many of our batches other members have refused
+	copies   atomic.Int32  // copies counts the seeds that are queued or being copied from.
+	heard    chan swim.ID  // heard passes Run a member to catch up with.
+	catchUps atomic.Int32  // This many attempts remain to get the writes that we missed while we were down.
+	handing  chanMutex     // Only one Sync at a time may compare whole copies.
+	refused  atomic.Uint64 // refused counts our batches that other members had no room for.
 
-	ourFunctions byte // the flag that says whether we have merge functions
+	ourFunctions byte // Our answers carry this flag: flagFunctions or flagNoFunctions.
 	functions    memberTable[functionList]
 	unconfirmed  unconfirmed
 	unmerged     unmerged
 
-	nextRepair time.Time                 // zero unless a repair has been postponed; Run owns it
-	crashedAt  atomic.Pointer[time.Time] // when another member last crashed
+	nextRepair time.Time                 // The time is zero unless a repair has been postponed. Run owns it.
+	crashedAt  atomic.Pointer[time.Time] // Another member last crashed at this time.
 
 	gossiper gossiper
 	inbox    olderInbox
-	older    memberTable[struct{}]  // the members that have turned out to be of release 0.2
-	matched  atomic.Pointer[digest] // the latest digest that was equal to ours
+	older    memberTable[struct{}]  // These members have turned out to run release 0.2.
+	matched  atomic.Pointer[digest] // matched is the latest digest that was equal to ours.
 
 	mu     sync.Mutex
 	status Status
@@ -56,12 +56,12 @@ type Maps struct {
 
 // A MapsConfig configures [Maps].
 type MapsConfig struct {
-	Period, RoundTrip time.Duration // the protocol's settings
-	MaxItem           int           // the largest item that fits into a packet of the protocol, in bytes
+	Period, RoundTrip time.Duration // Both come from the protocol's settings.
+	MaxItem           int           // An item of this many bytes fits into a packet of the protocol.
 	Now               func() time.Time
 	// WriterOf returns the number that stands for a member in the stamps of its writes.
 	WriterOf func(swim.ID) uint64
-	// Joining decides whether our copy is that of the cluster.
+	// Joining decides whether we have copied the cluster's maps yet.
 	Joining Joining
 	// WrongClock is told if the clock of another member is more than a day ahead of ours, or behind. The member is zero
 	// if its write was relayed.
@@ -89,23 +89,23 @@ type Status struct {
 	hasUnmerged bool
 }
 
-// A key stands for a write. The outbox holds no values: a member is sent the latest one.
+// A key stands for a write. The outbox holds no values: a member is sent the latest value.
 type key struct{ name, key string }
 
 func keyOf(e *replica.Entry) key { return key{e.Map, e.Key} }
 
 func (k key) in(s *replica.Store) *replica.Entry { return s.Get(k.name, k.key) }
 
-// The flags of an answer.
+// These flags of an answer describe the answering member.
 const (
-	flagComplete = 1 << iota // the member has the maps of its cluster
+	flagComplete = 1 << iota // The member has the maps of its cluster.
 	flagLeaving
-	flagWasAlone     // with flagComplete: it found no cluster, and has not copied the maps of one since
-	flagWaiting      // without flagComplete: it knows of a seed or a member that may have the maps, or awaits the member list
-	flagNoFunctions  // it has no merge function; release 0.3 sets neither this flag nor the next
-	flagFunctions    // it has some, and names them if it is asked
-	flagSending      // its writes are slow to reach the caller, but on their way
-	flagLargeAnswers // it answers the questions of [replica.Repair.WantsMore]
+	flagWasAlone     // The member is complete, but found no cluster and has copied no maps since.
+	flagWaiting      // The member is incomplete, and awaits the member list or a known source of the maps.
+	flagNoFunctions  // The member has no merge function. Release 0.3 sets neither this flag nor the next.
+	flagFunctions    // The member has merge functions, and names them on request.
+	flagSending      // The member's writes are slow to reach the caller, but on their way.
+	flagLargeAnswers // The member supports [replica.Repair.WantsMore].
 )
 
 // maxWrites is how many writes wait for a slow member. Beyond that it catches up by a repair.
@@ -114,7 +114,7 @@ const maxWrites = 1 << 16
 // recordOverhead is about how many bytes the record of an entry has beside its map, key and value.
 const recordOverhead = 32
 
-// NewMaps returns the part, which owns the store from now on. [Maps.Run] has to run.
+// NewMaps returns a Maps that owns the store from now on. The caller must start [Maps.Run].
 func NewMaps(cluster Cluster, store *replica.Store, cfg MapsConfig) *Maps {
 	m := &Maps{
 		cfg: cfg, cluster: cluster, turn: newChanMutex(), store: store, ran: time.Now(),
@@ -149,7 +149,7 @@ func (m *Maps) With(f func(*replica.Store)) {
 	m.useStore(f)
 }
 
-// useStore is With for a caller that has the turn.
+// useStore runs f and then publishes the store's status. The caller holds m.turn.
 func (m *Maps) useStore(f func(*replica.Store)) {
 	s, now := m.store, time.Now()
 	s.Run(now.Sub(m.ran))
@@ -160,7 +160,7 @@ func (m *Maps) useStore(f func(*replica.Store)) {
 	m.status = Status{s.Summary(), s.Usage(), s.Stats, s.Writes(), s.HasUnmerged()}
 }
 
-// Status does not wait for the store.
+// Status returns the state of the store after its latest use, without waiting for the store.
 func (m *Maps) Status() Status {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -275,7 +275,7 @@ func (m *Maps) answer(from swim.ID, question []byte) (answer []byte, err error) 
 		return nil, errMalformed
 	}
 	m.checkClock(from, question)
-	flags := flagLargeAnswers | m.ourFunctions | m.joiningFlags() // The store may be filled meanwhile, so these come before its answer.
+	flags := flagLargeAnswers | m.ourFunctions | m.joiningFlags() // Read the flags first: the store may fill meanwhile.
 	if m.out.isBehind(from) {
 		flags |= flagSending
 	}

@@ -7,14 +7,13 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A memberTable has a fact about some members that never changes for an identity. The zero value is empty, and its
-// methods may be called concurrently.
+// A memberTable caches a fact that never changes for a member's identity. The zero value is ready for concurrent use.
 type memberTable[V any] struct {
 	mu    sync.Mutex
 	known map[swim.ID]V
 }
 
-// note notes the fact about a member, and drops the members that are gone once they may outnumber the others.
+// note stores the fact about a member, and drops inactive members once they may outnumber the active members.
 func (t *memberTable[V]) note(id swim.ID, fact V, members Members) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -45,7 +44,7 @@ func (t *memberTable[V]) isEmpty() bool {
 	return len(t.known) == 0
 }
 
-// anyActive reports whether the table has an active member, and drops the others that it comes across. It gets
+// anyActive reports whether the table has an active member, and drops inactive members that it comes across. It gets
 // the members only if the table is not empty, because that may wait for the loop.
 func (t *memberTable[V]) anyActive(getMembers func() Members) bool {
 	if t.isEmpty() {

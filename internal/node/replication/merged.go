@@ -10,20 +10,19 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// This file decides whether a merged value is safe at a member. One without the map's merge function keeps only the
-// latest write, so its copy does not count. One of an older release does not say whether it has the function, and
-// counts once it turns out to have the value.
+// This file decides whether a merged value is safe at a member. A member without the map's merge function keeps only the latest
+// write, so its copy does not count. An older release does not list its functions, and counts once it is seen to have the value.
 
 // A functionList is what a member says about its merge functions.
 type functionList struct {
-	isOlder bool // the member's release does not say which functions it has
+	isOlder bool // The member's release does not list its functions.
 	names   []string
 }
 
 func (l functionList) has(name string) bool     { return slices.Contains(l.names, name) }
 func (l functionList) mayHave(name string) bool { return l.isOlder || l.has(name) }
 
-// functionsOf returns the functions of a member that has answered with some flags. It asks if it has to.
+// functionsOf returns a member's merge functions, and asks for them unless they are cached or its flags say enough.
 func (m *Maps) functionsOf(ctx context.Context, id swim.ID, flags byte) (functionList, error) {
 	l, isKnown := m.functions.of(id)
 	if isKnown {
@@ -45,12 +44,12 @@ func (m *Maps) functionsOf(ctx context.Context, id swim.ID, flags byte) (functio
 
 // confirmMerged notes that a member that stays has taken some merged values.
 func (m *Maps) confirmMerged(ctx context.Context, at swim.ID, flags byte, values []*replica.Entry) {
-	if len(values) == 0 || flags&flagFunctions != 0 && m.unconfirmed.isEmpty() { // The flags tell us about the other members without a question.
+	if len(values) == 0 || flags&flagFunctions != 0 && m.unconfirmed.isEmpty() { // Do not ask for functions in vain.
 		return
 	}
 	l, err := m.functionsOf(ctx, at, flags)
 	if err != nil {
-		return // Sync makes up for it with a repair
+		return // Sync confirms the values later, with a repair.
 	}
 	for _, e := range values {
 		if l.has(e.Map) {
@@ -84,14 +83,14 @@ func (u *unconfirmed) add(k key, number uint64) {
 	u.writes[k] = writeRange{min(r.first, number), number}
 }
 
-// confirm notes that the writes to a key up to a number are safe.
+// confirm notes that the writes to a key up to number are safe.
 func (u *unconfirmed) confirm(k key, number uint64) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.advance(k, number)
 }
 
-// confirmAll is confirm for all keys that are safe.
+// confirmAll confirms the writes up to number for every key that isSafe accepts.
 func (u *unconfirmed) confirmAll(number uint64, isSafe func(key) bool) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -119,7 +118,7 @@ func (u *unconfirmed) isEmpty() bool {
 	return len(u.writes) == 0
 }
 
-// keys returns the keys that have an unconfirmed write up to a number.
+// keys returns the keys that have an unconfirmed write up to last.
 func (u *unconfirmed) keys(last uint64) (keys []key) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -131,7 +130,7 @@ func (u *unconfirmed) keys(last uint64) (keys []key) {
 	return keys
 }
 
-// byMap returns the first unconfirmed write of each map that has one up to a number.
+// byMap returns the number of each map's first unconfirmed write, ignoring the writes after last.
 func (u *unconfirmed) byMap(last uint64) map[string]uint64 {
 	u.mu.Lock()
 	defer u.mu.Unlock()

@@ -18,9 +18,9 @@ import (
 // items. docs/internals/replication.md has its rules, and check verifies what the comments here state.
 type outbox[T any] struct {
 	cluster Cluster
-	period  time.Duration // the protocol's period
-	limit   int           // the most items that the outbox holds for a member that answers
-	// maxBytes is up to which size it holds more items for members that do not. If zero, limit applies to all members.
+	period  time.Duration // This is the protocol's probe period.
+	limit   int           // The outbox holds at most this many items for a responsive member.
+	// maxBytes bounds the backlog beyond limit for unresponsive members. If it is zero, limit applies to all members.
 	maxBytes int
 	// keep is how long an item stays for members that we do not know yet, or hold down by mistake.
 	keep time.Duration
@@ -34,9 +34,9 @@ type outbox[T any] struct {
 	// started since. Such items may be relayed again, and only the sender can keep them in order.
 	isTakenAnyTime bool
 
-	work     loop.Notifier // notifies when there are new items, or a member is free for them
-	urgent   loop.Notifier // notifies when somebody begins to wait for them to arrive
-	progress loop.Notifier // notifies when a member has taken some
+	work     loop.Notifier // work fires when there are new items, or a member is ready for more.
+	urgent   loop.Notifier // urgent fires when a caller begins to wait for the delivery of the items.
+	progress loop.Notifier // progress fires when a member has taken items.
 
 	mu sync.Mutex
 	// items has the items after dropped. They never change, so batches share them.
@@ -81,35 +81,34 @@ type outbox[T any] struct {
 type item[T any] struct {
 	value  T
 	added  time.Time
-	offset uint64 // the size of all earlier items
+	offset uint64 // The offset is the total size of all earlier items.
 }
 
 // A batch is all the items that a member lacks.
 type batch[T any] struct {
 	items       []item[T]
-	after       uint64    // the number of the item before the first
-	missed      uint64    // how many were dropped before the member had them
-	missedAt    time.Time // when the latest of these was added
-	size        int       // the size in bytes at which no further item is added
-	isFirstCopy bool      // no member has its last items yet, and this one is to get them first
+	after       uint64    // The batch begins after the item with this number.
+	missed      uint64    // This many items were dropped before the member had them.
+	missedAt    time.Time // The latest missed item was added at this time.
+	size        int       // A call takes no further item once it has this many bytes.
+	isFirstCopy bool      // No member has the last items yet, so this batch has priority.
 	// isAhead says that the member has not confirmed the items before these, which it may therefore get later or never.
 	isAhead bool
 }
 
 // A receipt says what became of a batch.
 type receipt struct {
-	taken   int  // how many items need not be sent again
-	unsafe  bool // the member may not keep them
-	partial bool // some were left out because later ones replace them
+	taken   int  // This many items need not be sent again.
+	unsafe  bool // The member may not keep the items.
+	partial bool // Some items were left out because later items replace them.
 }
 
 const (
-	// Rounds are a part of a period apart, so that items that come close together share a batch. In a large
-	// cluster each member adds to that.
+	// Rounds are a fraction of a period apart, so that close items share a batch. Each member served lengthens the pause.
 	roundsInPeriod = 50
 	longestRound   = 100 * time.Millisecond
 	timeForMember  = 200 * time.Microsecond
-	// freePauses is how much of these pauses an outbox may skip after it was idle, so that only a load is batched.
+	// freePauses is how much of the pauses between rounds an outbox may skip after it was idle, so that only a load is batched.
 	freePauses = 100 * time.Millisecond
 	// smallBatch is the size up to which a batch is expected to fit into one datagram, in bytes.
 	smallBatch   = 1100
@@ -121,8 +120,7 @@ const (
 // silenceTimeout returns for how long a member may not answer before items are dropped without it (rule W3).
 func silenceTimeout(period time.Duration) time.Duration { return 30 * max(period, time.Second) }
 
-// offer appends an item of some bytes, unless the node refuses it, or there is no room without dropping one that a member
-// still needs (rule W7).
+// offer appends an item of size bytes, unless the node refuses it or an item that a member needs would be dropped (rule W7).
 func (o *outbox[T]) offer(value T, size int) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -140,7 +138,7 @@ func (o *outbox[T]) offer(value T, size int) error {
 	return nil
 }
 
-// add appends an item, at the limit in place of the oldest one.
+// add appends an item, and drops the oldest item if the outbox is at its limit.
 func (o *outbox[T]) add(value T, size int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -175,7 +173,7 @@ func (o *outbox[T]) wake() {
 
 func (o *outbox[T]) last() uint64 { return o.dropped + uint64(len(o.items)) }
 
-// extend adds the items to a batch that have come since it was taken.
+// extend adds to a batch the items that were appended since the batch was made.
 func (o *outbox[T]) extend(b *batch[T]) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -203,7 +201,7 @@ func (o *outbox[T]) drop() {
 
 // run makes rounds until the outbox is empty.
 func (o *outbox[T]) run(ctx context.Context) {
-	var pausedTill time.Time // when the pauses of all rounds would end if none were skipped
+	var pausedTill time.Time // The pauses of all rounds would end then if none were skipped.
 	for ctx.Err() == nil {
 		work, urgent := o.work.Next(), o.urgent.Next()
 		view := o.cluster.Tree()
@@ -220,7 +218,7 @@ func (o *outbox[T]) run(ctx context.Context) {
 	}
 }
 
-// round starts a goroutine for each member that lacks items, and drops the old ones (rule W2).
+// round starts a goroutine for each member that lacks items, and drops expired items (rule W2).
 func (o *outbox[T]) round(members Members, view *tree.View) (pause time.Duration, more bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -314,8 +312,7 @@ func (o *outbox[T]) follow(members Members) {
 	o.paced = max(o.paced, paced)
 }
 
-// progressIfUnsent returns nil if all items have reached another member, and otherwise a channel that is closed when that
-// may have changed.
+// progressIfUnsent returns a channel that is closed at the next progress, or nil if all items have reached another member.
 func (o *outbox[T]) progressIfUnsent() <-chan struct{} {
 	progress := o.progress.Next()
 	if s := o.status(); s.safe < s.last {
@@ -348,7 +345,7 @@ func (o *outbox[T]) hurry() uint64 {
 	return o.hurried
 }
 
-// markSafe notes that another member has got the items up to a number in some other way.
+// markSafe notes that another member has the items up to number, as a repair or a digest can show.
 func (o *outbox[T]) markSafe(number uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -361,7 +358,7 @@ func (o *outbox[T]) markSafe(number uint64) {
 // An outboxStatus is how far the items of an outbox have come.
 type outboxStatus struct {
 	last, safe, abandoned uint64
-	// Items that an active member lacks, as of the last update: those that we still have, and all.
+	// lacked counts the items that an active member lacked at the last update, and pending the part that we still hold.
 	pending, lacked int
 }
 

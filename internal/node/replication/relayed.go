@@ -8,17 +8,17 @@ import (
 )
 
 // This file lets an outbox hand its items to the relays of a large cluster. It then sends directly only to the members
-// that these have not confirmed.
+// that the relays have not confirmed.
 
 // relayed is how far the relays have got with the items of an outbox. The mutex of the outbox guards it. Its
 // watermarks do not exceed the last item, and judged <= sent.
 type relayed struct {
-	view    *tree.View // the view of the latest round; nil if the cluster was small
-	sent    uint64     // the items up to this one are not to be handed to the relays
-	judged  uint64     // the relays will do no more for the items up to this one
-	parcels []parcel   // the parcels of the items after judged and up to sent, in order
-	bytes   int        // the size of the parcels
-	wanted  uint64     // a round has chosen the relays for the items up to this one
+	view    *tree.View // The latest round used this view, which is nil in a small cluster.
+	sent    uint64     // The items up to this number are not to be handed to the relays.
+	judged  uint64     // The relays will do no more for the items up to this number.
+	parcels []parcel   // The parcels hold the items after judged and up to sent, in order.
+	bytes   int        // This is the total size of the parcels.
+	wanted  uint64     // A round has chosen the relays for the items up to this number.
 	// isDirect says that the latest items were sent directly, because the load was light.
 	isDirect bool
 }
@@ -28,13 +28,13 @@ type parcel struct {
 	*tree.Delivery
 	after, last uint64
 	size        int
-	isPartial   bool // see the field partial of a receipt
+	isPartial   bool // Some items may be left out because later items replace them.
 }
 
 const (
 	// Further items wait in the outbox, where later writes replace them, while so much is with the relays.
 	maxRelayedBytes, maxRelayedParcels = 4 << 20, 512
-	// firstCopies is to how many members urgent items also go directly. The relays confirm only when all have them.
+	// firstCopies is how many members also get urgent items directly. The relays confirm only when all members have them.
 	firstCopies = 2
 )
 
@@ -63,7 +63,7 @@ func (o *outbox[T]) relayUnconfirmed() {
 	o.relayed = relayed{view: o.relayed.view, sent: first, judged: first}
 }
 
-// spread hands the new items to the relays, as far as these have room, and reports whether there were any.
+// spread hands the new items to the relays, as far as they have room, and reports whether there were any.
 func (o *outbox[T]) spread(view *tree.View) (hasSent bool) {
 	for ; view != nil && !o.cluster.Relay().IsOverloaded(); hasSent = true {
 		b := o.nextParcel()
@@ -92,7 +92,7 @@ func (o *outbox[T]) nextParcel() batch[T] {
 	return batch[T]{items: o.items[after-o.dropped:], after: after, size: minBatch}
 }
 
-// collect moves the cursors of the members that the relays have confirmed. From here on, the mutex is held.
+// collect moves the cursors of the members that the relays have confirmed. The mutex is held here and in the methods below.
 func (o *outbox[T]) collect() {
 	r := &o.relayed
 	for len(r.parcels) > 0 && r.parcels[0].IsDone() {
@@ -124,7 +124,7 @@ func (o *outbox[T]) useView(view *tree.View) {
 	o.relayed.view = view
 }
 
-// manyNewcomers is from how many members on the relays are given items a second time.
+// manyNewcomers is the least number of new members for which items are relayed a second time.
 const manyNewcomers = 16
 
 // rewind hands items to the relays again if many members have appeared since, as they do for a node that is joining.
@@ -155,8 +155,8 @@ func (o *outbox[T]) isDirect(c *cursor) bool {
 	return c.taken < max(o.relayed.judged, c.unrelayed, o.dropped)
 }
 
-// mustRefuteFirst reports whether a member is a suspect in a large cluster. It counts as silent without being called, or
-// all writers would call each member that dies.
+// mustRefuteFirst reports whether a member is a suspect in a large cluster. Such a member counts as silent without being called,
+// or all writers would call each member that dies.
 func (o *outbox[T]) mustRefuteFirst(c *cursor) bool {
 	return o.relayed.view != nil && !c.cannotRelay && c.member.State == swim.Suspect
 }

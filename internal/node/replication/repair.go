@@ -14,7 +14,7 @@ import (
 
 // This file decides when whole copies are compared: after joining, after being declared down, and when digests differ.
 
-// A digest is that of the store of another member.
+// A digest is a checksum of another member's store.
 type digest struct {
 	from swim.ID
 	sum  uint64
@@ -115,7 +115,7 @@ func (m *Maps) Run(ctx context.Context) {
 	}
 }
 
-// fluxPeriods is for how many periods writes that are on their way postpone a repair, at least. At most it is twice that.
+// Writes that are still on their way postpone a repair by between fluxPeriods and twice as many periods.
 const fluxPeriods = 30
 
 // crashPeriods is for how many periods after a crash repairs are as frequent as in a small cluster.
@@ -144,7 +144,7 @@ func (m *Maps) isInFlux(d digest) bool {
 	return m.postponeRepair()
 }
 
-// postponeRepair reports whether a repair may still wait for writes that are on their way. Some may always be.
+// postponeRepair reports whether a repair may still wait for writes in flight. The wait is limited, as writes may never stop.
 func (m *Maps) postponeRepair() bool {
 	if m.nextRepair.IsZero() {
 		m.nextRepair = time.Now().Add(fluxPeriods*m.cfg.Period + rand.N(fluxPeriods*m.cfg.Period))
@@ -231,7 +231,7 @@ func (m *Maps) repair(ctx context.Context, with swim.ID, unlessJoining bool) (al
 	return m.runRepair(ctx, m.store.NewRepair(), with, func(flags byte) bool { return !unlessJoining || flags&flagComplete != 0 })
 }
 
-// runRepair is like repair. It calls goesOn with the flags of each answer, and stops if that returns false.
+// runRepair carries out a repair with a member. It stops early if goesOn returns false for the flags of an answer.
 func (m *Maps) runRepair(ctx context.Context, r *replica.Repair, with swim.ID, goesOn func(flags byte) bool) (all byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, longestRepair*max(m.cfg.RoundTrip, time.Second/2))
 	defer cancel()
@@ -268,10 +268,9 @@ func (m *Maps) runRepair(ctx context.Context, r *replica.Repair, with swim.ID, g
 	return all, nil
 }
 
-// fastRate is from how many bytes a second on a repair asks for large answers. On a slower link these would take too long to
-// arrive, and the round trips hardly matter.
+// Above fastRate bytes a second, a repair asks for large answers. On a slower link they would take too long to arrive, and the
+// round trips hardly matter.
 const fastRate = 200 << 10
 
-// longestRepair is after how many round trips a slow member makes way for another. What has arrived until
-// then stays.
+// longestRepair limits a repair, in round trips, so that a slow member makes way for another. Received entries stay.
 const longestRepair = 120

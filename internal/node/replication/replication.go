@@ -19,8 +19,8 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A Cluster is what the package needs of a node. Its methods are called concurrently, and may wait for the
-// goroutine of the protocol. Those that do are never called with a lock that this goroutine takes.
+// A Cluster is what the package needs of a node. Its methods are called concurrently. A method that may wait for the protocol's
+// goroutine is never called with a lock that this goroutine takes.
 type Cluster interface {
 	// Members returns the other members, also those that are gone.
 	Members() Members
@@ -45,7 +45,7 @@ type Cluster interface {
 	LastArrival() time.Time
 	// AppendNewcomers appends the members that have just become active here. It does not wait.
 	AppendNewcomers([]byte) []byte
-	// KnowsNewcomers reports whether we have heard of those of another member.
+	// KnowsNewcomers reports whether we know all members in a list from another member's AppendNewcomers.
 	KnowsNewcomers([]byte) bool
 	// Refusal returns an error once the node leaves or is closed. It does not wait.
 	Refusal() error
@@ -67,7 +67,7 @@ type Cluster interface {
 // Members has members by their addresses. It is never changed.
 type Members map[swim.Addr]swim.Member[swim.ID]
 
-// IsActive reports whether an identity is that of an active member.
+// IsActive reports whether an identity belongs to an active member.
 func (all Members) IsActive(id swim.ID) bool {
 	m, ok := all[id.Addr()]
 	return ok && m.ID == id && m.Active()
@@ -137,9 +137,9 @@ func Take(m *Maps, b *Broadcasts, self swim.ID, parcel []byte) bool {
 	return parcel[0] == forMaps && m.takeParcel(parcel[1:]) || parcel[0] == forBroadcasts && b.takeParcel(self, parcel[1:])
 }
 
-// sleep waits for some time, or for a signal, which may be nil. It returns an error if the context ends.
+// sleep waits for d, or for a signal, which may be nil. It returns an error if the context ends.
 func sleep(ctx context.Context, d time.Duration, signal <-chan struct{}) error {
-	if d <= 0 { // expired timers can crash the race detector under synctest: go.dev/issue/78156
+	if d <= 0 { // Expired timers can crash the race detector under synctest: go.dev/issue/78156.
 		return context.Cause(ctx)
 	}
 	timer := time.NewTimer(d)
@@ -152,8 +152,7 @@ func sleep(ctx context.Context, d time.Duration, signal <-chan struct{}) error {
 	return context.Cause(ctx)
 }
 
-// A chanMutex is a lock that may be held while its holder waits. Unlike with a mutex, time goes on for a test
-// under testing/synctest.
+// A chanMutex is a lock whose holder may wait. Unlike with a sync.Mutex, virtual time passes meanwhile under testing/synctest.
 type chanMutex chan struct{}
 
 func newChanMutex() chanMutex { return make(chanMutex, 1) }

@@ -10,16 +10,16 @@ import (
 
 // This file sends the items of an outbox directly to one member, and takes its confirmations.
 
-// A sending is the goroutines that send to one member. Each is responsible for the items that were added between the
-// start of the one before it and its own start, and they end in that order. The mutex of the outbox guards it.
+// A sending tracks the goroutines that send to one member. Each goroutine is responsible for the items that were added since its
+// predecessor started, and they end in that order. The mutex of the outbox guards it.
 type sending struct {
 	ctx    context.Context
 	cancel func()
-	goal   uint64        // the last item for which one of the goroutines is responsible
-	done   chan struct{} // is closed when the latest of them has ended
+	goal   uint64        // The goroutines are responsible for the items up to this number.
+	done   chan struct{} // done is closed when the latest goroutine has ended.
 }
 
-// start sends a member the items up to the present last one. The mutex is held.
+// start begins to send a member all items that it lacks at present. The mutex is held.
 func (o *outbox[T]) start(c *cursor) {
 	c.sending = &sending{}
 	c.sending.ctx, c.sending.cancel = context.WithCancel(context.Background())
@@ -45,8 +45,8 @@ func (o *outbox[T]) aheadStart(c *cursor) uint64 {
 	return c.sending.goal
 }
 
-// startAhead is like start for a member whose earlier items are still on their way. It tries the new items once without
-// waiting for these, but takes the confirmations in order. The mutex is held.
+// startAhead sends new items to a member whose earlier items are still on their way. It tries once without waiting, but takes the
+// confirmations in order. The mutex is held.
 func (o *outbox[T]) startAhead(c *cursor) {
 	after := o.aheadStart(c)
 	b := batch[T]{items: o.items[after-o.dropped:], after: after, size: minBatch, isAhead: true}
@@ -62,8 +62,7 @@ func (o *outbox[T]) startAhead(c *cursor) {
 	})
 }
 
-// launch starts a goroutine that calls first, and then sends whatever the member lacks of the present items. The mutex
-// is held.
+// launch starts a goroutine that calls first, and then sends the present items that the member lacks. The mutex is held.
 func (o *outbox[T]) launch(c *cursor, first func(context.Context, swim.ID)) {
 	s, to := c.sending, c.member.ID
 	goal := o.last()
@@ -78,7 +77,7 @@ func (o *outbox[T]) launch(c *cursor, first func(context.Context, swim.ID)) {
 	})
 }
 
-// sendUpTo sends batches to a member until it has confirmed an item, or the context ends (rule W1).
+// sendUpTo sends batches to a member until it has confirmed item goal, or the context ends (rule W1).
 func (o *outbox[T]) sendUpTo(ctx context.Context, c *cursor, to swim.ID, goal uint64) {
 	for delay := time.Duration(0); sleep(ctx, delay, nil) == nil; {
 		b := o.batchFor(c)
@@ -89,7 +88,7 @@ func (o *outbox[T]) sendUpTo(ctx context.Context, c *cursor, to swim.ID, goal ui
 		o.note(c, to, b, r, err)
 		switch {
 		case len(b.items) == 0:
-			return // It only said what the member has missed.
+			return // The batch only told the member what it has missed.
 		case r.taken > 0:
 			delay = 0
 		default:
@@ -98,7 +97,7 @@ func (o *outbox[T]) sendUpTo(ctx context.Context, c *cursor, to swim.ID, goal ui
 	}
 }
 
-// stop ends the goroutine with a channel. After the latest one, the member is free for another start.
+// stop cleans up after the goroutine that owns done. After the last goroutine, sending to the member can start again.
 func (o *outbox[T]) stop(c *cursor, done chan struct{}) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -114,7 +113,7 @@ func (o *outbox[T]) stop(c *cursor, done chan struct{}) {
 	}
 }
 
-// resign lets another cursor become the pioneer, if this one is. The mutex is held.
+// resign gives up a member's priority for the first copy of items, if it has that priority. The mutex is held.
 func (o *outbox[T]) resign(c *cursor) {
 	if o.pioneer == c {
 		o.pioneer = nil
@@ -158,7 +157,7 @@ func (o *outbox[T]) note(c *cursor, to swim.ID, b batch[T], r receipt, err error
 	o.progress.Notify()
 }
 
-// noteKept makes the items safe that a member has taken, if it has all that were not (rule W5). The mutex is held.
+// noteKept marks the items that a member has taken as safe, unless it lacks an earlier unsafe item (rule W5). The mutex is held.
 func (o *outbox[T]) noteKept(c *cursor, isPartial bool) {
 	if c.from <= o.safe && !isPartial {
 		o.safe = max(o.safe, c.taken)

@@ -15,7 +15,7 @@ import (
 // run, so no wall clock is involved. The result is too early by at most the time that the question took.
 type starts struct {
 	cluster Cluster
-	quick   time.Duration // a question that takes longer is repeated, unless the path is that long
+	quick   time.Duration // A question that takes longer is repeated, unless the path explains the delay.
 	ours    time.Time
 
 	mu    sync.Mutex
@@ -25,7 +25,7 @@ type starts struct {
 const (
 	// uptimeTries is how often a member is asked if no answer is quick.
 	uptimeTries = 3
-	// precise takes the place of quick for the first call, which also has to find a way to the member.
+	// The first call is repeated if it takes longer than precise, because it also has to find a way to the member.
 	precise = 10 * time.Millisecond
 	// longestPath limits what counts as the length of a path, because packet loss inflates the estimate.
 	longestPath = time.Second
@@ -66,7 +66,6 @@ func (s *starts) answer() []byte {
 	return binary.BigEndian.AppendUint64(nil, uint64(time.Since(s.ours)))
 }
 
-// expire forgets the members that are not active.
 func (s *starts) expire() {
 	s.mu.Lock()
 	isEmpty := len(s.known) == 0

@@ -18,20 +18,20 @@ import (
 
 // This file finds out whether it does harm that we have merged values without their function.
 
-// unmerged is the state of that check.
+// unmerged holds the state of the check for merged values whose function we lack.
 type unmerged struct {
 	isChecking atomic.Bool
 
 	mu      sync.Mutex
-	harm    string // the result of the last check
+	harm    string // The last check found this problem, if any.
 	dispute dispute
 }
 
-// A dispute is a merged value of ours that repairs with a member have left different from its own.
+// A dispute is a merged value of ours that repairs with a member have left different from that member's value.
 type dispute struct {
-	value       *replica.Entry // nil if there is no dispute
+	value       *replica.Entry // The value is nil if there is no dispute.
 	with        swim.ID
-	first, last time.Time // when the first and the last of those repairs ended
+	first, last time.Time // The first and the last of the repairs ended at these times.
 }
 
 const (
@@ -54,7 +54,6 @@ func (u *unmerged) noteRepair(with swim.ID, value *replica.Entry) {
 	}
 }
 
-// current returns the result of the last check, and the dispute.
 func (u *unmerged) current() (harm string, d dispute) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -91,7 +90,7 @@ func (m *Maps) Unmerged() string {
 	return u.harm
 }
 
-// checkUnmerged returns the harm. A member that has not answered yet neither begins nor ends one.
+// checkUnmerged describes the problem, if there is any. A member that has not answered yet neither begins nor ends a problem.
 func (m *Maps) checkUnmerged(ctx context.Context) (harm string) {
 	var writers map[string]uint64
 	m.With(func(s *replica.Store) { writers = s.Unmerged() })
@@ -124,8 +123,7 @@ func (m *Maps) isLasting(d dispute) bool {
 	return d.value != nil && d.last.Sub(d.first) >= disputePeriods*m.cfg.Period
 }
 
-// reviewDispute ends a dispute if it is over, or if only the other member's copy is wrong. It reports whether it got
-// the answers that it needed.
+// reviewDispute ends a dispute that is over, or in which only the other copy is wrong. It returns false if answers are missing.
 func (m *Maps) reviewDispute(ctx context.Context, members Members, d dispute) (isCertain bool) {
 	writer := d.value.Written.Writer
 	// A member that names the function also counts revisions, so repairs give us its value.

@@ -2,9 +2,9 @@ package rpc
 
 // An assembly puts the pieces of a call or a result together, in whatever order they arrive.
 type assembly struct {
-	data  []byte         // the bytes from the beginning up to the first gap
-	ahead map[int][]byte // the pieces after that gap, by their offsets
-	size  int            // the size of data and ahead together
+	data  []byte         // data has the bytes up to the first gap.
+	ahead map[int][]byte // ahead has the pieces after the first gap, by offset.
+	size  int            // size counts the bytes of data and ahead together.
 }
 
 // add keeps a copy of some bytes, unless they are known or too many pieces wait.

@@ -14,8 +14,7 @@ import (
 //
 //	kind u8 | number u64 | offset u32 | total u32 | bytes
 //
-// The caller repeats a piece until one comes back. Most calls take one each way. Longer ones come this way
-// only where streams do not work.
+// The caller repeats a piece until it gets a reply. A call takes more than one piece each way only where streams do not work.
 type piece struct {
 	kind          pieceKind
 	number        uint64
@@ -26,17 +25,17 @@ type piece struct {
 type pieceKind uint8
 
 const (
-	pieceCall   pieceKind = iota // a part of the call
-	pieceGot                     // the call has arrived up to the offset, and has no result yet
-	pieceFetch                   // asks for the result from the offset on; the bytes are padding
-	pieceResult                  // a part of the result
+	pieceCall   pieceKind = iota // The piece carries a part of the call.
+	pieceGot                     // The call has arrived up to the offset, and has no result yet.
+	pieceFetch                   // The piece asks for the result from the offset on. Its bytes are padding.
+	pieceResult                  // The piece carries a part of the result.
 )
 
 const (
 	pieceHead = 1 + 8 + 4 + 4
-	// amplification is how many times as large as a piece the reply may be. Its source may be forged.
+	// A reply is at most amplification times as large as the piece that it answers, whose source address may be forged.
 	amplification = 4
-	// Limits of the calls to us.
+	// These constants limit the incoming calls that we keep.
 	maxServed      = 1024
 	maxServedBytes = 64 << 20
 )
@@ -68,7 +67,7 @@ type pieces struct {
 	mu     sync.Mutex
 	ours   map[callID]chan *piece
 	served map[callID]*served
-	bytes  int // the size of the calls in served
+	bytes  int // This is the total size of the calls in served.
 }
 
 type callID struct {
@@ -76,9 +75,9 @@ type callID struct {
 	number uint64
 }
 
-// A served is a call of another member.
+// A served holds the state of an incoming call.
 type served struct {
-	assembly   // has the call so far, and later its result
+	assembly   // The assembly has the call so far, and later its result.
 	isRunning  bool
 	isAnswered bool
 	until      time.Time
@@ -139,14 +138,14 @@ func (c *Endpoint) serve(ctx context.Context, from swim.ID, s *served, last piec
 	t.mu.Lock()
 	t.bytes += len(result) - s.size
 	*s = served{assembly: assembly{data: result, size: len(result)}, isAnswered: true, until: c.keptUntil(from)}
-	if len(last.data) == last.total && len(first.data) == len(result) || t.bytes > maxServedBytes { // A repetition of the call will be served again.
+	if len(last.data) == last.total && len(first.data) == len(result) || t.bytes > maxServedBytes { // A repeat is served anew.
 		t.remove(callID{from.Addr(), last.number})
 	}
 	t.mu.Unlock()
 	_ = c.cfg.Datagram(from, first.bytes()) // An error has the effect of a lost datagram.
 }
 
-// find returns the call of a piece, which may begin one. The mutex is held.
+// find returns the incoming call to which a piece belongs, and adds the call if it is new. The mutex is held.
 func (t *pieces) find(id callID, p piece) (*served, error) {
 	isFull := func() bool {
 		return p.kind == pieceCall && t.bytes+len(p.data) > maxServedBytes || t.served[id] == nil && len(t.served) >= maxServed

@@ -20,12 +20,11 @@ import (
 // MaxSize is the most bytes of a question or an answer, with what the endpoint adds.
 const MaxSize = 2 << 20
 
-// MinRoom is the least Room.
+// MinRoom is the smallest valid value of [Config].Room.
 const MinRoom = 2 * pieceHead
 
-// Errors of a call.
 var (
-	// ErrOlder: the member takes no calls.
+	// ErrOlder means that the member runs a release which answers no calls.
 	ErrOlder = errors.New("the member is of an older version")
 
 	errUnknown   = errors.New("the member has not announced its features")
@@ -53,13 +52,13 @@ type Config struct {
 	RoundTrips *pace.RoundTrips
 	Budget     *pace.Budget
 	Room       int
-	RoundTrip  time.Duration // the protocol's setting
+	RoundTrip  time.Duration // RoundTrip comes from the protocol's settings.
 }
 
 // A StreamCall is a call that travels over a stream.
 type StreamCall struct {
 	Body       []byte
-	AnswerSize int // an estimate, in bytes
+	AnswerSize int // The answer is expected to have about this many bytes.
 	// Timeout is for how long the stream may fail to open, or make no progress.
 	Timeout time.Duration
 	Flight  *pace.Flight
@@ -74,7 +73,7 @@ type Endpoint struct {
 	detours map[callClass]detour
 }
 
-// A callClass has the calls that share a detour: those to one member that fit into a datagram, or those that do not.
+// A callClass groups the calls that share a detour, by their target and by whether they fit into a datagram.
 type callClass struct {
 	to      swim.ID
 	isLarge bool
@@ -103,7 +102,6 @@ func New(cfg Config) *Endpoint {
 	return &Endpoint{cfg: cfg, detours: make(map[callClass]detour)}
 }
 
-// bulkKey is the key of the argument of AsBulk in a context.
 type bulkKey struct{}
 
 // AsBulk returns a context whose calls give way to others when the link is full. It is for data that goes to all members,
@@ -113,7 +111,6 @@ func AsBulk(ctx context.Context, isFirstCopy bool) context.Context {
 	return context.WithValue(ctx, bulkKey{}, isFirstCopy)
 }
 
-// stalledKey is the key of the argument of WhenStalled in a context.
 type stalledKey struct{}
 
 // WhenStalled returns a context whose calls run a function whenever a way has failed, before they try the next.
@@ -150,13 +147,13 @@ func (c *Endpoint) call(ctx context.Context, to swim.ID, body []byte, answerSize
 	return o.answer, o.err
 }
 
-// An outcome is the end of trying some ways.
+// An outcome is the result of trying datagrams, a stream or a third member for one call.
 type outcome struct {
 	answer      []byte
 	err         error
-	way         way // the way that has brought the answer
+	way         way // The answer came this way.
 	via         swim.ID
-	isExhausted bool // all ways have failed
+	isExhausted bool // All ways have failed.
 }
 
 func (o outcome) isAnswer() bool { return o.err == nil || errors.Is(o.err, ErrOlder) }
@@ -227,7 +224,6 @@ func (c *Endpoint) hedge(ctx context.Context, a attempt, direct []way, via swim.
 	return o
 }
 
-// ways returns the ways in the order in which to try them.
 func (c *Endpoint) ways(p callClass) ([]way, detour) {
 	ways := []way{byDatagrams, byStream, byRelay}
 	if p.isLarge {
@@ -264,10 +260,9 @@ type attempt struct {
 	answerSize  int
 	isBulk      bool
 	isFirstCopy bool
-	isRepeat    bool // another way has failed
+	isRepeat    bool // Another way has already failed.
 }
 
-// transmission describes some bytes of the attempt for the budget.
 func (a attempt) transmission(bytes int, isStream bool) pace.Transmission {
 	t := pace.Transmission{To: a.to, Class: pace.Bulk, Bytes: bytes, IsStream: isStream, IsRepeat: a.isRepeat, IsUrgent: a.isFirstCopy}
 	switch {

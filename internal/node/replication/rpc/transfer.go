@@ -8,23 +8,22 @@ import (
 	"github.com/selkie-go/selkie/internal/node/pace"
 )
 
-// A transfer is a call of ours in datagrams. It sends pieces in bursts, whose size follows from how quickly the one
-// before got through.
+// A transfer is an outgoing call in datagrams. It sends pieces in bursts, each sized by the speed of the previous burst.
 type transfer struct {
 	attempt
 	number  uint64
 	room    int
-	got     int  // bytes of the call that have arrived
-	isHeard bool // the member has replied to some piece
+	got     int  // The member has this many bytes of the call.
+	isHeard bool // The member has replied to at least one piece.
 
 	isAnswered bool
-	total      int // the size of the result
-	stride     int // how many bytes of the result the reply to a fetch has
+	total      int // The whole result has this many bytes.
+	stride     int // The reply to a fetch carries this many bytes of the result.
 	result     assembly
 }
 
 const (
-	minWindow, maxWindow = 2, 32 // pieces in a burst
+	minWindow, maxWindow = 2, 32 // These bound the number of pieces in a burst.
 	// A piece is sent firstTries times before another way is tried, or laterTries times once the member has replied.
 	firstTries, laterTries = 4, 8
 	// The time between two copies doubles, up to longestPause times the first one.
@@ -33,7 +32,6 @@ const (
 	maxWait = 60
 )
 
-// datagrams returns the result of a call.
 func (c *Endpoint) datagrams(ctx context.Context, a attempt) ([]byte, error) {
 	t := &transfer{attempt: a, number: rand.Uint64(), room: c.cfg.Room, stride: c.cfg.Room - pieceHead}
 	id := callID{a.to.Addr(), t.number}
@@ -77,7 +75,6 @@ func (t *transfer) burst(window int) (pieces []piece, end int) {
 	return pieces, end
 }
 
-// take handles a reply.
 func (t *transfer) take(reply *piece) {
 	t.isHeard = true
 	switch {
@@ -95,8 +92,7 @@ func (t *transfer) take(reply *piece) {
 	}
 }
 
-// send sends pieces as soon as the budget has room for them. It sends nothing and returns no flight if a reply has come
-// by then.
+// send sends pieces once the budget has room. It skips a repeat, and returns no flight, if a reply has come meanwhile.
 func (c *Endpoint) send(ctx context.Context, a attempt, pieces []piece, replies <-chan *piece) (*pace.Flight, error) {
 	bytes := 0
 	for _, p := range pieces {
@@ -132,7 +128,7 @@ func (c *Endpoint) sendBurst(ctx context.Context, t *transfer, window int, repli
 	began, pause := time.Now(), c.cfg.RoundTrips.RetryAfter(t.to)
 	again := time.NewTimer(pause)
 	defer again.Stop()
-	// copies counts all that were sent of the first piece, and silent those since the member last said that it is busy.
+	// copies counts the copies of the first piece, and silent the copies since the member last said that it is busy.
 	copies, silent := 1, 1
 	for err == nil && t.position() < end {
 		select {

@@ -13,13 +13,13 @@ import (
 //	answer    1 if the member is overloaded, else 0 | a list with a report for each number
 //	report    state u8 | if it is done: [count u32 | (position u64 | parcel u16) … | position u64 …]
 //
-// Whether the arc is one of a zone is not part of the question, but of the kind of the call. The batch has the last
-// of the numbers. A report has the gaps, and then all members of the arc if their sum differs.
+// The kind of the call, and not the question, says whether the arc lies within a zone. The last number identifies the batch. A
+// report has the gaps, and then all members of the arc if their sum differs.
 
 var errMalformed = errors.New("malformed relay call")
 
 const (
-	maxAsked   = 255 // numbers in a question
+	maxAsked   = 255 // A question asks about at most this many batches.
 	maxParcels = 1 << 10
 	arcSize    = 3 * 8
 	gapSize    = 8 + 2
@@ -28,7 +28,7 @@ const (
 type question struct {
 	numbers []uint64
 	arc     arc
-	parcels [][]byte // none if the call only asks for reports
+	parcels [][]byte // A call that only asks for reports has no parcels.
 }
 
 func (q question) append(b []byte) []byte {
@@ -76,11 +76,11 @@ func readQuestion(b []byte) (q question, err error) {
 	return q, nil
 }
 
-// A report says what has become of a batch.
-type report struct {
+// A batchReport says what has become of a batch.
+type batchReport struct {
 	state   state
 	gaps    []gap
-	members []position // nil if they are the ones that the caller knows
+	members []position // The list is nil if the caller knows the same members.
 }
 
 type state uint8
@@ -94,12 +94,12 @@ const (
 // A gap says that a member may lack a parcel of a batch.
 type gap struct {
 	member position
-	parcel uint16 // its index, or allParcels
+	parcel uint16 // This is the parcel's index in the batch, or allParcels.
 }
 
 const allParcels = 1<<16 - 1
 
-func (r report) bytes() []byte {
+func (r batchReport) bytes() []byte {
 	b := []byte{byte(r.state)}
 	if len(r.gaps)+len(r.members) > 0 {
 		b = binary.BigEndian.AppendUint32(b, uint32(len(r.gaps)))
@@ -113,7 +113,7 @@ func (r report) bytes() []byte {
 	return b
 }
 
-func readReport(b []byte) (r report, ok bool) {
+func readReport(b []byte) (r batchReport, ok bool) {
 	if len(b) == 0 || state(b[0]) > unknown {
 		return r, false
 	}
@@ -133,8 +133,8 @@ func readReport(b []byte) (r report, ok bool) {
 	return r, count == 0 && len(b) == 0
 }
 
-// readAnswer reads the answer to a question with a count of numbers.
-func readAnswer(b []byte, count int) (reports []report, isOverloaded bool, err error) {
+// readAnswer reads an answer that must have exactly count reports.
+func readAnswer(b []byte, count int) (reports []batchReport, isOverloaded bool, err error) {
 	if len(b) == 0 {
 		return nil, false, errMalformed
 	}

@@ -9,21 +9,21 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A job is some parcels that we have to bring to other members. The mutex of the relay guards it.
+// A job is a set of parcels that we have to bring to other members. The mutex of the relay guards it.
 type job struct {
 	parcels [][]byte
-	size    int // of the parcels, with their bookkeeping
+	size    int // The size includes parcelCost for each parcel.
 	// isBulky says that a parcel takes seconds on a narrow link, so a delay is no reason to send it another way.
 	isBulky bool
-	open    int // tasks
+	open    int // This many tasks have not ended yet.
 	gaps    map[gap]struct{}
 	finish  func(gaps map[gap]struct{})
 }
 
 const (
-	parcelCost = 64       // bytes
-	bulkySize  = 20 << 10 // more than any parcel of broadcasts
-	// maxGaps is from how many gaps on a job notes only their members.
+	parcelCost = 64       // The bookkeeping for a parcel takes about this many bytes.
+	bulkySize  = 20 << 10 // No parcel of broadcasts has this many bytes.
+	// Once a job has maxGaps gaps, it notes only which members lack something, and not which parcels.
 	maxGaps = 1 << 12
 )
 
@@ -46,7 +46,7 @@ func (j *job) addGap(member position, parcel uint16) {
 	j.gaps[gap{member, parcel}] = struct{}{}
 }
 
-// release ends one task, and the job with its last.
+// release ends one task, and finishes the job if no task remains.
 func (j *job) release() {
 	j.open--
 	if j.open == 0 {
@@ -57,7 +57,7 @@ func (j *job) release() {
 // A task is the share of a job for which one other member, the head, is responsible.
 type task struct {
 	job   *job
-	ring  *ring // to which the next two refer
+	ring  *ring // span and head are indices into this ring.
 	span  span
 	head  int
 	since time.Time
@@ -78,15 +78,15 @@ func (t task) abandon() {
 	t.job.release()
 }
 
-// A batch is some tasks with the same arc that travel in one call.
+// A batch groups tasks with the same arc that travel in one call.
 type batch struct {
 	number  uint64
 	tasks   []task
-	isTaken bool // the head has answered the call
+	isTaken bool // The head has answered the call.
 }
 
 // settle ends the tasks of a batch with the report of their head.
-func (b *batch) settle(r report) {
+func (b *batch) settle(r batchReport) {
 	if r.members != nil {
 		slices.Sort(r.members)
 		for member := range b.tasks[0].ring.positions(b.tasks[0].span) {
@@ -112,14 +112,13 @@ func (b *batch) settle(r report) {
 
 // A record is the report on a batch of another member, which that member has yet to fetch.
 type record struct {
-	report []byte // nil while it is pending
+	report []byte // The report is nil while the batch is pending.
 	asked  time.Time
-	kept   time.Duration // after that
+	kept   time.Duration // The record stays for this long after it was last asked for.
 }
 
-// reportOn returns the report on a batch for an arc.
 func reportOn(view *ring, a arc, gaps map[gap]struct{}) []byte {
-	r := report{state: done, gaps: slices.Collect(maps.Keys(gaps))}
+	r := batchReport{state: done, gaps: slices.Collect(maps.Keys(gaps))}
 	s := view.spanOf(a)
 	if view.arcOf(s).sum != a.sum {
 		r.members = slices.Collect(view.positions(s))

@@ -10,17 +10,16 @@ import (
 	"github.com/selkie-go/selkie/swim"
 )
 
-// A link has the tasks of one head. It makes one call at a time, which keeps them in order. The mutex of the relay
-// guards it.
+// A link queues the tasks for one member, their head. It makes one call at a time to keep their order. Relay.mu guards it.
 type link struct {
 	to     swim.ID
 	queue  []task
-	open   []*batch // that have no final report; all but the last are taken
+	open   []*batch // These batches await their final reports. The head has taken all but perhaps the last.
 	wake   chan struct{}
-	cancel func() // ends the running call; nil before the first
+	cancel func() // cancel ends the running call, and is nil before the first call.
 
 	nextBatch, nextPoll time.Time
-	isSilent            bool // the running call has stalled, or the latest has failed
+	isSilent            bool // The running call has stalled, or the latest call has failed.
 }
 
 // enqueue adds a task to the link of its head. The mutex is held.
@@ -95,7 +94,7 @@ func (r *Relay) next(l *link) (q question, wait time.Duration) {
 	}
 	if hasBatch {
 		l.cutBatch(r.cfg.BatchSize())
-		if len(l.queue) == 0 { // a full batch has nothing to wait for
+		if len(l.queue) == 0 { // After a full batch, the remaining tasks follow without a pause.
 			l.nextBatch = now.Add(r.interval)
 		}
 	}
@@ -105,11 +104,10 @@ func (r *Relay) next(l *link) (q question, wait time.Duration) {
 // mustNotWait reports whether the next batch of a link gains nothing by waiting for more parcels.
 func (r *Relay) mustNotWait(l *link) bool { return r.load.isLight() || l.hasFullBatch() }
 
-// fullBatch is from how many bytes on a batch gains nothing by waiting for more parcels. Reports come back with the answers
-// to batches, so waiting would also limit the rate of a fast sender.
+// A batch of fullBatch bytes gains nothing by waiting for more parcels. Reports come back with the answers to batches, so waiting
+// would also limit the rate of a fast sender.
 const fullBatch = 16 << 10
 
-// hasFullBatch reports whether the queue has that many bytes.
 func (l *link) hasFullBatch() bool {
 	size := 0
 	for _, t := range l.queue {
@@ -129,7 +127,7 @@ func (l *link) untaken() *batch {
 	return l.open[len(l.open)-1]
 }
 
-// cutBatch makes a batch of the first task, and of those after it that fit.
+// cutBatch moves the first queued task into a new batch, with as many of the following tasks as fit.
 func (l *link) cutBatch(room int) {
 	count, parcels, first := 0, 0, l.queue[0].arc()
 	for _, t := range l.queue {
@@ -173,7 +171,7 @@ func (r *Relay) call(ctx context.Context, l *link, q question) {
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if err != nil && q.arc.isInZone && r.cfg.IgnoresZones(l.to) && !r.cfg.IsOlder(l.to) { // We have only just learnt that.
+	if err != nil && q.arc.isInZone && r.cfg.IgnoresZones(l.to) && !r.cfg.IsOlder(l.to) { // The call has revealed this.
 		r.relieve(l, func(t task) bool { return t.arc().isInZone })
 		return
 	}
@@ -198,7 +196,7 @@ func (r *Relay) call(ctx context.Context, l *link, q question) {
 // longestPoll is the most intervals between two questions for reports. They also show that the head is still there.
 const longestPoll = 3
 
-func (l *link) takeReports(numbers []uint64, reports []report) {
+func (l *link) takeReports(numbers []uint64, reports []batchReport) {
 	l.open = slices.DeleteFunc(l.open, func(b *batch) bool {
 		r := reports[slices.Index(numbers, b.number)]
 		b.isTaken = true

@@ -30,24 +30,23 @@ type Config struct {
 	// Go starts a goroutine, unless the node has ended. The context ends with the node.
 	Go func(func(context.Context))
 
-	Period time.Duration // of the protocol
+	Period time.Duration // Period is the protocol's probe period.
 }
 
-// A Relay passes on the parcels of this member and of others. Its methods may be called concurrently. It has goroutines
-// only while it has parcels.
+// A Relay passes on the parcels of all members. It is safe for concurrent use, and has goroutines only while it has parcels.
 type Relay struct {
 	cfg      Config
-	interval time.Duration // between two batches for a member under load
-	patience time.Duration // for a member that is slow or silent
+	interval time.Duration // Under load, the batches for one member are this far apart.
+	patience time.Duration // A slow or silent member keeps its tasks for this long.
 
 	mu            sync.Mutex
 	links         map[swim.ID]*link
-	avoided       map[swim.ID]time.Time // until when these members get only their own copies
-	records       map[uint64]*record    // by the numbers of their batches
-	reviewed      *View                 // with which the links were last reviewed
+	avoided       map[swim.ID]time.Time // Until these times, the members are not asked to relay.
+	records       map[uint64]*record    // The key is the number of the batch.
+	reviewed      *View                 // The links were last reviewed with this view.
 	swept         time.Time
 	load          load
-	bytes         int // of the records and their jobs
+	bytes         int // This is the total size of the records and their jobs.
 	isSupervising bool
 	isOverloaded  bool
 }
@@ -55,8 +54,7 @@ type Relay struct {
 const (
 	// maxBytes bounds the memory for the batches of others, in which each counts with recordCost beside its content.
 	maxBytes, recordCost = 64 << 20, 512
-	// maxAvoided is for how many members we do the work although they are not suspected. If more fail, the cause is
-	// probably on our side.
+	// maxAvoided limits how many unsuspected members we bypass. If more fail, the cause is probably on our side.
 	maxAvoided = 8
 )
 
@@ -70,8 +68,7 @@ func New(cfg Config) *Relay {
 	return &Relay{cfg: cfg, interval: min(cfg.Period, time.Second) * 3 / 20, patience: min(3*max(cfg.Period, time.Second), 10*time.Second)}
 }
 
-// Spread sends a parcel to the other members of a view, and keeps it. It calls notify, which must not wait, when the
-// delivery is done.
+// Spread sends a parcel, which it keeps, to the other members of a view. When done it calls notify, which must not wait.
 func (r *Relay) Spread(view *View, parcel []byte, notify func()) *Delivery {
 	d, j := &Delivery{view: view}, newJob([][]byte{parcel})
 	j.finish = func(gaps map[gap]struct{}) {
@@ -92,8 +89,7 @@ func (r *Relay) IsOverloaded() bool {
 	return r.isOverloaded
 }
 
-// Answer answers the call of another member, and keeps its bytes. It does not wait for other members. isInZone is
-// as in [Config].Call.
+// Answer answers another member's call without waiting for further members, and keeps body. See [Config].Call for isInZone.
 func (r *Relay) Answer(body []byte, isInZone bool) ([]byte, error) {
 	q, err := readQuestion(body)
 	q.arc.isInZone = isInZone
@@ -142,7 +138,7 @@ func (r *Relay) accept(q question) error {
 	defer r.mu.Unlock()
 	number := q.numbers[len(q.numbers)-1]
 	result := &record{asked: time.Now(), kept: 10 * r.patience}
-	if j.isBulky { // the next question may be just as large
+	if j.isBulky { // The next question may be just as large, and as slow to arrive.
 		result.kept = longestTask * r.patience
 	}
 	r.sweep(result.asked)
@@ -184,6 +180,6 @@ func (r *Relay) sweep(now time.Time) {
 		return isOver
 	})
 	if len(r.records) == 0 {
-		r.records = nil // a Go map never shrinks
+		r.records = nil // A Go map never shrinks.
 	}
 }

@@ -27,22 +27,22 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// A ring is some members in the order of their positions, and their tree. It is never changed.
+// A ring holds members in the order of their positions, and their tree. It is never changed.
 //
 // The first member on the ring is the root. The others are divided by the leading bits of their positions, and each group
 // forms a subtree in the same way. So a subtree is a span of the ring, and a change of one member moves few others.
 type ring struct {
 	nodes  []node
-	self   int  // our own index; -1 in the ring of another zone
-	isZone bool // it has only the members of one zone
+	self   int  // Our own index is -1 in the ring of another zone.
+	isZone bool // The ring has only the members of one zone.
 }
 
 type node struct {
 	id        swim.ID
 	position  position
-	sum       position // of the positions up to this one
-	parent    int32    // -1 at the root
-	end       int32    // the index after its subtree
+	sum       position // sum adds up the positions up to and including this node.
+	parent    int32    // The root has the parent -1.
+	end       int32    // The node's subtree ends before this index.
 	isSuspect bool
 }
 
@@ -101,8 +101,8 @@ type span struct{ start, count int }
 // An arc is a span in a form that holds for any view: the positions of its ends, which belong to it.
 type arc struct {
 	first, last position
-	sum         position // of its members, by which the receiver sees whether it knows the same ones
-	// isInZone says that it has only the members of the receiver's zone. The kind of the call carries this.
+	sum         position // The sum of the members' positions shows the receiver whether it knows the same members.
+	// isInZone says that the arc has only the members of the receiver's zone. The kind of the call carries this.
 	isInZone bool
 }
 
@@ -123,7 +123,7 @@ func (v *ring) positions(s span) iter.Seq[position] {
 	}
 }
 
-// arcOf returns the arc of a span that is not empty. That of a single member means the same in every ring.
+// arcOf returns the arc of a span that is not empty. The arc of a single member means the same in every ring.
 func (v *ring) arcOf(s span) arc {
 	first, last := &v.nodes[s.start], &v.nodes[(s.start+s.count-1)%len(v.nodes)]
 	a := arc{first.position, last.position, last.sum - first.sum + first.position, v.isZone && s.count > 1}
@@ -161,8 +161,8 @@ func (v *ring) branches(of int) iter.Seq2[int, span] {
 	}
 }
 
-// divide yields the parts of a span that lie behind each neighbour of a member. Together they have all of its members but
-// that one. A neighbour may itself be outside its part.
+// divide yields the parts of a span that lie behind each neighbour of the member at. Together they cover the span except for that
+// member. A neighbour may itself be outside its part.
 func (v *ring) divide(s span, at int) iter.Seq2[int, span] {
 	return func(yield func(int, span) bool) {
 		for neighbour, branch := range v.branches(at) {

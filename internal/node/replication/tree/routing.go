@@ -11,7 +11,7 @@ import (
 
 // begin divides a task of which we are the head among our neighbours, and hands the same job to some other zones.
 func (r *Relay) begin(view *View, ours task, otherZones []*ring) {
-	if len(r.links) > 0 && view != r.reviewed { // or the job would overtake those that wait for a failed head
+	if len(r.links) > 0 && view != r.reviewed { // Otherwise the job would overtake jobs that wait for a failed head.
 		r.reviewAll(view)
 	}
 	j := ours.job
@@ -60,7 +60,7 @@ func (r *Relay) maySend(t task) bool {
 	return !isUnable && !to.isSuspect && !t.since.Before(r.avoided[to.id])
 }
 
-// bypass replaces a task by one for its head alone, and others for the members behind it.
+// bypass splits a task, so that its head gets only its own copy and we serve the members behind the head.
 func (r *Relay) bypass(t task) {
 	r.enqueue(task{t.job, t.ring, span{t.head, 1}, t.head, t.since})
 	r.passOn(t)

@@ -11,7 +11,7 @@ import (
 
 // This file takes tasks away from heads that are gone, silent or slow. The mutex is held in all of it but supervise.
 
-// longestTask is after how many times its patience a relay gives up on a head that still answers.
+// A relay gives up on a head that still answers when a task has lasted longestTask times Relay.patience.
 const longestTask = 100
 
 // supervise reviews the links in each interval, until there is none.
@@ -90,8 +90,7 @@ func (r *Relay) dissolve(l *link) {
 	}
 }
 
-// relieve bypasses the head of a link. That includes the matching batches that it already has, or later ones would
-// overtake them.
+// relieve bypasses the head of a link. It also resends the matching open batches, or later batches would overtake them.
 func (r *Relay) relieve(l *link, resends func(task) bool) {
 	for _, t := range append(l.removeOpen(resends), l.removeQueued(isShared)...) {
 		r.bypass(t)

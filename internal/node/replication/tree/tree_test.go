@@ -275,7 +275,7 @@ func TestRelayRefusesBatchesBeyondItsLimit(t *testing.T) {
 
 func FuzzCalls(f *testing.F) {
 	f.Add(question{[]uint64{1, 2}, arc{last: 1<<64 - 1}, [][]byte{[]byte("parcel")}}.append(nil))
-	f.Add(report{done, []gap{{1, 2}}, []position{3}}.bytes())
+	f.Add(batchReport{done, []gap{{1, 2}}, []position{3}}.bytes())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if r, ok := readReport(b); ok {
 			again, _ := readReport(r.bytes())

@@ -10,10 +10,10 @@ import (
 
 // A Shape says when members relay, and how wide their tree is. They need not agree on it.
 type Shape struct {
-	MaxDirect int // the most members that a writer serves itself under any load
-	MaxLight  int // the most members that a writer serves itself while the load is light
-	Bits      int // of a position, by which each level divides its members
-	MaxLeaves int // the most members that are not divided further
+	MaxDirect int // A writer serves up to this many members itself under any load.
+	MaxLight  int // A writer serves up to this many members itself under a light load.
+	Bits      int // Each level of the tree divides its members by this many bits of their positions.
+	MaxLeaves int // A group of up to this many members is not divided further.
 }
 
 // DefaultShape gives 1,000 members four or five levels.
@@ -35,7 +35,7 @@ type View struct {
 // A ZoneFunc returns the zone of a member, and whether that is known yet. Members without a zone share the empty name.
 type ZoneFunc func(swim.Member[swim.ID]) (zone string, isKnown bool)
 
-// NewView returns the trees of this member and of those among some others that are active.
+// NewView returns the trees of this member and the other active members.
 func NewView(self swim.Member[swim.ID], others map[swim.Addr]swim.Member[swim.ID], zoneOf ZoneFunc, shape Shape) *View {
 	v, own := &View{}, positionOf(self.ID)
 	nodes := append(make([]node, 0, 1+len(others)), node{id: self.ID, position: own})
@@ -96,8 +96,7 @@ func (v *View) Others() int { return len(v.nodes) - 1 }
 // Newest returns the highest generation among the other members.
 func (v *View) Newest() uint64 { return v.newest }
 
-// Nearby yields members that are close to us in the trees and not suspected, beginning with our own zone. It may yield
-// a member more than once.
+// Nearby yields the unsuspected members that are close to us in the trees, our own zone first. Members may repeat.
 func (v *View) Nearby() iter.Seq[swim.ID] {
 	return func(yield func(swim.ID) bool) {
 		for _, r := range [...]*ring{v.ownZone, v.ring} {
