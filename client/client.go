@@ -66,7 +66,7 @@ func New(endpoint string, opts Options) (*Client, error) {
 		return c, nil
 	}
 	u, err := url.Parse(endpoint)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || strings.ContainsAny(endpoint, "?#") {
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || strings.ContainsAny(endpoint, "?#") {
 		return nil, fmt.Errorf("client: %q is neither unix:///path nor an http or https URL without a query", endpoint)
 	}
 	c.base = strings.TrimRight(endpoint, "/")

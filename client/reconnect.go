@@ -58,7 +58,7 @@ func Reconnect[T any](ctx context.Context, stream iter.Seq2[T, error]) iter.Seq2
 // isTemporary reports whether the same request may succeed later.
 func isTemporary(err error) bool {
 	if refused, ok := errors.AsType[*Error](err); ok {
-		return refused.Status == http.StatusTooManyRequests || refused.Status >= 500 && refused.Status != http.StatusNotImplemented
+		return refused.Status == http.StatusTooManyRequests || (refused.Status >= 500 && refused.Status != http.StatusNotImplemented)
 	}
 	_, isUnreachable := errors.AsType[*url.Error](err)
 	return isUnreachable || errors.Is(err, io.ErrUnexpectedEOF)

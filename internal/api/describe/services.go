@@ -30,7 +30,7 @@ func Services(members iter.Seq[selkie.Member], meant []selkie.Service) []client.
 	listed := slices.Collect(members)
 	moves := sync.OnceValue(func() map[string]string { return Moves(listed) })
 	for _, m := range listed {
-		if m.State == selkie.Left && !HasLeftForRestart(m) || !m.State.Active() && moves()[m.Addr().String()] != "" {
+		if (m.State == selkie.Left && !HasLeftForRestart(m)) || (!m.State.Active() && moves()[m.Addr().String()] != "") {
 			continue
 		}
 		for s := range m.Services() {

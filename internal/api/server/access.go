@@ -72,7 +72,7 @@ func (s *Server) postAccess(ctx context.Context, req api.AccessRequest) (any, er
 		return nil, WithStatus(http.StatusServiceUnavailable, "this member has not answered itself: it is leaving, or too busy")
 	}
 	forgotten := insight.Forgotten(s.node)
-	evidence.Members = access.WithUnlisted(evidence.Members, func(a inspect.Absent) bool { return forgotten[a.Addr] || a.HasLeft && req.IgnoreLeft })
+	evidence.Members = access.WithUnlisted(evidence.Members, func(a inspect.Absent) bool { return forgotten[a.Addr] || (a.HasLeft && req.IgnoreLeft) })
 	return access.Judge(evidence), nil
 }
 
@@ -81,7 +81,7 @@ func (s *Server) possibleMembers(ignoreLeft bool) []selkie.Member {
 	members := describe.SelfFirst(s.node.Members())
 	moves := describe.Moves(members)
 	return slices.DeleteFunc(members, func(m selkie.Member) bool {
-		return !m.Self && (moves[m.Addr().String()] != "" || ignoreLeft && m.State == selkie.Left)
+		return !m.Self && (moves[m.Addr().String()] != "" || (ignoreLeft && m.State == selkie.Left))
 	})
 }
 

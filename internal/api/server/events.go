@@ -55,7 +55,7 @@ func (s *Server) sendEvents(w stream, r *http.Request) {
 			}
 			keep.Reset(keepAlive)
 		}
-		if !complete || at.isIncomplete && s.isLogComplete() {
+		if !complete || (at.isIncomplete && s.isLogComplete()) {
 			var err error
 			at, err = s.sendSnapshot(w)
 			if err != nil {

@@ -175,8 +175,8 @@ func (g *guard) accepts(r *http.Request) bool {
 	isScrape := (r.Method == http.MethodGet || r.Method == http.MethodHead) &&
 		slices.Contains([]string{"/metrics", prometheusPath, traefikPath}, r.URL.EscapedPath())
 	return g.hasToken(r) ||
-		isReload && hasAnyToken(r, *g.reloadTokens.Load()) ||
-		isScrape && hasAnyToken(r, *g.metricsTokens.Load())
+		(isReload && hasAnyToken(r, *g.reloadTokens.Load())) ||
+		(isScrape && hasAnyToken(r, *g.metricsTokens.Load()))
 }
 
 // refresh gives the program a chance to learn the unknown token of a request. Only a limited number of requests

@@ -12,7 +12,7 @@ type callbacks struct {
 
 // takes reports whether there is a callback for a kind of message.
 func (c *callbacks) takes(kind Kind) bool {
-	return c != nil && (kind == KindDirect && c.onMessage != nil || kind == KindBroadcast && c.onBroadcast != nil)
+	return c != nil && ((kind == KindDirect && c.onMessage != nil) || (kind == KindBroadcast && c.onBroadcast != nil))
 }
 
 // run hands messages to the callbacks until the node is closed.

@@ -48,7 +48,7 @@ func readUserMessage(kind link.Kind, rest []byte) (l userMessage, ok bool) {
 	l.kind = kind
 	if kind == link.KindTopic {
 		name, inner, _ := link.CutShort(rest)
-		if len(name) == 0 || len(inner) == 0 || link.Kind(inner[0]) != link.KindPayload && link.Kind(inner[0]) != link.KindTimed {
+		if len(name) == 0 || len(inner) == 0 || (link.Kind(inner[0]) != link.KindPayload && link.Kind(inner[0]) != link.KindTimed) {
 			return l, false
 		}
 		l.topic = string(name)

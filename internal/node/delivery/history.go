@@ -205,7 +205,7 @@ func (h *history) set(p *pastMessage, result outcome) {
 	if p.result == outcomeOwed {
 		h.owedBytes -= len(p.answer)
 	}
-	if p.result == outcomeOwed && result != outcomeOwed || result == outcomeForgotten && p.result == outcomeWaits {
+	if (p.result == outcomeOwed && result != outcomeOwed) || (result == outcomeForgotten && p.result == outcomeWaits) {
 		h.settled.Notify()
 	}
 	if result == outcomeOwed {

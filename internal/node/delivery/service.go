@@ -331,7 +331,7 @@ func (r *Request) offer(outcome []byte) (retry *wakeUp, err error) {
 
 // checkPresence returns an error if Leave does not wait for an answer, so that the caller may give up.
 func (r *Request) checkPresence() error {
-	if self := r.core.Self(); r.from != self.ID && (self.State == swim.Left || r.hasHandedOver && r.cfg.Self.IsLeaving()) {
+	if self := r.core.Self(); r.from != self.ID && (self.State == swim.Left || (r.hasHandedOver && r.cfg.Self.IsLeaving())) {
 		return fmt.Errorf("selkie: %w", swim.ErrLeft)
 	}
 	return nil

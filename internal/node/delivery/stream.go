@@ -25,7 +25,7 @@ const quickAnswer = 50 * time.Millisecond
 func (d *Service) BeginDownload(m link.Message, mayWait bool) *Download {
 	number, _, _, ok := peer.ReadRequest(m.Body)
 	p := d.history.past[messageNumber{m.From.Addr(), number}]
-	if !ok || p == nil || m.Kind != link.KindTimed && m.Kind != link.KindAgain && m.Kind != link.KindTopic {
+	if !ok || p == nil || (m.Kind != link.KindTimed && m.Kind != link.KindAgain && m.Kind != link.KindTopic) {
 		return nil
 	}
 	p.downloads.Add(1)

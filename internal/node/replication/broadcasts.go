@@ -143,7 +143,7 @@ func (b *Broadcasts) takeParcel(self swim.ID, parcel []byte) bool {
 	defer b.mu.Unlock()
 	at, isKnown := b.senders[o.sender]
 	mayBeOlder := self.Generation() > o.detail || time.Since(b.starts.ours) < time.Second
-	if o.after > at.number || !isKnown && (mayBeOlder || len(b.senders) >= maxSenders) {
+	if o.after > at.number || (!isKnown && (mayBeOlder || len(b.senders) >= maxSenders)) {
 		return false
 	}
 	_, isAll := b.take(o, deliver)

@@ -121,7 +121,7 @@ func (m *Maps) beyondOutbox(members []swim.ID, last uint64) (found []swim.ID) {
 	merged := m.unconfirmed.byMap(last)
 	for _, id := range members {
 		passed, mayConfirm := m.out.prospect(id)
-		if !isSafe && (!mayConfirm || m.older.has(id)) || m.mayKeepAny(id, merged, passed) {
+		if (!isSafe && (!mayConfirm || m.older.has(id))) || m.mayKeepAny(id, merged, passed) {
 			found = append(found, id)
 		}
 	}
@@ -356,5 +356,5 @@ func (m *Maps) confirmRepaired(r *replica.Repair, l functionList, last uint64) {
 	for _, e := range r.Sent {
 		sent[keyOf(e)] = true
 	}
-	m.unconfirmed.confirmAll(last, func(k key) bool { return l.has(k.name) || l.isOlder && !sent[k] })
+	m.unconfirmed.confirmAll(last, func(k key) bool { return l.has(k.name) || (l.isOlder && !sent[k]) })
 }

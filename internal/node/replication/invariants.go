@@ -33,7 +33,7 @@ func (o *outbox[T]) check() error {
 		return loop.Violation("nothing is being sent to %v, which is to get the first copy of some items", o.pioneer.member.ID)
 	}
 	for at, c := range o.cursors {
-		if c.from > c.taken || max(c.taken, c.unrelayed) > last || c.sending != nil && c.sending.goal > last {
+		if c.from > c.taken || max(c.taken, c.unrelayed) > last || (c.sending != nil && c.sending.goal > last) {
 			return loop.Violation("an outbox ends at item %d, but the cursor of %v is %+v", last, at, *c)
 		}
 	}

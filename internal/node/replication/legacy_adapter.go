@@ -18,7 +18,7 @@ func (c *Adapter) Gossip(items [][]byte) (count int) {
 		most := core.Config().MaxBroadcasts
 		for ; count < len(items); count++ {
 			item := items[count]
-			if len(item) == 0 || len(item) > core.MaxPayload() || replica.IsItem(item) && core.Stats().Broadcasts > most/2 {
+			if len(item) == 0 || len(item) > core.MaxPayload() || (replica.IsItem(item) && core.Stats().Broadcasts > most/2) {
 				continue
 			}
 			if _, err := core.AddBroadcast(item, c.loop.Outbox()); err != nil {

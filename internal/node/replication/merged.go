@@ -44,7 +44,7 @@ func (m *Maps) functionsOf(ctx context.Context, id swim.ID, flags byte) (functio
 
 // confirmMerged notes that a member that stays has taken some merged values.
 func (m *Maps) confirmMerged(ctx context.Context, at swim.ID, flags byte, values []*replica.Entry) {
-	if len(values) == 0 || flags&flagFunctions != 0 && m.unconfirmed.isEmpty() { // Do not ask for functions in vain.
+	if len(values) == 0 || (flags&flagFunctions != 0 && m.unconfirmed.isEmpty()) { // Do not ask for functions in vain.
 		return
 	}
 	l, err := m.functionsOf(ctx, at, flags)

@@ -176,7 +176,7 @@ func (m *Maps) compare(ctx context.Context, d digest) {
 	var isDeclined bool
 	_, err := m.runRepair(ctx, m.store.NewRepair(), d.from, func(flags byte) bool {
 		hasBacklog := flags&flagSending != 0 || m.out.isBehind(d.from)
-		isDeclined = isComplete && (flags&flagComplete == 0 || hasBacklog && m.postponeRepair())
+		isDeclined = isComplete && (flags&flagComplete == 0 || (hasBacklog && m.postponeRepair()))
 		return !isDeclined
 	})
 	if !isDeclined {

@@ -134,7 +134,7 @@ func hasItems(question []byte) bool {
 
 // Take takes a parcel that was relayed, and reports whether to confirm it. A parcel is never empty.
 func Take(m *Maps, b *Broadcasts, self swim.ID, parcel []byte) bool {
-	return parcel[0] == forMaps && m.takeParcel(parcel[1:]) || parcel[0] == forBroadcasts && b.takeParcel(self, parcel[1:])
+	return (parcel[0] == forMaps && m.takeParcel(parcel[1:])) || (parcel[0] == forBroadcasts && b.takeParcel(self, parcel[1:]))
 }
 
 // sleep waits for d, or for a signal, which may be nil. It returns an error if the context ends.

@@ -51,7 +51,7 @@ func (s *starts) of(ctx context.Context, id swim.ID) (time.Time, error) {
 		if earliest := asked.Add(-time.Duration(binary.BigEndian.Uint64(answer))); earliest.After(started) {
 			started = earliest
 		}
-		if took := time.Since(asked); took <= precise || try > 0 && took <= max(s.quick, min(s.cluster.RetryAfter(id), longestPath)) {
+		if took := time.Since(asked); took <= precise || (try > 0 && took <= max(s.quick, min(s.cluster.RetryAfter(id), longestPath))) {
 			break
 		}
 	}

@@ -130,7 +130,7 @@ func (m *Maps) reviewDispute(ctx context.Context, members Members, d dispute) (i
 	isFound, isCertain := m.findFunction(ctx, members, writer, func(l functionList) bool { return l.has(d.value.Map) })
 	var isReplaced bool
 	m.With(func(s *replica.Store) { isReplaced = keyOf(d.value).in(s) != d.value })
-	if isFound || !members.IsActive(d.with) || isReplaced && !m.isLasting(d) {
+	if isFound || !members.IsActive(d.with) || (isReplaced && !m.isLasting(d)) {
 		m.unmerged.noteRepair(d.with, nil)
 		return true
 	}

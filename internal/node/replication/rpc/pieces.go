@@ -138,7 +138,7 @@ func (c *Endpoint) serve(ctx context.Context, from swim.ID, s *served, last piec
 	t.mu.Lock()
 	t.bytes += len(result) - s.size
 	*s = served{assembly: assembly{data: result, size: len(result)}, isAnswered: true, until: c.keptUntil(from)}
-	if len(last.data) == last.total && len(first.data) == len(result) || t.bytes > maxServedBytes { // A repeat is served anew.
+	if (len(last.data) == last.total && len(first.data) == len(result)) || t.bytes > maxServedBytes { // A repeat is served anew.
 		t.remove(callID{from.Addr(), last.number})
 	}
 	t.mu.Unlock()
@@ -148,7 +148,7 @@ func (c *Endpoint) serve(ctx context.Context, from swim.ID, s *served, last piec
 // find returns the incoming call to which a piece belongs, and adds the call if it is new. The mutex is held.
 func (t *pieces) find(id callID, p piece) (*served, error) {
 	isFull := func() bool {
-		return p.kind == pieceCall && t.bytes+len(p.data) > maxServedBytes || t.served[id] == nil && len(t.served) >= maxServed
+		return (p.kind == pieceCall && t.bytes+len(p.data) > maxServedBytes) || (t.served[id] == nil && len(t.served) >= maxServed)
 	}
 	if isFull() {
 		t.removeOld(time.Now())

@@ -99,7 +99,7 @@ func (c *Endpoint) send(ctx context.Context, a attempt, pieces []piece, replies 
 		bytes += pieceHead + len(p.data)
 	}
 	flight, err := c.cfg.Budget.Acquire(ctx, a.transmission(bytes, false))
-	if err != nil || a.isRepeat && len(replies) > 0 {
+	if err != nil || (a.isRepeat && len(replies) > 0) {
 		flight.End()
 		return nil, err
 	}
@@ -154,7 +154,7 @@ func (c *Endpoint) sendBurst(ctx context.Context, t *transfer, window int, repli
 				continue
 			}
 			flight.Unanswered()
-			if silent == laterTries || silent == firstTries && !t.isHeard {
+			if silent == laterTries || (silent == firstTries && !t.isHeard) {
 				return errSilent
 			}
 			repeat := t.attempt

@@ -56,7 +56,7 @@ func (r *Relay) passOn(t task) {
 // maySend reports whether the head of a task is able and likely to do it.
 func (r *Relay) maySend(t task) bool {
 	to := &t.ring.nodes[t.head]
-	isUnable := r.cfg.IsOlder(to.id) || t.ring.isZone && r.cfg.IgnoresZones(to.id)
+	isUnable := r.cfg.IsOlder(to.id) || (t.ring.isZone && r.cfg.IgnoresZones(to.id))
 	return !isUnable && !to.isSuspect && !t.since.Before(r.avoided[to.id])
 }
 
