@@ -72,7 +72,7 @@ func (d *Service) HandOver(ctx context.Context) error {
 			return err
 		}
 		if err := again.wait(ctx); err != nil {
-			return fmt.Errorf("answers to client: %w", err)
+			return fmt.Errorf("answers to requests: %w", err)
 		}
 	}
 }
