@@ -146,6 +146,7 @@ func (c *Core[ID, Addr]) renewIfDue() {
 		c.contacts.stop()
 		return
 	}
+	c.introductions.cancel() // Their answers go to the old identity, so silence proves nothing.
 	c.restartTasks()
 	if demander, ok := c.self.takeDemander(); ok {
 		c.join.announceTo(demander, firstPage)

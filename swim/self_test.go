@@ -465,3 +465,12 @@ func TestSuccessorOfAnIdentityThatWraps(t *testing.T) {
 	_, ok := s.successor()
 	equal(t, "after the last", ok, false)
 }
+
+// Rule 2.4. The answers are addressed to the old identity, so they never count.
+func TestRenewalEndsTheOpenIntroductions(t *testing.T) {
+	c := newTestCore(t, Config{}, "a", "b")
+	c.introductions.list = []introduction[who]{{id: who{"n", 1}}}
+	c.hear("b", gossip, claim("a", 1, Down, 0))
+	equal(t, "renewals", c.Stats().Renewals, 1)
+	equal(t, "open introductions", len(c.introductions.list), 0)
+}
