@@ -101,7 +101,7 @@ func newSettings() *settings {
 	f.StringVar(&s.dataDir, "data-dir", "", "directory for state that survives a restart")
 	f.StringVar(&s.admin, "admin", "", "where to serve the admin API: unix:///path, or http://host:port in addition to the default, a Unix socket named after the port")
 	f.StringVar(&s.tokenFile, "admin-token-file", "", "file with the token for HTTP (default $"+socket.TokenVariable+")")
-	f.StringVar(&s.metricsTokenFile, metricsTokenFlag, "", "file with a second token for HTTP, which can only read /metrics")
+	f.StringVar(&s.metricsTokenFile, metricsTokenFlag, "", "file with a second token for HTTP, which can only read /metrics and /discovery")
 	f.DurationVar(&s.leaveTimeout, "leave-timeout", DefaultLeaveTimeout, "time limit for leaving the cluster, which is 12s with --may-vote unless you set it")
 	f.StringArrayVar(&s.onEvent, "on-event", nil, "command to run for each event, or KIND,KIND:COMMAND for some; repeatable; see 'selkie help event-handlers'")
 	f.StringVar(&s.onQuery, "on-query", "", "command that answers 'selkie query'")
